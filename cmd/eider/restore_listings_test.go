@@ -73,7 +73,7 @@ var notListings = []string{
 	"template set", "template remove", "key init-secret", "key adopt-secret", "certificate revoke", "keytab import", "keytab remove",
 	"session end", "web", "node", "config reload", "cluster leave", "cluster remove", "cluster replace", "cluster promote",
 	"cluster demote", "cluster transfer-leader", "cluster cleanup", "cluster upgrade", "cluster recover", "cluster rotate-cookies",
-	"cluster admit", "cluster invite",
+	"cluster admit", "cluster invite", "cluster rekey", "cluster rekey finish",
 	"key switch-secret", "key retire-secret",
 	// They use local files.
 	"key new-secret", "key list-secrets",

@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -66,11 +68,26 @@ func initSecret(c *cli.Context) error {
 		unchanged := output.FileOutcome{Status: "UNCHANGED", File: conf.SecretFile, Kind: "secret"}
 		return output.Outcome(c, unchanged, "%s already exists and stays as it is", conf.SecretFile)
 	}
+	if err := checkSecretPath(c, conf.SecretFile); err != nil {
+		return err
+	}
 	if err := access.Init(conf.SecretFile); err != nil {
+		return err
+	}
+	if err := nodefiles.Protect(conf.SecretFile); err != nil {
 		return err
 	}
 	output.Written(c, conf.SecretFile, "secret", "", "created %s; copy it to every node, readable only by the user eider", conf.SecretFile)
 	return nil
+}
+
+// checkSecretPath returns an error if root must not create a secret where the configuration says.
+func checkSecretPath(c *cli.Context, path string) error {
+	source := cmp.Or(c.String(option.Config), connect.LocalConfigPath())
+	if source == "" || c.IsSet(option.DataDir) && !c.IsSet(option.Config) {
+		return nil
+	}
+	return nodefiles.CheckWritable(filepath.Dir(source), path)
 }
 
 // checkNoKeys returns an error if the cluster already has keys, which a new secret could not

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -87,7 +88,13 @@ func newSecret(c *cli.Context) error {
 		return fmt.Errorf("cannot find the secret to replace: %w; select its configuration with -c, "+
 			"or create the first one with `eider key init-secret`", err)
 	}
+	if err := checkSecretPath(c, path); err != nil {
+		return err
+	}
 	file, id, err := access.AddSecretFile(path, from)
+	if err == nil {
+		err = nodefiles.Protect(file)
+	}
 	if err != nil {
 		return err
 	}
@@ -139,6 +146,19 @@ func switchSecret(ctx context.Context, c *cli.Context, node *client.Client, id s
 		output.Notice(c, "the re-encryption is complete; next, run `eider key retire-secret`")
 	}
 	return output.Changed(c, done, nil)
+}
+
+// ReplaceSecret switches to a secret, waits for the re-encryption, and retires the previous secrets.
+func ReplaceSecret(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+	if _, err := node.SwitchSecret(ctx, id); err != nil {
+		return err
+	}
+	found, err := waitForReencryption(ctx, node, id)
+	if err == nil && len(found.IDs(access.SecretPrevious)) > 0 {
+		_, err = node.RetireSecrets(ctx)
+	}
+	warnOfUndecryptable(c, found)
+	return err
 }
 
 // nextSecret returns the only new secret, or that of an unfinished replacement.

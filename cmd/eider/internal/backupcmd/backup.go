@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/internal/restore"
@@ -136,8 +137,24 @@ func saveBackup(c *cli.Context, write func(io.Writer) error) error {
 	if path == "-" {
 		return write(output.Unescaped(c.App.Writer))
 	}
-	var made backupSummary
-	err := newfile.Replace(path, 0o600, func(w io.Writer) error {
+	made, err := writeVerified(path, write)
+	if err == nil && made.Cluster != "" {
+		printBackup(c, made)
+	}
+	return err
+}
+
+// Save writes a backup of a node to a file, and verifies it.
+func Save(ctx context.Context, node *client.Client, path string) error {
+	_, err := writeVerified(path, func(w io.Writer) error { return node.Backup(ctx, w) })
+	return err
+}
+
+func writeVerified(path string, write func(io.Writer) error) (made backupSummary, err error) {
+	if err := nodefiles.CheckLinks(path); err != nil { // the service can write to its backup directory
+		return made, err
+	}
+	err = newfile.Replace(path, 0o600, func(w io.Writer) error {
 		if err := write(w); err != nil {
 			return err
 		}
@@ -152,10 +169,7 @@ func saveBackup(c *cli.Context, write func(io.Writer) error) error {
 		made = summarizeBackup(f)
 		return f.Close()
 	})
-	if err == nil && made.Cluster != "" {
-		printBackup(c, made)
-	}
-	return err
+	return made, err
 }
 
 func verifyBackup(c *cli.Context) error {

@@ -54,7 +54,7 @@ func Certificate() *cli.Command {
 			withCertificates(1, 1, "the NAME of an operator", issueOperatorCertificate)),
 		listCommand(), revokeCommand(), revokedCommand(),
 		command.Local(command.Other, "rotate-ca", "create a new CA next to the current one", "",
-			command.Help("Replace a CA in three steps, while all nodes run. "+
+			command.Help("On a voter of `eider setup`, use `eider cluster rekey`. Otherwise replace a CA in three steps.\n"+
 				"First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\n"+
 				"Then issue new certificates for all nodes and operators. "+
 				"Finally run retire-ca and copy tls.ca_file to every node again.\nUntil then the old key remains as ca.key.old. "+
@@ -81,7 +81,7 @@ func Certificate() *cli.Command {
 			},
 			withCertificates(0, 0, "no argument", retireCA)),
 		command.Local(command.Reads, "show", "show the owner and expiration of certificates", "[FILE...]",
-			command.Help("Without FILE it shows the CA, all configured nodes, and the operator certificates in the directory of the CA.",
+			command.Help("Without FILE it shows the CA, and the certificates of nodes and operators that this directory has.",
 				"eider certificate show",
 				"eider certificate show tls/node-0.pem --json"),
 			[]cli.Flag{option.ConfigFlag(), option.JSONFlag()},
@@ -102,7 +102,8 @@ type Store struct {
 	hasInvited  bool // Config has more nodes than its file
 }
 
-func openCertificateStore(c *cli.Context) (*Store, error) {
+// OpenStore reads the configuration that a command selects.
+func OpenStore(c *cli.Context) (*Store, error) {
 	out := &Store{ConfigPath: configPath(c), CAKey: c.String("ca-key")}
 	conf, err := config.Load(out.ConfigPath)
 	switch {
@@ -166,7 +167,13 @@ func (f *Store) IssueNode(ca *pki.CA, n config.Node, life time.Duration, force b
 		certFile, keyFile = config.NodeFiles(filepath.Dir(f.CAFile), n.ID)
 	}
 	name := pki.Name{Cluster: f.Config.Cluster, Role: pki.RoleNode, ID: n.ID}
-	return certFile, Issue(ca, name, nodefiles.CertificateHosts(n), certFile, keyFile, life, force)
+	if err := Issue(ca, name, nodefiles.CertificateHosts(n), certFile, keyFile, life, force); err != nil {
+		return certFile, err
+	}
+	if n.ID != nodefiles.NodeID(f.Config, cmdline.FileExists) { // the service needs no other key
+		return certFile, nil
+	}
+	return certFile, nodefiles.Protect(keyFile, certFile)
 }
 
 // Issue writes a new certificate and its key. Only with force does it replace existing files.
@@ -206,8 +213,11 @@ func withCertificates(
 		if cmdline.HasFlag(c.Command.Flags, "days") && (validity <= 0 || c.Int("days") > maxDays) {
 			return cmdline.Errorf(c, "--days: %d is not between 1 and %d", c.Int("days"), maxDays)
 		}
-		s, err := openCertificateStore(c)
+		s, err := OpenStore(c)
 		if err != nil {
+			return err
+		}
+		if err := s.CheckWritable(); err != nil {
 			return err
 		}
 		return run(c, s, validity)

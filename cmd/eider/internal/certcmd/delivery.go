@@ -49,7 +49,8 @@ func (f *Store) deliveryWarning(c *cli.Context, hasMissed func(*monitor.NodeStat
 		"until all members have theirs: eider cluster files ID | ssh HOST sudo eider setup --files -", strings.Join(missed, ", "))
 }
 
-func lacksCA(n *monitor.NodeStatus, ca *x509.Certificate) bool {
+// LacksCA reports whether a node is known to reject the certificates of the new CA of a rotation.
+func LacksCA(n *monitor.NodeStatus, ca *x509.Certificate) bool {
 	return n.TrustedCAs == 1 && !usesCA(n, ca)
 }
 

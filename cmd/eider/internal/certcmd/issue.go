@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -74,7 +75,7 @@ func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) err
 		if err := s.checkTrusted(c, ca.Cert); err != nil {
 			return err
 		}
-	} else if warning := s.deliveryWarning(c, lacksCA); warning != "" {
+	} else if warning := s.deliveryWarning(c, LacksCA); warning != "" {
 		output.Warning(c, "%s", warning)
 	}
 	return s.issueNodes(c, ca, nodes, validity, c.Bool("force"))
@@ -111,6 +112,9 @@ func issueOperatorCertificate(c *cli.Context, s *Store, validity time.Duration) 
 func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 	old, err := s.readCAs()
 	if err != nil {
+		return err
+	}
+	if err := s.checkNoRekey(c); err != nil {
 		return err
 	}
 	_, err = s.loadCA()
@@ -172,7 +176,13 @@ func (f *Store) trustOnly(ca *x509.Certificate, force bool) error {
 	if err := f.checkReissued(ca); err != nil && !force {
 		return err
 	}
-	if err := pki.WriteBundle(f.CAFile, []*x509.Certificate{ca}); err != nil {
+	next := pki.Bundle{CAs: []*x509.Certificate{ca}}
+	if f.isSetupHost {
+		if err := nodefiles.RemoveRetiredKeys(filepath.Dir(f.ConfigPath), f.CAFile, next); err != nil {
+			return err
+		}
+	}
+	if err := pki.WriteBundle(f.CAFile, next.CAs); err != nil {
 		return err
 	}
 	return f.removeOldKey()

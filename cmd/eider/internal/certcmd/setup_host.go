@@ -1,11 +1,13 @@
 package certcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/hex"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
@@ -61,10 +64,51 @@ func (f *Store) members(c *cli.Context) (monitor.ClusterStatus, error) {
 	if !f.isSetupHost {
 		return f.remoteMembers(c)
 	}
-	dir := filepath.Dir(f.ConfigPath)
-	own, err := f.Config.Node(nodefiles.NodeID(f.Config, cmdline.FileExists))
+	node, err := f.OwnNode()
 	if err != nil {
 		return monitor.ClusterStatus{}, err
+	}
+	defer node.Close()
+	ctx, cancel := connect.HintContext(c)
+	defer cancel()
+	return node.Cluster(ctx)
+}
+
+// HasKeyOfSetup reports whether this host has a CA key that it may pass on.
+func (f *Store) HasKeyOfSetup() bool { return f.isSetupHost && cmdline.FileExists(f.CAKey) }
+
+// CheckWritable returns an error if root must not write the files that the configuration names.
+func (f *Store) CheckWritable() error {
+	paths := []string{f.CAFile}
+	for _, n := range f.Config.Nodes {
+		paths = append(paths, cmp.Or(n.CertFile, f.CAFile), cmp.Or(n.KeyFile, f.CAFile))
+	}
+	return nodefiles.CheckWritable(filepath.Dir(f.ConfigPath), paths...)
+}
+
+func (f *Store) own() (config.Node, error) {
+	return f.Config.Node(nodefiles.NodeID(f.Config, cmdline.FileExists))
+}
+
+// RenewOwn issues a new certificate for the node of this host.
+func (f *Store) RenewOwn() error {
+	own, err := f.own()
+	if err != nil {
+		return err
+	}
+	ca, err := f.loadCA()
+	if err == nil {
+		_, err = f.IssueNode(ca, own, pki.CALife, true)
+	}
+	return err
+}
+
+// OwnNode returns a client of the node of this host.
+func (f *Store) OwnNode() (*client.Client, error) {
+	dir := filepath.Dir(f.ConfigPath)
+	own, err := f.own()
+	if err != nil {
+		return nil, err
 	}
 	socket := own.AdminLoc
 	if config.IsSocketPath(socket) {
@@ -73,11 +117,23 @@ func (f *Store) members(c *cli.Context) (monitor.ClusterStatus, error) {
 			socket = filepath.Join(connect.ServiceDir, config.AdminSocketName)
 		}
 	}
-	node := client.New(socket)
-	defer node.Close()
-	ctx, cancel := connect.HintContext(c)
-	defer cancel()
-	return node.Cluster(ctx)
+	return client.New(socket), nil
+}
+
+// checkNoRekey returns an error if the nodes may still need the transitional CAs of this host, which
+// the single steps of a rotation would drop.
+func (f *Store) checkNoRekey(c *cli.Context) error {
+	if bundle, err := pki.ReadBundle(f.CAFile); err != nil || bundle.Transitional == nil {
+		return nil //nolint:nilerr // the caller reads the file, too
+	}
+	status, err := f.members(c)
+	if err != nil {
+		return fmt.Errorf("cannot check whether the rekey is finished: %w; start the node", err)
+	}
+	if slices.ContainsFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Asked && n.Rekey.IsUnfinished() }) {
+		return errors.New("a rekey is replacing the CA; continue with `eider cluster rekey finish`")
+	}
+	return nil
 }
 
 // printRotationSteps prints the steps after rotate-ca. The node of this host comes last: with its old
@@ -130,17 +186,17 @@ func memberIDs(status monitor.ClusterStatus, matches func(*monitor.NodeStatus) b
 }
 
 func usesCA(n *monitor.NodeStatus, ca *x509.Certificate) bool {
-	return n.CertificateCA == hex.EncodeToString(ca.SubjectKeyId)
+	return n.CertificateCA == pki.CAID(ca)
 }
 
 // checkTrusted returns an error if a running member would reject a certificate of the new CA of a
 // rotation. Unreachable nodes cause no error, since expired certificates must remain renewable.
 func (f *Store) checkTrusted(c *cli.Context, ca *x509.Certificate) error {
-	cas, err := f.readCAs()
-	if err != nil || len(cas) == 1 || time.Now().After(cas[1].NotAfter) {
+	bundle, err := pki.ReadBundle(f.CAFile)
+	if cas := bundle.All(); err != nil || len(cas) == 1 || time.Now().After(cas[1].NotAfter) {
 		return err
 	}
-	status, lacking, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return lacksCA(n, ca) })
+	status, lacking, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return LacksCA(n, ca) })
 	if err != nil {
 		output.Warning(c, "cannot check whether the members have the new CA: %v", err)
 	}
@@ -173,6 +229,9 @@ func (f *Store) checkMembers(c *cli.Context, ca *x509.Certificate) (trustingOthe
 // retireOnHost is retire-ca for a host of `eider setup`, which has the files of only one node, and
 // perhaps no CA key.
 func (f *Store) retireOnHost(c *cli.Context) error {
+	if err := f.checkNoRekey(c); err != nil {
+		return err
+	}
 	cas, err := f.readCAs()
 	if err != nil {
 		return err

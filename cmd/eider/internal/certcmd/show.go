@@ -11,7 +11,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
@@ -49,13 +51,17 @@ func describeCertificate(file string, cert *x509.Certificate) certificateInfo {
 func showCertificates(c *cli.Context) error {
 	files := c.Args().Slice()
 	if len(files) == 0 {
-		s, err := openCertificateStore(c)
+		s, err := OpenStore(c)
 		if err != nil {
 			return err
 		}
 		files = []string{s.CAFile}
+		own := nodefiles.NodeID(s.Config, cmdline.FileExists)
+		isHost := own != "" && !cmdline.FileExists(filepath.Join(filepath.Dir(s.CAFile), config.CAKeyName))
 		for _, n := range s.Config.Nodes {
-			files = append(files, s.nodeCertFile(n))
+			if file := s.nodeCertFile(n); !isHost || n.ID == own || cmdline.FileExists(file) { // a host has only its own
+				files = append(files, file)
+			}
 		}
 		dir := filepath.Dir(s.CAFile)
 		for _, name := range config.Operators(dir) {

@@ -97,7 +97,7 @@ func Cluster() *cli.Command {
 				&cli.DurationFlag{Name: "delay", DefaultText: "none", Usage: "wait another `DURATION` after the state is reached"},
 				option.TimeoutFlag(30*time.Second), option.JSONFlag()),
 			waitForCluster),
-		inviteCommand(),
+		inviteCommand(), rekeyCommand(),
 		command.Client(command.Changes, "admit", "admit a new node that already has its files", "ID",
 			command.Help("Run it on any member, before or after you start the new node with --join. The new node joins as a non-voter,\n"+
 				"receives all data, and becomes a voter after it has kept up for a while.\n"+

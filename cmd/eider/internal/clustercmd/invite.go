@@ -52,7 +52,7 @@ func inviteCommand() *cli.Command {
 			case c.Bool("cancel"):
 				return cancelInvitations(ctx, c, node)
 			}
-			return invite(ctx, c, node, issuer)
+			return invite(ctx, c, node, issuer, c.Args().Slice())
 		})
 }
 
@@ -100,8 +100,9 @@ type invited struct {
 	Command string `json:"command"`
 }
 
-func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *nodefiles.Issuer) error {
-	plan, err := planInvitations(ctx, c, node, issuer)
+// invite prints the command for each of args, which have the form ID[=ADDRESS].
+func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *nodefiles.Issuer, args []string) error {
+	plan, err := planInvitations(ctx, c, node, issuer, args)
 	if err != nil {
 		return err
 	}
@@ -128,7 +129,7 @@ func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *no
 		}
 	}
 	output.Notice(c, "each token works once, until %s; keep it as secret as the keys of the cluster",
-		time.Now().Add(c.Duration("expires")).Format("15:04 MST"))
+		time.Now().Add(plan.lifetime()).Format("15:04 MST"))
 	if plan.countVoters(ctx, node) == 2 {
 		output.Warning(c, twoVoters)
 	}

@@ -2,11 +2,13 @@ package clustercmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -15,6 +17,8 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eider/internal/certcmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -27,6 +31,7 @@ type invitationPlan struct {
 	c        *cli.Context
 	issuer   *nodefiles.Issuer
 	members  []cluster.Member // those that have joined
+	expected []cluster.Member // also the others, such as the former members after a recovery
 	status   monitor.ClusterStatus
 	invitees []invitee
 }
@@ -38,7 +43,9 @@ type invitee struct {
 	isListed bool // it gets the configuration of `cluster init` unchanged
 }
 
-func planInvitations(ctx context.Context, c *cli.Context, node *client.Client, issuer *nodefiles.Issuer) (*invitationPlan, error) {
+func planInvitations(
+	ctx context.Context, c *cli.Context, node *client.Client, issuer *nodefiles.Issuer, args []string,
+) (*invitationPlan, error) {
 	members, err := node.Members(ctx)
 	if err != nil {
 		return nil, err
@@ -46,7 +53,8 @@ func planInvitations(ctx context.Context, c *cli.Context, node *client.Client, i
 	if members.Cluster != issuer.Config.Cluster {
 		return nil, fmt.Errorf("connected to cluster %q, but the configuration belongs to %q", members.Cluster, issuer.Config.Cluster)
 	}
-	p := &invitationPlan{c: c, issuer: issuer, members: slices.DeleteFunc(members.Nodes, func(m cluster.Member) bool { return !m.In })}
+	p := &invitationPlan{c: c, issuer: issuer, expected: members.Nodes}
+	p.members = slices.DeleteFunc(slices.Clone(members.Nodes), func(m cluster.Member) bool { return !m.In })
 	if p.status, err = node.Cluster(ctx); err != nil {
 		return nil, err
 	}
@@ -56,7 +64,10 @@ func planInvitations(ctx context.Context, c *cli.Context, node *client.Client, i
 	} else if secret.Unusable > 0 {
 		output.Warning(c, "the secret_file of node %s does not decrypt all keys; see `eider cluster health`", self.ID)
 	}
-	for _, arg := range c.Args().Slice() {
+	if !status.Rekey.TrustsOldCAs() {
+		issuer.Bundle.Transitional = nil
+	}
+	for _, arg := range args {
 		next, err := p.parseInvitee(arg)
 		if err != nil {
 			return nil, err
@@ -73,7 +84,48 @@ func planInvitations(ctx context.Context, c *cli.Context, node *client.Client, i
 			return nil, cmdline.Errorf(c, "%w", err)
 		}
 	}
-	return p, nil
+	return p, p.checkAccepted(ctx, node)
+}
+
+// checkAccepted returns an error if members lack the CA of a new voter, which would count for the
+// quorum without reaching them.
+func (p *invitationPlan) checkAccepted(ctx context.Context, node *client.Client) (err error) {
+	isNewVoter := func(in invitee) bool { return in.Role != invitation.Member && in.votes }
+	if len(p.issuer.Bundle.CAs) == 1 || !slices.ContainsFunc(p.invitees, isNewVoter) {
+		return nil
+	}
+	for end := time.Now().Add(statusTimeout / 2); ; time.Sleep(statusPoll) { // a member may have just received its files
+		var lacking, uncertain []string
+		for i := range p.status.Nodes {
+			n := &p.status.Nodes[i]
+			isInvited := slices.ContainsFunc(p.invitees, func(in invitee) bool { return in.ID == n.ID })
+			switch lacksCA := certcmd.LacksCA(n, p.issuer.CA()); {
+			case n.ID == p.c.String("replace"):
+			case lacksCA && !isInvited:
+				lacking = append(lacking, n.ID)
+			case lacksCA || n.Role == monitor.RoleUnreachable:
+				uncertain = append(uncertain, n.ID)
+			}
+		}
+		switch {
+		case lacking == nil && uncertain != nil:
+			output.Warning(p.c, "members reject a new voter until they have the new CA; first give it to %s", strings.Join(uncertain, ", "))
+			return nil
+		case lacking == nil:
+			return nil
+		case time.Now().After(end):
+			return fmt.Errorf("members that lack the new CA, and would reject a new voter: %s; "+
+				"first run `%s`, and its commands on those hosts",
+				strings.Join(lacking, ", "), suggest.Command("eider cluster invite %v", lacking))
+		}
+		if p.status, err = node.Cluster(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func (p *invitationPlan) lifetime() time.Duration {
+	return cmp.Or(p.c.Duration("expires"), invitation.MaxLifetime)
 }
 
 // find returns zero values unless id is a member.
@@ -152,7 +204,8 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 		return in, cmdline.Errorf(p.c, "%w", err)
 	}
 	in.votes = role != invitation.NonVoter
-	in.Terms = invitation.Terms{ID: id, Address: in.node.RaftLoc, Role: role, Replaces: p.c.String("replace"), NoCAKey: member.NoCAKey}
+	in.Terms = invitation.Terms{ID: id, Address: in.node.RaftLoc, Role: role, Replaces: p.c.String("replace")}
+	in.NoCAKey = slices.ContainsFunc(p.expected, func(m cluster.Member) bool { return m.ID == id && m.NoCAKey })
 	if p.c.IsSet("no-ca-key") || in.node.Witness { // the status of a dead witness may not show its role
 		in.NoCAKey = p.c.Bool("no-ca-key") || in.node.Witness
 	}
@@ -220,7 +273,12 @@ func (p *invitationPlan) offer(in invitee, token invitation.Token) (invitation.O
 		return invitation.Offer{}, err
 	}
 	offer := token.Offer(in.Terms, archive.Bytes())
-	offer.Lifetime, offer.Config, offer.Certificate = p.c.Duration("expires"), files.ConfigText, files.Certificate().Raw
+	offer.Lifetime, offer.Config, offer.Certificate = p.lifetime(), files.ConfigText, files.Certificate().Raw
+	_, inviter := p.find(p.status.Asked)
+	offer.Secrets = append(files.FurtherSecrets(), inviter.SecretID)
+	for _, ca := range p.issuer.Bundle.All() {
+		offer.CAs = append(offer.CAs, pki.CAID(ca))
+	}
 	return offer, nil
 }
 

@@ -56,7 +56,7 @@ func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f his
 			if e.Event == nil {
 				return output.ZoneChange(c, w, e, true)
 			}
-			_, err := fmt.Fprintln(w, formatEvent(&e))
+			_, err := fmt.Fprintln(w, FormatEvent(&e))
 			return err
 		})
 	switch {
@@ -72,8 +72,8 @@ func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f his
 	return err
 }
 
-// parseTime parses an age before now, or a date.
-func parseTime(text string, now time.Time) (time.Time, error) {
+// ParseTime parses an age before now, or a date.
+func ParseTime(text string, now time.Time) (time.Time, error) {
 	if n, ok := strings.CutSuffix(text, "d"); ok {
 		if days, err := strconv.ParseUint(n, 10, 16); err == nil {
 			return now.AddDate(0, 0, -int(days)), nil
@@ -112,7 +112,7 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 	}
 	for flag, at := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
 		if text := c.String(flag); text != "" {
-			if *at, err = parseTime(text, time.Now()); err != nil {
+			if *at, err = ParseTime(text, time.Now()); err != nil {
 				return f, cmdline.Errorf(c, "--%s: %w", flag, err)
 			}
 		}

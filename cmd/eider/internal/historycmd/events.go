@@ -15,8 +15,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// formatEvent returns the line of `eider changes --all` for an entry with an event.
-func formatEvent(e *history.ChangeEntry) string {
+// FormatEvent returns the line of `eider changes --all` for an entry with an event.
+func FormatEvent(e *history.ChangeEntry) string {
 	line := fmt.Sprintf("%s index=%d", e.Time.Format(time.RFC3339), e.Index)
 	if e.Zone != "" {
 		line += " zone=" + e.Zone

@@ -107,15 +107,14 @@ func (f *Files) add(path string, text []byte, mode fs.FileMode) {
 	f.others = append(f.others, file{filepath.Clean(path), text, mode})
 }
 
-// addFrom adds a copy of the file at source.
-func (f *Files) addFrom(path, source string) error {
-	text, err := readFile(source)
-	if err != nil {
-		return err
+// addFrom adds a copy of the file at source, which the configuration in dir names.
+func (f *Files) addFrom(path, dir, source string) error {
+	text, mode, err := readConfigured(dir, source)
+	if mode == serviceFileMode && SameFile(dir, ServiceDir) { // the group may be another one on the next host
+		mode = privateMode
 	}
-	info, err := os.Stat(source)
 	if err == nil {
-		f.add(path, text, info.Mode().Perm())
+		f.add(path, text, mode)
 	}
 	return err
 }

@@ -2,7 +2,6 @@ package nodefiles
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
@@ -29,7 +28,13 @@ func (f *Files) inOrder() []file {
 // Export writes the files to dir, and replaces those that exist.
 func (f *Files) Export(dir string) error {
 	for _, e := range f.inOrder() {
+		if err := CheckWritable(dir, Resolve(dir, e.path)); err != nil {
+			return err
+		}
 		if err := e.write(dir); err != nil {
+			return err
+		}
+		if err := Protect(Resolve(dir, e.path)); err != nil {
 			return err
 		}
 	}
@@ -39,6 +44,9 @@ func (f *Files) Export(dir string) error {
 // write replaces the file atomically. A new file gets the owner of its directory.
 func (e file) write(dir string) error {
 	path := Resolve(dir, e.path)
+	if _, isService := serviceOwner(ServiceDir); isService && stepsTo(ServiceDir, path) != nil {
+		e.mode = serviceFileMode // at once, so that an interruption leaves no file that the node cannot read
+	}
 	if err := newfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -57,8 +65,13 @@ func (f *Files) Install(dir string) error {
 	if err := f.Check(dir); err != nil {
 		return err
 	}
-	if err := f.installCAKey(caKeyDir(dir)); err != nil {
+	if err := installCAKey(caKeyDir(dir), f.caKey); err != nil {
 		return err
+	}
+	if next, err := pki.ParseBundle(f.text(f.Config.CAFile)); err == nil {
+		if err := RemoveRetiredKeys(dir, Resolve(dir, f.Config.CAFile), next); err != nil {
+			return err
+		}
 	}
 	for _, e := range f.inOrder() {
 		if f.isSecret(e) || e.path == filepath.Clean(f.Node.KeyFile) {
@@ -85,7 +98,10 @@ func (f *Files) isInstalled(dir string, e file) bool {
 
 // giveToService also covers a file that root has put in place, such as the copy of a secret.
 func (e file) giveToService() error {
-	uid, gid, _ := newfile.Owner(ServiceDir) // the directory exists
+	if _, isService := serviceOwner(ServiceDir); isService {
+		return Protect(Resolve(ServiceDir, e.path))
+	}
+	uid, gid, _ := newfile.Owner(ServiceDir) // that of a container; the directory exists
 	if !staysWithin(ServiceDir, e.path) {
 		return nil
 	}
@@ -99,25 +115,12 @@ func (e file) giveToService() error {
 
 // staysWithin reports whether a path, which need not exist, has no link that leads out of dir.
 func staysWithin(dir, path string) bool {
-	f, err := os.OpenInRoot(dir, path)
+	root, err := os.OpenRoot(dir)
 	if err == nil {
-		f.Close()
+		defer root.Close()
+		_, err = root.Stat(path)
 	}
 	return err == nil || errors.Is(err, fs.ErrNotExist)
-}
-
-// installCAKey keeps a different key under another name, since it may be the last copy.
-func (f *Files) installCAKey(dir string) error {
-	if err := newfile.MkdirAll(dir, 0o700); err != nil || f.caKey == nil {
-		return err
-	}
-	if old, err := readFile(filepath.Join(dir, config.CAKeyName)); err == nil && !bytes.Equal(old, f.caKey) {
-		kept := file{fmt.Sprintf("replaced-%.4x.key", sha256.Sum256(old)), old, privateMode}
-		if err := kept.write(dir); err != nil {
-			return err
-		}
-	}
-	return file{config.CAKeyName, f.caKey, privateMode}.write(dir)
 }
 
 // KeepConfig replaces the configuration by that of the host, which must refer to the same files.
@@ -181,12 +184,8 @@ func (f *Files) checkSecrets(dir string) error {
 
 func (f *Files) sharesCA(dir string) bool {
 	trusted, _ := pki.ReadCertificates(Resolve(dir, f.Config.CAFile)) // a new host has none
-	for _, ca := range trusted {
-		if bytes.Contains(f.text(f.Config.CAFile), encodeCertificate(ca)) {
-			return true
-		}
-	}
-	return false
+	offered, _ := pki.ParseBundle(f.text(f.Config.CAFile))
+	return slices.ContainsFunc(offered.All(), func(ca *x509.Certificate) bool { return slices.ContainsFunc(trusted, ca.Equal) })
 }
 
 func otherSecretError(path string) error {

@@ -51,15 +51,15 @@ func parseMember(text []byte, configPath, id string) (*Files, error) {
 	if slices.Contains(shared.IDs(), id) || !exists(configFile) {
 		return Parse(text, configPath, id)
 	}
-	if text, err = readFile(configFile); err != nil {
+	if text, _, err = readConfigured(dir, configFile); err != nil {
 		return nil, err
 	}
 	f, err := Parse(text, configFile, id)
 	if err != nil {
 		return nil, err
 	}
-	if err := f.addFrom(f.Node.KeyFile, Resolve(dir, keyFile)); err != nil {
+	if err := f.addFrom(f.Node.KeyFile, dir, Resolve(dir, keyFile)); err != nil {
 		return nil, err
 	}
-	return f, f.addFrom(f.Node.CertFile, Resolve(dir, certFile))
+	return f, f.addFrom(f.Node.CertFile, dir, Resolve(dir, certFile))
 }

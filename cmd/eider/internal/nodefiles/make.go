@@ -49,9 +49,11 @@ func (f *Files) addMissing(dir string) error {
 				r.key, r.path)
 		case !filepath.IsLocal(r.path) || slices.ContainsFunc(f.others, r.covers):
 		case r.key == "secret_file":
-			err = f.AddSecrets(filepath.Join(dir, r.path))
+			for _, path := range access.SecretFiles(filepath.Join(dir, r.path)) {
+				err = cmp.Or(err, f.addFrom(filepath.Join(filepath.Dir(r.path), filepath.Base(path)), dir, path))
+			}
 		default:
-			err = f.addFrom(r.path, filepath.Join(dir, r.path))
+			err = f.addFrom(r.path, dir, filepath.Join(dir, r.path))
 		}
 		switch {
 		case errors.Is(err, fs.ErrNotExist) && !r.isRequired:
@@ -64,12 +66,14 @@ func (f *Files) addMissing(dir string) error {
 	return nil
 }
 
-// AddSecrets adds a secret_file, and the further secrets next to it.
+// AddSecrets adds a secret_file for this host, and the further secrets next to it.
 func (f *Files) AddSecrets(source string) error {
 	for _, path := range access.SecretFiles(source) {
-		if err := f.addFrom(f.Config.SecretFile+strings.TrimPrefix(path, source), path); err != nil {
+		text, err := readFile(path)
+		if err != nil {
 			return err
 		}
+		f.add(f.Config.SecretFile+strings.TrimPrefix(path, source), text, privateMode)
 	}
 	return nil
 }
@@ -78,6 +82,7 @@ func (f *Files) AddSecrets(source string) error {
 type Issuer struct {
 	ConfigText []byte
 	Config     *config.Config
+	Bundle     pki.Bundle // the CAs; new files get the transitional ones only if they remain here
 
 	dir        string
 	ca         *pki.CA
@@ -105,15 +110,25 @@ func OpenIssuer(configPath, keyFile string) (_ *Issuer, err error) {
 		return nil, fmt.Errorf("read the CA key: %w; run the command with sudo on the host of a voter that has it, "+
 			"or in the directory of `eider cluster init`", err)
 	}
+	if s.Bundle, err = pki.ReadBundle(Resolve(s.dir, s.Config.CAFile)); err != nil {
+		return nil, err
+	}
 	s.keyText, err = readFile(keyFile)
 	return s, err
 }
 
+// CA returns the CA that signs new certificates.
+func (s *Issuer) CA() *x509.Certificate { return s.ca.Cert }
+
 // Complete adds a new certificate and the shared files to a configuration. It adds the CA key only
 // if that is the key of `eider setup`. The directory of `eider cluster init` remembers a new node.
 func (s *Issuer) Complete(f *Files, withCAKey bool) error {
-	if err := f.addFrom(f.Config.CAFile, Resolve(s.dir, s.Config.CAFile)); err != nil {
+	if err := f.addFrom(f.Config.CAFile, s.dir, Resolve(s.dir, s.Config.CAFile)); err != nil {
 		return err
+	}
+	cas := &f.others[len(f.others)-1]
+	if found, _ := pki.ParseBundle(cas.text); len(found.Transitional) > len(s.Bundle.Transitional) { // OpenIssuer has checked the file
+		cas.text = s.Bundle.Encode()
 	}
 	if err := f.addCertificate(s.ca, withCAKey && s.mayPassKey); err != nil {
 		return err
@@ -185,6 +200,16 @@ func CertificateHosts(n config.Node) (hosts []string) {
 		}
 	}
 	return hosts
+}
+
+// FurtherSecrets returns the IDs of the secrets next to the secret_file.
+func (f *Files) FurtherSecrets() (ids []string) {
+	for _, e := range f.others {
+		if id, ok := strings.CutPrefix(e.path, filepath.Clean(f.Config.SecretFile)+"."); ok && f.isSecret(e) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // Certificate returns the certificate of the node, or nil.

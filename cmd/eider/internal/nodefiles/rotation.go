@@ -2,10 +2,11 @@ package nodefiles
 
 import (
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/eider-dns/eider/cluster/pki"
 )
 
 // checkCAs returns an error if a bundle would undo a step of a CA rotation in the file at path. The
@@ -36,11 +37,9 @@ func compareAge(a, b *x509.Certificate) int { return a.NotBefore.Compare(b.NotBe
 
 // generatedCAs returns the CAs of pki.NewCA in a bundle. The age of an external CA does not show when
 // the cluster began to use it.
-func generatedCAs(bundle []byte) (cas []*x509.Certificate) {
-	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
-		if ca, err := x509.ParseCertificate(block.Bytes); err == nil && strings.HasPrefix(ca.Subject.CommonName, "Eider cluster ") {
-			cas = append(cas, ca)
-		}
-	}
-	return cas
+func generatedCAs(bundle []byte) []*x509.Certificate {
+	parsed, _ := pki.ParseBundle(bundle) // a host may have none
+	return slices.DeleteFunc(parsed.CAs, func(ca *x509.Certificate) bool {
+		return !strings.HasPrefix(ca.Subject.CommonName, "Eider cluster ")
+	})
 }

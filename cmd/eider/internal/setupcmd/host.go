@@ -3,6 +3,7 @@ package setupcmd
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,11 +16,13 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -124,6 +127,35 @@ func (h *host) checkOwner(f *nodefiles.Files) error {
 	return nil
 }
 
+// checkSameCluster returns an error if the host has the data of another cluster than that of an invitation.
+func (h *host) checkSameCluster(f *nodefiles.Files, inviting invitation.Cluster) error {
+	dataDir := h.dataDir(cmp.Or(h.current, f))
+	identity, err := readIdentity(dataDir)
+	if err != nil || !identity.Admitted { // its cluster ID is provisional
+		return nil //nolint:nilerr // the node repairs a damaged identity
+	}
+	own := invitation.Cluster{ID: identity.Cluster.String(), Epoch: identity.Epoch, Founding: h.founding(dataDir)}
+	if !own.Differs(inviting) {
+		return nil
+	}
+	return fmt.Errorf("%s has the data of another cluster than the one that has made the invitation, so nothing was changed; "+
+		"get a token from a member of this host's cluster or, to give up its data, stop the node, and move that directory and %s away",
+		dataDir, h.dir)
+}
+
+// founding returns the founding of the data of this host, or "" if it is unknown.
+func (h *host) founding(dataDir string) string {
+	if h.current == nil || !h.isRunning() {
+		return node.FoundingIn(dataDir)
+	}
+	ctx, cancel := context.WithTimeout(h.c.Context, leaderPatience)
+	defer cancel()
+	own := h.connect()
+	defer own.Close()
+	members, _ := own.Members(ctx)
+	return members.Founding
+}
+
 // checkSamePlace returns an error if the host keeps a configuration with another address or role.
 func (h *host) checkSamePlace(f *nodefiles.Files) error {
 	if kept := h.effective(f).Node; kept.RaftLoc != f.Node.RaftLoc || kept.Witness != f.Node.Witness {
@@ -160,6 +192,9 @@ func (h *host) makeDir(dir string) error {
 	}
 	if err := newfile.MkdirAll(dir, 0o750); err != nil || h.service == nil {
 		return err
+	}
+	if dir == h.dir { // the service only reads its configuration
+		return os.Chown(dir, 0, h.service.gid)
 	}
 	return os.Chown(dir, h.service.uid, h.service.gid)
 }

@@ -36,6 +36,9 @@ type progress struct {
 	Installed bool   `json:"installed"`
 	Replaced  bool   `json:"replaced"`  // with --replace-config
 	MustJoin  bool   `json:"must_join"` // false for a member with data, whose peers may need their files first
+
+	Node   string `json:"node,omitempty"`
+	Config []byte `json:"config,omitempty"` // of the invitation, for a later --replace-config
 }
 
 func (h *host) loadProgress(token invitation.Token) (p progress) {
@@ -90,7 +93,7 @@ func join(c *cli.Context) error {
 	case !isRepeated:
 		err = h.fetchFiles(inviter, &p)
 	case c.Bool("replace-config") && !p.Replaced:
-		err = errors.New("this host has already used the token; to replace its configuration, get a new one with `eider cluster invite`")
+		err = h.replaceConfig(&p)
 	default:
 		output.Notice(c, "this host has already used the token, and keeps its files")
 	}
@@ -134,7 +137,28 @@ func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 	if err := h.installAsMember(f); err != nil {
 		return err
 	}
-	p.Installed, p.Replaced = true, h.c.Bool("replace-config")
+	p.Installed, p.Replaced, p.Node, p.Config = true, h.c.Bool("replace-config"), preview.ID, preview.Config
+	return h.saveProgress(*p)
+}
+
+// replaceConfig installs the configuration of an invitation whose other files the host already has.
+func (h *host) replaceConfig(p *progress) error {
+	f, err := nodefiles.Parse(p.Config, config.FileName, p.Node)
+	switch {
+	case err != nil:
+		return errors.New("this host has already used the token; to replace its configuration, get a new one with `eider cluster invite`")
+	case f.Config.NoBootstrap:
+		err = h.adapt(f)
+	default:
+		err = h.checkPorts(f)
+	}
+	if err == nil {
+		err = h.install(f)
+	}
+	if err != nil {
+		return err
+	}
+	p.Replaced = true
 	return h.saveProgress(*p)
 }
 
@@ -153,6 +177,9 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 	isNew := !hasData(h.dataDir(f))
 	if !isNew && preview.Role != invitation.Member {
 		return nil, h.notNewError(f)
+	}
+	if err := h.checkSameCluster(f, preview.Cluster); err != nil {
+		return nil, err
 	}
 	moved := h.checkSamePlace(f)
 	if isNew && moved != nil {

@@ -117,6 +117,9 @@ func (t *takeover) copyFiles(to, marker string) error {
 	source := os.DirFS(t.dir)
 	err := fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
 		target := filepath.Join(to, name)
+		if err := nodefiles.CheckLinks(target); err != nil { // the directory belongs to the service
+			return err
+		}
 		switch {
 		case err != nil || name == "." || access.IsSecretFile(config.SecretFileName, name):
 			return err

@@ -39,6 +39,7 @@ var limitingFlags = map[string][]string{
 
 	"setup":          {"dir", "from"},
 	"cluster invite": {"replace"},
+	"cluster rekey":  {"stolen"},
 }
 
 // withoutEmptyValues returns the words of the flags of a command, except for those that an empty value

@@ -1,0 +1,238 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eider/internal/accesscmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/backupcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/historycmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+func (r *rekey) finish() error {
+	since, err := historycmd.ParseTime(r.c.String("since"), time.Now())
+	switch {
+	case err != nil:
+		return cmdline.Errorf(r.c, "--since: %w", err)
+	case r.self.Rekey == nil:
+		return errors.New("no rekey has started; first run `eider cluster rekey`")
+	}
+	state := *r.self.Rekey
+	hasFiles := r.hasFilesOf(&state)
+	switch isConfirmed := !slices.Contains(r.self.NewSecrets, cmp.Or(r.bundle.NextSecret, state.Secret)); {
+	case state.Finished && isConfirmed:
+		r.say("the rekey of %s is already finished", state.Started.Format(time.RFC3339))
+	case !hasFiles:
+		return fmt.Errorf("this host lacks the files of the rekey that node %s has started; run the command on its host, "+
+			"or start over here with `eider cluster rekey`", state.Host)
+	default:
+		if err := r.endTrust(&state); err != nil {
+			return err
+		}
+		err = r.replaceSecrets(&state)
+	}
+	if len(state.Stolen) > 0 || r.c.IsSet("since") {
+		err = errors.Join(r.request(func(ctx context.Context) error { return r.report(ctx, since) }), err)
+	}
+	switch {
+	case err != nil:
+		return err
+	case r.c.Bool(option.DryRun):
+		return r.endDryRun()
+	}
+	return output.Outcome(r.c, output.Answer{Status: "OK"}, "OK")
+}
+
+// hasQuorum reports whether this node and the others that match are a majority of the voters.
+func (r *rekey) hasQuorum(matches func(*monitor.NodeStatus) bool) bool {
+	voters, votes := 0, 0
+	for _, m := range r.members {
+		i := slices.IndexFunc(r.status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == m.ID })
+		if !m.Voter {
+			continue
+		}
+		voters++
+		if m.ID == r.self.ID || i >= 0 && matches(&r.status.Nodes[i]) {
+			votes++
+		}
+	}
+	return 2*votes > voters
+}
+
+// endTrust gives the node of this host its new certificate, and ends the trust in the old CAs.
+func (r *rekey) endTrust(state *client.Rekey) error {
+	hasNewQuorum := func() bool {
+		return r.hasQuorum(func(n *monitor.NodeStatus) bool { return n.CertificateCA == state.CA })
+	}
+	noQuorum := func() error {
+		return fmt.Errorf("the old CA is still trusted, since too few voters respond with a new certificate; "+
+			"run the printed commands on %s, and repeat this one; `eider cluster rekey` prints new commands",
+			strings.Join(r.lacking(state), ", "))
+	}
+	// If no quorum responds, those with new files may be waiting for the new certificate of this node.
+	responds := func(n *monitor.NodeStatus) bool { return n.Role != monitor.RoleUnreachable }
+	if !r.await(statusTimeout, func() bool { return hasNewQuorum() || !r.hasQuorum(responds) }) {
+		return noQuorum()
+	}
+	if r.self.CertificateCA != state.CA {
+		err := r.do("issue a new certificate for node "+r.self.ID, func(context.Context) error {
+			if err := r.files.RenewOwn(); err != nil {
+				return err
+			}
+			return r.loadFiles(func() bool { return r.self.CertificateCA == state.CA })
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if !r.c.Bool(option.DryRun) && !r.await(filesTimeout, hasNewQuorum) {
+		return noQuorum()
+	}
+	state.TrustEnded, state.Finished = true, false
+	return r.do("end the trust in the old CA", func(ctx context.Context) error { return r.node.SetRekey(ctx, *state) })
+}
+
+// replaceSecrets performs the remaining steps. Only the secret of the cluster waits for all members.
+func (r *rekey) replaceSecrets(state *client.Rekey) error {
+	secretErr := r.switchSecret(state)
+	err := r.do("rotate the secrets of DNS Cookies twice", func(ctx context.Context) (err error) {
+		if _, err = r.node.RotateCookies(ctx); err == nil {
+			_, err = r.node.RotateCookies(ctx)
+		}
+		return err
+	})
+	if err == nil {
+		err = r.backUp()
+	}
+	if err := errors.Join(err, secretErr); err != nil {
+		return err
+	}
+	state.Finished = true
+	return r.do("finish the rekey", func(ctx context.Context) error {
+		if err := r.node.SetRekey(ctx, *state); err != nil {
+			return err
+		}
+		return nodefiles.WriteBundle(r.files.CAFile, pki.Bundle{CAs: r.bundle.CAs})
+	})
+}
+
+// absent returns the members that lack the files of a rekey, or have not applied the end of the trust.
+func (r *rekey) absent(state *client.Rekey) []string {
+	ids := r.lacking(state)
+	for i := range r.status.Nodes {
+		if n := &r.status.Nodes[i]; n.Rekey.TrustsOldCAs() && !r.c.Bool(option.DryRun) && !slices.Contains(ids, n.ID) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+func (r *rekey) switchSecret(state *client.Rekey) error {
+	file := r.secretFile + "." + state.Secret
+	r.say("keep a copy of %s off-site: all later backups need it, and earlier ones the old secret", file)
+	if !r.await(statusTimeout, func() bool { return r.absent(state) == nil }) {
+		ids := r.absent(state)
+		return fmt.Errorf("the secret waits for members that do not respond with the new files: %s\n"+
+			"they may still trust the old CA, and the old secret can forge web sessions, so keep a stolen host away from all nodes\n"+
+			"run `%s`, and its commands on those hosts, or remove lost nodes with `eider cluster remove`; then repeat this command",
+			strings.Join(ids, ", "), suggest.Command("eider cluster invite %v", ids))
+	}
+	mustAsk := r.self.SecretID != state.Secret && !r.c.Bool(option.DryRun) && output.MayAsk(r.c)
+	if mustAsk && output.PromptChoice(r.c.Context, r.c, "Does that copy exist? [y/n]", "yn") != 'y' {
+		return fmt.Errorf("the secret was not switched; copy %s off-site, and repeat this command", file)
+	}
+	for _, id := range slices.DeleteFunc(slices.Clone(r.self.NewSecrets), func(id string) bool { return id == state.Secret }) {
+		output.Warning(r.c, "the secret %s was never used, and may be stolen, too; move its files away on all hosts", id)
+	}
+	return r.do("switch to the secret "+state.Secret+", and retire the old one", func(ctx context.Context) error {
+		return accesscmd.ReplaceSecret(ctx, r.c, r.node, state.Secret)
+	})
+}
+
+func (r *rekey) backUp() error {
+	dir := filepath.Dir(r.files.CAKey)
+	if configured := r.files.Config.Backup.Dir; configured != "" && cmdline.FileExists(nodefiles.Resolve(r.dir, configured)) {
+		dir = nodefiles.Resolve(r.dir, configured)
+	}
+	// The service can write there, and must be unable to prepare a link with that name.
+	path := filepath.Join(dir, fmt.Sprintf("rekey-%s-%.10s.backup", time.Now().UTC().Format("20060102T150405Z"), rand.Text()))
+	return r.do("back up to "+path, func(context.Context) error {
+		defer newfile.ChownLike(path, dir)
+		return backupcmd.Save(r.c.Context, r.node, path) // as `eider backup`, without a timeout
+	})
+}
+
+// report lists what a thief may have changed, and the keys that remain known to the thief.
+func (r *rekey) report(ctx context.Context, since time.Time) error {
+	r.say("\nreview these changes of members, credentials, rules and settings since %s:", since.UTC().Format(time.RFC3339))
+	others := 0
+	_, err := r.node.Changes(ctx, history.Filter{All: true, Since: since}, func(e history.ChangeEntry) error {
+		if e.Event == nil {
+			others++
+		} else {
+			r.say("  %s", historycmd.FormatEvent(&e))
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("list the changes: %w", err)
+	}
+	r.say("changes of records (%d): %s", others, suggest.Command("eider changes --since=%v", r.c.String("since")))
+	commands, err := r.replacementCommands(ctx)
+	if err != nil {
+		return fmt.Errorf("list the keys that the thief has: %w", err)
+	}
+	r.say("\nthe thief still has the keys that these commands replace; for details, see reference/secret.md#after-a-theft")
+	for _, line := range commands {
+		r.say("  %s", line)
+	}
+	if commands == nil {
+		r.say("  the cluster has no zone keys, TSIG keys, keytabs or second factors")
+	}
+	return nil
+}
+
+func (r *rekey) replacementCommands(ctx context.Context) (lines []string, _ error) {
+	zones, zonesErr := r.node.DNSSEC(ctx, "")
+	for i := range zones {
+		if z := &zones[i]; len(z.Keys) > 0 {
+			lines = append(lines, suggest.Command("eider dnssec roll %v", z.Zone))
+		}
+	}
+	keys, keysErr := r.node.Keys(ctx)
+	for _, k := range keys {
+		lines = append(lines, suggest.Command("eider key rotate %v", k.Name))
+	}
+	keytabs, keytabsErr := r.node.Keytabs(ctx)
+	for _, k := range keytabs {
+		lines = append(lines, suggest.Command("eider keytab remove %v --kvno=%v", k.Principal, k.Version)+
+			"  # after `eider keytab import FILE` with a new key")
+	}
+	users, usersErr := r.node.Users(ctx)
+	for _, u := range users {
+		if u.Factor {
+			lines = append(lines, suggest.Command("eider user remove-2fa %v", u.Name))
+		}
+		if u.Password {
+			lines = append(lines, suggest.Command("eider user reset %v", u.Name)+"  # the thief has the hash of the password")
+		}
+	}
+	return lines, errors.Join(zonesErr, keysErr, keytabsErr, usersErr)
+}

@@ -1,0 +1,69 @@
+package nodefiles
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/store/newfile"
+)
+
+// installCAKey keeps a different key under another name, since it may be the last copy.
+func installCAKey(dir string, key []byte) error {
+	if err := newfile.MkdirAll(dir, 0o700); err != nil || key == nil {
+		return err
+	}
+	if old, err := readFile(filepath.Join(dir, config.CAKeyName)); err == nil && !bytes.Equal(old, key) {
+		kept := file{fmt.Sprintf("replaced-%.4x.key", sha256.Sum256(old)), old, privateMode}
+		if err := kept.write(dir); err != nil {
+			return err
+		}
+	}
+	return file{config.CAKeyName, key, privateMode}.write(dir)
+}
+
+// RemoveRetiredKeys deletes the keys that `eider setup` keeps for the configuration in dir, if they belong to
+// a CA in caFile that next lacks, or marks as transitional. It must be called before caFile is replaced.
+func RemoveRetiredKeys(dir, caFile string, next pki.Bundle) (err error) {
+	entries, _ := os.ReadDir(caKeyDir(dir)) // most hosts of `cluster init` have none
+	for _, entry := range entries {
+		path := filepath.Join(caKeyDir(dir), entry.Name())
+		if !strings.HasPrefix(entry.Name(), config.CAKeyName) && !strings.HasPrefix(entry.Name(), "replaced-") {
+			continue
+		}
+		if ca, loadErr := pki.LoadCA(caFile, path); loadErr == nil && !slices.ContainsFunc(next.CAs, ca.Cert.Equal) {
+			err = errors.Join(err, os.Remove(path))
+		}
+	}
+	return err
+}
+
+// InstallCA gives the configuration in dir a new CA. bundle, which contains it, replaces caFile.
+func InstallCA(dir, caFile string, ca *pki.CA, bundle pki.Bundle) error {
+	key, err := ca.EncodeKey()
+	if err != nil {
+		return err
+	}
+	if err := installCAKey(caKeyDir(dir), key); err != nil {
+		return err
+	}
+	if err := RemoveRetiredKeys(dir, caFile, bundle); err != nil {
+		return err
+	}
+	return WriteBundle(caFile, bundle)
+}
+
+// WriteBundle replaces the CAs of a host.
+func WriteBundle(caFile string, bundle pki.Bundle) error {
+	if err := (file{filepath.Base(caFile), bundle.Encode(), publicMode}).write(filepath.Dir(caFile)); err != nil {
+		return err
+	}
+	return Protect(caFile)
+}

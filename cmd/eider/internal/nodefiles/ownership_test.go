@@ -1,0 +1,70 @@
+//go:build unix
+
+package nodefiles
+
+import (
+	"crypto/x509"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/pki"
+)
+
+func TestRootPassesOnOnlyWhatTheOwnerOfALinkCanRead(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("it needs root")
+	}
+	const other = 65534
+	for _, tt := range []struct {
+		rule                 string
+		linkOwner, fileOwner int
+		mode                 os.FileMode
+		isRead               bool
+	}{
+		{"a link of root", 0, 0, 0o600, true},
+		{"a link to a file of its owner", other, other, 0o600, true},
+		{"a link to a file of root", other, 0, 0o600, false},
+		{"a link to a public file in a private directory", other, 0, 0o644, false},
+	} {
+		dir, private := t.TempDir(), t.TempDir()
+		link, target := filepath.Join(dir, "extra.pem"), filepath.Join(private, "key")
+		err := errors.Join(os.Chmod(private, 0o700), os.WriteFile(target, []byte("key"), tt.mode), os.Chown(target, tt.fileOwner, 0),
+			os.Symlink(target, link), os.Lchown(link, tt.linkOwner, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := readConfigured(dir, link); (err == nil) != tt.isRead {
+			t.Errorf("%s: %v", tt.rule, err)
+		}
+		if err := CheckLinks(link); (err == nil) != (tt.linkOwner == 0) {
+			t.Errorf("%s, to write in a directory of root: %v", tt.rule, err)
+		}
+	}
+}
+
+func TestOnlyKeysOfRetiredCAsAreRemoved(t *testing.T) {
+	dir := t.TempDir()
+	cas := map[string]*x509.Certificate{}
+	for _, name := range []string{"ca.key", "replaced-old.key", "replaced-unknown.key"} {
+		ca, err := pki.NewCA("eider", time.Now(), time.Hour)
+		if err == nil {
+			cas[name], err = ca.Cert, ca.WriteKey(filepath.Join(caKeyDir(dir), name))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	caFile, both := filepath.Join(dir, "ca.pem"), []*x509.Certificate{cas["ca.key"], cas["replaced-old.key"]}
+	err := errors.Join(pki.WriteBundle(caFile, both), RemoveRetiredKeys(dir, caFile, pki.Bundle{CAs: both[:1], Transitional: both[1:]}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range cas {
+		if isKept := exists(filepath.Join(caKeyDir(dir), name)); isKept == (name == "replaced-old.key") {
+			t.Errorf("%s is kept: %v", name, isKept)
+		}
+	}
+}

@@ -1,0 +1,141 @@
+package deployment_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The four commands of docs/recovery.md lock a host out, during signed updates.
+func TestLongRekeyLocksHostOut(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	h := setUpCluster(t)
+	if h == nil {
+		return
+	}
+	h.run(installPackage(t, "ns4"))
+	h.invite("ns1", "ns4", "ns4=192.0.2.4")
+	h.signZone()
+	stop := h.startTraffic()
+	const asThief = "ssh ns4 eider token list --ca /ca.pem --cert /etc/eider/tls/operator-thief.pem --socket "
+	h.run("ssh ns4 'eider certificate operator thief && cp /etc/eider/tls/ca.pem /ca.pem && eider token add backdoor --timeout 1m'",
+		asThief+ns2+":8053", "ssh ns1 eider backup /before.backup")
+	h.wantRefusal("ssh ns1 eider cluster rekey finish", "no rekey has started")
+	h.wantRefusal("ssh ns1 eider cluster rekey --stolen ns5", "unknown node")
+	h.wantRefusal("ssh ns1 eider cluster rekey --stolen ns1", "of this host")
+	h.wantOutput("ssh ns1 eider cluster rekey --stolen ns4 --dry-run", "ns4 (192.0.2.4)", "would remove node ns4", "each of: ns2, ns3\n")
+	h.run("ssh ns1 'eider cluster members | grep ns4 && ! ls /etc/eider/secret.key.*'")
+
+	out := h.runConsole(ManualBlock(t, "rekey:"))
+	for _, want := range []string{"off-site", "token backdoor added", "eider dnssec roll example.org", "eider key rotate dhcp", "\nOK\n"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("no %q in\n%s", want, out)
+		}
+	}
+	names := stop()
+	h.run("ssh ns4 systemctl disable --now eider", "ssh ns2 cat /etc/eider/tls/ca.pem | ssh ns4 'cat > /ca.pem'")
+	wantLockedOut := func() {
+		t.Helper()
+		for _, host := range threeHosts {
+			h.waitOutput(asThief+host+":8053", "rejects the client certificate")
+		}
+	}
+	wantLockedOut()
+	for _, host := range threeHosts {
+		h.run("ssh " + host + ` 'test "$(ls /var/lib/eider-ca)" = ca.key && test -z "$(find /etc/eider ! -user root)"'`)
+		h.run("ssh " + host + " 'rm /etc/eider/secret.key; systemctl restart eider'")
+	}
+	h.run("ssh ns1 eider cluster wait --all --timeout 2m")
+	h.emptyDataDir("ns3")
+	wantLockedOut()
+	for _, name := range names {
+		WaitData(t, h.node(ns3), name, dns.TypeA, "192.0.2.77")
+	}
+	h.waitOutput("ssh ns2 eider cluster health && echo healthy", "healthy\n")
+	h.run("ssh ns1 'eider backup verify --deep --secret-file /etc/eider/secret.key.* /var/backups/eider/rekey-*.backup'",
+		"ssh ns1 eider restore --without-keys --with-settings --with-credentials /before.backup")
+	wantLockedOut()
+}
+
+// The advice succeeds with a member that is down throughout, and after a restart of the leader at each step.
+func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	h := setUpCluster(t)
+	if h == nil {
+		return
+	}
+	killNS1 := func() {
+		h.run("ssh ns1 'kill -9 $(cat /run/eider.pid); systemctl restart eider && eider cluster wait --leader --timeout 2m'")
+	}
+	h.run("ssh ns1 eider key add k --timeout 1m", "ssh ns3 systemctl disable --now eider", "ssh ns1 eider cluster rekey",
+		"ssh ns1 'rm /etc/eider/secret.key.*'") // as if it was killed before its last write
+	killNS1()
+	h.wantRefusal("ssh ns1 eider cluster rekey finish", "start over")
+	h.wantOutput("ssh ns1 eider cluster rekey", "starts over")
+	killNS1()
+	h.waitOutput("ssh ns2 eider cluster health", "commands on ns2, ns3 (")
+	h.wantRefusal("ssh ns1 eider cluster rekey finish", "too few voters")
+	h.wantRefusal("ssh ns1 eider certificate rotate-ca", "rekey finish")
+	h.wantRefusal("ssh ns1 eider cluster invite ns4=192.0.2.4", "rekey finish")
+	tokens := tokenPattern.FindAllString(h.run("ssh ns1 eider cluster rekey"), -1)
+	h.run("ssh ns2 eider setup --join " + tokens[0])
+	h.wantOutput("ssh ns1 eider cluster rekey finish 2>&1 || true", "done: end the trust", "eider cluster invite ns3")
+	h.wantRefusal("ssh ns3 eider setup --join "+tokens[1], "was retired")
+	killNS1()
+	h.invite("ns1", "ns3", "ns3")
+	h.run("ssh ns1 eider cluster wait --all --timeout 2m", "ssh ns2 eider cluster rekey finish", "ssh ns3 eider key export k")
+	h.waitOutput("ssh ns3 eider cluster health && echo healthy", "healthy\n")
+	h.wantOutput("ssh ns1 eider cluster rekey finish", "already finished")
+}
+
+// Invitations and the package keep a host from the wrong files.
+func TestLongHostKeepsSafeFiles(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	h := emptyHosts(t)
+	if h == nil {
+		return
+	}
+	h.run(installPackage(t, "ns1 ns2 ns3"), "ssh ns1 eider setup ns1=192.0.2.1", "ssh ns1 eider key add k --timeout 1m")
+	outdated := h.token("ns1", "ns3=192.0.2.3")
+	h.run("ssh ns1 'eider key new-secret && eider key switch-secret --timeout 2m && eider key retire-secret'")
+	h.wantRefusal("ssh ns3 eider setup --join "+outdated, "switched to the secret")
+	h.invite("ns1", "ns2", "ns2=192.0.2.2 --no-ca-key")
+
+	// The layout of earlier releases, in which the service has prepared a link.
+	h.run("ssh ns1 'cd /etc/eider; cp cluster-config.json /config; echo x > foreign; ln -s /var/lib/eider-ca/ca.key tls/node-x.key; " +
+		`sed -i "1s|^{|{ \"primary_ca_file\": \"tls/node-x.key\",|" cluster-config.json; chown -hR eider: .; chmod -R go= .'`)
+	h.wantRefusal("ssh ns1 eider cluster invite ns2", "does not pass it on")
+	h.run("ssh ns1 'cat /config > /etc/eider/cluster-config.json'", installPackage(t, "ns1"))
+	h.wantOutput("ssh ns1 'cd /etc/eider; stat -c \"%n %U:%G %a\" . * tls/* /var/lib/eider-ca/ca.key'",
+		". root:eider 750", "tls root:eider 750", "json root:eider 640", "secret.key root:eider 640", "ns1.key root:eider 640",
+		"foreign eider:eider 600", "ca.key root:root 600")
+	h.run("ssh ns1 'systemctl enable eider && dpkg -r eider && rm /etc/eider.enabled'", installPackage(t, "ns1"),
+		"ssh ns1 systemctl is-enabled eider")
+	h.run("ssh ns1 'systemctl start eider && eider cluster wait --all --timeout 2m && eider certificate rotate-ca'")
+	h.wantRefusal("ssh ns1 eider cluster invite ns3=192.0.2.3", "would reject a new voter: ns2")
+
+	h.run("ssh ns2 systemctl disable --now eider")
+	h.waitOutput("ssh ns1 eider cluster health", "no_quorum")
+	moved := "ssh ns2 eider setup --join " + h.token("ns1", "ns2=192.0.2.2:4400")
+	h.wantOutput(moved, "--replace-config replaces it")
+	h.run(moved+" --replace-config", "ssh ns2 grep 192.0.2.2:4400 /etc/eider/cluster-config.json", "ssh ns2 systemctl disable --now eider")
+	h.waitOutput("ssh ns1 eider cluster recover --yes", "OK epoch=1")
+	h.run("ssh ns1 eider cluster wait --leader --timeout 2m")
+	h.wantOutput("ssh ns1 eider cluster invite ns2=192.0.2.2 --json", `"no_ca_key":true`)
+
+	// A second cluster at the same address has the same ID.
+	h.destroy("ns1")
+	h.run("ssh ns1 eider setup ns1=192.0.2.1", "ssh ns1 eider key add k --timeout 1m")
+	h.run("ssh ns3 eider setup --join " + h.token("ns1", "ns2=192.0.2.3 --non-voter"))
+	foreign := "ssh ns2 eider setup --join " + h.token("ns1", "ns2")
+	h.wantRefusal(foreign, "data of another cluster")
+	h.run("ssh ns2 systemctl start eider")
+	h.wantRefusal(foreign, "data of another cluster")
+}
