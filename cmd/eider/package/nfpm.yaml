@@ -36,4 +36,4 @@ scripts:
   postremove: cmd/eider/package/postremove.sh
 overrides:
   deb: {depends: [passwd]}
-  rpm: {depends: [shadow-utils, util-linux, findutils]}
+  rpm: {depends: [shadow-utils, util-linux]}

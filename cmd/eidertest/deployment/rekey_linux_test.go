@@ -92,6 +92,16 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 	h.run("ssh ns1 eider cluster wait --all --timeout 2m", "ssh ns2 eider cluster rekey finish", "ssh ns3 eider key export k")
 	h.waitOutput("ssh ns3 eider cluster health && echo healthy", "healthy\n")
 	h.wantOutput("ssh ns1 eider cluster rekey finish", "already finished")
+
+	// A host is stolen with the files of the next rekey. Then the first host and the quorum are lost, too.
+	h.runConsole("ns1$ eider cluster rekey\nns2$ eider setup --join TOKEN\nns3$ eider setup --join TOKEN")
+	h.runConsole("ns1$ eider cluster rekey --stolen ns3\nns2$ eider setup --join TOKEN")
+	h.wantRefusal("cmp /run/machines/192.0.2.[23]/root/var/lib/eider-ca/ca.key", "differ")
+	h.destroy("ns1")
+	h.waitOutput("ssh ns2 eider cluster recover --yes", "OK epoch=1")
+	h.run("ssh ns2 eider cluster wait --leader --timeout 2m")
+	h.wantOutput("ssh ns2 eider cluster rekey finish", "done: finish the rekey", "move its files away")
+	h.run("ssh ns2 'eider cluster rekey --stolen ns1 && eider cluster rekey finish && eider key export k'")
 }
 
 // Invitations and the package keep a host from the wrong files.

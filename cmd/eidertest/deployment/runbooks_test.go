@@ -178,6 +178,8 @@ var runbooks = map[string]string{
 	"troubleshooting: a node reports disk errors":       "TestFullDisks",
 	"troubleshooting: a user cannot sign in":            "TestSecondFactor",
 
+	"rekey: ": "TestLongRekeyContinuesAfterInterruptions",
+
 	"members: there are only two hosts": "TestWitnessJoins",
 	"install: When the witness leads":   "TestWitnessHasOnlyCopyOfLastChange",
 }
