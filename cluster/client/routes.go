@@ -168,8 +168,9 @@ var (
 
 	// The first type with a name gets it as its schema name, so secondary.Status must follow
 	// signer.Status.
-	v1Zone = getJSON[ZoneDetail]("/v1/zone", readRole, "serial and settings of a zone", withConsistencyParams(zoneParam))
-	_      = postJSON[map[string]string, ChangeResult]("/v1/zone", "change the settings of a zone; an empty value removes a setting",
+	v1Zone = getJSON[ZoneDetail]("/v1/zone", readRole, "serial and settings of a zone",
+		withConsistencyParams(zoneParam, parameter{"findings", "1: also list what is wrong with the zone, which reads all its records"}))
+	_ = postJSON[map[string]string, ChangeResult]("/v1/zone", "change the settings of a zone; an empty value removes a setting",
 		query{zoneParam, timeoutParam}).oneChange("").withMaxBody(maxSettingsBody)
 
 	v1Backup = getFile("/v1/backup", adminRole, "backup of this node's data", BackupType, nil)

@@ -28,6 +28,8 @@ func TestValuesHaveTheChecksOfTheFile(t *testing.T) {
 		{"resolvers", "[::1]:5353, ::2", "[::1]:5353,::2", ""},
 		{"limits.rrl_exempt", "[]", "", ""},
 		{"stale_limit", `"1h"`, "1h", ""},
+		{"stale_limit", "7d", "168h", ""},
+		{"backup.every", "1d12h", "36h0m0s", ""},
 		{"limits.rrl", "-1", "", "not an integer"},
 		{"limits.rrl", "", "", "not an integer"},
 		{"query_acl.allow", "10.0.0.1/8", "", "host bits"},

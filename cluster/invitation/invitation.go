@@ -3,7 +3,10 @@
 // It contains only the names that commands need. The protocol and the server are internal.
 package invitation
 
-import "github.com/eider-dns/eider/cluster/internal/invitation"
+import (
+	"github.com/eider-dns/eider/cluster/internal/invitation"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
+)
 
 type (
 	// Token is the credential of one invitation.
@@ -47,4 +50,6 @@ const (
 func NewToken() Token { return invitation.NewToken() }
 
 // ParseToken parses the result of Token.Encode. Errors contain no part of text.
-func ParseToken(text string) (Token, error) { return invitation.ParseToken(text) }
+func ParseToken(text string) (Token, error) {
+	return invitation.ParseToken(string(zonetext.TrimBOM([]byte(text)))) // the shell may have read it from a file
+}

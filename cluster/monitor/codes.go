@@ -121,6 +121,11 @@ var (
 	codeCatalogBlocked   = declare("catalog_blocked", Warning)
 	codeZoneIncompatible = declare("zone_incompatible", Warning)
 
+	codeZoneIncomplete = declare("zone_incomplete", Notice)
+	codeRecordsHidden  = declare("records_hidden", Notice)
+	codeGuardHidden    = declare("guard_hidden", Notice)
+	codeWeakAlgorithm  = declare("weak_algorithm", Notice)
+
 	codeDNSSECInvalid      = declare("dnssec_invalid", Critical)
 	codeDNSSECRefused      = declare("dnssec_version_refused", Warning)
 	codeDNSSECUnverified   = declare("dnssec_unverified", Notice)

@@ -57,12 +57,14 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 		l.addNode(&st.Nodes[i])
 		l.addZones(&st.Nodes[i])
 		l.addMovedServers(st.Nodes[i].MovedServers, st.Nodes)
+		l.addFindings(&st.Nodes[i])
 		l.addHTTPS(&st.Nodes[i], now)
 		l.addKerberosFailures(&st.Nodes[i])
 	}
 	if n := mostCurrent(st); n != nil {
 		l.addZoneConditions(n, now)
 		l.addUnmatchableRules(n.Conditions.UnmatchableRules)
+		l.addOmitted(codeRuleUnmatchable, n.Conditions.MoreUnmatchableRules, "%d more rules cannot match")
 		l.addTokens(n.Conditions.Tokens, now)
 	}
 	l.addOperatorCertificates(st, now)

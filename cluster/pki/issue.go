@@ -10,7 +10,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math/big"
 	"net"
@@ -22,6 +21,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 // Default lifetimes of certificates.
@@ -217,21 +217,7 @@ func readKey(path string) (crypto.Signer, error) {
 	}
 }
 
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > maxFileSize {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxFileSize)
-	}
-	return data, nil
-}
+func readFile(path string) ([]byte, error) { return text.ReadFile(path, maxFileSize) }
 
 // Permissions of new files.
 const (

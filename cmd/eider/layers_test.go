@@ -68,6 +68,7 @@ var allowedImports = map[string][]string{
 		"store/record", "github.com/quic-go/quic-go", "golang.org/x/net", "golang.org/x/sys",
 	},
 	"nameserver/access": {
+		"zonefile/text",
 		"nameserver/internal/kerberos/limits", "nameserver/tsig", "store/newfile", "store/record", "store/slots",
 	},
 	"nameserver/alias":   {"nameserver/lookup", "nameserver/resolver", "nameserver/scheduling", "store/record"},
@@ -107,11 +108,13 @@ var allowedImports = map[string][]string{
 	"nameserver/reverse":               {"nameserver/access", "nameserver/scheduling", "store", "store/record"},
 	"nameserver/scheduling":            {"golang.org/x/sys"}, // knows nothing of DNS
 	"nameserver/secondary": {
+		"zonefile/text",
 		"nameserver/internal/outgoing",
 		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "nameserver/validation", "store/draft",
 		"store/record", "store/zonemd", "golang.org/x/crypto",
 	},
 	"nameserver/signer": {
+		"zonefile/text",
 		"nameserver/access", "nameserver/parent", "nameserver/resolver", "nameserver/scheduling", "store", "store/dnssec",
 		"store/dnssec/rollover", "store/dnssec/validator", "store/record", "store/slots", "store/zonemd",
 	},
@@ -147,6 +150,7 @@ var allowedImports = map[string][]string{
 	"cluster/internal/raftconfig":  {"github.com/hashicorp/raft"},
 	"cluster/internal/zonetest":    {"store", "store/record", "store/storetest", "zonefile"},
 	"cluster/internal/nodestatus": {
+		"cluster/diagnose",
 		"cluster/checks", "cluster/config", "cluster/internal/addressbook", "cluster/internal/clusterinfo", "cluster/tokens",
 		"nameserver/access", "nameserver/alias", "nameserver/notify", "nameserver/reverse", "nameserver/secondary", "nameserver/signer",
 		"store/record",
@@ -154,12 +158,14 @@ var allowedImports = map[string][]string{
 	"cluster/internal/clusterinfo": {"store/record"},
 
 	"cluster/internal/invitation": {},
-	"cluster/invitation":          {"cluster/internal/invitation"},
+	"cluster/invitation":          {"zonefile/text", "cluster/internal/invitation"},
 
 	"cluster/accounts": {
 		"cluster/internal/fairshare", "cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record",
+		"zonefile/text",
 	},
 	"cluster/admin": {
+		"zonefile/text",
 		"cluster/internal/invitation",
 		"cluster/internal/timeline",
 		"nameserver/gss", "zonefile/wire",
@@ -190,6 +196,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 	"cluster/api": {
 		"cluster/internal/fairshare",
+		"zonefile/text",
 		"cluster", "cluster/internal/nodecerts", "cluster/pki", "store/slots",
 		"cluster/clusterconfig", "cluster/config",
 		"cluster/accounts", "cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web",
@@ -253,6 +260,7 @@ var allowedImports = map[string][]string{
 		"store/boltfile", "store/disk", "store/newfile", "github.com/hashicorp/raft",
 	},
 	"cluster/diagnose": {
+		"cluster/tokens",
 		"cluster/history", "cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/lookup",
 		"nameserver/views", "store",
 		"store/draft", "store/record", "zonefile", "zonefile/wire", "golang.org/x/net",
@@ -268,21 +276,24 @@ var allowedImports = map[string][]string{
 		"store", "store/record", "store/slots",
 	},
 	"cluster/inspect": {
+		"nameserver/notify", "nameserver/resolver",
 		"cluster/monitor", "cluster/operator", "cluster/statistics", "cluster/tail", "nameserver/message", "nameserver/parent",
 		"nameserver/signer", "store/dnssec", "store/draft", "store/record", "zonefile", "github.com/miekg/dns",
 	},
 	"cluster/leases": {"nameserver/scheduling", "store", "store/record", "store/view"},
 	"cluster/monitor": {
+		"cluster/diagnose",
 		"cluster", "cluster/config", "cluster/history", "cluster/internal/addressbook", "cluster/internal/clusterinfo",
 		"cluster/internal/comparison", "cluster/internal/nodestatus", "cluster/operator", "cluster/pki", "cluster/port", "cluster/tokens",
 		"nameserver/access", "nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "store", "store/draft", "store/record",
 		"zonefile", "zonefile/wire",
 	},
-	"cluster/oidc": {"github.com/coreos/go-oidc", "golang.org/x/oauth2"},
+	"cluster/oidc": {"zonefile/text", "github.com/coreos/go-oidc", "golang.org/x/oauth2"},
 	"cluster/operator": {
+		"zonefile/text",
 		"cluster/internal/clusterinfo", "cluster/tokens", "nameserver/access", "store", "store/draft", "store/record", "zonefile",
 	},
-	"cluster/pki": {"store/newfile"},
+	"cluster/pki": {"zonefile/text", "store/newfile"},
 	"cluster/port": {
 		"cluster/config", "cluster/internal/clusterinfo", "cluster/internal/invitation", "cluster/internal/progress", "cluster/pki",
 		"github.com/hashicorp/raft",
@@ -330,6 +341,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/tokens": {"cluster/internal/fairshare", "store/record", "store/slots", "github.com/pquerna/otp"},
 	"cluster/zoneconfig": {
+		"zonefile/text",
 		"cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "nameserver/signer",
 		"nameserver/validation", "store", "store/record", "store/slots", "store/zonemd", "zonefile", "nameserver/reverse",
 	},
@@ -337,6 +349,7 @@ var allowedImports = map[string][]string{
 		"cluster/client", "cluster/operator", "cluster/zoneload", "store/draft", "store/record", "zonefile", "zonefile/text",
 	},
 	"cluster/zoneload": {
+		"store",
 		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/zoneconfig", "store/apply", "store/draft", "store/record",
 		"store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire", "nameserver/reverse",
 	},
@@ -368,6 +381,7 @@ var allowedImports = map[string][]string{
 	},
 	"cmd/eider/internal/syntax": {
 		"cluster/operator", "cmd/eider/internal/cmdline", "cmd/eider/internal/option", "github.com/urfave/cli", "zonefile",
+		"zonefile/text",
 	},
 
 	"docs":                      {},
@@ -508,7 +522,7 @@ func commandImports(more ...string) []string {
 	return append(more,
 		"cluster/client", "cluster/operator", "cluster/route", "cmd/eider/internal/buildinfo", "cmd/eider/internal/cmdline",
 		"cmd/eider/internal/command", "cmd/eider/internal/connect", "cmd/eider/internal/contexts", "cmd/eider/internal/exit",
-		"cmd/eider/internal/option", "cmd/eider/internal/output", "github.com/urfave/cli", "store/record", "zonefile",
+		"cmd/eider/internal/option", "cmd/eider/internal/output", "github.com/urfave/cli", "store/record", "zonefile", "zonefile/text",
 	)
 }
 

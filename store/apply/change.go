@@ -254,9 +254,11 @@ func (ch *changeState) setZone(z zoneState) {
 	v := codec.Zone{ID: z.id, Serial: z.serial, Apex: z.apex}
 	ch.put(append(append(ch.key[:0], layout.Zone), z.apexKey...), v.Append(ch.val[:0]))
 	ch.delete(append(append(ch.key[:0], layout.Tombstone), z.apexKey...))
+	z.appeared = true
 	for i := range ch.zones {
 		if old := &ch.zones[i]; old.isGone() && old.isApex(z.apexKey) {
 			old.fate = zoneSuperseded // deleted and created again in the same change
+			z.appeared = z.appeared && (old.appeared || old.isLoad())
 		}
 	}
 	z.effect.newVersion = true

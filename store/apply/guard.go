@@ -74,9 +74,17 @@ func (gr *guardRules) check(z *zoneState, writes []undo) error {
 	if !z.isLive() {
 		return nil
 	}
+	if z.appeared {
+		if err := gr.checkChildZone(z.apex, z.apexKey); err != nil {
+			return err
+		}
+	}
 	g := gr.guardOf(z.apexKey)
 	if g == nil {
 		return nil
+	}
+	if err := gr.checkNewCuts(z, g, writes); err != nil {
+		return err
 	}
 	m := gr.changedRRsets(z, writes)
 	if err := gr.checkRequiredSets(z, g, writes, &m); err != nil || g.Removals == 0 {

@@ -7,4 +7,4 @@ import (
 
 // NewEmptyPreview returns a preview on a state without zones and settings, at the latest feature
 // level.
-func NewEmptyPreview() *Preview { return NewPreview(tree.New().Root, 0, 0, record.Level7, 0) }
+func NewEmptyPreview() *Preview { return NewPreview(tree.New().Root, 0, 0, record.LatestLevel(), 0) }

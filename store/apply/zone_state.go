@@ -25,6 +25,9 @@ type zoneState struct {
 	origin contentOrigin
 	fate   zoneFate
 
+	// appeared means that no zone had this apex before the change.
+	appeared bool
+
 	// Ops record what they have done in these fields. They do not check its consequences, since a
 	// later op may repair them. finish does, for live zones.
 	writes   writeKinds

@@ -240,7 +240,9 @@ func message(cause Cause, coded string) string {
 // restored. Every writer of the zone can read the message, also one without access to other zones.
 func (r *Reason) cutGuardAuthor() {
 	const authorArg = 2
-	namesAuthor := slices.Contains([]ReasonNumber{ReasonGuardKeeps, ReasonGuardRemovals, ReasonGuardDelete, ReasonLeasesOnly}, r.Number)
+	namesAuthor := slices.Contains([]ReasonNumber{
+		ReasonGuardKeeps, ReasonGuardRemovals, ReasonGuardDelete, ReasonLeasesOnly, ReasonGuardHidden, ReasonGuardChild,
+	}, r.Number)
 	if !namesAuthor || len(r.Args) <= authorArg {
 		return
 	}

@@ -309,4 +309,6 @@ const (
 	ReasonNoteIrreversible
 	ReasonNotes
 	ReasonNoteDisplacesHistory
+	ReasonGuardHidden
+	ReasonGuardChild
 )

@@ -10,6 +10,16 @@ var guardTexts = map[ReasonNumber]reasonText{
 		"cannot remove the last such record of %[4]v: zone %[1]v has the guard %[2]q, set by %[3]q; " +
 			"add another record in the same change, or override the guard with --force",
 	},
+	ReasonGuardHidden: {
+		CauseGuard, nil,
+		"cannot add a delegation or DNAME record that hides %[4]v: zone %[1]v has the guard %[2]q, set by %[3]q; " +
+			"to override the guard, use --force",
+	},
+	ReasonGuardChild: {
+		CauseGuard, nil,
+		"cannot add the zone %[5]v, which would hide %[4]v: zone %[1]v has the guard %[2]q, set by %[3]q; " +
+			"to override the guard, use --force",
+	},
 	ReasonGuardRemovals: {
 		CauseGuard, nil,
 		"cannot remove the records: zone %[1]v has the guard %[2]q, set by %[3]q, and would lose %[4]v of %[5]v RRsets within an hour; " +

@@ -52,3 +52,6 @@ func (c *Change) version() uint16 {
 	}
 	return uint16(c.versionAt6())
 }
+
+// LatestLevel returns the highest feature level that this release supports.
+func LatestLevel() uint16 { return latestLevel }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -45,6 +46,9 @@ type Affected struct {
 // Conditions contains the inputs of Problems that are too expensive to collect for each request of
 // a node's status. Zero values mean that nothing is wrong.
 type Conditions struct {
+	// Pending means that the node has just started to examine itself, so that most fields are missing.
+	Pending bool `json:"pending,omitempty"`
+
 	FullDisks          []FullDisk `json:"full_disks,omitempty"`
 	BackupError        string     `json:"backup_error,omitempty"`       // of the last scheduled backup
 	CertificateErrors  []string   `json:"certificate_errors,omitempty"` // why certificate files are not in use
@@ -63,7 +67,8 @@ type Conditions struct {
 
 	Settings *config.SettingsReport `json:"settings,omitempty"` // nil for a node of an earlier release
 
-	UnmatchableRules []UnmatchableRule `json:"unmatchable_rules,omitempty"`
+	UnmatchableRules     []UnmatchableRule `json:"unmatchable_rules,omitempty"`
+	MoreUnmatchableRules int               `json:"more_unmatchable_rules,omitempty"`
 
 	Secret access.SecretState `json:"secret_file,omitzero"`
 
@@ -171,6 +176,12 @@ type OutdatedMNAME struct {
 	Node    string `json:"node"`           // a node that the addresses lack
 	Left    bool   `json:"left,omitempty"` // instead, they include Node, which has left the cluster
 	Command string `json:"command"`        // solves the problem
+}
+
+// ZoneFindings contains what is wrong with the records of zones, and what lists of the status omit.
+type ZoneFindings struct {
+	First []diagnose.Finding `json:"first,omitempty"`
+	More  map[string]int     `json:"more,omitempty"` // number of further ones, by the code of the problem
 }
 
 // UnmatchableRule is an access rule with a name that was stored as it was typed, and matches nothing.

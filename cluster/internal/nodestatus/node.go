@@ -162,6 +162,10 @@ type NodeStatus struct {
 
 	OutdatedMNAMEs []OutdatedMNAME `json:"outdated_mnames,omitempty"` // reported by the node that collects the status of all nodes
 
+	MoreOutdatedMNAMEs int `json:"more_outdated_mnames,omitempty"`
+
+	Findings ZoneFindings `json:"zone_findings,omitzero"` // reported by the leader
+
 	Unfit []IncompatibleRRset `json:"unfit,omitempty"` // one record of each of the first such zones
 
 	AliasErrors   []alias.UnresolvedTarget `json:"alias_errors,omitempty"`   // ALIAS targets without addresses; reported by the leader

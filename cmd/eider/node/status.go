@@ -113,12 +113,22 @@ func (sr *statusReporter) nodes(ctx context.Context) []monitor.NodeStatus {
 		return []monitor.NodeStatus{sr.servers.admin.Status()}
 	}
 	nodes := monitor.NodesOf(c.ClusterStatus(ctx))
+	isPending := func(n monitor.NodeStatus) bool { return n.Conditions.Pending }
+	for end := time.Now().Add(conditionsMaxWait); slices.ContainsFunc(nodes, isPending) && time.Now().Before(end); {
+		time.Sleep(conditionsRetry)
+		next := monitor.NodesOf(c.ClusterStatus(ctx))
+		if ctx.Err() != nil { // nodes would seem unreachable
+			break
+		}
+		nodes = next
+	}
 	sr.directory.Complete(nodes)
 	if view := sr.adminView(); view != nil {
 		defer view.Close()
 		for i := range nodes {
 			if own := &nodes[i]; own.ID == sr.settings.Node.ID {
 				own.OutdatedMNAMEs = sr.mnames.Check(view, nodes, own.Left, sr.currentAccess().NeedsMNAME)
+				own.MoreOutdatedMNAMEs = sr.mnames.Omitted()
 			}
 		}
 	}

@@ -191,7 +191,7 @@ func verifyBackup(c *cli.Context) error {
 	summary := summarizeBackup(f)
 	printBackup(c, summary)
 	if summary.SecretIDs != "" && !c.Bool("json") {
-		output.Notice(c, "the keys in this backup need the secret %s", summary.SecretIDs)
+		output.Line(c, "the keys in this backup need the secret %s", summary.SecretIDs)
 	}
 	return f.Close()
 }

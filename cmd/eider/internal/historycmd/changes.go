@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -17,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 func Changes() *cli.Command {
@@ -74,12 +73,7 @@ func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f his
 
 // ParseTime parses an age before now, or a date.
 func ParseTime(text string, now time.Time) (time.Time, error) {
-	if n, ok := strings.CutSuffix(text, "d"); ok {
-		if days, err := strconv.ParseUint(n, 10, 16); err == nil {
-			return now.AddDate(0, 0, -int(days)), nil
-		}
-	}
-	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+	if d, err := zonetext.ParseDuration(text); err == nil && d >= 0 {
 		return now.Add(-d), nil
 	}
 	if t, err := time.Parse(time.RFC3339, text); err == nil {

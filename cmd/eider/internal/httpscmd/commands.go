@@ -4,7 +4,6 @@ package httpscmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"reflect"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 const (
@@ -90,11 +90,11 @@ func readFlagFile(c *cli.Context, flag string) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	data, err := io.ReadAll(io.LimitReader(in, maxFile+1))
+	data, err := text.ReadAll(in, path, maxFile)
 	if err != nil {
 		return "", fmt.Errorf("--%s: %w", flag, err)
 	}
-	if len(data) == 0 || len(data) > maxFile {
+	if len(data) == 0 {
 		return "", fmt.Errorf("--%s: %s must have 1 to %d bytes", flag, path, maxFile)
 	}
 	return strings.ToValidUTF8(string(data), "?"), nil

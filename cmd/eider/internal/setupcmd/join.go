@@ -25,6 +25,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/suggest"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // progressFile lets the command continue after an interruption. It is useless without the token.
@@ -74,7 +75,7 @@ func replaceFile(path string, text []byte) error {
 func join(c *cli.Context) error {
 	text := c.String(option.Join)
 	if text == "-" {
-		line := bufio.NewScanner(c.App.Reader)
+		line := bufio.NewScanner(zonetext.NewReader(c.App.Reader))
 		line.Scan()
 		text = line.Text()
 	}

@@ -1,0 +1,172 @@
+package apply
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// From record.HiddenGuardLevel on, a change must not hide a required RRset behind a new cut: a child
+// zone, a delegation or a DNAME record.
+
+// noCut is the depth of the cut above a name that has none.
+const noCut = math.MaxInt
+
+// zoneVersion reads a zone and its child zones, either before or after a change.
+type zoneVersion struct {
+	set    func(name []byte, t record.Type) record.Set
+	isZone func(apexKey []byte) bool
+}
+
+// highestCut returns the key of the highest cut at or above a name, and its depth for comparisons.
+func (v zoneVersion) highestCut(apexKey, name []byte) (cut []byte, depth int) {
+	depth = noCut
+	for at := name; len(at) > len(apexKey); at = record.ParentKey(at) {
+		if v.set(at, record.TypeNS) != nil || v.isZone(at) {
+			cut, depth = at, 2*len(at)
+		}
+		if parent := record.ParentKey(at); v.set(parent, record.TypeDNAME) != nil {
+			cut, depth = parent, 2*len(parent)+1 // it does not hide its own name
+		}
+	}
+	return cut, depth
+}
+
+// serves reports whether a required RRset exists outside of cuts, or as a part of a delegation. With
+// withGlue, the addresses of its name servers count as such a part.
+func (v zoneVersion) serves(apexKey []byte, name record.Name, types []record.Type, withGlue bool) bool {
+	key := name.Key()
+	cut, depth := v.highestCut(apexKey, key)
+	return slices.ContainsFunc(types, func(t record.Type) bool {
+		switch {
+		case v.set(key, t) == nil:
+			return false
+		case depth == noCut:
+			return true
+		case t == record.TypeNS || t == record.TypeDS:
+			return len(cut) == len(key)
+		case withGlue && (t == record.TypeA || t == record.TypeAAAA):
+			servers := v.set(cut, record.TypeNS)
+			return servers != nil && record.HasRData(record.TypeNS, servers.RRset(name, record.TypeNS).Data, []byte(name))
+		}
+		return false
+	})
+}
+
+// checkNewCuts refuses delegations and DNAME records that hide a required RRset.
+func (gr *guardRules) checkNewCuts(z *zoneState, g *record.Guard, writes []undo) error {
+	addsCut := func(u undo) bool {
+		_, _, t, ok := layout.SplitSet(u.key)
+		return ok && !u.had && (t == record.TypeNS || t == record.TypeDNAME)
+	}
+	if !gr.protectsFromCuts() || z.appeared || !z.previous.wasCurrent && !slices.ContainsFunc(writes, addsCut) {
+		return nil
+	}
+	after := zoneVersion{gr.setsOf(z.id), gr.wasZone} // checkChildZone checks new zones
+	for _, k := range gr.newlyHidden(z, g, writes, after) {
+		name := k.Under(z.apex)
+		err := gr.ch.violate(guardViolation(z, k.Text, name), record.ReasonGuardHidden, z.apex, k.Text, guardAuthor(g.By), name)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkChildZone refuses a new zone that hides a required RRset of its parent zone.
+func (gr *guardRules) checkChildZone(apex record.Name, apexKey []byte) error {
+	if !gr.protectsFromCuts() || len(apexKey) == 0 {
+		return nil
+	}
+	ref, found := names.ZoneIn(gr.tree.Root, record.ParentKey(apexKey))
+	if !found {
+		return nil
+	}
+	g := gr.guardOf(apexKey[:ref.KeyLen])
+	if g == nil {
+		return nil
+	}
+	parent := gr.ch.zoneByID(ref.ID) // zoneAt would add the parent to the result
+	if parent == nil {
+		parent = &zoneState{id: ref.ID, apexKey: apexKey[:ref.KeyLen]}
+		parent.apex, _ = record.NameFromKey(parent.apexKey)
+	}
+	if parent.appeared {
+		return nil
+	}
+	after := zoneVersion{gr.setsOf(parent.id), func(key []byte) bool { return bytes.Equal(key, apexKey) }}
+	for _, k := range gr.newlyHidden(parent, g, gr.undo.writes, after) {
+		if name := k.Under(parent.apex); name.In(apex) {
+			v := guardViolation(parent, k.Text, name)
+			if err := gr.ch.violate(v, record.ReasonGuardChild, parent.apex, k.Text, guardAuthor(g.By), name, apex); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (gr *guardRules) protectsFromCuts() bool {
+	return gr.level >= record.HiddenGuardLevel && gr.ch.enforces(record.OverrideGuards)
+}
+
+// newlyHidden returns the required RRsets that were served before the writes, and now lie behind a higher
+// cut. An address that becomes glue is among them: otherwise a delegation could hide any address by naming it.
+func (gr *guardRules) newlyHidden(z *zoneState, g *record.Guard, writes []undo, after zoneVersion) (hidden []record.RequiredRRset) {
+	before := zoneVersion{gr.setsBefore(z, writes), gr.wasZone}
+	for _, k := range g.Keeps {
+		name := k.Under(z.apex)
+		if name == "" {
+			continue
+		}
+		_, was := before.highestCut(z.apexKey, name.Key())
+		_, is := after.highestCut(z.apexKey, name.Key())
+		if is < was && before.serves(z.apexKey, name, k.Types, true) && !after.serves(z.apexKey, name, k.Types, false) {
+			hidden = append(hidden, k)
+		}
+	}
+	return hidden
+}
+
+// setsOf returns a function that reads the current RRsets of a content.
+func (gr *guardRules) setsOf(id uint32) func([]byte, record.Type) record.Set {
+	return func(name []byte, t record.Type) record.Set { return names.SetIn(gr.tree.Root, id, name, t) }
+}
+
+// setsBefore is like setsOf for the content of a zone before the writes.
+func (gr *guardRules) setsBefore(z *zoneState, writes []undo) func([]byte, record.Type) record.Set {
+	id := z.id
+	if z.previous.wasCurrent {
+		id = z.previous.id
+	}
+	old := map[string]record.Set{}
+	for _, u := range slices.Backward(writes) { // the first write has the previous value
+		switch {
+		case u.root != nil:
+		case u.had:
+			old[string(u.key)] = u.old
+		default:
+			old[string(u.key)] = nil
+		}
+	}
+	return func(name []byte, t record.Type) record.Set {
+		if set, ok := old[string(layout.AppendSet(nil, layout.RRset, id, name, t))]; ok {
+			return set
+		}
+		return names.SetIn(gr.tree.Root, id, name, t)
+	}
+}
+
+// wasZone reports whether a zone existed before the change, and still does.
+func (gr *guardRules) wasZone(apexKey []byte) bool {
+	ref, found := names.ZoneIn(gr.tree.Root, apexKey)
+	if !found || ref.KeyLen != len(apexKey) {
+		return false
+	}
+	z := gr.ch.zoneByID(ref.ID)
+	return z == nil || !z.appeared
+}
