@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 // NewToken is the request to create a token, and the response that contains it.
@@ -31,8 +32,8 @@ func (m *Manager) Tokens() ([]tokens.Token, error) { return m.opts.Tokens.List()
 func (m *Manager) AddToken(ctx context.Context, in NewToken) (NewToken, error) {
 	lifetime, err := ParseLifetime(cmp.Or(in.Life, "never"))
 	if err != nil {
-		unusual, ok := parseDuration(in.Life)
-		if !ok || unusual <= 0 {
+		unusual, invalid := text.ParseDuration(in.Life)
+		if invalid != nil || unusual <= 0 {
 			return NewToken{}, fmt.Errorf("life: invalid duration %q; it must be positive, for example \"2160h\"",
 				operator.Truncate(in.Life))
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 func getChecks(c *endpoint.Call) error {
@@ -44,7 +45,7 @@ func putCheck(c *endpoint.Call) error {
 	}
 	if in.For != "" {
 		var err error
-		if override.For, err = time.ParseDuration(in.For); err != nil || override.For < time.Second || override.For > maxOverrideTime {
+		if override.For, err = zonetext.ParseDuration(in.For); err != nil || override.For < time.Second || override.For > maxOverrideTime {
 			return endpoint.Invalidf("invalid duration %.40q; expected 1s to %v, for example 10m or 2h", in.For, maxOverrideTime)
 		}
 	}

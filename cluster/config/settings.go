@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // setting is a key whose value the cluster can store for all nodes. Its type and its checks are those
@@ -23,13 +25,14 @@ const (
 	isList    traits = 1 << iota
 	inNode           // the key is valid in the section of a node
 	mayDiffer        // hosts have good reasons for different values
+	isDuration
 )
 
 // settings lists the keys that can be reloaded, and name no file, listener or single node. A key
 // follows those on which its validity depends.
 var settings = []setting{
 	{"auto_zone", 0, ""},
-	{"backup.every", mayDiffer, ""},
+	{"backup.every", isDuration | mayDiffer, ""},
 	{"backup.keep", mayDiffer, ""},
 	{"check_allow", isList, ""},
 	{"external_url", inNode | mayDiffer, ""},
@@ -41,17 +44,17 @@ var settings = []setting{
 	{"limits.tcp_per_client", 0, ""},
 	{"limits.transfer_rate", mayDiffer, ""},
 	{"limits.transfers", mayDiffer, ""},
-	{"limits.update_key_lease_max", 0, defaultKeyLeaseMax.String()},
-	{"limits.update_lease_max", 0, defaultLeaseMax.String()},
-	{"limits.update_lease_min", 0, defaultLeaseMin.String()},
+	{"limits.update_key_lease_max", isDuration, defaultKeyLeaseMax.String()},
+	{"limits.update_lease_max", isDuration, defaultLeaseMax.String()},
+	{"limits.update_lease_min", isDuration, defaultLeaseMin.String()},
 	{"proxy_from", isList | inNode | mayDiffer, ""},
 	{"query_acl.allow", isList, ""},
 	{"query_acl.deny", isList, ""},
 	{"resolvers", isList | mayDiffer, ""},
 	{"second_factor", 0, factorOptional},
-	{"stale_limit", inNode | mayDiffer, ""},
+	{"stale_limit", isDuration | inNode | mayDiffer, ""},
 	{"stale_answer", inNode | mayDiffer, StaleEDE},
-	{"top_queries.keep", mayDiffer, ""},
+	{"top_queries.keep", isDuration | mayDiffer, ""},
 	{"top_queries.sample", mayDiffer, fmt.Sprint(defaultTopSample)},
 }
 
@@ -95,10 +98,14 @@ func isFileKey(key string) bool {
 }
 
 // NormalizeSetting returns the text in which a value is stored: JSON becomes plain text, with commas
-// between the items of a list. It fails if the cluster cannot store the key.
+// between the items of a list, and days become hours. It fails if the cluster cannot store the key.
 func NormalizeSetting(key, text string) (string, error) {
 	s, err := findSetting(key)
-	return formatText(s.parseText(text)), err
+	text = formatText(s.parseText(text))
+	if s.traits&isDuration != 0 {
+		text = zonetext.WithoutDays(text) // release 1.1.0 does not read days
+	}
+	return text, err
 }
 
 // CheckSettings validates the combination of values, like a file that contains them. It ignores keys

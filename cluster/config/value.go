@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // value binds a JSON value to a variable.
@@ -174,7 +176,7 @@ func durationUpTo(to *time.Duration, maximum time.Duration, example string) valu
 func durationIn(to *time.Duration, minimum, maximum time.Duration, complaint string) value {
 	val := parsedValue(to, complaint, func(v any) (time.Duration, bool) {
 		s, _ := v.(string)
-		t, err := time.ParseDuration(s)
+		t, err := zonetext.ParseDuration(s)
 		return t, err == nil && t >= minimum && t <= maximum
 	})
 	val.encoded = to.String()

@@ -17,7 +17,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +24,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 const (
@@ -127,7 +128,8 @@ func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 }
 
 func (c *Client) oauthConfig(p *oidc.Provider, callback string) (*oauth2.Config, error) {
-	secret, err := os.ReadFile(c.SecretFile)
+	const maxFile = 64 << 10
+	secret, err := text.ReadFile(c.SecretFile, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("%w: client secret: %w", ErrInvalidResponse, err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // ChangeOptions modify how a change is applied. They are set by command flags, words after BEGIN or
@@ -83,7 +84,7 @@ const (
 
 // parseConfirm parses the confirmation time.
 func parseConfirm(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
+	d, err := zonetext.ParseDuration(text)
 	if err != nil {
 		return 0, invalidConfirm(text)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // journalHelp describes the journal limits.
@@ -51,15 +52,10 @@ func parseJournal(text string) ([]byte, error) {
 	return b.Append(nil), nil
 }
 
-// day is a unit that time.ParseDuration does not support.
 const day = 24 * time.Hour
 
 func parseAge(text string) (uint64, error) {
-	if n, ok := strings.CutSuffix(text, "d"); ok {
-		days, err := strconv.ParseUint(n, 10, 16)
-		return days * uint64(day/time.Second), err
-	}
-	d, err := time.ParseDuration(text)
+	d, err := zonetext.ParseDuration(text)
 	return uint64(max(d, 0) / time.Second), err
 }
 

@@ -219,7 +219,7 @@ func TestMisleadingArgumentsAreReported(t *testing.T) {
 // The error for an invalid flag value describes valid values.
 func TestBadValues(t *testing.T) {
 	for args, want := range map[string]string{
-		"record add x.test A 192.0.2.1 --timeout 2d": `--timeout: invalid duration "2d"; for example 30s, 10m or 24h`,
+		"record add x.test A 192.0.2.1 --timeout 2w": `--timeout: invalid duration "2w"; for example 30s, 10m or 24h`,
 		"record remove x.test A --confirm 10":        `--confirm: invalid duration "10"; for example 30s, 10m or 24h`,
 		"zone list --limit many":                     `--limit: invalid number "many"`,
 	} {

@@ -22,6 +22,7 @@ import (
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // ErrNoSecret is wrapped by all errors of a node without a usable secret file.
@@ -130,7 +131,8 @@ func CheckSecret(path string) error {
 
 // parseSecret reads a secret file.
 func parseSecret(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
+	const maxFile = 64 << 10
+	text, err := zonetext.ReadFile(path, maxFile)
 	if err != nil {
 		return nil, err
 	}

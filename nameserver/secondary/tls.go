@@ -10,9 +10,10 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"strings"
 	"time"
+
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 const (
@@ -133,7 +134,8 @@ func RootsIn(file string) func() (*x509.CertPool, error) {
 		return nil
 	}
 	return func() (*x509.CertPool, error) {
-		text, err := os.ReadFile(file) // no size limit: it may include the CAs of the system
+		const maxFile = 64 << 20 // it may include the CAs of the system
+		text, err := zonetext.ReadFile(file, maxFile)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the CAs of primaries: %w", err)
 		}

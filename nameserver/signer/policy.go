@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store/dnssec"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // Policy is the value of the zone setting ZoneDNSSEC: how the user wants the zone to be signed. A
@@ -114,14 +114,14 @@ func ParsePolicy(text string) (Policy, error) {
 			}
 			p.Denial = key
 		case key == "validity" && hasValue:
-			d, err := parseDuration(value)
+			d, err := zonetext.ParseDuration(value)
 			if err != nil || d < minValidity || d > maxValidity {
 				return Policy{}, fmt.Errorf("invalid validity %.40q: expected for example validity=31d, from %s to %s",
 					option, formatDuration(minValidity), formatDuration(maxValidity))
 			}
 			p.Validity = int64(d / time.Second)
 		case key == "zsk" && hasValue:
-			d, err := parseDuration(value)
+			d, err := zonetext.ParseDuration(value)
 			if err != nil || d < minZSKLifetime || d > 3650*day {
 				return Policy{}, fmt.Errorf("invalid key lifetime %.40q: expected for example zsk=90d, from 3d to 3650d", option)
 			}
@@ -135,7 +135,7 @@ func ParsePolicy(text string) (Policy, error) {
 			}
 			p.Others = strings.Trim(p.Others+","+value, ",")
 		case key == "propagation" && hasValue:
-			d, err := parseDuration(value)
+			d, err := zonetext.ParseDuration(value)
 			if err != nil || d < time.Second || d > 30*day {
 				return Policy{}, fmt.Errorf("invalid propagation time %.40q: expected for example propagation=1h, from 1s to 30d", option)
 			}
@@ -218,15 +218,6 @@ func secondsOr(n int64, fallback time.Duration) time.Duration {
 		return fallback
 	}
 	return time.Duration(n) * time.Second
-}
-
-// parseDuration parses a duration, which may be in days.
-func parseDuration(text string) (time.Duration, error) {
-	if n, ok := strings.CutSuffix(text, "d"); ok {
-		days, err := strconv.ParseUint(n, 10, 16)
-		return time.Duration(days) * day, err
-	}
-	return time.ParseDuration(text)
 }
 
 func formatDuration(d time.Duration) string {

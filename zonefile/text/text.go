@@ -1,6 +1,6 @@
 // Package text decodes text files as editors save them: UTF-8 with or without a byte order mark, or
 // UTF-16 (Notepad's "Unicode" and PowerShell redirection), with LF, CR LF or CR line endings. It is
-// used for zone files, input lines and the cluster configuration.
+// used for zone files, input lines, the cluster configuration, tokens and PEM files. It also parses durations.
 //
 // UTF-16 is converted to UTF-8. Other encodings are passed through, since comments may use any code
 // page. The package imports no other package of Eider.
@@ -9,7 +9,9 @@ package text
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
+	"os"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -32,6 +34,32 @@ func TrimBOM(line []byte) []byte {
 // Decode is like NewReader for text in memory.
 func Decode(data []byte) ([]byte, error) {
 	return io.ReadAll(NewReader(bytes.NewReader(data)))
+}
+
+// ReadAll reads and decodes a small text, such as a token or a PEM file. It fails if r has more than
+// limit bytes. name identifies r in errors.
+func ReadAll(r io.Reader, name string, limit int) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > limit {
+		return nil, fmt.Errorf("%s is larger than %d bytes", name, limit)
+	}
+	if data, err = Decode(data); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return bytes.ReplaceAll(data, append([]byte{'\n'}, bom...), []byte{'\n'}), nil // of concatenated files
+}
+
+// ReadFile is ReadAll for a file.
+func ReadFile(path string, limit int) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return ReadAll(f, path, limit)
 }
 
 // NewReader returns a reader that removes a leading byte order mark, converts UTF-16 to UTF-8 and

@@ -107,3 +107,11 @@ func TestTrimBOM(t *testing.T) {
 		}
 	}
 }
+
+func TestSmallTextsLoseTheirByteOrderMarks(t *testing.T) {
+	for in, want := range map[string]string{"\ufeffa\n\ufeffb\n": "a\nb\n", "\xff\xfea\x00": "a", "eleven byte": ""} {
+		if got, err := ReadAll(strings.NewReader(in), "file", 10); string(got) != want || (err == nil) != (want != "") {
+			t.Errorf("%q: got %q, %v", in, got, err)
+		}
+	}
+}

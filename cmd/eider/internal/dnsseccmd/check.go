@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -325,10 +324,8 @@ func transferSignedZone(c *cli.Context, apex record.Name) (content *draft.Conten
 // readTSIGKeyFile reads a key in the format of `kdig -k`. Errors do not quote the file, which
 // contains a secret.
 func readTSIGKeyFile(path string) (*tsig.Key, error) {
-	content, err := os.ReadFile(path)
-	if err == nil {
-		content, err = text.Decode(content)
-	}
+	const maxFile = 64 << 10
+	content, err := text.ReadFile(path, maxFile)
 	if err != nil {
 		return nil, err
 	}

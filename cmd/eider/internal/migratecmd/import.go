@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"strings"
 	"time"
 
@@ -81,10 +80,8 @@ func importServer(c *cli.Context) error {
 		Networks: localNetworks(),
 	}
 	if path := c.String("api-key-file"); path != "" {
-		key, err := os.ReadFile(path)
-		if err == nil {
-			key, err = text.Decode(key)
-		}
+		const maxFile = 64 << 10
+		key, err := text.ReadFile(path, maxFile)
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 // givenFlag is a flag as it occurs in a command line.
@@ -29,7 +30,11 @@ func parseFlags(known []cli.Flag, flags []string) (given []givenFlag) {
 		if g.hasValue && !inline {
 			g.words, g.value = flags[:2], flags[1]
 		}
-		given, flags = append(given, g), flags[len(g.words):]
+		flags = flags[len(g.words):]
+		if _, isDuration := g.flag.(*cli.DurationFlag); isDuration && text.WithoutDays(g.value) != g.value {
+			g.words = []string{word + "=" + text.WithoutDays(g.value)} // package flag does not know days
+		}
+		given = append(given, g)
 	}
 	return given
 }
