@@ -3,6 +3,7 @@ package scheduling
 import (
 	"runtime"
 	"syscall"
+	"time"
 )
 
 // Yield lets other goroutines and threads run. A worker that wakes up for a query has priority,
@@ -12,4 +13,13 @@ import (
 func Yield() {
 	runtime.Gosched()
 	_, _, _ = syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0)
+}
+
+// processCPUTime returns the CPU time that the process has used, or 0 if it is unknown.
+func processCPUTime() time.Duration {
+	var usage syscall.Rusage
+	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) != nil {
+		return 0
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -113,6 +113,7 @@ func (s *delegationKeeper) syncParentDS(term context.Context) {
 		if start.Before(pausedUntil) {
 			continue
 		}
+		watch := scheduling.StartStopwatch()
 		view := s.options.View()
 		due, existing := make(map[record.Name]parentVersion), make(map[record.Name]bool)
 		for _, zone := range s.zones.listSignedZones(view) {
@@ -131,7 +132,7 @@ func (s *delegationKeeper) syncParentDS(term context.Context) {
 		view.Close()
 		removeDeleted(unchanged, existing)
 		removeDeleted(logged, existing)
-		wait := scanPauseFactor * time.Since(start)
+		wait := scanPauseFactor * watch.Cost()
 		for apex, version := range due {
 			done, err := s.updateParentDS(term, apex)
 			if term.Err() != nil {

@@ -3,6 +3,7 @@ package signer
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -196,7 +197,7 @@ func (s *delegationKeeper) pollParent(term context.Context, apex record.Name) er
 	if err != nil {
 		return err
 	}
-	var marking record.Change // of a DS RRset that a user has confirmed; it needs no new serial
+	var marking record.Change // of a DS RRset that is not new; it needs no new serial
 	err = s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		seen := ObservedDS{TTL: answer.TTL, At: at.Unix(), Queried: true}
 		seen.Keys, seen.Strange = cfg.keysOfDS(answer.DS)
@@ -214,12 +215,19 @@ func (s *delegationKeeper) pollParent(term context.Context, apex record.Name) er
 			seen.TTL = max(seen.TTL, uint32(DSTTL/time.Second)) // the TTL of the previous DS RRset is unknown
 		}
 		s.clock.recordParentDS(cfg, seen)
+		if sameKeys || p == nil && seen.isEmpty() && !cfg.state.Roll.HasDS() {
+			marking = cfg.stateChange(cfg.state)
+			return nil, errUnchanged
+		}
 		return nil, nil
 	})
 	if err != nil || marking.Ops == nil {
 		return err
 	}
-	return s.propose(ctx, marking)
+	if err := s.propose(ctx, marking); !errors.Is(err, errConcurrentChange) {
+		return err
+	}
+	return s.pollParent(ctx, apex)
 }
 
 // keysOfDS returns the keys that match DS records, and whether there are records that match none.

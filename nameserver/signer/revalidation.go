@@ -27,6 +27,8 @@ const (
 	// afterwards as a multiple of it. Together they limit the load to one hundredth of a CPU.
 	revalidationTime        = 10 * time.Millisecond
 	revalidationPauseFactor = 99
+	// maxRevalidationPause limits the pause after a step that other work has delayed.
+	maxRevalidationPause = 10 * time.Second
 	// revalidationInterval is the interval between two passes over all zones, unless verify_every is
 	// shorter, and invalidZoneInterval between two passes over zones with known errors.
 	revalidationInterval = 10 * time.Minute
@@ -53,13 +55,13 @@ func (s *revalidator) revalidateZones() {
 	job := s.options.Jobs.Add("validating signatures")
 	for wait := time.Second; s.sleep(scheduling.UntilNextTick(wait)); {
 		job.Step()
-		start := time.Now()
+		start, watch := time.Now(), scheduling.StartStopwatch()
 		for more := true; more && time.Since(start) < revalidationTime; {
 			more = s.revalidateStep(&faulty)
 			more = s.revalidateStep(&r) || more
 		}
 		job.End()
-		wait = max(time.Second, revalidationPauseFactor*time.Since(start))
+		wait = max(time.Second, min(revalidationPauseFactor*watch.Cost(), maxRevalidationPause))
 	}
 }
 

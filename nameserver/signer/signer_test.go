@@ -235,6 +235,23 @@ func TestStateChangesKeepSerial(t *testing.T) {
 	})
 }
 
+func TestSignaturesDoNotHideTheAuthorOfAChange(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := open(t, true, 300)
+		n.do(n.policyOp("on"))
+		if _, err := n.propose(t.Context(), []record.Change{{By: "alice", Ops: []record.Op{add("www", 1)}}}); err != nil {
+			t.Fatal(err)
+		}
+		view := n.store.View()
+		defer view.Close()
+		zone, _ := view.FindZone(apex)
+		if last, _ := view.LastDiff(zone); last.Attribution.String() != "alice" || last.To != zone.Serial {
+			t.Errorf("got %+v", last)
+		}
+	})
+}
+
 func TestSigningNeedsSecret(t *testing.T) {
 	t.Parallel()
 	n := open(t, false, 300)

@@ -218,13 +218,22 @@ func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Di
 	return journal.Diff{}, false
 }
 
-// LastDiff returns the last diff of a zone, or false if its journal is empty.
+// LastDiff returns the last diff of a zone, or false if its journal is empty. If that only adds the
+// signatures for another change, it has the author of that change.
 func (v *View) LastDiff(z record.Zone) (JournalEntry, bool) {
 	val, seq := v.diffUpTo(z.ID, math.MaxUint64)
 	if val == nil {
 		return JournalEntry{}, false
 	}
-	return journalEntry(z.Apex, seq, val, nil), true
+	entry := journalEntry(z.Apex, seq, val, nil)
+	for val.IsSigning() && seq > 0 {
+		val, seq = v.diffUpTo(z.ID, seq-1)
+		if val == nil || val.Index() != entry.Index {
+			break
+		}
+		entry.By, entry.Attribution = val.Attribution()
+	}
+	return entry, true
 }
 
 // LastChange returns the index and the leader's time, in Unix nanoseconds, of the last log entry

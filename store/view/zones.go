@@ -80,6 +80,14 @@ func (v *View) zonesFrom(start []byte) iter.Seq[record.Zone] {
 	}
 }
 
+// CountDataRRsets is like CountRRsets without the NSEC or NSEC3 chain and views. It returns 0 if the view is not resident.
+func (v *View) CountDataRRsets(zone uint32) int {
+	if v.data.File != nil {
+		return 0
+	}
+	return v.data.Root.Count(layout.AppendID(nil, layout.RRset, zone), layout.AppendID(nil, layout.RRset, zone+1))
+}
+
 // CountRRsets counts the RRsets with a zone ID without reading them. This takes some milliseconds
 // for a million. ok is false while the view reads from the file.
 func (v *View) CountRRsets(zone uint32) (n int, ok bool) {
