@@ -177,6 +177,11 @@ func TestRead(t *testing.T) {
 			"z. z\n  --prefix 255.255.255.255/32 --allow query\n" +
 				"!1 `response-policy` in view has no equivalent access rule; denied to all clients: query\n",
 		},
+		{
+			"a filter of addresses closes no zone",
+			`options { allow-transfer { none; }; }; plugin query "/lib/filter-aaaa.so" { }; zone z { type master; file "z"; };`,
+			"z. z\n~1 the plugin filter-aaaa is ignored: all clients get both A and AAAA records\n",
+		},
 		{"duplicate options", "options { };\noptions { };", "ERROR DIR/named.conf:2: duplicate `options` statement"},
 		{
 			"a global dnssec-policy does not apply to secondaries",

@@ -157,7 +157,7 @@ func (r *reader) read(all []statement) error {
 	for i := range all {
 		if s := &all[i]; s.name() == "zone" {
 			zones = append(zones, scopedZone{s, global})
-		} else if !r.define(s) && !r.ZonesOnly {
+		} else if !r.define(s) && !r.ZonesOnly && !r.skipAddressFilter(s) {
 			r.closed |= r.plan.CheckOption(s.at, topLevelOptions, s.name(), "the configuration")
 		}
 	}

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -84,6 +85,8 @@ var unrestrictiveNames = map[string]string{
 	plan.HintForwarding:                                            "allow-update-forwarding",
 }
 
+const hintFilter = "a view without the filtered addresses"
+
 // blockOptions are the statements in options, view and zone blocks. See also hasEffect.
 var blockOptions = plan.NewOptionTable(supportedNames, unrestrictiveNames, plan.OptionTable{
 	"allow-query-on":       plan.Restrictive(access.Query|access.Update, hintAccess+"; `query_loc` sets the listen addresses"),
@@ -91,8 +94,8 @@ var blockOptions = plan.NewOptionTable(supportedNames, unrestrictiveNames, plan.
 	"match-recursive-only": plan.Restrictive(plan.AllOperations, hintAccess),
 	"response-policy":      plan.Restrictive(access.Query, hintAccess),
 	"plugin":               plan.Restrictive(access.Query, hintAccess),
-	"filter-aaaa-on-v4":    plan.Restrictive(access.Query, hintAccess),
-	"filter-aaaa-on-v6":    plan.Restrictive(access.Query, hintAccess),
+	"filter-aaaa-on-v4":    plan.Unrestrictive(hintFilter),
+	"filter-aaaa-on-v6":    plan.Unrestrictive(hintFilter),
 	"filter-aaaa":          plan.Supported,
 	"dlz":                  plan.ZoneSource,
 	"dyndb":                plan.ZoneSource,
@@ -132,6 +135,8 @@ func (r *reader) hasEffect(s *statement) bool {
 		return !r.isAny(s)
 	case "match-recursive-only", "filter-aaaa-on-v4", "filter-aaaa-on-v6":
 		return !off
+	case "plugin":
+		return !r.skipAddressFilter(s)
 	case "response-policy": // by default, it only affects recursive queries
 		return strings.Contains(strings.ToLower(statementText(s))+" ", "recursive-only no ")
 	case "recursion":
@@ -142,6 +147,17 @@ func (r *reader) hasEffect(s *statement) bool {
 	case "forward", "forwarders", "allow-recursion", "allow-query-cache", "dnssec-validation":
 		return !strings.EqualFold(s.text(1), "no") && !r.isNone(s)
 	}
+	return true
+}
+
+// skipAddressFilter reports whether s loads the plugin filter-aaaa or filter-a, and then adds a remark.
+// These omit addresses from responses, and deny no client its queries.
+func (r *reader) skipAddressFilter(s *statement) bool {
+	name := strings.TrimSuffix(path.Base(s.text(2)), ".so")
+	if s.name() != "plugin" || name != "filter-aaaa" && name != "filter-a" {
+		return false
+	}
+	r.plan.Difference(s.at, hintFilter, "the plugin %s is ignored: all clients get both A and AAAA records", name)
 	return true
 }
 
