@@ -39,6 +39,20 @@ func TypeString(t record.Type) string {
 	return "TYPE" + strconv.Itoa(int(t))
 }
 
+// InputMnemonic is like TypeString, but also returns the mnemonics that zone files omit for older
+// servers, such as WALLET.
+func InputMnemonic(t record.Type) string {
+	if s, ok := mnemonics[t]; ok {
+		return s
+	}
+	for s, extra := range extraMnemonics {
+		if extra == t {
+			return s
+		}
+	}
+	return TypeString(t)
+}
+
 // ParseType parses a mnemonic or TYPEnnn, ignoring case. It accepts meta-types such as ANY.
 func ParseType(s string) (record.Type, bool) { return lookupType([]byte(s)) }
 

@@ -3,6 +3,7 @@ package powerdns
 import (
 	"testing"
 
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -73,4 +74,15 @@ func FuzzFormatContent(f *testing.F) {
 			t.Errorf("%s %q is formatted as %q, which is parsed as %x instead of %x: %v", typ, text, got, again, data, err)
 		}
 	})
+}
+
+func TestTypeMatchesTheFormatThatWasSent(t *testing.T) {
+	set := record.RRset{Owner: record.MustName("a.test."), Type: 262, Data: [][]byte{[]byte("\x03BTC\x01x")}}
+	for sent, want := range map[string]string{`"BTC" "x"`: "WALLET", `\# 6 034254430178`: "TYPE262"} {
+		original, _ := originalText(set.Type, set.Data[0], sent)
+		got := formatRRset(&set, &record.Note{Comments: []record.Comment{original}}, false)
+		if got.Type != want || got.Records[0].Content != sent {
+			t.Errorf("got %+v, want the type %s", got, want)
+		}
+	}
 }

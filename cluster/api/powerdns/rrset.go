@@ -79,6 +79,10 @@ func formatRRset(set *record.RRset, annotation *record.Note, includeDisabled boo
 			out.Records = append(out.Records, recordContent{Content: format(data), Disabled: true})
 		}
 	}
+	hasOwnFormat := func(r recordContent) bool { return !strings.HasPrefix(r.Content, `\#`) }
+	if slices.ContainsFunc(out.Records, hasOwnFormat) { // TYPEnnn needs the generic form
+		out.Type = zonefile.InputMnemonic(set.Type)
+	}
 	if len(visible) > 1 {
 		sortAsSent(out.Records, originals)
 	}
