@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -76,7 +77,9 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 	if err := checkFactorSetting(ctx, c, in.Set); err != nil {
 		return done, err
 	}
+	var before map[string]string
 	err = c.EditVersioned(ctx, clusterconfig.Plural, func(view operator.Reader) (record.Change, error) {
+		before = clusterconfig.Read(view)
 		change, err := clusterconfig.Change(view, in.Set, in.Unset)
 		if err == nil && len(change.Ops) == 0 { // the view may be outdated, so the leader has to confirm its version
 			change.Level = record.ConfigLevel
@@ -96,12 +99,48 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 		defer cancel()
 		c.Admin.Served(wait, done.Index)
 	}
+	for _, key := range []string{"query_acl.allow", "query_acl.deny", "proxy_from"} {
+		if text := sweepingEffect(key, stored[key]); text != "" && text != sweepingEffect(key, before[key]) {
+			operator.Topic{Code: "setting_sweeping"}.Warn(ctx, text)
+		}
+	}
 	limitsQueries := in.Set["query_acl.allow"] != "" || in.Set["query_acl.deny"] != ""
 	if limitsQueries && stored[clusterconfig.HTTPSPrefix+"directory"] != "" {
 		operator.Warn(ctx, "the certificates of `eider https` are only renewed if query_acl allows the queries of the CA")
 	}
 	warnOfOverrides(ctx, describeConfig(stored, quickStatus(ctx, c)), keys)
 	return done, nil
+}
+
+// maxSweepingBits is the length up to which a prefix contains nearly all clients, as 2000::/3 does.
+const maxSweepingBits = 3
+
+// sweepingEffect describes how a list of prefixes shuts out or trusts nearly all clients, or returns "".
+func sweepingEffect(key, value string) string {
+	var covered, others []string
+	for _, family := range []string{"IPv4", "IPv6"} {
+		coversFamily := func(text string) bool {
+			p, err := netip.ParsePrefix(text)
+			return err == nil && p.Bits() <= maxSweepingBits && p.Addr().Is4() == (family == "IPv4")
+		}
+		if slices.ContainsFunc(strings.Split(value, ","), coversFamily) {
+			covered = append(covered, family)
+		} else {
+			others = append(others, family)
+		}
+	}
+	switch {
+	case key == "query_acl.allow" && value != "" && len(others) > 0:
+		return fmt.Sprintf("query_acl.allow refuses all %s clients that it does not list, including public resolvers, for all zones; "+
+			"to allow them: eider config unset query_acl.allow", strings.Join(others, " and "))
+	case key == "query_acl.deny" && len(covered) > 0:
+		return fmt.Sprintf("query_acl.deny refuses nearly all %s clients, for all zones; to allow them: eider config unset query_acl.deny",
+			strings.Join(covered, " and "))
+	case key == "proxy_from" && len(covered) > 0:
+		return fmt.Sprintf("proxy_from trusts nearly all %s clients: they can claim any address, and queries without a PROXY header fail; "+
+			"list only your proxies", strings.Join(covered, " and "))
+	}
+	return ""
 }
 
 func quickStatus(ctx context.Context, c *endpoint.Call) monitor.ClusterStatus {
