@@ -1,10 +1,10 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/zoneload"
@@ -74,7 +74,7 @@ func (r *Restorer) draftZone(zone *savedZone) *draft.Zone {
 				r.failedZones[zone.Apex.Lower()] = true
 				r.zones = slices.DeleteFunc(r.zones, func(z *savedZone) bool { return z == zone }) // skip the remaining steps
 			} else {
-				o.Note = cmp.Or(o.Note, r.remainingSteps(zone))
+				o.Note = strings.Trim(o.Note+"; "+r.remainingSteps(zone), "; ")
 			}
 			switch {
 			case r.isTest && o.Err != nil:

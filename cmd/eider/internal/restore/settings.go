@@ -16,6 +16,9 @@ import (
 // catalogs exist.
 func (r *Restorer) restoreZoneSettings(ctx context.Context) error {
 	settings := zoneconfig.RestoredSettings()
+	if len(r.zones) == 1 && r.currentZones[r.zones[0].Apex.Lower()] == nil { // an undo of its load deletes the settings, too
+		defer func(before bool) { r.changedMore = before }(r.changedMore)
+	}
 	for _, members := range [2]bool{false, true} {
 		for _, zone := range r.zones {
 			var ops []record.Op
