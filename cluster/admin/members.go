@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"time"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // Membership manages the members of the cluster, as *cluster.Node does.
@@ -64,7 +64,7 @@ func (s *memberOps) ActOnMembers(
 		defer func() {
 			if view := s.reader(); view != nil {
 				if err == nil {
-					result.FormerServers = monitor.FormerServers(view, formerHosts)
+					result.FormerServers, result.MoreFormerServers = monitor.CountFormerServers(view, formerHosts)
 				}
 				view.Close()
 			}
@@ -88,7 +88,7 @@ func (s *memberOps) ActOnMembers(
 	case "join", "remove", "promote", "demote", "cleanup", "upgrade":
 		op := cluster.MemberOp{Kind: cluster.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: q.Get("vote") != "no"}
 		if text := q.Get("after"); text != "" {
-			if op.For, err = time.ParseDuration(text); err != nil {
+			if op.For, err = zonetext.ParseDuration(text); err != nil {
 				return result, &StatusError{
 					http.StatusBadRequest, fmt.Sprintf("after: invalid duration %q; for example \"24h\"", operator.Truncate(text)),
 				}

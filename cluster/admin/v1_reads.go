@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
@@ -68,13 +69,16 @@ func (s *zoneOps) getUnconfirmed(r *request, view operator.Reader) (any, error) 
 	return Trials(view, r.caller()), nil
 }
 
-func (s *zoneOps) getZone(_ *request, view operator.Reader, zone record.Zone) (any, error) {
+func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (any, error) {
 	out := client.ZoneDetail{
 		Zone:     zone.Apex.String(),
 		Serial:   zone.Serial,
 		Index:    view.Index(),
 		Settings: zoneconfig.Settings(view, zone),
 		Lacks:    diagnose.DelegationProblems(view, zone),
+	}
+	if r.query.Get("findings") == "1" {
+		out.Findings, _ = diagnose.Examine(view, zone.Apex, diagnose.InZone, time.Now())
 	}
 	for i := range out.Settings {
 		out.Settings[i].Help = ""

@@ -154,7 +154,7 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
 		change.ID = c.RequestID(key)
 	}
-	return commitImport(c, view, change, append(file.serverWarnings(view), file.warnings...))
+	return commitImport(c, view, change, append(file.serverWarnings(c, view), file.warnings...))
 }
 
 // commitImport commits an import or, for a dry run, responds with its differences.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"net/netip"
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -26,6 +27,8 @@ type importFile struct {
 
 	own     *ownServers // replace those of the file; may be nil
 	servers [][]byte    // data of the imported NS records at the apex
+
+	serverAddrs map[record.Name][]netip.Addr // of these servers, if they follow the NS records
 
 	content  *draft.Content
 	records  *sorted.Records // used instead of content if merge is set or the file is too large

@@ -3,12 +3,14 @@ package api
 import (
 	"bytes"
 	"io"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
@@ -91,11 +93,21 @@ func (o *ownServers) replaces(rr *zonefile.RR) bool {
 	})
 }
 
+// maxComparedServers is the maximum number of name servers whose addresses an import collects.
+const maxComparedServers = 13
+
 // readRecords calls add with the records to import.
 func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func(zonefile.RR) error) error {
+	f.serverAddrs = map[record.Name][]netip.Addr{}
 	accept := func(rr zonefile.RR) error {
 		if rr.Type == record.TypeNS && rr.Owner.Equal(f.apex) {
 			f.servers = append(f.servers, bytes.Clone(rr.Data))
+		}
+		isServer := slices.ContainsFunc(f.servers[:min(len(f.servers), maxComparedServers)], func(name []byte) bool {
+			return rr.Owner.Equal(record.Name(name))
+		})
+		if addr, ok := netip.AddrFromSlice(rr.Data); ok && isServer && (rr.Type == record.TypeA || rr.Type == record.TypeAAAA) {
+			f.serverAddrs[rr.Owner.Lower()] = append(f.serverAddrs[rr.Owner.Lower()], addr)
 		}
 		return add(rr)
 	}
@@ -120,11 +132,17 @@ func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func
 	return err
 }
 
-// serverWarnings returns a warning if the file replaces all name servers of the zone.
-func (f *importFile) serverWarnings(view operator.Reader) []importWarning {
-	text := diagnose.ReplacedNameServers(diagnose.NameServers(view, f.apex), f.servers)
+// serverWarnings returns a warning if the file replaces all name servers of the zone, or creates one
+// whose name servers are not nodes.
+func (f *importFile) serverWarnings(c *endpoint.Call, view operator.Reader) []importWarning {
+	current := diagnose.NameServers(view, f.apex)
+	code, text := "name_servers_replaced", diagnose.ReplacedNameServers(current, f.servers)
+	if len(current.Data) == 0 && f.own == nil && c.Inspector != nil && !c.IsRestricted() {
+		code = "name_servers_elsewhere"
+		text = c.Inspector.LeadElsewhere(c.R.Context(), inspect.ReadServers(view, f.apex, f.servers, f.serverAddrs))
+	}
 	if text == "" || f.merge {
 		return []importWarning{}
 	}
-	return []importWarning{{Warning: effects.NewWarning("name_servers_replaced", effects.Subject{Zone: f.apex.String()}, text)}}
+	return []importWarning{{Warning: effects.NewWarning(code, effects.Subject{Zone: f.apex.String()}, text)}}
 }

@@ -14,6 +14,8 @@ type MemberResult struct {
 	Epoch uint64 `json:"epoch,omitempty"` // after a recovery
 
 	FormerServers []nodestatus.FormerServer `json:"former_servers,omitempty"` // name servers on the node that left or was removed
+
+	MoreFormerServers int `json:"more_former_servers,omitempty"` // number of those that the list omits
 }
 
 // Members returns the members of the cluster.

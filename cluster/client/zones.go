@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/url"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -55,7 +56,8 @@ type ZoneDetail struct {
 	Serial   uint32                       `json:"serial"`
 	Index    uint64                       `json:"index"` // applied index of the data
 	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
-	Lacks    []string                     `json:"lacks,omitempty"` // problems of the delegation (diagnose.DelegationProblems)
+	Lacks    []string                     `json:"lacks,omitempty"`    // problems of the delegation (diagnose.DelegationProblems)
+	Findings []diagnose.Finding           `json:"findings,omitempty"` // only from ZoneWithFindings; they include Lacks
 
 	Secondary *secondary.Status `json:"secondary,omitempty"`
 	Catalog   *catalog.Status   `json:"catalog,omitempty"` // of a catalog consumer
@@ -64,6 +66,13 @@ type ZoneDetail struct {
 // Zone returns a zone with its settings.
 func (c *Client) Zone(ctx context.Context, apex record.Name) (ZoneDetail, error) {
 	return v1Zone.call(ctx, c, zoneQuery(apex), NoBody{})
+}
+
+// ZoneWithFindings is like Zone, and adds what is wrong with the zone. The node reads all its records.
+func (c *Client) ZoneWithFindings(ctx context.Context, apex record.Name) (ZoneDetail, error) {
+	query := zoneQuery(apex)
+	query.Set("findings", "1")
+	return v1Zone.call(ctx, c, query, NoBody{})
 }
 
 // GeneratedRecords returns which kinds of records of a zone the cluster generates.

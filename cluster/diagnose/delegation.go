@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
@@ -13,134 +14,164 @@ import (
 )
 
 const (
-	// maxServersChecked is the maximum number of name servers of a zone that DelegationProblems
-	// checks.
+	// maxServersChecked is the maximum number of name servers of a zone that are checked.
 	maxServersChecked = 32
 	// minServers is the recommended minimum number of name servers (RFC 1034 section 4.1, RFC
 	// 2182).
 	minServers = 2
 )
 
-// DelegationProblems returns what prevents resolvers from finding a zone: name servers without an
-// address, fewer than two name servers, or a missing delegation in a parent zone of the same
-// cluster. Each text includes the command that solves the problem. Secondary zones are changed at
-// their primary and catalogs are not resolved, so both are skipped.
-func DelegationProblems(view operator.Reader, zone record.Zone) (problems []string) {
-	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil ||
-		view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil || zone.Apex == record.Root {
-		return nil
-	}
-	if problem := EmptyZoneProblem(view, zone); problem != "" {
-		return []string{problem}
-	}
-	apex := strings.TrimSuffix(zone.Apex.String(), ".")
-	servers := rdataOf(view, zone, zone.Apex, record.TypeNS)
-	for _, data := range servers[:min(len(servers), maxServersChecked)] {
-		name := record.Name(data)
-		serverZone, ok := view.ZoneOf(name)
-		if !ok || len(rdataOf(view, serverZone, name, record.TypeA))+len(rdataOf(view, serverZone, name, record.TypeAAAA)) > 0 {
-			continue // the address of an external name server is unknown
-		}
-		text := strings.TrimSuffix(name.String(), ".")
-		if zonefile.IsReverse(name) {
-			return []string{
-				fmt.Sprintf("the name server %s has no address; a reverse zone needs name servers outside the zone: %s",
-					text, suggest.Command("eider record set %v NS NAME NAME", apex)),
-			}
-		}
-		problems = append(problems, fmt.Sprintf("the name server %s has no address: %s",
-			text, suggest.Command("eider record add %v A ADDRESS", text)))
-	}
-	if len(servers) < minServers {
-		problems = append(problems,
-			fmt.Sprintf("the zone has %d name server; at least two are recommended: %s",
-				len(servers), suggest.Command("eider record add %v NS NAME", apex)))
-	}
-	if _, problem := MissingDelegation(view, zone.Apex); problem != "" {
-		problems = append(problems, problem)
-	}
-	if hidden := HiddenRecords(view, zone.Apex); hidden != "" {
-		problems = append(problems, hidden)
-	}
-	return problems
+// DelegationProblems returns the texts of the findings that prevent resolvers from finding a zone (InSetup).
+func DelegationProblems(view operator.Reader, zone record.Zone) []string {
+	found, _ := Examine(view, zone.Apex, InSetup, time.Time{})
+	return Texts(found)
 }
 
 // MissingDelegation describes the lack of NS records for a zone in its parent zone on this cluster, or returns "".
 func MissingDelegation(view operator.Reader, apex record.Name) (parent record.Name, problem string) {
 	zone, ok := view.ZoneOf(apex.Parent())
-	if !ok || len(rdataOf(view, zone, apex, record.TypeNS)) > 0 {
+	if !ok || len(draft.RRsetIn(view, zone.ID, apex, record.TypeNS).Data) > 0 {
 		return "", ""
 	}
-	return zone.Apex, fmt.Sprintf("the parent zone %s has no NS records for it: add them with %s",
-		zone.Apex, suggest.Command("eider zone edit %v", strings.TrimSuffix(zone.Apex.String(), ".")))
+	return zone.Apex, missingDelegationCause(zone.Apex) + ": " + editFix("add them", zone.Apex)
+}
+
+func missingDelegationCause(parent record.Name) string {
+	return fmt.Sprintf("the parent zone %s has no NS records for it", parent)
+}
+
+func editFix(what string, apex record.Name) string {
+	return what + " with " + suggest.Command("eider zone edit %v", withoutDot(apex))
 }
 
 // HiddenRecords describes the records that a zone hides in its parent zone, or returns "".
 func HiddenRecords(view operator.Reader, apex record.Name) string {
-	if apex == record.Root {
-		return ""
-	}
-	parent, ok := view.ZoneOf(apex.Parent())
-	if !ok {
-		return ""
-	}
-	sets, verb := occludedRRsets(view, parent, apex), "are"
-	switch len(sets) {
-	case 0:
-		return ""
-	case 1:
-		verb = "is"
-	}
-	return fmt.Sprintf("%s in the parent zone %s %s hidden by the zone %s: move the records with %s",
-		strings.Join(sets, ", "), parent.Apex, verb, apex,
-		suggest.Command("eider zone edit %v", strings.TrimSuffix(parent.Apex.String(), ".")))
-}
-
-// rdataOf returns the rdata of an RRset, or nil if it does not exist.
-func rdataOf(view operator.Reader, zone record.Zone, owner record.Name, t record.Type) [][]byte {
-	return slices.Clone(draft.RRsetIn(view, zone.ID, owner, t).Data)
-}
-
-// occludedRRsets names the first RRsets of the parent zone that are at or below the zone cut and not
-// part of the delegation.
-func occludedRRsets(view operator.Reader, parent record.Zone, cut record.Name) (sets []string) {
-	const maxNamed = 5
-	for set := range view.RRsets(parent.ID, cut) {
-		if !set.Owner.In(cut) {
-			break
-		}
-		switch set.Type {
-		case record.TypeNS, record.TypeDS, record.TypeNSEC, record.TypeNSEC3, record.TypeRRSIG:
-			continue
-		case record.TypeA, record.TypeAAAA:
-			if isNameServer(rdataOf(view, parent, cut, record.TypeNS), set.Owner) { // glue
-				continue
-			}
-		}
-		if len(sets) == maxNamed {
-			return append(sets, "and more")
-		}
-		sets = append(sets, strings.TrimSuffix(set.Owner.String(), ".")+" "+zonefile.TypeString(set.Type))
-	}
-	return sets
-}
-
-func isNameServer(servers [][]byte, name record.Name) bool {
-	return slices.ContainsFunc(servers, func(data []byte) bool { return record.Name(data).Equal(name) })
+	return strings.Join(Texts(findAs(view, apex, reportHiddenInParent)), "")
 }
 
 // EmptyZoneProblem describes a zone that became a primary zone before its first transfer, until it has
 // its own SOA record. It returns "" for other zones.
 func EmptyZoneProblem(view operator.Reader, zone record.Zone) string {
-	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil ||
-		!slices.ContainsFunc(rdataOf(view, zone, zone.Apex, record.TypeSOA), record.IsPlaceholderSOA) {
-		return ""
+	return strings.Join(Texts(findAs(view, zone.Apex, findEmptyZone)), "")
+}
+
+func (e *examination) hasPlaceholderSOA() bool {
+	soa := e.atApex(record.TypeSOA)
+	return soa != nil && record.IsPlaceholderSOA(soa.First())
+}
+
+// needsDelegation reports whether the name servers and the delegation of the zone are worth checking.
+func (e *examination) needsDelegation() bool {
+	return e.zone.Apex != record.Root && !e.hasPlaceholderSOA() && e.isEditedHere()
+}
+
+func findEmptyZone(e *examination) {
+	if !e.hasPlaceholderSOA() || e.hasSetting(record.ZoneSecondary) || e.result != nil && !e.editsOnlyThisZone() {
+		return
 	}
-	if !draft.IsPlaceholder(view, zone) {
-		return "the zone was never transferred, and denies all names except those added since; load its records: " +
-			suggest.Command("eider zone replace %v FILE", zone.Apex)
+	apex, load := e.zone.Apex, suggest.Command("eider zone replace %v FILE", e.zone.Apex)
+	if !draft.IsPlaceholder(e.view, e.zone) {
+		e.report(apex, "the zone was never transferred, and denies all names except those added since; load its records", load)
+		return
 	}
-	return fmt.Sprintf("%s was never transferred, and returns SERVFAIL until it has records; "+
-		"load them with `%s`, or make it a secondary zone again with `%s`", zone.Apex,
-		suggest.Command("eider zone replace %v FILE", zone.Apex), suggest.Command("eider zone set %v primaries=ADDR", zone.Apex))
+	e.report(apex, fmt.Sprintf("%s was never transferred, and returns SERVFAIL until it has records; "+
+		"load them with `%s`, or make it a secondary zone again with `%s`",
+		apex, load, suggest.Command("eider zone set %v primaries=ADDR", apex)), "")
+}
+
+// servers returns the names in the NS records of a name.
+func (e *examination) servers(name record.Name) (servers []record.Name) {
+	if set := e.get(name, record.TypeNS); set != nil {
+		for it := set.Data(); it.Next() && len(servers) < maxServersChecked; {
+			servers = append(servers, record.Name(it.RData()))
+		}
+	}
+	return servers
+}
+
+func findOwnServersWithoutAddress(e *examination)   { e.findServersWithoutAddress(true) }
+func findOtherServersWithoutAddress(e *examination) { e.findServersWithoutAddress(false) }
+
+// findServersWithoutAddress checks the name servers for which the zone itself is authoritative, or the
+// others that are in zones of the cluster.
+func (e *examination) findServersWithoutAddress(own bool) {
+	for _, name := range e.servers(e.zone.Apex) {
+		home, ok := e.view.ZoneOf(name)
+		if !ok || e.focus != "" && !e.focus.Equal(name) || hasAddress(e.view, home, name) {
+			continue
+		}
+		if isOwn := home.ID == e.zone.ID && e.cutAbove(name) == ""; isOwn != own || !e.needsDelegation() {
+			continue
+		}
+		cause := fmt.Sprintf("the name server %s has no address", withoutDot(name))
+		if zonefile.IsReverse(name) {
+			e.report(name, cause+"; a reverse zone needs name servers outside the zone",
+				suggest.Command("eider record set %v NS NAME NAME", withoutDot(e.zone.Apex)))
+			return
+		}
+		e.report(name, cause, suggest.Command("eider record add %v A ADDRESS", withoutDot(name)))
+	}
+}
+
+// hasAddress reports whether a name in a zone has an address, or gets one from a wildcard.
+func hasAddress(view operator.Reader, zone record.Zone, name record.Name) bool {
+	has := func(name record.Name) bool {
+		key := name.Key()
+		return view.Get(zone.ID, key, record.TypeA) != nil || view.Get(zone.ID, key, record.TypeAAAA) != nil
+	}
+	if has(name) {
+		return true
+	}
+	encloser := name
+	for len(encloser) > len(zone.Apex) && !hasDataBelow(view, zone, encloser) {
+		encloser = encloser.Parent()
+	}
+	return encloser != name && has("\x01*"+encloser)
+}
+
+// hasDataBelow reports whether a zone has records at or below a name.
+func hasDataBelow(view operator.Reader, zone record.Zone, name record.Name) bool {
+	for set := range view.RRsets(zone.ID, name) {
+		return set.Owner.In(name)
+	}
+	return false
+}
+
+func findSingleServer(e *examination) {
+	servers := e.servers(e.zone.Apex)
+	isReplaced := slices.ContainsFunc(e.found, func(f Finding) bool { // its fix sets two
+		return zonefile.IsReverse(f.name) && slices.ContainsFunc(servers, f.name.Equal)
+	})
+	if len(servers) < minServers && !isReplaced && e.needsDelegation() {
+		e.report(e.zone.Apex, fmt.Sprintf("the zone has %d name server; at least two are recommended", len(servers)),
+			suggest.Command("eider record add %v NS NAME", withoutDot(e.zone.Apex)))
+	}
+}
+
+func findMissingDelegation(e *examination) {
+	if parent, _ := MissingDelegation(e.view, e.zone.Apex); parent != "" && e.needsDelegation() {
+		e.report(e.zone.Apex, missingDelegationCause(parent), editFix("add them", parent)).Zone = parent.String()
+	}
+}
+
+func findHiddenInParent(e *examination) {
+	if e.needsDelegation() {
+		reportHiddenInParent(e)
+	}
+}
+
+func reportHiddenInParent(e *examination) {
+	zone, ok := e.view.ZoneOf(e.zone.Apex.Parent())
+	parent := examination{view: e.view}
+	if !ok || e.zone.Apex == record.Root || !parent.start(zone.Apex, e.zone.Apex) {
+		return
+	}
+	if s := parent.contents(); s.hidden.total > 0 {
+		cause := fmt.Sprintf("%s in the parent zone %s %s hidden by the zone %s", s.hiddenText(), zone.Apex, s.hiddenVerb(), e.zone.Apex)
+		e.report(e.zone.Apex, cause, editFix("move the records", zone.Apex)).Zone = zone.Apex.String()
+	}
+}
+
+func isNameServer(servers [][]byte, name record.Name) bool {
+	return slices.ContainsFunc(servers, func(data []byte) bool { return record.Name(data).Equal(name) })
 }

@@ -44,5 +44,6 @@ func serverNames(servers [][]byte) string {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	return strings.Join(names[:min(len(names), maxServersChecked)], ", ")
+	list := itemList{names[:min(len(names), maxServersChecked)], len(names)}
+	return list.join(", ")
 }

@@ -59,17 +59,11 @@ func nameExists(view operator.Reader, zone record.Zone, name record.Name) bool {
 	if other, _ := view.ZoneOf(name); !other.Apex.Equal(zone.Apex) {
 		return true
 	}
-	hasDataBelow := func(name record.Name) bool {
-		for set := range view.RRsets(zone.ID, name) {
-			return set.Owner.In(name)
-		}
-		return false
-	}
-	if hasDataBelow(name) {
+	if hasDataBelow(view, zone, name) {
 		return true
 	}
 	for n := name; !n.Equal(zone.Apex) && n != record.Root; n = n.Parent() {
-		if view.Get(zone.ID, n.Key(), record.TypeNS) != nil || n != name && hasDataBelow("\x01*"+n) {
+		if view.Get(zone.ID, n.Key(), record.TypeNS) != nil || n != name && hasDataBelow(view, zone, "\x01*"+n) {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -67,7 +68,10 @@ func newWarnings(view View, apex record.Name, d *store.Diff) (warnings []string)
 			warnings = append(warnings, warning)
 		}
 	}
-	return warnings[:min(len(warnings), maxWarnings)]
+	if more := len(warnings) - maxWarnings; more > 0 {
+		return append(warnings[:maxWarnings], fmt.Sprintf("and %d more warnings", more))
+	}
+	return warnings
 }
 
 // maxWarnings is the maximum number of warnings per zone in a preview.

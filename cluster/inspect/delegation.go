@@ -68,18 +68,22 @@ type ParentServer struct {
 type ChildZone struct {
 	apex        record.Name
 	servers     map[string][]netip.Addr // as in parent.Delegation, with the addresses within the zone
-	signingKeys [][]byte                // DNSKEY RDATA of the keys that sign the DNSKEY RRset
-	otherKSKs   [][]byte                // the other published key-signing keys
+	serverSet   ServerSet
+	signingKeys [][]byte // DNSKEY RDATA of the keys that sign the DNSKEY RRset
+	otherKSKs   [][]byte // the other published key-signing keys
 
 	parentServers []netip.AddrPort   // from the zone setting "parent"
 	parentApex    record.Name        // set with local
 	local         *parent.Delegation // the delegation, if this cluster has it
+
+	leadsElsewhere bool // see checkDestination
 }
 
 // ReadChildZone copies the data for VerifyDelegation, so that the view can be closed before other
 // servers are queried.
 func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
 	c := &ChildZone{apex: z.Apex, servers: readNameServers(view, z, z.Apex)}
+	c.serverSet = ReadServers(view, z.Apex, draft.RRsetIn(view, z.ID, z.Apex, record.TypeNS).Data, nil)
 	keys := draft.RRsetIn(view, z.ID, z.Apex, record.TypeDNSKEY)
 	for _, key := range keys.Data {
 		if slices.ContainsFunc(keys.Sigs, func(sig []byte) bool { return isSignatureBy(sig, key) }) {
@@ -113,15 +117,10 @@ func readNameServers(view operator.Reader, z record.Zone, cut record.Name) map[s
 	servers := map[string][]netip.Addr{}
 	for _, data := range draft.RRsetIn(view, z.ID, cut, record.TypeNS).Data {
 		name := record.Name(data).Lower()
-		var addrs []netip.Addr
-		for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
-			for _, rdata := range draft.RRsetIn(view, z.ID, name, t).Data {
-				if addr, ok := netip.AddrFromSlice(rdata); ok && name.In(cut) {
-					addrs = append(addrs, addr)
-				}
-			}
+		servers[name.String()] = nil
+		if name.In(cut) {
+			servers[name.String()] = readAddresses(view, z, name)
 		}
-		servers[name.String()] = addrs
 	}
 	return servers
 }
@@ -132,6 +131,7 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 	out := DelegationReport{Servers: []ParentServer{}}
 	if c.local != nil {
 		out.Parent, out.Checks = c.parentApex.String(), c.compare(c.local)
+		in.checkDestination(ctx, c, out.Checks)
 		out.Status = worst(out.Checks).Status
 		in.record(ctx, c, out.Checks, []parent.Delegation{*c.local})
 		return out, nil
@@ -174,10 +174,20 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 		}
 		out.Checks = []DelegationCheck{{"parent", StatusUnknown, text}}
 	} else {
+		in.checkDestination(ctx, c, out.Checks)
 		in.record(ctx, c, out.Checks, delegations)
 	}
 	out.Status = worst(out.Checks).Status
 	return out, nil
+}
+
+// checkDestination turns the check of matching NS records into a warning if they lead to other servers.
+func (in *Inspector) checkDestination(ctx context.Context, c *ChildZone, checks []DelegationCheck) {
+	if ns := &checks[0]; ns.Subject == "ns" && ns.Status == StatusOK {
+		if text := in.LeadElsewhere(ctx, c.serverSet); text != "" {
+			ns.Status, ns.Text, c.leadsElsewhere = StatusWarning, text, true
+		}
+	}
 }
 
 func worst(checks []DelegationCheck) DelegationCheck {

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
@@ -79,6 +82,38 @@ func TestDelegationIsComparedWithTheZone(t *testing.T) {
 		got, err := in.VerifyDelegation(t.Context(), child)
 		if err != nil || got.Status != tt.status || !strings.Contains(fmt.Sprint(got), tt.text) {
 			t.Errorf("%s: got %v, %v; want %s and %q", tt.rule, got, err, tt.status, tt.text)
+		}
+	}
+}
+
+func TestDelegationToOtherServersIsNoMatch(t *testing.T) {
+	resolving := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
+		if addr := map[string]string{"old.test.": "203.0.113.1", "own.test.": "192.0.2.1"}[q.Name]; addr != "" && q.Qtype == dns.TypeA {
+			m.Answer = append(m.Answer, resolvertest.RR(q.Name+" A "+addr))
+		}
+	})
+	var stored string
+	in := Inspector{
+		Resolvers: func() []netip.AddrPort { return []netip.AddrPort{resolving} },
+		Nodes: func(context.Context) []monitor.NodeStatus {
+			return []monitor.NodeStatus{{PublicAddrs: []string{"192.0.2.1:53"}}}
+		},
+		Verified: func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen.Delegation },
+	}
+	for _, tt := range []struct {
+		server         string
+		secondaries    []netip.Addr
+		status, stored string
+	}{
+		{"old.test.", nil, StatusWarning, ""},
+		{"old.test.", []netip.Addr{netip.MustParseAddr("203.0.113.1")}, StatusOK, StatusOK},
+		{"own.test.", nil, StatusOK, StatusOK},
+		{"unknown.test.", nil, StatusOK, StatusOK},
+	} {
+		apex, servers := record.MustName("z.test."), map[string][]netip.Addr{tt.server: nil}
+		child := &ChildZone{apex: apex, servers: servers, serverSet: ServerSet{apex, servers, tt.secondaries}, local: &parent.Delegation{NS: servers}}
+		if got, err := in.VerifyDelegation(t.Context(), child); err != nil || got.Status != tt.status || stored != tt.stored {
+			t.Errorf("%+v: got %v, %v, and stored %q", tt, got, err, stored)
 		}
 	}
 }

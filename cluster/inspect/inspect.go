@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/nameserver/parent"
@@ -31,6 +32,8 @@ type Inspector struct {
 	Request func(ctx context.Context, id string, request []byte) ([]byte, error)
 	// Resolvers returns the resolvers that find the name servers of parent zones.
 	Resolvers func() []netip.AddrPort
+	// Nodes returns the status of all nodes. It may be nil.
+	Nodes func(context.Context) []monitor.NodeStatus
 	// Verified is called with the result of each verification of a delegation, without its time. It may be nil.
 	Verified func(ctx context.Context, apex record.Name, seen parent.Observation)
 

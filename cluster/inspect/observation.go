@@ -25,6 +25,9 @@ func (in *Inspector) record(ctx context.Context, c *ChildZone, checks []Delegati
 	}
 	withoutDS := slices.DeleteFunc(slices.Clone(checks), func(check DelegationCheck) bool { return check.Subject == "ds" })
 	seen := parent.Observation{Delegation: worst(withoutDS).Status, Servers: c.serversDigest()}
+	if c.leadsElsewhere && seen.Delegation == StatusWarning {
+		seen.Delegation = "" // neither confirmed nor a problem, since a hidden primary looks the same
+	}
 	for _, d := range delegations {
 		if result, tag := c.classifyDS(d.DS); d.Err == nil && slices.Index(dsBySeverity, result) > slices.Index(dsBySeverity, seen.DS) {
 			seen.DS, seen.KeyTag = result, tag

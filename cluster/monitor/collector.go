@@ -3,6 +3,7 @@ package monitor
 import (
 	"cmp"
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -89,8 +90,13 @@ func (c *Collector) Fill(st *NodeStatus) {
 		for _, t := range history.PartlyUndoneTrials(view) {
 			st.PartlyUndone[t.ID] = t.Remains
 		}
-		st.FormerServers = c.former.servers(FormerServers, view, st.Left, time.Now())
-		st.MovedServers = c.moved.servers(movedServers, view, st.Moved, time.Now())
+		st.Findings = c.incompatible.findings.current(view, time.Now())
+		st.FormerServers, st.Findings.More[codeFormerNameServer.name] = c.former.servers(CountFormerServers, view, st.Left, time.Now())
+		st.MovedServers, st.Findings.More[codeMovedNameServer.name] = c.moved.servers(movedServers, view, st.Moved, time.Now())
+		maps.DeleteFunc(st.Findings.More, func(_ string, n int) bool { return n == 0 })
+		if len(st.Findings.More) == 0 {
+			st.Findings.More = nil
+		}
 	}
 }
 

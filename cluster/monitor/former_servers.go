@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -25,9 +26,15 @@ type FormerServer = nodestatus.FormerServer
 
 // FormerServers returns up to maxFormerServers of a view. formerHosts maps the hosts of former
 // nodes, each an address or a name, to node IDs.
-func FormerServers(view operator.Reader, formerHosts map[string]string) (out []FormerServer) {
+func FormerServers(view operator.Reader, formerHosts map[string]string) []FormerServer {
+	first, _ := CountFormerServers(view, formerHosts)
+	return first
+}
+
+// CountFormerServers is like FormerServers, and also returns the number of further ones.
+func CountFormerServers(view operator.Reader, formerHosts map[string]string) (out []FormerServer, more int) {
 	if len(formerHosts) == 0 {
-		return nil
+		return nil, 0
 	}
 	for zone := range view.Zones() {
 		if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil { // its records can only be changed at the primary
@@ -41,36 +48,38 @@ func FormerServers(view operator.Reader, formerHosts map[string]string) (out []F
 					node = cmp.Or(node, formerHosts[address.String()])
 				}
 			}
-			if node == "" {
-				continue
-			}
-			out = append(out, FormerServer{Node: node, Zone: zone.Apex.String(), Server: name.String()})
-			if len(out) == maxFormerServers {
-				return out
+			switch {
+			case node == "":
+			case len(out) == maxFormerServers:
+				more++
+			default:
+				out = append(out, FormerServer{Node: node, Zone: zone.Apex.String(), Server: name.String()})
 			}
 		}
 	}
-	return out
+	return out, more
 }
 
 // formerCache caches the result of a search for name servers at former hosts.
 type formerCache[T any] struct {
 	mu         sync.Mutex
 	list       []T
+	more       int // number of those that list omits
 	nextSearch time.Time
 }
 
 // servers returns the cached result, or searches again after the interval.
 func (c *formerCache[T]) servers(
-	search func(operator.Reader, map[string]string) []T, view operator.Reader, formerHosts map[string]string, now time.Time,
-) []T {
+	search func(operator.Reader, map[string]string) ([]T, int), view operator.Reader, formerHosts map[string]string, now time.Time,
+) (list []T, more int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(formerHosts) == 0 {
-		c.list, c.nextSearch = nil, time.Time{}
+		c.list, c.more, c.nextSearch = nil, 0, time.Time{}
 	} else if !now.Before(c.nextSearch) {
-		c.list = search(view, formerHosts)
-		c.nextSearch = now.Add(formerCostFactor * time.Since(now))
+		watch := scheduling.StartStopwatch()
+		c.list, c.more = search(view, formerHosts)
+		c.nextSearch = now.Add(formerCostFactor * watch.Cost())
 	}
-	return c.list
+	return c.list, c.more
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -34,12 +35,14 @@ const (
 	scanIdleFactor = 300
 )
 
-// compatibilityScanner scans the zones on the leader for incompatible RRsets: first all zones in
-// steps, then the changed ones.
+// compatibilityScanner scans the zones on the leader for incompatible RRsets and other findings:
+// first all zones in steps, then the changed ones.
 type compatibilityScanner struct {
 	mu    sync.Mutex
 	first []IncompatibleRRset // of the first affected zones
 	zones int                 // number of affected zones
+
+	findings findingList
 
 	byZone   map[record.Name]IncompatibleRRset // by apex, one per affected zone
 	mark     *store.View                       // marks the scanned version; later changes are scanned next; nil: not started
@@ -58,14 +61,14 @@ func (s *compatibilityScanner) results() ([]IncompatibleRRset, int) {
 // run scans zones for one term.
 func (s *compatibilityScanner) run(term context.Context, reader func() operator.Reader) {
 	for term.Err() == nil {
-		start := time.Now()
+		start, watch := time.Now(), scheduling.StartStopwatch()
 		if view := reader(); view != nil {
 			if v, ok := view.(*store.View); ok && v.Resident() {
 				s.scan(v, func() bool { return time.Since(start) >= maxScanTime })
 			}
 			view.Close()
 		}
-		delay := scanIdleFactor * time.Since(start)
+		delay := scanIdleFactor * watch.Cost()
 		if s.complete || s.mark == nil {
 			delay = max(delay, scanInterval)
 		}
@@ -81,10 +84,12 @@ func (s *compatibilityScanner) run(term context.Context, reader func() operator.
 // reset discards all findings.
 func (s *compatibilityScanner) reset() {
 	s.byZone, s.mark, s.next, s.complete = make(map[record.Name]IncompatibleRRset), nil, "", false
+	s.findings.reset()
 }
 
 // publish updates the data returned by results.
 func (s *compatibilityScanner) publish() {
+	s.findings.publish()
 	first := slices.SortedFunc(maps.Keys(s.byZone), func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,16 +106,26 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 		s.reset()
 		s.mark = view
 	}
-	changed := false
+	changed := s.findings.examineDue(view, time.Now(), pause)
+	parents := map[record.Name]bool{} // of new and deleted zones, which hide records there
 	view.EachZoneSince(s.mark, func(zone record.Zone, exists bool) {
 		changed = true
+		if _, existed := s.mark.FindZone(zone.Apex); existed != exists {
+			if parent, ok := view.ZoneOf(zone.Apex.Parent()); ok {
+				parents[parent.Apex] = true
+			}
+		}
 		switch {
 		case !exists:
+			s.findings.examine(view, zone.Apex, time.Now())
 			delete(s.byZone, zone.Apex.Lower())
 		case s.complete || bytes.Compare(zone.Apex.Key(), s.next.Key()) <= 0: // later zones are scanned in order
 			s.scanZone(view, zone)
 		}
 	})
+	for apex := range parents {
+		s.findings.examine(view, apex, time.Now())
+	}
 	s.mark = view.ZonesOnly()
 	if !s.complete {
 		s.complete, changed = true, true
@@ -131,6 +146,7 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 // scanZone checks one zone.
 func (s *compatibilityScanner) scanZone(view *store.View, zone record.Zone) {
 	s.scanned++
+	s.findings.examine(view, zone.Apex, time.Now())
 	if u := findIncompatible(view, zone); u != nil {
 		s.byZone[zone.Apex.Lower()] = *u
 		return

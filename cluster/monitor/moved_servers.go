@@ -13,8 +13,9 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// movedServers returns up to maxFormerServers of a view. moved is NodeStatus.Moved.
-func movedServers(view operator.Reader, moved map[string]string) (out []nodestatus.MovedServer) {
+// movedServers returns up to maxFormerServers of a view, and the number of further ones. moved is NodeStatus.Moved.
+func movedServers(view operator.Reader, moved map[string]string) (out []nodestatus.MovedServer, more int) {
+	seen := map[nodestatus.MovedServer]bool{}
 	for zone := range view.Zones() {
 		names := []record.Name{mnameOf(view, zone)}
 		for _, data := range draft.RRsetIn(view, zone.ID, zone.Apex, record.TypeNS).Data {
@@ -31,16 +32,14 @@ func movedServers(view operator.Reader, moved map[string]string) (out []nodestat
 					continue
 				}
 				m := nodestatus.MovedServer{Node: node, Zone: home.Apex.String(), Server: name.Lower().String(), Address: addr.String()}
-				if !slices.Contains(out, m) {
+				if !seen[m] && len(out) < maxFormerServers {
 					out = append(out, m)
 				}
-				if len(out) == maxFormerServers {
-					return out
-				}
+				seen[m] = true
 			}
 		}
 	}
-	return out
+	return out, len(seen) - len(out)
 }
 
 // isNotifyTarget reports whether the settings of a zone list a secondary at an address.

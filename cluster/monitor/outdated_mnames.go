@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/addressbook"
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -37,12 +38,14 @@ func (l *problemList) addOutdatedMNAMEs(n *NodeStatus) {
 			Next:  fmt.Sprintf("if clients such as nsupdate look up their server, run `%s`", m.Command),
 		})
 	}
+	l.addOmitted(codeMNAMEOutdated, n.MoreOutdatedMNAMEs, "%d more zones have an outdated MNAME")
 }
 
 // MNAMEChecker finds outdated MNAMEs. It is safe for concurrent use.
 type MNAMEChecker struct {
 	mu         sync.Mutex
 	list       []OutdatedMNAME
+	more       int
 	nextSearch time.Time
 }
 
@@ -54,10 +57,18 @@ func (c *MNAMEChecker) Check(
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); !now.Before(c.nextSearch) {
-		c.list = outdatedMNAMEs(view, updateTargets(nodes), left, acceptsUpdates)
-		c.nextSearch = now.Add(formerCostFactor * time.Since(now))
+		watch := scheduling.StartStopwatch()
+		c.list, c.more = outdatedMNAMEs(view, updateTargets(nodes), left, acceptsUpdates)
+		c.nextSearch = now.Add(formerCostFactor * watch.Cost())
 	}
 	return c.list
+}
+
+// Omitted returns the number of outdated MNAMEs that the last result of Check lacks.
+func (c *MNAMEChecker) Omitted() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.more
 }
 
 // updateTarget is a node to which an MNAME can lead.
@@ -88,9 +99,9 @@ func updateTargets(nodes []NodeStatus) (out []updateTarget) {
 
 func outdatedMNAMEs(
 	view operator.Reader, targets []updateTarget, left map[string]string, acceptsUpdates func(record.Name) bool,
-) (out []OutdatedMNAME) {
+) (out []OutdatedMNAME, more int) {
 	if len(targets) == 0 || len(targets) == 1 && len(left) == 0 {
-		return nil
+		return nil, 0
 	}
 	for zone := range view.Zones() {
 		if !acceptsUpdates(zone.Apex) || view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil {
@@ -105,14 +116,15 @@ func outdatedMNAMEs(
 		if node == "" {
 			continue
 		}
+		if len(out) == maxOutdatedMNAMEs {
+			more++
+			continue
+		}
 		out = append(out, OutdatedMNAME{
 			Zone: zone.Apex.String(), MNAME: mname.String(), Node: node, Left: hasLeft, Command: mnameCommand(view, zone, home, mname),
 		})
-		if len(out) == maxOutdatedMNAMEs {
-			break
-		}
 	}
-	return out
+	return out, more
 }
 
 // compareWithNodes returns a former node that has one of the addresses, or else a target that has

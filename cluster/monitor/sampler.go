@@ -32,6 +32,12 @@ type Sampler[T any] struct {
 // previous value, unless that is older than twice MaxAge. It then waits up to MaxWait, and returns
 // the zero value if the computation is still running.
 func (s *Sampler[T]) Get() T {
+	value, _ := s.Sample()
+	return value
+}
+
+// Sample is like Get. If there is no value, it also returns for how long the computation has been running.
+func (s *Sampler[T]) Sample() (value T, pending time.Duration) {
 	s.mu.Lock()
 	if s.done == nil && !time.Now().Before(s.expires) {
 		s.started, s.done = time.Now(), make(chan struct{})
@@ -52,10 +58,9 @@ func (s *Sampler[T]) Get() T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.isRecentAt(time.Now()) {
-		var unknown T
-		return unknown
+		return value, time.Since(s.started)
 	}
-	return s.value
+	return s.value, 0
 }
 
 func (s *Sampler[T]) isRecentAt(t time.Time) bool { return t.Sub(s.sampled) <= 2*s.MaxAge }

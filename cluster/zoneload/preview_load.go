@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -15,12 +18,28 @@ import (
 // PreviewLoad returns the error with which an empty cluster would refuse a zone file. It assumes that
 // the views of the file exist. It needs no node, and holds the zones of the file in memory.
 func PreviewLoad(ctx context.Context, src Source, lenient bool) error {
-	loader := Loader{Proposer: &emptyCluster{state: apply.NewEmptyPreview()}, Lenient: lenient, Strict: true}
-	err := loader.Load(ctx, []Source{src}, func(Loaded) {})
-	if errors.Is(err, ErrRefused) {
-		return fmt.Errorf("%s: %w", src.Path, err)
-	}
+	_, err := ExamineFile(ctx, src, lenient)
 	return err
+}
+
+// ExamineFile is like PreviewLoad, and also returns the findings about the zones that CheckFile lacks.
+func ExamineFile(ctx context.Context, src Source, lenient bool) (found []diagnose.Finding, err error) {
+	state := apply.NewEmptyPreview()
+	loader := Loader{Proposer: &emptyCluster{state: state}, Lenient: lenient, Strict: true}
+	err = loader.Load(ctx, []Source{src}, func(Loaded) {})
+	if errors.Is(err, ErrRefused) {
+		err = fmt.Errorf("%s: %w", src.Path, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	view := store.ViewOfPreview(state)
+	defer view.Close()
+	for zone := range view.Zones() {
+		inZone, _ := diagnose.Examine(view, zone.Apex, diagnose.InFile, time.Now())
+		found = append(found, inZone...)
+	}
+	return found, nil
 }
 
 // emptyCluster is a Proposer that applies changes to a private state.

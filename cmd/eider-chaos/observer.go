@@ -151,7 +151,10 @@ func (o *observer) askHealth(n *node, s *sample) {
 		return
 	}
 	if n.snapshot().epoch == before.epoch && n.Running() {
-		s.asked, s.problems = true, report.Problems
+		// The zones of the sessions need no working name servers.
+		s.asked, s.problems = true, slices.DeleteFunc(report.Problems, func(p monitor.Problem) bool {
+			return p.Code == "zone_incomplete" || p.Code == "records_hidden"
+		})
 	}
 }
 

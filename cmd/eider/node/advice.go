@@ -54,14 +54,15 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 // maxUnmatchableRules is the maximum number of such rules in the status of a node.
 const maxUnmatchableRules = 20
 
-// unmatchableRules returns the access rules with a name that cannot match.
-func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule) {
+// unmatchableRules returns the access rules with a name that cannot match, and the number of further ones.
+func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule, more int) {
 	state := a.adviceState(a.store.View())
 	defer state.View.Close()
 	for _, r := range state.Rules() {
-		if cause := advice.Unmatchable(state, r); cause != "" && len(list) < maxUnmatchableRules {
+		if cause := advice.Unmatchable(state, r); cause != "" {
 			list = append(list, monitor.UnmatchableRule{ID: r.ID, Cause: cause})
 		}
 	}
-	return list
+	more = max(0, len(list)-maxUnmatchableRules)
+	return list[:len(list)-more], more
 }

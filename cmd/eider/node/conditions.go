@@ -19,6 +19,13 @@ const (
 	problemsMaxAge   = 5 * time.Second
 )
 
+// conditionsJob names the collection of the conditions among the jobs.
+const conditionsJob = "checking disks, certificate files and zones"
+
+// conditionsMaxWait is the time for which the status of the cluster waits for the conditions of a
+// node, and conditionsRetry the interval between its requests.
+const conditionsMaxWait, conditionsRetry = 2 * time.Second, 100 * time.Millisecond
+
 // problemsMaxWait is the time for which a scrape waits for the problems. It is above the timeout for
 // a node that hangs, and below the 10 seconds after which Prometheus gives up by default.
 const problemsMaxWait = 5 * time.Second
@@ -41,7 +48,7 @@ type conditionCollector struct {
 
 // collect reads the components for the list of problems. It may block on a hung disk.
 func (cc *conditionCollector) collect() monitor.Conditions {
-	job := cc.settings.Jobs.Add("checking disks, certificate files and zones")
+	job := cc.settings.Jobs.Add(conditionsJob)
 	job.StepIO(0)
 	defer job.End()
 	cc.probeDescriptors()
@@ -73,7 +80,7 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 			c.RolloverWait = max(c.RolloverWait, wait.Seconds())
 		}
 	}
-	c.UnmatchableRules = cc.adviser.unmatchableRules()
+	c.UnmatchableRules, c.MoreUnmatchableRules = cc.adviser.unmatchableRules()
 	cc.addKerberosConditions(&c)
 	c.Secret = cc.secret.Check()
 	if cc.isLeader() {

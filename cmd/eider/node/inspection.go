@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/inspect"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cluster/tail"
@@ -36,6 +37,7 @@ func (n *Node) newInspector() *inspect.Inspector {
 	return &inspect.Inspector{
 		Members: n.memberIDs, Request: n.messages.requestInspection, Resolvers: func() []netip.AddrPort { return n.resolvers() },
 		ServesDNS: n.recorders.tap() != nil, Statistics: n.recorders.statistics.Load, Top: n.recorders.top.Load, Respond: n.dns.Preview,
+		Nodes: func(ctx context.Context) []monitor.NodeStatus { return n.reporter.nodes(ctx) },
 	}
 }
 

@@ -18,9 +18,16 @@ const spareDescriptors = 4
 // current adds the failures of jobs to the sampled conditions, which are empty while their
 // collection hangs.
 func (cc *conditionCollector) current() monitor.Conditions {
-	c := cc.sampler.Get()
+	c, pending := cc.sampler.Sample()
 	c.Settings = cc.reloader.follower.report()
 	c.FailedJobs, c.DescriptorError = cc.settings.Jobs.Failures(), cc.descriptors.Failure()
+	if pending > 0 && c.FailedJobs[conditionsJob] == "" {
+		if c.FailedJobs == nil {
+			c.FailedJobs = map[string]string{}
+		}
+		c.Pending = pending < conditionsMaxWait
+		c.FailedJobs[conditionsJob] = "it has not finished in time, so other problems of this node may be missing"
+	}
 	if b := cc.backups.schedule.Load(); b != nil {
 		c.BackupError = b.job.Failure()
 	}

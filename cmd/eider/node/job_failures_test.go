@@ -121,3 +121,16 @@ func TestFailedLogLineIsReportedForLessThanAMinute(t *testing.T) {
 		}
 	})
 }
+
+func TestMissingConditionsAreNeverTakenForHealth(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)})
+		n.conditions.sampler.Compute = func() monitor.Conditions { time.Sleep(3 * time.Second); return monitor.Conditions{} }
+		for _, want := range []struct{ isPending, warns bool }{{true, true}, {false, true}, {false, false}} {
+			if c := n.conditions.current(); c.Pending != want.isPending || (len(c.FailedJobs) > 0) != want.warns {
+				t.Errorf("got %+v, want %+v", c, want)
+			}
+			time.Sleep(conditionsMaxWait)
+		}
+	})
+}

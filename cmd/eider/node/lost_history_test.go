@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -39,8 +40,11 @@ func TestErasedHistoryIsNotedDuringAnUpgrade(t *testing.T) {
 			bounds := record.JournalBounds{Bytes: 8 << 10}
 			s.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneJournal, Data: [][]byte{bounds.Append(nil)}})
 			check := func(run string, state func() *store.View, results []record.Result) {
-				for i, res := range noteLostHistory(state, tt.changes, results) {
-					if res.Status != record.OK || (res.Reason == lostHistoryNote) != (tt.want && i == 0) {
+				view := state()
+				defer view.Close()
+				watch := diagnose.WatchChanges(t.Context(), state(), tt.changes)
+				for i, res := range watch.Report(t.Context(), view, results, func(diagnose.Finding, uint32) {}) {
+					if res.Status != record.OK || strings.Contains(res.Reason, "erases the history") != (tt.want && i == 0) {
 						t.Errorf("%s, change %d: %+v", run, i, res)
 					}
 				}

@@ -8,12 +8,12 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -155,16 +155,16 @@ func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
 // noteRestoredZones adds a note to the result of each change that restored a version of a zone with
 // a pool that is not allowed, or with records of a removed view. A refusal would lose the zone, whose
 // records cannot be edited before.
-func (g *poolGuard) noteRestoredZones(state func() *store.View, changes []record.Change, results []record.Result) []record.Result {
+func (g *poolGuard) noteRestoredZones(view *store.View, changes []record.Change, results []record.Result) []record.Result {
 	for i := range results {
 		for _, op := range changes[i].Ops {
 			if op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn || results[i].Status != record.OK {
 				continue
 			}
-			for _, err := range g.checkRestoredZone(state(), op.Owner) {
+			for _, err := range g.checkRestoredZone(view, op.Owner) {
 				if err != nil {
 					results = slices.Clone(results) // other goroutines may use the results
-					results[i].Reason = strings.TrimPrefix(results[i].Reason+"; "+err.Error(), "; ")
+					diagnose.AddNote(&results[i], err.Error())
 				}
 			}
 		}
@@ -188,9 +188,8 @@ func (g *poolGuard) checkZonePools(view *store.View, zone record.Zone) error {
 	return nil
 }
 
-// checkRestoredZone returns the results of the checks of a zone, if it exists, and closes view.
+// checkRestoredZone returns the results of the checks of a zone, if it exists.
 func (g *poolGuard) checkRestoredZone(view *store.View, apex record.Name) []error {
-	defer view.Close()
 	if zone, ok := view.FindZone(apex); ok {
 		return []error{g.checkZonePools(view, zone), checkZoneViews(view, zone)}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/reverse"
@@ -45,9 +46,7 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 		return to.validator.Propose(ctx, changes, to.apply)
 	}
 
-	noteLostKeys := to.signatures.watchKeys(changes)
-	noteMembers := watchCatalogMembers(to.view, changes)
-	reportWarnings := w.adviser.watchWarnings(ctx, to, changes)
+	addWarnings := w.watchWarnings(ctx, to, changes)
 	changes, err = operator.Authorize(ctx, operator.WithDefaultAuthor(ctx, changes))
 	if err == nil {
 		changes, err = w.startLeases(ctx, changes)
@@ -55,17 +54,24 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 	if err == nil {
 		results, err = proposeChecked(check, changes, validateAndApply)
 	}
-	results = operator.CorrectedReasons(noteLostKeys(to.signatures.addNotes(results)))
-	results = w.pools.noteRestoredZones(to.view, changes, results)
-	results = noteLostHistory(to.view, changes, results)
-	results = noteEmptyPrimaries(to.view, changes, results)
-	results = noteMembers(noteCatalogEdits(to.view, changes, results))
-	reportWarnings(results)
+	results = addWarnings(operator.CorrectedReasons(results))
 	if !to.isDryRun {
 		w.audit.LogChanges(ctx, changes, results, err)
 		w.notifyNewSecondaries(ctx, changes, results)
 	}
 	return results, err
+}
+
+// watchWarnings is called before changes are applied. The function that it returns reports what they have caused.
+func (w *writePath) watchWarnings(ctx context.Context, to destination, changes []record.Change) func([]record.Result) []record.Result {
+	watch, advise := diagnose.WatchChanges(ctx, to.view(), changes), w.adviser.watchWarnings(ctx, to, changes)
+	return func(results []record.Result) []record.Result {
+		view := to.view()
+		defer view.Close()
+		results = w.pools.noteRestoredZones(view, changes, watch.Report(ctx, view, results, to.signatures.logUnsigned))
+		advise(results)
+		return results
+	}
 }
 
 // commit writes changes to the cluster, which must have started.

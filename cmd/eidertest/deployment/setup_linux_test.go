@@ -98,7 +98,7 @@ func TestSetupSurvivesFirstHost(t *testing.T) {
 	if h == nil {
 		return
 	}
-	h.run(installPackage(t, "ns4"), "ssh ns3 eider zone create example.org --timeout 1m",
+	h.run(installPackage(t, "ns4"), "ssh ns3 eider zone create example.org --ns ns.example.net --timeout 1m",
 		"ssh ns2 eider record add www.example.org A 192.0.2.10 --timeout 1m")
 	for _, host := range []string{"ns1", "ns3"} {
 		h.run("ssh " + host + " systemctl restart eider") // an empty node postpones its first backup by a minute

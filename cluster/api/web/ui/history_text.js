@@ -56,7 +56,8 @@ function describeRecords(e) {
 function describe(e, namesZone) {
   if (e.event) return shorten(e.event.text, maxEventText);
   const zone = namesZone ? displayName(e.zone) : t.theZone;
-  if (e.deleted || e.again || e.start) return `${e.deleted ? t.wasDeleted : e.again ? t.wasRestored : t.wasCreated} ${zone}`;
+  if (e.deleted || e.start) return `${e.deleted ? t.wasDeleted : t.wasCreated} ${zone}`;
+  if (e.again) return `${e.added || e.removed ? t.wasCreatedAgain : t.wasRestored} ${zone}`;
   const text = describeRecords(e);
   return text && namesZone ? t.inZone(text, zone) : text;
 }

@@ -232,7 +232,7 @@ const row = (z, i) =>
       asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`),
       z.secondary && badge(z.expired && z.serial ? t.expired : t.secondary, z.expired && z.serial ? 'stop' : ''),
       z.signed && !z.states && badge(t.signedMark),
-      problemsOf(z.name).length > 0 && badge(t.problemMark, 'stop'),
+      problemsOf(z.name).length > 0 && badge(t.problemMark, problemsOf(z.name)[0].severity === 'notice' ? 'off' : 'stop'),
     ),
     h(
       'td',

@@ -2,9 +2,9 @@ package advice
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -29,7 +29,7 @@ func (c *Change) warnCatalogMembers(ctx context.Context, s Stored) {
 		if queryRules(op.Owner) > 0 {
 			closed = append(closed, op.Owner)
 		}
-		for _, text := range UntransferredRecords(s.View, op.Owner) {
+		for _, text := range diagnose.UntransferredRecords(s.View, op.Owner) {
 			code("not_transferred").in(op.Owner).warnf(ctx, "%s", text)
 		}
 	}
@@ -42,32 +42,8 @@ func (c *Change) warnCatalogMembers(ctx context.Context, s Stored) {
 	for _, apex := range closed {
 		if isMember(s.View, apex) {
 			code("not_transferred").in(apex).warnf(ctx,
-				"%s", notTransferred(apex, "rules for queries", "they answer all clients unless you restrict queries there"))
+				"%s is a member of a catalog, but its rules for queries do not reach the secondaries: "+
+					"they answer all clients unless you restrict queries there", apex)
 		}
 	}
-}
-
-// UntransferredRecords describes the views and weights of a zone if it is a member of a catalog.
-func UntransferredRecords(view *store.View, apex record.Name) (texts []string) {
-	zone, ok := view.FindZone(apex)
-	if !ok || !isMember(view, apex) {
-		return nil
-	}
-	for range view.InViewsOf(zone) {
-		texts = append(texts, notTransferred(zone.Apex, "views", "each gives all clients the same records"))
-		break
-	}
-	for source := range view.AddressSourcesOf(zone) {
-		if source.Type != record.TypePool {
-			continue
-		}
-		if pool, err := record.ParsePool(string(source.RData)); err == nil && pool.Weights != nil {
-			return append(texts, notTransferred(zone.Apex, "weights", "they serve only the healthy address with the highest weight"))
-		}
-	}
-	return texts
-}
-
-func notTransferred(apex record.Name, what, consequence string) string {
-	return fmt.Sprintf("%s is a member of a catalog, but its %s do not reach the secondaries: %s", apex, what, consequence)
 }

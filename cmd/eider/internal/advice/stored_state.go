@@ -2,6 +2,7 @@ package advice
 
 import (
 	"slices"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -71,18 +72,10 @@ func (s Stored) NotifyTargets(apex record.Name) []notify.Target {
 
 // DelegationProblems implements State.
 func (s Stored) DelegationProblems(apex record.Name) (list []problem) {
-	zone, ok := s.View.FindZone(apex)
-	if !ok || apex == record.Root {
-		return nil
-	}
-	parent, undelegated := diagnose.MissingDelegation(s.View, apex)
-	for _, text := range diagnose.DelegationProblems(s.View, zone) {
-		switch text {
-		case diagnose.HiddenRecords(s.View, apex): // Change.Warn reports it as a warning
-		case undelegated:
-			list = append(list, problem{code("delegation_missing").in(parent), text})
-		default:
-			list = append(list, problem{code("zone_incomplete").in(apex), text})
+	found, _ := diagnose.Examine(s.View, apex, diagnose.InSetup, time.Time{})
+	for _, f := range found {
+		if f.Code != "records_hidden" { // Change.Warn reports it as a warning
+			list = append(list, problem{topic{f.Code, f.Zone}, f.String()})
 		}
 	}
 	return list

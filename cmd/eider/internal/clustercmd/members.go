@@ -20,6 +20,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/suggest"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
@@ -272,7 +273,7 @@ func parseCleanupDelay(c *cli.Context) (delay time.Duration, err error) {
 		return 0, err
 	}
 	if text := c.Args().First(); text != "off" {
-		if delay, err = time.ParseDuration(text); err != nil || delay <= 0 {
+		if delay, err = zonetext.ParseDuration(text); err != nil || delay <= 0 {
 			return 0, cmdline.Errorf(c, "invalid duration %q; for example 24h, or off", text)
 		}
 	}
@@ -305,6 +306,9 @@ func printMemberChange(c *cli.Context, done client.MemberResult, err error) erro
 		}
 		// Notice would add the options that select the node that has left.
 		fmt.Fprintf(c.App.ErrWriter, "eider: correct this at a remaining member: %s\n", f)
+	}
+	if done.MoreFormerServers > 0 {
+		output.Notice(c, "%d more NS records name this node; the health of the cluster lists them next", done.MoreFormerServers)
 	}
 	return err
 }

@@ -35,7 +35,7 @@ func checkZoneFiles(c *cli.Context) error {
 	for _, src := range sources {
 		report, err := zoneload.CheckFile(src, c.Bool("lenient"))
 		if err = printFindings(c, src.Path, report, err); err == nil {
-			err = zoneload.PreviewLoad(c.Context, src, c.Bool("lenient"))
+			err = examineFile(c, src)
 		}
 		if err == nil {
 			err = checkGuard(src, &guard)
@@ -65,6 +65,24 @@ func checkZoneFiles(c *cli.Context) error {
 		return exit.QuietError{}
 	}
 	return nil
+}
+
+// examineFile loads a file into a private state, and prints the findings about its zones.
+func examineFile(c *cli.Context, src zoneload.Source) error {
+	found, err := zoneload.ExamineFile(c.Context, src, c.Bool("lenient"))
+	warnings := 0
+	for _, f := range found {
+		kind := "notice"
+		if !f.IsNotice() {
+			kind = "warning"
+			warnings++
+		}
+		output.Notice(c, "%s: %s: %s", src.Path, kind, f)
+	}
+	if warnings > 0 && c.Bool("strict") {
+		return fmt.Errorf("%s: %s", src.Path, operator.Count(warnings, "warning"))
+	}
+	return err
 }
 
 // checkGuard returns an error if a zone file violates a guard.

@@ -2,6 +2,7 @@ package zonecmd
 
 import (
 	"context"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -25,7 +26,7 @@ func parseZoneSettings(c *cli.Context) ([]record.Op, error) {
 }
 
 func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
-	z, err := node.Zone(ctx, apex)
+	z, err := node.ZoneWithFindings(ctx, apex)
 	if err != nil {
 		return err
 	}
@@ -48,6 +49,11 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	}
 	for _, problem := range z.Lacks {
 		output.Message(c, "not ready yet: %s", problem)
+	}
+	for _, f := range z.Findings {
+		if !slices.Contains(z.Lacks, f.String()) {
+			output.Message(c, "%s: %s", f.Severity, f)
+		}
 	}
 	if z.Secondary != nil {
 		printTransferStatus(c, z.Secondary)

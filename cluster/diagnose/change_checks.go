@@ -1,0 +1,195 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// This file has the triggers of all checks, and the checks that mainly concern changes.
+
+func adds(op *record.Op) bool {
+	return (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
+}
+
+func removes(op *record.Op) bool { return op.Kind.ChangesRecords() && !adds(op) }
+
+func replacesZone(op *record.Op) bool {
+	return op.Kind == record.OpLoadCommit || op.Kind == record.OpZoneReturn
+}
+
+func changesKeys(_ *examination, op *record.Op) (record.Name, bool) {
+	return "", replacesZone(op) || op.Kind.ChangesRecords() && op.Type == record.TypeDNSKEY
+}
+
+func makesPrimary(_ *examination, op *record.Op) (record.Name, bool) {
+	endsTransfers := op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary && len(op.Data) == 0
+	return "", endsTransfers || op.Kind == record.OpZoneUndelete
+}
+
+func addsLocalRecords(_ *examination, op *record.Op) (record.Name, bool) {
+	return "", op.Kind == record.OpLoadCommit || adds(op) && op.Type.Local()
+}
+
+// minLostRRsets keeps findShrinking quiet about ordinary edits of a tiny zone.
+const minLostRRsets = 5
+
+func removesMany(e *examination, op *record.Op) (record.Name, bool) {
+	isBulk := e.removals == minLostRRsets && removes(op) && !e.change.Each
+	return "", (isBulk || op.Kind == record.OpLoadCommit) && !e.change.Marked(record.OpRestoring)
+}
+
+// changesServers ignores new zones, whose next steps `zone create` and `zone show` list.
+func changesServers(e *examination, op *record.Op) (record.Name, bool) {
+	mayBeAddress := op.Kind == record.OpRemoveName || op.Type == record.TypeA || op.Type == record.TypeAAAA || op.Type.IsAddressSource()
+	switch {
+	case replacesZone(op), adds(op) && op.Type == record.TypeNS:
+		return "", e.start(op.Owner, "")
+	case removes(op) && mayBeAddress && e.start(e.zoneOf(op), ""):
+		return op.Owner, slices.ContainsFunc(e.servers(e.zone.Apex), op.Owner.Equal)
+	}
+	return "", false
+}
+
+func addsCut(e *examination, op *record.Op) (record.Name, bool) {
+	if adds(op) && (op.Type == record.TypeNS || op.Type == record.TypeDNAME) {
+		return op.Owner, e.start(e.zoneOf(op), "") && e.get(op.Owner, op.Type) == nil
+	}
+	return "", replacesZone(op)
+}
+
+// addsSignatures ignores single signatures outside the apex: each version of a zone has a new one of its SOA record.
+func addsSignatures(e *examination, op *record.Op) (record.Name, bool) {
+	if adds(op) && op.Type == record.TypeRRSIG {
+		return op.Owner, e.start(op.Owner, "")
+	}
+	return "", replacesZone(op)
+}
+
+func addsDS(_ *examination, op *record.Op) (record.Name, bool) {
+	if adds(op) && op.Type == record.TypeDS {
+		return op.Owner, slices.ContainsFunc(op.Data, isWeakDS)
+	}
+	return "", replacesZone(op)
+}
+
+// editsOnlyThisZone reports whether the change has edited records of one zone. Among several, one
+// may be hidden from the caller.
+func (e *examination) editsOnlyThisZone() bool {
+	isEdit := func(op record.Op) bool { return op.Kind.ChangesRecords() }
+	return e.result.Status == record.OK && len(e.result.Zones) == 1 && slices.ContainsFunc(e.change.Ops, isEdit)
+}
+
+// isSignedElsewhere reports whether another server has signed the zone.
+func (e *examination) isSignedElsewhere() bool {
+	keys := e.atApex(record.TypeDNSKEY)
+	if keys == nil || e.hasSetting(record.ZoneDNSSEC) {
+		return false
+	}
+	// Keys are published before a zone is signed. A replaced SOA record has no signature either, so
+	// the rest of the apex has to show the difference.
+	soa, hasChain := e.atApex(record.TypeSOA), e.atApex(record.TypeNSEC) != nil || e.atApex(record.TypeNSEC3PARAM) != nil
+	return soa != nil && (hasChain || soa.SigCount()+keys.SigCount() > 0)
+}
+
+// CodeUnsignedSOA is the code for a zone of another signer whose serial has changed without a new signature.
+const CodeUnsignedSOA = "soa_unsigned"
+
+func findUnsignedSOA(e *examination) {
+	if !e.isSignedElsewhere() {
+		return
+	}
+	apex, soa := e.zone.Apex.Lower(), e.atApex(record.TypeSOA)
+	if zonefile.SOASignatureValid(soa.RRset(apex, record.TypeSOA), e.atApex(record.TypeDNSKEY).RRset(apex, record.TypeDNSKEY)) {
+		return
+	}
+	serial := e.serial
+	if e.result == nil {
+		numbers, _ := record.ParseSOA(soa.First())
+		serial = numbers.Serial
+	}
+	e.report(apex, fmt.Sprintf("the SOA record of %s with serial %d has no valid signature, so validating resolvers reject it",
+		e.zone.Apex, serial), "sign the zone again where its keys are, with a later serial, and load it")
+}
+
+func findLostKeys(e *examination) {
+	if e.before.isSignedElsewhere && e.atApex(record.TypeDNSKEY) == nil && !e.hasSetting(record.ZoneDNSSEC) {
+		e.report(e.zone.Apex, fmt.Sprintf("%s was signed and has no DNSKEY records now", e.zone.Apex),
+			"if its parent zone has a DS record, validating resolvers reject it until you load a signed version")
+	}
+}
+
+func findShrinking(e *examination) {
+	was, is := e.before.rrsets, e.stored.CountDataRRsets(e.zone.ID)
+	if is > 0 && was-is >= minLostRRsets && 2*is < was && !e.isRestricted {
+		e.report(e.zone.Apex, fmt.Sprintf("the change removes more than half of zone %s, which keeps %d of %d RRsets", e.zone.Apex, is, was),
+			"if a file was truncated, find the change to undo with "+suggest.Command("eider zone history %v", e.zone.Apex))
+	}
+}
+
+// findLostHistory reports a diff that was too large for the journal. Below record.RetainReplacedLevel, the
+// state machine must not warn: its results equal those of older releases.
+func findLostHistory(e *examination) {
+	view, res := e.stored, e.result
+	creates := func(op record.Op) bool { return op.Kind == record.OpZoneCreate && op.Owner.Equal(e.zone.Apex) }
+	if view.Level() >= record.RetainReplacedLevel || res.Status != record.OK || slices.ContainsFunc(e.change.Ops, creates) {
+		return
+	}
+	_, _, hasDiff := view.LastChange(e.zone)
+	// Later changes may have displaced a diff that did fit. Only the change number tells these cases apart.
+	if hasDiff && res.Change == 0 && !e.change.Each && view.Level() >= record.ChangeNumberLevel {
+		_, hasDiff = view.DiffAt(e.zone.Apex, res.Index, e.serial)
+	}
+	if !hasDiff { // the text names no zone, since it may be hidden from the caller
+		e.report(e.zone.Apex, "the change cannot be undone, and erases the history of the zone",
+			"it is too large for the journal; such changes are reversible only if they are made after `eider cluster upgrade finish`")
+	}
+}
+
+// findCatalogEdit reports edits of a catalog that the cluster produces. They are not refused, since custom
+// properties are valid (RFC 9432 section 4.4).
+func findCatalogEdit(e *examination) {
+	apex := e.zone.Apex
+	isEdit := func(op record.Op) bool {
+		isRequired := op.Owner.Equal(apex) && (op.Type == record.TypeSOA || op.Type == record.TypeNS)
+		return (op.Kind.ChangesRecords() || op.Kind == record.OpLoadCommit) && !isRequired && e.zoneOf(&op).Equal(apex)
+	}
+	if string(e.view.ZoneSetting(apex, record.ZoneCatalog)) == record.CatalogProducer && slices.ContainsFunc(e.change.Ops, isEdit) {
+		e.report(apex, fmt.Sprintf("%s is a catalog: its records are for secondaries, not for resolvers; to list a zone in it", apex),
+			suggest.Command("eider zone set ZONE member=%v", apex))
+	}
+}
+
+// UntransferredRecords describes the views and weights of a zone if it is a member of a catalog.
+func UntransferredRecords(view operator.Reader, apex record.Name) []string {
+	return Texts(findAs(view, apex, findUntransferred))
+}
+
+// findUntransferred checks only members of catalogs: secondaries serve them without being configured
+// for it, so nobody adds there what a transfer lacks.
+func findUntransferred(e *examination) {
+	if !e.hasSetting(record.ZoneMember) {
+		return
+	}
+	report := func(what, consequence string) {
+		e.report(e.zone.Apex, fmt.Sprintf("%s is a member of a catalog, but its %s do not reach the secondaries", e.zone.Apex, what), consequence)
+	}
+	view := operator.Complete(e.view)
+	for range view.InViewsOf(e.zone) {
+		report("views", "each gives all clients the same records")
+		break
+	}
+	for source := range view.AddressSourcesOf(e.zone) {
+		if source.Type != record.TypePool {
+			continue
+		}
+		if pool, err := record.ParsePool(string(source.RData)); err == nil && pool.Weights != nil {
+			report("weights", "they serve only the healthy address with the highest weight")
+			return
+		}
+	}
+}

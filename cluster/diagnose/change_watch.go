@@ -1,0 +1,230 @@
+package diagnose
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// changeInput is what checks know of a change.
+type changeInput struct {
+	stored       *store.View // the same as examination.view
+	change       *record.Change
+	removals     int            // number of its ops that remove records, up to the current one
+	result       *record.Result // only for the checks inEachResult
+	serial       uint32         // of the zone in result
+	before       zoneFacts      // only after the change, for the checks with a trigger
+	isRestricted bool           // the caller may not be allowed to read the whole zone
+}
+
+// zoneFacts is what checks compare with the state after a change.
+type zoneFacts struct {
+	isSignedElsewhere bool
+	rrsets            int
+}
+
+// Watch finds what changes newly cause. It examines only the names that their ops can affect.
+type Watch struct {
+	e       examination
+	changes []record.Change
+	probes  []probe // in the order of the ops
+}
+
+// probe is a check that an op has triggered.
+type probe struct {
+	target
+	change, op int
+	facts      zoneFacts
+	known      []string // the causes that it found before the change
+}
+
+type target struct {
+	check       *check
+	apex, focus record.Name
+}
+
+// WatchChanges examines the state before changes are applied. It closes the view.
+func WatchChanges(ctx context.Context, view *store.View, changes []record.Change) *Watch {
+	defer view.Close()
+	w := &Watch{changes: changes}
+	e := &w.e
+	e.view, e.stored, e.isRestricted = view, view, operator.CallerOf(ctx).Role == tokens.Rules
+	var seen map[target]bool
+	for i := range changes {
+		e.change, e.removals = &changes[i], 0
+		for j := range e.change.Ops {
+			op := &e.change.Ops[j]
+			if removes(op) {
+				e.removals++
+			}
+			if op.Kind == record.OpLoadAdd || op.Kind == record.OpLoadSets || op.Flags&record.OpPulled != 0 {
+				continue
+			}
+			for k := range checks {
+				t, ok := e.targetOf(&checks[k], op)
+				if !ok || seen[t] {
+					continue
+				}
+				if seen == nil {
+					seen, e.now = map[target]bool{}, time.Now()
+				}
+				seen[t] = true
+				p := probe{target: t, change: i, op: j}
+				for _, f := range e.examine(&p) {
+					p.known = append(p.known, f.Cause)
+				}
+				if e.start(t.apex, "") {
+					p.facts = zoneFacts{e.isSignedElsewhere(), view.CountDataRRsets(e.zone.ID)}
+				}
+				w.probes = append(w.probes, p)
+			}
+		}
+	}
+	return w
+}
+
+// targetOf returns what to examine if an op triggers a check.
+func (e *examination) targetOf(c *check, op *record.Op) (t target, ok bool) {
+	if c.trigger == nil || !op.Owner.Valid() {
+		return t, false
+	}
+	focus, ok := c.trigger(e, op)
+	if !ok {
+		return t, false
+	}
+	t = target{c, e.zoneOf(op).Lower(), focus.Lower()}
+	return t, t.apex != ""
+}
+
+// zoneOf returns the apex of the zone that an op changes, or "".
+func (e *examination) zoneOf(op *record.Op) record.Name {
+	if !op.Kind.ChangesRecords() {
+		return op.Owner
+	}
+	return operator.ZoneOfRRset(e.view, op.Zone, op.Owner, op.Type).Apex
+}
+
+// examine runs the check of a probe. Of a large zone, it surveys only the apex.
+func (e *examination) examine(p *probe) []Finding {
+	if !e.start(p.apex, p.focus) {
+		return nil
+	}
+	if p.focus == "" && e.stored.CountDataRRsets(e.zone.ID) > maxFocusedRRsets {
+		e.focus = p.apex
+		e.contents()
+		e.focus = ""
+	}
+	e.before = p.facts
+	e.run(p.check)
+	return e.found
+}
+
+// Report adds the new findings to the warnings of ctx, or else to the notes of the results, which it
+// copies first. The view must include the changes. each is called with every finding.
+func (w *Watch) Report(ctx context.Context, view *store.View, results []record.Result, each func(Finding, uint32)) []record.Result {
+	e, probes, isShared := &w.e, w.probes, true
+	e.view, e.stored = view, view
+	for i := range results {
+		var notes map[int]*itemList // by op, for a change with Each; wholeChange otherwise
+		add := func(op int, f *Finding) {
+			each(*f, e.serial)
+			if f.check.places&asNote == 0 && operator.WarningsOf(ctx) != nil {
+				operator.Topic{Code: f.Code, Zone: f.Zone}.Warn(ctx, f.String())
+				return
+			}
+			if notes == nil {
+				notes = map[int]*itemList{}
+			}
+			if notes[op] == nil {
+				notes[op] = &itemList{}
+			}
+			if !slices.Contains(notes[op].first, f.String()) {
+				notes[op].add(f.String())
+			}
+		}
+		e.change = &w.changes[i]
+		e.examineResult(&results[i], add)
+		for ; len(probes) > 0 && probes[0].change == i; probes = probes[1:] {
+			e.examineAgain(&probes[0], &results[i], add)
+		}
+		if notes == nil {
+			continue
+		}
+		if isShared { // other goroutines may use the results
+			results, isShared = slices.Clone(results), false
+		}
+		addNotes(&results[i], e.change, notes)
+	}
+	return results
+}
+
+// wholeChange replaces the index of an op for a note that concerns all ops.
+const wholeChange = -1
+
+// examineResult runs the checks inEachResult for the zones of a result.
+func (e *examination) examineResult(res *record.Result, add func(op int, f *Finding)) {
+	e.result = res
+	for _, z := range res.Zones {
+		if res.Status == record.Refused || !e.start(z.Zone, "") {
+			continue
+		}
+		e.serial = z.Serial
+		for k := range checks {
+			if checks[k].places&inEachResult != 0 {
+				e.run(&checks[k])
+			}
+		}
+		for k := range e.found {
+			add(wholeChange, &e.found[k])
+		}
+	}
+	e.result = nil
+}
+
+// examineAgain reports what a probe did not find before its op.
+func (e *examination) examineAgain(p *probe, res *record.Result, add func(op int, f *Finding)) {
+	op, status := wholeChange, res.Status
+	if e.change.Each {
+		op, status = p.op, res.ForOp(p.op, &e.change.Ops[p.op]).Status
+	}
+	if status != record.OK {
+		return
+	}
+	for _, f := range e.examine(p) {
+		if !slices.Contains(p.known, f.Cause) {
+			add(op, &f)
+		}
+	}
+}
+
+func addNotes(res *record.Result, c *record.Change, notes map[int]*itemList) {
+	if list := notes[wholeChange]; list != nil {
+		AddNote(res, list.join("; "))
+		delete(notes, wholeChange)
+	}
+	if len(notes) == 0 {
+		return
+	}
+	var outcomes record.Result
+	for i := range c.Ops {
+		one := res.ForOp(i, &c.Ops[i])
+		if list := notes[i]; list != nil {
+			AddNote(&one, list.join("; "))
+		}
+		outcomes.AddOutcome(i, record.OpOutcome{Status: one.Status, Cause: one.Cause, Reason: one.Reason, Coded: one.Coded})
+	}
+	res.Each = outcomes.Each
+}
+
+// AddNote adds a note to a result. The note about the serial is replaced, since clients that expect it hide it.
+func AddNote(res *record.Result, note string) {
+	if res.Reason != "" && !res.HasSerialNote() {
+		note = res.Reason + "; " + note
+	}
+	res.Reason = note
+}

@@ -1,0 +1,204 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Finding is something that is wrong with a zone.
+type Finding struct {
+	Code     string `json:"code"`     // never changes
+	Severity string `json:"severity"` // critical, or notice
+	Zone     string `json:"zone"`     // that needs the action
+	Subject  string `json:"subject"`  // the affected name
+	Cause    string `json:"cause"`
+	Fix      string `json:"fix,omitempty"` // may end with a command
+
+	check *check
+	apex  record.Name
+	name  record.Name // of Subject
+}
+
+// String returns the cause and the fix.
+func (f Finding) String() string { return strings.TrimSuffix(f.Cause+": "+f.Fix, ": ") }
+
+// IsNotice reports whether the finding may be intended, and must not change an exit status.
+func (f Finding) IsNotice() bool { return f.Severity == notice }
+
+const notice, critical = "notice", "critical"
+
+// Place is a set of the places that show a finding.
+type Place uint8
+
+// The places for what holds now.
+const (
+	InZone   Place = 1 << iota // `zone show`
+	InSetup                    // the steps that remain before resolvers find a zone
+	InHealth                   // `cluster health` and the web interface
+	InFile                     // `zone check`; package zonefile has the mistakes that have a line
+
+	inEachResult // the result of every change of the zone, while it holds
+	asNote       // never among the warnings of a response, but in the note of its result
+)
+
+// check decides one kind of finding.
+type check struct {
+	code     string
+	severity string // empty: notice
+	places   Place
+	find     func(*examination)
+	// trigger reports whether an op can cause the finding, and at which name; "" is the whole zone.
+	trigger func(*examination, *record.Op) (focus record.Name, ok bool)
+}
+
+// checks lists all findings, in the order in which they are shown.
+var checks = []check{
+	{CodeUnsignedSOA, "", InZone | inEachResult | asNote, findUnsignedSOA, nil},
+	{"keys_lost", "", asNote, findLostKeys, changesKeys},
+	{"history_lost", "", inEachResult | asNote, findLostHistory, nil},
+	{"zone_incomplete", "", InZone | InSetup | inEachResult | asNote, findEmptyZone, makesPrimary},
+	{"catalog_edited", "", inEachResult | asNote, findCatalogEdit, nil},
+	{"not_transferred", "", InZone | asNote, findUntransferred, addsLocalRecords},
+	{"zone_shrunk", "", 0, findShrinking, removesMany},
+	{"zone_incomplete", "", InZone | InSetup | InHealth, findOwnServersWithoutAddress, changesServers},
+	{"zone_incomplete", "", InZone | InSetup, findOtherServersWithoutAddress, nil},
+	{"zone_incomplete", "", InZone | InSetup, findSingleServer, nil},
+	{"delegation_missing", "", InZone | InSetup, findMissingDelegation, nil},
+	{"records_hidden", "", InZone | InSetup, findHiddenInParent, nil},
+	{"records_hidden", "", InZone | InHealth, findHiddenRecords, addsCut},
+	{"guard_hidden", "", InZone | InHealth, findHiddenGuards, addsCut},
+	{"signatures_expiring", critical, InZone | InHealth | InFile, findExpiringSignatures, addsSignatures},
+	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakSignatures, addsSignatures},
+	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakDS, addsDS},
+}
+
+// examination is the input and the output of checks, for one zone.
+type examination struct {
+	view  operator.Reader
+	now   time.Time
+	zone  record.Zone
+	key   []byte      // of the apex
+	focus record.Name // limits checks to this name and, except at the apex, those below it; "": no limit
+
+	changeInput // zero unless a change is examined
+
+	check   *check
+	survey  *survey // see contents
+	found   []Finding
+	recheck time.Time // when time alone changes the findings; zero: never
+}
+
+// start prepares e for a zone, and reports whether it exists.
+func (e *examination) start(apex, focus record.Name) bool {
+	if apex == "" {
+		return false
+	}
+	e.key = apex.AppendKey(e.key[:0])
+	ref, ok := e.view.Zone(e.key)
+	e.zone, e.focus, e.survey, e.found = record.Zone{ID: ref.ID, Apex: apex}, focus, nil, e.found[:0]
+	return ok && ref.KeyLen == len(e.key)
+}
+
+func (e *examination) run(c *check) {
+	e.check = c
+	c.find(e)
+}
+
+// report adds a finding of the current check.
+func (e *examination) report(subject record.Name, cause, fix string) *Finding {
+	e.found = append(e.found, Finding{
+		Code: e.check.code, Severity: cmp.Or(e.check.severity, notice), Zone: e.zone.Apex.String(), Subject: subject.String(),
+		Cause: cause, Fix: fix, check: e.check, apex: e.zone.Apex, name: subject,
+	})
+	return &e.found[len(e.found)-1]
+}
+
+func (e *examination) get(name record.Name, t record.Type) record.Set {
+	var buf [record.MaxKey]byte
+	return e.view.Get(e.zone.ID, name.AppendKey(buf[:0]), t)
+}
+
+func (e *examination) atApex(t record.Type) record.Set { return e.view.Get(e.zone.ID, e.key, t) }
+
+func (e *examination) hasSetting(n record.ZoneSetting) bool {
+	return e.view.ZoneSetting(e.zone.Apex, n) != nil
+}
+
+// isEditedHere reports whether users maintain the records of the zone on this cluster, for resolvers.
+func (e *examination) isEditedHere() bool {
+	return !e.hasSetting(record.ZoneSecondary) && !e.hasSetting(record.ZoneCatalog)
+}
+
+// Examine returns the findings about a zone that a place shows, and the time at which they change
+// without a change of the zone, if there is one. Except for InSetup, it may read the whole zone.
+func Examine(view operator.Reader, apex record.Name, place Place, now time.Time) (found []Finding, recheck time.Time) {
+	e := examination{view: view, now: now}
+	if !e.start(apex, "") {
+		return nil, recheck
+	}
+	for i := range checks {
+		if checks[i].places&place != 0 {
+			e.run(&checks[i])
+		}
+	}
+	return e.found, e.recheck
+}
+
+// StillHolds reports whether a result of Examine holds in a later view. It reads only its subject.
+func (f Finding) StillHolds(view operator.Reader, now time.Time) bool {
+	e := examination{view: view, now: now}
+	if f.check == nil || !e.start(f.apex, f.name) {
+		return false
+	}
+	e.run(f.check)
+	return slices.ContainsFunc(e.found, func(again Finding) bool { return again.name.Equal(f.name) })
+}
+
+// findAs runs a single check, for the functions that return its text.
+func findAs(view operator.Reader, apex record.Name, find func(*examination)) []Finding {
+	e := examination{view: view}
+	if e.start(apex, "") {
+		e.run(&check{find: find})
+	}
+	return e.found
+}
+
+// Texts returns the text of each finding.
+func Texts(findings []Finding) (texts []string) {
+	for _, f := range findings {
+		texts = append(texts, f.String())
+	}
+	return texts
+}
+
+// maxNamed is the maximum number of items that a text lists.
+const maxNamed = 5
+
+// itemList has the first items of a list, and the number of all.
+type itemList struct {
+	first []string
+	total int
+}
+
+func (l *itemList) add(text string) {
+	l.total++
+	if len(l.first) < maxNamed {
+		l.first = append(l.first, text)
+	}
+}
+
+func (l *itemList) join(separator string) string {
+	text := strings.Join(l.first, separator)
+	if more := l.total - len(l.first); more > 0 {
+		text += fmt.Sprintf("%sand %d more", separator, more)
+	}
+	return text
+}
+
+func withoutDot(name record.Name) string { return cmp.Or(strings.TrimSuffix(name.String(), "."), ".") }

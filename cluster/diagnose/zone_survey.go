@@ -1,0 +1,282 @@
+package diagnose
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// maxFocusedRRsets is the maximum number of RRsets that are read for a change, or for one name.
+const maxFocusedRRsets = 10_000
+
+// Signatures expire soon in the last tenth of their validity, which is after signers renew them by
+// default. These are the limits of that time, unless it would exceed half of the validity.
+const minExpiryNotice, maxExpiryNotice = 6 * time.Hour, 72 * time.Hour
+
+// survey contains the results of one pass over the RRsets of a zone, for several checks.
+type survey struct {
+	isPartial bool
+
+	hidden   itemList
+	firstCut record.Name // that hides the first of them
+
+	weakDS      itemList
+	firstWeakDS record.Name
+
+	weakSigned record.Name // the first name with a weak signature
+	weakName   string      // of its algorithm
+
+	expiring record.RRset // the RRset whose signatures expire first, if that is soon; without data
+	expires  time.Time
+}
+
+// hiddenSet is an RRset at or below a cut.
+type hiddenSet struct {
+	cut, name record.Name
+	t         record.Type
+}
+
+// contents returns the survey of the zone or of its focus.
+func (e *examination) contents() *survey {
+	if e.survey != nil {
+		return e.survey
+	}
+	s := &survey{}
+	e.survey = s
+	var (
+		previous, cut record.Name
+		cutsOwnName   bool                 // false for a DNAME record
+		addresses     []hiddenSet          // they are glue if an NS record names them
+		servers       map[record.Name]bool // within the zone
+		count         int
+	)
+	addServer := func(name record.Name) {
+		if servers == nil {
+			servers = map[record.Name]bool{}
+		}
+		servers[name.Lower()] = true
+	}
+	isSignedElsewhere := e.atApex(record.TypeDNSKEY) != nil && !e.hasSetting(record.ZoneDNSSEC)
+	for set := range e.view.RRsets(e.zone.ID, e.focus) {
+		isApex := len(set.Owner) == len(e.zone.Apex)
+		if e.focus != "" && (!set.Owner.In(e.focus) || !isApex && len(e.focus) == len(e.zone.Apex)) {
+			break
+		}
+		count++
+		if e.focus != "" && count > maxFocusedRRsets {
+			s.isPartial = true
+			break
+		}
+		if set.Owner != previous && (cut == "" || !set.Owner.In(cut)) {
+			cut, cutsOwnName = "", true
+			if !isApex {
+				cut = e.cutAt(set.Owner)
+			}
+		}
+		previous = set.Owner
+		isBelowCut := cut != "" && len(set.Owner) > len(cut)
+		switch t := set.Type; {
+		case t == record.TypeNS:
+			for _, data := range set.Data {
+				if name := record.Name(data); !isApex && name.In(e.zone.Apex) {
+					addServer(name)
+				}
+			}
+		case t == record.TypeDS, t == record.TypeNSEC, t == record.TypeNSEC3, t == record.TypeRRSIG:
+		case cut == "" && t == record.TypeDNAME:
+			cut, cutsOwnName = set.Owner, false
+		case cut == "", !isBelowCut && !cutsOwnName:
+		case t == record.TypeA, t == record.TypeAAAA, t.IsAddressSource():
+			if !servers[set.Owner.Lower()] {
+				addresses = append(addresses, hiddenSet{cut, set.Owner, t})
+			}
+			continue
+		default:
+			s.addHidden(hiddenSet{cut, set.Owner, t})
+			continue
+		}
+		if !isBelowCut {
+			e.surveyDNSSEC(&set, isSignedElsewhere)
+		}
+	}
+	if len(addresses) > 0 {
+		for _, name := range e.servers(e.zone.Apex) {
+			addServer(name)
+		}
+	}
+	for _, a := range addresses {
+		if !servers[a.name.Lower()] {
+			s.addHidden(a)
+		}
+	}
+	return s
+}
+
+// cutAt returns the apex of the child zone that contains a name, or the name itself if it is delegated, or "".
+func (e *examination) cutAt(name record.Name) record.Name {
+	var buf [record.MaxKey]byte
+	key := name.AppendKey(buf[:0])
+	if e.view.Get(e.zone.ID, key, record.TypeNS) != nil {
+		return name
+	}
+	if ref, _ := e.view.Zone(key); ref.KeyLen > len(e.key) {
+		child, _ := e.view.ZoneOf(name)
+		return child.Apex
+	}
+	return ""
+}
+
+// cutAbove returns the highest child zone, delegation or DNAME record that hides a name, or "".
+func (e *examination) cutAbove(name record.Name) (cut record.Name) {
+	for at := name; len(at) > len(e.zone.Apex); at = at.Parent() {
+		if found := e.cutAt(at); found != "" {
+			cut = found
+		}
+		if e.get(at.Parent(), record.TypeDNAME) != nil {
+			cut = at.Parent()
+		}
+	}
+	return cut
+}
+
+func (s *survey) addHidden(set hiddenSet) {
+	if s.hidden.total == 0 {
+		s.firstCut = set.cut
+	}
+	s.hidden.add(withoutDot(set.name) + " " + zonefile.TypeString(set.t))
+}
+
+func (s *survey) hiddenText() string {
+	if s.isPartial {
+		return s.hidden.join(", ") + " at least"
+	}
+	return s.hidden.join(", ")
+}
+
+func (s *survey) hiddenVerb() string {
+	if s.hidden.total == 1 {
+		return "is"
+	}
+	return "are"
+}
+
+func findHiddenRecords(e *examination) {
+	if !e.isEditedHere() || e.contents().hidden.total == 0 {
+		return
+	}
+	s := e.contents()
+	cause := fmt.Sprintf("%s %s hidden by a delegation, a child zone or a DNAME record, first at %s",
+		s.hiddenText(), s.hiddenVerb(), withoutDot(s.firstCut))
+	if e.isRestricted {
+		e.report(s.firstCut, fmt.Sprintf("existing records at or below %s are hidden", withoutDot(s.firstCut)), "")
+		return
+	}
+	e.report(s.firstCut, cause, editFix("move or remove them", e.zone.Apex))
+}
+
+func findHiddenGuards(e *examination) {
+	value := e.view.ZoneSetting(e.zone.Apex, record.ZoneGuard)
+	if value == nil || e.isRestricted {
+		return
+	}
+	guard, _ := record.DecodeGuard(value) // it was checked when it was set
+	for _, k := range guard.Keeps {
+		name := k.Under(e.zone.Apex)
+		cut := e.cutAbove(name)
+		exists := func(t record.Type) bool { return e.get(name, t) != nil }
+		isInDelegation := func(t record.Type) bool {
+			isGlue := (t == record.TypeA || t == record.TypeAAAA) && slices.ContainsFunc(e.servers(cut), name.Equal)
+			return exists(t) && (isGlue || (t == record.TypeNS || t == record.TypeDS) && cut.Equal(name))
+		}
+		if cut != "" && slices.ContainsFunc(k.Types, exists) && !slices.ContainsFunc(k.Types, isInDelegation) {
+			e.report(name, fmt.Sprintf("the guard %q of %s has no effect, since %s hides the record", k.Text, e.zone.Apex, withoutDot(cut)),
+				"remove that delegation or zone, or change the guard with "+suggest.Command("eider zone set %v guard=GUARDS", e.zone.Apex))
+		}
+	}
+}
+
+// weakAlgorithms and weakDigests have the hash functions that RFC 9905 and RFC 9906 retire, by number.
+var (
+	weakAlgorithms = [256]string{3: "SHA-1", 5: "SHA-1", 6: "SHA-1", 7: "SHA-1", 12: "GOST"}
+	weakDigests    = [256]string{1: "SHA-1", 3: "GOST"}
+)
+
+func isWeakDS(ds []byte) bool { return len(ds) > 3 && weakAlgorithms[ds[2]]+weakDigests[ds[3]] != "" }
+
+// surveyDNSSEC checks the DS records and the signatures of an RRset (RFC 4034 sections 3.1 and 5.1).
+func (e *examination) surveyDNSSEC(set *record.RRset, isSignedElsewhere bool) {
+	s := e.survey
+	if set.Type == record.TypeDS && slices.ContainsFunc(set.Data, isWeakDS) {
+		if s.weakDS.total == 0 {
+			s.firstWeakDS = set.Owner
+		}
+		s.weakDS.add(withoutDot(set.Owner))
+	}
+	var expires time.Time // of the last signature, since resolvers need only one
+	var validity time.Duration
+	for _, sig := range set.Sigs {
+		if len(sig) < 16 || len(set.Data) == 0 {
+			continue
+		}
+		if weakAlgorithms[sig[2]] != "" && s.weakSigned == "" {
+			s.weakSigned, s.weakName = set.Owner, weakAlgorithms[sig[2]]
+		}
+		end, start := binary.BigEndian.Uint32(sig[8:]), binary.BigEndian.Uint32(sig[12:])
+		if at := time.Unix(e.now.Unix()+int64(int32(end-uint32(e.now.Unix()))), 0); at.After(expires) { // RFC 1982
+			expires, validity = at, time.Duration(end-start)*time.Second
+		}
+	}
+	if !isSignedElsewhere || expires.IsZero() {
+		return
+	}
+	next := expires.Add(-min(max(validity/10, minExpiryNotice), maxExpiryNotice, validity/2))
+	if !next.After(e.now) {
+		next = expires
+		if s.expires.IsZero() || expires.Before(s.expires) {
+			s.expiring, s.expires = record.RRset{Owner: set.Owner, Type: set.Type}, expires
+		}
+	}
+	if next.After(e.now) && (e.recheck.IsZero() || next.Before(e.recheck)) {
+		e.recheck = next
+	}
+}
+
+func findExpiringSignatures(e *examination) {
+	if e.atApex(record.TypeDNSKEY) == nil || e.hasSetting(record.ZoneDNSSEC) || e.contents().expires.IsZero() {
+		return
+	}
+	s, verb := e.contents(), "expire"
+	if !s.expires.After(e.now) {
+		verb = "have expired"
+	}
+	fix := "sign the zone again, and load it with " + suggest.Command("eider zone replace %v FILE", e.zone.Apex)
+	if e.hasSetting(record.ZoneSecondary) {
+		fix = "check its signer and its primaries, and transfer it with " + suggest.Command("eider zone refresh %v", e.zone.Apex)
+	}
+	e.report(s.expiring.Owner, fmt.Sprintf("signatures of zone %s, which another server signs, %s %s, first that of %s %s",
+		e.zone.Apex, verb, s.expires.UTC().Format(time.RFC3339), withoutDot(s.expiring.Owner), zonefile.TypeString(s.expiring.Type)), fix)
+}
+
+func findWeakSignatures(e *examination) {
+	if e.atApex(record.TypeDNSKEY) == nil || e.contents().weakSigned == "" {
+		return
+	}
+	s := e.contents()
+	e.report(s.weakSigned, fmt.Sprintf("zone %s is signed with %s, which resolvers may treat as unsigned (RFC 9905 and RFC 9906)",
+		e.zone.Apex, s.weakName), "change the algorithm at its signer, for example to ECDSAP256SHA256")
+}
+
+func findWeakDS(e *examination) {
+	if !e.isEditedHere() || e.contents().weakDS.total == 0 {
+		return
+	}
+	s := e.contents()
+	e.report(s.firstWeakDS,
+		fmt.Sprintf("DS records of %s use SHA-1 or GOST, which resolvers may ignore (RFC 9905 and RFC 9906)", s.weakDS.join(", ")),
+		editFix("replace them by those of a current algorithm and SHA-256", e.zone.Apex))
+}

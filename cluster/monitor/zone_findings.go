@@ -1,0 +1,134 @@
+package monitor
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/internal/nodestatus"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// maxFindings is the maximum number of findings with one code in a status.
+const maxFindings = 5
+
+// findingList contains the findings of package diagnose about the zones that the leader has scanned.
+// Only current is safe for concurrent use.
+type findingList struct {
+	byZone  map[record.Name][]diagnose.Finding
+	recheck map[record.Name]int64 // Unix time at which the findings of a zone change, since signatures age
+	nextDue int64                 // at most the earliest of these; 0: there is none
+
+	mu     sync.Mutex
+	first  []diagnose.Finding
+	totals map[string]int // by code
+}
+
+func (l *findingList) reset() {
+	l.byZone, l.recheck, l.nextDue = map[record.Name][]diagnose.Finding{}, map[record.Name]int64{}, 0
+}
+
+// examine replaces the findings about a zone, which may have been deleted.
+func (l *findingList) examine(view *store.View, apex record.Name, now time.Time) {
+	found, recheck := diagnose.Examine(view, apex, diagnose.InHealth, now)
+	apex = apex.Lower()
+	delete(l.byZone, apex)
+	delete(l.recheck, apex)
+	if len(found) > 0 {
+		l.byZone[apex] = found
+	}
+	if !recheck.IsZero() {
+		l.schedule(apex, recheck.Unix())
+	}
+}
+
+func (l *findingList) schedule(apex record.Name, at int64) {
+	l.recheck[apex], l.nextDue = at, min(cmp.Or(l.nextDue, at), at)
+}
+
+// examineDue examines the zones whose time has come, until pause returns true. It reports whether there were any.
+func (l *findingList) examineDue(view *store.View, now time.Time, pause func() bool) (hasExamined bool) {
+	if l.nextDue == 0 || now.Unix() < l.nextDue {
+		return false
+	}
+	l.nextDue = 0
+	for apex, at := range l.recheck {
+		if at > now.Unix() || hasExamined && pause() {
+			l.schedule(apex, at)
+			continue
+		}
+		l.examine(view, apex, now)
+		hasExamined = true
+	}
+	return hasExamined
+}
+
+// publish selects the first findings of each code for current.
+func (l *findingList) publish() {
+	byCode, totals := map[string][]diagnose.Finding{}, map[string]int{}
+	for _, found := range l.byZone {
+		for _, f := range found {
+			totals[f.Code]++
+			list := byCode[f.Code]
+			at, _ := slices.BinarySearchFunc(list, f, func(a, b diagnose.Finding) int {
+				return cmp.Or(strings.Compare(a.Zone, b.Zone), strings.Compare(a.Cause, b.Cause))
+			})
+			if at < maxFindings {
+				byCode[f.Code] = slices.Insert(list, at, f)[:min(len(list)+1, maxFindings)]
+			}
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.first, l.totals = nil, totals
+	for _, code := range slices.Sorted(maps.Keys(byCode)) {
+		l.first = append(l.first, byCode[code]...)
+	}
+}
+
+// current returns the published findings, without those that have been fixed since.
+func (l *findingList) current(view operator.Reader, now time.Time) nodestatus.ZoneFindings {
+	out := nodestatus.ZoneFindings{More: map[string]int{}}
+	l.mu.Lock()
+	first := l.first
+	maps.Copy(out.More, l.totals)
+	l.mu.Unlock()
+	for _, f := range first {
+		out.More[f.Code]--
+		if f.StillHolds(view, now) {
+			out.First = append(out.First, f)
+		}
+	}
+	return out
+}
+
+// addFindings adds the findings about zones that the leader reports.
+func (l *problemList) addFindings(n *NodeStatus) {
+	for _, f := range n.Findings.First {
+		c := code{f.Code, Severity(f.Severity)}
+		if c == codeSignaturesExpiring && f.Zone == n.Conditions.Affected.LastValid && isSoon(n.Conditions.LastValidExpires, n.Clock) {
+			continue // addZoneConditions has the cause
+		}
+		next := f.Fix
+		if text, command, ok := strings.Cut(next, "eider "); ok {
+			next = cmp.Or(text, "run ") + "`eider " + command + "`"
+		}
+		l.add(c, Problem{Kind: textIf(c == codeSignaturesExpiring, kindDNSSEC), Zone: f.Zone, Cause: f.Cause, Next: next})
+	}
+	for _, c := range []code{
+		codeSignaturesExpiring, codeFormerNameServer, codeMovedNameServer, codeZoneIncomplete, codeRecordsHidden, codeGuardHidden,
+		codeWeakAlgorithm,
+	} {
+		l.addOmitted(c, n.Findings.More[c.name], "%d more zones or names have the problem "+c.name)
+	}
+}
+
+func isSoon(expires, now time.Time) bool {
+	return !expires.IsZero() && expires.Sub(now) < lastValidWarnBefore
+}

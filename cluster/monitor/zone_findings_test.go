@@ -1,0 +1,210 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// soundZone has no finding, although it has glue, also for a sibling, and a server with an address from a wildcard.
+const soundZone = `$ORIGIN z.test.
+$TTL 60
+@ SOA ns1 h 1 60 60 600 60
+@ NS ns1
+@ NS ns2.any
+ns1 A 192.0.2.1
+*.any A 192.0.2.2
+shop.eu A 192.0.2.3
+kid NS ns.kid
+ns.kid A 192.0.2.4
+other.kid A 192.0.2.5
+sibling NS other.kid
+`
+
+// findingSite shows the findings about z.test in all places.
+type findingSite struct {
+	*storetest.Store
+	t         *testing.T
+	collector Collector
+}
+
+func newFindingSite(t *testing.T) *findingSite {
+	s := &findingSite{Store: storetest.Open(t), t: t}
+	s.collector.Reader = func() operator.Reader { return s.View() }
+	s.LoadText(soundZone)
+	return s
+}
+
+// change returns the notes of a change and of its dry run.
+func (s *findingSite) change(ctx context.Context, c record.Change) (applied, dry record.Result) {
+	changes, ignore := []record.Change{c}, func(diagnose.Finding, uint32) {}
+	preview, err := s.View().Preview(1)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	watch := diagnose.WatchChanges(ctx, store.ViewOfPreview(preview), changes)
+	results, err := preview.Propose(ctx, changes)
+	if err != nil || results[0].Status != record.OK {
+		s.t.Fatal(results, err)
+	}
+	dry = watch.Report(ctx, store.ViewOfPreview(preview), results, ignore)[0]
+	watch, results = diagnose.WatchChanges(ctx, s.View(), changes), s.Apply(c)
+	return watch.Report(ctx, s.View(), results, ignore)[0], dry
+}
+
+func (s *findingSite) scan() { s.collector.incompatible.scan(s.View(), func() bool { return false }) }
+
+func (s *findingSite) health() (texts string) {
+	n := NodeStatus{Role: "leader"}
+	s.collector.Fill(&n)
+	var l problemList
+	l.addFindings(&n)
+	for _, p := range l {
+		if severities[p.Code] != p.Severity {
+			s.t.Errorf("the code or the severity is not declared: %+v", p)
+		}
+		texts += p.Code + ": " + p.Text + "\n"
+	}
+	return texts
+}
+
+func (s *findingSite) shown(place diagnose.Place) string {
+	found, _ := diagnose.Examine(s.View(), record.MustName("z.test."), place, time.Now())
+	return strings.Join(diagnose.Texts(found), "\n")
+}
+
+// signedAddress returns a key, and a signature that is valid for 30 days and expires after left.
+func signedAddress(algorithm int, left time.Duration) []string {
+	at := func(d time.Duration) string { return time.Now().Add(d).UTC().Format("20060102150405") }
+	return []string{
+		"z.test. 60 DNSKEY 256 3 13 " + strings.Repeat("A", 86) + "==", "z.test. 60 A 192.0.2.9",
+		fmt.Sprintf("z.test. 60 RRSIG A %d 2 60 %s %s 1 z.test. AAAA", algorithm, at(left), at(left-30*24*time.Hour)),
+	}
+}
+
+func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
+	const day = 24 * time.Hour
+	apex := record.MustName("z.test.")
+	add := func(lines ...string) []record.Op { return storetest.Add(t, lines...) }
+	remove := func(lines ...string) []record.Op { return storetest.Remove(t, lines...) }
+	zone := func(kind record.OpKind, text string) []record.Op {
+		op := record.Op{Kind: kind, Owner: record.MustName(text)}
+		if kind == record.OpZoneCreate {
+			op.Data = [][]byte{add("test. 60 SOA ns. h. 1 1 1 1 1")[0].Data[0], []byte(record.MustName("ns.example.net."))}
+		}
+		return []record.Op{op}
+	}
+	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "shop.eu A", Name: record.MustName("shop.eu."), Types: []record.Type{1}}}}
+	guarded := []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard, Data: [][]byte{guard.Encode()}}}
+	var hosts []string
+	for i := range 20 {
+		hosts = append(hosts, fmt.Sprintf("h%02d.us.z.test. 60 A 192.0.2.1", i))
+	}
+	const cut, address, second = "eu.z.test. 60 NS ns.example.net.", "ns1.z.test. 60 A 192.0.2.1", "z.test. 60 NS ns2.any.z.test."
+	ds := "kid.z.test. 60 DS 1 13 1 " + strings.Repeat("ab", 20)
+	soon, expired, weak := signedAddress(13, day), signedAddress(13, -day), signedAddress(5, 20*day)
+	for _, tt := range []struct {
+		text, places       string
+		before, cause, fix []record.Op
+	}{
+		{"shop.eu.z.test A is hidden", "change show health", nil, add(cut), remove(cut)},
+		{
+			"h04.us.z.test A, and 15 more are hidden", "change show health", add(hosts...),
+			add("us.z.test. 60 NS ns.example.net."), remove("us.z.test. 60 NS ns.example.net."),
+		},
+		{"shop.eu.z.test A is hidden", "show health", nil, zone(record.OpZoneCreate, "eu.z.test."), zone(record.OpZoneDelete, "eu.z.test.")},
+		{`the guard "shop.eu A" of z.test. has no effect`, "change show health", guarded, append(add(cut), record.Overrule()), remove(cut)},
+		{"ns1.z.test has no address", "change show health", nil, remove(address), add(address)},
+		{"ns3.z.test has no address", "change show health", nil, add("z.test. 60 NS ns3.z.test."), add("ns3.z.test. 60 AAAA 2001:db8::1")},
+		{"has 1 name server", "show", nil, remove(second), add(second)},
+		{"has no NS records for it", "show", nil, zone(record.OpZoneCreate, "test."), zone(record.OpZoneDelete, "test.")},
+		{"more than half of zone z.test., which keeps 9 of 29", "change", add(hosts...), remove(hosts...), add(hosts...)},
+		{"signs, expire ", "change show health file", nil, add(soon...), add(signedAddress(13, 20*day)...)},
+		{"signs, have expired", "change show health file", nil, add(expired...), add(signedAddress(13, 20*day)...)},
+		{"is signed with SHA-1", "change show health file", nil, add(weak...), remove(weak[2])},
+		{"DS records of kid.z.test use SHA-1 or GOST", "change show health file", nil, add(ds), remove(ds)},
+	} {
+		t.Run(tt.text, func(t *testing.T) {
+			s := newFindingSite(t)
+			if tt.before != nil {
+				s.Must(tt.before...)
+			}
+			s.scan()
+			if got := s.health() + s.shown(diagnose.InZone); got != "" {
+				t.Errorf("before the change: %s", got)
+			}
+			applied, dry := s.change(t.Context(), record.Change{Ops: tt.cause})
+			s.scan()
+			for place, got := range map[string]string{
+				"change": applied.Reason, "show": s.shown(diagnose.InZone), "health": s.health(), "file": s.shown(diagnose.InFile),
+			} {
+				if strings.Contains(got, tt.text) != strings.Contains(tt.places, place) {
+					t.Errorf("%s: %q", place, got)
+				}
+			}
+			next, _ := s.change(t.Context(), record.Change{Ops: add("next.z.test. 60 NS ns.example.net.")})
+			if dry.Reason != applied.Reason || next.Reason != "" {
+				t.Errorf("the dry run: %q; the next change: %q", dry.Reason, next.Reason)
+			}
+			fixed, _ := s.change(t.Context(), record.Change{Ops: tt.fix})
+			if got := fixed.Reason + s.health() + s.shown(diagnose.InZone); got != "" { // health needs no scan
+				t.Errorf("after the fix: %s", got)
+			}
+		})
+	}
+}
+
+func TestNoteNamesOnlyWhatConcernsItsOpAndCaller(t *testing.T) {
+	ops := storetest.Add(t, "a.z.test. 60 A 192.0.2.1", "eu.z.test. 60 NS ns.example.net.")
+	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: tokens.Rules})
+	res, _ := newFindingSite(t).change(ctx, record.Change{Ops: ops, Each: true})
+	first, second := res.ForOp(0, &ops[0]).Reason, res.ForOp(1, &ops[1]).Reason
+	if first != "" || !strings.Contains(second, "hidden") || strings.Contains(second, "shop") {
+		t.Errorf("got the notes %q and %q", first, second)
+	}
+}
+
+func TestSignaturesAgeWithoutAChange(t *testing.T) {
+	s := newFindingSite(t)
+	s.Must(storetest.Add(t, signedAddress(13, 10*24*time.Hour)...)...)
+	s.scan()
+	list := &s.collector.incompatible.findings
+	for _, tt := range []struct {
+		days int
+		want string
+	}{{6, "[]"}, {8, "signs, expire "}, {11, "signs, have expired"}} {
+		now := time.Now().AddDate(0, 0, tt.days)
+		list.examineDue(s.View(), now, func() bool { return false })
+		list.publish()
+		if got := fmt.Sprint(list.current(s.View(), now).First); !strings.Contains(got, tt.want) {
+			t.Errorf("after %d days: %s", tt.days, got)
+		}
+	}
+}
+
+func TestCutListsSayHowManyMoreThereAre(t *testing.T) {
+	s := newFindingSite(t)
+	for i := range 8 {
+		s.LoadText(fmt.Sprintf("$ORIGIN z%d.test.\n$TTL 60\n@ SOA ns h 1 60 60 600 60\n@ NS ns\n@ NS ns1.z.test.\n", i))
+	}
+	s.scan()
+	n := NodeStatus{Role: "leader", Left: map[string]string{"192.0.2.1": "n1"}}
+	s.collector.Fill(&n)
+	texts := Warnings(ClusterStatus{Nodes: []NodeStatus{n}}, time.Now())
+	for code, more := range map[string]int{"former_name_server": 4, "zone_incomplete": 3} {
+		want := fmt.Sprintf("%d more zones or names have the problem %s", more, code)
+		if !slices.ContainsFunc(texts, func(text string) bool { return strings.HasPrefix(text, want) }) {
+			t.Errorf("want %q in %q", want, texts)
+		}
+	}
+}
