@@ -55,9 +55,15 @@ func changesServers(e *examination, op *record.Op) (record.Name, bool) {
 	return "", false
 }
 
+// addsCut ignores new names, which have nothing to hide.
 func addsCut(e *examination, op *record.Op) (record.Name, bool) {
 	if adds(op) && (op.Type == record.TypeNS || op.Type == record.TypeDNAME) {
-		return op.Owner, e.start(e.zoneOf(op), "") && e.get(op.Owner, op.Type) == nil
+		if !e.start(e.zoneOf(op), "") || e.get(op.Owner, op.Type) != nil {
+			return "", false
+		}
+		var key [record.MaxKey]byte
+		_, exists := e.stored.Node(e.zone.ID, op.Owner.AppendKey(key[:0]), nil)
+		return op.Owner, exists
 	}
 	return "", replacesZone(op)
 }
@@ -176,7 +182,8 @@ func findUntransferred(e *examination) {
 		return
 	}
 	report := func(what, consequence string) {
-		e.report(e.zone.Apex, fmt.Sprintf("%s is a member of a catalog, but its %s do not reach the secondaries", e.zone.Apex, what), consequence)
+		cause := fmt.Sprintf("%s is a member of a catalog, but its %s do not reach the secondaries", e.zone.Apex, what)
+		e.report(e.zone.Apex, cause, consequence)
 	}
 	view := operator.Complete(e.view)
 	for range view.InViewsOf(e.zone) {

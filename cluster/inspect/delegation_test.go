@@ -111,7 +111,8 @@ func TestDelegationToOtherServersIsNoMatch(t *testing.T) {
 		{"unknown.test.", nil, StatusOK, StatusOK},
 	} {
 		apex, servers := record.MustName("z.test."), map[string][]netip.Addr{tt.server: nil}
-		child := &ChildZone{apex: apex, servers: servers, serverSet: ServerSet{apex, servers, tt.secondaries}, local: &parent.Delegation{NS: servers}}
+		child := &ChildZone{apex: apex, servers: servers, local: &parent.Delegation{NS: servers}}
+		child.serverSet = ServerSet{apex, servers, tt.secondaries}
 		if got, err := in.VerifyDelegation(t.Context(), child); err != nil || got.Status != tt.status || stored != tt.stored {
 			t.Errorf("%+v: got %v, %v, and stored %q", tt, got, err, stored)
 		}
