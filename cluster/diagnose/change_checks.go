@@ -132,8 +132,9 @@ func findLostKeys(e *examination) {
 func findShrinking(e *examination) {
 	was, is := e.before.rrsets, e.stored.CountDataRRsets(e.zone.ID)
 	if is > 0 && was-is >= minLostRRsets && 2*is < was && !e.isRestricted {
-		e.report(e.zone.Apex, fmt.Sprintf("the change removes more than half of zone %s, which keeps %d of %d RRsets", e.zone.Apex, is, was),
-			"if a file was truncated, find the change to undo with "+suggest.Command("eider zone history %v", e.zone.Apex))
+		apex := e.zone.Apex
+		e.report(apex, fmt.Sprintf("the change removes more than half of zone %s, which keeps %d of %d RRsets", apex, is, was),
+			"if a file was truncated, find the change to undo with "+suggest.Command("eider zone history %v", apex))
 	}
 }
 

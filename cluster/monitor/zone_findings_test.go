@@ -122,7 +122,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 			"h04.us.z.test A, and 15 more are hidden", "change show health", add(hosts...),
 			add("us.z.test. 60 NS ns.example.net."), remove("us.z.test. 60 NS ns.example.net."),
 		},
-		{"shop.eu.z.test A is hidden", "show health", nil, zone(record.OpZoneCreate, "eu.z.test."), zone(record.OpZoneDelete, "eu.z.test.")},
+		{"eu.z.test A is hidden", "show health", nil, zone(record.OpZoneCreate, "eu.z.test."), zone(record.OpZoneDelete, "eu.z.test.")},
 		{`the guard "shop.eu A" of z.test. has no effect`, "change show health", guarded, append(add(cut), record.Overrule()), remove(cut)},
 		{"ns1.z.test has no address", "change show health", nil, remove(address), add(address)},
 		{"ns3.z.test has no address", "change show health", nil, add("z.test. 60 NS ns3.z.test."), add("ns3.z.test. 60 AAAA 2001:db8::1")},
