@@ -51,6 +51,7 @@ type (
 	OpenLoad      = view.OpenLoad
 	SetChange     = view.SetChange
 	Totals        = view.Totals
+	ZoneWatcher   = view.ZoneWatcher
 	ZoneVersion   = view.ZoneVersion
 
 	VersionAttributes = view.VersionAttributes

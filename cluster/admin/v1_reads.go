@@ -75,6 +75,7 @@ func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (a
 		Serial:   zone.Serial,
 		Index:    view.Index(),
 		Settings: zoneconfig.Settings(view, zone),
+		Notes:    zoneconfig.UnnotifiedSecondaries(view, zone.Apex),
 		Lacks:    diagnose.DelegationProblems(view, zone),
 	}
 	if r.query.Get("findings") == "1" {

@@ -58,6 +58,7 @@ type ZoneDetail struct {
 	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
 	Lacks    []string                     `json:"lacks,omitempty"`    // problems of the delegation (diagnose.DelegationProblems)
 	Findings []diagnose.Finding           `json:"findings,omitempty"` // only from ZoneWithFindings; they include Lacks
+	Notes    []string                     `json:"notes,omitempty"`
 
 	Secondary *secondary.Status `json:"secondary,omitempty"`
 	Catalog   *catalog.Status   `json:"catalog,omitempty"` // of a catalog consumer

@@ -115,11 +115,12 @@ var (
 	codeAddressesOutdated = declare("addresses_outdated", Critical)
 	codeAliasUnresolved   = declare("alias_unresolved", Warning)
 
-	codeSecondaryBehind  = declare("secondary_behind", Warning)
-	codeTransferFailed   = declare("transfer_failed", Warning)
-	codeZoneExpired      = declare("zone_expired", Critical)
-	codeCatalogBlocked   = declare("catalog_blocked", Warning)
-	codeZoneIncompatible = declare("zone_incompatible", Warning)
+	codeSecondaryBehind    = declare("secondary_behind", Warning)
+	codeSecondaryUnaudited = declare("secondary_unaudited", Notice)
+	codeTransferFailed     = declare("transfer_failed", Warning)
+	codeZoneExpired        = declare("zone_expired", Critical)
+	codeCatalogBlocked     = declare("catalog_blocked", Warning)
+	codeZoneIncompatible   = declare("zone_incompatible", Warning)
 
 	codeZoneIncomplete = declare("zone_incomplete", Notice)
 	codeRecordsHidden  = declare("records_hidden", Notice)

@@ -44,7 +44,7 @@ func movedServers(view operator.Reader, moved map[string]string) (out []nodestat
 
 // isNotifyTarget reports whether the settings of a zone list a secondary at an address.
 func isNotifyTarget(view operator.Reader, zone record.Zone, addr netip.Addr) bool {
-	setting, _ := notify.Decode(view.ZoneSetting(zone.Apex, record.ZoneNotify)) // an invalid one lists none
+	setting := notify.Configured(view, zone.Apex)
 	return slices.ContainsFunc(setting.Targets, func(t notify.Target) bool { return t.Addr.Addr() == addr })
 }
 

@@ -105,6 +105,8 @@ var commandTour = []tourStep{
 	{line: "eider key rotate %"},
 	{line: "eider key remove %"},
 	{line: "eider connect certbot www.%.test", lost: appliedWithoutResponse},
+	{line: "eider connect lego www.%.test --credential lego-%", lost: appliedWithoutResponse},
+	{line: "eider disconnect lego-%"},
 	{line: "echo BQIAAAAqAAIAAVQAA0ROUwABbgAAAAEAAAABAQARABAwMTIzNDU2Nzg5YWJjZGVm | base64 -d > keytab"},
 	{line: "eider keytab import keytab", lost: appliedWithoutResponse},
 	{line: "eider keytab list"},

@@ -65,14 +65,14 @@ var allowedImports = map[string][]string{
 	"nameserver": {
 		"nameserver/access", "nameserver/httppanic", "nameserver/lookup", "nameserver/message", "nameserver/prefixes",
 		"nameserver/ratelimit", "nameserver/scheduling", "nameserver/tap", "nameserver/tsig", "nameserver/views", "nameserver/xdp",
-		"store/record", "github.com/quic-go/quic-go", "golang.org/x/net", "golang.org/x/sys",
+		"nameserver/internal/zoneset", "store/record", "github.com/quic-go/quic-go", "golang.org/x/net", "golang.org/x/sys",
 	},
 	"nameserver/access": {
 		"zonefile/text",
 		"nameserver/internal/kerberos/limits", "nameserver/tsig", "store/newfile", "store/record", "store/slots",
 	},
 	"nameserver/alias":   {"nameserver/lookup", "nameserver/resolver", "nameserver/scheduling", "store/record"},
-	"nameserver/catalog": {"nameserver/scheduling", "nameserver/secondary", "store/record"},
+	"nameserver/catalog": {"nameserver/scheduling", "nameserver/secondary", "store", "store/record"},
 	"nameserver/compare": {"nameserver/compare/reply", "store/record", "github.com/miekg/dns", "golang.org/x/net"},
 	"nameserver/compare/questions": {
 		"nameserver/compare", "nameserver/compare/reply", "store/record", "zonefile", "zonefile/text", "github.com/dnstap/golang-dnstap",
@@ -89,6 +89,8 @@ var allowedImports = map[string][]string{
 		"nameserver/access", "nameserver/internal/kerberos", "nameserver/tsig", "store/record", "store/slots", "github.com/miekg/dns",
 	},
 	"nameserver/gss/gsstest":              {"github.com/jcmturner", "github.com/miekg/dns"},
+	"nameserver/internal/due":             {},
+	"nameserver/internal/zoneset":         {},
 	"nameserver/internal/outgoing":        {},
 	"nameserver/internal/kerberos":        {"nameserver/internal/kerberos/limits", "github.com/jcmturner", "golang.org/x/crypto"},
 	"nameserver/internal/kerberos/limits": {},
@@ -97,6 +99,7 @@ var allowedImports = map[string][]string{
 	"nameserver/lookup/lookuptest":        {"nameserver/lookup", "store/record", "github.com/miekg/dns"},
 	"nameserver/message":                  {"nameserver/lookup", "store/record"},
 	"nameserver/notify": {
+		"nameserver/internal/due",
 		"nameserver/internal/outgoing",
 		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record",
 	},
@@ -109,9 +112,11 @@ var allowedImports = map[string][]string{
 	"nameserver/scheduling":            {"golang.org/x/sys"}, // knows nothing of DNS
 	"nameserver/secondary": {
 		"zonefile/text",
+		"nameserver/internal/due",
+		"nameserver/internal/zoneset",
 		"nameserver/internal/outgoing",
 		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "nameserver/validation", "store/draft",
-		"store/record", "store/zonemd", "golang.org/x/crypto",
+		"store", "store/record", "store/zonemd", "golang.org/x/crypto",
 	},
 	"nameserver/signer": {
 		"zonefile/text",
@@ -209,6 +214,7 @@ var allowedImports = map[string][]string{
 	"cluster/api/internal/connect": {
 		"cluster/accounts", "cluster/admin", "cluster/audit", "cluster/client", "cluster/monitor", "cluster/operator", "cluster/tokens",
 		"nameserver/access", "nameserver/notify", "store/record", "store/suggest", "zonefile",
+		"cluster/clusterconfig", "cluster/zoneconfig", "nameserver/secondary", "store/slots",
 	},
 	"cluster/api/endpoint": {
 		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/effects", "cluster/history", "cluster/inspect",

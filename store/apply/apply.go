@@ -110,6 +110,12 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 		err = b.applyOps(c.Ops)
 	}
 	if err == nil {
+		err = b.catalogs.addNewZones()
+	}
+	if err == nil {
+		err = b.catalogs.checkPublished()
+	}
+	if err == nil {
 		err = b.finish()
 	}
 	if err == nil {

@@ -23,6 +23,7 @@ type eventForm struct {
 
 var (
 	zoneForm    = eventForm{class: layout.ZoneEvents}
+	feedForm    = eventForm{class: layout.ZoneEvents, level: record.CatalogFeedLevel}
 	membersForm = eventForm{fields: []string{"nodes", "cleanup", "recovered", "invitation"}} // no table has the last below level 9
 )
 
@@ -63,6 +64,9 @@ func eventFormOf(op *record.Op, author string) *eventForm {
 			}
 		}
 	case record.OpZoneSetting:
+		if op.Owner.Valid() && op.Type == record.ZoneFeed {
+			return &feedForm
+		}
 		if op.Owner.Valid() && isRecordedZoneSetting(op.Type, author) {
 			return &zoneForm
 		}

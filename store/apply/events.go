@@ -33,7 +33,12 @@ func (el *eventLog) record(c *record.Change, watched []watchedSetting) {
 	isFromCatalog := slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneOrigin && len(op.Data) > 0
 	})
+	// The history of the catalog shows a batch of new members, whose events would displace all others.
+	isBatch := el.level >= record.CatalogFeedLevel && len(c.Ops) > 0 && isZoneSetting(&c.Ops[0], record.ZoneFeed)
 	for _, w := range watched {
+		if isBatch && isZoneSetting(w.op, record.ZoneMember) && !w.op.Owner.Equal(c.Ops[0].Owner) {
+			continue
+		}
 		isFounding := w.form == &membersForm && w.before == nil
 		if isFounding || isFromCatalog && w.form == &zoneForm {
 			continue

@@ -1,8 +1,10 @@
 package apply
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -197,7 +199,7 @@ func listZone(res *record.Result, z record.ZoneSerial) {
 
 // importZones applies a change whose ops are OpZoneImport.
 func (b *batchState) importZones(c *record.Change) record.Result {
-	res := record.Result{Status: record.Unchanged, Index: b.index}
+	res, filter := record.Result{Status: record.Unchanged, Index: b.index}, b.catalogs.newFilter()
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		b.at.op = i + 1
@@ -210,8 +212,32 @@ func (b *batchState) importZones(c *record.Change) record.Result {
 		}
 		res.Status = record.OK
 		res.Zones = append(res.Zones, record.ZoneSerial{Zone: op.Owner, Serial: b.loads.importing.serial})
+		if filter.Catalog != "" {
+			res.AddOutcome(i, b.offerImported(filter, op.Owner))
+		}
+	}
+	if filter.Catalog == "" || len(b.undo.writes) == 0 {
+		return res
+	}
+	if err := b.finish(); err != nil {
+		b.rollback() // only the writes for the catalog: the zones stay
+		res.Reason, res.Coded = b.reason(err)
+		return res
+	}
+	if catalog := b.catalogs.produced(filter.Catalog); catalog != nil && catalog.effect.newVersion {
+		res.Zones = append(res.Zones, record.ZoneSerial{Zone: catalog.apex, Serial: catalog.serial})
 	}
 	return res
+}
+
+// offerImported offers a zone of importZones to the catalog of all zones, and returns its outcome.
+func (b *batchState) offerImported(filter record.FeedFilter, apex record.Name) record.OpOutcome {
+	zone, _ := codec.ReadZone(b.tree.Root, apex.Key())
+	err := b.catalogs.offer(filter, apex, zone.ID)
+	out := record.OpOutcome{Status: record.OK}
+	out.Reason, out.Coded = b.reason(cmp.Or(err, b.ch.warning))
+	b.ch.warning = nil
+	return out
 }
 
 // applyImport is applyOp for an op of importZones.

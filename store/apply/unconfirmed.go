@@ -57,13 +57,17 @@ func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within
 	}
 	t.Limited = cs.level >= record.Level7 && cs.ch.writer.Limited
 	var done [][]byte
+	catalog, _ := cs.allZonesCatalog()
+	if catalog != "" && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner.Valid() && op.Owner.In(catalog) }) {
+		done = append(done, catalog.Key()) // it only follows its members, also in the undo
+	}
 	for i := range cs.ch.zones {
 		z := &cs.ch.zones[i]
 		if z.isLoad() || len(z.apexKey) == 0 || slices.ContainsFunc(done, func(key []byte) bool { return bytes.Equal(key, z.apexKey) }) {
 			continue
 		}
 		done = append(done, z.apexKey)
-		effects, differs, err := cs.unconfirmedZone(z, before)
+		effects, differs, err := cs.unconfirmedZone(z, before, catalog)
 		if err != nil {
 			return err
 		}
@@ -90,8 +94,11 @@ func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within
 	return refuse(record.ReasonTrials, record.MaxTrials)
 }
 
-// unconfirmedZone returns the effects of a change on one zone.
-func (cs *confirmationStore) unconfirmedZone(z *zoneState, before *tree.Node) (out record.TrialZone, differs bool, err error) {
+// unconfirmedZone returns the effects of a change on one zone. A zone that the change creates or
+// deletes may be a member of the catalog allZones.
+func (cs *confirmationStore) unconfirmedZone(
+	z *zoneState, before *tree.Node, allZones record.Name,
+) (out record.TrialZone, differs bool, err error) {
 	previous, had := codec.ReadZone(before, z.apexKey)
 	current, has := codec.ReadZone(cs.tree.Root, z.apexKey)
 	if !had && !has {
@@ -101,12 +108,20 @@ func (cs *confirmationStore) unconfirmedZone(z *zoneState, before *tree.Node) (o
 	if cs.ch.contentLost {
 		return out, false, refuse(record.ReasonTrialContent, z.apex)
 	}
+	was, is := userSettings(before, z.apexKey), userSettings(cs.tree.Root, z.apexKey)
+	if had != has && allZones != "" {
+		isListing := func(s zoneSettingEntry) bool {
+			m, _ := record.DecodeMember(s.value)
+			return s.n == record.ZoneMember && m.Catalog == allZones
+		}
+		was, is = slices.DeleteFunc(was, isListing), slices.DeleteFunc(is, isListing)
+	}
 	switch {
 	case had && has:
-		out.Settings, err = changedSettings(z, before, cs.tree.Root)
+		out.Settings, err = changedSettings(z, was, is)
 	case has: // a setting that changes the serial automatically would look like a later change
-		_, err = changedSettings(z, before, cs.tree.Root)
-	case inCatalog(before, z):
+		_, err = changedSettings(z, was, is)
+	case inCatalog(was):
 		err = refuseUndo(z, record.ZoneMember)
 	}
 	if err != nil {
@@ -120,8 +135,7 @@ func (cs *confirmationStore) unconfirmedZone(z *zoneState, before *tree.Node) (o
 }
 
 // changedSettings returns the settings of a zone that differ between two states.
-func changedSettings(z *zoneState, before, after *tree.Node) (list []record.TrialSetting, err error) {
-	was, is := userSettings(before, z.apexKey), userSettings(after, z.apexKey)
+func changedSettings(z *zoneState, was, is []zoneSettingEntry) (list []record.TrialSetting, err error) {
 	for _, s := range was {
 		if i := slices.IndexFunc(is, func(o zoneSettingEntry) bool { return o.n == s.n }); i < 0 {
 			list = append(list, record.TrialSetting{Number: s.n, Was: s.value})
@@ -144,8 +158,8 @@ func changedSettings(z *zoneState, before, after *tree.Node) (list []record.Tria
 
 // inCatalog reports whether a zone is a catalog or a member of one. Creating or deleting it changes
 // the catalog, too.
-func inCatalog(root *tree.Node, z *zoneState) bool {
-	return slices.ContainsFunc(userSettings(root, z.apexKey), func(s zoneSettingEntry) bool {
+func inCatalog(settings []zoneSettingEntry) bool {
+	return slices.ContainsFunc(settings, func(s zoneSettingEntry) bool {
 		return s.n == record.ZoneMember || s.n == record.ZoneCatalog
 	})
 }

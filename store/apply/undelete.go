@@ -131,6 +131,9 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 		record.Set(val).SetSerial(serial)
 		zo.put(key, val)
 	}
+	if catalog, since := zo.allZonesCatalog(); member == nil && catalog != "" && k.Index < since { // it was never offered
+		return zo.catalogs.offer(zo.catalogs.newFilter(), k.Apex, k.ID)
+	}
 	return zo.rejoinCatalog(k.Apex, apexKey, member)
 }
 
@@ -142,6 +145,11 @@ func (zo *zoneOps) restoreSettings(apexKey []byte, k *codec.Retained) (member []
 		case record.ZoneMember:
 			member = value
 		case record.ZoneOrigin:
+		case record.ZoneFeed:
+			zo.put(codec.AppendZoneSettingKey(nil, apexKey, n), value)
+			if record.Feed(value) == record.FeedAllZones && zo.level >= record.CatalogFeedLevel {
+				zo.restoreAllZones(k.Apex, apexKey)
+			}
 		case record.ZoneDNSSEC:
 			zo.counters.Signed++
 			zo.put(codec.AppendZoneSettingKey(nil, apexKey, n), value)
@@ -150,6 +158,15 @@ func (zo *zoneOps) restoreSettings(apexKey []byte, k *codec.Retained) (member []
 		}
 	})
 	return member
+}
+
+// restoreAllZones makes new zones join a restored catalog again, unless they join another one by now.
+func (zo *zoneOps) restoreAllZones(apex record.Name, apexKey []byte) {
+	if current, _ := zo.allZonesCatalog(); current == "" || current.Equal(apex) {
+		zo.put(codec.AppendSettingKey(nil, record.SettingAllZones), record.EncodeAllZones(apex, zo.index))
+	} else {
+		zo.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneFeed), []byte(record.FeedNotify))
+	}
 }
 
 // rejoinCatalog adds a restored zone to its previous catalog, if that still exists. The zone gets a

@@ -75,6 +75,8 @@ func (so *settingOps) setForZone(op *record.Op) error {
 		value, err = so.guards.setGuard(z, value)
 	case record.ZoneCatalog:
 		err = so.catalogs.setCatalog(z.apexKey, value)
+	case record.ZoneFeed:
+		err = so.catalogs.setFeed(z.apex, value)
 	case record.ZoneMember:
 		apexKey := z.apexKey
 		value, err = so.catalogs.join(z.apex, apexKey, value)

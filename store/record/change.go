@@ -301,6 +301,8 @@ const (
 	// SettingSecret identifies the secret that an operator has chosen, and those that it replaces
 	// (nameserver/access).
 	SettingSecret Setting = 17
+	// SettingAllZones names the catalog that last got FeedAllZones. Only the state machine sets it.
+	SettingAllZones Setting = 30
 	// SettingKeys is the first of MaxCredentials settings with one TSIG key each. SettingRules is the
 	// same for access rules.
 	SettingKeys  Setting = 0x1000

@@ -45,6 +45,7 @@ var features = []struct {
 	{Level9, "automatic HTTPS (https enable)"},
 	{Level9, "reversing a replacement of a zone that exceeds its journal"},
 	{Level9, "replacing the secret (key switch-secret), also a lost one (key adopt-secret)"},
+	{Level10, "secondaries for all zones or a catalog (connect --all-zones, --catalog; feed=; acl add --members)"},
 	{Level10, "guards that refuse child zones and delegations that hide their records"},
 	{Level10, "access rules with --narrow, which `eider connect router` writes"},
 	{Level10, "replacing the CA and the secret together (cluster rekey)"},

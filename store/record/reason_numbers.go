@@ -311,4 +311,8 @@ const (
 	ReasonNoteDisplacesHistory
 	ReasonGuardHidden
 	ReasonGuardChild
+	ReasonFeedRole
+	ReasonFeedTaken
+	ReasonFeedPrivate
+	ReasonNoteLeftOut
 )

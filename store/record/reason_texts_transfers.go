@@ -54,6 +54,20 @@ var transferTexts = map[ReasonNumber]reasonText{
 		CauseRule, nil,
 		"cannot delete catalog %v: its consumers would delete all members; remove these first: eider zone set MEMBER member=",
 	},
+	ReasonFeedRole: {
+		CauseRule, nil, "cannot add new zones to %[1]v: it is not a catalog of this cluster; first run: eider zone set %[1]v catalog=producer",
+	},
+	ReasonFeedTaken: {
+		CauseRule, nil, "cannot add new zones to %[1]v: they join the catalog %[2]v; end that first: eider zone set %[2]v feed=notify",
+	},
+	ReasonFeedPrivate: {
+		CauseGuard, nil,
+		"cannot restrict the queries of %[1]v: the secondaries of the catalog %[2]v serve it to all clients; " +
+			"remove it from them first: eider zone set %[1]v member=; if you restrict them, too, use --force",
+	},
+	ReasonNoteLeftOut: {
+		CauseNone, nil, "%[1]v is left out of the catalog %[2]v (%[3]v); to publish it anyway: eider zone set %[1]v member=%[2]v",
+	},
 	ReasonMemberJSON:  {CauseNone, nil, "cannot decode the catalog of a zone"},
 	ReasonGroupLong:   {CauseNone, nil, "invalid catalog group: it has more than %v bytes"},
 	ReasonMemberLabel: {CauseNone, nil, "invalid catalog member: its label has more than %v bytes"},

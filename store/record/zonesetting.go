@@ -70,6 +70,8 @@ const (
 	// ZoneDelegation holds the result of the last verification of the delegation (nameserver/parent),
 	// from Level9 on. The state machine does not interpret it.
 	ZoneDelegation ZoneSetting = 26
+	// ZoneFeed is the Feed of a zone, from CatalogFeedLevel on.
+	ZoneFeed ZoneSetting = 27
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100

@@ -139,6 +139,8 @@ type NodeStatus struct {
 
 	Behind []notify.LaggingSecondary `json:"secondaries_behind,omitempty"` // secondaries that lack changes; reported by the leader
 
+	Unaudited []notify.UnauditedSecondary `json:"secondaries_unaudited,omitempty"` // reported by the leader
+
 	SecretID string `json:"secret_id,omitempty"` // identifies the secret in use; "none": no file; empty: not reported
 	// SecretFiles identifies the secrets in all its files, and PreviousSecrets those that the cluster has not retired yet.
 	SecretFiles     []string `json:"secret_files,omitempty"`

@@ -57,6 +57,9 @@ func rulePermissions(r *access.Rule) string {
 	if r.Zone != access.EveryZone {
 		zones = joinAs(r.Apexes(), withoutDot)
 	}
+	if r.Members {
+		zones += " with all member zones"
+	}
 	var parts []string
 	add := func(op access.Operation, text string) {
 		if r.Allow&op != 0 {

@@ -178,7 +178,8 @@ func (d *dataFiles) storeOptions() store.Options {
 	var mu sync.Mutex // needed for the last view of a closed store
 	var last *viewAttachment
 	var lastRules *access.Snapshot
-	var lastCatalogs uint64
+	var lastCatalogs, lastSettings uint64
+	var catalogs []record.Name
 	var lastViewsVersion []byte
 	attach := func(v *store.View) any {
 		mu.Lock()
@@ -188,16 +189,18 @@ func (d *dataFiles) storeOptions() store.Options {
 			next = *last
 		}
 		rules, viewsVersion := d.access.At(v), v.Setting(record.SettingViews)
-		if last != nil && rules == lastRules && v.Catalogs() == lastCatalogs && bytes.Equal(viewsVersion, lastViewsVersion) {
+		hasGuards := last != nil && rules == lastRules && v.Catalogs() == lastCatalogs
+		hasGuards = hasGuards && (v.Settings() == lastSettings || last.guards.MatchesSettings(v))
+		lastSettings = v.Settings()
+		if hasGuards && bytes.Equal(viewsVersion, lastViewsVersion) {
 			return last
 		}
-		if rules != lastRules || v.Catalogs() != lastCatalogs || last == nil {
-			lastRules, lastCatalogs = rules, v.Catalogs()
-			var catalogs []record.Name
-			for zone := range v.ZoneSettings(record.ZoneCatalog) {
-				catalogs = append(catalogs, zone.Apex)
+		if !hasGuards {
+			if last == nil || v.Catalogs() != lastCatalogs {
+				catalogs = catalogsIn(v)
 			}
-			next.guards = lastRules.Guards(catalogs)
+			lastRules, lastCatalogs = rules, v.Catalogs()
+			next.guards = rules.GuardsIn(v, catalogs, sendersOf)
 		}
 		if !bytes.Equal(viewsVersion, lastViewsVersion) || last == nil {
 			lastViewsVersion = bytes.Clone(viewsVersion)

@@ -4,7 +4,7 @@ import { confirmAction } from './confirm_action.js';
 import { get } from './api.js';
 import { absoluteName, withoutDot, displayName, types } from './dns.js';
 import { h } from './dom.js';
-import { openConnect } from './connect.js';
+import { confirmDisconnect, openConnect } from './connect.js';
 import { openCreate, openEditRule, openForm, showKey } from './create_access.js';
 import { icon } from './icons.js';
 import { searchable } from './search_text.js';
@@ -23,7 +23,8 @@ import { formatDate, t, formatTime } from './text.js';
  * @typedef {{name: string, algorithm: string}} Key
  * @typedef {{id?: number, zone?: string, zones?: string[], key?: string, token?: string, person?: string, group?: string,
  * principal?: string, realm?: string, replace_ptr?: boolean, prefixes?: string[], tls?: boolean, hidden?: boolean, view?: string,
- * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, narrow?: boolean, expires?: number}} Rule
+ * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, narrow?: boolean, expires?: number,
+ * members?: boolean}} Rule
  * @typedef {import('./dom.js').Kid} Kid
  */
 
@@ -92,7 +93,8 @@ let search = '';
 /** The zones of a rule as text, starting with those that match the search. @param {Rule} r */
 function ruleZone(r) {
   const zones = zonesOf(r).toSorted((a, b) => Number(b.includes(search.toLowerCase())) - Number(a.includes(search.toLowerCase())));
-  const text = (/** @type {string[]} */ list) => list.map((zone) => (/^\*\.?$/.test(zone) ? t.everyZone : displayName(zone))).join(', ');
+  const name = (/** @type {string} */ zone) => (r.members ? t.withMembers(displayName(zone)) : displayName(zone));
+  const text = (/** @type {string[]} */ list) => list.map((zone) => (/^\*\.?$/.test(zone) ? t.everyZone : name(zone))).join(', ');
   if (zones.length <= maxZones) return text(zones);
   return h('details', null, h('summary', null, text(zones.slice(0, 1)), t.otherZonesOfRule(zones.length - 1)), text(zones.slice(1)));
 }
@@ -250,12 +252,16 @@ function section(kind, groups) {
         shown.flatMap((one) => {
           const { id, name, cells, more } = listColumns[kind].row(one);
           const addRule = () => openForm('rules', { who: subjectFor(kind, one) });
+          const isClient = kind !== 'rules' && dependsOnRules(one) && Boolean(groups.get(subjectFor(kind, one))?.length);
+          const disconnect = isClient && labeledButton(t.disconnect, t.disconnectOne(name), () => confirmDisconnect(kind, name, load));
           const actions = h(
             'div.do',
             null,
+            kind !== 'people' && disconnect,
             more,
             kind !== 'rules' && dependsOnRules(one) && iconButton('add', t.addRuleFor(name), addRule, { key: 'add' }),
             iconButton('remove', t.remove(name), () => remove(kind, id, name, one), { key: 'remove' }),
+            kind === 'people' && disconnect && h('div', { key: 'disconnect' }, disconnect), // the first line is full
           );
           return [
             row({ key: `${id}` }, [...wrapName(name), ...(isUseless(one) ? badge(t.noPermissions, 'off') : [])], ...cells, actions),

@@ -85,11 +85,11 @@ async function buildRequest() {
   if (form.kind === 'rotate') return [`/eider/v1/tokens/${encodeURIComponent(f.name)}/rotate`, { keep: f.keep }];
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, { ...f, at: undefined, why: undefined }];
   const zones = f.everyZone ? ['*'] : splitList(f.zone);
-  const { tls, hidden, view, replace_ptr, narrow } = form.edited ?? {}; // the form has no fields for these
+  const { tls, hidden, view, replace_ptr, narrow, members } = form.edited ?? {}; // the form has no fields for these
   return [
     form.edited ? rulePath(form.edited) : '/eider/v1/rules',
     {
-      ...{ tls, hidden, view, replace_ptr, narrow },
+      ...{ tls, hidden, view, replace_ptr, narrow, members },
       ...(zones.length > 1 ? { zones } : { zone: zones[0] }),
       ...subjectField(f.who),
       allow: f.allow.split(','),

@@ -521,6 +521,7 @@ export const t = {
     zonemd: ['Zone digest', 'A ZONEMD record lets secondaries verify the zone. For zones with up to 2,000 records, including signatures.'],
     catalog: ['Catalog', 'A catalog lists zones, so that secondaries add and remove them automatically.'],
     member: ['Catalog membership', 'Lists this zone in a catalog of this cluster.'],
+    feed: ['Secondaries of catalogs', 'How a catalog supplies its secondaries, or that this zone stays out.'],
     template: ['Primaries of member zones', 'Default: the primaries of this catalog.'],
     from: ['Origin', 'A catalog created this zone and can delete it. Detaching the zone is permanent.'],
   },
@@ -537,6 +538,12 @@ export const t = {
     '': 'Not a catalog (default)',
     producer: 'Producer: list zones for secondaries',
     consumer: 'Consumer: serve the listed zones',
+  },
+  feedOptions: {
+    '': 'Not set (default)',
+    notify: "Members use this catalog's NOTIFY targets",
+    'all-zones': 'The same, and new zones join this catalog',
+    off: 'Keep this zone out of the catalog of all zones',
   },
   notifyOptions: { '': 'Nameservers and listed servers (default)', only: 'Only listed servers', off: 'No servers' },
   parentOptions: {
@@ -735,6 +742,10 @@ export const t = {
   rotate: 'Rotate',
   connect: 'Connect',
   connectClient: 'Connect a client',
+  disconnect: 'Disconnect',
+  disconnectOne: (/** @type {string} */ name) => `Disconnect ${name}`,
+  disconnectHow: 'This removes the credential, its access rules and its NOTIFY targets. The records of the client remain.',
+  withMembers: (/** @type {string} */ catalog) => `${catalog} and its members`,
   whatToConnect: 'Client',
   /** For each purpose: its name, and the label, hint and example of the field for names. */
   connectPurposes: {
@@ -873,6 +884,7 @@ export const t = {
     addresses_outdated: 'keeps outdated addresses',
     alias_unresolved: 'cannot be resolved for an ALIAS record',
     secondary_behind: 'is out of date',
+    secondary_unaudited: 'does not show its serials',
     transfer_failed: 'cannot be transferred from its primaries',
     zone_expired: 'lacks a transfer, and returns SERVFAIL',
     catalog_blocked: 'has catalog changes that are not applied',

@@ -110,7 +110,8 @@ func (r *Restorer) printOnlyLoad() {
 
 // createSecondary restores a secondary zone that was never transferred, and reports it like a load.
 func (r *Restorer) createSecondary(ctx context.Context, zone *savedZone) error {
-	res, err := r.proposeChange(ctx, record.Change{Ops: secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary))})
+	ops := append(secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary)), r.stayOutOps(zone)...)
+	res, err := r.proposeChange(ctx, record.Change{Ops: ops})
 	if err != nil {
 		return fmt.Errorf("zone %s: %w", zone.Apex, err)
 	}

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -23,7 +24,7 @@ func (r *Restorer) restoreZoneSettings(ctx context.Context) error {
 		for _, zone := range r.zones {
 			var ops []record.Op
 			for _, n := range settings {
-				if (n == record.ZoneMember) != members {
+				if (n == record.ZoneMember) != members || members && r.keptMembers[zone.Apex.Lower()] {
 					continue
 				}
 				if n == record.ZoneSerialPolicy && r.isCatalogProducer(zone) {
@@ -105,6 +106,9 @@ func (r *Restorer) settingsForContent(apex record.Name) []record.Op {
 	if !r.isCatalogProducer(zone) { // a producer has no members yet
 		settings = append(settings, record.ZoneCatalog)
 	}
+	if zone.isCopy() {
+		settings = append(settings, record.ZoneFeed)
+	}
 	if r.maySetGuards() {
 		settings = append(settings, record.ZoneGuard)
 	}
@@ -113,5 +117,5 @@ func (r *Restorer) settingsForContent(apex record.Name) []record.Op {
 			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: n, Data: [][]byte{v}})
 		}
 	}
-	return append(ops, r.signingOps(apex)...)
+	return slices.Concat(ops, r.stayOutOps(zone), r.signingOps(apex))
 }

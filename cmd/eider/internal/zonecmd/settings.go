@@ -55,6 +55,9 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 			output.Message(c, "%s: %s", f.Severity, f)
 		}
 	}
+	for _, note := range z.Notes {
+		output.Message(c, "note: %s", note)
+	}
 	if z.Secondary != nil {
 		printTransferStatus(c, z.Secondary)
 	}
