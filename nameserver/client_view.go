@@ -2,6 +2,7 @@ package nameserver
 
 import (
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/internal/zoneset"
 	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/views"
@@ -16,23 +17,24 @@ type clientView struct {
 	records       views.Reader     // adds the records of the client's DNS view (split horizon)
 	pools         views.PoolReader // selects one address from each weighted pool
 
-	expired map[uint32]struct{}
+	expired zoneset.Set
 	rules   *access.Guards
 	client  access.Client
+	isSOA   bool // the query is for an SOA record
 	hidden  bool // a zone was hidden
 }
 
 // Zone returns the zone of a name that is visible to the client.
 func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
-	if c.rules == nil {
+	if c.rules == nil || c.isSOA && c.rules.IsPrimaryOf(c.client, key) {
 		ref, ok = c.Reader.Zone(key)
 	} else {
 		var hidden bool
 		ref, ok, hidden = c.rules.Zone(c.client, c.Reader, key)
 		c.hidden = c.hidden || hidden
 	}
-	if c.expired != nil {
-		_, ref.Down = c.expired[ref.ID]
+	if c.expired.Len() > 0 {
+		ref.Down = c.expired.Has(ref.ID)
 	}
 	return ref, ok
 }
@@ -56,8 +58,8 @@ func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 	if pools, ok := v.(views.PoolSource); ok && pools.HasShares() && c.pools.Reset(reader, pools, name, w.from, w.query.Question.Type) {
 		reader = &c.pools
 	}
-	if rules := s.options.Guards(v); rules != nil || w.policy.expired != nil {
-		c.Reader, c.rules, c.expired = reader, rules, w.policy.expired
+	if rules := s.options.Guards(v); rules != nil || w.policy.expired.Len() > 0 {
+		c.Reader, c.rules, c.expired, c.isSOA = reader, rules, w.policy.expired, w.query.Question.Type == record.TypeSOA
 		c.client = access.Client{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}
 		reader = c
 	}

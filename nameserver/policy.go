@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 
+	"github.com/eider-dns/eider/nameserver/internal/zoneset"
 	"github.com/eider-dns/eider/nameserver/prefixes"
 	"github.com/eider-dns/eider/nameserver/ratelimit"
 )
@@ -19,7 +20,7 @@ type policy struct {
 	exempt    *prefixes.Table[bool] // clients without a rate limit
 	limit     RateLimit             // the source of rate and exempt
 	stale     Stale                 // how to answer while this node is isolated
-	expired   map[uint32]struct{}   // IDs of expired secondary zones (SetExpiredZones)
+	expired   zoneset.Set           // IDs of expired secondary zones (SetExpiredZones)
 }
 
 // Reconfigure applies RateLimit, Allow, Deny, ProxyFrom, Stale, MaxTCP and MaxTCPPerPrefix of o,
@@ -73,16 +74,21 @@ func (s *Server) updatePolicy(change func(p *policy)) {
 }
 
 // SetExpiredZones replaces the set of expired secondary zones, by record.Zone.ID. Queries for them
-// get SERVFAIL with EDE 24. The caller must not modify the map afterwards.
+// get SERVFAIL with EDE 24. Its cost depends on their number.
 func (s *Server) SetExpiredZones(zones map[uint32]struct{}) {
-	if len(zones) == 0 {
-		zones = nil
+	var set zoneset.Set
+	for id := range zones {
+		set = set.With(id, true)
 	}
+	s.SetExpiredSet(set)
+}
+
+// SetExpiredSet is SetExpiredZones at a constant cost, for secondary.Options.ExpiredSet.
+func (s *Server) SetExpiredSet(zones zoneset.Set) {
 	s.updatePolicy(func(p *policy) { p.expired = zones })
 }
 
 // IsZoneExpired reports whether a secondary zone has expired.
 func (s *Server) IsZoneExpired(zone uint32) bool {
-	_, expired := s.policy.Load().expired[zone]
-	return expired
+	return s.policy.Load().expired.Has(zone)
 }

@@ -113,6 +113,7 @@ type Snapshot struct {
 	all               ruleSet
 	rules             map[record.Name]*ruleSet // by apex in lower case
 	queryRules        map[string]*ruleSet      // rules for queries, by apex key
+	hasMemberRules    bool                     // any rule has Members
 	hasOwnRules       bool                     // any rule has Own
 }
 
@@ -283,6 +284,9 @@ type Rule struct {
 	ReplacePTR bool
 	// Narrow lets a token read only the name of the rule instead of the zone (Snapshot.NarrowNames).
 	Narrow bool
+
+	// Members extends a rule for transfers of catalogs to the zones that they list.
+	Members bool
 }
 
 // MaxRuleList is the maximum number of prefixes of a rule, and also of types.
@@ -309,6 +313,9 @@ func (r *Rule) Check() error {
 			"to allow all clients, use --prefix 0.0.0.0/0 and --prefix ::/0")
 	case r.View != "" && (r.Allow != Transfer || !record.ValidViewName(r.View)):
 		return fmt.Errorf("invalid view, or not a rule for transfers; for example --allow transfer --view office")
+	case r.Members && (r.Allow != Transfer || r.Own || r.View != "" || r.Zone == EveryZone):
+		return fmt.Errorf("a rule with --members names catalogs and only allows transfers, without --own and --view; " +
+			"for example --zone catalog.invalid --members --allow transfer")
 	case len(r.Allow.Names()) == 0:
 		return inMember("allow", fmt.Errorf("the rule allows no operation; specify one, for example --allow update,transfer"))
 	case r.Allow&Update == 0 && (r.Match != MatchAny || len(r.Types) > 0):

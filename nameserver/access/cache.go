@@ -111,6 +111,7 @@ func newSnapshot(rules []*Rule) *Snapshot {
 		}
 		s.all.add(r)
 		s.hasOwnRules = s.hasOwnRules || r.Own
+		s.hasMemberRules = s.hasMemberRules || r.Members
 		for _, zone := range r.Apexes() {
 			addToZone(s.rules, zone.Lower(), zone, r)
 			if r.Allow&Query != 0 {

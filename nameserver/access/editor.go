@@ -47,7 +47,7 @@ func (e *NotFoundError) Error() string { return "not found: " + e.What }
 
 // edit proposes the writes of build to keys and rules.
 func (e *Editor) edit(ctx context.Context, build func(*slots.Edit) error) (record.Result, error) {
-	cluster := slots.Cluster{View: func() slots.View { return e.View() }, Propose: e.Propose, CatchUp: e.CatchUp, Queue: &e.queue}
+	cluster := slots.Cluster{View: func() slots.View { return e.View() }, Propose: e.propose, CatchUp: e.CatchUp, Queue: &e.queue}
 	return keyList.Update(ctx, cluster, build)
 }
 

@@ -33,6 +33,8 @@ func ruleLevel(value []byte) uint16 {
 		return 0
 	case r.Narrow:
 		return record.NarrowReadLevel
+	case r.Members:
+		return record.CatalogFeedLevel
 	case r.UsesKerberos():
 		return record.KerberosLevel
 	case len(r.Zones) > 0, r.isTokenSelf():

@@ -11,6 +11,8 @@ import (
 type Guards struct {
 	zones map[string]*ruleSet // rules that allow queries, by apex key
 	rules *Snapshot           // for the clients that may transfer a zone
+
+	settings *guardedSettings // nil unless the Guards come from GuardsIn
 }
 
 // Guards returns the query restrictions of the rules and of the given catalog zones. Catalog zones

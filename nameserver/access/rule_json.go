@@ -37,6 +37,7 @@ type ruleJSON struct {
 	ReplacePTR bool   `json:"replace_ptr,omitempty"`
 
 	Narrow bool `json:"narrow,omitempty"` // needs record.NarrowReadLevel
+	Members bool `json:"members,omitempty"` // needs record.CatalogFeedLevel
 }
 
 // MarshalJSON returns the format that UnmarshalJSON parses.
@@ -56,6 +57,7 @@ func (r Rule) MarshalJSON() ([]byte, error) {
 		Hidden:   r.Hidden,
 		View:     r.View,
 		Own:      r.Own,
+		Members:  r.Members,
 		Allow:    r.Allow.Names(),
 		Owner:    r.OwnerText(),
 	}
@@ -96,6 +98,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		Hidden:   j.Hidden,
 		View:     j.View,
 		Own:      j.Own,
+		Members:  j.Members,
 	}
 	r.Shared, r.Expires, r.Narrow = j.Shared, time.Duration(j.Expires)*time.Second, j.Narrow
 	r.Principal, r.Realm, r.ReplacePTR = Principal(j.Principal).Canonical(), j.Realm, j.ReplacePTR

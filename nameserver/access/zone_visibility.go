@@ -57,12 +57,12 @@ func (g *Guards) openToQueryClients(zone record.Name, apexKey []byte) bool {
 // may query or transfer the zone with this apex key.
 func (g *Guards) openToSecondaries(a record.Audience, apexKey []byte) bool {
 	source, _ := record.NameFromKey(apexKey)
-	secondaries := g.rules.transferRules(a.Zone)
+	secondaries := g.transferRules(a.Zone)
 	if len(secondaries) == 0 {
 		return true
 	}
 	queries := g.zones[string(apexKey)]
-	transfers := newRuleSet(g.rules.transferRules(source), func(*Rule) bool { return true })
+	transfers := newRuleSet(g.transferRules(source), func(*Rule) bool { return true })
 	for _, r := range secondaries {
 		allowed := []*ruleSet{queries, transfers}
 		if a.View != "" && r.View != a.View {
@@ -80,10 +80,11 @@ func (g *Guards) openToSecondaries(a record.Audience, apexKey []byte) bool {
 
 // transferRules returns the rules that allow transfers of all records of a zone, or of any zone if
 // zone is empty. Generated records belong to no key, so rules with Own do not reveal them.
-func (s *Snapshot) transferRules(zone record.Name) (out []*Rule) {
+func (g *Guards) transferRules(zone record.Name) (out []*Rule) {
+	s := g.rules
 	rules := s.all.list()
 	if zone != "" {
-		rules = s.rulesOf(zone)
+		rules = append(s.rulesOf(zone), s.memberRules(g.settings, zone)...)
 	}
 	for _, r := range rules {
 		if r.Allow&Transfer == 0 || r.Own {

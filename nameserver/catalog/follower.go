@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -21,8 +23,8 @@ const (
 	// the pause is pollPauseFactor times its duration.
 	pollInterval    = 250 * time.Millisecond
 	pollPauseFactor = 20
-	// compareInterval is the interval between comparisons without a changed catalog, because zones
-	// may have been deleted manually.
+	// compareInterval is the minimum interval between comparisons without a changed catalog. They
+	// follow manual changes of zones, and changes that were refused.
 	compareInterval = 10 * time.Second
 	// retryDelay is the delay after a failed proposal.
 	retryDelay = time.Second
@@ -69,10 +71,13 @@ type Follower struct {
 	lastStats                       atomic.Pointer[Stats]
 
 	// The following fields belong to the goroutine of run.
-	catalogNames    []record.Name          // followed catalogs
-	catalogsVersion uint64                 // value of View.Catalogs for catalogNames; 0: unknown
-	lastState       string                 // previous state of the catalogs
-	nextComparison  time.Time              // time of the next comparison without a change
+	catalogNames    []record.Name // followed catalogs
+	catalogsVersion uint64        // value of View.Catalogs for catalogNames; 0: unknown
+	lastState       string        // previous state of the catalogs
+	nextComparison  time.Time     // earliest time of the next comparison without a changed catalog
+	isUnsettled     bool          // a comparison may have a new result although no catalog has changed
+	watcher         store.ZoneWatcher
+	known           map[record.Name]uint64 // see noteChangedZones
 	loggedProblems  map[record.Name]string // last logged problem of each catalog, to log it only once
 	loggedRefusals  map[record.Name]string // the same for refused changes
 }
@@ -104,25 +109,58 @@ func (f *Follower) run(term context.Context) {
 	defer job.End()
 	for start := range scheduling.Ticks(term, pollInterval) {
 		job.Step()
+		f.noteChangedZones()
 		if start.After(pausedUntil) {
 			f.compareAll(term, start)
 			pausedUntil = start.Add(pollPauseFactor * min(time.Since(start), pollInterval))
 		}
 	}
-	f.lastState = ""
+	f.lastState, f.watcher, f.known = "", store.ZoneWatcher{}, nil
 	clear(f.loggedProblems)
 	clear(f.loggedRefusals)
 	f.lastStats.Store(&Stats{})
 }
 
-// compareAll compares all catalogs with the zones if one has changed, or after compareInterval, and
+// noteChangedZones sets isUnsettled if a zone has changed in a way that matters to catalogs. Transfers
+// of members do not: known has a hash of the relevant state of each zone that has a catalog as origin.
+func (f *Follower) noteChangedZones() {
+	if len(f.catalogNames) == 0 {
+		f.watcher, f.known = store.ZoneWatcher{}, nil
+		return
+	}
+	view := f.options.View()
+	defer view.Close()
+	update := func(apex record.Name) {
+		origin, sum := view.ZoneSetting(apex, record.ZoneOrigin), uint64(0)
+		if origin != nil {
+			sum = maphash.Bytes(hashSeed, slices.Concat(origin, view.ZoneSetting(apex, record.ZoneSecondary)))
+		}
+		_, exists := view.FindZone(apex) // a deleted zone may have had the name of a member
+		f.isUnsettled = f.isUnsettled || sum != f.known[apex] || !exists
+		f.known[apex] = sum
+		if origin == nil {
+			delete(f.known, apex)
+		}
+	}
+	f.watcher.Serials = true
+	if !f.watcher.Changed(view, update) {
+		f.isUnsettled, f.known = true, make(map[record.Name]uint64)
+		for zone := range view.ZoneSettings(record.ZoneOrigin) {
+			update(zone.Apex.Lower())
+		}
+	}
+}
+
+var hashSeed = maphash.MakeSeed()
+
+// compareAll compares all catalogs with the zones if one has changed or isUnsettled is set, and
 // proposes the necessary changes.
 func (f *Follower) compareAll(term context.Context, now time.Time) {
 	list, state := f.listCatalogs()
-	if state == f.lastState && now.Before(f.nextComparison) {
+	if state == f.lastState && (!f.isUnsettled || now.Before(f.nextComparison)) {
 		return
 	}
-	f.lastState, f.nextComparison = state, now.Add(compareInterval)
+	f.lastState, f.nextComparison, f.isUnsettled = state, now.Add(compareInterval), false
 	var sum Stats
 	for _, apex := range list {
 		p := f.planFor(apex)
@@ -132,6 +170,7 @@ func (f *Follower) compareAll(term context.Context, now time.Time) {
 		f.logProblem(p)
 		sum.add(p)
 		changes := p.changes()
+		f.isUnsettled = f.isUnsettled || len(changes) > 0
 		switch err := f.propose(term, changes); {
 		case term.Err() != nil:
 			return
@@ -172,7 +211,7 @@ func (f *Follower) listCatalogs() (list []record.Name, state string) {
 		zone, _ := view.FindZone(apex)
 		fmt.Fprintf(&b, "%s %d %d", zone.Apex, zone.ID, zone.Serial)
 		for _, n := range []record.ZoneSetting{
-			record.ZoneSecondary, record.ZoneTemplate, record.ZoneOrigin, record.ZoneConfirmed, record.ZoneRefresh,
+			record.ZoneSecondary, record.ZoneTemplate, record.ZoneOrigin, record.ZoneConfirmed, record.ZoneRefresh, record.ZoneGuard,
 		} {
 			fmt.Fprintf(&b, " %q", view.ZoneSetting(zone.Apex, n))
 		}

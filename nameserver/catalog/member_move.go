@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,12 +35,13 @@ type zoneMove struct {
 
 // runMoves continues moves between catalogs for one term.
 func (f *Follower) runMoves(term context.Context) {
-	var zones map[record.Name]*zoneMove
+	var watcher store.ZoneWatcher
+	zones := make(map[record.Name]*zoneMove)
 	job := f.options.Jobs.Add("moving zones between catalogs")
 	defer job.End()
 	for now := range scheduling.Ticks(term, moveCheckInterval) {
 		job.Step()
-		zones = f.findMoves(zones, now)
+		f.findMoves(&watcher, zones, now)
 		for apex, m := range zones {
 			if step := f.nextStep(term, apex, m, now); step != 0 && term.Err() == nil {
 				f.continueMove(term, apex, m, step)
@@ -48,34 +50,42 @@ func (f *Follower) runMoves(term context.Context) {
 	}
 }
 
-// findMoves returns the zones that are moving. known contains the result of the previous call.
-func (f *Follower) findMoves(known map[record.Name]*zoneMove, now time.Time) map[record.Name]*zoneMove {
+// findMoves updates the zones that are moving.
+func (f *Follower) findMoves(watcher *store.ZoneWatcher, zones map[record.Name]*zoneMove, now time.Time) {
 	view := f.options.View()
 	defer view.Close()
-	out := make(map[record.Name]*zoneMove)
-	for zone, value := range view.ZoneSettings(record.ZoneMember) {
+	update := func(apex record.Name) {
+		value, before := view.ZoneSetting(apex, record.ZoneMember), zones[apex]
+		if before != nil && bytes.Equal(before.value, value) {
+			return
+		}
+		delete(zones, apex)
 		if !bytes.Contains(value, []byte(`"from"`)) {
-			continue
+			return
 		}
 		m, err := record.DecodeMember(value)
 		if err != nil || m.From == "" {
-			continue
-		}
-		if move := known[zone.Apex]; move != nil && bytes.Equal(move.value, value) {
-			out[zone.Apex] = move
-			continue
+			return
 		}
 		move := &zoneMove{value: bytes.Clone(value), member: m, catalog: m.From, began: now}
 		if m.Step == record.MoveListed {
 			move.catalog = m.Catalog
 		}
-		if before := known[zone.Apex]; before != nil {
+		if before != nil {
 			move.refused = before.refused
 		}
 		move.soa = soaOf(view, move.catalog)
-		out[zone.Apex] = move
+		zones[apex] = move
 	}
-	return out
+	if watcher.Changed(view, update) {
+		return
+	}
+	for apex := range zones {
+		update(apex)
+	}
+	for zone := range view.ZoneSettings(record.ZoneMember) {
+		update(zone.Apex.Lower())
+	}
 }
 
 func soaOf(view View, apex record.Name) (soa record.SOA) {

@@ -2,10 +2,11 @@ package notify
 
 import (
 	"bytes"
-	"container/heap"
+	"net/netip"
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/internal/due"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -22,10 +23,14 @@ type job struct {
 	jobKey
 	due         time.Time
 	action      action
-	heapIndex   int       // in its sendQueue
-	held        bool      // waits until all nodes serve the change
-	notifiedAt  time.Time // time of the last NOTIFY
-	notifyUntil time.Time // no NOTIFYs are sent after this time, only SOA queries
+	timer, rank due.Item[*job] // see sendQueue
+	changedAt   time.Time      // when the leader learned of the last change; zero for the jobs of a scan
+	isBulk      bool           // that change is one of many (bulkDetector)
+	isMember    bool           // a catalog lists the zone, so the secondary may not know it yet
+	isAudit     bool           // the audit has created it, and has no result yet
+	held        bool           // waits until all nodes serve the change
+	notifiedAt  time.Time      // time of the last NOTIFY
+	notifyUntil time.Time      // no NOTIFYs are sent after this time, only SOA queries
 
 	pendingFrom, pendingTo uint64                 // log indexes of the first and last change without a NOTIFY; 0 if there is none
 	notifiedSerial         uint32                 // serial in the last NOTIFY
@@ -87,57 +92,86 @@ func notifyDuration(refresh uint32) time.Duration {
 	return min(max(time.Duration(refresh)*time.Second, minNotifyTime), maxNotifyTime)
 }
 
-// scheduleZone schedules NOTIFYs to all targets of a zone, at intervals from due on. It returns the
-// next free time.
-func (st *senderState) scheduleZone(view View, zone record.Zone, now, due time.Time) time.Time {
+// jobLimit returns the number of jobs up to which an address gets further ones. Addresses that do not
+// respond keep theirs, but cannot take the reserve of the others.
+func (st *senderState) jobLimit() int {
+	switch count := st.jobCount(); {
+	case count < maxJobs:
+		return maxJobsPerAddress
+	case count < 2*maxJobs:
+		return reservedJobs
+	}
+	return 0
+}
+
+// hasRoom reports whether an address can get another job.
+func (st *senderState) hasRoom(addr netip.AddrPort) bool { return len(st.jobsAt(addr)) < st.jobLimit() }
+
+// isSilent reports whether messages to an address are slowed down.
+func (st *senderState) isSilent(addr netip.AddrPort) bool {
+	health := st.failing[addr]
+	return health != nil && health.isSilent()
+}
+
+// scheduleZone schedules NOTIFYs to all targets of a zone. isBulk is only called if it has any.
+func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, isBulk func() bool) {
 	_, soa := soaOf(view, zone)
 	numbers, ok := record.ParseSOA(soa)
 	if !ok {
-		return due
+		return
 	}
 	apex := zone.Apex.Lower()
 	targets := st.sender.targets(view, zone, soa)
 	st.removeOtherJobs(apex, targets)
+	if len(targets) == 0 {
+		return
+	}
+	bulk, isMember := isBulk(), len(record.CatalogsOf(view, apex)) > 0
 	for _, to := range targets {
 		k := jobKey{apex, to}
 		j := st.findJob(k)
 		if j == nil {
-			if st.jobCount() >= maxJobs || st.jobsByAddress[to.Addr] >= maxJobsPerAddress || due.Sub(now) > maxQueueTime {
+			mayExceed := !bulk && !st.isSilent(to.Addr) && st.jobLimit() > 0
+			if !st.hasRoom(to.Addr) && !mayExceed {
 				st.sender.counters.dropped.Add(1)
 				st.deferCheck(k, min(st.recordedIndex+1, lastChange(view, zone)))
 				continue
 			}
-			j = st.addJob(k, due)
-			j.behindSince, j.createdAt, j.changeIndex = now, now, st.recordedIndex+1
+			j = st.addJob(k, now)
+			j.behindSince, j.createdAt, j.changeIndex = now, now, noIndex
 		}
-		j.speculative = false
+		j.changeIndex = min(j.changeIndex, st.recordedIndex+1)
+		j.isBulk = bulk && (j.isBulk || j.pendingFrom == 0) // a waiting single change stays urgent
+		j.speculative, j.isAudit, j.isMember, j.changedAt = false, false, isMember, now
 		if j.pendingFrom == 0 {
 			j.pendingFrom = viewIndex(view)
 		}
 		j.pendingTo, j.failedRounds, j.inconclusiveRounds = viewIndex(view), 0, 0
-		j.notifyUntil = due.Add(notifyDuration(numbers.Refresh))
-		soon := latest(due, j.notifiedAt.Add(minNotifyInterval))
+		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
+		soon := latest(now, j.notifiedAt.Add(minNotifyInterval))
 		if j.tries > 0 { // no response yet
-			soon = latest(due, j.notifiedAt.Add(minRetryInterval))
+			soon = latest(now, j.notifiedAt.Add(minRetryInterval))
 		}
 		switch {
 		case j.held:
-		case j.action != actionNotify:
+		case j.action != actionNotify || soon.Before(j.due):
 			st.schedule(j, actionNotify, soon)
-		case soon.Before(j.due):
-			st.reschedule(j, soon)
+		default:
+			st.reschedule(j, j.due) // for its new urgency
 		}
-		due = due.Add(notifyInterval)
 	}
-	return due
 }
 
 // addJob adds a job that sends a NOTIFY.
-func (st *senderState) addJob(k jobKey, due time.Time) *job {
-	j := &job{jobKey: k, due: due}
+func (st *senderState) addJob(k jobKey, at time.Time) *job {
+	j := &job{jobKey: k, due: at}
+	j.timer.Value, j.rank.Value = j, j
 	st.jobs[k.apex] = append(st.jobs[k.apex], j)
-	heap.Push(&st.notifies.jobHeap, j)
-	st.jobsByAddress[k.to.Addr]++
+	if st.addresses[k.to.Addr] == nil {
+		st.addresses[k.to.Addr] = &addressJobs{jobs: make(map[*job]struct{})}
+	}
+	st.addresses[k.to.Addr].jobs[j] = struct{}{}
+	st.enqueue(j)
 	return j
 }
 
@@ -166,12 +200,9 @@ func soaOf(view View, zone record.Zone) (ttl uint32, soa []byte) {
 }
 
 func (st *senderState) removeJob(j *job) {
-	heap.Remove(&st.queueFor(j.action).jobHeap, j.heapIndex)
-	st.jobsByAddress[j.to.Addr]--
-	if st.jobsByAddress[j.to.Addr] == 0 {
-		delete(st.jobsByAddress, j.to.Addr)
-	}
-	delete(st.pendingReplies, replyKey{j.to.Addr, j.messageID})
+	st.dequeue(j)
+	delete(st.addresses[j.to.Addr].jobs, j)
+	st.forgetMessage(j)
 	jobs := st.jobs[j.apex]
 	jobs = slices.Delete(jobs, slices.Index(jobs, j), slices.Index(jobs, j)+1)
 	if len(jobs) > 0 {
@@ -186,7 +217,9 @@ func (st *senderState) runJob(j *job, now time.Time) {
 	health := st.failing[j.to.Addr]
 	blocked := health != nil && health.nextAttempt.After(now)
 	switch {
-	case j.speculative && (blocked || j.action == actionTimeout) && st.jobsByAddress[j.to.Addr] > 1:
+	case j.isAudit && (blocked || j.action == actionTimeout):
+		st.endAuditQuery(j, now)
+	case j.speculative && (blocked || j.action == actionTimeout) && len(st.jobsAt(j.to.Addr)) > 1:
 		// The address's only remaining job detects when it responds again.
 		st.deferCheck(j.jobKey, j.changeIndex)
 		st.removeJob(j)
@@ -203,7 +236,7 @@ func (st *senderState) runJob(j *job, now time.Time) {
 			j.status.cause = CauseNoResponse
 		}
 		st.reschedule(j, health.nextAttempt)
-	case j.action == actionNotify && j.pendingFrom == 0 && !j.notifiedAt.IsZero() && len(st.repeats.jobHeap) < maxRepeats:
+	case j.action == actionNotify && j.pendingFrom == 0 && !j.notifiedAt.IsZero() && st.hasRoomForRepeat(j):
 		st.schedule(j, actionRepeat, now)
 	case j.action == actionNotify && j.pendingFrom == 0 && !j.notifiedAt.IsZero(): // the zone may arrive in the meantime
 		st.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), maxProbeDelay)))
@@ -215,6 +248,10 @@ func (st *senderState) runJob(j *job, now time.Time) {
 		j.status = soaStatus{cause: CauseNoResponse}
 		st.retry(j, now)
 	}
+}
+
+func (st *senderState) hasRoomForRepeat(j *job) bool {
+	return st.addresses[j.to.Addr].queues[typeRepeat].count < maxRepeats
 }
 
 // currentZone returns the current zone of a job and its SOA. If the zone no longer exists or the

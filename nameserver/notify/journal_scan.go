@@ -2,6 +2,7 @@ package notify
 
 import (
 	"math"
+	"net/netip"
 	"time"
 
 	"github.com/eider-dns/eider/store"
@@ -18,6 +19,8 @@ const (
 	// maxJobsPerAddress limits the jobs of one address. Further zones are deferred until half of
 	// the jobs are done.
 	maxJobsPerAddress = maxJobs / 4
+	// reservedJobs is the same limit while there are more than maxJobs.
+	reservedJobs = 2000
 )
 
 // journalScan searches for changes that may be missing at secondaries, the latest first. It reads
@@ -29,12 +32,13 @@ type journalScan struct {
 	incomplete   bool   // the journals lack changes that are in the range of the scan
 	journalsDone bool   // all journals were read; the zones without one follow
 	after        record.Name
-	next         time.Time // time of the next step
-	nextJob      time.Time // time of the next job
+	next         time.Time                    // time of the next step
+	nextJob      map[netip.AddrPort]time.Time // time of the next job of each address
+	lastJob      time.Time                    // the latest of these
 }
 
 func (st *senderState) startScan(l lag, now time.Time) {
-	st.scan = &journalScan{lag: l, before: math.MaxUint64, next: now, nextJob: now}
+	st.scan = &journalScan{lag: l, before: math.MaxUint64, next: now, nextJob: make(map[netip.AddrPort]time.Time)}
 }
 
 // deferCheck records a change that may be missing at a secondary, without creating a job.
@@ -50,7 +54,7 @@ func (st *senderState) resumeDeferred(now time.Time) {
 	due := lag{All: st.deferred.All, Unsent: noIndex, Speculative: st.deferred.Speculative}
 	st.deferred.All, st.deferred.Speculative = noIndex, false
 	for a, f := range st.deferred.ByAddress {
-		if health := st.failing[a]; (health == nil || !health.nextAttempt.After(now)) && st.jobsByAddress[a] < maxJobsPerAddress/2 {
+		if health := st.failing[a]; (health == nil || !health.nextAttempt.After(now)) && len(st.jobsAt(a)) < st.jobLimit()/2 {
 			delete(st.deferred.ByAddress, a)
 			due.markMissingFrom(a, f)
 		}
@@ -69,7 +73,9 @@ func (st *senderState) scanStep(now time.Time) {
 	scan.next = now.Add(scanInterval)
 	view := complete(st.sender.options.View())
 	defer view.Close()
-	scan.nextJob = latest(now, scan.nextJob)
+	if scan.lastJob.Before(now) {
+		clear(scan.nextJob)
+	}
 	for range scanStepSize {
 		if st.isFull(now) {
 			return
@@ -105,8 +111,9 @@ func (st *senderState) scanStep(now time.Time) {
 
 // isFull reports whether the scan has to wait because there are enough jobs.
 func (st *senderState) isFull(now time.Time) bool {
-	due, found := st.queries.due()
-	return st.scan.nextJob.Sub(now) > scanAhead || found && now.Sub(due) > scanAhead || st.jobCount() >= maxJobs
+	first := st.lanes[typeQuery].queues.First()
+	isLate := first != nil && now.Sub(first.Value.oldest.First().Time()) > scanAhead
+	return st.scan.lastJob.Sub(now) > scanAhead || isLate || st.jobLimit() == 0
 }
 
 // scanPreviousChange checks the next change in the journals. It returns false if the remaining ones
@@ -147,11 +154,11 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 		}
 		health := st.failing[to.Addr]
 		speculative := scan.Speculative && now.Sub(when) > maxNotifyTime // the secondary has refreshed the zone itself since
-		if st.jobsByAddress[to.Addr] >= maxJobsPerAddress || speculative && health != nil && health.nextAttempt.After(now) {
+		if !st.hasRoom(to.Addr) || speculative && health != nil && health.nextAttempt.After(now) {
 			st.deferCheck(k, index)
 			continue
 		}
-		j := st.addJob(k, scan.nextJob)
+		j := st.addJob(k, latest(now, scan.nextJob[to.Addr]))
 		j.behindSince, j.createdAt, j.changeIndex, j.speculative, j.notifiedSerial = when, now, index, speculative, zone.Serial
 		if when.IsZero() || when.After(now) {
 			j.behindSince = now
@@ -159,11 +166,11 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
 		if index >= scan.Unsent || scan.Speculative && now.Sub(when) < recentTime {
 			j.pendingFrom, j.pendingTo = viewIndex(view), viewIndex(view)
-			scan.nextJob = scan.nextJob.Add(notifyInterval)
-			continue
+		} else {
+			st.schedule(j, actionQuery, j.due)
 		}
-		scan.nextJob = scan.nextJob.Add(st.queries.interval)
-		st.schedule(j, actionQuery, j.due)
+		scan.nextJob[to.Addr] = j.due.Add(st.interval(j.action.messageType()))
+		scan.lastJob = latest(scan.lastJob, scan.nextJob[to.Addr])
 	}
 }
 

@@ -189,15 +189,16 @@ func TestRepeatedNotifiesHaveOwnQueue(t *testing.T) {
 	const zones = 3000
 	s := newLeader(t, zones)
 	s.takeOver(s.now)
-	for len(s.repeats.jobHeap) < maxRepeats {
+	for s.lanes[typeRepeat].count < maxRepeats {
 		j := s.nextMessage(time.Hour)
 		if j == nil {
-			t.Fatalf("only %d repeated NOTIFYs", len(s.repeats.jobHeap))
+			t.Fatalf("only %d repeated NOTIFYs", s.lanes[typeRepeat].count)
 		}
 		s.reply(j, 0, 1)
 	}
-	begin, last := s.now, s.repeats.jobHeap[maxRepeats/2]
-	for _, j := range slices.Collect(s.allJobs()) {
+	begin, jobs := s.now, slices.Collect(s.allJobs())
+	last := jobs[slices.IndexFunc(jobs, func(j *job) bool { return j.action == actionRepeat })]
+	for _, j := range jobs {
 		if j != last {
 			s.removeJob(j)
 		}

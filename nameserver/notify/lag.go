@@ -26,6 +26,8 @@ type lag struct {
 	ByAddress   map[netip.AddrPort]uint64 `json:"of,omitempty"`    // at single secondaries, if earlier than All
 	Unsent      uint64                    `json:"told"`            // changes from this index on may not have been notified
 	Speculative bool                      `json:"doubt,omitempty"` // All is unknown: most changes have arrived
+
+	Audit *audit `json:"audit,omitempty"` // nil from an earlier release
 }
 
 // indexFor returns the index for an address.
@@ -68,8 +70,8 @@ func (l *lag) merge(o *lag) {
 }
 
 // currentLag returns what the next leader needs to know.
-func (st *senderState) currentLag() *lag {
-	out := &lag{All: st.recordedIndex + 1, Unsent: st.recordedIndex + 1}
+func (st *senderState) currentLag(now time.Time) *lag {
+	out := &lag{All: st.recordedIndex + 1, Unsent: st.recordedIndex + 1, Audit: st.audit.snapshot(now)}
 	if st.scan != nil {
 		out.merge(&st.scan.lag)
 	}

@@ -60,25 +60,19 @@ const (
 	maxServedWait = 5 * time.Second
 	// servedCheckInterval is the minimum interval between checks whether all nodes serve a change.
 	servedCheckInterval = 50 * time.Millisecond
-	// notifyInterval is the minimum interval between NOTIFYs to any address: each one causes a
-	// transfer, and a new leader with 10,000 zones must not cause a flood. repeatInterval applies
-	// to repeated NOTIFYs, which have their own queue. queryInterval is the interval for SOA
-	// queries, which cost little; it applies to each of up to maxParallelAddresses addresses
-	// separately.
-	notifyInterval = 5 * time.Millisecond
-	repeatInterval = 20 * time.Millisecond
-	queryInterval  = time.Millisecond
+	// repeatFactor is the interval between repeated NOTIFYs to an address, as a multiple of that for
+	// new changes. queryInterval is the interval for SOA queries, which cost little.
+	repeatFactor  = 4
+	queryInterval = time.Millisecond
+	// totalFactor is the rate for all addresses together, as a multiple of that for one.
+	totalFactor = 16
 	// maxCatchUp is the delay that may be made up for by sending messages without a pause, since
 	// timers fire only about a thousand times per second.
-	maxCatchUp           = 10 * time.Millisecond
-	maxParallelAddresses = 8
+	maxCatchUp = 10 * time.Millisecond
 	// recheckInterval is the minimum interval between two calls of recheckAddress for an address,
 	// and between two pauses that its transfer requests end.
 	recheckInterval = 10 * time.Second
-	// maxQueueTime is the longest time for which a new NOTIFY is queued. Secondaries for which it
-	// would take longer are found by a journalScan later.
-	maxQueueTime = time.Minute
-	// maxRepeats limits the queue of repeated NOTIFYs to 10 s. Further secondaries get an SOA query
+	// maxRepeats limits the repeated NOTIFYs that wait for an address. Further zones get an SOA query
 	// instead, which is faster.
 	maxRepeats = 500
 	// logAfterRounds is the number of unsuccessful NOTIFYs, about a minute, before a failure is
@@ -91,12 +85,16 @@ const (
 	recentTime = time.Minute
 	// maxRecent limits the recorded changes and the tracked addresses.
 	maxRecent = 10_000
-	// maxJobs limits the number of jobs.
+	// maxJobs is the number of jobs from which an address gets only few more (jobLimit).
 	maxJobs = 100_000
 	// pollInterval is the interval at which the leadership is checked, the same as for other tasks
 	// of a node.
 	pollInterval = 250 * time.Millisecond
 )
+
+// DefaultRate is the default number of NOTIFYs per second to one address. Each causes a transfer, so
+// a change of 10,000 zones must not cause a flood.
+const DefaultRate = 200
 
 // View is a consistent version of the store.
 type View interface {
@@ -156,6 +154,7 @@ type Sender struct {
 	ctx         context.Context         // canceled by Close
 	statusSlots chan struct{}           // semaphore of size maxStatusQueries
 	counters    counters
+	rate        atomic.Int64 // see SetRate
 	routes      routeCache
 	tally       atomic.Pointer[LagSummary] // cached result of Tally
 
@@ -186,6 +185,9 @@ func New(o Options) *Sender {
 	s.running.Go(func() { s.run(ctx) })
 	return s
 }
+
+// SetRate sets the number of NOTIFYs per second to one address; 0 selects DefaultRate.
+func (s *Sender) SetRate(perSecond int) { s.rate.Store(int64(max(perSecond, 0))) }
 
 // Close stops the Sender.
 func (s *Sender) Close() {

@@ -436,12 +436,18 @@ func (b *testSender) simulate(t *testing.T, from *secondary) *simulation {
 func (s *simulation) nextMessage(within time.Duration) *job {
 	end := s.now.Add(within)
 	for {
-		var first *sendQueue
-		next := end
-		for _, l := range s.queues() {
-			if due, found := l.due(); found && (due.Before(next) || first == nil && due.Equal(next)) {
-				first, next = l, due
+		if j := s.dueJob(s.now); j != nil {
+			q := s.queueOf(j)
+			before := q.sent
+			s.runJob(j, s.now)
+			if q.sent != before {
+				return j
 			}
+			continue
+		}
+		next, found := s.nextDue()
+		if !found || next.After(end) {
+			next, found = end, false
 		}
 		if s.scan != nil && s.scan.next.Before(next) {
 			s.now = latest(s.now, s.scan.next)
@@ -449,13 +455,8 @@ func (s *simulation) nextMessage(within time.Duration) *job {
 			continue
 		}
 		s.now = latest(s.now, next)
-		if first == nil {
+		if !found {
 			return nil
-		}
-		j, before := first.jobHeap[0], first.nextSend
-		s.runJob(j, s.now)
-		if first.nextSend != before {
-			return j
 		}
 	}
 }
@@ -607,7 +608,7 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 		for s.findJob(jobKey{names[0], Target{Addr: netip.MustParseAddrPort(well.LocalAddr().String())}}).tries == 0 {
 			s.nextMessage(time.Second)
 		}
-		if took := s.now.Sub(begin); took > minNotifyInterval+10*notifyInterval {
+		if took := s.now.Sub(begin); took > minNotifyInterval+10*s.interval(typeNotify) {
 			t.Errorf("NOTIFY for change %d after %v", i, took)
 		}
 		for j := range s.allJobs() {

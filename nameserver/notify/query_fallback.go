@@ -41,6 +41,9 @@ func (st *senderState) queryFallback(j *job) {
 // handleFallback processes the result of a fallback query.
 func (st *senderState) handleFallback(c fallbackResult, now time.Time) {
 	st.fallbacks--
+	if c.hasSerial {
+		st.audit.markAnswering(c.to.Addr)
+	}
 	j := st.findJob(c.jobKey)
 	if j == nil || !c.hasSerial || j.pendingFrom != 0 {
 		return

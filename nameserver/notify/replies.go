@@ -13,10 +13,17 @@ import (
 
 // newID assigns a new ID to the next message of a job, whose reply is awaited.
 func (st *senderState) newID(j *job) uint16 {
-	delete(st.pendingReplies, replyKey{j.to.Addr, j.messageID})
+	st.forgetMessage(j)
 	j.messageID = uint16(rand.Uint32())
 	st.pendingReplies[replyKey{j.to.Addr, j.messageID}] = j
 	return j.messageID
+}
+
+// forgetMessage stops waiting for the reply to a job's last message. Another job may have its ID by now.
+func (st *senderState) forgetMessage(j *job) {
+	if key := (replyKey{j.to.Addr, j.messageID}); st.pendingReplies[key] == j {
+		delete(st.pendingReplies, key)
+	}
 }
 
 // sendMessage sends a message, signed if there is a key.
@@ -28,8 +35,10 @@ func (st *senderState) sendMessage(j *job, msg []byte, key *tsig.Key, now time.T
 	if conn := st.socketFor(j.to.Addr.Addr()); conn != nil {
 		_, _ = conn.WriteToUDPAddrPort(msg, j.to.Addr) // lost messages are sent again
 	}
-	l := st.queueFor(j.action)
-	l.nextSend = latest(l.nextSend, now.Add(-maxCatchUp)).Add(l.interval)
+	st.countMessage(j, now)
+	if j.isAudit {
+		return // a secondary that ignores queries still gets its NOTIFYs at the full rate
+	}
 	health := st.health(j.to.Addr)
 	health.unanswered++
 	if health.unanswered >= maxUnanswered {
@@ -80,8 +89,8 @@ func (st *senderState) markReachable(addr netip.AddrPort, now time.Time) {
 // have refreshed the zone itself.
 func (st *senderState) resumeJobs(addr netip.AddrPort, now time.Time) {
 	var jobs []*job
-	for j := range st.allJobs() {
-		if j.to.Addr == addr && j.action != actionTimeout && !j.held && (j.due.After(now) || j.action == actionRepeat) {
+	for j := range st.jobsAt(addr) {
+		if j.action != actionTimeout && !j.held && (j.due.After(now) || j.action == actionRepeat) {
 			jobs = append(jobs, j)
 		}
 	}
@@ -137,6 +146,9 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 	}
 	before := j.status.cause
 	j.status = classify(a, zone.Serial)
+	if j.status.hasSerial {
+		st.audit.markAnswering(j.to.Addr)
+	}
 	switch {
 	case j.status.cause == 0, j.status.cause == CauseOldSerial && !record.SerialLess(a.serial, j.notifiedSerial):
 		// There is a separate NOTIFY for later changes.
@@ -149,7 +161,10 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 	case j.status.cause == CauseRefused:
 		st.queryFallback(j)
 	}
-	j.speculative = false
+	if j.isAudit && !j.status.hasSerial {
+		return // a fallback query may succeed before the timeout
+	}
+	st.markBehind(j)
 	if next := j.notifiedAt.Add(min(transferTime<<min(j.failedRounds+j.inconclusiveRounds, 16), maxRetryDelay)); now.Before(next) {
 		st.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), next.Sub(now))))
 		return
@@ -168,10 +183,10 @@ func (st *senderState) recheckAddress(addr netip.AddrPort, now time.Time) {
 	}
 	st.recheckedAt[addr] = now
 	var jobs []*job
-	for j := range st.allJobs() { // including those whose NOTIFY is about to be repeated
+	for j := range st.jobsAt(addr) { // including those whose NOTIFY is about to be repeated
 		retriesNotify := j.action == actionNotify && j.pendingFrom == 0 && j.status.cause != 0
 		isWaiting := j.due.After(now) && (j.action == actionQuery || retriesNotify)
-		if j.to.Addr == addr && (j.action == actionRepeat || isWaiting) {
+		if j.action == actionRepeat || isWaiting {
 			jobs = append(jobs, j)
 		}
 	}
@@ -193,7 +208,9 @@ func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 		st.sender.counters.answered.Add(1)
 	} else {
 		st.sender.counters.refused.Add(1)
-		st.logFailure(j, rcodeText(rcode))
+		if !j.isMember || j.failedRounds >= logAfterRounds {
+			st.logFailure(j, rcodeText(rcode))
+		}
 	}
 	j.tries = 0
 	if j.pendingFrom != 0 {

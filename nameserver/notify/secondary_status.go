@@ -127,7 +127,7 @@ func (s *Sender) HandleLeaderQuery(query []byte) ([]byte, error) {
 		switch {
 		case q.Lag:
 			st.resumeRequesters(q.Requesters, now)
-			out = st.currentLag()
+			out = st.currentLag(now)
 		case q.Want != nil:
 			list := []SecondaryStatus{}
 			for i, z := range q.Want {
@@ -185,7 +185,7 @@ func (st *senderState) statusOfZone(apex record.Name) (out []SecondaryStatus) {
 	_, soa := soaOf(view, zone)
 	for _, to := range st.sender.targets(view, zone, soa) {
 		k := jobKey{apex, to}
-		if j := st.findJob(k); j != nil {
+		if j := st.findJob(k); j != nil && !j.isAudit {
 			out = append(out, st.statusOf(j))
 		} else if confirmed, ok := st.confirmed.byJob[k]; ok {
 			out = append(out, SecondaryStatus{
@@ -216,6 +216,14 @@ func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, n
 		confirmed, isConfirmed := st.confirmed.byJob[k]
 		isConfirmed = isConfirmed && !record.SerialLess(confirmed.serial, serial) && !record.SerialLess(zone.Serial, confirmed.serial)
 		j := st.findJob(k)
+		if j != nil && j.isAudit { // it would end without a result
+			st.removeJob(j)
+			j = nil
+		}
+		if j != nil && j.isBulk { // a caller waits for it
+			j.isBulk = false
+			st.reschedule(j, j.due)
+		}
 		switch {
 		case j == nil && isConfirmed && !confirmed.time.Before(since), j != nil && isConfirmed && j.status.cause == CausePending:
 			continue
@@ -282,7 +290,8 @@ type LagSummary struct {
 	Late []LaggingSecondary // those with the most zones first
 	// Number of zones behind, counted per secondary, by Cause; contains all causes on the leader
 	// and none on other nodes.
-	Causes map[string]int
+	Causes    map[string]int
+	Unaudited []UnauditedSecondary
 
 	until time.Time // when to compute it again
 }
@@ -313,7 +322,7 @@ func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 	if !st.leading {
 		return t
 	}
-	t.Causes = map[string]int{}
+	t.Causes, t.Unaudited = map[string]int{}, st.unaudited()
 	for _, text := range causeTexts {
 		t.Causes[text] = 0
 	}

@@ -1,56 +1,128 @@
 package notify
 
 import (
-	"container/heap"
+	"cmp"
 	"iter"
+	"net/netip"
 	"time"
+
+	"github.com/eider-dns/eider/nameserver/internal/due"
 )
 
-// sendQueue contains the jobs that wait for one type of message, ordered by time. Each queue has
-// its own rate limit, so that they do not delay each other.
-type sendQueue struct {
-	jobHeap
-	interval time.Duration // minimum interval between messages
-	nextSend time.Time     // earliest time of the next message
-}
+// A job waits in senderState.timers until it is due, and then in the sendQueue of its address for its
+// type of message. Each queue has its own rate, so neither addresses nor types delay each other.
 
-// due returns the time of the first job; false if there is none.
-func (l *sendQueue) due() (time.Time, bool) {
-	if len(l.jobHeap) == 0 {
-		return time.Time{}, false
-	}
-	return latest(l.jobHeap[0].due, l.nextSend), true
-}
+// messageType is a type of message with its own rate limits.
+type messageType uint8
 
-// queues returns all queues.
-func (st *senderState) queues() [3]*sendQueue {
-	return [...]*sendQueue{&st.notifies, &st.repeats, &st.queries}
-}
+const (
+	typeNotify messageType = iota
+	typeRepeat
+	typeQuery // includes the timeouts of queries
+	messageTypes
+)
 
-// queueFor returns the queue for an action. SOA queries and their timeouts share one.
-func (st *senderState) queueFor(s action) *sendQueue {
-	switch s {
+func (a action) messageType() messageType {
+	switch a {
 	case actionNotify:
-		return &st.notifies
+		return typeNotify
 	case actionRepeat:
-		return &st.repeats
+		return typeRepeat
 	}
-	return &st.queries
+	return typeQuery
+}
+
+// addressJobs contains the jobs of one address.
+type addressJobs struct {
+	jobs   map[*job]struct{}
+	queues [messageTypes]sendQueue
+}
+
+// sendQueue contains the due jobs of one address and type of message.
+type sendQueue struct {
+	oldest   due.Queue[*job]      // all of them
+	urgent   due.Queue[*job]      // those with a NOTIFY about a new change, in the order of job.urgency
+	turn     due.Item[*sendQueue] // in its lane while it has jobs
+	nextSend time.Time            // earliest time of the next message
+	sent     int
+	count    int // number of jobs of this type, including those that are not due
+}
+
+// lane contains the queues with due jobs for one type of message.
+type lane struct {
+	queues   due.Queue[*sendQueue]
+	nextSend time.Time // earliest time of the next message to any address
+	count    int       // as in sendQueue, for all addresses
+}
+
+// oldestEvery is the number of messages of which one is for the job that has waited longest, so that
+// new changes do not starve it.
+const oldestEvery = 4
+
+// next returns the job to run.
+func (q *sendQueue) next() *job {
+	if first := q.urgent.First(); first != nil && q.sent%oldestEvery != oldestEvery-1 {
+		return first.Value
+	}
+	return q.oldest.First().Value
+}
+
+// bulkDelay is the time by which other changes precede a bulk change.
+const bulkDelay = 365 * 24 * time.Hour
+
+// urgency returns the position of a job in sendQueue.urgent: single changes come before bulk changes,
+// and among either, the latest one first. The end of a bulk change looks like a single change after it.
+func (st *senderState) urgency(j *job) time.Time {
+	at := st.startedAt.Add(st.startedAt.Sub(j.changedAt))
+	if j.isBulk {
+		return at.Add(bulkDelay)
+	}
+	return at
+}
+
+// interval returns the minimum interval between messages of a type to one address.
+func (st *senderState) interval(t messageType) time.Duration {
+	notify := time.Second / time.Duration(cmp.Or(st.sender.rate.Load(), DefaultRate))
+	return [...]time.Duration{typeNotify: notify, typeRepeat: repeatFactor * notify, typeQuery: min(queryInterval, notify)}[t]
+}
+
+func (st *senderState) queueOf(j *job) *sendQueue {
+	return &st.addresses[j.to.Addr].queues[j.action.messageType()]
+}
+
+// countMessage delays the messages that follow that of a job.
+func (st *senderState) countMessage(j *job, now time.Time) {
+	t := j.action.messageType()
+	q, l, earliest := st.queueOf(j), &st.lanes[t], now.Add(-maxCatchUp)
+	q.nextSend = latest(q.nextSend, earliest).Add(st.interval(t))
+	l.nextSend = latest(l.nextSend, earliest).Add(st.interval(t) / totalFactor)
+	q.sent++
+	if q.oldest.First() != nil {
+		l.queues.Set(&q.turn, q.nextSend)
+	}
 }
 
 // jobCount returns the number of jobs.
 func (st *senderState) jobCount() (n int) {
-	for _, l := range st.queues() {
-		n += len(l.jobHeap)
+	for i := range st.lanes {
+		n += st.lanes[i].count
 	}
 	return n
+}
+
+// jobsAt returns the jobs of an address. The caller must not modify the result.
+func (st *senderState) jobsAt(addr netip.AddrPort) map[*job]struct{} {
+	if a := st.addresses[addr]; a != nil {
+		return a.jobs
+	}
+	return nil
 }
 
 // allJobs iterates over all jobs in no particular order.
 func (st *senderState) allJobs() iter.Seq[*job] {
 	return func(yield func(*job) bool) {
-		for _, l := range st.queues() {
-			for _, j := range l.jobHeap {
+		for _, a := range st.addresses {
+			for j := range a.jobs {
 				if !yield(j) {
 					return
 				}
@@ -59,57 +131,84 @@ func (st *senderState) allJobs() iter.Seq[*job] {
 	}
 }
 
-// reschedule changes the time of a job's next action.
-func (st *senderState) reschedule(j *job, due time.Time) {
-	j.due = due
-	heap.Fix(&st.queueFor(j.action).jobHeap, j.heapIndex)
+// enqueue makes a job that is in no queue wait for its next action.
+func (st *senderState) enqueue(j *job) {
+	st.queueOf(j).count++
+	st.lanes[j.action.messageType()].count++
+	st.timers.Set(&j.timer, j.due)
 }
 
-// schedule sets the next action of a job and its time.
-func (st *senderState) schedule(j *job, next action, due time.Time) {
-	from, to := st.queueFor(j.action), st.queueFor(next)
-	j.action = next
-	if from == to {
-		j.due = due
-		heap.Fix(&to.jobHeap, j.heapIndex)
-		return
+// dequeue is the inverse of enqueue.
+func (st *senderState) dequeue(j *job) {
+	q := st.queueOf(j)
+	q.count--
+	st.lanes[j.action.messageType()].count--
+	j.timer.Remove()
+	j.rank.Remove()
+	if q.oldest.First() == nil {
+		q.turn.Remove()
 	}
-	heap.Remove(&from.jobHeap, j.heapIndex)
-	j.due = due
-	heap.Push(&to.jobHeap, j)
+}
+
+// reschedule changes the time of a job's next action.
+func (st *senderState) reschedule(j *job, at time.Time) { st.schedule(j, j.action, at) }
+
+// schedule sets the next action of a job and its time.
+func (st *senderState) schedule(j *job, next action, at time.Time) {
+	st.dequeue(j)
+	j.action, j.due = next, at
+	st.enqueue(j)
+}
+
+// nextDue returns the time at which the next job may run; false if there is none.
+func (st *senderState) nextDue() (at time.Time, found bool) {
+	if first := st.timers.First(); first != nil {
+		at, found = first.Time(), true
+	}
+	for i := range st.lanes {
+		l := &st.lanes[i]
+		if first := l.queues.First(); first != nil && (!found || latest(first.Time(), l.nextSend).Before(at)) {
+			at, found = latest(first.Time(), l.nextSend), true
+		}
+	}
+	return at, found
+}
+
+// dueJob returns a job that is due and within the rate limits, or nil.
+func (st *senderState) dueJob(now time.Time) *job {
+	for first := st.timers.Due(now); first != nil; first = st.timers.Due(now) {
+		j := first.Value
+		q := st.queueOf(j)
+		if q.oldest.First() == nil {
+			q.turn.Value = q
+			st.lanes[j.action.messageType()].queues.Set(&q.turn, q.nextSend)
+		}
+		q.oldest.Set(&j.timer, j.due)
+		if j.action == actionNotify && j.pendingFrom != 0 && !j.changedAt.IsZero() {
+			q.urgent.Set(&j.rank, st.urgency(j))
+		}
+	}
+	for i := range st.lanes {
+		if first := st.lanes[i].queues.Due(now); first != nil && !st.lanes[i].nextSend.After(now) {
+			return first.Value.next()
+		}
+	}
+	return nil
 }
 
 // runDueJobs runs the jobs that are due, until each queue reaches its rate limit.
 func (st *senderState) runDueJobs(now time.Time) {
-	for _, l := range st.queues() {
-		for {
-			if due, found := l.due(); !found || due.After(now) {
-				break
-			}
-			st.runJob(l.jobHeap[0], now)
-		}
+	for j := st.dueJob(now); j != nil; j = st.dueJob(now) {
+		st.runJob(j, now)
 	}
 }
 
-// jobHeap is a heap of jobs, ordered by time.
-type jobHeap []*job
-
-func (q jobHeap) Len() int           { return len(q) }
-func (q jobHeap) Less(i, k int) bool { return q[i].due.Before(q[k].due) }
-func (q jobHeap) Swap(i, k int)      { q[i], q[k] = q[k], q[i]; q[i].heapIndex, q[k].heapIndex = i, k }
-
-// Push implements heap.Interface.
-func (q *jobHeap) Push(x any) {
-	j := x.(*job)
-	j.heapIndex = len(*q)
-	*q = append(*q, j)
-}
-
-// Pop implements heap.Interface.
-func (q *jobHeap) Pop() any {
-	old := *q
-	j := old[len(old)-1]
-	old[len(old)-1] = nil
-	*q = old[:len(old)-1]
-	return j
+// dropIdleAddresses forgets the addresses without jobs. They stay until the next poll, so that their
+// rate also holds for jobs that end quickly.
+func (st *senderState) dropIdleAddresses() {
+	for addr, a := range st.addresses {
+		if len(a.jobs) == 0 {
+			delete(st.addresses, addr)
+		}
+	}
 }

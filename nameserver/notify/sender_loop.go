@@ -7,9 +7,11 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/internal/due"
 	"github.com/eider-dns/eider/nameserver/internal/outgoing"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
@@ -23,9 +25,12 @@ type senderState struct {
 	electedAt      time.Time // when this node became the leader, even if it does not send yet
 	recentChanges  map[record.Name]recentChange
 	jobs           map[record.Name][]*job // by apex
-	notifies       sendQueue              // jobs whose next message is a first NOTIFY
-	repeats        sendQueue              // jobs whose next message is a repeated NOTIFY
-	queries        sendQueue              // jobs whose next message is an SOA query
+	addresses      map[netip.AddrPort]*addressJobs
+	timers         due.Queue[*job] // jobs that are not due yet
+	lanes          [messageTypes]lane
+	startedAt      time.Time
+	bulk           bulkDetector
+	audit          audit
 	pendingReplies map[replyKey]*job
 	sockets        [2]*net.UDPConn // IPv4, IPv6
 	replies        chan reply
@@ -34,17 +39,16 @@ type senderState struct {
 
 	recheckedAt map[netip.AddrPort]time.Time // last call of recheckAddress
 
-	background    *sync.WaitGroup        // background tasks
-	recordedIndex uint64                 // log index up to which all changes are recorded
-	lastIndex     uint64                 // log index at the last poll
-	polledAt      time.Time              // time of the last poll
-	jobsByAddress map[netip.AddrPort]int // number of jobs
-	deferred      lag                    // changes without a job
-	scan          *journalScan           // nil if none is running
-	fetchingLag   bool                   // a request to the leader is running
-	lagFetchedAt  time.Time              // time of the last request
-	lagReplies    chan *lag              // its result; nil if it failed
-	previousLag   *lag                   // last known lag of the previous leader; nil if unknown
+	background    *sync.WaitGroup // background tasks
+	recordedIndex uint64          // log index up to which all changes are recorded
+	lastIndex     uint64          // log index at the last poll
+	polledAt      time.Time       // time of the last poll
+	deferred      lag             // changes without a job
+	scan          *journalScan    // nil if none is running
+	fetchingLag   bool            // a request to the leader is running
+	lagFetchedAt  time.Time       // time of the last request
+	lagReplies    chan *lag       // its result; nil if it failed
+	previousLag   *lag            // last known lag of the previous leader; nil if unknown
 
 	fallbacks       int                 // number of running fallback queries
 	fallbackResults chan fallbackResult // their results
@@ -81,12 +85,10 @@ func newState(s *Sender) *senderState {
 		replies:         make(chan reply, 64),
 		failing:         make(map[netip.AddrPort]*addressHealth),
 		servedResults:   make(chan uint64, 1),
-		notifies:        sendQueue{interval: notifyInterval},
-		repeats:         sendQueue{interval: repeatInterval},
-		queries:         sendQueue{interval: queryInterval},
+		addresses:       make(map[netip.AddrPort]*addressJobs),
+		startedAt:       time.Now(),
 		recheckedAt:     make(map[netip.AddrPort]time.Time),
 		background:      new(sync.WaitGroup),
-		jobsByAddress:   make(map[netip.AddrPort]int),
 		deferred:        lag{All: noIndex},
 		lagReplies:      make(chan *lag, 1),
 		fallbackResults: make(chan fallbackResult, maxFallbacks),
@@ -119,6 +121,7 @@ func (s *Sender) run(ctx context.Context) {
 			st.poll(time.Now())
 			if st.leading {
 				st.resumeRequesters(s.takeRequesters(), time.Now())
+				st.auditStep(time.Now())
 			}
 			st.fetchLag(ctx, time.Now())
 		case <-s.wake:
@@ -143,7 +146,7 @@ func (s *Sender) run(ctx context.Context) {
 		if len(st.held) > 0 && !st.checkingServed {
 			st.checkServed(ctx)
 		}
-		s.counters.waiting.Store(int64(len(st.notifies.jobHeap) + len(st.repeats.jobHeap)))
+		s.counters.waiting.Store(int64(st.lanes[typeNotify].count + st.lanes[typeRepeat].count))
 	}
 }
 
@@ -187,10 +190,8 @@ func (st *senderState) readReplies(conn *net.UDPConn) {
 // idleTime returns the time until the next action.
 func (st *senderState) idleTime() time.Duration {
 	pause := time.Hour
-	for _, l := range st.queues() {
-		if due, found := l.due(); found {
-			pause = min(pause, time.Until(due))
-		}
+	if at, found := st.nextDue(); found {
+		pause = time.Until(at)
 	}
 	if st.scan != nil {
 		pause = min(pause, time.Until(st.scan.next))
@@ -219,25 +220,21 @@ func (st *senderState) poll(now time.Time) {
 		st.leading = true
 		st.takeOver(now)
 	case !leading && st.leading:
-		st.previousLag = st.currentLag()
+		st.previousLag = st.currentLag(now)
 		st.leading = false
 		clear(st.jobs)
 		clear(st.pendingReplies)
 		clear(st.failing)
-		clear(st.jobsByAddress)
-		st.notifies.jobHeap, st.repeats.jobHeap, st.queries.jobHeap, st.held, st.confirmed = nil, nil, nil, nil, confirmations{}
+		clear(st.addresses)
+		st.timers, st.lanes, st.held, st.confirmed = due.Queue[*job]{}, [messageTypes]lane{}, nil, confirmations{}
 		st.deferred, st.scan = lag{All: noIndex}, nil
 	}
-	for apex, at := range st.recentChanges {
-		if now.Sub(at.time) > recentTime {
-			delete(st.recentChanges, apex)
-		}
-	}
-	st.queries.interval = queryInterval / time.Duration(max(1, min(len(st.jobsByAddress), maxParallelAddresses)))
 	st.resumeDeferred(now)
 	if now.Sub(st.polledAt) < pollInterval {
 		return
 	}
+	maps.DeleteFunc(st.recentChanges, func(_ record.Name, at recentChange) bool { return now.Sub(at.time) > recentTime })
+	st.dropIdleAddresses()
 	view := st.sender.options.View()
 	defer view.Close()
 	// Changes are reported slightly later than a view shows them.
@@ -256,6 +253,7 @@ func (st *senderState) hasApplied(index uint64) bool {
 // checked.
 func (st *senderState) takeOver(now time.Time) {
 	from := st.previousLag
+	st.audit = resumeAudit(from, now)
 	if from == nil || !st.hasApplied(from.Unsent) { // unknown, or the cluster was recovered from an earlier state
 		from = &lag{Unsent: noIndex, Speculative: true}
 	}
@@ -299,10 +297,11 @@ func (st *senderState) takeChanges(now time.Time) {
 func (st *senderState) scheduleZones(zones iter.Seq[record.Name], now time.Time) {
 	view := st.sender.options.View()
 	defer view.Close()
-	due := now
-	for apex := range zones {
+	list := slices.Collect(zones)
+	isBulk := st.bulk.classifier(view, list, now)
+	for _, apex := range list {
 		if zone, ok := view.FindZone(apex); ok {
-			due = st.scheduleZone(view, zone, now, due)
+			st.scheduleZone(view, zone, now, func() bool { return isBulk(apex) })
 		} else {
 			st.removeOtherJobs(apex, nil)
 		}

@@ -167,16 +167,39 @@ func (s *Sender) targets(view View, zone record.Zone, soa []byte) []Target {
 	})
 }
 
+// Configured returns the setting of a zone, with the targets of its catalogs that have record.Feed.
+// Its own entry for an address takes precedence, and so do "off" and "only:". An invalid setting
+// counts as "off".
+func Configured(state record.ZoneSettingReader, apex record.Name) Setting {
+	setting, err := Decode(state.ZoneSetting(apex, record.ZoneNotify))
+	if err != nil || setting.Off {
+		return Setting{Off: true}
+	}
+	if setting.Only {
+		return setting
+	}
+	for _, catalog := range record.CatalogsOf(state, apex) {
+		if !record.Feed(state.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
+			continue
+		}
+		inherited, _ := Decode(state.ZoneSetting(catalog, record.ZoneNotify)) // an invalid one has no targets
+		own := setting.Targets
+		for _, to := range inherited.Targets {
+			if !slices.ContainsFunc(own, func(t Target) bool { return t.Addr == to.Addr }) {
+				setting.Targets = append(setting.Targets, to)
+			}
+		}
+	}
+	return setting
+}
+
 // candidates returns the configured targets of a zone and, unless Only is set, those of its name
 // servers whose addresses are in zones of this cluster. The primary in the SOA and the cluster's
 // own nodes are excluded (RFC 1996 sections 2.3 and 3.3).
 func (s *Sender) candidates(view View, zone record.Zone, soa []byte) []Target {
-	setting, err := Decode(view.ZoneSetting(zone.Apex, record.ZoneNotify))
-	if err != nil || setting.Off {
-		return nil
-	}
+	setting := Configured(view, zone.Apex)
 	out := setting.Targets
-	if setting.Only {
+	if setting.Off || setting.Only {
 		return out
 	}
 	primary, _, err := record.NameFromWire(soa)

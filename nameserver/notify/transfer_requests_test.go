@@ -11,10 +11,10 @@ import (
 func newLeaderOfSilentSecondary(t *testing.T) *simulation {
 	t.Helper()
 	s := newLeader(t, 20)
-	view, due := s.sender.options.View(), s.now
+	view := s.sender.options.View()
 	defer view.Close()
 	for zone := range view.Zones() {
-		due = s.scheduleZone(view, zone, s.now, due)
+		s.scheduleZone(view, zone, s.now, func() bool { return false })
 	}
 	for end := s.now.Add(10 * time.Minute); s.now.Before(end); {
 		s.nextMessage(time.Hour)

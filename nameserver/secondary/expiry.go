@@ -3,61 +3,152 @@ package secondary
 import (
 	"context"
 	"encoding/binary"
+	"iter"
 	"log/slog"
-	"maps"
 	"math"
+	"time"
 
+	"github.com/eider-dns/eider/nameserver/internal/due"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// lifetime is the expiration time of a zone's content.
+// A zone expires without a response of a primary for its EXPIRE time (RFC 1035 section 3.3.13). A zone
+// that was never transferred counts as expired, and stays so if it becomes a primary zone, until it
+// gets records. Otherwise it would deny all names, and resolvers would not try its other servers.
+
+// lifetime is the state of a zone that is secondary or has no content yet.
 type lifetime struct {
-	setting string // value of record.ZoneRefresh
-	expires int64  // Unix seconds
+	id             uint32
+	isEmptyPrimary bool
+	end            due.Item[record.Name] // in Puller.expirations until the zone expires
 }
 
-// updateExpired determines the expired zones: those without a response of a primary for their
-// EXPIRE time (RFC 1035 section 3.3.13), or that were never transferred. It does nothing unless
-// settings have changed, the next zone expires, or the clock was set back.
+// zoneLister is a View that lists its zones. *store.View implements it.
+type zoneLister interface {
+	Zones() iter.Seq[record.Zone]
+}
+
+// soaChecker is a View that rules out a placeholder quickly. *store.View implements it.
+type soaChecker interface {
+	HasOwnSOA(apex record.Name) bool
+}
+
+// updateExpired follows the changes of zones, and the passing of time.
 func (p *Puller) updateExpired() {
 	now := p.options.AgreedTime().Unix()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	view := p.options.View() // opened after locking, so that it is not older than the view used by Changed
 	defer view.Close()
-	changed := p.expiryStale || view.Settings() != p.expirySettings
-	p.clock.Store(now)
-	if !changed && now <= p.nextExpiry && now >= p.expiryCheckedAt {
+	isSetBack := now < p.clock.Swap(now)
+	p.followLifetimes(view, now, isSetBack)
+	for end := p.expirations.Due(time.Unix(now, 0)); end != nil; end = p.expirations.Due(time.Unix(now, 0)) {
+		end.Remove()
+		p.setExpired(p.lifetimes[end.Value].id, true)
+	}
+	if p.publishExpired() && p.expired.Len() > 0 {
+		p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "secondary zones expired", slog.Int("zones", p.expired.Len()))
+	}
+}
+
+// followLifetimes updates the lifetimes of the zones that have changed since the last call, or of all
+// zones. p.mu must be held.
+func (p *Puller) followLifetimes(view View, now int64, all bool) {
+	update := func(apex record.Name) { p.updateLifetime(view, apex, now) }
+	isKnown := p.lifetimeWatcher.Changed(view, update) || !p.expiryStale && view.Settings() == p.expirySettings
+	p.expirySettings, p.expiryStale = view.Settings(), false
+	if isKnown && !all {
 		return
 	}
-	if p.expiryStale {
-		p.findPlaceholders(view)
+	for apex := range p.lifetimes {
+		update(apex)
 	}
-	if changed {
-		p.expirySettings, p.expiryStale = view.Settings(), false
-		p.readLifetimes(view)
-		p.dropFilledPlaceholders(view)
+	if lister, ok := view.(zoneLister); ok {
+		for zone := range lister.Zones() {
+			update(zone.Apex.Lower())
+		}
+		return
 	}
-	expired := make(map[uint32]struct{})
-	for _, id := range p.placeholders {
-		expired[id] = struct{}{}
+	for zone := range view.ZoneSettings(record.ZoneSecondary) {
+		update(zone.Apex.Lower())
 	}
-	p.expiryCheckedAt, p.nextExpiry = now, math.MaxInt64
-	for id, l := range *p.lifetimes.Load() {
-		if now <= l.expires {
-			p.nextExpiry = min(p.nextExpiry, l.expires)
-		} else {
-			expired[id] = struct{}{}
+}
+
+// updateLifetime reads the state of a zone, which may have been deleted. p.mu must be held.
+func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
+	old, isSecondary := p.lifetimes[apex], view.ZoneSetting(apex, record.ZoneSecondary) != nil
+	quick, canCheck := view.(soaChecker)
+	hasOwnSOA := canCheck && quick.HasOwnSOA(apex)
+	if old == nil && !isSecondary && hasOwnSOA {
+		return
+	}
+	zone, exists := view.FindZone(apex)
+	isPlaceholder := exists && !hasOwnSOA && draft.IsPlaceholder(view, zone)
+	refreshed, canExpire := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh))
+	canExpire = canExpire && isSecondary
+	if old != nil {
+		old.end.Remove()
+		delete(p.lifetimes, apex)
+		if old.isEmptyPrimary {
+			p.emptyPrimaries--
+		}
+		if old.id != zone.ID || !canExpire {
+			p.expiresAt.Delete(old.id)
+		}
+		if old.id != zone.ID {
+			p.setExpired(old.id, false)
 		}
 	}
-	if equalSets(expired, p.expired) {
+	isExpired := isPlaceholder || canExpire && now > refreshed.Expires
+	p.setExpired(zone.ID, isExpired)
+	if !isPlaceholder && !canExpire {
 		return
 	}
-	if len(expired) > 0 {
-		p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "secondary zones expired", slog.Int("zones", len(expired)))
+	l := &lifetime{id: zone.ID, isEmptyPrimary: !isSecondary, end: due.Item[record.Name]{Value: apex}}
+	p.lifetimes[apex] = l
+	if l.isEmptyPrimary {
+		p.emptyPrimaries++
 	}
-	p.expired = expired
-	p.options.Expired(expired)
+	if canExpire {
+		p.expiresAt.Store(zone.ID, refreshed.Expires)
+	}
+	if !isExpired {
+		p.expirations.Set(&l.end, time.Unix(refreshed.Expires+1, 0))
+	}
+}
+
+func (p *Puller) setExpired(id uint32, isExpired bool) {
+	if p.expired.Has(id) != isExpired {
+		p.expired, p.isUnpublished = p.expired.With(id, isExpired), true
+	}
+}
+
+// publishExpired passes on the expired zones, and reports whether they have changed. p.mu must be held.
+func (p *Puller) publishExpired() bool {
+	if !p.isUnpublished {
+		return false
+	}
+	p.isUnpublished = false
+	if p.options.ExpiredSet != nil {
+		p.options.ExpiredSet(p.expired)
+	}
+	if p.options.Expired != nil {
+		p.options.Expired(p.expired.Map())
+	}
+	return true
+}
+
+// EmptyPrimaries returns the number of zones that became primary before their first transfer, and
+// still have no records.
+func (p *Puller) EmptyPrimaries() (count int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	view := p.options.View()
+	defer view.Close()
+	p.followLifetimes(view, p.clock.Load(), false)
+	p.publishExpired()
+	return p.emptyPrimaries
 }
 
 // setFormerExpiry sets the expiration time of a former primary zone if none of its primaries
@@ -65,7 +156,7 @@ func (p *Puller) updateExpired() {
 // Releases with feature level 5 or lower would treat such a zone as never transferred.
 func (p *Puller) setFormerExpiry(ctx context.Context, z *task) error {
 	h, ok := p.readZone(z)
-	if !ok || !h.wasPrimary || h.refreshed.Former || ctx.Err() != nil || !p.supportsFormer() {
+	if !ok || !h.wasPrimary || h.refreshed.Former || ctx.Err() != nil || !p.hasLevel(record.CorrectedLevel) {
 		return nil
 	}
 	soa, ok := record.ParseSOA(p.currentSOA(h))
@@ -76,36 +167,21 @@ func (p *Puller) setFormerExpiry(ctx context.Context, z *task) error {
 	return p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(h.primarySerial), Ops: h.refreshOps(r, h.primarySerial)})
 }
 
-// supportsFormer reports whether all nodes support Refreshed.Former.
-func (p *Puller) supportsFormer() bool {
+// hasLevel reports whether the cluster has a feature level, so that all nodes support its features.
+func (p *Puller) hasLevel(wanted uint16) bool {
 	view := p.options.View()
 	defer view.Close()
 	level := view.Setting(record.SettingLevel)
-	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.CorrectedLevel
-}
-
-// readLifetimes reads the expiration times of all secondary zones. Unchanged values are not decoded
-// again.
-func (p *Puller) readLifetimes(view View) {
-	before := *p.lifetimes.Load()
-	lives := make(map[uint32]lifetime, len(before))
-	for z := range view.ZoneSettings(record.ZoneSecondary) {
-		value := view.ZoneSetting(z.Apex, record.ZoneRefresh)
-		if l, ok := before[z.ID]; ok && l.setting == string(value) {
-			lives[z.ID] = l
-		} else if r, ok := DecodeRefreshed(value); ok {
-			lives[z.ID] = lifetime{string(value), r.Expires}
-		}
-	}
-	p.lifetimes.Store(&lives)
+	return len(level) == 2 && binary.BigEndian.Uint16(level) >= wanted
 }
 
 // Left returns the remaining lifetime of a secondary zone's content in seconds, accurate to a
 // second. The zone's own secondaries receive it (RFC 7314 section 4). ok is false for other zones
 // and for very recent contents. It uses neither locks nor the clock.
 func (p *Puller) Left(zone uint32) (seconds uint32, ok bool) {
-	l, ok := (*p.lifetimes.Load())[zone]
-	return uint32(min(max(l.expires-p.clock.Load(), 0), math.MaxUint32)), ok
+	value, _ := p.expiresAt.Load(zone)
+	expires, ok := value.(int64)
+	return uint32(min(max(expires-p.clock.Load(), 0), math.MaxUint32)), ok
 }
 
 // Changed is called with the zones whose content has changed in the current view, before the change
@@ -117,43 +193,12 @@ func (p *Puller) Changed(zones []record.ZoneSerial, more bool) {
 	defer p.mu.Unlock()
 	view := p.options.View()
 	defer view.Close()
-	next := p.expired
 	for _, z := range zones {
-		isExpired := p.updatePlaceholder(view, z.Zone)
-		if view.ZoneSetting(z.Zone, record.ZoneSecondary) != nil {
-			r, known := DecodeRefreshed(view.ZoneSetting(z.Zone, record.ZoneRefresh))
-			isExpired = isExpired || known && now > r.Expires
-		}
-		if !isExpired && len(next) == 0 {
-			continue
-		}
-		zone, ok := view.FindZone(z.Zone)
-		if !ok {
-			continue
-		}
-		if _, wasExpired := next[zone.ID]; wasExpired == isExpired {
-			continue
-		}
-		next = maps.Clone(next) // the previous map is owned by the receiver of Expired
-		if isExpired {
-			if next == nil {
-				next = make(map[uint32]struct{})
-			}
-			next[zone.ID] = struct{}{}
-		} else {
-			delete(next, zone.ID)
-		}
-		p.options.Expired(next)
+		p.updateLifetime(view, z.Zone.Lower(), now)
 	}
-	p.expired = next
-	p.expiryStale = p.expiryStale || more // check all zones soon
-}
-
-func equalSets(a, b map[uint32]struct{}) bool {
-	for id := range a {
-		if _, ok := b[id]; !ok {
-			return false
-		}
+	if more {
+		p.expiryStale = true
+		p.followLifetimes(view, now, false)
 	}
-	return len(a) == len(b)
+	p.publishExpired()
 }

@@ -431,7 +431,7 @@ func BenchmarkIdle(b *testing.B) {
 	p.Close()
 	p.syncTasks()
 	for _, z := range p.tasks {
-		z.next = now.Add(time.Hour * 24 * 365)
+		p.schedule(z, now.Add(time.Hour*24*365))
 	}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -58,7 +58,7 @@ func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) 
 	switch code {
 	case rcodeNoError:
 		p.count(&p.stats.notifies)
-		if p.refreshOnNotify(apex) != nil {
+		if p.refreshOnNotify(apex, client.From) != nil {
 			return nil // the primary will send it again
 		}
 	case rcodeRefused, rcodeNotAuth:

@@ -40,7 +40,7 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 	for i, index := range p.primaryOrder(z) {
 		var client *Client
 		// Unreachable primaries are last in the order, so the rest would only add timeouts.
-		if answered >= 0 && p.isUnreachable(z.primaries[index]) {
+		if answered >= 0 && p.isUnreachable(z.primaries[index]) && z.primaries[index].Addr.Addr() != z.notifier {
 			break
 		}
 		if i > 0 {
@@ -121,9 +121,14 @@ func (p *Puller) acceptLowerSerial(ctx context.Context, z *task, index int, memo
 // another one responds.
 const unreachableTime = time.Minute
 
-// primaryOrder returns the order in which the primaries of a zone are queried: starting with the
-// last good one, recently unreachable ones at the end.
+// primaryOrder returns the order in which the primaries of a zone are queried: the sender of a
+// NOTIFY (RFC 1996 section 3.11), the others from the last good one on, and recently unreachable ones.
 func (p *Puller) primaryOrder(z *task) (list []int) {
+	for i, primary := range z.primaries {
+		if primary.Addr.Addr() == z.notifier {
+			list = append(list, i)
+		}
+	}
 	for _, silent := range [2]bool{false, true} {
 		for i := range z.primaries {
 			if at := (z.lastGood + i) % len(z.primaries); p.isUnreachable(z.primaries[at]) == silent && !slices.Contains(list, at) {

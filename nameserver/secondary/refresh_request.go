@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -30,6 +32,7 @@ const (
 	requestRefresh  = 'r'
 	requestForce    = 'f'
 	requestOverride = 'o' // since feature level 5
+	requestNotified = 'p' // since feature level 10; the 16 bytes of the sender of a NOTIFY precede the apex
 )
 
 // ErrNotSecondary is wrapped by errors about zones that are not secondary.
@@ -62,7 +65,7 @@ func (p *Puller) requestWithMode(ctx context.Context, apex record.Name, mode ref
 		return fmt.Errorf("%v is %w; run `%s` to make it one",
 			apex, ErrNotSecondary, suggest.Command("eider zone set %v primaries=ADDR", apex))
 	case p.options.Leading():
-		p.scheduleNow(apex, mode)
+		p.scheduleNow(apex, mode, netip.Addr{})
 		return nil
 	case p.options.Tell == nil:
 		return errors.New("no leader is available")
@@ -78,92 +81,139 @@ func (p *Puller) Told(message []byte) error {
 	if len(message) < 2 {
 		return errors.New("invalid refresh request: no zone")
 	}
+	kind, rest, from := message[0], message[1:], netip.Addr{}
+	if kind == requestNotified && len(rest) > net.IPv6len {
+		kind, rest, from = requestRefresh, rest[net.IPv6len:], netip.AddrFrom16([net.IPv6len]byte(rest)).Unmap()
+	}
 	mode, known := map[byte]refreshMode{
 		requestRefresh:  refreshNormal,
 		requestForce:    refreshForced,
 		requestOverride: refreshOverride,
-	}[message[0]]
+	}[kind]
 	if !known {
 		return errors.New("unknown type of refresh request; upgrade this node")
 	}
-	apex := record.Name(message[1:])
+	apex := record.Name(rest)
 	if !apex.Valid() {
 		return errors.New("invalid refresh request: no zone")
 	}
 	if !p.options.Leading() {
 		return errors.New("this node is not the leader")
 	}
-	p.scheduleNow(apex.Lower(), mode)
+	p.scheduleNow(apex.Lower(), mode, from)
 	return nil
 }
 
-// scheduleNow schedules an immediate refresh, or another one if one is running.
-func (p *Puller) scheduleNow(apex record.Name, mode refreshMode) {
+// scheduleNow schedules an immediate refresh, or another one if one is running. from is the sender of
+// a NOTIFY, or zero.
+func (p *Puller) scheduleNow(apex record.Name, mode refreshMode, from netip.Addr) {
+	now := p.options.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	view := p.options.View()
+	defer view.Close()
+	p.syncTask(view, apex, now) // the zone or its primaries may be new
 	z := p.tasks[apex]
 	if z == nil {
-		return // the next syncTasks adds it, due immediately
-	}
-	z.mode = max(z.mode, mode)
-	if z.refreshing {
-		z.refreshAgain = true
 		return
 	}
-	z.next, p.nextDue = p.options.Now(), time.Time{}
+	isPrimary := slices.ContainsFunc(z.primaries, func(m Primary) bool { return m.Addr.Addr() == from })
+	if isPrimary && !slices.Contains(z.notifiers, from) {
+		z.notifiers = append(z.notifiers, from)
+	}
+	isWaiting := z.isRequested && !z.next.After(now) // it keeps its place
+	z.mode, z.isRequested = max(z.mode, mode), true
+	if z.refreshing {
+		z.refreshAgain = true
+	} else if !isWaiting {
+		p.schedule(z, now)
+	}
 }
 
-// leaderRequest tracks the requests to the leader for a zone.
+// notification is a NOTIFY that a follower passes to the leader.
+type notification struct {
+	apex record.Name // lower case
+	from netip.Addr
+}
+
+// leaderRequest tracks the requests to the leader for a notification.
 type leaderRequest struct {
 	at      time.Time // time of the last request
 	pending bool      // another NOTIFY arrived since
 }
 
+func (r leaderRequest) isRecent(now time.Time) bool {
+	return now.Sub(r.at) < leaderRequestInterval && !now.Before(r.at)
+}
+
 // refreshOnNotify requests a refresh after a NOTIFY. Frequent NOTIFYs are combined. It fails if the
 // leader cannot be reached.
-func (p *Puller) refreshOnNotify(apex record.Name) error {
-	apex = apex.Lower()
+func (p *Puller) refreshOnNotify(apex record.Name, from netip.Addr) error {
+	n := notification{apex.Lower(), from}
 	if p.options.Leading() {
-		p.scheduleNow(apex, refreshNormal)
-		return nil
+		return p.passToLeader(n)
 	}
 	now := p.options.Now()
 	p.mu.Lock()
-	last, known := p.leaderRequests[apex]
-	if known && now.Sub(last.at) < leaderRequestInterval && !now.Before(last.at) {
-		p.leaderRequests[apex] = leaderRequest{last.at, true}
+	last, known := p.leaderRequests[n]
+	if known && last.isRecent(now) {
+		p.leaderRequests[n] = leaderRequest{last.at, true}
 		p.mu.Unlock()
 		return nil
 	}
-	if len(p.leaderRequests) >= maxLeaderRequests {
-		clear(p.leaderRequests)
+	if len(p.leaderRequests) < maxLeaderRequests {
+		p.leaderRequests[n] = leaderRequest{at: now}
 	}
-	p.leaderRequests[apex] = leaderRequest{at: now}
 	p.mu.Unlock()
-	return p.Refresh(p.ctx, apex, false)
+	return p.passToLeader(n)
+}
+
+func (p *Puller) passToLeader(n notification) error {
+	switch {
+	case p.options.Leading():
+		p.scheduleNow(n.apex, refreshNormal, n.from)
+		return nil
+	case p.options.Tell == nil || !p.hasLevel(record.CatalogFeedLevel):
+		return p.Refresh(p.ctx, n.apex, false)
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, leaderRequestTimeout)
+	defer cancel()
+	from := n.from.As16()
+	return p.options.Tell(ctx, slices.Concat([]byte{requestNotified}, from[:], []byte(n.apex)))
 }
 
 // sendPendingRequests sends requests for NOTIFYs that arrived soon after a previous one: the leader
-// may have queried the SOA before.
+// may have queried the SOA before. These NOTIFYs are acknowledged, so a failed request is repeated.
 func (p *Puller) sendPendingRequests() {
 	now := p.options.Now()
-	var list []record.Name
+	var list []notification
 	p.mu.Lock()
-	for apex, t := range p.leaderRequests {
-		if t.pending && (now.Sub(t.at) >= leaderRequestInterval || now.Before(t.at)) {
-			list = append(list, apex)
-			p.leaderRequests[apex] = leaderRequest{at: now}
+	defer p.mu.Unlock()
+	for n, request := range p.leaderRequests {
+		switch {
+		case request.isRecent(now):
+		case !request.pending:
+			delete(p.leaderRequests, n)
+		case !p.isSendingPending:
+			list = append(list, n)
+			p.leaderRequests[n] = leaderRequest{at: now}
 		}
 	}
-	p.mu.Unlock()
 	if len(list) == 0 {
 		return
 	}
+	p.isSendingPending = true
 	p.running.Go(func() {
-		for _, apex := range list {
-			if p.Refresh(p.ctx, apex, false) != nil && p.ctx.Err() != nil {
-				return // without a leader, the next one refreshes the zones anyway
+		for ; len(list) > 0; list = list[1:] {
+			if err := p.passToLeader(list[0]); err != nil && !errors.Is(err, ErrNotSecondary) {
+				break
 			}
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.isSendingPending = false
+		for _, n := range list {
+			p.leaderRequests[n] = leaderRequest{now, true}
 		}
 	})
 }
@@ -203,7 +253,7 @@ func (p *Puller) Status(apex record.Name) (s Status, ok bool) {
 	s.Serial = primarySerial(view, apex)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, s.Expired = p.expired[zone.ID]
+	s.Expired = p.expired.Has(zone.ID)
 	if z := p.tasks[apex]; z != nil {
 		s.Leading, s.Next, s.Pulling = true, z.next, z.refreshing
 		if z.isFailing(view) {
@@ -234,7 +284,7 @@ func (p *Puller) Failing(limit int) (first []Failure, total int) {
 	view := p.options.View()
 	defer view.Close()
 	var failing []*task
-	for _, z := range p.tasks {
+	for _, z := range p.failing {
 		if z.isFailing(view) && !errors.Is(z.lastErr, validation.ErrRefused) { // package validation reports these
 			failing = append(failing, z)
 		}
@@ -282,6 +332,6 @@ func (p *Puller) Stats() Stats {
 	return Stats{
 		Pulling: p.slots.used, Memory: used, Crowded: crowded,
 		Current: s.current.Load(), AXFR: s.axfr.Load(), IXFR: s.ixfr.Load(), Fallback: s.fallback.Load(), Failed: s.failed.Load(),
-		Notifies: s.notifies.Load(), Refused: s.refused.Load(), Zones: len(p.tasks), Failing: failing, Expired: len(p.expired),
+		Notifies: s.notifies.Load(), Refused: s.refused.Load(), Zones: len(p.tasks), Failing: failing, Expired: p.expired.Len(),
 	}
 }

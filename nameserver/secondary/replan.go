@@ -9,10 +9,10 @@ func (p *Puller) Replan() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, t := range p.tasks {
-		t.refreshAgain = t.refreshing // its expiration may be based on the previous time
-		if soon := now.Add(time.Duration(p.options.Rand() * float64(takeOverTime))); soon.Before(t.next) {
-			t.next = soon
+		if t.refreshing {
+			t.refreshAgain = true // its expiration may be based on the previous time
+		} else if soon := now.Add(time.Duration(p.options.Rand() * float64(takeOverTime))); soon.Before(t.next) {
+			p.schedule(t, soon)
 		}
 	}
-	p.nextDue = time.Time{}
 }

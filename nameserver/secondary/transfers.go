@@ -14,16 +14,17 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/internal/due"
+	"github.com/eider-dns/eider/nameserver/internal/zoneset"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/validation"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 const (
 	// pollInterval is the interval at which due refreshes are started.
 	pollInterval = 250 * time.Millisecond
-	// pollRest is the pause after checking all zones as a multiple of its duration.
-	pollRest = 20
 	// proposeTimeout is long enough for an election.
 	proposeTimeout = 30 * time.Second
 	// minTimer and maxTimer limit the timers of an SOA (RFC 1912 section 2.2 recommends hours to
@@ -60,7 +61,9 @@ type Options struct {
 	Leading func() bool                                     // reports whether this node is the leader, which transfers the zones
 	Tell    func(ctx context.Context, message []byte) error // passes a request to Puller.Told on the leader; nil if there is no other node
 	// Receives the IDs of expired zone contents, which must not be served; may be nil or empty.
-	Expired func(zones map[uint32]struct{})
+	// Each call copies all of them, unlike one of ExpiredSet. Either function may be nil.
+	Expired    func(zones map[uint32]struct{})
+	ExpiredSet func(zones zoneset.Set)
 
 	Sources []netip.Addr // source addresses, at most one per family; by default the system selects them
 
@@ -88,6 +91,11 @@ type task struct {
 	primaries []Primary
 	lastGood  int // index of the primary that responded last
 
+	timer       due.Item[*task] // in Puller.timers, then in Puller.ready, and in neither during a refresh
+	isRequested bool            // by a NOTIFY or a user, so that it precedes the refreshes by timers
+	notifiers   []netip.Addr    // primaries that have sent a NOTIFY, and have not been queried since
+	notifier    netip.Addr      // the one of them that the current refresh queries first
+
 	next         time.Time
 	failures     int
 	lastErr      error // of the last refresh
@@ -113,22 +121,28 @@ type Puller struct {
 	// error may concern only one zone's configuration.
 	unreachableSince sync.Map
 
-	mu              sync.Mutex // guards the fields below
-	tasks           map[record.Name]*task
-	syncedSettings  uint64    // View.Settings at the last syncTasks; 0 if it has not run
-	nextDue         time.Time // time of the next due refresh
-	slots           transferSlots
-	expirySettings  uint64 // View.Settings when the lifetimes were read
-	expiryStale     bool   // the lifetimes have to be read again
-	expiryCheckedAt int64  // Unix seconds, like nextExpiry
-	nextExpiry      int64  // no zone expires before or at this time
-	expired         map[uint32]struct{}
-	placeholders    map[record.Name]uint32        // content IDs of the zones that have no content yet (draft.IsPlaceholder)
-	leaderRequests  map[record.Name]leaderRequest // requests sent to the leader after a NOTIFY
-	invalidSettings map[record.Name]string        // values of ZoneSecondary that could not be decoded
+	mu               sync.Mutex // guards the fields below
+	tasks            map[record.Name]*task
+	failing          map[record.Name]*task // those with an error
+	taskWatcher      store.ZoneWatcher
+	syncedSettings   uint64 // View.Settings at the last syncTasks; 0 if it has not run
+	timers           *due.Queue[*task]
+	ready            map[netip.Addr]*due.Queue[*task] // due tasks, by the primary to query first
+	slots            transferSlots
+	lifetimes        map[record.Name]*lifetime
+	lifetimeWatcher  store.ZoneWatcher
+	expirations      due.Queue[record.Name]
+	emptyPrimaries   int
+	expirySettings   uint64 // View.Settings when the lifetimes were read
+	expiryStale      bool   // zones may have changed without a change of View.Settings
+	expired          zoneset.Set
+	isUnpublished    bool // expired has changed since it was passed to the Options
+	isSendingPending bool
+	leaderRequests   map[notification]leaderRequest // requests sent to the leader after a NOTIFY
+	invalidSettings  map[record.Name]string         // values of ZoneSecondary that could not be decoded
 
-	lifetimes atomic.Pointer[map[uint32]lifetime] // by content ID; the map is immutable
-	clock     atomic.Int64                        // Unix seconds at the last poll
+	expiresAt sync.Map     // Unix seconds (int64) by content ID (uint32)
+	clock     atomic.Int64 // Unix seconds at the last poll
 }
 
 // Open starts a Puller, which runs until Close.
@@ -147,16 +161,16 @@ func Open(o Options) *Puller {
 	}
 	p := &Puller{
 		options:         o,
-		tasks:           make(map[record.Name]*task),
-		leaderRequests:  make(map[record.Name]leaderRequest),
+		leaderRequests:  make(map[notification]leaderRequest),
 		invalidSettings: make(map[record.Name]string),
-		placeholders:    make(map[record.Name]uint32),
+		lifetimes:       make(map[record.Name]*lifetime),
+		lifetimeWatcher: store.ZoneWatcher{Serials: true},
 		expiryStale:     true,
 		slots:           transferSlots{byAddress: make(map[netip.Addr]int)},
 		memory:          newMemoryPool(o.Memory),
 		slotFreed:       make(chan struct{}, 1),
 	}
-	p.lifetimes.Store(&map[uint32]lifetime{})
+	p.clearTasks()
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.updateExpired()
 	p.running.Go(p.run)
@@ -177,16 +191,17 @@ func (p *Puller) run() {
 	defer t.Stop()
 	var leading leadership
 	defer leading.stop()
-	var rest time.Time // next check of all zones, by the wall clock; checks use at most a twentieth of the time
 	job := p.options.Jobs.Add("refreshing secondary zones")
 	defer job.End()
 	for {
 		job.Step()
+		isPoll := false
 		select {
 		case <-p.ctx.Done():
 			return
 		case <-p.slotFreed:
 		case <-t.C:
+			isPoll = true
 		}
 		switch now := p.options.Leading(); {
 		case now && leading.ctx == nil:
@@ -195,18 +210,17 @@ func (p *Puller) run() {
 			leading.stop()
 			p.clearTasks()
 		}
-		if start := time.Now(); start.After(rest) {
+		if isPoll {
 			p.updateExpired()
 			p.removeOldUnreachable()
 			if leading.ctx != nil {
 				p.syncTasks()
 			}
-			rest = start.Add(pollRest * time.Since(start))
+			p.sendPendingRequests()
 		}
 		if leading.ctx != nil {
 			p.startRefreshes(leading.ctx)
 		}
-		p.sendPendingRequests()
 	}
 }
 
@@ -227,7 +241,8 @@ func (l *leadership) stop() {
 func (p *Puller) clearTasks() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.tasks, p.syncedSettings = make(map[record.Name]*task), 0
+	p.tasks, p.failing, p.syncedSettings = make(map[record.Name]*task), make(map[record.Name]*task), 0
+	p.timers, p.ready, p.taskWatcher = new(due.Queue[*task]), make(map[netip.Addr]*due.Queue[*task]), store.ZoneWatcher{Serials: true}
 }
 
 // syncTasks updates the tasks after a change of settings.
@@ -237,43 +252,61 @@ func (p *Puller) syncTasks() {
 	defer p.mu.Unlock()
 	view := p.options.View() // opened after locking, so that it includes the results of finished refreshes
 	defer view.Close()
-	if number := view.Settings(); number == p.syncedSettings && number != 0 {
+	update := func(apex record.Name) { p.syncTask(view, apex, now) }
+	isKnown := p.taskWatcher.Changed(view, update) || view.Settings() == p.syncedSettings && p.syncedSettings != 0
+	p.syncedSettings = view.Settings()
+	if isKnown {
 		return
 	}
-	p.syncedSettings, p.nextDue = view.Settings(), time.Time{}
-	seen := make(map[record.Name]bool)
-	for zone, value := range view.ZoneSettings(record.ZoneSecondary) {
-		apex := zone.Apex.Lower()
-		seen[apex] = true
-		t := p.tasks[apex]
-		if t != nil && string(t.setting) == string(value) && !p.wasReset(view, t, zone) {
-			continue
-		}
-		primaries, err := DecodePrimaries(value)
-		if err != nil {
-			if p.invalidSettings[apex] != string(value) {
-				p.invalidSettings[apex] = string(value)
-				p.options.Log.LogAttrs(p.ctx, slog.LevelError, "invalid primaries of a secondary zone",
-					slog.String("zone", apex.String()), slog.Any("err", err))
-			}
-			continue
-		}
-		t = &task{apex: apex, contentID: zone.ID, setting: append([]byte(nil), value...), primaries: primaries, next: now}
-		// After a change of the leader, the zones are refreshed within takeOverTime, at random
-		// times to spread the load.
-		if r, ok := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh)); ok && r.Checked > 0 {
-			t.checked = true
-			t.next = now.Add(time.Duration(p.options.Rand() * float64(takeOverTime)))
-			t.lastGood = max(0, slices.IndexFunc(primaries, func(m Primary) bool { return m.String() == r.Primary }))
-		}
-		p.tasks[apex] = t
-	}
 	for apex := range p.tasks {
-		if !seen[apex] {
-			delete(p.tasks, apex)
-			delete(p.invalidSettings, apex)
-		}
+		update(apex)
 	}
+	for zone := range view.ZoneSettings(record.ZoneSecondary) {
+		update(zone.Apex.Lower())
+	}
+}
+
+// syncTask adds, replaces or removes the task of a zone.
+func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
+	t, value := p.tasks[apex], view.ZoneSetting(apex, record.ZoneSecondary)
+	zone, _ := view.FindZone(apex)
+	if t != nil {
+		if string(t.setting) == string(value) && !p.wasReset(view, t, zone) {
+			return
+		}
+		t.timer.Remove()
+		delete(p.tasks, apex)
+		delete(p.failing, apex)
+	}
+	if value == nil {
+		delete(p.invalidSettings, apex)
+		return
+	}
+	primaries, err := DecodePrimaries(value)
+	if err != nil {
+		if p.invalidSettings[apex] != string(value) {
+			p.invalidSettings[apex] = string(value)
+			p.options.Log.LogAttrs(p.ctx, slog.LevelError, "invalid primaries of a secondary zone",
+				slog.String("zone", apex.String()), slog.Any("err", err))
+		}
+		return
+	}
+	t = &task{apex: apex, contentID: zone.ID, setting: append([]byte(nil), value...), primaries: primaries}
+	t.timer.Value, p.tasks[apex] = t, t
+	// After a change of the leader, the zones are refreshed within takeOverTime, at random times to
+	// spread the load.
+	if r, ok := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh)); ok && r.Checked > 0 {
+		t.checked = true
+		now = now.Add(time.Duration(p.options.Rand() * float64(takeOverTime)))
+		t.lastGood = max(0, slices.IndexFunc(primaries, func(m Primary) bool { return m.String() == r.Primary }))
+	}
+	p.schedule(t, now)
+}
+
+// schedule sets the time of the next refresh of a zone whose refresh is not running.
+func (p *Puller) schedule(z *task, next time.Time) {
+	z.next = next
+	p.timers.Set(&z.timer, next)
 }
 
 // wasReset reports whether a zone has to be transferred as if it were new: because it was deleted
@@ -305,46 +338,73 @@ func (p *Puller) startRefreshes(ctx context.Context) {
 	now := p.options.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now.Before(p.nextDue) {
-		return
+	for first := p.timers.Due(now); first != nil; first = p.timers.Due(now) {
+		p.markReady(first.Value, p.firstAddress(first.Value))
 	}
-	soonest := now.Add(maxTimer)
-	for _, z := range p.tasks {
-		switch { // z.lastGood is owned by the running refresh
-		case z.refreshing:
-			continue
-		case now.Before(z.next):
-			if z.next.Before(soonest) {
-				soonest = z.next
+	for addr, queue := range p.ready { // an address without a free slot has a running refresh, so there are few
+		for queue.First() != nil && p.slots.acquire(addr) {
+			z := queue.First().Value
+			if other := p.firstAddress(z); other != addr { // it has become unreachable
+				p.slots.release(addr)
+				p.markReady(z, other)
+				continue
 			}
-			continue
+			p.startRefresh(ctx, z, addr)
 		}
-		z.lastGood = p.primaryOrder(z)[0]
-		if !p.slots.acquire(z.primaries[z.lastGood].Addr.Addr()) {
-			soonest = now
-			// nextDue has passed already, so the next call continues. If only this primary is busy, the
-			// zones of others can still start.
-			if p.slots.used == maxTransfers {
-				return
-			}
-			continue
+		if queue.First() == nil {
+			delete(p.ready, addr)
 		}
-		z.refreshing, z.refreshAgain, z.slotAddr = true, false, z.primaries[z.lastGood].Addr.Addr()
-		mode := z.mode
-		z.mode = refreshNormal
-		p.running.Go(func() {
-			soa, err := p.refreshZone(ctx, z, mode)
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			p.slots.release(z.slotAddr)
+		if p.slots.used == maxTransfers {
+			return
+		}
+	}
+}
+
+// firstAddress selects the primary that the next refresh of a zone queries first, and returns its address.
+func (p *Puller) firstAddress(z *task) netip.Addr {
+	z.notifier = netip.Addr{}
+	if len(z.notifiers) > 0 {
+		z.notifier = z.notifiers[0]
+	}
+	z.lastGood = p.primaryOrder(z)[0]
+	return z.primaries[z.lastGood].Addr.Addr()
+}
+
+// requestLead is the time by which requested refreshes precede others.
+const requestLead = maxTimer
+
+// markReady makes a task that is due wait for a slot of an address.
+func (p *Puller) markReady(z *task, addr netip.Addr) {
+	if p.ready[addr] == nil {
+		p.ready[addr] = new(due.Queue[*task])
+	}
+	at := z.next
+	if z.isRequested {
+		at = at.Add(-requestLead)
+	}
+	p.ready[addr].Set(&z.timer, at)
+}
+
+// startRefresh starts a refresh that holds a slot of an address.
+func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
+	z.timer.Remove()
+	z.notifiers = z.notifiers[min(len(z.notifiers), 1):]
+	z.refreshing, z.refreshAgain, z.isRequested, z.slotAddr = true, len(z.notifiers) > 0, len(z.notifiers) > 0, addr
+	mode := z.mode
+	z.mode = refreshNormal
+	p.running.Go(func() {
+		soa, err := p.refreshZone(ctx, z, mode)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.slots.release(z.slotAddr)
+		if p.tasks[z.apex] == z {
 			p.finishRefresh(z, soa, err)
-			select {
-			case p.slotFreed <- struct{}{}:
-			default:
-			}
-		})
-	}
-	p.nextDue = soonest
+		}
+		select {
+		case p.slotFreed <- struct{}{}:
+		default:
+		}
+	})
 }
 
 // finishRefresh schedules the next refresh of a zone.
@@ -354,6 +414,7 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 	jitter := 1 - p.options.Rand()/10 // up to 10 % earlier, so that zones do not stay synchronized
 	now := p.options.Now()
 	if err == nil {
+		delete(p.failing, z.apex)
 		z.failures, z.checked = 0, true
 		z.next = now.Add(time.Duration(float64(clampTimer(soa.Refresh)) * jitter))
 	} else {
@@ -361,15 +422,16 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 		if soa.Retry > 0 {
 			wait = min(wait, clampTimer(soa.Retry))
 		}
+		p.failing[z.apex] = z
 		z.failures++
 		if z.failures == 1 || z.failures&(z.failures-1) == 0 { // 1, 2, 4, 8, ...
 			p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "failed to refresh a secondary zone",
 				slog.String("zone", z.apex.String()), slog.Int("failures", z.failures), slog.Any("err", err))
 		}
 		z.next = now.Add(time.Duration(float64(wait) * jitter))
-		if l, ok := (*p.lifetimes.Load())[z.contentID]; ok && errors.Is(err, errLowerSerial) {
+		if l := p.lifetimes[z.apex]; l != nil && errors.Is(err, errLowerSerial) {
 			// The lower serial is accepted when the zone has expired.
-			if left := time.Unix(l.expires+1, 0).Sub(p.options.AgreedTime()); left > 0 && left < z.next.Sub(now) {
+			if left := l.end.Time().Sub(p.options.AgreedTime()); left > 0 && left < z.next.Sub(now) {
 				z.next = now.Add(left)
 			}
 		}
@@ -377,7 +439,7 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 	if z.refreshAgain {
 		z.next = now.Add(pollInterval) // frequent requests do not cause continuous transfers
 	}
-	p.nextDue = time.Time{}
+	p.schedule(z, z.next)
 }
 
 // clampTimer limits a timer of an SOA.

@@ -255,7 +255,7 @@ func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 		return refused, true
 	case !zoneExists && sig != nil: // only clients with a key can find out which zones exist
 		return notAuth, true
-	case !rules.Allows(requester, access.Transfer, a.req.apex, "", 0):
+	case !rules.AllowsTransfer(requester, complete(view), a.req.apex):
 		a.logRefusal(from, requester.Key, "no access rule allows it")
 		return refused, true
 	case !zoneExists:

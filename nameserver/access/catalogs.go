@@ -1,0 +1,128 @@
+package access
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// AllowsTransfer reports whether a client may transfer a zone, by a rule for it or for the members
+// of one of its catalogs.
+func (s *Snapshot) AllowsTransfer(client Client, state record.ZoneSettingReader, zone record.Name) bool {
+	if s.Allows(client, Transfer, zone, "", 0) {
+		return true
+	}
+	return s.hasMemberRules && slices.ContainsFunc(record.CatalogsOf(state, zone), func(catalog record.Name) bool {
+		return s.rules[catalog].any(&client, func(r *Rule) bool { return r.Members && r.allowsClient(client, Transfer) })
+	})
+}
+
+// memberRules returns the rules that apply to a zone as a member of a catalog.
+func (s *Snapshot) memberRules(state record.ZoneSettingReader, zone record.Name) (out []*Rule) {
+	for _, catalog := range record.CatalogsOf(state, zone) {
+		for _, r := range s.rules[catalog].list() {
+			if r.Members {
+				out = append(out, r)
+			}
+		}
+	}
+	return out
+}
+
+// Sender is a primary of a zone.
+type Sender struct {
+	From netip.Addr
+	Key  record.Name // empty if its messages are unsigned
+}
+
+// guardedSettings contains the settings of guarded zones on which Guards depend.
+type guardedSettings struct {
+	values    map[settingKey]string
+	primaries map[string][]Sender // of catalogs, by apex key
+}
+
+type settingKey struct {
+	apex record.Name // lower case
+	n    record.ZoneSetting
+}
+
+// ZoneSetting returns a copied setting. s may be nil.
+func (s *guardedSettings) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
+	if s == nil || s.values[settingKey{apex.Lower(), n}] == "" {
+		return nil
+	}
+	return []byte(s.values[settingKey{apex.Lower(), n}])
+}
+
+// GuardsIn is like Guards, and also considers the primaries of the catalogs, and the catalogs of
+// closed zones. primaries decodes a value of record.ZoneSecondary.
+func (s *Snapshot) GuardsIn(state record.ZoneSettingReader, catalogs []record.Name, primaries func([]byte) []Sender) *Guards {
+	g := s.Guards(catalogs)
+	if g == nil {
+		return nil
+	}
+	g.settings = &guardedSettings{values: map[settingKey]string{}, primaries: map[string][]Sender{}}
+	read := func(apex record.Name, n record.ZoneSetting) []byte {
+		value := state.ZoneSetting(apex, n)
+		g.settings.values[settingKey{apex.Lower(), n}] = string(value)
+		return value
+	}
+	for _, apex := range catalogs {
+		if value := read(apex, record.ZoneSecondary); value != nil {
+			g.settings.primaries[string(apex.Key())] = primaries(value)
+		}
+	}
+	if s.hasMemberRules {
+		for _, rules := range s.queryRules {
+			read(rules.apex, record.ZoneMember)
+			read(rules.apex, record.ZoneOrigin)
+		}
+	}
+	return g
+}
+
+// MatchesSettings reports whether a state has the settings that GuardsIn has read. g may be nil.
+func (g *Guards) MatchesSettings(state record.ZoneSettingReader) bool {
+	if g == nil || g.settings == nil {
+		return true
+	}
+	for k, value := range g.settings.values {
+		if string(state.ZoneSetting(k.apex, k.n)) != value {
+			return false
+		}
+	}
+	return true
+}
+
+// IsPrimaryOf reports whether a client is a primary of the catalog with this apex key. It may query the
+// SOA record, to learn whether a version has arrived. A key suffices, since the leader of another
+// cluster may not be listed. IsPrimaryOf does not allocate.
+func (g *Guards) IsPrimaryOf(client Client, apexKey []byte) bool {
+	if g.settings == nil {
+		return false
+	}
+	for _, p := range g.settings.primaries[string(apexKey)] {
+		if p.Key != "" && p.Key == client.Key || p.Key == "" && p.From == client.From {
+			return true
+		}
+	}
+	return false
+}
+
+type overrideKey struct{}
+
+// WithOverride returns a context in which an Editor may restrict the queries of a zone that
+// secondaries get as a member of a catalog.
+func WithOverride(ctx context.Context) context.Context {
+	return context.WithValue(ctx, overrideKey{}, true)
+}
+
+// propose proposes changes, with the override of ctx.
+func (e *Editor) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	for i := 0; i < len(changes) && ctx.Value(overrideKey{}) != nil; i++ {
+		changes[i].Ops = append(slices.Clip(changes[i].Ops), record.Overrule())
+	}
+	return e.Propose(ctx, changes)
+}
