@@ -36,6 +36,15 @@ func (s *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res 
 	return s.access.AddRule(ctx, rule)
 }
 
+// WithRuleOptions returns the context for storing a rule with the parameter force of a request.
+func WithRuleOptions(ctx context.Context, q url.Values) (context.Context, error) {
+	options, err := operator.ParseChangeOptions(q)
+	if options.Force {
+		ctx = access.WithOverride(ctx)
+	}
+	return ctx, err
+}
+
 // RemoveRule removes the access rule with an ID.
 func (s *accessOps) RemoveRule(ctx context.Context, id int) (record.Result, error) {
 	return s.RemoveRuleWith(ctx, id, nil)
@@ -77,6 +86,9 @@ func (s *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 		return err
 	}
 	if err := s.accounts.CheckRuleSubject(ctx, rule); err != nil {
+		return err
+	}
+	if ctx, err = WithRuleOptions(ctx, q); err != nil {
 		return err
 	}
 	return s.access.ReplaceRuleIf(ctx, id, rule, isExpected)

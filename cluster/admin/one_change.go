@@ -14,7 +14,7 @@ import (
 var errNoChange = errors.New("no change")
 
 // InOneChange runs steps on a sandbox of s, and commits all their changes as one, on behalf of the caller
-// of ctx. The steps may only change settings of the cluster and of zones. They run again after a lost race.
+// of ctx. The steps may only create zones, and change settings. They run again after a lost race.
 func InOneChange(ctx context.Context, s *Server, steps func(context.Context, *Server) error) (record.Result, error) {
 	if s.IsSandbox() {
 		return record.Result{Status: record.OK}, steps(ctx, s)
@@ -59,7 +59,7 @@ func joinSettingChanges(changes []record.Change) (joined record.Change, err erro
 			}
 		}
 		for _, op := range c.Ops {
-			if op.Kind != record.OpSetting && op.Kind != record.OpZoneSetting {
+			if op.Kind != record.OpSetting && op.Kind != record.OpZoneSetting && op.Kind != record.OpZoneCreate {
 				return joined, fmt.Errorf("cannot join an operation of kind %v", op.Kind)
 			}
 			if i := writeOf(op.Owner, op.Type); i >= 0 {

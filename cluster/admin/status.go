@@ -38,7 +38,8 @@ func (s *statusReporter) Status() monitor.NodeStatus {
 		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(maxListed)
 	}
 	if s.secondaries != nil {
-		st.Behind = s.secondaries.Tally().Late
+		tally := s.secondaries.Tally()
+		st.Behind, st.Unaudited = tally.Late, tally.Unaudited
 	}
 	s.collector.Fill(&st)
 	return st

@@ -127,7 +127,11 @@ func (s *accessOps) postRule(r *request) (any, error) {
 	if err := r.decode(&rule); err != nil {
 		return nil, fmt.Errorf("access rule: %w", err)
 	}
-	id, res, err := s.AddRule(r.Context(), rule)
+	ctx, err := WithRuleOptions(r.Context(), r.query)
+	if err != nil {
+		return nil, err
+	}
+	id, res, err := s.AddRule(ctx, rule)
 	return client.Changed{Index: res.Index, Rule: id}, err
 }
 

@@ -18,6 +18,7 @@ func accessRoutes() []*endpoint.Route {
 		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", endpoint.Backend.Rules),
 		listRoute(endpoint.EiderPath+"/connect", tokens.Read, "list the kinds of clients that can be connected", listClients),
 		declaredAction(client.RouteConnect, connectClient).WithSandbox().WithAdmin(),
+		declaredAction(client.RouteDisconnect, disconnectClient).WithSandbox().WithAdmin(),
 		addRuleRoute(),
 		replaceRuleRoute(),
 		removeRuleRoute("/rules/{id}", "remove an access rule"),

@@ -12,8 +12,12 @@ func listClients(endpoint.Backend) ([]connect.Client, error) { return connect.Cl
 
 func connectClient(ctx context.Context, c *endpoint.Call, in client.ConnectRequest) (client.Connection, error) {
 	out, err := connect.Connect(ctx, c.Admin, in)
-	if err == nil {
+	if err == nil && in.After == "" {
 		awaitNewSecret(ctx, c, out.Index)
 	}
 	return out, err
+}
+
+func disconnectClient(ctx context.Context, c *endpoint.Call, in client.DisconnectRequest) (client.Disconnection, error) {
+	return connect.Disconnect(ctx, c.Admin, in)
 }

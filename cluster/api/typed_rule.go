@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -18,7 +19,7 @@ import (
 // depends on the existing zones.
 func addRuleRoute() *endpoint.Route {
 	r := previewedRoute(http.MethodPost, endpoint.EiderPath+"/rules", "add an access rule", http.StatusCreated, addRule)
-	r.In = access.Rule{}
+	r.In, r.Query = access.Rule{}, append(r.Query, parameters.ForceRule)
 	return r
 }
 
@@ -28,6 +29,9 @@ func addRule(ctx context.Context, c *endpoint.Call, _ noBody) (_ access.Rule, er
 		err = c.ReadJSON(&in)
 	}
 	if err == nil {
+		ctx, err = admin.WithRuleOptions(ctx, c.R.URL.Query())
+	}
+	if err == nil {
 		in.rule.ID, _, err = c.Backend.AddRule(ctx, in.rule)
 	}
 	return in.rule, err
@@ -35,7 +39,7 @@ func addRule(ctx context.Context, c *endpoint.Call, _ noBody) (_ access.Rule, er
 
 func replaceRuleRoute() *endpoint.Route {
 	r := previewedRoute(http.MethodPut, endpoint.EiderPath+"/rules/{id}", "replace an access rule", http.StatusNoContent, replaceRule)
-	r.In, r.Query = access.Rule{}, append(r.Query, parameters.ExpectedRule)
+	r.In, r.Query = access.Rule{}, append(r.Query, parameters.ExpectedRule, parameters.ForceRule)
 	return r.WithAdmin()
 }
 

@@ -129,6 +129,7 @@ var settingNames = map[record.Setting]string{
 	record.SettingMap:     "GeoIP database",
 	record.SettingSecret:  "secret of the cluster",
 
+	record.SettingAllZones:  "catalog of all zones",
 	record.SettingClockGaps: "steps of the agreed time",
 }
 
@@ -181,6 +182,9 @@ func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
 		flags = append(flags, quotedFlag("--view", r.View))
 	}
 	flags = append(flags, "--allow", strings.Join(r.Allow.Names(), ","))
+	if r.Members {
+		flags = append(flags, "--members")
+	}
 	if r.Hidden {
 		flags = append(flags, "--hidden")
 	}

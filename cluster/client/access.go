@@ -50,6 +50,11 @@ func (c *Client) AddRule(ctx context.Context, r access.Rule) (Changed, error) {
 	return v1AddRule.call(ctx, c, nil, r)
 }
 
+// ForceRule is AddRule that may restrict the queries of a zone which secondaries get as a member of a catalog.
+func (c *Client) ForceRule(ctx context.Context, r access.Rule) (Changed, error) {
+	return v1AddRule.call(ctx, c, url.Values{"force": {"1"}}, r)
+}
+
 // RemoveRule removes an access rule by its ID.
 func (c *Client) RemoveRule(ctx context.Context, id int) (Changed, error) {
 	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}}, NoBody{})

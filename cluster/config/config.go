@@ -198,6 +198,7 @@ type Limits struct {
 	TCPPerClient   int  // DNS connections over TCP per client address
 	Transfers      int  // concurrent outgoing zone transfers (AXFR, IXFR)
 	TransferRate   int  // bytes per second for all outgoing transfers; 0 means unlimited
+	NotifyRate     int  // NOTIFYs per second to one address
 	PullMemory     int  // bytes of memory for all incoming transfers
 	Workers        int  // number of UDP workers, and of TCP workers; 0 means one per CPU
 	WorkerNice     int  // added to the nice value of workers; 0 leaves it unchanged
@@ -255,6 +256,7 @@ func defaultLimits() Limits {
 		Transfers:         16,
 		TransferRate:      64 << 20,
 		PullMemory:        2560 << 20,
+		NotifyRate:        defaultNotifyRate,
 		WorkerNice:        DefaultWorkerNice,
 		TuneThreads:       true,
 		TrailingEntries:   20_480,

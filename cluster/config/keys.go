@@ -13,6 +13,8 @@ const (
 	certExample   = `"/etc/letsencrypt/live/ns1.example.org/fullchain.pem"`
 	keyExample    = `"/etc/letsencrypt/live/ns1.example.org/privkey.pem"`
 
+	defaultNotifyRate = 200
+
 	maxUpgradeAfter = 366 * 24 * time.Hour
 	maxDeletedFor   = 10 * 366 * 24 * time.Hour
 )
@@ -116,6 +118,7 @@ func (l *Limits) fields() fields {
 		{"tcp_per_client", intValue(&l.TCPPerClient, 1, 1<<20, 64)},
 		{"transfers", intValue(&l.Transfers, 1, 1000, 16)},
 		{"transfer_rate", intValue(&l.TransferRate, 0, 1<<40, 64<<20)},
+		{"notify_rate", intValue(&l.NotifyRate, 1, 10_000, defaultNotifyRate).omitIf(l.NotifyRate == defaultNotifyRate)},
 		{"pull_memory", intValue(&l.PullMemory, 16<<20, 1<<40, 2560<<20)},
 		{"workers", intValue(&l.Workers, 0, 1024, 0)},
 		{"worker_nice", intValue(&l.WorkerNice, -20, 0, -10)},

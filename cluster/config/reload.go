@@ -34,6 +34,7 @@ func (c *Config) withSettingsOf(next *Config, node Node, id string) *Config {
 	to.RRL, to.RRLSlip, to.RRLExempt = from.RRL, from.RRLSlip, from.RRLExempt
 	to.TCPConnections, to.TCPPerClient = from.TCPConnections, from.TCPPerClient
 	to.Transfers, to.TransferRate, to.PullMemory = from.Transfers, from.TransferRate, from.PullMemory
+	to.NotifyRate = from.NotifyRate
 	to.UpdateLeaseMin, to.UpdateLeaseMax, to.UpdateKeyLeaseMax = from.UpdateLeaseMin, from.UpdateLeaseMax, from.UpdateKeyLeaseMax
 	out.Nodes = slices.Clone(c.Nodes)
 	for i := range out.Nodes {

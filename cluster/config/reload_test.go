@@ -108,6 +108,7 @@ var changedValues = map[string]string{
 	"limits.update_lease_min":     `"1s"`,
 	"limits.update_lease_max":     `"1h"`,
 	"limits.update_key_lease_max": `"2h"`,
+	"limits.notify_rate":          `50`,
 	"limits.pull_memory":          `67108864`,
 	"limits.workers":              `9`,
 	"limits.worker_nice":          `-9`,

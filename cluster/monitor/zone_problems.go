@@ -28,6 +28,7 @@ func (l *problemList) addZones(n *NodeStatus) {
 	l.addPools(n)
 	l.addTransfers(n)
 	l.addLaggingSecondaries(n.Behind)
+	l.addUnauditedSecondaries(n.Unaudited)
 	l.addDNSSECFindings(n)
 	l.addConflicts(n)
 	l.addUnconfirmedChanges(n)
@@ -130,6 +131,20 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 		})
 	}
 	l.addOmitted(codeZoneIncompatible, n.UnfitZones-len(n.Unfit), "secondaries may refuse %d more zones")
+}
+
+// addUnauditedSecondaries adds each secondary whose zones the leader cannot compare.
+func (l *problemList) addUnauditedSecondaries(list []notify.UnauditedSecondary) {
+	for _, secondary := range list[:min(len(list), maxListedSecondaries)] {
+		address, _, _ := strings.Cut(secondary.Secondary, "%")
+		l.add(codeSecondaryUnaudited, Problem{
+			Subject: "secondary " + address,
+			Cause:   fmt.Sprintf("secondary %s has never answered a query for a serial, so it may lack zones unnoticed", secondary.Secondary),
+			Next: fmt.Sprintf("`%s` shows its response; let it answer SOA queries from all nodes",
+				suggest.Command("eider zone propagation %v", secondary.Zone)),
+		})
+	}
+	l.addOmitted(codeSecondaryUnaudited, len(list)-maxListedSecondaries, "%d more secondaries have never answered a query for a serial")
 }
 
 // addLaggingSecondaries adds each secondary that lacks changes.

@@ -3,12 +3,15 @@ package zoneconfig
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -61,6 +64,12 @@ var (
 			return m.Catalog.String() + "," + m.Group
 		}),
 	}
+	feedSetting = zoneSetting{
+		key: "feed", number: record.ZoneFeed, level: record.CatalogFeedLevel, restore: restored, defaultText: "none",
+		help: "notify: the members of this catalog also use its notify; all-zones: the same, and new zones join this catalog; " +
+			"off: this zone stays out of the catalog of all zones",
+		parse: parseWith(record.ParseFeed, func(f record.Feed) ([]byte, error) { return []byte(f), nil }), format: formatText,
+	}
 	templateSetting = zoneSetting{
 		key: "template", number: record.ZoneTemplate, level: record.Level2, restore: restored, defaultText: "the catalog's own primaries",
 		help:  "primaries of the member zones of a consumed catalog; same format as primaries",
@@ -77,6 +86,27 @@ var (
 		}),
 	}
 )
+
+// UnnotifiedSecondaries describes the secondaries of a zone's catalogs that its settings do not notify,
+// unless they say "off" or "only:".
+func UnnotifiedSecondaries(view record.ZoneSettingReader, apex record.Name) (notes []string) {
+	own := notify.Configured(view, apex)
+	if own.Off || own.Only {
+		return nil
+	}
+	for _, catalog := range record.CatalogsOf(view, apex) {
+		others, _ := notify.Decode(view.ZoneSetting(catalog, record.ZoneNotify)) // an invalid one has no targets
+		others.Only, others.Targets = false, slices.DeleteFunc(others.Targets, func(to notify.Target) bool {
+			return slices.ContainsFunc(own.Targets, func(t notify.Target) bool { return t.Addr == to.Addr })
+		})
+		if len(others.Targets) > 0 {
+			notes = append(notes, fmt.Sprintf("secondaries of the catalog %v are not notified of changes of this zone, "+
+				"unless they are its name servers: %v; to notify them: %s",
+				catalog, others, suggest.Command("eider zone set %v feed=notify", catalog)))
+		}
+	}
+	return notes
+}
 
 // ConfirmRemovals returns the change that allows a catalog, at this serial, to reset and remove any
 // number of zones.

@@ -116,6 +116,7 @@ var zoneSettings = []zoneSetting{
 	primariesSetting,
 	catalogSetting,
 	memberSetting,
+	feedSetting,
 	templateSetting,
 	originSetting,
 }

@@ -56,7 +56,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		// Help sorts the categories by name.
 		Commands: slices.Concat(
 			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), querycmd.Query(), accesscmd.Web(),
-				accesscmd.Connect(), historycmd.Changes(), historycmd.Undo()),
+				accesscmd.Connect(), accesscmd.Disconnect(), historycmd.Changes(), historycmd.Undo()),
 			category("DNS features", dnsseccmd.DNSSEC(), viewcmd.View(), checkcmd.Check(), zonecmd.Template(),
 				recordcmd.Owner(), historycmd.Confirm()),
 			category("Migration and backup", migratecmd.Import(), migratecmd.Compare(), backupcmd.Backup(), backupcmd.Restore()),

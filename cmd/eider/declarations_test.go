@@ -70,7 +70,7 @@ func TestEverySettingIsDeclared(t *testing.T) {
 	declared := []record.Setting{
 		record.SettingMap, record.SettingMapParts, record.SettingCluster, record.SettingCookies, record.SettingLevel, record.SettingLeap,
 		record.SettingKept, record.SettingUpgrade, record.SettingGrace, record.SettingMembers, record.SettingTrials,
-		record.SettingPartlyUndone, record.SettingClockGaps, record.SettingSecret,
+		record.SettingPartlyUndone, record.SettingClockGaps, record.SettingSecret, record.SettingAllZones,
 	}
 	for kind := range slots.Kinds() {
 		declared = append(declared, kind.First, kind.Counter.Setting)
@@ -132,6 +132,7 @@ func sampleZone(t *testing.T, n record.ZoneSetting, server string) (apex record.
 		record.ZoneSerialPolicy: "serial=unixtime", record.ZoneJournal: "journal=count:5", record.ZoneZONEMD: "zonemd=sha384",
 		record.ZoneCatalog: "catalog=producer", record.ZoneMember: "member=" + catalog.String(), record.ZoneGuard: "guard=@ NS",
 		record.ZoneParent: "parent=off", record.ZoneValidation: "dnssec-validation=log", record.ZoneReverse: "reverse=exclude",
+		record.ZoneFeed: "feed=off",
 	}
 	settings, err := zoneconfig.ParseSettings(apex, strings.FieldsFunc("notify=off;"+texts[n], func(c rune) bool { return c == ';' }))
 	check(t, err)

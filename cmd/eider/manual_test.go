@@ -54,7 +54,9 @@ var commandGroups = []struct {
 	{"zones", "Zone commands", []string{"zone", "template"}},
 	{"dnssec", "DNSSEC commands", []string{"dnssec"}},
 	{"views", "View and failover commands", []string{"view", "check"}},
-	{"access", "Access commands", []string{"connect", "key", "keytab", "acl", "token", "user", "session", "web", "https", "certificate"}},
+	{"access", "Access commands", []string{
+		"connect", "disconnect", "key", "keytab", "acl", "token", "user", "session", "web", "https", "certificate",
+	}},
 	{"cluster", "Node and cluster commands", []string{"setup", "node", "cluster", "context", "config"}},
 	{"data", "Migration and backup commands", []string{"import", "compare", "backup", "restore", "verify"}},
 	{"tools", "Tools", []string{"query", "tail", "api", "version", "completion"}},

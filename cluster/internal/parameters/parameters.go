@@ -49,3 +49,6 @@ var RRsets = slices.Concat([]route.Parameter{
 
 // ExpectedRule is the precondition for the removal or replacement of an access rule.
 var ExpectedRule = route.Parameter{"expect", "the rule as it was listed, in JSON or as in `eider acl list`; 412 if it differs"}
+
+// ForceRule lets a rule restrict the queries of a zone that the secondaries of a catalog serve.
+var ForceRule = route.Parameter{"force", "1: restrict queries although the secondaries of a catalog serve the zone"}

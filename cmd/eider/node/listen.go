@@ -218,7 +218,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 func (n *Node) newTransfersIn() *secondary.Puller {
 	return secondary.Open(secondary.Options{
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
-		Leading: n.leadsOnline, Expired: n.dns.SetExpiredZones, Memory: n.activeConfig().config.Limits.PullMemory,
+		Leading: n.leadsOnline, ExpiredSet: n.dns.SetExpiredSet, Memory: n.activeConfig().config.Limits.PullMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile), Sources: n.settings.Node.SourceAddrs,
 		Tell: n.sendToLeader, Validator: n.proposer.validator, AgreedTime: n.clock.Time, Log: n.log,
 		Jobs: n.settings.Jobs,

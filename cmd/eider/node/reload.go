@@ -167,6 +167,7 @@ func (n *Node) apply(next *activeConfig) {
 	n.stale.update()
 	n.directory.Refresh()
 	n.transfers.SetLimits(limits.Transfers, transferRate(limits))
+	n.notifies.SetRate(limits.NotifyRate)
 	n.transfersIn.SetMemory(limits.PullMemory)
 	n.admin.SetAutoZone(n.input.autoZone(next.config))
 	n.admin.SetWebURL(n.certs.webURL())

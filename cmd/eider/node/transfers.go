@@ -119,12 +119,14 @@ func (n *Node) applied(zones []record.ZoneSerial, more bool) {
 
 // newNotifies returns the component that notifies secondaries while this node is the leader.
 func (n *Node) newNotifies() *notify.Sender {
-	return notify.New(notify.Options{
+	sender := notify.New(notify.Options{
 		View: func() notify.View { return n.store.View() }, Access: n.currentAccess, Leading: n.leadsOnline, Offline: n.settings.offline,
 		Served: func(ctx context.Context, index uint64) { n.admin.Served(ctx, index) },
 		IsOwn:  n.directory.IsMemberAddress, Sources: n.settings.Node.SourceAddrs, Leader: n.requestFromLeader, Log: n.log,
 		Jobs: n.settings.Jobs,
 	})
+	sender.SetRate(n.activeConfig().config.Limits.NotifyRate)
+	return sender
 }
 
 // withholdsZone reports whether a zone must not be transferred. A secondary would keep wrong data

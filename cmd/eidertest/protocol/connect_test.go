@@ -14,7 +14,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// Each secondary gets the unchanged texts for two zones. Only NOTIFY can bring it the change in time.
+// Each secondary gets the texts for two zones. Only NOTIFY can bring it the change in time.
 // Knot DNS adds no signatures, although it signs its other zones.
 func TestConnectedSecondariesFollowChanges(t *testing.T) {
 	SkipIfShort(t)
@@ -39,7 +39,8 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 			s.Config = fmt.Sprintf("template:\n  - id: default\n    storage: %q\n    dnssec-signing: on\n", s.Dir)
 		}
 		for _, zone := range zones {
-			s.Config += Connect(t, c, name, zone, "--address", fmt.Sprint("127.0.0.1@", ports[i]))
+			text := Connect(t, c, name, zone, "--address", fmt.Sprint("127.0.0.1@", ports[i]))
+			s.Config += strings.ReplaceAll(text, "/var/lib/nsd", s.Dir)
 		}
 		servers = append(servers, others.Named(name).StartForTest(t, s))
 	}

@@ -42,7 +42,7 @@ var Clients = []Client{
 	{
 		"external-dns", "external-dns", forServices,
 		"store the text with `kubectl create secret generic eider --from-env-file FILE`, and name that secret in the envFrom of " +
-			"external-dns; its arguments must not select another provider or registry",
+			"external-dns, whose arguments must not select another provider or registry; its Helm chart needs the values in the text",
 	},
 	{
 		"router", "Router or inadyn (DynDNS2)", forAddress,
@@ -50,8 +50,15 @@ var Clients = []Client{
 	},
 	{"bind", "BIND", forSecondary, "add the text to named.conf, replacing any statement for the zone, and run `rndc reconfig`"},
 	{"knot", "Knot DNS", forSecondary, "append the text to knot.conf, and run `knotc reload`"},
-	{"nsd", "NSD", forSecondary, "append the text to nsd.conf, and run `nsd-control reconfig`"},
+	{"nsd", "NSD", forSecondary, "append the text to nsd.conf, and run `nsd-control reconfig`; NSD must be able to write its zonefile"},
 	{"colleague", "Colleague", forColleague, "send the link to the user, who then sets a password; it is not shown again"},
+}
+
+// catalogUsage replaces Client.usage for a secondary that follows a catalog.
+var catalogUsage = map[string]string{
+	"bind": "append the text to named.conf, and run `rndc reconfig`; if BIND has other zones or views, see its first lines",
+	"nsd": "append the text to nsd.conf of NSD 4.9 or later, which follows only one catalog, and restart NSD; " +
+		"it must be able to write the zonefiles",
 }
 
 // The kinds of credentials.

@@ -59,7 +59,11 @@ func escape(name record.Name) string {
 func (c *configuration) locate(ctx context.Context, s *admin.Server, r *request) (err error) {
 	switch r.kind {
 	case kindKey:
-		c.Servers, err = servers(s.Cluster(ctx).Nodes, r.secondary.Addr())
+		nodes := s.Cluster(ctx).Nodes
+		c.Servers, err = servers(nodes, r.secondary.Addr())
+		if err == nil && r.isCatalog && !r.force {
+			err = checkQueryACL(s, nodes)
+		}
 	case kindToken:
 		c.URL, err = dynDNSURL(ctx, s.Cluster(ctx).Nodes)
 	}

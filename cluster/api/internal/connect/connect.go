@@ -3,6 +3,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,11 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	if err != nil {
 		return out, err
 	}
-	text := configuration{Credential: r.credential, Name: escape(r.names[0])}
+	if in.After != "" {
+		err = addZones(ctx, s, in.After, &out)
+		return out, err
+	}
+	text := configuration{Credential: r.credential}
 	if err := text.locate(ctx, s, r); err != nil {
 		return out, err
 	}
@@ -44,8 +49,15 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	for _, rule := range a.rules {
 		out.Rules = append(out.Rules, rule.ID)
 	}
-	text.Secret, text.Zone = a.secret, escape(a.rules[0].Zone)
-	out.Text, err = text.format(r.ID)
+	text.Secret, text.Name, text.Zone = a.secret, escape(r.names[0]), escape(a.rules[0].Zone)
+	template := r.ID
+	if r.isCatalog {
+		template, out.Usage, out.Catalog = r.ID+" catalog", cmp.Or(catalogUsage[r.ID], r.usage), r.names[0].String()
+	}
+	if out.Text, err = text.format(template); err != nil || !r.allZones {
+		return out, err
+	}
+	err = addZones(ctx, s, "", &out)
 	return out, err
 }
 
@@ -61,6 +73,11 @@ type attempt struct {
 }
 
 func (a *attempt) run(ctx context.Context) error {
+	if a.isCatalog {
+		if err := a.prepareCatalog(ctx); err != nil {
+			return err
+		}
+	}
 	view, err := a.sandbox.Now()
 	if err != nil {
 		return err
@@ -99,6 +116,7 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 	a.warnClosedZone(view)
 	a.warnWildcards(view)
+	a.warnUsedName(view)
 	if a.Purpose != forSecondary {
 		return nil
 	}
@@ -161,11 +179,35 @@ func (a *attempt) warnWildcards(view operator.Reader) {
 	}
 }
 
+// warnUsedName reports the records at the name of a client that keep it from writing there, or below.
+func (a *attempt) warnUsedName(view operator.Reader) {
+	name := a.names[0]
+	zone, _ := view.ZoneOf(name)
+	if grants[a.Purpose].rule.Match == access.MatchSubtree && view.Get(zone.ID, name.Key(), record.TypeDNAME) != nil {
+		a.warnings = append(a.warnings, fmt.Sprintf("%v has a DNAME record, so the client can add no names below it", name))
+		return
+	}
+	for set := range view.RRsets(zone.ID, name) {
+		if a.Purpose != forServices || !set.Owner.Equal(name) {
+			return
+		}
+		ownerships, owner := operator.ClaimsOf(view, zone.Apex, name, set.Type), access.Client{Key: a.key}.OwnerID()
+		isForeign := func(data []byte) bool { return ownerships.Of(set.Type, data).Owner != owner }
+		isApex := name.Equal(zone.Apex)
+		isRequired := record.MadeBySigning(set.Type, isApex) || isApex && (set.Type == record.TypeSOA || set.Type == record.TypeNS)
+		if !isRequired && slices.ContainsFunc(set.Data, isForeign) {
+			a.warnings = append(a.warnings, fmt.Sprintf("%v has %v records of others, so external-dns can only write below that name; "+
+				"to let it add addresses there, run `%s`", name, set.Type, suggest.Command(
+				"eider acl add --zone=%v --key=%v --allow update --own --shared --name=%v --type A,AAAA", zone.Apex, a.credential, name)))
+			return
+		}
+	}
+}
+
 // addNotifyTarget adds the secondary to the setting notify, and notifies no other server than before.
 func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) error {
 	apex, target := a.rules[0].Zone, notify.Target{Addr: a.secondary, Key: a.key}
-	stored := slices.Clone(view.ZoneSetting(apex, record.ZoneNotify))
-	setting, err := notify.Decode(stored)
+	setting, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil || slices.Contains(setting.Targets, target) {
 		return err
 	}
@@ -186,14 +228,33 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) err
 	if err != nil {
 		return err
 	}
-	unchanged := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneNotify}
-	if stored != nil {
-		unchanged.Data = [][]byte{stored}
-	}
-	res, err := a.sandbox.Do(ctx, operator.CallerOf(ctx), record.Change{
-		Pre: []record.Precondition{unchanged},
-		Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneNotify, Data: [][]byte{value}}},
+	var c record.Change
+	replaceSetting(&c, view, apex, record.ZoneNotify, value)
+	return commit(ctx, a.sandbox, c)
+}
+
+// replaceSetting adds an op that sets a setting, or removes it for nil, if it still has its value in view.
+func replaceSetting(c *record.Change, view operator.Reader, apex record.Name, n record.ZoneSetting, value []byte) {
+	c.Pre = append(c.Pre, record.Precondition{
+		Kind: record.PreZoneSettingIs, Owner: apex, Type: n, Data: settingData(slices.Clone(view.ZoneSetting(apex, n))),
 	})
+	c.Ops = append(c.Ops, settingOp(apex, n, value))
+}
+
+func settingOp(apex record.Name, n record.ZoneSetting, value []byte) record.Op {
+	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: settingData(value)}
+}
+
+func settingData(value []byte) [][]byte {
+	if value == nil {
+		return nil
+	}
+	return [][]byte{value}
+}
+
+// commit makes a change, and returns its refusal as an error.
+func commit(ctx context.Context, s *admin.Server, c record.Change) error {
+	res, err := s.Do(ctx, operator.CallerOf(ctx), c)
 	if err == nil && res.Status == record.Refused {
 		err = errors.New(res.Reason)
 	}

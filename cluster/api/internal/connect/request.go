@@ -32,6 +32,10 @@ type request struct {
 	key        record.Name // the credential, if it is a key
 	life       string
 	wideRules  []int // IDs of the rules that narrow ones replace; set by matchRules
+
+	allZones  bool // names is empty until the catalog is known
+	isCatalog bool // the name is that of a catalog, whose members the secondary gets, too
+	force     bool
 }
 
 func invalid(field, format string, a ...any) error {
@@ -55,10 +59,28 @@ func parseRequest(in client.ConnectRequest) (*request, error) {
 	case lifetime != 0 && r.kind != kindToken:
 		return nil, operator.InField("life", fmt.Errorf("%s gets a %s, and only tokens can expire; omit the duration", r.ID, r.kind))
 	}
-	if err := cmp.Or(r.parseNames(in.Names), r.parseAddress(in.Address)); err != nil {
+	if err := cmp.Or(r.parseScope(in), r.parseAddress(in.Address)); err != nil {
 		return nil, err
 	}
 	return r, r.parseCredential(in.Credential)
+}
+
+// parseScope parses the names, or what a secondary has in their place.
+func (r *request) parseScope(in client.ConnectRequest) error {
+	r.allZones, r.isCatalog, r.force = in.AllZones, in.AllZones || in.Catalog != "", in.Force
+	switch {
+	case in.After != "" && !r.allZones:
+		return invalid("after", "only a request for all zones can be continued; omit it")
+	case !r.isCatalog:
+		return r.parseNames(in.Names)
+	case r.Purpose != forSecondary:
+		return invalid("names", "only a secondary gets all zones or a catalog; %s needs a name", r.ID)
+	case len(in.Names) > 0 || in.AllZones && in.Catalog != "":
+		return invalid("names", "a secondary gets either a zone, a catalog or all zones; give only one of them")
+	case in.AllZones:
+		return nil
+	}
+	return r.parseNames([]string{in.Catalog})
 }
 
 func (r *request) parseNames(texts []string) error {
@@ -152,7 +174,10 @@ func (r *request) parseCredential(name string) (err error) {
 // defaultCredential returns a name that differs for each client, first name and secondary. It has no
 // dot: a rule with the owner "self" would let a token that is named like a host change that name.
 func (r *request) defaultCredential() string {
-	full := r.ID + "." + r.names[0].String()
+	full := r.ID + ".all.zones."
+	if !r.allZones {
+		full = r.ID + "." + r.names[0].String()
+	}
 	if r.secondary.IsValid() {
 		full += notify.Target{Addr: r.secondary}.String()
 	}

@@ -13,7 +13,7 @@ import (
 // rule returns the access rule for a name, or the reason why the client could not work there.
 func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule, err error) {
 	rule = grants[r.Purpose].rule
-	rule.Key = r.key
+	rule.Key, rule.Members = r.key, r.isCatalog
 	switch r.kind {
 	case kindToken:
 		rule.Token, rule.Narrow = r.credential, operator.FeatureLevel(view) >= record.NarrowReadLevel
@@ -91,6 +91,11 @@ func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) er
 	for name := rule.Owner; len(name) > len(zone.Apex); name = name.Parent() {
 		if view.Get(zone.ID, name.Key(), record.TypeNS) != nil {
 			return invalid("names", "%v is delegated to other servers; connect the client to those", name)
+		}
+	}
+	for name := rule.Owner; len(name) > len(zone.Apex); name = name.Parent() {
+		if above := name.Parent(); view.Get(zone.ID, above.Key(), record.TypeDNAME) != nil {
+			return invalid("names", "the DNAME record of %v redirects all names below it; connect the client to a name at its target", above)
 		}
 	}
 	if rule.Match == access.MatchExact && view.Get(zone.ID, rule.Owner.Key(), record.TypeCNAME) != nil {

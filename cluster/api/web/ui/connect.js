@@ -2,11 +2,11 @@
 import { get } from './api.js';
 import { zoneChoices, zoneField } from './choices.js';
 import { dialog, formField, formFooter, formSelect } from './components.js';
-import { submitAction } from './confirm_action.js';
+import { confirmAction, submitAction } from './confirm_action.js';
 import { lifetimes, reachable, showSecret } from './create_access.js';
 import { absoluteName, splitList, withoutDot } from './dns.js';
 import { h } from './dom.js';
-import { redraw, showDialog } from './state.js';
+import { announce, redraw, showDialog } from './state.js';
 import { sentence, t } from './text.js';
 
 /** @type {{id: string, title: string, purpose: keyof typeof t.connectPurposes}[]} */
@@ -57,6 +57,24 @@ async function submit(event) {
   form.busy = false;
   redraw();
 }
+
+/** @param {'tokens' | 'people' | 'keys'} list @param {string} credential @param {() => void} reload */
+export const confirmDisconnect = (list, credential, reload) =>
+  confirmAction({
+    title: t.disconnectOne(credential),
+    text: t.disconnectHow,
+    button: t.disconnect,
+    danger: true,
+    method: 'POST',
+    path: '/eider/v1/disconnect',
+    body: { credential, kind: { tokens: 'token', people: 'user', keys: 'key' }[list] },
+    preview: true,
+    brief: true,
+    done: () => {
+      announce(t.done);
+      reload();
+    },
+  });
 
 function connectDialog() {
   const [, label, how, placeholder] = t.connectPurposes[purpose()];

@@ -166,6 +166,7 @@ export const settingForms = {
       zoneChoices(draft.catalog),
     ],
   },
+  feed: choiceForm(t.feedOptions),
   template: primariesForm,
   from: {
     parse: (value) => ({ value, attached: true }),

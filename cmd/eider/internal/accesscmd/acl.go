@@ -33,7 +33,11 @@ func ruleFromFlags(c *cli.Context) (r access.Rule, err error) {
 }
 
 func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule access.Rule) error {
-	done, err := node.AddRule(ctx, rule)
+	add := node.AddRule
+	if c.Bool("force") {
+		add = node.ForceRule
+	}
+	done, err := add(ctx, rule)
 	if err := output.Changed(c, done, err); err != nil {
 		return err
 	}
@@ -136,7 +140,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		r.Prefixes = append(r.Prefixes, p)
 	}
 	r.TLS, r.Hidden, r.View, r.Own = c.Bool("tls"), c.Bool("hidden"), c.String("view"), c.Bool("own")
-	r.Shared, r.Narrow = c.Bool("shared"), c.Bool("narrow")
+	r.Shared, r.Narrow, r.Members = c.Bool("shared"), c.Bool("narrow"), c.Bool("members")
 	if c.IsSet("expires") {
 		if r.Expires, err = operator.ParseExpires(c.String("expires")); err != nil {
 			return r, fmt.Errorf("--%w", err)

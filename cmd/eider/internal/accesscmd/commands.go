@@ -141,6 +141,8 @@ func ACL() *cli.Command {
 				&cli.StringSliceFlag{Name: "allow", Usage: "allowed `OPERATION`: update, transfer, notify or query; comma-separated"},
 				option.BoolFlag("hidden", "answer denied clients from the parent zone instead of refusing their queries"),
 				option.StringFlag("view", "with transfer only: transfer the zone as clients of `VIEW` see it"),
+				option.BoolFlag("members", "with transfer only: --zone names catalogs, and the rule also covers their members"),
+				option.BoolFlag("force", "restrict the queries of a zone although secondaries get it by a rule with --members"),
 				option.BoolFlag("own", "limit each key, token, user or principal to its own records"),
 				option.BoolFlag("shared", "with --own: allow adding records next to those of others"),
 				option.BoolFlag("narrow", "with --token and a single --name: let the token read only that name"),

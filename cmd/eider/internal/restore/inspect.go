@@ -54,6 +54,7 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	if _, err := r.currentState(ctx); err != nil {
 		return err
 	}
+	r.inspectAllZones(r.currentView)
 	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID
 	if err := r.readClocks(ctx); err != nil {
 		return err

@@ -55,6 +55,8 @@ type Restorer struct {
 	keysUnreadable map[record.Name]bool         // signed zones whose keys cannot be decrypted
 	earlyZones     map[record.Name]bool         // see checkAccessLimits
 	workingKeys    []record.Name                // see access.RestoreOptions
+	allZones       record.Name                  // the catalog that new zones join; empty if there is none
+	keptMembers    map[record.Name]bool         // see inspectAllZones
 	copyRules      []access.Rule                // see planCopy
 
 	// The state that steps pass to later steps.

@@ -27,6 +27,8 @@ func (r *Restorer) setting(zone *savedZone, n record.ZoneSetting) []byte {
 	switch {
 	case n == record.ZoneReverse:
 		return r.reverseSetting(zone, value)
+	case zone.isCopy() && n == record.ZoneFeed && r.level >= record.CatalogFeedLevel:
+		return []byte(record.FeedOff)
 	case zone.isCopy() && !zoneconfig.IsCopied(n):
 		return nil
 	}

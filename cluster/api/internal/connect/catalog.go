@@ -1,0 +1,245 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+const (
+	// A request adds at most batchZones zones, which fit into one change, and reads at most scannedZones.
+	batchZones   = 400
+	scannedZones = 10_000
+	// maxNamedZones is the maximum number of zones in a message.
+	maxNamedZones = 10
+)
+
+// checkQueryACL returns an error if a node refuses clients that the secondary would answer.
+func checkQueryACL(s *admin.Server, nodes []monitor.NodeStatus) error {
+	view, err := s.Now()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	stored := clusterconfig.Read(view)
+	for _, key := range []string{"query_acl.allow", "query_acl.deny"} {
+		values := []string{stored[key]}
+		for i := range nodes {
+			if report := nodes[i].Conditions.Settings; report != nil {
+				values = append(values, report.File[key].Value)
+			}
+		}
+		for _, value := range values {
+			prefixes := strings.Split(value, ",")
+			allowsAll := key == "query_acl.allow" && slices.Contains(prefixes, "0.0.0.0/0") && slices.Contains(prefixes, "::/0")
+			if value != "" && !allowsAll {
+				return invalid("force", "%s restricts queries, but the secondary will answer all clients; "+
+					"restrict it, too, or accept that, and use --force", key)
+			}
+		}
+	}
+	return nil
+}
+
+// prepareCatalog finds or creates the catalog of a secondary, and makes its members use its NOTIFY targets.
+func (a *attempt) prepareCatalog(ctx context.Context) error {
+	view, err := a.sandbox.Now()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	if operator.FeatureLevel(view) < record.CatalogFeedLevel {
+		return fmt.Errorf("a secondary for all zones or a catalog needs feature level %d; "+
+			"upgrade all nodes, and run `eider cluster upgrade finish`", record.CatalogFeedLevel)
+	}
+	if a.allZones {
+		catalog := allZonesCatalog(view)
+		if catalog == "" {
+			return a.createCatalog(ctx, view)
+		}
+		a.names = []record.Name{catalog}
+	}
+	catalog := a.names[0]
+	if view.ZoneSetting(catalog, record.ZoneCatalog) == nil {
+		return invalid("catalog", "%v is not a catalog; to create one, run `%s`, or use --all-zones",
+			catalog, suggest.Command("eider zone create %v --ns invalid catalog=producer", catalog))
+	}
+	if err := a.checkMembers(view); err != nil || record.Feed(view.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
+		return err
+	}
+	var c record.Change
+	replaceSetting(&c, view, catalog, record.ZoneFeed, []byte(record.FeedNotify))
+	return commit(ctx, a.sandbox, c)
+}
+
+func allZonesCatalog(view operator.Reader) record.Name {
+	catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
+	return catalog
+}
+
+// createCatalog creates the catalog of all zones, under a name that no zone has. A deleted zone keeps
+// its name if access rules name it, since they would apply to the catalog.
+func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error {
+	catalog, rules := record.MustName("all-zones.invalid."), feedRules(view)
+	for n := 2; ; n++ {
+		if _, exists := operator.Complete(view).FindZone(catalog); !exists && !rules.Closed[catalog] && !rules.Fed[catalog] {
+			break
+		}
+		catalog = record.MustName(fmt.Sprintf("all-zones-%d.invalid.", n))
+	}
+	a.names = []record.Name{catalog}
+	invalidName := record.MustName("invalid.") // RFC 9432 section 4.1
+	data, err := zoneconfig.ZoneData(catalog, invalidName, invalidName, nil)
+	if err != nil {
+		return err
+	}
+	return commit(ctx, a.sandbox, record.Change{
+		Pre: []record.Precondition{slots.SettingIs(record.SettingAllZones, slices.Clone(view.Setting(record.SettingAllZones)))},
+		Ops: []record.Op{
+			{Kind: record.OpZoneCreate, Owner: catalog, TTL: zoneconfig.DefaultTTL, Data: data},
+			settingOp(catalog, record.ZoneCatalog, []byte(record.CatalogProducer)),
+			settingOp(catalog, record.ZoneFeed, []byte(record.FeedAllZones)),
+		},
+	})
+}
+
+func feedRules(view operator.Reader) record.FeedRules {
+	return record.ReadFeedRules(func(yield func([]byte) bool) {
+		for n := record.SettingRules; n < record.SettingRules+record.MaxCredentials && yield(view.Setting(n)); n++ {
+			continue
+		}
+	})
+}
+
+// checkMembers refuses to publish members with rules for queries, and warns of others that the secondary
+// cannot serve as the cluster does. They all stay in the catalog, which other secondaries may follow.
+func (a *attempt) checkMembers(view operator.Reader) error {
+	var closed, withViews, followers []record.Name
+	isMember := func(apex record.Name) bool { return slices.Contains(record.CatalogsOf(view, apex), a.names[0]) }
+	for _, apex := range slices.Sorted(maps.Keys(feedRules(view).Closed)) {
+		if isMember(apex) {
+			closed = append(closed, apex)
+		}
+	}
+	if len(closed) > 0 && !a.force {
+		return invalid("force", "the secondary would answer all clients for members with rules for queries: %s; "+
+			"remove these with `eider zone set ZONE member=`, or restrict the secondary, too, and use --force", nameSome(closed))
+	}
+	for zone := range view.Zones() {
+		if hasViews(view, zone) && isMember(zone.Apex) {
+			withViews = append(withViews, zone.Apex)
+		}
+		if a.isPrimaryOf(view, zone.Apex) && isMember(zone.Apex) {
+			followers = append(followers, zone.Apex)
+		}
+	}
+	if len(withViews) > 0 {
+		a.warnings = append(a.warnings, "the secondary gives all clients the same records for members with views: "+nameSome(withViews))
+	}
+	if len(followers) > 0 {
+		a.warnings = append(a.warnings, "the secondary is a primary of these members, so keep their configuration there: "+nameSome(followers))
+	}
+	return nil
+}
+
+// isPrimaryOf reports whether the secondary of a request is a primary of a zone.
+func (r *request) isPrimaryOf(view operator.Reader, apex record.Name) bool {
+	value := view.ZoneSetting(apex, record.ZoneSecondary)
+	if value == nil {
+		return false
+	}
+	primaries, _ := secondary.DecodePrimaries(value) // an invalid setting has none
+	return slices.ContainsFunc(primaries, func(p secondary.Primary) bool { return p.Addr == r.secondary })
+}
+
+func hasViews(view operator.Reader, zone record.Zone) bool {
+	for range operator.Complete(view).InViewsOf(zone) {
+		return true
+	}
+	return false
+}
+
+func nameSome(zones []record.Name) string {
+	var names []string
+	for _, apex := range zones[:min(len(zones), maxNamedZones)] {
+		names = append(names, apex.String())
+	}
+	if more := len(zones) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(names, ", ")
+}
+
+// errNothingToAdd ends a batch without a change.
+var errNothingToAdd = errors.New("no zone to add")
+
+// addZones adds the next zones after an apex to the catalog of all zones, in one change. It sets the
+// fields of out that describe the batch.
+func addZones(ctx context.Context, s *admin.Server, after string, out *client.Connection) (err error) {
+	var from record.Name
+	if after != "" {
+		if from, err = record.ParseName(after); err != nil {
+			return operator.InLabeledField("after", err)
+		}
+	}
+	ctx = operator.WithoutRequest(ctx)
+	res, err := record.Edit(ctx, "the catalog", s.As(operator.CallerOf(ctx)).Propose, nil, func() (record.Change, error) {
+		view, _, err := s.View(ctx)
+		if err != nil {
+			return record.Change{}, err
+		}
+		defer view.Close()
+		return planBatch(view, from, out)
+	})
+	if err != nil && !errors.Is(err, errNothingToAdd) {
+		return fmt.Errorf("the secondary is connected, but its catalog lacks zones; repeat the command: %w", err)
+	}
+	out.Index = max(out.Index, res.Index)
+	return nil
+}
+
+func planBatch(view operator.Reader, after record.Name, out *client.Connection) (c record.Change, err error) {
+	catalog, rules := allZonesCatalog(view), feedRules(view)
+	if catalog == "" {
+		return c, errors.New("no catalog has feed=all-zones")
+	}
+	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return rules }}
+	c.Pre = append(c.Pre, slots.SettingIs(record.SettingAccess, slices.Clone(view.Setting(record.SettingAccess))))
+	replaceSetting(&c, view, catalog, record.ZoneFeed, []byte(record.FeedAllZones)) // marks the change as a batch
+	out.Catalog, out.Added, out.LeftOut, out.Next = catalog.String(), 0, nil, ""
+	scanned, member := 0, record.Member{Catalog: catalog}.Encode()
+	for zone := range operator.Complete(view).ZonesAfter(after) {
+		if out.Added == batchZones || scanned == scannedZones {
+			out.Next = after.String()
+			break
+		}
+		scanned, after = scanned+1, zone.Apex
+		if zone.Apex.Equal(catalog) || slices.Contains(record.CatalogsOf(view, zone.Apex), catalog) {
+			continue
+		}
+		if why := filter.Excludes(zone.Apex, hasViews(view, zone)); why != "" {
+			out.LeftOut = append(out.LeftOut, client.LeftOut{Zone: zone.Apex.String(), Reason: string(why)})
+			continue
+		}
+		replaceSetting(&c, view, zone.Apex, record.ZoneMember, member)
+		out.Added++
+	}
+	if out.Added == 0 {
+		return c, errNothingToAdd
+	}
+	return c, nil
+}

@@ -1,0 +1,132 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// Disconnect removes the access rules, the NOTIFY targets and the credential of a client, or nothing.
+func Disconnect(ctx context.Context, s *admin.Server, in client.DisconnectRequest) (out client.Disconnection, err error) {
+	if in.Credential == "" {
+		return out, invalid("credential", "the name of a key, token or user is missing")
+	}
+	if !slices.Contains([]string{"", kindKey, kindToken, kindUser}, in.Kind) {
+		return out, invalid("kind", "unknown kind %.40q; valid kinds: %s, %s, %s", in.Kind, kindKey, kindToken, kindUser)
+	}
+	res, err := admin.InOneChange(ctx, s, func(ctx context.Context, sandbox *admin.Server) (err error) {
+		out, err = removeClient(ctx, sandbox, in)
+		return err
+	})
+	out.Index = res.Index
+	return out, err
+}
+
+func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequest) (out client.Disconnection, err error) {
+	view, err := s.Now()
+	if err != nil {
+		return out, err
+	}
+	defer view.Close()
+	name := in.Credential
+	key, _ := record.ParseName(name) // empty if only a token or user can have the name
+	key, out.Rules = key.Lower(), []int{}
+	if out.Kind, err = findCredential(s, in, key != "" && access.HasKey(view, key)); err != nil {
+		return out, err
+	}
+	for _, r := range access.RulesIn(view) {
+		if !map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.Person == name}[out.Kind] {
+			continue
+		}
+		if r.Allow&access.Query != 0 {
+			return out, invalid("credential", "rule %d lets the key query a closed zone, which its removal may open to all clients; "+
+				"remove it yourself first: `%s`", r.ID, suggest.Command("eider acl remove %v", r.ID))
+		}
+		if _, err := s.RemoveRule(ctx, r.ID); err != nil {
+			return out, err
+		}
+		out.Rules = append(out.Rules, r.ID)
+	}
+	switch out.Kind {
+	case kindToken:
+		_, err = s.RemoveToken(ctx, name)
+	case kindUser:
+		_, err = s.RemovePerson(ctx, name)
+	default:
+		if out.Targets, err = removeTargets(ctx, s, view, key); err == nil {
+			err = s.RemoveKey(ctx, operator.CallerOf(ctx), key)
+		}
+	}
+	return out, err
+}
+
+// findCredential returns the kind of the credential of a request.
+func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (kind string, err error) {
+	allTokens, tokenErr := s.Tokens()
+	users, userErr := s.People()
+	if err := cmp.Or(tokenErr, userErr); err != nil {
+		return "", err
+	}
+	roles := map[string]tokens.Role{}
+	if isKey {
+		roles[kindKey] = tokens.Rules
+	}
+	if i := slices.IndexFunc(allTokens, func(t tokens.Token) bool { return t.Name == in.Credential }); i >= 0 {
+		roles[kindToken] = allTokens[i].Role
+	}
+	if i := slices.IndexFunc(users, func(u tokens.User) bool { return u.Name == in.Credential }); i >= 0 {
+		roles[kindUser] = users[i].Role
+	}
+	kinds := slices.DeleteFunc([]string{kindKey, kindToken, kindUser}, func(kind string) bool {
+		return roles[kind] == "" || in.Kind != "" && kind != in.Kind
+	})
+	switch {
+	case len(kinds) == 0:
+		return "", &access.NotFoundError{What: fmt.Sprintf("%s %.80q; `eider acl list` shows the clients",
+			cmp.Or(in.Kind, "key, token or user"), in.Credential)}
+	case len(kinds) > 1:
+		return "", invalid("kind", "a %s have the name %q; choose one with --kind", strings.Join(kinds, " and a "), in.Credential)
+	case roles[kinds[0]] != tokens.Rules:
+		return "", invalid("credential", "the %s %q has the role %s, so it is not a connected client; to remove it, run `%s`",
+			kinds[0], in.Credential, roles[kinds[0]], suggest.Command("eider %v remove %v", kinds[0], in.Credential))
+	}
+	return kinds[0], nil
+}
+
+// removeTargets removes the NOTIFY targets with a key, and returns the number of their zones.
+func removeTargets(ctx context.Context, s *admin.Server, view operator.Reader, key record.Name) (zones int, err error) {
+	var c record.Change
+	for zone := range view.Zones() {
+		setting, _ := notify.Decode(view.ZoneSetting(zone.Apex, record.ZoneNotify)) // an invalid one has no targets
+		before := len(setting.Targets)
+		setting.Targets = slices.DeleteFunc(setting.Targets, func(t notify.Target) bool { return t.Key == key })
+		if len(setting.Targets) == before {
+			continue
+		}
+		if len(setting.Targets) == 0 && setting.Only { // the name servers still get no NOTIFY
+			setting = notify.Setting{Off: true}
+		}
+		var value []byte
+		if len(setting.Targets) > 0 || setting.Off {
+			if value, err = setting.Encode(); err != nil {
+				return 0, err
+			}
+		}
+		replaceSetting(&c, view, zone.Apex, record.ZoneNotify, value)
+	}
+	if len(c.Ops) == 0 {
+		return 0, nil
+	}
+	return len(c.Ops), commit(ctx, s, c)
+}
