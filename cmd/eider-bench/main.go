@@ -37,6 +37,7 @@ var benches = []bench{
 		"a million zones of four records: load, changes, lists, restart, idle memory and CPU, compared with BIND, NSD, Knot and PowerDNS",
 		zones,
 	},
+	{"feed", "N and 10 N zones: CPU time to follow their catalog, and one change behind many with ten secondaries", feedBench},
 	{"signing", "the signed zone of a registry, compared with Knot: signing, queries, transfers", signingBench},
 	{"growth", "signing and transfer of that zone and of one with ten times the size, compared with Knot", growthBench},
 	{"rollover", "load, signing, restart and key rollover of that zone, with changes and a validating client", rolloverBench},

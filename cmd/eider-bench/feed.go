@@ -1,0 +1,167 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+const (
+	// feedZones is the size of the larger catalog. A bulk change affects a tenth of the zones.
+	feedZones       = 20_000
+	feedSecondaries = 10
+	feedCatalog     = "all-zones.invalid."
+)
+
+// feedBench measures a primary and its secondaries with a catalog of N and of 10 N zones.
+func feedBench(s *session) error {
+	small := max(s.scaled(feedZones/10), 10)
+	for _, zones := range []smallZones{smallZones(small), smallZones(10 * small)} {
+		if err := s.measureFeed(zones); err != nil {
+			return fmt.Errorf("%d zones: %w", int(zones), err)
+		}
+	}
+	return nil
+}
+
+func (s *session) measureFeed(zones smallZones) error {
+	dir := filepath.Join(s.dir, fmt.Sprintf("zones-%d", int(zones)))
+	if _, err := zones.writeDir(dir, zones.writeMinimal); err != nil {
+		return err
+	}
+	c, err := s.startCluster(1, "feed-primary", nil)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(c.Dir)
+	defer c.StopAll()
+	for _, args := range [][]string{
+		{"zone", "create", feedCatalog, "--ns", "invalid", "catalog=producer", "feed=all-zones"},
+		{"acl", "add", "--zone", feedCatalog, "--members", "--prefix", "127.0.0.0/8", "--allow", "transfer"},
+		{"zone", "load", "--quiet", dir},
+	} {
+		if err := runEider(c, args[0], args[1], args[2:]...); err != nil {
+			return err
+		}
+	}
+	if err := s.followCatalog(c.Nodes[0], zones); err != nil {
+		return err
+	}
+	return s.changeBehindOthers(c, zones)
+}
+
+// followCatalog reports the CPU time that a new node needs to transfer the members of the catalog.
+func (s *session) followCatalog(primary *eidertest.Node, zones smallZones) error {
+	c, err := s.startCluster(1, "feed-consumer", nil)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(c.Dir)
+	defer c.StopAll()
+	cpu, elapsed, err := cpuDuring(c.Nodes[0].Pid(), func() error {
+		if err := runEider(c, "zone", "create", feedCatalog, "primaries="+primary.Query, "catalog=consumer"); err != nil {
+			return err
+		}
+		return zones.waitServed(portOf(c.Nodes[0].Query), time.Now())
+	})
+	if err == nil {
+		s.note(fmt.Sprintf("follow a catalog of %d zones", int(zones)), "%v of CPU time, %v for each zone; served after %v",
+			cpu.Round(10*time.Millisecond), (cpu / time.Duration(zones)).Round(time.Microsecond), elapsed.Round(10*time.Millisecond))
+	}
+	return err
+}
+
+// changeBehindOthers reports when the last secondary learns of a change that follows a bulk change.
+func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) error {
+	urgent, bulk := zones.apex(int(zones)-1), int(zones)/10
+	notified := make(chan time.Time, feedSecondaries)
+	var targets []string
+	for range feedSecondaries {
+		conn, err := net.ListenPacket("udp", "127.0.0.1:0")
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		go acknowledge(conn, urgent, sync.OnceFunc(func() { notified <- time.Now() }))
+		targets = append(targets, conn.LocalAddr().String())
+	}
+	if err := runEider(c, "zone", "set", feedCatalog, "notify="+strings.Join(targets, ",")); err != nil {
+		return err
+	}
+	admin, err := dialAdmin(c.Nodes[0])
+	if err != nil {
+		return err
+	}
+	defer admin.conn.Close()
+	var lines []string
+	for i := range bulk {
+		lines = append(lines, "ADD: new."+zones.apex(i)+" A 192.0.2.1")
+	}
+	if err := admin.pipeline(lines); err != nil {
+		return err
+	}
+	begin, last := time.Now(), time.Time{}
+	if err := admin.pipeline([]string{"ADD: new." + urgent + " A 192.0.2.1"}); err != nil {
+		return err
+	}
+	for range feedSecondaries {
+		select {
+		case last = <-notified:
+		case <-time.After(manyZonesTimeout):
+			return fmt.Errorf("no NOTIFY for %s within %v", urgent, manyZonesTimeout)
+		}
+	}
+	s.note(fmt.Sprintf("one change behind %d others", bulk), "notified to %d secondaries after %v",
+		feedSecondaries, last.Sub(begin).Round(time.Millisecond))
+	return nil
+}
+
+// pipeline sends lines without waiting, and expects OK for each.
+func (l *adminConn) pipeline(lines []string) error {
+	go fmt.Fprintln(l.conn, strings.Join(lines, "\n")) // a failure ends the responses, too
+	for _, line := range lines {
+		answer, err := l.in.ReadString('\n')
+		if err != nil {
+			return err
+		}
+		if !strings.HasPrefix(answer, "OK") {
+			return fmt.Errorf("%s: %s", line, answer)
+		}
+	}
+	return nil
+}
+
+// acknowledge acts as a secondary that has each change at once, until conn is closed. It calls
+// onChange for each NOTIFY about a change of one zone.
+func acknowledge(conn net.PacketConn, zone string, onChange func()) {
+	latest, buf := map[string][]dns.RR{}, make([]byte, dns.DefaultMsgSize)
+	for {
+		n, from, err := conn.ReadFrom(buf)
+		if err != nil {
+			return
+		}
+		var m dns.Msg
+		if m.Unpack(buf[:n]) != nil || len(m.Question) != 1 {
+			continue
+		}
+		name, reply := m.Question[0].Name, new(dns.Msg).SetReply(&m)
+		reply.Authoritative, reply.Answer = true, latest[name]
+		if m.Opcode == dns.OpcodeNotify {
+			reply.Answer, latest[name] = nil, m.Answer
+			if soa := recordsOf[*dns.SOA](m.Answer); name == zone && len(soa) == 1 && soa[0].Serial > 1 {
+				onChange()
+			}
+		}
+		if packet, err := reply.Pack(); err == nil {
+			_, _ = conn.WriteTo(packet, from) // the primary repeats its message
+		}
+	}
+}
