@@ -70,3 +70,36 @@ func TestConnectMakesAllChangesOrNone(t *testing.T) {
 		t.Errorf("a repetition printed\n%s\nafter\n%s", second, first)
 	}
 }
+
+func TestConnectAllZonesAndDisconnect(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	RunLines(t, c, "key init-secret", "zone create closed.test", "acl add --zone closed.test --prefix 127.0.0.0/8 --allow query",
+		"zone create all-zones.invalid --ns invalid catalog=producer", "zone create loop.test primaries=127.0.0.1@9",
+		"record add moved.zone.test DNAME example.net.", "token add both --role rules", "key add both")
+	const connect, disconnect, rules = "/eider/v1/connect", "/eider/v1/disconnect", "/eider/v1/rules"
+	const all = `{"client":"knot","all_zones":true,"address":"127.0.0.1@9","credential":"edge"}`
+	const closing = `{"zone":"zone.test","prefixes":["127.0.0.0/8"],"allow":["query"]}`
+	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"), []APIStep{
+		{"a name below a DNAME", "POST", connect, `{"client":"lego","names":["a.moved.zone.test"]}`, 422, "DNAME"},
+		{"only for secondaries", "POST", connect, `{"client":"lego","all_zones":true}`, 422, "only a secondary"},
+		{"not a catalog", "POST", connect, `{"client":"nsd","catalog":"zone.test","address":"127.0.0.1@9"}`, 422, "not a catalog"},
+		{"the user's catalog is not used", "POST", connect, all, 200, `"catalog":"all-zones-2.invalid."`},
+		{"a repetition adds nothing", "POST", connect, all, 200, `"existed":true`},
+		{"a closed zone is named", "POST", connect, all, 200, `{"zone":"closed.test.","reason":"has rules for queries"}`},
+		{"so is a loop", "POST", connect, all, 200, `{"zone":"loop.test.","reason":"its primary`},
+		{"a member cannot be closed", "POST", rules, closing, 422, "member="},
+		{"an administrator is no client", "POST", disconnect, `{"credential":"robot"}`, 422, "not a connected client"},
+		{"an ambiguous name", "POST", disconnect, `{"credential":"both"}`, 422, `"field":"kind"`},
+		{"a token", "POST", disconnect, `{"credential":"both","kind":"token"}`, 200, `"kind":"token"`},
+		{"a secondary", "POST", disconnect, `{"credential":"edge"}`, 200, `"rules":[2]`},
+		{"its key is gone", "POST", disconnect, `{"credential":"edge"}`, 404, "edge"},
+		{"now nothing is published", "POST", rules + "?dry_run=1", closing, 200, "queries_closed"},
+	})
+	if out := Run(t, c, "zone", "show", "all-zones-2.invalid"); strings.Contains(out, "edge") {
+		t.Errorf("the NOTIFY target remains:\n%s", out)
+	}
+	Run(t, c, "config", "set", "query_acl.deny=192.0.2.0/24")
+	RunAPISteps(t, c, APIToken(t, c, "other", "admin"), []APIStep{{"query_acl needs force", "POST", connect, all, 422, `"field":"force"`}})
+}

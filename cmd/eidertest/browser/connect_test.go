@@ -55,5 +55,13 @@ func TestLongConnectAndEditRules(t *testing.T) {
 			p.wantOutput(c, "acl list", option, true)
 		}
 	})
+	p.step("a client is disconnected", "#/access", func() {
+		p.clickSelector(`[aria-label^="Disconnect lego-home-zone-test"]`)
+		p.waitForText("The records of the client remain")
+		p.inspect("disconnect")
+		p.clickSelector("dialog button.danger:enabled")
+		p.wait(`!document.querySelector('[aria-label^="Disconnect lego-home-zone-test"]')`)
+		p.wantOutput(c, "acl list", "lego-home-zone-test", false)
+	})
 	p.wantNoErrors("422")
 }

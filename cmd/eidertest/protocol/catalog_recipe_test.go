@@ -2,6 +2,7 @@ package protocol_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -17,25 +18,26 @@ import (
 func TestManualUntrustedSecondary(t *testing.T) {
 	t.Parallel()
 	blocks, tier := ManualBlocks(t, "edge:"), ManualBlocks(t, "second tier:")
-	if len(blocks) != 2 || len(tier) != 2 {
-		t.Fatalf("the recipes have %d and %d blocks, want 2 each", len(blocks), len(tier))
+	if len(blocks) != 1 || len(tier) != 2 {
+		t.Fatalf("the recipes have %d and %d blocks, want 1 and 2", len(blocks), len(tier))
 	}
 	c := StartSecondaryCluster(t)
 	Run(t, c, "zone", "create", "example.com")
 	ports, err := eidertest.FreePorts(2)
 	Must(t, err)
-	addresses := []string{"198.51.100.7", fmt.Sprintf("127.0.0.1@%d", ports[0]), "198.51.100.8", fmt.Sprintf("127.0.0.1@%d", ports[1])}
-	for i, n := range c.Nodes {
-		addresses = append(addresses, fmt.Sprintf("192.0.2.%d", i+1), strings.Replace(n.Query, ":", "@", 1))
-	}
-	local := strings.NewReplacer(addresses...)
-	var key string // the output of the last command
+	firstAddr := fmt.Sprintf("127.0.0.1@%d", ports[0])
+	local := strings.NewReplacer("198.51.100.7", firstAddr, "198.51.100.8", fmt.Sprintf("127.0.0.1@%d", ports[1]))
+	var text string // the output of the last command
 	for line := range strings.Lines(local.Replace(blocks[0])) {
-		key = Run(t, c, strings.Fields(line)[1:]...)
+		if words := strings.Fields(line); words[1] == "connect" {
+			text = Connect(t, c, words[2:]...)
+		} else {
+			Run(t, c, words[1:]...)
+		}
 	}
 	start := func(port int, config, template string) *others.Server {
 		dir := t.TempDir()
-		config = strings.Replace(local.Replace(config), "- id: edge\n", fmt.Sprintf("- id: edge\n    storage: %q\n%s", dir, template), 1)
+		config = strings.Replace(local.Replace(config), "    dnssec-signing:", fmt.Sprintf("    storage: %q\n%s    dnssec-signing:", dir, template), 1)
 		return others.Knot.StartForTest(t, others.Setup{Dir: dir, Port: port, Config: config})
 	}
 	wantChange := func(knot *others.Server, name string) {
@@ -46,11 +48,11 @@ func TestManualUntrustedSecondary(t *testing.T) {
 		}))
 	}
 	const tierKey = "key:\n  - id: edge2\n    algorithm: hmac-sha256\n    secret: c2Vjb25kIHRpZXI=\n"
-	first := start(ports[0], tierKey+tier[0]+key+"\n"+blocks[1], tier[1])
+	first := start(ports[0], tierKey+tier[0]+text, tier[1])
 	wantChange(first, "first.example.com.")
 
-	fromFirst := strings.NewReplacer("192.0.2.1, 192.0.2.2, 192.0.2.3", "198.51.100.7", "edge1", "edge2")
-	second := start(ports[1], tierKey+fromFirst.Replace(blocks[1]), "")
+	text = strings.ReplaceAll(text[strings.Index(text, "remote:"):], "edge1", "edge2")
+	second := start(ports[1], tierKey+regexp.MustCompile(`address: .*`).ReplaceAllString(text, "address: "+firstAddr), "")
 	wantChange(second, "second.example.com.")
 	wantChange(second, "third.example.com.") // needs NOTIFY in both tiers
 }

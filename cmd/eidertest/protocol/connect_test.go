@@ -93,3 +93,36 @@ func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
 		}
 	}
 }
+
+// Secondaries for all zones get current and new zones with their changes, but no private ones.
+func TestSecondariesForAllZones(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	RequireServers(t, others.Knot, others.BIND)
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	RunLines(t, c, "key init-secret", "zone create old.test --ns ns.example.net.", "zone create private.test --ns ns.example.net.",
+		"acl add --zone private.test --prefix 127.0.0.0/8 --allow query")
+	ports, err := eidertest.FreePorts(2)
+	Must(t, err)
+	var servers []*others.Server
+	for i, name := range []string{"knot", "bind"} {
+		s := others.Setup{Dir: t.TempDir(), Port: ports[i]}
+		s.Config = Connect(t, c, name, "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[i]))
+		s.Config = strings.Replace(s.Config, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", s.Dir), 1)
+		servers = append(servers, others.Named(name).StartForTest(t, s))
+	}
+	Run(t, c, "zone", "create", "new.test", "--ns", "ns.example.net.")
+	for _, zone := range []string{"old.test.", "new.test."} {
+		Run(t, c, "record", "set", zone, "TXT", "changed", "--wait", "2m")
+		for _, s := range servers {
+			if m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeTXT), s.Addr); err != nil || len(m.Answer) != 1 {
+				t.Errorf("after --wait, %s lacks the change of %s: %v\n%v", s.Name, zone, err, m)
+			}
+		}
+	}
+	for _, s := range servers {
+		if m, err := dns.Exchange(new(dns.Msg).SetQuestion("private.test.", dns.TypeSOA), s.Addr); err != nil || len(m.Answer) > 0 {
+			t.Errorf("%s serves the private zone: %v\n%v", s.Name, err, m)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package notify
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// auditFor runs the audit for some time, and passes each message to respond.
+func (s *simulation) auditFor(d time.Duration, respond func(*job)) {
+	for end := s.now.Add(d); s.now.Before(end); {
+		s.auditStep(s.now)
+		for next := s.now.Add(pollInterval); s.now.Before(next); {
+			if j := s.nextMessage(next.Sub(s.now)); j != nil {
+				respond(j)
+			}
+		}
+	}
+}
+
+func TestAuditFindsLostZones(t *testing.T) {
+	const current = 11
+	lost := record.MustName("z2.test.")
+	for _, tt := range []struct {
+		rule                      string
+		rcode                     uint8 // for the lost zone
+		serial                    uint32
+		isSilent, repairs         bool
+		notified, late, unaudited bool
+	}{
+		{rule: "all zones are current", serial: current},
+		{rule: "an old copy is repaired", serial: 9, repairs: true, notified: true},
+		{rule: "an old copy that stays is reported", serial: 9, notified: true, late: true},
+		{rule: "a missing zone is reported", rcode: dns.RcodeServerFailure, notified: true, late: true},
+		{rule: "a secondary that never answers is only listed", isSilent: true, unaudited: true},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s, notified := newLeader(t, 5), false
+			s.auditFor(2*time.Minute, func(j *job) {
+				notified = notified || j.action == actionNotify || j.action == actionRepeat
+				switch {
+				case tt.isSilent:
+				case j.action == actionNotify || j.apex != lost || tt.repairs && notified:
+					s.reply(j, 0, current)
+				default:
+					s.reply(j, tt.rcode, tt.serial)
+				}
+			})
+			got := s.summarizeLag(s.now)
+			if notified != tt.notified || (len(got.Late) == 1) != tt.late || (len(got.Unaudited) == 1) != tt.unaudited {
+				t.Errorf("notified: %v, reported: %+v, unaudited: %+v", notified, got.Late, got.Unaudited)
+			}
+		})
+	}
+}
+
+func TestNewLeaderContinuesTheAudit(t *testing.T) {
+	const zones = 100
+	s, asked := newLeader(t, zones), map[record.Name]int{}
+	respond := func(j *job) {
+		asked[j.apex]++
+		s.reply(j, 0, 11)
+	}
+	for term := range 5 {
+		s.auditFor(time.Second, respond)
+		if most := 40 * (term + 1); len(asked) > most {
+			t.Fatalf("%d queries in %d s, want at most %d", len(asked), term+1, most)
+		}
+		passed, err := json.Marshal(s.currentLag(s.now))
+		var received lag
+		if err != nil || json.Unmarshal(passed, &received) != nil {
+			t.Fatalf("%s: %v", passed, err)
+		}
+		s.audit = resumeAudit(&received, s.now)
+	}
+	for _, want := range []int{1, 2} { // the second round starts after an hour
+		for i := range zones {
+			if apex := record.MustName(fmt.Sprintf("z%d.test.", i)); asked[apex] != want {
+				t.Fatalf("%v was queried %d times, want %d", apex, asked[apex], want)
+			}
+		}
+		s.now = s.now.Add(auditInterval)
+		s.auditFor(5*time.Second, respond)
+	}
+}

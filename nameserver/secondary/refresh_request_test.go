@@ -1,0 +1,41 @@
+package secondary
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// RFC 1996 section 3.11: the sender of a NOTIFY is asked, although it was unreachable a moment ago.
+func TestNotifyFromReturnedPrimary(t *testing.T) {
+	b := newTestSecondary(t, nil)
+	b.frozenClock.Store(time.Now().UnixNano())
+	b.waitForSerial(1)
+	l, err := net.Listen("tcp", "127.0.0.2:0")
+	if err != nil {
+		t.Skip(err)
+	}
+	must(t, l.Close())
+	returned := Primary{Addr: l.Addr().(*net.TCPAddr).AddrPort()}
+	setting, err := EncodePrimaries([]Primary{returned, b.primary.addr()})
+	must(t, err)
+	_, err = b.Propose(t.Context(), []record.Change{{Ops: []record.Op{
+		{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{setting}},
+	}}})
+	must(t, err)
+	b.waitFor("the first primary has failed", func() bool { return b.secondary.isUnreachable(returned) })
+	l, err = net.Listen("tcp", returned.Addr.String())
+	must(t, err)
+	servePrimary(t, l, func(q *dns.Msg) []*dns.Msg {
+		if q.Question[0].Qtype == dns.TypeSOA {
+			return []*dns.Msg{answer(t, q, "SOA 2")}
+		}
+		return []*dns.Msg{answer(t, q, "SOA 2", ns, "SOA 2")}
+	})
+	b.notify("127.0.0.2:4000")
+	b.waitFor("its serial", func() bool { return b.currentZone().Serial == 2 })
+}
