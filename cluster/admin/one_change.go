@@ -45,7 +45,7 @@ func InOneChange(ctx context.Context, s *Server, steps func(context.Context, *Se
 }
 
 // joinSettingChanges returns a change with the effect of successive ones. It omits the preconditions on
-// values that an earlier change has written, and the writes that a later one replaces.
+// zones and values that an earlier change has written, and the writes that a later one replaces.
 func joinSettingChanges(changes []record.Change) (joined record.Change, err error) {
 	writeOf := func(zone record.Name, setting record.Setting) int {
 		return slices.IndexFunc(joined.Ops, func(op record.Op) bool { return op.Owner == zone && op.Type == setting })
@@ -54,7 +54,10 @@ func joinSettingChanges(changes []record.Change) (joined record.Change, err erro
 		joined.Level = max(joined.Level, c.Level)
 		for _, pre := range c.Pre {
 			isOnSetting := pre.Kind == record.PreSettingIs || pre.Kind == record.PreZoneSettingIs
-			if !isOnSetting || writeOf(pre.Owner, pre.Type) < 0 {
+			isOnNewZone := slices.ContainsFunc(joined.Ops, func(op record.Op) bool {
+				return op.Kind == record.OpZoneCreate && op.Owner.Equal(pre.Owner)
+			})
+			if !isOnNewZone && (!isOnSetting || writeOf(pre.Owner, pre.Type) < 0) {
 				joined.Pre = append(joined.Pre, pre)
 			}
 		}

@@ -149,7 +149,9 @@ func disconnectClient(ctx context.Context, c *cli.Context, node *client.Client, 
 	if err := output.Changed(c, client.Changed{Index: out.Index}, err); err != nil || output.DryRunOf(c) != nil {
 		return err
 	}
-	output.Notice(c, "removed the %s %s, %s and its NOTIFY target in %s",
-		out.Kind, name, operator.Count(len(out.Rules), "access rule"), operator.Count(out.Targets, "zone"))
+	output.Notice(c, "removed the %s %s and %s", out.Kind, name, operator.Count(len(out.Rules), "access rule"))
+	if out.Targets > 0 {
+		output.Notice(c, "removed its NOTIFY target from %s", operator.Count(out.Targets, "zone"))
+	}
 	return nil
 }

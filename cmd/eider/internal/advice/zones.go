@@ -3,6 +3,7 @@ package advice
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"strconv"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -11,6 +12,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
+
+func writesRule(op record.Op) bool {
+	return op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials
+}
 
 // ChangedZones warns about ops that create, delete or restore zones, or change their settings.
 func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.Status) {
@@ -26,7 +31,7 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneCreate:
-			if status == record.OK {
+			if status == record.OK && !slices.ContainsFunc(ops, writesRule) {
 				warnZoneRules(ctx, s, op.Owner, "already existed and will apply to it")
 			}
 			warnNewZone(ctx, s, op)
