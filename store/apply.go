@@ -75,6 +75,9 @@ func (s *Store) reportPanic(reason string, stack []byte) {
 // goroutine may call it.
 func (s *Store) Panics() uint64 { return s.panics.Load() }
 
+// SignedZones returns the number of zones with the setting record.ZoneDNSSEC. It is 0 until the store is loaded.
+func (s *Store) SignedZones() int { return int(s.signedZones.Load()) }
+
 // PreviewEntry applies changes to a copy of the state, as the next entry would at that time, in
 // Unix nanoseconds. It returns their effect on signed zones. It skips changes that cannot affect
 // these. Apply is blocked in the meantime. The caller must ensure that no entry is in flight.

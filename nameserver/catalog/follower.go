@@ -170,6 +170,9 @@ func (f *Follower) compareAll(term context.Context, now time.Time) {
 		f.logProblem(p)
 		sum.add(p)
 		changes := p.changes()
+		if len(changes) > changesPerProposal && apex == list[len(list)-1] { // a past problem must not be reported meanwhile
+			f.lastStats.Store(new(sum))
+		}
 		f.isUnsettled = f.isUnsettled || len(changes) > 0
 		switch err := f.propose(term, changes); {
 		case term.Err() != nil:

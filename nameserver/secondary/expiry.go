@@ -21,6 +21,7 @@ import (
 type lifetime struct {
 	id             uint32
 	isEmptyPrimary bool
+	placeholder    record.Zone           // the version that is known to have no content, if any
 	end            due.Item[record.Name] // in Puller.expirations until the zone expires
 }
 
@@ -84,7 +85,8 @@ func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
 		return
 	}
 	zone, exists := view.FindZone(apex)
-	isPlaceholder := exists && !hasOwnSOA && draft.IsPlaceholder(view, zone)
+	isKnown := canCheck && old != nil && old.placeholder == zone
+	isPlaceholder := exists && !hasOwnSOA && (isKnown || draft.IsPlaceholder(view, zone))
 	refreshed, canExpire := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh))
 	canExpire = canExpire && isSecondary
 	if old != nil {
@@ -107,6 +109,9 @@ func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
 	}
 	l := &lifetime{id: zone.ID, isEmptyPrimary: !isSecondary, end: due.Item[record.Name]{Value: apex}}
 	p.lifetimes[apex] = l
+	if isPlaceholder {
+		l.placeholder = zone
+	}
 	if l.isEmptyPrimary {
 		p.emptyPrimaries++
 	}

@@ -26,6 +26,8 @@ type signingCounters struct {
 
 // signedZoneList caches the list of the zones with a policy. A list that it has returned never changes.
 type signedZoneList struct {
+	count func() int // Options.SignedZones
+
 	mu                 sync.Mutex
 	signedZones        []record.Zone
 	signedZonesVersion uint64 // store.View.Settings when signedZones was read
@@ -161,7 +163,7 @@ func connect(ctx context.Context, o Options) *Signer {
 	tools := signingTools{environment: env, keyring: keys, counters: &s.counters, clock: clock, pacer: &s.pacer, bogus: &s.bogus}
 	s.loads = loadSigner{signingTools: tools, loads: make(map[record.LoadID]*loadProgress)}
 	s.entrySigner = entrySigner{signingTools: tools, loads: &s.loads}
-	watching := watchingTools{environment: env, alarms: &s.alarms, zones: new(signedZoneList), clock: clock}
+	watching := watchingTools{environment: env, alarms: &s.alarms, zones: &signedZoneList{count: o.SignedZones}, clock: clock}
 	s.zoneScanner = zoneScanner{watchingTools: watching, keyring: keys}
 	s.repairs = repairQueue{
 		environment: env, foundInvalid: make(chan struct{}, 1),

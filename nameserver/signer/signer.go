@@ -31,6 +31,8 @@ type Options struct {
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	Leading func() bool // reports whether this node is the leader
 	Secret  Sealer
+	// SignedZones is store.Store.SignedZones, or nil. It saves searching the settings of all zones.
+	SignedZones func() int
 	// Applied reports whether all nodes of the cluster have applied the entry with this index.
 	Applied func(ctx context.Context, index uint64) bool
 	// HandOver transfers leadership to a node that can decrypt the keys that this one cannot. It is
@@ -131,6 +133,9 @@ func (s *Signer) Close() {
 
 // listSignedZones returns the zones with a policy.
 func (s *signedZoneList) listSignedZones(view *store.View) []record.Zone {
+	if s.count != nil && view.Resident() && s.count() == 0 {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if number := view.Settings(); !s.signedZonesRead || s.signedZonesVersion != number {

@@ -32,6 +32,7 @@ func (n *Node) newSigner() *signer.Signer {
 		Offline:   n.settings.offline,
 		NotBefore: earliestTime,
 
+		SignedZones: n.store.SignedZones,
 		VerifyEvery: n.settings.Config.Limits.VerifyEvery,
 		Differences: func() uint64 {
 			if c := n.proposer.get(); c != nil {
