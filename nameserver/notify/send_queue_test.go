@@ -54,7 +54,8 @@ func TestSingleChangeOvertakesBulkChange(t *testing.T) {
 		}
 	}
 	s.scheduleZones(slices.Values(names[zones:]), s.now)
-	if run(3 * time.Second / rate); single != secondaries-1 {
+	run(3 * time.Second / rate)
+	if single != secondaries-1 {
 		t.Errorf("%d secondaries got the single change among the next messages, want %d", single, secondaries-1)
 	}
 	run(zones * time.Second / rate)

@@ -37,7 +37,8 @@ func TestManualUntrustedSecondary(t *testing.T) {
 	}
 	start := func(port int, config, template string) *others.Server {
 		dir := t.TempDir()
-		config = strings.Replace(local.Replace(config), "    dnssec-signing:", fmt.Sprintf("    storage: %q\n%s    dnssec-signing:", dir, template), 1)
+		const option = "    dnssec-signing:"
+		config = strings.Replace(local.Replace(config), option, fmt.Sprintf("    storage: %q\n%s%s", dir, template, option), 1)
 		return others.Knot.StartForTest(t, others.Setup{Dir: dir, Port: port, Config: config})
 	}
 	wantChange := func(knot *others.Server, name string) {

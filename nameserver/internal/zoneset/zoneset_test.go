@@ -14,7 +14,8 @@ func TestChangesLeaveEarlierSetsIntact(t *testing.T) {
 	}
 	rest := full
 	for id := range want {
-		if rest = rest.With(id, false); rest.Has(id) || !full.Has(id) {
+		rest = rest.With(id, false)
+		if rest.Has(id) || !full.Has(id) {
 			t.Errorf("%d: in the new set: %v, in the earlier one: %v", id, rest.Has(id), full.Has(id))
 		}
 	}

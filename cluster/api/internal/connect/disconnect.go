@@ -98,8 +98,12 @@ func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (k
 	case len(kinds) > 1:
 		return "", invalid("kind", "a %s have the name %q; choose one with --kind", strings.Join(kinds, " and a "), in.Credential)
 	case roles[kinds[0]] != tokens.Rules:
+		remove := suggest.Command("eider token remove %v", in.Credential)
+		if kinds[0] == kindUser {
+			remove = suggest.Command("eider user remove %v", in.Credential)
+		}
 		return "", invalid("credential", "the %s %q has the role %s, so it is not a connected client; to remove it, run `%s`",
-			kinds[0], in.Credential, roles[kinds[0]], suggest.Command("eider %v remove %v", kinds[0], in.Credential))
+			kinds[0], in.Credential, roles[kinds[0]], remove)
 	}
 	return kinds[0], nil
 }

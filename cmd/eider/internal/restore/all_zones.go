@@ -21,7 +21,8 @@ func (r *Restorer) inspectAllZones(current *store.View) {
 	r.keptMembers = map[record.Name]bool{}
 	for apex, zone := range r.savedZones {
 		hasSetting := func(n record.ZoneSetting) bool { return r.setting(zone, n) != nil }
-		isDecided := slices.ContainsFunc([]record.ZoneSetting{record.ZoneMember, record.ZoneOrigin, record.ZoneCatalog, record.ZoneFeed}, hasSetting)
+		deciding := []record.ZoneSetting{record.ZoneMember, record.ZoneOrigin, record.ZoneCatalog, record.ZoneFeed}
+		isDecided := slices.ContainsFunc(deciding, hasSetting)
 		mayBeListed := r.currentZones[apex] == nil || slices.Contains(record.CatalogsOf(current, apex), r.allZones)
 		r.keptMembers[apex] = mayBeListed && !isDecided && !restrictsQueries(closed, zone.originalName)
 	}
