@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -26,6 +27,10 @@ const (
 	// compareInterval is the minimum interval between comparisons without a changed catalog. They
 	// follow manual changes of zones, and changes that were refused.
 	compareInterval = 10 * time.Second
+	// If maxUntransferred new zones wait for their first transfer, each proposal waits up to maxTransferWait.
+	maxUntransferred      = 16 * changesPerProposal
+	maxTransferWait       = 500 * time.Millisecond
+	transferCheckInterval = 20 * time.Millisecond
 	// retryDelay is the delay after a failed proposal.
 	retryDelay = time.Second
 	// changesPerProposal is the number of changes in a proposal; proposeTimeout is the timeout,
@@ -76,6 +81,7 @@ type Follower struct {
 	lastState       string        // previous state of the catalogs
 	nextComparison  time.Time     // earliest time of the next comparison without a changed catalog
 	isUnsettled     bool          // a comparison may have a new result although no catalog has changed
+	step            func()        // reports progress to Options.Jobs
 	watcher         store.ZoneWatcher
 	known           map[record.Name]uint64 // see noteChangedZones
 	loggedProblems  map[record.Name]string // last logged problem of each catalog, to log it only once
@@ -107,6 +113,7 @@ func (f *Follower) run(term context.Context) {
 	var pausedUntil time.Time
 	job := f.options.Jobs.Add("following catalogs")
 	defer job.End()
+	f.step = job.Step
 	for start := range scheduling.Ticks(term, pollInterval) {
 		job.Step()
 		f.noteChangedZones()
@@ -246,7 +253,11 @@ func (f *Follower) planFor(apex record.Name) *plan {
 // propose proposes changes. It continues after a refused one. If the state has changed in the
 // meantime, it returns errConcurrentChange.
 func (f *Follower) propose(term context.Context, changes []record.Change) (refusal error) {
-	for batch := range slices.Chunk(changes, changesPerProposal) {
+	for i := 0; i < len(changes); i += changesPerProposal {
+		batch := changes[i:min(i+changesPerProposal, len(changes))]
+		if i >= maxUntransferred {
+			f.awaitTransfer(term, &changes[0], &changes[i-maxUntransferred])
+		}
 		if term.Err() != nil {
 			return refusal // the new leader continues
 		}
@@ -268,6 +279,33 @@ func (f *Follower) propose(term context.Context, changes []record.Change) (refus
 		}
 	}
 	return refusal
+}
+
+// awaitTransfer waits briefly for the transfer of a zone that a change has created, since each new zone
+// returns SERVFAIL until then. It does not wait unless the zone of the first change has arrived, nor
+// delay the changes of a catalog.
+func (f *Follower) awaitTransfer(term context.Context, first, c *record.Change) {
+	isWaiting := func(c *record.Change) bool {
+		view := f.options.View()
+		defer view.Close()
+		refreshed, _ := secondary.DecodeRefreshed(view.ZoneSetting(c.Ops[0].Owner, record.ZoneRefresh))
+		return c.Ops[0].Kind == record.OpZoneCreate && refreshed.Expires == 0
+	}
+	if _, state := f.listCatalogs(); state != f.lastState || isWaiting(first) {
+		return
+	}
+	if f.step != nil {
+		f.step()
+	}
+	ticker := time.NewTicker(transferCheckInterval)
+	defer ticker.Stop()
+	for end := time.Now().Add(maxTransferWait); isWaiting(c) && time.Now().Before(end); {
+		select {
+		case <-term.Done():
+			return
+		case <-ticker.C:
+		}
+	}
 }
 
 func (f *Follower) countChange(c *record.Change) {

@@ -142,7 +142,7 @@ func (cp *catalogProducer) checkPublished() error {
 		case len(op.Data) == 0:
 		case op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials:
 			rules = append(rules, op.Data[0])
-		case isZoneSetting(op, record.ZoneCatalog) && cp.valueBefore(codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)) == nil:
+		case isZoneSetting(op, record.ZoneCatalog):
 			closed = append(closed, op.Owner.Lower())
 		}
 	}
@@ -157,10 +157,12 @@ func (cp *catalogProducer) checkPublished() error {
 		return nil
 	}
 	slices.Sort(closed)
-	wasClosed, fed := feedRulesIn(cp.stateBefore()).Closed, feedRulesIn(cp.tree.Root).Fed
+	before := cp.stateBefore()
+	wasClosed, fed := feedRulesIn(before).Closed, feedRulesIn(cp.tree.Root).Fed
 	for _, apex := range closed {
+		_, wasCatalog := before.Get(codec.AppendZoneSettingKey(nil, apex.Key(), record.ZoneCatalog))
 		for _, catalog := range record.CatalogsOf(state, apex) {
-			if fed[catalog] && !wasClosed[apex] {
+			if fed[catalog] && !wasClosed[apex] && !wasCatalog {
 				return refuse(record.ReasonFeedPrivate, apex, catalog)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-func ruleOp(slot uint16, text string) record.Op {
+func ruleOp(slot record.Setting, text string) record.Op {
 	return record.Op{Kind: record.OpSetting, Type: record.SettingRules + slot, Data: [][]byte{[]byte(text)}}
 }
 
@@ -19,7 +19,7 @@ func newFedStore(t *testing.T) *storetest.Store {
 	t.Helper()
 	s := storetest.Open(t)
 	s.Must(newZone(t, record.OpZoneCreate, "other.test.", 1), zoneSet("other.test.", record.ZoneCatalog, "producer"))
-	s.Must(newZone(t, record.OpZoneCreate, "all.test.", 1), zoneSet("all.test.", record.ZoneCatalog, "producer"),
+	applyFed(s, newZone(t, record.OpZoneCreate, "all.test.", 1), zoneSet("all.test.", record.ZoneCatalog, "producer"),
 		zoneSet("all.test.", record.ZoneFeed, "all-zones"), zoneSet("all.test.", record.ZoneNotify, `{"targets":[{"addr":"192.0.2.7:53"}]}`),
 		ruleOp(0, `{"zone":"all.test.","key":"k.","allow":["transfer"],"members":true}`))
 	return s
