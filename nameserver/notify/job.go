@@ -127,6 +127,8 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 		return
 	}
 	bulk, isMember := isBulk(), len(record.CatalogsOf(view, apex)) > 0
+	// Changes that are reported together keep the order of the log.
+	changedAt := now.Add(time.Duration(lastChange(view, zone)) - time.Duration(viewIndex(view)))
 	for _, to := range targets {
 		k := jobKey{apex, to}
 		j := st.findJob(k)
@@ -142,7 +144,7 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 		}
 		j.changeIndex = min(j.changeIndex, st.recordedIndex+1)
 		j.isBulk = bulk && (j.isBulk || j.pendingFrom == 0) // a waiting single change stays urgent
-		j.speculative, j.isAudit, j.isMember, j.changedAt = false, false, isMember, now
+		j.speculative, j.isAudit, j.isMember, j.changedAt = false, false, isMember, changedAt
 		if j.pendingFrom == 0 {
 			j.pendingFrom = viewIndex(view)
 		}
