@@ -430,7 +430,7 @@ func (o *nativeAPI) imports(t *testing.T) {
 	}
 	var warned result
 	o.request(t, 200, "POST", "zones/in.test/import?dry_run=1", file("a 60 A 192.0.2.1", "a 90 A 192.0.2.2"), &warned)
-	if len(warned.Warnings) != 1 || warned.Warnings[0].Line != 6 || warned.Warnings[0].Column == 0 {
+	if w := warned.Warnings; len(w) != 2 || w[0].Line != 6 || w[0].Column == 0 || !strings.Contains(w[1].Text, "more than half") {
 		t.Errorf("warnings are %+v", warned.Warnings)
 	}
 	o.request(t, 422, "POST", "zones/in.test/import", file("a A 192.0.2.300", "b A 192.0.2.1", "c MX mail"), &warned)
