@@ -27,7 +27,8 @@ type heldFiles struct {
 func (i *Inspection) hold(plan startPlan) {
 	h := &heldFiles{plan: plan, found: map[string]fs.FileInfo{}}
 	for name, v := range map[string]verdict{IdentityFile: plan.identity, raftlog.File: plan.log} {
-		if path := filepath.Join(i.facts.dirOf(name), name); v.action == moveAfterAdmission {
+		if v.action == moveAfterAdmission {
+			path := filepath.Join(i.facts.dirOf(name), name)
 			h.found[path], _ = os.Stat(path)
 		}
 	}

@@ -57,7 +57,8 @@ func (d *dataFiles) openFiles() (err error) {
 	d.store, err = store.Open(path, d.storeOptions())
 	if err == nil || errors.Is(err, store.ErrDamaged) {
 		var isMoved bool
-		if isMoved, err = d.judgeStore(err); isMoved {
+		isMoved, err = d.judgeStore(err)
+		if isMoved {
 			d.store, err = store.Open(path, d.storeOptions())
 		}
 	}

@@ -103,7 +103,8 @@ func (f *settingsFollower) refresh() {
 func (f *settingsFollower) activateWith(state func() *store.View, release func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if old := f.active(); f.isRunning {
+	if f.isRunning {
+		old := f.active()
 		if next := old.at(state); next != old {
 			f.apply(next)
 		}
