@@ -37,6 +37,10 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 	case server == nil && len(configuration.Servers) >= config.MaxNodes:
 		return errors.New("the cluster has the maximum number of nodes")
 	case server != nil:
+		// A removal that cannot be committed would keep the old disk from voting if it returns.
+		if err := m.checkRemovable(ctx, r, configuration, server); err != nil {
+			return err
+		}
 		removed := r.raft.RemoveServer(id, index, changeTimeout)
 		if err := r.await(removed); err != nil {
 			return fmt.Errorf("remove the node's previous disk: %w", err)
@@ -100,7 +104,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 			return err
 		}
 	} else if err != nil {
-		if !t.table.fenced(peer.Incarnation) {
+		if errors.Is(err, errNotExpected) {
 			m.addJoinRequest(peer)
 		}
 		return err

@@ -103,6 +103,8 @@ func (n *Node) Disks(ctx context.Context) []Disk {
 				Voter:      st.Voter,
 				Leader:     st.Leader,
 				Voters:     countVoters(n.addresses.servers()),
+
+				IsIncomplete: st.IsCatchingUp,
 			}
 		}
 		out = append(out, d)
@@ -125,7 +127,7 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 		return d, err
 	}
 	d.ID, d.Cluster, d.ClusterID, d.Epoch = id.ID, id.Name, id.Cluster.String(), id.Epoch
-	d.Recovery = id.RecoveryText()
+	d.Recovery, d.IsIncomplete = id.RecoveryText(), d.Applied < id.CatchUpTo
 	switch lost, err := inspectLog(dir, id, checkpoint.Index); {
 	case err != nil:
 		return d, err

@@ -101,6 +101,9 @@ func TestPastStatesAreNotServed(t *testing.T) {
 		"until it is recovered": func(t *testing.T, c *clustertest.Cluster) {
 			c.Kill(0)
 			c.Kill(1)
+			if disks := c.Node(2).Disks(t.Context()); !disks[2].IsIncomplete {
+				t.Errorf("the preview of the recovery has %+v", disks[2])
+			}
 			recoverNode(t, c, 2)
 		},
 	} {
@@ -424,6 +427,59 @@ func TestReplacedHostDoesNotEvictItsSuccessor(t *testing.T) {
 	}
 }
 
+func TestReplacedHostLearnsItAfterRemovalOrRevocation(t *testing.T) {
+	for _, isRevoked := range []bool{false, true} {
+		runInVirtualTime(t, fmt.Sprint("revoked=", isRevoked), func(t *testing.T) {
+			c := startSettled(t, clustertest.Options{TLS: true})
+			swapDisk(t, c, 2, replaceDisk(t, c, 2))
+			leader := c.WaitLeader()
+			remove(t, c, leader)
+			if isRevoked {
+				revoke(t, c, leader)
+			}
+			c.Restart(2)
+			waitNode(c, 2, "is refused", func(s cluster.Status) bool { return s.IsReplaced })
+			if _, err := c.Node(2).Recover(t.Context(), false); err == nil || !strings.Contains(err.Error(), "second cluster") {
+				t.Errorf("recovery: %v", err)
+			}
+			c.Kill(2)
+		})
+	}
+}
+
+// remove removes node 2.
+func remove(t *testing.T, c *clustertest.Cluster, leader int) {
+	_, err := c.Node(leader).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberRemove, ID: "2"})
+	check(t, err)
+	time.Sleep(time.Second) // the leader updates the list of certificates
+}
+
+// revoke revokes the certificates of node 2.
+func revoke(t *testing.T, c *clustertest.Cluster, leader int) {
+	selected, selectErr := nodecerts.Select(c.Ledger(leader), "2", "")
+	change, err := nodecerts.Revoke(c.Ledger(leader), selected, nil, time.Now(), "root")
+	check(t, selectErr, err)
+	_, err = c.Node(leader).Propose(t.Context(), []record.Change{change})
+	check(t, err)
+}
+
+// The leader still has its lease when the node asks, but could not commit the removal of its old disk.
+func TestAdmissionWithoutQuorumKeepsTheOldVote(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{})
+		c.Lead(0)
+		volume := c.Dir(1) + "-volume"
+		check(t, os.Mkdir(volume, 0o700))
+		c.Kill(2)
+		swapDisk(t, c, 1, volume)
+		c.Restart(1)
+		time.Sleep(10 * time.Second)
+		swapDisk(t, c, 1, volume)
+		c.Restart(1)
+		propose(t, c.Node(0), 1)
+	})
+}
+
 func TestSupersededDiskReturnsAtTheStoredAddress(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startSettled(t, clustertest.Options{})
@@ -507,16 +563,10 @@ func TestRemovedNodeLearnsIt(t *testing.T) {
 			c.Stop(2)
 			leader := c.WaitLeader()
 			if tt.isRemoved {
-				_, err := c.Node(leader).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberRemove, ID: "2"})
-				check(t, err)
-				time.Sleep(time.Second) // the leader updates the list of certificates
+				remove(t, c, leader)
 			}
 			if tt.isRevoked {
-				selected, selectErr := nodecerts.Select(c.Ledger(leader), "2", "")
-				change, err := nodecerts.Revoke(c.Ledger(leader), selected, nil, time.Now(), "root")
-				check(t, selectErr, err)
-				_, err = c.Node(leader).Propose(t.Context(), []record.Change{change})
-				check(t, err)
+				revoke(t, c, leader)
 			}
 			if !tt.hasLog {
 				check(t, os.Remove(filepath.Join(c.Dir(2), raftlog.File)))

@@ -280,6 +280,9 @@ func (j *joiner) followLeader(answers map[string]peerInfo) {
 		default:
 			if err := j.requestAdmissionFrom(leader.Address); err != nil && !errors.Is(err, context.Canceled) {
 				j.log.Warn("leader rejected this node", slog.String("leader", id), slog.Any("err", err))
+				if isComparable(local, leader) && !leader.countsCaller() { // its ID was removed after a replacement
+					j.state.replaced.Store(new("the ID of this node was removed from the cluster; " + err.Error()))
+				}
 			}
 			return
 		}

@@ -110,7 +110,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		},
 		Invitations: &n.invitations.server,
 		Locate:      n.addresses.Address, OnUnreachable: n.search.request,
-		OnRefusal: n.state.refusals.addHandshake, IsRemoved: n.isRemovedDisk,
+		OnRefusal: n.state.refusals.addHandshake, Standing: n.standing,
 	})
 	if o.Keys != nil {
 		o.Keys.OnChange(n.port.CloseUntrusted)

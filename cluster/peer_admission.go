@@ -33,12 +33,14 @@ func (n *Node) checkPeer(h *port.Hello) error {
 	return n.peers.checkFounding(h)
 }
 
-// isRemovedDisk reports whether this node is a member that knows of the removal of a peer's disk. A peer
-// with a later epoch has been recovered since, so the removal may not apply to it.
-func (n *Node) isRemovedDisk(peer *port.Hello) bool {
+// standing implements port.Options.Standing. A peer with a later epoch has been recovered since, so what this
+// node knows may not apply to it. Only a leader is sure of the incarnations.
+func (n *Node) standing(peer *port.Hello) (isRemoved, isOut bool) {
 	id := n.identity.Get()
-	isCompetent := id.Admitted && peer.Cluster == id.Cluster && datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch
-	return isCompetent && n.settings.isFenced(peer.Incarnation)
+	if !id.Admitted || peer.Cluster != id.Cluster || datadir.EpochFromHandshake(peer.Epoch) > id.Epoch {
+		return false, false
+	}
+	return n.settings.isFenced(peer.Incarnation), n.IsLeader() && id.Nodes[peer.ID] != peer.Incarnation
 }
 
 // checkFounding rejects a node of another cluster at the first contact, before its incarnation is stored.

@@ -256,6 +256,9 @@ func (f *peerFinder) sendHello(ctx context.Context, address string, m port.Metho
 	if errors.Is(err, clusterinfo.ErrOwnRemoved) {
 		f.state.requestHalt(f.removedError(hello.ID))
 	}
+	if errors.Is(err, clusterinfo.ErrOwnOut) && f.applied() > 0 {
+		f.state.replaced.Store(new(fmt.Sprintf("leader %s refuses this node: %v", hello.ID, clusterinfo.ErrOwnOut)))
+	}
 	if err != nil {
 		return peerInfo{}, err
 	}

@@ -188,6 +188,9 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 		return 0, fmt.Errorf("%w; stop it and name its data directory: %s",
 			n.state.notRunningError(), suggest.Command("eider cluster recover --yes %v", n.dir))
 	}
+	if refusal := n.state.replaced.Load(); refusal != nil && !force {
+		return 0, fmt.Errorf("a recovery would create a second cluster, since a leader has refused this node: %s", *refusal)
+	}
 	if err := n.state.waitLeaderless(ctx); err != nil {
 		return 0, err
 	}

@@ -41,7 +41,7 @@ type nodeState struct {
 	leaderChanged chan struct{}   // closed and replaced whenever currentLeader changes
 
 	foundMember atomic.Pointer[peerInfo] // the running member that answered the last attempt to join, or nil
-	// replaced is the refusal of a leader that counts another host as this node, or nil.
+	// replaced is the refusal of a leader that counts another host as this node, or none, or nil.
 	replaced atomic.Pointer[string]
 	refusals refusals
 }

@@ -132,6 +132,9 @@ func (f *diskFacts) describeIdentity() Finding {
 	case !id.Admitted:
 		found.Then = "not a member of a cluster yet: the next start looks for the other nodes"
 	}
+	if f.identityErr != nil && f.raftDir == f.dir {
+		found.Then += ", unless a raft_dir has a log; name that with --raft-dir"
+	}
 	return found
 }
 

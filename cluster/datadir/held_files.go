@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // A node whose identity or log is absent or foreign *holds* its files: it changes neither of them, and
@@ -33,7 +34,7 @@ func (i *Inspection) hold(plan startPlan) {
 		}
 	}
 	name, problem := raftlog.File, plan.log.problem
-	advice := "stop the node, move the file away if it exists, and run `eider cluster recover`"
+	advice := "stop the node, move the file away if it exists, and run `" + suggest.Command("eider cluster recover %v", i.facts.dir) + "`"
 	if plan.identity.problem != nil && !errors.Is(problem, errOlderCopy) {
 		name, problem = IdentityFile, plan.identity.problem
 		advice = "move " + IdentityFile + " and " + raftlog.File + " away, and restart the node"

@@ -69,6 +69,7 @@ func isLogDamage(reason error) bool {
 
 func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Aside, error) {
 	a := newAside(dir, to, name, reason)
+	a.IsIntact = to != QuarantineDir
 	err := os.MkdirAll(filepath.Dir(a.To), 0o700)
 	if err == nil {
 		err = os.Rename(filepath.Join(dir, name), a.To)

@@ -39,12 +39,14 @@ func (l *problemList) addDisk(n *NodeStatus) {
 	}
 	for _, a := range n.SetAside {
 		next := "on its host, check `sudo dmesg` for disk errors"
-		if a.HadDiverged {
+		switch {
+		case a.HadDiverged:
 			next = "test the memory of its host; if that is faultless, please report a bug and keep the file"
-		}
-		if a.Backup != "" {
+		case a.Backup != "":
 			next = fmt.Sprintf("it may have acknowledged changes that the cluster lacks; on its host, `%s` shows the differences",
 				suggest.Command("sudo eider restore --dry-run %v", a.Backup))
+		case a.IsIntact:
+			next = "check that the host has the right volumes; the file is intact, and stays until you delete it"
 		}
 		l.addAtNode(codeFileQuarantined, n, fmt.Sprintf("%s was renamed to %s: %s", a.File, a.To, a.Why), next)
 	}
@@ -120,7 +122,7 @@ func (l *problemList) addReplication(n *NodeStatus) {
 	case n.LeftBehind > 0:
 		l.addAtNode(codeNodeLeftBehind, n, n.Error, nextReadLog)
 	case n.IsReplaced:
-		l.addAtNode(codeReplicationStopped, n, n.Error, "on its host, run `sudo systemctl disable --now eider`")
+		l.addAtNode(codeReplicationStopped, n, n.Error, "it serves outdated data, so run `sudo systemctl disable --now eider` on its host")
 	case n.Role == "joining":
 		l.addAtNode(codeNodeJoining, n, n.Error,
 			"on the host of a member, `sudo eider cluster members` shows whether the node is expected")

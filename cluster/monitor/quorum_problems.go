@@ -87,6 +87,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 	isLeaderLost := isLeaderUnreachable || leader == st.Asked && 2*(stopped-nonVoters) >= voters
 	switch {
 	case leader != "" && (hasMajority || !isLeaderLost):
+	case slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.IsReplaced }): // the cluster has a leader without it
 	case hasMajority:
 		l.add(codeNoLeader, Problem{
 			Cause: "no leader has been elected, so changes are refused",

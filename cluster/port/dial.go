@@ -77,8 +77,11 @@ func (p *Port) exchangeHello(conn net.Conn, id string, s Service) (Hello, error)
 	}
 	if h.Status == statusRevoked {
 		p.reportRefusal(conn, "", clusterinfo.ErrOwnRevoked)
-		if h.Incarnation == p.options.Gate.Self().Incarnation {
+		switch self := p.options.Gate.Self(); {
+		case h.Incarnation == self.Incarnation:
 			return h, clusterinfo.ErrOwnRemoved
+		case h.Cluster == self.Cluster:
+			return h, clusterinfo.ErrOwnOut
 		}
 		return h, clusterinfo.ErrOwnRevoked
 	}

@@ -69,9 +69,9 @@ type Options struct {
 	OnUnreachable func(id string)
 	// OnRefusal is called when either side has refused a handshake because of a certificate. It may be nil.
 	OnRefusal func(Refusal)
-	// IsRemoved reports whether a peer with a revoked certificate must be told that its disk was
-	// removed from the cluster. It may be nil.
-	IsRemoved func(*Hello) bool
+	// Standing reports whether the disk of a peer with a revoked certificate was removed from the
+	// cluster, or else whether it is certainly no member. The peer is told so. It may be nil.
+	Standing func(*Hello) (isRemoved, isOut bool)
 }
 
 // Port is the TCP port for communication between nodes. It performs the handshake and passes each

@@ -19,16 +19,21 @@ func deferRevocation(conf *tls.Config) {
 	}
 }
 
-// reportRevocation responds to a revoked peer. It reveals only the ID, which the certificate has, too. If
-// the peer's disk was removed, the response repeats the peer's incarnation.
+// reportRevocation responds to a revoked peer. It reveals only the ID, which the certificate has, too. The
+// response repeats the peer's incarnation if its disk was removed, and its cluster if it is no member.
 func (p *Port) reportRevocation(conn *tls.Conn, reason error) {
 	peer, err := readHello(conn, false)
 	if err != nil { // unread data would reset the connection
 		return
 	}
 	response := Hello{Status: statusRevoked, ID: p.options.Gate.Self().ID}
-	if p.options.IsRemoved != nil && p.options.IsRemoved(&peer) {
-		response.Incarnation = peer.Incarnation
+	if p.options.Standing != nil {
+		switch isRemoved, isOut := p.options.Standing(&peer); {
+		case isRemoved:
+			response.Incarnation = peer.Incarnation
+		case isOut:
+			response.Cluster = peer.Cluster
+		}
 	}
 	_, _ = conn.Write(response.append(nil, true)) // the caller closes the connection
 	p.reportRefusal(conn, peer.ID, reason)

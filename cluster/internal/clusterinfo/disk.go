@@ -9,6 +9,7 @@ type Aside struct {
 	Why  string    `json:"why"`
 	At   time.Time `json:"at"`
 
+	IsIntact    bool `json:"intact,omitempty"`       // it is kept until an operator deletes it
 	HadDiverged bool `json:"had_diverged,omitempty"` // the file was intact, but the majority had other data
 	// Backup is the path of a backup of a store that may have changes that the cluster lacks.
 	Backup string `json:"backup,omitempty"`
@@ -33,4 +34,6 @@ type Disk struct {
 	Voter      bool   `json:"voter"`      // whether the node is a voter
 	StateSum   uint64 `json:"state_sum"`  // checksum of the checkpoint's content; 0: unknown
 	Leader     string `json:"leader,omitempty"`
+
+	IsIncomplete bool `json:"incomplete,omitempty"` // the node has not caught up since it started with an empty store
 }

@@ -22,4 +22,6 @@ var (
 	ErrOwnRevoked = errors.New("it rejects the certificate of this node, which is revoked")
 	// ErrOwnRemoved is the rejection that it gets if its disk was also removed from the cluster.
 	ErrOwnRemoved = fmt.Errorf("%w, and this node was removed", ErrOwnRevoked)
+	// ErrOwnOut is the rejection of a leader that does not count its disk as a member.
+	ErrOwnOut = fmt.Errorf("%w, and this disk is no longer a member", ErrOwnRevoked)
 )

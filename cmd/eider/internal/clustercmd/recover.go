@@ -34,6 +34,9 @@ func recoverCluster(c *cli.Context) error {
 // inspect.
 func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) error {
 	if c.Bool("yes") {
+		if status, err := node.Status(ctx); err == nil && status.IsCatchingUp {
+			warnIncomplete(c, status.ID)
+		}
 		done, err := node.Recover(ctx, c.Bool("force"))
 		if err != nil {
 			return err
@@ -65,6 +68,11 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 			disks[best].ID, suggest.Command("eider cluster recover --yes -n=%v", disks[best].ID))
 	}
 	return nil
+}
+
+func warnIncomplete(c *cli.Context, id string) {
+	output.Warning(c, "node %s had not caught up, so a recovery serves a past state: removed records, tokens and access rules may return, "+
+		"and restrictions may be missing; if you have a later backup, restore it with --exact --with-settings --with-credentials", id)
 }
 
 // awaitElection gives a recovered node the time to elect itself, so that the next command finds a leader.
@@ -164,6 +172,9 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 	}
 	if err := errors.Join(w.Flush(), err); err != nil {
 		return best, err
+	}
+	if best >= 0 && disks[best].IsIncomplete {
+		warnIncomplete(c, disks[best].ID)
 	}
 	for _, p := range cluster.DifferingDisks(disks) {
 		a, b := disks[p[0]], disks[p[1]]
