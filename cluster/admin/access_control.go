@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/audit"
@@ -25,6 +26,27 @@ func (s *accessOps) Rules() ([]access.Rule, error) {
 	return s.access.Rules()
 }
 
+// narrowMark stands for Rule.Narrow in the types of a rule. It is reserved (RFC 6895, section 3.1).
+const narrowMark record.Type = 65279
+
+// level9Rule returns a rule in a form that clients of 1.1.0 can decode; they refuse unknown members.
+// If they write it back, it grants no more than before (withNarrowRestored).
+func level9Rule(r access.Rule) access.Rule {
+	if r.Narrow {
+		r.Types = append(slices.Clone(r.Types[:min(len(r.Types), access.MaxRuleList-1)]), narrowMark)
+	}
+	r.Narrow, r.Members = false, false
+	return r
+}
+
+// withNarrowRestored returns a rule with Narrow in place of narrowMark.
+func withNarrowRestored(r access.Rule) access.Rule {
+	if r.OverHTTP() && slices.Contains(r.Types, narrowMark) {
+		r.Narrow, r.Types = true, slices.DeleteFunc(slices.Clone(r.Types), func(t record.Type) bool { return t == narrowMark })
+	}
+	return r
+}
+
 // AddRule adds an access rule that passes CheckRuleSubject.
 func (s *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error) {
 	if s.access == nil {
@@ -33,7 +55,7 @@ func (s *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res 
 	if err := s.accounts.CheckRuleSubject(ctx, rule); err != nil {
 		return 0, res, err
 	}
-	return s.access.AddRule(ctx, rule)
+	return s.access.AddRule(ctx, withNarrowRestored(rule))
 }
 
 // WithRuleOptions returns the context for storing a rule with the parameter force of a request.
@@ -91,7 +113,7 @@ func (s *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 	if ctx, err = WithRuleOptions(ctx, q); err != nil {
 		return err
 	}
-	return s.access.ReplaceRuleIf(ctx, id, rule, isExpected)
+	return s.access.ReplaceRuleIf(ctx, id, withNarrowRestored(rule), isExpected)
 }
 
 // expectedRule returns the condition of the parameter expect, or nil.
@@ -109,7 +131,9 @@ func expectedRule(q url.Values) (func(*access.Rule) bool, error) {
 		}
 		expected = audit.RuleText(&rule)
 	}
-	return func(r *access.Rule) bool { return audit.RuleText(r) == expected }, nil
+	return func(r *access.Rule) bool {
+		return audit.RuleText(r) == expected || audit.RuleText(new(level9Rule(*r))) == expected
+	}, nil
 }
 
 var errNoKeys = errors.New("this node does not store keys and access rules")

@@ -120,7 +120,15 @@ func (s *accessOps) getKey(r *request) (any, error) {
 	return s.Key(r.Context(), r.caller(), name)
 }
 
-func (s *accessOps) getRules(*request) (any, error) { return s.Rules() }
+func (s *accessOps) getRules(r *request) (any, error) {
+	rules, err := s.Rules()
+	if level, _ := strconv.Atoi(r.query.Get("level")); level < record.Level10 {
+		for i := range rules {
+			rules[i] = level9Rule(rules[i])
+		}
+	}
+	return rules, err
+}
 
 func (s *accessOps) postRule(r *request) (any, error) {
 	var rule access.Rule

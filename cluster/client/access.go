@@ -78,7 +78,7 @@ func (c *Client) RemoveExpectedRule(ctx context.Context, id int, apex record.Nam
 
 // Rules lists the access rules.
 func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
-	return v1Rules.call(ctx, c, nil, NoBody{})
+	return v1Rules.call(ctx, c, url.Values{"level": {strconv.Itoa(record.Level10)}}, NoBody{})
 }
 
 // AddToken creates a token. If lifetime is 0, it does not expire.

@@ -117,7 +117,8 @@ var (
 	v1RetireSecrets = postJSON[NoBody, Changed]("/v1/secret/retire", "retire the previous secrets, which no key may need",
 		query{timeoutParam}).oneChange("").since(record.Level9, "the replacement of the secret")
 
-	v1Rules   = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules", nil)
+	v1Rules = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules",
+		query{{"level", "highest feature level whose rules the client can decode; default: 9"}})
 	v1AddRule = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule",
 		query{parameters.ForceRule, timeoutParam}).oneChange("`eider acl list` shows the number of the rule")
 	v1RemoveRule = postJSON[NoBody, Changed]("/v1/rules/remove", "remove an access rule",
