@@ -20,7 +20,7 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 	}
 	owner, t := op.Owner, op.Type
 	z := operator.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
-	set := operator.ReadRRset(view, z, owner, t)
+	set := operator.ReadRRset(endpoint.WithWriters(view), z, owner, t)
 	comments := set.Note
 	visible, originals := powerdns.SplitComments(comments.Comments)
 	isGenerated := t.Address() && operator.HasAddressSource(view, z, owner)

@@ -127,7 +127,7 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 	case endpoint.IsLimited(view, zone.Apex):
 		return nil, endpoint.Invalidf("expires: %s is limited to its own records; use the parameter expires instead", c.Caller.Who)
 	}
-	ownerships := operator.ClaimsOf(view, zone.Apex, op.Owner, op.Type)
+	ownerships := operator.ClaimsOf(endpoint.WithWriters(view), zone.Apex, op.Owner, op.Type)
 	for _, data := range op.Data {
 		ownership := ownerships.Of(op.Type, data)
 		if !ownership.Excludes(writer) {

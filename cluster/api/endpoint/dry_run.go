@@ -26,7 +26,7 @@ func (c *Call) DryRun(view operator.Reader, pre []record.Precondition, attempt A
 	}
 	err = c.refusal(view, pre, res)
 	var e *Error
-	if errors.As(err, &e) && e.code == codeOverrideRequired {
+	if errors.As(err, &e) && e.code == codeOverrideRequired && !c.hidesOverrides(view) {
 		e.overrides = out.Overrides
 		options.Force, options.ForceOnly = true, 0
 		if res, forced, err := c.attemptOn(view, options, attempt); err == nil && res.Status != record.Refused {
@@ -114,7 +114,7 @@ func (c *Call) ListOverrides(err error, attempt Attempt, options operator.Change
 		return
 	}
 	defer view.Close()
-	if _, out, err := c.attemptOn(view, options, attempt); err == nil {
+	if _, out, err := c.attemptOn(view, options, attempt); err == nil && !c.hidesOverrides(view) {
 		e.overrides = out.Overrides
 	}
 }

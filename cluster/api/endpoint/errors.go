@@ -195,6 +195,9 @@ func RefusalWithState(view operator.Reader, pre []record.Precondition, res recor
 
 // refusal is RefusalWithState for the change of this request.
 func (c *Call) refusal(view operator.Reader, pre []record.Precondition, res record.Result) error {
+	if res.Cause == record.CauseGuard && c.hidesOverrides(view) {
+		res.Reason = "the records have another owner, or a guard of the zone refuses the change; ask an administrator"
+	}
 	err := RefusalWithState(view, pre, res)
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusPreconditionFailed {

@@ -121,6 +121,7 @@ func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, 
 	if !comments.Empty() && !isNameReadable(v, apex, name) {
 		return record.Note{}
 	}
+	comments.Comments = v.visibleAuthors(apex, comments.Comments)
 	w := v.writerIn(apex)
 	if !w.Limited || comments.Empty() {
 		return comments
@@ -169,7 +170,7 @@ func (v *restrictedView) ClaimsOf(apex, name record.Name, t record.Type) record.
 	if len(ownerships) > 0 && !isNameReadable(v, apex, name) {
 		return nil
 	}
-	return v.visibleOwnerships(v.writerIn(apex), t, ownerships)
+	return v.visibleOwnerships(apex, v.writerIn(apex), t, ownerships)
 }
 
 // Claims iterates over the owners and leases of the visible records of a zone.
@@ -178,7 +179,7 @@ func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSe
 		w := v.writerIn(apex)
 		read := func(from record.Name) iter.Seq[store.ClaimedSet] { return v.all.Claims(apex, from) }
 		for set := range atNames(v.narrowNames(apex), from, read, func(set store.ClaimedSet) record.Name { return set.Name }) {
-			set.Claims = v.visibleOwnerships(w, set.Type, set.Claims)
+			set.Claims = v.visibleOwnerships(apex, w, set.Type, set.Claims)
 			if len(set.Claims) > 0 && !yield(set) {
 				return
 			}
@@ -186,8 +187,12 @@ func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSe
 	}
 }
 
-func (v *restrictedView) visibleOwnerships(w record.Writer, t record.Type, list record.Claims) record.Claims {
-	return slices.DeleteFunc(list, func(c record.Claim) bool { return w.Limited && c.Owner != w.ID || v.isClosedOwnership(t, c) })
+func (v *restrictedView) visibleOwnerships(apex record.Name, w record.Writer, t record.Type, list record.Claims) record.Claims {
+	list = slices.DeleteFunc(list, func(c record.Claim) bool { return w.Limited && c.Owner != w.ID || v.isClosedOwnership(t, c) })
+	for i := range list {
+		list[i].Owner = v.visibleOwner(apex, list[i].Owner)
+	}
+	return list
 }
 
 // IsChangeVisible reports whether the view may reveal a change of a zone. owner is that of the

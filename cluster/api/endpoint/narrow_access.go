@@ -5,6 +5,7 @@ import (
 	"iter"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -12,7 +13,7 @@ import (
 )
 
 // A token with narrow rules (access.Rule.Narrow) sees only their names, the SOA and the NS records of
-// the apex, and no history.
+// the apex. It sees neither the history, nor other authors of comments and owners of records.
 
 // narrowNames returns the only names of a zone that the caller may read, or nil if there is no such limit.
 func (v *restrictedView) narrowNames(apex record.Name) []record.Name {
@@ -38,6 +39,44 @@ func isNameReadable(view operator.Reader, apex, name record.Name) bool {
 // NSEC records, which name their neighbors.
 func IsRRsetReadable(view operator.Reader, apex, name record.Name, t record.Type) bool {
 	return isZoneData(apex, name, t) || isNameReadable(view, apex, name) && (t != record.TypeNSEC || !isNarrow(view, apex))
+}
+
+// hiddenOwner replaces the owners that narrow rules hide. operator.ParseOwner refuses it.
+const hiddenOwner record.OwnerID = "other:hidden"
+
+// WithWriters returns a view in which narrow rules hide no authors and owners. It is for building ops
+// that keep them, and never for a response.
+func WithWriters(view operator.Reader) operator.Reader {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
+		return view
+	}
+	out := *v
+	out.hasWriters = true
+	return &out
+}
+
+// visibleOwner returns the owner of a record in a zone as the caller may see it.
+func (v *restrictedView) visibleOwner(apex record.Name, id record.OwnerID) record.OwnerID {
+	if v.hasWriters || !(record.Claim{Owner: id}).Excludes(v.identity.OwnerID()) || !isNarrow(v, apex) {
+		return id
+	}
+	return hiddenOwner
+}
+
+// visibleAuthors returns comments in a zone without the authors that narrow rules hide.
+func (v *restrictedView) visibleAuthors(apex record.Name, list []record.Comment) []record.Comment {
+	if v.hasWriters || len(list) == 0 || !isNarrow(v, apex) {
+		return list
+	}
+	list = slices.Clone(list)
+	for i, c := range list {
+		isInternal := strings.HasPrefix(c.Account, "\x00") // see record.Note.UserComments
+		if !isInternal && c.Account != operator.TokenCaller.Author(v.identity.Token) {
+			list[i].Account = ""
+		}
+	}
+	return list
 }
 
 // CheckReadable returns an error if narrow rules hide a name.
@@ -134,6 +173,20 @@ func hideOtherNames(view operator.Reader, e *history.ChangeEntry) {
 	e.Warnings = nil // they name the records that refer to a changed one
 	e.Changes = slices.DeleteFunc(e.Changes, func(l history.DiffLine) bool { return isHidden(l.Owner, l.Type) })
 	e.Attributes = slices.DeleteFunc(e.Attributes, func(l history.AttributeLine) bool { return isHidden(l.Owner, l.Type) })
+	v := view.(*restrictedView)
+	for i := range e.Changes {
+		e.Changes[i].OwnerID = v.visibleOwner(apex, e.Changes[i].OwnerID)
+	}
+	for i := range e.Attributes {
+		e.Attributes[i].OwnerID = v.visibleOwner(apex, e.Attributes[i].OwnerID)
+	}
+}
+
+// hidesOverrides reports whether the caller may not learn the owners and guards that refuse its change.
+// A guard names the user who has set it.
+func (c *Call) hidesOverrides(view operator.Reader) bool {
+	v, restricted := view.(*restrictedView)
+	return restricted && v.rules.IsNarrow(c.Caller.Token)
 }
 
 // AdminContacts is Env.AdminContacts for the caller. A token with only narrow rules learns no names.

@@ -43,12 +43,13 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 // restrictedView only contains the zones for which the caller has an access rule. Other zones and
 // deleted zones do not exist in it. A name in an invisible child zone belongs to the parent zone.
 type restrictedView struct {
-	all       store.Reader // not embedded, so that each new method needs a decision (restricted_reads.go)
-	rules     *access.Snapshot
-	identity  access.Client
-	isVisible func(apex record.Name) bool
-	writerIn  func(apex record.Name) record.Writer // the limit to own records (limited_access.go)
-	onlyName  record.Name                          // see AtName; empty: all names
+	all        store.Reader // not embedded, so that each new method needs a decision (restricted_reads.go)
+	rules      *access.Snapshot
+	identity   access.Client
+	isVisible  func(apex record.Name) bool
+	writerIn   func(apex record.Name) record.Writer // the limit to own records (limited_access.go)
+	onlyName   record.Name                          // see AtName; empty: all names
+	hasWriters bool                                 // see WithWriters
 }
 
 func (v *restrictedView) ZoneOf(name record.Name) (record.Zone, bool) {

@@ -134,7 +134,7 @@ func newAnnotationReader(state operator.Reader, apex record.Name) *annotationRea
 	if !supportsAnnotations(state) {
 		return nil
 	}
-	return &annotationReader{state: state, apex: apex, planned: map[rrsetKey]plannedComments{}}
+	return &annotationReader{state: endpoint.WithWriters(state), apex: apex, planned: map[rrsetKey]plannedComments{}}
 }
 
 // track records how the ops for one entry of a request change the comments of an RRset. It removes

@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"net/http"
 	"regexp"
@@ -48,7 +49,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 	c := StartCluster(t, 1, conf)
 	n := c.Nodes[0]
 	Run(t, c, "key", "init-secret")
-	signInNewUser(t, c, secretWord, "admin")
+	admin := signInNewUser(t, c, secretWord, "admin")
 	RunLines(t, c, "view set in 10.0.0.0/8", "zone delete zone.test --reason "+secretWord, "zone undelete zone.test",
 		"record add home.zone.test A 192.0.2.7", "record add "+secretWord+".home.zone.test CNAME home.zone.test.",
 		"record add zone.test TXT "+secretWord, "record add mx.zone.test@in TXT "+secretWord,
@@ -63,6 +64,13 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 	if rules := Run(t, c, "acl", "list"); strings.Count(rules, "--token old") != 1 || !strings.Contains(rules, "--narrow") {
 		t.Errorf("the rule of the removed token was not replaced:\n%s", rules)
 	}
+	Run(t, c, "record", "add", "home.zone.test", "AAAA", "2001:db8::1", "--owner", "user:"+secretWord)
+	const comment = `{"ops":[{"do":"comment","name":"home.zone.test.","type":"A","comments":["branch"%s]}]}`
+	admin.do(n, "POST", "/eider/v1/changes", fmt.Sprintf(comment, ""))
+	router.Do("POST", "/eider/v1/changes", fmt.Sprintf(comment, `,"added"`))
+	_, stored := admin.do(n, "GET", "/eider/v1/zones/zone.test/rrsets?name=home.zone.test.&type=A", "")
+	WantTexts(t, stored, "added", secretWord)
+	const removeOwned = `{"ops":[{"do":"delete","name":"home.zone.test.","type":"AAAA"}]}`
 	const replace = `{"ops":[{"do":"replace","name":"home.zone.test.","type":"A","records":["192.0.2.8"]}]`
 	const remove = `{"ops":[{"do":"delete","name":"home.zone.test.","type":"A"}]}`
 	const condition = `,"expect":[{"name":"mx.zone.test.","type":"A","records":[]}]}`
@@ -70,6 +78,10 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 	steps := []APIStep{
 		{"its name", "GET", "/eider/v1/zones/zone.test/rrsets", "", 200, "192.0.2.7"},
 		{"its name in a view", "GET", zone + ".in", "", 200, "192.0.2.7"},
+		{"comments", "GET", "/eider/v1/rrsets", "", 200, "branch"},
+		{"comments in PowerDNS", "GET", zone, "", 200, "branch"},
+		{"a record of another owner", "POST", "/eider/v1/changes", removeOwned, 409, "another owner"},
+		{"its preview", "POST", "/eider/v1/changes?dry_run=1", removeOwned, 409, "another owner"},
 		{"a preview", "POST", "/eider/v1/changes?dry_run=1", remove, 200, "192.0.2.7"},
 		{"an earlier address", "POST", "/eider/v1/changes", replace + "}", 200, "192.0.2.8"},
 		{"a condition", "POST", "/eider/v1/changes", replace + condition, 403, "read"},
