@@ -24,6 +24,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/acmecert"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/store/view"
@@ -207,6 +208,22 @@ func TestAllowWorksInAnyStateAndSurvivesDisable(t *testing.T) {
 	s.IsClosed = func(record.Name) bool { return false }
 	if err = errors.Join(err, apply(enable)); err != nil || settingsOf(clusterconfig.Read(st.View())).allow != "10.0.0.0/8" {
 		t.Errorf("%v, %v", err, clusterconfig.Read(st.View()))
+	}
+}
+
+func TestAnotherKeyForTheSameBindingCausesAWarning(t *testing.T) {
+	s, st, apply := newPlanner(t)
+	file := filepath.Join(t.TempDir(), "secret")
+	s.Secret = access.NewSecret(file)
+	first := client.HTTPSRequest{Name: "dns.z.test", AgreeTerms: true, Directory: "https://localhost/a", EABID: "k1", EABKey: "a2V5"}
+	if err := errors.Join(access.Init(file), apply(&first)); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct{ id, key, want string }{{"k1", "a2V5\n", ""}, {"k1", "b3RoZXI", untestedKey}, {"k2", "b3RoZXI", ""}} {
+		plan, err := s.Plan(t.Context(), st.View(), &client.HTTPSRequest{EABID: tt.id, EABKey: tt.key})
+		if err != nil || plan.Result.Warning != tt.want {
+			t.Errorf("%+v: %q, %v", tt, plan.Result.Warning, err)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package https
 
 import (
 	"context"
+	"crypto/hmac"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -68,6 +69,10 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 		return plan, nil
 	}
 	plan.Result.Revision, plan.Result.Name = next.revisionNumber(), next.name
+	if next.eabID == old.eabID && next.directory == old.directory && in.EABKey != "" && !s.isStoredKey(v, in.EABKey) {
+		// A CA checks the key only when it creates an account, which may use up the binding.
+		defer func() { plan.Result.Warning = strings.TrimSuffix(untestedKey+"; "+plan.Result.Warning, "; ") }()
+	}
 	unchanged := old
 	unchanged.revision, unchanged.allow = next.revision, next.allow
 	onlyAllow := len(in.Allow) > 0 && next == unchanged // no state of the zone or the CA may keep the port open
@@ -85,6 +90,17 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 		plan.Result.Warning = withACLWarning(plan.Result.Warning, s.QueryACL())
 	}
 	return plan, nil
+}
+
+const untestedKey = "the new key replaces that of this --eab-id, but is untested at nodes that already have an account: " +
+	"the CA checks it only for a new one"
+
+// isStoredKey reports whether a text is the stored key for external account binding.
+func (s *Service) isStoredKey(v view.Reader, text string) bool {
+	key, _ := parseEABKey(text) // sealKey has reported the error
+	sealed := sealedKey(v)
+	stored, err := s.Secret.Open(sealed.AdditionalData, sealed.Ciphertext)
+	return err == nil && hmac.Equal(stored, key)
 }
 
 func (s *Service) sealKey(text string) (string, error) {
