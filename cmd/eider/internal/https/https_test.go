@@ -248,6 +248,9 @@ func TestStatusShowsAnUnusableName(t *testing.T) {
 		}
 		renamed := *s.active.Load()
 		renamed.previous = []string{"typo.z.test", "old.z.test"}
+		if s.active.Load().lacksCertificate() == isUsable || renamed.lacksCertificate() {
+			t.Errorf("%s: the port must be open only with a certificate for the name, or for a previous one", name)
+		}
 		other := New(s.Options, nil)
 		other.active.Store(&renamed)
 		if got := other.Status(); !strings.HasPrefix(got.URL, "https://old.z.test") {

@@ -85,6 +85,16 @@ type activeState struct {
 	previous     []string // see previousKey
 }
 
+// lacksCertificate reports whether the node has yet to order a certificate for any name that is in use.
+func (a *activeState) lacksCertificate() bool {
+	if a.manager == nil {
+		return false
+	}
+	pair := a.manager.Status().Certificate
+	isCertified := func(name string) bool { return pair != nil && pair.Leaf.VerifyHostname(name) == nil }
+	return !isCertified(a.name) && !slices.ContainsFunc(a.previous, isCertified)
+}
+
 // New returns a Service.
 func New(o Options, stored map[string]string) *Service {
 	s := &Service{Options: o, changed: make(chan struct{}, 1), stop: func() {}}
@@ -133,9 +143,15 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 		ordering.Go(func() { s.keepCertificate(ctx, manager(), conf) })
 	}
 	for *s.wanted.Load() == conf {
+		if conf.isEnabled() {
+			s.inspectNames(&state)
+		}
 		// Clients try the next address of the name if the port is closed, but not after a failed handshake.
-		awaitsCertificate := hasListener && s.FileCertificate == nil && state.manager != nil && state.manager.Status().Certificate == nil
-		if hasListener && !awaitsCertificate {
+		awaitsCertificate := hasListener && s.FileCertificate == nil && state.lacksCertificate()
+		if awaitsCertificate {
+			open.close()
+			state.listenError, state.isListening, state.listeners = "", false, nil
+		} else if hasListener {
 			failure := open.open(ctx, s, &conf)
 			if failure != "" && failure != state.listenError {
 				s.Log.Warn("failed to open the HTTPS port", slog.String("err", failure))
@@ -144,9 +160,6 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 			state.listeners = slices.Collect(maps.Values(open))
 		}
 		state.lacksAddress = hasListener && s.lacksAddress(conf.name)
-		if conf.isEnabled() {
-			s.inspectNames(&state)
-		}
 		s.active.Store(new(state))
 		var next <-chan time.Time
 		if state.listenError != "" || awaitsCertificate || len(state.previous) > 0 {
