@@ -115,6 +115,8 @@ func TestRacedHTTPSListener(t *testing.T) {
 		conn.Close()
 		t.Error("the port is open without a certificate")
 	}
+	WantTexts(t, Run(t, c, "https", "enable", "--serve", "none"), "serve=none")
+	MustFail(t, c, "cannot reach the CA", "https", "enable", "--serve", "web", SocketOption(node))
 	WantTexts(t, Run(t, c, "config", "set", "query_acl.allow=127.0.0.0/8"), "queries of the CA")
 	WantTexts(t, Run(t, c, "config", "set", "query_acl.deny=192.0.2.0/24"), "queries of the CA")
 

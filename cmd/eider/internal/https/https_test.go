@@ -211,6 +211,20 @@ func TestAllowWorksInAnyStateAndSurvivesDisable(t *testing.T) {
 	}
 }
 
+func TestServeCanBeReducedInAClosedZone(t *testing.T) {
+	s, _, apply := newPlanner(t)
+	apply(&client.HTTPSRequest{Name: "dns.z.test", AgreeTerms: true, Directory: "https://localhost/a"})
+	s.IsClosed = func(record.Name) bool { return true }
+	for i, step := range []struct {
+		serve      string
+		isAccepted bool
+	}{{serveDynDNS, true}, {serveWeb, false}, {serveNone, true}, {serveNone, true}, {serveDynDNS, false}} {
+		if err := apply(&client.HTTPSRequest{Serve: step.serve}); (err == nil) != step.isAccepted {
+			t.Errorf("step %d, %s: %v", i, step.serve, err)
+		}
+	}
+}
+
 func TestAnotherKeyForTheSameBindingCausesAWarning(t *testing.T) {
 	s, st, apply := newPlanner(t)
 	file := filepath.Join(t.TempDir(), "secret")

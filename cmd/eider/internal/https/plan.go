@@ -79,8 +79,10 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 	if onlyAllow && in.Name == "" {
 		return plan, nil
 	}
+	unchanged.serve = next.serve
+	onlyReduces := next == unchanged && (in.Serve == serveNone || in.Serve == serveDynDNS && old.serve != serveNone)
 	if err := s.checkCertificates(ctx, v, &next); err != nil {
-		if onlyAllow && next.allow != old.allow {
+		if onlyReduces || onlyAllow && next.allow != old.allow {
 			plan.Result.Warning, err = err.Error(), nil
 		}
 		return plan, err

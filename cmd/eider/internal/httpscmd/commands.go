@@ -115,7 +115,12 @@ func enable(ctx context.Context, c *cli.Context, node *client.Client, in client.
 		output.Notice(c, "%s has the addresses of the nodes: %s", done.Name, strings.Join(done.Addresses, ", "))
 	}
 	onlyAllow := len(in.Allow) > 0 && reflect.DeepEqual(in, client.HTTPSRequest{Allow: in.Allow})
+	onlyReduces := in.Serve != "" && in.Serve != "web" && reflect.DeepEqual(in, client.HTTPSRequest{Serve: in.Serve, Allow: in.Allow})
 	nodes, err := await(ctx, c, node, func(n *nodeStatus) (bool, string) {
+		isInEffect := n.Revision >= done.Revision && (n.Serve == "none" || n.URL != "")
+		if onlyReduces && isInEffect && n.OrderError != "" { // the status shows the error
+			return true, n.ListenError
+		}
 		if onlyAllow && n.Revision >= done.Revision { // it is in effect, whatever the state of the certificate
 			return true, ""
 		}
