@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/effects"
@@ -16,18 +17,19 @@ import (
 
 // Error is an error with its HTTP status.
 type Error struct {
-	Status    int
-	Text      string
-	Detail    string        // Text without the status or the field that it starts with; empty: it has neither
-	details   []string      // all errors, if there are several
-	current   *currentState // with status 412
-	code      string        // empty: that of the status
-	field     string        // the parameter or member that is wrong; may be empty
-	cause     record.Cause  // of a refusal with status 412
-	problems  Problems
-	overrides []effects.Override
-	preview   *ChangeResult
-	NeedsCode bool // the sign-in requires a code of the second factor
+	Status     int
+	Text       string
+	Detail     string        // Text without the status or the field that it starts with; empty: it has neither
+	details    []string      // all errors, if there are several
+	current    *currentState // with status 412
+	code       string        // empty: that of the status
+	field      string        // the parameter or member that is wrong; may be empty
+	cause      record.Cause  // of a refusal with status 412
+	problems   Problems
+	overrides  []effects.Override
+	preview    *ChangeResult
+	NeedsCode  bool // the sign-in requires a code of the second factor
+	RetryAfter int  // seconds, with status 429 or 503; 0: one second
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -152,7 +154,7 @@ func WriteError(w http.ResponseWriter, err error) {
 	h.Set("Content-Type", "application/json")
 	switch e.Status {
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
-		h.Set("Retry-After", "1")
+		h.Set("Retry-After", strconv.Itoa(max(1, e.RetryAfter)))
 	case http.StatusUnauthorized:
 		h.Set("WWW-Authenticate", `Bearer realm="eider"`) // RFC 6750 section 3
 	}

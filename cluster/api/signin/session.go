@@ -172,6 +172,9 @@ func setSessionCookie(c *endpoint.Call, session accounts.SignedIn) {
 	registerSession(c, session)
 }
 
+// lockoutSeconds is the duration of a lockout for wrong passwords, and of the first one for wrong codes.
+const lockoutSeconds = 60
+
 // signInError returns the HTTP error for a failed sign-in or authentication.
 func signInError(err error) error {
 	retryable, outcomeKnown := operator.Retryable(err)
@@ -180,7 +183,9 @@ func signInError(err error) error {
 		e := endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
 		e.NeedsCode = true
 		return e
-	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes), errors.Is(err, tokens.ErrTooManySessions):
+	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes):
+		return &endpoint.Error{Status: http.StatusTooManyRequests, Text: err.Error(), RetryAfter: lockoutSeconds}
+	case errors.Is(err, tokens.ErrTooManySessions):
 		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case errors.Is(err, tokens.ErrInvalidPassword):
 		return endpoint.Invalidf("%v", err)

@@ -26,8 +26,13 @@ func TestWrongPasswordsDoNotLockOutAKnownBrowser(t *testing.T) {
 		status, _ := b.do(n, "POST", "/eider/v1/session", `{"name":"alice","password":"`+password+`"}`)
 		return status
 	}
-	stranger, failures := &browser{t, map[string]string{}}, 1
-	for ; signIn(stranger, "wrong") == http.StatusUnauthorized; failures++ {
+	failures := 1
+	for ; ; failures++ {
+		status, _, header := APIClient{T: t, Node: n}.Do("POST", "/eider/v1/session", `{"name":"alice","password":"wrong"}`)
+		if status != http.StatusUnauthorized {
+			WantTexts(t, header.Get("Retry-After"), "60")
+			break
+		}
 		if failures > 20 { // on a busy host, a minute can end in between
 			t.Fatal("wrong passwords are not limited")
 		}
