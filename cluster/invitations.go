@@ -98,7 +98,7 @@ func (in *invitations) check(o *invitation.Offer, members []Member) (*x509.Certi
 		return nil, fmt.Errorf("the certificate of the invited node: %w", err)
 	case o.Role == invitation.Member: // invitations bring a new CA to the members, so they need not trust it yet
 		return cert, nil
-	case in.node.Rekey().TrustsOldCAs():
+	case in.node.Rekey().TrustsOldCAs(), in.node.Rekey().MustStartOver():
 		return nil, errors.New("a new node cannot join during a rekey; first run `eider cluster rekey finish`")
 	case !in.trusts(cert):
 		return nil, fmt.Errorf("node %s does not trust the CA that signs the invitation; run the command with the files of its cluster, "+

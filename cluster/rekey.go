@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -23,12 +24,13 @@ func (a *appliedSettings) rekey() *Rekey {
 	return nil
 }
 
-// SetRekey starts a rekey or records its progress. It returns once this node has applied that.
+// SetRekey starts a rekey or records its progress. If r has NewlyStolen, it only adds those to the
+// latest one. It returns once this node has applied that.
 func (n *Node) SetRekey(ctx context.Context, r Rekey) error {
 	switch {
 	case n.ClusterLevel() < record.RekeyLevel:
 		return FeatureLevelError(record.RekeyLevel, n.settings.value, func() string { return "" })
-	case r.CA == "" || r.Secret == "":
+	case (r.CA == "" || r.Secret == "") && !r.MustStartOver():
 		return errors.New("the rekey lacks its CA or its secret; start it with `eider cluster rekey`")
 	}
 	result, err := n.requestMemberOp(ctx, memberRequest{MemberOp{Kind: memberInvitation, ID: n.id}, invitationStep{Rekey: &r}})
@@ -40,14 +42,35 @@ func (n *Node) SetRekey(ctx context.Context, r Rekey) error {
 
 // setRekey never restores the trust that a rekey has ended, even if a request arrives late.
 func (t *memberTable) setRekey(next Rekey) error {
-	switch isSame := t.Rekey != nil && t.Rekey.CA == next.CA; {
-	case isSame:
-		next.TrustEnded = next.TrustEnded || t.Rekey.TrustEnded
-	case next.TrustEnded || next.Finished:
+	last := cmp.Or(t.Rekey, &Rekey{TrustEnded: true, Finished: true})
+	switch isEnding := next.TrustEnded || next.Finished; {
+	case next.MustStartOver(): // the trust stays as it is: the quorum may need the old CAs
+		stolen := union(last.NewlyStolen, next.NewlyStolen)
+		next = *last
+		next.NewlyStolen = stolen
+	case isEnding && last.MustStartOver():
+		return errors.New("a stolen node may have the CA of this rekey; start over with `eider cluster rekey`")
+	case last.CA == next.CA:
+		next.TrustEnded, next.NewlyStolen = next.TrustEnded || last.TrustEnded, last.NewlyStolen
+	case isEnding:
 		return errors.New("another rekey has started in the meantime; see `eider cluster health`")
+	default:
+		isCovered := func(id string) bool { return slices.Contains(next.Stolen, id) }
+		next.NewlyStolen = slices.DeleteFunc(slices.Clone(last.NewlyStolen), isCovered)
 	}
 	t.Rekey = &next
 	return nil
+}
+
+// union returns a copy of list, followed by the new IDs in more.
+func union(list, more []string) []string {
+	list = slices.Clone(list)
+	for _, id := range more {
+		if !slices.Contains(list, id) {
+			list = append(list, id)
+		}
+	}
+	return list
 }
 
 // allowsTransitional reports whether the node trusts a CA that its files mark as transitional. A node

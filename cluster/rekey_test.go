@@ -30,6 +30,11 @@ func testOldCAIsTrustedOnlyDuringItsRekey(t *testing.T) {
 		c.Until("the step is stored", func() error { return c.Node(0).SetRekey(t.Context(), r) })
 		c.WaitEqual()
 	}
+	set(cluster.Rekey{NewlyStolen: []string{"9"}})
+	if r := c.Node(0).Rekey(); !r.MustStartOver() || r.TrustsOldCAs() {
+		t.Errorf("after a theft without an earlier rekey: %+v", r)
+	}
+	state.Stolen = []string{"9"}
 	set(state)
 	bundle := pki.Bundle{CAs: []*x509.Certificate{next.Cert}, Transitional: []*x509.Certificate{old.Cert}}
 	if err := os.WriteFile(c.Config.CAFile, bundle.Encode(), 0o600); err != nil {
@@ -88,6 +93,23 @@ func testOldCAIsTrustedOnlyDuringItsRekey(t *testing.T) {
 	wantAccepted("during the next rekey", false, 0, 1, 2)
 	if err := c.Node(0).SetRekey(t.Context(), ended); err == nil {
 		t.Error("the end of an earlier rekey has replaced the current one")
+	}
+
+	for i, hasEnded := range []bool{false, true} {
+		current := cluster.Rekey{CA: fmt.Sprint("ca", i), Secret: fmt.Sprint("secret", i), Stolen: []string{"8"}}
+		set(current)
+		current.TrustEnded = hasEnded
+		set(current)
+		set(cluster.Rekey{NewlyStolen: []string{"8"}})
+		current.TrustEnded = false
+		set(current) // a late repetition
+		if r := c.Node(0).Rekey(); !r.MustStartOver() || r.TrustsOldCAs() == hasEnded {
+			t.Errorf("a theft was forgotten, or has changed the trust: %+v", r)
+		}
+		current.TrustEnded = true
+		if err := c.Node(0).SetRekey(t.Context(), current); err == nil {
+			t.Error("a rekey has continued with a stolen CA")
+		}
 	}
 }
 

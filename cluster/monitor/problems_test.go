@@ -238,6 +238,11 @@ func TestProblemsNameTheCause(t *testing.T) {
 			},
 			"rekey_unfinished", "commands on c (",
 		},
+		{
+			"a theft without a new CA is reported after a finished rekey",
+			func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true, NewlyStolen: []string{"d"}} },
+			"rekey_unfinished", "run `eider cluster rekey` on",
+		},
 		{"a finished rekey is not reported", func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true} }, "", ""},
 		{"a new secret is reported", func(_, b, _ *NodeStatus) { b.NewSecrets = []string{"3fa1"} }, "secret_not_switched", "3fa1"},
 		{

@@ -11,13 +11,20 @@ import (
 // addRekey adds an unfinished rekey, in place of the problems that describe its single steps.
 func (l *problemList) addRekey(st ClusterStatus) {
 	current := mostCurrent(st)
-	if current == nil || !current.Rekey.IsUnfinished() {
+	if current == nil || !current.Rekey.IsUnfinished() && !current.Rekey.MustStartOver() {
 		return
 	}
 	*l = slices.DeleteFunc(*l, func(p Problem) bool {
 		return slices.Contains([]string{codeCANotRetired.name, codeSecretNotSwitched.name, codeSecretNotRetired.name}, p.Code)
 	})
 	r := current.Rekey
+	if r.MustStartOver() {
+		l.add(codeRekeyUnfinished, Problem{
+			Cause: "no CA was created after the theft of " + strings.Join(r.NewlyStolen, ", ") + ", so the thief may still have full access",
+			Next:  "run `eider cluster rekey` on the host of a voter that you still trust",
+		})
+		return
+	}
 	var lacking []string
 	for i := range st.Nodes {
 		if n := &st.Nodes[i]; n.CertificateCA != r.CA && (n.ID != r.Host || r.TrustEnded) { // that host comes last

@@ -13,7 +13,13 @@ type Rekey struct {
 
 	TrustEnded bool `json:"trust_ended,omitempty"` // in OldCAs
 	Finished   bool `json:"finished,omitempty"`
+
+	// NewlyStolen contains the stolen nodes for which no new CA exists yet. They may have CA and Secret.
+	NewlyStolen []string `json:"newly_stolen,omitempty"`
 }
+
+// MustStartOver reports whether a theft needs another CA, even if this rekey is finished. r may be nil.
+func (r *Rekey) MustStartOver() bool { return r != nil && len(r.NewlyStolen) > 0 }
 
 // IsUnfinished reports whether a rekey has started, and steps remain. r may be nil.
 func (r *Rekey) IsUnfinished() bool { return r != nil && !r.Finished }

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"path/filepath"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/invitation"
@@ -49,14 +50,19 @@ func (l *deferredProposer) SetRekey(ctx context.Context, r cluster.Rekey) error 
 	if err != nil {
 		return err
 	}
-	step := "start"
-	if r.Finished {
-		step = "finish"
-	} else if r.TrustEnded {
-		step = "end the trust in old CAs"
+	action := "rekey to CA " + operator.Truncate(r.CA)
+	switch {
+	case r.MustStartOver():
+		action = "rekey: record the theft of " + operator.Truncate(strings.Join(r.NewlyStolen, ", "))
+	case r.Finished:
+		action += ": finish"
+	case r.TrustEnded:
+		action += ": end the trust in old CAs"
+	default:
+		action += ": start"
 	}
 	err = n.SetRekey(ctx, r)
-	l.audit.LogAction(ctx, "rekey to CA "+operator.Truncate(r.CA)+": "+step, n.Applied(), err)
+	l.audit.LogAction(ctx, action, n.Applied(), err)
 	return err
 }
 

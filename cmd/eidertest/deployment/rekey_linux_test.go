@@ -95,7 +95,10 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 
 	// A host is stolen with the files of the next rekey. Then the first host and the quorum are lost, too.
 	h.runConsole("ns1$ eider cluster rekey\nns2$ eider setup --join TOKEN\nns3$ eider setup --join TOKEN")
-	h.runConsole("ns1$ eider cluster rekey --stolen ns3\nns2$ eider setup --join TOKEN")
+	h.run("ssh ns1 touch /var/lib/eider-ca/rekey") // the command fails after the removal, as if it was killed
+	h.wantRefusal("ssh ns1 eider cluster rekey --stolen ns3", "done: remove node ns3", "create a CA and a secret: ")
+	h.wantRefusal("ssh ns1 eider cluster rekey finish", "after the theft of ns3")
+	h.runConsole("ns1$ eider cluster rekey\nns2$ eider setup --join TOKEN")
 	h.wantRefusal("cmp /run/machines/192.0.2.[23]/root/var/lib/eider-ca/ca.key", "differ")
 	h.destroy("ns1")
 	h.waitOutput("ssh ns2 eider cluster recover --yes", "OK epoch=1")

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -190,17 +191,24 @@ func (r *rekey) lacking(state *client.Rekey) (ids []string) {
 func (r *rekey) start() error {
 	stolen, state := cmdline.SplitLists(r.c.StringSlice("stolen")), r.self.Rekey
 	mayHaveNewFiles := func(id string) bool { return !slices.Contains(state.Stolen, id) || r.isMember(id) }
-	isResumed := state.IsUnfinished() && r.hasFilesOf(state) && !slices.ContainsFunc(stolen, mayHaveNewFiles)
-	if err := r.lockOut(stolen); err != nil {
+	isResumed := state.IsUnfinished() && !state.MustStartOver() && r.hasFilesOf(state) && !slices.ContainsFunc(stolen, mayHaveNewFiles)
+	var inherited []string
+	if state.MustStartOver() { // a thief can name any node there, and must not block all hosts that way
+		inherited = slices.Clone(state.NewlyStolen)
+		stolen = append(stolen, slices.DeleteFunc(slices.Clone(inherited), func(id string) bool { return id == r.self.ID })...)
+	}
+	stolen = slices.Compact(slices.Sorted(slices.Values(stolen)))
+	if err := r.lockOut(stolen, isResumed); err != nil {
 		return err
 	}
 	r.warnOperators()
 	if !isResumed {
 		if state.IsUnfinished() {
 			output.Warning(r.c, "the unfinished rekey of node %s starts over; all hosts need the new commands", state.Host)
-			stolen = append(stolen, state.Stolen...)
+			inherited = append(inherited, state.Stolen...)
 		}
-		state = &client.Rekey{Host: r.self.ID, Started: time.Now().UTC(), Stolen: slices.Compact(slices.Sorted(slices.Values(stolen)))}
+		all := slices.Compact(slices.Sorted(slices.Values(append(inherited, stolen...))))
+		state = &client.Rekey{Host: r.self.ID, Started: time.Now().UTC(), Stolen: all}
 		if err := r.do("cancel all invitations", r.cancelInvitations); err != nil {
 			return err
 		}
@@ -215,8 +223,11 @@ func (r *rekey) isMember(id string) bool {
 	return slices.ContainsFunc(r.members, func(m cluster.Member) bool { return m.ID == id })
 }
 
-// lockOut removes the stolen nodes, and revokes their certificates.
-func (r *rekey) lockOut(stolen []string) error {
+const noQuorumAdvice = "if the remaining voters have no quorum, first run `eider cluster recover`"
+
+// lockOut removes the stolen nodes, and revokes their certificates. Unless the rekey already covers
+// them, it first records the theft, so that the need for a new CA outlasts an interruption.
+func (r *rekey) lockOut(stolen []string, isCovered bool) error {
 	var recorded []client.NodeCertificate
 	err := r.request(func(ctx context.Context) (err error) {
 		recorded, err = client.RouteNodeCertificates.Call(ctx, r.node, nil, client.NoBody{})
@@ -228,8 +239,9 @@ func (r *rekey) lockOut(stolen []string) error {
 	hasCertificate := func(id string) bool {
 		return slices.ContainsFunc(recorded, func(c client.NodeCertificate) bool { return c.Node == id })
 	}
+	last := cmp.Or(r.self.Rekey, &client.Rekey{})
 	for _, id := range stolen {
-		switch wasNamed := r.self.Rekey != nil && slices.Contains(r.self.Rekey.Stolen, id); {
+		switch wasNamed := slices.Contains(last.Stolen, id) || slices.Contains(last.NewlyStolen, id); {
 		case id == r.self.ID:
 			return fmt.Errorf("--stolen: %s is the node of this host; run the command on a host that you still trust", id)
 		case !r.isMember(id) && !hasCertificate(id) && !wasNamed:
@@ -240,10 +252,19 @@ func (r *rekey) lockOut(stolen []string) error {
 		r.say("first close the cluster port and the operator port (by default 4321 and 8053) of all hosts to %s:\n"+
 			"until `eider cluster rekey finish`, the thief can act as any node or operator", r.describeHosts(stolen))
 	}
+	if len(stolen) > 0 && !isCovered {
+		err := r.do("record the theft", func(ctx context.Context) error {
+			r.takeLeadership(ctx)
+			return r.node.SetRekey(ctx, client.Rekey{NewlyStolen: stolen})
+		})
+		if err != nil {
+			return fmt.Errorf("%w; %s", err, noQuorumAdvice)
+		}
+	}
 	for _, id := range stolen {
 		if r.isMember(id) {
 			if err := r.do("remove node "+id, func(ctx context.Context) error { return r.remove(ctx, id) }); err != nil {
-				return fmt.Errorf("%w; if the remaining voters have no quorum, first run `eider cluster recover`", err)
+				return fmt.Errorf("%w; %s", err, noQuorumAdvice)
 			}
 		}
 		if !hasCertificate(id) {

@@ -33,6 +33,9 @@ func (r *rekey) finish() error {
 		return cmdline.Errorf(r.c, "--since: %w", err)
 	case r.self.Rekey == nil:
 		return errors.New("no rekey has started; first run `eider cluster rekey`")
+	case r.self.Rekey.MustStartOver():
+		return fmt.Errorf("no CA was created after the theft of %s; start over with `eider cluster rekey`",
+			strings.Join(r.self.Rekey.NewlyStolen, ", "))
 	}
 	state := *r.self.Rekey
 	hasFiles := r.hasFilesOf(&state)
