@@ -40,6 +40,9 @@ func (n *Node) SetRekey(ctx context.Context, r Rekey) error {
 	return n.WaitApplied(ctx, result.Index)
 }
 
+// maxSuperseded is the number of superseded secrets that a cluster remembers.
+const maxSuperseded = 100
+
 // setRekey never restores the trust that a rekey has ended, even if a request arrives late.
 func (t *memberTable) setRekey(next Rekey) error {
 	last := cmp.Or(t.Rekey, &Rekey{TrustEnded: true, Finished: true})
@@ -58,6 +61,12 @@ func (t *memberTable) setRekey(next Rekey) error {
 		isCovered := func(id string) bool { return slices.Contains(next.Stolen, id) }
 		next.NewlyStolen = slices.DeleteFunc(slices.Clone(last.NewlyStolen), isCovered)
 	}
+	// A thief must not block the end of a rekey by listing the new secret.
+	superseded := slices.DeleteFunc(union(last.Superseded, next.Superseded), func(id string) bool { return id == next.Secret })
+	if last.IsUnfinished() && (next.CA != last.CA || next.MustStartOver()) {
+		superseded = union(superseded, []string{last.Secret})
+	}
+	next.Superseded = superseded[max(0, len(superseded)-maxSuperseded):]
 	t.Rekey = &next
 	return nil
 }

@@ -111,6 +111,14 @@ func testOldCAIsTrustedOnlyDuringItsRekey(t *testing.T) {
 			t.Error("a rekey has continued with a stolen CA")
 		}
 	}
+	last := cluster.Rekey{CA: "last", Secret: "3fa3", Stolen: []string{"8"}, Superseded: []string{"unused"}}
+	set(last)
+	last.Finished, last.Superseded = true, nil
+	set(last)
+	set(cluster.Rekey{CA: "planned", Secret: "3fa4"})
+	if got := fmt.Sprint(c.Node(0).Rekey().Superseded); got != "[3fa1 3fa2 secret0 secret1 unused]" {
+		t.Errorf("superseded secrets: %s", got)
+	}
 }
 
 func TestCertificatesOfInvitationsAreRecorded(t *testing.T) {

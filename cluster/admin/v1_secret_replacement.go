@@ -21,13 +21,18 @@ func (s *accessOps) listSecrets(r *request) (any, error) {
 			found.AddNode(n.ID, []string{n.SecretID})
 		}
 	}
+	for i := range found.Secrets {
+		if info := &found.Secrets[i]; info.State == access.SecretNew && monitor.IsSecretSuperseded(nodes, info.ID) {
+			info.State = "superseded"
+		}
+	}
 	return found, nil
 }
 
 func (s *accessOps) switchSecret(r *request) (any, error) {
 	id, nodes := r.query.Get("id"), s.status.Cluster(r.Context()).Nodes
 	return changedResponse(s.access.SwitchSecret(r.Context(), id, func() error {
-		return withStatus(http.StatusConflict, checkAllHaveSecret(nodes, id))
+		return withStatus(http.StatusConflict, checkMaySwitch(nodes, id))
 	}))
 }
 
@@ -37,8 +42,11 @@ func (s *accessOps) retireSecrets(r *request) (any, error) {
 	}))
 }
 
-// checkAllHaveSecret returns an error unless each member that has any secret reports a file with this one.
-func checkAllHaveSecret(nodes []monitor.NodeStatus, id string) error {
+// checkMaySwitch returns an error if a secret is superseded, or if a member that has any secret lacks it.
+func checkMaySwitch(nodes []monitor.NodeStatus, id string) error {
+	if monitor.IsSecretSuperseded(nodes, id) {
+		return fmt.Errorf("a rekey has superseded the secret %s, which may be stolen; move its files away on all hosts", id)
+	}
 	var lacking []string
 	for i := range nodes {
 		switch n := &nodes[i]; {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -71,9 +72,17 @@ func TestSwitchNeedsEveryMemberWithASecret(t *testing.T) {
 		{"unreachable", monitor.NodeStatus{Role: monitor.RoleUnreachable}, false, false},
 	} {
 		nodes := []monitor.NodeStatus{tt.node}
-		if all, none := checkAllHaveSecret(nodes, "new"), checkNoneHasSecret(nodes, "old"); (all == nil) != tt.maySwitch ||
+		if all, none := checkMaySwitch(nodes, "new"), checkNoneHasSecret(nodes, "old"); (all == nil) != tt.maySwitch ||
 			(none == nil) != tt.isOldLost {
 			t.Errorf("%s: %v; %v", tt.rule, all, none)
 		}
+	}
+}
+
+func TestSupersededSecretIsRefused(t *testing.T) {
+	files := []string{"stolen", "new"}
+	nodes := []monitor.NodeStatus{{SecretFiles: files}, {SecretFiles: files, Rekey: &cluster.Rekey{Superseded: files[:1]}}}
+	if stolen, next := checkMaySwitch(nodes, "stolen"), checkMaySwitch(nodes, "new"); stolen == nil || next != nil {
+		t.Errorf("the superseded secret: %v; the new one: %v", stolen, next)
 	}
 }

@@ -244,6 +244,13 @@ func TestProblemsNameTheCause(t *testing.T) {
 			"rekey_unfinished", "run `eider cluster rekey` on",
 		},
 		{"a finished rekey is not reported", func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true} }, "", ""},
+		{
+			"a superseded secret is not advised",
+			func(a, b, _ *NodeStatus) {
+				a.Rekey, b.NewSecrets = &cluster.Rekey{Finished: true, Superseded: []string{"3fa1"}}, []string{"3fa1"}
+			},
+			"", "",
+		},
 		{"a new secret is reported", func(_, b, _ *NodeStatus) { b.NewSecrets = []string{"3fa1"} }, "secret_not_switched", "3fa1"},
 		{
 			"critical problems come first",

@@ -23,10 +23,11 @@ func (l *problemList) addSecretMismatches(st ClusterStatus) {
 		if !hasUnusableKeys(n) || n.Witness && n.SecretID == access.NoSecret { // a witness may lack it on purpose
 			c = c.asWarning()
 		}
+		usable := slices.DeleteFunc(slices.Clone(n.NewSecrets), func(id string) bool { return IsSecretSuperseded(st.Nodes, id) })
 		if cause := secretCause(n, source); cause != "" {
 			l.addAtNode(c, n, cause, secretRemedy(st, n, source))
-		} else if len(n.NewSecrets) > 0 {
-			l.addAtNode(codeSecretNotSwitched, n, "the cluster has not switched to the new secret "+strings.Join(n.NewSecrets, ", "),
+		} else if len(usable) > 0 {
+			l.addAtNode(codeSecretNotSwitched, n, "the cluster has not switched to the new secret "+strings.Join(usable, ", "),
 				"give it to all hosts, and run `eider key switch-secret`: see problems.md#secret_not_switched")
 		}
 		if n.ID == st.Leader() && len(n.PreviousSecrets) > 0 {
@@ -34,6 +35,11 @@ func (l *problemList) addSecretMismatches(st ClusterStatus) {
 				"keep a copy of the new secret off-site, and run `eider key retire-secret`")
 		}
 	}
+}
+
+// IsSecretSuperseded reports whether a node knows that a rekey has ruled out the switch to a secret.
+func IsSecretSuperseded(nodes []NodeStatus, id string) bool {
+	return slices.ContainsFunc(nodes, func(n NodeStatus) bool { return n.Rekey != nil && slices.Contains(n.Rekey.Superseded, id) })
 }
 
 // hasUnusableKeys reports whether the file of a node fails to decrypt a key. Releases up to 1.0.0

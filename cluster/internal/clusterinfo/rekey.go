@@ -16,6 +16,8 @@ type Rekey struct {
 
 	// NewlyStolen contains the stolen nodes for which no new CA exists yet. They may have CA and Secret.
 	NewlyStolen []string `json:"newly_stolen,omitempty"`
+	// Superseded contains the IDs of secrets that a thief may have, so that the cluster must not switch to them.
+	Superseded []string `json:"superseded,omitempty"`
 }
 
 // MustStartOver reports whether a theft needs another CA, even if this rekey is finished. r may be nil.

@@ -40,7 +40,7 @@ func newSecretCommand() *cli.Command {
 
 func listSecretsCommand() *cli.Command {
 	return command.Client(command.Reads, "list-secrets", "list the IDs of the secrets, and their use", "",
-		command.Help("A secret is new, current, previous or retired. Its line has the number of values that need it, "+
+		command.Help("A secret is new, superseded, current, previous or retired. Its line counts the values that need it, "+
 			"and the reachable nodes that have it.\nThe values that no secret of the connected node decrypts follow.",
 			"eider key list-secrets", "eider key list-secrets --json"),
 		option.ConnectionFlags(option.JSONFlag()), cmdline.NoArgs, listSecrets)

@@ -362,6 +362,11 @@ func (r *rekey) create(ctx context.Context, state *client.Rekey) error {
 	for _, old := range next.Transitional {
 		state.OldCAs = append(state.OldCAs, pki.CAID(old))
 	}
+	for i := range r.status.Nodes {
+		if len(state.Stolen) > 0 { // the thief may have unused secrets, too
+			state.Superseded = append(state.Superseded, r.status.Nodes[i].NewSecrets...)
+		}
+	}
 	r.takeLeadership(ctx)
 	if err := r.node.SetRekey(ctx, *state); err != nil {
 		return err
