@@ -216,7 +216,7 @@ func (r *rekey) start() error {
 			return err
 		}
 	}
-	return r.inviteMembers(state)
+	return r.inviteMembers(state, stolen)
 }
 
 func (r *rekey) isMember(id string) bool {
@@ -407,13 +407,16 @@ func (r *rekey) await(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-// inviteMembers prints the commands for the members that lack the files.
-func (r *rekey) inviteMembers(state *client.Rekey) error {
-	guests := func() []string {
-		return slices.DeleteFunc(r.lacking(state), func(id string) bool { return slices.Contains(state.Stolen, id) })
-	}
+// guests returns the members that lack the files, except those that this run removes. A member with
+// an ID in state.Stolen is a new host.
+func (r *rekey) guests(state *client.Rekey, removed []string) []string {
+	return slices.DeleteFunc(r.lacking(state), func(id string) bool { return slices.Contains(removed, id) })
+}
+
+// inviteMembers prints the commands for the guests.
+func (r *rekey) inviteMembers(state *client.Rekey, removed []string) error {
 	if r.c.Bool(option.DryRun) {
-		r.say("would print a command for each of: %s", output.OrDash(strings.Join(guests(), ", ")))
+		r.say("would print a command for each of: %s", output.OrDash(strings.Join(r.guests(state, removed), ", ")))
 		return r.endDryRun()
 	}
 	err := r.loadFiles(func() bool {
@@ -423,7 +426,7 @@ func (r *rekey) inviteMembers(state *client.Rekey) error {
 		return err
 	}
 	issuer, err := nodefiles.OpenIssuer(r.files.ConfigPath, "")
-	if ids := guests(); err == nil && len(ids) > 0 {
+	if ids := r.guests(state, removed); err == nil && len(ids) > 0 {
 		err = r.request(func(ctx context.Context) error { return invite(ctx, r.c, r.node, issuer, ids) })
 	}
 	if err != nil {
