@@ -43,5 +43,8 @@ func (l *problemList) addRekey(st ClusterStatus) {
 		next = fmt.Sprintf("run the printed commands on %s (`eider cluster rekey` prints new ones); then %s",
 			strings.Join(lacking, ", "), next)
 	}
+	if !r.TrustEnded && slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.ID == r.Host && n.Role == RoleUnreachable }) {
+		next += "; if that host is lost, see reference/rekey.md#if-the-first-host-is-lost"
+	}
 	l.add(codeRekeyUnfinished, Problem{Cause: "the rekey of " + formatTime(r.Started) + " is unfinished, so " + cause, Next: next})
 }

@@ -223,7 +223,8 @@ func (r *rekey) isMember(id string) bool {
 	return slices.ContainsFunc(r.members, func(m cluster.Member) bool { return m.ID == id })
 }
 
-const noQuorumAdvice = "if the remaining voters have no quorum, first run `eider cluster recover`"
+const noQuorumAdvice = "if the remaining voters have no quorum, see reference/rekey.md#interruptions; " +
+	"if most are lost, first run `eider cluster recover`"
 
 // lockOut removes the stolen nodes, and revokes their certificates. Unless the rekey already covers
 // them, it first records the theft, so that the need for a new CA outlasts an interruption.
@@ -408,9 +409,17 @@ func (r *rekey) await(limit time.Duration, holds func() bool) bool {
 }
 
 // guests returns the members that lack the files, except those that this run removes. A member with
-// an ID in state.Stolen is a new host.
+// an ID in state.Stolen is a new host. Those that get the CA key come first: if this host is lost,
+// only they can continue.
 func (r *rekey) guests(state *client.Rekey, removed []string) []string {
-	return slices.DeleteFunc(r.lacking(state), func(id string) bool { return slices.Contains(removed, id) })
+	ids := slices.DeleteFunc(r.lacking(state), func(id string) bool { return slices.Contains(removed, id) })
+	others := slices.DeleteFunc(slices.Clone(ids), r.getsCAKey)
+	return append(slices.DeleteFunc(ids, func(id string) bool { return !r.getsCAKey(id) }), others...)
+}
+
+func (r *rekey) getsCAKey(id string) bool {
+	isWitness := slices.ContainsFunc(r.status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == id && n.Witness })
+	return !isWitness && slices.ContainsFunc(r.members, func(m cluster.Member) bool { return m.ID == id && shouldVote(m) && !m.NoCAKey })
 }
 
 // inviteMembers prints the commands for the guests.
@@ -427,6 +436,9 @@ func (r *rekey) inviteMembers(state *client.Rekey, removed []string) error {
 	}
 	issuer, err := nodefiles.OpenIssuer(r.files.ConfigPath, "")
 	if ids := r.guests(state, removed); err == nil && len(ids) > 0 {
+		if r.getsCAKey(ids[0]) && !r.getsCAKey(ids[len(ids)-1]) {
+			r.say("run the commands in this order: if this host fails, only a host with the new CA key can continue")
+		}
 		err = r.request(func(ctx context.Context) error { return invite(ctx, r.c, r.node, issuer, ids) })
 	}
 	if err != nil {

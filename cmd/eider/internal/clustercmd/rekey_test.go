@@ -25,3 +25,11 @@ func TestNewHostWithStolenIDIsInvited(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestHostsWithCAKeyAreInvitedFirst(t *testing.T) {
+	r := rekeyAmong(cluster.Member{ID: "witness", Voter: true}, cluster.Member{ID: "non-voter"},
+		cluster.Member{ID: "keyless", Voter: true, NoCAKey: true}, cluster.Member{ID: "voter", Voter: true})
+	if got := strings.Join(r.guests(&client.Rekey{CA: "new"}, nil), " "); got != "voter witness non-voter keyless" {
+		t.Errorf("got %q", got)
+	}
+}
