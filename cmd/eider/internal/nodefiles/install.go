@@ -65,6 +65,9 @@ func (f *Files) Install(dir string) error {
 	if err := f.Check(dir); err != nil {
 		return err
 	}
+	if f.Node.Witness { // the inviting node may have taken it for a full node
+		f.caKey = nil
+	}
 	if err := installCAKey(caKeyDir(dir), f.caKey); err != nil {
 		return err
 	}

@@ -38,8 +38,9 @@ type progress struct {
 	Replaced  bool   `json:"replaced"`  // with --replace-config
 	MustJoin  bool   `json:"must_join"` // false for a member with data, whose peers may need their files first
 
-	Node   string `json:"node,omitempty"`
-	Config []byte `json:"config,omitempty"` // of the invitation, for a later --replace-config
+	Node   string          `json:"node,omitempty"`
+	Role   invitation.Role `json:"role,omitempty"`
+	Config []byte          `json:"config,omitempty"` // of the invitation, for a later --replace-config
 }
 
 func (h *host) loadProgress(token invitation.Token) (p progress) {
@@ -139,6 +140,7 @@ func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 		return err
 	}
 	p.Installed, p.Replaced, p.Node, p.Config = true, h.c.Bool("replace-config"), preview.ID, preview.Config
+	p.Role = preview.Role
 	return h.saveProgress(*p)
 }
 
@@ -149,6 +151,7 @@ func (h *host) replaceConfig(p *progress) error {
 	case err != nil:
 		return errors.New("this host has already used the token; to replace its configuration, get a new one with `eider cluster invite`")
 	case f.Config.NoBootstrap:
+		h.keepRole(f, p.Role)
 		err = h.adapt(f)
 	default:
 		err = h.checkPorts(f)
@@ -175,6 +178,7 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 	if err := h.checkOwner(f); err != nil {
 		return nil, err
 	}
+	h.keepRole(f, preview.Role)
 	isNew := !hasData(h.dataDir(f))
 	if !isNew && preview.Role != invitation.Member {
 		return nil, h.notNewError(f)
@@ -204,6 +208,15 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 		h.reportDifferences(f)
 	}
 	return f, nil
+}
+
+// keepRole keeps a witness a witness in a generated configuration, which adapt then encodes. The
+// inviting node may not know the role of a member that it cannot reach.
+func (h *host) keepRole(f *nodefiles.Files, role invitation.Role) {
+	isSameNode := h.current != nil && h.current.Node.ID == f.Node.ID && h.current.Config.Cluster == f.Config.Cluster
+	if role == invitation.Member && f.Config.NoBootstrap && isSameNode && h.current.Node.Witness {
+		f.Node.Witness, f.Node.QueryLoc = true, nil
+	}
 }
 
 // notNewError refuses the invitation of a new node on a host with data. A host that was invited before

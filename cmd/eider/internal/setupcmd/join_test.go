@@ -39,3 +39,27 @@ func TestInvitedNodeMustFindItsCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestInvitedWitnessKeepsItsRole(t *testing.T) {
+	files := func(id string, isWitness bool) *nodefiles.Files {
+		return &nodefiles.Files{Config: &config.Config{NoBootstrap: true}, Node: config.Node{ID: id, Witness: isWitness}}
+	}
+	for _, tc := range []struct {
+		name      string
+		kept      *nodefiles.Files
+		role      invitation.Role
+		isWitness bool
+	}{
+		{"witness", files("a", true), invitation.Member, true},
+		{"full node", files("a", false), invitation.Member, false},
+		{"new host", nil, invitation.Member, false},
+		{"host of another witness", files("b", true), invitation.Member, false},
+		{"removed witness that returns as a voter", files("a", true), invitation.Voter, false},
+	} {
+		h, invited := host{current: tc.kept}, files("a", false)
+		h.keepRole(invited, tc.role)
+		if invited.Node.Witness != tc.isWitness {
+			t.Errorf("%s: witness %v, want %v", tc.name, invited.Node.Witness, tc.isWitness)
+		}
+	}
+}
