@@ -82,6 +82,8 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 	h.waitOutput("ssh ns2 eider cluster health", "commands on ns2, ns3 (")
 	h.wantRefusal("ssh ns1 eider cluster rekey finish", "too few voters")
 	h.wantRefusal("ssh ns1 eider certificate rotate-ca", "rekey finish")
+	h.run("ssh ns2 rm /var/lib/eider-ca/ca.key") // like a witness
+	h.wantRefusal("ssh ns2 eider cluster rekey finish", "on the host of node ns1")
 	h.wantRefusal("ssh ns1 eider cluster invite ns4=192.0.2.4", "rekey finish")
 	tokens := tokenPattern.FindAllString(h.run("ssh ns1 eider cluster rekey"), -1)
 	h.run("ssh ns2 eider setup --join " + tokens[0])

@@ -84,23 +84,25 @@ func withRekey(step func(*rekey) error) cli.ActionFunc {
 		if err != nil {
 			return fmt.Errorf("%w; run the command with sudo on the host of a voter", err)
 		}
-		if !files.HasKeyOfSetup() {
-			return singleSteps(c, "this host does not have the CA key of `eider setup`; run the command with sudo on a voter that has it")
-		}
 		r := &rekey{c: c, files: files, dir: filepath.Dir(files.ConfigPath)}
 		r.secretFile = nodefiles.Resolve(r.dir, files.Config.SecretFile)
-		if files.Config.SecretFile == "" {
+		if r.node, err = files.OwnNode(); err == nil {
+			defer r.node.Close()
+			err = r.refresh()
+		}
+		switch {
+		case !files.HasKeyOfSetup() && c.Command.Name == "finish" && r.self.Rekey.IsUnfinished():
+			return fmt.Errorf("this host does not have the CA key; run the command on the host of node %s, "+
+				"or of another voter that has the new CA key", r.self.Rekey.Host)
+		case !files.HasKeyOfSetup():
+			return singleSteps(c, "this host does not have the CA key of `eider setup`; run the command with sudo on a voter that has it")
+		case files.Config.SecretFile == "":
 			return singleSteps(c, "the configuration has no secret_file")
+		case err != nil:
+			return fmt.Errorf("%w; the node of this host must be running", err)
 		}
 		if err := errors.Join(files.CheckWritable(), nodefiles.CheckWritable(r.dir, r.secretFile)); err != nil {
 			return err
-		}
-		if r.node, err = files.OwnNode(); err != nil {
-			return err
-		}
-		defer r.node.Close()
-		if err := r.refresh(); err != nil {
-			return fmt.Errorf("%w; the node of this host must be running", err)
 		}
 		if r.self.ClusterLevel < record.RekeyLevel {
 			return singleSteps(c, "a rekey needs a finished upgrade; see `eider cluster upgrade`")
