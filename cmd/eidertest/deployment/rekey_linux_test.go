@@ -81,6 +81,7 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 	killNS1()
 	h.waitOutput("ssh ns2 eider cluster health", "commands on ns2, ns3 (")
 	h.wantRefusal("ssh ns1 eider cluster rekey finish", "too few voters")
+	h.wantOutput("ssh ns1 eider cluster rekey --stolen ns2 --dry-run 2>&1", "too few voters respond for these steps")
 	h.wantRefusal("ssh ns1 eider certificate rotate-ca", "rekey finish")
 	h.run("ssh ns2 rm /var/lib/eider-ca/ca.key") // like a witness
 	h.wantRefusal("ssh ns2 eider cluster rekey finish", "on the host of node ns1")

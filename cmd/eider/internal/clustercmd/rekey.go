@@ -255,6 +255,9 @@ func (r *rekey) lockOut(stolen []string, isCovered bool) error {
 		r.say("first close the cluster port and the operator port (by default 4321 and 8053) of all hosts to %s:\n"+
 			"until `eider cluster rekey finish`, the thief can act as any node or operator", r.describeHosts(stolen))
 	}
+	if !r.hasQuorum(responds) || !r.hasQuorum(responds, stolen...) {
+		output.Warning(r.c, "too few voters respond for these steps; %s", noQuorumAdvice)
+	}
 	if len(stolen) > 0 && !isCovered {
 		err := r.do("record the theft", func(ctx context.Context) error {
 			r.takeLeadership(ctx)

@@ -63,12 +63,13 @@ func (r *rekey) finish() error {
 	return output.Outcome(r.c, output.Answer{Status: "OK"}, "OK")
 }
 
-// hasQuorum reports whether this node and the others that match are a majority of the voters.
-func (r *rekey) hasQuorum(matches func(*monitor.NodeStatus) bool) bool {
+// hasQuorum reports whether this node and the others that match are a majority of the voters
+// that remain after a removal.
+func (r *rekey) hasQuorum(matches func(*monitor.NodeStatus) bool, removed ...string) bool {
 	voters, votes := 0, 0
 	for _, m := range r.members {
 		i := slices.IndexFunc(r.status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == m.ID })
-		if !m.Voter {
+		if !m.Voter || slices.Contains(removed, m.ID) {
 			continue
 		}
 		voters++
@@ -78,6 +79,8 @@ func (r *rekey) hasQuorum(matches func(*monitor.NodeStatus) bool) bool {
 	}
 	return 2*votes > voters
 }
+
+func responds(n *monitor.NodeStatus) bool { return n.Role != monitor.RoleUnreachable }
 
 // endTrust gives the node of this host its new certificate, and ends the trust in the old CAs.
 func (r *rekey) endTrust(state *client.Rekey) error {
@@ -90,7 +93,6 @@ func (r *rekey) endTrust(state *client.Rekey) error {
 			strings.Join(r.lacking(state), ", "))
 	}
 	// If no quorum responds, those with new files may be waiting for the new certificate of this node.
-	responds := func(n *monitor.NodeStatus) bool { return n.Role != monitor.RoleUnreachable }
 	if !r.await(statusTimeout, func() bool { return hasNewQuorum() || !r.hasQuorum(responds) }) {
 		return noQuorum()
 	}
