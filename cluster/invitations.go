@@ -44,6 +44,7 @@ func (n *Node) Invite(ctx context.Context, o invitation.Offer, verify func() err
 	o.Cluster = invitation.Cluster{ID: members.ClusterID, Epoch: members.Epoch, Founding: members.Founding}
 	checkCurrent := in.watchTrust(cert, o.CAs)
 	terms := o.Terms // the callback must not retain the files
+	o.Verify = func() error { return cmp.Or(verify(), checkCurrent()) }
 	if err := in.record(ctx, terms, invitation.Open, ""); err != nil {
 		return invitation.Receipt{}, err
 	}

@@ -114,6 +114,18 @@ func TestOnlyEndedInvitationsAreForgotten(t *testing.T) {
 	}
 }
 
+func TestRefusedInvitationsAreListedAsOutdated(t *testing.T) {
+	var s Server
+	for _, err := range []error{nil, errors.New("its CA was retired")} {
+		if _, err := s.Add(Offer{Lifetime: MaxLifetime, Verify: func() error { return err }}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if list := s.List(); len(list) != 2 || list[0].State != Open || list[1].State != Outdated {
+		t.Errorf("got %v", list)
+	}
+}
+
 func TestShortenedTokensAreRefused(t *testing.T) {
 	token := Token{secret: [16]byte{1}, pin: [16]byte{2}, address: testAddress}
 	text := token.Encode()

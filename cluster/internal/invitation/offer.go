@@ -50,6 +50,8 @@ type Offer struct {
 	Secrets []string `json:"secrets,omitempty"`
 
 	Cluster Cluster `json:"-"` // set by the node
+	// Verify is set by the node, and returns an error if it would refuse the invitation now. It may be nil.
+	Verify func() error `json:"-"`
 }
 
 // Cluster identifies a cluster. Empty values are unknown.
@@ -81,6 +83,7 @@ const (
 	Used     State = "used"
 	Expired  State = "expired"
 	Canceled State = "canceled"
+	Outdated State = "outdated" // only in a list: it is open, but Offer.Verify fails
 )
 
 // Invitation is the public part of an invitation.

@@ -98,11 +98,17 @@ func (s *Server) Add(o Offer, admit admitFunc) ([]byte, error) {
 
 // List returns the invitations that have not ended, without their Inviter.
 func (s *Server) List() (list []Invitation) {
+	var checks []func() error
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	for _, e := range s.entries {
 		if !e.hasEnded() {
-			list = append(list, e.status())
+			list, checks = append(list, e.status()), append(checks, e.offer.Verify)
+		}
+	}
+	s.mu.Unlock() // the checks take locks of the node
+	for i, verify := range checks {
+		if list[i].State == Open && verify != nil && verify() != nil {
+			list[i].State = Outdated
 		}
 	}
 	return list
