@@ -14,13 +14,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/nodecerts"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
 )
-
-// invitedFile is the file in the data directory with the certificates of invitedCertificates.
-const invitedFile = "invited-certificates.json"
 
 // invitedCertificates keeps the certificates of invitations until the cluster has recorded them, so
 // that they can be revoked even if their node never connects. It is safe for concurrent use.
@@ -32,7 +30,7 @@ type invitedCertificates struct {
 	isRetrying bool
 }
 
-func (v *invitedCertificates) path() string { return filepath.Join(v.node.dir, invitedFile) }
+func (v *invitedCertificates) path() string { return filepath.Join(v.node.dir, datadir.InvitedFile) }
 
 // resume continues with the certificates from before a restart.
 func (v *invitedCertificates) resume() {

@@ -16,6 +16,8 @@ const (
 	// FoundingPermit is an empty file in the data directory. It lets a node with "bootstrap": false
 	// found a cluster, once.
 	FoundingPermit = "new-cluster"
+	// InvitedFile contains the certificates of invitations that the cluster has not recorded yet.
+	InvitedFile = "invited-certificates.json"
 	// IdentityFile is the name of the identity in the data directory.
 	IdentityFile    = "identity.json"
 	maxIdentityFile = 64 << 10
