@@ -68,6 +68,13 @@ func addsCut(e *examination, op *record.Op) (record.Name, bool) {
 	return "", replacesZone(op)
 }
 
+func hidesGuards(e *examination, op *record.Op) (record.Name, bool) {
+	if adds(op) && op.Type == record.TypeView {
+		return op.Owner, e.start(e.zoneOf(op), "") && e.hasSetting(record.ZoneGuard)
+	}
+	return addsCut(e, op)
+}
+
 // addsSignatures ignores single signatures outside the apex: each version of a zone has a new one of its SOA record.
 func addsSignatures(e *examination, op *record.Op) (record.Name, bool) {
 	if adds(op) && op.Type == record.TypeRRSIG {

@@ -72,7 +72,7 @@ var checks = []check{
 	{"delegation_missing", "", InZone | InSetup, findMissingDelegation, nil},
 	{"records_hidden", "", InZone | InSetup, findHiddenInParent, nil},
 	{"records_hidden", "", InZone | InHealth, findHiddenRecords, addsCut},
-	{"guard_hidden", "", InZone | InHealth, findHiddenGuards, addsCut},
+	{"guard_hidden", "", InZone | InHealth, findHiddenGuards, hidesGuards},
 	{"signatures_expiring", critical, InZone | InHealth | InFile, findExpiringSignatures, addsSignatures},
 	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakSignatures, addsSignatures},
 	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakDS, addsDS},

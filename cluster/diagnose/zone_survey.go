@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -144,6 +145,20 @@ func (e *examination) cutAbove(name record.Name) (cut record.Name) {
 	return cut
 }
 
+// viewCutAbove returns NAME@VIEW for a cut of a view that hides a name, above its default cut if it has one, or "".
+func (e *examination) viewCutAbove(name, defaultCut record.Name) string {
+	for at := name; len(at) > len(e.zone.Apex); at = at.Parent() {
+		for _, cut := range []record.RRset{{Owner: at, Type: record.TypeNS}, {Owner: at.Parent(), Type: record.TypeDNAME}} {
+			for _, data := range draft.RRsetIn(e.view, e.zone.ID, cut.Owner, record.TypeView).Data {
+				if r, _ := record.SplitInView(data); r.Type == cut.Type && (defaultCut == "" || len(cut.Owner) < len(defaultCut)) {
+					return withoutDot(cut.Owner) + "@" + r.View
+				}
+			}
+		}
+	}
+	return ""
+}
+
 func (s *survey) addHidden(set hiddenSet) {
 	if s.hidden.total == 0 {
 		s.firstCut = set.cut
@@ -193,8 +208,12 @@ func findHiddenGuards(e *examination) {
 			isGlue := (t == record.TypeA || t == record.TypeAAAA) && slices.ContainsFunc(e.servers(cut), name.Equal)
 			return exists(t) && (isGlue || (t == record.TypeNS || t == record.TypeDS) && cut.Equal(name))
 		}
-		if cut != "" && slices.ContainsFunc(k.Types, exists) && !slices.ContainsFunc(k.Types, isInDelegation) {
-			e.report(name, fmt.Sprintf("the guard %q of %s has no effect, since %s hides the record", k.Text, e.zone.Apex, withoutDot(cut)),
+		hider := withoutDot(cut)
+		if cut == "" || slices.ContainsFunc(k.Types, isInDelegation) {
+			hider = e.viewCutAbove(name, cut)
+		}
+		if hider != "" && slices.ContainsFunc(k.Types, exists) {
+			e.report(name, fmt.Sprintf("the guard %q of %s has no effect, since %s hides the record", k.Text, e.zone.Apex, hider),
 				"remove that delegation or zone, or change the guard with "+suggest.Command("eider zone set %v guard=GUARDS", e.zone.Apex))
 		}
 	}

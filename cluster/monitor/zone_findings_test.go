@@ -106,6 +106,8 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 	}
 	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "shop.eu A", Name: record.MustName("shop.eu."), Types: []record.Type{1}}}}
 	guarded := []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard, Data: [][]byte{guard.Encode()}}}
+	view := record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"v"}`)}}
+	const viewCut = "eu.z.test.@v 60 NS ns.example.net."
 	var hosts []string
 	for i := range 20 {
 		hosts = append(hosts, fmt.Sprintf("h%02d.us.z.test. 60 A 192.0.2.1", i))
@@ -124,6 +126,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 		},
 		{"eu.z.test A is hidden", "show health", nil, zone(record.OpZoneCreate, "eu.z.test."), zone(record.OpZoneDelete, "eu.z.test.")},
 		{`the guard "shop.eu A" of z.test. has no effect`, "change show health", guarded, append(add(cut), record.Overrule()), remove(cut)},
+		{"eu.z.test@v hides", "change show health", append(guarded, view), append(add(viewCut), record.Overrule()), remove(viewCut)},
 		{"ns1.z.test has no address", "change show health", nil, remove(address), add(address)},
 		{"ns3.z.test has no address", "change show health", nil, add("z.test. 60 NS ns3.z.test."), add("ns3.z.test. 60 AAAA 2001:db8::1")},
 		{"has 1 name server", "show", nil, remove(second), add(second)},

@@ -11,7 +11,7 @@ import (
 )
 
 // From record.HiddenGuardLevel on, a change must not hide a required RRset behind a new cut: a child
-// zone, a delegation or a DNAME record.
+// zone, a delegation or a DNAME record, not even for the clients of one view.
 
 // noCut is the depth of the cut above a name that has none.
 const noCut = math.MaxInt
@@ -20,6 +20,34 @@ const noCut = math.MaxInt
 type zoneVersion struct {
 	set    func(name []byte, t record.Type) record.Set
 	isZone func(apexKey []byte) bool
+}
+
+// inView returns v with the NS and DNAME records of a view.
+func (v zoneVersion) inView(view string) zoneVersion {
+	return zoneVersion{func(name []byte, t record.Type) record.Set {
+		own := record.RRset{Owner: record.Root, Type: t}
+		for _, cut := range v.viewCuts(name) {
+			if cut.View == view && cut.Type == t {
+				own.Data = append(own.Data, cut.RData)
+			}
+		}
+		if own.Data == nil {
+			return v.set(name, t)
+		}
+		return own.Append(nil)
+	}, v.isZone}
+}
+
+// viewCuts returns the NS and DNAME records that views have at a name.
+func (v zoneVersion) viewCuts(name []byte) (cuts []record.InView) {
+	if set := v.set(name, record.TypeView); set != nil {
+		for it := set.Data(); it.Next(); {
+			if r, _ := record.SplitInView(it.RData()); r.Type == record.TypeNS || r.Type == record.TypeDNAME {
+				cuts = append(cuts, r)
+			}
+		}
+	}
+	return cuts
 }
 
 // highestCut returns the key of the highest cut at or above a name, and its depth for comparisons.
@@ -61,7 +89,7 @@ func (v zoneVersion) serves(apexKey []byte, name record.Name, types []record.Typ
 func (gr *guardRules) checkNewCuts(z *zoneState, g *record.Guard, writes []undo) error {
 	addsCut := func(u undo) bool {
 		_, _, t, ok := layout.SplitSet(u.key)
-		return ok && !u.had && (t == record.TypeNS || t == record.TypeDNAME)
+		return ok && (t == record.TypeView || !u.had && (t == record.TypeNS || t == record.TypeDNAME))
 	}
 	if !gr.protectsFromCuts() || z.appeared || !z.previous.wasCurrent && !slices.ContainsFunc(writes, addsCut) {
 		return nil
@@ -123,9 +151,16 @@ func (gr *guardRules) newlyHidden(z *zoneState, g *record.Guard, writes []undo, 
 		if name == "" {
 			continue
 		}
-		_, was := before.highestCut(z.apexKey, name.Key())
-		_, is := after.highestCut(z.apexKey, name.Key())
-		if is < was && before.serves(z.apexKey, name, k.Types, true) && !after.serves(z.apexKey, name, k.Types, false) {
+		cuts := append(after.viewCuts(z.apexKey), record.InView{}) // the last stands for the default records
+		for at := name.Key(); len(at) > len(z.apexKey); at = record.ParentKey(at) {
+			cuts = append(cuts, after.viewCuts(at)...)
+		}
+		if slices.ContainsFunc(slices.CompactFunc(cuts, func(a, b record.InView) bool { return a.Same(&b) }), func(cut record.InView) bool {
+			before, after := before.inView(cut.View), after.inView(cut.View)
+			_, was := before.highestCut(z.apexKey, name.Key())
+			_, is := after.highestCut(z.apexKey, name.Key())
+			return is < was && before.serves(z.apexKey, name, k.Types, true) && !after.serves(z.apexKey, name, k.Types, false)
+		}) {
 			hidden = append(hidden, k)
 		}
 	}
@@ -154,7 +189,7 @@ func (gr *guardRules) setsBefore(z *zoneState, writes []undo) func([]byte, recor
 		}
 	}
 	return func(name []byte, t record.Type) record.Set {
-		if set, ok := old[string(layout.AppendSet(nil, layout.RRset, id, name, t))]; ok {
+		if set, ok := old[string(layout.AppendSet(nil, layout.Of(t), id, name, t))]; ok {
 			return set
 		}
 		return names.SetIn(gr.tree.Root, id, name, t)

@@ -32,6 +32,14 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 	}
 	imported, _ := record.ImportZone(name("eu.z.test."), "test", content("eu.z.test."))
 	eu := func(kind record.OpKind) []record.Op { return []record.Op{{Kind: kind, Owner: name("eu.z.test.")}} }
+	inView := func(at, view string, typ record.Type) []record.Op {
+		r := record.InView{View: view, Type: typ, TTL: 60}
+		if typ != record.Nothing {
+			r.RData = []byte(name("example.net."))
+		}
+		return []record.Op{{Kind: record.OpAdd, Owner: name(at + ".z.test."), Type: record.TypeView, Data: [][]byte{r.RDataOf()}}}
+	}
+	const ns, dname, ptr = record.TypeNS, record.TypeDNAME, record.TypePTR
 	force := []record.Op{record.Overrule()}
 	const shop = "shop.eu.z.test. 60 A 192.0.2.2"
 	for _, tt := range []struct {
@@ -54,6 +62,14 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 		},
 		{"a cut above a guarded delegation", "kid.us NS", nil, delegate("us"), false, true},
 		{"a cut above guarded glue", "ns.kid.us A", nil, create("us"), false, true},
+		{"a delegation in a view", "shop.eu A", nil, inView("shop.eu", "v", ns), false, true},
+		{"as an independent op in a view", "shop.eu A", nil, inView("eu", "v", ns), true, true},
+		{"next to other records of the view", "shop.eu A", inView("eu", "v", ptr), inView("eu", "v", ns), false, true},
+		{"a DNAME record in a view", "shop.eu A", inView("shop.eu", "v", record.Nothing), inView("eu", "v", dname), false, true},
+		{"a delegation in a second view", "shop.eu A", inView("eu", "v", ns), inView("eu", "w", ns), false, true},
+		{"a delegation that only a view had", "shop.eu A", inView("eu", "v", ns), delegate("eu"), false, true},
+		{"it is already delegated in that view", "shop.eu A", inView("eu", "v", ns), inView("eu", "w", ptr), false, false},
+		{"a view has other servers for a guarded delegation", "kid.us NS", nil, inView("kid.us", "v", ns), false, false},
 		{"a user overrides it", "shop.eu A", nil, slices.Concat(create("eu"), delegate("eu"), force), false, false},
 		{"cuts below and beside the name", "shop.eu A", nil, slices.Concat(create("x.shop.eu"), delegate("x.eu")), false, false},
 		{"a load without a cut", "shop.eu A", nil, load(apex, shop), false, false},
@@ -66,6 +82,9 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 		for _, level := range []byte{record.HiddenGuardLevel - 1, record.HiddenGuardLevel} {
 			s := storetest.Open(t)
 			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}})
+			for i, view := range []string{`{"name":"v"}`, `{"name":"w"}`} {
+				s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{[]byte(view)}})
+			}
 			s.LoadText(text)
 			s.Must(guard(apex, 0, tt.guard))
 			for _, op := range tt.before {
