@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -142,6 +143,30 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 		return fmt.Errorf("cannot check secondary zones: %w", err)
 	}
 	return nil
+}
+
+// checkGuards previews the new zones in the cluster, since the dry run lacks its guards. If that fails, Run reports the refusals.
+func (t *Importer) checkGuards(ctx context.Context, hasZones bool) {
+	var created []*task
+	for i := range t.tasks {
+		if task := &t.tasks[i]; hasZones && !task.exists && task.err == nil {
+			created = append(created, task)
+		}
+	}
+	for tasks := range slices.Chunk(created, batchChanges) {
+		changes := make([]record.Change, len(tasks))
+		for i, task := range tasks {
+			changes[i].Ops = secondary.Create(task.zone.Apex, nil)[:1] // an empty zone
+			t.Options.AddTo(&changes[i])
+		}
+		results, _ := t.Node.PreviewChanges(ctx, changes)
+		for i, res := range results {
+			if res.Status == record.Refused && res.Cause == record.CauseGuard {
+				tasks[i].err = errors.New(res.Reason)
+				t.Guarded++
+			}
+		}
+	}
 }
 
 // maxSearched is the maximum number of records in a zone that findError reads into memory.

@@ -21,7 +21,7 @@ func (t *Importer) load(ctx context.Context, importer operator.Proposer, tasks [
 // replace them, it repeats the load leniently.
 func (t *Importer) loadIntoCluster(ctx context.Context, tasks []*task, each func(*task, zoneload.Loaded)) error {
 	var refused []*task
-	err := t.load(ctx, t.Node, tasks, func(task *task, l zoneload.Loaded) {
+	err := t.load(ctx, t.Options.WrapProposer(t.Node), tasks, func(task *task, l zoneload.Loaded) {
 		if errors.Is(l.Err, zoneload.ErrRefused) && task.Signed && task.keys != nil && task.Records <= maxDryRunRecords {
 			refused = append(refused, task)
 			return
@@ -31,7 +31,7 @@ func (t *Importer) loadIntoCluster(ctx context.Context, tasks []*task, each func
 	if err != nil || len(refused) == 0 {
 		return err
 	}
-	return t.loadWith(ctx, t.Node, true, refused, each)
+	return t.loadWith(ctx, t.Options.WrapProposer(t.Node), true, refused, each)
 }
 
 func (t *Importer) loadWith(

@@ -177,7 +177,7 @@ func (t *Importer) addSecondaries(ctx context.Context) error {
 	flush := func() error {
 		var results []record.Result
 		err := t.retry(ctx, func(ctx context.Context) error {
-			part, err := t.Node.Propose(ctx, changes[len(results):])
+			part, err := t.Options.WrapProposer(t.Node).Propose(ctx, changes[len(results):])
 			results = append(results, part...)
 			return err
 		})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -31,6 +32,8 @@ type Importer struct {
 	Patience time.Duration
 	// Progress, if not nil, is called after each batch of zones.
 	Progress func(done, of int)
+	Options  operator.ChangeOptions // for the changes that create zones
+	Guarded  int                    // set by Prepare: the number of zones that a guard of the parent zone refuses
 
 	tasks         []task
 	keys          []keyTask
@@ -118,6 +121,7 @@ func (t *Importer) Prepare(ctx context.Context) error {
 	if err := t.validateZones(ctx); err != nil {
 		return err
 	}
+	t.checkGuards(ctx, len(existing) > 0)
 	for i := range t.tasks {
 		t.reportSkipped(&t.tasks[i])
 		t.reportViews(&t.tasks[i])

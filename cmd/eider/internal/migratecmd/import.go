@@ -59,6 +59,7 @@ func Import() *cli.Command {
 				Name:  "without",
 				Usage: "do not import access rules for `OPERATION`: transfer, update, notify, query; comma-separated",
 			},
+			option.OverrideFlag("override the guards of parent zones"),
 			option.LenientFlag(),
 			option.RetryFlag(30*time.Second),
 			option.JSONFlag())...),
@@ -124,6 +125,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	said := time.Now()
 	t := takeover.Importer{
 		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(option.RetryFor),
+		Options: option.OfChange(c),
 		Progress: func(done, of int) {
 			if time.Since(said) > progressInterval {
 				said = time.Now()
@@ -150,6 +152,8 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	case isConnected && t.IsEmpty() && t.InvalidZones() > 0:
 		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do",
 			operator.Count(t.InvalidZones(), "zone"))
+	case c.Bool("dry-run") && t.Guarded > 0:
+		return fmt.Errorf("nothing was changed: guards refuse %s", operator.Count(t.Guarded, "zone"))
 	case c.Bool("dry-run"):
 		printText(c, "\nNothing was changed.")
 		return nil

@@ -128,6 +128,7 @@ func Zone() *cli.Command {
 				},
 				option.StringFlag("template", "template `NAME` for initial records and settings"),
 				option.BoolFlag("if-absent", "do nothing if the zone exists or has existed"),
+				option.OverrideFlag("override the guards of the parent zone"),
 				option.ConfirmFlag(), option.WaitFlag(), option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
 			parseNewZones, createZones),
 		command.Client(command.ChangesZones, "delete", "delete a zone and its records", "ZONE",
@@ -225,6 +226,7 @@ func Zone() *cli.Command {
 				"eider zone undelete --serial 17 example.com"),
 			option.ConnectionFlags(
 				option.StringFlag("serial", "select one of several deleted zones by its last `SERIAL`; default: the latest"),
+				option.OverrideFlag("override the guards of the parent zone"),
 				option.ConfirmFlag(), option.WaitFlag(), option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
 			parseUndelete, undeleteZone),
 		command.Client(command.ChangesZones, "refresh", "check the primaries for updates now", "ZONE",
