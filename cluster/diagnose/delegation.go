@@ -49,6 +49,11 @@ func HiddenRecords(view operator.Reader, apex record.Name) string {
 	return strings.Join(Texts(findAs(view, apex, reportHiddenInParent)), "")
 }
 
+// HiddenGuards describes the guards of a zone whose records are hidden at or below a name.
+func HiddenGuards(view operator.Reader, apex, name record.Name) []string {
+	return Texts(slices.DeleteFunc(findAs(view, apex, findHiddenGuards), func(f Finding) bool { return !f.name.In(name) }))
+}
+
 // EmptyZoneProblem describes a zone that became a primary zone before its first transfer, until it has
 // its own SOA record. It returns "" for other zones.
 func EmptyZoneProblem(view operator.Reader, zone record.Zone) string {

@@ -98,6 +98,9 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 		if hidden := diagnose.HiddenRecords(s.View, apex); hidden != "" && s.HasZone(apex) {
 			parent, _ := s.View.ZoneOf(apex.Parent())
 			code("records_hidden").in(parent.Apex).warnf(ctx, "%s", hidden)
+			for _, text := range diagnose.HiddenGuards(s.View, parent.Apex, apex) {
+				code("guard_hidden").in(parent.Apex).warnf(ctx, "%s", text)
+			}
 		}
 	}
 	for _, was := range c.servers {

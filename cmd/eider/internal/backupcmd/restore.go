@@ -76,8 +76,12 @@ func restoreBackup(c *cli.Context) error {
 		Exact: c.Bool("exact"), WithCredentials: c.Bool(flagWithCredentials), WithoutKeys: c.Bool(withoutKeys),
 		WithSettings: c.Bool(flagWithSettings), DryRun: dry != nil, Patience: c.Duration(option.RetryFor),
 	}
+	withNode := connect.WithNode
+	if c.IsSet("zone") { // a whole backup would warn of the states between its steps
+		withNode = command.WithNodeAndWarnings
+	}
 	return withRestorer(c, opts, func(r *restore.Restorer) error {
-		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
+		return withNode(c, func(ctx context.Context, node *client.Client) error {
 			if err := confirmRestore(ctx, c, r, node); err != nil {
 				return err
 			}
