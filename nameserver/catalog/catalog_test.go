@@ -46,7 +46,7 @@ func newFixture(t testing.TB, catalogs ...string) *fixture {
 				return x.Apply(changes...), nil
 			},
 		},
-		loggedProblems: map[record.Name]string{},
+		loggedProblems: map[record.Name]string{}, loggedRefusals: map[record.Name]string{},
 	}
 	x.follower.lastStats.Store(&Stats{})
 	return x
@@ -341,5 +341,25 @@ func TestChangeOfOwnershipDoesNotConfirmRemovals(t *testing.T) {
 	x.settle()
 	if has := x.zones(); !strings.Contains(has, "b019.test.") || !strings.Contains(has, "a100.test.=new.") {
 		t.Errorf("the zones are %s", has)
+	}
+}
+
+func TestOnlyAMemberThatHidesAGuardedRecordIsSkipped(t *testing.T) {
+	x := newFixture(t, "cat.")
+	x.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.HiddenGuardLevel}}})
+	x.LoadText("p.test. 60 SOA ns. h. 1 1 1 1 1\np.test. 60 NS ns.\nw.kid.p.test. 60 A 192.0.2.1\n")
+	parent := record.MustName("p.test.")
+	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "w.kid A", Name: record.MustName("w.kid."), Types: []record.Type{1}}}}
+	x.Must(setting(parent, record.ZoneGuard, guard.Encode()))
+	x.list("cat.", 1, version, "a.zones.cat. 0 PTR a.test.", "k.zones.cat. 0 PTR kid.p.test.", "z.zones.cat. 0 PTR zzzz.test.")
+	x.settle()
+	s, _ := x.follower.Status(record.MustName("cat."))
+	if s.Zones != 2 || s.Create != 0 || !slices.Equal(s.Guarded, []string{"kid.p.test."}) {
+		t.Errorf("with the guard: zones %q, %+v", x.zones(), s)
+	}
+	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: parent, Type: record.ZoneGuard})
+	x.follower.compareAll(t.Context(), x.follower.nextComparison)
+	if s, _ := x.follower.Status(record.MustName("cat.")); s.Zones != 3 || s.Guarded != nil {
+		t.Errorf("without it: zones %q, %+v", x.zones(), s)
 	}
 }

@@ -74,6 +74,7 @@ type Follower struct {
 
 	created, reset, removed, failed atomic.Uint64
 	lastStats                       atomic.Pointer[Stats]
+	guarded                         sync.Map // apexes of the members whose creation a guard has refused in this term
 
 	// The following fields belong to the goroutine of run.
 	catalogNames    []record.Name // followed catalogs
@@ -125,6 +126,7 @@ func (f *Follower) run(term context.Context) {
 	f.lastState, f.watcher, f.known = "", store.ZoneWatcher{}, nil
 	clear(f.loggedProblems)
 	clear(f.loggedRefusals)
+	f.guarded.Clear()
 	f.lastStats.Store(&Stats{})
 }
 
@@ -265,6 +267,11 @@ func (f *Follower) propose(term context.Context, changes []record.Change) (refus
 		results, err := f.options.Propose(ctx, batch)
 		cancel()
 		for i, res := range results {
+			if op := &batch[i].Ops[0]; op.Kind == record.OpZoneCreate && res.Cause == record.CauseGuard {
+				f.guarded.Store(op.Owner, true)
+			} else {
+				f.guarded.Delete(op.Owner)
+			}
 			switch {
 			case res.Status != record.Refused:
 				f.countChange(&batch[i])

@@ -15,10 +15,11 @@ type Status struct {
 	Change  int      `json:"to_change"` // zones whose settings change
 	Reset   int      `json:"to_reset"`
 	Remove  int      `json:"to_remove"`
-	Held    bool     `json:"held"`            // resets and removals need confirmation
-	Going   []string `json:"going,omitempty"` // the first zones to remove or reset
-	Clashes int      `json:"clashes"`         // members ignored because zones with their names exist
-	Clash   []string `json:"clash,omitempty"` // the first of these members
+	Held    bool     `json:"held"`              // resets and removals need confirmation
+	Going   []string `json:"going,omitempty"`   // the first zones to remove or reset
+	Clashes int      `json:"clashes"`           // members ignored because zones with their names exist
+	Clash   []string `json:"clash,omitempty"`   // the first of these members
+	Guarded []string `json:"guarded,omitempty"` // on the leader: members that would hide a guarded record; not in Create
 }
 
 // Status compares the catalog with the zones on this node; ok is false if the cluster doesn't
@@ -49,6 +50,11 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 	}
 	for _, apex := range p.clashes[:min(len(p.clashes), maxListedZones)] {
 		s.Clash = append(s.Clash, apex.String())
+	}
+	for i := range p.create {
+		if _, ok := f.guarded.Load(p.create[i].apex); ok {
+			s.Create, s.Guarded = s.Create-1, append(s.Guarded, p.create[i].apex.String())
+		}
 	}
 	return s, true
 }

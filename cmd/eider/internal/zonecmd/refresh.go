@@ -70,6 +70,9 @@ func printCatalogStatus(c *cli.Context, s *catalog.Status) {
 	if s.Clashes > 0 {
 		output.Line(c, "skipped, since zones of these names already exist: %s", joinFirst(s.Clash, s.Clashes))
 	}
+	if n := len(s.Guarded); n > 0 {
+		output.Line(c, "skipped, since they would hide a guarded record of the parent zone: %s", joinFirst(s.Guarded[:min(n, 10)], n))
+	}
 }
 
 // joinFirst formats the first of n names and the number of others.
