@@ -452,7 +452,7 @@ export const t = {
   },
   noUndo: 'Only changes of records can be undone here.',
   wasDeleted: 'deleted',
-  wasRestored: 'restored',
+  wasRestored: 'restored or recreated',
   wasCreated: 'created or imported',
   wasCreatedAgain: 'recreated',
   wasChanged: 'changed',

@@ -99,8 +99,8 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 // deleted zone.
 func formatRecordCounts(again bool, went, came int) string {
 	switch {
-	case again && went+came == 0:
-		return "restored"
+	case again && went+came == 0: // the journal has the same diff for both
+		return "restored or created again"
 	case again:
 		return "created again " + formatCounts(went, came)
 	}
