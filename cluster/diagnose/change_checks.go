@@ -69,10 +69,33 @@ func addsCut(e *examination, op *record.Op) (record.Name, bool) {
 }
 
 func hidesGuards(e *examination, op *record.Op) (record.Name, bool) {
-	if adds(op) && op.Type == record.TypeView {
+	switch {
+	case op.Kind == record.OpZoneSetting && op.Type == record.ZoneGuard:
+		return op.Owner, true
+	case adds(op) && op.Type == record.TypeView, dropsGlue(e, op):
 		return op.Owner, e.start(e.zoneOf(op), "") && e.hasSetting(record.ZoneGuard)
 	}
 	return addsCut(e, op)
+}
+
+// hidesRecords selects the whole zone for changes behind an existing cut, since any delegation may use an address as glue.
+func hidesRecords(e *examination, op *record.Op) (record.Name, bool) {
+	if focus, ok := addsCut(e, op); ok || e.isRestricted {
+		return focus, ok
+	}
+	if !adds(op) || op.Type == record.TypeNS || op.Type == record.TypeDS || op.Type == record.TypeView || !e.start(e.zoneOf(op), "") {
+		return "", dropsGlue(e, op)
+	}
+	cut := e.cutAbove(op.Owner)
+	return "", cut != "" && e.get(op.Owner, op.Type) == nil && !slices.ContainsFunc(e.servers(cut), op.Owner.Equal)
+}
+
+// dropsGlue reports whether an op removes a name server that has glue in the zone from NS records.
+func dropsGlue(e *examination, op *record.Op) bool {
+	editsNS := op.Type == record.TypeNS && len(op.Data) > 0 && (op.Kind == record.OpRemove || op.Kind == record.OpReplaceRRset)
+	return editsNS && e.start(e.zoneOf(op), "") && slices.ContainsFunc(e.servers(op.Owner), func(server record.Name) bool {
+		return isNameServer(op.Data, server) == (op.Kind == record.OpRemove) && server.In(e.zone.Apex) && e.cutAbove(server) != ""
+	})
 }
 
 // addsSignatures ignores single signatures outside the apex: each version of a zone has a new one of its SOA record.

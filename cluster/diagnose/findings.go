@@ -71,7 +71,7 @@ var checks = []check{
 	{"zone_incomplete", "", InZone | InSetup, findSingleServer, nil},
 	{"delegation_missing", "", InZone | InSetup, findMissingDelegation, nil},
 	{"records_hidden", "", InZone | InSetup, findHiddenInParent, nil},
-	{"records_hidden", "", InZone | InHealth, findHiddenRecords, addsCut},
+	{"records_hidden", "", InZone | InHealth, findHiddenRecords, hidesRecords},
 	{"guard_hidden", "", InZone | InHealth, findHiddenGuards, hidesGuards},
 	{"signatures_expiring", critical, InZone | InHealth | InFile, findExpiringSignatures, addsSignatures},
 	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakSignatures, addsSignatures},

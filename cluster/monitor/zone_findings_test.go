@@ -108,6 +108,10 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 	guarded := []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard, Data: [][]byte{guard.Encode()}}}
 	view := record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"v"}`)}}
 	const viewCut = "eu.z.test.@v 60 NS ns.example.net."
+	const belowCut = "new.far.z.test. 60 A 192.0.2.1"
+	far := add("far.z.test. 60 NS ns.far.z.test.", "ns.far.z.test. 60 A 192.0.2.1")
+	outside := add("far.z.test. 60 NS ns.example.net.")
+	outside[0].Kind = record.OpReplaceRRset
 	var hosts []string
 	for i := range 20 {
 		hosts = append(hosts, fmt.Sprintf("h%02d.us.z.test. 60 A 192.0.2.1", i))
@@ -124,6 +128,8 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 			"h04.us.z.test A, and 15 more are hidden", "change show health", add(hosts...),
 			add("us.z.test. 60 NS ns.example.net."), remove("us.z.test. 60 NS ns.example.net."),
 		},
+		{"new.far.z.test A is hidden", "change show health", far, add(belowCut), remove(belowCut)},
+		{"ns.far.z.test A is hidden", "change show health", far, outside, far},
 		{"eu.z.test A is hidden", "show health", nil, zone(record.OpZoneCreate, "eu.z.test."), zone(record.OpZoneDelete, "eu.z.test.")},
 		{`the guard "shop.eu A" of z.test. has no effect`, "change show health", guarded, append(add(cut), record.Overrule()), remove(cut)},
 		{"eu.z.test@v hides", "change show health", append(guarded, view), append(add(viewCut), record.Overrule()), remove(viewCut)},
@@ -164,6 +170,14 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 				t.Errorf("after the fix: %s", got)
 			}
 		})
+	}
+}
+
+func TestNewGlueIsNotHidden(t *testing.T) {
+	for _, line := range []string{"ns.kid.z.test. 60 AAAA 2001:db8::1", "other.kid.z.test. 60 AAAA 2001:db8::1"} {
+		if res, _ := newFindingSite(t).change(t.Context(), record.Change{Ops: storetest.Add(t, line)}); res.Reason != "" {
+			t.Errorf("%s: %s", line, res.Reason)
+		}
 	}
 }
 
