@@ -123,16 +123,22 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 		text, places       string
 		before, cause, fix []record.Op
 	}{
-		{"shop.eu.z.test A is hidden", "change show health", nil, add(cut), remove(cut)},
+		{"shop.eu.z.test A is hidden", "change show health file", nil, add(cut), remove(cut)},
 		{
-			"h04.us.z.test A, and 15 more are hidden", "change show health", add(hosts...),
+			"h04.us.z.test A, and 15 more are hidden", "change show health file", add(hosts...),
 			add("us.z.test. 60 NS ns.example.net."), remove("us.z.test. 60 NS ns.example.net."),
 		},
-		{"new.far.z.test A is hidden", "change show health", far, add(belowCut), remove(belowCut)},
-		{"ns.far.z.test A is hidden", "change show health", far, outside, far},
-		{"eu.z.test A is hidden", "show health", nil, zone(record.OpZoneCreate, "eu.z.test."), zone(record.OpZoneDelete, "eu.z.test.")},
-		{`the guard "shop.eu A" of z.test. has no effect`, "change show health", guarded, append(add(cut), record.Overrule()), remove(cut)},
-		{"eu.z.test@v hides", "change show health", append(guarded, view), append(add(viewCut), record.Overrule()), remove(viewCut)},
+		{"new.far.z.test A is hidden", "change show health file", far, add(belowCut), remove(belowCut)},
+		{"ns.far.z.test A is hidden", "change show health file", far, outside, far},
+		{
+			"eu.z.test A is hidden", "show health file",
+			nil, zone(record.OpZoneCreate, "eu.z.test."), zone(record.OpZoneDelete, "eu.z.test."),
+		},
+		{
+			`the guard "shop.eu A" of z.test. has no effect`, "change show health file",
+			guarded, append(add(cut), record.Overrule()), remove(cut),
+		},
+		{"eu.z.test@v hides", "change show health file", append(guarded, view), append(add(viewCut), record.Overrule()), remove(viewCut)},
 		{"ns1.z.test has no address", "change show health", nil, remove(address), add(address)},
 		{"ns3.z.test has no address", "change show health", nil, add("z.test. 60 NS ns3.z.test."), add("ns3.z.test. 60 AAAA 2001:db8::1")},
 		{"has 1 name server", "show", nil, remove(second), add(second)},

@@ -18,14 +18,20 @@ import (
 // PreviewLoad returns the error with which an empty cluster would refuse a zone file. It assumes that
 // the views of the file exist. It needs no node, and holds the zones of the file in memory.
 func PreviewLoad(ctx context.Context, src Source, lenient bool) error {
-	_, err := ExamineFile(ctx, src, lenient)
+	_, err := ExamineFile(ctx, src, lenient, &record.Guard{})
 	return err
 }
 
-// ExamineFile is like PreviewLoad, and also returns the findings about the zones that CheckFile lacks.
-func ExamineFile(ctx context.Context, src Source, lenient bool) (found []diagnose.Finding, err error) {
+// ExamineFile is like PreviewLoad, and also returns the findings that CheckFile lacks, for zones with the guard g.
+func ExamineFile(ctx context.Context, src Source, lenient bool, g *record.Guard) (found []diagnose.Finding, err error) {
 	state := apply.NewEmptyPreview()
 	loader := Loader{Proposer: &emptyCluster{state: state}, Lenient: lenient, Strict: true}
+	if len(g.Keeps) > 0 { // GuardViolations reports missing records
+		loader.Settings = func(apex record.Name) []record.Op {
+			set := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard, Data: [][]byte{g.Encode()}}
+			return []record.Op{set, record.Overrule()}
+		}
+	}
 	err = loader.Load(ctx, []Source{src}, func(Loaded) {})
 	if errors.Is(err, ErrRefused) {
 		err = fmt.Errorf("%s: %w", src.Path, err)

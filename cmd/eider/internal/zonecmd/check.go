@@ -1,12 +1,14 @@
 package zonecmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
@@ -35,7 +37,7 @@ func checkZoneFiles(c *cli.Context) error {
 	for _, src := range sources {
 		report, err := zoneload.CheckFile(src, c.Bool("lenient"))
 		if err = printFindings(c, src.Path, report, err); err == nil {
-			err = examineFile(c, src)
+			err = examineFile(c, src, &guard)
 		}
 		if err == nil {
 			err = checkGuard(src, &guard)
@@ -67,9 +69,9 @@ func checkZoneFiles(c *cli.Context) error {
 	return nil
 }
 
-// examineFile loads a file into a private state, and prints the findings about its zones.
-func examineFile(c *cli.Context, src zoneload.Source) error {
-	found, err := zoneload.ExamineFile(c.Context, src, c.Bool("lenient"))
+// examineFile loads a file into a private state, and prints the findings about its zones, without the commands for a node.
+func examineFile(c *cli.Context, src zoneload.Source, guard *record.Guard) error {
+	found, err := zoneload.ExamineFile(c.Context, src, c.Bool("lenient"), guard)
 	warnings := 0
 	for _, f := range found {
 		kind := "notice"
@@ -77,7 +79,7 @@ func examineFile(c *cli.Context, src zoneload.Source) error {
 			kind = "warning"
 			warnings++
 		}
-		output.Notice(c, "%s: %s: %s", src.Path, kind, f)
+		output.Notice(c, "%s: %s: %s", src.Path, kind, cmp.Or(effects.NewWarning("", effects.Subject{}, f.String()).Message, f.String()))
 	}
 	if warnings > 0 && c.Bool("strict") {
 		return fmt.Errorf("%s: %s", src.Path, operator.Count(warnings, "warning"))
