@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -24,8 +25,10 @@ func WithNodeAndWarnings(c *cli.Context, do func(context.Context, *client.Client
 // printCollected prints the warnings and hints about the changes that were made with ctx.
 func printCollected(ctx context.Context, c *cli.Context) {
 	warnings, hints := operator.WarningsOf(ctx).Texts()
-	for _, text := range warnings {
-		output.Warning(c, "%s", text)
+	for i, text := range warnings {
+		if !slices.Contains(warnings[:i], text) { // a preview and its change have the same warnings
+			output.Warning(c, "%s", text)
+		}
 	}
 	for _, text := range hints {
 		output.Notice(c, "%s", text)
