@@ -3,12 +3,11 @@ package plan
 import (
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 // ReadZoneKey reads a DNSSEC key of the zone apex from BIND's K*.private and K*.key files, or from
@@ -42,11 +41,4 @@ func ReadZoneKey(path string, apex record.Name, published [][]byte) (dnssec.Key,
 	return k, err
 }
 
-func readKeyFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, dnssec.MaxKeyFile+1))
-}
+func readKeyFile(path string) ([]byte, error) { return text.ReadFile(path, dnssec.MaxKeyFile) }
