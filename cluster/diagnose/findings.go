@@ -84,6 +84,7 @@ type examination struct {
 	now   time.Time
 	zone  record.Zone
 	key   []byte      // of the apex
+	buf   []byte      // for other keys
 	focus record.Name // limits checks to this name and, except at the apex, those below it; "": no limit
 
 	changeInput // zero unless a change is examined
@@ -120,8 +121,8 @@ func (e *examination) report(subject record.Name, cause, fix string) *Finding {
 }
 
 func (e *examination) get(name record.Name, t record.Type) record.Set {
-	var buf [record.MaxKey]byte
-	return e.view.Get(e.zone.ID, name.AppendKey(buf[:0]), t)
+	e.buf = name.AppendKey(e.buf[:0])
+	return e.view.Get(e.zone.ID, e.buf, t)
 }
 
 func (e *examination) atApex(t record.Type) record.Set { return e.view.Get(e.zone.ID, e.key, t) }

@@ -120,12 +120,11 @@ func (e *examination) contents() *survey {
 
 // cutAt returns the apex of the child zone that contains a name, or the name itself if it is delegated, or "".
 func (e *examination) cutAt(name record.Name) record.Name {
-	var buf [record.MaxKey]byte
-	key := name.AppendKey(buf[:0])
-	if e.view.Get(e.zone.ID, key, record.TypeNS) != nil {
+	e.buf = name.AppendKey(e.buf[:0])
+	if e.view.Get(e.zone.ID, e.buf, record.TypeNS) != nil {
 		return name
 	}
-	if ref, _ := e.view.Zone(key); ref.KeyLen > len(e.key) {
+	if ref, _ := e.view.Zone(e.buf); ref.KeyLen > len(e.key) {
 		child, _ := e.view.ZoneOf(name)
 		return child.Apex
 	}
