@@ -84,3 +84,31 @@ func TestPublishedZonesAreNotClosed(t *testing.T) {
 		})
 	}
 }
+
+func TestUndeleteDoesNotPublishClosedZones(t *testing.T) {
+	const feedsOther = `{"zone":"other.test.","key":"k.","allow":["transfer"],"members":true}`
+	closing := ruleOp(1, closingRule)
+	for _, tt := range []struct {
+		rule, catalog string
+		rules         []record.Op
+		rejoins       bool
+	}{
+		{"an open zone", "all.test.", nil, true},
+		{"a closed zone", "all.test.", []record.Op{closing}, false},
+		{"a catalog without a rule for members", "other.test.", []record.Op{closing}, true},
+		{"a catalog with one", "other.test.", []record.Op{closing, ruleOp(2, feedsOther)}, false},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := newFedStore(t)
+			applyFed(s, newZone(t, record.OpZoneCreate, "a.test.", 1), member("a.test.", tt.catalog, ""))
+			applyFed(s, append(tt.rules, record.Op{Kind: record.OpZoneDelete, Owner: name("a.test.")})...)
+			res := applyFed(s, record.Op{Kind: record.OpZoneUndelete, Owner: name("a.test.")})
+			v := s.View()
+			defer v.Close()
+			rejoins, hasNote := len(record.CatalogsOf(v, name("a.test."))) > 0, res.Reason != "" || len(res.Coded) > 0
+			if res.Status != record.OK || rejoins != tt.rejoins || hasNote == rejoins {
+				t.Errorf("got %v (%s), member: %v, want %v", res.Status, res.Reason, rejoins, tt.rejoins)
+			}
+		})
+	}
+}

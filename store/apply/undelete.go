@@ -170,7 +170,7 @@ func (zo *zoneOps) restoreAllZones(apex record.Name, apexKey []byte) {
 }
 
 // rejoinCatalog adds a restored zone to its previous catalog, if that still exists. The zone gets a
-// new label, since consumers have deleted it.
+// new label, since consumers have deleted it. A zone with rules for queries is not published.
 func (zo *zoneOps) rejoinCatalog(apex record.Name, apexKey, member []byte) error {
 	if member == nil {
 		return nil
@@ -179,6 +179,13 @@ func (zo *zoneOps) rejoinCatalog(apex record.Name, apexKey, member []byte) error
 	if err != nil || zo.catalogs.produced(m.Catalog) == nil {
 		zo.ch.warning = record.NewReason(record.ReasonNoteMember, m.Catalog)
 		return nil
+	}
+	if allZones, _ := zo.allZonesCatalog(); zo.level >= record.CatalogFeedLevel {
+		rules := feedRulesIn(zo.tree.Root)
+		if rules.Closed[apex.Lower()] && (rules.Fed[m.Catalog] || m.Catalog == allZones) {
+			zo.ch.warning = record.NewReason(record.ReasonNoteLeftOut, apex, m.Catalog, string(record.ExcludedClosed))
+			return nil
+		}
 	}
 	value, err := zo.catalogs.join(apex, apexKey, record.Member{Catalog: m.Catalog, Group: m.Group}.Encode())
 	if err != nil {

@@ -2,7 +2,9 @@ package api_test
 
 import (
 	"fmt"
+	"net"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -102,4 +104,39 @@ func TestConnectAllZonesAndDisconnect(t *testing.T) {
 	}
 	Run(t, c, "config", "set", "query_acl.deny=192.0.2.0/24")
 	RunAPISteps(t, c, APIToken(t, c, "other", "admin"), []APIStep{{"query_acl needs force", "POST", connect, all, 422, `"field":"force"`}})
+}
+
+func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
+	Must(t, err)
+	defer silent.Close()
+	const catalog = "all-zones.invalid."
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "auto_zone": true})
+	before, after := filepath.Join(t.TempDir(), "before"), filepath.Join(t.TempDir(), "after")
+	run := func(line string) string { return Run(t, c, strings.Fields(line)...) }
+	wantMember := func(zone string, want bool) {
+		t.Helper()
+		if out := run("zone dump " + catalog); strings.Contains(out, zone) != want {
+			t.Errorf("%s: want a member: %v, got\n%s", zone, want, out)
+		}
+	}
+	RunLines(t, c, "key init-secret", "zone create cat.test --ns invalid catalog=producer", "zone create moved.test member=cat.test",
+		"zone create closed.test", "acl add --zone closed.test --prefix 10.0.0.0/8 --allow query", "zone create private.test")
+	Run(t, c, "backup", before)
+	RunLines(t, c, "acl remove 1")
+	connected := run("connect knot --all-zones --credential edge --address " + strings.Replace(silent.LocalAddr().String(), ":", "@", 1))
+	WantTexts(t, connected, "added 3 zones")
+	Run(t, c, "backup", after)
+
+	// A zone that was closed while it was deleted stays out.
+	run("zone delete private.test")
+	deletion := LastChange(t, c)
+	run("acl add --zone private.test --prefix 10.0.0.0/8 --allow query")
+	for _, args := range [][]string{{"undo", deletion}, {"restore", "--zone", "private.test", after}} {
+		WantTexts(t, Run(t, c, args...), "private.test. is left out")
+		wantMember("private.test", false)
+		run("zone delete private.test")
+	}
 }

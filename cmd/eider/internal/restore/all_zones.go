@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"context"
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/access"
@@ -14,11 +15,11 @@ import (
 // inspectAllZones determines the zones whose membership the cluster decides.
 func (r *Restorer) inspectAllZones(current *store.View) {
 	r.allZones, _ = record.AllZonesCatalog(current, current.Setting(record.SettingAllZones))
+	r.keptMembers = map[record.Name]bool{}
 	if r.allZones == "" || r.opts.Exact || r.view.ZoneSetting(r.allZones, record.ZoneCatalog) != nil {
 		return
 	}
 	closed := slices.DeleteFunc(access.RulesIn(r.view), func(rule access.Rule) bool { return rule.Allow&access.Query == 0 })
-	r.keptMembers = map[record.Name]bool{}
 	for apex, zone := range r.savedZones {
 		hasSetting := func(n record.ZoneSetting) bool { return r.setting(zone, n) != nil }
 		deciding := []record.ZoneSetting{record.ZoneMember, record.ZoneOrigin, record.ZoneCatalog, record.ZoneFeed}
@@ -26,6 +27,41 @@ func (r *Restorer) inspectAllZones(current *store.View) {
 		mayBeListed := r.currentZones[apex] == nil || slices.Contains(record.CatalogsOf(current, apex), r.allZones)
 		r.keptMembers[apex] = mayBeListed && !isDecided && !restrictsQueries(closed, zone.originalName)
 	}
+}
+
+// inspectMemberships finds the zones that the backup would take from the secondaries of a catalog, or
+// publish there although they keep their rules for queries. The latter stay out.
+func (r *Restorer) inspectMemberships(current *store.View) {
+	isClosed, isFed := map[record.Name]bool{}, map[record.Name]bool{r.allZones: r.allZones != ""}
+	for _, rule := range access.RulesIn(current) {
+		for _, apex := range rule.Apexes() {
+			apex = apex.Lower()
+			isClosed[apex], isFed[apex] = isClosed[apex] || rule.Allow&access.Query != 0, isFed[apex] || rule.Members
+		}
+	}
+	for _, zone := range r.zones {
+		apex := zone.Apex.Lower()
+		now, _ := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember)) // without the setting, Catalog is empty
+		saved, _ := record.DecodeMember(r.setting(zone, record.ZoneMember))
+		var text string
+		switch {
+		case r.keptMembers[apex] || now.Catalog == saved.Catalog:
+			continue
+		case !r.isWhole && isClosed[apex] && isFed[saved.Catalog]:
+			r.keptMembers[apex] = true
+			text = record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)).Error()
+		default:
+			continue
+		}
+		r.memberWarnings = append(r.memberWarnings, text)
+	}
+}
+
+func (r *Restorer) warnMemberships(context.Context) error {
+	for _, text := range r.memberWarnings {
+		r.out.Noticef("restore: warning: %s", text)
+	}
+	return nil
 }
 
 // stayOutOps returns the op that keeps a new zone out of the catalog of all zones, if it needs one.
