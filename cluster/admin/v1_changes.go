@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -82,7 +84,10 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 	if len(results) == 0 && LostAccessStatus(err) != 0 {
 		return nil, err
 	}
-	results = noteMalformedRecords(changes, results)
+	results = slices.Clone(noteMalformedRecords(changes, results))
+	for i := range results {
+		results[i] = console.OmitAutomaticCatalog(results[i], changes[i].Ops, s.reader)
+	}
 	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
 	if r.query.Get("numbers") != "1" {
 		for i := range results {

@@ -170,7 +170,8 @@ func (g changeGroup) respond(line string) {
 func (c *Console) setResponses(group changeGroup, res *record.Result, created *createdZones) {
 	if len(group) == 1 {
 		pending := group[0]
-		pending.response = formatResult(c.explainNoZone(*res, pending.ops), append(pending.notes, created.notes(*res, pending.ops)...)...)
+		result := OmitAutomaticCatalog(*res, pending.ops, c.Reader)
+		pending.response = formatResult(c.explainNoZone(result, pending.ops), append(pending.notes, created.notes(*res, pending.ops)...)...)
 		return
 	}
 	lastSerial, lastResponse := record.ZoneSerial{}, "" // consecutive lines often have the same response

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,6 +11,31 @@ import (
 
 // ResponseLine returns the response line for the result of a change, without the line end.
 func ResponseLine(res record.Result) string { return formatResult(res) }
+
+// OmitAutomaticCatalog removes the catalog of all zones from the result of ops that create or delete a
+// zone without naming a catalog: scripts expect only their own zones. open may return nil.
+func OmitAutomaticCatalog(res record.Result, ops []record.Op, open func() operator.Reader) record.Result {
+	addsOrRemovesZone := func(op record.Op) bool {
+		mayCreate := op.Kind == record.OpZoneEnsure && len(res.Zones) > 1 // spares most lines a view
+		return mayCreate || op.Kind == record.OpZoneCreate || op.Kind == record.OpZoneDelete || op.Kind == record.OpZoneUndelete
+	}
+	if !slices.ContainsFunc(ops, addsOrRemovesZone) {
+		return res
+	}
+	view := open()
+	if view == nil {
+		return res
+	}
+	defer view.Close()
+	catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
+	namesCatalog := func(op record.Op) bool {
+		return op.Owner.Equal(catalog) || op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember
+	}
+	if catalog != "" && !slices.ContainsFunc(ops, namesCatalog) {
+		res.Zones = slices.DeleteFunc(slices.Clone(res.Zones), func(z record.ZoneSerial) bool { return z.Zone.Equal(catalog) })
+	}
+	return res
+}
 
 // formatResult returns the response line for an applied or refused change, without the line end.
 func formatResult(res record.Result, notes ...string) string {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -139,4 +140,17 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 		wantMember("private.test", false)
 		run("zone delete private.test")
 	}
+
+	// Response lines omit the catalog, but --wait does not.
+	for _, out := range []string{
+		run("zone create new.test"), run("zone delete new.test"), run("undo " + LastChange(t, c)), run("zone delete new.test"),
+		run("zone undelete new.test"), WantLine(t, c.Nodes[0], "ADD: www.auto.example. 60 A 192.0.2.1", "OK"),
+	} {
+		if regexp.MustCompile(`(?m)^OK .*zone=` + catalog).MatchString(out) {
+			t.Errorf("a response names the catalog: %s", out)
+		}
+	}
+	wantMember("new.test", true)
+	wantMember("auto.example", true)
+	MustFail(t, c, catalog+" at ", "zone", "create", "awaited.test", "--wait", "1ms")
 }

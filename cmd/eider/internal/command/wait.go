@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,9 +13,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // WaitForSecondaries waits up to --wait until all secondaries have the changed zones. It returns an
@@ -57,12 +60,33 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 // maxListedSecondaries is the maximum number of secondaries in an error.
 const maxListedSecondaries = 10
 
+// ZoneSetting returns a setting of a zone in the format of `zone set`, or "" if it is not set or cannot be read.
+func ZoneSetting(c *cli.Context, node *client.Client, zone, key string) string {
+	ctx, cancel := connect.HintContext(c)
+	defer cancel()
+	apex, err := record.ParseName(zone)
+	if err != nil {
+		return ""
+	}
+	detail, _ := node.Zone(ctx, apex) // it has no settings after an error
+	for _, s := range detail.Settings {
+		if s.Set && s.Key == key {
+			return s.Value
+		}
+	}
+	return ""
+}
+
 // FinishRestoring prints the result of an undo or a rollback, and returns its exit status.
 func FinishRestoring(c *cli.Context, node *client.Client, done client.ChangeResult) error {
+	changed := output.ZoneSerials(done.Zones)
+	done.Zones = slices.DeleteFunc(done.Zones, func(z client.ZoneInfo) bool { // scripts expect only their own zones
+		return record.Feed(ZoneSetting(c, node, z.Zone, "feed")) == record.FeedAllZones
+	})
 	if err := output.ChangeResult(c, done, fmt.Sprintf("%s index=%d", done.Status, done.Index)); err != nil {
 		return err
 	}
-	if err := WaitForSecondaries(c, node, output.ZoneSerials(done.Zones)...); err != nil || len(done.NotUndone) == 0 {
+	if err := WaitForSecondaries(c, node, changed...); err != nil || len(done.NotUndone) == 0 {
 		return err
 	}
 	return exit.StatusError(exit.PartlyUndone)

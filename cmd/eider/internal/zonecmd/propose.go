@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -27,6 +28,28 @@ func changedZones(change *record.Change, changed []output.ZoneSerial) []output.Z
 		}
 	}
 	return changed
+}
+
+// withMemberships adds the zones that join a catalog whose secondaries they notify, and that catalog,
+// to the zones for --wait. A result may list only one of the two.
+func withMemberships(c *cli.Context, node *client.Client, ops []record.Op, zones []output.ZoneSerial) []output.ZoneSerial {
+	for _, op := range ops {
+		setsMember := op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember
+		mayJoin := setsMember || op.Kind == record.OpZoneCreate || op.Kind == record.OpZoneUndelete
+		if !mayJoin || !c.IsSet("wait") {
+			continue
+		}
+		catalog, _, _ := strings.Cut(command.ZoneSetting(c, node, op.Owner.String(), "member"), ",")
+		if catalog == "" || !record.Feed(command.ZoneSetting(c, node, catalog, "feed")).Notifies() {
+			continue
+		}
+		for _, zone := range []string{catalog, op.Owner.String()} {
+			if !slices.ContainsFunc(zones, func(z output.ZoneSerial) bool { return strings.EqualFold(z.Zone, zone) }) {
+				zones = append(zones, output.ZoneSerial{Zone: zone})
+			}
+		}
+	}
+	return zones
 }
 
 // proposeZoneChange is proposeChange for ops that create, delete or configure zones.
@@ -63,5 +86,5 @@ func proposeChange(
 	if err := output.Result(c, a, line); err != nil {
 		return res.Status, err
 	}
-	return res.Status, command.WaitForSecondaries(c, node, changedZones(&change, a.Zones)...)
+	return res.Status, command.WaitForSecondaries(c, node, withMemberships(c, node, ops, changedZones(&change, a.Zones))...)
 }
