@@ -78,7 +78,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 			settings = append(settings, "primaries=")
 		}
 	}
-	if b.Catalog != nil && (*b.Catalog != "" || !isNew) {
+	if b.Catalog != nil && (*b.Catalog != "" || !isNew && !isInCatalogOfAllZones(state, apex)) {
 		settings = append(settings, "member="+strings.TrimSuffix(*b.Catalog, "."))
 	}
 	if c.Ops, err = zoneconfig.ParseSettings(apex, settings); err != nil {
@@ -114,6 +114,14 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 		c.Ops, c.Pre = append(c.Ops, rules.Ops...), append(c.Pre, rules.Pre...)
 	}
 	return c, err
+}
+
+// isInCatalogOfAllZones reports whether the catalog of all zones lists a zone. Clients that do not
+// know of it send an empty catalog, which must not remove the zone from the secondaries.
+func isInCatalogOfAllZones(state operator.Reader, apex record.Name) bool {
+	catalog, _ := record.AllZonesCatalog(state, state.Setting(record.SettingAllZones))
+	member, err := record.DecodeMember(state.ZoneSetting(apex, record.ZoneMember))
+	return err == nil && member.Catalog == catalog
 }
 
 // primaries returns the requested primaries. Existing ones keep options that the PowerDNS API

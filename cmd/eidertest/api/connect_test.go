@@ -153,4 +153,8 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	wantMember("new.test", true)
 	wantMember("auto.example", true)
 	MustFail(t, c, catalog+" at ", "zone", "create", "awaited.test", "--wait", "1ms")
+
+	// PowerDNS clients send an empty catalog without knowing of it.
+	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"), []APIStep{{"an empty catalog", "PUT", OwnersZonePath, `{"catalog":""}`, 204, ""}})
+	wantMember("zone.test", true)
 }
