@@ -87,19 +87,23 @@ var (
 	}
 )
 
-// UnnotifiedSecondaries describes the secondaries of a zone's catalogs that its settings do not notify,
-// unless they say "off" or "only:".
+// UnnotifiedSecondaries describes the secondaries of a zone's catalogs that its settings do not notify.
+// With "off" or "only:", it considers only catalogs whose members otherwise use their targets.
 func UnnotifiedSecondaries(view record.ZoneSettingReader, apex record.Name) (notes []string) {
 	own := notify.Configured(view, apex)
-	if own.Off || own.Only {
-		return nil
-	}
 	for _, catalog := range record.CatalogsOf(view, apex) {
 		others, _ := notify.Decode(view.ZoneSetting(catalog, record.ZoneNotify)) // an invalid one has no targets
 		others.Only, others.Targets = false, slices.DeleteFunc(others.Targets, func(to notify.Target) bool {
 			return slices.ContainsFunc(own.Targets, func(t notify.Target) bool { return t.Addr == to.Addr })
 		})
-		if len(others.Targets) > 0 {
+		switch {
+		case len(others.Targets) == 0:
+		case own.Off || own.Only:
+			if record.Feed(view.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
+				notes = append(notes, fmt.Sprintf("secondaries of the catalog %v get changes of this zone only at their next refresh, "+
+					"and --wait ignores them: %v; to notify them, remove off or only: from the setting notify", catalog, others))
+			}
+		default:
 			notes = append(notes, fmt.Sprintf("secondaries of the catalog %v are not notified of changes of this zone, "+
 				"unless they are its name servers: %v; to notify them: %s",
 				catalog, others, suggest.Command("eider zone set %v feed=notify", catalog)))

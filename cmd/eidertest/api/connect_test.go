@@ -157,4 +157,10 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	// PowerDNS clients send an empty catalog without knowing of it.
 	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"), []APIStep{{"an empty catalog", "PUT", OwnersZonePath, `{"catalog":""}`, 204, ""}})
 	wantMember("zone.test", true)
+
+	// --wait includes a zone that joins, and `zone show` names the secondaries that it would ignore.
+	run("zone set zone.test member=")
+	MustFail(t, c, "zone.test. at ", "zone", "set", "zone.test", "member="+catalog, "--wait", "1ms")
+	run("zone set zone.test notify=off")
+	WantTexts(t, run("zone show zone.test"), "--wait ignores them")
 }
