@@ -163,4 +163,11 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	MustFail(t, c, "zone.test. at ", "zone", "set", "zone.test", "member="+catalog, "--wait", "1ms")
 	run("zone set zone.test notify=off")
 	WantTexts(t, run("zone show zone.test"), "--wait ignores them")
+
+	// A forced rule for queries names the rule that the secondary lacks.
+	const missingRule = "acl add --zone zone.test. --key edge. --allow query"
+	WantTexts(t, run("acl add --zone zone.test --prefix 10.0.0.0/8 --allow query --force"), "eider "+missingRule)
+	if out := run(missingRule); strings.Contains(out, "Knot") {
+		t.Errorf("the warning remains:\n%s", out)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Secondaries serve a member of a catalog without being configured for it, so nobody adds there what
@@ -44,6 +45,25 @@ func (c *Change) warnCatalogMembers(ctx context.Context, s Stored) {
 			code("not_transferred").in(apex).warnf(ctx,
 				"%s is a member of a catalog, but its rules for queries do not reach the secondaries: "+
 					"they answer all clients unless you restrict queries there", apex)
+		}
+		warnRefusedRefresh(ctx, s, apex)
+	}
+}
+
+// warnRefusedRefresh warns about the keys that may transfer a closed zone as a member of a catalog, but not query it.
+func warnRefusedRefresh(ctx context.Context, s Stored, apex record.Name) {
+	rules := s.Access.At(s.View)
+	for _, catalog := range record.CatalogsOf(s.View, apex) {
+		for _, r := range rules.RulesNaming(catalog, access.Transfer) {
+			secondary := access.Client{Key: r.Key}
+			if len(r.Prefixes) > 0 {
+				secondary.From = r.Prefixes[0].Addr()
+			}
+			if r.Members && r.Key != "" && !rules.MayQuery(secondary, apex.Key()) {
+				code("not_transferred").in(apex).warnf(ctx,
+					"the secondary with the key %s has no rule for queries of %s, so Knot DNS stops refreshing the zone; to add one: %s",
+					r.Key, apex, suggest.Command("eider acl add --zone %v --key %v --allow query", apex, r.Key))
+			}
 		}
 	}
 }
