@@ -170,4 +170,9 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	if out := run(missingRule); strings.Contains(out, "Knot") {
 		t.Errorf("the warning remains:\n%s", out)
 	}
+
+	// A restore warns of the zones that it takes from the secondaries.
+	RunLines(t, c, "zone set moved.test member=", "zone set moved.test member="+catalog)
+	WantTexts(t, Run(t, c, "restore", "--yes", before),
+		"closed.test. leaves the catalog "+catalog, "moved.test. moves to the catalog cat.test.")
 }

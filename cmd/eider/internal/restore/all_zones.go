@@ -2,11 +2,13 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // New zones join the cluster's catalog of all zones. A backup that has this catalog decides on its
@@ -50,8 +52,14 @@ func (r *Restorer) inspectMemberships(current *store.View) {
 		case !r.isWhole && isClosed[apex] && isFed[saved.Catalog]:
 			r.keptMembers[apex] = true
 			text = record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)).Error()
-		default:
+		case !isFed[now.Catalog]:
 			continue
+		case saved.Catalog == "":
+			text = fmt.Sprintf("%s leaves the catalog %s, as in the backup, so its secondaries delete the zone; to add it again: %s",
+				apex, now.Catalog, suggest.Command("eider zone set %v member=%v", apex, now.Catalog))
+		default:
+			text = fmt.Sprintf("%s moves to the catalog %s, as in the backup, so the secondaries of %s delete the zone; to move it back: %s",
+				apex, saved.Catalog, now.Catalog, suggest.Command("eider zone set %v member=%v", apex, now.Catalog))
 		}
 		r.memberWarnings = append(r.memberWarnings, text)
 	}
