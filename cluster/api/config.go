@@ -93,6 +93,7 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 	view := c.Backend.Here()
 	done.Index = view.Index()
 	stored := clusterconfig.Read(view)
+	feedsSecondaries := slices.ContainsFunc(access.RulesIn(view), func(r access.Rule) bool { return r.Members })
 	view.Close()
 	if !c.Admin.IsSandbox() {
 		wait, cancel := context.WithTimeout(ctx, configNodeWait)
@@ -107,6 +108,10 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 	limitsQueries := in.Set["query_acl.allow"] != "" || in.Set["query_acl.deny"] != ""
 	if limitsQueries && stored[clusterconfig.HTTPSPrefix+"directory"] != "" {
 		operator.Warn(ctx, "the certificates of `eider https` are only renewed if query_acl allows the queries of the CA")
+	}
+	if limitsQueries && feedsSecondaries {
+		operator.Warn(ctx, "query_acl does not reach the secondaries for all zones or for a catalog: "+
+			"they answer all clients unless you restrict queries there")
 	}
 	warnOfOverrides(ctx, describeConfig(stored, quickStatus(ctx, c)), keys)
 	return done, nil

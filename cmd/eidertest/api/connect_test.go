@@ -175,4 +175,8 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	RunLines(t, c, "zone set moved.test member=", "zone set moved.test member="+catalog)
 	WantTexts(t, Run(t, c, "restore", "--yes", before),
 		"closed.test. leaves the catalog "+catalog, "moved.test. moves to the catalog cat.test.")
+
+	// Two hints.
+	WantTexts(t, connected, "use --catalog NAME")
+	WantTexts(t, run("config set query_acl.deny=192.0.2.0/24"), "query_acl does not reach the secondaries")
 }

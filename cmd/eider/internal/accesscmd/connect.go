@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // Connect returns the command `eider connect`.
@@ -131,6 +132,9 @@ func printMembers(c *cli.Context, out *client.Connection) {
 			zones = append(zones[:maxLeftOut], fmt.Sprintf("and %d more, which --json lists", more))
 		}
 		output.Notice(c, "left out (%s): %s", reason, strings.Join(zones, " "))
+	}
+	if byReason[string(record.ExcludedMember)] != nil {
+		output.Notice(c, "to give a secondary the members of another catalog, use --catalog NAME instead of --all-zones")
 	}
 }
 
