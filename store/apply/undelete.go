@@ -180,7 +180,8 @@ func (zo *zoneOps) rejoinCatalog(apex record.Name, apexKey, member []byte) error
 		zo.ch.warning = record.NewReason(record.ReasonNoteMember, m.Catalog)
 		return nil
 	}
-	if allZones, _ := zo.allZonesCatalog(); zo.level >= record.CatalogFeedLevel {
+	if zo.level >= record.CatalogFeedLevel {
+		allZones, _ := zo.allZonesCatalog()
 		rules := feedRulesIn(zo.tree.Root)
 		if rules.Closed[apex.Lower()] && (rules.Fed[m.Catalog] || m.Catalog == allZones) {
 			zo.ch.warning = record.NewReason(record.ReasonNoteLeftOut, apex, m.Catalog, string(record.ExcludedClosed))
