@@ -62,7 +62,7 @@ func warnRefusedRefresh(ctx context.Context, s Stored, apex record.Name) {
 			if r.Members && r.Key != "" && !rules.MayQuery(secondary, apex.Key()) {
 				code("not_transferred").in(apex).warnf(ctx,
 					"the secondary with the key %s has no rule for queries of %s, so Knot DNS stops refreshing the zone; to add one: %s",
-					r.Key, apex, suggest.Command("eider acl add --zone %v --key %v --allow query", apex, r.Key))
+					r.Key, apex, suggest.Command("eider acl add --zone=%v --key=%v --allow query", apex, r.Key))
 			}
 		}
 	}
