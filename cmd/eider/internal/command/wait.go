@@ -64,10 +64,7 @@ const maxListedSecondaries = 10
 func ZoneSetting(c *cli.Context, node *client.Client, zone, key string) string {
 	ctx, cancel := connect.HintContext(c)
 	defer cancel()
-	apex, err := record.ParseName(zone)
-	if err != nil {
-		return ""
-	}
+	apex, _ := record.ParseName(zone) // was formatted from a name
 	detail, _ := node.Zone(ctx, apex) // it has no settings after an error
 	for _, s := range detail.Settings {
 		if s.Set && s.Key == key {

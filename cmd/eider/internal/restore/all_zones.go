@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/access"
@@ -31,9 +30,13 @@ func (r *Restorer) inspectAllZones(current *store.View) {
 	}
 }
 
-// inspectMemberships finds the zones that the backup would take from the secondaries of a catalog, or
+// checkMemberships warns of the zones that the backup would take from the secondaries of a catalog, or
 // publish there although they keep their rules for queries. The latter stay out.
-func (r *Restorer) inspectMemberships(current *store.View) {
+func (r *Restorer) checkMemberships(ctx context.Context) error {
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return err
+	}
 	isClosed, isFed := map[record.Name]bool{}, map[record.Name]bool{r.allZones: r.allZones != ""}
 	for _, rule := range access.RulesIn(current) {
 		for _, apex := range rule.Apexes() {
@@ -45,29 +48,16 @@ func (r *Restorer) inspectMemberships(current *store.View) {
 		apex := zone.Apex.Lower()
 		now, _ := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember)) // without the setting, Catalog is empty
 		saved, _ := record.DecodeMember(r.setting(zone, record.ZoneMember))
-		var text string
 		switch {
 		case r.keptMembers[apex] || now.Catalog == saved.Catalog:
-			continue
 		case !r.isWhole && isClosed[apex] && isFed[saved.Catalog]:
 			r.keptMembers[apex] = true
-			text = record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)).Error()
-		case !isFed[now.Catalog]:
-			continue
-		case saved.Catalog == "":
-			text = fmt.Sprintf("%s leaves the catalog %s, as in the backup, so its secondaries delete the zone; to add it again: %s",
+			r.out.Noticef("restore: warning: %v",
+				record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)))
+		case isFed[now.Catalog]:
+			r.out.Noticef("restore: warning: %s leaves the catalog %s, as in the backup, so its secondaries delete it; to add it again: %s",
 				apex, now.Catalog, suggest.Command("eider zone set %v member=%v", apex, now.Catalog))
-		default:
-			text = fmt.Sprintf("%s moves to the catalog %s, as in the backup, so the secondaries of %s delete the zone; to move it back: %s",
-				apex, saved.Catalog, now.Catalog, suggest.Command("eider zone set %v member=%v", apex, now.Catalog))
 		}
-		r.memberWarnings = append(r.memberWarnings, text)
-	}
-}
-
-func (r *Restorer) warnMemberships(context.Context) error {
-	for _, text := range r.memberWarnings {
-		r.out.Noticef("restore: warning: %s", text)
 	}
 	return nil
 }

@@ -55,7 +55,6 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 		return err
 	}
 	r.inspectAllZones(r.currentView)
-	r.inspectMemberships(r.currentView)
 	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID
 	if err := r.readClocks(ctx); err != nil {
 		return err

@@ -57,7 +57,6 @@ type Restorer struct {
 	workingKeys    []record.Name                // see access.RestoreOptions
 	allZones       record.Name                  // the catalog that new zones join; empty if there is none
 	keptMembers    map[record.Name]bool         // see inspectAllZones
-	memberWarnings []string                     // see inspectMemberships
 	copyRules      []access.Rule                // see planCopy
 
 	// The state that steps pass to later steps.

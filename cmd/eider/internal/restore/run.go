@@ -57,7 +57,7 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{true, r.warnPendingChanges},
 		{!r.isTest, r.warnUnconfirmedInBackup},
 		{true, r.warnOtherZoneKeys},
-		{true, r.warnMemberships},
+		{true, r.checkMemberships},
 		{true, r.findLeaseEnds},
 
 		// Restore everything that zones depend on.
