@@ -36,7 +36,7 @@ type ruleJSON struct {
 	Realm      string `json:"realm,omitempty"`
 	ReplacePTR bool   `json:"replace_ptr,omitempty"`
 
-	Narrow bool `json:"narrow,omitempty"` // needs record.NarrowReadLevel
+	Narrow  bool `json:"narrow,omitempty"`  // needs record.NarrowReadLevel
 	Members bool `json:"members,omitempty"` // needs record.CatalogFeedLevel
 }
 
