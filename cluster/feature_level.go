@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -128,4 +129,16 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 		m.log.Info("feature level raised", slog.Int("from", int(previous)), slog.Int("to", int(level)), slog.Uint64("index", index))
 	}
 	return index, err
+}
+
+var taggedVersion = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
+
+// ReleaseName returns the version to show for a node that reports a version and its highest feature
+// level. Without a git tag, the releases up to level 7 report a commit, "unknown" or v1.0.0-dev.
+func ReleaseName(reported string, level uint16) string {
+	implied := record.ReleaseAt(level).Version
+	if implied == "" || level > record.Level7 || taggedVersion.MatchString(reported) {
+		return reported
+	}
+	return "v" + implied
 }

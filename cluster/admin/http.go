@@ -9,11 +9,13 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/http/pprof"
 	"strconv"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/httppanic"
 )
 
@@ -154,3 +156,29 @@ func (f *deadlineWriter) Write(p []byte) (int, error) {
 
 // maxAccessBodySize is the maximum size in bytes of a key, access rule or token in a request.
 const maxAccessBodySize = 16 << 10
+
+const (
+	// ProfilePath is the prefix of the routes that serve profiles of the running process.
+	ProfilePath = "/debug/pprof/"
+	// maxProfileTime is the maximum time to record and send a profile.
+	maxProfileTime = 10 * time.Minute
+)
+
+// profileHandler returns a handler for the profiles of net/http/pprof. They expose the memory of
+// the process and therefore require the role admin.
+func profileHandler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc(ProfilePath, pprof.Index)
+	mux.HandleFunc(ProfilePath+"cmdline", pprof.Cmdline)
+	mux.HandleFunc(ProfilePath+"profile", pprof.Profile)
+	mux.HandleFunc(ProfilePath+"symbol", pprof.Symbol)
+	mux.HandleFunc(ProfilePath+"trace", pprof.Trace)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if operator.CallerOf(r.Context()).Role != tokens.Admin {
+			writeError(w, http.StatusForbidden, errors.New("profiles require the role admin"))
+			return
+		}
+		setDeadline(http.NewResponseController(w).SetWriteDeadline, maxProfileTime)
+		mux.ServeHTTP(w, r)
+	})
+}

@@ -4,13 +4,16 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/api/internal/connect"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -268,5 +271,70 @@ func getRRsetPermissions(c *endpoint.Call) error {
 
 func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (client.Changed, error) {
 	res, err := c.Admin.RemoveLostFactor(ctx, c.R.PathValue("name"))
+	return client.Changed{Index: res.Index}, err
+}
+
+func getKeytabs(c *endpoint.Call, view operator.Reader) error {
+	entries, err := c.Admin.Keytabs(view)
+	if err != nil {
+		return endpoint.AccessError(err)
+	}
+	return c.WriteJSON(http.StatusOK, entries)
+}
+
+func importKeytab(ctx context.Context, c *endpoint.Call, in client.KeytabFile) (client.ImportedKeytab, error) {
+	return c.Admin.ImportKeytab(ctx, in.Keytab)
+}
+
+func removeKeytab(ctx context.Context, c *endpoint.Call, in client.KeytabSelection) (client.Changed, error) {
+	res, err := c.Admin.RemoveKeytab(ctx, in)
+	return client.Changed{Index: res.Index}, err
+}
+
+func listClients(endpoint.Backend) ([]connect.Client, error) { return connect.Clients, nil }
+
+func connectClient(ctx context.Context, c *endpoint.Call, in client.ConnectRequest) (client.Connection, error) {
+	out, err := connect.Connect(ctx, c.Admin, in)
+	if err == nil && in.After == "" {
+		awaitNewSecret(ctx, c, out.Index)
+	}
+	return out, err
+}
+
+func disconnectClient(ctx context.Context, c *endpoint.Call, in client.DisconnectRequest) (client.Disconnection, error) {
+	return connect.Disconnect(ctx, c.Admin, in)
+}
+
+func getRevocations(c *endpoint.Call, view operator.Reader) error {
+	return c.WriteJSON(http.StatusOK, tokens.Revocations(view))
+}
+
+func revokeCertificate(ctx context.Context, c *endpoint.Call, in client.CertificateSelection) (client.Changed, error) {
+	res, err := c.Admin.RevokeCertificates(ctx, in.Operator, in.Serial)
+	return client.Changed{Index: res.Index}, err
+}
+
+func rotateToken(ctx context.Context, c *endpoint.Call, in accounts.TokenRotation) (accounts.NewToken, error) {
+	out, err := c.Admin.RotateToken(ctx, c.R.PathValue("name"), in)
+	if err == nil {
+		awaitNewSecret(ctx, c, out.Index)
+	}
+	return out, err
+}
+
+// awaitNewSecret waits for the other nodes, since a program may send a new secret to any of them at once.
+func awaitNewSecret(ctx context.Context, c *endpoint.Call, index uint64) {
+	if c.Admin.IsSandbox() {
+		return
+	}
+	waiting, cancel := context.WithTimeout(ctx, endpoint.MaxServedWait)
+	defer cancel()
+	if _, behind := c.Backend.Served(waiting, index); len(behind) > 0 {
+		operator.Warn(ctx, "these nodes refuse the new secret until they have caught up: "+strings.Join(behind, " "))
+	}
+}
+
+func setUserRole(ctx context.Context, c *endpoint.Call, in client.RoleChange) (client.Changed, error) {
+	res, err := c.Admin.SetUserRole(ctx, c.R.PathValue("name"), tokens.Role(in.Role))
 	return client.Changed{Index: res.Index}, err
 }

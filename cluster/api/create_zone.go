@@ -1,7 +1,9 @@
 package api
 
 import (
+	"context"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -70,4 +72,23 @@ func (b *opBody) newZoneOps(apex record.Name, t *zoneconfig.Template) (ops []rec
 	}
 	ops, err = t.Zone(apex, servers, "", settings...)
 	return append(ops, addresses...), err
+}
+
+func getTemplates(c *endpoint.Call, view operator.Reader) error {
+	return c.WriteJSON(http.StatusOK, zoneconfig.Templates(view))
+}
+
+func saveTemplate(ctx context.Context, c *endpoint.Call, template zoneconfig.Template) (zoneconfig.Template, error) {
+	if warnings := template.Warnings(); len(warnings) > 0 {
+		c.SetWarning(warnings[0].String())
+	}
+	return template, c.EditVersioned(ctx, "templates", func(view operator.Reader) (record.Change, error) {
+		return zoneconfig.SetTemplate(view, template)
+	})
+}
+
+func removeTemplate(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
+	return noBody{}, c.EditVersioned(ctx, "templates", func(view operator.Reader) (record.Change, error) {
+		return zoneconfig.RemoveTemplate(view, c.R.PathValue("name"))
+	})
 }

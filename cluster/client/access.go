@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/base64"
 	"net/url"
 	"strconv"
 	"time"
@@ -133,3 +134,68 @@ func nameQuery(name string) url.Values { return url.Values{"name": {name}} }
 
 // UsesToken reports whether the client authenticates with a token.
 func (c *Client) UsesToken() bool { return c.token != "" }
+
+// KeytabEntry is one key version of a Kerberos service, without its keys.
+type KeytabEntry = access.KeytabEntry
+
+// ImportedKeytab describes the import of a keytab.
+type ImportedKeytab = access.ImportResult
+
+// KeytabFile is the request to import a keytab.
+type KeytabFile struct {
+	Keytab string `json:"keytab"` // the file in base64
+}
+
+// KeytabSelection selects keytab entries.
+type KeytabSelection struct {
+	Principal string `json:"principal"`
+	Version   *int64 `json:"kvno,omitempty"` // nil: all versions
+}
+
+// Keytabs lists the keytab entries.
+func (c *Client) Keytabs(ctx context.Context) ([]KeytabEntry, error) {
+	return RouteKeytabs.Call(ctx, c, nil, NoBody{})
+}
+
+// ImportKeytab stores the keys of the DNS services in a keytab file.
+func (c *Client) ImportKeytab(ctx context.Context, file []byte) (ImportedKeytab, error) {
+	return RouteImportKeytab.Call(ctx, c, nil, KeytabFile{base64.StdEncoding.EncodeToString(file)})
+}
+
+// RemoveKeytab removes keytab entries, which ends their contexts.
+func (c *Client) RemoveKeytab(ctx context.Context, which KeytabSelection) (Changed, error) {
+	return RouteRemoveKeytab.Call(ctx, c, nil, which)
+}
+
+// SecretFile is the content of a secret_file. It is never logged.
+type SecretFile struct {
+	Secret string `json:"secret"` // hexadecimal
+}
+
+// ExportSecret returns the secret with which the node decrypts the stored keys. It works only on the
+// Unix socket, for root and the user of the node.
+func (c *Client) ExportSecret(ctx context.Context) (SecretFile, error) {
+	return v1ExportSecret.call(ctx, c, nil, NoBody{})
+}
+
+// AdoptSecret lets the nodes encrypt new keys with their secret_file, although it does not decrypt
+// the stored ones.
+func (c *Client) AdoptSecret(ctx context.Context) (Changed, error) {
+	return v1AdoptSecret.call(ctx, c, nil, NoBody{})
+}
+
+// Secrets describes the secrets of the cluster without revealing them.
+func (c *Client) Secrets(ctx context.Context) (access.SecretInventory, error) {
+	return v1Secrets.call(ctx, c, nil, NoBody{})
+}
+
+// SwitchSecret makes a secret that all members have the current one. Afterwards the leader
+// re-encrypts the stored values; Secrets shows the progress.
+func (c *Client) SwitchSecret(ctx context.Context, id string) (Changed, error) {
+	return v1SwitchSecret.call(ctx, c, url.Values{"id": {id}}, NoBody{})
+}
+
+// RetireSecrets retires the previous secrets, unless a stored value needs one. It deletes no file.
+func (c *Client) RetireSecrets(ctx context.Context) (Changed, error) {
+	return v1RetireSecrets.call(ctx, c, nil, NoBody{})
+}

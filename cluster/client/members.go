@@ -2,10 +2,14 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/url"
 
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
+	"github.com/eider-dns/eider/cluster/internal/nodecerts"
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
+	"github.com/eider-dns/eider/cluster/invitation"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // MemberResult is the result of a membership operation. Index is 0 if no log entry was needed.
@@ -67,3 +71,59 @@ func (c *Client) changeMembers(ctx context.Context, operation string, q url.Valu
 	q.Set("act", operation)
 	return v1ChangeMembers.call(ctx, c, q, NoBody{})
 }
+
+// Invite opens an invitation at the node.
+func (c *Client) Invite(ctx context.Context, o invitation.Offer) (invitation.Receipt, error) {
+	return explainOldInviter(v1Invite.call(ctx, c, nil, o))
+}
+
+// Invitations returns the invitations of all nodes that can still be used.
+func (c *Client) Invitations(ctx context.Context) (invitation.List, error) {
+	return explainOldInviter(v1Invitations.call(ctx, c, nil, NoBody{}))
+}
+
+// CancelInvitation cancels the invitations for a node, and returns them.
+func (c *Client) CancelInvitation(ctx context.Context, id string) (invitation.List, error) {
+	return explainOldInviter(v1CancelInvitation.call(ctx, c, url.Values{"id": {id}}, NoBody{}))
+}
+
+// Rekey is the state of `eider cluster rekey`.
+type Rekey = clusterinfo.Rekey
+
+// SetRekey records a step of `eider cluster rekey`. It works only on the admin socket.
+func (c *Client) SetRekey(ctx context.Context, r Rekey) error {
+	_, err := v1SetRekey.call(ctx, c, nil, r)
+	return err
+}
+
+func explainOldInviter[T any](result T, err error) (T, error) {
+	if isUnknownRoute(err) {
+		err = errors.New("this node runs an older release that has no invitations; upgrade it, or select an upgraded node")
+	}
+	return result, err
+}
+
+// NodeCertificate describes a certificate that a node has used, or that was revoked.
+type NodeCertificate = nodecerts.NodeCertificate
+
+// NodeCertificateSelection is the request to revoke certificates of a node. It has Node or Certificate.
+type NodeCertificateSelection struct {
+	Node        string `json:"node,omitempty"`
+	Serial      string `json:"serial,omitempty"`      // hexadecimal; empty: all recorded certificates of Node
+	Certificate []byte `json:"certificate,omitempty"` // DER; it need not be recorded
+}
+
+// RevokedNodeCertificates is the response to a NodeCertificateSelection.
+type RevokedNodeCertificates struct {
+	Node    string   `json:"node"`
+	Serials []string `json:"serials"` // including those that were already revoked
+}
+
+// The routes for the certificates of nodes.
+var (
+	RouteNodeCertificates = read[[]NodeCertificate]("/node-certificates",
+		"list the certificates that nodes have used, and their revocations").since(record.Level9, "the list of node certificates")
+	RouteRevokeNodeCertificates = action[NodeCertificateSelection, RevokedNodeCertificates](post, "/node-certificates/revoke",
+		"revoke the recorded certificates of a node, or one certificate",
+	).oneChange("").since(record.Level9, "the revocation of node certificates")
+)

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"net/url"
 	"strconv"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
+	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -134,4 +137,28 @@ type Rotated struct {
 // RotateCookies replaces the secrets of DNS Cookies.
 func (c *Client) RotateCookies(ctx context.Context) (Rotated, error) {
 	return v1RotateCookies.call(ctx, c, nil, NoBody{})
+}
+
+// These are the same types as in the packages cluster and monitor, which depend on Raft.
+type (
+	// NodeStatus is the status that a node reports.
+	NodeStatus = nodestatus.NodeStatus
+	// ClusterStatus is the status of all nodes as seen by one node.
+	ClusterStatus = nodestatus.ClusterStatus
+	// Members describes the members of the cluster.
+	Members = clusterinfo.Members
+	// MemberOp is a request to change the members.
+	MemberOp = clusterinfo.MemberOp
+	// Disk describes the cluster state in one data directory.
+	Disk = clusterinfo.Disk
+)
+
+// HasGeoIP reports whether the cluster has a GeoIP database.
+func (c *Client) HasGeoIP(ctx context.Context) (bool, error) {
+	_, err := RouteGeoIP.Call(ctx, c, nil, NoBody{})
+	var refused *RequestError
+	if errors.As(err, &refused) && refused.Status == http.StatusNotFound {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -1,6 +1,8 @@
 package client
 
 import (
+	"net/http"
+	"net/url"
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/accounts"
@@ -215,4 +217,25 @@ var MemberParameters = []route.Parameter{
 	{"after", "with cleanup: minimum time without contact, for example 24h"},
 	{"address", "with the operation moved, which restore uses: IP address that the node had in the backup"},
 	{"anyway", "with recover: 1, to ignore warnings"},
+}
+
+// routeIndex finds a property of a route by the URL of a request, since Call and Client.Request
+// accept any path. The declarations of the routes fill it while the package is initialized.
+type routeIndex[T any] struct {
+	mux       http.ServeMux
+	byPattern map[string]T
+}
+
+func (x *routeIndex[T]) add(r *route.Route, property T) {
+	if x.byPattern == nil {
+		x.byPattern = map[string]T{}
+	}
+	x.mux.Handle(r.Pattern(), http.NotFoundHandler())
+	x.byPattern[r.Pattern()] = property
+}
+
+func (x *routeIndex[T]) find(method string, u *url.URL) (property T, ok bool) {
+	_, pattern := x.mux.Handler(&http.Request{Method: method, URL: u})
+	property, ok = x.byPattern[pattern]
+	return property, ok
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -49,6 +50,19 @@ func (l *problemList) addSettings(all []NodeStatus) {
 			Cause: fmt.Sprintf("the nodes differ in the setting %s, because of the configuration file of node %s",
 				key, strings.Join(slices.Sorted(maps.Keys(values)), ", node ")),
 			Next: next,
+		})
+	}
+}
+
+// UnmatchableRule is an access rule with a name that was stored as it was typed, and matches nothing.
+type UnmatchableRule = nodestatus.UnmatchableRule
+
+func (l *problemList) addUnmatchableRules(rules []UnmatchableRule) {
+	for _, r := range rules {
+		l.add(codeRuleUnmatchable, Problem{
+			Cause: r.Cause,
+			Next: fmt.Sprintf("`eider acl list` shows the rule; if you need it, add it again with the right name; then run `%s`",
+				suggest.Command("eider acl remove %v", r.ID)),
 		})
 	}
 }

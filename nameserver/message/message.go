@@ -4,7 +4,12 @@
 // It must not depend on sockets or the store.
 package message
 
-import "github.com/eider-dns/eider/store/record"
+import (
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+)
 
 // Sizes in bytes.
 const (
@@ -80,4 +85,30 @@ func SkipName(p []byte, at int) int {
 		}
 	}
 	return -1
+}
+
+var rcodeNames = [...]string{
+	"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN", "YXRRSET", "NXRRSET", "NOTAUTH", "NOTZONE", "DSOTYPENI",
+	BadVers: "BADVERS", BadCookie: "BADCOOKIE",
+}
+
+// RcodeName returns the mnemonic of an rcode, including extended ones (RFC 6895 section 2.3), or
+// RCODEnnn.
+func RcodeName(code uint16) string {
+	if int(code) < len(rcodeNames) && rcodeNames[code] != "" {
+		return rcodeNames[code]
+	}
+	return "RCODE" + strconv.Itoa(int(code))
+}
+
+// ParseRcode parses the output of RcodeName, in any case.
+func ParseRcode(s string) (code uint16, ok bool) {
+	s = strings.ToUpper(s)
+	for i, name := range rcodeNames {
+		if name == s && s != "" {
+			return uint16(i), true
+		}
+	}
+	n, err := strconv.ParseUint(strings.TrimPrefix(s, "RCODE"), 10, 12)
+	return uint16(n), err == nil && strings.HasPrefix(s, "RCODE")
 }

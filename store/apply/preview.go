@@ -254,3 +254,16 @@ func (r *Preview) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
 	value, _ := r.m.tree.Root.Get(codec.AppendZoneSettingKey(nil, apex.Key(), n))
 	return value
 }
+
+// NewEmptyPreview returns a preview on a state without zones and settings, at the latest feature
+// level.
+func NewEmptyPreview() *Preview { return NewPreview(tree.New().Root, 0, 0, record.LatestLevel(), 0) }
+
+// State returns the state after the changes so far: an immutable root, its number of entries, and
+// the position in the log. Later changes do not affect it.
+func (r *Preview) State() (root *tree.Node, entries int, at file.Meta) {
+	if r.m.counters != codec.ReadCounters(scan.Reader{Root: r.m.tree.Root}) { // a preview of this state needs them
+		r.m.tree.Put(codec.CountersKey, r.m.counters.Append(nil))
+	}
+	return r.m.tree.Freeze(), r.m.tree.Entries, r.at
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
 )
@@ -180,4 +181,23 @@ func checkTTL(ttl uint32) error {
 // contains reports whether a list has a record of type t, regardless of case.
 func contains(t record.Type, list [][]byte, d []byte) bool {
 	return slices.ContainsFunc(list, func(have []byte) bool { return record.EqualRData(t, have, d) })
+}
+
+// zoneRules checks whole zones after the last op. It writes nothing.
+type zoneRules struct {
+	*transaction
+	ch      *changeState
+	serials *serialAssigner
+	signed  *signedZones
+}
+
+// checkApex refuses a zone without a name server (RFC 1034 section 4.2.1).
+func (zr *zoneRules) checkApex(z *zoneState) error {
+	if !z.pending.has(checkApexNS) || !z.isLive() {
+		return nil
+	}
+	if names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeNS) == nil {
+		return refuse(record.ReasonLastNS, z.apex)
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -10,7 +11,9 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // callContext returns the context of a Call. Only administrators get warnings, since these name
@@ -81,4 +84,19 @@ func (c *Call) PreviewInSandbox(action func(*Call) error) error {
 	out := c.PreviewResult(view, record.Result{Status: record.OK}, []history.ChangeEntry{})
 	out.Warnings, out.Events = c.Warnings(), timeline.Previewed(server.Here(), view.Index(), c.Caller.Role)
 	return c.WriteJSON(http.StatusOK, out)
+}
+
+// WarnOwnedRecords adds a warning if a key, token or user that was removed still owns records.
+// It is for the PowerDNS API, which does not collect the warnings of the write path.
+func (c *Call) WarnOwnedRecords(removed access.Client) {
+	view := c.Backend.Here()
+	if view == nil {
+		return
+	}
+	defer view.Close()
+	id := removed.OwnerID()
+	if records := operator.CountOwned(view, id); records > 0 {
+		c.SetWarning(fmt.Sprintf("%s still owns %s; to release them: %s",
+			id, operator.Count(records, "record"), suggest.Command("eider owner release --from=%v", id)))
+	}
 }

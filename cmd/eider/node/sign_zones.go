@@ -3,12 +3,14 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store"
 )
 
@@ -137,3 +139,34 @@ func (m *memberSurvey) canSignAsWell(report []byte) bool {
 }
 
 var _ admin.Signer = (*signer.Signer)(nil)
+
+// newValidator returns the component that validates zones that other servers sign.
+func (n *Node) newValidator() *validation.Validator {
+	return validation.New(validation.Options{
+		View: func() *store.View { return n.store.View() }, Leading: n.isLeader, Resolvers: n.resolvers, Log: n.log,
+		Offline: n.settings.offline,
+		CatchUp: func(ctx context.Context) error {
+			_, err := n.proposer.ReadIndex(ctx)
+			return err
+		},
+	})
+}
+
+// followClockSteps plans jobs again after each step of the agreed time, until ctx ends. These jobs
+// are due at a time of day, but wait by the monotonic clock. Jobs that poll the agreed time, such as
+// the ends of leases and of deleted zones, need no notice.
+func (j *leaderJobs) followClockSteps(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case step := <-j.clock.Steps():
+			j.log.Warn("agreed time stepped; scheduled jobs are planned again", slog.Duration("by", step.Round(time.Second)))
+			j.workers.signer.Replan()
+			j.workers.transfersIn.Replan()
+			if b := j.backups.schedule.Load(); b != nil {
+				b.replan()
+			}
+		}
+	}
+}
