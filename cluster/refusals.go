@@ -45,7 +45,8 @@ func (f *refusals) addHandshake(refusal port.Refusal) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if time.Since(f.handshake.at) > refusalGrace { // each new text is logged
-		f.handshake = timedReport{fmt.Sprintf("a node runs at %s, but the handshake with it fails: %v", refusal.Host, refusal.Err), time.Now()}
+		text := fmt.Sprintf("a node runs at %s, but the handshake with it fails: %v", refusal.Host, refusal.Err)
+		f.handshake = timedReport{text, time.Now()}
 	}
 }
 

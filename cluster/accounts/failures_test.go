@@ -38,7 +38,7 @@ func TestFail2banFindsOnlyGuesses(t *testing.T) {
 	var log strings.Builder
 	for _, handler := range []slog.Handler{slog.NewTextHandler(&log, nil), slog.NewJSONHandler(&log, nil)} {
 		log.Reset()
-		m := NewManager(t.Context(), Options{Tokens: m.opts.Tokens, Log: slog.New(handler).With("node", "ns1")})
+		m := NewManager(t.Context(), Options{Tokens: m.opts.Tokens, Log: slog.New(handler).With(slog.String("node", "ns1"))})
 		synctest.Test(t, func(t *testing.T) {
 			fail := func(addr string, isProxy bool, err error) {
 				origin := fairshare.Origin{Addr: netip.MustParseAddr(addr), IsProxy: isProxy}
@@ -53,7 +53,7 @@ func TestFail2banFindsOnlyGuesses(t *testing.T) {
 			fail("192.0.2.4", false, tokens.ErrWrongCredentials)
 			fail("2001:db8::5", false, tokens.ErrWrongCode)
 		})
-		m.opts.Log.Info("another line", "why", forged)
+		m.opts.Log.Info("another line", slog.String("why", forged))
 		got := bannedBy(t, log.String())
 		if !slices.Equal(got, []string{"192.0.2.4", "2001:db8::5"}) || strings.Count(log.String(), "\n") != 5 || m.FailedSignIns() != 203 {
 			t.Errorf("banned %v, %d failures, log:\n%s", got, m.FailedSignIns(), &log)

@@ -132,7 +132,10 @@ func TestEveryStartKeepsItsInvariants(t *testing.T) {
 			},
 			{"an own store is kept", c.store != damaged && c.store != foreign, p.store.action == useFile},
 			{"a damaged store is not served", starts && c.store == damaged, p.store.action == moveNow},
-			{"a foreign store is not served", starts && c.store == foreign && (c.hasPeers || c.identity != absent), p.store.action == moveNow},
+			{
+				"a foreign store is not served", starts && c.store == foreign && (c.hasPeers || c.identity != absent),
+				p.store.action == moveNow,
+			},
 		} {
 			if rule.applies && !rule.holds {
 				t.Fatalf("%s: %+v has the plan %+v", rule.name, c, p)

@@ -20,8 +20,9 @@ func (l *problemList) addRekey(st ClusterStatus) {
 	r := current.Rekey
 	if r.MustStartOver() {
 		l.add(codeRekeyUnfinished, Problem{
-			Cause: "no CA was created after the theft of " + strings.Join(r.NewlyStolen, ", ") + ", so the thief may still have full access",
-			Next:  "run `eider cluster rekey` on the host of a voter that you still trust",
+			Cause: "no CA was created after the theft of " + strings.Join(r.NewlyStolen, ", ") +
+				", so the thief may still have full access",
+			Next: "run `eider cluster rekey` on the host of a voter that you still trust",
 		})
 		return
 	}

@@ -140,7 +140,8 @@ func (l *problemList) addUnauditedSecondaries(list []notify.UnauditedSecondary) 
 		address, _, _ := strings.Cut(secondary.Secondary, "%")
 		l.add(codeSecondaryUnaudited, Problem{
 			Subject: "secondary " + address,
-			Cause:   fmt.Sprintf("secondary %s has never answered a query for a serial, so it may lack zones unnoticed", secondary.Secondary),
+			Cause: fmt.Sprintf("secondary %s has never answered a query for a serial, so it may lack zones unnoticed",
+				secondary.Secondary),
 			Next: fmt.Sprintf("`%s` shows its response; let it answer SOA queries from all nodes",
 				suggest.Command("eider zone propagation %v", secondary.Zone)),
 		})

@@ -20,7 +20,8 @@ func newFedStore(t *testing.T) *storetest.Store {
 	s := storetest.Open(t)
 	s.Must(newZone(t, record.OpZoneCreate, "other.test.", 1), zoneSet("other.test.", record.ZoneCatalog, "producer"))
 	applyFed(s, newZone(t, record.OpZoneCreate, "all.test.", 1), zoneSet("all.test.", record.ZoneCatalog, "producer"),
-		zoneSet("all.test.", record.ZoneFeed, "all-zones"), zoneSet("all.test.", record.ZoneNotify, `{"targets":[{"addr":"192.0.2.7:53"}]}`),
+		zoneSet("all.test.", record.ZoneFeed, "all-zones"),
+		zoneSet("all.test.", record.ZoneNotify, `{"targets":[{"addr":"192.0.2.7:53"}]}`),
 		ruleOp(0, `{"zone":"all.test.","key":"k.","allow":["transfer"],"members":true}`))
 	return s
 }

@@ -55,7 +55,8 @@ var transferTexts = map[ReasonNumber]reasonText{
 		"cannot delete catalog %v: its consumers would delete all members; remove these first: eider zone set MEMBER member=",
 	},
 	ReasonFeedRole: {
-		CauseRule, nil, "cannot add new zones to %[1]v: it is not a catalog of this cluster; first run: eider zone set %[1]v catalog=producer",
+		CauseRule, nil,
+		"cannot add new zones to %[1]v: it is not a catalog of this cluster; first run: eider zone set %[1]v catalog=producer",
 	},
 	ReasonFeedTaken: {
 		CauseRule, nil, "cannot add new zones to %[1]v: they join the catalog %[2]v; end that first: eider zone set %[2]v feed=notify",

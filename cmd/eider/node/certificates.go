@@ -140,7 +140,8 @@ func (sr *statusReporter) connectionStats() (metrics.PortStats, bool) {
 	if c == nil {
 		return metrics.PortStats{}, false
 	}
-	st := metrics.PortStats{Strangers: c.Strangers(), Operators: sr.servers.admin.Refused(), FailedSignIns: sr.servers.admin.FailedSignIns()}
+	server := sr.servers.admin
+	st := metrics.PortStats{Strangers: c.Strangers(), Operators: server.Refused(), FailedSignIns: server.FailedSignIns()}
 	if sr.certs.keys != nil {
 		st.FailedReloads = sr.certs.keys.FailedReloads()
 	}

@@ -151,7 +151,8 @@ func (a *attempt) checkMembers(view operator.Reader) error {
 		a.warnings = append(a.warnings, "the secondary gives all clients the same records for members with views: "+nameSome(withViews))
 	}
 	if len(followers) > 0 {
-		a.warnings = append(a.warnings, "the secondary is a primary of these members, so keep their configuration there: "+nameSome(followers))
+		a.warnings = append(a.warnings,
+			"the secondary is a primary of these members, so keep their configuration there: "+nameSome(followers))
 	}
 	return nil
 }

@@ -95,7 +95,8 @@ func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) er
 	}
 	for name := rule.Owner; len(name) > len(zone.Apex); name = name.Parent() {
 		if above := name.Parent(); view.Get(zone.ID, above.Key(), record.TypeDNAME) != nil {
-			return invalid("names", "the DNAME record of %v redirects all names below it; connect the client to a name at its target", above)
+			return invalid("names",
+				"the DNAME record of %v redirects all names below it; connect the client to a name at its target", above)
 		}
 	}
 	if rule.Match == access.MatchExact && view.Get(zone.ID, rule.Owner.Key(), record.TypeCNAME) != nil {
