@@ -77,14 +77,17 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	Run(t, c, "backup", "revoked.backup")
 
 	Must(t, stolen.Start()) // it still counts itself as a member
-	WaitOutput(t, "node 2, which is revoked", func() string { return remote(2, "cluster", "health") })
+	if !stolen.Wait(eidertest.Patience) {
+		t.Fatal("the removed node keeps running")
+	}
+	wantInOutput(t, stolen.Log(), "removed from the cluster")
 	WaitOutput(t, " revoked ", func() string { return remote(0, "certificate", "list") })
-	WaitOutput(t, list[2].Serial+" is revoked", func() string { return remote(2, "zone", "list") })
 
 	_, _ = stolen.Stop()
 	Must(t, os.RemoveAll(stolen.DataDir))
 	Must(t, stolen.Start())
 	WaitOutput(t, "which is revoked", func() string { out, _ := c.Run("cluster", "health", "--socket", stolen.Socket); return out })
+	WaitOutput(t, list[2].Serial+" is revoked", func() string { return remote(2, "zone", "list") })
 	if out := Run(t, c, "cluster", "members"); strings.Contains(out, stolen.Raft) {
 		t.Errorf("the revoked node has connected:\n%s", out)
 	}
