@@ -135,6 +135,7 @@ var runbooks = map[string]string{
 	"recovery: a node is `diverged`":              "TestDivergedNodeIsReported",
 	"recovery: When the quorum is lost":           "TestManualQuorumLoss",
 	"recovery: Without the CA's private key":      "TestManualDisasterRecovery",
+	"recovery: If the remaining node was":         "TestRecoveryAtIncompleteNodeWarnsAndServes",
 	"recovery: When a lost node returns":          "TestRecoverFromLostQuorum",
 	"recovery: If you recovered twice by mistake": "TestRecoveredTwice",
 	"recovery: on the other cluster":              "TestRecoveredTwice",

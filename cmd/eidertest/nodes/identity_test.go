@@ -24,12 +24,9 @@ func waitHealth(t *testing.T, c *eidertest.Cluster, node *eidertest.Node, want s
 	})
 }
 
-// The node restarts in the middle of catching up: its index is some changes ahead of its store.
-func TestIncompleteNodeServesNothing(t *testing.T) {
-	SkipIfShort(t)
-	t.Parallel()
-	c := StartCluster(t, 3, nil)
-	node, other := c.Nodes[2], c.Nodes[0]
+// stopWhileCatchingUp stops a node, and sets the index that it must reach 100 changes ahead of the other node.
+func stopWhileCatchingUp(t *testing.T, node, other *eidertest.Node) {
+	t.Helper()
 	_, err := node.Stop()
 	Must(t, err)
 	path := filepath.Join(node.DataDir, datadir.IdentityFile)
@@ -39,6 +36,30 @@ func TestIncompleteNodeServesNothing(t *testing.T) {
 	Must(t, other.Get("/v1/status", &status))
 	id.CatchUpTo = status.Applied + 100
 	Must(t, id.Write(path))
+}
+
+func TestRecoveryAtIncompleteNodeWarnsAndServes(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	node := c.Nodes[2]
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	stopWhileCatchingUp(t, node, c.Nodes[0])
+	c.StopAll()
+	if out := RunEider(t, c, "cluster", "recover", "--yes", node.DataDir); !strings.Contains(out, "had not caught up") {
+		t.Errorf("the recovery does not warn:\n%s", out)
+	}
+	Must(t, node.Start())
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+}
+
+// The node restarts in the middle of catching up: its index is some changes ahead of its store.
+func TestIncompleteNodeServesNothing(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	node, other := c.Nodes[2], c.Nodes[0]
+	stopWhileCatchingUp(t, node, other)
 	if out := RunEider(t, c, "verify", node.DataDir); !strings.Contains(out, "has not caught up yet") {
 		t.Errorf("verify does not mention it:\n%s", out)
 	}
