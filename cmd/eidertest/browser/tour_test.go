@@ -555,6 +555,7 @@ func TestLongTour(t *testing.T) {
 			p.click("Reset password of carol")
 		}, want: "gets a link to set a new password"},
 		{name: "connect", hash: "#/access", action: click("Connect a client"), want: "Names of the certificate"},
+		{name: "disconnect", hash: "#/access", action: click("Disconnect acme"), want: "The records of the client remain"},
 		{name: "key", hash: "#/access", action: click("Add key"), want: "Must be the same on the other server"},
 		{name: "key-secret", hash: "#/access", action: click("Show the secret of ddns-key"), want: "in base64"},
 		{name: "rule", hash: "#/access", action: click("Add rule"), want: "All zones, including new ones"},
