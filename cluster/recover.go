@@ -183,13 +183,13 @@ type recoveryRequest struct{ done chan error }
 // answering queries. It fails if there is a leader or a majority. Unless force is set, it also
 // fails if another reachable node has more recent state.
 func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error) {
+	if refusal := n.state.replaced.Load(); refusal != nil && !force { // possible before Raft runs
+		return 0, fmt.Errorf("a recovery would create a second cluster, since a leader has refused this node: %s", *refusal)
+	}
 	r := n.state.running.Load()
 	if r == nil {
 		return 0, fmt.Errorf("%w; stop it and name its data directory: %s",
 			n.state.notRunningError(), suggest.Command("eider cluster recover --yes %v", n.dir))
-	}
-	if refusal := n.state.replaced.Load(); refusal != nil && !force {
-		return 0, fmt.Errorf("a recovery would create a second cluster, since a leader has refused this node: %s", *refusal)
 	}
 	if err := n.state.waitLeaderless(ctx); err != nil {
 		return 0, err
