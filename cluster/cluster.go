@@ -1,183 +1,160 @@
-// Package cluster runs this node's part of the Raft cluster: the log, the connections to other
-// nodes, membership, leadership, and forwarding of changes to the leader.
+// Package cluster is the entry to this node's part of the Raft cluster. The code is in internal/consensus,
+// and `go doc ./cluster/internal/consensus Node` shows the methods of [Node].
 //
-// It owns the cluster port, the log and the identity in the data directory (packages raftlog and
-// datadir), and the order of changes. A change that succeeds is committed on a majority and applied
-// exactly once on the node that was called. An error states whether the change was certainly not
-// made (ErrNoLeader) or may have been made (ErrUnknown).
+// The folders, including those in internal, form five groups:
 //
-// The package does not depend on what records mean, how the state machine stores its state, or how
-// queries are answered: it takes a StateMachine and a raft.SnapshotStore, and imports neither store
-// nor checkpoint.
+//   - Consensus: consensus, batch, replication, port, raftlog, segments, datadir, config, clusterconfig, pki, invitation,
+//     secrets, leases; its parts addressbook, clusterinfo, comparison, nodecerts, progress and raftconfig; and for tests,
+//     clustertest, simulation, memnet and virtual.
+//   - Interfaces: console (input lines), admin (the socket), api (HTTP), client, operator, route, parameters, fairshare.
+//   - Zones: zoneconfig, zoneload, zonesync, takeover, history, timeline, effects, diagnose, checks, zonetest.
+//   - Accounts: accounts, tokens, oidc, audit.
+//   - Monitoring: monitor, nodestatus, statistics, inspect, tail.
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
-	"net"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/eider-dns/eider/cluster/batch"
-	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
-	"github.com/eider-dns/eider/cluster/internal/addressbook"
-	"github.com/eider-dns/eider/cluster/pki"
-	"github.com/eider-dns/eider/cluster/port"
-	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/cluster/internal/consensus"
+	"github.com/eider-dns/eider/cluster/internal/invitation"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// StateMachine applies committed entries. Raft calls it from one goroutine. For a command,
-// ApplyBatch returns a []record.Result with one result for each change of the entry, or an error.
-type StateMachine interface {
-	raft.BatchingFSM
-	// Applied returns the index of the last command or configuration applied, even if a snapshot
-	// covers later entries. Entries up to this index are skipped when they are applied again. It is
-	// safe for concurrent use.
-	Applied() uint64
-	// Requests returns the number of changes with an ID ever processed, and how many of the latest
-	// results are remembered for retries. It is safe for concurrent use.
-	Requests() (decided uint64, remembered int)
-}
+// Node is this node's part of the cluster. `go doc ./cluster/internal/consensus Node` shows its methods.
+type Node = consensus.Node
 
-// Errors of Propose. Any other error concerns the change itself.
+// The options and the status of a node. Package consensus describes these types and the following names.
+type (
+	Options       = consensus.Options
+	Tuning        = consensus.Tuning
+	StateMachine  = consensus.StateMachine
+	Status        = consensus.Status
+	NodeStatus    = consensus.NodeStatus
+	ContentStatus = consensus.ContentStatus
+	Delays        = consensus.Delays
+	Latencies     = consensus.Latencies
+	Link          = consensus.Link
+	Failure       = consensus.Failure
+	Disk          = consensus.Disk
+	Member        = consensus.Member
+	Members       = consensus.Members
+	MemberKind    = consensus.MemberKind
+	MemberOp      = consensus.MemberOp
+	StoredMembers = consensus.StoredMembers
+	Asking        = consensus.Asking
+	Rekey         = consensus.Rekey
+	Upgrade       = consensus.Upgrade
+)
+
+// The feature level of this release, limits, the defaults of Tuning, and the values of MemberKind and Failure.
+const (
+	FeatureLevel           = consensus.FeatureLevel
+	MaxNote                = consensus.MaxNote
+	MinCleanup             = consensus.MinCleanup
+	MaxCleanup             = consensus.MaxCleanup
+	CleanupVoters          = consensus.CleanupVoters
+	DefaultKeepEntries     = consensus.DefaultKeepEntries
+	DefaultTrailingEntries = consensus.DefaultTrailingEntries
+	DefaultSnapshotEntries = consensus.DefaultSnapshotEntries
+	DefaultSnapshotBytes   = consensus.DefaultSnapshotBytes
+	DefaultSnapshotAge     = consensus.DefaultSnapshotAge
+	DefaultStable          = consensus.DefaultStable
+	DefaultPoll            = consensus.DefaultPoll
+	DefaultStallAfter      = consensus.DefaultStallAfter
+	DefaultGather          = consensus.DefaultGather
+	MemberJoin             = consensus.MemberJoin
+	MemberRemove           = consensus.MemberRemove
+	MemberPromote          = consensus.MemberPromote
+	MemberDemote           = consensus.MemberDemote
+	MemberCleanup          = consensus.MemberCleanup
+	MemberUpgrade          = consensus.MemberUpgrade
+	MemberMoved            = consensus.MemberMoved
+	FailureNoResponse      = consensus.FailureNoResponse
+	FailureNotListening    = consensus.FailureNotListening
+	FailureExpired         = consensus.FailureExpired
+	FailureNotYetValid     = consensus.FailureNotYetValid
+	FailurePeerClock       = consensus.FailurePeerClock
+	FailureOwnCertificate  = consensus.FailureOwnCertificate
+	FailureHandshake       = consensus.FailureHandshake
+)
+
+// The errors of a Node.
 var (
-	// ErrNoLeader means that no leader with a quorum accepted the change in time. The change was
-	// not made and never will be; it is safe to propose it again.
-	ErrNoLeader = record.ErrNotDone
-	// ErrUnknown means that the change may be committed, now or later. It is safe to propose it
-	// again with the same ID. With another ID, it may be made twice.
-	ErrUnknown = batch.ErrUnknown
-	// ErrStopped means that the node is shutting down.
-	ErrStopped = port.ErrClosed
-	// ErrBusy means that too many changes are waiting at the leader. Propose also wraps
-	// ErrNoLeader.
-	ErrBusy = batch.ErrBusy
-	// ErrForeign means that the data directory belongs to another node or cluster.
-	ErrForeign = datadir.ErrForeign
-	// ErrDamaged means that a file is damaged and cannot be moved to quarantine, or belongs to the
-	// only node of a cluster.
-	ErrDamaged = datadir.ErrDamaged
+	ErrNoLeader    = consensus.ErrNoLeader
+	ErrUnknown     = consensus.ErrUnknown
+	ErrStopped     = consensus.ErrStopped
+	ErrBusy        = consensus.ErrBusy
+	ErrForeign     = consensus.ErrForeign
+	ErrDamaged     = consensus.ErrDamaged
+	ErrRemoved     = consensus.ErrRemoved
+	ErrLevel       = consensus.ErrLevel
+	ErrUnconfirmed = consensus.ErrUnconfirmed
 )
 
-// Options configures a node. ID, Config, StateMachine and Snapshots are required.
-type Options struct {
-	ID           string
-	Config       *config.Config
-	StateMachine StateMachine                          // ready to apply entries
-	Snapshots    raft.SnapshotStore                    // of StateMachine, which has loaded the newest one
-	Dir          string                                // data directory; default: that of Config
-	Told         func(message []byte) error            // handles messages to the leader (Node.Tell); nil: they are rejected
-	Asked        func(question []byte) ([]byte, error) // handles requests from other nodes (Node.Ask); nil: they are rejected
-	// Returns data to include in the status for other nodes, called at any time; may be nil.
-	Report func() []byte
-	Log    *slog.Logger // nil: no logging
-	Keys   *pki.Keeper  // certificates for mutual TLS; required if the configuration has "tls"
+// Open starts this node's part of the cluster. It does not wait for other nodes.
+func Open(ctx context.Context, o Options) (*Node, error) { return consensus.Open(ctx, o) }
 
-	// Release identifies the program. Nodes are only repaired automatically while all have the same.
-	Release string
+// AsStartupImport marks the changes that a node makes at each start with an empty disk.
+func AsStartupImport(ctx context.Context) context.Context { return consensus.AsStartupImport(ctx) }
 
-	// MayLead reports whether a witness may transfer its leadership to the node that returned this
-	// Report. If it is nil, it may.
-	MayLead func(report []byte) bool
-
-	// AgreedTime returns the time on which most nodes agree, which the leader uses for log entries
-	// and the end of an upgrade. If ok is false, the time is only an estimate. It may wait briefly.
-	// If it is nil, the local clock is used.
-	AgreedTime func(context.Context) (now time.Time, ok bool)
-
-	// Found is the result of a preceding datadir.Inspect of Dir. If it is nil, Open calls it.
-	Found *datadir.Inspection
-	// Load sets StateMachine and Snapshots once their state is in memory, while Open reads the log.
-	// If it returns an error, Open fails. If it is nil, they are already set.
-	Load func(*Options) error
-
-	// Names resolves host names. Default: the resolver of the system.
-	Names addressbook.Resolver
-	// Bind calls open with each address of the cluster port, also after it has returned. Default: at
-	// once, with the configured address.
-	Bind func(open func(address string) error) error
-
-	// Dial connects to other nodes. Tests use it to simulate network partitions. Default:
-	// net.Dialer.
-	Dial func(network, address string, timeout time.Duration) (net.Conn, error)
-	// Listen opens the cluster port, for tests with a network in memory. Default: port.Listen.
-	Listen func(address string, allowRemote bool) (net.Listener, error)
-	// Activity slows the periodic checks down while the node is idle. Default: that of the process.
-	Activity *scheduling.Activity
-	// Tuning is for tests. Zero values select the defaults.
-	Tuning Tuning
-
-	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
+// WithMemberAuthor gives changes of members an author and a reason in the history.
+func WithMemberAuthor(ctx context.Context, author, reason string) context.Context {
+	return consensus.WithMemberAuthor(ctx, author, reason)
 }
 
-// Tuning contains parameters that need no change in production.
-type Tuning struct {
-	KeepEntries     uint64        // entries always kept in the log; default: TrailingEntries, at most DefaultKeepEntries
-	TrailingEntries uint64        // entries kept in the log after a snapshot; limits.trailing_entries
-	SnapshotEntries uint64        // number of new entries that triggers a snapshot; limits.snapshot_entries
-	SnapshotBytes   int64         // number of new log bytes that triggers a snapshot
-	HeldBytes       int64         // size of the log up to which it keeps entries for lagging nodes; default: that of raftlog
-	CacheBytes      int           // size of the newest entries that are kept in memory; default: that of raftlog
-	SnapshotAge     time.Duration // age of the oldest new entry that triggers a snapshot
-	Stable          time.Duration // time for which a node must keep up before it becomes a voter
-	Poll            time.Duration // interval at which the leader queries the status of all nodes
-	StallAfter      time.Duration // duration of a log write after which the leader steps down
-	Gather          time.Duration // time to wait for further nodes when a majority is ready to bootstrap
-	WriteDelay      time.Duration // added to each log write, to simulate a slow disk
+// InspectDisk reads the data directory of a stopped node without changing it.
+func InspectDisk(dir string, c datadir.Checkpoint) (Disk, error) {
+	return consensus.InspectDisk(dir, c)
 }
 
-// FeatureLevel is the highest level of entries that this release proposes. An entry has the highest
-// level of its changes. A node that does not support the level of an entry stops applying instead
-// of skipping the entry.
-const FeatureLevel = record.Level10
+// BestDisk returns the index of the disk with the most recent state, or -1 if none is usable.
+func BestDisk(disks []Disk) (int, error) { return consensus.BestDisk(disks) }
 
-// Defaults of Tuning.
-const (
-	// DefaultKeepEntries must far exceed the number of entries in flight. With a shorter log,
-	// followers would repeatedly fall behind its start and need a snapshot.
-	DefaultKeepEntries = 10_000
-	// DefaultTrailingEntries is the number of entries by which a follower may lag without needing a
-	// snapshot.
-	DefaultTrailingEntries = 20_480
-	// DefaultSnapshotEntries, DefaultSnapshotBytes and DefaultSnapshotAge limit the log to replay
-	// after a crash. A snapshot is a checkpoint of the store, which is written in any case.
-	DefaultSnapshotEntries = 8192
-	DefaultSnapshotBytes   = 64 << 20
-	DefaultSnapshotAge     = 5 * time.Minute
-	// DefaultStable is the time for which a new node must keep up before it becomes a voter.
-	DefaultStable = 2 * time.Second
-	// DefaultPoll also limits the age of the status of other nodes.
-	DefaultPoll = time.Second
-	// DefaultStallAfter is six times the slowest log write measured on a healthy disk (0.25 s). It
-	// leaves half of the three seconds in which a new leader must be elected for the election.
-	DefaultStallAfter = 1500 * time.Millisecond
-	// DefaultGather gives all nodes that are started together time to take part in the bootstrap.
-	DefaultGather = time.Second
-)
+// DifferingDisks returns pairs of disks that have different content at the same index.
+func DifferingDisks(disks []Disk) (pairs [][2]int) { return consensus.DifferingDisks(disks) }
 
-// Defaults of Tuning on a witness, which has little memory and disk space.
-const (
-	witnessHeldBytes  = 16 << 20
-	witnessCacheBytes = 256 << 10
-)
-
-func (t Tuning) withDefaults(c *config.Config, self config.Node) Tuning {
-	if self.Witness {
-		t.HeldBytes = cmp.Or(t.HeldBytes, witnessHeldBytes)
-		t.CacheBytes = cmp.Or(t.CacheBytes, witnessCacheBytes)
-	}
-	t.TrailingEntries = cmp.Or(t.TrailingEntries, uint64(c.LogRetention(self)), DefaultTrailingEntries)
-	t.SnapshotEntries = cmp.Or(t.SnapshotEntries, uint64(c.Limits.SnapshotEntries), DefaultSnapshotEntries)
-	t.KeepEntries = cmp.Or(t.KeepEntries, min(DefaultKeepEntries, t.TrailingEntries))
-	t.SnapshotBytes = cmp.Or(t.SnapshotBytes, DefaultSnapshotBytes)
-	t.SnapshotAge = cmp.Or(t.SnapshotAge, DefaultSnapshotAge)
-	t.Stable = cmp.Or(t.Stable, DefaultStable)
-	t.Poll = cmp.Or(t.Poll, DefaultPoll)
-	t.StallAfter = cmp.Or(t.StallAfter, DefaultStallAfter)
-	t.Gather = cmp.Or(t.Gather, DefaultGather)
-	return t
+// RecoverDisk makes a stopped node the only voter of its cluster, at the next epoch.
+func RecoverDisk(dir string, c datadir.Checkpoint, log *slog.Logger) error {
+	return consensus.RecoverDisk(dir, c, log)
 }
+
+// CheckOnlyNode returns an error unless dir belongs to the stopped only voter of a cluster.
+func CheckOnlyNode(dir string, c datadir.Checkpoint) error { return consensus.CheckOnlyNode(dir, c) }
+
+// RenameDisk gives the stopped only node of a cluster another cluster name, ID and address.
+func RenameDisk(dir string, c datadir.Checkpoint, cluster, id, address string) error {
+	return consensus.RenameDisk(dir, c, cluster, id, address)
+}
+
+// LastContact returns the time when the node in dir was last up to date with its leader, or zero.
+func LastContact(dir string) time.Time { return consensus.LastContact(dir) }
+
+// MembersIn returns the table of members in the settings.
+func MembersIn(setting func(record.Setting) []byte) StoredMembers {
+	return consensus.MembersIn(setting)
+}
+
+// DescribeMembers formats the table of members in an event of the history.
+func DescribeMembers(value []byte) string { return consensus.DescribeMembers(value) }
+
+// DescribeInvitation formats the step of an invitation between two tables of members.
+func DescribeInvitation(before, after []byte) (id string, state invitation.State, text string) {
+	return consensus.DescribeInvitation(before, after)
+}
+
+// UpgradeOf returns the unfinished upgrade in the settings, or nil.
+func UpgradeOf(setting func(record.Setting) []byte) *Upgrade { return consensus.UpgradeOf(setting) }
+
+// ReleaseName returns the version to show for a node that reports a version and its highest feature level.
+func ReleaseName(reported string, level uint16) string { return consensus.ReleaseName(reported, level) }
+
+// FeatureLevelError returns the error for a change that needs a higher feature level than the settings contain.
+func FeatureLevelError(required uint16, setting func(record.Setting) []byte, olderNodes func() string) error {
+	return consensus.FeatureLevelError(required, setting, olderNodes)
+}
+
+// UndeleteLevelError returns an error if a change that the feature level does not allow undeletes a zone.
+func UndeleteLevelError(c record.Change) error { return consensus.UndeleteLevelError(c) }

@@ -51,10 +51,10 @@ var points = []struct {
 		edits: pointBefore("cluster/raftlog/segments/append.go",
 			"\tif err := disk.SyncDir(l.options.Disk, l.dir); err != nil {\n\t\tf.Close()", "segment-begun"),
 	},
-	{name: "apply-before", edits: pointBefore("cluster/fsm.go", "\tanswers := m.sm.ApplyBatch(logs)", "apply-before")},
+	{name: "apply-before", edits: pointBefore("cluster/internal/consensus/fsm.go", "\tanswers := m.sm.ApplyBatch(logs)", "apply-before")},
 	{
 		name: "apply-after",
-		edits: pointBefore("cluster/fsm.go",
+		edits: pointBefore("cluster/internal/consensus/fsm.go",
 			"\tm.waiters.publish(applied)\n\tm.activity.Record()\n\treturn answers", "apply-after"),
 	},
 	{name: "receive", install: true, edits: pointBefore("checkpoint/snapshot_store.go", "\tn, err := s.file.Write(p)", "receive")},

@@ -87,7 +87,7 @@ var mutants = map[string]mutant{
 	},
 	"no-yield": {
 		description: "a leader without progress stays", only: "mtu-leader", finding: "changes succeed",
-		edits: []edit{{ourModule, "cluster/stuck_leader.go", "const yieldPolls = 10", "const yieldPolls = 1000"}},
+		edits: []edit{{ourModule, "cluster/internal/consensus/stuck_leader.go", "const yieldPolls = 10", "const yieldPolls = 1000"}},
 	},
 	"log-blocks": {
 		description: "a node waits for the reader of its log", only: "blocked-log", finding: "changes succeed",

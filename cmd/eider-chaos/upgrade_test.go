@@ -21,7 +21,10 @@ import (
 
 // older builds a binary that supports only feature level 1.
 var older = []edit{
-	{ourModule, "cluster/cluster.go", fmt.Sprintf("FeatureLevel = record.Level%d", cluster.FeatureLevel), "FeatureLevel = record.Level1"},
+	{
+		ourModule, "cluster/internal/consensus/cluster.go",
+		fmt.Sprintf("FeatureLevel = record.Level%d", cluster.FeatureLevel), "FeatureLevel = record.Level1",
+	},
 	{ourModule, "checkpoint/checkpoint.go", fmt.Sprintf("const Level = record.Level%d", checkpoint.Level), "const Level = record.Level1"},
 }
 

@@ -141,6 +141,10 @@ var allowedImports = map[string][]string{
 	"checkpoint": {"nameserver/scheduling", "store", "store/disk", "store/record", "github.com/hashicorp/raft"},
 
 	"cluster": {
+		"cluster/config", "cluster/datadir", "cluster/internal/consensus", "cluster/internal/invitation", "cluster/raftlog",
+		"store/record",
+	},
+	"cluster/internal/consensus": {
 		"cluster/batch", "cluster/config", "cluster/datadir", "cluster/internal/addressbook", "cluster/internal/clusterinfo",
 		"cluster/internal/comparison", "cluster/internal/invitation", "cluster/internal/nodecerts", "cluster/internal/progress",
 		"cluster/internal/raftconfig", "cluster/pki", "cluster/port", "cluster/raftlog", "cluster/raftlog/segments",

@@ -100,7 +100,7 @@ func (el *eventLog) watchedValue(op *record.Op) []byte {
 		part, _ := el.tree.Get(codec.AppendSettingKey(nil, record.SettingMembers+i))
 		value = append(value, part...)
 	}
-	const headerSize = 10 // see cluster/member_table.go
+	const headerSize = 10 // see cluster/internal/consensus/member_table.go
 	return value[min(headerSize, len(value)):]
 }
 

@@ -1,0 +1,154 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/addressbook"
+	"github.com/eider-dns/eider/cluster/internal/raftconfig"
+)
+
+// maxAddress is the maximum length of an address that another node sends, in bytes.
+const maxAddress = 300
+
+// addressBook supplies the Book with the stored and configured addresses, even while Raft is not
+// running. It is safe for concurrent use.
+type addressBook struct {
+	*resources
+	*addressbook.Book
+	state *nodeState
+
+	inviter   atomic.Pointer[datadir.FormerPeer] // the last leader, or else the first member, that called this non-member
+	announced chan struct{}                      // signals a new address; has room for one
+}
+
+func newAddressBook(res *resources, state *nodeState) *addressBook {
+	b := &addressBook{resources: res, state: state, announced: make(chan struct{}, 1)}
+	b.Book = addressbook.New(addressbook.Sources{Stored: b.stored, Hints: b.listed})
+	return b
+}
+
+// stored implements addressbook.Sources.Stored.
+func (b *addressBook) stored(id string) string {
+	if s := findServer(raft.Configuration{Servers: b.servers()}, id); s != nil {
+		if string(s.Address) == addressbook.Placeholder(id) {
+			return ""
+		}
+		return string(s.Address)
+	}
+	if l, _ := b.state.knownLeader(); l.id == id { // this node has not received the configuration yet
+		return l.address
+	}
+	return b.members()[id]
+}
+
+// announce adds an address that a member has reported.
+func (b *addressBook) announce(id, address string) {
+	isValid := len(id) <= config.MaxID && len(address) <= maxAddress
+	if isValid && id != b.id && b.Announce(addressbook.Hint{ID: id, Address: address}) {
+		signal(b.announced)
+	}
+}
+
+// servers returns the nodes in Raft's configuration or, while Raft is not running, in the last one
+// that was applied. It returns nil before the first start.
+func (b *addressBook) servers() []raft.Server {
+	if r := b.state.running.Load(); r != nil {
+		return r.servers()
+	}
+	latest := cmp.Or(newestSnapshot(b.snaps), &raft.SnapshotMeta{})
+	if b.fsm != nil {
+		if entry := b.fsm.configEntry.Load(); entry != nil && entry.Index > latest.Index {
+			if c, err := raftconfig.Decode(entry.Data); err == nil {
+				return c.Servers
+			}
+		}
+	}
+	return latest.Configuration.Servers
+}
+
+// Alone reports whether this node is the only one of its cluster, so that no other node could
+// readmit it.
+func (n *Node) Alone() bool { return n.addresses.isAlone() }
+
+func (b *addressBook) isAlone() bool {
+	id := b.identity.Get()
+	// Only a leader certainly has the latest configuration.
+	if r := b.state.running.Load(); len(id.Nodes) > 0 && (r == nil || r.raft.State() != raft.Leader) {
+		return false
+	}
+	if s := b.servers(); len(s) > 0 {
+		return len(s) == 1 && string(s[0].ID) == b.id
+	}
+	return len(b.config.Nodes) == 1 && len(b.config.Join) == 0 && len(id.PreRecoveryPeers) == 0
+}
+
+// members returns the address of each node by ID. Before the first start, the nodes are
+// those of the configuration file.
+func (b *addressBook) members() map[string]string {
+	out := map[string]string{}
+	for _, s := range b.servers() {
+		out[string(s.ID)] = string(s.Address)
+	}
+	if len(out) == 0 {
+		for _, node := range b.config.Nodes {
+			out[node.ID] = node.RaftLoc
+		}
+	}
+	out[b.id] = b.self.RaftLoc
+	return out
+}
+
+// listed implements addressbook.Sources.Hints.
+func (b *addressBook) listed() (hints []addressbook.Hint) {
+	add := func(id, address string) {
+		if id != b.id && address != b.self.RaftLoc {
+			hints = append(hints, addressbook.Hint{ID: id, Address: address})
+		}
+	}
+	for _, address := range b.config.Join {
+		add("", address)
+	}
+	for _, node := range b.config.Nodes {
+		add(node.ID, node.RaftLoc)
+	}
+	// If the configuration names other nodes, the operator may have replaced the inviting cluster.
+	followsCaller := len(hints) == 0 || b.config.NoBootstrap
+	if leader := b.inviter.Load(); leader != nil && followsCaller && !b.identity.Get().Admitted {
+		add(leader.ID, leader.Address)
+	}
+	for _, s := range b.servers() {
+		add(string(s.ID), string(s.Address))
+		if string(s.ID) == b.id && string(s.Address) != addressbook.Placeholder(b.id) {
+			add("", string(s.Address)) // after a swap, another member is there
+		}
+	}
+	for _, peer := range b.identity.Get().PreRecoveryPeers {
+		add(peer.ID, peer.Address)
+	}
+	leader, _ := b.state.knownLeader()
+	add(leader.id, leader.address)
+	return hints
+}
+
+// expand returns the addresses to dial for a hint. Without an ID, one name may refer to all nodes.
+func (b *addressBook) expand(ctx context.Context, h addressbook.Hint) (addresses []string) {
+	host, port, err := net.SplitHostPort(h.Address)
+	if err != nil || h.ID != "" {
+		return []string{h.Address}
+	}
+	ips, _ := b.names.Lookup(ctx, host) // it may resolve at the next attempt
+	for _, ip := range ips[:min(len(ips), config.MaxNodes)] {
+		addresses = append(addresses, net.JoinHostPort(ip.Unmap().String(), port))
+	}
+	return addresses
+}
+
+// Addresses returns the addresses of the cluster ports of all nodes, by ID.
+func (n *Node) Addresses() map[string]string { return n.addresses.members() }

@@ -1,0 +1,235 @@
+package consensus_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/internal/memnet"
+)
+
+func hostAddress(i int) string { return memnet.Host(i).String() + ":4321" }
+
+// waitAddresses waits until node i has stored the configured addresses.
+func waitAddresses(t *testing.T, c *clustertest.Cluster, i int) {
+	t.Helper()
+	c.Until("the addresses are stored", func() error {
+		for k, m := range c.Node(i).Members(t.Context()).Nodes {
+			if node := c.Config.Nodes[k]; m.Address != node.RaftLoc || m.Voter != node.Voter {
+				return fmt.Errorf("the member is %+v", m)
+			}
+		}
+		return nil
+	})
+}
+
+func TestNewAddressesAreFoundAndStored(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		hosts    []int // of the nodes, after the change
+		listsAll bool
+		join     []string
+	}{
+		{"a single node", []int{10}, false, nil},
+		{"one node announces its address", []int{10, 1, 2}, false, nil},
+		{"two nodes swap", []int{1, 0}, false, nil},
+		{"all nodes rotate, with a non-voter", []int{1, 2, 3, 0}, false, nil},
+		{"all nodes are configured", []int{10, 11, 12}, true, nil},
+		{"all nodes know only a non-voter", []int{10, 11, 12, 13}, false, []string{hostAddress(13)}},
+	} {
+		runInVirtualTime(t, tt.name, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Nodes: len(tt.hosts), Voters: min(3, len(tt.hosts))})
+			propose(t, c.Node(0), 1)
+			time.Sleep(time.Second) // the leader distributes the incarnations
+			for i, host := range tt.hosts {
+				c.Kill(i)
+				c.Move(i, hostAddress(host))
+			}
+			for i := range tt.hosts {
+				err := c.TryRestart(i, func(own *config.Config) {
+					if !tt.listsAll {
+						own.Nodes, own.Join = own.Nodes[i:i+1], tt.join
+					}
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			for i := range tt.hosts {
+				propose(t, c.Node(i), 1)
+				waitAddresses(t, c, i)
+			}
+		})
+	}
+}
+
+func TestNodeAtAddressOfVoterDoesNotCount(t *testing.T) {
+	for _, hasTLS := range []bool{false, true} {
+		runInVirtualTime(t, fmt.Sprint("TLS=", hasTLS), func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Nodes: 3, Voters: 2, TLS: hasTLS})
+			propose(t, c.Node(2), 1)
+			c.Kill(1)
+			c.Kill(2)
+			if err := c.TryRestart(2, func(own *config.Config) { own.Nodes[2].RaftListen = hostAddress(1) }); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Second)
+			if c.Node(0).IsLeader() {
+				t.Error("one of two voters leads")
+			}
+			if st := c.Node(0).ClusterStatus(t.Context())[1]; !strings.Contains(st.Error, `node "2" responds`) {
+				t.Errorf("the voter is %+v", st)
+			}
+			c.Kill(2)
+		})
+	}
+}
+
+func TestNodeOfTwinClusterDoesNotCount(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		o := clustertest.Options{Nodes: 2, Network: memnet.New()}
+		twin := clustertest.Start(t, o)
+		propose(t, twin.Node(1), 1)
+		twin.Kill(0)
+		twin.Kill(1)
+		c := clustertest.Start(t, o)
+		propose(t, c.Node(1), 1)
+		c.Kill(1)
+		for _, host := range []int{1, 11} {
+			twin.Move(1, hostAddress(host))
+			twin.Restart(1)
+			time.Sleep(10 * time.Second)
+			if n := c.Node(0); n.HasLeader() || n.ClusterStatus(t.Context())[1].Reachable {
+				t.Errorf("the node on host %d counts", host)
+			}
+			twin.Kill(1)
+		}
+	})
+}
+
+func TestNodeOfTwinClusterDoesNotCountAtFirstContact(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Late: 1})
+		propose(t, c.Node(0), 1)
+		time.Sleep(time.Second) // the leader stores the founding
+		c.Stop(0)
+		c.Stop(1)
+		c.Wipe(1)
+		c.Restart(1)
+		c.Restart(2) // they found a second cluster
+		propose(t, c.Node(c.WaitLeader()), 1)
+		time.Sleep(time.Second)
+		c.Kill(1)
+		c.Restart(0)
+		time.Sleep(20 * time.Second)
+		if st := c.Node(2).ClusterStatus(t.Context())[0]; c.Node(2).HasLeader() || !strings.Contains(st.Error, "different clusters") {
+			t.Errorf("the node of the first cluster is %+v", st)
+		}
+		c.Kill(0)
+		c.Kill(2)
+	})
+}
+
+func TestUnreachableAddressDoesNotReplaceWorkingOne(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		i := follower(c)
+		c.Stop(i)
+		mistype := func(own *config.Config) {
+			own.Nodes[i].RaftLoc, own.Nodes[i].RaftListen = hostAddress(10), hostAddress(i)
+		}
+		if err := c.TryRestart(i, mistype); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		waitAddresses(t, c, c.WaitLeader())
+	})
+}
+
+func TestOnlyProcessAtStoredAddressCounts(t *testing.T) {
+	for name, announced := range map[string]int{"another raft_loc": 10, "the same raft_loc": 2} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{})
+			propose(t, c.Node(2), 1)
+			c.Stop(2)
+			o := copyNode(t, c, announced)
+			c.Restart(2)
+			c.Cut(10, 2) // only the other members reach both
+			duplicate, err := cluster.Open(t.Context(), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(20 * time.Second)
+			reason, reports := duplicate.Status().Reason, c.Node(0).Status().Duplicates
+			if !strings.Contains(reason, "copied data directory") || len(reports) != 1 {
+				t.Errorf("the copy reports %q, and a member %q", reason, reports)
+			}
+			duplicate.Shutdown(context.Background())
+			propose(t, c.Node(2), 1)
+			waitAddresses(t, c, 0)
+			time.Sleep(20 * time.Second)
+			if reports := c.Node(0).Status().Duplicates; reports != nil {
+				t.Errorf("after the copy has stopped: %q", reports)
+			}
+		})
+	}
+}
+
+// copyNode returns the options of a copy of the stopped node 2 on host 10. Its raft_loc is on the host announced.
+func copyNode(t *testing.T, c *clustertest.Cluster, announced int) cluster.Options {
+	t.Helper()
+	dir := t.TempDir()
+	copyErr := os.CopyFS(dir, os.DirFS(c.Dir(2)))
+	m, err := clustertest.NewLedger(dir)
+	if err := errors.Join(copyErr, err); err != nil {
+		t.Fatal(err)
+	}
+	own := *c.Config
+	own.Nodes = slices.Clone(own.Nodes)
+	own.Nodes[2].RaftLoc, own.Nodes[2].RaftListen = hostAddress(announced), hostAddress(10)
+	o := cluster.Options{ID: "2", Config: &own, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: dir}
+	c.Connect(10, &o)
+	return o
+}
+
+func TestCopyThatStartsWithoutNetworkGetsNoVote(t *testing.T) {
+	for name, announced := range map[string]int{"another raft_loc": 10, "the same raft_loc": 2} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{})
+			propose(t, c.Node(2), 1)
+			time.Sleep(time.Second) // all logs become equal
+			for i := range 3 {
+				c.Kill(i)
+			}
+			o := copyNode(t, c, announced)
+			o.Tuning.Poll = time.Hour // the election precedes its next search for a leader
+			duplicate, err := cluster.Open(t.Context(), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer duplicate.Shutdown(context.Background())
+			time.Sleep(20 * time.Second)
+			c.Cut(10, 2)
+			for _, i := range []int{2, 1} {
+				neverCampaign := func(own *config.Config) { own.Timeouts.Heartbeat, own.Timeouts.Election = time.Hour, time.Hour }
+				if err := c.TryRestart(i, neverCampaign); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(20 * time.Second)
+			if st := duplicate.Status(); c.Node(1).HasLeader() || !strings.Contains(st.Reason, "copied data directory") {
+				t.Errorf("the copy leads: %v; it reports %q", duplicate.IsLeader(), st.Reason)
+			}
+			c.Kill(1)
+			c.Kill(2)
+		})
+	}
+}

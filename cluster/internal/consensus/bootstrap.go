@@ -1,0 +1,216 @@
+package consensus
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/raftlog"
+)
+
+// bootstrapper starts a new cluster. It runs on the supervisor's goroutine, before Raft, and only
+// for an empty disk. What it has agreed to is in the identity, and thus survives a crash.
+type bootstrapper struct {
+	*resources
+	state *nodeState
+}
+
+// hasPermit reports whether `eider setup` has allowed this node to found a cluster.
+func (b *bootstrapper) hasPermit() bool {
+	if !b.config.NoBootstrap {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(b.dir, datadir.FoundingPermit))
+	return err == nil
+}
+
+// removePermit keeps a member from founding another cluster after the loss of its other files.
+func (b *bootstrapper) removePermit() error {
+	if !b.hasPermit() {
+		return nil
+	}
+	return os.Remove(filepath.Join(b.dir, datadir.FoundingPermit))
+}
+
+// waitingReason explains the state of an empty node that must not bootstrap.
+func (b *bootstrapper) waitingReason() string {
+	if b.state.refusals.failedHandshake() != "" {
+		return "this node has no data, and cannot join its cluster; " +
+			"if it has missed a new certificate or CA, see members.md#give-a-member-new-files"
+	}
+	reason := "this node has no data, and waits for the other members of its cluster"
+	if len(b.config.Join) > 0 {
+		reason += ", of which none is running at " + strings.Join(b.config.Join, ", ")
+	}
+	return reason + "; only if no node has data, run `eider setup --new-cluster` on one host, and restore a backup"
+}
+
+// tryConfigured makes one attempt to start a cluster with the nodes in the configuration
+// file. It starts when a majority of the voters is present and none of them belongs to a cluster,
+// after waiting briefly for the others.
+func (b *bootstrapper) tryConfigured(r *raftInstance, local peerInfo, answers map[string]peerInfo, start time.Time) (bool, error) {
+	ready, foreign := 0, ""
+	for _, node := range b.config.Nodes {
+		if !node.Voter {
+			continue
+		}
+		if node.ID == b.id {
+			ready++
+			continue
+		}
+		peer, ok := answers[node.ID]
+		switch {
+		case !ok:
+		case peer.Cluster != local.Cluster:
+			foreign = node.ID
+		case peer.State == helloEmpty || peer.State == helloFresh:
+			ready++
+		}
+	}
+	voters := b.config.Voters()
+	if ready <= voters/2 {
+		reason := fmt.Sprintf("found %d of %d voters; %d are required to bootstrap the cluster", ready, voters, voters/2+1)
+		if foreign != "" {
+			reason += fmt.Sprintf("; node %s has a different list of nodes or cluster name in its configuration", foreign)
+		}
+		b.state.setJoining(reason)
+		return false, nil
+	}
+	if ready < voters && time.Since(start) < b.tuning.Gather {
+		return false, nil // nodes that are started together may be slightly late
+	}
+	var c raft.Configuration
+	for _, node := range b.config.Nodes {
+		c.Servers = append(c.Servers, newServer(node.ID, node.RaftLoc, node.Voter))
+	}
+	return true, b.bootstrap(r, c)
+}
+
+// bootstrap writes the first entry, which is identical on every node.
+func (b *bootstrapper) bootstrap(r *raftInstance, c raft.Configuration) error {
+	last, err := r.logs.LastIndex()
+	if err == nil && last == 0 { // otherwise, a previous start was interrupted before it saved the identity
+		// A previous start may also have been interrupted between writing the term and the entry.
+		// It cannot have voted, since nodes vote only after bootstrapping.
+		if voted, _ := r.logs.GetUint64([]byte("LastVoteTerm")); voted == 0 {
+			err = r.logs.SetUint64([]byte(raftlog.KeyCurrentTerm), 0)
+		}
+		if err == nil {
+			err = raft.BootstrapCluster(b.raftConfig(), r.logs, r.logs, b.snaps, nil, c)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("bootstrap: %w", err)
+	}
+	b.log.Info("cluster bootstrapped", slog.String("cluster", b.config.Cluster), slog.Int("nodes", len(c.Servers)))
+	return b.identity.Change(func(i *datadir.Identity) { i.Admitted, i.CatchUpTo = true, 0 })
+}
+
+func newServer(id, address string, voter bool) raft.Server {
+	s := raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(address)}
+	if !voter {
+		s.Suffrage = raft.Nonvoter
+	}
+	return s
+}
+
+// Bootstrap with an expected number of nodes ("expect"): the nodes know where to look for each
+// other and how many there will be, but not the list of nodes. The node with the lowest ID proposes
+// a list. The cluster starts when each node on the list has saved its agreement. Since a node
+// agrees to only one list, two lists with a common node cannot both start a cluster. The lists are
+// exchanged in peerInfo.
+
+// tryExpect makes one attempt to start a cluster with the expected number of nodes.
+func (b *bootstrapper) tryExpect(r *raftInstance, local peerInfo, answers map[string]peerInfo) (bool, error) {
+	list := b.identity.Get().BootstrapList
+	if list == nil {
+		var reason string
+		list, reason = b.chooseList(local, answers)
+		if list == nil {
+			b.state.setJoining(reason)
+			return false, nil
+		}
+		id := list.ClusterID()
+		if err := b.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = list, id }); err != nil {
+			return false, err
+		}
+		b.log.Info("agreed to bootstrap the cluster", slog.String("decided_by", list.Nodes[0].ID), slog.Int("nodes", len(list.Nodes)))
+		return false, nil // the other nodes see it in the next peerInfo
+	}
+	id := list.ClusterID()
+	agreed, present, started := 1, 1, false
+	for _, node := range list.Nodes {
+		peer, ok := answers[node.ID]
+		if !ok || node.ID == b.id {
+			continue
+		}
+		present++
+		if peer.Incarnation != node.Incarnation || peer.Cluster != id {
+			continue
+		}
+		agreed++
+		started = started || peer.isMember()
+	}
+	first := list.Nodes[0]
+	switch {
+	case started || first.ID == b.id && agreed == len(list.Nodes):
+		var c raft.Configuration
+		for _, node := range list.Nodes {
+			c.Servers = append(c.Servers, newServer(node.ID, node.Address, node.Voter))
+		}
+		return true, b.bootstrap(r, c)
+	case present == len(list.Nodes) && answers[first.ID].Incarnation != first.Incarnation && first.ID != b.id:
+		// All nodes are present and none has started, but the node that proposed the list lost its
+		// disk.
+		b.log.Warn("restarted the bootstrap: the node that proposed the list has an empty disk", slog.String("peer", first.ID))
+		return false, b.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = nil, datadir.ClusterToken(b.config) })
+	}
+	b.state.setJoining(
+		fmt.Sprintf("bootstrap: %d of %d nodes have agreed to the list of node %s; all are required", agreed, len(list.Nodes), first.ID))
+	return false, nil
+}
+
+// chooseList returns the list to which this node agrees: one that another node agreed to
+// and that includes this node, or its own if this node has the lowest ID of enough nodes.
+// Otherwise, it returns the reason for waiting.
+func (b *bootstrapper) chooseList(local peerInfo, answers map[string]peerInfo) (*datadir.BootstrapList, string) {
+	candidates := map[string]peerInfo{local.ID: local}
+	mismatch := ""
+	for id, peer := range answers {
+		switch {
+		case peer.Name != local.Name:
+			mismatch = fmt.Sprintf("; node %s belongs to cluster %q", id, peer.Name)
+		case peer.BootstrapList.Valid(local.Name) && peer.BootstrapList.Has(local.ID, local.Incarnation):
+			return peer.BootstrapList, ""
+		case peer.State != helloEmpty || peer.BootstrapList != nil:
+		case peer.Expect != local.Expect:
+			mismatch = fmt.Sprintf("; node %s expects %d nodes, this one %d", id, peer.Expect, local.Expect)
+		default:
+			candidates[id] = peer
+		}
+	}
+	if len(candidates) < local.Expect {
+		return nil, fmt.Sprintf("found %d of %d nodes; all are required to bootstrap the cluster%s",
+			len(candidates), local.Expect, mismatch)
+	}
+	ids := slices.Collect(maps.Keys(candidates))
+	config.SortIDs(ids)
+	list := &datadir.BootstrapList{Name: local.Name}
+	for _, id := range ids[:local.Expect] {
+		p := candidates[id]
+		list.Nodes = append(list.Nodes, datadir.BootstrapNode{ID: p.ID, Address: p.Address, Voter: p.Voter, Incarnation: p.Incarnation})
+	}
+	if list.Nodes[0].ID != b.id {
+		return nil, fmt.Sprintf("waiting for node %s, which has the lowest ID, to bootstrap the cluster%s", list.Nodes[0].ID, mismatch)
+	}
+	return list, ""
+}

@@ -1,0 +1,105 @@
+package consensus
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster/port"
+)
+
+// Methods of the cluster port.
+const (
+	callHello         port.Method = 'h' // exchange peerInfo
+	callAdmit         port.Method = 'a' // join the cluster (leader only)
+	callCheckHistory  port.Method = 'b' // check whether the caller's state is a prefix of the recovered history (leader only)
+	callPropose       port.Method = 'p' // propose changes (leader only)
+	callStatus        port.Method = 's' // return the status; the leader includes a leaderUpdate
+	callTransfer      port.Method = 't' // transfer leadership (leader only)
+	callLeaderMessage port.Method = 'n' // pass a message to the leader's Options.Told
+	callRead          port.Method = 'r' // return the index for a linearizable read (leader only)
+	callMember        port.Method = 'm' // change the members of the cluster (leader only)
+	callInvitations   port.Method = 'v' // return the invitations, or cancel those for the node in the payload
+	callRequest       port.Method = 'q' // pass a request to Options.Asked (Node.Ask)
+	callLeaderSilence port.Method = 'l' // return the time since the last contact with a leader
+	callSnapshot      port.Method = 'i' // receive a piece of a snapshot
+	callContent       port.Method = 'c' // take a step in the comparison of data
+	callExport        port.Method = 'x' // return a piece of the state that repairs the caller
+	callProbe         port.Method = 'g' // return a progress.Voter to a leader whose entries wait
+	callTarget        port.Method = 'e' // record the leaderTarget
+)
+
+// handleCall answers a call of another node.
+func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, payload []byte) ([]byte, error) {
+	if from.Service == port.ServiceJoin && m != callHello && m != callAdmit && m != callCheckHistory {
+		return nil, fmt.Errorf("call %q is for members of the cluster", byte(m))
+	}
+	switch m {
+	case callHello, callAdmit, callCheckHistory:
+		var peer peerInfo
+		if err := json.Unmarshal(payload, &peer); err != nil {
+			return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
+		}
+		if peer.ID != from.ID || peer.Incarnation != from.Incarnation || len(peer.Address) > maxAddress {
+			return nil, fmt.Errorf("%w: sender does not match the connection", errInvalidCall)
+		}
+		peer.connection = from
+		switch m {
+		case callHello:
+			return json.Marshal(n.onHello(ctx, peer, from.Host))
+		case callCheckHistory:
+			return n.onCheckHistory(peer)
+		}
+		return n.onAdmit(ctx, peer)
+	case callPropose:
+		return n.proposer.onPropose(ctx, payload)
+	case callRead:
+		return n.reader.onRead(ctx, payload)
+	case callStatus:
+		return n.onStatus(from, payload)
+	case callLeaderMessage:
+		return nil, n.onLeaderMessage(payload)
+	case callInvitations:
+		return json.Marshal(n.invitations.onCall(string(payload)))
+	case callRequest:
+		return n.onRequest(payload)
+	case callContent:
+		return n.content.onCall(ctx, from, payload)
+	case callTarget:
+		return n.onTarget(from, payload)
+	case callSnapshot, callExport, callProbe, callLeaderSilence, callTransfer:
+		r := n.state.running.Load()
+		if r == nil {
+			return nil, n.state.notRunningError()
+		}
+		switch m {
+		case callSnapshot:
+			return r.trans.ReceiveSnapshot(ctx, payload)
+		case callExport:
+			return r.comparer.onExport(payload)
+		case callProbe:
+			return r.onProbe(ctx, from.ID)
+		case callLeaderSilence:
+			return json.Marshal(r.leaderSilence())
+		case callTransfer:
+			ctx, cancel := context.WithTimeout(ctx, admitTimeout)
+			defer cancel()
+			return nil, r.transferLeadership(ctx, string(payload))
+		}
+	case callMember:
+		return n.onMember(ctx, from, payload)
+	}
+	return nil, fmt.Errorf("%w %q", port.ErrUnknownCall, byte(m))
+}
+
+// callJSON makes a call to node id whose request and response are JSON.
+func callJSON[T any](ctx context.Context, pool *port.ClientPool, id string, m port.Method, request any) (response T, err error) {
+	payload, err := json.Marshal(request)
+	if err == nil {
+		payload, err = pool.Call(ctx, id, m, payload)
+	}
+	if err == nil {
+		err = json.Unmarshal(payload, &response)
+	}
+	return response, err
+}

@@ -1,0 +1,178 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/raftlog"
+)
+
+const (
+	// campaignRetry is the minimum time between two queries of the other voters.
+	campaignRetry = 50 * time.Millisecond
+	// silentFraction is the part of the heartbeat timeout for which other voters must have lost
+	// contact when it expires on this node. The leader's last messages did not reach all nodes at
+	// the same time.
+	silentFraction = 0.8
+	// campaignSpacing is the minimum time between the elections of two nodes, in addition to the
+	// time for a message between them. It covers delays on a busy host.
+	campaignSpacing = 100 * time.Millisecond
+	// unknownPeerTimeout is the timeout for queries while the distance of the voters is unknown.
+	unknownPeerTimeout = 5 * time.Second
+)
+
+// campaignIfLeaderLost starts an election once a majority has lost contact with the leader.
+// lastContact is the last contact of this node. It queries the other voters shortly before the
+// heartbeat timeout expires, so that their responses have arrived by then. Only the node with the
+// longest log starts an election. With distant nodes, the pre-vote of the Raft library takes
+// another round trip, and simultaneous candidates prevent each other from winning. If this method
+// fails, for example because of older releases, runElectionTimer falls back to the library's
+// election.
+func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
+	timeout := r.heartbeatTimeout()
+	deadline := lastContact.Add(timeout)
+	for waited := false; r.hasLostLeader(lastContact); {
+		roundTrip := r.quorumRoundTrip()
+		silent := r.querySilentVoters(lastContact, deadline, roundTrip)
+		if wait := time.Until(deadline); wait > 0 && !sleep(r.ctx, wait) || !r.hasLostLeader(lastContact) {
+			return
+		}
+		if r.trans.CheckMayCampaign() != nil {
+			return
+		}
+		switch wins, yields := canWin(r.id, r.leaderSilence(), countVoters(r.servers()), silent, deadline, timeout, roundTrip); {
+		case wins && (!yields || waited):
+			if err := r.trans.StartElection(); err != nil {
+				r.log.Debug("failed to start an election", slog.Any("err", err))
+			}
+			return
+		case wins:
+			// This node yields only once, since the preferred voter may never start.
+			waited = true
+			if !sleep(r.ctx, 2*roundTrip+2*campaignSpacing) { // the other node should start an election by then
+				return
+			}
+		case !sleep(r.ctx, max(roundTrip/2, campaignRetry)):
+			return
+		}
+	}
+}
+
+// hasLostLeader reports whether this node is a follower and has not heard from a leader since
+// lastContact. A node that is writing cannot know: it is storing a leader's entries or a vote.
+func (r *raftInstance) hasLostLeader(lastContact time.Time) bool {
+	isListening := r.ctx.Err() == nil && r.raft.State() == raft.Follower && !r.logs.IsWriting()
+	return isListening && !r.raft.LastContact().After(lastContact)
+}
+
+// silentVoter is the response of another voter that is not the leader.
+type silentVoter struct {
+	leaderSilence
+	id    raft.ServerID
+	since time.Time // time of its last contact, by the local clock
+}
+
+// querySilentVoters queries the other voters for the time since their last contact with a leader.
+// It returns when all of them have responded or, after the deadline, when enough for a majority
+// have.
+func (r *raftInstance) querySilentVoters(lastContact, deadline time.Time, roundTrip time.Duration) (list []silentVoter) {
+	timeout := unknownPeerTimeout
+	if roundTrip > 0 {
+		timeout = callRoundTrips*roundTrip + campaignRetry // there may be no connection yet
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, timeout)
+	defer cancel()
+	answers, pending, needed := make(chan *silentVoter), 0, countVoters(r.servers())/2
+	for _, s := range r.servers() {
+		if s.Suffrage != raft.Voter || string(s.ID) == r.id {
+			continue
+		}
+		pending++
+		go func() {
+			var voter *silentVoter
+			start := time.Now()
+			if a, err := r.queryLeaderSilence(ctx, string(s.ID)); err == nil {
+				now := time.Now()
+				// Only durations are exchanged, so the clocks need not agree. The response is
+				// assumed to be half a round trip old.
+				voter = &silentVoter{a, s.ID, now.Add(-time.Duration(a.SilentMS)*time.Millisecond - now.Sub(start)/2)}
+			}
+			select {
+			case answers <- voter:
+			case <-ctx.Done():
+			}
+		}()
+	}
+	timer := time.NewTimer(time.Until(deadline))
+	defer timer.Stop()
+	expired := false
+	for ; pending > 0 && !(expired && len(list) >= needed); pending-- {
+		select {
+		case voter := <-answers:
+			if voter != nil && voter.SilentMS > 0 {
+				list = append(list, *voter)
+			}
+		case <-timer.C:
+			expired = true
+			pending++ // this iteration has consumed no response
+		case <-ctx.Done():
+			return list
+		}
+	}
+	return list
+}
+
+// canWin reports whether a majority of the voters has lost contact with the leader and would vote
+// for a node with the local log. yields reports whether another voter should start the election
+// instead.
+func canWin(
+	id string, local leaderSilence, voters int, list []silentVoter, now time.Time, timeout, roundTrip time.Duration,
+) (hasMajority, yields bool) {
+	votes := 1
+	for _, voter := range list {
+		if now.Sub(voter.since) < time.Duration(silentFraction*float64(timeout)) {
+			continue
+		}
+		switch {
+		case voter.isBehind(local):
+			votes++
+		case local.isBehind(voter.leaderSilence):
+			yields = true
+		case voter.Priority != 0 && voter.Priority != local.Priority:
+			votes++
+			yields = yields || voter.Priority > local.Priority
+		default:
+			votes++
+			// It starts an election when its own timeout expires, unless it hears of this one
+			// first. Usually, both had their last contact at the same time.
+			if remaining := voter.since.Add(timeout).Sub(now); remaining < roundTrip+campaignSpacing && string(voter.id) < id {
+				yields = true
+			}
+		}
+	}
+	return votes > voters/2, yields
+}
+
+// keyVotedFor is the key under which Raft stores the address of the candidate that it votes for.
+const keyVotedFor = "LastVoteCand"
+
+// voteStore keeps a readmitted node from voting for itself until its log includes the admission.
+// While it catches up, Raft uses each old configuration. If the node was once the only voter, it
+// would elect itself as soon as the leader pauses.
+type voteStore struct {
+	*raftlog.Store
+	res *resources
+}
+
+func (s voteStore) Set(key, value []byte) error {
+	if string(key) == keyVotedFor && string(value) == s.res.self.RaftLoc {
+		if _, end := s.Ends(); max(end.Index, s.res.durable()) < s.res.identity.Get().AdmittedAt {
+			return errors.New("this node has not caught up since its admission")
+		}
+	}
+	return s.Store.Set(key, value)
+}

@@ -1,0 +1,115 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/addressbook"
+)
+
+const (
+	// duplicateInterval is the interval at which a duplicate reports itself to the members.
+	duplicateInterval = 5 * time.Second
+	// duplicateReportTime is the time for which the status shows such a report.
+	duplicateReportTime = 3 * duplicateInterval
+)
+
+// duplicateFinder detects a second process with the incarnation of a member. Only the process at the
+// stored address counts. It is safe for concurrent use.
+type duplicateFinder struct {
+	*resources
+	addresses *addressBook
+	peers     *peerFinder
+
+	mu        sync.Mutex
+	originals map[string]datadir.Token // the last process at the stored address, by ID
+	reports   map[string]timedReport
+}
+
+// findOriginal returns the stored address of a calling member if another process answers there. The
+// caller may have restarted in between, so only its own report proves that both run.
+func (d *duplicateFinder) findOriginal(ctx context.Context, caller peerInfo, host string) string {
+	stored := d.addresses.stored(caller.ID)
+	d.mu.Lock()
+	isOriginal := d.originals[caller.ID] == caller.Process
+	if caller.IsDuplicate {
+		text := fmt.Sprintf("a second process on host %s runs with a copy of the data directory of node %s (%s)", host, caller.ID, stored)
+		if time.Since(d.reports[caller.ID].at) > duplicateReportTime {
+			d.log.Error("rejected a second process with the same identity; its data directory is a copy",
+				slog.String("peer", caller.ID), slog.String("at", stored), slog.String("and", caller.Address))
+		}
+		d.reports[caller.ID] = timedReport{text, time.Now()}
+	}
+	d.mu.Unlock()
+	if isOriginal || caller.IsDuplicate || caller.Patience <= 0 {
+		return ""
+	}
+	original := d.peers.probe(ctx, []addressbook.Hint{{ID: caller.ID, Address: stored}}, min(caller.Patience, peerTimeout))[stored]
+	if original.Incarnation != caller.Incarnation {
+		return ""
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.originals[caller.ID] = original.Process
+	if original.Process == caller.Process {
+		return ""
+	}
+	return stored
+}
+
+// confirmOriginal returns nil once a voter has found no other process with the identity of this node.
+// A copy that started without a network has passed the check at its start, and could win an election.
+func (r *raftInstance) confirmOriginal(voter raft.ServerID) error {
+	// Members only dial the process that counts, and a new cluster has no copies.
+	isExempt := r.state.running.Load() == r && (!r.raft.LastContact().IsZero() || r.raft.LastIndex() <= bootstrapIndex)
+	if _, isConfirmed := r.confirmedBy.Load(voter); isConfirmed || isExempt {
+		return nil
+	}
+	id := string(voter)
+	hint := addressbook.Hint{ID: id, Address: r.addresses.Address(id)}
+	peer, hasResponded := r.peers.query([]addressbook.Hint{hint}, r.peers.localInfo(), peerTimeout)[id]
+	if !hasResponded {
+		r.search.request(id)
+		return fmt.Errorf("node %s does not respond at %q", id, hint.Address)
+	}
+	isOlderRelease := peer.Level < verifyingLevel // it does not look for the original
+	if isOlderRelease && peer.YourAddress != r.self.RaftLoc && r.peers.isRunningAt(peer.YourAddress, r.identity.Get()) {
+		peer.OriginalAt = peer.YourAddress
+	}
+	if peer.OriginalAt != "" {
+		err := r.validator.duplicateError(peer.OriginalAt)
+		r.state.requestHalt(err)
+		return err
+	}
+	r.confirmedBy.Store(voter, true)
+	return nil
+}
+
+// reportSelf reports to the members that this process is a duplicate, until it stops.
+func (d *duplicateFinder) reportSelf() {
+	d.peers.isDuplicate.Store(true)
+	for d.ctx.Err() == nil {
+		d.peers.queryAll(d.peers.localInfo(), peerTimeout)
+		sleep(d.ctx, duplicateInterval)
+	}
+}
+
+// describe returns Status.Duplicates.
+func (d *duplicateFinder) describe() (texts []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, report := range d.reports {
+		if time.Since(report.at) < duplicateReportTime {
+			texts = append(texts, report.text)
+		}
+	}
+	slices.Sort(texts)
+	return texts
+}

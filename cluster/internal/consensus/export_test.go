@@ -1,0 +1,109 @@
+package consensus
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/invitation"
+	"github.com/eider-dns/eider/cluster/raftlog"
+)
+
+// FailLog simulates a failed write to the log.
+func (n *Node) FailLog() { n.state.running.Load().logs.Failed <- errors.New("no space left on device") }
+
+// AppendBarrier commits an entry that the state machine does not see.
+func (n *Node) AppendBarrier() error { return n.state.running.Load().raft.Barrier(0).Error() }
+
+// StartElection starts an election although this node has a leader, unless one is in progress.
+func (n *Node) StartElection() error {
+	if r := n.state.running.Load(); r != nil && r.raft.State() == raft.Follower {
+		return r.trans.StartElection()
+	}
+	return nil
+}
+
+// TermOnly leaves the files of a node that was killed while bootstrapping, between the two writes
+// of raft.BootstrapCluster.
+func TermOnly(dir string, c *config.Config) error {
+	s, err := datadir.OpenIdentity(dir, dir, c.Nodes[0].ID, c)
+	if err != nil {
+		return err
+	}
+	l, err := raftlog.Open(context.Background(),
+		raftlog.Options{Dir: dir, Kind: c.Nodes[0].LogEngine(), Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	id := datadir.NewToken()
+	if err := l.SetID(id); err != nil {
+		return err
+	}
+	if err := s.Change(func(i *datadir.Identity) { i.LogID = id }); err != nil {
+		return err
+	}
+	if err := l.SetUint64([]byte(raftlog.KeyCurrentTerm), 1); err != nil {
+		return err
+	}
+	return l.Close()
+}
+
+// YieldToEachOther changes two data directories as if their recoveries had yielded to each other.
+func YieldToEachOther(a, b string) error {
+	var ids [2]datadir.Identity
+	for i, dir := range []string{a, b} {
+		var err error
+		if ids[i], err = datadir.ReadIdentity(filepath.Join(dir, datadir.IdentityFile)); err != nil {
+			return err
+		}
+	}
+	ids[0].YieldedTo, ids[1].YieldedTo = ids[1].Recovery, ids[0].Recovery
+	return errors.Join(ids[0].Write(filepath.Join(a, datadir.IdentityFile)), ids[1].Write(filepath.Join(b, datadir.IdentityFile)))
+}
+
+// OldSnapshot copies the leader's newest snapshot. The returned function sends it to another node.
+func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
+	meta, body, err := n.snaps.Open(newestSnapshot(n.snaps).ID)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	data, err := io.ReadAll(body)
+	if err != nil {
+		return nil, err
+	}
+	return func(to *Node) error {
+		r := n.state.running.Load()
+		args := &raft.InstallSnapshotRequest{
+			RPCHeader:          raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.self.RaftLoc)},
+			SnapshotVersion:    meta.Version,
+			Term:               r.raft.CurrentTerm(),
+			LastLogIndex:       meta.Index,
+			LastLogTerm:        meta.Term,
+			Size:               int64(len(data)),
+			Configuration:      raft.EncodeConfiguration(meta.Configuration),
+			ConfigurationIndex: meta.ConfigurationIndex,
+		}
+		var resp raft.InstallSnapshotResponse
+		err := r.trans.InstallSnapshot(raft.ServerID(to.id), raft.ServerAddress(to.self.RaftLoc), args, &resp, bytes.NewReader(data))
+		if err != nil {
+			return err
+		}
+		if !resp.Success {
+			return errors.New("refused")
+		}
+		return nil
+	}, nil
+}
+
+// RecordInvitation adds the invitation of a new voter to the history.
+func (n *Node) RecordInvitation(ctx context.Context) error {
+	return n.invitations.record(ctx, invitation.Terms{ID: "new", Role: invitation.Voter}, invitation.Open, "")
+}

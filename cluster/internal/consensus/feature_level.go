@@ -1,0 +1,144 @@
+package consensus
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// The feature level is a replicated setting: the level that every node supports. The leader raises
+// it when all nodes of the configuration support a higher one and the upgrade is finished
+// (upgrade.go). It is never lowered. Changes that need a higher level are not proposed, so that
+// nodes of older releases need not stop.
+const (
+	levelSize = 2 // size of the setting in bytes, big endian
+	// firstLevelTimeout is the maximum time for which a change waits for the first feature level of
+	// a new cluster.
+	firstLevelTimeout = 1500 * time.Millisecond
+	// firstLevelPoll is the interval at which the leader of a new cluster queries the nodes until
+	// it has set the first level.
+	firstLevelPoll = 50 * time.Millisecond
+	// firstLevelWindow is the time after which the leader returns to the normal interval, since a
+	// node may be down.
+	firstLevelWindow = 10 * time.Second
+)
+
+// ErrLevel means that the change was not made because it needs a higher feature level than the
+// cluster has.
+var ErrLevel = clusterinfo.ErrLevel
+
+// decodeLevel decodes the value of the setting. It returns 0 if there is none.
+func decodeLevel(value []byte) uint16 {
+	if len(value) != levelSize {
+		return 0
+	}
+	return binary.BigEndian.Uint16(value)
+}
+
+// encodeAtLevel returns c in an encoding that every node can apply, or an error if there is none.
+func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, error) {
+	level := n.ClusterLevel()
+	adapted, required := c.AtLevel(level)
+	if level == 0 && (required > 1 || c.Attribution() != record.Attribution{}) {
+		level = n.settings.waitFirstLevel(ctx)
+		adapted, required = c.AtLevel(level)
+	}
+	if required <= max(level, 1) {
+		return adapted.AppendProposal(make([]byte, 0, 16+len(c.By)+len(c.Reason)+c.Size()))
+	}
+	if err := UndeleteLevelError(adapted); err != nil {
+		return nil, err
+	}
+	return nil, FeatureLevelError(required, n.settings.value, func() string { return n.nodesBelowLevel(ctx, required) })
+}
+
+// nodesBelowLevel describes the nodes that do not support a feature level or did not respond in
+// time.
+func (n *Node) nodesBelowLevel(ctx context.Context, required uint16) string {
+	var older, unreachable []string
+	for _, st := range n.ClusterStatus(ctx) {
+		switch {
+		case !st.Reachable:
+			unreachable = append(unreachable, "node "+st.ID)
+		case st.Status.Level < required:
+			older = append(older, "node "+st.ID)
+		}
+	}
+	out := ""
+	if len(older) > 0 {
+		out += ": an older release is running on " + strings.Join(older, ", ")
+	}
+	if len(unreachable) > 0 {
+		out += "; no response from " + strings.Join(unreachable, ", ")
+	}
+	return out
+}
+
+// pollInterval returns the time until the next poll. It is short after a start, when only the first
+// feature level may be missing, even before a leader is elected. A node that has lost its leader
+// queries all other nodes with each poll, so it uses the normal interval.
+func (m *memberManager) pollInterval(r *raftInstance) time.Duration {
+	if time.Since(r.started) < firstLevelWindow && m.settings.level() == 0 && !m.isLeaderless(r) {
+		return min(firstLevelPoll, m.tuning.Poll)
+	}
+	return m.tuning.Poll
+}
+
+// commonLevel returns the highest feature level that all nodes support according to their latest
+// responses, and a node that has not responded, or "".
+func (m *memberManager) commonLevel(servers []raft.Server, answers map[string]Status) (common uint16, unheard string) {
+	common = FeatureLevel
+	for _, s := range servers {
+		if string(s.ID) == m.id {
+			continue
+		}
+		if st, answered := answers[string(s.ID)]; answered {
+			common = min(common, max(st.Level, 1)) // releases without feature levels omit it
+		} else {
+			unheard = string(s.ID)
+		}
+	}
+	return common, unheard
+}
+
+// raiseLevel sets the feature level that all of these servers support. The caller holds m.mu, since
+// a node that is being readmitted is temporarily not in the configuration.
+func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers []raft.Server, level uint16) (index uint64, err error) {
+	previous := m.settings.level()
+	if !slices.Equal(r.servers(), servers) {
+		return 0, fmt.Errorf("%w: the members of the cluster have changed", errRetry)
+	}
+	ops := []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{binary.BigEndian.AppendUint16(nil, level)}}}
+	if m.settings.upgradeMark() != nil {
+		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade})
+	}
+	if previous > 0 && previous < record.ConfigLevel && level >= record.ConfigLevel { // earlier releases let tokens fill this list
+		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingConfigs})
+	}
+	if index, err = m.proposer.proposeSetting(ctx, record.SettingLevel, ops...); err == nil {
+		m.log.Info("feature level raised", slog.Int("from", int(previous)), slog.Int("to", int(level)), slog.Uint64("index", index))
+	}
+	return index, err
+}
+
+var taggedVersion = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
+
+// ReleaseName returns the version to show for a node that reports a version and its highest feature
+// level. Without a git tag, the releases up to level 7 report a commit, "unknown" or v1.0.0-dev.
+func ReleaseName(reported string, level uint16) string {
+	implied := record.ReleaseAt(level).Version
+	if implied == "" || level > record.Level7 || taggedVersion.MatchString(reported) {
+		return reported
+	}
+	return "v" + implied
+}

@@ -1,0 +1,272 @@
+package consensus_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/addressbook"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// grownCluster is a cluster whose node 0 lists only itself.
+type grownCluster struct {
+	*clustertest.Cluster
+	t *testing.T
+}
+
+// growAndKillFirst grows a cluster with two changes and history to a size, and kills node 0.
+// Node 3 is spare.
+func growAndKillFirst(t *testing.T, size int, history ...record.Change) grownCluster {
+	c := grownCluster{startCluster(t, clustertest.Options{Nodes: 4, Late: 4}), t}
+	c.start(0)
+	propose(t, c.Node(0), 2)
+	for _, change := range history {
+		if _, err := c.Node(0).Propose(t.Context(), []record.Change{change}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if c.Node(0).Status().LacksJoin {
+		t.Error("a single node asks for join")
+	}
+	for i := 1; i < size; i++ {
+		c.add(i)
+	}
+	c.WaitVoters(size)
+	c.WaitEqual()
+	if !c.Node(0).Status().LacksJoin || c.Node(1).Status().LacksJoin {
+		t.Error("exactly the first node must ask for join")
+	}
+	c.Kill(0)
+	return c
+}
+
+func (c grownCluster) start(i int) {
+	c.t.Helper()
+	err := c.TryRestart(i, func(own *config.Config) {
+		if i == 0 {
+			own.Nodes = own.Nodes[:1]
+			return
+		}
+		own.Join = []string{own.Nodes[0].RaftLoc}
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c grownCluster) add(i int) {
+	c.t.Helper()
+	c.Until("the node is expected", func() error {
+		_, err := c.Node(0).ChangeMembers(c.t.Context(), cluster.MemberOp{Kind: cluster.MemberJoin, ID: strconv.Itoa(i), Vote: true})
+		return err
+	})
+	c.start(i)
+}
+
+// refound starts node 0 with an empty disk, out of reach of its former peers.
+func (c grownCluster) refound() {
+	c.Wipe(0)
+	c.Partition([]int{0, 3}, []int{1, 2})
+	c.start(0)
+	c.Until("node 0 has founded a cluster", func() error {
+		if c.Ledger(0).Setting(record.SettingMembers) == nil {
+			return errors.New("no table of members")
+		}
+		return nil
+	})
+}
+
+func (c grownCluster) restartFirst() {
+	c.Kill(0)
+	c.start(0)
+}
+
+func (c grownCluster) waitForReport(refuses bool) {
+	c.t.Helper()
+	c.Until("node 0 reports the second cluster", func() error {
+		if text := c.Node(0).Status().SecondCluster; text == "" || strings.Contains(text, "refuses") != refuses {
+			return fmt.Errorf("it reports %q", text)
+		}
+		return nil
+	})
+}
+
+func (c grownCluster) wantRejoin(voters int) {
+	c.t.Helper()
+	c.Until("node 0 asks for a restart", func() error {
+		select {
+		case <-c.Node(0).Anew():
+			return nil
+		default:
+			return fmt.Errorf("it reports %q", c.Node(0).Status().SecondCluster)
+		}
+	})
+	c.restartFirst()
+	c.WaitVoters(voters)
+	c.WaitEqual()
+	aside := c.Node(0).Status().Aside
+	if count := c.Ledger(0).Count(); count != 2 || len(aside) == 0 || !strings.Contains(aside[0].To, "left-behind") {
+		c.t.Errorf("node 0 has %d changes, and has kept the files %v", count, aside)
+	}
+}
+
+// wantRefusal checks that node 0 refuses changes until only one former peer remains.
+func (c grownCluster) wantRefusal() {
+	c.t.Helper()
+	c.waitForReport(true)
+	c.Until("node 0 refuses changes", func() error {
+		if _, err := c.Node(0).Propose(c.t.Context(), []record.Change{newChange()}); !errors.Is(err, cluster.ErrNoLeader) {
+			return errors.Join(errors.New("not refused"), err)
+		}
+		return nil
+	})
+	c.Kill(1)
+	c.Kill(2)
+	c.start(1)
+	c.Until("node 0 accepts changes", func() error {
+		_, err := c.Node(0).Propose(c.t.Context(), []record.Change{newChange()})
+		return err
+	})
+	c.waitForReport(false)
+}
+
+func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name string
+		size int
+		run  func(t *testing.T, c grownCluster)
+	}{
+		{"no change before a restart, then an import and a refused change", 3, func(t *testing.T, c grownCluster) {
+			c.restartFirst()
+			refused := newChange()
+			refused.Pre = []record.Precondition{{Kind: record.PreSettingIs, Type: record.SettingLevel}}
+			_, refusedErr := c.Node(0).Propose(t.Context(), []record.Change{refused})
+			_, importErr := c.Node(0).Propose(cluster.AsStartupImport(t.Context()), []record.Change{newChange()})
+			if err := errors.Join(refusedErr, importErr); err != nil {
+				t.Fatal(err)
+			}
+			c.Heal()
+			c.wantRejoin(3)
+		}},
+		{"a change", 3, func(t *testing.T, c grownCluster) {
+			propose(t, c.Node(0), 1)
+			c.Heal()
+			c.wantRefusal()
+		}},
+		{"a change before a restart", 3, func(t *testing.T, c grownCluster) {
+			propose(t, c.Node(0), 1)
+			c.restartFirst()
+			c.Heal()
+			c.wantRefusal()
+		}},
+		{"a leader that sends only handshakes", 3, func(t *testing.T, c grownCluster) {
+			propose(t, c.Node(0), 1)
+			propose(t, c.Node(1), 1)
+			c.Heal()
+			c.LoseLargeMessages(1, 0, 150)
+			c.LoseLargeMessages(2, 0, 150)
+			c.waitForReport(true)
+			c.Kill(1)
+			c.Kill(2)
+		}},
+		{"a new member", 3, func(t *testing.T, c grownCluster) {
+			c.add(3)
+			propose(t, c.Node(3), 1)
+			propose(t, c.Node(1), 1)
+			c.Heal()
+			c.waitForReport(false)
+			propose(t, c.Node(0), 1)
+			c.Kill(1)
+			c.Kill(2)
+		}},
+		{"a peer that needs a recovery", 2, func(t *testing.T, c grownCluster) {
+			c.Heal()
+			c.waitForReport(false)
+			c.Until("node 1 is recovered", func() error {
+				_, err := c.Node(1).Recover(t.Context(), true)
+				return err
+			})
+			c.wantRejoin(2)
+		}},
+	} {
+		runInVirtualTime(t, tt.name, func(t *testing.T) {
+			c := growAndKillFirst(t, tt.size)
+			c.refound()
+			tt.run(t, c)
+		})
+	}
+}
+
+func TestFirstNodeWithOnlyItsIdentityWaitsForLeader(t *testing.T) {
+	inVirtualTime(t, testFirstNodeWithOnlyItsIdentityWaitsForLeader)
+}
+
+func testFirstNodeWithOnlyItsIdentityWaitsForLeader(t *testing.T) {
+	c := growAndKillFirst(t, 3)
+	path := filepath.Join(c.Dir(0), datadir.IdentityFile)
+	identity, err := os.ReadFile(path)
+	c.Wipe(0)
+	if err := errors.Join(err, os.Mkdir(c.Dir(0), 0o700), os.WriteFile(path, identity, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	c.start(0)
+	c.WaitVoters(3)
+}
+
+func TestFirstNodeDoesNotElectItselfWhileCatchingUp(t *testing.T) {
+	inVirtualTime(t, testFirstNodeDoesNotElectItselfWhileCatchingUp)
+}
+
+func testFirstNodeDoesNotElectItselfWhileCatchingUp(t *testing.T) {
+	history := make([]record.Change, 70) // more than one message
+	for i := range history {
+		history[i] = newChange()
+	}
+	history[69].Ops[0].Data = [][]byte{make([]byte, 60_000)}
+	c := growAndKillFirst(t, 3, history...)
+	c.Wipe(0)
+	c.LoseLargeMessages(1, 0, 30_000)
+	c.LoseLargeMessages(2, 0, 30_000)
+	c.Restart(0)
+	c.Until("node 0 has only the first configuration", func() error {
+		if voters := c.Node(0).Status().Voters; voters != 1 {
+			return fmt.Errorf("it knows %d voters", voters)
+		}
+		return nil
+	})
+	c.Partition([]int{1, 2})
+	term := c.Node(0).Status().Term
+	c.Until("node 0 has lost an election", func() error {
+		if s := c.Node(0).Status(); s.Term < term+2 {
+			return fmt.Errorf("it is %s", s.State)
+		}
+		return nil
+	})
+	c.Heal()
+	c.WaitVoters(3)
+}
+
+func TestStoredPublicAddressesDoNotPreventRejoining(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := growAndKillFirst(t, 3)
+		c.refound()
+		err := c.Node(0).StorePublicAddrs(t.Context(), func(addressbook.Stored) addressbook.Stored {
+			return addressbook.Stored{Former: []addressbook.FormerAddr{{Node: "0"}}}
+		})
+		if err != nil || len(c.Node(0).PublicAddrs().Former) != 1 {
+			t.Fatalf("the addresses were not stored: %v", err)
+		}
+		c.Heal()
+		c.wantRejoin(3)
+	})
+}

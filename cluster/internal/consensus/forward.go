@@ -1,0 +1,266 @@
+package consensus
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/eider-dns/eider/cluster/internal/progress"
+	"github.com/eider-dns/eider/cluster/port"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// maxForwardChanges is the maximum number of changes per call. Their results must fit into a
+	// response.
+	maxForwardChanges = 1024
+	// maxForwardBytes is the maximum size of the changes in a call, unless a single change is
+	// larger.
+	maxForwardBytes = 512 << 10
+	// maxForwardResults is the maximum size of their results, which must fit into a response.
+	maxForwardResults = 6 << 20
+	// maxForwardTime is the maximum time that a leader spends on a call.
+	maxForwardTime = time.Minute
+)
+
+// Result codes of callPropose.
+const (
+	forwardDone    byte = iota // all changes have results
+	forwardNotDone             // changes without a result were not appended
+	forwardUnknown             // changes without a result may have been appended
+	forwardTooLate             // batch.ErrRetryTooLate; from record.Level9, since older nodes reject it
+	forwardCodes
+)
+
+// forward sends changes to the leader, which proposes them but never forwards them again. If the
+// connection is lost after sending, the outcome is uncertain. This also applies if the leader
+// changes, since the call is then canceled.
+func (p *proposer) forward(ctx context.Context, target leader, changes [][]byte, since uint64, canceled <-chan struct{}) proposeResult {
+	// Only a prefix is sent, of at least one change; proposeAll continues with the rest.
+	count, size, resultSize := 0, 0, 0
+	for count < len(changes) && count < maxForwardChanges {
+		size, resultSize = size+len(changes[count]), resultSize+record.MaxResultSize(changes[count])
+		if count > 0 && (size > maxForwardBytes || resultSize > maxForwardResults) {
+			size -= len(changes[count])
+			break
+		}
+		count++
+	}
+	timeout := port.TimeLeft(ctx, maxForwardTime)
+	request := appendForward(make([]byte, 0, size+4*count+8), timeout, since, changes[:count])
+	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > timeout {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	response, err := p.calls.CallUntil(ctx, canceled, target.id, callPropose, request)
+	// In both cases, nothing was appended: onPropose returns an error only before it proposes, and
+	// puts later failures into its response.
+	if errors.Is(err, port.ErrNotSent) || errors.As(err, new(port.RemoteError)) {
+		return failedOutcome(fmt.Errorf("forward to leader %s: %w", target.id, err))
+	}
+	var result proposeResult
+	if err == nil {
+		p.progress.withForwarding(target.id, func(f *progress.Forwarding) { f.RecordCall(time.Now(), true) })
+		result, err = parseForwardResult(response, count)
+	}
+	if err != nil { // the leader may have processed the request
+		p.progress.withForwarding(target.id, (*progress.Forwarding).RecordLostChange)
+		result = failedOutcome(fmt.Errorf("forward to leader %s: %w", target.id, err))
+		result.Unsure = count
+	}
+	return result
+}
+
+// onPropose answers callPropose.
+func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error) {
+	timeout, age, changes, err := parseForward(payload)
+	if err != nil {
+		return nil, err
+	}
+	// Results are matched to changes by position, so nothing after a disputed change is proposed,
+	// and its refusal is only added once all earlier changes have results.
+	undisputed := len(changes) // number of changes before the first disputed one
+	for i, encoded := range changes {
+		if _, err := record.DecodeChange(encoded); err != nil {
+			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
+		}
+		if age == 0 && record.IsDisputed(encoded) { // a repeated change may be in the log, so a refusal could be untrue
+			undisputed = min(undisputed, i)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	r := p.state.running.Load()
+	if r == nil {
+		return appendForwardResult(nil, failedOutcome(p.state.notRunningError())), nil
+	}
+	if r.raft.State() != raft.Leader {
+		result := failedOutcome(fmt.Errorf("node %s is not the leader", p.id))
+		result.leader, _ = p.state.knownLeader()
+		return appendForwardResult(nil, result), nil
+	}
+	var result proposeResult
+	if undisputed > 0 {
+		result = p.proposeLocal(ctx, r, changes[:undisputed], age.Since(p.fsm.sm))
+	}
+	if undisputed < len(changes) && len(result.Results) == undisputed {
+		result.Results = append(result.Results, disputedResult)
+		if len(result.Results) < len(changes) {
+			result.Err = errSendAgain
+		}
+	}
+	response := appendForwardResult(nil, result)
+	if errors.Is(result.Err, batch.ErrRetryTooLate) && p.settings.level() >= record.Level9 {
+		response[0] = forwardTooLate
+	}
+	return response, nil
+}
+
+// disputedResult refuses a change from an older node that other releases would not apply
+// (record.IsDisputed).
+var disputedResult = record.Result{
+	Status: record.Refused, Cause: record.CauseRule,
+	Reason: `a POOL, an ALIAS or a record of a view with the text "redirects=" needs feature level 6; ` +
+		"upgrade all nodes, and run `eider cluster upgrade finish`",
+}
+
+var errSendAgain = errors.New("the changes after a refused one were not proposed")
+
+var errInvalidCall = errors.New("invalid call")
+
+// appendForward encodes a request: age[2] timeout[2] (ms), count[4] changes (blobs). Older releases
+// interpret the age as part of the timeout, and limit it to one minute.
+func appendForward(dst []byte, timeout time.Duration, since uint64, changes [][]byte) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(batch.AgeOf(since)))
+	dst = binary.BigEndian.AppendUint16(dst, uint16(max(timeout.Milliseconds(), 1)))
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(changes)))
+	for _, c := range changes {
+		dst = appendBlob(dst, c)
+	}
+	return dst
+}
+
+// parseForward decodes a request. It returns the timeout, the age of the first attempt and the
+// changes.
+func parseForward(b []byte) (time.Duration, batch.Age, [][]byte, error) {
+	if len(b) < 8 {
+		return 0, 0, nil, fmt.Errorf("%w: truncated", errInvalidCall)
+	}
+	age := batch.Age(binary.BigEndian.Uint16(b))
+	timeout := min(time.Duration(binary.BigEndian.Uint16(b[2:]))*time.Millisecond, maxForwardTime)
+	count := binary.BigEndian.Uint32(b[4:])
+	if count == 0 || count > maxForwardChanges {
+		return 0, 0, nil, fmt.Errorf("%w: %d changes; the limit is %d", errInvalidCall, count, maxForwardChanges)
+	}
+	b = b[8:]
+	changes := make([][]byte, count)
+	for i := range changes {
+		var ok bool
+		if changes[i], b, ok = cutBlob(b); !ok {
+			return 0, 0, nil, fmt.Errorf("%w: truncated", errInvalidCall)
+		}
+	}
+	if len(b) > 0 {
+		return 0, 0, nil, fmt.Errorf("%w: %d extra bytes", errInvalidCall, len(b))
+	}
+	return timeout, age, changes, nil
+}
+
+// appendForwardResult encodes a response: code[1] index[8] unsure[4] leader id, leader address,
+// reason (blobs), count[4] results (blobs).
+func appendForwardResult(dst []byte, result proposeResult) []byte {
+	code, reason := forwardDone, ""
+	if result.Err != nil {
+		code, reason = forwardNotDone, result.Err.Error()
+		if result.Unsure > len(result.Results) {
+			code = forwardUnknown
+		}
+	}
+	dst = append(dst, code)
+	dst = binary.BigEndian.AppendUint64(dst, result.Index)
+	dst = binary.BigEndian.AppendUint32(dst, uint32(result.Unsure))
+	for _, s := range []string{result.leader.id, result.leader.address, reason} {
+		dst = appendBlob(dst, []byte(s[:min(len(s), record.MaxReason)]))
+	}
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(result.Results)))
+	for i := range result.Results {
+		b, _ := result.Results[i].AppendBinary(nil) // truncates long texts and never fails
+		dst = appendBlob(dst, b)
+	}
+	return dst
+}
+
+// parseForwardResult decodes the response to the given number of changes.
+func parseForwardResult(b []byte, sent int) (proposeResult, error) {
+	var result proposeResult
+	invalid := func(reason string) (proposeResult, error) {
+		return proposeResult{}, fmt.Errorf("%w: %s", errInvalidCall, reason)
+	}
+	if len(b) < 13 || b[0] >= forwardCodes {
+		return invalid("unknown result code")
+	}
+	code := b[0]
+	result.Index = binary.BigEndian.Uint64(b[1:])
+	result.Unsure = int(min(binary.BigEndian.Uint32(b[9:]), uint32(sent)))
+	b = b[13:]
+	var texts [3]string
+	for i := range texts {
+		text, rest, ok := cutBlob(b)
+		if !ok || len(text) > record.MaxReason {
+			return invalid("truncated")
+		}
+		texts[i], b = string(text), rest
+	}
+	result.leader = leader{texts[0], texts[1]}
+	if code != forwardDone {
+		result.Err = port.RemoteError(texts[2])
+		if code == forwardTooLate || port.IsRemote(result.Err, batch.ErrRetryTooLate) { // ends the retries
+			result.Err = batch.ErrRetryTooLate
+		}
+	}
+	if len(b) < 4 {
+		return invalid("truncated")
+	}
+	count := int(binary.BigEndian.Uint32(b))
+	b = b[4:]
+	if count > sent || code == forwardDone && count != sent {
+		return invalid(fmt.Sprintf("%d results for %d changes", count, sent))
+	}
+	result.Results = make([]record.Result, count)
+	for i := range result.Results {
+		blob, rest, ok := cutBlob(b)
+		if !ok {
+			return invalid("truncated")
+		}
+		var err error
+		if result.Results[i], err = record.DecodeResult(blob); err != nil {
+			return proposeResult{}, err
+		}
+		b = rest
+	}
+	if len(b) > 0 {
+		return invalid("extra bytes")
+	}
+	return result, nil
+}
+
+func appendBlob(dst, b []byte) []byte {
+	return append(binary.BigEndian.AppendUint32(dst, uint32(len(b))), b...)
+}
+
+func cutBlob(b []byte) (blob, rest []byte, ok bool) {
+	if len(b) < 4 {
+		return nil, nil, false
+	}
+	n := int64(binary.BigEndian.Uint32(b))
+	if int64(len(b)-4) < n {
+		return nil, nil, false
+	}
+	return b[4 : 4+n : 4+n], b[4+n:], true
+}

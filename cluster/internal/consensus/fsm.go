@@ -1,0 +1,237 @@
+package consensus
+
+import (
+	"bytes"
+	"container/heap"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/cluster/replication"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+)
+
+// fsm connects Raft with the state machine. It writes the commit hint and wakes goroutines that
+// wait for an index. Raft calls it from one goroutine.
+type fsm struct {
+	sm      StateMachine
+	hint    *raftlog.Hint
+	snaps   raft.SnapshotStore
+	log     *slog.Logger
+	onHalt  func(error) // called when the state machine stops applying entries
+	waiters indexWaiters
+	// activity is that of the node.
+	activity *scheduling.Activity
+	// onInstall is called after a snapshot of another node was installed. It must be set before
+	// Raft starts.
+	onInstall func(index uint64) error
+	// onCommit is called with the last entry of each batch before it is applied. It must be set
+	// before Raft starts.
+	onCommit func(index, term uint64)
+	// onApplied is called after each batch and snapshot. It may be nil, and is set before Raft starts.
+	onApplied func()
+	// onProgress is called at the same times. It may be nil, and is set before the replay.
+	onProgress func()
+
+	// configIndex is the index of the latest configuration applied. Raft's
+	// GetConfiguration().Index() always returns 0 in version 1.7.3, which silently disables its
+	// compare-and-set.
+	configIndex atomic.Uint64
+	// configEntry is the latest configuration applied from the log, or nil. A snapshot may be newer.
+	configEntry atomic.Pointer[raft.Log]
+
+	// votelessAt is configIndex+1 at the time when a leader reported that this node is a non-voter:
+	// the local configuration may be older. Otherwise, it is 0.
+	votelessAt atomic.Uint64
+}
+
+// setHasVote records whether the leader counts the vote of this node.
+func (m *fsm) setHasVote(votes bool) {
+	if votes {
+		m.votelessAt.Store(0)
+	} else {
+		m.votelessAt.Store(m.configIndex.Load() + 1)
+	}
+}
+
+// isVoteless reports whether the leader has declared this node a non-voter since the latest
+// configuration.
+func (m *fsm) isVoteless() bool { return m.votelessAt.Load() == m.configIndex.Load()+1 }
+
+func (m *fsm) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
+
+// ApplyBatch writes the commit hint before it applies the entries, since they are committed.
+// Otherwise, a process that is killed in between would return to an older state than it has shown.
+func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
+	last := logs[len(logs)-1]
+	if m.onCommit != nil {
+		m.onCommit(last.Index, last.Term) // lets followers apply the entries at the same time as this node
+	}
+	_ = m.hint.Write(last.Index) // diskErrors reports it
+	answers := m.sm.ApplyBatch(logs)
+	applied := m.sm.Applied()
+	for _, l := range logs {
+		if l.Type == raft.LogConfiguration {
+			m.configIndex.Store(max(m.configIndex.Load(), l.Index))
+			m.configEntry.Store(&raft.Log{Index: l.Index, Data: bytes.Clone(l.Data)})
+		}
+	}
+	m.notifyApplied()
+	if applied < last.Index {
+		m.onHalt(fmt.Errorf("the state machine stopped at index %d, before entry %d", applied, last.Index))
+	}
+	m.waiters.publish(applied)
+	m.activity.Record()
+	return answers
+}
+
+func (m *fsm) notifyApplied() {
+	if m.onApplied != nil {
+		m.onApplied()
+	}
+	if m.onProgress != nil {
+		m.onProgress()
+	}
+}
+
+func (m *fsm) Snapshot() (raft.FSMSnapshot, error) {
+	s, err := m.sm.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return replication.LocalSnapshot{FSMSnapshot: s}, nil
+}
+
+func (m *fsm) Restore(r io.ReadCloser) error {
+	err := m.sm.Restore(r)
+	m.loadConfigIndex()
+	m.notifyApplied()
+	m.waiters.publish(m.sm.Applied())
+	if latest := newestSnapshot(m.snaps); err == nil && latest != nil && m.onInstall != nil {
+		err = m.onInstall(latest.Index)
+	}
+	return err
+}
+
+// loadConfigIndex sets configIndex from the latest snapshot.
+func (m *fsm) loadConfigIndex() {
+	if latest := newestSnapshot(m.snaps); latest != nil {
+		m.configIndex.Store(max(m.configIndex.Load(), latest.ConfigurationIndex))
+	}
+}
+
+// replay applies the entries of the local log that this node had applied before it stopped. Raft
+// would apply them only after a leader is elected. It stops at last or at a gap in the log, which
+// remains when a snapshot beyond its end was installed.
+func (m *fsm) replay(logs raft.LogStore, last uint64, batch int) int {
+	next, end := m.sm.Applied()+1, min(m.hint.Read(), last)
+	if latest := newestSnapshot(m.snaps); latest != nil {
+		next = max(next, latest.Index+1) // the log may start after the snapshot
+	}
+	applied := 0
+	for next <= end {
+		var entries []*raft.Log
+		for ; next <= end && len(entries) < batch; next++ {
+			e := new(raft.Log)
+			if err := logs.GetLog(next, e); err != nil {
+				m.log.Warn("replay of the log stopped early", slog.Uint64("index", next), slog.Any("err", err))
+				end = 0
+				break
+			}
+			if raftlog.Applies(e) {
+				entries = append(entries, e)
+			}
+		}
+		if len(entries) > 0 {
+			m.ApplyBatch(entries)
+			applied += len(entries)
+		}
+	}
+	return applied
+}
+
+// indexWaiters wakes goroutines that wait until an index is applied.
+type indexWaiters struct {
+	applied atomic.Uint64
+	mu      sync.Mutex
+	list    waiterHeap
+}
+
+type waiter struct {
+	index     uint64
+	heapIndex int // position in the heap; -1: woken
+	done      chan struct{}
+}
+
+func (w *indexWaiters) publish(index uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if index <= w.applied.Load() {
+		return
+	}
+	w.applied.Store(index)
+	for len(w.list) > 0 && w.list[0].index <= index {
+		next := heap.Pop(&w.list).(*waiter)
+		close(next.done)
+	}
+}
+
+// wait returns nil when index is applied.
+func (w *indexWaiters) wait(ctx context.Context, index uint64, stop <-chan struct{}) error {
+	if w.applied.Load() >= index {
+		return nil
+	}
+	w.mu.Lock()
+	if w.applied.Load() >= index {
+		w.mu.Unlock()
+		return nil
+	}
+	self := &waiter{index: index, done: make(chan struct{})}
+	heap.Push(&w.list, self)
+	w.mu.Unlock()
+	var err error
+	select {
+	case <-self.done:
+		return nil
+	case <-ctx.Done():
+		err = ctx.Err()
+	case <-stop:
+		err = ErrStopped
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if self.heapIndex < 0 {
+		return nil
+	}
+	heap.Remove(&w.list, self.heapIndex)
+	return err
+}
+
+type waiterHeap []*waiter
+
+func (h waiterHeap) Len() int { return len(h) }
+
+func (h waiterHeap) Less(i, j int) bool { return h[i].index < h[j].index }
+
+func (h waiterHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i]; h[i].heapIndex, h[j].heapIndex = i, j }
+
+func (h *waiterHeap) Push(x any) {
+	w := x.(*waiter)
+	w.heapIndex = len(*h)
+	*h = append(*h, w)
+}
+
+func (h *waiterHeap) Pop() any {
+	old := *h
+	last := old[len(old)-1]
+	old[len(old)-1] = nil
+	*h = old[:len(old)-1]
+	last.heapIndex = -1
+	return last
+}

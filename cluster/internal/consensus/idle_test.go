@@ -1,0 +1,67 @@
+package consensus_test
+
+import (
+	"bytes"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/internal/memnet"
+)
+
+// heartbeatField is the encoding of a PrevLogEntry of 0.
+var heartbeatField = []byte("PrevLogEntry\x00")
+
+// startIdleCluster returns voters with the default timing that have been idle for a while.
+func startIdleCluster(t *testing.T, nodes int) (*clustertest.Cluster, *memnet.Network) {
+	network := memnet.New()
+	c := clustertest.Start(t, clustertest.Options{
+		Nodes: nodes, Network: network, Timeouts: defaultTimeouts, Tuning: cluster.Tuning{Poll: cluster.DefaultPoll},
+	})
+	propose(t, c.Node(c.WaitLeader()), 1)
+	<-time.After(20 * time.Second)
+	return c, network
+}
+
+func TestIdleClusterRepeatsLittle(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c, network := startIdleCluster(t, 3)
+		var appends, statuses atomic.Int64
+		network.Observe(func(data []byte) time.Duration {
+			appends.Add(int64(bytes.Count(data, []byte("PrevLogEntry")) - bytes.Count(data, heartbeatField)))
+			statuses.Add(int64(bytes.Count(data, []byte(`"last_index"`))))
+			return 0
+		})
+		<-time.After(15 * time.Second)
+		if appends.Load() == 0 || appends.Load() > 6 || statuses.Load() != 0 {
+			t.Errorf("%d empty messages and %d statuses", appends.Load(), statuses.Load())
+		}
+		start := time.Now()
+		propose(t, c.Node((c.WaitLeader()+1)%3), 1)
+		if took := time.Since(start); took >= defaultTimeouts.Commit {
+			t.Errorf("a follower applied the first change after %v", took)
+		}
+		<-time.After(2 * cluster.DefaultPoll)
+		if statuses.Load() < 2 {
+			t.Errorf("%d statuses after a change", statuses.Load())
+		}
+	})
+}
+
+func TestLostHeartbeatOfIdleLeaderCausesNoElection(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c, network := startIdleCluster(t, 2)
+		leader := c.Node(c.WaitLeader())
+		term := leader.Status().Term
+		network.Observe(func(data []byte) time.Duration {
+			return time.Duration(bytes.Count(data, heartbeatField)) * 2 * time.Second
+		})
+		<-time.After(5 * time.Second)
+		network.Observe(nil)
+		if st := leader.Status(); st.State != "leader" || st.Term != term {
+			t.Errorf("the leader of term %d is %s in term %d", term, st.State, st.Term)
+		}
+	})
+}

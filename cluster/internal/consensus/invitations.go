@@ -1,0 +1,215 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/internal/invitation"
+	"github.com/eider-dns/eider/cluster/internal/nodecerts"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/port"
+)
+
+// invitationPatience limits the wait for a node or a leader without which an invitation can continue.
+const invitationPatience = 3 * time.Second
+
+// invitations connects the invitations of this node to the members and their history.
+type invitations struct {
+	node   *Node
+	keys   *pki.Keeper // nil without TLS
+	server invitation.Server
+}
+
+// Invite opens an invitation at this node, and cancels earlier ones for the same ID. The cluster
+// admits the node when a host uses it, provided that verify then returns nil.
+func (n *Node) Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error) {
+	in := &n.invitations
+	members := n.Members(ctx)
+	cert, err := in.check(&o, members.Nodes)
+	if err != nil {
+		return invitation.Receipt{}, err
+	}
+	o.Cluster = invitation.Cluster{ID: members.ClusterID, Epoch: members.Epoch, Founding: members.Founding}
+	checkCurrent := in.watchTrust(cert, o.CAs)
+	terms := o.Terms // the callback must not retain the files
+	o.Verify = func() error { return cmp.Or(verify(), checkCurrent()) }
+	if err := in.record(ctx, terms, invitation.Open, ""); err != nil {
+		return invitation.Receipt{}, err
+	}
+	if err := n.certificates.invited.add(ctx, nodecerts.Describe(o.ID, cert)); err != nil {
+		return invitation.Receipt{}, err
+	}
+	in.askAll(ctx, o.ID)
+	author, reason := memberAuthor(ctx)
+	var isAdmitted atomic.Bool // a repetition must not undo a removal
+	key, err := in.server.Add(o, func(ctx context.Context, from string) error {
+		if err := cmp.Or(verify(), checkCurrent()); err != nil {
+			return fmt.Errorf("%w; get a new token with `eider cluster invite`", err)
+		}
+		if isAdmitted.Load() {
+			return nil
+		}
+		err := in.admit(WithMemberAuthor(ctx, author, reason), terms, from)
+		isAdmitted.CompareAndSwap(false, err == nil)
+		return err
+	})
+	return invitation.Receipt{Address: n.self.RaftLoc, ServerKey: key}, err
+}
+
+// Invitations returns the invitations of all nodes that can still be used.
+func (n *Node) Invitations(ctx context.Context) invitation.List { return n.invitations.askAll(ctx, "") }
+
+// CancelInvitation cancels the invitations for a node, and returns them.
+func (n *Node) CancelInvitation(ctx context.Context, id string) (invitation.List, error) {
+	if err := config.CheckID(id); err != nil {
+		return invitation.List{}, err
+	}
+	list := n.invitations.askAll(ctx, id)
+	if len(list.Invitations) == 0 {
+		return list, nil
+	}
+	return list, n.invitations.record(ctx, list.Invitations[0].Terms, invitation.Canceled, "")
+}
+
+// check returns the certificate of the invited node, or an error if it could not join.
+func (in *invitations) check(o *invitation.Offer, members []Member) (*x509.Certificate, error) {
+	if in.keys == nil {
+		return nil, errors.New("invitations require \"tls\" on the cluster port; without it, use `eider cluster admit`")
+	}
+	if err := errors.Join(o.Check(), config.CheckID(o.ID)); err != nil {
+		return nil, err
+	}
+	if err := checkTerms(o.Terms, members); err != nil {
+		return nil, err
+	}
+	switch cert, err := x509.ParseCertificate(o.Certificate); {
+	case err != nil:
+		return nil, fmt.Errorf("the certificate of the invited node: %w", err)
+	case o.Role == invitation.Member: // invitations bring a new CA to the members, so they need not trust it yet
+		return cert, nil
+	case in.node.Rekey().TrustsOldCAs(), in.node.Rekey().MustStartOver():
+		return nil, errors.New("a new node cannot join during a rekey; first run `eider cluster rekey finish`")
+	case !in.trusts(cert):
+		return nil, fmt.Errorf("node %s does not trust the CA that signs the invitation; run the command with the files of its cluster, "+
+			"or give the members the new CA first", in.node.id)
+	default:
+		return cert, nil
+	}
+}
+
+func (in *invitations) trusts(cert *x509.Certificate) bool {
+	return in.keys.Trusts(tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}, pki.RoleNode)
+}
+
+// watchTrust returns a function that returns an error once this node has ended its trust in the
+// certificate of an invitation, or in one of the CAs in its files.
+func (in *invitations) watchTrust(cert *x509.Certificate, cas []string) func() error {
+	wasTrusted, before := in.trusts(cert), in.keys.TrustedCAs()
+	return func() error {
+		now := in.keys.TrustedCAs()
+		isRetired := func(id string) bool { return slices.Contains(before, id) && !slices.Contains(now, id) }
+		if wasTrusted && !in.trusts(cert) || slices.ContainsFunc(cas, isRetired) {
+			return errors.New("since the invitation, its certificate was revoked, or one of its CAs was retired")
+		}
+		return nil
+	}
+}
+
+// checkTerms returns an error if an invitation conflicts with the members.
+func checkTerms(t invitation.Terms, members []Member) error {
+	for _, m := range members {
+		switch {
+		case !m.In:
+		case m.ID == t.ID && t.Role != invitation.Member:
+			return fmt.Errorf("node %s is already a member; invite it again without a role", t.ID)
+		case m.ID != t.ID && m.Address == t.Address:
+			return fmt.Errorf("the address %s belongs to node %s; to replace its host, invite %s, or remove that node first",
+				t.Address, m.ID, m.ID)
+		}
+	}
+	required := t.Replaces
+	if t.Role == invitation.Member {
+		required = t.ID
+	}
+	if required != "" && !slices.ContainsFunc(members, func(m Member) bool { return m.ID == required && m.In }) {
+		return unknownMemberError(required)
+	}
+	return nil
+}
+
+// admit lets the node of an invitation join.
+func (in *invitations) admit(ctx context.Context, t invitation.Terms, from string) error {
+	err := checkTerms(t, in.node.Members(ctx).Nodes)
+	if err != nil {
+		return fmt.Errorf("the members have changed since the invitation: %w; get a new token with `eider cluster invite`", err)
+	}
+	if t.Role != invitation.Member {
+		op := memberRequest{MemberOp: MemberOp{Kind: MemberJoin, ID: t.ID, By: t.Replaces, Vote: t.Role != invitation.NonVoter}}
+		op.Invitation.NoCAKey = t.NoCAKey // record does nothing during an upgrade
+		_, err = in.node.requestMemberOp(ctx, op)
+	}
+	if err == nil {
+		err = in.record(ctx, t, invitation.Used, from)
+	}
+	if err != nil {
+		return fmt.Errorf("the cluster cannot admit node %s now: %w; see `eider cluster health` on a member, and repeat the command",
+			t.ID, err)
+	}
+	in.node.log.Info("invitation used", slog.String("peer", t.ID), slog.String("from", from))
+	return nil
+}
+
+// askAll sends callInvitations to every member.
+func (in *invitations) askAll(ctx context.Context, cancelID string) (list invitation.List) {
+	n := in.node
+	ctx, cancel := context.WithTimeout(ctx, n.Patience(invitationPatience))
+	defer cancel()
+	addresses := n.Addresses()
+	ids := slices.Sorted(maps.Keys(addresses))
+	found, errs := make([][]invitation.Invitation, len(ids)), make([]error, len(ids))
+	var calls sync.WaitGroup
+	for i, id := range ids {
+		if id == n.id {
+			found[i] = in.onCall(cancelID)
+			continue
+		}
+		calls.Go(func() {
+			answer, err := n.calls.Call(ctx, id, callInvitations, []byte(cancelID))
+			if err == nil {
+				err = json.Unmarshal(answer, &found[i])
+			}
+			errs[i] = err
+		})
+	}
+	calls.Wait()
+	for i, id := range ids {
+		if errs[i] != nil && !port.IsRemote(errs[i], port.ErrUnknownCall) {
+			list.Unreachable = append(list.Unreachable, id)
+		}
+		for _, status := range found[i] {
+			status.Inviter = id
+			list.Invitations = append(list.Invitations, status)
+		}
+	}
+	return list
+}
+
+// onCall answers callInvitations.
+func (in *invitations) onCall(cancelID string) []invitation.Invitation {
+	if cancelID == "" {
+		return in.server.List()
+	}
+	return in.server.Cancel(cancelID)
+}

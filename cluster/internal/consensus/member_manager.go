@@ -1,0 +1,336 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// pollTimeout limits the query to one node.
+	pollTimeout = time.Second
+	// changeTimeout is the time for which a configuration change may wait to be appended.
+	changeTimeout = 2 * time.Second
+	// leaderlessTimeouts is the number of heartbeat timeouts without a leader after which a node
+	// announces its address to the others.
+	leaderlessTimeouts = 4
+)
+
+// memberManager manages the members of the cluster while this node is the leader. It admits nodes,
+// promotes them to voters when they have caught up, updates their addresses and polls their status.
+// It makes one change at a time, based on the configuration with which the decision was made.
+type memberManager struct {
+	peerParts
+	settings     *appliedSettings
+	proposer     *proposer
+	search       *memberSearch
+	joiner       *joiner
+	content      *contentMember
+	former       *formerCluster
+	witnesses    *witnessSet
+	certificates *certificateRegistry // set before the cluster port opens; nil without TLS
+	safe         *atomic.Uint64       // Node.safe
+
+	propose     func(context.Context, []record.Change) ([]record.Result, error)
+	mayLead     func(report []byte) bool // may be nil
+	setDiverged func(index uint64)
+
+	autoJoin atomic.Bool // initially that of the configuration
+
+	// mu serializes changes of members, of the feature level and of leadership. It is held while
+	// waiting for other nodes.
+	mu waitingLock
+
+	// stateMu protects what this leader has learned from its polls. run discards all of it when it
+	// finds that this node does not lead, since it would be outdated in a later term.
+	stateMu          sync.Mutex
+	polled           map[string]pollResult
+	unreachableSince map[string]time.Time // unreachable nodes, and since when
+	diverged         map[string]uint64    // nodes with a different state, and the first index known to differ
+	compared         bool                 // diverged is valid for the current leadership
+	joinRequests     []Asking             // nodes that asked to join without being expected
+	// previousIndex is the last index of the leader at the previous poll. A node that keeps up has
+	// reached it.
+	previousIndex uint64
+
+	lastConflictCheck time.Time             // only used by the goroutine of run
+	lastAnswers       map[string]pollAnswer // likewise; replaced by each poll
+	checkingConflict  atomic.Bool
+	sawOlderRelease   atomic.Bool // a node was started with the release before the current upgrade
+}
+
+// pollResult is the latest status of a node.
+type pollResult struct {
+	status  Status
+	since   time.Time // start of the period for which it has kept up; zero: it does not
+	stalled time.Time // start of the period for which it has lacked entries and received none; zero: it does not
+}
+
+func newMembers(n *Node, mayLead func(report []byte) bool) *memberManager {
+	return &memberManager{
+		peerParts: n.joiner.peerParts, settings: n.settings, proposer: n.proposer, search: n.search, joiner: n.joiner,
+		content: n.content, former: &n.former, witnesses: &n.witnesses, safe: &n.safe, propose: n.Propose, mayLead: mayLead,
+		setDiverged: n.setDiverged, mu: make(waitingLock, 1),
+		polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]uint64{},
+	}
+}
+
+// leaderUpdate is sent by the leader when it queries the status of a node.
+type leaderUpdate struct {
+	leaderTarget
+	Safe  uint64                   `json:"safe"`
+	Nodes map[string]datadir.Token `json:"nodes"`
+	// Diverged contains the nodes with a different state. It is nil before the first comparison.
+	Diverged map[string]uint64 `json:"diverged"`
+	// Voteless contains the non-voters. A node that returns may still have an older configuration
+	// in which it was a voter.
+	Voteless []string `json:"voteless,omitempty"`
+	// Witnesses contains the witnesses. It is nil if the leader runs a release without them.
+	Witnesses []string `json:"witnesses"`
+
+	// IsBrief asks for a response without the report and the staleness, and for an empty one if its
+	// checksum would be Known. Releases up to 1.0 ignore both.
+	IsBrief bool   `json:"brief,omitempty"`
+	Known   uint64 `json:"known,omitempty"`
+}
+
+// run polls all nodes while this node is the leader, and looks for a leader when there is none. It
+// returns when r is closed.
+func (m *memberManager) run(r *raftInstance) {
+	tick := time.NewTimer(min(firstLevelPoll, m.tuning.Poll)) // the leader of a new cluster is elected quickly
+	defer tick.Stop()
+	job := m.jobs.Add("managing members")
+	defer job.End()
+	for {
+		job.Step()
+		select {
+		case <-tick.C:
+		case <-r.ctx.Done():
+			return
+		}
+		tick.Reset(scheduling.UntilNextTick(m.pollInterval(r)))
+		if m.sawOlderRelease.Swap(false) && m.settings.upgradeMark() != nil && m.clearUpgrade(r.ctx) != nil {
+			m.sawOlderRelease.Store(true) // no leader yet: retry
+		}
+		switch {
+		case r.raft.State() == raft.Leader:
+			m.poll(r)
+		case m.isLeaderless(r):
+			m.resetPolls()
+			m.joiner.contactPeers(r)
+		default:
+			m.resetPolls()
+		}
+	}
+}
+
+// isLeaderless reports whether this node has not heard from a leader for a long time.
+func (m *memberManager) isLeaderless(r *raftInstance) bool {
+	l, _ := m.state.knownLeader()
+	return l.id == "" && r.sinceContact() > leaderlessTimeouts*m.config.Timeouts.Heartbeat
+}
+
+func (m *memberManager) resetPolls() {
+	m.stateMu.Lock()
+	clear(m.polled)
+	clear(m.unreachableSince)
+	clear(m.diverged)
+	m.compared = false
+	m.joinRequests = nil
+	m.previousIndex = 0
+	m.stateMu.Unlock()
+}
+
+// poll queries the status of every node and sends each a leaderUpdate. It then makes the changes
+// that the responses require.
+func (m *memberManager) poll(r *raftInstance) {
+	servers := r.servers()
+	var update leaderUpdate
+	if len(servers) > 1 {
+		update = m.newLeaderUpdate(r)
+		_ = m.identity.ConfirmPeers(update.Nodes, update.Target) // diskErrors reports it
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, r.patience(pollTimeout))
+	defer cancel()
+	var calls sync.WaitGroup
+	var mu sync.Mutex
+	isComparisonDue, latest := m.content.isDue(), map[string]pollAnswer{}
+	answers, chains, reports := map[string]Status{}, map[string][]byte{}, map[string][]byte{}
+	for _, s := range servers {
+		if string(s.ID) == m.id {
+			continue
+		}
+		calls.Go(func() {
+			st, err := m.pollMember(ctx, string(s.ID), update, m.lastAnswers[string(s.ID)])
+			if err != nil {
+				if failure, _ := describeFailure(err); failure == FailureHandshake {
+					m.former.invite(ctx, m.addresses.Address(string(s.ID)))
+				}
+				return
+			}
+			m.witnesses.set(st.ID, st.Witness)
+			mu.Lock()
+			latest[st.ID] = st
+			answers[st.ID], chains[st.ID], reports[st.ID] = st.Status, st.Chain, st.Report
+			isComparisonDue = isComparisonDue || st.IsComparisonDue && m.isCaughtUp(st.ID)
+			mu.Unlock()
+		})
+	}
+	calls.Wait()
+	m.lastAnswers = latest
+	// Nodes that did not respond do not hold the log back; they may need a snapshot later.
+	safe := m.durable()
+	for _, st := range answers {
+		safe = min(safe, st.Durable)
+	}
+	m.safe.Store(safe)
+	m.recordAnswers(r, answers)
+	m.checkAddresses(servers, answers)
+	m.compareChains(r, chains)
+	if r.divergedAt() != 0 || isRefuted(m.content.currentStatus()) {
+		m.transferToHealthy(r) // repeated with each poll until it succeeds, since the others may be slow now
+	}
+	if isComparisonDue && r.raft.State() == raft.Leader {
+		r.comparer.start(answers)
+	}
+	m.advanceUpgrade(r, servers, answers)
+	m.certificates.recordPoll(r.ctx, servers, answers)
+	for _, s := range servers {
+		if s.Suffrage == raft.Nonvoter && m.isCaughtUp(string(s.ID)) && m.shouldVote(string(s.ID)) {
+			m.promote(r, s)
+			return // the next promotion is based on the new configuration
+		}
+	}
+	m.reconcile(r)
+	m.findConflictingRecovery(r.ctx, r)
+	if m.self.Witness {
+		m.transferToFullNode(r, reports)
+	}
+	if len(servers) == 1 && len(m.identity.Get().Nodes) > 0 { // the other nodes have left and cannot readmit this one
+		if err := m.identity.Change(func(i *datadir.Identity) { clear(i.Nodes) }); err != nil {
+			m.log.Warn("failed to remove former members from the node's identity", slog.Any("err", err))
+		}
+	}
+}
+
+func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
+	m.stateMu.Lock()
+	var diverged map[string]uint64
+	if m.compared {
+		diverged = maps.Clone(m.diverged)
+	}
+	m.stateMu.Unlock()
+	var voteless []string
+	witnesses := []string{}
+	for _, s := range r.servers() {
+		if s.Suffrage != raft.Voter {
+			voteless = append(voteless, string(s.ID))
+		}
+		if m.witnesses.has(string(s.ID)) {
+			witnesses = append(witnesses, string(s.ID))
+		}
+	}
+	return leaderUpdate{
+		leaderTarget: r.target(),
+		Safe:         m.safe.Load(),
+		Nodes:        m.incarnations(),
+		Diverged:     diverged,
+		Voteless:     voteless,
+		Witnesses:    witnesses,
+		IsBrief:      !m.self.Witness, // a witness chooses its successor by the reports
+	}
+}
+
+// incarnations returns the incarnations of all nodes, including this one.
+func (m *memberManager) incarnations() map[string]datadir.Token {
+	id := m.identity.Get()
+	nodes := make(map[string]datadir.Token, len(id.Nodes)+1)
+	for _, s := range m.addresses.servers() {
+		if t, ok := id.Nodes[string(s.ID)]; ok {
+			nodes[string(s.ID)] = t
+		}
+	}
+	nodes[id.ID] = id.Incarnation
+	return nodes
+}
+
+// recordAnswers stores the status of the nodes, and since when each has kept up.
+func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]Status) {
+	last, toApply := r.raft.LastIndex(), r.logs.ToApply()
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	previous := m.polled
+	m.polled = make(map[string]pollResult, len(answers))
+	m.recordUnreachable(r, answers)
+	for id, st := range answers {
+		poll := pollResult{status: st, since: previous[id].since}
+		switch {
+		case st.LastIndex < m.previousIndex || st.Applied+maxPromotionLag < toApply || st.Leader != m.id:
+			poll.since = time.Time{}
+		case poll.since.IsZero():
+			poll.since = time.Now()
+		}
+		if before := previous[id]; st.LastIndex < m.previousIndex && st.LastIndex == before.status.LastIndex {
+			poll.stalled = cmp.Or(before.stalled, time.Now())
+		}
+		m.polled[id] = poll
+	}
+	m.previousIndex = last
+}
+
+// stalledSeconds returns Status.StalledSeconds.
+func (m *memberManager) stalledSeconds() map[string]int {
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	seconds := map[string]int{}
+	for id, poll := range m.polled {
+		if !poll.stalled.IsZero() {
+			seconds[id] = int(time.Since(poll.stalled).Seconds())
+		}
+	}
+	return seconds
+}
+
+// recordUnreachable updates since when nodes have been unreachable. The caller holds m.stateMu.
+func (m *memberManager) recordUnreachable(r *raftInstance, answers map[string]Status) {
+	since := map[string]time.Time{}
+	for _, s := range r.servers() {
+		id := string(s.ID)
+		if _, hasAnswered := answers[id]; !hasAnswered && id != m.id {
+			since[id] = cmp.Or(m.unreachableSince[id], time.Now())
+		}
+	}
+	m.unreachableSince = since
+}
+
+// announceMembers sends the incarnations to all nodes immediately, so that the next leader knows
+// them as well.
+func (m *memberManager) announceMembers(ctx context.Context, r *raftInstance) {
+	update := m.newLeaderUpdate(r)
+	ctx, cancel := context.WithTimeout(ctx, r.patience(pollTimeout))
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, s := range r.servers() {
+		if string(s.ID) != m.id {
+			calls.Go(func() { _, _ = m.pollMember(ctx, string(s.ID), update, pollAnswer{}) }) // the next poll sends it again
+		}
+	}
+	calls.Wait()
+}
+
+// lastPoll returns the result of the last poll for a node, or the zero value if it did not respond.
+func (m *memberManager) lastPoll(id string) pollResult {
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	return m.polled[id]
+}

@@ -1,0 +1,67 @@
+package consensus
+
+import (
+	"bytes"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/raftlog"
+)
+
+// After a clean shutdown, damage is only found when the log is opened. The log is then replaced.
+func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
+	dir, c := t.TempDir(), config.Default()
+	c.Nodes = []config.Node{
+		{ID: "0", RaftLoc: "127.0.0.1:1000", Voter: true, LogStore: config.LogWAL},
+		{ID: "1", RaftLoc: "127.0.0.1:1001", Voter: true},
+	}
+	n := &Node{resources: resources{
+		id: "0", dir: dir, raftDir: dir, config: c, snaps: raft.NewDiscardSnapshotStore(), self: c.Nodes[0],
+		log: slog.New(slog.DiscardHandler),
+	}}
+	n.connectParts()
+	var err error
+	n.identity, err = datadir.OpenIdentity(dir, dir, "0", c)
+	must(t, err)
+	logs, logID := openLog(t, dir, config.LogWAL), datadir.NewToken()
+	must(t, logs.SetID(logID))
+	must(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
+	must(t, logs.Close())
+
+	path := filepath.Join(dir, raftlog.File)
+	b, err := os.ReadFile(path)
+	must(t, err)
+	for at := bytes.Index(b, logID[:]); at >= 0; at = bytes.Index(b, logID[:]) { // the list starts with the ID
+		b[at] ^= 1
+	}
+	must(t, os.WriteFile(path, b, 0o600))
+	r, err := n.logFiles.replaceDamaged(n.openLog())
+	must(t, err)
+	defer r.close()
+	if len(n.state.quarantined) != 2 {
+		t.Errorf("quarantined files: %+v", n.state.quarantined)
+	}
+}
+
+// openLog opens the log of a stopped node. kind is the storage of new entries.
+func openLog(t *testing.T, dir, kind string) *raftlog.Store {
+	t.Helper()
+	l, err := raftlog.Open(t.Context(), raftlog.Options{
+		Dir: dir, Kind: kind, KeepEntries: DefaultKeepEntries, StallAfter: DefaultStallAfter, Log: slog.New(slog.DiscardHandler),
+	})
+	must(t, err)
+	return l
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,216 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// minBackoff and maxBackoff limit the pause between attempts while no leader is known. A new
+	// leader ends the pause.
+	minBackoff = 5 * time.Millisecond
+	maxBackoff = 100 * time.Millisecond
+	// maxLocalChanges is the maximum number of changes that a leader proposes at once for its own
+	// callers. It is far below the number of results that the state machine remembers.
+	maxLocalChanges = 8192
+)
+
+// Propose commits the changes in their order, each independently of the others, and returns their
+// results when this node has applied them. Changes without an ID get a random one. It can be called
+// on any node and is safe for concurrent use; the leader combines the changes of several callers
+// into one log entry. If ctx has no deadline, the timeout is timeouts.propose.
+//
+// If it fails, it returns the results of the first changes, possibly none. If the error wraps
+// ErrNoLeader, none of the others were made. If it wraps ErrUnknown, some of them may have been
+// made. Any other error means that a change could not be encoded and that nothing was proposed.
+func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
+	defer cancel()
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	encoded := make([][]byte, len(changes))
+	for i := range changes {
+		c := changes[i]
+		// The ID is fixed before the first attempt, so that every retry is the same request.
+		if c.ID == (record.RequestID{}) {
+			c.ID = record.RequestID(datadir.NewToken())
+		}
+		var err error
+		if encoded[i], err = n.encodeAtLevel(ctx, &c); err != nil {
+			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
+		}
+	}
+	return n.former.changes.pass(ctx, changes, func() ([]record.Result, error) { return n.proposer.proposeEncoded(ctx, encoded) })
+}
+
+// proposer takes encoded changes to the leader, and accepts those that other nodes forward. It
+// keeps nothing between calls: a retry is safe because the state machine recognizes the ID of a
+// change. It is safe for concurrent use.
+type proposer struct {
+	*resources
+	state    *nodeState
+	settings *appliedSettings
+	progress *progressTracker
+}
+
+// proposeEncoded implements Propose for changes that every node can apply.
+func (p *proposer) proposeEncoded(ctx context.Context, encoded [][]byte) ([]record.Result, error) {
+	results, index, err := p.proposeAll(ctx, encoded)
+	if index > 0 {
+		if waitErr := p.fsm.waiters.wait(ctx, index, p.stopped); waitErr != nil {
+			// A result implies that this node has applied the change. Changes that it has not
+			// applied get none.
+			applied := p.fsm.waiters.applied.Load()
+			if i := slices.IndexFunc(results, func(r record.Result) bool { return r.Index > applied }); i >= 0 {
+				err = fmt.Errorf("%w: committed at index %d, but not applied on this node yet: %w", ErrUnknown, results[i].Index, waitErr)
+				results = results[:i]
+			}
+		}
+	}
+	return record.FormatReasons(results), err
+}
+
+// proposeAll retries with each new leader until all changes have results or ctx ends. Retries have
+// the same IDs.
+func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []record.Result, index uint64, err error) {
+	// Results arrive in order, so changes[:len(results)] are decided. Those from there up to
+	// uncertain may be in some leader's log, and the rest are in none. uncertain never decreases: a
+	// later refusal proves nothing about an earlier attempt.
+	uncertain := 0        // number of changes that were or may have been appended
+	firstTry := uint64(0) // result of batch.FirstTry before their first attempt
+	pause := minBackoff
+	var leaderHint leader
+	var lastErr error
+	for {
+		since := firstTry
+		// If no undecided change can be in a log, this counts as a first attempt. Otherwise, the
+		// leader must check that it would still recognize the IDs.
+		if uncertain <= len(results) {
+			firstTry, since = batch.FirstTry(p.fsm.sm), 0
+		}
+		result := p.attempt(ctx, changes[len(results):], since, leaderHint)
+		if result.Unsure > 0 {
+			uncertain = max(uncertain, len(results)+result.Unsure)
+		}
+		results = append(results, result.Results...)
+		index = max(index, result.Index)
+		if len(results) == len(changes) {
+			return results, index, nil
+		}
+		leaderHint = result.leader
+		// The end of ctx would hide the cause that an earlier attempt has found.
+		if result.Err != nil && !errors.Is(result.Err, context.DeadlineExceeded) && !errors.Is(result.Err, context.Canceled) {
+			lastErr = result.Err
+		}
+		if len(result.Results) > 0 && result.Err == nil {
+			pause = minBackoff
+			continue // continue with the next part of a large batch
+		}
+		if ctx.Err() == nil && !p.isStopping() && !errors.Is(result.Err, batch.ErrRetryTooLate) {
+			p.state.waitForLeaderChange(ctx, &pause)
+			if ctx.Err() == nil {
+				continue
+			}
+		}
+		lastErr = cmp.Or(lastErr, errors.New("no response in time"))
+		// ErrNoLeader promises that the rest will never be made, so all attempts decide the kind of
+		// the error, not only the last one.
+		kind := ErrNoLeader
+		if uncertain > len(results) {
+			kind = ErrUnknown
+		}
+		if errors.Is(lastErr, kind) {
+			return results, index, lastErr
+		}
+		if uncertain <= len(results) && errors.Is(lastErr, ErrUnknown) { // the error concerns an attempt whose changes have results by now
+			lastErr = errors.New("no leader accepted the remaining changes in time")
+		}
+		return results, index, fmt.Errorf("%w: %w", kind, lastErr)
+	}
+}
+
+// withDefaultTimeout adds a timeout to ctx unless it has a deadline.
+func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, timeout)
+}
+
+// proposeResult is the result of one attempt.
+type proposeResult struct {
+	batch.Outcome
+	leader leader // the leader to try next, if known
+}
+
+// failedOutcome returns the result of an attempt that had no effect.
+func failedOutcome(err error) proposeResult { return proposeResult{Outcome: batch.Outcome{Err: err}} }
+
+// attempt proposes changes at the current leader. since is 0 for the first attempt. If the changes
+// may have been appended earlier, it is the result of batch.FirstTry.
+func (p *proposer) attempt(ctx context.Context, changes [][]byte, since uint64, leaderHint leader) proposeResult {
+	r, target, changed, err := p.state.findLeader()
+	switch {
+	case r != nil:
+		return p.proposeLocal(ctx, r, changes[:min(len(changes), maxLocalChanges)], since)
+	case errors.Is(err, errNoLeaderKnown) && leaderHint.id != "" && leaderHint.id != p.id:
+		// The node that refused the last attempt may learn of a new leader before this one does.
+		target = leaderHint
+	case errors.Is(err, errNoLeaderKnown):
+		return failedOutcome(fmt.Errorf("%w; changes require a majority of the nodes, see `eider cluster status`", err))
+	case err != nil:
+		return failedOutcome(err)
+	}
+	return p.forward(ctx, target, changes, since, changed)
+}
+
+// proposeLocal proposes changes while this node is the leader.
+func (p *proposer) proposeLocal(ctx context.Context, r *raftInstance, changes [][]byte, since uint64) proposeResult {
+	if err := r.mayAppend(); err != nil {
+		result := failedOutcome(err)
+		result.leader, _ = p.state.knownLeader()
+		return result
+	}
+	if since > 0 { // a new leader may not have applied its whole log, and its number of processed requests would be too low
+		if _, err := r.reads.confirm(ctx); err != nil {
+			return failedOutcome(err)
+		}
+	}
+	return proposeResult{Outcome: r.batcher.Propose(ctx, changes, since)}
+}
+
+// proposeSetting proposes operations on the condition that a setting still has its current value.
+// The operations must not need a higher level than all nodes have reported, whatever the cluster's
+// level is.
+func (p *proposer) proposeSetting(ctx context.Context, unchanged record.Setting, ops ...record.Op) (index uint64, err error) {
+	sm, ok := p.fsm.sm.(settingReader)
+	if !ok {
+		return 0, errNoTable
+	}
+	pre := record.Precondition{Kind: record.PreSettingIs, Type: unchanged}
+	if b := sm.Setting(unchanged); b != nil {
+		pre.Data = [][]byte{b}
+	}
+	c := record.Change{ID: record.RequestID(datadir.NewToken()), Pre: []record.Precondition{pre}, Ops: ops}
+	encoded, err := c.AppendBinary(nil)
+	if err != nil {
+		return 0, err
+	}
+	results, err := p.proposeEncoded(ctx, [][]byte{encoded})
+	if err != nil {
+		return 0, err
+	}
+	if results[0].Status == record.Refused {
+		return 0, fmt.Errorf("%w: %s", errRetry, results[0].Reason)
+	}
+	return results[0].Index, nil
+}

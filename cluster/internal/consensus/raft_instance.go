@@ -1,0 +1,304 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/eider-dns/eider/cluster/port"
+	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/cluster/replication"
+)
+
+const (
+	// raftMaxAppend is Raft's MaxAppendEntries: the maximum number of entries in a message and in a
+	// call of ApplyBatch. 64 full entries are 4 MiB.
+	raftMaxAppend = 64
+	// bootstrapIndex is the index of the entry written by bootstrap.
+	bootstrapIndex = 1
+	// neverSnapshot disables Raft's own trigger; runSnapshots replaces it.
+	neverSnapshot     = 1 << 62
+	neverSnapshotTime = 1000 * time.Hour
+)
+
+// raftDependencies are the parts of the node that a raftInstance uses. They outlive it.
+type raftDependencies struct {
+	*resources
+	state     *nodeState
+	addresses *addressBook
+	settings  *appliedSettings
+	logFiles  *logFiles
+	peers     *peerFinder
+	validator *diskValidator
+	content   *contentMember
+	witnesses *witnessSet
+
+	// The instance records its measurements in these.
+	progress   *progressTracker
+	links      *voterLinks
+	latencies  *latencyRecorder
+	roundTrips *replication.RoundTrips
+
+	// The instance runs the loops of these, and close waits for them.
+	members *memberManager
+	search  *memberSearch
+	guard   *historyGuard
+	former  *formerCluster
+	catchUp *catchUp
+
+	measureRequests <-chan struct{}
+	agreedTime      func(context.Context) (time.Time, bool)
+	patience        func(time.Duration) time.Duration
+	divergedAt      func() uint64
+}
+
+func (n *Node) raftDependencies() raftDependencies {
+	return raftDependencies{
+		resources: &n.resources, state: n.state, addresses: n.addresses, settings: n.settings, logFiles: n.logFiles,
+		peers: n.peers, validator: n.validator, content: n.content, witnesses: &n.witnesses,
+		progress: &n.progress, links: &n.links, latencies: &n.latencies, roundTrips: &n.roundTrips,
+		members: n.members, search: n.search, guard: &n.guard, former: &n.former, catchUp: n.catchUp,
+		measureRequests: n.measureRequests, agreedTime: n.agreedTime, patience: n.Patience, divergedAt: n.divergedAt,
+	}
+}
+
+// raftInstance is Raft between opening and closing its log. After a failed write, the log is closed
+// and opened again with a new instance, while the node keeps answering queries.
+type raftInstance struct {
+	raftDependencies
+	ctx         context.Context // ends with the instance, unlike resources.ctx
+	cancel      func()
+	logs        *raftlog.Store
+	stream      *port.Stream
+	trans       *replication.Transport
+	raft        *raft.Raft
+	batcher     *batch.Batcher
+	reads       *readConfirmer
+	comparer    contentComparer
+	repairs     chan func() // passes a repair to runRepairs
+	wg          sync.WaitGroup
+	confirmedBy sync.Map // has the IDs of the voters that confirmOriginal has asked as keys
+	started     time.Time
+	successor   atomic.Pointer[string] // ID of the next leader during a leadership transfer, otherwise nil
+	oldestEntry atomic.Int64           // lower limit for the time of the oldest entry without a snapshot, in Unix nanoseconds
+}
+
+// start starts Raft and all goroutines that depend on it.
+func (r *raftInstance) start() error {
+	r.logs.Hint = r.fsm.hint
+	if err := r.logs.LookAtEnds(); err != nil {
+		return err
+	}
+	r.stream = port.NewStream(r.port)
+	c := r.raftConfig()
+	applied := func() uint64 { return r.raft.AppliedIndex() } // called only after Raft has started
+	r.trans = replication.NewTransport(r.ctx, r.stream, c, replication.Options{
+		Health: r.logs, Entries: r.logs, RoundTrips: r.roundTrips, Log: r.log, Spawn: r.wg.Go,
+		Halted: func() bool { return r.state.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers,
+		Applied: applied, IsNonVoter: r.isNonVoter, Terms: r.logs.Terms, CheckSnapshot: r.guard.checkSnapshot,
+		WritingTerm: r.writingTerm, IsFollowing: r.isFollowing, CheckVoter: r.confirmOriginal,
+		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
+			return r.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
+		},
+	})
+	logs := &observedLog{Store: r.logs, instance: r}
+	r.fsm.onInstall, r.fsm.onCommit = logs.onInstall, r.trans.Notifier.OnCommit
+	r.logs.Early = r.trans.Notifier.AppendParallel
+	snapshots := replication.RejectOlderSnapshots(withheldSnapshots{r.snaps, r}, applied)
+	var err error
+	r.raft, err = logs.newRaft(c, snapshots)
+	if err != nil {
+		r.trans.Close()
+		return fmt.Errorf("start raft: %w", err)
+	}
+	r.batcher = batch.New(r.ctx, r.identity.Get().Cluster, FeatureLevel, r.fsm.sm)
+	r.reads = &readConfirmer{raftInstance: r, wake: make(chan struct{}, 1)}
+	r.batcher.Now, r.batcher.OnCommit = r.entryTime, r.latencies.recordCommit
+	r.comparer.raft, r.repairs = r, make(chan func())
+	r.started = time.Now()
+	r.oldestEntry.Store(r.started.UnixNano())
+	r.former.changes.startIndex.CompareAndSwap(0, r.raft.LastIndex())
+	r.port.Attach(r.stream)
+	// This publishes the fields of r. Raft's goroutines are already running, so callbacks such as
+	// followers check running before they use r.raft.
+	r.state.running.Store(r)
+	r.state.set("", "")
+	r.wg.Go(r.trackLeader)
+	r.wg.Go(func() { r.batcher.Run(r.raft, r.mayAppend) })
+	r.wg.Go(r.reads.run)
+	r.wg.Go(r.saveContactTimes)
+	r.wg.Go(r.sendTargets)
+	r.wg.Go(r.watchCommits)
+	r.wg.Go(r.runSnapshots)
+	r.wg.Go(r.runRepairs)
+	r.wg.Go(func() { r.guard.run(r) })
+	r.wg.Go(func() { r.former.run(r) })
+	r.wg.Go(func() { r.search.run(r, r.members.recordAddresses) })
+	r.wg.Go(func() { r.catchUp.findIndex(r) })
+	r.wg.Go(r.runElectionTimer)
+	r.wg.Go(r.measureRoundTrips)
+	r.wg.Go(func() { r.members.run(r) })
+	return nil
+}
+
+// mayAppend returns an error if this node must not append changes. A leader without contact to a
+// quorum steps down soon. Entries that it appends in the meantime could be committed later, after
+// the client was told that the change was not made.
+func (r *raftInstance) mayAppend() error {
+	if r.raft.State() != raft.Leader {
+		return fmt.Errorf("node %s is not the leader", r.id)
+	}
+	if err := r.checkApplying(); err != nil {
+		return err
+	}
+	if successor := r.successor.Load(); successor != nil {
+		return fmt.Errorf("leadership is being transferred to node %s", *successor)
+	}
+	if r.logs.Degraded() {
+		return errors.New("the log of the leader is not writable")
+	}
+	if !r.trans.HasLease(r.raft.GetConfiguration().Configuration()) {
+		return errors.New("the leader has no contact with a majority of the nodes")
+	}
+	return nil
+}
+
+// checkApplying returns an error if the state machine has stopped applying entries.
+func (r *raftInstance) checkApplying() error {
+	if r.state.haltedAt.Load() != 0 {
+		return fmt.Errorf("the state machine of leader %s stopped; see its status", r.id)
+	}
+	return nil
+}
+
+// configuration returns the latest configuration and the index to pass when changing it. Raft
+// rejects the change if there was another one in between. The index is read first, so that it is
+// never too new.
+func (r *raftInstance) configuration() (raft.Configuration, uint64) {
+	index := r.fsm.configIndex.Load()
+	return r.raft.GetConfiguration().Configuration(), index
+}
+
+func (r *raftInstance) servers() []raft.Server {
+	return r.raft.GetConfiguration().Configuration().Servers
+}
+
+// lastEntry returns the end of the log, or of a later snapshot. The term is 0 if it is unknown.
+func (r *raftInstance) lastEntry() raftlog.End {
+	last := raftlog.End{Index: r.raft.LastIndex()}
+	if _, end := r.logs.Ends(); end.Index == last.Index {
+		last.Term = end.Term
+	} else if at, term := r.lastSnapshot(); at == last.Index {
+		last.Term = term
+	}
+	return last
+}
+
+// followers returns the other nodes if this one is the leader.
+func (r *raftInstance) followers() []raft.Server {
+	if r.state.running.Load() != r || r.raft.State() != raft.Leader { // r.raft may not be set yet
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(r.servers()), func(s raft.Server) bool { return string(s.ID) == r.id })
+}
+
+// close stops Raft, then closes its connections and its log.
+func (r *raftInstance) close() error {
+	r.state.running.CompareAndSwap(r, nil)
+	r.cancel()
+	if r.raft != nil {
+		r.port.Detach(r.stream)
+		future := r.raft.Shutdown()
+		r.stream.Close() // cancels calls that wait for other nodes
+		if err := future.Error(); err != nil {
+			r.log.Warn("failed to shut down Raft", slog.Any("err", err))
+		}
+		r.trans.CloseStreams()
+		r.wg.Wait()
+	}
+	if err := r.logs.Close(); err != nil {
+		return fmt.Errorf("close the log: %w", err)
+	}
+	return nil
+}
+
+// await waits for a future. It also returns when r is closed.
+func (r *raftInstance) await(f raft.Future) error {
+	err := batch.Await(r.ctx, f)
+	if errors.Is(err, context.Canceled) {
+		return ErrStopped
+	}
+	return err
+}
+
+// isReplicating reports whether this node is the leader of a term and replicates to a node.
+func (r *raftInstance) isReplicating(id raft.ServerID, term uint64) bool {
+	return r.ctx.Err() == nil && r.state.running.Load() == r && // r.raft may not be set yet
+		r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term &&
+		findServer(r.raft.GetConfiguration().Configuration(), string(id)) != nil
+}
+
+// isFollowing reports whether this node is a follower in a term.
+func (r *raftInstance) isFollowing(term uint64) bool {
+	return r.state.running.Load() == r && r.raft.State() == raft.Follower && r.raft.CurrentTerm() == term // r.raft may not be set yet
+}
+
+// isNonVoter reports whether a node is a member without a vote.
+func (r *raftInstance) isNonVoter(id raft.ServerID) bool {
+	if r.state.running.Load() != r { // r.raft may not be set yet
+		return false
+	}
+	s := findServer(r.raft.GetConfiguration().Configuration(), string(id))
+	return s != nil && s.Suffrage != raft.Voter
+}
+
+// writingTerm returns the current term while Raft waits for a write, and otherwise 0.
+func (r *raftInstance) writingTerm() uint64 {
+	if r.state.running.Load() != r || !r.logs.IsWriting() { // r.raft may not be set yet
+		return 0
+	}
+	return r.raft.CurrentTerm()
+}
+
+// withoutLog returns an instance that has no log, and is never started.
+func (n *Node) withoutLog() *raftInstance {
+	return &raftInstance{raftDependencies: n.raftDependencies(), ctx: n.ctx, cancel: func() {}}
+}
+
+// openLog opens the log and returns a new Raft instance, which start runs.
+func (n *Node) openLog() (*raftInstance, error) {
+	if err := n.inspection.CheckDirectories(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(context.Background())
+	r := &raftInstance{raftDependencies: n.raftDependencies(), ctx: ctx, cancel: func() { cancel(ErrStopped) }}
+	var err error
+	if r.logs, err = raftlog.Open(r.ctx, raftlog.Options{
+		Dir:         n.raftDir,
+		Kind:        n.self.LogEngine(),
+		KeepEntries: n.tuning.KeepEntries,
+		HeldBytes:   n.tuning.HeldBytes,
+		CacheBytes:  n.tuning.CacheBytes,
+		StallAfter:  n.tuning.StallAfter,
+		WriteDelay:  n.tuning.WriteDelay,
+		Log:         n.log,
+		Safe:        n.content.trimLimit,
+		Snapshot:    n.lastSnapshot,
+		CheckDir:    n.inspection.CheckDirectories,
+	}); err != nil {
+		r.cancel()
+		return nil, err
+	}
+	n.guard.logs.Store(r.logs)
+	n.guard.offered.Store(nil) // it may belong to an earlier epoch
+	r.wg.Go(r.watchFiles)
+	return r, nil
+}

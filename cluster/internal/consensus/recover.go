@@ -1,0 +1,268 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/raftconfig"
+	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// A cluster that has permanently lost a majority is recovered from the disk with the most recent
+// state. An entry at the end of its log makes that node the only voter, at the next epoch.
+// Everything in its log becomes committed, including changes that the old majority may not have
+// had. Nodes at the previous epoch are rejected from then on. With an empty disk, they are admitted
+// as new nodes.
+//
+// The RecoverCluster function of the Raft library is not suitable: it stores the configuration at
+// index 1, which a checkpoint with a newer configuration ignores, and it clears the log.
+
+// RecoverDisk makes a stopped node the only voter of its cluster, at the next epoch.
+func RecoverDisk(dir string, checkpoint datadir.Checkpoint, log *slog.Logger) error {
+	id, err := readIdentityOf(dir)
+	if err != nil {
+		return err
+	}
+	lost, err := inspectLog(dir, id, checkpoint.Index)
+	if err != nil {
+		return err
+	}
+	s := datadir.NewIdentityStore(dir, id)
+	defer preserveLogOwner(s.Path, id.LogDir(dir))()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	logs, err := raftlog.Open(ctx, raftlog.Options{Dir: id.LogDir(dir), StallAfter: time.Hour, Log: log})
+	if err != nil {
+		return err
+	}
+	if lost && id.LogID != (datadir.Token{}) {
+		if err := replaceLostLog(dir, logs, id.StartMark); err != nil {
+			return errors.Join(err, logs.Close())
+		}
+	}
+	if err = writeRecovery(logs, s, checkpoint); err == nil {
+		err = logs.Mark(id.StartMark, id.StartMark) // one of the files may be an older copy, which no longer matters
+	}
+	return errors.Join(err, logs.Close())
+}
+
+// replaceLostLog prepares an empty log for a recovery. The incarnation stays, since the lost votes belong
+// to an epoch that ends. The log gets a new ID, since the lost one may return with a late mount.
+func replaceLostLog(dir string, logs *raftlog.Store, mark datadir.Token) error {
+	if err := os.Remove(filepath.Join(dir, raftlog.HintFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("remove the commit hint: %w", err)
+	}
+	var err error
+	if _, hasID := logs.ID(); !hasID { // otherwise an earlier attempt was interrupted
+		err = logs.SetID(datadir.NewToken())
+	}
+	if err := errors.Join(err, logs.Mark(mark, mark)); err != nil {
+		return fmt.Errorf("create a log: %w", err)
+	}
+	return nil
+}
+
+// preserveLogOwner records which files of a log exist. The returned function changes the owner of
+// all files created since then, by whichever user runs the command, to the owner of the node's
+// identity.
+func preserveLogOwner(identity, dir string) func() {
+	files := func() []string { return append(raftlog.Files(dir), filepath.Join(dir, raftlog.SegmentsDir)) }
+	existed := map[string]bool{}
+	for _, path := range files() {
+		_, err := os.Lstat(path)
+		existed[path] = err == nil
+	}
+	return func() {
+		for _, path := range files() {
+			if !existed[path] {
+				newfile.ChownLike(path, identity)
+			}
+		}
+	}
+}
+
+// writeRecovery writes the configuration with a single voter and starts the next epoch. It changes
+// the epoch first: if it were last, a crash in between would leave two clusters that accept each
+// other's nodes.
+func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint datadir.Checkpoint) error {
+	last, term, c, err := prepareAppend(logs, checkpoint)
+	if err != nil {
+		return err
+	}
+	id := s.Get()
+	self := findServer(c, id.ID)
+	if self == nil {
+		return fmt.Errorf("the configuration at index %d does not contain node %s, so its address is unknown; "+
+			"this disk was never a member of the cluster",
+			last, id.ID)
+	}
+	current, err := logs.GetUint64([]byte(raftlog.KeyCurrentTerm))
+	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
+		return fmt.Errorf("read the term: %w", err)
+	}
+	if id.LogID == (datadir.Token{}) {
+		return fmt.Errorf("this disk has no log; start node %s first and let it look for the others", id.ID)
+	}
+	var formerIDs []string
+	var formerPeers []datadir.FormerPeer
+	for _, server := range c.Servers {
+		formerIDs = append(formerIDs, string(server.ID))
+		if string(server.ID) != id.ID {
+			formerPeers = append(formerPeers, datadir.FormerPeer{ID: string(server.ID), Address: string(server.Address)})
+		}
+	}
+	point := datadir.RecoveryPoint{
+		FromEpoch:    id.Epoch,
+		FromRecovery: id.Recovery,
+		Index:        last,
+		Committed:    max(checkpoint.Index, raftlog.CommittedBefore(filepath.Dir(s.Path), id.LogID)),
+	}
+	err = s.Change(func(i *datadir.Identity) {
+		i.Epoch, i.Recovery, i.YieldedTo = max(i.Epoch, i.SupersededBy)+1, datadir.NewToken(), datadir.Token{}
+		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs,
+			formerPeers, map[string]datadir.Token{}
+		point.Epoch, point.Recovery = i.Epoch, i.Recovery
+		i.RecoveryPoint, i.LostFrom, i.AdmittedAt, i.ConfirmedAt = &point, 0, 0, nil
+		i.CatchUpTo = min(i.CatchUpTo, last+1) // no node has later entries
+		if logID, _ := logs.ID(); logID != i.LogID {
+			i.LogID, i.LostLogID = logID, i.LogID
+		}
+	})
+	if err != nil {
+		return err
+	}
+	// The term is stored before its entries: a node's log never has a later term than the node.
+	next := max(current, term) + 1
+	if err := logs.SetUint64([]byte(raftlog.KeyCurrentTerm), next); err != nil {
+		return fmt.Errorf("write the term: %w", err)
+	}
+	configuration := raft.Configuration{Servers: []raft.Server{newServer(id.ID, string(self.Address), true)}}
+	serialJump, err := serialJumpEntry(s.Get())
+	if err != nil {
+		return err
+	}
+	return logs.StoreLogs([]*raft.Log{
+		{Index: last + 1, Term: next, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configuration), AppendedAt: time.Now()},
+		{Index: last + 2, Term: next, Type: raft.LogCommand, Data: serialJump, AppendedAt: time.Now()},
+	})
+}
+
+// serialJumpEntry returns an entry that increases the serials of all zones, so that none from the
+// lost part of the history is used again: secondaries may have transferred it. It does not change
+// the feature level, since the operator may want to return to the previous release.
+func serialJumpEntry(id datadir.Identity) ([]byte, error) {
+	mark := datadir.NewToken()
+	c := record.Change{ID: record.RequestID(datadir.NewToken()), Ops: []record.Op{
+		{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{mark[:]}},
+	}}
+	encoded, err := c.AppendBinary(nil)
+	if err != nil {
+		return nil, err
+	}
+	e := record.Entry{Cluster: id.Cluster, Time: time.Now().UnixNano(), Level: record.Level(encoded), Changes: [][]byte{encoded}}
+	return e.AppendBinary(nil)
+}
+
+// recoveryRequest asks the supervisor to recover the cluster.
+type recoveryRequest struct{ done chan error }
+
+// Recover makes this node the only voter of its cluster, at the next epoch, while it keeps
+// answering queries. It fails if there is a leader or a majority. Unless force is set, it also
+// fails if another reachable node has more recent state.
+func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error) {
+	if refusal := n.state.replaced.Load(); refusal != nil && !force { // possible before Raft runs
+		return 0, fmt.Errorf("a recovery would create a second cluster, since a leader has refused this node: %s", *refusal)
+	}
+	r := n.state.running.Load()
+	if r == nil {
+		return 0, fmt.Errorf("%w; stop it and name its data directory: %s",
+			n.state.notRunningError(), suggest.Command("eider cluster recover --yes %v", n.dir))
+	}
+	if err := n.state.waitLeaderless(ctx); err != nil {
+		return 0, err
+	}
+	disks := n.Disks(ctx)
+	reachable, self := 0, 0
+	for i, d := range disks {
+		if d.ID == n.id {
+			self = i
+		}
+		if d.Error == "" && d.Voter && d.Epoch == n.identity.Get().Epoch {
+			reachable++
+		}
+	}
+	if voters := countVoters(r.servers()); reachable > voters/2 {
+		return 0, fmt.Errorf("%d of %d voters are reachable, which is a majority; wait for their election", reachable, voters)
+	}
+	best, err := BestDisk(disks)
+	switch {
+	case err != nil:
+		return 0, err
+	case !force && best >= 0 && compareDisks(&disks[best], &disks[self]) > 0:
+		return 0, fmt.Errorf("node %s has more recent state (term %d, index %d; here: term %d, index %d); recover that node instead",
+			disks[best].ID, disks[best].LastTerm, disks[best].LastIndex, disks[self].LastTerm, disks[self].LastIndex)
+	}
+	request := recoveryRequest{done: make(chan error, 1)}
+	select {
+	case n.recoveryRequests <- request:
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	case <-n.stopped:
+		return 0, ErrStopped
+	}
+	select {
+	case err = <-request.done:
+	case <-ctx.Done():
+		err = fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+	}
+	return n.identity.Get().Epoch, err
+}
+
+// recoverInstance recovers the cluster. It closes the Raft instance and returns the one to continue
+// with. After an error, the log must be reopened.
+func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftInstance, error) {
+	if err := r.close(); err != nil {
+		request.done <- err
+		return r, err
+	}
+	next, err := n.openLog()
+	if err != nil {
+		request.done <- err
+		return r, err
+	}
+	err = writeRecovery(next.logs, n.identity, n.currentCheckpoint())
+	// The epoch is only checked in the handshake. It may have changed even after an error.
+	n.port.CloseConns()
+	if err == nil {
+		n.log.Warn("cluster recovered: this node is its only voter",
+			slog.Uint64("epoch", n.identity.Get().Epoch), slog.Uint64("index", n.Applied()))
+	}
+	request.done <- err
+	return next, nil
+}
+
+// prepareAppend prepares a log for entries that Raft does not write. It returns the last index, with
+// its term and configuration.
+func prepareAppend(logs *raftlog.Store, checkpoint datadir.Checkpoint) (last, term uint64, c raft.Configuration, err error) {
+	if err := logs.DropStale(checkpoint.Index); err != nil { // the process may have stopped after installing a snapshot
+		return 0, 0, c, err
+	}
+	last, term, encoded, err := logEnd(logs, checkpoint)
+	if err == nil {
+		c, err = raftconfig.Decode(encoded)
+	}
+	return last, term, c, err
+}

@@ -1,0 +1,108 @@
+package consensus
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/port"
+)
+
+const (
+	// refusalGrace is the time for which a host must be refused before the status shows it. A removed
+	// node stops at the first refusal, and a node that is starting succeeds at a later attempt.
+	refusalGrace = 5 * time.Second
+	// refusalReportTime is the time for which a refusal counts after the last attempt.
+	refusalReportTime = 15 * time.Second
+)
+
+// refusals remembers the hosts that this node has refused, and its own failed handshakes. A refusal
+// shows that another node is running, which silence does not. It is safe for concurrent use.
+type refusals struct {
+	log *slog.Logger
+
+	mu        sync.Mutex
+	handshake timedReport
+	hosts     map[string]refusedHost // by node ID and host
+}
+
+type refusedHost struct {
+	timedReport
+	since    time.Time
+	isLogged bool
+}
+
+// addHandshake records a handshake that either side has refused because of a certificate.
+func (f *refusals) addHandshake(refusal port.Refusal) {
+	if refusal.ID != "" {
+		f.addHost(refusal.ID, refusal.Host, refusal.Err)
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.handshake.at) > refusalGrace { // each new text is logged
+		text := fmt.Sprintf("a node runs at %s, but the handshake with it fails: %v", refusal.Host, refusal.Err)
+		f.handshake = timedReport{text, time.Now()}
+	}
+}
+
+// failedHandshake describes a recent failed handshake, or returns "".
+func (f *refusals) failedHandshake() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.handshake.at) > refusalReportTime {
+		return ""
+	}
+	return f.handshake.text
+}
+
+// addHost records that this node has refused a node with a certificate of the cluster.
+func (f *refusals) addHost(id, host string, reason error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.removeExpired()
+	key, now := id+" "+host, time.Now()
+	refused, isKnown := f.hosts[key]
+	if !isKnown && len(f.hosts) >= config.MaxNodes {
+		return
+	}
+	if !isKnown {
+		refused.since = now
+	}
+	refused.timedReport = timedReport{fmt.Sprintf("it refuses host %s as node %q: %v", host, id, reason), now}
+	if !refused.isLogged && now.Sub(refused.since) >= refusalGrace {
+		refused.isLogged = true
+		f.log.Warn("refused a host", slog.String("peer", id), slog.String("from", host), slog.Any("err", reason))
+	}
+	f.hosts[key] = refused
+}
+
+// removeHost forgets a host that has been admitted.
+func (f *refusals) removeHost(id, host string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.hosts, id+" "+host)
+}
+
+// removeExpired removes the hosts that have given up. The caller holds f.mu.
+func (f *refusals) removeExpired() {
+	maps.DeleteFunc(f.hosts, func(_ string, h refusedHost) bool { return time.Since(h.at) > refusalReportTime })
+}
+
+// describeHosts returns Status.RefusedHosts.
+func (f *refusals) describeHosts() (texts []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.removeExpired()
+	for _, h := range f.hosts {
+		if h.isLogged {
+			texts = append(texts, h.text)
+		}
+	}
+	slices.Sort(texts)
+	return texts
+}

@@ -1,0 +1,246 @@
+package consensus
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// rejoinInterval is the interval at which a node looks for the recovered cluster.
+const rejoinInterval = time.Second
+
+// historyAnswer is the response of callCheckHistory.
+type historyAnswer struct {
+	Reason string `json:"why,omitempty"` // why the caller's state may not be a prefix of the leader's history; "": it is one
+}
+
+// onCheckHistory answers callCheckHistory.
+func (n *Node) onCheckHistory(peer peerInfo) ([]byte, error) {
+	r := n.state.running.Load()
+	if r == nil || r.mayAppend() != nil {
+		return nil, fmt.Errorf("node %s is not the leader", n.id)
+	}
+	if local := n.identity.Get(); len(local.PreRecoveryIDs) > 0 || n.settings.table() == nil {
+		return nil, errors.New("the cluster membership is not initialized yet")
+	}
+	var a historyAnswer
+	if err := n.members.checkHistory(peer); err != nil {
+		a.Reason = err.Error()
+	}
+	return json.Marshal(a)
+}
+
+// checkHistory returns nil if the peer's state is certainly a prefix of this leader's history,
+// across the latest recovery.
+func (m *memberManager) checkHistory(peer peerInfo) error {
+	local, t := m.identity.Get(), m.settings.table()
+	if peer.Applied == 0 {
+		return nil // an empty history is a prefix of any other
+	}
+	if t == nil || t.table.Recovered == nil {
+		return errors.New("no recovery is known")
+	}
+	point := t.table.Recovered
+	switch {
+	case peer.Cluster != local.Cluster || point.Epoch != local.Epoch || point.Recovery != local.Recovery:
+		return errors.New("the recovery to compare with is no longer known")
+	case peer.Epoch != point.FromEpoch || peer.Recovery != point.FromRecovery:
+		return fmt.Errorf("it is at epoch %d, and the cluster was recovered from epoch %d", peer.Epoch, point.FromEpoch)
+	case peer.Applied > point.Index:
+		return fmt.Errorf("it has applied entries up to index %d, but the recovered disk ended at %d", peer.Applied, point.Index)
+	}
+	if k, ok := m.fsm.sm.(chainedStateMachine); ok {
+		peerChain, err := record.DecodeChain(peer.Chain)
+		if err != nil {
+			return fmt.Errorf("invalid hash chain: %w", err)
+		}
+		localChain := k.Chain()
+		if relation, at := localChain.Compare(&peerChain); relation == record.Differ {
+			return fmt.Errorf("its state differs at index %d", at)
+		}
+	}
+	if peer.Applied <= point.Committed {
+		return nil // both were committed in the same epoch, which has only one history
+	}
+	// Within an epoch, there is at most one entry with a given index and term, with one history
+	// before it (Raft section 5.3).
+	r := m.state.running.Load()
+	var e raft.Log
+	if r == nil || peer.Term == 0 || r.logs.GetLog(peer.Applied, &e) != nil || e.Term != peer.Term {
+		return fmt.Errorf("entry %d, the last one it applied, may differ from that of the leader", peer.Applied)
+	}
+	return nil
+}
+
+// rejoiner brings a node back whose disk was superseded by a recovery, or yielded to one. It runs
+// on the supervisor's goroutine while the log is closed, so the applied state does not advance.
+type rejoiner struct {
+	peerParts
+	logFiles *logFiles
+}
+
+// run waits until this node can rejoin the recovered cluster, or resume after a
+// conflicting recovery that also yielded. It returns the Raft instance to continue with, or nil
+// when the node shuts down. If only the operator can resolve the situation, it waits for the
+// shutdown.
+func (j *rejoiner) run() *raftInstance {
+	tick := time.NewTicker(rejoinInterval)
+	defer tick.Stop()
+	for {
+		try, id := j.tryRejoin, j.identity.Get()
+		if id.SupersededBy <= id.Epoch {
+			if id.YieldedTo == (datadir.Token{}) {
+				break
+			}
+			try = j.tryResume
+		}
+		if r := try(); r != nil {
+			return r
+		}
+		select {
+		case <-tick.C:
+		case reason := <-j.state.haltRequests:
+			if errors.Is(reason, ErrRemoved) {
+				j.validator.persistHalt(reason)
+				<-j.ctx.Done()
+				return nil
+			}
+		case <-j.ctx.Done():
+			return nil
+		}
+	}
+	<-j.ctx.Done()
+	return nil
+}
+
+// tryRejoin makes one attempt to rejoin. It returns nil if it must be repeated.
+func (j *rejoiner) tryRejoin() *raftInstance {
+	local := j.identity.Get()
+	leader := peerInfo{}
+	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
+		switch {
+		case peer.Cluster != local.Cluster:
+		case peer.reportsRemoval(local.Cluster, local.SupersededBy):
+			j.state.requestHalt(j.removedError(peer.ID))
+			return nil
+		case peer.Epoch == local.Epoch && peer.Recovery == local.Recovery && peer.Leader != "":
+			j.state.set(stateFailed,
+				fmt.Sprintf("%v: node %s is at epoch %d and has a leader, but the cluster was recovered at epoch %d; "+
+					"decide which one to keep, and stop the other",
+					errSuperseded, peer.ID, peer.Epoch, local.SupersededBy))
+			return nil
+		case peer.Leads && peer.Epoch >= local.SupersededBy && peer.YieldedTo == (datadir.Token{}):
+			leader = peer
+		}
+	}
+	if leader.ID == "" {
+		return nil
+	}
+	if sm, ok := j.fsm.sm.(interface{ Checkpoint() error }); ok {
+		if err := sm.Checkpoint(); err != nil { // preserve the applied state, which needs the log otherwise
+			j.log.Warn("failed to write a checkpoint; rejoining later", slog.Any("err", err))
+			return nil
+		}
+	}
+	ctx, cancel := context.WithTimeout(j.ctx, peerTimeout)
+	defer cancel()
+	info := j.peers.localInfo()
+	j.peers.addAppliedState(&info)
+	request, err := json.Marshal(info)
+	if err != nil {
+		return nil
+	}
+	b, _, err := j.calls.Join(ctx, leader.Address, callCheckHistory, request)
+	var peer historyAnswer
+	if err != nil || json.Unmarshal(b, &peer) != nil {
+		return nil // retry with the next leader, or the same one later
+	}
+	if peer.Reason != "" {
+		j.discardState(leader,
+			fmt.Sprintf("%v at epoch %d, and its state is not part of the recovered history: %s", errSuperseded, leader.Epoch, peer.Reason))
+		return nil
+	}
+	// The leader has only confirmed the applied state. Later entries of the log may conflict with
+	// the recovered history, so the log is replaced, and the node gets a new incarnation.
+	err = j.logFiles.quarantine(datadir.QuarantineLeftBehind,
+		fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept",
+			errSuperseded, leader.Epoch, info.Applied))
+	if err != nil {
+		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
+		return nil
+	}
+	r, err := j.reopenWith(func(i *datadir.Identity) { i.SupersededBy, i.NeedsAdmission = 0, true })
+	if err != nil {
+		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
+		return nil
+	}
+	j.log.Info("rejoining the recovered cluster with the existing checkpoint",
+		slog.String("leader", leader.ID), slog.Uint64("epoch", leader.Epoch), slog.Uint64("index", info.Applied))
+	return r
+}
+
+// discardState requests a restart that moves the log and checkpoint to quarantine, and waits for
+// the shutdown. text is the reason.
+func (j *rejoiner) discardState(leader peerInfo, text string) {
+	peers := []datadir.FormerPeer{{ID: leader.ID, Address: leader.Address}}
+	for _, s := range j.addresses.servers() {
+		if string(s.ID) != j.id && string(s.ID) != leader.ID {
+			peers = append(peers, datadir.FormerPeer{ID: string(s.ID), Address: string(s.Address)})
+		}
+	}
+	if err := j.identity.Change(func(i *datadir.Identity) { i.DiscardReason, i.PreRecoveryPeers = text, peers }); err != nil {
+		j.log.Warn("failed to rejoin the cluster", slog.Any("err", err))
+		return
+	}
+	j.log.Error("restarting with an empty disk to rejoin the cluster; acknowledged changes that it lacks are moved to quarantine",
+		slog.String("leader", leader.ID), slog.String("err", text))
+	j.state.set(stateFailed, text)
+	close(j.state.restartRequired)
+	<-j.ctx.Done()
+}
+
+// Anew returns a channel that is closed when this node must be shut down and opened again. The next
+// start moves the state that it cannot keep to quarantine.
+func (n *Node) Anew() <-chan struct{} { return n.state.restartRequired }
+
+// tryResume returns an instance to resume with if this recovery and another one yielded to each
+// other, because each decided with outdated information. The one with the larger recovery ID
+// resumes. Both have saved that they yielded, and only this function reverts it, so they never both
+// resume.
+func (j *rejoiner) tryResume() *raftInstance {
+	local := j.identity.Get()
+	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
+		if !j.conflicts.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
+			continue
+		}
+		r, err := j.reopenWith(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
+		if err != nil {
+			j.log.Warn("failed to resume after a conflicting recovery", slog.Any("err", err))
+			return nil
+		}
+		j.log.Info("resumed, since the conflicting recovery also yielded", slog.String("peer", peer.ID))
+		return r
+	}
+	return nil
+}
+
+// reopenWith opens the log and then changes the identity. After an error, the log is closed.
+func (j *rejoiner) reopenWith(change func(*datadir.Identity)) (*raftInstance, error) {
+	r, err := j.logFiles.reopen()
+	if err != nil {
+		return nil, err
+	}
+	if err := j.identity.Change(change); err != nil {
+		return nil, errors.Join(err, r.close())
+	}
+	return r, nil
+}

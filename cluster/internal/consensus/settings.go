@@ -1,0 +1,176 @@
+package consensus
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// settingReader is a state machine with settings.
+type settingReader interface {
+	Setting(record.Setting) []byte // returns a copy; safe for concurrent use
+}
+
+// appliedSettings reads the cluster's own settings from the local state machine: the feature level
+// and the table of members. They may be outdated, so a change that depends on one carries it as a
+// precondition. It is safe for concurrent use.
+type appliedSettings struct {
+	*resources
+
+	lastTable     atomic.Pointer[appliedTable] // valid while its first part equals the setting
+	levelTimedOut atomic.Bool                  // waitFirstLevel has timed out, and does not wait again
+}
+
+// value returns the value of a setting that this node has applied, or nil.
+func (a *appliedSettings) value(s record.Setting) []byte {
+	if sm, ok := a.fsm.sm.(settingReader); ok {
+		return sm.Setting(s)
+	}
+	return nil
+}
+
+// ClusterLevel returns the feature level of the cluster that this node has applied, or 0 if the
+// leader has not set it yet.
+func (n *Node) ClusterLevel() uint16 { return n.settings.level() }
+
+func (a *appliedSettings) level() uint16 {
+	sm, ok := a.fsm.sm.(settingReader)
+	if !ok {
+		return FeatureLevel // the state machine has no settings
+	}
+	return decodeLevel(sm.Setting(record.SettingLevel))
+}
+
+// waitFirstLevel returns the cluster's feature level. The first call waits for the leader to set
+// it; a leader of an older release never does.
+func (a *appliedSettings) waitFirstLevel(ctx context.Context) uint16 {
+	level := a.level()
+	if level > 0 || a.levelTimedOut.Load() {
+		return level
+	}
+	tick := time.NewTicker(firstLevelPoll)
+	defer tick.Stop()
+	for deadline := time.Now().Add(firstLevelTimeout); ; level = a.level() {
+		if level > 0 {
+			return level
+		}
+		if time.Now().After(deadline) {
+			a.levelTimedOut.Store(true)
+			return level
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return level
+		case <-a.stopped:
+			return level
+		}
+	}
+}
+
+// appliedTable is a decoded table and its source.
+type appliedTable struct {
+	first  []byte // first part, whose serial changes with each update
+	serial uint64
+	table  *memberTable // read-only
+}
+
+// table returns the latest table that this node has applied, or nil if there is none.
+func (a *appliedSettings) table() *appliedTable {
+	sm, ok := a.fsm.sm.(settingReader)
+	if !ok {
+		return nil
+	}
+	for range tableReadAttempts { // the parts are read separately and may change in between
+		first := sm.Setting(record.SettingMembers)
+		if first == nil {
+			return nil
+		}
+		if cached := a.lastTable.Load(); cached != nil && bytes.Equal(cached.first, first) {
+			return cached
+		}
+		t, serial, err := decodeTable(first, sm.Setting)
+		if err != nil || !bytes.Equal(first, sm.Setting(record.SettingMembers)) {
+			continue
+		}
+		read := &appliedTable{first, serial, t}
+		a.lastTable.Store(read)
+		return read
+	}
+	return a.lastTable.Load()
+}
+
+// isFenced reports whether a disk was permanently removed from the cluster.
+func (a *appliedSettings) isFenced(incarnation datadir.Token) bool {
+	t := a.table()
+	return t != nil && t.table.fenced(incarnation)
+}
+
+// tableReadAttempts limits the attempts to read a table that is changing.
+const tableReadAttempts = 8
+
+// planTable returns the change that f makes to the current table.
+func (a *appliedSettings) planTable(f func(*memberTable) error) (record.Change, error) {
+	// The first part contains the serial, so a precondition on it covers the whole table.
+	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingMembers}
+	next, serial, before := (&memberTable{}).clone(), uint64(0), 0
+	if old := a.table(); old != nil {
+		next, serial, before = old.table.clone(), old.serial, int(old.first[1])
+		pre.Data = [][]byte{old.first}
+	}
+	if err := f(next); err != nil {
+		return record.Change{}, err
+	}
+	parts, err := next.encode(serial + 1)
+	if err != nil {
+		return record.Change{}, err
+	}
+	ops := make([]record.Op, 0, record.MaxMemberParts)
+	for i, part := range parts {
+		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingMembers + record.Setting(i), Data: [][]byte{part}})
+	}
+	for i := len(parts); i < before; i++ {
+		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingMembers + record.Setting(i)})
+	}
+	return record.Change{Pre: []record.Precondition{pre}, Ops: ops}, nil
+}
+
+// shouldVote reports whether a node should be a voter, according to the operator or, by default, to
+// the node's configuration.
+func (a *appliedSettings) shouldVote(id string, byConfig bool) bool {
+	if t := a.table(); t != nil {
+		switch t.table.Nodes[id].Vote {
+		case voteYes:
+			return true
+		case voteNo:
+			return false
+		}
+	}
+	return byConfig
+}
+
+// formerNodes returns the IDs of nodes that left the cluster, by host. It omits hosts of current
+// nodes.
+func (a *appliedSettings) formerNodes(servers []raft.Server) map[string]string {
+	t := a.table()
+	if t == nil || len(t.table.Left) == 0 {
+		return nil
+	}
+	out := map[string]string{}
+	for id, host := range t.table.Left {
+		out[host] = id
+	}
+	for _, s := range servers {
+		if host, _, err := net.SplitHostPort(string(s.Address)); err == nil {
+			delete(out, host)
+		}
+	}
+	return out
+}

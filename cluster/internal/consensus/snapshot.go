@@ -1,0 +1,88 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/batch"
+)
+
+const (
+	// snapshotRetry is the pause after a failed snapshot.
+	snapshotRetry = 5 * time.Second
+	// snapshotCheckInterval is the interval at which runSnapshots checks its triggers.
+	snapshotCheckInterval = 500 * time.Millisecond
+)
+
+// newestSnapshot returns the newest snapshot of a store, or nil if there is none.
+func newestSnapshot(store raft.SnapshotStore) *raft.SnapshotMeta {
+	list, err := store.List()
+	if err != nil || len(list) == 0 {
+		return nil
+	}
+	return list[0]
+}
+
+// runSnapshots takes a snapshot when the log has grown enough since the last one.
+func (r *raftInstance) runSnapshots() {
+	var retry time.Time
+	disputed := r.lastDisputedEntry()
+	tick := r.activity.NewTicker(min(snapshotCheckInterval, r.tuning.Poll))
+	defer tick.Stop()
+	job := r.jobs.Add("compacting the log")
+	defer job.End()
+	for tick.Wait(r.ctx) {
+		job.Step()
+		// The state machine does not see all entries.
+		durable, last := r.durable(), max(r.applied(), r.raft.AppliedIndex())
+		r.trimLog(durable)
+		if disputed > 0 && r.dropDisputedEntries(disputed, durable) {
+			disputed = 0
+		}
+		if last <= durable {
+			r.oldestEntry.Store(time.Now().UnixNano())
+			continue
+		}
+		t := r.tuning
+		if last-durable < t.SnapshotEntries && r.logs.Bytes.Load() < t.SnapshotBytes &&
+			time.Since(time.Unix(0, r.oldestEntry.Load())) < t.SnapshotAge {
+			continue
+		}
+		if time.Now().Before(retry) {
+			continue
+		}
+		if err := r.takeSnapshot(r.ctx); err != nil {
+			r.log.Warn("failed to take a snapshot", slog.Any("err", err))
+			retry = time.Now().Add(snapshotRetry)
+		}
+	}
+}
+
+// trimLog removes entries that the checkpoint includes once all live nodes have caught up. Raft
+// itself would only do so at the next snapshot.
+func (r *raftInstance) trimLog(durable uint64) {
+	last, trailing := r.raft.LastIndex(), r.tuning.TrailingEntries
+	if last <= trailing {
+		return
+	}
+	to := min(durable, last-trailing, r.raft.AppliedIndex()) // after a start, Raft reads entries again that this node has already applied
+	if err := r.logs.Trim(to, trailing/2); err != nil {
+		r.log.Warn("failed to trim the log", slog.Any("err", err))
+	}
+}
+
+// takeSnapshot writes a checkpoint through Raft, which then removes the entries that it includes.
+func (r *raftInstance) takeSnapshot(ctx context.Context) error {
+	bytes := r.logs.Bytes.Load()
+	err := batch.Await(ctx, r.raft.Snapshot()) // may wait for a snapshot in progress
+	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		return err
+	}
+	r.logs.Bytes.Add(-bytes)
+	r.oldestEntry.Store(time.Now().UnixNano())
+	return nil
+}

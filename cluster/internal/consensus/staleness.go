@@ -1,0 +1,124 @@
+package consensus
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
+	"github.com/eider-dns/eider/cluster/internal/progress"
+)
+
+// Delays describes what a node waits for. It is zero if the node keeps up.
+type Delays = clusterinfo.Delays
+
+// progressTracker passes the state of a node to package progress. It outlives Raft instances, is
+// safe for concurrent use, and never waits for a disk.
+type progressTracker struct {
+	node       *Node
+	staleLimit atomic.Int64 // a time.Duration
+
+	mu           sync.Mutex
+	staleness    progress.Staleness
+	leader       progress.Leader
+	calledLeader string // the leader that forwarding refers to
+	forwarding   progress.Forwarding
+
+	olderLeaderTerm uint64 // term of a leader that sends targets only in polls; 0: none
+}
+
+// Staleness is equivalent to Status().Staleness() but much cheaper.
+func (n *Node) Staleness() (d time.Duration, ok bool) {
+	return Status{StalenessMS: n.progress.observe().stalenessMS}.Staleness()
+}
+
+// observation is the result of progressTracker.observe.
+type observation struct {
+	asOf        time.Time     // as of which the node is current; zero: it never was
+	stalenessMS int64         // as in Status
+	waiting     time.Duration // see progress.Leader.Waiting
+	delays      Delays
+}
+
+// observe evaluates the current state of the node.
+func (t *progressTracker) observe() observation {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now, r := time.Now(), t.node.state.running.Load()
+	o := observation{stalenessMS: -1}
+	if r != nil {
+		t.update(now, r)
+		behind, stuck := t.staleness.Behind(now)
+		_, leader := r.raft.LeaderWithID()
+		o.waiting = t.leader.Waiting(now)
+		o.delays = Delays{
+			BehindSeconds: int(behind.Seconds()), StuckSeconds: int(stuck.Seconds()), CommitSeconds: int(o.waiting.Seconds()),
+			SlowSyncMS:    t.node.latencies.slowSync(now).Milliseconds(),
+			CannotForward: t.calledLeader == string(leader) && t.forwarding.IsFailing(now),
+		}
+	}
+	o.asOf = t.staleness.AsOf
+	if !o.asOf.IsZero() {
+		o.stalenessMS = max(now.Sub(o.asOf).Milliseconds(), 0)
+	}
+	return o
+}
+
+// update records the position of the node. The caller holds t.mu.
+func (t *progressTracker) update(now time.Time, r *raftInstance) {
+	position, contact, term := r.position(), r.raft.LastContact(), uint64(0)
+	// No node polls the leader, so it sets its own target. Without a quorum, it sets none and
+	// becomes stale like a follower: another leader may be committing changes.
+	if r.leadsQuorum() {
+		contact = now
+		t.staleness.Expect(now, position.Target())
+	} else if r.raft.State() == raft.Leader {
+		contact = r.trans.QuorumContact(r.servers())
+	}
+	if r.raft.State() == raft.Leader {
+		term = r.raft.CurrentTerm()
+	}
+	t.staleness.TrustsContact = t.olderLeaderTerm == r.raft.CurrentTerm()
+	t.staleness.Observe(now, contact, position, t.node.state.haltedAt.Load() == 0 && t.node.divergedAt() == 0)
+	t.leader.Observe(now, term, position)
+}
+
+// expect records the target of the leader.
+func (t *progressTracker) expect(target leaderTarget) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.olderLeaderTerm = 0
+	if target.IsWithheld {
+		return
+	}
+	t.staleness.Expect(time.Now(), target.Target)
+	if !target.IsSeparate {
+		t.olderLeaderTerm = target.Term
+	}
+}
+
+// withForwarding passes the state of the path to a leader to use. Another leader starts with a new state.
+func (t *progressTracker) withForwarding(leader string, use func(*progress.Forwarding)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if leader != t.calledLeader {
+		t.calledLeader, t.forwarding = leader, progress.Forwarding{}
+	}
+	use(&t.forwarding)
+}
+
+// position reads the commit index first, so that the other fields include the committed entries.
+func (r *raftInstance) position() progress.Position {
+	return progress.Position{
+		Commit: r.raft.CommitIndex(), ToApply: r.logs.ToApply(), Applied: r.applied(), Last: r.raft.LastIndex(),
+		Received: r.stream.Furthest.Offset(),
+	}
+}
+
+// leadsQuorum reports whether this node is the leader and a majority responds to it. The state of
+// Raft is not sufficient, since it does not change while a write hangs.
+func (r *raftInstance) leadsQuorum() bool {
+	return r.raft.State() == raft.Leader && r.trans.HasLease(r.raft.GetConfiguration().Configuration())
+}

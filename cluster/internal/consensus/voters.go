@@ -1,0 +1,148 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// maxPromotionLag is the maximum number of entries that a node may still have to apply before
+	// it becomes a voter.
+	maxPromotionLag = 1000
+	// quorumTimeout is the time for which the removal of a voter waits for responses of the others.
+	// It exceeds the time for which a busy node is silent. The heartbeat timeout is used if it is
+	// longer; a leader contacts each follower several times within it.
+	quorumTimeout = 2 * time.Second
+	// quorumPollInterval is the interval at which the responses are checked.
+	quorumPollInterval = 20 * time.Millisecond
+)
+
+// isCaughtUp reports whether a node has kept up with the log for some time.
+func (m *memberManager) isCaughtUp(id string) bool {
+	since := m.lastPoll(id).since
+	return !since.IsZero() && time.Since(since) >= m.tuning.Stable
+}
+
+// shouldVote reports whether a node should be a voter.
+func (m *memberManager) shouldVote(id string) bool {
+	return m.settings.shouldVote(id, m.lastPoll(id).status.WantsVote)
+}
+
+// promote makes a non-voter a voter.
+func (m *memberManager) promote(r *raftInstance, s raft.Server) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c, index := r.configuration()
+	server := findServer(c, string(s.ID))
+	if server == nil || server.Suffrage != raft.Nonvoter {
+		return
+	}
+	if err := r.await(r.raft.AddVoter(s.ID, server.Address, index, changeTimeout)); err != nil {
+		m.log.Warn("failed to make a node a voter", slog.String("peer", string(s.ID)), slog.Any("err", err))
+		return
+	}
+	m.log.Info("node made a voter", slog.String("peer", string(s.ID)))
+}
+
+// demote permanently makes a node a non-voter.
+func (m *memberManager) demote(ctx context.Context, r *raftInstance, id string) (uint64, error) {
+	c, index := r.configuration()
+	server := findServer(c, id)
+	if server != nil && server.Suffrage == raft.Voter {
+		if err := m.checkRemovable(ctx, r, c, server); err != nil {
+			return 0, err
+		}
+	}
+	done, err := m.setVotePreference(ctx, r, id, voteNo)
+	if err != nil || server == nil || server.Suffrage != raft.Voter {
+		return done, err
+	}
+	demoted := r.raft.DemoteVoter(server.ID, index, changeTimeout)
+	if err := r.await(demoted); err != nil {
+		return 0, fmt.Errorf("%w: make node %s a non-voter: %w", errRetry, id, err)
+	}
+	m.log.Info("node made a non-voter", slog.String("peer", id), slog.Uint64("index", demoted.Index()))
+	return demoted.Index(), nil
+}
+
+// checkRemovable returns nil if the cluster can lose the vote of a node: there are other voters,
+// and a majority of them is reachable. If the node is the leader, it first transfers leadership.
+func (m *memberManager) checkRemovable(ctx context.Context, r *raftInstance, c raft.Configuration, server *raft.Server) error {
+	if server.Suffrage == raft.Voter {
+		rest := raft.Configuration{Servers: slices.DeleteFunc(slices.Clone(c.Servers), func(s raft.Server) bool {
+			return s.ID == server.ID
+		})}
+		voters := countVoters(rest.Servers)
+		if voters == 0 {
+			return fmt.Errorf("node %s is the only voter; make another node a voter first", server.ID)
+		}
+		self := raft.ServerID(m.id)
+		if server.ID == self {
+			self = "" // the vote of this node is not counted
+		}
+		if !r.waitQuorum(ctx, rest, self) {
+			return fmt.Errorf("without the vote of node %s, a majority of the %d other voters is not reachable; "+
+				"restart them, or remove failed nodes first",
+				server.ID, voters)
+		}
+	}
+	if string(server.ID) != m.id {
+		return nil
+	}
+	if err := r.transferLocked(ctx, ""); err != nil {
+		return fmt.Errorf("%w: transfer leadership: %w", errRetry, err)
+	}
+	return fmt.Errorf("%w: leadership is transferred to another node first", errRetry)
+}
+
+// waitQuorum waits for a majority of the voters in c to respond to messages sent after the call.
+// Earlier responses are not sufficient, since a node may have failed in the meantime. It returns
+// false if this node loses its leadership, as a leader without a majority does.
+func (r *raftInstance) waitQuorum(ctx context.Context, c raft.Configuration, self raft.ServerID) bool {
+	start := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, max(quorumTimeout, r.config.Timeouts.Heartbeat))
+	defer cancel()
+	tick := time.NewTicker(quorumPollInterval)
+	defer tick.Stop()
+	for !r.trans.HasQuorumSince(c, self, start) {
+		if r.raft.State() != raft.Leader {
+			return false
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return false
+		case <-r.ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// countVoters returns the number of voters.
+func countVoters(servers []raft.Server) (voters int) {
+	for _, s := range servers {
+		if s.Suffrage == raft.Voter {
+			voters++
+		}
+	}
+	return voters
+}
+
+// findServer returns a node of a configuration, or nil if it is not a member.
+func findServer(c raft.Configuration, id string) *raft.Server {
+	if i := slices.IndexFunc(c.Servers, func(s raft.Server) bool { return string(s.ID) == id }); i >= 0 {
+		return &c.Servers[i]
+	}
+	return nil
+}
+
+// hasVoter reports whether node id is a voter among servers.
+func hasVoter(servers []raft.Server, id string) bool {
+	return slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id && s.Suffrage == raft.Voter })
+}
