@@ -31,7 +31,7 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 		b.index, b.time = e.Index, e.Time
 		b.settings.bindCluster(e.Cluster)
 		b.level = max(b.level, e.Level)
-		if b.level >= record.Level4 {
+		if b.level >= record.UndeleteLevel {
 			b.format = max(b.format, formatAt(b.level))
 			// Once per entry, not per batch: nodes divide the log into batches differently.
 			b.retained.expire()
@@ -145,7 +145,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 
 // applyOps applies the ops of a change in order, until one is refused.
 func (b *batchState) applyOps(ops []record.Op) (err error) {
-	if b.ch.writer.Limited && b.level >= record.Level7 {
+	if b.ch.writer.Limited && b.level >= limitedWriterLevel {
 		return b.limited.applyOps(ops)
 	}
 	for i := 0; i < len(ops) && err == nil; i++ {
@@ -248,7 +248,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 
 // checkMarker checks an op that only sets options of the change (Change.Marked).
 func (b *batchState) checkMarker(op *record.Op) error {
-	isPartialOverride := b.level >= record.Level7 && op.Kind == record.OpOverrule && op.TTL < uint32(record.OverrideAll)
+	isPartialOverride := b.level >= record.PartialOverrideLevel && op.Kind == record.OpOverrule && op.TTL < uint32(record.OverrideAll)
 	hasValidTTL := (op.TTL != 0) == (op.Kind == record.OpConfirm) || isPartialOverride
 	hasValidData := (len(op.Data) > 0) == (op.Kind == record.OpWriter)
 	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || op.Flags != 0 || !hasValidTTL || !hasValidData {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -126,7 +125,7 @@ func (js *journalStore) isAttributeDiff(zone uint32, seq uint64) bool {
 // numberPart links d, which gets the sequence number seq, to the previous diffs of the same change.
 // An undo finds all of them by these links, or notices that one was dropped.
 func (js *journalStore) numberPart(d *journal.Writer, zone uint32, seq uint64) *journal.Writer {
-	if js.level < record.Level7 || js.ch.independent {
+	if js.level < linkedDiffsLevel || js.ch.independent {
 		return d
 	}
 	ch := js.ch

@@ -46,7 +46,7 @@ func (as *attributeStore) anyOwnership() bool {
 	if !as.noOwnership {
 		var c tree.Cursor
 		space := [1]byte{layout.Claim}
-		as.noOwnership = as.level < record.Level6 || !c.Seek(as.tree.Root, space[:]) || !c.HasPrefix(space[:])
+		as.noOwnership = as.level < record.OwnerLevel || !c.Seek(as.tree.Root, space[:]) || !c.HasPrefix(space[:])
 	}
 	return !as.noOwnership
 }
@@ -153,7 +153,7 @@ func (as *attributeStore) writeCommentsAndDisabled(id uint32, owner record.Name,
 // disabledRecords returns the disabled records of an RRset that can have owners or leases: none
 // below level 7.
 func (as *attributeStore) disabledRecords(s rrsetRef) [][]byte {
-	if as.level < record.Level7 {
+	if as.level < ownedValueLevel {
 		return nil
 	}
 	return as.readCommentsAndDisabled(as.idOf(s.z), s.name, s.t).Disabled
@@ -161,7 +161,7 @@ func (as *attributeStore) disabledRecords(s rrsetRef) [][]byte {
 
 // ttlOfDisabled returns the TTL of the disabled records of an RRset, or that of tg if it has none.
 func (as *attributeStore) ttlOfDisabled(tg *target) uint32 {
-	if as.level < record.Level7 || tg.z.isLoad() || tg.transferred {
+	if as.level < stableTTLLevel || tg.z.isLoad() || tg.transferred {
 		return tg.ttl
 	}
 	if id := as.idOf(tg.z); id != 0 {

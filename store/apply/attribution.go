@@ -14,7 +14,7 @@ type attribution struct {
 }
 
 func attributionOf(c *record.Change) attribution {
-	if c.Level >= record.Level7 {
+	if c.Level >= record.AttributionLevel {
 		return attribution{inFields: true, fields: c.Attribution()}
 	}
 	return attribution{text: c.By}

@@ -119,7 +119,7 @@ func (cp *catalogProducer) join(apex record.Name, apexKey, value []byte) ([]byte
 	if next.Catalog.Equal(apex) {
 		return nil, refuse(record.ReasonCatalogOfItself, apex)
 	}
-	if cp.level >= record.Level6 {
+	if cp.level >= catalogMoveLevel {
 		return cp.joinOrMove(apex, apexKey, old, next)
 	}
 	next.ID, next.From, next.Step = "", "", 0

@@ -57,7 +57,7 @@ func (h *chainHasher) extend(e *Entry, results []record.Result, level uint16) {
 
 // appendCoded appends a coded reason. Below level 6, there are none.
 func appendCoded(dst []byte, coded string, level uint16) []byte {
-	if level < record.Level6 {
+	if level < codedReasonsLevel {
 		return dst
 	}
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(coded))), coded...)

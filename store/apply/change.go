@@ -41,7 +41,9 @@ type changeOptions struct {
 	ops           []record.Op
 	preconditions []record.Precondition
 	writer        record.Writer
-	overridden    record.Override // protections that do not apply (record.OpOverrule)
+	// overridden has the protections that do not apply (record.OpOverrule). It is all or nothing for
+	// maintenance, and below record.PartialOverrideLevel.
+	overridden record.Override
 
 	maintenance bool // it only updates generated records or ends leases, and overrides all protections
 	unconfirmed bool // it will be undone unless a user confirms it (record.OpConfirm)
@@ -64,7 +66,7 @@ type changeProgress struct {
 	lastDiffZone uint32 // content ID of the last one
 
 	limited      *limitedPlan // of a limited writer
-	conflicts    conflicts    // the same below level 7
+	conflicts    conflicts    // the same below limitedWriterLevel
 	replacedName record.Name  // of the last OpReplaceRRset
 	replacedType record.Type
 }
@@ -88,7 +90,7 @@ func (ch *changeState) readOptions(c *record.Change) error {
 	ch.maintenance, ch.preconditions = ch.isMaintenance(c), c.Pre
 	ch.ops, ch.restoring = c.Ops, c.Marked(record.OpRestoring)
 	ch.overridden = c.Overrides()
-	if ch.maintenance || ch.overridden != 0 && ch.level < record.Level7 {
+	if ch.maintenance || ch.overridden != 0 && ch.level < record.PartialOverrideLevel {
 		ch.overridden = record.OverrideAll
 	}
 	ch.unconfirmed = c.ConfirmWithin() > 0
@@ -301,7 +303,7 @@ func (ch *changeState) hasWarning(except record.ReasonNumber) bool {
 // generate, or ends leases. Guards protect against deletions and do not apply to such a change:
 // they would keep the addresses of failed servers and stale records in responses.
 func (ch *changeState) isMaintenance(c *record.Change) bool {
-	return ch.level >= record.Level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+	return ch.level >= maintenanceLevel && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && op.Kind != record.OpExpire && !op.Kind.Marker()
 	})
 }

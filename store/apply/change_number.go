@@ -19,7 +19,7 @@ func (js *journalStore) changeNumber(first uint64) uint64 {
 	if js.ch.independent && end > first+1 {
 		return 0
 	}
-	if js.level >= record.Level9 && (js.ch.irreversible || js.ch.exceedsUndo()) {
+	if js.level >= reversibleNumberLevel && (js.ch.irreversible || js.ch.exceedsUndo()) {
 		return 0
 	}
 	for seq := first; seq < end; seq++ {

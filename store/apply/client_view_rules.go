@@ -36,7 +36,8 @@ func (vr *viewRules) checkAndAdapt(z *zoneState, writes []undo) error {
 
 // checkViews refuses a change that makes the content of a view invalid.
 func (vr *viewRules) checkViews(z *zoneState, writes []undo) error {
-	if vr.level < record.Level6 || !z.isLive() || vr.ch.signing || vr.ch.maintenance || !scan.HasSets(vr.tree.Root, layout.Maker, z.id) {
+	isByCluster := vr.ch.signing || vr.ch.maintenance
+	if vr.level < checkedViewsLevel || !z.isLive() || isByCluster || !scan.HasSets(vr.tree.Root, layout.Maker, z.id) {
 		return nil
 	}
 	if z.isNew() {
@@ -157,10 +158,10 @@ func (vr *viewRules) anyBelowInView(z *zoneState, name []byte, view string) bool
 // must have the same types for all clients, since they share one NSEC or NSEC3 chain.
 func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
 	space := byte(layout.InView)
-	if vr.level >= record.Level6 {
+	if vr.level >= checkedViewsLevel {
 		space = layout.Maker // includes VIEW records that currently generate nothing
 	}
-	ended := z.signing.ended && vr.level >= record.Level9 // withheld records are served again
+	ended := z.signing.ended && vr.level >= withheldViewsLevel // withheld records are served again
 	if !z.isLive() || vr.ch.signing || !ended && !vr.clusterSigns(z.apexKey) || !scan.HasSets(vr.tree.Root, space, z.id) {
 		return nil
 	}
@@ -204,12 +205,12 @@ func (vr *viewRules) adaptName(z *zoneState, name []byte, sources, strict bool) 
 		return nil
 	}
 	owner, _ := record.NameFromKey(name)
-	if sources && vr.level >= record.Level6 {
+	if sources && vr.level >= checkedViewsLevel {
 		if err := vr.checkViewSourceServed(z, owner, name, cloneRData(set)); err != nil {
 			return err
 		}
 	}
-	if strict && vr.level >= record.Level9 {
+	if strict && vr.level >= withheldViewsLevel {
 		if err := vr.checkWithheld(z, owner, name, cloneRData(set)); err != nil {
 			return err
 		}

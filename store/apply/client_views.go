@@ -31,8 +31,8 @@ func (rg *rrsetGenerator) setViewRecords(tg target) error {
 		tg.data = withViewTTLs(tg.data, rg.rrsets.setBeforeChange(&tg))
 	}
 	next := record.MergeInViews(existing, tg.data, tg.replace, tg.keepTTL)
-	if len(next) == 0 && len(existing) == 0 || rg.level >= record.Level7 && !tg.replace && lacksAll(next, tg.data) {
-		// a TTL for absent records
+	setsTTLOfAbsentRecords := rg.level >= stableTTLLevel && !tg.replace && lacksAll(next, tg.data)
+	if len(next) == 0 && len(existing) == 0 || setsTTLOfAbsentRecords {
 		rg.ch.absentTargets++
 		return nil
 	}
@@ -141,8 +141,8 @@ func (rg *rrsetGenerator) checkViewRecords(tg *target) error {
 	switch {
 	case tg.update || tg.transferred:
 		return refuse(record.ReasonLocalType, tg.t)
-	case rg.level < record.Level5:
-		return refuse(record.ReasonNeedsLevel, tg.t, record.Level5)
+	case rg.level < record.ViewsLevel:
+		return refuse(record.ReasonNeedsLevel, tg.t, record.ViewsLevel)
 	case !tg.z.isLoad() && rg.isExternallySigned(tg.z):
 		return refuse(record.ReasonViewsUnsigned, tg.z.apex)
 	}
@@ -249,7 +249,7 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 			case v.Type == record.Nothing:
 				put(&v, v.Type, nil)
 			case sameTypes && rg.awaitsGeneratedAddress(z, name, v.Type): // treated like the addresses that a POOL generates
-			case sameTypes && rg.level >= record.Level9 && names.SetIn(rg.tree.Root, z.id, name, v.Type) == nil: // see checkWithheld
+			case sameTypes && rg.level >= withheldViewsLevel && names.SetIn(rg.tree.Root, z.id, name, v.Type) == nil: // see checkWithheld
 			default:
 				put(&v, v.Type, data)
 			}
@@ -310,7 +310,7 @@ func (rg *rrsetGenerator) generateForView(
 	m, known := addresses.Generate(rg.source(z, v.View, v.Type, v.RData), rg.observations.observed)
 	switch {
 	case known:
-	case rg.level < record.Level6:
+	case rg.level < record.AliasAudiencesLevel:
 		return
 	default: // the target of the ALIAS has not been resolved for this view yet
 		m.Common = rg.addressesInView(z, name, v.View)
@@ -321,7 +321,7 @@ func (rg *rrsetGenerator) generateForView(
 	data := m.RData()
 	put(v, record.TypeA, data[0])
 	put(v, record.TypeAAAA, data[1])
-	if len(m.Common) == 0 && rg.level >= record.Level6 {
+	if len(m.Common) == 0 && rg.level >= noAddressLevel {
 		put(v, record.TypeNoAddress, [][]byte{record.NoAddressData})
 	}
 }
@@ -359,7 +359,7 @@ func (rg *rrsetGenerator) hasSourceInView(z *zoneState, name []byte) bool {
 // awaitsGeneratedAddress reports whether a name has no address of a type outside of views, but its
 // POOL or ALIAS may generate one.
 func (rg *rrsetGenerator) awaitsGeneratedAddress(z *zoneState, name []byte, t record.Type) bool {
-	return rg.level >= record.Level6 && t.Address() && names.SetIn(rg.tree.Root, z.id, name, t) == nil && rg.mayHaveAddress(z, name, t)
+	return rg.level >= checkedViewsLevel && t.Address() && names.SetIn(rg.tree.Root, z.id, name, t) == nil && rg.mayHaveAddress(z, name, t)
 }
 
 // mayHaveAddress reports whether a name has an address of a type outside of views, or its POOL or

@@ -64,7 +64,7 @@ func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 // like records that it adds.
 func (ar *attributeRules) ownDisabled(s rrsetRef, op *record.Op) error {
 	w := &ar.ch.writer
-	if ar.level < record.Level7 || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
+	if ar.level < ownedValueLevel || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil
 	}
 	return ar.assignOwnership(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, ar.attributes.readOwnership(s))
@@ -73,7 +73,7 @@ func (ar *attributeRules) ownDisabled(s rrsetRef, op *record.Op) error {
 // removesOnlyDisabled reports whether an op removes disabled records next to a POOL or an ALIAS,
 // which would refuse any op on served ones.
 func (ar *attributeRules) removesOnlyDisabled(op *record.Op) bool {
-	if ar.level < record.Level7 || op.Kind != record.OpRemove || len(op.Data) == 0 || !ar.rrsets.excludedBySource(op.Type) {
+	if ar.level < record.AttributesLevel || op.Kind != record.OpRemove || len(op.Data) == 0 || !ar.rrsets.excludedBySource(op.Type) {
 		return false
 	}
 	s, err := ar.ch.resolveSet(op)
@@ -123,7 +123,7 @@ func (ar *attributeRules) dropComments(apex record.Name) error {
 		ar.ch.absentTargets++
 		return nil
 	}
-	if ar.level >= record.Level7 { // one by one, so that the history has them
+	if ar.level >= record.AttributesLevel { // one by one, so that the history has them
 		for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
 			z.writes |= clientAttributes
 			ar.ch.changed = ar.delete(key)

@@ -26,7 +26,7 @@ type delegationKeeper struct {
 // zone. It only removes records for keys of the cluster, and only if the signer manages them
 // (record.ZoneParent). It adds a warning about others.
 func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
-	if dk.level < record.Level4 || len(apexKey) == 0 {
+	if dk.level < signingLevel || len(apexKey) == 0 {
 		return
 	}
 	ref, found := names.ZoneIn(dk.tree.Root, record.ParentKey(apexKey))
@@ -66,7 +66,7 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 // another server. Additional DS records for future keys are fine.
 func (dk *delegationKeeper) warnAboutDS(op *record.Op) {
 	addsRecords := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if op.Type != record.TypeDS || !addsRecords || dk.level < record.Level5 || dk.ch.warning != nil {
+	if op.Type != record.TypeDS || !addsRecords || dk.level < foreignDSWarningLevel || dk.ch.warning != nil {
 		return
 	}
 	dk.warnAboutDSOf(op.Owner)
@@ -78,7 +78,7 @@ func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
 	undeletes := slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneUndelete })
 	for i := range dk.ch.zones {
 		z := &dk.ch.zones[i]
-		if dk.level < record.Level7 || !z.isNew() && !undeletes || !z.isLive() || z.writes.has(primaryRecords) {
+		if dk.level < childDSWarningLevel || !z.isNew() && !undeletes || !z.isLive() || z.writes.has(primaryRecords) {
 			continue
 		}
 		for key := range (scan.Reader{Root: dk.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {

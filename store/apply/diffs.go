@@ -67,7 +67,7 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 		db.digests.write(z, serial, algorithm)
 	}
 	// A signing change follows also if this or an earlier change of the entry has ended signing.
-	signed := z.signing.ended || db.clusterSigns(z.apexKey) || db.level >= record.Level5 && db.signed.find(z.apexKey) != nil
+	signed := z.signing.ended || db.clusterSigns(z.apexKey) || db.level >= endOfSigningLevel && db.signed.find(z.apexKey) != nil
 	d := &db.diff
 	d.Reset()
 	d.From, d.To, d.Signed = z.serial, serial, signed
@@ -132,7 +132,7 @@ func (db *diffBuilder) fillDiff(d *journal.Writer, z *zoneState, writes []undo, 
 // addWrittenAttributes adds the attributes that the change has modified in a zone to d.
 func (db *diffBuilder) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 	isAttribute := func(u undo) bool { return len(u.key) > 0 && (u.key[0] == layout.Claim || u.key[0] == layout.Note) }
-	if db.level < record.Level7 || !slices.ContainsFunc(db.undo.writes, isAttribute) {
+	if db.level < record.AttributesLevel || !slices.ContainsFunc(db.undo.writes, isAttribute) {
 		return
 	}
 	if id := db.attributes.idOf(z); id != 0 {

@@ -42,7 +42,7 @@ var recordedSettings = []struct {
 	{record.SettingMembers, 1, &membersForm},
 	{record.SettingMap, 1, &eventForm{fields: []string{"sum"}}},
 	{record.SettingRevocation, record.MaxRevocations, &eventForm{fields: []string{"operator", "serial", "revoked"}}},
-	{record.SettingNodeCertificate, record.MaxNodeCertificates, &eventForm{level: record.Level9, fields: []string{"revocation"}}},
+	{record.SettingNodeCertificate, record.MaxNodeCertificates, &eventForm{level: revocationEventLevel, fields: []string{"revocation"}}},
 	{record.SettingKeys, record.MaxCredentials, &eventForm{fields: []string{"name", "algorithm"}, secrets: []string{"sealed"}}},
 	{record.SettingKeytab, record.MaxKeytabEntries, &eventForm{fields: []string{"principal", "kvno"}, secrets: []string{"sealed"}}},
 	{record.SettingToken, record.MaxCredentials, &eventForm{

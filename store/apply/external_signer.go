@@ -22,7 +22,7 @@ type externalVersion struct {
 // records. Restores and rollbacks are lenient, so they remain possible.
 func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
 	v := z.external
-	if zr.level < record.Level7 || !z.isLive() || !v.arrived && !v.reverseSet {
+	if zr.level < externalSignerLevel || !z.isLive() || !v.arrived && !v.reverseSet {
 		return nil
 	}
 	soa := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)

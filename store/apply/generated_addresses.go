@@ -98,8 +98,8 @@ func (rg *rrsetGenerator) setSource(tg target) error {
 	if tg.update || tg.transferred {
 		return refuse(record.ReasonLocalType, tg.t)
 	}
-	if rg.level < record.Level5 {
-		return refuse(record.ReasonNeedsLevel, tg.t, record.Level5)
+	if rg.level < sourcesLevel {
+		return refuse(record.ReasonNeedsLevel, tg.t, sourcesLevel)
 	}
 	if err := rg.checkSource(&tg); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (rg *rrsetGenerator) setSource(tg target) error {
 	if err := rg.rrsets.write(tg, tg.data, nil, !tg.replace); err != nil {
 		return err
 	}
-	if tg.keepTTL && rg.level >= record.Level7 {
+	if tg.keepTTL && rg.level >= stableTTLLevel {
 		_, set := rg.rrsets.sourceAt(tg.z, tg.name)
 		tg.ttl = set.TTL()
 	}
@@ -147,7 +147,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
 	// and an undo must be able to restore it.
 	isRestored := rg.ch.restoring && tg.lenient && rg.level >= record.UndoLevel
-	allowOccluded := z.isLoad() && rg.level >= record.Level6 || isRestored
+	allowOccluded := z.isLoad() && rg.level >= record.CorrectedLevel || isRestored
 	for cut := tg.name; len(cut) > len(z.apexKey) && !allowOccluded; cut = record.ParentKey(cut) {
 		if names.SetIn(rg.tree.Root, z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
@@ -235,7 +235,7 @@ func (rg *rrsetGenerator) generateAddresses(z *zoneState, owner record.Name, nam
 // ensureNameExists makes a name with a POOL or an ALIAS exist while it has no address
 // (record.TypeNoAddress).
 func (rg *rrsetGenerator) ensureNameExists(z *zoneState, owner record.Name, name []byte, ttl uint32) error {
-	if rg.level < record.Level6 {
+	if rg.level < noAddressLevel {
 		return nil
 	}
 	for _, family := range addresses.Types {
@@ -273,7 +273,7 @@ func (rg *rrsetGenerator) deleteGenerated(z *zoneState, name []byte, t record.Ty
 // removeGenerated removes the addresses of a POOL or an ALIAS that an op has removed.
 func (rg *rrsetGenerator) removeGenerated(tg *target) {
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA, record.TypeNoAddress} {
-		if t.Address() || rg.level >= record.Level6 {
+		if t.Address() || rg.level >= noAddressLevel {
 			rg.deleteGenerated(tg.z, tg.name, t)
 		}
 	}
@@ -326,7 +326,7 @@ func (rg *rrsetGenerator) generateShares(z *zoneState, owner record.Name, name [
 // coveredType returns the covered type that decides whether signatures may exist next to a POOL or
 // an ALIAS. It returns 0 if they need no check.
 func (rg *rrsetGenerator) coveredType(signatures [][]byte) record.Type {
-	if rg.level < record.Level6 {
+	if rg.level < record.CorrectedLevel {
 		covered := record.Covered(signatures[0])
 		if covered == record.TypeNS && rg.acceptsNSSignatureFirst() {
 			return 0
@@ -350,7 +350,7 @@ func (rg *rrsetGenerator) coveredType(signatures [][]byte) record.Type {
 func (rg *rrsetGenerator) acceptsNSSignatureFirst() bool {
 	level, _ := rg.tree.Get(codec.AppendSettingKey(nil, record.SettingLevel))
 	_, upgrading := rg.tree.Get(codec.AppendSettingKey(nil, record.SettingUpgrade))
-	return len(level) == 2 && binary.BigEndian.Uint16(level) < record.Level5 && !upgrading
+	return len(level) == 2 && binary.BigEndian.Uint16(level) < nsSignatureLevel && !upgrading
 }
 
 // refreshSources generates the addresses of a retained version from the current observations. It

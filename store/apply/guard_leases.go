@@ -38,7 +38,7 @@ type zoneLeases struct {
 
 // leasesOf returns the leases of a zone, or nil if they do not affect the count of removals.
 func (gr *guardRules) leasesOf(z *zoneState) *zoneLeases {
-	if gr.level < record.Level7 || gr.attributes.idOf(z) == 0 {
+	if gr.level < leasedRemovalsLevel || gr.attributes.idOf(z) == 0 {
 		return nil
 	}
 	l := &zoneLeases{tree: gr.tree, z: z, attributesID: gr.attributes.idOf(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}

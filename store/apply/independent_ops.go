@@ -80,7 +80,7 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 		if err == nil && z.writes.has(clientRecords) {
 			err = b.guards.check(z, b.undo.current())
 		}
-		if err == nil && z.writes.has(clientRecords) && b.level >= record.Level6 && b.sources != noSources {
+		if err == nil && z.writes.has(clientRecords) && b.level >= checkedViewsLevel && b.sources != noSources {
 			// In finish, one invalid op would refuse all others.
 			err = b.views.checkAndAdapt(z, writesOf(z, b.undo.current()))
 		}

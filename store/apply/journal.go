@@ -68,7 +68,7 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d
 	if size > uint64(bounds.Bytes) {
 		js.drop(zone) // older diffs are useless without it
 		js.setHead(zone, journal.Head{})
-		if js.level >= record.Level4 {
+		if js.level >= continuedJournalLevel {
 			js.counters.NextDiff++ // the missing sequence number tells Since that a diff was dropped
 		}
 		return
@@ -176,7 +176,7 @@ func (js *journalStore) move(from, to uint32) {
 		js.moveDiffs(layout.Journal, from, to)
 		js.setHead(to, h)
 	}
-	if js.level < record.Level7 {
+	if js.level < record.AttributesLevel {
 		return
 	}
 	if h := js.attributeHead(from); h != (journal.AttributeHead{}) {
@@ -209,7 +209,7 @@ var unconfirmedJournal = record.JournalBounds{Count: record.MaxJournalCount, Byt
 
 // hasUnconfirmed reports whether any change is waiting for confirmation.
 func (js *journalStore) hasUnconfirmed() bool {
-	if js.level < record.Level5 {
+	if js.level < record.ConfirmLevel {
 		return false
 	}
 	var c tree.Cursor

@@ -16,7 +16,7 @@ var maxCompared = 10_000
 // continueJournal continues the journal of a zone in the content that this change has created. It
 // adds a diff from the previous content, or a new start if there is no such diff (Journal).
 func (db *diffBuilder) continueJournal(z *zoneState) {
-	if db.level < record.Level4 {
+	if db.level < continuedJournalLevel {
 		db.appendStart(z)
 		return
 	}
@@ -31,7 +31,7 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 	// A diff must lead to a later serial, which a transfer or a repeated load does not guarantee.
 	comparable := z.previous.id != 0 && record.SerialLess(z.previous.serial, z.serial) && db.compareContents(z)
 	var previous journal.AttributeSource
-	if db.level >= record.Level7 && z.previous.id != 0 {
+	if db.level >= record.AttributesLevel && z.previous.id != 0 {
 		previous = db.attributes.previousAttributes(z)
 		comparable = comparable && db.compareAttributes(previous, z)
 	}
@@ -65,7 +65,7 @@ func (db *diffBuilder) compareAttributes(previous journal.AttributeSource, z *zo
 // the journal, the content counts as new.
 func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 	d := &db.diff
-	if db.level >= record.Level7 && !db.compareAttributes(retainedAttributes(db.stateBefore(), z, z.id), z) {
+	if db.level >= record.AttributesLevel && !db.compareAttributes(retainedAttributes(db.stateBefore(), z, z.id), z) {
 		d.Attributes, d.Like = nil, 0
 		return
 	}

@@ -35,7 +35,8 @@ type automaticRecords struct {
 // keepGenerated copies the generated records that a load lacks from the previous content, if their
 // source remains. An automatic PTR record that the load contains becomes a record of its writer.
 func (ar *automaticRecords) keepGenerated(z *zoneState) error {
-	if ar.level < record.Level7 || z.origin != contentLoaded || !z.previous.wasCurrent || z.isGone() || z.writes.has(primaryRecords) {
+	isReplacedByLoad := z.origin == contentLoaded && z.previous.wasCurrent
+	if ar.level < record.KeepGeneratedLevel || !isReplacedByLoad || z.isGone() || z.writes.has(primaryRecords) {
 		return nil
 	}
 	k := generatedKeeper{from: ar, z: z, classifier: ar.classifier(z), room: math.MaxInt}
@@ -122,7 +123,7 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 // op writes. Equal records stay; the op gives them to its writer.
 func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
 	writes := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if ar.level < record.Level7 || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
+	if ar.level < record.KeepGeneratedLevel || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
 		return
 	}
 	if ar.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !ar.attributes.mayHaveOwnership(op) {

@@ -233,7 +233,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 		return refuse(record.ReasonLoadNS, load.apex)
 	}
 	if err := lo.generator.checkSourcesSigned(&load, soa); err != nil && !lo.restoresKeys(load.apex) {
-		if lo.level < record.Level6 {
+		if lo.level < record.CorrectedLevel {
 			return err
 		}
 		lo.savepoint()
@@ -245,7 +245,8 @@ func (lo *loadOps) commit(op *record.Op) error {
 	numbers, _ := record.ParseSOA(soa.First())
 	serial := numbers.Serial
 	arrived := (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0
-	needsOwnSerial := lo.level >= record.Level7 && arrived && lo.externallySigned(load.apexKey, soa) // its signature covers the serial
+	// The signature of another signer covers the serial.
+	needsOwnSerial := lo.level >= externalSignerLevel && arrived && lo.externallySigned(load.apexKey, soa)
 	repeated := needsOwnSerial && serial == last && lo.repeatsLastVersion(&load, last)
 	// A serial must not identify two versions. Only a primary may repeat or lower one.
 	switch transferred := op.Flags&record.OpPulled != 0; {
@@ -268,12 +269,12 @@ func (lo *loadOps) commit(op *record.Op) error {
 		origin:   contentLoaded,
 	}
 	switch old := lo.ch.zoneAt(load.apexKey); {
-	case old != nil && lo.level >= record.Level4:
+	case old != nil && lo.level >= continuedJournalLevel:
 		lo.zones.replaceContent(&next, old)
 	case old != nil:
 		lo.retained.dropContent(old.id)
 		old.fate = zoneSuperseded
-	case lo.level >= record.Level4 && tombstone:
+	case lo.level >= continuedJournalLevel && tombstone:
 		lo.zones.continueDeleted(&next)
 	}
 	next.recordWrite(op.Flags)

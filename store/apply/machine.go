@@ -127,13 +127,13 @@ func formatAt(level uint16) byte {
 	switch {
 	case level >= record.EventLevel:
 		return file.FormatEvents
-	case level >= record.Level7:
+	case level >= record.AttributionLevel:
 		return file.FormatAttributed
-	case level >= record.Level5:
+	case level >= sourcesLevel:
 		return file.FormatMade
-	case level >= record.Level4:
+	case level >= record.UndeleteLevel:
 		return file.FormatKept
-	case level >= record.Level2:
+	case level >= zoneSettingsLevel:
 		return file.FormatSettings
 	}
 	return file.FormatFirst

@@ -28,7 +28,7 @@ func (ot *observationTable) observe(op *record.Op) error {
 	}
 	subject, was, is := record.Subject(op.Data[0]), op.Data[1], op.Data[2]
 	_, _, target, err := subject.Split()
-	if ot.level >= record.Level6 {
+	if ot.level >= record.AliasAudiencesLevel {
 		if alias, _, ok := subject.Alias(); ok {
 			target, err = alias, nil
 		}
@@ -38,7 +38,7 @@ func (ot *observationTable) observe(op *record.Op) error {
 	}
 	if len(is) > 0 {
 		o, err := record.DecodeObservation(is)
-		denied := ot.level >= record.Level6 && o.State == record.Down // the audience may not query the target
+		denied := ot.level >= record.AliasAudiencesLevel && o.State == record.Down // the audience may not query the target
 		if err != nil || (o.State == 0) != (target != "") && !(denied && target != "") {
 			return refuse(record.ReasonBadObservation, subject, err)
 		}

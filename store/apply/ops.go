@@ -294,7 +294,7 @@ func (ro *recordOps) resolveTarget(op *record.Op) (target, error) {
 // spelledAsByOwners returns the new records of an RRset. Those that belong to other owners keep the
 // letter case of their names.
 func (ro *recordOps) spelledAsByOwners(tg *target) [][]byte {
-	if ro.level < record.Level7 || !ro.attributes.anyOwnership() || tg.transferred || ro.ch.overrides(record.OverrideOwners) {
+	if ro.level < ownedValueLevel || !ro.attributes.anyOwnership() || tg.transferred || ro.ch.overrides(record.OverrideOwners) {
 		return tg.data
 	}
 	s := rrsetRef{tg.z, tg.name, tg.t}

@@ -37,7 +37,7 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, write func(*record.O
 		ar.ch.replacedName, ar.ch.replacedType = op.Owner, op.Type
 	}
 	// An undo states the owners itself (OpAttributes), and a new TTL takes over no record.
-	setsTTL := ar.level >= record.Level7 && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
+	setsTTL := ar.level >= ownedValueLevel && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
 	if (ar.ch.restoring && w.Lease == 0 || setsTTL) && !w.Limited {
 		return write(op)
 	}
@@ -69,7 +69,7 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, write func(*record.O
 	}
 	// An RRset has one TTL, so adding a record with another would modify the records of others.
 	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && record.HasRData(s.t, before, c.RData) }
-	mayChangeTTL := ar.ch.overrides(record.OverrideOwners) && ar.level < record.Level7
+	mayChangeTTL := ar.ch.overrides(record.OverrideOwners) && ar.level < ownedValueLevel
 	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
 		shared := *op
 		shared.Flags |= record.OpKeepTTL
@@ -91,7 +91,7 @@ func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.C
 	isPermanent := func(d []byte) bool { return record.HasRData(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
 	switch {
 	case ar.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
-	case ar.ch.unconfirmed && ar.level < record.Level7:
+	case ar.ch.unconfirmed && ar.level < record.AttributesLevel:
 		return refuse(record.ReasonLeaseTrial, op.Owner, s.t)
 	case ar.guards.guardOf(s.z.apexKey) != nil:
 		return ar.guards.violateLeaseGuard(s, op.Owner)
@@ -157,7 +157,7 @@ func (ar *attributeRules) checkOwners(z *zoneState, writes []undo) error {
 	if !z.isLive() {
 		return nil
 	}
-	if ar.level >= record.Level7 {
+	if ar.level >= record.AttributesLevel {
 		if err := ar.settleAttributes(z); err != nil {
 			return err
 		}
@@ -281,7 +281,7 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 		for p := range scan.Pairs(root, previous, root, z.id, space) {
 			_, name, t, _ := layout.SplitSet(p.Key)
 			s := rrsetRef{z, name, t}
-			if !p.Has && t.IsAddressSource() && ar.level >= record.Level7 {
+			if !p.Has && t.IsAddressSource() && ar.level >= ownedValueLevel {
 				if err := ar.ownFormerlyGenerated(s); err != nil {
 					return err
 				}
@@ -350,7 +350,7 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 		return err
 	}
 	removal := record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: op.Owner, Type: op.Type, Data: ended}
-	if ar.level >= record.Level7 {
+	if ar.level >= ownedValueLevel {
 		if err := ar.updateDisabled(&removal); err != nil { // leases of disabled records end, too
 			return err
 		}

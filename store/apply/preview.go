@@ -147,7 +147,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	previous, had := codec.ReadZone(before, apexKey)
 	current, has := codec.ReadZone(after, apexKey)
 	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
-	attributesFit := r.at.Level < record.Level7 || !has ||
+	attributesFit := r.at.Level < record.AttributesLevel || !has ||
 		w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2, r.restores)
 	sameRecords := previous.ID == current.ID && previous.Serial == current.Serial
 	if sameRecords && len(w.Attributes) == 0 {

@@ -98,7 +98,7 @@ func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, inde
 // MayStartSigning reports whether an encoded change may affect a signed zone although there is none
 // yet. It does not decode the change.
 func MayStartSigning(change []byte) bool {
-	if record.Level(change) < record.Level4 || record.IsEach(change) {
+	if record.Level(change) < signingLevel || record.IsEach(change) {
 		return false
 	}
 	return record.HasOp(change, mayStartSigning)

@@ -338,7 +338,7 @@ func releasedText(level uint16, cause error) string {
 		return cause.Error()
 	}
 	text := releasedTexts[r.Number]
-	if first, ok := textsBeforeKept[r.Number]; ok && level < record.Level4 {
+	if first, ok := textsBeforeKept[r.Number]; ok && level < revisedTextsLevel {
 		text = first
 	}
 	args := slices.Clone(r.Args)

@@ -127,7 +127,7 @@ func (db *diffBuilder) copyContent(root *tree.Node, from uint32, maxBytes uint64
 // retainPrevious retains the previous content of z with its attributes, and reports whether it fits.
 func (db *diffBuilder) retainPrevious(z *zoneState, previous previousContent, attributes journal.AttributeSource) bool {
 	k := codec.Retained{ID: previous.id, Serial: previous.serial, Signed: db.signed.hasClusterSignatures(z.apexKey), Apex: z.apex}
-	if db.level >= record.Level7 {
+	if db.level >= record.AttributesLevel {
 		k.Settings = db.attributes.copyAttributes(attributes)
 	}
 	return db.retained.retain(z.apexKey, k)

@@ -15,8 +15,12 @@ import (
 
 // setAttributes applies OpAttributes.
 func (ar *attributeRules) setAttributes(op *record.Op) error {
+	// Only an undo or a rollback may replace all attributes. Other changes may set owners and leases
+	// (record.SetClaim): the op names an RRset, and Data[0], its comments and disabled records, is empty.
+	// A limited writer may not, since it could take over the records of others.
 	setsOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0 && !ar.ch.writer.Limited
-	if !ar.ch.restoring && !setsOnlyOwnership || op.Flags != 0 || op.Type.Meta() && !op.Type.Local() && op.Type != 0 {
+	hasValidType := op.Type == 0 || !op.Type.Meta() || op.Type.Local() // 0 selects a retained version
+	if !ar.ch.restoring && !setsOnlyOwnership || op.Flags != 0 || !hasValidType {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
 	s, err := ar.ch.resolveSet(op)

@@ -51,7 +51,7 @@ func (e *entryInfo) reason(cause error) (text, coded string) {
 	switch {
 	case cause == nil:
 		return "", ""
-	case e.level < record.Level6:
+	case e.level < codedReasonsLevel:
 		return releasedText(e.level, cause), ""
 	}
 	return "", record.EncodeReason(cause)

@@ -161,7 +161,7 @@ func sameRecords(t record.Type, a, b record.Set) bool {
 // again as they were, so that they do not count as modified. Clients refresh a lease this way, which
 // must not change the serial (RFC 9664 section 5.3). Call it after collectTouched.
 func (ss *signatureStore) keepSignatures() {
-	if ss.level < record.Level7 || ss.counters.Signed == 0 {
+	if ss.level < leaseRefreshLevel || ss.counters.Signed == 0 {
 		return
 	}
 	ss.ch.touched = slices.DeleteFunc(ss.ch.touched, func(u undo) bool {

@@ -153,7 +153,7 @@ func (rs *rrsetStore) isGenerated(s rrsetRef) bool {
 
 // excludedBySource reports whether RRsets of a type cannot exist next to a POOL or an ALIAS.
 func (rs *rrsetStore) excludedBySource(t record.Type) bool {
-	return t.Address() || t == record.TypeCNAME || t == record.TypeNoAddress && rs.level >= record.Level6
+	return t.Address() || t == record.TypeCNAME || t == record.TypeNoAddress && rs.level >= noAddressLevel
 }
 
 // write adds records and signatures to an RRset if merge is set. Otherwise it replaces the
@@ -231,7 +231,7 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
 // setBeforeChange returns the RRset of tg as it was before the change, if an earlier op has written
 // it. Otherwise, removing the last record and adding another one would reset the TTL.
 func (rs *rrsetStore) setBeforeChange(tg *target) record.Set {
-	if rs.level < record.Level7 || rs.ch.removed == 0 || tg.z.isLoad() || tg.transferred {
+	if rs.level < stableTTLLevel || rs.ch.removed == 0 || tg.z.isLoad() || tg.transferred {
 		return nil
 	}
 	key := layout.AppendSet(nil, layout.Of(tg.t), tg.z.id, tg.name, tg.t)

@@ -141,7 +141,7 @@ func (rs *rrsetStore) checkRData(t record.Type, data [][]byte) ([][]byte, error)
 	out := rs.rdata[:0]
 	for _, c := range data {
 		var err error
-		if rs.level < record.Level4 {
+		if rs.level < rdataCaseLevel {
 			c = rs.undo.save(c)
 			err = record.CanonicalRData(t, c)
 		} else {

@@ -29,7 +29,7 @@ func (sa *serialAssigner) next(apexKey []byte, last, given uint32, signed bool) 
 		return policy.Next(last, sa.time)
 	}
 	sa.delete(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneLeap))
-	if sa.level >= record.Level5 {
+	if sa.level >= jumpPastDateLevel {
 		last = policy.Next(last, sa.time) // lost changes may have used serials of the current day
 	}
 	if jump := policy.Leap(last, sa.time); !record.SerialLess(jump, given) && !(signed && later) {
@@ -41,7 +41,7 @@ func (sa *serialAssigner) next(apexKey []byte, last, given uint32, signed bool) 
 // needsJump reports whether the next serial of a zone must jump ahead, past serials that lost
 // changes may have used (record.ZoneLeap).
 func (sa *serialAssigner) needsJump(apexKey []byte) bool {
-	return sa.level >= record.Level3 && sa.zoneSettingValue(apexKey, record.ZoneLeap) != nil && sa.assignsSerials(apexKey)
+	return sa.level >= serialJumpLevel && sa.zoneSettingValue(apexKey, record.ZoneLeap) != nil && sa.assignsSerials(apexKey)
 }
 
 // jumpAll makes the next serial of each zone jump, including deleted ones. Secondary zones keep

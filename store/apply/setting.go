@@ -41,7 +41,7 @@ func (so *settingOps) setForCluster(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if value != nil && so.level >= record.Level5 && record.IsTrialSetting(op.Type) {
+	if value != nil && so.level >= record.ConfirmLevel && record.IsTrialSetting(op.Type) {
 		return refuse(record.ReasonSetTrials)
 	}
 	so.key = codec.AppendSettingKey(so.key[:0], op.Type)

@@ -58,7 +58,7 @@ func checkSigning(c *record.Change) error {
 // hasNothingToUnsign reports whether a value of ZoneDNSSEC disables signing in a zone without keys
 // and signatures. Storing it would cost one serial, and its removal by the leader another.
 func (so *settingOps) hasNothingToUnsign(z *zoneState, value []byte) bool {
-	if so.level < record.Level8 || so.clusterSigns(z.apexKey) {
+	if so.level < nothingToUnsignLevel || so.clusterSigns(z.apexKey) {
 		return false
 	}
 	var policy struct{ Off, Force bool } // see signer.Policy; Force also removes the DS RRset from the parent zone

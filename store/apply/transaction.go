@@ -137,7 +137,7 @@ func (tx *transaction) revertOp() {
 // revertWrites reverts writes, the last one first.
 func (tx *transaction) revertWrites(undos []undo) {
 	tx.noOwnership = false
-	if tx.level >= record.Level7 { // the writes may have removed the last source
+	if tx.level >= revertedSourcesLevel { // the writes may have removed the last source
 		tx.sources = sourcesUnknown
 	}
 	for i := len(undos) - 1; i >= 0; i-- {

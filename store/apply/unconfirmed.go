@@ -55,7 +55,7 @@ func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within
 	if cs.ch.by.inFields {
 		t.By, t.Author = record.Shorten(cs.ch.by.fields.String(), record.MaxBy), c.By // the history has the whole reason
 	}
-	t.Limited = cs.level >= record.Level7 && cs.ch.writer.Limited
+	t.Limited = cs.level >= limitedWriterLevel && cs.ch.writer.Limited
 	var done [][]byte
 	catalog, _ := cs.allZonesCatalog()
 	if catalog != "" && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner.Valid() && op.Owner.In(catalog) }) {
@@ -127,7 +127,7 @@ func (cs *confirmationStore) unconfirmedZone(
 	if err != nil {
 		return out, false, err
 	}
-	if had && has && cs.level == record.Level6 {
+	if had && has && cs.level == undoneCommentsLevel {
 		out.Notes = cs.commentsSince(z, before)
 	}
 	out.Attributes = z.effect.attributeDiff

@@ -58,7 +58,7 @@ func (zo *zoneOps) encodeSettings(apexKey []byte) (out []byte) {
 // serial. Call savepoint before.
 func (zo *zoneOps) restoreContent(id uint32) {
 	restores := func(space byte) bool {
-		return layout.HoldsSet(space) || space == layout.InView && zo.level >= record.Level6
+		return layout.HoldsSet(space) || space == layout.InView && zo.level >= record.CorrectedLevel
 	}
 	for _, u := range slices.Backward(zo.undo.writes) {
 		switch {
@@ -106,7 +106,7 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 	var signedRoot *tree.Node
 	if k.Signed && !zo.clusterSigns(apexKey) { // it was deleted in the entry that ended its signing
 		signedRoot = zo.signatures.removeSignatures(k.ID, apexKey)
-		if zo.level < record.Level5 {
+		if zo.level < endOfSigningLevel {
 			signedRoot = nil
 		}
 	}

@@ -44,7 +44,7 @@ func (vr *viewRules) dependedOnLeases(z *zoneState, name []byte, t record.Type, 
 // restoresSignedZone reports whether the change brings a zone back with its keys, or loads it
 // leniently as a restore does. Such content may have withheld records.
 func (vr *viewRules) restoresSignedZone(z *zoneState) bool {
-	return vr.level >= record.Level9 && slices.ContainsFunc(vr.ch.ops, func(op record.Op) bool {
+	return vr.level >= withheldViewsLevel && slices.ContainsFunc(vr.ch.ops, func(op record.Op) bool {
 		bringsKeys := op.Kind == record.OpZoneUndelete || op.Kind == record.OpZoneSetting && op.Type == record.ZoneSigning
 		keepsKeys := op.Kind == record.OpLoadCommit && op.Flags&record.OpLenient != 0 && !z.signing.started
 		return (bringsKeys || keepsKeys) && op.Owner.Equal(z.apex)

@@ -82,7 +82,7 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 		zo.put(layout.AppendSet(zo.key[:0], layout.RRset, id, apexKey, set.Type), zo.val)
 	}
 	next := zoneState{id: id, apex: apex, apexKey: apexKey, serial: serial, origin: contentCreated, previous: previousContent{serial: last}}
-	if zo.level >= record.Level4 && tombstone {
+	if zo.level >= continuedJournalLevel && tombstone {
 		zo.continueDeleted(&next)
 	}
 	zo.ch.setZone(next)
@@ -96,7 +96,7 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 		zo.ch.absentTargets++
 		return nil
 	}
-	if zo.level >= record.Level3 && zo.catalogs.produced(z.apex) != nil && zo.catalogs.hasMembers(z) {
+	if zo.level >= keepCatalogLevel && zo.catalogs.produced(z.apex) != nil && zo.catalogs.hasMembers(z) {
 		return refuse(record.ReasonCatalogDelete, z.apex)
 	}
 	if err := zo.guards.checkDeletion(z); err != nil {
@@ -115,7 +115,7 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 		zo.signed.scope.delete(z.apex, zo.zoneSettingValue(apexKey, record.ZoneDNSSEC), zo.zoneSettingValue(apexKey, record.ZoneSigning))
 	}
 	zo.savepoint()
-	if zo.level >= record.Level4 {
+	if zo.level >= record.UndeleteLevel {
 		zo.retainDeleted(z, last)
 	} else {
 		zo.retained.dropContent(z.id)

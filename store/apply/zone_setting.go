@@ -29,7 +29,7 @@ func settingValue(data [][]byte, limit int) ([]byte, error) {
 
 // maxZoneSetting returns the maximum size of a zone setting in bytes.
 func (tx *transaction) maxZoneSetting(n record.ZoneSetting) int {
-	if tx.level < record.Level9 {
+	if tx.level < largeSigningStateLevel {
 		return record.MaxSetting
 	}
 	return codec.MaxZoneSetting(n)
@@ -44,13 +44,13 @@ func (so *settingOps) setForZone(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if op.Type == record.ZoneNotes && so.level >= record.Level4 {
+	if op.Type == record.ZoneNotes && so.level >= record.CommentsLevel {
 		return refuse(record.ReasonSetNotes)
 	}
 	if op.Type == record.ZoneRemovals {
 		return refuse(record.ReasonSetRemovals)
 	}
-	if isSignerSetting(op.Type) != (op.Flags&record.OpSigner != 0) && so.level >= record.Level4 {
+	if isSignerSetting(op.Type) != (op.Flags&record.OpSigner != 0) && so.level >= signingLevel {
 		return refuse(record.ReasonSignerSetting, uint16(op.Type))
 	}
 	if err := checkZoneSetting(op.Type, value); err != nil {
@@ -153,10 +153,10 @@ func (so *settingOps) setSecondary(z *zoneState, value []byte) error {
 		return refuse(record.ReasonZoneIsProducer, z.apex)
 	}
 	was := so.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
-	if value != nil && !was && so.level >= record.Level5 && scan.HasSets(so.tree.Root, layout.Maker, z.id) {
+	if value != nil && !was && so.level >= sourcesLevel && scan.HasSets(so.tree.Root, layout.Maker, z.id) {
 		return refuse(record.ReasonSecondaryLocal, z.apex)
 	}
-	if value == nil && so.level >= record.Level9 && so.clusterSigns(z.apexKey) && so.serials.equalsPrimarySerial(z) {
+	if value == nil && so.level >= promotedSerialLevel && so.clusterSigns(z.apexKey) && so.serials.equalsPrimarySerial(z) {
 		// Secondaries of a signing primary have this serial with its signatures, and would keep them until they expire.
 		z.pending |= raiseSerial
 	}

@@ -60,7 +60,7 @@ func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 	if set != nil && dw.clusterSigns(z.apexKey) {
 		return true // the signer generates a new one
 	}
-	if set == nil || dw.level < record.Level3 || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil ||
+	if set == nil || dw.level < outdatedDigestLevel || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil ||
 		names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		return false
 	}
@@ -118,7 +118,7 @@ func (dw *digestWriter) compute(z *zoneState, serial uint32, a zonemd.Algorithm)
 		for _, d := range set.Data {
 			size += len(d)
 		}
-		large := dw.level >= record.Level3 && size > MaxZONEMDOctets
+		large := dw.level >= outdatedDigestLevel && size > MaxZONEMDOctets
 		if !large {
 			h.Add(set)
 		}
