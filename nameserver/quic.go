@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -210,10 +212,7 @@ func (q *quicConn) linger() {
 	if left <= 0 {
 		return
 	}
-	select {
-	case <-q.quic.Context().Done():
-	case <-time.After(left):
-	}
+	sleep.For(q.quic.Context(), left)
 }
 
 // QUICAddrs returns the addresses for DNS over QUIC.

@@ -18,7 +18,6 @@ import (
 	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 	"github.com/eider-dns/eider/store/view"
 )
 
@@ -208,7 +207,7 @@ func (s *Store) Close() error {
 		return nil
 	}
 	if !loaded {
-		s.views.Publish(view.State{Index: s.applied.Applied(), Root: tree.New().Root, Names: names.New().Freeze()}, true)
+		s.views.Publish(*view.EmptyState(s.applied.Applied()), true)
 	}
 	err := s.file.Close()
 	s.background.Wait()

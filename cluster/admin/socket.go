@@ -23,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -172,10 +173,7 @@ func (s *socketServer) accept(l net.Listener, keys *pki.Keeper) {
 			return
 		case err != nil:
 			s.log.Warn("failed to accept admin connection", slog.Any("err", err))
-			select {
-			case <-s.ctx.Done():
-			case <-time.After(acceptRetryDelay):
-			}
+			sleep.For(s.ctx, acceptRetryDelay)
 			continue
 		}
 		if !s.admit(conn, keys) {

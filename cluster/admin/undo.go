@@ -115,6 +115,18 @@ func (s *undoOps) PlanUndo(view operator.Reader, c *history.Change, options oper
 	return s.previews.Restorer(view).UndoChange(c)
 }
 
+// PlanRollback returns the rollback of a zone for a caller. The options are not added to its change.
+func PlanRollback(
+	r *history.Restorer, caller operator.Caller, zone record.Zone, serial uint32, options operator.ChangeOptions,
+) (history.Plan, error) {
+	owner, err := caller.ResolveOwner(options.Owner)
+	if err != nil {
+		return history.Plan{}, err
+	}
+	plan, err := r.Rollback(zone, serial, owner, options.Overrides()&record.OverrideOwners != 0)
+	return plan, withStatus(http.StatusConflict, err)
+}
+
 // ParseChangeNumber parses the number of a change in the history.
 func ParseChangeNumber(text string) (uint64, error) {
 	number, err := strconv.ParseUint(text, 10, 63)
@@ -161,12 +173,7 @@ func (s *undoOps) postRollback(r *request) (any, error) {
 		if zone, err = r.zone(view); err != nil {
 			return plan, err
 		}
-		owner, err := r.caller().ResolveOwner(options.Owner)
-		if err != nil {
-			return plan, err
-		}
-		plan, err = s.previews.Restorer(view).Rollback(zone, serial, owner, options.Overrides()&record.OverrideOwners != 0)
-		return plan, withStatus(http.StatusConflict, err)
+		return PlanRollback(s.previews.Restorer(view), r.caller(), zone, serial, options)
 	})
 	if err == nil && len(out.Zones) == 0 { // it keeps its serial
 		out.Zones = []client.ZoneInfo{{Zone: zone.Apex.String(), Serial: zone.Serial}}

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // maxSandboxAge limits the time for which a sandbox keeps an old state in memory.
@@ -43,10 +44,7 @@ func (s *sandboxTable) postSandbox(r *request) (any, error) {
 	defer s.byID.Delete(id)
 	body := r.stream("application/json")
 	if json.NewEncoder(body).Encode(client.SandboxInfo{ID: id}) == nil && body.control.Flush() == nil {
-		select {
-		case <-r.Context().Done():
-		case <-time.After(maxSandboxAge):
-		}
+		sleep.For(r.Context(), maxSandboxAge)
 	}
 	return nil, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // waitPollInterval is the interval between checks of the cluster status while waiting. Each check
@@ -147,9 +148,7 @@ func (s *propagationWatcher) Served(ctx context.Context, index uint64) (serving,
 		if !lagging {
 			return serving, behind
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return serving, behind
 		}
 	}

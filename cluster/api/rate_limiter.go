@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -62,12 +63,8 @@ func (p *rateLimiter) wait(ctx context.Context, caller string) error {
 	if wait == 0 {
 		return nil
 	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if !sleep.For(ctx, wait) {
 		return ctx.Err()
 	}
+	return nil
 }

@@ -96,14 +96,11 @@ func postRollback(c *endpoint.Call) error {
 	if c.R.URL.Query().Get("serial") == "" {
 		return endpoint.Invalidf("serial: missing serial to roll back to; the current serial is %d", z.Serial)
 	}
-	if options.Owner, err = c.Caller.ResolveOwner(options.Owner); err != nil {
-		return endpoint.Invalidf("%v", err)
-	}
 	restorer := &history.Restorer{View: endpoint.Unrestricted(view), Now: c.AgreedTime()}
 	if c.Admin != nil {
 		restorer = c.Admin.Restorer(endpoint.Unrestricted(view))
 	}
-	plan, err := restorer.Rollback(z, uint32(serial), options.Owner, options.Overrides()&record.OverrideOwners != 0)
+	plan, err := admin.PlanRollback(restorer, c.Caller, z, uint32(serial), options)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -114,7 +115,7 @@ func (hub *eventHub) publish(ctx context.Context, events []event) {
 func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) {
 	before = markerOf(before)
 	defer func() { before.Close() }()
-	for sleepContext(ctx, minChangeInterval) {
+	for sleep.For(ctx, minChangeInterval) {
 		if hub.backend.Applied(ctx, before.Index()+1) != nil {
 			continue
 		}
@@ -146,21 +147,9 @@ func (hub *eventHub) pollNodes(ctx context.Context) {
 		nodes := newEvent("nodes", 0, newClusterBody(status))
 		nodes.restrictedText = newEvent("nodes", 0, restrictedStatus(status)).text
 		hub.publish(ctx, []event{nodes})
-		if !sleepContext(ctx, nodeInterval) {
+		if !sleep.For(ctx, nodeInterval) {
 			return
 		}
-	}
-}
-
-// sleepContext waits for d. It returns false if ctx was canceled first.
-func sleepContext(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -202,10 +203,8 @@ func (f *failover) watch(ctx context.Context, node *Client, canRepeat bool) Sele
 		silence = shortSilence
 	}
 	for {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, probeInterval) {
 			return Selection{}
-		case <-time.After(probeInterval):
 		}
 		probing, cancel := context.WithTimeout(ctx, silence)
 		status, err := node.Status(probing)
@@ -253,10 +252,7 @@ func awaitLeader(ctx context.Context, nodes []*Client) Selection {
 		if found := Select(waiting, nodes, KnowsLeader); KnowsLeader(&found.Status) {
 			return found
 		}
-		select {
-		case <-waiting.Done():
-		case <-time.After(leaderPollInterval):
-		}
+		sleep.For(waiting, leaderPollInterval)
 	}
 	return Selection{}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // Status returns the status of the node.
@@ -78,9 +79,7 @@ func (c *Client) FeatureLevel(ctx context.Context) (uint16, error) {
 		if err != nil || st.ClusterLevel > 0 || time.Now().After(deadline) {
 			return st.ClusterLevel, err
 		}
-		select {
-		case <-time.After(featureLevelPollInterval):
-		case <-ctx.Done():
+		if !sleep.For(ctx, featureLevelPollInterval) {
 			return 0, ctx.Err()
 		}
 	}

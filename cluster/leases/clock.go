@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -227,12 +228,10 @@ func (c *Clock) Now(ctx context.Context) (Bounds, error) {
 		if r := c.last.Load(); r.isCurrent() {
 			return r.now(), nil
 		}
-		select {
-		case <-time.After(delay):
-			c.compare(ctx)
-		case <-ctx.Done():
+		if !sleep.For(ctx, delay) {
 			return Bounds{}, ErrTimeUnknown
 		}
+		c.compare(ctx)
 	}
 }
 

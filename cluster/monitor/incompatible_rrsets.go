@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
 )
@@ -72,10 +73,7 @@ func (s *compatibilityScanner) run(term context.Context, reader func() operator.
 		if s.complete || s.mark == nil {
 			delay = max(delay, scanInterval)
 		}
-		select {
-		case <-term.Done():
-		case <-time.After(delay):
-		}
+		sleep.For(term, delay)
 	}
 	s.reset()
 	s.publish()

@@ -48,6 +48,9 @@ const (
 	Unknown                // may have been applied
 )
 
+// LacksLeader reports whether a request has failed without effect because there was no leader.
+func LacksLeader(err error) bool { return errors.Is(err, ErrNoLeader) }
+
 // OutcomeOf classifies an error of a Proposer. After a timeout, the change may already be in the
 // log, so the outcome is unknown.
 func OutcomeOf(err error) Outcome {

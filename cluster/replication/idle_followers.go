@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // The Raft library sends an idle follower about twenty messages per second: heartbeats, and empty
@@ -36,9 +38,7 @@ func (t *Transport) delayHeartbeat(id raft.ServerID, term uint64) {
 		if wait <= 0 || !last.ok {
 			return
 		}
-		select {
-		case <-time.After(wait):
-		case <-t.ctx.Done():
+		if !sleep.For(t.ctx, wait) {
 			return
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/cluster/port"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // A snapshot is sent to a follower in pieces, each as a separate call on a dedicated connection.
@@ -144,9 +145,7 @@ func (t *Transport) sendSnapshot(
 		s.window = minSendWindow // the link may have become slower
 		t.Log.Info("resuming the transfer of a snapshot",
 			slog.String("to", string(id)), slog.Int64("bytes", s.read), slog.Int64("total", args.Size), slog.Any("err", err))
-		select {
-		case <-time.After(sendRetryDelay):
-		case <-t.ctx.Done():
+		if !sleep.For(t.ctx, sendRetryDelay) {
 			return port.ErrClosed
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // Result summarizes a completed or interrupted import.
@@ -78,18 +79,7 @@ func (t *Importer) fail(what string, err error) {
 
 // retry calls do until the cluster has a leader, for up to Patience.
 func (t *Importer) retry(ctx context.Context, do func(context.Context) error) error {
-	end := time.Now().Add(t.Patience)
-	for {
-		err := do(ctx)
-		if !errors.Is(err, operator.ErrNoLeader) || time.Now().After(end) {
-			return err
-		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-			return err
-		}
-	}
+	return sleep.Retry(ctx, retryPause, t.Patience, operator.LacksLeader, func() error { return do(ctx) })
 }
 
 func (t *Importer) addKeys(ctx context.Context) error {

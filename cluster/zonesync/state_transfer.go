@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // StateLine is a line of the response of client.RouteSyncState. Each zone is followed by its RRsets.
@@ -153,15 +154,6 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 
 // retry repeats a request without side effects while the cluster is unavailable, up to s.Patience.
 func (s *Syncer) retry(ctx context.Context, request func() error) error {
-	for deadline := time.Now().Add(s.Patience); ; {
-		err := request()
-		if err == nil || operator.OutcomeOf(err) == operator.Failed || time.Now().After(deadline) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryPause):
-		}
-	}
+	isTemporary := func(err error) bool { return operator.OutcomeOf(err) != operator.Failed }
+	return sleep.Retry(ctx, retryPause, s.Patience, isTemporary, request)
 }

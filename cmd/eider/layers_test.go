@@ -48,6 +48,7 @@ var allowedImports = map[string][]string{
 	"store/scan":      {"store/dnssec", "store/file", "store/layout", "store/names", "store/record", "store/tree"},
 	"store/slots":     {"store/record"},
 	"store/storetest": {"store", "store/dnssec", "store/internal/threshold", "store/record", "zonefile"},
+	"store/sleep":     {},
 	"store/suggest":   {},
 	"store/tree":      {}, // knows only bytes
 	"store/view": {
@@ -597,7 +598,7 @@ func TestLayersKeepPublicPackagesSmall(t *testing.T) {
 // importError returns the reason why an import is not allowed, or "".
 func importError(allowed []string, path string) string {
 	if own, ok := strings.CutPrefix(path, module); ok {
-		if own != "store/suggest" && !slices.Contains(allowed, own) && !slices.Contains(allowed, "*") {
+		if own != "store/suggest" && own != "store/sleep" && !slices.Contains(allowed, own) && !slices.Contains(allowed, "*") {
 			return "the package is not listed in allowedImports"
 		}
 		return ""

@@ -8,6 +8,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/nameserver/compare/reply"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // retryPause is the time between checks of zones with different serials.
@@ -221,10 +222,8 @@ func (w *worker) retryPostponed(ctx context.Context) error {
 		if len(c.postponed) == 0 {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, min(retryPause, max(0, time.Until(end)))) {
 			return context.Cause(ctx)
-		case <-time.After(min(retryPause, max(0, time.Until(end)))):
 		}
 	}
 	return nil

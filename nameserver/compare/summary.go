@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/compare/reply"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // MaxExamples is the maximum number of stored examples per group.
@@ -145,12 +146,8 @@ func (l *rateLimiter) wait(ctx context.Context, n int) error {
 	if at.Equal(now) {
 		return ctx.Err()
 	}
-	t := time.NewTimer(at.Sub(now))
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
+	if !sleep.For(ctx, at.Sub(now)) {
 		return ctx.Err()
-	case <-t.C:
-		return nil
 	}
+	return nil
 }

@@ -27,6 +27,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/tap"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -114,10 +115,7 @@ func (s *Sender) run(ctx context.Context) {
 			logged = true
 			s.options.Log.Warn("dnstap receiver unavailable; retrying every second, messages may be lost", slog.Any("err", err))
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryInterval):
-		}
+		sleep.For(ctx, retryInterval)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // The maximum numbers of negotiations per second at one node: from all clients, and from one IPv4
@@ -30,9 +32,7 @@ func (l *limiter) wait(ctx context.Context, from netip.Addr) bool {
 		if delay == 0 {
 			return true
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		if !sleep.For(ctx, delay) {
 			return false
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/internal/outgoing"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -232,11 +233,7 @@ func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lackin
 		if err == nil && len(lacking) == 0 {
 			return nil, nil
 		}
-		next := time.NewTimer(pause)
-		select {
-		case <-next.C:
-		case <-ctx.Done():
-			next.Stop()
+		if !sleep.For(ctx, pause) {
 			return lacking, err
 		}
 	}

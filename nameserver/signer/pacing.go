@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // An idle leader signs in large steps on all CPUs. While there are queries or other changes, it takes
@@ -103,7 +104,7 @@ func (s *pacer) yield(start time.Time) bool {
 	end := time.Now().Add(min(s.pendingPause, maxPause))
 	s.pendingPause = 0
 	for time.Now().Before(end) && (s.changedWithin(changeGap) || s.queryLoad() == ManyQueries) {
-		if !s.sleep(changeGap) {
+		if !sleep.For(s.ctx, changeGap) {
 			return false
 		}
 	}

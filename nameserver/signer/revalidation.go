@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -53,7 +54,7 @@ type revalidation struct {
 func (s *revalidator) revalidateZones() {
 	r, faulty := revalidation{}, revalidation{invalidOnly: true}
 	job := s.options.Jobs.Add("validating signatures")
-	for wait := time.Second; s.sleep(scheduling.UntilNextTick(wait)); {
+	for wait := time.Second; sleep.For(s.ctx, scheduling.UntilNextTick(wait)); {
 		job.Step()
 		start, watch := time.Now(), scheduling.StartStopwatch()
 		for more := true; more && time.Since(start) < revalidationTime; {

@@ -171,13 +171,3 @@ func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, e
 	cfg.state, err = decodeState(cfg.setting(record.ZoneSigning))
 	return cfg, err
 }
-
-// sleep returns false if the Signer was closed.
-func (s *environment) sleep(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-s.ctx.Done():
-		return false
-	}
-}

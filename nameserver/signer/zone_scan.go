@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -55,7 +56,7 @@ func (s *zoneScanner) scanZones() {
 	loggedErr := ""
 	job := s.options.Jobs.Add("checking signature expirations")
 	defer job.End()
-	for elapsed := time.Duration(0); s.sleep(scheduling.UntilNextTick(scanPause(elapsed))); {
+	for elapsed := time.Duration(0); sleep.For(s.ctx, scheduling.UntilNextTick(scanPause(elapsed))); {
 		job.Step()
 		start := time.Now()
 		view := s.options.View()

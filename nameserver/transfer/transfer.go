@@ -24,6 +24,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -464,14 +465,10 @@ func (p *pacer) wait(ctx context.Context, n int) error {
 	if ahead < pacerSlack {
 		return ctx.Err()
 	}
-	timer := time.NewTimer(ahead)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if !sleep.For(ctx, ahead) {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // session is the state of one outgoing transfer.

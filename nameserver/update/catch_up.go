@@ -3,6 +3,8 @@ package update
 import (
 	"context"
 	"time"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // minCatchUpInterval is the minimum interval between two calls of CatchUp. Each call involves a
@@ -49,10 +51,7 @@ func (s *Server) CatchUp(ctx context.Context) bool {
 	}
 	defer close(c.done)
 	if pause > 0 {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, pause)
 	}
 	s.mu.Lock()
 	// Later messages must not join this call: it may miss changes acknowledged before they arrived.

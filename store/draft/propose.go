@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -108,8 +109,8 @@ func isRetryable(err error) bool {
 
 // waitReady waits until a retry may succeed.
 func (s *Sender) waitReady(ctx context.Context) error {
-	if err := sleep(ctx, retryPause); err != nil || s.Ready == nil {
-		return err
+	if !sleep.For(ctx, retryPause) || s.Ready == nil {
+		return ctx.Err()
 	}
 	return s.Ready(ctx)
 }
@@ -121,17 +122,9 @@ func BeingSigned(res record.Result) bool {
 }
 
 // AwaitSigning waits briefly. It returns an error if ctx is done.
-func AwaitSigning(ctx context.Context) error { return sleep(ctx, signingPause) }
-
-func sleep(ctx context.Context, d time.Duration) error {
-	pause := time.NewTimer(d)
-	defer pause.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-pause.C:
-		return nil
-	}
+func AwaitSigning(ctx context.Context) error {
+	sleep.For(ctx, signingPause)
+	return ctx.Err()
 }
 
 func newID() (id record.RequestID) {

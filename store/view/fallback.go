@@ -6,7 +6,6 @@ import (
 
 	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 var errNoPreview = errors.New("changes cannot be previewed on this node")
@@ -18,7 +17,7 @@ type Fallback struct{ Reader }
 
 // NewFallback returns a Fallback whose ZonesAfter selects from zones, which may be nil.
 func NewFallback(zones iter.Seq[record.Zone]) Fallback {
-	return Fallback{emptyView{(&State{Root: tree.New().Root}).newView(), zones}}
+	return Fallback{emptyView{EmptyState(0).newView(), zones}}
 }
 
 // emptyView reports that a result is unknown where that of an empty store would mislead.

@@ -55,9 +55,14 @@ func (p *Publisher) Acquire() *View { return acquireFrom(&p.served) }
 // Latest is like Acquire, but ignores Withhold. Any goroutine may call it.
 func (p *Publisher) Latest() *View { return acquireFrom(&p.current) }
 
+// EmptyState returns a state without data.
+func EmptyState(index uint64) *State {
+	return &State{Index: index, Root: tree.New().Root, Names: names.New().Freeze()}
+}
+
 // Withhold makes Acquire return an empty View until Release is called.
 func (p *Publisher) Withhold() {
-	empty := (&State{Root: tree.New().Root, Names: names.New().Freeze()}).newView()
+	empty := EmptyState(0).newView()
 	p.attach(empty)
 	p.isWithheld = true
 	p.served.Store(empty)

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -38,7 +39,7 @@ func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 	for waited := false; r.hasLostLeader(lastContact); {
 		roundTrip := r.quorumRoundTrip()
 		silent := r.querySilentVoters(lastContact, deadline, roundTrip)
-		if wait := time.Until(deadline); wait > 0 && !sleep(r.ctx, wait) || !r.hasLostLeader(lastContact) {
+		if wait := time.Until(deadline); wait > 0 && !sleep.For(r.ctx, wait) || !r.hasLostLeader(lastContact) {
 			return
 		}
 		if r.trans.CheckMayCampaign() != nil {
@@ -53,10 +54,10 @@ func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 		case wins:
 			// This node yields only once, since the preferred voter may never start.
 			waited = true
-			if !sleep(r.ctx, 2*roundTrip+2*campaignSpacing) { // the other node should start an election by then
+			if !sleep.For(r.ctx, 2*roundTrip+2*campaignSpacing) { // the other node should start an election by then
 				return
 			}
-		case !sleep(r.ctx, max(roundTrip/2, campaignRetry)):
+		case !sleep.For(r.ctx, max(roundTrip/2, campaignRetry)):
 			return
 		}
 	}

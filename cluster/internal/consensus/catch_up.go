@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // unknownIndex is the CatchUpTo of a node that must ask a leader for it.
@@ -75,7 +76,7 @@ func (c *catchUp) findIndex(r *raftInstance) {
 			c.setIndex(index)
 			c.check()
 		}
-		if !sleep(r.ctx, retryInterval) {
+		if !sleep.For(r.ctx, retryInterval) {
 			return
 		}
 	}

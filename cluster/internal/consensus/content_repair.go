@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/comparison"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -163,7 +164,7 @@ func (e *exportReader) nextPiece() ([]byte, error) {
 		if err == nil || errors.As(err, new(port.RemoteError)) {
 			return piece, err
 		}
-		if !sleep(ctx, exportRetryDelay) {
+		if !sleep.For(ctx, exportRetryDelay) {
 			return nil, err
 		}
 	}

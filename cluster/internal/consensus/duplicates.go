@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/addressbook"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -97,7 +98,7 @@ func (d *duplicateFinder) reportSelf() {
 	d.peers.isDuplicate.Store(true)
 	for d.ctx.Err() == nil {
 		d.peers.queryAll(d.peers.localInfo(), peerTimeout)
-		sleep(d.ctx, duplicateInterval)
+		sleep.For(d.ctx, duplicateInterval)
 	}
 }
 

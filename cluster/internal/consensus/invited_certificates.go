@@ -12,12 +12,12 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/nodecerts"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // invitedCertificates keeps the certificates of invitations until the cluster has recorded them, so
@@ -98,9 +98,7 @@ func (v *invitedCertificates) startRetrying() {
 			if _, err := n.WaitLeader(n.ctx); err != nil || v.retry() {
 				return
 			}
-			select {
-			case <-time.After(n.tuning.Poll):
-			case <-n.ctx.Done():
+			if !sleep.For(n.ctx, n.tuning.Poll) {
 				return
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -132,7 +133,7 @@ func (g *historyGuard) run(r *raftInstance) {
 			g.node.state.requestHalt(err)
 			return
 		}
-		sleep(r.ctx, historyCheckPause)
+		sleep.For(r.ctx, historyCheckPause)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -100,16 +99,6 @@ func (res *resources) raftConfig() *raft.Config {
 	c.BatchApplyCh = false     // it would disable the enqueue timeout, and one entry is in flight at a time
 	c.Logger = newRaftLog(res.log, res.stopping.Load)
 	return c
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // trySend sends v unless c is full.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"log/slog"
 	"time"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // Limits of the pause before Raft restarts after a failure of its log.
@@ -113,7 +115,7 @@ func (n *Node) reopen(r *raftInstance, pause time.Duration) (*raftInstance, time
 	if err := r.close(); err != nil {
 		n.log.Warn("failed to close the log after an error", slog.Any("err", err))
 	}
-	for sleep(n.ctx, pause) {
+	for sleep.For(n.ctx, pause) {
 		pause = min(2*pause, maxRestartDelay)
 		r, err := n.logFiles.reopen()
 		if err == nil {

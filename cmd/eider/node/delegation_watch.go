@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // wrongDSMessage makes the leader look for zones with a wrong DS record.
@@ -88,9 +89,7 @@ func (w *delegationWatch) wake() {
 // run verifies the zones with a wrong DS record for one term. Without such zones, it has no timer.
 func (w *delegationWatch) run(term context.Context) {
 	for pause := minRecheckPause; ; {
-		select {
-		case <-time.After(pause):
-		case <-term.Done():
+		if !sleep.For(term, pause) {
 			return
 		}
 		if w.verifyAll(term) > 0 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -23,9 +24,7 @@ func (j *leaderJobs) keepDeletedZones(term context.Context) {
 	defer job.End()
 	for {
 		job.Step()
-		select {
-		case <-time.After(deletedZonesInterval): // first, since a new leader may not have applied all entries
-		case <-term.Done():
+		if !sleep.For(term, deletedZonesInterval) { // first, since a new leader may not have applied all entries
 			return
 		}
 		jump.run(term)

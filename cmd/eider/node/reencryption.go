@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -73,10 +74,8 @@ func (r reencryption) propose(term context.Context, job *scheduling.Job, changes
 // pause waits for reencryptionPause, and up to d while the secret stays the current one.
 func (r reencryption) pause(term context.Context, d time.Duration, current string) {
 	for ; d >= 0; d -= reencryptionPause {
-		select {
-		case <-term.Done():
+		if !sleep.For(term, reencryptionPause) {
 			return
-		case <-time.After(reencryptionPause):
 		}
 		if r.secret.Choice().Current != current {
 			return

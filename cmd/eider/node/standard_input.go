@@ -9,6 +9,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // serveInput executes lines from standard input until its end or the end of ctx.
@@ -39,9 +41,7 @@ func (t *terminalReader) Read(p []byte) (int, error) {
 		if n > 0 || !errors.Is(err, syscall.EIO) {
 			return n, err
 		}
-		select {
-		case <-time.After(foregroundCheckInterval):
-		case <-t.ctx.Done():
+		if !sleep.For(t.ctx, foregroundCheckInterval) {
 			return 0, t.ctx.Err()
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/sleep"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -185,10 +186,8 @@ func waitForReencryption(ctx context.Context, node *client.Client, id string) (a
 		if err != nil || found.Pending() == 0 && slices.Contains(found.IDs(access.SecretCurrent), id) {
 			return found, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, reencryptionPoll) {
 			return found, ctx.Err()
-		case <-time.After(reencryptionPoll):
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -127,10 +129,7 @@ func (m *Manager) Run(ctx context.Context, r Request, zone Zone) {
 		if err != nil || !isClear && wait > localRetry {
 			wait = localRetry
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(wait, maxSleep)):
-		}
+		sleep.For(ctx, min(wait, maxSleep))
 	}
 }
 

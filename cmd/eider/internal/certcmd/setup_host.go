@@ -22,6 +22,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/sleep"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -168,9 +169,7 @@ func (f *Store) waitForMembers(c *cli.Context, isOutdated func(*monitor.NodeStat
 		if err != nil || len(outdated) == 0 {
 			return status, nil, err
 		}
-		select {
-		case <-time.After(reloadTimeout / 20):
-		case <-ctx.Done():
+		if !sleep.For(ctx, reloadTimeout/20) {
 			return status, outdated, nil
 		}
 	}

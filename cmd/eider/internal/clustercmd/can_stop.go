@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -39,10 +40,8 @@ func waitUntilStoppable(ctx context.Context, node *client.Client) (monitor.Clust
 		if needed == nil {
 			return status, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return status, needed
-		case <-time.After(pause):
 		}
 	}
 }

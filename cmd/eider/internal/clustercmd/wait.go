@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/sleep"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -89,9 +90,6 @@ func waitOnce(ctx context.Context, c *cli.Context, check waitCheck) (monitor.Clu
 	if err != nil {
 		return status, err
 	}
-	select {
-	case <-time.After(c.Duration("delay")):
-	case <-c.Context.Done():
-	}
+	sleep.For(c.Context, c.Duration("delay"))
 	return status, c.Context.Err()
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // Limits of the pause between attempts to open a listener.
@@ -95,9 +97,7 @@ func (r *Resolver) retry(b *binding, l *lookup) {
 			go r.followInterfaces(b)
 			return
 		}
-		select {
-		case <-time.After(delay):
-		case <-r.ctx.Done():
+		if !sleep.For(r.ctx, delay) {
 			return
 		}
 		var before []netip.Addr
@@ -111,9 +111,7 @@ func (r *Resolver) retry(b *binding, l *lookup) {
 // followInterfaces extends a wildcard fallback to addresses that the host gets later, as by DHCP, until Close.
 func (r *Resolver) followInterfaces(b *binding) {
 	for delay := minRetryDelay; b.usesInterfaces; delay = min(2*delay, maxScanDelay) {
-		select {
-		case <-time.After(delay):
-		case <-r.ctx.Done():
+		if !sleep.For(r.ctx, delay) {
 			return
 		}
 		if r.openFallback(b) {

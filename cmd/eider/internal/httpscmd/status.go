@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const pollInterval = 250 * time.Millisecond
@@ -65,12 +66,8 @@ func await(ctx context.Context, c *cli.Context, node *client.Client, outcome fun
 				pending = append(pending, "node "+n.Node+": timed out while "+cmp.Or(n.Step, "applying the settings"))
 			}
 		}
-		if len(pending) > 0 {
-			select {
-			case <-time.After(pollInterval):
-				continue
-			case <-ctx.Done():
-			}
+		if len(pending) > 0 && sleep.For(ctx, pollInterval) {
+			continue
 		}
 		if all := slices.Concat(failures, pending); len(all) > 0 {
 			return nil, errors.New(strings.Join(all, "\n"))

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // maxSettingsData is the maximum size of the settings in one change, in bytes. It is far below
@@ -56,16 +56,7 @@ func (r *Restorer) proposeChange(ctx context.Context, change record.Change) (rec
 
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
 func (r *Restorer) retryWithoutLeader(ctx context.Context, do func() error) error {
-	err := do()
-	for end := time.Now().Add(r.opts.Patience); errors.Is(err, operator.ErrNoLeader) &&
-		time.Now().Before(end) && ctx.Err() == nil; {
-		select {
-		case <-time.After(leaderRetryInterval):
-		case <-ctx.Done():
-		}
-		err = do()
-	}
-	return err
+	return sleep.Retry(ctx, leaderRetryInterval, r.opts.Patience, operator.LacksLeader, do)
 }
 
 // planFunc returns the changes that restore some settings. Their preconditions require current.
