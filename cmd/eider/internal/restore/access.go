@@ -12,7 +12,7 @@ import (
 )
 
 // accessOptions returns the options for restoring keys and access rules before the zones.
-func (r *Restorer) accessOptions() access.RestoreOptions {
+func (r *accessSteps) accessOptions() access.RestoreOptions {
 	return access.RestoreOptions{
 		Exact: r.opts.Exact, KeysInUse: true, WorkingKeys: r.workingKeys,
 		InBackup:  func(apex record.Name) bool { return r.savedZones[apex.Lower()] != nil },
@@ -26,7 +26,7 @@ func (r *Restorer) accessOptions() access.RestoreOptions {
 // If they do not fit next to the rules of the backup, these zones become early zones: they are
 // replaced or deleted before the rules are restored, which is safe since the backup does not
 // restrict them.
-func (r *Restorer) checkAccessLimits(current *store.View) error {
+func (r *accessSteps) checkAccessLimits(current *store.View) error {
 	if _, err := access.PlanRestore(current, r.view, r.accessOptions()); err == nil {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (r *Restorer) checkAccessLimits(current *store.View) error {
 }
 
 // restoreAccess restores keys and access rules, except for the removals that finishAccess makes.
-func (r *Restorer) restoreAccess(ctx context.Context) error {
+func (r *accessSteps) restoreAccess(ctx context.Context) error {
 	return r.applyPlan(ctx, "keys and access rules", func(current *store.View) ([]record.Change, error) {
 		plan, err := access.PlanRestore(current, r.view, r.accessOptions())
 		if err != nil {
@@ -70,7 +70,7 @@ func (r *Restorer) restoreAccess(ctx context.Context) error {
 }
 
 // bringsOldKeysBack reports whether the backup precedes the rotation of a TSIG key, or the replacement of the secret.
-func (r *Restorer) bringsOldKeysBack(current *store.View) bool {
+func (r *accessSteps) bringsOldKeysBack(current *store.View) bool {
 	for name := range access.KeyReplacements(current, r.view) {
 		if !slices.Contains(r.workingKeys, name) {
 			return true
@@ -81,7 +81,7 @@ func (r *Restorer) bringsOldKeysBack(current *store.View) bool {
 
 // finishAccess lifts the query restrictions that the backup does not have, and removes the keys
 // that --exact does not keep. A zone that could not be restored or deleted stays restricted.
-func (r *Restorer) finishAccess(ctx context.Context) error {
+func (r *accessSteps) finishAccess(ctx context.Context) error {
 	if !r.isAccessDeferred {
 		return nil
 	}
@@ -98,7 +98,7 @@ func (r *Restorer) finishAccess(ctx context.Context) error {
 // inspectRestrictions plans the access rules of a copy. It warns of other zones that only some
 // clients may query in the backup, but all clients in the cluster: --zone does not restore access
 // rules.
-func (r *Restorer) inspectRestrictions(ctx context.Context) error {
+func (r *accessSteps) inspectRestrictions(ctx context.Context) error {
 	rules, err := r.node.Rules(ctx)
 	if err != nil {
 		return err

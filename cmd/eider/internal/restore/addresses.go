@@ -12,7 +12,7 @@ import (
 
 // restoreFormerAddrs warns of the addresses that only the nodes of the backup had. It passes them to the
 // cluster, so that its health reports the records that still have them.
-func (r *Restorer) restoreFormerAddrs(ctx context.Context) error {
+func (r *clusterSteps) restoreFormerAddrs(ctx context.Context) error {
 	saved := cluster.MembersIn(r.view.Setting)
 	if len(saved.PublicAddrs) == 0 {
 		return nil
@@ -38,7 +38,7 @@ func (r *Restorer) restoreFormerAddrs(ctx context.Context) error {
 	return nil
 }
 
-func (r *Restorer) storeFormerAddrs(ctx context.Context, saved cluster.StoredMembers, current []netip.AddrPort) error {
+func (r *clusterSteps) storeFormerAddrs(ctx context.Context, saved cluster.StoredMembers, current []netip.AddrPort) error {
 	var ops []cluster.MemberOp // the latest addresses come last, since the cluster keeps a limited number
 	for addr, id := range saved.FormerAddrs {
 		ops = append(ops, cluster.MemberOp{Kind: cluster.MemberMoved, ID: id, Addr: addr})

@@ -14,7 +14,7 @@ import (
 // members instead. An older one does not, since its zones would vanish from the secondaries.
 
 // inspectAllZones determines the zones whose membership the cluster decides.
-func (r *Restorer) inspectAllZones(current *store.View) {
+func (r *zoneSteps) inspectAllZones(current *store.View) {
 	r.allZones, _ = record.AllZonesCatalog(current, current.Setting(record.SettingAllZones))
 	r.keptMembers = map[record.Name]bool{}
 	if r.allZones == "" || r.opts.Exact || r.view.ZoneSetting(r.allZones, record.ZoneCatalog) != nil {
@@ -32,7 +32,7 @@ func (r *Restorer) inspectAllZones(current *store.View) {
 
 // checkMemberships warns of the zones that the backup would take from the secondaries of a catalog, or
 // publish there although they keep their rules for queries. The latter stay out.
-func (r *Restorer) checkMemberships(ctx context.Context) error {
+func (r *zoneSteps) checkMemberships(ctx context.Context) error {
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func (r *Restorer) checkMemberships(ctx context.Context) error {
 }
 
 // stayOutOps returns the op that keeps a new zone out of the catalog of all zones, if it needs one.
-func (r *Restorer) stayOutOps(zone *savedZone) []record.Op {
+func (r *zoneSteps) stayOutOps(zone *savedZone) []record.Op {
 	if apex := zone.Apex.Lower(); r.allZones == "" || r.currentZones[apex] != nil || r.keptMembers[apex] {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // restoreComments restores the comments and disabled records of each zone, and removes newer ones.
-func (r *Restorer) restoreComments(ctx context.Context) error {
+func (r *attributeSteps) restoreComments(ctx context.Context) error {
 	for _, zone := range r.zones {
 		what := "comments and disabled records of zone " + zone.Apex.String()
 		ops, err := r.commentOps(ctx, zone, r.currentZones[zone.Apex.Lower()] != nil && r.level >= record.CommentsLevel)
@@ -31,7 +31,7 @@ func (r *Restorer) restoreComments(ctx context.Context) error {
 
 // commentOps returns the ops that restore the comments and disabled records of a zone. replace
 // reports whether the zone may already have some.
-func (r *Restorer) commentOps(ctx context.Context, zone *savedZone, replace bool) (ops []record.Op, err error) {
+func (r *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replace bool) (ops []record.Op, err error) {
 	for set := range r.annotatedRRsets(zone) {
 		op, err := record.NoteOp(zone.Apex, set.Owner, set.Type, set.Note.TTL, set.Note.Comments, set.Note.Disabled)
 		if err != nil {
@@ -70,7 +70,7 @@ func (r *Restorer) commentOps(ctx context.Context, zone *savedZone, replace bool
 
 // automaticPTRRemovals returns the op that removes the served copies of the disabled PTR records of
 // a saved RRset, if any. reverse=auto may have added them, and they would displace the disabled ones.
-func (r *Restorer) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
+func (r *attributeSteps) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
 	if r.level < record.AttributesLevel || set.Type != record.TypePTR || !zonefile.IsReverse(zone.Apex) || !r.restoresOwnership(zone) {
 		return nil
 	}
@@ -88,7 +88,7 @@ type rrsetID struct {
 }
 
 // savedAnnotations returns the result of annotatedRRsets by RRset.
-func (r *Restorer) savedAnnotations(zone *savedZone) map[rrsetID]record.Note {
+func (r *attributeSteps) savedAnnotations(zone *savedZone) map[rrsetID]record.Note {
 	annotations := map[rrsetID]record.Note{}
 	for set := range r.annotatedRRsets(zone) {
 		annotations[rrsetID{set.Owner.Lower(), set.Type}] = set.Note
@@ -98,7 +98,7 @@ func (r *Restorer) savedAnnotations(zone *savedZone) map[rrsetID]record.Note {
 
 // removeDisabledOp returns the op that removes a disabled record of an RRset, and leaves the
 // restored records as they are.
-func (r *Restorer) removeDisabledOp(zone *savedZone, set *store.NotedSet, data []byte) record.Op {
+func (r *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, data []byte) record.Op {
 	op := record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: zone.Apex, Owner: set.Owner, Type: set.Type, Data: [][]byte{data}}
 	restored := draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type) // a renamed zone is new, so it has nothing to remove
 	if record.HasRData(set.Type, restored.Data, data) {
@@ -109,7 +109,7 @@ func (r *Restorer) removeDisabledOp(zone *savedZone, set *store.NotedSet, data [
 
 // annotatedRRsets returns the RRsets of a zone in the backup that have comments or disabled
 // records, under the new name of the zone.
-func (r *Restorer) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSet] {
+func (r *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSet] {
 	sets := r.view.Notes(zone.originalName, "")
 	if zone.deletedVersion != nil {
 		sets = r.view.KeptNotes(zone.deletedVersion)

@@ -20,7 +20,7 @@ import (
 func (z *savedZone) isCopy() bool { return !z.Apex.Equal(z.originalName) }
 
 // reverseSetting returns the value of record.ZoneReverse for a zone whose original has saved.
-func (r *Restorer) reverseSetting(zone *savedZone, saved []byte) []byte {
+func (r *target) reverseSetting(zone *savedZone, saved []byte) []byte {
 	switch {
 	case !zone.isCopy() && string(saved) != reverse.Exclude:
 		return saved
@@ -32,7 +32,7 @@ func (r *Restorer) reverseSetting(zone *savedZone, saved []byte) []byte {
 
 // planCopy selects the access rules for a copy: the query restrictions that the original has in the
 // cluster, or otherwise in the backup. Rules that already restrict the new name apply instead.
-func (r *Restorer) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
+func (r *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
 	if r.level == record.OwnerLevel && !zonefile.IsReverse(zone.Apex) {
 		r.out.Noticef("restore: warning: zones with reverse=auto will use the addresses of %s; "+
 			"to prevent this, finish the upgrade and run: %s",
@@ -84,7 +84,7 @@ func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []ac
 }
 
 // restrictCopy adds the access rules that planCopy has selected.
-func (r *Restorer) restrictCopy(ctx context.Context) error {
+func (r *accessSteps) restrictCopy(ctx context.Context) error {
 	for i := range r.copyRules {
 		rule := &r.copyRules[i]
 		err := r.retryWithoutLeader(ctx, func() error {

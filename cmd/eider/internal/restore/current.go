@@ -16,7 +16,7 @@ import (
 // currentState returns the state of the cluster, as of the first call or the last discardCurrent.
 // It comes from a backup: no other route of any release returns the slots of keys, rules and views,
 // or encrypted keys.
-func (r *Restorer) currentState(ctx context.Context) (*store.View, error) {
+func (r *target) currentState(ctx context.Context) (*store.View, error) {
 	if r.currentView != nil {
 		return r.currentView, nil
 	}
@@ -36,7 +36,7 @@ func (r *Restorer) currentState(ctx context.Context) (*store.View, error) {
 }
 
 // discardCurrent releases the result of currentState.
-func (r *Restorer) discardCurrent() {
+func (r *target) discardCurrent() {
 	if r.currentView != nil {
 		r.currentView.Close()
 		r.currentFile.Close() //nolint:errcheck // only removes a temporary copy
@@ -59,6 +59,6 @@ func downloadBackup(ctx context.Context, node *client.Client) (*backup.File, err
 
 // upToDateNode returns the client for a read after which the node has all acknowledged changes,
 // even if it lagged behind.
-func (r *Restorer) upToDateNode() *client.Client {
+func (r *target) upToDateNode() *client.Client {
 	return r.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: r.opts.Patience})
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // restoreGeoIP restores the GeoIP database. With --zone, an existing one is kept.
-func (r *Restorer) restoreGeoIP(ctx context.Context) error {
+func (r *clusterSteps) restoreGeoIP(ctx context.Context) error {
 	packed, err := countries.LoadPacked(r.view)
 	if err != nil || packed == nil {
 		return err

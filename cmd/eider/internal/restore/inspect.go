@@ -116,13 +116,13 @@ func (r *Restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 }
 
 // keepsContent reports whether the content of an existing zone is not restored.
-func (r *Restorer) keepsContent(zone *savedZone) bool {
+func (r *inspection) keepsContent(zone *savedZone) bool {
 	here := r.currentZones[zone.Apex.Lower()]
 	return here != nil && here.keepsContent
 }
 
 // currentGuard returns the guard of a zone before the restore; empty if it had none.
-func (r *Restorer) currentGuard(zone *savedZone) string {
+func (r *inspection) currentGuard(zone *savedZone) string {
 	if here := r.currentZones[zone.Apex.Lower()]; here != nil {
 		return here.guard
 	}

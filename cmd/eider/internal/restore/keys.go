@@ -24,7 +24,7 @@ import (
 
 // checkKeys returns an error if the cluster could not sign a zone that was signed. With
 // --without-keys it records these zones in keysUnreadable instead.
-func (r *Restorer) checkKeys(ctx context.Context) error {
+func (r *keyChecks) checkKeys(ctx context.Context) error {
 	var signed []*savedZone
 	for _, zone := range r.zones {
 		if r.signingOps(zone.Apex) != nil {
@@ -53,7 +53,7 @@ func (r *Restorer) checkKeys(ctx context.Context) error {
 
 // findUnreadableKeys records the zones whose keys cannot be decrypted, and returns the reason for
 // the first one. It previews many zones at once.
-func (r *Restorer) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {
+func (r *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {
 	for len(zones) > 0 {
 		var ops []record.Op
 		n, size := 0, 0
@@ -89,7 +89,7 @@ func (r *Restorer) findUnreadableKeys(ctx context.Context, zones []*savedZone) (
 }
 
 // keyTestOps returns operations that create a zone with only its keys.
-func (r *Restorer) keyTestOps(zone *savedZone) (ops []record.Op) {
+func (r *keyChecks) keyTestOps(zone *savedZone) (ops []record.Op) {
 	if r.currentZones[zone.Apex.Lower()] != nil {
 		ops = append(ops, record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex})
 	}
@@ -99,7 +99,7 @@ func (r *Restorer) keyTestOps(zone *savedZone) (ops []record.Op) {
 
 // previewKeyError returns the reason if a change would be refused because of keys that cannot be
 // decrypted. It ignores other reasons, which may depend on the missing content.
-func (r *Restorer) previewKeyError(ctx context.Context, ops []record.Op) (why string, err error) {
+func (r *keyChecks) previewKeyError(ctx context.Context, ops []record.Op) (why string, err error) {
 	var res record.Result
 	err = r.retryWithoutLeader(ctx, func() (err error) {
 		res, err = r.node.Preview(ctx, record.Change{Ops: ops})
@@ -110,7 +110,7 @@ func (r *Restorer) previewKeyError(ctx context.Context, ops []record.Op) (why st
 
 // checkSameSecret returns an error if the secret of any node differs from that of the connected
 // node: each may become the leader, which signs zones.
-func (r *Restorer) checkSameSecret(ctx context.Context) error {
+func (r *keyChecks) checkSameSecret(ctx context.Context) error {
 	st, err := r.node.Cluster(ctx)
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ func (r *Restorer) checkSameSecret(ctx context.Context) error {
 // inspectTSIGKeys warns if the node cannot decrypt the TSIG keys of the backup, and records the
 // working keys that they must not replace. The others become usable once the secret file is
 // installed.
-func (r *Restorer) inspectTSIGKeys(ctx context.Context) error {
+func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 	theirs := access.KeysFingerprint(r.view)
 	if theirs == "" {
 		return nil
@@ -181,7 +181,7 @@ func (r *Restorer) inspectTSIGKeys(ctx context.Context) error {
 
 // findForeignKeys keeps the working keys that the node refuses to replace: a backup can also
 // contain keys from an earlier restore of another cluster, which had a different secret.
-func (r *Restorer) findForeignKeys(ctx context.Context, current *store.View) error {
+func (r *keyChecks) findForeignKeys(ctx context.Context, current *store.View) error {
 	if r.level < record.PreviewLevel {
 		return nil
 	}
@@ -203,7 +203,7 @@ func (r *Restorer) findForeignKeys(ctx context.Context, current *store.View) err
 
 // keepWorkingKey prevents that the key of the backup with this name, if any, replaces the current
 // one.
-func (r *Restorer) keepWorkingKey(name record.Name) {
+func (r *keyChecks) keepWorkingKey(name record.Name) {
 	r.workingKeys = append(r.workingKeys, name.Lower())
 	if access.HasKey(r.view, name) {
 		r.out.Noticef("restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+

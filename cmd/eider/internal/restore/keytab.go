@@ -10,7 +10,7 @@ import (
 )
 
 // findUnusableKeytabs returns the keytab entries that the node cannot decrypt, if the backup has any.
-func (r *Restorer) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntry, error) {
+func (r *clusterSteps) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntry, error) {
 	if !gss.HasKeytab(r.view) {
 		return nil, nil
 	}
@@ -19,7 +19,7 @@ func (r *Restorer) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntr
 }
 
 // warnOfUnusableKeytabs warns if restored keytab entries need another secret.
-func (r *Restorer) warnOfUnusableKeytabs(ctx context.Context) error {
+func (r *clusterSteps) warnOfUnusableKeytabs(ctx context.Context) error {
 	unusable, err := r.findUnusableKeytabs(ctx)
 	for _, e := range unusable {
 		r.out.Noticef("restore: warning: the node cannot decrypt the keytab entry %s kvno %d, so tickets for it will fail: "+
@@ -29,7 +29,7 @@ func (r *Restorer) warnOfUnusableKeytabs(ctx context.Context) error {
 }
 
 // removeExtraKeytabs removes the keytab entries that are not in the backup.
-func (r *Restorer) removeExtraKeytabs(ctx context.Context) error {
+func (r *clusterSteps) removeExtraKeytabs(ctx context.Context) error {
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return err

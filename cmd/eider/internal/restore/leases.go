@@ -14,7 +14,7 @@ import (
 )
 
 // readClocks compares the clocks of the nodes: that of the host of the command may be wrong.
-func (r *Restorer) readClocks(ctx context.Context) error {
+func (r *attributeSteps) readClocks(ctx context.Context) error {
 	begin := time.Now()
 	st, err := r.node.Cluster(ctx)
 	if err != nil {
@@ -34,7 +34,7 @@ func (r *Restorer) readClocks(ctx context.Context) error {
 }
 
 // hasLeases reports whether a zone is restored with any lease.
-func (r *Restorer) hasLeases(zone *savedZone) bool {
+func (r *attributeSteps) hasLeases(zone *savedZone) bool {
 	if !r.restoresOwnership(zone) {
 		return false
 	}
@@ -55,7 +55,7 @@ func (r *Restorer) hasLeases(zone *savedZone) bool {
 }
 
 // startGracePeriod gives clients time to renew the leases that have ended since the backup.
-func (r *Restorer) startGracePeriod(ctx context.Context) error {
+func (r *attributeSteps) startGracePeriod(ctx context.Context) error {
 	if !slices.ContainsFunc(r.zones, r.hasLeases) {
 		return nil
 	}
@@ -78,7 +78,7 @@ func recordIDOf(rec *OwnedRecord, saved record.Claim) recordID {
 // findLeaseEnds stores the end that each existing record with a lease in the backup gets: a later
 // one after a renewal, and 0 if its owner has made it permanent. The load loses both: it adds records
 // without a lease, and removes those that the backup has disabled.
-func (r *Restorer) findLeaseEnds(ctx context.Context) error {
+func (r *attributeSteps) findLeaseEnds(ctx context.Context) error {
 	r.leaseEnds, r.deferredLeases = map[recordID]int64{}, map[recordID]bool{}
 	for _, zone := range r.zones {
 		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
@@ -112,7 +112,7 @@ func (r *Restorer) findLeaseEnds(ctx context.Context) error {
 
 // awaitsSavedKeys reports whether an interrupted restore has loaded a zone with its signatures, but not
 // its private keys. Such a load cannot defer records, so some may still lack their leases.
-func (r *Restorer) awaitsSavedKeys(ctx context.Context, zone *savedZone) (bool, error) {
+func (r *attributeSteps) awaitsSavedKeys(ctx context.Context, zone *savedZone) (bool, error) {
 	if r.mayOmitRecords(zone) || !r.isSignedHere(zone) {
 		return false, nil
 	}
@@ -142,7 +142,7 @@ func servedRecordID(zone *savedZone, set *record.RRset, data []byte) recordID {
 // leasesForContent returns the ops that give the unowned records which the load adds their leases in
 // the same change. Otherwise, a repeated restore could not tell them from records that a user has
 // made permanent. If the ops do not fit, it leaves the further records to addDeferredLeases.
-func (r *Restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
+func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
 	if r.level < record.AttributesLevel || !r.hasLeases(zone) || r.currentGuard(zone) != "" && !r.maySetGuards() {
 		return nil
 	}
@@ -169,13 +169,13 @@ func (r *Restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
 
 // mayOmitRecords reports whether the load of a zone may lack records. It must not if the zone gets
 // the signatures and the NSEC chain of the backup.
-func (r *Restorer) mayOmitRecords(zone *savedZone) bool {
+func (r *attributeSteps) mayOmitRecords(zone *savedZone) bool {
 	here := r.currentZones[zone.Apex.Lower()]
 	return here != nil && here.isSigned || !r.wasSigned(zone)
 }
 
 // withoutDeferredLeases returns the RRsets of a zone without the records for addDeferredLeases.
-func (r *Restorer) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+func (r *attributeSteps) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	if len(r.deferredLeases) == 0 {
 		return sets
 	}
@@ -193,7 +193,7 @@ func (r *Restorer) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.R
 }
 
 // addDeferredLeases adds the records that the loads have omitted, each in one change with its lease.
-func (r *Restorer) addDeferredLeases(ctx context.Context) error {
+func (r *attributeSteps) addDeferredLeases(ctx context.Context) error {
 	if len(r.deferredLeases) == 0 {
 		return nil
 	}

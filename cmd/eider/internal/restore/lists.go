@@ -11,7 +11,7 @@ import (
 )
 
 // savedLists returns the lists of a step that have entries in the backup.
-func (r *Restorer) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
+func (r *clusterSteps) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
 	for kind := range slots.Kinds() {
 		if kind.Restore == step && len(maps.Collect(kind.Values(r.view))) > 0 {
 			lists = append(lists, kind)
@@ -21,7 +21,7 @@ func (r *Restorer) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
 }
 
 // restoreLists restores the lists of a step.
-func (r *Restorer) restoreLists(ctx context.Context, step slots.RestoreStep) error {
+func (r *clusterSteps) restoreLists(ctx context.Context, step slots.RestoreStep) error {
 	for _, kind := range r.savedLists(step) {
 		var failures []error
 		err := r.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
@@ -47,7 +47,7 @@ func (r *Restorer) restoreLists(ctx context.Context, step slots.RestoreStep) err
 }
 
 // restoreClusterSettings restores the values of `eider config set`.
-func (r *Restorer) restoreClusterSettings(ctx context.Context) error {
+func (r *clusterSteps) restoreClusterSettings(ctx context.Context) error {
 	return r.applyPlan(ctx, clusterconfig.Plural, func(current *store.View) ([]record.Change, error) {
 		change, err := clusterconfig.Restore(current, r.view, r.opts.Exact)
 		if len(change.Ops) == 0 {

@@ -14,7 +14,7 @@ import (
 )
 
 // loadZones restores the content of the early zones, or of the others.
-func (r *Restorer) loadZones(ctx context.Context, early bool) error {
+func (r *zoneSteps) loadZones(ctx context.Context, early bool) error {
 	loader := draft.Loader{
 		Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.opts.Patience},
 	}
@@ -56,7 +56,7 @@ func (r *Restorer) loadZones(ctx context.Context, early bool) error {
 
 // draftZone returns the new state of a zone. It has no preconditions, since a restore discards all
 // changes after the backup.
-func (r *Restorer) draftZone(zone *savedZone) *draft.Zone {
+func (r *zoneSteps) draftZone(zone *savedZone) *draft.Zone {
 	flags := record.OpLenient
 	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.awaitsTransfer || r.becomesSecondary(zone) {
 		flags |= record.OpPulled // the zone gets the serial of its primary
@@ -93,12 +93,12 @@ func (r *Restorer) draftZone(zone *savedZone) *draft.Zone {
 }
 
 // mayBeOneChange reports whether the load of a zone may be all that the restore changes.
-func (r *Restorer) mayBeOneChange(zone *savedZone) bool {
+func (r *zoneSteps) mayBeOneChange(zone *savedZone) bool {
 	return !r.isWhole && len(r.zones)+len(r.failedZones) == 1 && !r.isCatalogProducer(zone)
 }
 
 // printOnlyLoad prints the load of a single zone. It has a number only if its undo reverses the restore.
-func (r *Restorer) printOnlyLoad() {
+func (r *zoneSteps) printOnlyLoad() {
 	if r.onlyLoad == nil {
 		return
 	}
@@ -109,7 +109,7 @@ func (r *Restorer) printOnlyLoad() {
 }
 
 // createSecondary restores a secondary zone that was never transferred, and reports it like a load.
-func (r *Restorer) createSecondary(ctx context.Context, zone *savedZone) error {
+func (r *zoneSteps) createSecondary(ctx context.Context, zone *savedZone) error {
 	ops := append(secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary)), r.stayOutOps(zone)...)
 	res, err := r.proposeChange(ctx, record.Change{Ops: ops})
 	if err != nil {
@@ -122,7 +122,7 @@ func (r *Restorer) createSecondary(ctx context.Context, zone *savedZone) error {
 }
 
 // removeExtraZones deletes the zones that are not in the backup: the early ones, or the others.
-func (r *Restorer) removeExtraZones(ctx context.Context, early bool) error {
+func (r *zoneSteps) removeExtraZones(ctx context.Context, early bool) error {
 	var extra []record.Name
 	_, err := r.node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)

@@ -17,7 +17,7 @@ import (
 
 // restoreOverrides restores drained addresses, and those that were set up or down. The leader then
 // updates the names of their pools.
-func (r *Restorer) restoreOverrides(ctx context.Context) error {
+func (r *clusterSteps) restoreOverrides(ctx context.Context) error {
 	saved := statediff.OverridesIn(r.view, r.clocks.Now().Latest)
 	if len(saved) == 0 {
 		return nil
@@ -40,7 +40,7 @@ func (r *Restorer) restoreOverrides(ctx context.Context) error {
 
 // restoreCleanup restores the automatic removal of failed nodes. A cluster in which it was turned
 // off cannot be distinguished from one in which it was never set.
-func (r *Restorer) restoreCleanup(ctx context.Context) error {
+func (r *clusterSteps) restoreCleanup(ctx context.Context) error {
 	delay := cluster.MembersIn(r.view.Setting).Cleanup
 	if delay == 0 || r.opts.DryRun { // a sandbox has no members; see finalState
 		return nil

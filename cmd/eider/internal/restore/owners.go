@@ -14,12 +14,12 @@ import (
 
 // restoresOwnership reports whether a zone gets owners and leases. A copy gets none, since the
 // owners do not maintain it.
-func (r *Restorer) restoresOwnership(zone *savedZone) bool {
+func (r *attributeSteps) restoresOwnership(zone *savedZone) bool {
 	return !zone.isCopy() && r.setting(zone, record.ZoneSecondary) == nil
 }
 
 // restoreOwners gives the restored records the owners and leases that they have in the backup.
-func (r *Restorer) restoreOwners(ctx context.Context) (err error) {
+func (r *attributeSteps) restoreOwners(ctx context.Context) (err error) {
 	r.discardCurrent() // the zones have changed, and the node must have applied that
 	if _, err := r.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
 		return err
@@ -51,7 +51,7 @@ func (r *Restorer) restoreOwners(ctx context.Context) (err error) {
 }
 
 // savedOwnerships returns the owners and leases of an RRset in the backup.
-func (r *Restorer) savedOwnerships(zone *savedZone, name record.Name, t record.Type) record.Claims {
+func (r *attributeSteps) savedOwnerships(zone *savedZone, name record.Name, t record.Type) record.Claims {
 	if zone.deletedVersion != nil {
 		return r.view.KeptClaimsOf(zone.deletedVersion, name, t)
 	}
@@ -60,13 +60,13 @@ func (r *Restorer) savedOwnerships(zone *savedZone, name record.Name, t record.T
 
 // savedOwnership returns the ownership of a served record in the backup. ok is false if the backup
 // does not have the record.
-func (r *Restorer) savedOwnership(zone *savedZone, name record.Name, t record.Type, rdata []byte) (ownership record.Claim, ok bool) {
+func (r *attributeSteps) savedOwnership(zone *savedZone, name record.Name, t record.Type, rdata []byte) (ownership record.Claim, ok bool) {
 	return r.savedOwnerships(zone, name, t).Of(t, rdata), record.HasRData(t, draft.RRsetIn(r.view, zone.ID, name, t).Data, rdata)
 }
 
 // ownableRRsets iterates over the served and then the disabled records of a zone in the backup
 // that can have owners and leases.
-func (r *Restorer) ownableRRsets(zone *savedZone) iter.Seq[record.RRset] {
+func (r *attributeSteps) ownableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		visit := func(set record.RRset) bool {
 			return !record.Claimable(set.Type, set.Owner.Equal(zone.Apex)) || yield(set)
@@ -86,7 +86,7 @@ func (r *Restorer) ownableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 
 // eachSavedRecord calls fn for each current record of a zone that the backup has, with its
 // ownership in the backup. Others were added since, for example by reverse=auto or a DHCP server.
-func (r *Restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *OwnedRecord, saved record.Claim)) error {
+func (r *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *OwnedRecord, saved record.Claim)) error {
 	if r.level < record.AttributesLevel {
 		return r.eachSavedServedRecord(ctx, zone, fn)
 	}
@@ -115,7 +115,7 @@ func (r *Restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func
 }
 
 // eachSavedServedRecord is eachSavedRecord for clusters in which disabled records have no owners.
-func (r *Restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, fn func(*OwnedRecord, record.Claim)) error {
+func (r *attributeSteps) eachSavedServedRecord(ctx context.Context, zone *savedZone, fn func(*OwnedRecord, record.Claim)) error {
 	_, err := r.node.Records(ctx, client.Filter{Zone: zone.Apex}, func(rec history.Record) error {
 		rr, err := zonefile.ParseRR(rec.Owner+" "+rec.Type+" "+rec.RData, zonefile.LineOptions{})
 		if err != nil {
@@ -131,7 +131,7 @@ func (r *Restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, f
 
 // restoreZoneOwners changes the owners and leases of a zone that differ from the backup. It
 // shortens no lease. A lease that has ended since the backup ends again after the grace period.
-func (r *Restorer) restoreZoneOwners(ctx context.Context, zone *savedZone) error {
+func (r *attributeSteps) restoreZoneOwners(ctx context.Context, zone *savedZone) error {
 	changes := NewOwnershipChanges(r.level, r.clocks.Now().Earliest)
 	err := r.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
 		if end, ok := r.leaseEnds[recordIDOf(rec, saved)]; ok {

@@ -20,12 +20,12 @@ const maxSettingsData = 64 << 10
 const leaderRetryInterval = 200 * time.Millisecond
 
 // forceProposer overrides the guards of zones: a restore is meant to replace their content.
-func (r *Restorer) forceProposer() operator.Proposer {
+func (r *target) forceProposer() operator.Proposer {
 	return operator.ChangeOptions{Force: true}.WrapProposer(r.node)
 }
 
 // propose proposes a change and prints a refusal; what describes the change.
-func (r *Restorer) propose(ctx context.Context, what string, ops []record.Op) error {
+func (r *target) propose(ctx context.Context, what string, ops []record.Op) error {
 	res, err := r.proposeChange(ctx, record.Change{Ops: ops})
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
@@ -38,7 +38,7 @@ func (r *Restorer) propose(ctx context.Context, what string, ops []record.Op) er
 }
 
 // proposeChange proposes a change. It retries for up to --retry-for if there is no leader.
-func (r *Restorer) proposeChange(ctx context.Context, change record.Change) (record.Result, error) {
+func (r *target) proposeChange(ctx context.Context, change record.Change) (record.Result, error) {
 	var results []record.Result
 	err := r.retryWithoutLeader(ctx, func() (err error) {
 		results, err = r.forceProposer().Propose(ctx, []record.Change{change})
@@ -55,7 +55,7 @@ func (r *Restorer) proposeChange(ctx context.Context, change record.Change) (rec
 }
 
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
-func (r *Restorer) retryWithoutLeader(ctx context.Context, do func() error) error {
+func (r *target) retryWithoutLeader(ctx context.Context, do func() error) error {
 	return sleep.Retry(ctx, leaderRetryInterval, r.opts.Patience, operator.LacksLeader, do)
 }
 
@@ -64,7 +64,7 @@ type planFunc func(current *store.View) ([]record.Change, error)
 
 // applyPlan proposes the changes of plan one after the other. After a lost race, it plans
 // again. what describes the settings.
-func (r *Restorer) applyPlan(ctx context.Context, what string, plan planFunc) error {
+func (r *target) applyPlan(ctx context.Context, what string, plan planFunc) error {
 	res, err := record.Retry(record.BasisSettings, func() (res record.Result, err error) {
 		current, err := r.currentState(ctx)
 		if err != nil {

@@ -60,7 +60,7 @@ var neverRestored = map[statediff.Kind]string{
 }
 
 // finalState returns the state of the cluster after the restore.
-func (r *Restorer) finalState(ctx context.Context) (state statediff.State, err error) {
+func (r *reporter) finalState(ctx context.Context) (state statediff.State, err error) {
 	r.discardCurrent()
 	if _, err := r.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
 		return state, err
@@ -77,7 +77,7 @@ func (r *Restorer) finalState(ctx context.Context) (state statediff.State, err e
 }
 
 // report compares the backup with the state after the restore.
-func (r *Restorer) report(after statediff.State) Report {
+func (r *reporter) report(after statediff.State) Report {
 	report := Report{File: r.path, Status: "OK", NotRestored: []Omission{}, UnusedRules: []UnusedRule{}}
 	if r.failures > 0 {
 		report.Status = "ERROR"
@@ -112,7 +112,7 @@ func (r *Restorer) report(after statediff.State) Report {
 
 // dryRunChanges returns the differences that a restore has made, without those that every restore
 // makes. The result is not nil, since JSON would omit it.
-func (r *Restorer) dryRunChanges(before, after statediff.State) []statediff.Difference {
+func (r *reporter) dryRunChanges(before, after statediff.State) []statediff.Difference {
 	changes := []statediff.Difference{}
 	for _, d := range statediff.Compare(before, after, r.startTime) {
 		if neverRestored[d.Kind] == "" || d.Kind == statediff.Digests {
@@ -124,14 +124,14 @@ func (r *Restorer) dryRunChanges(before, after statediff.State) []statediff.Diff
 
 // staysSigned reports whether an added item is the DNSSEC setting of a zone that is unsigned in the
 // backup.
-func (r *Restorer) staysSigned(d statediff.Difference) bool {
+func (r *reporter) staysSigned(d statediff.Difference) bool {
 	apex, _ := record.ParseName(d.Zone) // was formatted from a name
 	key, _, _ := strings.Cut(d.Name, "=")
 	return d.Kind == statediff.Settings && key == "dnssec" && r.view.ZoneSetting(apex, record.ZoneDNSSEC) == nil
 }
 
 // reasonFor returns the reason why an item was not restored, or "" if it should have been.
-func (r *Restorer) reasonFor(d statediff.Difference) string {
+func (r *inspection) reasonFor(d statediff.Difference) string {
 	if reason := neverRestored[d.Kind]; reason != "" {
 		return reason
 	}
@@ -168,7 +168,7 @@ func (r *Restorer) reasonFor(d statediff.Difference) string {
 }
 
 // reasonInZone is reasonFor for an item within a zone.
-func (r *Restorer) reasonInZone(d statediff.Difference) string {
+func (r *inspection) reasonInZone(d statediff.Difference) string {
 	apex, _ := record.ParseName(d.Zone) // was formatted from a name
 	here := r.currentZones[apex.Lower()]
 	key, _, _ := strings.Cut(d.Name, "=")

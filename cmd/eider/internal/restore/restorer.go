@@ -30,24 +30,46 @@ type Output struct {
 	Signing func(progress string)                                // see draft.Sender
 }
 
-// Restorer restores one backup, once. The keys of its maps are the new names of zones, in lower
-// case.
+// Restorer restores one backup, once. Its parts share one inspection, and only zoneSteps uses another
+// part. The keys of all maps are the new names of zones, in lower case.
 type Restorer struct {
-	opts   Options
-	out    Output
-	node   *client.Client
-	isTest bool // see Verify
+	*inspection
+	keyChecks
+	clusterSteps
+	accessSteps
+	zoneSteps
+	reporter
+}
 
-	// The backup, and the selection from it.
+// source is the backup, and the selection from it.
+type source struct {
 	path       string
 	file       *backup.File
 	view       *store.View                // of file
 	isWhole    bool                       // see SelectAll
 	savedZones map[record.Name]*savedZone // all selected zones
 	zones      []*savedZone               // the selected zones in order, without those whose load has failed
+}
 
-	// The results of inspectCluster.
-	level          uint16                       // feature level of the cluster
+// target reads and changes the cluster.
+type target struct {
+	opts        Options
+	out         Output
+	node        *client.Client
+	isTest      bool   // see Verify
+	level       uint16 // feature level of the cluster
+	failures    int
+	changedMore bool // a step other than a load has changed something
+
+	// The cache of currentState. Both are set, or neither.
+	currentFile *backup.File
+	currentView *store.View
+}
+
+// inspection has both sides, and the results of inspectCluster. Steps only add to failedZones.
+type inspection struct {
+	source
+	target
 	clocks         leases.Comparison            // see readClocks
 	startTime      time.Time                    // by the clocks of the nodes
 	isSameCluster  bool                         // the backup is from this cluster
@@ -58,21 +80,30 @@ type Restorer struct {
 	allZones       record.Name                  // the catalog that new zones join; empty if there is none
 	keptMembers    map[record.Name]bool         // see inspectAllZones
 	copyRules      []access.Rule                // see planCopy
-
-	// The state that steps pass to later steps.
-	failures         int
-	failedZones      map[record.Name]bool            // zones that could not be loaded or deleted
-	leaseEnds        map[recordID]int64              // see findLeaseEnds
-	deferredLeases   map[recordID]bool               // see leasesForContent
-	loadedCatalogs   map[record.Name]zoneload.Loaded // see printCatalog
-	onlyLoad         *zoneload.Loaded                // see printOnlyLoad
-	changedMore      bool                            // a step other than a load has changed something
-	isAccessDeferred bool                            // finishAccess has keys or access rules to remove
-
-	// The cache of currentState. Both are set, or neither.
-	currentFile *backup.File
-	currentView *store.View
+	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
 }
+
+// The parts of a Restorer.
+type (
+	keyChecks    struct{ *inspection } // finds the keys that the cluster cannot decrypt
+	clusterSteps struct{ *inspection } // restores lists and settings that belong to no zone
+	reporter     struct{ *inspection } // compares the result with the backup
+
+	accessSteps struct { // restores TSIG keys and access rules
+		*inspection
+		isAccessDeferred bool // finishAccess has keys or access rules to remove
+	}
+	attributeSteps struct { // restores comments, owners and leases
+		*inspection
+		leaseEnds      map[recordID]int64 // see findLeaseEnds
+		deferredLeases map[recordID]bool  // see leasesForContent
+	}
+	zoneSteps struct { // restores the content, settings and signing of zones
+		attributeSteps
+		loadedCatalogs map[record.Name]zoneload.Loaded // see printCatalog
+		onlyLoad       *zoneload.Loaded                // see printOnlyLoad
+	}
+)
 
 // Open verifies a backup. The caller selects zones, calls Run or Verify, and then Close.
 func Open(path string, opts Options, out Output) (*Restorer, error) {
@@ -86,16 +117,19 @@ func Open(path string, opts Options, out Output) (*Restorer, error) {
 }
 
 func newRestorer(file *backup.File) *Restorer {
+	in := &inspection{
+		source:       source{file: file, view: file.Store.View(), savedZones: map[record.Name]*savedZone{}},
+		currentZones: map[record.Name]*currentZone{}, keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
+	}
 	return &Restorer{
-		file: file, view: file.Store.View(),
-		savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{},
-		keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
-		loadedCatalogs: map[record.Name]zoneload.Loaded{},
+		inspection: in, keyChecks: keyChecks{in}, clusterSteps: clusterSteps{in}, reporter: reporter{in},
+		accessSteps: accessSteps{inspection: in},
+		zoneSteps:   zoneSteps{attributeSteps: attributeSteps{inspection: in}, loadedCatalogs: map[record.Name]zoneload.Loaded{}},
 	}
 }
 
 // File returns the backup. It is valid until Close.
-func (r *Restorer) File() *backup.File { return r.file }
+func (r *source) File() *backup.File { return r.file }
 
 // Close removes all temporary copies.
 func (r *Restorer) Close() error {

@@ -17,7 +17,7 @@ import (
 
 // checkSecrets compares the secrets that the backup needs with those of the nodes. Later steps decide
 // about the keys that the cluster cannot decrypt.
-func (r *Restorer) checkSecrets(ctx context.Context) error {
+func (r *keyChecks) checkSecrets(ctx context.Context) error {
 	needed := BackupSecretIDs(r.File().SecretIDs, r.view)
 	if len(needed) == 0 || r.isTest && r.opts.WithoutKeys {
 		return nil
@@ -53,7 +53,7 @@ func (r *Restorer) checkSecrets(ctx context.Context) error {
 }
 
 // warnOfReplacedSecret warns if the backup may predate a theft.
-func (r *Restorer) warnOfReplacedSecret(ctx context.Context, needed []string) {
+func (r *keyChecks) warnOfReplacedSecret(ctx context.Context, needed []string) {
 	found, _ := r.node.Secrets(ctx) // a warning must not stop a restore
 	for _, s := range found.Secrets {
 		if s.State != access.SecretCurrent && s.State != access.SecretNew && slices.Contains(needed, s.ID) {
@@ -65,7 +65,7 @@ func (r *Restorer) warnOfReplacedSecret(ctx context.Context, needed []string) {
 
 // isOnlyReencrypted reports whether a TSIG key differs from the backup because the leader has encrypted
 // it with the current secret.
-func (r *Restorer) isOnlyReencrypted(d statediff.Difference, after statediff.State) bool {
+func (r *inspection) isOnlyReencrypted(d statediff.Difference, after statediff.State) bool {
 	isChangedKey := d.Change == statediff.Changed && string(d.Kind) == slots.KindOf(record.SettingKeys).Plural
 	return isChangedKey && r.reasonFor(d) == "" && access.SecretChoiceOf(after).IsSwitched
 }

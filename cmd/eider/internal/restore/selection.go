@@ -14,7 +14,7 @@ import (
 )
 
 // SelectAll selects the whole backup: its zones, and also keys, access rules and other lists.
-func (r *Restorer) SelectAll() {
+func (r *source) SelectAll() {
 	r.isWhole = true
 	for zone := range r.view.Zones() {
 		r.addZone(&savedZone{Zone: zone, originalName: zone.Apex})
@@ -22,13 +22,13 @@ func (r *Restorer) SelectAll() {
 }
 
 // HasZone reports whether Select would find a zone.
-func (r *Restorer) HasZone(apex record.Name) bool {
+func (r *source) HasZone(apex record.Name) bool {
 	_, found := findSavedZone(r.view, apex)
 	return found
 }
 
 // Select adds a zone to the selection. It may have been deleted before the backup was made.
-func (r *Restorer) Select(apex record.Name) error {
+func (r *source) Select(apex record.Name) error {
 	zone, found := findSavedZone(r.view, apex)
 	if !found {
 		return fmt.Errorf("the backup has no zone %s%s", apex, suggestZones(r.view, apex))
@@ -40,12 +40,12 @@ func (r *Restorer) Select(apex record.Name) error {
 }
 
 // Rename sets the new name of the only selected zone.
-func (r *Restorer) Rename(apex record.Name) {
+func (r *source) Rename(apex record.Name) {
 	r.zones[0].Apex = apex
 	r.savedZones = map[record.Name]*savedZone{apex.Lower(): r.zones[0]}
 }
 
-func (r *Restorer) addZone(zone *savedZone) {
+func (r *source) addZone(zone *savedZone) {
 	r.zones = append(r.zones, zone)
 	r.savedZones[zone.Apex.Lower()] = zone
 }

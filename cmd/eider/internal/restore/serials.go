@@ -16,7 +16,7 @@ import (
 
 // restoredSerial returns the serial for the content of a zone. The cluster increases it if it has
 // already used that serial.
-func (r *Restorer) restoredSerial(zone *savedZone) uint32 {
+func (r *zoneSteps) restoredSerial(zone *savedZone) uint32 {
 	last := zone.Serial
 	if deleted, ok := r.view.Tombstone(zone.originalName); ok && record.SerialLess(last, deleted) {
 		last = deleted
@@ -36,7 +36,7 @@ func (r *Restorer) restoredSerial(zone *savedZone) uint32 {
 
 // hasOwnSerials reports whether the cluster chooses the serials of a zone. Otherwise they come from
 // its primary, or are covered by the signatures of another signer.
-func (r *Restorer) hasOwnSerials(zone *savedZone) bool {
+func (r *zoneSteps) hasOwnSerials(zone *savedZone) bool {
 	if r.setting(zone, record.ZoneSecondary) != nil {
 		return r.setting(zone, record.ZonePrimarySerial) != nil && !r.keysUnreadable[zone.Apex.Lower()]
 	}
@@ -46,7 +46,7 @@ func (r *Restorer) hasOwnSerials(zone *savedZone) bool {
 // becomesSecondary reports whether a zone that is missing or primary becomes a secondary zone with
 // the serials of its primary. An ordinary load would give it a serial after its previous one, and
 // the zone would then ignore the versions of its primary.
-func (r *Restorer) becomesSecondary(zone *savedZone) bool {
+func (r *zoneSteps) becomesSecondary(zone *savedZone) bool {
 	if here := r.currentZones[zone.Apex.Lower()]; here != nil && (here.isSecondary || here.isSigned) {
 		return false
 	}
@@ -56,7 +56,7 @@ func (r *Restorer) becomesSecondary(zone *savedZone) bool {
 // hasSavedVersion reports whether a zone whose serials come from another server already has the
 // serial and records of the backup, for example after an interrupted restore. Loading it again
 // would increase the serial.
-func (r *Restorer) hasSavedVersion(ctx context.Context, zone *savedZone) (bool, error) {
+func (r *zoneSteps) hasSavedVersion(ctx context.Context, zone *savedZone) (bool, error) {
 	here := r.currentZones[zone.Apex.Lower()]
 	if here == nil || here.becameSecondary || here.serial != zone.Serial || r.hasOwnSerials(zone) {
 		return false, nil
@@ -70,19 +70,19 @@ func (r *Restorer) hasSavedVersion(ctx context.Context, zone *savedZone) (bool, 
 }
 
 // isSignedHere reports whether the cluster signs a zone after the restore.
-func (r *Restorer) isSignedHere(zone *savedZone) bool {
+func (r *inspection) isSignedHere(zone *savedZone) bool {
 	here := r.currentZones[zone.Apex.Lower()]
 	return here != nil && here.isSigned || r.setting(zone, record.ZoneDNSSEC) != nil && !r.keysUnreadable[zone.Apex.Lower()]
 }
 
 // wasSigned reports whether the SOA record of a zone is signed in the backup.
-func (r *Restorer) wasSigned(zone *savedZone) bool {
+func (r *source) wasSigned(zone *savedZone) bool {
 	set := r.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
 	return zone.Apex.Equal(zone.originalName) && set != nil && set.SigCount() > 0
 }
 
 // replaceSerial sets the serial of a zone and omits records that depend on the old one.
-func (r *Restorer) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+func (r *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	serial, signs := r.restoredSerial(zone), r.isSignedHere(zone)
 	if r.isCatalogProducer(zone) {
 		serial = staleSerial(zone.Serial)
@@ -113,7 +113,7 @@ func staleSerial(serial uint32) uint32 { return max(1, serial-1<<30) }
 
 // publishCatalogs gives catalogs a serial that consumers accept, after all their members are
 // restored.
-func (r *Restorer) publishCatalogs(ctx context.Context) error {
+func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
 	for _, zone := range r.zones {
 		if !r.isCatalogProducer(zone) {
 			continue
@@ -157,7 +157,7 @@ func (r *Restorer) publishCatalogs(ctx context.Context) error {
 
 // printCatalog prints the result of loading a catalog, with its current serial in place of the
 // staleSerial of the load.
-func (r *Restorer) printCatalog(ctx context.Context, zone *savedZone) {
+func (r *zoneSteps) printCatalog(ctx context.Context, zone *savedZone) {
 	loaded, ok := r.loadedCatalogs[zone.Apex.Lower()]
 	if !ok {
 		return
@@ -169,7 +169,7 @@ func (r *Restorer) printCatalog(ctx context.Context, zone *savedZone) {
 }
 
 // wholeRestoreCommand returns the command that restores all zones under the same conditions.
-func (r *Restorer) wholeRestoreCommand() string {
+func (r *zoneSteps) wholeRestoreCommand() string {
 	var options suggest.Options
 	if r.opts.WithoutKeys {
 		options = "--without-keys"
@@ -179,7 +179,7 @@ func (r *Restorer) wholeRestoreCommand() string {
 
 // missingMembers returns the number of zones in the backup that are members of a catalog and were
 // not restored.
-func (r *Restorer) missingMembers(catalog record.Name) (n int) {
+func (r *zoneSteps) missingMembers(catalog record.Name) (n int) {
 	restored := make(map[record.Name]bool, len(r.zones))
 	for _, zone := range r.zones {
 		restored[zone.Apex.Lower()] = true
@@ -194,7 +194,7 @@ func (r *Restorer) missingMembers(catalog record.Name) (n int) {
 }
 
 // remainingSteps describes what the user has to do for a zone that the cluster cannot sign.
-func (r *Restorer) remainingSteps(zone *savedZone) string {
+func (r *zoneSteps) remainingSteps(zone *savedZone) string {
 	switch {
 	case r.keysUnreadable[zone.Apex.Lower()]:
 		return "it has the signatures of the backup, which are not renewed. " +

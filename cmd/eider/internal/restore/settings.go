@@ -15,7 +15,7 @@ import (
 // restoreZoneSettings restores the settings of each zone and removes newer ones. The refresh state
 // of secondary zones is kept if they exist. Catalog memberships follow in a second pass, after all
 // catalogs exist.
-func (r *Restorer) restoreZoneSettings(ctx context.Context) error {
+func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 	settings := zoneconfig.RestoredSettings()
 	if len(r.zones) == 1 && r.currentZones[r.zones[0].Apex.Lower()] == nil { // an undo of its load deletes the settings, too
 		defer func(before bool) { r.changedMore = before }(r.changedMore)
@@ -58,11 +58,11 @@ func (r *Restorer) restoreZoneSettings(ctx context.Context) error {
 }
 
 // maySetGuards reports whether the credentials allow to change guards.
-func (r *Restorer) maySetGuards() bool { return !r.node.UsesToken() }
+func (r *target) maySetGuards() bool { return !r.node.UsesToken() }
 
 // reportGuards counts each zone whose guard differs from the backup as a failure. It is used if the
 // credentials do not allow to change guards.
-func (r *Restorer) reportGuards(context.Context) error {
+func (r *zoneSteps) reportGuards(context.Context) error {
 	for _, zone := range r.zones {
 		want := ""
 		if guard, err := record.DecodeGuard(r.setting(zone, record.ZoneGuard)); err == nil {
@@ -80,7 +80,7 @@ func (r *Restorer) reportGuards(context.Context) error {
 // settingsForContent returns the settings to change together with the content of a zone, so that
 // this change is accepted, sent to the right secondaries and signed, and so that the content is
 // never without its guard or the query restrictions of a catalog.
-func (r *Restorer) settingsForContent(apex record.Name) []record.Op {
+func (r *zoneSteps) settingsForContent(apex record.Name) []record.Op {
 	zone := r.savedZones[apex.Lower()]
 	var ops []record.Op
 	if here := r.currentZones[apex.Lower()]; here != nil && here.becameSecondary {

@@ -18,7 +18,7 @@ import (
 // change that publishes the content: without current signatures, resolvers with a DS record would
 // reject the zone. A zone that is already signed here keeps its current keys, which resolvers have
 // cached.
-func (r *Restorer) signingOps(apex record.Name) (ops []record.Op) {
+func (r *inspection) signingOps(apex record.Name) (ops []record.Op) {
 	zone := r.savedZones[apex.Lower()]
 	policy := r.setting(zone, record.ZoneDNSSEC)
 	if here := r.currentZones[apex.Lower()]; policy == nil || here != nil && here.isSigned || r.keysUnreadable[apex.Lower()] {
@@ -43,7 +43,7 @@ func (r *Restorer) signingOps(apex record.Name) (ops []record.Op) {
 
 // warnOtherZoneKeys warns of signed zones that lack a key of the backup to which the DS record in
 // the parent zone may refer.
-func (r *Restorer) warnOtherZoneKeys(ctx context.Context) error {
+func (r *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
 	for _, zone := range r.zones {
 		here := r.currentZones[zone.Apex.Lower()]
 		if here == nil || !here.isSigned || r.setting(zone, record.ZoneDNSSEC) == nil {
@@ -75,7 +75,7 @@ func (r *Restorer) warnOtherZoneKeys(ctx context.Context) error {
 
 // savedKSKs returns the DNSKEY rdata of the KSKs and CSKs of a zone in the backup, except for those
 // of other signers.
-func (r *Restorer) savedKSKs(zone *savedZone) (keys [][]byte) {
+func (r *zoneSteps) savedKSKs(zone *savedZone) (keys [][]byte) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		dnskey, private, ok := record.SplitZoneKey(r.setting(zone, n))
 		if ok && len(private) > 0 && dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0 {
@@ -96,7 +96,7 @@ func formatKeyTags(keys [][]byte) string {
 
 // restoreSigning restores the DNSSEC settings, and keys that could not be restored with the
 // content.
-func (r *Restorer) restoreSigning(ctx context.Context) error {
+func (r *zoneSteps) restoreSigning(ctx context.Context) error {
 	for _, zone := range r.zones {
 		policy := r.setting(zone, record.ZoneDNSSEC)
 		if policy == nil {

@@ -15,7 +15,7 @@ import (
 )
 
 // warnPendingChanges warns of unconfirmed changes of the zones to restore.
-func (r *Restorer) warnPendingChanges(ctx context.Context) error {
+func (r *clusterSteps) warnPendingChanges(ctx context.Context) error {
 	pending, err := r.node.Trials(ctx)
 	var refused *client.RequestError
 	if errors.As(err, &refused) && refused.Status == http.StatusNotFound { // older nodes have no pending changes
@@ -37,7 +37,7 @@ func (r *Restorer) warnPendingChanges(ctx context.Context) error {
 
 // warnUnconfirmedInBackup warns of the changes of the restored zones that were unconfirmed when the
 // backup was made. They may have been undone since.
-func (r *Restorer) warnUnconfirmedInBackup(context.Context) error {
+func (r *clusterSteps) warnUnconfirmedInBackup(context.Context) error {
 	for _, change := range history.OpenTrials(r.view) {
 		var zones []string
 		for _, z := range change.Zones {

@@ -19,7 +19,7 @@ type savedZone struct {
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither
 // secondary nor a member of a catalog.
-func (r *Restorer) setting(zone *savedZone, n record.ZoneSetting) []byte {
+func (r *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 	value := r.view.ZoneSetting(zone.originalName, n)
 	if zone.deletedVersion != nil {
 		value = zone.deletedVersion.Setting(n)
@@ -59,18 +59,18 @@ func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.
 }
 
 // neverTransferred reports whether a zone is secondary and was never transferred.
-func (r *Restorer) neverTransferred(zone *savedZone) bool {
+func (r *zoneSteps) neverTransferred(zone *savedZone) bool {
 	refreshed, ok := secondary.DecodeRefreshed(r.setting(zone, record.ZoneRefresh))
 	return ok && refreshed.Expires == 0 && r.setting(zone, record.ZoneSecondary) != nil
 }
 
-func (r *Restorer) isCatalogProducer(zone *savedZone) bool {
+func (r *zoneSteps) isCatalogProducer(zone *savedZone) bool {
 	return string(r.setting(zone, record.ZoneCatalog)) == record.CatalogProducer
 }
 
 // zoneContent returns the RRsets of a zone. For a catalog it omits the records that the cluster
 // generates from its members.
-func (r *Restorer) zoneContent(zone *savedZone) iter.Seq[record.RRset] {
+func (r *zoneSteps) zoneContent(zone *savedZone) iter.Seq[record.RRset] {
 	sets := r.replaceSerial(zone, renameRRsets(zone, r.withoutDeferredLeases(zone, r.view.RRsets(zone.ID, ""))))
 	if !r.isCatalogProducer(zone) {
 		return sets
