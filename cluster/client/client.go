@@ -254,7 +254,7 @@ func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	return extended, func() { stop(); cancel() }
 }
 
-// RequestError is a response with a status other than 2xx.
+// RequestError is a response with a status other than 2xx. With 4xx, it is also a [RefusedError].
 type RequestError struct {
 	Status int // HTTP
 	Text   string

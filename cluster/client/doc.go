@@ -45,7 +45,8 @@
 //
 // # Everything else
 //
-// Most other methods correspond to a command of eider, and return a [*RequestError] for a refusal.
+// Most other methods correspond to a command of eider. [errors.As] finds a [*RefusedError] in their
+// refusals, too, and a [*RequestError] with the HTTP status in each error response.
 // [Client.Records] lists whole zones. [RouteTransaction] creates zones and changes several RRsets at
 // once; like the other routes, it is sent with [JSONRoute.Call]. [Client.SubmitLines] changes the
 // records of views, and [Client.Propose] sends many changes in wire format.

@@ -25,6 +25,12 @@ const (
 	CodeOverrideRequired   = "override_required"   // their owner or a guard of the zone protects the records
 )
 
+// As lets [errors.As] find a [*RefusedError] if the status is 4xx.
+func (e *RequestError) As(target any) bool {
+	refused, ok := target.(**RefusedError)
+	return ok && e.Status/100 == 4 && errors.As(asRefusal(e), refused)
+}
+
 // asRefusal converts a response with a status 4xx to a RefusedError, and returns other errors unchanged.
 func asRefusal(err error) error {
 	var response *RequestError

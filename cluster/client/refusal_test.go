@@ -22,3 +22,20 @@ func TestFailuresOfTheClusterAreNotRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryRefusalIsARefusedError(t *testing.T) {
+	for status, want := range map[int]*RefusedError{
+		http.StatusConflict:           {Code: "conflict", Text: "no"},
+		http.StatusForbidden:          {Code: "forbidden", Text: "no"},
+		http.StatusServiceUnavailable: nil,
+	} {
+		c := fakeNode(t, record.Level8, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, `{"error": "no", "error_code": "conflict"}`, status)
+		})
+		_, err := c.Keys(t.Context())
+		var got *RefusedError
+		if errors.As(err, &got) != (want != nil) || want != nil && *got != *want || !errors.As(err, new(*RequestError)) {
+			t.Errorf("status %d: got %v (%+v), want %+v and a RequestError", status, err, got, want)
+		}
+	}
+}
