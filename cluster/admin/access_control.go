@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"crypto/hmac"
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
@@ -188,6 +190,41 @@ func (s *accessOps) AddKey(ctx context.Context, caller operator.Caller, k client
 // ReplaceKey changes the secret or algorithm of a TSIG key.
 func (s *accessOps) ReplaceKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
 	return s.storeKey(ctx, caller, k, (*access.Editor).ReplaceKey)
+}
+
+// RotateKey gives a TSIG key another secret, by default a random one, and returns it. The default
+// algorithm is that of the key.
+func (s *accessOps) RotateKey(ctx context.Context, caller operator.Caller, in client.Key) (client.Key, error) {
+	key, err := s.rotatedKey(in)
+	if err != nil {
+		return client.Key{}, err
+	}
+	return s.ReplaceKey(ctx, caller, keyWithSecret(key))
+}
+
+// rotatedKey returns the key that a rotation stores.
+func (s *accessOps) rotatedKey(in client.Key) (*tsig.Key, error) {
+	name, err := record.ParseName(in.Name)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := s.Keys()
+	if err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(keys, func(k access.KeyInfo) bool { return k.Name == name.Lower().String() })
+	if at < 0 {
+		return nil, &access.NotFoundError{What: "key " + name.String()}
+	}
+	in.Algorithm = cmp.Or(in.Algorithm, keys[at].Algorithm)
+	key, err := completeKey(in)
+	if err != nil {
+		return nil, err
+	}
+	if old, err := s.access.Key(key.Name); err == nil && hmac.Equal(old.Secret, key.Secret) {
+		return nil, fmt.Errorf("key %v already has this secret; specify another one, or none for a random one", key.Name)
+	}
+	return key, nil
 }
 
 func (s *accessOps) storeKey(

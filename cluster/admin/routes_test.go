@@ -1,6 +1,7 @@
 package admin
 
 import (
+	_ "embed"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -56,6 +57,22 @@ func TestRoutesAreDescribed(t *testing.T) {
 		}
 		if got := described.Paths[r.Path][strings.ToLower(r.Method)].Summary; got == "" || got != r.Sum {
 			t.Errorf("%s is described as %q", r.Pattern(), got)
+		}
+	}
+}
+
+//go:embed testdata/v1_routes.txt
+var releasedRoutes string
+
+// Clients of the HTTP API cannot reach the routes below /v1.
+func TestNoRouteIsAddedToV1(t *testing.T) {
+	needSocket := []string{
+		"POST /v1/rekey", // a thief with an operator certificate must not record or end a rekey
+	}
+	allowed := append(strings.Split(releasedRoutes, "\n"), needSocket...)
+	for pattern := range handlers {
+		if !slices.Contains(allowed, pattern) {
+			t.Errorf("%s is new; add it below /eider/v1 in package api, unless it needs the admin socket", pattern)
 		}
 	}
 }

@@ -1,14 +1,11 @@
 package admin
 
 import (
-	"cmp"
-	"crypto/hmac"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 
 	"github.com/eider-dns/eider/cluster/accounts"
@@ -69,25 +66,9 @@ func (s *accessOps) postRotateKey(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	name, err := record.ParseName(in.Name)
+	key, err := s.rotatedKey(in)
 	if err != nil {
 		return nil, err
-	}
-	keys, err := s.Keys()
-	if err != nil {
-		return nil, err
-	}
-	at := slices.IndexFunc(keys, func(k access.KeyInfo) bool { return k.Name == name.Lower().String() })
-	if at < 0 {
-		return nil, &access.NotFoundError{What: "key " + name.String()}
-	}
-	in.Algorithm = cmp.Or(in.Algorithm, keys[at].Algorithm)
-	key, err := completeKey(in)
-	if err != nil {
-		return nil, err
-	}
-	if old, err := s.access.Key(key.Name); err == nil && hmac.Equal(old.Secret, key.Secret) {
-		return nil, fmt.Errorf("key %v already has this secret; specify another one, or none for a random one", key.Name)
 	}
 	return changedResponse(s.access.ReplaceKey(r.Context(), key))
 }

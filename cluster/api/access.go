@@ -208,6 +208,23 @@ func showKey(ctx context.Context, c *endpoint.Call, _ noBody) (client.Key, error
 	return c.Backend.Key(ctx, c.Caller, name)
 }
 
+// keyRotation is the request to rotate a TSIG key.
+type keyRotation struct {
+	Algorithm string `json:"algorithm"`
+	Secret    string `json:"secret"` // base64
+}
+
+func rotateKey(ctx context.Context, c *endpoint.Call, in keyRotation) (client.Key, error) {
+	if err := c.CatchUp(); err != nil { // the defaults come from the present key
+		return client.Key{}, err
+	}
+	name, err := keyName(c)
+	if err != nil {
+		return client.Key{}, err
+	}
+	return c.Admin.RotateKey(ctx, c.Caller, client.Key{Name: name.String(), Algorithm: in.Algorithm, Secret: in.Secret})
+}
+
 func removeKey(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	name, err := keyName(c)
 	if err != nil {

@@ -48,6 +48,8 @@ func accessRoutes() []*endpoint.Route {
 		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", endpoint.Backend.Keys),
 		previewedRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
 		actionRoute(get, endpoint.EiderPath+"/keys/{id}", "show a TSIG key with its secret", 200, showKey),
+		previewedRoute(post, endpoint.EiderPath+"/keys/{id}/rotate",
+			"replace the secret of a TSIG key; by default with a generated one for its algorithm", 200, rotateKey).WithAdmin(),
 		previewedRoute(del, endpoint.EiderPath+"/keys/{id}", "remove an unused TSIG key", 204, removeKey),
 	}
 }

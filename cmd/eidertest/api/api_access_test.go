@@ -15,6 +15,8 @@ func TestAccessOverHTTP(t *testing.T) {
 	c := signInCluster(t)
 	token := APIToken(t, c, "robot", "admin")
 	const prefix = "/eider/v1"
+	secret := strings.Repeat("YWJj", 24)
+	chosen := `{"algorithm":"hmac-sha512","secret":"` + secret + `"}`
 	for i, tt := range []struct {
 		rule, method, path, body string
 		status                   int
@@ -27,6 +29,12 @@ func TestAccessOverHTTP(t *testing.T) {
 		{"a key", "POST", prefix + "/keys", `{"name":"ddns","algorithm":"hmac-sha256"}`, 201, `"secret":"`},
 		{"keys", "GET", prefix + "/keys", "", 200, `"name":"ddns."`},
 		{"a key's secret", "GET", prefix + "/keys/ddns", "", 200, `"secret":"`},
+		{"a chosen secret", "POST", prefix + "/keys/ddns/rotate", chosen, 200, `"algorithm":"hmac-sha512"`},
+		{"the same secret", "POST", prefix + "/keys/ddns/rotate", chosen, 422, "already has this secret"},
+		{"a dry run of a rotation", "POST", prefix + "/keys/ddns/rotate?dry_run=1", `{}`, 200, ""},
+		{"the chosen secret is stored", "GET", prefix + "/keys/ddns", "", 200, secret},
+		{"a rotation keeps the algorithm", "POST", prefix + "/keys/ddns/rotate", `{}`, 200, `"algorithm":"hmac-sha512"`},
+		{"a rotation of no key", "POST", prefix + "/keys/none/rotate", `{}`, 404, "does not exist"},
 		{
 			"a rule for the token", "POST", prefix + "/rules",
 			`{"zone":"zone.test","token":"acme","allow":["update"],"owner":"exact:www.zone.test","types":["A"]}`, 201, `"id":1`,
