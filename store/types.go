@@ -74,3 +74,6 @@ func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) { return journal.Condens
 
 // Violation is an owner or a guard that a change must override.
 type Violation = apply.Violation
+
+// ViewOfPreview returns the state after the changes of a preview so far. See view.OfPreview.
+func ViewOfPreview(p *Preview) *View { return view.OfPreview(p) }

@@ -3,11 +3,15 @@ package zonefile
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"net/netip"
 
+	"github.com/miekg/dns"
+
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile/wire"
 )
 
 // rdataParser converts rdata tokens to uncompressed wire form, preserving case. The most common
@@ -301,3 +305,94 @@ func (r *rdataParser) parseGeneric(t record.Type, tokens []token) *Error {
 	_, err := readHex(r, "hexadecimal digits", tokens[2:])
 	return err
 }
+
+// ParseRData parses rdata in zone file syntax on a single line. Names must end with a dot and texts
+// must be quoted; comments and parentheses are not allowed. The caller owns the result, which is
+// canonical. Errors are of type *Error, with a column in text. Use wire.Check to find out whether
+// secondaries accept the record.
+func ParseRData(t record.Type, text string) ([]byte, error) {
+	p := lineParser{s: []byte(text)}
+	head := token{column: 1}
+	if len(p.s) > MaxLine {
+		return nil, head.errorf("expected at most %d bytes of rdata text", MaxLine)
+	}
+	if i := bytes.IndexAny(p.s, "\r\n\x00"); i >= 0 {
+		return nil, &Error{Column: i + 1, What: "expected one line of text"}
+	}
+	var tokens []token
+	for {
+		for p.i < len(p.s) && (p.s[p.i] == ' ' || p.s[p.i] == '\t') {
+			p.i++
+		}
+		if p.i < len(p.s) && p.s[p.i] == ';' {
+			return nil, token{column: p.i + 1}.errorf("expected a value, got a comment; put a text that contains a semicolon in quotes")
+		}
+		if p.i < len(p.s) && p.s[p.i] == '#' { // not a comment here
+			n, problem := scanWord(p.s[p.i:])
+			if problem != "" {
+				return nil, token{column: p.i + 1}.errorf("%s", problem)
+			}
+			tokens = append(tokens, token{text: p.s[p.i : p.i+n], column: p.i + 1})
+			p.i += n
+			continue
+		}
+		tok, ok, err := p.next()
+		if err != nil {
+			return nil, err
+		}
+		if !ok {
+			break
+		}
+		if (t == record.TypeTXT || t == typeSPF) && !tok.quoted && !isGeneric(p.s) {
+			return nil, tok.errorf(`expected a quoted text, for example "v=spf1 -all", got %s`, tok)
+		}
+		tokens = append(tokens, tok)
+	}
+	data, err := p.rdata.parse(t, head, tokens)
+	if err != nil && errors.Is(err, errNoOrigin) {
+		err = &Error{Column: err.Column, What: "expected a name that ends in a dot", Err: err}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return bytes.Clone(data), nil
+}
+
+// Readable reports whether canonical rdata is valid for its type, so that it can be formatted as
+// text. Types without a presentation format accept any rdata.
+func Readable(t record.Type, data []byte) bool {
+	// miekg/dns misreads the D bit of AMTRELAY and parses NXT as NSEC
+	if _, known := dns.TypeToRR[uint16(t)]; !known || t == typeAMTRELAY || t == record.Type(dns.TypeNXT) {
+		return true
+	}
+	if len(data) == 0 {
+		return t == typeNULL || t == typeAPL
+	}
+	h := dns.RR_Header{Name: ".", Rrtype: uint16(t), Class: dns.ClassINET, Rdlength: uint16(len(data))}
+	_, end, err := dns.UnpackRRWithHeader(h, data, 0)
+	return err == nil && end == len(data)
+}
+
+// WellFormed reports whether secondaries accept a zone with this rdata.
+//
+// Deprecated: Use wire.Check, which returns the reason and also checks the owner.
+func WellFormed(t record.Type, data []byte) bool { return wire.CheckRData(t, data) == nil }
+
+// checkInterop returns an error if secondaries would reject the record that was parsed last. It is
+// not used for removals, so that such records can still be removed.
+func (r *rdataParser) checkInterop(owner record.Name, t record.Type, head token) *Error {
+	err := wire.CheckOwner(owner, t)
+	if err == nil && (r.generic || layoutOf(t) == nil || t == typeSPF) { // the text form of other types is always valid
+		err = wire.CheckRData(t, r.wire)
+	}
+	if err != nil {
+		return &Error{Line: head.line, Column: head.column, What: err.Error(), Err: err}
+	}
+	return nil
+}
+
+const (
+	typeSPF record.Type = 99
+	typeA6  record.Type = 38
+	typeDOA record.Type = 259
+)

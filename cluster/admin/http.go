@@ -5,15 +5,18 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"net/http/pprof"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/httppanic"
@@ -181,4 +184,29 @@ func profileHandler() http.Handler {
 		setDeadline(http.NewResponseController(w).SetWriteDeadline, maxProfileTime)
 		mux.ServeHTTP(w, r)
 	})
+}
+
+// withReason adds the text of a client to the caller of ctx.
+func withReason(ctx context.Context, text string) context.Context {
+	if text == "" {
+		return ctx
+	}
+	caller := operator.CallerOf(ctx)
+	caller.Reason = operator.UserReason(text)
+	return operator.WithCaller(ctx, caller)
+}
+
+// readReasonLine reads a client.ReasonLine if it is the next line, and returns the context for the
+// changes of the connection.
+func readReasonLine(ctx context.Context, c *adminConn) (context.Context, error) {
+	if found, err := startsWith(c.in, client.ReasonLine); err != nil || !found {
+		return ctx, err
+	}
+	line, err := console.ReadLine(c.in)
+	if err != nil {
+		return ctx, err
+	}
+	_, err = fmt.Fprintln(&idleWriter{c}, "OK")
+	_, text, _ := strings.Cut(line.Text, " ")
+	return withReason(ctx, text), err
 }

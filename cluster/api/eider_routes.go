@@ -158,3 +158,28 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			"show the status of all nodes, as seen by this one", nil, nil, clusterBody{}, 200, getCluster).AllowRules(),
 	}
 }
+
+// buildOpenAPI generates the OpenAPI document from the routes.
+func (s *Server) buildOpenAPI() []byte {
+	routes := make([]*route.Route, len(s.routes))
+	for i, r := range s.routes {
+		routes[i] = &r.Route
+	}
+	return route.OpenAPI(route.DocumentInfo{
+		Text: "The PowerDNS API v1 and the Eider API, on every node of a cluster.", Version: s.Version, Failure: endpoint.ErrorBody{},
+		Headers: func(r *route.Route) (request, response []route.Parameter) {
+			return s.routes[slices.Index(routes, r)].Headers()
+		},
+		Security: route.Object{
+			"key":    route.Object{"type": "apiKey", "in": "header", "name": "X-API-Key"},
+			"bearer": route.Object{"type": "http", "scheme": "bearer"},
+			"cookie": route.Object{"type": "apiKey", "in": "cookie", "name": signin.SecureCookie},
+		},
+	}, routes)
+}
+
+func (s *Server) getOpenAPI(c *endpoint.Call) error {
+	c.W.Header().Set("Content-Type", "application/json")
+	_, _ = c.W.Write(s.openAPI()) // ignore clients that have disconnected
+	return nil
+}

@@ -199,3 +199,8 @@ func (c *Client) SwitchSecret(ctx context.Context, id string) (Changed, error) {
 func (c *Client) RetireSecrets(ctx context.Context) (Changed, error) {
 	return v1RetireSecrets.call(ctx, c, nil, NoBody{})
 }
+
+// RotateKey replaces the secret of a TSIG key. The defaults are a random secret and the key's algorithm.
+func (c *Client) RotateKey(ctx context.Context, k Key) (Changed, error) {
+	return v1RotateKey.call(ctx, c, nil, k)
+}

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/catalog"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -219,4 +221,80 @@ func ParseFilter(q url.Values) (f Filter, err error) {
 // Records passes each record that matches the filter to each.
 func (c *Client) Records(ctx context.Context, f Filter, each func(history.Record) error) (index uint64, err error) {
 	return v1Records.call(ctx, c, f.params(), each)
+}
+
+// ZonePropagation lists the nodes and secondaries of a zone with their serials.
+type ZonePropagation struct {
+	Zone        string                `json:"zone"`
+	Serial      uint32                `json:"serial"`           // on this node
+	Changed     time.Time             `json:"changed,omitzero"` // time of the last change; zero if the journal does not contain it
+	Nodes       []NodeZoneStatus      `json:"nodes"`
+	Secondaries []SecondaryZoneStatus `json:"secondaries"`
+}
+
+// NodeZoneStatus is the state of a zone on a cluster node.
+type NodeZoneStatus struct {
+	Node   string  `json:"node"`
+	Has    bool    `json:"has"` // the node has the current version
+	Serial *uint32 `json:"serial,omitempty"`
+	// time of the current change, or of the first missing one; zero if the journal does not contain
+	// it
+	Since   time.Time `json:"since,omitzero"`
+	Changes int       `json:"changes,omitempty"`
+	Why     string    `json:"why,omitempty"` // reason why Has is false
+}
+
+// SecondaryZoneStatus is the state of a zone on a secondary.
+type SecondaryZoneStatus struct {
+	notify.Place
+	Changes int `json:"changes,omitempty"` // number of missing changes; 0 if none, or if the journal does not contain its serial
+}
+
+// SecondaryStatus is the result of waiting for secondaries.
+type SecondaryStatus struct {
+	Arrived bool                     `json:"arrived"`           // all secondaries have the serial
+	Lacking []notify.SecondaryStatus `json:"lacking,omitempty"` // secondaries that do not have it yet
+	Error   string                   `json:"error,omitempty"`   // reason why the status is unknown
+}
+
+// LaggingPage is a page of the secondaries that lag behind.
+type LaggingPage struct {
+	Behind   []notify.SecondaryStatus `json:"behind"`
+	Next     string                   `json:"next,omitempty"`
+	Complete bool                     `json:"complete"` // the status of all other secondaries is known
+}
+
+// StateLine is a line of the response of RouteSyncState. Each zone is followed by its RRsets.
+type StateLine struct {
+	Zone  *ZoneHeader `json:"zone,omitempty"`
+	RRset *WireRRset  `json:"rrset,omitempty"`
+
+	Disabled *WireRRset `json:"disabled,omitempty"` // the disabled records of an RRset
+
+	End    bool           `json:"end,omitempty"`    // set in the last line, so that clients detect truncation
+	Caller record.OwnerID `json:"caller,omitempty"` // in the last line: the identity of the caller as an owner
+}
+
+// ZoneHeader describes a zone.
+type ZoneHeader struct {
+	Name      string `json:"name"`
+	Exists    bool   `json:"exists"`
+	Serial    uint32 `json:"serial,omitempty"`
+	Secondary bool   `json:"secondary,omitempty"`
+	Signed    bool   `json:"signed,omitempty"` // the cluster generates its DNSSEC records
+	Digest    bool   `json:"digest,omitempty"` // the cluster generates its ZONEMD record
+
+	KeepsGenerated bool `json:"keeps_generated,omitempty"` // the cluster has record.KeepGeneratedLevel
+}
+
+// WireRRset is an RRset with its name and data in wire format.
+type WireRRset struct {
+	Name   []byte   `json:"name"`
+	Type   uint16   `json:"type"`
+	TTL    uint32   `json:"ttl"`
+	Data   [][]byte `json:"data,omitempty"`
+	Sigs   [][]byte `json:"sigs,omitempty"`
+	Claims []byte   `json:"claims,omitempty"` // record.Claims
+
+	Generated [][]byte `json:"generated,omitempty"` // the part of Data that has record.ClassGenerated
 }

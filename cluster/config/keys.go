@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"net/netip"
 	"time"
 )
@@ -166,4 +167,44 @@ func (c *Config) autoZoneValue() value {
 		c.NoAutoZone = !c.AutoZone
 	}
 	return val
+}
+
+// TopQueries configures the counting of the most frequent names, clients and zones.
+type TopQueries struct {
+	Keep   time.Duration // retention time; 0 disables counting
+	Sample int           // count one of this number of queries
+}
+
+const (
+	topQueriesExample = `{"keep": "24h"}`
+	defaultTopSample  = 10
+)
+
+func (t *TopQueries) value() value {
+	return withDefaults(t, TopQueries{Sample: defaultTopSample}, objectValue(topQueriesExample, fields{
+		{"keep", durationIn(&t.Keep, time.Hour, 7*24*time.Hour, `not a duration from 1h to 168h; for example "24h"`).required(`"24h"`)},
+		{"sample", intValue(&t.Sample, 1, maxSample, 100)},
+	})).omitIf(t.Keep == 0)
+}
+
+// The default limits for leases are those that RFC 9664 section 8 recommends.
+const (
+	defaultLeaseMin    = 30 * time.Second
+	defaultLeaseMax    = 24 * time.Hour
+	defaultKeyLeaseMax = 7 * 24 * time.Hour
+	maxLease           = 365 * 24 * time.Hour
+)
+
+// leaseValue binds a limit for leases. The default is omitted, so that older releases can read the
+// output.
+func leaseValue(to *time.Duration, byDefault time.Duration) value {
+	return durationIn(to, time.Second, maxLease,
+		fmt.Sprintf(`not a duration from 1s to %s; for example "1h"`, maxLease)).omitIf(*to == byDefault)
+}
+
+func (l *Limits) checkLeases(d *decoder, path string) {
+	if shortest := min(l.UpdateLeaseMax, l.UpdateKeyLeaseMax); l.UpdateLeaseMin > shortest {
+		d.problem("%s.update_lease_min: %v exceeds the maximum of %v; lower it, or raise update_lease_max and update_key_lease_max",
+			path, l.UpdateLeaseMin, shortest)
+	}
 }

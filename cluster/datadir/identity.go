@@ -6,7 +6,10 @@
 package datadir
 
 import (
+	"crypto/rand"
+	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -333,4 +336,76 @@ type RecoveryPoint struct {
 	FromRecovery Token  `json:"from_recovery,omitzero"` // ID of the recovery that started it
 	Index        uint64 `json:"index"`                  // last entry common to both histories
 	Committed    uint64 `json:"committed"`              // last entry known to have been committed in the previous epoch
+}
+
+// BootstrapList is the list of the first nodes of a cluster, sorted by ID.
+type BootstrapList struct {
+	Name  string          `json:"name"` // name of the cluster
+	Nodes []BootstrapNode `json:"nodes"`
+}
+
+// BootstrapNode is a node in a BootstrapList.
+type BootstrapNode struct {
+	ID          string `json:"id"`
+	Address     string `json:"address"`
+	Voter       bool   `json:"voter"`
+	Incarnation Token  `json:"incarnation"`
+}
+
+// ClusterID returns the ID of a cluster that starts with this list.
+func (l *BootstrapList) ClusterID() (t Token) {
+	h := sha256.New()
+	fmt.Fprintf(h, "eider cluster by count\x00%s\x00", l.Name)
+	for _, n := range l.Nodes {
+		fmt.Fprintf(h, "%s\x00%s\x00%t\x00%s\x00", n.ID, n.Address, n.Voter, n.Incarnation)
+	}
+	copy(t[:], h.Sum(nil))
+	return t
+}
+
+// Has reports whether the list contains a node with this disk.
+func (l *BootstrapList) Has(id string, incarnation Token) bool {
+	return slices.ContainsFunc(l.Nodes, func(n BootstrapNode) bool { return n.ID == id && n.Incarnation == incarnation })
+}
+
+// Valid reports whether the list, which may be nil, can start the cluster with this name.
+func (l *BootstrapList) Valid(name string) bool {
+	return l != nil && l.Name == name && len(l.Nodes) > 0 && len(l.Nodes) <= config.MaxNodes
+}
+
+// Token is a random or hashed ID of 16 bytes for a cluster, an incarnation, a log and similar
+// objects.
+type Token [16]byte
+
+// NewToken returns a random token.
+func NewToken() (t Token) {
+	rand.Read(t[:]) // never fails
+	return t
+}
+
+func (t Token) String() string { return hex.EncodeToString(t[:]) }
+
+// MarshalText encodes the token as hexadecimal text for JSON.
+func (t Token) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
+
+// UnmarshalText decodes the result of MarshalText.
+func (t *Token) UnmarshalText(b []byte) error {
+	if hex.DecodedLen(len(b)) != len(t) {
+		return fmt.Errorf("%q is not 32 hexadecimal digits", b)
+	}
+	_, err := hex.Decode(t[:], b)
+	return err
+}
+
+// ClusterToken returns the cluster ID of a first start: a hash of the name and the nodes. Different
+// lists of nodes result in separate clusters, which reject each other. With the same ID, they would
+// accept each other's first entry as their own.
+func ClusterToken(c *config.Config) (t Token) {
+	h := sha256.New()
+	fmt.Fprintf(h, "eider cluster\x00%s\x00", c.Cluster)
+	for _, n := range c.Nodes { // sorted by ID
+		fmt.Fprintf(h, "%s\x00%s\x00%t\x00", n.ID, n.RaftLoc, n.Voter)
+	}
+	copy(t[:], h.Sum(nil))
+	return t
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store"
@@ -183,4 +184,32 @@ func recordOf(set record.RRset, data []byte) Record {
 		out.Type, out.RData = record.NothingText, ""
 	}
 	return out
+}
+
+// Event describes a change of something other than records. It cannot be undone.
+type Event struct {
+	// setting, dnssec, rule, key, secret, keytab, token, user, revocation, view, template, config, geoip, members or invitation
+	Kind   string `json:"kind"`
+	Name   string `json:"name,omitempty"`   // for example the key of a setting, or the number of a rule
+	Action string `json:"action"`           // added, changed or removed
+	Before string `json:"before,omitempty"` // text for display, without secrets
+	After  string `json:"after,omitempty"`
+
+	Text string `json:"text,omitempty"` // a sentence without its subject, such as "allowed bob to change shop.example"
+}
+
+const sudoPrefix, sudoSuffix = "sudo by ", " (unverified)"
+
+// SudoNote returns the start of the reason of a client that a user ran with sudo.
+func SudoNote(user string) string { return sudoPrefix + record.Author(user) + sudoSuffix }
+
+// cutSudoNote removes a SudoNote from the start of a reason that follows other text. Any client can
+// write one, so the result may only affect the order in which text is shown.
+func cutSudoNote(reason string) (note, rest string) {
+	after, hasPrefix := strings.CutPrefix(reason, ": "+sudoPrefix)
+	user, rest, hasSuffix := strings.Cut(after, sudoSuffix)
+	if !hasPrefix || !hasSuffix {
+		return "", reason
+	}
+	return sudoPrefix + user + sudoSuffix, rest
 }

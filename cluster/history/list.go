@@ -106,3 +106,135 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 		}
 	}, nil
 }
+
+// maxSearchedChanges is the number of changes of a zone that are searched for the last one of an
+// RRset.
+const maxSearchedChanges = 200
+
+// LastChange returns the author and time of the last change of an RRset. They are zero if the
+// latest changes of the zone did not affect it.
+func LastChange(view View, owner record.Name, t record.Type) (by string, at time.Time) {
+	z, ok := record.ZoneFor(view, owner, t)
+	if !ok {
+		return "", at
+	}
+	return LastChangeIn(view, z.Apex, owner, t)
+}
+
+// LastChangeIn is LastChange for an RRset of the given zone.
+func LastChangeIn(view View, apex, owner record.Name, t record.Type) (by string, at time.Time) {
+	if apex == "" {
+		return "", at
+	}
+	n := 0
+	for entry := range complete(view).Recent(apex) {
+		d, _ := entry.Diff()
+		for _, sets := range [2][]record.RRset{d.Removed, d.Added} {
+			for i := range sets {
+				if sets[i].Type == t && sets[i].Owner.Equal(owner) {
+					return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
+				}
+			}
+		}
+		for i := range d.Attributes {
+			if a := &d.Attributes[i]; a.Type == t && a.Owner.Equal(owner) {
+				return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
+			}
+		}
+		n++
+		if n == maxSearchedChanges {
+			break
+		}
+	}
+	return "", at
+}
+
+// After returns the changes after a log index, oldest first, without their records. isComplete
+// is false if the journals do not reach back far enough.
+func After(view View, index uint64) (list []ChangeEntry, isComplete bool) {
+	if index > view.Index() {
+		return nil, false
+	}
+	entries, ok := complete(view).Since(index)
+	if !ok {
+		return nil, false
+	}
+	return entriesOf(view, entries), true
+}
+
+// Since returns the changes since an earlier view, like After. Below feature level 4, some changes
+// are not in the journals; they are found by comparing the views.
+func Since(view, before View) (list []ChangeEntry, isComplete bool) {
+	entries, ok := complete(view).Since(before.Index())
+	if !ok {
+		return nil, false
+	}
+	list = entriesOf(view, entries)
+	current, ok := view.(*store.View)
+	earlier, hasEarlier := before.(*store.View)
+	if !ok || !hasEarlier {
+		return list, true
+	}
+	zones, _ := current.ZonesSince(earlier)
+	for _, z := range zones {
+		if entry, ok := current.LastDiff(z); !ok || entry.To != z.Serial {
+			list = append(list, serialOnlyEntry(view, z))
+		}
+	}
+	return list, true
+}
+
+// serialOnlyEntry describes a change that was too large for the journal, so that only the new
+// serial is known.
+func serialOnlyEntry(view View, z record.Zone) ChangeEntry {
+	return ChangeEntry{Zone: z.Apex.String(), Index: view.Index(), Time: time.Now().UTC(), To: z.Serial, Partial: true}
+}
+
+func entriesOf(view View, entries []store.JournalEntry) []ChangeEntry {
+	list := make([]ChangeEntry, 0, len(entries))
+	for _, entry := range entries {
+		if d, ok := entry.Diff(); ok {
+			e := visibleChange(view, entry.Zone, &d, false)
+			e.Again = entry.Again
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// OfZone returns the latest changes of a zone with all records, newest first. limit 0 returns all
+// changes in the journal. signed includes the changes of the cluster's signer.
+func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[ChangeEntry] {
+	all := view.History
+	if signed {
+		all = complete(view).SignedHistory
+	}
+	var last []store.Diff                           // at most the journal of one zone
+	wasDeleted, deleted := map[uint64]bool{}, false // wasDeleted: log indexes of changes that follow a deletion
+	for d := range all(apex) {
+		if deleted {
+			wasDeleted[d.Index] = true
+		}
+		deleted = d.Deleted
+		last = append(last, d)
+		if limit > 0 && len(last) >= 2*limit {
+			last = append(last[:0], last[len(last)-limit:]...)
+		}
+	}
+	if limit > 0 && len(last) > limit {
+		last = last[len(last)-limit:]
+	}
+	return func(yield func(ChangeEntry) bool) {
+		status := newUndoStatus(view)
+		for i := len(last) - 1; i >= 0; i-- {
+			d := &last[i]
+			e := visibleChange(view, apex, d, true)
+			e.Again = !d.Deleted && wasDeleted[d.Index]
+			status.setStatus(&e, &d.Attribution)
+			status.addLater(apex, d.Change, &d.Attribution)
+			if !yield(e) {
+				return
+			}
+		}
+	}
+}

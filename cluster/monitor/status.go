@@ -109,3 +109,14 @@ type ObservedState struct {
 	State   string    `json:"state"`
 	Checked time.Time `json:"checked,omitzero"` // zero if the state is always current
 }
+
+// Conditions contains the inputs of Problems that are too expensive to collect for each request of
+// a node's status. Zero values mean that nothing is wrong.
+type Conditions = nodestatus.Conditions
+
+// FullDisk is a directory of a node with less than MinFreeSpace.
+type FullDisk = nodestatus.FullDisk
+
+// MinFreeSpace is the number of free bytes below which a disk is reported as full. Writes may still
+// succeed for a while, since files have unused space.
+const MinFreeSpace = 16 << 20

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -258,4 +259,20 @@ func hasVisibleEffect(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		return !op.Kind.IsLoad() || op.Kind == record.OpLoadCommit
 	})
+}
+
+// MaxUserReason is the maximum length in bytes of the reason that a user gives for a change.
+const MaxUserReason = 1000
+
+// UserReason returns the text of a client as the history stores it: one line of valid UTF-8, with at
+// most MaxUserReason bytes.
+func UserReason(text string) string {
+	return record.Shorten(strings.Map(controlToSpace, text), MaxUserReason)
+}
+
+func controlToSpace(r rune) rune {
+	if unicode.IsControl(r) {
+		return ' '
+	}
+	return r
 }

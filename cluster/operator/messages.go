@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -110,3 +112,63 @@ func Plural[N integer](n N, noun string) string {
 	}
 	return noun + "s"
 }
+
+// QuoteShellWord quotes a text as one word for a shell, if necessary.
+func QuoteShellWord(text string) string { return suggest.Word(text) }
+
+// EditDistance returns the number of insertions, deletions, substitutions and transpositions of
+// adjacent letters between two short words (optimal string alignment).
+func EditDistance(a, b string) int {
+	beforeLast, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	for j := range last {
+		last[j] = j
+	}
+	for i := 1; i <= len(a); i++ {
+		row[0] = i
+		for j := 1; j <= len(b); j++ {
+			cost := 1
+			if a[i-1] == b[j-1] {
+				cost = 0
+			}
+			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+cost)
+			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
+				row[j] = min(row[j], beforeLast[j-2]+1)
+			}
+		}
+		beforeLast, last, row = last, row, beforeLast
+	}
+	return last[len(b)]
+}
+
+// FieldError is an error about one parameter or member of a request. Forms show it at that field.
+type FieldError struct {
+	Field string
+	Err   error
+}
+
+func (e *FieldError) Error() string { return e.Err.Error() }
+func (e *FieldError) Unwrap() error { return e.Err }
+
+// Detail returns the text without the label that InLabeledField added, or "" if it has no label.
+func (e *FieldError) Detail() string {
+	var labeled *labeledError
+	if errors.As(e.Err, &labeled) {
+		return labeled.err.Error()
+	}
+	return ""
+}
+
+// InField returns err as a FieldError.
+func InField(field string, err error) error { return &FieldError{field, err} }
+
+// InLabeledField is like InField, but the text starts with the name of the field.
+func InLabeledField(field string, err error) error { return InField(field, &labeledError{field, err}) }
+
+// labeledError is an error whose text starts with a label.
+type labeledError struct {
+	label string
+	err   error
+}
+
+func (e *labeledError) Error() string { return e.label + ": " + e.err.Error() }
+func (e *labeledError) Unwrap() error { return e.err }

@@ -91,7 +91,7 @@ type Transport struct {
 	mu           sync.Mutex
 	lastExchange map[raft.ServerID]exchange
 	heartbeats   map[raft.ServerID]*heartbeatState
-	reachable    map[raft.ServerID]chan struct{} // closed when an unreachable follower responds (unreachable_follower.go)
+	reachable    map[raft.ServerID]chan struct{} // closed when an unreachable follower responds (lagging_followers.go)
 }
 
 // LogHealth reports problems of the local log.
@@ -391,4 +391,18 @@ func isMajority(c raft.Configuration, counts func(raft.ServerID) bool) bool {
 		}
 	}
 	return counted > voters/2
+}
+
+// EncodePeer returns the address itself. The embedded method would return the target of the cluster
+// port, which other releases cannot dial.
+func (t *Transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []byte {
+	return []byte(address)
+}
+
+// identifyCandidate replaces the address in a request by the ID. The library stores a vote by address,
+// and would repeat it for another node that has taken this address, so that a term had two leaders.
+// Sender and receiver both call it, since either may run a release that does not.
+func identifyCandidate(request raft.RequestVoteRequest) *raft.RequestVoteRequest {
+	request.Addr = append([]byte("node "), request.ID...)
+	return &request
 }

@@ -333,3 +333,11 @@ func RequiredLevel(op *record.Op) (key string, level uint16) {
 	}
 	return s.key, level
 }
+
+// FormatSetting returns a stored value of a setting as `eider zone show` prints it.
+func FormatSetting(n record.ZoneSetting, value []byte) string {
+	if format := settingOf(n).format; format != nil {
+		return format(value)
+	}
+	return formatText(value)
+}

@@ -20,6 +20,7 @@ import (
 	"math/bits"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -392,4 +393,67 @@ func (m *Map) Of(a netip.Addr) (loc Location) {
 		loc = place
 	}
 	return loc
+}
+
+// continents maps continents to their countries according to GeoNames, which most GeoIP databases
+// follow.
+var continents = map[string]string{
+	"AF": "AO BF BI BJ BW CD CF CG CI CM CV DJ DZ EG EH ER ET GA GH GM GN GQ GW KE KM LR LS LY MA MG ML MR MU " +
+		"MW MZ NA NE NG RE RW SC SD SH SL SN SO SS ST SZ TD TG TN TZ UG YT ZA ZM ZW",
+	"AN": "AQ BV GS HM TF",
+	"AS": "AE AF AM AZ BD BH BN BT CC CN CX GE HK ID IL IN IO IQ IR JO JP KG KH KP KR KW KZ LA LB LK MM MN MO " +
+		"MV MY NP OM PH PK PS QA SA SG SY TH TJ TM TR TW UZ VN YE",
+	"EU": "AD AL AT AX BA BE BG BY CH CY CZ DE DK EE ES FI FO FR GB GG GI GR HR HU IE IM IS IT JE LI LT LU LV " +
+		"MC MD ME MK MT NL NO PL PT RO RS RU SE SI SJ SK SM UA VA XK",
+	"NA": "AG AI AW BB BL BM BQ BS BZ CA CR CU CW DM DO GD GL GP GT HN HT JM KN KY LC MF MQ MS MX NI PA PM PR SV SX TC TT US VC VG VI",
+	"OC": "AS AU CK FJ FM GU KI MH MP NC NF NR NU NZ PF PG PN PW SB TK TL TO TV UM VU WF WS",
+	"SA": "AR BO BR CL CO EC FK GF GY PE PY SR UY VE",
+}
+
+var continentOf = func() map[string]string {
+	out := map[string]string{}
+	for continent, list := range continents {
+		for country := range strings.FieldsSeq(list) {
+			out[country] = continent
+		}
+	}
+	return out
+}()
+
+// ContinentOf returns the continent of a country, for databases that only contain countries. It
+// returns an empty string for unknown countries.
+func ContinentOf(country string) string { return continentOf[country] }
+
+// Merge adds the address family that is missing in m from other, and returns the packed result.
+// Some publishers provide separate files for IPv4 and IPv6. ok is false if m has both families, or
+// if other does not have the missing one.
+func (m *Map) Merge(other *Map) (packed []byte, ok bool) {
+	b := Builder{About: m.About}
+	for i, width := range [...]int{32, 128} {
+		from := m
+		if !m.hasFamily(i) && other.hasFamily(i) {
+			from, ok = other, true
+		}
+		at := position{}
+		for _, l := range from.families[i] {
+			if err := b.Add(netip.PrefixFrom(at.addr(width), int(l.bits)), from.locations[l.location]); err != nil {
+				return nil, false // together they exceed the maximum number of locations
+			}
+			at, _ = at.next(int(l.bits))
+		}
+	}
+	if !ok {
+		return nil, false
+	}
+	return b.Pack(), true
+}
+
+// hasFamily reports whether any address of a family has a location.
+func (m *Map) hasFamily(family int) bool {
+	for _, l := range m.families[family] {
+		if l.location != 0 {
+			return true
+		}
+	}
+	return false
 }

@@ -162,7 +162,7 @@ type Sender struct {
 	changed     map[record.Name]struct{}
 	moreChanged bool
 	leading     bool                    // Changed wakes run; otherwise run polls
-	requesters  map[netip.Addr]struct{} // addresses of recent transfer requests (transfer_requests.go)
+	requesters  map[netip.Addr]struct{} // addresses of recent transfer requests (replies.go)
 }
 
 // New starts a Sender.

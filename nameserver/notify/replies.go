@@ -3,8 +3,10 @@ package notify
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/tsig"
@@ -265,4 +267,76 @@ func (st *senderState) logFailure(j *job, reason string) {
 	health.logged = true
 	st.sender.options.Log.Warn("failed to notify a secondary of a change",
 		slog.String("zone", j.apex.String()), slog.String("to", j.to.String()), slog.String("err", reason))
+}
+
+// maxConfirmations limits the stored confirmations. Callers usually check soon after the secondary
+// has transferred the zone.
+const maxConfirmations = 10_000
+
+// confirmations stores when secondaries were last found to have the current version of a zone.
+type confirmations struct {
+	byJob map[jobKey]confirmation
+	order []jobKey // keys of byJob, as a ring buffer
+	next  int      // index of the oldest element in order
+}
+
+type confirmation struct {
+	serial uint32
+	time   time.Time
+}
+
+func (a *confirmations) add(k jobKey, serial uint32, now time.Time) {
+	if a.byJob == nil {
+		a.byJob = make(map[jobKey]confirmation)
+	}
+	if _, known := a.byJob[k]; !known {
+		if len(a.order) < maxConfirmations {
+			a.order = append(a.order, k)
+		} else {
+			delete(a.byJob, a.order[a.next])
+			a.order[a.next] = k
+			a.next = (a.next + 1) % maxConfirmations
+		}
+	}
+	a.byJob[k] = confirmation{serial, now}
+}
+
+// requestersInterval is the minimum interval at which a follower reports transfer requests to the
+// leader.
+const requestersInterval = time.Second
+
+// TransferRequested reports an authorized transfer request, which shows that a secondary at this
+// address is running. It never blocks.
+func (s *Sender) TransferRequested(from netip.Addr) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.requesters == nil {
+		s.requesters = make(map[netip.Addr]struct{})
+	}
+	if len(s.requesters) < maxLagAddresses {
+		s.requesters[from.Unmap()] = struct{}{}
+	}
+}
+
+// takeRequesters returns the addresses that were reported since the last call.
+func (s *Sender) takeRequesters() []netip.Addr {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	requesters := slices.Collect(maps.Keys(s.requesters))
+	s.requesters = nil
+	return requesters
+}
+
+// resumeRequesters ends the pause of the silent targets at these addresses. They still get one
+// message at a time until they reply, since a firewall may pass their requests only.
+func (st *senderState) resumeRequesters(requesters []netip.Addr, now time.Time) {
+	if len(requesters) == 0 {
+		return
+	}
+	for to, health := range st.failing {
+		if health.isSilent() && now.Sub(health.resumedAt) >= recheckInterval && slices.Contains(requesters, to.Addr()) {
+			health.nextAttempt, health.pause, health.resumedAt = now, 0, now
+			st.resumeJobs(to, now)
+		}
+	}
 }

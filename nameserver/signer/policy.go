@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/dnssec/rollover"
+	"github.com/eider-dns/eider/store/record"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -230,4 +232,99 @@ func formatDuration(d time.Duration) string {
 		}
 	}
 	return d.String()
+}
+
+// options returns the policy without the fields Off, Force and Others.
+func (p Policy) options() Policy {
+	p.Off, p.Force, p.Others = false, false, ""
+	return p
+}
+
+// MergePolicy returns the value that the setting ZoneDNSSEC gets when a user sets it to next. `off`
+// without options keeps the options of the zone, since secondaries need as much time as before when
+// signing stops, and a later `on` without options restores them. setting returns the current
+// settings of the zone.
+func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
+	p, err := DecodePolicy(next)
+	if err != nil {
+		return next
+	}
+	var previous Policy
+	if value := setting(record.ZoneDNSSEC); value != nil {
+		previous, err = DecodePolicy(value)
+	} else if state, _ := decodeState(setting(record.ZoneSigning)); state.Words != nil {
+		previous = *state.Words
+		previous.Off = true
+	}
+	noOptions := Policy{Needs: p.Needs}
+	if err != nil || previous == (Policy{}) || !p.Off && !previous.Off {
+		return next
+	}
+	merged := previous.options()
+	merged.Needs = p.Needs
+	if p.Off {
+		merged.Off, merged.Force = true, p.Force
+		noOptions.Propagation = p.Propagation // the only option that can be combined with off
+		if p.Propagation != 0 {
+			merged.Propagation = p.Propagation
+		}
+	}
+	if p.options() != noOptions {
+		return next
+	}
+	value, err := merged.Encode()
+	if err != nil {
+		return next
+	}
+	return value
+}
+
+// zoneKeys are the keys of a zone by ID; nil for unused IDs.
+type zoneKeys [rollover.MaxKeys]*dnssec.Key
+
+// signingParams returns how a zone is signed in its current state.
+func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *zoneKeys) dnssec.Zone {
+	z := dnssec.Zone{Apex: apex.Lower(), Validity: p.validity(), KeyTTL: dnskeyTTL(c, apex)}
+	s.Chain.Use(&z)
+	published, signers := s.Roll.Published(), s.Roll.Signers()
+	for _, k := range s.Roll.Keys {
+		key, bit := all[k.ID], rollover.Set(1)<<k.ID
+		if key == nil {
+			continue
+		}
+		signingKey := *key
+		signingKey.Signs = 0
+		if k.KSK && !k.Other && published&bit != 0 {
+			signingKey.Signs |= dnssec.SignsKeys
+		}
+		if signers&bit != 0 {
+			signingKey.Signs |= dnssec.SignsZone
+		}
+		if signingKey.Signs != 0 {
+			z.Keys = append(z.Keys, signingKey)
+		}
+		if published&bit == 0 {
+			z.Withdrawn = append(z.Withdrawn, key.DNSKEY)
+			continue
+		}
+		z.Published = append(z.Published, key.DNSKEY)
+		if s.Roll.Ask&bit != 0 {
+			z.CDS = append(z.CDS, dnssec.DS(apex, key.DNSKEY, dnssec.DigestSHA256))
+			z.CDNSKEY = append(z.CDNSKEY, key.DNSKEY)
+		}
+	}
+	if s.publishesKeys() && s.Roll.Want == 0 && s.Roll.Ask == 0 { // RFC 8078 section 4: tells the parent zone to remove the DS
+		z.CDS, z.CDNSKEY = [][]byte{dnssec.DeleteCDS}, [][]byte{dnssec.DeleteCDNSKEY}
+	}
+	return z
+}
+
+// dnskeyTTL returns the TTL of the DNSKEY RRset in seconds: that of the SOA, but at most an hour.
+// This also limits for how long resolvers cache the absence of the DNSKEY RRset.
+func dnskeyTTL(c dnssec.Content, apex record.Name) uint32 {
+	soa := c.Get(apex.Key(), record.TypeSOA)
+	if soa == nil {
+		return dnssec.DefaultKeyTTL
+	}
+	return max(1, min(dnssec.DefaultKeyTTL, soa.TTL()))
 }

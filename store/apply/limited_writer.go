@@ -244,3 +244,93 @@ func addedData(op *record.Op) [][]byte {
 	}
 	return nil
 }
+
+// linkMarkers extends the conflicts of a plan from names to their markers, and the reverse, since
+// external-dns needs both or neither (record.MarkedRRset).
+func (lw *limitedWriter) linkMarkers(plan *limitedPlan) {
+	hasOtherTypes := map[*limitedName]bool{} // a host may have such a name, and its marker at the same name
+	for i := range plan.ops {
+		if p := &plan.ops[i]; p.Type != record.TypeTXT {
+			hasOtherTypes[p.name] = true
+		}
+	}
+	var pairs [][2]*limitedName // a marker and the name that it marks
+	for i := range plan.ops {
+		p := &plan.ops[i]
+		if hasOtherTypes[p.name] || p.name == nil {
+			continue
+		}
+		name, _ := record.MarkedRRset(p.name.name)
+		if name == "" || !name.In(p.name.apex) {
+			continue
+		}
+		s, _ := lw.ch.resolveSet(p.Op) // planOp has checked it
+		adds := slices.ContainsFunc(addedData(p.Op), record.IsMarkerText)
+		if !adds && !slices.ContainsFunc(lw.ownRecords(s), record.IsMarkerText) {
+			continue
+		}
+		if marked := plan.byName[zonedName{s.z.id, name}]; marked != nil {
+			pairs = append(pairs, [2]*limitedName{p.name, marked})
+			continue
+		}
+		if !adds || p.name.hasOwn {
+			continue
+		}
+		// The record was in an earlier request, since external-dns splits large ones.
+		marked := lw.inspectName(rrsetRef{z: s.z, name: name.Key()})
+		if other := marked.find(func(f foreignSet) bool { return !f.isZoneData }); other != nil && !marked.hasOwn {
+			marked.conflict = lw.newConflict(record.ConflictTaken, &limitedOp{Op: p.Op, name: marked}, other)
+			p.name.partner = marked
+		}
+	}
+	for _, pair := range pairs {
+		if marker, marked := pair[0], pair[1]; marker.conflict != nil {
+			marked.partner = marker
+		}
+	}
+	for _, pair := range pairs { // a name may have several markers
+		if marker, marked := pair[0], pair[1]; marked.isSkipped() {
+			marker.partner = marked
+		}
+	}
+}
+
+// replacePTRs applies the ops with record.Grant.ReplacesPTR before conflicts are determined, so that
+// their names are free afterwards. It skips a name that would stay in conflict. It returns the names
+// whose owners the change overrides.
+func (lw *limitedWriter) replacePTRs(ops []record.Op, grants []record.Grant) (replaced []zonedName, err error) {
+	for i := range grants {
+		op := &ops[i]
+		if !grants[i].ReplacesPTR {
+			continue
+		}
+		if op.Kind != record.OpRemoveRRset || op.Type != record.TypePTR || !op.Owner.Valid() {
+			return nil, refuse(record.ReasonBadMarker, record.OpWriter)
+		}
+		s, err := lw.ch.resolveSet(op)
+		if err != nil {
+			return nil, err
+		}
+		_, disabled := lw.othersIn(s)
+		foreign := slices.Collect(lw.foreignSets(s, false))
+		hasOtherTypes := slices.ContainsFunc(foreign, func(f foreignSet) bool { return f.t != record.TypePTR })
+		if len(foreign) == 0 || hasOtherTypes || len(disabled) > 0 {
+			continue
+		}
+		replaced = append(replaced, zonedName{s.z.id, s.ownerName()})
+		old := lw.attributes.readOwnership(s)
+		own := slices.DeleteFunc(slices.Clone(old), func(c record.Claim) bool { return c.Owner != lw.ch.writer.ID })
+		if err := lw.attributes.writeOwnership(s, old, own); err != nil {
+			return nil, err
+		}
+		if err := lw.next.applyOp(op); err != nil {
+			return nil, err
+		}
+	}
+	return replaced, nil
+}
+
+// hasReplacedPTRs reports whether replacePTRs has removed an RRset. plan may be nil.
+func (plan *limitedPlan) hasReplacedPTRs(s rrsetRef) bool {
+	return plan != nil && s.t == record.TypePTR && slices.Contains(plan.replacedPTRs, zonedName{s.z.id, s.ownerName()})
+}

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -77,3 +78,20 @@ var ErrTooMany = errors.New("too many signatures for one change")
 
 // ErrLongName is returned by Sign if the apex leaves no room for the 32-byte hash label of NSEC3.
 var ErrLongName = errors.New("the name is too long for NSEC3; use NSEC")
+
+// Types shared with the validator.
+type (
+	// Owners selects the owner names of an iteration over a Content.
+	Owners = validator.Owners
+	// Content is a snapshot of a zone.
+	Content = validator.Content
+	// Touched identifies an RRset that was changed or removed, or that Due reported.
+	Touched = validator.Touched
+)
+
+// Kinds of owner names.
+const (
+	OfData  = validator.OfData // owners of any type except NSEC and NSEC3
+	OfNSEC  = validator.OfNSEC
+	OfNSEC3 = validator.OfNSEC3
+)

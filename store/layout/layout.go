@@ -7,6 +7,7 @@ package layout
 import (
 	"bytes"
 	"encoding/binary"
+	"strings"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -19,7 +20,7 @@ const (
 	Tombstone   = 'd' // apex -> serial and original spelling of a deleted zone
 	ZoneSetting = 'e' // apex, 0x00, number -> value (zone_setting.go)
 	Conflict    = 'f' // hash of the writer, name, 0x00, type -> record.Conflict (conflicts.go)
-	Context     = 'g' // security contexts of GSS-TSIG, and their indexes (security_context.go)
+	Context     = 'g' // security contexts of GSS-TSIG, and their indexes
 	Event       = 'h' // class, sequence -> journal.Event (events.go)
 	Journal     = 'j' // zone id, sequence -> journal.Diff; zone id alone -> journal.Head
 	Order       = 'k' // sequence -> zone id: the diffs of all zones, oldest first
@@ -169,3 +170,96 @@ func SplitSet(key []byte) (zone uint32, name []byte, t record.Type, ok bool) {
 
 // ZoneID returns the content ID from a value in the Zone space.
 func ZoneID(v []byte) uint32 { return binary.BigEndian.Uint32(v) }
+
+// The classes of events. Each has its own limit, so that neither a change of many zones nor a user
+// who keeps changing a password displaces the events about access.
+const (
+	ClusterEvents byte = iota
+	ZoneEvents
+	UserEvents
+	EventClasses // their number
+)
+
+// EventKeyLen is the length in bytes of the key of an event. The shorter keys in Event hold numbers
+// of 8 bytes: the space alone the last sequence number, and with a class the size of its events.
+const EventKeyLen = 1 + 1 + 8
+
+// EventKey returns the key of an event. The classes share one sequence.
+func EventKey(class byte, seq uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{Event, class}, seq)
+}
+
+// EventSeq returns the sequence number in the key of an event, and 0 for a shorter key.
+func EventSeq(key []byte) uint64 {
+	if len(key) != EventKeyLen {
+		return 0
+	}
+	return binary.BigEndian.Uint64(key[2:])
+}
+
+// The second byte of a key in Context. The value of an index is the key in ContextByName.
+const (
+	ContextByName      = 'n' // key name -> record.SecurityContext
+	ContextByPrincipal = 'p' // principal, time of the token, token
+	ContextByTime      = 't' // time of the token, token
+)
+
+// ContextKey returns the key of the security context with a key name.
+func ContextKey(name record.Name) []byte { return name.AppendKey([]byte{Context, ContextByName}) }
+
+// PrincipalContexts returns the key prefix of a principal in ContextByPrincipal.
+func PrincipalContexts(c *record.SecurityContext) []byte {
+	return append([]byte{Context, ContextByPrincipal}, c.Principal[:]...)
+}
+
+// ContextIndexKeys returns the keys of a context in ContextByPrincipal and ContextByTime.
+func ContextIndexKeys(c *record.SecurityContext) (byPrincipal, byTime []byte) {
+	token := append(binary.BigEndian.AppendUint64(nil, uint64(c.TokenTime)), c.Token[:]...)
+	return append(PrincipalContexts(c), token...), append([]byte{Context, ContextByTime}, token...)
+}
+
+// Each address of a pool with weights is stored in InView under a pseudo-view. Its name consists of
+// the real view (empty for all other clients), a mark that is invalid in view names, the weight and
+// the seed. The addresses thus share a key prefix, and their keys contain all that is needed to
+// choose one.
+
+const (
+	shareMark = '*'
+	shareLen  = 1 + 2 + 8 // mark, weight and seed
+	// shareBits are set in all bytes of the weight and seed, since a zero byte would end the view
+	// name. The seed can spare these bits, and weights are below 1 << 14.
+	shareBits = 0x8080808080808080
+)
+
+// ShareSeed returns a seed as it is stored in a key.
+func ShareSeed(s record.Seed) record.Seed { return s | shareBits }
+
+// ShareView returns the pseudo-view of a pool address.
+func ShareView(view string, weight int, seed record.Seed) string {
+	b := append(make([]byte, 0, len(view)+shareLen), view...)
+	b = append(b, shareMark, byte(weight>>7)|0x80, byte(weight)|0x80)
+	return string(binary.BigEndian.AppendUint64(b, uint64(ShareSeed(seed))))
+}
+
+// ViewOfShare returns the real view of a result of ShareView. ok is false for other names.
+func ViewOfShare(view string) (of string, ok bool) {
+	of, _, ok = strings.Cut(view, string(shareMark))
+	return of, ok
+}
+
+// AppendShares appends the key prefix of the weighted addresses of a name in a view, or for all
+// other clients if view is empty.
+func AppendShares(dst []byte, zone uint32, name []byte, view string) []byte {
+	return append(append(AppendInView(dst, zone, name, ""), view...), shareMark)
+}
+
+// SplitShare parses the end of the key of a weighted address.
+func SplitShare(key []byte) (weight int, seed record.Seed, t record.Type) {
+	end := len(key) - 3 // the byte before the type
+	b := key[end-shareLen+1 : end]
+	return int(b[0]&0x7f)<<7 | int(b[1]&0x7f), record.Seed(binary.BigEndian.Uint64(b[2:])),
+		record.Type(binary.BigEndian.Uint16(key[end+1:]))
+}
+
+// IsShare reports whether a key in InView belongs to a weighted address.
+func IsShare(key []byte) bool { return len(key) > IDLen+4 && key[len(key)-4]&0x80 != 0 }

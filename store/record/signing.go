@@ -1,5 +1,10 @@
 package record
 
+import (
+	"encoding/binary"
+	"slices"
+)
+
 // These functions are the only definition of which records result from signing a zone.
 
 // IsSignerOutput reports whether the signer generates all RRsets of type t, at any name:
@@ -21,3 +26,70 @@ const TypeBINDSigning Type = 65534
 
 // MadeBySigning reports whether an RRset of type t results from signing the zone.
 func MadeBySigning(t Type, atApex bool) bool { return t.IsSignerOutput() || atApex && t.IsKey() }
+
+// SealedPlace selects the value that OpReencrypt changes. The numbers must never change.
+type SealedPlace uint32
+
+// The places of encrypted values.
+const (
+	// SealedInSetting is a JSON member "sealed" in the setting Type. Owner is the root.
+	SealedInSetting SealedPlace = iota + 1
+	// SealedInZone is a private key of the zone with apex Owner, and of its retained versions.
+	SealedInZone
+	// SealedInContext is the SecurityContext with the key name Owner.
+	SealedInContext
+)
+
+// ValidationLog is the value of ZoneValidation with which invalid versions are served.
+const ValidationLog = "log"
+
+// MaxValidatedChange replaces MaxChange for a change that requires a value of ZoneValidation. The
+// parts of a signed version are not valid on their own, so it cannot be split. It also applies to an
+// undo or a rollback, which may reverse a load. 64 such entries must fit into one append to the log.
+const MaxValidatedChange = 3 << 20
+
+// ValidatedWith returns the precondition with which a proposer declares that it has validated a
+// change of a zone. policy is the value of ZoneValidation before the change, or empty.
+func ValidatedWith(apex Name, policy []byte) Precondition {
+	p := Precondition{Kind: PreZoneSettingIs, Owner: apex, Type: ZoneValidation}
+	if len(policy) > 0 {
+		p.Data = [][]byte{policy}
+	}
+	return p
+}
+
+// DeclaresValidation reports whether p is a result of ValidatedWith.
+func (p *Precondition) DeclaresValidation() bool {
+	return p.Kind == PreZoneSettingIs && p.Type == ZoneValidation
+}
+
+func (c *Change) requiresValidationPolicy() bool {
+	return slices.ContainsFunc(c.Pre, func(p Precondition) bool { return p.DeclaresValidation() && len(p.Data) > 0 })
+}
+
+// maxSize returns the limit of Size.
+func (c *Change) maxSize() int {
+	if c.requiresValidationPolicy() || c.Marked(OpRestoring) {
+		return MaxValidatedChange
+	}
+	return MaxChange
+}
+
+// AppendZoneKey appends the value of the setting ZoneKey: the DNSKEY rdata, which the state machine
+// uses, and the private key in the signer's format. Keys of other signers have no private key.
+func AppendZoneKey(dst, dnskey, private []byte) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(dnskey)))
+	return append(append(dst, dnskey...), private...)
+}
+
+// SplitZoneKey is the inverse of AppendZoneKey. The results share memory with value.
+func SplitZoneKey(value []byte) (dnskey, private []byte, ok bool) {
+	if len(value) < 2 {
+		return nil, nil, false
+	}
+	n := 2 + int(binary.BigEndian.Uint16(value))
+	if len(value) < n {
+		return nil, nil, false
+	}
+	return value[2:n:n], value[n:], true
+}

@@ -15,10 +15,14 @@ import (
 	"net/http"
 	"strings"
 	"time"
+	"unicode/utf8"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // Limits of requests.
@@ -140,4 +144,82 @@ func (c *Call) ReadJSON(v any) error {
 func (c *Call) Write(b []byte) (int, error) {
 	c.ExtendWriteDeadline()
 	return c.W.Write(b)
+}
+
+// WithHeader declares a request header that the handler reads itself.
+func (r *Route) WithHeader(h Parameter) *Route {
+	r.headers = append(r.headers, h)
+	return r
+}
+
+// IdempotencyKey describes the header that Call.Submit and Route.Once honor.
+var IdempotencyKey = Parameter{idempotencyHeader, "any text of at most 255 bytes; a repeated request with it is applied only once"}
+
+// Headers returns the optional headers of the request and the response, for the OpenAPI document.
+func (r *Route) Headers() (request, response []Parameter) {
+	request = append(request, r.headers...)
+	isZoneChange := r.HasParameter("wait")
+	if isZoneChange || r.Method == http.MethodGet && strings.Contains(r.Path, "{zone}") {
+		response = append(response, Parameter{"ETag", "serial of the zone, if the response shows or previews its content"})
+	}
+	switch {
+	case r.Role == route.NoAuth:
+	case r.Method == http.MethodGet:
+		response = append(response, Parameter{"Eider-Stale", "age of the data in seconds, if no leader has confirmed it"})
+	case r.Role == tokens.Admin:
+		request = append(request, Parameter{client.ReasonHeader, "one line of UTF-8 for the history"})
+		response = append(response, Parameter{"Eider-Warning", "notes and likely mistakes"})
+	}
+	if isEider := strings.HasPrefix(r.Path, EiderPath); isEider && r.isOnce || !isEider && isZoneChange {
+		response = append(response, Parameter{operator.WarningsHeader, "warnings as a JSON array of strings"})
+	}
+	if isZoneChange || r.isOnce {
+		request = append(request, IdempotencyKey)
+	}
+	if isZoneChange {
+		request = append(request, Parameter{"If-Match", "serial that the zone must still have, as in its ETag"})
+		response = append(response,
+			Parameter{"Eider-Serving", "with wait=all: nodes that serve the change"},
+			Parameter{"Eider-Behind", "with wait=all: nodes that do not serve it yet"},
+			Parameter{"Eider-Arrived", "with wait=secondaries: true if all of them have the change"})
+	}
+	return request, response
+}
+
+// Reason returns the reason to store with a change: its own, followed by the header Eider-Reason,
+// on one line. If the history cannot keep the whole text, it adds a warning to the response.
+func (c *Call) Reason(change record.Change) (string, error) {
+	header := c.R.Header.Get(client.ReasonHeader)
+	if !utf8.ValidString(header) {
+		return "", Errorf(http.StatusBadRequest, "Eider-Reason: the text is not valid UTF-8; convert it, or send only ASCII")
+	}
+	c.Caller.Reason = "" // the result includes the header
+	reason := record.JoinReasons(change.Reason, header)
+	if len(reason) > operator.MaxUserReason {
+		c.SetWarning(fmt.Sprintf("the reason has %d bytes; the history keeps only the first %d", len(reason), operator.MaxUserReason))
+	}
+	change.Reason = operator.UserReason(reason)
+	if reason != "" && !c.keepsReason(change) {
+		c.SetWarning("until the upgrade is finished, the history shortens long reasons, and escapes keywords and letters outside ASCII")
+	}
+	return change.Reason, nil
+}
+
+// keepsReason reports whether the feature level lets the history store the reason of a change as it
+// is.
+func (c *Call) keepsReason(change record.Change) bool {
+	view := c.Backend.Here()
+	if view == nil {
+		return true
+	}
+	defer view.Close()
+	if operator.FeatureLevel(view) >= record.AttributionLevel {
+		return true
+	}
+	ctx := operator.WithCaller(c.R.Context(), c.Caller)
+	operator.SetAuthor(ctx, &change)
+	if c.Caller.Role == tokens.Rules { // an access rule may make the caller the owner, which takes room
+		change.SetWriter(record.Writer{ID: c.Caller.OwnerID()})
+	}
+	return change.ReleasedText() == change.Attribution().String()
 }

@@ -7,11 +7,14 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // NodeCertificate describes the certificate of a node.
@@ -168,4 +171,88 @@ func (e *editor) leastNeeded() (slot int, ok bool) {
 		}
 	}
 	return slot, ok
+}
+
+// restorer replaces the default restore of the list, whose entries also describe the present members.
+type restorer struct{ slots.Content }
+
+func init() { list.Content = restorer{list.Content} }
+
+// PlanRestore adds the certificates and revocations of saved. It never makes a certificate valid
+// again, and never revokes one that a member uses.
+func (restorer) PlanRestore(current, saved slots.Reader, _ bool) (plan slots.RestorePlan) {
+	e := newEditor(current, time.Now())
+	canRecord := current.Setting(record.SettingLevel) != nil && !slots.IsBelowLevel(current, list.Level)
+	for _, c := range All(saved) {
+		switch stored, exists := e.find(c.ID); {
+		case stored.IsRevoked(), !c.IsRevoked() && (exists || !canRecord):
+		case stored.InUse:
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("node %s uses a certificate that the backup has revoked (serial %s), "+
+				"so it stays valid; give the node a new one, then revoke this one", c.Node, c.Serial))
+		default:
+			c.InUse = false
+			e.put(c)
+		}
+	}
+	switch change, err := e.Change(); {
+	case err != nil:
+		plan.Errors = []error{err}
+	case len(change.Ops) > 0:
+		plan.Changes = []record.Change{change}
+	}
+	return plan
+}
+
+// Entries returns only the revocations, since the other entries have no effect.
+func (restorer) Entries(view slots.Reader) map[string]string {
+	entries := map[string]string{}
+	for _, c := range All(view) {
+		if c.IsRevoked() {
+			entries["revocation of "+c.label()] = c.ID
+		}
+	}
+	return entries
+}
+
+// Select returns the recorded certificates of a node: all, or those with a hexadecimal serial.
+func Select(view slots.Reader, node, serial string) ([]NodeCertificate, error) {
+	digits := strings.TrimLeft(strings.ToLower(strings.ReplaceAll(serial, ":", "")), "0") // OpenSSL prints it differently
+	selected := slices.DeleteFunc(All(view), func(c NodeCertificate) bool { return c.Node != node || serial != "" && c.Serial != digits })
+	if len(selected) > 0 {
+		return selected, nil
+	}
+	subject := fmt.Sprintf("node %.80q", node)
+	if serial != "" {
+		subject += fmt.Sprintf(" with the serial %.80q", serial)
+	}
+	return nil, fmt.Errorf("no certificate of %s is recorded; `eider certificate list` shows the recorded ones, "+
+		"and `eider certificate revoke --file FILE` revokes any other", subject)
+}
+
+// Revoke returns the change that revokes certificates, which need not be recorded. It fails if a
+// member may use one of them.
+func Revoke(view slots.Reader, selected []NodeCertificate, members Members, now time.Time, by string) (record.Change, error) {
+	e, hasLatest := newEditor(view, now), map[string]bool{}
+	for _, c := range e.bySlot {
+		hasLatest[c.Node] = hasLatest[c.Node] || c.InUse
+	}
+	for _, c := range selected {
+		if stored, ok := e.find(c.ID); ok {
+			c = stored
+		}
+		remove := suggest.Command("eider cluster remove %v", c.Node)
+		switch reported, isMember := members[c.Node]; {
+		case c.IsRevoked():
+			continue
+		case members.Use(c):
+			return record.Change{}, fmt.Errorf("node %s is a member, and still uses the certificate with the serial %s; first run `%s`, "+
+				"or give the node a new certificate, and select the old one with --serial", c.Node, c.Serial, remove)
+		case isMember && reported == "" && !hasLatest[c.Node]:
+			return record.Change{}, fmt.Errorf("node %s is a member, and has not reported its certificate; start it, or first run `%s`",
+				c.Node, remove)
+		}
+		c.InUse, c.Revoked, c.By = false, now.UTC().Truncate(time.Second), by
+		e.put(c)
+	}
+	return e.Change()
 }

@@ -1,9 +1,11 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/nameserver/access"
@@ -136,4 +138,51 @@ func Truncate(s string) string {
 		return s[:60] + "..."
 	}
 	return s
+}
+
+// Values of Remark.Instead that apply to several servers.
+const (
+	HintListen     = "`query_loc` of each node in the configuration"
+	HintMetrics    = "`http_loc` in the configuration: /metrics"
+	HintDnstap     = "`dnstap` of the node in the configuration; `eider tail` shows live queries"
+	HintFiles      = "`data_dir` of each node; Eider writes no other files"
+	HintLogs       = "`--log-level` and `--log-format` of `eider node`, `audit_file` in the configuration"
+	HintControl    = "the `eider` command, through the admin socket"
+	HintSigning    = "`eider zone set ZONE dnssec=...`"
+	HintJournal    = "`eider zone set ZONE journal=...`"
+	HintChecks     = "`eider zone check FILE`"
+	HintTimers     = "the timers in the SOA record"
+	HintSource     = "the operating system selects the source address"
+	HintForwarding = "send updates to the primary; secondary zones refuse them"
+	HintTransfer   = "`eider zone load ZONE --from-primary ADDR` from the running server"
+	HintPrefix     = "`eider acl add --zone ZONE --prefix PREFIX --allow OPERATION`"
+	HintKey        = "`eider key add KEY --secret SECRET`, then `eider acl add --zone ZONE --key KEY --allow OPERATION`"
+	HintServerKey  = "`eider key add KEY --secret SECRET`, then ADDR%KEY in primaries= or notify= of `eider zone set`"
+	HintUpdates    = "`eider acl add --zone ZONE --key KEY --name NAMES --type TYPE --allow update`"
+)
+
+const dnsPort = 53
+
+// AddListener records a listen address of the old server. An empty host means all addresses, an
+// empty port 53. Hosts that are not IP addresses, such as interface names, are ignored.
+func (p *Plan) AddListener(host, port string) {
+	n, err := strconv.ParseUint(cmp.Or(port, strconv.Itoa(dnsPort)), 10, 16)
+	if err != nil || n == 0 {
+		return
+	}
+	addr := netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	if host != "" {
+		if addr, err = netip.ParseAddr(host); err != nil {
+			return
+		}
+	}
+	if addr.IsUnspecified() {
+		addr = netip.IPv6Loopback()
+		if host == "0.0.0.0" {
+			addr = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+		}
+	}
+	if at := netip.AddrPortFrom(addr, uint16(n)); !slices.Contains(p.Listens, at) {
+		p.Listens = append(p.Listens, at)
+	}
 }

@@ -2,9 +2,15 @@ package node
 
 import (
 	"context"
+	"encoding/binary"
+	"log/slog"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 // isLeader reports whether this node is the leader.
@@ -47,5 +53,83 @@ func (j *leaderJobs) start() (stop func()) {
 	return func() {
 		cancel()
 		running.Wait()
+	}
+}
+
+const (
+	// deletedZonesInterval is the interval at which the leader updates the limits for deleted
+	// zones, removes expired ones, and continues pending serial jumps.
+	deletedZonesInterval = 10 * time.Second
+)
+
+// keepDeletedZones applies the leader's configuration for deleted zones to the cluster, for one term.
+// Every log entry removes expired zones; if there are no other changes, it adds an entry.
+func (j *leaderJobs) keepDeletedZones(term context.Context) {
+	jump := serialJump{resources: j.resources}
+	job := j.settings.Jobs.Add("expiring deleted zones")
+	defer job.End()
+	for {
+		job.Step()
+		if !sleep.For(term, deletedZonesInterval) { // first, since a new leader may not have applied all entries
+			return
+		}
+		jump.run(term)
+		if op, due := j.deletedZonesOp(j.clock.Time()); due && term.Err() == nil {
+			if _, err := j.proposer.Propose(term, []record.Change{{Ops: []record.Op{op}}}); err != nil {
+				j.log.Debug("failed to set the limits for deleted zones", slog.Any("err", err)) // retried at the next tick
+			}
+		}
+	}
+}
+
+// deletedZonesOp returns the operation to propose, and whether it is necessary now.
+func (j *leaderJobs) deletedZonesOp(now time.Time) (op record.Op, due bool) {
+	view := j.store.View()
+	defer view.Close()
+	if level := view.Setting(record.SettingLevel); len(level) != 2 || binary.BigEndian.Uint16(level) < record.UndeleteLevel {
+		return op, false
+	}
+	limits := j.settings.Config.Limits
+	want := record.KeptBounds{Age: uint32(limits.DeletedFor / time.Second), Octets: uint64(limits.DeletedMemory)}
+	have, _ := record.DecodeKeptBounds(view.Setting(record.SettingKept))
+	op = record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{want.Append(nil)}}
+	at, kept := view.KeptDue()
+	return op, have != want || kept && !now.Before(at)
+}
+
+// undoCheckInterval is the interval at which the leader checks for expired pending changes.
+const undoCheckInterval = 250 * time.Millisecond
+
+// undoRetryDelay is the delay after a failed attempt to undo a change.
+const undoRetryDelay = 5 * time.Second
+
+// undoUnconfirmedChanges undoes unconfirmed changes after their time has expired, for one term.
+func (j *leaderJobs) undoUnconfirmedChanges(term context.Context) {
+	var rest time.Time
+	said := ""
+	job := j.settings.Jobs.Add("undoing unconfirmed changes")
+	defer job.End()
+	for now := range scheduling.Ticks(term, undoCheckInterval) {
+		job.Step()
+		if now.Before(rest) {
+			continue
+		}
+		agreed, ok := j.clock.Agreed(term)
+		if !ok {
+			continue
+		}
+		undone, err := j.servers.admin.RevertExpiredTrials(term, agreed)
+		if len(undone) > 0 {
+			j.log.Info("undid unconfirmed changes", slog.String("ids", strings.Join(undone, " ")))
+		}
+		if err == nil || term.Err() != nil { // the next leader continues
+			said = ""
+			continue
+		}
+		rest = time.Now().Add(undoRetryDelay)
+		if text := err.Error(); text != said {
+			said = text
+			j.log.Warn("failed to undo an unconfirmed change", slog.Any("err", err))
+		}
 	}
 }

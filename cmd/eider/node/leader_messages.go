@@ -3,8 +3,11 @@ package node
 import (
 	"context"
 	"errors"
+	"net/netip"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -80,4 +83,16 @@ func (m *messageRouter) receiveMessage(message []byte) error {
 // notifySecondaries makes the leader notify the secondaries of a zone.
 func (res *resources) notifySecondaries(ctx context.Context, apex record.Name) error {
 	return res.sendToLeader(ctx, append([]byte{notifyMessage}, apex...))
+}
+
+// addressesRequest starts a request that announces the public addresses of a member.
+const addressesRequest = 'a'
+
+func (n *Node) newDirectory() *monitor.Directory {
+	return monitor.NewDirectory(monitor.DirectoryOptions{
+		Config: n.settings.Config, Cluster: n.proposer.get, Prefix: addressesRequest,
+		Self:      func() config.Node { return n.activeConfig().node },
+		Listeners: func() []netip.AddrPort { return n.dns.Addrs() },
+		Lookup:    n.names.Lookup,
+	})
 }

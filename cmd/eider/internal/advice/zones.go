@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -95,4 +96,30 @@ func warnNotRestorable(ctx context.Context, s State, apex record.Name) {
 		code("not_restorable").in(apex).hintf(ctx, "%s cannot be restored, because deleted zones are not kept during an upgrade; "+
 			"to save a zone before you delete it: eider zone dump ZONE", withoutDot(apex))
 	}
+}
+
+// notifyList is the configured NOTIFY targets of a zone before a change.
+type notifyList struct {
+	apex    record.Name
+	targets []notify.Target
+}
+
+// warnReplaced warns if a change adds targets and removes others: its author may have meant to extend
+// the list. No health check would report the removed secondaries.
+func (l notifyList) warnReplaced(ctx context.Context, s Stored) {
+	current := s.NotifyTargets(l.apex)
+	if removed := targetsNotIn(l.targets, current); len(removed) > 0 && len(targetsNotIn(current, l.targets)) > 0 {
+		code("notify_replaced").in(l.apex).warnf(ctx,
+			"the setting notify of %s no longer lists %s; to keep notifying them, list all secondaries", l.apex, listSome(removed))
+	}
+}
+
+// targetsNotIn returns the targets whose address none of the others has.
+func targetsNotIn(targets, others []notify.Target) (missing []string) {
+	for _, t := range targets {
+		if !slices.ContainsFunc(others, func(other notify.Target) bool { return other.Addr == t.Addr }) {
+			missing = append(missing, t.String())
+		}
+	}
+	return missing
 }

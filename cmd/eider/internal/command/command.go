@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -14,10 +15,12 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // Local returns a command that runs without a node or connects to one itself. Its errors
@@ -122,4 +125,63 @@ func Group(name, usageText string, verbs ...*cli.Command) *cli.Command {
 // Help appends examples to the help of a command.
 func Help(text string, lines ...string) string {
 	return text + "\n\nExamples:\n   " + strings.Join(lines, "\n   ")
+}
+
+// addDryRun adds --dry-run to a command, for nodes with at least that feature level. The command
+// needs no code for it: it connects to a sandbox, and the effect is printed after the usual output.
+func addDryRun(cmd *cli.Command, level uint16) {
+	cmd.Flags = slices.Insert(cmd.Flags, 0, option.BoolFlag(option.DryRun, "show the result and the differences without changing anything"))
+	action := cmd.Action
+	cmd.Action = func(c *cli.Context) error {
+		if !c.Bool(option.DryRun) {
+			return action(c)
+		}
+		request := &connect.SandboxRequest{MinLevel: level}
+		c.Context = connect.WithSandbox(output.WithDryRun(c.Context), request)
+		err := action(c)
+		if request.Opened == nil {
+			return err
+		}
+		defer request.Opened.Close()
+		return errors.Join(err, commandError(c, output.DryRunOf(c).Finish(c, request.Opened)))
+	}
+}
+
+// Kind describes the effect of a command, from which its common flags and notices follow.
+type Kind int
+
+const (
+	// Reads is for commands that change nothing. All other kinds name the current context when
+	// they connect.
+	Reads Kind = iota
+	// Changes is for commands that change the cluster. It adds --reason.
+	Changes
+	// ChangesZones is for commands that change records or zones. It adds --reason and --dry-run.
+	// Commands that implement --dry-run themselves, such as `zone sync`, use Changes.
+	ChangesZones
+	// ChangesAccess is like ChangesZones, for keys, access rules, tokens and users.
+	ChangesAccess
+	// Other adds no flag. It is for commands that write local files, act on one node, or prepare a
+	// change, such as `cluster wait`.
+	Other
+)
+
+// applyTo adds the flags and the behavior of the kind to a command.
+func (k Kind) applyTo(cmd *cli.Command) {
+	switch k {
+	case Reads:
+		action := cmd.Action
+		cmd.Action = func(c *cli.Context) error {
+			c.Context = connect.WithoutContextNotice(c.Context)
+			return action(c)
+		}
+	case Changes:
+		addReason(cmd)
+	case ChangesZones:
+		addReason(cmd)
+		addDryRun(cmd, 0)
+	case ChangesAccess:
+		addReason(cmd)
+		addDryRun(cmd, record.AccessSandboxLevel)
+	}
 }

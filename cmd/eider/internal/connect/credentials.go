@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile/text"
 )
@@ -217,4 +218,15 @@ func sameFile(a, b string) bool {
 	}
 	other, err := os.Stat(b)
 	return err == nil && os.SameFile(one, other)
+}
+
+// RememberRevocations makes later commands of this user reject the revoked ones among certs. It does
+// nothing at an admin socket or in a dry run.
+func RememberRevocations(c *cli.Context, certs []client.NodeCertificate) {
+	if t, _ := c.Context.Value(targetKey{}).(*Target); t == nil || !t.credentials.isRemote() || c.Context.Value(sandboxKey{}) != nil {
+		return
+	}
+	if err := client.SaveRevocations(certs); err != nil {
+		output.Warning(c, "commands on this host still accept the revoked certificates: %v", err)
+	}
 }
