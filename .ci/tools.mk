@@ -2,9 +2,10 @@
 
 LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 BENCHSTAT := golang.org/x/perf/cmd/benchstat@latest
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 EXTERNAL_DNS := v0.20.0
 
-.PHONY: clients
+.PHONY: clients vuln
 
 $(BIN)/apidiff: $(wildcard .ci/apidiff/*)
 	$(GO) build -C .ci/apidiff -o '$(abspath $@)' .
@@ -21,6 +22,13 @@ $(BIN)/golangci-lint:
 $(BIN)/benchstat:
 	@mkdir -p $(BIN)
 	GOBIN='$(abspath $(BIN))' $(GO) install $(BENCHSTAT)
+
+$(BIN)/govulncheck:
+	@mkdir -p $(BIN)
+	GOBIN='$(abspath $(BIN))' $(GO) install $(GOVULNCHECK)
+
+vuln: $(BIN)/govulncheck ## fail if the binary calls code with a known vulnerability; needs the network, or VULNDB=file:///DIR
+	$(BIN)/govulncheck $(if $(VULNDB),-db '$(VULNDB)') ./cmd/eider
 
 # Programs for tests that Debian does not package.
 clients: $(BIN)/pebble $(BIN)/external-dns ## build an ACME server and external-dns for their tests (some minutes, 1 GB of modules)

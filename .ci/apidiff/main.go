@@ -1,6 +1,6 @@
 // Command apidiff reports incompatible changes of the exported Go API between releases and the
-// working tree. It also prints the names that the next release would freeze although they are not meant
-// for other programs. Run it with `make apidiff`.
+// working tree. It also fails on new names that the next release would freeze although they are not meant
+// for other programs, unless exported.txt lists them. Run it with `make apidiff`.
 //
 // It uses golang.org/x/exp/apidiff. The command of that name compares package by package: it reports
 // every type that has moved and left an alias, and does not compare the members of such types. This
@@ -30,6 +30,21 @@ func isAccepted(finding string) bool {
 	return slices.ContainsFunc(strings.Split(acceptedText, "\n"), func(line string) bool {
 		return line != "" && line[0] != '#' && regexp.MustCompile("^(?:"+line+")").MatchString(finding)
 	})
+}
+
+//go:embed exported.txt
+var exportedText string
+
+// justifiedNames returns the names in exported.txt that follow a reason: a comment in the same paragraph.
+func justifiedNames() (names []string) {
+	for paragraph := range strings.SplitSeq(exportedText, "\n\n") {
+		for line := range strings.Lines(paragraph) {
+			if paragraph[0] == '#' && line[0] != '#' {
+				names = append(names, strings.Fields(line)...)
+			}
+		}
+	}
+	return names
 }
 
 // publicName matches the names in the public packages.
@@ -68,10 +83,11 @@ func compare(commits []string) error {
 			}
 		}
 	}
-	if len(added) > 0 {
-		slices.Sort(added)
-		fmt.Printf("%d names outside the public packages are new since %s; make them internal before a release freezes them:\n\t%s\n",
-			len(added), commits[len(commits)-1], strings.Join(added, "\n\t"))
+	justified := justifiedNames()
+	for _, name := range added {
+		if !slices.Contains(justified, name) {
+			found = append(found, name+" is new outside the public packages; make it internal, or list it in .ci/apidiff/exported.txt")
+		}
 	}
 	slices.Sort(found)
 	if len(found) > 0 {

@@ -32,3 +32,16 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory '*'
       - run: .ci/run install ${{ matrix.stage }}
+
+  # It needs the vulnerability database, so .ci/run omits it.
+  vuln:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    container:
+      image: golang:1.26-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - run: make vuln
