@@ -195,6 +195,33 @@ func TestArchitectureListsEveryPackage(t *testing.T) {
 	}
 }
 
+// The table of background jobs has each job that a node reports, with its file.
+func TestArchitectureListsEveryJob(t *testing.T) {
+	page, err := os.ReadFile("../../docs/project/architecture.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	addsJob, found := regexp.MustCompile(`\b[jJ]obs\.Add\("([^"]+)"`), 0
+	for dir := range allowedImports {
+		files, _ := fs.Glob(os.DirFS("../.."), dir+"/*.go")
+		for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
+			code, err := os.ReadFile("../../" + file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range addsJob.FindAllSubmatch(code, -1) {
+				found++
+				if !regexp.MustCompile(`\*` + regexp.QuoteMeta(string(m[1])) + `\*.*` + file).Match(page) {
+					t.Errorf("docs/project/architecture.md does not list the job %q of %s", m[1], file)
+				}
+			}
+		}
+	}
+	if found < 20 {
+		t.Errorf("found %d jobs in the source, want more", found)
+	}
+}
+
 var flowStep = regexp.MustCompile("(?m)^\\| `([\\w./-]+\\.go)` \\| `(\\w+)` \\|")
 
 // The query path and the write path refer to existing functions.
