@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"io"
 	"os"
 	"strings"
@@ -63,6 +64,28 @@ func TestNotesOfResultsChangeOnlyOnATerminal(t *testing.T) {
 			func(c *cli.Context) string { return output.WithTargetInResult(c, result+`"`) })
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestSuggestedCommandsKeepSudo(t *testing.T) {
+	const undo = "run `eider undo 7`"
+	t.Setenv("USER", "") // the result is the same for root and other users
+	for _, tt := range []struct{ rule, user, started, message, want string }{
+		{"without sudo", "", "", undo, "run `eider undo 7 --context a`"},
+		{"with sudo", "ann", os.Args[0] + " zone list", undo, "run `sudo eider undo 7 --context a`"},
+		{"a shell of root needs none", "ann", "/bin/bash", undo, "run `eider undo 7 --context a`"},
+		{"each command gets it", "ann", "", "eider version, or eider setup", "sudo eider version, or sudo eider setup"},
+		{"but only once", "ann", "", "sudo eider undo 7; sudo -u eider eider undo 7", ""},
+		{"help needs none", "ann", "", "`eider zone list --help`, `eider zone`", ""},
+		{"the service is no command", "ann", "", "see journalctl -u eider on its host", ""},
+		{"text of users is unchanged", "ann", "", `invalid TXT "eider undo 7"`, ""},
+	} {
+		t.Setenv("SUDO_USER", tt.user)
+		t.Setenv("SUDO_COMMAND", tt.started)
+		got := inCommand(t, "zone list --context a", io.Discard, func(c *cli.Context) string { return output.WithTarget(c, tt.message) })
+		if want := cmp.Or(tt.want, tt.message); got != want {
+			t.Errorf("%s: got %s, want %s", tt.rule, got, want)
 		}
 	}
 }

@@ -11,7 +11,7 @@ const (
 	// These parts of a message have no command for the shell of its reader.
 	quotedText   = `"(?:[^"\\\n]|\\.)*"`                     // values and record data
 	attribution  = `\([^()\n]*: (?:[^()\n]|\([^()\n]*\))*\)` // (author: reason)
-	otherProgram = `sudo eider|[\w./-]eider`                 // a command for the host of a node, or the end of a name
+	otherProgram = `sudo (?:-u \S+ )?eider|[\w./-]eider`     // a command for the host of a node, or the end of a name
 )
 
 var (
@@ -27,6 +27,11 @@ var (
 // or after a word that a comma or a colon follows. Text of users is unchanged if it is in double
 // quotes or in the form (author: reason), and so is a command that starts with sudo.
 func Extend(message string, options func(words []string) Options) string {
+	return Surround(message, func(words []string) (string, Options) { return "", options(words) })
+}
+
+// Surround is like Extend, and also puts a prefix such as "sudo " before each command.
+func Surround(message string, additions func(words []string) (prefix string, options Options)) string {
 	return messagePart.ReplaceAllStringFunc(message, func(part string) string {
 		if !strings.HasPrefix(part, "eider ") {
 			return part
@@ -45,13 +50,14 @@ func Extend(message string, options func(words []string) Options) string {
 			}
 			words, end = append(words, word), at[0]+len(word)
 			if end < at[1] {
-				rest = Extend(part[end:], options)
+				rest = Surround(part[end:], additions)
 				break
 			}
 		}
-		if added := options(words[1:]); added != "" {
-			return part[:end] + " " + string(added) + rest
+		prefix, options := additions(words[1:])
+		if options != "" {
+			rest = " " + string(options) + rest
 		}
-		return part[:end] + rest
+		return prefix + part[:end] + rest
 	})
 }

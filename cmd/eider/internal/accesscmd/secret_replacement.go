@@ -102,8 +102,8 @@ func newSecret(c *cli.Context) error {
 	output.Written(c, file, "secret", id, "the secret %s is in %s", id, file)
 	if from == "" {
 		output.Advice(c, func(c *cli.Context) {
-			output.Line(c, "Copy it off-site, and give it to every host: by an invitation, with `eider cluster files`, or as a copy.")
-			output.Line(c, "Then run: %s", suggest.Command("eider key switch-secret %v", id))
+			output.Message(c, "Copy it off-site, and give it to every host: by an invitation, with `eider cluster files`, or as a copy.")
+			output.Message(c, "Then run: %s", suggest.Command("eider key switch-secret %v", id))
 		})
 	}
 	return nil

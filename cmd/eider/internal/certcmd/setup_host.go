@@ -146,13 +146,13 @@ func (f *Store) printRotationSteps(c *cli.Context) {
 	output.Line(c, "next:")
 	output.Line(c, "  copy %s to all operators and programs", f.CAFile)
 	if err != nil {
-		output.Line(c, "  start the node, and run `eider cluster invite ID` for each other member, and its command on that host")
+		output.Message(c, "  start the node, and run `eider cluster invite ID` for each other member, and its command on that host")
 	} else if len(others) > 0 {
-		output.Line(c, "  run `%s`, and its commands on those hosts", suggest.Command("eider cluster invite %v", others))
+		output.Message(c, "  run `%s`, and its commands on those hosts", suggest.Command("eider cluster invite %v", others))
 	}
-	output.Line(c, "  run `%s` here", suggest.Command("eider certificate node %v --force", own))
-	output.Line(c, "  run `eider certificate operator NAME --force` for each operator, and pass the files on")
-	output.Line(c, "  run `eider certificate retire-ca` on every host")
+	output.Message(c, "  run `%s` here", suggest.Command("eider certificate node %v --force", own))
+	output.Message(c, "  run `eider certificate operator NAME --force` for each operator, and pass the files on")
+	output.Message(c, "  run `eider certificate retire-ca` on every host")
 }
 
 // reloadTimeout is the time for which waitForMembers waits for nodes to load new files.

@@ -242,7 +242,7 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 	n.printContextSteps(&next)
 	fmt.Fprintf(&next, "  eider cluster wait --all --timeout 60s\n")
 	if n.oldSecretFile != "" {
-		output.Line(c, "\nnext:\n%s  eider zone list\n\n"+
+		output.Message(c, "\nnext:\n%s  eider zone list\n\n"+
 			"if this lists your zones, a node has kept its data and you are done: a backup would overwrite newer changes.\n"+
 			"only if all nodes have lost their data and the list is empty, continue with `eider restore FILE`", next.String())
 		return
@@ -251,7 +251,7 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 		suggest.Command("eider zone create example.org %v", nameServerFlags(n.Config.Nodes)))
 	host, port := publicQueryAddress(first)
 	fmt.Fprintf(&next, "  dig @%s -p %s www.example.org A\n", host, port)
-	output.Line(c, "\nnext:\n%s", strings.TrimSuffix(next.String(), "\n"))
+	output.Message(c, "\nnext:\n%s", strings.TrimSuffix(next.String(), "\n"))
 	if len(n.Config.Nodes)%2 == 0 {
 		output.Line(c, "\n%s", n.Config.Warnings()[0])
 	}
@@ -262,7 +262,7 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 	if !n.hasNewCA {
 		keyFlag = suggest.Options(suggest.Command("--ca-key=%v", n.CAKey))
 	}
-	output.Line(c, "\nto add a node later, run `%s` here", suggest.Command("eider cluster invite ID=ADDRESS %v", keyFlag))
+	output.Message(c, "\nto add a node later, run `%s` here", suggest.Command("eider cluster invite ID=ADDRESS %v", keyFlag))
 }
 
 // printContextSteps prints the commands that create and select a context for the cluster. They replace

@@ -131,7 +131,7 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		return errors.New("none of these directories can be used for a recovery")
 	case !c.Bool("yes"):
 		if !c.Bool("json") {
-			output.Line(c, "nothing was changed; to recover from node %s: %s",
+			output.Message(c, "nothing was changed; to recover from node %s: %s",
 				disks[best].ID, suggest.Command("eider cluster recover --yes %v", disks[best].Where))
 		}
 		return nil

@@ -169,7 +169,7 @@ func (r *rekey) do(step string, perform func(context.Context) error) error {
 }
 
 func (r *rekey) say(format string, a ...any) {
-	output.Advice(r.c, func(c *cli.Context) { output.Line(c, format, a...) })
+	output.Advice(r.c, func(c *cli.Context) { output.Message(c, format, a...) })
 }
 
 // hasFilesOf reports whether this host has the CA and the secret of a rekey. While the old CA is

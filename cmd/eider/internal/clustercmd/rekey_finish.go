@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -192,7 +194,7 @@ func (r *rekey) report(ctx context.Context, since time.Time) error {
 		if e.Event == nil {
 			others++
 		} else {
-			r.say("  %s", historycmd.FormatEvent(&e))
+			output.Advice(r.c, func(c *cli.Context) { output.Line(c, "  %s", historycmd.FormatEvent(&e)) }) // data, not advice
 		}
 		return nil
 	})

@@ -2,6 +2,8 @@ package output
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,21 +15,38 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// WithTarget adds the options that have selected the cluster to the commands that a message suggests,
-// so that a pasted command reaches the same cluster. It must not be called for data or JSON.
+// WithTarget adds sudo and the options that have selected the cluster to the commands that a message
+// suggests, so that a pasted command reaches the same cluster. It must not be called for data or JSON.
 func WithTarget(c *cli.Context, message string) string {
 	if !strings.Contains(message, "eider ") {
 		return message
 	}
-	return suggest.Extend(message, func(words []string) suggest.Options { return targetOptions(c, words) })
+	return suggest.Surround(message, func(words []string) (string, suggest.Options) {
+		suggested, _, rest := cmdline.FindCommand(c.App, words)
+		if c.Command == nil || cmdline.IsGroup(suggested) || slices.ContainsFunc(rest, cmdline.IsHelpFlag) {
+			return "", ""
+		}
+		return sudoPrefix(), targetOptions(c, suggested, rest)
+	})
 }
 
-// targetOptions returns the connection flags of c that a suggested command accepts and lacks.
-func targetOptions(c *cli.Context, words []string) suggest.Options {
-	suggested, _, rest := cmdline.FindCommand(c.App, words)
-	if c.Command == nil || slices.ContainsFunc(rest, cmdline.IsHelpFlag) {
+// sudoPrefix returns the start of the command line if sudo has started this program. The commands of a
+// shell that sudo has started need none, and would lose their environment.
+func sudoPrefix() string {
+	started := strings.Fields(os.Getenv("SUDO_COMMAND"))
+	isProgram := func(word string) bool { return filepath.Base(word) == filepath.Base(os.Args[0]) }
+	switch user := os.Getenv("USER"); {
+	case os.Getenv("SUDO_USER") == "", len(started) > 0 && !slices.ContainsFunc(started, isProgram):
 		return ""
+	case os.Geteuid() > 0 && user != "":
+		return "sudo -u " + suggest.Word(user) + " "
 	}
+	return "sudo "
+}
+
+// targetOptions returns the connection flags of c that a suggested command accepts and lacks. rest
+// contains the words after its name.
+func targetOptions(c *cli.Context, suggested *cli.Command, rest []string) suggest.Options {
 	if len(rest) > 0 {
 		last := rest[len(rest)-1]
 		if flag := cmdline.FindFlag(suggested.Flags, last); flag != nil && cmdline.NeedsValue(flag) && !strings.Contains(last, "=") {

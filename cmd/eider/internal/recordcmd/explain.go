@@ -45,7 +45,7 @@ func explainRecords(ctx context.Context, c *cli.Context, node *client.Client, qu
 	}
 	output.Line(c, "; %v is %s", got.From, view)
 	if got.Refusal != nil {
-		output.Line(c, "; %s; see `eider acl list`", got.Refusal.Text)
+		output.Message(c, "; %s; see `eider acl list`", got.Refusal.Text)
 	}
 	for _, a := range got.Answers {
 		if len(a.Records) == 0 {

@@ -235,7 +235,7 @@ func checkReady(ctx context.Context, node *client.Client) (voters int, err error
 }
 
 func (h *host) advise(format string, a ...any) {
-	output.Advice(h.c, func(c *cli.Context) { output.Line(c, format, a...) })
+	output.Advice(h.c, func(c *cli.Context) { output.Message(c, format, a...) })
 }
 
 // adviseAfterJoin prints the next step for a ready node of an existing cluster.
