@@ -1,16 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
 const (
-	helpWidth    = 100 // maximum number of columns
+	helpWidth    = 100 // maximum number of columns, and the number for a pipe
 	optionIndent = 28  // columns before the description of an option
 )
 
@@ -19,7 +22,7 @@ func init() {
 	cli.HelpPrinter = func(w io.Writer, template string, data any) {
 		var text strings.Builder
 		cli.HelpPrinterCustom(&text, template, data, nil)
-		fmt.Fprint(w, wrapHelp(text.String()))
+		fmt.Fprint(w, wrapHelp(text.String(), min(cmp.Or(output.Width(w), helpWidth), helpWidth)))
 	}
 }
 
@@ -28,26 +31,25 @@ var (
 	exampleLine = regexp.MustCompile(`^( {6})((?:\S+ )*eider(?: \S+)*)(?: {2,}(?:# (.*)|\((.*)\)))?$`) // indentation, command, comment
 	optionLine  = regexp.MustCompile(`^( {3}--\S+(?: \S+)*?)( \[ -.* \])? {2,}(.*)$`)                  // names, repetition, description
 	lastColumn  = regexp.MustCompile(`^(.* {2}|)(.*)$`)
-	shellWord   = regexp.MustCompile(`(?:--\S+ +\b)?(?:'[^']*'|"[^"]*"|\S)+`) // a flag stays with its value
 )
 
-// wrapHelp breaks the lines that are longer than helpWidth. A table row continues in its last column,
+// wrapHelp breaks the lines that are longer than width. A table row continues in its last column,
 // and an example remains a valid shell command.
-func wrapHelp(text string) string {
+func wrapHelp(text string, width int) string {
 	var out []string
 	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
 		line := lines[i]
 		if m := optionLine.FindStringSubmatch(line); m != nil {
-			out = append(out, wrapOption(m[1], m[3], m[2] != "")...)
+			out = append(out, wrapOption(m[1], m[3], m[2] != "", width)...)
 			continue
 		}
-		if len(line) <= helpWidth {
+		if len(line) <= width {
 			out = append(out, line)
 			continue
 		}
 		if m := exampleLine.FindStringSubmatch(line); m != nil {
-			out = append(out, wrapExample(m[1], m[2], m[3]+m[4])...)
+			out = append(out, wrapExample(m[1], m[2], m[3]+m[4], width)...)
 			continue
 		}
 		for i+1 < len(lines) && continuesSentence(line, lines[i+1]) {
@@ -55,7 +57,7 @@ func wrapHelp(text string) string {
 			line += " " + strings.TrimSpace(lines[i])
 		}
 		m := lastColumn.FindStringSubmatch(line)
-		out = append(out, fillLines(strings.Fields(m[2]), m[1], strings.Repeat(" ", len(m[1])), "")...)
+		out = append(out, output.Fill(strings.Fields(m[2]), m[1], strings.Repeat(" ", len(m[1])), "", width)...)
 	}
 	return strings.Join(out, "\n")
 }
@@ -65,7 +67,7 @@ func continuesSentence(line, next string) bool {
 }
 
 // wrapOption returns the lines of an option. Long names get their own line.
-func wrapOption(names, description string, isRepeatable bool) (lines []string) {
+func wrapOption(names, description string, isRepeatable bool, width int) (lines []string) {
 	if isRepeatable && !strings.Contains(description, "repeat") {
 		description += "; repeatable"
 	}
@@ -73,30 +75,13 @@ func wrapOption(names, description string, isRepeatable bool) (lines []string) {
 		lines, names = []string{names}, ""
 	}
 	indent := strings.Repeat(" ", optionIndent)
-	return append(lines, fillLines(strings.Fields(description), names+indent[len(names):], indent, "")...)
+	return append(lines, output.Fill(strings.Fields(description), names+indent[len(names):], indent, "", width)...)
 }
 
 // wrapExample returns the lines of a shell command, after its comment if it has one.
-func wrapExample(indent, command, comment string) (lines []string) {
+func wrapExample(indent, command, comment string, width int) (lines []string) {
 	if comment != "" {
-		lines = fillLines(strings.Fields(comment), indent+"# ", indent+"# ", "")
+		lines = output.Fill(strings.Fields(comment), indent+"# ", indent+"# ", "", width)
 	}
-	return append(lines, fillLines(shellWord.FindAllString(command, -1), indent, indent+"    ", ` \`)...)
-}
-
-// fillLines distributes words over lines. The first line starts with first, and the others with indent.
-// All lines except the last end with suffix.
-func fillLines(words []string, first, indent, suffix string) (lines []string) {
-	line := first
-	for i, word := range words {
-		switch {
-		case i == 0:
-			line += word
-		case len(line)+1+len(word)+len(suffix) > helpWidth:
-			lines, line = append(lines, line+suffix), indent+word
-		default:
-			line += " " + word
-		}
-	}
-	return append(lines, line)
+	return append(lines, output.FillCommand(command, indent, width)...)
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -8,7 +10,20 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-func TestHelpFits100Columns(t *testing.T) {
+func TestHelpFits100ColumnsInAPipe(t *testing.T) { checkHelpWidth(t, 100) }
+
+func TestHelpFitsATerminalOf80Columns(t *testing.T) {
+	original := cli.HelpPrinter
+	defer func() { cli.HelpPrinter = original }()
+	cli.HelpPrinter = func(w io.Writer, template string, data any) {
+		var text strings.Builder
+		cli.HelpPrinterCustom(&text, template, data, nil)
+		fmt.Fprint(w, wrapHelp(text.String(), 80))
+	}
+	checkHelpWidth(t, 80)
+}
+
+func checkHelpWidth(t *testing.T, width int) {
 	var walk func(path []string, commands []*cli.Command)
 	walk = func(path []string, commands []*cli.Command) {
 		var out strings.Builder
@@ -17,7 +32,7 @@ func TestHelpFits100Columns(t *testing.T) {
 			t.Errorf("%s: status %d: %s", path, status, &out)
 		}
 		for line := range strings.SplitSeq(out.String(), "\n") {
-			if len(line) > 100 {
+			if len(line) > width {
 				t.Errorf("%s: %d columns: %s", path, len(line), line)
 			}
 		}
@@ -42,7 +57,7 @@ func TestWrappedHelpKeepsItsStructure(t *testing.T) {
 		{"a comment precedes its example", "      eider LONG   # all zones", "      # all zones\n      eider LONG"},
 		{"a remark becomes a comment", "      eider LONG   (all zones)", "      # all zones\n      eider LONG"},
 	} {
-		if got := wrapHelp(expand(tt.text)); got != expand(tt.want) {
+		if got := wrapHelp(expand(tt.text), helpWidth); got != expand(tt.want) {
 			t.Errorf("%s: got\n%s\nwant\n%s", tt.rule, got, expand(tt.want))
 		}
 	}

@@ -26,7 +26,7 @@ func Template() *cli.Command {
 				"Names without a trailing dot are relative to the new zone,\n"+
 				"and {zone} is replaced by its name. Settings are those of `eider zone set`. Existing zones do not change.",
 				"eider template set web web.records dnssec=on",
-				`printf '@ NS ns1.example.net.\n@ MX 10 mail.example.net.\n@ TXT "v=spf1 mx -all"\n' | eider template set mail -`),
+				`printf '@ NS ns1.example.net.\n@ MX 10 mail.example.net.\n' | eider template set mail -`),
 			option.RequestFlags(),
 			parseTemplate, setTemplate),
 		command.Client(command.Reads, "list", "list the templates, or show one", "[NAME]",
