@@ -60,9 +60,11 @@ func TestConnectMakesAllChangesOrNone(t *testing.T) {
 	if out := Connect(t, c, "lego", "zone.test", "--dry-run"); strings.Contains(out, "SECRET") || !strings.Contains(out, "lego-zone-test") {
 		t.Errorf("a dry run printed\n%s", out)
 	}
-	if out := Run(t, c, "connect", "colleague", "zone.test", "--credential", "carol"); strings.Contains(out, "warning") {
-		t.Errorf("a new user with a new rule caused a warning:\n%s", out)
+	invitation := Run(t, c, "connect", "colleague", "zone.test", "--credential", "carol")
+	if strings.Contains(invitation, "warning") {
+		t.Errorf("a new user with a new rule caused a warning:\n%s", invitation)
 	}
+	WantTexts(t, invitation, "to open it on another computer, first run there")
 	RunLines(t, c, "record add *.w.zone.test A 192.0.2.1", "record add a.b.w.zone.test A 192.0.2.1")
 	for name, want := range map[string]bool{"x.w": true, "x.y.w": true, "*.w": false, "b.w": false, "a.b.w": false, "x.b.w": false} {
 		if out := Run(t, c, "connect", "lego", name+".zone.test", "--dry-run"); strings.Contains(out, "through a wildcard") != want {

@@ -90,6 +90,9 @@ func connectClient(ctx context.Context, c *cli.Context, node *client.Client, in 
 	}
 	output.Notice(c, "%s %s %s; its access rules: %s", verb, out.Kind, out.Credential, strings.Trim(fmt.Sprint(out.Rules), "[]"))
 	output.Notice(c, "%s", out.Usage)
+	if out.Kind == "user" {
+		explainTunnel(c, node, strings.TrimSpace(out.Text))
+	}
 	return nil
 }
 

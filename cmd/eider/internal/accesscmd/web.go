@@ -74,7 +74,7 @@ func explainTunnel(c *cli.Context, node *client.Client, link string) {
 	if c.String("url") != "" {
 		return // the user knows how the browser reaches the node
 	}
-	if command := tunnelCommand(link, nodeHost(node), os.Getenv("KUBERNETES_SERVICE_HOST") != ""); command != "" {
+	if command := Tunnel(node, link); command != "" {
 		output.Notice(c,
 			"to open it on another computer, first run there: %s\neider: for a public address, see `eider https enable --help`; "+
 				"behind a reverse proxy, run `eider config set external_url=URL`",
@@ -83,6 +83,11 @@ func explainTunnel(c *cli.Context, node *client.Client, link string) {
 			output.Notice(c, "the browser warns unless it trusts the node's certificate for this loopback address")
 		}
 	}
+}
+
+// Tunnel returns the command with which another computer can open a link of a node, or "" if it needs none.
+func Tunnel(node *client.Client, link string) string {
+	return tunnelCommand(link, nodeHost(node), os.Getenv("KUBERNETES_SERVICE_HOST") != "")
 }
 
 // tunnelCommand returns the command that forwards the port of a link from host, which may be a pod.

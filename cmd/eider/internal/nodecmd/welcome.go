@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/accesscmd"
 )
 
 // defaultWebLoc is the address of the web interface of a node without a configuration.
@@ -38,6 +39,9 @@ func printWelcome(ctx context.Context, w io.Writer, n config.Node) {
 		link = "not available: " + err.Error()
 	} else {
 		link = created.Link
+	}
+	if tunnel := accesscmd.Tunnel(conn, link); tunnel != "" {
+		link += "\n      (on another computer, first run: " + tunnel + ")"
 	}
 	selectNode := ""
 	if n.DataDir != config.DefaultDataDir {
