@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -70,6 +71,28 @@ func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 		}
 	}
 	return places, nil
+}
+
+// LocalQueryAddress returns an address at which the node of the working directory or the local service
+// answers queries, or "" if this host has no node.
+func LocalQueryAddress(c *cli.Context) (string, error) {
+	places, _ := NodeAddresses(c, false) // an invalid configuration has no node
+	t := &Target{Addresses: slices.DeleteFunc(places, func(p nodeAddress) bool { return !config.IsSocketPath(p.Addr) })}
+	var nodes []*client.Client
+	for _, p := range t.Addresses {
+		nodes = append(nodes, client.New(p.Addr))
+		defer nodes[len(nodes)-1].Close()
+	}
+	found := t.selectNode(c.Context, nodes)
+	switch {
+	case found.Node == nil && !hasServiceData():
+		return "", nil
+	case found.Node == nil:
+		return "", t.explainFailure(found.Errors)
+	case len(found.Status.QueryAddrs) == 0:
+		return "", fmt.Errorf("node %s on this host answers no queries", found.Status.ID)
+	}
+	return found.Status.QueryAddrs[0], nil // package net dials a wildcard address as this host
 }
 
 // hasLocalNode reports whether the working directory belongs to a node, running or not. A

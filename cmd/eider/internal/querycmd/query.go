@@ -2,8 +2,11 @@
 package querycmd
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/miekg/dns"
@@ -19,7 +22,8 @@ import (
 // Query sends a DNS query, for hosts without dig.
 func Query() *cli.Command {
 	return command.Local(command.Reads, "query", "send a DNS query, like dig", "[@HOST[:PORT]] NAME [TYPE]",
-		`The default server is 127.0.0.1:10053. Status 1: no response.
+		`The default server is 127.0.0.1:10053. If nothing listens there, it is the node of the working directory
+or the installed one, which only root and the node's user can find. Status 1: no response.
 
 Examples:
    eider query www.example.org
@@ -44,7 +48,7 @@ func query(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	server, m, err := parseQuery(args, c.String("class"))
+	named, m, err := parseQuery(args, c.String("class"))
 	if err != nil {
 		return err
 	}
@@ -55,7 +59,16 @@ func query(c *cli.Context) error {
 	if c.Bool("tcp") {
 		conn.Net = "tcp"
 	}
+	server := cmp.Or(named, "127.0.0.1:10053") // a node without a configuration
 	r, took, err := conn.Exchange(m, server)
+	if named == "" && errors.Is(err, syscall.ECONNREFUSED) {
+		local, findErr := connect.LocalQueryAddress(c)
+		if findErr != nil {
+			return fmt.Errorf("add @HOST[:PORT], since the address of the local node is unknown: %w", findErr)
+		}
+		server = cmp.Or(local, server)
+		r, took, err = conn.Exchange(m, server)
+	}
 	if err == nil && r.Truncated && conn.Net == "udp" {
 		conn.Net = "tcp"
 		r, took, err = conn.Exchange(m, server)
@@ -100,9 +113,8 @@ func queryArgs(c *cli.Context) ([]string, error) {
 	return append(args, name, "PTR"), nil
 }
 
-// parseQuery parses arguments in the order of dig: @server, name, type.
+// parseQuery parses arguments in the order of dig: @server, name, type. The server may be "".
 func parseQuery(args []string, class string) (server string, m *dns.Msg, err error) {
-	server = "127.0.0.1:10053"
 	rest := args[:0:0]
 	for _, a := range args {
 		if s, ok := strings.CutPrefix(a, "@"); ok {
