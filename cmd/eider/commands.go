@@ -55,7 +55,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Action:                    syntax.UnknownCommand,
 		// Help sorts the categories by name.
 		Commands: slices.Concat(
-			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), querycmd.Query(), accesscmd.Web(),
+			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), querycmd.Query(), clustercmd.Status(), accesscmd.Web(),
 				accesscmd.Connect(), accesscmd.Disconnect(), historycmd.Changes(), historycmd.Undo()),
 			category("DNS features", dnsseccmd.DNSSEC(), viewcmd.View(), checkcmd.Check(), zonecmd.Template(),
 				recordcmd.Owner(), historycmd.Confirm()),

@@ -134,6 +134,7 @@ var commandTour = []tourStep{
 	{line: "eider api /eider/v1/zones"},
 	{line: "eider tail --for 100ms"},
 	{line: "eider config reload", refusal: "select the node with -n"},
+	{line: "eider status"},
 	{line: "eider cluster status"},
 	{line: "eider cluster health || test $? -le 2"},
 	{line: "eider cluster members"},

@@ -17,7 +17,7 @@ var withoutDryRun = []string{
 	"zone dump", "zone list", "zone check", "zone show", "zone history", "zone propagation", "zone diff",
 	"record list", "record show", "record explain", "owner list", "view list", "template list", "https status", "check", "check list",
 	"dnssec status", "dnssec ds", "dnssec check", "dnssec export", "query", "changes", "compare", "tail",
-	"backup", "backup verify", "verify", "version", "completion", "man",
+	"backup", "backup verify", "status", "verify", "version", "completion", "man",
 	// They change other data. A name with a final space stands for all its subcommands.
 	"key ", "keytab ", "acl ", "token ", "user ", "session ", "certificate ", "cluster ", "config ", "context ", "web",
 	"template set", "template remove", "view geoip", "setup",

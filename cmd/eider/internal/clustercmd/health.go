@@ -138,7 +138,7 @@ func oneLine(text string) string { return strings.Join(strings.Fields(text), " "
 
 func printProblems(c *cli.Context, problems []monitor.Problem) {
 	for _, p := range problems {
-		output.Message(c, "%s", formatProblem(p))
+		output.Line(c, "%s", output.Wrap(output.WithTarget(c, formatProblem(p)), output.Width(c.App.Writer)))
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -16,7 +15,9 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -24,6 +25,81 @@ import (
 
 // clearScreen moves the cursor of a terminal to the top and clears the screen.
 const clearScreen = "\x1b[H\x1b[2J"
+
+// Status returns the command `eider status`, the overview of the web interface as text.
+func Status() *cli.Command {
+	return command.Local(command.Reads, "status", "show nodes, zones, queries, the last backup and problems", "",
+		command.Help("It needs no quorum, and exits with status 0 if a node responds; for monitoring, use `eider cluster health`.\n"+
+			"The JSON is that of `eider cluster status`.",
+			"eider status", "eider status --json | jq '.nodes[].last_backup'"),
+		option.ConnectionFlags(option.TimeoutFlag(30*time.Second), option.JSONFlag()), showOverview)
+}
+
+func showOverview(c *cli.Context) error {
+	if c.NArg() > 0 {
+		return cmdline.Errorf(c, "unexpected argument %q; did you mean `eider cluster status`, `eider dnssec status`, "+
+			"`eider https status` or `eider zone show ZONE`?", c.Args().First())
+	}
+	st, err := fetchClusterStatus(c)
+	if err != nil {
+		return err
+	}
+	report := statusReport{st, monitor.Problems(st, time.Now())}
+	return output.Outcome(c, report, "%s", report.overview(c, cmp.Or(output.Width(c.App.Writer), 80)))
+}
+
+// overview returns the text of `eider status`. Of the problems with one cause, it has only the first.
+func (r statusReport) overview(c *cli.Context, width int) string {
+	up, zones, queries, latest, backup := 0, 0, 0.0, time.Time{}, "none known; see `eider backup --help`"
+	rows := [][]string{{"NODE", "STATUS", "ZONES", "QPS", "ADDRESS"}}
+	for _, n := range r.Nodes {
+		row := []string{n.ID, "not responding", "-", "-", cmp.Or(strings.Join(n.PublicAddrs, ","), strings.Join(n.QueryAddrs, ","), "-")}
+		if n.Role != monitor.RoleUnreachable {
+			up, queries = up+1, queries+n.QueriesPerSecond
+			row[1], row[2], row[3] = describeNode(&n), fmt.Sprint(n.Zones), fmt.Sprintf("%.0f", n.QueriesPerSecond)
+		}
+		if n.ID == r.Asked {
+			zones = n.Zones
+		}
+		if n.LastBackup.After(latest) {
+			latest, backup = n.LastBackup, n.LastBackup.Local().Format("2006-01-02 15:04 MST")+", at node "+n.ID
+		}
+		rows = append(rows, row)
+	}
+	var causes []string
+	isShown := map[string]bool{}
+	for _, p := range r.Problems {
+		if !isShown[p.Group] {
+			causes, isShown[p.Group] = append(causes, formatProblem(p)), p.Group != ""
+		}
+	}
+	if effects := len(r.Problems) - len(causes); effects > 0 {
+		causes = append(causes, "`eider cluster health` also lists "+operator.Count(effects, "related problem"))
+	}
+	const layout = "nodes        %d of %d up, %s\nzones        %d\nqueries      %.0f per second\nlast backup  %s\n\n%s\n\n%s"
+	return output.Wrap(fmt.Sprintf(layout, up, len(r.Nodes), describeLeader(r.Leader()), zones, queries, backup,
+		output.Table(rows, width), output.WithTarget(c, cmp.Or(strings.Join(causes, "\n"), "OK: no problems"))), width)
+}
+
+// describeNode returns the state of a reachable node in a few words.
+func describeNode(n *monitor.NodeStatus) string {
+	switch {
+	case n.Leader == "":
+		return "without a leader"
+	case n.Lag > 0:
+		return operator.Count(int(n.Lag), "change") + " behind"
+	case !n.Voter:
+		return formatRole(*n) + ",non-voter"
+	}
+	return formatRole(*n)
+}
+
+func describeLeader(id string) string {
+	if id == "" {
+		return "no leader: queries are answered, changes are refused"
+	}
+	return "leader " + id
+}
 
 func watchClusterStatus(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
@@ -76,26 +152,20 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	case c.Bool("json"):
 		return errors.Join(output.JSON(c, statusReport{st, problems}), checkDiverged(st.Nodes))
 	}
-	if leader == "" {
-		output.Line(c, "no leader: queries are answered, changes are refused (connected to node %s)", st.Asked)
-	} else {
-		output.Line(c, "leader %s (connected to node %s)", leader, st.Asked)
-	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tROLE\tVOTE\tTERM\tAPPLIED\tCHECKPOINT\tLAG\tSTALE\tQPS\tZONES\tQUERY\tLABELS\tVERSION")
+	width := output.Width(c.App.Writer)
+	output.Line(c, "%s", output.Wrap(fmt.Sprintf("%s (connected to node %s)", describeLeader(leader), st.Asked), width))
+	rows := [][]string{strings.Fields("NODE ROLE VOTE TERM APPLIED CHECKPOINT LAG STALE QPS ZONES QUERY LABELS VERSION")}
 	for _, n := range st.Nodes {
-		if n.Role == monitor.RoleUnreachable {
-			fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t-\t-\t-\t-\t-\t-\t-\t-\n", n.ID, formatRole(n))
-			continue
-		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s\n",
+		row := fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s",
 			n.ID, formatRole(n), output.YesNo(n.Voter), n.Term, n.Applied, n.Checkpointed,
 			n.Lag, formatStaleness(n), n.QueriesPerSecond, n.Zones, cmp.Or(strings.Join(n.QueryAddrs, ","), "-"),
 			formatLabels(n), cluster.ReleaseName(n.Version, n.Level)) // an older node does not set n.Release
+		if n.Role == monitor.RoleUnreachable {
+			row = n.ID + "\t" + formatRole(n) + strings.Repeat("\t-", len(rows[0])-2)
+		}
+		rows = append(rows, strings.SplitN(row, "\t", len(rows[0])))
 	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
+	output.Line(c, "%s", output.Table(rows, width))
 	printProblems(c, problems)
 	return checkDiverged(st.Nodes)
 }
