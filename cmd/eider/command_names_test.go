@@ -43,7 +43,8 @@ func TestUsageErrorsSuggestTheNearestWord(t *testing.T) {
 		"cert show":                 "did you mean `eider certificate`?",
 		"zone lsit":                 "did you mean `eider zone list`?",
 		"record delte":              "did you mean `eider record remove`?",
-		"status":                    "`eider cluster status`",
+		"health":                    "`eider cluster health`",
+		"status dnssec":             "`eider dnssec status`",
 		"ls zones":                  "did you mean `eider zone list`?",
 		"backup verfy f":            "did you mean `eider backup verify`?",
 		"zone qqqq":                 "valid commands: load,",
@@ -64,6 +65,31 @@ func TestUsageErrorsSuggestTheNearestWord(t *testing.T) {
 		status := run(strings.Fields("eider "+line), strings.NewReader(""), &out, &out)
 		if status != exit.Usage || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: status %d, %s", line, status, out.String())
+		}
+	}
+}
+
+func TestCommandsOfOtherProgramsGetAHint(t *testing.T) {
+	for want, guesses := range map[string]string{
+		"zone show":               "zone-status a, zone status a, zonestatus a, show-zone a, zone view a",
+		"zone list":               "list-all-zones, list-zones",
+		"zone create":             "addzone a, create-zone a, create-secondary-zone a 192.0.2.1",
+		"zone check":              "zone-check a, check-zone a",
+		"zone set ZONE dnssec":    "secure-zone a, zone secure a, sign a, dnssec enable a",
+		"zone replace":            "reload, zone-reload a, zone reload a",
+		"record add":              "add-record a www A 192.0.2.1",
+		"record remove":           "delete-rrset a www A",
+		"dnssec ds-seen":          "zone-ksk-submitted a",
+		"context add":             "auth login",
+		"backup FILE":             "zone-backup, backup create file",
+		"cluster transfer-leader": "transfer-leader",
+	} {
+		for guess := range strings.SplitSeq(guesses, ", ") {
+			var out strings.Builder
+			status := run(strings.Fields("eider "+guess), strings.NewReader(""), &out, &out)
+			if message, _, _ := strings.Cut(out.String(), "\n"); status != exit.Usage || !strings.Contains(message, "`eider "+want) {
+				t.Errorf("%s: status %d, %s", guess, status, out.String())
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
 // UnknownCommand reports a missing or unknown subcommand.
@@ -20,10 +22,7 @@ func UnknownCommand(c *cli.Context) error {
 	if c.Args().First() == "" {
 		return cmdline.Errorf(c, "missing command; %s", valid)
 	}
-	if meant := similarCommands(c); len(meant) > 0 {
-		return cmdline.Errorf(c, "unknown command %q; %s", c.Args().First(), didYouMean(meant))
-	}
-	return cmdline.Errorf(c, "unknown command %q; %s", c.Args().First(), valid)
+	return cmdline.Errorf(c, "unknown command %q; %s", c.Args().First(), cmp.Or(commandHint(c), valid))
 }
 
 // SuggestingVerbs wraps the action of a command that has both arguments and subcommands. If it fails,
@@ -31,22 +30,41 @@ func UnknownCommand(c *cli.Context) error {
 func SuggestingVerbs(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		err := action(c)
-		if meant := similarCommands(c); err != nil && len(meant) > 0 && !cmdline.FileExists(c.Args().First()) {
-			return fmt.Errorf("%w; %s", err, didYouMean(meant))
+		if hint := commandHint(c); err != nil && hint != "" && !cmdline.FileExists(c.Args().First()) {
+			return fmt.Errorf("%w; %s", err, hint)
 		}
 		return err
 	}
 }
 
+// commandHint returns the advice for a first argument that is no subcommand, or "".
+func commandHint(c *cli.Context) string {
+	word, group := c.Args().First(), cmdline.CommandName(c)
+	hint := equivalentOf(word, group)
+	if group == "" {
+		hint = cmp.Or(equivalentOf(word, c.Args().Get(1)), hint)
+	}
+	if meant := similarCommands(c); hint == "" && len(meant) > 0 {
+		hint = didYouMean(meant)
+	}
+	return output.WithTarget(c, hint)
+}
+
 // similarCommands returns the quoted commands that the first argument may mean: those with that verb,
-// as for "status" or "list zones", or else those with a similar name.
+// as for "health", "list zones" or "zone-check", or else those with a similar name.
 func similarCommands(c *cli.Context) (meant []string) {
 	parent, word := c.Command, c.Args().First()
 	quote := func(name string) string { return "`" + cmdline.CommandPath(c) + " " + name + "`" }
+	before, after, _ := strings.Cut(word, "-")
 	var withVerb, spellings []string
 	for _, name := range cmdline.SubcommandNames(parent) {
 		cmd := parent.Command(name)
 		spellings = append(spellings, cmd.Names()...)
+		for _, order := range [][2]string{{before, after}, {after, before}} {
+			if verb := cmd.Command(order[1]); verb != nil && nearest(order[0], cmd.Names()) != nil {
+				meant = append(meant, quote(name+" "+verb.Name))
+			}
+		}
 		if cmd.Command(word) != nil {
 			withVerb = append(withVerb, name)
 		}
@@ -174,4 +192,54 @@ func AddSynonyms(commands []*cli.Command) {
 			users[0].Aliases = append(users[0].Aliases, slices.DeleteFunc(slices.Clone(verbs), users[0].HasName)...)
 		}
 	}
+}
+
+// equivalents has the commands of knotc, pdnsutil, rndc and gh that have another name in Eider. Their
+// words are joined by hyphens.
+var equivalents = []struct{ guesses, hint string }{
+	{"zone-status zonestatus showzone zone-view zone-info", "did you mean `eider zone show ZONE`?"},
+	{"list-zone list-all-zones zone-list-all", "did you mean `eider zone list`, or `eider zone dump ZONE` for the records?"},
+	{"zone-set", "did you mean `eider record add` for records, or `eider zone set` for settings?"},
+	{"rectify-zone rectify-all-zones", "zones need no rectifying; `eider dnssec check ZONE` verifies a signed one"},
+	{"flush increase-serial", "each change raises the serial, and is stored and served at once; see `eider zone history ZONE`"},
+	{"zone-read zone-flush zone-export dumpdb", "did you mean `eider zone dump ZONE`?"},
+	{"addzone zone-new", "did you mean `eider zone create ZONE`?"},
+	{"delzone zone-purge", "did you mean `eider zone delete ZONE`?"},
+	{"modzone set-meta set-kind", "did you mean `eider zone set ZONE KEY=VALUE`?"},
+	{"create-secondary-zone create-slave-zone", "did you mean `eider zone create ZONE primaries=ADDRESS`?"},
+	{"reload reconfig zone-reload", "did you mean `eider config reload`, or `eider zone replace ZONE FILE` for a zone file?"},
+	{"retransfer zone-retransfer", "did you mean `eider zone refresh --force ZONE`?"},
+	{"notify zone-notify", "each change notifies the secondaries; `eider zone propagation ZONE` shows their state"},
+	{"freeze thaw zone-freeze zone-thaw", "a zone needs no freeze; `eider zone edit ZONE` opens it in your editor"},
+	{"zone-begin zone-commit zone-abort", "for a transaction, send BEGIN, the changes and COMMIT to `eider console`"},
+	{"rrset zone-get record-get", "did you mean `eider record`, such as `eider record list NAME`?"},
+	{"replace-rrset record-edit record-update", "did you mean `eider record set NAME TYPE RDATA`?"},
+	{"zone-unset delete-rrset", "did you mean `eider record remove NAME TYPE`?"},
+	{"sign zone-sign secure-zone dnssec-enable disable-dnssec", "did you mean `eider zone set ZONE dnssec=on`, or dnssec=off?"},
+	{"signing list-keys list-tsig-keys tsig-list", "did you mean `eider dnssec status`, or `eider key list` for TSIG keys?"},
+	{"zone-key-rollover dnssec-rollover add-zone-key", "did you mean `eider dnssec roll ZONE`?"},
+	{"zone-ksk-submitted dnssec-checkds", "did you mean `eider dnssec ds-seen ZONE TAG`?"},
+	{"export-zone-ds export-zone-dnskey", "did you mean `eider dnssec ds ZONE`?"},
+	{"generate-tsig-key import-tsig-key tsig-keygen", "did you mean `eider key add NAME`?"},
+	{"activate-tsig-key", "did you mean `eider acl add --zone ZONE --key NAME --allow transfer`?"},
+	{"conf-read conf-get config-get config-list", "did you mean `eider config show`?"},
+	{"zone-backup backup-create", "did you mean `eider backup FILE`?"},
+	{"zone-restore", "did you mean `eider restore --zone ZONE FILE` or `eider zone undelete ZONE`?"},
+	{"stats zone-stats", "did you mean `eider status`? `eider web` has more statistics"},
+	{"querylog", "did you mean `eider tail`?"},
+	{"stop halt", "send SIGTERM to the node, or run `sudo systemctl stop eider`"},
+	{"login auth-login browse", "did you mean `eider context add` for a remote cluster, or `eider web`?"},
+	{"auth-status", "did you mean `eider context list`?"},
+}
+
+// equivalentOf returns the hint for a word and the word before or after it, or "". They may be in either order.
+func equivalentOf(word, neighbor string) string {
+	for _, guess := range []string{neighbor + "-" + word, word + "-" + neighbor} {
+		for _, row := range equivalents {
+			if slices.Contains(strings.Fields(row.guesses), strings.Trim(guess, "-")) {
+				return row.hint
+			}
+		}
+	}
+	return ""
 }
