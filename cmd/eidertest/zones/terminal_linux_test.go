@@ -1,13 +1,17 @@
 package zones_test
 
 import (
+	"io"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/miekg/dns"
+	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -66,4 +70,41 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	// The output may lag behind the exit.
 	Must(t, eidertest.Until("Ctrl-C stops the node cleanly", func() bool { return shows("msg=stopped") }))
 	_ = shell.Wait()
+}
+
+// onTerminal runs a command on a terminal of 60 columns, and returns the screen.
+func onTerminal(t *testing.T, dir, input string, words ...string) string {
+	t.Helper()
+	ptmx, terminal := OpenTerminal(t)
+	Must(t, unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 60}))
+	_, err := ptmx.WriteString(input)
+	Must(t, err)
+	cmd := exec.CommandContext(t.Context(), Binary, words...)
+	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = dir, terminal, terminal, terminal
+	Must(t, cmd.Start())
+	terminal.Close()
+	screen, _ := io.ReadAll(ptmx) // ends with EIO
+	_ = cmd.Wait()                // the caller checks the screen
+	return strings.ReplaceAll(string(screen), "\r", "")
+}
+
+func TestCommandsAdaptToATerminal(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	socket := "--socket=" + c.Nodes[0].Socket
+	for line, want := range map[string]string{"status": "1 of 1 up", "cluster status": "VERSION", "status --help": "USAGE:"} {
+		screen := onTerminal(t, c.Dir, "", append(strings.Fields(line), socket)...)
+		WantTexts(t, screen, want)
+		for row := range strings.SplitSeq(screen, "\n") {
+			if len(row) > 60 && !strings.Contains(row, "/") { // a path is never broken
+				t.Errorf("%s: %d columns: %s", line, len(row), row)
+			}
+		}
+	}
+	for _, answer := range []string{"n", "y"} {
+		screen := onTerminal(t, c.Dir, answer+"\n", "backup", "list", socket)
+		if _, err := os.Stat(filepath.Join(c.Dir, "list")); (err == nil) != (answer == "y") {
+			t.Errorf("the file after the answer %s: %v\n%s", answer, err, screen)
+		}
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -93,6 +94,9 @@ func createBackup(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 1, 1, "FILE, or - for standard output"); err != nil {
 		return err
 	}
+	if err := confirmFileName(c); err != nil {
+		return err
+	}
 	isConnected := false
 	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
 		isConnected = true
@@ -114,6 +118,20 @@ func createBackup(c *cli.Context) error {
 		}
 		return err
 	})
+}
+
+// confirmFileName asks before a backup gets a name that may be meant as a subcommand. Scripts may use
+// such names, so they only get a warning.
+func confirmFileName(c *cli.Context) error {
+	const hint = "`eider status` shows the last backup, and `eider config show` the directory of scheduled ones"
+	switch name := c.Args().First(); {
+	case !slices.Contains([]string{"list", "ls", "show", "status", "info", "create", "restore", "delete", "remove", "rm", "prune"}, name):
+	case !output.MayAsk(c):
+		output.Warning(c, "%q is no command, so the backup goes to the file ./%[1]s; %s", name, hint)
+	case output.PromptChoice(c.Context, c, "There is no such command. Write a backup to the file ./"+name+"? [y/N]", "yn") != 'y':
+		return cmdline.Errorf(c, "nothing was written; %s", hint)
+	}
+	return nil
 }
 
 // readOnlyDataDir returns the first data directory on a read-only file system in which the command
