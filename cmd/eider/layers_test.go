@@ -388,11 +388,11 @@ var allowedImports = map[string][]string{
 	},
 	"cmd/eider/internal/output": {
 		"cluster/client", "cluster/history", "cluster/operator", "cluster/zoneload", "cmd/eider/internal/cmdline",
-		"cmd/eider/internal/exit", "cmd/eider/internal/option", "github.com/urfave/cli", "store/record", "zonefile",
+		"cmd/eider/internal/exit", "cmd/eider/internal/option", "github.com/urfave/cli", "golang.org/x/sys", "store/record", "zonefile",
 	},
 	"cmd/eider/internal/syntax": {
 		"cluster/operator", "cmd/eider/internal/cmdline", "cmd/eider/internal/option", "github.com/urfave/cli", "zonefile",
-		"zonefile/text",
+		"zonefile/text", "cmd/eider/internal/output",
 	},
 
 	"docs":                      {},
@@ -451,7 +451,7 @@ var allowedImports = map[string][]string{
 		"nameserver/secondary", "zonefile/text",
 	),
 	"cmd/eider/internal/nodecmd": commandImports(
-		"cmd/eider/internal/nodefiles",
+		"cmd/eider/internal/accesscmd", "cmd/eider/internal/nodefiles",
 		"cluster", "cluster/config", "cluster/datadir", "cmd/eider/internal/logqueue", "cmd/eider/node", "nameserver/scheduling",
 	),
 	"cmd/eider/internal/querycmd": commandImports("cluster/tail", "github.com/miekg/dns"),
