@@ -22,6 +22,9 @@ const slowSelection = 500 * time.Millisecond
 // saveAddresses stores other addresses for the context. It leaves a read-only file or a link alone,
 // since another program may manage these.
 func (x *chosenContext) saveAddresses(c *cli.Context, addresses []string) error {
+	if err := checkOwnContexts(); err != nil {
+		return err
+	}
 	return contexts.Editing(func(_ *cli.Context, f *contexts.File) error {
 		if info, err := os.Lstat(f.Path); err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o200 == 0 {
 			return fmt.Errorf("%s is read-only or a link", f.Path)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/user"
+	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
@@ -38,7 +40,7 @@ func chooseContext(c *cli.Context, given Credentials) (*chosenContext, error) {
 	case CurrentContextOverride(given) != "":
 		return nil, nil
 	}
-	file, err := contexts.Load()
+	file, err := loadContexts(name)
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +54,44 @@ func chooseContext(c *cli.Context, given Credentials) (*chosenContext, error) {
 		return nil, cmdline.Errorf(c, "%w", err)
 	}
 	return &chosenContext{found, name, isImplicit}, nil
+}
+
+// loadContexts returns the contexts in which to look for a name, or for the current one if it is empty.
+// Under sudo these are the caller's, if the command would otherwise find neither a context nor a node.
+func loadContexts(name string) (*contexts.File, error) {
+	own, err := contexts.Load()
+	if err != nil || os.Getenv(contexts.FileVariable) != "" || !cmdline.IsFile(sudoContextsPath()) {
+		return own, err
+	}
+	if _, ok := own.Contexts[cmp.Or(name, own.Current)]; ok || name == "" && (hasServiceData() || len(serviceAddresses()) > 0) {
+		return own, nil
+	}
+	if err := os.Setenv(contexts.FileVariable, sudoContextsPath()); err != nil { // it also selects the caller's revocations
+		return nil, err
+	}
+	return contexts.Load()
+}
+
+// sudoContextsPath returns the default file with the contexts of the user who ran sudo, or "".
+func sudoContextsPath() string {
+	home := os.Getenv("SUDO_HOME") // since sudo 1.9.16
+	if name := os.Getenv("SUDO_USER"); home == "" && name != "" {
+		if caller, err := user.Lookup(name); err == nil {
+			home = caller.HomeDir
+		}
+	}
+	if home == "" {
+		return ""
+	}
+	return filepath.Join(home, ".config", "eider", "contexts.json")
+}
+
+// checkOwnContexts returns an error if the contexts are those of the caller of sudo, who could not read what root writes.
+func checkOwnContexts() error {
+	if path := sudoContextsPath(); path != "" && path == os.Getenv(contexts.FileVariable) {
+		return fmt.Errorf("%s belongs to the caller of sudo", path)
+	}
+	return nil
 }
 
 // CurrentContextOverride returns what selects a node instead of the current context for a command

@@ -1,6 +1,8 @@
 package connect
 
 import (
+	"slices"
+
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -226,7 +228,11 @@ func RememberRevocations(c *cli.Context, certs []client.NodeCertificate) {
 	if t, _ := c.Context.Value(targetKey{}).(*Target); t == nil || !t.credentials.isRemote() || c.Context.Value(sandboxKey{}) != nil {
 		return
 	}
-	if err := client.SaveRevocations(certs); err != nil {
+	err := checkOwnContexts()
+	if err == nil {
+		err = client.SaveRevocations(certs)
+	}
+	if err != nil && slices.ContainsFunc(certs, func(c client.NodeCertificate) bool { return c.IsRevoked() }) {
 		output.Warning(c, "commands on this host still accept the revoked certificates: %v", err)
 	}
 }
