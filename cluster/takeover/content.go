@@ -28,10 +28,13 @@ type Content struct {
 	Records         int
 	Serial          uint32
 	Signed          bool
-	Until           time.Time // earliest signature expiration
-	fromText        bool      // read from plan.Zone.Text, not from the file
-	dnskeys         [][]byte  // RDATA of the DNSKEY records
-	hasSigningState bool      // contains records of record.TypeBINDSigning
+	Until           time.Time     // earliest signature expiration
+	fromText        bool          // read from plan.Zone.Text, not from the file
+	dnskeys         [][]byte      // RDATA of the DNSKEY records
+	hasSigningState bool          // contains records of record.TypeBINDSigning
+	hasLocal        bool          // contains records that no transfer carries
+	servers         []record.Name // of the NS records at the apex, in lower case
+	serverText      []byte        // these records and their addresses, as a zone file
 	keys            []client.ZoneKey
 	err             error
 
@@ -154,6 +157,14 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 	found := false
 	_, err := zonefile.ReadFile(path, readOptions(z, content, lenient), func(rr zonefile.RR) error {
 		c.Records++
+		c.hasLocal = c.hasLocal || rr.Type.Local()
+		isServer := rr.Type == record.TypeNS && rr.Owner.Equal(z.Apex)
+		if isServer {
+			c.servers = append(c.servers, record.Name(rr.Data).Lower())
+		}
+		if isServer || rr.Type.Address() && slices.ContainsFunc(c.servers, rr.Owner.Equal) {
+			c.serverText = append(zonefile.AppendRR(c.serverText, rr), '\n')
+		}
 		switch rr.Type {
 		case record.TypeSOA:
 			numbers, ok := record.ParseSOA(rr.Data)

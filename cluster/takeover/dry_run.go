@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
@@ -166,6 +170,39 @@ func (t *Importer) checkGuards(ctx context.Context, hasZones bool) {
 				t.Guarded++
 			}
 		}
+	}
+}
+
+// checkNameServers adds a remark for new zones whose name servers are not nodes. The node decides that in a
+// dry run of its own import, for one of all zones with the same name servers.
+func (t *Importer) checkNameServers(ctx context.Context) {
+	groups := make(map[string][]*task)
+	for i := range t.tasks {
+		if task := &t.tasks[i]; t.Node != nil && task.err == nil && len(task.servers) > 0 {
+			key := fmt.Sprint(slices.Sorted(slices.Values(task.servers)))
+			groups[key] = append(groups[key], task)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the node may have to resolve names
+	defer cancel()
+	count, example := 0, ""
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		withGlue := slices.MaxFunc(groups[key], func(a, b *task) int { return len(a.serverText) - len(b.serverText) })
+		path := "/eider/v1/zones/" + url.PathEscape(withGlue.zone.Apex.String()) + "/import?dry_run=1"
+		file := append([]byte("@ 1 SOA . . 1 1 1 1 1\n"), withGlue.serverText...)
+		var result struct{ Warnings []struct{ Code, Text string } }
+		if resp, err := t.Node.Request(ctx, http.MethodPost, path, file); err == nil {
+			_ = json.NewDecoder(resp.Body).Decode(&result) // the remark is only a notice
+			resp.Body.Close()
+		}
+		for _, w := range result.Warnings {
+			if w.Code == "name_servers_elsewhere" {
+				count, example = count+len(groups[key]), w.Text
+			}
+		}
+	}
+	if count > 0 {
+		t.Plan.Difference(plan.Location{File: "name_servers_elsewhere"}, "", "%s; this applies to %s", example, operator.Count(count, "zone"))
 	}
 }
 

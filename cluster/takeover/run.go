@@ -30,6 +30,8 @@ type Result struct {
 	Here     int      `json:"unchanged"`        // zones that existed already
 	Failures []string `json:"failures,omitempty"`
 	Left     int      `json:"left,omitempty"` // zones that were not attempted
+
+	Following int `json:"following,omitempty"` // zones that became secondaries of the old server
 }
 
 const (
@@ -69,6 +71,9 @@ func (t *Importer) Run(ctx context.Context) (Result, error) {
 	}
 	if err == nil {
 		err = t.addPrimaries(ctx)
+	}
+	if err == nil {
+		err = t.follow(ctx)
 	}
 	return t.result, err
 }
@@ -142,6 +147,16 @@ func (t *Importer) propose(ctx context.Context, ops ...record.Op) (refused, err 
 	return refused, err
 }
 
+// proposeAll proposes changes with the Options. After an error, it returns the results so far.
+func (t *Importer) proposeAll(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
+	err = t.retry(ctx, func(ctx context.Context) error {
+		part, err := t.Options.WrapProposer(t.Node).Propose(ctx, changes[len(results):])
+		results = append(results, part...)
+		return err
+	})
+	return results, err
+}
+
 // createSecondary returns the change that creates a secondary zone.
 func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
 	settings, err := zoneconfig.ParseSettings(task.zone.Apex, task.zone.Settings)
@@ -165,12 +180,7 @@ func (t *Importer) addSecondaries(ctx context.Context) error {
 	var changes []record.Change
 	var created []*task
 	flush := func() error {
-		var results []record.Result
-		err := t.retry(ctx, func(ctx context.Context) error {
-			part, err := t.Options.WrapProposer(t.Node).Propose(ctx, changes[len(results):])
-			results = append(results, part...)
-			return err
-		})
+		results, err := t.proposeAll(ctx, changes)
 		for i, res := range results {
 			t.result.Left--
 			if res.Status == record.Refused {
@@ -234,6 +244,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 			}
 			t.result.Zones++
 			t.result.Records += l.Records
+			task.isLoaded = true
 			created = append(created, task)
 		})
 		for _, task := range created {

@@ -29,10 +29,15 @@ func (t *Importer) InvalidZones() (n int) {
 
 // Show writes the plan as human-readable text.
 func (t *Importer) Show(w io.Writer) {
-	var created, existing, invalid []string
+	var created, existing, invalid, following, staying []string
 	records := 0
 	for i := range t.tasks {
 		task := &t.tasks[i]
+		if task.follows {
+			following = append(following, task.zone.Apex.String())
+		} else if task.staysBecause != "" {
+			staying = append(staying, fmt.Sprintf("%s: %s", task.zone.Apex, task.staysBecause))
+		}
 		switch {
 		case task.exists:
 			existing = append(existing, fmt.Sprintf("%s serial %d", task.zone.Apex, task.serial))
@@ -47,6 +52,8 @@ func (t *Importer) Show(w io.Writer) {
 	showList(w, "Zones to create", created)
 	showList(w, "Existing zones (unchanged)", existing)
 	showList(w, "Zones that cannot be imported", invalid)
+	showList(w, "Zones that will follow "+t.Follow.String(), following)
+	showList(w, "Zones that --follow skips", staying)
 	var keys, same, conflicting, rules []string
 	for _, k := range t.keys {
 		text := k.key.Name.String()
@@ -233,6 +240,8 @@ type zoneJSON struct {
 	Settings []string      `json:"settings,omitempty"`
 	Signed   bool          `json:"signed,omitempty"`
 	Reason   string        `json:"reason,omitempty"`
+	Follows  bool          `json:"follows,omitempty"`
+	Stays    string        `json:"not_following,omitempty"` // the reason
 }
 
 // WriteJSON writes the plan as one JSON object per line: zones, keys, keytab entries, views, rules
@@ -250,6 +259,8 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 			Records:  task.Records,
 			Settings: task.zone.Settings,
 			Signed:   task.Signed && !task.zone.Unsigned,
+			Follows:  task.follows,
+			Stays:    task.staysBecause,
 		}
 		if task.exists {
 			j.State, j.Serial = "here", task.serial

@@ -41,6 +41,7 @@ func (t *Importer) sign(ctx context.Context, task *task) error {
 		return err
 	}
 	if err != nil {
+		task.follows = false // the advice needs a primary zone
 		t.fail("zone "+apex.String(),
 			fmt.Errorf("imported, but not signed yet: %w; run `eider dnssec import`, then `%s`",
 				err, suggest.Command("eider zone set %v dnssec=on", apex)))

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -33,6 +34,7 @@ type Importer struct {
 	// Progress, if not nil, is called after each batch of zones.
 	Progress func(done, of int)
 	Options  operator.ChangeOptions // for the changes that create zones
+	Follow   secondary.Primary      // the old server, whose secondaries the zones become; zero: they stay primary
 	Guarded  int                    // set by Prepare: the number of zones that a guard of the parent zone refuses
 
 	tasks         []task
@@ -57,6 +59,11 @@ type task struct {
 	serial uint32
 	merged *mergedZone // nil unless the zone is merged from several views
 	Content
+
+	isSecondary  bool   // the existing zone
+	isLoaded     bool   // Run has created the primary zone
+	follows      bool   // it becomes a secondary of Importer.Follow
+	staysBecause string // the reason why it does not
 }
 
 // keyTask is the import state of one TSIG key.
@@ -71,12 +78,12 @@ type keyTask struct {
 // Prepare compares the plan with the cluster and validates all new zones, so that problems are
 // known before anything changes.
 func (t *Importer) Prepare(ctx context.Context) error {
-	existing := make(map[record.Name]uint32)
+	existing := make(map[record.Name]client.ZoneInfo)
 	var rules []access.Rule
 	if t.Node != nil {
 		_, err := t.Node.Zones(ctx, func(z client.ZoneInfo) error {
 			apex, err := record.ParseName(z.Zone)
-			existing[apex.Lower()] = z.Serial
+			existing[apex.Lower()] = z
 			return err
 		})
 		if err == nil {
@@ -104,8 +111,8 @@ func (t *Importer) Prepare(ctx context.Context) error {
 	t.tasks = make([]task, len(t.Plan.Zones))
 	for i := range t.tasks {
 		z := &t.Plan.Zones[i]
-		serial, ok := existing[z.Apex.Lower()]
-		t.tasks[i] = task{zone: z, exists: ok, serial: serial}
+		info, ok := existing[z.Apex.Lower()]
+		t.tasks[i] = task{zone: z, exists: ok, serial: info.Serial, isSecondary: info.Secondary}
 		if len(z.InViews) > 0 {
 			t.tasks[i].merged = mergeViews(z, t.Lenient)
 			t.tasks[i].zone = &t.tasks[i].merged.Zone
@@ -142,6 +149,10 @@ func (t *Importer) Prepare(ctx context.Context) error {
 		}
 	}
 	t.reportKeyConflicts()
+	t.checkNameServers(ctx)
+	if t.Follow.Addr.IsValid() {
+		t.planFollowing(ctx)
+	}
 	if err := t.compareViews(ctx); err != nil {
 		return err
 	}
@@ -227,7 +238,7 @@ func (t *Importer) compareKeys(ctx context.Context) error {
 // IsEmpty reports whether there is nothing to import.
 func (t *Importer) IsEmpty() bool {
 	for i := range t.tasks {
-		if !t.tasks[i].exists && t.tasks[i].err == nil {
+		if !t.tasks[i].exists && t.tasks[i].err == nil || t.tasks[i].follows {
 			return false
 		}
 	}

@@ -46,7 +46,11 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 		if err != nil {
 			return nil, done, cmdline.Errorf(c, "--transfer: %w", err)
 		}
-		all = append(all, transferQuestions(old, apex))
+		primary, err := secondary.ParsePrimary(old)
+		if err != nil {
+			return nil, done, fmt.Errorf("--transfer: %w", err)
+		}
+		all = append(all, transferQuestions(&secondary.Client{Primary: primary}, apex))
 	}
 	if path := c.String("dnstap"); path != "" {
 		all = append(all, questions.Listen(path, left))
@@ -105,13 +109,9 @@ func zoneFileQuestions(src zoneload.Source) compare.Source {
 }
 
 // transferQuestions generates queries from a zone that the old server transfers.
-func transferQuestions(old string, apex record.Name) compare.Source {
+func transferQuestions(old *secondary.Client, apex record.Name) compare.Source {
 	return func(ctx context.Context, put func(compare.Question) error) error {
-		primary, err := secondary.ParsePrimary(old)
-		if err != nil {
-			return fmt.Errorf("--transfer: %w", err)
-		}
-		content, err := (&secondary.Client{Primary: primary}).AXFR(ctx, apex)
+		content, err := old.AXFR(ctx, apex)
 		if err != nil {
 			return fmt.Errorf("zone transfer of %s: %w; use --zone or --zone-file instead", apex, err)
 		}

@@ -1,4 +1,5 @@
-// Package migratecmd implements the commands for a migration from another server: import and compare.
+// Package migratecmd implements the commands for a migration from another server: import, compare and
+// zone promote.
 package migratecmd
 
 import (
@@ -25,6 +26,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -38,12 +41,14 @@ func Import() *cli.Command {
 			"Existing zones of the cluster are skipped, so you can repeat the command, for example after an interruption.",
 			"eider import /etc/bind/named.conf --dry-run",
 			"eider import /etc/bind/named.conf",
+			"eider import /etc/bind/named.conf --follow 192.0.2.1",
 			"eider import knot                                  # from the default path; also bind, nsd, powerdns",
 			"eider import http://127.0.0.1:8081 --api-key-file key",
 			"eider import --root /mnt/old /etc/bind/named.conf  # from files copied from another host"),
 		option.ConnectionFlags(append(importCompareFlags(),
 			option.BoolFlag("dry-run", "show the planned changes without making them; does not need a running node"),
-			&cli.BoolFlag{DisableDefaultText: true, Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
+			yesFlag(),
+			option.StringFlag("follow", "then transfer the zones from the old server at `ADDR[@PORT][%KEY]`, until eider zone promote"),
 			&cli.StringFlag{Name: "from", Usage: "`SERVER` software, if it cannot be detected: " + strings.Join(servers.Names(), ", ")},
 			option.StringFlag("root", "`DIR` that corresponds to / in the configuration: a copy, or a chroot"),
 			option.StringFlag("view", "import only the view `NAME` of named.conf"),
@@ -73,6 +78,13 @@ func importServer(c *cli.Context) error {
 	if err := checkImportCompare(c); err != nil {
 		return err
 	}
+	follow, err := primaryFlag(c, "follow")
+	if err != nil {
+		return err
+	}
+	if c.IsSet("follow") && c.IsSet("view") && follow.Key == "" {
+		return cmdline.Errorf(c, "--follow: the nodes might transfer another view; add %%KEY with a key that selects this one")
+	}
 	o := plan.Options{
 		Files:    plan.Files{Root: c.String("root")},
 		View:     c.String("view"),
@@ -94,26 +106,71 @@ func importServer(c *cli.Context) error {
 	}
 	if !c.Bool("dry-run") {
 		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
-			return runImport(ctx, c, node, p)
+			return runImport(ctx, c, node, p, follow)
 		})
 	}
 	node, err := connect.Node(c)
-	if err != nil {
-		output.Notice(c, "import: no node responds, so the plan assumes an empty cluster")
-	} else {
+	switch {
+	case errors.As(err, new(*cmdline.Error)): // such as an unknown context
+		return err
+	case err != nil:
+		output.Notice(c, "import: no node responds, so the plan assumes an empty cluster; the cause: %v", err)
+	default:
 		defer node.Close()
 	}
-	return runImport(c.Context, c, node, p)
+	return runImport(c.Context, c, node, p, follow)
+}
+
+// primaryFlag returns the server in a flag, which is zero if the flag is not set.
+func primaryFlag(c *cli.Context, name string) (secondary.Primary, error) {
+	server, err := secondary.ParsePrimary(c.String(name))
+	if err != nil && c.IsSet(name) {
+		return server, cmdline.Errorf(c, "--%s: %w", name, err)
+	}
+	return server, nil
 }
 
 // progressInterval is the interval between progress messages.
 const progressInterval = 5 * time.Second
 
-// needsConfirmation is the error if standard input is not a terminal.
-const needsConfirmation = "nothing was imported; use --yes to confirm, or --dry-run to only show the plan"
+// progressNotices returns a function that reports the progress of a step, once in progressInterval.
+func progressNotices(c *cli.Context, prefix string) func(done, of int) {
+	said := time.Now()
+	return func(done, of int) {
+		if time.Since(said) > progressInterval {
+			said = time.Now()
+			output.Notice(c, "%s%d of %d zones", prefix, done, of)
+		}
+	}
+}
+
+func yesFlag() cli.Flag {
+	return &cli.BoolFlag{DisableDefaultText: true, Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"}
+}
+
+// confirm returns an error that starts with refusal, unless the user confirms the action or has set --yes.
+func confirm(c *cli.Context, action, refusal string) error {
+	unasked := cmdline.Errorf(c, "%s; use --yes to confirm, or --dry-run to only show the plan", refusal)
+	switch {
+	case c.Bool("yes"):
+		return nil
+	case !output.IsTerminal(c.App.Reader):
+		return unasked
+	}
+	fmt.Fprintf(c.App.Writer, "\nProceed with the %s? [y/N] ", action)
+	answer, err := bufio.NewReader(c.App.Reader).ReadString('\n')
+	if err != nil && answer == "" { // /dev/null looks like a terminal
+		fmt.Fprintln(c.App.Writer)
+		return unasked
+	}
+	if a := strings.ToLower(strings.TrimSpace(answer)); a != "y" && a != "yes" {
+		return errors.New(refusal)
+	}
+	return nil
+}
 
 // runImport shows the plan, asks for confirmation, and carries it out.
-func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan) error {
+func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan, follow secondary.Primary) error {
 	var without access.Operation
 	for _, text := range cmdline.SplitLists(c.StringSlice("without")) {
 		op, err := access.ParseOperation(text)
@@ -122,16 +179,9 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		}
 		without |= op
 	}
-	said := time.Now()
 	t := takeover.Importer{
 		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(option.RetryFor),
-		Options: option.OfChange(c),
-		Progress: func(done, of int) {
-			if time.Since(said) > progressInterval {
-				said = time.Now()
-				output.Notice(c, "%d of %d zones", done, of)
-			}
-		},
+		Options: option.OfChange(c), Follow: follow, Progress: progressNotices(c, ""),
 	}
 	if err := t.Prepare(ctx); err != nil {
 		return err
@@ -160,19 +210,9 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	case t.IsEmpty():
 		printText(c, "\nNothing to import.")
 		return nil
-	case c.Bool("yes"):
-	case !output.IsTerminal(c.App.Reader):
-		return cmdline.Errorf(c, needsConfirmation)
-	default:
-		fmt.Fprint(c.App.Writer, "\nProceed with the import? [y/N] ")
-		answer, err := bufio.NewReader(c.App.Reader).ReadString('\n')
-		if err != nil && answer == "" { // /dev/null looks like a terminal
-			fmt.Fprintln(c.App.Writer)
-			return cmdline.Errorf(c, needsConfirmation)
-		}
-		if a := strings.ToLower(strings.TrimSpace(answer)); a != "y" && a != "yes" {
-			return errors.New("nothing was imported")
-		}
+	}
+	if err := confirm(c, "import", "nothing was imported"); err != nil {
+		return err
 	}
 	done, err := t.Run(ctx)
 	for _, f := range done.Failures {
@@ -195,7 +235,15 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 			operator.Count(done.Zones, "zone"), operator.Count(done.Records, "record"), existing)
 	}
 	if err == nil {
-		compareImported(ctx, c, node, p)
+		compareImported(ctx, c, node, p, follow)
+	}
+	if done.Following > 0 {
+		printText(c, fmt.Sprintf("\nZones that now follow %v: %d. What remains:\n"+
+			"1. On the old server, allow transfers to all nodes, and notify them (BIND:\n"+
+			"   allow-transfer, also-notify). This command lists transfers that fail:\n      eider cluster health\n"+
+			"2. Stop changes on the old server, and take over:\n      %s\n"+
+			"Until then, make all changes on the old server, and you can simply stay with it.",
+			follow, done.Following, suggest.Command("eider zone promote --from=%v", follow)))
 	}
 	switch {
 	case err != nil:

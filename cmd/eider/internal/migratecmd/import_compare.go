@@ -22,6 +22,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -56,12 +57,12 @@ func checkImportCompare(c *cli.Context) error {
 
 // compareImported compares the responses of the old server and a node for the imported zones. The
 // result does not affect the import.
-func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan) {
+func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan, follow secondary.Primary) {
 	if c.Bool("no-compare") {
 		return
 	}
 	say := func(format string, a ...any) { output.Notice(c, "import: "+format, a...) }
-	zones, err := importedZones(ctx, node, p)
+	zones, err := importedZones(ctx, node, p, follow.Addr.IsValid())
 	if err != nil || len(zones) == 0 {
 		return // nothing to compare, or the connection was lost and that was reported
 	}
@@ -76,6 +77,8 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	var old []string
 	if c.IsSet("compare") {
 		old = []string{cmdline.ServerAddress(strings.TrimPrefix(c.String("compare"), "@"))}
+	} else if follow.Addr.IsValid() {
+		old = []string{queryAddr(follow)}
 	} else if c.String("root") == "" { // with --root the files are from another host, so their addresses may not be reachable
 		for _, at := range p.Listens {
 			old = append(old, at.String())
@@ -110,6 +113,14 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	}
 }
 
+// queryAddr returns the address at which a primary answers plain queries.
+func queryAddr(p secondary.Primary) string {
+	if p.TLS {
+		return cmdline.ServerAddress(p.Addr.Addr().String())
+	}
+	return p.Addr.String()
+}
+
 // commonSourceAddress returns a local address from which both servers can be queried, so that both
 // apply the same view. It returns the zero Addr if there is none.
 func commonSourceAddress(servers ...string) (from netip.Addr) {
@@ -130,8 +141,8 @@ func commonSourceAddress(servers ...string) (from netip.Addr) {
 	return from
 }
 
-// importedZones returns the zones of a plan that exist in the cluster and are not secondary.
-func importedZones(ctx context.Context, node *client.Client, p *plan.Plan) (zones []record.Name, err error) {
+// importedZones returns the primary zones of a plan that exist in the cluster, as primary zones unless they may follow.
+func importedZones(ctx context.Context, node *client.Client, p *plan.Plan, mayFollow bool) (zones []record.Name, err error) {
 	planned := make(map[record.Name]bool, len(p.Zones))
 	for i := range p.Zones {
 		if !p.Zones[i].Secondary() {
@@ -140,7 +151,7 @@ func importedZones(ctx context.Context, node *client.Client, p *plan.Plan) (zone
 	}
 	_, err = node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
-		if planned[apex.Lower()] && !z.Secondary {
+		if planned[apex.Lower()] && (mayFollow || !z.Secondary) {
 			zones = append(zones, apex)
 		}
 		return err
@@ -186,7 +197,7 @@ func findOldServer(ctx context.Context, old []string, node string, zones []recor
 		for i := range min(maxProbedZones, len(zones)) {
 			m := new(dns.Msg).SetQuestion(zones[i*len(zones)/min(maxProbedZones, len(zones))].String(), dns.TypeSOA)
 			m.RecursionDesired = false
-			r, err := exchangeUDPThenTCP(ctx, m, addr)
+			r, err := exchangeUDPThenTCP(ctx, m, addr, time.Second)
 			if err != nil {
 				break
 			}
@@ -202,12 +213,11 @@ func findOldServer(ctx context.Context, old []string, node string, zones []recor
 	return "", cmp.Or(why, strings.Join(old, ", ")+" does not respond")
 }
 
-// exchangeUDPThenTCP sends a query over UDP, and over TCP if there is no response.
-func exchangeUDPThenTCP(ctx context.Context, m *dns.Msg, addr string) (r *dns.Msg, err error) {
-	for _, network := range []string{"udp", "tcp"} {
-		if r, _, err = (&dns.Client{Net: network, Timeout: time.Second}).ExchangeContext(ctx, m, addr); err == nil {
-			return r, nil
-		}
+// exchangeUDPThenTCP sends a query over UDP, and over TCP if there is no complete response. timeout is for TCP.
+func exchangeUDPThenTCP(ctx context.Context, m *dns.Msg, addr string, timeout time.Duration) (r *dns.Msg, err error) {
+	r, _, err = (&dns.Client{Timeout: time.Second}).ExchangeContext(ctx, m, addr)
+	if err != nil || r.Truncated {
+		r, _, err = (&dns.Client{Net: "tcp", Timeout: timeout}).ExchangeContext(ctx, m, addr)
 	}
-	return nil, err
+	return r, err
 }

@@ -1,0 +1,110 @@
+package takeover
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// planFollowing decides which zones become secondaries of Follow.
+func (t *Importer) planFollowing(ctx context.Context) {
+	if key := t.Follow.Key; key != "" && t.Node != nil && !slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == key }) {
+		if _, err := t.Node.Key(ctx, key); err != nil {
+			t.blocker = fmt.Errorf("cannot follow with key %v, which is not imported: %w; add it with `eider key add`", key, err)
+		}
+	}
+	for i := range t.tasks {
+		task := &t.tasks[i]
+		if task.exists && !task.isSecondary && !task.zone.Secondary() {
+			task.Content = readContent(ctx, task.zone, t.Lenient)
+		}
+		switch {
+		case task.err != nil:
+			task.staysBecause = "it cannot be imported"
+		case task.zone.Secondary() || task.isSecondary:
+			task.staysBecause = "it is a secondary zone already, and keeps its primaries"
+		case task.merged != nil || task.hasLocal:
+			task.staysBecause = "a transfer would lose its views, pools or ALIAS records; make changes on both servers"
+		case task.zone.Unsigned:
+			task.staysBecause = "a transfer would bring its signatures back; make changes on both servers"
+		case slices.Contains(task.zone.Settings, "catalog="+record.CatalogProducer):
+			task.staysBecause = "the cluster produces this catalog"
+		case task.exists && !t.hasSameRecords(ctx, task):
+			task.staysBecause = "it has other records in the cluster; to discard them: " +
+				suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
+		default:
+			task.follows = true
+		}
+	}
+}
+
+// hasSameRecords reports whether a transfer would keep the records of an existing zone. It must not discard
+// changes that were made in the cluster, for example after a promotion.
+func (t *Importer) hasSameRecords(ctx context.Context, existing *task) bool {
+	var dump bytes.Buffer
+	_, dumpErr := t.Node.Dump(ctx, existing.zone.Apex, &dump)
+	here, hereErr := sumRecords(zoneload.TextSource("the cluster", existing.zone.Apex, bytes.NewReader(dump.Bytes())))
+	src, err := existing.source(ctx, t.Lenient)
+	there, thereErr := sumRecords(src)
+	return errors.Join(dumpErr, hereErr, err, thereErr) == nil && here == there
+}
+
+var sumSeed = maphash.MakeSeed()
+
+// sumRecords returns a checksum of a zone that ignores the order, the serial and the results of signing.
+func sumRecords(src zoneload.Source) (sum uint64, err error) {
+	err = zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
+		if rr.Type == record.TypeSOA {
+			rr.Data = record.WithSerial(rr.Data, 0)
+		}
+		if !record.MadeBySigning(rr.Type, rr.Owner.Equal(apex)) && rr.Type != record.TypeBINDSigning && rr.Type != record.TypeZONEMD {
+			sum += maphash.Bytes(sumSeed, fmt.Appendf(nil, "%v %d %d %x", rr.Owner.Lower(), rr.Type, rr.TTL, rr.Data))
+		}
+		return nil
+	})
+	return sum, err
+}
+
+// follow makes zones secondary. It comes last, since signing can only adopt the keys of a primary zone.
+func (t *Importer) follow(ctx context.Context) error {
+	var changes []record.Change
+	for i := range t.tasks {
+		task := &t.tasks[i]
+		if !task.follows || !task.exists && !task.isLoaded {
+			continue
+		}
+		ops, err := zoneconfig.ParseSettings(task.zone.Apex, []string{"primaries=" + t.Follow.String()})
+		if err != nil {
+			return err
+		}
+		change := newChange(ops...)
+		if task.exists {
+			change.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: task.zone.Apex, Serial: task.serial}}
+		}
+		changes = append(changes, change)
+	}
+	for batch := range slices.Chunk(changes, batchChanges) {
+		results, err := t.proposeAll(ctx, batch)
+		for i, res := range results {
+			if res.Status == record.Refused {
+				t.fail("zone "+batch[i].Ops[0].Owner.String(), errors.New("cannot follow: "+res.Reason))
+			} else {
+				t.result.Following++
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
