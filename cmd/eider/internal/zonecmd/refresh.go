@@ -118,14 +118,14 @@ func printTransferStatus(c *cli.Context, s *secondary.Status) {
 	}
 }
 
-func parseRefresh(c *cli.Context) (record.Name, error) {
+func parseRefresh(c *cli.Context) ([]record.Name, error) {
 	if c.Bool("confirm-removals") && c.Bool("force") {
-		return "", cmdline.Errorf(c, "--force and --confirm-removals are mutually exclusive")
+		return nil, cmdline.Errorf(c, "--force and --confirm-removals are mutually exclusive")
 	}
 	if c.Bool(option.DryRun) && !c.Bool("confirm-removals") {
-		return "", cmdline.Errorf(c, "--dry-run requires --confirm-removals; to preview a transfer, use `eider compare`")
+		return nil, cmdline.Errorf(c, "--dry-run requires --confirm-removals; to preview a transfer, use `eider compare`")
 	}
-	return cmdline.ZoneArg(c)
+	return parseZones(c, 1, 1, "ZONE")
 }
 
 func refreshZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
