@@ -55,8 +55,8 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 
 	Must(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"), pcapOfQueries(t, "www.example.org.", "a.example.org."), 0o644))
 	steps := ManualBlocks(t, "moving:")
-	if out := m.run(steps[:3]...); strings.Count(out, " queries, 0 differences") != 3 {
-		t.Fatalf("want three comparisons without differences:\n%s", out)
+	if out := m.run(steps[:2]...); strings.Count(out, " queries, 0 differences") != 2 {
+		t.Fatalf("want two comparisons without differences:\n%s", out)
 	}
 	m.updateBIND("first.example.org. 1 A 192.0.2.7")
 	m.updateBIND("second.example.org. 1 A 192.0.2.8", "example.org. 1 SOA ns1.example.org. h.example.org. 2026010100 3600 600 86400 1")
@@ -65,7 +65,7 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 		t.Errorf("the zone has the signing state of BIND:\n%s", dump)
 	}
 
-	m.run(steps[3])
+	m.run(steps[2])
 	m.makeBINDSecondary()
 	verify("after the switch")
 
@@ -73,7 +73,7 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 	m.run(ManualBlock(t, "return to bind:"), ManualBlock(t, "return to signing bind:"))
 	m.restartBIND(signedByBIND)
 	waitSignedByBIND(t, m.old, m.dir)
-	m.run(steps[4])
+	m.run(steps[3])
 	m.updateBIND("third.example.org. 1 A 192.0.2.9")
 	verify("after going back")
 }

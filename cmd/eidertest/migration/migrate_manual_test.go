@@ -21,17 +21,17 @@ func TestManualMigration(t *testing.T) {
 	SkipIfSigned(t, "it creates a secondary zone")
 	m := startManualMigration(t)
 	c := m.cluster
-	Run(t, c, "zone", "load", ExampleZone(t))
-	m.old = startReferenceServer(t, c, others.BIND)
-	Run(t, c, "zone", "delete", "example.org")
+	source := StartCluster(t, 1, nil) // in c, a deleted zone would leave a later serial than that of the old server
+	Run(t, source, "zone", "load", ExampleZone(t))
+	m.old = startReferenceServer(t, source, others.BIND)
 
 	Must(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"),
 		pcapOfQueries(t, "www.example.org.", "nothing.example.org.", "lab.example.org.", "example.net."), 0o644))
 	blocks := ManualBlocks(t, "moving:")
 	move, goBack := blocks[:len(blocks)-1], blocks[len(blocks)-1]
 	out := m.run(move...)
-	if n := strings.Count(out, " queries, 0 differences"); n != 3 {
-		t.Errorf("%d comparisons without differences, want 3:\n%s", n, out)
+	if n := strings.Count(out, " queries, 0 differences"); n != 2 {
+		t.Errorf("%d comparisons without differences, want 2:\n%s", n, out)
 	}
 	CheckShownOutput(t, "moving", out)
 
@@ -39,7 +39,7 @@ func TestManualMigration(t *testing.T) {
 
 	m.run(ManualBlock(t, "return to bind:"))
 	m.restartBIND(`zone "example.org" { type primary; file "db.example.org"; allow-transfer { 127.0.0.1; }; };`)
-	m.run(goBack, "eider compare @192.0.2.1 @192.0.2.53 --zone example.org")
+	m.run(goBack, "eider zone refresh - < zones.txt\n", "eider compare @192.0.2.1 @192.0.2.53 --zone example.org")
 	WaitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")
 }
 
@@ -85,6 +85,7 @@ func startManualMigration(t *testing.T) *manualMigration {
 	for _, name := range []string{"ca.pem", "operator-admin.pem", "operator-admin.key"} {
 		Must(t, os.Link(filepath.Join(c.Dir, "tls", name), filepath.Join(m.dir, name)))
 	}
+	WriteFile(t, filepath.Join(m.dir, "zones.txt"), "example.org\n")
 	m.runScript(strings.Replace(ManualBlock(t, "migration context:"), "192.0.2.53", operatorAddr, 1))
 	return m
 }
@@ -95,6 +96,7 @@ func (m *manualMigration) run(blocks ...string) string {
 	const conf = "/etc/bind/named.conf"
 	return m.runScript(strings.NewReplacer(
 		conf+" --dry-run", m.old.Config+" --dry-run", conf, m.old.Config+" --yes",
+		"--follow 192.0.2.1", "--follow "+m.old.Addr, "--from 192.0.2.1", "--yes --from "+m.old.Addr,
 		"primaries=192.0.2.1", "primaries="+strings.Replace(m.old.Addr, ":", "@", 1),
 		"@192.0.2.53", "@"+m.cluster.Nodes[0].Query, "@192.0.2.1", "@"+m.old.Addr,
 	).Replace(strings.Join(blocks, "")))

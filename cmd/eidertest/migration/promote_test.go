@@ -1,0 +1,173 @@
+package migration_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// addAtOldServer adds the name new to a zone of the old server.
+func addAtOldServer(t *testing.T, addr, zone string) {
+	rr, _ := dns.NewRR("new." + zone + ". 60 A 192.0.2.7")
+	update := new(dns.Msg).SetUpdate(zone + ".")
+	update.Insert([]dns.RR{rr})
+	if r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(update, addr); err != nil || r.Rcode != 0 {
+		t.Errorf("update of %s: %v %v", zone, r, err)
+	}
+}
+
+// wantStatuses checks the output of `zone promote --json`. A wanted value is a status and a part of the reason.
+func wantStatuses(t *testing.T, out string, want map[string]string) {
+	t.Helper()
+	got := map[string]struct{ Zone, Status, Reason string }{}
+	for line := range strings.Lines(out) {
+		var z struct{ Zone, Status, Reason string }
+		if json.Unmarshal([]byte(line), &z) == nil {
+			got[strings.TrimSuffix(z.Zone, ".")] = z
+		}
+	}
+	for zone, text := range want {
+		if status, reason, _ := strings.Cut(text, " "); got[zone].Status != status || !strings.Contains(got[zone].Reason, reason) {
+			t.Fatalf("%s: want %q:\n%s", zone, text, out)
+		}
+	}
+}
+
+// A change at the old server is transferred or reported, whenever it arrives.
+func TestPromotionLosesNoChange(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it creates secondary zones")
+	RequireServers(t, others.BIND)
+	c := StartCluster(t, 1, nil)
+	setup := others.Setup{Dir: t.TempDir(), Options: "notify no;\n"}
+	for _, name := range []string{"plain", "before", "during", "raced", "late", "edited", "foreign", "denied", "pool"} {
+		text, access := oldZone(1), "allow-update { 127.0.0.1; }; allow-transfer { 127.0.0.1; }; "
+		switch name {
+		case "denied":
+			access = "allow-transfer { none; }; "
+		case "foreign":
+			text += "@ DNSKEY 257 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4=\n"
+		}
+		setup.Zones = append(setup.Zones, others.Zone{Apex: name + ".test", File: WriteFile(t, setup.Dir+"/"+name, text), More: access})
+	}
+	old := others.BIND.StartForTest(t, setup)
+	waitServed := func() {
+		for _, z := range setup.Zones {
+			Must(t, eidertest.Until("BIND serves "+z.Apex, func() bool { return FirstAnswer(old.Addr, "www."+z.Apex, dns.TypeA) != "" }))
+		}
+	}
+	waitServed()
+
+	// An interrupted import leaves primary zones. Only those without changes in the cluster then follow.
+	Run(t, c, "import", old.Config, "--yes", "--no-compare")
+	Run(t, c, "record", "set", "lb.pool.test", "POOL", "192.0.2.8")
+	WantTexts(t, Run(t, c, "import", old.Config, "--yes", "--follow", old.Addr),
+		"pool.test.: it has other records in the cluster", ": 8. What remains", "eider zone promote --from")
+	for _, z := range setup.Zones[:7] {
+		Must(t, eidertest.Until("the transfer of "+z.Apex, func() bool {
+			return ZoneDetails(t, c, c.Nodes[0], z.Apex).Secondary.Checked > 0
+		}))
+	}
+	old.Stop()
+	WriteFile(t, setup.Dir+"/edited", oldZone(1)+"new A 192.0.2.7\n") // with the same serial
+	Must(t, old.Restart())
+	waitServed()
+	addAtOldServer(t, old.Addr, "before.test")
+	MustFail(t, c, "Stop changes at the old server", "zone", "promote", "--from", old.Addr, "-c", c.Config)
+
+	// Zones are promoted in alphabetical order, so the first proposal is for before.test, and the fourth for plain.test.
+	var proposals atomic.Int32
+	socket, stop := ProxySocket(t, c.Nodes[0], func(r *http.Request) bool {
+		if r.URL.Path != "/v1/propose" {
+			return true
+		}
+		switch proposals.Add(1) {
+		case 1:
+			addAtOldServer(t, old.Addr, "during.test")
+		case 4:
+			addAtOldServer(t, old.Addr, "late.test")
+		case 5:
+			addAtOldServer(t, old.Addr, "raced.test")
+			_ = eidertest.Until("the transfer of raced.test", func() bool {
+				_, _ = c.Run("zone", "refresh", "raced.test", "-c", c.Config)
+				return FirstAnswer(c.Nodes[0].Query, "new.raced.test", dns.TypeA) != ""
+			})
+		}
+		return true
+	})
+	defer stop()
+	promote := func(more ...string) string {
+		out, err := c.Run(append([]string{"zone", "promote", "--from", old.Addr, "--json", "--socket", socket}, more...)...)
+		if err == nil {
+			t.Errorf("exit status 0:\n%s", out)
+		}
+		return out
+	}
+	wantStatuses(t, promote("--dry-run"), map[string]string{
+		"before.test": "skipped later serial", "edited.test": "failed differs", "denied.test": "failed",
+	})
+	wantStatuses(t, promote("--yes"), map[string]string{
+		"plain.test": "promoted", "before.test": "promoted", "edited.test": "promoted", "foreign.test": "skipped bogus",
+		"during.test": "failed changed at the old server", "raced.test": "failed refused", "denied.test": "failed REFUSED",
+		"late.test": "differs was promoted", "pool.test": "differs",
+	})
+	Run(t, c, "record", "add", "here.edited.test", "A", "192.0.2.9")
+	wantStatuses(t, promote("--yes"), map[string]string{
+		"edited.test": "ahead", "plain.test": "primary", "during.test": "promoted", "raced.test": "promoted", "late.test": "differs",
+	})
+	for _, name := range []string{"before", "during", "raced", "edited"} {
+		WaitData(t, c.Nodes[0], "new."+name+".test.", dns.TypeA, "192.0.2.7")
+	}
+	WantTexts(t, Run(t, c, "zone", "promote", "foreign.test", "--yes"),
+		"Promoted: 1;", "no later change", "eider connect bind --all-zones --address 127.0.0.1", "To go back")
+}
+
+// Under sudo, a command uses the caller's context if root has none.
+func TestImportUnderSudo(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "signing does not affect contexts")
+	m := startManualMigration(t)
+	Run(t, m.cluster, "zone", "create", "z1.test")
+	home, dir := t.TempDir(), t.TempDir()
+	Must(t, os.MkdirAll(home+"/.config/eider", 0o700))
+	Must(t, os.Rename(filepath.Join(m.dir, "contexts.json"), home+"/.config/eider/contexts.json"))
+	conf := WriteFile(t, dir+"/named.conf", fmt.Sprintf(`zone "z1.test" { type primary; file %q; };`, WriteFile(t, dir+"/z1", oldZone(1))))
+	env := []string{"EIDER_CONTEXTS_FILE=", "XDG_CONFIG_HOME=", "HOME=" + t.TempDir(), "SUDO_USER=alice", "SUDO_HOME=" + home}
+	flags := map[string]string{"--context=prod": "Existing zones", "--context=other": "valid contexts: prod"}
+	_, noData := os.Stat("/var/lib/eider")
+	if _, noConfig := os.Stat("/etc/eider"); noData != nil && noConfig != nil { // a local service precedes the caller's current context
+		flags["--lenient"] = "Existing zones"
+	}
+	for flag, want := range flags {
+		out, _ := RunProgram(t, env, "", Binary, "import", conf, "--dry-run", flag)
+		WantTexts(t, out, want)
+	}
+}
+
+func TestImportFindsNameServersElsewhere(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, nil)
+	Must(t, c.Nodes[0].Own(map[string]any{"public_addrs": []string{"192.0.2.53"}}))
+	Must(t, c.StartAll())
+	WaitLeaderKnown(t, c)
+	dir, conf := t.TempDir(), ""
+	for zone, server := range map[string]string{
+		"a.test": "ns1.a.test.\nns1 A 192.0.2.1", "b.test": "ns1.a.test.", "here.test": "ns1\nns1 A 192.0.2.53",
+	} {
+		file := WriteFile(t, filepath.Join(dir, zone), "$TTL 60\n@ SOA ns1 h 1 3600 600 86400 60\n@ NS "+server+"\n")
+		conf += fmt.Sprintf("zone %q { type primary; file %q; };\n", zone, file)
+	}
+	WantTexts(t, Run(t, c, "import", WriteFile(t, dir+"/named.conf", conf), "--dry-run"),
+		"name_servers_elsewhere: no name server of a.test.", "this applies to 2 zones")
+}
