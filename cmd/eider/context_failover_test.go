@@ -151,6 +151,7 @@ var commandTour = []tourStep{
 
 // outsideTour lists the commands with --context that need more than a quorum, or no node.
 var outsideTour = []string{
+	"zone promote",                                                          // needs the old server
 	"cluster leave", "cluster demote", "cluster promote", "cluster replace", // they change the voters
 	"key switch-secret", "key retire-secret", // they need a new secret on all nodes
 	"key adopt-secret",  // it needs all nodes

@@ -462,7 +462,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/zonecmd": commandImports(
 		"cluster/history", "cluster/monitor", "cluster/zoneconfig", "cluster/zoneload", "cluster/zonesync", "cmd/eider/internal/advice",
 		"cmd/eider/internal/restore", "nameserver/catalog", "nameserver/reverse", "nameserver/secondary", "store/draft", "store/newfile",
-		"cluster/effects", "store/dnssec", "zonefile/text",
+		"cluster/effects", "store/dnssec", "zonefile/text", "cmd/eider/internal/migratecmd",
 	),
 
 	"cmd/eider/internal/advice": {

@@ -1,14 +1,13 @@
 package connect
 
 import (
-	"slices"
-
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
