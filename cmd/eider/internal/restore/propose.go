@@ -56,7 +56,11 @@ func (r *target) proposeChange(ctx context.Context, change record.Change) (recor
 
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
 func (r *target) retryWithoutLeader(ctx context.Context, do func() error) error {
-	return sleep.Retry(ctx, leaderRetryInterval, r.opts.Patience, operator.LacksLeader, do)
+	err := sleep.Retry(ctx, leaderRetryInterval, r.opts.Patience, operator.LacksLeader, do)
+	if operator.LacksLeader(err) && ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return err
 }
 
 // planFunc returns the changes that restore some settings. Their preconditions require current.

@@ -66,7 +66,8 @@ type target struct {
 	currentView *store.View
 }
 
-// inspection has both sides, and the results of inspectCluster. Steps only add to failedZones.
+// inspection has both sides, and the results of inspectCluster. Loads update zones,
+// currentZones and failedZones.
 type inspection struct {
 	source
 	target
