@@ -4,7 +4,7 @@
 // The folders, including those in internal, form five groups:
 //
 //   - Consensus: consensus, batch, replication, port, raftlog, segments, datadir, config, clusterconfig, pki, invitation,
-//     secrets, leases; its parts addressbook, clusterinfo, comparison, nodecerts, progress and raftconfig; and for tests,
+//     secrets, leases; its parts addressbook, clusterinfo, comparison, invitation, nodecerts, progress and raftconfig; and for tests,
 //     clustertest, simulation, memnet and virtual.
 //   - Interfaces: console (input lines), admin (the socket), api (HTTP), client, operator, route, parameters, fairshare.
 //   - Zones: zoneconfig, zoneload, zonesync, takeover, history, timeline, effects, diagnose, checks, zonetest.
