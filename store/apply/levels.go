@@ -30,7 +30,7 @@ const (
 	linkedDiffsLevel       = record.Level7 // the diffs of one change are linked
 	stableTTLLevel         = record.Level7 // an op that states no TTL keeps the present one, and one for absent records changes nothing
 	ownedValueLevel        = record.Level7 // owners and leases also cover disabled records, the TTL and the case of names
-	externalSignerLevel    = record.Level7 // a zone that another server signs keeps its serial, and the cluster does not invalidate its signatures
+	externalSignerLevel    = record.Level7 // a zone that another server signs keeps its serial and valid signatures
 	childDSWarningLevel    = record.Level7 // a new parent zone warns about the DS records of its children
 	leaseRefreshLevel      = record.Level7 // records that are written again keep their signatures
 	leasedRemovalsLevel    = record.Level7 // the guard on removals takes leases into account
