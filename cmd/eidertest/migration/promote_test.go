@@ -124,13 +124,27 @@ func TestPromotionLosesNoChange(t *testing.T) {
 	})
 	Run(t, c, "record", "add", "here.edited.test", "A", "192.0.2.9")
 	wantStatuses(t, promote("--yes"), map[string]string{
-		"edited.test": "ahead", "plain.test": "primary", "during.test": "promoted", "raced.test": "promoted", "late.test": "differs",
+		"edited.test": "differs", "plain.test": "primary", "during.test": "promoted", "raced.test": "promoted", "late.test": "differs",
 	})
 	for _, name := range []string{"before", "during", "raced", "edited"} {
 		WaitData(t, c.Nodes[0], "new."+name+".test.", dns.TypeA, "192.0.2.7")
 	}
+	Run(t, c, "zone", "set", "denied.test", "primaries=")
+	out, _ := c.Run("zone", "promote", "denied.test", "--from", old.Addr, "--json", "-c", c.Config)
+	wantStatuses(t, out, map[string]string{"denied.test": "unverified may not transfer"})
+	Run(t, c, "view", "set", "office", "10.0.0.0/8")
+	Run(t, c, "record", "add", "www.plain.test", "VIEW", "office", "A", "10.0.0.3")
+	out, _ = c.Run("zone", "promote", "plain.test", "--from", old.Addr, "--json", "-c", c.Config)
+	wantStatuses(t, out, map[string]string{"plain.test": "unverified only the view"})
+	MustFail(t, c, "the node itself", "zone", "promote", "plain.test", "--from", c.Nodes[0].Query, "-c", c.Config)
+	Run(t, c, "zone", "set", "foreign.test", "catalog=consumer")
 	WantTexts(t, Run(t, c, "zone", "promote", "foreign.test", "--yes"),
 		"Promoted: 1;", "no later change", "eider connect bind --all-zones --address 127.0.0.1", "To go back")
+	if out := Run(t, c, "zone", "show", "foreign.test"); strings.Contains(out, "* catalog") {
+		t.Errorf("a promoted catalog is still followed:\n%s", out)
+	}
+	Run(t, c, "zone", "set", "late.test", "notify=off")
+	WantTexts(t, Run(t, c, "connect", "bind", "--all-zones", "--address", "127.0.0.1@9"), "notify=off or only:", "late.test.")
 }
 
 // Under sudo, a command uses the caller's context if root has none.

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
@@ -155,6 +156,24 @@ func (a *attempt) checkMembers(view operator.Reader) error {
 			"the secondary is a primary of these members, so keep their configuration there: "+nameSome(followers))
 	}
 	return nil
+}
+
+// warnUnnotified names the present and future members whose own setting notify omits the secondary.
+// Imported zones often have one.
+func (a *attempt) warnUnnotified(view operator.Reader) {
+	var zones []record.Name
+	for zone := range view.Zones() {
+		own, catalogs := notify.Configured(view, zone.Apex), record.CatalogsOf(view, zone.Apex)
+		isListed := slices.ContainsFunc(own.Targets, func(t notify.Target) bool { return t.Addr == a.secondary })
+		isMember := slices.Contains(catalogs, a.names[0]) || a.allZones && len(catalogs) == 0 && !zone.Apex.Equal(a.names[0])
+		if (own.Off || own.Only) && !isListed && isMember && !a.isPrimaryOf(view, zone.Apex) {
+			zones = append(zones, zone.Apex)
+		}
+	}
+	if len(zones) > 0 {
+		a.warnings = append(a.warnings, "these zones have notify=off or only:, so the secondary gets their changes only at its next "+
+			"refresh, and --wait ignores it: "+nameSome(zones)+"; set notify= without these words, for many zones with `eider zone set -`")
+	}
 }
 
 // isPrimaryOf reports whether the secondary of a request is a primary of a zone.

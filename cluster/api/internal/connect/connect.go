@@ -120,6 +120,9 @@ func (a *attempt) run(ctx context.Context) error {
 	if a.Purpose != forSecondary {
 		return nil
 	}
+	if a.isCatalog {
+		a.warnUnnotified(view)
+	}
 	return a.addNotifyTarget(ctx, view)
 }
 

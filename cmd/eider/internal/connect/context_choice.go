@@ -63,7 +63,8 @@ func loadContexts(name string) (*contexts.File, error) {
 	if err != nil || os.Getenv(contexts.FileVariable) != "" || !cmdline.IsFile(sudoContextsPath()) {
 		return own, err
 	}
-	if _, ok := own.Contexts[cmp.Or(name, own.Current)]; ok || name == "" && (hasServiceData() || len(serviceAddresses()) > 0) {
+	data, _ := os.ReadDir(ServiceDir) // the package leaves it empty
+	if _, ok := own.Contexts[cmp.Or(name, own.Current)]; ok || name == "" && (len(data) > 0 || len(serviceAddresses()) > 0) {
 		return own, nil
 	}
 	if err := os.Setenv(contexts.FileVariable, sudoContextsPath()); err != nil { // it also selects the caller's revocations

@@ -158,8 +158,14 @@ func confirm(c *cli.Context, action, refusal string) error {
 		return unasked
 	}
 	fmt.Fprintf(c.App.Writer, "\nProceed with the %s? [y/N] ", action)
-	answer, err := bufio.NewReader(c.App.Reader).ReadString('\n')
-	if err != nil && answer == "" { // /dev/null looks like a terminal
+	answers := make(chan string, 2)
+	defer context.AfterFunc(c.Context, func() { answers <- "" })() // Ctrl-C does not end the read
+	go func() {
+		line, _ := bufio.NewReader(c.App.Reader).ReadString('\n')
+		answers <- line
+	}()
+	answer := <-answers
+	if answer == "" { // /dev/null looks like a terminal
 		fmt.Fprintln(c.App.Writer)
 		return unasked
 	}

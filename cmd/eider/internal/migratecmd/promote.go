@@ -28,7 +28,6 @@ import (
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // Promote returns the command `zone promote`.
@@ -39,7 +38,7 @@ func Promote() *cli.Command {
 			"Unless they are named, it skips catalogs, their members, and signed zones whose keys are not here. "+
 			"It also compares the primary zones that both servers have. You can repeat the command.\n"+
 			"To accept a difference, use `eider zone set ZONE primaries=`.\n"+
-			"Status 1: a zone could not be promoted, or the old server has changes that the cluster lacks.",
+			"Status 1: a zone could not be promoted, or a primary zone differs from the old server.",
 			"eider zone promote --from 192.0.2.1", "eider zone promote example.com example.org"),
 		option.ConnectionFlags(option.StringFlag("from", "the old server `ADDR[@PORT]`; default: the primary of the named zones"),
 			option.BoolFlag("dry-run", "only compare; transfer and change nothing"), yesFlag(), option.JSONFlag(),
@@ -69,17 +68,18 @@ type movingZone struct {
 	transferred uint32      // the serial that this content had at the old server
 	settings    map[string]string
 	transfers   secondary.Status
+	isListed    bool // the last comparison knew the old server's names from a transfer
 }
 
 // The values of movingZone.Status.
 const (
-	ready    = "ready" // no obstacle is known so far
-	promoted = "promoted"
-	primary  = "primary" // it was primary before
-	skipped  = "skipped"
-	failed   = "failed"
-	ahead    = "ahead"   // a primary zone differs, and has a later serial than at the old server
-	differs  = "differs" // a primary zone may lack changes of the old server
+	ready      = "ready" // no obstacle is known so far
+	promoted   = "promoted"
+	primary    = "primary" // it was primary before
+	skipped    = "skipped"
+	failed     = "failed"
+	differs    = "differs"    // a primary zone may lack changes of the old server; serials do not show which side has changed
+	unverified = "unverified" // no difference was found in a primary zone, but one could be hidden
 )
 
 func (z *movingZone) set(status, format string, a ...any) {
@@ -126,9 +126,9 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *p
 	}
 	p.print(ready, "Zones that would be promoted; nothing was changed")
 	p.print(skipped, "Skipped")
-	p.print(ahead, "Primary zones that differ, and have a later serial here")
+	p.print(unverified, "Primary zones that may hide changes of the old server")
 	p.print(failed, "NOT promoted; remove the cause, and repeat the command")
-	p.print(differs, "Primary zones that DIFFER; make the old server's changes here, too")
+	p.print(differs, "Primary zones that DIFFER; unless you made the change here, copy it from the old server")
 	if n := len(p.with(promoted, primary)); n > 0 {
 		printText(c, fmt.Sprintf("\nPromoted: %d; primary before: %d.\nIn %s, no later change has arrived at the old server.",
 			len(p.with(promoted)), len(p.with(primary)), operator.Count(n, "zone")))
@@ -350,6 +350,9 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 	if err != nil || len(zones) == 0 {
 		return nil, err
 	}
+	if old == to {
+		return nil, fmt.Errorf("%v is the node itself; specify the old server with --from", old)
+	}
 	o := compare.Options{Old: old, New: to, From: commonSourceAddress(old, to), Rate: defaultRate, Timeout: time.Second}
 	o.Each = func(d compare.Difference) error {
 		apex := d.Question.Name.Lower()
@@ -366,7 +369,7 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 			if source.Primary.Key != "" {
 				source.Key, _ = connect.FetchKey(ctx, p.node, source.Primary.Key)
 			}
-			_ = transferQuestions(&source, z.apex)(ctx, put)
+			z.isListed = transferQuestions(&source, z.apex)(ctx, put) == nil
 			if err := clusterQuestions(p.node, []record.Name{z.apex})(ctx, put); err != nil {
 				return err
 			}
@@ -409,12 +412,16 @@ func (p *promotion) promote(ctx context.Context) error {
 func (p *promotion) makePrimary(ctx context.Context, z *movingZone) error {
 	primaries, _ := secondary.ParsePrimaries(z.settings["primaries"]) // the node has formatted them
 	value, _ := secondary.EncodePrimaries(primaries)
+	ops := []record.Op{{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneSecondary}}
+	if z.settings["catalog"] != "" { // only a secondary zone can be a consumer; its members stay
+		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneCatalog})
+	}
 	results, err := p.node.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{
 			{Kind: record.PreSerialIs, Owner: z.apex, Serial: z.serial},
 			{Kind: record.PreZoneSettingIs, Owner: z.apex, Type: record.ZoneSecondary, Data: [][]byte{value}},
 		},
-		Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneSecondary}},
+		Ops: ops,
 	}})
 	z.Status = promoted
 	if err == nil && results[0].Status == record.Refused {
@@ -438,23 +445,20 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 		case z.Status == promoted && serial != z.transferred:
 			z.set(differs, "it was promoted with serial %d, and then the old server got %d; %s",
 				z.transferred, serial, cmp.Or(differences[z.apex], "no query shows a difference"))
-		case differences[z.apex] == "":
-		case z.Status == primary && record.SerialLess(serial, z.serial) && p.canFollow(ctx, z):
-			z.set(ahead, "%s", differences[z.apex])
-		default:
+		case differences[z.apex] != "":
 			z.set(differs, "%s", differences[z.apex])
+		case z.Status == promoted:
+		case !z.isListed:
+			z.set(unverified, "new names would be missed, since this host may not transfer it; allow that, or use --from ADDR%%KEY")
+		default:
+			_, err = p.node.Records(ctx, client.Filter{Zone: z.apex, Type: record.TypeView}, func(history.Record) error {
+				z.set(unverified, "only the view of this host was compared; run `eider compare` from a host of each view")
+				return nil
+			})
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
-}
-
-// canFollow reports whether a zone has only records that transfers carry. Otherwise its serials say nothing.
-func (p *promotion) canFollow(ctx context.Context, z *movingZone) bool {
-	_, err := p.node.Records(ctx, client.Filter{Zone: z.apex}, func(r history.Record) error {
-		if t, _ := zonefile.ParseType(r.Type); t.Local() {
-			return errors.ErrUnsupported
-		}
-		return nil
-	})
-	return err == nil
 }

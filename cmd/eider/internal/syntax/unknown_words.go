@@ -224,6 +224,7 @@ var equivalents = []struct{ guesses, hint string }{
 	{"activate-tsig-key", "did you mean `eider acl add --zone ZONE --key NAME --allow transfer`?"},
 	{"conf-read conf-get config-get config-list", "did you mean `eider config show`?"},
 	{"zone-backup backup-create", "did you mean `eider backup FILE`?"},
+	{"zone-demote", "to follow a primary again, run `eider zone set ZONE primaries=ADDR`"},
 	{"zone-restore", "did you mean `eider restore --zone ZONE FILE` or `eider zone undelete ZONE`?"},
 	{"stats zone-stats", "did you mean `eider status`? `eider web` has more statistics"},
 	{"querylog", "did you mean `eider tail`?"},

@@ -51,6 +51,9 @@ func forEachZone(request command.RequestFunc[record.Name]) command.RequestFunc[[
 		if c.Args().First() != "-" {
 			return request(ctx, c, node, zones[0])
 		}
+		if len(zones) == 0 {
+			output.Notice(c, "standard input names no zone")
+		}
 		failed := 0
 		for i, apex := range zones {
 			one, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(c.Duration("timeout"), option.DefaultTimeout))
