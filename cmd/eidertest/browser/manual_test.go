@@ -31,9 +31,13 @@ func TestLongManualIsReadable(t *testing.T) {
 		{"reference/configuration.md#join", "dark", 1280},
 		{"problems.md#secret_missing", "light", 390},
 		{"README.md", "dark", 390},
+		{"reference/configuration.md#external_url", "dark", 390},
+		{"search.md?q=key+rollover", "light", 1280},
+		{"search.md?q=%3Cb%3Enomatch", "dark", 390},
 	} {
 		p.emulate(tt.scheme, tt.width, 860)
 		p.run(chromedp.Navigate(manual + "/" + tt.page))
+		p.wait(`location.pathname.endsWith('search.md') === Boolean(document.querySelector('main [role=status]'))`)
 		p.screenshot(fmt.Sprint("manual-", i))
 		eval[any](p, string(axe)+"; null")
 		if found := p.violations(); len(found) > 0 {
@@ -42,6 +46,12 @@ func TestLongManualIsReadable(t *testing.T) {
 		if eval[bool](p, `document.documentElement.scrollWidth > innerWidth`) {
 			t.Errorf("%s is wider than %d px", tt.page, tt.width)
 		}
+		if tt.width < 400 && eval[bool](p, `[...document.querySelectorAll('.manual-table')].some((e) => e.scrollWidth > e.clientWidth)`) {
+			t.Errorf("%s has a table that scrolls at %d px", tt.page, tt.width)
+		}
 	}
+	p.waitForText("No section contains all of these words")
+	p.typeInto("[name=q]", "Secret_Missing\n")
+	p.waitAfterRedirects(`document.querySelector('main a')?.getAttribute('href') === 'problems.md#secret_missing'`)
 	p.wantNoErrors()
 }

@@ -1,10 +1,12 @@
 package manual
 
 import (
+	"encoding/json"
 	"io/fs"
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -68,6 +70,23 @@ func TestLinksWorkInServedManual(t *testing.T) {
 		files[ui+"/manual/"+name] = data
 	}
 	checkLinks(t, files)
+}
+
+func TestSearchIndexHasHeadingsAndAnchoredRows(t *testing.T) {
+	p := parse("docs/a.md", []byte("# A\n<!-- hidden -->\nx `<b>`\n\n| k | v |\n|-|-|\n| `key`<a id=\"key\"></a> | y |\n## B & C\nz"))
+	want := []section{{"a.md#a", "A", "A", "x <b> k v "}, {"a.md#key", "A", "key", "y "}, {"a.md#b--c", "A", "B & C", "z "}}
+	if got := p.split(p.html()); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	var index []section
+	if err := json.Unmarshal(served()["search.json"], &index); err != nil || len(index) < 200 {
+		t.Fatalf("the index has %d sections: %v", len(index), err)
+	}
+	for _, s := range index {
+		if file, fragment, _ := strings.Cut(s.Link, "#"); !hasTarget(served(), file, fragment) {
+			t.Errorf("the index has a broken link to %s", s.Link)
+		}
+	}
 }
 
 func TestLinksWorkInArchives(t *testing.T) {
@@ -141,7 +160,8 @@ func TestMarkdownIsAdaptedToTheWebInterface(t *testing.T) {
 	for _, tt := range []struct{ rule, source, want string }{
 		{"anchors keep underscores", "## `no_leader`: Why?", `id="no_leader-why"`},
 		{"repeated headings are numbered", "## A\n## A", `id="a-1"`},
-		{"alignment needs no inline style", "| a |\n|--:|\n| 1 |", `<td align="right">`},
+		{"alignment needs no inline style", "| a |\n|--:|\n| 1 |", ` align="right"`},
+		{"cells name their column", "| a | `\"b\"` |\n|-|-|\n| 1 | 2 |", `<td data-column="&quot;b&quot;">2`},
 		{"code stays text", "`<table>`", "<code>&lt;table&gt;</code>"},
 		{"flags in code do not break", "`a --dry-run=1`", `a <span class="manual-flag">--dry-run</span>=1`},
 		{"flags in text do not break", "a non-voter (-n)", `a non-voter (<span class="manual-flag">-n</span>)`},

@@ -2,6 +2,7 @@ package manual
 
 import (
 	"fmt"
+	stdhtml "html"
 	"path"
 	"regexp"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/yuin/goldmark"
 	"github.com/yuin/goldmark/ast"
 	"github.com/yuin/goldmark/extension"
+	tableast "github.com/yuin/goldmark/extension/ast"
 	"github.com/yuin/goldmark/renderer/html"
 	"github.com/yuin/goldmark/text"
 )
@@ -150,13 +152,37 @@ func (p *page) rewriteLinks(embedded map[string][]byte) {
 	}
 }
 
-// html renders the page. Blocks that may scroll can be reached with the keyboard.
+// html renders the page. Blocks that may scroll can be reached with the keyboard. Cells name their
+// column, since phones show each row as a list.
 func (p *page) html() string {
+	for _, row := range nodes[*tableast.TableRow](p.tree) {
+		columns := nodes[*tableast.TableCell](row.Parent().FirstChild())
+		for i, cell := range nodes[*tableast.TableCell](row) {
+			cell.SetAttributeString("data-column", p.text(columns[i]))
+		}
+	}
 	var b strings.Builder
 	must(p.markdown.Renderer().Render(&b, p.source, p.tree))
 	return strings.NewReplacer(
 		"<pre>", `<pre tabindex="0">`, "<table>", `<div class="manual-table" tabindex="0"><table>`, "</table>", "</table></div>",
 	).Replace(markFlags(b.String()))
+}
+
+// section is an entry of the search index: a heading, or a row with an anchor, and the text after it.
+type section struct{ Link, Page, Title, Text string }
+
+// split returns the sections of the rendered page.
+func (p *page) split(rendered string) (out []section) {
+	start, markup := regexp.MustCompile(`^<(?:h\d|td)\b.* id="([^"]+)"`), regexp.MustCompile(`<[^>]*>`)
+	for line := range strings.Lines(rendered) {
+		plain := strings.TrimSpace(stdhtml.UnescapeString(markup.ReplaceAllString(line, "")))
+		if m := start.FindStringSubmatch(line); m != nil {
+			out = append(out, section{Link: servedPath(p.name) + "#" + m[1], Page: p.title, Title: plain})
+		} else if len(out) > 0 && plain != "" {
+			out[len(out)-1].Text += plain + " "
+		}
+	}
+	return out
 }
 
 // markFlags wraps the flags in the running text of rendered HTML, since browsers would break lines after their hyphens.
