@@ -31,7 +31,7 @@ func TestLongNeedsAttention(t *testing.T) {
 	p.wait(`document.querySelector('.notice')?.innerText.includes('transfer of zone secondary.test. failed')`)
 	p.inspect("attention-secondary")
 	p.navigate("#/zones")
-	p.wait(`document.querySelectorAll('.zones .badge.stop').length === 2`)
+	p.wait(`document.querySelectorAll('.zones .state.stop').length === 2`)
 	p.waitForText(problem)
 	p.inspect("attention-zones")
 	p.click("All down")
@@ -41,6 +41,6 @@ func TestLongNeedsAttention(t *testing.T) {
 	p.waitForText(problem)
 	runEider(t, c, "record", "remove", "app.zone.test", "POOL")
 	runEider(t, c, "zone", "delete", "secondary.test")
-	p.wait(`!document.querySelector('.problems, .badge.stop')`)
+	p.wait(`!document.querySelector('.problems, .state.stop')`)
 	p.wantNoErrors()
 }

@@ -212,6 +212,15 @@ func (p *tab) typeInto(selector, text string) {
 	p.run(chromedp.KeyEvent(text))
 }
 
+// importFromZones opens the import on the Zones page. The file keeps its name servers.
+func (p *tab) importFromZones() {
+	p.Helper()
+	p.click("New zone")
+	p.clickSelector("dialog [value=import]")
+	p.click("Next")
+	p.clickSelector("dialog [name=replacesServers]:checked")
+}
+
 // commit commits the changes in the review dialog. It focuses the result, which otherwise expires.
 func (p *tab) commit() {
 	p.Helper()

@@ -143,7 +143,7 @@ func TestLongInputIsKept(t *testing.T) {
 		}
 		p.navigate("#/zones")
 		p.click("Discard")
-		p.click("Import")
+		p.importFromZones()
 		p.typeInto("dialog textarea", "$ORIGIN new.test.\n"+smallZone)
 		p.waitForValue("dialog [name=name]", "new.test")
 		p.navigate("#/lookup")

@@ -1,6 +1,7 @@
 package browser_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -47,6 +48,8 @@ func TestLongConnectAndEditRules(t *testing.T) {
 	})
 	p.step("an edit keeps the other options of a rule", "#/access", func() {
 		p.waitForText("no permissions")
+		p.waitForTexts(`[aria-label="TSIG keys"] tbody th`, "certbot-www-zone-test", "dhcp", "lego-home-zone-test", "spare")
+		p.wantNoText("hmac-sha256")
 		p.inspect("access-rules")
 		p.click("Edit rule 1")
 		p.typeInto("dialog [name=types]", "AAAA\n")
@@ -62,6 +65,29 @@ func TestLongConnectAndEditRules(t *testing.T) {
 		p.clickSelector("dialog button.danger:enabled")
 		p.wait(`!document.querySelector('[aria-label^="Disconnect lego-home-zone-test"]')`)
 		p.wantOutput(c, "acl list", "lego-home-zone-test", false)
+	})
+	p.step("a secondary gets all zones, in several batches", "#/access", func() {
+		load := []string{"zone", "load"}
+		file := writeFile(t, c, "small.zone", smallZone)
+		for i := range 401 {
+			load = append(load, fmt.Sprintf("z%d.test=%s", i, file))
+		}
+		runEider(p.T, c, load...)
+		runEider(p.T, c, "zone", "set", "z0.test", "feed=off")
+		runEider(p.T, c, "config", "set", "query_acl.deny=192.0.2.0/24")
+		p.click("Connect a client")
+		p.selectOption("dialog [name=client]", "knot")
+		p.clickSelector("dialog [name=allZones]")
+		p.typeInto("dialog [name=address]", "127.0.0.1@1\n")
+		p.waitForText("Connect anyway")
+		p.inspect("connect-all-zones")
+		p.clickSelector("dialog [name=force]")
+		p.click("Connect")
+		p.waitForText("Added 401 zones to the catalog all-zones.invalid")
+		p.waitForText("Left out (feed=off): z0.test.")
+		p.inspect("connect-all-zones-text")
+		p.click("Close")
+		p.waitForText("all-zones.invalid and its members")
 	})
 	p.wantNoErrors("422")
 }

@@ -199,12 +199,30 @@ func TestLongContinueElsewhere(t *testing.T) {
 		p.waitServed(c.Nodes, "moved.zone.test.", "192.0.2.91")
 
 		p.run(chromedp.Navigate("http://" + c.Nodes[0].HTTP + "/ui/" + home))
-		p.waitForText("You took 1 staged change to node 1")
+		p.waitForText("You left for node 1 with 1 staged change")
 		p.waitForText("192.0.2.91")
 		p.wantNoText("staged, not committed")
 		p.inspect("moved")
 		p.click("Stage here again")
 		p.waitForText("1 change staged")
+	})
+	p.step("not at an address that all nodes have", home, func() {
+		const links = `import('./state.js').then(async ({ state }) => {
+			const { otherNodeLinks } = await import('./other_nodes.js');
+			const cluster = state.cluster;
+			state.cluster = { nodes: ['0', '1', '2'].map((id) => ({ id, role: 'follower', web: %s })) };
+			const offered = Boolean(otherNodeLinks());
+			state.cluster = cluster;
+			return offered;
+		})`
+		for web, want := range map[string]bool{
+			`'http://127.0.0.1:808' + id`: true, `'http://127.0.0.1:8080'`: false, `'https://dns.zone.test'`: false,
+			`id === '1' ? location.origin : ''`: false,
+		} {
+			if got := eval[bool](p, fmt.Sprintf(links, web)); got != want {
+				p.Errorf("%s: links are offered: %v, want %v", web, got, want)
+			}
+		}
 	})
 	p.step("after the session has ended", home, func() {
 		p.stageAddress("kept", "192.0.2.92")

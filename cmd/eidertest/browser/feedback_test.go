@@ -148,7 +148,7 @@ func TestLongFeedback(t *testing.T) {
 		}
 	})
 	p.step("Back keeps the imported file", "#/zones", func() {
-		p.click("Import")
+		p.importFromZones()
 		p.selectFile(writeFile(t, c, "bad.test.zone", "$TTL 60\n@ SOA ns1 host 1 2 3 4 5\n@ NS ns1.zone.test.\nwww A 192.0.2.700\n"))
 		p.waitForValue("dialog [name=name]", "bad.test")
 		p.click("Preview")

@@ -12,10 +12,11 @@ import (
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
-// waitForState waits until the link to a tab, in the header or the list of zones, has a text.
+// waitForState waits until a tab of the zone has a text, or no mark if the text is empty.
 func (p *tab) waitForState(tab, text string) {
 	p.Helper()
-	p.wait(fmt.Sprintf(`document.querySelector('.state[href="#/zones/zone.test./%s"]').innerText === %q`, tab, text))
+	mark := fmt.Sprintf(`document.querySelector('.tabs [href$="/%s"]').querySelector('.state')`, tab)
+	p.wait(fmt.Sprintf(`(%s?.textContent.trim() ?? '') === %q`, mark, text))
 }
 
 // The pages say only what the cluster has observed of a zone.
@@ -46,9 +47,11 @@ func TestLongObservedStates(t *testing.T) {
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	const home = "#/zones/zone.test."
 
-	p.step("the list sends no queries", "#/zones", func() {
-		p.waitForState("delegation", "Not checked")
+	p.step("the list and the tabs send no queries", "#/zones", func() {
+		p.waitForTexts(".zones .state", "Primary")
+		p.navigate(home)
 		p.waitForState("pools", "On preferred")
+		p.waitForState("delegation", "")
 		if n := queries.Load(); n > 0 {
 			p.Errorf("%d queries", n)
 		}
@@ -79,13 +82,14 @@ func TestLongObservedStates(t *testing.T) {
 		p.waitForState("dnssec", "DS matches")
 	})
 	p.step("the list counts no signatures and generated addresses", "#/zones", func() {
-		p.waitForState("pools", "On standby")
+		p.waitForText("Pools: On standby")
 		p.wait(`document.querySelector('.zones tbody td:nth-of-type(2)').innerText === '6'`)
 		p.inspect("states-zones")
 	})
 	p.step("another name server is not checked", home, func() {
+		p.waitForState("delegation", "Matches")
 		runEider(p.T, c, "record", "add", "zone.test", "NS", "ns.other.test.")
-		p.waitForState("delegation", "Not checked")
+		p.waitForState("delegation", "")
 		p.inspect("states-records")
 		p.emulate("light", 375, 667)
 		p.wait(`document.querySelector('.records tbody tr').getBoundingClientRect().top + scrollY < innerHeight / 3`)
@@ -124,7 +128,11 @@ func TestLongImportAndHistory(t *testing.T) {
 		p.wantNoText("provider.test")
 	})
 	p.step("an existing zone keeps them", "#/zones/zone.test.", func() {
-		p.click("Import")
+		o := newOperator(p, true)
+		o.press("Actions")
+		p.waitUncovered(".menu a")
+		o.press("Import")
+		p.wait(`document.querySelector('dialog') && !document.querySelector(':popover-open')`)
 		p.typeInto("dialog textarea", file)
 		p.click("Preview")
 		p.waitForText("All name servers of zone.test.")
@@ -168,6 +176,24 @@ func TestLongImportAndHistory(t *testing.T) {
 		p.waitForText("No matching changes")
 		p.navigate("#/")
 		p.waitForText("in new.test")
+	})
+	p.step("serials and internal settings have no rows, and failovers are not folded", "#/zones", func() {
+		eval[any](p, `{
+			const realFetch = fetch;
+			const entry = (index, more) => ({ index, zone: 'zone.test.', time: new Date(), added: 0, removed: 0, automatic: true, ...more });
+			const addresses = { added: 1, rrsets: ['app.zone.test. A'] };
+			const event = { kind: 'config', name: 'https.revision', text: 'x' };
+			const authors = ['check: 192.0.2.1 up', 'check: 192.0.2.1 down', 'lease', 'lease'];
+			const pages = [
+				{ next: 8, changes: [entry(9, { by: 'signer' }), entry(8, { event })] },
+				{ changes: authors.map((by, i) => entry(7 - i, { by, ...addresses })) },
+			];
+			window.fetch = async (path, init) =>
+				path.includes('brief=1') ? Response.json(pages[Number(path.includes('before=8'))]) : realFetch(path, init);
+		} null`)
+		p.navigate("#/zones/zone.test./history")
+		p.waitForText("Eider added 1 record (app A) (check: 192.0.2.1 down)")
+		p.waitForTexts(".entry .did", "Eider", "Eider", "2")
 	})
 	p.wantNoErrors(noGeoIP)
 }

@@ -51,7 +51,7 @@ func TestLongOutdatedReviews(t *testing.T) {
 	})
 	run("acl", "add", "--zone", "other.test", "--prefix", "10.1.0.0/16", "--allow", "transfer")
 	p.step("a removal covers only the rule of its row", "#/access", func() {
-		p.click("Remove 10.1.0.0/16")
+		p.click("Remove rule 1 of 10.1.0.0/16")
 		p.wait(`document.querySelector('dialog #commit') && !document.querySelector('dialog p.checked')`)
 		run("acl", "remove", "1")
 		run("acl", "add", "--zone", "other.test", "--prefix", "10.2.0.0/16", "--allow", "query")
@@ -108,7 +108,7 @@ func TestLongOutdatedReviews(t *testing.T) {
 		}
 	})
 	p.step("an import replaces only the zone of its preview", "#/zones", func() {
-		p.click("Import")
+		p.importFromZones()
 		p.typeInto("dialog [name=name]", "late.test")
 		p.typeInto("dialog textarea", "@ SOA ns1 h 1 2h 15m 2w 5m\n@ NS ns1\nns1 A 192.0.2.1\n")
 		p.click("Preview")

@@ -142,7 +142,7 @@ func TestLongWebInterface(t *testing.T) {
 	t.Run("a zone file is previewed and imported", func(t *testing.T) {
 		p.T = t
 		p.navigate("#/zones")
-		p.click("Import")
+		p.importFromZones()
 		p.typeInto("dialog textarea", "$TTL 60\n@ SOA ns1 host 1 2 3 4 5\n@ NS ns1\nns1 A 192.0.2.1\nwww A 192.0.2.70\n")
 		p.typeInto("dialog label:not(.grow) input.mono", "import.test")
 		p.click("Preview")

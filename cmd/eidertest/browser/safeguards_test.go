@@ -226,7 +226,7 @@ func checkAccessPreviews(p *tab, c *eidertest.Cluster) {
 		p.waitForText("Access rule 1 restricts")
 		p.screenshot("lookup-refused")
 		p.click("Open access page")
-		p.click("Remove 192.0.2.77")
+		p.click("Remove rule 1 of 192.0.2.77")
 		p.confirmWarning("zone.test")
 		p.wait(noDialog)
 

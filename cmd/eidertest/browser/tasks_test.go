@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -119,9 +121,16 @@ func TestLongCommonTasks(t *testing.T) {
 				o.waitCommitted()
 				waitForRecord("x._domainkey."+zone("main"), dns.TypeTXT, key)
 			}},
-			{"import a zone", overview, 5, func(o *operator) {
+			{"import a zone", overview, 7, func(o *operator) {
 				o.press("Zones")
-				o.press("Import")
+				o.press("New zone")
+				if o.useKeyboard {
+					o.tabTo(`document.querySelector('dialog [name=source]:checked')`)
+					o.run(chromedp.KeyEvent(kb.ArrowDown))
+				} else {
+					o.clickOn(`document.querySelector('dialog [value=import]')`)
+				}
+				o.press("Next")
 				o.chooseFile(writeFile(t, c, zone("new")+".zone", head))
 				o.waitForValue("dialog [name=name]", zone("new"))
 				o.press("Preview")

@@ -201,6 +201,7 @@ func TestLongTour(t *testing.T) {
 	reader := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "erin", "read"))
 	reader.acceptInvite()
 	reader.tour("read-only-empty", []stop{{name: "zones", hash: "#/zones", want: "An administrator can create or import zones"}})
+	reader.wait(`document.querySelector('.rail [href="#/nodes"]') && !document.querySelector('[href="#/access"]')`)
 	run("user", "remove", "erin")
 	reader.tour("session", []stop{{name: "ended", want: "Your session has ended"}})
 	covered.add(reader)
@@ -296,6 +297,7 @@ func TestLongTour(t *testing.T) {
 	}
 	p.tour("zone", []stop{
 		{name: "no-matches", hash: home, action: fill(".search input", "nomatch"), want: "No matching records"},
+		{name: "menu", hash: home, action: click("Actions"), want: "Clone zone"},
 		{name: "edit", hash: home, action: click("Edit www A"), want: "Stage edit"},
 		{name: "edit-invalid", action: fill("[name=data]", "192.0.2.300\n"), want: "Expected an IPv4 address"},
 		{name: "add", hash: home, action: func() { p.click("Add record"); p.selectOption("[name=type]", "SRV") }, want: "Stage record"},
@@ -459,14 +461,14 @@ func TestLongTour(t *testing.T) {
 			name:   "template-invalid",
 			action: func() { p.typeInto("dialog textarea", "www A 192.0.2.700\n@ NS"); p.click("Save template") }, want: "Not committed.",
 		},
-		{name: "import", hash: "#/zones", action: click("Import"), want: "You can review the changes before"},
+		{name: "import", hash: "#/zones", action: p.importFromZones, want: "You can review the changes before"},
 		{name: "import-preview", action: func() {
 			p.typeInto("dialog textarea", "$TTL 60\n@ SOA ns1 host 1 2 3 4 5\n@ NS ns1\nns1 A 192.0.2.1\nwww CNAME 192.0.2.7\n")
 			p.typeInto("dialog label:not(.grow) input.mono", "zone.test")
 			p.click("Preview")
 		}, want: "removed"},
 		{name: "import-refused", hash: "#/zones", action: func() {
-			p.click("Import")
+			p.importFromZones()
 			p.typeInto("dialog textarea", "$TTL 60\n@ SOA ns1 host 1 2 3 4 5\n@ NS ns1\nwww A 192.0.2.700\n")
 			p.typeInto("dialog label:not(.grow) input.mono", "zone.test")
 			p.click("Preview")

@@ -98,7 +98,7 @@ func TestLongTypedRecords(t *testing.T) {
 		p.waitServed(c.Nodes, "intra.zone.test.")
 	})
 	p.step("a file is imported into an internationalized zone", "#/zones", func() {
-		p.click("Import")
+		p.importFromZones()
 		p.typeInto("dialog textarea", smallZone)
 		p.typeInto("dialog [name=name]", "müller.example\n")
 		p.click("Commit")

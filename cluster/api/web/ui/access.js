@@ -9,12 +9,12 @@ import { openCreate, openEditRule, openForm, showKey } from './create_access.js'
 import { icon } from './icons.js';
 import { searchable } from './search_text.js';
 import { VIEW, typeName } from './view_records.js';
-import { badge, emptyState, row, table, iconButton, pageHeader, loadError, searchField, wrapName } from './components.js';
+import { emptyState, row, table, iconButton, pageHeader, loadError, searchField } from './components.js';
 import { describeRule, zonesOf } from './rights.js';
 import { sessions } from './sessions.js';
 import { redraw, announce, state } from './state.js';
 import { openRoleForm } from './user_role.js';
-import { formatDate, t, formatTime } from './text.js';
+import { capitalize, formatDate, t, formatTime } from './text.js';
 
 /**
  * @typedef {{name: string, role: string, made: string, expires?: string, previous_expires?: string}} Token
@@ -83,8 +83,8 @@ const ruleSubject = (r) =>
 /** The permissions of a rule as text. @param {Rule} r */
 const rulePermission = (r) =>
   r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length && !r.own ? '' : `: ${describeRule(r)}`);
-/** @param {Kind} kind @param {any} x an entry of that list */
-const searchText = (kind, x) => searchable(kind === 'rules' ? `${ruleSubject(x)} ${x.owner} ${zonesOf(x).join(' ')}` : x.name);
+/** @param {Rule} r */
+const searchText = (r) => searchable(`${ruleSubject(r)} ${r.owner} ${zonesOf(r).join(' ')} ${t.ruleNumber(r.id ?? 0).toLowerCase()}`);
 
 const maxRows = 100; // of each list; the search finds the others
 const maxZones = 3; // of a rule
@@ -110,34 +110,22 @@ const previousSecret = ({ previous_expires: end }) =>
 const labeledButton = (text, title, onclick) =>
   h('button.quiet.enable', { key: text, type: 'button', title, 'aria-label': title, onclick }, text);
 
-/** @param {Rule} r */
-const editButton = (r) => iconButton('edit', t.editRule(r.id ?? 0), () => openEditRule(r), { key: 'edit' });
-
 /**
- * Columns and rows of the lists. `row` returns the cells of a row with its id and name.
- * @type {Record<Kind, {columns: string[], row: (x: any) => {id: string | number, name: string, cells: (Kid | Kid[])[],
- *   more?: Kid | Kid[]}}>}
+ * The columns of each list between the permissions and the actions, with their cells and the buttons that only this list has.
+ * @type {Record<Kind, {columns: string[], row: (x: any) => {cells: (Kid | Kid[])[], more?: Kid | Kid[]}}>}
  */
 const listColumns = {
   tokens: {
-    columns: [t.colName, t.role, t.valid],
+    columns: [t.valid],
     row: (x) => ({
-      id: x.name,
-      name: x.name,
-      cells: [t.roles[x.role] ?? x.role, [tokenValidity(x), previousSecret(x)]],
+      cells: [[tokenValidity(x), previousSecret(x)]],
       more: labeledButton(t.rotate, t.rotateToken(x.name), () => openCreate('rotate', x.name)),
     }),
   },
   people: {
-    columns: [t.colName, t.role, t.password, t.factor],
+    columns: [t.password],
     row: (x) => ({
-      id: x.name,
-      name: x.name,
-      cells: [
-        t.roles[x.role] ?? x.role,
-        x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet,
-        [h('span.unit', null, `${t.factor} `), x.factor ? t.isOn : t.isOff],
-      ],
+      cells: [[x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet, x.factor && t.withFactor]],
       more: [
         labeledButton(t.addKind.reset, t.reset(x.name), () => openCreate('reset', x.name)),
         iconButton('edit', t.changeRoleOf(x.name), () => openRoleForm(x, load), { key: 'role' }),
@@ -145,24 +133,8 @@ const listColumns = {
       ],
     }),
   },
-  keys: {
-    columns: [t.colName, t.algorithm],
-    row: (x) => ({
-      id: x.name,
-      name: withoutDot(x.name),
-      cells: [x.algorithm],
-      more: iconButton('copy', t.showSecret(withoutDot(x.name)), () => showKey(x.name)),
-    }),
-  },
-  rules: {
-    columns: [t.appliesTo, t.may, t.zone],
-    row: (x) => ({
-      id: x.id,
-      name: ruleSubject(x),
-      cells: [[rulePermission(x), h('small.said', null, t.ruleNumber(x.id))], ruleZone(x)],
-      more: editButton(x),
-    }),
-  },
+  keys: { columns: [], row: (x) => ({ cells: [], more: iconButton('copy', t.showSecret(withoutDot(x.name)), () => showKey(x.name)) }) },
+  rules: { columns: [], row: () => ({ cells: [] }) },
 };
 
 /** The subject that the rules of a credential have. @param {Kind} kind @param {{name: string}} x */
@@ -180,54 +152,62 @@ function groupRules() {
 /** @param {{role?: string}} x a credential */
 const dependsOnRules = (x) => !x.role || x.role === 'rules';
 
-/** A row below a credential. @param {Rule} r @param {{name: string, role?: string}} x @param {number} colspan */
-function ruleRow(r, x, colspan) {
-  const name = t.ruleOf(r.id ?? 0, withoutDot(x.name));
-  const details = [
-    t.ruleNumber(r.id ?? 0),
-    r.prefixes?.join(', '),
-    r.tls && t.overTLS,
-    r.view && t.inView(r.view),
-    !dependsOnRules(x) && t.ruleHasNoEffect,
-  ];
+/** A rule in the row of its client. @param {Rule} r @param {string} client @param {(string | false | undefined)[]} conditions */
+function ruleLine(r, client, conditions) {
+  const name = t.ruleOf(r.id ?? 0, client);
+  const details = [...conditions, r.view && t.inView(r.view)].filter(Boolean).join(', ');
   return h(
-    'tr.rule',
-    { key: `rule ${r.id}`, role: 'row' },
-    h(
-      'td',
-      { role: 'cell', colspan },
-      t.mayIn(rulePermission(r)),
-      ruleZone(r),
-      ' ',
-      h('small.muted', null, details.filter(Boolean).join(', ')),
-    ),
-    h(
-      'td',
-      { role: 'cell' },
-      h(
-        'div.do',
-        null,
-        editButton(r),
-        iconButton('remove', t.remove(name), () => remove('rules', '', name, r), { key: 'remove' }),
-      ),
-    ),
+    'div.rule',
+    { key: r.id },
+    h('div', null, t.mayIn(rulePermission(r)), ruleZone(r), details && h('span.muted', null, ` (${details})`)),
+    iconButton('edit', t.editRule(r.id ?? 0), () => openEditRule(r), { key: 'edit' }),
+    iconButton('close', t.remove(name), () => remove('rules', '', name, r), { key: 'remove' }),
   );
+}
+
+/** @param {Kind} kind @param {any} x a credential @param {Rule[]} rules those to show @param {boolean} isUseless */
+function credentialRow(kind, x, rules, isUseless) {
+  const name = kind === 'keys' ? withoutDot(x.name) : x.name;
+  const { cells, more } = listColumns[kind].row(x);
+  const canDisconnect = kind !== 'rules' && dependsOnRules(x) && rules.length > 0;
+  const permissions = [
+    isUseless ? h('span.badge.off', null, t.noPermissions) : !dependsOnRules(x) && capitalize(t.roles[x.role] ?? x.role),
+    ...rules.map((r) => ruleLine(r, name, [r.prefixes?.join(', '), r.tls && t.overTLS, !dependsOnRules(x) && t.ruleHasNoEffect])),
+  ];
+  const actions = h(
+    'div.do',
+    null,
+    canDisconnect && labeledButton(t.disconnect, t.disconnectOne(name), () => confirmDisconnect(kind, name, load)),
+    more,
+    dependsOnRules(x) && iconButton('add', t.addRuleFor(name), () => openForm('rules', { who: subjectFor(kind, x) }), { key: 'add' }),
+    iconButton('remove', t.remove(name), () => remove(kind, x.name, name, x), { key: 'remove' }),
+  );
+  return row({ key: x.name }, name, permissions, ...cells, actions);
 }
 
 /** @param {Kind} kind @param {Map<string, Rule[]>} groups */
 function section(kind, groups) {
-  const { columns } = listColumns[kind];
   const text = search.trim().toLowerCase();
   const others = groups.get('') ?? [];
   /** @type {any[]} */
-  const all = kind === 'rules' ? others : lists[kind];
+  const all = kind === 'rules' ? [...Map.groupBy(others, ruleSubject)].map(([name, rules]) => ({ name, rules })) : lists[kind];
+  /** @returns {Rule[]} */
   const rulesOf = (/** @type {any} */ x) =>
-    (groups.get(subjectFor(kind, x)) ?? []).filter((r) => !text || searchText('rules', r).includes(text));
+    (x.rules ?? groups.get(subjectFor(kind, x)) ?? []).filter((/** @type {Rule} */ r) => !text || searchText(r).includes(text));
   const hasRuleForHosts = kind === 'tokens' && others.some((r) => r.token === '*');
   const isUseless = (/** @type {any} */ x) =>
     dependsOnRules(x) && groups.get(subjectFor(kind, x))?.length === 0 && !(hasRuleForHosts && x.name.includes('.'));
-  const found = text ? all.filter((x) => searchText(kind, x).includes(text) || rulesOf(x).length) : all;
+  const found = text ? all.filter((x) => searchable(x.name).includes(text) || rulesOf(x).length) : all;
   const shown = found.slice(0, maxRows);
+  const columns = kind === 'rules' ? [t.appliesTo, t.may] : [t.colName, t.may, ...listColumns[kind].columns, t.colActions];
+  const rowOf = (/** @type {any} */ x) =>
+    kind === 'rules'
+      ? row(
+          { key: x.name },
+          x.name,
+          rulesOf(x).map((r) => ruleLine(r, x.name, [])),
+        )
+      : credentialRow(kind, x, rulesOf(x), isUseless(x));
   return h(
     'section.access.credentials',
     { key: kind },
@@ -244,31 +224,7 @@ function section(kind, groups) {
       ),
       h('button', { type: 'button', onclick: () => openCreate(kind) }, icon('add'), t.addKind[kind]),
     ),
-    shown.length > 0 &&
-      table(
-        '',
-        t.kinds[kind],
-        [...columns, t.colActions],
-        shown.flatMap((one) => {
-          const { id, name, cells, more } = listColumns[kind].row(one);
-          const addRule = () => openForm('rules', { who: subjectFor(kind, one) });
-          const isClient = kind !== 'rules' && dependsOnRules(one) && Boolean(groups.get(subjectFor(kind, one))?.length);
-          const disconnect = isClient && labeledButton(t.disconnect, t.disconnectOne(name), () => confirmDisconnect(kind, name, load));
-          const actions = h(
-            'div.do',
-            null,
-            kind !== 'people' && disconnect,
-            more,
-            kind !== 'rules' && dependsOnRules(one) && iconButton('add', t.addRuleFor(name), addRule, { key: 'add' }),
-            iconButton('remove', t.remove(name), () => remove(kind, id, name, one), { key: 'remove' }),
-            kind === 'people' && disconnect && h('div', { key: 'disconnect' }, disconnect), // the first line is full
-          );
-          return [
-            row({ key: `${id}` }, [...wrapName(name), ...(isUseless(one) ? badge(t.noPermissions, 'off') : [])], ...cells, actions),
-            ...rulesOf(one).map((r) => ruleRow(r, one, columns.length)),
-          ];
-        }),
-      ),
+    shown.length > 0 && table('', t.kinds[kind], columns, shown.map(rowOf)),
   );
 }
 

@@ -1,8 +1,9 @@
 // The dialog that connects a program or a colleague, and ends with the text to paste.
-import { get } from './api.js';
+import { get, requestJSON } from './api.js';
 import { zoneChoices, zoneField } from './choices.js';
 import { dialog, formField, formFooter, formSelect } from './components.js';
 import { confirmAction, submitAction } from './confirm_action.js';
+import { switchControl } from './controls.js';
 import { lifetimes, reachable, showSecret } from './create_access.js';
 import { absoluteName, splitList, withoutDot } from './dns.js';
 import { h } from './dom.js';
@@ -12,13 +13,21 @@ import { sentence, t } from './text.js';
 /** @type {{id: string, title: string, purpose: keyof typeof t.connectPurposes}[]} */
 let clients = [];
 const empty = { client: '', zone: '', names: '', address: '', credential: '', life: '', why: '', at: '', busy: false };
-const form = { ...empty };
+const form = { ...empty, allZones: false, force: false, mayForce: false };
 
 const purpose = () => clients.find((c) => c.id === form.client)?.purpose ?? 'certificates';
+const isForAllZones = () => purpose() === 'secondary' && form.allZones;
 
 /** @param {{client?: string, name?: string}} [known] */
 export async function openConnect({ client = 'certbot', name = '' } = {}) {
-  Object.assign(form, empty, { client, zone: name && absoluteName(name, '.'), names: withoutDot(name) });
+  Object.assign(form, empty, {
+    client,
+    zone: name && absoluteName(name, '.'),
+    names: withoutDot(name),
+    allZones: false,
+    force: false,
+    mayForce: false,
+  });
   try {
     if (!clients.length) clients = await get('/eider/v1/connect');
   } catch (e) {
@@ -27,11 +36,36 @@ export async function openConnect({ client = 'certbot', name = '' } = {}) {
   showDialog(connectDialog);
 }
 
-/** @param {{text: string, usage: string, kind: string, credential: string, existed: boolean}} got */
-function showText(got) {
-  dispatchEvent(new Event('reloadpage'));
+/** Adds the remaining batches of zones to the catalog, and describes the result. @param {any} got @param {object} body */
+async function addAllZones(got, body) {
+  let { added = 0, left_out: leftOut = [] } = got;
+  try {
+    for (let batch = got; batch.next;) {
+      showSecret(t.connectClient, t.addingZones(added), '');
+      batch = await requestJSON('POST', '/eider/v1/connect', { ...body, after: batch.next });
+      [added, leftOut] = [added + (batch.added ?? 0), leftOut.concat(batch.left_out ?? [])];
+    }
+  } catch (e) {
+    return [t.catalogIncomplete(added), sentence(/** @type {Error} */ (e).message)];
+  }
+  const reasons = Map.groupBy(/** @type {{zone: string, reason: string}[]} */ (leftOut), (z) => z.reason);
+  return [
+    t.addedToCatalog(added, withoutDot(got.catalog)),
+    ...[...reasons].map(([why, all]) =>
+      t.leftOut(
+        why,
+        all.map((z) => withoutDot(z.zone)),
+      ),
+    ),
+  ];
+}
+
+/** @param {{text: string, usage: string, kind: string, credential: string, existed: boolean, catalog?: string}} got @param {object} body */
+async function showText(got, body) {
   const title = got.kind === 'user' ? t.inviteLink(got.credential) : t.textFor(clients.find((c) => c.id === form.client)?.title ?? '');
-  showSecret(title, `${t.connected(got.kind, got.credential, got.existed)} ${sentence(got.usage)}`, reachable(got.text));
+  const notes = got.catalog ? await addAllZones(got, body) : [];
+  dispatchEvent(new Event('reloadpage'));
+  showSecret(title, `${t.connected(got.kind, got.credential, got.existed)} ${sentence(got.usage)}`, reachable(got.text), notes);
 }
 
 /** @param {Event} event */
@@ -46,13 +80,16 @@ async function submit(event) {
     credential: form.credential.trim(),
     address: purpose() === 'secondary' ? form.address.trim() : '',
     life: purpose() === 'address' ? form.life : '',
+    ...(isForAllZones() && { names: [], all_zones: true, force: form.force }),
   };
+  const done = (/** @type {any} */ got) => showText(got, body);
   try {
-    await submitAction({ title: t.connectClient, button: t.connect, method: 'POST', path: '/eider/v1/connect', body, done: showText });
+    await submitAction({ title: t.connectClient, button: t.connect, method: 'POST', path: '/eider/v1/connect', body, done });
   } catch (e) {
     const { message, field } = /** @type {import('./api.js').Failure} */ (e);
     const why = message.replace(' (--credential)', '');
-    Object.assign(form, { why, at: ['names', 'address', 'credential'].includes(field) ? field : '' });
+    form.mayForce ||= field === 'force';
+    Object.assign(form, { why, at: document.querySelector(`dialog input.mono[name="${CSS.escape(field)}"]`) ? field : '' });
   }
   form.busy = false;
   redraw();
@@ -86,13 +123,15 @@ function connectDialog() {
       'form.form',
       { onsubmit: submit },
       formSelect(form, 'client', t.whatToConnect, options),
-      formField(form, 'names', label, how, { required: true, placeholder, ...zoneField }),
+      purpose() === 'secondary' && switchControl(form, 'allZones', t.ruleForAllZones),
+      !isForAllZones() && formField(form, 'names', label, how, { required: true, placeholder, ...zoneField }),
       zoneChoices(form.names),
       purpose() === 'secondary' && formField(form, 'address', t.addressOfSecondary, '', { required: true, placeholder: '192.0.2.53' }),
       purpose() === 'colleague'
         ? formField(form, 'credential', t.nameOrEmail, t.userNameHint, { required: true })
         : formField(form, 'credential', t.credentialName, t.credentialNameHow),
       purpose() === 'address' && formSelect(form, 'life', t.valid, lifetimes),
+      isForAllZones() && form.mayForce && switchControl(form, 'force', t.forceConnect),
       formFooter(form, t.connect),
     ),
   );

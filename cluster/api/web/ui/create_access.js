@@ -19,7 +19,7 @@ import { parseSeconds } from './typed.js';
 const form = { kind: 'tokens', fields: {}, why: '', busy: false };
 
 /** The result of the last form, shown in its own dialog. */
-const created = { title: '', how: '', secret: '', copied: false };
+const created = { title: '', how: '', secret: '', notes: /** @type {string[]} */ ([]), copied: false };
 
 /** @type {Record<Kind, Record<string, string>>} */
 const defaults = {
@@ -114,7 +114,7 @@ function showCreated(got) {
   const previous = got.previous_expires ? ` ${t.previousSecret(formatTime(got.previous_expires))}` : '';
   if (got.link) showInvitation(got);
   else if (got.token && got.name) showSecret(t.newToken(got.name), t.newTokenHelp + previous, got.token);
-  else if (got.secret) showSecret(t.keySecret(withoutDot(got.name)), t.keySecretHelp, got.secret);
+  else if (got.secret) showSecret(t.keySecret(withoutDot(got.name)), t.keySecretHelp(got.algorithm), got.secret);
   else announce(t.done);
 }
 
@@ -150,15 +150,15 @@ export const showInvitation = ({ name, link, until }) =>
 export async function showKey(name) {
   try {
     const key = await get(`/eider/v1/keys/${encodeURIComponent(name)}`);
-    showSecret(t.keySecret(withoutDot(name)), t.keySecretHelp, key.secret);
+    showSecret(t.keySecret(withoutDot(name)), t.keySecretHelp(key.algorithm), key.secret);
   } catch (e) {
     showSecret(t.keySecret(withoutDot(name)), /** @type {Error} */ (e).message, '');
   }
 }
 
-/** @param {string} title @param {string} how @param {string} secret */
-export function showSecret(title, how, secret) {
-  Object.assign(created, { title, how, secret, copied: false });
+/** @param {string} title @param {string} how @param {string} secret @param {string[]} [notes] */
+export function showSecret(title, how, secret, notes = []) {
+  Object.assign(created, { title, how, secret, notes, copied: false });
   showDialog(secretDialog);
 }
 
@@ -166,7 +166,7 @@ const secretDialog = () =>
   dialog(
     created.title,
     { key: 'once' },
-    h('p', null, withCode(created.how)),
+    [...created.notes, created.how].map((text) => h('p', null, withCode(text))),
     loopbackOrigin.test(created.secret) && h('p.muted', null, withCode(t.loopbackLink)),
     created.secret && h('pre.mono', { tabindex: 0 }, created.secret),
     created.secret &&

@@ -5,6 +5,7 @@ import { shellWord } from './controls.js';
 import { isInZone, withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
+import { isAdmin } from './rights.js';
 import { copyLine } from './signing.js';
 import { redraw } from './state.js';
 import { formatTime, t } from './text.js';
@@ -87,6 +88,7 @@ const step = (title, ...kids) => h('section', { key: title }, h('h2', null, titl
 /** @param {import('./signing.js').Signing} z */
 function dsStep(z) {
   const isReady = Boolean(z.ds?.length) && !z.early && z.state === 'signed';
+  const href = `${zoneLink(zone.apex)}/dnssec`;
   return step(
     t.delegationDS,
     h(
@@ -106,11 +108,7 @@ function dsStep(z) {
         null,
         (z.ds ?? []).map((k) => copyLine(`${t.dsLine} ${k.tag}`, k.ds)),
       ),
-    h(
-      'div.acts.forms',
-      null,
-      h('a.button', { href: `${zoneLink(zone.apex)}/dnssec` }, z.state === 'unsigned' ? t.setUpDNSSEC : t.manageDNSSEC),
-    ),
+    isAdmin() && h('div.acts.forms', null, h('a.button', { href }, z.state === 'unsigned' ? t.setUpDNSSEC : t.manageDNSSEC)),
   );
 }
 
@@ -132,7 +130,8 @@ export function delegationPage() {
   return h(
     'div.signing',
     { key: 'delegation' },
-    problems.length > 0 && notice('', t.needsAttention, problems.join(' '), h('a.button', { href: zoneLink(zone.apex) }, t.editRecords)),
+    problems.length > 0 &&
+      notice('', t.needsAttention, problems.join(' '), isAdmin() && h('a.button', { href: zoneLink(zone.apex) }, t.editRecords)),
     step(
       t.delegationServers,
       h('p.muted', null, t.delegationServersHow),

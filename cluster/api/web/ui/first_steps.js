@@ -32,7 +32,7 @@ export function firstSteps() {
     t.noZones,
     t.noZonesHow,
     h('button.primary', { type: 'button', id: 'add', onclick: () => openNewZone() }, t.newZone),
-    h('button', { type: 'button', onclick: () => openImport('', { replacesServers: true }) }, t.importZoneFile),
+    h('button', { type: 'button', onclick: () => openImport('') }, t.importZoneFile),
     h('button', { type: 'button', onclick: () => showDialog(migrateDialog) }, t.migrate),
   );
 }

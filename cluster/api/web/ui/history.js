@@ -3,7 +3,7 @@ import { get, zonePath } from './api.js';
 import { changeLines, significantLines } from './change_lines.js';
 import { absoluteName, displayName, types } from './dns.js';
 import { h } from './dom.js';
-import { commitSentence, foldAutomatic, foldSentence, keyOf, toCommits } from './history_text.js';
+import { commitSentence, foldAutomatic, foldSentence, keyOf, loadPage, toCommits } from './history_text.js';
 import { parseFields } from './typed.js';
 import { VIEW, typeName } from './view_records.js';
 import { toASCII } from './idna.js';
@@ -98,10 +98,7 @@ function update(read) {
   return (loading = loading.then(async () => {
     try {
       const url = currentURL();
-      const result = await read(async (before, limit) => {
-        const got = await get(`${url}&limit=${limit || pageSize}${before ? `&before=${before}` : ''}`);
-        return { entries: got.changes, next: got.next ?? 0 };
-      });
+      const result = await read((before, limit) => loadPage(`${url}&limit=${limit || pageSize}`, before));
       if (url === currentURL()) Object.assign(list, result, { done: true, why: '' });
     } catch (e) {
       isReloadQueued = false;
@@ -314,7 +311,8 @@ export const historyPage = () =>
     loadError(list.why),
     days(),
     list.done &&
-      !list.entries.length &&
+      !list.next &&
+      !toCommits(list.entries).length &&
       (filterQuery() ? emptyState(t.noMatchingChanges, t.noMatchingChangesHelp) : emptyState(t.noHistory, t.noHistoryHow)),
     list.next > 0 && h('button', { type: 'button', onclick: loadOlder }, t.older),
   );

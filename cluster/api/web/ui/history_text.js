@@ -1,4 +1,5 @@
 // Groups the entries of the history into rows, and describes them in sentences.
+import { get } from './api.js';
 import { briefChange, shorten } from './change_lines.js';
 import { badge } from './components.js';
 import { displayName } from './dns.js';
@@ -24,16 +25,33 @@ const maxEventText = 240; // characters
 /** Identifies an entry. One log index can have several changes of a zone, even with the same serial. @param {Entry} e */
 export const keyOf = (e) => `${e.index} ${e.change} ${e.zone} ${e.from} ${e.to} ${Boolean(e.deleted)} ${e.event?.kind} ${e.event?.name}`;
 
-/** Events have no change number, so they join a change of their author in the same log entry. @param {Entry[]} entries */
-export function toCommits(entries) {
+/** The stored values that are only bookkeeping of the cluster, as "KIND NAME" of their events. */
+const internalSettings = ['config https.revision', 'config https.previous_names', 'setting confirmed removal of members'];
+
+/** Events have no change number, so they join a change of their author in the same log entry. @param {Entry[]} all */
+export function toCommits(all) {
+  const entries = all.filter((e) => !internalSettings.includes(`${e.event?.kind} ${e.event?.name}`));
   const numbers = new Map(entries.filter((e) => e.change).map((e) => [`${e.index} ${e.by}`, e.change]));
   const commits = Map.groupBy(entries, (e) => `${e.index} ${e.by} ${e.change || numbers.get(`${e.index} ${e.by}`)}`);
-  return [...commits.values()].map((commit) => commit.reverse());
+  return [...commits.values()].filter((commit) => commit.some((e) => describe(e, false))).map((commit) => commit.reverse());
 }
 
-/** Returns the commits of each row. Consecutive automatic ones share a row. @param {Commit[]} commits */
+export const minCommits = 8;
+const maxRequests = 10;
+
+/** Loads a page of entries, and further ones while too few get a row. @param {string} url @param {number} before 0: the newest */
+export async function loadPage(url, before) {
+  const page = { entries: /** @type {Entry[]} */ ([]), next: before };
+  for (let i = 0; i === 0 || (i < maxRequests && page.next && toCommits(page.entries).length < minCommits); i++) {
+    const got = await get(url + (page.next ? `&before=${page.next}` : ''));
+    Object.assign(page, { entries: page.entries.concat(got.changes), next: got.next ?? 0 });
+  }
+  return page;
+}
+
+/** Returns the commits of each row. Consecutive automatic ones share a row, except those of health checks. @param {Commit[]} commits */
 export function foldAutomatic(commits) {
-  const isAutomatic = (/** @type {Commit} */ commit) => commit.every((e) => e.automatic);
+  const isAutomatic = (/** @type {Commit} */ commit) => commit.every((e) => e.automatic && !e.by?.startsWith('check'));
   const rows = /** @type {Commit[][]} */ ([]);
   for (const commit of commits) {
     const last = rows.at(-1);
@@ -76,7 +94,7 @@ export function commitSentence(commit, namesZone) {
   const why = automatic ? by : reason;
   return [
     h('b', null, who),
-    ` ${firstParts(parts) || t.onlySerial(namesZone ? displayName(first.zone) : t.theZone)}`,
+    ` ${firstParts(parts)}`,
     first.owned_by && !automatic && ownerName(first) !== who && t.asOwner(ownerName(first)),
     ...(status ? badge(status, first.undone === 'partly undone' ? 'stop' : '') : []),
     why && h('span.why', null, ` (${why})`),

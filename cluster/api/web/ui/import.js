@@ -17,7 +17,7 @@ import { list } from './zone_list.js';
 
 const maxEditable = 256_000; // bytes; larger files are not shown
 
-const emptyForm = { text: '', mode: 'replace', replacesServers: false, servers: '', proposed: '', at: '', why: '' };
+const emptyForm = { text: '', mode: 'replace', replacesServers: true, servers: '', proposed: '', at: '', why: '' };
 /** `file` is sent as it is, until the user edits its text. */
 const form = { ...emptyForm, name: '', file: /** @type {File | null} */ (null) };
 

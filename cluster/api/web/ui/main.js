@@ -25,7 +25,7 @@ import * as pools from './pools.js';
 import * as records from './records.js';
 import { clearResult } from './last_commit.js';
 import { confirmDiscard, openReview, changeTray } from './review.js';
-import { isRestricted, reloadRights } from './rights.js';
+import { isAdmin, isRestricted, reloadRights } from './rights.js';
 import { load as loadSessions } from './sessions.js';
 import * as secondaries from './secondaries.js';
 import * as settings from './settings.js';
@@ -39,7 +39,7 @@ import { loadZone, loadedIndex, reloadRRsets, zone } from './zone.js';
 import { unconfirmedNotices } from './pending_changes.js';
 import * as views from './views.js';
 import { zoneActions } from './zone_actions.js';
-import { zoneStates } from './zone_states.js';
+import { tabState } from './zone_states.js';
 import * as zones from './zones.js';
 
 const pages = [
@@ -116,7 +116,6 @@ async function loadRoute() {
   loadPage(find);
   redrawNow();
   scrollTo(0, 0);
-  document.querySelector('.tabs [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
   // Later, it would steal the focus from keyboard users.
   /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus({ preventScroll: true });
 }
@@ -184,7 +183,6 @@ function zonePage() {
         ),
       zoneActions(),
     ),
-    !isRestricted() && zoneStates(state.route.tab === 'secondaries' ? secondaries.observed() : {}),
     h(
       'nav.tabs',
       { 'aria-label': t.tabs },
@@ -195,6 +193,7 @@ function zonePage() {
             'a',
             { key: tab, href: `${zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null },
             text,
+            !isRestricted() && tabState(tab, state.route.tab === 'secondaries' ? secondaries.observed() : {}),
           ),
         ),
     ),
@@ -216,6 +215,12 @@ function currentPage() {
   if (name === 'views') return views.viewsPage();
   if (name === 'account') return accountPage();
   return overviewPage();
+}
+
+/** Whether the navigation offers a page to the signed-in user. @param {string} name */
+function mayUse(name) {
+  if (name === 'access') return isAdmin();
+  return state.session?.role !== 'unready' && !(isRestricted() && ['views', 'statistics', 'nodes'].includes(name));
 }
 
 function renderFrame() {
@@ -249,9 +254,7 @@ function renderFrame() {
       { key: 'rail', 'aria-label': t.navigation },
       h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), t.name),
       pages
-        .filter(
-          ([name]) => state.session?.role !== 'unready' && (!isRestricted() || !['views', 'statistics', 'access', 'nodes'].includes(name)),
-        )
+        .filter(([name]) => mayUse(name))
         .map(([name, text]) =>
           h('a', { key: name, href: `#/${name}`, 'aria-current': state.route.page === name ? 'page' : null }, icon(name), text),
         ),

@@ -31,8 +31,7 @@ export function openNewZone() {
 /** @param {Event} event */
 async function createZone(event) {
   event.preventDefault();
-  if (form.source === 'import')
-    return openImport('', { name: form.name, servers: form.servers, proposed: form.proposed, replacesServers: true });
+  if (form.source === 'import') return openImport('', { name: form.name, servers: form.servers, proposed: form.proposed });
   Object.assign(form, { busy: true, why: '', at: '' });
   redraw();
   const name = form.name.trim();
@@ -104,7 +103,7 @@ const newZoneDialog = () =>
     h(
       'form.form',
       { onsubmit: createZone },
-      formField(form, 'name', t.colName, t.newZoneName, { placeholder: 'example.com', required: true }),
+      formField(form, 'name', t.colName, t.newZoneName, { placeholder: 'example.com', required: form.source !== 'import' }),
       radioControl(form, 'source', t.records, t.zoneSources),
       form.source === 'empty' && [templates.templates.length > 0 && templateField(), serversField(form, Boolean(form.template))],
       form.source === 'secondary' && [

@@ -26,11 +26,14 @@ function moveTo(n, event) {
   });
 }
 
-/** Links to the other nodes. */
+/** Links to the other nodes. A URL that several nodes share, such as a loopback address or a proxy, may lead to this one. */
 export function otherNodeLinks() {
+  const nodes = state.cluster?.nodes ?? [];
+  const isDistinct = (/** @type {string} */ web) =>
+    new URL(web).origin !== location.origin && nodes.filter((n) => n.web === web).length === 1;
   const isReachable = (/** @type {string} */ web) => isLoopback(location.hostname) || !isLoopback(new URL(web).hostname);
-  const links = (state.cluster?.nodes ?? [])
-    .filter((n) => n.web && n.id !== state.session?.node && n.role !== 'unreachable' && isReachable(n.web))
+  const links = nodes
+    .filter((n) => n.web && n.id !== state.session?.node && n.role !== 'unreachable' && isDistinct(n.web) && isReachable(n.web))
     .map((n) => h('a.button', { key: n.id, href: linkTo(n, {}), onclick: (/** @type {MouseEvent} */ e) => moveTo(n, e) }, nodeName(n.id)));
   return links.length > 0 && h('span.elsewhere', null, t.continueAt(staged.total()), links);
 }

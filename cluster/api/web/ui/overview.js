@@ -6,7 +6,7 @@ import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { manualLink } from './help.js';
 import { firstSteps } from './first_steps.js';
-import { commitSentence, foldAutomatic, foldSentence, keyOf, toCommits } from './history_text.js';
+import { commitSentence, foldAutomatic, foldSentence, keyOf, loadPage, minCommits, toCommits } from './history_text.js';
 import { leader, statusHistory, isUnreachable } from './cluster_status.js';
 import { loadError, timeAgo, row, table, pageHeader } from './components.js';
 import { zoneLink } from './links.js';
@@ -130,13 +130,12 @@ const nodesTable = () =>
 export const nodeAddresses = (n) => (n?.witness ? t.witness : h('span.mono', null, (n?.public_addrs ?? n?.query_addrs ?? []).join(' ')));
 
 const latest = { who: '', entries: /** @type {import('./history_text.js').Entry[]} */ ([]), why: '' };
-const maxLatest = 8; // rows
 
 export async function loadLatest() {
   const who = state.session?.who;
   if (latest.who !== who) Object.assign(latest, { who, entries: [] });
-  const result = await get('/eider/v1/changes?all=1&brief=1&limit=50').then(
-    (got) => ({ entries: got.changes, why: '' }),
+  const result = await loadPage('/eider/v1/changes?all=1&brief=1&limit=50', 0).then(
+    ({ entries }) => ({ entries, why: '' }),
     (e) => ({ why: e.message }),
   );
   if (latest.who === who) Object.assign(latest, result);
@@ -156,12 +155,12 @@ function latestRow(commits) {
 }
 
 const changesSection = () =>
-  latest.entries.length > 0 &&
+  toCommits(latest.entries).length > 0 &&
   h(
     'section',
     { key: 'latest' },
     h('h2', null, t.latest),
-    table('latest', t.latest, [t.change, t.time], foldAutomatic(toCommits(latest.entries)).slice(0, maxLatest).map(latestRow)),
+    table('latest', t.latest, [t.change, t.time], foldAutomatic(toCommits(latest.entries)).slice(0, minCommits).map(latestRow)),
   );
 
 /** @param {string} label @param {import('./dom.js').Props} link @param {import('./dom.js').Kid} value @param {string} [more] */

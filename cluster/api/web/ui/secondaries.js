@@ -32,7 +32,7 @@ export async function load(apex) {
   redraw();
 }
 
-/** The result of the last queries, for the header. @returns {import('./zone_states.js').States} */
+/** The result of the last queries, for the tab's mark. @returns {import('./zone_states.js').States} */
 export function observed() {
   const all = view.is?.secondaries ?? [];
   return all.length

@@ -6,7 +6,7 @@ import { redraw } from './state.js';
 
 /**
  * @typedef {{name: string, serial: number, secondary?: boolean, expired?: boolean,
- * signed?: boolean, records?: number, parent?: string, states?: import('./zone_states.js').States, changed?: string, by?: string}} Zone
+ * signed?: boolean, records?: number, parent?: string, states?: import('./zone_states.js').States, changed?: string}} Zone
  */
 
 export const list = {

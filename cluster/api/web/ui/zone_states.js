@@ -1,9 +1,11 @@
-// The observed states of a zone, in its header and in the list of zones.
+// The observed states of a zone, on its tabs and in the list of zones.
 import { get, zonePath } from './api.js';
 import { h } from './dom.js';
+import { icon } from './icons.js';
 import { zoneLink } from './links.js';
+import { problemsOf } from './problems.js';
 import { redraw } from './state.js';
-import { formatTime, relativeTime, t } from './text.js';
+import { formatTime, t } from './text.js';
 import { zone } from './zone.js';
 
 /**
@@ -12,7 +14,7 @@ import { zone } from './zone.js';
  * @typedef {Record<string, Observed | undefined>} States
  */
 
-export const stateTabs = /** @type {const} */ (['delegation', 'dnssec', 'secondaries', 'pools']);
+const stateTabs = /** @type {const} */ (['delegation', 'dnssec', 'secondaries', 'pools']);
 
 const tones = Object.entries({
   good: ['ok', 'matches', 'current', 'preferred'],
@@ -20,17 +22,23 @@ const tones = Object.entries({
   stop: ['error', 'wrong', 'invalid', 'failed', 'down'],
 });
 
-/** A state as a link to its tab. @param {string} apex @param {(typeof stateTabs)[number]} tab @param {Observed} [observed] */
-export function stateLink(apex, tab, { state, checked } = { state: 'none' }) {
-  return h(
-    'a.state',
-    {
-      href: `${zoneLink(apex)}/${tab}`,
-      class: tones.find(([, states]) => states.includes(state))?.[0] ?? state,
-      title: checked && t.verifiedAt(formatTime(checked)),
-    },
-    t.zoneStates[tab][state] ?? state,
-  );
+/** Empty if nothing was observed, or a step is under way. @param {Observed} [observed] */
+const toneOf = (observed) => tones.find(([, states]) => states.includes(observed?.state ?? ''))?.[0] ?? '';
+
+/** The kind of a zone, and links to what needs attention. @param {import('./zone_list.js').Zone} z */
+export function zoneStatus(z) {
+  const link = (/** @type {string} */ href, /** @type {string} */ tone, /** @type {string} */ text) =>
+    h('a.state', { key: href, href, class: tone }, text);
+  const findings = stateTabs.flatMap((tab) => {
+    const [observed, tone] = [z.states?.[tab], toneOf(z.states?.[tab])];
+    return observed && tone && tone !== 'good'
+      ? link(`${zoneLink(z.name)}/${tab}`, tone, `${t[tab]}: ${t.zoneStates[tab][observed.state]}`)
+      : [];
+  });
+  const [problem] = problemsOf(z.name);
+  if (z.expired && z.serial) findings.push(link(zoneLink(z.name), 'stop', t.expired));
+  if (problem && !findings.length) findings.push(link('#/overview', problem.severity === 'notice' ? 'warm' : 'stop', t.problems));
+  return [h('span.state', null, z.secondary ? t.secondary : t.primary, z.signed && `, ${t.signedMark}`), ...findings];
 }
 
 const reloadInterval = 3000; // ms; states change without an event
@@ -46,20 +54,13 @@ export async function loadStates() {
   redraw();
 }
 
-/** The states in the header of the open zone. @param {States} newer the results of queries of the open tab */
-export function zoneStates(newer) {
+/** The mark on a tab of the open zone. @param {string} tab @param {States} newer the results of queries of the open tab */
+export function tabState(tab, newer) {
   if (header.zone !== zone.apex || Date.now() - header.read > reloadInterval) loadStates();
-  return h(
-    'dl.states',
-    { key: 'states' },
-    stateTabs.map((tab) => {
-      const observed = newer[tab] ?? header.states?.[tab];
-      return h(
-        'div',
-        { key: tab },
-        h('dt', null, t[tab], observed?.checked && h('time', { datetime: observed.checked }, relativeTime(observed.checked))),
-        h('dd', null, header.states ? stateLink(zone.apex, tab, observed) : '\u2026'),
-      );
-    }),
-  );
+  const observed = newer[tab] ?? header.states?.[tab];
+  const tone = toneOf(observed);
+  if (!observed || !tone) return null;
+  const text = t.zoneStates[tab][observed.state];
+  const title = observed.checked ? `${text}. ${t.verifiedAt(formatTime(observed.checked))}` : text;
+  return h('span.state', { class: tone, title }, ' ', tone === 'good' ? [icon('check'), h('span.sr', null, text)] : text);
 }

@@ -7,14 +7,13 @@ import { get, download, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
-import { problemsLine, problemsOf } from './problems.js';
+import { problemsLine } from './problems.js';
 import * as everywhere from './record_search.js';
 import { firstSteps } from './first_steps.js';
 import { icon } from './icons.js';
-import { openImport } from './import.js';
 import { asciiIfDifferent } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
-import { badge, timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError, wrapName } from './components.js';
+import { timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError, wrapName } from './components.js';
 import { selectControl, switchControl } from './controls.js';
 import { openNewZone, deletedZones } from './new_zone.js';
 import { afterProgress } from './progress.js';
@@ -22,9 +21,9 @@ import { isRestricted } from './rights.js';
 import { searchable } from './search_text.js';
 import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
-import { number, t, userName } from './text.js';
+import { number, t } from './text.js';
 import { list, loadZones } from './zone_list.js';
-import { stateLink, stateTabs } from './zone_states.js';
+import { zoneStatus } from './zone_states.js';
 
 /** @typedef {import('./zone_list.js').Zone} Zone */
 
@@ -217,8 +216,6 @@ const checkboxCell = (z) =>
       }),
   );
 
-const shownStates = () => (isRestricted() ? [] : stateTabs);
-
 /** @param {Zone} z @param {number} i */
 const row = (z, i) =>
   h(
@@ -230,19 +227,14 @@ const row = (z, i) =>
       { role: 'rowheader', scope: 'row' },
       h('a', { href: zoneLink(z.name) }, wrapName(displayName(z.name))),
       asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`),
-      z.secondary && badge(z.expired && z.serial ? t.expired : t.secondary, z.expired && z.serial ? 'stop' : ''),
-      z.signed && !z.states && badge(t.signedMark),
-      problemsOf(z.name).length > 0 && badge(t.problemMark, problemsOf(z.name)[0].severity === 'notice' ? 'off' : 'stop'),
     ),
     h(
       'td',
       { role: 'cell', title: `${t.serial} ${z.serial}` },
       z.secondary && !z.serial ? t.noneYet : z.records ? [number(z.records), h('span.unit', null, ` ${t.records.toLowerCase()}`)] : '',
     ),
-    shownStates().map((tab) =>
-      h('td', { role: 'cell' }, z.states?.[tab] && [h('span.unit', null, `${t[tab]} `), stateLink(z.name, tab, z.states[tab])]),
-    ),
-    h('td', { role: 'cell' }, z.changed && timeAgo(z.changed), z.by && h('span.by', { title: z.by }, ` ${userName(z.by.split(': ')[0])}`)),
+    h('td', { role: 'cell' }, zoneStatus(z)),
+    h('td', { role: 'cell' }, z.changed && timeAgo(z.changed)),
   );
 
 /** @param {Zone[]} zones */
@@ -257,7 +249,7 @@ function table(zones) {
       mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el),
     },
     tableHead(
-      [t.colName, t.records, ...shownStates().map((tab) => t[tab]), t.changed],
+      [t.colName, t.records, t.status, t.changed],
       state.session?.role === 'admin' &&
         h('input', {
           type: 'checkbox',
@@ -285,7 +277,6 @@ export function measureTables() {
   everywhere.measureTable();
 }
 
-const importZone = h('button.quiet', { type: 'button', onclick: () => openImport('') }, t.import);
 const newZone = h('button.primary', { type: 'button', id: 'add', onclick: () => openNewZone() }, icon('add'), t.newZone);
 
 /** The problems when the list was loaded. States such as a lagging secondary change without an event. */
@@ -316,7 +307,6 @@ export function zonesPage() {
         null,
         searchField(t.zonesFind, list.find, searchZones),
         h('p.count', { role: 'status' }, t.zonesCount(some.length, !list.done)),
-        state.session?.role === 'admin' && importZone,
         state.session?.role === 'admin' && newZone,
       ),
     chosen.length > 0 && bulkActions(chosen),
