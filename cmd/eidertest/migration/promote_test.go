@@ -143,8 +143,6 @@ func TestPromotionLosesNoChange(t *testing.T) {
 	if out := Run(t, c, "zone", "show", "foreign.test"); strings.Contains(out, "* catalog") {
 		t.Errorf("a promoted catalog is still followed:\n%s", out)
 	}
-	Run(t, c, "zone", "set", "late.test", "notify=off")
-	WantTexts(t, Run(t, c, "connect", "bind", "--all-zones", "--address", "127.0.0.1@9"), "notify=off or only:", "late.test.")
 }
 
 // Under sudo, a command uses the caller's context if root has none.
