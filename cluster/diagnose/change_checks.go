@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -20,6 +22,24 @@ func removes(op *record.Op) bool { return op.Kind.ChangesRecords() && !adds(op) 
 
 func replacesZone(op *record.Op) bool {
 	return op.Kind == record.OpLoadCommit || op.Kind == record.OpZoneReturn
+}
+
+func ofKind(kinds ...record.OpKind) trigger {
+	return func(_ *examination, op *record.Op) (record.Name, bool) { return "", slices.Contains(kinds, op.Kind) }
+}
+
+func sets(n record.ZoneSetting) trigger {
+	return func(_ *examination, op *record.Op) (record.Name, bool) {
+		return "", op.Kind == record.OpZoneSetting && op.Type == n
+	}
+}
+
+func addsZone(e *examination, op *record.Op) (record.Name, bool) {
+	switch op.Kind {
+	case record.OpZoneCreate, record.OpZoneUndelete, record.OpZoneImport, record.OpLoadCommit:
+		return "", !e.start(op.Owner, "")
+	}
+	return "", false
 }
 
 func changesKeys(_ *examination, op *record.Op) (record.Name, bool) {
@@ -48,8 +68,10 @@ func changesServers(e *examination, op *record.Op) (record.Name, bool) {
 	mayBeAddress := op.Kind == record.OpRemoveName || op.Type == record.TypeA || op.Type == record.TypeAAAA || op.Type.IsAddressSource()
 	switch {
 	case replacesZone(op), adds(op) && op.Type == record.TypeNS:
-		return "", e.start(op.Owner, "")
-	case removes(op) && mayBeAddress && e.start(e.zoneOf(op), ""):
+		return "", op.Owner.Equal(e.opZone) && e.start(e.opZone, "")
+	case removes(op) && mayBeAddress && op.Owner.Wildcard():
+		return "", true
+	case removes(op) && mayBeAddress && e.start(e.opZone, ""):
 		return op.Owner, slices.ContainsFunc(e.servers(e.zone.Apex), op.Owner.Equal)
 	}
 	return "", false
@@ -58,12 +80,12 @@ func changesServers(e *examination, op *record.Op) (record.Name, bool) {
 // addsCut ignores new names, which have nothing to hide.
 func addsCut(e *examination, op *record.Op) (record.Name, bool) {
 	if adds(op) && (op.Type == record.TypeNS || op.Type == record.TypeDNAME) {
-		if !e.start(e.zoneOf(op), "") || e.get(op.Owner, op.Type) != nil {
+		if !e.start(e.opZone, "") {
 			return "", false
 		}
 		var key [record.MaxKey]byte
 		_, exists := e.stored.Node(e.zone.ID, op.Owner.AppendKey(key[:0]), nil)
-		return op.Owner, exists
+		return op.Owner, exists && e.get(op.Owner, op.Type) == nil
 	}
 	return "", replacesZone(op)
 }
@@ -73,7 +95,7 @@ func hidesGuards(e *examination, op *record.Op) (record.Name, bool) {
 	case op.Kind == record.OpZoneSetting && op.Type == record.ZoneGuard:
 		return op.Owner, true
 	case adds(op) && op.Type == record.TypeView, dropsGlue(e, op):
-		return op.Owner, e.start(e.zoneOf(op), "") && e.hasSetting(record.ZoneGuard)
+		return op.Owner, e.start(e.opZone, "") && e.hasSetting(record.ZoneGuard)
 	}
 	return addsCut(e, op)
 }
@@ -83,7 +105,7 @@ func hidesRecords(e *examination, op *record.Op) (record.Name, bool) {
 	if focus, ok := addsCut(e, op); ok || e.isRestricted {
 		return focus, ok
 	}
-	if !adds(op) || op.Type == record.TypeNS || op.Type == record.TypeDS || op.Type == record.TypeView || !e.start(e.zoneOf(op), "") {
+	if !adds(op) || op.Type == record.TypeNS || op.Type == record.TypeDS || op.Type == record.TypeView || !e.start(e.opZone, "") {
 		return "", dropsGlue(e, op)
 	}
 	cut := e.cutAbove(op.Owner)
@@ -93,7 +115,7 @@ func hidesRecords(e *examination, op *record.Op) (record.Name, bool) {
 // dropsGlue reports whether an op removes a name server that has glue in the zone from NS records.
 func dropsGlue(e *examination, op *record.Op) bool {
 	editsNS := op.Type == record.TypeNS && len(op.Data) > 0 && (op.Kind == record.OpRemove || op.Kind == record.OpReplaceRRset)
-	return editsNS && e.start(e.zoneOf(op), "") && slices.ContainsFunc(e.servers(op.Owner), func(server record.Name) bool {
+	return editsNS && e.start(e.opZone, "") && slices.ContainsFunc(e.servers(op.Owner), func(server record.Name) bool {
 		return isNameServer(op.Data, server) == (op.Kind == record.OpRemove) && server.In(e.zone.Apex) && e.cutAbove(server) != ""
 	})
 }
@@ -153,18 +175,48 @@ func findUnsignedSOA(e *examination) {
 }
 
 func findLostKeys(e *examination) {
-	if e.before.isSignedElsewhere && e.atApex(record.TypeDNSKEY) == nil && !e.hasSetting(record.ZoneDNSSEC) {
+	if earlier(e, e.isSignedElsewhere()) && e.atApex(record.TypeDNSKEY) == nil && !e.hasSetting(record.ZoneDNSSEC) {
 		e.report(e.zone.Apex, fmt.Sprintf("%s was signed and has no DNSKEY records now", e.zone.Apex),
 			"if its parent zone has a DS record, validating resolvers reject it until you load a signed version")
 	}
 }
 
 func findShrinking(e *examination) {
-	was, is := e.before.rrsets, e.stored.CountDataRRsets(e.zone.ID)
-	if is > 0 && was-is >= minLostRRsets && 2*is < was && !e.isRestricted {
+	is := e.stored.CountDataRRsets(e.zone.ID)
+	if was := earlier(e, is); is > 0 && was-is >= minLostRRsets && 2*is < was && !e.isRestricted {
 		apex := e.zone.Apex
 		e.report(apex, fmt.Sprintf("the change removes more than half of zone %s, which keeps %d of %d RRsets", apex, is, was),
 			"if a file was truncated, find the change to undo with "+suggest.Command("eider zone history %v", apex))
+	}
+}
+
+func findNewSecondary(e *examination) {
+	isSecondary := e.hasSetting(record.ZoneSecondary)
+	if earlier(e, !isSecondary && !draft.IsPlaceholder(e.view, e.zone)) && isSecondary {
+		e.report(e.zone.Apex, fmt.Sprintf("%s becomes a secondary zone", e.zone.Apex),
+			"a transfer from its primaries replaces all its records")
+	}
+}
+
+// findOldKeys reports an undeleted zone that may have missed the key rollovers after a theft.
+func findOldKeys(e *examination) {
+	apex := e.zone.Apex
+	if e.hasSetting(record.ZoneDNSSEC) && access.SecretChoiceOf(e.stored).IsSwitched {
+		cause := fmt.Sprintf("%s returns with its old DNSSEC keys; if the secret was replaced because they were stolen, roll them", apex)
+		e.report(apex, cause, suggest.Command("eider dnssec roll %v", apex))
+	}
+}
+
+// findRemovedView reports the first such record. A refusal would lose the zone, which cannot be edited before it returns.
+func findRemovedView(e *examination) {
+	existing := e.stored.ClientViews()
+	for owner, data := range e.stored.InViewsOf(e.zone) {
+		v, _ := record.SplitInView(data)
+		if !slices.ContainsFunc(existing, func(view record.ClientView) bool { return view.Name == v.View }) {
+			cause := fmt.Sprintf("%s has records of the removed view %q, which no client gets", owner, v.View)
+			e.report(owner, cause+"; remove them, or create the view", suggest.Command("eider view set %v PREFIX", v.View))
+			return
+		}
 	}
 }
 
@@ -199,11 +251,6 @@ func findCatalogEdit(e *examination) {
 		e.report(apex, fmt.Sprintf("%s is a catalog: its records are for secondaries, not for resolvers; to list a zone in it", apex),
 			suggest.Command("eider zone set ZONE member=%v", apex))
 	}
-}
-
-// UntransferredRecords describes the views and weights of a zone if it is a member of a catalog.
-func UntransferredRecords(view operator.Reader, apex record.Name) []string {
-	return Texts(findAs(view, apex, findUntransferred))
 }
 
 // findUntransferred checks only members of catalogs: secondaries serve them without being configured

@@ -18,14 +18,20 @@ type changeInput struct {
 	removals     int            // number of its ops that remove records, up to the current one
 	result       *record.Result // only for the checks inEachResult
 	serial       uint32         // of the zone in result
-	before       zoneFacts      // only after the change, for the checks with a trigger
+	opZone       record.Name    // of the op that triggers get; see zoneOf
+	probe        *probe         // only for the checks with a trigger
+	isApplied    bool           // the view includes the change
 	isRestricted bool           // the caller may not be allowed to read the whole zone
 }
 
-// zoneFacts is what checks compare with the state after a change.
-type zoneFacts struct {
-	isSignedElsewhere bool
-	rrsets            int
+// earlier returns the value that a check has passed before the change, or the zero value if the zone
+// did not exist. A check calls it once, before it can return.
+func earlier[T any](e *examination, current T) T {
+	if !e.isApplied {
+		e.probe.earlier = current
+	}
+	was, _ := e.probe.earlier.(T)
+	return was
 }
 
 // Watch finds what changes newly cause. It examines only the names that their ops can affect.
@@ -39,7 +45,7 @@ type Watch struct {
 type probe struct {
 	target
 	change, op int
-	facts      zoneFacts
+	earlier    any
 	known      []string // the causes that it found before the change
 }
 
@@ -54,6 +60,7 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 	w := &Watch{changes: changes}
 	e := &w.e
 	e.view, e.stored, e.isRestricted = view, view, operator.CallerOf(ctx).Role == tokens.Rules
+	warns := operator.WarningsOf(ctx) != nil
 	var seen map[target]bool
 	for i := range changes {
 		e.change, e.removals = &changes[i], 0
@@ -62,10 +69,14 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 			if removes(op) {
 				e.removals++
 			}
-			if op.Kind == record.OpLoadAdd || op.Kind == record.OpLoadSets || op.Flags&record.OpPulled != 0 {
+			if op.Kind == record.OpLoadAdd || op.Kind == record.OpLoadSets || op.Flags&record.OpPulled != 0 || !op.Owner.Valid() {
 				continue
 			}
+			e.opZone = e.zoneOf(op)
 			for k := range checks {
+				if checks[k].trigger == nil || checks[k].places&asWarning != 0 && (!warns || op.Kind.ChangesRecords()) {
+					continue
+				}
 				t, ok := e.targetOf(&checks[k], op)
 				if !ok || seen[t] {
 					continue
@@ -78,9 +89,6 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 				for _, f := range e.examine(&p) {
 					p.known = append(p.known, f.Cause)
 				}
-				if e.start(t.apex, "") {
-					p.facts = zoneFacts{e.isSignedElsewhere(), view.CountDataRRsets(e.zone.ID)}
-				}
 				w.probes = append(w.probes, p)
 			}
 		}
@@ -90,14 +98,15 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 
 // targetOf returns what to examine if an op triggers a check.
 func (e *examination) targetOf(c *check, op *record.Op) (t target, ok bool) {
-	if c.trigger == nil || !op.Owner.Valid() {
-		return t, false
-	}
 	focus, ok := c.trigger(e, op)
 	if !ok {
 		return t, false
 	}
-	t = target{c, e.zoneOf(op).Lower(), focus.Lower()}
+	t = target{c, e.opZone.Lower(), focus.Lower()}
+	if c.places&inParent != 0 {
+		parent, _ := e.view.ZoneOf(t.apex.Parent())
+		t.apex, t.focus = parent.Apex.Lower(), t.apex
+	}
 	return t, t.apex != ""
 }
 
@@ -119,7 +128,7 @@ func (e *examination) examine(p *probe) []Finding {
 		e.contents()
 		e.focus = ""
 	}
-	e.before = p.facts
+	e.probe = p
 	e.run(p.check)
 	return e.found
 }
@@ -128,7 +137,7 @@ func (e *examination) examine(p *probe) []Finding {
 // copies first. The view must include the changes. each is called with every finding.
 func (w *Watch) Report(ctx context.Context, view *store.View, results []record.Result, each func(Finding, uint32)) []record.Result {
 	e, probes, isShared := &w.e, w.probes, true
-	e.view, e.stored = view, view
+	e.view, e.stored, e.zone, e.isApplied = view, view, record.Zone{}, true
 	for i := range results {
 		var notes map[int]*itemList // by op, for a change with Each; wholeChange otherwise
 		add := func(op int, f *Finding) {

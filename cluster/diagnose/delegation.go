@@ -49,11 +49,6 @@ func HiddenRecords(view operator.Reader, apex record.Name) string {
 	return strings.Join(Texts(findAs(view, apex, reportHiddenInParent)), "")
 }
 
-// HiddenGuards describes the guards of a zone whose records are hidden at or below a name.
-func HiddenGuards(view operator.Reader, apex, name record.Name) []string {
-	return Texts(slices.DeleteFunc(findAs(view, apex, findHiddenGuards), func(f Finding) bool { return !f.name.In(name) }))
-}
-
 // EmptyZoneProblem describes a zone that became a primary zone before its first transfer, until it has
 // its own SOA record. It returns "" for other zones.
 func EmptyZoneProblem(view operator.Reader, zone record.Zone) string {
@@ -159,8 +154,16 @@ func findMissingDelegation(e *examination) {
 	}
 }
 
+func findRemainingDelegation(e *examination) {
+	if _, exists := e.stored.FindZone(e.focus); !exists && e.get(e.focus, record.TypeNS) != nil {
+		cause := fmt.Sprintf("the parent zone %s still delegates %s", e.zone.Apex, e.focus)
+		e.report(e.focus, cause+"; unless other servers have the zone, remove its NS records there", "")
+	}
+}
+
+// findHiddenInParent reports a secondary zone or a catalog only when it is added.
 func findHiddenInParent(e *examination) {
-	if e.needsDelegation() {
+	if e.change != nil || e.needsDelegation() {
 		reportHiddenInParent(e)
 	}
 }

@@ -45,6 +45,8 @@ const (
 
 	inEachResult // the result of every change of the zone, while it holds
 	asNote       // never among the warnings of a response, but in the note of its result
+	asWarning    // only for callers that collect warnings, and only caused by ops on whole zones
+	inParent     // a change of a zone causes it in the parent zone; the focus is the changed zone
 )
 
 // check decides one kind of finding.
@@ -53,9 +55,11 @@ type check struct {
 	severity string // empty: notice
 	places   Place
 	find     func(*examination)
-	// trigger reports whether an op can cause the finding, and at which name; "" is the whole zone.
-	trigger func(*examination, *record.Op) (focus record.Name, ok bool)
+	trigger  trigger // nil: no op is examined for it
 }
+
+// trigger reports whether an op can cause a finding, and at which name; "" is the whole zone.
+type trigger func(*examination, *record.Op) (focus record.Name, ok bool)
 
 // checks lists all findings, in the order in which they are shown.
 var checks = []check{
@@ -65,14 +69,21 @@ var checks = []check{
 	{"zone_incomplete", "", InZone | InSetup | inEachResult | asNote, findEmptyZone, makesPrimary},
 	{"catalog_edited", "", inEachResult | asNote, findCatalogEdit, nil},
 	{"not_transferred", "", InZone | asNote, findUntransferred, addsLocalRecords},
+	{"not_transferred", "", asWarning, findUntransferred, sets(record.ZoneMember)},
+	{"view_missing", "", asNote, findRemovedView, ofKind(record.OpZoneUndelete, record.OpZoneReturn)},
 	{"zone_shrunk", "", 0, findShrinking, removesMany},
 	{"zone_incomplete", "", InZone | InSetup | InHealth, findOwnServersWithoutAddress, changesServers},
 	{"zone_incomplete", "", InZone | InSetup, findOtherServersWithoutAddress, nil},
 	{"zone_incomplete", "", InZone | InSetup, findSingleServer, nil},
 	{"delegation_missing", "", InZone | InSetup, findMissingDelegation, nil},
-	{"records_hidden", "", InZone | InSetup, findHiddenInParent, nil},
+	{"records_hidden", "", InZone | InSetup | asWarning, findHiddenInParent, addsZone},
 	{"records_hidden", "", InZone | InHealth | InFile, findHiddenRecords, hidesRecords},
 	{"guard_hidden", "", InZone | InHealth | InFile, findHiddenGuards, hidesGuards},
+	{"guard_hidden", "", asWarning | inParent, findHiddenGuards, addsZone},
+	{"name_servers_replaced", "", asWarning, findReplacedServers, ofKind(record.OpLoadCommit)},
+	{"becomes_secondary", "", asWarning, findNewSecondary, sets(record.ZoneSecondary)},
+	{"delegation_remains", "", asWarning | inParent, findRemainingDelegation, ofKind(record.OpZoneDelete)},
+	{"old_keys", "", asWarning, findOldKeys, ofKind(record.OpZoneUndelete)},
 	{"signatures_expiring", critical, InZone | InHealth | InFile, findExpiringSignatures, addsSignatures},
 	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakSignatures, addsSignatures},
 	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakDS, addsDS},
@@ -80,12 +91,13 @@ var checks = []check{
 
 // examination is the input and the output of checks, for one zone.
 type examination struct {
-	view  operator.Reader
-	now   time.Time
-	zone  record.Zone
-	key   []byte      // of the apex
-	buf   []byte      // for other keys
-	focus record.Name // limits checks to this name and, except at the apex, those below it; "": no limit
+	view   operator.Reader
+	now    time.Time
+	zone   record.Zone // must be reset when view changes
+	exists bool
+	key    []byte      // of the apex
+	buf    []byte      // for other keys
+	focus  record.Name // limits checks to this name and, except at the apex, those below it; "": no limit
 
 	changeInput // zero unless a change is examined
 
@@ -100,10 +112,13 @@ func (e *examination) start(apex, focus record.Name) bool {
 	if apex == "" {
 		return false
 	}
-	e.key = apex.AppendKey(e.key[:0])
-	ref, ok := e.view.Zone(e.key)
-	e.zone, e.focus, e.survey, e.found = record.Zone{ID: ref.ID, Apex: apex}, focus, nil, e.found[:0]
-	return ok && ref.KeyLen == len(e.key)
+	if apex != e.zone.Apex {
+		e.key = apex.AppendKey(e.key[:0])
+		ref, ok := e.view.Zone(e.key)
+		e.zone, e.exists = record.Zone{ID: ref.ID, Apex: apex}, ok && ref.KeyLen == len(e.key)
+	}
+	e.focus, e.survey, e.found = focus, nil, e.found[:0]
+	return e.exists
 }
 
 func (e *examination) run(c *check) {

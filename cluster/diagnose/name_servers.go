@@ -37,6 +37,13 @@ func ReplacedNameServers(was record.RRset, next [][]byte) string {
 		was.Owner, serverNames(was.Data), serverNames(next))
 }
 
+func findReplacedServers(e *examination) {
+	current := NameServers(e.view, e.zone.Apex)
+	if text := ReplacedNameServers(earlier(e, current), current.Data); text != "" {
+		e.report(e.zone.Apex, text, "")
+	}
+}
+
 func serverNames(servers [][]byte) string {
 	var names []string
 	for _, data := range servers {

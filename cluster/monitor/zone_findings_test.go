@@ -117,6 +117,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 		hosts = append(hosts, fmt.Sprintf("h%02d.us.z.test. 60 A 192.0.2.1", i))
 	}
 	const cut, address, second = "eu.z.test. 60 NS ns.example.net.", "ns1.z.test. 60 A 192.0.2.1", "z.test. 60 NS ns2.any.z.test."
+	const wildcard = "*.any.z.test. 60 A 192.0.2.2"
 	ds := "kid.z.test. 60 DS 1 13 1 " + strings.Repeat("ab", 20)
 	soon, expired, weak := signedAddress(13, day), signedAddress(13, -day), signedAddress(5, 20*day)
 	for _, tt := range []struct {
@@ -141,6 +142,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 		{"eu.z.test@v hides", "change show health file", append(guarded, view), append(add(viewCut), record.Overrule()), remove(viewCut)},
 		{"ns1.z.test has no address", "change show health", nil, remove(address), add(address)},
 		{"ns3.z.test has no address", "change show health", nil, add("z.test. 60 NS ns3.z.test."), add("ns3.z.test. 60 AAAA 2001:db8::1")},
+		{"ns2.any.z.test has no address", "change show health", nil, remove(wildcard), add(wildcard)},
 		{"has 1 name server", "show", nil, remove(second), add(second)},
 		{"has no NS records for it", "show", nil, zone(record.OpZoneCreate, "test."), zone(record.OpZoneDelete, "test.")},
 		{"more than half of zone z.test., which keeps 9 of 29", "change", add(hosts...), remove(hosts...), add(hosts...)},
@@ -176,6 +178,44 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 				t.Errorf("after the fix: %s", got)
 			}
 		})
+	}
+}
+
+func TestWarningsAboutWholeZones(t *testing.T) {
+	apex, kid := record.MustName("z.test."), record.MustName("kid.z.test.")
+	soa := storetest.Add(t, "test. 60 SOA ns. h. 1 1 1 1 1")[0].Data[0]
+	create := func(apex record.Name) record.Op {
+		return record.Op{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{soa, []byte(kid)}}
+	}
+	primaries := func(text string) record.Op {
+		return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSecondary, Data: [][]byte{[]byte(text)}}
+	}
+	for name, tt := range map[string]struct {
+		before []record.Op
+		op     record.Op
+		want   string // the code and the zone
+	}{
+		"a child zone":          {nil, create(record.MustName("eu.z.test.")), "records_hidden z.test."},
+		"an unused name":        {nil, create(record.MustName("us.z.test.")), ""},
+		"a delegated zone":      {[]record.Op{create(kid)}, record.Op{Kind: record.OpZoneDelete, Owner: kid}, "delegation_remains z.test."},
+		"a zone without parent": {nil, record.Op{Kind: record.OpZoneDelete, Owner: apex}, ""},
+		"the first primaries":   {nil, primaries("192.0.2.1"), "becomes_secondary z.test."},
+		"other primaries":       {[]record.Op{primaries("192.0.2.1")}, primaries("192.0.2.2"), ""},
+	} {
+		s, ctx := newFindingSite(t), operator.WithWarnings(t.Context())
+		if tt.before != nil {
+			s.Must(tt.before...)
+		}
+		s.change(ctx, record.Change{Ops: []record.Op{tt.op}})
+		var got []string
+		texts, _ := operator.WarningsOf(ctx).Texts()
+		for _, text := range texts {
+			topic := operator.WarningsOf(ctx).TopicOf(text)
+			got = append(got, topic.Code+" "+topic.Zone)
+		}
+		if strings.Join(got, ", ") != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
 	}
 }
 

@@ -153,16 +153,15 @@ func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
 }
 
 // noteRestoredZones adds a note to the result of each change that restored a version of a zone with
-// a pool that is not allowed, or with records of a removed view. A refusal would lose the zone, whose
-// records cannot be edited before.
+// a pool that is not allowed. A refusal would lose the zone, whose records cannot be edited before.
 func (g *poolGuard) noteRestoredZones(view *store.View, changes []record.Change, results []record.Result) []record.Result {
 	for i := range results {
 		for _, op := range changes[i].Ops {
 			if op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn || results[i].Status != record.OK {
 				continue
 			}
-			for _, err := range g.checkRestoredZone(view, op.Owner) {
-				if err != nil {
+			if zone, ok := view.FindZone(op.Owner); ok {
+				if err := g.checkZonePools(view, zone); err != nil {
 					results = slices.Clone(results) // other goroutines may use the results
 					diagnose.AddNote(&results[i], err.Error())
 				}
@@ -184,14 +183,6 @@ func (g *poolGuard) checkZonePools(view *store.View, zone record.Zone) error {
 				return fmt.Errorf("the POOL of %s is not probed and does not fail over: %w", source.Owner, err)
 			}
 		}
-	}
-	return nil
-}
-
-// checkRestoredZone returns the results of the checks of a zone, if it exists.
-func (g *poolGuard) checkRestoredZone(view *store.View, apex record.Name) []error {
-	if zone, ok := view.FindZone(apex); ok {
-		return []error{g.checkZonePools(view, zone), checkZoneViews(view, zone)}
 	}
 	return nil
 }

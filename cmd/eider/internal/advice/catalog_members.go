@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -18,20 +17,13 @@ func isMember(view *store.View, apex record.Name) bool {
 	return view.ZoneSetting(apex, record.ZoneMember) != nil
 }
 
-// warnCatalogMembers warns about zones that join a catalog, and members that get their first rule for queries.
+// warnCatalogMembers warns about closed zones that join a catalog, and members that get their first rule for queries.
 func (c *Change) warnCatalogMembers(ctx context.Context, s Stored) {
 	queryRules := func(apex record.Name) int { return len(s.Access.At(s.View).RulesNaming(apex, access.Query)) }
 	var closed []record.Name
 	for i := range c.ops {
-		op := &c.ops[i]
-		if op.Kind != record.OpZoneSetting || op.Type != record.ZoneMember {
-			continue
-		}
-		if queryRules(op.Owner) > 0 {
+		if op := &c.ops[i]; op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember && queryRules(op.Owner) > 0 {
 			closed = append(closed, op.Owner)
-		}
-		for _, text := range diagnose.UntransferredRecords(s.View, op.Owner) {
-			code("not_transferred").in(op.Owner).warnf(ctx, "%s", text)
 		}
 	}
 	for _, r := range c.rules {

@@ -5,32 +5,21 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Concerns reports whether a change can have warnings.
 func Concerns(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		switch op.Kind {
-		case record.OpZoneDelete, record.OpZoneSetting:
+		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete, record.OpZoneSetting:
 			return true
 		default:
-			return mayAddZone(&op) || isRuleOp(&op) || isIdentityOp(&op)
+			return isRuleOp(&op) || isIdentityOp(&op)
 		}
 	})
-}
-
-func mayAddZone(op *record.Op) bool {
-	switch op.Kind {
-	case record.OpZoneCreate, record.OpZoneUndelete, record.OpZoneImport, record.OpLoadCommit:
-		return op.Owner.Valid()
-	}
-	return false
 }
 
 func isRuleOp(op *record.Op) bool {
@@ -39,13 +28,10 @@ func isRuleOp(op *record.Op) bool {
 
 // Change is a change, with what its warnings need of the preceding state.
 type Change struct {
-	ops         []record.Op
-	rules       []ruleChange
-	identities  []identityChange
-	added       []record.Name  // zones that did not exist
-	secondaries []record.Name  // primary zones with records that get primaries
-	servers     []record.RRset // NS records of the zones that are replaced
-	notified    []notifyList
+	ops        []record.Op
+	rules      []ruleChange
+	identities []identityChange
+	notified   []notifyList
 }
 
 // ruleChange is an access rule before and after a change; nil if it does not exist.
@@ -56,23 +42,12 @@ func Before(view *store.View, c *record.Change) *Change {
 	out := &Change{ops: c.Ops}
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
-		case mayAddZone(op):
-			if _, exists := view.FindZone(op.Owner); !exists {
-				out.added = append(out.added, op.Owner)
-			} else {
-				out.servers = append(out.servers, diagnose.NameServers(view, op.Owner))
-			}
 		case isIdentityOp(op):
 			out.identities = append(out.identities, newIdentityChange(view, op))
 		case isRuleOp(op):
 			out.rules = append(out.rules, ruleChange{ruleIn(op.Type, view.Setting(op.Type)), ruleIn(op.Type, slices.Concat(op.Data...))})
 		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify:
 			out.notified = append(out.notified, notifyList{op.Owner, Stored{View: view}.NotifyTargets(op.Owner)})
-		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary && len(op.Data) > 0:
-			zone, ok := view.FindZone(op.Owner)
-			if ok && view.ZoneSetting(op.Owner, record.ZoneSecondary) == nil && !draft.IsPlaceholder(view, zone) {
-				out.secondaries = append(out.secondaries, op.Owner)
-			}
 		}
 	}
 	return out
@@ -93,34 +68,6 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 	defer ChangedZones(ctx, s, c.ops, status) // last, since warnings beyond a limit are omitted
 	if status != record.OK {
 		return
-	}
-	for _, apex := range c.added {
-		if hidden := diagnose.HiddenRecords(s.View, apex); hidden != "" && s.HasZone(apex) {
-			parent, _ := s.View.ZoneOf(apex.Parent())
-			code("records_hidden").in(parent.Apex).warnf(ctx, "%s", hidden)
-			for _, text := range diagnose.HiddenGuards(s.View, parent.Apex, apex) {
-				code("guard_hidden").in(parent.Apex).warnf(ctx, "%s", text)
-			}
-		}
-	}
-	for _, was := range c.servers {
-		if text := diagnose.ReplacedNameServers(was, diagnose.NameServers(s.View, was.Owner).Data); text != "" {
-			code("name_servers_replaced").in(was.Owner).warnf(ctx, "%s", text)
-		}
-	}
-	for _, apex := range c.secondaries {
-		if s.View.ZoneSetting(apex, record.ZoneSecondary) != nil {
-			code("becomes_secondary").in(apex).warnf(ctx,
-				"%s becomes a secondary zone: a transfer from its primaries replaces all its records", apex)
-		}
-	}
-	for i := range c.ops {
-		switch op := &c.ops[i]; {
-		case op.Kind == record.OpZoneDelete && op.Owner != record.Root:
-			warnRemainingDelegation(ctx, s.View, op.Owner)
-		case op.Kind == record.OpZoneUndelete:
-			warnOldKeys(ctx, s.View, op.Owner)
-		}
 	}
 	for _, was := range c.notified {
 		was.warnReplaced(ctx, s)
@@ -172,23 +119,4 @@ func zonesWithQueryRules(s Stored, r *access.Rule, n int) (zones []string) {
 		}
 	}
 	return zones
-}
-
-// warnRemainingDelegation warns if a zone of the cluster delegates to a deleted zone.
-func warnRemainingDelegation(ctx context.Context, view *store.View, apex record.Name) {
-	parent, ok := view.ZoneOf(apex)
-	if ok && !parent.Apex.Equal(apex) && len(draft.RRsetIn(view, parent.ID, apex, record.TypeNS).Data) > 0 {
-		code("delegation_remains").in(parent.Apex).warnf(ctx,
-			"the parent zone %s still delegates %s; unless other servers have the zone, remove its NS records there",
-			parent.Apex, apex)
-	}
-}
-
-// warnOldKeys warns about an undeleted zone that may have missed the key rollovers after a theft.
-func warnOldKeys(ctx context.Context, view *store.View, apex record.Name) {
-	if view.ZoneSetting(apex, record.ZoneDNSSEC) != nil && access.SecretChoiceOf(view).IsSwitched {
-		code("old_keys").in(apex).warnf(ctx,
-			"%s returns with its old DNSSEC keys; if the secret was replaced because they were stolen, roll them: %s",
-			apex, suggest.Command("eider dnssec roll %v", apex))
-	}
 }
