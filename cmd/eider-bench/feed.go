@@ -66,6 +66,7 @@ func (s *session) followCatalog(primary *eidertest.Node, zones smallZones) error
 	}
 	defer os.RemoveAll(c.Dir)
 	defer c.StopAll()
+	defer s.profileContinuously(c.Nodes[0], fmt.Sprintf("feed-%d", int(zones)))()
 	cpu, elapsed, err := cpuDuring(c.Nodes[0].Pid(), func() error {
 		if err := runEider(c, "zone", "create", feedCatalog, "primaries="+primary.Query, "catalog=consumer"); err != nil {
 			return err

@@ -139,7 +139,7 @@ func (c *Client) query(
 	if conn, err = c.startTLS(ctx, conn); err != nil {
 		return nil, err
 	}
-	x.conn, x.r = conn, bufio.NewReaderSize(conn, 64<<10)
+	x.conn, x.r = conn, bufio.NewReader(conn)
 	msg := newQuery(x.id, apex, t, soa, expire)
 	if c.Key != nil {
 		msg, x.signed = tsig.SignRequest(msg, c.Key, c.now())
@@ -172,7 +172,7 @@ func (x *exchange) readMessage() error {
 	}
 	n := int(binary.BigEndian.Uint16(length[:]))
 	if cap(x.buf) < n {
-		x.buf = make([]byte, max(n, 16<<10))
+		x.buf = make([]byte, max(n, 2*cap(x.buf)))
 	}
 	msg := x.buf[:n]
 	if _, err := io.ReadFull(x.r, msg); err != nil {

@@ -85,7 +85,7 @@ type response struct {
 }
 
 const (
-	// arenaSize is the size of the blocks for rdata in bytes.
+	// arenaSize is the maximum size of the blocks for rdata in bytes. The first ones are smaller, like most zones.
 	arenaSize = 64 << 10
 	// arenaShare limits a record to this fraction of a block. Larger ones are allocated separately:
 	// the unused end of a block would be lost, and is not included in memoryCost.
@@ -179,7 +179,7 @@ func (r *response) next() (out rr, ok bool, err error) {
 	case room > arenaSize/arenaShare:
 		block = make([]byte, 0, room)
 	case cap(block)-len(block) < room:
-		block = make([]byte, 0, arenaSize)
+		block = make([]byte, 0, min(2*max(cap(block), room), arenaSize))
 	}
 	from := len(block)
 	data, err := record.AppendExpanded(block, t, r.msg, start, end)
