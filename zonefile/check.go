@@ -28,6 +28,7 @@ func TooManyRecords(owner record.Name, t record.Type) string {
 type Finding struct {
 	Fatal        bool // an error, not a warning
 	Loads        bool // the zone can be loaded despite the error, but resolvers may not find a name server
+	IsInZoneShow bool // `eider zone show` and the response to a change report the same cause in their own words
 	File         string
 	Line, Column int
 	What         string
@@ -137,7 +138,13 @@ func (c *checker) addFinding(f Finding) {
 }
 
 func (c *checker) reportf(fatal bool, rr *RR, format string, args ...any) {
-	c.addFinding(Finding{Fatal: fatal, File: rr.File, Line: rr.Line, Column: rr.Column, What: fmt.Sprintf(format, args...)})
+	c.reportAs(Finding{Fatal: fatal}, rr, format, args...)
+}
+
+// reportAs adds the position and the text to a finding that has only flags.
+func (c *checker) reportAs(f Finding, rr *RR, format string, args ...any) {
+	f.File, f.Line, f.Column, f.What = rr.File, rr.Line, rr.Column, fmt.Sprintf(format, args...)
+	c.addFinding(f)
 }
 
 // inLine refers to the line of another record in a message. It is empty if there is no file.
@@ -146,11 +153,6 @@ func inLine(line int) string {
 		return ""
 	}
 	return fmt.Sprintf(" in line %d", line)
-}
-
-// reportMissingAddress reports a name server without an address. This does not prevent loading.
-func (c *checker) reportMissingAddress(rr *RR, format string, args ...any) {
-	c.addFinding(Finding{Fatal: true, Loads: true, File: rr.File, Line: rr.Line, Column: rr.Column, What: fmt.Sprintf(format, args...)})
 }
 
 func (c *checker) addRecord(rr RR) error {
@@ -337,13 +339,15 @@ func (c *checker) checkOcclusion(n *node) {
 				continue
 			}
 		}
+		hidden := Finding{IsInZoneShow: rr.Type != record.TypeNS && rr.Type != record.TypeDS}
 		if cut != nil {
-			c.reportf(false, rr, "the %s of %s is occluded by the zone cut %s%s; it is never served",
+			c.reportAs(hidden, rr, "the %s of %s is occluded by the zone cut %s%s; it is never served",
 				TypeString(rr.Type), rr.Owner, cut.Owner, inLine(cut.Line))
 			return
 		}
 		if atCut {
-			c.reportf(false, rr, "%s is a zone cut, so its %s belongs in the child zone and is never served", rr.Owner, TypeString(rr.Type))
+			c.reportAs(hidden, rr, "%s is a zone cut, so its %s belongs in the child zone and is never served",
+				rr.Owner, TypeString(rr.Type))
 			return
 		}
 	}
@@ -382,14 +386,15 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 		return
 	}
 	needsGlue := n.owner != n.apex && name.In(n.owner)
+	noAddress := Finding{Fatal: true, Loads: true, IsInZoneShow: n.owner == n.apex}
 	switch cut := c.cutOf(name, n.apex); {
 	case isNS && needsGlue:
-		c.reportMissingAddress(rr, "the zone cut %s has no glue: its name server %s is in the child zone and has no A or AAAA in this zone",
+		c.reportAs(noAddress, rr, "the zone cut %s has no glue: its name server %s is in the child zone and has no A or AAAA in this zone",
 			rr.Owner, name)
 	case cut != nil:
 		c.reportf(false, rr, "%s is below the zone cut %s%s and has no A or AAAA in this zone", name, cut.Owner, inLine(cut.Line))
 	case isNS:
-		c.reportMissingAddress(rr, "the name server %s of %s is in this zone and has no A or AAAA", name, rr.Owner)
+		c.reportAs(noAddress, rr, "the name server %s of %s is in this zone and has no A or AAAA", name, rr.Owner)
 	case c.mistake(n, rr) == "": // otherwise the mistake is reported
 		c.reportf(false, rr, "the %s of %s points to %s, which has no A or AAAA", TypeString(rr.Type), rr.Owner, name)
 	}
@@ -423,6 +428,16 @@ func (c *checker) wildcard(name, apex record.Name) *node {
 // CheckContent runs the checks of Check on the RRsets of a zone. It returns the messages in the
 // order of sets, without duplicates.
 func CheckContent(apex record.Name, sets iter.Seq[record.RRset]) (messages []string) {
+	for _, f := range ContentFindings(apex, sets) {
+		if !slices.Contains(messages, f.What) {
+			messages = append(messages, f.What)
+		}
+	}
+	return messages
+}
+
+// ContentFindings is like CheckContent, but returns the findings, which may have duplicates.
+func ContentFindings(apex record.Name, sets iter.Seq[record.RRset]) []Finding {
 	c := checker{nodes: map[record.Name]*node{}}
 	c.report.Summary.Apexes = []record.Name{apex}
 	for set := range sets {
@@ -431,12 +446,7 @@ func CheckContent(apex record.Name, sets iter.Seq[record.RRset]) (messages []str
 		}
 	}
 	c.checkZones()
-	for _, f := range c.report.Findings {
-		if !slices.Contains(messages, f.What) {
-			messages = append(messages, f.What)
-		}
-	}
-	return messages
+	return c.report.Findings
 }
 
 // checkLimits reports a name with more types, and RRsets with more records or bytes, than the state

@@ -109,7 +109,9 @@ func (d *DryRun) Report() Report {
 	}
 	for i := range d.Entries {
 		for _, text := range d.Entries[i].Warnings {
-			r.warn(Subject{Zone: d.Entries[i].Zone}, text)
+			if !slices.Contains(d.Entries[i].Repeated, text) {
+				r.warn(Subject{Zone: d.Entries[i].Zone}, text)
+			}
 		}
 	}
 	for _, text := range d.Notes {

@@ -24,7 +24,7 @@ type ChangeEntry struct {
 	To      uint32     `json:"to"`
 	Start   bool       `json:"start,omitempty"` // the zone was created or loaded
 	Deleted bool       `json:"deleted,omitempty"`
-	Again   bool       `json:"again,omitempty"` // this change restored a deleted zone
+	Again   bool       `json:"again,omitempty"` // this change restored or recreated a deleted zone
 	Removed int        `json:"removed"`         // number of records, without those that change with each serial
 	Added   int        `json:"added"`
 	RRsets  []string   `json:"rrsets,omitempty"`  // first affected RRsets
@@ -40,6 +40,9 @@ type ChangeEntry struct {
 	Attributes []AttributeLine `json:"attributes,omitempty"` // if requested: the attributes that Changes does not show
 
 	Warnings []string `json:"warnings,omitempty"` // for previews: new warnings of `eider zone check`
+	Repeated []string `json:"-"`                  // Warnings with the same cause as a finding of the change
+
+	Recreated bool `json:"recreated,omitempty"` // with Again: the zone is a new one, and the deleted one is still retained
 
 	Event *Event `json:"event,omitempty"` // only with all=1: the entry is not about records, and may have no zone
 

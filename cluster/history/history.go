@@ -58,6 +58,13 @@ func visibleChange(view View, apex record.Name, d *store.Diff, withRecords bool)
 	return newChangeEntry(apex, d, withRecords)
 }
 
+// setAgain marks a change that follows the deletion of its zone. The journal has the same diff for an
+// undelete and for a new zone with the same records, but only an undelete removes the retained version.
+func (e *ChangeEntry) setAgain(view View, apex record.Name, again bool) {
+	isDeleted := func(k store.ZoneVersion) bool { return k.Deleted && k.Serial == e.From }
+	e.Again, e.Recreated = again, again && slices.ContainsFunc(view.KeptOf(apex), isDeleted)
+}
+
 // PreviewEntries describes the differences of a preview in the same form as AppliedEntries, without
 // generated records, which a preview does not contain.
 func PreviewEntries(view View, zones []store.ZoneDiff) []ChangeEntry {
@@ -66,7 +73,7 @@ func PreviewEntries(view View, zones []store.ZoneDiff) []ChangeEntry {
 		e := visibleChange(view, zones[i].Zone, &zones[i].Diff, true)
 		e.Index, e.Partial = 0, zones[i].Cut // there is no log entry
 		if !e.Partial {
-			e.Warnings = newWarnings(view, zones[i].Zone, &zones[i].Diff)
+			e.Warnings, e.Repeated = newWarnings(view, zones[i].Zone, &zones[i].Diff)
 		}
 		entries = append(entries, e)
 	}

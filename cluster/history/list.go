@@ -94,7 +94,7 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			}
 			d.Attribution = entry.Attribution // the view may have filtered it
 			e := visibleChange(view, entry.Zone, &d, f.Diff)
-			e.Again = entry.Again
+			e.setAgain(view, entry.Zone, entry.Again)
 			status.setStatus(&e, &entry.Attribution)
 			if !yield(e) {
 				return
@@ -195,7 +195,7 @@ func entriesOf(view View, entries []store.JournalEntry) []ChangeEntry {
 	for _, entry := range entries {
 		if d, ok := entry.Diff(); ok {
 			e := visibleChange(view, entry.Zone, &d, false)
-			e.Again = entry.Again
+			e.setAgain(view, entry.Zone, entry.Again)
 			list = append(list, e)
 		}
 	}
@@ -229,7 +229,7 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 		for i := len(last) - 1; i >= 0; i-- {
 			d := &last[i]
 			e := visibleChange(view, apex, d, true)
-			e.Again = !d.Deleted && wasDeleted[d.Index]
+			e.setAgain(view, apex, !d.Deleted && wasDeleted[d.Index])
 			status.setStatus(&e, &d.Attribution)
 			status.addLater(apex, d.Change, &d.Attribution)
 			if !yield(e) {

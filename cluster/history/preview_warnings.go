@@ -16,12 +16,12 @@ import (
 // the change. This takes 20 ms.
 const maxCheckedRRsets = 10_000
 
-// newWarnings returns the warnings of `eider zone check` that a difference would add. It skips
-// larger zones.
-func newWarnings(view View, apex record.Name, d *store.Diff) (warnings []string) {
+// newWarnings returns the warnings of `eider zone check` that a difference would add, and those
+// of them whose cause is also a finding of the change. It skips larger zones.
+func newWarnings(view View, apex record.Name, d *store.Diff) (warnings, repeated []string) {
 	z, ok := view.ZoneOf(apex)
 	if !ok || !z.Apex.Equal(apex) || d.Start || d.Deleted {
-		return nil
+		return nil, nil
 	}
 	type rrsetID struct {
 		owner record.Name
@@ -31,7 +31,7 @@ func newWarnings(view View, apex record.Name, d *store.Diff) (warnings []string)
 	sets, order := map[rrsetID]record.RRset{}, []rrsetID{}
 	for set := range draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, "")) {
 		if len(order) == maxCheckedRRsets {
-			return nil
+			return nil, nil
 		}
 		sets[idOf(&set)], order = set, append(order, idOf(&set))
 	}
@@ -63,15 +63,18 @@ func newWarnings(view View, apex record.Name, d *store.Diff) (warnings []string)
 		added.Data = append(slices.Clone(set.Data), added.Data...)
 		next[idOf(&added)] = added
 	}
-	for _, warning := range zonefile.CheckContent(z.Apex, content(next)) {
-		if !slices.Contains(before, warning) {
-			warnings = append(warnings, warning)
+	for _, f := range zonefile.ContentFindings(z.Apex, content(next)) {
+		if !slices.Contains(before, f.What) && !slices.Contains(warnings, f.What) {
+			warnings = append(warnings, f.What)
+		}
+		if f.IsInZoneShow {
+			repeated = append(repeated, f.What)
 		}
 	}
 	if more := len(warnings) - maxWarnings; more > 0 {
-		return append(warnings[:maxWarnings], fmt.Sprintf("and %d more warnings", more))
+		return append(warnings[:maxWarnings], fmt.Sprintf("and %d more warnings", more)), repeated
 	}
-	return warnings
+	return warnings, repeated
 }
 
 // maxWarnings is the maximum number of warnings per zone in a preview.

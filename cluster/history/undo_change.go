@@ -56,7 +56,8 @@ func (c *Change) Entries(view View) (entries []ChangeEntry) {
 	for _, part := range c.Parts {
 		if d, ok := part.Diff(); ok {
 			e := visibleChange(view, part.Zone, &d, false)
-			e.Again, e.Trial = part.Again, ""
+			e.setAgain(view, part.Zone, part.Again)
+			e.Trial = ""
 			entries = append(entries, e)
 		}
 	}

@@ -140,6 +140,7 @@ func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []histo
 		return err != nil || !isOwnerVisible(view, apex, e.OwnerID)
 	})
 	for i := range entries {
+		entries[i].Repeated = nil // findings name no records to such a caller
 		hideOtherNames(view, &entries[i])
 		HideOthersAttributes(view, &entries[i])
 		VisibilityOf(view).Entry(&entries[i])

@@ -64,7 +64,7 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 	case e.Start:
 		what = "created or loaded"
 	default:
-		what = formatRecordCounts(e.Again, e.Removed, e.Added)
+		what = formatRecordCounts(&e)
 		if e.Annotated > 0 {
 			what = strings.TrimPrefix(fmt.Sprintf("%s ~%d", what, e.Annotated), "SOA ")
 		}
@@ -97,14 +97,16 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 
 // formatRecordCounts formats the number of removed and added records, or the restoration of a
 // deleted zone.
-func formatRecordCounts(again bool, went, came int) string {
+func formatRecordCounts(e *history.ChangeEntry) string {
 	switch {
-	case again && went+came == 0: // the journal has the same diff for both
-		return "restored or created again"
-	case again:
-		return "created again " + formatCounts(went, came)
+	case !e.Again:
+		return formatCounts(e.Removed, e.Added)
+	case e.Removed+e.Added > 0:
+		return "created again " + formatCounts(e.Removed, e.Added)
+	case e.Recreated:
+		return "created again"
 	}
-	return formatCounts(went, came)
+	return "restored"
 }
 
 // formatCounts formats the number of removed and added records: "+1", "-1 +2", or "SOA" if only
