@@ -1,11 +1,14 @@
 package api
 
 import (
+	"context"
+	"net/http"
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zonesync"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -75,4 +78,31 @@ func (r *recordCounts) get(view operator.Reader, z record.Zone) int {
 		r.byVersion[z] = count
 	}
 	return count
+}
+
+// getSyncState needs a leader: a plan for outdated zones would be wrong, or wrongly empty.
+func getSyncState(c *endpoint.Call) error {
+	var apexes []record.Name
+	for _, text := range c.R.URL.Query()["zone"] {
+		apex, err := record.ParseName(text)
+		if err != nil {
+			return endpoint.Invalidf("zone: %v", err)
+		}
+		apexes = append(apexes, apex)
+	}
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteLeaderWait)
+	defer cancel()
+	view, confirmed, err := c.Backend.View(ctx)
+	if err != nil {
+		return endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
+	}
+	defer view.Close()
+	if !confirmed {
+		return endpoint.Errorf(http.StatusServiceUnavailable, "no leader confirms that the zones of this node are current")
+	}
+	c.W.Header().Set("Content-Type", "application/x-ndjson")
+	if zonesync.WriteState(c, view, c.Caller, apexes) != nil {
+		panic(http.ErrAbortHandler)
+	}
+	return nil
 }

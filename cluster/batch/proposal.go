@@ -11,7 +11,7 @@ import (
 // proposal contains the changes of one caller.
 type proposal struct {
 	changes  [][]byte      // encoded changes
-	firstTry uint64        // result of FirstTry if the changes may have been appended earlier, otherwise 0 (retry.go)
+	firstTry uint64        // result of FirstTry if the changes may have been appended earlier, otherwise 0 (pending_entries.go)
 	done     chan struct{} // closed when err is valid
 
 	queued bool // in the queue; protected by the Batcher's lock

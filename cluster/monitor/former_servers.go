@@ -2,15 +2,20 @@ package monitor
 
 import (
 	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -82,4 +87,77 @@ func (c *formerCache[T]) servers(
 		c.nextSearch = now.Add(formerCostFactor * watch.Cost())
 	}
 	return c.list, c.more
+}
+
+// movedServers returns up to maxFormerServers of a view, and the number of further ones. moved is NodeStatus.Moved.
+func movedServers(view operator.Reader, moved map[string]string) (out []nodestatus.MovedServer, more int) {
+	seen := map[nodestatus.MovedServer]bool{}
+	for zone := range view.Zones() {
+		names := []record.Name{mnameOf(view, zone)}
+		for _, data := range draft.RRsetIn(view, zone.ID, zone.Apex, record.TypeNS).Data {
+			names = append(names, record.Name(data))
+		}
+		for _, name := range names {
+			home, ok := view.ZoneOf(name)
+			if !ok || view.ZoneSetting(home.Apex, record.ZoneSecondary) != nil { // its records can only be changed elsewhere
+				continue
+			}
+			for _, addr := range addressesOf(view, home, name) {
+				node := moved[addr.String()]
+				if node == "" || isNotifyTarget(view, home, addr) {
+					continue
+				}
+				m := nodestatus.MovedServer{Node: node, Zone: home.Apex.String(), Server: name.Lower().String(), Address: addr.String()}
+				if !seen[m] && len(out) < maxFormerServers {
+					out = append(out, m)
+				}
+				seen[m] = true
+			}
+		}
+	}
+	return out, len(seen) - len(out)
+}
+
+// isNotifyTarget reports whether the settings of a zone list a secondary at an address.
+func isNotifyTarget(view operator.Reader, zone record.Zone, addr netip.Addr) bool {
+	setting := notify.Configured(view, zone.Apex)
+	return slices.ContainsFunc(setting.Targets, func(t notify.Target) bool { return t.Addr.Addr() == addr })
+}
+
+func (l *problemList) addMovedServers(servers []nodestatus.MovedServer, nodes []NodeStatus) {
+	for _, m := range servers {
+		old, _ := netip.ParseAddr(m.Address)
+		command := suggest.Command("eider record remove %v %v %v", m.Server, addressType(old), m.Address)
+		condition := ""
+		if addr := successorOf(old, m.Node, nodes); addr.IsValid() {
+			command = suggest.Command("eider record add %v %v %v", m.Server, addressType(addr), addr) + "`, then `" + command
+		} else if !slices.ContainsFunc(nodes, func(n NodeStatus) bool { return n.ID == m.Node }) { // a node of a backup
+			condition = "unless you add a node at that address, "
+			command = suggest.Command("eider record add %v %v NEW-ADDRESS", m.Server, addressType(old)) + "`, then `" + command
+		}
+		l.add(codeMovedNameServer, Problem{
+			Zone:  m.Zone,
+			Cause: fmt.Sprintf("the name server %s has the address %s, which node %s no longer has", m.Server, m.Address, m.Node),
+			Next:  condition + fmt.Sprintf("run `%s`, and update the glue record in the parent zone", command),
+		})
+	}
+}
+
+// successorOf returns a public address of a node, preferably in the family of old, or the zero Addr.
+func successorOf(old netip.Addr, id string, nodes []NodeStatus) (addr netip.Addr) {
+	if i := slices.IndexFunc(nodes, func(n NodeStatus) bool { return n.ID == id }); i >= 0 {
+		for _, addr = range nodes[i].UpdateAddrs() {
+			if addr.Is4() == old.Is4() {
+				break
+			}
+		}
+	}
+	return addr
+}
+
+func addressType(addr netip.Addr) string {
+	if addr.Is4() {
+		return "A"
+	}
+	return "AAAA"
 }

@@ -12,9 +12,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/api/web"
 	"github.com/eider-dns/eider/cmd/eider/internal/buildinfo"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/manual"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
@@ -141,3 +143,6 @@ func writeManualPages(c *cli.Context) error {
 	}
 	return writeManual(c.App, c.Args().First())
 }
+
+// Only this package imports the manual, so that an edit of a page does not recompile the servers.
+func init() { web.SetManual(manual.Render) }

@@ -4,6 +4,9 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // Seal encrypts text with the secret of the cluster (AES-256-GCM). additionalData is authenticated as
@@ -59,4 +62,60 @@ func unseal(secret, additionalData, sealed []byte) ([]byte, error) {
 		return nil, errOtherSecret
 	}
 	return text, nil
+}
+
+const (
+	// maxReencryptedBytes is the approximate size of a change. It leaves room for others in the log entry.
+	maxReencryptedBytes = record.MaxEntry / 2
+	// maxReencryptions is the maximum number of changes in a plan, which limits its memory.
+	maxReencryptions = 128
+)
+
+// PlanReencryption returns changes that encrypt stored values with the secret to which the cluster has
+// switched. The caller repeats it until there are none. lacksSecret reports that values were left
+// because this node lacks a file.
+func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) {
+	view := s.view()
+	defer view.Close()
+	choice := SecretChoiceOf(view)
+	if !choice.IsSwitched {
+		return nil, false
+	}
+	set, _ := s.reload()
+	current := set.inFiles.find(choice.Current) // a secret that is only in memory would be lost with the process
+	if current == nil {
+		return nil, true
+	}
+	room := 0
+	for v := range s.storedWithContexts(view) {
+		if opens(current, v) {
+			continue
+		}
+		ciphertext := set.known.reencrypt(v, current)
+		if ciphertext == nil {
+			lacksSecret = lacksSecret || v.Context == ""
+			continue
+		}
+		if room <= 0 {
+			if len(changes) == maxReencryptions {
+				break
+			}
+			changes, room = append(changes, record.Change{Pre: choiceUnchanged(view)}), maxReencryptedBytes
+		}
+		last, op := &changes[len(changes)-1], v.ReplaceOp(ciphertext)
+		last.Ops = append(last.Ops, op)
+		room -= len(op.Owner) + 2*len(ciphertext)
+	}
+	return changes, lacksSecret
+}
+
+// reencrypt returns the ciphertext of a value for another secret, or nil if l does not decrypt it.
+func (l secretList) reencrypt(v slots.Sealed, next []byte) []byte {
+	for _, secret := range l {
+		if text, err := unseal(secret, v.AdditionalData, v.Ciphertext); err == nil {
+			ciphertext, _ := encrypt(next, v.AdditionalData, text) // the size of the secret is valid
+			return ciphertext
+		}
+	}
+	return nil
 }

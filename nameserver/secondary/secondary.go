@@ -7,3 +7,504 @@
 //
 // It must not depend on Raft, on who else serves the zone, or on how queries are answered.
 package secondary
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/internal/due"
+	"github.com/eider-dns/eider/nameserver/internal/zoneset"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/nameserver/validation"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// pollInterval is the interval at which due refreshes are started.
+	pollInterval = 250 * time.Millisecond
+	// proposeTimeout is long enough for an election.
+	proposeTimeout = 30 * time.Second
+	// minTimer and maxTimer limit the timers of an SOA (RFC 1912 section 2.2 recommends hours to
+	// weeks).
+	minTimer = time.Second
+	maxTimer = 14 * 24 * time.Hour
+	// firstRetry is the delay after the first failure. It doubles up to the RETRY value of the SOA,
+	// or to maxRetry if no SOA is known.
+	firstRetry = 2 * time.Second
+	maxRetry   = 10 * time.Minute
+	// The replicated expiration time is updated when it changes by this fraction of EXPIRE, at most
+	// by maxExpiryError (recordCheck).
+	expiryPrecision = 20
+	maxExpiryError  = time.Hour
+)
+
+// View is a consistent version of the store.
+type View interface {
+	access.Reader
+	Settings() uint64
+	FindZone(apex record.Name) (record.Zone, bool)
+	ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
+	ZoneSettings(n record.ZoneSetting) iter.Seq2[record.Zone, []byte]
+	RRsets(zone uint32, from record.Name) iter.Seq[record.RRset]
+	Close()
+}
+
+// Options are the dependencies of a Puller. Tell and the fields after Expired are optional. The
+// functions are called from several goroutines; View, Leading and Expired must not block.
+type Options struct {
+	View    func() View
+	Access  *access.Cache // TSIG keys, and access rules for NOTIFY
+	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
+	Leading func() bool                                     // reports whether this node is the leader, which transfers the zones
+	Tell    func(ctx context.Context, message []byte) error // passes a request to Puller.Told on the leader; nil if there is no other node
+	// Receives the IDs of expired zone contents, which must not be served; may be nil or empty.
+	// Each call copies all of them, unlike one of ExpiredSet. Either function may be nil.
+	Expired    func(zones map[uint32]struct{})
+	ExpiredSet func(zones zoneset.Set)
+
+	Sources []netip.Addr // source addresses, at most one per family; by default the system selects them
+
+	Validator *validation.Validator // nil disables DNSSEC validation
+
+	// AgreedTime returns the time by which zones expire, which all nodes should agree on. It must
+	// not wait. nil means Now.
+	AgreedTime func() time.Time
+
+	Roots  func() (*x509.CertPool, error) // as in Client
+	Limits Limits
+	Memory int              // limit for the memory of all transfers in bytes; 0 means DefaultMemory
+	Now    func() time.Time // nil means time.Now
+	Rand   func() float64   // returns values in [0, 1) for jitter; nil means math/rand
+	Log    *slog.Logger     // nil disables logging
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
+}
+
+// task is the schedule of a secondary zone on the leader.
+type task struct {
+	apex      record.Name
+	setting   []byte
+	contentID uint32 // ID of the zone's content at the last check
+	primaries []Primary
+	lastGood  int // index of the primary that responded last
+
+	timer       due.Item[*task] // in Puller.timers, then in Puller.ready, and in neither during a refresh
+	isRequested bool            // by a NOTIFY or a user, so that it precedes the refreshes by timers
+	notifiers   []netip.Addr    // primaries that have sent a NOTIFY, and have not been queried since
+	notifier    netip.Addr      // the one of them that the current refresh queries first
+
+	next         time.Time
+	failures     int
+	lastErr      error // of the last refresh
+	checked      bool  // a primary has responded, so the zone has a record.ZoneRefresh while it is secondary
+	refreshing   bool
+	slotAddr     netip.Addr // address of the primary for which it holds a transfer slot
+	refreshAgain bool       // another refresh was requested during the current one
+	mode         refreshMode
+}
+
+// Puller transfers the secondary zones of the cluster while this node is the leader, and determines
+// on all nodes which of them have expired. It is safe for concurrent use.
+type Puller struct {
+	options    Options
+	ctx        context.Context
+	cancel     context.CancelFunc
+	running    sync.WaitGroup
+	stats      stats
+	memory     *memoryPool
+	slotFreed  chan struct{}     // signals that a refresh has finished
+	refusedLog access.LogLimiter // limits log entries about refused NOTIFYs
+	// When (time.Time) a Primary was last unreachable. The key is the whole Primary, since a TLS
+	// error may concern only one zone's configuration.
+	unreachableSince sync.Map
+
+	mu               sync.Mutex // guards the fields below
+	tasks            map[record.Name]*task
+	failing          map[record.Name]*task // those with an error
+	taskWatcher      store.ZoneWatcher
+	syncedSettings   uint64 // View.Settings at the last syncTasks; 0 if it has not run
+	timers           *due.Queue[*task]
+	ready            map[netip.Addr]*due.Queue[*task] // due tasks, by the primary to query first
+	slots            transferSlots
+	lifetimes        map[record.Name]*lifetime
+	lifetimeWatcher  store.ZoneWatcher
+	expirations      due.Queue[record.Name]
+	emptyPrimaries   int
+	expirySettings   uint64 // View.Settings when the lifetimes were read
+	expiryStale      bool   // zones may have changed without a change of View.Settings
+	expired          zoneset.Set
+	isUnpublished    bool // expired has changed since it was passed to the Options
+	isSendingPending bool
+	leaderRequests   map[notification]leaderRequest // requests sent to the leader after a NOTIFY
+	invalidSettings  map[record.Name]string         // values of ZoneSecondary that could not be decoded
+
+	expiresAt sync.Map     // Unix seconds (int64) by content ID (uint32)
+	clock     atomic.Int64 // Unix seconds at the last poll
+}
+
+// Open starts a Puller, which runs until Close.
+func Open(o Options) *Puller {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	if o.AgreedTime == nil {
+		o.AgreedTime = o.Now
+	}
+	if o.Rand == nil {
+		o.Rand = rand.Float64
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	p := &Puller{
+		options:         o,
+		leaderRequests:  make(map[notification]leaderRequest),
+		invalidSettings: make(map[record.Name]string),
+		lifetimes:       make(map[record.Name]*lifetime),
+		lifetimeWatcher: store.ZoneWatcher{Serials: true},
+		expiryStale:     true,
+		slots:           transferSlots{byAddress: make(map[netip.Addr]int)},
+		memory:          newMemoryPool(o.Memory),
+		slotFreed:       make(chan struct{}, 1),
+	}
+	p.clearTasks()
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.updateExpired()
+	p.running.Go(p.run)
+	return p
+}
+
+// SetMemory changes Options.Memory. It may be called at any time.
+func (p *Puller) SetMemory(octets int) { p.memory.setLimit(octets) }
+
+// Close stops all transfers. A proposed change may still be committed.
+func (p *Puller) Close() {
+	p.cancel()
+	p.running.Wait()
+}
+
+func (p *Puller) run() {
+	t := scheduling.NewTicker(pollInterval)
+	defer t.Stop()
+	var leading leadership
+	defer leading.stop()
+	job := p.options.Jobs.Add("refreshing secondary zones")
+	defer job.End()
+	for {
+		job.Step()
+		isPoll := false
+		select {
+		case <-p.ctx.Done():
+			return
+		case <-p.slotFreed:
+		case <-t.C:
+			isPoll = true
+		}
+		switch now := p.options.Leading(); {
+		case now && leading.ctx == nil:
+			leading.ctx, leading.cancel = context.WithCancel(p.ctx)
+		case !now && leading.ctx != nil:
+			leading.stop()
+			p.clearTasks()
+		}
+		if isPoll {
+			p.updateExpired()
+			p.removeOldUnreachable()
+			if leading.ctx != nil {
+				p.syncTasks()
+			}
+			p.sendPendingRequests()
+		}
+		if leading.ctx != nil {
+			p.startRefreshes(leading.ctx)
+		}
+	}
+}
+
+// leadership is the period in which this node is the leader.
+type leadership struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+}
+
+func (l *leadership) stop() {
+	if l.ctx != nil {
+		l.cancel()
+		l.ctx = nil
+	}
+}
+
+// clearTasks is called when another node becomes the leader.
+func (p *Puller) clearTasks() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.tasks, p.failing, p.syncedSettings = make(map[record.Name]*task), make(map[record.Name]*task), 0
+	p.timers, p.ready, p.taskWatcher = new(due.Queue[*task]), make(map[netip.Addr]*due.Queue[*task]), store.ZoneWatcher{Serials: true}
+}
+
+// syncTasks updates the tasks after a change of settings.
+func (p *Puller) syncTasks() {
+	now := p.options.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	view := p.options.View() // opened after locking, so that it includes the results of finished refreshes
+	defer view.Close()
+	update := func(apex record.Name) { p.syncTask(view, apex, now) }
+	isKnown := p.taskWatcher.Changed(view, update) || view.Settings() == p.syncedSettings && p.syncedSettings != 0
+	p.syncedSettings = view.Settings()
+	if isKnown {
+		return
+	}
+	for apex := range p.tasks {
+		update(apex)
+	}
+	for zone := range view.ZoneSettings(record.ZoneSecondary) {
+		update(zone.Apex.Lower())
+	}
+}
+
+// syncTask adds, replaces or removes the task of a zone.
+func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
+	t, value := p.tasks[apex], view.ZoneSetting(apex, record.ZoneSecondary)
+	zone, _ := view.FindZone(apex)
+	if t != nil {
+		if string(t.setting) == string(value) && !p.wasReset(view, t, zone) {
+			return
+		}
+		t.timer.Remove()
+		delete(p.tasks, apex)
+		delete(p.failing, apex)
+	}
+	if value == nil {
+		delete(p.invalidSettings, apex)
+		return
+	}
+	primaries, err := DecodePrimaries(value)
+	if err != nil {
+		if p.invalidSettings[apex] != string(value) {
+			p.invalidSettings[apex] = string(value)
+			p.options.Log.LogAttrs(p.ctx, slog.LevelError, "invalid primaries of a secondary zone",
+				slog.String("zone", apex.String()), slog.Any("err", err))
+		}
+		return
+	}
+	t = &task{apex: apex, contentID: zone.ID, setting: append([]byte(nil), value...), primaries: primaries}
+	t.timer.Value, p.tasks[apex] = t, t
+	// After a change of the leader, the zones are refreshed within takeOverTime, at random times to
+	// spread the load.
+	if r, ok := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh)); ok && r.Checked > 0 {
+		t.checked = true
+		now = now.Add(time.Duration(p.options.Rand() * float64(takeOverTime)))
+		t.lastGood = max(0, slices.IndexFunc(primaries, func(m Primary) bool { return m.String() == r.Primary }))
+	}
+	p.schedule(t, now)
+}
+
+// schedule sets the time of the next refresh of a zone whose refresh is not running.
+func (p *Puller) schedule(z *task, next time.Time) {
+	z.next = next
+	p.timers.Set(&z.timer, next)
+}
+
+// wasReset reports whether a zone has to be transferred as if it were new: because it was deleted
+// and created again, or was a primary zone in between, which may have changed it. A zone that was
+// never transferred keeps its retry delay.
+func (p *Puller) wasReset(view View, z *task, zone record.Zone) bool {
+	value := view.ZoneSetting(zone.Apex, record.ZoneRefresh)
+	if z.contentID != zone.ID {
+		z.contentID = zone.ID
+		r, _ := DecodeRefreshed(value)
+		return r.Checked == 0
+	}
+	if !z.checked || len(value) > 0 {
+		return false
+	}
+	z.checked = false
+	if z.refreshing {
+		z.refreshAgain = true // the running refresh may have started before that
+		return false
+	}
+	return true
+}
+
+// takeOverTime is the time in which a new leader refreshes all zones.
+const takeOverTime = 5 * time.Second
+
+// startRefreshes starts the refreshes that are due, as far as there are free slots.
+func (p *Puller) startRefreshes(ctx context.Context) {
+	now := p.options.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for first := p.timers.Due(now); first != nil; first = p.timers.Due(now) {
+		p.markReady(first.Value, p.firstAddress(first.Value))
+	}
+	for addr, queue := range p.ready { // an address without a free slot has a running refresh, so there are few
+		for queue.First() != nil && p.slots.acquire(addr) {
+			z := queue.First().Value
+			if other := p.firstAddress(z); other != addr { // it has become unreachable
+				p.slots.release(addr)
+				p.markReady(z, other)
+				continue
+			}
+			p.startRefresh(ctx, z, addr)
+		}
+		if queue.First() == nil {
+			delete(p.ready, addr)
+		}
+		if p.slots.used == maxTransfers {
+			return
+		}
+	}
+}
+
+// firstAddress selects the primary that the next refresh of a zone queries first, and returns its address.
+func (p *Puller) firstAddress(z *task) netip.Addr {
+	z.notifier = netip.Addr{}
+	if len(z.notifiers) > 0 {
+		z.notifier = z.notifiers[0]
+	}
+	z.lastGood = p.primaryOrder(z)[0]
+	return z.primaries[z.lastGood].Addr.Addr()
+}
+
+// requestLead is the time by which requested refreshes precede others.
+const requestLead = maxTimer
+
+// markReady makes a task that is due wait for a slot of an address.
+func (p *Puller) markReady(z *task, addr netip.Addr) {
+	if p.ready[addr] == nil {
+		p.ready[addr] = new(due.Queue[*task])
+	}
+	at := z.next
+	if z.isRequested {
+		at = at.Add(-requestLead)
+	}
+	p.ready[addr].Set(&z.timer, at)
+}
+
+// startRefresh starts a refresh that holds a slot of an address.
+func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
+	z.timer.Remove()
+	z.notifiers = z.notifiers[min(len(z.notifiers), 1):]
+	z.refreshing, z.refreshAgain, z.isRequested, z.slotAddr = true, len(z.notifiers) > 0, len(z.notifiers) > 0, addr
+	mode := z.mode
+	z.mode = refreshNormal
+	p.running.Go(func() {
+		soa, err := p.refreshZone(ctx, z, mode)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.slots.release(z.slotAddr)
+		if p.tasks[z.apex] == z {
+			p.finishRefresh(z, soa, err)
+		}
+		select {
+		case p.slotFreed <- struct{}{}:
+		default:
+		}
+	})
+}
+
+// finishRefresh schedules the next refresh of a zone.
+func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
+	z.refreshing = false
+	z.lastErr = err
+	jitter := 1 - p.options.Rand()/10 // up to 10 % earlier, so that zones do not stay synchronized
+	now := p.options.Now()
+	if err == nil {
+		delete(p.failing, z.apex)
+		z.failures, z.checked = 0, true
+		z.next = now.Add(time.Duration(float64(clampTimer(soa.Refresh)) * jitter))
+	} else {
+		wait := min(firstRetry<<min(z.failures, 16), maxRetry)
+		if soa.Retry > 0 {
+			wait = min(wait, clampTimer(soa.Retry))
+		}
+		p.failing[z.apex] = z
+		z.failures++
+		if z.failures == 1 || z.failures&(z.failures-1) == 0 { // 1, 2, 4, 8, ...
+			p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "failed to refresh a secondary zone",
+				slog.String("zone", z.apex.String()), slog.Int("failures", z.failures), slog.Any("err", err))
+		}
+		z.next = now.Add(time.Duration(float64(wait) * jitter))
+		if l := p.lifetimes[z.apex]; l != nil && errors.Is(err, errLowerSerial) {
+			// The lower serial is accepted when the zone has expired.
+			if left := l.end.Time().Sub(p.options.AgreedTime()); left > 0 && left < z.next.Sub(now) {
+				z.next = now.Add(left)
+			}
+		}
+	}
+	if z.refreshAgain {
+		z.next = now.Add(pollInterval) // frequent requests do not cause continuous transfers
+	}
+	p.schedule(z, z.next)
+}
+
+// clampTimer limits a timer of an SOA.
+func clampTimer(seconds uint32) time.Duration {
+	return min(max(time.Duration(seconds)*time.Second, minTimer), maxTimer)
+}
+
+const (
+	// maxTransfers limits the concurrent refreshes. Memory has a separate limit.
+	maxTransfers = 32
+	// maxTransfersPerPrimary limits the concurrent refreshes with one address, since primaries have
+	// quotas.
+	maxTransfersPerPrimary = 4
+	// sharedSlots is the number of slots of which one address may use several. The others are for
+	// addresses without one, so that a few slow primaries do not block all others.
+	sharedSlots = 16
+)
+
+var errNoSlot = errors.New("too many concurrent transfers from this address")
+
+// transferSlots counts the running refreshes. Puller.mu guards it.
+type transferSlots struct {
+	used      int
+	byAddress map[netip.Addr]int
+}
+
+// acquire occupies a slot for addr, if one is available.
+func (p *transferSlots) acquire(addr netip.Addr) bool {
+	n := p.byAddress[addr]
+	if p.used >= maxTransfers || n >= maxTransfersPerPrimary || n > 0 && p.used >= sharedSlots {
+		return false
+	}
+	p.used++
+	p.byAddress[addr]++
+	return true
+}
+
+func (p *transferSlots) release(addr netip.Addr) {
+	p.used--
+	p.byAddress[addr]--
+	if p.byAddress[addr] == 0 {
+		delete(p.byAddress, addr)
+	}
+}
+
+// moveSlot moves the slot of a refresh to the address of another primary.
+func (p *Puller) moveSlot(z *task, to Primary) error {
+	addr := to.Addr.Addr()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.slots.release(z.slotAddr)
+	if !p.slots.acquire(addr) {
+		p.slots.used++ // keep the old slot
+		p.slots.byAddress[z.slotAddr]++
+		return fmt.Errorf("primary %v: %w", to, errNoSlot)
+	}
+	z.slotAddr = addr
+	return nil
+}

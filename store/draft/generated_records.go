@@ -1,7 +1,9 @@
 package draft
 
 import (
+	"cmp"
 	"iter"
+	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -97,4 +99,113 @@ func (c *Classes) GeneratedOf(set *record.RRset) (generated [][]byte) {
 		}
 	}
 	return generated
+}
+
+// RecordSet is a set of records. The zero value is empty.
+type RecordSet struct{ data map[rrsetID][][]byte }
+
+type rrsetID struct {
+	name record.Name // in lower case
+	t    record.Type
+}
+
+// Add adds a record and retains data.
+func (s *RecordSet) Add(name record.Name, t record.Type, data []byte) {
+	if s.data == nil {
+		s.data = map[rrsetID][][]byte{}
+	}
+	id := rrsetID{name.Lower(), t}
+	s.data[id] = append(s.data[id], data)
+}
+
+// Has reports whether the set contains a record.
+func (s *RecordSet) Has(name record.Name, t record.Type, data []byte) bool {
+	isEqual := func(d []byte) bool { return record.EqualRData(t, d, data) }
+	return len(s.data) > 0 && slices.ContainsFunc(s.data[rrsetID{name.Lower(), t}], isEqual)
+}
+
+// GeneratedOf implements GeneratedRecords for a set of generated records.
+func (s *RecordSet) GeneratedOf(set *record.RRset) (generated [][]byte) {
+	for _, data := range set.Data {
+		if s.Has(set.Owner, set.Type, data) {
+			generated = append(generated, data)
+		}
+	}
+	return generated
+}
+
+// MarkAutomatic records that a dump marks a PTR record of c as automatic. Of omits such records if
+// the cluster maintains the PTR records of the zone, since they would become manual records.
+func (c *Content) MarkAutomatic(name record.Name, data []byte) {
+	if c.automatic == nil {
+		c.automatic = new(RecordSet)
+	}
+	c.automatic.Add(name, record.TypePTR, data)
+}
+
+func (c *Content) removeAutomatic() {
+	if c.automatic != nil {
+		c.entries = slices.DeleteFunc(c.entries, func(e entry) bool { return c.automatic.Has(c.owner(&e), e.dataType(), c.data(&e)) })
+	}
+}
+
+// WithoutAutomaticPTRs returns the RRsets of the current version without automatic PTR records. New
+// content must not repeat these, since they would become manual records.
+func (m Generated) WithoutAutomaticPTRs(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	if !m.Reverse || m.Records == nil {
+		return sets
+	}
+	return func(yield func(record.RRset) bool) {
+		for set := range sets {
+			if set.Type == record.TypePTR {
+				set.Data = record.WithoutRData(set.Type, set.Data, m.Records.GeneratedOf(&set))
+				if len(set.Data) == 0 {
+					continue
+				}
+			}
+			if !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// keepGenerated adds the generated records of one name that survive the replacement of the zone to
+// its new RRsets. It records the removal of the other generated records and omits them from the old
+// RRsets, so that an equal new record replaces them.
+func (d *Diff) keepGenerated(m Generated, prev, next []record.RRset, flags uint8) (_, _ []record.RRset) {
+	classifier := record.Classifier{Apex: d.Apex, Catalog: m.Catalog}
+	indexOf := func(t record.Type) int {
+		return slices.IndexFunc(next, func(s record.RRset) bool { return s.Type == t })
+	}
+	for i := 0; i < len(prev); i++ {
+		var generated [][]byte
+		isCatalogContent := classifier.GeneratesRRset(prev[i].Owner, prev[i].Type)
+		switch set := &prev[i]; {
+		case isCatalogContent:
+			generated = set.Data
+		case m.Records != nil && !set.Type.IsGenerated(): // generated addresses were omitted before
+			generated = m.Records.GeneratedOf(set)
+		}
+		if len(generated) == 0 {
+			continue
+		}
+		set := record.RRset{Owner: prev[i].Owner, Type: prev[i].Type, TTL: prev[i].TTL, Data: generated}
+		switch at := indexOf(set.Type); {
+		case !isCatalogContent && !record.SurvivesReplacement(set.Type, func(t record.Type) bool { return indexOf(t) >= 0 }):
+			remove := record.Op{Kind: record.OpRemove, Flags: flags, Zone: d.Apex, Owner: set.Owner, Type: set.Type, Data: generated}
+			d.Removed, d.removes = append(d.Removed, set), append(d.removes, remove)
+			prev[i].Data = record.WithoutRData(set.Type, prev[i].Data, generated)
+			if len(prev[i].Data) == 0 {
+				prev = slices.Delete(prev, i, i+1)
+				i--
+			}
+		case at >= 0:
+			next[at].Data = record.SortRData(set.Type, slices.Concat(next[at].Data, generated))
+		default:
+			next = append(slices.Clip(next), set)
+			slices.SortFunc(next, func(a, b record.RRset) int { return cmp.Compare(a.Type, b.Type) })
+		}
+	}
+	return prev, next
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -226,4 +228,131 @@ func parseRRsetFilter(name, typ string) (from record.Name, onlyName bool, t reco
 		err = endpoint.Invalidf("rrset_name: %v", err)
 	}
 	return from, true, t, err
+}
+
+// catalogKinds maps the zone setting `catalog` to the kinds of PowerDNS.
+var catalogKinds = map[string]string{record.CatalogProducer: "Producer", record.CatalogConsumer: "Consumer"}
+
+// setKind sets the kind of a zone and returns the required zone settings. current is the catalog
+// role of the zone. A client that does not know catalogs cannot remove it.
+func (data *apiClientData) setKind(kind, current string) (settings []string, err error) {
+	role := ""
+	switch strings.ToLower(kind) {
+	case "", "native":
+		data.Kind = ""
+	case "master", "primary":
+		data.Kind = "Master"
+	case "slave", "secondary":
+	case "producer":
+		data.Kind, role = "", record.CatalogProducer
+	case "consumer":
+		data.Kind, role = "", record.CatalogConsumer
+	default:
+		return nil, endpoint.Invalidf("invalid kind %.40q; valid kinds: Native, Master, Slave, Producer, Consumer", kind)
+	}
+	switch role {
+	case current:
+		return nil, nil
+	case "":
+		return nil, endpoint.Invalidf("the zone is a catalog of kind %s; to change that, run `eider zone set ZONE catalog=`",
+			catalogKinds[current])
+	}
+	return []string{"catalog=" + role}, nil
+}
+
+// checkMasters returns an error if the masters do not match the kind. A zone that is no longer of
+// kind Slave loses its masters.
+func (b *zoneBody) checkMasters(state operator.Reader, apex record.Name) error {
+	isSecondary := slices.Contains([]string{"slave", "secondary", "consumer"}, strings.ToLower(*b.Kind))
+	hasMasters := len(primariesOf(state, apex)) > 0
+	if b.Masters != nil {
+		hasMasters = len(*b.Masters) > 0
+	}
+	switch {
+	case isSecondary && !hasMasters:
+		return endpoint.Invalidf("kind %s requires masters: the addresses of the primaries", *b.Kind)
+	case !isSecondary && hasMasters && b.Masters != nil:
+		return endpoint.Invalidf("masters: a zone of kind %s has no primaries; use kind Slave", *b.Kind)
+	case !isSecondary && hasMasters:
+		b.Masters = &[]string{}
+	}
+	return nil
+}
+
+// firstSerial returns the serial of a new zone: that in the request, or the first one of its serial
+// policy.
+func (b *zoneBody) firstSerial() uint32 {
+	serial := uint32(b.Serial.n)
+	switch policy := soaEditPolicies[strings.ToUpper(*b.SOAEditAPI)]; policy {
+	case record.SerialDate, record.SerialUnixTime:
+		return policy.Next(serial, time.Now().UnixNano())
+	}
+	return max(serial, 1)
+}
+
+// sentTypes are the types in a request, by name in lower case.
+type sentTypes map[record.Name][]record.Type
+
+// keepsAddresses reports whether an RRset has generated addresses whose source is in the request.
+func (s sentTypes) keepsAddresses(name record.Name, t record.Type) bool {
+	return t.Address() && slices.ContainsFunc(s[name.Lower()], record.Type.IsAddressSource)
+}
+
+// contentOps returns the ops that replace all RRsets of a zone. The SOA is only replaced if the
+// request contains one. VIEW records stay, and so do generated records whose source remains.
+func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op, error) {
+	annotations, sent := newAnnotationReader(state, z.Apex), sentTypes{}
+	targets := make([]record.Op, len(b.RRsets))
+	for i := range b.RRsets {
+		b.RRsets[i].ChangeType = "REPLACE"
+		op, _, err := parseTarget(z.Apex, &b.RRsets[i])
+		if err != nil {
+			return nil, err
+		}
+		targets[i], sent[op.Owner.Lower()] = op, append(sent[op.Owner.Lower()], op.Type)
+	}
+	for i := range b.RRsets {
+		set := &b.RRsets[i]
+		isEmpty := len(set.Records) == 0
+		if isEmpty && set.Comments == nil && annotations != nil {
+			set.Comments = endpoint.BoundedList[comment]{}
+		}
+		if isEmpty && sent.keepsAddresses(targets[i].Owner, targets[i].Type) { // only their comments are listed
+			set.Records = nil
+		}
+	}
+	replacements, err := rrsetOps(z.Apex, b.RRsets, annotations)
+	if err != nil {
+		return nil, err
+	}
+	var ops []record.Op
+	classes := record.NewClassifier(state, z.Apex)
+	for set := range annotatedRRsets(state, z, "") {
+		has := func(t record.Type) bool { return slices.Contains(sent[set.Owner.Lower()], t) }
+		hasOnlyComments := len(set.Data) == 0 && len(set.annotation.Disabled) == 0
+		if set.Type == record.TypeSOA || set.Type == record.TypeView || has(set.Type) ||
+			hasOnlyComments && sent.keepsAddresses(set.Owner, set.Type) {
+			continue
+		}
+		if len(ops)+len(replacements) >= record.MaxOps {
+			return nil, endpoint.Invalidf("the zone has too many RRsets to replace them in one change; "+
+				"use `eider zone replace`, or POST the zone file to %s/%s/import",
+				endpoint.EiderPath+"/zones", formatZoneID(z.Apex))
+		}
+		op := record.Op{Kind: record.OpRemoveRRset, Zone: z.Apex, Owner: set.Owner, Type: set.Type}
+		if annotations != nil {
+			op.Flags = record.OpNoted
+		}
+		ownerships := operator.ClaimsOf(state, z.Apex, set.Owner, set.Type)
+		written := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
+			return classes.ClassOf(set.Owner, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated
+		})
+		if len(written) < len(set.Data) && record.SurvivesReplacement(set.Type, has) {
+			op.Kind, op.Data = record.OpRemove, append(written, set.annotation.Disabled...)
+		}
+		if op.Kind == record.OpRemoveRRset || len(op.Data) > 0 {
+			ops = append(ops, op)
+		}
+	}
+	return keepNameServer(z.Apex, append(ops, replacements...), annotations)
 }

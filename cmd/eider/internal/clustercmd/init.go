@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/certcmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -320,4 +322,22 @@ func publicQueryAddress(n config.Node) (host, port string) {
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.IsLoopback()
+}
+
+func exportNodeFiles(c *cli.Context) error {
+	if err := cmdline.CheckArgs(c, 1, 2, "ID and a DIR"); err != nil {
+		return err
+	}
+	files, err := nodefiles.Read(cmp.Or(c.String(option.Config), option.DefaultConfig), c.Args().First())
+	if err != nil {
+		return err
+	}
+	if dir := c.Args().Get(1); dir != "" {
+		return files.Export(dir)
+	}
+	if output.IsTerminal(output.Unescaped(c.App.Writer)) {
+		return cmdline.Errorf(c, "refusing to write an archive to a terminal; name a DIR, or use a pipe: %s",
+			suggest.Command("eider cluster files %v | tar -tf -", files.Node.ID))
+	}
+	return files.WriteArchive(output.Unescaped(c.App.Writer))
 }
