@@ -125,4 +125,6 @@ func TestSecondariesForAllZones(t *testing.T) {
 			t.Errorf("%s serves the private zone: %v\n%v", s.Name, err, m)
 		}
 	}
+	Run(t, c, "zone", "set", "old.test", "notify=off")
+	WantTexts(t, Run(t, c, "connect", "nsd", "--all-zones", "--address", "127.0.0.1@9"), "notify=off or only:", "ignores it: old.test.;")
 }
