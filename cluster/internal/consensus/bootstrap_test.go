@@ -5,7 +5,6 @@ import (
 	"os"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/internal/consensus"
 )
