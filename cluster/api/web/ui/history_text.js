@@ -12,7 +12,8 @@ import { relativeOwner } from './view_records.js';
 /**
  * @typedef {import('./change_lines.js').ZoneDiff & import('./undo.js').ChangeRef & {time: string, by?: string,
  *   reason?: string, owned_by?: string, to: number, automatic?: boolean,
- *   again?: boolean, annotated?: number, undone?: string, rrsets?: string[], more?: number, read_only?: boolean, event?: Event}} Entry
+ *   again?: boolean, recreated?: boolean, annotated?: number, undone?: string, rrsets?: string[], more?: number,
+ *   read_only?: boolean, event?: Event}} Entry
  * A change of something other than records. Its entry may have no zone.
  * @typedef {{kind: string, name?: string, action: string, text: string, before?: string, after?: string}} Event
  * The entries of one commit, oldest first.
@@ -75,7 +76,7 @@ function describe(e, namesZone) {
   if (e.event) return shorten(e.event.text, maxEventText);
   const zone = namesZone ? displayName(e.zone) : t.theZone;
   if (e.deleted || e.start) return `${e.deleted ? t.wasDeleted : t.wasCreated} ${zone}`;
-  if (e.again) return `${e.added || e.removed ? t.wasCreatedAgain : t.wasRestored} ${zone}`;
+  if (e.again) return `${e.recreated || e.added || e.removed ? t.wasCreatedAgain : t.wasRestored} ${zone}`;
   const text = describeRecords(e);
   return text && namesZone ? t.inZone(text, zone) : text;
 }

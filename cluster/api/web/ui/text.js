@@ -453,7 +453,7 @@ export const t = {
   },
   noUndo: 'Only changes of records can be undone here.',
   wasDeleted: 'deleted',
-  wasRestored: 'restored or recreated',
+  wasRestored: 'restored',
   wasCreated: 'created or imported',
   wasCreatedAgain: 'recreated',
   wasChanged: 'changed',
