@@ -202,7 +202,8 @@ func (t *Importer) checkNameServers(ctx context.Context) {
 		}
 	}
 	if count > 0 {
-		t.Plan.Difference(plan.Location{File: "name_servers_elsewhere"}, "", "%s; this applies to %s", example, operator.Count(count, "zone"))
+		t.Plan.Difference(plan.Location{File: "name_servers_elsewhere"}, "",
+			"%s; this applies to %s", example, operator.Count(count, "zone"))
 	}
 }
 

@@ -18,7 +18,8 @@ import (
 
 // planFollowing decides which zones become secondaries of Follow.
 func (t *Importer) planFollowing(ctx context.Context) {
-	if key := t.Follow.Key; key != "" && t.Node != nil && !slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == key }) {
+	key := t.Follow.Key
+	if key != "" && t.Node != nil && !slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == key }) {
 		if _, err := t.Node.Key(ctx, key); err != nil {
 			t.blocker = fmt.Errorf("cannot follow with key %v, which is not imported: %w; add it with `eider key add`", key, err)
 		}
