@@ -15,7 +15,7 @@ func TestLongNeedsAttention(t *testing.T) {
 	port := startWebServers(t)
 	c, token := startClusterWith(t, map[string]any{"secret_file": "secret.key", "check_allow": []string{"127.0.0.2/32"}})
 	runEider(t, c, "record", "set", "app.zone.test", "POOL", "127.0.0.2 check=http:"+port+"/ every=2s")
-	runEider(t, c, "zone", "create", "secondary.test", "primaries=127.0.0.1@"+port)
+	runEider(t, c, "zone", "create", "secondary.test", "primaries=127.0.0.1@"+port, "notify=127.0.0.1@"+port)
 	p := openSignedIn(t, b, c.Nodes[0], token)
 
 	const problem = "app.zone.test has no healthy address"
@@ -36,6 +36,13 @@ func TestLongNeedsAttention(t *testing.T) {
 	p.inspect("attention-zones")
 	p.click("All down")
 	p.waitForText("Unhealthy")
+
+	p.navigate("#/zones/secondary.test./secondaries")
+	p.waitForState("secondaries", "Out of date")
+	p.navigate("#/zones")
+	p.waitForTexts(`.zones tr:has([href$="secondary.test."]) a.state`, "Needs", "Secondaries:")
+	p.clickSelector(`.zones .state.stop[title*="returns SERVFAIL"]`)
+	p.wait(`document.querySelector('section.problems').innerText.includes('secondary.test lacks a transfer')`)
 
 	p.navigate("#/zones")
 	p.waitForText(problem)

@@ -5,7 +5,7 @@ import { icon } from './icons.js';
 import { zoneLink } from './links.js';
 import { problemsOf } from './problems.js';
 import { redraw } from './state.js';
-import { formatTime, t } from './text.js';
+import { formatTime, sentence, t, withLocalTimes } from './text.js';
 import { zone } from './zone.js';
 
 /**
@@ -27,17 +27,20 @@ const toneOf = (observed) => tones.find(([, states]) => states.includes(observed
 
 /** The kind of a zone, and links to what needs attention. @param {import('./zone_list.js').Zone} z */
 export function zoneStatus(z) {
+  const problems = problemsOf(z.name);
+  const title = problems.map((p) => sentence(withLocalTimes(p.cause))).join('\n');
   const link = (/** @type {string} */ href, /** @type {string} */ tone, /** @type {string} */ text) =>
-    h('a.state', { key: href, href, class: tone }, text);
+    h('a.state', { key: href, href, class: tone, title }, text);
   const findings = stateTabs.flatMap((tab) => {
     const [observed, tone] = [z.states?.[tab], toneOf(z.states?.[tab])];
     return observed && tone && tone !== 'good'
       ? link(`${zoneLink(z.name)}/${tab}`, tone, `${t[tab]}: ${t.zoneStates[tab][observed.state]}`)
       : [];
   });
-  const [problem] = problemsOf(z.name);
   if (z.expired && z.serial) findings.push(link(zoneLink(z.name), 'stop', t.expired));
-  if (problem && !findings.length) findings.push(link('#/overview', problem.severity === 'notice' ? 'warm' : 'stop', t.problems));
+  const worst = problems.some((p) => p.severity === 'critical') ? 'stop' : 'warm';
+  const isShown = findings.some((f) => worst === 'warm' || f.props.class.includes(worst));
+  if (problems.length && !isShown) findings.unshift(link('#/overview', worst, t.problems));
   return [h('span.state', null, z.secondary ? t.secondary : t.primary, z.signed && `, ${t.signedMark}`), ...findings];
 }
 
