@@ -201,7 +201,7 @@ func TestLongEdits(t *testing.T) {
 		p.waitForText("1 change staged")
 		p.click("Sign out")
 		p.waitForText("The staged changes are lost")
-		p.click("Discard")
+		p.untilReloaded("[name=token]", func() { p.click("Discard") })
 		p.typeInto("input[name=token]", token+"\n")
 		p.wait(`document.querySelector('nav.rail') && !document.querySelector('.tray')`)
 		p.wantNoErrors("401", "422") // the review splits the large change after a refused dry run

@@ -27,7 +27,7 @@ func TestLongInviteAndGrantAccess(t *testing.T) {
 		admin.typeInto("dialog input", "bob+dns@example.org\n")
 		bob := acceptLink("bob+dns@example.org")
 		bob.waitForText("You have no access to any zone yet")
-		bob.click("Sign out")
+		bob.signOut()
 		bob.typeInto("[name=password]", password)
 		bob.wantNoText("Your session has ended")
 		bob.typeInto("[name=name]", "bob+dns@example.org\n")

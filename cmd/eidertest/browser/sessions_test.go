@@ -49,7 +49,32 @@ func TestLongSessions(t *testing.T) {
 	bob.navigate("#/account")
 	bob.waitForText("Or use a token")
 	bob.wantNoErrors("401")
-	alice.wantNoErrors()
+
+	// The next user of a tab sees nothing of the previous one, whether that one signs out or the session ends.
+	const search = `document.querySelector('.search input')`
+	runEider(t, c, "zone", "create", "zone.test")
+	signIn := func(name string) {
+		alice.typeInto("[name=name]", name)
+		alice.typeInto("[name=password]", password)
+		alice.click("Sign in")
+	}
+	endSession := func() {
+		eval[int](alice, `fetch('/eider/v1/session', { method: 'DELETE' }).then((r) => r.status)`)
+		alice.waitForText("Your session has ended")
+	}
+	alice.navigate("#/zones")
+	alice.typeInto(".search input", "zone.t")
+	endSession()
+	signIn("alice")
+	alice.wait(search + `.value === 'zone.t'`)
+	endSession()
+	alice.untilReloaded("nav.rail", func() { signIn("bob") })
+	alice.wait(search + `.value === ''`)
+	alice.typeInto(".search input", "zone.t")
+	alice.signOut()
+	signIn("bob")
+	alice.wait(search + `.value === ''`)
+	alice.wantNoErrors("401")
 }
 
 // The invitation link uses the address in the administrator's browser, which may be that of a

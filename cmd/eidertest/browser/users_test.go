@@ -219,8 +219,7 @@ func TestLongSecondFactor(t *testing.T) {
 	p.inspect("factor-on")
 	signOut := func() {
 		t.Helper()
-		p.click("Sign out")
-		p.wait(`document.querySelector('input[name=token]')`)
+		p.signOut()
 		p.typeInto("input[name=name]", "alice")
 		p.typeInto("input[name=password]", password+"\n")
 		p.wait(`document.querySelector('input[name=code]')`)
@@ -252,6 +251,20 @@ func (p *tab) waitAfterRedirects(js string) {
 	}))
 }
 
+// untilReloaded runs an action that makes the page reload itself, and waits for an element of the new page.
+func (p *tab) untilReloaded(selector string, action func()) {
+	p.Helper()
+	eval[bool](p, `window.isOld = true`)
+	action()
+	p.waitAfterRedirects("!window.isOld && document.querySelector('" + selector + "')")
+}
+
+// signOut signs out a user without staged changes.
+func (p *tab) signOut() {
+	p.Helper()
+	p.untilReloaded("[name=token]", func() { p.click("Sign out") })
+}
+
 // Users sign in with an identity provider. The page explains a rejected sign-in.
 func TestLongOpenID(t *testing.T) {
 	eidertest.Long(t)
@@ -279,7 +292,6 @@ func TestLongOpenID(t *testing.T) {
 	p.navigate("#/account")
 	p.waitForText("You are an administrator.")
 	p.inspect("openid-account")
-	p.click("Sign out")
-	p.wait(`document.querySelector('input[name=token]')`)
+	p.signOut()
 	p.wantNoErrors("401", "request to another host: "+provider.URL)
 }

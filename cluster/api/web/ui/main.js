@@ -72,9 +72,6 @@ const tabPages = new Map([
   ['settings', settings.settingsPage],
 ]);
 
-/** The user for whom the open zone was loaded. */
-let loadedFor = '';
-
 /** The URL of the page that is shown. */
 let shownURL = location.href;
 
@@ -107,8 +104,6 @@ async function loadRoute() {
   subscribe();
   if (!state.session) return;
   if (state.session.role === 'unready') return redraw();
-  if (state.session.who !== loadedFor) zone.apex = ''; // another user may see other records
-  loadedFor = state.session.who;
   if (name && (name !== before.zone || !zone.apex || zone.missing)) {
     records.reset(tab ? '' : decodeURIComponent(find));
     loadZone(name);

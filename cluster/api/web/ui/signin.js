@@ -43,11 +43,22 @@ const signedInKey = 'eider.signedin';
 
 const sessionTimeout = 10_000; // ms
 
+/** The user whose data the modules hold. It stays if the session expires, so that this user can continue. */
+let loadedFor = '';
+
+/** Drops the data of all modules. Without a session, the page shows none of it and does not ask about input. */
+function reloadPage() {
+  state.session = undefined;
+  location.reload();
+}
+
 /** @param {NonNullable<typeof state.session>} session */
 function startSession(session) {
   Object.assign(state, { session, sessionEnded: false });
   localStorage.setItem(signedInKey, '1');
   setOwner(session.who);
+  loadedFor ||= session.who;
+  if (loadedFor !== session.who) reloadPage();
 }
 
 /** Restores the session, or signs in with a link. @returns {Promise<void>} */
@@ -75,7 +86,8 @@ export async function loadSession() {
         await new Promise((next) => setTimeout(next, 1000));
         return loadSession(); // until the node responds
       }
-      clearSession(status === 401 && !brought);
+      localStorage.removeItem(signedInKey);
+      Object.assign(state, { session: null, sessionEnded: status === 401 && !brought });
     }
   }
   redraw();
@@ -174,15 +186,9 @@ const passwordDialog = () =>
 export async function signOut() {
   // If the node is not responding, the session ends when it expires.
   await requestJSON('DELETE', '/eider/v1/session').catch(() => undefined);
-  clearSession(false);
-  forgetStaged(all());
-  redraw();
-}
-
-/** @param {boolean} sessionEnded the user did not sign out here */
-function clearSession(sessionEnded) {
   localStorage.removeItem(signedInKey);
-  Object.assign(state, { session: null, sessionEnded });
+  forgetStaged(all());
+  reloadPage();
 }
 
 /**
