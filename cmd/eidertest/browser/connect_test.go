@@ -89,5 +89,16 @@ func TestLongConnectAndEditRules(t *testing.T) {
 		p.click("Close")
 		p.waitForText("all-zones.invalid and its members")
 	})
+	for i := range 8 { // only long lists have a search
+		runEider(t, c, "key", "add", fmt.Sprint("spare", i))
+	}
+	p.step("the search for a zone finds the rules for all zones and for members", "#/access", func() {
+		p.typeInto(".search input", "z17.test")
+		p.wait(`document.querySelectorAll('.rule').length === 2 && !document.body.innerText.includes('spare')`)
+		p.waitForText("; in all zones")
+		p.waitForText("all-zones.invalid and its members")
+		p.typeInto(".search input", "spare7")
+		p.waitForTexts(".credentials tbody th", "spare7")
+	})
 	p.wantNoErrors("422")
 }

@@ -15,6 +15,7 @@ import { sessions } from './sessions.js';
 import { redraw, announce, state } from './state.js';
 import { openRoleForm } from './user_role.js';
 import { capitalize, formatDate, t, formatTime } from './text.js';
+import { list as zoneList, loadZones } from './zone_list.js';
 
 /**
  * @typedef {{name: string, role: string, made: string, expires?: string, previous_expires?: string}} Token
@@ -30,16 +31,15 @@ import { capitalize, formatDate, t, formatTime } from './text.js';
 
 /** @typedef {import('./access_lists.js').Kind} Kind */
 
-/** @param {Kind} kind @param {string | number} id @param {string} name @param {any} entry as its row shows it */
-function remove(kind, id, name, entry) {
-  if (kind === 'rules') load(); // replaces a stale row
+/** @param {string} title @param {string} text @param {string} path */
+const confirmRemoval = (title, text, path) =>
   confirmAction({
-    title: t.removeOne(name),
-    text: t.removeText[kind],
+    title,
+    text,
     button: t.removeButton,
     danger: true,
     method: 'DELETE',
-    path: kind === 'rules' ? rulePath(entry) : `/eider/v1/${kind}/${encodeURIComponent(id)}`,
+    path,
     preview: true,
     brief: true,
     done: () => {
@@ -47,24 +47,16 @@ function remove(kind, id, name, entry) {
       load();
     },
   });
+
+/** @param {Kind} kind @param {string | number} id @param {string} name @param {any} entry as its row shows it */
+function remove(kind, id, name, entry) {
+  if (kind === 'rules') load(); // replaces a stale row
+  confirmRemoval(t.removeOne(name), t.removeText[kind], kind === 'rules' ? rulePath(entry) : `/eider/v1/${kind}/${encodeURIComponent(id)}`);
 }
 
 /** @param {string} name */
 const removeFactor = (name) =>
-  confirmAction({
-    title: t.forgetFactor(name),
-    text: t.forgetFactorHow,
-    button: t.removeButton,
-    danger: true,
-    method: 'DELETE',
-    path: `/eider/v1/people/${encodeURIComponent(name)}/factor`,
-    preview: true,
-    brief: true,
-    done: () => {
-      announce(t.done);
-      load();
-    },
-  });
+  confirmRemoval(t.forgetFactor(name), t.forgetFactorHow, `/eider/v1/people/${encodeURIComponent(name)}/factor`);
 
 /** The identity and the addresses of a rule as text. @param {Rule} r */
 const ruleSubject = (r) =>
@@ -155,7 +147,7 @@ const dependsOnRules = (x) => !x.role || x.role === 'rules';
 /** A rule in the row of its client. @param {Rule} r @param {string} client @param {(string | false | undefined)[]} conditions */
 function ruleLine(r, client, conditions) {
   const name = t.ruleOf(r.id ?? 0, client);
-  const details = [...conditions, r.view && t.inView(r.view)].filter(Boolean).join(', ');
+  const details = [...conditions, r.view && t.inView(r.view), r.hidden && t.hidesZone].filter(Boolean).join(', ');
   return h(
     'div.rule',
     { key: r.id },
@@ -188,12 +180,13 @@ function credentialRow(kind, x, rules, isUseless) {
 /** @param {Kind} kind @param {Map<string, Rule[]>} groups */
 function section(kind, groups) {
   const text = search.trim().toLowerCase();
+  const findsZone = text && zoneList.zones.some((z) => searchable(z.name).includes(text));
+  const matches = (/** @type {Rule} */ r) => !text || searchText(r).includes(text) || (findsZone && (r.zone === '*.' || r.members));
   const others = groups.get('') ?? [];
   /** @type {any[]} */
   const all = kind === 'rules' ? [...Map.groupBy(others, ruleSubject)].map(([name, rules]) => ({ name, rules })) : lists[kind];
   /** @returns {Rule[]} */
-  const rulesOf = (/** @type {any} */ x) =>
-    (x.rules ?? groups.get(subjectFor(kind, x)) ?? []).filter((/** @type {Rule} */ r) => !text || searchText(r).includes(text));
+  const rulesOf = (/** @type {any} */ x) => (x.rules ?? groups.get(subjectFor(kind, x)) ?? []).filter(matches);
   const hasRuleForHosts = kind === 'tokens' && others.some((r) => r.token === '*');
   const isUseless = (/** @type {any} */ x) =>
     dependsOnRules(x) && groups.get(subjectFor(kind, x))?.length === 0 && !(hasRuleForHosts && x.name.includes('.'));
@@ -205,7 +198,7 @@ function section(kind, groups) {
       ? row(
           { key: x.name },
           x.name,
-          rulesOf(x).map((r) => ruleLine(r, x.name, [])),
+          rulesOf(x).map((r) => ruleLine(r, x.name, [r.token && r.token !== '*' && t.tokenMissing])),
         )
       : credentialRow(kind, x, rulesOf(x), isUseless(x));
   return h(
@@ -303,6 +296,7 @@ export function accessPage() {
       t.access,
       (search || kinds.some((kind) => lists[kind].length > 10)) &&
         searchField(t.searchAccess, search, (text) => {
+          if (!search) loadZones();
           search = text;
           redraw();
         }),

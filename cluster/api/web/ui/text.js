@@ -736,6 +736,8 @@ export const t = {
   addRuleFor: (/** @type {string} */ name) => `Add a rule for ${name}`,
   mayIn: (/** @type {string} */ permission) => `May ${permission}${permission.includes(':') ? ';' : ''} in `,
   ruleHasNoEffect: 'no effect with this role',
+  tokenMissing: 'this token does not exist',
+  hidesZone: 'hidden from other clients',
   noPermissions: 'no permissions',
   rotate: 'Rotate',
   connect: 'Connect',
