@@ -16,10 +16,12 @@ import { relativeOwner } from './view_records.js';
  */
 
 const maxLines = 300;
+/** The type of the placeholder at a POOL or ALIAS without addresses. */
+export const NO_ADDRESS = 'TYPE65300';
 
-/** The lines of a difference, without those that change with each serial. @param {ZoneDiff} d */
+/** The lines of a difference, without those that change with each serial or stand in for addresses. @param {ZoneDiff} d */
 export function significantLines(d) {
-  const changes = d.changes ?? [];
+  const changes = (d.changes ?? []).filter((l) => l.type !== NO_ADDRESS || l.rdata !== '\\# 1 00');
   const hasNewSOA = new Set(changes.filter((l) => l.type === 'SOA').map((l) => `${l.ttl} ${withoutSerial(l.rdata ?? '')}`)).size > 1;
   return [...changes.filter((l) => l.type !== 'ZONEMD' && (l.type !== 'SOA' || hasNewSOA)), ...(d.attributes ?? [])];
 }

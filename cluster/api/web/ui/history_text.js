@@ -1,6 +1,6 @@
 // Groups the entries of the history into rows, and describes them in sentences.
 import { get } from './api.js';
-import { briefChange, shorten } from './change_lines.js';
+import { NO_ADDRESS, briefChange, shorten } from './change_lines.js';
 import { badge } from './components.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
@@ -66,7 +66,8 @@ export function foldAutomatic(commits) {
 function describeRecords(e) {
   const brief = briefChange(e);
   if (brief) return e.annotated ? `${brief} ${t.andMore(e.annotated)}` : brief;
-  const sets = (e.rrsets ?? []).map((s) => `${unescapeBytes(toUnicode(relativeOwner(s.split(' ')[0], e.zone)))} ${s.split(' ')[1]}`);
+  const visible = (e.rrsets ?? []).filter((s) => !s.endsWith(` ${NO_ADDRESS}`));
+  const sets = visible.map((s) => `${unescapeBytes(toUnicode(relativeOwner(s.split(' ')[0], e.zone)))} ${s.split(' ')[1]}`);
   const names = sets.join(', ') + (e.more ? ` ${t.andMore(e.more)}` : '');
   return e.added || e.removed ? t.changedRecords(e.added, e.removed, names) : names && t.changedAttributes(names);
 }

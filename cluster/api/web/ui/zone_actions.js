@@ -15,6 +15,10 @@ function placeMenu({ currentTarget: button }) {
   Object.assign(button.popoverTargetElement.style, { top: `${bottom + scrollY}px`, left: `${right + scrollX}px` });
 }
 
+addEventListener('focusin', (/** @type {any} */ e) => {
+  if (!e.target.closest?.('#zone-menu, [popovertarget]')) document.getElementById('zone-menu')?.togglePopover(false);
+});
+
 export function zoneActions() {
   if (isRestricted() || zone.why) return null;
   const { apex } = zone;
