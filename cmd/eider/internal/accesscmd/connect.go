@@ -28,6 +28,7 @@ func Connect() *cli.Command {
 			"Only the text for the client goes to standard output. A repetition prints the same key, and replaces no secret.\n"+
 			"CLIENT is certbot, lego or cert-manager, with the names of a certificate; external-dns or colleague, with the name\n"+
 			"at and below which it may write; router, with its host name; or bind, knot or nsd as a secondary, with a zone.\n"+
+			"ACME clients and external-dns use only one node. If it dies, repeat the command to get the address of another.\n"+
 			"With --all-zones, a secondary follows a catalog of all current and future zones. Zones with rules for queries or views,\n"+
 			"members of other catalogs, zones with feed=off and those that follow the secondary are left out and named.",
 			"eider connect certbot example.org www.example.org > rfc2136.ini",
