@@ -14,7 +14,7 @@ import (
 // Setup returns the command.
 func Setup() *cli.Command {
 	return command.Local(command.Other, "setup", "set up this host as a node of a cluster", "[ID=ADDRESS]",
-		command.Help("With ID=ADDRESS it founds a cluster. With --join it uses the token that `eider cluster invite` has printed.\n"+
+		command.Help("With ID=ADDRESS it creates a cluster. With --join it uses the token that `eider cluster invite` has printed.\n"+
 			"It checks the host, writes its files, starts the service, and waits for the node.\n"+
 			"It turns daily backups on, except with --files, where the configuration decides.\n"+
 			"Without arguments on a terminal, it proposes the name and address of the host.\n"+
@@ -36,8 +36,8 @@ func Setup() *cli.Command {
 			option.StringFlag("cluster", "`NAME` of the new cluster; default: eider"),
 			option.StringFlag("secret", "existing secret_file `FILE`, which the keys in backups or in --from need; default: a new secret"),
 			option.BoolFlag("replace-config", "replace the configuration that this host has"),
-			option.BoolFlag("new-cluster", "let the empty node of this host found a new cluster, after all nodes have lost their data"),
-			option.BoolFlag("force", "with --new-cluster, found it although the handshake with a running node fails"),
+			option.BoolFlag("new-cluster", "let the empty node of this host create a new cluster, after all nodes have lost their data"),
+			option.BoolFlag("force", "with --new-cluster, create it although the handshake with a running node fails"),
 			option.TimeoutFlag(5 * time.Minute), option.JSONFlag(),
 		},
 		runSetup)

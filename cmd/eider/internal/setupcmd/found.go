@@ -86,7 +86,7 @@ func firstNode(c *cli.Context) (config.Node, error) {
 		if address.Is6() {
 			text = name + "=[" + address.String() + "]"
 		}
-		if output.PromptChoice(c.Context, c, "Found a new cluster with this host as "+text+"? [y/n]", "yn") != 'y' {
+		if output.PromptChoice(c.Context, c, "Create a new cluster with this host as "+text+"? [y/n]", "yn") != 'y' {
 			return config.Node{}, errors.New("nothing was changed; choose the name and address with `eider setup ID=ADDRESS`, " +
 				"or run `eider cluster invite` on a member of an existing cluster")
 		}
@@ -170,7 +170,7 @@ func (h *host) startFirstNode() error {
 	case voters > 1:
 		h.adviseAfterJoin(voters)
 	case !isFounded:
-		h.advise("this host was set up before, so its empty node founds no cluster unless you run `eider setup --new-cluster`")
+		h.advise("this host was set up before, so its empty node creates no cluster unless you run `eider setup --new-cluster`")
 	default:
 		if dir := h.current.Config.Backup.Dir; dir != "" {
 			h.advise("daily backups go to %s", h.resolve(dir))
@@ -191,9 +191,9 @@ func foundAgain(c *cli.Context) error {
 	case h.current == nil:
 		return fmt.Errorf("%s does not exist; on a new host, run `eider setup ID=ADDRESS --secret FILE`", h.configPath())
 	case !h.current.Config.NoBootstrap:
-		return fmt.Errorf("%s lacks \"bootstrap\": false, so its empty nodes found a cluster without this command", h.configPath())
+		return fmt.Errorf("%s lacks \"bootstrap\": false, so its empty nodes create a cluster without this command", h.configPath())
 	case h.current.Node.Witness:
-		return errors.New("a witness cannot found a cluster; run the command on the host of a full node")
+		return errors.New("a witness cannot create a cluster; run the command on the host of a full node")
 	case hasData(h.dataDir(h.current)):
 		return fmt.Errorf("%s belongs to a cluster; see `eider cluster health`, and if the quorum is lost, `eider cluster recover`",
 			h.dataDir(h.current))

@@ -238,7 +238,7 @@ func (h *host) checkFindsCluster(invited *nodefiles.Files, role invitation.Role)
 	case own.Config.NoBootstrap && role == invitation.Member: // the leader calls it
 	case !own.Config.NoBootstrap && len(own.Config.Join) > 0: // written by hand, perhaps with one name for all nodes
 	case len(peers) == 0:
-		return errors.New("the configuration of `eider cluster init` names no other member, so this node would found a second cluster; " +
+		return errors.New("the configuration of `eider cluster init` names no other member, so this node would create a second cluster; " +
 			"get a new token with `eider cluster invite ID=ADDRESS`")
 	case !slices.ContainsFunc(peersOf(own), func(address string) bool { return slices.Contains(peers, address) }):
 		return fmt.Errorf("%s names no other member, so the node could not find its cluster; repeat the command with --replace-config",

@@ -138,11 +138,11 @@ func (h *host) tryJoining() (bool, error) {
 	case hasData(h.dataDir(h.current)):
 		return true, h.c.Err()
 	case err != nil:
-		return false, fmt.Errorf("no cluster was founded, since the node does not respond: %w\nsee `journalctl -u eider`", err)
+		return false, fmt.Errorf("no cluster was created, since the node does not respond: %w\nsee `journalctl -u eider`", err)
 	case members.Founding != "":
-		return false, fmt.Errorf("no cluster was founded, since a running node still has data: %w", notReady)
+		return false, fmt.Errorf("no cluster was created, since a running node still has data: %w", notReady)
 	case members.Refusal != "" && !h.c.Bool("force"):
-		return false, fmt.Errorf("no cluster was founded, since it may still exist: %s\nif this host has missed a new certificate or CA, "+
+		return false, fmt.Errorf("no cluster was created, since it may still exist: %s\nif this host has missed a new certificate or CA, "+
 			"run `%s` on a member; if that node is not one of its cluster, stop it, or add --force",
 			members.Refusal, suggest.Command("eider cluster invite %v", h.current.Node.ID))
 	}
