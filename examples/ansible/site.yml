@@ -1,5 +1,5 @@
 # Installs and upgrades a cluster on Debian or Ubuntu hosts, and deploys configuration changes and new
-# certificates. See docs/install.md for usage.
+# certificates. See docs/offline-ca.md for usage.
 - name: Deploy the nodes that are not running, since the others wait for them
   hosts: nameservers
   serial: 1

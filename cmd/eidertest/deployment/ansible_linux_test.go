@@ -13,7 +13,7 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// An invalid configuration stops the playbook of docs/install.md before it contacts any host.
+// An invalid configuration stops the playbook of docs/offline-ca.md before it contacts any host.
 func TestManualAnsible(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
@@ -41,7 +41,7 @@ func ansibleEnv(home string) []string {
 		"ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_PIPELINING=1", "ANSIBLE_NOCOLOR=1", "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
 }
 
-// The role in examples/ansible sets up nodes with the commands of docs/install.md. A second run
+// The role in examples/ansible sets up nodes with the commands of docs/offline-ca.md. A second run
 // deploys a changed configuration and restarts nodes if a key requires it, also after a failed run.
 // An invalid configuration reaches no host.
 func TestLongManualAnsible(t *testing.T) {

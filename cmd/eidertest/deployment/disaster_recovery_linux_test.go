@@ -23,11 +23,11 @@ func TestManualDisasterRecovery(t *testing.T) {
 	if h == nil {
 		return
 	}
-	install, lost := ManualBlocks(t, "install:"), ManualBlocks(t, "lost:")
+	install, lost := ManualBlocks(t, "install:"), append(ManualBlocks(t, "lost:"), ManualBlocks(t, "lost with an offline CA:")...)
 	if len(lost) != 6 {
-		t.Fatalf("docs/recovery.md has %d blocks, want 6", len(lost))
+		t.Fatalf("the manual has %d blocks, want 6", len(lost))
 	}
-	save, files, reuseFiles, restore, newer, verify := lost[0], lost[1], lost[2], lost[3], lost[4], lost[5]
+	save, restore, newer, verify, files, reuseFiles := lost[0], lost[1], lost[2], lost[3], lost[4], lost[5]
 	run := h.run
 
 	run(

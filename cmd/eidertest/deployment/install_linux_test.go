@@ -19,7 +19,7 @@ import (
 // packagesEnv passes the directory of the packages to the test process in the namespaces.
 const packagesEnv = "EIDER_TEST_PACKAGES"
 
-// The commands of docs/install.md install the package on three hosts and form a cluster on port 53.
+// The commands of the manual install the package on three hosts and form a cluster on port 53.
 // During their upgrade, every query is answered and no acknowledged change is lost. Removing the
 // package keeps the data.
 func TestManualInstall(t *testing.T) {
@@ -32,14 +32,14 @@ func TestManualInstall(t *testing.T) {
 	if !RunInNamespaces(t, packagesEnv+"="+dist) {
 		return
 	}
-	blocks := ManualBlocks(t, "install:")
+	blocks := append(ManualBlocks(t, "install:"), ManualBlocks(t, "offline CA:")...)
 	if len(blocks) != 5 {
-		t.Fatalf("docs/install.md has %d blocks, want 5", len(blocks))
+		t.Fatalf("the manual has %d blocks, want 5", len(blocks))
 	}
 	for i := range blocks {
 		blocks[i] = strings.ReplaceAll(blocks[i], "amd64", runtime.GOARCH)
 	}
-	install, files, change, upgrade, remove := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	install, upgrade, remove, files, change := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
 	hostsScript, err := filepath.Abs("testdata/machines.sh")
 	Must(t, err)
 	c := &eidertest.Cluster{Bin: Binary, Dir: dist}

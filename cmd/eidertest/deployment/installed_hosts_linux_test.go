@@ -24,14 +24,13 @@ type installedHosts struct {
 	dist string // the directory with the packages, in which the operator starts
 }
 
-// installCluster installs the cluster of docs/install.md. Like RunInNamespaces, it re-executes the
+// installCluster installs the cluster of docs/offline-ca.md. Like RunInNamespaces, it re-executes the
 // test; it returns nil in the parent process, where the test must return.
 func installCluster(t *testing.T) *installedHosts {
 	t.Helper()
 	h := emptyHosts(t)
 	if h != nil {
-		install := ManualBlocks(t, "install:")
-		h.run(install[0], strings.TrimSpace(install[1])+runPrinted)
+		h.run(ManualBlocks(t, "install:")[0], strings.TrimSpace(ManualBlocks(t, "offline CA:")[0])+runPrinted)
 	}
 	return h
 }

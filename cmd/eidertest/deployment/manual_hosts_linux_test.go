@@ -63,7 +63,7 @@ func TestManualQuorumLoss(t *testing.T) {
 	Must(t, eidertest.Until("ns1 steps down", func() bool {
 		return !strings.Contains(h.run("ssh ns1 eider cluster recover"), "needs no recovery")
 	}))
-	out := h.run(ManualBlocks(t, "recover:")...)
+	out := h.run(append(ManualBlocks(t, "recover:"), ManualBlock(t, "rejoin:"))...)
 	h.waitVoters(3)
 	h.run("ssh ns2 eider record add after.example.org A 192.0.2.8")
 	WaitData(t, h.node("192.0.2.3"), "before.example.org.", dns.TypeA, "192.0.2.7")

@@ -22,6 +22,7 @@ func TestManualBlocksArePortable(t *testing.T) {
 	for _, page := range []string{
 		"install", "first-cluster", "containers", "monitoring", "zones", "history",
 		"migration", "members", "access", "dynamic-update", "recovery",
+		"first-day", "offline-ca", "input-lines", "migration-without-import", "reference/faults",
 	} {
 		text, err := os.ReadFile("../../../docs/" + page + ".md")
 		Must(t, err)

@@ -104,8 +104,7 @@ func TestManualOffice(t *testing.T) {
 	adapt := strings.NewReplacer("amd64", runtime.GOARCH, ": 3600,", ": 10,", "--expires 2h", "--expires 12s", "ttl=60", "ttl=1")
 	page := adapt.Replace(strings.Join([]string{
 		"export -p > env", ". " + testdata + "/office.sh",
-		"{\n" + ManualBlock(t, "office cluster:") + "} > said",
-		`sed -n '/^next:$/,/cluster wait/s/^  //p' said > next; . ./next`,
+		ManualBlock(t, "office cluster:"),
 		strings.Join(ManualBlocks(t, "office:"), ""),
 		"eider key add desktop; eider acl add --zone home.arpa --key desktop --allow update",
 		"eider key export desktop | ssh " + officeDesktop + " 'cat > /root/key'",

@@ -20,7 +20,7 @@ func (h *installedHosts) monitorWithPrometheus() {
 		t.Skip("prometheus is not installed: checked everything but docs/monitoring.md")
 	}
 	blocks := ManualBlocks(t, "prometheus:")
-	openPort, config, addToken, withToken := blocks[0], blocks[1], blocks[2], blocks[3]
+	openPort, config, addToken, withToken := ManualBlock(t, "open the port:"), blocks[0], blocks[1], blocks[2]
 	h.run(addToken, "cp tls/ca.pem .", strings.Replace(openPort, "ns1 ns2 ns3", "ns1 ns2", 1))
 	h.editConfig("\"http_auth\": true, \"nodes\": {\n")
 	h.run(strings.Replace(openPort, "ns1 ns2 ns3", "ns3", 1))

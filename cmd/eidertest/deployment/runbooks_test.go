@@ -122,7 +122,8 @@ var runbooks = map[string]string{
 	"alerts: `EiderNoBackup`":                     "TestManualAlerts",
 	"alerts: `EiderCriticalProblem`":              "TestManualProblems",
 	"alerts: `EiderProblem`":                      "TestManualProblems",
-	"recovery: Late mounts":                       "TestLateMountIsLeftUntouchedAndUsedAfterRestart",
+	"recovery: A host is dead":                    "TestSetupSurvivesFirstHost",
+	"recovery: a host is dead":                    "TestSetupSurvivesFirstHost",
 	"recovery: A host is stolen":                  "TestLongStolenHost",
 	"recovery: a node was killed, or its host":    "TestCoreRacedKillAllInTheMiddle",
 	"recovery: a node's disk":                     "TestCoreWipedAndLaggingNodes",
@@ -134,21 +135,26 @@ var runbooks = map[string]string{
 	"recovery: a disk is unreliable":              "TestStoreCorruptionIsRepaired",
 	"recovery: a node is `diverged`":              "TestDivergedNodeIsReported",
 	"recovery: When the quorum is lost":           "TestManualQuorumLoss",
-	"recovery: Without the CA's private key":      "TestManualDisasterRecovery",
-	"recovery: If the remaining node was":         "TestRecoveryAtIncompleteNodeWarnsAndServes",
-	"recovery: When a lost node returns":          "TestRecoverFromLostQuorum",
-	"recovery: If you recovered twice by mistake": "TestRecoveredTwice",
-	"recovery: on the other cluster":              "TestRecoveredTwice",
-	"recovery: on this cluster":                   "TestRecoveredTwice",
 	"recovery: When everything is lost":           "TestManualDisasterRecovery",
-	"recovery: Without the `secret_file`":         "TestRestoredZoneIsSignedAtOnce",
 	"recovery: Replace the secret":                "TestSecretIsReplacedDuringUpdatesAndFailover",
-	"recovery: The secret is lost":                "TestManualDNSSECTroubleshooting",
-	"recovery: Keys with different secrets":       "TestKeysWithDifferentSecretsEndWithOne",
-	"recovery: Damaged files":                     "TestStoreCorruptionIsRepaired",
-	"recovery: Diverged nodes":                    "TestDivergedNodeIsReported",
-	"recovery: Reverted disks":                    "TestNodeKeepsChangesThatARevertedDiskHasLost",
-	"recovery: Read-only disks":                   "TestNodeAnswersFromReadOnlyDiskUntilItIsWritable",
+
+	"faults: Late mounts":                       "TestLateMountIsLeftUntouchedAndUsedAfterRestart",
+	"faults: If the remaining node was":         "TestRecoveryAtIncompleteNodeWarnsAndServes",
+	"faults: When a lost node returns":          "TestRecoverFromLostQuorum",
+	"faults: If you recovered twice by mistake": "TestRecoveredTwice",
+	"faults: on the other cluster":              "TestRecoveredTwice",
+	"faults: on this cluster":                   "TestRecoveredTwice",
+	"faults: Without the `secret_file`":         "TestRestoredZoneIsSignedAtOnce",
+	"faults: The secret is lost":                "TestManualDNSSECTroubleshooting",
+	"faults: Keys with different secrets":       "TestKeysWithDifferentSecretsEndWithOne",
+	"faults: Damaged files":                     "TestStoreCorruptionIsRepaired",
+	"faults: Diverged nodes":                    "TestDivergedNodeIsReported",
+	"faults: Reverted disks":                    "TestNodeKeepsChangesThatARevertedDiskHasLost",
+	"faults: Read-only disks":                   "TestNodeAnswersFromReadOnlyDiskUntilItIsWritable",
+
+	"offline-ca: After a lost quorum":          "TestManualQuorumLoss",
+	"offline-ca: Without the CA's private key": "TestManualDisasterRecovery",
+	"offline-ca: After the loss of all hosts":  "TestManualDisasterRecovery",
 
 	"secondaries: `no response`":                                        "TestManualSecondaryIsBehind",
 	"secondaries: `the TSIG key does not exist or cannot be decrypted`": "TestManualSecondaryIsBehind",
@@ -196,7 +202,7 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 		found = append(found, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
 	}
 	testNames, tests := "", regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
-	for _, dir := range []string{"../*", "../../eider", "../../eider-chaos", "../../../cluster"} {
+	for _, dir := range []string{"../*", "../../eider", "../../eider-chaos", "../../../cluster", "../../../cluster/internal/consensus"} {
 		files, err := filepath.Glob(dir + "/*_test.go")
 		Must(t, err)
 		for _, file := range files {
@@ -242,7 +248,7 @@ func symptomsInPage(t *testing.T, page, text string) (list []string) {
 			if isSection {
 				inRecovery = title == "Disaster recovery"
 			}
-			if strings.HasPrefix(title, "When ") || (inRecovery && !isSection) {
+			if (strings.HasPrefix(title, "When ") && page != "README") || (inRecovery && !isSection) || page == "faults" {
 				list = append(list, page+": "+title)
 			}
 		case !strings.HasPrefix(line, "|"):

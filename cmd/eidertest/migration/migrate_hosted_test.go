@@ -12,7 +12,7 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// The commands in docs/migration.md load the exports of Cloudflare and Route 53.
+// The commands in docs/migration-without-import.md load the exports of Cloudflare and Route 53.
 func TestManualHostedDNS(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("jq"); err != nil {

@@ -118,7 +118,7 @@ func TestRecoveredTwice(t *testing.T) {
 			Must(t, winner.Start())
 			WaitLeader(t, winner)
 			waitWarning("after a restart")
-			fix := ManualRow(t, "recovery", tt.row)
+			fix := ManualRow(t, "reference/faults", tt.row)
 			if tt.row == "on this cluster" {
 				for _, n := range []*eidertest.Node{winner, loser} {
 					_, err := n.Stop()

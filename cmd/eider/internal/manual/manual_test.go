@@ -179,3 +179,36 @@ func TestMarkdownIsAdaptedToTheWebInterface(t *testing.T) {
 		}
 	}
 }
+
+// Messages and web pages of released binaries name these sections, so they must remain.
+func TestSectionsThatReleasesNameStillExist(t *testing.T) {
+	for link := range strings.FieldsSeq(`access.md#replace-the-ca access.md#users members.md#give-a-member-new-files
+		members.md#replace-a-node monitoring.md#lookup monitoring.md#query-statistics monitoring.md#top-names-and-clients
+		monitoring.md#watch-queries problems.md#certificate_expired problems.md#secret_missing problems.md#secret_not_switched
+		problems.md#secret_wrong recovery.md#a-host-is-stolen recovery.md#automatic-backups recovery.md#keys-with-different-secrets
+		recovery.md#replace-the-secret recovery.md#the-secret-is-lost reference/secret.md#after-a-theft
+		views.md#failover-and-alias web.md#change-records web.md#undo-changes zones.md#delegation`) {
+		if file, fragment, _ := strings.Cut(link, "#"); !hasTarget(served(), file, fragment) {
+			t.Errorf("the manual has no %s", link)
+		}
+	}
+}
+
+// The pages in the first section of the index are what a newcomer reads. Other pages have no limit.
+func TestPathOfANewcomerIsShort(t *testing.T) {
+	const maxWords = 10000
+	pages, words := readFiles(t, `\.md$`, "docs"), 0
+	for _, e := range parse("docs/README.md", pages["docs/README.md"]).contents()[1:] {
+		if e.Target == "" {
+			break
+		}
+		p := parse(e.Target, pages["docs/"+e.Target])
+		for _, s := range p.split(p.html()) {
+			words += len(strings.Fields(s.Title + " " + s.Text))
+		}
+	}
+	t.Logf("%d words", words)
+	if words == 0 || words > maxWords {
+		t.Errorf("the first pages of docs/README.md have %d words, want 1 to %d: move details to other pages", words, maxWords)
+	}
+}

@@ -1,0 +1,68 @@
+package deployment_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Each block of docs/first-day.md prints the output below it. Its comment says where it runs, and
+// whether it waits for something. The fourth host serves the parent zone.
+func TestManualFirstDay(t *testing.T) {
+	t.Parallel()
+	certbot := RequireProgram(t, "certbot", "Debian: certbot, python3-certbot-dns-rfc2136")
+	RequireProgram(t, "pebble", "make clients")
+	h := emptyHosts(t)
+	if h == nil {
+		return
+	}
+	h.run(installPackage(t, "ns4"), "ssh ns4 'ip addr add 192.0.2.53/24 dev eth0 && eider setup parent=192.0.2.53'",
+		"ssh ns4 eider zone create com --ns a.example.net --timeout 1m",
+		`for n in 1 2 3; do echo "example.com. 3600 NS ns$n.example.com."; done | ssh ns4 eider record add -f - --timeout 1m`)
+	dirs := " --config-dir certbot --work-dir certbot --logs-dir certbot"
+	if !strings.Contains(h.run(certbot+" plugins"+dirs), "dns-rfc2136") {
+		t.Skip("certbot has no dns-rfc2136 (Debian: python3-certbot-dns-rfc2136)")
+	}
+	directory, _ := StartPebble(t, h.node("192.0.2.1"))
+	certonly := certbot + " certonly --non-interactive --agree-tos --register-unsafely-without-email --no-verify-ssl --server " +
+		directory + " --dns-rfc2136-propagation-seconds 0" + dirs
+
+	const commands, outputs = "first day:", "output of first day:"
+	blocks, shown, shownMarks := ManualBlocks(t, commands), ManualBlocks(t, outputs), MarkedBlocks(t, outputs)
+	if len(blocks) == 0 || len(blocks) != len(shown) {
+		t.Fatalf("docs/first-day.md has %d blocks of commands and %d of output", len(blocks), len(shown))
+	}
+	var all, out string
+	for i, mark := range MarkedBlocks(t, commands) {
+		script := strings.Replace(blocks[i], "certbot certonly", certonly, 1)
+		if tag := regexp.MustCompile(`IN DS (\d+)`).FindStringSubmatch(all); tag != nil {
+			script = strings.Replace(script, "26996", tag[1], 1)
+		}
+		switch {
+		case strings.Contains(mark.Comment, "ns1"):
+			script = "ssh ns1 sh -e <<'BLOCK'\n" + script + "BLOCK"
+		case strings.Contains(mark.Comment, "others"):
+			script = regexp.MustCompile(`(?m)^(\w+)\$`).ReplaceAllString(script, "ssh $1")
+			for _, token := range tokenPattern.FindAllString(all, -1) {
+				script = strings.Replace(script, "TOKEN", token, 1)
+			}
+		}
+		varies := strings.Fields(OutputComment.FindStringSubmatch(shownMarks[i].Comment)[2])
+		if !strings.Contains(mark.Comment, "until it matches") {
+			out = h.run("set +x", script)
+		} else {
+			_ = eidertest.Until("the output", func() bool { // checked below
+				out = h.run("set +ex", script, "true")
+				return ContainsShown(out, shown[i], varies)
+			})
+		}
+		if !ContainsShown(out, shown[i], varies) {
+			t.Fatalf("docs/first-day.md shows\n%s\nbut\n%s\nprints\n%s", shown[i], blocks[i], out)
+		}
+		all += out
+	}
+	CheckShownOutput(t, "first day", all)
+}
