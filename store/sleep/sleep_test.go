@@ -30,7 +30,8 @@ func TestRetryEnds(t *testing.T) {
 			defer cancel()
 			attempts := 0
 			err := sleep.Retry(ctx, time.Second, tt.patience, func(err error) bool { return errors.Is(err, temporary) }, func() error {
-				if attempts++; attempts == 3 {
+				attempts++
+				if attempts == 3 {
 					return tt.third
 				}
 				return temporary

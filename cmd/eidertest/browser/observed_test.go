@@ -180,7 +180,8 @@ func TestLongImportAndHistory(t *testing.T) {
 	p.step("serials and internal settings have no rows, and failovers are not folded", "#/zones", func() {
 		eval[any](p, `{
 			const realFetch = fetch;
-			const entry = (index, more) => ({ index, zone: 'zone.test.', time: new Date(), added: 0, removed: 0, automatic: true, ...more });
+			const entry = (index, more) =>
+				({ index, zone: 'zone.test.', time: new Date(), added: 0, removed: 0, automatic: true, ...more });
 			const addresses = { added: 1, rrsets: ['app.zone.test. A'] };
 			const event = { kind: 'config', name: 'https.revision', text: 'x' };
 			const authors = ['check: 192.0.2.1 up', 'check: 192.0.2.1 down', 'lease', 'lease'];
