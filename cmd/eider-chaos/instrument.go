@@ -145,7 +145,8 @@ func instrumentation() []edit {
 		},
 	}
 	for _, p := range []string{
-		"store/file", "checkpoint", "cluster", "cluster/datadir", "cluster/raftlog", "cluster/raftlog/segments", "nameserver/signer",
+		"store/file", "checkpoint", "cluster/internal/consensus", "cluster/datadir", "cluster/raftlog", "cluster/raftlog/segments",
+		"nameserver/signer",
 	} {
 		edits = append(edits, edit{
 			ourModule, p + "/chaos.go", "",
