@@ -34,7 +34,7 @@ func TestAccessOverHTTP(t *testing.T) {
 		{"a dry run of a rotation", "POST", prefix + "/keys/ddns/rotate?dry_run=1", `{}`, 200, ""},
 		{"the chosen secret is stored", "GET", prefix + "/keys/ddns", "", 200, secret},
 		{"a rotation keeps the algorithm", "POST", prefix + "/keys/ddns/rotate", `{}`, 200, `"algorithm":"hmac-sha512"`},
-		{"a rotation of no key", "POST", prefix + "/keys/none/rotate", `{}`, 404, "does not exist"},
+		{"a rotation of no key", "POST", prefix + "/keys/none/rotate", `{}`, 404, "key none"},
 		{
 			"a rule for the token", "POST", prefix + "/rules",
 			`{"zone":"zone.test","token":"acme","allow":["update"],"owner":"exact:www.zone.test","types":["A"]}`, 201, `"id":1`,
