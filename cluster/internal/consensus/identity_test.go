@@ -447,6 +447,26 @@ func TestReplacedHostLearnsItAfterRemovalOrRevocation(t *testing.T) {
 	}
 }
 
+// A new member stores the incarnation of the first host that calls with an ID. That may be a replaced one.
+func TestReplacedHostDoesNotHideItsLeadingSuccessor(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{})
+		c.Stop(2)
+		o := copyNode(t, c, 10)
+		replaceDisk(t, c, 2)
+		c.Lead(2)
+		c.Stop(0)
+		id := readIdentity(t, c.Dir(0))
+		id.Nodes["2"] = readIdentity(t, o.Dir).Incarnation
+		check(t, id.Write(filepath.Join(c.Dir(0), datadir.IdentityFile)))
+		replaced, err := cluster.Open(t.Context(), o)
+		check(t, err)
+		defer replaced.Shutdown(context.Background()) //nolint:errcheck // it is no member
+		check(t, c.TryRestart(0, func(own *config.Config) { own.Nodes[2].RaftLoc = hostAddress(10) }))
+		waitNode(c, 0, "follows the successor", func(s cluster.Status) bool { return s.Leader == "2" })
+	})
+}
+
 // remove removes node 2.
 func remove(t *testing.T, c *clustertest.Cluster, leader int) {
 	_, err := c.Node(leader).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberRemove, ID: "2"})

@@ -152,10 +152,16 @@ func (f *peerFinder) queryAll(local peerInfo, timeout time.Duration) map[string]
 func (f *peerFinder) query(hints []addressbook.Hint, local peerInfo, timeout time.Duration) map[string]peerInfo {
 	local.Patience = timeout / 4
 	answers := map[string]peerInfo{}
+	leads := func(peer peerInfo) bool { return peer.Leads && isComparable(local, peer) }
 	f.sendToAll(f.ctx, hints, local, timeout, func(h addressbook.Hint, peer peerInfo) {
-		_, hasAnswered := answers[peer.ID]
+		previous, hasAnswered := answers[peer.ID]
 		isExpected := h.ID == "" || h.ID == peer.ID
-		if !peer.IsDuplicate && (f.isKnownMember(peer) || isExpected && !hasAnswered) {
+		isPreferred := f.isKnownMember(peer) || isExpected && !hasAnswered
+		// The leader comes first: the incarnation that this node knows may be that of a replaced host.
+		if leads(peer) != leads(previous) {
+			isPreferred = leads(peer) && (isPreferred || isExpected)
+		}
+		if isPreferred && !peer.IsDuplicate {
 			answers[peer.ID] = peer
 		}
 	})

@@ -62,7 +62,8 @@ func (s *simulation) unmount(dir, instead string) (mount func()) {
 // powerFailureWithWrongVolumes starts the hosts that have a raft_dir before one of their volumes is mounted, or
 // with each other's logs. The other hosts return after that.
 func (s *simulation) powerFailureWithWrongVolumes() {
-	hosts := slices.DeleteFunc(s.members(), func(i int) bool { return len(s.volumes(i)) == 1 })
+	// A node that has created a second cluster rejoins only if its log proves that it has accepted no change.
+	hosts := slices.DeleteFunc(s.members(), func(i int) bool { return len(s.volumes(i)) == 1 || s.clients.mayBeAlone[i].Load() })
 	isSwapped := s.random.IntN(3) == 0 && len(hosts) > 1
 	s.history.add("kill all nodes, and start %v with wrong volumes; swapped: %v", hosts, isSwapped)
 	for i := range s.hosts {
