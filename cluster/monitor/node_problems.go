@@ -74,7 +74,7 @@ func (l *problemList) addNode(n *NodeStatus) {
 			"give the name an address of its host, in DNS or in /etc/hosts; if the problem remains, run `sudo systemctl restart eider`")
 	}
 	if n.LacksJoin {
-		l.addAtNode(codeJoinMissing, n, "its configuration names no other member, so it would found a second cluster after losing its disk",
+		l.addAtNode(codeJoinMissing, n, "its configuration names no other member, so it would create a second cluster if it lost its disk",
 			"on its host, add \"join\" with the raft_loc of other members to the configuration, and run `sudo systemctl restart eider`")
 	}
 	for _, a := range n.Asking {

@@ -120,7 +120,7 @@ func (f *formerCluster) rejectStranger(id, host string) error {
 	if address := net.JoinHostPort(host, ownPort); host != "" && address != f.node.self.RaftLoc && f.candidates[id] == "" {
 		f.addCandidateLocked(id, address)
 	}
-	return fmt.Errorf("node %q was started with an empty data directory, and has founded a second cluster", f.node.id)
+	return fmt.Errorf("node %q was started with an empty data directory, and has created a second cluster", f.node.id)
 }
 
 // run checks for former peers until r is closed.
@@ -193,7 +193,7 @@ func (f *formerCluster) findPeers() (ids []string, leader peerInfo) {
 
 func describeFormerPeers(ids ...string) string {
 	return fmt.Sprintf("another cluster with the same name (node %s) counts or counted this node as a member; "+
-		"one of the two was founded after a loss of disks, or recovered while the other was running", strings.Join(ids, ", node "))
+		"one of the two was created after a loss of disks, or recovered while the other was running", strings.Join(ids, ", node "))
 }
 
 func (f *formerCluster) setFinding(text string) {

@@ -145,7 +145,7 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 		return false, nil
 	case j.config.Voters() == 1 && len(j.identity.Get().Nodes) > 0:
 		j.state.setJoining("this node has lost its data, and waits for the leader of its cluster; " +
-			"add \"join\" with the addresses of other members, or empty its data directory to found a new cluster")
+			"add \"join\" with the addresses of other members, or empty its data directory to create a new cluster")
 		return false, nil
 	}
 	return j.bootstrapper.tryConfigured(r, local, answers, start)
