@@ -94,7 +94,9 @@ func FuzzRead(f *testing.F) {
 		f.Add(zone)
 	}
 	for t, s := range examples {
-		f.Add("$ORIGIN a.\n" + soa + "b " + TypeString(t) + " " + s + "\n")
+		for words := strings.Fields(s); len(words) > 0; words = words[:len(words)-1] { // also records that end too early
+			f.Add("$ORIGIN a.\n" + soa + "b " + TypeString(t) + " " + strings.Join(words, " ") + "\n")
+		}
 	}
 	f.Add("$ORIGIN a.\n" + soa + "$GENERATE 1-3 t$ TXT \"\\\"rack $\\\" ${0,3,x}\"\n")
 	f.Add("\xff\xfe@\x00\n\x00")

@@ -161,6 +161,7 @@ func TestParseRRErrors(t *testing.T) {
 			"a.b LOC 1 2 3 N 1 2 3 E 1m 1m 1m 1m 1m",
 			`column 37: expected the end of the record, got "1m"; for example: LOC 52 22 23.000 N 4 53 32.000 E -2.00m 1m 10000m 10m`,
 		},
+		{"a.b LOC 1 2 3 N", "column 16: expected a longitude such as 4 53 32.000 E, got the end of the record"},
 		{"a.b SVCB 1 . key1=h2", `column 14: expected a value in wire format after keyNNNNN, or the parameter's name, got "key1=h2"`},
 		{
 			"a.b DS",

@@ -37,7 +37,11 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 	if err != nil {
 		return 0, err
 	}
-	longitude, m, err := parseAngle(tokens[n:], 180, "E", "W", "a longitude such as 4 53 32.000 E")
+	const aLongitude = "a longitude such as 4 53 32.000 E"
+	if n == len(tokens) {
+		return 0, missingToken(tokens, aLongitude)
+	}
+	longitude, m, err := parseAngle(tokens[n:], 180, "E", "W", aLongitude)
 	if err != nil {
 		return 0, err
 	}
