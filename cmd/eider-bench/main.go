@@ -47,7 +47,7 @@ var benches = []bench{
 // session holds the flags and the results.
 type session struct {
 	eider    string
-	base     string // binary to compare with in idle, updates and members, if any
+	base     string // binary to compare with in idle, updates, members and queries, if any
 	dir      string
 	scale    float64
 	json     bool
@@ -71,7 +71,7 @@ func main() {
 		exitOnError(connectionsMain(os.Args[2], os.Args[3], os.Args[4]))
 		return
 	}
-	if len(os.Args) == 4 && os.Args[1] == probeCommand {
+	if len(os.Args) == 5 && os.Args[1] == probeCommand {
 		probeMain(os.Args[2:])
 		return
 	}
@@ -82,7 +82,7 @@ func main() {
 	}
 	only := flag.String("only", "", "comma-separated benchmarks to run: "+strings.Join(names, ", "))
 	flag.StringVar(&s.eider, "eider", "bin/eider", "eider binary")
-	flag.StringVar(&s.base, "base", "", "binary to compare with in idle, updates and members")
+	flag.StringVar(&s.base, "base", "", "binary to compare with in idle, updates, members and queries")
 	flag.StringVar(&s.dir, "dir", "", "directory for data (default: a temporary directory)")
 	flag.Float64Var(&s.scale, "scale", 1, "factor for the number of changes, kills and records")
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")

@@ -5,10 +5,13 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"time"
@@ -18,11 +21,17 @@ import (
 // benchmark's other work and garbage collection out of the latencies.
 const probeCommand = "probe"
 
+// probeTimeout is the wait for responses after the last query. With random arrivals, other servers
+// wait for their turn, so it is spinTimeout.
+const probeTimeout, spinTimeout = time.Second, 100 * time.Millisecond
+
+// The probe sends at equal intervals and sleeps in between. Or the intervals are random, as those of
+// many independent clients are; the probe then spins, since they are too short for sleeping.
+// Or it ignores the rate, and saturates the server.
 const (
-	// probeTimeout is the wait for responses after the last query.
-	probeTimeout = time.Second
-	// probeMax is the maximum number of queries per run, since message IDs identify them.
-	probeMax = 1 << 16
+	steadyArrivals     = "steady"
+	randomArrivals     = "random"
+	saturatingArrivals = "saturating"
 )
 
 // probeOutput is the output of the probe process.
@@ -43,12 +52,25 @@ type pacedResult struct {
 	late       []time.Duration // send delays
 	calm       []time.Duration // latencies of the queries without a CPU stall
 	dropped    int             // losses caused by the client's full socket
+	serverTime time.Duration   // CPU time of probeRun.pids
 }
 
 // sendPaced cycles through list at rate queries per second for d.
 func sendPaced(port int, list []query, do bool, rate int, d time.Duration) (pacedResult, error) {
+	return probeRun{port: port, rate: rate, arrivals: steadyArrivals}.send(list, do, int(float64(rate)*d.Seconds()))
+}
+
+// probeRun holds the parameters of a probe process.
+type probeRun struct {
+	port, rate int
+	arrivals   string
+	within     []string // command prefix
+	pids       []int    // processes whose CPU time is measured
+}
+
+// send cycles through list until count queries are sent.
+func (run probeRun) send(list []query, do bool, count int) (pacedResult, error) {
 	var in bytes.Buffer
-	count := min(int(float64(rate)*d.Seconds()), probeMax)
 	for i := range count {
 		m := list[i%len(list)].message(do)
 		m.Id = uint16(i)
@@ -63,17 +85,22 @@ func sendPaced(port int, list []query, do bool, rate int, d time.Duration) (pace
 	if err != nil {
 		return pacedResult{}, err
 	}
-	cmd := exec.Command(self, probeCommand, strconv.Itoa(port), strconv.Itoa(rate))
+	args := slices.Concat(run.within, []string{self, probeCommand, strconv.Itoa(run.port), strconv.Itoa(run.rate), run.arrivals})
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdin, cmd.Stderr = &in, os.Stderr
+	before, errBefore := cpuTime(run.pids)
 	out, err := cmd.Output()
-	if err != nil {
+	after, errAfter := cpuTime(run.pids)
+	if err := errors.Join(errBefore, err, errAfter); err != nil {
 		return pacedResult{}, fmt.Errorf("the probe: %w", err)
 	}
 	var r probeOutput
 	if err := json.Unmarshal(out, &r); err != nil {
 		return pacedResult{}, fmt.Errorf("the probe: %w", err)
 	}
-	return r.summarize(), nil
+	p := r.summarize()
+	p.serverTime = after - before
+	return p, nil
 }
 
 func (r *probeOutput) summarize() pacedResult {
@@ -91,8 +118,8 @@ func (r *probeOutput) summarize() pacedResult {
 	return p
 }
 
-// probeMain is the probe's entry point. Arguments: PORT RATE. It reads the messages from standard
-// input.
+// probeMain is the probe's entry point. Arguments: PORT RATE ARRIVALS. It reads the messages from
+// standard input.
 func probeMain(args []string) {
 	port, err := strconv.Atoi(args[0])
 	rate := 0
@@ -104,12 +131,19 @@ func probeMain(args []string) {
 		packets, err = readMessages(os.Stdin)
 	}
 	var r probeOutput
-	if err == nil {
+	switch {
+	case err != nil:
+	case args[2] == randomArrivals:
+		debug.SetGCPercent(-1) // the process runs for only seconds
+		r, err = probe(port, randomSchedule(len(packets), rate), true, packets)
+	case args[2] == saturatingArrivals:
+		r, err = saturate(port, packets)
+	default:
 		if e := enterRealTime(); e != nil {
 			fmt.Fprintln(os.Stderr, "eider-bench: probe: no real-time priority, so its queries may be late:", e)
 		}
 		watched := watchCores()
-		r, err = probe(port, rate, packets)
+		r, err = probe(port, steadySchedule(len(packets), rate), false, packets)
 		if list, ok := watched(); ok {
 			r.Stalled = markStalled(r.sentAt, r.Latency, list)
 		}
@@ -121,6 +155,24 @@ func probeMain(args []string) {
 		fmt.Fprintln(os.Stderr, "eider-bench: probe:", err)
 		os.Exit(1)
 	}
+}
+
+// steadySchedule returns the times at which count queries are due, from the start.
+func steadySchedule(count, rate int) []time.Duration {
+	due := make([]time.Duration, count)
+	for i := range due {
+		due[i] = time.Duration(i) * time.Second / time.Duration(rate)
+	}
+	return due
+}
+
+// randomSchedule is steadySchedule for a Poisson process. It is the same in every run.
+func randomSchedule(count, rate int) []time.Duration {
+	due, random := make([]time.Duration, count), rand.New(rand.NewPCG(5, 6))
+	for i := 1; i < count; i++ {
+		due[i] = due[i-1] + time.Duration(random.ExpFloat64()*float64(time.Second)/float64(rate))
+	}
+	return due
 }
 
 // stall is an interval in which a core was unavailable, in Unix nanoseconds.
@@ -165,11 +217,12 @@ func readMessages(in io.Reader) (out [][]byte, err error) {
 	return out, err
 }
 
-// responseID returns the ID of a response to one of the first count queries, or false.
-func responseID(packet []byte, count int) (int, bool) {
+// answeredQuery returns the number of the query that a response belongs to: the latest of the first
+// count queries with its ID, since IDs repeat. It returns false if there is none.
+func answeredQuery(packet []byte, count int) (int, bool) {
 	if len(packet) < 12 || packet[2]&0x80 == 0 {
 		return 0, false
 	}
-	i := int(binary.BigEndian.Uint16(packet))
-	return i, i < count
+	i := count - 1 - int(uint16(count-1)-binary.BigEndian.Uint16(packet))
+	return i, i >= 0
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +25,11 @@ const (
 	// in nanoseconds). At its priority, only the kernel or the hypervisor can delay it.
 	watchInterval, stallThreshold = int64(250 * time.Microsecond), int64(200 * time.Microsecond)
 	watchPriority                 = probePriority + 1
+	// A spinning probe reads responses only if the next query is at least readTime nanoseconds away,
+	// and after every maxUnread queries.
+	readTime, maxUnread = int64(10 * time.Microsecond), 4096
+	// saturate sends saturationBatch queries with each system call, and keeps at most maxOutstanding unanswered.
+	saturationBatch, maxOutstanding = 32, 128
 	// SK_MEMINFO_DROPS and SK_MEMINFO_VARS from linux/sock_diag.h.
 	skMeminfoDrops, skMeminfoVars = 8, 9
 )
@@ -35,41 +42,90 @@ func enterRealTime() error {
 	return unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: probePriority}, 0)
 }
 
-// probe sends the packets from one thread. A latency runs from the actual send time to the kernel's
-// receive timestamp (SO_TIMESTAMPNS), so it excludes the probe's own wake-up.
-func probe(port, rate int, packets [][]byte) (r probeOutput, err error) {
+// dialProbe returns a connected UDP socket with receive timestamps.
+func dialProbe(port int) (int, error) {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return r, err
+		return 0, err
 	}
-	defer unix.Close(fd)
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, probeBuffer); err != nil {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, probeBuffer) // capped at the system limit
 	}
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1); err != nil {
-		return r, fmt.Errorf("enable packet timestamps: %w", err)
+		return 0, errors.Join(fmt.Errorf("enable packet timestamps: %w", err), unix.Close(fd))
 	}
 	if err := unix.Connect(fd, &unix.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}); err != nil {
+		return 0, errors.Join(err, unix.Close(fd))
+	}
+	return fd, nil
+}
+
+// saturate keeps the server's queue from running empty. A client that sends single packets over
+// loopback is too slow for that, so the kernel splits one buffer into packets, which must have one size.
+func saturate(port int, packets [][]byte) (r probeOutput, err error) {
+	fd, err := dialProbe(port)
+	if err != nil {
 		return r, err
 	}
+	defer unix.Close(fd)
+	if err := unix.SetsockoptInt(fd, unix.SOL_UDP, unix.UDP_SEGMENT, len(packets[0])); err != nil {
+		return r, fmt.Errorf("enable UDP segmentation: %w", err)
+	}
+	sent := make([]int64, 0, len(packets))
+	r.Latency = make([]time.Duration, len(packets))
+	for outstanding, lastSent := 0, time.Now(); err == nil && (outstanding > 0 || len(sent) < len(packets)); {
+		next := packets[len(sent):min(len(sent)+saturationBatch, len(packets))]
+		switch {
+		case len(next) > 0 && outstanding+len(next) <= maxOutstanding:
+			lastSent, outstanding = time.Now(), outstanding+len(next)
+			sent = append(sent, slices.Repeat([]int64{lastSent.UnixNano()}, len(next))...)
+			err = unix.Send(fd, slices.Concat(next...), 0)
+		case time.Since(lastSent) > probeTimeout:
+			return r, nil // the rest is lost
+		default:
+			outstanding, err = receiveAnswers(fd, sent, r.Latency, outstanding)
+		}
+	}
+	return r, err
+}
+
+// probe sends the packets from one thread, at the times in schedule. A latency runs from the actual
+// send time to the kernel's receive timestamp (SO_TIMESTAMPNS), so it excludes the probe's own wake-up.
+func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (r probeOutput, err error) {
+	fd, err := dialProbe(port)
+	if err != nil {
+		return r, err
+	}
+	defer unix.Close(fd)
 	sent := make([]int64, len(packets))
 	r.sentAt = sent
 	r.Latency, r.Late = make([]time.Duration, len(packets)), make([]time.Duration, len(packets))
 	left := len(packets)
 	start := monotonic() + int64(time.Millisecond)
 	for i, packet := range packets {
-		due := start + int64(i)*int64(time.Second)/int64(rate)
-		sleepUntil(due)
+		due := start + int64(schedule[i])
+		for monotonic() < due {
+			if !spin {
+				sleepUntil(due)
+			}
+		}
 		r.Late[i] = time.Duration(max(0, monotonic()-due))
 		sent[i] = time.Now().UnixNano()
 		if err := unix.Send(fd, packet, 0); err != nil {
 			return r, fmt.Errorf("send: %w", err)
 		}
+		if spin && i+1 < len(packets) && i%maxUnread != 0 && start+int64(schedule[i+1])-monotonic() < readTime {
+			continue
+		}
 		if left, err = receiveAnswers(fd, sent[:i+1], r.Latency, left); err != nil {
 			return r, err
 		}
 	}
-	for end := monotonic() + int64(probeTimeout); left > 0 && monotonic() < end; sleepUntil(monotonic() + int64(time.Millisecond)) {
+	timeout := probeTimeout
+	if spin {
+		timeout = spinTimeout
+	}
+	for end := monotonic() + int64(timeout); left > 0 && monotonic() < end; sleepUntil(monotonic() + int64(time.Millisecond)) {
 		if left, err = receiveAnswers(fd, sent, r.Latency, left); err != nil {
 			return r, err
 		}
@@ -157,7 +213,7 @@ func receiveAnswers(fd int, sent []int64, latency []time.Duration, left int) (in
 		default:
 			return left, fmt.Errorf("receive: %w", err)
 		}
-		i, ok := responseID(buf[:n], len(sent))
+		i, ok := answeredQuery(buf[:n], len(sent))
 		if !ok || latency[i] != 0 {
 			continue
 		}

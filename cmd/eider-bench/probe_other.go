@@ -2,12 +2,19 @@
 
 package main
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 func enterRealTime() error { return nil }
 
-func probe(int, int, [][]byte) (probeOutput, error) {
+func probe(int, []time.Duration, bool, [][]byte) (probeOutput, error) {
 	return probeOutput{}, errors.New("packet timestamps are supported only on Linux")
 }
 
 func watchCores() (end func() ([]stall, bool)) { return func() ([]stall, bool) { return nil, false } }
+
+func saturate(port int, packets [][]byte) (probeOutput, error) {
+	return probe(port, nil, true, packets)
+}

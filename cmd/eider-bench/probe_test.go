@@ -32,7 +32,7 @@ func TestProbe(t *testing.T) {
 	var r probeOutput
 	for try := 1; try == 1 || r.summarize().lost > 1 && try <= 5; try++ { // retry if the server got no CPU for probeTimeout
 		var err error
-		if r, err = probe(port, 10_000, packets); err != nil {
+		if r, err = probe(port, steadySchedule(len(packets), 10_000), false, packets); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -43,6 +43,49 @@ func TestProbe(t *testing.T) {
 	}
 	if p := r.summarize(); p.sent != 10 || p.lost != 1 || p.dropped != 0 || len(p.latency) != 9 || len(p.late) != 10 {
 		t.Errorf("%+v", p)
+	}
+}
+
+// The server receives the queries of one system call as separate packets.
+func TestSaturate(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs UDP segmentation")
+	}
+	packets := make([][]byte, 300)
+	for i := range packets {
+		packets[i] = append(binary.BigEndian.AppendUint16(nil, uint16(i)), make([]byte, 10)...)
+	}
+	port := serveAnswers(t, func(uint16) bool { return true })
+	err := eidertest.Until("all queries are answered", func() bool { // the server may get no CPU for probeTimeout
+		r, err := saturate(port, packets)
+		return err == nil && len(r.summarize().latency) == len(packets)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// IDs repeat after 65,536 queries.
+func TestResponseBelongsToLatestQueryWithItsID(t *testing.T) {
+	for _, tt := range []struct{ id, sent, want int }{{3, 4, 3}, {4, 4, -1}, {3, 65_539, 3}, {3, 65_540, 65_539}, {65_535, 140_000, 131_071}} {
+		response := append(binary.BigEndian.AppendUint16(nil, uint16(tt.id)), 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0)
+		if got, ok := answeredQuery(response, tt.sent); ok != (tt.want >= 0) || ok && got != tt.want {
+			t.Errorf("ID %d after %d queries: got %d, %v; want %d", tt.id, tt.sent, got, ok, tt.want)
+		}
+	}
+}
+
+// Random arrivals have the requested rate, and 1/e of their intervals exceed the mean.
+func TestRandomScheduleIsPoisson(t *testing.T) {
+	const rate = 20_000
+	due, long := randomSchedule(rate, rate), 0
+	for i := 1; i < len(due); i++ {
+		if due[i]-due[i-1] > time.Second/rate {
+			long++
+		}
+	}
+	if end := due[len(due)-1]; (end-time.Second).Abs() > 30*time.Millisecond || long < 35*rate/100 || long > 39*rate/100 {
+		t.Errorf("the last query is due after %v, and %d intervals are long", end, long)
 	}
 }
 

@@ -25,6 +25,7 @@ type workload struct {
 
 var workloads = []workload{
 	{"positive-100k", "100k", []share{{positive, 100}}, "udp", false},
+	ratesWorkload,
 	{"mixed-100k", "100k", mixed, "udp", false},
 	{"nxdomain-100k", "100k", []share{{nxdomain, 100}}, "udp", false},
 	{"referral-100k", "100k", []share{{referral, 100}}, "udp", false},
@@ -150,10 +151,11 @@ type querySession struct {
 	workloads []string
 	pinned    bool
 
-	Results []result  `json:"workloads"`
-	Loads   []startup `json:"starts"`
-	Busy    *busyRun  `json:"busy,omitempty"`
-	Missing []string  `json:"missing,omitempty"`
+	Results []result     `json:"workloads"`
+	Rates   []rateResult `json:"rates,omitempty"`
+	Loads   []startup    `json:"starts"`
+	Busy    *busyRun     `json:"busy,omitempty"`
+	Missing []string     `json:"missing,omitempty"`
 }
 
 // result holds the measurements of one workload on one server.
@@ -195,11 +197,8 @@ type startup struct {
 	Anonymous   int     `json:"anonymous_mb"`
 }
 
-// Each round includes paced queries, from which the latency percentiles are computed.
-const (
-	pacedRate = 1000
-	pacedFor  = time.Second
-)
+// Each round includes a second of paced queries, from which the latency percentiles are computed.
+const pacedRate = 1000
 
 func queries(s *session) error {
 	q := &querySession{session: s}
@@ -258,8 +257,11 @@ func (q *querySession) selectAvailable() error {
 		fmt.Fprintf(os.Stderr, "eider-bench: %s is not installed (Debian: %s): %s\n", program, pkg, consequence)
 	}
 	if _, err := exec.LookPath("dnsperf"); err != nil {
-		missing("dnsperf", "dnsperf", "the only query workload is "+busyWorkload)
-		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return w != busyWorkload })
+		missing("dnsperf", "dnsperf", "the only query workloads are "+ratesWorkload.name+" and "+busyWorkload)
+		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return w != ratesWorkload.name && w != busyWorkload })
+	}
+	if q.base != "" {
+		q.servers = []string{baseName}
 	}
 	for _, name := range wanted {
 		if program, debian := missingProgram(name); program != "" {
@@ -293,6 +295,9 @@ func (q *querySession) measure(data string) error {
 		}
 	}()
 	for _, name := range q.servers {
+		if name == "gdnsd" && strings.HasPrefix(data, "nsec") {
+			continue // it does not support DNSSEC
+		}
 		in, err := q.start(name, d)
 		if err != nil {
 			return err
@@ -380,6 +385,9 @@ func (q *querySession) progress(format string, args ...any) {
 
 // runWorkload measures one workload on all servers in turn.
 func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance) error {
+	if w.name == ratesWorkload.name {
+		return q.runRates(d, running)
+	}
 	list := generateQueries(d.count, w.mix, d.query)
 	file := filepath.Join(q.dir, w.name+".questions")
 	if err := writeQueries(file, list); err != nil {
@@ -388,7 +396,7 @@ func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance)
 	results := map[string]*result{}
 	var order []*instance
 	for _, in := range running {
-		if in.name == "echo" && w.transport != "udp" || in.portFor(w.transport) == 0 {
+		if !in.supports(w) {
 			continue
 		}
 		r := &result{Workload: w.name, Server: in.name}
@@ -407,14 +415,9 @@ func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance)
 		}
 	}
 	for round := range q.rounds {
-		for i := range order {
-			// Reverse every other round, so that a server does not always follow the same one.
-			at := i
-			if round%2 == 1 {
-				at = len(order) - 1 - i
-			}
-			if err := q.runRound(w, order[at], results[order[at].name], file, list); err != nil {
-				return fmt.Errorf("%s: %w", order[at].name, err)
+		for _, in := range inTurn(order, round) {
+			if err := q.runRound(w, in, results[in.name], file, list); err != nil {
+				return fmt.Errorf("%s: %w", in.name, err)
 			}
 		}
 	}
@@ -446,19 +449,11 @@ func (q *querySession) runRound(w *workload, in *instance, r *result, file strin
 	if w.transport != "udp" {
 		return nil
 	}
-	before, err := cpuTime(in.pids)
+	p, err := probeRun{port: in.port, rate: pacedRate, arrivals: steadyArrivals, pids: in.pids}.send(list, w.do, pacedRate)
 	if err != nil {
 		return err
 	}
-	p, err := sendPaced(in.port, list, w.do, pacedRate, pacedFor)
-	if err != nil {
-		return err
-	}
-	after, err := cpuTime(in.pids)
-	if err != nil {
-		return err
-	}
-	r.pacedCPU = append(r.pacedCPU, float64((after-before).Nanoseconds())/1000/float64(max(1, len(p.latency))))
+	r.pacedCPU = append(r.pacedCPU, float64(p.serverTime.Nanoseconds())/1000/float64(max(1, len(p.latency))))
 	r.PacedLost += p.lost
 	r.latency = append(r.latency, p.latency...)
 	return nil

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -21,7 +22,15 @@ import (
 )
 
 // serverNames lists the servers in output order.
-var serverNames = []string{"eider", "nsd", "knot", "bind", "echo"}
+var serverNames = []string{"eider", noNiceName, "gdnsd", "nsd", "knot", "bind", "echo"}
+
+// noNiceName labels an Eider node without CAP_SYS_NICE, as in a container.
+const noNiceName = "eider-no-nice"
+
+func isEider(name string) bool { return name == "eider" || name == noNiceName || name == baseName }
+
+// ownPrograms lists the program and the Debian package of each server that package others does not know.
+var ownPrograms = map[string][2]string{noNiceName: {"setpriv", "util-linux"}, "gdnsd": {"gdnsd", "gdnsd"}, "echo": {"cc", "gcc"}}
 
 //go:embed echo/echo.c
 var echoSource []byte
@@ -46,9 +55,9 @@ func missingProgram(name string) (program, debian string) {
 	if name == "eider" || name == baseName {
 		return "", ""
 	}
-	if name == "echo" {
-		if _, err := exec.LookPath("cc"); err != nil {
-			return "cc", "gcc"
+	if own, ok := ownPrograms[name]; ok {
+		if _, err := exec.LookPath(own[0]); err != nil {
+			return own[0], own[1]
 		}
 		return "", ""
 	}
@@ -70,7 +79,7 @@ func (q *querySession) start(name string, d *dataset) (*instance, error) {
 	if err != nil {
 		return nil, err
 	}
-	if name == "eider" {
+	if isEider(name) {
 		err = q.startEider(in, dir, d)
 	} else {
 		err = q.startOther(in, dir, d)
@@ -85,6 +94,17 @@ func (q *querySession) start(name string, d *dataset) (*instance, error) {
 		return nil, err
 	}
 	return in, nil
+}
+
+// supports reports whether the server can run a workload. gdnsd does not follow aliases.
+func (in *instance) supports(w *workload) bool {
+	switch in.name {
+	case "echo":
+		return w.transport == "udp"
+	case "gdnsd":
+		return w.transport == "udp" && !slices.ContainsFunc(w.mix, func(s share) bool { return s.kind == alias })
+	}
+	return in.portFor(w.transport) != 0
 }
 
 func (in *instance) pid() int {
@@ -113,6 +133,16 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	in.nodes = c
 	n := c.Nodes[0]
 	in.port = portOf(n.Query)
+	switch in.name {
+	case baseName:
+		if c.Bin, err = filepath.Abs(q.base); err != nil {
+			return err
+		}
+	case noNiceName:
+		if n.Bin, err = withoutNice(dir, q.eider); err != nil {
+			return err
+		}
+	}
 	if in.ports != nil {
 		if err := n.Own(in.nodeConfig()); err != nil {
 			return err
@@ -143,6 +173,16 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	return eidertest.Until("eider is leader", func() bool { return leader(c) == 0 })
 }
 
+// withoutNice returns a program that runs bin without CAP_SYS_NICE. Only root has it to begin with.
+func withoutNice(dir, bin string) (string, error) {
+	if os.Getuid() != 0 {
+		return bin, nil
+	}
+	path := filepath.Join(dir, noNiceName)
+	script := "#!/bin/sh\nexec setpriv --bounding-set=-sys_nice '" + strings.ReplaceAll(bin, "'", `'\''`) + "' \"$@\"\n"
+	return path, os.WriteFile(path, []byte(script), 0o755)
+}
+
 // allInMemory waits until a restarted node has loaded its store into memory and returns the time
 // since begin. It skips the first logged bytes of the log, which earlier processes wrote.
 func allInMemory(n *eidertest.Node, begin time.Time, logged int) (time.Duration, error) {
@@ -157,17 +197,22 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 		return err
 	}
 	in.port = ports[0]
-	if in.name == "echo" {
+	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(in.port))
+	switch in.name {
+	case "echo":
 		d = nil
 		program, err := buildEcho(dir)
 		if err != nil {
 			return err
 		}
-		in.other, err = others.Run("echo", dir, net.JoinHostPort("127.0.0.1", strconv.Itoa(in.port)), program, strconv.Itoa(in.port))
-		if err != nil {
+		if in.other, err = others.Run("echo", dir, addr, program, strconv.Itoa(in.port)); err != nil {
 			return err
 		}
-	} else {
+	case "gdnsd":
+		if in.other, err = startGdnsd(dir, addr, d); err != nil {
+			return err
+		}
+	default:
 		s := queryOptions[in.name]
 		s.Dir, s.Port, s.Quiet = dir, in.port, true
 		in.configure(in.name, &s)
@@ -196,6 +241,21 @@ var queryOptions = map[string]others.Setup{
 		Options: "  minimal-responses yes;\n  minimal-any yes;\n  notify no;\n  allow-transfer { none; };\n" +
 			"  zone-statistics none;\n  querylog no;\n  tcp-clients 1000;\n  check-integrity no;\n",
 	},
+}
+
+// startGdnsd starts gdnsd with one UDP thread. It takes the name of each zone from that of its file.
+func startGdnsd(dir, addr string, d *dataset) (*others.Server, error) {
+	zones := filepath.Join(dir, "zones")
+	config := fmt.Sprintf("options => {\n  listen => %q\n  udp_threads => 1\n  tcp_threads => 1\n  run_dir => %q\n  state_dir => %q\n}\n",
+		addr, filepath.Join(dir, "run"), filepath.Join(dir, "state"))
+	err := errors.Join(os.RemoveAll(zones), os.Mkdir(zones, 0o755), os.WriteFile(filepath.Join(dir, "config"), []byte(config), 0o644))
+	for _, z := range d.zones {
+		err = errors.Join(err, os.Link(z.file, filepath.Join(zones, strings.TrimSuffix(z.apex, "."))))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return others.Run("gdnsd", dir, addr, "gdnsd", "-c", dir, "start")
 }
 
 func buildEcho(dir string) (string, error) {

@@ -11,8 +11,14 @@ import (
 func (q *querySession) print(out io.Writer) {
 	fmt.Fprintf(out, "\n  %d rounds of %v each; servers on core %s, load on core %s: %v\n\n",
 		q.rounds, q.each, serverCore, loadCore, q.pinned)
+	if len(q.Rates) > 0 {
+		q.printRates(out)
+		fmt.Fprintln(out)
+	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "workload\tserver\tus/query\teider/it\t(min..max)\tqueries/s\tlost\tavg us\tpaced us/query\tp50 us\tp99 us\twrong\t")
+	if len(q.Results) > 0 {
+		fmt.Fprintln(w, "workload\tserver\tus/query\teider/it\t(min..max)\tqueries/s\tlost\tavg us\tpaced us/query\tp50 us\tp99 us\twrong\t")
+	}
 	last := ""
 	for i := range q.Results {
 		r := &q.Results[i]
@@ -63,7 +69,7 @@ func (q *querySession) printBestPeers(out io.Writer) {
 		best := &result{}
 		for i := range q.Results {
 			r := &q.Results[i]
-			isPeer := r.Server != "eider" && r.Server != "echo"
+			isPeer := !isEider(r.Server) && r.Server != "echo"
 			if isPeer && r.Workload == name && r.Ratio > best.Ratio {
 				best = r
 			}

@@ -6,26 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
 
-enum { BATCH = 32, SIZE = 4096, FULL_BATCH = BATCH / 2, GATHER_NS = 20000 }; /* the same as in eider's UDP workers */
+enum { BATCH = 32, SIZE = 4096 }; /* the same as in eider's UDP workers */
 
 static struct mmsghdr msg[BATCH];
 static struct iovec vec[BATCH];
 static struct sockaddr_in from[BATCH];
 static unsigned char packet[BATCH][SIZE];
-
-/* receive batches packets like batch.receive in package nameserver. last is the size of the previous batch. */
-static int receive(int fd, int last) {
-	int n = last >= FULL_BATCH ? recvmmsg(fd, msg, BATCH, MSG_DONTWAIT, NULL) : 0;
-	if (n > 0) {
-		return n;
-	}
-	if (last > 1) {
-		nanosleep(&(struct timespec){.tv_nsec = GATHER_NS}, NULL);
-	}
-	return recvmmsg(fd, msg, BATCH, MSG_WAITFORONE, NULL);
-}
 
 int main(int argc, char **argv) {
 	int fd = socket(AF_INET, SOCK_DGRAM, 0);
@@ -41,12 +28,12 @@ int main(int argc, char **argv) {
 		msg[i].msg_hdr.msg_iov = &vec[i];
 		msg[i].msg_hdr.msg_iovlen = 1;
 	}
-	for (int n = 0;;) {
+	for (;;) {
 		for (int i = 0; i < BATCH; i++) {
 			vec[i].iov_len = SIZE;
 			msg[i].msg_hdr.msg_namelen = sizeof from[i];
 		}
-		n = receive(fd, n);
+		int n = recvmmsg(fd, msg, BATCH, MSG_WAITFORONE, NULL);
 		for (int i = 0; i < n; i++) {
 			vec[i].iov_len = msg[i].msg_len;
 			packet[i][2] |= 0x80;
