@@ -168,9 +168,10 @@ func (t *tcpWorker) expire() {
 }
 
 // wait waits for events and returns their number; last is the number of connections that the
-// previous ones belonged to. Like a UDP worker, it sleeps briefly between small batches to collect
-// events, and bypasses the scheduler for calls that do not block (batch.receive).
+// previous ones belonged to. It sleeps briefly between batches to collect events, and bypasses the
+// scheduler for calls that do not block (batch.receive).
 func (t *tcpWorker) wait(last int) int {
+	const gatherTime = 20_000 // nanoseconds; the kernel adds up to 50 us
 	if last > 1 && !t.server.options.PlainThreads {
 		t.pause = unix.Timespec{Nsec: gatherTime}
 		_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&t.pause)), 0, 0)

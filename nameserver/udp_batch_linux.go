@@ -10,21 +10,19 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 const (
 	// batchSize is the number of packets that one system call receives or sends. Larger batches
 	// gain little and delay the first reply.
 	batchSize = 32
-	// receiveTimeout is the interval in seconds at which a waiting worker checks whether it must
-	// stop.
-	receiveTimeout = 1
+	// receiveTimeout is the interval in seconds at which a waiting TCP worker checks whether it must
+	// stop. UDP workers are interrupted, so their check is only a fallback, and costs fewer wake-ups.
+	receiveTimeout, udpReceiveTimeout = 1, 3
 	// shortWait is the time in nanoseconds for which a busy worker waits for packets without
 	// informing the Go scheduler. A longer wait gains nothing and delays garbage collection.
 	shortWait = 50_000
-	// gatherTime is the time in nanoseconds for which a worker sleeps to collect more packets; the
-	// kernel adds up to 50 us.
-	gatherTime = 20_000
 	// fullBatch is the number of packets from which more are probably waiting already.
 	fullBatch = batchSize / 2
 	// packetStride is the distance between the packet buffers of a batch in bytes. It is not a
@@ -37,19 +35,17 @@ const (
 // destination address; for each reply a header and a buffer. It must not move, since the headers
 // contain pointers into it.
 type batch struct {
-	in, out         [batchSize]unix.Mmsghdr
-	inVec           [batchSize]unix.Iovec
-	outVec          [batchSize]unix.Iovec
-	from            [batchSize]unix.RawSockaddrInet6 // large enough for any address
-	control         [batchSize][controlSize]byte
-	packets         [batchSize][packetStride]byte
-	replies         []byte // batchSize buffers of replySize bytes
-	replySize       int
-	used            int           // number of entries of in that the kernel has modified
-	sleepTime       unix.Timespec // argument of nanosleep in gather
-	informScheduler bool          // inform the Go scheduler of every wait
-	names           queryNames
-	proxied         [batchSize]proxyResult // by packet; only set if there are proxies
+	in, out   [batchSize]unix.Mmsghdr
+	inVec     [batchSize]unix.Iovec
+	outVec    [batchSize]unix.Iovec
+	from      [batchSize]unix.RawSockaddrInet6 // large enough for any address
+	control   [batchSize][controlSize]byte
+	packets   [batchSize][packetStride]byte
+	replies   []byte // batchSize buffers of replySize bytes
+	replySize int
+	used      int // number of entries of in that the kernel has modified
+	names     queryNames
+	proxied   [batchSize]proxyResult // by packet; only set if there are proxies
 }
 
 func newBatch(maxUDP int) *batch {
@@ -73,8 +69,9 @@ func newBatch(maxUDP int) *batch {
 // Shutdown closes the socket after all workers have returned.
 func (s *Server) serveUDP(u udpSocket, w *scratch) {
 	s.raisePriority()
+	scheduling.CountWorkers(1)
+	defer scheduling.CountWorkers(-1)
 	b := newBatch(s.options.MaxUDP)
-	b.informScheduler = s.options.PlainThreads
 	own := w.message.Buf
 	defer func() { w.message.Buf = own }()
 	for n := 0; !s.stopping(); {
@@ -98,14 +95,11 @@ func (s *Server) serveUDP(u udpSocket, w *scratch) {
 }
 
 // receive waits for packets and returns their number; last is the number in the previous batch.
-// Between two small batches a worker sleeps for gatherTime, since waking up for every packet costs
-// more than the answers.
 //
-// System calls that do not block bypass the Go scheduler (RawSyscall6). Otherwise, whenever a call
-// takes longer than 20 microseconds, as sending a batch does, the runtime's monitor takes the
-// processor away and then polls 10,000 times per second for another one, which costs 8 % of all CPU
-// time. The same applies to waiting for packets, so a worker informs the scheduler only if no
-// packet arrives after the sleep.
+// System calls bypass the Go scheduler (RawSyscall6) if they do not block. Otherwise the runtime's
+// monitor would take the processor away whenever it sees the worker in one, and then poll 10,000
+// times per second for another. After a batch, so does the wait, if the worker has its own processor.
+// The signal with which the runtime preempts a goroutine ends that wait, since the socket has a timeout.
 func (b *batch) receive(fd int, control bool, last int) int {
 	for i := range b.used {
 		h := &b.in[i].Hdr
@@ -115,19 +109,16 @@ func (b *batch) receive(fd int, control bool, last int) int {
 			h.SetControllen(controlSize)
 		}
 	}
-	b.used = 0
-	if last > 1 {
-		if (b.informScheduler || last >= fullBatch) && b.receiveReady(fd) {
-			return b.used
-		}
-		if !b.informScheduler {
-			b.gather()
-			if b.receiveReady(fd) {
-				return b.used
-			}
-		}
+	n, errno := uintptr(0), syscall.EAGAIN
+	if last > 0 && scheduling.HoldProc() {
+		n, errno = b.receiveRaw(fd, unix.MSG_WAITFORONE)
+		scheduling.ReleaseProc()
+	} else if last >= fullBatch {
+		n, errno = b.receiveRaw(fd, unix.MSG_DONTWAIT)
 	}
-	n, _, errno := unix.Syscall6(unix.SYS_RECVMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.in[0])), batchSize, unix.MSG_WAITFORONE, 0, 0)
+	if errno == syscall.EAGAIN {
+		n, _, errno = unix.Syscall6(unix.SYS_RECVMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.in[0])), batchSize, unix.MSG_WAITFORONE, 0, 0)
+	}
 	if errno != 0 {
 		b.used = 1
 		return 0 // timeout, signal, or an error of a single packet
@@ -136,20 +127,9 @@ func (b *batch) receive(fd int, control bool, last int) int {
 	return int(n)
 }
 
-// receiveReady receives the packets that are already waiting. It returns false if there are none.
-func (b *batch) receiveReady(fd int) bool {
-	n, _, errno := unix.RawSyscall6(unix.SYS_RECVMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.in[0])), batchSize, unix.MSG_DONTWAIT, 0, 0)
-	if errno != 0 {
-		return false
-	}
-	b.used = int(n)
-	return true
-}
-
-// gather sleeps to let packets accumulate.
-func (b *batch) gather() {
-	b.sleepTime = unix.Timespec{Nsec: gatherTime}
-	_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&b.sleepTime)), 0, 0)
+func (b *batch) receiveRaw(fd int, flags uintptr) (uintptr, syscall.Errno) {
+	n, _, errno := unix.RawSyscall6(unix.SYS_RECVMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.in[0])), batchSize, flags, 0, 0)
+	return n, errno
 }
 
 // prefetch loads the data of the names in n packets.

@@ -6,15 +6,20 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -270,5 +275,61 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 		}
 	}); n != 0 || answers != 21*prefetchBatch {
 		t.Errorf("%v allocations and %d correct answers, want none and %d", n, answers, 21*prefetchBatch)
+	}
+}
+
+// Workers that keep their processors while they wait stop neither the garbage collector nor other
+// goroutines, although there is one CPU and the sockets do not time out.
+func TestWaitingWorkersStarveNothing(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer scheduling.SetExtraProcs(false)
+	const counted = 2
+	scheduling.CountWorkers(counted)
+	scheduling.SetExtraProcs(true)
+	scheduling.CountWorkers(-counted)
+	if !scheduling.HoldProc() {
+		t.Fatal("no processor can be held")
+	}
+	scheduling.ReleaseProc()
+	var stop atomic.Bool
+	var workers sync.WaitGroup
+	for range 2 * runtime.GOMAXPROCS(0) {
+		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+		if err == nil {
+			t.Cleanup(func() { workers.Wait(); _ = unix.Close(fd) })
+			err = unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: 24 * 60 * 60})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer (&udpSocket{handle: fd}).interrupt()
+		workers.Go(func() {
+			runtime.LockOSThread()
+			for b := newBatch(512); !stop.Load(); {
+				b.receive(fd, false, 1) // as after a packet
+			}
+		})
+	}
+	defer stop.Store(true)
+	for range 3 {
+		for scheduling.HoldProc() { // until workers hold all processors that they may
+			scheduling.ReleaseProc()
+			runtime.Gosched()
+			interruptThreads(t)
+		}
+		runtime.GC()
+		<-time.After(time.Microsecond) // a timer, and the goroutine that it wakes
+	}
+}
+
+// interruptThreads makes each worker wait again, like a packet.
+func interruptThreads(t *testing.T) {
+	tasks, err := os.ReadDir("/proc/self/task")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, task := range tasks {
+		id, _ := strconv.Atoi(task.Name())
+		_ = unix.Tgkill(os.Getpid(), id, unix.SIGURG) // the thread may have ended
 	}
 }

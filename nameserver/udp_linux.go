@@ -28,7 +28,7 @@ func takeOver(conn *net.UDPConn) (udpHandle, error) {
 	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, socketBuffer)
 	_ = conn.Close() // before the mode changes, since Close requires a non-blocking descriptor
 	if err = unix.SetNonblock(fd, false); err == nil {
-		err = unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: receiveTimeout})
+		err = unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: udpReceiveTimeout})
 	}
 	if err != nil {
 		_ = unix.Close(fd)

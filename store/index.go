@@ -17,7 +17,7 @@ func (s *Store) buildFullIndex(w *names.Whole) {
 	s.background.Go(func() {
 		w.Build(s.stopping.Load)
 		s.useFullIndex(w)
-		s.releaseAfterRead()
+		s.ReleaseMemory()
 	})
 }
 

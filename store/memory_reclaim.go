@@ -61,6 +61,6 @@ func (s *Store) releaseMemory(root *tree.Node) {
 	tree.CollapseHeap(unsafe.Pointer(root), s.stopping.Load)
 }
 
-// releaseAfterRead is releaseMemory for a state that was read from a file and already answers
-// queries.
-func (s *Store) releaseAfterRead() { s.releaseMemory(s.state().Root) }
+// ReleaseMemory returns the garbage of the process to the kernel, and requests huge pages for the rest
+// of the heap. It takes two garbage collections.
+func (s *Store) ReleaseMemory() { s.releaseMemory(s.state().Root) }

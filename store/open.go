@@ -94,7 +94,7 @@ func (s *Store) install(t tree.Tree, at Meta) {
 	}
 	s.installState(t, at, names.Of(t.Root))
 	if t.Entries >= reclaimMinKeys {
-		s.background.Go(s.releaseAfterRead)
+		s.background.Go(s.ReleaseMemory)
 	}
 }
 

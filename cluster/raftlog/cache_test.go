@@ -3,6 +3,8 @@ package raftlog
 import (
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -11,6 +13,10 @@ import (
 // deletions, and does not exceed its size.
 func TestCachedLog(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testCachedLog)
+}
+
+func testCachedLog(t *testing.T) {
 	const largest = 64 << 10
 	inner := raft.NewInmemStore()
 	c := newCachedLog(inner)
@@ -82,4 +88,38 @@ func TestCachedLog(t *testing.T) {
 	if c.size != 1 {
 		t.Errorf("%d bytes are cached after a small entry", c.size)
 	}
+}
+
+// After a load, the cache shrinks as soon as no more entries arrive. All entries remain readable.
+func TestIdleCacheShrinks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const entries, size = 100, 64 << 10
+		c := newCachedLog(raft.NewInmemStore())
+		cached := func() int {
+			synctest.Wait()
+			c.mu.RLock()
+			defer c.mu.RUnlock()
+			return c.size
+		}
+		for i := range uint64(entries) {
+			if err := c.StoreLog(&raft.Log{Index: i + 1, Data: make([]byte, size)}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(cacheIdleTime / 2)
+		}
+		if got := cached(); got != entries*size {
+			t.Errorf("%d bytes are cached during the load", got)
+		}
+		time.Sleep(cacheIdleTime)
+		if got := cached(); got != idleCacheBytes {
+			t.Errorf("%d bytes are cached after the load", got)
+		}
+		for i := range uint64(entries) {
+			var l raft.Log
+			if err := c.GetLog(i+1, &l); err != nil || len(l.Data) != size {
+				t.Errorf("entry %d has %d bytes: %v", i+1, len(l.Data), err)
+			}
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"strconv"
+	"sync/atomic"
 	"time"
 	"unsafe"
 )
@@ -18,6 +19,9 @@ import (
 // node, thousands of times per second. With this slack, a goroutine waits at most two milliseconds
 // for the processor (P) of one in a system call, if all of them are in use.
 const monitorSlack = 2_000_000
+
+// defaultSlack is the timer slack that Linux gives a process.
+const defaultSlack = 50_000
 
 const (
 	// monitorName is the function that the monitor thread executes during the whole life of the
@@ -41,7 +45,46 @@ func RelaxMonitor() error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(fmt.Sprintf("/proc/%d/timerslack_ns", id), []byte(strconv.Itoa(monitorSlack)), 0)
+	if err = setSlack(id, monitorSlack); err == nil {
+		relaxedMonitor.Store(int64(id))
+	}
+	return err
+}
+
+var (
+	relaxedMonitor atomic.Int64 // ID of the thread, or 0
+	knownThreads   atomic.Int64 // number of threads at the last ResetInheritedSlack
+)
+
+// ResetInheritedSlack gives all threads but the monitor the default slack. Those that a relaxed monitor
+// starts inherit its slack, which would delay their timers. It makes no system call unless the number
+// of threads has changed.
+func ResetInheritedSlack() {
+	monitor := int(relaxedMonitor.Load())
+	if threads, _ := runtime.ThreadCreateProfile(nil); monitor == 0 || int64(threads) == knownThreads.Load() {
+		return
+	}
+	ids := threadIDs()
+	knownThreads.Store(int64(len(ids)))
+	for _, id := range ids {
+		if id != monitor {
+			_ = setSlack(id, defaultSlack) // the thread may have ended
+		}
+	}
+}
+
+func setSlack(thread, nanoseconds int) error {
+	return os.WriteFile(fmt.Sprintf("/proc/%d/timerslack_ns", thread), []byte(strconv.Itoa(nanoseconds)), 0)
+}
+
+func threadIDs() (ids []int) {
+	tasks, _ := os.ReadDir("/proc/self/task")
+	for _, task := range tasks {
+		if id, err := strconv.Atoi(task.Name()); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // monitorThread returns the ID of the thread that executes monitorName.
@@ -52,12 +95,8 @@ func monitorThread() (int, error) {
 	}
 	defer memory.Close()
 	for range monitorTries {
-		tasks, err := os.ReadDir("/proc/self/task")
-		if err != nil {
-			return 0, err
-		}
-		for _, task := range tasks {
-			if id, err := strconv.Atoi(task.Name()); err == nil && waitsIn(monitorName, id, memory) {
+		for _, id := range threadIDs() {
+			if waitsIn(monitorName, id, memory) {
 				return id, nil
 			}
 		}

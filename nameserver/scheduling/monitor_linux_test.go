@@ -1,9 +1,13 @@
 package scheduling
 
 import (
+	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 // Exactly one thread is identified as the monitor.
@@ -33,5 +37,26 @@ func TestMonitorThread(t *testing.T) {
 	}
 	if waitsIn("runtime.nothing", id, memory) {
 		t.Error("the thread is in a function that does not exist")
+	}
+}
+
+// Only the monitor keeps its slack.
+func TestInheritedSlackIsReset(t *testing.T) {
+	runtime.LockOSThread() // never unlocked, so that the thread ends
+	if err := RelaxMonitor(); err != nil {
+		t.Log("without CAP_SYS_NICE, no thread has a slack to inherit:", err)
+		return
+	}
+	monitor := int(relaxedMonitor.Load())
+	defer func() { _ = setSlack(monitor, defaultSlack) }()
+	if err := setSlack(unix.Gettid(), monitorSlack); err != nil { // as if the monitor had started this thread
+		t.Fatal(err)
+	}
+	knownThreads.Store(0)
+	ResetInheritedSlack()
+	for id, want := range map[int]int{unix.Gettid(): defaultSlack, monitor: monitorSlack} {
+		if got, err := os.ReadFile(fmt.Sprintf("/proc/%d/timerslack_ns", id)); string(got) != fmt.Sprintln(want) {
+			t.Errorf("thread %d has the slack %q (%v), want %d", id, got, err, want)
+		}
 	}
 }

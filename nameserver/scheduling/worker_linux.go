@@ -12,8 +12,6 @@ const (
 	// waits until others have used their slices of several milliseconds.
 	workerSlice = 100_000
 	minNice     = -20
-	// workerSlack is the timer slack of workers in nanoseconds, the default of Linux.
-	workerSlack = 50_000
 )
 
 // PrioritizeWorker locks the calling goroutine to its thread, which ends with the goroutine, and
@@ -22,8 +20,8 @@ const (
 // LimitNICE=). New threads do not inherit this. A thread with another scheduling policy, such as a
 // real-time policy, keeps it. If nice is not negative, the priority does not change.
 func PrioritizeWorker(nice int) (preference Preference) {
-	runtime.LockOSThread()                                       // never unlocked, so that no other goroutine gets a thread with priority
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, workerSlack, 0, 0, 0) // the thread may have inherited the slack of Go's monitor
+	runtime.LockOSThread()                                        // never unlocked, so that no other goroutine gets a thread with priority
+	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, defaultSlack, 0, 0, 0) // the thread may have inherited the slack of Go's monitor
 	if nice >= 0 {
 		return preference
 	}

@@ -1,11 +1,14 @@
 package node
 
 import (
+	"context"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // By default Go collects garbage when the heap has doubled. A node with a million names uses 200
@@ -84,7 +87,7 @@ func gcPercent(room, inUse uint64, least int) int {
 // tuneGC adjusts GOGC after each collection, for the lifetime of the process, unless the
 // environment sets GOGC or GOMEMLIMIT.
 func tuneGC(witness bool) {
-	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
+	if operatorTunesGC() {
 		return
 	}
 	if witness {
@@ -129,5 +132,42 @@ func (g *gcTuner) afterGC() {
 func (g *gcTuner) observeNextGC() {
 	runtime.AddCleanup(&struct{ _ *byte }{}, (*gcTuner).afterGC, g)
 }
+
+// Go keeps the garbage of a burst of work, such as a load, for minutes. A burst consists of
+// consecutive intervals of tendInterval in which more than quietBytes are allocated. It is worth a
+// collection if it has allocated minBurstBytes and an eighth of the live heap.
+const (
+	tendInterval  = 5 * time.Second
+	quietBytes    = 4 << 20
+	minBurstBytes = 16 << 20
+)
+
+// allocationBurst counts the bytes that the process has allocated in total, and in the current burst.
+type allocationBurst struct{ total, bytes uint64 }
+
+// hasEnded is called after each interval, and reports whether a large burst has ended before it.
+func (b *allocationBurst) hasEnded(total, live uint64) bool {
+	added, burst := total-b.total, b.bytes
+	b.total, b.bytes = total, 0
+	if added > quietBytes {
+		b.bytes = burst + added
+	}
+	return b.bytes == 0 && burst >= max(minBurstBytes, live/8)
+}
+
+// tendRuntime calls releaseMemory after each burst, and corrects the timers of new threads, until ctx ends.
+func tendRuntime(ctx context.Context, releaseMemory func()) {
+	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	var burst allocationBurst
+	for range scheduling.Ticks(ctx, tendInterval) {
+		scheduling.ResetInheritedSlack()
+		metrics.Read(sample)
+		if burst.hasEnded(sample[0].Value.Uint64(), sample[1].Value.Uint64()) && !operatorTunesGC() {
+			releaseMemory()
+		}
+	}
+}
+
+func operatorTunesGC() bool { return os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" }
 
 func abs(n int) int { return max(n, -n) }

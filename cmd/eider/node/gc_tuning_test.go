@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -72,6 +73,36 @@ func TestLeastNext(t *testing.T) {
 	} {
 		if got := nextMinPercent(c.least, c.after, c.forced); got != c.want {
 			t.Errorf("%d %%, collection after %v, forced %t: %d, want %d", c.least, c.after, c.forced, got, c.want)
+		}
+	}
+}
+
+// Memory is released once after a large burst, but neither during it nor for steady or scattered work.
+func TestMemoryIsReleasedAfterBurst(t *testing.T) {
+	for _, tt := range []struct {
+		rule      string
+		live      uint64 // MiB
+		allocated []uint64
+		want      []int // intervals after which memory is released
+	}{
+		{"after a load", 10, []uint64{10, 10, 0, 0}, []int{2}},
+		{"after each load", 10, []uint64{20, 1, 20, 1}, []int{1, 3}},
+		{"steady changes", 10, []uint64{20, 20, 20, 20}, nil},
+		{"idle", 10, []uint64{4, 4, 4, 4, 4, 0}, nil},
+		{"small bursts do not add up", 10, []uint64{10, 0, 10, 0, 10, 0}, nil},
+		{"too little for a large heap", 1000, []uint64{100, 0, 130, 0}, []int{3}},
+	} {
+		var burst allocationBurst
+		var total uint64
+		var got []int
+		for i, added := range tt.allocated {
+			total += added
+			if burst.hasEnded(total<<20, tt.live<<20) {
+				got = append(got, i)
+			}
+		}
+		if !slices.Equal(got, tt.want) {
+			t.Errorf("%s: released after the intervals %v, want %v", tt.rule, got, tt.want)
 		}
 	}
 }

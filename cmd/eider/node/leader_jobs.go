@@ -34,7 +34,7 @@ type leaderJobs struct {
 }
 
 // start starts the jobs of the leader that belong to no component, the clock that they
-// depend on, and the sampling of conditions. stop cancels their proposals and waits for them.
+// depend on, the sampling of conditions, and tendRuntime. stop cancels their proposals and waits for them.
 func (j *leaderJobs) start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -43,6 +43,7 @@ func (j *leaderJobs) start() (stop func()) {
 	}
 	running.Go(func() { j.clock.Run(ctx) })
 	running.Go(func() { j.conditions.sample(ctx) })
+	running.Go(func() { tendRuntime(ctx, j.store.ReleaseMemory) })
 	running.Go(func() { j.followClockSteps(ctx) })
 	running.Go(func() { scheduling.Lead(ctx, j.isLeader, j.keepDeletedZones) })
 	running.Go(func() { scheduling.Lead(ctx, j.isLeader, j.undoUnconfirmedChanges) })
