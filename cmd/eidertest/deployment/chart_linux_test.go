@@ -292,14 +292,14 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	block := func(name string) string {
 		found := ManualBlocks(t, "kubernetes: "+name)
 		if len(found) != 1 {
-			t.Fatalf("docs/containers.md has %d blocks %q", len(found), name)
+			t.Fatalf("the manual has %d blocks %q", len(found), name)
 		}
 		return found[0]
 	}
 	grow := block("more nodes")
 	upgrade := strings.Join(strings.SplitAfter(grow, "\n")[:2], "")
 	script := strings.Join([]string{
-		block("start"), block("first zone"),
+		block("files"), block("start"), block("first zone"),
 		tour(t, shippedNode{
 			exec: "kubectl -n dns exec eider-0 --", query: "10.99.0.10:10053", secret: "/etc/eider/tls/secret.key",
 			restart: "kubelet stop eider-0; kubelet start eider-0 /run/chart",

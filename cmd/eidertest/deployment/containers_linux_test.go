@@ -19,17 +19,11 @@ func TestLongManualContainers(t *testing.T) {
 	RequireTools(t, "podman", "podman-compose", "dig")
 	RequireNamespaces(t)
 	blocks := ManualBlocks(t, "containers:")
-	if len(blocks) != 8 {
-		t.Fatalf("docs/containers.md has %d blocks, want 8", len(blocks))
+	if len(blocks) != 7 {
+		t.Fatalf("docs/containers.md has %d blocks, want 7", len(blocks))
 	}
-	load := blocks[0]
-	singleNode := blocks[1]
-	files := blocks[2]
-	compose := blocks[3]
-	podman := blocks[4]
-	change := blocks[5]
-	upgrade := blocks[6]
-	remove := blocks[7]
+	load, singleNode, compose, podman, change, upgrade, remove := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4], blocks[5], blocks[6]
+	files := strings.Join(ManualBlocks(t, "container files:"), "")
 	dir := t.TempDir()
 	makeImage(t, dir, "1.1.0")
 	makeImage(t, dir, "1.1.1")
