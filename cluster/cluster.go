@@ -1,7 +1,7 @@
 // Package cluster is the entry to this node's part of the Raft cluster. The code is in internal/consensus,
 // and `go doc ./cluster/internal/consensus Node` shows the methods of [Node].
 //
-// The folders, including those in internal, form five groups:
+// The directories, including those in internal, form five groups:
 //
 //   - Consensus: consensus, batch, replication, port, raftlog, segments, datadir, config, clusterconfig, pki, invitation,
 //     secrets, leases; its parts addressbook, clusterinfo, comparison, invitation, nodecerts, progress and raftconfig; and for tests,

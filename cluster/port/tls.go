@@ -125,7 +125,7 @@ func deferRevocation(conf *tls.Config) {
 }
 
 // reportRevocation responds to a revoked peer. It reveals only the ID, which the certificate has, too. The
-// response repeats the peer's incarnation if its disk was removed, and its cluster if it is no member.
+// response repeats the peer's incarnation if its disk was removed, and its cluster if it is not a member.
 func (p *Port) reportRevocation(conn *tls.Conn, reason error) {
 	peer, err := readHello(conn, false)
 	if err != nil { // unread data would reset the connection

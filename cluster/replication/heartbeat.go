@@ -129,7 +129,7 @@ func (t *Transport) contactAllowance(id raft.ServerID) time.Duration {
 }
 
 // termConfirmations contains the latest proof of each follower that it has seen no later term than
-// that of this leader. Responses that the Transport repeats or makes up are no proof.
+// that of this leader. Responses that the Transport repeats or makes up prove nothing.
 type termConfirmations struct {
 	mu     sync.Mutex
 	latest map[raft.ServerID]termConfirmation

@@ -16,7 +16,7 @@ const (
 	revisedTextsLevel      = record.Level4 // refusals no longer have the texts of textsBeforeKept
 	sortedLoadLevel        = record.Level4 // sorted RRsets are appended to a load without a lookup
 	sourcesLevel           = record.Level5 // POOL and ALIAS exist
-	endOfSigningLevel      = record.Level5 // the journal has the signatures that an end of signing removes, or starts anew
+	endOfSigningLevel      = record.Level5 // the journal has the signatures that an end of signing removes, or starts again
 	jumpPastDateLevel      = record.Level5 // a serial jump also exceeds the serials of the current day
 	foreignDSWarningLevel  = record.Level5 // a DS record that matches no key of the signed child causes a warning
 	nsSignatureLevel       = record.Level5 // see acceptsNSSignatureFirst

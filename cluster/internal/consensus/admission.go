@@ -136,7 +136,7 @@ func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) erro
 	if isKnown {
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		answer, _ = m.peers.sendHello(ctx, m.addresses.Address(peer.ID), callHello, m.peers.localInfo()) // silence is no member
+		answer, _ = m.peers.sendHello(ctx, m.addresses.Address(peer.ID), callHello, m.peers.localInfo()) // empty without a response
 	}
 	isReached := answer.ID == peer.ID && answer.Process == peer.Process
 	confirmedAt := local.ConfirmedAt[peer.ID]

@@ -127,7 +127,7 @@ func confirmFileName(c *cli.Context) error {
 	switch name := c.Args().First(); {
 	case !slices.Contains([]string{"list", "ls", "show", "status", "info", "create", "restore", "delete", "remove", "rm", "prune"}, name):
 	case !output.MayAsk(c):
-		output.Warning(c, "%q is no command, so the backup goes to the file ./%[1]s; %s", name, hint)
+		output.Warning(c, "%q is not a command, so the backup goes to the file ./%[1]s; %s", name, hint)
 	case output.PromptChoice(c.Context, c, "There is no such command. Write a backup to the file ./"+name+"? [y/N]", "yn") != 'y':
 		return cmdline.Errorf(c, "nothing was written; %s", hint)
 	}

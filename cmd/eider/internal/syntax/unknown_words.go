@@ -37,7 +37,7 @@ func SuggestingVerbs(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// commandHint returns the advice for a first argument that is no subcommand, or "".
+// commandHint returns the advice for a first argument that is not a subcommand, or "".
 func commandHint(c *cli.Context) string {
 	word, group := c.Args().First(), cmdline.CommandName(c)
 	hint := equivalentOf(word, group)

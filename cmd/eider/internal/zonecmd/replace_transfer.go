@@ -237,7 +237,7 @@ var (
 
 // checkTransferEnd returns an error if a file shows that its transfer broke off. lastRecord is the line
 // of its last record, apart from a repeated SOA record. isCertain is false if the file may be incomplete
-// all the same.
+// anyway.
 func checkTransferEnd(text []byte, lastRecord int) (isCertain bool, err error) {
 	end := text
 	for range lastRecord {
