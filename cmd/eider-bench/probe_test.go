@@ -67,7 +67,9 @@ func TestSaturate(t *testing.T) {
 
 // IDs repeat after 65,536 queries.
 func TestResponseBelongsToLatestQueryWithItsID(t *testing.T) {
-	for _, tt := range []struct{ id, sent, want int }{{3, 4, 3}, {4, 4, -1}, {3, 65_539, 3}, {3, 65_540, 65_539}, {65_535, 140_000, 131_071}} {
+	for _, tt := range []struct{ id, sent, want int }{
+		{3, 4, 3}, {4, 4, -1}, {3, 65_539, 3}, {3, 65_540, 65_539}, {65_535, 140_000, 131_071},
+	} {
 		response := append(binary.BigEndian.AppendUint16(nil, uint16(tt.id)), 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0)
 		if got, ok := answeredQuery(response, tt.sent); ok != (tt.want >= 0) || ok && got != tt.want {
 			t.Errorf("ID %d after %d queries: got %d, %v; want %d", tt.id, tt.sent, got, ok, tt.want)

@@ -17,7 +17,8 @@ func (q *querySession) print(out io.Writer) {
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	if len(q.Results) > 0 {
-		fmt.Fprintln(w, "workload\tserver\tus/query\teider/it\t(min..max)\tqueries/s\tlost\tavg us\tpaced us/query\tp50 us\tp99 us\twrong\t")
+		fmt.Fprintln(w,
+			"workload\tserver\tus/query\teider/it\t(min..max)\tqueries/s\tlost\tavg us\tpaced us/query\tp50 us\tp99 us\twrong\t")
 	}
 	last := ""
 	for i := range q.Results {

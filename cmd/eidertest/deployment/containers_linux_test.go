@@ -22,7 +22,8 @@ func TestLongManualContainers(t *testing.T) {
 	if len(blocks) != 7 {
 		t.Fatalf("docs/containers.md has %d blocks, want 7", len(blocks))
 	}
-	load, singleNode, compose, podman, change, upgrade, remove := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4], blocks[5], blocks[6]
+	load, singleNode, compose, podman := blocks[0], blocks[1], blocks[2], blocks[3]
+	change, upgrade, remove := blocks[4], blocks[5], blocks[6]
 	files := strings.Join(ManualBlocks(t, "container files:"), "")
 	dir := t.TempDir()
 	makeImage(t, dir, "1.1.0")
