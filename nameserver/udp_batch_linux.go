@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"runtime"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -25,6 +26,9 @@ const (
 	shortWait = 50_000
 	// fullBatch is the number of packets from which more are probably waiting already.
 	fullBatch = batchSize / 2
+	// A worker is busy if its last busyBatches batches took less than busyTime. At lower rates, the
+	// runtime's preemptions of a worker that keeps its processor cost more than its monitor.
+	busyBatches, busyTime = 32, 64 * time.Millisecond
 	// packetStride is the distance between the packet buffers of a batch in bytes. It is not a
 	// multiple of the page size, since the starts of all packets would then share a few cache
 	// lines.
@@ -35,17 +39,20 @@ const (
 // destination address; for each reply a header and a buffer. It must not move, since the headers
 // contain pointers into it.
 type batch struct {
-	in, out   [batchSize]unix.Mmsghdr
-	inVec     [batchSize]unix.Iovec
-	outVec    [batchSize]unix.Iovec
-	from      [batchSize]unix.RawSockaddrInet6 // large enough for any address
-	control   [batchSize][controlSize]byte
-	packets   [batchSize][packetStride]byte
-	replies   []byte // batchSize buffers of replySize bytes
-	replySize int
-	used      int // number of entries of in that the kernel has modified
-	names     queryNames
-	proxied   [batchSize]proxyResult // by packet; only set if there are proxies
+	in, out    [batchSize]unix.Mmsghdr
+	inVec      [batchSize]unix.Iovec
+	outVec     [batchSize]unix.Iovec
+	from       [batchSize]unix.RawSockaddrInet6 // large enough for any address
+	control    [batchSize][controlSize]byte
+	packets    [batchSize][packetStride]byte
+	replies    []byte // batchSize buffers of replySize bytes
+	replySize  int
+	used       int // number of entries of in that the kernel has modified
+	isBusy     bool
+	batches    int // since countStart
+	countStart time.Time
+	names      queryNames
+	proxied    [batchSize]proxyResult // by packet; only set if there are proxies
 }
 
 func newBatch(maxUDP int) *batch {
@@ -98,7 +105,7 @@ func (s *Server) serveUDP(u udpSocket, w *scratch) {
 //
 // System calls bypass the Go scheduler (RawSyscall6) if they do not block. Otherwise the runtime's
 // monitor would take the processor away whenever it sees the worker in one, and then poll 10,000
-// times per second for another. After a batch, so does the wait, if the worker has its own processor.
+// times per second for another. So does the wait of a busy worker that has its own processor.
 // The signal with which the runtime preempts a goroutine ends that wait, since the socket has a timeout.
 func (b *batch) receive(fd int, control bool, last int) int {
 	for i := range b.used {
@@ -110,7 +117,7 @@ func (b *batch) receive(fd int, control bool, last int) int {
 		}
 	}
 	n, errno := uintptr(0), syscall.EAGAIN
-	if last > 0 && scheduling.HoldProc() {
+	if last > 0 && b.isBusy && scheduling.HoldProc() {
 		n, errno = b.receiveRaw(fd, unix.MSG_WAITFORONE)
 		scheduling.ReleaseProc()
 	} else if last >= fullBatch {
@@ -124,6 +131,9 @@ func (b *batch) receive(fd int, control bool, last int) int {
 		return 0 // timeout, signal, or an error of a single packet
 	}
 	b.used = int(n)
+	if b.batches++; b.batches == busyBatches {
+		b.isBusy, b.batches, b.countStart = time.Since(b.countStart) < busyTime, 0, time.Now()
+	}
 	return int(n)
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unsafe"
 
@@ -306,6 +307,7 @@ func TestWaitingWorkersStarveNothing(t *testing.T) {
 		workers.Go(func() {
 			runtime.LockOSThread()
 			for b := newBatch(512); !stop.Load(); {
+				b.isBusy = true
 				b.receive(fd, false, 1) // as after a packet
 			}
 		})
@@ -332,4 +334,28 @@ func interruptThreads(t *testing.T) {
 		id, _ := strconv.Atoi(task.Name())
 		_ = unix.Tgkill(os.Getpid(), id, unix.SIGURG) // the thread may have ended
 	}
+}
+
+// A worker keeps its processor only above 500 batches per second.
+func TestWorkerIsBusyAtHighRates(t *testing.T) {
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Close(fds[0])
+	defer unix.Close(fds[1])
+	synctest.Test(t, func(t *testing.T) {
+		b := newBatch(512)
+		for _, rate := range []time.Duration{100, 1000, 400, 600} {
+			for range busyBatches {
+				time.Sleep(time.Second / rate)
+				if _, err := unix.Write(fds[1], []byte{0}); err != nil || b.receive(fds[0], false, 0) != 1 {
+					t.Fatal("no packet:", err)
+				}
+			}
+			if b.isBusy != (rate > 500) {
+				t.Errorf("at %d batches per second, isBusy is %v", rate, b.isBusy)
+			}
+		}
+	})
 }
