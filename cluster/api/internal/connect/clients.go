@@ -49,16 +49,20 @@ var Clients = []Client{
 		"enter the first lines in the router, or save the text as /etc/inadyn.conf with mode 600; the password is not shown again",
 	},
 	{"bind", "BIND", forSecondary, "add the text to named.conf, replacing any statement for the zone, and run `rndc reconfig`"},
-	{"knot", "Knot DNS", forSecondary, "append the text to knot.conf, and run `knotc reload`"},
-	{"nsd", "NSD", forSecondary, "append the text to nsd.conf, and run `nsd-control reconfig`; NSD must be able to write its zonefile"},
+	{"knot", "Knot DNS", forSecondary, "add the text to knot.conf, in place of any earlier version, and run `knotc reload`"},
+	{
+		"nsd", "NSD", forSecondary,
+		"add the text to nsd.conf, in place of any earlier version, and run `nsd-control reconfig`; NSD must be able to write its zonefile",
+	},
 	{"colleague", "Colleague", forColleague, "send the link to the user, who then sets a password; it is not shown again"},
 }
 
 // catalogUsage replaces Client.usage for a secondary that follows a catalog.
 var catalogUsage = map[string]string{
-	"bind": "append the text to named.conf, and run `rndc reconfig`; if BIND has other zones or views, see its first lines",
-	"nsd": "append the text to nsd.conf of NSD 4.9 or later, which follows only one catalog, and restart NSD; " +
-		"it must be able to write the zonefiles",
+	"bind": "add the text to named.conf, in place of any earlier version, and run `rndc reconfig`; " +
+		"if BIND has other zones or views, see its first lines",
+	"nsd": "add the text to nsd.conf of NSD 4.9 or later, which follows only one catalog, in place of any earlier version, " +
+		"and restart NSD; it must be able to write the zonefiles",
 }
 
 // The kinds of credentials.

@@ -307,10 +307,14 @@ func printMemberChange(c *cli.Context, done client.MemberResult, err error) erro
 		// Notice would add the options that select the node that has left.
 		fmt.Fprintf(c.App.ErrWriter, "eider: correct this at a remaining member: %s\n", f)
 	}
+	noteMoreServers(c, done)
+	return err
+}
+
+func noteMoreServers(c *cli.Context, done client.MemberResult) {
 	if done.MoreFormerServers > 0 {
 		output.Notice(c, "%d more NS records name this node; the health of the cluster lists them next", done.MoreFormerServers)
 	}
-	return err
 }
 
 // memberOutcome is the output of a membership change with --json.

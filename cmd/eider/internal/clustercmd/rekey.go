@@ -253,7 +253,8 @@ func (r *rekey) lockOut(stolen []string, isCovered bool) error {
 	}
 	if len(stolen) > 0 {
 		r.say("first close the cluster port and the operator port (by default 4321 and 8053) of all hosts to %s:\n"+
-			"until `eider cluster rekey finish`, the thief can act as any node or operator", r.describeHosts(stolen))
+			"until `eider cluster rekey finish`, the thief can act as any node or operator; remove the host from all contexts, too",
+			r.describeHosts(stolen))
 	}
 	if !r.hasQuorum(responds) || !r.hasQuorum(responds, stolen...) {
 		output.Warning(r.c, "too few voters respond for these steps; %s", noQuorumAdvice)
@@ -300,6 +301,7 @@ func (r *rekey) remove(ctx context.Context, id string) error {
 	for _, server := range done.FormerServers {
 		output.Notice(r.c, "%s", server)
 	}
+	noteMoreServers(r.c, done)
 	return err
 }
 

@@ -211,7 +211,7 @@ func (r *rekey) report(ctx context.Context, since time.Time) error {
 		r.say("  %s", line)
 	}
 	if commands == nil {
-		r.say("  the cluster has no zone keys, TSIG keys, keytabs or second factors")
+		r.say("  the cluster has no zone keys, TSIG keys, keytabs, second factors or tokens")
 	}
 	return nil
 }
@@ -225,7 +225,7 @@ func (r *rekey) replacementCommands(ctx context.Context) (lines []string, _ erro
 	}
 	keys, keysErr := r.node.Keys(ctx)
 	for _, k := range keys {
-		lines = append(lines, suggest.Command("eider key rotate %v", k.Name))
+		lines = append(lines, suggest.Command("eider key rotate %v", k.Name)+"  # its clients need the new secret, and accept the old one until then")
 	}
 	keytabs, keytabsErr := r.node.Keytabs(ctx)
 	for _, k := range keytabs {
@@ -241,5 +241,9 @@ func (r *rekey) replacementCommands(ctx context.Context) (lines []string, _ erro
 			lines = append(lines, suggest.Command("eider user reset %v", u.Name)+"  # the thief has the hash of the password")
 		}
 	}
-	return lines, errors.Join(zonesErr, keysErr, keytabsErr, usersErr)
+	tokens, tokensErr := r.node.Tokens(ctx)
+	for i := range tokens {
+		lines = append(lines, suggest.Command("eider token rotate %v --keep 0", tokens[i].Name)+"  # if it was stored or used on that host")
+	}
+	return lines, errors.Join(zonesErr, keysErr, keytabsErr, usersErr, tokensErr)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
 const (
@@ -44,6 +45,10 @@ func Node(c *cli.Context) (*client.Client, error) {
 	c.Context = context.WithValue(c.Context, targetKey{}, t)
 	node, err := t.Connect(c)
 	printTargetNotices(c, t, node)
+	if err == nil && t.distrusted != "" {
+		output.Warning(c, "the certificate of %s is not trusted, so another node was used; "+
+			"if the CA was replaced, that node may be outdated or stolen: get the new ca.pem", t.distrusted)
+	}
 	if request, ok := c.Context.Value(sandboxKey{}).(*SandboxRequest); ok && err == nil {
 		return request.enter(c, node)
 	}
@@ -61,6 +66,7 @@ type Target struct {
 	NodeID      string         // of the only acceptable node; empty: any
 	context     *chosenContext // nil: none
 	moreHint    string         // appended to the advice if no node responds
+	distrusted  string         // address whose certificate Connect has refused, although another node responded
 }
 
 // ParseTarget returns the nodes that the command selects, without connecting to them.
@@ -121,6 +127,11 @@ func (t *Target) Connect(c *cli.Context) (*client.Client, error) {
 	}
 	start := time.Now()
 	found := t.selectNode(c.Context, nodes)
+	for i, err := range found.Errors {
+		if _, ok := errors.AsType[*pki.RefusedError](err); ok {
+			t.distrusted = t.Addresses[i].Addr
+		}
+	}
 	if found.Node != nil && t.NodeID == "" && len(nodes) > 1 && t.isRemoteCluster() {
 		if time.Since(start) >= slowSelection {
 			defer t.context.startWith(c, slices.Index(nodes, found.Node)) // once the node has caught up
