@@ -47,7 +47,7 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 		default:
 			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it does not respond at %s: %s", n.RaftAddr, n.Error),
 				"check its host and the network; if the node hangs, run `sudo systemctl restart eider` there; "+
-					"if the host is permanently lost, see members.md#replace-a-node")
+					"if the host is permanently lost, see recovery.md#a-host-is-dead")
 		}
 	}
 	if len(notYetValid) > 0 {

@@ -45,10 +45,11 @@ func (l *problemList) addZones(n *NodeStatus) {
 	l.addOmitted(codePTROutdated, n.ReverseFailed-len(n.ReverseErrors), "%d more zones have outdated PTR records")
 	for _, f := range n.FormerServers {
 		cause, command := nodestatus.DescribeFormerServer(f)
-		next := "run `" + command + "`"
+		next := fmt.Sprintf("if a new node takes its place, give %s that address with `eider record set`, and update the glue; "+
+			"otherwise run `%s`, and remove the name server from the parent zone", f.Server, command)
 		if n.Epoch > 0 { // a recovery drops all other nodes, also those that will return
-			next = fmt.Sprintf("if you replace node %s, keep the NS record, and run `%s`; otherwise %s",
-				f.Node, suggest.Command("eider cluster invite %v=ADDRESS", f.Node), next)
+			next = fmt.Sprintf("if you replace node %s, keep the NS record, and run `%s`; otherwise run `%s`",
+				f.Node, suggest.Command("eider cluster invite %v=ADDRESS", f.Node), command)
 		}
 		l.add(codeFormerNameServer, Problem{Zone: f.Zone, Cause: cause, Next: next})
 	}

@@ -90,7 +90,7 @@ func TestLongSigning(t *testing.T) {
 		p.click("DS record is published")
 		p.waitForText("Older keys are then removed from the zone")
 		p.wait(`(() => { const b = document.querySelector('dialog button.primary:enabled'); b?.click(); return b; })()`)
-		p.waitForText("confirmed manually, but not checked")
+		p.waitForText("assumed by an import, but not checked")
 		p.screenshot("secure")
 	})
 	t.Run("key rollover", func(t *testing.T) {

@@ -531,7 +531,7 @@ func TestRacedKeyAndACLCommands(t *testing.T) {
 		{
 			"zone create old.test", true,
 			"warning: 1 access rule for old.test. already existed and will apply to it; " +
-				"`eider acl list` shows them, `eider acl remove NUMBER` removes one: 3\n",
+				"`eider acl list` shows them, `eider acl remove NUMBER` removes an unwanted one: 3\n",
 		},
 		{"record explain old.test --from 192.0.2.1", true, "NS"},
 		{"zone delete old.test", true, "warning: 1 access rule for old.test. will remain and would apply to a new zone of that name; "},

@@ -1111,7 +1111,7 @@ export const t = {
   isSigned: 'Signed.',
   dsMatches: 'The parent zone has a matching DS record.',
   dsUnchecked: 'The DS record in the parent zone was not checked.',
-  dsConfirmed: 'The DS record was confirmed manually, but not checked.',
+  dsConfirmed: 'The DS record was confirmed manually or assumed by an import, but not checked.',
   leftoverDS: 'The parent zone has a DS record that matches no key of this zone. Correct or remove it at the registrar.',
   signaturesExpired: 'Its signatures have expired.',
   dsMissing: 'Resolvers do not validate it yet: no DS record was found in the parent zone.',

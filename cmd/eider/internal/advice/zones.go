@@ -82,7 +82,7 @@ func warnZoneRules(ctx context.Context, s State, apex record.Name, outcome strin
 		}
 	}
 	if len(ids) > 0 {
-		code("existing_rules").warnf(ctx, "%s for %s %s; `eider acl list` shows them, `%s` removes one: %s",
+		code("existing_rules").warnf(ctx, "%s for %s %s; `eider acl list` shows them, `%s` removes an unwanted one: %s",
 			operator.Count(len(ids), "access rule"), apex, outcome, remove, listSome(ids))
 	}
 }
@@ -105,10 +105,11 @@ type notifyList struct {
 }
 
 // warnReplaced warns if a change adds targets and removes others: its author may have meant to extend
-// the list. No health check would report the removed secondaries.
+// the list. It also warns if all members of a catalog lose theirs. No health check would report that.
 func (l notifyList) warnReplaced(ctx context.Context, s Stored) {
 	current := s.NotifyTargets(l.apex)
-	if removed := targetsNotIn(l.targets, current); len(removed) > 0 && len(targetsNotIn(current, l.targets)) > 0 {
+	isEmptiedCatalog := len(current) == 0 && record.Feed(s.View.ZoneSetting(l.apex, record.ZoneFeed)).Notifies()
+	if removed := targetsNotIn(l.targets, current); len(removed) > 0 && (isEmptiedCatalog || len(targetsNotIn(current, l.targets)) > 0) {
 		code("notify_replaced").in(l.apex).warnf(ctx,
 			"the setting notify of %s no longer lists %s; to keep notifying them, list all secondaries", l.apex, listSome(removed))
 	}

@@ -111,7 +111,7 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 		if !z.Checked.IsZero() {
 			output.Message(c, "   DS in the parent zone: %s, seen %s", z.ParentDS, formatTime(z.Checked))
 		} else if z.Secure && z.Above == nil {
-			output.Message(c, "   DS in the parent zone: confirmed, not checked")
+			output.Message(c, "   DS in the parent zone: confirmed by a user or assumed by an import; not checked")
 		}
 		if time.Since(z.Repaired) < repairShownFor {
 			output.Line(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(z.Repaired))

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -103,7 +104,7 @@ func (r *keyChecks) keyTestOps(zone *savedZone) (ops []record.Op) {
 func (r *keyChecks) previewKeyError(ctx context.Context, ops []record.Op) (why string, err error) {
 	var res record.Result
 	err = r.retryWithoutLeader(ctx, func() (err error) {
-		res, err = r.node.Preview(ctx, record.Change{Ops: ops})
+		res, err = r.node.Preview(operator.WithWarnings(ctx), record.Change{Ops: ops}) // its warnings are about the empty zone
 		return err
 	})
 	return signer.UndecryptableKeyReason(res), err
