@@ -77,8 +77,8 @@ var mutants = map[string]mutant{
 	"no-end": {
 		description: "a failure to forward is reported forever", only: "closed-leader", finding: "still reports forwarding_failed",
 		edits: []edit{
-			{ourModule, "cluster/internal/progress/streak.go", "if !failed || now.Sub(s.last) >= streakExpiry {", "if false {"},
-			{ourModule, "cluster/internal/progress/streak.go", " && now.Sub(s.last) < streakExpiry", ""},
+			{ourModule, "cluster/internal/progress/forwarding.go", "if !failed || now.Sub(s.last) >= streakExpiry {", "if false {"},
+			{ourModule, "cluster/internal/progress/forwarding.go", " && now.Sub(s.last) < streakExpiry", ""},
 		},
 	},
 	"false-alarm": {
