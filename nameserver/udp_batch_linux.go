@@ -131,7 +131,8 @@ func (b *batch) receive(fd int, control bool, last int) int {
 		return 0 // timeout, signal, or an error of a single packet
 	}
 	b.used = int(n)
-	if b.batches++; b.batches == busyBatches {
+	b.batches++
+	if b.batches == busyBatches {
 		b.isBusy, b.batches, b.countStart = time.Since(b.countStart) < busyTime, 0, time.Now()
 	}
 	return int(n)

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -108,6 +109,21 @@ func TestRacedRemoteOperators(t *testing.T) {
 			strings.Contains(out, "no node responds") {
 			t.Errorf("%s: %v\n%s", tt.name, err, out)
 		}
+	}
+
+	// After a rekey, the only node with the old CA can be the stolen one. So a command does not skip the others silently.
+	foreign := httptest.NewUnstartedServer(nil)
+	foreign.TLS = &tls.Config{NextProtos: []string{"eider-admin"}}
+	foreign.StartTLS()
+	defer foreign.Close()
+	warns := func() bool { // on a busy host, the second address may respond first
+		out, _ = RunProgram(t, []string{"EIDER_CONTEXTS_FILE=" + filepath.Join(t.TempDir(), "contexts.json")}, "", "sh", "-ec",
+			`cd "$1"; "$0" context add mixed $2 $3 --ca ca.pem --cert operator-alice.pem; "$0" zone list --context mixed`,
+			c.Bin, remoteDir, foreign.Listener.Addr().String(), addrs[0])
+		return strings.Contains(out, "of "+foreign.Listener.Addr().String()+" is not trusted") && strings.Contains(out, "zone.test")
+	}
+	if err := eidertest.Until("a warning about the untrusted node", warns); err != nil {
+		t.Errorf("%v\n%s", err, out)
 	}
 
 	RunEider(t, c, "token", "remove", "ci", "-c", c.Config, "-n", "2")

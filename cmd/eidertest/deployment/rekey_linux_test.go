@@ -24,7 +24,6 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	stop := h.startTraffic()
 	const asThief = "ssh ns4 eider token list --ca /ca.pem --cert /etc/eider/tls/operator-thief.pem --socket "
 	h.run("ssh ns4 'eider certificate operator thief && cp /etc/eider/tls/ca.pem /ca.pem && eider token add backdoor --timeout 1m'",
-		"ssh ns4 eider context add old 192.0.2.2 192.0.2.4 --ca /ca.pem --cert /etc/eider/tls/operator-thief.pem",
 		asThief+ns2+":8053", "ssh ns1 eider backup /before.backup")
 	h.wantRefusal("ssh ns1 eider cluster rekey finish", "no rekey has started")
 	h.wantRefusal("ssh ns1 eider cluster rekey --stolen ns5", "unknown node")
@@ -41,7 +40,6 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 		}
 	}
 	names := stop()
-	h.waitOutput("ssh ns4 eider zone list --context old 2>&1", "the certificate of 192.0.2.2:8053 is not trusted")
 	h.run("ssh ns4 systemctl disable --now eider", "ssh ns2 cat /etc/eider/tls/ca.pem | ssh ns4 'cat > /ca.pem'")
 	wantLockedOut := func() {
 		t.Helper()
