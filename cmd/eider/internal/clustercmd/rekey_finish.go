@@ -225,7 +225,7 @@ func (r *rekey) replacementCommands(ctx context.Context) (lines []string, _ erro
 	}
 	keys, keysErr := r.node.Keys(ctx)
 	for _, k := range keys {
-		lines = append(lines, suggest.Command("eider key rotate %v", k.Name)+"  # its clients need the new secret, and accept the old one until then")
+		lines = append(lines, suggest.Command("eider key rotate %v", k.Name)+"  # then update its clients and secondaries")
 	}
 	keytabs, keytabsErr := r.node.Keytabs(ctx)
 	for _, k := range keytabs {
