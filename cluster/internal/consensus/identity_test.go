@@ -467,6 +467,38 @@ func TestReplacedHostDoesNotHideItsLeadingSuccessor(t *testing.T) {
 	})
 }
 
+// An empty member has no founding in its store, and knows only the address of the replaced host.
+func TestReplacedHostDoesNotHideTheLeaderFromAnEmptyMember(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{Nodes: 4, Voters: 3})
+		c.Stop(2)
+		o := copyNode(t, c, 10)
+		replaceDisk(t, c, 2)
+		admitWithoutEntries(c, 3)
+		c.Lead(2)
+		id := readIdentity(t, c.Dir(3))
+		id.Nodes = map[string]datadir.Token{"2": readIdentity(t, o.Dir).Incarnation}
+		check(t, id.Write(filepath.Join(c.Dir(3), datadir.IdentityFile)))
+		replaced, err := cluster.Open(t.Context(), o)
+		check(t, err)
+		defer replaced.Shutdown(context.Background()) //nolint:errcheck // it is no member
+		check(t, c.TryRestart(3, func(own *config.Config) { own.Nodes[2].RaftLoc = hostAddress(10) }))
+		waitNode(c, 3, "follows the successor", func(s cluster.Status) bool { return s.Leader == "2" })
+	})
+}
+
+// admitWithoutEntries empties a node, and kills it after node 0 has admitted it, but before it receives an entry.
+func admitWithoutEntries(c *clustertest.Cluster, i int) {
+	c.Lead(0)
+	c.Kill(i)
+	c.Wipe(i)
+	c.Cut(0, i)
+	c.Restart(i)
+	waitNode(c, i, "is admitted", func(s cluster.Status) bool { return s.State == "follower" })
+	c.Kill(i)
+	c.Heal()
+}
+
 // remove removes node 2.
 func remove(t *testing.T, c *clustertest.Cluster, leader int) {
 	_, err := c.Node(leader).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberRemove, ID: "2"})
@@ -527,14 +559,7 @@ func TestMissedReadmissionsDoNotPreventAnElection(t *testing.T) {
 func TestEmptyMemberAcceptsTheNewDiskOfALeader(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startSettled(t, clustertest.Options{Nodes: 4, Voters: 3})
-		c.Lead(0)
-		c.Kill(3)
-		c.Wipe(3)
-		c.Cut(0, 3)
-		c.Restart(3)
-		waitNode(c, 3, "is admitted", func(s cluster.Status) bool { return s.State == "follower" })
-		c.Kill(3)
-		c.Heal()
+		admitWithoutEntries(c, 3)
 		replaceDisk(t, c, 0)
 		c.Lead(0)
 		c.Restart(3)

@@ -318,11 +318,7 @@ func isLaterIncarnation(r *raftInstance, peer peerInfo) bool {
 // Both states must contain the same founding: if a majority of the nodes was wiped and bootstrapped a new
 // cluster, its founding differs, while a readmitted node has copied the state of the cluster.
 func (j *joiner) acceptDisk(peer peerInfo, confirmedAt uint64) {
-	id, local := j.identity.Get(), j.peers.localInfo()
-	if id.Founding == peer.Founding { // the store may be empty, or from before a recovery
-		local.Founding = id.Founding
-	}
-	if id.Nodes[peer.ID] == peer.Incarnation || !isComparable(local, peer) || j.peers.settings.isFenced(peer.Incarnation) {
+	if j.identity.Get().Nodes[peer.ID] == peer.Incarnation || !j.peers.isOfCluster(peer) || j.peers.settings.isFenced(peer.Incarnation) {
 		return
 	}
 	if err := j.identity.Change(func(i *datadir.Identity) { i.SetPeer(peer.ID, peer.Incarnation, confirmedAt) }); err != nil {

@@ -152,7 +152,7 @@ func (f *peerFinder) queryAll(local peerInfo, timeout time.Duration) map[string]
 func (f *peerFinder) query(hints []addressbook.Hint, local peerInfo, timeout time.Duration) map[string]peerInfo {
 	local.Patience = timeout / 4
 	answers := map[string]peerInfo{}
-	leads := func(peer peerInfo) bool { return peer.Leads && isComparable(local, peer) }
+	leads := func(peer peerInfo) bool { return peer.Leads && f.isOfCluster(peer) }
 	f.sendToAll(f.ctx, hints, local, timeout, func(h addressbook.Hint, peer peerInfo) {
 		previous, hasAnswered := answers[peer.ID]
 		isExpected := h.ID == "" || h.ID == peer.ID
@@ -236,11 +236,21 @@ func (f *peerFinder) isKnownMember(peer peerInfo) bool {
 	return t != nil && t.table.Founding == peer.Founding && f.addresses.members()[peer.ID] != ""
 }
 
+// isOfCluster is isComparable, also if the store is empty or from before a recovery. The identity then has the founding.
+func (f *peerFinder) isOfCluster(peer peerInfo) bool {
+	id, t := f.identity.Get(), f.settings.table()
+	local := peerInfo{ID: f.id, Cluster: id.Cluster, Epoch: id.Epoch, Recovery: id.Recovery, Founding: id.Founding}
+	if t != nil && id.Founding != peer.Founding {
+		local.Founding = t.table.Founding
+	}
+	return isComparable(local, peer)
+}
+
 // observe learns addresses from the request or response of a member. The same founding suffices for
 // such hints, since this node may have missed changes of the members.
 func (f *peerFinder) observe(peer peerInfo) {
 	t, isKnown := f.settings.table(), f.isKnownMember(peer)
-	hasSameFounding := peer.isMember() && t != nil && t.table.Founding == peer.Founding
+	hasSameFounding := peer.isMember() && t != nil && t.table.Founding == peer.Founding || f.isOfCluster(peer)
 	if peer.IsDuplicate || !isKnown && !hasSameFounding {
 		return
 	}
