@@ -80,7 +80,7 @@ func TestGOMAXPROCSRisesDuringQueries(t *testing.T) {
 			_, err := conn.Write(query)
 			Must(t, err)
 		}
-		return MetricValue(t, node, "go_sched_gomaxprocs_threads") == before+4
+		return MetricValue(t, node, "go_sched_gomaxprocs_threads") >= before+4 // and one for each worker, if there are few
 	}))
 	Must(t, eidertest.Until("GOMAXPROCS is restored", func() bool { return MetricValue(t, node, "go_sched_gomaxprocs_threads") == before }))
 }
