@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -34,17 +35,16 @@ func (n *Node) SetStaleLimit(limit time.Duration) { n.progress.staleLimit.Store(
 
 // saveContactTimes updates the file periodically, and when r is closed.
 func (r *raftInstance) saveContactTimes() {
-	failed := false
 	var savedAt time.Time
 	var savedIndex uint64
-	saved := r.started
+	saved, failed := r.started, false
 	save := func() {
 		asOf := r.progress.observe().asOf
 		if !asOf.After(saved) || r.inspection.CheckDirectories() != nil {
 			return
 		}
 		saved, savedAt, savedIndex = asOf, time.Now(), r.applied()
-		err := touch(filepath.Join(r.dir, contactFile), savedAt.Add(asOf.Sub(savedAt))) // the clock may have stepped since asOf
+		err := r.touchContactFile(savedAt.Add(asOf.Sub(savedAt))) // the clock may have stepped since asOf
 		if err != nil && !failed {
 			r.log.Warn("failed to save the time of the last contact; after a restart, this node may appear staler than it is",
 				slog.Any("err", err))
@@ -63,12 +63,17 @@ func (r *raftInstance) saveContactTimes() {
 	save()
 }
 
-func touch(path string, at time.Time) error {
-	err := os.Chtimes(path, at, at)
+func (r *raftInstance) touchContactFile(at time.Time) error {
+	dir, err := os.OpenRoot(r.dir) // before the check, so that a volume that is mounted after it keeps its own time
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if err = r.inspection.CheckDirectories(); err == nil {
+		err = dir.Chtimes(contactFile, at, at)
+	}
 	if os.IsNotExist(err) {
-		if err = os.WriteFile(path, nil, 0o600); err == nil {
-			err = os.Chtimes(path, at, at)
-		}
+		return errors.Join(dir.WriteFile(contactFile, nil, 0o600), dir.Chtimes(contactFile, at, at))
 	}
 	return err
 }
