@@ -218,7 +218,7 @@ func readMessages(in io.Reader) (out [][]byte, err error) {
 }
 
 // answeredQuery returns the number of the query that a response belongs to: the latest of the first
-// count queries with its ID, since IDs repeat. It returns false if there is none.
+// count queries with its ID, since IDs repeat. It returns false if no query has that ID.
 func answeredQuery(packet []byte, count int) (int, bool) {
 	if len(packet) < 12 || packet[2]&0x80 == 0 {
 		return 0, false

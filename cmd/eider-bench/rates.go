@@ -16,7 +16,7 @@ var ratesWorkload = workload{"rates", "100k", []share{{positive, 100}}, "udp", f
 var arrivalRates = []int{2_000, 20_000, 60_000, saturation}
 
 const (
-	// saturation stands for as many queries as the server can answer. A turn then has saturationTurn queries.
+	// saturation is the rate that means "as fast as the server answers". A turn then has saturationTurn queries.
 	saturation, saturationTurn = 0, 40_000
 	// turnTime is the duration of a server's turn. It is short, since the speed of a host changes within seconds.
 	turnTime = 250 * time.Millisecond

@@ -459,11 +459,7 @@ func TestReplacedHostDoesNotHideItsLeadingSuccessor(t *testing.T) {
 		id := readIdentity(t, c.Dir(0))
 		id.Nodes["2"] = readIdentity(t, o.Dir).Incarnation
 		check(t, id.Write(filepath.Join(c.Dir(0), datadir.IdentityFile)))
-		replaced, err := cluster.Open(t.Context(), o)
-		check(t, err)
-		defer replaced.Shutdown(context.Background()) //nolint:errcheck // it is no member
-		check(t, c.TryRestart(0, func(own *config.Config) { own.Nodes[2].RaftLoc = hostAddress(10) }))
-		waitNode(c, 0, "follows the successor", func(s cluster.Status) bool { return s.Leader == "2" })
+		wantFollowsSuccessor(t, c, 0, o)
 	})
 }
 
@@ -479,12 +475,18 @@ func TestReplacedHostDoesNotHideTheLeaderFromAnEmptyMember(t *testing.T) {
 		id := readIdentity(t, c.Dir(3))
 		id.Nodes = map[string]datadir.Token{"2": readIdentity(t, o.Dir).Incarnation}
 		check(t, id.Write(filepath.Join(c.Dir(3), datadir.IdentityFile)))
-		replaced, err := cluster.Open(t.Context(), o)
-		check(t, err)
-		defer replaced.Shutdown(context.Background()) //nolint:errcheck // it is no member
-		check(t, c.TryRestart(3, func(own *config.Config) { own.Nodes[2].RaftLoc = hostAddress(10) }))
-		waitNode(c, 3, "follows the successor", func(s cluster.Status) bool { return s.Leader == "2" })
+		wantFollowsSuccessor(t, c, 3, o)
 	})
+}
+
+// wantFollowsSuccessor starts the replaced host of node 2, and then node i with that host's address for node 2.
+func wantFollowsSuccessor(t *testing.T, c *clustertest.Cluster, i int, replacedHost cluster.Options) {
+	t.Helper()
+	replaced, err := cluster.Open(t.Context(), replacedHost)
+	check(t, err)
+	defer replaced.Shutdown(context.Background()) //nolint:errcheck // it is not a member
+	check(t, c.TryRestart(i, func(own *config.Config) { own.Nodes[2].RaftLoc = hostAddress(10) }))
+	waitNode(c, i, "follows the successor", func(s cluster.Status) bool { return s.Leader == "2" })
 }
 
 // admitWithoutEntries empties a node, and kills it after node 0 has admitted it, but before it receives an entry.
