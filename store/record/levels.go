@@ -35,8 +35,10 @@ const (
 	Level9 = 9
 	// Level10 (1.2.0) refuses changes that hide a guarded record.
 	Level10 = 10
+	// Level11 (1.3.0) adds the features that are listed for it below.
+	Level11 = 11
 
-	latestLevel = Level10
+	latestLevel = Level11
 )
 
 // Features of level 4.

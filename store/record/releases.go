@@ -17,6 +17,7 @@ func PastReleases() []PastRelease {
 		{"0.5.0", "d73e73e3", Level7},
 		{"1.0.0", "857f8e05", Level8},
 		{"1.1.0", "e057bd23", Level9},
+		{"1.2.0", "bf98d6f8", Level10},
 	}
 }
 

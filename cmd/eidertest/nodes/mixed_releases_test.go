@@ -53,6 +53,7 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 		{7, [3]string{"d73e73e3", "new", "d73e73e3"}},
 		{8, [3]string{"857f8e05", "new", "857f8e05"}},
 		{9, [3]string{"e057bd23", "new", "e057bd23"}},
+		{10, [3]string{"bf98d6f8", "new", "bf98d6f8"}},
 	}
 	for i, m := range combinations {
 		t.Run(strings.Join(m.nodes[:], " "), func(t *testing.T) {
