@@ -143,7 +143,7 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 		s.file = file
 		s.fsm.log.Info("receiving a snapshot", slog.Uint64("index", s.meta.Index))
 	}
-	n, err := s.file.Write(p)
+	n, err := s.file.Write(p) //chaos:receive
 	s.fsm.reportFailure(err)
 	return n, err
 }
@@ -153,7 +153,7 @@ func (s *snapshotSink) Close() error {
 	if s.file == nil {
 		return nil
 	}
-	if err := s.file.Sync(); err != nil {
+	if err := s.file.Sync(); err != nil { //chaos:received
 		s.file.Close()
 		return s.discard(err)
 	}

@@ -97,7 +97,7 @@ func writeDurable(path string, data []byte) error {
 		return err
 	}
 	_, err = f.Write(data)
-	err = errors.Join(err, f.Sync(), f.Close())
+	err = errors.Join(err, f.Sync(), f.Close()) //chaos:identity-written
 	if err == nil {
 		newfile.ChownLike(tmp, path, filepath.Dir(path))
 		err = os.Rename(tmp, path)

@@ -7,7 +7,7 @@ import (
 
 const (
 	// maxBehindSeconds is the tolerated time for which a node lacks committed entries.
-	maxBehindSeconds = 30
+	maxBehindSeconds = 30 //chaos:max-behind
 	// maxCommitSeconds is the tolerated time without a commit. A leader that can yield does so earlier.
 	maxCommitSeconds = 20
 
@@ -44,12 +44,12 @@ func (l *problemList) addDelays(n *NodeStatus) {
 			nextCheckPath)
 	}
 	if d.CannotForward {
-		l.addAtNode(codeForwardingFailed, n,
+		l.addAtNode(codeForwardingFailed, n, //chaos:cannot-forward
 			fmt.Sprintf("the leader, node %s, does not respond to its requests, so changes fail at node %s", n.Leader, n.ID),
 			"check the firewall and the MTU on the path to the leader's raft_loc, or run `sudo eider cluster transfer-leader` on its host")
 	}
 	switch {
-	case d.StuckSeconds >= maxBehindSeconds:
+	case d.StuckSeconds >= maxBehindSeconds: //chaos:stuck
 		l.addAtNode(codeNodeStuck, n,
 			fmt.Sprintf("it lacks committed changes, and has made no progress for %d s", d.StuckSeconds), nextCheckPath)
 	case n.Lag > maxLag:

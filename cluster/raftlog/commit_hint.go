@@ -86,7 +86,7 @@ func (h *Hint) Read() uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	index, log := readHint(h.file)
-	if log != h.log {
+	if log != h.log { //chaos:hint-log
 		return 0
 	}
 	return index
@@ -179,7 +179,7 @@ func (h *Hint) write(index uint64) error {
 	copy(b[12:], h.log[:])
 	binary.BigEndian.PutUint32(b[28:], crc32.Checksum(b[:28], castagnoli))
 	h.writeStart.Store(time.Now().UnixNano())
-	_, err := h.file.WriteAt(b[:], 0)
+	_, err := h.file.WriteAt(b[:], 0) //chaos:hint-write
 	h.writeStart.Store(0)
 	if err != nil {
 		h.lastErr.Store(&err)

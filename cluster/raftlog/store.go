@@ -212,7 +212,7 @@ func (l *Store) StoreLogs(entries []*raft.Log) error {
 	if last := l.end.Load(); last != nil && l.Early != nil {
 		l.Early(*last, entries)
 	}
-	err := l.timeWrite(func() error { return l.store(entries) })
+	err := l.timeWrite(func() error { return l.store(entries) }) //chaos:append-before
 	if err != nil {
 		l.reportFailure(fmt.Errorf("append to the log: %w", err))
 		return err
@@ -226,7 +226,7 @@ func (l *Store) StoreLogs(entries []*raft.Log) error {
 	}
 	l.Bytes.Add(int64(n))
 	l.size.Add(int64(n))
-	l.first.CompareAndSwap(0, entries[0].Index)
+	l.first.CompareAndSwap(0, entries[0].Index) //chaos:append-after
 	end := entries[len(entries)-1]
 	l.end.Store(&End{end.Index, end.Term})
 	for _, e := range slices.Backward(entries) {

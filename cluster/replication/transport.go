@@ -142,7 +142,7 @@ func NewTransport(ctx context.Context, s *port.Stream, c *raft.Config, o Options
 // state on the goroutine of a connection, concurrently with the main loop. An old leader could then
 // assign the term of the new leader to its clients' entries, and logs would silently diverge
 // (hashicorp/raft issue 695).
-func (t *Transport) SetHeartbeatHandler(func(rpc raft.RPC)) {}
+func (t *Transport) SetHeartbeatHandler(func(rpc raft.RPC)) {} //chaos:heartbeat-handler
 
 // AppendEntriesPipeline is disabled for the Raft library, whose pipelining can block a follower
 // until the leader restarts (hashicorp/raft issues 611 and 612). appendPipeline uses the embedded

@@ -21,24 +21,14 @@ var spoilSource string
 
 // spoiling builds a faulty signer. The first label of a zone selects the signing error.
 var spoiling = []edit{
-	{ourModule, "nameserver/signer/spoil.go", "", spoilSource},
-	{
-		ourModule, "nameserver/signer/sign_entry.go", "\t\tif err := s.validate(z, ops, now, workers); err != nil {",
-		"\t\tops = spoil(s, z, ops, now)\n\t\tif err := unproved(s.validate(z, ops, now, workers)); err != nil {",
-	},
-	{
-		ourModule, "nameserver/signer/load_signing.go", "\t\tif err := s.validateLoadStep(content, &params, ops, now); err != nil {",
-		"\t\tops = spoilLoad(params.Apex, ops)\n\t\tif err := unproved(s.validateLoadStep(content, &params, ops, now)); err != nil {",
-	},
-	{
-		ourModule, "nameserver/signer/parent_ds.go", "dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)",
-		"spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)",
-	},
-	{ourModule, "nameserver/signer/parent_ds.go", "s.validateDS(view, apex, &d, ops)", "unproved(s.validateDS(view, apex, &d, ops))"},
-	{
-		ourModule, "nameserver/signer/repair.go", "\tdamage := served.Damage(st.due)\n",
-		"\tdamage := served.Damage(st.due)\n\tif err := unrepaired(st, len(damage)); err != nil {\n\t\treturn err\n\t}\n",
-	},
+	addFile(ourModule, "nameserver/signer/spoil.go", spoilSource),
+	replaceLine("nameserver/signer/sign_entry.go", "validate",
+		"ops = spoil(s, z, ops, now); if err := unproved(s.validate(z, ops, now, workers)); err != nil {"),
+	replaceLine("nameserver/signer/load_signing.go", "validate-load",
+		"ops = spoilLoad(params.Apex, ops); if err := unproved(s.validateLoadStep(content, &params, ops, now)); err != nil {"),
+	replaceLine("nameserver/signer/parent_ds.go", "make-ds", "op(record.OpAdd, spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256))"),
+	replaceLine("nameserver/signer/parent_ds.go", "validate-ds", "if err := unproved(s.validateDS(view, apex, &d, ops)); err != nil {"),
+	insertBefore("nameserver/signer/repair.go", "repair", "if err := unrepaired(st, len(damage)); err != nil { return err }"),
 }
 
 // spoiled lists the signing errors, each with a query whose response fails validation afterwards.

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
+	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -12,154 +14,119 @@ import (
 // point, slow syncs, a jump of the wall clock. The hooks are added at compile time (editedSource).
 // Even-numbered nodes run the unmodified product.
 
-//go:embed instrument/record.go.txt
+//go:embed instrument/hooks.go.txt
 var hooksSource string
 
-// points lists the crash points and the edits that insert them.
+// points lists the crash points. Each has a marker of its name in file, except those in bbolt.
 var points = []struct {
 	name    string
-	install bool // reached while a snapshot is received or installed
-	wal     bool // reached only with the segmented log
-	signed  bool // reached during a key rollover
-	edits   []edit
+	file    string
+	when    string // a Go condition under which the point counts; empty means always
+	install bool   // reached while a snapshot is received or installed
+	wal     bool   // reached only with the segmented log
+	signed  bool   // reached during a key rollover
 }{
-	{
-		name:  "checkpoint-before",
-		edits: pointBefore("store/file/checkpoint.go", "\tif err := f.commit(run.write); err != nil {", "checkpoint-before"),
-	},
-	{
-		name:  "checkpoint-after",
-		edits: pointBefore("store/file/checkpoint.go", "\tf.durable.Store(&run.meta.Meta)", "checkpoint-after"),
-	},
+	{name: "checkpoint-before", file: "store/file/checkpoint.go"},
+	{name: "checkpoint-after", file: "store/file/checkpoint.go"},
 	// Between the data pages and the meta page of a bbolt commit.
 	{name: "commit-store.db"},
 	{name: "commit-raft.db"},
-	{
-		name:  "append-before",
-		edits: pointBefore("cluster/raftlog/store.go", "\terr := l.timeWrite(func() error { return l.store(entries) })", "append-before"),
-	},
-	{name: "append-after", edits: pointBefore("cluster/raftlog/store.go", "\tl.first.CompareAndSwap(0, entries[0].Index)", "append-after")},
+	{name: "append-before", file: "cluster/raftlog/store.go"},
+	{name: "append-after", file: "cluster/raftlog/store.go"},
 	// Between the write and the sync of an append, and while a segment is created.
-	{
-		name:  "segment-written",
-		wal:   true,
-		edits: pointBefore("cluster/raftlog/segments/append.go", "\t\terr = syncData(seg.file)", "segment-written"),
-	},
-	{
-		name: "segment-begun",
-		wal:  true,
-		edits: pointBefore("cluster/raftlog/segments/append.go",
-			"\tif err := disk.SyncDir(l.options.Disk, l.dir); err != nil {\n\t\tf.Close()", "segment-begun"),
-	},
-	{name: "apply-before", edits: pointBefore("cluster/internal/consensus/fsm.go", "\tanswers := m.sm.ApplyBatch(logs)", "apply-before")},
-	{
-		name: "apply-after",
-		edits: pointBefore("cluster/internal/consensus/fsm.go",
-			"\tm.waiters.publish(applied)\n\tm.activity.Record()\n\treturn answers", "apply-after"),
-	},
-	{name: "receive", install: true, edits: pointBefore("checkpoint/snapshot_store.go", "\tn, err := s.file.Write(p)", "receive")},
-	{
-		name:    "install-before",
-		install: true,
-		edits:   pointBefore("store/file/snapshot.go", "\t\terr = f.renameOver(path)", "install-before"),
-	},
-	{name: "install-after", install: true, edits: pointBefore("store/file/snapshot.go", "\tf.swap(db)", "install-after")},
-	{
-		name:   "move-before",
-		signed: true,
-		edits: pointBefore("nameserver/signer/key_rollover.go",
-			"\terr = s.pacer.proposeStep(&step{apex: cfg.zone.Apex}, change)", "move-before"),
-	},
-	{
-		name:   "move-after",
-		signed: true,
-		edits: []edit{{
-			ourModule, "nameserver/signer/key_rollover.go", afterMove,
-			"\tif move != rollover.None || newChain { // not a mere note\n\t\tchaosPoint(\"move-after\")\n\t}\n" + afterMove,
-		}},
-	},
+	{name: "segment-written", file: "cluster/raftlog/segments/append.go", wal: true},
+	{name: "segment-begun", file: "cluster/raftlog/segments/append.go", wal: true},
+	{name: "apply-before", file: "cluster/internal/consensus/fsm.go"},
+	{name: "apply-after", file: "cluster/internal/consensus/fsm.go"},
+	{name: "receive", file: "checkpoint/snapshot_store.go", install: true},
+	{name: "install-before", file: "store/file/snapshot.go", install: true},
+	{name: "install-after", file: "store/file/snapshot.go", install: true},
+	{name: "move-before", file: "nameserver/signer/key_rollover.go", signed: true},
+	// A change that only stores a note is no transition.
+	{name: "move-after", file: "nameserver/signer/key_rollover.go", signed: true, when: "move != rollover.None || newChain"},
 }
 
-// afterMove is the source text that follows a key rollover transition.
-const afterMove = "\tif errors.Is(err, errConcurrentChange) {\n\t\terr = nil\n\t}\n\treturn true, err"
+// hookVariables declares the hooks of an edited package. They are unexported, and need no import,
+// for the reason given at type edit. Package main sets them by go:linkname.
+const hookVariables = `
+var (
+	chaosPoint  = func(name string) {}
+	chaosSync   = func() {}
+	chaosFail   = func(path string) error { return nil }
+	chaosDamage = func(path string) {}
+)
+`
 
-func pointBefore(file, at, point string) []edit {
-	return []edit{{ourModule, file, at, "\tchaosPoint(\"" + point + "\")\n" + at}}
+// hookedPackages are the packages of Eider that call hooks.
+var hookedPackages = []string{
+	"store/file", "checkpoint", "cluster/internal/consensus", "cluster/datadir", "cluster/raftlog", "cluster/raftlog/segments",
+	"nameserver/signer",
 }
 
 // instrumentation returns all edits of the instrumented build.
 func instrumentation() []edit {
 	edits := []edit{
-		{
-			std, "time/time.go", "func Now() Time {\n\tsec, nsec, mono := runtimeNow()",
-			"// ChaosOffset is how far the wall clock is off, in seconds.\nvar ChaosOffset int64\n\n" +
-				"func Now() Time {\n\tsec, nsec, mono := runtimeNow()\n\tsec += ChaosOffset",
-		},
-		{
-			boltModule, "bolt_linux.go", "\treturn syscall.Fdatasync(int(db.file.Fd()))",
-			"\tChaosSync()\n\treturn syscall.Fdatasync(int(db.file.Fd()))",
-		},
-		{
-			boltModule, "tx.go", "\t// Write meta to disk.\n\tif err = tx.writeMeta()",
-			"\tif p := tx.db.path; len(p) > 7 {\n\t\tChaosPoint(\"commit\" + \"-\" + strings.TrimLeft(p[len(p)-8:], \"/\"))\n\t}\n" +
-				"\t// Write meta to disk.\n\tif err = tx.writeMeta()",
-		},
-		{
-			boltModule, "chaos.go", "",
-			"package bbolt\n\nvar ChaosPoint = func(string) {}\nvar ChaosSync = func() {}\n" +
-				"var ChaosFail = func(string) error { return nil }\n",
-		},
-		{
-			boltModule, "db.go", "\tdb.ops.writeAt = db.file.WriteAt\n",
-			"\tdb.ops.writeAt = func(b []byte, at int64) (int, error) {\n\t\tif err := ChaosFail(db.path); err != nil {\n" +
-				"\t\t\treturn 0, err\n\t\t}\n\t\treturn db.file.WriteAt(b, at)\n\t}\n",
-		},
-		{
-			ourModule, "cluster/datadir/identity_file.go", "\t_, err = f.Write(data)\n",
-			"\t_, err = f.Write(data)\n\terr = errors.Join(err, chaosFail(path))\n",
-		},
-		{
-			ourModule, "cluster/raftlog/commit_hint.go", "\t_, err := h.file.WriteAt(b[:], 0)\n",
-			"\terr := chaosFail(h.file.Name())\n\tif err == nil {\n\t\t_, err = h.file.WriteAt(b[:], 0)\n\t}\n",
-		},
-		{
-			ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\terr := syscall.Fdatasync(",
-			"\t\tchaos.ChaosSync()\n\t\terr := syscall.Fdatasync(",
-		},
-		{
-			ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\"syscall\"\n",
-			"\t\"syscall\"\n\n\tchaos \"github.com/eider-dns/eider/store/record\"\n",
-		},
-		{
-			ourModule, "cluster/raftlog/segments/append.go", "\tif _, err = seg.file.WriteAt(b, at); err == nil {",
-			"\tif err = chaosFail(l.dir); err == nil {\n\t\t_, err = seg.file.WriteAt(b, at)\n\t}\n\tif err == nil {",
-		},
-		{ourModule, "store/record/chaos.go", "", hooksSource},
-		{
-			ourModule, "checkpoint/snapshot_store.go", "\tif err := s.file.Sync(); err != nil {",
-			"\trecord.ChaosDamage(s.file.Name())\n\tif err := s.file.Sync(); err != nil {",
-		},
-		{
-			ourModule, "checkpoint/snapshot_store.go", "\t\"github.com/eider-dns/eider/store\"\n",
-			"\t\"github.com/eider-dns/eider/store\"\n\t\"github.com/eider-dns/eider/store/record\"\n",
-		},
+		// Few packages import runtime, and nearly all import time, which takes the clock from there.
+		addFile(std, "runtime/chaos.go", "package runtime\n\nimport _ \"unsafe\"\n\n//go:linkname chaosOffset\nvar chaosOffset int64\n"),
+		replaceText(std, "runtime/time.go", "\treturn time_now()\n",
+			"\tsec, nsec, mono = time_now(); return sec + chaosOffset, nsec, mono\n"),
+
+		replaceText(boltModule, "bolt_linux.go", "\treturn syscall.Fdatasync(", "\tchaosSync(); return syscall.Fdatasync("),
+		replaceText(boltModule, "tx.go", "\tif err = tx.writeMeta()",
+			`if p := tx.db.path; len(p) > 7 { chaosPoint("commit-" + strings.TrimLeft(p[len(p)-8:], "/")) }; if err = tx.writeMeta()`),
+		replaceText(boltModule, "db.go", "\tdb.ops.writeAt = db.file.WriteAt",
+			"db.ops.writeAt = func(b []byte, at int64) (int, error) { "+
+				"if err := chaosFail(db.path); err != nil { return 0, err }; return db.file.WriteAt(b, at) }"),
+
+		insertBefore("cluster/datadir/identity_file.go", "identity-written", "err = errors.Join(err, chaosFail(path))"),
+		replaceLine("cluster/raftlog/commit_hint.go", "hint-write",
+			"err := chaosFail(h.file.Name()); if err == nil { _, err = h.file.WriteAt(b[:], 0) }"),
+		insertBefore("cluster/raftlog/segments/sync_linux.go", "segment-sync", "chaosSync()"),
+		replaceLine("cluster/raftlog/segments/append.go", "segment-write",
+			"if err = chaosFail(l.dir); err == nil { _, err = seg.file.WriteAt(b, at) }; if err == nil {"),
+		insertBefore("checkpoint/snapshot_store.go", "received", "chaosDamage(s.file.Name())"),
 	}
-	for _, p := range []string{
-		"store/file", "checkpoint", "cluster/internal/consensus", "cluster/datadir", "cluster/raftlog", "cluster/raftlog/segments",
-		"nameserver/signer",
-	} {
-		edits = append(edits, edit{
-			ourModule, p + "/chaos.go", "",
-			"package " + path.Base(p) +
-				"\n\nimport chaos \"github.com/eider-dns/eider/store/record\"\n\n" +
-				"func chaosPoint(name string) { chaos.ChaosPoint(name) }\n\n" +
-				"func chaosFail(path string) error { return chaos.ChaosFail(path) }\n",
-		})
-	}
+
 	for _, p := range points {
-		edits = append(edits, p.edits...)
+		if p.file != "" {
+			statement := fmt.Sprintf("if %s { chaosPoint(%q) }", cmp.Or(p.when, "true"), p.name)
+			edits = append(edits, insertBefore(p.file, p.name, statement))
+		}
 	}
-	return edits
+
+	edits = append(edits, addFile(boltModule, "chaos.go", "package bbolt\n"+hookVariables))
+	hooks := hooksSource + connectHooks("bbolt", boltModule)
+	for _, dir := range hookedPackages {
+		name := path.Base(dir)
+		edits = append(edits, addFile(ourModule, dir+"/chaos.go", "package "+name+"\n"+hookVariables))
+		hooks += connectHooks(name, ourModule+"/"+dir)
+	}
+	return append(edits, addFile(ourModule, "cmd/eider/chaos.go", hooks))
+}
+
+// connectHooks returns the source with which package main sets the hooks of another package.
+func connectHooks(name, importPath string) string {
+	const source = `
+//go:linkname NAMEPoint PATH.chaosPoint
+var NAMEPoint func(string)
+
+//go:linkname NAMESync PATH.chaosSync
+var NAMESync func()
+
+//go:linkname NAMEFail PATH.chaosFail
+var NAMEFail func(string) error
+
+//go:linkname NAMEDamage PATH.chaosDamage
+var NAMEDamage func(string)
+
+func init() {
+	NAMEPoint = chaosPoint
+	NAMESync = chaosSync
+	NAMEFail = chaosFail
+	NAMEDamage = chaosDamage
+}
+`
+	return strings.NewReplacer("NAME", name, "PATH", importPath).Replace(source)
 }
 
 // buildInstrumented builds the instrumented binary with the additional edits in more.

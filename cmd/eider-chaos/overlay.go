@@ -21,12 +21,39 @@ const (
 	std        = "std"
 )
 
-// edit replaces old, which must occur exactly once in the file, with new. If old is empty, the edit
-// creates the file.
+// edit changes one file for a build. In Eider's source, a comment such as //chaos:receive at the end
+// of a line marks its place, so that the code around it can change. Other modules have no markers.
+//
+// An edit should keep the line numbers, the imports and the exported names of its package. Only the
+// direct importers of that package are then compiled again.
 type edit struct {
-	module   string
-	file     string
-	old, new string
+	module string
+	file   string
+	marker string // the name in the comment; new replaces that line
+	old    string // without a marker: the text that new replaces. If both are empty, new is a whole file
+	new    string
+}
+
+// originalLine stands for the marked line in the new text of an edit.
+const originalLine = "$LINE"
+
+// replaceLine replaces the marked line of one of Eider's files.
+func replaceLine(file, marker, line string) edit {
+	return edit{module: ourModule, file: file, marker: marker, new: line}
+}
+
+// insertBefore puts a statement in front of the marked line of one of Eider's files.
+func insertBefore(file, marker, statement string) edit {
+	return replaceLine(file, marker, statement+"; "+originalLine)
+}
+
+// replaceText replaces text that occurs exactly once in a file of another module.
+func replaceText(module, file, old, new string) edit {
+	return edit{module: module, file: file, old: old, new: new}
+}
+
+func addFile(module, file, source string) edit {
+	return edit{module: module, file: file, new: source}
 }
 
 // editedSource writes edited copies of source files to dir and returns the flags that make `go
@@ -97,9 +124,10 @@ func buildEdited(dir string, edits []edit) (string, error) {
 
 // apply returns source with the edit applied. If source is empty, it is read from path.
 func (e edit) apply(source, path string) (string, error) {
-	if e.old == "" {
+	if e.marker == "" && e.old == "" {
 		return e.new, nil
 	}
+
 	if source == "" {
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -107,10 +135,23 @@ func (e edit) apply(source, path string) (string, error) {
 		}
 		source = string(b)
 	}
-	if n := strings.Count(source, e.old); n != 1 {
-		return "", fmt.Errorf("%s contains %q %d times instead of once; update the edit in cmd/eider-chaos", e.file, e.old, n)
+
+	place := e.old
+	if e.marker != "" {
+		place = "//chaos:" + e.marker + "\n"
 	}
-	return strings.Replace(source, e.old, e.new, 1), nil
+	if n := strings.Count(source, place); n != 1 {
+		return "", fmt.Errorf("%s contains %q %d times instead of once; cmd/eider-chaos edits that place", e.file, place, n)
+	}
+	if e.marker == "" {
+		return strings.Replace(source, e.old, e.new, 1), nil
+	}
+
+	// The marker stays, since a mutant can edit a line that the instrumentation has edited.
+	end := strings.Index(source, place)
+	start := strings.LastIndexByte(source[:end], '\n') + 1
+	line := strings.Replace(e.new, originalLine, source[start:end], 1)
+	return source[:start] + line + " " + source[end:], nil
 }
 
 // moduleDir returns the root directory of a module.

@@ -14,18 +14,14 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/checkpoint"
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // older builds a binary that supports only feature level 1.
 var older = []edit{
-	{
-		ourModule, "cluster/internal/consensus/cluster.go",
-		fmt.Sprintf("FeatureLevel = record.Level%d", cluster.FeatureLevel), "FeatureLevel = record.Level1",
-	},
-	{ourModule, "checkpoint/checkpoint.go", fmt.Sprintf("const Level = record.Level%d", checkpoint.Level), "const Level = record.Level1"},
+	replaceLine("cluster/internal/consensus/cluster.go", "level", "const FeatureLevel = record.Level1"),
+	replaceLine("checkpoint/checkpoint.go", "level", "const Level = record.Level1"),
 }
 
 // Nodes are upgraded one by one, and downgraded before the feature level is raised, under a load of

@@ -117,9 +117,9 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 		change.By = stepAuthor
 		err = s.propose(s.ctx, change)
 	} else {
-		err = s.pacer.proposeStep(&step{apex: cfg.zone.Apex}, change)
+		err = s.pacer.proposeStep(&step{apex: cfg.zone.Apex}, change) //chaos:move-before
 	}
-	if errors.Is(err, errConcurrentChange) {
+	if errors.Is(err, errConcurrentChange) { //chaos:move-after
 		err = nil
 	}
 	return true, err

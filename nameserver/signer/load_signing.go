@@ -337,7 +337,7 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 		if err != nil {
 			return false, err
 		}
-		if err := s.validateLoadStep(content, &params, ops, now); err != nil {
+		if err := s.validateLoadStep(content, &params, ops, now); err != nil { //chaos:validate-load
 			return false, s.bogus.alertIfBogus(err)
 		}
 		s.counters.signatureCount.Add(uint64(countSignatures(ops)))

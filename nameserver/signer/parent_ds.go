@@ -84,7 +84,7 @@ func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 	}
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
 		if bit := rollover.Set(1) << id; roll.Ask&^keys&bit != 0 {
-			op(record.OpAdd, dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256))
+			op(record.OpAdd, dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)) //chaos:make-ds
 		}
 	}
 	for _, ds := range d.ds {
@@ -170,7 +170,7 @@ func (s *delegationKeeper) updateParentDS(term context.Context, apex record.Name
 	}
 	unchanged := cfg.stateUnchanged()
 	if ops := cfg.dsOps(&d); len(ops) > 0 {
-		if err := s.validateDS(view, apex, &d, ops); err != nil {
+		if err := s.validateDS(view, apex, &d, ops); err != nil { //chaos:validate-ds
 			return false, err
 		}
 		delegated := record.Precondition{Kind: record.PreRRsetExists, Zone: d.zone.Apex, Owner: apex, Type: record.TypeNS}

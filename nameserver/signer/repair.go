@@ -46,7 +46,7 @@ func (s *repairQueue) scheduleRequestedPasses(progress map[record.Name]*zoneProg
 func (s *maintainer) signDue(st *step, content dnssec.Content, p *zoneProgress) error {
 	served := validator.Zone{Content: content, Apex: st.apex, Ring: s.keyring.verifier}
 	damage := served.Damage(st.due)
-	if err := s.pacer.proposeStep(st, record.Change{}); err != nil {
+	if err := s.pacer.proposeStep(st, record.Change{}); err != nil { //chaos:repair
 		return err
 	}
 	if len(damage) > 0 && p.repaired == 0 {

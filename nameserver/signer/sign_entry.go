@@ -124,7 +124,7 @@ func (s *entrySigner) signZones(entry *store.PreviewedEntry, single bool, st *st
 			return nil, 0, fmt.Errorf("sign %v: %w", z.Apex, err)
 		}
 		_, workers := st.of(z.Apex)
-		if err := s.validate(z, ops, now, workers); err != nil {
+		if err := s.validate(z, ops, now, workers); err != nil { //chaos:validate
 			return nil, 0, err
 		}
 		count += countSignatures(ops)

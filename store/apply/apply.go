@@ -25,7 +25,7 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 	for i := range batch {
 		e := &batch[i]
 		// After a restart, Raft replays entries that the checkpoint already contains.
-		if e.Index <= applied {
+		if e.Index <= applied { //chaos:replayed
 			continue
 		}
 		applied = e.Index
@@ -65,7 +65,7 @@ func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result 
 		return b.result(refuseError(record.CauseFormat, err))
 	}
 	b.results.hasEquivalentIDs = c.By != ""
-	if res, ok := b.results.find(c.ID); ok {
+	if res, ok := b.results.find(c.ID); ok { //chaos:repeated
 		return res
 	}
 	var res record.Result

@@ -60,7 +60,7 @@ func (f *File) checkpointTo(to State) (written int, err error) {
 		} // otherwise there may still be space for a transaction
 	}
 	run := checkpointRun{meta: fileMeta{Meta: to.At}, from: f.checkpointed, to: to, sum: f.sum, inUse: f.o.InUse}
-	if err := f.commit(run.write); err != nil {
+	if err := f.commit(run.write); err != nil { //chaos:checkpoint-before
 		if !errors.Is(err, errOtherState) {
 			f.isCommitUnsure = true
 		} else if !f.isCommitUnsure { // cp keeps the inode
@@ -72,7 +72,7 @@ func (f *File) checkpointTo(to State) (written int, err error) {
 		return 0, err
 	}
 	f.checkpointed, f.sum, f.isCommitUnsure = to.Root, run.meta.Sum, false
-	f.durable.Store(&run.meta.Meta)
+	f.durable.Store(&run.meta.Meta) //chaos:checkpoint-after
 	return run.written, nil
 }
 

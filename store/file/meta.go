@@ -176,7 +176,7 @@ func readMeta(tx *bbolt.Tx) (m fileMeta, data *bbolt.Bucket, err error) {
 
 // checkTotals compares the number and sum of the keys in a file with the metadata.
 func (m *fileMeta) checkTotals(entries, total uint64) error {
-	if entries != m.Entries || total != m.Sum {
+	if entries != m.Entries || total != m.Sum { //chaos:verify-totals
 		return fmt.Errorf("%w: it holds %d keys with sum %016x but should have %d with sum %016x",
 			ErrDamaged, entries, total, m.Entries, m.Sum)
 	}

@@ -99,13 +99,13 @@ func (f *File) Replace(path string, each func(key, val []byte)) (tree.Tree, Meta
 	}
 	t, at, err := f.read(context.Background(), db, each)
 	if err == nil {
-		err = f.renameOver(path)
+		err = f.renameOver(path) //chaos:install-before
 	}
 	if err != nil {
 		db.Close()
 		return tree.Tree{}, Meta{}, fmt.Errorf("replace store file %s: %w", f.path, err)
 	}
-	f.swap(db)
+	f.swap(db)                                                        //chaos:install-after
 	f.checkpointed, f.sum, f.unsyncedRename = t.Freeze(), at.Sum, &at // log entries must be retained until the rename is durable
 	return t, at, nil
 }

@@ -37,7 +37,7 @@ func verifyValue(key, stored []byte) (val []byte, crc uint32, err error) {
 		return nil, 0, fmt.Errorf("%w: the value of key %x is %d bytes long", ErrDamaged, key, len(stored))
 	}
 	val, crc = stored[crcSize:], binary.BigEndian.Uint32(stored)
-	if got := sum(key, val); got != crc {
+	if got := sum(key, val); got != crc { //chaos:verify-value
 		return nil, 0, fmt.Errorf("%w: the value of key %x has checksum %08x, not %08x", ErrDamaged, key, got, crc)
 	}
 	return val, crc, nil

@@ -64,7 +64,7 @@ func verify(d disk.Disk, path string, check func(key, val []byte) error) (m file
 	if err := errors.Join(m.setChain(chain), m.setLevel(level)); err != nil {
 		return m, err
 	}
-	return m, t.compare(&m)
+	return m, t.compare(&m) //chaos:verify-file
 }
 
 // tally counts and sums the keys of a file. The garbage is not known yet, so it keeps totals for

@@ -73,8 +73,8 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	if m.onCommit != nil {
 		m.onCommit(last.Index, last.Term) // lets followers apply the entries at the same time as this node
 	}
-	_ = m.hint.Write(last.Index) // diskErrors reports it
-	answers := m.sm.ApplyBatch(logs)
+	_ = m.hint.Write(last.Index)     // diskErrors reports it
+	answers := m.sm.ApplyBatch(logs) //chaos:apply-before
 	applied := m.sm.Applied()
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
@@ -86,7 +86,7 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	if applied < last.Index {
 		m.onHalt(fmt.Errorf("the state machine stopped at index %d, before entry %d", applied, last.Index))
 	}
-	m.waiters.publish(applied)
+	m.waiters.publish(applied) //chaos:apply-after
 	m.activity.Record()
 	return answers
 }

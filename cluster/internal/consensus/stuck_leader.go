@@ -14,7 +14,7 @@ import (
 )
 
 // yieldPolls is the time without progress after which a leader yields, in units of Tuning.Poll.
-const yieldPolls = 10
+const yieldPolls = 10 //chaos:yield
 
 // watchCommits probes the voters while the entries of this leader wait, until r is closed. Polls
 // are not suitable: their responses are large, and they pause during a membership change.

@@ -46,7 +46,7 @@ type Streak struct {
 
 // Record records the outcome of an operation. A success ends the streak.
 func (s *Streak) Record(now time.Time, failed bool) {
-	if !failed || now.Sub(s.last) >= streakExpiry {
+	if !failed || now.Sub(s.last) >= streakExpiry { //chaos:streak-ends
 		*s = Streak{}
 	}
 	if !failed {
@@ -61,5 +61,5 @@ func (s *Streak) Record(now time.Time, failed bool) {
 
 // IsLasting reports whether the failure should be reported.
 func (s *Streak) IsLasting(now time.Time) bool {
-	return s.failures >= minFailures && s.last.Sub(s.first) >= minStreak && now.Sub(s.last) < streakExpiry
+	return s.failures >= minFailures && s.last.Sub(s.first) >= minStreak && now.Sub(s.last) < streakExpiry //chaos:streak-lasts
 }

@@ -69,8 +69,8 @@ func (l *Log) writeRecord(r record, b []byte) (at int64, seg *segment, err error
 	at = l.nextOffset
 	r.previousCRC = l.lastCRC
 	r.encode(b, seg.header.salt, at)
-	if _, err = seg.file.WriteAt(b, at); err == nil {
-		err = syncData(seg.file)
+	if _, err = seg.file.WriteAt(b, at); err == nil { //chaos:segment-write
+		err = syncData(seg.file) //chaos:segment-written
 	}
 	if err != nil {
 		l.writeErr = fmt.Errorf("write to %s: %w", seg.name, err)
@@ -126,7 +126,7 @@ func (l *Log) startSegment(need int) error {
 		l.options.Disk.Remove(tmp)
 		return fmt.Errorf("create a segment of the log: %w", err)
 	}
-	if err := disk.SyncDir(l.options.Disk, l.dir); err != nil {
+	if err := disk.SyncDir(l.options.Disk, l.dir); err != nil { //chaos:segment-begun
 		f.Close()
 		l.writeErr = fmt.Errorf("create a segment of the log: %w", err) // the file may or may not exist after a crash
 		return l.writeErr

@@ -9,7 +9,7 @@ import (
 // since these do not change.
 func SyncData(f *os.File) error {
 	for {
-		err := syscall.Fdatasync(int(f.Fd()))
+		err := syscall.Fdatasync(int(f.Fd())) //chaos:segment-sync
 		if err != syscall.EINTR {
 			return os.NewSyscallError("fdatasync", err)
 		}

@@ -18,7 +18,7 @@ type dsSet struct {
 // DS records for unknown keys are ignored if there are others, since one match suffices.
 func (s *State) valid(d dsSet, k keySet, signing Set) bool {
 	switch {
-	case d.keys == 0:
+	case d.keys == 0: //chaos:first-rule
 		return !d.hasUnknown
 	case s.algorithms(d.keys)&^s.algorithms(s.KSKs(d.keys&k.keys&k.signers)) != 0:
 		return false
