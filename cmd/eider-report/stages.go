@@ -93,6 +93,19 @@ var stages = []stage{
 		},
 		statsLine: testResults,
 	},
+	{
+		name: "arm64", share: 1,
+		shows:          "under qemu-user, the arm64 binary responds like NSD, Knot and BIND",
+		command:        func(r request) []string { return []string{"make", "test-arm64", "SEED=" + decimal(r.seed)} },
+		statsLine:      regexp.MustCompile(`^(seed|match all|not compared).*`),
+		missingProgram: regexp.MustCompile(`qemu-aarch64 is not installed|no server to compare with: .*`),
+	},
+	{
+		name: "fuzz", share: 1,
+		shows:     "no fuzz target fails on thousands of new inputs",
+		command:   func(request) []string { return []string{"make", "fuzz-short"} },
+		statsLine: regexp.MustCompile(`^\d+ fuzz targets passed`),
+	},
 }
 
 func decimal(n uint64) string { return strconv.FormatUint(n, 10) }

@@ -34,6 +34,8 @@ scripts:
   postinstall: cmd/eider/package/postinstall.sh
   preremove: cmd/eider/package/preremove.sh
   postremove: cmd/eider/package/postremove.sh
+rpm:
+  buildhost: localhost # the default is the name of the host
 overrides:
   deb: {depends: [passwd]}
   rpm: {depends: [shadow-utils, util-linux]}

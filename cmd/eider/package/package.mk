@@ -13,26 +13,24 @@ EPOCH    := $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
 export SOURCE_DATE_EPOCH := $(EPOCH)
 
 # Override Go settings from the environment that would change the binary.
-GO_BUILD := CGO_ENABLED=0 GOFLAGS= GOAMD64=v1 GOARM64=v8.0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
+GO_BUILD := CGO_ENABLED=0 GOFLAGS= GOEXPERIMENT= GOFIPS140=off GOAMD64=v1 GOARM64=v8.0 \
+	$(GO) build $(COMPILE) -buildvcs=false -ldflags '$(LDFLAGS)'
 TAR      := tar --sort=name --format=gnu --mtime=@$(EPOCH) --owner=0 --group=0 --numeric-owner --mode=u+rw,go=rX
 
 .PHONY: release report ensure-report release-check packages-check release-tools release-prerequisites archives
-.PHONY: packages image image-prerequisites sums $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
+.PHONY: packages image sbom sums test-arm64 $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
 
 release-tools: $(BIN)/nfpm $(BIN)/cyclonedx-gomod ## install the tools for make release (the only step that needs a network)
 
 $(BIN)/nfpm:
-	GOFLAGS= CGO_ENABLED=0 GOBIN='$(abspath $(BIN))' $(GO) install $(NFPM)
+	$(call install,$(NFPM))
 
 $(BIN)/cyclonedx-gomod:
-	GOFLAGS= CGO_ENABLED=0 GOBIN='$(abspath $(BIN))' $(GO) install $(SBOM)
+	$(call install,$(SBOM))
 
 release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksums and report into dist/ (SIGNING_KEY_ID=... signs)
 	@mkdir -p $(DIST); find $(DIST) -mindepth 1 -maxdepth 1 ! -name report.md -exec rm -rf {} +
-	@$(MAKE) --no-print-directory archives packages image chart VERSION=$(VERSION)
-	$(BIN)/cyclonedx-gomod bin -json -noserial -version v$(NUMBER) -output $(DIST)/eider-$(NUMBER).cdx.json \
-		$(DIST)/linux-amd64/eider 2>/dev/null
-	sed -i '/^    "timestamp"/d' $(DIST)/eider-$(NUMBER).cdx.json
+	@$(MAKE) --no-print-directory archives packages image chart sbom VERSION=$(VERSION)
 	@$(MAKE) --no-print-directory sums
 	$(if $(SIGNING_KEY_ID),gpg --batch --yes --armor --detach-sign -u $(SIGNING_KEY_ID) $(DIST)/SHA256SUMS)
 	@cat $(DIST)/SHA256SUMS
@@ -49,11 +47,25 @@ ensure-report:
 	@if [ '$(REPORT)' = 0 ]; then rm -f $(DIST)/report.md; \
 	elif ! grep -qs 'eider $(VERSION), commit $(COMMIT),' $(DIST)/report.md; then $(MAKE) --no-print-directory report VERSION=$(VERSION); fi
 
+# The checksums of the generator would differ between hosts.
+sbom: $(DIST)/linux-amd64 ## list the modules of the binary and Go's standard library in dist/
+	$(BIN)/cyclonedx-gomod bin -json -noserial -notimestamp -std -version v$(NUMBER) -output $(DIST)/sbom.json $</eider 2>/dev/null
+	sed '/^    "tools": \[/,/^    \],/d' $(DIST)/sbom.json > $(DIST)/eider-$(NUMBER).cdx.json
+	rm $(DIST)/sbom.json
+
+test-arm64: ## compare the arm64 binary with other name servers under qemu-user; SEED=n chooses the zones
+	@command -v qemu-aarch64 >/dev/null || { echo "qemu-aarch64 is not installed"; exit 2; }
+	@$(MAKE) --no-print-directory $(DIST)/linux-arm64 VERSION=$(VERSION)
+	@mkdir -p $(BIN)/arm64
+	printf '#!/bin/sh\nexec qemu-aarch64 "%s" "$$@"\n' '$(abspath $(DIST))/linux-arm64/eider' > $(BIN)/arm64/eider
+	chmod +x $(BIN)/arm64/eider
+	$(GO) run ./cmd/eider-conformance -eider $(BIN)/arm64/eider -zones 100 -questions 4000 -batch 100 -seed $(or $(SEED),1)
+
 sums:
 	cd $(DIST) && find . -maxdepth 1 -type f -name 'eider*' -printf '%f\n' | LC_ALL=C sort | xargs sha256sum > SHA256SUMS
 
 # A release has the version of the source, unless a tag or VERSION sets another.
-release-prerequisites: image-prerequisites
+release-prerequisites:
 	@test -x $(BIN)/nfpm -a -x $(BIN)/cyclonedx-gomod || { echo "release: run make release-tools first (needs a network)"; exit 2; }
 	@echo '$(VERSION)' | grep -Ev 'dirty|-dev$$' | grep -Eqx 'v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?' || \
 		{ echo "release: $(VERSION) is not a release version;" \
@@ -67,11 +79,10 @@ release-check: ## rebuild the release in a fresh clone without a build cache and
 	git clone -q . $$tmp/elsewhere; mkdir $$tmp/elsewhere/$(BIN); cp $(BIN)/nfpm $(BIN)/cyclonedx-gomod $$tmp/elsewhere/$(BIN)/; \
 	GOCACHE=$$tmp/cache $(MAKE) --no-print-directory -C $$tmp/elsewhere release REPORT=0 VERSION=$(VERSION) > $$tmp/log 2>&1 || \
 		{ tail -20 $$tmp/log; exit 1; }; \
-	diff $(DIST)/SHA256SUMS $$tmp/elsewhere/$(DIST)/SHA256SUMS && \
-		echo "release-check: all $$(wc -l < $(DIST)/SHA256SUMS) files are identical"
+	$(MAKE) --no-print-directory release-compare OTHER=$$tmp/elsewhere/$(DIST)
 
 packages-check: $(BIN)/nfpm ## check the packages with lintian and rpm, and run the commands of docs/install.md
-	$(GO) test -count 1 -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest/deployment
+	$(GO) test -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest/deployment
 
 # Tests set BUILT to package an existing binary.
 $(SYSTEMS:%=$(DIST)/%): $(DIST)/%:
@@ -111,23 +122,10 @@ packages: $(BIN)/nfpm $(LINUX:%=$(DIST)/linux-%) $(DIST)/share ## build deb and 
 	@set -e; for a in $(LINUX); do for p in deb rpm; do \
 	  ARCH=$$a VERSION=$(NUMBER) DIST=$(DIST) $(BIN)/nfpm package -f $(PACKAGE)/nfpm.yaml -p $$p -t $(DIST)/; done; done
 
-# One multi-architecture OCI archive for podman and skopeo. buildah stores nothing outside dist.
-IMAGE    := $(DIST)/image
-BUILDAH  := buildah --storage-driver vfs --root $(abspath $(IMAGE))/root --runroot $(abspath $(IMAGE))/run
-LABELS   := title=eider version=$(NUMBER) revision=$(COMMIT) licenses=Apache-2.0
-
-image-prerequisites:
-	@command -v buildah >/dev/null || { echo "buildah is required for the image; install the Debian or Fedora package"; exit 2; }
-
-image: image-prerequisites $(LINUX:%=$(DIST)/linux-%) $(DIST)/THIRD-PARTY ## build the container image into dist/ (needs buildah)
-	@set -e; rm -rf $(IMAGE); mkdir -p $(IMAGE)/files/var/lib $(IMAGE)/files/data/eider $(IMAGE)/files/tmp/tmp; \
-		cp LICENSE $(DIST)/THIRD-PARTY $(PACKAGE)/container-config.json $(IMAGE)/files/; \
-	$(BUILDAH) manifest create eider >/dev/null; \
-	for a in $(LINUX); do cp -r $(DIST)/linux-$$a $(IMAGE)/files/; \
-	  $(BUILDAH) bud -q --isolation chroot --platform linux/$$a --build-arg TARGETARCH=$$a --timestamp $(EPOCH) --identity-label=false \
-	    $(LABELS:%=--label org.opencontainers.image.%) --manifest eider -f $(PACKAGE)/Containerfile $(IMAGE)/files >/dev/null; done; \
-	$(BUILDAH) manifest push -q --all eider oci:$(IMAGE)/oci:eider:$(NUMBER) >/dev/null; \
-	$(TAR) -C $(IMAGE)/oci -cf $(DIST)/eider-$(NUMBER)-image.tar .; rm -rf $(IMAGE)
+# One multi-architecture OCI archive for podman and skopeo.
+image: $(LINUX:%=$(DIST)/linux-%) $(DIST)/THIRD-PARTY ## build the container image into dist/
+	$(GO) run ./cmd/internal/ociimage -dist $(DIST) -version $(NUMBER) -revision $(COMMIT) -epoch $(EPOCH) \
+		-o $(DIST)/eider-$(NUMBER)-image.tar $(LINUX)
 	@echo "created image: $(DIST)/eider-$(NUMBER)-image.tar"
 
-include cmd/eider/package/chart.mk
+include cmd/eider/package/chart.mk cmd/eider/package/publish.mk

@@ -22,7 +22,7 @@ import (
 // release makefile. It returns the path of the archive.
 func makeImage(t *testing.T, dist, version string) string {
 	t.Helper()
-	RequireTools(t, "buildah", "make")
+	RequireTools(t, "make")
 	requireStaticBinary(t)
 	out, err := exec.Command("make", "-C", "../../..", "image", "VERSION=v"+version, "DIST="+dist,
 		"LINUX="+runtime.GOARCH, "BUILT="+Binary).CombinedOutput()

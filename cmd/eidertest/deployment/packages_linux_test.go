@@ -66,6 +66,35 @@ func requireStaticBinary(t *testing.T) {
 	}
 }
 
+// The deb leaves alone what the administrator has decided with policy-rc.d and dpkg-statoverride.
+func TestDebFollowsLocalPolicy(t *testing.T) {
+	t.Parallel()
+	h := emptyHosts(t)
+	if h == nil {
+		return
+	}
+
+	install := installPackage(t, "192.0.2.1")
+	h.run(install, "ssh ns1 eider setup ns1=192.0.2.1")
+	h.run(
+		`ssh ns1 'printf "#!/bin/sh\nexit 101\n" > /usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d'`,
+		"ssh ns1 dpkg-statoverride --update --add root eider 755 /etc/eider",
+		"ssh ns1 dpkg-statoverride --update --add eider eider 600 /etc/eider/secret.key",
+	)
+
+	out := h.run(install,
+		"echo starts: $(ssh ns1 grep -c msg=answering /var/log/eider.log)",
+		"echo modes: $(ssh ns1 stat -c %U:%a /etc/eider /etc/eider/secret.key)",
+		"ssh ns1 dpkg --remove eider",
+		"echo removed: $(ssh ns1 systemctl is-active eider)",
+	)
+	for _, want := range []string{"starts: 1", "modes: root:755 eider:600", "removed: active"} {
+		if !strings.Contains(out, "\n"+want+"\n") {
+			t.Errorf("after an upgrade and a removal, want the line %q in\n%s", want, out)
+		}
+	}
+}
+
 // lintian and rpm report only the expected findings for the packages.
 func TestLongPackagesPassLinters(t *testing.T) {
 	eidertest.Long(t)

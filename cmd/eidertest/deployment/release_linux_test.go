@@ -13,12 +13,12 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// `make release` is reproducible in any directory and needs no network. This test covers the files
-// for this platform; `make release-check` covers all.
+// `make release` is reproducible in any directory and on any host, and needs no network. This test
+// covers the files for this platform; `make release-check` covers all.
 func TestLongReleaseIsReproducible(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	RequireTools(t, "git", "buildah")
+	RequireTools(t, "git", "hostname")
 	RequireNamespaces(t)
 	nfpm := releaseTool(t, "nfpm")
 	var checksums []string
@@ -31,7 +31,8 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 		source = tree // same commit, even if the original tree changes
 		Must(t, os.Mkdir(filepath.Join(tree, "bin"), 0o755))
 		Must(t, os.Symlink(nfpm, filepath.Join(tree, "bin", "nfpm")))
-		cmd := exec.Command("unshare", "--net", "make", "archives", "packages", "image", "chart", "sums",
+		cmd := exec.Command("unshare", "--net", "--uts", "sh", "-c", `hostname "$0" && exec "$@"`, filepath.Base(path),
+			"make", "archives", "packages", "image", "chart", "sums",
 			"VERSION=v1.2.3", "SYSTEMS=linux-"+runtime.GOARCH, "LINUX="+runtime.GOARCH)
 		cmd.Dir, cmd.Env = tree, append(os.Environ(), "GOPROXY=off")
 		if out, err := cmd.CombinedOutput(); err != nil {

@@ -58,6 +58,7 @@ stop() {
 case "$*" in
 "enable --now eider" | "start eider") start ;;
 "enable eider") touch /etc/eider.enabled ;;
+"disable eider") rm -f /etc/eider.enabled ;;
 "is-enabled eider"*) [ -e /etc/eider.enabled ] && echo enabled ;;
 "show eider") echo "LoadState=loaded"; if runs; then echo "ActiveState=active"; else echo "ActiveState=inactive"; fi ;;
 "restart eider") stop; start ;;
@@ -85,6 +86,7 @@ for host in $hosts; do
 	mount --rbind /dev $top/root/dev
 	mkdir -p $top/root/run/systemd/system $top/root/run/tools
 	cp /run/tools/sudo /run/tools/systemctl $top/root/run/tools/
+	rm -f $top/root/usr/sbin/policy-rc.d # images of containers forbid packages to restart services
 	rm -f $top/root/var/lib/man-db/auto-update # indexing all manual pages is slow
 done
 export PATH=/run/tools:$PATH

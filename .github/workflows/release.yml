@@ -1,0 +1,90 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  # Both images have the newest patch release of Go, but different versions of everything else.
+  build:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      matrix:
+        system: [bookworm, trixie]
+    container:
+      image: golang:1.26-${{ matrix.system }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - run: make release-tag TAG="$GITHUB_REF_NAME"
+      - run: make vuln release-tools
+      - run: make release REPORT=0 VERSION="$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.system }}
+          path: |
+            dist/eider*
+            dist/SHA256SUMS
+          if-no-files-found: error
+
+  publish:
+    needs: build
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    permissions:
+      contents: write
+      packages: write
+      attestations: write
+      id-token: write
+    env:
+      REGISTRY: ${{ vars.REGISTRY }}
+      REPOSITORY: ${{ github.repository }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          name: bookworm
+          path: dist
+      - uses: actions/download-artifact@v5
+        with:
+          name: trixie
+          path: bin/other
+      - run: make release-compare OTHER=bin/other
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-checksums: dist/SHA256SUMS
+
+      - name: Push the image and the chart
+        id: push
+        if: env.REGISTRY != ''
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          echo "$TOKEN" | docker login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY"
+          make publish-registry VERSION="$GITHUB_REF_NAME"
+          cat dist/pushed >> "$GITHUB_OUTPUT"
+      - uses: actions/attest-build-provenance@v3
+        if: env.REGISTRY != ''
+        with:
+          subject-name: ${{ steps.push.outputs.image }}
+          subject-digest: ${{ steps.push.outputs.image_digest }}
+          push-to-registry: true
+      - uses: actions/attest-build-provenance@v3
+        if: env.REGISTRY != ''
+        with:
+          subject-name: ${{ steps.push.outputs.chart }}
+          subject-digest: ${{ steps.push.outputs.chart_digest }}
+          push-to-registry: true
+
+      # This step is the last, since it announces the release, and cannot be repeated.
+      - run: make publish VERSION="$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
