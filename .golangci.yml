@@ -9,6 +9,8 @@ linters:
     - misspell
     - sloglint
     - unconvert
+  disable:
+    - govet # make vet runs it
   settings:
     lll:
       line-length: 140

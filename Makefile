@@ -2,10 +2,11 @@
 
 GO       ?= go
 BIN      := bin
-VERSION  := $(shell git describe --tags --exact-match --dirty 2>/dev/null || \
-	sed -n 's/^const sourceVersion = "\(.*\)"/\1/p' cmd/eider/internal/buildinfo/buildinfo.go)
+SOURCE_VERSION := $(shell sed -n 's/^const sourceVersion = "\(.*\)"/\1/p' cmd/eider/internal/buildinfo/buildinfo.go)
+VERSION  := $(or $(shell git describe --tags --exact-match --dirty 2>/dev/null),$(SOURCE_VERSION))
 COMMIT   := $(shell git describe --always --dirty --exclude '*' --abbrev=12 2>/dev/null || echo unknown)
-DATE     := $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)
+# Git's own ISO format differs between its versions, and would change the binary.
+DATE     := $(shell TZ=UTC git log -1 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format=%cd 2>/dev/null || echo unknown)
 LDFLAGS  := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 
 # Tests and packages use the same static binary; only the race detector needs a C compiler.
@@ -19,13 +20,17 @@ ifeq ($(shell d="$$($(GO) env GOCACHE)"; [ "$$d" != off ] && mkdir -p "$$d" 2>/d
 export GOCACHE := $(abspath $(BIN))/go-cache
 endif
 
-# With fewer garbage collections, the compiler and the linker are faster.
-FASTER   := -toolexec 'env GOGC=400'
+# All builds use these flags, also those that tests start, so that each package is compiled once.
+# With -trimpath, other clones and earlier releases share the compiled packages. The linker would drop debug data.
+# With fewer garbage collections, the compiler needs a quarter less time.
+COMPILE  := -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
 
-# make quick and make check run vet, so go test does not repeat it. With RESULTS=FILE, the outcome of
-# each test is appended to that file, for make skips.
+# A cached result of a test could stem from another clone, with other test data. Only make vet runs vet.
+export GOFLAGS := $(shell $(GO) env GOFLAGS) $(COMPILE) '-ldflags=-s -w' -count=1 -vet=off
+
+# With RESULTS=FILE, the outcome of each test is appended to that file, for make skips.
 TESTLOG  := $(GO) run ./cmd/internal/testlog '$(RESULTS)'
-TEST     := $(if $(RESULTS),$(TESTLOG) run $(GO) test -json,$(GO) test) $(FASTER) -vet=off
+TEST     := $(if $(RESULTS),$(TESTLOG) run $(GO) test -json,$(GO) test)
 
 # The packages whose tests start processes, and the others. Tests mostly wait, so several packages
 # run at a time, and the slowest start first.
@@ -35,21 +40,30 @@ PROCESSES := $(E2E) ./cmd/eidertest/... ./cmd/eider-chaos/... ./cmd/eider-bench/
 UNITS      = ./cmd/eider ./nameserver/signer ./nameserver/secondary ./cluster/api ./nameserver \
 	$(filter-out $(shell $(GO) list -find $(PROCESSES)),$(shell $(GO) list -find ./...))
 
+# Each package links a test binary. Most of these have few tests but import much, so make test leaves them to test-rest.
+PERIPHERY  = $(shell $(GO) list -find ./cmd/eider/internal/... ./cmd/internal/testlog ./cmd/internal/typecheck ./cmd/eider-report \
+	./cluster/takeover/... ./cluster/clustertest/... ./nameserver/compare/...)
+CORE_UNITS = $(filter-out $(PERIPHERY),$(UNITS))
+
+# The race detector has nothing to find in a package whose code and tests neither start goroutines nor synchronize.
+SEQUENTIAL = $(shell $(GO) list -find -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do \
+	grep -qsE '^\s*go |\.Go\b|\bchan\b|"sync|synctest|\.Parallel\b|/store"' "$$dir"/*.go || echo $$package; done)
+RACE_UNITS = $(filter-out $(SEQUENTIAL),$(UNITS))
+
 # The prefix of its name selects a test for a target; docs/project/development.md lists the prefixes.
 # $(call tests,Core) runs TestCore..., and links only the packages that have such a test.
 packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' --exclude-dir=$(BIN) '^func $1' .)))
 tests         = -run '^Test($1)' $(call packages_with,Test($1))
 
 .PHONY: build run cluster demo docs clean help help-all test test-units test-core test-all test-rest test-long test-browser race race-build
-.PHONY: skips quick check fmt vet lint pages apidiff cross
+.PHONY: test-user skips quick check fmt vet lint pages apidiff cross
 .DEFAULT_GOAL := build
 
-# Unlike releases, this build omits -trimpath, so that tests can reuse the compiled packages.
 build: ## build bin/eider, a static binary
 	@test -e $(BIN)/eider || echo "Building $(BIN)/eider." \
-		"The first build downloads and compiles all dependencies, which takes one to three minutes."
+		"The first build downloads and compiles all dependencies, which takes one to four minutes."
 	@mkdir -p $(BIN)
-	$(GO) build $(FASTER) -ldflags '$(LDFLAGS)' -o $(BIN)/eider ./cmd/eider
+	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/eider ./cmd/eider
 
 run: build ## start three nodes on loopback, and read ADD and REMOVE lines (Ctrl-C stops them)
 	@sh examples/run.sh $(BIN)/eider
@@ -60,8 +74,8 @@ demo: build ## show in 30 s what happens when nodes fail
 	@sh examples/demo.sh $(BIN)/eider
 
 docs: ## regenerate the command and metric reference in docs/ from the program
-	$(GO) test -count 1 -run TestCommandsPage ./cmd/eider -update
-	$(GO) test -count 1 -run TestMetricsPage ./cluster/admin/metrics -update
+	$(GO) test -run TestCommandsPage ./cmd/eider -update
+	$(GO) test -run TestMetricsPage ./cluster/admin/metrics -update
 
 test: ## unit tests, golden zones and core end-to-end tests; three to four minutes
 	@echo "Running the unit tests and the core end-to-end tests: three to four minutes on two cores." \
@@ -69,14 +83,15 @@ test: ## unit tests, golden zones and core end-to-end tests; three to four minut
 	@$(MAKE) --no-print-directory -j 2 test-units test-core
 
 test-units: build
-	@$(TEST) -short -p 6 -timeout 15m $(UNITS)
+	@$(TEST) -short -p 6 -timeout 15m $(CORE_UNITS)
 
 test-core: build
-	@$(TEST) -p 2 -timeout 15m $(call tests,Core)
+	@EIDER_TEST_BINARY='$(abspath $(BIN))/eider' $(TEST) -p 2 -timeout 15m $(call tests,Core)
 
 test-all: test test-rest simulate ## make test, the simulation and all other end-to-end tests, also with other name servers
 
 test-rest:
+	$(TEST) -short -p 4 -timeout 15m $(PERIPHERY)
 	$(TEST) -timeout 30m -p 2 -parallel 4 $(PROCESSES)
 	$(TEST) -timeout 15m -p 4 $(call tests,Matrix|Extended)
 
@@ -86,16 +101,19 @@ test-long: ## fault injection, wrong clocks, mixed releases, damaged data direct
 test-browser: $(BIN)/node_modules ## the web interface in Chromium
 	$(TEST) -timeout 30m -parallel 3 -run '^TestLong' $(BROWSER)
 
+test-user: ## the tests that depend on the user, as an ordinary one
+	.ci/ordinary-user
+
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.
 RACE := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 suppressions='$(CURDIR)/.ci/known-races.txt' $$GORACE" $(TEST) -race
 
 race: ## unit tests and some end-to-end tests with the race detector
-	@$(RACE) -short -p 3 -timeout 20m -skip '^TestUnraced' $(UNITS)
+	@$(RACE) -short -p 3 -timeout 20m -skip '^TestUnraced' $(RACE_UNITS)
 	$(RACE) -p 2 -parallel 4 -timeout 10m $(call tests,Raced|CoreRaced)
 
 # Fills the build cache for make race.
 race-build:
-	@CGO_ENABLED=1 $(GO) list -race -test -export $(UNITS) $(call packages_with,TestRaced) >/dev/null
+	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE_UNITS) $(call packages_with,TestRaced) >/dev/null
 
 skips: ## fail if the runs with RESULTS=FILE skipped a test that .ci/skips.txt does not list
 	$(TESTLOG) check .ci/skips.txt
@@ -108,7 +126,7 @@ quick: build ## vet, lint of changed packages, and unit tests
 	$(GO) vet ./...
 	-@[ -z "$(CHANGED)" ] || $(MAKE) -s $(BIN)/golangci-lint
 	@changed="$(CHANGED)"; if [ -n "$$changed" ] && [ -x $(BIN)/golangci-lint ]; then \
-	  $(BIN)/golangci-lint run --disable govet $$changed; fi
+	  $(BIN)/golangci-lint run $$changed; fi
 	@$(TEST) -short -timeout 5m $(filter-out %/cmd/eider,$(UNITS))
 
 # The fastest checks run first. SKIP omits targets.
@@ -131,13 +149,8 @@ pages: $(BIN)/node_modules ## check the types and the layout of the web interfac
 apidiff: $(BIN)/apidiff ## fail if an exported Go identifier of a release was removed or changed
 	$(BIN)/apidiff $$(grep -oE '[0-9a-f]{7,}' store/record/releases.go)
 
-# These binaries never run, so they need no optimization.
-CROSS := $(GO) build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/eider
-
-cross: ## build for systems without a test host
-	GOOS=darwin GOARCH=arm64 $(CROSS)
-	GOOS=freebsd GOARCH=amd64 $(CROSS)
-	GOOS=windows GOARCH=amd64 $(CROSS)
+cross: ## check the types for systems without a test host; make release links them
+	$(GO) run ./cmd/internal/typecheck ./cmd/eider darwin/arm64 freebsd/amd64 windows/amd64
 
 clean: ## remove build results; data directories remain
 	rm -rf $(BIN) $(DIST)

@@ -4,10 +4,10 @@
 .PHONY: bench overload conformance conformance-short bench-go bench-compare
 
 simulate: ## simulate clusters in virtual time; SIMULATE=1h tries further seeds, from SEED (1) on
-	$(TEST) -count 1 -timeout 0 ./cluster/internal/simulation -duration $(or $(SIMULATE),0) -seed $(or $(SEED),1)
+	$(TEST) -timeout 0 ./cluster/internal/simulation -duration $(or $(SIMULATE),0) -seed $(or $(SEED),1)
 
 measure: ## the tests that check a time or a size, one at a time; they need an idle host
-	$(TEST) -count 1 -v -timeout 1h -p 1 -parallel 1 $(call tests,Measure)
+	$(TEST) -v -timeout 1h -p 1 -parallel 1 $(call tests,Measure)
 
 test-signed: ## the end-to-end tests with every zone signed
 	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m -p 2 -parallel 4 $(E2E)
@@ -25,7 +25,11 @@ secondaries: ## test NSD, Knot, BIND and PowerDNS as secondaries for SECONDARIES
 	$(GO) test -run 'TestLongSecondaries$$' -v -timeout 0 ./cmd/eidertest/protocol -secondaries $(SECONDARIES)
 
 FUZZTIME ?= 60s
-FUZZ      = $(call packages_with,Fuzz)
+
+# The packages with fuzz targets are divided into SHARES shares, and the number of commits selects one.
+SHARES   ?= 1
+SHARE     = $(shell git rev-list --count HEAD 2>/dev/null || echo 0)
+FUZZ      = $(shell printf '%s\n' $(call packages_with,Fuzz) | awk 'NR % $(SHARES) == $(SHARE) % $(SHARES)')
 
 # Fuzz targets that open a store for each input, and their duration.
 SLOWFUZZ := FuzzBodies
@@ -33,19 +37,20 @@ SLOWTIME ?= $(FUZZTIME)
 
 # Each package is linked once for all of its targets.
 fuzz-build:
-	@set -e; for dir in $(FUZZ); do $(GO) test -vet=off -ldflags '-s -w' -c -fuzz . -o $(BIN)/fuzz/$$dir.test $$dir; done
+	@set -e; for dir in $(FUZZ); do $(GO) test -c -fuzz . -o $(BIN)/fuzz/$$dir.test $$dir; done
 
 fuzz: fuzz-build ## every fuzz target for FUZZTIME (60s)
-	@set -e; for dir in $(FUZZ); do \
+	@set -e; passed=0; for dir in $(FUZZ); do \
 	  for f in $$(grep -ho '^func Fuzz[A-Za-z0-9_]*' $$dir/*_test.go | sed 's/^func //' | sort -u); do \
 	    time=$(FUZZTIME); case " $(SLOWFUZZ) " in *" $$f "*) time=$(SLOWTIME);; esac; \
 	    echo "== $$dir $$f"; (cd $$dir && '$(abspath $(BIN))'/fuzz/$$dir.test -test.run '^$$' -test.fuzz "^$$f$$" \
 	      -test.fuzztime $$time -test.fuzzminimizetime 100x -test.fuzzcachedir '$(abspath $(BIN))'/fuzz/$$dir.corpus); \
+	    passed=$$((passed + 1)); \
 	  done; \
-	done
+	done; echo "$$passed fuzz targets passed"
 
 # The limit is a count, since Go's fuzzer sometimes fails with "context deadline exceeded" at a time limit.
-fuzz-short: ## every fuzz target, 5,000 inputs each; slow ones 200
+fuzz-short: ## every fuzz target, 5,000 inputs each; SHARES=8 runs an eighth, which rotates with the commit
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=5000x SLOWTIME=200x
 
 CHAOS ?= 3m

@@ -7,6 +7,15 @@ EXTERNAL_DNS := v0.20.0
 
 .PHONY: clients vuln
 
+# $(call install,PACKAGE@VERSION) makes the target. The user's cache keeps it for other clones, if that is writable.
+TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/eider/$(shell $(GO) env GOVERSION GOHOSTOS GOHOSTARCH | paste -sd- -)
+define install
+@set -e; mkdir -p $(BIN); dir='$(TOOLS)/$(subst /,_,$1)'; \
+mkdir -p "$$dir" 2>/dev/null && [ -w "$$dir" ] || dir='$(abspath $(BIN))/tools'; \
+[ -x "$$dir/$(@F)" ] || { echo "go install $1"; GOBIN="$$dir" $(GO) install $1; }; \
+cp "$$dir/$(@F)" $@.new; mv $@.new $@
+endef
+
 $(BIN)/apidiff: $(wildcard .ci/apidiff/*)
 	$(GO) build -C .ci/apidiff -o '$(abspath $@)' .
 
@@ -16,16 +25,14 @@ $(BIN)/node_modules:
 	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 prettier@3.10.3 axe-core@4.14.1
 
 $(BIN)/golangci-lint:
-	@mkdir -p $(BIN)
-	GOBIN='$(abspath $(BIN))' $(GO) install $(LINT)
+	$(call install,$(LINT))
 
 $(BIN)/benchstat:
 	@mkdir -p $(BIN)
 	GOBIN='$(abspath $(BIN))' $(GO) install $(BENCHSTAT)
 
 $(BIN)/govulncheck:
-	@mkdir -p $(BIN)
-	GOBIN='$(abspath $(BIN))' $(GO) install $(GOVULNCHECK)
+	$(call install,$(GOVULNCHECK))
 
 vuln: $(BIN)/govulncheck ## fail if the binary calls code with a known vulnerability; needs the network, or VULNDB=file:///DIR
 	$(BIN)/govulncheck $(if $(VULNDB),-db '$(VULNDB)') ./cmd/eider
@@ -34,9 +41,7 @@ vuln: $(BIN)/govulncheck ## fail if the binary calls code with a known vulnerabi
 clients: $(BIN)/pebble $(BIN)/external-dns ## build an ACME server and external-dns for their tests (some minutes, 1 GB of modules)
 
 $(BIN)/pebble:
-	@mkdir -p $(BIN)
-	GOBIN='$(abspath $(BIN))' $(GO) install github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.1
+	$(call install,github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.1)
 
 $(BIN)/external-dns:
-	@mkdir -p $(BIN)
-	GOBIN='$(abspath $(BIN))' $(GO) install sigs.k8s.io/external-dns@$(EXTERNAL_DNS)
+	$(call install,sigs.k8s.io/external-dns@$(EXTERNAL_DNS))

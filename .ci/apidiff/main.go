@@ -68,7 +68,7 @@ func compare(commits []string) error {
 	}
 	var found, added []string
 	for i, commit := range commits {
-		released, err := loadCommit(commit)
+		released, err := loadRelease(commit)
 		if err != nil {
 			return fmt.Errorf("load release %s: %w", commit, err)
 		}
@@ -117,8 +117,7 @@ func loadCommit(commit string) (*types.Package, error) {
 // loadModule returns the API of the importable packages of a module as one package.
 func loadModule(dir string) (*types.Package, error) {
 	mode := packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedModule
-	// With -trimpath, the build cache has the packages of the releases that the tests have built.
-	list, err := packages.Load(&packages.Config{Dir: dir, Mode: mode, BuildFlags: []string{"-trimpath"}}, "./...")
+	list, err := packages.Load(&packages.Config{Dir: dir, Mode: mode}, "./...")
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,9 @@ import (
 // Merged names contain the path of their package. The prefix determines whether they are exported.
 const exportedPrefix, unexportedPrefix = "Exported:", "unexported:"
 
+// mergedPath is the import path of the merged package.
+const mergedPath = "github.com/eider-dns/eider"
+
 // merger copies the declarations of a module into one package. Generic declarations are not copied,
 // and are therefore compared with the paths of their types.
 type merger struct {
@@ -19,7 +22,7 @@ type merger struct {
 }
 
 func newMerger(module string) *merger {
-	return &merger{module, types.NewPackage(module, "merged"), map[*types.Named]*types.Named{}}
+	return &merger{module, types.NewPackage(mergedPath, "merged"), map[*types.Named]*types.Named{}}
 }
 
 // mergedName returns the name of a declaration in the merged package.

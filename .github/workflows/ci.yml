@@ -31,7 +31,42 @@ jobs:
         with:
           init-shell: none
       - run: git config --global --add safe.directory '*'
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/eider # earlier releases and tools
+          key: ${{ matrix.stage }}-${{ hashFiles('store/record/releases.go', '**/*.mk', '.ci/apidiff/*') }}
+      # With cgroup v2, podman can create groups only below one without processes.
+      - name: Leave the root cgroup
+        run: |
+          [ -e /sys/fs/cgroup/cgroup.controllers ] || exit 0
+          mkdir -p /sys/fs/cgroup/init
+          xargs -r -n 1 < /sys/fs/cgroup/cgroup.procs > /sys/fs/cgroup/init/cgroup.procs || true # some have exited
+          sed 's/[^ ][^ ]*/+&/g' /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
       - run: .ci/run install ${{ matrix.stage }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: results-${{ matrix.stage }}
+          path: bin/results.json
+          if-no-files-found: ignore
+
+  # One stage skips what another runs, so only all results together show which tests never ran.
+  skips:
+    needs: stage
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    container:
+      image: golang:1.26-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: results-*
+          path: bin/results
+      - run: git config --global --add safe.directory '*'
+      - run: cat bin/results/*/results.json > bin/results.json
+      - run: make skips RESULTS=bin/results.json
 
   # It needs the vulnerability database, so .ci/run omits it.
   vuln:

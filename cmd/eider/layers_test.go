@@ -522,6 +522,8 @@ var allowedImports = map[string][]string{
 	"cmd/eidertest/mapfile":    {"github.com/maxmind/mmdbwriter"},
 	"cmd/eidertest/mesh":       {"cmd/eidertest"},
 	"cmd/internal/testlog":     {},
+	"cmd/internal/typecheck":   {},
+	"cmd/internal/ociimage":    {},
 	"cmd/internal/model":       {}, // shares no code with Eider
 	"cmd/internal/modeltest":   {"cmd/eidertest", "cmd/internal/model", "github.com/miekg/dns"},
 	"cmd/eidertest/odd":        {"store/record"},

@@ -47,7 +47,7 @@ type Queue struct {
 // Write queues or drops a line. If Out is idle, Write waits for it within waitBudget, so that a
 // crash does not lose the lines that explain it.
 func (q *Queue) Write(line []byte) (int, error) {
-	if budget := q.enqueue(line); budget > 0 {
+	if budget := q.enqueue(line); budget > 0 { //chaos:enqueue
 		start := time.Now()
 		q.Flush(budget)
 		q.mu.Lock()
