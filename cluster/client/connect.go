@@ -10,6 +10,9 @@ type ConnectRequest struct {
 	Credential string   `json:"credential,omitempty"` // name of the key, token or user; a program has a default
 	Life       string   `json:"life,omitempty"`       // of a token, for example "90d"; empty: it does not expire
 
+	Server string `json:"server,omitempty"` // HOST[:PORT] at which a program reaches the cluster; empty: chosen by the cluster
+	Hooks  bool   `json:"hooks,omitempty"`  // certbot gets a hook script that tries all nodes
+
 	// A secondary may get one of these in place of a name.
 	AllZones bool   `json:"all_zones,omitempty"`
 	Catalog  string `json:"catalog,omitempty"`

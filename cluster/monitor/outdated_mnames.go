@@ -112,6 +112,9 @@ func outdatedMNAMEs(
 		if !ok || isAnsweredElsewhere(view, home, mname) { // its addresses are unknown
 			continue
 		}
+		if FollowsNodes(view, mname) { // it lacks failed nodes on purpose
+			continue
+		}
 		node, hasLeft := compareWithNodes(addressesOf(view, home, mname), targets, left)
 		if node == "" {
 			continue

@@ -293,7 +293,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/leases": {"nameserver/scheduling", "store", "store/record", "store/view"},
 	"cluster/monitor": {
-		"cluster/diagnose",
+		"cluster/clusterconfig", "cluster/diagnose",
 		"cluster", "cluster/config", "cluster/history", "cluster/internal/addressbook", "cluster/internal/clusterinfo",
 		"cluster/internal/comparison", "cluster/internal/nodestatus", "cluster/operator", "cluster/pki", "cluster/port", "cluster/tokens",
 		"nameserver/access", "nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "store", "store/draft", "store/record",
@@ -482,8 +482,9 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/https": {
 		"cluster/admin/metrics", "cluster/api/endpoint", "cluster/client", "cluster/clusterconfig", "cluster/config", "cluster/monitor",
 		"cluster/operator", "cmd/eider/internal/acmecert", "nameserver/access", "store/draft", "store/record", "store/slots", "store/view",
-		"cluster/history", "zonefile",
+		"cluster/history", "cmd/eider/internal/failover", "zonefile",
 	},
+	"cmd/eider/internal/failover": {"cluster/monitor", "nameserver/scheduling", "store/draft", "store/record", "store/view"},
 	"cmd/eider/internal/statediff": {
 		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",
 		"nameserver/countries", "store", "store/dnssec", "store/draft", "store/record", "store/slots", "zonefile",

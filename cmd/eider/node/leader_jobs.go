@@ -45,6 +45,11 @@ func (j *leaderJobs) start() (stop func()) {
 	running.Go(func() { j.conditions.sample(ctx) })
 	running.Go(func() { tendRuntime(ctx, j.store.ReleaseMemory) })
 	running.Go(func() { j.followClockSteps(ctx) })
+	running.Go(func() { j.workers.appliedSurvey.run(ctx) })
+	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.nameKeeper.Lead) })
+	running.Go(func() {
+		scheduling.Lead(ctx, j.leadsOnline, func(term context.Context) { j.workers.handOver.Lead(ctx, term) })
+	})
 	running.Go(func() { scheduling.Lead(ctx, j.isLeader, j.keepDeletedZones) })
 	running.Go(func() { scheduling.Lead(ctx, j.isLeader, j.undoUnconfirmedChanges) })
 	running.Go(func() {

@@ -32,6 +32,12 @@ func (m *messageRouter) answerNode(question []byte) ([]byte, error) {
 	if len(question) > 0 && question[0] == secondariesRequest {
 		return m.workers.notifies.HandleLeaderQuery(question[1:])
 	}
+	if len(question) > 0 && question[0] == worksRequest {
+		return m.answerWorks(), nil
+	}
+	if len(question) > 0 && question[0] == probeRequest {
+		return m.workers.handOver.HandleRequest(question[1:])
+	}
 	if len(question) > 0 && question[0] == inspectionRequest {
 		return m.servers.inspector.HandleRequest(question[1:])
 	}

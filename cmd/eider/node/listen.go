@@ -103,10 +103,12 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Log:         n.log,
 		Jobs:        n.settings.Jobs,
 	})
+	n.appliedSurvey = newAppliedSurvey(n.reporter.nodes)
 	n.signer = n.newSigner()
 	n.expirer = n.newExpirer()
 	n.checks = n.newChecker()
 	n.aliases = n.newAliasFollower()
+	n.nameKeeper, n.handOver = n.newNameKeeper(), n.newHandOver()
 	n.reverse = n.newReverseMaintainer()
 	if n.admin, err = admin.New(admin.Options{
 		Proposer:      n.proposer,

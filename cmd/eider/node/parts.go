@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/secrets"
+	"github.com/eider-dns/eider/cmd/eider/internal/failover"
 	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
 	"github.com/eider-dns/eider/cmd/eider/internal/https"
 	"github.com/eider-dns/eider/nameserver"
@@ -75,6 +76,10 @@ type workers struct {
 	checks      *checks.Checker
 	aliases     *alias.Follower
 	reverse     *reverse.Maintainer
+
+	nameKeeper    *failover.NameKeeper
+	handOver      *failover.HandOver
+	appliedSurvey *appliedSurvey
 }
 
 // statusSources are the parts that both the status and the conditions describe.

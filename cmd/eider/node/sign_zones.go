@@ -27,7 +27,7 @@ func (n *Node) newSigner() *signer.Signer {
 		Propose:   n.proposer.Propose,
 		Leading:   n.isLeader,
 		Secret:    n.secret,
-		Applied:   n.survey.appliedEverywhere,
+		Applied:   n.appliedSurvey.hasApplied,
 		HandOver:  n.survey.transferToSigner,
 		Ahead:     n.survey.clockOffset,
 		QueryLoad: queryLoad,
@@ -57,18 +57,6 @@ type memberSurvey struct {
 	*resources
 	workers  *workers
 	reporter *statusReporter
-}
-
-// appliedEverywhere reports whether all nodes except witnesses have applied index. It returns false
-// if any of them is unreachable.
-func (m *memberSurvey) appliedEverywhere(ctx context.Context, index uint64) bool {
-	nodes := m.reporter.nodes(ctx)
-	for i := range nodes {
-		if st := &nodes[i]; !st.Witness && (st.Role == monitor.RoleUnreachable || st.Applied < index) {
-			return false
-		}
-	}
-	return len(nodes) > 0
 }
 
 // clockOffset compares the clocks for signatures and deadlines. It returns how far those of most

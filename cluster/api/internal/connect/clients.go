@@ -33,11 +33,13 @@ var Clients = []Client{
 	},
 	{
 		"lego", "lego", forCertificates,
-		"save the text as lego.env with mode 600, load it with `set -a; . ./lego.env`, and run lego with `--dns rfc2136`",
+		"save the text as lego.env with mode 600, load it with `set -a; . ./lego.env`, and run lego with `--dns rfc2136`; " +
+			"lego 4 also needs `--dns.disable-cp`, or it waits for every name server",
 	},
 	{
 		"cert-manager", "cert-manager", forCertificates,
-		"pass the text to `kubectl apply -f -` in the namespace of your Certificate, and name this Issuer in its issuerRef",
+		"pass the text to `kubectl apply -f -` in the namespace of your Certificate, and name this Issuer in its issuerRef; " +
+			"the controller needs the flags in the text",
 	},
 	{
 		"external-dns", "external-dns", forServices,

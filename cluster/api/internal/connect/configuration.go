@@ -27,6 +27,10 @@ type configuration struct {
 	Name, Zone         string           // see escape
 	Servers            []netip.AddrPort // the best one first
 	URL                *url.URL         // of DynDNS2
+
+	Server     endpoint    // for a client that sends its updates to one host
+	IsOneNode  bool        // Server is the first of Servers
+	Challenges []challenge // for the hooks of certbot
 }
 
 func (c *configuration) format(client string) (string, error) {
@@ -57,14 +61,18 @@ func escape(name record.Name) string {
 
 // locate sets the addresses at which the client reaches the cluster.
 func (c *configuration) locate(ctx context.Context, s *admin.Server, r *request) (err error) {
-	switch r.kind {
-	case kindKey:
+	switch {
+	case r.server.Host != "" && r.kind == kindToken:
+		c.URL = &url.URL{Scheme: "https", Host: strings.TrimSuffix(r.server.String(), ":443")}
+	case r.server.Host != "":
+		c.Server = r.server
+	case r.kind == kindKey:
 		nodes := s.Cluster(ctx).Nodes
 		c.Servers, err = servers(nodes, r.secondary.Addr())
 		if err == nil && r.isCatalog && !r.force {
 			err = checkQueryACL(s, nodes)
 		}
-	case kindToken:
+	case r.kind == kindToken:
 		c.URL, err = dynDNSURL(ctx, s.Cluster(ctx).Nodes)
 	}
 	return err

@@ -51,6 +51,9 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	}
 	text.Secret, text.Name, text.Zone = a.secret, escape(r.names[0]), escape(a.rules[0].Zone)
 	template := r.ID
+	if r.sendsUpdates() {
+		template, out.Usage = text.completeForUpdates(a.request, a.rules, a.nodesName)
+	}
 	if r.isCatalog {
 		template, out.Usage, out.Catalog = r.ID+" catalog", cmp.Or(catalogUsage[r.ID], r.usage), r.names[0].String()
 	}
@@ -70,6 +73,8 @@ type attempt struct {
 	secret   string
 	existed  bool
 	warnings []string
+
+	nodesName record.Name // see findNodesName
 }
 
 func (a *attempt) run(ctx context.Context) error {
@@ -113,6 +118,9 @@ func (a *attempt) run(ctx context.Context) error {
 		if a.rules[i].ID, _, err = a.sandbox.AddRule(ctx, rule); err != nil {
 			return err
 		}
+	}
+	if a.sendsUpdates() {
+		a.nodesName = findNodesName(view, a.rules[0].Zone)
 	}
 	a.warnClosedZone(view)
 	a.warnWildcards(view)

@@ -33,6 +33,9 @@ type request struct {
 	life       string
 	wideRules  []int // IDs of the rules that narrow ones replace; set by matchRules
 
+	server   endpoint // given by the user; its host is empty otherwise
+	hasHooks bool
+
 	allZones  bool // names is empty until the catalog is known
 	isCatalog bool // the name is that of a catalog, whose members the secondary gets, too
 	force     bool
@@ -59,7 +62,7 @@ func parseRequest(in client.ConnectRequest) (*request, error) {
 	case lifetime != 0 && r.kind != kindToken:
 		return nil, operator.InField("life", fmt.Errorf("%s gets a %s, and only tokens can expire; omit the duration", r.ID, r.kind))
 	}
-	if err := cmp.Or(r.parseScope(in), r.parseAddress(in.Address)); err != nil {
+	if err := cmp.Or(r.parseScope(in), r.parseAddress(in.Address), r.parseServer(in)); err != nil {
 		return nil, err
 	}
 	return r, r.parseCredential(in.Credential)

@@ -28,10 +28,13 @@ func Connect() *cli.Command {
 			"Only the text for the client goes to standard output. A repetition prints the same key, and replaces no secret.\n"+
 			"CLIENT is certbot, lego or cert-manager, with the names of a certificate; external-dns or colleague, with the name\n"+
 			"at and below which it may write; router, with its host name; or bind, knot or nsd as a secondary, with a zone.\n"+
-			"ACME clients and external-dns use only one node. If it dies, repeat the command to get the address of another.\n"+
+			"lego, cert-manager and external-dns get the name of the working nodes, if `eider zone mname --follow-nodes` or\n"+
+			"`eider https enable` has created one. certbot's plug-in takes only one address; with --hooks, certbot tries all nodes.\n"+
 			"With --all-zones, a secondary follows a catalog of all current and future zones. Zones with rules for queries or views,\n"+
 			"members of other catalogs, zones with feed=off and those that follow the secondary are left out and named.",
 			"eider connect certbot example.org www.example.org > rfc2136.ini",
+			"eider connect certbot example.org --hooks > eider-hook.sh",
+			"eider connect external-dns example.org --server eider.dns.svc",
 			"eider connect router home.example.org",
 			"eider connect knot example.org --address 192.0.2.53",
 			"eider connect knot --all-zones --address 192.0.2.53"),
@@ -41,6 +44,8 @@ func Connect() *cli.Command {
 			option.StringFlag("catalog", "give a secondary the members of the catalog `ZONE`"),
 			option.BoolFlag("force", "with --all-zones or --catalog: accept that the secondary does not restrict queries"),
 			option.StringFlag("credential", "`NAME` of the key, token or user; default: derived from the arguments"),
+			option.BoolFlag("hooks", "for certbot: print a hook script that tries all nodes, in place of a credentials file"),
+			option.StringFlag("server", "`HOST[:PORT]` at which the client reaches the cluster; default port: 53, for a router 443"),
 			&cli.StringFlag{Name: "expires", Value: "never", Usage: "validity `DURATION` of a router's token, for example 90d"}),
 		parseConnect, connectClient)
 }
@@ -49,6 +54,7 @@ func parseConnect(c *cli.Context) (client.ConnectRequest, error) {
 	in := client.ConnectRequest{
 		Client: c.Args().First(), Names: c.Args().Tail(),
 		Address: c.String("address"), Credential: c.String("credential"), Life: c.String("expires"),
+		Server: c.String("server"), Hooks: c.Bool("hooks"),
 		AllZones: c.Bool("all-zones"), Catalog: c.String("catalog"), Force: c.Bool("force"),
 	}
 	if _, err := accounts.ParseLifetime(in.Life); err != nil {

@@ -3,27 +3,26 @@ package https
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cmd/eider/internal/failover"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )
 
-const (
-	addressOwner = record.OwnerID("https")
-	addressTTL   = 300
-)
+const addressOwner = monitor.HTTPSOwner
 
-// addressRecords are the addresses of the shared name.
+// addressRecords are the addresses of the shared name. Once it has any of addressOwner,
+// failover.NameKeeper updates them.
 type addressRecords struct {
-	name      record.Name
-	owned     []netip.Addr // those of addressOwner
-	isManaged bool         // the cluster can change the name, which gets no addresses in another way
+	failover.Addresses
+	isManaged bool // the cluster can change the name, which gets no addresses in another way
 }
 
 func addressesAt(v view.Reader, text string) (at addressRecords) {
@@ -31,46 +30,14 @@ func addressesAt(v view.Reader, text string) (at addressRecords) {
 	if text == "" || err != nil {
 		return at
 	}
-	zone, err := writableZone(v, name)
-	if err != nil {
+	if at.Addresses, err = failover.ReadAddresses(v, name, addressOwner); err != nil {
 		return at
 	}
-	at.name, at.isManaged = name, matchingWildcard(v, zone, name) == ""
-	for _, t := range []record.Type{record.TypeA, record.TypeAAAA, record.TypeCNAME, record.TypePool, record.TypeAlias, record.TypeView} {
-		for _, data := range draft.RRsetIn(v, zone.ID, name, t).Data {
-			addr, _ := netip.AddrFromSlice(data)
-			if t == addressType(addr) && v.ClaimsOf(zone.Apex, name, t).Of(t, data).Owner == addressOwner {
-				at.owned = append(at.owned, addr)
-			} else {
-				at.isManaged = false
-			}
-		}
-	}
+
+	hasType := func(t record.Type) bool { return len(draft.RRsetIn(v, at.Zone.ID, name, t).Data) > 0 }
+	hasOtherSource := slices.ContainsFunc([]record.Type{record.TypeCNAME, record.TypePool, record.TypeAlias, record.TypeView}, hasType)
+	at.isManaged = !at.HasOthers() && !hasOtherSource && matchingWildcard(v, at.Zone, name) == ""
 	return at
-}
-
-func addressType(addr netip.Addr) record.Type {
-	if addr.Is4() {
-		return record.TypeA
-	}
-	return record.TypeAAAA
-}
-
-// changeTo returns the change that replaces the owned addresses. It has no ops if they are equal.
-func (at addressRecords) changeTo(wanted []netip.Addr) (c record.Change) {
-	for _, addr := range slices.Concat(wanted, at.owned) {
-		op := record.Op{Kind: record.OpRemove, Owner: at.name, Type: addressType(addr), Data: [][]byte{addr.AsSlice()}}
-		if !slices.Contains(at.owned, addr) {
-			op.Kind, op.Flags, op.TTL = record.OpAdd, record.OpKeepTTL, addressTTL
-		} else if slices.Contains(wanted, addr) {
-			continue
-		}
-		c.Ops = append(c.Ops, op)
-	}
-	if len(c.Ops) > 0 {
-		c.SetWriter(record.Writer{ID: addressOwner})
-	}
-	return c
 }
 
 // namesExcept returns the names of a list without one.
@@ -81,7 +48,8 @@ func namesExcept(list, name string) []string {
 // removeAddresses returns the change that removes the owned addresses of names.
 func removeAddresses(v view.Reader, names []string) (c record.Change) {
 	for _, name := range names {
-		c.Ops = append(c.Ops, addressesAt(v, name).changeTo(nil).Ops...)
+		at := addressesAt(v, name)
+		c.Ops = append(c.Ops, at.ChangeTo(nil).Ops...)
 	}
 	c.Ops = slices.DeleteFunc(c.Ops, func(op record.Op) bool { return op.Kind.Marker() })
 	if len(c.Ops) > 0 {
@@ -119,14 +87,8 @@ func (s *Service) finishRename(ctx context.Context, conf *settings) {
 	_, _ = s.propose(ctx, forget) // the next call repeats it
 }
 
-func (s *Service) publicAddresses() (all []netip.Addr) {
-	for _, list := range s.PublicAddrs() {
-		for _, at := range list {
-			all = append(all, at.Addr().WithZone(""))
-		}
-	}
-	slices.SortFunc(all, netip.Addr.Compare)
-	return slices.Compact(all)
+func (s *Service) publicAddresses() []netip.Addr {
+	return failover.AddressesOf(slices.Concat(slices.Collect(maps.Values(s.PublicAddrs()))...))
 }
 
 // lacksAddress reports whether a name in a zone of the cluster leads nowhere, as after a load with --force.
@@ -140,27 +102,5 @@ func (s *Service) lacksAddress(name string) bool {
 		}
 	}
 	at := addressesAt(v, name)
-	return at.isManaged && len(at.owned) == 0
-}
-
-// followMembers updates the addresses that `eider https enable` has added, after nodes have joined,
-// left or moved.
-func (s *Service) followMembers(ctx context.Context, name string) {
-	v := s.View()
-	at, public := addressesAt(v, name), s.publicAddresses()
-	v.Close()
-	if !at.isManaged || len(at.owned) == 0 || len(public) == 0 {
-		return
-	}
-	c := at.changeTo(public)
-	if len(c.Ops) == 0 {
-		return
-	}
-	c.Reason = "the public addresses of the nodes have changed"
-	c.Pre = []record.Precondition{{Kind: record.PreRRsetExists, Owner: at.name, Type: addressType(at.owned[0])}} // not after disable
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	if _, err := s.propose(ctx, c); err != nil {
-		s.Log.Warn("failed to update the addresses of the HTTPS name", slog.String("name", name), slog.Any("err", err))
-	}
+	return at.isManaged && len(at.Owned) == 0
 }

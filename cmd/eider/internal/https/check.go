@@ -1,13 +1,13 @@
 package https
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/failover"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -38,7 +38,7 @@ func checkNames(v view.Reader, isClosed func(zone record.Name) bool, names []str
 }
 
 func checkChallenge(v view.Reader, isClosed func(record.Name) bool, challenge record.Name) error {
-	zone, err := writableZone(v, challenge)
+	zone, err := failover.WritableZone(v, challenge)
 	if err != nil {
 		return fmt.Errorf("%w; %s", err, useOtherName)
 	}
@@ -75,28 +75,6 @@ func withACLWarning(text string, acl config.QueryACL) string {
 
 func has(v view.Reader, zone record.Zone, name record.Name, t record.Type) bool {
 	return v.Get(zone.ID, name.Key(), t) != nil
-}
-
-// writableZone returns the zone of a name, or the reason why the cluster cannot serve new records there.
-func writableZone(v view.Reader, name record.Name) (record.Zone, error) {
-	zone, ok := v.ZoneOf(name)
-	switch {
-	case !ok:
-		return zone, errors.New("the name is in no zone of this cluster")
-	case v.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil:
-		return zone, fmt.Errorf("%s is a secondary zone", zone.Apex)
-	case v.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil && len(draft.RRsetIn(v, zone.ID, zone.Apex, record.TypeSOA).Sigs) > 0:
-		return zone, fmt.Errorf("the zone %s is signed elsewhere, so the challenge would have no signature", zone.Apex)
-	}
-	for at := name; !at.Equal(zone.Apex); at = at.Parent() {
-		if has(v, zone, at, record.TypeNS) {
-			return zone, fmt.Errorf("%s is delegated to other servers", at)
-		}
-		if has(v, zone, at.Parent(), record.TypeDNAME) {
-			return zone, fmt.Errorf("%s has a DNAME", at.Parent())
-		}
-	}
-	return zone, nil
 }
 
 // matchingWildcard returns the wildcard that answers for a name in any view (RFC 4592), or "".

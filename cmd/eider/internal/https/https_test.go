@@ -112,25 +112,6 @@ func TestNodeNamesAreValidAndDistinct(t *testing.T) {
 	}
 }
 
-func TestAddressesFollowMembersUntilAnOperatorAddsOne(t *testing.T) {
-	st := storetest.Open(t)
-	st.LoadText(zoneText)
-	st.Must(addressesAt(st.View(), "dns.z.test").changeTo([]netip.Addr{netip.MustParseAddr("192.0.2.1")}).Ops...)
-	for _, member := range []string{"[2001:db8::2]:53", "192.0.2.3:53"} {
-		New(Options{
-			View: func() view.Reader { return st.View() },
-			PublicAddrs: func() map[string][]netip.AddrPort {
-				return map[string][]netip.AddrPort{"a": {netip.MustParseAddrPort(member)}}
-			},
-			Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) { return st.Apply(c...), nil },
-		}, nil).followMembers(t.Context(), "dns.z.test")
-		if got := fmt.Sprint(addressesAt(st.View(), "dns.z.test").owned); got != "[2001:db8::2]" {
-			t.Errorf("with the member %s: %s", member, got)
-		}
-		st.Apply(record.Change{Ops: storetest.Add(t, "dns.z.test. 300 A 192.0.2.9")})
-	}
-}
-
 // newPlanner returns a service on a store, and a function that applies a request to it.
 func newPlanner(t *testing.T) (*Service, *storetest.Store, func(*client.HTTPSRequest) error) {
 	st := storetest.Open(t)

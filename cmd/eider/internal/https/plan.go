@@ -135,13 +135,17 @@ func (s *Service) checkCertificates(ctx context.Context, v view.Reader, next *se
 func (s *Service) planAddresses(v view.Reader, plan *endpoint.HTTPSPlan) {
 	name := plan.Result.Name
 	at, public := addressesAt(v, name), s.publicAddresses()
+	if len(at.Owned) > 0 { // the leader may have left out a failed node
+		public = at.Owned
+	}
+
 	switch {
 	case !at.isManaged:
 	case len(public) == 0:
 		plan.Result.Warning = fmt.Sprintf("the public addresses of the nodes are unknown; add them with `%s`",
 			suggest.Command("eider record add %v A ADDRESS", name+"."))
 	default:
-		change := at.changeTo(public)
+		change := at.ChangeTo(public)
 		plan.Change.Pre, plan.Change.Ops = append(plan.Change.Pre, change.Pre...), append(plan.Change.Ops, change.Ops...)
 		for _, addr := range public {
 			plan.Result.Addresses = append(plan.Result.Addresses, addr.String())

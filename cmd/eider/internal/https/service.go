@@ -27,7 +27,7 @@ import (
 // StateFile is the file in the data directory with the certificate and the ACME account.
 const StateFile = "https.json"
 
-// Intervals between checks of the listeners and the members, while HTTPS is enabled.
+// Intervals between checks of the listeners and the names, while HTTPS is enabled.
 const (
 	checkInterval = 20 * time.Second
 	listenRetry   = 2 * time.Second
@@ -172,9 +172,6 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 			return
 		case <-s.changed:
 		case <-next:
-			if s.IsLeader() {
-				s.followMembers(ctx, conf.name)
-			}
 			if s.IsLeader() && len(state.previous) > 0 {
 				s.finishRename(ctx, &conf)
 			}

@@ -169,11 +169,15 @@ func Zone() *cli.Command {
 			command.Help("Clients such as nsupdate send DNS updates to the MNAME of the SOA record. The command makes NAME the MNAME.\n"+
 				"A NAME in the zone gets the addresses of all nodes that answer queries, or the given ones. "+
 				"Repeat the command after you add or remove a node.\n"+
+				"With --follow-nodes, the cluster maintains them instead: a failed node leaves the name within 30 seconds, and\n"+
+				"`eider connect` gives the name to clients. Zone files must then be applied with `eider zone sync`.\n"+
 				"A NAME in another zone has its addresses there.",
-				"eider zone mname example.com update.example.com",
+				"eider zone mname example.com update.example.com --follow-nodes",
 				"eider zone mname 2.0.192.in-addr.arpa update.example.com",
 				"eider zone mname example.com update.example.com=192.0.2.1,198.51.100.2"),
-			option.ConnectionFlags(option.RecordFlags(option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
+			option.ConnectionFlags(option.RecordFlags(
+				option.BoolFlag("follow-nodes", "let the cluster keep the addresses of the working nodes at NAME"),
+				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			parseMNAMEChange, changeMNAME),
 		command.Read("show", "show a zone and its settings", "ZONE",
 			command.Help("At consistency level local it does not need a quorum. An asterisk marks settings that differ from the default.",

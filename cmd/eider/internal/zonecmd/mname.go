@@ -25,6 +25,8 @@ import (
 type soaPrimary struct {
 	apex, name record.Name
 	addresses  []record.Op // add the addresses from the command line; empty: those of the nodes
+
+	followsNodes bool // the cluster is to maintain the addresses
 }
 
 // parseMNAME parses NAME[=ADDRESS,...].
@@ -36,7 +38,7 @@ func parseMNAME(apex record.Name, text string) (soaPrimary, error) {
 	if names[0].Wildcard() {
 		return soaPrimary{}, fmt.Errorf("%s is a wildcard; expected the name of a host", names[0])
 	}
-	return soaPrimary{apex, names[0], addresses}, nil
+	return soaPrimary{apex: apex, name: names[0], addresses: addresses}, nil
 }
 
 func parseMNAMEChange(c *cli.Context) (p soaPrimary, err error) {
@@ -46,6 +48,14 @@ func parseMNAMEChange(c *cli.Context) (p soaPrimary, err error) {
 	}
 	if p, err = parseMNAME(apex, c.Args().Get(1)); err != nil {
 		return p, cmdline.Errorf(c, "NAME: %w", err)
+	}
+
+	p.followsNodes = c.Bool("follow-nodes")
+	switch {
+	case p.followsNodes && len(p.addresses) > 0:
+		return p, cmdline.Errorf(c, "--follow-nodes uses the addresses of the nodes; omit =ADDRESS, and add others with `eider record add`")
+	case p.followsNodes && c.IsSet("owner"):
+		return p, cmdline.Errorf(c, "--follow-nodes gives the addresses the owner %s; omit --owner", monitor.NodesOwner)
 	}
 	return p, nil
 }
@@ -121,7 +131,27 @@ func changeMNAME(ctx context.Context, c *cli.Context, node *client.Client, p soa
 	if previous != p.name {
 		changed = record.WithSerial(changed, numbers.Serial+1)
 	}
-	adds, err := p.addressOps(ctx, node, read, previous.Equal(p.name))
+	change := record.Change{
+		Pre: []record.Precondition{{Kind: record.PreRRsetAndTTL, Owner: p.apex, Type: record.TypeSOA, Serial: soa.TTL, Data: soa.Data}},
+		Ops: []record.Op{{Kind: record.OpAdd, Owner: p.apex, Type: record.TypeSOA, TTL: soa.TTL, Data: [][]byte{changed}}},
+	}
+
+	owner, err := p.followingOwner(ctx, node)
+	switch {
+	case err != nil:
+		return err
+	case owner != "" && len(p.addresses) == 0:
+		return p.keepFollowing(ctx, c, node, change, owner)
+	case p.followsNodes:
+		return p.startFollowing(ctx, c, node, change, previous.Equal(p.name))
+	}
+	return p.setAddresses(ctx, c, node, change, previous.Equal(p.name))
+}
+
+// setAddresses makes the change of the SOA record, and gives the name fixed addresses.
+func (p soaPrimary) setAddresses(ctx context.Context, c *cli.Context, node *client.Client, change record.Change, isCurrent bool) error {
+	read := zoneReader(ctx, node, p.apex)
+	adds, err := p.addressOps(ctx, node, read, isCurrent)
 	if err != nil {
 		return err
 	}
@@ -129,13 +159,12 @@ func changeMNAME(ctx context.Context, c *cli.Context, node *client.Client, p soa
 	if err != nil {
 		return err
 	}
-	ops := []record.Op{{Kind: record.OpAdd, Owner: p.apex, Type: record.TypeSOA, TTL: soa.TTL, Data: [][]byte{changed}}}
-	ops = append(ops, p.replaceOps(existing, adds)...)
-	sameSOA := record.Precondition{Kind: record.PreRRsetAndTTL, Owner: p.apex, Type: record.TypeSOA, Serial: soa.TTL, Data: soa.Data}
-	status, err := proposeChange(ctx, c, node, ops, sameSOA)
+
+	status, err := proposeChange(ctx, c, node, append(change.Ops, p.replaceOps(existing, adds)...), change.Pre...)
 	if status != record.OK {
 		return err
 	}
+
 	if output.DryRunOf(c) == nil { // a dry run lists the differences
 		for _, addr := range withoutAdded(existing, adds) {
 			output.Notice(c, "removed the address %s of %s", addr, p.name)

@@ -1,0 +1,41 @@
+package monitor
+
+import (
+	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// The owners of the addresses that the leader keeps equal to those of the working nodes.
+const (
+	NodesOwner record.OwnerID = "follow-nodes" // at any name
+	HTTPSOwner record.OwnerID = "https"        // only at HTTPSName
+)
+
+// NodesTTL is the maximum TTL of these addresses, in seconds. With the time after which a failed
+// node leaves, it stays below a minute.
+const NodesTTL = 20
+
+// HTTPSName returns the name of `eider https`, or "".
+func HTTPSName(view operator.Reader) record.Name {
+	text := clusterconfig.Read(view)[clusterconfig.HTTPSPrefix+"name"]
+	name, err := record.ParseName(text)
+	if text == "" || err != nil {
+		return ""
+	}
+	return name
+}
+
+// FollowsNodes reports whether the leader keeps the addresses of the working nodes at a name.
+func FollowsNodes(view operator.Reader, name record.Name) bool {
+	zone, ok := view.ZoneOf(name)
+	if !ok || view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil {
+		return false
+	}
+
+	hasAddressOf := func(owner record.OwnerID) bool {
+		return len(operator.ClaimsOf(view, zone.Apex, name, record.TypeA).OwnedBy(owner)) > 0 ||
+			len(operator.ClaimsOf(view, zone.Apex, name, record.TypeAAAA).OwnedBy(owner)) > 0
+	}
+	return hasAddressOf(NodesOwner) || hasAddressOf(HTTPSOwner) && name.Equal(HTTPSName(view))
+}

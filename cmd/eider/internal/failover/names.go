@@ -1,0 +1,194 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/view"
+)
+
+const (
+	// pollInterval is the interval between polls of the members, while any name follows them.
+	pollInterval = time.Second
+	// proposeTimeout outlasts an election.
+	proposeTimeout = 10 * time.Second
+	// refusalPause keeps a change that a guard refuses from filling the log and the audit log.
+	refusalPause = time.Minute
+	// changesPerProposal is the number of names that one proposal changes.
+	changesPerProposal = 64
+	// searchPauseFactor keeps the search for names below 0.3 % of a CPU.
+	searchPauseFactor = 300
+)
+
+// NameKeeper keeps the addresses of the working nodes at the names that follow them (monitor.FollowsNodes).
+type NameKeeper struct {
+	View        func() view.Reader
+	PublicAddrs func() map[string][]netip.AddrPort // by member
+	// Works reports whether a member is current and can take changes. It returns within seconds.
+	Works   func(ctx context.Context, id string) bool
+	Propose func(context.Context, []record.Change) ([]record.Result, error)
+	Jobs    *scheduling.Jobs
+}
+
+// followingName is a name at which an owner has addresses of the nodes.
+type followingName struct {
+	name  record.Name
+	owner record.OwnerID
+}
+
+// keeperState is the state of a NameKeeper during one term.
+type keeperState struct {
+	*NameKeeper
+	members     availability
+	pausedUntil map[followingName]time.Time // after a refusal
+
+	names         []followingName
+	searchedIndex uint64
+	nextSearch    time.Time
+}
+
+// Lead runs for one term of the leader.
+func (k *NameKeeper) Lead(term context.Context) {
+	job := k.Jobs.Add("updating the addresses of the nodes")
+	defer job.End()
+
+	state := k.newState()
+	for now := range scheduling.Ticks(term, pollInterval) {
+		job.Step()
+		if err := state.update(term, now); err != nil && term.Err() == nil {
+			job.RecordIncident(err)
+		}
+	}
+}
+
+func (k *NameKeeper) newState() *keeperState {
+	return &keeperState{NameKeeper: k, members: availability{}, pausedUntil: map[followingName]time.Time{}}
+}
+
+// update polls the members, and changes the names that list others than the working ones. It returns
+// the last refusal.
+func (s *keeperState) update(ctx context.Context, now time.Time) (refusal error) {
+	s.searchNames(now)
+	if len(s.names) == 0 {
+		clear(s.members)
+		return nil
+	}
+
+	public := s.PublicAddrs()
+	s.members.record(now, s.poll(ctx, public))
+
+	for batch := range slices.Chunk(s.names, changesPerProposal) {
+		names, changes := s.plan(batch, public, now)
+		if len(changes) == 0 {
+			continue
+		}
+
+		limited, cancel := context.WithTimeout(ctx, proposeTimeout)
+		results, err := s.Propose(limited, changes)
+		cancel()
+		if err != nil {
+			break // the next poll repeats it, and other problems report a cluster that takes no changes
+		}
+
+		for i, res := range results {
+			hasLostRace := res.Cause == record.CauseNXRRset || res.Cause == record.CauseYXRRset
+			if res.Status == record.Refused && !hasLostRace {
+				s.pausedUntil[names[i]] = now.Add(refusalPause)
+				refusal = fmt.Errorf("cannot change the addresses of %v: %s", names[i].name, res.Reason)
+			}
+		}
+	}
+	return refusal
+}
+
+// searchNames updates s.names if the state has changed. Owners change without a new serial, so it
+// reads those of all zones.
+func (s *keeperState) searchNames(now time.Time) {
+	v := s.View()
+	defer v.Close()
+	if v.Index() == s.searchedIndex || now.Before(s.nextSearch) {
+		return
+	}
+
+	watch := scheduling.StartStopwatch()
+	s.names = nil
+	if name := monitor.HTTPSName(v); name != "" {
+		s.names = append(s.names, followingName{name, monitor.HTTPSOwner})
+	}
+	for zone := range v.Zones() {
+		for set := range v.Claims(zone.Apex, "") {
+			isAddress := set.Type == record.TypeA || set.Type == record.TypeAAAA
+			if isAddress && len(set.Claims.OwnedBy(monitor.NodesOwner)) > 0 {
+				s.names = append(s.names, followingName{set.Name, monitor.NodesOwner})
+			}
+		}
+	}
+	s.names = slices.Compact(s.names) // of both types
+
+	s.searchedIndex = v.Index()
+	s.nextSearch = now.Add(searchPauseFactor * watch.Cost())
+}
+
+// poll queries the members concurrently, and returns whether each works.
+func (s *keeperState) poll(ctx context.Context, members map[string][]netip.AddrPort) map[string]bool {
+	var (
+		mu    sync.Mutex
+		calls sync.WaitGroup
+	)
+	works := map[string]bool{}
+	for id := range members {
+		calls.Go(func() {
+			result := s.Works(ctx, id)
+			mu.Lock()
+			defer mu.Unlock()
+			works[id] = result
+		})
+	}
+	calls.Wait()
+	return works
+}
+
+// plan returns those of the names that need a change, and their changes.
+func (s *keeperState) plan(
+	names []followingName, public map[string][]netip.AddrPort, now time.Time,
+) (outdated []followingName, changes []record.Change) {
+	v := s.View()
+	defer v.Close()
+
+	for _, n := range names {
+		if now.Before(s.pausedUntil[n]) {
+			continue
+		}
+		delete(s.pausedUntil, n)
+
+		at, err := ReadAddresses(v, n.name, n.owner)
+		if err != nil || len(at.Owned) == 0 {
+			continue
+		}
+		c := at.ChangeTo(s.members.wanted(&at, public))
+		if len(c.Ops) == 0 {
+			continue
+		}
+
+		c.By, c.Reason, c.Pre = string(n.owner), s.reason(), at.unchanged()
+		outdated, changes = append(outdated, n), append(changes, c)
+	}
+	return outdated, changes
+}
+
+// reason returns the text of a change for the history.
+func (s *keeperState) reason() string {
+	const text = "the addresses of the working nodes"
+	if failed := s.members.leftOut(); len(failed) > 0 {
+		return record.Shorten(text+", without "+strings.Join(failed, ", "), record.MaxChangeReason)
+	}
+	return text
+}

@@ -1,0 +1,235 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/store/view"
+)
+
+// nameRig is a leader with a store and a virtual clock. The members 1, 2 and 3 have the addresses
+// 192.0.2.1 to 192.0.2.3, and all.z.test follows them.
+type nameRig struct {
+	t      *testing.T
+	store  *storetest.Store
+	keeper *NameKeeper
+	state  *keeperState
+	now    time.Time
+
+	public    map[string][]netip.AddrPort
+	failing   string // IDs of the members that do not work
+	proposals int
+	refusal   error
+}
+
+const allNodes = "1 2 3"
+
+func newNameRig(t *testing.T) *nameRig {
+	r := &nameRig{t: t, store: storetest.Open(t), now: time.Unix(1e9, 0), public: map[string][]netip.AddrPort{}}
+	r.store.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns h 1 1 1 1 1\n@ NS ns\n")
+	for id := range strings.FieldsSeq(allNodes) {
+		r.setAddress(id, "192.0.2."+id)
+		r.add(monitor.NodesOwner, "all.z.test. 20 A 192.0.2."+id)
+	}
+
+	r.keeper = &NameKeeper{
+		View:        func() view.Reader { return r.store.View() },
+		PublicAddrs: func() map[string][]netip.AddrPort { return r.public },
+		Works:       func(_ context.Context, id string) bool { return !strings.Contains(r.failing, id) },
+		Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
+			r.proposals++
+			return r.store.Apply(changes...), nil
+		},
+	}
+	r.elect()
+	return r
+}
+
+func (r *nameRig) elect() { r.state = r.keeper.newState() }
+
+func (r *nameRig) setAddress(id, address string) {
+	r.public[id] = []netip.AddrPort{netip.AddrPortFrom(netip.MustParseAddr(address), 53)}
+}
+
+func (r *nameRig) add(owner record.OwnerID, text string) {
+	c := record.Change{Ops: storetest.Add(r.t, text)}
+	c.SetWriter(record.Writer{ID: owner})
+	r.store.Must(c.Ops...)
+}
+
+// run polls the members for a number of seconds, during which some of them fail.
+func (r *nameRig) run(seconds int, failing string) {
+	r.failing = failing
+	for range seconds {
+		r.now = r.now.Add(time.Second)
+		r.state.nextSearch = time.Time{} // it depends on the real duration of the last search
+		if err := r.state.update(r.t.Context(), r.now); err != nil {
+			r.refusal = err
+		}
+	}
+}
+
+func (r *nameRig) rrset(label string, t record.Type) record.RRset {
+	v, name := r.store.View(), record.MustName(label+".z.test.")
+	zone, _ := v.ZoneOf(name)
+	return draft.RRsetIn(v, zone.ID, name, t)
+}
+
+// addresses returns the last byte of each address of a name.
+func (r *nameRig) addresses(label string) string {
+	var all []string
+	for _, data := range append(r.rrset(label, record.TypeA).Data, r.rrset(label, record.TypeAAAA).Data...) {
+		all = append(all, fmt.Sprint(data[len(data)-1]))
+	}
+	return strings.Join(all, " ")
+}
+
+func (r *nameRig) want(when, addresses string) {
+	r.t.Helper()
+	if got := r.addresses("all"); got != addresses {
+		r.t.Errorf("%s: the name has the addresses %q, want %q", when, got, addresses)
+	}
+}
+
+// secondsUntil runs until the name has certain addresses.
+func (r *nameRig) secondsUntil(addresses, failing string) (seconds int) {
+	r.t.Helper()
+	for ; r.addresses("all") != addresses; seconds++ {
+		if seconds > 3600 {
+			r.t.Fatalf("the name has the addresses %q, want %q", r.addresses("all"), addresses)
+		}
+		r.run(1, failing)
+	}
+	return seconds
+}
+
+func TestFailedNodeLeavesInTimeAndReturnsLaterIfItFlaps(t *testing.T) {
+	r := newNameRig(t)
+	var returns []int
+	for range 8 {
+		if seconds := r.secondsUntil("1 3", "2"); seconds > 25 {
+			t.Errorf("the node has left after %d s, want 30 s at most, including an election", seconds)
+		}
+		returns = append(returns, r.secondsUntil(allNodes, "")-1)
+	}
+	r.run(3600, "")
+	r.secondsUntil("1 3", "2")
+	returns = append(returns, r.secondsUntil(allNodes, "")-1)
+
+	if got, want := fmt.Sprint(returns), "[10 20 40 80 160 320 600 600 10]"; got != want {
+		t.Errorf("the node has returned after %s seconds, want %s", got, want)
+	}
+}
+
+func TestElectionsAndShortRestartsChangeNothing(t *testing.T) {
+	r := newNameRig(t)
+	for id := range strings.FieldsSeq(allNodes) {
+		r.run(18, id)
+		r.run(1, "")
+		r.elect()
+		r.run(3, "123")
+		r.run(30, "")
+	}
+	if r.proposals > 0 {
+		t.Errorf("%d proposals, want none", r.proposals)
+	}
+
+	r.run(30, "2")
+	r.elect()
+	r.run(5, "")
+	r.run(60, "2")
+	if r.proposals != 1 {
+		t.Errorf("%d proposals, want only the removal: a new leader must not list the node again", r.proposals)
+	}
+}
+
+func TestNameIsNeverEmpty(t *testing.T) {
+	r := newNameRig(t)
+	r.run(60, "123")
+	r.want("all nodes fail", allNodes)
+	r.run(1, "13")
+	r.want("a node has just returned", "2")
+
+	clear(r.public)
+	r.run(60, "")
+	r.want("no address is known", "2")
+}
+
+func TestNameFollowsMembers(t *testing.T) {
+	r := newNameRig(t)
+	r.run(30, "")
+	r.setAddress("2", "2001:db8::16")
+	delete(r.public, "3")
+	r.run(1, "")
+	r.want("a node has moved, and one has left", "1 22")
+
+	r.setAddress("4", "192.0.2.4")
+	r.run(60, "4")
+	r.want("a new node does not work yet", "1 22")
+	r.run(11, "")
+	r.want("the new node works", "1 4 22")
+
+	r.setAddress("5", "192.0.2.4")
+	r.run(60, "42")
+	r.want("another node has the address of a failed one", "1 4")
+}
+
+func TestAddressesOfOthersStay(t *testing.T) {
+	r := newNameRig(t)
+	r.add("", "all.z.test. 20 A 192.0.2.99")
+	r.add("git", "all.z.test. 20 A 192.0.2.4")
+	r.add("", "all.z.test. 20 A 192.0.2.5")
+	r.setAddress("4", "192.0.2.4")
+	r.setAddress("5", "192.0.2.5")
+	r.run(30, "")
+	r.run(30, "245")
+	r.want("three nodes fail", "1 3 4 5 99")
+	if r.proposals != 1 || r.refusal != nil {
+		t.Errorf("%d proposals and the refusal %v, want one and none", r.proposals, r.refusal)
+	}
+}
+
+func TestOnlyTheHTTPSNameFollowsWithItsOwner(t *testing.T) {
+	r := newNameRig(t)
+	settings, err := clusterconfig.Change(r.store.View(), map[string]string{"https.name": "dns.z.test"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.store.Must(settings.Ops...)
+	r.add(monitor.HTTPSOwner, "dns.z.test. 300 A 192.0.2.2")
+	r.add(monitor.HTTPSOwner, "www.z.test. 300 A 192.0.2.2")
+
+	r.run(1, "")
+	if ttl := r.rrset("dns", record.TypeA).TTL; ttl > 30 {
+		t.Errorf("the addresses of an earlier release have the TTL %d, want at most 30", ttl)
+	}
+
+	r.run(30, "2")
+	for label, want := range map[string]string{"dns": "1 3", "www": "2"} {
+		follows := monitor.FollowsNodes(r.store.View(), record.MustName(label+".z.test."))
+		if got := r.addresses(label); got != want || follows != (label == "dns") {
+			t.Errorf("%s has the addresses %q, want %q; FollowsNodes returns %t", label, got, want, follows)
+		}
+	}
+}
+
+func TestRefusedChangeIsReportedAndPaused(t *testing.T) {
+	r := newNameRig(t)
+	r.keeper.Propose = func(context.Context, []record.Change) ([]record.Result, error) {
+		r.proposals++
+		return []record.Result{{Status: record.Refused, Cause: record.CauseGuard, Reason: "a guard"}}, nil
+	}
+	r.run(100, "2")
+	if r.proposals != 2 || !strings.Contains(fmt.Sprint(r.refusal), "all.z.test.: a guard") {
+		t.Errorf("%d proposals and the refusal %v, want two, and the name with the reason", r.proposals, r.refusal)
+	}
+}

@@ -1,0 +1,67 @@
+package secondary
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// EachZone calls fn for each secondary zone while this node is the leader. primaries is equal for
+// zones with the same primaries. fn must not call the Puller.
+func (p *Puller) EachZone(fn func(apex record.Name, primaries string, isFailing bool)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for apex, z := range p.tasks {
+		fn(apex, string(z.setting), p.failing[apex] != nil)
+	}
+}
+
+// Probe reports whether any primary of a secondary zone starts a transfer to this node. It works on
+// every node, and changes nothing.
+func (p *Puller) Probe(ctx context.Context, apex record.Name) bool {
+	view := p.options.View()
+	zone, exists := view.FindZone(apex)
+	primaries, err := DecodePrimaries(view.ZoneSetting(apex, record.ZoneSecondary))
+	state := zoneState{zone: zone, primarySerial: zone.Serial}
+	if serial := primarySerial(view, apex); serial != nil {
+		state.primarySerial = *serial
+	}
+	view.Close()
+	if !exists || err != nil {
+		return false
+	}
+
+	// The primaries are tried at once, since a silent one would use up the time of the caller.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	current := p.currentSOA(&state)
+	var hasSucceeded atomic.Bool
+	var probes sync.WaitGroup
+	for _, primary := range primaries {
+		probes.Go(func() {
+			if p.startsTransfer(ctx, primary, apex, current) {
+				hasSucceeded.Store(true)
+				cancel()
+			}
+		})
+	}
+	probes.Wait()
+	return hasSucceeded.Load()
+}
+
+// startsTransfer reports whether a primary sends the first message of a transfer. It tries IXFR
+// first, which is cheap for the primary.
+func (p *Puller) startsTransfer(ctx context.Context, primary Primary, apex record.Name, current []byte) bool {
+	client, err := p.newClient(primary)
+	if err != nil {
+		return false
+	}
+
+	_, _, err = client.firstSOA(ctx, apex, record.TypeIXFR, current)
+	if err != nil && !unreachable(err) {
+		_, _, err = client.firstSOA(ctx, apex, record.TypeAXFR, nil)
+	}
+	return err == nil
+}
