@@ -32,7 +32,20 @@ type Finding struct {
 	File         string
 	Line, Column int
 	What         string
+
+	Code  string      // one of the Code constants, or empty
+	Owner record.Name // of the record, for a finding with a Code
 }
+
+// The values of Finding.Code. They never change.
+const (
+	CodeTargetIsAlias     = "target_is_alias"    // an NS, MX or SRV record points to a CNAME record
+	CodeTargetMissing     = "target_missing"     // an MX or SRV record points to a name of the zone without an address
+	CodeGlueMissing       = "glue_missing"       // a name server within a child zone has no address
+	CodeDelegationInvalid = "delegation_invalid" // a wildcard has NS records, or a name has DS records without them
+	CodeSOATimers         = "soa_timers"         // the zone would expire too early on secondaries
+	CodeLikelyMistake     = "likely_mistake"     // see LikelyMistake
+)
 
 func (f Finding) String() string {
 	kind := "warning: "
@@ -141,9 +154,12 @@ func (c *checker) reportf(fatal bool, rr *RR, format string, args ...any) {
 	c.reportAs(Finding{Fatal: fatal}, rr, format, args...)
 }
 
-// reportAs adds the position and the text to a finding that has only flags.
+// reportAs adds the position and the text to a finding that has only flags and a code.
 func (c *checker) reportAs(f Finding, rr *RR, format string, args ...any) {
 	f.File, f.Line, f.Column, f.What = rr.File, rr.Line, rr.Column, fmt.Sprintf(format, args...)
+	if f.Code != "" {
+		f.Owner = rr.Owner
+	}
 	c.addFinding(f)
 }
 
@@ -202,7 +218,7 @@ func (c *checker) checkSOA(n *node, soa *RR) {
 		c.reportf(true, soa, "the zone %s has no NS record at its apex", soa.Owner)
 	}
 	if v, ok := record.ParseSOA(soa.Data); ok && v.Expire < v.Refresh+v.Retry {
-		c.reportf(false, soa, "the SOA expire time (%d s) is less than refresh plus retry (%d s); "+
+		c.reportAs(Finding{Code: CodeSOATimers}, soa, "the SOA expire time (%d s) is less than refresh plus retry (%d s); "+
 			"the zone would expire too early on secondaries (RFC 1912 section 2.2)",
 			v.Expire, v.Refresh+v.Retry)
 	}
@@ -234,7 +250,7 @@ func (c *checker) checkRRsets(n *node) {
 			c.reportf(false, rr, "%v", f)
 		}
 		if mistake := c.mistake(n, rr); mistake != "" {
-			c.reportf(false, rr, "%s", mistake)
+			c.reportAs(Finding{Code: CodeLikelyMistake}, rr, "%s", mistake)
 		}
 		counts[s]++
 		if counts[s] == MaxRecordsPerType+1 {
@@ -315,14 +331,15 @@ func (c *checker) checkOcclusion(n *node) {
 	}
 	atCut := n.owner != n.apex && n.first(record.TypeNS) != nil
 	if atCut && n.owner.Wildcard() {
-		c.reportf(false, n.first(record.TypeNS), "the behavior of a wildcard delegation is undefined (RFC 4592 section 4.2)")
+		c.reportAs(Finding{Code: CodeDelegationInvalid}, n.first(record.TypeNS),
+			"the behavior of a wildcard delegation is undefined (RFC 4592 section 4.2)")
 	}
 	switch ds := n.first(record.TypeDS); {
 	case ds == nil || atCut:
 	case n.owner == n.apex:
 		c.reportf(!c.lenient, ds, "%s has a DS record at its apex; move it to the parent zone (RFC 4035 section 2.4)", ds.Owner)
 	default:
-		c.reportf(false, ds, "%s has a DS record but is not a delegation (RFC 4034 section 5)", ds.Owner)
+		c.reportAs(Finding{Code: CodeDelegationInvalid}, ds, "%s has a DS record but is not a delegation (RFC 4034 section 5)", ds.Owner)
 	}
 	if dname := n.first(record.TypeDNAME); dname != nil && atCut {
 		c.reportf(!c.lenient, dname, "%s is a zone cut, so it cannot have a DNAME (RFC 6672 section 2.3)", dname.Owner)
@@ -339,7 +356,7 @@ func (c *checker) checkOcclusion(n *node) {
 				continue
 			}
 		}
-		hidden := Finding{IsInZoneShow: rr.Type != record.TypeNS && rr.Type != record.TypeDS}
+		hidden := Finding{IsInZoneShow: true}
 		if cut != nil {
 			c.reportAs(hidden, rr, "the %s of %s is occluded by the zone cut %s%s; it is never served",
 				TypeString(rr.Type), rr.Owner, cut.Owner, inLine(cut.Line))
@@ -378,7 +395,8 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 		target = c.wildcard(name, n.apex)
 	}
 	if target.first(record.TypeCNAME) != nil {
-		c.reportf(isNS, rr, "the %s of %s points to %s, which is a CNAME; the target must have A or AAAA records (RFC 2181 section 10.3)",
+		c.reportAs(Finding{Fatal: isNS, Code: CodeTargetIsAlias}, rr,
+			"the %s of %s points to %s, which is a CNAME; the target must have A or AAAA records (RFC 2181 section 10.3)",
 			TypeString(rr.Type), rr.Owner, name)
 		return
 	}
@@ -389,6 +407,7 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 	noAddress := Finding{Fatal: true, Loads: true, IsInZoneShow: n.owner == n.apex}
 	switch cut := c.cutOf(name, n.apex); {
 	case isNS && needsGlue:
+		noAddress.Code = CodeGlueMissing
 		c.reportAs(noAddress, rr, "the zone cut %s has no glue: its name server %s is in the child zone and has no A or AAAA in this zone",
 			rr.Owner, name)
 	case cut != nil:
@@ -396,7 +415,8 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 	case isNS:
 		c.reportAs(noAddress, rr, "the name server %s of %s is in this zone and has no A or AAAA", name, rr.Owner)
 	case c.mistake(n, rr) == "": // otherwise the mistake is reported
-		c.reportf(false, rr, "the %s of %s points to %s, which has no A or AAAA", TypeString(rr.Type), rr.Owner, name)
+		c.reportAs(Finding{Code: CodeTargetMissing}, rr, "the %s of %s points to %s, which has no A or AAAA",
+			TypeString(rr.Type), rr.Owner, name)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -33,12 +34,7 @@ func inspectionRoutes() []*endpoint.Route {
 		*endpoint.Call,
 	) error,
 	) *endpoint.Route {
-		return endpoint.NewRoute(http.MethodGet, path, role, summary, query, nil, out, http.StatusOK, func(c *endpoint.Call) error {
-			if c.Inspector == nil {
-				return endpoint.NotFoundf("the backend of this node does not support this request")
-			}
-			return handle(c)
-		})
+		return endpoint.NewRoute(http.MethodGet, path, role, summary, query, nil, out, http.StatusOK, withInspector(handle))
 	}
 	return []*endpoint.Route{
 		get(endpoint.EiderPath+"/statistics", tokens.Read, "show the query statistics of all nodes", period,
@@ -47,9 +43,17 @@ func inspectionRoutes() []*endpoint.Route {
 			"list the most frequent names, clients and zones of the nodes with top_queries", period, inspect.TopQueries{}, getTopQueries),
 		get(endpoint.EiderPath+"/lookup", tokens.Read, "show the response of each node to a query", lookup,
 			lookupResult{}, endpoint.OnView(getLookup)).AllowRules(),
-		get(eiderZonePath+"/delegation", tokens.Read,
-			"compare a zone with its NS, glue and DS records in the parent zone; queries the name servers of that zone",
-			nil, inspect.DelegationReport{}, getDelegation),
+		endpoint.Handle(client.RouteDelegation.Route, withInspector(getDelegation)),
+	}
+}
+
+// withInspector refuses a request if the node has no Inspector.
+func withInspector(handle func(*endpoint.Call) error) func(*endpoint.Call) error {
+	return func(c *endpoint.Call) error {
+		if c.Inspector == nil {
+			return endpoint.NotFoundf("the backend of this node does not support this request")
+		}
+		return handle(c)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
@@ -61,6 +62,10 @@ var (
 
 // maxGeoIPFile is the maximum size of a GeoIP database in bytes. Databases with cities take half of it.
 const maxGeoIPFile = 160 << 20
+
+// RouteDelegation verifies the delegation of a zone.
+var RouteDelegation = read[nodestatus.DelegationReport]("/zones/{zone}/delegation",
+	"compare a zone with its NS, glue and DS records in the parent zone; queries the name servers of that zone")
 
 // Routes for secondaries, health checks and members.
 var (

@@ -102,14 +102,28 @@ func hidesGuards(e *examination, op *record.Op) (record.Name, bool) {
 
 // hidesRecords selects the whole zone for changes behind an existing cut, since any delegation may use an address as glue.
 func hidesRecords(e *examination, op *record.Op) (record.Name, bool) {
+	if !e.isRestricted && addsHiddenDelegation(e, op) {
+		return "", true
+	}
 	if focus, ok := addsCut(e, op); ok || e.isRestricted {
 		return focus, ok
 	}
-	if !adds(op) || op.Type == record.TypeNS || op.Type == record.TypeDS || op.Type == record.TypeView || !e.start(e.opZone, "") {
+	if !adds(op) || op.Type == record.TypeNS || op.Type == record.TypeDS || !e.start(e.opZone, "") {
 		return "", dropsGlue(e, op)
 	}
 	cut := e.cutAbove(op.Owner)
 	return "", cut != "" && e.get(op.Owner, op.Type) == nil && !slices.ContainsFunc(e.servers(cut), op.Owner.Equal)
+}
+
+// addsHiddenDelegation reports whether an op adds an NS or DS RRset below an existing cut.
+func addsHiddenDelegation(e *examination, op *record.Op) bool {
+	isDelegation := op.Type == record.TypeNS || op.Type == record.TypeDS
+	if !adds(op) || !isDelegation || !e.start(e.opZone, "") {
+		return false
+	}
+
+	cut := e.cutAbove(op.Owner)
+	return cut != "" && len(cut) < len(op.Owner) && e.get(op.Owner, op.Type) == nil
 }
 
 // dropsGlue reports whether an op removes a name server that has glue in the zone from NS records.

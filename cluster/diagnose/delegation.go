@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -28,12 +29,14 @@ func DelegationProblems(view operator.Reader, zone record.Zone) []string {
 }
 
 // MissingDelegation describes the lack of NS records for a zone in its parent zone on this cluster, or returns "".
-func MissingDelegation(view operator.Reader, apex record.Name) (parent record.Name, problem string) {
-	zone, ok := view.ZoneOf(apex.Parent())
-	if !ok || len(draft.RRsetIn(view, zone.ID, apex, record.TypeNS).Data) > 0 {
+func MissingDelegation(view operator.Reader, apex record.Name) (parentApex record.Name, problem string) {
+	cut, ok := parent.LocalCut(view, apex)
+	if !ok || cut.IsDelegated() {
 		return "", ""
 	}
-	return zone.Apex, missingDelegationCause(zone.Apex) + ": " + editFix("add them", zone.Apex)
+
+	parentApex = cut.Parent.Apex
+	return parentApex, missingDelegationCause(parentApex) + ": " + editFix("add them", parentApex)
 }
 
 func missingDelegationCause(parent record.Name) string {

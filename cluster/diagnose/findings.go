@@ -9,12 +9,13 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // Finding is something that is wrong with a zone.
 type Finding struct {
 	Code     string `json:"code"`     // never changes
-	Severity string `json:"severity"` // critical, or notice
+	Severity string `json:"severity"` // critical, warning or notice
 	Zone     string `json:"zone"`     // that needs the action
 	Subject  string `json:"subject"`  // the affected name
 	Cause    string `json:"cause"`
@@ -31,7 +32,7 @@ func (f Finding) String() string { return strings.TrimSuffix(f.Cause+": "+f.Fix,
 // IsNotice reports whether the finding may be intended, and must not change an exit status.
 func (f Finding) IsNotice() bool { return f.Severity == notice }
 
-const notice, critical = "notice", "critical"
+const notice, warning, critical = "notice", "warning", "critical"
 
 // Place is a set of the places that show a finding.
 type Place uint8
@@ -61,6 +62,9 @@ type check struct {
 // trigger reports whether an op can cause a finding, and at which name; "" is the whole zone.
 type trigger func(*examination, *record.Op) (focus record.Name, ok bool)
 
+// cutCheck is the row of checks that ExamineCut runs.
+var cutCheck = check{"child_zone_bogus", warning, InZone, findBogusCut, replacesChild}
+
 // checks lists all findings, in the order in which they are shown.
 var checks = []check{
 	{CodeUnsignedSOA, "", InZone | inEachResult | asNote, findUnsignedSOA, nil},
@@ -76,6 +80,8 @@ var checks = []check{
 	{"zone_incomplete", "", InZone | InSetup, findOtherServersWithoutAddress, nil},
 	{"zone_incomplete", "", InZone | InSetup, findSingleServer, nil},
 	{"delegation_missing", "", InZone | InSetup, findMissingDelegation, nil},
+	cutCheck,
+	{cutCheck.code, warning, 0, findBogusChildren, changesCut},
 	{"records_hidden", "", InZone | InSetup | asWarning, findHiddenInParent, addsZone},
 	{"records_hidden", "", InZone | InHealth | InFile, findHiddenRecords, hidesRecords},
 	{"guard_hidden", "", InZone | InHealth | InFile, findHiddenGuards, hidesGuards},
@@ -87,6 +93,16 @@ var checks = []check{
 	{"signatures_expiring", critical, InZone | InHealth | InFile, findExpiringSignatures, addsSignatures},
 	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakSignatures, addsSignatures},
 	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakDS, addsDS},
+	{"mail_record", "", InZone | InFile, findMailMistakes, addsText},
+	fromContent(zonefile.CodeTargetIsAlias, addsAliasTarget),
+
+	// Changes of single records pass through these states, such as an MX record before its address.
+	fromContent(zonefile.CodeTargetMissing, nil),
+	fromContent(zonefile.CodeGlueMissing, nil),
+	fromContent(zonefile.CodeDelegationInvalid, nil),
+	fromContent(zonefile.CodeSOATimers, nil),
+	// Each interface reports it for the records of a change; see RecordWarnings.
+	fromContent(zonefile.CodeLikelyMistake, nil),
 }
 
 // examination is the input and the output of checks, for one zone.
@@ -102,7 +118,8 @@ type examination struct {
 	changeInput // zero unless a change is examined
 
 	check   *check
-	survey  *survey // see contents
+	survey  *survey             // see contents
+	content *[]zonefile.Finding // see contentFindings
 	found   []Finding
 	recheck time.Time // when time alone changes the findings; zero: never
 }
@@ -118,6 +135,7 @@ func (e *examination) start(apex, focus record.Name) bool {
 		e.zone, e.exists = record.Zone{ID: ref.ID, Apex: apex}, ok && ref.KeyLen == len(e.key)
 	}
 	e.focus, e.survey, e.found = focus, nil, e.found[:0]
+	e.content = nil
 	return e.exists
 }
 
@@ -164,6 +182,19 @@ func Examine(view operator.Reader, apex record.Name, place Place, now time.Time)
 		}
 	}
 	return e.found, e.recheck
+}
+
+// ExamineCut returns the findings for health about the cut between a zone and its parent zone on this cluster.
+// They are not among those of Examine for InHealth, since a change of either zone affects them. It reads
+// only the records at the cut.
+func ExamineCut(view operator.Reader, child record.Name) []Finding {
+	e := examination{view: view}
+	if !e.start(child, "") {
+		return nil
+	}
+
+	e.run(&cutCheck)
+	return e.found
 }
 
 // StillHolds reports whether a result of Examine holds in a later view. It reads only its subject.

@@ -29,14 +29,14 @@ func RecordWarnings(op *record.Op, view operator.Reader) (warnings []string) {
 			if _, isLocal := view.ZoneOf(target); !LooksUnqualified(target) || isLocal {
 				continue
 			}
-			warning := fmt.Sprintf("names are absolute, and %s is a top-level domain", target)
+			text := fmt.Sprintf("names are absolute, and %s is a top-level domain", target)
 			zone, ok := view.ZoneOf(op.Owner)
 			if ok && zone.Apex != record.Root {
 				if suggestion := Qualify(target, zone.Apex); suggestion != "" {
-					warning += fmt.Sprintf("; did you mean %s?", suggestion)
+					text += fmt.Sprintf("; did you mean %s?", suggestion)
 				}
 			}
-			warnings = append(warnings, warning)
+			warnings = append(warnings, text)
 		}
 	}
 	if op.Kind == record.OpAdd && recordCount(op, view)+len(op.Data) > zonefile.MaxRecordsPerType {

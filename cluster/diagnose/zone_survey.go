@@ -82,17 +82,30 @@ func (e *examination) contents() *survey {
 		previous = set.Owner
 		isBelowCut := cut != "" && len(set.Owner) > len(cut)
 		switch t := set.Type; {
+		case t == record.TypeNSEC, t == record.TypeNSEC3, t == record.TypeRRSIG: // they only accompany other records
+		case isBelowCut && (t == record.TypeNS || t == record.TypeDS):
+			s.addHidden(hiddenSet{cut, set.Owner, t})
 		case t == record.TypeNS:
 			for _, data := range set.Data {
 				if name := record.Name(data); !isApex && name.In(e.zone.Apex) {
 					addServer(name)
 				}
 			}
-		case t == record.TypeDS, t == record.TypeNSEC, t == record.TypeNSEC3, t == record.TypeRRSIG:
+		case t == record.TypeDS:
 		case cut == "" && t == record.TypeDNAME:
 			cut, cutsOwnName = set.Owner, false
 		case cut == "", !isBelowCut && !cutsOwnName:
-		case t == record.TypeA, t == record.TypeAAAA, t.IsAddressSource():
+		case t == record.TypeView:
+			for _, t := range typesInViews(&set) {
+				isDelegation := !isBelowCut && (t == record.TypeNS || t == record.TypeDS)
+				if isAddress(t) {
+					addresses = append(addresses, hiddenSet{cut, set.Owner, t})
+				} else if !isDelegation {
+					s.addHidden(hiddenSet{cut, set.Owner, t})
+				}
+			}
+			continue
+		case isAddress(t):
 			if !servers[set.Owner.Lower()] {
 				addresses = append(addresses, hiddenSet{cut, set.Owner, t})
 			}
@@ -118,17 +131,42 @@ func (e *examination) contents() *survey {
 	return s
 }
 
+func isAddress(t record.Type) bool {
+	return t == record.TypeA || t == record.TypeAAAA || t.IsAddressSource()
+}
+
+// typesInViews returns the types of the records in an RRset of type record.TypeView.
+func typesInViews(set *record.RRset) (types []record.Type) {
+	for _, data := range set.Data {
+		if inView, _ := record.SplitInView(data); !slices.Contains(types, inView.Type) {
+			types = append(types, inView.Type)
+		}
+	}
+	return types
+}
+
 // cutAt returns the apex of the child zone that contains a name, or the name itself if it is delegated, or "".
 func (e *examination) cutAt(name record.Name) record.Name {
 	e.buf = name.AppendKey(e.buf[:0])
+	if ref, _ := e.view.Zone(e.buf); ref.KeyLen > len(e.key) {
+		return e.childZoneOf(name)
+	}
 	if e.view.Get(e.zone.ID, e.buf, record.TypeNS) != nil {
 		return name
 	}
-	if ref, _ := e.view.Zone(e.buf); ref.KeyLen > len(e.key) {
-		child, _ := e.view.ZoneOf(name)
-		return child.Apex
-	}
 	return ""
+}
+
+// childZoneOf returns the apex of the highest zone below the examined one that contains a name.
+func (e *examination) childZoneOf(name record.Name) (apex record.Name) {
+	for {
+		zone, ok := e.view.ZoneOf(name)
+		if !ok || len(zone.Apex) <= len(e.zone.Apex) {
+			return apex
+		}
+		apex = zone.Apex
+		name = apex.Parent()
+	}
 }
 
 // cutAbove returns the highest child zone, delegation or DNAME record that hides a name, or "".

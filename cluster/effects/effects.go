@@ -7,6 +7,7 @@ package effects
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -115,7 +116,7 @@ func (d *DryRun) Report() Report {
 		}
 	}
 	for _, text := range d.Notes {
-		r.warn(Subject{}, text)
+		r.warn(Subject{}, r.withoutWarnings(text))
 	}
 	for _, v := range d.Violations {
 		override := Override{operator.OverrideName(v.Kind), subjectOf(v.Zone, v.Name, v.Type), v.Owner, v.Guard, v.Reason}
@@ -236,6 +237,19 @@ func generatedAddresses(view operator.Reader, zone record.Zone, name record.Name
 		return nil
 	}
 	return draft.RRsetIn(view, zone.ID, name, t).Data
+}
+
+// withoutWarnings returns a note without the parts that the report already lists for their RRsets.
+func (r *reporter) withoutWarnings(note string) string {
+	const separator = "; "
+
+	note = separator + note + separator
+	for _, w := range r.out.Warnings {
+		if w.Zone != "" && strings.Contains(note, w.Text) {
+			note = strings.Replace(note, separator+w.Text+separator, separator, 1)
+		}
+	}
+	return strings.TrimSuffix(strings.TrimPrefix(note, separator), separator)
 }
 
 func (r *reporter) warn(s Subject, text string) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/signer"
@@ -42,27 +43,13 @@ const (
 var bySeverity = []string{StatusOK, StatusWarning, StatusError}
 
 // DelegationReport compares the delegation in the parent zone with a zone.
-type DelegationReport struct {
-	Status string            `json:"status"`           // the worst status of the checks
-	Parent string            `json:"parent,omitempty"` // apex of the parent zone, unless its servers are configured
-	Checks []DelegationCheck `json:"checks"`
-	// Servers lists the queried name servers of the parent zone. It is empty if this cluster has
-	// that zone.
-	Servers []ParentServer `json:"servers"`
-}
+type DelegationReport = nodestatus.DelegationReport
 
 // DelegationCheck is the result of one comparison.
-type DelegationCheck struct {
-	Subject string `json:"subject"` // parent, ns, glue or ds
-	Status  string `json:"status"`  // ok, warning, error or unknown
-	Text    string `json:"text"`
-}
+type DelegationCheck = nodestatus.DelegationCheck
 
 // ParentServer is a name server of the parent zone.
-type ParentServer struct {
-	Name  string `json:"name"`
-	Error string `json:"error,omitempty"`
-}
+type ParentServer = nodestatus.ParentServer
 
 // ChildZone contains the data of a zone that its delegation must match.
 type ChildZone struct {
@@ -96,12 +83,10 @@ func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
 	if z.Apex == record.Root || len(c.parentServers) > 0 {
 		return c
 	}
-	if p, ok := view.ZoneOf(z.Apex.Parent()); ok {
-		if servers := readNameServers(view, p, z.Apex); len(servers) > 0 {
-			c.parentApex, c.local = p.Apex, &parent.Delegation{NS: servers}
-			for _, ds := range draft.RRsetIn(view, p.ID, z.Apex, record.TypeDS).Data {
-				c.local.DS = append(c.local.DS, bytes.Clone(ds))
-			}
+	if cut, ok := parent.LocalCut(view, z.Apex); ok && cut.IsDelegated() {
+		c.parentApex, c.local = cut.Parent.Apex, &parent.Delegation{NS: readNameServers(view, cut.Parent, z.Apex)}
+		for _, ds := range draft.RRsetIn(view, cut.Parent.ID, z.Apex, record.TypeDS).Data {
+			c.local.DS = append(c.local.DS, bytes.Clone(ds))
 		}
 	}
 	return c
@@ -172,7 +157,7 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 		if err != nil {
 			text = "cannot find the name servers of the parent zone: " + err.Error()
 		}
-		out.Checks = []DelegationCheck{{"parent", StatusUnknown, text}}
+		out.Checks = []DelegationCheck{{Subject: "parent", Status: StatusUnknown, Text: text}}
 	} else {
 		in.checkDestination(ctx, c, out.Checks)
 		in.record(ctx, c, out.Checks, delegations)
@@ -200,8 +185,8 @@ func worst(checks []DelegationCheck) DelegationCheck {
 func (c *ChildZone) compare(d *parent.Delegation) []DelegationCheck {
 	if len(d.NS) == 0 {
 		return []DelegationCheck{{
-			"ns", StatusError,
-			"the parent zone has no NS records for this zone; " +
+			Subject: "ns", Status: StatusError,
+			Text: "the parent zone has no NS records for this zone; " +
 				"enter the name servers at the registrar, which may take some hours to publish them",
 		}}
 	}
@@ -213,8 +198,8 @@ func (c *ChildZone) compareNS(d *parent.Delegation) DelegationCheck {
 	missing, extra := difference(own, delegated), difference(delegated, own)
 	if len(extra) == len(delegated) {
 		return DelegationCheck{
-			"ns", StatusError,
-			fmt.Sprintf("the parent zone delegates to other name servers: %s; replace them at the registrar by %s",
+			Subject: "ns", Status: StatusError,
+			Text: fmt.Sprintf("the parent zone delegates to other name servers: %s; replace them at the registrar by %s",
 				joinNames(extra), joinNames(own)),
 		}
 	}
@@ -227,10 +212,11 @@ func (c *ChildZone) compareNS(d *parent.Delegation) DelegationCheck {
 	}
 	if len(steps) > 0 {
 		return DelegationCheck{
-			"ns", StatusWarning, "the parent zone has other NS records than this zone; at the registrar, " + strings.Join(steps, " and "),
+			Subject: "ns", Status: StatusWarning,
+			Text: "the parent zone has other NS records than this zone; at the registrar, " + strings.Join(steps, " and "),
 		}
 	}
-	return DelegationCheck{"ns", StatusOK, "the parent zone delegates to " + joinNames(own)}
+	return DelegationCheck{Subject: "ns", Status: StatusOK, Text: "the parent zone delegates to " + joinNames(own)}
 }
 
 // compareGlue returns no check if no delegated name server is within the zone.
@@ -243,7 +229,7 @@ func (c *ChildZone) compareGlue(d *parent.Delegation) []DelegationCheck {
 			continue
 		}
 		own, glue, name := addressTexts(addrs), addressTexts(d.NS[text]), strings.TrimSuffix(text, ".")
-		check := DelegationCheck{"glue", StatusError, ""}
+		check := DelegationCheck{Subject: "glue", Status: StatusError}
 		switch {
 		case len(own) == 0:
 			check.Text = fmt.Sprintf("%s has no address in this zone", name)
@@ -267,9 +253,9 @@ func (c *ChildZone) compareGlue(d *parent.Delegation) []DelegationCheck {
 	case len(checks) == 0:
 		return nil
 	case len(problems) == 0:
-		return []DelegationCheck{{"glue", StatusOK, "the addresses in the parent zone match this zone"}}
+		return []DelegationCheck{{Subject: "glue", Status: StatusOK, Text: "the addresses in the parent zone match this zone"}}
 	}
-	return []DelegationCheck{{"glue", worst(checks).Status, strings.Join(problems, "; ")}}
+	return []DelegationCheck{{Subject: "glue", Status: worst(checks).Status, Text: strings.Join(problems, "; ")}}
 }
 
 func (c *ChildZone) compareDS(d *parent.Delegation) DelegationCheck {
@@ -287,33 +273,34 @@ func (c *ChildZone) compareDS(d *parent.Delegation) DelegationCheck {
 	switch {
 	case len(other) > 0 && !isSigned:
 		return DelegationCheck{
-			"ds", StatusError,
-			fmt.Sprintf("the parent zone has a DS record (%s), but this zone is not signed, "+
+			Subject: "ds", Status: StatusError,
+			Text: fmt.Sprintf("the parent zone has a DS record (%s), but this zone is not signed, "+
 				"so validating resolvers reject its responses; remove the DS record at the registrar",
 				tags(other)),
 		}
 	case len(other) > 0 && len(matching) == 0:
 		return DelegationCheck{
-			"ds", StatusError,
-			fmt.Sprintf("no DS record in the parent zone (%s) matches a key-signing key of this zone, "+
+			Subject: "ds", Status: StatusError,
+			Text: fmt.Sprintf("no DS record in the parent zone (%s) matches a key-signing key of this zone, "+
 				"so validating resolvers reject its responses; correct the DS record at the registrar",
 				tags(other)),
 		}
 	case len(other) > 0:
 		return DelegationCheck{
-			"ds", StatusWarning,
-			fmt.Sprintf("the DS record with %s matches this zone, but the one with %s does not; "+
+			Subject: "ds", Status: StatusWarning,
+			Text: fmt.Sprintf("the DS record with %s matches this zone, but the one with %s does not; "+
 				"this is expected during a key rollover and with several signers",
 				tags(matching), tags(other)),
 		}
 	case len(matching) > 0:
-		return DelegationCheck{"ds", StatusOK, fmt.Sprintf("the DS record with %s matches this zone", tags(matching))}
+		return DelegationCheck{Subject: "ds", Status: StatusOK, Text: fmt.Sprintf("the DS record with %s matches this zone", tags(matching))}
 	case isSigned:
 		return DelegationCheck{
-			"ds", StatusWarning, "this zone is signed, but the parent zone has no usable DS record, so resolvers do not validate it yet",
+			Subject: "ds", Status: StatusWarning,
+			Text: "this zone is signed, but the parent zone has no usable DS record, so resolvers do not validate it yet",
 		}
 	}
-	return DelegationCheck{"ds", StatusOK, "this zone is not signed, and the parent zone has no DS record"}
+	return DelegationCheck{Subject: "ds", Status: StatusOK, Text: "this zone is not signed, and the parent zone has no DS record"}
 }
 
 func (c *ChildZone) matchesKey(ds []byte, keys [][]byte) bool {

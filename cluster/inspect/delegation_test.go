@@ -118,3 +118,38 @@ func TestDelegationToOtherServersIsNoMatch(t *testing.T) {
 		}
 	}
 }
+
+func TestDelegationIsWrongIfItLeadsElsewhere(t *testing.T) {
+	const ns1, ns2 = "z.test. NS ns1.z.test.", "z.test. NS ns2.other.test."
+	const glue, glue6 = "ns1.z.test. A 192.0.2.1", "ns1.z.test. AAAA 2001:db8::1"
+	addrs := []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")}
+
+	for _, tt := range []struct {
+		rule    string
+		records []string
+		isWrong bool
+	}{
+		{"all records match", []string{ns1, ns2, glue, glue6, "ns2.other.test. A 192.0.2.9"}, false},
+		{"a name server is missing", []string{ns1, glue, glue6}, false},
+		{"an address is missing", []string{ns1, ns2, glue}, false},
+		{"the domain has expired", nil, true},
+		{"one name server is old", []string{ns1, glue, glue6, "z.test. NS old.test."}, true},
+		{"one address is old", []string{ns1, ns2, glue, "ns1.z.test. AAAA 2001:db8::9"}, true},
+		{"there is no glue", []string{ns1, ns2}, true},
+	} {
+		var stored parent.Observation
+		in := Inspector{
+			Resolvers: func() []netip.AddrPort { return nil },
+			Verified:  func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen },
+		}
+		child := &ChildZone{
+			apex:          record.MustName("z.test."),
+			parentServers: []netip.AddrPort{parentServer(t, tt.records...)},
+			servers:       map[string][]netip.Addr{"ns1.z.test.": addrs, "ns2.other.test.": nil},
+		}
+
+		if _, err := in.VerifyDelegation(t.Context(), child); err != nil || stored.Delegation == "" || stored.IsWrong != tt.isWrong {
+			t.Errorf("%s: stored %+v, %v; want IsWrong %v", tt.rule, stored, err, tt.isWrong)
+		}
+	}
+}

@@ -33,7 +33,29 @@ func (in *Inspector) record(ctx context.Context, c *ChildZone, checks []Delegati
 			seen.DS, seen.KeyTag = result, tag
 		}
 	}
+	seen.IsWrong = seen.Delegation == StatusError || slices.ContainsFunc(delegations, c.isMisled)
 	in.Verified(ctx, c.apex, seen)
+}
+
+// isMisled reports whether a server of the parent zone has a name server or a glue address that the zone lacks.
+// The reverse does no harm: resolvers learn the others from the zone.
+func (c *ChildZone) isMisled(d parent.Delegation) bool {
+	if d.Err != nil {
+		return false
+	}
+
+	for name, glue := range d.NS {
+		addrs, isListed := c.servers[name]
+		if !isListed {
+			return true
+		}
+
+		// Only the name servers within the zone have addresses.
+		if len(addrs) > 0 && len(difference(addressTexts(glue), addressTexts(addrs))) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *ChildZone) classifyDS(records [][]byte) (result string, keyTag uint16) {

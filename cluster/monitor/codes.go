@@ -127,6 +127,10 @@ var (
 	codeGuardHidden    = declare("guard_hidden", Notice)
 	codeWeakAlgorithm  = declare("weak_algorithm", Notice)
 
+	codeZonesNotExamined = declare("zones_not_examined", Notice)
+	codeDelegationWrong  = declare("delegation_wrong", Warning)
+	codeChildZoneBogus   = declare("child_zone_bogus", Warning)
+
 	codeDNSSECInvalid      = declare("dnssec_invalid", Critical)
 	codeDNSSECRefused      = declare("dnssec_version_refused", Warning)
 	codeDNSSECUnverified   = declare("dnssec_unverified", Notice)

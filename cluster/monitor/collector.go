@@ -75,6 +75,7 @@ func (c *Collector) Fill(st *NodeStatus) {
 	st.Unfit, st.UnfitZones = c.incompatible.results()
 	view := c.Reader()
 	if view == nil {
+		st.Findings.IsIncomplete = st.Role == "leader"
 		return
 	}
 	defer view.Close()
@@ -90,7 +91,10 @@ func (c *Collector) Fill(st *NodeStatus) {
 		for _, t := range history.PartlyUndoneTrials(view) {
 			st.PartlyUndone[t.ID] = t.Remains
 		}
-		st.Findings = c.incompatible.findings.current(view, time.Now())
+		scanner, isComplete := c.latestScan(view)
+		st.Unfit, st.UnfitZones = scanner.results()
+		st.Findings = scanner.findings.current(view, time.Now())
+		st.Findings.IsIncomplete = !isComplete
 		st.FormerServers, st.Findings.More[codeFormerNameServer.name] = c.former.servers(CountFormerServers, view, st.Left, time.Now())
 		st.MovedServers, st.Findings.More[codeMovedNameServer.name] = c.moved.servers(movedServers, view, st.Moved, time.Now())
 		maps.DeleteFunc(st.Findings.More, func(_ string, n int) bool { return n == 0 })

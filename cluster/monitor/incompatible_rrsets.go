@@ -34,14 +34,18 @@ const (
 	// of a core.
 	maxScanTime    = 10 * time.Millisecond
 	scanIdleFactor = 300
+	// firstScanIdleFactor replaces it until all zones have been scanned, since health is incomplete
+	// until then. The work is the same, at 10% of a core.
+	firstScanIdleFactor = 9
 )
 
 // compatibilityScanner scans the zones on the leader for incompatible RRsets and other findings:
 // first all zones in steps, then the changed ones.
 type compatibilityScanner struct {
-	mu    sync.Mutex
-	first []IncompatibleRRset // of the first affected zones
-	zones int                 // number of affected zones
+	mu        sync.Mutex
+	first     []IncompatibleRRset // of the first affected zones
+	zones     int                 // number of affected zones
+	coversAll bool                // the published results cover all zones
 
 	findings findingList
 
@@ -59,9 +63,21 @@ func (s *compatibilityScanner) results() ([]IncompatibleRRset, int) {
 	return s.first, s.zones
 }
 
+// hasCompleteResults reports whether the published results cover all zones.
+func (s *compatibilityScanner) hasCompleteResults() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.coversAll
+}
+
 // run scans zones for one term.
 func (s *compatibilityScanner) run(term context.Context, reader func() operator.Reader) {
 	for term.Err() == nil {
+		idleFactor := time.Duration(firstScanIdleFactor)
+		if s.complete {
+			idleFactor = scanIdleFactor
+		}
+
 		start, watch := time.Now(), scheduling.StartStopwatch()
 		if view := reader(); view != nil {
 			if v, ok := view.(*store.View); ok && v.Resident() {
@@ -69,7 +85,8 @@ func (s *compatibilityScanner) run(term context.Context, reader func() operator.
 			}
 			view.Close()
 		}
-		delay := scanIdleFactor * watch.Cost()
+
+		delay := idleFactor * watch.Cost()
 		if s.complete || s.mark == nil {
 			delay = max(delay, scanInterval)
 		}
@@ -92,6 +109,7 @@ func (s *compatibilityScanner) publish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.first, s.zones = nil, len(first)
+	s.coversAll = s.complete
 	for _, apex := range first[:min(len(first), maxIncompatibleZones)] {
 		s.first = append(s.first, s.byZone[apex])
 	}
@@ -113,6 +131,7 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 				parents[parent.Apex] = true
 			}
 		}
+		s.findings.examineCutsAround(view, zone.Apex)
 		switch {
 		case !exists:
 			s.findings.examine(view, zone.Apex, time.Now())
@@ -129,6 +148,7 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 		s.complete, changed = true, true
 		for zone := range view.ZonesAfter(s.next) {
 			s.scanZone(view, zone)
+			s.findings.examineCut(view, zone.Apex)
 			s.next = zone.Apex
 			if pause() {
 				s.complete = false

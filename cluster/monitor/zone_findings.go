@@ -22,8 +22,9 @@ const maxFindings = 5
 // Only current is safe for concurrent use.
 type findingList struct {
 	byZone  map[record.Name][]diagnose.Finding
-	recheck map[record.Name]int64 // Unix time at which the findings of a zone change, since signatures age
-	nextDue int64                 // at most the earliest of these; 0: there is none
+	byCut   map[record.Name][]diagnose.Finding // by the apex of the child zone
+	recheck map[record.Name]int64              // Unix time at which the findings of a zone change, since signatures age
+	nextDue int64                              // at most the earliest of these; 0: there is none
 
 	mu     sync.Mutex
 	first  []diagnose.Finding
@@ -32,6 +33,7 @@ type findingList struct {
 
 func (l *findingList) reset() {
 	l.byZone, l.recheck, l.nextDue = map[record.Name][]diagnose.Finding{}, map[record.Name]int64{}, 0
+	l.byCut = map[record.Name][]diagnose.Finding{}
 }
 
 // examine replaces the findings about a zone, which may have been deleted.
@@ -45,6 +47,31 @@ func (l *findingList) examine(view *store.View, apex record.Name, now time.Time)
 	}
 	if !recheck.IsZero() {
 		l.schedule(apex, recheck.Unix())
+	}
+}
+
+// examineCut replaces the findings about the cut at the apex of a zone, which may have been deleted.
+func (l *findingList) examineCut(view *store.View, apex record.Name) {
+	apex = apex.Lower()
+	delete(l.byCut, apex)
+	if found := diagnose.ExamineCut(view, apex); len(found) > 0 {
+		l.byCut[apex] = found
+	}
+}
+
+// examineCutsAround examines the cuts that a change of a zone affects: its own, and those of its child zones.
+func (l *findingList) examineCutsAround(view *store.View, apex record.Name) {
+	l.examineCut(view, apex)
+
+	var child record.Name
+	for zone := range view.ZonesAfter(apex) {
+		if !zone.Apex.In(apex) {
+			return
+		}
+		if child == "" || !zone.Apex.In(child) {
+			child = zone.Apex
+			l.examineCut(view, child)
+		}
 	}
 }
 
@@ -72,7 +99,7 @@ func (l *findingList) examineDue(view *store.View, now time.Time, pause func() b
 // publish selects the first findings of each code for current.
 func (l *findingList) publish() {
 	byCode, totals := map[string][]diagnose.Finding{}, map[string]int{}
-	for _, found := range l.byZone {
+	for _, found := range slices.AppendSeq(slices.Collect(maps.Values(l.byZone)), maps.Values(l.byCut)) {
 		for _, f := range found {
 			totals[f.Code]++
 			list := byCode[f.Code]
@@ -110,6 +137,7 @@ func (l *findingList) current(view operator.Reader, now time.Time) nodestatus.Zo
 
 // addFindings adds the findings about zones that the leader reports.
 func (l *problemList) addFindings(n *NodeStatus) {
+	l.addIncompleteExamination(n)
 	for _, f := range n.Findings.First {
 		c := code{f.Code, Severity(f.Severity)}
 		if c == codeSignaturesExpiring && f.Zone == n.Conditions.Affected.LastValid && isSoon(n.Conditions.LastValidExpires, n.Clock) {
@@ -123,7 +151,7 @@ func (l *problemList) addFindings(n *NodeStatus) {
 	}
 	for _, c := range []code{
 		codeSignaturesExpiring, codeFormerNameServer, codeMovedNameServer, codeZoneIncomplete, codeRecordsHidden, codeGuardHidden,
-		codeWeakAlgorithm,
+		codeWeakAlgorithm, codeChildZoneBogus,
 	} {
 		l.addOmitted(c, n.Findings.More[c.name], "%d more zones or names have the problem "+c.name)
 	}

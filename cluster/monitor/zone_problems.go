@@ -256,6 +256,13 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 			return "correct or remove it at the registrar; if the cluster signs the zone, " + signingStatus("the steps")(zone)
 		},
 	}, {
+		codeDelegationWrong, "", named.WrongDelegation, counted("zones whose delegation has become wrong", named.WrongDelegation.Total),
+		about("the delegation of zone %s was right, but its NS records or glue in the parent zone no longer match"),
+		func(zone string) string {
+			return fmt.Sprintf("check that the domain is paid for; `%s` shows what to correct at the registrar",
+				suggest.Command("eider zone delegation %v", zone))
+		},
+	}, {
 		codeSignaturesExpiring, kindDNSSEC, named.Expiring,
 		textIf(!c.SignaturesExpire.IsZero(), "signatures of a zone expire "+formatTime(c.SignaturesExpire)+" and have not been renewed"),
 		func(a Affected) string {

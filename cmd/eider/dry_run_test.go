@@ -14,7 +14,7 @@ import (
 // no --dry-run.
 var withoutDryRun = []string{
 	// They only read, or write local files.
-	"zone dump", "zone list", "zone check", "zone show", "zone history", "zone propagation", "zone diff",
+	"zone dump", "zone list", "zone check", "zone show", "zone history", "zone propagation", "zone delegation", "zone diff",
 	"record list", "record show", "record explain", "owner list", "view list", "template list", "https status", "check", "check list",
 	"dnssec status", "dnssec ds", "dnssec check", "dnssec export", "query", "changes", "compare", "tail",
 	"backup", "backup verify", "status", "verify", "version", "completion", "man",

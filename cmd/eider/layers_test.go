@@ -104,7 +104,7 @@ var allowedImports = map[string][]string{
 		"nameserver/internal/outgoing",
 		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record",
 	},
-	"nameserver/parent":                {"nameserver/resolver", "store/record", "github.com/miekg/dns"},
+	"nameserver/parent":                {"nameserver/resolver", "store/dnssec", "store/record", "github.com/miekg/dns"},
 	"nameserver/prefixes":              {},
 	"nameserver/ratelimit":             {"golang.org/x/net", "golang.org/x/sys"},
 	"nameserver/resolver":              {"github.com/miekg/dns"},
@@ -271,7 +271,7 @@ var allowedImports = map[string][]string{
 		"store/boltfile", "store/disk", "store/newfile", "github.com/hashicorp/raft",
 	},
 	"cluster/diagnose": {
-		"cluster/tokens",
+		"cluster/tokens", "nameserver/parent",
 		"cluster/history", "cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/lookup",
 		"nameserver/views", "store",
 		"store/draft", "store/record", "zonefile", "zonefile/wire", "golang.org/x/net",
@@ -287,7 +287,7 @@ var allowedImports = map[string][]string{
 		"store", "store/record", "store/slots",
 	},
 	"cluster/inspect": {
-		"nameserver/notify", "nameserver/resolver",
+		"cluster/internal/nodestatus", "nameserver/notify", "nameserver/resolver",
 		"cluster/monitor", "cluster/operator", "cluster/statistics", "cluster/tail", "nameserver/message", "nameserver/parent",
 		"nameserver/signer", "store/dnssec", "store/draft", "store/record", "zonefile", "github.com/miekg/dns",
 	},
@@ -462,7 +462,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/zonecmd": commandImports(
 		"cluster/history", "cluster/monitor", "cluster/zoneconfig", "cluster/zoneload", "cluster/zonesync", "cmd/eider/internal/advice",
 		"cmd/eider/internal/restore", "nameserver/catalog", "nameserver/reverse", "nameserver/secondary", "store/draft", "store/newfile",
-		"cluster/effects", "store/dnssec", "zonefile/text", "cmd/eider/internal/migratecmd",
+		"cluster/effects", "store/dnssec", "zonefile/text", "cmd/eider/internal/migratecmd", "cluster/inspect",
 	),
 
 	"cmd/eider/internal/advice": {

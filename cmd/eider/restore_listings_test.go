@@ -83,7 +83,7 @@ var notListings = []string{
 	"certificate retire-ca", "certificate show", "context add", "context use", "context list", "context remove", "key export-secret",
 	"certificate list", // needs TLS; see TestRevokedNodeCertificate
 	// They show queries, other servers, or the data of a listing.
-	"query", "status", "compare", "tail", "api", "zone propagation", "dnssec check", "zone diff", "cluster wait",
+	"query", "status", "compare", "tail", "api", "zone propagation", "zone delegation", "dnssec check", "zone diff", "cluster wait",
 }
 
 // changingParts matches the parts of all listings that a kind explains.

@@ -1,9 +1,10 @@
 // Package parent queries the name servers of a parent zone for DS records and delegations, and
-// other servers that sign a zone for their DNSKEY records.
+// other servers that sign a zone for their DNSKEY records. If the cluster has the parent zone, LocalCut
+// reads it directly.
 //
 // A result is only valid if more than half of the parent's name servers responded and all responses
 // agree. Servers of large zones are updated at different times, and an outdated response could
-// complete a key rollover too early. The package has no state and doesn't interpret the keys.
+// complete a key rollover too early. The package has no state.
 package parent
 
 import (
@@ -183,6 +184,14 @@ type Observation struct {
 	Servers    string    `json:"servers"`    // digest of the zone's name servers at that time
 	DS         string    `json:"ds"`
 	KeyTag     uint16    `json:"key_tag,omitempty"` // with DSMatches
+
+	// These fields are stored from record.Level11 on.
+
+	// IsWrong reports that the parent zone sends resolvers to a name server or an address that the
+	// zone does not list, or to none.
+	IsWrong bool `json:"is_wrong,omitempty"`
+	// WasRight reports that this verification or an earlier one has found the delegation not to be wrong.
+	WasRight bool `json:"was_right,omitempty"`
 }
 
 // DecodeObservation returns a stored Observation, or the zero value if there is none.
@@ -194,5 +203,8 @@ func DecodeObservation(value []byte) Observation {
 	if json.Unmarshal(value, &o) != nil {
 		return Observation{}
 	}
+
+	// Below record.Level11, only the latest result is stored.
+	o.WasRight = o.WasRight || o.Delegation == "ok"
 	return o
 }

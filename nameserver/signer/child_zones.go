@@ -1,8 +1,7 @@
 package signer
 
 import (
-	"bytes"
-
+	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
@@ -11,50 +10,31 @@ import (
 // maxListed limits the child zones and validation errors that are listed for one zone.
 const maxListed = 10
 
-// findChildZones returns up to maxListed direct child zones on this cluster for which matches
-// returns true. key is the store key of the child's apex.
-func findChildZones(
-	view *store.View, parent record.Zone, matches func(content dnssec.Content, zone record.Zone, key []byte) bool,
-) (list []string) {
-	content, apex := view.Content(parent.ID), parent.Apex.Key()
-	var previous []byte
-	for zone := range view.ZonesAfter(parent.Apex) {
-		key := zone.Apex.Key()
-		if !bytes.HasPrefix(key, apex) || len(list) == maxListed {
+// findChildZones returns up to maxListed child zones on this cluster whose cut matches.
+func findChildZones(view *store.View, zone record.Zone, matches func(parent.Cut) bool) (list []string) {
+	for child := range view.ZonesAfter(zone.Apex) {
+		if !child.Apex.In(zone.Apex) || len(list) == maxListed {
 			break
 		}
-		if previous != nil && bytes.HasPrefix(key, previous) { // a descendant of a zone that was already visited
-			continue
-		}
-		previous = key
-		if matches(content, zone, key) {
-			list = append(list, zone.Apex.String())
+
+		cut, ok := parent.LocalCut(view, child.Apex)
+		if ok && cut.Parent.Apex.Equal(zone.Apex) && matches(cut) {
+			list = append(list, child.Apex.String())
 		}
 	}
 	return list
 }
 
-// undelegatedChildren returns the direct child zones that have no NS records in the signed parent
-// zone. Other resolvers find them anyway, since both zones have the same name servers. For
-// validating resolvers, the parent proves that the child does not exist, so they reject its
-// responses (RFC 4035 section 5.2).
-func undelegatedChildren(view *store.View, parent record.Zone) []string {
-	parentLen := len(parent.Apex.Key())
-	return findChildZones(view, parent, func(content dnssec.Content, _ record.Zone, key []byte) bool {
-		for len(key) > parentLen && content.Get(key, record.TypeNS) == nil {
-			key = record.ParentKey(key)
-		}
-		return len(key) <= parentLen
-	})
+// undelegatedChildren returns the child zones that have no NS records in a signed zone. Validating
+// resolvers reject their responses.
+func undelegatedChildren(view *store.View, zone record.Zone) []string {
+	return findChildZones(view, zone, func(cut parent.Cut) bool { return !cut.IsDelegated() })
 }
 
-// unsignedChildrenWithDS returns the direct child zones that have a DS in the parent zone, but
-// neither publish keys nor have signing enabled. Validating resolvers reject all their responses.
-func unsignedChildrenWithDS(view *store.View, parent record.Zone) []string {
-	return findChildZones(view, parent, func(content dnssec.Content, zone record.Zone, key []byte) bool {
-		return hasSupportedDS(content.Get(key, record.TypeDS)) &&
-			view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil && len(dnskeys(view.Content(zone.ID), zone.Apex)) == 0
-	})
+// unsignedChildrenWithDS returns the unsigned child zones that have a DS in a signed zone. Validating
+// resolvers reject their responses.
+func unsignedChildrenWithDS(view *store.View, zone record.Zone) []string {
+	return findChildZones(view, zone, parent.Cut.HasDSWithoutKeys)
 }
 
 // hasSupportedDS reports whether resolvers use any record of a DS RRset, which may be nil.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
@@ -45,15 +46,12 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 	if setting := view.ZoneSetting(apex, record.ZoneParent); apex == record.Root || setting != nil && string(setting) != "auto" {
 		return d, false
 	}
-	if d.zone, ok = view.ZoneOf(apex.Parent()); !ok || view.ZoneSetting(d.zone.Apex, record.ZoneSecondary) != nil {
+	cut, ok := parent.LocalCut(view, apex)
+	if !ok || view.ZoneSetting(cut.Parent.Apex, record.ZoneSecondary) != nil {
 		return d, false
 	}
-	content, parentKey, key := view.Content(d.zone.ID), d.zone.Apex.Key(), apex.Key()
-	for at := record.ParentKey(key); len(at) > len(parentKey); at = record.ParentKey(at) {
-		if content.Get(at, record.TypeNS) != nil { // the real parent zone is a child of this one, on another server
-			return d, false
-		}
-	}
+	d.zone = cut.Parent
+	content, key := view.Content(d.zone.ID), apex.Key()
 	if set := content.Get(key, record.TypeNS); set != nil {
 		d.nsTTL, d.hasNS = set.TTL(), true
 	}

@@ -3,6 +3,8 @@ package endpoint
 import (
 	"errors"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/effects"
@@ -56,9 +58,22 @@ func (c *Call) attemptOn(view operator.Reader, options operator.ChangeOptions, a
 		run.Notes = append(run.Notes, out.Note)
 	}
 	out.DryRun, out.Index, out.Report = true, view.Index(), run.Report()
-	out.Warnings = append(out.Warnings, c.Warnings()...)
+	out.Warnings = appendNewWarnings(out.Warnings, c.Warnings())
 	out.Overrides = withoutCommands(out.Overrides)
 	return res, out, nil
+}
+
+// appendNewWarnings appends the findings of a change that its report lacks. The finding about a whole zone
+// starts with the name, which the report has in a field.
+func appendNewWarnings(reported, findings []effects.Warning) []effects.Warning {
+	all := reported
+	for _, finding := range findings {
+		isSame := func(w effects.Warning) bool { return w.Zone != "" && strings.HasSuffix(finding.Text, w.Text) }
+		if !slices.ContainsFunc(reported, isSame) {
+			all = append(all, finding)
+		}
+	}
+	return all
 }
 
 // restrictLike returns another view with the restrictions of a view.

@@ -27,6 +27,8 @@ const maxSocketPath = 103
 func init() {
 	_ = os.Setenv("PATH", withDaemons(os.Getenv("PATH")))
 	_ = os.Setenv("EIDER_ACME_LOOPBACK_ONLY", "1") // nodes refuse the default CA, and any other on the Internet
+	// Tests confirm DS records of zones such as example.org, whose real parent zones have other ones.
+	_ = os.Setenv("EIDER_DS_SEEN_NO_SYSTEM_RESOLVERS", "1")
 	// Commands must never reach the clusters of the user. With a relative path, each test has its own
 	// contexts. A test binary that runs as the program keeps the environment that its test has set.
 	if filepath.Base(os.Args[0]) != "eider" {

@@ -28,6 +28,8 @@ type AffectedZones struct {
 	Expiring  AffectedList `json:"expiring,omitzero"` // with the first expiration of a signature
 	Waiting   AffectedList `json:"waiting,omitzero"`  // with the time since which a key rollover waits
 	LastValid string       `json:"last_valid,omitempty"`
+
+	WrongDelegation AffectedList `json:"wrong_delegation,omitzero"` // has no number in Conditions
 }
 
 // AffectedList contains the first zones or pools with a condition.
@@ -182,6 +184,9 @@ type OutdatedMNAME struct {
 type ZoneFindings struct {
 	First []diagnose.Finding `json:"first,omitempty"`
 	More  map[string]int     `json:"more,omitempty"` // number of further ones, by the code of the problem
+
+	// IsIncomplete reports that the leader has not examined all zones in its term.
+	IsIncomplete bool `json:"incomplete,omitempty"`
 }
 
 // UnmatchableRule is an access rule with a name that was stored as it was typed, and matches nothing.

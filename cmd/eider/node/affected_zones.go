@@ -44,11 +44,16 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 	if !c.LastValidExpires.IsZero() {
 		named.LastValid = cc.proposer.validator.Stats().ExpiringZone.String()
 	}
-	cc.nameSignedZones(view, c)
+	wrong := findWrongDelegations(view)
+	for _, zone := range wrong.servers {
+		named.WrongDelegation.AddIf(true, affectedZone(zone.Apex))
+	}
+	cc.nameSignedZones(view, c, wrong.ds)
 }
 
-func (cc *conditionCollector) nameSignedZones(view *store.View, c *monitor.Conditions) {
-	named, verified := &c.Affected, zonesWithWrongDS(view)
+// nameSignedZones adds the zones with problems of DNSSEC. verified are those in which a verification has found a wrong DS record.
+func (cc *conditionCollector) nameSignedZones(view *store.View, c *monitor.Conditions, verified []record.Zone) {
+	named := &c.Affected
 	for _, zone := range verified {
 		named.WrongDS.AddIf(true, affectedZone(zone.Apex))
 		cc.workers.delegations.wake() // the zone may have been restored

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/inspect"
@@ -13,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/store/sleep"
 )
 
-// wrongDSMessage makes the leader look for zones with a wrong DS record.
+// wrongDSMessage makes the leader look for zones with a wrong DS record or a wrong delegation.
 const wrongDSMessage = "d"
 
 const (
@@ -24,10 +27,13 @@ const (
 	minObservationAge, minWrongDSAge = time.Minute, time.Hour
 	// observationTimeout limits the wait for a quorum, since a verification needs none.
 	observationTimeout = 5 * time.Second
+	// maxSaveAttempts limits the attempts to store a result while other verifications store theirs.
+	maxSaveAttempts = 3
 )
 
 // delegationWatch stores the results of verifying delegations. On the leader, it repeats those that
-// have found a wrong DS record.
+// have found a wrong DS record (run) or were once right (repeatDaily), and verifies confirmed DS records
+// (verifyConfirmed).
 type delegationWatch struct {
 	view         func() *store.View
 	propose      func(context.Context, []record.Change) ([]record.Result, error)
@@ -35,7 +41,25 @@ type delegationWatch struct {
 	sendToLeader func(context.Context, []byte) error
 	now          func() time.Time
 	log          *slog.Logger
-	wakeups      chan struct{} // with a buffer of one
+	wakeups      chan struct{} // for run; with a buffer of one
+	replans      chan struct{} // the same for repeatDaily
+	confirmed    *zoneQueue
+}
+
+// storing decides whether save stores a result that equals the stored one.
+type storing int
+
+const (
+	storeIfOld storing = iota // for verifications of users, and those of a wrong DS record
+	storeChanged
+	storeAlways
+)
+
+type storingKey struct{}
+
+// withStoring returns the context for a verification, which passes it on to save.
+func withStoring(ctx context.Context, s storing) context.Context {
+	return context.WithValue(ctx, storingKey{}, s)
 }
 
 // watchDelegations connects a delegationWatch to the Inspector.
@@ -43,45 +67,125 @@ func (n *Node) watchDelegations() {
 	n.delegations = delegationWatch{
 		view: n.store.View, propose: n.proposer.Propose, verify: n.inspector.VerifyDelegation, sendToLeader: n.sendToLeader,
 		now: func() time.Time { return n.clock.Time() }, log: n.log, wakeups: make(chan struct{}, 1),
+		replans: make(chan struct{}, 1), confirmed: newZoneQueue(),
 	}
 	n.inspector.Verified = n.delegations.save
 }
 
+// lead runs the verifications of the leader for one term.
+func (w *delegationWatch) lead(term context.Context) {
+	var running sync.WaitGroup
+	running.Go(func() { w.repeatDaily(term) })
+	running.Go(func() { w.verifyConfirmed(term) })
+	w.run(term)
+	running.Wait()
+}
+
+// errResultOvertaken means that another result was stored first, or that the zone was deleted.
+var errResultOvertaken = errors.New("the zone or its stored result has changed")
+
 // save stores the result of a verification.
 func (w *delegationWatch) save(request context.Context, apex record.Name, seen parent.Observation) {
-	view := w.view()
-	stored, level := parent.DecodeObservation(view.ZoneSetting(apex, record.ZoneDelegation)), view.Level()
-	view.Close()
-	now, minAge := w.now().UTC().Truncate(time.Second), minObservationAge
-	if seen.DS == parent.DSWrong {
-		minAge = minWrongDSAge
-	}
-	seen.Checked = stored.Checked
-	if isKnown := seen == stored && now.Sub(stored.Checked).Abs() < minAge; isKnown || level < record.Level9 {
-		return
-	}
-	seen.Checked = now
 	// The node is the author, not the caller of the request.
 	ctx, cancel := context.WithTimeout(context.Background(), observationTimeout)
 	defer cancel()
 	defer context.AfterFunc(request, cancel)()
-	value, err := json.Marshal(seen)
-	if err == nil {
-		op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDelegation, Data: [][]byte{value}}
-		_, err = w.propose(ctx, []record.Change{{Ops: []record.Op{op}, Level: record.Level9}}) // refused if the zone was deleted
+
+	mode, _ := request.Value(storingKey{}).(storing)
+	var err error
+	for range maxSaveAttempts {
+		err = w.trySave(ctx, apex, seen, mode)
+		if !errors.Is(err, errResultOvertaken) {
+			break
+		}
 	}
-	if err == nil && seen.DS == parent.DSWrong {
-		err = w.sendToLeader(ctx, []byte(wrongDSMessage))
-	}
+
 	if err != nil {
 		w.log.Info("failed to store the verification of a delegation", slog.String("zone", apex.String()), slog.Any("err", err))
 	}
 }
 
+func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen parent.Observation, mode storing) error {
+	view := w.view()
+	previous, level := bytes.Clone(view.ZoneSetting(apex, record.ZoneDelegation)), view.Level()
+	view.Close()
+	if level < record.Level9 {
+		return nil
+	}
+
+	stored := parent.DecodeObservation(previous)
+	seen.WasRight = stored.WasRight || !seen.IsWrong
+	if level < record.Level11 {
+		seen.WasRight = false
+		seen.IsWrong = false
+		stored.WasRight = false
+	}
+
+	now := w.now().UTC().Truncate(time.Second)
+	seen.Checked = stored.Checked
+	if seen == stored && !mode.replacesEqual(stored, now) {
+		return nil
+	}
+
+	seen.Checked = now
+	if err := w.replaceResult(ctx, apex, previous, seen); err != nil {
+		return err
+	}
+
+	if seen.DS == parent.DSWrong || (seen.IsWrong && seen.WasRight) {
+		return w.sendToLeader(ctx, []byte(wrongDSMessage))
+	}
+	return nil
+}
+
+// replacesEqual reports whether a stored result is replaced by an equal one, for the sake of its time.
+func (s storing) replacesEqual(stored parent.Observation, now time.Time) bool {
+	if s != storeIfOld {
+		return s == storeAlways
+	}
+
+	minAge := minObservationAge
+	if stored.DS == parent.DSWrong {
+		minAge = minWrongDSAge
+	}
+	return now.Sub(stored.Checked).Abs() >= minAge
+}
+
+// replaceResult stores a result in place of the value previous. Without that precondition, a node that lags
+// could erase that the delegation was right.
+func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, previous []byte, seen parent.Observation) error {
+	value, err := json.Marshal(seen)
+	if err != nil {
+		return err
+	}
+
+	unchanged := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneDelegation}
+	if previous != nil {
+		unchanged.Data = [][]byte{previous}
+	}
+	op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDelegation, Data: [][]byte{value}}
+	change := record.Change{Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}, Level: record.Level9}
+	if seen.WasRight || seen.IsWrong {
+		change.Level = record.Level11
+	}
+
+	results, err := w.propose(ctx, []record.Change{change})
+	if err != nil {
+		return err
+	}
+	if results[0].Status == record.Refused {
+		return errResultOvertaken
+	}
+	return nil
+}
+
 // wake makes run look for zones with a wrong DS record. It does not block.
-func (w *delegationWatch) wake() {
+func (w *delegationWatch) wake() { signalOnce(w.wakeups) }
+
+// signalOnce sends to a channel with a buffer of one, unless a signal is already waiting.
+func signalOnce(signals chan<- struct{}) {
 	select {
-	case w.wakeups <- struct{}{}:
+	case signals <- struct{}{}:
 	default:
 	}
 }
@@ -109,7 +213,7 @@ func (w *delegationWatch) run(term context.Context) {
 func (w *delegationWatch) verifyAll(term context.Context) int {
 	var children []*inspect.ChildZone
 	view := w.view()
-	for _, zone := range zonesWithWrongDS(view) {
+	for _, zone := range findWrongDelegations(view).ds {
 		children = append(children, inspect.ReadChildZone(view, zone))
 	}
 	view.Close()
@@ -121,11 +225,21 @@ func (w *delegationWatch) verifyAll(term context.Context) int {
 	return len(children)
 }
 
-func zonesWithWrongDS(view *store.View) (zones []record.Zone) {
+// wrongDelegations lists the zones whose stored verification is a problem.
+type wrongDelegations struct {
+	ds      []record.Zone // no DS record matches
+	servers []record.Zone // the NS records and the glue were right, and are wrong
+}
+
+func findWrongDelegations(view *store.View) (wrong wrongDelegations) {
 	for zone, value := range view.ZoneSettings(record.ZoneDelegation) {
-		if parent.DecodeObservation(value).DS == parent.DSWrong {
-			zones = append(zones, zone)
+		stored := parent.DecodeObservation(value)
+		if stored.DS == parent.DSWrong {
+			wrong.ds = append(wrong.ds, zone)
+		}
+		if stored.IsWrong && stored.WasRight && !isParentOff(view, zone.Apex) {
+			wrong.servers = append(wrong.servers, zone)
 		}
 	}
-	return zones
+	return wrong
 }

@@ -50,7 +50,7 @@ func (j *leaderJobs) start() (stop func()) {
 	running.Go(func() {
 		scheduling.Lead(ctx, j.isLeader, reencryption{j.secret, j.proposer, j.settings.Jobs, j.log}.lead)
 	})
-	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.delegations.run) })
+	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.delegations.lead) })
 	return func() {
 		cancel()
 		running.Wait()

@@ -122,7 +122,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Members:       n.proposer,
 		Puller:        n.transfersIn,
 		Catalogs:      n.catalogs,
-		Signer:        n.signer,
+		Signer:        verifyingSigner{n.signer, &n.resources},
 		Checks:        n.checks,
 		Aliases:       n.aliases,
 		Arrivals:      n.notifies,

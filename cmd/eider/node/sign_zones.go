@@ -166,6 +166,7 @@ func (j *leaderJobs) followClockSteps(ctx context.Context) {
 			j.log.Warn("agreed time stepped; scheduled jobs are planned again", slog.Duration("by", step.Round(time.Second)))
 			j.workers.signer.Replan()
 			j.workers.transfersIn.Replan()
+			j.workers.delegations.replan()
 			if b := j.backups.schedule.Load(); b != nil {
 				b.replan()
 			}

@@ -32,10 +32,11 @@ const places = {
   zone_expired: 'settings',
   catalog_blocked: 'settings',
   secondary_behind: 'secondaries',
+  delegation_wrong: 'delegation',
   alias_unresolved: 'search',
   addresses_outdated: 'search',
 };
-const zoneTabs = ['records', 'pools', 'dnssec', 'secondaries', 'settings'];
+const zoneTabs = ['records', 'pools', 'dnssec', 'delegation', 'secondaries', 'settings'];
 
 /** The link to the place where a problem is fixed, or else to its steps in the manual. @param {Problem} p */
 function placeLink({ code, kind = '', zone, subject = '' }) {

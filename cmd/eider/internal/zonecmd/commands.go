@@ -202,6 +202,7 @@ func Zone() *cli.Command {
 				"eider zone propagation --json example.com | jq '.secondaries[] | select(.has | not)'"),
 			option.RequestFlags(),
 			cmdline.OptionalZoneArg, printPropagation),
+		zoneDelegationCommand(),
 		command.Read("diff", "show the difference between two serials", "ZONE FROM [TO]",
 			command.Help("Removed records start with -, added ones with +. The default for TO is the current serial.\n"+
 				"Status 1: the history does not contain one of the serials.",

@@ -1,0 +1,382 @@
+package diagnose
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// soundZone has no finding.
+const soundZone = `$ORIGIN z.test.
+$TTL 60
+@ SOA ns1 h 1 60 60 600 60
+@ NS ns1
+@ NS ns.example.net.
+@ MX 10 mail
+@ TXT "v=spf1 mx -all"
+ns1 A 192.0.2.1
+mail A 192.0.2.2
+www CNAME mail
+shop.eu A 192.0.2.3
+kid NS ns.example.net.
+`
+
+const (
+	zoneKey = " 60 DNSKEY 257 3 15 AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
+	otherDS = " 60 DS 1 15 2 abababababababababababababababababababababababababababababababab"
+)
+
+// site is a store with soundZone, and builds ops for it.
+type site struct {
+	*storetest.Store
+	t *testing.T
+}
+
+func newSite(t *testing.T) site {
+	s := site{storetest.Open(t), t}
+	s.LoadText(soundZone)
+	return s
+}
+
+func (s site) add(lines ...string) []record.Op { return storetest.Add(s.t, lines...) }
+
+func (s site) remove(lines ...string) []record.Op { return storetest.Remove(s.t, lines...) }
+
+func (s site) create(apex string) []record.Op {
+	soa := s.add("test. 60 SOA ns. h. 1 60 60 600 60")[0].Data[0]
+	servers := [][]byte{[]byte(record.MustName("ns.example.net.")), []byte(record.MustName("ns.example.org."))}
+	return []record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName(apex), Data: append([][]byte{soa}, servers...)}}
+}
+
+// sign gives z.test a key with a signature, as another signer would.
+func (s site) sign(algorithm int, left time.Duration) []record.Op {
+	at := func(d time.Duration) string { return time.Now().Add(d).UTC().Format("20060102150405") }
+	signature := fmt.Sprintf("z.test. 60 RRSIG DNSKEY %d 2 60 %s %s 1 z.test. AAAA", algorithm, at(left), at(-month))
+	return s.add("z.test."+zoneKey, signature)
+}
+
+const month = 30 * 24 * time.Hour
+
+func onZone(kind record.OpKind, apex string) []record.Op {
+	return []record.Op{{Kind: kind, Owner: record.MustName(apex)}}
+}
+
+func zoneSetting(apex string, n record.ZoneSetting, value string) []record.Op {
+	return []record.Op{{Kind: record.OpZoneSetting, Owner: record.MustName(apex), Type: n, Data: [][]byte{[]byte(value)}}}
+}
+
+func clusterSetting(n record.Type, value string) []record.Op {
+	return []record.Op{{Kind: record.OpSetting, Type: n, Data: [][]byte{[]byte(value)}}}
+}
+
+// upload applies a load of z.test that has only the records of lines, and returns its commit.
+func (s site) upload(lines ...string) []record.Op {
+	apex := record.MustName("z.test.")
+	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: record.LoadID{1}}}
+	for _, op := range s.add(lines...) {
+		op.Kind, op.Load = record.OpLoadAdd, record.LoadID{1}
+		ops = append(ops, op)
+	}
+	s.Must(ops...)
+	return []record.Op{{Kind: record.OpLoadCommit, Owner: apex, Load: record.LoadID{1}}}
+}
+
+// change applies ops, and returns the findings that they cause.
+func (s site) change(ctx context.Context, ops []record.Op) (found []Finding) {
+	s.t.Helper()
+	changes := []record.Change{{Ops: ops}}
+	watch := WatchChanges(ctx, s.View(), changes)
+
+	results := s.Apply(changes...)
+	if results[0].Status != record.OK {
+		s.t.Fatalf("the change has the result %+v, want OK", results[0])
+	}
+
+	watch.Report(ctx, s.View(), results, func(f Finding, _ uint32) { found = append(found, f) })
+	return found
+}
+
+// shown returns the findings about all zones in a place.
+func (s site) shown(place Place) (found []Finding) {
+	view := s.View()
+	for zone := range view.Zones() {
+		inZone, _ := Examine(view, zone.Apex, place, time.Now())
+		found = append(found, inZone...)
+	}
+	return found
+}
+
+// findingCase is a change that causes a finding.
+type findingCase struct {
+	code, text string
+	places     string                 // "change" if the change reports it, and "show" if `zone show` does
+	cause      func(site) []record.Op // prepares the store, and returns the change
+}
+
+func adding(lines ...string) func(site) []record.Op {
+	return func(s site) []record.Op { return s.add(lines...) }
+}
+
+var delegationCases = []findingCase{
+	{"zone_incomplete", "ns1.z.test has no address", "change show", func(s site) []record.Op {
+		return s.remove("ns1.z.test. 60 A 192.0.2.1")
+	}},
+	{"zone_incomplete", "ns.y.test has no address", "show", func(s site) []record.Op {
+		s.Must(s.create("y.test.")...)
+		return s.add("z.test. 60 NS ns.y.test.")
+	}},
+	{"zone_incomplete", "has 1 name server", "show", func(s site) []record.Op { return s.remove("z.test. 60 NS ns.example.net.") }},
+	{"delegation_missing", "z.test. has no NS records for it", "show", func(s site) []record.Op { return s.create("us.z.test.") }},
+	{"delegation_missing", "no NS records", "", func(s site) []record.Op { return s.create("a.kid.z.test.") }},
+	{"delegation_remains", "still delegates kid.z.test.", "change", func(s site) []record.Op {
+		s.Must(s.create("kid.z.test.")...)
+		return onZone(record.OpZoneDelete, "kid.z.test.")
+	}},
+	{"name_servers_replaced", "are replaced by ns.other.test", "change", func(s site) []record.Op {
+		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.other.test.")
+	}},
+}
+
+var childZoneCases = []findingCase{
+	{"child_zone_bogus", "us.z.test., since its parent zone z.test. is signed", "change show", func(s site) []record.Op {
+		s.Must(s.sign(15, month)...)
+		return s.create("us.z.test.")
+	}},
+	{"child_zone_bogus", "does not delegate it", "change show", func(s site) []record.Op {
+		s.Must(s.create("us.z.test.")...)
+		return zoneSetting("z.test.", record.ZoneDNSSEC, "{}")
+	}},
+	{"child_zone_bogus", "kid.z.test., since", "change show", func(s site) []record.Op {
+		s.Must(append(s.sign(15, month), s.create("kid.z.test.")...)...)
+		ops := s.remove("kid.z.test. 60 NS ns.example.net.")
+		ops[0].Zone = record.MustName("z.test.")
+		return ops
+	}},
+	{"child_zone_bogus", "it is unsigned, and its parent zone z.test. has a DS record", "change show", func(s site) []record.Op {
+		s.Must(append(s.sign(15, month), s.create("kid.z.test.")...)...)
+		return s.add("kid.z.test." + otherDS)
+	}},
+	{"child_zone_bogus", "matches one of its keys", "change show", func(s site) []record.Op {
+		s.Must(append(s.sign(15, month), s.create("kid.z.test.")...)...)
+		s.Must(s.add("kid.z.test." + zoneKey)...)
+		return s.add("kid.z.test." + otherDS)
+	}},
+	{"child_zone_bogus", "at the primary of z.test.", "change show", func(s site) []record.Op {
+		s.Must(s.sign(15, month)...)
+		s.Must(zoneSetting("z.test.", record.ZoneSecondary, "192.0.2.1")...)
+		return s.create("us.z.test.")
+	}},
+
+	// The parent is unsigned, delegates the zone, or is on other servers.
+	{"child_zone_bogus", "us.z.test.", "", func(s site) []record.Op { return s.create("us.z.test.") }},
+	{"child_zone_bogus", "kid.z.test.", "", func(s site) []record.Op {
+		s.Must(s.sign(15, month)...)
+		return append(s.create("kid.z.test."), s.create("a.b.kid.z.test.")...)
+	}},
+	{"child_zone_bogus", "a.kid.z.test.", "", func(s site) []record.Op {
+		s.Must(s.sign(15, month)...)
+		return s.create("a.kid.z.test.")
+	}},
+	{"child_zone_bogus", "catalog.z.test.", "", func(s site) []record.Op {
+		s.Must(s.sign(15, month)...)
+		return append(s.create("catalog.z.test."), zoneSetting("catalog.z.test.", record.ZoneCatalog, record.CatalogProducer)...)
+	}},
+}
+
+var hiddenRecordCases = []findingCase{
+	{"records_hidden", "shop.eu.z.test A in the parent zone", "change show", func(s site) []record.Op { return s.create("eu.z.test.") }},
+	{"records_hidden", "shop.eu.z.test A is hidden", "change show", adding("eu.z.test. 60 NS ns.example.net.")},
+	{"records_hidden", "a.kid.z.test NS is hidden", "change show", adding("a.kid.z.test. 60 NS ns.example.net.")},
+	{"records_hidden", "a.us.z.test NS, a.us.z.test DS are hidden", "change show", func(s site) []record.Op {
+		s.Must(s.add("a.us.z.test. 60 NS ns.example.net.", "a.us.z.test."+otherDS)...)
+		return s.add("us.z.test. 60 NS ns.example.net.")
+	}},
+	{"records_hidden", "a.us.z.test NS in the parent zone", "change show", func(s site) []record.Op {
+		s.Must(append(s.add("a.us.z.test. 60 NS ns.example.net."), s.create("a.us.z.test.")...)...)
+		return s.create("us.z.test.")
+	}},
+	{"records_hidden", "a.kid.z.test TXT is hidden", "change show", func(s site) []record.Op {
+		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+		return s.add("a.kid.z.test.@v 60 TXT x")
+	}},
+	{"records_hidden", "kid.z.test", "", func(s site) []record.Op {
+		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+		return s.add("kid.z.test.@v 60 NS ns.example.org.", "kid.z.test."+otherDS)
+	}},
+	{"guard_hidden", "since eu.z.test hides the record", "change show", func(s site) []record.Op {
+		s.Must(guardShop()...)
+		return append(s.add("eu.z.test. 60 NS ns.example.net."), record.Overrule())
+	}},
+	{"guard_hidden", `the guard "shop.eu A"`, "change show", func(s site) []record.Op {
+		s.Must(guardShop()...)
+		return append(s.create("eu.z.test."), record.Overrule())
+	}},
+}
+
+func guardShop() []record.Op {
+	shop := record.RequiredRRset{Text: "shop.eu A", Name: record.MustName("shop.eu."), Types: []record.Type{record.TypeA}}
+	guard := record.Guard{Keeps: []record.RequiredRRset{shop}}
+	return zoneSetting("z.test.", record.ZoneGuard, string(guard.Encode()))
+}
+
+var signatureCases = []findingCase{
+	{"soa_unsigned", "has no valid signature", "change show", func(s site) []record.Op { return s.sign(15, month) }},
+	{"signatures_expiring", "have expired", "change show", func(s site) []record.Op { return s.sign(15, -time.Hour) }},
+	{"weak_algorithm", "is signed with SHA-1", "change show", func(s site) []record.Op { return s.sign(5, month) }},
+	{"weak_algorithm", "DS records of kid.z.test", "change show", adding("kid.z.test. 60 DS 1 13 1 " + strings.Repeat("ab", 20))},
+	{"keys_lost", "has no DNSKEY records now", "change", func(s site) []record.Op {
+		s.Must(s.sign(15, month)...)
+		return s.remove("z.test." + zoneKey)
+	}},
+	{"old_keys", "returns with its old DNSSEC keys", "change", func(s site) []record.Op {
+		s.Must(zoneSetting("z.test.", record.ZoneDNSSEC, "{}")...)
+		s.deleteZone()
+		s.Must(clusterSetting(record.SettingSecret, `{"switched":true}`)...)
+		return onZone(record.OpZoneUndelete, "z.test.")
+	}},
+}
+
+// deleteZone deletes z.test so that it can be undeleted.
+func (s site) deleteZone() {
+	bounds := record.KeptBounds{Age: 3600, Octets: 1 << 20}
+	s.Must(clusterSetting(record.SettingKept, string(bounds.Append(nil)))...)
+	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("z.test."), Flags: record.OpLenient})
+}
+
+// addCatalog adds the catalog cat.test and the view v.
+func (s site) addCatalog() {
+	s.Must(append(s.create("cat.test."), zoneSetting("cat.test.", record.ZoneCatalog, record.CatalogProducer)...)...)
+	s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+}
+
+func joinCatalog() []record.Op {
+	member := record.Member{Catalog: record.MustName("cat.test.")}
+	return zoneSetting("z.test.", record.ZoneMember, string(member.Encode()))
+}
+
+var wholeZoneCases = []findingCase{
+	{"zone_incomplete", "was never transferred", "change show", func(s site) []record.Op {
+		ops := s.create("y.test.")
+		ops[0].Data = [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}
+		s.Must(ops...)
+		return s.add("www.y.test. 60 A 192.0.2.1")
+	}},
+	{"zone_shrunk", "removes more than half", "change", func(s site) []record.Op {
+		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.")
+	}},
+	{"becomes_secondary", "becomes a secondary zone", "change", func(site) []record.Op {
+		return zoneSetting("z.test.", record.ZoneSecondary, "192.0.2.1")
+	}},
+	{"history_lost", "erases the history", "change", func(s site) []record.Op {
+		s.Must(clusterSetting(record.SettingLevel, string([]byte{0, record.Level8}))...)
+		s.Must(zoneSetting("z.test.", record.ZoneJournal, string(record.JournalBounds{Bytes: 8 << 10}.Append(nil)))...)
+		return s.add("large.z.test. 60 TXT" + strings.Repeat(" "+strings.Repeat("x", 250), 40))
+	}},
+	{"catalog_edited", "cat.test. is a catalog", "change", func(s site) []record.Op {
+		s.addCatalog()
+		return s.add("www.cat.test. 60 A 192.0.2.1")
+	}},
+	{"not_transferred", "its views do not reach", "change show", func(s site) []record.Op {
+		s.addCatalog()
+		s.Must(joinCatalog()...)
+		return s.add("mail.z.test.@v 60 A 10.0.0.1")
+	}},
+	{"not_transferred", "is a member of a catalog", "change show", func(s site) []record.Op {
+		s.addCatalog()
+		s.Must(s.add("mail.z.test.@v 60 A 10.0.0.1")...)
+		return joinCatalog()
+	}},
+	{"view_missing", `the removed view "v"`, "change", func(s site) []record.Op {
+		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+		s.Must(s.add("mail.z.test.@v 60 A 10.0.0.1")...)
+		s.deleteZone()
+		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView})
+		return onZone(record.OpZoneUndelete, "z.test.")
+	}},
+}
+
+var recordCases = []findingCase{
+	{"mail_record", "several SPF records", "change show", adding(`z.test. 60 TXT "v=spf1 a -all"`)},
+	{"mail_record", "several DMARC records", "change show", adding(
+		`_dmarc.z.test. 60 TXT "v=DMARC1; p=none"`, `_dmarc.z.test. 60 TXT "v=DMARC1; p=reject"`)},
+	{"mail_record", "lets anyone send", "change show", adding(`a.z.test. 60 TXT "v=spf1 +all"`)},
+	{"mail_record", "DKIM: the key is incomplete", "change show", adding(`a._domainkey.z.test. 60 TXT "v=DKIM1; p=MIIB"`)},
+	{"mail_record", "a.z.test. has several SPF records", "change show", func(s site) []record.Op {
+		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+		return s.add(`a.z.test.@v 60 TXT "v=spf1 -all"`, `a.z.test.@v 60 TXT "v=spf1 a -all"`)
+	}},
+	{"mail_record", "a.z.test TXT: SPF: this lets anyone", "change show", func(s site) []record.Op {
+		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.", `a.z.test. 60 TXT "v=spf1 +all"`)
+	}},
+	{"mail_record", "SPF", "", func(s site) []record.Op { // a view replaces the other records
+		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+		return s.add(`z.test.@v 60 TXT "v=spf1 a -all"`, `z.test. 60 TXT "other"`)
+	}},
+	{"target_is_alias", "the MX of a.z.test. points to www.z.test.", "change show", adding("a.z.test. 60 MX 10 www.z.test.")},
+	{"target_is_alias", "the MX of z.test. points to mail.z.test.", "change show", func(s site) []record.Op {
+		return append(s.remove("mail.z.test. 60 A 192.0.2.2"), s.add("mail.z.test. 60 CNAME mx.example.net.")...)
+	}},
+	{"target_missing", "points to none.z.test., which has no A", "show", adding("z.test. 60 MX 20 none.z.test.")},
+	{"glue_missing", "kid.z.test. has no glue", "show", adding("kid.z.test. 60 NS ns.kid.z.test.")},
+	{"delegation_invalid", "is not a delegation", "show", adding("a.z.test." + otherDS)},
+	{"soa_timers", "less than refresh plus retry", "show", func(s site) []record.Op {
+		return s.upload("z.test. 60 SOA ns. h. 9 60 60 100 60", "z.test. 60 NS ns.example.net.")
+	}},
+	{"likely_mistake", "a.z.test.z.test.", "show", adding("a.z.test.z.test. 60 A 192.0.2.1")},
+}
+
+// A new row of checks fails this test until it has a case.
+func TestEachCheckReportsItsFinding(t *testing.T) {
+	if found := newSite(t).shown(InZone | InSetup | InHealth | InFile); len(found) > 0 {
+		t.Fatalf("a sound zone has the findings %q", Texts(found))
+	}
+
+	hasReported := map[*check]bool{}
+	for _, cases := range [][]findingCase{delegationCases, childZoneCases, hiddenRecordCases, signatureCases, wholeZoneCases, recordCases} {
+		for _, tt := range cases {
+			t.Run(tt.code+" "+tt.text, func(t *testing.T) {
+				s := newSite(t)
+				caused := s.change(operator.WithWarnings(t.Context()), tt.cause(s))
+
+				for place, found := range map[string][]Finding{"change": caused, "show": s.shown(InZone)} {
+					isReported := false
+					for _, f := range found {
+						if f.Code == tt.code && strings.Contains(f.String(), tt.text) {
+							isReported = true
+							hasReported[f.check] = true
+						}
+					}
+
+					if want := strings.Contains(tt.places, place); isReported != want {
+						t.Errorf("%s: reported is %v, want %v; the findings are %q", place, isReported, want, Texts(found))
+					}
+				}
+			})
+		}
+	}
+
+	for i := range checks {
+		if !hasReported[&checks[i]] {
+			t.Errorf("row %d of checks, with the code %s, has no case", i, checks[i].code)
+		}
+	}
+}
+
+func TestRestrictedCallerLearnsNoOtherNames(t *testing.T) {
+	s := newSite(t)
+	s.Must(append(s.sign(15, month), s.create("kid.z.test.")...)...)
+
+	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: tokens.Rules})
+	for _, f := range s.change(ctx, s.add("kid.z.test."+otherDS, "a.z.test. 60 MX 10 www.z.test.")) {
+		if f.Code != CodeUnsignedSOA {
+			t.Errorf("got the finding %q, want none about other zones or records", f)
+		}
+	}
+}

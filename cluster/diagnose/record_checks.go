@@ -1,0 +1,222 @@
+package diagnose
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// This file applies the checks of package zonefile to stored zones. The finding of a change has the
+// text that a dry run has for the same mistake, by which the dry run lists it only once.
+
+// maxRecordFindings is the maximum number of findings that one of these checks reports for a zone.
+const maxRecordFindings = 20
+
+// fromContent returns the row of checks for the results of zonefile.ContentFindings with a code.
+func fromContent(code string, causedBy trigger) check {
+	find := func(e *examination) {
+		// The findings name other records.
+		if e.isRestricted || !e.isEditedHere() {
+			return
+		}
+
+		count := 0
+		for _, f := range e.contentFindings() {
+			if f.Code == code && count < maxRecordFindings {
+				count++
+				e.report(f.Owner, f.What, "")
+			}
+		}
+	}
+	return check{code: code, places: InZone, find: find, trigger: causedBy}
+}
+
+// contentFindings checks the zone, or the records at the focus with their targets. It skips large
+// zones, since package zonefile copies all records.
+func (e *examination) contentFindings() []zonefile.Finding {
+	if e.content != nil {
+		return *e.content
+	}
+	e.content = new([]zonefile.Finding)
+
+	if e.focus != "" {
+		found := zonefile.ContentFindings(e.zone.Apex, slices.Values(e.focusWithTargets()))
+		// The targets of the other names are missing, which would seem to be mistakes.
+		*e.content = slices.DeleteFunc(found, func(f zonefile.Finding) bool { return !f.Owner.Equal(e.focus) })
+		return *e.content
+	}
+
+	var sets []record.RRset
+	for set := range e.view.RRsets(e.zone.ID, "") {
+		if len(sets) == maxFocusedRRsets {
+			return nil
+		}
+		sets = append(sets, set)
+	}
+
+	*e.content = zonefile.ContentFindings(e.zone.Apex, slices.Values(sets))
+	return *e.content
+}
+
+// hostTypes are the types whose targets must have addresses (RFC 2181 section 10.3, RFC 2782).
+var hostTypes = []record.Type{record.TypeNS, record.TypeMX, record.TypeSRV}
+
+// focusWithTargets returns the RRsets of hostTypes at the focus, and the CNAME records of their targets.
+func (e *examination) focusWithTargets() (sets []record.RRset) {
+	for _, t := range hostTypes {
+		stored := e.get(e.focus, t)
+		if stored == nil {
+			continue
+		}
+
+		set := stored.RRset(e.focus, t)
+		sets = append(sets, set)
+		for _, data := range set.Data {
+			sets = append(sets, e.aliasesAmong(zonefile.Targets(t, data))...)
+		}
+	}
+
+	isAlias := func(set record.RRset) bool { return set.Type == record.TypeCNAME }
+	if !slices.ContainsFunc(sets, isAlias) {
+		return nil
+	}
+	return sets
+}
+
+func (e *examination) aliasesAmong(names []record.Name) (sets []record.RRset) {
+	for _, name := range names {
+		if alias := e.get(name, record.TypeCNAME); alias != nil {
+			sets = append(sets, alias.RRset(name, record.TypeCNAME))
+		}
+	}
+	return sets
+}
+
+// addsAliasTarget ignores loads, which check their files. For a new CNAME record, it checks only the
+// apex: other records with that target could only be found by reading the zone.
+func addsAliasTarget(e *examination, op *record.Op) (record.Name, bool) {
+	if !adds(op) {
+		return "", false
+	}
+	if op.Type == record.TypeCNAME {
+		return e.opZone, e.start(e.opZone, "") && e.isTargetOfApex(op.Owner)
+	}
+	return op.Owner, slices.Contains(hostTypes, op.Type)
+}
+
+func (e *examination) isTargetOfApex(name record.Name) bool {
+	for _, t := range hostTypes {
+		set := e.atApex(t)
+		if set == nil {
+			continue
+		}
+
+		for it := set.Data(); it.Next(); {
+			if slices.ContainsFunc(zonefile.Targets(t, it.RData()), name.Equal) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// addsText reports whether an op may add TXT records that mail servers use.
+func addsText(_ *examination, op *record.Op) (record.Name, bool) {
+	mayBeText := op.Type == record.TypeTXT || op.Type == record.TypeView
+	if !adds(op) || !mayBeText {
+		return "", replacesZone(op)
+	}
+
+	return op.Owner, slices.ContainsFunc(op.Data, func(data []byte) bool {
+		t := op.Type
+		if inView, ok := record.SplitInView(data); ok && t == record.TypeView {
+			t, data = inView.Type, inView.RData
+		}
+		return zonefile.MailMeaning(op.Owner, t, data) != "" || zonefile.MailWarning(op.Owner, t, data) != ""
+	})
+}
+
+// findMailMistakes checks the SPF, DKIM and DMARC records of the zone, or those at the focus.
+func findMailMistakes(e *examination) {
+	if !e.isEditedHere() {
+		return
+	}
+
+	if e.focus != "" {
+		for _, text := range e.mailMistakesAt(e.focus) {
+			e.report(e.focus, text, "")
+		}
+		return
+	}
+
+	count := 0
+	for _, name := range e.namesWithText() {
+		for _, text := range e.mailMistakesAt(name) {
+			e.report(name, withoutDot(name)+" TXT: "+text, "")
+			count++
+		}
+		if count >= maxRecordFindings {
+			return
+		}
+	}
+}
+
+// namesWithText returns the names with TXT records, also in views. For a change of a large zone, it
+// returns only the apex.
+func (e *examination) namesWithText() (names []record.Name) {
+	if e.change != nil && e.stored.CountDataRRsets(e.zone.ID) > maxFocusedRRsets {
+		return []record.Name{e.zone.Apex}
+	}
+
+	view := operator.Complete(e.view)
+	view.EachSet(e.zone.ID, func(key []byte, t record.Type, _ record.Set) bool {
+		if t == record.TypeTXT {
+			name, _ := record.NameFromKey(key) // it was checked when it was stored
+			names = append(names, name)
+		}
+		return true
+	})
+
+	for name, data := range view.InViewsOf(e.zone) {
+		inView, _ := record.SplitInView(data)
+		if inView.Type == record.TypeTXT && e.get(name, record.TypeTXT) == nil {
+			names = append(names, name)
+		}
+	}
+	return slices.Compact(names)
+}
+
+// mailMistakesAt checks the TXT records of a name. Those of each view form an RRset of their own.
+func (e *examination) mailMistakesAt(name record.Name) (mistakes []string) {
+	add := func(text string) {
+		if text != "" && !slices.Contains(mistakes, text) {
+			mistakes = append(mistakes, text)
+		}
+	}
+	checkRRset := func(records [][]byte) {
+		for _, data := range records {
+			add(zonefile.MailWarning(name, record.TypeTXT, data))
+		}
+		add(zonefile.MailRRsetWarning(name, record.TypeTXT, records))
+	}
+
+	if set := e.get(name, record.TypeTXT); set != nil {
+		checkRRset(set.RRset(name, record.TypeTXT).Data)
+	}
+
+	byView := map[string][][]byte{}
+	for _, data := range draft.RRsetIn(e.view, e.zone.ID, name, record.TypeView).Data {
+		if inView, _ := record.SplitInView(data); inView.Type == record.TypeTXT {
+			byView[inView.View] = append(byView[inView.View], inView.RData)
+		}
+	}
+	for _, view := range slices.Sorted(maps.Keys(byView)) {
+		checkRRset(byView[view])
+	}
+
+	return mistakes
+}

@@ -1,0 +1,190 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/inspect"
+	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+var (
+	rightDelegation = parent.Observation{Delegation: inspect.StatusOK, DS: parent.DSMissing}
+	wrongDelegation = parent.Observation{Delegation: inspect.StatusError, DS: parent.DSMissing, IsWrong: true}
+	silentParent    = parent.Observation{}
+)
+
+// watchedZone is a delegationWatch for the zone a.test, in virtual time.
+type watchedZone struct {
+	delegationWatch
+	t     *testing.T
+	store *storetest.Store
+	apex  record.Name
+
+	mu             sync.Mutex
+	parent         parent.Observation // the result of each verification
+	checks, writes int
+}
+
+func newWatchedZone(t *testing.T, level byte) *watchedZone {
+	z := &watchedZone{t: t, store: storetest.Open(t), apex: record.MustName("a.test."), parent: rightDelegation}
+	z.addZone("a.test.")
+	z.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}})
+
+	z.delegationWatch = delegationWatch{
+		view: z.store.View, now: time.Now, log: slog.New(slog.DiscardHandler),
+		wakeups: make(chan struct{}, 1), replans: make(chan struct{}, 1), confirmed: newZoneQueue(),
+	}
+	z.sendToLeader = func(context.Context, []byte) error {
+		z.replan()
+		return nil
+	}
+	z.propose = func(_ context.Context, changes []record.Change) ([]record.Result, error) {
+		z.mu.Lock()
+		defer z.mu.Unlock()
+		z.writes++
+		return z.store.Apply(changes...), nil
+	}
+	z.verify = func(ctx context.Context, _ *inspect.ChildZone) (inspect.DelegationReport, error) {
+		z.mu.Lock()
+		z.checks++
+		seen := z.parent
+		z.mu.Unlock()
+
+		if seen != silentParent {
+			z.save(ctx, z.apex, seen)
+		}
+		return inspect.DelegationReport{}, nil
+	}
+	return z
+}
+
+func (z *watchedZone) addZone(apex string) {
+	z.store.LoadText("$ORIGIN " + apex + "\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
+}
+
+func (z *watchedZone) setParent(seen parent.Observation) {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	z.parent = seen
+}
+
+func (z *watchedZone) turnParentOff() {
+	z.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneParent, Data: [][]byte{[]byte("off")}})
+}
+
+// expect lets time pass, and compares the numbers of verifications and log entries since the last call.
+func (z *watchedZone) expect(rule string, d time.Duration, checks, writes int, isProblem bool) {
+	z.t.Helper()
+	time.Sleep(d)
+	synctest.Wait()
+
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	gotProblem := len(findWrongDelegations(z.view()).servers) > 0
+	if z.checks != checks || z.writes != writes || gotProblem != isProblem {
+		z.t.Errorf("%s: %d verifications, %d writes, problem %v; want %d, %d, %v",
+			rule, z.checks, z.writes, gotProblem, checks, writes, isProblem)
+	}
+	z.checks = 0
+	z.writes = 0
+}
+
+func TestRightDelegationIsVerifiedDaily(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const day = roundInterval
+		z := newWatchedZone(t, record.Level11)
+		go z.lead(t.Context())
+		z.expect("a zone that was never verified", 2*day+time.Hour*2, 0, 0, false)
+
+		z.save(t.Context(), z.apex, wrongDelegation)
+		z.expect("a zone that was never right", 2*day, 0, 1, false)
+
+		z.save(t.Context(), z.apex, rightDelegation)
+		z.expect("equal results are not stored", 3*day+time.Minute, 3, 1, false)
+
+		z.setParent(silentParent)
+		z.expect("a parent that does not respond", day, 1, 0, false)
+
+		z.setParent(wrongDelegation)
+		z.expect("the delegation has become wrong", day-30*time.Second, 1, 1, true)
+		z.expect("the pauses double", 65*time.Minute, 7, 0, true)
+		z.expect("they reach an hour", 10*time.Hour, 10, 0, true)
+
+		z.setParent(silentParent)
+		z.expect("a silent parent does not end the problem", time.Hour, 1, 0, true)
+
+		z.setParent(rightDelegation)
+		z.expect("the correction ends it", 12*time.Hour, 1, 1, false)
+
+		z.save(t.Context(), z.apex, wrongDelegation)
+		z.expect("a user finds it wrong, and the leader right again", 2*time.Minute, 1, 2, false)
+
+		z.turnParentOff()
+		z.save(t.Context(), z.apex, wrongDelegation)
+		z.expect("parent=off", 2*day, 0, 1, false)
+	})
+}
+
+func TestNewLeaderVerifiesOverdueZonesOneByOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		z := newWatchedZone(t, record.Level11)
+		for i := range 10 {
+			apex := fmt.Sprintf("z%d.test.", i)
+			z.addZone(apex)
+			z.save(t.Context(), record.MustName(apex), rightDelegation)
+		}
+		z.setParent(silentParent)
+
+		first, stepDown := context.WithCancel(t.Context())
+		go z.lead(first)
+		z.expect("recent results", time.Hour, 0, 10, false)
+		stepDown()
+
+		time.Sleep(roundInterval)
+		go z.lead(t.Context())
+		z.expect("the start of the round", firstRoundDelay+5*maxZonePause/2, 3, 0, false)
+		z.expect("its rest", time.Hour, 7, 0, false)
+	})
+}
+
+func TestConfirmedDSIsVerifiedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		z := newWatchedZone(t, record.Level11)
+		go z.lead(t.Context())
+
+		for range 2 {
+			z.confirmed.add(z.apex)
+			z.expect("each result is stored", 20*time.Second, 1, 1, false)
+		}
+
+		z.turnParentOff()
+		z.confirmed.add(z.apex)
+		z.confirmed.add(record.MustName("deleted.test."))
+		z.expect("parent=off, and a deleted zone", time.Hour, 0, 0, false)
+	})
+}
+
+func TestDelegationsAreWatchedOnlyAfterTheUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		z := newWatchedZone(t, record.Level10)
+		go z.lead(t.Context())
+		z.save(t.Context(), z.apex, rightDelegation)
+		z.expect("during the upgrade", 2*roundInterval+time.Hour, 0, 1, false)
+
+		const released = `{"checked":"2000-01-01T00:00:00Z","delegation":"ok","servers":"","ds":"missing"}`
+		if got := string(z.view().ZoneSetting(z.apex, record.ZoneDelegation)); got != released {
+			t.Errorf("stored %s, want the released format %s", got, released)
+		}
+
+		z.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.Level11}}})
+		z.expect("the earlier result counts", roundInterval, 1, 0, false)
+	})
+}
