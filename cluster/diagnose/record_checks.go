@@ -105,7 +105,14 @@ func addsAliasTarget(e *examination, op *record.Op) (record.Name, bool) {
 	if op.Type == record.TypeCNAME {
 		return e.opZone, e.start(e.opZone, "") && e.isTargetOfApex(op.Owner)
 	}
-	return op.Owner, slices.Contains(hostTypes, op.Type)
+	if !slices.Contains(hostTypes, op.Type) || e.opZone == "" {
+		return "", false
+	}
+
+	isInZone := func(target record.Name) bool { return target.In(e.opZone) }
+	return op.Owner, slices.ContainsFunc(op.Data, func(data []byte) bool {
+		return slices.ContainsFunc(zonefile.Targets(op.Type, data), isInZone)
+	})
 }
 
 func (e *examination) isTargetOfApex(name record.Name) bool {
