@@ -132,6 +132,7 @@ var internalSettings = []zoneSetting{
 	{key: "signing state", number: record.ZoneSigning, restore: withSigning},
 	{key: "serial of the primary", number: record.ZonePrimarySerial, restore: restored},
 	{key: "metadata of API clients", number: record.ZoneClient, restore: restored},
+	{key: "old server of the migration", number: record.ZoneMigrated, level: record.MigratedLevel, restore: restored},
 	{key: "recent removals", number: record.ZoneRemovals, restore: notRestored},
 	{key: "verification of the delegation", number: record.ZoneDelegation, restore: notRestored},
 	{key: "validation results", number: record.ZoneValidated, restore: notRestored},

@@ -164,3 +164,6 @@ const (
 	// RekeyLevel is the feature level from which all nodes follow the state of a rekey.
 	RekeyLevel = Level10
 )
+
+// MigratedLevel is the feature level of ZoneMigrated.
+const MigratedLevel = Level11

@@ -72,6 +72,10 @@ const (
 	ZoneDelegation ZoneSetting = 26
 	// ZoneFeed is the Feed of a zone, from CatalogFeedLevel on.
 	ZoneFeed ZoneSetting = 27
+	// ZoneMigrated is the address of the server that the zone follows or has followed in a migration,
+	// from MigratedLevel on. A primary zone with this setting was therefore promoted. The state machine
+	// does not interpret it.
+	ZoneMigrated ZoneSetting = 33
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100
