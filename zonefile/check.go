@@ -32,6 +32,7 @@ type Finding struct {
 	File         string
 	Line, Column int
 	What         string
+	Code         string // see Warning
 }
 
 func (f Finding) String() string {
@@ -75,7 +76,7 @@ func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 		return c.report.More == 0
 	}
 	o.Warn = func(w Warning) {
-		c.addFinding(Finding{File: w.File, Line: w.Line, Column: w.Column, What: w.What})
+		c.addFinding(Finding{File: w.File, Line: w.Line, Column: w.Column, What: w.What, Code: w.Code})
 	}
 	c.nodes = map[record.Name]*node{}
 	sum, err := ReadFile(path, o, c.addRecord)

@@ -34,6 +34,8 @@ type masterReader struct {
 	fileTTL, lastTTL       uint32 // from $TTL or the SOA MINIMUM; the last explicit TTL
 	hasFileTTL, hasLastTTL bool
 
+	cloudflare cloudflareExport
+
 	ttls     rrsetTTLs
 	roots    map[string]*os.Root // directories for $INCLUDE, opened on demand
 	includes int
@@ -80,6 +82,7 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 	for i := range r.rdata.warnings {
 		r.warn(src, r.rdata.warnings[i].at, "%s", &r.rdata.warnings[i])
 	}
+	r.warnAboutCloudflare()
 	if o.Part {
 		return r.sum, nil
 	}
@@ -180,10 +183,12 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 			"for a comment, insert a space after the semicolon",
 			h.typeToken)
 	}
+	r.applyCloudflareConventions(src, first, &h)
 	data, parseErr := r.rdata.parseAt(h.typ, h.typeToken, rest[i:], r.origin)
 	if parseErr != nil {
 		return parseErr
 	}
+	r.cloudflare.detect(h.typ, data, src.scanner.comments)
 	if parseErr := r.rdata.checkInterop(r.owner, h.typ, h.typeToken); parseErr != nil {
 		if !r.opts.Lenient {
 			return parseErr

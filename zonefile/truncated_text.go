@@ -47,7 +47,7 @@ func isTextType(t record.Type) bool {
 func (c *lineComment) cutsText() bool {
 	rest := bytes.TrimSpace(bytes.TrimLeft(c.at.text, ";"))
 	switch {
-	case len(rest) == 0 || bytes.HasPrefix(rest, []byte("cf_tags=")): // metadata in exports of Cloudflare
+	case len(rest) == 0 || bytes.HasPrefix(rest, []byte(cloudflareTags)): // metadata in exports of Cloudflare
 		return false
 	case !c.before.quoted:
 		return c.adjacent || startsWithTag(rest)

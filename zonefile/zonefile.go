@@ -101,6 +101,7 @@ type Options struct {
 	Content io.ReaderAt   // if set, ReadFile reads it instead of the file, which may be a pipe
 
 	WholeTexts bool // a comment that probably cuts off a text is an error instead of a warning
+	Cloudflare bool // the file is an export of Cloudflare: the TTL 1 becomes 300, and a CNAME at the apex an ALIAS
 
 	path           string            // base of relative includes; if empty, Dir is used
 	skipCNAMECheck bool              // the caller checks for CNAME and other data
@@ -153,6 +154,7 @@ type Warning struct {
 	File         string
 	Line, Column int
 	What         string
+	Code         string // identifies a warning that an option resolves, such as CodeCloudflare; usually empty
 }
 
 func (w Warning) String() string { return formatPosition(w.File, w.Line, w.Column) + w.What }

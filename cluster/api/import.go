@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -31,6 +32,7 @@ var importParameters = append([]endpoint.Parameter{
 			"create: fail if the zone exists",
 	},
 	{"lenient", "1: accept invalid record data, and texts that a semicolon cuts off, with a warning"},
+	{"cloudflare", "1: convert an export of Cloudflare: the automatic TTL 1 becomes 300, and a CNAME at the apex an ALIAS record"},
 	{"keep_ns", "1: keep the name servers of the zone and their addresses, in place of those in the file"},
 	{"ns", "name servers in place of those in the file: NAME[=ADDRESS,...], separated by spaces"},
 }, endpoint.ChangeParameters...)
@@ -64,6 +66,12 @@ func fileWarning(line, column int, text string) importWarning {
 	return importWarning{line, column, effects.Warning{Code: "zone_file", Text: text}}
 }
 
+// withCode returns the warning with the code that the parser has given it, if any.
+func (w importWarning) withCode(code string) importWarning {
+	w.Code = cmp.Or(code, w.Code)
+	return w
+}
+
 // importAuthor describes an import in the history.
 const importAuthor = "import"
 
@@ -94,11 +102,15 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	}
 	defer release()
 	file := importFile{apex: apex, merge: mode == "merge", create: mode == "create", lenient: q.Get("lenient") == "1"}
+	file.cloudflare = endpoint.IsSet(c.R, "cloudflare")
 	defer file.close()
 	if file.own, err = readOwnServers(c, apex); err != nil {
 		return err
 	}
 	if err := importBody(c, &file); err != nil {
+		return err
+	}
+	if err := file.checkConversion(); err != nil {
 		return err
 	}
 	if options.Expires != 0 && !file.merge {

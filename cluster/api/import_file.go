@@ -25,6 +25,9 @@ type importFile struct {
 	create  bool // fail if the zone exists
 	lenient bool // accept invalid record data with a warning
 
+	cloudflare   bool // convert an export of Cloudflare
+	hasApexCNAME bool
+
 	own     *ownServers // replace those of the file; may be nil
 	servers [][]byte    // data of the imported NS records at the apex
 
@@ -47,6 +50,7 @@ func (f *importFile) options() zonefile.Options {
 		Lenient:    f.lenient,
 		Part:       f.merge,
 		WholeTexts: !f.lenient,
+		Cloudflare: f.cloudflare,
 	}
 }
 
@@ -77,7 +81,7 @@ func (f *importFile) read() error {
 			if finding.Fatal && err != nil {
 				problems.Add(endpoint.Problem{Line: finding.Line, Column: finding.Column}, errors.New(finding.What))
 			} else {
-				f.warnings = append(f.warnings, fileWarning(finding.Line, finding.Column, finding.What))
+				f.warnings = append(f.warnings, fileWarning(finding.Line, finding.Column, finding.What).withCode(finding.Code))
 			}
 		}
 	}
@@ -128,10 +132,20 @@ func (f *importFile) readSorted(body io.Reader) error {
 }
 
 func (f *importFile) addWarning(w zonefile.Warning) {
-	warning := fileWarning(w.Line, w.Column, w.What)
+	warning := fileWarning(w.Line, w.Column, w.What).withCode(w.Code)
 	if len(f.warnings) < zonefile.MaxFindings && !slices.Contains(f.warnings, warning) { // a repeated attempt finds it again
 		f.warnings = append(f.warnings, warning)
 	}
+}
+
+// checkConversion refuses an export of Cloudflare that has a CNAME at the apex. The state machine would
+// refuse it, too, but this error names the parameter that converts it.
+func (f *importFile) checkConversion() error {
+	at := slices.IndexFunc(f.warnings, func(w importWarning) bool { return w.Code == zonefile.CodeCloudflare })
+	if at < 0 || !f.hasApexCNAME || f.lenient {
+		return nil
+	}
+	return endpoint.InvalidField("cloudflare", "%s", f.warnings[at].Text)
 }
 
 // close removes the temporary file.

@@ -100,6 +100,9 @@ const maxComparedServers = 13
 func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func(zonefile.RR) error) error {
 	f.serverAddrs = map[record.Name][]netip.Addr{}
 	accept := func(rr zonefile.RR) error {
+		if rr.Type == record.TypeCNAME && rr.Owner.Equal(f.apex) {
+			f.hasApexCNAME = true
+		}
 		if rr.Type == record.TypeNS && rr.Owner.Equal(f.apex) {
 			f.servers = append(f.servers, bytes.Clone(rr.Data))
 		}

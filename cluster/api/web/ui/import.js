@@ -41,20 +41,32 @@ async function submitPreview(event) {
   preview(name, isNewZone() && form.replacesServers ? `&ns=${encodeURIComponent(splitServers(form.servers).join(' '))}` : '');
 }
 
-/** @param {string} name of the zone @param {string} servers the parameter that replaces the name servers of the file */
-function preview(name, servers) {
+/**
+ * @param {string} name of the zone
+ * @param {string} servers the parameter that replaces the name servers of the file
+ * @param {string} conversion the parameter that converts an export of Cloudflare
+ */
+function preview(name, servers, conversion = '') {
+  const convert = { label: t.convertCloudflare, run: () => preview(name, servers, '&cloudflare=1') };
+  let needsConversion = false; // the file is refused without it, so there are no warnings with a button
+
   confirmAction({
     title: t.importInto(displayName(name)),
     text: form.mode === 'merge' ? t.importMerge : t.importReplace,
     button: t.importDo,
     method: 'POST',
-    path: `${zonePath(name)}/import?mode=${form.mode}${servers}`,
-    createPath: `${zonePath(name)}/import?mode=create${servers}`,
+    path: `${zonePath(name)}/import?mode=${form.mode}${servers}${conversion}`,
+    createPath: `${zonePath(name)}/import?mode=create${servers}${conversion}`,
     body: form.file ?? form.text,
     preview: true,
     back: () => showDialog(importDialog),
-    fixes: { name_servers_replaced: { label: t.keepServers, run: () => preview(name, '&keep_ns=1') } },
+    fixes: {
+      name_servers_replaced: { label: t.keepServers, run: () => preview(name, '&keep_ns=1', conversion) },
+      cloudflare_export: convert,
+    },
+    controls: () => needsConversion && h('p', null, h('button', { type: 'button', onclick: convert.run }, convert.label)),
     onField: (e) => {
+      needsConversion = e.field === 'cloudflare';
       if (e.field !== 'ns') return;
       Object.assign(form, { at: 'servers', why: e.message });
       keepInput(() => showDialog(importDialog));

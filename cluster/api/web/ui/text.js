@@ -595,6 +595,7 @@ export const t = {
   },
   editServers: 'Edit nameservers',
   keepServers: 'Keep my nameservers',
+  convertCloudflare: 'Convert the export',
   replaceServers: 'Replace the nameservers in the file, which may be those of the previous provider',
   newZonePrimaries: 'Transfer from',
   newZonePrimariesHow: 'The addresses of its primaries',
