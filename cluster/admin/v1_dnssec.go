@@ -88,10 +88,24 @@ func (s *signingOps) postZoneKeys(r *request, apex record.Name) (_ any, err erro
 		if keys[i], err = dnssec.ParsePrivate(in[i].DNSKEY, in[i].Private); err != nil {
 			return nil, err
 		}
+		if role := in[i].Role; role != nil {
+			keys[i].Signs = signedBy(role)
+		}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), s.changeTimeout())
 	defer cancel()
 	return signerResponse(struct{}{}, s.signer.Import(ctx, apex, keys))
+}
+
+// signedBy converts the role of an imported key.
+func signedBy(role *client.KeyRole) (signs dnssec.Role) {
+	if role.KSK {
+		signs |= dnssec.SignsKeys
+	}
+	if role.ZSK {
+		signs |= dnssec.SignsZone
+	}
+	return signs
 }
 
 func (s *signingOps) getZoneKeys(r *request, apex record.Name) (any, error) {

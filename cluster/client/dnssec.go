@@ -55,4 +55,14 @@ type DSSeen struct {
 type ZoneKey struct {
 	DNSKEY  []byte `json:"dnskey"`  // rdata
 	Private []byte `json:"private"` // PKCS 8
+
+	// Role is set in an import if the role of the key on the other server is known. Otherwise its
+	// flags determine the role.
+	Role *KeyRole `json:"role,omitempty"`
+}
+
+// KeyRole selects the RRsets that a key signs. A key that signs nothing is only published.
+type KeyRole struct {
+	KSK bool `json:"ksk,omitempty"` // DNSKEY, CDS and CDNSKEY
+	ZSK bool `json:"zsk,omitempty"` // all others
 }

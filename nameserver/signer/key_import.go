@@ -15,7 +15,7 @@ import (
 
 // Import stores keys that a zone is signed with on another server, so that the cluster can continue
 // with them once signing is enabled. It replaces keys that were imported earlier, and keys whose
-// secret is lost.
+// secret is lost. Signs is the role of a key; one without a role is only published.
 func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.Key) error {
 	view := s.options.View()
 	defer view.Close()
@@ -41,16 +41,18 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 	state = State{Imported: true, Roll: rollover.New(now.Unix())}
 	published := dnskeys(view.Content(zone.ID), apex)
 	var ops []record.Op
-	split := slices.ContainsFunc(list, func(k dnssec.Key) bool { return dnssec.KeyFlags(k.DNSKEY)&dnssec.FlagSEP == 0 })
+	list = slices.Clone(list)
+	dnssec.CompleteRoles(list)
 	for i := range list {
 		key := &list[i]
 		if len(published) > 0 && !slices.ContainsFunc(published, func(d []byte) bool { return string(d) == string(key.DNSKEY) }) {
 			return refusalf("%v does not publish key %d, so no resolver knows it; import only keys that are in its DNSKEY records",
 				apex, key.Tag())
 		}
-		isKSK := dnssec.KeyFlags(key.DNSKEY)&dnssec.FlagSEP != 0
-		_, op, err := s.keyring.addKey(apex, &state,
-			rollover.Key{Algorithm: key.Algorithm(), KSK: isKSK, ZSK: !isKSK || !split, Made: now.Unix()}, key)
+		stored := rollover.Key{
+			Algorithm: key.Algorithm(), KSK: key.Signs&dnssec.SignsKeys != 0, ZSK: key.Signs&dnssec.SignsZone != 0, Made: now.Unix(),
+		}
+		_, op, err := s.keyring.addKey(apex, &state, stored, key)
 		if err != nil {
 			return err
 		}
@@ -99,7 +101,7 @@ func dnskeys(c dnssec.Content, apex record.Name) (list [][]byte) {
 
 // adoptKeys returns the initial state of a zone that the cluster continues to sign with imported
 // keys. It fails if a published key is missing. ZSKs that did not sign the SOA, as in the middle of
-// a rollover, are removed as soon as no resolver needs them. now is in Unix nanoseconds.
+// a rollover, stay published without signing. now is in Unix nanoseconds.
 func adoptKeys(z *store.PreviewedZone, imported *State, published [][]byte, now int64) (State, error) {
 	importedKeys := publicKeys(imported, z.ZoneSetting)
 	_, unknown := imported.identifyKeys(published, z.ZoneSetting)
@@ -120,7 +122,46 @@ func adoptKeys(z *store.PreviewedZone, imported *State, published [][]byte, now 
 		}
 	}
 	roll := rollover.Adopt(now/1e9, imported.Roll.Keys, imported.Roll.KSKs(all))
-	return State{Roll: roll.SignedBy(now/1e9, activeZSKs)}, nil
+	return State{Roll: roll.KeepUnused(now/1e9, activeZSKs)}, nil
+}
+
+// keptKeys returns the keys that sign nothing and stay published since the import, of the kinds
+// that a request selects. Their flags determine the kind.
+func (cfg *signingConfig) keptKeys(which RolloverRequest) (keys rollover.Set) {
+	kept := cfg.state.Roll.Kept()
+	if kept == 0 || which.Algorithm != 0 {
+		return kept
+	}
+
+	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
+		isKSK := dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0
+		if (isKSK && which.KSK) || (!isKSK && which.ZSK) {
+			keys |= 1 << id
+		}
+	}
+	return keys & kept
+}
+
+// parallelKeys returns the wanted keys that share their algorithm and a role with another one. Only
+// an import in the middle of a rollover leaves such keys.
+func parallelKeys(roll *rollover.State) (keys rollover.Set) {
+	isOwn := func(k rollover.Key) bool { return roll.Want&(1<<k.ID) != 0 && !k.Other }
+
+	for _, key := range roll.Keys {
+		isParallel := func(other rollover.Key) bool {
+			return other.ID != key.ID && isOwn(other) && sharesRole(key, other)
+		}
+		if isOwn(key) && slices.ContainsFunc(roll.Keys, isParallel) {
+			keys |= 1 << key.ID
+		}
+	}
+	return keys
+}
+
+// sharesRole reports whether two keys sign some of the same RRsets with the same algorithm.
+func sharesRole(a, b rollover.Key) bool {
+	overlap := (a.KSK && b.KSK) || (a.ZSK && b.ZSK)
+	return overlap && a.Algorithm == b.Algorithm
 }
 
 // keyID identifies the key of a signature (RFC 4034 section 3.1).

@@ -150,19 +150,49 @@ func (s *maintainer) nextSignedState(cfg *signingConfig, f rollover.Facts, since
 	return st, move
 }
 
-// replaceZSKs generates new keys for ZSKs whose lifetime has ended.
+// replaceZSKs generates new keys for ZSKs whose lifetime has ended. With a lifetime, the cluster
+// manages the ZSKs, so it also releases those that it has kept since the import.
 func (s *maintainer) replaceZSKs(cfg *signingConfig, st *State, now time.Time) (ops []record.Op, err error) {
+	if cfg.policy.ZSK == 0 {
+		return nil, nil
+	}
+
+	st.Roll = st.Roll.Release(now.Unix(), cfg.keptKeys(RolloverRequest{ZSK: true}))
+
+	hasEnded := func(k rollover.Key) bool { return k.ZSK && !k.KSK && now.Unix() >= k.Made+cfg.policy.ZSK }
+	return s.keyring.replaceKeys(cfg, st, hasEnded, 0, now)
+}
+
+// replaceKeys generates successors for the selected keys of the cluster, and wants these instead.
+// Keys that share a role get one successor. algorithm is that of the new keys; 0 keeps it.
+func (r *keyring) replaceKeys(
+	cfg *signingConfig, st *State, isSelected func(rollover.Key) bool, algorithm uint8, now time.Time,
+) (ops []record.Op, err error) {
+	var successors []rollover.Key
 	for _, k := range st.Roll.Keys {
 		bit := rollover.Set(1) << k.ID
-		if cfg.policy.ZSK == 0 || st.Roll.Want&bit == 0 || k.KSK || k.Other || now.Unix() < k.Made+cfg.policy.ZSK {
+		if st.Roll.Want&bit == 0 || k.Other || !isSelected(k) {
 			continue
 		}
-		newKey := rollover.Key{Algorithm: k.Algorithm, ZSK: true, Made: now.Unix()}
-		added, op, err := s.keyring.generate(cfg.zone.Apex, st, newKey, settingsAfter(cfg.setting, ops))
+		st.Roll.Want &^= bit
+
+		next := rollover.Key{Algorithm: cmp.Or(algorithm, k.Algorithm), KSK: k.KSK, ZSK: k.ZSK, Made: now.Unix()}
+		at := slices.IndexFunc(successors, func(other rollover.Key) bool { return sharesRole(next, other) })
+		if at < 0 {
+			successors = append(successors, next)
+			continue
+		}
+		successors[at].KSK = successors[at].KSK || k.KSK
+		successors[at].ZSK = successors[at].ZSK || k.ZSK
+	}
+
+	for _, next := range successors {
+		added, op, err := r.generate(cfg.zone.Apex, st, next, settingsAfter(cfg.setting, ops))
 		if err != nil {
 			return nil, err
 		}
-		ops, st.Roll.Want = append(ops, op), st.Roll.Want&^bit|added
+		ops = append(ops, op)
+		st.Roll.Want |= added
 	}
 	return ops, nil
 }
@@ -248,18 +278,13 @@ func (s *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRe
 			return nil, refusalf("a key rollover of %v is already in progress; `%s` shows what it waits for",
 				apex, suggest.Command("eider dnssec status %v", apex))
 		}
-		for _, k := range roll.Keys {
-			bit := rollover.Set(1) << k.ID
-			if roll.Want&bit == 0 || k.Other || !(which.KSK && k.KSK || which.ZSK && k.ZSK) && which.Algorithm == 0 {
-				continue
-			}
-			newKey := rollover.Key{Algorithm: cmp.Or(which.Algorithm, k.Algorithm), KSK: k.KSK, ZSK: k.ZSK, Made: s.clock.now().Unix()}
-			added, op, err := s.keyring.generate(apex, &cfg.state, newKey, cfg.setting)
-			if err != nil {
-				return nil, err
-			}
-			ops = append(ops, op)
-			roll.Want = roll.Want&^bit | added
+
+		now := s.clock.now()
+		*roll = roll.Release(now.Unix(), cfg.keptKeys(which))
+
+		isSelected := func(k rollover.Key) bool { return which.Algorithm != 0 || (which.KSK && k.KSK) || (which.ZSK && k.ZSK) }
+		if ops, err = s.keyring.replaceKeys(cfg, &cfg.state, isSelected, which.Algorithm, now); err != nil {
+			return nil, err
 		}
 		if len(ops) == 0 {
 			return nil, refusalf("%v has no key of that type", apex)

@@ -91,6 +91,7 @@ type Key struct {
 	Signs     bool      `json:"signs,omitempty"`  // new signatures are created with it
 	Asked     bool      `json:"asked,omitempty"`  // a DS for it is requested from the parent zone
 	Leaves    bool      `json:"leaves,omitempty"` // it is being retired
+	Kept      bool      `json:"kept,omitempty"`   // it is part of an unfinished rollover of the old server, and stays until the next one
 	Made      time.Time `json:"made,omitzero"`    // zero if unknown
 	DNSKEY    []byte    `json:"dnskey"`           // rdata
 	DS        []byte    `json:"ds,omitempty"`     // rdata with a SHA-256 digest; only for KSKs
@@ -236,6 +237,7 @@ func (s *State) securityStatus(now, expires time.Time) (secure, bogus bool) {
 
 func keyStatus(cfg *signingConfig) (list []Key) {
 	roll := &cfg.state.Roll
+	kept := roll.Kept() | parallelKeys(roll)
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
 		if dnskey == nil {
 			continue
@@ -251,6 +253,10 @@ func keyStatus(cfg *signingConfig) (list []Key) {
 		}
 		if k.KSK {
 			k.DS = dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)
+		}
+		k.Kept = kept&bit != 0
+		if !k.KSK && !k.Other && dnssec.KeyFlags(dnskey)&dnssec.FlagSEP == 0 { // also one that does not sign
+			k.ZSK = true
 		}
 		list = append(list, k)
 	}

@@ -61,6 +61,24 @@ func (k *Key) Tag() uint16 { return KeyTag(k.DNSKEY) }
 // Algorithm returns the algorithm number.
 func (k *Key) Algorithm() uint8 { return KeyAlgorithm(k.DNSKEY) }
 
+// CompleteRoles changes the roles of the keys that a zone publishes, so that each algorithm signs
+// both the DNSKEY RRset and the other data (RFC 4035 section 2.2). If an algorithm has keys in only
+// one role, they get both. A key without a role is only published.
+func CompleteRoles(keys []Key) {
+	roles := make(map[uint8]Role)
+	for i := range keys {
+		roles[keys[i].Algorithm()] |= keys[i].Signs
+	}
+
+	for i := range keys {
+		key := &keys[i]
+		covered := roles[key.Algorithm()]
+		if key.Signs != 0 || covered == 0 {
+			key.Signs |= (SignsKeys | SignsZone) &^ covered
+		}
+	}
+}
+
 // KeyTag returns the key tag of DNSKEY rdata (RFC 4034 appendix B).
 func KeyTag(dnskey []byte) uint16 { return record.KeyTag(dnskey) }
 

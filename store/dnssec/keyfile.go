@@ -245,8 +245,28 @@ func AlgorithmName(n uint8) string { return algorithmNames[n] }
 
 // BINDName returns BIND's file name for the key, without the extension.
 func (k *Key) BINDName(apex record.Name) string {
-	name := strings.ReplaceAll(apex.Lower().String(), "/", "\\047") // avoid a path separator
-	return fmt.Sprintf("K%s+%03d+%05d", name, k.Algorithm(), k.Tag())
+	return fmt.Sprintf("%s+%03d+%05d", BINDPrefix(apex), k.Algorithm(), k.Tag())
+}
+
+// BINDPrefix returns the part of BIND's file names that all keys of a zone share. BIND writes the
+// bytes of a label as %XX, except for letters, digits, hyphens and underscores.
+func BINDPrefix(apex record.Name) string {
+	if apex == record.Root {
+		return "K."
+	}
+
+	prefix := []byte("K")
+	for name := apex.Lower(); name != record.Root; name = name.Parent() {
+		for _, c := range []byte(name[1 : 1+name[0]]) {
+			if strings.IndexByte("abcdefghijklmnopqrstuvwxyz0123456789-_", c) >= 0 {
+				prefix = append(prefix, c)
+			} else {
+				prefix = fmt.Appendf(prefix, "%%%02X", c)
+			}
+		}
+		prefix = append(prefix, '.')
+	}
+	return string(prefix)
 }
 
 // FormatBIND returns the content of the K*.key and K*.private files.

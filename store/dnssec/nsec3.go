@@ -70,6 +70,26 @@ func (z *Zone) param() []byte {
 	return z.Param
 }
 
+// CheckNSEC3 returns an error if a zone cannot be signed with NSEC3. params is the RDATA of its
+// NSEC3PARAM records, if it is to keep its chain.
+func CheckNSEC3(apex record.Name, params [][]byte) error {
+	if len(apex)+1+base32Hex.EncodedLen(hashSize) > record.MaxName {
+		return ErrLongName
+	}
+	if len(params) == 0 {
+		return nil
+	}
+
+	z := Zone{Param: params[0]}
+	if len(params) != 1 || !bytes.Equal(z.param(), params[0]) {
+		return fmt.Errorf("%s has %d NSEC3PARAM records; signing requires exactly one, with hash algorithm 1", apex, len(params))
+	}
+	if n := iterations(params[0]); n > maxIterations {
+		return fmt.Errorf("%s uses %d NSEC3 iterations; resolvers treat a zone with more than %d as insecure", apex, n, maxIterations)
+	}
+	return nil
+}
+
 // DenialOf returns the denial method and NSEC3PARAM rdata of a signed zone, so that an imported
 // zone can keep its chain. The zone must have at most one NSEC3PARAM.
 func DenialOf(c Content, apex record.Name) (d Denial, param []byte, err error) {
@@ -78,15 +98,16 @@ func DenialOf(c Content, apex record.Name) (d Denial, param []byte, err error) {
 	if set == nil {
 		return NSEC, nil, nil
 	}
-	z := Zone{Param: set.First()}
-	s.param = z.param()
-	if set.Count() != 1 || !bytes.Equal(s.param, set.First()) {
-		return 0, nil, fmt.Errorf("%s has %d NSEC3PARAM records; signing requires exactly one, with hash algorithm 1", apex, set.Count())
+
+	var params [][]byte
+	for it := set.Data(); it.Next(); {
+		params = append(params, it.RData())
 	}
-	if n := iterations(s.param); n > maxIterations {
-		return 0, nil, fmt.Errorf("%s uses %d NSEC3 iterations; resolvers treat a zone with more than %d as insecure",
-			apex, n, maxIterations)
+	if err := CheckNSEC3(apex, params); err != nil {
+		return 0, nil, err
 	}
+
+	s.param = bytes.Clone(set.First())
 	if s.hasOptOut() {
 		return OptOut, s.param, nil
 	}

@@ -67,3 +67,17 @@ func (s State) Show(keys Set, f Facts) (next State, ok bool) {
 //
 // Deprecated: Use MissingKeys.
 func (s *State) Unknown() (ours Set, theirs bool) { return s.MissingKeys() }
+
+// SignedBy returns the state of an adopted zone whose newest signatures are only from keys. The
+// other ZSKs are retired or pre-published, and are no longer wanted.
+//
+// Deprecated: Use KeepUnused, since the old server may still start to sign with these keys.
+func (s State) SignedBy(now int64, keys Set) State {
+	rest := s.ZSKs(s.Want) &^ keys &^ s.KSKs(s.Want)
+	if keys == 0 || rest == 0 || s.algorithms(rest)&^s.algorithms(keys) != 0 {
+		return s
+	}
+	s.Want &^= rest
+	s.Signing = []Version{{Keys: rest, Since: now}, {Keys: s.ZSKs(s.Want), Since: now}}
+	return s
+}

@@ -137,18 +137,6 @@ func raiseTTL(list []Version, ttl uint32) {
 	}
 }
 
-// SignedBy returns the state of an adopted zone whose newest signatures are only from keys. The
-// other ZSKs are retired or pre-published, and are no longer wanted.
-func (s State) SignedBy(now int64, keys Set) State {
-	rest := s.ZSKs(s.Want) &^ keys &^ s.KSKs(s.Want)
-	if keys == 0 || rest == 0 || s.algorithms(rest)&^s.algorithms(keys) != 0 {
-		return s
-	}
-	s.Want &^= rest
-	s.Signing = []Version{{Keys: rest, Since: now}, {Keys: s.ZSKs(s.Want), Since: now}}
-	return s
-}
-
 // ErrFull is returned by Add if the zone has MaxKeys keys.
 var ErrFull = errors.New("the zone already has 16 keys; try again when the oldest ones have expired from the caches of resolvers")
 

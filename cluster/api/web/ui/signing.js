@@ -19,7 +19,7 @@ import { loadStates } from './zone_states.js';
  * @typedef {{tag: number, algorithm: number, algorithm_name: string, ds: string, digest: string,
  * ds_sha384: string, dnskey: string, flags: number, public_key: string}} Forms
  * @typedef {{tag: number, algorithm: number, ksk?: boolean, zsk?: boolean, other?: boolean, shown?:
- * boolean, signs?: boolean, asked?: boolean, leaves?: boolean, made?: string}} Key
+ * boolean, signs?: boolean, asked?: boolean, leaves?: boolean, kept?: boolean, made?: string}} Key
  * @typedef {{zone: string, serial: number, state: string, policy: string, secure?: boolean, bogus?:
  * boolean, keys?: Key[], expires?: string, steps?: Step[], ds?: Forms[], early?: boolean, until?:
  * string, parent_ds?: string, parent_checked?: string, looks?: boolean, above?: {zone: string}}} Signing
@@ -366,7 +366,11 @@ const dsSection = (z) =>
 const keyPurpose = (k) => (k.ksk && k.zsk ? t.keyBoth : k.ksk ? t.keyKSK : t.keyZSK);
 /** The status of a key. @param {Key} k */
 const keyStatus = (k) =>
-  [k.other ? t.keyOther : k.signs ? t.keySigns : k.shown ? t.keyPublished : t.keyUnpublished, k.leaves && !k.other && t.keyRetiring]
+  [
+    k.other ? t.keyOther : k.signs ? t.keySigns : k.shown ? t.keyPublished : t.keyUnpublished,
+    k.leaves && !k.other && t.keyRetiring,
+    k.kept && t.keyKept,
+  ]
     .filter(Boolean)
     .join(', ');
 /** @type {Record<number, string>} */

@@ -14,7 +14,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 func DNSSEC() *cli.Command {
@@ -116,6 +118,7 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 		if time.Since(z.Repaired) < repairShownFor {
 			output.Line(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(z.Repaired))
 		}
+		printKeptKeys(c, z)
 		for _, step := range z.Steps(time.Now()) {
 			output.Message(c, "   %-8s %s", step.Who, step.Text)
 		}
@@ -123,11 +126,26 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 	return nil
 }
 
+// printKeptKeys explains the keys that an import has found in the middle of a rollover.
+func printKeptKeys(c *cli.Context, z *signer.Status) {
+	for _, k := range z.Keys {
+		if !k.Kept {
+			continue
+		}
+
+		until := "`" + suggest.Command("eider dnssec roll --ksk %v", z.Zone) + "`"
+		if keyRole(k) == "ZSK" {
+			until = "`" + suggest.Command("eider dnssec roll --zsk %v", z.Zone) + "`, or set the option zsk="
+		}
+		output.Message(c, "   %s %d stays published, as on the old server, until you run %s", keyRole(k), k.Tag, until)
+	}
+}
+
 func keyRole(k signer.Key) string {
 	switch {
 	case k.KSK && k.ZSK:
 		return "key"
-	case k.KSK:
+	case k.KSK, dnssec.KeyFlags(k.DNSKEY)&dnssec.FlagSEP != 0:
 		return "KSK"
 	}
 	return "ZSK"
