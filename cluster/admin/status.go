@@ -25,6 +25,9 @@ func (s *statusReporter) Status() monitor.NodeStatus {
 	if s.transfers != nil {
 		st.PullErrors, st.NotPulled = s.transfers.Failing(maxListed)
 	}
+	if keys, ok := s.transfers.(keyComparer); ok {
+		st.KeyDifferences, st.OtherKeys = keys.KeyDifferences(maxListed)
+	}
 	if s.checks != nil {
 		if since, paused := s.checks.Paused(); paused {
 			st.ChecksPaused = since.UTC()

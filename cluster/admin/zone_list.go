@@ -13,6 +13,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// keyComparer is a Puller that compares the keys of signed zones with those of their primaries.
+type keyComparer interface {
+	KeyDifferences(limit int) (first []secondary.KeyDifference, total int)
+}
+
 // Puller transfers secondary zones, as *secondary.Puller does.
 type Puller interface {
 	Refresh(ctx context.Context, apex record.Name, force bool) error

@@ -118,6 +118,7 @@ var (
 	codeSecondaryBehind    = declare("secondary_behind", Warning)
 	codeSecondaryUnaudited = declare("secondary_unaudited", Notice)
 	codeTransferFailed     = declare("transfer_failed", Warning)
+	codePrimaryKeysDiffer  = declare("primary_keys_differ", Warning)
 	codeZoneExpired        = declare("zone_expired", Critical)
 	codeCatalogBlocked     = declare("catalog_blocked", Warning)
 	codeZoneIncompatible   = declare("zone_incompatible", Warning)

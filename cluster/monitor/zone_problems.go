@@ -117,6 +117,7 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 		})
 	}
 	l.addOmitted(codeTransferFailed, n.NotPulled-len(n.PullErrors), "transfers of %d more secondary zones failed")
+	l.addKeyDifferences(n)
 	for _, u := range n.Unfit {
 		cause := fmt.Sprintf("secondaries may refuse zone %s because of %s %s: %s", u.Zone, u.Owner, u.Type, u.Why)
 		if u.NoAddress {
@@ -133,6 +134,20 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 		})
 	}
 	l.addOmitted(codeZoneIncompatible, n.UnfitZones-len(n.Unfit), "secondaries may refuse %d more zones")
+}
+
+// addKeyDifferences adds the signed secondary zones whose primary has other keys.
+func (l *problemList) addKeyDifferences(n *NodeStatus) {
+	for _, d := range n.KeyDifferences {
+		l.add(codePrimaryKeysDiffer, Problem{
+			Zone:  d.Zone,
+			Cause: fmt.Sprintf("primary %s of zone %s %s, so resolvers that query both may reject the zone", d.Primary, d.Zone, d.Cause),
+			Next: fmt.Sprintf("if no resolver uses the cluster for the zone, run `%s`, and repeat `eider import`; "+
+				"otherwise restore the previous keys on the primary", suggest.Command("eider zone delete %v --force", d.Zone)),
+		})
+	}
+
+	l.addOmitted(codePrimaryKeysDiffer, n.OtherKeys-len(n.KeyDifferences), "the primaries of %d more zones have other keys")
 }
 
 // addUnauditedSecondaries adds each secondary whose zones the leader cannot compare.

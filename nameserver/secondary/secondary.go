@@ -133,6 +133,7 @@ type Puller struct {
 	mu               sync.Mutex // guards the fields below
 	tasks            map[record.Name]*task
 	failing          map[record.Name]*task // those with an error
+	keyDifferences   map[record.Name]KeyDifference
 	taskWatcher      store.ZoneWatcher
 	syncedSettings   uint64 // View.Settings at the last syncTasks; 0 if it has not run
 	timers           *due.Queue[*task]
@@ -252,6 +253,7 @@ func (p *Puller) clearTasks() {
 	defer p.mu.Unlock()
 	p.tasks, p.failing, p.syncedSettings = make(map[record.Name]*task), make(map[record.Name]*task), 0
 	p.timers, p.ready, p.taskWatcher = new(due.Queue[*task]), make(map[netip.Addr]*due.Queue[*task]), store.ZoneWatcher{Serials: true}
+	p.keyDifferences = nil
 }
 
 // syncTasks updates the tasks after a change of settings.
@@ -286,6 +288,7 @@ func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
 		t.timer.Remove()
 		delete(p.tasks, apex)
 		delete(p.failing, apex)
+		delete(p.keyDifferences, apex)
 	}
 	if value == nil {
 		delete(p.invalidSettings, apex)
@@ -403,11 +406,21 @@ func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
 	z.mode = refreshNormal
 	p.running.Go(func() {
 		soa, err := p.refreshZone(ctx, z, mode)
+
+		var keys KeyDifference
+		hasCompared := false
+		if err == nil {
+			keys, hasCompared = p.compareWithPrimary(ctx, z)
+		}
+
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.slots.release(z.slotAddr)
 		if p.tasks[z.apex] == z {
 			p.finishRefresh(z, soa, err)
+			if hasCompared {
+				p.setKeyDifference(z.apex, keys)
+			}
 		}
 		select {
 		case p.slotFreed <- struct{}{}:

@@ -137,6 +137,10 @@ type NodeStatus struct {
 	NotPulled  int                 `json:"zones_not_pulled,omitempty"`
 	PullErrors []secondary.Failure `json:"pull_errors,omitempty"` // the first of them
 
+	// Number of signed secondary zones whose primary has other keys; reported by the leader.
+	OtherKeys      int                       `json:"zones_with_other_keys,omitempty"`
+	KeyDifferences []secondary.KeyDifference `json:"key_differences,omitempty"` // the first of them
+
 	Behind []notify.LaggingSecondary `json:"secondaries_behind,omitempty"` // secondaries that lack changes; reported by the leader
 
 	Unaudited []notify.UnauditedSecondary `json:"secondaries_unaudited,omitempty"` // reported by the leader
