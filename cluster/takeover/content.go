@@ -14,11 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
-	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -30,12 +28,12 @@ type Content struct {
 	Signed          bool
 	Until           time.Time     // earliest signature expiration
 	fromText        bool          // read from plan.Zone.Text, not from the file
-	dnskeys         [][]byte      // RDATA of the DNSKEY records
+	keyUse          keyUse        // according to its DNSSEC records
+	nsec3Params     [][]byte      // RDATA of the NSEC3PARAM records
 	hasSigningState bool          // contains records of record.TypeBINDSigning
 	hasLocal        bool          // contains records that no transfer carries
 	servers         []record.Name // of the NS records at the apex, in lower case
 	serverText      []byte        // these records and their addresses, as a zone file
-	keys            []client.ZoneKey
 	err             error
 
 	filtered io.ReaderAt // replaces the file if records are skipped; otherwise nil
@@ -45,12 +43,12 @@ type Content struct {
 // source returns the source from which the loader reads the zone.
 func (t *task) source(ctx context.Context, lenient bool) (zoneload.Source, error) {
 	z := t.zone
-	if t.filtered != nil {
-		return zoneload.TextSource(z.Source(), z.Apex, t.filtered), nil
-	}
 	src := zoneload.Source{Path: z.File, Zone: z.Apex, Origin: z.Apex, Form: zonefile.RFC1035, Before: initialTTLs(z), Include: z.Include}
 	var content io.ReaderAt
-	if t.fromText {
+	if t.filtered != nil {
+		content = t.filtered
+		src = zoneload.TextSource(z.Source(), z.Apex, content)
+	} else if t.fromText {
 		b, err := z.Text(ctx)
 		if err != nil {
 			return src, err
@@ -58,7 +56,7 @@ func (t *task) source(ctx context.Context, lenient bool) (zoneload.Source, error
 		content = bytes.NewReader(b)
 		src = zoneload.TextSource(z.Source(), z.Apex, content)
 	}
-	if z.Unsigned {
+	if z.Unsigned || t.dropsSignatures {
 		return stripDNSSEC(src, z, content, lenient)
 	}
 	return src, nil
@@ -123,36 +121,6 @@ func readContent(ctx context.Context, z *plan.Zone, lenient bool) (c Content) {
 	return c
 }
 
-// loadKeys reads the keys with which the old server signs the zone. Every DNSKEY record must have
-// one.
-func (c *Content) loadKeys(z *plan.Zone) error {
-	if z.Keys == nil || z.Unsigned {
-		return nil
-	}
-	const instead = "import the keys with `eider dnssec import`, or remove the DS record from the parent zone, " +
-		"wait for its TTL, and import with --unsigned"
-	keys, err := z.Keys(c.dnskeys)
-	if err == nil && len(keys) == 0 {
-		err = errors.New("no keys found")
-	}
-	if err != nil {
-		return fmt.Errorf("cannot read the DNSSEC keys of the zone: %w; %s", err, instead)
-	}
-	for i := range keys {
-		private, err := keys[i].MarshalPrivate()
-		if err != nil {
-			return fmt.Errorf("key %d: %w; %s", keys[i].Tag(), err, instead)
-		}
-		c.keys = append(c.keys, client.ZoneKey{DNSKEY: keys[i].DNSKEY, Private: private})
-	}
-	for _, d := range c.dnskeys {
-		if !slices.ContainsFunc(keys, func(k dnssec.Key) bool { return bytes.Equal(k.DNSKEY, d) }) {
-			return fmt.Errorf("the private key for DNSKEY %d is missing; %s", dnssec.KeyTag(d), instead)
-		}
-	}
-	return nil
-}
-
 func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, lenient bool) error {
 	found := false
 	_, err := zonefile.ReadFile(path, readOptions(z, content, lenient), func(rr zonefile.RR) error {
@@ -165,13 +133,16 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 		if isServer || rr.Type.Address() && slices.ContainsFunc(c.servers, rr.Owner.Equal) {
 			c.serverText = append(zonefile.AppendRR(c.serverText, rr), '\n')
 		}
+		if rr.Owner.Equal(z.Apex) {
+			c.keyUse.add(rr.Type, rr.Data)
+		}
 		switch rr.Type {
 		case record.TypeSOA:
 			numbers, ok := record.ParseSOA(rr.Data)
 			c.Serial, found = numbers.Serial, found || ok && rr.Owner.Equal(z.Apex)
-		case record.TypeDNSKEY:
+		case record.TypeNSEC3PARAM:
 			if rr.Owner.Equal(z.Apex) {
-				c.dnskeys = append(c.dnskeys, rr.Data)
+				c.nsec3Params = append(c.nsec3Params, rr.Data)
 			}
 		case record.TypeBINDSigning:
 			c.hasSigningState = true
@@ -218,14 +189,9 @@ func (t *Importer) validateZones(ctx context.Context) error {
 						tasks = append(tasks, task)
 					}
 				}
-				if err := t.tryImport(ctx, r, tasks); err != nil {
+				if err := t.validateBatch(ctx, r, tasks); err != nil {
 					failed.Store(&err)
 					return
-				}
-				for _, task := range tasks {
-					if task.err == nil && !task.zone.Secondary() {
-						task.err = task.loadKeys(task.zone)
-					}
 				}
 			}
 		})
@@ -237,14 +203,78 @@ func (t *Importer) validateZones(ctx context.Context) error {
 	return errors.Join(ctx.Err(), err, r.close())
 }
 
+// validateBatch imports zones into the dry run, and chooses the keys of the primary ones. That comes
+// second, since the dry run may first have to skip invalid records.
+func (t *Importer) validateBatch(ctx context.Context, r *dryRun, tasks []*task) error {
+	if err := t.tryImport(ctx, r, tasks); err != nil {
+		return err
+	}
+
+	var changed []*task
+	for _, task := range tasks {
+		if task.err != nil || task.zone.Secondary() {
+			continue
+		}
+
+		task.compareSerial()
+		task.err = t.chooseKeys(task)
+		if task.err == nil && task.dropsSignatures {
+			changed = append(changed, task)
+		}
+	}
+
+	if len(changed) == 0 {
+		return nil
+	}
+	return t.tryImport(ctx, r, changed)
+}
+
 // readZone reads the content of a primary zone, or the signing keys and serial of a secondary zone.
 func (t *Importer) readZone(ctx context.Context, task *task) {
 	if !task.zone.Secondary() {
-		task.Content = readContent(ctx, task.zone, t.Lenient)
+		t.chooseContent(ctx, task)
 		return
 	}
-	task.err = task.loadKeys(task.zone)
+	task.err = t.chooseKeys(task)
 	if task.zone.Serial != nil && task.keys != nil {
 		task.Serial = task.zone.Serial(ctx)
 	}
+}
+
+// chooseContent reads the local version of a primary zone that the old server serves. If
+// there is none, it reads the one that the configuration suggests.
+func (t *Importer) chooseContent(ctx context.Context, task *task) {
+	task.Content = readContent(ctx, task.zone, t.Lenient)
+
+	if task.served == nil || task.matches(task.served) {
+		return
+	}
+
+	for _, version := range task.zone.Alternatives {
+		zone := *task.zone
+		zone.File, zone.Text = version.File, version.Text
+
+		if content := readContent(ctx, &zone, t.Lenient); content.matches(task.served) {
+			task.zone = &zone
+			task.Content = content
+			return
+		}
+	}
+}
+
+// matches reports whether the content has the served serial and, unless it is unsigned, the served keys.
+func (c *Content) matches(served *servedZone) bool {
+	hasOtherKeys := len(c.keyUse.published) > 0 && !c.keyUse.publishesSameKeys(&served.keyUse)
+	return c.err == nil && c.Serial == served.serial && !hasOtherKeys
+}
+
+// compareSerial notes if no local version of a primary zone has the serial of the old server.
+func (t *task) compareSerial() {
+	// A merged zone has the serial of any view.
+	if t.served == nil || t.served.serial == t.Serial || t.merged != nil {
+		return
+	}
+
+	t.addDifference("the old server has serial %d, but the files have %d; if it is the right server and view, "+
+		"let it reload the zone or write its changes to disk before the import", t.served.serial, t.Serial)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -24,18 +25,24 @@ func (t *Importer) planFollowing(ctx context.Context) {
 			t.blocker = fmt.Errorf("cannot follow with key %v, which is not imported: %w; add it with `eider key add`", key, err)
 		}
 	}
+	promoted := t.findPromoted(ctx)
 	for i := range t.tasks {
 		task := &t.tasks[i]
-		if task.exists && !task.isSecondary && !task.zone.Secondary() {
-			task.Content = readContent(ctx, task.zone, t.Lenient)
+		isPrimaryOnBoth := task.exists && !task.isSecondary && !task.zone.Secondary()
+		if isPrimaryOnBoth && !task.completesSigning && !promoted[task] {
+			t.chooseContent(ctx, task)
 		}
 		switch {
+		case promoted[task]:
+			task.staysBecause = "it was promoted; to go back: " + suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
 		case task.err != nil:
 			task.staysBecause = "it cannot be imported"
 		case task.zone.Secondary() || task.isSecondary:
 			task.staysBecause = "it is a secondary zone already, and keeps its primaries"
 		case task.merged != nil || task.hasLocal:
 			task.staysBecause = "a transfer would lose its views, pools or ALIAS records; make changes on both servers"
+		case task.zone.Converted != "":
+			task.staysBecause = "a transfer would undo the conversion of its " + task.zone.Converted + "; make changes on both servers"
 		case task.zone.Unsigned:
 			task.staysBecause = "a transfer would bring its signatures back; make changes on both servers"
 		case slices.Contains(task.zone.Settings, "catalog="+record.CatalogProducer):
@@ -49,8 +56,46 @@ func (t *Importer) planFollowing(ctx context.Context) {
 	}
 }
 
+// neverFollowed returns the precondition that a zone has not followed an old server before. A primary
+// zone that has was promoted since, by whichever command.
+func neverFollowed(apex record.Name) record.Precondition {
+	return record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneMigrated}
+}
+
+// MarkMigrated returns the op which records that a zone follows an old server, or has done so. It needs
+// record.MigratedLevel.
+func MarkMigrated(apex record.Name, old secondary.Primary) record.Op {
+	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneMigrated, Data: [][]byte{[]byte(old.Addr.String())}}
+}
+
+// findPromoted returns the existing primary zones that were promoted. If the preview fails, the
+// precondition in follow protects them.
+func (t *Importer) findPromoted(ctx context.Context) map[*task]bool {
+	var primaries []*task
+	for i := range t.tasks {
+		if task := &t.tasks[i]; t.marksZones && task.exists && !task.isSecondary {
+			primaries = append(primaries, task)
+		}
+	}
+
+	promoted := make(map[*task]bool)
+	for tasks := range slices.Chunk(primaries, batchChanges) {
+		changes := make([]record.Change, len(tasks))
+		for i, task := range tasks {
+			changes[i].Pre = []record.Precondition{neverFollowed(task.zone.Apex)}
+			changes[i].Ops = []record.Op{MarkMigrated(task.zone.Apex, t.Follow)}
+		}
+
+		results, _ := t.Node.PreviewChanges(ctx, changes)
+		for i, res := range results {
+			promoted[tasks[i]] = res.Status == record.Refused && res.Cause == record.CauseSetting
+		}
+	}
+	return promoted
+}
+
 // hasSameRecords reports whether a transfer would keep the records of an existing zone. It must not discard
-// changes that were made in the cluster, for example after a promotion.
+// changes that were made in the cluster.
 func (t *Importer) hasSameRecords(ctx context.Context, existing *task) bool {
 	var dump bytes.Buffer
 	_, dumpErr := t.Node.Dump(ctx, existing.zone.Apex, &dump)
@@ -89,8 +134,12 @@ func (t *Importer) follow(ctx context.Context) error {
 			return err
 		}
 		change := newChange(ops...)
-		if task.exists {
+		if task.exists && !task.completesSigning { // signing has raised the serial
 			change.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: task.zone.Apex, Serial: task.serial}}
+		}
+		if t.marksZones {
+			change.Pre = append(change.Pre, neverFollowed(task.zone.Apex))
+			change.Ops = append(change.Ops, MarkMigrated(task.zone.Apex, t.Follow))
 		}
 		changes = append(changes, change)
 	}

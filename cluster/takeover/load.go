@@ -10,6 +10,17 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// settingOps returns the ops for the settings with which the zone is created.
+func (t *task) settingOps() ([]record.Op, error) {
+	ops, err := zoneconfig.ParseSettings(t.zone.Apex, t.zone.Settings)
+	if err != nil || t.zone.ClientData == nil {
+		return ops, err
+	}
+
+	clientData := record.Op{Kind: record.OpZoneSetting, Owner: t.zone.Apex, Type: record.ZoneClient, Data: [][]byte{t.zone.ClientData}}
+	return append(ops, clientData), nil
+}
+
 // load loads zones and their settings into a cluster or a dry run, and calls each with the result
 // of every zone.
 func (t *Importer) load(ctx context.Context, importer operator.Proposer, tasks []*task, each func(*task, zoneload.Loaded)) error {
@@ -41,7 +52,7 @@ func (t *Importer) loadWith(
 	sources := make([]zoneload.Source, 0, len(tasks))
 	for _, task := range tasks {
 		apex := task.zone.Apex.Lower()
-		ops, err := zoneconfig.ParseSettings(task.zone.Apex, task.zone.Settings)
+		ops, err := task.settingOps()
 		var src zoneload.Source
 		if err == nil {
 			src, err = task.source(ctx, t.Lenient)

@@ -73,6 +73,9 @@ func (t *Importer) Run(ctx context.Context) (Result, error) {
 		err = t.addPrimaries(ctx)
 	}
 	if err == nil {
+		err = t.completeSigning(ctx)
+	}
+	if err == nil {
 		err = t.follow(ctx)
 	}
 	return t.result, err
@@ -159,7 +162,7 @@ func (t *Importer) proposeAll(ctx context.Context, changes []record.Change) (res
 
 // createSecondary returns the change that creates a secondary zone.
 func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
-	settings, err := zoneconfig.ParseSettings(task.zone.Apex, task.zone.Settings)
+	settings, err := task.settingOps()
 	if err != nil {
 		return c, err
 	}
@@ -245,6 +248,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 			t.result.Zones++
 			t.result.Records += l.Records
 			task.isLoaded = true
+			task.loadedRecords = l.Records
 			created = append(created, task)
 		})
 		for _, task := range created {
@@ -270,7 +274,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 			continue
 		}
 		batch = append(batch, task)
-		if task.fromText || task.zone.Unsigned {
+		if task.fromText || task.zone.Unsigned || task.dropsSignatures {
 			size += task.Records * recordSize
 		}
 		if len(batch) == batchZones || size > batchSize {

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -29,7 +30,7 @@ func (t *Importer) InvalidZones() (n int) {
 
 // Show writes the plan as human-readable text.
 func (t *Importer) Show(w io.Writer) {
-	var created, existing, invalid, following, staying []string
+	var created, existing, signed, invalid, following, staying []string
 	records := 0
 	for i := range t.tasks {
 		task := &t.tasks[i]
@@ -39,6 +40,10 @@ func (t *Importer) Show(w io.Writer) {
 			staying = append(staying, fmt.Sprintf("%s: %s", task.zone.Apex, task.staysBecause))
 		}
 		switch {
+		case task.completesSigning:
+			signed = append(signed, fmt.Sprintf("%s with %s%s",
+				task.zone.Apex, operator.Count(len(task.keys), "existing key"), task.describeKeptKeys()))
+		case task.exists && task.follows: // it is listed as following
 		case task.exists:
 			existing = append(existing, fmt.Sprintf("%s serial %d", task.zone.Apex, task.serial))
 		case task.err != nil:
@@ -51,9 +56,11 @@ func (t *Importer) Show(w io.Writer) {
 	fmt.Fprintf(w, "From %s: %s, %s.\n", t.Plan.Server, operator.Count(len(created), "zone"), operator.Count(records, "record"))
 	showList(w, "Zones to create", created)
 	showList(w, "Existing zones (unchanged)", existing)
+	showList(w, "Existing zones to sign", signed)
 	showList(w, "Zones that cannot be imported", invalid)
 	showList(w, "Zones that will follow "+t.Follow.String(), following)
 	showList(w, "Zones that --follow skips", staying)
+	t.showOldServer(w)
 	var keys, same, conflicting, rules []string
 	for _, k := range t.keys {
 		text := k.key.Name.String()
@@ -108,7 +115,61 @@ func (t *Importer) Show(w io.Writer) {
 	}
 }
 
-// maxShownZones is the maximum number of zones of a rule in the plan. WriteJSON lists all.
+// showOldServer writes what the old server contradicts or has not confirmed, and what prevents a promotion.
+func (t *Importer) showOldServer(w io.Writer) {
+	var differing, unpromotable, reasons []string
+	unconfirmed := make(map[string][]string) // zones by reason
+
+	for i := range t.tasks {
+		task := &t.tasks[i]
+		zone := task.zone.Apex.String()
+
+		for _, difference := range task.differences {
+			differing = append(differing, zone+": "+difference)
+		}
+		if task.zone.Unpromotable != "" && task.err == nil {
+			unpromotable = append(unpromotable, zone+": "+task.zone.Unpromotable)
+		}
+
+		reason := task.unconfirmedBecause()
+		if reason == "" {
+			continue
+		}
+		if unconfirmed[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		unconfirmed[reason] = append(unconfirmed[reason], zone)
+	}
+
+	showList(w, "Differences between the files and "+cmp.Or(t.OldServer, "the old server"), differing)
+	showList(w, "Zones that `zone promote` will refuse", unpromotable)
+	if len(unpromotable) > 0 {
+		fmt.Fprint(w, "      instead: to promote such a zone without a comparison, `eider zone set ZONE primaries=`\n")
+	}
+
+	if len(reasons) > 0 {
+		fmt.Fprint(w, "\nUnconfirmed by the old server, so only the files determine serials and keys:\n")
+	}
+	for _, reason := range reasons {
+		zones := unconfirmed[reason]
+		text := strings.Join(zones[:min(len(zones), maxShownZones)], ", ")
+		if others := len(zones) - maxShownZones; others > 0 {
+			text += " and " + operator.Count(others, "other zone")
+		}
+		fmt.Fprintf(w, "   %s\n", sanitize(text+": "+reason))
+	}
+}
+
+// unconfirmedBecause returns the reason why the old server has not confirmed the files that are imported.
+func (t *task) unconfirmedBecause() string {
+	isImported := t.err == nil && (!t.exists || t.completesSigning)
+	if !isImported {
+		return ""
+	}
+	return t.unconfirmed
+}
+
+// maxShownZones is the maximum number of zones in one line of the plan. WriteJSON lists all.
 const maxShownZones = 3
 
 // deniesQueries reports whether r is plan.DenyQueries.
@@ -121,7 +182,7 @@ func deniesQueries(r access.Rule) bool {
 func (t *task) describe(without access.Operation) string {
 	suffix := ""
 	if n := len(t.keys); n > 0 {
-		suffix = fmt.Sprintf(", signed with %s", operator.Count(n, "existing key"))
+		suffix = fmt.Sprintf(", signed with %s", operator.Count(n, "existing key")) + t.describeKeptKeys()
 	}
 	closed := t.zone.Closed
 	if slices.ContainsFunc(t.zone.Rules, deniesQueries) {
@@ -242,6 +303,11 @@ type zoneJSON struct {
 	Reason   string        `json:"reason,omitempty"`
 	Follows  bool          `json:"follows,omitempty"`
 	Stays    string        `json:"not_following,omitempty"` // the reason
+
+	Differences  []string `json:"differences,omitempty"`    // between the files and the old server
+	Unconfirmed  string   `json:"unconfirmed,omitempty"`    // the reason why the old server has not confirmed the files
+	Unpromotable string   `json:"not_promotable,omitempty"` // the reason
+	SignsNow     bool     `json:"to_sign,omitempty"`        // the existing zone gets its keys
 }
 
 // WriteJSON writes the plan as one JSON object per line: zones, keys, keytab entries, views, rules
@@ -258,9 +324,14 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 			Serial:   task.Serial,
 			Records:  task.Records,
 			Settings: task.zone.Settings,
-			Signed:   task.Signed && !task.zone.Unsigned,
+			Signed:   (task.Signed || task.dropsSignatures) && !task.zone.Unsigned,
 			Follows:  task.follows,
 			Stays:    task.staysBecause,
+
+			Differences:  task.differences,
+			Unconfirmed:  task.unconfirmedBecause(),
+			Unpromotable: task.zone.Unpromotable,
+			SignsNow:     task.completesSigning,
 		}
 		if task.exists {
 			j.State, j.Serial = "here", task.serial

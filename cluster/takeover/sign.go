@@ -4,11 +4,76 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
+
+// findUnsigned returns the existing zones that the old server signs, but the cluster does not.
+func (t *Importer) findUnsigned(ctx context.Context) (map[*task]bool, error) {
+	byApex := make(map[record.Name]*task)
+	for i := range t.tasks {
+		if task := &t.tasks[i]; task.exists && task.zone.Keys != nil && !task.zone.Unsigned {
+			byApex[task.zone.Apex.Lower()] = task
+		}
+	}
+	if len(byApex) == 0 {
+		return nil, nil
+	}
+
+	signed, err := t.Node.DNSSEC(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for i := range signed {
+		apex, _ := record.ParseName(signed[i].Zone) // the node has formatted it
+		delete(byApex, apex.Lower())
+	}
+
+	unsigned := make(map[*task]bool, len(byApex))
+	for _, task := range byApex {
+		unsigned[task] = true
+	}
+	return unsigned, nil
+}
+
+// planCompletion decides whether to sign an existing zone that findUnsigned has returned. It does so only
+// if the zone is exactly as an interrupted import leaves it. Disabling DNSSEC, for example, raises the serial.
+func (t *Importer) planCompletion(ctx context.Context, existing *task) {
+	if existing.isSecondary || existing.zone.Secondary() {
+		existing.addDifference("the old server signs it, but the cluster does not have the keys")
+		return
+	}
+
+	// The copy keeps an unreadable file from counting as an error of a zone that needs no import.
+	candidate := *existing
+	t.chooseContent(ctx, &candidate)
+
+	isUntouched := candidate.err == nil && candidate.Serial == existing.serial && t.hasSameRecords(ctx, &candidate)
+	if isUntouched && t.chooseKeys(&candidate) == nil {
+		candidate.completesSigning = true
+		*existing = candidate
+		return
+	}
+
+	existing.addDifference("the old server signs it, but the cluster does not; to replace the cluster's copy, run `%s`, "+
+		"and repeat the import", suggest.Command("eider zone delete %v", existing.zone.Apex))
+}
+
+// completeSigning signs the zones that an earlier run has left unsigned.
+func (t *Importer) completeSigning(ctx context.Context) error {
+	for i := range t.tasks {
+		if !t.tasks[i].completesSigning {
+			continue
+		}
+		if err := t.sign(ctx, &t.tasks[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // sign imports the DNSSEC keys of a zone and enables signing. Until then, the zone is served with
 // its imported signatures, if any.
@@ -16,37 +81,79 @@ func (t *Importer) sign(ctx context.Context, task *task) error {
 	if task.keys == nil {
 		return nil
 	}
-	apex := task.zone.Apex
-	propose := func(ops ...record.Op) error { return cmp.Or(t.propose(ctx, ops...)) }
-	ops, err := zoneconfig.ParseSettings(apex, []string{"dnssec=" + cmp.Or(task.zone.DNSSEC, "on")})
-	if err == nil {
-		err = t.retry(ctx, func(ctx context.Context) error { return t.Node.ImportZoneKeys(ctx, apex, task.keys) })
-	}
-	if err == nil {
-		err = propose(ops...)
-	}
-	if err == nil && task.merged != nil {
-		for ops := task.merged.deferred; len(ops) > 0 && err == nil; {
-			n := countFitting(ops)
-			if err = propose(ops[:n]...); err == nil {
-				t.result.Records += n
-			}
-			ops = ops[n:]
-		}
-	}
-	if err == nil && task.hasSigningState {
-		err = propose(record.Op{Kind: record.OpRemoveRRset, Owner: apex, Type: record.TypeBINDSigning})
-	}
-	if ctx.Err() != nil {
-		return err
-	}
-	if err != nil {
-		task.follows = false // the advice needs a primary zone
-		t.fail("zone "+apex.String(),
-			fmt.Errorf("imported, but not signed yet: %w; run `eider dnssec import`, then `%s`",
-				err, suggest.Command("eider zone set %v dnssec=on", apex)))
+
+	err := t.enableSigning(ctx, task)
+	if err != nil && ctx.Err() == nil {
+		t.withdraw(ctx, task, err)
 		return nil
 	}
+	if err != nil {
+		return err
+	}
 	t.result.Signed++
-	return nil
+
+	err = t.finishSignedZone(ctx, task)
+	if err != nil && ctx.Err() == nil {
+		t.fail("zone "+task.zone.Apex.String(), fmt.Errorf("imported and signed, but incomplete: %w", err))
+		return nil
+	}
+	return err
+}
+
+func (t *Importer) enableSigning(ctx context.Context, task *task) error {
+	ops, err := zoneconfig.ParseSettings(task.zone.Apex, []string{"dnssec=" + task.policy})
+	if err != nil {
+		return err
+	}
+
+	err = t.retry(ctx, func(ctx context.Context) error { return t.Node.ImportZoneKeys(ctx, task.zone.Apex, task.keys) })
+	if err != nil {
+		return err
+	}
+	return cmp.Or(t.propose(ctx, ops...))
+}
+
+// finishSignedZone makes the changes that would have invalidated the imported signatures.
+func (t *Importer) finishSignedZone(ctx context.Context, task *task) error {
+	var deferred []record.Op
+	if task.merged != nil {
+		deferred = task.merged.deferred
+	}
+
+	for len(deferred) > 0 {
+		n := countFitting(deferred)
+		if err := cmp.Or(t.propose(ctx, deferred[:n]...)); err != nil {
+			return err
+		}
+		t.result.Records += n
+		deferred = deferred[n:]
+	}
+
+	if !task.hasSigningState {
+		return nil
+	}
+	return cmp.Or(t.propose(ctx, record.Op{Kind: record.OpRemoveRRset, Owner: task.zone.Apex, Type: record.TypeBINDSigning}))
+}
+
+// withdraw reports a zone that the cluster has refused to sign, and deletes it if this run has created
+// it. Resolvers would reject it while the parent zone has a DS record.
+func (t *Importer) withdraw(ctx context.Context, task *task, cause error) {
+	apex := task.zone.Apex
+	task.follows = false
+
+	if !task.exists {
+		// After a timeout, the zone may be signed nevertheless.
+		deletion := newChange(record.Op{Kind: record.OpZoneDelete, Owner: apex})
+		deletion.Pre = []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneDNSSEC}}
+
+		results, err := t.proposeAll(ctx, []record.Change{deletion})
+		if err == nil && !slices.ContainsFunc(results, func(res record.Result) bool { return res.Status == record.Refused }) {
+			t.result.Zones--
+			t.result.Records -= task.loadedRecords
+			t.fail("zone "+apex.String(), fmt.Errorf("deleted again, since it cannot be signed: %w", cause))
+			return
+		}
+	}
+
+	t.fail("zone "+apex.String(), fmt.Errorf("imported, but not signed yet: %w; remove the cause, and repeat the command", cause))
 }

@@ -37,6 +37,11 @@ type Importer struct {
 	Follow   secondary.Primary      // the old server, whose secondaries the zones become; zero: they stay primary
 	Guarded  int                    // set by Prepare: the number of zones that a guard of the parent zone refuses
 
+	// OldServer is the address (HOST:PORT) of the running server whose responses choose among the local
+	// files and keys. If it is empty, Unasked is the reason.
+	OldServer string
+	Unasked   string
+
 	tasks         []task
 	keys          []keyTask
 	keytab        []keytabTask
@@ -45,6 +50,7 @@ type Importer struct {
 	existingRules int                  // number of planned rules that exist already
 	otherZones    map[record.Name]bool // zones of the cluster that are not in the plan, in lower case
 	isBelowLevel  bool                 // the cluster has not reached record.CredentialsLevel
+	marksZones    bool                 // it has reached record.MigratedLevel
 	blocker       error                // unmet prerequisite
 
 	ruleKeys map[ruleKey]int
@@ -60,10 +66,21 @@ type task struct {
 	merged *mergedZone // nil unless the zone is merged from several views
 	Content
 
+	loadedRecords int // number of records that Run has loaded
+
 	isSecondary  bool   // the existing zone
 	isLoaded     bool   // Run has created the primary zone
 	follows      bool   // it becomes a secondary of Importer.Follow
 	staysBecause string // the reason why it does not
+
+	served      *servedZone // nil if the old server has not answered
+	unconfirmed string      // the reason for that
+	differences []string    // between the files and the old server
+
+	keys             []client.ZoneKey // with which the cluster is to sign the zone
+	policy           string           // the value of the setting dnssec, with these keys
+	dropsSignatures  bool             // the DNSSEC records of the content are outdated
+	completesSigning bool             // an earlier run has created the zone, and has not signed it
 }
 
 // keyTask is the import state of one TSIG key.
@@ -96,6 +113,7 @@ func (t *Importer) Prepare(ctx context.Context) error {
 			var level uint16
 			level, err = t.Node.FeatureLevel(ctx)
 			t.isBelowLevel = level < record.CredentialsLevel
+			t.marksZones = level >= record.MigratedLevel
 		}
 		if err != nil {
 			return err
@@ -125,8 +143,16 @@ func (t *Importer) Prepare(ctx context.Context) error {
 	for i := range t.tasks {
 		delete(t.otherZones, t.tasks[i].zone.Apex.Lower())
 	}
+	unsigned, err := t.findUnsigned(ctx)
+	if err != nil {
+		return err
+	}
+	t.askOldServer(ctx, unsigned)
 	if err := t.validateZones(ctx); err != nil {
 		return err
+	}
+	for task := range unsigned {
+		t.planCompletion(ctx, task)
 	}
 	t.checkGuards(ctx, len(existing) > 0)
 	for i := range t.tasks {
@@ -137,7 +163,7 @@ func (t *Importer) Prepare(ctx context.Context) error {
 				"each node transfers secondary zones from its own address and serves them after the first transfer; "+
 					"the primaries must allow that")
 		}
-		if task := &t.tasks[i]; task.keys != nil && len(task.dnskeys) == 0 && task.err == nil {
+		if task := &t.tasks[i]; task.keys != nil && len(task.keyUse.published) == 0 && task.err == nil {
 			t.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one",
 				"zones without stored signatures are signed with their existing keys; "+
 					"the cluster does not know yet which DS records the parent zone has")
@@ -238,7 +264,9 @@ func (t *Importer) compareKeys(ctx context.Context) error {
 // IsEmpty reports whether there is nothing to import.
 func (t *Importer) IsEmpty() bool {
 	for i := range t.tasks {
-		if !t.tasks[i].exists && t.tasks[i].err == nil || t.tasks[i].follows {
+		task := &t.tasks[i]
+		isCreated := !task.exists && task.err == nil
+		if isCreated || task.follows || task.completesSigning {
 			return false
 		}
 	}

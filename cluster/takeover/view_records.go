@@ -37,7 +37,7 @@ type mergedZone struct {
 func mergeViews(z *plan.Zone, lenient bool) *mergedZone {
 	v := &mergedZone{Zone: *z, original: z, lenient: lenient}
 	v.File, v.Include, v.FileTTL, v.LastTTL = "", nil, 0, 0
-	v.Text = v.text
+	v.Text, v.Alternatives = v.text, nil
 	return v
 }
 

@@ -323,11 +323,11 @@ var allowedImports = map[string][]string{
 	"cluster/takeover": {
 		"cluster", "cluster/audit", "cluster/client", "cluster/operator", "cluster/takeover/plan", "cluster/zoneconfig", "cluster/zoneload",
 		"nameserver/secondary", "nameserver/access", "store", "store/dnssec", "store/record", "zonefile",
-		"github.com/jcmturner/gokrb5/v8/keytab",
+		"github.com/jcmturner/gokrb5/v8/keytab", "github.com/miekg/dns",
 	},
 	"cluster/takeover/bind": {
 		"cluster/takeover/internal/hint", "cluster/takeover/plan", "nameserver/access", "nameserver/countries", "nameserver/secondary",
-		"store/dnssec", "store/record", "zonefile",
+		"store/dnssec", "store/record", "zonefile", "zonefile/text",
 	},
 	"cluster/takeover/internal/hint": {},
 	"cluster/takeover/knot": {
@@ -448,7 +448,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/migratecmd": commandImports(
 		"cluster/history", "cluster/takeover", "cluster/takeover/plan", "cluster/takeover/servers", "cluster/zoneload",
 		"github.com/miekg/dns", "nameserver/access", "nameserver/compare", "nameserver/compare/questions", "nameserver/compare/reply",
-		"nameserver/secondary", "zonefile/text",
+		"nameserver/parent", "nameserver/secondary", "zonefile/text",
 	),
 	"cmd/eider/internal/nodecmd": commandImports(
 		"cmd/eider/internal/accesscmd", "cmd/eider/internal/nodefiles",

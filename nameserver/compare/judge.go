@@ -206,7 +206,7 @@ func (p *replyPair) answer() result {
 	switch p.q.Type {
 	case dns.TypeDNSKEY, dns.TypeCDS, dns.TypeCDNSKEY:
 		if len(a) > 0 && len(b) > 0 {
-			return compareKeys(a, b)
+			return compareKeys(p.q.Type, a, b)
 		}
 	case dns.TypeZONEMD:
 		if p.hasOwnDigests() {

@@ -184,6 +184,10 @@ func TestJudge(t *testing.T) {
 		{"RFC 8078: only NEW deletes the DS", dns.TypeCDS, noData, atApex + "60 CDS 0 0 0 00", Answer},
 		{"RFC 8078: likewise with CDNSKEY", dns.TypeCDNSKEY, noData, atApex + "60 CDNSKEY 0 3 0 AA==", Answer},
 		{"another digest type", dns.TypeCDS, atApex + "60 CDS 1 13 4 CD", atApex + "60 CDS 1 13 2 AB", OwnSignatures},
+		{
+			"NEW requests a DS for both keys of a rollover", dns.TypeCDS, atApex + "60 CDS 1 13 2 AB",
+			atApex + "60 CDS 1 13 2 AB\nexample. 60 CDS 2 13 2 CD", OwnSignatures,
+		},
 		{"another digest", dns.TypeCDS, atApex + "60 CDS 1 13 2 CD", atApex + "60 CDS 1 13 2 AB", Keys},
 		{"RFC 8976: each signer has its digest", dns.TypeZONEMD, signedDigest("1 1 1 AB"), signedDigest("2 1 1 CD"), OwnSignatures},
 		{"another hash algorithm", dns.TypeZONEMD, signedDigest("1 1 1 AB"), signedDigest("1 1 2 CD"), Answer},

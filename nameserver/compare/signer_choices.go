@@ -56,11 +56,14 @@ func (p *replyPair) hasOwnDigests() bool {
 }
 
 // compareKeys compares two answers with DNSKEY, CDS or CDNSKEY records.
-func compareKeys(a, b []reply.Record) result {
+func compareKeys(t uint16, a, b []reply.Record) result {
 	switch {
 	case compareSets(a, b, Keys).cause == "":
 		return result{}
 	case hasKeysOf(a, b) && hasKeysOf(b, a):
+		return result{cause: OwnSignatures}
+	case t != dns.TypeDNSKEY && (hasKeysOf(a, b) || hasKeysOf(b, a)):
+		// During a KSK rollover, one signer requests a DS for the new key, and another for both keys.
 		return result{cause: OwnSignatures}
 	}
 	return result{cause: Keys}

@@ -3,13 +3,9 @@ package bind
 import (
 	"bytes"
 	"context"
-	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/takeover/plan"
-	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -57,45 +53,6 @@ func definesAny(in *scope, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return in.statements[name] != nil })
 }
 
-func (r *reader) hasKeys(apex record.Name, in *scope) bool {
-	paths, err := filepath.Glob(r.keyFiles(apex, in))
-	return err == nil && len(paths) > 0
-}
-
-// keyFiles returns the glob pattern for the K*.private files of a zone.
-func (r *reader) keyFiles(apex record.Name, in *scope) string {
-	dir := r.dir
-	if s := in.find("key-directory"); s != nil {
-		dir = r.Files.Path(r.dir, s.text(1))
-	}
-	return filepath.Join(escapeGlob(dir), "K"+escapeGlob(strings.ReplaceAll(apex.Lower().String(), "/", "\\047"))+"+*.private")
-}
-
-// keyLoader returns the function for plan.Zone.Keys.
-func (r *reader) keyLoader(z *plan.Zone, in *scope) func([][]byte) ([]dnssec.Key, error) {
-	apex, files := z.Apex, r.keyFiles(z.Apex, in)
-	return func(published [][]byte) (keys []dnssec.Key, err error) {
-		paths, err := filepath.Glob(files)
-		if err != nil {
-			return nil, err
-		}
-		if len(paths) == 0 {
-			return nil, fmt.Errorf("no file %s in %s", filepath.Base(files), filepath.Dir(files))
-		}
-		for _, path := range paths {
-			k, err := plan.ReadZoneKey(path, apex, published)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", path, err)
-			}
-			if len(published) > 0 && !slices.ContainsFunc(published, func(d []byte) bool { return bytes.Equal(d, k.DNSKEY) }) {
-				continue // retired, or not published yet
-			}
-			keys = append(keys, k)
-		}
-		return keys, nil
-	}
-}
-
 // signedSerial returns the function for plan.Zone.Serial. It reads the .signed file of a secondary
 // zone.
 func (r *reader) signedSerial(apex record.Name, in *scope) func(context.Context) uint32 {
@@ -124,9 +81,4 @@ func (r *reader) signedSerial(apex record.Name, in *scope) func(context.Context)
 		}
 		return serial
 	}
-}
-
-// escapeGlob escapes the glob metacharacters in text.
-func escapeGlob(text string) string {
-	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(text)
 }

@@ -51,8 +51,10 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 		if !r.setPrimaries(&z, in) {
 			return nil
 		}
-		if r.signs(in) && !r.Unsigned && (definesAny(in, "dnssec-policy", "inline-signing", "auto-dnssec") || r.hasKeys(apex, in)) {
-			z.Keys, z.DNSSEC = r.keyLoader(&z, in), r.dnssecSetting(in)
+		keys := r.keyDirectory(apex, in)
+		isSigned := r.signs(in) && (definesAny(in, "dnssec-policy", "inline-signing", "auto-dnssec") || len(keys.privateFiles()) > 0)
+		if isSigned && !r.Unsigned {
+			z.Keys, z.DNSSEC = keys.keys, r.dnssecSetting(in)
 			z.Serial = r.signedSerial(apex, in)
 		}
 	case "hint":
@@ -130,32 +132,52 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 	}
 	format := cmp.Or(in.value("masterfile-format"), "text")
 	z.Include = func(name string) string { return r.Files.Path(r.dir, name) } // named's working directory
+
+	jobs := r.compileJobs(z, path, journal, format)
 	if r.signs(in) {
 		z.Unsigned = r.Unsigned
 		if !r.Unsigned {
-			z.Keys, z.DNSSEC = r.keyLoader(z, in), r.dnssecSetting(in)
+			z.Keys, z.DNSSEC = r.keyDirectory(z.Apex, in).keys, r.dnssecSetting(in)
 		}
-		if signed := r.Files.Path(r.dir, file+".signed"); exists(signed) { // inline signing: named serves this file
-			path, journal, format = signed, signed+".jnl", "raw"
+
+		// With inline signing, named serves this file. It remains if the zone is later signed in place.
+		signed := r.Files.Path(r.dir, file+".signed")
+		isInline := in.value("inline-signing") == "" || isYes(in.value("inline-signing"))
+		if exists(signed) && isInline {
+			jobs = append(r.compileJobs(z, signed, signed+".jnl", "raw"), jobs...)
 		}
 	}
-	if !exists(journal) || r.ZonesOnly {
-		journal = ""
+	for _, other := range jobs[1:] {
+		z.Alternatives = append(z.Alternatives, plan.Version{File: other.plainFile(), Text: other.text})
 	}
-	c := compileJob{apex: z.Apex, path: path, format: format, journal: journal, dir: r.dir}
-	if r.Files.Root != "" && format == "text" {
-		c.include = z.Include
+
+	c := jobs[0]
+	z.File, z.Text = c.plainFile(), c.text // with a file, Text is only the fallback
+	if z.File != "" {
+		return true
 	}
-	z.Text = c.text
-	if format == "text" && journal == "" {
-		z.File = path // Text is only the fallback
-	} else if _, err := plan.LookPath(compileProgram); err != nil {
+	if _, err := plan.LookPath(compileProgram); err != nil {
 		r.plan.SkipZone(z.At, z.Apex.String(), "install bind9-utils; or set `masterfile-format text` and run `rndc sync -clean`",
 			"reading its file (format %s%s) requires %s, which is not installed",
-			format, textIf(journal != "", " with a journal"), compileProgram)
+			c.format, textIf(c.journal != "", " with a journal"), compileProgram)
 		return false
 	}
 	return true
+}
+
+// compileJobs returns the ways to read a zone file: with its journal, if it has one, and without.
+func (r *reader) compileJobs(z *plan.Zone, path, journal, format string) []compileJob {
+	plain := compileJob{apex: z.Apex, path: path, format: format, dir: r.dir}
+	if r.Files.Root != "" && format == "text" {
+		plain.include = z.Include
+	}
+	if !exists(journal) || r.ZonesOnly {
+		return []compileJob{plain}
+	}
+
+	journaled := plain
+	journaled.journal = journal
+	return []compileJob{journaled, plain}
 }
 
 func exists(path string) bool {
@@ -178,6 +200,14 @@ type compileJob struct {
 	apex                       record.Name
 	path, format, journal, dir string
 	include                    func(name string) string // resolves $INCLUDE; nil: the program does
+}
+
+// plainFile returns the path of the file if it can be read without the program, and otherwise "".
+func (c compileJob) plainFile() string {
+	if c.format != "text" || c.journal != "" {
+		return ""
+	}
+	return c.path
 }
 
 // text returns the zone in zone file format, with the journal applied.

@@ -48,6 +48,8 @@ func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
 	j := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: dir}
 	if journalOnly {
 		j.file = ""
+	} else {
+		z.Alternatives = append(z.Alternatives, plan.Version{File: z.File}) // the journal may be from an earlier configuration
 	}
 	z.File, z.Text = "", j.text
 	return true

@@ -25,6 +25,7 @@ func (r *reader) setSigning(z *plan.Zone, in zoneItem) {
 	for _, ref := range in.all("module") {
 		if name, id, _ := strings.Cut(ref, "/"); name == "mod-onlinesign" || name == "mod-online-sign" {
 			on, policy = true, r.named["policy"][r.named[name][id].last("policy")]
+			z.Unpromotable = "mod-onlinesign denies names in another way than the cluster; use `dnssec-signing: on` instead"
 		}
 	}
 	switch {
@@ -43,7 +44,7 @@ func (r *reader) setSigning(z *plan.Zone, in zoneItem) {
 			"key lifetimes are ignored: the cluster starts no rollover")
 	}
 	apex := z.Apex
-	z.Keys = func([][]byte) ([]dnssec.Key, error) { return r.signingKeys(apex, policy) }
+	z.Keys = func(published [][]byte) ([]dnssec.Key, error) { return r.signingKeys(apex, policy, published) }
 }
 
 // rollsKeys reports whether Knot starts rollovers with a policy, which may be nil. By default, it replaces
@@ -60,15 +61,47 @@ func rollsKeys(policy *item, mayHaveZSK bool) bool {
 type keyInfo struct {
 	ID         string
 	KSK        bool
+	ZSK        bool
 	Tag        uint16
 	Algorithm  uint8
 	PublicOnly bool `json:"public-only"`
 	Publish    int64
+	Active     int64
+	Retire     int64
+	PostActive int64 `json:"post-active"`
+	Revoke     int64
 	Remove     int64
 }
 
-// signingKeys returns the currently published keys of a zone.
-func (r *reader) signingKeys(apex record.Name, policy *item) (keys []dnssec.Key, err error) {
+// hasPassed reports whether a time of a key is set and not in the future.
+func hasPassed(at int64) bool { return at != 0 && at <= time.Now().Unix() }
+
+// isPublished reports whether a key is among the published ones or, without these, whether its times
+// say so.
+func (k *keyInfo) isPublished(published [][]byte) bool {
+	if len(published) > 0 {
+		return plan.IsPublished(published, k.Algorithm, k.Tag)
+	}
+
+	// Unlike a ZSK, a KSK leaves the DNSKEY RRset when it retires, unless it is revoked.
+	hasRetired := k.KSK && !k.ZSK && hasPassed(k.Retire) && k.Revoke == 0
+	isRemoved := hasPassed(k.Remove) || hasPassed(k.PostActive) || hasRetired
+	return (hasPassed(k.Publish) || hasPassed(k.Active)) && !isRemoved
+}
+
+// role returns the role of a published key according to its times.
+func (k *keyInfo) role() (role dnssec.Role) {
+	if k.KSK {
+		role = dnssec.SignsKeys
+	}
+	if k.ZSK && hasPassed(k.Active) && !hasPassed(k.Retire) {
+		role |= dnssec.SignsZone
+	}
+	return role
+}
+
+// signingKeys implements plan.Zone.Keys.
+func (r *reader) signingKeys(apex record.Name, policy *item, published [][]byte) (keys []dnssec.Key, err error) {
 	dir := r.databasePath("kasp-db", "keys")
 	if _, err := os.Stat(dir); err != nil {
 		return nil, err
@@ -87,9 +120,8 @@ func (r *reader) signingKeys(apex record.Name, policy *item) (keys []dnssec.Key,
 	if err := json.Unmarshal(out, &list); err != nil {
 		return nil, fmt.Errorf("%s: %w", keyProgram, err)
 	}
-	now := time.Now().Unix()
 	for _, info := range list {
-		if info.Publish == 0 || info.Publish > now || info.Remove != 0 && info.Remove <= now {
+		if !info.isPublished(published) {
 			continue
 		}
 		if info.PublicOnly {
@@ -103,15 +135,16 @@ func (r *reader) signingKeys(apex record.Name, policy *item) (keys []dnssec.Key,
 		if err != nil {
 			return nil, fmt.Errorf("key %d: %w", info.Tag, err)
 		}
+		key.Signs = info.role()
 		keys = append(keys, key)
 	}
 	return keys, nil
 }
 
-// parseKey parses a PEM file. It sets the SEP flag for a KSK, unless only the other choice gives
-// the expected key tag.
+// parseKey parses a PEM file. It sets the SEP flag for a KSK, unless only other flags give the
+// expected key tag.
 func parseKey(text []byte, info keyInfo) (key dnssec.Key, err error) {
-	flags := [2]uint16{dnssec.FlagZone, dnssec.FlagZone | dnssec.FlagSEP}
+	flags := [...]uint16{dnssec.FlagZone, dnssec.FlagZone | dnssec.FlagSEP, dnssec.FlagZone | dnssec.FlagSEP | dnssec.FlagRevoke}
 	if info.KSK {
 		flags[0], flags[1] = flags[1], flags[0]
 	}

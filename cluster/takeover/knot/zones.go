@@ -129,6 +129,9 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 		if !r.useJournal(z, sync, in.last("zonefile-load") == "none") {
 			return false
 		}
+	} else { // Knot DNS may be unable to write the file
+		changes := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: r.databasePath("journal-db", "journal")}
+		z.Alternatives = append(z.Alternatives, plan.Version{Text: changes.text})
 	}
 	if skip := in.all("zonefile-skip"); len(skip) > 0 && z.File != "" {
 		r.plan.NotImported(z.At, "`eider record remove`",

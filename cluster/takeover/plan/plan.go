@@ -104,6 +104,9 @@ type Zone struct {
 	// zone has neither and starts empty.
 	File string
 	Text func(context.Context) ([]byte, error)
+	// Alternatives are other local files that may hold the zone. A server that has run for years
+	// leaves some behind, and its configuration does not always show which one it serves.
+	Alternatives []Version
 	// FileTTL and LastTTL are the $TTL and the previous record's TTL, in seconds, that the old
 	// server assumes at the start of File, or 0.
 	FileTTL, LastTTL uint32
@@ -122,15 +125,30 @@ type Zone struct {
 	// Unsigned removes the DNSSEC records from the content.
 	Unsigned bool
 	// Keys returns the keys with which the old server signs the zone; it is nil if the server does
-	// not sign it. If it fails, the zone is skipped. published is the RDATA of the zone's DNSKEY
-	// records, which is empty for unsigned content and for secondary zones. DNSSEC is the value of
-	// the dnssec setting, such as "on,nsec3"; empty means "on".
+	// not sign it. If it fails, the zone is skipped. shown is the RDATA of the zone's DNSKEY records:
+	// Keys returns those of them that the files have, and ignores all other keys. If shown is empty, it
+	// returns the keys that are published according to the files. The roles are those that the files
+	// state. DNSSEC is the value of the dnssec setting, such as "on,nsec3"; empty means "on".
 	Keys   func(shown [][]byte) ([]dnssec.Key, error)
 	DNSSEC string
 	// Serial returns the serial of a secondary zone that the old server signs, or 0 if unknown. It
 	// differs from the primary's serial, and downstream secondaries depend on it. Serial may be
 	// nil.
 	Serial func(context.Context) uint32
+
+	// Converted names the records that the reader has converted to others, and that the old server
+	// transfers unconverted. Such a zone cannot follow it.
+	Converted string
+	// Unpromotable is the reason why `eider zone promote` will refuse the zone, with the remedy.
+	Unpromotable string
+	// ClientData is the value of record.ZoneClient, or nil.
+	ClientData []byte
+}
+
+// Version is a source of the content of a zone, like the fields of the same names in Zone.
+type Version struct {
+	File string
+	Text func(context.Context) ([]byte, error)
 }
 
 // Secondary reports whether the zone is transferred from primaries.

@@ -3,6 +3,7 @@ package plan
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/nameserver/access"
@@ -41,6 +42,14 @@ func ReadZoneKey(path string, apex record.Name, published [][]byte) (dnssec.Key,
 		err = fmt.Errorf("the key belongs to %v, not to %v", owner, apex)
 	}
 	return k, err
+}
+
+// IsPublished reports whether the RDATA of DNSKEY records includes a key with this algorithm and tag.
+// Readers use it to skip other keys without parsing them.
+func IsPublished(published [][]byte, algorithm uint8, tag uint16) bool {
+	return slices.ContainsFunc(published, func(dnskey []byte) bool {
+		return dnssec.KeyAlgorithm(dnskey) == algorithm && dnssec.KeyTag(dnskey) == tag
+	})
 }
 
 func readKeyFile(path string) ([]byte, error) { return text.ReadFile(path, dnssec.MaxKeyFile) }

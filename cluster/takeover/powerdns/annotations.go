@@ -3,9 +3,11 @@ package powerdns
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -28,6 +30,31 @@ func (d *domain) annotationsFor(name, kind string) *rawAnnotations {
 		d.annotations[key] = &rawAnnotations{name: name, kind: kind}
 	}
 	return d.annotations[key]
+}
+
+// setClientData keeps the account and the custom metadata of a zone, for clients of the PowerDNS API.
+func (r *reader) setClientData(z *plan.Zone, d *domain) {
+	data := struct {
+		Account  string   `json:"account,omitempty"`
+		Metadata metadata `json:"metadata,omitempty"`
+	}{d.account, metadata{}}
+
+	for kind, values := range d.meta {
+		if strings.HasPrefix(kind, "X-") {
+			data.Metadata[kind] = values
+		}
+	}
+
+	value, _ := json.Marshal(data) // strings cannot fail
+	if len(value) > record.MaxSetting {
+		r.plan.NotImported(d.at, "", "custom metadata of zone %s: longer than %d bytes in total", d.name, record.MaxSetting)
+		data.Metadata = nil
+		value, _ = json.Marshal(data)
+	}
+
+	if data.Account != "" || len(data.Metadata) > 0 {
+		z.ClientData = value
+	}
 }
 
 // annotationOps returns the operations that store the comments and disabled records of a zone. It

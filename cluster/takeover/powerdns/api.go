@@ -71,11 +71,13 @@ type (
 	apiSigningKey struct {
 		ID         int
 		Active     bool
+		Published  *bool // nil before PowerDNS 4.3
 		Flags      uint16
 		PrivateKey string
 	}
 	apiZone struct {
 		Name, Kind, URL string
+		Account         string
 		Masters         []string
 		DNSSEC          bool
 		Presigned       bool
@@ -183,6 +185,7 @@ func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d do
 		return d, err
 	}
 	d = domain{at: plan.Location{File: a.base + path}, name: z.Name, kind: strings.ToUpper(z.Kind), masters: z.Masters, meta: metadata{}}
+	d.account = z.Account
 	for _, m := range metas {
 		d.meta[strings.ToUpper(m.Kind)] = m.Metadata
 	}
@@ -216,20 +219,25 @@ func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d do
 	return d, nil
 }
 
-// fetchSigningKeys returns the active keys of a zone. Each private key needs its own request.
+// fetchSigningKeys returns the keys of a zone. Each private key needs its own request.
 func fetchSigningKeys(ctx context.Context, a *apiClient, path string) (keys []signingKey, err error) {
 	var list []apiSigningKey
 	if err := a.get(ctx, path, &list); err != nil {
 		return nil, err
 	}
 	for _, k := range list {
-		if !k.Active {
-			continue
-		}
 		if err := a.get(ctx, fmt.Sprintf("%s/%d", path, k.ID), &k); err != nil {
 			return nil, err
 		}
-		keys = append(keys, signingKey{Flags: k.Flags, Active: 1, Content: k.PrivateKey})
+
+		row := signingKey{Flags: k.Flags, Content: k.PrivateKey}
+		if k.Active {
+			row.Active = 1
+		}
+		if k.Published != nil && !*k.Published {
+			row.Published = new(int)
+		}
+		keys = append(keys, row)
 	}
 	return keys, nil
 }

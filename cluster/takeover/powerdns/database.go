@@ -1,6 +1,7 @@
 package powerdns
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -87,6 +88,8 @@ type (
 		Name   string
 		Type   string
 		Master string
+
+		Account string // the column is optional
 	}
 	metaRow struct {
 		Domain  string // an ID, or a name in bind-dnssec-db
@@ -182,10 +185,13 @@ func (r *reader) readDatabase(ctx context.Context, path string, bind, signs bool
 func (r *reader) readDomains(ctx context.Context, path string, known map[string]*zoneExtras) error {
 	var all []domain
 	index := map[int64]int{}
-	err := query(ctx, path, "SELECT id, name, coalesce(type, 'NATIVE') AS type, coalesce(master, '') AS master FROM domains ORDER BY id",
+	err := query(ctx, path, "SELECT * FROM domains ORDER BY id",
 		func(row domainRow) error {
 			index[row.ID] = len(all)
-			d := domain{at: plan.Location{File: path}, name: row.Name, kind: strings.ToUpper(row.Type), masters: fields(row.Master)}
+			d := domain{
+				at: plan.Location{File: path}, name: row.Name, kind: cmp.Or(strings.ToUpper(row.Type), "NATIVE"),
+				masters: fields(row.Master), account: row.Account,
+			}
 			if b := known[fmt.Sprint(row.ID)]; b != nil {
 				d.meta, d.keys = b.meta, b.keys
 			}

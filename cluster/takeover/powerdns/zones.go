@@ -33,6 +33,7 @@ type domain struct {
 	name        string
 	kind        string // NATIVE, MASTER, SLAVE, PRODUCER, CONSUMER
 	masters     []string
+	account     string // of the customer
 	meta        metadata
 	keys        []signingKey
 	hasNSEC     bool   // the records include NSEC or NSEC3
@@ -129,6 +130,13 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 		z.Unsigned = d.presigned() && r.Unsigned
 	}
 	r.setSigning(&z, d)
+	r.setClientData(&z, d)
+	if len(d.luaRecords) > 0 {
+		z.Converted = "LUA records"
+	}
+	if !z.Secondary() {
+		z.Unpromotable = d.unpromotable()
+	}
 	z.Closed |= r.closed | r.checkMetadata(d)
 	script := cmp.Or(d.meta.first("LUA-AXFR-SCRIPT"), r.settings["lua-axfr-script"].value)
 	if z.Secondary() && script != "" && !strings.EqualFold(script, "NONE") {

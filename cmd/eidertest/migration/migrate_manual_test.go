@@ -95,6 +95,7 @@ func (m *manualMigration) run(blocks ...string) string {
 	m.t.Helper()
 	const conf = "/etc/bind/named.conf"
 	return m.runScript(strings.NewReplacer(
+		"--old-config "+conf, "--old-config "+m.old.Config,
 		conf+" --dry-run", m.old.Config+" --dry-run", conf, m.old.Config+" --yes",
 		"--follow 192.0.2.1", "--follow "+m.old.Addr, "--from 192.0.2.1", "--yes --from "+m.old.Addr,
 		"primaries=192.0.2.1", "primaries="+strings.Replace(m.old.Addr, ":", "@", 1),

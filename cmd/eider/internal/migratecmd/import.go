@@ -37,6 +37,7 @@ func Import() *cli.Command {
 			"the SQLite database of PowerDNS or the address of its HTTP API.\n"+
 			"The command reads CONFIG and its zones, shows the planned changes, "+
 			"differences in behavior and unsupported settings, and asks for confirmation.\n"+
+			"If the old server responds, its serials and DNSKEY records choose among the files and keys.\n"+
 			"The old server is not changed, and serials are preserved. "+
 			"Existing zones of the cluster are skipped, so you can repeat the command, for example after an interruption.",
 			"eider import /etc/bind/named.conf --dry-run",
@@ -85,22 +86,7 @@ func importServer(c *cli.Context) error {
 	if c.IsSet("follow") && c.IsSet("view") && follow.Key == "" {
 		return cmdline.Errorf(c, "--follow: the nodes might transfer another view; add %%KEY with a key that selects this one")
 	}
-	o := plan.Options{
-		Files:    plan.Files{Root: c.String("root")},
-		View:     c.String("view"),
-		Unsigned: c.Bool("unsigned"),
-		Ignore:   cmdline.SplitLists(c.StringSlice("ignore")),
-		Networks: localNetworks(),
-	}
-	if path := c.String("api-key-file"); path != "" {
-		const maxFile = 64 << 10
-		key, err := text.ReadFile(path, maxFile)
-		if err != nil {
-			return err
-		}
-		o.APIKey = strings.TrimSpace(string(key))
-	}
-	p, err := servers.Read(c.Args().First(), c.String("from"), o)
+	p, err := readOldConfig(c, c.Args().First(), c.String("from"))
 	if err != nil {
 		return err
 	}
@@ -119,6 +105,29 @@ func importServer(c *cli.Context) error {
 		defer node.Close()
 	}
 	return runImport(c.Context, c, node, p, follow)
+}
+
+// readOldConfig reads the configuration of the old server, with the flags that import and promote share.
+// server names its software; if it is empty, the file name decides.
+func readOldConfig(c *cli.Context, config, server string) (*plan.Plan, error) {
+	o := plan.Options{
+		Files:    plan.Files{Root: c.String("root")},
+		View:     c.String("view"),
+		Unsigned: c.Bool("unsigned"),
+		Ignore:   cmdline.SplitLists(c.StringSlice("ignore")),
+		Networks: localNetworks(),
+	}
+
+	if path := c.String("api-key-file"); path != "" {
+		const maxFile = 64 << 10
+		key, err := text.ReadFile(path, maxFile)
+		if err != nil {
+			return nil, err
+		}
+		o.APIKey = strings.TrimSpace(string(key))
+	}
+
+	return servers.Read(config, server, o)
 }
 
 // primaryFlag returns the server in a flag, which is zero if the flag is not set.
@@ -189,6 +198,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(option.RetryFor),
 		Options: option.OfChange(c), Follow: follow, Progress: progressNotices(c, ""),
 	}
+	t.OldServer, t.Unasked = serverToAsk(ctx, c, node, p, follow)
 	if err := t.Prepare(ctx); err != nil {
 		return err
 	}
@@ -249,7 +259,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 			"   allow-transfer, also-notify). This command lists transfers that fail:\n      eider cluster health\n"+
 			"2. Stop changes on the old server, and take over:\n      %s\n"+
 			"Until then, make all changes on the old server, and you can simply stay with it.",
-			follow, done.Following, suggest.Command("eider zone promote --from=%v", follow)))
+			follow, done.Following, promoteCommand(c, follow)))
 	}
 	switch {
 	case err != nil:
@@ -258,6 +268,22 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		return exit.QuietError{}
 	}
 	return nil
+}
+
+// promoteCommand returns the command that ends the migration, with the options that read the same
+// configuration.
+func promoteCommand(c *cli.Context, follow secondary.Primary) string {
+	line := suggest.Command("eider zone promote --from=%v --old-config=%v", follow, c.Args().First())
+	if c.String("from") != "" {
+		line += " --old-software " + suggest.Word(c.String("from"))
+	}
+
+	for _, name := range []string{"root", "view", "api-key-file"} {
+		if value := c.String(name); value != "" {
+			line += " --" + name + " " + suggest.Word(value)
+		}
+	}
+	return line
 }
 
 // printText prints a line, unless --json is set.

@@ -39,7 +39,8 @@ const (
 func importCompareFlags() []cli.Flag {
 	return []cli.Flag{
 		option.StringFlag("compare",
-			"address `ADDR` of the old server, whose responses are compared at the end; default: the addresses in its configuration"),
+			"address `ADDR` of the old server, which confirms the files and is compared at the end; "+
+				"default: the addresses in its configuration"),
 		option.BoolFlag("no-compare", "do not compare responses with the old server"),
 	}
 }
@@ -74,16 +75,7 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	later := func(old string) string {
 		return fmt.Sprintf("to compare later: %s", suggest.Command("eider compare @%v @%v", old, to))
 	}
-	var old []string
-	if c.IsSet("compare") {
-		old = []string{cmdline.ServerAddress(strings.TrimPrefix(c.String("compare"), "@"))}
-	} else if follow.Addr.IsValid() {
-		old = []string{queryAddr(follow)}
-	} else if c.String("root") == "" { // with --root the files are from another host, so their addresses may not be reachable
-		for _, at := range p.Listens {
-			old = append(old, at.String())
-		}
-	}
+	old := oldServerAddresses(c, p, follow)
 	if len(old) == 0 {
 		say("no comparison with the old server: its address is unknown; %s", later("ADDR"))
 		return
@@ -111,6 +103,52 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	if err != nil && !errors.As(err, &quiet) {
 		say("comparison with the old server: %v; %s", err, later(from))
 	}
+}
+
+// oldServerAddresses returns the addresses at which the old server may answer queries.
+func oldServerAddresses(c *cli.Context, p *plan.Plan, follow secondary.Primary) (addresses []string) {
+	switch {
+	case c.IsSet("compare"):
+		return []string{cmdline.ServerAddress(strings.TrimPrefix(c.String("compare"), "@"))}
+	case follow.Addr.IsValid():
+		return []string{queryAddr(follow)}
+	case c.String("root") != "": // the files are from another host, so their addresses may not be reachable
+		return nil
+	}
+
+	for _, at := range p.Listens {
+		addresses = append(addresses, at.String())
+	}
+	return addresses
+}
+
+// serverToAsk returns the address of the server whose responses choose among the files and keys of an
+// import, or else the reason why there is none. node may be nil.
+func serverToAsk(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan, follow secondary.Primary) (addr, why string) {
+	if follow.Addr.IsValid() {
+		return queryAddr(follow), ""
+	}
+	if c.Bool("no-compare") {
+		return "", "--no-compare is set"
+	}
+
+	candidates := oldServerAddresses(c, p, follow)
+	if len(candidates) == 0 {
+		return "", "its address is unknown; add --compare ADDR"
+	}
+
+	var zones []record.Name
+	for i := range p.Zones {
+		if zone := &p.Zones[i]; !zone.Secondary() || zone.Keys != nil {
+			zones = append(zones, zone.Apex)
+		}
+	}
+
+	own := ""
+	if node != nil {
+		own, _ = queryAddress(ctx, node) // a node without one cannot be mistaken for the old server
+	}
+	return findOldServer(ctx, candidates, own, zones)
 }
 
 // queryAddr returns the address at which a primary answers plain queries.

@@ -18,6 +18,9 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/takeover"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/takeover/servers"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
@@ -37,10 +40,16 @@ func Promote() *cli.Command {
 			"Only zones without differences become primary. Stop changes at the old server first; this host must be able to query it.\n"+
 			"Unless they are named, it skips catalogs, their members, and signed zones whose keys are not here. "+
 			"It also compares the primary zones that both servers have. You can repeat the command.\n"+
-			"To accept a difference, use `eider zone set ZONE primaries=`.\n"+
-			"Status 1: a zone could not be promoted, or a primary zone differs from the old server.",
-			"eider zone promote --from 192.0.2.1", "eider zone promote example.com example.org"),
+			"With --old-config, it lists the zones of the old server that the cluster lacks.\n"+
+			"To accept a difference, or if the old server is dead, use `eider zone set ZONE primaries=`.\n"+
+			"Status 1: a zone could not be promoted, is missing, or is primary and differs from the old server.",
+			"eider zone promote --from 192.0.2.1 --old-config /etc/bind/named.conf", "eider zone promote example.com example.org"),
 		option.ConnectionFlags(option.StringFlag("from", "the old server `ADDR[@PORT]`; default: the primary of the named zones"),
+			option.StringFlag("old-config", "`CONFIG` of the old server, as for eider import, to find zones that were created since"),
+			option.StringFlag("old-software", "`SERVER` software of --old-config, if it cannot be detected: "+strings.Join(servers.Names(), ", ")),
+			option.StringFlag("root", "`DIR` that corresponds to / in --old-config"),
+			option.StringFlag("view", "read only the view `NAME` of --old-config"),
+			option.StringFlag("api-key-file", "`FILE` with the API key of PowerDNS, for --old-config"),
 			option.BoolFlag("dry-run", "only compare; transfer and change nothing"), yesFlag(), option.JSONFlag(),
 			&cli.DurationFlag{Name: option.RetryFor, Value: 30 * time.Second, Usage: "give up if no transfer ends for `DURATION`"}),
 		parsePromotion, promoteZones)
@@ -54,6 +63,10 @@ type promotion struct {
 	named  map[record.Name]bool // in lower case
 	apexes map[record.Name]bool // all zones of the cluster, in lower case
 	zones  []*movingZone
+
+	old        *plan.Plan // the result of --old-config, or nil
+	silence    error      // of the first query that the old server has not answered
+	marksZones bool       // the cluster has reached record.MigratedLevel
 }
 
 // movingZone is a zone of a promotion, and its output for --json.
@@ -80,6 +93,7 @@ const (
 	failed     = "failed"
 	differs    = "differs"    // a primary zone may lack changes of the old server; serials do not show which side has changed
 	unverified = "unverified" // no difference was found in a primary zone, but one could be hidden
+	missing    = "missing"    // only the old server has it
 )
 
 func (z *movingZone) set(status, format string, a ...any) {
@@ -102,8 +116,10 @@ func parsePromotion(c *cli.Context) (p *promotion, err error) {
 		}
 		p.named[apex.Lower()] = true
 	}
-	p.from, err = primaryFlag(c, "from")
-	return p, err
+	if p.from, err = primaryFlag(c, "from"); err != nil {
+		return nil, err
+	}
+	return p, p.readOldConfig()
 }
 
 func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *promotion) error {
@@ -111,7 +127,21 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *p
 	if err := p.selectZones(ctx); err != nil {
 		return err
 	}
+	if err := p.checkOldServer(ctx); err != nil {
+		return err
+	}
+	p.addMissingZones()
+
+	level, err := node.FeatureLevel(ctx)
+	if err != nil {
+		return err
+	}
+	p.marksZones = level >= record.MigratedLevel
+
 	if len(p.with(ready)) > 0 && !c.Bool("dry-run") {
+		if n := len(p.with(missing)); n > 0 {
+			printText(c, fmt.Sprintf("The cluster lacks %s of the old server; --dry-run lists them.", operator.Count(n, "zone")))
+		}
 		p.print(ready, "Zones to promote")
 		printText(c, "\nStop changes at the old server first, since later ones will not arrive here\n"+
 			"(BIND: rndc freeze; Knot DNS: knotc zone-freeze).")
@@ -120,7 +150,11 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *p
 		}
 	}
 	for _, step := range []func(context.Context) error{p.refresh, p.promote, p.comparePrimaries} {
-		if err := cmp.Or(step(ctx), ctx.Err()); err != nil {
+		err := cmp.Or(step(ctx), ctx.Err())
+		if err != nil && p.silence != nil && ctx.Err() == nil {
+			return p.explainSilence()
+		}
+		if err != nil {
 			return fmt.Errorf("%w\nsome zones may have been promoted; repeat the command, which also looks for late changes", err)
 		}
 	}
@@ -129,9 +163,14 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *p
 	p.print(unverified, "Primary zones that may hide changes of the old server")
 	p.print(failed, "NOT promoted; remove the cause, and repeat the command")
 	p.print(differs, "Primary zones that DIFFER; unless you made the change here, copy it from the old server")
+	p.print(missing, "MISSING in the cluster; repeat `eider import` with --follow, and then this command")
 	if n := len(p.with(promoted, primary)); n > 0 {
 		printText(c, fmt.Sprintf("\nPromoted: %d; primary before: %d.\nIn %s, no later change has arrived at the old server.",
 			len(p.with(promoted)), len(p.with(primary)), operator.Count(n, "zone")))
+	}
+	if p.old == nil {
+		printText(c, "\nThis command cannot know whether the old server has got new zones since the import.\n"+
+			"To list them, repeat it with --old-config CONFIG.")
 	}
 	if len(p.with(promoted)) > 0 {
 		printText(c, fmt.Sprintf("\nWhat remains:\n1. Point update clients and secondaries at the nodes.\n"+
@@ -147,7 +186,7 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *p
 			return err
 		}
 	}
-	if len(p.with(failed, differs)) > 0 {
+	if len(p.with(failed, differs, missing)) > 0 {
 		return exit.QuietError{}
 	}
 	return nil
@@ -185,11 +224,15 @@ func (p *promotion) read(ctx context.Context, z *movingZone) error {
 
 // oldSerial queries the old server for the serial of a zone. If it has none, the zone gets the status.
 func (p *promotion) oldSerial(ctx context.Context, z *movingZone, status string) (serial uint32, ok bool, err error) {
+	if p.silence != nil {
+		return 0, false, p.silence
+	}
 	m := new(dns.Msg).SetQuestion(z.apex.String(), dns.TypeSOA)
 	m.RecursionDesired = false
 	r, err := exchangeUDPThenTCP(ctx, m, queryAddr(p.from), option.DefaultTimeout)
 	if err != nil {
-		return 0, false, fmt.Errorf("the old server does not respond to this host: %w", err)
+		p.silence = fmt.Errorf("the old server does not respond to this host: %w", err)
+		return 0, false, p.silence
 	}
 	if len(r.Answer) > 0 && r.Authoritative {
 		if soa, ok := r.Answer[0].(*dns.SOA); ok {
@@ -229,13 +272,13 @@ func (p *promotion) selectZones(ctx context.Context) error {
 			z.set(skipped, "it is primary already; add --from to compare it")
 		default:
 			z.Status = primary
-			_, _, err = p.oldSerial(ctx, z, failed)
+			_, _, _ = p.oldSerial(ctx, z, failed) // checkOldServer reports a silence, once all zones are known
 		}
 		if z.Status != failed || p.named[apex] {
 			p.zones = append(p.zones, z)
 		}
 	}
-	if err == nil && len(p.zones) == 0 {
+	if err == nil && len(p.zones) == 0 && p.old == nil {
 		return fmt.Errorf("no zone follows %v; `eider zone show ZONE` shows the primaries of a zone", p.from)
 	}
 	return err
@@ -354,10 +397,15 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 		return nil, fmt.Errorf("%v is the node itself; specify the old server with --from", old)
 	}
 	o := compare.Options{Old: old, New: to, From: commonSourceAddress(old, to), Rate: defaultRate, Timeout: time.Second}
+	var otherKeys []record.Name // zones with different DNSKEY records
 	o.Each = func(d compare.Difference) error {
 		apex := d.Question.Name.Lower()
 		for isDS := d.Question.Type == dns.TypeDS; apex != record.Root && (isDS || !p.apexes[apex]); isDS = false {
 			apex = apex.Parent()
+		}
+		if d.Cause == compare.Keys && d.Question.Type == dns.TypeDNSKEY {
+			otherKeys = append(otherKeys, apex)
+			return nil
 		}
 		differences[apex] = cmp.Or(differences[apex], fmt.Sprintf("%s differs (%s); for details: `%s`",
 			d.Question, d.Cause.Label(), suggest.Command("eider compare @%v @%v --zone=%v", old, to, apex)))
@@ -377,6 +425,9 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 		}
 		return nil
 	})
+	for _, apex := range otherKeys {
+		differences[apex] = cmp.Or(p.compareKeys(ctx, apex), differences[apex])
+	}
 	return differences, cmp.Or(err, ctx.Err()) // Run returns no error if it is interrupted
 }
 
@@ -415,6 +466,9 @@ func (p *promotion) makePrimary(ctx context.Context, z *movingZone) error {
 	ops := []record.Op{{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneSecondary}}
 	if z.settings["catalog"] != "" { // only a secondary zone can be a consumer; its members stay
 		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneCatalog})
+	}
+	if p.marksZones {
+		ops = append(ops, takeover.MarkMigrated(z.apex, p.from))
 	}
 	results, err := p.node.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{

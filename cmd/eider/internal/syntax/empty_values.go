@@ -23,7 +23,7 @@ var neverEmpty = []string{
 	// They select a CA, or limit the HTTPS listener.
 	"directory", "directory-ca", "email", "eab-id", "eab-key-file", "serve",
 	// They select a zone or its source.
-	option.Zone, "as", "serial", "transfer", "zone-file", "file", "plan", "follow",
+	option.Zone, "as", "serial", "transfer", "zone-file", "file", "plan", "follow", "old-config", "old-software",
 	// They select the files or the place of a node.
 	"files", "listen",
 	// Without them, a change would concern other records, be permanent or be applied, or a check would be omitted.

@@ -1,0 +1,157 @@
+package migratecmd
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// A migration takes weeks. By the time of the promotion, the old server may have new zones or other
+// keys, or it may be dead.
+
+// readOldConfig reads --old-config, if it is set.
+func (p *promotion) readOldConfig() (err error) {
+	if p.c.IsSet("old-config") {
+		p.old, err = readOldConfig(p.c, p.c.String("old-config"), p.c.String("old-software"))
+		if err != nil {
+			return fmt.Errorf("--old-config: %w", err)
+		}
+		return nil
+	}
+
+	for _, name := range []string{"old-software", "root", "view", "api-key-file"} {
+		if p.c.IsSet(name) {
+			return cmdline.Errorf(p.c, "--%s requires --old-config", name)
+		}
+	}
+	return nil
+}
+
+// addMissingZones adds the zones of the old configuration that the cluster lacks.
+func (p *promotion) addMissingZones() {
+	if p.old == nil {
+		return
+	}
+
+	for i := range p.old.Zones {
+		zone := &p.old.Zones[i]
+		if !p.apexes[zone.Apex.Lower()] {
+			p.zones = append(p.zones, &movingZone{Zone: zone.Apex.String(), Status: missing, Reason: "it is defined at " + zone.At.String()})
+		}
+	}
+
+	// These do not affect the exit status, since no repetition of the import brings them.
+	for _, remark := range p.old.Remarks {
+		apex, err := record.ParseName(remark.Zone)
+		if remark.Zone == "" || (err == nil && p.apexes[apex.Lower()]) {
+			continue
+		}
+
+		reason := "the cluster lacks it, and the import skips it: " + strings.TrimPrefix(remark.What, "zone "+remark.Zone+": ")
+		p.zones = append(p.zones, &movingZone{Zone: remark.Zone, Status: skipped, Reason: reason})
+	}
+}
+
+// checkOldServer returns an error if the old server does not respond, before the user is asked to confirm.
+func (p *promotion) checkOldServer(ctx context.Context) error {
+	if zones := p.with(ready); len(zones) > 0 {
+		probe := *zones[0] // a refusal must not change the status of the zone yet
+		_, _, _ = p.oldSerial(ctx, &probe, failed)
+	}
+
+	if p.silence == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return p.explainSilence()
+}
+
+// explainSilence returns the error for an old server that does not respond, with the way to go on without it.
+func (p *promotion) explainSilence() error {
+	var following, empty []string
+	for _, z := range p.with(ready) {
+		if z.transfers.Expired && z.transfers.Checked == 0 && !z.transfers.Former {
+			empty = append(empty, z.Zone)
+		} else {
+			following = append(following, z.Zone)
+		}
+	}
+
+	var advice strings.Builder
+	advice.WriteString("If it is running, let this host query it.")
+
+	if len(following) == 0 {
+		advice.WriteString(" If it is dead, there is nothing left to promote or to compare.")
+	} else {
+		command := suggest.Command("eider zone set %v primaries=", following[0])
+		if len(following) > 1 {
+			command = `printf '%s\n' ` + strings.Join(quoteWords(following), " ") + " | eider zone set - primaries="
+		}
+		fmt.Fprintf(&advice, " If it is dead, promote the cluster's copy of %s without a comparison, before it expires. "+
+			"Changes since the last transfer are then lost:\n   %s", operator.Count(len(following), "zone"), command)
+	}
+
+	if len(empty) > 0 {
+		fmt.Fprintf(&advice, "\nThese zones were never transferred, so load them from files: %s", strings.Join(empty, " "))
+	}
+	return fmt.Errorf("%w\n%s", p.silence, &advice)
+}
+
+// quoteWords returns the words, quoted for a shell.
+func quoteWords(words []string) []string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = suggest.Word(word)
+	}
+	return quoted
+}
+
+// compareKeys returns the reason why the different DNSKEY records of a zone prevent its promotion, or "".
+// They do not if the old server has only withdrawn keys with which the cluster does not sign.
+func (p *promotion) compareKeys(ctx context.Context, apex record.Name) string {
+	unknown := fmt.Sprintf("its DNSKEY records differ (keys); `%s` shows them",
+		suggest.Command("eider compare @%v @NODE --zone=%v", queryAddr(p.from), apex))
+
+	old, err := netip.ParseAddrPort(queryAddr(p.from))
+	if err != nil {
+		return unknown
+	}
+	theirs, _, err := parent.Keys(ctx, apex, []netip.AddrPort{old})
+	if err != nil || len(theirs) == 0 {
+		return unknown
+	}
+	status, err := p.node.DNSSEC(ctx, apex)
+	if err != nil || len(status) != 1 { // the cluster does not sign the zone
+		return unknown
+	}
+
+	var ours [][]byte
+	var signers []uint16
+	for _, key := range status[0].Keys {
+		if key.Shown {
+			ours = append(ours, key.DNSKEY)
+		}
+		if key.Signs {
+			signers = append(signers, key.Tag)
+		}
+	}
+
+	cause := secondary.CompareKeys(theirs, ours, signers)
+	if cause == "" {
+		return ""
+	}
+
+	reason := "its keys differ: the old server " + cause
+	if detail, err := p.node.Zone(ctx, apex); err != nil || detail.Secondary == nil {
+		return reason // a primary zone may have changes that a new import would discard
+	}
+	return fmt.Sprintf("%s; if no resolver uses the cluster for it, run `%s`, and repeat `eider import`",
+		reason, suggest.Command("eider zone delete %v --force", apex))
+}

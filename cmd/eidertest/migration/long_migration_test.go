@@ -1,0 +1,180 @@
+package migration_test
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// insertZoneSQL returns the statements that add an unsigned zone to the database of PowerDNS.
+func insertZoneSQL(apex string) string {
+	return fmt.Sprintf("INSERT INTO domains (name, type) VALUES ('%s', 'NATIVE');\n", apex) +
+		insertRecordSQL(apex, apex, "SOA", "ns.test h.test 7 3600 900 604800 300") + insertRecordSQL(apex, apex, "NS", "ns.test")
+}
+
+func insertRecordSQL(apex, name, kind, content string) string {
+	return fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, auth) "+
+		"SELECT id, '%s', '%s', '%s', 300, 1 FROM domains WHERE name = '%s';\n", name, kind, content, apex)
+}
+
+func insertMetadataSQL(apex, kind, content string) string {
+	return fmt.Sprintf("INSERT INTO domainmetadata (domain_id, kind, content) SELECT id, '%s', '%s' FROM domains WHERE name = '%s';\n",
+		kind, content, apex)
+}
+
+// During a migration, the old server gets new zones and keys, and finally dies.
+func TestMigrationThatTakesWeeks(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it creates secondary zones")
+
+	zones := map[string][]oldKey{
+		"plain.test": nil, "by-hand.test": nil, "new-key.test": rolloverPhases["steady.test"],
+		"next-key.test": rolloverPhases["zsk-published.test"], "old-key.test": rolloverPhases["zsk-retired.test"],
+	}
+	old := startPowerDNSWithKeys(t, zones)
+	changeOld := func(sql string) {
+		runTool(t, ".timeout 10000\n"+sql, "sqlite3", "-batch", filepath.Dir(old.Config)+"/db")
+	}
+
+	c := startEmptyCluster(t)
+	follow := func() string { return Run(t, c, "import", old.Config, "--yes", "--follow", old.Addr) }
+	promote := func(more ...string) string {
+		out, _ := c.Run(append([]string{"zone", "promote", "--from", old.Addr, "--yes", "-c", c.Config}, more...)...)
+		return out
+	}
+	WantTexts(t, follow(), "--old-config "+old.Config)
+
+	// None of these changes raises a serial.
+	changeOld(insertZoneSQL("late.test") + zsk(keyNext).insertSQL(t, "new-key.test") +
+		"DELETE FROM cryptokeys WHERE NOT active AND domain_id = (SELECT id FROM domains WHERE name = 'old-key.test');\n" +
+		"UPDATE cryptokeys SET published = NOT active, active = NOT active " +
+		"WHERE flags = 256 AND domain_id = (SELECT id FROM domains WHERE name = 'next-key.test');\n")
+
+	var health string
+	Must(t, eidertest.Until("health reports the keys", func() bool {
+		Run(t, c, "zone", "refresh", "new-key.test")
+		Run(t, c, "zone", "refresh", "next-key.test")
+		health, _ = c.Run("cluster", "health", "-c", c.Config)
+		return strings.Contains(health, "new-key.test. publishes key") && strings.Contains(health, "next-key.test. no longer publishes key")
+	}))
+	WantTexts(t, health, "primary_keys_differ", "eider zone delete new-key.test. --force")
+
+	Run(t, c, "zone", "set", "by-hand.test", "primaries=")
+	wantStatuses(t, promote("--json", "--old-config", old.Config), map[string]string{
+		"late.test": "missing", "plain.test": "promoted", "old-key.test": "promoted",
+		"new-key.test": "failed which the cluster lacks", "next-key.test": "failed no longer publishes",
+	})
+	WantTexts(t, promote(), "cannot know whether the old server has got new zones")
+
+	// The advice works, and the repetition leaves the promoted zones primary.
+	Run(t, c, "zone", "delete", "new-key.test", "--force")
+	Run(t, c, "zone", "delete", "next-key.test", "--force")
+	WantTexts(t, follow(), "plain.test.: it was promoted", "by-hand.test.: it was promoted", ": 3. What remains")
+	Run(t, c, "record", "add", "here.plain.test", "A", "192.0.2.9")
+	for _, apex := range []string{"new-key.test", "next-key.test"} {
+		wantInterchangeable(t, old.Addr, c.Nodes[0].Query, apex)
+	}
+
+	old.Stop()
+	out := promote()
+	advice := regexp.MustCompile(`printf .*`).FindString(out)
+	if advice == "" || strings.Contains(out, "repeat the command") {
+		t.Fatalf("want a command that promotes the zones without the old server:\n%s", out)
+	}
+	RunShell(t, c, advice)
+	for _, apex := range []string{"late.test", "new-key.test", "next-key.test"} {
+		Run(t, c, "record", "add", "here."+apex, "A", "192.0.2.9")
+	}
+}
+
+// The plan names what a transfer would lose, and the zones that cannot be promoted.
+func TestImportPlansPowerDNSSpecialties(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it creates secondary zones")
+
+	zones := map[string][]oldKey{"lua.test": nil, "epoch.test": nil, "narrow.test": {ksk(keyActive)}, "customer.test": nil}
+	old := startPowerDNSWithSQL(t, zones, insertRecordSQL("lua.test", "app.lua.test", "LUA", `A "pickrandom({''192.0.2.7''})"`)+
+		insertMetadataSQL("epoch.test", "SOA-EDIT", "EPOCH")+
+		insertMetadataSQL("narrow.test", "NSEC3PARAM", "1 0 0 -")+insertMetadataSQL("narrow.test", "NSEC3NARROW", "1")+
+		insertMetadataSQL("customer.test", "X-PLAN", "gold")+"UPDATE domains SET account = 'customer-17' WHERE name = 'customer.test';\n")
+
+	c := startEmptyCluster(t)
+	WantTexts(t, Run(t, c, "import", old.Config, "--yes", "--no-compare", "--follow", old.Addr),
+		"lua.test.: a transfer would undo the conversion of its LUA records",
+		"epoch.test.: with SOA-EDIT EPOCH", "narrow.test.: PowerDNS does not transfer zones with NSEC3 narrow")
+	WaitData(t, c.Nodes[0], "app.lua.test.", dns.TypeA, "192.0.2.7")
+
+	const zone = "/api/v1/servers/localhost/zones/customer.test."
+	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"), []APIStep{
+		{"the account is kept", "GET", zone, "", http.StatusOK, `"account":"customer-17"`},
+		{"so is custom metadata", "GET", zone + "/metadata", "", http.StatusOK, "gold"},
+	})
+}
+
+func TestImportNamesOnlineSigning(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "the old server signs the zone")
+
+	dir := t.TempDir()
+	old := others.Knot.StartForTest(t, others.Setup{Dir: dir, Zones: []others.Zone{
+		{Apex: "online.test", File: WriteFile(t, dir+"/zone", oldZone(1)), More: "    module: mod-onlinesign\n"},
+	}})
+	Must(t, eidertest.Until("Knot DNS signs the zone", func() bool { return len(publishedTags(old.Addr, "online.test", 0)) > 0 }))
+
+	c := startEmptyCluster(t)
+	WantTexts(t, Run(t, c, "import", old.Config, "--yes"), "`zone promote` will refuse", "online.test.: mod-onlinesign")
+	wantInterchangeable(t, old.Addr, c.Nodes[0].Query, "online.test")
+}
+
+// A zone that the old server signs is not left unsigned, whatever happens between its load and its keys.
+func TestImportLeavesNoZoneUnsigned(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "the old server signs the zones")
+
+	dir := t.TempDir()
+	WriteFile(t, dir+"/zone", oldZone(1))
+	config := func(apexes ...string) string {
+		text := fmt.Sprintf("options { directory %q; };\n", dir)
+		for _, apex := range apexes {
+			text += fmt.Sprintf("zone %q { type primary; file \"zone\"; dnssec-policy default; };\n", apex)
+		}
+		return WriteFile(t, dir+"/named.conf", text)
+	}
+	for _, apex := range []string{"refused.test", "interrupted.test", "changed.test"} {
+		ksk(keyActive).writeFiles(t, dir, apex)
+	}
+	for range 17 {
+		zsk(keyActive).writeFiles(t, dir, "many-keys.test")
+	}
+
+	c := startEmptyCluster(t)
+	node := c.Nodes[0]
+	WantTexts(t, runImport(t, c, true, config("many-keys.test"), "--dry-run", "--no-compare"), "the zone has 17 keys")
+
+	socket, stop := ProxySocket(t, node, func(r *http.Request) bool { return r.URL.Path != "/v1/dnssec/keys" })
+	defer stop()
+	out, _ := c.Run("import", config("refused.test"), "--yes", "--no-compare", "--retry-for", "1s", "--socket", socket)
+	WantTexts(t, out, "deleted again, since it cannot be signed")
+	WaitRcode(t, c, "refused.test", dns.RcodeRefused)
+
+	// This leaves the same state as an import that is killed before the keys.
+	Run(t, c, "import", config("interrupted.test", "changed.test"), "--yes", "--no-compare", "--unsigned")
+	Run(t, c, "record", "add", "here.changed.test", "A", "192.0.2.9")
+
+	WantTexts(t, Run(t, c, "import", config("refused.test", "interrupted.test", "changed.test"), "--yes", "--no-compare"),
+		"Existing zones to sign: 1", "changed.test.: the old server signs it, but the cluster does not")
+	for apex, want := range map[string]int{"refused.test": 1, "interrupted.test": 1, "changed.test": 0} {
+		if got := publishedTags(node.Query, apex, 0); len(got) != want {
+			t.Errorf("%s has the keys %v, want %d", apex, got, want)
+		}
+	}
+}
