@@ -326,8 +326,15 @@ func TestImportInEachPhaseOfRollover(t *testing.T) {
 			}
 			check(c)
 
-			WantTexts(t, Run(t, c, "zone", "promote", "--from", old.Addr, "--old-config", old.Config, "--yes"),
-				fmt.Sprintf("Promoted: %d;", len(zones)))
+			// BIND may still raise a serial when it has finished signing.
+			if err := eidertest.Until("all zones are promoted", func() bool {
+				var err error
+				out, err = c.Run("zone", "promote", "--from", old.Addr, "--old-config", old.Config, "--yes", "-c", c.Config)
+				return err == nil
+			}); err != nil {
+				t.Fatalf("%v\n%s", err, out)
+			}
+			WantTexts(t, out, fmt.Sprintf("In %d zones, no later change", len(zones)))
 			check(c)
 
 			status := Run(t, c, "dnssec", "status")
@@ -350,11 +357,12 @@ func TestImportBelievesRunningServer(t *testing.T) {
 	SkipIfSigned(t, "the old server signs the zones")
 
 	steady := rolloverPhases["steady.test"]
-	zones := map[string][]oldKey{
-		"lost-key.test": rolloverPhases["zsk-published.test"], "leftovers.test": steady, "stale.test": steady, "edited.test": steady,
-	}
+	signed := map[string][]oldKey{"lost-key.test": rolloverPhases["zsk-published.test"], "leftovers.test": steady, "edited.test": steady}
+	zones := maps.Clone(signed)
+	zones["stale.test"] = nil // without keys, its serial does not change
 	old := startBINDWithKeys(t, zones)
-	waitSignedWith(t, old, zones)
+	waitSignedWith(t, old, signed)
+	Must(t, eidertest.Until("BIND serves stale.test", func() bool { return FirstAnswer(old.Addr, "www.stale.test", dns.TypeA) != "" }))
 	dir := filepath.Dir(old.Config)
 
 	// The import reads a copy with a past.
@@ -370,7 +378,9 @@ func TestImportBelievesRunningServer(t *testing.T) {
 
 	served := querySigned(old.Addr, "stale.test", dns.TypeSOA).records[0].(*dns.SOA).Serial
 	WriteFile(t, copied+"/stale.test", strings.Replace(oldZone(1), "2024010101", fmt.Sprint(served), 1)+"new A 192.0.2.7\n")
-	runTool(t, "", "named-compilezone", "-F", "raw", "-o", copied+"/stale.test.signed", "stale.test", dir+"/stale.test")
+	earlier := WriteFile(t, root+"/earlier", oldZone(0))
+	runTool(t, "", "named-compilezone", "-F", "raw", "-o", copied+"/stale.test.signed", "stale.test", earlier)
+	ksk(keyActive).writeFiles(t, copied, "stale.test")
 
 	unused := slices.DeleteFunc(publishedTags(old.Addr, "lost-key.test", 0), func(tag uint16) bool {
 		keys := querySigned(old.Addr, "lost-key.test", dns.TypeDNSKEY)
@@ -384,7 +394,7 @@ func TestImportBelievesRunningServer(t *testing.T) {
 	node := c.Nodes[0]
 	args := []string{"--root", root, old.Config, "--yes", "--compare", old.Addr}
 	WantTexts(t, runImport(t, c, true, args...), fmt.Sprintf("lost-key.test.: the old server publishes DNSKEY %d, but", unused),
-		"edited.test.: the old server has serial")
+		"edited.test.: the old server has serial", "stale.test.: the old server serves it unsigned")
 	wantInterchangeable(t, old.Addr, node.Query, "leftovers.test")
 	wantInterchangeable(t, old.Addr, node.Query, "edited.test")
 	WaitData(t, node, "edited.test.", dns.TypeNSEC3PARAM, "1 0 0 -")
