@@ -34,7 +34,7 @@ type Finding struct {
 	What         string
 
 	Code  string      // one of the Code constants, or empty
-	Owner record.Name // of the record, for a finding with a Code
+	Owner record.Name // of the record, for a finding with one of the codes below
 }
 
 // The values of Finding.Code. They never change.
@@ -88,7 +88,7 @@ func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 		return c.report.More == 0
 	}
 	o.Warn = func(w Warning) {
-		c.addFinding(Finding{File: w.File, Line: w.Line, Column: w.Column, What: w.What})
+		c.addFinding(Finding{File: w.File, Line: w.Line, Column: w.Column, What: w.What, Code: w.Code})
 	}
 	c.nodes = map[record.Name]*node{}
 	sum, err := ReadFile(path, o, c.addRecord)
