@@ -26,6 +26,26 @@ type SecondaryTracker interface {
 	Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []notify.SecondaryStatus, err error)
 }
 
+// catalogComparer is a SecondaryTracker that also reads the secondaries' copies of catalogs.
+type catalogComparer interface {
+	CompareCatalog(ctx context.Context, zone record.Zone) *client.CatalogCopies
+}
+
+// maxComparisonTime is the time for which Propagation reads these copies. A firewall may drop TCP, and
+// commands give up after 5 seconds.
+const maxComparisonTime = 4 * time.Second
+
+// compareCatalog returns the copies of a catalog of the cluster, and nil for other zones.
+func (s *propagationWatcher) compareCatalog(ctx context.Context, zone record.Zone) *client.CatalogCopies {
+	comparer, ok := s.status.secondaries.(catalogComparer)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxComparisonTime)
+	defer cancel()
+	return comparer.CompareCatalog(ctx, zone)
+}
+
 var errNoNotify = errors.New("this node does not notify secondaries")
 
 // ZonePropagation lists the nodes and secondaries of a zone with their serials.
@@ -67,7 +87,10 @@ func (s *propagationWatcher) Propagation(ctx context.Context, view operator.Read
 	}
 	nodes := make(chan monitor.ClusterStatus, 1)
 	go func() { nodes <- s.status.Cluster(ctx) }()
+	copies := make(chan *client.CatalogCopies, 1)
+	go func() { copies <- s.compareCatalog(ctx, z) }()
 	secondaries, err := s.status.secondaries.Where(ctx, z.Apex)
+	out.Catalog = <-copies
 	for _, n := range (<-nodes).Nodes {
 		if !n.Witness {
 			out.Nodes = append(out.Nodes, nodeZoneStatus(&n, z.Serial, changes))

@@ -29,3 +29,13 @@ func TestPowerDNSClientGetsTheWarningsOfACatalogMember(t *testing.T) {
 		t.Errorf("%d %v %s", w.Code, w.Header(), w.Body)
 	}
 }
+
+func TestPowerDNSClientGetsTheWarningsOfADeletion(t *testing.T) {
+	n := newCurrentLevelNode(t)
+	w, r := httptest.NewRecorder(), newRequest("DELETE", "/api/v1/servers/localhost/zones/example.org.", "")
+	r.Header.Set("X-API-Key", n.addToken())
+	New(Options{Door: warningBackend{n.admin}}).ServeHTTP(w, r)
+	if w.Code != http.StatusNoContent || w.Header().Get("Eider-Warning") != "exposed" {
+		t.Errorf("want the warning of the write path: %d %v %s", w.Code, w.Header(), w.Body)
+	}
+}

@@ -128,6 +128,9 @@ func getDiff(c *endpoint.Call) error {
 	if q.Get("to") == "" {
 		to = uint64(z.Serial)
 	}
+	if err := endpoint.CheckOwnSerials(view, z.Apex, uint32(from), uint32(to)); err != nil {
+		return err
+	}
 	diff, err := history.Between(endpoint.Unrestricted(view), z, uint32(from), uint32(to))
 	if err != nil {
 		return endpoint.Invalidf("%v", err)

@@ -15,6 +15,9 @@ func getZoneSerials(c *endpoint.Call, view operator.Reader, z record.Zone) error
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
+	if c.IsRestricted() { // the copies name other zones
+		propagation.Catalog = nil
+	}
 	return c.WriteJSON(http.StatusOK, propagation)
 }
 

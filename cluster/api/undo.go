@@ -34,7 +34,7 @@ func postUndoChange(c *endpoint.Call) error {
 	all := endpoint.Unrestricted(view)
 	change, err := history.FindChange(all, number)
 	visible := slices.DeleteFunc(slices.Clone(change.Parts), func(part store.JournalEntry) bool {
-		return !endpoint.IsChangeVisible(view, part.Zone, change.Attribution.Owner)
+		return !endpoint.IsChangeVisible(view, part.Zone, change.Attribution.Owner) || endpoint.IsOfFormerZone(view, part.Zone, part.Index)
 	})
 	if len(visible) == 0 && c.IsRestricted() {
 		err = history.UnknownChangeError(number)
@@ -95,6 +95,9 @@ func postRollback(c *endpoint.Call) error {
 	}
 	if c.R.URL.Query().Get("serial") == "" {
 		return endpoint.Invalidf("serial: missing serial to roll back to; the current serial is %d", z.Serial)
+	}
+	if err := endpoint.CheckOwnSerials(view, z.Apex, uint32(serial)); err != nil {
+		return err
 	}
 	restorer := &history.Restorer{View: endpoint.Unrestricted(view), Now: c.AgreedTime()}
 	if c.Admin != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -227,7 +228,9 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 	var initial []event
 	if after > 0 && after != index {
 		changes, complete := history.After(endpoint.Unrestricted(view), after)
-		initial = changeEvents(changes, complete, after, index)
+		initial = slices.DeleteFunc(changeEvents(changes, complete, after, index), func(e event) bool {
+			return e.change != nil && endpoint.IsOfFormerZone(view, e.zone, e.change.Index)
+		})
 	}
 	view.Close()
 	c.ReleaseSlot() // the request only waits from now on

@@ -230,6 +230,7 @@ type ZonePropagation struct {
 	Changed     time.Time             `json:"changed,omitzero"` // time of the last change; zero if the journal does not contain it
 	Nodes       []NodeZoneStatus      `json:"nodes"`
 	Secondaries []SecondaryZoneStatus `json:"secondaries"`
+	Catalog     *CatalogCopies        `json:"catalog,omitempty"` // only for a catalog of the cluster
 }
 
 // NodeZoneStatus is the state of a zone on a cluster node.

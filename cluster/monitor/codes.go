@@ -117,6 +117,10 @@ var (
 
 	codeSecondaryBehind    = declare("secondary_behind", Warning)
 	codeSecondaryUnaudited = declare("secondary_unaudited", Notice)
+	codeSecondaryBroken    = declare("secondary_incomplete", Warning)
+	codeCatalogHeld        = declare("catalog_held", Warning)
+	codeZoneLeftOut        = declare("zone_left_out", Notice)
+	codeZoneFollowsOwn     = declare("zone_follows_secondary", Notice)
 	codeTransferFailed     = declare("transfer_failed", Warning)
 	codeZoneExpired        = declare("zone_expired", Critical)
 	codeCatalogBlocked     = declare("catalog_blocked", Warning)

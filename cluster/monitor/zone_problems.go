@@ -28,6 +28,7 @@ const (
 func (l *problemList) addZones(n *NodeStatus) {
 	l.addPools(n)
 	l.addTransfers(n)
+	l.addSecondaryFindings(n.Conditions.Secondaries)
 	l.addLaggingSecondaries(n.Behind)
 	l.addUnauditedSecondaries(n.Unaudited)
 	l.addDNSSECFindings(n)
@@ -133,6 +134,21 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 		})
 	}
 	l.addOmitted(codeZoneIncompatible, n.UnfitZones-len(n.Unfit), "secondaries may refuse %d more zones")
+}
+
+// SecondaryFinding is a problem with connected secondaries or their catalogs.
+type SecondaryFinding = nodestatus.SecondaryFinding
+
+// addSecondaryFindings adds the findings whose codes this release knows.
+func (l *problemList) addSecondaryFindings(findings []SecondaryFinding) {
+	for _, c := range []code{codeSecondaryBroken, codeCatalogHeld, codeZoneLeftOut, codeZoneFollowsOwn} {
+		for _, f := range findings {
+			if f.Code == c.name {
+				l.add(c, Problem{Zone: f.Zone, Subject: f.Subject, Cause: f.Cause, Next: f.Next})
+				l.addOmitted(c, f.More, "%d more zones or secondaries have the problem "+c.name)
+			}
+		}
+	}
 }
 
 // addUnauditedSecondaries adds each secondary whose zones the leader cannot compare.

@@ -125,3 +125,16 @@ func ConfirmRemovals(apex record.Name, serial uint32) record.Change {
 		}},
 	}
 }
+
+// HoldCatalog returns the ops that keep a catalog of the cluster from all secondaries.
+func HoldCatalog(apex record.Name) []record.Op {
+	return []record.Op{
+		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneHeld, Data: [][]byte{[]byte("restore")}},
+		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneConfirmed},
+	}
+}
+
+// ReleaseCatalog returns the ops that let a catalog of the cluster replace all copies before a serial.
+func ReleaseCatalog(apex record.Name, serial uint32) []record.Op {
+	return append(ConfirmRemovals(apex, serial).Ops, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneHeld})
+}

@@ -127,6 +127,7 @@ var zoneSettings = []zoneSetting{
 var internalSettings = []zoneSetting{
 	{key: "transfer state", number: record.ZoneRefresh, restore: restored},
 	{key: "confirmed removal of members", number: record.ZoneConfirmed, restore: notRestored},
+	{key: "hold of the catalog", number: record.ZoneHeld, restore: notRestored, level: record.ConnectionLevel},
 	{key: "serial jump", number: record.ZoneLeap, restore: notRestored},
 	{key: "comments", number: record.ZoneNotes, restore: notRestored},
 	{key: "signing state", number: record.ZoneSigning, restore: withSigning},

@@ -103,6 +103,7 @@ var allowedImports = map[string][]string{
 		"nameserver/internal/due",
 		"nameserver/internal/outgoing",
 		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record",
+		"store/slots",
 	},
 	"nameserver/parent":                {"nameserver/resolver", "store/record", "github.com/miekg/dns"},
 	"nameserver/prefixes":              {},
@@ -470,7 +471,12 @@ var allowedImports = map[string][]string{
 		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/reverse", "store", "store/draft", "store/record",
 		"store/slots", "zonefile",
 	},
+	"cmd/eider/internal/secondaries": {
+		"cluster/client", "cluster/monitor", "cluster/operator", "nameserver/access", "nameserver/notify", "nameserver/scheduling",
+		"store", "store/record",
+	},
 	"cmd/eider/internal/restore": {
+		"nameserver/notify",
 		"cluster/monitor",
 		"cluster/clusterconfig",
 		"cluster", "cluster/audit", "cluster/client", "cluster/history", "cluster/leases", "cluster/operator", "cluster/tokens",

@@ -1,12 +1,14 @@
 package notify
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,7 +33,9 @@ type audit struct {
 
 	Secondaries map[netip.AddrPort]auditedSecondary `json:"secondaries,omitempty"`
 
-	startedAt time.Time // of the last round
+	startedAt time.Time     // of the last round
+	isDue     bool          // a new round starts at once
+	joined    []record.Name // zones that have new targets through a catalog; they go first
 }
 
 // auditedSecondary is the experience with the SOA queries to an address.
@@ -72,34 +76,102 @@ func (a *audit) set(addr netip.AddrPort, s auditedSecondary) {
 	}
 }
 
-func (a *audit) markAnswering(addr netip.AddrPort) { a.set(addr, auditedSecondary{Answers: true}) }
+// markAnswering records that an address shows serials. Its earlier queries had no result, so they are repeated.
+func (a *audit) markAnswering(addr netip.AddrPort) {
+	a.isDue = a.isDue || a.Secondaries[addr].Zone != ""
+	a.set(addr, auditedSecondary{Answers: true})
+}
+
+// targetWatcher finds the zones that get new targets through a catalog. They do not change, so
+// nothing else would show that these secondaries lack them.
+type targetWatcher struct {
+	zones    store.ZoneWatcher
+	previous View // closed, and only read if zones confirms that it is in memory
+}
+
+// auditNewTargets lets the audit continue with the zones that have new targets since the last call.
+func (st *senderState) auditNewTargets() {
+	view := st.sender.options.View()
+	defer view.Close()
+	before, a := st.watcher.previous, &st.audit
+	st.watcher.previous = view
+
+	st.watcher.zones.Changed(view, func(apex record.Name) {
+		feeds := func(v View) bool { return record.Feed(v.ZoneSetting(apex, record.ZoneFeed)).Notifies() }
+		_, existed := before.FindZone(apex) // a new zone is notified
+		hasJoined := existed && !bytes.Equal(before.ZoneSetting(apex, record.ZoneMember), view.ZoneSetting(apex, record.ZoneMember))
+		if !hasJoined && !feeds(view) {
+			return
+		}
+
+		known := Configured(before, apex).Targets
+		hasNewTarget := slices.ContainsFunc(Configured(view, apex).Targets, func(to Target) bool { return !slices.Contains(known, to) })
+		switch {
+		case feeds(view):
+			a.isDue = a.isDue || hasNewTarget || !feeds(before)
+		case !hasNewTarget:
+		case len(a.joined) < maxRecent:
+			a.joined = append(a.joined, apex)
+		default:
+			a.isDue = true
+		}
+	})
+}
+
+// auditBudget counts the work of one step.
+type auditBudget struct {
+	zones, queries, busiest int
+	byAddress               map[netip.AddrPort]int
+}
+
+func (b *auditBudget) isSpent() bool {
+	return b.zones == auditZones || b.queries >= auditQueries || b.busiest >= auditPerAddress
+}
+
+// auditZone creates the jobs for the targets of a zone.
+func (st *senderState) auditZone(view View, zone record.Zone, budget *auditBudget, now time.Time) {
+	budget.zones++
+	for _, to := range Configured(view, zone.Apex).Targets {
+		if st.auditSecondary(view, zone, to, now) {
+			budget.queries++
+			budget.byAddress[to.Addr]++
+			budget.busiest = max(budget.busiest, budget.byAddress[to.Addr])
+		}
+	}
+}
 
 // auditStep starts a round if it is time, and creates the jobs for the next zones.
 func (st *senderState) auditStep(now time.Time) {
 	a := &st.audit
-	if !a.IsRunning {
-		if now.Sub(a.startedAt) < auditInterval {
-			return
-		}
+	if a.isDue || (!a.IsRunning && now.Sub(a.startedAt) >= auditInterval) {
 		a.IsRunning, a.After, a.startedAt = true, nil, now
+		a.isDue, a.joined = false, nil
 		for addr, s := range a.Secondaries {
 			a.Secondaries[addr] = auditedSecondary{Answers: s.Answers, Zone: s.Zone}
 		}
 	}
+	if !a.IsRunning && len(a.joined) == 0 {
+		return
+	}
+
 	view := complete(st.sender.options.View())
 	defer view.Close()
-	zones, queries, busiest, byAddress := 0, 0, 0, map[netip.AddrPort]int{}
+	budget := auditBudget{byAddress: map[netip.AddrPort]int{}}
+	for ; len(a.joined) > 0 && !budget.isSpent(); a.joined = a.joined[1:] {
+		if zone, ok := view.FindZone(a.joined[0]); ok {
+			st.auditZone(view, zone, &budget, now)
+		}
+	}
+	if !a.IsRunning {
+		return
+	}
+
 	for zone := range view.ZonesAfter(record.Name(a.After)) {
-		if zones == auditZones || queries >= auditQueries || busiest >= auditPerAddress {
+		if budget.isSpent() {
 			return
 		}
-		zones, a.After = zones+1, []byte(zone.Apex)
-		for _, to := range Configured(view, zone.Apex).Targets {
-			if st.auditSecondary(view, zone, to, now) {
-				byAddress[to.Addr]++
-				queries, busiest = queries+1, max(busiest, byAddress[to.Addr])
-			}
-		}
+		a.After = []byte(zone.Apex)
+		st.auditZone(view, zone, &budget, now)
 	}
 	a.IsRunning, a.After = false, nil
 	maps.DeleteFunc(a.Secondaries, func(_ netip.AddrPort, s auditedSecondary) bool { return !s.IsSeen })
@@ -120,6 +192,7 @@ func (st *senderState) auditSecondary(view View, zone record.Zone, to Target, no
 	}
 	j := st.addJob(k, now)
 	j.isAudit, j.speculative, j.changeIndex, j.notifiedSerial = true, true, noIndex, zone.Serial
+	j.isMember = len(record.CatalogsOf(view, zone.Apex)) > 0
 	j.behindSince, j.createdAt, j.notifyUntil = now, now, now.Add(notifyDuration(numbers.Refresh))
 	st.schedule(j, actionQuery, now)
 	return true

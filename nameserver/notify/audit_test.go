@@ -88,3 +88,40 @@ func TestNewLeaderContinuesTheAudit(t *testing.T) {
 		s.auditFor(5*time.Second, respond)
 	}
 }
+
+func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
+	b, at := newTestSender(t), newSecondary(t)
+	catalog := record.MustName("other.test.")
+	set := func(apex record.Name, n record.ZoneSetting, value []byte) {
+		b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{value}})
+	}
+	set(catalog, record.ZoneCatalog, []byte(record.CatalogProducer))
+	set(catalog, record.ZoneFeed, []byte(record.FeedNotify))
+	s := b.simulate(t, at)
+	s.leading, s.audit = true, resumeAudit(nil, s.now)
+	s.auditNewTargets()
+
+	for _, tt := range []struct {
+		rule, want string
+		change     func()
+	}{
+		{"a catalog gets a target", "[other.test.]", func() { b.setTargets(t, "other.test.", at.at()) }},
+		{"a zone joins it", "[third.test.]", func() {
+			set(record.MustName("third.test."), record.ZoneMember, record.Member{Catalog: catalog}.Encode())
+		}},
+		{"another setting changes", "[]", func() { set(catalog, record.ZoneSerialPolicy, []byte(record.SerialIncrement)) }},
+	} {
+		tt.change()
+		s.auditNewTargets()
+
+		var asked []record.Name
+		s.auditFor(time.Second, func(j *job) {
+			asked = append(asked, j.apex)
+			zone, _, _, _ := s.currentZone(j)
+			s.reply(j, 0, zone.Serial)
+		})
+		if got := fmt.Sprint(asked); got != tt.want {
+			t.Errorf("%s: queried %s, want %s", tt.rule, got, tt.want)
+		}
+	}
+}

@@ -70,6 +70,11 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 	return out, ctx.Err()
 }
 
+// Query queries one secondary for its serial of a zone.
+func (s *Sender) Query(ctx context.Context, zone record.Zone, to Target) SecondaryStatus {
+	return s.queryStatus(ctx, zone, to, SecondaryStatus{})
+}
+
 // queryStatus queries a secondary and combines the result with the known status.
 func (s *Sender) queryStatus(ctx context.Context, zone record.Zone, to Target, known SecondaryStatus) SecondaryStatus {
 	status := s.querySOA(ctx, zone, to)
@@ -207,8 +212,25 @@ var errZoneDeleted = errors.New("the zone was deleted, so its secondaries are no
 	"unless a catalog zone lists it, remove it there manually")
 
 // Arrived waits until all secondaries of these zones have the given serials or later ones, or until
-// ctx is done. It returns the secondaries that do not, or an error if their status is unknown.
+// ctx is done. It returns the secondaries that do not, or an error if their status is unknown. They
+// include connected secondaries that are no longer notified.
 func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []SecondaryStatus, err error) {
+	lacking, err = s.awaitTargets(ctx, zones)
+	if err != nil || s.options.Access == nil {
+		return lacking, err
+	}
+
+	view := complete(s.options.View())
+	defer view.Close()
+	connections := Connections(view, s.options.Access().Rules())
+	for _, z := range zones {
+		lacking = append(lacking, unnotified(view, connections, z.Zone)...)
+	}
+	return lacking, nil
+}
+
+// awaitTargets is Arrived for the NOTIFY targets.
+func (s *Sender) awaitTargets(ctx context.Context, zones []record.ZoneSerial) (lacking []SecondaryStatus, err error) {
 	q := leaderQuery{}
 	view := s.options.View()
 	for _, z := range zones {

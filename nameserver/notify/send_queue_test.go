@@ -87,6 +87,8 @@ func TestMembersUseTheTargetsOfTheirCatalog(t *testing.T) {
 		{"with feed", "notify", "", "192.0.2.7%k"},
 		{"in addition to its own", "all-zones", "192.0.2.1", "192.0.2.1,192.0.2.7%k"},
 		{"its own entry wins", "notify", "192.0.2.7%own", "192.0.2.7%own"},
+		{"an entry without a key gets that of the catalog", "notify", "192.0.2.7", "192.0.2.7%k"},
+		{"also with only", "notify", "only:192.0.2.7", "only:192.0.2.7%k"},
 		{"only wins", "notify", "only:192.0.2.1", "only:192.0.2.1"},
 		{"off wins", "notify", "off", "off"},
 	} {

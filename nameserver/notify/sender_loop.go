@@ -31,6 +31,7 @@ type senderState struct {
 	startedAt      time.Time
 	bulk           bulkDetector
 	audit          audit
+	watcher        targetWatcher
 	pendingReplies map[replyKey]*job
 	sockets        [2]*net.UDPConn // IPv4, IPv6
 	replies        chan reply
@@ -121,6 +122,7 @@ func (s *Sender) run(ctx context.Context) {
 			st.poll(time.Now())
 			if st.leading {
 				st.resumeRequesters(s.takeRequesters(), time.Now())
+				st.auditNewTargets()
 				st.auditStep(time.Now())
 			}
 			st.fetchLag(ctx, time.Now())
@@ -228,6 +230,7 @@ func (st *senderState) poll(now time.Time) {
 		clear(st.addresses)
 		st.timers, st.lanes, st.held, st.confirmed = due.Queue[*job]{}, [messageTypes]lane{}, nil, confirmations{}
 		st.deferred, st.scan = lag{All: noIndex}, nil
+		st.watcher = targetWatcher{}
 	}
 	st.resumeDeferred(now)
 	if now.Sub(st.polledAt) < pollInterval {

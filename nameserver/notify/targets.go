@@ -170,29 +170,40 @@ func (s *Sender) targets(view View, zone record.Zone, soa []byte) []Target {
 }
 
 // Configured returns the setting of a zone, with the targets of its catalogs that have record.Feed.
-// Its own entry for an address takes precedence, and so do "off" and "only:". An invalid setting
-// counts as "off".
+// Its own entry for an address takes precedence, and so do "off" and "only:". But an entry without a
+// key gets that of the catalog, since a connected secondary refuses unsigned messages. An invalid
+// setting counts as "off".
 func Configured(state record.ZoneSettingReader, apex record.Name) Setting {
 	setting, err := Decode(state.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil || setting.Off {
 		return Setting{Off: true}
-	}
-	if setting.Only {
-		return setting
 	}
 	for _, catalog := range record.CatalogsOf(state, apex) {
 		if !record.Feed(state.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
 			continue
 		}
 		inherited, _ := Decode(state.ZoneSetting(catalog, record.ZoneNotify)) // an invalid one has no targets
-		own := setting.Targets
 		for _, to := range inherited.Targets {
-			if !slices.ContainsFunc(own, func(t Target) bool { return t.Addr == to.Addr }) {
-				setting.Targets = append(setting.Targets, to)
+			unsigned := slices.Index(setting.Targets, Target{Addr: to.Addr})
+			if unsigned >= 0 && !slices.Contains(setting.Targets, to) {
+				setting.Targets[unsigned] = to
 			}
+		}
+		if !setting.Only {
+			setting.Targets = append(setting.Targets, TargetsNotIn(inherited.Targets, setting.Targets)...)
 		}
 	}
 	return setting
+}
+
+// TargetsNotIn returns the targets whose address none of the others has.
+func TargetsNotIn(targets, others []Target) (missing []Target) {
+	for _, to := range targets {
+		if !slices.ContainsFunc(others, func(other Target) bool { return other.Addr == to.Addr }) {
+			missing = append(missing, to)
+		}
+	}
+	return missing
 }
 
 // candidates returns the configured targets of a zone and, unless Only is set, those of its name

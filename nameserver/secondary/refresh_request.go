@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net"
 	"net/netip"
 	"slices"
@@ -334,4 +335,19 @@ func (p *Puller) Stats() Stats {
 		Current: s.current.Load(), AXFR: s.axfr.Load(), IXFR: s.ixfr.Load(), Fallback: s.fallback.Load(), Failed: s.failed.Load(),
 		Notifies: s.notifies.Load(), Refused: s.refused.Load(), Zones: len(p.tasks), Failing: failing, Expired: p.expired.Len(),
 	}
+}
+
+// ReadZone transfers a zone from any server, with the keys, limits and source addresses of this node.
+// It stores nothing.
+func (p *Puller) ReadZone(ctx context.Context, apex record.Name, from Primary) (iter.Seq[record.RRset], error) {
+	c, err := p.newClient(from)
+	if err != nil {
+		return nil, err
+	}
+
+	content, err := c.AXFR(ctx, apex)
+	if err != nil {
+		return nil, err
+	}
+	return content.RRsets(), nil
 }

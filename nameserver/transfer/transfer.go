@@ -16,6 +16,7 @@ import (
 	"iter"
 	"log/slog"
 	"net/netip"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -86,6 +87,8 @@ type Options struct {
 	PlainThreads bool
 	// Down reports whether a zone must not be transferred, for example since it has expired. Nil: never.
 	Down func(zone uint32) bool
+	// Admit reports whether an authorized client gets a zone now. It may block for seconds. Nil: always.
+	Admit func(access.Client, record.Zone) bool
 	// Left returns the number of seconds until a secondary zone expires. If it is nil or returns
 	// false, the value in the SOA applies (RFC 7314).
 	Left func(zone uint32) (seconds uint32, ok bool)
@@ -223,6 +226,11 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		s.counters.failed.Add(1)
 		return a.sendError(servFail)
 	}
+	if s.options.Admit != nil && !s.options.Admit(a.client, zone) {
+		a.logRefusal(from, a.client.Key, "the catalog is held back")
+		s.counters.refused.Add(1)
+		return a.sendError(servFail)
+	}
 	return a.respond(complete(view), zone)
 }
 
@@ -307,6 +315,9 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 	if a.viewName != "" {
 		diffs = nil // the journal contains the changes for default clients
 	}
+	if precedesRelease(view, zone.Apex, a.req.serial) {
+		diffs = nil
+	}
 	if a.transport == access.UDP {
 		return a.sendUDP(view, diffs)
 	}
@@ -344,6 +355,17 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 		slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(zone.Serial)), slog.Bool("whole", diffs == nil),
 		slog.Int("records", a.records), slog.Int("octets", a.bytesSent), slog.Duration("took", a.server.options.Now().Sub(a.started)))
 	return nil
+}
+
+// precedesRelease reports whether a serial of a catalog is from before its release by an operator. The
+// copy with that serial may be from another cluster, so the journal does not apply to it.
+func precedesRelease(view store.Reader, apex record.Name, serial uint32) bool {
+	value := view.ZoneSetting(apex, record.ZoneConfirmed)
+	if value == nil || string(view.ZoneSetting(apex, record.ZoneCatalog)) != record.CatalogProducer {
+		return false
+	}
+	released, err := strconv.ParseUint(string(value), 10, 32)
+	return err == nil && record.SerialLess(serial, uint32(released))
 }
 
 // buildIXFR creates the content of an IXFR; false: the whole zone must be sent.

@@ -113,7 +113,8 @@ func (f *File) writeAll(path string, to State, m *fileMeta) (db *handle, err err
 
 // writeTo writes a state to an empty file.
 func (f *File) writeTo(file disk.File, to State, m *fileMeta) error {
-	if info, err := os.Stat(f.path); err == nil { // copy the permissions and owner of the old file
+	isNextToStore := filepath.Dir(file.Name()) == filepath.Dir(f.path) // other directories may be open to all users
+	if info, err := os.Stat(f.path); err == nil && isNextToStore {     // copy the permissions and owner of the old file
 		if err := disk.Of(file).Chmod(info.Mode().Perm()); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -45,10 +46,22 @@ func (f *File) Snapshot() (*Copy, error) {
 				return err
 			}
 			c.Meta = m.Meta
-			c.Size, err = tx.WriteTo(spool)
-			return err
+			w := &errorKeeper{Writer: spool}
+			c.Size, err = tx.WriteTo(w)
+			return cmp.Or(w.err, err)
 		})
 	})
+}
+
+// errorKeeper keeps the error of a failed write, of which bbolt returns only the text.
+type errorKeeper struct {
+	io.Writer
+	err error
+}
+
+func (w *errorKeeper) Write(p []byte) (n int, err error) {
+	n, w.err = w.Writer.Write(p)
+	return n, w.err
 }
 
 // SnapshotOf is like Snapshot for a state in memory. It may be called at any time.
@@ -64,14 +77,34 @@ func (f *File) SnapshotOf(state State) (*Copy, error) {
 	})
 }
 
-// spool returns a temporary file with the content that write gives it.
+// spool returns a temporary file with the content that write gives it. It is next to the store if
+// possible. A backup can still save the data of a disk that is full or has become read-only.
 func (f *File) spool(write func(disk.File, *Copy) error) (*Copy, error) {
-	const flags = os.O_CREATE | os.O_EXCL | os.O_RDWR
-	path := f.path + spoolSuffix + rand.Text()
-	spool, err := f.o.Disk.OpenFile(path, flags, 0o600)
-	if errors.Is(err, syscall.EROFS) { // a backup can still save the data of a failing disk
-		spool, err = f.o.Disk.OpenFile(filepath.Join(os.TempDir(), filepath.Base(path)), flags, 0o600)
+	name := filepath.Base(f.path) + spoolSuffix + rand.Text()
+	c, err := f.spoolAt(filepath.Join(filepath.Dir(f.path), name), write)
+	if !isUnwritable(err) {
+		return c, err
 	}
+
+	for _, dir := range []string{os.TempDir(), sharedMemoryDir} {
+		c, otherErr := f.spoolAt(filepath.Join(dir, name), write)
+		if otherErr == nil || errors.Is(otherErr, ErrDamaged) {
+			return c, otherErr
+		}
+	}
+	return nil, fmt.Errorf("%w; %s cannot take the copy either, so free some space there", err, os.TempDir())
+}
+
+// sharedMemoryDir is in memory on Linux, where the directory for temporary files often shares the full disk.
+const sharedMemoryDir = "/dev/shm"
+
+func isUnwritable(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
+}
+
+// spoolAt creates a file with the content that write gives it. After an error, no file remains.
+func (f *File) spoolAt(path string, write func(disk.File, *Copy) error) (*Copy, error) {
+	spool, err := f.o.Disk.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("create spool file: %w", err)
 	}

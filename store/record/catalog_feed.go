@@ -149,12 +149,18 @@ func (f FeedFilter) Excludes(apex Name, hasViews bool) Exclusion {
 
 // followsSecondary reports whether a primary of a zone is a NOTIFY target of the catalog.
 func (f FeedFilter) followsSecondary(apex Name) bool {
+	primaries := f.State.ZoneSetting(apex, ZoneSecondary)
+	return primaries != nil && FollowsTarget(primaries, f.State.ZoneSetting(f.Catalog, ZoneNotify))
+}
+
+// FollowsTarget reports whether a primary in a value of ZoneSecondary is a target in a value of
+// ZoneNotify. Transfers would then form a loop.
+func FollowsTarget(primaries, targets []byte) bool {
 	var zone struct{ Primaries []string }
 	var catalog struct {
 		Targets []struct{ Addr netip.AddrPort }
 	}
-	value := f.State.ZoneSetting(apex, ZoneSecondary)
-	if value == nil || json.Unmarshal(value, &zone) != nil || json.Unmarshal(f.State.ZoneSetting(f.Catalog, ZoneNotify), &catalog) != nil {
+	if primaries == nil || json.Unmarshal(primaries, &zone) != nil || json.Unmarshal(targets, &catalog) != nil {
 		return false
 	}
 	for _, primary := range zone.Primaries { // [tls://]ADDR[@PORT][%KEY][#SERVER]

@@ -303,6 +303,8 @@ const (
 	SettingSecret Setting = 17
 	// SettingAllZones names the catalog that last got FeedAllZones. Only the state machine sets it.
 	SettingAllZones Setting = 30
+	// SettingConnections is the version counter of connected secondaries.
+	SettingConnections Setting = 42
 	// SettingKeys is the first of MaxCredentials settings with one TSIG key each. SettingRules is the
 	// same for access rules.
 	SettingKeys  Setting = 0x1000
@@ -339,6 +341,9 @@ const (
 	// SettingKeytab is the first of MaxKeytabEntries settings, each with one key version of a Kerberos
 	// service (nameserver/gss).
 	SettingKeytab Setting = 0xC000
+	// SettingConnection is the first of MaxConnections settings, each with a secondary that
+	// `eider connect` has set up (nameserver/notify).
+	SettingConnection Setting = 0xD400
 	// SettingConfig is the first of MaxConfigEntries settings with the values of `eider config set`, and
 	// SettingConfigs is their version counter (cluster/clusterconfig).
 	SettingConfig  Setting = 0xE000
@@ -365,6 +370,9 @@ const MaxRevocations = 1024
 
 // MaxNodeCertificates is the maximum number of recorded node certificates.
 const MaxNodeCertificates = 1024
+
+// MaxConnections is the maximum number of connected secondaries that a cluster stores.
+const MaxConnections = 1024
 
 // MaxKeytabEntries is the maximum number of keytab entries. A negotiation may try all of them.
 const MaxKeytabEntries = 64

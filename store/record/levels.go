@@ -151,6 +151,10 @@ const (
 	ReencryptLevel = Level9
 )
 
+// ConnectionLevel is the feature level from which the cluster stores its connected secondaries, and
+// all nodes observe ZoneHeld.
+const ConnectionLevel = Level11
+
 // Features of level 10.
 const (
 	// HiddenGuardLevel is the feature level from which guards refuse a child zone, delegation or DNAME

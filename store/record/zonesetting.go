@@ -34,7 +34,8 @@ const (
 	// ZoneOrigin is the Origin of a zone that was created for a consumed catalog.
 	ZoneOrigin ZoneSetting = 10
 	// ZoneConfirmed is the decimal serial of a consumed catalog up to which mass removals of
-	// members are confirmed.
+	// members are confirmed. In a produced catalog, it is the serial that may replace all earlier
+	// copies at secondaries, even those of another cluster.
 	ZoneConfirmed ZoneSetting = 11
 	// ZoneLeap is set while the next serial of the zone must skip ahead (SettingLeap). Only the
 	// state machine sets it.
@@ -72,6 +73,9 @@ const (
 	ZoneDelegation ZoneSetting = 26
 	// ZoneFeed is the Feed of a zone, from CatalogFeedLevel on.
 	ZoneFeed ZoneSetting = 27
+	// ZoneHeld is set while the nodes refuse transfers of a restored catalog, from ConnectionLevel on.
+	// The state machine does not interpret it.
+	ZoneHeld ZoneSetting = 30
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100

@@ -34,7 +34,7 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 	}
 	rules, identity := c.Rules(view), c.AccessIdentity()
 	return &restrictedView{
-		all: operator.Complete(view), rules: rules, identity: identity,
+		all: operator.Complete(view), rules: rules, identity: identity, formerZones: map[record.Name]formerZone{},
 		isVisible: func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) },
 		writerIn:  func(apex record.Name) record.Writer { return rules.Writer(identity, apex) },
 	}
@@ -50,6 +50,8 @@ type restrictedView struct {
 	writerIn   func(apex record.Name) record.Writer // the limit to own records (limited_access.go)
 	onlyName   record.Name                          // see AtName; empty: all names
 	hasWriters bool                                 // see WithWriters
+
+	formerZones map[record.Name]formerZone // see formerZoneOf
 }
 
 func (v *restrictedView) ZoneOf(name record.Name) (record.Zone, bool) {
@@ -90,7 +92,8 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
 		for k := range v.all.Kept() {
 			k.By = VisibilityOf(v).Text(k.By)
-			if v.isVisible(k.Apex) && !isNarrow(v, k.Apex) && !yield(k) {
+			isReadable := v.isVisible(k.Apex) && !isNarrow(v, k.Apex) && !IsOfFormerZone(v, k.Apex, k.Index)
+			if isReadable && !yield(k) {
 				return
 			}
 		}
@@ -101,7 +104,7 @@ func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
 	if !v.isVisible(apex) || isNarrow(v, apex) {
 		return nil
 	}
-	versions := v.all.KeptOf(apex)
+	versions := slices.DeleteFunc(v.all.KeptOf(apex), func(k store.ZoneVersion) bool { return IsOfFormerZone(v, apex, k.Index) })
 	for i := range versions {
 		versions[i].By = VisibilityOf(v).Text(versions[i].By)
 	}
@@ -112,7 +115,7 @@ func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
 func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
 	return func(yield func(store.JournalEntry) bool) {
 		for k := range v.all.Recent(apex) {
-			if !IsChangeVisible(v, k.Zone, k.Attribution.Owner) {
+			if !IsChangeVisible(v, k.Zone, k.Attribution.Owner) || IsOfFormerZone(v, k.Zone, k.Index) {
 				continue
 			}
 			k.Attribution = VisibilityOf(v).Attribution(k.Zone, k.Attribution)

@@ -60,9 +60,9 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if change.Reason, err = c.Reason(change); err != nil {
 		return record.Result{}, err
 	}
-	if c.needsCatalogWarnings(change.Ops) {
+	if c.changesAudience(change.Ops) {
 		c.R = c.R.WithContext(operator.WithWarnings(c.R.Context()))
-		defer c.WriteWarnings()
+		defer c.writeAudienceWarnings()
 	}
 	if IsPreview(c.R) {
 		return record.Result{}, c.preview(change)

@@ -26,12 +26,32 @@ func callContext(req *http.Request, caller operator.Caller) context.Context {
 	return ctx
 }
 
-// needsCatalogWarnings reports whether a zone joins a catalog through the PowerDNS API. That API collects
-// no other warnings, but this change can publish a closed zone.
-func (c *Call) needsCatalogWarnings(ops []record.Op) bool {
+// changesAudience reports whether a change through the PowerDNS API may alter who gets or changes a
+// zone. That API collects no warnings for other changes.
+func (c *Call) changesAudience(ops []record.Op) bool {
 	return !isEiderAPI(c.R) && c.Caller.Role == tokens.Admin && slices.ContainsFunc(ops, func(op record.Op) bool {
-		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember && len(op.Data) > 0
+		isAboutSecondaries := op.Kind == record.OpZoneSetting && (op.Type == record.ZoneMember || op.Type == record.ZoneNotify)
+		return isAboutSecondaries || op.Kind == record.OpZoneCreate || op.Kind == record.OpZoneDelete
 	})
+}
+
+// audienceCodes are the codes of the warnings that these changes return. Clients of the PowerDNS API
+// complete a zone in further requests, so the steps that remain for it would be noise.
+var audienceCodes = []string{"existing_rules", "leaves_secondaries", "not_transferred", "secondary_incomplete", "other"}
+
+// writeAudienceWarnings is WriteWarnings for such a change.
+func (c *Call) writeAudienceWarnings() {
+	selected := operator.WithWarnings(c.R.Context())
+	for _, w := range c.Warnings() {
+		if slices.Contains(audienceCodes, w.Code) {
+			operator.Topic{Code: w.Code, Zone: w.Zone}.Warn(selected, w.Text)
+		}
+	}
+
+	c.R = c.R.WithContext(selected)
+	if len(c.Warnings()) > 0 {
+		c.WriteWarnings()
+	}
 }
 
 // Warnings returns the warnings and hints about the changes so far.

@@ -90,6 +90,18 @@ type Conditions struct {
 	RolloverWait float64 `json:"rollover_wait_seconds,omitempty"`
 
 	Affected AffectedZones `json:"affected,omitzero"`
+
+	Secondaries []SecondaryFinding `json:"secondary_findings,omitempty"` // reported by the leader
+}
+
+// SecondaryFinding is a problem with connected secondaries or their catalogs.
+type SecondaryFinding struct {
+	Code    string `json:"code"`
+	Zone    string `json:"zone"`
+	Subject string `json:"subject,omitempty"` // empty: the zone
+	Cause   string `json:"cause"`
+	Next    string `json:"next"`
+	More    int    `json:"more,omitempty"` // number of further findings with this code that are omitted
 }
 
 // FullDisk is a directory of a node with less than MinFreeSpace.

@@ -28,11 +28,15 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 	if operator.WarningsOf(ctx) == nil {
 		return func([]record.Result) {}
 	}
+	rules := a.access
+	if to.isDryRun {
+		rules = access.NewCache(a.secret)
+	}
 	watched := make([]*advice.Change, len(changes))
 	for i := range changes {
 		if advice.Concerns(&changes[i]) {
 			view := to.view()
-			watched[i] = advice.Before(view, &changes[i])
+			watched[i] = advice.Before(view, rules, &changes[i])
 			view.Close()
 		}
 	}
@@ -42,9 +46,7 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 				continue
 			}
 			state := a.adviceState(to.view())
-			if to.isDryRun {
-				state.Access = access.NewCache(a.secret)
-			}
+			state.Access = rules
 			watched[i].Warn(ctx, state, results[i].Status)
 			state.View.Close()
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/newfile"
 )
@@ -46,6 +47,7 @@ type conditionCollector struct {
 	adviser *adviser
 
 	sampler     monitor.Sampler[monitor.Conditions]
+	secondaries secondaries.Survey
 	descriptors scheduling.Job // see probeDescriptors
 }
 
@@ -90,6 +92,7 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 		c.OverdueLeases = cc.workers.expirer.Stats().Overdue
 	}
 	cc.nameAffectedZones(&c)
+	c.Secondaries = cc.secondaryNotices()
 	return c
 }
 
@@ -133,6 +136,7 @@ const spareDescriptors = 4
 func (cc *conditionCollector) current() monitor.Conditions {
 	c, pending := cc.sampler.Sample()
 	c.Settings = cc.reloader.follower.report()
+	cc.addSecondaryWarnings(&c)
 	c.FailedJobs, c.DescriptorError = cc.settings.Jobs.Failures(), cc.descriptors.Failure()
 	if pending > 0 && c.FailedJobs[conditionsJob] == "" {
 		if c.FailedJobs == nil {

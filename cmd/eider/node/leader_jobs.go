@@ -51,9 +51,11 @@ func (j *leaderJobs) start() (stop func()) {
 		scheduling.Lead(ctx, j.isLeader, reencryption{j.secret, j.proposer, j.settings.Jobs, j.log}.lead)
 	})
 	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.delegations.run) })
+	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.copies.Run) })
 	return func() {
 		cancel()
 		running.Wait()
+		j.workers.copies.Close()
 	}
 }
 

@@ -95,6 +95,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.watchDelegations()
 	n.secrets = n.newCookieKeeper()
 	n.transfersIn = n.newTransfersIn()
+	n.copies = n.newCatalogCopies()
 	n.catalogs = catalog.Open(catalog.Options{
 		View:        func() catalog.View { return n.store.View() },
 		Propose:     n.proposer.Propose,
@@ -125,7 +126,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Signer:        n.signer,
 		Checks:        n.checks,
 		Aliases:       n.aliases,
-		Arrivals:      n.notifies,
+		Arrivals:      secondaryTracker{n.notifies, n.copies},
 		Backup:        n.backups.writeRequestedBackup,
 		Tokens: &tokens.Store{
 			View: func() tokens.Reader { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.barrier.catchUpForEdit,

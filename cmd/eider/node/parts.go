@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/secrets"
 	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
 	"github.com/eider-dns/eider/cmd/eider/internal/https"
+	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/alias"
@@ -70,6 +71,7 @@ type workers struct {
 	secrets     *secrets.Keeper
 	transfersIn *secondary.Puller
 	catalogs    *catalog.Follower
+	copies      *secondaries.Copies
 	signer      *signer.Signer
 	expirer     *leases.Expirer
 	checks      *checks.Checker

@@ -32,6 +32,7 @@ func (n *Node) newTransfers() *transfer.Server {
 		CatchUp:      n.barrier.catchUpForQuery,
 		FindContext:  n.kerberos.QueryContext,
 		Down:         n.withholdsZone,
+		Admit:        func(c access.Client, zone record.Zone) bool { return n.copies.Admit(c, zone) },
 		Left:         n.remainingValidity,
 		Now:          n.clock.Time,
 		Max:          n.activeConfig().config.Limits.Transfers,

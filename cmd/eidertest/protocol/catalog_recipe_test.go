@@ -23,10 +23,11 @@ func TestManualUntrustedSecondary(t *testing.T) {
 	}
 	c := StartSecondaryCluster(t)
 	Run(t, c, "zone", "create", "example.com")
-	ports, err := eidertest.FreePorts(2)
+	ports, err := eidertest.FreePorts(3)
 	Must(t, err)
 	firstAddr := fmt.Sprintf("127.0.0.1@%d", ports[0])
-	local := strings.NewReplacer("198.51.100.7", firstAddr, "198.51.100.8", fmt.Sprintf("127.0.0.1@%d", ports[1]))
+	local := strings.NewReplacer("198.51.100.7", firstAddr, "198.51.100.8", fmt.Sprintf("127.0.0.1@%d", ports[1]),
+		"198.51.100.6", fmt.Sprintf("127.0.0.1@%d", ports[2]))
 	var text string // the output of the last command
 	for line := range strings.Lines(local.Replace(blocks[0])) {
 		if words := strings.Fields(line); words[1] == "connect" {

@@ -69,6 +69,10 @@ func (a *attempt) prepareCatalog(ctx context.Context) error {
 	}
 	if a.allZones {
 		catalog := allZonesCatalog(view)
+		if catalog == "" && a.hasFormerCatalog(view) {
+			a.names = []record.Name{a.connection.Zone}
+			return a.setFeed(ctx, view, record.FeedAllZones)
+		}
 		if catalog == "" {
 			return a.createCatalog(ctx, view)
 		}
@@ -82,8 +86,18 @@ func (a *attempt) prepareCatalog(ctx context.Context) error {
 	if err := a.checkMembers(view); err != nil || record.Feed(view.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
 		return err
 	}
+	return a.setFeed(ctx, view, record.FeedNotify)
+}
+
+// hasFormerCatalog reports whether the secondary follows a catalog that has lost feed=all-zones.
+func (a *attempt) hasFormerCatalog(view operator.Reader) bool {
+	return a.connection != nil && a.connection.AllZones &&
+		string(view.ZoneSetting(a.connection.Zone, record.ZoneCatalog)) == record.CatalogProducer
+}
+
+func (a *attempt) setFeed(ctx context.Context, view operator.Reader, feed record.Feed) error {
 	var c record.Change
-	replaceSetting(&c, view, catalog, record.ZoneFeed, []byte(record.FeedNotify))
+	replaceSetting(&c, view, a.names[0], record.ZoneFeed, []byte(feed))
 	return commit(ctx, a.sandbox, c)
 }
 
@@ -158,23 +172,72 @@ func (a *attempt) checkMembers(view operator.Reader) error {
 	return nil
 }
 
-// warnUnnotified names the present and future members whose own setting notify omits the secondary.
-// Imported zones often have one.
-func (a *attempt) warnUnnotified(view operator.Reader) {
-	var zones []record.Name
+// warnAboutMembers names the present and future members that are for private use, or whose own setting
+// notify keeps messages from the secondary. Imported zones often have one. It also sets isPrimary.
+func (a *attempt) warnAboutMembers(view operator.Reader) {
+	catalog, rules := a.names[0], feedRules(view)
+	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return rules }}
+	var unnotified, withOtherKey, private []record.Name
 	for zone := range view.Zones() {
-		own, catalogs := notify.Configured(view, zone.Apex), record.CatalogsOf(view, zone.Apex)
-		isListed := slices.ContainsFunc(own.Targets, func(t notify.Target) bool { return t.Addr == a.secondary })
-		isMember := slices.Contains(catalogs, a.names[0]) || a.allZones && len(catalogs) == 0 && !zone.Apex.Equal(a.names[0])
-		if (own.Off || own.Only) && !isListed && isMember && !a.isPrimaryOf(view, zone.Apex) {
-			zones = append(zones, zone.Apex)
+		if a.isPrimaryOf(view, zone.Apex) {
+			a.isPrimary = true
+			continue
+		}
+		isMember := slices.Contains(record.CatalogsOf(view, zone.Apex), catalog)
+		if !isMember && (!a.allZones || filter.Excludes(zone.Apex, hasViews(view, zone)) != "") {
+			continue
+		}
+
+		own, _ := notify.Decode(view.ZoneSetting(zone.Apex, record.ZoneNotify)) // an invalid one has no targets
+		i := slices.IndexFunc(own.Targets, func(t notify.Target) bool { return t.Addr == a.secondary })
+		switch {
+		case i < 0 && (own.Off || own.Only):
+			unnotified = append(unnotified, zone.Apex)
+		case i >= 0 && own.Targets[i].Key != "" && own.Targets[i].Key != a.key:
+			withOtherKey = append(withOtherKey, zone.Apex)
+		}
+		if a.allZones && isForPrivateUse(zone.Apex) {
+			private = append(private, zone.Apex)
 		}
 	}
-	if len(zones) > 0 {
+
+	if len(unnotified) > 0 {
 		a.warnings = append(a.warnings, "these zones have notify=off or only:, so the secondary gets their changes only at its next "+
-			"refresh, and --wait ignores it: "+nameSome(zones)+"; set notify= without these words, for many zones with `eider zone set -`")
+			"refresh, and --wait ignores it: "+nameSome(unnotified)+
+			"; set notify= without these words, for many zones with `eider zone set -`")
+	}
+	if len(withOtherKey) > 0 {
+		a.warnings = append(a.warnings, "these zones notify the secondary with another key, which its new text refuses: "+
+			nameSome(withOtherKey)+"; remove that target from their setting notify")
+	}
+	if len(private) > 0 {
+		a.warnings = append(a.warnings, "the secondary publishes these zones for private use: "+nameSome(private)+
+			"; to keep one from it, run `eider zone set ZONE member= feed=off`")
+	}
+	if view.ZoneSetting(catalog, record.ZoneHeld) != nil {
+		a.warnings = append(a.warnings, fmt.Sprintf("a restore holds back the catalog, so the secondary gets it only after `%s`",
+			suggest.Command("eider zone refresh %v --confirm-removals", catalog)))
 	}
 }
+
+// privateDomains are reserved or customary for private networks (RFC 6303, RFC 6762 appendix G, RFC 8375).
+var privateDomains = func() (domains []record.Name) {
+	texts := strings.Fields("home.arpa internal intranet private corp home lan local " +
+		"10.in-addr.arpa 168.192.in-addr.arpa 254.169.in-addr.arpa c.f.ip6.arpa d.f.ip6.arpa 8.e.f.ip6.arpa")
+	for n := 16; n <= 31; n++ {
+		texts = append(texts, fmt.Sprintf("%d.172.in-addr.arpa", n))
+	}
+	for n := 64; n <= 127; n++ { // RFC 7793
+		texts = append(texts, fmt.Sprintf("%d.100.in-addr.arpa", n))
+	}
+
+	for _, text := range texts {
+		domains = append(domains, record.MustName(text+"."))
+	}
+	return domains
+}()
+
+func isForPrivateUse(apex record.Name) bool { return slices.ContainsFunc(privateDomains, apex.In) }
 
 // isPrimaryOf reports whether the secondary of a request is a primary of a zone.
 func (r *request) isPrimaryOf(view operator.Reader, apex record.Name) bool {

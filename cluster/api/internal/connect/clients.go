@@ -52,7 +52,7 @@ var Clients = []Client{
 	{"knot", "Knot DNS", forSecondary, "add the text to knot.conf, in place of any earlier version, and run `knotc reload`"},
 	{
 		"nsd", "NSD", forSecondary,
-		"add the text to nsd.conf, in place of any earlier version, and run `nsd-control reconfig`; NSD must be able to write its zonefile",
+		"add the text to nsd.conf, in place of any earlier version, and restart NSD; it must be able to write its zonefile",
 	},
 	{"colleague", "Colleague", forColleague, "send the link to the user, who then sets a password; it is not shown again"},
 }

@@ -27,6 +27,7 @@ type configuration struct {
 	Name, Zone         string           // see escape
 	Servers            []netip.AddrPort // the best one first
 	URL                *url.URL         // of DynDNS2
+	IsPrimary          bool             // zones of the cluster follow the secondary
 }
 
 func (c *configuration) format(client string) (string, error) {

@@ -1,5 +1,6 @@
 // Package connect gives a client its credential, its access rules and its configuration in one step. It
-// stores only ordinary keys, tokens, users, rules and settings, and recognizes a repetition by these.
+// stores ordinary keys, tokens, users, rules and settings, and recognizes a repetition by these. For a
+// secondary, it also records that they belong together (notify.Connection).
 package connect
 
 import (
@@ -50,6 +51,7 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 		out.Rules = append(out.Rules, rule.ID)
 	}
 	text.Secret, text.Name, text.Zone = a.secret, escape(r.names[0]), escape(a.rules[0].Zone)
+	text.IsPrimary = a.isPrimary
 	template := r.ID
 	if r.isCatalog {
 		template, out.Usage, out.Catalog = r.ID+" catalog", cmp.Or(catalogUsage[r.ID], r.usage), r.names[0].String()
@@ -70,9 +72,15 @@ type attempt struct {
 	secret   string
 	existed  bool
 	warnings []string
+
+	connection *notify.Connection // of the key before the request; nil if it is not that of a secondary
+	isPrimary  bool               // a zone of the cluster follows the secondary
 }
 
 func (a *attempt) run(ctx context.Context) error {
+	if err := a.findConnection(); err != nil {
+		return err
+	}
 	if a.isCatalog {
 		if err := a.prepareCatalog(ctx); err != nil {
 			return err
@@ -89,11 +97,11 @@ func (a *attempt) run(ctx context.Context) error {
 			return err
 		}
 	}
-	existing, err := a.matchRules(view, a.rules)
+	existing, err := a.matchRules(view, a.rules, a.isConnectedTo(a.rules[0].Zone))
 	if err != nil {
 		return err
 	}
-	a.existed = a.kind == kindKey && existing > 0
+	a.existed = a.kind == kindKey && (existing > 0 || a.isRepair(view))
 	if a.secret, err = a.obtainSecret(ctx); err != nil {
 		return err
 	}
@@ -121,9 +129,12 @@ func (a *attempt) run(ctx context.Context) error {
 		return nil
 	}
 	if a.isCatalog {
-		a.warnUnnotified(view)
+		a.warnAboutMembers(view)
 	}
-	return a.addNotifyTarget(ctx, view)
+	if err := a.addNotifyTarget(ctx, view); err != nil {
+		return err
+	}
+	return a.storeConnection(ctx)
 }
 
 // algorithm is the TSIG algorithm that the templates name.
@@ -233,6 +244,10 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) err
 	}
 	var c record.Change
 	replaceSetting(&c, view, apex, record.ZoneNotify, value)
+	if a.isCatalog && view.ZoneSetting(apex, record.ZoneConfirmed) != nil {
+		// The release of the catalog was for the copies of other secondaries.
+		replaceSetting(&c, view, apex, record.ZoneConfirmed, nil)
+	}
 	return commit(ctx, a.sandbox, c)
 }
 

@@ -42,8 +42,18 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	name := in.Credential
 	key, _ := record.ParseName(name) // empty if only a token or user can have the name
 	key, out.Rules = key.Lower(), []int{}
-	if out.Kind, err = findCredential(s, in, key != "" && access.HasKey(view, key)); err != nil {
+	forget, err := notify.ForgetConnection(view, key)
+	if err != nil {
 		return out, err
+	}
+	hasKey, isStored := key != "" && access.HasKey(view, key), len(forget.Ops) > 0 // a secondary may have lost its key
+	if out.Kind, err = findCredential(s, in, hasKey || isStored); err != nil {
+		return out, err
+	}
+	if out.Kind == kindKey && isStored {
+		if err := commit(ctx, s, forget); err != nil {
+			return out, err
+		}
 	}
 	for _, r := range access.RulesIn(view) {
 		if !map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.Person == name}[out.Kind] {
@@ -64,7 +74,7 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	case kindUser:
 		_, err = s.RemovePerson(ctx, name)
 	default:
-		if out.Targets, err = removeTargets(ctx, s, view, key); err == nil {
+		if out.Targets, err = removeTargets(ctx, s, view, key); err == nil && hasKey {
 			err = s.RemoveKey(ctx, operator.CallerOf(ctx), key)
 		}
 	}

@@ -108,8 +108,9 @@ func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) er
 }
 
 // matchRules gives the wanted rules that exist their IDs, and returns their number. A credential with
-// other rules is refused, since its text would pass on more than the request asks for.
-func (r *request) matchRules(view operator.Reader, wanted []access.Rule) (existing int, err error) {
+// other rules is refused, since its text would pass on more than the request asks for. A secondary that is
+// connected already may have got rules for queries since.
+func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConnected bool) (existing int, err error) {
 	r.wideRules = nil
 	for _, stored := range access.RulesIn(view) {
 		if stored.Key != wanted[0].Key || stored.Token != wanted[0].Token || stored.Person != wanted[0].Person {
@@ -120,6 +121,9 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule) (existi
 		i := slices.IndexFunc(wanted, func(w access.Rule) bool { return audit.RuleText(&w) == audit.RuleText(&stored) })
 		if i >= 0 && isWide { // an earlier release has written it for a token that was removed
 			r.wideRules = append(r.wideRules, stored.ID)
+			continue
+		}
+		if i < 0 && isConnected && stored.Allow == access.Query {
 			continue
 		}
 		if i < 0 {

@@ -32,6 +32,10 @@ const places = {
   zone_expired: 'settings',
   catalog_blocked: 'settings',
   secondary_behind: 'secondaries',
+  secondary_incomplete: 'secondaries',
+  catalog_held: 'secondaries',
+  zone_left_out: 'settings',
+  zone_follows_secondary: 'settings',
   alias_unresolved: 'search',
   addresses_outdated: 'search',
 };

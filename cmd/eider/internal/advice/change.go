@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -32,13 +33,15 @@ type Change struct {
 	rules      []ruleChange
 	identities []identityChange
 	notified   []notifyList
+	members    []membership
+	connected  []notify.Connection // only read if the change can remove their parts
 }
 
 // ruleChange is an access rule before and after a change; nil if it does not exist.
 type ruleChange struct{ was, is *access.Rule }
 
 // Before reads the state before a change. The view may be closed afterwards.
-func Before(view *store.View, c *record.Change) *Change {
+func Before(view *store.View, rules *access.Cache, c *record.Change) *Change {
 	out := &Change{ops: c.Ops}
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
@@ -48,7 +51,14 @@ func Before(view *store.View, c *record.Change) *Change {
 			out.rules = append(out.rules, ruleChange{ruleIn(op.Type, view.Setting(op.Type)), ruleIn(op.Type, slices.Concat(op.Data...))})
 		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify:
 			out.notified = append(out.notified, notifyList{op.Owner, Stored{View: view}.NotifyTargets(op.Owner)})
+		case op.Kind == record.OpZoneDelete, op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember:
+			if member, err := record.DecodeMember(view.ZoneSetting(op.Owner, record.ZoneMember)); err == nil {
+				out.members = append(out.members, membership{op.Owner, member.Catalog})
+			}
 		}
+	}
+	if out.mayRemoveParts(view) {
+		out.connected = notify.Connections(view, rules.At(view).Rules())
 	}
 	return out
 }
@@ -72,6 +82,8 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 	for _, was := range c.notified {
 		was.warnReplaced(ctx, s)
 	}
+	c.warnLostParts(ctx, s)
+	c.warnWithdrawals(ctx, s)
 	c.warnCatalogMembers(ctx, s)
 	for _, identity := range c.identities {
 		identity.warn(ctx, s, c.rules)

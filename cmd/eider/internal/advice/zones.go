@@ -14,8 +14,13 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-func writesRule(op record.Op) bool {
-	return op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials
+func rulesWrittenBy(ops []record.Op) (written []ruleChange) {
+	for i := range ops {
+		if op := &ops[i]; isRuleOp(op) {
+			written = append(written, ruleChange{is: ruleIn(op.Type, slices.Concat(op.Data...))})
+		}
+	}
+	return written
 }
 
 // ChangedZones warns about ops that create, delete or restore zones, or change their settings.
@@ -32,8 +37,8 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneCreate:
-			if status == record.OK && !slices.ContainsFunc(ops, writesRule) {
-				warnZoneRules(ctx, s, op.Owner, "already existed and will apply to it")
+			if status == record.OK {
+				warnZoneRules(ctx, earlierRules{s, rulesWrittenBy(ops)}, op.Owner, "already existed and will apply to it")
 			}
 			warnNewZone(ctx, s, op)
 		case op.Kind == record.OpZoneDelete:
@@ -105,7 +110,7 @@ type notifyList struct {
 }
 
 // warnReplaced warns if a change adds targets and removes others: its author may have meant to extend
-// the list. It also warns if all members of a catalog lose theirs. No health check would report that.
+// the list. It also warns if all members of a catalog lose theirs.
 func (l notifyList) warnReplaced(ctx context.Context, s Stored) {
 	current := s.NotifyTargets(l.apex)
 	isEmptiedCatalog := len(current) == 0 && record.Feed(s.View.ZoneSetting(l.apex, record.ZoneFeed)).Notifies()
@@ -117,10 +122,8 @@ func (l notifyList) warnReplaced(ctx context.Context, s Stored) {
 
 // targetsNotIn returns the targets whose address none of the others has.
 func targetsNotIn(targets, others []notify.Target) (missing []string) {
-	for _, t := range targets {
-		if !slices.ContainsFunc(others, func(other notify.Target) bool { return other.Addr == t.Addr }) {
-			missing = append(missing, t.String())
-		}
+	for _, t := range notify.TargetsNotIn(targets, others) {
+		missing = append(missing, t.String())
 	}
 	return missing
 }

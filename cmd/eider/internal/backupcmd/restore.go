@@ -188,6 +188,13 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 	if len(actions) == 0 {
 		return nil
 	}
+	withdrawn, err := r.Withdrawals(ctx, node)
+	if err != nil {
+		return err
+	}
+	if len(withdrawn) > 0 {
+		actions = append(actions, "take "+operator.Count(len(withdrawn), "zone")+" from secondaries ("+output.ListSome(withdrawn)+")")
+	}
 	fmt.Fprintf(output.PromptWriter(c), "eider: the backup of %s will %s; --dry-run shows the differences\n",
 		r.File().Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "))
 	if output.PromptChoice(ctx, c, "Restore it? [y]es or [n]o?", "yn") != 'y' {

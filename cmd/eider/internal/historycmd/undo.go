@@ -24,7 +24,7 @@ func Undo() *cli.Command {
 		command.Help("CHANGE is the number after change= in the result of a change and in `eider changes`, not the index.\n"+
 			"The undo restores records with their owners, leases and comments.\n"+
 			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.\n"+
-			"On a terminal, it asks before it deletes a zone.",
+			"On a terminal, it asks before it deletes a zone, or takes one from secondaries.",
 			"eider undo 812 --dry-run",
 			"eider undo 812",
 			"eider undo 813 --owner git"),
@@ -54,14 +54,17 @@ func runUndo(c *cli.Context) error {
 			return err
 		}
 	}
-	return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return undoChange(ctx, c, node, number) })
+	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error { return undoChange(ctx, c, node, number) })
 }
 
-// confirmUndo asks the user if a dry run of the undo deletes zones. --timeout does not limit the time to answer.
+// confirmUndo asks the user if a dry run of the undo deletes zones, here or at secondaries. --timeout
+// does not limit the time to answer.
 func confirmUndo(c *cli.Context, number uint64) error {
 	var done client.ChangeResult
 	var effect *client.Effect
+	var warnings []string
 	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) (err error) {
+		ctx = operator.WithWarnings(ctx)
 		effect, err = connect.InSandbox(ctx, node, func(sandbox *client.Client) (err error) {
 			done, err = sandbox.Undo(ctx, number, option.OfChange(c))
 			return err
@@ -69,6 +72,7 @@ func confirmUndo(c *cli.Context, number uint64) error {
 		if effect == nil {
 			return fmt.Errorf("cannot check whether the undo deletes a zone: %w; --yes skips the check", err)
 		}
+		warnings, _ = operator.WarningsOf(ctx).Texts()
 		return err
 	})
 	if err != nil {
@@ -81,7 +85,7 @@ func confirmUndo(c *cli.Context, number uint64) error {
 		}
 	}
 	if len(deleted) == 0 {
-		return nil
+		return command.ConfirmWithdrawal(c.Context, c, effect, warnings)
 	}
 	printReversed(c, "this reverses", number, done.Reversed)
 	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", operator.Count(len(deleted), "zone"), output.ListSome(deleted))

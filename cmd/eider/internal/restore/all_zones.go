@@ -2,9 +2,13 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -54,12 +58,53 @@ func (r *zoneSteps) checkMemberships(ctx context.Context) error {
 			r.keptMembers[apex] = true
 			r.out.Noticef("restore: warning: %v",
 				record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)))
-		case isFed[now.Catalog]:
-			r.out.Noticef("restore: warning: %s leaves the catalog %s, as in the backup, so its secondaries delete it; to add it again: %s",
-				apex, now.Catalog, suggest.Command("eider zone set %v member=%v", apex, now.Catalog))
+		case now.Catalog != "":
+			r.warnWithdrawal(current, apex, now.Catalog, saved.Catalog, isFed[now.Catalog])
 		}
 	}
 	return nil
+}
+
+// warnWithdrawal warns that a zone leaves a catalog. With isFed, that has consumers even if none is known.
+func (r *zoneSteps) warnWithdrawal(current *store.View, apex, from, to record.Name, isFed bool) {
+	who := "its secondaries delete it"
+	if losing := notify.Withdrawn(current, r.connections, from, to); len(losing) > 0 {
+		who = "these secondaries delete it: " + strings.Join(losing, " ")
+	} else if !isFed {
+		return
+	}
+	r.out.Noticef("restore: warning: %s leaves the catalog %s, as in the backup, so %s; to add it again: %s",
+		apex, from, who, suggest.Command("eider zone set %v member=%v", apex, from))
+}
+
+// Withdrawals describes the zones that the restore keeps, but takes from secondaries. It changes nothing.
+func (r *Restorer) Withdrawals(ctx context.Context, node *client.Client) (texts []string, err error) {
+	r.node = node
+	defer r.discardCurrent() // the cluster may change while the user decides
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	// inspectAllZones needs to know which zones exist. inspectCluster reads their state later.
+	defer clear(r.currentZones)
+	for apex := range r.savedZones {
+		if _, exists := current.FindZone(apex); exists {
+			r.currentZones[apex] = &currentZone{}
+		}
+	}
+	r.inspectAllZones(current)
+
+	connections := notify.Connections(current, rulesIn(current))
+	for _, zone := range r.zones {
+		now, _ := record.DecodeMember(current.ZoneSetting(zone.Apex, record.ZoneMember)) // without the setting, Catalog is empty
+		saved, _ := record.DecodeMember(r.setting(zone, record.ZoneMember))
+		losing := notify.Withdrawn(current, connections, now.Catalog, saved.Catalog)
+		if len(losing) > 0 && !r.keptMembers[zone.Apex.Lower()] {
+			texts = append(texts, fmt.Sprintf("%s from %s", zone.Apex, strings.Join(losing, " ")))
+		}
+	}
+	return texts, nil
 }
 
 // stayOutOps returns the op that keeps a new zone out of the catalog of all zones, if it needs one.

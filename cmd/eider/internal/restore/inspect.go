@@ -33,6 +33,16 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	if r.level, err = r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
+		return err
+	}
+	if _, err := r.currentState(ctx); err != nil {
+		return err
+	}
+	r.inspectSecondaries(r.currentView) // first, since it decides which zones of the backup count as secondary
 	for _, apex := range here {
 		if err != nil {
 			return err
@@ -46,12 +56,6 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 		r.currentZones[apex.Lower()] = r.compareZone(&now, r.savedZones[apex.Lower()])
 	}
 	if err != nil {
-		return err
-	}
-	if r.level, err = r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
-		return err
-	}
-	if _, err := r.currentState(ctx); err != nil {
 		return err
 	}
 	r.inspectAllZones(r.currentView)

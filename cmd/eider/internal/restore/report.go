@@ -178,6 +178,8 @@ func (r *inspection) reasonInZone(d statediff.Difference) string {
 		return "the keys need the secret_file of the backup"
 	case d.Kind == statediff.SigningKeys && here != nil && here.isSigned:
 		return "the zone was already signed, and keeps its keys"
+	case d.Kind == statediff.Settings && r.staysPrimary[apex.Lower()] && (key == "primaries" || key == "from"):
+		return "that server is now a secondary of the zone, which stays primary"
 	case d.Kind == statediff.Settings && key == "member" && r.keptMembers[apex.Lower()]:
 		return "the zone has rules for queries"
 	case d.Kind == statediff.Records && here != nil && here.keepsContent && r.view.ZoneSetting(apex, record.ZoneSecondary) != nil:

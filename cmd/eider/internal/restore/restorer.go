@@ -7,6 +7,7 @@ import (
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/record"
@@ -80,6 +81,9 @@ type inspection struct {
 	workingKeys    []record.Name                // see access.RestoreOptions
 	allZones       record.Name                  // the catalog that new zones join; empty if there is none
 	keptMembers    map[record.Name]bool         // see inspectAllZones
+	connections    []notify.Connection          // the connected secondaries before the restore
+	staysPrimary   map[record.Name]bool         // see inspectSecondaries
+	heldCatalogs   map[record.Name]bool         // an earlier restore holds them back
 	copyRules      []access.Rule                // see planCopy
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
 }

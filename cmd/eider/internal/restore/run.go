@@ -94,6 +94,7 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		// After the access rules, of which newer ones may name a token or user of the backup.
 		{r.opts.WithCredentials, with(r.restoreLists, slots.WithCredentials)},
 		{true, r.startGracePeriod}, // again, since clients may only now be able to renew
+		{true, r.reportLostParts},
 		{whole, with(r.restoreLists, slots.AtEnd)},
 	} {
 		if !step.wanted {

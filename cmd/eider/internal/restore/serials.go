@@ -127,6 +127,18 @@ func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
 			r.printCatalog(ctx, zone)
 			continue
 		}
+		check, err := r.checkCatalog(ctx, zone)
+		if err != nil {
+			return err
+		}
+		if len(check.obstacles) > 0 {
+			r.warnHeld(zone.Apex, check)
+		}
+		if len(check.obstacles) > 0 && r.level < record.ConnectionLevel { // only its staleSerial can hold it back
+			r.printCatalog(ctx, zone)
+			continue
+		}
+
 		now, err := r.node.Zone(ctx, zone.Apex)
 		if err != nil {
 			return err
@@ -135,8 +147,8 @@ func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
 		if v := r.setting(zone, record.ZoneSerialPolicy); v != nil {
 			policy.Data = [][]byte{v}
 		}
-		ops := []record.Op{policy}
-		if serial := r.restoredSerial(zone); record.SerialLess(now.Serial, serial) {
+		ops := append(r.holdOps(zone.Apex, check, now.Serial), policy)
+		if serial := check.serial; record.SerialLess(now.Serial, serial) {
 			soa := r.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
 			ops = append(ops, record.Op{
 				Kind:  record.OpReplaceRRset,

@@ -27,6 +27,8 @@ func (r *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 	switch {
 	case n == record.ZoneReverse:
 		return r.reverseSetting(zone, value)
+	case r.staysPrimary[zone.Apex.Lower()] && isOfSecondaryZone(n):
+		return nil
 	case zone.isCopy() && n == record.ZoneFeed && r.level >= record.CatalogFeedLevel:
 		return []byte(record.FeedOff)
 	case zone.isCopy() && !zoneconfig.IsCopied(n):

@@ -155,16 +155,18 @@ func Zone() *cli.Command {
 				option.JSONFlag(),
 			},
 			checkZoneFiles),
-		command.Client(command.ChangesZones, "set", "change the settings of a zone", "ZONE KEY=VALUE...",
+		command.Local(command.ChangesZones, "set", "change the settings of a zone", "ZONE KEY=VALUE...",
 			command.Help("All settings are changed at once. KEY= removes a setting. Settings are kept when the content of the zone is\n"+
-				"replaced, and deleted with the zone.\n"+zonesFromInputHelp+"\n\n"+
+				"replaced, and deleted with the zone. On a terminal, it asks before member= takes the zone from secondaries.\n"+
+				zonesFromInputHelp+"\n\n"+
 				strings.TrimSuffix(zoneconfig.SettingsHelp(), "\n"),
 				"eider zone set example.com serial=unixtime journal=count:5000,age:90d",
 				`eider zone set example.com guard="@ MX, www A|AAAA, removals<30%"`,
 				"eider zone set example.com serial=",
 				"eider zone list | eider zone set - notify=192.0.2.2"),
-			option.ConnectionFlags(option.ChangeFlags(option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
-			parseZoneSettings, forEachZone(setZone)),
+			option.ConnectionFlags(option.ChangeFlags(option.BoolFlag("yes", "take the zone from secondaries without asking", "y"),
+				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
+			runZoneSet),
 		command.Client(command.ChangesZones, "mname", "point the MNAME of a zone at all nodes", "ZONE NAME[=ADDRESS,...]",
 			command.Help("Clients such as nsupdate send DNS updates to the MNAME of the SOA record. The command makes NAME the MNAME.\n"+
 				"A NAME in the zone gets the addresses of all nodes that answer queries, or the given ones. "+
@@ -235,13 +237,15 @@ func Zone() *cli.Command {
 			command.Help("The leader checks them; `eider zone show` on the leader and its log contain the result.\n"+
 				"With --force it transfers the whole zone and accepts an earlier serial.\n"+
 				"If a catalog would remove many zones at once, the removals wait for --confirm-removals, which applies to\n"+
-				"the current version of the catalog; `eider zone show` lists them.\n"+zonesFromInputHelp,
+				"the current version of the catalog; `eider zone show` lists them.\n"+
+				"For a catalog of this cluster that is held back, --confirm-removals releases it: its secondaries then delete the zones\n"+
+				"that it lacks, which `eider zone propagation` lists.\n"+zonesFromInputHelp,
 				"eider zone refresh example.com",
 				"eider zone list | grep -v primary$ | eider zone refresh -",
 				"eider zone refresh --force example.com",
 				"eider zone refresh --confirm-removals catalog.example"),
 			option.RequestFlags(option.BoolFlag("force", "transfer the whole zone, ignoring its serial and guards"),
-				option.BoolFlag("confirm-removals", "apply the pending removals and resets of a catalog")),
+				option.BoolFlag("confirm-removals", "apply the pending removals and resets of a catalog, or release it")),
 			parseRefresh, forEachZone(refreshZone)),
 		migratecmd.Promote())
 }

@@ -36,7 +36,11 @@ func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Clie
 		fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n",
 			s.Secondary, serialOrDash(s.Serial), formatPropagation(s.Has, s.Changes, s.Cause), timeOrDash(s.Since), output.OrDash(s.Why))
 	}
-	return out.Flush()
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	printHeldCatalog(c, w.Zone, w.Catalog)
+	return nil
 }
 
 // formatPropagation formats the state of a zone at a server.

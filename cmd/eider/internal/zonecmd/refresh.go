@@ -35,6 +35,8 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 	switch {
 	case err != nil:
 		return err
+	case z.Catalog == nil && isProducer(z):
+		return releaseCatalog(ctx, c, node, apex)
 	case z.Catalog == nil:
 		return fmt.Errorf("%v is not a catalog consumer; to make it one: `%s`",
 			apex, suggest.Command("eider zone set %v catalog=consumer", apex))

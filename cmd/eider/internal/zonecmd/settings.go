@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
@@ -83,6 +84,49 @@ func parseZoneSettings(c *cli.Context) ([]record.Name, error) {
 		return nil, cmdline.Errorf(c, "%w", err)
 	}
 	return zones, nil
+}
+
+// runZoneSet runs `eider zone set`. --timeout does not limit the time to answer its question.
+func runZoneSet(c *cli.Context) error {
+	zones, err := parseZoneSettings(c)
+	if err != nil {
+		return err
+	}
+	if output.MayAsk(c) && c.Args().First() != "-" {
+		if err := confirmMemberChange(c, zones[0]); err != nil {
+			return err
+		}
+	}
+	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
+		return forEachZone(setZone)(ctx, c, node, zones)
+	})
+}
+
+// confirmMemberChange asks the user if the settings take a zone from secondaries.
+func confirmMemberChange(c *cli.Context, apex record.Name) error {
+	ops, err := zoneconfig.ParseSettings(apex, c.Args().Tail())
+	if err != nil || !slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.ZoneMember }) {
+		return err
+	}
+
+	var effect *client.Effect
+	var warnings []string
+	err = connect.WithNode(c, func(ctx context.Context, node *client.Client) (err error) {
+		ctx = operator.WithWarnings(ctx)
+		effect, err = connect.InSandbox(ctx, node, func(sandbox *client.Client) error {
+			_, err := option.OfChange(c).WrapProposer(sandbox).Propose(ctx, []record.Change{{Ops: ops}})
+			return err
+		})
+		if effect == nil {
+			return fmt.Errorf("cannot check whether secondaries lose the zone: %w; --yes skips the check", err)
+		}
+		warnings, _ = operator.WarningsOf(ctx).Texts()
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return command.ConfirmWithdrawal(c.Context, c, effect, warnings)
 }
 
 func setZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {

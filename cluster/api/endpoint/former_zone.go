@@ -1,0 +1,87 @@
+package endpoint
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// A new zone continues the journal of a deleted zone of the same name, which may have belonged to
+// another customer. Access rules only reveal the history from the creation of the new zone on.
+
+// formerZone is the end of a deleted zone whose name another zone has now.
+type formerZone struct {
+	exists bool
+	index  uint64 // of the last log entry that reveals its records: the one that created the new zone
+	serial uint32 // its last one
+}
+
+// formerZoneOf returns the predecessor of a zone. It reads the journal of each zone once.
+func (v *restrictedView) formerZoneOf(apex record.Name) formerZone {
+	former, isKnown := v.formerZones[apex.Lower()]
+	if !isKnown {
+		former = findFormerZone(v.all, apex)
+		v.formerZones[apex.Lower()] = former
+	}
+	return former
+}
+
+func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
+	if _, exists := all.FindZone(apex); !exists {
+		return former
+	}
+
+	// An undelete removes the retained version, so one that remains belongs to another zone.
+	for _, version := range all.KeptOf(apex) {
+		if version.Deleted {
+			former = formerZone{exists: true, index: version.Index, serial: version.Serial}
+		}
+	}
+
+	// That version may have expired. An undelete differs from a new zone in that it removes no records.
+	isData := func(set record.RRset) bool { return set.Type != record.TypeSOA && len(set.Data) > 0 }
+	for entry := range all.Recent(apex) {
+		if entry.Index < former.index {
+			break
+		}
+		if !entry.Again {
+			continue
+		}
+		diff, ok := entry.Diff()
+		followsRetained := former.exists && diff.From == former.serial
+		if !ok || followsRetained || slices.ContainsFunc(diff.Removed, isData) || (diff.Start && diff.Like == 0) {
+			return formerZone{exists: true, index: entry.Index, serial: diff.From}
+		}
+	}
+	return former
+}
+
+// IsOfFormerZone reports whether the view hides the change of a zone at a log index, since it
+// concerns a deleted zone of the same name.
+func IsOfFormerZone(view operator.Reader, apex record.Name, index uint64) bool {
+	v, restricted := view.(*restrictedView)
+	if !restricted || !v.isVisible(apex) {
+		return false
+	}
+	former := v.formerZoneOf(apex)
+	return former.exists && index <= former.index
+}
+
+// CheckOwnSerials returns an error if the view hides one of these versions of a zone.
+func CheckOwnSerials(view operator.Reader, apex record.Name, serials ...uint32) error {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
+		return nil
+	}
+
+	former := v.formerZoneOf(apex)
+	for _, serial := range serials {
+		if former.exists && !record.SerialLess(former.serial, serial) {
+			return Errorf(http.StatusForbidden, "serial %d is from before the creation of the zone %s; use a later one", serial, apex)
+		}
+	}
+	return nil
+}

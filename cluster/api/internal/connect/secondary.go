@@ -1,0 +1,81 @@
+package connect
+
+import (
+	"context"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// A repeated request repairs a secondary that has lost some of its parts. It keeps the key, so that
+// the secondary needs no new configuration.
+
+// connectionOf returns the connected secondary with a key, or nil.
+func connectionOf(view operator.Reader, key record.Name) *notify.Connection {
+	var rules []*access.Rule
+	for _, rule := range access.RulesIn(view) {
+		rules = append(rules, &rule)
+	}
+
+	for _, c := range notify.Connections(operator.Complete(view), rules) {
+		if c.Key == key {
+			return &c
+		}
+	}
+	return nil
+}
+
+func (a *attempt) findConnection() error {
+	if a.Purpose != forSecondary {
+		return nil
+	}
+	view, err := a.sandbox.Now()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	a.connection = connectionOf(view, a.key)
+	return nil
+}
+
+// isConnectedTo reports whether the key of the request already belongs to a secondary of a zone or catalog.
+func (a *attempt) isConnectedTo(apex record.Name) bool {
+	return a.connection != nil && a.connection.Zone == apex
+}
+
+// isRepair reports whether the key of the request is that of this secondary, although it has no rule.
+func (a *attempt) isRepair(view operator.Reader) bool {
+	if a.Purpose != forSecondary || !access.HasKey(view, a.key) {
+		return false
+	}
+
+	apex := a.rules[0].Zone
+	isTarget := slices.Contains(notify.Configured(view, apex).Targets, notify.Target{Addr: a.secondary, Key: a.key})
+	return a.isConnectedTo(apex) || isTarget || a.credential == a.defaultCredential()
+}
+
+// storeConnection records the secondary, after all its parts exist.
+func (a *attempt) storeConnection(ctx context.Context) error {
+	view, err := a.sandbox.Now()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+
+	c := notify.Connection{Key: a.key, Zone: a.rules[0].Zone, Client: a.ID, Members: a.isCatalog}
+	c.AllZones = a.isCatalog && c.Zone == allZonesCatalog(view)
+	for _, to := range notify.Configured(view, c.Zone).Targets {
+		if to.Key == a.key {
+			c.Addrs = append(c.Addrs, to.Addr)
+		}
+	}
+
+	change, err := c.Store(view)
+	if err != nil || len(change.Ops) == 0 {
+		return err
+	}
+	return commit(ctx, a.sandbox, change)
+}

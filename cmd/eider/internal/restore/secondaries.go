@@ -1,0 +1,169 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// Secondaries are not restored with the cluster, so they may be ahead of a backup in three ways:
+//   - One was connected later. It loses its access rule and its NOTIFY target, and is reported.
+//   - One was the primary of a zone. The zone stays primary, since it would follow its own secondary.
+//   - One has zones that were created later. The catalog is held back, since it would delete them.
+
+func rulesIn(view *store.View) (rules []*access.Rule) {
+	for _, rule := range access.RulesIn(view) {
+		rules = append(rules, &rule)
+	}
+	return rules
+}
+
+// inspectSecondaries records the connected secondaries, and the zones that must not follow one of them.
+func (r *inspection) inspectSecondaries(current *store.View) {
+	r.connections = notify.Connections(current, rulesIn(current))
+	r.staysPrimary, r.heldCatalogs = map[record.Name]bool{}, map[record.Name]bool{}
+	for apex, zone := range r.savedZones {
+		if current.ZoneSetting(apex, record.ZoneHeld) != nil {
+			r.heldCatalogs[apex] = true
+		}
+
+		primaries := r.setting(zone, record.ZoneSecondary)
+		if primaries == nil || current.ZoneSetting(apex, record.ZoneSecondary) != nil {
+			continue
+		}
+
+		notifiers := append(record.CatalogsOf(current, apex), apex)
+		if saved, err := record.DecodeMember(r.setting(zone, record.ZoneMember)); err == nil {
+			notifiers = append(notifiers, saved.Catalog)
+		}
+		r.staysPrimary[apex] = slices.ContainsFunc(notifiers, func(notifier record.Name) bool {
+			return record.FollowsTarget(primaries, current.ZoneSetting(notifier, record.ZoneNotify))
+		})
+	}
+}
+
+// isOfSecondaryZone reports whether only a secondary zone can have a setting.
+func isOfSecondaryZone(n record.ZoneSetting) bool {
+	return slices.Contains([]record.ZoneSetting{record.ZoneSecondary, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneOrigin}, n)
+}
+
+// reportLostParts warns of the secondaries that have lost parts through the restore. It stores those
+// that were only recognized by these parts, so that health reports them, too.
+func (r *clusterSteps) reportLostParts(ctx context.Context) error {
+	if len(r.connections) == 0 {
+		return nil
+	}
+	r.discardCurrent()
+	if _, err := r.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
+		return err
+	}
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, c := range notify.BrokenSince(current, rulesIn(current), r.connections) {
+		r.out.Noticef("restore: warning: %s, as in the backup; %s", c.Problem(), c.Remedy())
+		err := r.applyPlan(ctx, "connected secondaries", func(current *store.View) ([]record.Change, error) {
+			change, err := c.Store(current)
+			if len(change.Ops) == 0 {
+				return nil, err
+			}
+			return []record.Change{change}, err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// catalogCheck is the result of a comparison of a restored catalog with the copies of its secondaries.
+type catalogCheck struct {
+	isCompared bool     // the catalog has secondaries, and their copies may be unknown to the cluster
+	serial     uint32   // is later than those of all copies
+	obstacles  []string // why the catalog is held back
+}
+
+// checkCatalog asks the secondaries of a catalog whose members are restored, and which has a serial
+// that they ignore.
+func (r *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogCheck, error) {
+	check := catalogCheck{serial: r.restoredSerial(zone)}
+	setting, _ := notify.Decode(r.setting(zone, record.ZoneNotify)) // an invalid one has no targets
+	here := r.currentZones[zone.Apex.Lower()]
+	wasPublished := here != nil && !record.SerialLess(here.serial, zone.Serial) && !r.heldCatalogs[zone.Apex.Lower()]
+	if len(setting.Targets) == 0 || r.isTest || (r.isSameCluster && wasPublished) {
+		return check, nil
+	}
+	if r.opts.DryRun {
+		r.out.Noticef("restore: the catalog %v will be held back if its secondaries may have zones that the backup lacks; "+
+			"a dry run does not ask them", zone.Apex)
+		return check, nil
+	}
+
+	found, err := client.RoutePropagation.Call(ctx, r.upToDateNode(), url.Values{"zone": {zone.Apex.String()}}, client.NoBody{})
+	if err != nil {
+		return check, fmt.Errorf("cannot compare the catalog %v with its secondaries: %w", zone.Apex, err)
+	}
+
+	check.isCompared = true
+	for _, copied := range copiesIn(found) {
+		isLater := copied.Serial == nil || record.SerialLess(zone.Serial, *copied.Serial)
+		isOurs := copied.Serial != nil && wasPublished && *copied.Serial == here.serial
+		// The serial of a catalog that was held back when the backup was made is later than unknown copies.
+		mayBeNewer := (isLater && !isOurs) || r.setting(zone, record.ZoneHeld) != nil
+		if len(copied.Extra) > 0 || (copied.Error != "" && mayBeNewer) {
+			check.obstacles = append(check.obstacles, copied.Advice(maxNamedZones))
+		}
+		if copied.Serial != nil && !record.SerialLess(*copied.Serial, check.serial) {
+			check.serial = record.SerialIncrement.Next(*copied.Serial, 0)
+		}
+	}
+	return check, nil
+}
+
+// maxNamedZones is the number of zones that a warning names for each secondary.
+const maxNamedZones = 10
+
+// copiesIn returns the copies of a catalog. A node of an earlier release only knows their serials.
+func copiesIn(found client.ZonePropagation) (copies []client.CatalogCopy) {
+	if found.Catalog != nil {
+		return found.Catalog.Copies
+	}
+	for _, s := range found.Secondaries {
+		copies = append(copies, client.CatalogCopy{Secondary: s.Secondary, Serial: s.Serial, Error: "this node runs an older release"})
+	}
+	return copies
+}
+
+// holdOps returns the ops that hold a catalog back, or let it replace the copies that were compared.
+func (r *zoneSteps) holdOps(apex record.Name, check catalogCheck, currentSerial uint32) []record.Op {
+	switch {
+	case !check.isCompared:
+		return nil
+	case len(check.obstacles) > 0:
+		return zoneconfig.HoldCatalog(apex)
+	case record.SerialLess(check.serial, currentSerial):
+		return zoneconfig.ReleaseCatalog(apex, currentSerial)
+	}
+	return zoneconfig.ReleaseCatalog(apex, check.serial)
+}
+
+func (r *zoneSteps) warnHeld(apex record.Name, check catalogCheck) {
+	r.out.Noticef("restore: warning: the catalog %v is held back, since its secondaries would delete the zones that it lacks; "+
+		"they still get the changes of its members", apex)
+	for _, obstacle := range check.obstacles {
+		r.out.Noticef("restore: %s", obstacle)
+	}
+	r.out.Noticef("restore: `%s` repeats the comparison; once no zone is missing, release the catalog with `%s`",
+		suggest.Command("eider zone propagation %v", apex), suggest.Command("eider zone refresh %v --confirm-removals", apex))
+}

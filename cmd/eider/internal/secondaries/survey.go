@@ -1,0 +1,226 @@
+package secondaries
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// maxListed is the maximum number of problems with one code.
+const maxListed = 20
+
+// Survey finds the problems of secondaries. It is safe for concurrent use, and its zero value is ready.
+type Survey struct {
+	connections cached[[]notify.Connection]
+	zones       cached[[]monitor.SecondaryFinding]
+}
+
+// stateVersion differs if zones, their settings, access rules or the list of secondaries have changed.
+type stateVersion struct {
+	settings            uint64
+	zones               int
+	access, connections string
+}
+
+// cached is a result that is computed once for each stateVersion.
+type cached[T any] struct {
+	mu      sync.Mutex
+	version *stateVersion
+	value   T
+}
+
+func (c *cached[T]) get(view *store.View, compute func() T) T {
+	totals, _ := view.Totals() // zero while the store is being loaded
+	version := stateVersion{
+		settings: view.Settings(), zones: totals.Zones,
+		access: string(view.Setting(record.SettingAccess)), connections: string(view.Setting(record.SettingConnections)),
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.version == nil || *c.version != version {
+		c.version, c.value = &version, compute()
+	}
+	return c.value
+}
+
+// findingList collects the first findings of each code.
+type findingList struct {
+	first  []monitor.SecondaryFinding
+	totals map[string]int
+}
+
+// add counts a finding. It calls describe only for those that are listed.
+func (l *findingList) add(code string, describe func() monitor.SecondaryFinding) {
+	if l.totals == nil {
+		l.totals = map[string]int{}
+	}
+	l.totals[code]++
+	if l.totals[code] <= maxListed {
+		f := describe()
+		f.Code = code
+		l.first = append(l.first, f)
+	}
+}
+
+// finish returns the findings. The last one of each code has the number of omitted ones.
+func (l *findingList) finish() []monitor.SecondaryFinding {
+	for i, f := range slices.Backward(l.first) {
+		l.first[i].More = max(0, l.totals[f.Code]-maxListed)
+		l.totals[f.Code] = 0
+	}
+	return l.first
+}
+
+func (s *Survey) connectionsIn(view *store.View, rules *access.Snapshot) []notify.Connection {
+	return s.connections.get(view, func() []notify.Connection { return notify.Connections(view, rules.Rules()) })
+}
+
+// Warnings returns the incomplete secondaries and the held catalogs. It is cheap enough for each status.
+func (s *Survey) Warnings(view *store.View, rules *access.Snapshot, copies *Copies) []monitor.SecondaryFinding {
+	var list findingList
+	for _, c := range s.connectionsIn(view, rules) {
+		if len(c.Lacks) == 0 {
+			continue
+		}
+		list.add("secondary_incomplete", func() monitor.SecondaryFinding {
+			disconnect := suggest.Command("eider disconnect %v", c.Credential())
+			return monitor.SecondaryFinding{
+				Zone: c.Zone.String(), Subject: "secondary " + c.Credential(), Cause: c.Problem(),
+				Next: fmt.Sprintf("%s; if it is no longer in use, run `%s`", c.Remedy(), disconnect),
+			}
+		})
+	}
+
+	for _, catalog := range copies.held(view) {
+		list.add("catalog_held", catalog.describe)
+	}
+	return list.finish()
+}
+
+func (h heldCatalog) describe() monitor.SecondaryFinding {
+	cause := fmt.Sprintf("a restore holds back the catalog %v, so its secondaries neither add nor delete zones", h.apex)
+	if !h.isRestored {
+		var copies []string
+		for _, copied := range h.foreign {
+			copies = append(copies, describeCopy(copied))
+		}
+		cause = fmt.Sprintf("the catalog %v is held back from secondaries with a version that is not from this cluster: %s",
+			h.apex, strings.Join(copies, ", "))
+	}
+
+	return monitor.SecondaryFinding{
+		Zone: h.apex.String(), Cause: cause,
+		Next: fmt.Sprintf("`%s` lists the zones that they would delete, and how to save them; then run `%s`",
+			suggest.Command("eider zone propagation %v", h.apex), suggest.Command("eider zone refresh %v --confirm-removals", h.apex)),
+	}
+}
+
+func describeCopy(copied client.CatalogCopy) string {
+	text := fmt.Sprintf("%s has serial %d", copied.Secondary, *copied.Serial) // a foreign copy has one
+	if len(copied.Extra) > 0 {
+		text += fmt.Sprintf(" with %s that the catalog lacks, such as %s", operator.Count(len(copied.Extra), "zone"), copied.Extra[0])
+	}
+	return text
+}
+
+// Notices returns the zones that connected secondaries lack, or that follow them. If there are such
+// secondaries and a setting has changed, it reads the settings of all zones.
+func (s *Survey) Notices(view *store.View, rules *access.Snapshot) []monitor.SecondaryFinding {
+	connections := s.connectionsIn(view, rules)
+	return s.zones.get(view, func() []monitor.SecondaryFinding {
+		var list findingList
+		if len(connections) > 0 {
+			addLoops(&list, view, connections)
+		}
+
+		catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
+		if slices.ContainsFunc(connections, func(c notify.Connection) bool { return c.Members && c.Zone == catalog }) {
+			addLeftOut(&list, view, rules, catalog)
+		}
+		return list.finish()
+	})
+}
+
+// addLoops adds the secondary zones whose primary gets them from this cluster.
+func addLoops(list *findingList, view *store.View, connections []notify.Connection) {
+	isConnected := map[record.Name]bool{}
+	for _, c := range connections {
+		isConnected[c.Zone] = true
+	}
+
+	for zone, primaries := range view.ZoneSettings(record.ZoneSecondary) {
+		isLoop := slices.ContainsFunc(append(record.CatalogsOf(view, zone.Apex), zone.Apex.Lower()), func(apex record.Name) bool {
+			return isConnected[apex] && record.FollowsTarget(primaries, view.ZoneSetting(apex, record.ZoneNotify))
+		})
+		if !isLoop {
+			continue
+		}
+		list.add("zone_follows_secondary", func() monitor.SecondaryFinding {
+			return monitor.SecondaryFinding{
+				Zone:  zone.Apex.String(),
+				Cause: fmt.Sprintf("zone %v follows its own secondary, so it may have no server that accepts changes", zone.Apex),
+				Next: fmt.Sprintf("unless that server is still its primary, run `%s`",
+					suggest.Command("eider zone set %v primaries=", zone.Apex)),
+			}
+		})
+	}
+}
+
+// addLeftOut adds the zones that the secondaries of the catalog of all zones do not get.
+func addLeftOut(list *findingList, view *store.View, rules *access.Snapshot, catalog record.Name) {
+	targets := notify.Configured(view, catalog).Targets
+	reachesAll := map[record.Name]bool{catalog: true} // by catalog: it has all of these targets, too
+	isReaching := func(other record.Name) bool {
+		if _, isKnown := reachesAll[other]; !isKnown {
+			reachesAll[other] = len(notify.TargetsNotIn(targets, notify.Configured(view, other).Targets)) == 0
+		}
+		return reachesAll[other]
+	}
+
+	closed := record.FeedRules{Closed: map[record.Name]bool{}}
+	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return closed }}
+	for zone := range view.Zones() {
+		isExempt := record.Feed(view.ZoneSetting(zone.Apex, record.ZoneFeed)) == record.FeedOff ||
+			view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil
+		if isExempt || slices.ContainsFunc(record.CatalogsOf(view, zone.Apex), isReaching) {
+			continue
+		}
+		list.add("zone_left_out", func() monitor.SecondaryFinding {
+			closed.Closed[zone.Apex.Lower()] = len(rules.RulesNaming(zone.Apex, access.Query)) > 0
+			return describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, hasViews(view, zone)))
+		})
+	}
+}
+
+func describeLeftOut(apex, catalog record.Name, why record.Exclusion) monitor.SecondaryFinding {
+	f := monitor.SecondaryFinding{
+		Zone:  apex.String(),
+		Cause: fmt.Sprintf("zone %v is left out of the catalog of all zones, so its secondaries lack it", apex),
+		Next:  fmt.Sprintf("if that is intended, run `%s`", suggest.Command("eider zone set %v feed=off", apex)),
+	}
+	if why != "" {
+		f.Cause += fmt.Sprintf(" (%s)", why)
+		return f
+	}
+
+	f.Next = fmt.Sprintf("to add it, run `%s`; to keep it out, set feed=off", suggest.Command("eider zone set %v member=%v", apex, catalog))
+	return f
+}
+
+func hasViews(view *store.View, zone record.Zone) bool {
+	for range view.InViewsOf(zone) {
+		return true
+	}
+	return false
+}

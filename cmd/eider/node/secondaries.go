@@ -1,0 +1,56 @@
+package node
+
+import (
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// newCatalogCopies returns the component that compares the catalogs of secondaries with those of the cluster.
+func (n *Node) newCatalogCopies() *secondaries.Copies {
+	return secondaries.NewCopies(secondaries.Options{
+		View: n.store.View, Query: n.notifies.Query, Jobs: n.settings.Jobs,
+		Transfer: func(ctx context.Context, apex record.Name, to notify.Target) (iter.Seq[record.RRset], error) {
+			return n.transfersIn.ReadZone(ctx, apex, secondary.Primary{Addr: to.Addr, Key: to.Key})
+		},
+	})
+}
+
+// secondaryTracker is an admin.SecondaryTracker that also compares catalogs.
+type secondaryTracker struct {
+	*notify.Sender
+	copies *secondaries.Copies
+}
+
+// CompareCatalog implements the optional method of package admin.
+func (t secondaryTracker) CompareCatalog(ctx context.Context, zone record.Zone) *client.CatalogCopies {
+	return t.copies.CompareCatalog(ctx, zone)
+}
+
+// secondaryNotices returns the findings about secondaries that may need a scan of all zones.
+func (cc *conditionCollector) secondaryNotices() []monitor.SecondaryFinding {
+	if !cc.isLeader() {
+		return nil
+	}
+	view := cc.store.View()
+	defer view.Close()
+	return cc.secondaries.Notices(view, cc.access.At(view))
+}
+
+// addSecondaryWarnings adds the other findings. They are not sampled, so that health shows the
+// effect of a command at once.
+func (cc *conditionCollector) addSecondaryWarnings(c *monitor.Conditions) {
+	if !cc.isLeader() {
+		return
+	}
+	view := cc.store.View()
+	defer view.Close()
+	c.Secondaries = slices.Concat(cc.secondaries.Warnings(view, cc.access.At(view), cc.workers.copies), c.Secondaries)
+}

@@ -1,0 +1,36 @@
+package api_test
+
+import (
+	"strings"
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Access rules apply to a new zone of the same name, but reveal nothing of the deleted one.
+func TestRulesRevealNoHistoryOfAFormerZone(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	token := APIToken(t, c, "holder", "rules")
+	RunLines(t, c, "zone create a.test notify=off", "acl add --zone a.test --token holder --allow update",
+		"record add former.a.test A 192.0.2.1")
+	added := LastChange(t, c)
+	const zone = "/eider/v1/zones/a.test."
+
+	RunLines(t, c, "zone delete a.test", "zone undelete a.test")
+	RunAPISteps(t, c, token, []APIStep{{"an undeleted zone keeps its history", "GET", zone + "/history?diff=1", "", 200, "former.a.test"}})
+
+	RunLines(t, c, "zone delete a.test", "zone create a.test notify=off", "record add later.a.test A 192.0.2.2")
+	RunAPISteps(t, c, token, []APIStep{
+		{"the changes of the new zone", "GET", zone + "/history?diff=1", "", 200, "later.a.test"},
+		{"no earlier ones", "GET", zone + "/history?before=1000&name=former.a.test", "", 200, `"changes":[]`},
+		{"nor among all changes", "GET", "/eider/v1/changes?name=former.a.test", "", 200, `"changes":[]`},
+		{"no difference", "GET", zone + "/diff?from=2", "", 403, "before the creation"},
+		{"no rollback", "POST", zone + "/rollback?serial=2", "", 403, "before the creation"},
+		{"no undo", "POST", "/eider/v1/changes/" + added + "/undo", "", 404, added},
+	})
+	if out := Run(t, c, "changes", "--name", "former.a.test"); !strings.Contains(out, "a.test") {
+		t.Errorf("an administrator lacks the former history:\n%s", out)
+	}
+}

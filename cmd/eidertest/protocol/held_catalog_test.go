@@ -1,0 +1,79 @@
+package protocol_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// A secondary has the last copy of a zone. Neither a restored catalog nor that of a new cluster
+// deletes it, and the advised commands save the zone and release the catalog.
+func TestCatalogOfAnotherClusterIsHeldBack(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	RequireServers(t, others.Knot)
+	for _, isRestored := range []bool{true, false} {
+		t.Run(fmt.Sprint("restored=", isRestored), func(t *testing.T) {
+			t.Parallel()
+			testHeldCatalog(t, isRestored)
+		})
+	}
+}
+
+func testHeldCatalog(t *testing.T, isRestored bool) {
+	const catalog = "all-zones.invalid."
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	config := map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")}
+	dir, backup := t.TempDir(), filepath.Join(t.TempDir(), "backup")
+	connect := func(c *eidertest.Cluster) others.Setup {
+		text := Connect(t, c, "knot", "--all-zones", "--credential", "edge", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
+		text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)
+		return others.Setup{Dir: dir, Port: ports[0], Config: text}
+	}
+	serves := func(knot *others.Server, zone string) bool {
+		m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeSOA), knot.Addr)
+		return err == nil && len(m.Answer) == 1
+	}
+
+	lost := StartCluster(t, 1, config)
+	Run(t, lost, "key", "init-secret")
+	knot := others.Knot.StartForTest(t, connect(lost))
+	Run(t, lost, "backup", backup)
+	Run(t, lost, "zone", "create", "late.test", "--ns", "ns.example.net.", "--wait", "2m")
+
+	c := StartCluster(t, 1, config)
+	if isRestored {
+		WantTexts(t, Run(t, c, "restore", "--yes", backup), catalog+" is held back", "lacks: late.test.;")
+	}
+	knot.Stop()
+	knot = others.Knot.StartForTest(t, connect(c))
+
+	// The catalog passes the serial of the secondary, which still gets the changes of its members.
+	RunLines(t, c, "zone create a.test --ns ns.example.net.", "zone create b.test --ns ns.example.net.")
+	Run(t, c, "record", "set", "zone.test", "SOA", "ns.example.net. admin.example.net. 2000000000 3600 900 604800 60", "--wait", "2m")
+	var report string
+	Must(t, eidertest.Until("health and the comparison report the catalog", func() bool {
+		health, _ := c.Run("cluster", "health", "-c", c.Config) // its status is that of the warning
+		report = Run(t, c, "zone", "propagation", catalog)
+		return strings.Contains(health, "--confirm-removals") && strings.Contains(report, "lacks: late.test.;")
+	}))
+	if !serves(knot, "late.test.") || serves(knot, "a.test.") {
+		t.Fatalf("the secondary has the catalog before its release:\n%s", report)
+	}
+
+	Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone load .*)`").FindStringSubmatch(report)[1])...)
+	WantTexts(t, Run(t, c, "zone", "refresh", catalog, "--confirm-removals"), "removals=0")
+	Must(t, eidertest.Until("the secondary serves all zones", func() bool { return serves(knot, "a.test.") && serves(knot, "late.test.") }))
+	if health, _ := c.Run("cluster", "health", "-c", c.Config); strings.Contains(health, "--confirm-removals") {
+		t.Errorf("the warning remains:\n%s", health)
+	}
+}

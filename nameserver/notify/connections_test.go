@@ -1,0 +1,47 @@
+package notify
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// releasedState has the zone "a.test." without a list of connections, as an earlier release leaves it.
+type releasedState map[record.ZoneSetting][]byte
+
+func (releasedState) Setting(record.Setting) []byte { return nil }
+func (releasedState) FindZone(apex record.Name) (record.Zone, bool) {
+	return record.Zone{Apex: apex}, true
+}
+func (s releasedState) ZoneSetting(_ record.Name, n record.ZoneSetting) []byte { return s[n] }
+
+func TestSecondariesWithoutAnEntryAreRecognized(t *testing.T) {
+	const defaultName = "knot-a-test-192-0-2-7"
+	for _, tt := range []struct {
+		rule, key, notify, feed string
+		members, isConnected    bool
+		lacks                   []string
+	}{
+		{rule: "a key for transfers is no secondary", key: "xfr"},
+		{rule: "nor is one that is named after a server", key: "knot-a-test-xfr"},
+		{rule: "with a target, it is one", key: "xfr", notify: "192.0.2.7%xfr", isConnected: true},
+		{rule: "the default name shows a lost target", key: defaultName, isConnected: true, lacks: []string{partTarget}},
+		{rule: "notify=off is intended", key: defaultName, notify: "off", isConnected: true},
+		{rule: "a catalog has lost its target", key: "edge", feed: "notify", members: true, isConnected: true, lacks: []string{partTarget}},
+		{rule: "a catalog without feed was set up by hand", key: "edge", notify: "192.0.2.7%edge", members: true},
+	} {
+		state := releasedState{record.ZoneFeed: []byte(tt.feed)}
+		if setting, err := Parse(tt.notify); err == nil {
+			state[record.ZoneNotify], _ = setting.Encode()
+		}
+		rule := access.Rule{Zone: record.MustName("a.test."), Allow: access.Transfer, Members: tt.members}
+		rule.Key = record.MustName(tt.key + ".")
+
+		got := Connections(state, []*access.Rule{&rule})
+		if (len(got) == 1) != tt.isConnected || len(got) == 1 && !slices.Equal(got[0].Lacks, tt.lacks) {
+			t.Errorf("%s: got %+v, want connected: %v, without %v", tt.rule, got, tt.isConnected, tt.lacks)
+		}
+	}
+}
