@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/nameserver/access"
@@ -141,7 +142,7 @@ func recognizeConnections(
 		}
 
 		c := Connection{Key: key, Zone: rules[0].Zone.Lower(), Members: rules[0].Members}
-		c.Client, c.AllZones = parseDefaultKey(key, c.Zone)
+		c.readDefaultKey()
 		feeds := record.Feed(state.ZoneSetting(c.Zone, record.ZoneFeed)).Notifies()
 		hasTarget := len(addressesWithKey(ownSetting(state, c.Zone), key)) > 0
 		if c.Client != "" || (c.Members && feeds) || (!c.Members && hasTarget) {
@@ -154,8 +155,9 @@ func recognizeConnections(
 
 	for _, to := range ownSetting(state, allZones).Targets {
 		if to.Key != "" && len(transferRules[to.Key]) == 0 {
-			client, _ := parseDefaultKey(to.Key, allZones)
-			byKey[to.Key] = Connection{Key: to.Key, Zone: allZones, Client: client, Members: true}
+			c := Connection{Key: to.Key, Zone: allZones, Members: true}
+			c.readDefaultKey()
+			byKey[to.Key] = c
 		}
 	}
 	return byKey
@@ -172,22 +174,38 @@ var (
 	defaultKey = regexp.MustCompile(`^(bind|knot|nsd)-(.+)\.$`)
 	// addressInKey matches the address in such a name, which may end with a hash.
 	addressInKey = regexp.MustCompile(`^[0-9a-f]+(-[0-9a-f]+)+$`)
-	separators   = regexp.MustCompile(`[^a-z0-9]+`)
+	// ipv4InKey splits an IPv4 address and its port. A name with a port always has the hash.
+	ipv4InKey  = regexp.MustCompile(`^(\d+-\d+-\d+-\d+)(?:(?:-(\d+))?-[0-9a-f]{6})?$`)
+	separators = regexp.MustCompile(`[^a-z0-9]+`)
 )
 
-// parseDefaultKey returns the client in the default name of a key for a zone, or "" for another name.
-func parseDefaultKey(key, zone record.Name) (client string, isForAllZones bool) {
-	match := defaultKey.FindStringSubmatch(key.String())
+// maxWholeKey is a length up to which a default name is not truncated.
+const maxWholeKey = 60
+
+// readDefaultKey sets the fields that the name of the key contains, if `eider connect` has chosen it.
+func (c *Connection) readDefaultKey() {
+	name := c.Key.String()
+	match := defaultKey.FindStringSubmatch(name)
 	if match == nil {
-		return "", false
+		return
 	}
 
-	for _, scope := range []string{"all-zones-", separators.ReplaceAllString(zone.String(), "-")} {
-		if address, ok := strings.CutPrefix(match[2], scope); ok && addressInKey.MatchString(address) {
-			return match[1], scope == "all-zones-"
+	address, isForAllZones := strings.CutPrefix(match[2], "all-zones-")
+	isForZone := false
+	if !isForAllZones {
+		address, isForZone = strings.CutPrefix(match[2], separators.ReplaceAllString(c.Zone.String(), "-"))
+	}
+	if (!isForAllZones && !isForZone) || !addressInKey.MatchString(address) {
+		return
+	}
+	c.Client, c.AllZones = match[1], isForAllZones
+
+	if parts := ipv4InKey.FindStringSubmatch(address); parts != nil && len(name) <= maxWholeKey {
+		text := strings.ReplaceAll(parts[1], "-", ".") + "@" + cmp.Or(parts[2], strconv.Itoa(dnsPort))
+		if to, err := parseTarget(text); err == nil {
+			c.Addrs = []netip.AddrPort{to.Addr}
 		}
 	}
-	return "", false
 }
 
 // ownSetting returns the setting notify of a zone, without the targets of its catalogs.

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -42,6 +43,21 @@ func TestSecondariesWithoutAnEntryAreRecognized(t *testing.T) {
 		got := Connections(state, []*access.Rule{&rule})
 		if (len(got) == 1) != tt.isConnected || len(got) == 1 && !slices.Equal(got[0].Lacks, tt.lacks) {
 			t.Errorf("%s: got %+v, want connected: %v, without %v", tt.rule, got, tt.isConnected, tt.lacks)
+		}
+	}
+}
+
+func TestDefaultKeysShowTheAddress(t *testing.T) {
+	for name, want := range map[string]string{
+		"nsd-a-test-192-0-2-7.":                 "[192.0.2.7:53]",
+		"nsd-a-test-192-0-2-7-123456.":          "[192.0.2.7:53]",
+		"bind-all-zones-192-0-2-7-5353-4f9aa5.": "[192.0.2.7:5353]",
+		"knot-a-test-2001-db8-7-4f9aa5.":        "[]",
+	} {
+		c := Connection{Key: record.MustName(name), Zone: record.MustName("a.test.")}
+		c.readDefaultKey()
+		if got := fmt.Sprint(c.Addrs); got != want || c.Client == "" {
+			t.Errorf("%s: got %s of %q, want %s", name, got, c.Client, want)
 		}
 	}
 }

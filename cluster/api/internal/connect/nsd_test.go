@@ -16,3 +16,12 @@ func TestNSDPrimariesOmitTheDefaultPort(t *testing.T) {
 		}
 	}
 }
+
+// NSD does not save its zones when it stops.
+func TestNSDSavesItsZonesSoon(t *testing.T) {
+	for _, template := range []string{"nsd", "nsd catalog"} {
+		if text, err := new(configuration).format(template); err != nil || !strings.Contains(text, "server:\n  zonefiles-write: 10\n") {
+			t.Errorf("%s: want a short zonefiles-write: %v\n%s", template, err, text)
+		}
+	}
+}

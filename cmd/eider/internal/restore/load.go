@@ -134,6 +134,9 @@ func (r *zoneSteps) removeExtraZones(ctx context.Context, early bool) error {
 	if err != nil {
 		return err
 	}
+	if err := r.announceDeletions(ctx, extra); err != nil {
+		return err
+	}
 	// Members must leave a catalog before it can be deleted.
 	for _, op := range [2]record.Op{{Kind: record.OpZoneSetting, Type: record.ZoneMember}, {Kind: record.OpZoneDelete}} {
 		for _, apex := range extra {

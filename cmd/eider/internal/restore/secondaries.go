@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -166,4 +167,26 @@ func (r *zoneSteps) warnHeld(apex record.Name, check catalogCheck) {
 	}
 	r.out.Noticef("restore: `%s` repeats the comparison; once no zone is missing, release the catalog with `%s`",
 		suggest.Command("eider zone propagation %v", apex), suggest.Command("eider zone refresh %v --confirm-removals", apex))
+}
+
+// announceDeletions names the zones that --exact deletes, and the secondaries that delete them, too.
+func (r *zoneSteps) announceDeletions(ctx context.Context, zones []record.Name) error {
+	if len(zones) == 0 {
+		return nil
+	}
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, apex := range zones {
+		member, _ := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember)) // without the setting, Catalog is empty
+		if losing := notify.Withdrawn(current, r.connections, member.Catalog, ""); len(losing) > 0 {
+			r.out.Noticef("restore: warning: %v is not in the backup and will be deleted, also by these secondaries: %s",
+				apex, strings.Join(losing, " "))
+		} else if !r.opts.DryRun { // a dry run lists it among the changes
+			r.out.Noticef("restore: %v is not in the backup and will be deleted", apex)
+		}
+	}
+	return nil
 }

@@ -1,0 +1,141 @@
+package secondaries
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"net/netip"
+	"slices"
+	"testing"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+var (
+	catalog = record.MustName("cat.invalid.")
+	target  = notify.Target{Addr: netip.MustParseAddrPort("192.0.2.7:53"), Key: record.MustName("edge.")}
+)
+
+// testStore has a catalog of all zones with one target.
+type testStore struct{ *storetest.Store }
+
+func newTestStore(t *testing.T) testStore {
+	s := testStore{storetest.Open(t)}
+	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.ConnectionLevel}}})
+	s.create(catalog.String())
+
+	targets, err := notify.Setting{Targets: []notify.Target{target}}.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.set(catalog.String(), record.ZoneCatalog, []byte(record.CatalogProducer))
+	s.set(catalog.String(), record.ZoneFeed, []byte(record.FeedAllZones))
+	s.set(catalog.String(), record.ZoneNotify, targets)
+	return s
+}
+
+func (s testStore) create(zones ...string) testStore {
+	for _, zone := range zones {
+		s.LoadText(fmt.Sprintf("$ORIGIN %s\n@ 60 SOA ns.example. admin.example. 1 2 3 4 5\n@ 60 NS ns.example.\n", zone))
+	}
+	return s
+}
+
+func (s testStore) set(zone string, n record.ZoneSetting, value ...[]byte) {
+	s.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(zone), Type: n, Data: value})
+}
+
+// catalogVersion returns the catalog and its records.
+func (s testStore) catalogVersion() (record.Zone, []record.RRset) {
+	view := s.View()
+	defer view.Close()
+	zone, _ := view.FindZone(catalog)
+
+	var sets []record.RRset
+	for set := range view.RRsets(zone.ID, "") {
+		set.Data = [][]byte{slices.Clone(set.Data[0])}
+		sets = append(sets, set)
+	}
+	return zone, sets
+}
+
+func TestCatalogReplacesOnlyItsOwnVersions(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		rule                   string
+		trial                  []string // the zones of the cluster that the copy is from; nil: this one
+		isSilent, isUnreadable bool
+		setting                record.ZoneSetting
+		want                   bool
+	}{
+		{rule: "its own version, with a zone that was deleted since", want: true},
+		{rule: "an earlier serial of another cluster", trial: []string{"x.test."}},
+		{rule: "the same serial", trial: []string{"x.test.", "y.test.", "z.test."}},
+		{rule: "a later serial that cannot be read", trial: []string{"w.test.", "x.test.", "y.test.", "z.test."}, isUnreadable: true},
+		{rule: "an earlier serial that cannot be read", isUnreadable: true, want: true},
+		{rule: "a secondary that answers no queries", isSilent: true, want: true},
+		{rule: "another cluster after the release", trial: []string{"x.test."}, setting: record.ZoneConfirmed, want: true},
+		{rule: "a catalog that a restore holds back", setting: record.ZoneHeld},
+	} {
+		s := newTestStore(t).create("a.test.")
+		copied, sets := s.catalogVersion()
+		if tt.trial != nil {
+			copied, sets = newTestStore(t).create(tt.trial...).catalogVersion()
+		}
+		s.create("b.test.").Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("a.test.")})
+		zone, _ := s.catalogVersion()
+		if tt.setting != 0 {
+			s.set(catalog.String(), tt.setting, fmt.Append(nil, zone.Serial))
+		}
+
+		copies := NewCopies(Options{
+			View: s.View,
+			Query: func(context.Context, record.Zone, notify.Target) notify.SecondaryStatus {
+				if tt.isSilent {
+					return notify.SecondaryStatus{Why: "no response"}
+				}
+				return notify.SecondaryStatus{Serial: &copied.Serial}
+			},
+			Transfer: func(context.Context, record.Name, notify.Target) (iter.Seq[record.RRset], error) {
+				if tt.isUnreadable {
+					return nil, errors.New("refused")
+				}
+				return slices.Values(sets), nil
+			},
+		})
+		_, done := copies.checkForTransfer(zone, target) // Admit would give up on a busy host
+		<-done
+		if got := copies.Admit(access.Client{Key: target.Key}, zone); got != tt.want {
+			t.Errorf("%s: transferred: %v, want %v", tt.rule, got, tt.want)
+		}
+		copies.Close()
+	}
+}
+
+func TestNoticesNameZonesThatAreLeftOutOrFollowTheirSecondary(t *testing.T) {
+	t.Parallel()
+	s := newTestStore(t).create("member.test.", "out.test.", "off.test.", "loop.test.")
+	primaries, err := secondary.EncodePrimaries([]secondary.Primary{{Addr: target.Addr}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.set("out.test.", record.ZoneMember)
+	s.set("off.test.", record.ZoneMember)
+	s.set("off.test.", record.ZoneFeed, []byte(record.FeedOff))
+	s.set("loop.test.", record.ZoneSecondary, primaries)
+
+	view := s.View()
+	defer view.Close()
+	var got []string
+	for _, f := range new(Survey).Notices(view, access.NewCache(nil).At(view)) {
+		got = append(got, f.Code+" "+f.Zone)
+	}
+	if want := []string{"zone_follows_secondary loop.test.", "zone_left_out out.test."}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
