@@ -208,7 +208,7 @@ func (a *attempt) warnAboutMembers(view operator.Reader) {
 	}
 	if len(withOtherKey) > 0 {
 		a.warnings = append(a.warnings, "these zones notify the secondary with another key, which its new text refuses: "+
-			nameSome(withOtherKey)+"; remove that target from their setting notify")
+			nameSome(withOtherKey)+"; remove that target with `eider zone set ZONE notify=`, or with its key: `eider disconnect KEY`")
 	}
 	if len(private) > 0 {
 		a.warnings = append(a.warnings, "the secondary publishes these zones for private use: "+nameSome(private)+

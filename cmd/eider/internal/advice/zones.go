@@ -5,9 +5,11 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
@@ -34,18 +36,19 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 				key, suggest.Command("eider key add %v", key))
 		}
 	}
+	earlier := sync.OnceValue(func() []*access.Rule { return earlierRules{s, rulesWrittenBy(ops)}.Rules() })
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneCreate:
 			if status == record.OK {
-				warnZoneRules(ctx, earlierRules{s, rulesWrittenBy(ops)}, op.Owner, "already existed and will apply to it")
+				warnZoneRules(ctx, earlier(), op.Owner, "already existed and will apply to it")
 			}
 			warnNewZone(ctx, s, op)
 		case op.Kind == record.OpZoneDelete:
-			warnZoneRules(ctx, s, op.Owner, "will remain and would apply to a new zone of that name")
+			warnZoneRules(ctx, s.Rules(), op.Owner, "will remain and would apply to a new zone of that name")
 			warnNotRestorable(ctx, s, op.Owner)
 		case op.Kind == record.OpZoneUndelete:
-			warnZoneRules(ctx, s, op.Owner, "will apply to it again")
+			warnZoneRules(ctx, s.Rules(), op.Owner, "will apply to it again")
 		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify:
 			warnLimitedTargets(ctx, s, op.Owner)
 		}
@@ -74,10 +77,10 @@ func warnNewZone(ctx context.Context, s State, create *record.Op) {
 }
 
 // warnZoneRules warns of the access rules for a zone, which are not created or deleted with it.
-func warnZoneRules(ctx context.Context, s State, apex record.Name, outcome string) {
+func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name, outcome string) {
 	var ids []string
 	remove := "eider acl remove NUMBER"
-	for _, r := range s.Rules() {
+	for _, r := range rules {
 		if !r.NamesZone(apex) {
 			continue
 		}
@@ -114,7 +117,9 @@ type notifyList struct {
 func (l notifyList) warnReplaced(ctx context.Context, s Stored) {
 	current := s.NotifyTargets(l.apex)
 	isEmptiedCatalog := len(current) == 0 && record.Feed(s.View.ZoneSetting(l.apex, record.ZoneFeed)).Notifies()
-	if removed := targetsNotIn(l.targets, current); len(removed) > 0 && (isEmptiedCatalog || len(targetsNotIn(current, l.targets)) > 0) {
+	isDisconnected := func(to notify.Target) bool { return to.Key != "" && !s.HasKey(to.Key) }
+	before := slices.DeleteFunc(slices.Clone(l.targets), isDisconnected)
+	if removed := targetsNotIn(before, current); len(removed) > 0 && (isEmptiedCatalog || len(targetsNotIn(current, l.targets)) > 0) {
 		code("notify_replaced").in(l.apex).warnf(ctx,
 			"the setting notify of %s no longer lists %s; to keep notifying them, list all secondaries", l.apex, listSome(removed))
 	}

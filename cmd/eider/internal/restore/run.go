@@ -58,6 +58,7 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{!r.isTest, r.warnUnconfirmedInBackup},
 		{true, r.warnOtherZoneKeys},
 		{true, r.checkMemberships},
+		{true, r.warnEarlierSerials},
 		{true, r.findLeaseEnds},
 
 		// Restore everything that zones depend on.

@@ -57,6 +57,27 @@ func isOfSecondaryZone(n record.ZoneSetting) bool {
 	return slices.Contains([]record.ZoneSetting{record.ZoneSecondary, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneOrigin}, n)
 }
 
+// warnEarlierSerials warns of the zones that follow a primary again, whose serials their secondaries have passed.
+func (r *zoneSteps) warnEarlierSerials(ctx context.Context) error {
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, zone := range r.zones {
+		here := r.currentZones[zone.Apex.Lower()]
+		if here == nil || !r.becomesSecondary(zone) || !record.SerialLess(zone.Serial, here.serial) {
+			continue
+		}
+		if targets := notify.Configured(current, zone.Apex).Targets; len(targets) > 0 {
+			r.out.Noticef("restore: warning: %v follows its primary again, with the earlier serial %d, which these secondaries ignore: "+
+				"%v; give the zone a serial after %d at that primary",
+				zone.Apex, zone.Serial, notify.Setting{Targets: targets}, here.serial)
+		}
+	}
+	return nil
+}
+
 // reportLostParts warns of the secondaries that have lost parts through the restore. It stores those
 // that were only recognized by these parts, so that health reports them, too.
 func (r *clusterSteps) reportLostParts(ctx context.Context) error {
