@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/failover"
 	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
 	"github.com/eider-dns/eider/cmd/eider/internal/https"
+	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/alias"
@@ -71,6 +72,7 @@ type workers struct {
 	secrets     *secrets.Keeper
 	transfersIn *secondary.Puller
 	catalogs    *catalog.Follower
+	copies      *secondaries.Copies
 	signer      *signer.Signer
 	expirer     *leases.Expirer
 	checks      *checks.Checker

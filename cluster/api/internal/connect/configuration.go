@@ -27,6 +27,7 @@ type configuration struct {
 	Name, Zone         string           // see escape
 	Servers            []netip.AddrPort // the best one first
 	URL                *url.URL         // of DynDNS2
+	IsPrimary          bool             // zones of the cluster follow the secondary
 
 	Server     endpoint    // for a client that sends its updates to one host
 	IsOneNode  bool        // Server is the first of Servers

@@ -33,6 +33,10 @@ const places = {
   catalog_blocked: 'settings',
   secondary_behind: 'secondaries',
   delegation_wrong: 'delegation',
+  secondary_incomplete: 'secondaries',
+  catalog_held: 'secondaries',
+  zone_left_out: 'settings',
+  zone_follows_secondary: 'settings',
   alias_unresolved: 'search',
   addresses_outdated: 'search',
 };

@@ -5,17 +5,24 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-func writesRule(op record.Op) bool {
-	return op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials
+func rulesWrittenBy(ops []record.Op) (written []ruleChange) {
+	for i := range ops {
+		if op := &ops[i]; isRuleOp(op) {
+			written = append(written, ruleChange{is: ruleIn(op.Type, slices.Concat(op.Data...))})
+		}
+	}
+	return written
 }
 
 // ChangedZones warns about ops that create, delete or restore zones, or change their settings.
@@ -29,18 +36,19 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 				key, suggest.Command("eider key add %v", key))
 		}
 	}
+	earlier := sync.OnceValue(func() []*access.Rule { return earlierRules{s, rulesWrittenBy(ops)}.Rules() })
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneCreate:
-			if status == record.OK && !slices.ContainsFunc(ops, writesRule) {
-				warnZoneRules(ctx, s, op.Owner, "already existed and will apply to it")
+			if status == record.OK {
+				warnZoneRules(ctx, earlier(), op.Owner, "already existed and will apply to it")
 			}
 			warnNewZone(ctx, s, op)
 		case op.Kind == record.OpZoneDelete:
-			warnZoneRules(ctx, s, op.Owner, "will remain and would apply to a new zone of that name")
+			warnZoneRules(ctx, s.Rules(), op.Owner, "will remain and would apply to a new zone of that name")
 			warnNotRestorable(ctx, s, op.Owner)
 		case op.Kind == record.OpZoneUndelete:
-			warnZoneRules(ctx, s, op.Owner, "will apply to it again")
+			warnZoneRules(ctx, s.Rules(), op.Owner, "will apply to it again")
 		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify:
 			warnLimitedTargets(ctx, s, op.Owner)
 		}
@@ -69,10 +77,10 @@ func warnNewZone(ctx context.Context, s State, create *record.Op) {
 }
 
 // warnZoneRules warns of the access rules for a zone, which are not created or deleted with it.
-func warnZoneRules(ctx context.Context, s State, apex record.Name, outcome string) {
+func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name, outcome string) {
 	var ids []string
 	remove := "eider acl remove NUMBER"
-	for _, r := range s.Rules() {
+	for _, r := range rules {
 		if !r.NamesZone(apex) {
 			continue
 		}
@@ -105,11 +113,13 @@ type notifyList struct {
 }
 
 // warnReplaced warns if a change adds targets and removes others: its author may have meant to extend
-// the list. It also warns if all members of a catalog lose theirs. No health check would report that.
+// the list. It also warns if all members of a catalog lose theirs.
 func (l notifyList) warnReplaced(ctx context.Context, s Stored) {
 	current := s.NotifyTargets(l.apex)
 	isEmptiedCatalog := len(current) == 0 && record.Feed(s.View.ZoneSetting(l.apex, record.ZoneFeed)).Notifies()
-	if removed := targetsNotIn(l.targets, current); len(removed) > 0 && (isEmptiedCatalog || len(targetsNotIn(current, l.targets)) > 0) {
+	isDisconnected := func(to notify.Target) bool { return to.Key != "" && !s.HasKey(to.Key) }
+	before := slices.DeleteFunc(slices.Clone(l.targets), isDisconnected)
+	if removed := targetsNotIn(before, current); len(removed) > 0 && (isEmptiedCatalog || len(targetsNotIn(current, l.targets)) > 0) {
 		code("notify_replaced").in(l.apex).warnf(ctx,
 			"the setting notify of %s no longer lists %s; to keep notifying them, list all secondaries", l.apex, listSome(removed))
 	}
@@ -117,10 +127,8 @@ func (l notifyList) warnReplaced(ctx context.Context, s Stored) {
 
 // targetsNotIn returns the targets whose address none of the others has.
 func targetsNotIn(targets, others []notify.Target) (missing []string) {
-	for _, t := range targets {
-		if !slices.ContainsFunc(others, func(other notify.Target) bool { return other.Addr == t.Addr }) {
-			missing = append(missing, t.String())
-		}
+	for _, t := range notify.TargetsNotIn(targets, others) {
+		missing = append(missing, t.String())
 	}
 	return missing
 }

@@ -58,6 +58,7 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{!r.isTest, r.warnUnconfirmedInBackup},
 		{true, r.warnOtherZoneKeys},
 		{true, r.checkMemberships},
+		{true, r.warnEarlierSerials},
 		{true, r.findLeaseEnds},
 
 		// Restore everything that zones depend on.
@@ -94,6 +95,7 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		// After the access rules, of which newer ones may name a token or user of the backup.
 		{r.opts.WithCredentials, with(r.restoreLists, slots.WithCredentials)},
 		{true, r.startGracePeriod}, // again, since clients may only now be able to renew
+		{true, r.reportLostParts},
 		{whole, with(r.restoreLists, slots.AtEnd)},
 	} {
 		if !step.wanted {
