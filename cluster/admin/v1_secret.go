@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -92,9 +95,46 @@ func (s *accessOps) listSecrets(r *request) (any, error) {
 
 func (s *accessOps) switchSecret(r *request) (any, error) {
 	id, nodes := r.query.Get("id"), s.status.Cluster(r.Context()).Nodes
-	return changedResponse(s.access.SwitchSecret(r.Context(), id, func() error {
-		return withStatus(http.StatusConflict, checkMaySwitch(nodes, id))
-	}))
+	checkMembers := func() error { return withStatus(http.StatusConflict, checkMaySwitch(nodes, id)) }
+
+	// The record precedes the switch, since the re-encryption hides which secret a key had.
+	if superseded, isAfterTheft := secretsOfTheft(nodes); isAfterTheft && checkMembers() == nil {
+		if err := s.access.RecordStolenSecrets(operator.WithoutRequest(r.Context()), id, superseded); err != nil {
+			return changedResponse(record.Result{}, err)
+		}
+	}
+
+	return changedResponse(s.access.SwitchSecret(r.Context(), id, checkMembers))
+}
+
+// secretsOfTheft reports whether the rekey after a theft is unfinished, and returns the unused secrets
+// that the thief may have.
+func secretsOfTheft(nodes []monitor.NodeStatus) (superseded []string, isAfterTheft bool) {
+	if len(nodes) == 0 {
+		return nil, false
+	}
+
+	rekey := slices.MaxFunc(nodes, func(a, b monitor.NodeStatus) int { return cmp.Compare(a.Applied, b.Applied) }).Rekey
+	if rekey.MustStartOver() || rekey.IsUnfinished() && len(rekey.Stolen) > 0 {
+		return rekey.Superseded, true
+	}
+	return nil, false
+}
+
+// StolenKeys lists the keys of a stolen host that the cluster still uses.
+func (s *accessOps) StolenKeys() (client.StolenKeys, error) {
+	if s.access == nil {
+		return client.StolenKeys{}, errNoKeys
+	}
+	return s.access.Secret.StolenKeys()
+}
+
+// AcceptStolenKeys ends the warning about some stolen keys, or about all if ids is empty.
+func (s *accessOps) AcceptStolenKeys(ctx context.Context, ids []string) (record.Result, error) {
+	if s.access == nil {
+		return record.Result{}, errNoKeys
+	}
+	return s.access.AcceptStolenKeys(ctx, ids)
 }
 
 func (s *accessOps) retireSecrets(r *request) (any, error) {

@@ -292,6 +292,23 @@ func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (client.C
 	return client.Changed{Index: res.Index}, err
 }
 
+func getStolenKeys(c *endpoint.Call, _ operator.Reader) error {
+	keys, err := c.Admin.StolenKeys()
+	if err != nil {
+		return endpoint.KeyError(err)
+	}
+	return c.WriteJSON(http.StatusOK, keys)
+}
+
+func acceptStolenKeys(ctx context.Context, c *endpoint.Call, in client.StolenKeySelection) (client.Changed, error) {
+	if in.All == (len(in.IDs) > 0) {
+		return client.Changed{}, endpoint.Invalidf(`specify either "ids" or "all"`)
+	}
+
+	res, err := c.Admin.AcceptStolenKeys(ctx, in.IDs)
+	return client.Changed{Index: res.Index}, err
+}
+
 func getKeytabs(c *endpoint.Call, view operator.Reader) error {
 	entries, err := c.Admin.Keytabs(view)
 	if err != nil {

@@ -45,6 +45,9 @@ func accessRoutes() []*endpoint.Route {
 		declaredAction(client.RouteImportKeytab, importKeytab).WithAdmin(),
 		declaredAction(client.RouteRemoveKeytab, removeKeytab).WithAdmin(),
 
+		endpoint.Handle(client.RouteStolenKeys.Route, endpoint.OnView(getStolenKeys)).WithAdmin(),
+		declaredAction(client.RouteAcceptStolenKeys, acceptStolenKeys).WithAdmin(),
+
 		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", endpoint.Backend.Keys),
 		previewedRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
 		actionRoute(get, endpoint.EiderPath+"/keys/{id}", "show a TSIG key with its secret", 200, showKey),

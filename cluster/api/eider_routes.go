@@ -123,6 +123,12 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteConfig.Route, endpoint.OnView(getConfig)),
 		declaredAction(client.RouteChangeConfig, changeConfig).WithAdmin().WithSandbox(),
 
+		endpoint.Handle(client.RouteAlertTargets.Route, endpoint.OnView(getAlertTargets)),
+		declaredAction(client.RouteAddAlertTarget, alertChange(endpoint.AlertManager.Add)),
+		declaredAction(client.RouteRemoveAlertTarget, alertChange(endpoint.AlertManager.Remove)),
+		declaredAction(client.RouteResumeAlertTargets, alertChange(endpoint.AlertManager.Resume)),
+		endpoint.Handle(client.RouteTestAlertTargets.Route, postAlertTest),
+
 		endpoint.NewRoute(get, endpoint.EiderPath+"/dnssec", readRole, "list signed zones that require action",
 			nil, nil, admin.SigningActions{}, 200, getSigningActions).WithAdmin(),
 		endpoint.NewRoute(get, eiderZonePath+"/dnssec", readRole,

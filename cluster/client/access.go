@@ -135,6 +135,15 @@ func nameQuery(name string) url.Values { return url.Values{"name": {name}} }
 // UsesToken reports whether the client authenticates with a token.
 func (c *Client) UsesToken() bool { return c.token != "" }
 
+// StolenKeys lists the keys of a stolen host that the cluster still uses.
+type StolenKeys = access.StolenKeys
+
+// StolenKeySelection is the request to accept stolen keys.
+type StolenKeySelection struct {
+	IDs []string `json:"ids,omitempty"`
+	All bool     `json:"all,omitempty"` // in place of IDs
+}
+
 // KeytabEntry is one key version of a Kerberos service, without its keys.
 type KeytabEntry = access.KeytabEntry
 

@@ -104,6 +104,11 @@ var (
 		"import a keytab, which is encoded in base64").oneChange("`eider keytab list` shows the entries")
 	RouteRemoveKeytab = action[KeytabSelection, Changed](post, "/keytabs/remove",
 		"remove the keys of a Kerberos service, or one key version").oneChange("")
+
+	RouteStolenKeys = read[StolenKeys]("/stolen-keys", "list the keys of a stolen host that are neither replaced nor accepted").
+			withRole(adminRole).since(record.StolenKeysLevel, "the list of stolen keys")
+	RouteAcceptStolenKeys = action[StolenKeySelection, Changed](post, "/stolen-keys/accept",
+		"keep stolen keys, and end the warning about them").since(record.StolenKeysLevel, "the list of stolen keys")
 )
 
 // SearchPage is a page of matches in all zones, zone by zone in canonical order.

@@ -191,7 +191,7 @@ func recordOf(set record.RRset, data []byte) Record {
 
 // Event describes a change of something other than records. It cannot be undone.
 type Event struct {
-	// setting, dnssec, rule, key, secret, keytab, token, user, revocation, view, template, config, geoip, members or invitation
+	// setting, dnssec, rule, key, secret, keytab, alert, token, user, revocation, view, template, config, geoip, members or invitation
 	Kind   string `json:"kind"`
 	Name   string `json:"name,omitempty"`   // for example the key of a setting, or the number of a rule
 	Action string `json:"action"`           // added, changed or removed

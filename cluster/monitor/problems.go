@@ -56,6 +56,8 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	l.addStalledFollowers(st.Nodes)
 	l.addSecretMismatches(st)
 	l.addRekey(st)
+	l.addStolenKeys(st)
+	l.addAlerts(st)
 	for i := range st.Nodes {
 		l.addNode(&st.Nodes[i])
 		l.addZones(&st.Nodes[i])

@@ -172,3 +172,31 @@ func (l *problemList) addRekey(st ClusterStatus) {
 	}
 	l.add(codeRekeyUnfinished, Problem{Cause: "the rekey of " + formatTime(r.Started) + " is unfinished, so " + cause, Next: next})
 }
+
+// addStolenKeys adds the keys that a thief has, as one problem: a theft concerns all keys at once.
+func (l *problemList) addStolenKeys(st ClusterStatus) {
+	current := mostCurrent(st)
+	if current == nil {
+		return
+	}
+
+	// A node without the secret, such as a witness, recognizes no key.
+	c := &current.Conditions
+	for i := range st.Nodes {
+		if n := &st.Nodes[i]; current.SecretID == access.NoSecret && n.Conditions.StolenKeys > c.StolenKeys {
+			c = &n.Conditions
+		}
+	}
+	if c.StolenKeys == 0 {
+		return
+	}
+
+	labels := strings.Join(c.StolenKeyLabels, ", ")
+	if c.StolenKeys > len(c.StolenKeyLabels) {
+		labels += ", ..."
+	}
+	l.add(codeKeysStolen, Problem{
+		Cause: fmt.Sprintf("the cluster still uses %s from a stolen host (%s)", operator.Count(c.StolenKeys, "key"), labels),
+		Next:  "`eider key list-stolen` prints the commands that replace them; to keep one, run `eider key accept-stolen ID`",
+	})
+}

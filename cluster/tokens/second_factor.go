@@ -18,6 +18,7 @@ import (
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // A second factor is a secret shared with an authenticator app, which generates a new code from it
@@ -78,8 +79,11 @@ func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
 		if u.Factor == nil {
 			continue
 		}
-		at := userList.Setting(slot)
-		if !yield(slots.Sealed{Label: "a second factor", AdditionalData: sealContext(u.Name), Ciphertext: u.Factor.Sealed, Setting: at}) {
+		v := slots.Sealed{
+			Label: "a second factor", AdditionalData: sealContext(u.Name), Ciphertext: u.Factor.Sealed, Setting: userList.Setting(slot),
+			Replacement: func() string { return suggest.Command("eider user remove-2fa %v", u.Name) },
+		}
+		if !yield(v) {
 			return false
 		}
 	}

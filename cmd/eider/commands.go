@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/accesscmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/alertcmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/apicmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/backupcmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/certcmd"
@@ -61,7 +62,8 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 				recordcmd.Owner(), historycmd.Confirm()),
 			category("Migration and backup", migratecmd.Import(), migratecmd.Compare(), backupcmd.Backup(), backupcmd.Restore()),
 			category("Operation",
-				setupcmd.Setup(), clustercmd.Cluster(), contextcmd.Context(), nodecmd.Config(), querycmd.Tail(), checkcmd.Verify()),
+				setupcmd.Setup(), clustercmd.Cluster(), alertcmd.Alert(), contextcmd.Context(), nodecmd.Config(), querycmd.Tail(),
+				checkcmd.Verify()),
 			category("Security",
 				accesscmd.Key(), accesscmd.Keytab(), accesscmd.ACL(), accesscmd.Token(), accesscmd.User(), accesscmd.Session(),
 				certcmd.Certificate(), httpscmd.HTTPS()),

@@ -20,7 +20,7 @@ var withoutDryRun = []string{
 	"backup", "backup verify", "status", "verify", "version", "completion", "man",
 	// They change other data. A name with a final space stands for all its subcommands.
 	"key ", "keytab ", "acl ", "token ", "user ", "session ", "certificate ", "cluster ", "config ", "context ", "web",
-	"template set", "template remove", "view geoip", "setup",
+	"template set", "template remove", "view geoip", "setup", "alert ",
 	"node", // -z only imports zones that have never existed
 	"api",  // the routes have the parameter dry_run
 }

@@ -404,6 +404,7 @@ var allowedImports = map[string][]string{
 		"cmd/eider/internal/accesscmd", "cmd/eider/internal/apicmd", "cmd/eider/internal/backupcmd", "cmd/eider/internal/certcmd",
 		"cmd/eider/internal/checkcmd", "cmd/eider/internal/clustercmd", "cmd/eider/internal/completion", "cmd/eider/internal/contextcmd",
 		"cmd/eider/internal/httpscmd",
+		"cmd/eider/internal/alertcmd",
 		"cmd/eider/internal/dnsseccmd", "cmd/eider/internal/historycmd", "cmd/eider/internal/migratecmd", "cmd/eider/internal/nodecmd",
 		"cmd/eider/internal/querycmd", "cmd/eider/internal/recordcmd", "cmd/eider/internal/syntax", "cmd/eider/internal/viewcmd",
 		"cmd/eider/internal/zonecmd", "cmd/eider/internal/setupcmd",
@@ -413,6 +414,8 @@ var allowedImports = map[string][]string{
 		"cluster/accounts", "cluster/audit", "cluster/config", "cluster/datadir", "cluster/tokens", "cluster/zoneconfig",
 		"cmd/eider/internal/advice", "nameserver/access", "nameserver/gss", "nameserver/tsig",
 	),
+	"cmd/eider/internal/alertcmd": commandImports("cmd/eider/internal/alerts"),
+
 	"cmd/eider/internal/apicmd": commandImports("cluster/admin", "cluster/api", "cluster/tokens"),
 	"cmd/eider/internal/backupcmd": commandImports(
 		"cmd/eider/internal/nodefiles",
@@ -428,6 +431,7 @@ var allowedImports = map[string][]string{
 		"cluster", "cluster/config", "cluster/datadir", "cluster/monitor", "cluster/pki", "cmd/eider/internal/certcmd", "cmd/eider/node",
 		"nameserver/access", "store/newfile", "cluster/invitation", "cmd/eider/internal/nodefiles", "cluster/history",
 		"cmd/eider/internal/accesscmd", "cmd/eider/internal/backupcmd", "cmd/eider/internal/historycmd",
+		"cluster/tokens", "cmd/eider/internal/alerts",
 	),
 	"cmd/eider/internal/nodefiles": {"cluster/config", "cluster/pki", "nameserver/access", "store/newfile"},
 	"cmd/eider/internal/setupcmd": commandImports(
@@ -471,12 +475,17 @@ var allowedImports = map[string][]string{
 		"store/slots", "zonefile",
 	},
 	"cmd/eider/internal/restore": {
+		"cmd/eider/internal/alerts",
 		"cluster/monitor",
 		"cluster/clusterconfig",
 		"cluster", "cluster/audit", "cluster/client", "cluster/history", "cluster/leases", "cluster/operator", "cluster/tokens",
 		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/internal/statediff", "nameserver/access", "nameserver/countries",
 		"nameserver/gss", "nameserver/reverse", "nameserver/secondary", "nameserver/signer", "store", "store/backup", "store/dnssec",
 		"store/draft", "store/record", "store/slots", "zonefile",
+	},
+	"cmd/eider/internal/alerts": {
+		"cluster", "cluster/client", "cluster/monitor", "cluster/operator", "nameserver/access", "nameserver/scheduling", "store/newfile",
+		"store/record", "store/slots",
 	},
 	"cmd/eider/internal/acmecert": {"nameserver/secondary", "store/newfile", "store/record", "github.com/mholt/acmez"},
 	"cmd/eider/internal/https": {

@@ -57,7 +57,7 @@ var commandGroups = []struct {
 	{"access", "Access commands", []string{
 		"connect", "disconnect", "key", "keytab", "acl", "token", "user", "session", "web", "https", "certificate",
 	}},
-	{"cluster", "Node and cluster commands", []string{"status", "setup", "node", "cluster", "context", "config"}},
+	{"cluster", "Node and cluster commands", []string{"status", "setup", "node", "cluster", "alert", "context", "config"}},
 	{"data", "Migration and backup commands", []string{"import", "compare", "backup", "restore", "verify"}},
 	{"tools", "Tools", []string{"query", "tail", "api", "version", "completion"}},
 }

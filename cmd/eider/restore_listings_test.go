@@ -56,6 +56,7 @@ var listings = []listing{
 	{command: "check list"},
 	{command: "certificate revoked"},
 	{command: "key list"},
+	{command: "key list-stolen"},
 	{command: "keytab list"},
 	{command: "key export", args: []string{"ddns"}},
 	{command: "acl list"},
@@ -75,6 +76,8 @@ var notListings = []string{
 	"cluster demote", "cluster transfer-leader", "cluster cleanup", "cluster upgrade", "cluster recover", "cluster rotate-cookies",
 	"cluster admit", "cluster invite", "cluster rekey", "cluster rekey finish",
 	"key switch-secret", "key retire-secret",
+	"key accept-stolen", "alert add", "alert remove", "alert resume", "alert test",
+	"alert list", // another cluster pauses the targets; see TestAlertTargetsAreSecretAndFollowBackups
 	// They use local files.
 	"key new-secret", "key list-secrets",
 	"setup",

@@ -72,8 +72,8 @@ const (
 )
 
 // PlanReencryption returns changes that encrypt stored values with the secret to which the cluster has
-// switched. The caller repeats it until there are none. lacksSecret reports that values were left
-// because this node lacks a file.
+// switched. The caller proposes them in order, stops at a refusal, and repeats it until there are
+// none. lacksSecret reports that values were left because this node lacks a file.
 func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) {
 	view := s.view()
 	defer view.Close()
@@ -86,7 +86,8 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 	if current == nil {
 		return nil, true
 	}
-	room := 0
+	room, thefts := 0, readThefts(view)
+	var exposed []fingerprintID
 	for v := range s.storedWithContexts(view) {
 		if opens(current, v) {
 			continue
@@ -105,8 +106,14 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 		last, op := &changes[len(changes)-1], v.ReplaceOp(ciphertext)
 		last.Ops = append(last.Ops, op)
 		room -= len(op.Owner) + 2*len(ciphertext)
+
+		if id, isStolen := thefts.identify(set.known, v); isStolen {
+			exposed = append(exposed, id)
+		}
 	}
-	return changes, lacksSecret
+
+	// Only its present ciphertext shows that a key is stolen, so the record must be committed first.
+	return append(thefts.planRecord(view, exposed), changes...), lacksSecret
 }
 
 // reencrypt returns the ciphertext of a value for another secret, or nil if l does not decrypt it.

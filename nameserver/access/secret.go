@@ -23,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -230,7 +231,12 @@ func (k *sealedKey) sealContext() []byte { return []byte("eider key\n" + k.Name 
 
 func (k *sealedKey) value() slots.Sealed {
 	ciphertext, _ := base64.StdEncoding.DecodeString(k.Sealed) // the decryption detects damage
-	return slots.Sealed{Label: "TSIG key " + k.Name, AdditionalData: k.sealContext(), Ciphertext: ciphertext}
+	name := k.Name
+	replacement := func() string {
+		return suggest.Command("eider key rotate %v", name) + "  # then update its clients and secondaries"
+	}
+
+	return slots.Sealed{Label: "TSIG key " + name, AdditionalData: k.sealContext(), Ciphertext: ciphertext, Replacement: replacement}
 }
 
 func seal(secret []byte, k *tsig.Key) (sealedKey, error) {

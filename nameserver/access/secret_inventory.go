@@ -10,7 +10,7 @@ const (
 	SecretCurrent  = "current"
 	SecretNew      = "new" // the cluster has never chosen it
 	SecretPrevious = "previous"
-	secretRetired  = "retired"
+	SecretRetired  = "retired"
 )
 
 // SecretInfo describes a secret without revealing it.
@@ -77,7 +77,7 @@ func (s *Secret) inventory(view Reader) SecretInventory {
 	set, err := s.reload()
 	choice := SecretChoiceOf(view)
 	for _, id := range choice.Retired {
-		inv.entry(id).State = secretRetired
+		inv.entry(id).State = SecretRetired
 	}
 	for _, id := range choice.Previous {
 		inv.entry(id).State = SecretPrevious

@@ -34,6 +34,20 @@ func (l secretList) find(id string) []byte {
 	return nil
 }
 
+// startingWith returns the list with one secret moved to the front, if it has that secret.
+func (l secretList) startingWith(id string) secretList {
+	first := l.find(id)
+	if first == nil {
+		return l
+	}
+
+	ordered := secretList{first}
+	for _, secret := range l {
+		ordered = ordered.with(secret)
+	}
+	return ordered
+}
+
 // indexFor returns the index of the secret that decrypts a value, or -1.
 func (l secretList) indexFor(v slots.Sealed) int {
 	return slices.IndexFunc(l, func(secret []byte) bool { return opens(secret, v) })
@@ -41,7 +55,7 @@ func (l secretList) indexFor(v slots.Sealed) int {
 
 // secretSet has the secrets of a node. It is immutable.
 type secretSet struct {
-	inFiles secretList // in the order of SecretFiles
+	inFiles secretList // in the order of SecretFiles, but the current one of ReadSecretRecord comes first
 	known   secretList // inFiles, followed by former contents of the files, the latest first
 }
 
@@ -90,6 +104,9 @@ func (s *Secret) load(rereadsUnchanged bool) (set secretSet, firstErr error) {
 			continue
 		}
 		files[path], set.inFiles = file, set.inFiles.with(file.secret)
+	}
+	if len(set.inFiles) > 1 {
+		set.inFiles = set.inFiles.startingWith(ReadSecretRecord(s.path).Current)
 	}
 	set.known = set.inFiles
 	for _, secret := range s.set.known {

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/internal/kerberos"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // KeytabEntry is one key version of a service, without its keys.
@@ -94,12 +95,20 @@ func HasKeytab(view slots.Reader) bool {
 // yield does.
 func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
 	for slot, e := range keytabList.All(view) {
-		label := "keytab entry " + e.key()
-		if !yield(slots.Sealed{Label: label, AdditionalData: e.sealContext(), Ciphertext: e.Sealed, Setting: keytabList.Setting(slot)}) {
+		v := slots.Sealed{
+			Label: "keytab entry " + e.key(), AdditionalData: e.sealContext(), Ciphertext: e.Sealed, Setting: keytabList.Setting(slot),
+			Replacement: e.replacement,
+		}
+		if !yield(v) {
 			return false
 		}
 	}
 	return true
+}
+
+func (e storedEntry) replacement() string {
+	return suggest.Command("eider keytab remove %v --kvno=%v", e.Principal, e.Version) +
+		"  # after `eider keytab import FILE` with a new key"
 }
 
 // keytabsUnchanged returns a precondition that fails after the next change of the keytab entries.

@@ -45,6 +45,9 @@ var recordedSettings = []struct {
 	{record.SettingNodeCertificate, record.MaxNodeCertificates, &eventForm{level: revocationEventLevel, fields: []string{"revocation"}}},
 	{record.SettingKeys, record.MaxCredentials, &eventForm{fields: []string{"name", "algorithm"}, secrets: []string{"sealed"}}},
 	{record.SettingKeytab, record.MaxKeytabEntries, &eventForm{fields: []string{"principal", "kvno"}, secrets: []string{"sealed"}}},
+	{record.SettingAlert, record.MaxAlertTargets, &eventForm{
+		level: record.AlertsLevel, fields: []string{"id", "host", "format", "paused"}, secrets: []string{"sealed"},
+	}},
 	{record.SettingToken, record.MaxCredentials, &eventForm{
 		fields: []string{"name", "role", "expires", "wait_all", "previous_expires"}, secrets: []string{"hash"},
 	}},

@@ -339,6 +339,14 @@ const (
 	// SettingKeytab is the first of MaxKeytabEntries settings, each with one key version of a Kerberos
 	// service (nameserver/gss).
 	SettingKeytab Setting = 0xC000
+	// SettingAlert is the first of MaxAlertTargets settings with one target of alerts each, and
+	// SettingAlerts is their version counter.
+	SettingAlert  Setting = 0xD000
+	SettingAlerts Setting = 50
+	// SettingTheft is the first of MaxTheftParts settings that identify stolen secrets and keys, and
+	// SettingThefts is their version counter (nameserver/access).
+	SettingTheft  Setting = 0xD040
+	SettingThefts Setting = 51
 	// SettingConfig is the first of MaxConfigEntries settings with the values of `eider config set`, and
 	// SettingConfigs is their version counter (cluster/clusterconfig).
 	SettingConfig  Setting = 0xE000
@@ -368,6 +376,12 @@ const MaxNodeCertificates = 1024
 
 // MaxKeytabEntries is the maximum number of keytab entries. A negotiation may try all of them.
 const MaxKeytabEntries = 64
+
+// MaxAlertTargets is the maximum number of targets of alerts, including heartbeats.
+const MaxAlertTargets = 16
+
+// MaxTheftParts is the maximum number of settings that identify stolen keys. Each has up to 360.
+const MaxTheftParts = 960
 
 // MaxTemplates is the maximum number of templates. Users choose one from a list.
 const MaxTemplates = 64

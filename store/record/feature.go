@@ -49,6 +49,8 @@ var features = []struct {
 	{Level10, "guards that refuse child zones and delegations that hide their records"},
 	{Level10, "access rules with --narrow, which `eider connect router` writes"},
 	{Level10, "replacing the CA and the secret together (cluster rekey)"},
+	{Level11, "alerts and heartbeats (alert add)"},
+	{Level11, "warnings about stolen keys after a rekey (key list-stolen, key accept-stolen)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -164,3 +164,11 @@ const (
 	// RekeyLevel is the feature level from which all nodes follow the state of a rekey.
 	RekeyLevel = Level10
 )
+
+// Features of level 11 that inform the operator.
+const (
+	// AlertsLevel is the feature level that targets of alerts require.
+	AlertsLevel = Level11
+	// StolenKeysLevel is the feature level from which a cluster records the keys that a thief has.
+	StolenKeysLevel = Level11
+)

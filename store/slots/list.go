@@ -197,6 +197,9 @@ type Sealed struct {
 	Ciphertext     []byte
 	IsDeleted      bool // it belongs to a deleted zone, and expires with it
 
+	// Replacement returns the command that replaces a value in a Setting after a theft.
+	Replacement func() string
+
 	// One of these is the location of the value.
 	Setting record.Setting // has it in a JSON member "sealed"
 	Zone    record.Name    // has it as a private key

@@ -95,6 +95,8 @@ type Options struct {
 	// PlanHTTPS returns the changes for a request of `eider https`; in is nil to disable it. It may be nil.
 	PlanHTTPS func(ctx context.Context, view operator.Reader, in *client.HTTPSRequest) (HTTPSPlan, error)
 
+	Alerts AlertManager // may be nil
+
 	IsZoneExpired func(zone uint32) bool // reports whether queries for a zone get SERVFAIL; may be nil
 	// ZoneStates returns the observed states of zones; it may be nil.
 	ZoneStates func(ctx context.Context, view operator.Reader, zones []record.Zone) []monitor.ZoneStates
@@ -105,6 +107,16 @@ type Options struct {
 	OpenID func() *oidc.Client // returns the OpenID provider; nil: none is configured
 	Groups func() []string     // returns the groups of the OpenID provider that access rules may name; may be nil
 	Log    *slog.Logger        // for failed sign-ins at the OpenID provider and refused DynDNS2 updates; may be nil
+}
+
+// AlertManager changes and tests the targets of alerts. Changes are attributed to the caller in the
+// context. No result or error contains a URL.
+type AlertManager interface {
+	Targets(view access.Reader) []client.AlertTarget
+	Add(ctx context.Context, in client.NewAlertTarget) (record.Result, error)
+	Remove(ctx context.Context, which client.AlertSelection) (record.Result, error)
+	Resume(ctx context.Context, which client.AlertSelection) (record.Result, error)
+	Test(ctx context.Context, which client.AlertSelection) ([]client.AlertTestResult, error)
 }
 
 // HTTPSPlan has the changes of `eider https`.

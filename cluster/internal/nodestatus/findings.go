@@ -72,6 +72,9 @@ type Conditions struct {
 
 	Secret access.SecretState `json:"secret_file,omitzero"`
 
+	StolenKeys      int      `json:"stolen_keys,omitempty"`       // number of those that are neither replaced nor accepted
+	StolenKeyLabels []string `json:"stolen_key_labels,omitempty"` // of the first ones
+
 	UndecryptableKeytabs int                    `json:"undecryptable_keytabs,omitempty"` // number of entries
 	KerberosFailures     []access.RefusedClient `json:"kerberos_failures,omitempty"`
 
@@ -90,6 +93,21 @@ type Conditions struct {
 	RolloverWait float64 `json:"rollover_wait_seconds,omitempty"`
 
 	Affected AffectedZones `json:"affected,omitzero"`
+}
+
+// AlertStatus contains the numbers of the targets of alerts, and the deliveries that fail at one node.
+type AlertStatus struct {
+	Targets    int            `json:"targets,omitempty"`    // that get messages
+	Heartbeats int            `json:"heartbeats,omitempty"` // that the leader calls
+	Paused     int            `json:"paused,omitempty"`     // of either kind; the other numbers omit them
+	Failures   []AlertFailure `json:"failures,omitempty"`
+}
+
+// AlertFailure is a target whose last delivery has failed.
+type AlertFailure struct {
+	ID    string `json:"id"`
+	Host  string `json:"host"`
+	Error string `json:"error"` // contains neither the URL nor text of the target
 }
 
 // FullDisk is a directory of a node with less than MinFreeSpace.

@@ -100,6 +100,8 @@ type NodeStatus struct {
 
 	Rekey *clusterinfo.Rekey `json:"rekey,omitempty"` // the latest one, or nil
 
+	Alerts AlertStatus `json:"alerts,omitzero"`
+
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // of the cluster port; zero: not encrypted
 	CAExpires          time.Time `json:"ca_expires,omitzero"`
 	QueryCertExpires   time.Time `json:"query_certificate_expires,omitzero"` // of DNS over TLS, QUIC and HTTPS; zero: none

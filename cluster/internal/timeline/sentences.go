@@ -34,6 +34,7 @@ var sentences = map[string]func(change) string{
 // nouns replace the names of kinds.
 var nouns = map[string]string{
 	"rule": "access rule", "key": "TSIG key", "keytab": "keytab entry", "geoip": "GeoIP database", "members": "list of nodes",
+	"alert": "alert target",
 }
 
 var roleNames = map[tokens.Role]string{

@@ -38,6 +38,7 @@ var kinds = map[record.Setting]kind{
 	record.SettingKeys:       {"key", false, fieldsNamedBy("name")},
 	record.SettingSecret:     {"secret", false, fieldsNamedBy("")},
 	record.SettingKeytab:     {"keytab", false, fieldsNamedBy("principal")},
+	record.SettingAlert:      {"alert", false, fieldsNamedBy("host")},
 	record.SettingToken:      {"token", false, fieldsNamedBy("name")},
 	record.SettingUser:       {"user", false, fieldsNamedBy("name")},
 	record.SettingRevocation: {"revocation", false, fieldsNamedBy("operator")},

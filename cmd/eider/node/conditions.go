@@ -86,6 +86,7 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 	c.UnmatchableRules, c.MoreUnmatchableRules = cc.adviser.unmatchableRules()
 	cc.addKerberosConditions(&c)
 	c.Secret = cc.secret.Check()
+	c.StolenKeys, c.StolenKeyLabels = cc.secret.CountStolenKeys()
 	if cc.isLeader() {
 		c.OverdueLeases = cc.workers.expirer.Stats().Overdue
 	}

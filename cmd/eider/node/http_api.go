@@ -22,6 +22,7 @@ func (n *Node) newAPI() *api.Server {
 		OpenID:   n.openID.Load, Groups: n.openIDRuleGroups, Log: n.log, Inspector: n.inspector,
 		Rules: n.access.At, Notify: n.notifySecondaries, Settings: n.configValues, Figures: n.reporter.powerDNSStats,
 		PlanHTTPS:     n.https.Plan,
+		Alerts:        n.alerts,
 		IsZoneExpired: func(zone uint32) bool { return n.dns.IsZoneExpired(zone) },
 		ZoneStates:    n.reporter.zoneStates,
 	})

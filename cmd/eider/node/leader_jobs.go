@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
@@ -40,6 +41,7 @@ func (j *leaderJobs) start() (stop func()) {
 	var running sync.WaitGroup
 	if !j.settings.offline {
 		running.Go(j.directory.Start(ctx))
+		running.Go(func() { j.workers.alerts.Run(ctx) })
 	}
 	running.Go(func() { j.clock.Run(ctx) })
 	running.Go(func() { j.conditions.sample(ctx) })
@@ -48,7 +50,8 @@ func (j *leaderJobs) start() (stop func()) {
 	running.Go(func() { scheduling.Lead(ctx, j.isLeader, j.keepDeletedZones) })
 	running.Go(func() { scheduling.Lead(ctx, j.isLeader, j.undoUnconfirmedChanges) })
 	running.Go(func() {
-		scheduling.Lead(ctx, j.isLeader, reencryption{j.secret, j.proposer, j.settings.Jobs, j.log}.lead)
+		view := func() access.View { return j.store.View() }
+		scheduling.Lead(ctx, j.isLeader, reencryption{j.secret, view, j.proposer, j.settings.Jobs, j.log}.lead)
 	})
 	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.delegations.run) })
 	return func() {

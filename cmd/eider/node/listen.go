@@ -107,6 +107,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.expirer = n.newExpirer()
 	n.checks = n.newChecker()
 	n.aliases = n.newAliasFollower()
+	n.alerts = n.newAlerts()
 	n.reverse = n.newReverseMaintainer()
 	if n.admin, err = admin.New(admin.Options{
 		Proposer:      n.proposer,

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/secrets"
+	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
 	"github.com/eider-dns/eider/cmd/eider/internal/https"
 	"github.com/eider-dns/eider/nameserver"
@@ -74,6 +75,7 @@ type workers struct {
 	expirer     *leases.Expirer
 	checks      *checks.Checker
 	aliases     *alias.Follower
+	alerts      *alerts.Service
 	reverse     *reverse.Maintainer
 }
 

@@ -26,6 +26,7 @@ const (
 // after the replacement, since a restore or a lagging node can store further values.
 type reencryption struct {
 	secret   *access.Secret
+	view     func() access.View
 	proposer *deferredProposer
 	jobs     *scheduling.Jobs
 	log      *slog.Logger
@@ -37,7 +38,9 @@ func (r reencryption) lead(term context.Context) {
 	defer job.End()
 	for term.Err() == nil {
 		job.Step()
-		applied, current, start := r.proposer.get().Applied(), r.secret.Choice().Current, time.Now()
+		applied := r.proposer.get().Applied()
+		r.followRecord(term)
+		current, start := r.secret.Choice().Current, time.Now()
 		changes, lacksSecret := r.secret.PlanReencryption()
 		rest := min(time.Since(start)*reencryptionRest, maxReencryptionRest)
 		if len(changes) > 0 {
@@ -54,6 +57,22 @@ func (r reencryption) lead(term context.Context) {
 	}
 }
 
+// followRecord gives a cluster that was created again the secret that `eider setup` has chosen. Other
+// members may lack that secret, so it only acts before any has joined.
+func (r reencryption) followRecord(term context.Context) {
+	if r.secret.Choice().Current != "" {
+		return
+	}
+	if st := r.proposer.get().Status(); st.Voters+st.NonVoters > 1 {
+		return
+	}
+
+	editor := access.Editor{Secret: r.secret, View: r.view, Propose: r.proposer.Propose}
+	if _, err := editor.FollowSecretRecord(term); err != nil { // repeated after the next log entry, which may set the feature level
+		r.log.Debug("failed to store the recorded secret", slog.Any("err", err))
+	}
+}
+
 func (r reencryption) propose(term context.Context, job *scheduling.Job, changes []record.Change) error {
 	values := 0
 	for _, c := range changes {
@@ -65,7 +84,9 @@ func (r reencryption) propose(term context.Context, job *scheduling.Job, changes
 		if results[0].Status == record.Refused {
 			return errors.New(results[0].Reason)
 		}
-		values += len(c.Ops)
+		if c.Ops[0].Kind == record.OpReencrypt { // the others record stolen keys
+			values += len(c.Ops)
+		}
 	}
 	r.log.Info("keys re-encrypted", slog.Int("values", values))
 	return nil

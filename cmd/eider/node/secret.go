@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/cmd/eider/internal/https"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
@@ -40,7 +41,7 @@ func (p *secretSetup) sealedValues(yield func(slots.Sealed) bool) {
 	view := p.store.View()
 	defer view.Close()
 	_ = gss.EachSealed(view, yield) && signer.EachSealed(view, yield) && tokens.EachSealed(view, yield) &&
-		https.EachSealed(view, yield) && gss.EachSealedContext(view.SecurityContexts(), yield)
+		https.EachSealed(view, yield) && alerts.EachSealed(view, yield) && gss.EachSealedContext(view.SecurityContexts(), yield)
 }
 
 // reportedSecrets returns the fingerprint that each member reports, if there are several members.

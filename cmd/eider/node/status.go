@@ -62,6 +62,9 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 		failures := sr.workers.reverse.Stats().Failures
 		st.ReverseErrors, st.ReverseFailed = failures[:min(len(failures), maxReverseErrors)], len(failures)
 	}
+	if sr.workers.alerts != nil {
+		st.Alerts = sr.workers.alerts.Status()
+	}
 	st.LastBackup = sr.backups.lastBackup()
 	st.Stale = sr.servers.stale != nil && sr.servers.stale.exceeded.Load()
 	st.ListenerErrors = sr.names.Problems(st.Leader == "") // in a working cluster, loopback is intended

@@ -1,6 +1,8 @@
 package deployment_test
 
 import (
+	"net"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -30,6 +32,12 @@ func TestManualFirstDay(t *testing.T) {
 	certonly := certbot + " certonly --non-interactive --agree-tos --register-unsafely-without-email --no-verify-ssl --server " +
 		directory + " --dns-rfc2136-propagation-seconds 0" + dirs
 
+	receiver, err := net.Listen("tcp", "192.0.2.254:0") // the address of this test among its hosts
+	Must(t, err)
+	defer receiver.Close()
+	go func() { _ = http.Serve(receiver, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})) }() // until Close
+	alertTargets := regexp.MustCompile(`https://\w+\.example\.net`)
+
 	const commands, outputs = "first day:", "output of first day:"
 	blocks, shown, shownMarks := ManualBlocks(t, commands), ManualBlocks(t, outputs), MarkedBlocks(t, outputs)
 	if len(blocks) == 0 || len(blocks) != len(shown) {
@@ -38,6 +46,7 @@ func TestManualFirstDay(t *testing.T) {
 	var all, out string
 	for i, mark := range MarkedBlocks(t, commands) {
 		script := strings.Replace(blocks[i], "certbot certonly", certonly, 1)
+		script = alertTargets.ReplaceAllString(script, "http://"+receiver.Addr().String())
 		if tag := regexp.MustCompile(`IN DS (\d+)`).FindStringSubmatch(all); tag != nil {
 			script = strings.Replace(script, "26996", tag[1], 1)
 		}

@@ -58,10 +58,20 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	for _, name := range names {
 		WaitData(t, h.node(ns3), name, dns.TypeA, "192.0.2.77")
 	}
+
+	// Health warns until each key is replaced or accepted, and again if a restore brings one back.
+	h.waitOutput("ssh ns2 eider cluster health", "WARNING keys_stolen")
+	h.run("ssh ns1 eider key rotate dhcp --timeout 1m", "ssh ns1 eider token rotate backdoor --keep 0 --timeout 1m")
+	out = h.run("ssh ns1 eider cluster rekey finish")
+	if !strings.Contains(out, "eider dnssec roll example.org") || strings.Contains(out, " rotate ") {
+		t.Errorf("a repeated finish must list only the zone:\n%s", out)
+	}
+	h.run("ssh ns1 eider key accept-stolen --all --timeout 1m")
 	h.waitOutput("ssh ns2 eider cluster health && echo healthy", "healthy\n")
 	h.run("ssh ns1 'eider backup verify --deep --secret-file /etc/eider/secret.key.* /var/backups/eider/rekey-*.backup'",
 		"ssh ns1 eider restore --without-keys --with-settings --with-credentials /before.backup")
 	wantLockedOut()
+	h.waitOutput("ssh ns2 eider cluster health", "1 key from a stolen host (TSIG key dhcp.)")
 }
 
 // The advice succeeds with a member that is down throughout, and after a restart of the leader at each step.
@@ -90,6 +100,7 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 	h.wantRefusal("ssh ns1 eider cluster invite ns4=192.0.2.4", "rekey finish")
 	tokens := tokenPattern.FindAllString(h.run("ssh ns1 eider cluster rekey"), -1)
 	h.run("ssh ns2 eider setup --join " + tokens[0])
+	h.wantRefusal("ssh ns2 eider cluster rekey finish", "would lock it out")
 	h.wantOutput("ssh ns1 eider cluster rekey finish 2>&1 || true", "done: end the trust", "eider cluster invite ns3")
 	h.wantRefusal("ssh ns3 eider setup --join "+tokens[1], "was retired")
 	killNS1()

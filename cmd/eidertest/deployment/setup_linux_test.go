@@ -174,12 +174,15 @@ func TestSetupTakesOverTrial(t *testing.T) {
 	h.waitOutput("dig @192.0.2.4 +dnssec www.example.org A", "RRSIG")
 	h.wantRefusal("ssh ns4 eider cluster members | grep '^0'")
 
-	h.run("ssh ns1 eider backup /all.backup")
+	h.run("ssh ns1 'eider backup /all.backup && eider key new-secret'")
 	h.wantRefusal("ssh ns1 eider setup --new-cluster", "belongs to a cluster")
 	h.destroy("ns4")
 	h.emptyDataDir("ns1")
 	h.waitOutput("ssh ns1 eider cluster health", "eider setup --new-cluster")
-	h.run("ssh ns1 'eider setup --new-cluster && eider restore /all.backup'", "ssh ns1 eider key export k | cmp - key")
+	h.wantRefusal("ssh ns1 eider setup --new-cluster", "add --secret")
+	h.run("ssh ns1 'eider setup --new-cluster --secret /etc/eider/secret.key.* && eider restore /all.backup'",
+		"ssh ns1 eider key export k | cmp - key")
+	h.wantOutput("ssh ns1 eider key list-secrets", "previous")
 }
 
 // The advice works for a host that has founded a cluster by mistake, next to the data of a trial.

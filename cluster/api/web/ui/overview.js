@@ -173,6 +173,14 @@ const figure = (label, link, value, more) =>
     !state.nodeDown && h('small', null, more),
   );
 
+/** @param {NonNullable<NodeStatus['alerts']>} alerts */
+function alertsFigure({ targets = 0, heartbeats = 0, paused = 0 }) {
+  const link = manualLink('alerts.md');
+  if (targets + heartbeats) return figure(t.alerts, link, t.alertsOn, t.alertTargets(targets, heartbeats));
+  if (paused) return figure(t.alerts, link, t.alertsPaused, t.resumeAlerts);
+  return figure(t.alerts, link, t.noAlerts, t.setUpAlerts);
+}
+
 /** @param {NodeStatus[]} nodes */
 function figures(nodes) {
   const up = nodes.filter((n) => !isUnreachable(n));
@@ -192,6 +200,7 @@ function figures(nodes) {
     backup?.last_backup
       ? figure(t.lastBackup, manualLink('recovery.md'), timeAgo(backup.last_backup), t.at(backup.id))
       : figure(t.lastBackup, manualLink('recovery.md#automatic-backups'), t.noBackup, t.scheduleBackups),
+    alertsFigure(nodes.find((n) => n.id === state.cluster?.asked)?.alerts ?? {}),
   );
 }
 

@@ -81,7 +81,8 @@ func Key() *cli.Command {
 				"`eider cluster health` lists the keys that you must replace.",
 				"eider key adopt-secret", "eider key adopt-secret -c cluster-config.json"),
 			option.RequestFlags(), cmdline.NoArgs, adoptSecret),
-		newSecretCommand(), listSecretsCommand(), switchSecretCommand(), retireSecretCommand())
+		newSecretCommand(), listSecretsCommand(), switchSecretCommand(), retireSecretCommand(),
+		listStolenCommand(), acceptStolenCommand())
 }
 
 func ACL() *cli.Command {

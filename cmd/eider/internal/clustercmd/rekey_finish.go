@@ -17,14 +17,18 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eider/internal/accesscmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/cmd/eider/internal/backupcmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/historycmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -40,10 +44,11 @@ func (r *rekey) finish() error {
 			strings.Join(r.self.Rekey.NewlyStolen, ", "))
 	}
 	state := *r.self.Rekey
-	hasFiles := r.hasFilesOf(&state)
+	hasFiles, wasFinished := r.hasFilesOf(&state), state.Finished
 	switch isConfirmed := !slices.Contains(r.self.NewSecrets, cmp.Or(r.bundle.NextSecret, state.Secret)); {
 	case state.Finished && isConfirmed:
 		r.say("the rekey of %s is already finished", state.Started.Format(time.RFC3339))
+		err = r.recordRetirement()
 	case !hasFiles:
 		return fmt.Errorf("this host lacks the files of the rekey that node %s has started; run the command on its host, "+
 			"or start over here with `eider cluster rekey`", state.Host)
@@ -54,7 +59,11 @@ func (r *rekey) finish() error {
 		err = r.replaceSecrets(&state)
 	}
 	if len(state.Stolen) > 0 || r.c.IsSet("since") {
-		err = errors.Join(r.request(func(ctx context.Context) error { return r.report(ctx, since) }), err)
+		var replacedSince time.Time
+		if wasFinished {
+			replacedSince = state.Started
+		}
+		err = errors.Join(r.request(func(ctx context.Context) error { return r.report(ctx, since, replacedSince) }), err)
 	}
 	switch {
 	case err != nil:
@@ -84,6 +93,20 @@ func (r *rekey) hasQuorum(matches func(*monitor.NodeStatus) bool, removed ...str
 
 func responds(n *monitor.NodeStatus) bool { return n.Role != monitor.RoleUnreachable }
 
+// checkFirstHost returns an error if the end of the trust would lock out the running node that has
+// started the rekey. That node keeps its old certificate until the second step runs on its host.
+func (r *rekey) checkFirstHost(state *client.Rekey) error {
+	isWaiting := func(n monitor.NodeStatus) bool {
+		return n.ID == state.Host && responds(&n) && n.CertificateCA != state.CA
+	}
+	if state.Host == r.self.ID || !slices.ContainsFunc(r.status.Nodes, isWaiting) {
+		return nil
+	}
+
+	return fmt.Errorf("nothing was changed: node %s has started the rekey, and still has its old certificate, so this would lock it out; "+
+		"run the command on its host; if that is impossible, stop that node, and repeat the command here", state.Host)
+}
+
 // endTrust gives the node of this host its new certificate, and ends the trust in the old CAs.
 func (r *rekey) endTrust(state *client.Rekey) error {
 	hasNewQuorum := func() bool {
@@ -94,10 +117,18 @@ func (r *rekey) endTrust(state *client.Rekey) error {
 			"run the printed commands on %s, and repeat this one; `eider cluster rekey` prints new commands",
 			strings.Join(r.lacking(state), ", "))
 	}
+
 	// If no quorum responds, those with new files may be waiting for the new certificate of this node.
-	if !r.await(statusTimeout, func() bool { return hasNewQuorum() || !r.hasQuorum(responds) }) {
+	mayContinue := r.await(statusTimeout, func() bool {
+		return r.checkFirstHost(state) != nil || hasNewQuorum() || !r.hasQuorum(responds)
+	})
+	if err := r.checkFirstHost(state); err != nil {
+		return err
+	}
+	if !mayContinue {
 		return noQuorum()
 	}
+
 	if r.self.CertificateCA != state.CA {
 		err := r.do("issue a new certificate for node "+r.self.ID, func(context.Context) error {
 			if err := r.files.RenewOwn(); err != nil {
@@ -112,6 +143,10 @@ func (r *rekey) endTrust(state *client.Rekey) error {
 	if !r.c.Bool(option.DryRun) && !r.await(filesTimeout, hasNewQuorum) {
 		return noQuorum()
 	}
+	if err := r.checkFirstHost(state); err != nil { // it may have returned in the meantime
+		return err
+	}
+
 	state.TrustEnded, state.Finished = true, false
 	return r.do("end the trust in the old CA", func(ctx context.Context) error { return r.node.SetRekey(ctx, *state) })
 }
@@ -169,8 +204,38 @@ func (r *rekey) switchSecret(state *client.Rekey) error {
 		output.Warning(r.c, "the secret %s was never used, and may be stolen, too; move its files away on all hosts", id)
 	}
 	return r.do("switch to the secret "+state.Secret+", and retire the old one", func(ctx context.Context) error {
-		return accesscmd.ReplaceSecret(ctx, r.c, r.node, state.Secret)
+		if err := accesscmd.ReplaceSecret(ctx, r.c, r.node, state.Secret); err != nil {
+			return err
+		}
+		return r.recordRetirement()
 	})
+}
+
+// recordRetirement writes the retired secrets to a file of this host, which outlasts the data of the
+// cluster. `eider setup --new-cluster` thus never returns to one of them.
+func (r *rekey) recordRetirement() error {
+	if r.c.Bool(option.DryRun) {
+		return nil
+	}
+
+	var found access.SecretInventory
+	err := r.request(func(ctx context.Context) (err error) {
+		found, err = r.node.Secrets(ctx)
+		return err
+	})
+	current, retired := found.IDs(access.SecretCurrent), found.IDs(access.SecretRetired)
+	if err != nil || len(current) != 1 || len(retired) == 0 {
+		return err
+	}
+
+	path := access.SecretRecordPath(r.secretFile)
+	if err := nodefiles.CheckWritable(r.dir, path); err != nil {
+		return err
+	}
+	if err := access.WriteSecretRecord(r.secretFile, access.SecretChoice{Current: current[0], Retired: retired}); err != nil {
+		return err
+	}
+	return nodefiles.Protect(path)
 }
 
 func (r *rekey) backUp() error {
@@ -186,8 +251,9 @@ func (r *rekey) backUp() error {
 	})
 }
 
-// report lists what a thief may have changed, and the keys that remain known to the thief.
-func (r *rekey) report(ctx context.Context, since time.Time) error {
+// report lists what a thief may have changed, and the keys that remain known to the thief. Unless
+// replacedSince is zero, it omits the tokens that got their secrets after that time.
+func (r *rekey) report(ctx context.Context, since, replacedSince time.Time) error {
 	r.say("\nreview these changes of members, credentials, rules and settings since %s:", since.UTC().Format(time.RFC3339))
 	others := 0
 	_, err := r.node.Changes(ctx, history.Filter{All: true, Since: since}, func(e history.ChangeEntry) error {
@@ -202,21 +268,58 @@ func (r *rekey) report(ctx context.Context, since time.Time) error {
 		return fmt.Errorf("list the changes: %w", err)
 	}
 	r.say("changes of records (%d): %s", others, suggest.Command("eider changes --since=%v", r.c.String("since")))
-	commands, err := r.replacementCommands(ctx)
-	if err != nil {
+
+	keys, keysErr := r.keyReplacements(ctx)
+	credentials, credentialsErr := r.credentialReplacements(ctx, replacedSince)
+	if err := errors.Join(keysErr, credentialsErr); err != nil {
 		return fmt.Errorf("list the keys that the thief has: %w", err)
 	}
-	r.say("\nthe thief still has the keys that these commands replace; for details, see reference/secret.md#after-a-theft")
-	for _, line := range commands {
+
+	if len(keys) == 0 {
+		r.say("\nno zone key, TSIG key, keytab, second factor or alert target is left to replace")
+	} else {
+		r.say("\nthe thief still has the keys that these commands replace; for details, see reference/secret.md#after-a-theft")
+	}
+	for _, line := range keys {
 		r.say("  %s", line)
 	}
-	if commands == nil {
-		r.say("  the cluster has no zone keys, TSIG keys, keytabs, second factors or tokens")
+
+	if len(credentials) > 0 {
+		r.say("\nunless you have already done so, also replace these credentials:")
+	}
+	for _, line := range credentials {
+		r.say("  %s", line)
 	}
 	return nil
 }
 
-func (r *rekey) replacementCommands(ctx context.Context) (lines []string, _ error) {
+// keyReplacements returns the commands that replace the encrypted values which the thief has.
+func (r *rekey) keyReplacements(ctx context.Context) (lines []string, _ error) {
+	if r.self.ClusterLevel < record.StolenKeysLevel {
+		return r.allKeyReplacements(ctx)
+	}
+
+	stolen, err := client.RouteStolenKeys.Call(ctx, r.node, nil, client.NoBody{})
+	if err != nil {
+		return nil, err
+	}
+
+	// Before the switch, the record is that of an earlier theft.
+	if err := r.refresh(); err != nil {
+		return nil, err
+	}
+	if !stolen.IsRecorded || r.self.SecretID != r.self.Rekey.Secret {
+		return r.allKeyReplacements(ctx)
+	}
+
+	for _, key := range stolen.Keys {
+		lines = append(lines, key.Replacement)
+	}
+	return slices.Compact(lines), nil // one rollover replaces all keys of a zone
+}
+
+// allKeyReplacements is keyReplacements for a cluster that has not recorded which keys are stolen.
+func (r *rekey) allKeyReplacements(ctx context.Context) (lines []string, _ error) {
 	zones, zonesErr := r.node.DNSSEC(ctx, "")
 	for i := range zones {
 		if z := &zones[i]; len(z.Keys) > 0 {
@@ -237,13 +340,38 @@ func (r *rekey) replacementCommands(ctx context.Context) (lines []string, _ erro
 		if u.Factor {
 			lines = append(lines, suggest.Command("eider user remove-2fa %v", u.Name))
 		}
+	}
+
+	var targets []client.AlertTarget
+	var targetsErr error
+	if r.self.ClusterLevel >= record.AlertsLevel {
+		targets, targetsErr = client.RouteAlertTargets.Call(ctx, r.node, nil, client.NoBody{})
+	}
+	for _, t := range targets {
+		lines = append(lines, alerts.Replacement(t.ID, t.Host))
+	}
+	return lines, errors.Join(zonesErr, keysErr, keytabsErr, usersErr, targetsErr)
+}
+
+// credentialReplacements returns the commands that replace passwords and tokens, of which the thief has hashes.
+func (r *rekey) credentialReplacements(ctx context.Context, replacedSince time.Time) (lines []string, _ error) {
+	users, usersErr := r.node.Users(ctx)
+	for _, u := range users {
 		if u.Password {
 			lines = append(lines, suggest.Command("eider user reset %v", u.Name)+"  # the thief has the hash of the password")
 		}
 	}
-	tokens, tokensErr := r.node.Tokens(ctx)
-	for i := range tokens {
-		lines = append(lines, suggest.Command("eider token rotate %v --keep 0", tokens[i].Name)+"  # if it was stored or used on that host")
+
+	all, tokensErr := r.node.Tokens(ctx)
+	for i := range all {
+		if t := &all[i]; replacedSince.IsZero() || !isRotatedSince(t, replacedSince) {
+			lines = append(lines, suggest.Command("eider token rotate %v --keep 0", t.Name)+"  # if it was stored or used on that host")
+		}
 	}
-	return lines, errors.Join(zonesErr, keysErr, keytabsErr, usersErr, tokensErr)
+	return lines, errors.Join(usersErr, tokensErr)
+}
+
+// isRotatedSince reports whether a token has no valid secret from before a time. Its own times are whole seconds.
+func isRotatedSince(t *tokens.Token, since time.Time) bool {
+	return !t.Rotated.Before(since.Truncate(time.Second)) && !t.PreviousExpires.After(time.Now())
 }

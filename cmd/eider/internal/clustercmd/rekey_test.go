@@ -33,3 +33,22 @@ func TestHostsWithCAKeyAreInvitedFirst(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestFinishDoesNotLockOutRunningFirstHost(t *testing.T) {
+	for _, tt := range []struct {
+		rule, host, role, ca string
+		isRefused            bool
+	}{
+		{"the first host waits for its certificate", "ns2", "leader", "old", true},
+		{"the first host is lost", "ns2", monitor.RoleUnreachable, "", false},
+		{"the first host has its new certificate", "ns2", "leader", "new", false},
+		{"the first host was removed", "ns9", "leader", "old", false},
+		{"this is the first host", "ns1", "follower", "old", false},
+	} {
+		r := rekeyAmong(cluster.Member{ID: "ns2"})
+		r.status.Nodes[0].Role, r.status.Nodes[0].CertificateCA = tt.role, tt.ca
+		if err := r.checkFirstHost(&client.Rekey{Host: tt.host, CA: "new"}); (err != nil) != tt.isRefused {
+			t.Errorf("%s: got %v, want a refusal: %t", tt.rule, err, tt.isRefused)
+		}
+	}
+}

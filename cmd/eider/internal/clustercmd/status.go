@@ -50,6 +50,7 @@ func showOverview(c *cli.Context) error {
 
 // overview returns the text of `eider status`. Of the problems with one cause, it has only the first.
 func (r statusReport) overview(c *cli.Context, width int) string {
+	var alerts monitor.AlertStatus
 	up, zones, queries, latest, backup := 0, 0, 0.0, time.Time{}, "none known; see `eider backup --help`"
 	rows := [][]string{{"NODE", "STATUS", "ZONES", "QPS", "ADDRESS"}}
 	for _, n := range r.Nodes {
@@ -59,7 +60,7 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 			row[1], row[2], row[3] = describeNode(&n), fmt.Sprint(n.Zones), fmt.Sprintf("%.0f", n.QueriesPerSecond)
 		}
 		if n.ID == r.Asked {
-			zones = n.Zones
+			zones, alerts = n.Zones, n.Alerts
 		}
 		if n.LastBackup.After(latest) {
 			latest, backup = n.LastBackup, n.LastBackup.Local().Format("2006-01-02 15:04 MST")+", at node "+n.ID
@@ -76,9 +77,22 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 	if effects := len(r.Problems) - len(causes); effects > 0 {
 		causes = append(causes, "`eider cluster health` also lists "+operator.Count(effects, "related problem"))
 	}
-	const layout = "nodes        %d of %d up, %s\nzones        %d\nqueries      %.0f per second\nlast backup  %s\n\n%s\n\n%s"
-	return output.Wrap(fmt.Sprintf(layout, up, len(r.Nodes), describeLeader(r.Leader()), zones, queries, backup,
+	const layout = "nodes        %d of %d up, %s\nzones        %d\nqueries      %.0f per second\nlast backup  %s\nalerts       %s\n\n%s\n\n%s"
+	return output.Wrap(fmt.Sprintf(layout, up, len(r.Nodes), describeLeader(r.Leader()), zones, queries, backup, describeAlerts(alerts),
 		output.Table(rows, width), output.WithTarget(c, cmp.Or(strings.Join(causes, "\n"), "OK: no problems"))), width)
+}
+
+// describeAlerts returns whether alerts are set up, in a few words.
+func describeAlerts(st monitor.AlertStatus) string {
+	if st.Targets+st.Heartbeats+st.Paused == 0 {
+		return "not set up; see `eider alert add --help`"
+	}
+
+	text := operator.Count(st.Targets, "webhook") + ", " + operator.Count(st.Heartbeats, "heartbeat")
+	if st.Paused > 0 {
+		text += fmt.Sprintf(", %d paused", st.Paused)
+	}
+	return text
 }
 
 // describeNode returns the state of a reachable node in a few words.

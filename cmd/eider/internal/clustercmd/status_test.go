@@ -24,10 +24,12 @@ func TestOverviewSumsUpNodesAndShowsEachCauseOnce(t *testing.T) {
 			{Severity: monitor.Warning, Code: "node_unreachable", Cause: "it is down", Next: "start it"},
 		},
 	}
+	st.Nodes[1].Alerts = monitor.AlertStatus{Targets: 2, Heartbeats: 1}
 	want := `nodes        3 of 4 up, leader a
 zones        2
 queries      15 per second
 last backup  2026-03-04 05:06 ` + now.Format("MST") + `, at node b
+alerts       2 webhooks, 1 heartbeat
 
 NODE  STATUS            ZONES  QPS  ADDRESS
 a     leader            3      10   -

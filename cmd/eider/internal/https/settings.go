@@ -114,5 +114,8 @@ func sealedKey(view slots.Reader) slots.Sealed {
 	return slots.Sealed{
 		Label: "external account key for HTTPS", AdditionalData: []byte(eabKeyName), Ciphertext: ciphertext,
 		Setting: clusterconfig.SettingOf(view, eabKeyName),
+		Replacement: func() string {
+			return "eider https enable --eab-id ID --eab-key-file FILE  # with a new key from your CA"
+		},
 	}
 }

@@ -28,6 +28,9 @@ func (r *clusterSteps) restoreLists(ctx context.Context, step slots.RestoreStep)
 		var failures []error
 		err := r.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
 			plan := kind.PlanRestore(current, r.view, !r.isWhole || step == slots.WithCredentials)
+			if r.isTest { // they concern a cluster that stays
+				plan.Warnings = nil
+			}
 			for _, warning := range plan.Warnings {
 				r.out.Noticef("restore: warning: %s", warning)
 			}

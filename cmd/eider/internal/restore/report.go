@@ -150,7 +150,7 @@ func (r *inspection) reasonFor(d statediff.Difference) string {
 		case kind.Plural != string(d.Kind):
 		case kind.First == record.SettingKeys && isWorkingKey:
 			return "the cluster keeps its working key of the same name"
-		case kind.First == record.SettingRevocation && d.Change == statediff.Changed:
+		case (kind.First == record.SettingRevocation || kind.First == record.SettingTheft) && d.Change == statediff.Changed:
 			return "the cluster has a later one"
 		case kind.First == record.SettingNodeCertificate:
 			return "a member uses the certificate"

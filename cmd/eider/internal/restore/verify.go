@@ -6,16 +6,18 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// HasEncryptedKeys reports whether the backup has TSIG keys, a keytab or signed zones.
+// HasEncryptedKeys reports whether the backup has TSIG keys, a keytab, alert targets or signed zones.
 func (r *Restorer) HasEncryptedKeys() bool {
 	isSigned := func(zone *savedZone) bool { return r.setting(zone, record.ZoneDNSSEC) != nil }
-	return access.KeyCount(r.view) > 0 || gss.HasKeytab(r.view) || slices.ContainsFunc(r.zones, isSigned)
+	hasCredentials := access.KeyCount(r.view) > 0 || gss.HasKeytab(r.view) || alerts.HasTargets(r.view)
+	return hasCredentials || slices.ContainsFunc(r.zones, isSigned)
 }
 
 // Verify is like Run for an empty, temporary node. It reports no progress, and counts each key that
@@ -46,7 +48,8 @@ func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile s
 		r.failures++
 		r.out.Noticef("backup verify: %s does not decrypt the keytab of %s", secretFile, unusable[0].Principal)
 	}
-	r.verifySecondFactors(secretFile)
+	r.verifySealed(secretFile, tokens.EachSealed, "the second factor of a user")
+	r.verifySealed(secretFile, alerts.EachSealed, "the URL of an alert target")
 	after, err := r.finalState(ctx)
 	if err != nil {
 		return report, err
@@ -54,15 +57,15 @@ func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile s
 	return r.report(after), nil
 }
 
-// verifySecondFactors counts a failure if a secret file is given that does not decrypt all of them.
-func (r *Restorer) verifySecondFactors(secretFile string) {
+// verifySealed counts a failure if a secret file is given that does not decrypt all values of a kind.
+func (r *Restorer) verifySealed(secretFile string, each func(slots.Reader, func(slots.Sealed) bool) bool, what string) {
 	secret := access.NewSecret(secretFile)
 	opens := func(v slots.Sealed) bool {
 		_, err := secret.Open(v.AdditionalData, v.Ciphertext)
 		return err == nil
 	}
-	if secretFile != "" && !r.opts.WithoutKeys && !tokens.EachSealed(r.view, opens) {
+	if secretFile != "" && !r.opts.WithoutKeys && !each(r.view, opens) {
 		r.failures++
-		r.out.Noticef("backup verify: %s does not decrypt the second factor of a user", secretFile)
+		r.out.Noticef("backup verify: %s does not decrypt %s", secretFile, what)
 	}
 }

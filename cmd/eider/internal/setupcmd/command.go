@@ -19,6 +19,7 @@ func Setup() *cli.Command {
 			"It turns daily backups on, except with --files, where the configuration decides.\n"+
 			"Without arguments on a terminal, it proposes the name and address of the host.\n"+
 			"ADDRESS is HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], with an IPv6 address in brackets.\n"+
+			"If the host has several secrets, --new-cluster needs --secret with the current one, unless a rekey has finished here.\n"+
 			"You can repeat it after an interruption. It never overwrites data or a secret.",
 			"eider setup ns1=192.0.2.1",
 			"eider setup --join TOKEN",
@@ -56,7 +57,8 @@ func runSetup(c *cli.Context) error {
 	mode, run, excluded := "", found, []string{"from", "cluster", "secret"}
 	switch {
 	case c.Bool("new-cluster"):
-		mode, run, excluded = "new-cluster", foundAgain, append(excluded, "files", option.Join, "listen", "http-port", "replace-config")
+		mode, run = "new-cluster", foundAgain
+		excluded = []string{"from", "cluster", "files", option.Join, "listen", "http-port", "replace-config"}
 	case c.IsSet("files"):
 		mode, run, excluded = "files", installArchive, append(excluded, option.Join, "listen", "http-port")
 	case c.IsSet(option.Join):

@@ -128,6 +128,20 @@ func (h *host) prepareFounding(f *nodefiles.Files, source *takeover) error {
 	if source != nil {
 		return source.copyTo(h, f)
 	}
+
+	secretFile := h.resolve(f.Config.SecretFile)
+	choice, err := chooseFirstSecret(secretFile, secret)
+	if err != nil {
+		return err
+	}
+	if choice.Current != "" {
+		if err := h.makeDir(h.dir); err != nil {
+			return err
+		}
+	}
+	if err := h.installChoice(secretFile, "", choice); err != nil {
+		return err
+	}
 	return h.permitFounding(dataDir)
 }
 
@@ -198,14 +212,23 @@ func foundAgain(c *cli.Context) error {
 		return fmt.Errorf("%s belongs to a cluster; see `eider cluster health`, and if the quorum is lost, `eider cluster recover`",
 			h.dataDir(h.current))
 	}
+
 	hasJoined, err := h.tryJoining()
-	if err == nil && !hasJoined {
-		err = h.permitFounding(h.dataDir(h.current))
-	}
 	if err != nil {
 		return err
 	}
+
+	var choice access.SecretChoice
+	if !hasJoined {
+		if choice, err = h.permitFoundingAgain(); err != nil {
+			return err
+		}
+	}
+
 	voters, err := h.start(true)
+	if err == nil && voters == 1 {
+		err = h.awaitChoice(choice)
+	}
 	if hasJoined || voters > 1 {
 		h.advise("the cluster still exists, and this node has joined it; do not restore a backup")
 	} else if err == nil {
@@ -213,4 +236,24 @@ func foundAgain(c *cli.Context) error {
 			h.command("eider restore FILE"), h.command("eider cluster invite ID=ADDRESS"))
 	}
 	return err
+}
+
+// permitFoundingAgain chooses the secret of the new cluster, and then lets the node create it. The
+// other order would make a retired secret valid for a moment.
+func (h *host) permitFoundingAgain() (choice access.SecretChoice, err error) {
+	named := h.c.String("secret")
+	if h.current.Config.SecretFile == "" && named != "" {
+		return choice, fmt.Errorf("--secret: %s has no secret_file", h.configPath())
+	}
+
+	if h.current.Config.SecretFile != "" {
+		path := h.resolve(h.current.Config.SecretFile)
+		if choice, err = chooseOwnSecret(path, named); err != nil {
+			return choice, err
+		}
+		if err := h.installChoice(path, named, choice); err != nil {
+			return choice, err
+		}
+	}
+	return choice, h.permitFounding(h.dataDir(h.current))
 }

@@ -1,0 +1,81 @@
+package alerts
+
+import (
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/client"
+)
+
+func TestFailuresRevealNeitherURLNorResponse(t *testing.T) {
+	t.Parallel()
+	raw := func(response string) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			if r.URL.Path != "/SECRET" {
+				t.Errorf("the node has followed a redirect to %s", r.URL)
+			}
+			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				_, _ = io.WriteString(conn, response)
+				conn.Close()
+			}
+		}
+	}
+
+	for _, tt := range []struct {
+		rule, response, want string
+		usesTLS              bool
+	}{
+		{"an error has only its status", "HTTP/1.1 403 SECRET\r\n\r\nSECRET", "status 403 (Forbidden)", false},
+		{"a redirect is not followed", "HTTP/1.1 307 Moved\r\nLocation: /SECRET/next\r\n\r\n", "follows no redirect", false},
+		{"an invalid redirect is not quoted", "HTTP/1.1 307 Moved\r\nLocation: %SECRET\r\n\r\n", "invalid", false},
+		{"another protocol is not quoted", "SECRET\r\n\r\n", "invalid", false},
+		{"the certificate is verified", "HTTP/1.1 200 OK\r\n\r\n", "certificate", true},
+	} {
+		server := httptest.NewUnstartedServer(raw(tt.response))
+		server.Config.ErrorLog = log.New(io.Discard, "", 0)
+		if tt.usesTLS {
+			server.StartTLS()
+		} else {
+			server.Start()
+		}
+
+		n := newFakeNode(t)
+		n.add(server.URL+"/SECRET", "")
+		results, err := n.Test(t.Context(), client.AlertSelection{})
+		server.Close()
+		must(t, err)
+		if got := results[0].Error; !strings.Contains(got, tt.want) || strings.Contains(got, "SECRET") {
+			t.Errorf("%s: got %q, want %q and no secret", tt.rule, got, tt.want)
+		}
+	}
+}
+
+func TestInvalidURLsAreNotQuoted(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"", "SECRET", "ftp://a.test/SECRET", "https:///SECRET", "https://a.test:SECRET/", "https://a.test/SECRET x",
+		"https://a.test/SECRET\n", "https://a.test/%SECRET", "https://<SECRET>/", "https://a.test/" + strings.Repeat("SECRET", 400),
+	} {
+		if _, err := parseURL(text); err == nil || strings.Contains(err.Error(), "SECRET") {
+			t.Errorf("%.40q: got %v, want an error without the URL", text, err)
+		}
+	}
+}
+
+func TestOnlyUnicastBeyondTheLinkIsAllowed(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]bool{
+		"192.0.2.1": true, "10.0.0.1": true, "127.0.0.1": true, "::1": true, "2001:db8::1": true,
+		"169.254.0.1": false, "::ffff:169.254.0.1": false, "fe80::1": false, "0.0.0.0": false, "224.0.0.1": false,
+	} {
+		if got := isAllowedAddr(netip.MustParseAddr(text)); got != want {
+			t.Errorf("%s: allowed is %t, want %t", text, got, want)
+		}
+	}
+}

@@ -1,0 +1,398 @@
+package alerts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// settings is a view of the settings of a cluster.
+type settings map[record.Setting][]byte
+
+func (s settings) Setting(id record.Setting) []byte { return s[id] }
+func (s settings) Close()                           {}
+
+// with returns a copy of s after changes, whose preconditions it ignores.
+func (s settings) with(changes []record.Change) settings {
+	next := settings{}
+	for id, value := range s {
+		next[id] = value
+	}
+	for _, c := range changes {
+		for _, op := range c.Ops {
+			delete(next, op.Type)
+			if len(op.Data) > 0 {
+				next[op.Type] = op.Data[0]
+			}
+		}
+	}
+	return next
+}
+
+// fakeNode is a node with a Service. As its http.RoundTripper, it also stands for all targets.
+type fakeNode struct {
+	*Service
+	t    *testing.T
+	stop func()
+
+	mu        sync.Mutex
+	settings  settings
+	role      Role
+	health    Health
+	polls     int  // number of requests for the health
+	proposals int  // number of log entries
+	isFailing bool // the targets fail
+	received  []string
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newFakeNode(t *testing.T) *fakeNode {
+	dir := t.TempDir()
+	must(t, access.Init(filepath.Join(dir, "secret.key")))
+
+	n := &fakeNode{t: t, role: Leader}
+	n.Service = New(Options{
+		ClusterName: "prod", Node: "ns1", Secret: access.NewSecret(filepath.Join(dir, "secret.key")),
+		StateFile: filepath.Join(dir, FileName), CheckDir: func() error { return nil }, Log: slog.New(slog.DiscardHandler),
+		Cluster: slots.Cluster{
+			View: func() (view slots.View) {
+				n.locked(func() { view = n.settings })
+				return view
+			},
+			Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
+				n.locked(func() {
+					n.settings = n.settings.with(changes)
+					n.proposals++
+				})
+				return []record.Result{{Status: record.OK}}, nil
+			},
+		},
+		Role: func() (role Role) {
+			n.locked(func() { role = n.role })
+			return role
+		},
+		Health: func(context.Context) (h Health) {
+			n.locked(func() {
+				h = n.health
+				n.polls++
+			})
+			return h
+		},
+	})
+	return n
+}
+
+func (n *fakeNode) locked(f func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f()
+}
+
+// start runs a new Service, as after a restart of the node.
+func (n *fakeNode) start() {
+	n.Service = New(n.options)
+	n.http.Transport = n
+
+	ctx, cancel := context.WithCancel(n.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { n.Run(ctx) })
+	n.stop = func() {
+		cancel()
+		running.Wait()
+	}
+	n.t.Cleanup(n.stop)
+}
+
+func (n *fakeNode) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Host == "hangs.test" {
+		<-req.Context().Done()
+		return nil, req.Context().Err()
+	}
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.isFailing {
+		return nil, errors.New("failure")
+	}
+
+	text := req.Method
+	if req.Method == http.MethodPost {
+		body, _ := io.ReadAll(req.Body)
+		title, _, _ := strings.Cut(string(body), "\n")
+		text = strings.TrimPrefix(title, "Eider cluster prod: ")
+	}
+	n.received = append(n.received, text)
+	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+}
+
+func (n *fakeNode) add(address, format string) {
+	n.t.Helper()
+	_, err := n.Add(n.t.Context(), client.NewAlertTarget{URL: address, Format: format})
+	must(n.t, err)
+}
+
+func (n *fakeNode) become(role Role) { n.locked(func() { n.role = role }) }
+
+// pass lets time pass with some problems, and checks the titles that arrive.
+func (n *fakeNode) pass(d time.Duration, problems []monitor.Problem, want ...string) {
+	n.t.Helper()
+	n.locked(func() { n.health.Problems = problems })
+	time.Sleep(d)
+	synctest.Wait()
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !slices.Equal(n.received, want) {
+		n.t.Fatalf("within %v, the targets received %q, want %q", d, n.received, want)
+	}
+	n.received = nil
+}
+
+func problemAt(node, code string, severity monitor.Severity) []monitor.Problem {
+	return []monitor.Problem{{Code: code, Severity: severity, Node: node, Subject: "node " + node}}
+}
+
+func deadNode(id string) []monitor.Problem {
+	return problemAt(id, "node_unreachable", monitor.Critical)
+}
+
+const (
+	// due is the time within which a critical problem, or an end, is sent.
+	due = criticalDelay + 2*pollInterval
+
+	oneCritical = "1 critical problem"
+	oneEnded    = "1 problem ended"
+)
+
+func TestMessagesFollowProblems(t *testing.T) {
+	t.Parallel()
+	noQuorum := []monitor.Problem{{Code: codeNoQuorum, Severity: monitor.Critical}}
+	poolDown := []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical, Subject: "www.a.test."}}
+	for rule, run := range map[string]func(n *fakeNode){
+		"a critical problem is sent after a minute, then daily, and so is its end": func(n *fakeNode) {
+			n.pass(59*time.Second, deadNode("ns2"))
+			n.pass(21*time.Second, deadNode("ns2"), oneCritical)
+			n.pass(23*time.Hour, deadNode("ns2"))
+			n.pass(2*time.Hour, deadNode("ns2"), oneCritical+" (daily reminder)")
+			n.pass(due, nil, oneEnded)
+			n.pass(25*time.Hour, nil)
+		},
+		"a warning is sent after 15 minutes, and again if it becomes critical": func(n *fakeNode) {
+			n.pass(15*time.Minute-time.Second, problemAt("ns1", "secret_missing", monitor.Warning))
+			n.pass(due, problemAt("ns1", "secret_missing", monitor.Warning), "1 warning")
+			n.pass(due, problemAt("ns1", "secret_missing", monitor.Critical), oneCritical)
+		},
+		"a notice is never sent": func(n *fakeNode) {
+			n.pass(time.Hour, problemAt("ns1", "join_missing", monitor.Notice))
+		},
+		"a rolling restart sends nothing": func(n *fakeNode) {
+			for _, id := range []string{"ns2", "ns3", "ns2", "ns3"} {
+				n.pass(55*time.Second, deadNode(id))
+			}
+			n.pass(time.Hour, nil)
+		},
+		"a problem that returns at once has not ended": func(n *fakeNode) {
+			n.pass(due, deadNode("ns2"), oneCritical)
+			n.pass(30*time.Second, nil)
+			n.pass(time.Hour, deadNode("ns2"))
+		},
+		"later problems share the next message": func(n *fakeNode) {
+			n.pass(15*time.Second, deadNode("ns2"))
+			n.pass(20*time.Second, slices.Concat(deadNode("ns2"), deadNode("ns3")))
+			all := slices.Concat(deadNode("ns2"), deadNode("ns3"), deadNode("ns4"))
+			n.pass(80*time.Second, all, oneCritical)
+			n.pass(time.Hour, all, "3 critical problems")
+		},
+		"a follower leaves problems to its leader": func(n *fakeNode) {
+			n.become(Follower)
+			n.pass(time.Hour, deadNode("ns2"))
+		},
+		"a node without a leader sends, and reports the end as a follower": func(n *fakeNode) {
+			n.become(Leaderless)
+			n.pass(due, noQuorum, oneCritical)
+			n.become(Follower)
+			n.pass(due, nil, oneEnded)
+		},
+		"the end is reported after a restart, and the problem is not repeated": func(n *fakeNode) {
+			n.pass(due, deadNode("ns2"), oneCritical)
+			n.stop()
+			n.start()
+			n.pass(time.Hour, deadNode("ns2"))
+			n.stop()
+			n.become(Follower)
+			n.start()
+			n.pass(due, nil, oneEnded)
+		},
+		"nothing ends before the zones are examined": func(n *fakeNode) {
+			n.pass(due, deadNode("ns2"), oneCritical)
+			n.pass(time.Hour, []monitor.Problem{{Code: codeZonesNotExamined, Severity: monitor.Notice}})
+			n.pass(due, nil, oneEnded)
+		},
+		"nothing ends without a leader": func(n *fakeNode) {
+			n.pass(due, poolDown, oneCritical)
+			n.pass(time.Hour, noQuorum, "2 critical problems")
+			n.pass(due, poolDown, oneCritical+", "+oneEnded)
+		},
+		"the problem of a silent node does not end": func(n *fakeNode) {
+			n.pass(due, problemAt("ns2", "disk_full", monitor.Critical), oneCritical)
+			n.locked(func() { n.health.SilentNodes = []string{"ns2"} })
+			n.pass(time.Hour, deadNode("ns2"), "2 critical problems")
+		},
+		"the problem of a zone does not end while the leader is silent": func(n *fakeNode) {
+			n.pass(due, poolDown, oneCritical)
+			n.locked(func() { n.health.Leader, n.health.SilentNodes = "ns1", []string{"ns1"} })
+			n.pass(time.Hour, nil)
+		},
+		"a problem beyond the limit of a list does not end": func(n *fakeNode) {
+			n.pass(due, poolDown, oneCritical)
+			n.pass(time.Hour, []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical}}, "2 critical problems")
+		},
+		"a failed message is reported and retried, even if its problem ends": func(n *fakeNode) {
+			n.locked(func() { n.isFailing = true })
+			n.pass(time.Hour, deadNode("ns2"))
+			n.pass(time.Hour, nil)
+			n.wantFailures(1)
+			n.locked(func() { n.isFailing = false })
+			n.pass(due, nil, oneEnded)
+			n.wantFailures(0)
+		},
+		"a failed test is reported and retried": func(n *fakeNode) {
+			n.locked(func() { n.isFailing = true })
+			if results, err := n.Test(n.t.Context(), client.AlertSelection{}); err != nil || results[0].Error == "" {
+				n.t.Fatalf("got %v and %v, want a failure", results, err)
+			}
+			n.wantFailures(1)
+			n.locked(func() { n.isFailing = false })
+			n.pass(time.Hour, nil, "test message")
+			n.wantFailures(0)
+		},
+		"a target that hangs delays no other": func(n *fakeNode) {
+			n.add("https://hangs.test/", client.AlertText)
+			n.pass(due, deadNode("ns2"), oneCritical)
+			n.pass(due, nil, oneEnded)
+			n.wantFailures(1)
+		},
+	} {
+		t.Run(rule, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newFakeNode(t)
+				n.add("https://chat.test/hook", client.AlertText)
+				n.start()
+				run(n)
+				if targets := len(n.storedTargets()); n.proposals != targets {
+					t.Errorf("%d log entries for %d targets; a delivery must write none", n.proposals, targets)
+				}
+			})
+		})
+	}
+}
+
+func (n *fakeNode) wantFailures(want int) {
+	n.t.Helper()
+	if got := n.Status().Failures; len(got) != want {
+		n.t.Fatalf("the status has the failures %v, want %d", got, want)
+	}
+}
+
+func TestOnlyHealthyLeaderCallsHeartbeat(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		rule     string
+		role     Role
+		problems []monitor.Problem
+		calls    int
+	}{
+		{"a leader calls each minute", Leader, nil, 10},
+		{"a warning does not stop it", Leader, problemAt("ns1", "backup_failed", monitor.Warning), 10},
+		{"a critical problem stops it", Leader, deadNode("ns2"), 0},
+		{"a follower does not call", Follower, nil, 0},
+		{"a node without a leader does not call", Leaderless, nil, 0},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newFakeNode(t)
+				n.role, n.health.Problems = tt.role, tt.problems
+				n.add("https://monitor.test/ping", client.AlertHeartbeat)
+				n.start()
+				n.pass(9*time.Minute+30*time.Second, tt.problems, slices.Repeat([]string{http.MethodGet}, tt.calls)...)
+			})
+		})
+	}
+}
+
+func TestNodeWithoutTargetsCollectsNoStatus(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNode(t)
+		n.start()
+		n.pass(time.Hour, deadNode("ns2"))
+		if n.polls != 0 {
+			t.Errorf("the node has collected the status %d times, want never", n.polls)
+		}
+	})
+}
+
+func TestPausedTargetsGetNothingUntilResumed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNode(t)
+		n.add("https://monitor.test/ping", client.AlertHeartbeat)
+		_, err := targetList.Update(t.Context(), n.options.Cluster, func(edit *slots.Edit) error {
+			paused := targetList.Sorted(edit)[0]
+			paused.Paused = true
+			targetList.Put(edit, paused)
+			return nil
+		})
+		must(t, err)
+
+		n.start()
+		results, err := n.Test(t.Context(), client.AlertSelection{})
+		if err != nil || !strings.Contains(results[0].Error, "paused") {
+			t.Errorf("the test returns %v and %v, want a refusal", results, err)
+		}
+		n.pass(time.Hour+time.Second, nil)
+
+		_, err = n.Resume(t.Context(), client.AlertSelection{})
+		must(t, err)
+		n.pass(2*pollInterval, nil, http.MethodGet)
+	})
+}
+
+func TestNumberOfTargetsIsLimited(t *testing.T) {
+	t.Parallel()
+	n := newFakeNode(t)
+	longest := "https://" + strings.Repeat("a", maxHost) + "/"
+	longest += strings.Repeat("x", MaxURL-len(longest))
+	n.add(longest, "")
+	n.add(longest, client.AlertText) // the same target
+	for i := range record.MaxAlertTargets - 1 {
+		n.add(fmt.Sprintf("https://chat.test/%d", i), "")
+	}
+
+	_, err := n.Add(t.Context(), client.NewAlertTarget{URL: "https://chat.test/more"})
+	if err == nil || !strings.Contains(err.Error(), "limit of 16") {
+		t.Errorf("got %v, want an error about the limit", err)
+	}
+}

@@ -1,0 +1,40 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// newAlerts returns the component that reports problems to webhooks. leaderJobs runs it.
+func (n *Node) newAlerts() *alerts.Service {
+	return alerts.New(alerts.Options{
+		ClusterName: n.settings.Config.Cluster,
+		Node:        n.settings.Node.ID,
+		Cluster: slots.Cluster{
+			View: func() slots.View { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.barrier.catchUpForEdit,
+		},
+		Secret:    n.secret,
+		Role:      n.alertRole,
+		Health:    func(ctx context.Context) alerts.Health { return alerts.HealthOf(n.admin.Cluster(ctx), conditionsJob) },
+		StateFile: filepath.Join(n.settings.Node.DataDir, alerts.FileName),
+		CheckDir:  n.inspection.DataDir.Check,
+		Jobs:      n.settings.Jobs,
+		Log:       n.log,
+	})
+}
+
+func (res *resources) alertRole() alerts.Role {
+	c := res.proposer.get()
+	switch {
+	case c == nil || !res.proposer.isServing():
+		return alerts.Starting
+	case c.IsLeader():
+		return alerts.Leader
+	case !c.HasLeader():
+		return alerts.Leaderless
+	}
+	return alerts.Follower
+}
