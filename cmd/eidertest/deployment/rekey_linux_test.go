@@ -50,7 +50,7 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	wantLockedOut()
 	for _, host := range threeHosts {
 		h.run("ssh " + host + ` 'test "$(ls /var/lib/eider-ca)" = ca.key && test -z "$(find /etc/eider ! -user root)"'`)
-		h.run("ssh " + host + " 'rm /etc/eider/secret.key; systemctl restart eider'")
+		h.run("ssh " + host + " 'mv /etc/eider/secret.key /stolen.key; systemctl restart eider'")
 	}
 	h.run("ssh ns1 eider cluster wait --all --timeout 2m")
 	h.emptyDataDir("ns3")
@@ -71,6 +71,11 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	h.run("ssh ns1 'eider backup verify --deep --secret-file /etc/eider/secret.key.* /var/backups/eider/rekey-*.backup'",
 		"ssh ns1 eider restore --without-keys --with-settings --with-credentials /before.backup")
 	wantLockedOut()
+
+	for _, host := range threeHosts {
+		h.run("ssh " + host + " eider key new-secret --from /stolen.key")
+	}
+	h.run("ssh ns1 eider restore /before.backup")
 	h.waitOutput("ssh ns2 eider cluster health", "1 key from a stolen host (TSIG key dhcp.)")
 }
 
