@@ -112,7 +112,6 @@ var commandTour = []tourStep{
 	{line: "eider keytab list"},
 	{line: "eider keytab remove DNS/n@T"},
 	{line: "eider key list-stolen"},
-	{line: "eider key accept-stolen --all"},
 	{line: "eider alert list"},
 	{line: "eider token add %", lost: appliedWithoutResponse},
 	{line: "eider token rotate %", lost: appliedWithoutResponse},
@@ -158,6 +157,7 @@ var outsideTour = []string{
 	"cluster leave", "cluster demote", "cluster promote", "cluster replace", // they change the voters
 	"key switch-secret", "key retire-secret", // they need a new secret on all nodes
 	"alert add", "alert test", "alert resume", "alert remove", // they need a receiver
+	"key accept-stolen", // it needs a theft
 	"key adopt-secret",  // it needs all nodes
 	"key export-secret", // it needs the Unix socket
 	"cluster recover",   // it needs the loss of the quorum

@@ -255,7 +255,12 @@ func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, sl
 		set, _ := s.reload()
 		for v := range s.stored(view) {
 			id, isStolen := t.identify(set.known, v)
-			if isStolen && !v.IsDeleted && !t.accepted[id] && !yield(id, v) {
+			if !isStolen || t.accepted[id] {
+				continue
+			}
+
+			isGone := v.IsDeleted || v.IsUnused != nil && v.IsUnused()
+			if !isGone && !yield(id, v) {
 				return
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // rekeyAfterTheft switches to the new secret as a rekey does, and re-encrypts the keys.
@@ -82,6 +83,17 @@ func TestStolenKeysCountUntilReplacedOrAccepted(t *testing.T) {
 			r.want("", err)
 			r.rekeyAfterTheft(third)
 			r.wantStolen("k.", "l.")
+		},
+		"a key of a zone is gone after its rollover, or with its zone": func(r replacement) {
+			ciphertext, err := r.Secret.Seal(nil, other)
+			r.want("", err)
+			r.want("", r.RecordStolenSecrets(r.t.Context(), r.newID, nil))
+			r.Secret.cluster.Sealed = slices.Values([]slots.Sealed{
+				{Label: "used", Ciphertext: ciphertext, Zone: record.Root, IsUnused: func() bool { return false }},
+				{Label: "unused", Ciphertext: ciphertext, Zone: record.Root, IsUnused: func() bool { return true }},
+				{Label: "deleted", Ciphertext: ciphertext, Zone: record.Root, IsDeleted: true},
+			})
+			r.wantStolen("k.", "used")
 		},
 		"nothing is accepted under a stolen secret": func(r replacement) {
 			r.want("", r.RecordStolenSecrets(r.t.Context(), r.newID, nil))

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // Only keys that resolvers may have cached limit the number of rollovers in a row.
@@ -45,5 +47,22 @@ func TestManyRolloversInARow(t *testing.T) {
 		if err := roll(); err != nil {
 			t.Fatalf("after the keys have expired from caches: %v", err)
 		}
+
+		time.Sleep(5 * time.Minute)
+		if used := countUsedKeys(n.store.View()); used != 2 {
+			t.Errorf("%d keys count as used after the rollovers, want the KSK and the last ZSK", used)
+		}
 	})
+}
+
+// countUsedKeys returns the number of encrypted keys that are not only kept after a rollover. It closes view.
+func countUsedKeys(view *store.View) (used int) {
+	defer view.Close()
+	signer.EachSealed(view, func(v slots.Sealed) bool {
+		if !v.IsUnused() {
+			used++
+		}
+		return true
+	})
+	return used
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -24,6 +25,7 @@ func EachSealed(view *store.View, yield func(slots.Sealed) bool) bool {
 			}
 			label := fmt.Sprintf("key %d of %s %v", dnssec.KeyTag(dnskey), noun, apex)
 			v := slots.Sealed{Label: label, AdditionalData: sealContext(apex, dnskey), Ciphertext: sealed, IsDeleted: isDeleted, Zone: apex}
+			v.IsUnused = func() bool { return isUnusedKey(setting(record.ZoneSigning), uint8(id)) }
 			if !yield(v) {
 				return false
 			}
@@ -41,6 +43,12 @@ func EachSealed(view *store.View, yield func(slots.Sealed) bool) bool {
 		}
 	}
 	return true
+}
+
+// isUnusedKey reports whether an encoded State says that resolvers no longer accept a key.
+func isUnusedKey(state []byte, id uint8) bool {
+	st, err := decodeState(state)
+	return err == nil && slices.ContainsFunc(st.Roll.Keys, func(k rollover.Key) bool { return k.ID == id && k.Unused != 0 })
 }
 
 // replaceLostKeys returns a change that encrypts those keys of list again that a zone has, but that

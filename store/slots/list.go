@@ -199,6 +199,9 @@ type Sealed struct {
 
 	// Replacement returns the command that replaces a value in a Setting after a theft.
 	Replacement func() string
+	// IsUnused reports whether the key of a Zone is only kept after a rollover. It may be nil, and must be
+	// called during the iteration.
+	IsUnused func() bool
 
 	// One of these is the location of the value.
 	Setting record.Setting // has it in a JSON member "sealed"

@@ -50,7 +50,8 @@ func rekeyCommand() *cli.Command {
 			command.Help("Once a quorum has new certificates, it ends the trust in the old CA on all nodes.\n"+
 				"Once all members have their files, it switches and retires the secret.\n"+
 				"It also rotates the secrets of DNS Cookies, and makes a backup.\n"+
-				"It then lists the changes to review, and the keys that a thief still has. You can repeat it.",
+				"It then lists the changes to review, and the keys that a thief still has. You can repeat it.\n"+
+				"Run it on the host of `eider cluster rekey`, unless that host is lost.",
 				"eider cluster rekey finish",
 				"eider cluster rekey finish --since 2026-12-20"),
 			flags(&cli.StringFlag{Name: "since", Value: "7d", Usage: "`TIME` of the theft: an age (24h, 7d) or a date (2026-12-20)"},
