@@ -344,6 +344,14 @@ const (
 	// SettingConnection is the first of MaxConnections settings, each with a secondary that
 	// `eider connect` has set up (nameserver/notify).
 	SettingConnection Setting = 0xD400
+	// SettingAlert is the first of MaxAlertTargets settings with one target of alerts each, and
+	// SettingAlerts is their version counter.
+	SettingAlert  Setting = 0xD000
+	SettingAlerts Setting = 50
+	// SettingTheft is the first of MaxTheftParts settings that identify stolen secrets and keys, and
+	// SettingThefts is their version counter (nameserver/access).
+	SettingTheft  Setting = 0xD040
+	SettingThefts Setting = 51
 	// SettingConfig is the first of MaxConfigEntries settings with the values of `eider config set`, and
 	// SettingConfigs is their version counter (cluster/clusterconfig).
 	SettingConfig  Setting = 0xE000
@@ -376,6 +384,12 @@ const MaxConnections = 1024
 
 // MaxKeytabEntries is the maximum number of keytab entries. A negotiation may try all of them.
 const MaxKeytabEntries = 64
+
+// MaxAlertTargets is the maximum number of targets of alerts, including heartbeats.
+const MaxAlertTargets = 16
+
+// MaxTheftParts is the maximum number of settings that identify stolen keys. Each has up to 360.
+const MaxTheftParts = 960
 
 // MaxTemplates is the maximum number of templates. Users choose one from a list.
 const MaxTemplates = 64

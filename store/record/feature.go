@@ -52,6 +52,8 @@ var features = []struct {
 	{Level11, "the daily verification of delegations, and that after dnssec ds-seen"},
 	{Level11, "promoted zones that a repeated `import --follow` leaves primary"},
 	{ConnectionLevel, "the list of connected secondaries, and catalogs that a restore holds back"},
+	{Level11, "alerts and heartbeats (alert add)"},
+	{Level11, "warnings about stolen keys after a rekey (key list-stolen, key accept-stolen)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

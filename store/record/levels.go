@@ -171,3 +171,11 @@ const (
 
 // MigratedLevel is the feature level of ZoneMigrated.
 const MigratedLevel = Level11
+
+// Features of level 11 that inform the operator.
+const (
+	// AlertsLevel is the feature level that targets of alerts require.
+	AlertsLevel = Level11
+	// StolenKeysLevel is the feature level from which a cluster records the keys that a thief has.
+	StolenKeysLevel = Level11
+)

@@ -110,6 +110,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.checks = n.newChecker()
 	n.aliases = n.newAliasFollower()
 	n.nameKeeper, n.handOver = n.newNameKeeper(), n.newHandOver()
+	n.alerts = n.newAlerts()
 	n.reverse = n.newReverseMaintainer()
 	if n.admin, err = admin.New(admin.Options{
 		Proposer:      n.proposer,

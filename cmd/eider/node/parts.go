@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/secrets"
+	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/cmd/eider/internal/failover"
 	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
 	"github.com/eider-dns/eider/cmd/eider/internal/https"
@@ -77,6 +78,7 @@ type workers struct {
 	expirer     *leases.Expirer
 	checks      *checks.Checker
 	aliases     *alias.Follower
+	alerts      *alerts.Service
 	reverse     *reverse.Maintainer
 
 	nameKeeper    *failover.NameKeeper
