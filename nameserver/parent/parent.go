@@ -185,7 +185,7 @@ type Observation struct {
 	DS         string    `json:"ds"`
 	KeyTag     uint16    `json:"key_tag,omitempty"` // with DSMatches
 
-	// These fields are stored from record.Level11 on.
+	// These fields are stored from record.DelegationWatchLevel on.
 
 	// IsWrong reports that the parent zone sends resolvers to a name server or an address that the
 	// zone does not list, or to none.
@@ -204,7 +204,7 @@ func DecodeObservation(value []byte) Observation {
 		return Observation{}
 	}
 
-	// Below record.Level11, only the latest result is stored.
+	// Below record.DelegationWatchLevel, only the latest result is stored.
 	o.WasRight = o.WasRight || o.Delegation == "ok"
 	return o
 }

@@ -51,7 +51,7 @@ var features = []struct {
 	{Level10, "replacing the CA and the secret together (cluster rekey)"},
 	{Level11, "the daily verification of delegations, and that after dnssec ds-seen"},
 	{Level11, "promoted zones that a repeated `import --follow` leaves primary"},
-	{ConnectionLevel, "the list of connected secondaries, and catalogs that a restore holds back"},
+	{Level11, "the list of connected secondaries, and catalogs that a restore holds back"},
 	{Level11, "alerts and heartbeats (alert add)"},
 	{Level11, "warnings about stolen keys after a rekey (key list-stolen, key accept-stolen)"},
 }

@@ -151,10 +151,6 @@ const (
 	ReencryptLevel = Level9
 )
 
-// ConnectionLevel is the feature level from which the cluster stores its connected secondaries, and
-// all nodes observe ZoneHeld.
-const ConnectionLevel = Level11
-
 // Features of level 10.
 const (
 	// HiddenGuardLevel is the feature level from which guards refuse a child zone, delegation or DNAME
@@ -169,11 +165,16 @@ const (
 	RekeyLevel = Level10
 )
 
-// MigratedLevel is the feature level of ZoneMigrated.
-const MigratedLevel = Level11
-
-// Features of level 11 that inform the operator.
+// Features of level 11.
 const (
+	// ConnectionLevel is the feature level from which the cluster stores its connected secondaries, and
+	// all nodes observe ZoneHeld.
+	ConnectionLevel = Level11
+	// MigratedLevel is the feature level of ZoneMigrated.
+	MigratedLevel = Level11
+	// DelegationWatchLevel is the feature level from which ZoneDelegation also says whether a
+	// delegation was right before, and the leader repeats its verification.
+	DelegationWatchLevel = Level11
 	// AlertsLevel is the feature level that targets of alerts require.
 	AlertsLevel = Level11
 	// StolenKeysLevel is the feature level from which a cluster records the keys that a thief has.

@@ -53,7 +53,7 @@ func (s verifyingSigner) mayVerify(apex record.Name) bool {
 	defer view.Close()
 
 	// A leader of an earlier release would not understand the message.
-	if view.Level() < record.Level11 {
+	if view.Level() < record.DelegationWatchLevel {
 		return false
 	}
 

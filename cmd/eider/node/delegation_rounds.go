@@ -73,7 +73,7 @@ func (w *delegationWatch) planRound(attempts map[record.Name]time.Time) roundPla
 	defer view.Close()
 
 	plan := roundPlan{wait: roundInterval}
-	if view.Level() < record.Level11 {
+	if view.Level() < record.DelegationWatchLevel {
 		return plan
 	}
 

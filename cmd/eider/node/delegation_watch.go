@@ -115,7 +115,7 @@ func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen pa
 
 	stored := parent.DecodeObservation(previous)
 	seen.WasRight = stored.WasRight || !seen.IsWrong
-	if level < record.Level11 {
+	if level < record.DelegationWatchLevel {
 		seen.WasRight = false
 		seen.IsWrong = false
 		stored.WasRight = false
@@ -166,7 +166,7 @@ func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, p
 	op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDelegation, Data: [][]byte{value}}
 	change := record.Change{Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}, Level: record.Level9}
 	if seen.WasRight || seen.IsWrong {
-		change.Level = record.Level11
+		change.Level = record.DelegationWatchLevel
 	}
 
 	results, err := w.propose(ctx, []record.Change{change})
