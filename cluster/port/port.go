@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -86,8 +87,8 @@ type Port struct {
 	mu         sync.Mutex
 	listeners  []net.Listener
 	conns      map[net.Conn]struct{}
-	handshakes connCounts // connections during their handshake
-	joins      connCounts // connections of the join service
+	handshakes []handshake // connections during their handshake, the oldest first
+	joins      connCounts  // connections of the join service
 	closed     bool
 	wg         sync.WaitGroup
 }
@@ -97,7 +98,7 @@ func New(o Options) *Port {
 	if o.Dial == nil {
 		o.Dial = net.DialTimeout
 	}
-	p := &Port{options: o, conns: map[net.Conn]struct{}{}, handshakes: connCounts{}, joins: connCounts{}}
+	p := &Port{options: o, conns: map[net.Conn]struct{}{}, joins: connCounts{}}
 	if o.Listener != nil {
 		p.listeners = []net.Listener{o.Listener}
 	}
@@ -175,23 +176,51 @@ func hostOf(a net.Addr) string {
 	return host
 }
 
+// handshake is a connection whose peer is not known yet.
+type handshake struct {
+	conn net.Conn
+	host string
+}
+
 // registerConn adds a connection that starts its handshake. It returns false if a limit is
 // exceeded.
 func (p *Port) registerConn(conn net.Conn, host string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || len(p.conns) >= maxConns || !p.handshakes.acquire(host, maxHandshakes, maxHandshakesPerHost) {
+	if p.closed || len(p.conns) >= maxConns {
 		return false
 	}
+
+	p.handshakes = append(p.handshakes, handshake{conn, host})
+	p.evictExcessHandshake()
 	p.conns[conn] = struct{}{}
 	p.wg.Add(1)
 	return true
 }
 
-func (p *Port) finishHandshake(host string) {
+// evictExcessHandshake closes the oldest handshake of the host that has the most, if a limit is exceeded.
+// If new connections were refused instead, silent ones could keep members out. The caller holds p.mu.
+func (p *Port) evictExcessHandshake() {
+	byHost := map[string]int{}
+	most := 0
+	for _, h := range p.handshakes {
+		byHost[h.host]++
+		most = max(most, byHost[h.host])
+	}
+	if len(p.handshakes) <= maxHandshakes && most <= maxHandshakesPerHost {
+		return
+	}
+
+	i := slices.IndexFunc(p.handshakes, func(h handshake) bool { return byHost[h.host] == most })
+	p.handshakes[i].conn.Close() // its goroutine removes it from p.conns
+	p.handshakes = slices.Delete(p.handshakes, i, i+1)
+	p.rejected[rejectedLimit].Add(1)
+}
+
+func (p *Port) finishHandshake(conn net.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.handshakes.release(host)
+	p.handshakes = slices.DeleteFunc(p.handshakes, func(h handshake) bool { return h.conn == conn })
 }
 
 // acquireJoin adds a connection of the join service. It returns false if a limit is exceeded.
@@ -242,14 +271,14 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 	raw.SetDeadline(time.Now().Add(handshakeTimeout)) // for the whole handshake
 	conn, err := p.startTLS(raw, false)
 	if err != nil {
-		p.finishHandshake(host)
+		p.finishHandshake(raw)
 		p.closeConn(raw)
 		p.recordRejection(tlsRejection(err), raw.RemoteAddr(), err)
 		return
 	}
 	if invited, ok := conn.(invitedConn); ok { // stays within the limits for handshakes
 		p.options.Invitations.Serve(invited.Conn)
-		p.finishHandshake(host)
+		p.finishHandshake(raw)
 		p.closeConn(raw)
 		return
 	}
@@ -258,7 +287,7 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		err = checkPeerID(conn, h.ID)
 	}
 	if err != nil { // send no response to unknown peers
-		p.finishHandshake(host)
+		p.finishHandshake(raw)
 		p.closeConn(conn)
 		p.recordRejection(rejectedHandshake, conn.RemoteAddr(), err)
 		return
@@ -269,7 +298,7 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 	}
 	rejection := p.checkHello(&h)
 	_, err = conn.Write(p.newHello(h.Service, rejection).append(nil, true))
-	p.finishHandshake(host)
+	p.finishHandshake(raw)
 	if rejection != nil || err != nil {
 		p.closeConn(conn)
 		if rejection != nil {

@@ -36,19 +36,47 @@ func testPort(t *testing.T, id string) *Port {
 	return p
 }
 
+// A node that connects from the address of silent peers evicts one of them.
+func TestSilentConnectionsKeepNoNodeOut(t *testing.T) {
+	p := testPort(t, "a")
+	for range maxHandshakesPerHost {
+		conn, err := net.Dial("tcp", p.options.Advertise)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+	}
+
+	conn, err := net.Dial("tcp", p.options.Advertise)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+
+	hello := Hello{ID: "b", Incarnation: newID(), Service: ServiceJoin}
+	if _, err := conn.Write(hello.append(nil, false)); err != nil {
+		t.Fatal(err)
+	}
+	if reply, err := readHello(conn, true); err != nil || reply.ID != "a" {
+		t.Errorf("got the handshake of %q, %v; want that of a", reply.ID, err)
+	}
+}
+
 func TestHandshakeLimitPerHost(t *testing.T) {
 	p := testPort(t, "a")
 	for range 5 { // on a busy host, the first connections may time out before the last ones arrive
-		var last net.Conn
+		var first net.Conn
 		for range 2 * maxHandshakesPerHost {
 			conn, err := net.Dial("tcp", p.options.Advertise)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer conn.Close()
-			last = conn
+			if first == nil {
+				first = conn
+			}
 		}
-		if n, err := last.Read(make([]byte, 1)); err == nil { // closed immediately or after the timeout
+		if n, err := first.Read(make([]byte, 1)); err == nil { // closed immediately or after the timeout
 			t.Fatalf("sent %d bytes to a silent peer", n)
 		}
 		if p.Rejections()["crowd"] > 0 {

@@ -38,6 +38,10 @@ func (p *Port) Rejections() map[string]uint64 {
 // recordRejection counts a rejected connection. Peers without a valid certificate are logged as
 // warnings, with limited frequency.
 func (p *Port) recordRejection(reason int, from net.Addr, err error) {
+	if errors.Is(err, net.ErrClosed) { // this node has closed it, and has counted an eviction
+		return
+	}
+
 	p.rejected[reason].Add(1)
 	level := slog.LevelDebug
 	if p.options.Keys != nil && reason != rejectedNonMember && !errors.Is(err, io.EOF) && p.warnings.Allow() {
