@@ -23,7 +23,7 @@ func ParseName(s string) (record.Name, error) {
 	}
 	text, problem := ToASCII(s)
 	if problem != "" {
-		return "", fmt.Errorf("%w: %q: %s", record.ErrName, s, problem)
+		return "", fmt.Errorf("%w: %.255q: %s", record.ErrName, s, problem)
 	}
 	return record.ParseName(text)
 }
@@ -40,6 +40,10 @@ func isASCII[T string | []byte](s T) bool {
 // hostChars are the characters that a converted label may contain.
 const hostChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_*"
 
+// maxUnicodeName is the length in bytes beyond which a text is not converted. It leaves 16 bytes for
+// each byte of a name; a decomposed Hangul syllable takes 9.
+const maxUnicodeName = 16 * record.MaxName
+
 // ToASCII converts the non-ASCII labels of a name in presentation format to their xn-- form, or
 // describes the problem that prevents it. Service instance names such as Büro._ipp._tcp remain
 // UTF-8 (RFC 6763 section 4.1.1), and \DDD escapes are unchanged.
@@ -47,6 +51,10 @@ func ToASCII(s string) (text, problem string) {
 	if !utf8.ValidString(s) {
 		return "", `expected UTF-8; save the text as UTF-8 or escape each byte as \DDD`
 	}
+	if len(s) > maxUnicodeName && !isASCII(s) {
+		return "", fmt.Sprintf("expected a name of at most %d bytes, got a text of %d", record.MaxName, len(s))
+	}
+
 	labels := splitLabels(fullStops.Replace(s))
 	for i, label := range labels {
 		switch {
@@ -56,6 +64,9 @@ func ToASCII(s string) (text, problem string) {
 			labels[i] = escapeNonASCII(label)
 		case strings.Contains(label, `\`):
 			return "", fmt.Sprintf("expected a non-ASCII label without a backslash, got %q", label)
+		case isLabelTooLong(label):
+			return "", fmt.Sprintf("expected a label of at most %d bytes in its xn-- form, got one that starts with %.20q",
+				record.MaxLabel, label)
 		default:
 			ace, err := idnProfile.ToASCII(label)
 			if err != nil || ace == "" || strings.Trim(ace, hostChars) != "" { // for example, a full-width backslash is mapped to \
@@ -65,6 +76,18 @@ func ToASCII(s string) (text, problem string) {
 		}
 	}
 	return strings.Join(labels, "."), ""
+}
+
+// isLabelTooLong reports whether a label has too many characters for any xn-- form. It takes linear
+// time, whereas Punycode takes quadratic time.
+func isLabelTooLong(label string) bool {
+	if len(label) <= record.MaxLabel {
+		return false
+	}
+
+	// The mapping composes and removes characters, so a long text can still be a valid label.
+	mapped, _ := idnProfile.ToUnicode(label) // the conversion reports the same errors
+	return utf8.RuneCountInString(mapped) > record.MaxLabel
 }
 
 // splitLabels splits a name at unescaped dots.

@@ -78,3 +78,26 @@ func TestTextWarnings(t *testing.T) {
 		}
 	}
 }
+
+// Punycode takes quadratic time, so lengths are checked first. Valid names with a long text pass.
+func TestLengthsAreCheckedBeforeConversion(t *testing.T) {
+	distinct := func(n int) string {
+		var b strings.Builder
+		for i := range n {
+			b.WriteRune(rune(0x4e00 + i))
+		}
+		return b.String()
+	}
+
+	for _, tt := range []struct{ rule, name, problem string }{
+		{"a long label", distinct(64) + ".test", "a label of at most 63 bytes"},
+		{"a long name", strings.Repeat(distinct(10)+".", 200), "a name of at most 255 bytes"},
+		{"decomposed characters", strings.Repeat("u\u0308", 50) + ".test", ""},
+		{"characters that the mapping removes", "b\u00fc" + strings.Repeat("\u00ad", 100) + "ro.test", ""},
+	} {
+		_, problem := ToASCII(tt.name)
+		if !strings.Contains(problem, tt.problem) || (problem == "") != (tt.problem == "") {
+			t.Errorf("%s: got the problem %q, want %q", tt.rule, problem, tt.problem)
+		}
+	}
+}

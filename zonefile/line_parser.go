@@ -98,6 +98,7 @@ type lineParser struct {
 	ownerHasAt     bool         // the owner contains an @, which may be a misplaced view
 	onInteropError func(*Error) // if set, records that secondaries reject are passed to it instead of failing
 	legacy         bool         // legacy format: an unquoted TXT has no comment, and any SOA may be incomplete
+	isSuggestion   bool         // the line was made by explainMissingType
 	rdata          rdataParser
 }
 
@@ -246,8 +247,13 @@ func (p *lineParser) parseHeader(example string) (h header, err *Error) {
 		if !ok {
 			return h, t.errorf("expected a type, got the end of the line; for example: %s", example)
 		}
-		if done, err := h.parseToken(t, &hasClass); err != nil || done {
-			return h, err
+
+		done, err := h.parseToken(t, &hasClass)
+		if err != nil {
+			return h, cmp.Or(p.explainMissingType(t), err)
+		}
+		if done {
+			return h, nil
 		}
 	}
 }

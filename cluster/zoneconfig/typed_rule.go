@@ -31,7 +31,7 @@ func ParseRuleOwner(text string) (access.Match, record.Name, error) {
 	start := strings.Index(text, ":") + 1
 	name, problem := zonefile.ToASCII(text[start:])
 	if problem != "" {
-		return "", "", fmt.Errorf("owner %q: %s", text, problem)
+		return "", "", fmt.Errorf("owner %.255q: %s", text, problem)
 	}
 	return access.ParseOwner(text[:start] + name)
 }
