@@ -58,7 +58,8 @@ var (
 // SetExtraProcs raises GOMAXPROCS by extraProcs and by those for HoldProc, or resets it. It should be
 // raised only under query load: with idle processors, each goroutine that wakes up looks for work on
 // them, which reduces the rate of changes by a fifth. Each call stops the world for about 50
-// microseconds. Do not call it if GOMAXPROCS is set in the environment.
+// microseconds. Do not call it if GOMAXPROCS is set in the environment. While it is raised, it does
+// not follow the number of CPUs; reset it and raise it again for that.
 func SetExtraProcs(enabled bool) {
 	holdableProcs.Store(0)
 	if !enabled {
@@ -66,11 +67,17 @@ func SetExtraProcs(enabled bool) {
 		return
 	}
 	cpus, own := runtime.GOMAXPROCS(0), int(workers.Load())
-	if own > min(maxHeldProcs, maxHeldPerCPU*cpus) || strings.Contains(os.Getenv("GODEBUG"), "asyncpreemptoff=1") {
+	if own > min(maxHeldProcs, maxHeldPerCPU*cpus) || !canPreempt() {
 		own = 0
 	}
 	runtime.GOMAXPROCS(cpus + extraProcs + own)
 	holdableProcs.Store(int32(own))
+}
+
+// canPreempt reports whether the runtime can interrupt a worker that holds its processor. Otherwise a
+// garbage collection would stop the node until the worker's socket times out.
+func canPreempt() bool {
+	return !strings.Contains(os.Getenv("GODEBUG"), "asyncpreemptoff=1") && maySignalThreads()
 }
 
 // CountWorkers adds to the number of goroutines that call HoldProc.

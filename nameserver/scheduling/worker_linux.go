@@ -44,3 +44,11 @@ func PrioritizeWorker(nice int) (preference Preference) {
 	}
 	return preference
 }
+
+// maySignalThreads reports whether the process may send itself SIGURG, with which the runtime preempts
+// goroutines. Some AppArmor and seccomp profiles deny it. The runtime ignores a spurious one.
+func maySignalThreads() bool {
+	runtime.LockOSThread() // the thread must still exist when it gets the signal
+	defer runtime.UnlockOSThread()
+	return unix.Tgkill(unix.Getpid(), unix.Gettid(), unix.SIGURG) == nil
+}

@@ -19,6 +19,9 @@ const (
 	quietSeconds  = 5
 	// minHighRate is the number of responses per second that take about a tenth of a CPU.
 	minHighRate = 10_000
+	// recountSeconds is the interval at which a node that receives queries counts its CPUs again. The
+	// runtime stops doing so once GOMAXPROCS is raised. Each count stops the world twice.
+	recountSeconds = 5
 )
 
 // hasUDPQueries reports whether the node currently receives UDP queries. It is a global variable
@@ -40,9 +43,10 @@ func queryLoad() signer.QueryLoad {
 
 // queryActivity derives hasUDPQueries from the number of responses, once a second.
 type queryActivity struct {
-	active bool
-	quiet  int // consecutive seconds below minActiveRate
-	last   uint64
+	active    bool
+	quiet     int // consecutive seconds below minActiveRate
+	last      uint64
+	uncounted int // seconds of activity since the CPUs were counted
 }
 
 // update receives the total number of responses, and reports whether active has changed.
@@ -59,6 +63,17 @@ func (w *queryActivity) update(answers uint64) (changed bool) {
 		w.active = !changed
 	}
 	return changed
+}
+
+// advanceIfRecountDue is called once a second, and reports whether the CPUs are to be counted again.
+func (w *queryActivity) advanceIfRecountDue() bool {
+	if !w.active {
+		w.uncounted = 0
+		return false
+	}
+
+	w.uncounted = (w.uncounted + 1) % recountSeconds
+	return w.uncounted == 0
 }
 
 // watchQueryActivity updates hasUDPQueries until ctx ends. If tune is set, it raises GOMAXPROCS
@@ -78,8 +93,15 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 		udpRate.Store(answers - w.last)
 		changed := w.update(answers)
 		hasUDPQueries.Store(w.active)
-		if changed && tune {
+		if !tune {
+			continue
+		}
+
+		if changed {
 			scheduling.SetExtraProcs(w.active)
+		} else if w.advanceIfRecountDue() {
+			scheduling.SetExtraProcs(false)
+			scheduling.SetExtraProcs(true)
 		}
 	}
 }
