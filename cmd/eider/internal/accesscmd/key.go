@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // parseNewKey returns the key that the command line describes, with a random secret by default.
@@ -107,7 +108,18 @@ func rotateKeyCommand() *cli.Command {
 			"eider key rotate ddns-key && eider key export ddns-key > ddns.key",
 			"eider key rotate transfer-key --secret \"$(cat transfer.secret)\""),
 		option.RequestFlags(option.StringFlag("secret", "secret in `BASE64`; default: a random one")),
-		parseKeyRotation, command.RunChange((*client.Client).RotateKey))
+		parseKeyRotation, rotateKey)
+}
+
+func rotateKey(ctx context.Context, c *cli.Context, node *client.Client, k client.Key) error {
+	done, err := node.RotateKey(ctx, k)
+	if err := output.Changed(c, done, err); err != nil || c.Bool("json") || output.DryRunOf(c) != nil {
+		return err
+	}
+
+	output.Notice(c, "the old secret is no longer valid; give the new one to all clients and servers that use the key: %s",
+		suggest.Command("eider key export %v", k.Name))
+	return nil
 }
 
 func parseKeyRotation(c *cli.Context) (client.Key, error) {

@@ -90,6 +90,8 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 		z := &list[i]
 		text := z.Zone + "  " + z.State
 		switch {
+		case hasEarlyDS(z):
+			text += ", DS published early"
 		case z.Secure:
 			text += ", secure"
 		case z.Bogus:
@@ -108,6 +110,9 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 			text += until + formatTime(z.Expires)
 		}
 		output.Line(c, "%s", text)
+		if hasEarlyDS(z) {
+			output.Line(c, "   until the wait ends, resolvers that have cached unsigned records may reject the zone")
+		}
 		if !z.Checked.IsZero() {
 			output.Message(c, "   DS in the parent zone: %s, seen %s", z.ParentDS, formatTime(z.Checked))
 		} else if z.Secure && z.Above == nil {
@@ -131,6 +136,17 @@ func keyRole(k signer.Key) string {
 		return "KSK"
 	}
 	return "ZSK"
+}
+
+// hasEarlyDS reports whether the parent zone has a DS before the zone has asked for its first one.
+func hasEarlyDS(z *signer.Status) bool {
+	// With other signers, the DS is theirs, and no resolver queries this cluster yet.
+	if !z.Secure || z.Elsewhere != nil {
+		return false
+	}
+
+	_, isEarly := z.KeysForParent()
+	return isEarly && z.State == signer.StateSigned && z.Waits == "caches"
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
