@@ -1,12 +1,13 @@
 #!/bin/sh
 # run.sh EIDER: run three nodes on loopback with the repository's cluster-config.json
-# and a sample zone. Lines on standard input go to node 0. Ctrl-C stops all nodes;
+# and a sample zone. A terminal gets a console, and other input goes to node 0. Ctrl-C stops all nodes;
 # the data in eider-data/ is kept for the next run.
 set -u
 eider=${1:-bin/eider}
 config=cluster-config.json
 zone=examples/example.org.zone
 pids=
+console=
 
 # Do not start twice: nodes cannot share a data directory, and the logs would be overwritten.
 for id in 0 1 2; do
@@ -25,7 +26,7 @@ done
 
 stop() {
 	trap - INT TERM HUP EXIT
-	[ -z "$pids" ] || kill $pids 2>/dev/null
+	[ -z "$pids" ] || kill $console $pids 2>/dev/null
 	wait
 	exit "${1:-0}"
 }
@@ -35,7 +36,7 @@ trap 'stop 1' EXIT
 mkdir -p eider-data
 # The secret encrypts DNSSEC and TSIG keys.
 [ -e eider-data/secret.key ] || "$eider" key init-secret -c "$config" >/dev/null || exit 1
-exec 3<&0
+if [ -t 0 ]; then exec 3</dev/null; else exec 3<&0; fi
 for id in 1 2; do
 	"$eider" node -n "$id" -c "$config" </dev/null 2>"eider-data/$id.log" &
 	pids="$pids $!"
@@ -68,31 +69,34 @@ done
 wait "$waiter" || failed "the nodes did not start in time"
 
 set -- $pids
+# With the link, this text must leave room for a few changes on a screen of 80 by 24.
 cat <<TEXT
-Three nodes are running, and each accepts changes. This link signs you in to the web interface for the next 10 minutes:
+Three nodes are running; Ctrl-C stops them. Logs and data are in eider-data/.
+In another terminal:
+  query a node    dig @127.0.0.1 -p 10063 www.example.org A  (or 10053, 10073)
+  show all nodes  $eider cluster status
+  kill node 1     kill -9 $1  (node 2 is $2, node 0 is $3)
+  start it again  $eider node -n 1 -c $config -s
+This link signs you in to the web interface for the next 10 minutes:
+$("$eider" web -c "$config" -n 0 2>/dev/null)
 
-  $("$eider" web -c "$config" -n 0 2>/dev/null)
-
-Try these queries in another terminal:
-
-  dig @127.0.0.1 -p 10053 www.example.org A
-  dig @127.0.0.1 -p 10063 example.org MX
-  dig @127.0.0.1 -p 10073 missing.example.org TXT +dnssec
-  (without dig: $eider query @127.0.0.1:10053 www.example.org A)
-
-Type changes here. They go to node 0, which responds when each is committed:
-
-  ADD: new.example.org A 192.0.2.77
-  ADD: newdomain.com A 1.3.3.7
-  REMOVE: new.example.org A 192.0.2.77
-
-Send changes to another node:     $eider console -c $config -n 2
-Show the cluster status:          $eider cluster status -c $config
-Kill a node, then query again:    kill -9 $1    (node 1; node 2 is $2, node 0 is $3)
-Start it again:                   $eider node -n 1 -c $config -s
-Stop all nodes:                   Ctrl-C        (logs and data are in eider-data/)
-
+Type a change, such as  ADD: new.example.org A 192.0.2.77
 TEXT
-# The nodes keep running at the end of standard input; wait until all have exited.
+
+if [ -t 0 ]; then
+	# The console is a process of its own, so that it restores the terminal if a node is killed.
+	# It runs in the background, since the shell would otherwise delay its traps.
+	exec 3<&0
+	while :; do
+		"$eider" console -c "$config" <&3 &
+		console=$!
+		wait "$console"
+		status=$?
+		console=
+		[ "$status" = 3 ] || stop 0 # 3: its node has closed the connection, so use another
+	done
+fi
+
+# The nodes keep running at the end of other input; wait until all have exited.
 wait
 trap - EXIT

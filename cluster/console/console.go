@@ -52,7 +52,7 @@ type Console struct {
 func (c *Console) Serve(ctx context.Context, author string, r io.Reader, w io.Writer) error {
 	in := bufio.NewReaderSize(text.NewReader(r), lineBufferSize)
 	out := bufio.NewWriter(w)
-	session := &lineSession{console: c, author: author}
+	session := &lineSession{console: c, author: author, isTyped: isTerminal(ctx)}
 	defer session.inputEnded()
 	for {
 		batch, err := readBatch(in)
@@ -122,6 +122,7 @@ func ReadLine(in *bufio.Reader) (Line, error) {
 type lineSession struct {
 	console   *Console
 	author    string           // author of the changes
+	isTyped   bool             // see WithTerminal
 	line      int              // current line number, from 1
 	tx        *transaction     // open transaction, or nil
 	pending   []*pendingChange // changes to propose, in order
@@ -167,9 +168,12 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 	for _, line := range batch {
 		s.line++
 		cmd, err := command{}, error(nil)
-		if line.TooLong {
+		switch {
+		case line.TooLong:
 			err = fmt.Errorf("the line is longer than %d bytes; nothing of it was done", MaxLine)
-		} else {
+		case s.isTyped:
+			cmd, err = parseTyped(line.Text)
+		default:
 			cmd, err = parseLine(line.Text)
 		}
 		if err == nil && cmd.verb == verbNone {
@@ -269,6 +273,9 @@ func (s *lineSession) handle(cmd command, err error, view operator.Reader) reply
 			return reply{text: fmt.Sprintf("OK bye, dropped=%d", len(s.tx.ops))}
 		}
 		return reply{text: "OK bye"}
+	}
+	if s.isTyped {
+		return reply{text: TerminalHelp + nodeHelp}
 	}
 	return reply{text: helpText}
 }

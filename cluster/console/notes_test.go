@@ -71,6 +71,11 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 			"REFUSED: no zone of the cluster holds 192.0.2.10.; the name of this address is 10.2.0.192.in-addr.arpa",
 		},
 		{
+			"an address as an owner, with auto_zone", true, "ADD: 192.0.2.10 PTR www.example.org",
+			`OK index=2 zone=192.0.2.10. serial=1 note="192.0.2.10. is a name, not an address; ` +
+				`the name of this address is 10.2.0.192.in-addr.arpa; auto_zone created the zone 192.0.2.10."`,
+		},
+		{
 			"an MX target without dots", false, "ADD: example.org MX 5 mail",
 			`OK index=2 zone=example.org. ` +
 				`serial=2 note="names are absolute, and mail. is a top-level domain; did you mean mail.example.org?"`,

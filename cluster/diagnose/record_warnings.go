@@ -17,6 +17,9 @@ func RecordWarnings(op *record.Op, view operator.Reader) (warnings []string) {
 	if op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || view == nil {
 		return nil
 	}
+	if reverse, isAddress := reverseNameOf(op.Owner); isAddress {
+		warnings = append(warnings, fmt.Sprintf("%s is a name, not an address; the name of this address is %s", op.Owner, reverse))
+	}
 	for _, data := range op.Data {
 		if mistake := LikelyMistake(view, op.Owner, op.Type, data); mistake != "" {
 			warnings = append(warnings, mistake)

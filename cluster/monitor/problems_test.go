@@ -169,6 +169,10 @@ func TestProblemsNameTheCause(t *testing.T) {
 	}{
 		{"a healthy cluster has none", func(_, _, _ *NodeStatus) {}, "", ""},
 		{"a stopped node", func(_, b, _ *NodeStatus) { fail(b, cluster.FailureNotListening) }, "node_unreachable", "systemctl start"},
+		{"a stopped node of a trial", func(_, b, _ *NodeStatus) {
+			fail(b, cluster.FailureNotListening)
+			b.RaftAddr = "127.0.0.1:4322"
+		}, "node_unreachable", "`eider node -n"},
 		{"a node that an older release cannot reach", func(_, b, _ *NodeStatus) { fail(b, "") }, "node_unreachable", "does not respond"},
 		{"recovery is the last resort", isolate(cluster.FailureNoResponse), "no_quorum node_unreachable node_unreachable", "only if"},
 		{"recovery has a price", isolate(cluster.FailureNoResponse), "no_quorum node_unreachable node_unreachable", "can lose"},

@@ -2,11 +2,13 @@ package monitor
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // addUnreachable adds each node that does not respond, with the cause that its connection shows.
@@ -24,7 +26,7 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 		switch n.Failure {
 		case cluster.FailureNotListening:
 			l.addAtNode(codeNodeUnreachable, n, "it is not running, or a firewall rejects connections to "+n.RaftAddr,
-				"on its host, run `sudo systemctl start eider`; if that fails, `sudo journalctl -u eider` shows why")
+				nextStartNode(n))
 		case cluster.FailureExpired:
 			l.addAtNode(codeCertificateExpired, n,
 				fmt.Sprintf("its certificate or CA has expired by the clock of node %s, which shows %s", asked.ID, formatTime(asked.Clock)),
@@ -45,9 +47,7 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 				"on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`; "+
 					"if a node has missed a new CA, see members.md#give-a-member-new-files")
 		default:
-			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it does not respond at %s: %s", n.RaftAddr, n.Error),
-				"check its host and the network; if the node hangs, run `sudo systemctl restart eider` there; "+
-					"if the host is permanently lost, see recovery.md#a-host-is-dead")
+			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it does not respond at %s: %s", n.RaftAddr, n.Error), nextSilentNode(n))
 		}
 	}
 	if len(notYetValid) > 0 {
@@ -145,4 +145,26 @@ func MemberWarnings(nodes []NodeStatus) []string {
 	var l problemList
 	l.addEvenVoters(nodes)
 	return Texts(l)
+}
+
+// sharesHost reports whether the other nodes reach a node on loopback, as in a trial. A host has only
+// one service, so advice about that would concern another node.
+func sharesHost(n *NodeStatus) bool {
+	addr, err := netip.ParseAddrPort(n.RaftAddr)
+	return err == nil && addr.Addr().IsLoopback()
+}
+
+func nextStartNode(n *NodeStatus) string {
+	if sharesHost(n) {
+		return fmt.Sprintf("start it again, for example with `%s`", suggest.Command("eider node -n=%v -c cluster-config.json", n.ID))
+	}
+	return "on its host, run `sudo systemctl start eider`; if that fails, `sudo journalctl -u eider` shows why"
+}
+
+func nextSilentNode(n *NodeStatus) string {
+	if sharesHost(n) {
+		return "if its process is suspended, resume it; if it hangs, kill it and start it again"
+	}
+	return "check its host and the network; if the node hangs, run `sudo systemctl restart eider` there; " +
+		"if the host is permanently lost, see recovery.md#a-host-is-dead"
 }

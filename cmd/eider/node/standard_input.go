@@ -6,10 +6,14 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"syscall"
 	"time"
 
+	"golang.org/x/term"
+
+	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/store/sleep"
 )
 
@@ -18,6 +22,10 @@ func (l *localInput) serveInput(ctx context.Context, in io.Reader, out io.Writer
 	if l.settings.Silent {
 		out = &quietWriter{w: out}
 	}
+	if f, ok := in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		ctx = console.WithTerminal(ctx)
+	}
+
 	if err := l.servers.admin.ServeLines(ctx, &terminalReader{ctx, in}, out); err != nil && ctx.Err() == nil {
 		l.log.Warn("standard input ended", slog.Any("err", err))
 		return

@@ -65,6 +65,9 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	_, err = ptmx.WriteString("ADD: front.zone.test A 192.0.2.2\n")
 	Must(t, err)
 	WaitData(t, node, "front.zone.test.", dns.TypeA, "192.0.2.2")
+	_, err = ptmx.WriteString("ADD: front.zone.test TXT all\x1b[D-\n")
+	Must(t, err)
+	Must(t, eidertest.Until("an arrow key is refused", func() bool { return shows("contains an escape sequence") }))
 	_, err = ptmx.WriteString("\x03") // Ctrl-C
 	Must(t, err)
 	// The output may lag behind the exit.

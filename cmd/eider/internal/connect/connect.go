@@ -255,7 +255,11 @@ func (t *Target) explainFailure(failures []error) error {
 		return DeniedError(strings.Join(tried, "\n"))
 	}
 	if hangs && !t.isRemoteCluster() {
-		return &NoNodeError{tried, "the node may be overloaded or hang; if it is a service, restart it: sudo systemctl restart eider"}
+		hint := "the node may be overloaded, be suspended or hang"
+		if isServiceInstalled() {
+			hint += "; if it is the service, restart it: sudo systemctl restart eider"
+		}
+		return &NoNodeError{tried, hint}
 	}
 	return &NoNodeError{tried, t.startHint() + t.moreHint}
 }

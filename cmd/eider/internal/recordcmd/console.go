@@ -19,8 +19,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
-const prompt = "eider> "
-
 var errMissingAnswers = errors.New("the node closed the connection before it answered all lines; check the result before you repeat them")
 
 func Console() *cli.Command {
@@ -28,7 +26,9 @@ func Console() *cli.Command {
 		command.Help("It reads lines from standard input and prints one answer to each. "+
 			"Piped lines are sent without waiting for answers, and\n"+
 			"a summary follows the last one. HELP lists the available lines.\n"+
-			"Status 1: an answer was REFUSED, ERROR or UNAVAILABLE, or answers are missing.",
+			"On a terminal, the arrow keys edit and recall lines, Tab completes words, and LIST shows records.\n"+
+			"Status 1: an answer was REFUSED, ERROR or UNAVAILABLE, or answers are missing.\n"+
+			"Status 3: the node closed the connection of a terminal.",
 			"eider console",
 			`echo "ADD: www.example.com A 192.0.2.1" | eider console`,
 			"eider console --stop-on-error < changes.txt",
@@ -49,18 +49,15 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	typed := output.IsTerminal(c.App.Reader)
-	if typed {
-		fmt.Fprintf(c.App.ErrWriter, "Connected to %s. Type HELP for a list of commands, Ctrl-D to quit.\n%s", node.Addr(), prompt)
+	if output.IsTerminal(c.App.Reader) {
+		return runTypedConsole(ctx, c, node, conn)
 	}
-	out := newLineSender(conn, typed, c.Bool("stop-on-error"))
-	go out.run(c.App.Reader) // it may block in a Read from the terminal until the process exits
-	good, bye, err := printAnswers(c, conn, out, typed)
-	if typed {
-		fmt.Fprintln(c.App.ErrWriter)
-	} else {
-		fmt.Fprintln(c.App.ErrWriter, out.tally.String())
-	}
+
+	out := newLineSender(conn, c.Bool("stop-on-error"))
+	go out.run(c.App.Reader) // it may block in a Read until the process exits
+	good, bye, err := printAnswers(c, conn, out)
+	fmt.Fprintln(c.App.ErrWriter, out.tally.String())
+
 	asked := out.sentQuit.Load()
 	switch {
 	case ctx.Err() != nil:
@@ -75,7 +72,7 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 		return errMissingAnswers
 	case asked && bye != "OK bye":
 		return fmt.Errorf("BEGIN without COMMIT: the transaction was discarded (%s)", strings.TrimPrefix(bye, "OK bye, "))
-	case bye != "": // the node closed the connection after the user typed QUIT
+	case bye != "": // the node closed the connection after a QUIT of the input
 		return nil
 	}
 	select {
@@ -85,15 +82,12 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 		}
 	default:
 	}
-	if !typed { // the input has not ended yet, or the answer to its QUIT is missing
-		return errMissingAnswers
-	}
-	return nil
+	return errMissingAnswers // the input has not ended yet, or the answer to its QUIT is missing
 }
 
 // printAnswers prints answers until the node closes the connection. It returns whether all changes
 // succeeded, and the answer to QUIT.
-func printAnswers(c *cli.Context, conn io.Reader, out *lineSender, typed bool) (good bool, bye string, err error) {
+func printAnswers(c *cli.Context, conn io.Reader, out *lineSender) (good bool, bye string, err error) {
 	good = true
 	answers := bufio.NewReader(conn)
 	for err == nil {
@@ -107,13 +101,7 @@ func printAnswers(c *cli.Context, conn io.Reader, out *lineSender, typed bool) (
 		}
 		answer := output.ParseAnswer(text)
 		good = good && !isFailure(answer.Status)
-		if typed {
-			text = trimLineNumber(text)
-		}
 		printConsoleAnswer(c, text)
-		if typed {
-			fmt.Fprint(c.App.ErrWriter, prompt)
-		}
 		out.answered(answer)
 	}
 	return good, bye, err

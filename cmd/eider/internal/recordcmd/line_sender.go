@@ -14,10 +14,9 @@ import (
 
 // lineSender sends the lines of an input to a node, and assigns the answers to them.
 type lineSender struct {
-	conn        net.Conn
-	out         *bufio.Writer
-	interactive bool
-	answers     chan string // receives the status of each answer if every line waits for the previous one; else nil
+	conn    net.Conn
+	out     *bufio.Writer
+	answers chan string // receives the status of each answer if every line waits for the previous one; else nil
 
 	tally    lineTally
 	sentQuit atomic.Bool  // the last line is a QUIT added by lineSender
@@ -26,8 +25,8 @@ type lineSender struct {
 	ended    chan error   // receives the result of run
 }
 
-func newLineSender(conn net.Conn, typed, stop bool) *lineSender {
-	s := &lineSender{conn: conn, out: bufio.NewWriter(conn), interactive: typed, ended: make(chan error, 1)}
+func newLineSender(conn net.Conn, stop bool) *lineSender {
+	s := &lineSender{conn: conn, out: bufio.NewWriter(conn), ended: make(chan error, 1)}
 	if stop {
 		s.answers = make(chan string, 1)
 	}
@@ -46,7 +45,7 @@ func (s *lineSender) answered(a output.Answer) {
 // run sends all lines of in, then a QUIT. Its answer proves that the node has read everything.
 func (s *lineSender) run(in io.Reader) {
 	quit, err := s.send(bufio.NewReaderSize(text.NewReader(in), console.MaxLine))
-	if err == nil && !s.interactive && !quit {
+	if err == nil && !quit {
 		s.sentQuit.Store(true)
 		_, err = s.out.WriteString("\nQUIT\n")
 	}

@@ -69,12 +69,13 @@ func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f cl
 			n++
 			return each(r)
 		})
-	},
-		func(w io.Writer, r history.Record) error {
-			_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, ownershipComment(r.OwnerID, r.Expires))
-			return err
-		})
+	}, printRecord)
 	return n, err
+}
+
+func printRecord(w io.Writer, r history.Record) error {
+	_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, ownershipComment(r.OwnerID, r.Expires))
+	return err
 }
 
 // ownershipComment returns the comment that follows a record with an owner or a lease.

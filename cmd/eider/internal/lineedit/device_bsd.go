@@ -1,0 +1,11 @@
+//go:build darwin || freebsd
+
+package lineedit
+
+import "golang.org/x/sys/unix"
+
+const (
+	getMode     = unix.TIOCGETA
+	setMode     = unix.TIOCSETA
+	disabledKey = 0xff // _POSIX_VDISABLE
+)
