@@ -168,13 +168,11 @@ type socketServer struct {
 	httpListener *connListener // connections that use HTTP
 	running      sync.WaitGroup
 
-	mu                    sync.Mutex
-	listeners             []net.Listener
-	conns                 map[net.Conn]struct{} // by accepted connection
-	remoteConns           int                   // number of conns over the network
-	unauthenticated       int                   // number of these that are not authenticated yet
-	unauthenticatedByHost map[string]int        // the same, by address
-	closed                bool
+	mu         sync.Mutex
+	listeners  []net.Listener
+	conns      map[net.Conn]struct{} // by accepted connection
+	localConns int                   // number of conns at admin sockets
+	closed     bool
 }
 
 // connect gives each component its dependencies. The backend and the Manager must be set.
@@ -206,6 +204,6 @@ func (s *Server) connect(o *Options, cancel context.CancelFunc) {
 	s.socketServer = socketServer{
 		backend: b, accounts: s.Manager, status: status, auth: auth, membership: &s.memberOps, sandboxes: &s.sandboxTable, cancel: cancel,
 		httpListener: &connListener{conns: make(chan net.Conn), closed: make(chan struct{})},
-		conns:        make(map[net.Conn]struct{}), unauthenticatedByHost: make(map[string]int),
+		conns:        make(map[net.Conn]struct{}),
 	}
 }

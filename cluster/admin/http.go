@@ -85,7 +85,7 @@ func (s *socketServer) admitRequest(next http.Handler) http.Handler {
 			if r, ok = s.auth.authorize(w, r); !ok {
 				return
 			}
-			s.markAuthenticated(conn)
+			conn.markAuthenticated()
 		}
 		s.mu.Lock()
 		if s.closed {

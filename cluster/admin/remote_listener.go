@@ -8,17 +8,17 @@ import (
 	"net"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver"
 )
 
-// Limits for unauthenticated connections over the network.
+// Limits of operator_loc. At a limit, a new connection evicts one that has not authenticated.
 const (
-	handshakeTimeout          = 5 * time.Second
-	maxUnauthenticated        = 32 // connections without a certificate or valid token
-	maxUnauthenticatedPerHost = 8  // the same, per address
-	// maxRemoteConns reserves part of maxConns for the admin socket.
-	maxRemoteConns = maxConns / 2
+	handshakeTimeout        = 5 * time.Second
+	maxRemoteConns          = 1024
+	maxRemoteConnsPerClient = 256 // from one IPv4 address or IPv6 /56
 )
 
 // ListenRemote serves operators on other hosts at a host:port until Close. It requires TLS 1.3 and
@@ -31,7 +31,7 @@ func (s *socketServer) ListenRemote(addr string, keys *pki.Keeper) (string, erro
 	if err != nil {
 		return "", fmt.Errorf("operator_loc %s: %w", addr, err)
 	}
-	return l.Addr().String(), s.serveListener(l, keys)
+	return l.Addr().String(), s.serveListener(nameserver.LimitListener(l, maxRemoteConns, maxRemoteConnsPerClient), keys)
 }
 
 // handshake performs the TLS handshake of a remote connection and sets the caller if there is a
@@ -56,44 +56,17 @@ func (s *socketServer) handshake(c *adminConn) error {
 		// If it is revoked, the connection stays unauthenticated, and its first request gets the reason.
 		if caller, err := s.accounts.VerifyOperator(cert, c.caller.From); err == nil {
 			c.caller = caller
-			s.markAuthenticated(c)
+			c.markAuthenticated()
 		}
 	}
 	return nil
 }
 
-// markAuthenticated removes a connection from the count of unauthenticated ones.
-func (s *socketServer) markAuthenticated(c *adminConn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.markAuthenticatedLocked(c)
-}
-
-func (s *socketServer) markAuthenticatedLocked(c *adminConn) {
-	if c.unauthenticatedHost == "" {
-		return
+// markAuthenticated protects a remote connection from eviction for the rest of its life.
+func (c *adminConn) markAuthenticated() {
+	if limited, ok := c.raw.(fairshare.Conn); ok {
+		limited.SetBusy(true)
 	}
-	s.unauthenticated--
-	s.unauthenticatedByHost[c.unauthenticatedHost]--
-	if s.unauthenticatedByHost[c.unauthenticatedHost] == 0 {
-		delete(s.unauthenticatedByHost, c.unauthenticatedHost)
-	}
-	c.unauthenticatedHost = ""
-}
-
-// reserveRemote counts a new remote connection, unless a limit is reached. The caller must hold
-// s.mu.
-func (s *socketServer) reserveRemote(c *adminConn) bool {
-	host, _, err := net.SplitHostPort(c.raw.RemoteAddr().String())
-	tooManyUnauthenticated := s.unauthenticated >= maxUnauthenticated || s.unauthenticatedByHost[host] >= maxUnauthenticatedPerHost
-	if err != nil || s.remoteConns >= maxRemoteConns || tooManyUnauthenticated {
-		return false
-	}
-	s.remoteConns++
-	s.unauthenticated++
-	s.unauthenticatedByHost[host]++
-	c.unauthenticatedHost = host
-	return true
 }
 
 // logRejected logs a connection that was not authenticated.

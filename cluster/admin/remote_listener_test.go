@@ -239,7 +239,7 @@ func TestRemoteClosesRejectedRequests(t *testing.T) {
 	var closed sync.WaitGroup
 	var fastest atomic.Int64 // on a busy host, some may take longer
 	fastest.Store(int64(testTimeout))
-	for range maxUnauthenticatedPerHost {
+	for range 8 {
 		conn, err := tls.Dial("tcp", r.addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}})
 		if err != nil {
 			t.Fatal(err)
@@ -283,48 +283,42 @@ func TestRemoteTokenWithUnknownFields(t *testing.T) {
 	}
 }
 
-// Unauthenticated connections are limited and closed soon. They do not prevent authenticated ones.
-func TestRemoteLimitsUnauthenticatedConnections(t *testing.T) {
+// At the limit, silent connections make room for an operator, and never evict an authenticated one.
+func TestRemoteEvictsOnlyUnauthenticatedConnections(t *testing.T) {
 	r := startRemoteServer(t)
 	r.issue(r.ca, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "alice"})
-	exceedLimit := func() (openFor time.Duration) {
-		var start time.Time
-		for i := range maxUnauthenticatedPerHost + 1 {
-			start = time.Now()
-			conn, err := net.Dial("tcp", r.addr)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer conn.Close()
-			if i == maxUnauthenticatedPerHost {
-				_, _ = conn.Read(make([]byte, 1)) // closed due to the limit, or due to the missing handshake
-			}
-		}
-		return time.Since(start)
-	}
-	for tries := 1; ; tries++ { // on a busy host, the other connections may already be closed
-		if openFor := exceedLimit(); openFor < handshakeTimeout {
-			break
-		} else if tries == 5 {
-			t.Fatalf("the connection over the cap was open for %v", openFor)
+	token := r.token("ci", tokens.Admin)
+
+	wantStatus := func(conn net.Conn) {
+		t.Helper()
+		fmt.Fprintln(conn, "STATUS")
+		if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(line, "OK") {
+			t.Fatalf("an operator got %q, %v; want OK", line, err)
 		}
 	}
-	eventually(t, func() bool {
-		_, err := r.client("alice", "").Status(t.Context())
-		return err == nil
-	})
-	clients := make([]*client.Client, 2*maxUnauthenticatedPerHost) // authenticated connections are not limited
-	for i := range clients {
-		clients[i] = r.client("alice", "")
-		conn, err := clients[i].DialLines(t.Context())
+	connect := func(c *client.Client) net.Conn {
+		t.Helper()
+		conn, err := c.DialLines(t.Context())
 		if err != nil {
-			t.Fatalf("connection %d: %v", i, err)
+			t.Fatalf("an operator cannot connect: %v", err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		wantStatus(conn)
+		return conn
+	}
+	earlier := []net.Conn{connect(r.client("alice", "")), connect(r.client("", token))}
+
+	for range maxRemoteConnsPerClient + 1 {
+		conn, err := net.Dial("tcp", r.addr)
+		if err != nil {
+			t.Fatal(err)
 		}
 		defer conn.Close()
-		fmt.Fprintln(conn, "STATUS")
-		if _, err := bufio.NewReader(conn).ReadString('\n'); err != nil {
-			t.Fatalf("connection %d: %v", i, err)
-		}
+	}
+
+	connect(r.client("alice", ""))
+	for _, conn := range earlier {
+		wantStatus(conn)
 	}
 }
 

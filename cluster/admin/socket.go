@@ -27,7 +27,8 @@ import (
 )
 
 const (
-	// maxConns is the maximum number of connections to a node's admin sockets.
+	// maxConns is the maximum number of connections to a node's admin sockets. Those to operator_loc
+	// do not count, so they cannot lock out the operator of the host.
 	maxConns = 128
 	// protocolTimeout limits the time until the first bytes arrive, which determine the protocol.
 	// Lines may be typed by hand.
@@ -192,18 +193,19 @@ func (s *socketServer) accept(l net.Listener, keys *pki.Keeper) {
 func (s *socketServer) admit(conn net.Conn, keys *pki.Keeper) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || len(s.conns) >= maxConns {
+	isLocal := keys == nil
+	if s.closed || (isLocal && s.localConns >= maxConns) {
 		return false
 	}
+
 	c := &adminConn{Conn: conn, raw: conn, server: s, keys: keys}
-	if keys != nil && !s.reserveRemote(c) {
-		s.accounts.CountRefusal()
-		return false
-	}
-	c.caller = operator.Caller{Who: connAuthor(conn), Role: tokens.Admin} // access is controlled by the permissions of the socket file
-	if keys != nil {
+	if isLocal {
+		s.localConns++
+		c.caller = operator.Caller{Who: connAuthor(conn), Role: tokens.Admin} // access is controlled by the permissions of the socket file
+	} else {
 		c.caller = operator.Caller{From: conn.RemoteAddr().String()}
 	}
+
 	c.in = bufio.NewReaderSize(conn, 4096)
 	s.conns[conn] = struct{}{}
 	s.running.Go(func() { s.serveConn(c) })
@@ -245,7 +247,7 @@ func (s *socketServer) serveConn(c *adminConn) {
 			return
 		}
 		c.caller = caller
-		s.markAuthenticated(c)
+		c.markAuthenticated()
 		if _, err := (&idleWriter{c}).Write([]byte("OK\n")); err == nil {
 			s.serveConnLines(c)
 		}
@@ -320,11 +322,10 @@ type adminConn struct {
 	in     *bufio.Reader
 	server *socketServer
 
-	keys                *pki.Keeper         // nil for local connections
-	caller              operator.Caller     // authenticated client
-	certificate         *tokens.Certificate // operator certificate, if it presented one
-	token               string              // token of a line connection, if it used one
-	unauthenticatedHost string              // address under which it is counted as unauthenticated; guarded by server.mu
+	keys        *pki.Keeper         // nil for local connections
+	caller      operator.Caller     // authenticated client
+	certificate *tokens.Certificate // operator certificate, if it presented one
+	token       string              // token of a line connection, if it used one
 }
 
 func (c *adminConn) Read(p []byte) (int, error) { return c.in.Read(p) }
@@ -334,9 +335,8 @@ func (c *adminConn) Close() error {
 	c.server.mu.Lock()
 	if _, open := c.server.conns[c.raw]; open {
 		delete(c.server.conns, c.raw)
-		if c.keys != nil {
-			c.server.remoteConns--
-			c.server.markAuthenticatedLocked(c)
+		if c.keys == nil {
+			c.server.localConns--
 		}
 	}
 	c.server.mu.Unlock()
