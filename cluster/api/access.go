@@ -36,6 +36,20 @@ func listRoute[T any](path string, role tokens.Role, summary string, list func(e
 	}).SkipLeaderCheck()
 }
 
+// listKeys returns the TSIG keys, each with the number of zone settings that use it.
+func (s *Server) listKeys(backend endpoint.Backend) ([]access.KeyInfo, error) {
+	keys, err := backend.Keys()
+	if err != nil || s.KeyUses == nil {
+		return keys, err
+	}
+
+	uses := s.KeyUses()
+	for i := range keys {
+		keys[i].Settings = uses[keys[i].Name]
+	}
+	return keys, nil
+}
+
 // noBody stands for an empty request or response body.
 type noBody = client.NoBody
 

@@ -9,7 +9,7 @@ import (
 )
 
 // accessRoutes returns the routes for tokens, users, access rules, keytabs and TSIG keys.
-func accessRoutes() []*endpoint.Route {
+func (s *Server) accessRoutes() []*endpoint.Route {
 	const get, post, del, adminRole = http.MethodGet, http.MethodPost, http.MethodDelete, tokens.Admin
 	return []*endpoint.Route{
 		endpoint.NewRoute(get, endpoint.EiderPath+"/may", adminRole, "list who can change an RRset",
@@ -45,7 +45,7 @@ func accessRoutes() []*endpoint.Route {
 		declaredAction(client.RouteImportKeytab, importKeytab).WithAdmin(),
 		declaredAction(client.RouteRemoveKeytab, removeKeytab).WithAdmin(),
 
-		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", endpoint.Backend.Keys),
+		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", s.listKeys),
 		previewedRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
 		actionRoute(get, endpoint.EiderPath+"/keys/{id}", "show a TSIG key with its secret", 200, showKey),
 		previewedRoute(post, endpoint.EiderPath+"/keys/{id}/rotate",

@@ -84,6 +84,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.serveDynDNS(w, r)
 		return
 	}
+
+	from := s.senderOf(r)
+	r = from.attachTo(r)
+
 	if r.URL.Path == "/" || r.URL.Path == "/ui" || strings.HasPrefix(r.URL.Path, web.Root) {
 		if _, err := signin.Authorize(s.env, r, &route.Route{}); err != nil {
 			endpoint.WriteError(w, err)
@@ -155,7 +159,7 @@ func (s *Server) routeNotFound(w http.ResponseWriter, r *http.Request) {
 // responses.
 func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
-		req = s.withLimits(w, req)
+		paceBody(w, req)
 		caller, err := signin.Authorize(s.env, req, &r.Route)
 		caller.Reason = operator.UserReason(req.Header.Get(client.ReasonHeader))
 		if err == nil {

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -113,36 +111,9 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// withLimits returns a request whose context has its origin, and whose body must make progress.
-func (s *Server) withLimits(w http.ResponseWriter, r *http.Request) *http.Request {
-	r = r.WithContext(fairshare.WithOrigin(r.Context(), s.originOf(r)))
+// paceBody makes the body of a request fail unless it makes progress.
+func paceBody(w http.ResponseWriter, r *http.Request) {
 	if r.Body != nil && r.Body != http.NoBody {
 		r.Body = &pacedBody{ReadCloser: r.Body, control: http.NewResponseController(w)}
 	}
-	return r
-}
-
-// originOf returns the client of a request. Only the proxies of proxy_from can name one: others may
-// pass on the header of their client.
-func (s *Server) originOf(r *http.Request) fairshare.Origin {
-	proxies := s.proxies()
-	from, err := forwardedClient(r, proxies)
-	origin := fairshare.Origin{Addr: from.Addr()}
-	switch isForwarded := from.Port() == 0; {
-	case slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(from.Addr()) }):
-		origin.IsProxy = true
-	case isForwarded:
-	case s.Plaintext && r.TLS == nil:
-		origin.IsProxy = true
-	case from.Addr().IsLoopback():
-		origin.IsProxy = err != nil || s.External != nil && s.External() != ""
-	}
-	return origin
-}
-
-func (s *Server) proxies() []netip.Prefix {
-	if s.Proxies == nil {
-		return nil
-	}
-	return s.Proxies()
 }

@@ -35,15 +35,15 @@ func TestOnlyListedProxiesNameTheirClient(t *testing.T) {
 		{rule: "an unlisted proxy on another host", from: "10.0.0.9:1", isPlaintext: true},
 		{rule: "a client on this host", from: "127.0.0.1:1", want: "127.0.0.1/32"},
 	} {
-		s := &Server{Options: Options{
+		s := New(Options{
 			Plaintext: tt.isPlaintext, External: func() string { return tt.external },
 			Proxies: func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("127.0.0.2/32")} },
-		}}
+		})
 		r := &http.Request{RemoteAddr: tt.from, Header: http.Header{"X-Forwarded-For": {tt.forwarded}}}
 		if strings.HasPrefix(tt.from, "192.") {
 			r.TLS = new(tls.ConnectionState)
 		}
-		if got := s.originOf(r).Network(); got != tt.want {
+		if got := s.senderOf(r).origin.Network(); got != tt.want {
 			t.Errorf("%s: network %q, want %q", tt.rule, got, tt.want)
 		}
 	}

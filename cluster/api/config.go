@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -100,7 +101,7 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 		defer cancel()
 		c.Admin.Served(wait, done.Index)
 	}
-	for _, key := range []string{"query_acl.allow", "query_acl.deny", "proxy_from"} {
+	for _, key := range []string{"query_acl.allow", "query_acl.deny", "proxy_from", "http_proxy_from"} {
 		if text := sweepingEffect(key, stored[key]); text != "" && text != sweepingEffect(key, before[key]) {
 			operator.Topic{Code: "setting_sweeping"}.Warn(ctx, text)
 		}
@@ -144,8 +145,20 @@ func sweepingEffect(key, value string) string {
 	case key == "proxy_from" && len(covered) > 0:
 		return fmt.Sprintf("proxy_from trusts nearly all %s clients: they can claim any address, and queries without a PROXY header fail; "+
 			"list only your proxies", strings.Join(covered, " and "))
+	case key == "http_proxy_from" && len(covered) > 0:
+		return fmt.Sprintf("http_proxy_from trusts nearly all %s clients: they can claim any address; list only your proxies",
+			strings.Join(covered, " and "))
+	case key == "proxy_from" && slices.ContainsFunc(strings.Split(value, ","), containsLocalhost):
+		return "proxy_from lists this host, so its queries fail unless they use the PROXY protocol; " +
+			"for a proxy in front of the web interface, use http_proxy_from instead"
 	}
 	return ""
+}
+
+// containsLocalhost reports whether an address or a prefix contains a default source of local queries.
+func containsLocalhost(text string) bool {
+	p, err := zoneconfig.ParseRulePrefix(text)
+	return err == nil && (p.Contains(netip.AddrFrom4([4]byte{127, 0, 0, 1})) || p.Contains(netip.IPv6Loopback()))
 }
 
 func quickStatus(ctx context.Context, c *endpoint.Call) monitor.ClusterStatus {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/signin"
-	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -63,17 +62,23 @@ func (s *Server) serveDynDNS(w http.ResponseWriter, received *http.Request) {
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
-	from, errFrom := forwardedClient(received, s.proxies())
+
+	from := s.senderOf(received)
+	if from.origin.RuleAddr.IsValid() { // here, rules see the forwarded address with proxy_from alone, too
+		from.origin.RuleAddr = from.client.Addr()
+	}
+	received = from.attachTo(received)
 
 	// Options of the other routes, such as force or Idempotency-Key, must not reach the change.
-	req := received.Clone(fairshare.WithOrigin(received.Context(), s.originOf(received)))
-	req.RemoteAddr, req.URL.RawQuery, req.Header = from.String(), "", http.Header{}
+	req := received.Clone(received.Context())
+	req.URL.RawQuery = ""
+	req.Header = http.Header{}
 
 	var replies []string
 	caller, err := s.authenticateDynDNS(received, req.RemoteAddr)
 	if err == nil {
 		var update dynDNSRequest
-		if update, err = parseDynDNSRequest(received.URL.RawQuery, from.Addr(), errFrom); err == nil {
+		if update, err = parseDynDNSRequest(received.URL.RawQuery, from.client.Addr(), from.errClient); err == nil {
 			s.reportDynDNSWarnings(w, req, caller, update.warnings)
 			replies, err = s.updateHosts(w, req, caller, &update)
 		}

@@ -3,7 +3,6 @@ package api
 import (
 	"fmt"
 	"maps"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -144,47 +143,6 @@ func (r *dynDNSRequest) addressText() string {
 		texts = append(texts, a.String())
 	}
 	return strings.Join(texts, ",")
-}
-
-// forwardedClient returns the client of a request. Each of the trusted proxies appends its own client to
-// X-Forwarded-For, so the last entry that is not one of them counts; it has the port 0. If the client
-// is unknown, the result is the closest known sender, with an error for DynDNS2.
-func forwardedClient(r *http.Request, proxies []netip.Prefix) (netip.AddrPort, error) {
-	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return from, dynDNSErrorf(replyBadAgent, "the connection has no IP address; send myip")
-	}
-	from = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port())
-	isProxy := func() bool {
-		return slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(from.Addr()) })
-	}
-	forwarded := splitValues(r.Header.Values("X-Forwarded-For"))
-	if !isProxy() && (len(forwarded) > 0 || r.Header.Get("Forwarded") != "" || r.Header.Get("X-Real-IP") != "") {
-		return from, dynDNSErrorf(replyBadAgent, "%v has forwarded the request, but proxy_from does not list it; "+
-			"send myip, or list all proxies: eider config set proxy_from=PREFIXES", from.Addr())
-	}
-	for ; isProxy(); forwarded = forwarded[:len(forwarded)-1] {
-		var next netip.Addr
-		if len(forwarded) > 0 {
-			next = parseForwardedAddress(forwarded[len(forwarded)-1])
-		}
-		if !next.IsValid() {
-			return from, dynDNSErrorf(replyBadAgent, "the proxy %v sent no client address in X-Forwarded-For; configure it, or send myip",
-				from.Addr())
-		}
-		from = netip.AddrPortFrom(next, 0)
-	}
-	return from, nil
-}
-
-// parseForwardedAddress parses an address with an optional port. The result is zero if it is invalid.
-func parseForwardedAddress(text string) netip.Addr {
-	a, err := netip.ParseAddr(text)
-	if err != nil {
-		withPort, _ := netip.ParseAddrPort(text)
-		a = withPort.Addr()
-	}
-	return a.Unmap().WithZone("")
 }
 
 // dynDNSError is a failure with its reply.

@@ -24,7 +24,7 @@ const eiderZonePath = endpoint.EiderPath + "/zones/{zone}"
 // allRoutes returns all routes. openapi.json is generated from them.
 func (s *Server) allRoutes() []*endpoint.Route {
 	const get, open = http.MethodGet, route.NoAuth
-	return slices.Concat(s.eiderRoutes(), signin.Routes(), accessRoutes(), inspectionRoutes(), powerdns.Routes(), []*endpoint.Route{
+	return slices.Concat(s.eiderRoutes(), signin.Routes(), s.accessRoutes(), inspectionRoutes(), powerdns.Routes(), []*endpoint.Route{
 		endpoint.NewRoute(get, "/api/docs", open, "this description in OpenAPI 3.1 format",
 			nil, nil, route.Body{}, 200, s.getOpenAPI),
 		endpoint.NewRoute(get, "/eider/v1/openapi.json", open, "this description in OpenAPI 3.1 format",

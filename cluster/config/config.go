@@ -125,6 +125,7 @@ type Node struct {
 	RaftListen    string
 	QueryLoc      []string       // host:port for DNS over UDP and TCP; an empty host means all addresses
 	ProxyFrom     []netip.Prefix // proxies that must use the PROXY protocol
+	HTTPProxyFrom []netip.Prefix // reverse proxies that name the clients of HTTP requests
 	QueryTLSLoc   []string       // host:port for DNS over TLS
 	QueryQUICLoc  []string       // host:port for DNS over QUIC
 	QueryHTTPSLoc []string       // host:port for DNS over HTTPS

@@ -73,14 +73,22 @@ func (d *decoder) config(root *object) *Config {
 		n := &c.Nodes[i]
 		n.LogStore = cmp.Or(n.LogStore, shared.LogStore)
 		n.ExternalURL = cmp.Or(n.ExternalURL, shared.ExternalURL)
-		if n.ProxyFrom == nil {
-			n.ProxyFrom = shared.ProxyFrom
-		}
-		if len(n.ProxyFrom) == 0 { // [] overrides the cluster's list
-			n.ProxyFrom = nil
-		}
+		n.ProxyFrom = inheritList(n.ProxyFrom, shared.ProxyFrom)
+		n.HTTPProxyFrom = inheritList(n.HTTPProxyFrom, shared.HTTPProxyFrom)
 	}
 	return c
+}
+
+// inheritList returns the list of a node, or else that of the cluster. With [], a node overrides
+// the cluster's list. The result is nil if it is empty.
+func inheritList[T any](own, shared []T) []T {
+	if own == nil {
+		own = shared
+	}
+	if len(own) == 0 {
+		return nil
+	}
+	return own
 }
 
 // nodesValue binds the object that maps IDs to nodes.

@@ -59,6 +59,7 @@ func (c *Config) fields(shared *Node) fields {
 		{"log_store", enumValue(&shared.LogStore, LogBolt, LogWAL)},
 		{"external_url", urlValue(&shared.ExternalURL)},
 		{"proxy_from", prefixesValue(&shared.ProxyFrom).omitEmpty()},
+		{"http_proxy_from", prefixesValue(&shared.HTTPProxyFrom).omitEmpty()},
 	}
 }
 
@@ -85,6 +86,7 @@ func (n *Node) fields() fields {
 		{"http_loc", stringValue(&n.HTTPLoc, `"127.0.0.1:8080"`)},
 		{"dyndns_loc", stringValue(&n.DynDNSLoc, `"192.0.2.1:443"`)},
 		{"external_url", urlValue(&n.ExternalURL)},
+		{"http_proxy_from", prefixesValue(&n.HTTPProxyFrom).omitEmpty()},
 		{"http_cert_file", stringValue(&n.HTTPCert, certExample)},
 		{"http_key_file", stringValue(&n.HTTPKey, keyExample)},
 		{"data_dir", stringValue(&n.DataDir, `"/var/lib/eider"`)},

@@ -40,6 +40,7 @@ func (c *Config) withSettingsOf(next *Config, node Node, id string) *Config {
 	for i := range out.Nodes {
 		if n := &out.Nodes[i]; n.ID == id {
 			n.ProxyFrom, n.Stale, n.ExternalURL = node.ProxyFrom, node.Stale, node.ExternalURL
+			n.HTTPProxyFrom = node.HTTPProxyFrom
 		}
 	}
 	return &out

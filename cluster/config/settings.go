@@ -37,6 +37,7 @@ var settings = []setting{
 	{"backup.keep", mayDiffer, ""},
 	{"check_allow", isList, ""},
 	{"external_url", inNode | mayDiffer, ""},
+	{"http_proxy_from", isList | inNode | mayDiffer, ""},
 	{"limits.notify_rate", 0, fmt.Sprint(defaultNotifyRate)},
 	{"limits.pull_memory", mayDiffer, ""},
 	{"limits.rrl", 0, ""},

@@ -97,6 +97,7 @@ var (
 	codeTokenExpiring        = declare("token_expiring", Warning)
 	codeTokenExpired         = declare("token_expired", Warning)
 	codeRuleUnmatchable      = declare("rule_unmatchable", Warning)
+	codeRuleMatchesProxy     = declare("rule_matches_proxy", Warning)
 	codeSecretMissing        = declare("secret_missing", Critical)
 	codeSecretNotSwitched    = declare("secret_not_switched", Notice)
 	codeSecretNotRetired     = declare("secret_not_retired", Notice)

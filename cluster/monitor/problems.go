@@ -70,6 +70,7 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 		l.addOmitted(codeRuleUnmatchable, n.Conditions.MoreUnmatchableRules, "%d more rules cannot match")
 		l.addTokens(n.Conditions.Tokens, now)
 	}
+	l.addProxyRules(st.Nodes)
 	l.addOperatorCertificates(st, now)
 	l.addUpgrade(st)
 	l.addSettings(st.Nodes)

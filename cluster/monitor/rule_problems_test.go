@@ -19,3 +19,15 @@ func TestUnmatchableRuleIsAProblem(t *testing.T) {
 		t.Errorf("got %+v", problems)
 	}
 }
+
+func TestRuleThatMatchesAProxyIsOneProblem(t *testing.T) {
+	nodes := make([]NodeStatus, 3)
+	nodes[0].Conditions.ProxyRules = []int{7}
+	nodes[2].Conditions.ProxyRules = []int{7}
+
+	var l problemList
+	l.addProxyRules(nodes)
+	if len(l) != 1 || !strings.Contains(l[0].Text, "rule 7") || !strings.Contains(l[0].Next, "http_proxy_from") {
+		t.Errorf("got %+v, want one problem about rule 7", l)
+	}
+}

@@ -66,3 +66,19 @@ func (l *problemList) addUnmatchableRules(rules []UnmatchableRule) {
 		})
 	}
 }
+
+// addProxyRules adds one problem for each rule, although nodes can have different proxies.
+func (l *problemList) addProxyRules(nodes []NodeStatus) {
+	var ids []int
+	for i := range nodes {
+		ids = append(ids, nodes[i].Conditions.ProxyRules...)
+	}
+	slices.Sort(ids)
+
+	for _, id := range slices.Compact(ids) {
+		l.add(codeRuleMatchesProxy, Problem{
+			Cause: fmt.Sprintf("rule %d matches a proxy in proxy_from, and so all its clients", id),
+			Next:  "list the proxies for HTTP, so that rules see their clients: `eider config set http_proxy_from=PREFIXES`",
+		})
+	}
+}

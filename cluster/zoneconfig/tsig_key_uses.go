@@ -9,10 +9,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// settingsWithKeys are the zone settings that can refer to TSIG keys.
+var settingsWithKeys = []record.ZoneSetting{record.ZoneSecondary, record.ZoneTemplate, record.ZoneNotify}
+
 // KeyUses returns the zone settings that refer to a TSIG key, as zone and setting. Without the key,
 // transfers or notifications of these zones would fail.
 func KeyUses(view *store.View, key record.Name) (uses []string) {
-	for _, n := range []record.ZoneSetting{record.ZoneSecondary, record.ZoneTemplate, record.ZoneNotify} {
+	for _, n := range settingsWithKeys {
 		for zone, value := range view.ZoneSettings(n) {
 			if slices.Contains(keysInSetting(n, value), key.Lower()) {
 				uses = append(uses, zone.Apex.String()+" "+SettingKey(n))
@@ -20,6 +23,21 @@ func KeyUses(view *store.View, key record.Name) (uses []string) {
 		}
 	}
 	return uses
+}
+
+// CountKeyUses returns the number of KeyUses for all keys, by their names in presentation format.
+func CountKeyUses(view *store.View) map[string]int {
+	counts := map[string]int{}
+	for _, n := range settingsWithKeys {
+		for _, value := range view.ZoneSettings(n) {
+			keys := keysInSetting(n, value)
+			slices.Sort(keys)
+			for _, key := range slices.Compact(keys) {
+				counts[key.String()]++
+			}
+		}
+	}
+	return counts
 }
 
 // ReferencedKeys returns the TSIG keys to which zone settings in ops refer.

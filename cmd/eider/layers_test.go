@@ -175,6 +175,7 @@ var allowedImports = map[string][]string{
 		"zonefile/text",
 	},
 	"cluster/admin": {
+		"cluster/internal/fairshare", "nameserver",
 		"zonefile/text",
 		"cluster/internal/invitation",
 		"cluster/internal/timeline",
@@ -222,6 +223,7 @@ var allowedImports = map[string][]string{
 		"cluster/clusterconfig", "cluster/zoneconfig", "nameserver/secondary", "store/slots",
 	},
 	"cluster/api/endpoint": {
+		"cluster/internal/fairshare", "nameserver/notify",
 		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/effects", "cluster/history", "cluster/inspect",
 		"cluster/internal/parameters", "cluster/monitor", "cluster/oidc", "cluster/operator", "cluster/route", "cluster/tokens",
 		"cluster/zoneconfig", "nameserver/access", "store", "store/draft", "store/record", "store/slots", "zonefile", "zonefile/wire",
@@ -382,6 +384,7 @@ var allowedImports = map[string][]string{
 		"cluster/client", "cluster/config", "cluster/pki", "cmd/eider/internal/option", "store/newfile", "github.com/urfave/cli",
 	},
 	"cmd/eider/internal/exit":     {"cmd/eider/internal/cmdline"},
+	"cmd/eider/internal/lineedit": {"golang.org/x/sys", "golang.org/x/term"},
 	"cmd/eider/internal/logqueue": {"nameserver/scheduling"},
 	"cmd/eider/internal/option": {
 		"cluster/client", "cluster/config", "cluster/operator", "cmd/eider/internal/cmdline", "github.com/urfave/cli",
@@ -456,6 +459,7 @@ var allowedImports = map[string][]string{
 	),
 	"cmd/eider/internal/querycmd": commandImports("cluster/tail", "github.com/miekg/dns"),
 	"cmd/eider/internal/recordcmd": commandImports(
+		"cmd/eider/internal/lineedit",
 		"cluster/console", "cluster/diagnose", "cluster/history", "cluster/zoneconfig", "nameserver/signer", "zonefile/text",
 	),
 	"cmd/eider/internal/viewcmd": commandImports("cluster/zoneconfig", "nameserver/countries"),
@@ -505,7 +509,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider-conformance/gen":  {"github.com/miekg/dns"},
 	"cmd/eider-conformance/peer": {"cmd/eidertest", "cmd/eidertest/others", "github.com/miekg/dns"},
 	"cmd/eider-report":           {},
-	"cmd/eider/node":             {"*"}, // wires all components
+	"cmd/eider/node":             {"*", "golang.org/x/term"}, // wires all components
 	"cmd/eidertest":              {"cluster/clustertest/ports", "cluster/clustertest/testenv", "github.com/miekg/dns", "golang.org/x/sys"},
 	"cmd/eidertest/internal/e2e": {
 		"cluster/pki", "cmd/eidertest", "cmd/eidertest/mapfile", "cmd/eidertest/others", "github.com/miekg/dns",

@@ -57,6 +57,8 @@ type KeyInfo struct {
 	Name      string `json:"name"`
 	Algorithm string `json:"algorithm"`
 	Usable    bool   `json:"usable"` // on the node that was queried
+	// Settings is the number of zone settings that use the key, such as primaries. Only the Eider API sets it.
+	Settings int `json:"settings,omitempty"`
 }
 
 // AddKey adds a key. After AdoptSecret, it replaces a key of that name whose secret is lost.

@@ -30,7 +30,7 @@ func (c *Call) CheckUnlimited(view operator.Reader, apex record.Name, action str
 	if IsLimited(view, apex) {
 		return Errorf(http.StatusForbidden, "cannot %s: %s is limited to its own records in %s", action, c.Caller.Who, apex)
 	}
-	if isNarrow(view, apex) {
+	if IsNarrow(view, apex) {
 		return Errorf(http.StatusForbidden, "cannot %s: %s may read only its own names in %s", action, c.Caller.Who, apex)
 	}
 	return nil
@@ -198,7 +198,7 @@ func (v *restrictedView) visibleOwnerships(apex record.Name, w record.Writer, t 
 // IsChangeVisible reports whether the view may reveal a change of a zone. owner is that of the
 // change, as in the journal. Limited callers see only their own changes, and narrow ones none.
 func IsChangeVisible(view operator.Reader, apex record.Name, owner record.OwnerID) bool {
-	return isOwnerVisible(view, apex, owner) && !isNarrow(view, apex)
+	return isOwnerVisible(view, apex, owner) && !IsNarrow(view, apex)
 }
 
 // isOwnerVisible is IsChangeVisible without narrow rules.
@@ -216,7 +216,7 @@ func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID
 func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 	line := c.Backend.ZoneLine(Unrestricted(view), z)
 	line.By = VisibilityOf(view).Text(line.By)
-	if isNarrow(view, z.Apex) {
+	if IsNarrow(view, z.Apex) {
 		line.By, line.RRsets = "", 0
 		for range view.RRsets(z.ID, "") {
 			line.RRsets++

@@ -13,32 +13,34 @@ import (
 )
 
 // A token with narrow rules (access.Rule.Narrow) sees only their names, the SOA and the NS records of
-// the apex. It sees neither the history, nor other authors of comments and owners of records.
+// the apex. It sees neither the history, nor other authors of comments and owners of records, nor
+// the keys and addresses of other servers.
 
 // narrowNames returns the only names of a zone that the caller may read, or nil if there is no such limit.
 func (v *restrictedView) narrowNames(apex record.Name) []record.Name {
 	return v.rules.NarrowNames(v.identity, apex)
 }
 
-func isNarrow(view operator.Reader, apex record.Name) bool {
+// IsNarrow reports whether the caller of a view has only narrow rules for a zone.
+func IsNarrow(view operator.Reader, apex record.Name) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && v.narrowNames(apex) != nil
 }
 
 // IsPartial reports whether a view has only the caller's own records of a zone, or only some names.
 func IsPartial(view operator.Reader, apex record.Name) bool {
-	return IsLimited(view, apex) || isNarrow(view, apex)
+	return IsLimited(view, apex) || IsNarrow(view, apex)
 }
 
 // isNameReadable reports whether narrow rules let the caller read a name of a visible zone.
 func isNameReadable(view operator.Reader, apex, name record.Name) bool {
-	return !isNarrow(view, apex) || slices.ContainsFunc(view.(*restrictedView).narrowNames(apex), name.Equal)
+	return !IsNarrow(view, apex) || slices.ContainsFunc(view.(*restrictedView).narrowNames(apex), name.Equal)
 }
 
 // IsRRsetReadable reports whether narrow rules let the caller read an RRset of a visible zone. They hide
 // NSEC records, which name their neighbors.
 func IsRRsetReadable(view operator.Reader, apex, name record.Name, t record.Type) bool {
-	return isZoneData(apex, name, t) || isNameReadable(view, apex, name) && (t != record.TypeNSEC || !isNarrow(view, apex))
+	return isZoneData(apex, name, t) || isNameReadable(view, apex, name) && (t != record.TypeNSEC || !IsNarrow(view, apex))
 }
 
 // hiddenOwner replaces the owners that narrow rules hide. operator.ParseOwner refuses it.
@@ -58,7 +60,7 @@ func WithWriters(view operator.Reader) operator.Reader {
 
 // visibleOwner returns the owner of a record in a zone as the caller may see it.
 func (v *restrictedView) visibleOwner(apex record.Name, id record.OwnerID) record.OwnerID {
-	if v.hasWriters || !(record.Claim{Owner: id}).Excludes(v.identity.OwnerID()) || !isNarrow(v, apex) {
+	if v.hasWriters || !(record.Claim{Owner: id}).Excludes(v.identity.OwnerID()) || !IsNarrow(v, apex) {
 		return id
 	}
 	return hiddenOwner
@@ -66,7 +68,7 @@ func (v *restrictedView) visibleOwner(apex record.Name, id record.OwnerID) recor
 
 // visibleAuthors returns comments in a zone without the authors that narrow rules hide.
 func (v *restrictedView) visibleAuthors(apex record.Name, list []record.Comment) []record.Comment {
-	if v.hasWriters || len(list) == 0 || !isNarrow(v, apex) {
+	if v.hasWriters || len(list) == 0 || !IsNarrow(v, apex) {
 		return list
 	}
 	list = slices.Clone(list)
@@ -162,7 +164,7 @@ func (v *restrictedView) Get(zone uint32, key []byte, t record.Type) record.Set 
 // hideOtherNames removes the records that narrow rules hide from a change of the caller.
 func hideOtherNames(view operator.Reader, e *history.ChangeEntry) {
 	apex, _ := record.ParseName(e.Zone) // was formatted from a name
-	if !isNarrow(view, apex) {
+	if !IsNarrow(view, apex) {
 		return
 	}
 	isHidden := func(owner, typeName string) bool {

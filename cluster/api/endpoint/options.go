@@ -1,11 +1,13 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"log/slog"
 	"net/netip"
 	"net/url"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/admin"
@@ -95,12 +97,15 @@ type Options struct {
 	// PlanHTTPS returns the changes for a request of `eider https`; in is nil to disable it. It may be nil.
 	PlanHTTPS func(ctx context.Context, view operator.Reader, in *client.HTTPSRequest) (HTTPSPlan, error)
 
+	KeyUses func() map[string]int // returns the number of zone settings that use each TSIG key; may be nil
+
 	IsZoneExpired func(zone uint32) bool // reports whether queries for a zone get SERVFAIL; may be nil
 	// ZoneStates returns the observed states of zones; it may be nil.
 	ZoneStates func(ctx context.Context, view operator.Reader, zones []record.Zone) []monitor.ZoneStates
 
-	External func() string         // URL of the node behind a reverse proxy; nil or empty: browsers connect directly
-	Proxies  func() []netip.Prefix // returns the proxies whose X-Forwarded-For counts for DynDNS2; may be nil
+	External    func() string         // URL of the node behind a reverse proxy; nil or empty: browsers connect directly
+	Proxies     func() []netip.Prefix // returns proxy_from; may be nil
+	HTTPProxies func() []netip.Prefix // returns http_proxy_from; may be nil
 
 	OpenID func() *oidc.Client // returns the OpenID provider; nil: none is configured
 	Groups func() []string     // returns the groups of the OpenID provider that access rules may name; may be nil
@@ -133,4 +138,26 @@ func NewEnv(o *Options) *Env {
 		env.Admin = backend.AdminServer()
 	}
 	return env
+}
+
+// IsExternalHost reports whether the Host header of a request names the external URL. It may lack
+// the port: browsers omit the default one, and $host of nginx omits every port.
+func (env *Env) IsExternalHost(host string) bool {
+	if env.External == nil || env.External() == "" {
+		return false
+	}
+
+	external, err := url.Parse(env.External())
+	if err != nil {
+		return false
+	}
+
+	defaultPort := "443"
+	if external.Scheme == "http" {
+		defaultPort = "80"
+	}
+
+	requested := url.URL{Host: host}
+	portMatches := requested.Port() == "" || requested.Port() == cmp.Or(external.Port(), defaultPort)
+	return portMatches && strings.EqualFold(requested.Hostname(), external.Hostname())
 }

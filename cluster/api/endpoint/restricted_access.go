@@ -3,11 +3,11 @@ package endpoint
 import (
 	"iter"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -20,11 +20,10 @@ func (c *Call) IsRestricted() bool { return c.Caller.Role == tokens.Rules }
 
 // AccessIdentity returns the caller in the form that access rules match.
 func (c *Call) AccessIdentity() access.Client {
-	identity := access.Client{Token: c.Caller.Token, Person: c.Caller.Person, Groups: c.Caller.Groups, TLS: c.R.TLS != nil}
-	if from, err := netip.ParseAddrPort(c.R.RemoteAddr); err == nil {
-		identity.From = from.Addr().Unmap()
+	return access.Client{
+		Token: c.Caller.Token, Person: c.Caller.Person, Groups: c.Caller.Groups, TLS: c.R.TLS != nil,
+		From: fairshare.OriginOf(c.R.Context()).RuleAddr,
 	}
-	return identity
 }
 
 // Restrict returns the part of a view that the caller may see.
@@ -90,7 +89,7 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
 		for k := range v.all.Kept() {
 			k.By = VisibilityOf(v).Text(k.By)
-			if v.isVisible(k.Apex) && !isNarrow(v, k.Apex) && !yield(k) {
+			if v.isVisible(k.Apex) && !IsNarrow(v, k.Apex) && !yield(k) {
 				return
 			}
 		}
@@ -98,7 +97,7 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 }
 
 func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
-	if !v.isVisible(apex) || isNarrow(v, apex) {
+	if !v.isVisible(apex) || IsNarrow(v, apex) {
 		return nil
 	}
 	versions := v.all.KeptOf(apex)

@@ -3,9 +3,11 @@ package endpoint
 import (
 	"context"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -51,5 +53,26 @@ func (c *Call) WaitForSecondaries(zones []record.ZoneSerial) (out SecondaryStatu
 		out.Error = err.Error()
 	}
 	c.ExtendWriteDeadline()
+	c.hideSecondaries(&out)
 	return out, nil
+}
+
+// hideSecondaries removes the secondaries that the caller may not know, with their addresses and keys.
+func (c *Call) hideSecondaries(status *SecondaryStatus) {
+	if !c.IsRestricted() {
+		return
+	}
+
+	all := c.Backend.Here()
+	if all == nil {
+		status.Lacking = nil
+		return
+	}
+	defer all.Close()
+
+	view := c.Restrict(all)
+	status.Lacking = slices.DeleteFunc(status.Lacking, func(s notify.SecondaryStatus) bool {
+		apex, err := record.ParseName(s.Zone)
+		return err != nil || !IsZoneVisible(view, apex) || IsNarrow(view, apex)
+	})
 }

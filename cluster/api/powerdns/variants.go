@@ -76,6 +76,7 @@ func variantInfo(state operator.Reader, z record.Zone, viewName string) zoneInfo
 	if viewName != "" {
 		data := apiClientDataOf(state, z.Apex)
 		info.setVariant(&data, z.Apex, viewName)
+		info.restrict(state, z.Apex)
 	}
 	return info
 }

@@ -90,7 +90,16 @@ func newZoneInfo(state operator.Reader, z record.Zone) zoneInfo {
 			info.Catalog = m.Catalog.String()
 		}
 	}
+	info.restrict(state, z.Apex)
 	return info
+}
+
+// restrict removes the members that a token with narrow rules may not read.
+func (info *zoneInfo) restrict(state operator.Reader, apex record.Name) {
+	if endpoint.IsNarrow(state, apex) {
+		info.Masters = []string{}
+		info.Account = ""
+	}
 }
 
 // primariesOf returns the primaries of a secondary zone, or nil for other zones.
@@ -163,9 +172,14 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 	for i := range full.PrimaryKeys {
 		full.PrimaryKeys[i] += "." // the ID of a key ends in a dot
 	}
+	if endpoint.IsNarrow(state, z.Apex) {
+		full.PrimaryKeys = []string{}
+		full.SecondaryKeys = []string{}
+	}
 	viewName := pathViewName(c)
 	if viewName != "" {
 		full.setVariant(&data, z.Apex, viewName)
+		full.restrict(state, z.Apex)
 		if original := data.Variants[viewName].SOAEditAPI; original != nil {
 			full.SOAEditAPI = *original
 		}

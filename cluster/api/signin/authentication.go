@@ -1,6 +1,7 @@
 package signin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -50,7 +51,7 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operato
 // authenticate returns the caller of a request at http_loc. On an open route, the caller has no
 // name. A token in the header takes precedence over a browser session.
 func authenticate(env *endpoint.Env, r *http.Request, noAuth bool) (operator.Caller, error) {
-	if r.TLS == nil && !env.Plaintext && !(isLoopback(r.RemoteAddr) && isLoopback(r.Host)) && !isProxied(env, r) {
+	if r.TLS == nil && !env.Plaintext && !(isFromThisHost(r) && isLoopback(r.Host)) && !isProxied(env, r) {
 		return operator.Caller{}, endpoint.Errorf(http.StatusForbidden, "this interface accepts plain HTTP only from this host; "+
 			"set http_auth with tls, or behind a proxy that terminates TLS, set http_plaintext and run `eider config set external_url=URL`")
 	}
@@ -70,7 +71,7 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 	if key == "" {
 		session, err := browserSession(env, r)
 		if err != nil && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 { // http_auth requested it
-			if err := checkSameOrigin(r); err != nil {
+			if err := checkSameOrigin(env, r); err != nil {
 				return operator.Caller{}, err
 			}
 			caller, err := env.Backend.Operator(r.TLS, r.RemoteAddr)
@@ -86,6 +87,12 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 		return caller, signInError(err)
 	}
 	return caller, nil
+}
+
+// isFromThisHost reports whether the connection of a request stays on this host. The client that a
+// proxy names does not show which hop is unencrypted.
+func isFromThisHost(r *http.Request) bool {
+	return isLoopback(cmp.Or(fairshare.OriginOf(r.Context()).Peer, r.RemoteAddr))
 }
 
 // isLoopback reports whether a host, with or without a port, is this host.

@@ -74,7 +74,7 @@ func startOpenID(c *endpoint.Call) error {
 	if provider == nil {
 		return errNoOpenID
 	}
-	if u := externalURL(c.Env); u != nil && !strings.EqualFold(u.Host, c.R.Host) && c.R.URL.Query().Get(redirectedParam) == "" {
+	if u := externalURL(c.Env); u != nil && !c.IsExternalHost(c.R.Host) && c.R.URL.Query().Get(redirectedParam) == "" {
 		// The provider redirects the browser to the external URL, so the cookie must be set for
 		// that host. Redirect only once, since a proxy may change the Host header.
 		target := u.JoinPath(openIDPath)

@@ -50,7 +50,7 @@ func externalURL(env *endpoint.Env) *url.URL {
 // and preserves the Host header.
 func isProxied(env *endpoint.Env, r *http.Request) bool {
 	u := externalURL(env)
-	return u != nil && u.Scheme == "https" && strings.EqualFold(r.Host, u.Host) && isLoopback(r.RemoteAddr)
+	return u != nil && u.Scheme == "https" && env.IsExternalHost(r.Host) && isFromThisHost(r)
 }
 
 // browserSession returns the session from the cookie of a request.
@@ -60,7 +60,7 @@ func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, erro
 		return accounts.SignedIn{}, endpoint.LabeledErrorf(http.StatusUnauthorized,
 			"send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
 	}
-	if err := checkSameOrigin(r); err != nil {
+	if err := checkSameOrigin(env, r); err != nil {
 		return accounts.SignedIn{}, err
 	}
 	session, err := env.Backend.Resume(cookie.Value, r.RemoteAddr)
@@ -72,7 +72,12 @@ func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, erro
 
 // checkSameOrigin returns an error if a page of another origin sent a request that can change data.
 // Browsers add the cookie to requests of any page.
-func checkSameOrigin(r *http.Request) error {
+func checkSameOrigin(env *endpoint.Env, r *http.Request) error {
+	// Without Sec-Fetch-Site, Origin is compared with Host, from which a proxy may have removed the port.
+	if env.IsExternalHost(r.Host) && strings.EqualFold(r.Header.Get("Origin"), env.External()) {
+		return nil
+	}
+
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
 		return endpoint.Errorf(http.StatusForbidden, "the request was sent by a page of another origin: %v", err)
 	}
@@ -148,7 +153,7 @@ func getSession(c *endpoint.Call) error {
 }
 
 func postSession(c *endpoint.Call) error {
-	if err := checkSameOrigin(c.R); err != nil {
+	if err := checkSameOrigin(c.Env, c.R); err != nil {
 		return err
 	}
 	var in signInBody
@@ -196,7 +201,7 @@ func signInError(err error) error {
 }
 
 func deleteSession(c *endpoint.Call) error {
-	if err := checkSameOrigin(c.R); err != nil {
+	if err := checkSameOrigin(c.Env, c.R); err != nil {
 		return err
 	}
 	if session, err := browserSession(c.Env, c.R); err == nil && c.Admin != nil {

@@ -12,6 +12,12 @@ type Origin struct {
 	Addr    netip.Addr
 	IsProxy bool   // Addr is that of a proxy that has not named its client
 	Browser string // identifies a browser in which the user of the request has signed in before; empty: a stranger
+
+	// Peer is the other end of the connection, in the format of http.Request.RemoteAddr. It differs
+	// from Addr if a proxy has named the client.
+	Peer string
+	// RuleAddr is the address that the prefixes of access rules must contain. If it is zero, none does.
+	RuleAddr netip.Addr
 }
 
 // Network returns the key of the client's network, or "" for a proxy, which has many clients.

@@ -69,6 +69,8 @@ type Conditions struct {
 
 	UnmatchableRules     []UnmatchableRule `json:"unmatchable_rules,omitempty"`
 	MoreUnmatchableRules int               `json:"more_unmatchable_rules,omitempty"`
+	// ProxyRules are the numbers of the first access rules that match all clients of a reverse proxy.
+	ProxyRules []int `json:"proxy_rules,omitempty"`
 
 	Secret access.SecretState `json:"secret_file,omitzero"`
 

@@ -19,7 +19,13 @@ type adviser struct {
 }
 
 func (a *adviser) adviceState(view *store.View) advice.Stored {
-	return advice.Stored{View: view, Access: a.access, Secret: a.secret, ListTokens: a.credentials.List}
+	return advice.Stored{View: view, Access: a.access, Secret: a.secret, ListTokens: a.credentials.List, Proxies: a.proxiesIn(view)}
+}
+
+// proxiesIn returns the proxies of this node under the settings in a view, which may not be active yet.
+func (a *adviser) proxiesIn(view *store.View) advice.Proxies {
+	own := &a.activeConfig().in(view).node
+	return advice.Proxies{DNS: own.ProxyFrom, HTTP: own.HTTPProxyFrom}
 }
 
 // watchWarnings is called before changes are applied. The function that it returns reports their
@@ -33,6 +39,7 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 		if advice.Concerns(&changes[i]) {
 			view := to.view()
 			watched[i] = advice.Before(view, &changes[i])
+			watched[i].Proxies = a.proxiesIn(view)
 			view.Close()
 		}
 	}
@@ -51,8 +58,8 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 	}
 }
 
-// maxUnmatchableRules is the maximum number of such rules in the status of a node.
-const maxUnmatchableRules = 20
+// maxListedRules is the maximum number of rules with one problem in the status of a node.
+const maxListedRules = 20
 
 // unmatchableRules returns the access rules with a name that cannot match, and the number of further ones.
 func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule, more int) {
@@ -63,6 +70,24 @@ func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule, more int) 
 			list = append(list, monitor.UnmatchableRule{ID: r.ID, Cause: cause})
 		}
 	}
-	more = max(0, len(list)-maxUnmatchableRules)
+	more = max(0, len(list)-maxListedRules)
 	return list[:len(list)-more], more
+}
+
+// proxyRules returns the numbers of the first access rules that match all clients of a reverse proxy.
+func (a *adviser) proxyRules() (ids []int) {
+	// Without these keys, proxy_from probably lists only proxies for DNS.
+	active := a.activeConfig()
+	if active.node.ExternalURL == "" && !active.config.HTTPPlaintext {
+		return nil
+	}
+
+	state := a.adviceState(a.store.View())
+	defer state.View.Close()
+	for _, r := range state.Rules() {
+		if len(ids) < maxListedRules && state.Proxies.MatchedBy(r) {
+			ids = append(ids, r.ID)
+		}
+	}
+	return ids
 }

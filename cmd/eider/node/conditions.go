@@ -84,6 +84,7 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 		}
 	}
 	c.UnmatchableRules, c.MoreUnmatchableRules = cc.adviser.unmatchableRules()
+	c.ProxyRules = cc.adviser.proxyRules()
 	cc.addKerberosConditions(&c)
 	c.Secret = cc.secret.Check()
 	if cc.isLeader() {

@@ -2,10 +2,12 @@ package node
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync"
 
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/api"
@@ -22,6 +24,8 @@ func (n *Node) newAPI() *api.Server {
 		OpenID:   n.openID.Load, Groups: n.openIDRuleGroups, Log: n.log, Inspector: n.inspector,
 		Rules: n.access.At, Notify: n.notifySecondaries, Settings: n.configValues, Figures: n.reporter.powerDNSStats,
 		PlanHTTPS:     n.https.Plan,
+		HTTPProxies:   func() []netip.Prefix { return n.activeConfig().node.HTTPProxyFrom },
+		KeyUses:       n.countKeyUses,
 		IsZoneExpired: func(zone uint32) bool { return n.dns.IsZoneExpired(zone) },
 		ZoneStates:    n.reporter.zoneStates,
 	})
@@ -41,13 +45,32 @@ func (n *Node) listenDynDNS(s *api.Server) (err error) {
 	return nil
 }
 
-// apiHandlers returns the handlers for the paths of the API at http_loc.
-func apiHandlers(s *api.Server) map[string]http.Handler {
-	out := map[string]http.Handler{}
+// httpHandlers returns the handlers of http_loc that authenticate clients themselves, by path.
+func (n *Node) httpHandlers(s *api.Server, sources metrics.Sources) map[string]http.Handler {
+	direct := n.metricsGuard().Wrap(metrics.Handler(sources, n.reporter.readiness))
+	monitoring := s.SplitForwarded(direct, n.publicMonitoring(sources))
+
+	out := map[string]http.Handler{"/metrics": monitoring, "/ready": monitoring}
 	for _, path := range api.Prefixes {
 		out[path] = s
 	}
 	return out
+}
+
+// publicMonitoring returns the handler of /metrics, /health and /ready for clients from anywhere.
+// The metrics require a token, and /ready shows no details.
+func (n *Node) publicMonitoring(sources metrics.Sources) http.Handler {
+	ready := func() ([]string, error) {
+		if _, err := n.reporter.readiness(); err != nil {
+			return nil, errors.New("see `eider cluster health`")
+		}
+		return nil, nil
+	}
+
+	handler := sync.OnceValue(func() http.Handler {
+		return (&metrics.Guard{Allow: n.admin.AuthorizeMetrics}).Wrap(metrics.Handler(sources, ready))
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler().ServeHTTP(w, r) })
 }
 
 // configValues returns the settings that do not refer to files or other nodes, as strings.

@@ -3,11 +3,9 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
 	"net/http"
 	"net/netip"
-	"sync"
 
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/api"
@@ -48,20 +46,12 @@ func (n *Node) startHTTPS() {
 }
 
 func (n *Node) setHTTPSHandlers(s *api.Server, sources metrics.Sources) {
-	ready := func() ([]string, error) { // the details are not public
-		if _, err := n.reporter.readiness(); err != nil {
-			return nil, errors.New("see `eider cluster health`")
-		}
-		return nil, nil
-	}
-	monitoring := sync.OnceValue(func() http.Handler {
-		return (&metrics.Guard{Allow: n.admin.AuthorizeMetrics}).Wrap(metrics.Handler(sources, ready))
-	})
+	monitoring := n.publicMonitoring(sources)
 	n.https.DynDNS = s.DynDNS()
 	n.https.Web = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/metrics", "/health", "/ready":
-			monitoring().ServeHTTP(w, r)
+			monitoring.ServeHTTP(w, r)
 		default:
 			s.ServeHTTP(w, r)
 		}

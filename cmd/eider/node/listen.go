@@ -210,7 +210,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		return nil
 	}
 	return n.http.bind(n.names, "http_loc", s.Node.HTTPLoc, func(address string) (*metrics.Listener, error) {
-		return metrics.ListenBeside(address, sources, n.reporter.readiness, n.metricsGuard(), apiHandlers(more))
+		return metrics.ListenBeside(address, sources, n.reporter.readiness, n.metricsGuard(), n.httpHandlers(more, sources))
 	})
 }
 

@@ -26,6 +26,11 @@ func newActiveConfig(file *config.Config, previous config.Node, stored map[strin
 func (c *activeConfig) at(state func() *store.View) *activeConfig {
 	view := state()
 	defer view.Close()
+	return c.in(view)
+}
+
+// in is like at, for an open view.
+func (c *activeConfig) in(view *store.View) *activeConfig {
 	if stored := clusterconfig.Read(view); !maps.Equal(stored, c.stored) {
 		return newActiveConfig(c.file, c.node, stored)
 	}

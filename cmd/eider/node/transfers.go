@@ -104,6 +104,12 @@ func (n *Node) keyUses(key record.Name) []string {
 	return zoneconfig.KeyUses(v, key)
 }
 
+func (n *Node) countKeyUses() map[string]int {
+	v := n.store.View()
+	defer v.Close()
+	return zoneconfig.CountKeyUses(v)
+}
+
 // currentAccess returns the current keys and access rules.
 func (res *resources) currentAccess() *access.Snapshot {
 	v := res.store.View()

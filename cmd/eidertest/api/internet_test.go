@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -55,6 +56,9 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 	n := c.Nodes[0]
 	Run(t, c, "key", "init-secret")
 	admin := signInNewUser(t, c, secretWord, "admin")
+	secondary, err := net.ListenPacket("udp", "127.0.0.1:0") // it never responds, so it lacks every change
+	Must(t, err)
+	defer secondary.Close()
 	RunLines(t, c, "view set in 10.0.0.0/8", "zone delete zone.test --reason "+secretWord, "zone undelete zone.test",
 		"record add home.zone.test A 192.0.2.7", "record add "+secretWord+".home.zone.test CNAME home.zone.test.",
 		"record add zone.test TXT "+secretWord, "record add mx.zone.test@in TXT "+secretWord,
@@ -63,7 +67,8 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 		"record add alias."+secretWord+".zone.test ALIAS home.zone.test.", "zone set zone.test dnssec=on",
 		"acl add --zone zone.test --prefix 127.0.0.0/8 --allow query",
 		"token add old --role rules", "acl add --zone zone.test --token old --allow update --name home.zone.test --type A,AAAA",
-		"token remove old")
+		"token remove old", "key add "+secretWord, "acl add --zone zone.test --key "+secretWord+" --allow transfer",
+		"zone set zone.test notify="+strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)+"%"+secretWord)
 	out := Run(t, c, "connect", "router", "home.zone.test", "--credential", "old")
 	router := APIClient{T: t, Node: n, Token: regexp.MustCompile(`eider_[\w-]+`).FindString(out)}
 	if rules := Run(t, c, "acl", "list"); strings.Count(rules, "--token old") != 1 || !strings.Contains(rules, "--narrow") {
@@ -89,6 +94,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 		{"its preview", "POST", "/eider/v1/changes?dry_run=1", removeOwned, 409, "another owner"},
 		{"a preview", "POST", "/eider/v1/changes?dry_run=1", remove, 200, "192.0.2.7"},
 		{"an earlier address", "POST", "/eider/v1/changes", replace + "}", 200, "192.0.2.8"},
+		{"a wait", "POST", "/eider/v1/changes?wait=secondaries&within=100ms", replace + "}", 200, `"secondaries"`},
 		{"a condition", "POST", "/eider/v1/changes", replace + condition, 403, "read"},
 		{"a lookup", "GET", "/eider/v1/lookup?name=mx.zone.test.&type=TXT", "", 403, "read"},
 		{"a denial", "GET", "/eider/v1/lookup?name=home.zone.test.&type=TXT&dnssec=1", "", 200, ""},
@@ -123,4 +129,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "old", "--allow", "update", "--name", "other.zone.test")
 	_, text, _ := router.Do("GET", zone, "")
 	WantTexts(t, text, secretWord)
+
+	_, keys := admin.do(n, "GET", "/eider/v1/keys", "")
+	WantTexts(t, keys, `"settings":1`)
 }

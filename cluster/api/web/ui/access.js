@@ -21,7 +21,7 @@ import { list as zoneList, loadZones } from './zone_list.js';
  * @typedef {{name: string, role: string, made: string, expires?: string, previous_expires?: string}} Token
  * @typedef {{name: string, role: string, made: string, invited?: string, password: boolean, factor?:
  * boolean}} User
- * @typedef {{name: string, algorithm: string}} Key
+ * @typedef {{name: string, algorithm: string, settings?: number}} Key
  * @typedef {{id?: number, zone?: string, zones?: string[], key?: string, token?: string, person?: string, group?: string,
  * principal?: string, realm?: string, replace_ptr?: boolean, prefixes?: string[], tls?: boolean, hidden?: boolean, view?: string,
  * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, narrow?: boolean, expires?: number,
@@ -165,6 +165,7 @@ function credentialRow(kind, x, rules, isUseless) {
   const permissions = [
     isUseless ? h('span.badge.off', null, t.noPermissions) : !dependsOnRules(x) && capitalize(t.roles[x.role] ?? x.role),
     ...rules.map((r) => ruleLine(r, name, [r.prefixes?.join(', '), r.tls && t.overTLS, !dependsOnRules(x) && t.ruleHasNoEffect])),
+    x.settings > 0 && h('div', null, t.usedBySettings(x.settings)),
   ];
   const actions = h(
     'div.do',
@@ -189,7 +190,7 @@ function section(kind, groups) {
   const rulesOf = (/** @type {any} */ x) => (x.rules ?? groups.get(subjectFor(kind, x)) ?? []).filter(matches);
   const hasRuleForHosts = kind === 'tokens' && others.some((r) => r.token === '*');
   const isUseless = (/** @type {any} */ x) =>
-    dependsOnRules(x) && groups.get(subjectFor(kind, x))?.length === 0 && !(hasRuleForHosts && x.name.includes('.'));
+    dependsOnRules(x) && !x.settings && groups.get(subjectFor(kind, x))?.length === 0 && !(hasRuleForHosts && x.name.includes('.'));
   const found = text ? all.filter((x) => searchable(x.name).includes(text) || rulesOf(x).length) : all;
   const shown = found.slice(0, maxRows);
   const columns = kind === 'rules' ? [t.appliesTo, t.may] : [t.colName, t.may, ...listColumns[kind].columns, t.colActions];

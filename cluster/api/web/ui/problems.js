@@ -22,6 +22,7 @@ const places = {
   token_expiring: 'access',
   token_expired: 'access',
   rule_unmatchable: 'access',
+  rule_matches_proxy: 'access',
   join_request: 'nodes',
   settings_differ: 'nodes',
   even_voters: 'nodes',

@@ -17,7 +17,7 @@ func Concerns(c *record.Change) bool {
 		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete, record.OpZoneSetting:
 			return true
 		default:
-			return isRuleOp(&op) || isIdentityOp(&op)
+			return isRuleOp(&op) || isIdentityOp(&op) || isConfigOp(&op)
 		}
 	})
 }
@@ -28,6 +28,8 @@ func isRuleOp(op *record.Op) bool {
 
 // Change is a change, with what its warnings need of the preceding state.
 type Change struct {
+	Proxies Proxies // before the change
+
 	ops        []record.Op
 	rules      []ruleChange
 	identities []identityChange
@@ -80,6 +82,7 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 	for _, r := range c.rules {
 		r.warn(ctx, s)
 	}
+	c.warnProxyRules(ctx, s)
 }
 
 func (r ruleChange) warn(ctx context.Context, s Stored) {

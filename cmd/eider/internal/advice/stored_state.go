@@ -21,6 +21,7 @@ type Stored struct {
 	Secret *access.Secret
 	// ListTokens returns the tokens of the cluster.
 	ListTokens func() ([]tokens.Token, error)
+	Proxies    Proxies
 }
 
 // Rules implements State.
