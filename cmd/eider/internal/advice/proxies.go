@@ -15,14 +15,14 @@ type Proxies struct{ DNS, HTTP []netip.Prefix }
 // MatchedBy reports whether a rule for HTTP clients matches a proxy that only proxy_from lists. The
 // API compares rules with the address of such a proxy, so the rule matches all its clients.
 func (p Proxies) MatchedBy(r *access.Rule) bool {
-	isAllAddresses := func(prefix netip.Prefix) bool { return prefix.Bits() == 0 }
-	if !r.OverHTTP() || slices.ContainsFunc(r.Prefixes, isAllAddresses) {
+	if !r.OverHTTP() {
 		return false
 	}
 
 	for _, proxy := range p.DNS {
+		matchesProxy := func(prefix netip.Prefix) bool { return prefix.Bits() > 0 && prefix.Overlaps(proxy) } // /0 means everyone
 		containsProxy := func(listed netip.Prefix) bool { return listed.Bits() <= proxy.Bits() && listed.Contains(proxy.Addr()) }
-		if slices.ContainsFunc(r.Prefixes, proxy.Overlaps) && !slices.ContainsFunc(p.HTTP, containsProxy) {
+		if slices.ContainsFunc(r.Prefixes, matchesProxy) && !slices.ContainsFunc(p.HTTP, containsProxy) {
 			return true
 		}
 	}

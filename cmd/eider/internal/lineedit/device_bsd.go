@@ -9,3 +9,5 @@ const (
 	setMode     = unix.TIOCSETA
 	disabledKey = 0xff // _POSIX_VDISABLE
 )
+
+func foregroundGroup(fd int) (int, error) { return unix.IoctlGetInt(fd, unix.TIOCGPGRP) }

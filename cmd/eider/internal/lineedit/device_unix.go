@@ -21,7 +21,7 @@ func openDevice(f *os.File) (*device, bool) { return &device{fd: int(f.Fd())}, t
 
 // isForeground reports whether the process may use the terminal. Only a controlling terminal has jobs.
 func (d *device) isForeground() bool {
-	foreground, err := unix.IoctlGetInt(d.fd, unix.TIOCGPGRP)
+	foreground, err := foregroundGroup(d.fd)
 	if err != nil {
 		return true
 	}
