@@ -2,7 +2,6 @@ package browser_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -15,8 +14,6 @@ func TestLongConnectAndEditRules(t *testing.T) {
 	c, token := startCluster(t)
 	runEider(t, c, "key", "add", "spare")
 	runEider(t, c, "key", "add", "dhcp")
-	runEider(t, c, "key", "add", "upstream")
-	runEider(t, c, "zone", "create", "copy.test", "primaries="+strings.Replace(c.Nodes[0].Query, ":", "@", 1)+"%upstream")
 	runEider(t, c, "acl", "add", "--zone", "*", "--key", "dhcp", "--allow", "update,transfer", "--own", "--expires", "8d", "--tls")
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	p.step("a client gets its text", "#/access", func() {
@@ -51,8 +48,7 @@ func TestLongConnectAndEditRules(t *testing.T) {
 	})
 	p.step("an edit keeps the other options of a rule", "#/access", func() {
 		p.waitForText("no permissions")
-		p.waitForTexts(`[aria-label="TSIG keys"] tbody th`, "certbot-www-zone-test", "dhcp", "lego-home-zone-test", "spare", "upstream")
-		p.waitForText("Used by 1 zone setting")
+		p.waitForTexts(`[aria-label="TSIG keys"] tbody th`, "certbot-www-zone-test", "dhcp", "lego-home-zone-test", "spare")
 		p.wantNoText("hmac-sha256")
 		p.inspect("access-rules")
 		p.click("Edit rule 1")

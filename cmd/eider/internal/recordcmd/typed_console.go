@@ -161,7 +161,7 @@ func (t *typedConsole) execute(ctx context.Context, line string) (hasEnded bool,
 	if problem := console.CheckTyped(line); problem != nil {
 		// An open transaction must fail, so the node gets a line that it refuses.
 		_, err := t.exchange(strconv.Quote(line))
-		t.print("ERROR: " + problem.Error())
+		t.show("ERROR: " + problem.Error())
 		return false, err
 	}
 
@@ -171,7 +171,7 @@ func (t *typedConsole) execute(ctx context.Context, line string) (hasEnded bool,
 		return false, nil
 	case verb == "LIST":
 		if err := t.list(ctx, line); err != nil {
-			t.print("ERROR: " + operator.Sanitize(err.Error()))
+			t.show("ERROR: " + operator.Sanitize(err.Error()))
 		}
 		return false, nil
 	case verb == "EXIT":
@@ -182,7 +182,7 @@ func (t *typedConsole) execute(ctx context.Context, line string) (hasEnded bool,
 	if err != nil {
 		return false, err
 	}
-	t.print(trimLineNumber(answer))
+	t.show(trimLineNumber(answer))
 	return strings.HasPrefix(answer, "OK bye"), nil
 }
 
@@ -196,7 +196,7 @@ func (t *typedConsole) exchange(line string) (string, error) {
 	return "", fmt.Errorf("%w; the outcome of the last line is unknown", errDisconnected)
 }
 
-func (t *typedConsole) print(answer string) {
+func (t *typedConsole) show(answer string) {
 	t.hasFailed = t.hasFailed || isFailure(output.ParseAnswer(answer).Status)
 	printConsoleAnswer(t.c, answer)
 }
