@@ -3,11 +3,11 @@ package endpoint
 import (
 	"iter"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -20,11 +20,10 @@ func (c *Call) IsRestricted() bool { return c.Caller.Role == tokens.Rules }
 
 // AccessIdentity returns the caller in the form that access rules match.
 func (c *Call) AccessIdentity() access.Client {
-	identity := access.Client{Token: c.Caller.Token, Person: c.Caller.Person, Groups: c.Caller.Groups, TLS: c.R.TLS != nil}
-	if from, err := netip.ParseAddrPort(c.R.RemoteAddr); err == nil {
-		identity.From = from.Addr().Unmap()
+	return access.Client{
+		Token: c.Caller.Token, Person: c.Caller.Person, Groups: c.Caller.Groups, TLS: c.R.TLS != nil,
+		From: fairshare.OriginOf(c.R.Context()).RuleAddr,
 	}
-	return identity
 }
 
 // Restrict returns the part of a view that the caller may see.
@@ -92,7 +91,7 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
 		for k := range v.all.Kept() {
 			k.By = VisibilityOf(v).Text(k.By)
-			isReadable := v.isVisible(k.Apex) && !isNarrow(v, k.Apex) && !IsOfFormerZone(v, k.Apex, k.Index)
+			isReadable := v.isVisible(k.Apex) && !IsNarrow(v, k.Apex) && !IsOfFormerZone(v, k.Apex, k.Index)
 			if isReadable && !yield(k) {
 				return
 			}
@@ -101,7 +100,7 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 }
 
 func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
-	if !v.isVisible(apex) || isNarrow(v, apex) {
+	if !v.isVisible(apex) || IsNarrow(v, apex) {
 		return nil
 	}
 	versions := slices.DeleteFunc(v.all.KeptOf(apex), func(k store.ZoneVersion) bool { return IsOfFormerZone(v, apex, k.Index) })
