@@ -22,9 +22,11 @@ type Addresses struct {
 	Zone  record.Zone
 	Owned []netip.Addr // served records of the owner
 
-	owner  record.OwnerID
-	others []netip.Addr // records that the owner leaves alone: those of others, and disabled ones
-	rrsets []addressRRset
+	owner   record.OwnerID
+	others  []netip.Addr // records that the owner leaves alone: those of others, and disabled ones
+	unowned []netip.Addr // those of others that are served, and have neither an owner nor a lease
+	adopted []netip.Addr // records of Owned that still lack the owner
+	rrsets  []addressRRset
 }
 
 // addressRRset is the A or the AAAA RRset of a name. It may be empty.
@@ -55,6 +57,9 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 			} else {
 				at.others = append(at.others, addr)
 			}
+			if ownership.Owner == "" && ownership.Expires == 0 {
+				at.unowned = append(at.unowned, addr)
+			}
 			set.data = append(set.data, bytes.Clone(data))
 			set.isTTLFixed = set.isTTLFixed || ownership.Excludes(owner)
 		}
@@ -71,9 +76,28 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 // HasOthers reports whether the name has addresses besides Owned.
 func (at *Addresses) HasOthers() bool { return len(at.others) > 0 }
 
+// adopt counts the addresses of members as owned, unless they have another owner or a lease. A zone
+// file brings back the address of a failed node without an owner, and it would then never leave.
+func (at *Addresses) adopt(public map[string][]netip.AddrPort) {
+	for _, listeners := range public {
+		for _, addr := range AddressesOf(listeners) {
+			if slices.Contains(at.unowned, addr) && !slices.Contains(at.adopted, addr) {
+				at.adopted = append(at.adopted, addr)
+			}
+		}
+	}
+
+	at.Owned = append(at.Owned, at.adopted...)
+	at.others = without(at.others, at.adopted)
+}
+
 // withoutOthers returns the addresses that the owner can add. Adding one of the others would take it over.
 func (at *Addresses) withoutOthers(addrs []netip.Addr) []netip.Addr {
-	return slices.DeleteFunc(slices.Clone(addrs), func(addr netip.Addr) bool { return slices.Contains(at.others, addr) })
+	return without(addrs, at.others)
+}
+
+func without(addrs, omitted []netip.Addr) []netip.Addr {
+	return slices.DeleteFunc(slices.Clone(addrs), func(addr netip.Addr) bool { return slices.Contains(omitted, addr) })
 }
 
 // ChangeTo returns the change that replaces the owned addresses, and lowers their TTL to
@@ -82,7 +106,7 @@ func (at *Addresses) ChangeTo(wanted []netip.Addr) (c record.Change) {
 	wanted = at.withoutOthers(wanted)
 	for _, set := range at.rrsets {
 		add := record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL, Owner: at.Name, Type: set.t, TTL: monitor.NodesTTL}
-		add.Data = rdataOf(set.t, wanted, at.Owned)
+		add.Data = rdataOf(set.t, wanted, without(at.Owned, at.adopted))
 		if set.ttl > monitor.NodesTTL && !set.isTTLFixed {
 			add.Flags, add.Data = 0, rdataOf(set.t, wanted, nil)
 		}

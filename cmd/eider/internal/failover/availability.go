@@ -9,7 +9,7 @@ import (
 
 // This file decides which members a name lists. The leader polls them, and each gets a verdict:
 //   - listed, once it has worked for its return delay without a break,
-//   - left out, once it has failed for leaveDelay without a break,
+//   - left out, once it has failed for leaveDelay without a break, or for maxDowntime with short ones,
 //   - undecided, until either has happened for the first time.
 //
 // A new leader starts with all members undecided. An undecided member keeps the addresses that it
@@ -18,6 +18,9 @@ import (
 const (
 	// leaveDelay outlasts a restart of 15 seconds. With an election and the polls, it is below 30.
 	leaveDelay = 20 * time.Second
+	// maxDowntime limits the sum of the failures of a member that crashes soon after each start. It
+	// outlasts two restarts.
+	maxDowntime = 2 * leaveDelay
 	// firstReturnDelay doubles with each further failure of a member, up to maxReturnDelay.
 	firstReturnDelay = 10 * time.Second
 	maxReturnDelay   = 10 * time.Minute
@@ -40,22 +43,32 @@ type memberHistory struct {
 	since       time.Time // the first of the consecutive polls with that result
 	returnDelay time.Duration
 	lastReturn  time.Time // when it was last listed after a failure; zero: never
+
+	downtime time.Duration // of the failures that have ended since it last worked for firstReturnDelay
 }
 
 // record adds the result of a poll.
 func (m *memberHistory) record(now time.Time, works bool) {
+	if works && !m.works {
+		m.downtime += now.Sub(m.since)
+	}
 	if works != m.works {
 		m.works, m.since = works, now
 	}
 
 	duration := now.Sub(m.since)
+	if works && duration >= firstReturnDelay {
+		m.downtime = 0
+	}
+
+	hasFailedTooLong := duration >= leaveDelay || m.downtime+duration >= maxDowntime
 	switch {
 	case works && m.verdict != listed && duration >= m.returnDelay:
 		if m.verdict == leftOut {
 			m.lastReturn = now
 		}
 		m.verdict = listed
-	case !works && m.verdict != leftOut && duration >= leaveDelay:
+	case !works && m.verdict != leftOut && hasFailedTooLong:
 		m.verdict = leftOut
 		if isFlapping := !m.lastReturn.IsZero() && now.Sub(m.lastReturn) < flapMemory; isFlapping {
 			m.returnDelay = min(2*m.returnDelay, maxReturnDelay)

@@ -173,6 +173,8 @@ func (s *keeperState) plan(
 		if err != nil || len(at.Owned) == 0 {
 			continue
 		}
+
+		at.adopt(public)
 		c := at.ChangeTo(s.members.wanted(&at, public))
 		if len(c.Ops) == 0 {
 			continue

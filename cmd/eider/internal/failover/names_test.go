@@ -187,7 +187,9 @@ func TestAddressesOfOthersStay(t *testing.T) {
 	r := newNameRig(t)
 	r.add("", "all.z.test. 20 A 192.0.2.99")
 	r.add("git", "all.z.test. 20 A 192.0.2.4")
-	r.add("", "all.z.test. 20 A 192.0.2.5")
+	leased := record.Change{Ops: storetest.Add(t, "all.z.test. 20 A 192.0.2.5")}
+	leased.SetWriter(record.Writer{Lease: 3600})
+	r.store.Must(leased.Ops...)
 	r.setAddress("4", "192.0.2.4")
 	r.setAddress("5", "192.0.2.5")
 	r.run(30, "")
@@ -196,6 +198,45 @@ func TestAddressesOfOthersStay(t *testing.T) {
 	if r.proposals != 1 || r.refusal != nil {
 		t.Errorf("%d proposals and the refusal %v, want one and none", r.proposals, r.refusal)
 	}
+}
+
+func TestAddressOfANodeFromAZoneFileStillFollowsIt(t *testing.T) {
+	r := newNameRig(t)
+	r.run(30, "2")
+	r.add("", "all.z.test. 20 A 192.0.2.2")
+	r.run(1, "2")
+	r.want("a file has the address of the failed node", "1 3")
+
+	r.setAddress("4", "192.0.2.4")
+	r.add("", "all.z.test. 20 A 192.0.2.4")
+	before := r.proposals
+	r.run(9, "2")
+	if got := r.proposals - before; got != 1 {
+		t.Errorf("%d proposals, want one that adopts the address of the new node", got)
+	}
+
+	delete(r.public, "4")
+	r.run(1, "2")
+	r.want("the new node has been removed", "1 3")
+}
+
+func TestNodeThatKeepsCrashingLeaves(t *testing.T) {
+	r := newNameRig(t)
+	for range 10 {
+		r.run(15, "2")
+		r.run(2, "")
+		r.run(15, "2")
+		r.run(11, "")
+	}
+	if r.proposals > 0 {
+		t.Errorf("%d proposals, want none for pairs of restarts", r.proposals)
+	}
+
+	for range 6 {
+		r.run(8, "2")
+		r.run(2, "")
+	}
+	r.want("the node has worked for 2 of every 10 seconds", "1 3")
 }
 
 func TestOnlyTheHTTPSNameFollowsWithItsOwner(t *testing.T) {
