@@ -83,6 +83,13 @@ func TestRacedHTTPSListener(t *testing.T) {
 	WantTexts(t, Run(t, c, "web"), base+"/ui/")
 	WantTexts(t, Run(t, c, "user", "add", "alice", "--role", "read"), base+"/ui/")
 	MustFail(t, c, "use `eider zone sync", "zone", "replace", "zone.test", ZoneFile(c), SocketOption(node))
+
+	// Release 1.2.0 gave the address this TTL, so zone files have it.
+	withAddress := WriteFile(t, filepath.Join(c.Dir, "earlier.zone"), ZoneText+"\ndns.zone.test. 300 A 127.0.0.1\n")
+	WantTexts(t, RunEider(t, c, "zone", "replace", "zone.test", withAddress, SocketOption(node)), "UNCHANGED")
+	RunEider(t, c, "zone", "load", "zone.test="+withAddress, SocketOption(node))
+	WantTexts(t, Run(t, c, "record", "list", "dns.zone.test"), "\t20\t", "owner=https")
+
 	want("", map[string]int{"/": 200, "/ready": 200, "/metrics": 401, "/eider/v1/zones": 401})
 	want(token, map[string]int{"/metrics": 200, "/eider/v1/zones": 200, "/v1/status": 404, "/debug/pprof/heap": 404})
 

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // followingOwner returns the owner with which the cluster maintains the addresses of the name, or "".
@@ -149,5 +151,41 @@ func (p soaPrimary) explainFollowing(c *cli.Context, listeners []netip.AddrPort,
 
 	if !slices.ContainsFunc(listeners, func(at netip.AddrPort) bool { return at.Port() == dnsPort }) {
 		output.Notice(c, "no node answers on port %d, so clients that look up the MNAME need to be told the port", dnsPort)
+	}
+}
+
+// httpsTTLKeeper returns a function that gives the addresses of a zone file at the name of `eider https`
+// the TTL to which the leader has lowered them. Files from releases up to 1.2.0 have a longer one, and
+// the owner of the addresses would refuse them. The function is safe for concurrent use.
+func httpsTTLKeeper(ctx context.Context, node *client.Client) func(record.Name, record.Type, uint32) uint32 {
+	// After an error, the file stays as it is, and the cluster decides about it.
+	httpsName := sync.OnceValue(func() record.Name {
+		st, err := node.Status(ctx)
+		if err != nil || st.HTTPS.Name == "" {
+			return ""
+		}
+		name, _ := record.ParseName(st.HTTPS.Name)
+		return name
+	})
+	loweredTTLs := sync.OnceValue(func() map[string]uint32 {
+		byType := map[string]uint32{}
+		_, _ = node.Records(ctx, client.Filter{Owner: httpsName()}, func(r history.Record) error {
+			if r.OwnerID == monitor.HTTPSOwner && r.TTL <= monitor.NodesTTL {
+				byType[r.Type] = r.TTL
+			}
+			return nil
+		})
+		return byType
+	})
+
+	return func(owner record.Name, t record.Type, ttl uint32) uint32 {
+		isAddress := t == record.TypeA || t == record.TypeAAAA
+		if !isAddress || !owner.Equal(httpsName()) {
+			return ttl
+		}
+		if lowered, ok := loweredTTLs()[zonefile.TypeString(t)]; ok {
+			return min(ttl, lowered)
+		}
+		return ttl
 	}
 }

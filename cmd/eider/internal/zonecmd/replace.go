@@ -122,6 +122,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 			return err
 		}
 	}
+	next.MapTTLs(httpsTTLKeeper(ctx, node))
 	warnRemovedLocalRRsets(c, held, next)
 	records := next.Records()
 	d := draft.Of(held.RRsets(), held.Serial(), generated, next, flags)
