@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
-	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -54,44 +53,6 @@ func (t *Importer) planFollowing(ctx context.Context) {
 			task.follows = true
 		}
 	}
-}
-
-// neverFollowed returns the precondition that a zone has not followed an old server before. A primary
-// zone that has was promoted since, by whichever command.
-func neverFollowed(apex record.Name) record.Precondition {
-	return record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneMigrated}
-}
-
-// MarkMigrated returns the op which records that a zone follows an old server, or has done so. It needs
-// record.MigratedLevel.
-func MarkMigrated(apex record.Name, old secondary.Primary) record.Op {
-	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneMigrated, Data: [][]byte{[]byte(old.Addr.String())}}
-}
-
-// findPromoted returns the existing primary zones that were promoted. If the preview fails, the
-// precondition in follow protects them.
-func (t *Importer) findPromoted(ctx context.Context) map[*task]bool {
-	var primaries []*task
-	for i := range t.tasks {
-		if task := &t.tasks[i]; t.marksZones && task.exists && !task.isSecondary {
-			primaries = append(primaries, task)
-		}
-	}
-
-	promoted := make(map[*task]bool)
-	for tasks := range slices.Chunk(primaries, batchChanges) {
-		changes := make([]record.Change, len(tasks))
-		for i, task := range tasks {
-			changes[i].Pre = []record.Precondition{neverFollowed(task.zone.Apex)}
-			changes[i].Ops = []record.Op{MarkMigrated(task.zone.Apex, t.Follow)}
-		}
-
-		results, _ := t.Node.PreviewChanges(ctx, changes)
-		for i, res := range results {
-			promoted[tasks[i]] = res.Status == record.Refused && res.Cause == record.CauseSetting
-		}
-	}
-	return promoted
 }
 
 // hasSameRecords reports whether a transfer would keep the records of an existing zone. It must not discard

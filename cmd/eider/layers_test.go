@@ -322,6 +322,7 @@ var allowedImports = map[string][]string{
 	"cluster/tail":             {"cluster/operator", "cluster/route", "nameserver/message", "nameserver/tap", "store/record", "zonefile"},
 	"cluster/takeover": {
 		"cluster", "cluster/audit", "cluster/client", "cluster/operator", "cluster/takeover/plan", "cluster/zoneconfig", "cluster/zoneload",
+		"cluster/history",
 		"nameserver/secondary", "nameserver/access", "store", "store/dnssec", "store/record", "zonefile",
 		"github.com/jcmturner/gokrb5/v8/keytab", "github.com/miekg/dns",
 	},
