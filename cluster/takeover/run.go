@@ -249,6 +249,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 			t.result.Records += l.Records
 			task.isLoaded = true
 			task.loadedRecords = l.Records
+			task.loadedSerial = l.Serial
 			created = append(created, task)
 		})
 		for _, task := range created {

@@ -136,7 +136,7 @@ func (t *Importer) finishSignedZone(ctx context.Context, task *task) error {
 }
 
 // withdraw reports a zone that the cluster has refused to sign, and deletes it if this run has created
-// it. Resolvers would reject it while the parent zone has a DS record.
+// it and nobody has changed it. Resolvers would reject it while the parent zone has a DS record.
 func (t *Importer) withdraw(ctx context.Context, task *task, cause error) {
 	apex := task.zone.Apex
 	task.follows = false
@@ -145,6 +145,9 @@ func (t *Importer) withdraw(ctx context.Context, task *task, cause error) {
 		// After a timeout, the zone may be signed nevertheless.
 		deletion := newChange(record.Op{Kind: record.OpZoneDelete, Owner: apex})
 		deletion.Pre = []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneDNSSEC}}
+		if task.isLoaded { // a client may have changed it since
+			deletion.Pre = append(deletion.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: task.loadedSerial})
+		}
 
 		results, err := t.proposeAll(ctx, []record.Change{deletion})
 		if err == nil && !slices.ContainsFunc(results, func(res record.Result) bool { return res.Status == record.Refused }) {

@@ -79,6 +79,12 @@ func signsWith(signers []keyID, dnskey []byte) bool {
 	return slices.Contains(signers, keyID{dnssec.KeyAlgorithm(dnskey), dnssec.KeyTag(dnskey)})
 }
 
+// hasUnusedAlgorithm reports whether the zone is signed, but only with other algorithms than that of a key.
+func (u *keyUse) hasUnusedAlgorithm(dnskey []byte) bool {
+	hasAlgorithm := func(signer keyID) bool { return signer.algorithm == dnssec.KeyAlgorithm(dnskey) }
+	return len(u.zoneSigners) > 0 && !slices.ContainsFunc(u.zoneSigners, hasAlgorithm) && !slices.ContainsFunc(u.keySigners, hasAlgorithm)
+}
+
 // roleOf returns the role of a published key according to the signatures.
 func (u *keyUse) roleOf(dnskey []byte) (role dnssec.Role) {
 	if signsWith(u.zoneSigners, dnskey) {
@@ -122,8 +128,7 @@ func (t *task) localKeys(use *keyUse) ([]dnssec.Key, error) {
 
 	var keys []dnssec.Key
 	for _, key := range found {
-		isDuplicate := slices.ContainsFunc(keys, func(other dnssec.Key) bool { return bytes.Equal(other.DNSKEY, key.DNSKEY) })
-		if !isDuplicate && (len(use.published) == 0 || use.publishes(key.DNSKEY)) {
+		if !hasKey(keys, key.DNSKEY) && (len(use.published) == 0 || use.publishes(key.DNSKEY)) {
 			keys = append(keys, key)
 		}
 	}
@@ -141,16 +146,44 @@ func (t *Importer) findKeys(task *task) ([]dnssec.Key, *keyUse, error) {
 		keys, err := task.localKeys(&served.keyUse)
 
 		// Without a common key, this is another server or view. A zone cannot follow that one.
-		mayFollow := t.Follow.Addr.IsValid() && task.merged == nil && !task.zone.Secondary()
-		if err != nil || len(keys) > 0 || mayFollow {
+		isTransferable := task.merged == nil && !task.hasLocal && task.zone.Converted == ""
+		mayFollow := t.Follow.Addr.IsValid() && isTransferable && !task.zone.Secondary()
+		if err != nil || mayFollow {
 			return keys, &served.keyUse, err
 		}
+		if len(keys) > 0 {
+			return keys, task.omitUnusedKeys(served.keyUse, keys), nil
+		}
+
 		task.addDifference("the old server publishes only keys that the files lack (%s); the cluster uses those of the files",
 			served.keyUse.tags())
 	}
 
 	keys, err := task.localKeys(&task.keyUse)
 	return keys, &task.keyUse, err
+}
+
+// omitUnusedKeys returns the served use without the keys of unused algorithms that the files lack, and
+// names these as a difference. Unlike the next key of a rollover, no signature will need them.
+func (t *task) omitUnusedKeys(served keyUse, local []dnssec.Key) *keyUse {
+	remaining := served
+	remaining.published = nil
+
+	for _, dnskey := range served.published {
+		if !served.hasUnusedAlgorithm(dnskey) || hasKey(local, dnskey) || t.keyUse.publishes(dnskey) {
+			remaining.published = append(remaining.published, dnskey)
+			continue
+		}
+
+		t.addDifference("the old server publishes DNSKEY %d without signing with it, but the files have no usable private key for it; "+
+			"the cluster does not publish it", dnssec.KeyTag(dnskey))
+	}
+	return &remaining
+}
+
+// hasKey reports whether one of the keys belongs to a DNSKEY record.
+func hasKey(keys []dnssec.Key, dnskey []byte) bool {
+	return slices.ContainsFunc(keys, func(key dnssec.Key) bool { return bytes.Equal(key.DNSKEY, dnskey) })
 }
 
 // chooseKeys sets the keys and the policy with which the cluster is to sign a zone. It returns an error
@@ -186,6 +219,11 @@ func (t *Importer) chooseKeys(task *task) error {
 			return fmt.Errorf("key %d: %w; %s", keys[i].Tag(), err, withoutKeys)
 		}
 
+		if use.hasUnusedAlgorithm(keys[i].DNSKEY) { // each published algorithm has to sign (RFC 4035 section 2.2)
+			task.addDifference("the old server publishes DNSKEY %d, but does not sign with its algorithm; the cluster does, "+
+				"and asks the parent zone for a DS record; if the key is retired, remove it before the import", keys[i].Tag())
+		}
+
 		role := client.KeyRole{KSK: keys[i].Signs&dnssec.SignsKeys != 0, ZSK: keys[i].Signs&dnssec.SignsZone != 0}
 		imported[i] = client.ZoneKey{DNSKEY: keys[i].DNSKEY, Private: private, Role: &role}
 	}
@@ -210,14 +248,14 @@ func (t *task) compareSignatures() {
 // checkKeys returns an error if the cluster cannot publish the same keys as the old server.
 func (t *task) checkKeys(keys []dnssec.Key, use *keyUse) error {
 	for _, dnskey := range use.published {
-		if slices.ContainsFunc(keys, func(k dnssec.Key) bool { return bytes.Equal(k.DNSKEY, dnskey) }) {
+		if hasKey(keys, dnskey) {
 			continue
 		}
 
 		if use == &t.keyUse {
 			return fmt.Errorf("the private key for DNSKEY %d is missing; %s", dnssec.KeyTag(dnskey), withoutKeys)
 		}
-		return fmt.Errorf("the old server publishes DNSKEY %d, but its private key is missing in the files; "+
+		return fmt.Errorf("the old server publishes DNSKEY %d, but the files have no usable private key for it; "+
 			"add the files of that key, or remove the key from the old server if it is unused, and repeat the import; "+
 			"if that is another server or view, name the right one with --follow or --compare", dnssec.KeyTag(dnskey))
 	}

@@ -66,7 +66,8 @@ type task struct {
 	merged *mergedZone // nil unless the zone is merged from several views
 	Content
 
-	loadedRecords int // number of records that Run has loaded
+	loadedRecords int    // number of records that Run has loaded
+	loadedSerial  uint32 // the serial after that load
 
 	isSecondary  bool   // the existing zone
 	isLoaded     bool   // Run has created the primary zone

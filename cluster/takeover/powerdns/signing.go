@@ -43,9 +43,9 @@ func parseKeys(rows []signingKey, published [][]byte) ([]dnssec.Key, error) {
 
 		key, err := dnssec.ParsePrivateFile([]byte(row.Content), row.Flags)
 		switch {
-		case err != nil && !isHidden:
+		case err != nil && !isHidden && row.Active != 0:
 			return nil, err
-		case err != nil:
+		case err != nil: // a retired key may have an algorithm that the cluster lacks
 			continue
 		case len(published) > 0 && !plan.IsPublished(published, key.Algorithm(), key.Tag()):
 			continue

@@ -72,7 +72,11 @@ func (k oldKey) generate(t *testing.T, apex string) (public *dns.DNSKEY, private
 		Hdr:   dns.RR_Header{Name: apex + ".", Rrtype: dns.TypeDNSKEY, Class: dns.ClassINET, Ttl: 300},
 		Flags: k.flags, Protocol: 3, Algorithm: cmp.Or(k.algorithm, dns.ECDSAP256SHA256),
 	}
-	key, err := public.Generate(256)
+	bits := 256
+	if k.algorithm == dns.RSASHA1 {
+		bits = 1024
+	}
+	key, err := public.Generate(bits)
 	Must(t, err)
 	if public.KeyTag() < 2 { // package dns takes 0 for a missing tag
 		return k.generate(t, apex)

@@ -96,6 +96,52 @@ func TestMigrationThatTakesWeeks(t *testing.T) {
 	}
 }
 
+// A zone that has no mark, as after a promotion below record.MigratedLevel, is recognized by its history.
+func TestFollowLeavesUnmarkedPromotedZone(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it creates secondary zones")
+
+	old := startPowerDNSWithKeys(t, map[string][]oldKey{"promoted.test": nil, "undeleted.test": nil, "recreated.test": nil})
+	c := startEmptyCluster(t)
+	Run(t, c, "import", old.Config, "--yes", "--no-compare")
+	for _, apex := range []string{"promoted.test", "undeleted.test", "recreated.test"} {
+		RunLines(t, c, "zone set "+apex+" primaries="+old.Addr, "zone refresh "+apex, "zone set "+apex+" primaries=")
+	}
+
+	RunLines(t, c, "zone delete undeleted.test --force", "zone undelete undeleted.test", "zone delete recreated.test --force")
+	Run(t, c, "import", old.Config, "--yes", "--no-compare")
+
+	WantTexts(t, Run(t, c, "import", old.Config, "--yes", "--no-compare", "--follow", old.Addr),
+		"promoted.test.: it was promoted", "undeleted.test.: it was promoted", ": 1. What remains")
+	Run(t, c, "record", "add", "here.promoted.test", "A", "192.0.2.9")
+}
+
+// PowerDNS publishes an inactive key until it is removed, also one whose algorithm the cluster lacks.
+func TestImportOmitsRetiredKeyOfUnsupportedAlgorithm(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "the old server signs the zone")
+
+	const apex = "sha1.test"
+	retired := oldKey{flags: zskFlags, phase: keyRetired, algorithm: dns.RSASHA1}
+	old := startPowerDNSWithKeys(t, map[string][]oldKey{
+		apex:             {ksk(keyActive), retired},
+		"supported.test": {ksk(keyActive), {flags: zskFlags, phase: keyRetired, algorithm: dns.ED25519}},
+	})
+
+	c := startEmptyCluster(t)
+	WantTexts(t, Run(t, c, "import", old.Config, "--dry-run", "--no-compare"), "signed with 1 existing key")
+	WantTexts(t, Run(t, c, "import", old.Config, "--dry-run", "--follow", old.Addr), "remove the key from the old server")
+	WantTexts(t, Run(t, c, "import", old.Config, "--yes", "--compare", old.Addr),
+		"without signing with it", "does not sign with its algorithm")
+
+	for signer, publisher := range map[string]string{old.Addr: c.Nodes[0].Query, c.Nodes[0].Query: old.Addr} {
+		keys := querySigned(publisher, apex, dns.TypeDNSKEY)
+		if len(querySigned(signer, "www."+apex, dns.TypeA).validSigners(keys)) == 0 {
+			t.Errorf("want the signatures of %s to validate with the keys of %s", signer, publisher)
+		}
+	}
+}
+
 // The plan names what a transfer would lose, and the zones that cannot be promoted.
 func TestImportPlansPowerDNSSpecialties(t *testing.T) {
 	t.Parallel()
@@ -149,7 +195,7 @@ func TestImportLeavesNoZoneUnsigned(t *testing.T) {
 		}
 		return WriteFile(t, dir+"/named.conf", text)
 	}
-	for _, apex := range []string{"refused.test", "interrupted.test", "changed.test"} {
+	for _, apex := range []string{"refused.test", "in-use.test", "interrupted.test", "changed.test"} {
 		ksk(keyActive).writeFiles(t, dir, apex)
 	}
 	for range 17 {
@@ -160,11 +206,27 @@ func TestImportLeavesNoZoneUnsigned(t *testing.T) {
 	node := c.Nodes[0]
 	WantTexts(t, runImport(t, c, true, config("many-keys.test"), "--dry-run", "--no-compare"), "the zone has 17 keys")
 
-	socket, stop := ProxySocket(t, node, func(r *http.Request) bool { return r.URL.Path != "/v1/dnssec/keys" })
+	// The deletion spares the delegation, and a zone that a client has changed after its load.
+	Run(t, c, "zone", "load", "test="+WriteFile(t, dir+"/parent", oldZone(1)+"refused NS ns.refused\nns.refused A 192.0.2.8\n"))
+	parent := Run(t, c, "zone", "dump", "test")
+
+	socket, stop := ProxySocket(t, node, func(r *http.Request) bool {
+		isKeyImport := r.URL.Path == "/v1/dnssec/keys"
+		if isKeyImport && strings.HasPrefix(r.URL.Query().Get("zone"), "in-use.test") {
+			_, _ = c.Run("record", "add", "here.in-use.test", "A", "192.0.2.9", "-c", c.Config) // WaitData checks the result
+		}
+		return !isKeyImport
+	})
 	defer stop()
-	out, _ := c.Run("import", config("refused.test"), "--yes", "--no-compare", "--retry-for", "1s", "--socket", socket)
-	WantTexts(t, out, "deleted again, since it cannot be signed")
-	WaitRcode(t, c, "refused.test", dns.RcodeRefused)
+	out, _ := c.Run("import", config("refused.test", "in-use.test"), "--yes", "--no-compare", "--retry-for", "1s", "--socket", socket)
+	WantTexts(t, out, "refused.test.: deleted again, since it cannot be signed", "in-use.test.: imported, but not signed yet")
+	WaitData(t, node, "here.in-use.test.", dns.TypeA, "192.0.2.9")
+	if zones := Run(t, c, "zone", "list"); strings.Contains(zones, "refused.test") {
+		t.Errorf("want no zone refused.test:\n%s", zones)
+	}
+	if got := Run(t, c, "zone", "dump", "test"); got != parent {
+		t.Errorf("the parent zone is now\n%s\nwant\n%s", got, parent)
+	}
 
 	// This leaves the same state as an import that is killed before the keys.
 	Run(t, c, "import", config("interrupted.test", "changed.test"), "--yes", "--no-compare", "--unsigned")
