@@ -18,9 +18,17 @@ func (t *Transport) forwardMessages(done <-chan struct{}) {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
-			if request, ok := rpc.Command.(*raft.RequestVoteRequest); ok {
+			switch request := rpc.Command.(type) {
+			case *raft.RequestVoteRequest:
 				rpc.Command = identifyCandidate(*request)
+			case *raft.RequestPreVoteRequest:
+				// The candidate would raise its term for an election that it cannot win.
+				if t.checkMayVote() != nil {
+					rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: t.Notifier.header, Term: request.Term}, nil)
+					continue
+				}
 			}
+
 			select {
 			case t.incoming <- rpc:
 			case <-done:

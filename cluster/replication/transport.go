@@ -11,6 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -47,6 +48,12 @@ type Options struct {
 	RoundTrips *RoundTrips
 	Log        *slog.Logger
 	Spawn      func(func()) // starts a goroutine that ends when the Raft instance is closed
+
+	// Disk identifies the disk of this node in its requests for votes. It may be empty.
+	Disk string
+	// CheckMayVote returns an error if this node must not vote, not even for itself. The Transport then
+	// neither asks for votes nor grants pre-votes. It may be nil.
+	CheckMayVote func() error
 
 	CheckVoter    func(id raft.ServerID) error             // returns an error if this node must not ask for a vote; may be nil
 	Halted        func() bool                              // reports whether the state machine has stopped; nil: never
@@ -265,7 +272,14 @@ func (t *Transport) CheckMayCampaign() error {
 	case t.Health.Degraded():
 		return errDegraded
 	}
-	return nil
+	return t.checkMayVote()
+}
+
+func (t *Transport) checkMayVote() error {
+	if t.CheckMayVote == nil {
+		return nil
+	}
+	return t.CheckMayVote()
 }
 
 func (t *Transport) checkMayAsk(voter raft.ServerID) error {
@@ -284,7 +298,9 @@ func (t *Transport) RequestVote(
 	}
 	t.lastCampaignTerm.Store(args.Term)
 	sent := time.Now()
-	send := func() error { return t.NetworkTransport.RequestVote(id, target, identifyCandidate(*args), resp) }
+	request := *args // the library passes the same request for all voters
+	request.Addr = candidateName(args.ID, t.Disk)
+	send := func() error { return t.NetworkTransport.RequestVote(id, target, &request, resp) }
 	err := retryStaleConns(send)
 	// A vote takes three writes. A voter with a slow disk repeats its response when it has finished.
 	if err != nil && time.Since(sent) >= transportTimeout && t.LastCampaignTerm() == args.Term {
@@ -399,10 +415,23 @@ func (t *Transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []by
 	return []byte(address)
 }
 
-// identifyCandidate replaces the address in a request by the ID. The library stores a vote by address,
-// and would repeat it for another node that has taken this address, so that a term had two leaders.
-// Sender and receiver both call it, since either may run a release that does not.
+// candidateName returns the name under which a voter stores its vote. It takes the place of the address
+// in the request. The library repeats a vote for any request with the same name, so that a term could
+// have two leaders if another node took the candidate's address, or another disk its ID.
+func candidateName(id []byte, disk string) []byte {
+	name := "node " + string(id)
+	if disk != "" {
+		name += " disk " + disk
+	}
+	return []byte(name)
+}
+
+// identifyCandidate returns a received request with a candidateName. Older releases send no disk, and
+// the oldest send their address.
 func identifyCandidate(request raft.RequestVoteRequest) *raft.RequestVoteRequest {
-	request.Addr = append([]byte("node "), request.ID...)
+	withoutDisk := candidateName(request.ID, "")
+	if !strings.HasPrefix(string(request.Addr), string(withoutDisk)+" ") {
+		request.Addr = withoutDisk
+	}
 	return &request
 }

@@ -40,16 +40,22 @@ func must(t *testing.T, err error) {
 
 func testTransport(t *testing.T, id string) *Transport {
 	t.Helper()
+	return testTransportWith(t, openGate{id: id}, Options{})
+}
+
+func testTransportWith(t *testing.T, gate openGate, o Options) *Transport {
+	t.Helper()
 	l, err := port.Listen("127.0.0.1:0", false)
 	must(t, err)
-	p := port.New(port.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: openGate{id}})
+	p := port.New(port.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: gate})
 	p.Start()
 	t.Cleanup(p.Close)
 	s := port.NewStream(p)
 	p.Attach(s)
 	c := raft.DefaultConfig()
-	c.LocalID, c.Logger = raft.ServerID(id), hclog.NewNullLogger()
-	trans := NewTransport(t.Context(), s, c, Options{Health: new(fixedHealth), RoundTrips: new(RoundTrips)})
+	c.LocalID, c.Logger = raft.ServerID(gate.id), hclog.NewNullLogger()
+	o.Health, o.RoundTrips = new(fixedHealth), new(RoundTrips)
+	trans := NewTransport(t.Context(), s, c, o)
 	t.Cleanup(func() {
 		trans.Close()
 		trans.CloseStreams()

@@ -101,7 +101,7 @@ func (b *bootstrapper) bootstrap(r *raftInstance, c raft.Configuration) error {
 	if err == nil && last == 0 { // otherwise, a previous start was interrupted before it saved the identity
 		// A previous start may also have been interrupted between writing the term and the entry.
 		// It cannot have voted, since nodes vote only after bootstrapping.
-		if voted, _ := r.logs.GetUint64([]byte("LastVoteTerm")); voted == 0 {
+		if voted, _ := r.logs.GetUint64([]byte(keyVoteTerm)); voted == 0 {
 			err = r.logs.SetUint64([]byte(raftlog.KeyCurrentTerm), 0)
 		}
 		if err == nil {

@@ -189,7 +189,10 @@ func (j *joiner) resumeFromCheckpoint(r *raftInstance) error {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
 	j.log.Error("log lost: resumed from the checkpoint; later changes are lost", slog.Uint64("index", latest.Index))
-	return j.identity.Change(func(i *datadir.Identity) { i.Admitted, i.Cluster, i.CatchUpTo = true, id.Cluster, 0 })
+	return j.identity.Change(func(i *datadir.Identity) {
+		i.Admitted, i.Cluster = true, id.Cluster
+		i.AdmittedAt, i.CatchUpTo = 0, 0
+	})
 }
 
 // requestAdmission asks the leader, if there is one, to admit this node.

@@ -338,10 +338,13 @@ func (l *observedLog) GetLog(index uint64, e *raft.Log) error {
 
 // newRaft calls raft.NewRaft on a goroutine that GetLog may end.
 func (l *observedLog) newRaft(c *raft.Config, snaps raft.SnapshotStore) (started *raft.Raft, err error) {
+	r := l.instance
+	votes := &voteStore{stable: l.Store, checkVote: func([]byte) error { return r.checkMayVote() }}
+
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		started, err = raft.NewRaft(c, l.instance.fsm, l, voteStore{l.Store, l.instance.resources}, snaps, l.instance.trans)
+		started, err = raft.NewRaft(c, r.fsm, l, votes, snaps, r.trans)
 	}()
 	<-done
 	if started == nil && err == nil {

@@ -125,7 +125,7 @@ func (r *raftInstance) ifLeader(s raft.Server, use func(*progress.Forwarding)) {
 // leaderSilence is the time since a node last heard from a leader, and the end of its log. Nodes
 // exchange it to decide which of them starts an election.
 type leaderSilence struct {
-	SilentMS int64  `json:"for"` // milliseconds since the last contact with a leader; 0: this node is the leader, or is writing
+	SilentMS int64  `json:"for"` // milliseconds since the last contact with a leader; 0: it leads, is writing or may not vote
 	Term     uint64 `json:"term"`
 	Index    uint64 `json:"index"` // index of the last entry; Term is its term
 	// Priority decides between voters with equal logs: the higher one starts the election. It is 0
@@ -150,6 +150,9 @@ func (r *raftInstance) leaderSilence() leaderSilence {
 		s.Priority = priorityWitness
 	}
 	if r.raft.State() == raft.Leader || r.logs.IsWriting() { // see hasLostLeader
+		return s
+	}
+	if r.checkMayVote() != nil { // no node may start an election that counts on this vote
 		return s
 	}
 	if r.trans.CheckMayCampaign() == nil { // otherwise, other nodes must not wait for this node's election

@@ -1,0 +1,95 @@
+package consensus_test
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// startThreeOf starts a cluster of three voters that node 0 leads. The further hosts are spare.
+func startThreeOf(t *testing.T, hosts int) *clustertest.Cluster {
+	c := startCluster(t, clustertest.Options{Nodes: hosts, Late: hosts})
+	for i := range 3 {
+		check(t, c.TryRestart(i, func(own *config.Config) { own.Nodes = own.Nodes[:3] }))
+	}
+	c.WaitVoters(3)
+	c.Lead(0)
+	propose(t, c.Node(0), 1)
+	time.Sleep(time.Second)
+	return c
+}
+
+// addVoter lets a spare host join, and waits until it votes.
+func addVoter(t *testing.T, c *clustertest.Cluster, i int) {
+	_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberJoin, ID: strconv.Itoa(i), Vote: true})
+	check(t, err)
+	c.Restart(i)
+	waitNode(c, i, "votes", func(s cluster.Status) bool { return s.Voter && isClosed(c.Node(i).CaughtUp()) })
+}
+
+// lowerLevel returns a cluster to the previous feature level, as if it had been created by that release.
+func lowerLevel(t *testing.T, c *clustertest.Cluster) {
+	_, err := c.Node(0).Propose(t.Context(), []record.Change{setLevel(record.Level10)})
+	check(t, err)
+	c.WaitEqual()
+}
+
+// proposeLarge makes a change that does not pass a link with LoseLargeMessages.
+func proposeLarge(t *testing.T, c *clustertest.Cluster) {
+	change := newChange()
+	change.Ops[0].Data = [][]byte{make([]byte, 60_000)}
+	_, err := c.Node(0).Propose(t.Context(), []record.Change{change})
+	check(t, err)
+}
+
+// wantNoLeader fails if one of the nodes gets a leader within half a minute.
+func wantNoLeader(t *testing.T, nodes ...*cluster.Node) {
+	t.Helper()
+	time.Sleep(3 * time.Second) // they notice the loss of the previous one
+	for range 30 {
+		time.Sleep(time.Second)
+		for _, n := range nodes {
+			if s := n.Status(); s.Leader != "" {
+				t.Fatalf("node %s follows node %s in term %d, which lacks an acknowledged change", s.ID, s.Leader, s.Term)
+			}
+		}
+	}
+}
+
+// Node 2 misses the growth to four voters, and learns of the new disk of node 1 before either of them gets the
+// entries. By the configuration of node 2, the two are a majority.
+func TestEmptiedNodeElectsNoLaggingVoter(t *testing.T) {
+	for _, level := range []uint16{record.Level10, cluster.FeatureLevel} {
+		runInVirtualTime(t, fmt.Sprint("level=", level), func(t *testing.T) {
+			c := startThreeOf(t, 4)
+			if level == record.Level10 {
+				lowerLevel(t, c)
+			}
+			c.LoseLargeMessages(0, 2, 30_000)
+			proposeLarge(t, c)
+			addVoter(t, c, 3)
+
+			c.Kill(1)
+			c.Wipe(1)
+			c.LoseLargeMessages(0, 1, 30_000)
+			c.Restart(1)
+			waitNode(c, 1, "follows", func(s cluster.Status) bool { return s.Leader == "0" })
+			time.Sleep(3 * time.Second)
+
+			c.Kill(0)
+			c.Kill(3)
+			wantNoLeader(t, c.Node(1), c.Node(2))
+
+			c.Heal()
+			c.Restart(0)
+			c.Restart(3)
+			c.WaitVoters(4)
+		})
+	}
+}
