@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"runtime/pprof"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 const (
@@ -24,15 +26,19 @@ const (
 func (s *simulation) wait(d time.Duration) {
 	for ; d > 0; d -= observeInterval {
 		time.Sleep(min(d, observeInterval))
-		for i := range s.hosts {
-			if n := s.cluster.Node(i); n != nil {
-				s.observe(i, n)
-			}
+		s.observeAll()
+	}
+}
+
+func (s *simulation) observeAll() {
+	for i := range s.hosts {
+		if n := s.cluster.Node(i); n != nil {
+			s.observe(i, n)
 		}
-		for _, h := range s.strays {
-			if h.node != nil && h.node.HasLeader() {
-				s.t.Fatalf("a stray has taken the place of node %d", h.of)
-			}
+	}
+	for _, h := range s.strays {
+		if h.node != nil && h.node.HasLeader() {
+			s.t.Fatalf("a stray has taken the place of node %d\n%s", h.of, s.describeNodes())
 		}
 	}
 }
@@ -61,9 +67,28 @@ func (s *simulation) observe(i int, n *cluster.Node) {
 		return // Status does not read both at once
 	}
 	if other, ok := s.leaders[status.Term]; ok && other != status.ID {
-		s.t.Fatalf("nodes %s and %s lead term %d", other, status.ID, status.Term)
+		s.t.Fatalf("nodes %s and %s lead term %d\n%s", other, status.ID, status.Term, s.describeNodes())
+	}
+	if s.leaders[status.Term] == "" {
+		s.history.add("  node %d leads term %d with %d voters", i, status.Term, status.Voters)
 	}
 	s.leaders[status.Term] = status.ID
+	s.checkComplete(i, status)
+}
+
+// checkComplete checks that a leader has the changes that were acknowledged in earlier terms. If it has
+// the last of them, its log has all.
+func (s *simulation) checkComplete(i int, leader cluster.Status) {
+	last := s.clients.lastBefore(leader.Term)
+	if last.index == 0 {
+		return
+	}
+
+	hasOtherEntry := leader.Applied >= last.index && !s.clients.hasName(i, last.name)
+	if leader.LastIndex < last.index || hasOtherEntry {
+		s.t.Fatalf("node %d leads term %d without %s, which was acknowledged at index %d by term %d\n%s",
+			i, leader.Term, last.name, last.index, last.term, s.describeNodes())
+	}
 }
 
 // knownMembers returns the members as n has applied them.
@@ -92,7 +117,7 @@ func (s *simulation) settle() {
 			err = errors.Join(err, refusal)
 		}
 		if time.Since(start) > recoveryTime {
-			s.t.Fatalf("%v after the last fault: %v\n%s", recoveryTime, err, s.describeNodes())
+			s.t.Fatalf("%v after the last fault: %v\n%s%s", recoveryTime, err, s.describeNodes(), goroutines())
 		}
 	}
 	for _, i := range leaving {
@@ -141,15 +166,39 @@ func (s *simulation) checkHealth() error {
 	return nil
 }
 
+// describeNodes returns what each running node knows. With the steps, that suffices to write a fixed test.
 func (s *simulation) describeNodes() string {
 	var text strings.Builder
 	for i := range s.hosts {
 		if n := s.cluster.Node(i); n != nil {
-			st := n.Status()
-			fmt.Fprintf(&text, "node %d: %s %q, leader %q, term %d, voter=%v of %d, log %d to %d, applied %d\n",
-				i, st.State, st.Reason, st.Leader, st.Term, st.Voter, st.Voters, st.FirstIndex, st.LastIndex, st.Applied)
+			fmt.Fprintf(&text, "node %d: %s", i, describeNode(n, s.cluster.Dir(i)))
 		}
 	}
+	for _, h := range s.strays {
+		if h.node != nil {
+			fmt.Fprintf(&text, "stray of node %d: %s", h.of, describeNode(h.node, h.dir))
+		}
+	}
+	return text.String()
+}
+
+func describeNode(n *cluster.Node, dir string) string {
+	st := n.Status()
+	id, _ := datadir.ReadIdentity(filepath.Join(dir, datadir.IdentityFile)) // it may have none
+
+	var text strings.Builder
+	fmt.Fprintf(&text, "disk %.8s at %s, admitted at %d, %s %q, leader %q, term %d, log %d to %d of term %d, applied %d\n",
+		st.Incarnation, st.Address, id.AdmittedAt, st.State, st.Reason, st.Leader, st.Term, st.FirstIndex, st.LastIndex, st.LastTerm, st.Applied)
+	for _, m := range knownMembers(n).Nodes {
+		if m.In {
+			fmt.Fprintf(&text, "  member %s at %s, voter=%v, listed disk %.8s\n", m.ID, m.Address, m.Voter, id.Nodes[m.ID])
+		}
+	}
+	return text.String()
+}
+
+func goroutines() string {
+	var text strings.Builder
 	pprof.Lookup("goroutine").WriteTo(&text, 1)
 	return text.String()
 }

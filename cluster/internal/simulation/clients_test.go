@@ -36,6 +36,15 @@ type clients struct {
 
 	mu     sync.Mutex
 	exists map[record.Name]bool // whether a name must exist or must not; absent if the outcome is unknown
+
+	acknowledged []acknowledgement
+}
+
+// acknowledgement is a change that has added a name.
+type acknowledgement struct {
+	name  record.Name
+	index uint64
+	term  uint64 // of the node that responded; the change was committed in this term or an earlier one
 }
 
 func newClients(t *testing.T, c *clustertest.Cluster) *clients {
@@ -84,20 +93,51 @@ func (c *clients) newID() (id [16]byte) {
 // propose makes a change, and repeats it while its outcome is unknown. Each change adds something
 // new, so the result would not be OK if it were applied twice.
 func (c *clients) propose(ops ...record.Op) error {
-	change := []record.Change{{ID: c.newID(), Ops: ops}}
+	change := record.Change{ID: c.newID(), Ops: ops}
 	for attempt := range 3 {
 		err := c.call(func(ctx context.Context, n *cluster.Node) error {
-			results, err := n.Propose(ctx, change)
-			if err == nil && results[0].Status != record.OK {
-				c.t.Errorf("change of %s in attempt %d: %+v", ops[0].Owner, attempt, record.FormatReasons(results)[0])
-			}
-			return err
+			return c.proposeAt(ctx, n, change)
 		})
 		if err == nil || attempt == 0 && errors.Is(err, cluster.ErrNoLeader) {
 			return err
 		}
 	}
 	return cluster.ErrUnknown
+}
+
+// proposeAt makes one attempt, and remembers an acknowledgement.
+func (c *clients) proposeAt(ctx context.Context, n *cluster.Node, change record.Change) error {
+	results, err := n.Propose(ctx, []record.Change{change})
+	if err != nil {
+		return err
+	}
+
+	op, term := change.Ops[0], n.Status().Term
+	if results[0].Status != record.OK {
+		c.t.Errorf("change of %s: %+v", op.Owner, record.FormatReasons(results)[0])
+	} else if op.Kind == record.OpAdd && term > 0 { // a node that has stopped reports no term
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.acknowledged = append(c.acknowledged, acknowledgement{op.Owner, results[0].Index, term})
+	}
+	return nil
+}
+
+// addName adds a name at n.
+func (c *clients) addName(n *cluster.Node) error {
+	return c.proposeAt(c.ctx, n, record.Change{ID: c.newID(), Ops: c.newNames(record.Op{Kind: record.OpAdd}, mainZone, 1)})
+}
+
+// lastBefore returns the change with the highest index among those acknowledged before a term, or the zero value.
+func (c *clients) lastBefore(term uint64) (last acknowledgement) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, a := range c.acknowledged {
+		if a.term < term && a.index > last.index {
+			last = a
+		}
+	}
+	return last
 }
 
 // remember stores the outcome of the change that publishes the names of ops.
@@ -199,12 +239,16 @@ func (c *clients) changeMembers(op cluster.MemberOp) error {
 
 // verify checks that node i has all acknowledged changes, and none that was reported as not made.
 func (c *clients) verify(i int) {
-	v := c.cluster.Machine(i).StateMachine.(machine).store.View()
-	defer v.Close()
 	for name, want := range c.exists {
-		zone, ok := v.FindZone(name.Parent())
-		if got := ok && v.Get(zone.ID, name.Key(), record.TypeA) != nil; got != want {
+		if got := c.hasName(i, name); got != want {
 			c.t.Fatalf("node %d: %s exists: %v, want %v", i, name, got, want)
 		}
 	}
+}
+
+func (c *clients) hasName(i int, name record.Name) bool {
+	v := c.cluster.Machine(i).StateMachine.(machine).store.View()
+	defer v.Close()
+	zone, ok := v.FindZone(name.Parent())
+	return ok && v.Get(zone.ID, name.Key(), record.TypeA) != nil
 }

@@ -7,5 +7,6 @@
 //
 //	go test ./cluster/internal/simulation -seed 17 -seeds 1 -count 20
 //
+// With -lagging, each seed only keeps a voter behind across changes of the members.
 // With -v and EIDER_TEST_LOG=1, the nodes log.
 package simulation

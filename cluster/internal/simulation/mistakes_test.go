@@ -33,7 +33,7 @@ func (s *simulation) must(errs ...error) {
 func (s *simulation) expect(condition string, holds func() bool) {
 	for start := time.Now(); !holds(); s.wait(observeInterval) {
 		if time.Since(start) > recoveryTime {
-			s.t.Fatalf("not within %v: %s\n%s", recoveryTime, condition, s.describeNodes())
+			s.t.Fatalf("not within %v: %s\n%s%s", recoveryTime, condition, s.describeNodes(), goroutines())
 		}
 	}
 }
@@ -151,7 +151,7 @@ func (s *simulation) revertDisk() {
 
 // readmitTwoWhileOneIsDown leaves a majority in which one voter knows only the old disks of the others.
 func (s *simulation) readmitTwoWhileOneIsDown() {
-	voters := s.hostsWith(func(h host) bool { return h.isMember && h.isVoter })
+	voters := s.voterHosts()
 	if len(voters) != 5 {
 		return
 	}

@@ -20,6 +20,7 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 1, "first seed")
 	seeds     = flag.Uint64("seeds", 8, "number of seeds; 1 with -short")
+	onlyLag   = flag.Bool("lagging", false, "only keep a voter behind, and omit the other steps")
 	duration  = flag.Duration("duration", 0, "real time until which further seeds start")
 )
 
@@ -80,9 +81,19 @@ func (s *simulation) run(t *testing.T) time.Duration {
 	allHosts := s.hostsWith(func(host) bool { return true })
 	defer s.switchOffStrays(allHosts...)
 	s.clients.start()
-	s.readmitTwoWhileOneIsDown() // later steps rarely leave five voters
+	if *onlyLag {
+		s.keepVoterBehind()
+		return time.Since(start)
+	}
+
+	// Later steps rarely leave five voters, or unused hosts.
+	s.readmitTwoWhileOneIsDown()
+	if s.random.IntN(2) == 0 {
+		s.keepVoterBehind()
+	}
 	for i := 0; i < stepsPerSeed && !t.Failed(); i++ {
 		pick(s.random, steps...)(s)
+		s.observeAll()
 		s.wait(pick(s.random, 0, 50*time.Millisecond, time.Second, 3*time.Second, 15*time.Second))
 	}
 	s.settle()

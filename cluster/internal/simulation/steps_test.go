@@ -35,6 +35,7 @@ var steps = []func(*simulation){
 	(*simulation).loseStore,
 	(*simulation).revertDisk,
 	(*simulation).readmitTwoWhileOneIsDown,
+	(*simulation).keepVoterBehind,
 	(*simulation).replaceHost,
 	(*simulation).cloneHost,
 	(*simulation).removeAndRevoke,
