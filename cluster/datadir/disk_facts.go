@@ -144,7 +144,11 @@ func (f *diskFacts) addMembers(id string, c *config.Config, stored membershipRea
 	at := slices.IndexFunc(members.Servers, func(s raft.Server) bool { return string(s.ID) == id })
 	isListed := at >= 0 && f.storeCluster != (Token{})
 	// A store that lists this node at another address may belong to another cluster with the same IDs.
-	isOwnStore := isListed && string(members.Servers[at].Address) == self.RaftLoc
+	isOwnStore := false
+	if isListed {
+		address, _ := raftconfig.Split(members.Servers[at].Address)
+		isOwnStore = address == self.RaftLoc
+	}
 	agreesWithIdentity := isListed && f.identityErr == nil && f.storeCluster == f.identity.Cluster
 	if isOwnStore || isListed && f.mayJoinAny || agreesWithIdentity && f.hadLogHere {
 		f.presumedCluster = f.storeCluster

@@ -46,7 +46,7 @@ type Identity struct {
 	YieldedTo        Token            `json:"gave_way,omitzero"`  // the active recovery of the same epoch, if this disk yielded to it
 	Admitted         bool             `json:"admitted"`           // the node took part in the bootstrap or was admitted by a leader
 	LogID            Token            `json:"log"`                // also stored in the Raft log; a mismatch means that the log was lost
-	Nodes            map[string]Token `json:"nodes"`              // incarnations of the other nodes
+	Nodes            map[string]Token `json:"nodes"`              // incarnations of the other nodes; Raft's configuration overrides them
 	BootstrapList    *BootstrapList   `json:"promise,omitempty"`  // bootstrap list to which this node agreed
 	PreRecoveryIDs   []string         `json:"former,omitempty"`   // members before a recovery, until the table of members contains them
 	Removed          bool             `json:"removed,omitempty"`  // permanently removed from the cluster
@@ -194,6 +194,14 @@ func (s *IdentityStore) Get() Identity {
 	id := s.id
 	id.Nodes, id.ConfirmedAt = maps.Clone(s.id.Nodes), maps.Clone(s.id.ConfirmedAt)
 	return id
+}
+
+// Peer returns an entry of Identity.Nodes, without copying the identity.
+func (s *IdentityStore) Peer(id string) (incarnation Token, isKnown bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	incarnation, isKnown = s.id.Nodes[id]
+	return incarnation, isKnown
 }
 
 // Change applies f and writes the file. If this fails, the identity remains unchanged.

@@ -2,6 +2,7 @@ package port
 
 import (
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -101,30 +102,56 @@ func (p *Port) exchangeHello(conn net.Conn, id string, s Service) (Hello, error)
 
 var errNoAddress = errors.New("its address is unknown")
 
-// Target returns ID@address for the ID of a member. Connections are pooled by target, so that none is
-// used for another member at the same address, or after its member has moved. Without
+// Target returns ID/DISK@address for a member, or ID@address while its disk is unknown. The argument is
+// its ID, or ID/DISK for another disk than that of Options.Disk. Connections are pooled by target, so that
+// none is used for another member or disk at the same address, or after its member has moved. Without
 // Options.Locate, destinations are addresses, and Target returns its argument.
-func (p *Port) Target(id string) string {
-	if p.options.Locate == nil || strings.Contains(id, "@") {
-		return id
+func (p *Port) Target(member string) string {
+	if p.options.Locate == nil || strings.Contains(member, "@") {
+		return member
 	}
-	return id + "@" + p.options.Locate(id)
+
+	id, disk, _ := strings.Cut(member, "/")
+	if disk == "" && p.options.Disk != nil {
+		disk = p.options.Disk(id)
+	}
+	if disk == "" {
+		return id + "@" + p.options.Locate(id)
+	}
+	return id + "/" + disk + "@" + p.options.Locate(id)
 }
 
 // dialTarget opens a connection to a result of Target.
-func (p *Port) dialTarget(target string, s Service, timeout time.Duration) (conn net.Conn, err error) {
-	id, address, isMember := strings.Cut(target, "@")
+func (p *Port) dialTarget(target string, s Service, timeout time.Duration) (net.Conn, error) {
+	member, address, isMember := strings.Cut(target, "@")
 	if !isMember {
-		id, address = "", target
+		return p.dialDisk("", "", target, s, timeout)
 	}
-	err = &net.OpError{Op: "dial", Net: "tcp", Err: errNoAddress}
-	if address != "" {
-		conn, _, err = p.dial(id, address, s, timeout)
-	}
-	if err != nil && isMember && p.options.OnUnreachable != nil {
+
+	id, disk, _ := strings.Cut(member, "/")
+	conn, err := p.dialDisk(id, disk, address, s, timeout)
+	if err != nil && p.options.OnUnreachable != nil {
 		p.options.OnUnreachable(id)
 	}
 	return conn, err
+}
+
+// dialDisk is like dial, but fails if the node has another incarnation than disk, unless that is empty.
+func (p *Port) dialDisk(id, disk, address string, s Service, timeout time.Duration) (net.Conn, error) {
+	if address == "" {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: errNoAddress}
+	}
+	conn, h, err := p.dial(id, address, s, timeout)
+	if err != nil {
+		return nil, err
+	}
+
+	if found := hex.EncodeToString(h.Incarnation[:]); disk != "" && found != disk {
+		p.closeConn(conn)
+		return nil, fmt.Errorf("connect to node at %s: node %q has a different data directory (incarnation %.8s, expected %.8s)",
+			address, id, found, disk)
+	}
+	return conn, nil
 }
 
 type targetProvider struct{ port *Port }

@@ -65,6 +65,9 @@ type Options struct {
 	// Locate returns the address of a member, or "". If it is set, calls and Raft messages go to IDs
 	// instead of addresses, and only to a node that proves this ID in the handshake.
 	Locate func(id string) string
+	// Disk returns the incarnation of a member as hexadecimal text, or "" if it is unknown. Calls and Raft
+	// messages then only go to a node that has this incarnation in the handshake. It may be nil.
+	Disk func(id string) string
 	// OnUnreachable is called when connecting to a member has failed. It may be nil.
 	OnUnreachable func(id string)
 	// OnRefusal is called when either side has refused a handshake because of a certificate. It may be nil.

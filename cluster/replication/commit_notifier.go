@@ -31,7 +31,7 @@ type CommitNotifier struct {
 // follower is the replication state of a follower in one term.
 //
 // CommitNotifier.mu protects it. address and term never change, and match never decreases: after a
-// rejection, or with another term or address, the whole value is replaced. Only match proves that
+// rejection, or with another term, address or disk, the whole value is replaced. Only match proves that
 // entries are on the follower's disk. sent is optimistic, and returns to match when a pipeline
 // stops.
 type follower struct {
@@ -137,7 +137,7 @@ func (n *CommitNotifier) notifyCommit(f *follower) {
 // Raft library, it assumes that their logs match that of this node. The caller holds n.mu.
 func (n *CommitNotifier) startPipelines(term uint64, last raftlog.End) {
 	for _, s := range n.trans.Followers() {
-		if f := n.follower(s.ID, s.Address, term); f.pipeline == nil {
+		if f := n.follower(s.ID, n.trans.withDisk(s.ID, s.Address), term); f.pipeline == nil {
 			f.sent = last.Index
 			n.startPipeline(s.ID, f)
 		}
@@ -155,10 +155,10 @@ func (n *CommitNotifier) matchIndex(id raft.ServerID) uint64 {
 }
 
 // HasEntries reports whether a follower has accepted all entries up to index from this leader in a
-// term.
+// term, on the disk that counts now.
 func (n *CommitNotifier) HasEntries(id raft.ServerID, term, index uint64) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f := n.followers[id]
-	return f != nil && f.term == term && f.match >= index
+	return f != nil && f.term == term && f.match >= index && n.trans.checkDisk(id, f.address) == nil
 }

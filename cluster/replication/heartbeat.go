@@ -81,7 +81,7 @@ func (t *Transport) sendHeartbeat(
 ) {
 	var resp raft.AppendEntriesResponse
 	sent := time.Now()
-	err := t.NetworkTransport.AppendEntries(id, target, &args, &resp)
+	err := sendToDisk(t, t.NetworkTransport.AppendEntries, id, target, &args, &resp)
 	t.recordExchange(id, sent, err)
 	if err == nil {
 		t.confirmations.record(id, args.Term, sent, &resp)

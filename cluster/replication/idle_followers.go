@@ -29,8 +29,8 @@ func (t *Transport) isNonVoter(id raft.ServerID) bool { return t.IsNonVoter != n
 
 // delayHeartbeat waits while a non-voter has answered a message that was sent within two thirds of
 // the heartbeat timeout.
-func (t *Transport) delayHeartbeat(id raft.ServerID, term uint64) {
-	for t.isNonVoter(id) && t.IsReplicating(id, term) {
+func (t *Transport) delayHeartbeat(id raft.ServerID, target raft.ServerAddress, term uint64) {
+	for t.isNonVoter(id) && t.isReplicatingTo(id, target, term) {
 		t.mu.Lock()
 		last := t.lastExchange[id]
 		t.mu.Unlock()
@@ -78,7 +78,7 @@ func (n *CommitNotifier) skipRepetition(id raft.ServerID, to raft.ServerAddress,
 	case <-time.After(time.Until(sent.Add(period - sent.Sub(n.created)%period))):
 	case <-t.ctx.Done():
 	}
-	return !t.IsReplicating(id, args.Term) // a message of a former leader would delay the election
+	return !t.isReplicatingTo(id, to, args.Term) // a message of a former leader would delay the election
 }
 
 // hasConfirmed reports whether the follower has accepted the same empty message. The caller holds n.mu.
@@ -122,7 +122,7 @@ func (t *Transport) sendWatched(
 ) error {
 	late := time.AfterFunc(t.config.LeaderLeaseTimeout/promptPerLease, func() { t.Notifier.resumeRepetitions(id) })
 	defer late.Stop()
-	return t.NetworkTransport.AppendEntries(id, target, args, resp)
+	return sendToDisk(t, t.NetworkTransport.AppendEntries, id, target, args, resp)
 }
 
 // confirmation is a message of the Raft library that a follower has accepted.

@@ -83,8 +83,8 @@ const unreachableCheckInterval = 250 * time.Millisecond
 // waitUntilReachable delays the failure of a message to a follower until a heartbeat succeeds.
 // After each failure, the Raft library doubles the pause before the next message, up to ten
 // seconds, and does not end the pause when the follower returns.
-func (t *Transport) waitUntilReachable(id raft.ServerID, term uint64) {
-	if t.IsReplicating == nil || !t.IsReplicating(id, term) {
+func (t *Transport) waitUntilReachable(id raft.ServerID, target raft.ServerAddress, term uint64) {
+	if !t.isReplicatingTo(id, target, term) {
 		return
 	}
 	t.mu.Lock()
@@ -101,7 +101,7 @@ func (t *Transport) waitUntilReachable(id raft.ServerID, term uint64) {
 		case <-reachable:
 			return
 		case <-check.C:
-			if !t.IsReplicating(id, term) {
+			if !t.isReplicatingTo(id, target, term) {
 				return
 			}
 		case <-t.ctx.Done():

@@ -66,7 +66,7 @@ func (n *CommitNotifier) runPipeline(id raft.ServerID, f *follower, pipeline *ap
 		n.mu.Unlock()
 	}
 	defer stop()
-	conn, err := n.trans.NetworkTransport.AppendEntriesPipeline(id, f.address)
+	conn, err := n.trans.NetworkTransport.AppendEntriesPipeline(recipient(id, f.address))
 	if err != nil {
 		return
 	}
@@ -102,7 +102,7 @@ func (n *CommitNotifier) runPipeline(id raft.ServerID, f *follower, pipeline *ap
 				return
 			}
 		case <-check.C:
-			if n.trans.IsReplicating != nil && !n.trans.IsReplicating(id, f.term) {
+			if n.trans.IsReplicating != nil && !n.trans.isReplicatingTo(id, f.address, f.term) {
 				return
 			}
 		case <-pipeline.stopped:
@@ -137,6 +137,10 @@ func endIndex(m *raft.AppendEntriesRequest) uint64 { return m.PrevLogEntry + uin
 // recordResponse records a response and reports whether the pipeline can continue.
 func (n *CommitNotifier) recordResponse(id raft.ServerID, f *follower, future raft.AppendFuture) bool {
 	err, resp, m := future.Error(), future.Response(), future.Request()
+	if n.trans.checkDisk(id, f.address) != nil {
+		return false
+	}
+
 	n.trans.recordExchange(id, future.Start(), err)
 	if err != nil {
 		return false

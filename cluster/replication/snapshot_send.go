@@ -89,25 +89,29 @@ var errPiecesUnsupported = errors.New("the node does not accept snapshots in pie
 func (t *Transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	target = t.withDisk(id, target)
 	err := errPiecesUnsupported
 	if t.CallSnapshot != nil {
 		err = t.sendSnapshot(id, target, args, resp, data)
 	}
 	if errors.Is(err, errPiecesUnsupported) {
-		err = t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
+		to, address := recipient(id, target)
+		err = t.NetworkTransport.InstallSnapshot(to, address, args, resp, data)
 	}
 	if err != nil {
-		t.waitUntilReachable(id, args.Term)
+		t.waitUntilReachable(id, target, args.Term)
+		return err
 	}
-	return err
+	return t.checkDisk(id, target)
 }
 
 // sendSnapshot sends a snapshot. If the connection breaks, it continues where it stopped.
 func (t *Transport) sendSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	to, destination := recipient(id, target)
 	if targets := t.stream.Targets(); targets != nil {
-		target, _ = targets.ServerAddr(id) // never fails
+		destination, _ = targets.ServerAddr(to) // never fails
 	}
 	var snapshotID [16]byte
 	rand.Read(snapshotID[:]) // never fails
@@ -119,7 +123,7 @@ func (t *Transport) sendSnapshot(
 		recentLatency: time.Hour,
 		call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
 			request := append(append(make([]byte, 0, 17+len(payload)), op), snapshotID[:]...)
-			return t.CallSnapshot(ctx, target, append(request, payload...))
+			return t.CallSnapshot(ctx, destination, append(request, payload...))
 		},
 	}
 	if t.Terms != nil {
@@ -139,7 +143,7 @@ func (t *Transport) sendSnapshot(
 		case s.acknowledged > before:
 			lastProgress = time.Now()
 		}
-		if time.Since(lastProgress) > snapshotIdleTimeout || !t.IsReplicating(id, args.Term) {
+		if time.Since(lastProgress) > snapshotIdleTimeout || !t.isReplicatingTo(id, target, args.Term) {
 			return err
 		}
 		s.window = minSendWindow // the link may have become slower

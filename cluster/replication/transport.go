@@ -54,6 +54,14 @@ type Options struct {
 	// CheckMayVote returns an error if this node must not vote, not even for itself. The Transport then
 	// neither asks for votes nor grants pre-votes. It may be nil.
 	CheckMayVote func() error
+	// CheckOwnDisk returns an error if this node must not ask for votes, since its configuration has another
+	// disk with its ID. It may be nil.
+	CheckOwnDisk func() error
+	// DiskOf returns the disk that the node counts as another one, or "". It may be nil.
+	DiskOf func(id string) string
+	// CountsDisk reports whether the responses of a disk count for a server by the latest configuration.
+	// disk is "" if it was unknown when the message was sent. nil: always.
+	CountsDisk func(id raft.ServerID, disk string) bool
 
 	CheckVoter    func(id raft.ServerID) error             // returns an error if this node must not ask for a vote; may be nil
 	Halted        func() bool                              // reports whether the state machine has stopped; nil: never
@@ -163,6 +171,7 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 func (t *Transport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	target = t.withDisk(id, target)
 	args.Entries = fittingEntries(args.Entries) // the library sends the others next
 	// A follower commits up to the end of its log, which may have entries of an earlier leader after
 	// those of this message.
@@ -173,7 +182,7 @@ func (t *Transport) AppendEntries(
 		}
 	}
 	if isHeartbeat(args) {
-		t.delayHeartbeat(id, args.Term)
+		t.delayHeartbeat(id, target, args.Term)
 	} else if t.Notifier.skipRepetition(id, target, args) {
 		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
 		return nil
@@ -188,9 +197,9 @@ func (t *Transport) AppendEntries(
 	case isHeartbeat(args):
 		err = t.sendWatched(id, target, args, resp)
 	case t.Notifier.answerFromPipeline(id, target, args, resp):
-		return nil
+		return t.checkDisk(id, target)
 	default:
-		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
+		err = sendToDisk(t, t.NetworkTransport.AppendEntries, id, target, args, resp)
 	}
 	t.recordExchange(id, sent, err)
 	if err == nil {
@@ -202,7 +211,7 @@ func (t *Transport) AppendEntries(
 	case err == nil:
 		t.Notifier.recordRejected(id, args.Term)
 	case args.PrevLogEntry > 0 || len(args.Entries) > 0: // heartbeats have neither
-		t.waitUntilReachable(id, args.Term)
+		t.waitUntilReachable(id, target, args.Term)
 	}
 	return err
 }
@@ -231,6 +240,9 @@ func (t *Transport) RenewTimeouts(follower raft.ServerAddress) {
 
 // recordExchange records whether a node responded to a message.
 func (t *Transport) recordExchange(id raft.ServerID, sent time.Time, err error) {
+	if errors.Is(err, errOtherDisk) {
+		return
+	}
 	if err != nil {
 		t.Notifier.resumeRepetitions(id)
 	}
@@ -272,6 +284,12 @@ func (t *Transport) CheckMayCampaign() error {
 	case t.Health.Degraded():
 		return errDegraded
 	}
+
+	if t.CheckOwnDisk != nil {
+		if err := t.CheckOwnDisk(); err != nil {
+			return err
+		}
+	}
 	return t.checkMayVote()
 }
 
@@ -300,7 +318,9 @@ func (t *Transport) RequestVote(
 	sent := time.Now()
 	request := *args // the library passes the same request for all voters
 	request.Addr = candidateName(args.ID, t.Disk)
-	send := func() error { return t.NetworkTransport.RequestVote(id, target, &request, resp) }
+	send := func() error {
+		return sendToDisk(t, t.NetworkTransport.RequestVote, id, t.withDisk(id, target), &request, resp)
+	}
 	err := retryStaleConns(send)
 	// A vote takes three writes. A voter with a slow disk repeats its response when it has finished.
 	if err != nil && time.Since(sent) >= transportTimeout && t.LastCampaignTerm() == args.Term {
@@ -328,7 +348,9 @@ func retryStaleConns(send func() error) (err error) {
 func (t *Transport) TimeoutNow(
 	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
-	return retryStaleConns(func() error { return t.NetworkTransport.TimeoutNow(id, target, args, resp) })
+	return retryStaleConns(func() error {
+		return sendToDisk(t, t.NetworkTransport.TimeoutNow, id, t.withDisk(id, target), args, resp)
+	})
 }
 
 // RequestPreVote fails like RequestVote, before the term is incremented.
@@ -338,7 +360,8 @@ func (t *Transport) RequestPreVote(
 	if err := t.checkMayAsk(id); err != nil {
 		return err
 	}
-	return retryStaleConns(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	target = t.withDisk(id, target)
+	return retryStaleConns(func() error { return sendToDisk(t, t.NetworkTransport.RequestPreVote, id, target, args, resp) })
 }
 
 // LastCampaignTerm returns the latest term in which this node started an election.

@@ -23,9 +23,12 @@ func (d *fixedHealth) Stalled() bool { return d.stalled }
 func (d *fixedHealth) Degraded() bool { return d.stalled }
 
 // openGate admits every node.
-type openGate struct{ id string }
+type openGate struct {
+	id   string
+	disk byte // first byte of the incarnation
+}
 
-func (g openGate) Self() port.Hello { return port.Hello{ID: g.id} }
+func (g openGate) Self() port.Hello { return port.Hello{ID: g.id, Incarnation: [16]byte{g.disk}} }
 
 func (openGate) Admit(*port.Hello) error { return nil }
 
@@ -45,9 +48,15 @@ func testTransport(t *testing.T, id string) *Transport {
 
 func testTransportWith(t *testing.T, gate openGate, o Options) *Transport {
 	t.Helper()
+	return locatingTransport(t, gate, o, nil)
+}
+
+// locatingTransport returns a transport that dials IDs at the result of locate, unless that is nil.
+func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id string) string) *Transport {
+	t.Helper()
 	l, err := port.Listen("127.0.0.1:0", false)
 	must(t, err)
-	p := port.New(port.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: gate})
+	p := port.New(port.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: gate, Locate: locate})
 	p.Start()
 	t.Cleanup(p.Close)
 	s := port.NewStream(p)

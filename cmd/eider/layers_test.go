@@ -313,8 +313,10 @@ var allowedImports = map[string][]string{
 		"cluster/config", "cluster/raftlog/segments", "store/boltfile", "store/disk", "store/newfile", "store/record",
 		"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "go.etcd.io/bbolt", "cluster/internal/progress",
 	},
+	"cluster/replication": {
+		"cluster/internal/progress", "cluster/internal/raftconfig", "cluster/port", "cluster/raftlog", "github.com/hashicorp/raft",
+	},
 	"cluster/raftlog/segments": {"store/disk", "github.com/hashicorp/raft"},
-	"cluster/replication":      {"cluster/internal/progress", "cluster/port", "cluster/raftlog", "github.com/hashicorp/raft"},
 	"cluster/route":            {"cluster/tokens", "zonefile/text"},
 	"cluster/secrets":          {"nameserver/scheduling", "store/record"},
 	"cluster/segments":         {"cluster/raftlog/segments"},

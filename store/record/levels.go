@@ -164,3 +164,6 @@ const (
 	// RekeyLevel is the feature level from which all nodes follow the state of a rekey.
 	RekeyLevel = Level10
 )
+
+// BoundDiskLevel is the feature level from which Raft's configuration names the disk of each member.
+const BoundDiskLevel = Level11

@@ -40,11 +40,11 @@ func newAddressBook(res *resources, state *nodeState) *addressBook {
 
 // stored implements addressbook.Sources.Stored.
 func (b *addressBook) stored(id string) string {
-	if s := findServer(raft.Configuration{Servers: b.servers()}, id); s != nil {
-		if string(s.Address) == addressbook.Placeholder(id) {
+	if s := b.server(id); s != nil {
+		if addressOf(*s) == addressbook.Placeholder(id) {
 			return ""
 		}
-		return string(s.Address)
+		return addressOf(*s)
 	}
 	if l, _ := b.state.knownLeader(); l.id == id { // this node has not received the configuration yet
 		return l.address
@@ -98,7 +98,7 @@ func (b *addressBook) isAlone() bool {
 func (b *addressBook) members() map[string]string {
 	out := map[string]string{}
 	for _, s := range b.servers() {
-		out[string(s.ID)] = string(s.Address)
+		out[string(s.ID)] = addressOf(s)
 	}
 	if len(out) == 0 {
 		for _, node := range b.config.Nodes {
@@ -128,9 +128,9 @@ func (b *addressBook) listed() (hints []addressbook.Hint) {
 		add(leader.ID, leader.Address)
 	}
 	for _, s := range b.servers() {
-		add(string(s.ID), string(s.Address))
-		if string(s.ID) == b.id && string(s.Address) != addressbook.Placeholder(b.id) {
-			add("", string(s.Address)) // after a swap, another member is there
+		add(string(s.ID), addressOf(s))
+		if string(s.ID) == b.id && addressOf(s) != addressbook.Placeholder(b.id) {
+			add("", addressOf(s)) // after a swap, another member is there
 		}
 	}
 	for _, peer := range b.identity.Get().PreRecoveryPeers {

@@ -21,6 +21,10 @@ import (
 // entries of its previous disk are lost: admit removes the node first, so that nothing depends on
 // them, and adds it again as a non-voter. The caller holds m.mu.
 func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInfo) error {
+	if err := m.bindServers(ctx, r); err != nil {
+		return err
+	}
+
 	id := raft.ServerID(peer.ID)
 	configuration, index := r.configuration()
 	server := findServer(configuration, peer.ID)
@@ -31,8 +35,10 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 		return err
 	}
 	m.state.refusals.removeHost(peer.ID, peer.connection.Host)
-	switch known := m.identity.Get().Nodes[peer.ID]; {
-	case server != nil && known == peer.Incarnation && string(server.Address) == peer.Address:
+
+	known, _ := m.addresses.countedDisk(peer.ID)
+	switch {
+	case server != nil && known == peer.Incarnation && addressOf(*server) == peer.Address:
 		return nil // already admitted, and the response was lost: keep its vote
 	case server == nil && len(configuration.Servers) >= config.MaxNodes:
 		return errors.New("the cluster has the maximum number of nodes")
@@ -41,18 +47,25 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 		if err := m.checkRemovable(ctx, r, configuration, server); err != nil {
 			return err
 		}
+	}
+	if err := m.checkMayChangeServers(ctx, r); err != nil {
+		return err
+	}
+
+	if server != nil {
 		removed := r.raft.RemoveServer(id, index, changeTimeout)
 		if err := r.await(removed); err != nil {
 			return fmt.Errorf("remove the node's previous disk: %w", err)
 		}
 		index = removed.Index()
 	}
-	// The cluster port accepts the new disk from here on. This must follow the removal, or the
+
+	// For an unbound server, the list decides which disk counts. So this must follow the removal, or the
 	// empty disk would count as the old voter, and precede the addition, which starts replication.
 	if err := m.identity.Change(func(i *datadir.Identity) { i.SetPeer(peer.ID, peer.Incarnation, m.applied()) }); err != nil {
 		return err
 	}
-	added := r.raft.AddNonvoter(id, raft.ServerAddress(peer.Address), index, changeTimeout)
+	added := r.raft.AddNonvoter(id, m.raftAddress(peer.Address, peer.Incarnation), index, changeTimeout)
 	if err := r.await(added); err != nil {
 		return fmt.Errorf("add the node: %w", err)
 	}
@@ -80,7 +93,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 			peer.ID, max(peer.Level, 1), level)
 	}
 	for _, s := range c.Servers {
-		if string(s.ID) != peer.ID && string(s.Address) == peer.Address {
+		if string(s.ID) != peer.ID && addressOf(s) == peer.Address {
 			return fmt.Errorf("the address %s belongs to node %s; give node %s another address, or remove node %s first",
 				peer.Address, s.ID, peer.ID, s.ID)
 		}
@@ -130,8 +143,8 @@ func replacedError(peer peerInfo, stored string) error {
 // checkSuccession returns an error if a node must not take the place of the member with its ID. An ID
 // moves to another host only with its disk or with a new one, and never back.
 func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) error {
-	local, stored := m.identity.Get(), m.addresses.stored(peer.ID)
-	known, isKnown := local.Nodes[peer.ID]
+	stored := m.addresses.stored(peer.ID)
+	known, isKnown := m.addresses.countedDisk(peer.ID)
 	var answer peerInfo
 	if isKnown {
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
@@ -139,10 +152,8 @@ func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) erro
 		answer, _ = m.peers.sendHello(ctx, m.addresses.Address(peer.ID), callHello, m.peers.localInfo()) // empty without a response
 	}
 	isReached := answer.ID == peer.ID && answer.Process == peer.Process
-	confirmedAt := local.ConfirmedAt[peer.ID]
-	hasMissedAdmission := confirmedAt > 0 && peer.AdmittedAt > confirmedAt // of a former leader
 	holdsSupersededFiles := peer.Former != (datadir.Token{}) && peer.Former != known
-	isSuperseded := isKnown && (peer.isMember() && !hasMissedAdmission || holdsSupersededFiles)
+	isSuperseded := isKnown && (peer.isMember() && !m.hasMissedAdmission(peer) || holdsSupersededFiles)
 	hasOlderFiles := !peer.isMember() && peer.Address != stored && peer.connection.Issued.Before(m.certificates.issuedAt(peer.ID))
 	switch {
 	case isReached:
@@ -200,7 +211,7 @@ func (m *memberManager) confirmMember(r *raftInstance, peer peerInfo) bool {
 	defer m.mu.Unlock()
 	c, _ := r.configuration()
 	server := findServer(c, peer.ID)
-	known, hasIncarnation := m.identity.Get().Nodes[peer.ID]
+	known, hasIncarnation := m.addresses.countedDisk(peer.ID)
 	t, hasOtherDisk := m.settings.table(), hasIncarnation && known != peer.Incarnation
 	isExcluded := t != nil && t.checkAdmission(peer) != nil
 	return server != nil && !hasOtherDisk && !isExcluded

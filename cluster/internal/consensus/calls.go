@@ -35,6 +35,10 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 	if from.Service == port.ServiceJoin && m != callHello && m != callAdmit && m != callCheckHistory {
 		return nil, fmt.Errorf("call %q is for members of the cluster", byte(m))
 	}
+	if err := n.checkCaller(from, m); err != nil {
+		return nil, err
+	}
+
 	switch m {
 	case callHello, callAdmit, callCheckHistory:
 		var peer peerInfo

@@ -13,7 +13,9 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/invitation"
+	"github.com/eider-dns/eider/cluster/internal/raftconfig"
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // FailLog simulates a failed write to the log.
@@ -106,4 +108,59 @@ func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 // RecordInvitation adds the invitation of a new voter to the history.
 func (n *Node) RecordInvitation(ctx context.Context) error {
 	return n.invitations.record(ctx, invitation.Terms{ID: "new", Role: invitation.Voter}, invitation.Open, "")
+}
+
+// SetLevel sets the feature level, as the first leader of an older release would.
+func (n *Node) SetLevel(ctx context.Context, level byte) error {
+	op := record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}}
+	_, err := n.proposer.proposeSetting(ctx, record.SettingLevel, op)
+	return err
+}
+
+// Server is a server of a configuration.
+type Server struct {
+	Disk    string // "": unbound
+	IsVoter bool
+}
+
+func serversByID(servers []raft.Server) map[string]Server {
+	byID := map[string]Server{}
+	for _, s := range servers {
+		_, disk := raftconfig.Split(s.Address)
+		byID[string(s.ID)] = Server{disk, s.Suffrage == raft.Voter}
+	}
+	return byID
+}
+
+// Servers returns the latest configuration.
+func (n *Node) Servers() map[string]Server { return serversByID(n.addresses.servers()) }
+
+// Configurations returns all configurations in the log.
+func (n *Node) Configurations() (list []map[string]Server) {
+	r := n.state.running.Load()
+	for index := uint64(1); index <= r.raft.LastIndex(); index++ {
+		var e raft.Log
+		if r.logs.GetLog(index, &e) == nil && e.Type == raft.LogConfiguration {
+			list = append(list, serversByID(raft.DecodeConfiguration(e.Data).Servers))
+		}
+	}
+	return list
+}
+
+// CallAsMember asks another node for its status, and then sends it a change and a command.
+func (n *Node) CallAsMember(ctx context.Context, id string, c record.Change) (statusErr, changeErr, commandErr error) {
+	_, statusErr = n.queryStatus(ctx, id)
+	encoded, changeErr := c.AppendBinary(nil)
+	if changeErr == nil {
+		changeErr = n.proposer.forward(ctx, leader{id: id}, [][]byte{encoded}, 0, nil).Err
+	}
+	_, commandErr = callJSON[memberResult](ctx, n.calls, id, callMember, memberRequest{MemberOp: MemberOp{Kind: MemberCleanup}})
+	return statusErr, changeErr, commandErr
+}
+
+// StoreAddress makes the leader store the address of a member that it has not reached there.
+func (n *Node) StoreAddress(of *Node, address string) error {
+	member := of.peers.localInfo()
+	member.Address = address
+	return n.members.moveMember(n.state.running.Load(), member, false)
 }

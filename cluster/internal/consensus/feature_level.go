@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
 	"regexp"
@@ -119,6 +120,12 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 	if !slices.Equal(r.servers(), servers) {
 		return 0, fmt.Errorf("%w: the members of the cluster have changed", errRetry)
 	}
+	if previous < record.BoundDiskLevel && level >= record.BoundDiskLevel {
+		if err := m.checkListsAgree(ctx, r); err != nil {
+			return 0, err
+		}
+	}
+
 	ops := []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{binary.BigEndian.AppendUint16(nil, level)}}}
 	if m.settings.upgradeMark() != nil {
 		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade})
@@ -126,7 +133,12 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 	if previous > 0 && previous < record.ConfigLevel && level >= record.ConfigLevel { // earlier releases let tokens fill this list
 		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingConfigs})
 	}
-	if index, err = m.proposer.proposeSetting(ctx, record.SettingLevel, ops...); err == nil {
+
+	index, err = m.proposer.proposeSetting(ctx, record.SettingLevel, ops...)
+	if errors.Is(err, ErrUnknown) {
+		m.mayHaveRaisedLevel = true
+	}
+	if err == nil {
 		m.log.Info("feature level raised", slog.Int("from", int(previous)), slog.Int("to", int(level)), slog.Uint64("index", index))
 	}
 	return index, err

@@ -103,7 +103,13 @@ func (f *formerCluster) addCandidateLocked(id, address string) {
 // hasAlwaysBeenAlone reports whether this node leads a cluster that never had another member.
 func (f *formerCluster) hasAlwaysBeenAlone() bool {
 	n := f.node
-	return n.fsm.configIndex.Load() <= bootstrapIndex && n.IsLeader() && n.Alone()
+	if !n.IsLeader() || !n.Alone() || n.identity.Get().Epoch > 0 {
+		return false
+	}
+
+	// The index of the configuration is no sign of other members, since a binding changes it, too.
+	t := n.settings.table()
+	return t == nil || len(t.table.Nodes) <= 1 && len(t.table.Fenced) == 0
 }
 
 // rejectStranger returns an error if a node with this cluster's ID cannot be a member. Leaders up to

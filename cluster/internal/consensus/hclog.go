@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLog forwards log messages of the Raft library to slog. Info messages become debug messages,
@@ -60,6 +61,11 @@ func attr(key string, v any) slog.Attr {
 				return slog.String(key, fmt.Sprintf(f, v[1:]...))
 			}
 		}
+	case raft.Server: // operators know addresses without their disks
+		v.Address = raft.ServerAddress(addressOf(v))
+		return slog.Any(key, v)
+	case raft.ServerAddress:
+		return slog.String(key, addressOf(raft.Server{Address: v}))
 	case string:
 		return slog.String(key, v)
 	case time.Duration:

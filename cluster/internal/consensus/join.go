@@ -174,24 +174,36 @@ func (j *joiner) resumeFromCheckpoint(r *raftInstance) error {
 	if stateCluster := clusterOf(j.fsm.sm); stateCluster != (datadir.Token{}) {
 		id.Cluster = stateCluster // the configuration may have changed
 	}
-	// The lost entries may have used serials that secondaries have seen.
-	entry, err := serialJumpEntry(id)
-	if err == nil {
-		err = r.logs.StoreLog(&raft.Log{
-			Index:      latest.Index + 1,
-			Term:       latest.Term,
-			Type:       raft.LogCommand,
-			Data:       entry,
-			AppendedAt: time.Now(),
-		})
-	}
-	if err != nil {
+	if err := appendResumption(r.logs, latest, id); err != nil {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
+
 	j.log.Error("log lost: resumed from the checkpoint; later changes are lost", slog.Uint64("index", latest.Index))
 	return j.identity.Change(func(i *datadir.Identity) {
 		i.Admitted, i.Cluster = true, id.Cluster
 		i.AdmittedAt, i.CatchUpTo = 0, 0
+	})
+}
+
+// appendResumption writes the first entries after the checkpoint of an only node that has lost its log.
+func appendResumption(logs *raftlog.Store, checkpoint *raft.SnapshotMeta, id datadir.Identity) error {
+	if last, err := logs.LastIndex(); err != nil || last > checkpoint.Index+1 { // an interrupted start has written them
+		return err
+	}
+
+	// The checkpoint binds the ID to the previous incarnation, so this one could not vote for itself.
+	self := newServer(id.ID, addressOf(checkpoint.Configuration.Servers[0]), true)
+	configuration := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{self}})
+
+	// The lost entries may have used serials that secondaries have seen.
+	serialJump, err := serialJumpEntry(id)
+	if err != nil {
+		return err
+	}
+
+	return logs.StoreLogs([]*raft.Log{
+		{Index: checkpoint.Index + 1, Term: checkpoint.Term, Type: raft.LogConfiguration, Data: configuration, AppendedAt: time.Now()},
+		{Index: checkpoint.Index + 2, Term: checkpoint.Term, Type: raft.LogCommand, Data: serialJump, AppendedAt: time.Now()},
 	})
 }
 
@@ -295,38 +307,4 @@ func (j *joiner) followLeader(answers map[string]peerInfo) {
 // isAnotherHost reports whether the stored address of this node is not its own.
 func (j *joiner) isAnotherHost(stored string) bool {
 	return stored != "" && stored != addressbook.Placeholder(j.id) && stored != j.self.RaftLoc
-}
-
-// isLaterIncarnation reports whether a peer may vote in place of the incarnation that this node knows,
-// although no leader has announced it.
-//
-// The peer has applied its admission, so it votes for no candidate that lacks that entry. Its admission
-// must follow the known incarnation, and every configuration of this node: otherwise the peer may have been
-// superseded in turn, and its vote would count for a successor that has acknowledged later entries.
-func isLaterIncarnation(r *raftInstance, peer peerInfo) bool {
-	confirmedAt := r.identity.Get().ConfirmedAt[peer.ID]
-	if confirmedAt == 0 || peer.AdmittedAt <= confirmedAt || peer.AdmittedAt < r.fsm.configIndex.Load() {
-		return false
-	}
-	for index := max(peer.AdmittedAt, r.applied()) + 1; index <= r.raft.LastIndex(); index++ {
-		var entry raft.Log
-		if r.logs.GetLog(index, &entry) != nil || entry.Type == raft.LogConfiguration {
-			return false
-		}
-	}
-	return true
-}
-
-// acceptDisk accepts the new incarnation of a node whose disk was replaced while this node was down.
-// Both states must contain the same founding: if a majority of the nodes was wiped and bootstrapped a new
-// cluster, its founding differs, while a readmitted node has copied the state of the cluster.
-func (j *joiner) acceptDisk(peer peerInfo, confirmedAt uint64) {
-	if j.identity.Get().Nodes[peer.ID] == peer.Incarnation || !j.peers.isOfCluster(peer) || j.peers.settings.isFenced(peer.Incarnation) {
-		return
-	}
-	if err := j.identity.Change(func(i *datadir.Identity) { i.SetPeer(peer.ID, peer.Incarnation, confirmedAt) }); err != nil {
-		j.log.Warn("failed to save the new incarnation of a node", slog.String("peer", peer.ID), slog.Any("err", err))
-		return
-	}
-	j.log.Info("accepted the new disk of a node", slog.String("peer", peer.ID))
 }

@@ -1,12 +1,14 @@
 package consensus
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/internal/addressbook"
+	"github.com/eider-dns/eider/cluster/internal/raftconfig"
 )
 
 // checkAddresses requests a search for each member that announces another address than the stored one.
@@ -16,7 +18,7 @@ func (m *memberManager) checkAddresses(servers []raft.Server, answers map[string
 		if id == m.id {
 			address = m.self.RaftLoc
 		}
-		if address != "" && address != string(s.Address) {
+		if address != "" && address != addressOf(s) {
 			m.addresses.announce(id, address)
 			m.search.request(id)
 		}
@@ -58,13 +60,28 @@ func (m *memberManager) recordAddresses(r *raftInstance, ids []string, found map
 func (m *memberManager) moveMember(r *raftInstance, member peerInfo, mayDisplace bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if err := m.bindServers(r.ctx, r); err != nil {
+		return err
+	}
+
 	c, index := r.configuration()
 	server := findServer(c, member.ID)
 	if server == nil || member.ID != m.id && !m.peers.isKnownMember(member) { // removed or readmitted since the search
 		return nil
 	}
+
+	// The library compares addresses with their disks, so it would store one address for two members.
+	i := slices.IndexFunc(c.Servers, func(s raft.Server) bool { return s.ID != server.ID && addressOf(s) == member.Address })
+	if i >= 0 && !mayDisplace {
+		return fmt.Errorf("the address %s belongs to node %s", member.Address, c.Servers[i].ID)
+	}
+	if err := m.checkMayChangeServers(r.ctx, r); err != nil {
+		return err
+	}
+
 	setAddress := func(s raft.Server, address string) error {
-		change := r.raft.AddNonvoter(s.ID, raft.ServerAddress(address), index, changeTimeout) // a voter keeps its vote
+		_, disk := raftconfig.Split(s.Address)
+		change := r.raft.AddNonvoter(s.ID, raftconfig.Bind(address, disk), index, changeTimeout) // a voter keeps its vote
 		if err := r.await(change); err != nil {
 			return err
 		}
@@ -72,8 +89,7 @@ func (m *memberManager) moveMember(r *raftInstance, member peerInfo, mayDisplace
 		m.log.Info("node address updated", slog.String("peer", string(s.ID)), slog.String("address", address))
 		return nil
 	}
-	i := slices.IndexFunc(c.Servers, func(s raft.Server) bool { return s.ID != server.ID && string(s.Address) == member.Address })
-	if i >= 0 && mayDisplace {
+	if i >= 0 {
 		if err := setAddress(c.Servers[i], addressbook.Placeholder(string(c.Servers[i].ID))); err != nil {
 			return err
 		}

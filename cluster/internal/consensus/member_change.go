@@ -144,6 +144,10 @@ func (m *memberManager) setVotePreference(ctx context.Context, r *raftInstance, 
 // configuration, so that the node cannot rejoin in between. If the leader crashes after the first
 // step, the next leader completes the removal.
 func (m *memberManager) removeMember(ctx context.Context, r *raftInstance, id string) (uint64, error) {
+	if err := m.bindServers(ctx, r); err != nil {
+		return 0, err
+	}
+
 	c, index := r.configuration()
 	server := findServer(c, id)
 	if server != nil {
@@ -153,8 +157,12 @@ func (m *memberManager) removeMember(ctx context.Context, r *raftInstance, id st
 		if err := m.checkRemovable(ctx, r, c, server); err != nil {
 			return 0, err
 		}
+		if err := m.checkMayChangeServers(ctx, r); err != nil {
+			return 0, err
+		}
 	}
-	incarnation := m.identity.Get().Nodes[id]
+
+	incarnation, _ := m.addresses.countedDisk(id)
 	done, err := m.updateTable(ctx, r, func(t *memberTable) error {
 		if _, ok := t.Nodes[id]; !ok {
 			return unknownMemberError(id)
@@ -162,7 +170,7 @@ func (m *memberManager) removeMember(ctx context.Context, r *raftInstance, id st
 		delete(t.Nodes, id)
 		if server != nil {
 			t.fence(incarnation)
-			t.addLeft(id, server.Address)
+			t.addLeft(id, addressOf(*server))
 		}
 		for other, e := range t.Nodes {
 			if e.Replaces == id {

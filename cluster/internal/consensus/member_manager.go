@@ -60,6 +60,8 @@ type memberManager struct {
 	// mu serializes changes of members, of the feature level and of leadership. It is held while
 	// waiting for other nodes.
 	mu waitingLock
+	// mayHaveRaisedLevel means that the outcome of an attempt to raise the feature level is unknown. mu protects it.
+	mayHaveRaisedLevel bool
 
 	// stateMu protects what this leader has learned from its polls. run discards all of it when it
 	// finds that this node does not lead, since it would be outdated in a later term.
@@ -82,6 +84,7 @@ type memberManager struct {
 // pollResult is the latest status of a node.
 type pollResult struct {
 	status  Status
+	listSum uint64    // as in statusAnswer
 	since   time.Time // start of the period for which it has kept up; zero: it does not
 	stalled time.Time // start of the period for which it has lacked entries and received none; zero: it does not
 }
@@ -99,7 +102,7 @@ func newMembers(n *Node, mayLead func(report []byte) bool) *memberManager {
 type leaderUpdate struct {
 	leaderTarget
 	Safe  uint64                   `json:"safe"`
-	Nodes map[string]datadir.Token `json:"nodes"`
+	Nodes map[string]datadir.Token `json:"nodes"` // the leader's list; nil from record.BoundDiskLevel on
 	// Diverged contains the nodes with a different state. It is nil before the first comparison.
 	Diverged map[string]uint64 `json:"diverged"`
 	// Voteless contains the non-voters. A node that returns may still have an older configuration
@@ -204,7 +207,7 @@ func (m *memberManager) poll(r *raftInstance) {
 		safe = min(safe, st.Durable)
 	}
 	m.safe.Store(safe)
-	m.recordAnswers(r, answers)
+	m.recordAnswers(r, latest)
 	m.checkAddresses(servers, answers)
 	m.compareChains(r, chains)
 	if r.divergedAt() != 0 || isRefuted(m.content.currentStatus()) {
@@ -214,6 +217,7 @@ func (m *memberManager) poll(r *raftInstance) {
 		r.comparer.start(answers)
 	}
 	m.advanceUpgrade(r, servers, answers)
+	m.continueBinding(r)
 	m.certificates.recordPoll(r.ctx, servers, answers)
 	for _, s := range servers {
 		if s.Suffrage == raft.Nonvoter && m.isCaughtUp(string(s.ID)) && m.shouldVote(string(s.ID)) {
@@ -226,10 +230,24 @@ func (m *memberManager) poll(r *raftInstance) {
 	if m.self.Witness {
 		m.transferToFullNode(r, reports)
 	}
-	if len(servers) == 1 && len(m.identity.Get().Nodes) > 0 { // the other nodes have left and cannot readmit this one
-		if err := m.identity.Change(func(i *datadir.Identity) { clear(i.Nodes) }); err != nil {
-			m.log.Warn("failed to remove former members from the node's identity", slog.Any("err", err))
-		}
+	if len(servers) == 1 {
+		m.forgetFormerMembers(r)
+	}
+}
+
+// forgetFormerMembers empties the list in the identity once the other nodes have left, since they cannot
+// readmit this one.
+func (m *memberManager) forgetFormerMembers(r *raftInstance) {
+	if len(m.identity.Get().Nodes) == 0 || !m.mu.TryLock() {
+		return
+	}
+	defer m.mu.Unlock()
+	if len(r.servers()) > 1 { // a node was admitted during the poll
+		return
+	}
+
+	if err := m.identity.Change(func(i *datadir.Identity) { clear(i.Nodes) }); err != nil {
+		m.log.Warn("failed to remove former members from the node's identity", slog.Any("err", err))
 	}
 }
 
@@ -253,7 +271,7 @@ func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
 	return leaderUpdate{
 		leaderTarget: r.target(),
 		Safe:         m.safe.Load(),
-		Nodes:        m.incarnations(),
+		Nodes:        m.announcedList(),
 		Diverged:     diverged,
 		Voteless:     voteless,
 		Witnesses:    witnesses,
@@ -261,13 +279,15 @@ func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
 	}
 }
 
-// incarnations returns the incarnations of all nodes, including this one.
+// incarnations returns the disks that count as the members, as far as they are known, and that of this node.
 func (m *memberManager) incarnations() map[string]datadir.Token {
 	id := m.identity.Get()
 	nodes := make(map[string]datadir.Token, len(id.Nodes)+1)
 	for _, s := range m.addresses.servers() {
-		if t, ok := id.Nodes[string(s.ID)]; ok {
-			nodes[string(s.ID)] = t
+		if disk, ok := boundDisk(&s); ok {
+			nodes[string(s.ID)] = disk
+		} else if disk, ok := id.Nodes[string(s.ID)]; ok {
+			nodes[string(s.ID)] = disk
 		}
 	}
 	nodes[id.ID] = id.Incarnation
@@ -275,7 +295,7 @@ func (m *memberManager) incarnations() map[string]datadir.Token {
 }
 
 // recordAnswers stores the status of the nodes, and since when each has kept up.
-func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]Status) {
+func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]pollAnswer) {
 	last, toApply := r.raft.LastIndex(), r.logs.ToApply()
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
@@ -283,7 +303,11 @@ func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]Status
 	m.polled = make(map[string]pollResult, len(answers))
 	m.recordUnreachable(r, answers)
 	for id, st := range answers {
-		poll := pollResult{status: st, since: previous[id].since}
+		if previous[id].status.Incarnation != st.Incarnation {
+			delete(previous, id) // it was about another disk
+		}
+
+		poll := pollResult{status: st.Status, listSum: st.ListSum, since: previous[id].since}
 		switch {
 		case st.LastIndex < m.previousIndex || st.Applied+maxPromotionLag < toApply || st.Leader != m.id:
 			poll.since = time.Time{}
@@ -312,7 +336,7 @@ func (m *memberManager) stalledSeconds() map[string]int {
 }
 
 // recordUnreachable updates since when nodes have been unreachable. The caller holds m.stateMu.
-func (m *memberManager) recordUnreachable(r *raftInstance, answers map[string]Status) {
+func (m *memberManager) recordUnreachable(r *raftInstance, answers map[string]pollAnswer) {
 	since := map[string]time.Time{}
 	for _, s := range r.servers() {
 		id := string(s.ID)
@@ -321,21 +345,6 @@ func (m *memberManager) recordUnreachable(r *raftInstance, answers map[string]St
 		}
 	}
 	m.unreachableSince = since
-}
-
-// announceMembers sends the incarnations to all nodes immediately, so that the next leader knows
-// them as well.
-func (m *memberManager) announceMembers(ctx context.Context, r *raftInstance) {
-	update := m.newLeaderUpdate(r)
-	ctx, cancel := context.WithTimeout(ctx, r.patience(pollTimeout))
-	defer cancel()
-	var calls sync.WaitGroup
-	for _, s := range r.servers() {
-		if string(s.ID) != m.id {
-			calls.Go(func() { _, _ = m.pollMember(ctx, string(s.ID), update, pollAnswer{}) }) // the next poll sends it again
-		}
-	}
-	calls.Wait()
 }
 
 // lastPoll returns the result of the last poll for a node, or the zero value if it did not respond.
@@ -386,6 +395,9 @@ func (n *Node) onPoll(from port.Hello, payload []byte) ([]byte, error) {
 	}
 	n.applyLeaderUpdate(from, update)
 	answer := statusAnswer{Chain: n.fsm.encodedChain(), IsComparisonDue: n.content.isDue(), Status: n.Status()}
+	if len(update.Nodes) > 0 {
+		answer.ListSum = listSum(n.members.incarnations())
+	}
 	if answer.HoldsLostChanges {
 		answer.Chain = nil // the leader would advise wiping this node
 	}

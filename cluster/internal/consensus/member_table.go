@@ -14,8 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/addressbook"
@@ -66,8 +64,8 @@ type memberTable struct {
 const maxLeft = 32
 
 // addLeft adds the host of a leaving node to Left.
-func (t *memberTable) addLeft(id string, address raft.ServerAddress) {
-	host, _, err := net.SplitHostPort(string(address))
+func (t *memberTable) addLeft(id, address string) {
+	host, _, err := net.SplitHostPort(address)
 	if err == nil && len(t.Left) < maxLeft {
 		t.Left[id] = host
 	}

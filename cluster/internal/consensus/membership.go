@@ -201,7 +201,7 @@ func (m *memberManager) list() Members {
 	out := Members{Cluster: id.Name, ClusterID: id.Cluster.String(), Epoch: id.Epoch, Index: m.fsm.configIndex.Load()}
 	nodes := map[string]Member{}
 	for _, s := range m.addresses.servers() {
-		nodes[string(s.ID)] = Member{ID: string(s.ID), Address: string(s.Address), In: true, Voter: s.Suffrage == raft.Voter}
+		nodes[string(s.ID)] = Member{ID: string(s.ID), Address: addressOf(s), In: true, Voter: s.Suffrage == raft.Voter}
 	}
 	if t := m.settings.table(); t != nil {
 		for id, e := range t.table.Nodes {

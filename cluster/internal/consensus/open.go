@@ -102,14 +102,15 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		Log:       n.log,
 		Dial:      o.Dial,
 		Gate: &peerAdmission{
-			identity:  n.identity,
-			log:       n.log,
-			isFenced:  n.settings.isFenced,
-			onConnect: n.requestMeasurement,
-			checkPeer: n.checkPeer,
+			identity:    n.identity,
+			log:         n.log,
+			isFenced:    n.settings.isFenced,
+			onConnect:   n.requestMeasurement,
+			checkPeer:   n.checkPeer,
+			countedDisk: n.addresses.countedDisk,
 		},
 		Invitations: &n.invitations.server,
-		Locate:      n.addresses.Address, OnUnreachable: n.search.request,
+		Locate:      n.addresses.Address, Disk: n.addresses.countedDiskText, OnUnreachable: n.search.request,
 		OnRefusal: n.state.refusals.addHandshake, Standing: n.standing,
 	})
 	if o.Keys != nil {

@@ -339,7 +339,7 @@ func (l *observedLog) GetLog(index uint64, e *raft.Log) error {
 // newRaft calls raft.NewRaft on a goroutine that GetLog may end.
 func (l *observedLog) newRaft(c *raft.Config, snaps raft.SnapshotStore) (started *raft.Raft, err error) {
 	r := l.instance
-	votes := &voteStore{stable: l.Store, checkVote: func([]byte) error { return r.checkMayVote() }}
+	votes := &voteStore{stable: l.Store, checkVote: r.checkVote}
 
 	done := make(chan struct{})
 	go func() {

@@ -11,6 +11,18 @@ import (
 	"github.com/eider-dns/eider/cluster/port"
 )
 
+// testGate returns the gate of a node whose servers are unbound.
+func testGate(s *datadir.IdentityStore, onConnect func()) *peerAdmission {
+	return &peerAdmission{
+		identity:    s,
+		log:         slog.New(slog.DiscardHandler),
+		isFenced:    func(datadir.Token) bool { return false },
+		checkPeer:   func(h *port.Hello) error { return s.VerifyPeer(h.ID, h.Incarnation) },
+		countedDisk: s.Peer,
+		onConnect:   onConnect,
+	}
+}
+
 // testPort returns the cluster port of a node, and its identity.
 func testPort(t *testing.T, id string) (*port.Port, *datadir.IdentityStore) {
 	t.Helper()
@@ -28,7 +40,7 @@ func testPort(t *testing.T, id string) (*port.Port, *datadir.IdentityStore) {
 	log := slog.New(slog.DiscardHandler)
 	p := port.New(port.Options{
 		Listener: l, Advertise: l.Addr().String(), Log: log,
-		Gate:   &peerAdmission{identity: s, log: log, isFenced: func(datadir.Token) bool { return false }, onConnect: func() {}},
+		Gate:   testGate(s, func() {}),
 		Handle: func(context.Context, port.Hello, port.Method, []byte) ([]byte, error) { return nil, nil },
 	})
 	p.Start()
@@ -68,12 +80,7 @@ func TestHandshakeRefusals(t *testing.T) {
 func TestAdmittedPeersAreMeasured(t *testing.T) {
 	_, s := testPort(t, "a")
 	n := &Node{measureRequests: make(chan struct{}, 1)}
-	g := peerAdmission{
-		identity:  s,
-		log:       slog.New(slog.DiscardHandler),
-		isFenced:  func(datadir.Token) bool { return false },
-		onConnect: n.requestMeasurement,
-	}
+	g := testGate(s, n.requestMeasurement)
 	for _, tt := range []struct {
 		rule     string
 		cluster  datadir.Token

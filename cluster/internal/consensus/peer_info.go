@@ -51,6 +51,7 @@ type peerInfo struct {
 
 	AdmittedAt uint64        `json:"admitted_at,omitempty"` // as in its identity, once it has applied that index
 	Former     datadir.Token `json:"former,omitzero"`       // the incarnation whose files it holds
+	IsBound    bool          `json:"bound,omitempty"`       // its latest configuration binds its ID to its disk
 
 	History progress.History `json:"history,omitzero"`
 
@@ -107,6 +108,7 @@ type peerFinder struct {
 
 	process     datadir.Token // random ID of this process, to detect copies of a data directory
 	isDuplicate atomic.Bool
+	boundPeers  boundPeers
 }
 
 // localInfo returns the information about this node.
@@ -118,6 +120,7 @@ func (f *peerFinder) localInfo() peerInfo {
 		Expect: f.config.Expect, BootstrapList: id.BootstrapList,
 		Level: FeatureLevel, Recovery: id.Recovery, YieldedTo: id.YieldedTo, Voters: countVoters(f.addresses.servers()),
 		History: f.guard.summary(), IsDuplicate: f.isDuplicate.Load(), Former: id.FormerIncarnation,
+		IsBound: f.addresses.isSelfBound(id.Incarnation),
 	}
 	if f.applied() >= id.AdmittedAt {
 		info.AdmittedAt = id.AdmittedAt
@@ -230,7 +233,7 @@ func (f *peerFinder) isKnownMember(peer peerInfo) bool {
 	if !peer.isMember() || !sharesHistory || isFenced {
 		return false
 	}
-	if incarnation, ok := id.Nodes[peer.ID]; ok {
+	if incarnation, ok := f.addresses.countedDisk(peer.ID); ok {
 		return incarnation == peer.Incarnation
 	}
 	return t != nil && t.table.Founding == peer.Founding && f.addresses.members()[peer.ID] != ""
@@ -285,6 +288,8 @@ func (f *peerFinder) sendHello(ctx context.Context, address string, m port.Metho
 	if peer.ID != hello.ID || peer.Incarnation != hello.Incarnation {
 		return peer, fmt.Errorf("node %s responded as node %s", hello.ID, peer.ID)
 	}
+
+	f.boundPeers.observe(peer)
 	return peer, nil
 }
 
@@ -293,6 +298,7 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 	n.conflicts.checkCaller(peer) // first, since the response includes whether this node yielded
 	n.members.observeOlderRelease(peer)
 	n.guard.observeHello(peer)
+	n.peers.boundPeers.observe(peer)
 	n.peers.observe(peer)
 	answer := n.peers.localInfo()
 	if n.peers.isKnownMember(peer) {
@@ -311,8 +317,8 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 		mayJoinAsNew := answer.Expected || n.members.autoJoin.Load()
 		answer.Removed = t.table.fenced(peer.Incarnation) || t.table.fenced(peer.Former) && !mayJoinAsNew
 	}
-	if s := findServer(raft.Configuration{Servers: n.addresses.servers()}, peer.ID); s != nil {
-		answer.YourAddress = string(s.Address)
+	if s := n.addresses.server(peer.ID); s != nil {
+		answer.YourAddress = addressOf(*s)
 	}
 	r := n.state.running.Load()
 	if r != nil && answer.Leads && peer.isMember() && peer.sharesHistory(answer) {

@@ -105,7 +105,8 @@ func (r *raftInstance) start() error {
 		Halted: func() bool { return r.state.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers,
 		Applied: applied, IsNonVoter: r.isNonVoter, Terms: r.logs.Terms, CheckSnapshot: r.guard.checkSnapshot,
 		WritingTerm: r.writingTerm, IsFollowing: r.isFollowing, CheckVoter: r.confirmOriginal,
-		Disk: r.identity.Get().Incarnation.String(), CheckMayVote: r.checkMayVote,
+		Disk: r.identity.Get().Incarnation.String(), CheckMayVote: r.checkMayVote, CheckOwnDisk: r.checkOwnDisk,
+		DiskOf: r.addresses.countedDiskText, CountsDisk: r.countsDisk,
 		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
 			return r.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
 		},

@@ -121,7 +121,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	for _, server := range c.Servers {
 		formerIDs = append(formerIDs, string(server.ID))
 		if string(server.ID) != id.ID {
-			formerPeers = append(formerPeers, datadir.FormerPeer{ID: string(server.ID), Address: string(server.Address)})
+			formerPeers = append(formerPeers, datadir.FormerPeer{ID: string(server.ID), Address: addressOf(server)})
 		}
 	}
 	point := datadir.RecoveryPoint{
@@ -149,7 +149,9 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	if err := logs.SetUint64([]byte(raftlog.KeyCurrentTerm), next); err != nil {
 		return fmt.Errorf("write the term: %w", err)
 	}
-	configuration := raft.Configuration{Servers: []raft.Server{newServer(id.ID, string(self.Address), true)}}
+
+	// The server is unbound, since the configuration may have an earlier disk of this node.
+	configuration := raft.Configuration{Servers: []raft.Server{newServer(id.ID, addressOf(*self), true)}}
 	serialJump, err := serialJumpEntry(s.Get())
 	if err != nil {
 		return err

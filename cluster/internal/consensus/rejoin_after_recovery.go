@@ -194,7 +194,7 @@ func (j *rejoiner) discardState(leader peerInfo, text string) {
 	peers := []datadir.FormerPeer{{ID: leader.ID, Address: leader.Address}}
 	for _, s := range j.addresses.servers() {
 		if string(s.ID) != j.id && string(s.ID) != leader.ID {
-			peers = append(peers, datadir.FormerPeer{ID: string(s.ID), Address: string(s.Address)})
+			peers = append(peers, datadir.FormerPeer{ID: string(s.ID), Address: addressOf(s)})
 		}
 	}
 	if err := j.identity.Change(func(i *datadir.Identity) { i.DiscardReason, i.PreRecoveryPeers = text, peers }); err != nil {

@@ -168,7 +168,7 @@ func (a *appliedSettings) formerNodes(servers []raft.Server) map[string]string {
 		out[host] = id
 	}
 	for _, s := range servers {
-		if host, _, err := net.SplitHostPort(string(s.Address)); err == nil {
+		if host, _, err := net.SplitHostPort(addressOf(s)); err == nil {
 			delete(out, host)
 		}
 	}

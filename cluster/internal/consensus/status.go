@@ -222,6 +222,8 @@ type statusAnswer struct {
 	Report []byte `json:"report,omitempty"`
 	Chain  []byte `json:"chain,omitempty"` // hash chain, for the leader
 
+	ListSum uint64 `json:"list_sum,omitempty"` // of the disks that it counts, if the leader has announced its list
+
 	Links map[string]Link `json:"links,omitempty"` // omitted in the polls of the leader
 
 	IsComparisonDue bool `json:"comparison_due,omitempty"` // asks the leader to compare the data of the nodes

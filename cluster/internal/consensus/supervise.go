@@ -22,6 +22,7 @@ func (n *Node) supervise(r *raftInstance) {
 	// failed and no r, the node has halted permanently, and its log is closed.
 	failed := n.Status().State == stateFailed // the preflight check failed, or the disk is read-only
 	pause := minRestartDelay
+	connectedAs := n.identity.Get().Incarnation
 	for n.ctx.Err() == nil {
 		if failed {
 			if r != nil { // the operator must resolve the problem
@@ -40,6 +41,11 @@ func (n *Node) supervise(r *raftInstance) {
 		}
 		if err == nil {
 			err = n.bootstrapper.removePermit()
+		}
+		// Other nodes know the disk only from the handshake, so no connection may outlive an incarnation.
+		if current := n.identity.Get().Incarnation; current != connectedAs {
+			n.port.CloseConns()
+			connectedAs = current
 		}
 		if err == nil {
 			err = r.start()

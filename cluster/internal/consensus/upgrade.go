@@ -198,6 +198,11 @@ func (m *memberManager) finishUpgrade(ctx context.Context, r *raftInstance) (uin
 	case common <= level:
 		return 0, nil
 	default:
-		return m.raiseLevel(ctx, r, servers, common)
+		index, err := m.raiseLevel(ctx, r, servers, common)
+		if err != nil {
+			return 0, err
+		}
+		_ = m.bindServers(ctx, r) // the upgrade is finished, and the next poll continues this
+		return index, nil
 	}
 }

@@ -22,10 +22,11 @@ const (
 	quorumPollInterval = 20 * time.Millisecond
 )
 
-// isCaughtUp reports whether a node has kept up with the log for some time.
+// isCaughtUp reports whether the disk that counts as a node has kept up with the log for some time.
 func (m *memberManager) isCaughtUp(id string) bool {
-	since := m.lastPoll(id).since
-	return !since.IsZero() && time.Since(since) >= m.tuning.Stable
+	poll := m.lastPoll(id)
+	isSameDisk := poll.status.Incarnation == m.addresses.countedDiskText(id)
+	return isSameDisk && !poll.since.IsZero() && time.Since(poll.since) >= m.tuning.Stable
 }
 
 // shouldVote reports whether a node should be a voter.
@@ -42,7 +43,17 @@ func (m *memberManager) promote(r *raftInstance, s raft.Server) {
 	if server == nil || server.Suffrage != raft.Nonvoter {
 		return
 	}
-	if err := r.await(r.raft.AddVoter(s.ID, server.Address, index, changeTimeout)); err != nil {
+
+	// The ID may have moved to another disk while this waited for the lock.
+	if !m.isCaughtUp(string(s.ID)) || !r.hasConfiguration(s.ID) {
+		return
+	}
+
+	err := m.checkMayChangeServers(r.ctx, r)
+	if err == nil {
+		err = r.await(r.raft.AddVoter(s.ID, server.Address, index, changeTimeout))
+	}
+	if err != nil {
 		m.log.Warn("failed to make a node a voter", slog.String("peer", string(s.ID)), slog.Any("err", err))
 		return
 	}
@@ -51,13 +62,21 @@ func (m *memberManager) promote(r *raftInstance, s raft.Server) {
 
 // demote permanently makes a node a non-voter.
 func (m *memberManager) demote(ctx context.Context, r *raftInstance, id string) (uint64, error) {
+	if err := m.bindServers(ctx, r); err != nil {
+		return 0, err
+	}
+
 	c, index := r.configuration()
 	server := findServer(c, id)
 	if server != nil && server.Suffrage == raft.Voter {
 		if err := m.checkRemovable(ctx, r, c, server); err != nil {
 			return 0, err
 		}
+		if err := m.checkMayChangeServers(ctx, r); err != nil {
+			return 0, err
+		}
 	}
+
 	done, err := m.setVotePreference(ctx, r, id, voteNo)
 	if err != nil || server == nil || server.Suffrage != raft.Voter {
 		return done, err

@@ -28,6 +28,17 @@ func (r *raftInstance) checkMayVote() error {
 	return nil
 }
 
+// checkVote returns an error if this node must not vote for a candidate. Raft names the node itself by its
+// address, and the transport gives all others another name.
+func (r *raftInstance) checkVote(candidate []byte) error {
+	if string(candidate) == r.self.RaftLoc {
+		if err := r.checkOwnDisk(); err != nil {
+			return err
+		}
+	}
+	return r.checkMayVote()
+}
+
 // voteStore is the raft.StableStore of an instance. It refuses a vote before either of its two writes,
 // and reverses their order. Only the main loop of Raft uses it.
 //

@@ -12,16 +12,32 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// startThreeOf starts a cluster of three voters that node 0 leads. The further hosts are spare.
-func startThreeOf(t *testing.T, hosts int) *clustertest.Cluster {
-	c := startCluster(t, clustertest.Options{Nodes: hosts, Late: hosts})
-	for i := range 3 {
-		check(t, c.TryRestart(i, func(own *config.Config) { own.Nodes = own.Nodes[:3] }))
+// startThreeOf starts a cluster of three voters at a feature level, which node 0 leads. The further hosts are spare.
+func startThreeOf(t *testing.T, hosts int, level uint16) *clustertest.Cluster {
+	return startAtLevel(t, clustertest.Options{Nodes: hosts}, 3, level)
+}
+
+func startAtLevel(t *testing.T, o clustertest.Options, voters int, level uint16) *clustertest.Cluster {
+	o.Late = o.Nodes
+	c := startCluster(t, o)
+	start := func(i int) { check(t, c.TryRestart(i, func(own *config.Config) { own.Nodes = own.Nodes[:voters] })) }
+	for i := range voters - 1 {
+		start(i)
 	}
-	c.WaitVoters(3)
+
+	// No leader sets a level while a member has not responded.
+	if level < cluster.FeatureLevel {
+		check(t, c.Node(c.WaitLeader()).SetLevel(t.Context(), byte(level)))
+	}
+	start(voters - 1)
+	c.WaitVoters(voters)
+
 	c.Lead(0)
 	propose(t, c.Node(0), 1)
 	time.Sleep(time.Second)
+	if got := c.Node(0).ClusterLevel(); got != level {
+		t.Fatalf("the feature level is %d, want %d", got, level)
+	}
 	return c
 }
 
@@ -31,13 +47,6 @@ func addVoter(t *testing.T, c *clustertest.Cluster, i int) {
 	check(t, err)
 	c.Restart(i)
 	waitNode(c, i, "votes", func(s cluster.Status) bool { return s.Voter && isClosed(c.Node(i).CaughtUp()) })
-}
-
-// lowerLevel returns a cluster to the previous feature level, as if it had been created by that release.
-func lowerLevel(t *testing.T, c *clustertest.Cluster) {
-	_, err := c.Node(0).Propose(t.Context(), []record.Change{setLevel(record.Level10)})
-	check(t, err)
-	c.WaitEqual()
 }
 
 // proposeLarge makes a change that does not pass a link with LoseLargeMessages.
@@ -67,10 +76,7 @@ func wantNoLeader(t *testing.T, nodes ...*cluster.Node) {
 func TestEmptiedNodeElectsNoLaggingVoter(t *testing.T) {
 	for _, level := range []uint16{record.Level10, cluster.FeatureLevel} {
 		runInVirtualTime(t, fmt.Sprint("level=", level), func(t *testing.T) {
-			c := startThreeOf(t, 4)
-			if level == record.Level10 {
-				lowerLevel(t, c)
-			}
+			c := startThreeOf(t, 4, level)
 			c.LoseLargeMessages(0, 2, 30_000)
 			proposeLarge(t, c)
 			addVoter(t, c, 3)

@@ -203,6 +203,9 @@ func (a *absence) meetOutdatedDisks() {
 		a.history.add("start node %d", a.voter)
 		a.start(a.voter)
 	}
+	for _, h := range a.replaced {
+		a.switchOn(h)
+	}
 	a.wait(20 * time.Second)
 
 	a.switchOffStrays(a.hostsWith(func(h host) bool { return h.isUsed })...)

@@ -1,0 +1,328 @@
+package consensus_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/consensus"
+	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// waitBound waits until some nodes have a configuration that binds each of them to its current disk.
+func waitBound(c *clustertest.Cluster, nodes ...int) {
+	c.Until("the servers are bound", func() error {
+		for _, at := range nodes {
+			for _, i := range nodes {
+				want := c.Node(i).Status().Incarnation
+				if got := c.Node(at).Servers()[strconv.Itoa(i)].Disk; got != want {
+					return fmt.Errorf("node %d binds node %d to %q, want %s", at, i, got, want)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+func countBound(servers map[string]consensus.Server) (count int) {
+	for _, s := range servers {
+		if s.Disk != "" {
+			count++
+		}
+	}
+	return count
+}
+
+// wantOrderlyChanges checks the rules for changes of the configuration in the log of a node.
+func wantOrderlyChanges(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	list := n.Configurations()
+	for k := 1; k < len(list); k++ {
+		before, after := list[k-1], list[k]
+		bound := countBound(before)
+		if isBinding := bound > 0 && bound < len(before); isBinding && (len(after) != len(before) || countBound(after) != bound+1) {
+			t.Errorf("another change interrupts the binding: %v, then %v", before, after)
+		}
+
+		for id, s := range after {
+			switch old, wasMember := before[id]; {
+			case !wasMember && s.IsVoter:
+				t.Errorf("node %s is added as a voter", id)
+			case old.Disk != "" && old.Disk != s.Disk:
+				t.Errorf("an entry changes the disk of node %s", id)
+			case wasMember && old.Disk != s.Disk && old.IsVoter != s.IsVoter:
+				t.Errorf("the binding of node %s changes its vote", id)
+			}
+		}
+	}
+}
+
+// fillDisk makes the writes of a node's identity fail until free is called. Its log still takes entries.
+func fillDisk(t *testing.T, c *clustertest.Cluster, i int) (free func()) {
+	blocker := filepath.Join(c.Dir(i), datadir.IdentityFile+".tmp")
+	check(t, os.Mkdir(blocker, 0o700))
+	return func() { check(t, os.Remove(blocker)) }
+}
+
+func changeIdentity(t *testing.T, dir string, change func(*datadir.Identity)) {
+	id := readIdentity(t, dir)
+	change(&id)
+	check(t, id.Write(filepath.Join(dir, datadir.IdentityFile)))
+}
+
+func finishUpgrade(ctx context.Context, n *cluster.Node) error {
+	_, err := n.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberUpgrade})
+	return err
+}
+
+func TestServersStayBoundThroughChanges(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{Nodes: 4, Voters: 3})
+		waitBound(c, 0, 1, 2, 3)
+		replaceDisk(t, c, 2)
+		c.Stop(1)
+		c.Move(1, hostAddress(11))
+		c.Restart(1)
+
+		waitAddresses(t, c, 0) // they appear without the disks
+		waitBound(c, 0, 1, 2, 3)
+		wantOrderlyChanges(t, c.Node(0))
+		if got := c.Node(0).Addresses()["1"]; got != hostAddress(11) {
+			t.Errorf("the address of node 1 is %q, want %s", got, hostAddress(11))
+		}
+	})
+}
+
+func TestBoundServersShareNoAddress(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startThreeOf(t, 3, cluster.FeatureLevel)
+		if err := c.Node(0).StoreAddress(c.Node(1), hostAddress(2)); err == nil || !strings.Contains(err.Error(), "belongs to node 2") {
+			t.Errorf("the result is %v, want a refusal", err)
+		}
+		waitAddresses(t, c, 0)
+	})
+}
+
+// Node 1 has the entries that replace node 2, but its list still has the old disk.
+func TestVoterWithFullDiskElectsNoLeaderWithAReplacedHost(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startThreeOf(t, 3, cluster.FeatureLevel)
+		free := fillDisk(t, c, 1)
+		old := replaceDisk(t, c, 2)
+		c.Kill(1)
+		free()
+		propose(t, c.Node(0), 1)
+
+		c.Kill(0)
+		swapDisk(t, c, 2, old)
+		c.Restart(1)
+		c.Restart(2)
+		wantNoLeader(t, c.Node(1), c.Node(2))
+
+		c.Restart(0)
+		propose(t, c.Node(1), 1)
+		if count := c.Ledger(1).Count(); count != 3 {
+			t.Errorf("%d of 3 changes remain", count)
+		}
+	})
+}
+
+// Node 2 has the entries that add and replace node 3, but has never met either of its disks.
+func TestVoterTrustsNoFirstCaller(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startThreeOf(t, 4, cluster.FeatureLevel)
+		addVoter(t, c, 3)
+		old := replaceDisk(t, c, 3)
+		_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberRemove, ID: "1"})
+		check(t, err)
+		c.Kill(1)
+		c.WaitEqual()
+		c.Kill(2)
+		changeIdentity(t, c.Dir(2), func(id *datadir.Identity) { delete(id.Nodes, "3") })
+		propose(t, c.Node(0), 1)
+
+		c.Kill(0)
+		swapDisk(t, c, 3, old)
+		c.Restart(2)
+		c.Restart(3)
+		wantNoLeader(t, c.Node(2), c.Node(3))
+	})
+}
+
+func TestOwnVoteCountsOnlyFromTheBoundDisk(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{Nodes: 1})
+		waitBound(c, 0)
+		c.Stop(0)
+		changeIdentity(t, c.Dir(0), func(id *datadir.Identity) { id.Incarnation = datadir.NewToken() })
+		c.Restart(0)
+		wantNoLeader(t, c.Node(0))
+
+		c.Stop(0)
+		check(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		c.Restart(0)
+		propose(t, c.Node(0), 1)
+		waitBound(c, 0)
+	})
+}
+
+func TestOnlyNodeBindsItsNewDiskAfterLosingItsLog(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{Nodes: 1})
+		waitBound(c, 0)
+		before := c.Node(0).Status().Incarnation
+		c.Stop(0)
+		check(t, os.Remove(filepath.Join(c.Dir(0), raftlog.File)))
+
+		c.Restart(0)
+		propose(t, c.Node(0), 1)
+		waitBound(c, 0)
+		if c.Node(0).Status().Incarnation == before {
+			t.Error("the node has kept its incarnation without its log")
+		}
+	})
+}
+
+func TestLeaderTakesNothingFromAnUnexpectedDisk(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startThreeOf(t, 3, cluster.FeatureLevel)
+		c.Stop(2)
+		o := copyNode(t, c, 10)
+		replaceDisk(t, c, 2)
+		replaced, err := cluster.Open(t.Context(), o)
+		check(t, err)
+		defer replaced.Shutdown(context.Background()) //nolint:errcheck // it is not a member
+		time.Sleep(5 * time.Second)
+
+		statusErr, changeErr, commandErr := replaced.CallAsMember(t.Context(), "0", newChange())
+		check(t, statusErr) // it is bound in its own configuration, so it may connect
+		for _, err := range []error{changeErr, commandErr} {
+			if err == nil || !strings.Contains(err.Error(), "counts another data directory") {
+				t.Errorf("the result is %v, want a refusal", err)
+			}
+		}
+	})
+}
+
+func TestNothingIsBoundUntilTheUpgradeIsFinished(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startThreeOf(t, 4, record.Level10)
+		addVoter(t, c, 3)
+		replaceDisk(t, c, 1)
+		if slices.ContainsFunc(c.Node(0).Configurations(), func(s map[string]consensus.Server) bool { return countBound(s) > 0 }) {
+			t.Error("the previous release could not read a configuration")
+		}
+
+		check(t, finishUpgrade(t.Context(), c.Node(1)))
+		waitBound(c, 0, 1, 2, 3)
+		wantOrderlyChanges(t, c.Node(0))
+	})
+}
+
+func TestUpgradeWaitsUntilEachMemberHasStoredTheMembers(t *testing.T) {
+	for name, holdBack := range map[string]func(*testing.T, *clustertest.Cluster) (release func()){
+		"its list": func(t *testing.T, c *clustertest.Cluster) func() { return fillDisk(t, c, 2) },
+		"its configuration": func(t *testing.T, c *clustertest.Cluster) func() {
+			c.LoseLargeMessages(0, 2, 30_000)
+			proposeLarge(t, c)
+			return c.Heal
+		},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := startThreeOf(t, 4, record.Level10)
+			addVoter(t, c, 3)
+			release := holdBack(t, c)
+			replaceDisk(t, c, 1)
+
+			err := finishUpgrade(t.Context(), c.Node(0))
+			if err == nil || !strings.Contains(err.Error(), "node 2 has not stored") {
+				t.Errorf("the result is %v, want a refusal that names node 2", err)
+			}
+
+			release()
+			c.Until("the upgrade is finished", func() error { return finishUpgrade(t.Context(), c.Node(0)) })
+			waitBound(c, 0, 1, 2, 3)
+		})
+	}
+}
+
+// The first case of each fault precedes the first binding, and the last one precedes the last.
+func TestFaultAtEachWriteOfABinding(t *testing.T) {
+	faults := map[string]func(*clustertest.Cluster){
+		"the leader crashes": func(c *clustertest.Cluster) {
+			c.Kill(0)
+			c.WaitLeader()
+			c.Restart(0)
+		},
+		"a voter misses the rest": func(c *clustertest.Cluster) {
+			c.Kill(2)
+			waitBound(c, 0, 1)
+			c.Kill(0)
+			c.Restart(2)
+			c.WaitLeader()
+			c.Restart(0)
+		},
+		"a node is emptied while the leader crashes": func(c *clustertest.Cluster) {
+			c.Kill(0)
+			c.Kill(2)
+			c.Wipe(2)
+			c.Restart(2)
+			c.Restart(0)
+		},
+	}
+	for name, fault := range faults {
+		for bound := range 3 {
+			runInVirtualTime(t, fmt.Sprint(name, " after ", bound), func(t *testing.T) {
+				o := clustertest.Options{Nodes: 3, Tuning: cluster.Tuning{WriteDelay: 10 * time.Millisecond}}
+				c := startAtLevel(t, o, 3, record.Level10)
+				leader, finished := c.Node(0), make(chan error)
+				go func() { finished <- finishUpgrade(t.Context(), leader) }()
+				for leader.ClusterLevel() < record.BoundDiskLevel || countBound(leader.Servers()) < bound {
+					time.Sleep(time.Millisecond)
+				}
+				if got := countBound(leader.Servers()); got != bound {
+					t.Fatalf("%d servers are bound before the fault, want %d", got, bound)
+				}
+
+				fault(c)
+				<-finished // it may fail with the leader
+				waitBound(c, 0, 1, 2)
+				c.WaitVoters(3)
+				propose(t, c.Node(2), 1)
+				wantOrderlyChanges(t, c.Node(1))
+			})
+		}
+	}
+}
+
+// Node 4 keeps counting by its list, which has the old disks of nodes 1 and 2.
+func TestMissedBindingAndReadmissionsDoNotPreventAnElection(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startAtLevel(t, clustertest.Options{Nodes: 5}, 5, record.Level10)
+		c.LoseLargeMessages(0, 4, 30_000)
+		proposeLarge(t, c)
+		check(t, finishUpgrade(t.Context(), c.Node(0)))
+		if bound := countBound(c.Node(4).Servers()); bound != 0 {
+			t.Fatalf("node 4 knows %d bindings, want none", bound)
+		}
+		c.Kill(4)
+		c.Heal()
+
+		replaceDisk(t, c, 1)
+		replaceDisk(t, c, 2)
+		c.Kill(0)
+		c.Kill(3)
+		c.Restart(4)
+		propose(t, c.Node(4), 1)
+	})
+}
