@@ -67,6 +67,8 @@ type Identity struct {
 	// For the entries of Nodes, an index at which a leader counted that incarnation as the member. It
 	// exceeds the AdmittedAt of every earlier incarnation, and is absent if no leader has confirmed it.
 	ConfirmedAt map[string]uint64 `json:"confirmed_at,omitempty"`
+	// Addresses of the cluster port at the latest starts, the newest last. A copy of the disk lacks the later ones.
+	Addresses []string `json:"addresses,omitempty"`
 	// First applied entry that a leader has lost; the node does not run Raft while it is set.
 	LostFrom uint64 `json:"lost_from,omitempty"`
 	// Random ID of the latest start; the log contains it as well, to detect that either was

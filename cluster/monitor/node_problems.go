@@ -65,7 +65,8 @@ func (l *problemList) addNode(n *NodeStatus) {
 				"move its data directory away, and start it with the address of a remaining node in \"join\"")
 	}
 	for _, cause := range n.Duplicates {
-		l.addAtNode(codeDuplicateNode, n, cause, "stop the second process, and move its data directory away")
+		l.addAtNode(codeDuplicateNode, n, cause, "stop the second process, and move its data directory away; "+
+			"to keep its host instead, also stop the first process, and then start the second one again")
 	}
 	for _, cause := range n.RefusedHosts {
 		l.addAtNode(codeHostRefused, n, cause, "that host may serve outdated data, so stop its node, unless the cause names a repair")

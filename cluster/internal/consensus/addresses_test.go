@@ -169,7 +169,7 @@ func TestOnlyProcessAtStoredAddressCounts(t *testing.T) {
 			}
 			time.Sleep(20 * time.Second)
 			reason, reports := duplicate.Status().Reason, c.Node(0).Status().Duplicates
-			if !strings.Contains(reason, "copied data directory") || len(reports) != 1 {
+			if !strings.Contains(reason, "copied data directory") || len(reports) != 1 || !duplicate.Status().IsReplaced {
 				t.Errorf("the copy reports %q, and a member %q", reason, reports)
 			}
 			duplicate.Shutdown(context.Background())
@@ -232,4 +232,67 @@ func TestCopyThatStartsWithoutNetworkGetsNoVote(t *testing.T) {
 			c.Kill(2)
 		})
 	}
+}
+
+// The disk of node 2 moves to host 10. After a power failure, the old host boots first.
+func TestOldCopyOfAMovedDiskDoesNotTakeItsIDBack(t *testing.T) {
+	for name, othersRun := range map[string]bool{"the others run": true, "the others boot later": false} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := startSettled(t, clustertest.Options{})
+			c.Stop(2)
+			old := c.Dir(2) + "-old"
+			check(t, os.CopyFS(old, os.DirFS(c.Dir(2))))
+			c.Move(2, hostAddress(10))
+			c.Restart(2)
+			waitAddresses(t, c, 0)
+			propose(t, c.Node(2), 1)
+			c.WaitEqual()
+
+			swapDisk(t, c, 2, old)
+			c.Move(2, hostAddress(2))
+			if !othersRun {
+				c.Kill(0)
+				c.Kill(1)
+			}
+			c.Restart(2)
+			if !othersRun {
+				time.Sleep(10 * time.Second)
+				c.Restart(0)
+				c.Restart(1)
+			}
+			waitNode(c, 2, "is not ready", func(s cluster.Status) bool { return s.IsReplaced && strings.Contains(s.Reason, hostAddress(10)) })
+			waitNode(c, 0, "reports the copy", func(s cluster.Status) bool { return len(s.Duplicates) == 1 })
+			if got := c.Node(0).Addresses()["2"]; got != hostAddress(10) {
+				t.Errorf("the stored address is %s, want %s", got, hostAddress(10))
+			}
+
+			c.Kill(2) // the advice for keeping the old host
+			c.Wipe(2)
+			c.Restart(2)
+			propose(t, c.Node(2), 1)
+			waitAddresses(t, c, 0)
+		})
+	}
+}
+
+func TestDiskMayMoveBackBeforeItLearnsOfItsMove(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startThreeOf(t, 3, cluster.FeatureLevel)
+		c.Stop(2)
+		c.LoseLargeMessages(0, 2, 30_000)
+		proposeLarge(t, c)
+		c.Move(2, hostAddress(10))
+		c.Restart(2)
+		waitAddresses(t, c, 0)
+		if !c.Node(2).Status().HasMoved {
+			t.Fatal("the node has received the entry with its new address")
+		}
+
+		c.Kill(2)
+		c.Move(2, hostAddress(2))
+		c.Heal()
+		c.Restart(2)
+		propose(t, c.Node(2), 1)
+		waitAddresses(t, c, 0)
+	})
 }

@@ -20,6 +20,8 @@ const (
 	duplicateInterval = 5 * time.Second
 	// duplicateReportTime is the time for which the status shows such a report.
 	duplicateReportTime = 3 * duplicateInterval
+	// maxPastAddresses is the number of its own addresses that a disk remembers.
+	maxPastAddresses = 4
 )
 
 // duplicateFinder detects a second process with the incarnation of a member. Only the process at the
@@ -65,6 +67,42 @@ func (d *duplicateFinder) findOriginal(ctx context.Context, caller peerInfo, hos
 	return stored
 }
 
+// withAddress returns Identity.Addresses after a start at an address.
+func withAddress(addresses []string, address string) []string {
+	others := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return a == address })
+	return append(others[max(0, len(others)+1-maxPastAddresses):], address)
+}
+
+// knownIndex returns peerInfo.KnownIndex.
+func (f *peerFinder) knownIndex() uint64 {
+	if r := f.state.running.Load(); r != nil {
+		return r.raft.LastIndex()
+	}
+	return f.applied()
+}
+
+// findLaterCopy returns the stored address of a known member if the peer is an earlier copy of its disk, and
+// otherwise "". The cluster only stores an address from which the disk has called. If the peer has never
+// run there, the disk was copied and has moved on, with votes and entries that the peer lacks. This holds
+// even while the later copy is down, so the host that boots first cannot take the ID back.
+func (f *peerFinder) findLaterCopy(peer peerInfo) string {
+	// The address of an unbound server may be that of its previous disk. Older releases send no addresses.
+	if disk, ok := boundDisk(f.addresses.server(peer.ID)); !ok || disk != peer.Incarnation || len(peer.PastAddresses) == 0 {
+		return ""
+	}
+
+	// If the peer is ahead, the stored address may be so old that it has forgotten it.
+	if peer.KnownIndex >= f.fsm.configIndex.Load() {
+		return ""
+	}
+
+	stored := f.addresses.stored(peer.ID)
+	if stored == peer.Address || slices.Contains(peer.PastAddresses, stored) {
+		return ""
+	}
+	return stored
+}
+
 // confirmOriginal returns nil once a voter has found no other process with the identity of this node.
 // A copy that started without a network has passed the check at its start, and could win an election.
 func (r *raftInstance) confirmOriginal(voter raft.ServerID) error {
@@ -84,8 +122,7 @@ func (r *raftInstance) confirmOriginal(voter raft.ServerID) error {
 	if isOlderRelease && peer.YourAddress != r.self.RaftLoc && r.peers.isRunningAt(peer.YourAddress, r.identity.Get()) {
 		peer.OriginalAt = peer.YourAddress
 	}
-	if peer.OriginalAt != "" {
-		err := r.validator.duplicateError(peer.OriginalAt)
+	if err := r.validator.checkOriginal(peer); err != nil {
 		r.state.requestHalt(err)
 		return err
 	}

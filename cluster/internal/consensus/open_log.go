@@ -163,6 +163,7 @@ func (l *logFiles) markStart(r *raftInstance) (*raftInstance, error) {
 	if err == nil {
 		if err := l.identity.Change(func(i *datadir.Identity) {
 			i.StartMark, i.RaftDir = mark, datadir.SeparateLogDir(l.dir, l.raftDir)
+			i.Addresses = withAddress(i.Addresses, l.self.RaftLoc)
 		}); err != nil {
 			l.log.Warn("failed to store the start mark", slog.String("file", datadir.IdentityFile), slog.Any("err", err))
 			return r, nil

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -58,6 +59,11 @@ type peerInfo struct {
 	IsDuplicate bool          `json:"duplicate,omitempty"` // it has stopped Raft, since another process has its incarnation
 	Patience    time.Duration `json:"patience,omitempty"`  // time that the responder may spend on finding such a process
 
+	// PastAddresses are the addresses at which its disk is known to have run, and KnownIndex is the index up
+	// to which it knows the configurations. See findLaterCopy.
+	PastAddresses []string `json:"past_addresses,omitempty"`
+	KnownIndex    uint64   `json:"known_index,omitempty"`
+
 	// The following fields are only used in responses.
 	Leader        string `json:"leader,omitempty"`
 	LeaderAddress string `json:"leader_address,omitempty"`
@@ -68,6 +74,7 @@ type peerInfo struct {
 	Removed       bool   `json:"removed,omitempty"`  // the caller's disk was permanently removed from the cluster
 
 	OriginalAt string            `json:"original_at,omitempty"` // stored address of the caller, if another process answers there
+	MovedTo    string            `json:"moved_to,omitempty"`    // stored address of the caller, if a later copy of its disk ran there
 	Addresses  map[string]string `json:"addresses,omitempty"`   // where the responder dials the members, by ID
 
 	connection port.Hello // of a request
@@ -122,6 +129,8 @@ func (f *peerFinder) localInfo() peerInfo {
 		History: f.guard.summary(), IsDuplicate: f.isDuplicate.Load(), Former: id.FormerIncarnation,
 		IsBound: f.addresses.isSelfBound(id.Incarnation),
 	}
+	info.KnownIndex = f.knownIndex()
+	info.PastAddresses = append(slices.Clone(id.Addresses), f.addresses.stored(f.id))
 	if f.applied() >= id.AdmittedAt {
 		info.AdmittedAt = id.AdmittedAt
 	}
@@ -180,7 +189,7 @@ func (f *peerFinder) probeRequest() peerInfo {
 func (f *peerFinder) probe(ctx context.Context, hints []addressbook.Hint, timeout time.Duration) map[string]peerInfo {
 	found := map[string]peerInfo{}
 	f.sendToAll(ctx, hints, f.probeRequest(), timeout, func(h addressbook.Hint, peer peerInfo) {
-		if f.isKnownMember(peer) && !peer.IsDuplicate {
+		if f.isKnownMember(peer) && !peer.IsDuplicate && f.findLaterCopy(peer) == "" {
 			found[h.Address] = peer
 		}
 	})
@@ -303,6 +312,7 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 	answer := n.peers.localInfo()
 	if n.peers.isKnownMember(peer) {
 		answer.OriginalAt, answer.Addresses = n.duplicates.findOriginal(ctx, peer, host), n.addresses.members()
+		answer.MovedTo = n.peers.findLaterCopy(peer)
 		for id := range answer.Addresses {
 			answer.Addresses[id] = n.addresses.Address(id)
 		}

@@ -86,8 +86,8 @@ func (v *diskValidator) checkDiskValid(answers map[string]peerInfo) error {
 			if err := v.conflicts.resolve(peer); err != nil {
 				return err
 			}
-		case peer.OriginalAt != "":
-			return v.duplicateError(peer.OriginalAt)
+		case peer.OriginalAt != "" || peer.MovedTo != "":
+			return v.checkOriginal(peer)
 		case !isChecked[peer.YourAddress]:
 			isChecked[peer.YourAddress] = true
 			if v.peers.isRunningAt(peer.YourAddress, local) {
@@ -96,6 +96,19 @@ func (v *diskValidator) checkDiskValid(answers map[string]peerInfo) error {
 		}
 	}
 	return v.guard.judge(answers)
+}
+
+// checkOriginal returns an error if a response says that another copy of this disk counts.
+func (v *diskValidator) checkOriginal(peer peerInfo) error {
+	switch {
+	case peer.OriginalAt != "":
+		return v.duplicateError(peer.OriginalAt)
+	case peer.MovedTo != "":
+		return fmt.Errorf("%w: node %q has moved to %s with a copy of this directory, which is now outdated; "+
+			"stop this node; to use this host instead, stop the node there, and start this one with an empty data directory",
+			errDuplicateIdentity, v.id, peer.MovedTo)
+	}
+	return nil
 }
 
 // duplicateError returns the error for a process whose original runs at an address.

@@ -163,6 +163,7 @@ func (n *Node) Status() Status {
 	if refusal := n.state.replaced.Load(); refusal != nil && l.id == "" {
 		s.IsReplaced, s.Reason = true, cmp.Or(s.Reason, *refusal)
 	}
+	s.IsReplaced = s.IsReplaced || n.peers.isDuplicate.Load()
 	s.Troubles = n.disk.diskErrors()
 	s.Upgrade = UpgradeOf(n.settings.value)
 	switch {
