@@ -69,6 +69,8 @@ type Identity struct {
 	ConfirmedAt map[string]uint64 `json:"confirmed_at,omitempty"`
 	// Addresses of the cluster port at the latest starts, the newest last. A copy of the disk lacks the later ones.
 	Addresses []string `json:"addresses,omitempty"`
+	// The cluster because of which this only voter refuses changes, or nil.
+	LargerCluster *LargerCluster `json:"larger_cluster,omitempty"`
 	// First applied entry that a leader has lost; the node does not run Raft while it is set.
 	LostFrom uint64 `json:"lost_from,omitempty"`
 	// Random ID of the latest start; the log contains it as well, to detect that either was
@@ -115,6 +117,12 @@ func (i *Identity) checkOwner(dir, id string, config *config.Config) error {
 type FormerPeer struct {
 	ID      string `json:"id"`
 	Address string `json:"address"`
+}
+
+// LargerCluster is another cluster that had a leader, and counted this node as a member.
+type LargerCluster struct {
+	Voters []FormerPeer `json:"voters"` // other than this node, as far as they are known
+	Spare  int          `json:"spare"`  // number of these that it can lose without losing its quorum
 }
 
 // HandshakeEpoch returns the value that nodes of a cluster must have in common in the handshake:
@@ -181,6 +189,7 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 		return s, s.Change(func(i *Identity) {
 			i.Incarnation, i.LogID, i.StartMark = NewToken(), Token{}, Token{}
 			i.Admitted, i.NeedsAdmission, i.DiscardReason, i.SupersededBy = false, true, "", 0
+			i.LargerCluster = nil
 		})
 	}
 	if current := ClusterToken(c); !s.id.Admitted && !s.id.NeedsAdmission && s.id.BootstrapList == nil && s.id.Cluster != current {

@@ -326,3 +326,30 @@ func TestMissedBindingAndReadmissionsDoNotPreventAnElection(t *testing.T) {
 		propose(t, c.Node(4), 1)
 	})
 }
+
+func TestFailoverIsNoSlowerWithBoundServers(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startAtLevel(t, clustertest.Options{Nodes: 3, Timeouts: defaultTimeouts}, 3, record.Level10)
+		fastestFailover := func() time.Duration {
+			fastest := time.Hour
+			for range 3 {
+				time.Sleep(3 * time.Second)
+				leader, start := c.WaitLeader(), time.Now()
+				c.Kill(leader)
+				propose(t, c.Node((leader+1)%3), 1)
+				fastest = min(fastest, time.Since(start))
+				c.Restart(leader)
+			}
+			return fastest
+		}
+
+		unbound := fastestFailover()
+		c.Until("the upgrade is finished", func() error { return finishUpgrade(t.Context(), c.Node(0)) })
+		waitBound(c, 0, 1, 2)
+
+		// The timeout begins with the last heartbeat, and their interval is up to a fifth of it.
+		if bound := fastestFailover(); bound > unbound+defaultTimeouts.Heartbeat/4 {
+			t.Errorf("a failover takes %v with bound servers, and %v without", bound, unbound)
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,8 +27,9 @@ const strangerReportTime = 20 * time.Second
 // that count it as one of theirs, or have a common past with it. It has them if it lost its disk and
 // bootstrapped again, or after a recovery behind a partition. It is safe for concurrent use.
 type formerCluster struct {
-	node    *Node
-	changes userChanges
+	node       *Node
+	changes    userChanges
+	seesLeader atomic.Bool // the leader of the former peers has responded to the last check
 
 	mu         sync.Mutex
 	candidates map[string]string // addresses of the nodes to ask, by ID
@@ -132,36 +134,55 @@ func (f *formerCluster) rejectStranger(id, host string) error {
 // run checks for former peers until r is closed.
 func (f *formerCluster) run(r *raftInstance) {
 	n := f.node
+	watch := refusalWatch{former: f, larger: n.identity.Get().LargerCluster}
 	for range n.activity.Ticks(r.ctx, n.tuning.Poll) {
-		ids, leader := f.findPeers()
-		if len(ids) == 0 {
-			f.changes.refusal.Store(nil)
-			f.setFinding("")
-			continue
-		}
-		text := describeFormerPeers(ids...)
-		// A cluster of several voters may have been restored to replace the other one, and a later epoch is
-		// the choice of an operator.
-		isOnlyVoter := n.IsLeader() && countVoters(r.servers()) == 1
-		isOutweighed := leader.countsCaller() && leader.Epoch >= n.identity.Get().Epoch && (leader.Voters > 1 || n.Alone())
-		if !isOnlyVoter || !isOutweighed {
-			f.changes.refusal.Store(nil)
-			f.setFinding(text)
-			continue
-		}
-		refusal := text + "; this node refuses changes while that cluster has a leader"
-		f.changes.refusal.Store(&refusal)
-		if f.hasAlwaysBeenAlone() && !f.changes.hasAccepted(r) {
-			n.rejoiner.discardState(leader, text+"; this node had accepted no change, and rejoins that cluster")
-			continue
-		}
-		f.setFinding(refusal)
+		f.resolve(r, &watch)
 	}
 }
 
-// findPeers asks the candidates, and returns the former peers among them and their leader, if it
-// responds. Only these remain candidates.
-func (f *formerCluster) findPeers() (ids []string, leader peerInfo) {
+// resolve asks the candidates once. It then reports them, refuses changes, or discards the state of this node.
+func (f *formerCluster) resolve(r *raftInstance, watch *refusalWatch) {
+	if watch.larger != nil {
+		for _, voter := range watch.larger.Voters {
+			f.addCandidate(voter.ID, voter.Address)
+		}
+	}
+	found := f.findPeers()
+	if r.ctx.Err() != nil { // the responses may precede a recovery
+		return
+	}
+	f.seesLeader.Store(found.leader.Leads)
+	watch.update(r, found)
+
+	// The refusal must be in place before hasAccepted is called. Otherwise a change could be
+	// acknowledged after that call, and then be discarded with the state.
+	refusal := f.refuseFor(watch.larger)
+	if refusal != "" && found.leader.Leads && f.hasAlwaysBeenAlone() && !f.changes.hasAccepted(r) {
+		reason := describeFormerPeers(found.ids...) + "; this node had accepted no change, and rejoins that cluster"
+		f.node.rejoiner.discardState(found.leader, reason)
+		return
+	}
+	watch.save()
+
+	switch {
+	case refusal != "":
+		f.setFinding(refusal)
+	case len(found.ids) > 0:
+		f.setFinding(describeFormerPeers(found.ids...))
+	default:
+		f.setFinding("")
+	}
+}
+
+// formerPeers is the result of findPeers.
+type formerPeers struct {
+	answers map[string]peerInfo // of all candidates that have responded
+	ids     []string            // of the former peers among them
+	leader  peerInfo            // their leader; zero unless it has responded
+}
+
+// findPeers asks the candidates. Only the former peers among them and their leader remain candidates.
+func (f *formerCluster) findPeers() (found formerPeers) {
 	n := f.node
 	var addresses []addressbook.Hint
 	f.mu.Lock()
@@ -171,30 +192,30 @@ func (f *formerCluster) findPeers() (ids []string, leader peerInfo) {
 	clear(f.candidates)
 	f.mu.Unlock()
 	if len(addresses) == 0 {
-		return nil, leader
+		return found
 	}
 	local := n.peers.localInfo()
 	if local.Founding == (datadir.Token{}) {
-		return nil, leader
+		return found
 	}
 	request := local
 	request.State, request.History = helloWaiting, progress.History{} // the others would call a member back in turn
-	answers := n.peers.query(addresses, request, peerTimeout)
-	for _, id := range slices.Sorted(maps.Keys(answers)) {
-		peer := answers[id]
+	found.answers = n.peers.query(addresses, request, peerTimeout)
+	for _, id := range slices.Sorted(maps.Keys(found.answers)) {
+		peer := found.answers[id]
 		hasLeader, hasCommonPast := peer.Leader != "", peer.Cluster == local.Cluster && peer.Epoch != local.Epoch
 		isRival := peer.countsCaller() && (hasLeader || local.Epoch == 0) || hasCommonPast && hasLeader
 		if !isRival || !isSeparate(local, peer, n.addresses.servers()) {
 			continue
 		}
-		ids = append(ids, id)
+		found.ids = append(found.ids, id)
 		f.addCandidate(peer.Leader, peer.LeaderAddress)
 		f.addCandidate(id, peer.Address)
 		if peer.Leads {
-			leader = peer
+			found.leader = peer
 		}
 	}
-	return ids, leader
+	return found
 }
 
 func describeFormerPeers(ids ...string) string {

@@ -1,6 +1,7 @@
 package consensus_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -119,6 +121,16 @@ func (c grownCluster) wantRejoin(voters int) {
 	}
 }
 
+// wantRefused checks that a change at node i is not made.
+func (c grownCluster) wantRefused(i int) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
+	defer cancel()
+	if _, err := c.Node(i).Propose(ctx, []record.Change{newChange()}); !errors.Is(err, cluster.ErrNoLeader) {
+		c.t.Fatalf("a change at node %d has the result %v, want a refusal", i, err)
+	}
+}
+
 // wantRefusal checks that node 0 refuses changes until only one former peer remains.
 func (c grownCluster) wantRefusal() {
 	c.t.Helper()
@@ -168,6 +180,49 @@ func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
 			c.restartFirst()
 			c.Heal()
 			c.wantRefusal()
+		}},
+		{"silence, a restart, and the choice of an operator", 3, func(t *testing.T, c grownCluster) {
+			propose(t, c.Node(0), 1)
+			c.Heal()
+			c.waitForReport(true)
+			if _, err := c.Node(0).Recover(t.Context(), false); err == nil || !strings.Contains(err.Error(), "--force") {
+				t.Errorf("a recovery while the other leader responds: %v", err)
+			}
+
+			c.Kill(1)
+			c.Kill(2)
+			time.Sleep(time.Minute)
+			c.wantRefused(0)
+			c.restartFirst()
+			c.wantRefused(0)
+
+			_, err := c.Node(0).Recover(t.Context(), false)
+			check(t, err)
+			propose(t, c.Node(0), 1)
+		}},
+		{"an election in the other cluster", 3, func(t *testing.T, c grownCluster) {
+			propose(t, c.Node(0), 1)
+			c.Heal()
+			c.waitForReport(true)
+			c.Partition([]int{0, 1}, []int{0, 2})
+			for range 10 {
+				time.Sleep(time.Second)
+				c.wantRefused(0)
+			}
+			c.Kill(1)
+			c.Kill(2)
+		}},
+		{"a change at a non-voter", 3, func(t *testing.T, c grownCluster) {
+			c.Config.Nodes[3].Voter = false
+			_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberJoin, ID: "3"})
+			check(t, err)
+			c.start(3)
+			propose(t, c.Node(3), 1)
+			c.Heal()
+			c.waitForReport(true)
+			c.wantRefused(3)
+			c.Kill(1)
+			c.Kill(2)
 		}},
 		{"a leader that sends only handshakes", 3, func(t *testing.T, c grownCluster) {
 			propose(t, c.Node(0), 1)

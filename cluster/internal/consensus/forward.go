@@ -87,8 +87,12 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 	// and its refusal is only added once all earlier changes have results.
 	undisputed := len(changes) // number of changes before the first disputed one
 	for i, encoded := range changes {
-		if _, err := record.DecodeChange(encoded); err != nil {
+		change, err := record.DecodeChange(encoded)
+		if err != nil {
 			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
+		}
+		if err := p.changes.checkRefusal(); err != nil && isUserChange(change) { // the only voter may have non-voters
+			return nil, err
 		}
 		if age == 0 && record.IsDisputed(encoded) { // a repeated change may be in the log, so a refusal could be untrue
 			undisputed = min(undisputed, i)

@@ -84,7 +84,7 @@ func (n *Node) connectParts() {
 	n.links.requests, n.links.byPeer = make(chan struct{}, 1), map[string]linkState{}
 	n.disk = &diskMonitor{resources: res, state: n.state}
 	n.logFiles = &logFiles{resources: res, state: n.state, addresses: n.addresses, openLog: n.openLog, withoutLog: n.withoutLog}
-	n.proposer = &proposer{resources: res, settings: n.settings, state: n.state, progress: &n.progress}
+	n.proposer = &proposer{resources: res, settings: n.settings, state: n.state, progress: &n.progress, changes: &n.former.changes}
 	n.reader = &indexReader{resources: res, state: n.state}
 	n.catchUp = &catchUp{resources: res, reader: n.reader, done: make(chan struct{})}
 	n.peers = &peerFinder{

@@ -86,6 +86,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if n.identity, err = inspection.OpenIdentity(n.id, n.config, n.log); err != nil {
 		return nil, err
 	}
+	n.former.refuseFor(n.identity.Get().LargerCluster) // before the first change can arrive
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	r, err := n.prepare(&o)
 	if err != nil {

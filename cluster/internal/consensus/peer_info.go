@@ -75,6 +75,7 @@ type peerInfo struct {
 
 	OriginalAt string            `json:"original_at,omitempty"` // stored address of the caller, if another process answers there
 	MovedTo    string            `json:"moved_to,omitempty"`    // stored address of the caller, if a later copy of its disk ran there
+	VotersAt   map[string]string `json:"voters_at,omitempty"`   // stored addresses of the voters, by ID; only from a leader
 	Addresses  map[string]string `json:"addresses,omitempty"`   // where the responder dials the members, by ID
 
 	connection port.Hello // of a request
@@ -329,6 +330,9 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 	}
 	if s := n.addresses.server(peer.ID); s != nil {
 		answer.YourAddress = addressOf(*s)
+	}
+	if answer.Leads && answer.countsCaller() {
+		answer.VotersAt = voterAddresses(n.addresses.servers())
 	}
 	r := n.state.running.Load()
 	if r != nil && answer.Leads && peer.isMember() && peer.sharesHistory(answer) {

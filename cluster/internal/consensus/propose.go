@@ -62,6 +62,7 @@ type proposer struct {
 	state    *nodeState
 	settings *appliedSettings
 	progress *progressTracker
+	changes  *userChanges
 }
 
 // proposeEncoded implements Propose for changes that every node can apply.

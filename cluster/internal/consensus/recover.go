@@ -136,6 +136,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 			formerPeers, map[string]datadir.Token{}
 		point.Epoch, point.Recovery = i.Epoch, i.Recovery
 		i.RecoveryPoint, i.LostFrom, i.AdmittedAt, i.ConfirmedAt = &point, 0, 0, nil
+		i.LargerCluster = nil
 		i.CatchUpTo = min(i.CatchUpTo, last+1) // no node has later entries
 		if logID, _ := logs.ID(); logID != i.LogID {
 			i.LogID, i.LostLogID = logID, i.LogID
@@ -182,8 +183,9 @@ func serialJumpEntry(id datadir.Identity) ([]byte, error) {
 type recoveryRequest struct{ done chan error }
 
 // Recover makes this node the only voter of its cluster, at the next epoch, while it keeps
-// answering queries. It fails if there is a leader or a majority. Unless force is set, it also
-// fails if another reachable node has more recent state.
+// answering queries. It fails if there is a leader or a majority, unless this node refuses changes
+// because of a second cluster. Unless force is set, it also fails if another reachable node has more
+// recent state.
 func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error) {
 	if refusal := n.state.replaced.Load(); refusal != nil && !force { // possible before Raft runs
 		return 0, fmt.Errorf("a recovery would create a second cluster, since a leader has refused this node: %s", *refusal)
@@ -193,30 +195,10 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 		return 0, fmt.Errorf("%w; stop it and name its data directory: %s",
 			n.state.notRunningError(), suggest.Command("eider cluster recover --yes %v", n.dir))
 	}
-	if err := n.state.waitLeaderless(ctx); err != nil {
+	if err := n.checkRecoverable(ctx, r, force); err != nil {
 		return 0, err
 	}
-	disks := n.Disks(ctx)
-	reachable, self := 0, 0
-	for i, d := range disks {
-		if d.ID == n.id {
-			self = i
-		}
-		if d.Error == "" && d.Voter && d.Epoch == n.identity.Get().Epoch {
-			reachable++
-		}
-	}
-	if voters := countVoters(r.servers()); reachable > voters/2 {
-		return 0, fmt.Errorf("%d of %d voters are reachable, which is a majority; wait for their election", reachable, voters)
-	}
-	best, err := BestDisk(disks)
-	switch {
-	case err != nil:
-		return 0, err
-	case !force && best >= 0 && compareDisks(&disks[best], &disks[self]) > 0:
-		return 0, fmt.Errorf("node %s has more recent state (term %d, index %d; here: term %d, index %d); recover that node instead",
-			disks[best].ID, disks[best].LastTerm, disks[best].LastIndex, disks[self].LastTerm, disks[self].LastIndex)
-	}
+
 	request := recoveryRequest{done: make(chan error, 1)}
 	select {
 	case n.recoveryRequests <- request:
@@ -231,6 +213,43 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 		err = fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 	}
 	return n.identity.Get().Epoch, err
+}
+
+// checkRecoverable returns an error if the cluster needs no recovery, or should be recovered elsewhere.
+func (n *Node) checkRecoverable(ctx context.Context, r *raftInstance, force bool) error {
+	// An only voter that refuses changes leads, and a recovery is how an operator chooses it.
+	if n.former.changes.checkRefusal() != nil {
+		if n.former.seesLeader.Load() && !force {
+			return errors.New("the larger cluster that counts this node has a leader; stop its nodes first, or add --force")
+		}
+		return nil
+	}
+
+	if err := n.state.waitLeaderless(ctx); err != nil {
+		return err
+	}
+	disks := n.Disks(ctx)
+	reachable, self := 0, 0
+	for i, d := range disks {
+		if d.ID == n.id {
+			self = i
+		}
+		if d.Error == "" && d.Voter && d.Epoch == n.identity.Get().Epoch {
+			reachable++
+		}
+	}
+	if voters := countVoters(r.servers()); reachable > voters/2 {
+		return fmt.Errorf("%d of %d voters are reachable, which is a majority; wait for their election", reachable, voters)
+	}
+	best, err := BestDisk(disks)
+	switch {
+	case err != nil:
+		return err
+	case !force && best >= 0 && compareDisks(&disks[best], &disks[self]) > 0:
+		return fmt.Errorf("node %s has more recent state (term %d, index %d; here: term %d, index %d); recover that node instead",
+			disks[best].ID, disks[best].LastTerm, disks[best].LastIndex, disks[self].LastTerm, disks[self].LastIndex)
+	}
+	return nil
 }
 
 // recoverInstance recovers the cluster. It closes the Raft instance and returns the one to continue
@@ -248,6 +267,7 @@ func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftI
 	err = writeRecovery(next.logs, n.identity, n.currentCheckpoint())
 	// The epoch is only checked in the handshake. It may have changed even after an error.
 	n.port.CloseConns()
+	n.former.refuseFor(n.identity.Get().LargerCluster)
 	if err == nil {
 		n.log.Warn("cluster recovered: this node is its only voter",
 			slog.Uint64("epoch", n.identity.Get().Epoch), slog.Uint64("index", n.Applied()))

@@ -36,9 +36,9 @@ func (u *userChanges) pass(ctx context.Context, changes []record.Change, propose
 		return propose()
 	}
 	u.accepted.Add(1) // first, so that hasAccepted sees every proposal that has missed the refusal
-	if refusal := u.refusal.Load(); refusal != nil {
+	if err := u.checkRefusal(); err != nil {
 		u.accepted.Add(-1)
-		return nil, fmt.Errorf("%w: %s; see `eider cluster health`", ErrNoLeader, *refusal)
+		return nil, fmt.Errorf("%w: %w", ErrNoLeader, err)
 	}
 	results, err := propose()
 	hadEffect := func(r record.Result) bool { return r.Status == record.OK || len(r.Each) > 0 }
@@ -46,6 +46,14 @@ func (u *userChanges) pass(ctx context.Context, changes []record.Change, propose
 		u.accepted.Add(-1)
 	}
 	return results, err
+}
+
+// checkRefusal returns an error while changes of users are refused.
+func (u *userChanges) checkRefusal() error {
+	if refusal := u.refusal.Load(); refusal != nil {
+		return fmt.Errorf("%s; see `eider cluster health`", *refusal)
+	}
+	return nil
 }
 
 // hasAccepted reports whether the node may have accepted a change of a user since the bootstrap.
