@@ -196,6 +196,7 @@ func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
 			c.restartFirst()
 			c.wantRefused(0)
 
+			c.WaitLeader()
 			_, err := c.Node(0).Recover(t.Context(), false)
 			check(t, err)
 			propose(t, c.Node(0), 1)
