@@ -193,6 +193,21 @@ func TestOnlyNodeBindsItsNewDiskAfterLosingItsLog(t *testing.T) {
 	})
 }
 
+func TestRenamedNodeIsBoundAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{Nodes: 1})
+		waitBound(c, 0)
+		c.Stop(0)
+		check(t, consensus.RenameDisk(c.Dir(0), c.Checkpoint(0), c.Config.Cluster, "ns1", hostAddress(10)))
+
+		c.Move(0, hostAddress(10))
+		c.Config.Nodes[0].ID = "ns1"
+		c.Restart(0)
+		propose(t, c.Node(0), 1)
+		waitNode(c, 0, "is bound", func(s cluster.Status) bool { return c.Node(0).Servers()["ns1"].Disk == s.Incarnation })
+	})
+}
+
 func TestLeaderTakesNothingFromAnUnexpectedDisk(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startThreeOf(t, 3, cluster.FeatureLevel)
