@@ -46,7 +46,7 @@ type Identity struct {
 	YieldedTo        Token            `json:"gave_way,omitzero"`  // the active recovery of the same epoch, if this disk yielded to it
 	Admitted         bool             `json:"admitted"`           // the node took part in the bootstrap or was admitted by a leader
 	LogID            Token            `json:"log"`                // also stored in the Raft log; a mismatch means that the log was lost
-	Nodes            map[string]Token `json:"nodes"`              // incarnations of the other nodes
+	Nodes            map[string]Token `json:"nodes"`              // incarnations of the other nodes; Raft's configuration overrides them
 	BootstrapList    *BootstrapList   `json:"promise,omitempty"`  // bootstrap list to which this node agreed
 	PreRecoveryIDs   []string         `json:"former,omitempty"`   // members before a recovery, until the table of members contains them
 	Removed          bool             `json:"removed,omitempty"`  // permanently removed from the cluster
@@ -67,6 +67,10 @@ type Identity struct {
 	// For the entries of Nodes, an index at which a leader counted that incarnation as the member. It
 	// exceeds the AdmittedAt of every earlier incarnation, and is absent if no leader has confirmed it.
 	ConfirmedAt map[string]uint64 `json:"confirmed_at,omitempty"`
+	// Addresses of the cluster port at the latest starts, the newest last. A copy of the disk lacks the later ones.
+	Addresses []string `json:"addresses,omitempty"`
+	// The cluster because of which this only voter refuses changes, or nil.
+	LargerCluster *LargerCluster `json:"larger_cluster,omitempty"`
 	// First applied entry that a leader has lost; the node does not run Raft while it is set.
 	LostFrom uint64 `json:"lost_from,omitempty"`
 	// Random ID of the latest start; the log contains it as well, to detect that either was
@@ -113,6 +117,12 @@ func (i *Identity) checkOwner(dir, id string, config *config.Config) error {
 type FormerPeer struct {
 	ID      string `json:"id"`
 	Address string `json:"address"`
+}
+
+// LargerCluster is another cluster that had a leader, and counted this node as a member.
+type LargerCluster struct {
+	Voters []FormerPeer `json:"voters"` // other than this node, as far as they are known
+	Spare  int          `json:"spare"`  // number of these that it can lose without losing its quorum
 }
 
 // HandshakeEpoch returns the value that nodes of a cluster must have in common in the handshake:
@@ -179,6 +189,7 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 		return s, s.Change(func(i *Identity) {
 			i.Incarnation, i.LogID, i.StartMark = NewToken(), Token{}, Token{}
 			i.Admitted, i.NeedsAdmission, i.DiscardReason, i.SupersededBy = false, true, "", 0
+			i.LargerCluster = nil
 		})
 	}
 	if current := ClusterToken(c); !s.id.Admitted && !s.id.NeedsAdmission && s.id.BootstrapList == nil && s.id.Cluster != current {
@@ -194,6 +205,14 @@ func (s *IdentityStore) Get() Identity {
 	id := s.id
 	id.Nodes, id.ConfirmedAt = maps.Clone(s.id.Nodes), maps.Clone(s.id.ConfirmedAt)
 	return id
+}
+
+// Peer returns an entry of Identity.Nodes, without copying the identity.
+func (s *IdentityStore) Peer(id string) (incarnation Token, isKnown bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	incarnation, isKnown = s.id.Nodes[id]
+	return incarnation, isKnown
 }
 
 // Change applies f and writes the file. If this fails, the identity remains unchanged.

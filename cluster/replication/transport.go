@@ -11,6 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -47,6 +48,20 @@ type Options struct {
 	RoundTrips *RoundTrips
 	Log        *slog.Logger
 	Spawn      func(func()) // starts a goroutine that ends when the Raft instance is closed
+
+	// Disk identifies the disk of this node in its requests for votes. It may be empty.
+	Disk string
+	// CheckMayVote returns an error if this node must not vote, not even for itself. The Transport then
+	// neither asks for votes nor grants pre-votes. It may be nil.
+	CheckMayVote func() error
+	// CheckOwnDisk returns an error if this node must not ask for votes, since its configuration has another
+	// disk with its ID. It may be nil.
+	CheckOwnDisk func() error
+	// DiskOf returns the disk that the node counts as another one, or "". It may be nil.
+	DiskOf func(id string) string
+	// CountsDisk reports whether the responses of a disk count for a server by the latest configuration.
+	// disk is "" if it was unknown when the message was sent. nil: always.
+	CountsDisk func(id raft.ServerID, disk string) bool
 
 	CheckVoter    func(id raft.ServerID) error             // returns an error if this node must not ask for a vote; may be nil
 	Halted        func() bool                              // reports whether the state machine has stopped; nil: never
@@ -156,6 +171,7 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 func (t *Transport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	target = t.withDisk(id, target)
 	args.Entries = fittingEntries(args.Entries) // the library sends the others next
 	// A follower commits up to the end of its log, which may have entries of an earlier leader after
 	// those of this message.
@@ -166,7 +182,7 @@ func (t *Transport) AppendEntries(
 		}
 	}
 	if isHeartbeat(args) {
-		t.delayHeartbeat(id, args.Term)
+		t.delayHeartbeat(id, target, args.Term)
 	} else if t.Notifier.skipRepetition(id, target, args) {
 		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
 		return nil
@@ -181,9 +197,9 @@ func (t *Transport) AppendEntries(
 	case isHeartbeat(args):
 		err = t.sendWatched(id, target, args, resp)
 	case t.Notifier.answerFromPipeline(id, target, args, resp):
-		return nil
+		return t.checkDisk(id, target)
 	default:
-		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
+		err = sendToDisk(t, t.NetworkTransport.AppendEntries, id, target, args, resp)
 	}
 	t.recordExchange(id, sent, err)
 	if err == nil {
@@ -195,7 +211,7 @@ func (t *Transport) AppendEntries(
 	case err == nil:
 		t.Notifier.recordRejected(id, args.Term)
 	case args.PrevLogEntry > 0 || len(args.Entries) > 0: // heartbeats have neither
-		t.waitUntilReachable(id, args.Term)
+		t.waitUntilReachable(id, target, args.Term)
 	}
 	return err
 }
@@ -224,6 +240,9 @@ func (t *Transport) RenewTimeouts(follower raft.ServerAddress) {
 
 // recordExchange records whether a node responded to a message.
 func (t *Transport) recordExchange(id raft.ServerID, sent time.Time, err error) {
+	if errors.Is(err, errOtherDisk) {
+		return
+	}
 	if err != nil {
 		t.Notifier.resumeRepetitions(id)
 	}
@@ -265,7 +284,20 @@ func (t *Transport) CheckMayCampaign() error {
 	case t.Health.Degraded():
 		return errDegraded
 	}
-	return nil
+
+	if t.CheckOwnDisk != nil {
+		if err := t.CheckOwnDisk(); err != nil {
+			return err
+		}
+	}
+	return t.checkMayVote()
+}
+
+func (t *Transport) checkMayVote() error {
+	if t.CheckMayVote == nil {
+		return nil
+	}
+	return t.CheckMayVote()
 }
 
 func (t *Transport) checkMayAsk(voter raft.ServerID) error {
@@ -284,7 +316,11 @@ func (t *Transport) RequestVote(
 	}
 	t.lastCampaignTerm.Store(args.Term)
 	sent := time.Now()
-	send := func() error { return t.NetworkTransport.RequestVote(id, target, identifyCandidate(*args), resp) }
+	request := *args // the library passes the same request for all voters
+	request.Addr = candidateName(args.ID, t.Disk)
+	send := func() error {
+		return sendToDisk(t, t.NetworkTransport.RequestVote, id, t.withDisk(id, target), &request, resp)
+	}
 	err := retryStaleConns(send)
 	// A vote takes three writes. A voter with a slow disk repeats its response when it has finished.
 	if err != nil && time.Since(sent) >= transportTimeout && t.LastCampaignTerm() == args.Term {
@@ -312,7 +348,9 @@ func retryStaleConns(send func() error) (err error) {
 func (t *Transport) TimeoutNow(
 	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
-	return retryStaleConns(func() error { return t.NetworkTransport.TimeoutNow(id, target, args, resp) })
+	return retryStaleConns(func() error {
+		return sendToDisk(t, t.NetworkTransport.TimeoutNow, id, t.withDisk(id, target), args, resp)
+	})
 }
 
 // RequestPreVote fails like RequestVote, before the term is incremented.
@@ -322,7 +360,8 @@ func (t *Transport) RequestPreVote(
 	if err := t.checkMayAsk(id); err != nil {
 		return err
 	}
-	return retryStaleConns(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	target = t.withDisk(id, target)
+	return retryStaleConns(func() error { return sendToDisk(t, t.NetworkTransport.RequestPreVote, id, target, args, resp) })
 }
 
 // LastCampaignTerm returns the latest term in which this node started an election.
@@ -399,10 +438,23 @@ func (t *Transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []by
 	return []byte(address)
 }
 
-// identifyCandidate replaces the address in a request by the ID. The library stores a vote by address,
-// and would repeat it for another node that has taken this address, so that a term had two leaders.
-// Sender and receiver both call it, since either may run a release that does not.
+// candidateName returns the name under which a voter stores its vote. It takes the place of the address
+// in the request. The library repeats a vote for any request with the same name, so that a term could
+// have two leaders if another node took the candidate's address, or another disk its ID.
+func candidateName(id []byte, disk string) []byte {
+	name := "node " + string(id)
+	if disk != "" {
+		name += " disk " + disk
+	}
+	return []byte(name)
+}
+
+// identifyCandidate returns a received request with a candidateName. Older releases send no disk, and
+// the oldest send their address.
 func identifyCandidate(request raft.RequestVoteRequest) *raft.RequestVoteRequest {
-	request.Addr = append([]byte("node "), request.ID...)
+	withoutDisk := candidateName(request.ID, "")
+	if !strings.HasPrefix(string(request.Addr), string(withoutDisk)+" ") {
+		request.Addr = withoutDisk
+	}
 	return &request
 }

@@ -23,9 +23,12 @@ func (d *fixedHealth) Stalled() bool { return d.stalled }
 func (d *fixedHealth) Degraded() bool { return d.stalled }
 
 // openGate admits every node.
-type openGate struct{ id string }
+type openGate struct {
+	id   string
+	disk byte // first byte of the incarnation
+}
 
-func (g openGate) Self() port.Hello { return port.Hello{ID: g.id} }
+func (g openGate) Self() port.Hello { return port.Hello{ID: g.id, Incarnation: [16]byte{g.disk}} }
 
 func (openGate) Admit(*port.Hello) error { return nil }
 
@@ -40,16 +43,28 @@ func must(t *testing.T, err error) {
 
 func testTransport(t *testing.T, id string) *Transport {
 	t.Helper()
+	return testTransportWith(t, openGate{id: id}, Options{})
+}
+
+func testTransportWith(t *testing.T, gate openGate, o Options) *Transport {
+	t.Helper()
+	return locatingTransport(t, gate, o, nil)
+}
+
+// locatingTransport returns a transport that dials IDs at the result of locate, unless that is nil.
+func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id string) string) *Transport {
+	t.Helper()
 	l, err := port.Listen("127.0.0.1:0", false)
 	must(t, err)
-	p := port.New(port.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: openGate{id}})
+	p := port.New(port.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: gate, Locate: locate})
 	p.Start()
 	t.Cleanup(p.Close)
 	s := port.NewStream(p)
 	p.Attach(s)
 	c := raft.DefaultConfig()
-	c.LocalID, c.Logger = raft.ServerID(id), hclog.NewNullLogger()
-	trans := NewTransport(t.Context(), s, c, Options{Health: new(fixedHealth), RoundTrips: new(RoundTrips)})
+	c.LocalID, c.Logger = raft.ServerID(gate.id), hclog.NewNullLogger()
+	o.Health, o.RoundTrips = new(fixedHealth), new(RoundTrips)
+	trans := NewTransport(t.Context(), s, c, o)
 	t.Cleanup(func() {
 		trans.Close()
 		trans.CloseStreams()

@@ -35,7 +35,7 @@ const (
 	Level9 = 9
 	// Level10 (1.2.0) refuses changes that hide a guarded record.
 	Level10 = 10
-	// Level11 (1.3.0) adds the features that are listed for it below.
+	// Level11 (1.3.0) binds votes to disks, and adds settings that only newer nodes observe.
 	Level11 = 11
 
 	latestLevel = Level11
@@ -167,6 +167,8 @@ const (
 
 // Features of level 11.
 const (
+	// BoundDiskLevel is the feature level from which Raft's configuration names the disk of each member.
+	BoundDiskLevel = Level11
 	// ConnectionLevel is the feature level from which the cluster stores its connected secondaries, and
 	// all nodes observe ZoneHeld.
 	ConnectionLevel = Level11

@@ -86,6 +86,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if n.identity, err = inspection.OpenIdentity(n.id, n.config, n.log); err != nil {
 		return nil, err
 	}
+	n.former.refuseFor(n.identity.Get().LargerCluster) // before the first change can arrive
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	r, err := n.prepare(&o)
 	if err != nil {
@@ -102,14 +103,15 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		Log:       n.log,
 		Dial:      o.Dial,
 		Gate: &peerAdmission{
-			identity:  n.identity,
-			log:       n.log,
-			isFenced:  n.settings.isFenced,
-			onConnect: n.requestMeasurement,
-			checkPeer: n.checkPeer,
+			identity:    n.identity,
+			log:         n.log,
+			isFenced:    n.settings.isFenced,
+			onConnect:   n.requestMeasurement,
+			checkPeer:   n.checkPeer,
+			countedDisk: n.addresses.countedDisk,
 		},
 		Invitations: &n.invitations.server,
-		Locate:      n.addresses.Address, OnUnreachable: n.search.request,
+		Locate:      n.addresses.Address, Disk: n.addresses.countedDiskText, OnUnreachable: n.search.request,
 		OnRefusal: n.state.refusals.addHandshake, Standing: n.standing,
 	})
 	if o.Keys != nil {

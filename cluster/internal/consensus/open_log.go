@@ -163,6 +163,7 @@ func (l *logFiles) markStart(r *raftInstance) (*raftInstance, error) {
 	if err == nil {
 		if err := l.identity.Change(func(i *datadir.Identity) {
 			i.StartMark, i.RaftDir = mark, datadir.SeparateLogDir(l.dir, l.raftDir)
+			i.Addresses = withAddress(i.Addresses, l.self.RaftLoc)
 		}); err != nil {
 			l.log.Warn("failed to store the start mark", slog.String("file", datadir.IdentityFile), slog.Any("err", err))
 			return r, nil
@@ -338,10 +339,13 @@ func (l *observedLog) GetLog(index uint64, e *raft.Log) error {
 
 // newRaft calls raft.NewRaft on a goroutine that GetLog may end.
 func (l *observedLog) newRaft(c *raft.Config, snaps raft.SnapshotStore) (started *raft.Raft, err error) {
+	r := l.instance
+	votes := &voteStore{stable: l.Store, checkVote: r.checkVote}
+
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		started, err = raft.NewRaft(c, l.instance.fsm, l, voteStore{l.Store, l.instance.resources}, snaps, l.instance.trans)
+		started, err = raft.NewRaft(c, r.fsm, l, votes, snaps, r.trans)
 	}()
 	<-done
 	if started == nil && err == nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,11 +52,17 @@ type peerInfo struct {
 
 	AdmittedAt uint64        `json:"admitted_at,omitempty"` // as in its identity, once it has applied that index
 	Former     datadir.Token `json:"former,omitzero"`       // the incarnation whose files it holds
+	IsBound    bool          `json:"bound,omitempty"`       // its latest configuration binds its ID to its disk
 
 	History progress.History `json:"history,omitzero"`
 
 	IsDuplicate bool          `json:"duplicate,omitempty"` // it has stopped Raft, since another process has its incarnation
 	Patience    time.Duration `json:"patience,omitempty"`  // time that the responder may spend on finding such a process
+
+	// PastAddresses are the addresses at which its disk is known to have run, and KnownIndex is the index up
+	// to which it knows the configurations. See findLaterCopy.
+	PastAddresses []string `json:"past_addresses,omitempty"`
+	KnownIndex    uint64   `json:"known_index,omitempty"`
 
 	// The following fields are only used in responses.
 	Leader        string `json:"leader,omitempty"`
@@ -67,6 +74,8 @@ type peerInfo struct {
 	Removed       bool   `json:"removed,omitempty"`  // the caller's disk was permanently removed from the cluster
 
 	OriginalAt string            `json:"original_at,omitempty"` // stored address of the caller, if another process answers there
+	MovedTo    string            `json:"moved_to,omitempty"`    // stored address of the caller, if a later copy of its disk ran there
+	VotersAt   map[string]string `json:"voters_at,omitempty"`   // stored addresses of the voters, by ID; only from a leader
 	Addresses  map[string]string `json:"addresses,omitempty"`   // where the responder dials the members, by ID
 
 	connection port.Hello // of a request
@@ -107,6 +116,7 @@ type peerFinder struct {
 
 	process     datadir.Token // random ID of this process, to detect copies of a data directory
 	isDuplicate atomic.Bool
+	boundPeers  boundPeers
 }
 
 // localInfo returns the information about this node.
@@ -118,7 +128,10 @@ func (f *peerFinder) localInfo() peerInfo {
 		Expect: f.config.Expect, BootstrapList: id.BootstrapList,
 		Level: FeatureLevel, Recovery: id.Recovery, YieldedTo: id.YieldedTo, Voters: countVoters(f.addresses.servers()),
 		History: f.guard.summary(), IsDuplicate: f.isDuplicate.Load(), Former: id.FormerIncarnation,
+		IsBound: f.addresses.isSelfBound(id.Incarnation),
 	}
+	info.KnownIndex = f.knownIndex()
+	info.PastAddresses = append(slices.Clone(id.Addresses), f.addresses.stored(f.id))
 	if f.applied() >= id.AdmittedAt {
 		info.AdmittedAt = id.AdmittedAt
 	}
@@ -177,7 +190,7 @@ func (f *peerFinder) probeRequest() peerInfo {
 func (f *peerFinder) probe(ctx context.Context, hints []addressbook.Hint, timeout time.Duration) map[string]peerInfo {
 	found := map[string]peerInfo{}
 	f.sendToAll(ctx, hints, f.probeRequest(), timeout, func(h addressbook.Hint, peer peerInfo) {
-		if f.isKnownMember(peer) && !peer.IsDuplicate {
+		if f.isKnownMember(peer) && !peer.IsDuplicate && f.findLaterCopy(peer) == "" {
 			found[h.Address] = peer
 		}
 	})
@@ -230,7 +243,7 @@ func (f *peerFinder) isKnownMember(peer peerInfo) bool {
 	if !peer.isMember() || !sharesHistory || isFenced {
 		return false
 	}
-	if incarnation, ok := id.Nodes[peer.ID]; ok {
+	if incarnation, ok := f.addresses.countedDisk(peer.ID); ok {
 		return incarnation == peer.Incarnation
 	}
 	return t != nil && t.table.Founding == peer.Founding && f.addresses.members()[peer.ID] != ""
@@ -285,6 +298,8 @@ func (f *peerFinder) sendHello(ctx context.Context, address string, m port.Metho
 	if peer.ID != hello.ID || peer.Incarnation != hello.Incarnation {
 		return peer, fmt.Errorf("node %s responded as node %s", hello.ID, peer.ID)
 	}
+
+	f.boundPeers.observe(peer)
 	return peer, nil
 }
 
@@ -293,10 +308,12 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 	n.conflicts.checkCaller(peer) // first, since the response includes whether this node yielded
 	n.members.observeOlderRelease(peer)
 	n.guard.observeHello(peer)
+	n.peers.boundPeers.observe(peer)
 	n.peers.observe(peer)
 	answer := n.peers.localInfo()
 	if n.peers.isKnownMember(peer) {
 		answer.OriginalAt, answer.Addresses = n.duplicates.findOriginal(ctx, peer, host), n.addresses.members()
+		answer.MovedTo = n.peers.findLaterCopy(peer)
 		for id := range answer.Addresses {
 			answer.Addresses[id] = n.addresses.Address(id)
 		}
@@ -311,8 +328,11 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 		mayJoinAsNew := answer.Expected || n.members.autoJoin.Load()
 		answer.Removed = t.table.fenced(peer.Incarnation) || t.table.fenced(peer.Former) && !mayJoinAsNew
 	}
-	if s := findServer(raft.Configuration{Servers: n.addresses.servers()}, peer.ID); s != nil {
-		answer.YourAddress = string(s.Address)
+	if s := n.addresses.server(peer.ID); s != nil {
+		answer.YourAddress = addressOf(*s)
+	}
+	if answer.Leads && answer.countsCaller() {
+		answer.VotersAt = voterAddresses(n.addresses.servers())
 	}
 	r := n.state.running.Load()
 	if r != nil && answer.Leads && peer.isMember() && peer.sharesHistory(answer) {

@@ -163,6 +163,7 @@ func (n *Node) Status() Status {
 	if refusal := n.state.replaced.Load(); refusal != nil && l.id == "" {
 		s.IsReplaced, s.Reason = true, cmp.Or(s.Reason, *refusal)
 	}
+	s.IsReplaced = s.IsReplaced || n.peers.isDuplicate.Load()
 	s.Troubles = n.disk.diskErrors()
 	s.Upgrade = UpgradeOf(n.settings.value)
 	switch {
@@ -221,6 +222,8 @@ type statusAnswer struct {
 	Status
 	Report []byte `json:"report,omitempty"`
 	Chain  []byte `json:"chain,omitempty"` // hash chain, for the leader
+
+	ListSum uint64 `json:"list_sum,omitempty"` // of the disks that it counts, if the leader has announced its list
 
 	Links map[string]Link `json:"links,omitempty"` // omitted in the polls of the leader
 
