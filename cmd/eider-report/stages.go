@@ -83,6 +83,17 @@ var stages = []stage{
 		missingProgram: regexp.MustCompile(`\S+ is not installed`),
 	},
 	{
+		name: "surroundings", share: 3, repeat: true,
+		shows: "after random steps of an operator, a validating resolver, BIND and Knot DNS have the zones, or health says what to do",
+		command: func(r request) []string {
+			return []string{
+				"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongSurroundings",
+				"./cmd/eidertest/surroundings", "-seed", decimal(r.seed),
+			}
+		},
+		statsLine: regexp.MustCompile(`^\s+\S+_test\.go:\d+: (seed \d+[:,] .*|.*not installed.*|namespaces are unavailable.*)$`),
+	},
+	{
 		name: "compatibility", share: 1,
 		shows: "data directories of earlier releases open intact, and a cluster can be upgraded and downgraded under load",
 		command: func(request) []string {

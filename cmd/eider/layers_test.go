@@ -507,6 +507,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider-report":           {},
 	"cmd/eider/node":             {"*"}, // wires all components
 	"cmd/eidertest":              {"cluster/clustertest/ports", "cluster/clustertest/testenv", "github.com/miekg/dns", "golang.org/x/sys"},
+	"cmd/eidertest/surroundings": {},
 	"cmd/eidertest/internal/e2e": {
 		"cluster/pki", "cmd/eidertest", "cmd/eidertest/mapfile", "cmd/eidertest/others", "github.com/miekg/dns",
 		"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/sys",
