@@ -29,6 +29,10 @@ type stage struct {
 // signedStep is the typical duration of one step of the signed-zone run.
 const signedStep = 45 * time.Second
 
+// surroundingsSeeds is the number of seeds in one run of the test of the surroundings. They mostly
+// wait, so they run at the same time.
+const surroundingsSeeds = 4
+
 // testResults matches the results of `go test -v`, including the subtest for each released data
 // directory.
 var testResults = regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): ` +
@@ -87,8 +91,9 @@ var stages = []stage{
 		shows: "after random steps of an operator, a validating resolver, BIND and Knot DNS have the zones, or health says what to do",
 		command: func(r request) []string {
 			return []string{
-				"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongSurroundings",
-				"./cmd/eidertest/surroundings", "-seed", decimal(r.seed),
+				`EIDER_TEST_BINARY="$(realpath ` + r.bin + `)"`,
+				"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongSurroundings", "./cmd/eidertest/surroundings",
+				"-seed", decimal(r.seed * surroundingsSeeds), "-seeds", decimal(surroundingsSeeds),
 			}
 		},
 		statsLine: regexp.MustCompile(`^\s+\S+_test\.go:\d+: (seed \d+[:,] .*|.*not installed.*|namespaces are unavailable.*)$`),

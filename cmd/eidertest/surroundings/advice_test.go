@@ -1,6 +1,7 @@
 package surroundings_test
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,7 +18,9 @@ type problem struct {
 func (p problem) text() string { return p.Cause + "; " + p.Next }
 
 // identity is the same in each poll, unlike the cause, which has times and counts.
-func (p problem) identity() string { return p.Code + " " + p.Subject + " " + p.Zone }
+func (p problem) identity() string {
+	return strings.Join([]string{p.Code, p.Subject, p.Zone, targetWithKey.FindString(p.Cause)}, " ")
+}
 
 func (w *world) health() []problem {
 	var status struct{ Problems []problem }
@@ -37,15 +40,15 @@ func (w *world) names(p problem, f fault) bool {
 	if f.secondary == nil {
 		return strings.Contains(text, f.apex) && p.Code != "secondary_behind"
 	}
-	if f.secondary.isNamedIn(text) {
-		return true
-	}
 
-	// That one secondary lacks a zone says nothing about the others.
+	namesCatalog := f.secondary.catalog != "" && strings.Contains(p.Cause, f.secondary.catalog)
+	namesZone := strings.Contains(text, f.apex) || namesCatalog
+
+	// That one secondary lacks one zone says nothing about other secondaries or other zones.
 	if p.Code == "secondary_behind" {
-		return false
+		return f.secondary.isNamedIn(text) && (namesZone || strings.Contains(p.Cause, " and others"))
 	}
-	return strings.Contains(text, f.apex) || (f.secondary.catalog != "" && strings.Contains(p.Cause, f.secondary.catalog))
+	return f.secondary.isNamedIn(text) || namesZone
 }
 
 // selectDue returns the problems on which the operator acts: those that name a fault, and warnings
@@ -162,6 +165,8 @@ func (w *world) followManual(p problem, faults []fault) {
 		w.publishDS(f.apex, nil) // followCDS adds the right one
 	case p.Code == "transfer_failed":
 		w.try("eider zone refresh --force %s", f.apex)
+	case f.secondary != nil && f.secondary.formerKeyIn(p.Cause) != "":
+		w.removeTarget(f, f.secondary.formerKeyIn(p.Cause))
 	case f.secondary != nil:
 		for _, f := range faults {
 			w.overtakeSerial(f)
@@ -173,10 +178,41 @@ func (w *world) followManual(p problem, faults []fault) {
 	}
 }
 
-// overtakeSerial gives a zone a later serial if the secondary has got its version from an earlier cluster.
+var targetWithKey = regexp.MustCompile(`[\d.]+%([\w-]+)`)
+
+// formerKeyIn returns the key of a NOTIFY target in a message, if the secondary no longer has that key.
+// A restore can bring such a target back.
+func (s *secondary) formerKeyIn(text string) string {
+	match := targetWithKey.FindStringSubmatch(text)
+	if match == nil || match[1] == s.credential {
+		return ""
+	}
+	return match[1]
+}
+
+// removeTarget removes a NOTIFY target that is no longer in use.
+func (w *world) removeTarget(f fault, key string) {
+	if _, ok := w.try("eider disconnect %s", key); ok {
+		return
+	}
+
+	targets := strings.Split(w.zones[f.apex].settings["notify"], ",")
+	targets = slices.DeleteFunc(targets, func(target string) bool { return strings.HasSuffix(target, "%"+key) })
+	w.try("eider zone set %s notify=%s", f.apex, strings.Join(targets, ","))
+}
+
+// overtakeSerial gives a zone a later serial if the secondary has one that is later than the cluster's.
 func (w *world) overtakeSerial(f fault) {
 	theirs, ours := contentAt(f.address, f.apex), contentAt(w.nodeAddress(), f.apex)
-	if isLater := int32(theirs.serial-ours.serial) > 0; theirs.isServed && ours.isServed && isLater {
-		w.try("eider record set %s SOA 'ns1.test. hostmaster.%[1]s. %d 3600 900 1209600 1'", f.apex, theirs.serial+1)
+	isLater := theirs.isServed && ours.isServed && int32(theirs.serial-ours.serial) > 0
+	if !isLater {
+		return
 	}
+
+	soa := fmt.Sprintf("ns1.test. hostmaster.%s. %d 3600 900 1209600 1", f.apex, theirs.serial+1)
+	if w.followsOldPrimary(f.apex) {
+		w.update(oldAddress, f.apex, fmt.Sprintf("update add %s 1 SOA %s", f.apex, soa))
+		return
+	}
+	w.try("eider record set %s SOA '%s'", f.apex, soa)
 }

@@ -66,12 +66,14 @@ func (w *world) play(count int) {
 	w.readZones()
 
 	var deck []*step
+	isTaken := map[string]bool{}
 	for w.counts.steps < count {
 		w.takeBackup()
 
 		var s *step
 		var act action
 		s, act, deck = w.draw(deck)
+		isTaken[s.name] = true
 		w.take(s, act)
 		w.settle()
 
@@ -79,8 +81,16 @@ func (w *world) play(count int) {
 		w.settle()
 	}
 
+	var omitted []string
+	for _, s := range steps {
+		if !isTaken[s.name] {
+			omitted = append(omitted, s.name)
+		}
+	}
+
 	c := w.counts
-	w.t.Logf("seed %d: %d steps, %d refused commands, %d problems solved, %d validations", w.seed, c.steps, c.refused, c.advice, c.validated)
+	w.t.Logf("seed %d: %d steps, %d refused commands, %d times advice followed, %d validations; not drawn: %q",
+		w.seed, c.steps, c.refused, c.advice, c.validated, omitted)
 }
 
 // draw removes the first possible step from a shuffled deck, so that a seed takes nearly every step
