@@ -1,0 +1,218 @@
+package surroundings_test
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// problem is an entry of `eider cluster health`.
+type problem struct {
+	Code, Severity, Cause, Next, Subject, Zone string
+}
+
+func (p problem) text() string { return p.Cause + "; " + p.Next }
+
+// identity is the same in each poll, unlike the cause, which has times and counts.
+func (p problem) identity() string {
+	return strings.Join([]string{p.Code, p.Subject, p.Zone, targetWithKey.FindString(p.Cause)}, " ")
+}
+
+func (w *world) health() []problem {
+	var status struct{ Problems []problem }
+	Must(w.t, eidertest.Until("the node reports the problems", func() bool { return w.node.Get("/eider/v1/cluster", &status) == nil }))
+	return status.Problems
+}
+
+// names reports whether a problem tells the operator about a fault.
+func (w *world) names(p problem, f fault) bool {
+	text := p.text()
+	isAboutSecondaries := strings.Contains(p.Code, "secondary") || strings.Contains(p.Code, "catalog") || strings.Contains(text, "catalog")
+
+	// Any zone may have notices about its records.
+	if p.Severity == "notice" && !isAboutSecondaries {
+		return false
+	}
+	if f.secondary == nil {
+		return strings.Contains(text, f.apex) && p.Code != "secondary_behind"
+	}
+
+	namesCatalog := f.secondary.catalog != "" && strings.Contains(p.Cause, f.secondary.catalog)
+	namesZone := strings.Contains(text, f.apex) || namesCatalog
+
+	// That one secondary lacks one zone says nothing about other secondaries or other zones.
+	if p.Code == "secondary_behind" {
+		return f.secondary.isNamedIn(text) && (namesZone || strings.Contains(p.Cause, " and others"))
+	}
+	return f.secondary.isNamedIn(text) || namesZone
+}
+
+// selectDue returns the problems on which the operator acts: those that name a fault, and warnings
+// about zones or secondaries with a command that repairs them. Those with such commands come first.
+func (w *world) selectDue(problems []problem, faults []fault) []problem {
+	var withRepairs, without []problem
+	for _, p := range problems {
+		namesFault := slices.ContainsFunc(faults, func(f fault) bool { return w.names(p, f) })
+		hasRepair := len(w.repairs(p.Next)) > 0
+		isRelevant := p.Severity != "notice" && surroundingsName.MatchString(p.Cause)
+
+		switch {
+		case hasRepair && (namesFault || isRelevant):
+			withRepairs = append(withRepairs, p)
+		case namesFault:
+			without = append(without, p)
+		}
+	}
+	return append(withRepairs, without...)
+}
+
+var (
+	// surroundingsName matches a zone, a catalog or the address of a secondary.
+	surroundingsName = regexp.MustCompile(`\w\.test\b|\w\.invalid\b|127\.53\.0\.2\d`)
+	quotedCommand    = regexp.MustCompile("`(?:sudo )?(eider [^`]+)`")
+	placeholder      = regexp.MustCompile(`\b[A-Z]{4,}\b`)
+	// diagnosis matches commands that repair nothing by themselves.
+	diagnosis = regexp.MustCompile(`^eider (\S+ (show|list|status|health|check|propagation|delegation|ds)\b|zone refresh \S+$)|--dry-run`)
+)
+
+// repairs returns the commands in a text that the operator can paste, and that change something.
+// Of `connect` and `disconnect`, it returns the one that fits the operator's intent for the secondary.
+func (w *world) repairs(text string) (commands []string) {
+	for _, match := range quotedCommand.FindAllStringSubmatch(text, -1) {
+		command := match[1]
+		s := w.connectedSecondaryIn(command)
+		if s != nil {
+			command = strings.Replace(command, "connect CLIENT", "connect "+s.product.Name, 1)
+		}
+
+		switch {
+		case placeholder.MatchString(command), diagnosis.MatchString(command):
+		case strings.HasPrefix(command, "eider connect") && s == nil:
+		case strings.HasPrefix(command, "eider disconnect") && s != nil:
+		default:
+			commands = append(commands, command)
+		}
+	}
+	return commands
+}
+
+// connectedSecondaryIn returns the connected secondary whose key a command names, or nil.
+func (w *world) connectedSecondaryIn(command string) *secondary {
+	for _, s := range w.connectedSecondaries() {
+		if strings.Contains(command, s.credential) {
+			return s
+		}
+	}
+	return nil
+}
+
+// followAdvice runs the commands of a problem until it ends. If it has none, the operator does what
+// the manual says for its code.
+func (w *world) followAdvice(p problem, faults []fault) {
+	w.counts.advice++
+	w.transcript = ""
+	w.script.add("# health: %s: %s", p.Code, p.text())
+	defer w.readZones()
+
+	commands := w.repairs(p.Next)
+	if len(commands) == 0 {
+		w.followManual(p, slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !w.names(p, f) }))
+		return
+	}
+
+	for _, command := range commands {
+		w.runAdvised(command)
+		if !slices.ContainsFunc(w.health(), func(other problem) bool { return other.identity() == p.identity() }) {
+			break
+		}
+	}
+
+	w.readZones()
+	w.releaseAnnounced(nil)
+}
+
+func (w *world) runAdvised(command string) {
+	if s := w.connectedSecondaryIn(command); s != nil && strings.HasPrefix(command, "eider connect") {
+		w.runConnect(s, command)
+		return
+	}
+
+	if _, ok := w.try("%s", command); ok && strings.Contains(command, "--confirm-removals") {
+		w.releaseNonMembers(catalogName.FindString(command))
+	}
+}
+
+// releaseNonMembers notes that the secondaries of a catalog may lose the zones that it lacks.
+func (w *world) releaseNonMembers(catalog string) {
+	for _, s := range w.connectedSecondaries() {
+		for _, apex := range allZones {
+			if s.catalog == catalog && !s.follows(w.zones[apex]) {
+				s.release(apex)
+			}
+		}
+	}
+}
+
+// followManual does what docs/problems.md says for a problem that names these faults.
+func (w *world) followManual(p problem, faults []fault) {
+	f := faults[0]
+	switch {
+	case p.Code == "wrong_ds":
+		w.publishDS(f.apex, nil) // followCDS adds the right one
+	case p.Code == "transfer_failed":
+		w.try("eider zone refresh --force %s", f.apex)
+	case f.secondary != nil && f.secondary.formerKeyIn(p.Cause) != "":
+		w.removeTarget(f, f.secondary.formerKeyIn(p.Cause))
+	case f.secondary != nil:
+		for _, f := range faults {
+			w.overtakeSerial(f)
+		}
+		w.reconnect(f.secondary)
+		if f.secondary.server != nil {
+			w.restart(f.secondary)
+		}
+	}
+}
+
+var targetWithKey = regexp.MustCompile(`[\d.]+%([\w-]+)`)
+
+// formerKeyIn returns the key of a NOTIFY target in a message, if the secondary no longer has that key.
+// A restore can bring such a target back.
+func (s *secondary) formerKeyIn(text string) string {
+	match := targetWithKey.FindStringSubmatch(text)
+	if match == nil || match[1] == s.credential {
+		return ""
+	}
+	return match[1]
+}
+
+// removeTarget removes a NOTIFY target that is no longer in use.
+func (w *world) removeTarget(f fault, key string) {
+	if _, ok := w.try("eider disconnect %s", key); ok {
+		return
+	}
+
+	targets := strings.Split(w.zones[f.apex].settings["notify"], ",")
+	targets = slices.DeleteFunc(targets, func(target string) bool { return strings.HasSuffix(target, "%"+key) })
+	w.try("eider zone set %s notify=%s", f.apex, strings.Join(targets, ","))
+}
+
+// overtakeSerial gives a zone a later serial if the secondary has one that is later than the cluster's.
+func (w *world) overtakeSerial(f fault) {
+	theirs, ours := contentAt(f.address, f.apex), contentAt(w.nodeAddress(), f.apex)
+	isLater := theirs.isServed && ours.isServed && int32(theirs.serial-ours.serial) > 0
+	if !isLater {
+		return
+	}
+
+	soa := fmt.Sprintf("ns1.test. hostmaster.%s. %d 3600 900 1209600 1", f.apex, theirs.serial+1)
+	if w.followsOldPrimary(f.apex) {
+		w.update(oldAddress, f.apex, fmt.Sprintf("update add %s 1 SOA %s", f.apex, soa))
+		return
+	}
+	w.try("eider record set %s SOA '%s'", f.apex, soa)
+}
