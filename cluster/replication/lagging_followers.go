@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
 // busyChecksPerLease is the number of times per leader lease that a waiting heartbeat checks
@@ -20,13 +22,16 @@ func (t *Transport) forwardMessages(done <-chan struct{}) {
 		case rpc := <-t.NetworkTransport.Consumer():
 			switch request := rpc.Command.(type) {
 			case *raft.RequestVoteRequest:
-				rpc.Command = identifyCandidate(*request)
+				identified := identifyCandidate(*request) // first, since the vote is stored under the true ID
+				identified.ID = t.standInFor(request.ID, request.LastLogIndex, request.LastLogTerm)
+				rpc.Command = identified
 			case *raft.RequestPreVoteRequest:
 				// The candidate would raise its term for an election that it cannot win.
 				if t.checkMayVote() != nil {
 					rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: t.Notifier.header, Term: request.Term}, nil)
 					continue
 				}
+				request.ID = t.standInFor(request.ID, request.LastLogIndex, request.LastLogTerm)
 			}
 
 			select {
@@ -38,6 +43,14 @@ func (t *Transport) forwardMessages(done <-chan struct{}) {
 			return
 		}
 	}
+}
+
+// standInFor returns the ID for a received request for a vote or pre-vote.
+func (t *Transport) standInFor(candidate []byte, lastIndex, lastTerm uint64) []byte {
+	if t.StandInFor == nil {
+		return candidate
+	}
+	return []byte(t.StandInFor(raft.ServerID(candidate), raftlog.End{Index: lastIndex, Term: lastTerm}))
 }
 
 // forwardHeartbeat passes a heartbeat to the main loop. If that waits for a slow disk, it responds

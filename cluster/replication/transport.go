@@ -57,6 +57,11 @@ type Options struct {
 	// CheckOwnDisk returns an error if this node must not ask for votes, since its configuration has another
 	// disk with its ID. It may be nil.
 	CheckOwnDisk func() error
+	// CheckElection returns an error if this node must not ask for votes in a term. It may be nil.
+	CheckElection func(term uint64) error
+	// StandInFor returns the ID under which the library gets the request of a candidate whose log ends at last.
+	// The library only uses it to look for the candidate among its voters. nil: the candidate's own ID.
+	StandInFor func(candidate raft.ServerID, last raftlog.End) raft.ServerID
 	// DiskOf returns the disk that the node counts as another one, or "". It may be nil.
 	DiskOf func(id string) string
 	// CountsDisk reports whether the responses of a disk count for a server by the latest configuration.
@@ -314,6 +319,12 @@ func (t *Transport) RequestVote(
 	if err := t.checkMayAsk(id); err != nil {
 		return err
 	}
+	if t.CheckElection != nil {
+		if err := t.CheckElection(args.Term); err != nil {
+			return err
+		}
+	}
+
 	t.lastCampaignTerm.Store(args.Term)
 	sent := time.Now()
 	request := *args // the library passes the same request for all voters

@@ -170,6 +170,18 @@ func (b *boundPeers) find(h *port.Hello) (peerInfo, bool) {
 	return peer, ok && peer.ID == h.ID
 }
 
+// hasNode reports whether a disk of a node has reported to be bound.
+func (b *boundPeers) hasNode(id string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, peer := range b.byDisk {
+		if peer.ID == id {
+			return true
+		}
+	}
+	return false
+}
+
 // checkCaller returns an error if a call is reserved for disks that this node counts. A connection may
 // be from an unexpected disk, or may have outlived its disk's membership.
 func (n *Node) checkCaller(from port.Hello, m port.Method) error {

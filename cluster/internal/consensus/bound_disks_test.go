@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -339,6 +340,82 @@ func TestMissedBindingAndReadmissionsDoNotPreventAnElection(t *testing.T) {
 		c.Kill(3)
 		c.Restart(4)
 		propose(t, c.Node(4), 1)
+	})
+}
+
+// Only nodes 3 and 4 have the whole log, and they need the vote of node 2, for which they are no voters.
+func TestMissedGrowthDoesNotPreventAnElection(t *testing.T) {
+	for name, grow := range map[string]func(*testing.T) *clustertest.Cluster{
+		"additions": func(t *testing.T) *clustertest.Cluster {
+			c := startThreeOf(t, 5, cluster.FeatureLevel)
+			c.Kill(2)
+			addVoter(t, c, 3)
+			addVoter(t, c, 4)
+			return c
+		},
+		"promotions": func(t *testing.T) *clustertest.Cluster {
+			c := startSettled(t, clustertest.Options{Nodes: 5, Voters: 3})
+			waitBound(c, 0, 1, 2, 3, 4)
+			c.Kill(2)
+			for _, i := range []int{3, 4} {
+				_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberPromote, ID: strconv.Itoa(i)})
+				check(t, err)
+				waitNode(c, i, "votes", func(s cluster.Status) bool { return s.Voter })
+			}
+			return c
+		},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := grow(t)
+			propose(t, c.Node(0), 1)
+			c.WaitEqual()
+			want := c.Ledger(0).Count() + 1
+
+			c.Kill(0)
+			c.Kill(1)
+			c.Restart(2)
+			c.WaitLeader()
+			propose(t, c.Node(2), 1)
+			if count := c.Ledger(2).Count(); count != want {
+				t.Errorf("%d of %d changes remain", count, want)
+			}
+		})
+	}
+}
+
+// Node 0 has compared the lists, but loses its leadership before it can append the new level. The next leader replaces a
+// disk, which one voter cannot store in its list. As a leader, that voter would bind the replaced disk.
+func TestFormerLeaderDoesNotRaiseTheLevel(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startAtLevel(t, clustertest.Options{Nodes: 5}, 5, record.Level10)
+		others := []int{1, 2, 3, 4}
+		for _, i := range others {
+			c.LoseLargeMessages(0, i, 30_000)
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
+		defer cancel()
+		var requests sync.WaitGroup
+		blocker := newChange() // the level waits behind it
+		blocker.Ops[0].Data = [][]byte{make([]byte, 60_000)}
+		requests.Go(func() { _, _ = c.Node(0).Propose(ctx, []record.Change{blocker}) })
+		time.Sleep(10 * time.Millisecond)
+		requests.Go(func() { _ = finishUpgrade(ctx, c.Node(0)) })
+		time.Sleep(3 * time.Second)
+
+		c.Partition([]int{0}, others)
+		waitNode(c, 1, "has another leader", func(s cluster.Status) bool { return s.Leader != "" && s.Leader != "0" })
+		leader := c.Node(1).Status().Leader
+		followers := slices.DeleteFunc(others, func(i int) bool { return strconv.Itoa(i) == leader })
+		free := fillDisk(t, c, followers[0])
+		defer free()
+		replaceDisk(t, c, followers[1])
+
+		c.Heal()
+		requests.Wait()
+		if level := c.Node(followers[0]).ClusterLevel(); level != record.Level10 {
+			t.Errorf("the feature level is %d although the lists differ, want %d", level, record.Level10)
+		}
 	})
 }
 

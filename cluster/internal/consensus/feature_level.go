@@ -134,7 +134,8 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingConfigs})
 	}
 
-	index, err = m.proposer.proposeSetting(ctx, record.SettingLevel, ops...)
+	// Another leader may have changed the members since these checks.
+	index, err = m.proposer.proposeSettingAsLeader(ctx, r, record.SettingLevel, ops...)
 	if errors.Is(err, ErrUnknown) {
 		m.mayHaveRaisedLevel = true
 	}

@@ -195,27 +195,59 @@ func (p *proposer) proposeLocal(ctx context.Context, r *raftInstance, changes []
 // The operations must not need a higher level than all nodes have reported, whatever the cluster's
 // level is.
 func (p *proposer) proposeSetting(ctx context.Context, unchanged record.Setting, ops ...record.Op) (index uint64, err error) {
+	encoded, err := p.encodeSettingChange(unchanged, ops)
+	if err != nil {
+		return 0, err
+	}
+
+	results, err := p.proposeEncoded(ctx, [][]byte{encoded})
+	if err != nil {
+		return 0, err
+	}
+	return settingIndex(results[0])
+}
+
+// proposeSettingAsLeader is proposeSetting for a decision that is only valid while this node leads. It makes
+// one attempt, and never passes the change to another leader. If the error wraps ErrUnknown, the change may
+// be in the log.
+func (p *proposer) proposeSettingAsLeader(
+	ctx context.Context, r *raftInstance, unchanged record.Setting, ops ...record.Op,
+) (index uint64, err error) {
+	encoded, err := p.encodeSettingChange(unchanged, ops)
+	if err != nil {
+		return 0, err
+	}
+
+	outcome := p.proposeLocal(ctx, r, [][]byte{encoded}, 0)
+	switch {
+	case len(outcome.Results) > 0:
+		return settingIndex(record.FormatReasons(outcome.Results)[0])
+	case outcome.Unsure > 0:
+		return 0, fmt.Errorf("%w: %w: %w", errRetry, ErrUnknown, outcome.Err)
+	}
+	return 0, fmt.Errorf("%w: %w", errRetry, outcome.Err)
+}
+
+func (p *proposer) encodeSettingChange(unchanged record.Setting, ops []record.Op) ([]byte, error) {
 	sm, ok := p.fsm.sm.(settingReader)
 	if !ok {
-		return 0, errNoTable
+		return nil, errNoTable
 	}
+
 	pre := record.Precondition{Kind: record.PreSettingIs, Type: unchanged}
 	if b := sm.Setting(unchanged); b != nil {
 		pre.Data = [][]byte{b}
 	}
 	c := record.Change{ID: record.RequestID(datadir.NewToken()), Pre: []record.Precondition{pre}, Ops: ops}
-	encoded, err := c.AppendBinary(nil)
-	if err != nil {
-		return 0, err
+	return c.AppendBinary(nil)
+}
+
+// settingIndex returns the index at which a setting was changed.
+func settingIndex(result record.Result) (uint64, error) {
+	if result.Status == record.Refused {
+		return 0, fmt.Errorf("%w: %s", errRetry, result.Reason)
 	}
-	results, err := p.proposeEncoded(ctx, [][]byte{encoded})
-	if err != nil {
-		return 0, err
-	}
-	if results[0].Status == record.Refused {
-		return 0, fmt.Errorf("%w: %s", errRetry, results[0].Reason)
-	}
-	return results[0].Index, nil
+	return result.Index, nil
 }
 
 // entryTime returns the time for the next log entry. The state machine starts and ends its deadlines

@@ -83,6 +83,7 @@ type raftInstance struct {
 	batcher     *batch.Batcher
 	reads       *readConfirmer
 	comparer    contentComparer
+	candidacy   candidacy
 	repairs     chan func() // passes a repair to runRepairs
 	wg          sync.WaitGroup
 	confirmedBy sync.Map // has the IDs of the voters that confirmOriginal has asked as keys
@@ -106,7 +107,7 @@ func (r *raftInstance) start() error {
 		Applied: applied, IsNonVoter: r.isNonVoter, Terms: r.logs.Terms, CheckSnapshot: r.guard.checkSnapshot,
 		WritingTerm: r.writingTerm, IsFollowing: r.isFollowing, CheckVoter: r.confirmOriginal,
 		Disk: r.identity.Get().Incarnation.String(), CheckMayVote: r.checkMayVote, CheckOwnDisk: r.checkOwnDisk,
-		DiskOf: r.addresses.countedDiskText, CountsDisk: r.countsDisk,
+		DiskOf: r.addresses.countedDiskText, CountsDisk: r.countsDisk, StandInFor: r.standInFor, CheckElection: r.checkElection,
 		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
 			return r.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
 		},
@@ -121,6 +122,7 @@ func (r *raftInstance) start() error {
 		r.trans.Close()
 		return fmt.Errorf("start raft: %w", err)
 	}
+	r.candidacy.watch(r.raft)
 	r.batcher = batch.New(r.ctx, r.identity.Get().Cluster, FeatureLevel, r.fsm.sm)
 	r.reads = &readConfirmer{raftInstance: r, wake: make(chan struct{}, 1)}
 	r.batcher.Now, r.batcher.OnCommit = r.entryTime, r.latencies.recordCommit

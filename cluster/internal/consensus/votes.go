@@ -2,6 +2,8 @@ package consensus
 
 import (
 	"errors"
+	"slices"
+	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -37,6 +39,84 @@ func (r *raftInstance) checkVote(candidate []byte) error {
 		}
 	}
 	return r.checkMayVote()
+}
+
+// standInFor implements replication.Options.StandInFor. The library refuses a candidate that is no voter in
+// the local configuration. A voter that has missed its promotion could thus keep a majority from electing
+// a leader. Raft's safety does not depend on that refusal, since the candidate counts by its own configuration.
+func (r *raftInstance) standInFor(candidate raft.ServerID, last raftlog.End) raft.ServerID {
+	if r.state.running.Load() != r { // r.raft may not be set yet
+		return candidate
+	}
+
+	servers := r.servers()
+	voter := slices.IndexFunc(servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter })
+	if voter < 0 || hasVoter(servers, string(candidate)) {
+		return candidate
+	}
+
+	// Only a longer log can have a later configuration. So a removed server still disturbs nobody.
+	own := r.lastEntry()
+	isAhead := last.Term > own.Term || last.Term == own.Term && last.Index > own.Index
+
+	// With unbound servers, the candidate may count the wrong disks, and the refusal is a protection.
+	countsDisks := slices.ContainsFunc(servers, isBound) || r.peers.boundPeers.hasNode(string(candidate))
+	if !isAhead || !countsDisks {
+		return candidate
+	}
+	return servers[voter].ID
+}
+
+var errOutdatedQuorum = errors.New("voters were added since this node became a candidate")
+
+// candidacy prevents an election with too few votes. The library computes the size of a majority before
+// its pre-vote, and a candidate remains one when it installs a snapshot of the current term. It would then
+// ask the voters of the snapshot's configuration, but need only as many votes as before. It is safe for
+// concurrent use.
+type candidacy struct {
+	mu          sync.Mutex
+	quorum      int    // when this node became a candidate; 0: unknown
+	refusedTerm uint64 // of the latest election that must not be won
+}
+
+// watch records the start of each candidacy. The library calls the filter on its main loop.
+func (c *candidacy) watch(r *raft.Raft) {
+	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
+		if state, ok := o.Data.(raft.RaftState); ok && state == raft.Candidate {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.quorum = quorumSize(r)
+		}
+		return false
+	}))
+}
+
+// check returns an error if this node must not ask for votes in a term.
+func (c *candidacy) check(r *raft.Raft, term uint64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	// After the timeout of this election, the library computes the size again without a change of its state.
+	if quorum := quorumSize(r); c.quorum != 0 && quorum > c.quorum {
+		c.quorum, c.refusedTerm = quorum, max(c.refusedTerm, r.CurrentTerm())
+	}
+
+	if term <= c.refusedTerm {
+		return errOutdatedQuorum
+	}
+	return nil
+}
+
+func quorumSize(r *raft.Raft) int {
+	return countVoters(r.GetConfiguration().Configuration().Servers)/2 + 1
+}
+
+// checkElection implements replication.Options.CheckElection.
+func (r *raftInstance) checkElection(term uint64) error {
+	if r.state.running.Load() != r { // r.raft may not be set yet
+		return ErrStopped
+	}
+	return r.candidacy.check(r.raft, term)
 }
 
 // voteStore is the raft.StableStore of an instance. It refuses a vote before either of its two writes,

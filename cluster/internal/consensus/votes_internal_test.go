@@ -2,7 +2,11 @@ package consensus
 
 import (
 	"errors"
+	"io"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -66,4 +70,82 @@ func TestNewTermIsNeverPairedWithThePreviousCandidate(t *testing.T) {
 			t.Errorf("%s: stored %+v, want %+v; granted: %v", tt.name, got, tt.want, isGranted)
 		}
 	}
+}
+
+// scriptedVoters grants all pre-votes once they are released, and the votes of some nodes.
+type scriptedVoters struct {
+	*raft.InmemTransport
+	release       chan struct{}
+	grantsVote    func(id raft.ServerID, term uint64) bool
+	checkElection func(term uint64) error
+}
+
+func (s *scriptedVoters) RequestPreVote(
+	_ raft.ServerID, _ raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse,
+) error {
+	<-s.release
+	response.Term, response.Granted = request.Term, true
+	return nil
+}
+
+func (s *scriptedVoters) RequestVote(
+	id raft.ServerID, _ raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse,
+) error {
+	response.Term, response.Granted = request.Term, s.grantsVote(id, request.Term)
+	return s.checkElection(request.Term)
+}
+
+// statelessFSM accepts any snapshot.
+type statelessFSM struct{ raft.FSM }
+
+func (statelessFSM) Restore(io.ReadCloser) error { return nil }
+
+// Node a is one of three voters, and installs a snapshot with five during its pre-vote.
+func TestCandidateNeedsAMajorityOfItsLatestConfiguration(t *testing.T) {
+	t.Parallel()
+	votersOf := func(ids ...string) (c raft.Configuration) {
+		for _, id := range ids {
+			c.Servers = append(c.Servers, newServer(id, id, true))
+		}
+		return c
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		const firstTerm = 2
+		_, local := raft.NewInmemTransport("a")
+		voters := &scriptedVoters{InmemTransport: local, release: make(chan struct{})}
+		voters.grantsVote = func(id raft.ServerID, term uint64) bool { return id == "b" || term > firstTerm }
+
+		config, store, snapshots := raft.DefaultConfig(), raft.NewInmemStore(), raft.NewInmemSnapshotStore()
+		config.LocalID, config.LogOutput = "a", io.Discard
+		must(t, raft.BootstrapCluster(config, store, store, snapshots, voters, votersOf("a", "b", "c")))
+		node, err := raft.NewRaft(config, statelessFSM{}, store, store, snapshots, voters)
+		must(t, err)
+		defer func() { must(t, node.Shutdown().Error()) }()
+
+		var guard candidacy
+		guard.watch(node)
+		voters.checkElection = func(term uint64) error { return guard.check(node, term) }
+		for node.State() != raft.Candidate {
+			time.Sleep(time.Millisecond)
+		}
+
+		_, leader := raft.NewInmemTransport("c")
+		leader.Connect("a", local)
+		must(t, leader.InstallSnapshot("a", "a", &raft.InstallSnapshotRequest{
+			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("c"), Addr: []byte("c")},
+			SnapshotVersion: raft.SnapshotVersionMax, Term: 1, LastLogIndex: 10, LastLogTerm: 1,
+			Configuration: raft.EncodeConfiguration(votersOf("a", "b", "c", "d", "e")), ConfigurationIndex: 9,
+		}, new(raft.InstallSnapshotResponse), strings.NewReader("")))
+		close(voters.release)
+
+		select {
+		case <-node.LeaderCh():
+		case <-time.After(time.Minute):
+			t.Fatal("the node wins no later election")
+		}
+		if node.CurrentTerm() == firstTerm {
+			t.Error("the node leads with two of five votes")
+		}
+	})
 }
