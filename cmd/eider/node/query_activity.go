@@ -19,9 +19,6 @@ const (
 	quietSeconds  = 5
 	// minHighRate is the number of responses per second that take about a tenth of a CPU.
 	minHighRate = 10_000
-	// recountSeconds is the interval at which a node that receives queries counts its CPUs again. The
-	// runtime stops doing so once GOMAXPROCS is raised. Each count stops the world twice.
-	recountSeconds = 5
 )
 
 // hasUDPQueries reports whether the node currently receives UDP queries. It is a global variable
@@ -43,10 +40,9 @@ func queryLoad() signer.QueryLoad {
 
 // queryActivity derives hasUDPQueries from the number of responses, once a second.
 type queryActivity struct {
-	active    bool
-	quiet     int // consecutive seconds below minActiveRate
-	last      uint64
-	uncounted int // seconds of activity since the CPUs were counted
+	active bool
+	quiet  int // consecutive seconds below minActiveRate
+	last   uint64
 }
 
 // update receives the total number of responses, and reports whether active has changed.
@@ -65,17 +61,6 @@ func (w *queryActivity) update(answers uint64) (changed bool) {
 	return changed
 }
 
-// advanceIfRecountDue is called once a second, and reports whether the CPUs are to be counted again.
-func (w *queryActivity) advanceIfRecountDue() bool {
-	if !w.active {
-		w.uncounted = 0
-		return false
-	}
-
-	w.uncounted = (w.uncounted + 1) % recountSeconds
-	return w.uncounted == 0
-}
-
 // watchQueryActivity updates hasUDPQueries until ctx ends. If tune is set, it raises GOMAXPROCS
 // while there are queries, unless the environment sets GOMAXPROCS.
 func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune bool) {
@@ -83,6 +68,7 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 	tick := scheduling.NewTicker(time.Second)
 	defer tick.Stop()
 	var w queryActivity
+	cpus := cpuWatcher{root: os.DirFS("/")}
 	for tick.Wait(ctx) {
 		var answers uint64
 		for _, r := range stats().Replies {
@@ -97,9 +83,12 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 			continue
 		}
 
+		// The runtime does not follow the CPUs while GOMAXPROCS is raised. A recount stops the world
+		// twice, so it must not be periodic.
+		cpusChanged := w.active && cpus.update()
 		if changed {
 			scheduling.SetExtraProcs(w.active)
-		} else if w.advanceIfRecountDue() {
+		} else if cpusChanged {
 			scheduling.SetExtraProcs(false)
 			scheduling.SetExtraProcs(true)
 		}

@@ -29,18 +29,3 @@ func TestAsked(t *testing.T) {
 	}
 	second(minActiveRate, true, true)
 }
-
-func TestCPUsAreRecountedOnlyUnderLoad(t *testing.T) {
-	for isActive, want := range map[bool]int{false: 0, true: 3} {
-		w := queryActivity{active: isActive}
-		recounts := 0
-		for range 3 * recountSeconds {
-			if w.advanceIfRecountDue() {
-				recounts++
-			}
-		}
-		if recounts != want {
-			t.Errorf("active %t: %d recounts, want %d", isActive, recounts, want)
-		}
-	}
-}
