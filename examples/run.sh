@@ -24,6 +24,11 @@ TEXT
 	exit 1
 done
 
+# A console that cannot edit lines has no advantage, and its read would suspend a background job.
+edits_lines() {
+	[ -t 0 ] && [ -t 2 ] && [ "${TERM:-}" != dumb ]
+}
+
 stop() {
 	trap - INT TERM HUP EXIT
 	[ -z "$pids" ] || kill $console $pids 2>/dev/null
@@ -36,7 +41,7 @@ trap 'stop 1' EXIT
 mkdir -p eider-data
 # The secret encrypts DNSSEC and TSIG keys.
 [ -e eider-data/secret.key ] || "$eider" key init-secret -c "$config" >/dev/null || exit 1
-if [ -t 0 ]; then exec 3</dev/null; else exec 3<&0; fi
+if edits_lines; then exec 3</dev/null; else exec 3<&0; fi
 for id in 1 2; do
 	"$eider" node -n "$id" -c "$config" </dev/null 2>"eider-data/$id.log" &
 	pids="$pids $!"
@@ -83,7 +88,7 @@ $("$eider" web -c "$config" -n 0 2>/dev/null)
 Type a change, such as  ADD: new.example.org A 192.0.2.77
 TEXT
 
-if [ -t 0 ]; then
+if edits_lines; then
 	# The console is a process of its own, so that it restores the terminal if a node is killed.
 	# It runs in the background, since the shell would otherwise delay its traps.
 	exec 3<&0

@@ -1,0 +1,62 @@
+package deployment_test
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// `make run` starts a console only if that can edit lines. Otherwise its read would suspend a background job.
+func TestRunScriptOnATerminal(t *testing.T) {
+	t.Parallel()
+	for script, wantConsole := range map[string]bool{
+		"exec sh examples/run.sh bin/eider >output":      true,
+		"exec sh examples/run.sh bin/eider >output 2>&1": false,
+	} {
+		t.Run(fmt.Sprint("console=", wantConsole), func(t *testing.T) {
+			workspace, remapPorts := exampleWorkspace(t)
+			config, err := os.ReadFile("../../../cluster-config.json")
+			Must(t, err)
+			WriteFile(t, filepath.Join(workspace, "cluster-config.json"), remapPorts(string(config)))
+
+			keyboard, terminal := OpenTerminal(t)
+			go func() { _, _ = io.Copy(io.Discard, keyboard) }() // ends with the terminal
+
+			cmd := exec.Command("sh", "-c", script)
+			cmd.Dir = workspace
+			cmd.Env = append(os.Environ(), "TERM=xterm")
+			cmd.Stdin = terminal
+			cmd.Stderr = terminal
+			Must(t, cmd.Start())
+			defer func() {
+				Must(t, cmd.Process.Signal(syscall.SIGTERM)) // stops the nodes
+				Must(t, cmd.Wait())
+			}()
+
+			var output string
+			waitFor := func(text string) {
+				Must(t, eidertest.Until(text, func() bool {
+					data, _ := os.ReadFile(filepath.Join(workspace, "output")) // may not exist yet
+					output = string(data)
+					return strings.Contains(output, text)
+				}))
+			}
+			waitFor("Type a change")
+			_, err = keyboard.WriteString("HELP\nADD: new.example.org A 192.0.2.77\n")
+			Must(t, err)
+			waitFor("OK index=")
+
+			if hasConsole := strings.Contains(output, "LIST [NAME"); hasConsole != wantConsole {
+				t.Errorf("console %t, want %t:\n%s", hasConsole, wantConsole, output)
+			}
+		})
+	}
+}
