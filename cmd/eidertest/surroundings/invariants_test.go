@@ -200,10 +200,10 @@ func (w *world) checkSecondary(s *secondary, apex string, want content) []fault 
 		s.held[apex] = got.isServed
 	}
 
-	// A zone of a lost cluster may stay for as long as the operator likes.
-	isOutside := s.catalog != "" && !s.follows(z)
-	isKnown := w.hasZone(apex) || s.released[apex]
-	if isOutside && isKnown && s.held[apex] {
+	// Such a zone is about to vanish, or gets no more changes. In contrast, a zone that is released, or
+	// was lost with a cluster, may stay: no invariant asks a secondary to delete it.
+	hasLeftCatalog := s.catalog != "" && w.hasZone(apex) && !s.follows(z)
+	if hasLeftCatalog && s.held[apex] && !s.released[apex] {
 		return report(false, "the zone is not in the catalog, but is still served")
 	}
 
@@ -246,11 +246,12 @@ func (s *secondary) release(apex string) {
 	}
 }
 
-// forgetReleases protects the zones again that are in a catalog, or no longer exist.
+// forgetReleases protects the zones again that are in a catalog, or are gone everywhere.
 func (w *world) forgetReleases() {
 	for _, s := range w.connectedSecondaries() {
 		for apex := range s.released {
-			if !w.hasZone(apex) || s.follows(w.zones[apex]) {
+			isGone := !w.hasZone(apex) && !s.held[apex]
+			if isGone || s.follows(w.zones[apex]) {
 				delete(s.released, apex)
 			}
 		}
