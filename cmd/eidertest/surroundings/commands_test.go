@@ -56,6 +56,10 @@ var excusedCommands = []struct {
 			"cluster demote", "cluster cleanup", "cluster upgrade", "cluster recover",
 		},
 	},
+	{
+		"they change who learns of problems, or which warnings remain, but nothing that the cluster serves",
+		[]string{"alert add", "alert remove", "alert resume", "key accept-stolen"},
+	},
 	{"a failed node also changes the leader", []string{"cluster transfer-leader"}},
 	{"the nodes have a fixed configuration here", []string{"config set", "config unset", "config reload"}},
 }
