@@ -134,10 +134,13 @@ func (h *host) prepareFounding(f *nodefiles.Files, source *takeover) error {
 	if err != nil {
 		return err
 	}
-	if choice.Current != "" {
-		if err := h.makeDir(h.dir); err != nil {
-			return err
-		}
+	if choice.Current == "" {
+		h.warnAboutFurtherSecrets(secret)
+		return h.permitFounding(dataDir)
+	}
+
+	if err := h.makeDir(h.dir); err != nil {
+		return err
 	}
 	if err := h.installChoice(secretFile, "", choice); err != nil {
 		return err

@@ -52,9 +52,8 @@ func chooseOwnSecret(path, named string) (choice access.SecretChoice, err error)
 	if err != nil {
 		return choice, fmt.Errorf("--secret: %w", err)
 	}
-	if slices.Contains(recorded.Retired, choice.Current) {
-		return choice, fmt.Errorf("--secret: the secret %s is retired, and may be stolen; name the file of its successor %s, "+
-			"or create one with `eider key new-secret`; older backups can still be restored", choice.Current, recorded.Current)
+	if err := checkNotRetired(choice.Current, recorded, access.ReadSecretRecord(named)); err != nil {
+		return choice, err
 	}
 
 	choice.Retired = recorded.Retired
@@ -65,6 +64,17 @@ func chooseOwnSecret(path, named string) (choice access.SecretChoice, err error)
 	return choice, nil
 }
 
+// checkNotRetired returns an error if a record lists the secret of --secret as retired.
+func checkNotRetired(id string, records ...access.SecretChoice) error {
+	for _, recorded := range records {
+		if slices.Contains(recorded.Retired, id) {
+			return fmt.Errorf("--secret: the secret %s is retired, and may be stolen; name the file of its successor %s, "+
+				"or create one with `eider key new-secret`; older backups can still be restored", id, recorded.Current)
+		}
+	}
+	return nil
+}
+
 // chooseFirstSecret is chooseOwnSecret for a host without a configuration, which copies the secret_file
 // named and the further secrets next to it.
 func chooseFirstSecret(path, named string) (access.SecretChoice, error) {
@@ -72,10 +82,27 @@ func chooseFirstSecret(path, named string) (access.SecretChoice, error) {
 		return chooseOwnSecret(path, "")
 	}
 
-	if recorded, isCertain := recordedChoice(named); isCertain && len(secretIDs(named)) > 1 {
+	recorded, isCertain := recordedChoice(named)
+	if isCertain && len(secretIDs(named)) > 1 {
 		return recorded, nil
 	}
-	return access.SecretChoice{}, nil
+
+	id, err := access.SecretIDOf(named)
+	if err != nil { // the file may be gone, while further secrets remain next to it
+		return access.SecretChoice{}, nil
+	}
+	return access.SecretChoice{}, checkNotRetired(id, recorded)
+}
+
+// warnAboutFurtherSecrets warns if the secret_file named becomes current although further secrets are next to it.
+// Without a record, it may be retired or not.
+func (h *host) warnAboutFurtherSecrets(named string) {
+	if named == "" || len(secretIDs(named)) < 2 {
+		return
+	}
+
+	output.Warning(h.c, "the new cluster uses the secret in %s, although further secrets are next to it; if it is retired or stolen, "+
+		"run `eider cluster rekey` after the restore", named)
 }
 
 // installChoice writes a record for the secret_file at path, unless it is zero. It first adds the secret in

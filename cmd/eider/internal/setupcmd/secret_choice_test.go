@@ -15,6 +15,7 @@ func TestNewClusterNeverGuessesItsSecret(t *testing.T) {
 		rule     string
 		secrets  int
 		isRecord bool // the host has recorded that the second secret has retired the first
+		isCopy   bool // the secrets are a copy for a host without a configuration
 		named    int  // number of the secret in --secret; 0: none
 		want     int  // number of the current secret; 0: no record is needed
 		refusal  string
@@ -27,6 +28,11 @@ func TestNewClusterNeverGuessesItsSecret(t *testing.T) {
 		{rule: "--secret overrides the record", secrets: 3, isRecord: true, named: 3, want: 3},
 		{rule: "a retired secret cannot be named", secrets: 2, isRecord: true, named: 1, refusal: "is retired"},
 		{rule: "a retired secret is not used as the only one", secrets: 1, isRecord: true, refusal: "add --secret"},
+		{rule: "a copy follows its record", isCopy: true, secrets: 2, isRecord: true, named: 1, want: 2},
+		{rule: "a copy without a record uses the named secret", isCopy: true, secrets: 2, named: 1},
+		{rule: "a copy may name the successor", isCopy: true, secrets: 3, isRecord: true, named: 3},
+		{rule: "a copy of only a retired secret is refused", isCopy: true, secrets: 1, isRecord: true, named: 1, refusal: "is retired"},
+		{rule: "an uncertain record still retires", isCopy: true, secrets: 3, isRecord: true, named: 1, refusal: "is retired"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "secret.key")
@@ -48,6 +54,9 @@ func TestNewClusterNeverGuessesItsSecret(t *testing.T) {
 			}
 
 			choice, err := chooseOwnSecret(path, files[tt.named])
+			if tt.isCopy {
+				choice, err = chooseFirstSecret(filepath.Join(t.TempDir(), "secret.key"), files[tt.named])
+			}
 			if (err != nil) != (tt.refusal != "") || err != nil && !strings.Contains(err.Error(), tt.refusal) {
 				t.Fatalf("got the error %v, want %q", err, tt.refusal)
 			}
