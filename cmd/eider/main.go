@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cmd/eider/internal/alertcmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/clustercmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/completion"
@@ -53,6 +54,7 @@ func runApp(ctx context.Context, app *cli.App, args []string) int {
 	}
 	if errors.As(err, new(*cmdline.Error)) {
 		clustercmd.ReportHealthMisuse(app, args[1:], err)
+		err = alertcmd.WithoutURLs(app, args[1:], err)
 	}
 	return exit.Report(err, app.ErrWriter)
 }

@@ -3,8 +3,10 @@ package alertcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -54,6 +56,24 @@ func Alert() *cli.Command {
 				"Resume them if this cluster replaces the other one.",
 				"eider alert resume", "eider alert resume ntfy.example.net"),
 			option.RequestFlags(), parseSelection(0), change(client.RouteResumeAlertTargets)))
+}
+
+// quotedURL matches a URL in a message, up to the end of its word or quotation.
+var quotedURL = regexp.MustCompile(`(?i)(https?://)(\\.|[^\s"\\])+`)
+
+// WithoutURLs removes the URLs from a usage error of `eider alert`. The parser quotes a misplaced argument,
+// and errors end up in the logs of scripts. It returns other errors, and those of other command lines, unchanged.
+func WithoutURLs(app *cli.App, words []string, err error) error {
+	_, names, _ := cmdline.FindCommand(app, words)
+	isAlertCommand := len(names) > 0 && names[0] == "alert"
+
+	var misuse *cmdline.Error
+	if !isAlertCommand || !errors.As(err, &misuse) {
+		return err
+	}
+
+	text := quotedURL.ReplaceAllString(err.Error(), "$1...")
+	return &cmdline.Error{Err: errors.New(text), HelpCommand: misuse.HelpCommand}
 }
 
 // change returns the request to a route that changes the targets.
