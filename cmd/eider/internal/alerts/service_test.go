@@ -396,3 +396,41 @@ func TestNumberOfTargetsIsLimited(t *testing.T) {
 		t.Errorf("got %v, want an error about the limit", err)
 	}
 }
+
+func TestCodesOfIncompleteHealthExist(t *testing.T) {
+	t.Parallel()
+	for _, code := range []string{codeNoQuorum, codeNoLeader, codeZonesNotExamined} {
+		if _, exists := monitor.Codes()[code]; !exists {
+			t.Errorf("package monitor has no code %s, so alerts would end problems that health merely lacks", code)
+		}
+	}
+}
+
+// The status passes through package monitor, so that its codes cannot drift from those of the tracker.
+func TestNoProblemEndsUntilTheLeaderHasExaminedTheZones(t *testing.T) {
+	t.Parallel()
+	healthOfLeader := func(isIncomplete bool) Health {
+		leader := monitor.NodeStatus{}
+		leader.ID, leader.Role, leader.Leader = "ns1", "leader", "ns1"
+		leader.Voter, leader.Voters = true, 1
+		leader.Findings.IsIncomplete = isIncomplete
+		return HealthOf(monitor.ClusterStatus{Asked: "ns1", Nodes: []monitor.NodeStatus{leader}}, "conditions")
+	}
+	expired := monitor.Problem{Code: "signatures_expiring", Severity: monitor.Critical, Zone: "a.test.", Subject: "a.test."}
+	isExpired := func(p monitor.Problem) bool { return p.Code == expired.Code }
+
+	var tracked tracker
+	start := time.Now()
+	tracked.restore(expired, start)
+
+	tracked.observe(healthOfLeader(true), start)
+	tracked.observe(healthOfLeader(true), start.Add(2*endDelay))
+	if !slices.ContainsFunc(tracked.open(), isExpired) {
+		t.Fatal("the problem has ended before the zones were examined")
+	}
+
+	tracked.observe(healthOfLeader(false), start.Add(3*endDelay))
+	if slices.ContainsFunc(tracked.open(), isExpired) {
+		t.Error("the problem is still open, although the examined zones lack it")
+	}
+}
