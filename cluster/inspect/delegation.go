@@ -293,7 +293,10 @@ func (c *ChildZone) compareDS(d *parent.Delegation) DelegationCheck {
 				tags(matching), tags(other)),
 		}
 	case len(matching) > 0:
-		return DelegationCheck{Subject: "ds", Status: StatusOK, Text: fmt.Sprintf("the DS record with %s matches this zone", tags(matching))}
+		return DelegationCheck{
+			Subject: "ds", Status: StatusOK,
+			Text: fmt.Sprintf("the DS record with %s matches this zone", tags(matching)),
+		}
 	case isSigned:
 		return DelegationCheck{
 			Subject: "ds", Status: StatusWarning,

@@ -77,7 +77,8 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 	if effects := len(r.Problems) - len(causes); effects > 0 {
 		causes = append(causes, "`eider cluster health` also lists "+operator.Count(effects, "related problem"))
 	}
-	const layout = "nodes        %d of %d up, %s\nzones        %d\nqueries      %.0f per second\nlast backup  %s\nalerts       %s\n\n%s\n\n%s"
+	const layout = "nodes        %d of %d up, %s\nzones        %d\nqueries      %.0f per second\n" +
+		"last backup  %s\nalerts       %s\n\n%s\n\n%s"
 	return output.Wrap(fmt.Sprintf(layout, up, len(r.Nodes), describeLeader(r.Leader()), zones, queries, backup, describeAlerts(alerts),
 		output.Table(rows, width), output.WithTarget(c, cmp.Or(strings.Join(causes, "\n"), "OK: no problems"))), width)
 }
