@@ -33,7 +33,8 @@ func (t *Importer) planFollowing(ctx context.Context) {
 		}
 		switch {
 		case promoted[task]:
-			task.staysBecause = "it was promoted; to go back: " + suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
+			goBack := suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
+			task.staysBecause = "it was promoted; to go back: " + goBack
 		case task.err != nil:
 			task.staysBecause = "it cannot be imported"
 		case task.zone.Secondary() || task.isSecondary:

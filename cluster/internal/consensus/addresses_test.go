@@ -260,7 +260,9 @@ func TestOldCopyOfAMovedDiskDoesNotTakeItsIDBack(t *testing.T) {
 				c.Restart(0)
 				c.Restart(1)
 			}
-			waitNode(c, 2, "is not ready", func(s cluster.Status) bool { return s.IsReplaced && strings.Contains(s.Reason, hostAddress(10)) })
+			waitNode(c, 2, "is not ready", func(s cluster.Status) bool {
+				return s.IsReplaced && strings.Contains(s.Reason, hostAddress(10))
+			})
 			waitNode(c, 0, "reports the copy", func(s cluster.Status) bool { return len(s.Duplicates) == 1 })
 			if got := c.Node(0).Addresses()["2"]; got != hostAddress(10) {
 				t.Errorf("the stored address is %s, want %s", got, hostAddress(10))

@@ -188,7 +188,8 @@ func describeNode(n *cluster.Node, dir string) string {
 
 	var text strings.Builder
 	fmt.Fprintf(&text, "disk %.8s at %s, admitted at %d, %s %q, leader %q, term %d, log %d to %d of term %d, applied %d\n",
-		st.Incarnation, st.Address, id.AdmittedAt, st.State, st.Reason, st.Leader, st.Term, st.FirstIndex, st.LastIndex, st.LastTerm, st.Applied)
+		st.Incarnation, st.Address, id.AdmittedAt, st.State, st.Reason, st.Leader,
+		st.Term, st.FirstIndex, st.LastIndex, st.LastTerm, st.Applied)
 	for _, m := range knownMembers(n).Nodes {
 		if m.In {
 			fmt.Fprintf(&text, "  member %s at %s, voter=%v, listed disk %.8s\n", m.ID, m.Address, m.Voter, id.Nodes[m.ID])

@@ -18,9 +18,10 @@ var excusedCommands = []struct {
 	{
 		"they change records of an existing zone, which reach other servers like those of `record set`; the model test checks them",
 		[]string{
-			"record add", "record remove", "record ttl", "console", "confirm", "zone edit", "zone replace", "zone rollback", "zone mname",
+			"record add", "record remove", "record ttl", "console", "confirm", "zone edit", "zone replace", "zone rollback",
 		},
 	},
+	{"it changes records, and with --follow-nodes the leader does; TestLongClientsSurviveAnyNode judges that", []string{"zone mname"}},
 	{"it creates, changes and deletes zones with the same changes as `zone load` and `zone delete`", []string{"zone sync"}},
 	{"it only sends requests to the routes of the other commands", []string{"api"}},
 	{"it changes nothing but the time of a transfer; the operator runs it when health reports a failed one", []string{"zone refresh"}},

@@ -44,7 +44,8 @@ func (p *promotion) addMissingZones() {
 	for i := range p.old.Zones {
 		zone := &p.old.Zones[i]
 		if !p.apexes[zone.Apex.Lower()] {
-			p.zones = append(p.zones, &movingZone{Zone: zone.Apex.String(), Status: missing, Reason: "it is defined at " + zone.At.String()})
+			reason := "it is defined at " + zone.At.String()
+			p.zones = append(p.zones, &movingZone{Zone: zone.Apex.String(), Status: missing, Reason: reason})
 		}
 	}
 
