@@ -37,6 +37,12 @@ func (w *world) names(p problem, f fault) bool {
 	if p.Severity == "notice" && !isAboutSecondaries {
 		return false
 	}
+
+	// Its advice is not for a zone whose primary still accepts changes, and would hide failing transfers.
+	if p.Code == "zone_follows_secondary" && w.followsOldPrimary(f.apex) {
+		return false
+	}
+
 	if f.secondary == nil {
 		return strings.Contains(text, f.apex) && p.Code != "secondary_behind"
 	}

@@ -77,7 +77,8 @@ func (w *world) startOldPrimary() {
 	w.writeFile("old/eider.conf", w.old.zoneStatements(""))
 
 	nodes := strings.Join(nodeAddresses, "; ")
-	w.startSecondary(w.old, fmt.Sprintf("  allow-transfer { %s; 127.0.0.1; };\n  also-notify { %[1]s; %s; };\n", nodes, knotAddress))
+	options := fmt.Sprintf("  allow-transfer { %s; 127.0.0.1; };\n  also-notify { %[1]s; %s; };\n  notify-delay 0;\n", nodes, knotAddress)
+	w.startSecondary(w.old, options)
 }
 
 // zoneStatements returns the configuration of the zones of which BIND is the primary.
