@@ -6,16 +6,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The owners of the addresses that the leader keeps equal to those of the working nodes.
-const (
-	NodesOwner record.OwnerID = "follow-nodes" // at any name
-	HTTPSOwner record.OwnerID = "https"        // only at HTTPSName
-)
-
-// NodesTTL is the maximum TTL of these addresses, in seconds. With the time after which a failed
-// node leaves, it stays below a minute.
-const NodesTTL = 20
-
 // HTTPSName returns the name of `eider https`, or "".
 func HTTPSName(view operator.Reader) record.Name {
 	text := clusterconfig.Read(view)[clusterconfig.HTTPSPrefix+"name"]
@@ -37,5 +27,5 @@ func FollowsNodes(view operator.Reader, name record.Name) bool {
 		return len(operator.ClaimsOf(view, zone.Apex, name, record.TypeA).OwnedBy(owner)) > 0 ||
 			len(operator.ClaimsOf(view, zone.Apex, name, record.TypeAAAA).OwnedBy(owner)) > 0
 	}
-	return hasAddressOf(NodesOwner) || hasAddressOf(HTTPSOwner) && name.Equal(HTTPSName(view))
+	return hasAddressOf(record.OwnerNodes) || hasAddressOf(record.OwnerHTTPS) && name.Equal(HTTPSName(view))
 }

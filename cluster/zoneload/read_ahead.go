@@ -81,7 +81,7 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 // collect returns the callback that stores and checks the records of a file.
 func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zonefile.RR) error {
 	// read may call collect twice for one file, so the records of the first pass are discarded.
-	f.records, f.marked = &recordBuffer{ttlOf: r.TTLOf}, nil
+	f.records, f.marked = new(recordBuffer), nil
 	var apex record.Name
 	keepsAutomatic := sync.OnceValues(func() (bool, error) { return r.KeepsAutomatic(apex) })
 	f.names = nameChecker{path: f.source.Path, next: func(rr zonefile.RR) error {

@@ -2,7 +2,6 @@ package zoneload
 
 import (
 	"github.com/eider-dns/eider/store/draft"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/sorted"
 )
@@ -16,15 +15,6 @@ type recordBuffer struct {
 	discarded bool            // there was not enough space
 
 	omitsAutomatic bool // see Loader.KeepsAutomatic
-
-	ttlOf func(record.Name, record.Type, uint32) uint32 // see Loader.TTLOf
-}
-
-// adjustTTL gives a record of the file the TTL with which it is loaded.
-func (f *recordBuffer) adjustTTL(rr *zonefile.RR) {
-	if f.ttlOf != nil {
-		rr.TTL = f.ttlOf(rr.Owner, rr.Type, rr.TTL)
-	}
 }
 
 // omits reports whether a record of the file is not loaded.
@@ -34,7 +24,6 @@ func (f *recordBuffer) omits(rr *zonefile.RR) bool { return f.omitsAutomatic && 
 func (f *recordBuffer) fits() bool { return f.sorted == nil && !f.discarded }
 
 func (f *recordBuffer) add(rr zonefile.RR) error {
-	f.adjustTTL(&rr)
 	switch {
 	case f.discarded, f.omits(&rr):
 	case f.sorted != nil:
@@ -78,10 +67,7 @@ func (f *recordBuffer) each(path string, o zonefile.Options, fn func(draft.Recor
 	}
 	switch {
 	case f.discarded:
-		_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-			f.adjustTTL(&rr)
-			return emit(rr)
-		})
+		_, err := zonefile.ReadFile(path, o, emit)
 		return err
 	case f.sorted != nil:
 		return f.sorted.Each(emit)

@@ -484,7 +484,7 @@ var allowedImports = map[string][]string{
 		"cluster/operator", "cmd/eider/internal/acmecert", "nameserver/access", "store/draft", "store/record", "store/slots", "store/view",
 		"cluster/history", "cmd/eider/internal/failover", "zonefile",
 	},
-	"cmd/eider/internal/failover": {"cluster/monitor", "nameserver/scheduling", "store/draft", "store/record", "store/view"},
+	"cmd/eider/internal/failover": {"cluster/monitor", "nameserver/scheduling", "store/draft", "store/record", "store/slots", "store/view"},
 	"cmd/eider/internal/statediff": {
 		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",
 		"nameserver/countries", "store", "store/dnssec", "store/draft", "store/record", "store/slots", "zonefile",

@@ -288,9 +288,12 @@ func (b *batchState) changeResult() record.Result {
 func (b *batchState) finish() error {
 	ch := &b.ch
 	// The order of the checks decides which reason a result has, so it is the same in all releases.
-	// keepGenerated writes RRsets, and must precede collectTouched.
+	// keepGenerated and keepNodesTTL write RRsets, and must precede collectTouched.
 	for i := range ch.zones {
 		if err := b.automatic.keepGenerated(&ch.zones[i]); err != nil {
+			return err
+		}
+		if err := b.automatic.keepNodesTTL(&ch.zones[i]); err != nil {
 			return err
 		}
 		if err := b.zoneRules.checkApex(&ch.zones[i]); err != nil {

@@ -74,6 +74,9 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 		if err = b.zoneRules.checkApex(z); err == nil {
 			err = b.zoneRules.checkSecondary(z)
 		}
+		if err == nil {
+			err = b.automatic.keepNodesTTL(z)
+		}
 		if err == nil && z.writes.has(clientRecords) {
 			err = b.owners.checkOwners(z, b.undo.current())
 		}

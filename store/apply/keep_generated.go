@@ -44,10 +44,8 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 		return nil
 	}
 	k.root = ar.tree.Freeze()
-	hasOwnDigest := !k.classifier.GeneratesRRset(z.apex, record.TypeZONEMD) &&
-		names.SetIn(k.root, z.id, z.apexKey, record.TypeZONEMD) != nil
 	switch {
-	case hasOwnDigest || ar.externallySigned(z.apexKey, names.SetIn(k.root, z.id, z.apexKey, record.TypeSOA)):
+	case ar.isSealed(z):
 		k.room = 0 // any further record would invalidate the zone
 	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC3, z.id):
 		k.room = maxKeptWithNSEC3
@@ -68,6 +66,14 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 		}
 	}
 	return nil
+}
+
+// isSealed reports whether a zone has a digest or signatures that the cluster cannot generate.
+func (ar *automaticRecords) isSealed(z *zoneState) bool {
+	classifier := ar.classifier(z)
+	hasOwnDigest := !classifier.GeneratesRRset(z.apex, record.TypeZONEMD) &&
+		names.SetIn(ar.tree.Root, z.id, z.apexKey, record.TypeZONEMD) != nil
+	return hasOwnDigest || ar.externallySigned(z.apexKey, names.SetIn(ar.tree.Root, z.id, z.apexKey, record.TypeSOA))
 }
 
 // generatedKeeper is the state of keepGenerated.

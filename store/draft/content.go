@@ -135,15 +135,6 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 	return nil
 }
 
-// MapTTLs replaces the TTL of each record, except signatures, by the result of ttlOf.
-func (c *Content) MapTTLs(ttlOf func(owner record.Name, t record.Type, ttl uint32) uint32) {
-	for i := range c.entries {
-		if e := &c.entries[i]; !e.sig {
-			e.ttl = ttlOf(c.owner(e), e.t, e.ttl)
-		}
-	}
-}
-
 func (c *Content) key(e *entry) []byte { return c.arena.get(e.name) }
 
 func (c *Content) owner(e *entry) record.Name {

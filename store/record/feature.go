@@ -49,6 +49,7 @@ var features = []struct {
 	{Level10, "guards that refuse child zones and delegations that hide their records"},
 	{Level10, "access rules with --narrow, which `eider connect router` writes"},
 	{Level10, "replacing the CA and the secret together (cluster rekey)"},
+	{Level11, "a TTL of 20 seconds for the name of `eider https`"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -164,3 +164,7 @@ const (
 	// RekeyLevel is the feature level from which all nodes follow the state of a rekey.
 	RekeyLevel = Level10
 )
+
+// NodesTTLLevel is the feature level from which the addresses of the nodes keep NodesTTL if another
+// writer states a longer TTL, and from which those of OwnerHTTPS get it.
+const NodesTTLLevel = Level11

@@ -24,6 +24,16 @@ const (
 // change them or take them over.
 const OwnerReverse OwnerID = "auto:reverse"
 
+// The owners of the addresses that the leader keeps equal to those of the working nodes.
+const (
+	OwnerNodes OwnerID = "follow-nodes" // at any name
+	OwnerHTTPS OwnerID = "https"        // only at the name of `eider https`
+)
+
+// NodesTTL is the maximum TTL of these addresses, in seconds. With the time after which a failed
+// node leaves, it stays below a minute.
+const NodesTTL = 20
+
 // MaxOwnerID is the maximum length of an OwnerID in bytes.
 const MaxOwnerID = 255
 

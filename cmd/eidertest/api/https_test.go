@@ -86,7 +86,7 @@ func TestRacedHTTPSListener(t *testing.T) {
 
 	// Release 1.2.0 gave the address this TTL, so zone files have it.
 	withAddress := WriteFile(t, filepath.Join(c.Dir, "earlier.zone"), ZoneText+"\ndns.zone.test. 300 A 127.0.0.1\n")
-	WantTexts(t, RunEider(t, c, "zone", "replace", "zone.test", withAddress, SocketOption(node)), "UNCHANGED")
+	RunEider(t, c, "zone", "replace", "zone.test", withAddress, SocketOption(node))
 	RunEider(t, c, "zone", "load", "zone.test="+withAddress, SocketOption(node))
 	WantTexts(t, Run(t, c, "record", "list", "dns.zone.test"), "\t20\t", "owner=https")
 

@@ -10,9 +10,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/view"
 )
 
@@ -23,8 +23,10 @@ type Addresses struct {
 	Owned []netip.Addr // served records of the owner
 
 	owner   record.OwnerID
+	maxTTL  uint32
 	others  []netip.Addr // records that the owner leaves alone: those of others, and disabled ones
 	unowned []netip.Addr // those of others that are served, and have neither an owner nor a lease
+	foreign []netip.Addr // those of others that are served, and have another owner, but no lease
 	adopted []netip.Addr // records of Owned that still lack the owner
 	rrsets  []addressRRset
 }
@@ -45,7 +47,7 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 		return Addresses{}, err
 	}
 
-	at := Addresses{Name: name, Zone: zone, owner: owner}
+	at := Addresses{Name: name, Zone: zone, owner: owner, maxTTL: maxTTLOf(v, owner)}
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
 		stored, ownerships := draft.RRsetIn(v, zone.ID, name, t), v.ClaimsOf(zone.Apex, name, t)
 		set := addressRRset{t: t, ttl: stored.TTL}
@@ -57,8 +59,12 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 			} else {
 				at.others = append(at.others, addr)
 			}
-			if ownership.Owner == "" && ownership.Expires == 0 {
+			switch {
+			case ownership.Expires != 0:
+			case ownership.Owner == "":
 				at.unowned = append(at.unowned, addr)
+			case ownership.Excludes(owner):
+				at.foreign = append(at.foreign, addr)
 			}
 			set.data = append(set.data, bytes.Clone(data))
 			set.isTTLFixed = set.isTTLFixed || ownership.Excludes(owner)
@@ -73,20 +79,33 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 	return at, nil
 }
 
+// maxTTLOf returns the TTL that the addresses of an owner get.
+func maxTTLOf(v view.Reader, owner record.OwnerID) uint32 {
+	// Below that level, the cluster would refuse the writers that repeat the TTL of release 1.2.0.
+	const releasedHTTPSTTL = 300
+	if owner == record.OwnerHTTPS && slots.IsBelowLevel(v, record.NodesTTLLevel) {
+		return releasedHTTPSTTL
+	}
+	return record.NodesTTL
+}
+
 // HasOthers reports whether the name has addresses besides Owned.
 func (at *Addresses) HasOthers() bool { return len(at.others) > 0 }
 
-// adopt counts the addresses of members as owned, unless they have another owner or a lease. A zone
-// file brings back the address of a failed node without an owner, and it would then never leave.
-func (at *Addresses) adopt(public map[string][]netip.AddrPort) {
-	for _, listeners := range public {
-		for _, addr := range AddressesOf(listeners) {
-			if slices.Contains(at.unowned, addr) && !slices.Contains(at.adopted, addr) {
-				at.adopted = append(at.adopted, addr)
-			}
+// adopt counts addresses of members that others have written as owned. A zone file or a program brings
+// back the address of a failed node, and it would then never leave. Another owner loses an address
+// only if all members that have it are among the failed ones. Leases end without help.
+func (at *Addresses) adopt(public map[string][]netip.AddrPort, failed []string) {
+	var all, inUse []netip.Addr
+	for id, listeners := range public {
+		all = append(all, AddressesOf(listeners)...)
+		if !slices.Contains(failed, id) {
+			inUse = append(inUse, AddressesOf(listeners)...)
 		}
 	}
 
+	adoptable := slices.Concat(at.unowned, without(at.foreign, inUse))
+	at.adopted = slices.DeleteFunc(adoptable, func(addr netip.Addr) bool { return !slices.Contains(all, addr) })
 	at.Owned = append(at.Owned, at.adopted...)
 	at.others = without(at.others, at.adopted)
 }
@@ -101,13 +120,13 @@ func without(addrs, omitted []netip.Addr) []netip.Addr {
 }
 
 // ChangeTo returns the change that replaces the owned addresses, and lowers their TTL to
-// monitor.NodesTTL. It has no ops if it would have no effect.
+// that of maxTTLOf. It has no ops if it would have no effect.
 func (at *Addresses) ChangeTo(wanted []netip.Addr) (c record.Change) {
 	wanted = at.withoutOthers(wanted)
 	for _, set := range at.rrsets {
-		add := record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL, Owner: at.Name, Type: set.t, TTL: monitor.NodesTTL}
+		add := record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL, Owner: at.Name, Type: set.t, TTL: at.maxTTL}
 		add.Data = rdataOf(set.t, wanted, without(at.Owned, at.adopted))
-		if set.ttl > monitor.NodesTTL && !set.isTTLFixed {
+		if set.ttl > at.maxTTL && !set.isTTLFixed {
 			add.Flags, add.Data = 0, rdataOf(set.t, wanted, nil)
 		}
 		remove := record.Op{Kind: record.OpRemove, Owner: at.Name, Type: set.t, Data: rdataOf(set.t, at.Owned, wanted)}
@@ -119,9 +138,15 @@ func (at *Addresses) ChangeTo(wanted []netip.Addr) (c record.Change) {
 		}
 	}
 
-	if len(c.Ops) > 0 {
-		c.SetWriter(record.Writer{ID: at.owner})
+	if len(c.Ops) == 0 {
+		return c
 	}
+
+	adoptsForeign := slices.ContainsFunc(at.adopted, func(addr netip.Addr) bool { return slices.Contains(at.foreign, addr) })
+	if adoptsForeign {
+		c.Ops = append(c.Ops, record.OverrideOwners.Op())
+	}
+	c.SetWriter(record.Writer{ID: at.owner, Reassign: adoptsForeign})
 	return c
 }
 

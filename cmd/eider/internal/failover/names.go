@@ -121,13 +121,13 @@ func (s *keeperState) searchNames(now time.Time) {
 	watch := scheduling.StartStopwatch()
 	s.names = nil
 	if name := monitor.HTTPSName(v); name != "" {
-		s.names = append(s.names, followingName{name, monitor.HTTPSOwner})
+		s.names = append(s.names, followingName{name, record.OwnerHTTPS})
 	}
 	for zone := range v.Zones() {
 		for set := range v.Claims(zone.Apex, "") {
 			isAddress := set.Type == record.TypeA || set.Type == record.TypeAAAA
-			if isAddress && len(set.Claims.OwnedBy(monitor.NodesOwner)) > 0 {
-				s.names = append(s.names, followingName{set.Name, monitor.NodesOwner})
+			if isAddress && len(set.Claims.OwnedBy(record.OwnerNodes)) > 0 {
+				s.names = append(s.names, followingName{set.Name, record.OwnerNodes})
 			}
 		}
 	}
@@ -174,7 +174,7 @@ func (s *keeperState) plan(
 			continue
 		}
 
-		at.adopt(public)
+		at.adopt(public, s.members.leftOut())
 		c := at.ChangeTo(s.members.wanted(&at, public))
 		if len(c.Ops) == 0 {
 			continue

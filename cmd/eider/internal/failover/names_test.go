@@ -38,7 +38,7 @@ func newNameRig(t *testing.T) *nameRig {
 	r.store.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns h 1 1 1 1 1\n@ NS ns\n")
 	for id := range strings.FieldsSeq(allNodes) {
 		r.setAddress(id, "192.0.2."+id)
-		r.add(monitor.NodesOwner, "all.z.test. 20 A 192.0.2."+id)
+		r.add(record.OwnerNodes, "all.z.test. 20 A 192.0.2."+id)
 	}
 
 	r.keeper = &NameKeeper{
@@ -193,8 +193,8 @@ func TestAddressesOfOthersStay(t *testing.T) {
 	r.setAddress("4", "192.0.2.4")
 	r.setAddress("5", "192.0.2.5")
 	r.run(30, "")
-	r.run(30, "245")
-	r.want("three nodes fail", "1 3 4 5 99")
+	r.run(30, "25")
+	r.want("two nodes fail", "1 3 4 5 99")
 	if r.proposals != 1 || r.refusal != nil {
 		t.Errorf("%d proposals and the refusal %v, want one and none", r.proposals, r.refusal)
 	}
@@ -218,6 +218,49 @@ func TestAddressOfANodeFromAZoneFileStillFollowsIt(t *testing.T) {
 	delete(r.public, "4")
 	r.run(1, "2")
 	r.want("the new node has been removed", "1 3")
+}
+
+func TestAnotherOwnerCannotKeepAFailedNode(t *testing.T) {
+	r := newNameRig(t)
+	r.run(30, "2")
+	r.add("git", "all.z.test. 20 A 192.0.2.2")
+	r.add("git", "all.z.test. 20 A 192.0.2.99")
+	r.run(1, "2")
+	r.want("a sync has added the failed node and another host", "1 3 99")
+
+	r.setAddress("4", "192.0.2.4")
+	r.setAddress("5", "192.0.2.4")
+	r.add("git", "all.z.test. 20 A 192.0.2.4")
+	r.run(30, "4")
+	r.want("a working node shares the address of a failed one", "1 2 3 4 99")
+	r.run(30, "45")
+	r.want("both have failed", "1 2 3 99")
+	r.run(30, "")
+	r.want("both have returned", "1 2 3 4 99")
+	if r.refusal != nil {
+		t.Errorf("want no refusal, got %v", r.refusal)
+	}
+}
+
+func TestHTTPSNameKeepsItsTTLUntilTheUpgradeIsFinished(t *testing.T) {
+	r := newNameRig(t)
+	settings, err := clusterconfig.Change(r.store.View(), map[string]string{"https.name": "dns.z.test"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.store.Must(settings.Ops...)
+	r.add(record.OwnerHTTPS, "dns.z.test. 300 A 192.0.2.2")
+
+	for _, step := range []struct {
+		level byte
+		ttl   uint32
+	}{{record.NodesTTLLevel - 1, 300}, {record.NodesTTLLevel, record.NodesTTL}} {
+		r.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, step.level}}})
+		r.run(30, "2")
+		if ttl, addresses := r.rrset("dns", record.TypeA).TTL, r.addresses("dns"); ttl != step.ttl || addresses != "1 3" {
+			t.Errorf("level %d: the addresses %q have the TTL %d, want 1 and 3 with %d", step.level, addresses, ttl, step.ttl)
+		}
+	}
 }
 
 func TestNodeThatKeepsCrashingLeaves(t *testing.T) {
@@ -246,8 +289,8 @@ func TestOnlyTheHTTPSNameFollowsWithItsOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.store.Must(settings.Ops...)
-	r.add(monitor.HTTPSOwner, "dns.z.test. 300 A 192.0.2.2")
-	r.add(monitor.HTTPSOwner, "www.z.test. 300 A 192.0.2.2")
+	r.add(record.OwnerHTTPS, "dns.z.test. 300 A 192.0.2.2")
+	r.add(record.OwnerHTTPS, "www.z.test. 300 A 192.0.2.2")
 
 	r.run(1, "")
 	if ttl := r.rrset("dns", record.TypeA).TTL; ttl > 30 {

@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/store/view"
 )
 
-const addressOwner = monitor.HTTPSOwner
+const addressOwner = record.OwnerHTTPS
 
 // addressRecords are the addresses of the shared name. Once it has any of addressOwner,
 // failover.NameKeeper updates them.

@@ -72,7 +72,6 @@ func loadZones(c *cli.Context) error {
 			},
 			Signing:        output.SigningProgress(c),
 			KeepsAutomatic: automaticPTRKeeper(ctx, node),
-			TTLOf:          httpsTTLKeeper(ctx, node),
 			Marks:          true,
 		}
 		if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes

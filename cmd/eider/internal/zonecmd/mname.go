@@ -55,7 +55,7 @@ func parseMNAMEChange(c *cli.Context) (p soaPrimary, err error) {
 	case p.followsNodes && len(p.addresses) > 0:
 		return p, cmdline.Errorf(c, "--follow-nodes uses the addresses of the nodes; omit =ADDRESS, and add others with `eider record add`")
 	case p.followsNodes && c.IsSet("owner"):
-		return p, cmdline.Errorf(c, "--follow-nodes gives the addresses the owner %s; omit --owner", monitor.NodesOwner)
+		return p, cmdline.Errorf(c, "--follow-nodes gives the addresses the owner %s; omit --owner", record.OwnerNodes)
 	}
 	return p, nil
 }

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -17,7 +16,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // followingOwner returns the owner with which the cluster maintains the addresses of the name, or "".
@@ -36,9 +34,9 @@ func (p soaPrimary) followingOwner(ctx context.Context, node *client.Client) (re
 	switch {
 	case err != nil:
 		return "", err
-	case owners[monitor.NodesOwner]:
-		return monitor.NodesOwner, nil
-	case !owners[monitor.HTTPSOwner]:
+	case owners[record.OwnerNodes]:
+		return record.OwnerNodes, nil
+	case !owners[record.OwnerHTTPS]:
 		return "", nil
 	}
 
@@ -48,7 +46,7 @@ func (p soaPrimary) followingOwner(ctx context.Context, node *client.Client) (re
 	if err != nil || !isHTTPSName {
 		return "", err
 	}
-	return monitor.HTTPSOwner, nil
+	return record.OwnerHTTPS, nil
 }
 
 // keepFollowing makes the change of the SOA record for a name that already follows the nodes. Its
@@ -63,7 +61,7 @@ func (p soaPrimary) keepFollowing(
 	}
 
 	status, err := proposeChange(ctx, c, node, change.Ops, change.Pre...)
-	if status == record.OK && owner == monitor.HTTPSOwner {
+	if status == record.OK && owner == record.OwnerHTTPS {
 		output.Notice(c, "%s has the addresses of the working nodes only as long as it is the name of `eider https`", p.name)
 	}
 	return err
@@ -91,7 +89,7 @@ func (p soaPrimary) startFollowing(ctx context.Context, c *cli.Context, node *cl
 	var adds []record.Op
 	for _, at := range listeners {
 		add := zoneload.AddAddressOp(p.name, at.Addr())
-		add.TTL = monitor.NodesTTL
+		add.TTL = record.NodesTTL
 		adds = append(adds, add)
 	}
 	others := withoutAdded(existing, adds)
@@ -100,7 +98,7 @@ func (p soaPrimary) startFollowing(ctx context.Context, c *cli.Context, node *cl
 	}
 
 	change.Ops = append(change.Ops, adds...)
-	change.SetWriter(record.Writer{ID: monitor.NodesOwner, Reassign: true})
+	change.SetWriter(record.Writer{ID: record.OwnerNodes, Reassign: true})
 	status, err := proposeChange(ctx, c, node, change.Ops, change.Pre...)
 	if status != record.OK {
 		return err
@@ -139,7 +137,7 @@ func (p soaPrimary) explainFollowing(c *cli.Context, listeners []netip.AddrPort,
 	if output.DryRunOf(c) != nil {
 		verb = "would keep"
 	}
-	output.Notice(c, "the cluster %s the addresses of the working nodes at %s, with the owner %s", verb, name, monitor.NodesOwner)
+	output.Notice(c, "the cluster %s the addresses of the working nodes at %s, with the owner %s", verb, name, record.OwnerNodes)
 	output.Notice(c, "zone load and zone replace refuse a file without these records; "+
 		"if you keep the zone in a file, put the MNAME into its SOA record, leave out the addresses, and use zone sync")
 
@@ -151,41 +149,5 @@ func (p soaPrimary) explainFollowing(c *cli.Context, listeners []netip.AddrPort,
 
 	if !slices.ContainsFunc(listeners, func(at netip.AddrPort) bool { return at.Port() == dnsPort }) {
 		output.Notice(c, "no node answers on port %d, so clients that look up the MNAME need to be told the port", dnsPort)
-	}
-}
-
-// httpsTTLKeeper returns a function that gives the addresses of a zone file at the name of `eider https`
-// the TTL to which the leader has lowered them. Files from releases up to 1.2.0 have a longer one, and
-// the owner of the addresses would refuse them. The function is safe for concurrent use.
-func httpsTTLKeeper(ctx context.Context, node *client.Client) func(record.Name, record.Type, uint32) uint32 {
-	// After an error, the file stays as it is, and the cluster decides about it.
-	httpsName := sync.OnceValue(func() record.Name {
-		st, err := node.Status(ctx)
-		if err != nil || st.HTTPS.Name == "" {
-			return ""
-		}
-		name, _ := record.ParseName(st.HTTPS.Name)
-		return name
-	})
-	loweredTTLs := sync.OnceValue(func() map[string]uint32 {
-		byType := map[string]uint32{}
-		_, _ = node.Records(ctx, client.Filter{Owner: httpsName()}, func(r history.Record) error {
-			if r.OwnerID == monitor.HTTPSOwner && r.TTL <= monitor.NodesTTL {
-				byType[r.Type] = r.TTL
-			}
-			return nil
-		})
-		return byType
-	})
-
-	return func(owner record.Name, t record.Type, ttl uint32) uint32 {
-		isAddress := t == record.TypeA || t == record.TypeAAAA
-		if !isAddress || !owner.Equal(httpsName()) {
-			return ttl
-		}
-		if lowered, ok := loweredTTLs()[zonefile.TypeString(t)]; ok {
-			return min(ttl, lowered)
-		}
-		return ttl
 	}
 }

@@ -122,7 +122,6 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 			return err
 		}
 	}
-	next.MapTTLs(httpsTTLKeeper(ctx, node))
 	warnRemovedLocalRRsets(c, held, next)
 	records := next.Records()
 	d := draft.Of(held.RRsets(), held.Serial(), generated, next, flags)
