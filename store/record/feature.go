@@ -55,6 +55,7 @@ var features = []struct {
 	{Level11, "the list of connected secondaries, and catalogs that a restore holds back"},
 	{Level11, "alerts and heartbeats (alert add)"},
 	{Level11, "warnings about stolen keys after a rekey (key list-stolen, key accept-stolen)"},
+	{Level11, "a TTL of 20 seconds for the name of `eider https`"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -35,7 +35,8 @@ const (
 	Level9 = 9
 	// Level10 (1.2.0) refuses changes that hide a guarded record.
 	Level10 = 10
-	// Level11 (1.3.0) binds votes to disks, and adds settings that only newer nodes observe.
+	// Level11 (1.3.0) binds votes to disks, keeps the TTL of the addresses of the nodes, and adds
+	// settings that only newer nodes observe.
 	Level11 = 11
 
 	latestLevel = Level11
@@ -181,4 +182,7 @@ const (
 	AlertsLevel = Level11
 	// StolenKeysLevel is the feature level from which a cluster records the keys that a thief has.
 	StolenKeysLevel = Level11
+	// NodesTTLLevel is the feature level from which the addresses of the nodes keep NodesTTL if another
+	// writer states a longer TTL, and from which those of OwnerHTTPS get it.
+	NodesTTLLevel = Level11
 )
