@@ -254,6 +254,9 @@ func (s *lineSession) handle(cmd command, err error, view operator.Reader) reply
 		}
 		notes := append(cmd.notes, diagnose.RecordWarnings(&cmd.op, view)...)
 		if s.tx != nil {
+			if len(s.tx.badLines) == 0 { // otherwise nothing is proposed, and the lines are not limited
+				s.tx.notes = append(s.tx.notes, notes...)
+			}
 			return reply{text: s.tx.add(ops, s.line) + formatNotes(notes)}
 		}
 		return reply{change: newPendingChange(s.author, ops, notes)}

@@ -3,7 +3,9 @@ package console
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -15,6 +17,8 @@ type pendingChange struct {
 	notes    []string // notes for the response
 	setsTTL  bool     // an op changes only a TTL (set_ttl.go)
 	response string   // response line; empty until there is a result
+
+	queuedNotes []string // in the responses to the lines of its transaction
 }
 
 func newPendingChange(author string, ops []record.Op, notes []string) *pendingChange {
@@ -133,7 +137,7 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 	if len(changes) == 0 {
 		return nil, nil
 	}
-	results, err := c.Proposer.Propose(ctx, changes)
+	results, err := c.Proposer.Propose(diagnose.WithLineNotes(ctx, notesOf(proposed)), changes)
 	created := createdZones{console: c}
 	defer created.close()
 	for i, group := range proposed {
@@ -157,6 +161,19 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 		}
 	}
 	return retry, err
+}
+
+// notesOf returns the notes that the lines of groups have before they are proposed.
+func notesOf(groups []changeGroup) map[string]bool {
+	notes := map[string]bool{}
+	for _, group := range groups {
+		for _, pending := range group {
+			for _, note := range slices.Concat(pending.notes, pending.queuedNotes) {
+				notes[note] = true
+			}
+		}
+	}
+	return notes
 }
 
 // respond sets the same response for all lines.

@@ -21,6 +21,7 @@ type transaction struct {
 	moreBadLines int                    // number of further invalid lines
 	invalidBegin bool                   // the BEGIN line was invalid
 	options      operator.ChangeOptions // options of BEGIN
+	notes        []string               // in the responses to its lines
 
 	ensured    map[record.Name]bool // zones that an op of the transaction creates if necessary
 	skippedOps int                  // number of omitted duplicates of such ops
@@ -101,7 +102,10 @@ func (s *lineSession) endTransaction(commit bool) reply {
 	case len(tx.ops) == 0:
 		return reply{text: "UNCHANGED nothing between BEGIN and COMMIT"}
 	}
-	return reply{change: newPendingChange(s.author, append(tx.ops, tx.options.Ops()...), nil)}
+
+	change := newPendingChange(s.author, append(tx.ops, tx.options.Ops()...), nil)
+	change.queuedNotes = tx.notes
+	return reply{change: change}
 }
 
 // inputEnded logs an open transaction at the end of the input, where no response is possible.

@@ -2,7 +2,9 @@ package diagnose
 
 import (
 	"context"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -16,6 +18,7 @@ type changeInput struct {
 	stored       *store.View // the same as examination.view
 	change       *record.Change
 	removals     int            // number of its ops that remove records, up to the current one
+	additions    additionCounts // of all changes, up to the current op
 	result       *record.Result // only for the checks inEachResult
 	serial       uint32         // of the zone in result
 	opZone       record.Name    // of the op that triggers get; see zoneOf
@@ -47,11 +50,25 @@ type probe struct {
 	change, op int
 	earlier    any
 	known      []string // the causes that it found before the change
+
+	added    addition  // for a check ofRecords
+	foreseen []Finding // for a check beforeOp
 }
 
 type target struct {
 	check       *check
 	apex, focus record.Name
+
+	rrType record.Type // for a check ofRecords
+	cause  *record.Op  // the same, unless it runs oncePerRRset
+}
+
+type lineNotesKey struct{}
+
+// WithLineNotes marks the changes of a context as input lines. Their responses have these notes, and
+// those of the parser, which a Watch does not repeat.
+func WithLineNotes(ctx context.Context, notes map[string]bool) context.Context {
+	return context.WithValue(ctx, lineNotesKey{}, notes)
 }
 
 // WatchChanges examines the state before changes are applied. It closes the view.
@@ -86,9 +103,7 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 				}
 				seen[t] = true
 				p := probe{target: t, change: i, op: j}
-				for _, f := range e.examine(&p) {
-					p.known = append(p.known, f.Cause)
-				}
+				e.examineFirst(&p)
 				w.probes = append(w.probes, p)
 			}
 		}
@@ -102,7 +117,13 @@ func (e *examination) targetOf(c *check, op *record.Op) (t target, ok bool) {
 	if !ok {
 		return t, false
 	}
-	t = target{c, e.opZone.Lower(), focus.Lower()}
+	t = target{check: c, apex: e.opZone.Lower(), focus: focus.Lower()}
+	if c.places&ofRecords != 0 {
+		t.rrType = op.Type
+	}
+	if c.places&(ofRecords|oncePerRRset) == ofRecords {
+		t.cause = op
+	}
 	if c.places&inParent != 0 {
 		parent, _ := e.view.ZoneOf(t.apex.Parent())
 		t.apex, t.focus = parent.Apex.Lower(), t.apex
@@ -116,6 +137,54 @@ func (e *examination) zoneOf(op *record.Op) record.Name {
 		return op.Owner
 	}
 	return operator.ZoneOfRRset(e.view, op.Zone, op.Owner, op.Type).Apex
+}
+
+// examineFirst fills a probe with what it needs of the state before its op.
+func (e *examination) examineFirst(p *probe) {
+	if p.check.places&ofRecords == 0 {
+		for _, f := range e.examine(p) {
+			p.known = append(p.known, f.Cause)
+		}
+		return
+	}
+
+	op := &e.change.Ops[p.op]
+	if !e.start(p.apex, p.focus) {
+		return
+	}
+
+	was := operator.ReadRRset(e.view, e.zone, op.Owner, op.Type).Data
+	p.added = addition{owner: op.Owner, t: op.Type, records: record.WithoutRDataFold(op.Type, op.Data, was), countBefore: len(was)}
+	if p.check.places&beforeOp != 0 {
+		e.added = p.added
+		p.foreseen = slices.Clone(e.examine(p))
+	}
+}
+
+// examineAdded returns the findings of a check ofRecords after the change.
+func (e *examination) examineAdded(p *probe) []Finding {
+	// The records of a zone that the same change creates come from a template, which has its own warnings.
+	op := &e.change.Ops[p.op]
+	if !e.zoneOf(op).Equal(p.apex) || !e.start(p.apex, p.focus) {
+		return nil
+	}
+	if p.check.places&beforeOp != 0 {
+		return p.foreseen
+	}
+
+	is := operator.ReadRRset(e.view, e.zone, op.Owner, op.Type).Data
+	e.added = p.added
+	e.added.countAfter = len(is)
+
+	// A later op may have removed a record. Those of views cannot be compared, since they contain a TTL.
+	if op.Type != record.TypeView {
+		isGone := func(data []byte) bool { return !record.HasRData(op.Type, is, data) }
+		e.added.records = slices.DeleteFunc(e.added.records, isGone)
+	}
+	if len(e.added.records) == 0 && p.check.places&oncePerRRset == 0 {
+		return nil
+	}
+	return e.examine(p)
 }
 
 // examine runs the check of a probe. Of a large zone, it surveys only the apex.
@@ -138,9 +207,13 @@ func (e *examination) examine(p *probe) []Finding {
 func (w *Watch) Report(ctx context.Context, view *store.View, results []record.Result, each func(Finding, uint32)) []record.Result {
 	e, probes, isShared := &w.e, w.probes, true
 	e.view, e.stored, e.zone, e.isApplied = view, view, record.Zone{}, true
+	lineNotes, isFromLines := ctx.Value(lineNotesKey{}).(map[string]bool)
 	for i := range results {
 		var notes map[int]*itemList // by op, for a change with Each; wholeChange otherwise
 		add := func(op int, f *Finding) {
+			if isFromLines && (f.check.places&byParser != 0 || lineNotes[f.String()]) {
+				return
+			}
 			each(*f, e.serial)
 			if f.check.places&asNote == 0 && operator.WarningsOf(ctx) != nil {
 				operator.Topic{Code: f.Code, Zone: f.Zone}.Warn(ctx, f.String())
@@ -204,7 +277,12 @@ func (e *examination) examineAgain(p *probe, res *record.Result, add func(op int
 	if status != record.OK {
 		return
 	}
-	for _, f := range e.examine(p) {
+
+	examine := e.examine
+	if p.check.places&ofRecords != 0 {
+		examine = e.examineAdded
+	}
+	for _, f := range examine(p) {
 		if !slices.Contains(p.known, f.Cause) {
 			add(op, &f)
 		}
@@ -236,4 +314,25 @@ func AddNote(res *record.Result, note string) {
 		note = res.Reason + "; " + note
 	}
 	res.Reason = note
+}
+
+// onlyRemainder matches a note of which only the end of an itemList is left.
+var onlyRemainder = regexp.MustCompile(`^and [0-9]+ more$`)
+
+// NoteWithout returns a note without the parts that were reported otherwise.
+func NoteWithout(note string, reported []string) string {
+	const separator = "; "
+
+	note = separator + note + separator
+	for _, text := range reported {
+		if strings.Contains(note, text) {
+			note = strings.Replace(note, separator+text+separator, separator, 1)
+		}
+	}
+
+	note = strings.TrimSuffix(strings.TrimPrefix(note, separator), separator)
+	if onlyRemainder.MatchString(note) {
+		return ""
+	}
+	return note
 }

@@ -43,18 +43,31 @@ const (
 	InSetup                    // the steps that remain before resolvers find a zone
 	InHealth                   // `cluster health` and the web interface
 	InFile                     // `zone check`; package zonefile has the mistakes that have a line
+)
 
-	inEachResult // the result of every change of the zone, while it holds
-	asNote       // never among the warnings of a response, but in the note of its result
-	asWarning    // only for callers that collect warnings, and only caused by ops on whole zones
-	inParent     // a change of a zone causes it in the parent zone; the focus is the changed zone
+// placeSet contains the places of a check, and how a change reports it.
+type placeSet uint16
+
+const inZone, inSetup, inHealth, inFile = placeSet(InZone), placeSet(InSetup), placeSet(InHealth), placeSet(InFile)
+
+const (
+	inEachResult placeSet = inFile << (iota + 1) // the result of every change of the zone, while it holds
+
+	asNote    // never among the warnings of a response, but in the note of its result
+	asWarning // only for callers that collect warnings, and only caused by ops on whole zones
+	inParent  // a change of a zone causes it in the parent zone; the focus is the changed zone
+
+	ofRecords    // the check judges an addition, and runs for each op that triggers it
+	oncePerRRset // with ofRecords: it runs only for the first such op of an RRset
+	beforeOp     // with ofRecords: it needs the state that the op replaces
+	byParser     // with ofRecords: the parser of input lines has reported it
 )
 
 // check decides one kind of finding.
 type check struct {
 	code     string
 	severity string // empty: notice
-	places   Place
+	places   placeSet
 	find     func(*examination)
 	trigger  trigger // nil: no op is examined for it
 }
@@ -63,37 +76,37 @@ type check struct {
 type trigger func(*examination, *record.Op) (focus record.Name, ok bool)
 
 // cutCheck is the row of checks that ExamineCut runs.
-var cutCheck = check{"child_zone_bogus", warning, InZone, findBogusCut, replacesChild}
+var cutCheck = check{"child_zone_bogus", warning, inZone, findBogusCut, replacesChild}
 
 // checks lists all findings, in the order in which they are shown.
 var checks = []check{
-	{CodeUnsignedSOA, "", InZone | inEachResult | asNote, findUnsignedSOA, nil},
+	{CodeUnsignedSOA, "", inZone | inEachResult | asNote, findUnsignedSOA, nil},
 	{"keys_lost", "", asNote, findLostKeys, changesKeys},
 	{"history_lost", "", inEachResult | asNote, findLostHistory, nil},
-	{"zone_incomplete", "", InZone | InSetup | inEachResult | asNote, findEmptyZone, makesPrimary},
+	{"zone_incomplete", "", inZone | inSetup | inEachResult | asNote, findEmptyZone, makesPrimary},
 	{"catalog_edited", "", inEachResult | asNote, findCatalogEdit, nil},
-	{"not_transferred", "", InZone | asNote, findUntransferred, addsLocalRecords},
+	{"not_transferred", "", inZone | asNote, findUntransferred, addsLocalRecords},
 	{"not_transferred", "", asWarning, findUntransferred, sets(record.ZoneMember)},
 	{"view_missing", "", asNote, findRemovedView, ofKind(record.OpZoneUndelete, record.OpZoneReturn)},
 	{"zone_shrunk", "", 0, findShrinking, removesMany},
-	{"zone_incomplete", "", InZone | InSetup | InHealth, findOwnServersWithoutAddress, changesServers},
-	{"zone_incomplete", "", InZone | InSetup, findOtherServersWithoutAddress, nil},
-	{"zone_incomplete", "", InZone | InSetup, findSingleServer, nil},
-	{"delegation_missing", "", InZone | InSetup, findMissingDelegation, nil},
+	{"zone_incomplete", "", inZone | inSetup | inHealth, findOwnServersWithoutAddress, changesServers},
+	{"zone_incomplete", "", inZone | inSetup, findOtherServersWithoutAddress, nil},
+	{"zone_incomplete", "", inZone | inSetup, findSingleServer, nil},
+	{"delegation_missing", "", inZone | inSetup, findMissingDelegation, nil},
 	cutCheck,
 	{cutCheck.code, warning, 0, findBogusChildren, changesCut},
-	{"records_hidden", "", InZone | InSetup | asWarning, findHiddenInParent, addsZone},
-	{"records_hidden", "", InZone | InHealth | InFile, findHiddenRecords, hidesRecords},
-	{"guard_hidden", "", InZone | InHealth | InFile, findHiddenGuards, hidesGuards},
+	{"records_hidden", "", inZone | inSetup | asWarning, findHiddenInParent, addsZone},
+	{"records_hidden", "", inZone | inHealth | inFile, findHiddenRecords, hidesRecords},
+	{"guard_hidden", "", inZone | inHealth | inFile, findHiddenGuards, hidesGuards},
 	{"guard_hidden", "", asWarning | inParent, findHiddenGuards, addsZone},
 	{"name_servers_replaced", "", asWarning, findReplacedServers, ofKind(record.OpLoadCommit)},
 	{"becomes_secondary", "", asWarning, findNewSecondary, sets(record.ZoneSecondary)},
 	{"delegation_remains", "", asWarning | inParent, findRemainingDelegation, ofKind(record.OpZoneDelete)},
 	{"old_keys", "", asWarning, findOldKeys, ofKind(record.OpZoneUndelete)},
-	{"signatures_expiring", critical, InZone | InHealth | InFile, findExpiringSignatures, addsSignatures},
-	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakSignatures, addsSignatures},
-	{"weak_algorithm", "", InZone | InHealth | InFile, findWeakDS, addsDS},
-	{"mail_record", "", InZone | InFile, findMailMistakes, addsText},
+	{"signatures_expiring", critical, inZone | inHealth | inFile, findExpiringSignatures, addsSignatures},
+	{"weak_algorithm", "", inZone | inHealth | inFile, findWeakSignatures, addsSignatures},
+	{"weak_algorithm", "", inZone | inHealth | inFile, findWeakDS, addsDS},
+	{"mail_record", "", inZone | inFile, findMailMistakes, addsText},
 	fromContent(zonefile.CodeTargetIsAlias, addsAliasTarget),
 
 	// Changes of single records pass through these states, such as an MX record before its address.
@@ -101,8 +114,15 @@ var checks = []check{
 	fromContent(zonefile.CodeGlueMissing, nil),
 	fromContent(zonefile.CodeDelegationInvalid, nil),
 	fromContent(zonefile.CodeSOATimers, nil),
-	// Each interface reports it for the records of a change; see RecordWarnings.
 	fromContent(zonefile.CodeLikelyMistake, nil),
+
+	{"address_as_name", "", ofRecords, findAddressAsName, addsNumericName},
+	{zonefile.CodeLikelyMistake, "", ofRecords, findLikelyMistakes, addsUnusualName},
+	{"powerdns_rejects", "", ofRecords, findRejectedByPowerDNS, addsRecordWith(powerDNSWarning)},
+	{"target_unqualified", "", ofRecords, findUnqualifiedTargets, addsShortTarget},
+	{"text_altered", "", ofRecords | byParser, findAlteredTexts, addsRecordWith(textWarning)},
+	{"too_many_records", "", ofRecords | oncePerRRset, findTooManyRecords, mayExceedRecordLimit},
+	{"addresses_replaced", "", ofRecords | beforeOp, findReplacedAddresses, addsAddressSource},
 }
 
 // examination is the input and the output of checks, for one zone.
@@ -116,6 +136,8 @@ type examination struct {
 	focus  record.Name // limits checks to this name and, except at the apex, those below it; "": no limit
 
 	changeInput // zero unless a change is examined
+
+	added addition // only for the checks ofRecords
 
 	check   *check
 	survey  *survey             // see contents
@@ -177,7 +199,7 @@ func Examine(view operator.Reader, apex record.Name, place Place, now time.Time)
 		return nil, recheck
 	}
 	for i := range checks {
-		if checks[i].places&place != 0 {
+		if checks[i].places&placeSet(place) != 0 {
 			e.run(&checks[i])
 		}
 	}

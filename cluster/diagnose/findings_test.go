@@ -329,7 +329,76 @@ var recordCases = []findingCase{
 	{"soa_timers", "less than refresh plus retry", "show", func(s site) []record.Op {
 		return s.upload("z.test. 60 SOA ns. h. 9 60 60 100 60", "z.test. 60 NS ns.example.net.")
 	}},
-	{"likely_mistake", "a.z.test.z.test.", "show", adding("a.z.test.z.test. 60 A 192.0.2.1")},
+	{"likely_mistake", "a.z.test.z.test.", "change show", adding("a.z.test.z.test. 60 A 192.0.2.1")},
+	{"likely_mistake", "not an address", "change show", adding("a.z.test. 60 CNAME 192.0.2.1.")},
+	{"likely_mistake", "looks like a URL", "change show", adding("a.z.test. 60 CNAME http://example.net.")},
+	{"likely_mistake", "if example.net. is meant", "change show", adding("a.z.test. 60 CNAME example.net.Z.test.")},
+	{"likely_mistake", "is meant", "", adding("a.z.test. 60 CNAME example.net.z.test.", "example.net.z.test. 60 A 192.0.2.1")},
+	{"address_as_name", "is 10.2.0.192.in-addr.arpa", "change", func(s site) []record.Op {
+		s.Must(s.create("192.0.2.10.")...)
+		return s.add("192.0.2.10. 60 PTR www.z.test.")
+	}},
+	{"powerdns_rejects", "PowerDNS", "change", adding(`z.test. 60 CAA 0 issue ""`)},
+	{"target_unqualified", "did you mean mail.z.test?", "change", adding("a.z.test. 60 MX 10 mail.")},
+	{"target_unqualified", "did you mean sip.z.test?", "change", func(s site) []record.Op {
+		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+		return s.add("a.z.test.@v 60 SRV 0 0 5060 sip.")
+	}},
+	{"target_unqualified", "mail.", "", func(s site) []record.Op { // an old mistake
+		s.Must(s.add("a.z.test. 60 MX 10 mail.")...)
+		return s.add("a.z.test. 60 MX 10 mail.", "a.z.test. 60 MX 20 mail.z.test.")
+	}},
+	{"text_altered", "typographic quotes", "change", adding(`a.z.test. 60 TXT "“x”"`)},
+	{"too_many_records", "more than 100 A records", "change", adding(manyAddresses(101)...)},
+	{"too_many_records", "more than", "", adding(manyAddresses(100)...)},
+	{"addresses_replaced", "mail.z.test. loses 192.0.2.2", "change", adding("mail.z.test. 60 POOL 192.0.2.9")},
+}
+
+func manyAddresses(count int) (lines []string) {
+	for i := range count {
+		lines = append(lines, fmt.Sprintf("many.z.test. 60 A 192.0.2.%d", i))
+	}
+	return lines
+}
+
+func TestTriggersRejectOrdinaryRecordsWithoutAllocating(t *testing.T) {
+	s := newSite(t)
+	ops := s.add("a.z.test. 60 A 192.0.2.200", "a.z.test. 60 AAAA 2001:db8::1", `a.z.test. 60 TXT "one" "two"`,
+		"b.z.test. 60 CNAME a-rather-long-name.of.a.provider.example.net.", "a.z.test. 60 MX 10 mail.z.test.",
+		"_sip._udp.z.test. 60 SRV 0 0 5060 mail.z.test.", "1.z.test. 60 PTR host.example.net.", `z.test. 60 CAA 0 issue "ca.test"`)
+	e := &examination{view: s.View()}
+	e.opZone = record.MustName("z.test.")
+
+	for _, op := range ops {
+		for _, c := range checks {
+			if c.places&ofRecords == 0 {
+				continue
+			}
+
+			var isTriggered bool
+			allocations := testing.AllocsPerRun(5, func() { _, isTriggered = c.trigger(e, &op) })
+			if isTriggered || allocations > 0 {
+				t.Errorf("%s, %s %s: triggered is %v with %v allocations, want neither", c.code, op.Owner, op.Type, isTriggered, allocations)
+			}
+		}
+	}
+}
+
+func TestResultDoesNotRepeatTheNotesOfLines(t *testing.T) {
+	s := newSite(t)
+	ops := s.add(append(manyAddresses(101), "a.z.test. 60 MX 10 mail.", `a.z.test. 60 TXT "“x”"`)...)
+
+	notes := map[string]bool{}
+	for i := range ops {
+		for _, text := range RecordWarnings(&ops[i], s.View()) {
+			notes[text] = true
+		}
+	}
+
+	found := s.change(WithLineNotes(t.Context(), notes), ops)
+	if len(notes) != 1 || len(found) != 1 || found[0].Code != "too_many_records" {
+		t.Errorf("the lines have %v and the result has %q, want the target in the former and the count in the latter", notes, Texts(found))
+	}
 }
 
 // A new row of checks fails this test until it has a case.
@@ -374,7 +443,9 @@ func TestRestrictedCallerLearnsNoOtherNames(t *testing.T) {
 	s.Must(append(s.sign(15, month), s.create("kid.z.test.")...)...)
 
 	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: tokens.Rules})
-	for _, f := range s.change(ctx, s.add("kid.z.test."+otherDS, "a.z.test. 60 MX 10 www.z.test.")) {
+	ops := s.add("kid.z.test."+otherDS, "a.z.test. 60 MX 10 www.z.test.",
+		"b.z.test. 60 CNAME example.net.z.test.", "mail.z.test. 60 POOL 192.0.2.9")
+	for _, f := range s.change(ctx, append(ops, s.add(manyAddresses(101)...)...)) {
 		if f.Code != CodeUnsignedSOA {
 			t.Errorf("got the finding %q, want none about other zones or records", f)
 		}

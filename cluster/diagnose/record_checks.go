@@ -32,7 +32,7 @@ func fromContent(code string, causedBy trigger) check {
 			}
 		}
 	}
-	return check{code: code, places: InZone, find: find, trigger: causedBy}
+	return check{code: code, places: inZone, find: find, trigger: causedBy}
 }
 
 // contentFindings checks the zone, or the records at the focus with their targets. It skips large
@@ -197,33 +197,41 @@ func (e *examination) namesWithText() (names []record.Name) {
 	return slices.Compact(names)
 }
 
-// mailMistakesAt checks the TXT records of a name. Those of each view form an RRset of their own.
+// mailMistakesAt checks the TXT records of a name, also those of views.
 func (e *examination) mailMistakesAt(name record.Name) (mistakes []string) {
+	if set := e.get(name, record.TypeTXT); set != nil {
+		mistakes = appendMailMistakes(mistakes, name, record.TypeTXT, set.RRset(name, record.TypeTXT).Data)
+	}
+
+	inViews := draft.RRsetIn(e.view, e.zone.ID, name, record.TypeView)
+	return appendMailMistakes(mistakes, name, record.TypeView, inViews.Data)
+}
+
+// appendMailMistakes appends the mistakes of an RRset that the list lacks. The records of each view
+// form an RRset of their own.
+func appendMailMistakes(mistakes []string, name record.Name, t record.Type, records [][]byte) []string {
 	add := func(text string) {
 		if text != "" && !slices.Contains(mistakes, text) {
 			mistakes = append(mistakes, text)
 		}
 	}
-	checkRRset := func(records [][]byte) {
-		for _, data := range records {
-			add(zonefile.MailWarning(name, record.TypeTXT, data))
-		}
-		add(zonefile.MailRRsetWarning(name, record.TypeTXT, records))
-	}
 
-	if set := e.get(name, record.TypeTXT); set != nil {
-		checkRRset(set.RRset(name, record.TypeTXT).Data)
+	if t != record.TypeView {
+		for _, data := range records {
+			add(zonefile.MailWarning(name, t, data))
+		}
+		add(zonefile.MailRRsetWarning(name, t, records))
+		return mistakes
 	}
 
 	byView := map[string][][]byte{}
-	for _, data := range draft.RRsetIn(e.view, e.zone.ID, name, record.TypeView).Data {
+	for _, data := range records {
 		if inView, _ := record.SplitInView(data); inView.Type == record.TypeTXT {
 			byView[inView.View] = append(byView[inView.View], inView.RData)
 		}
 	}
 	for _, view := range slices.Sorted(maps.Keys(byView)) {
-		checkRRset(byView[view])
+		mistakes = appendMailMistakes(mistakes, name, record.TypeTXT, byView[view])
 	}
-
 	return mistakes
 }

@@ -1,10 +1,13 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
+	"unicode/utf8"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -12,40 +15,205 @@ import (
 	"github.com/eider-dns/eider/zonefile/wire"
 )
 
-// RecordWarnings returns warnings about the names and records that an op adds.
+// This file has the checks ofRecords. Their triggers are in record_triggers.go.
+
+// addition is what an op adds to an RRset.
+type addition struct {
+	owner   record.Name
+	t       record.Type
+	records [][]byte // those that the RRset did not have
+
+	countBefore, countAfter int // of the records of the RRset
+}
+
+// served iterates over the records, and returns those of a view with their own type.
+func (a *addition) served(yield func(record.Type, []byte) bool) {
+	for _, data := range a.records {
+		if !yield(servedAs(a.t, data)) {
+			return
+		}
+	}
+}
+
+func servedAs(t record.Type, data []byte) (record.Type, []byte) {
+	if t != record.TypeView {
+		return t, data
+	}
+	if inView, ok := record.SplitInView(data); ok {
+		return inView.Type, inView.RData
+	}
+	return t, data
+}
+
+// RecordWarnings returns warnings about the names and records that an op adds, as if all were new. The view
+// does not include the op. It omits the warnings about texts, which the parser of input lines has.
 func RecordWarnings(op *record.Op, view operator.Reader) (warnings []string) {
-	if op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || view == nil {
+	if !adds(op) || view == nil {
 		return nil
 	}
-	if reverse, isAddress := reverseNameOf(op.Owner); isAddress {
-		warnings = append(warnings, fmt.Sprintf("%s is a name, not an address; the name of this address is %s", op.Owner, reverse))
+
+	return examineAddition(view, op, byParser, func(e *examination) addition {
+		return addition{owner: op.Owner, t: op.Type, records: op.Data, countAfter: e.keptRecords(op) + len(op.Data)}
+	})
+}
+
+// RRsetWarnings returns the warnings about the new records of an RRset, which had the records was. The
+// view includes the change.
+func RRsetWarnings(view operator.Reader, is record.RRset, was [][]byte) (warnings []string) {
+	added := addition{is.Owner, is.Type, record.WithoutRDataFold(is.Type, is.Data, was), len(was), len(is.Data)}
+	if len(added.records) == 0 {
+		return nil
 	}
-	for _, data := range op.Data {
-		if mistake := LikelyMistake(view, op.Owner, op.Type, data); mistake != "" {
-			warnings = append(warnings, mistake)
+
+	op := record.Op{Kind: record.OpReplaceRRset, Owner: is.Owner, Type: is.Type, Data: is.Data}
+	warnings = examineAddition(view, &op, beforeOp, func(*examination) addition { return added })
+
+	known := appendMailMistakes(nil, is.Owner, is.Type, was)
+	mail := appendMailMistakes(known, is.Owner, is.Type, is.Data)[len(known):]
+	return append(mail, warnings...)
+}
+
+// examinations spares each input line the allocation of an examination and its buffers.
+var examinations = sync.Pool{New: func() any { return new(examination) }}
+
+// examineAddition returns the texts of the checks ofRecords that an op triggers, except those in omitted.
+func examineAddition(view operator.Reader, op *record.Op, omitted placeSet, describe func(*examination) addition) (texts []string) {
+	e, _ := examinations.Get().(*examination)
+	defer func() {
+		*e = examination{key: e.key, buf: e.buf}
+		examinations.Put(e)
+	}()
+
+	e.view = view
+	e.opZone = cmp.Or(e.zoneOf(op), record.Root) // auto_zone may create the zone later
+
+	for i := range checks {
+		c := &checks[i]
+		if c.places&ofRecords == 0 || c.places&omitted != 0 {
 			continue
 		}
-		if f := wire.CheckPowerDNS(op.Owner, op.Type, data); f != nil {
-			warnings = append(warnings, f.Error())
+		if _, ok := c.trigger(e, op); !ok {
+			continue
 		}
-		for _, target := range zonefile.Targets(op.Type, data) {
-			if _, isLocal := view.ZoneOf(target); !LooksUnqualified(target) || isLocal {
-				continue
-			}
-			text := fmt.Sprintf("names are absolute, and %s is a top-level domain", target)
-			zone, ok := view.ZoneOf(op.Owner)
-			if ok && zone.Apex != record.Root {
-				if suggestion := Qualify(target, zone.Apex); suggestion != "" {
-					text += fmt.Sprintf("; did you mean %s?", suggestion)
-				}
-			}
-			warnings = append(warnings, text)
+
+		e.added = describe(e)
+		e.start(e.opZone, op.Owner)
+		e.run(c)
+		texts = append(texts, Texts(e.found)...)
+	}
+	return texts
+}
+
+// keptRecords returns the number of stored records to which an op adds its own.
+func (e *examination) keptRecords(op *record.Op) int {
+	if op.Kind != record.OpAdd || !e.start(e.opZone, "") {
+		return 0
+	}
+	if set := e.get(op.Owner, op.Type); set != nil {
+		return set.Count()
+	}
+	return 0
+}
+
+// reportAdded adds a finding about the addition, unless its text is empty or was reported.
+func (e *examination) reportAdded(text string) {
+	if text != "" && !slices.ContainsFunc(e.found, func(f Finding) bool { return f.Cause == text }) {
+		e.report(e.added.owner, text, "")
+	}
+}
+
+func findAddressAsName(e *examination) {
+	owner := e.added.owner
+	if reverse, isAddress := reverseNameOf(owner); isAddress {
+		e.reportAdded(fmt.Sprintf("%s is a name, not an address; the name of this address is %s", owner, reverse))
+	}
+}
+
+func findLikelyMistakes(e *examination) {
+	for t, data := range e.added.served {
+		e.reportAdded(e.likelyMistake(t, data))
+	}
+}
+
+// likelyMistake judges an added record. A restricted caller must not learn whether its target exists.
+func (e *examination) likelyMistake(t record.Type, data []byte) string {
+	if e.isRestricted {
+		return zonefile.LikelyMistake(e.zone.Apex, e.added.owner, t, data, nil)
+	}
+	return LikelyMistake(e.view, e.added.owner, t, data)
+}
+
+func powerDNSWarning(owner record.Name, t record.Type, data []byte) string {
+	if rejection := wire.CheckPowerDNS(owner, t, data); rejection != nil {
+		return rejection.Error()
+	}
+	return ""
+}
+
+func findRejectedByPowerDNS(e *examination) {
+	for t, data := range e.added.served {
+		e.reportAdded(powerDNSWarning(e.added.owner, t, data))
+	}
+}
+
+func textWarning(_ record.Name, t record.Type, data []byte) string {
+	if !slices.ContainsFunc(data, func(c byte) bool { return c >= utf8.RuneSelf }) {
+		return "" // TextWarning would allocate
+	}
+	return zonefile.TextWarning(t, data)
+}
+
+func findAlteredTexts(e *examination) {
+	for t, data := range e.added.served {
+		e.reportAdded(textWarning(e.added.owner, t, data))
+	}
+}
+
+func findUnqualifiedTargets(e *examination) {
+	for t, data := range e.added.served {
+		if e.likelyMistake(t, data) != "" { // an IPv6 address is a single label, too
+			continue
+		}
+		for _, target := range zonefile.Targets(t, data) {
+			e.reportAdded(e.unqualifiedWarning(target))
 		}
 	}
-	if op.Kind == record.OpAdd && recordCount(op, view)+len(op.Data) > zonefile.MaxRecordsPerType {
-		warnings = append(warnings, zonefile.TooManyRecords(op.Owner, op.Type))
+}
+
+// unqualifiedWarning accepts a top-level domain that the cluster serves, except from a restricted
+// caller, who must not learn which zones exist.
+func (e *examination) unqualifiedWarning(target record.Name) string {
+	_, isLocal := e.view.ZoneOf(target)
+	if !LooksUnqualified(target) || isLocal && !e.isRestricted {
+		return ""
 	}
-	return append(warnings, replacedAddressWarnings(op, view)...)
+
+	text := fmt.Sprintf("names are absolute, and %s is a top-level domain", target)
+	if e.zone.Apex == record.Root {
+		return text
+	}
+	if suggestion := Qualify(target, e.zone.Apex); suggestion != "" {
+		text += fmt.Sprintf("; did you mean %s?", suggestion)
+	}
+	return text
+}
+
+func findTooManyRecords(e *examination) {
+	passesLimit := e.added.countBefore <= zonefile.MaxRecordsPerType && e.added.countAfter > zonefile.MaxRecordsPerType
+	if passesLimit && !e.isRestricted { // the count includes the records of others
+		e.reportAdded(zonefile.TooManyRecords(e.added.owner, e.added.t))
+	}
+}
+
+func findReplacedAddresses(e *examination) {
+	if e.isRestricted { // the texts reveal other records, also of other zones
+		return
+	}
+
+	op := record.Op{Owner: e.added.owner, Type: e.added.t, Data: e.added.records}
+	for _, text := range replacedAddressWarnings(&op, e.view) {
+		e.reportAdded(text)
+	}
 }
 
 // LikelyMistake calls zonefile.LikelyMistake for a record of a zone in view.
@@ -71,17 +239,6 @@ func nameExists(view operator.Reader, zone record.Zone, name record.Name) bool {
 		}
 	}
 	return false
-}
-
-// recordCount returns the number of stored records with the owner and type of op.
-func recordCount(op *record.Op, view operator.Reader) int {
-	key := op.Owner.Key()
-	if zone, ok := view.Zone(key); ok {
-		if set := view.Get(zone.ID, key, op.Type); set != nil {
-			return set.Count()
-		}
-	}
-	return 0
 }
 
 // RepeatedOrigin returns a name of a record that ends with the same domain twice, such as

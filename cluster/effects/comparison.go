@@ -113,47 +113,8 @@ func (c *comparison) compareOwnership(was, is record.Claim) {
 
 // findWarnings checks the new records, in the context of the resulting zone.
 func (c *comparison) findWarnings() {
-	name, t := c.is.Owner, c.is.Type
-	added := record.WithoutRDataFold(t, c.is.Data, c.was.Data)
-	if len(added) == 0 {
-		return
-	}
-	for _, data := range added {
-		t := t
-		if v, ok := record.SplitInView(data); ok && t == record.TypeView {
-			t, data = v.Type, v.RData
-		}
-		c.warn(c.subject, zonefile.MailWarning(name, t, data))
-		c.warn(c.subject, zonefile.TextWarning(t, data))
-		if t.IsAddressSource() { // RecordWarnings would compare it with its own addresses
-			c.warn(c.subject, diagnose.LikelyMistake(c.After, name, t, data))
-			continue
-		}
-		op := record.Op{Kind: record.OpReplaceRRset, Owner: name, Type: t, Data: [][]byte{data}}
-		for _, text := range diagnose.RecordWarnings(&op, c.After) {
-			c.warn(c.subject, text)
-		}
-	}
-	if len(c.is.Data) > zonefile.MaxRecordsPerType && len(c.was.Data) <= zonefile.MaxRecordsPerType {
-		c.warn(c.subject, zonefile.TooManyRecords(name, t))
-	}
-	c.findRRsetWarnings()
-}
-
-// findRRsetWarnings checks the records of the RRset together, view by view.
-func (c *comparison) findRRsetWarnings() {
-	name, t := c.is.Owner, c.is.Type
-	if t != record.TypeView {
-		if warning := zonefile.MailRRsetWarning(name, t, c.is.Data); warning != zonefile.MailRRsetWarning(name, t, c.was.Data) {
-			c.warn(c.subject, warning)
-		}
-		return
-	}
-	texts := map[string][][]byte{} // by view
-	for _, data := range c.is.Data {
-		if v, ok := record.SplitInView(data); ok && v.Type == record.TypeTXT {
-			texts[v.View] = append(texts[v.View], v.RData)
-			c.warn(c.subject, zonefile.MailRRsetWarning(name, v.Type, texts[v.View]))
-		}
+	is := record.RRset{Owner: c.is.Owner, Type: c.is.Type, Data: c.is.Data}
+	for _, text := range diagnose.RRsetWarnings(c.After, is, c.was.Data) {
+		c.warn(c.subject, text)
 	}
 }

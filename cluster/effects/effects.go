@@ -7,8 +7,8 @@ package effects
 import (
 	"regexp"
 	"slices"
-	"strings"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
@@ -241,15 +241,13 @@ func generatedAddresses(view operator.Reader, zone record.Zone, name record.Name
 
 // withoutWarnings returns a note without the parts that the report already lists for their RRsets.
 func (r *reporter) withoutWarnings(note string) string {
-	const separator = "; "
-
-	note = separator + note + separator
+	var listed []string
 	for _, w := range r.out.Warnings {
-		if w.Zone != "" && strings.Contains(note, w.Text) {
-			note = strings.Replace(note, separator+w.Text+separator, separator, 1)
+		if w.Zone != "" {
+			listed = append(listed, w.Text)
 		}
 	}
-	return strings.TrimSuffix(strings.TrimPrefix(note, separator), separator)
+	return diagnose.NoteWithout(note, listed)
 }
 
 func (r *reporter) warn(s Subject, text string) {

@@ -14,8 +14,6 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/wire"
 )
 
 // MaxServedWait is the time that a change with wait=all waits for the other nodes.
@@ -92,31 +90,26 @@ func (c *Call) ChangeOptions() (operator.ChangeOptions, error) {
 	return options, err
 }
 
-// warnAboutRecords adds a warning about the first added record that PowerDNS secondaries would reject or that
-// is probably a mistake.
+// warnAboutRecords adds the first warning about the records of ops to the header, which lacks those
+// that the write path has put among the warnings of the body.
 func (c *Call) warnAboutRecords(ops []record.Op) {
 	view := c.Backend.Here()
-	if view != nil {
-		defer view.Close()
+	if view == nil {
+		return
 	}
+	defer view.Close()
+
+	visible := c.Restrict(view)
 	for i := range ops {
 		op := &ops[i]
 		if op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset {
 			continue
 		}
-		for _, data := range op.Data {
-			if f := wire.CheckPowerDNS(op.Owner, op.Type, data); f != nil {
-				c.SetWarning(f.Error())
-				return
-			}
-			warning := zonefile.TextWarning(op.Type, data)
-			if warning == "" && view != nil {
-				warning = diagnose.LikelyMistake(view, op.Owner, op.Type, data)
-			}
-			if warning != "" {
-				c.SetWarning(warning)
-				return
-			}
+
+		set := record.RRset{Owner: op.Owner, Type: op.Type, Data: op.Data}
+		if warnings := diagnose.RRsetWarnings(visible, set, nil); len(warnings) > 0 {
+			c.SetWarning(warnings[0])
+			return
 		}
 	}
 }

@@ -2,8 +2,10 @@ package zonecmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -130,10 +132,10 @@ func printFindings(c *cli.Context, path string, report zonefile.Report, err erro
 }
 
 // warnLikelyMistakes prints warnings about likely mistakes in the records that a change adds. next is
-// the content of the zone after the change.
-func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) {
+// the content of the zone after the change. It returns the warnings, which the node may send again.
+func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) (warnings []string) {
 	if len(d.Added) == 0 {
-		return
+		return nil
 	}
 	names, apex := map[record.Name]bool{}, next.Apex() // lower-case names that have records; true: the name is delegated
 	for set := range next.RRsets() {
@@ -157,7 +159,30 @@ func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) {
 		for _, data := range set.Data {
 			if what := zonefile.LikelyMistake(apex, set.Owner, set.Type, data, exists); what != "" {
 				output.Warning(c, "%s", what)
+				warnings = append(warnings, what)
 			}
+		}
+	}
+	return warnings
+}
+
+// omitWarnings returns a context that collects the node's warnings, and a function that passes those
+// that are not printed yet on to ctx.
+func omitWarnings(ctx context.Context, printed []string) (context.Context, func()) {
+	if len(printed) == 0 {
+		return ctx, func() {}
+	}
+
+	collecting := operator.WithWarnings(ctx)
+	return collecting, func() {
+		warnings, hints := operator.WarningsOf(collecting).Texts()
+		for _, text := range warnings {
+			if !slices.Contains(printed, text) {
+				operator.Warn(ctx, text)
+			}
+		}
+		for _, text := range hints {
+			operator.Hint(ctx, text)
 		}
 	}
 }

@@ -170,7 +170,8 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 			return false, true, err
 		}
 	}
-	warnLikelyMistakes(e.c, d.Diff, next)
+	ctx, passWarnings := omitWarnings(ctx, warnLikelyMistakes(e.c, d.Diff, next))
+	defer passWarnings()
 	if !e.c.Bool("yes") && !isDryRun {
 		switch output.PromptChoice(ctx, e.c, "Commit these changes? [y]es, [e]dit again or [n]o?", "yen") {
 		case 'e':

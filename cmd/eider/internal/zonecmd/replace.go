@@ -136,7 +136,8 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	}
 	out := replaceResult{Zone: apex.String(), Status: "OK", Serial: held.Serial()}
 	out.Removed, out.Added = d.Diff.Count()
-	warnLikelyMistakes(c, d.Diff, next)
+	ctx, passWarnings := omitWarnings(ctx, warnLikelyMistakes(c, d.Diff, next))
+	defer passWarnings()
 	if d.Diff.Empty() && !generated.Signatures {
 		warnInvalidSOASignature(c, held)
 	}
