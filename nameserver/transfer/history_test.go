@@ -135,6 +135,33 @@ func TestIXFRFromEverySerial(t *testing.T) {
 	}
 }
 
+func TestIXFRRevealsNoRecordsOfAFormerZone(t *testing.T) {
+	text := zoneText
+	for i := range 40 { // so that the differences are smaller than the zone
+		text += fmt.Sprintf("host%d.example.org. 60 A 192.0.2.5\n", i)
+	}
+	b := newTestServer(t, Options{Rate: -1}, text+"former.example.org. 60 TXT private\n")
+	transfer := func(qtype uint16, serial uint32, tcp bool) []dns.RR {
+		rrs, _, _ := b.query(newQuery(qtype, serial), localAddr, tcp)
+		return rrs
+	}
+	formerSerial := transfer(dns.TypeAXFR, 0, true)[0].(*dns.SOA).Serial
+
+	b.store.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("example.org.")})
+	b.store.LoadText(text)
+	firstSerial := transfer(dns.TypeAXFR, 0, true)[0].(*dns.SOA).Serial
+	b.store.Must(storetest.Add(t, "later.example.org. 60 A 192.0.2.6")...)
+
+	for _, tcp := range []bool{true, false} {
+		if got := strings.Join(texts(transfer(dns.TypeIXFR, formerSerial, tcp)), "\n"); strings.Contains(got, "private") {
+			t.Errorf("TCP %v: want no record of the former zone, got\n%s", tcp, got)
+		}
+		if rrs := transfer(dns.TypeIXFR, firstSerial, tcp); len(rrs) != 5 {
+			t.Errorf("TCP %v: want an increment with one record for a serial of the new zone, got %v", tcp, rrs)
+		}
+	}
+}
+
 // applyStrict applies an IXFR to a zone. Deleted records must exist, and added ones must not.
 func applyStrict(t *testing.T, have []string, rrs []dns.RR) []string {
 	t.Helper()

@@ -315,7 +315,7 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 	if a.viewName != "" {
 		diffs = nil // the journal contains the changes for default clients
 	}
-	if precedesRelease(view, zone.Apex, a.req.serial) {
+	if diffs != nil && (precedesRelease(view, zone.Apex, a.req.serial) || precedesDeletion(view, zone.Apex, a.req.serial)) {
 		diffs = nil
 	}
 	if a.transport == access.UDP {
@@ -366,6 +366,27 @@ func precedesRelease(view store.Reader, apex record.Name, serial uint32) bool {
 	}
 	released, err := strconv.ParseUint(string(value), 10, 32)
 	return err == nil && record.SerialLess(serial, uint32(released))
+}
+
+// precedesDeletion reports whether a zone was deleted after it had a serial. The differences would then
+// list the records of a former zone of that name, which may have belonged to someone else.
+func precedesDeletion(view store.Reader, apex record.Name, serial uint32) bool {
+	// The journal may have dropped the deletion, and then does not mark the change after it.
+	for _, version := range view.KeptOf(apex) {
+		if version.Deleted && version.Serial == serial {
+			return true
+		}
+	}
+
+	for entry := range view.Recent(apex) {
+		if !record.SerialLess(serial, entry.To) {
+			return false
+		}
+		if entry.Again {
+			return true
+		}
+	}
+	return false
 }
 
 // buildIXFR creates the content of an IXFR; false: the whole zone must be sent.
