@@ -43,10 +43,12 @@ func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
 
 	// That version may have expired. An undelete differs from a new zone in that it removes no records.
 	isData := func(set record.RRset) bool { return set.Type != record.TypeSOA && len(set.Data) > 0 }
+	var oldest *store.JournalEntry
 	for entry := range all.Recent(apex) {
 		if entry.Index < former.index {
 			break
 		}
+		oldest = &entry
 		if !entry.Again {
 			continue
 		}
@@ -54,6 +56,13 @@ func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
 		followsRetained := former.exists && diff.From == former.serial
 		if !ok || followsRetained || slices.ContainsFunc(diff.Removed, isData) || (diff.Start && diff.Like == 0) {
 			return formerZone{exists: true, index: entry.Index, serial: diff.From}
+		}
+	}
+
+	// If the journal has dropped the deletion, only the serial shows that its oldest change is the creation.
+	if former.exists && oldest != nil {
+		if diff, ok := oldest.Diff(); ok && diff.From == former.serial {
+			former.index = oldest.Index
 		}
 	}
 	return former
@@ -78,10 +87,34 @@ func CheckOwnSerials(view operator.Reader, apex record.Name, serials ...uint32) 
 	}
 
 	former := v.formerZoneOf(apex)
+	if !former.exists {
+		return nil
+	}
+
+	isOwn := serialsAfter(v.all, apex, former)
 	for _, serial := range serials {
-		if former.exists && !record.SerialLess(former.serial, serial) {
-			return Errorf(http.StatusForbidden, "serial %d is from before the creation of the zone %s; use a later one", serial, apex)
+		if !isOwn[serial] {
+			return Errorf(http.StatusForbidden,
+				"serial %d is unknown, or from before the creation of the zone %s; use one from its history", serial, apex)
 		}
 	}
 	return nil
+}
+
+// serialsAfter returns the serials that a zone has had since it replaced a former one. Their order does
+// not show that, since a primary can lower the serial of either zone.
+func serialsAfter(all store.Reader, apex record.Name, former formerZone) map[uint32]bool {
+	zone, _ := all.FindZone(apex) // only an existing zone has a former one
+	serials := map[uint32]bool{zone.Serial: true}
+	for diff := range all.History(apex) {
+		isLater, followsFormer := diff.Index > former.index, diff.From == former.serial
+		isCreation := diff.Index == former.index && followsFormer && diff.To != former.serial
+		if isLater || isCreation {
+			serials[diff.To] = true
+		}
+		if isLater && !followsFormer { // the signer, or a change that the journal has dropped, may have led to it
+			serials[diff.From] = true
+		}
+	}
+	return serials
 }
