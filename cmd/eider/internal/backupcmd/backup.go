@@ -3,11 +3,14 @@ package backupcmd
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -181,6 +184,9 @@ func writeVerified(path string, write func(io.Writer) error) (made backupSummary
 			return nil // pipes, devices and standard output cannot be read back
 		}
 		f, err := backup.Open(file.Name(), "")
+		if errors.Is(err, syscall.ENOSPC) { // temporary files often share a full disk with the node
+			return fmt.Errorf("%w; the backup is verified in $TMPDIR, so set TMPDIR to a directory with free space", err)
+		}
 		if err != nil {
 			return err
 		}
