@@ -13,6 +13,7 @@ import (
 func TestUndoTakesThePrintedNumberAndAsksBeforeItDeletesAZone(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
+	Run(t, c, "zone", "create", "catalog.invalid", "--ns", "invalid", "catalog=producer", "notify=127.0.0.1@9")
 	number := regexp.MustCompile(`(?: change=|"change": ?)(\d+)`)
 	for _, tt := range []struct {
 		rule, change, option, answer string // without an answer, the input is the null device
@@ -20,6 +21,7 @@ func TestUndoTakesThePrintedNumberAndAsksBeforeItDeletesAZone(t *testing.T) {
 		asks, undoes                 bool
 	}{
 		{"no changes nothing", "zone create a.test", "--yes=false", "n\n", "Delete 1 zone (a.test.)?", true, false},
+		{"secondaries are named first", "zone create e.test member=catalog.invalid", "--yes=false", "n\n", "127.0.0.1@9", true, false},
 		{"yes deletes", "zone create b.test", "--yes=false", "y\n", "created or loaded", true, true},
 		{"--yes skips the question", "zone create --json c.test", "--yes", "n\n", "zone=c.test.", false, true},
 		{"scripts are not asked", "zone create d.test", "--yes=false", "", "zone=d.test.", false, true},

@@ -20,11 +20,16 @@ func ConfirmWithdrawal(ctx context.Context, c *cli.Context, effect *client.Effec
 		return nil
 	}
 
-	for _, text := range warnings {
-		fmt.Fprintf(output.PromptWriter(c), "eider: %s\n", text)
-	}
+	PrintBeforeQuestion(c, warnings)
 	if output.PromptChoice(ctx, c, "Continue? [y]es or [n]o?", "yn") != 'y' {
 		return errors.New("nothing was changed, since the change was not confirmed")
 	}
 	return nil
+}
+
+// PrintBeforeQuestion shows the warnings of a dry run to the user who is about to confirm it.
+func PrintBeforeQuestion(c *cli.Context, warnings []string) {
+	for _, text := range warnings {
+		fmt.Fprintf(output.PromptWriter(c), "eider: %s\n", text)
+	}
 }

@@ -88,6 +88,7 @@ func confirmUndo(c *cli.Context, number uint64) error {
 		return command.ConfirmWithdrawal(c.Context, c, effect, warnings)
 	}
 	printReversed(c, "this reverses", number, done.Reversed)
+	command.PrintBeforeQuestion(c, warnings)
 	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", operator.Count(len(deleted), "zone"), output.ListSome(deleted))
 	if output.PromptChoice(c.Context, c, question, "yn") != 'y' {
 		return errors.New("nothing was changed, since the undo was not confirmed")
