@@ -129,6 +129,14 @@ func removeLeftovers(d disk.Disk, path string) error {
 			return fmt.Errorf("remove old spool file: %w", err)
 		}
 	}
+
+	// Any user can create files in these directories, so an error must not prevent the start.
+	for _, prefix := range foreignSpoolPrefixes(path) {
+		foreign, _ := filepath.Glob(globEscape(prefix) + "*")
+		for _, name := range foreign {
+			_ = d.Remove(name)
+		}
+	}
 	return nil
 }
 

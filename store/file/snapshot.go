@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -80,14 +81,13 @@ func (f *File) SnapshotOf(state State) (*Copy, error) {
 // spool returns a temporary file with the content that write gives it. It is next to the store if
 // possible. A backup can still save the data of a disk that is full or has become read-only.
 func (f *File) spool(write func(disk.File, *Copy) error) (*Copy, error) {
-	name := filepath.Base(f.path) + spoolSuffix + rand.Text()
-	c, err := f.spoolAt(filepath.Join(filepath.Dir(f.path), name), write)
+	c, err := f.spoolAt(f.path+spoolSuffix+rand.Text(), write)
 	if !isUnwritable(err) {
 		return c, err
 	}
 
-	for _, dir := range []string{os.TempDir(), sharedMemoryDir} {
-		c, otherErr := f.spoolAt(filepath.Join(dir, name), write)
+	for _, prefix := range foreignSpoolPrefixes(f.path) {
+		c, otherErr := f.spoolAt(prefix+rand.Text(), write)
 		if otherErr == nil || errors.Is(otherErr, ErrDamaged) {
 			return c, otherErr
 		}
@@ -97,6 +97,18 @@ func (f *File) spool(write func(disk.File, *Copy) error) (*Copy, error) {
 
 // sharedMemoryDir is in memory on Linux, where the directory for temporary files often shares the full disk.
 const sharedMemoryDir = "/dev/shm"
+
+// foreignSpoolPrefixes returns the beginnings of the paths for copies outside the directory of a store.
+// Other stores use the same directories, so the names have a checksum of this store's path.
+func foreignSpoolPrefixes(path string) []string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+
+	sum := sha256.Sum256([]byte(path))
+	name := fmt.Sprintf("%s%s%x-", filepath.Base(path), spoolSuffix, sum[:8])
+	return []string{filepath.Join(os.TempDir(), name), filepath.Join(sharedMemoryDir, name)}
+}
 
 func isUnwritable(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)

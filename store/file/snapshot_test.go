@@ -1,6 +1,9 @@
 package file
 
 import (
+	"errors"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -27,5 +30,29 @@ func TestSnapshotOfFullDiskIsMadeElsewhere(t *testing.T) {
 		if err := copied.Close(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// A copy in shared memory would otherwise stay there until the host restarts.
+func TestStartRemovesOnlyItsOwnCopiesElsewhere(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	path := filepath.Join(t.TempDir(), "store.db")
+	own := foreignSpoolPrefixes(path)[0] + "left"
+	other := foreignSpoolPrefixes(filepath.Join(t.TempDir(), "store.db"))[0] + "left"
+	for _, name := range []string{own, other} {
+		if err := os.WriteFile(name, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if err := removeLeftovers(&disktest.Disk{}, path); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := os.Stat(own); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("want the copy of this store to be removed, got %v", err)
+	}
+	if _, err := os.Stat(other); err != nil {
+		t.Errorf("want the copy of another store to remain, got %v", err)
 	}
 }
