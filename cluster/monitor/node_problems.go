@@ -66,7 +66,7 @@ func (l *problemList) addNode(n *NodeStatus) {
 	}
 	for _, cause := range n.Duplicates {
 		l.addAtNode(codeDuplicateNode, n, cause, "stop the second process, and move its data directory away; "+
-			"to keep its host instead, also stop the first process, and then start the second one again")
+			"to keep its host instead, also stop the first process, and then start the second one with an empty data directory")
 	}
 	for _, cause := range n.RefusedHosts {
 		l.addAtNode(codeHostRefused, n, cause, "that host may serve outdated data, so stop its node, unless the cause names a repair")

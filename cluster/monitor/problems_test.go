@@ -298,3 +298,22 @@ func TestEmptyPrimariesAreNotCountedAsSecondaries(t *testing.T) {
 		t.Errorf("got %q, want one secondary zone", causes)
 	}
 }
+
+// The cluster refuses the old copy of a moved node for good, so a mere restart cannot keep its host.
+func TestHostOfDuplicateIsKeptWithEmptyDataDirectory(t *testing.T) {
+	t.Parallel()
+	const want = "start the second one with an empty data directory"
+
+	node := NodeStatus{ID: "ns1", Role: "leader"}
+	node.Duplicates = []string{"a second process"}
+
+	var l problemList
+	l.addNode(&node)
+
+	for _, problem := range l {
+		if strings.Contains(problem.Next, want) {
+			return
+		}
+	}
+	t.Errorf("got %+v, want a problem with the advice %q", l, want)
+}
