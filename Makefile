@@ -56,7 +56,7 @@ packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' --exclude-d
 tests         = -run '^Test($1)' $(call packages_with,Test($1))
 
 .PHONY: build run cluster demo docs clean help help-all test test-units test-core test-all test-rest test-long test-browser race race-build
-.PHONY: test-user skips quick check fmt vet lint pages apidiff cross
+.PHONY: test-periphery test-processes test-extended test-user skips quick check fmt vet lint pages apidiff cross
 .DEFAULT_GOAL := build
 
 build: ## build bin/eider, a static binary
@@ -90,9 +90,16 @@ test-core: build
 
 test-all: test test-rest simulate ## make test, the simulation and all other end-to-end tests, also with other name servers
 
-test-rest:
+# With make -k, a failure in one of these does not hide those in the others.
+test-rest: test-periphery test-processes test-extended
+
+test-periphery:
 	$(TEST) -short -p 4 -timeout 15m $(PERIPHERY)
+
+test-processes:
 	$(TEST) -timeout 30m -p 2 -parallel 4 $(PROCESSES)
+
+test-extended:
 	$(TEST) -timeout 15m -p 4 $(call tests,Matrix|Extended)
 
 test-long: ## fault injection, wrong clocks, mixed releases, damaged data directories

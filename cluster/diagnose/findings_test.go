@@ -378,7 +378,8 @@ func TestTriggersRejectOrdinaryRecordsWithoutAllocating(t *testing.T) {
 			var isTriggered bool
 			allocations := testing.AllocsPerRun(5, func() { _, isTriggered = c.trigger(e, &op) })
 			if isTriggered || allocations > 0 {
-				t.Errorf("%s, %s %s: triggered is %v with %v allocations, want neither", c.code, op.Owner, op.Type, isTriggered, allocations)
+				t.Errorf("%s, %s %s: triggered is %v with %v allocations, want neither",
+					c.code, op.Owner, op.Type, isTriggered, allocations)
 			}
 		}
 	}
