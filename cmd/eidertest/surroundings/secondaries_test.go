@@ -144,6 +144,13 @@ func (w *world) runConnect(s *secondary, command string) {
 	text := w.readFile(s.name + "/text")
 	s.catalog = catalogName.FindString(text)
 
+	// The secondary can still get a zone that is moving to another catalog, and then deletes it.
+	_, otherMembers, _ := strings.Cut(notices, "left out (member of another catalog):")
+	otherMembers, _, _ = strings.Cut(otherMembers, "\n")
+	for _, apex := range strings.Fields(otherMembers) {
+		s.release(strings.TrimSuffix(apex, "."))
+	}
+
 	switch {
 	case s == w.old:
 		w.configureOldPrimary(text, notices)

@@ -295,6 +295,13 @@ func addZones(ctx context.Context, s *admin.Server, after string, out *client.Co
 	return nil
 }
 
+// staysIn reports whether a zone is a member of a catalog, and is not moving out of it. A catalog still
+// lists a zone during a part of its move, so a new secondary can get the zone and then delete it.
+func staysIn(view operator.Reader, apex, catalog record.Name) bool {
+	member, _ := record.DecodeMember(view.ZoneSetting(apex, record.ZoneMember)) // an invalid value names no catalog
+	return member.From != catalog && slices.Contains(record.CatalogsOf(view, apex), catalog)
+}
+
 func planBatch(view operator.Reader, after record.Name, out *client.Connection) (c record.Change, err error) {
 	catalog, rules := allZonesCatalog(view), feedRules(view)
 	if catalog == "" {
@@ -311,7 +318,7 @@ func planBatch(view operator.Reader, after record.Name, out *client.Connection) 
 			break
 		}
 		scanned, after = scanned+1, zone.Apex
-		if zone.Apex.Equal(catalog) || slices.Contains(record.CatalogsOf(view, zone.Apex), catalog) {
+		if zone.Apex.Equal(catalog) || staysIn(view, zone.Apex, catalog) {
 			continue
 		}
 		if why := filter.Excludes(zone.Apex, hasViews(view, zone)); why != "" {
