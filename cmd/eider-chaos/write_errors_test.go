@@ -73,7 +73,7 @@ func writeErrors(t *testing.T, bin, logStore string) {
 		{file: "store.db", leader: true},
 		{file: "commit-hint"},
 		{file: "commit-hint", leader: true},
-		{file: "identity.json", write: func(other *eidertest.Node) { // a wiped peer has a new identity, which the node must store
+		{file: "identity.json", leader: true, write: func(other *eidertest.Node) { // the leader stores the new incarnation of a wiped peer
 			other.Kill()
 			u.must(os.RemoveAll(other.DataDir))
 			u.must(other.Start())
