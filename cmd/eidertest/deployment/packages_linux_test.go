@@ -103,9 +103,10 @@ func TestLongPackagesPassLinters(t *testing.T) {
 	requireStaticBinary(t)
 	dist := makePackages(t)
 	expected := []string{
-		"statically-linked-binary",         // no dependencies on the host
-		"non-standard-dir-perm",            // keys are in /etc/eider
-		"syntax-error-in-debian-changelog", // ours is Markdown
+		"statically-linked-binary",          // no dependencies on the host
+		"non-standard-dir-perm",             // keys are in /etc/eider
+		"syntax-error-in-debian-changelog",  // ours is Markdown
+		"maintainer-script-calls-systemctl", // the rpm has the same scripts
 	}
 	// The expected findings also cause a nonzero status.
 	out, _ := exec.Command("lintian", "--no-cfg",

@@ -138,6 +138,7 @@ var runbooks = map[string]string{
 	"recovery: When everything is lost":           "TestManualDisasterRecovery",
 	"recovery: Replace the secret":                "TestSecretIsReplacedDuringUpdatesAndFailover",
 
+	"faults: A leader without an uplink":        "TestLongLeaderWithoutUplinkHandsOver",
 	"faults: Late mounts":                       "TestLateMountIsLeftUntouchedAndUsedAfterRestart",
 	"faults: If the remaining node was":         "TestRecoveryAtIncompleteNodeWarnsAndServes",
 	"faults: When a lost node returns":          "TestRecoverFromLostQuorum",
@@ -184,6 +185,8 @@ var runbooks = map[string]string{
 	"troubleshooting: nodes cannot connect":             "TestManualAlerts",
 	"troubleshooting: a node reports disk errors":       "TestFullDisks",
 	"troubleshooting: a user cannot sign in":            "TestSecondFactor",
+
+	"clients: When a node fails": "TestLongClientsSurviveAnyNode",
 
 	"rekey: ": "TestLongRekeyContinuesAfterInterruptions",
 
