@@ -28,6 +28,37 @@ func TestCatalogOfAnotherClusterIsHeldBack(t *testing.T) {
 	}
 }
 
+// The early serial of an incomplete catalog is no protection, since a secondary with a much later one accepts it.
+// A restore without the members stops where a whole one has just loaded the catalog.
+func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	const catalog = "all-zones.invalid."
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	config := map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")}
+	backup := filepath.Join(t.TempDir(), "backup")
+
+	lost := StartCluster(t, 1, config)
+	Run(t, lost, "key", "init-secret")
+	Connect(t, lost, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
+	Run(t, lost, "backup", backup)
+
+	c := StartCluster(t, 1, config)
+	Run(t, c, "acl", "add", "--zone", catalog, "--prefix", "127.0.0.1", "--allow", "transfer")
+	if out, err := c.Run("restore", "-c", c.Config, "--yes", "--zone", catalog, backup); err == nil {
+		t.Fatalf("want a failure for the missing member, got\n%s", out)
+	}
+
+	Run(t, c, "zone", "show", catalog)
+	client := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
+	response, _, err := client.Exchange(new(dns.Msg).SetAxfr(catalog), c.Nodes[0].Query)
+	Must(t, err)
+	if len(response.Answer) > 0 {
+		t.Errorf("want no transfer of the incomplete catalog, got\n%v", response)
+	}
+}
+
 func testHeldCatalog(t *testing.T, isRestored bool) {
 	const catalog = "all-zones.invalid."
 	ports, err := eidertest.FreePorts(1)

@@ -116,14 +116,39 @@ type catalogCheck struct {
 	obstacles  []string // why the catalog is held back
 }
 
+// wasPublished reports whether secondaries could get the saved version of a catalog, or a later one, from this cluster.
+func (r *zoneSteps) wasPublished(zone *savedZone) bool {
+	here := r.currentZones[zone.Apex.Lower()]
+	return here != nil && !record.SerialLess(here.serial, zone.Serial) && !r.heldCatalogs[zone.Apex.Lower()]
+}
+
+// mayHaveUnknownCopies reports whether secondaries may have versions of a catalog that the cluster does not know.
+func (r *zoneSteps) mayHaveUnknownCopies(zone *savedZone) bool {
+	setting, _ := notify.Decode(r.setting(zone, record.ZoneNotify)) // an invalid one has no targets
+	if len(setting.Targets) == 0 || r.isTest {
+		return false
+	}
+	return !r.isSameCluster || !r.wasPublished(zone)
+}
+
+// holdDuringRestore returns the ops that hold a catalog back from its load until checkCatalog has decided.
+// Its staleSerial alone does not suffice: after the backup, a serial policy or a release may have raised the
+// serial of the copies so far that they take it for a later one.
+func (r *zoneSteps) holdDuringRestore(zone *savedZone) []record.Op {
+	if r.level < record.ConnectionLevel || r.opts.DryRun {
+		return nil
+	}
+	if !r.isCatalogProducer(zone) || !r.mayHaveUnknownCopies(zone) {
+		return nil
+	}
+	return zoneconfig.HoldCatalog(zone.Apex)
+}
+
 // checkCatalog asks the secondaries of a catalog whose members are restored, and which has a serial
 // that they ignore.
 func (r *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogCheck, error) {
 	check := catalogCheck{serial: r.restoredSerial(zone)}
-	setting, _ := notify.Decode(r.setting(zone, record.ZoneNotify)) // an invalid one has no targets
-	here := r.currentZones[zone.Apex.Lower()]
-	wasPublished := here != nil && !record.SerialLess(here.serial, zone.Serial) && !r.heldCatalogs[zone.Apex.Lower()]
-	if len(setting.Targets) == 0 || r.isTest || (r.isSameCluster && wasPublished) {
+	if !r.mayHaveUnknownCopies(zone) {
 		return check, nil
 	}
 	if r.opts.DryRun {
@@ -138,6 +163,7 @@ func (r *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogC
 	}
 
 	check.isCompared = true
+	here, wasPublished := r.currentZones[zone.Apex.Lower()], r.wasPublished(zone)
 	for _, copied := range copiesIn(found) {
 		isLater := copied.Serial == nil || record.SerialLess(zone.Serial, *copied.Serial)
 		isOurs := copied.Serial != nil && wasPublished && *copied.Serial == here.serial

@@ -117,5 +117,5 @@ func (r *zoneSteps) settingsForContent(apex record.Name) []record.Op {
 			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: n, Data: [][]byte{v}})
 		}
 	}
-	return slices.Concat(ops, r.stayOutOps(zone), r.signingOps(apex))
+	return slices.Concat(ops, r.holdDuringRestore(zone), r.stayOutOps(zone), r.signingOps(apex))
 }

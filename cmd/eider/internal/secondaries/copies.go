@@ -149,11 +149,13 @@ func (c *Copies) producers(view *store.View) (zones []record.Zone) {
 func (c *Copies) Admit(requester access.Client, zone record.Zone) bool {
 	view := c.options.View()
 	defer view.Close()
-	if !isProducer(view, zone.Apex) {
-		return true
-	}
+
+	// A restore holds a zone back before it makes it a catalog.
 	if isHeld(view, zone.Apex) {
 		return false
+	}
+	if !isProducer(view, zone.Apex) {
+		return true
 	}
 
 	timeout := time.NewTimer(maxAdmitWait)
