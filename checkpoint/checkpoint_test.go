@@ -119,7 +119,8 @@ func TestApplyBatch(t *testing.T) {
 	if len(answers) != 4 || answers[0] != nil || answers[2] != nil {
 		t.Fatalf("results of entries without changes: %v", answers)
 	}
-	first, second := answers[1].([]record.Result), answers[3].([]record.Result)
+	first := answers[1].([]record.Result)
+	second := answers[3].([]record.Result)
 	if len(first) != 2 || first[0].Status != record.OK || first[1].Status != record.OK || first[1].Index != 2 {
 		t.Errorf("results of an entry with two changes: %+v", first)
 	}
@@ -289,7 +290,8 @@ func copySnapshot(t *testing.T, from, to *testFSM, damage func([]byte) []byte) e
 // available.
 func TestDamagedCheckpointIsRewritten(t *testing.T) {
 	kept := make(chan error, 1)
-	from, to := newTestFSM(t, Options{Keep: func(_ string, why error) { kept <- why }}), newTestFSM(t, Options{})
+	from := newTestFSM(t, Options{Keep: func(_ string, why error) { kept <- why }})
+	to := newTestFSM(t, Options{})
 	from.fill(t)
 	takeSnapshot(t, from, 3)
 	storetest.Rot(t, from.store.Path, []byte{192, 0, 2, 1})
@@ -322,7 +324,8 @@ func TestDamagedCheckpointIsRewritten(t *testing.T) {
 }
 
 func TestInstallSnapshot(t *testing.T) {
-	from, to := newTestFSM(t, Options{}), newTestFSM(t, Options{})
+	from := newTestFSM(t, Options{})
+	to := newTestFSM(t, Options{})
 	from.fill(t)
 	takeSnapshot(t, from, 3)
 	if err := copySnapshot(t, from, to, nil); err != nil {
@@ -400,7 +403,8 @@ func TestEntryOfAnotherClusterStopsApplying(t *testing.T) {
 
 // Raft regards an unneeded snapshot as installed and may trim the log up to its index.
 func TestUnneededSnapshotIsInCheckpoint(t *testing.T) {
-	from, to := newTestFSM(t, Options{}), newTestFSM(t, Options{})
+	from := newTestFSM(t, Options{})
+	to := newTestFSM(t, Options{})
 	from.fill(t)
 	to.fill(t)
 	takeSnapshot(t, from, 3)

@@ -50,14 +50,16 @@ func TestDiskErrorsDuringInstall(t *testing.T) {
 		d.Arm(n, false)
 		err := send(from, to)
 		failed = d.Disarm()
-		if err != nil && !strings.Contains(err.Error(), disktest.ErrFault.Error()) || err != nil && failed == "" {
+		if (err != nil && !strings.Contains(err.Error(), disktest.ErrFault.Error())) || (err != nil && failed == "") {
 			t.Errorf("call %d, %s: got %v", n, failed, err)
 		}
-		want, applied := before, uint64(0)
+		want := before
+		applied := uint64(0)
 		if to.Applied() != 0 {
-			want, applied = digest(from.store.Store), 3
+			want = digest(from.store.Store)
+			applied = 3
 		}
-		if digest(to.store.Store) != want || to.Applied() != applied || err == nil && applied == 0 {
+		if digest(to.store.Store) != want || to.Applied() != applied || (err == nil && applied == 0) {
 			t.Errorf("call %d, %s: neither the old nor the new state: applied %d, %v", n, failed, to.Applied(), err)
 		}
 		err = send(from, to)

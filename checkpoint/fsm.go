@@ -52,7 +52,8 @@ func (f *FSM) applyEntries(logs []*raft.Log) []any {
 			answers[positions[i]] = results
 			f.stats.refused.Add(countRefused(results))
 		}
-		entries, positions = entries[:0], positions[:0]
+		entries = entries[:0]
+		positions = positions[:0]
 	}
 	for i, l := range logs {
 		if h := f.halted.Load(); h != nil {

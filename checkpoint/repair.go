@@ -61,7 +61,8 @@ func (f *FSM) Repair(ctx context.Context, from io.Reader, sum uint64, logs raft.
 	}
 	// The wrong data may have changed the results of entries that this node has already reported. A
 	// repair would hide that.
-	own, replayed := f.Chain(), replacement.Current().Chain
+	own := f.Chain()
+	replayed := replacement.Current().Chain
 	if agreement, _ := own.Compare(&replayed); agreement != record.Agree || own.Index != replayed.Index {
 		return errors.New("later entries have other results with the data of the majority")
 	}

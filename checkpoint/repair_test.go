@@ -19,7 +19,8 @@ import (
 // flipBit changes the address of a.zone.test in the tree, in the index of names, or in both.
 func (m *testFSM) flipBit(t *testing.T, inTree, inIndex bool) {
 	t.Helper()
-	state, key := view.StateOf(m.store.View()), record.MustName("a.zone.test.").Key()
+	state := view.StateOf(m.store.View())
+	key := record.MustName("a.zone.test.").Key()
 	zone, _ := state.Names.Zone(key)
 	entry, _ := state.Names.Find(zone.ID, key)
 	indexed, _ := entry.Get(record.TypeA)
@@ -75,7 +76,7 @@ func TestNodeFindsDamageInItsOwnMemory(t *testing.T) {
 			t.Fatal("the rewrite failed")
 		}
 		sum, isDamaged := checksum(t, m.store.Freeze())
-		if isDamaged != (tt.inTree || tt.inIndex) || !isDamaged && sum != m.store.Durable().Sum {
+		if isDamaged != (tt.inTree || tt.inIndex) || (!isDamaged && sum != m.store.Durable().Sum) {
 			t.Errorf("%s: damaged: %v, sum %x, that of the file %x", tt.where, isDamaged, sum, m.store.Durable().Sum)
 		}
 		_, snapshot, err := m.Snapshots().Open(ownID)
@@ -128,7 +129,8 @@ func TestDamageThatReachedTheFileOutlastsARestart(t *testing.T) {
 }
 
 func TestStateAtAnIndexDoesNotDependOnBatches(t *testing.T) {
-	exact, batched := newTestFSM(t, Options{}), newTestFSM(t, Options{})
+	exact := newTestFSM(t, Options{})
+	batched := newTestFSM(t, Options{})
 	exact.fill(t)
 	batched.fill(t)
 	exact.ApplyBatch(additions(t, 4, 7))
@@ -176,7 +178,8 @@ func TestRepairEndsAtTheOwnIndexOrChangesNothing(t *testing.T) {
 		{rule: "the old store cannot be saved", keepFailure: errors.New("no space"), want: "no space"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			source, damaged := newTestFSM(t, Options{}), newTestFSM(t, Options{})
+			source := newTestFSM(t, Options{})
+			damaged := newTestFSM(t, Options{})
 			source.fill(t)
 			damaged.fill(t)
 			damaged.flipBit(t, true, true)
@@ -193,7 +196,8 @@ func TestRepairEndsAtTheOwnIndexOrChangesNothing(t *testing.T) {
 			damaged.ApplyBatch(entries)
 			logs := raft.NewInmemStore()
 			must(t, logs.StoreLogs(entries[tt.logFrom:]))
-			want, kept := digest(damaged.store.Store), ""
+			want := digest(damaged.store.Store)
+			kept := ""
 
 			err = damaged.Repair(t.Context(), exported, sum+tt.sumError, logs, func(path string) error {
 				kept = path

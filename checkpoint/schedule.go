@@ -18,7 +18,7 @@ func (f *FSM) afterApply() {
 	signal(f.urgent)
 	for f.store.Dirty() > maxUnwritten && f.halted.Load() == nil {
 		next := f.nextWrite()
-		if err := f.writeErr.Load(); f.store.Dirty() <= maxUnwritten || err != nil && *err != nil {
+		if err := f.writeErr.Load(); f.store.Dirty() <= maxUnwritten || (err != nil && *err != nil) {
 			return // the disk is full: the log contains all changes that are in memory
 		}
 		select {
@@ -98,7 +98,8 @@ func (f *FSM) writeCheckpoint(w store.LogPosition) error {
 	job := f.options.Jobs.Add("writing a checkpoint")
 	job.StepIO(max(f.store.KeyCount(), f.store.Durable().Entries))
 	defer job.End() // Stats reports errors
-	start, changes := time.Now(), f.store.Dirty()
+	start := time.Now()
+	changes := f.store.Dirty()
 	err := f.store.Fold(w)
 	took := time.Since(start)
 	f.lastDuration.Store(int64(took))

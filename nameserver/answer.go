@@ -78,7 +78,11 @@ func (w *scratch) random() uint32 {
 // the whole query, so no answer mixes two versions of the data. from is the client; checks that
 // need the address are skipped if it is the zero Addr: access, rate limit, cookies.
 func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport) (reply []byte) {
-	w.from, w.kind, w.signature, w.clientView.hidden, w.subnet = from, msgNone, verifiedTSIG{}, false, nil
+	w.from = from
+	w.kind = msgNone
+	w.signature = verifiedTSIG{}
+	w.clientView.hidden = false
+	w.subnet = nil
 	defer func() {
 		if p := recover(); p != nil {
 			reply = s.replyAfterPanic(w, packet, t, p)
@@ -147,7 +151,10 @@ func (w *scratch) admitted() bool {
 func (s *Server) replyAfterPanic(w *scratch, packet []byte, t Transport, p any) []byte {
 	w.counts.panics.Add(1)
 	s.log.LogAttrs(context.Background(), slog.LevelError, "query handler panicked", slog.Any("err", p))
-	w.query.QuestionSize, w.query.NSID, w.query.Keepalive, w.cookieState = 0, false, false, cookieNone
+	w.query.QuestionSize = 0
+	w.query.NSID = false
+	w.query.Keepalive = false
+	w.cookieState = cookieNone
 	return s.emptyReply(w, packet, t, message.ServFail, 0)
 }
 
@@ -167,7 +174,8 @@ func (s *Server) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 	if m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR {
 		return s.refuseTransfer(w, packet, t) // no name owns records of the other meta-types
 	}
-	m.Question.All, m.Question.Key = t != UDP, w.key
+	m.Question.All = t != UDP
+	m.Question.Key = w.key
 	view := s.options.View()
 	if view == nil {
 		return s.emptyReply(w, packet, t, message.ServFail, edeNotReady)

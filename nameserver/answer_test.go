@@ -61,7 +61,8 @@ func TestAnswersDoNotAllocate(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			packets, by = append(packets, p), append(by, transport)
+			packets = append(packets, p)
+			by = append(by, transport)
 		}
 		from := netip.MustParseAddr("192.0.2.1")
 		for _, listened := range []bool{false, true} {

@@ -43,7 +43,7 @@ func (c *chaos) find(qname []byte) []byte {
 func (s *Server) answerChaos(w *scratch, packet []byte, t Transport) []byte {
 	m := &w.query
 	rdata := s.chaos.find(m.Question.Name)
-	if rdata == nil || m.Question.Type != record.TypeTXT && m.Question.Type != record.TypeANY {
+	if rdata == nil || (m.Question.Type != record.TypeTXT && m.Question.Type != record.TypeANY) {
 		return s.emptyReply(w, packet, t, message.Refused, edeNone)
 	}
 	if v := s.limitError(w, t); v != actionSend {

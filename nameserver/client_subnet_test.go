@@ -114,7 +114,8 @@ func TestClientSubnet(t *testing.T) {
 		if err := reply.Unpack(s.answer(w, subnetQuery(t, tt.qname, tt.client), netip.MustParseAddr(tt.from), UDP)); err != nil {
 			t.Fatalf("%s: %v", tt.rule, err)
 		}
-		got, scope := "", -1
+		got := ""
+		scope := -1
 		if len(reply.Answer) > 0 {
 			got = reply.Answer[0].(*dns.A).A.String()
 		}
@@ -135,7 +136,8 @@ func TestClientSubnet(t *testing.T) {
 
 // RFC 7871 section 6: a malformed option gets FORMERR, if answers depend on it.
 func TestMalformedClientSubnet(t *testing.T) {
-	with, without := geoServer(t), clientViewServer(t, true)
+	with := geoServer(t)
+	without := clientViewServer(t, true)
 	for _, tt := range []struct {
 		rule, option string
 		rcode        int
@@ -161,7 +163,8 @@ func TestMalformedClientSubnet(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, s := range []*Server{with, without} {
-			reply, want := new(dns.Msg), tt.rcode
+			reply := new(dns.Msg)
+			want := tt.rcode
 			if s == without {
 				m.Question[0].Name = "www1.example.org."
 				want = dns.RcodeSuccess
@@ -182,7 +185,8 @@ func TestClientSubnetDoesNotAllocate(t *testing.T) {
 	w := newScratch(s.stats.addWorker(), s.policy.Load())
 	for _, qname := range []string{"www.example.org.", "plain.example.org.", "nothere.example.org."} {
 		for _, client := range []string{"", "198.51.100.0/24", "2001:db8::/56"} {
-			p, from := subnetQuery(t, qname, client), netip.MustParseAddr("192.0.2.9")
+			p := subnetQuery(t, qname, client)
+			from := netip.MustParseAddr("192.0.2.9")
 			if n := testing.AllocsPerRun(50, func() { s.answer(w, p, from, UDP) }); n != 0 {
 				t.Errorf("%s for %s: %v allocations, want none", qname, strconv.Quote(client), n)
 			}

@@ -26,7 +26,7 @@ type clientView struct {
 
 // Zone returns the zone of a name that is visible to the client.
 func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
-	if c.rules == nil || c.isSOA && c.rules.IsPrimaryOf(c.client, key) {
+	if c.rules == nil || (c.isSOA && c.rules.IsPrimaryOf(c.client, key)) {
 		ref, ok = c.Reader.Zone(key)
 	} else {
 		var hidden bool
@@ -46,7 +46,8 @@ func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 	if !ok {
 		return false
 	}
-	c, reader := &w.clientView, lookup.Reader(v)
+	c := &w.clientView
+	reader := lookup.Reader(v)
 	if name != "" || alternatives != nil {
 		source, ok := v.(views.Source)
 		c.records.Reset(source, name)
@@ -59,7 +60,10 @@ func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 		reader = &c.pools
 	}
 	if rules := s.options.Guards(v); rules != nil || w.policy.expired.Len() > 0 {
-		c.Reader, c.rules, c.expired, c.isSOA = reader, rules, w.policy.expired, w.query.Question.Type == record.TypeSOA
+		c.Reader = reader
+		c.rules = rules
+		c.expired = w.policy.expired
+		c.isSOA = w.query.Question.Type == record.TypeSOA
 		c.client = access.Client{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}
 		reader = c
 	}
@@ -69,7 +73,9 @@ func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 	}
 	lookup.Resolve(reader, &w.query.Question, &w.answer)
 	if c.Reader != nil || c.records.Source != nil || c.pools.Reader != nil { // they would keep old data in memory
-		c.Reader, c.records.Source, c.pools = nil, nil, views.PoolReader{}
+		c.Reader = nil
+		c.records.Source = nil
+		c.pools = views.PoolReader{}
 	}
 	// Weighted pools depend on the resolver's address, so they do not affect the scope.
 	if !c.records.DiffersInOtherViews() { // clients in other networks get the same answer

@@ -86,7 +86,8 @@ func checkNoAllocations(t *testing.T, s *Server, questions []struct{ kind, quest
 // BenchmarkAnswerInView compares a server without views, a client outside of eight views, and one
 // inside.
 func BenchmarkAnswerInView(b *testing.B) {
-	without, with := clientViewServer(b, false), clientViewServer(b, true)
+	without := clientViewServer(b, false)
+	with := clientViewServer(b, true)
 	for _, q := range clientViewQuestions {
 		m, _ := parseQuestion(b, q.question)
 		p, err := m.Pack()
@@ -98,7 +99,8 @@ func BenchmarkAnswerInView(b *testing.B) {
 			s          *Server
 		}{{"none", "10.0.0.1", without}, {"outside", "192.0.2.1", with}, {"inside", "10.0.0.1", with}} {
 			b.Run("kind="+q.kind+"/views="+of.name, func(b *testing.B) {
-				w, from := newScratch(of.s.stats.addWorker(), of.s.policy.Load()), netip.MustParseAddr(of.from)
+				w := newScratch(of.s.stats.addWorker(), of.s.policy.Load())
+				from := netip.MustParseAddr(of.from)
 				for b.Loop() {
 					of.s.answer(w, p, from, UDP)
 				}

@@ -42,7 +42,9 @@ func (c *clock) set(now time.Time) {
 func (s *Server) runClock() {
 	t := time.NewTimer(clockTick)
 	defer t.Stop()
-	next, quiet, received := s.clock.start.Add(floodInterval), 0, uint64(0)
+	next := s.clock.start.Add(floodInterval)
+	quiet := 0
+	received := uint64(0)
 	for {
 		select {
 		case <-t.C:
@@ -57,7 +59,8 @@ func (s *Server) runClock() {
 		}
 		quiet++
 		if n := s.stats.received(); n != received {
-			received, quiet = n, 0
+			received = n
+			quiet = 0
 		}
 		switch {
 		case quiet < quietTicks:

@@ -84,7 +84,8 @@ func (l *connLimiter) stats() TCPStats {
 func (l *connLimiter) setLimits(total, perClient int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.maxConns, l.maxPerClient = total, perClient
+	l.maxConns = total
+	l.maxPerClient = perClient
 }
 
 // admit registers a new connection. It returns false if there is no room.
@@ -159,7 +160,8 @@ func (l *connLimiter) evictStuck(match func(*clientConn) bool) bool {
 	since := time.Now().Add(-stuckAfter).UnixNano()
 	for c := range l.conns {
 		if at := c.writingSince.Load(); at != 0 && at < since && !c.removed && match(c) {
-			stuck, since = c, at
+			stuck = c
+			since = at
 		}
 	}
 	if stuck != nil {
@@ -246,7 +248,8 @@ func (l *connLimiter) link(c *clientConn) {
 	if l.idle.next == nil {
 		l.idle.next, l.idle.prev = &l.idle, &l.idle
 	}
-	c.prev, c.next = l.idle.prev, &l.idle
+	c.prev = l.idle.prev
+	c.next = &l.idle
 	c.prev.next, c.next.prev = c, c
 	c.idle = true
 }
@@ -254,7 +257,9 @@ func (l *connLimiter) link(c *clientConn) {
 func (l *connLimiter) unlink(c *clientConn) {
 	if c.idle {
 		c.prev.next, c.next.prev = c.next, c.prev
-		c.prev, c.next, c.idle = nil, nil, false
+		c.prev = nil
+		c.next = nil
+		c.idle = false
 	}
 }
 
@@ -298,7 +303,8 @@ func (l *LimitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c, evicted := &clientConn{Conn: conn}, l.limiter.stats().Evicted
+		c := &clientConn{Conn: conn}
+		evicted := l.limiter.stats().Evicted
 		isAdmitted := l.limiter.admit(c)
 		if !isAdmitted || l.limiter.stats().Evicted > evicted {
 			l.lastFull.Store(new(time.Now()))

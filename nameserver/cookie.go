@@ -120,7 +120,8 @@ func cookieHash(secret *CookieSecret, cookie []byte, from netip.Addr) uint64 {
 // sipHash computes SipHash-2-4 (Aumasson and Bernstein, 2012), the hash of server cookies (RFC 9018
 // section 4.4).
 func sipHash(key *[16]byte, b []byte) uint64 {
-	k0, k1 := binary.LittleEndian.Uint64(key[:]), binary.LittleEndian.Uint64(key[8:])
+	k0 := binary.LittleEndian.Uint64(key[:])
+	k1 := binary.LittleEndian.Uint64(key[8:])
 	v := sipState{k0 ^ 0x736f6d6570736575, k1 ^ 0x646f72616e646f6d, k0 ^ 0x6c7967656e657261, k1 ^ 0x7465646279746573}
 	last := uint64(len(b)) << 56
 	for ; len(b) >= 8; b = b[8:] {

@@ -177,7 +177,7 @@ func TestCookies(t *testing.T) {
 					t.Fatalf("%v", r)
 				}
 				got := cookieOf(r)
-				if tt.want != "" && got != tt.want || len(got) != 48 || got[:16] != tt.cookies[0][:16] {
+				if (tt.want != "" && got != tt.want) || len(got) != 48 || got[:16] != tt.cookies[0][:16] {
 					t.Errorf("%v: got %s, want %s", transport, got, tt.want)
 				}
 				if valid := s.Stats().Cookies > before; valid != tt.valid {

@@ -25,7 +25,8 @@ var differential = flag.Int("differential", 1000, "number of random queries for 
 // compares rcode, AA, TC and the sections as sets. Function known names intended differences.
 func TestDifferential(t *testing.T) {
 	for _, file := range []string{"basic", "nested", "dname", "nsec", "nsec3", "optout"} {
-		zones, texts := lookuptest.New(), make(map[string]string)
+		zones := lookuptest.New()
+		texts := make(map[string]string)
 		for _, f := range readArchive(t, filepath.Join("testdata", file+".txtar")).files {
 			name, ok := strings.CutSuffix(f.name, ".zone")
 			if !ok || name == "apex" {
@@ -181,8 +182,8 @@ func known(other string, ours, theirs *dns.Msg, kind string) string {
 		return "knot: uses another owner for the DNAME of *.wd"
 	case under("grow.example."):
 		return "a DNAME that points below itself is followed further"
-	case other == "nsd" && q.Name == "undelegated.example." ||
-		other == "knot" && strings.EqualFold(q.Name, "undelegated.example.") && q.Qtype == dns.TypeDS:
+	case (other == "nsd" && q.Name == "undelegated.example.") ||
+		(other == "knot" && strings.EqualFold(q.Name, "undelegated.example.") && q.Qtype == dns.TypeDS):
 		return "DS of a zone that the parent does not delegate"
 	case other == "knot" && hasType(ours.Answer, dns.TypeCNAME) && len(theirs.Answer) <= len(ours.Answer) && len(ours.Answer) > 0:
 		if last, ok := ours.Answer[0].(*dns.CNAME); ok && crosses(last) {
@@ -211,7 +212,8 @@ func crosses(c *dns.CNAME) bool {
 func startOther(t *testing.T, m *others.Make, zones map[string]string) (addr string) {
 	s := others.Setup{Dir: t.TempDir(), Quiet: true, Options: "  minimal-responses: yes\n  tcp-timeout: 60\n  tcp-query-count: 0\n"}
 	if m == others.Knot {
-		s.Options, s.Config = "  tcp-idle-timeout: 60\n", "template:\n  - id: default\n    semantic-checks: off\n    zonefile-sync: -1\n"
+		s.Options = "  tcp-idle-timeout: 60\n"
+		s.Config = "template:\n  - id: default\n    semantic-checks: off\n    zonefile-sync: -1\n"
 	}
 	for name, text := range zones {
 		s.Zones = append(s.Zones, others.Zone{Apex: name, File: filepath.Join(s.Dir, name+".zone")})

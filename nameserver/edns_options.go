@@ -74,7 +74,8 @@ func (v *zoneVersion) find(view lookup.Reader, a *lookup.Answer, qname []byte) b
 		return false
 	}
 	soa, ok := record.ParseSOA(set.First())
-	v.labels, v.serial = labels, soa.Serial
+	v.labels = labels
+	v.serial = soa.Serial
 	return ok
 }
 

@@ -60,7 +60,8 @@ func (s *Server) updateFloodFilter() {
 // isUnfilterable reports whether a prefix contains a client that is exempt from limits, or a proxy,
 // whose clients would all be affected.
 func (s *Server) isUnfilterable(prefix uint64) bool {
-	p, overlaps := s.policy.Load(), ratelimit.PrefixOf(prefix).Overlaps
+	p := s.policy.Load()
+	overlaps := ratelimit.PrefixOf(prefix).Overlaps
 	return slices.ContainsFunc(p.limit.Exempt, overlaps) || slices.ContainsFunc(p.proxyFrom, overlaps)
 }
 

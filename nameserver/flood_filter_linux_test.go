@@ -100,7 +100,8 @@ func TestFloodFilterInKernel(t *testing.T) {
 func listeningServer(t *testing.T, o Options) *Server {
 	t.Helper()
 	zones := exampleZones(t)
-	o.Addrs, o.View = []string{"127.0.0.1:0"}, func() View { return zones }
+	o.Addrs = []string{"127.0.0.1:0"}
+	o.View = func() View { return zones }
 	s, err := New(o)
 	if err != nil {
 		t.Fatal(err)

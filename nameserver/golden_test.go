@@ -77,7 +77,8 @@ func readArchive(t testing.TB, path string) *archive {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, into := new(archive), (*string)(nil)
+	a := new(archive)
+	into := (*string)(nil)
 	into = &a.comment
 	for line := range strings.Lines(string(text)) {
 		name, isMark := strings.CutPrefix(strings.TrimSpace(line), "-- ")
@@ -145,7 +146,8 @@ func parseQuestion(t testing.TB, question string) (*dns.Msg, Transport) {
 	}
 	qtype, ok := dns.StringToType[fields[1]]
 	if n, err := strconv.ParseUint(strings.TrimPrefix(fields[1], "TYPE"), 10, 16); !ok && err == nil {
-		qtype, ok = uint16(n), true
+		qtype = uint16(n)
+		ok = true
 	}
 	if !ok {
 		t.Fatalf("%q: unknown type", question)
@@ -153,7 +155,9 @@ func parseQuestion(t testing.TB, question string) (*dns.Msg, Transport) {
 	m := new(dns.Msg)
 	m.SetQuestion(fields[0], qtype)
 	m.RecursionDesired = false
-	transport, size, do := UDP, uint16(0), false
+	transport := UDP
+	size := uint16(0)
+	do := false
 	for _, f := range fields[2:] {
 		switch n, isSize := strings.CutPrefix(f, "+size="); {
 		case isSize:

@@ -98,7 +98,8 @@ func (s *Server) runHTTP2(q *multiplexedConn, in io.Reader, write func([]byte) e
 	}
 	h.headers = hpack.NewEncoder(&h.headerBlock)
 	h.frames = http2.NewFramer(&h.output, h.reader)
-	h.frames.ReadMetaHeaders, h.frames.MaxHeaderListSize = hpack.NewDecoder(4096, nil), maxHTTPSHeaderBytes
+	h.frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	h.frames.MaxHeaderListSize = maxHTTPSHeaderBytes
 	h.frames.SetMaxReadFrameSize(http2FrameSize)
 	h.frames.SetReuseFrames()
 	code := http2.ErrCodeProtocol
@@ -244,7 +245,8 @@ func (h *http2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 		return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeRefusedStream}
 	}
 	st = &http2Stream{id: f.StreamID, pending: pendingQuery{conn: h.conn.conn}}
-	target, expectsContinue := "", false
+	target := ""
+	expectsContinue := false
 	for _, field := range f.Fields {
 		switch field.Name {
 		case ":method":
@@ -489,7 +491,8 @@ func (h *http2Conn) writeResponse(st *http2Stream, status string, body []byte, f
 		return // the client has canceled the request
 	}
 	if now := time.Now(); now.Unix() != h.dateSeconds {
-		h.date, h.dateSeconds = now.UTC().Format(http.TimeFormat), now.Unix()
+		h.date = now.UTC().Format(http.TimeFormat)
+		h.dateSeconds = now.Unix()
 	}
 	isHead := st.method == http.MethodHead
 	h.writeHeader(st.id, isHead, status, append(fields, "content-length", strconv.Itoa(len(body)), "date", h.date)...)
@@ -497,7 +500,8 @@ func (h *http2Conn) writeResponse(st *http2Stream, status string, body []byte, f
 		h.endStream(st)
 		return
 	}
-	st.complete, st.unsent = true, body
+	st.complete = true
+	st.unsent = body
 	h.writeBody(st)
 	if len(st.unsent) > 0 { // body is reused by the caller
 		st.unsent = bytes.Clone(st.unsent)

@@ -39,7 +39,9 @@ func packed(t testing.TB, m *dns.Msg) []byte {
 }
 
 func TestHTTPS(t *testing.T) {
-	update, axfr, ixfr := new(dns.Msg), new(dns.Msg), new(dns.Msg)
+	update := new(dns.Msg)
+	axfr := new(dns.Msg)
+	ixfr := new(dns.Msg)
 	update.SetUpdate("example.org.")
 	axfr.SetAxfr("example.org.")
 	ixfr.SetIxfr("example.org.", 1, "ns.example.org.", "h.example.org.")
@@ -107,7 +109,7 @@ func TestHTTPS(t *testing.T) {
 			if tt.method == "HEAD" && (len(b) > 0 || res.ContentLength <= 0) {
 				t.Errorf("%s: %d bytes, Content-Length %d", tt.rule, len(b), res.ContentLength)
 			}
-			if tt.status != 200 || tt.method == "HEAD" && res.Header.Get("Content-Type") == "application/dns-message" {
+			if tt.status != 200 || (tt.method == "HEAD" && res.Header.Get("Content-Type") == "application/dns-message") {
 				continue
 			}
 			m := new(dns.Msg)
@@ -120,7 +122,7 @@ func TestHTTPS(t *testing.T) {
 			_ = res.Body.Close()
 		}
 		// Over HTTP/2, the client knows the limit and does not send the request.
-		if two && err == nil || !two && (err != nil || res.StatusCode != http.StatusRequestHeaderFieldsTooLarge) {
+		if (two && err == nil) || (!two && (err != nil || res.StatusCode != http.StatusRequestHeaderFieldsTooLarge)) {
 			t.Error("too large a header was accepted")
 		}
 		for _, r := range s.Stats().Replies {
@@ -166,7 +168,12 @@ func TestHTTPSCacheControl(t *testing.T) {
 		{"truncated", 0, true, []dns.RR{rr("a. 300 A 192.0.2.1")}, nil, 0},
 	} {
 		m := addressQuery("a.")
-		m.Response, m.Rcode, m.Truncated, m.Answer, m.Ns, m.Compress = true, tt.rcode, tt.cut, tt.answer, tt.authority, true
+		m.Response = true
+		m.Rcode = tt.rcode
+		m.Truncated = tt.cut
+		m.Answer = tt.answer
+		m.Ns = tt.authority
+		m.Compress = true
 		if got := message.CacheLifetime(packed(t, m)); got != tt.want {
 			t.Errorf("%s: %d s, want %d", tt.rule, got, tt.want)
 		}
@@ -219,7 +226,8 @@ func TestHTTPSConnectionLimit(t *testing.T) {
 
 // Shutdown waits for answers in progress, but not for idle clients.
 func TestShutdownAnswersOverHTTPS(t *testing.T) {
-	received, answer := make(chan struct{}), make(chan struct{})
+	received := make(chan struct{})
+	answer := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(answer) })
 	defer finish()
 	var once sync.Once
@@ -271,7 +279,8 @@ func FuzzCacheLifetime(f *testing.F) {
 	f.Add(b)
 	f.Add([]byte("\x00\x00\x80\x00\x00\x00\x00\x01\x00\x00\x00\x00\xc0\x00\x00\x01\x00\x01\x00\x00\x00\x07\x00\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		got, r := message.CacheLifetime(b), new(dns.Msg)
+		got := message.CacheLifetime(b)
+		r := new(dns.Msg)
 		if r.Unpack(b) != nil || got == 0 {
 			return
 		}

@@ -54,7 +54,9 @@ func (s *Server) openSockets(ctx context.Context) error {
 	for _, l := range s.quic.listeners {
 		l.close()
 	}
-	s.udp, s.tcpListeners, s.quic.listeners = nil, nil, nil
+	s.udp = nil
+	s.tcpListeners = nil
+	s.quic.listeners = nil
 	return fmt.Errorf("nameserver: %w", err)
 }
 
@@ -116,7 +118,8 @@ func (s *Server) open(ctx context.Context, addr netip.AddrPort) error {
 		bound := netip.AddrPortFrom(addr.Addr(), udp[0].addr().Port())
 		tcp, err := listenTCP(ctx, bound, TCP)
 		if err == nil {
-			s.udp, s.tcpListeners = append(s.udp, udp...), append(s.tcpListeners, tcp)
+			s.udp = append(s.udp, udp...)
+			s.tcpListeners = append(s.tcpListeners, tcp)
 			s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries", slog.String("addr", bound.String()), slog.Int("workers", len(udp)))
 			return nil
 		}
@@ -273,7 +276,9 @@ func (s *Server) addSockets(ctx context.Context, address string, open func(conte
 	if s.stopped {
 		return net.ErrClosed
 	}
-	udp, tcp, quic := len(s.udp), len(s.tcpListeners), len(s.quic.listeners)
+	udp := len(s.udp)
+	tcp := len(s.tcpListeners)
+	quic := len(s.quic.listeners)
 	err := eachAddr(ctx, []string{address}, open)
 	if s.isServing {
 		s.serveSockets(udp, tcp, quic, false)

@@ -329,7 +329,8 @@ func TestRepliesRespectPayloadSize(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := testServer(t, fixed(zones))
-	complete, truncated := 0, 0
+	complete := 0
+	truncated := 0
 	for n := range 60 {
 		for size := uint16(500); size < 700; size += 7 {
 			m := new(dns.Msg)
@@ -346,7 +347,7 @@ func TestRepliesRespectPayloadSize(t *testing.T) {
 			} else {
 				complete++
 			}
-			if len(a.Answer) != 0 && len(a.Answer) != 2 || (len(a.Answer) == 0) != a.Truncated {
+			if (len(a.Answer) != 0 && len(a.Answer) != 2) || (len(a.Answer) == 0) != a.Truncated {
 				t.Fatalf("part of an RRset: %d records, TC %v", len(a.Answer), a.Truncated)
 			}
 		}

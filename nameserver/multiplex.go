@@ -180,12 +180,15 @@ func (s *Server) answerInSlot(
 	release := sync.OnceFunc(func() { <-q.slots })
 	defer release()
 	w := s.pool.Get().(*scratch)
-	w.policy, w.proxied, w.port = s.policy.Load(), q.conn.proxied, from.Port()
+	w.policy = s.policy.Load()
+	w.proxied = q.conn.proxied
+	w.port = from.Port()
 	defer func() {
 		w.port = 0
 		s.pool.Put(w)
 	}()
-	transport, first := q.conn.transport, true
+	transport := q.conn.transport
+	first := true
 	out := func(m []byte) error {
 		err := send(w, m, first)
 		first = false

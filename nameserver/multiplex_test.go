@@ -19,14 +19,17 @@ import (
 func TestPendingQueriesAreCounted(t *testing.T) {
 	t.Parallel()
 	const waiting = 3
-	notify, short, long := new(dns.Msg), addressQuery("www.example.org."), addressQuery("www.example.org.")
+	notify := new(dns.Msg)
+	short := addressQuery("www.example.org.")
+	long := addressQuery("www.example.org.")
 	notify.SetNotify("example.org.")
 	notify.Id, short.Id, long.Id = 0, 0, 0 // RFC 9250 section 4.2.1
 	long.SetEdns0(1232, false)
 	long.IsEdns0().Option = append(long.IsEdns0().Option, &dns.EDNS0_PADDING{Padding: make([]byte, 20000)})
 	for _, transport := range []Transport{QUIC, HTTPS} {
 		t.Run(transport.String(), func(t *testing.T) {
-			started, answer := make(chan struct{}, maxAnswersPerConn), make(chan struct{})
+			started := make(chan struct{}, maxAnswersPerConn)
+			answer := make(chan struct{})
 			finish := sync.OnceFunc(func() { close(answer) })
 			defer finish()
 			o := Options{Notify: func(p []byte, _ netip.AddrPort, _ Transport) []byte {
@@ -108,7 +111,9 @@ func TestStuckWriteOfMultiplexedConnection(t *testing.T) {
 	}
 	long := time.Now().Add(-2 * stuckAfter)
 	// The third write starts in the future, so that it is recent however long the test takes.
-	first, second, third := q.trackWrite(long.Add(-time.Second)), q.trackWrite(long), q.trackWrite(time.Now().Add(testTimeout))
+	first := q.trackWrite(long.Add(-time.Second))
+	second := q.trackWrite(long)
+	third := q.trackWrite(time.Now().Add(testTimeout))
 	first()
 	if at := q.conn.writingSince.Load(); at != long.UnixNano() {
 		t.Errorf("writing since %d, want %d", at, long.UnixNano())

@@ -245,7 +245,8 @@ func New(o Options) (*Server, error) {
 	}
 	s.handshakeSlots = make(chan struct{}, max(1, runtime.NumCPU()/2))
 	s.keepalive = uint16(min(o.TCPIdle/(100*time.Millisecond), math.MaxUint16))
-	s.updates.answer, s.updates.slots = s.tapUpdates(o.Update), make(chan struct{}, maxUpdates)
+	s.updates.answer = s.tapUpdates(o.Update)
+	s.updates.slots = make(chan struct{}, maxUpdates)
 	s.slowPath.slots = make(chan struct{}, maxSlowQueries)
 	s.clock.set(time.Now())
 	s.floodFilter.hashFactor = rand.Uint64() | 1
@@ -270,7 +271,8 @@ func setDefault[T int | time.Duration](v *T, d T) {
 func (s *Server) Handle(packet, dst []byte, t Transport) []byte {
 	w := s.pool.Get().(*scratch)
 	defer s.pool.Put(w)
-	w.policy, w.proxied = s.policy.Load(), false
+	w.policy = s.policy.Load()
+	w.proxied = false
 	reply := s.answer(w, packet, netip.Addr{}, t)
 	switch {
 	case w.kind == msgUpdate:
@@ -310,7 +312,10 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.stopped = true
 		close(s.closed)
 	}
-	sockets, streams, quics, interfaces := s.udp, s.tcpListeners, s.quic.listeners, s.xdp
+	sockets := s.udp
+	streams := s.tcpListeners
+	quics := s.quic.listeners
+	interfaces := s.xdp
 	s.udp, s.xdp = nil, nil // closed only once: the descriptor may be reused by then
 	s.mu.Unlock()
 	for _, i := range interfaces {

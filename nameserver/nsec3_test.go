@@ -27,7 +27,8 @@ func signedServer(t *testing.T, text string) *Server {
 // RFC 5155 10.2: while the parameters change there are two chains, and each denial of existence
 // must use only one of them.
 func TestTwoChainsOfNSEC3(t *testing.T) {
-	one, both := signedZone(t, "nsec3"), signedZone(t, "nsec3")
+	one := signedZone(t, "nsec3")
+	both := signedZone(t, "nsec3")
 	other := 0
 	for line := range strings.Lines(signedZone(t, "optout")) {
 		if strings.Contains(line, " IN NSEC3") { // including NSEC3PARAM
@@ -38,7 +39,8 @@ func TestTwoChainsOfNSEC3(t *testing.T) {
 	if other < 20 {
 		t.Fatalf("only %d records of another chain", other)
 	}
-	s, mixed := signedServer(t, one), signedServer(t, both)
+	s := signedServer(t, one)
+	mixed := signedServer(t, both)
 	_, questions := goldenZones(t, "nsec3")
 	for _, q := range questions {
 		if strings.Contains(q, "NSEC3PARAM") {

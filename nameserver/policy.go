@@ -43,7 +43,10 @@ func (s *Server) Reconfigure(o Options) error {
 	setDefault(&o.MaxTCP, defaultMaxTCP)
 	setDefault(&o.MaxTCPPerPrefix, defaultMaxTCPPerPrefix)
 	s.updatePolicy(func(p *policy) {
-		p.access, p.proxies, p.proxyFrom, p.exempt = nil, nil, o.ProxyFrom, nil
+		p.access = nil
+		p.proxies = nil
+		p.proxyFrom = o.ProxyFrom
+		p.exempt = nil
 		if len(o.Allow)+len(o.Deny) > 0 {
 			p.access = prefixes.FromLists(o.Allow, o.Deny, len(o.Allow) == 0)
 		}
@@ -59,7 +62,8 @@ func (s *Server) Reconfigure(o Options) error {
 		if p.rate != nil {
 			p.exempt = prefixes.FromLists(o.RateLimit.Exempt, nil, false)
 		}
-		p.limit, p.stale = o.RateLimit, o.Stale
+		p.limit = o.RateLimit
+		p.stale = o.Stale
 	})
 	s.tcp.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)
 	s.tls.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)

@@ -159,7 +159,8 @@ func (s *Server) acceptProxyHeader(c *clientConn) bool {
 	if !overTLS {
 		return s.readProxyHeader(c, c.Conn, time.Now().Add(proxyHeaderTimeout))
 	}
-	first, deadline := make([]byte, 1), time.Now().Add(proxyHeaderTimeout)
+	first := make([]byte, 1)
+	deadline := time.Now().Add(proxyHeaderTimeout)
 	if !c.limiter.waitQuery(c, deadline) {
 		return false
 	}
@@ -167,7 +168,8 @@ func (s *Server) acceptProxyHeader(c *clientConn) bool {
 		return false
 	}
 	if first[0] == tlsHandshake {
-		conn.raw.buffered, c.awaitsProxyHeader = first, true
+		conn.raw.buffered = first
+		c.awaitsProxyHeader = true
 		return true
 	}
 	return s.readProxyHeader(c, io.MultiReader(bytes.NewReader(first), conn.raw.Conn), deadline)

@@ -24,7 +24,8 @@ import (
 func proxyHeader(command, family byte, client string, tlvs int) []byte {
 	b := append([]byte(proxySignature), 0x20|command, family, 0, 0)
 	if client != "" {
-		from, to := netip.MustParseAddrPort(client), netip.MustParseAddrPort("192.0.2.53:53")
+		from := netip.MustParseAddrPort(client)
+		to := netip.MustParseAddrPort("192.0.2.53:53")
 		b = append(append(b, from.Addr().AsSlice()...), make([]byte, from.Addr().BitLen()/8)...)
 		b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, from.Port()), to.Port())
 	}
@@ -60,7 +61,7 @@ func TestParseProxy(t *testing.T) {
 		if !errors.Is(err, tt.err) {
 			t.Errorf("%s: %v, want %v", tt.rule, err, tt.err)
 		} else if err == nil &&
-			(size != len(tt.header) || client.IsValid() != (tt.client != "") || tt.client != "" && client.String() != tt.client) {
+			(size != len(tt.header) || client.IsValid() != (tt.client != "") || (tt.client != "" && client.String() != tt.client)) {
 			t.Errorf("%s: %v and %d bytes, want %q and %d", tt.rule, client, size, tt.client, len(tt.header))
 		}
 	}
@@ -127,7 +128,8 @@ func TestProxyProtocol(t *testing.T) {
 			if _, err := conn.Write(header); err != nil {
 				t.Fatal(err)
 			}
-			conn, send = within, framed
+			conn = within
+			send = framed
 		case "tls, header within":
 			conn = within
 		}
@@ -264,7 +266,8 @@ func TestProxyProtocolOverHTTPS(t *testing.T) {
 // Each message is handled under one consistent policy: under either of two configurations the
 // client is refused, but proxies of the one with access rules of the other would allow it.
 func TestChangeIsAtomic(t *testing.T) {
-	one, other := Options{ProxyFrom: cidrs("127.0.0.1/32"), Deny: cidrs("203.0.113.7/32")}, Options{Deny: cidrs("127.0.0.1/32")}
+	one := Options{ProxyFrom: cidrs("127.0.0.1/32"), Deny: cidrs("203.0.113.7/32")}
+	other := Options{Deny: cidrs("127.0.0.1/32")}
 	o := one
 	o.Addrs = []string{"127.0.0.1:0"}
 	s, addrs := serve(t, o)

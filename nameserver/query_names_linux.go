@@ -21,7 +21,8 @@ type queryNames struct {
 // the caller then calls add for each of them, and prefetch.
 func (q *queryNames) reset(n int) bool {
 	clear(q.byPacket[:n])
-	q.known, q.used = 0, 0
+	q.known = 0
+	q.used = 0
 	return n >= prefetchBatch
 }
 

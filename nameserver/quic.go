@@ -130,7 +130,8 @@ func (s *Server) acceptQUIC(l *quicListener) {
 		q := &quicConn{quic: conn}
 		q.ctx, q.cancel = context.WithCancelCause(conn.Context())
 		q.timer = time.AfterFunc(s.options.TCPIdle, q.expire)
-		q.conn, q.slots = &clientConn{Conn: q, transport: QUIC}, make(chan struct{}, maxAnswersPerConn)
+		q.conn = &clientConn{Conn: q, transport: QUIC}
+		q.slots = make(chan struct{}, maxAnswersPerConn)
 		if !s.quic.admit(q.conn) {
 			q.timer.Stop()
 			s.serving.Go(func() { _ = conn.CloseWithError(doqExcessiveLoad, "too many connections") })

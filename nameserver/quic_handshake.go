@@ -45,7 +45,8 @@ var errManyHandshakes = errors.New("too many concurrent handshakes")
 func (l *handshakeLimiter) setLimits(total, perClient int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.maxValidated, l.maxPerClient = total, perClient
+	l.maxValidated = total
+	l.maxPerClient = perClient
 }
 
 // requireValidation reports whether the next client must validate its address.

@@ -68,7 +68,8 @@ func (s *Server) serveStream(q *quicConn, st *quic.Stream) {
 // readQuery reads the message of a stream. ended reports whether the end of the stream arrived with
 // it.
 func (p *pendingQuery) readQuery(st io.Reader) (packet []byte, ended bool, err error) {
-	b, received := make([]byte, streamBuffer), 0
+	b := make([]byte, streamBuffer)
+	received := 0
 	p.reserve(streamCost)
 	for !isComplete(b[:received]) {
 		if received == len(b) { // grow with the received data, not to the announced length

@@ -368,7 +368,8 @@ func TestQUICReset(t *testing.T) {
 
 // Shutdown waits for answers in progress.
 func TestShutdownAnswersOverQUIC(t *testing.T) {
-	received, answer := make(chan struct{}), make(chan struct{})
+	received := make(chan struct{})
+	answer := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(answer) })
 	defer finish()
 	s, at := serveOverQUIC(t, Options{Update: func(p [][]byte, _ netip.AddrPort, _ Transport) [][]byte {
@@ -376,7 +377,8 @@ func TestShutdownAnswersOverQUIC(t *testing.T) {
 		<-answer
 		return [][]byte{emptyReply(p[0])}
 	}})
-	busy, idle := dialQUIC(t, at), dialQUIC(t, at)
+	busy := dialQUIC(t, at)
+	idle := dialQUIC(t, at)
 	m := new(dns.Msg)
 	m.SetUpdate("example.org.")
 	b := quicMessage(t, m)

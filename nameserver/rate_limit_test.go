@@ -101,7 +101,8 @@ func TestRateLimitSlip(t *testing.T) {
 		askFrom(t, s, m, "192.0.2.1", UDP)
 		for range n {
 			if r := askFrom(t, s, m, "192.0.2.1", UDP); r != nil {
-				replies, last = replies+1, r
+				replies = replies + 1
+				last = r
 			}
 		}
 		if st := s.Stats(); st.Slipped != uint64(replies) && last.Rcode != dns.RcodeRefused || st.Dropped["rate"] != uint64(n-replies) {
@@ -129,7 +130,8 @@ func TestRateLimitSlip(t *testing.T) {
 		t.Errorf("an error must be sent unchanged: %v", r)
 	}
 	chaos := addressQuery("id.server.")
-	chaos.Question[0].Qtype, chaos.Question[0].Qclass = dns.TypeTXT, dns.ClassCHAOS
+	chaos.Question[0].Qtype = dns.TypeTXT
+	chaos.Question[0].Qclass = dns.ClassCHAOS
 	if _, r := slipped(RateLimit{Rate: 1, Slip: 1}, chaos); !r.Truncated || len(r.Answer) > 0 {
 		t.Errorf("CHAOS: %v", r)
 	}
@@ -168,7 +170,8 @@ func TestRateLimitOptions(t *testing.T) {
 func TestFloodIsFair(t *testing.T) {
 	for _, flood := range []string{"www.example.org.", "r%d.example.org.", "r%d.wild.example.org.", "r%d.sub.example.org.", "r%d.net."} {
 		s := rateServer(t, RateLimit{Rate: 20, Slip: 2})
-		answered, flooded := 0, 0
+		answered := 0
+		flooded := 0
 		for i := range 10_000 {
 			name := flood
 			if name[0] == 'r' {
@@ -187,7 +190,7 @@ func TestFloodIsFair(t *testing.T) {
 		if answered != 10 {
 			t.Errorf("flood of %s: %d of 10 queries from another prefix were answered", flood, answered)
 		}
-		if limit := 10_000/2 + 500; flooded > 41 && flood != "r%d.net." || flooded > limit {
+		if limit := 10_000/2 + 500; (flooded > 41 && flood != "r%d.net.") || flooded > limit {
 			t.Errorf("flood of %s: it got %d answers", flood, flooded)
 		}
 	}

@@ -42,12 +42,14 @@ func (s *Server) answerSlowUDP(worker *scratch, packet []byte, from netip.AddrPo
 		return
 	}
 	packet = append([]byte(nil), packet...)
-	p, proxied := worker.policy, worker.proxied
+	p := worker.policy
+	proxied := worker.proxied
 	s.serving.Go(func() { // keeps the sockets open until the reply is sent
 		defer func() { <-s.slowPath.slots }()
 		w := s.pool.Get().(*scratch)
 		defer s.pool.Put(w)
-		w.policy, w.proxied = p, proxied
+		w.policy = p
+		w.proxied = proxied
 		_ = s.answerSlow(w, packet, from, UDP, func(m []byte) error { send(m); return nil })
 	})
 }
@@ -86,7 +88,9 @@ func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
 // answerSlow answers signed messages, transfers, NOTIFYs and TKEY queries. After an error the
 // connection must be closed.
 func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func(message []byte) error) (err error) {
-	w.from, w.signature, w.clientView.hidden = from.Addr(), verifiedTSIG{}, false
+	w.from = from.Addr()
+	w.signature = verifiedTSIG{}
+	w.clientView.hidden = false
 	if s.taps.HasSubscribers() {
 		var done func()
 		send, done = s.tapReplies(packet, from, t, send)

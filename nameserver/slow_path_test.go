@@ -326,7 +326,7 @@ func TestNotifyWithUnsupportedEDNSVersion(t *testing.T) {
 				t.Fatal(err)
 			}
 			called := calls.Load() > before
-			if called != (version == 0) || version == 1 && (r.Rcode != dns.RcodeBadVers || (r.IsTsig() != nil) != (key != "")) {
+			if called != (version == 0) || (version == 1 && (r.Rcode != dns.RcodeBadVers || (r.IsTsig() != nil) != (key != ""))) {
 				t.Errorf("version %d, key %q: handler called %v, answer\n%v", version, key, called, r)
 			}
 		}

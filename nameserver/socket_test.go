@@ -366,7 +366,8 @@ func TestTCPCaps(t *testing.T) {
 		_, err := readReply(c)
 		return err
 	}
-	first, second := dial(t, addrs[0]), dial(t, addrs[0])
+	first := dial(t, addrs[0])
+	second := dial(t, addrs[0])
 	for _, c := range []net.Conn{first, second} {
 		if err := ask(c); err != nil {
 			t.Fatal(err)

@@ -33,7 +33,8 @@ func TestTap(t *testing.T) {
 		}
 		return p
 	}
-	transfer, notify := new(dns.Msg).SetAxfr("example.org."), new(dns.Msg).SetNotify("example.org.")
+	transfer := new(dns.Msg).SetAxfr("example.org.")
+	notify := new(dns.Msg).SetNotify("example.org.")
 	signed, _ := signedQuery(t, addressQuery("www.example.org."), "good.", keySecret, time.Now())
 	listener := s.Tap(tap.Options{})
 	defer listener.Close()
@@ -142,7 +143,8 @@ func TestTapIncludesDroppedQueries(t *testing.T) {
 			replies++
 		}
 	}
-	seen, answered := 0, 0
+	seen := 0
+	answered := 0
 	for m := (tap.Message{}); listener.Next(&m); seen++ {
 		if len(m.Reply) > 0 {
 			answered++

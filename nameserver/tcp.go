@@ -66,12 +66,18 @@ func (s *Server) serveTCP(l *tcpListener) {
 			}
 			continue
 		}
-		c, limiter, serve := &clientConn{Conn: conn, transport: l.transport}, &s.tcp, s.serveConn
+		c := &clientConn{Conn: conn, transport: l.transport}
+		limiter := &s.tcp
+		serve := s.serveConn
 		switch l.transport {
 		case TLS:
-			c.Conn, limiter, serve = s.newTLSConn(conn, s.tlsConfig), &s.tls, s.serveTLS
+			c.Conn = s.newTLSConn(conn, s.tlsConfig)
+			limiter = &s.tls
+			serve = s.serveTLS
 		case HTTPS:
-			c.Conn, limiter, serve = s.newTLSConn(conn, s.https.config), &s.https.connLimiter, s.serveHTTPS
+			c.Conn = s.newTLSConn(conn, s.https.config)
+			limiter = &s.https.connLimiter
+			serve = s.serveHTTPS
 		}
 		if !limiter.admit(c) {
 			_ = conn.Close()
@@ -149,9 +155,13 @@ func isComplete(b []byte) bool {
 // the connection can continue.
 func (s *Server) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 	w := s.pool.Get().(*scratch)
-	w.policy, w.oldTLS, w.proxied, w.port = s.policy.Load(), c.oldTLS, c.proxied, c.from.Port()
+	w.policy = s.policy.Load()
+	w.oldTLS = c.oldTLS
+	w.proxied = c.proxied
+	w.port = c.from.Port()
 	defer func() {
-		w.oldTLS, w.port = false, 0
+		w.oldTLS = false
+		w.port = 0
 		s.pool.Put(w)
 	}()
 	w.outgoing = w.outgoing[:0]

@@ -32,7 +32,8 @@ func TestTCPAllKindsOnOneConnection(t *testing.T) {
 			return replies
 		},
 	})
-	transfer, update := new(dns.Msg), new(dns.Msg)
+	transfer := new(dns.Msg)
+	update := new(dns.Msg)
 	transfer.SetAxfr("example.org.")
 	update.SetUpdate("example.org.")
 	for _, tt := range []struct {

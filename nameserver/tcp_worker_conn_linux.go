@@ -45,7 +45,8 @@ func (t *tcpWorker) serve(h *workerConn) {
 		t.closeConn(h)
 		return
 	}
-	w, b := t.scratch, t.in[:n]
+	w := t.scratch
+	b := t.in[:n]
 	w.port = h.conn.from.Port()
 	if isComplete(b) {
 		t.server.tcp.gotQuery(&h.conn)
@@ -60,7 +61,7 @@ func (t *tcpWorker) serve(h *workerConn) {
 		case len(unsent) == 0 && other && w.kind == msgNone: // a dropped message: the rest is not usable, either
 			t.closeConn(h)
 			return
-		case len(unsent) > 0 || other || len(b) > 0 && !isComplete(b):
+		case len(unsent) > 0 || other || (len(b) > 0 && !isComplete(b)):
 			t.detach(h, unsent, b, nil)
 			return
 		case len(b) == 0:
@@ -100,7 +101,8 @@ func (t *tcpWorker) awaitQuery(h *workerConn) {
 		t.closeConn(h)
 		return
 	}
-	t.conns[e.Fd], h.registered = h, true
+	t.conns[e.Fd] = h
+	h.registered = true
 }
 
 // closeConn closes a connection.
@@ -118,7 +120,9 @@ func (t *tcpWorker) detach(h *workerConn, unsent, received []byte, prepare func(
 		delete(t.conns, int32(h.fd))
 		_ = unix.EpollCtl(t.epoll, unix.EPOLL_CTL_DEL, h.fd, nil)
 	}
-	s, c, waits := t.server, &h.conn, !h.deadline.IsZero()
+	s := t.server
+	c := &h.conn
+	waits := !h.deadline.IsZero()
 	s.tcp.replaceConn(c, detachedConn{os.NewFile(uintptr(h.fd), c.from.String())}, h.deadline)
 	unsent = bytes.Clone(unsent)
 	in := make([]byte, tcpReadBuffer)

@@ -129,7 +129,8 @@ func TestTCPWithoutDescriptors(t *testing.T) {
 	defer allow(limit.Cur)
 	for !refused() { // repeated, since a slow host may accept the connection before the limit is set
 		allow(limit.Cur)
-		accepted, late := s.Stats().TCP.Accepted, dial(t, addrs[0])
+		accepted := s.Stats().TCP.Accepted
+		late := dial(t, addrs[0])
 		allow(0)
 		if _, err := late.Write(frame(t, addressQuery("www.example.org."))); err != nil {
 			t.Fatal(err)
@@ -191,7 +192,8 @@ func TestPartialTCPQueryDoesNotResetIdleTime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	first, second := dial(t, addrs[0]), dial(t, addrs[0])
+	first := dial(t, addrs[0])
+	second := dial(t, addrs[0])
 	ask(first)
 	ask(second)
 	ask(second) // now it has been idle for less time than the first
@@ -258,13 +260,15 @@ func TestNoTCPWorkerWithoutTCP(t *testing.T) {
 // A connection is not evicted while its query is being answered.
 func TestActiveTCPConnectionIsNotEvicted(t *testing.T) {
 	zones := exampleZones(t)
-	started, finish := make(chan struct{}), make(chan struct{})
+	started := make(chan struct{})
+	finish := make(chan struct{})
 	var first sync.Once
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: 2, MaxTCPPerPrefix: 1, View: func() View {
 		first.Do(func() { close(started); <-finish })
 		return zones
 	}})
-	active, next := dial(t, addrs[0]), dial(t, addrs[0])
+	active := dial(t, addrs[0])
+	next := dial(t, addrs[0])
 	question := frame(t, addressQuery("www.example.org."))
 	if _, err := active.Write(question); err != nil {
 		t.Fatal(err)

@@ -251,7 +251,8 @@ func TestOneTLSRecordPerMessage(t *testing.T) {
 		return nil
 	}})
 	c := dialTLS(t, at, &tls.Config{})
-	question, transfer := packed(t, addressQuery("www.example.org.")), packed(t, new(dns.Msg).SetAxfr("example.org."))
+	question := packed(t, addressQuery("www.example.org."))
+	transfer := packed(t, new(dns.Msg).SetAxfr("example.org."))
 	var all []byte
 	for _, m := range [][]byte{question, question, question, transfer} {
 		all = append(binary.BigEndian.AppendUint16(all, uint16(len(m))), m...)

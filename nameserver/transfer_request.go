@@ -48,8 +48,12 @@ func (t *transferWriter) flush(now time.Time) error {
 	if t.count == 0 {
 		return nil
 	}
-	first, limit, b := t.last.IsZero(), time.Duration(t.count)*transferWriteTimeout, t.scratch.outgoing
-	t.count, t.last, t.scratch.outgoing = 0, now, b[:0]
+	first := t.last.IsZero()
+	limit := time.Duration(t.count) * transferWriteTimeout
+	b := t.scratch.outgoing
+	t.count = 0
+	t.last = now
+	t.scratch.outgoing = b[:0]
 	if first {
 		return t.server.write(t.conn, b, now)
 	}
@@ -61,7 +65,7 @@ func (t *transferWriter) flush(now time.Time) error {
 // isTransfer reports whether a query type requests a zone transfer over a transport that supports
 // it. AXFR over UDP is undefined (RFC 5936 section 4.2).
 func isTransfer(qtype record.Type, t Transport) bool {
-	return qtype == record.TypeIXFR || qtype == record.TypeAXFR && t != UDP
+	return qtype == record.TypeIXFR || (qtype == record.TypeAXFR && t != UDP)
 }
 
 // refuseTransfer answers a transfer request that acceptsTransfer rejected.

@@ -56,7 +56,8 @@ func (s *Server) kernelDrops() (n uint64, ok bool) {
 	defer s.mu.Unlock()
 	for i := range s.udp {
 		d, known := s.udp[i].kernelDrops()
-		n, ok = n+d, ok || known
+		n = n + d
+		ok = ok || known
 	}
 	for _, i := range s.xdp {
 		n += i.Stats().Lost

@@ -116,7 +116,8 @@ func (b *batch) receive(fd int, control bool, last int) int {
 			h.SetControllen(controlSize)
 		}
 	}
-	n, errno := uintptr(0), syscall.EAGAIN
+	n := uintptr(0)
+	errno := syscall.EAGAIN
 	if last > 0 && b.isBusy && scheduling.HoldProc() {
 		n, errno = b.receiveRaw(fd, unix.MSG_WAITFORONE)
 		scheduling.ReleaseProc()
@@ -133,7 +134,9 @@ func (b *batch) receive(fd int, control bool, last int) int {
 	b.used = int(n)
 	b.batches++
 	if b.batches == busyBatches {
-		b.isBusy, b.batches, b.countStart = time.Since(b.countStart) < busyTime, 0, time.Now()
+		b.isBusy = time.Since(b.countStart) < busyTime
+		b.batches = 0
+		b.countStart = time.Now()
 	}
 	return int(n)
 }
@@ -178,7 +181,8 @@ func (b *batch) answer(s *Server, u *udpSocket, w *scratch, i, k int) bool {
 		}
 	}
 	packet := b.packets[i][:b.in[i].Len]
-	w.key, w.port = b.names.byPacket[i], from.Port()
+	w.key = b.names.byPacket[i]
+	w.port = from.Port()
 	at := k * b.replySize
 	w.message.Buf = b.replies[at : at : at+b.replySize]
 	reply := s.answer(w, packet, from.Addr(), UDP)
@@ -193,8 +197,10 @@ func (b *batch) answer(s *Server, u *udpSocket, w *scratch, i, k int) bool {
 	}
 	b.outVec[k].Base = &reply[0]
 	b.outVec[k].SetLen(len(reply))
-	in, out := &b.in[i].Hdr, &b.out[k].Hdr
-	out.Name, out.Namelen = in.Name, in.Namelen
+	in := &b.in[i].Hdr
+	out := &b.out[k].Hdr
+	out.Name = in.Name
+	out.Namelen = in.Namelen
 	out.Control = nil
 	out.SetControllen(0)
 	if u.wildcard {

@@ -89,9 +89,12 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 	for _, file := range []string{"basic", "nested", "dname", "lenient", "nsec", "nsec3", "optout"} {
 		_, questions := goldenZones(t, file)
 		memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", file+".txtar")))
-		s, alone := testServer(t, memory), testServer(t, memory)
-		w, single := newScratch(s.stats.addWorker(), s.policy.Load()), newScratch(alone.stats.addWorker(), alone.policy.Load())
-		b, u := newBatch(s.options.MaxUDP), &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
+		s := testServer(t, memory)
+		alone := testServer(t, memory)
+		w := newScratch(s.stats.addWorker(), s.policy.Load())
+		single := newScratch(alone.stats.addWorker(), alone.policy.Load())
+		b := newBatch(s.options.MaxUDP)
+		u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
 		for i := range batchSize {
 			*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{
 				Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1},
@@ -104,7 +107,8 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 				packets = append(packets, p)
 			}
 		}
-		r, known := rand.New(rand.NewPCG(1, 2)), 0
+		r := rand.New(rand.NewPCG(1, 2))
+		known := 0
 		for range 200 {
 			n := 1 + r.IntN(batchSize)
 			for i := range n {
@@ -176,7 +180,8 @@ func BenchmarkBatch(b *testing.B) {
 			b.ReportAllocs()
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
-			i, k := 0, 0
+			i := 0
+			k := 0
 			before := threadTime(b)
 			for b.Loop() {
 				if k == 0 {
@@ -228,9 +233,11 @@ func TestRepliesIgnorePathMTU(t *testing.T) {
 				t.Skip(err) // IPv6 is not available
 			}
 			defer sockets[0].close()
-			level, option := unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER
+			level := unix.IPPROTO_IPV6
+			option := unix.IPV6_MTU_DISCOVER
 			if addr.Addr().Is4() {
-				level, option = unix.IPPROTO_IP, unix.IP_MTU_DISCOVER
+				level = unix.IPPROTO_IP
+				option = unix.IP_MTU_DISCOVER
 			}
 			if got, err := unix.GetsockoptInt(sockets[0].handle, level, option); got != c.want || err != nil {
 				t.Errorf("%d, %v; want %d", got, err, c.want)

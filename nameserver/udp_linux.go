@@ -108,9 +108,13 @@ func listenUDP(ctx context.Context, addr netip.AddrPort, workers, maxUDP int) ([
 // with DF over IPv4 (RFC 9715 section 3.1), which also saves the kernel from assigning IP IDs.
 // Larger ones, if configured, may be fragmented.
 func ignorePathMTU(fd int, v4 bool, maxUDP int) error {
-	level, option, mode := unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER, unix.IPV6_PMTUDISC_PROBE
+	level := unix.IPPROTO_IPV6
+	option := unix.IPV6_MTU_DISCOVER
+	mode := unix.IPV6_PMTUDISC_PROBE
 	if v4 {
-		level, option, mode = unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_PMTUDISC_PROBE
+		level = unix.IPPROTO_IP
+		option = unix.IP_MTU_DISCOVER
+		mode = unix.IP_PMTUDISC_PROBE
 	}
 	if maxUDP > DefaultMaxUDP {
 		mode = unix.IP_PMTUDISC_OMIT // the value is the same for IPv6
@@ -124,9 +128,11 @@ func enablePacketInfo(conn *net.UDPConn, v4 bool) error {
 	if err != nil {
 		return err
 	}
-	level, option := unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO
+	level := unix.IPPROTO_IPV6
+	option := unix.IPV6_RECVPKTINFO
 	if v4 {
-		level, option = unix.IPPROTO_IP, unix.IP_PKTINFO
+		level = unix.IPPROTO_IP
+		option = unix.IP_PKTINFO
 	}
 	if e := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), level, option, 1) }); e != nil {
 		return e
@@ -143,9 +149,11 @@ func replySource(control []byte) []byte {
 	// The kernel uses native byte order and word size.
 	var level, kind int32
 	if unix.SizeofCmsghdr == 16 {
-		level, kind = int32(binary.NativeEndian.Uint32(control[8:])), int32(binary.NativeEndian.Uint32(control[12:]))
+		level = int32(binary.NativeEndian.Uint32(control[8:]))
+		kind = int32(binary.NativeEndian.Uint32(control[12:]))
 	} else {
-		level, kind = int32(binary.NativeEndian.Uint32(control[4:])), int32(binary.NativeEndian.Uint32(control[8:]))
+		level = int32(binary.NativeEndian.Uint32(control[4:]))
+		kind = int32(binary.NativeEndian.Uint32(control[8:]))
 	}
 	info := control[unix.SizeofCmsghdr:]
 	switch {

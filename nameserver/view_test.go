@@ -58,7 +58,10 @@ func storeViews(tb testing.TB, a *archive) (memory, disk func() View) {
 		for _, set := range sets {
 			for _, part := range [2]record.Op{{Type: set.Type, Data: set.Data}, {Type: record.TypeRRSIG, Data: set.Sigs}} {
 				if len(part.Data) > 0 {
-					part.Kind, part.Owner, part.TTL, part.Load = record.OpLoadAdd, set.Owner, set.TTL, id
+					part.Kind = record.OpLoadAdd
+					part.Owner = set.Owner
+					part.TTL = set.TTL
+					part.Load = id
 					s.Must(part)
 				}
 			}

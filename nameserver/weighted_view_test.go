@@ -94,7 +94,8 @@ func TestWeightedPoolsDoNotAllocate(t *testing.T) {
 
 // BenchmarkAnswerShared compares pools without and with weights.
 func BenchmarkAnswerShared(b *testing.B) {
-	without, with := weightedServer(b, false), weightedServer(b, true)
+	without := weightedServer(b, false)
+	with := weightedServer(b, true)
 	for _, q := range weightedQuestions {
 		m, _ := parseQuestion(b, q.question)
 		p, err := m.Pack()
@@ -106,7 +107,8 @@ func BenchmarkAnswerShared(b *testing.B) {
 			s       *Server
 		}{{"none", without}, {"some", with}} {
 			b.Run("kind="+q.kind+"/weights="+of.weights, func(b *testing.B) {
-				w, from := newScratch(of.s.stats.addWorker(), of.s.policy.Load()), netip.MustParseAddr("192.0.2.1")
+				w := newScratch(of.s.stats.addWorker(), of.s.policy.Load())
+				from := netip.MustParseAddr("192.0.2.1")
 				for b.Loop() {
 					of.s.answer(w, p, from, UDP)
 				}

@@ -64,7 +64,7 @@ func TestWorkerPriority(t *testing.T) {
 	}
 	none := func() bool {
 		n, main := niceOf(t, raised)
-		return !preference.Nice || n == 0 || n == 1 && main
+		return !preference.Nice || n == 0 || (n == 1 && main)
 	}
 	wait("the probing thread has ended", none)
 	before, _ := niceOf(t, raised)

@@ -108,7 +108,8 @@ func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int,
 		w.counts.countDrop(dropNoBuffer)
 		return
 	}
-	w.key, w.port = b.names.byPacket[k], h.From.Port()
+	w.key = b.names.byPacket[k]
+	w.port = h.From.Port()
 	w.message.Buf = out[h.Start:h.Start:len(out)]
 	reply := s.answer(w, packet, h.From.Addr(), UDP)
 	switch {
@@ -132,7 +133,7 @@ func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int,
 func socketOf(sockets []udpSocket, to netip.AddrPort) *udpSocket {
 	for i := range sockets {
 		u := &sockets[i]
-		if u.bound.Port() == to.Port() && (u.bound.Addr() == to.Addr() || u.wildcard && u.bound.Addr().Is4() == to.Addr().Is4()) {
+		if u.bound.Port() == to.Port() && (u.bound.Addr() == to.Addr() || (u.wildcard && u.bound.Addr().Is4() == to.Addr().Is4())) {
 			return u
 		}
 	}

@@ -69,7 +69,7 @@ func TestZoneVersion(t *testing.T) {
 					t.Fatal(err)
 				}
 				labels, serial, ok := versionOf(t, s.Handle(p, nil, UDP))
-				if want := requested && tt.labels >= 0; ok != want || ok && (labels != tt.labels || serial != tt.serial) {
+				if want := requested && tt.labels >= 0; ok != want || (ok && (labels != tt.labels || serial != tt.serial)) {
 					t.Errorf("%s: %s: requested %v: got %v, %d labels, serial %d; want %d labels, serial %d",
 						where, tt.rule, requested, ok, labels, serial, tt.labels, tt.serial)
 				}

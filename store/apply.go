@@ -27,9 +27,12 @@ func (s *Store) Apply(batch []Entry) [][]record.Result {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at.Index > s.applied.Index { // a checkpoint may have advanced it further
-		s.applied.Index, s.applied.Term = at.Index, at.Term
+		s.applied.Index = at.Index
+		s.applied.Term = at.Term
 	}
-	s.applied.Chain, s.applied.Format, s.applied.Level = at.Chain, at.Format, at.Level
+	s.applied.Chain = at.Chain
+	s.applied.Format = at.Format
+	s.applied.Level = at.Level
 	s.dirtyChanges += changes
 	s.publish(s.applied.Index, false)
 	return results
@@ -45,7 +48,8 @@ func (s *Store) position() (at Meta, loaded bool) {
 // publish publishes the state of the state machine. replaced means that it does not derive from the
 // current view. The caller holds machineMu and mu.
 func (s *Store) publish(index uint64, replaced bool) {
-	t, counters := s.machine.Tree(), s.machine.Counters()
+	t := s.machine.Tree()
+	counters := s.machine.Counters()
 	s.requestCount.Store(counters.NextRequest)
 	s.signedZones.Store(counters.Signed)
 	s.views.Publish(view.State{

@@ -86,7 +86,8 @@ func BenchmarkQuery(b *testing.B) {
 		for _, missing := range []bool{false, true} {
 			run := func(call string, fn func(v *View, zone uint32, key []byte)) {
 				b.Run(fmt.Sprintf("call=%s/names=%d/missing=%v", call, n, missing), func(b *testing.B) {
-					v, keys := filled(), benchKeys(n, missing)
+					v := filled()
+					keys := benchKeys(n, missing)
 					ref, _ := v.Zone(keys[0])
 					b.ReportAllocs()
 					i := 0
@@ -127,7 +128,8 @@ func benchApply(b *testing.B, n int) {
 				}
 			}
 			b.ReportAllocs()
-			i, changes := 0, 0
+			i := 0
+			changes := 0
 			for b.Loop() {
 				index++
 				e := &entries[i&255]
@@ -171,7 +173,8 @@ func BenchmarkApplyUpdate(b *testing.B) {
 					b.Fatalf("%+v", res)
 				}
 			}
-			index, next := s.Applied(), 0
+			index := s.Applied()
+			next := 0
 			entry := func() Entry {
 				index++
 				e := Entry{Index: index, Time: int64(index)}

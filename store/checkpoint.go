@@ -30,7 +30,8 @@ func (s *Store) Fold(w LogPosition) error {
 	}
 	s.mu.Lock()
 	if w.ConfigIndex > s.applied.ConfigIndex {
-		s.applied.ConfigIndex, s.applied.Config = w.ConfigIndex, bytes.Clone(w.Config)
+		s.applied.ConfigIndex = w.ConfigIndex
+		s.applied.Config = bytes.Clone(w.Config)
 	}
 	s.mu.Unlock()
 	s.Advance(w.Index, w.Term)

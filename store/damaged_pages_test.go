@@ -111,7 +111,8 @@ func TestDamagedPagesDuringSnapshot(t *testing.T) {
 	whole := pagesInUse(t, made.Store)
 	path := filepath.Join(t.TempDir(), "store.db")
 	page := int64(os.Getpagesize())
-	refused, rotten := 0, 0
+	refused := 0
+	rotten := 0
 	for at := int64(0); at < int64(len(whole)); at += page {
 		for _, damage := range damages {
 			if err := os.WriteFile(path, whole, 0o600); err != nil {

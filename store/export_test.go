@@ -106,7 +106,8 @@ func CheckKept(v *View) error {
 			return fmt.Errorf("%[2]d keys refer to content %[1]d", id, n)
 		}
 	}
-	heads, found := map[uint32]journal.Head{}, map[uint32]journal.Head{}
+	heads := map[uint32]journal.Head{}
+	found := map[uint32]journal.Head{}
 	for key, val := range readerOf(v).Prefix(nil) {
 		if !layout.IsContent(key[0]) {
 			continue

@@ -110,7 +110,8 @@ func faultAt(t *testing.T, donor string, n int, forGood bool) (failed string) {
 		t.Errorf("fold, once the disk works: %v", err)
 	}
 	v := s.View()
-	index, digest := v.Index(), v.Digest()
+	index := v.Index()
+	digest := v.Digest()
 	v.Close()
 	if err := s.Close(); err != nil {
 		t.Errorf("close: %v", err)

@@ -107,7 +107,8 @@ func TestCheckpointWritesPosition(t *testing.T) {
 }
 
 func TestReplaceWhileQueriesGoOn(t *testing.T) {
-	from, to := storetest.Open(t), storetest.Open(t)
+	from := storetest.Open(t)
+	to := storetest.Open(t)
 	from.LoadText(exampleZone, childZone)
 	to.LoadText(signedZone)
 	from.Advance(100, 1)

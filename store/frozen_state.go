@@ -56,7 +56,8 @@ func (f *frozenState) Checksum(ctx context.Context) (sum uint64, isDamaged bool,
 	defer func() {
 		if recover() != nil { // a wrong length or offset in a page
 			f.isDamaged.Store(true)
-			isDamaged, err = true, nil
+			isDamaged = true
+			err = nil
 		}
 	}()
 	expected := f.store.expectedSum(f.state)
@@ -91,7 +92,9 @@ func (s *Store) expectedSum(state view.State) uint64 {
 // pacedScan returns a function that a scan calls for each item. It pauses, and returns false once
 // ctx is done.
 func pacedScan(ctx context.Context) func() bool {
-	items, stepStart, isDone := 0, time.Now(), false
+	items := 0
+	stepStart := time.Now()
+	isDone := false
 	return func() bool {
 		items++
 		if items%scanStep == 0 && !isDone {

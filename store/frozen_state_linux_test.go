@@ -31,7 +31,8 @@ func BenchmarkChecksum(b *testing.B) {
 			b.Fatal(err)
 		}
 		s.background.Wait() // for the index of names
-		state, start := s.Freeze(), processCPUTime(b)
+		state := s.Freeze()
+		start := processCPUTime(b)
 		for b.Loop() {
 			if sum, isDamaged, err := state.Checksum(b.Context()); sum != s.Durable().Sum || isDamaged || err != nil {
 				b.Fatal(sum, isDamaged, err)

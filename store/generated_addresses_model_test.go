@@ -103,11 +103,16 @@ func (m *addressModel) draw(t *rapid.T, apex record.Name, n int) []record.Op {
 	case "add":
 		op.Kind = record.OpAdd
 	case "remove":
-		op.Kind, op.TTL, op.Data = record.OpRemoveRRset, 0, nil
+		op.Kind = record.OpRemoveRRset
+		op.TTL = 0
+		op.Data = nil
 	case "remove one":
-		op.Kind, op.TTL = record.OpRemove, 0
+		op.Kind = record.OpRemove
+		op.TTL = 0
 	case "a":
-		op.Kind, op.Type, op.Data = record.OpAdd, record.TypeA, [][]byte{{192, 0, 2, 99}}
+		op.Kind = record.OpAdd
+		op.Type = record.TypeA
+		op.Data = [][]byte{{192, 0, 2, 99}}
 	case "remade":
 		return []record.Op{record.Remake(apex, owner)}
 	case "observe":
@@ -370,12 +375,14 @@ func expected(pool string, states map[record.Subject]record.State, level uint16)
 				list = append(list, words...)
 				continue
 			}
-			heaviest, most := "", 0
+			heaviest := ""
+			most := 0
 			for _, word := range words {
 				a, weight := weigh(word)
 				weight = max(weight, 1)
 				if weight > most {
-					heaviest, most = a, weight
+					heaviest = a
+					most = weight
 				}
 				if len(words) > 1 {
 					shares = append(shares, fmt.Sprint(a, "*", weight))

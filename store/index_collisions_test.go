@@ -17,7 +17,10 @@ const largeSet = 1<<10 - 64
 // largestOps returns ops that give a name the largest possible size in the index.
 func largestOps(op record.Op, owner string) (ops []record.Op) {
 	for i := range 4 {
-		op.Owner, op.Type, op.TTL, op.Data = record.MustName(owner), record.Type(1000+i), 60, [][]byte{make([]byte, largeSet)}
+		op.Owner = record.MustName(owner)
+		op.Type = record.Type(1000 + i)
+		op.TTL = 60
+		op.Data = [][]byte{make([]byte, largeSet)}
 		ops = append(ops, op)
 	}
 	return ops
@@ -52,7 +55,8 @@ func TestIndexOfANameInManyZones(t *testing.T) {
 	const depth = 100
 	owner := strings.Repeat("a.", depth+1)
 	for i := range depth {
-		apex, load := owner[2*(depth-i):], record.LoadID{byte(i + 1)}
+		apex := owner[2*(depth-i):]
+		load := record.LoadID{byte(i + 1)}
 		ops := []record.Op{
 			{Kind: record.OpLoadBegin, Owner: record.MustName(apex), Load: load},
 			{Kind: record.OpLoadAdd, Owner: record.MustName(apex), Type: record.TypeSOA, Data: [][]byte{soaOf(apex, 1)}, Load: load},

@@ -111,7 +111,8 @@ func TestIndexOfReplacedContentIsRemoved(t *testing.T) {
 // The number of writes while an index is built is limited. After that, the state machine waits.
 func TestWritesDuringIndexingAreLimited(t *testing.T) {
 	t.Parallel()
-	gate, done := make(chan struct{}), make(chan struct{})
+	gate := make(chan struct{})
+	done := make(chan struct{})
 	goOn := sync.OnceFunc(func() { close(gate) })
 	defer goOn()
 	s := openLarge(t, func(_ *Store, l *names.Large) {
@@ -156,7 +157,8 @@ func TestObsoleteIndexIsDiscarded(t *testing.T) {
 	t.Run("replaced", func(t *testing.T) {
 		t.Parallel()
 		var held []*names.Large
-		s, other := openLarge(t, func(_ *Store, l *names.Large) { held = append(held, l) }), open(t)
+		s := openLarge(t, func(_ *Store, l *names.Large) { held = append(held, l) })
+		other := open(t)
 		fill(t, s, 1000)
 		fill(t, other, 3000)
 		if err := other.Fold(LogPosition{}); err != nil {

@@ -35,9 +35,12 @@ func drawIndexOp(t *rapid.T) record.Op {
 	case record.OpZoneDelete:
 		op.Owner = zone
 	case record.OpLoadBegin:
-		op.Owner, op.Load = zone, load
+		op.Owner = zone
+		op.Load = load
 	case record.OpLoadCommit, record.OpLoadAbort:
-		op.Load, op.Owner, op.TTL = load, zone, 0
+		op.Load = load
+		op.Owner = zone
+		op.TTL = 0
 	case record.OpRemoveName:
 	default:
 		op.Type = rapid.SampledFrom([]record.Type{
@@ -58,7 +61,8 @@ func drawIndexOp(t *rapid.T) record.Op {
 			op.Data = [][]byte{{0}}
 		}
 		if op.Kind == record.OpLoadAdd {
-			op.Load, op.Flags = load, record.OpLenient
+			op.Load = load
+			op.Flags = record.OpLenient
 		}
 		if op.Kind == record.OpRemoveRRset {
 			op.Data = nil
@@ -279,7 +283,8 @@ func TestIndexLeavesLargeNamesToTree(t *testing.T) {
 		t.Fatal(err)
 	}
 	ref, _ := v.Zone(record.MustName("a.test.").Key())
-	big, many := record.MustName("big.a.test.").Key(), record.MustName("many.a.test.").Key()
+	big := record.MustName("big.a.test.").Key()
+	many := record.MustName("many.a.test.").Key()
 	if set := v.Get(ref.ID, big, record.TypeTXT); len(set.First()) != 2<<10 {
 		t.Errorf("the large RRset: %d bytes", len(set.First()))
 	}

@@ -17,7 +17,8 @@ import (
 // all memory has moved.
 func TestCompactBesideApply(t *testing.T) {
 	const names, changes = 20_000, 900 // an RRset holds 1000
-	s, still := open(t), open(t)
+	s := open(t)
+	still := open(t)
 	fill(t, s, names)
 	fill(t, still, names)
 	for _, each := range []*Store{s, still} {
@@ -76,7 +77,8 @@ func TestCompactBesideApply(t *testing.T) {
 	s.fileMu.Lock()
 	s.compact()
 	s.fileMu.Unlock()
-	v, w := s.View(), still.View()
+	v := s.View()
+	w := still.View()
 	if got, want := v.Digest(), w.Digest(); got != want {
 		t.Errorf("digest %x, without moves %x", got, want)
 	}

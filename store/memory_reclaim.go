@@ -33,7 +33,8 @@ func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 	if !reclaimDue(keys, s.writtenSinceReclaim, s.keysAtReclaim, idle) {
 		return
 	}
-	s.writtenSinceReclaim, s.keysAtReclaim = 0, keys
+	s.writtenSinceReclaim = 0
+	s.keysAtReclaim = keys
 	s.releaseMemory(root)
 	if unused, used := heapUsage(); idle && unused > max(compactMinBytes, used/compactDivisor) {
 		s.compact()

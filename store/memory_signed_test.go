@@ -135,7 +135,9 @@ func TestMemoryOfASignedName(t *testing.T) {
 // plainZone loads a zone with a number of names, with one A record each.
 func plainZone(tb testing.TB, s *Store, hosts int) {
 	tb.Helper()
-	id, apex, index := record.LoadID{9}, record.MustName("bench.test."), s.Applied()
+	id := record.LoadID{9}
+	apex := record.MustName("bench.test.")
+	index := s.Applied()
 	ops := []record.Op{
 		{Kind: record.OpLoadBegin, Owner: apex, Load: id},
 		{Kind: record.OpLoadAdd, Owner: apex, Type: record.TypeSOA, Data: [][]byte{soaOf("bench.test.", 1)}, Load: id},

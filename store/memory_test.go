@@ -41,7 +41,8 @@ func benchZone(tb testing.TB, s *Store, hosts int) {
 		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: record.MustName(owner), Type: t, TTL: 3600, Data: data, Load: id})
 	}
 	for i := range hosts {
-		h, four := benchHost(i), []byte{10, byte(i >> 16), byte(i >> 8), byte(i)}
+		h := benchHost(i)
+		four := []byte{10, byte(i >> 16), byte(i >> 8), byte(i)}
 		add(h+".bench.test.", record.TypeA, four)
 		if i%2 == 0 {
 			add(h+".bench.test.", record.TypeAAAA, append(make([]byte, 12), four...))
@@ -90,7 +91,8 @@ func TestUnracedMemoryOfAName(t *testing.T) {
 	}
 	reload(t, s)
 	look("read from the file")
-	rnd, index := rand.New(rand.NewPCG(1, 2)), s.Applied()
+	rnd := rand.New(rand.NewPCG(1, 2))
+	index := s.Applied()
 	for range 4 {
 		for i := range hosts / 40 {
 			index++

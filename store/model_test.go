@@ -50,7 +50,8 @@ func zoneOf(owner string) string { return owner[len(owner)-len("a.test."):] }
 // apply returns the expected effect of a change with these ops.
 func (m *model) apply(ops []record.Op) (after *model, status record.Status) {
 	next := m.clone()
-	removed, missed := 0, 0
+	removed := 0
+	missed := 0
 	take := func(k modelKey) {
 		removed++
 		delete(next.sets, k)
@@ -257,12 +258,14 @@ func TestStoreAgainstModel(t *testing.T) {
 		}
 		defer os.RemoveAll(dir)
 		large := rapid.Bool().Draw(t, "every content is large")
-		rough, calm := openRough(t, filepath.Join(dir, "rough"), large), openMachine(t, filepath.Join(dir, "calm"))
+		rough := openRough(t, filepath.Join(dir, "rough"), large)
+		calm := openMachine(t, filepath.Join(dir, "calm"))
 		defer func() { rough.s.Close(); calm.s.Close() }()
 		var log []store.Entry
 		m := &model{map[string]uint32{}, map[modelKey]modelSet{}}
 		past := map[string]map[uint32]*model{"a.test.": {}, "b.test.": {}}
-		setting, ids := "", 0
+		setting := ""
+		ids := 0
 		push := func(changes ...record.Change) [][]record.Result {
 			e := store.Entry{Index: uint64(len(log) + 1), Term: 1, Time: int64(len(log))}
 			for _, c := range changes {
@@ -328,7 +331,8 @@ func TestStoreAgainstModel(t *testing.T) {
 			},
 			"setting": func(t *rapid.T) {
 				value := rapid.SampledFrom([]string{"", "x", "y"}).Draw(t, "value")
-				op, want := record.Op{Kind: record.OpSetting, Type: testSetting}, record.OK
+				op := record.Op{Kind: record.OpSetting, Type: testSetting}
+				want := record.OK
 				if value != "" {
 					op.Data = [][]byte{[]byte(value)}
 				}
@@ -374,7 +378,8 @@ func TestStoreAgainstModel(t *testing.T) {
 				}
 			},
 			"": func(t *rapid.T) {
-				a, b := rough.s.View(), calm.s.View()
+				a := rough.s.View()
+				b := calm.s.View()
 				defer a.Close()
 				defer b.Close()
 				for _, v := range []*store.View{a, b} {

@@ -85,7 +85,8 @@ func (s *Store) Replace(path string) error {
 // install makes a tree that was read from a file the state of the store, and reclaims memory. With
 // many names, their index is built afterwards. The caller holds fileMu.
 func (s *Store) install(t tree.Tree, at Meta) {
-	s.writtenSinceReclaim, s.keysAtReclaim = 0, t.Entries
+	s.writtenSinceReclaim = 0
+	s.keysAtReclaim = t.Entries
 	if t.Entries >= s.backgroundMinKeys {
 		indexer, whole := names.Later(t.Freeze())
 		s.installState(t, at, indexer)
@@ -108,14 +109,18 @@ func (s *Store) installState(t tree.Tree, at Meta, indexer *names.Indexer) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	conf, confIndex := s.applied.Config, s.applied.ConfigIndex
+	conf := s.applied.Config
+	confIndex := s.applied.ConfigIndex
 	s.applied = at
-	s.applied.Entries, s.applied.Sum = 0, 0
+	s.applied.Entries = 0
+	s.applied.Sum = 0
 	s.dirtyChanges = 0
 	if confIndex > s.applied.ConfigIndex {
-		s.applied.Config, s.applied.ConfigIndex = conf, confIndex
+		s.applied.Config = conf
+		s.applied.ConfigIndex = confIndex
 		s.dirtyChanges++
 	}
-	s.loaded, s.isMemoryDamaged = true, new(atomic.Bool)
+	s.loaded = true
+	s.isMemoryDamaged = new(atomic.Bool)
 	s.publish(s.applied.Applied(), true)
 }

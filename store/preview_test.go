@@ -80,7 +80,7 @@ func (m *previewedStore) once(t *rapid.T, changes ...record.Change) {
 		if !differs {
 			continue
 		}
-		if d.From != past.Serial || has && d.To != now.Serial || d.Start == had || d.Deleted == has || d.Cut {
+		if d.From != past.Serial || (has && d.To != now.Serial) || d.Start == had || d.Deleted == has || d.Cut {
 			t.Fatalf("%s was %+v and is %+v; previewed: %+v", zone, past, now, d)
 		}
 		was := contentOf(before, zone, past.ID)

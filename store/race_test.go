@@ -90,7 +90,7 @@ func showsOneState(t *testing.T, v *View, zone string) uint32 {
 		t.Errorf("serial %d, SOA %d", z.Serial, soa.Serial)
 	}
 	sets, _ := v.Node(ref.ID, record.MustName("x."+zone).Key(), nil)
-	if n := int(soa.Serial) - 1; len(sets) == 0 && n > 0 || len(sets) == 1 && sets[0].Set.Count() != n {
+	if n := int(soa.Serial) - 1; (len(sets) == 0 && n > 0) || (len(sets) == 1 && sets[0].Set.Count() != n) {
 		t.Errorf("serial %d with %v", soa.Serial, sets)
 	}
 	return ref.ID

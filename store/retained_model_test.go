@@ -37,7 +37,8 @@ func (m *retainedModel) push(changes ...[]record.Op) []record.Result {
 
 func (m *retainedModel) encode(c record.Change) []byte {
 	m.ids++
-	c.ID, c.By = record.RequestID{byte(m.ids), byte(m.ids >> 8), 2}, "ann"
+	c.ID = record.RequestID{byte(m.ids), byte(m.ids >> 8), 2}
+	c.By = "ann"
 	b, err := c.AppendBinary(nil)
 	if err != nil {
 		m.t.Fatal(err)
@@ -152,7 +153,8 @@ func (m *retainedModel) draw(t *rapid.T) []record.Op {
 func (m *retainedModel) drawEach(t *rapid.T) record.Change {
 	c := record.Change{Each: true}
 	for range rapid.IntRange(1, 40).Draw(t, "ops") {
-		zone, n := rapid.SampledFrom([]string{"a.test.", "b.test."}).Draw(t, "zone"), rapid.IntRange(0, 63).Draw(t, "content")
+		zone := rapid.SampledFrom([]string{"a.test.", "b.test."}).Draw(t, "zone")
+		n := rapid.IntRange(0, 63).Draw(t, "content")
 		op := record.Op{
 			Kind: rapid.SampledFrom([]record.OpKind{
 				record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset,
@@ -192,7 +194,8 @@ func contentOf(v *store.View, zone string, id uint32) *model {
 
 func (m *retainedModel) check(t *rapid.T) {
 	m.rough.s.Apply(m.log)
-	a, b := m.rough.s.View(), m.calm.s.View()
+	a := m.rough.s.View()
+	b := m.calm.s.View()
 	defer a.Close()
 	defer b.Close()
 	if a.Digest() != b.Digest() {

@@ -56,7 +56,7 @@ func TestUndelete(t *testing.T) {
 	}
 	s.Apply(record.Change{By: "bob", Ops: []record.Op{deleteZone(apex)}})
 	v := s.View()
-	if _, ok := v.ZoneOf(name("www." + apex)); ok || store.IndexGarbage(v) > 0 && store.CheckIndex(v) != nil {
+	if _, ok := v.ZoneOf(name("www." + apex)); ok || (store.IndexGarbage(v) > 0 && store.CheckIndex(v) != nil) {
 		t.Error("a deleted zone was found")
 	}
 	kept := slices.Collect(v.Kept())

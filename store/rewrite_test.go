@@ -57,7 +57,8 @@ func held(t *testing.T, s *Store) (map[string]string, Meta) {
 // continue with it.
 func TestRewrittenFileEqualsCheckpoints(t *testing.T) {
 	t.Parallel()
-	a, b := open(t), open(t)
+	a := open(t)
+	b := open(t)
 	rnd := rand.New(rand.NewPCG(3, 5))
 	for index := uint64(1); index < 60; index++ {
 		var c record.Change
@@ -68,7 +69,8 @@ func TestRewrittenFileEqualsCheckpoints(t *testing.T) {
 		for i := range 1 + rnd.IntN(200) {
 			op := addA(fmt.Sprintf("host%07d.example.org.", rnd.IntN(600)), i).Ops[0]
 			if rnd.IntN(3) == 0 {
-				op.Kind, op.Data = record.OpRemoveRRset, nil
+				op.Kind = record.OpRemoveRRset
+				op.Data = nil
 			}
 			c.Ops = append(c.Ops, op)
 		}
@@ -214,7 +216,8 @@ func TestNewFileRemovedDuringRewrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 10 {
-		done, ended := make(chan struct{}), make(chan struct{})
+		done := make(chan struct{})
+		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
 			for os.Remove(s.path+rewriteSuffix) != nil {

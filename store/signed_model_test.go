@@ -62,7 +62,7 @@ func (m *retainedModel) applySigned(e *store.Entry) []record.Result {
 	v := m.calm.s.View()
 	defer v.Close()
 	for i, r := range results {
-		if bad == nil && (r.Cause == record.CauseSigning || i >= p.Changes && r.Status == record.Refused) {
+		if bad == nil && (r.Cause == record.CauseSigning || (i >= p.Changes && r.Status == record.Refused)) {
 			m.t.Fatalf("change %d of %d: %v: %s", i, p.Changes, r.Status, r.Reason)
 		}
 	}

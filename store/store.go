@@ -168,7 +168,8 @@ func (s *Store) Dirty() (changes int) {
 func (s *Store) SetConfiguration(index, term uint64, conf []byte) {
 	s.mu.Lock()
 	if index > s.applied.ConfigIndex {
-		s.applied.ConfigIndex, s.applied.Config = index, append([]byte(nil), conf...)
+		s.applied.ConfigIndex = index
+		s.applied.Config = append([]byte(nil), conf...)
 		s.dirtyChanges++
 	}
 	s.mu.Unlock()
@@ -183,7 +184,8 @@ func (s *Store) Advance(index, term uint64) {
 	if index <= s.applied.Index {
 		return
 	}
-	s.applied.Index, s.applied.Term = index, term
+	s.applied.Index = index
+	s.applied.Term = term
 	if !s.loaded {
 		return
 	}
@@ -199,7 +201,8 @@ func (s *Store) Close() error {
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
 	s.mu.Lock()
-	wasClosed, loaded := s.closed, s.loaded
+	wasClosed := s.closed
+	loaded := s.loaded
 	s.closed = true
 	s.stopping.Store(true)
 	s.mu.Unlock()

@@ -40,7 +40,7 @@ func TestAddressesConflictWithPoolOrAlias(t *testing.T) {
 				}
 				continue
 			}
-			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+			if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 				t.Errorf("%s: got %v, want %q", tt.rule, err, tt.want)
 			}
 			report, err := zonefile.Check(path, zonefile.Options{})

@@ -63,7 +63,8 @@ func BenchmarkReadMemory(b *testing.B) {
 	var before, now runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	limit, n := uint64(0), 0
+	limit := uint64(0)
+	n := 0
 	for b.Loop() {
 		if _, err := Read(bytes.NewReader(text), Options{}, func(RR) error {
 			n++

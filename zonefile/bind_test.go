@@ -210,7 +210,8 @@ func TestGenerateQuotedRDataMatchesBIND(t *testing.T) {
 // the rdata of the accepted ones by index.
 func compileWithBIND(t *testing.T, format string, texts []string) map[int][]byte {
 	dir := t.TempDir()
-	zone, raw := filepath.Join(dir, "z"), filepath.Join(dir, "raw")
+	zone := filepath.Join(dir, "z")
+	raw := filepath.Join(dir, "raw")
 	rejected := map[int]bool{}
 	for round := 0; ; round++ {
 		if round > 20 {

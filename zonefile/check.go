@@ -271,7 +271,7 @@ func (c *checker) mistake(n *node, rr *RR) string {
 		name = name.Lower()
 		wildcard := c.wildcard(name, n.apex)
 		return c.nodes[name] != nil || c.cutOf(name, n.apex) != nil ||
-			wildcard != nil && wildcard.owner.Parent() != n.apex // a wildcard at the apex matches any name, even a misspelled one
+			(wildcard != nil && wildcard.owner.Parent() != n.apex) // a wildcard at the apex matches any name, even a misspelled one
 	})
 }
 
@@ -487,7 +487,9 @@ func (c *checker) checkLimits(n *node) {
 		t    record.Type
 		data string
 	}
-	sets, seen, types := map[record.Type]usage{}, map[recordID]bool{}, 0
+	sets := map[record.Type]usage{}
+	seen := map[recordID]bool{}
+	types := 0
 	for i := range n.rrs {
 		rr := &n.rrs[i]
 		id := recordID{rr.Type, string(record.Canonical(rr.Type, rr.Data))}

@@ -61,7 +61,7 @@ func TestOtherFormatsAreNamed(t *testing.T) {
 		{"www ( ; name, type, value\n A 192.0.2.1 )\n", ""},
 	} {
 		_, err := zonefile.Read(strings.NewReader(tt.text), zonefile.Options{Origin: record.MustName("z.test."), Part: true}, nil)
-		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+		if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("%q: got %v, want %q", tt.text, err, tt.want)
 		}
 	}

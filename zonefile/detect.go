@@ -23,7 +23,9 @@ const DetectWindow = 64 << 10
 // owner ends with it.
 func Detect(window []byte, origin record.Name) Form {
 	truncated := len(window) >= DetectWindow
-	hasHashComment, master, absolute := false, false, false
+	hasHashComment := false
+	master := false
+	absolute := false
 	for len(window) > 0 {
 		line, rest, complete := bytes.Cut(window, []byte{'\n'})
 		window = rest

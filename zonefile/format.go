@@ -28,7 +28,8 @@ func Format(w io.Writer, apex record.Name, sets iter.Seq[record.RRset]) error {
 func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRset], comments func(*record.RRset) []string) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	var buf []byte
-	first, err := true, error(nil)
+	first := true
+	err := error(nil)
 	for set := range sets {
 		if first {
 			if set.Type != record.TypeSOA || len(set.Data) == 0 || !set.Owner.Equal(apex) {
@@ -170,7 +171,8 @@ func appendFields(dst []byte, layout []field, data []byte) ([]byte, bool) {
 			if err != nil {
 				return dst, false
 			}
-			dst, n = appendNameText(dst, name), l
+			dst = appendNameText(dst, name)
+			n = l
 		case kindIPv4:
 			n = 4
 		case kindIPv6:

@@ -40,7 +40,7 @@ func FuzzParseRR(f *testing.F) {
 			}
 			return
 		}
-		if !rr.Owner.Valid() || rr.Type.Meta() && !rr.Type.Local() || rr.TTL > record.MaxTTL {
+		if !rr.Owner.Valid() || (rr.Type.Meta() && !rr.Type.Local()) || rr.TTL > record.MaxTTL {
 			t.Fatalf("%q was accepted as %+v", line, rr)
 		}
 		if err := record.CheckRData(rr.Type, rr.Data); err != nil {
@@ -51,7 +51,7 @@ func FuzzParseRR(f *testing.F) {
 		if err != nil || !sameRR(rr, again) {
 			t.Fatalf("%q is written %q and reads back as %q, %v", line, text, FormatRR(again), err)
 		}
-		if targetErr != nil || target.Owner != rr.Owner || target.HasData && !bytes.Equal(target.Data, rr.Data) {
+		if targetErr != nil || target.Owner != rr.Owner || (target.HasData && !bytes.Equal(target.Data, rr.Data)) {
 			t.Fatalf("%q is a record, but the target %+v, %v", line, target, targetErr)
 		}
 	})
@@ -115,12 +115,12 @@ func FuzzRead(f *testing.F) {
 				e := &Error{}
 				ok := errors.As(err, &e)
 				fileWide := errors.Is(err, text16.ErrInvalidUTF16) // applies to the whole file, so it has no line
-				if !ok || e.File == "" || e.Line < 1 && !fileWide || strings.Contains(err.Error(), "\n") {
+				if !ok || e.File == "" || (e.Line < 1 && !fileWide) || strings.Contains(err.Error(), "\n") {
 					t.Fatalf("%q is refused with %#v", text, err)
 				}
 				continue
 			}
-			if sum.Records != len(rrs) || len(rrs) > 0 && len(sum.Apexes) == 0 {
+			if sum.Records != len(rrs) || (len(rrs) > 0 && len(sum.Apexes) == 0) {
 				t.Fatalf("%q: %d records, %+v", text, len(rrs), sum)
 			}
 			for i, rr := range rrs {

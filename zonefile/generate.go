@@ -69,7 +69,8 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 // hasQuotedRData reports whether the rdata of a $GENERATE pattern is a single quoted string.
 func hasQuotedRData(pattern []token) bool {
 	var h header
-	hasClass, last := false, len(pattern)-1
+	hasClass := false
+	last := len(pattern) - 1
 	for i := 1; i < last; i++ {
 		if done, err := h.parseToken(pattern[i], &hasClass); err != nil || done {
 			return err == nil && i == last-1 && pattern[last].quoted
@@ -80,14 +81,16 @@ func hasQuotedRData(pattern []token) bool {
 
 // unquote splits the text of t into r.tokens, which all get the position of t.
 func (r *tokenizer) unquote(t token) *Error {
-	r.tokens, r.text = r.tokens[:0], r.text[:0]
+	r.tokens = r.tokens[:0]
+	r.text = r.text[:0]
 	var open token
 	depth, err := r.split(t.text, 0, &open)
 	if err != nil || depth > 0 {
 		return t.expected("rdata with all its quotes and parentheses closed")
 	}
 	for i := range r.tokens {
-		r.tokens[i].line, r.tokens[i].column = t.line, t.column
+		r.tokens[i].line = t.line
+		r.tokens[i].column = t.column
 	}
 	return nil
 }
@@ -152,7 +155,8 @@ func appendModified(dst []byte, spec string, n int64) ([]byte, bool) {
 	if err != nil || len(parts) > 3 || n+offset < 0 {
 		return dst, false
 	}
-	width, base := uint64(0), "d"
+	width := uint64(0)
+	base := "d"
 	if len(parts) > 1 {
 		var ok bool
 		if width, ok = parseNumber([]byte(parts[1]), maxWidth); !ok {

@@ -49,14 +49,16 @@ func TestGenerateNamesMatchBIND(t *testing.T) {
 		}
 	}
 	dir := t.TempDir()
-	ours, theirs := filepath.Join(dir, "ours"), filepath.Join(dir, "theirs")
+	ours := filepath.Join(dir, "ours")
+	theirs := filepath.Join(dir, "theirs")
 	if err := os.WriteFile(ours, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command(checkzone, "-D", "-o", theirs, "t.example", ours).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	got, want := ownersOf(t, ours), ownersOf(t, theirs)
+	got := ownersOf(t, ours)
+	want := ownersOf(t, theirs)
 	if len(got) != len(want) {
 		t.Errorf("%d records, BIND generates %d", len(got), len(want))
 	}

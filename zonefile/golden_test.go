@@ -111,9 +111,11 @@ func targetMatches(t Target, rr RR) bool {
 
 func compareLines(t *testing.T, what, got, want string) {
 	t.Helper()
-	g, w := strings.Split(strings.TrimSpace(got), "\n"), strings.Split(strings.TrimSpace(want), "\n")
+	g := strings.Split(strings.TrimSpace(got), "\n")
+	w := strings.Split(strings.TrimSpace(want), "\n")
 	for i := range max(len(g), len(w)) {
-		a, b := "(nothing)", "(nothing)"
+		a := "(nothing)"
+		b := "(nothing)"
 		if i < len(g) {
 			a = strings.ReplaceAll(g[i], "\t", " ")
 		}

@@ -49,7 +49,8 @@ func (h *header) parseToken(t token, hasClass *bool) (done bool, err *Error) {
 		return false, nil
 	}
 	if h.inView && equalFold(t.text, record.NothingText) {
-		h.typ, h.typeToken = record.Nothing, t
+		h.typ = record.Nothing
+		h.typeToken = t
 		return true, nil
 	}
 	if h.typ, err = parseType(t); err != nil {

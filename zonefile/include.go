@@ -40,10 +40,15 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 	defer f.Close()
 	sub := &source{name: path, dir: filepath.Dir(path), depth: src.depth + 1}
 	sub.scanner.lines.br = bufio.NewReaderSize(text.NewReader(f), includeBuffer)
-	savedOrigin, savedOwner, savedView := r.origin, r.owner, r.view
+	savedOrigin := r.origin
+	savedOwner := r.owner
+	savedView := r.view
 	r.origin = origin
 	err := r.read(sub)
-	r.origin, r.owner, r.view, r.ownerText = savedOrigin, savedOwner, savedView, r.ownerText[:0]
+	r.origin = savedOrigin
+	r.owner = savedOwner
+	r.view = savedView
+	r.ownerText = r.ownerText[:0]
 	return err
 }
 

@@ -45,7 +45,8 @@ type ownerInfo struct {
 
 func readLegacy(br *bufio.Reader, o Options, emit func(RR) error) (Summary, error) {
 	r := &legacyReader{opts: o, emit: emit, sum: Summary{Form: Legacy}, owners: map[record.Name]*ownerInfo{}}
-	r.parser.rdata.absolute, r.parser.legacy = true, true
+	r.parser.rdata.absolute = true
+	r.parser.legacy = true
 	if o.Lenient {
 		r.parser.onInteropError = func(e *Error) { r.warn(e.Line, e.What) }
 	}
@@ -92,12 +93,16 @@ func (r *legacyReader) read(in *lineReader) error {
 		stripped := bytes.TrimSpace(line)
 		switch {
 		case len(stripped) == 0:
-			err, comment = flush(), 0
+			err = flush()
+			comment = 0
 		case line[0] == '#' || line[0] == ';':
-			err, comment = flush(), in.line
+			err = flush()
+			comment = in.line
 		case line[0] != ' ' && line[0] != '\t':
 			err = flush()
-			text, start, comment = append(text[:0], line...), in.line, 0
+			text = append(text[:0], line...)
+			start = in.line
+			comment = 0
 		case comment != 0:
 			r.warn(in.line, fmt.Sprintf("this line is ignored: it is indented, so it continues a comment (line %d)", comment))
 		case start == 0:
@@ -133,7 +138,9 @@ func (r *legacyReader) tolerate(err error) error {
 }
 
 func (r *legacyReader) parseRecord(text []byte, start int) error {
-	r.parser.s, r.parser.i, r.parser.line = text, 0, start
+	r.parser.s = text
+	r.parser.i = 0
+	r.parser.line = start
 	if text[0] == '$' {
 		return &Error{
 			Line: start, Column: 1,
@@ -192,7 +199,9 @@ func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 			}
 			return false, at.errorf("expected one SOA for %s, got a second one that differs from line %d", rr.Owner, info.soaLine)
 		}
-		info.soaLine, info.soaData, info.soaTTL = rr.Line, rr.Data, rr.TTL
+		info.soaLine = rr.Line
+		info.soaData = rr.Data
+		info.soaTTL = rr.TTL
 	case record.TypeNS:
 		info.hasNS = true
 	}
@@ -264,7 +273,8 @@ func (r *legacyReader) zoneOf(name record.Name) (record.Name, bool) {
 
 // synthesizeZone creates a zone for an owner outside all zones of the file.
 func (r *legacyReader) synthesizeZone(apex record.Name, info *ownerInfo) error {
-	soa, ns := DefaultSOA(apex, "", ""), DefaultNS(apex)
+	soa := DefaultSOA(apex, "", "")
+	ns := DefaultNS(apex)
 	if soa == nil || ns == nil {
 		return &Error{
 			Line:   info.line,
@@ -283,7 +293,8 @@ func (r *legacyReader) synthesizeZone(apex record.Name, info *ownerInfo) error {
 }
 
 func (r *legacyReader) synthesize(rr RR) {
-	rr.File, rr.Column = r.opts.Name, 1
+	rr.File = r.opts.Name
+	rr.Column = 1
 	rr.TTL = cmp.Or(rr.TTL, min(r.opts.DefaultTTL, record.MaxTTL), DefaultTTL)
 	r.sum.Synthesized = append(r.sum.Synthesized, rr)
 }

@@ -19,7 +19,9 @@ func TestTargetsOutsideTheZoneAreChecked(t *testing.T) {
 }
 
 func BenchmarkLikelyMistake(b *testing.B) {
-	zone, name, target := record.MustName("test."), record.MustName("child.test."), []byte(record.MustName("ns1.example.net."))
+	zone := record.MustName("test.")
+	name := record.MustName("child.test.")
+	target := []byte(record.MustName("ns1.example.net."))
 	for b.Loop() {
 		LikelyMistake(zone, name, record.TypeNS, target, nil)
 	}

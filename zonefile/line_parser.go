@@ -46,7 +46,8 @@ const (
 // TXT, only after white space. Errors are of type *Error, without file and line.
 func ParseRR(s string, o LineOptions) (RR, error) {
 	p := lineParser{s: []byte(s)}
-	p.rdata.origin, p.rdata.absolute = o.Origin, o.Origin == ""
+	p.rdata.origin = o.Origin
+	p.rdata.absolute = o.Origin == ""
 	rr, err := p.parseRR(o)
 	if err != nil {
 		return RR{}, err
@@ -78,7 +79,8 @@ func ParseTarget(s string) (Target, error) { return LineOptions{}.ParseTarget(s)
 // ParseTarget is like the function ParseTarget, but uses the options.
 func (o LineOptions) ParseTarget(s string) (Target, error) {
 	p := lineParser{s: []byte(s)}
-	p.rdata.origin, p.rdata.absolute = o.Origin, o.Origin == ""
+	p.rdata.origin = o.Origin
+	p.rdata.absolute = o.Origin == ""
 	t, err := p.parseTarget()
 	if err != nil {
 		return Target{}, err
@@ -136,7 +138,8 @@ func (p *lineParser) parseRR(o LineOptions) (RR, *Error) {
 	if p.view != "" {
 		rr.Type, rr.Data, err = wrapInView(p.view, &h, rr.TTL, data)
 	} else if v, ok := record.SplitInView(data); h.typ == record.TypeView && ok { // the TTL is in the rdata
-		rr.TTL, rr.HasTTL = v.TTL, true
+		rr.TTL = v.TTL
+		rr.HasTTL = true
 	}
 	return rr, err
 }
@@ -266,7 +269,8 @@ func (p *lineParser) skipSpace() {
 			p.i++
 			continue
 		case ';', '#':
-			p.commentAt, p.i = p.i, len(p.s)
+			p.commentAt = p.i
+			p.i = len(p.s)
 		}
 		return
 	}
@@ -287,7 +291,8 @@ func (p *lineParser) next() (t token, ok bool, err *Error) {
 		if problem != "" {
 			return t, false, t.errorf("%s", problem)
 		}
-		t.text, t.quoted = rest[1:1+n], true
+		t.text = rest[1 : 1+n]
+		t.quoted = true
 		p.i += n + 2
 	default:
 		n, problem := scanWord(rest)

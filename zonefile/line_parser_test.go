@@ -202,7 +202,7 @@ func TestParseTarget(t *testing.T) {
 			if got.HasData {
 				s += " " + FormatRData(got.Type, got.Data)
 			}
-			if s != tt.want || got.HasData != (got.Data != nil) || !got.HasType && got.Type != 0 {
+			if s != tt.want || got.HasData != (got.Data != nil) || (!got.HasType && got.Type != 0) {
 				t.Errorf("got %s, want %s: %+v", s, tt.want, got)
 			}
 		})
@@ -251,7 +251,7 @@ func TestTypes(t *testing.T) {
 			t.Fatalf("type %d is written %s and read as %d", v, TypeString(typ), got)
 		}
 		// The numbers of local types are rejected.
-		if got, ok := ParseType(fmt.Sprintf("type%d", v)); ok == typ.Local() || ok && got != typ {
+		if got, ok := ParseType(fmt.Sprintf("type%d", v)); ok == typ.Local() || (ok && got != typ) {
 			t.Fatalf("type%d is read as %d", v, got)
 		}
 	}

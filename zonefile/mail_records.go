@@ -75,7 +75,8 @@ func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning 
 	if t != record.TypeTXT {
 		return "", ""
 	}
-	name, text := owner.Lower().String(), joinStrings(data)
+	name := owner.Lower().String()
+	text := joinStrings(data)
 	isDKIMName := strings.Contains(name, "._domainkey.")
 	switch {
 	case strings.Contains(text, "PRIVATE KEY"):
@@ -105,7 +106,8 @@ var spfQualifiers = map[string]string{
 
 func checkSPF(text string) (meaning, warning string) {
 	var all string
-	lookups, redirects := 0, false
+	lookups := 0
+	redirects := false
 	for _, word := range strings.Split(strings.ToLower(text), " ")[1:] {
 		if word == "" {
 			continue
@@ -148,7 +150,8 @@ func isSPFTerm(term string) bool {
 	}
 	address, err := netip.ParseAddr(value)
 	if prefix, prefixErr := netip.ParsePrefix(value); prefixErr == nil {
-		address, err = prefix.Addr(), nil
+		address = prefix.Addr()
+		err = nil
 	}
 	return err == nil && address.Is4() == (mechanism == "ip4")
 }

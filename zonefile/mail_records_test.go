@@ -34,7 +34,7 @@ func TestMailWarnings(t *testing.T) {
 	} {
 		data := append([]byte{byte(len(tt.text))}, tt.text...)
 		got := MailWarning(record.MustName(tt.name+".a.test."), record.TypeTXT, data)
-		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+		if !strings.Contains(got, tt.want) || (tt.want == "" && got != "") {
 			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
 		}
 	}

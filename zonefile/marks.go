@@ -60,7 +60,8 @@ func parseMark(text string) (m markLine, ok bool) {
 		}
 	}
 	if word, rest, _ := strings.Cut(text, " "); word == SharedMark && m.Owner != "" {
-		m.Shared, text = true, rest
+		m.Shared = true
+		text = rest
 	}
 	var hasData bool
 	m.text, hasData = strings.CutPrefix(text, "for ")
@@ -101,7 +102,10 @@ func (m *rrsetMarks) addComment(line []byte) {
 // next returns the mark of the next record, or nil.
 func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
 	if len(m.pending) > 0 {
-		m.current, m.pending, m.name, m.t = m.pending, nil, name, t
+		m.current = m.pending
+		m.pending = nil
+		m.name = name
+		m.t = t
 		for i := range m.current {
 			if line := &m.current[i]; !line.WholeRRset {
 				line.data, _ = ParseRData(t, line.text) // invalid data matches no record
@@ -113,7 +117,7 @@ func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
 		return nil
 	}
 	for i := len(m.current) - 1; i >= 0; i-- { // earlier marks may remain from deleted lines
-		if line := &m.current[i]; line.WholeRRset || line.data != nil && record.EqualRData(t, line.data, data) {
+		if line := &m.current[i]; line.WholeRRset || (line.data != nil && record.EqualRData(t, line.data, data)) {
 			return &line.Mark
 		}
 	}

@@ -62,8 +62,10 @@ func addCommand(o Options) string {
 
 func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, error) {
 	r := &masterReader{opts: o, emit: emit, origin: o.Origin, sum: Summary{Form: RFC1035}, roots: map[string]*os.Root{}}
-	r.fileTTL, r.hasFileTTL = min(o.Before.TTL, record.MaxTTL), o.Before.TTL != 0
-	r.lastTTL, r.hasLastTTL = min(o.Before.Last, record.MaxTTL), o.Before.Last != 0
+	r.fileTTL = min(o.Before.TTL, record.MaxTTL)
+	r.hasFileTTL = o.Before.TTL != 0
+	r.lastTTL = min(o.Before.Last, record.MaxTTL)
+	r.hasLastTTL = o.Before.Last != 0
 	defer func() {
 		for _, root := range r.roots {
 			_ = root.Close() // read-only
@@ -126,7 +128,7 @@ func (r *masterReader) read(src *source) error {
 		if e.File == "" {
 			e.File = src.name
 		}
-		if r.opts.onError == nil || e.Err != nil && !errors.Is(e.Err, record.ErrRData) || !r.opts.onError(e) {
+		if r.opts.onError == nil || (e.Err != nil && !errors.Is(e.Err, record.ErrRData)) || !r.opts.onError(e) {
 			return err
 		}
 	}
@@ -158,7 +160,8 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 		return first.errorf("expected an owner name in column 1, got an indented line with no previous owner to inherit")
 	}
 	h := header{inView: r.view != ""}
-	hasClass, i := false, 0
+	hasClass := false
+	i := 0
 	for {
 		if i == len(rest) {
 			return endOf(first, rest).errorf("expected a type, got the end of the record; for example: www 3600 IN A 192.0.2.1")
@@ -275,8 +278,10 @@ func (r *masterReader) readOwner(t token) *Error {
 	if converted {
 		r.rdata.converted.add(t, name)
 	}
-	r.owner, r.view = record.Name(name), view
-	r.ownerText, r.ownerOrigin = append(r.ownerText[:0], original.text...), r.origin
+	r.owner = record.Name(name)
+	r.view = view
+	r.ownerText = append(r.ownerText[:0], original.text...)
+	r.ownerOrigin = r.origin
 	return nil
 }
 
@@ -305,7 +310,8 @@ func isSOA(rest []token) bool {
 func (r *masterReader) ttlOf(h header, data []byte) uint32 {
 	switch {
 	case h.hasTTL:
-		r.lastTTL, r.hasLastTTL = h.ttl, true
+		r.lastTTL = h.ttl
+		r.hasLastTTL = true
 		return h.ttl
 	case r.hasFileTTL:
 		return r.fileTTL
@@ -313,7 +319,8 @@ func (r *masterReader) ttlOf(h header, data []byte) uint32 {
 		return r.lastTTL
 	case h.typ == record.TypeSOA:
 		soa, _ := record.ParseSOA(data)
-		r.fileTTL, r.hasFileTTL = min(soa.Minimum, record.MaxTTL), true
+		r.fileTTL = min(soa.Minimum, record.MaxTTL)
+		r.hasFileTTL = true
 		return r.fileTTL
 	case r.opts.DefaultTTL != 0:
 		return min(r.opts.DefaultTTL, record.MaxTTL)
@@ -368,7 +375,9 @@ func (r *masterReader) parseDirective(src *source, at token, args []token) error
 		if err != nil {
 			return err
 		}
-		r.fileTTL, r.hasFileTTL, r.sum.TTL = v, true, v
+		r.fileTTL = v
+		r.hasFileTTL = true
+		r.sum.TTL = v
 		return nil
 	case at.is("$DATE"): // timestamp in BIND dumps
 		return nil
@@ -389,7 +398,9 @@ func (r *masterReader) parseOrigin(src *source, t token) (record.Name, *Error) {
 		return "", err
 	}
 	written, _ := appendName(nil, t, record.Root, false, what) // valid, since it is no longer
-	name, absolute, given := record.Name(completed), record.Name(written), r.opts.Origin
+	name := record.Name(completed)
+	absolute := record.Name(written)
+	given := r.opts.Origin
 	beforeSOA := r.zone.apex == ""
 	switch {
 	case name == absolute, name == r.origin, given == "", given == record.Root:

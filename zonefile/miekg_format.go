@@ -33,7 +33,8 @@ func miekgText(t record.Type, data []byte) (text string, ok bool) {
 	}
 	defer func() { // miekg/dns may panic on malformed rdata
 		if recover() != nil {
-			text, ok = "", false
+			text = ""
+			ok = false
 		}
 	}()
 	msg := append([]byte{0, byte(t >> 8), byte(t), 0, classIN, 0, 0, 0, 0, byte(len(data) >> 8), byte(len(data))}, data...)

@@ -30,7 +30,7 @@ type rdataParser struct {
 
 // isAbsolute reports whether a name in rdata is absolute even without a final dot.
 func (r *rdataParser) isAbsolute(name token) bool {
-	return r.absolute || r.dottedIsAbsolute && len(splitLabels(fullStops.Replace(string(name.text)))) > 1
+	return r.absolute || (r.dottedIsAbsolute && len(splitLabels(fullStops.Replace(string(name.text)))) > 1)
 }
 
 // fieldKind is the data type of an rdata field.
@@ -105,7 +105,7 @@ func (r *rdataParser) parse(t record.Type, head token, tokens []token) ([]byte, 
 	r.generic = len(tokens) > 0 && !tokens[0].quoted && string(tokens[0].text) == `\#`
 	switch layout := layoutOf(t); {
 	case t == record.Nothing:
-		isEmpty := len(tokens) == 0 || r.generic && len(tokens) == 2 && string(tokens[1].text) == "0"
+		isEmpty := len(tokens) == 0 || (r.generic && len(tokens) == 2 && string(tokens[1].text) == "0")
 		if !isEmpty {
 			return nil, tokens[0].errorf("expected the end of the record after %s, got %s", record.NothingText, tokens[0])
 		}
@@ -189,7 +189,8 @@ func (r *rdataParser) parseFields(t record.Type, layout []field, head token, tok
 		at := tokens[i]
 		switch f.kind {
 		case kindName:
-			start, converted := len(r.wire), false
+			start := len(r.wire)
+			converted := false
 			if r.wire, converted, err = scanName(r.wire, at, r.origin, r.isAbsolute(at), f.what); err != nil {
 				return err
 			}
@@ -255,7 +256,9 @@ func (r *rdataParser) appendValue(f field, at token) *Error {
 
 // parseIPv4 parses dotted decimal. It rejects leading zeros, which some parsers treat as octal.
 func parseIPv4(s []byte) (ip [4]byte, ok bool) {
-	part, digits, v := 0, 0, 0
+	part := 0
+	digits := 0
+	v := 0
 	for _, c := range s {
 		switch {
 		case c >= '0' && c <= '9':
@@ -269,7 +272,9 @@ func parseIPv4(s []byte) (ip [4]byte, ok bool) {
 			}
 		case c == '.' && digits > 0 && part < 3:
 			ip[part] = byte(v)
-			part, digits, v = part+1, 0, 0
+			part = part + 1
+			digits = 0
+			v = 0
 		default:
 			return ip, false
 		}

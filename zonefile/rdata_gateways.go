@@ -91,11 +91,13 @@ func readHIP(r *rdataParser, what string, tokens []token) (int, *Error) {
 // readPrefixes reads the address prefixes of an APL: [!]FAMILY:ADDRESS/LENGTH (RFC 3123 section 5).
 func readPrefixes(r *rdataParser, what string, tokens []token) (int, *Error) {
 	for _, at := range tokens {
-		text, negation := at.text, byte(0)
+		text := at.text
+		negation := byte(0)
 		if len(text) > 0 && text[0] == '!' {
-			text, negation = text[1:], 0x80
+			text = text[1:]
+			negation = 0x80
 		}
-		if len(text) < 2 || text[1] != ':' || text[0] != '1' && text[0] != '2' {
+		if len(text) < 2 || text[1] != ':' || (text[0] != '1' && text[0] != '2') {
 			return 0, at.expected(what)
 		}
 		p, err := netip.ParsePrefix(string(text[2:]))

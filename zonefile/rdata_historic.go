@@ -57,7 +57,7 @@ func readServices(r *rdataParser, what string, tokens []token) (int, *Error) {
 // readNSAP reads 0x and hexadecimal digits with optional dots (RFC 1706 section 7).
 func readNSAP(r *rdataParser, what string, tokens []token) (int, *Error) {
 	text := tokens[0].text
-	if len(text) < 4 || text[0] != '0' || text[1] != 'x' && text[1] != 'X' {
+	if len(text) < 4 || text[0] != '0' || (text[1] != 'x' && text[1] != 'X') {
 		return 0, tokens[0].expected(what)
 	}
 	wire, err := hex.AppendDecode(r.wire, bytes.ReplaceAll(text[2:], []byte("."), nil))

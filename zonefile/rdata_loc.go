@@ -81,7 +81,8 @@ func trimMeters(t token) string {
 
 // parseAngle parses degrees, minutes, seconds and a direction into thousandths of an arc second.
 func parseAngle(tokens []token, maxDegrees int64, positive, negative, what string) (v uint32, consumed int, err *Error) {
-	sum, unit := int64(0), int64(60*60*1000)
+	sum := int64(0)
+	unit := int64(60 * 60 * 1000)
 	for i, at := range tokens {
 		if i > 0 && (at.is(positive) || at.is(negative)) {
 			if sum > maxDegrees*60*60*1000 {
@@ -92,12 +93,14 @@ func parseAngle(tokens []token, maxDegrees int64, positive, negative, what strin
 			}
 			return uint32(zeroAngle + sum), i + 1, nil
 		}
-		places, limit := 0, int64(60)
+		places := 0
+		limit := int64(60)
 		switch i {
 		case 0:
 			limit = maxDegrees + 1
 		case 2:
-			places, limit = 3, 60*1000
+			places = 3
+			limit = 60 * 1000
 		case 3:
 			return 0, 0, at.expected(positive + " or " + negative)
 		}

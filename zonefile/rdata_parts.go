@@ -182,7 +182,7 @@ func readText(r *rdataParser, _ string, tokens []token) (_ int, err *Error) {
 
 func readTag(r *rdataParser, what string, tokens []token) (int, *Error) {
 	for _, c := range tokens[0].text {
-		if !(c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z') {
+		if !((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')) {
 			return 0, tokens[0].expected(what)
 		}
 	}
@@ -326,7 +326,9 @@ func parseTypeList(what string, tokens []token) ([]record.Type, *Error) {
 func readTypes(r *rdataParser, what string, tokens []token) (int, *Error) {
 	list, err := parseTypeList(what, tokens)
 	for i := 0; i < len(list); {
-		window, bits, size := list[i]>>8, [32]byte{}, 0
+		window := list[i] >> 8
+		bits := [32]byte{}
+		size := 0
 		for ; i < len(list) && list[i]>>8 == window; i++ {
 			low := byte(list[i])
 			size = int(low/8) + 1

@@ -168,7 +168,8 @@ func splitValueList(value []byte) (out [][]byte, ok bool) {
 			if len(item) == 0 {
 				return nil, false
 			}
-			out, item = append(out, item), []byte{}
+			out = append(out, item)
+			item = []byte{}
 		default:
 			item = append(item, c)
 		}

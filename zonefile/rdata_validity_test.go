@@ -34,13 +34,14 @@ func TestRDataThatSecondariesRejectCannotBeAdded(t *testing.T) {
 			t.Errorf("REMOVE %s: %v", line, err)
 		}
 		for _, lenient := range []bool{false, true} {
-			records, warnings := 0, 0
+			records := 0
+			warnings := 0
 			o := Options{Name: "z", Lenient: lenient, Warn: func(Warning) { warnings++ }}
 			_, err := Read(strings.NewReader("example.org. 60 IN SOA a. b. 1 2 3 4 5\n"+line+"\n"), o, func(RR) error {
 				records++
 				return nil
 			})
-			if (err == nil) != (lenient || tt.valid) || err == nil && records != 2 || (warnings == 1) != (lenient && !tt.valid) {
+			if (err == nil) != (lenient || tt.valid) || (err == nil && records != 2) || (warnings == 1) != (lenient && !tt.valid) {
 				t.Errorf("a file with %s, lenient %t: %d records, %d warnings, %v", line, lenient, records, warnings, err)
 			}
 		}

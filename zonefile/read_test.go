@@ -365,7 +365,7 @@ func TestIncludeFromOtherDirectories(t *testing.T) {
 			t.Fatal(err)
 		}
 		sum, err := ReadFile(zone, tt.o, nil)
-		if (err == nil) != tt.ok || tt.ok && sum.Records != 3 || !tt.ok && !errors.Is(err, ErrInclude) {
+		if (err == nil) != tt.ok || (tt.ok && sum.Records != 3) || (!tt.ok && !errors.Is(err, ErrInclude)) {
 			t.Errorf("%s: %d records, %v", tt.rule, sum.Records, err)
 		}
 	}

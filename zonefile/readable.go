@@ -81,11 +81,14 @@ func unescapeUTF8(text string) string {
 		c, size := utf8.DecodeRune(encoded)
 		switch {
 		case size > 1 && unicode.IsPrint(c):
-			out, rest = utf8.AppendRune(out, c), rest[size*escapeLength:]
+			out = utf8.AppendRune(out, c)
+			rest = rest[size*escapeLength:]
 		case rest[0] == '\\' && len(rest) > 1:
-			out, rest = append(out, rest[:2]...), rest[2:]
+			out = append(out, rest[:2]...)
+			rest = rest[2:]
 		default:
-			out, rest = append(out, rest[0]), rest[1:]
+			out = append(out, rest[0])
+			rest = rest[1:]
 		}
 	}
 	return string(out)

@@ -21,7 +21,8 @@ func (o *rrsetTTLs) ttl(rr *RR) uint32 {
 		return rr.TTL
 	}
 	if o.owner != rr.Owner && !o.owner.Equal(rr.Owner) {
-		o.owner, o.sets = rr.Owner, o.sets[:0]
+		o.owner = rr.Owner
+		o.sets = o.sets[:0]
 	}
 	for i := range o.sets {
 		if o.sets[i].typ == rr.Type {

@@ -93,9 +93,9 @@ func TextWarning(t record.Type, data []byte) string {
 func optionDash(text string) (dash rune, ok bool) {
 	before := ' '
 	for i, c := range text {
-		if before == ' ' && (c >= '\u2010' && c <= '\u2015' || c == '\u2212') {
+		if before == ' ' && ((c >= '\u2010' && c <= '\u2015') || c == '\u2212') {
 			rest := text[i+utf8.RuneLen(c):]
-			if rest != "" && (rest[0] >= 'a' && rest[0] <= 'z' || rest[0] >= 'A' && rest[0] <= 'Z') {
+			if rest != "" && ((rest[0] >= 'a' && rest[0] <= 'z') || (rest[0] >= 'A' && rest[0] <= 'Z')) {
 				return c, true
 			}
 		}

@@ -194,7 +194,9 @@ func parseDuration(text []byte) (seconds int64, ok bool) {
 	if len(text) == 0 || text[0] < '0' || text[0] > '9' {
 		return 0, false
 	}
-	total, part, digits := int64(0), int64(0), 0
+	total := int64(0)
+	part := int64(0)
+	digits := 0
 	for _, c := range text {
 		unit := int64(0)
 		switch c {
@@ -221,7 +223,9 @@ func parseDuration(text []byte) (seconds int64, ok bool) {
 		if digits == 0 {
 			return 0, false
 		}
-		total, part, digits = min(total+part*unit, math.MaxUint32+1), 0, 0
+		total = min(total+part*unit, math.MaxUint32+1)
+		part = 0
+		digits = 0
 	}
 	total += part
 	if total > math.MaxUint32 {

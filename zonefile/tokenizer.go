@@ -170,8 +170,12 @@ type tokenizer struct {
 // call.
 func (r *tokenizer) next() error {
 	for {
-		r.tokens, r.comments, r.text = r.tokens[:0], r.comments[:0], r.text[:0]
-		depth, open, first := 0, token{}, true
+		r.tokens = r.tokens[:0]
+		r.comments = r.comments[:0]
+		r.text = r.text[:0]
+		depth := 0
+		open := token{}
+		first := true
 		for first || depth > 0 {
 			line, err := r.lines.next()
 			if errors.Is(err, io.EOF) && depth > 0 {

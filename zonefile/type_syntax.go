@@ -65,7 +65,8 @@ func SplitParts(t record.Type, rdata string) []string {
 // joinParts is the inverse of SplitParts. missing is the index of the first value that is empty but
 // required, or -1; rdata then ends before it.
 func joinParts(t record.Type, values []string) (rdata string, missing int) {
-	parts, words := partsOf(t), make([]string, len(values))
+	parts := partsOf(t)
+	words := make([]string, len(values))
 	for i, value := range values {
 		words[i] = strings.TrimSpace(value)
 		switch {

@@ -96,7 +96,8 @@ func (p *TypedParser) ParseFields(f Fields) (rr Typed) {
 
 // startField makes a field the current input, and returns its text as one word.
 func (p *TypedParser) startField(name, text string) token {
-	p.field, p.lines = name, strings.Split(text, "\n")
+	p.field = name
+	p.lines = strings.Split(text, "\n")
 	trimmed := strings.TrimSpace(text)
 	return token{text: []byte(trimmed), line: 1, column: strings.Index(text, trimmed) + 1}
 }
@@ -129,7 +130,8 @@ func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
 			p.addWarning(t, fmt.Sprintf("%s is not in this zone, so the name becomes %s", t.text, ReadableName(record.Name(wire))))
 		}
 	}
-	rr.Owner, rr.View = record.Name(wire), view
+	rr.Owner = record.Name(wire)
+	rr.View = view
 	return nil
 }
 
@@ -163,7 +165,8 @@ func topLevelDomain(name record.Name) (label string, isBelow bool) {
 
 // parseDataField parses the data of a form, which may have several lines.
 func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
-	parts, data := partsOf(rr.Type), f.Data
+	parts := partsOf(rr.Type)
+	data := f.Data
 	if f.Parts != nil {
 		var missing int
 		data, missing = joinParts(rr.Type, f.Parts)
@@ -251,7 +254,8 @@ func splitData(data string) (tokens []token, comments []lineComment, _ *Error) {
 		if err != nil {
 			return tokens, comments, nil
 		}
-		tokens, comments = append(tokens, scanner.tokens...), append(comments, scanner.comments...)
+		tokens = append(tokens, scanner.tokens...)
+		comments = append(comments, scanner.comments...)
 		if err := cutTextError(scanner.comments, 0); err != nil {
 			return tokens[:len(tokens)-1], comments, err
 		}
@@ -261,7 +265,7 @@ func splitData(data string) (tokens []token, comments []lineComment, _ *Error) {
 // wordsBefore returns the number of words that start before the position of an error.
 func wordsBefore(tokens []token, err *Error) (n int) {
 	for _, t := range tokens {
-		if t.line < err.Line || t.line == err.Line && t.column < err.Column {
+		if t.line < err.Line || (t.line == err.Line && t.column < err.Column) {
 			n++
 		}
 	}
@@ -286,7 +290,8 @@ func (p *TypedParser) parseData(rr *Typed, head token, tokens []token) *Error {
 			return err
 		}
 	}
-	rr.Data, rr.HasData = data, true
+	rr.Data = data
+	rr.HasData = true
 	for i := range parser.warnings {
 		p.addWarning(parser.warnings[i].at, parser.warnings[i].String())
 	}
@@ -304,7 +309,8 @@ func (p *TypedParser) parseData(rr *Typed, head token, tokens []token) *Error {
 // ParseText parses records in zone file syntax, without directives, and returns the valid ones. A
 // record has a TTL only if its line states one. It stops after MaxFindings errors.
 func (p *TypedParser) ParseText(text string) (records []Typed) {
-	p.field, p.lines = "", strings.Split(text, "\n")
+	p.field = ""
+	p.lines = strings.Split(text, "\n")
 	type rrsetID struct {
 		owner record.Name
 		view  string
@@ -342,7 +348,8 @@ func (p *TypedParser) ParseText(text string) (records []Typed) {
 // parseLine parses the current record of a text. previous has the owner that indented lines
 // inherit.
 func (p *TypedParser) parseLine(scanner *tokenizer, previous *Typed) (rr Typed, _ *Error) {
-	first, rest := scanner.tokens[0], scanner.tokens
+	first := scanner.tokens[0]
+	rest := scanner.tokens
 	if !scanner.indented {
 		if bytes.HasPrefix(first.text, []byte("$")) {
 			return rr, first.errorf("expected a record, got the directive %s; remove the line, or import the text as a zone file", first)
@@ -352,7 +359,8 @@ func (p *TypedParser) parseLine(scanner *tokenizer, previous *Typed) (rr Typed, 
 		}
 		rest = rest[1:]
 	}
-	h, hasClass := header{inView: previous.View != ""}, false
+	h := header{inView: previous.View != ""}
+	hasClass := false
 	for done := false; !done; rest = rest[1:] {
 		if len(rest) == 0 {
 			return rr, endOf(first, scanner.tokens).errorf("expected a type, got the end of the record; for example: www 5m A 192.0.2.1")
@@ -363,7 +371,8 @@ func (p *TypedParser) parseLine(scanner *tokenizer, previous *Typed) (rr Typed, 
 		}
 	}
 	rr = Typed{Owner: previous.Owner, View: previous.View, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL}
-	rr.Line, rr.Explicit = first.line, h.hasTTL || hasClass
+	rr.Line = first.line
+	rr.Explicit = h.hasTTL || hasClass
 	line, end := p.lines[h.typeToken.line-1], endOf(h.typeToken, nil)
 	text := strings.TrimSpace(line[end.column-1:])
 	isPlain := len(rest) > 0 && isPlainText(h.typ, []byte(text)) && text[0] != '(' && rest[len(rest)-1].line == first.line

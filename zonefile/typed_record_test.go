@@ -15,7 +15,8 @@ func TestTypedRecordsRoundTrip(t *testing.T) {
 		"www", "@", "x@lab", "é", "Köln", `\195\188`, "xn--caf-dma.", " ", " ", " ", "\n", "\r\n", "\t", "(", ")", `"`, `"a b"`, ";", ";$ ",
 		`\`, `\#`, "#", " TXT ", " MX 1 ", " CAA 0 issue ", " HTTPS 1 ", " IN ", "5m", "0", "v=spf1", "p=x", ".", " NOTHING", "alpn=h2",
 	}
-	random, zone := rand.New(rand.NewPCG(1, 2)), record.MustName("a.test.")
+	random := rand.New(rand.NewPCG(1, 2))
+	zone := record.MustName("a.test.")
 	for range 30_000 {
 		var text strings.Builder
 		for range random.IntN(7) {

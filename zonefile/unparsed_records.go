@@ -31,8 +31,9 @@ func (u *Unread) Name() string {
 // affect more than this record: those of emit, files, directives, parentheses and the SOA record.
 func (r *masterReader) reportUnread(src *source, err error) error {
 	var e *Error
-	tokens, indented := src.scanner.tokens, src.scanner.indented
-	if !errors.As(err, &e) || e.Err != nil && !errors.Is(e.Err, record.ErrRData) {
+	tokens := src.scanner.tokens
+	indented := src.scanner.indented
+	if !errors.As(err, &e) || (e.Err != nil && !errors.Is(e.Err, record.ErrRData)) {
 		return err
 	}
 	directive := !indented && len(tokens) > 0 && !tokens[0].quoted && len(tokens[0].text) > 1 && tokens[0].text[0] == '$'
@@ -49,13 +50,15 @@ func (r *masterReader) reportUnread(src *source, err error) error {
 	}
 	if len(tokens) == 0 {
 		if !indented { // following records without an owner must not get the previous one
-			r.owner, r.ownerText = "", r.ownerText[:0]
+			r.owner = ""
+			r.ownerText = r.ownerText[:0]
 		}
 		return r.opts.Unread(u)
 	}
 	if !indented {
 		if r.readOwner(tokens[0]) != nil { // following records without an owner must not get the previous one
-			r.owner, r.ownerText = "", r.ownerText[:0]
+			r.owner = ""
+			r.ownerText = r.ownerText[:0]
 		}
 		tokens = tokens[1:]
 	}

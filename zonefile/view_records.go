@@ -25,7 +25,8 @@ func (r *rdataParser) parseView(head token, tokens []token) *Error {
 	if !record.ValidViewName(v.View) {
 		return tokens[0].expected("the name of a view, such as office")
 	}
-	h, hasClass := header{inView: true}, false
+	h := header{inView: true}
+	hasClass := false
 	rest := tokens[1:]
 	for {
 		if len(rest) == 0 {
@@ -47,7 +48,8 @@ func (r *rdataParser) parseView(head token, tokens []token) *Error {
 	if err != nil {
 		return err
 	}
-	v.Type, v.RData = h.typ, bytes.Clone(data)
+	v.Type = h.typ
+	v.RData = bytes.Clone(data)
 	r.wire = v.AppendBinary(r.wire[:0])
 	return nil
 }
@@ -58,7 +60,7 @@ const viewSeparator = '@'
 // splitView splits owner@view. view is empty if there is none. An omitted owner means the origin.
 func splitView(t token) (owner token, view string) {
 	at := bytes.LastIndexByte(t.text, viewSeparator)
-	if t.quoted || at < 0 || at == len(t.text)-1 || at > 0 && t.text[at-1] == '\\' {
+	if t.quoted || at < 0 || at == len(t.text)-1 || (at > 0 && t.text[at-1] == '\\') {
 		return t, ""
 	}
 	name := string(bytes.ToLower(t.text[at+1:]))

@@ -46,7 +46,10 @@ func (e *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
 			return false, parseErr
 		}
 	}
-	e.apex, e.soa, e.soaLine, e.seen = rr.Owner, bytes.Clone(data), rr.Line, nil
+	e.apex = rr.Owner
+	e.soa = bytes.Clone(data)
+	e.soaLine = rr.Line
+	e.seen = nil
 	return false, nil
 }
 

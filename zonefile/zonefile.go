@@ -131,7 +131,8 @@ type Summary struct {
 func (s *Summary) ApexOf(name record.Name) (apex record.Name, ok bool) {
 	for _, a := range s.Apexes {
 		if len(a) > len(apex) && name.In(a) {
-			apex, ok = a, true
+			apex = a
+			ok = true
 		}
 	}
 	return apex, ok

@@ -11,7 +11,8 @@ import (
 // Tokens, sign-in links and sessions start and end by the clock of the store, not by the local one.
 func TestCredentialsUseTheClockOfTheStore(t *testing.T) {
 	for _, days := range []int{40, -40} {
-		m, now := newTestManager(t), time.Now().AddDate(0, 0, days)
+		m := newTestManager(t)
+		now := time.Now().AddDate(0, 0, days)
 		m.opts.Tokens.Now = func() time.Time { return now }
 		token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin, Life: "2400h"})
 		if err != nil || token.Expires.Sub(now.Add(2400*time.Hour)).Abs() > time.Second {

@@ -10,7 +10,8 @@ import (
 )
 
 func TestBrowserIsKnownOnlyForItsRecentUsers(t *testing.T) {
-	m, cookie := newTestManager(t), "damaged"
+	m := newTestManager(t)
+	cookie := "damaged"
 	for i := range maxBrowserUsers + 1 {
 		name := fmt.Sprint("user", i)
 		if _, err := m.AddPerson(t.Context(), name, tokens.Read); err != nil {

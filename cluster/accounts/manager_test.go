@@ -67,7 +67,8 @@ func TestSessionsEndWithTheirToken(t *testing.T) {
 }
 
 func TestLinkIsBoundToTheTokenInWho(t *testing.T) {
-	m, caller := newTestManager(t), operator.Caller{Who: "token dash"}
+	m := newTestManager(t)
+	caller := operator.Caller{Who: "token dash"}
 	if _, err := m.NewLink(caller); !errors.Is(err, ErrInvalidToken) {
 		t.Errorf("a link for an unknown token: %v", err)
 	}

@@ -51,7 +51,8 @@ func TestRotatedSecretsEndWithTheirSessions(t *testing.T) {
 		{"too many secrets", "", make([]TokenRotation, 5), []int{0, never, never, never, never, never}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			m, now := newTestManager(t), time.Now()
+			m := newTestManager(t)
+			now := time.Now()
 			m.opts.Tokens.Now = func() time.Time { return now }
 			token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin, Life: tt.life})
 			if err != nil {

@@ -107,7 +107,7 @@ func (m *Manager) Sessions(caller operator.Caller) ([]BrowserSession, error) {
 	for i := range active {
 		e := &active[i]
 		owner, err := m.ownerOf(e.Session)
-		if err != nil || owner.Who != caller.Who && caller.Role != tokens.Admin {
+		if err != nil || (owner.Who != caller.Who && caller.Role != tokens.Admin) {
 			continue // its token, user or group was removed, or it belongs to another user
 		}
 		out = append(out, BrowserSession{ID: e.ID, Who: owner.Who, Begun: e.Begun, Until: e.Until, From: e.From, Browser: e.Browser})

@@ -158,7 +158,8 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		if kind, name := operator.ParseAuthor(session.Name); kind == operator.OperatorCaller {
 			return m.operatorCaller(tokens.CertificateFromMark(name, session.Mark))
 		}
-		out.Who, out.Role = session.Name, tokens.Admin
+		out.Who = session.Name
+		out.Role = tokens.Admin
 	case tokens.ByToken:
 		t, ok := m.opts.Tokens.OfSession(session)
 		if !ok {
@@ -173,7 +174,9 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		if !ok || string(user.Mark[:]) != string(session.Mark) || user.Name == "" { // a nameless caller is an operator
 			return operator.Caller{}, errSessionInvalid
 		}
-		out.Who, out.Role, out.Person = operator.UserCaller.Author(user.Name), user.Role, user.Name
+		out.Who = operator.UserCaller.Author(user.Name)
+		out.Role = user.Role
+		out.Person = user.Name
 		if !user.Factor && m.opts.NeedsFactor != nil && m.opts.NeedsFactor(user.Role) {
 			out.Role = tokens.FactorRequired
 		}
@@ -229,7 +232,9 @@ func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
 			return WebLink{}, ErrInvalidToken
 		}
 		mark := cmp.Or(c.TokenMark, t.Mark) // an old secret gets no session that outlasts it
-		session.Kind, session.Name, session.Mark = tokens.ByToken, name, mark[:]
+		session.Kind = tokens.ByToken
+		session.Name = name
+		session.Mark = mark[:]
 	}
 	if c.Certificate != nil { // the link becomes invalid with the certificate
 		session.Mark = c.Certificate.Mark()
@@ -244,14 +249,17 @@ func (m *Manager) FailedSignIns() uint64 { return m.failedSignIns.Load() }
 // reportFailure counts and logs the error of a sign-in, which may be nil. name is the user, if the
 // request has one. examples/fail2ban.conf depends on the line.
 func (m *Manager) reportFailure(ctx context.Context, name string, err error) {
-	reason, wasHashed := "other", false
+	reason := "other"
+	wasHashed := false
 	switch {
 	case err == nil, errors.Is(err, tokens.ErrCodeRequired): // the first step of a sign-in with a second factor
 		return
 	case errors.Is(err, tokens.ErrWrongCredentials):
-		reason, wasHashed = "password", true
+		reason = "password"
+		wasHashed = true
 	case errors.Is(err, tokens.ErrWrongCode):
-		reason, wasHashed = "code", true
+		reason = "code"
+		wasHashed = true
 	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes):
 		reason = "limit"
 	}
@@ -260,7 +268,8 @@ func (m *Manager) reportFailure(ctx context.Context, name string, err error) {
 	if !wasHashed && !m.failureLog.Allow(time.Now()) {
 		return
 	}
-	origin, key := fairshare.OriginOf(ctx), "client"
+	origin := fairshare.OriginOf(ctx)
+	key := "client"
 	if origin.IsProxy {
 		key = "proxy"
 	}

@@ -38,14 +38,16 @@ func level9Rule(r access.Rule) access.Rule {
 	if r.Narrow {
 		r.Types = append(slices.Clone(r.Types[:min(len(r.Types), access.MaxRuleList-1)]), narrowMark)
 	}
-	r.Narrow, r.Members = false, false
+	r.Narrow = false
+	r.Members = false
 	return r
 }
 
 // withNarrowRestored returns a rule with Narrow in place of narrowMark.
 func withNarrowRestored(r access.Rule) access.Rule {
 	if r.OverHTTP() && slices.Contains(r.Types, narrowMark) {
-		r.Narrow, r.Types = true, slices.DeleteFunc(slices.Clone(r.Types), func(t record.Type) bool { return t == narrowMark })
+		r.Narrow = true
+		r.Types = slices.DeleteFunc(slices.Clone(r.Types), func(t record.Type) bool { return t == narrowMark })
 	}
 	return r
 }

@@ -120,7 +120,9 @@ type attributingProposer struct {
 func (p *attributingProposer) Propose(ctx context.Context, steps []record.Change) ([]record.Result, error) {
 	steps = slices.Clone(steps)
 	for i := range steps {
-		steps[i].Reason, steps[i].Undoes, steps[i].Partly = p.change.Reason, p.change.Undoes, p.change.Partly
+		steps[i].Reason = p.change.Reason
+		steps[i].Undoes = p.change.Undoes
+		steps[i].Partly = p.change.Partly
 		steps[i].Details = p.change.Details
 	}
 	return p.Proposer.Propose(ctx, steps)
@@ -141,7 +143,7 @@ func annotationOps(view operator.Reader, apex record.Name, ops []record.Op) (out
 	}
 	for _, op := range ops {
 		always := op.Kind.Marker() || op.Kind == record.OpAttributes || history.EndsTrial(&op)
-		if always || annotated[op.Owner.Lower()] && op.Kind != record.OpZoneReturn {
+		if always || (annotated[op.Owner.Lower()] && op.Kind != record.OpZoneReturn) {
 			out = append(out, op)
 		}
 	}

@@ -48,7 +48,8 @@ func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	mine, theirs := record.MustName("mine.a.test."), record.MustName("rival0.a.test.")
+	mine := record.MustName("mine.a.test.")
+	theirs := record.MustName("rival0.a.test.")
 	for try, overtaken := range []bool{true, false} {
 		c := record.Change{
 			ID:  record.RequestID{1, byte(try)},
@@ -136,7 +137,8 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 	kinds := []record.OpKind{record.OpAdd, record.OpRemove, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpNote}
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 4))
-		direct, loaded := newStoreProposer(t), newStoreProposer(t)
+		direct := newStoreProposer(t)
+		loaded := newStoreProposer(t)
 		for _, d := range []*storeProposer{direct, loaded} {
 			d.level = 4
 			loadZone(t, d, "a.test", smallZone)
@@ -161,7 +163,9 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 				case record.OpRemoveRRset:
 					op.Data = nil
 				case record.OpRemoveName:
-					op.Type, op.Data, op.Flags = 0, nil, 0
+					op.Type = 0
+					op.Data = nil
+					op.Flags = 0
 				case record.OpNote:
 					if op, err = record.NoteOp(apex, owner, op.Type, op.TTL, []record.Comment{{Text: fmt.Sprint(i)}}, op.Data); err != nil {
 						t.Fatal(err)

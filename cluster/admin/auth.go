@@ -46,7 +46,7 @@ func (s *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
 // requests to unknown paths, which return 404.
 func checkRole(c operator.Caller, r *http.Request) error {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if c.Role == tokens.Admin || c.Role == tokens.Read && isRead && !isAdminOnly(r.URL.Path) {
+	if c.Role == tokens.Admin || (c.Role == tokens.Read && isRead && !isAdminOnly(r.URL.Path)) {
 		return nil
 	}
 	return fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)

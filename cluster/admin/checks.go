@@ -61,7 +61,8 @@ func (s *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, o
 		case record.OK:
 			total.Status = record.OK
 		}
-		total.Index, total.Zones = max(total.Index, res.Index), append(total.Zones, res.Zones...)
+		total.Index = max(total.Index, res.Index)
+		total.Zones = append(total.Zones, res.Zones...)
 	}
 	return total, err
 }
@@ -88,7 +89,8 @@ func (s *poolOps) drainedAddressNote(address netip.Addr) string {
 	const maxNames = 3
 	omitted := ""
 	if n := len(names) - maxNames; n > 0 {
-		names, omitted = names[:maxNames], fmt.Sprintf(" and %d more", n)
+		names = names[:maxNames]
+		omitted = fmt.Sprintf(" and %d more", n)
 	}
 	return fmt.Sprintf("%v remains in the responses for %s%s until another address is healthy", address, strings.Join(names, ", "), omitted)
 }

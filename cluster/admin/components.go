@@ -177,7 +177,10 @@ type socketServer struct {
 
 // connect gives each component its dependencies. The backend and the Manager must be set.
 func (s *Server) connect(o *Options, cancel context.CancelFunc) {
-	b, status, auth, previews := &s.backend, &s.statusReporter, &s.authenticator, &s.previewer
+	b := &s.backend
+	status := &s.statusReporter
+	auth := &s.authenticator
+	previews := &s.previewer
 	s.statusReporter = statusReporter{
 		accounts: s.Manager, localStatus: o.Local, leading: o.Leading, nodes: o.Nodes, transfers: o.Puller, checks: o.Checks,
 		aliases: o.Aliases, secondaries: o.Arrivals, version: o.Version,

@@ -148,7 +148,8 @@ func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
 		if i := slices.IndexFunc(set.Data, func(d []byte) bool { return record.EqualRData(op.Type, d, op.Data[0]) }); i >= 0 {
 			return record.Unchanged, z, ""
 		}
-		set.Data, set.TTL = append(set.Data, op.Data...), op.TTL
+		set.Data = append(set.Data, op.Data...)
+		set.TTL = op.TTL
 	case record.OpRemove:
 		i := -1
 		if set != nil {
@@ -220,7 +221,8 @@ func (v *fakeView) Close()        {}
 func (v *fakeView) ZoneOf(name record.Name) (best record.Zone, ok bool) {
 	for _, z := range v.zones {
 		if name.In(z.Apex) && (!ok || len(z.Apex) > len(best.Apex)) {
-			best, ok = z.Zone, true
+			best = z.Zone
+			ok = true
 		}
 	}
 	return best, ok

@@ -71,7 +71,7 @@ type connKey struct{}
 func (s *socketServer) admitRequest(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, remote := r.Context().Value(connKey{}).(*adminConn)
-		if !remote && !isLoopback(r.Host) || r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+		if (!remote && !isLoopback(r.Host)) || r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
 			reject(w, http.StatusForbidden, errors.New("requests from browsers are not allowed; send the Host localhost, and no Origin"))
 			return
 		}
@@ -116,7 +116,8 @@ func writeError(w http.ResponseWriter, code int, err error) {
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	b, err := json.Marshal(v)
 	if err != nil {
-		code, b = http.StatusInternalServerError, []byte(`{"error":"the response cannot be encoded as JSON"}`)
+		code = http.StatusInternalServerError
+		b = []byte(`{"error":"the response cannot be encoded as JSON"}`)
 	}
 	setDeadline(http.NewResponseController(w).SetWriteDeadline, writeTimeout)
 	w.Header().Set("Content-Type", "application/json")

@@ -38,7 +38,8 @@ func TestKeyExportClosesViews(t *testing.T) {
 	f := newFakeCluster("example.org")
 	var open atomic.Int32
 	s := newServer(t, f, func(o *Options) {
-		o.Signer, o.Audit = exportSigner{}, auditLog
+		o.Signer = exportSigner{}
+		o.Audit = auditLog
 		o.Reader = func() operator.Reader {
 			open.Add(1)
 			return countedView{f.view(), &open}

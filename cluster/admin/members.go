@@ -56,7 +56,8 @@ func (s *memberOps) ActOnMembers(
 	ctx = cluster.WithMemberAuthor(operator.WithCaller(ctx, caller), caller.Who, caller.Reason)
 	id := q.Get("id")
 	if operation == "leave" || operation == "remove" {
-		status, leaving := s.status.Cluster(ctx), id
+		status := s.status.Cluster(ctx)
+		leaving := id
 		if operation == "leave" {
 			leaving = status.Asked
 		}

@@ -175,7 +175,7 @@ func (a previewApplier) apply(ctx context.Context, c record.Change) (record.Resu
 	}
 	refusal, refused, err := p.previewer.previewSigning(p.Preview, c)
 	mayLoad := a.isRequest && refusal.TooLarge()
-	if err != nil || refused && !mayLoad {
+	if err != nil || (refused && !mayLoad) {
 		return refusal, err
 	}
 	p.state = nil

@@ -110,7 +110,8 @@ func (r *remoteServer) client(cert, token string) *client.Client {
 	r.t.Helper()
 	options := pki.Client{CA: filepath.Join(r.dir, "ca.pem"), Cluster: "eider"}
 	if cert != "" {
-		options.Cert, options.Key = filepath.Join(r.dir, cert+".pem"), filepath.Join(r.dir, cert+".key")
+		options.Cert = filepath.Join(r.dir, cert+".pem")
+		options.Key = filepath.Join(r.dir, cert+".key")
 	}
 	conf, err := options.Config()
 	if err != nil {
@@ -139,7 +140,9 @@ func TestRemoteRoles(t *testing.T) {
 	r.issue(r.ca, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "alice"})
 	r.issue(foreign, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "mallory"})
 	r.issue(r.ca, pki.Name{Cluster: "other", Role: pki.RoleOperator, ID: "bob"})
-	admin, read, metric := r.token("ci", tokens.Admin), r.token("dash", tokens.Read), r.token("prom", tokens.Metrics)
+	admin := r.token("ci", tokens.Admin)
+	read := r.token("dash", tokens.Read)
+	metric := r.token("prom", tokens.Metrics)
 	removed := r.token("gone", tokens.Admin)
 	if _, err := r.tokens.Remove(t.Context(), "gone"); err != nil {
 		t.Fatal(err)

@@ -110,7 +110,8 @@ func nodeZoneStatus(n *monitor.NodeStatus, serial uint32, changes []zoneChange) 
 		status.Why = "unreachable: " + n.Error
 		return status
 	case len(changes) == 0 || n.Applied >= changes[0].index:
-		status.Has, status.Serial = true, &serial
+		status.Has = true
+		status.Serial = &serial
 		if len(changes) > 0 {
 			status.Since = changes[0].time
 		}

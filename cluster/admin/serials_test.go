@@ -44,7 +44,8 @@ func TestRollbackOverLoads(t *testing.T) {
 		// same content.
 		{"journal=bytes:3000", 16828356350984140291},
 	} {
-		journal, seed := tt.journal, tt.seed
+		journal := tt.journal
+		seed := tt.seed
 		d, c := newStoreClient(t)
 		apex := record.MustName("z.test")
 		_, err := d.Propose(t.Context(),
@@ -72,7 +73,8 @@ func TestRollbackOverLoads(t *testing.T) {
 			}
 		}
 		recordSerial()
-		rollbacksOverLoads, lastLoad := 0, 0
+		rollbacksOverLoads := 0
+		lastLoad := 0
 		for i := range 120 {
 			switch {
 			case i%12 == 5:
@@ -115,9 +117,11 @@ func TestRollbackOverLoads(t *testing.T) {
 		}
 		// The difference between two serials equals the difference between their contents.
 		for range 20 {
-			a, b := r.IntN(len(serials)), r.IntN(len(serials))
+			a := r.IntN(len(serials))
+			b := r.IntN(len(serials))
 			a, b = min(a, b), max(a, b)
-			added, removed := map[string]bool{}, map[string]bool{}
+			added := map[string]bool{}
+			removed := map[string]bool{}
 			if _, err := c.Diff(ctx, apex, serials[a], &serials[b], func(l history.DiffLine) error {
 				if l.Type != "SOA" {
 					map[string]map[string]bool{"+": added, "-": removed}[l.Sign][l.Owner+" "+l.Type+" "+l.RData] = true

@@ -263,7 +263,8 @@ func (s *socketServer) serveConn(c *adminConn) {
 
 // serveConnLines serves the line protocol on a connection.
 func (s *socketServer) serveConnLines(c *adminConn) {
-	ctx, serve := operator.WithCaller(s.ctx, c.caller), false
+	ctx := operator.WithCaller(s.ctx, c.caller)
+	serve := false
 	target, err := s.sandboxes.selectConsole(c)
 	if err == nil {
 		ctx, err = readReasonLine(ctx, c)
@@ -307,7 +308,7 @@ func startsWith(in *bufio.Reader, prefixes ...string) (bool, error) {
 			if len(b) >= len(m) && string(b[:len(m)]) == m {
 				return true, nil
 			}
-			possible = possible || len(b) < len(m) && m[:len(b)] == string(b)
+			possible = possible || (len(b) < len(m) && m[:len(b)] == string(b))
 		}
 		if !possible {
 			return false, nil

@@ -508,7 +508,7 @@ func TestWait(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), wait)
 				_, err := c.Wait(ctx, tt.f)
 				cancel()
-				if tt.want == "" && err == nil || tt.want != "" && err != nil && strings.Contains(err.Error(), tt.want) {
+				if (tt.want == "" && err == nil) || (tt.want != "" && err != nil && strings.Contains(err.Error(), tt.want)) {
 					return
 				}
 				if err == nil || wait >= testTimeout {

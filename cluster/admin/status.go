@@ -42,7 +42,8 @@ func (s *statusReporter) Status() monitor.NodeStatus {
 	}
 	if s.secondaries != nil {
 		tally := s.secondaries.Tally()
-		st.Behind, st.Unaudited = tally.Late, tally.Unaudited
+		st.Behind = tally.Late
+		st.Unaudited = tally.Unaudited
 	}
 	s.collector.Fill(&st)
 	return st

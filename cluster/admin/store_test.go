@@ -62,7 +62,8 @@ func (d *storeProposer) Propose(_ context.Context, changes []record.Change) ([]r
 
 // Loading the dump of a zone into another store results in the same dump.
 func TestLoadDumpLoad(t *testing.T) {
-	source, target := newStoreProposer(t), newStoreProposer(t)
+	source := newStoreProposer(t)
+	target := newStoreProposer(t)
 	var text strings.Builder
 	for i := range 3000 {
 		fmt.Fprintf(&text, "n%d 60 A 10.0.%d.%d\n", i, i>>8, i&255)

@@ -26,7 +26,8 @@ func TestManualUndoRestoresTheZonesThatWereNotDeleted(t *testing.T) {
 
 func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	t.Helper()
-	d, reads := newStoreProposer(t), 0
+	d := newStoreProposer(t)
+	reads := 0
 	d.level = record.UndoLevel
 	loadZone(t, d, "a.test", smallZone)
 	loadZone(t, d, "b.test", smallZone)

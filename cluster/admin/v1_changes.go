@@ -177,7 +177,7 @@ func (s *zoneOps) postRefresh(r *request) (any, error) {
 // an invalid member list or feature level.
 func checkReservedSettings(c *record.Change) error {
 	for _, op := range c.Ops {
-		if op.Kind == record.OpReencrypt || op.Kind == record.OpSetting && op.Type == record.SettingSecret {
+		if op.Kind == record.OpReencrypt || (op.Kind == record.OpSetting && op.Type == record.SettingSecret) {
 			return errors.New("the nodes manage the encryption of keys; use `eider key switch-secret`")
 		}
 		if op.Kind == record.OpRestoring {

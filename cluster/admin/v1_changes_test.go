@@ -25,7 +25,7 @@ func TestReservedSettingsAreRefused(t *testing.T) {
 			_, c := newListeningServer(t, newFakeCluster())
 			_, err := c.Propose(t.Context(),
 				[]record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: tt.id, Data: [][]byte{{0xff, 0xff}}}}}})
-			if (err == nil) != tt.ok || err != nil && !strings.Contains(err.Error(), "managed by the nodes") {
+			if (err == nil) != tt.ok || (err != nil && !strings.Contains(err.Error(), "managed by the nodes")) {
 				t.Errorf("got %v", err)
 			}
 		})

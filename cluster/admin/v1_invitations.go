@@ -34,7 +34,9 @@ func (s *Server) postInvitation(ctx context.Context, node inviter, r *request) (
 	if err := r.decode(&offer); err != nil {
 		return nil, withStatus(http.StatusBadRequest, err)
 	}
-	caller, secrets, before := r.caller(), offer.Secrets, s.accessOps.access.Secret.Choice().Current
+	caller := r.caller()
+	secrets := offer.Secrets
+	before := s.accessOps.access.Secret.Choice().Current
 	return node.Invite(ctx, offer, func() error {
 		if err := caller.Verify(); err != nil {
 			return fmt.Errorf("the author of the invitation has lost access: %w", err)

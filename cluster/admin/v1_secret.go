@@ -94,7 +94,8 @@ func (s *accessOps) listSecrets(r *request) (any, error) {
 }
 
 func (s *accessOps) switchSecret(r *request) (any, error) {
-	id, nodes := r.query.Get("id"), s.status.Cluster(r.Context()).Nodes
+	id := r.query.Get("id")
+	nodes := s.status.Cluster(r.Context()).Nodes
 	checkMembers := func() error { return withStatus(http.StatusConflict, checkMaySwitch(nodes, id)) }
 
 	// The record precedes the switch, since the re-encryption hides which secret a key had.
@@ -115,7 +116,7 @@ func secretsOfTheft(nodes []monitor.NodeStatus) (superseded []string, isAfterThe
 	}
 
 	rekey := slices.MaxFunc(nodes, func(a, b monitor.NodeStatus) int { return cmp.Compare(a.Applied, b.Applied) }).Rekey
-	if rekey.MustStartOver() || rekey.IsUnfinished() && len(rekey.Stolen) > 0 {
+	if rekey.MustStartOver() || (rekey.IsUnfinished() && len(rekey.Stolen) > 0) {
 		return rekey.Superseded, true
 	}
 	return nil, false

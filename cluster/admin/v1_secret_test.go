@@ -39,7 +39,8 @@ func TestSecretIsExportedOnlyToItsOwner(t *testing.T) {
 		s := newServer(t, newFakeCluster(), func(o *Options) {
 			o.Audit, o.Access = auditLog, &access.Editor{Secret: access.NewSecret(path)}
 		})
-		w, ctx := httptest.NewRecorder(), context.WithValue(t.Context(), peerUIDKey{}, tt.uid)
+		w := httptest.NewRecorder()
+		ctx := context.WithValue(t.Context(), peerUIDKey{}, tt.uid)
 		s.mux.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/secret/export", nil))
 		if (w.Code == http.StatusOK) != tt.isAllowed || strings.Contains(logged.String(), "secret of the cluster read") != tt.isAllowed {
 			t.Errorf("%s: status %d, audit log %q", tt.rule, w.Code, logged.String())

@@ -132,7 +132,8 @@ func (s *propagationWatcher) Served(ctx context.Context, index uint64) (serving,
 		statusCtx, cancel := context.WithTimeout(ctx, servedStatusTimeout)
 		status := s.status.Cluster(statusCtx)
 		cancel()
-		serving, behind = nil, nil
+		serving = nil
+		behind = nil
 		lagging := false
 		for _, n := range status.Nodes {
 			switch {
@@ -142,7 +143,8 @@ func (s *propagationWatcher) Served(ctx context.Context, index uint64) (serving,
 			case n.Applied >= index:
 				serving = append(serving, n.ID)
 			default:
-				behind, lagging = append(behind, n.ID), true
+				behind = append(behind, n.ID)
+				lagging = true
 			}
 		}
 		if !lagging {

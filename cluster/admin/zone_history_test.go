@@ -160,10 +160,11 @@ func TestRollback(t *testing.T) {
 		if text != contents[target] {
 			t.Fatalf("seed %d, to %d: got\n%s\nwant\n%s", seed, target, text, contents[target])
 		}
-		if result.Status == "OK" && !record.SerialLess(serial, now) || result.Zones[0].Serial != now {
+		if (result.Status == "OK" && !record.SerialLess(serial, now)) || result.Zones[0].Serial != now {
 			t.Errorf("seed %d, to %d: serial %d after %d, response %+v", seed, target, now, serial, result)
 		}
-		contents[now], serial = text, now
+		contents[now] = text
+		serial = now
 	}
 }
 
@@ -182,7 +183,7 @@ func TestHistoryByHTTP(t *testing.T) {
 		got = nil
 		if _, err := c.History(ctx, apex, limit, func(e history.ChangeEntry) error {
 			got = append(got, fmt.Sprintf("%d>%d start=%v changes=%d", e.From-first, e.To-first, e.Start, len(e.Changes)))
-			if !strings.HasPrefix(e.By, "user ") && !strings.HasPrefix(e.By, "uid ") && e.By != "admin socket" || e.Index == 0 {
+			if (!strings.HasPrefix(e.By, "user ") && !strings.HasPrefix(e.By, "uid ") && e.By != "admin socket") || e.Index == 0 {
 				t.Errorf("got %+v", e)
 			}
 			return nil
@@ -207,7 +208,8 @@ func TestHistoryByHTTP(t *testing.T) {
 		})
 		return strings.Join(lines, "|"), err
 	}
-	second, last := first+2, first+6
+	second := first + 2
+	last := first + 6
 	for _, tt := range []struct {
 		rule string
 		from uint32
@@ -228,7 +230,7 @@ func TestHistoryByHTTP(t *testing.T) {
 		{"backwards", last, &second, "", "is older than"},
 	} {
 		got, err := diff(tt.from, tt.to)
-		if got != tt.want || (err == nil) != (tt.fail == "") || err != nil && !strings.Contains(err.Error(), tt.fail) {
+		if got != tt.want || (err == nil) != (tt.fail == "") || (err != nil && !strings.Contains(err.Error(), tt.fail)) {
 			t.Errorf("%s: got %s, %v\nwant %s %s", tt.rule, got, err, tt.want, tt.fail)
 		}
 	}

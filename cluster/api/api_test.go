@@ -84,7 +84,8 @@ func (d *revokingBackend) Cluster(context.Context) monitor.ClusterStatus {
 // The event stream ends when the token of its client is removed.
 func TestWatchEndsWhenTokenIsRemoved(t *testing.T) {
 	t.Parallel()
-	s, w := New(Options{Door: &revokingBackend{storeBackend: &storeBackend{store: storetest.Open(t)}}}), httptest.NewRecorder()
+	s := New(Options{Door: &revokingBackend{storeBackend: &storeBackend{store: storetest.Open(t)}}})
+	w := httptest.NewRecorder()
 	s.ServeHTTP(w, newRequest("GET", "/eider/v1/watch", ""))
 	if n := strings.Count(w.Body.String(), "event: nodes"); w.Code != http.StatusOK || n > 3 {
 		t.Errorf("%d, with %d events about the nodes", w.Code, n)

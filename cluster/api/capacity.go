@@ -104,9 +104,12 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 	start := time.Now()
 	_ = b.control.SetReadDeadline(start.Add(bodyTimeout - b.waited)) // test recorders do not support it
 	n, err := b.ReadCloser.Read(p)
-	b.received, b.waited, b.hasEnded = b.received+n, b.waited+time.Since(start), errors.Is(err, io.EOF)
+	b.received = b.received + n
+	b.waited = b.waited + time.Since(start)
+	b.hasEnded = errors.Is(err, io.EOF)
 	if b.received >= bodyStep {
-		b.received, b.waited = 0, 0
+		b.received = 0
+		b.waited = 0
 	}
 	return n, err
 }

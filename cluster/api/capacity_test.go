@@ -101,7 +101,7 @@ func TestBodyMustMakeProgress(t *testing.T) {
 			}()
 			start := time.Now()
 			_, err := io.ReadAll(&pacedBody{ReadCloser: server, control: http.NewResponseController(connWriter{conn: server})})
-			if errors.Is(err, os.ErrDeadlineExceeded) != isCut || isCut && time.Since(start) != bodyTimeout {
+			if errors.Is(err, os.ErrDeadlineExceeded) != isCut || (isCut && time.Since(start) != bodyTimeout) {
 				t.Errorf("%d bytes at a time: %v after %v", size, err, time.Since(start))
 			}
 			server.Close()

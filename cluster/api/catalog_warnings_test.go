@@ -22,7 +22,8 @@ func (b warningBackend) Do(ctx context.Context, caller operator.Caller, change r
 func TestPowerDNSClientGetsTheWarningsOfACatalogMember(t *testing.T) {
 	n := newCurrentLevelNode(t)
 	n.sendLocal("", `POST changes {"ops":[{"do":"create-zone","name":"catalog.test.","settings":{"catalog":"producer"}}]}`, 200)
-	w, r := httptest.NewRecorder(), newRequest("PUT", "/api/v1/servers/localhost/zones/example.org.", `{"catalog":"catalog.test."}`)
+	w := httptest.NewRecorder()
+	r := newRequest("PUT", "/api/v1/servers/localhost/zones/example.org.", `{"catalog":"catalog.test."}`)
 	r.Header.Set("X-API-Key", n.addToken())
 	New(Options{Door: warningBackend{n.admin}}).ServeHTTP(w, r)
 	if w.Code != http.StatusNoContent || w.Header().Get("Eider-Warning") != "exposed" {
@@ -32,7 +33,8 @@ func TestPowerDNSClientGetsTheWarningsOfACatalogMember(t *testing.T) {
 
 func TestPowerDNSClientGetsTheWarningsOfADeletion(t *testing.T) {
 	n := newCurrentLevelNode(t)
-	w, r := httptest.NewRecorder(), newRequest("DELETE", "/api/v1/servers/localhost/zones/example.org.", "")
+	w := httptest.NewRecorder()
+	r := newRequest("DELETE", "/api/v1/servers/localhost/zones/example.org.", "")
 	r.Header.Set("X-API-Key", n.addToken())
 	New(Options{Door: warningBackend{n.admin}}).ServeHTTP(w, r)
 	if w.Code != http.StatusNoContent || w.Header().Get("Eider-Warning") != "exposed" {

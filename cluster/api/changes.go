@@ -257,7 +257,8 @@ func deletionsFirst(ops []record.Op) []record.Op {
 		}
 		ops = ops[next:]
 		if len(ops) > 0 {
-			out, ops = append(out, ops[0]), ops[1:]
+			out = append(out, ops[0])
+			ops = ops[1:]
 		}
 	}
 	return out
@@ -269,7 +270,7 @@ func parseOwnerAndType(name, typ string) (owner record.Name, t record.Type, err 
 		return owner, 0, err
 	}
 	t, ok := zonefile.ParseType(typ)
-	if !ok || t.Meta() && !t.Local() {
+	if !ok || (t.Meta() && !t.Local()) {
 		return owner, 0, endpoint.Invalidf("%s: unknown record type %.40q", name, typ)
 	}
 	return owner, t, nil
@@ -341,7 +342,8 @@ func (b *opBody) op() (op record.Op, err error) {
 	if op, err = b.target(); err != nil {
 		return op, err
 	}
-	owner, t := op.Owner, op.Type
+	owner := op.Owner
+	t := op.Type
 	op.TTL = zoneconfig.DefaultTTL
 	if b.TTL != nil {
 		op.TTL = *b.TTL

@@ -96,7 +96,8 @@ func TestUnknownInputIsRejected(t *testing.T) {
 			`{"id":"x",` + patch[1:], 204, "",
 		},
 	} {
-		r, w := newRequest(tt.method, tt.path, tt.body), httptest.NewRecorder()
+		r := newRequest(tt.method, tt.path, tt.body)
+		w := httptest.NewRecorder()
 		if tt.path == zones {
 			r.Header.Set("If-Match", `"1"`)
 		}

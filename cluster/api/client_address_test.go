@@ -54,7 +54,8 @@ func TestRequestHasOneClientAddress(t *testing.T) {
 		r := forwardedRequest(tt.peer, tt.host, tt.header)
 		from := s.senderOf(r)
 
-		logged, matched := from.attachTo(r).RemoteAddr, from.origin.RuleAddr.String()
+		logged := from.attachTo(r).RemoteAddr
+		matched := from.origin.RuleAddr.String()
 		if logged != tt.logged || matched != tt.matched || from.isForwarded != tt.isPublic {
 			t.Errorf("%s: logs see %s, rules see %s, public %t; want %s, %s, %t",
 				tt.rule, logged, matched, from.isForwarded, tt.logged, tt.matched, tt.isPublic)

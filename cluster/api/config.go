@@ -30,7 +30,8 @@ func getConfig(c *endpoint.Call, view operator.Reader) error {
 
 // describeConfig combines the stored values with the defaults and the reports of the nodes.
 func describeConfig(stored map[string]string, st monitor.ClusterStatus) client.ClusterConfig {
-	out, reports := client.ClusterConfig{Node: st.Asked}, map[string]*config.SettingsReport{}
+	out := client.ClusterConfig{Node: st.Asked}
+	reports := map[string]*config.SettingsReport{}
 	for i := range st.Nodes {
 		if n := &st.Nodes[i]; n.Conditions.Settings == nil {
 			out.Unknown = append(out.Unknown, n.ID)
@@ -48,7 +49,8 @@ func describeConfig(stored map[string]string, st monitor.ClusterStatus) client.C
 		if strings.HasSuffix(key, clusterconfig.SealedSuffix) {
 			s.Value = "(encrypted)"
 		}
-		s.Files, s.Ignored = map[string]string{}, map[string]string{}
+		s.Files = map[string]string{}
+		s.Ignored = map[string]string{}
 		for id, report := range reports {
 			if own, ok := report.File[key]; ok {
 				s.Files[id] = own.Value

@@ -63,7 +63,8 @@ func (b *opBody) newZoneOps(apex record.Name, t *zoneconfig.Template) (ops []rec
 		if err != nil {
 			return nil, operator.InLabeledField("servers", err)
 		}
-		servers, addresses = append(servers, server...), append(addresses, more...)
+		servers = append(servers, server...)
+		addresses = append(addresses, more...)
 	}
 	if len(b.Settings) > 0 {
 		if settings, err = zoneconfig.SettingOps(apex, b.Settings); err != nil {

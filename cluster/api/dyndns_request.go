@@ -91,7 +91,7 @@ func parseDynDNSAddresses(query url.Values) (addresses []netip.Addr, err error) 
 			a, err := netip.ParseAddr(text)
 			a = a.Unmap()
 			isGroup := a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255})
-			if err != nil || isGroup || a.Zone() != "" && !a.IsLinkLocalUnicast() {
+			if err != nil || isGroup || (a.Zone() != "" && !a.IsLinkLocalUnicast()) {
 				return nil, dynDNSErrorf(replyBadAgent, "%s: invalid address of a host; for example myip=192.0.2.1,2001:db8::1", name)
 			}
 			addresses = append(addresses, a)

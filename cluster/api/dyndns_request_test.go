@@ -28,7 +28,8 @@ func TestDynDNSClient(t *testing.T) {
 		{"an invalid entry", "10.0.0.1:1", []string{"192.0.2.9, unknown"}, "10.0.0.1", false},
 	} {
 		r := httptest.NewRequest(http.MethodGet, dynDNSPath, nil)
-		r.RemoteAddr, r.Header["X-Forwarded-For"] = tt.sender, tt.headers
+		r.RemoteAddr = tt.sender
+		r.Header["X-Forwarded-For"] = tt.headers
 		if got, err := forwardedClient(r, proxies); got.Addr().String() != tt.want || (err == nil) != tt.isKnown {
 			t.Errorf("%s: got %v, %v", tt.rule, got, err)
 		}
@@ -87,7 +88,8 @@ func TestDynDNSAddresses(t *testing.T) {
 		{"system=dyndns&version=1.2", "192.0.2.9", "192.0.2.9", ""},
 	} {
 		r, err := parseDynDNSRequest("hostname=a&"+tt.query, netip.MustParseAddr(tt.from), nil)
-		got, warnings := r.addressText(), strings.Join(r.warnings, "; ")
+		got := r.addressText()
+		warnings := strings.Join(r.warnings, "; ")
 		if err != nil {
 			got = dynDNSReply(err)
 		}

@@ -84,7 +84,8 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)
 	}
-	out, lines := changesPage{Changes: []history.ChangeEntry{}}, 0
+	out := changesPage{Changes: []history.ChangeEntry{}}
+	lines := 0
 	last := uint64(0)
 	for e := range all {
 		if e.Index != last && (len(out.Changes) >= limit || lines > maxPageScan) { // do not split the changes of a log entry
@@ -94,7 +95,8 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 		last = e.Index
 		e.Automatic = timeline.IsAutomatic(&e)
 		if isBrief && e.Added+e.Removed+len(e.Attributes) > maxBriefRecords {
-			e.Changes, e.Attributes = nil, nil
+			e.Changes = nil
+			e.Attributes = nil
 		}
 		endpoint.HideOthersAttributes(view, &e)
 		endpoint.HideClosedNames(view, &e, false)

@@ -197,7 +197,8 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 		c.ListOverrides(err, attempt, options)
 		return err
 	}
-	response.ChangeResult, response.Whole = c.NewChangeResult(res, c.Backend.Different(res)), whole
+	response.ChangeResult = c.NewChangeResult(res, c.Backend.Different(res))
+	response.Whole = whole
 	response.Report.Warnings = c.Warnings()
 	response.addReportWarnings()
 	return c.WriteJSON(http.StatusOK, response)

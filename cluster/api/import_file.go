@@ -56,7 +56,8 @@ func (f *importFile) options() zonefile.Options {
 
 // read parses the file and reports all errors at once.
 func (f *importFile) read() error {
-	f.content, f.warnings = draft.New(f.apex, draft.Bounds{}), []importWarning{}
+	f.content = draft.New(f.apex, draft.Bounds{})
+	f.warnings = []importWarning{}
 	o := f.options()
 	o.Warn = f.addWarning
 	err := f.readRecords(bytes.NewReader(f.text), o, func(rr zonefile.RR) error {
@@ -94,10 +95,14 @@ func (f *importFile) read() error {
 // readSorted reads a file to merge or a large zone file, and sorts its records. Those of a large
 // file are stored in a temporary file.
 func (f *importFile) readSorted(body io.Reader) error {
-	f.records, f.warnings, f.text = new(sorted.Records), []importWarning{}, nil
+	f.records = new(sorted.Records)
+	f.warnings = []importWarning{}
+	f.text = nil
 	o := f.options()
 	o.Warn = f.addWarning
-	hasSOA, count, size := false, 0, 0
+	hasSOA := false
+	count := 0
+	size := 0
 	err := f.readRecords(body, o, func(rr zonefile.RR) error {
 		if f.merge {
 			if err := draft.CheckRecord(f.apex, rr.Owner, rr.Type, rr.Data); err != nil {

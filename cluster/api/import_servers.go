@@ -30,7 +30,8 @@ type ownServers struct {
 
 // readOwnServers returns the name servers for the parameters keep_ns and ns, or nil without these.
 func readOwnServers(c *endpoint.Call, apex record.Name) (*ownServers, error) {
-	keeps, listed := endpoint.IsSet(c.R, "keep_ns"), strings.Fields(strings.Join(c.R.URL.Query()["ns"], " "))
+	keeps := endpoint.IsSet(c.R, "keep_ns")
+	listed := strings.Fields(strings.Join(c.R.URL.Query()["ns"], " "))
 	switch {
 	case !keeps && len(listed) == 0:
 		return nil, nil
@@ -139,7 +140,8 @@ func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func
 // whose name servers are not nodes.
 func (f *importFile) serverWarnings(c *endpoint.Call, view operator.Reader) []importWarning {
 	current := diagnose.NameServers(view, f.apex)
-	code, text := "name_servers_replaced", diagnose.ReplacedNameServers(current, f.servers)
+	code := "name_servers_replaced"
+	text := diagnose.ReplacedNameServers(current, f.servers)
 	if len(current.Data) == 0 && f.own == nil && c.Inspector != nil && !c.IsRestricted() {
 		code = "name_servers_elsewhere"
 		text = c.Inspector.LeadElsewhere(c.R.Context(), inspect.ReadServers(view, f.apex, f.servers, f.serverAddrs))

@@ -85,10 +85,12 @@ func getTopQueries(c *endpoint.Call) error {
 func parseLookup(c *endpoint.Call) (q inspect.Query, err error) {
 	params := c.R.URL.Query()
 	q.Node, q.DNSSEC = params.Get("node"), endpoint.IsSet(c.R, "dnssec")
-	name, typeName := params.Get("name"), cmp.Or(params.Get("type"), "A")
+	name := params.Get("name")
+	typeName := cmp.Or(params.Get("type"), "A")
 	if address, err := netip.ParseAddr(name); err == nil {
 		address = address.Unmap()
-		name, typeName = diagnose.ReverseName(netip.PrefixFrom(address, address.BitLen())), cmp.Or(params.Get("type"), "PTR")
+		name = diagnose.ReverseName(netip.PrefixFrom(address, address.BitLen()))
+		typeName = cmp.Or(params.Get("type"), "PTR")
 	}
 	if q.Name, err = zonefile.ParseName(name); err != nil {
 		return q, endpoint.InvalidField("name", "%v", err)
@@ -135,7 +137,7 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 	q.IsVisible = func(owner record.Name, t record.Type) bool {
 		z, ok := record.ZoneFor(endpoint.Unrestricted(view), owner, t)
 		isReadable := ok && endpoint.IsZoneVisible(view, z.Apex) && endpoint.IsRRsetReadable(view, z.Apex, owner, t)
-		return !c.IsRestricted() || isReadable && !endpoint.HasClosedNames(view, z.Apex, owner, t)
+		return !c.IsRestricted() || (isReadable && !endpoint.HasClosedNames(view, z.Apex, owner, t))
 	}
 	var out lookupResult
 	if out.LookupResult, err = c.Inspector.Lookup(c.R.Context(), q); err != nil {

@@ -51,7 +51,8 @@ func writeOwners(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Z
 		}
 		for _, id := range slices.Sorted(maps.Keys(counts)) {
 			count := counts[id]
-			count.Zone, count.Owner = z.Apex.String(), id
+			count.Zone = z.Apex.String()
+			count.Owner = id
 			if !out.Add(count) {
 				return nil
 			}
@@ -190,29 +191,30 @@ func (r *reassignment) disabledOps(view operator.Reader, z record.Zone) iter.Seq
 }
 
 func (r *reassignment) coversName(name record.Name) bool {
-	return r.name == "" || name.Equal(r.name) || r.below && name.In(r.name)
+	return r.name == "" || name.Equal(r.name) || (r.below && name.In(r.name))
 }
 
 // selectRecords returns the selected records in data, which belongs to set, that do not have the new
 // owner yet.
 func (r *reassignment) selectRecords(view operator.Reader, z record.Zone, set *record.RRset, data [][]byte) [][]byte {
-	if r.t != 0 && set.Type != r.t || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
+	if (r.t != 0 && set.Type != r.t) || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
 		return nil
 	}
 	ownerships := operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
 	return slices.DeleteFunc(slices.Clone(data), func(d []byte) bool {
 		owner := ownerships.Of(set.Type, d).Owner
-		return owner == r.to || owner == record.OwnerReverse || r.from != "" && owner != r.from
+		return owner == r.to || owner == record.OwnerReverse || (r.from != "" && owner != r.from)
 	})
 }
 
 // change returns the change for as many records as fit, and their number. The preconditions keep it
 // from adding a record again that was removed in the meantime.
 func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone]) (change record.Change, out client.OwnerChangeResult) {
-	size, zoneCount := 0, 0
+	size := 0
+	zoneCount := 0
 	for z := range zones {
 		isDone := r.startZone != "" && bytes.Compare(z.Apex.Key(), r.startZone.Key()) < 0
-		if isDone || r.from != "" && !operator.HasClaims(view, z.Apex) {
+		if isDone || (r.from != "" && !operator.HasClaims(view, z.Apex)) {
 			continue
 		}
 		before := len(change.Ops)
@@ -222,7 +224,8 @@ func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone])
 			if out.More {
 				return change, out
 			}
-			change.Ops, out.Records = append(change.Ops, op), out.Records+len(op.Data)-1
+			change.Ops = append(change.Ops, op)
+			out.Records = out.Records + len(op.Data) - 1
 			for _, data := range op.Data {
 				size += recordOverhead + len(z.Apex) + len(op.Owner) + len(data)
 			}

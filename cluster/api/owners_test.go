@@ -22,7 +22,8 @@ func TestReassignmentContinuesAtItsPosition(t *testing.T) {
 	}
 	view := s.View()
 	defer view.Close()
-	r, total := reassignment{to: "git"}, 0
+	r := reassignment{to: "git"}
+	total := 0
 	for range 10 { // the changes are not applied, so only the position ends this
 		_, out := r.change(view, view.Zones())
 		total += out.Records

@@ -61,7 +61,8 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	out, scanned := zonesPage{}, 0
+	out := zonesPage{}
+	scanned := 0
 	var zones []record.Zone
 	for z := range operator.ZonesAfter(view, after) {
 		scanned++
@@ -145,7 +146,7 @@ func (cursor rrsetCursor) includes(set *record.RRset) bool {
 	if cursor.owner == "" || !set.Owner.Equal(cursor.owner) {
 		return false
 	}
-	return set.Type == record.TypeSOA || cursor.t != record.TypeSOA && set.Type <= cursor.t
+	return set.Type == record.TypeSOA || (cursor.t != record.TypeSOA && set.Type <= cursor.t)
 }
 
 // parseTypes parses a comma-separated list of record types.

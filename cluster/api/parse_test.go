@@ -96,7 +96,7 @@ func TestTypedRecords(t *testing.T) {
 	} {
 		got := describeParsed(t, s, tt.body)
 		isProblem := strings.HasPrefix(tt.want, "error") || strings.HasPrefix(tt.want, "warning")
-		if !strings.Contains(got, tt.want) || !isProblem && strings.Contains(got, "error ") {
+		if !strings.Contains(got, tt.want) || (!isProblem && strings.Contains(got, "error ")) {
 			t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // A caller can submit 1,000 changes at once, then 100 per second. Further changes wait, or are
 // rejected if they would wait too long. Other callers are not affected.
 func TestRateLimit(t *testing.T) {
-	p, now := &rateLimiter{}, time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)
+	p := &rateLimiter{}
+	now := time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)
 	for i := range changeBurst {
 		if wait, ok := p.reserve("acme", now); !ok || wait != 0 {
 			t.Fatalf("change %d waits %v, %v", i+1, wait, ok)

@@ -32,7 +32,9 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 	if err := b.checkDisabling(view, &op, &stored, options); err != nil {
 		return nil, err
 	}
-	op.Kind, op.Flags, op.TTL = record.OpRemove, record.OpNoted, stored.TTL
+	op.Kind = record.OpRemove
+	op.Flags = record.OpNoted
+	op.TTL = stored.TTL
 	if len(stored.Data) == 0 {
 		op.TTL = stored.Note.TTL
 	}
@@ -41,7 +43,8 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 	case "remove-disabled":
 		return []record.Op{op}, nil
 	case "enable":
-		op.Kind, op.Flags = record.OpAdd, record.OpNoted|record.OpKeepTTL
+		op.Kind = record.OpAdd
+		op.Flags = record.OpNoted | record.OpKeepTTL
 		op.Data = record.WithoutRDataFold(op.Type, record.SortRData(op.Type, op.Data), stored.Data)
 		if len(op.Data) > 0 {
 			ops = append(ops, op)
@@ -79,7 +82,8 @@ func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *ope
 			b.Name, b.Type, b.Do)
 	}
 	for _, data := range op.Data {
-		isServed, isDisabled := record.HasRData(op.Type, stored.Data, data), record.HasRData(op.Type, stored.Note.Disabled, data)
+		isServed := record.HasRData(op.Type, stored.Data, data)
+		isDisabled := record.HasRData(op.Type, stored.Note.Disabled, data)
 		ownership := stored.Claims.Of(op.Type, data)
 		losesOwnership := (ownership.Owner != "" || ownership.Expires != 0) && operator.FeatureLevel(view) < record.AttributesLevel
 		text := fmt.Sprintf("%s %s %s", op.Owner, b.Type, zonefile.FormatRData(op.Type, data))
@@ -138,7 +142,8 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 			ownership.Owner = writer
 		}
 		isShorter := end != 0 && (end < ownership.Expires || options.Expires != 0)
-		ownership.RData, ownership.Expires = data, 0
+		ownership.RData = data
+		ownership.Expires = 0
 		if isShorter { // record.SetClaim keeps a later end
 			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
 		}
@@ -154,7 +159,8 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 	if op, err = b.target(); err != nil {
 		return op, err
 	}
-	owner, t := op.Owner, op.Type
+	owner := op.Owner
+	t := op.Type
 	z := operator.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
 	set := operator.ReadRRset(endpoint.WithWriters(view), z, owner, t)
 	comments := set.Note

@@ -23,7 +23,8 @@ const (
 func (n *laggingNode) sendLocal(key, line string, want int) string {
 	n.t.Helper()
 	words := strings.SplitN(line+" ", " ", 3)
-	w, r := httptest.NewRecorder(), newRequest(words[0], EiderPrefix+words[1], words[2])
+	w := httptest.NewRecorder()
+	r := newRequest(words[0], EiderPrefix+words[1], words[2])
 	r.Header.Set("Idempotency-Key", key)
 	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "root", Role: tokens.Admin})))
 	if w.Code != want {
@@ -116,7 +117,8 @@ func TestRemovalChecksTheExpectedRule(t *testing.T) {
 func TestUnknownCredentialIsRefusedOnlyWithCurrentData(t *testing.T) {
 	n := newCurrentLevelNode(t)
 	empty := n.snapshot()
-	old, session := n.addToken(), n.addUser()
+	old := n.addToken()
+	session := n.addUser()
 	unrotated := n.snapshot()
 	rotated, err := n.admin.RotateToken(t.Context(), "robot", accounts.TokenRotation{Keep: "0"})
 	noError(t, err)

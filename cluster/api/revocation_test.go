@@ -141,7 +141,8 @@ func (n *laggingNode) snapshot() *store.View {
 func (n *laggingNode) fallBack(view *store.View) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.stale, n.commits = view, 0
+	n.stale = view
+	n.commits = 0
 }
 
 func (n *laggingNode) addToken() string {
@@ -167,7 +168,8 @@ func (n *laggingNode) sessions() *tokens.SessionList {
 
 // send sends a request to http_loc with a token or a session.
 func (n *laggingNode) send(credential, method, path, body string) (int, string) {
-	w, r := httptest.NewRecorder(), newRequest(method, path, body)
+	w := httptest.NewRecorder()
+	r := newRequest(method, path, body)
 	if _, err := tokens.Parse(credential); err == nil {
 		r.Header.Set("X-API-Key", credential)
 	} else {
@@ -287,7 +289,7 @@ func TestRoutesRefuseRevokedCallers(t *testing.T) {
 				}
 				n.fallBack(before)
 				status, text := n.send(credential, r.Method, examplePath(&r.Route), cmp.Or(validBodies[r.Pattern()], "{}"))
-				if n.commits > 0 || status != tt.want && (r.Role == tokens.Admin || status < 400) {
+				if n.commits > 0 || (status != tt.want && (r.Role == tokens.Admin || status < 400)) {
 					t.Errorf("%s: %d changes, status %d, want %d: %.200s", r.Pattern(), n.commits, status, tt.want, text)
 				}
 			}
@@ -298,7 +300,8 @@ func TestRoutesRefuseRevokedCallers(t *testing.T) {
 // The same holds for the routes of operator_loc.
 func TestOperatorRoutesRefuseRemovedToken(t *testing.T) {
 	n := newLaggingNode(t)
-	c, before := n.remoteClient(n.addToken()), n.snapshot()
+	c := n.remoteClient(n.addToken())
+	before := n.snapshot()
 	_, err := n.admin.RemoveToken(t.Context(), "robot")
 	noError(t, err)
 	changes := []record.Change{{Ops: []record.Op{{Kind: record.OpRemoveName, Owner: record.Name("\x03www\x07example\x03org\x00")}}}}

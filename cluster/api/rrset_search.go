@@ -108,7 +108,7 @@ func (search *rrsetSearch) searchZone(
 		if hasComments { // owners are stored with the comments
 			stored = operator.WithAttributes(view, z.Apex, set)
 		}
-		isListed := len(set.Data) > 0 || search.details && isListedWithoutRecords(set.Type, &stored.Note)
+		isListed := len(set.Data) > 0 || (search.details && isListedWithoutRecords(set.Type, &stored.Note))
 		if !isListed || cursor.includes(&set) {
 			continue
 		}
@@ -148,21 +148,21 @@ func (search *rrsetSearch) matches(set *operator.StoredRRset, row *endpoint.RRse
 	}
 	for i, text := range row.Records {
 		mayDiffer := strings.Contains(text, `\`) || strings.Contains(text, "xn--")
-		if search.match(text) || mayDiffer && search.match(zonefile.ReadableRData(set.Type, set.Data[i])) {
+		if search.match(text) || (mayDiffer && search.match(zonefile.ReadableRData(set.Type, set.Data[i]))) {
 			return true
 		}
 	}
 	matchesData := func(data []byte) bool {
 		return search.match(zonefile.FormatRData(set.Type, data)) || search.match(zonefile.ReadableRData(set.Type, data))
 	}
-	return search.details && slices.ContainsFunc(set.Note.Disabled, matchesData) ||
+	return (search.details && slices.ContainsFunc(set.Note.Disabled, matchesData)) ||
 		slices.ContainsFunc(row.Comments, func(c endpoint.Comment) bool { return search.match(c.Text) })
 }
 
 // isListedWithoutRecords reports whether an RRset has disabled records, or comments on addresses,
 // which a POOL or an ALIAS may generate.
 func isListedWithoutRecords(t record.Type, comments *record.Note) bool {
-	return len(comments.Disabled) > 0 || t.Address() && len(comments.UserComments()) > 0
+	return len(comments.Disabled) > 0 || (t.Address() && len(comments.UserComments()) > 0)
 }
 
 // withCommentedRRsets inserts an empty RRset for each commented one that isListedWithoutRecords and

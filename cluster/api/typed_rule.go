@@ -19,7 +19,8 @@ import (
 // depends on the existing zones.
 func addRuleRoute() *endpoint.Route {
 	r := previewedRoute(http.MethodPost, endpoint.EiderPath+"/rules", "add an access rule", http.StatusCreated, addRule)
-	r.In, r.Query = access.Rule{}, append(r.Query, parameters.ForceRule)
+	r.In = access.Rule{}
+	r.Query = append(r.Query, parameters.ForceRule)
 	return r
 }
 
@@ -39,7 +40,8 @@ func addRule(ctx context.Context, c *endpoint.Call, _ noBody) (_ access.Rule, er
 
 func replaceRuleRoute() *endpoint.Route {
 	r := previewedRoute(http.MethodPut, endpoint.EiderPath+"/rules/{id}", "replace an access rule", http.StatusNoContent, replaceRule)
-	r.In, r.Query = access.Rule{}, append(r.Query, parameters.ExpectedRule, parameters.ForceRule)
+	r.In = access.Rule{}
+	r.Query = append(r.Query, parameters.ExpectedRule, parameters.ForceRule)
 	return r.WithAdmin()
 }
 

@@ -70,7 +70,8 @@ func (userBackend) Redeem(string, string) (operator.Caller, error) {
 
 // send returns the status and the body of the response to a request of the Eider API.
 func (a testAPI) send(method, path, body string, header ...string) string {
-	r, w := newRequest(method, "/eider/v1"+path, body), httptest.NewRecorder()
+	r := newRequest(method, "/eider/v1"+path, body)
+	w := httptest.NewRecorder()
 	if len(header) == 2 {
 		r.Header.Set(header[0], header[1])
 	}
@@ -133,7 +134,8 @@ func TestVersionCoversAllThatWasSeen(t *testing.T) {
 			}
 			seen := a.versionOfWWW()
 			a.change(tt.query, tt.other)
-			current, got := a.versionOfWWW(), edit("first", seen)
+			current := a.versionOfWWW()
+			got := edit("first", seen)
 			a.expect(got, tt.status+" {")
 			if tt.status == "412" {
 				a.expect(got, `"precondition_failed"`, `"zone":"a.test."`, current)
@@ -196,7 +198,9 @@ func TestStepsChangeAttributes(t *testing.T) {
 
 func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 	type request struct{ query, step string }
-	disable, enable, add := www("disable", firstAddress), www("enable", firstAddress), www("add", firstAddress)
+	disable := www("disable", firstAddress)
+	enable := www("enable", firstAddress)
+	add := www("add", firstAddress)
 	for _, tt := range []struct {
 		rule     string
 		level    byte
@@ -232,7 +236,8 @@ func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 
 func TestDisabledRecordsShareTheTTLOfTheirRRset(t *testing.T) {
 	const second = `"records":["192.0.2.2"]`
-	disable, enable := www("disable", firstAddress), www("enable", firstAddress)
+	disable := www("disable", firstAddress)
+	enable := www("enable", firstAddress)
 	for _, tt := range []struct {
 		rule  string
 		steps []string
@@ -254,8 +259,10 @@ func TestDisabledRecordsShareTheTTLOfTheirRRset(t *testing.T) {
 
 func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
 	const second = `"records":["192.0.2.2"]`
-	disable, enable := www("disable", firstAddress), www("enable", firstAddress)
-	removeSecond, addSecond := www("remove", second), www("add", `"ttl":999,`+second)
+	disable := www("disable", firstAddress)
+	enable := www("enable", firstAddress)
+	removeSecond := www("remove", second)
+	addSecond := www("add", `"ttl":999,`+second)
 	setTTL := www("add", `"ttl":999,`+firstAddress)
 	for _, tt := range []struct {
 		rule          string
@@ -336,7 +343,8 @@ func (p racingProposer) Propose(ctx context.Context, changes []record.Change) ([
 }
 
 func TestDisablingRevivesNoRemovedRecord(t *testing.T) {
-	s, removal := loadTestZones(t, 7), storetest.Remove(t, "www.a.test. 60 A 192.0.2.1")
+	s := loadTestZones(t, 7)
+	removal := storetest.Remove(t, "www.a.test. 60 A 192.0.2.1")
 	a := newTestAPIOf(t, s, racingProposer{storeProposer{s, 7}, &removal})
 	a.expect(a.send("POST", "/changes", `{"ops":[`+www("disable", firstAddress)+`]}`), "422 {", "does not exist")
 	a.expect(a.send("GET", "/zones/a.test/rrsets?details=1", ""), "!192.0.2.1")
@@ -351,7 +359,8 @@ func TestSearchMatchesReadableForms(t *testing.T) {
 
 // An edit between the comparison of the version and the commit is a conflict, too.
 func TestStateMachineComparesDigests(t *testing.T) {
-	s, name := loadTestZones(t, 7), record.MustName("www.a.test.")
+	s := loadTestZones(t, 7)
+	name := record.MustName("www.a.test.")
 	view := s.View()
 	defer view.Close()
 	zone, _ := view.ZoneOf(name)

@@ -21,7 +21,8 @@ func getViews(c *endpoint.Call, state operator.Reader) error {
 }
 
 func getView(c *endpoint.Call, state operator.Reader) error {
-	list, name := zoneconfig.ClientViews(state), c.R.PathValue("name")
+	list := zoneconfig.ClientViews(state)
+	name := c.R.PathValue("name")
 	i := slices.IndexFunc(list, func(v record.ClientView) bool { return v.Name == name })
 	if i < 0 {
 		return endpoint.Errorf(http.StatusNotFound, "view %s does not exist", name)

@@ -192,7 +192,10 @@ func changeEvents(changes []history.ChangeEntry, complete bool, after, index uin
 			id = 0
 		}
 		event := newEvent("change", id, e)
-		event.index, event.owner, event.change, event.id = e.Index, e.OwnerID, e, id
+		event.index = e.Index
+		event.owner = e.OwnerID
+		event.change = e
+		event.id = id
 		event.zone, _ = record.ParseName(e.Zone) // was formatted from a name
 		out = append(out, event)
 	}

@@ -69,7 +69,7 @@ func TestWholeZoneSigningDuringConcurrentChanges(t *testing.T) {
 			}
 			w := httptest.NewRecorder()
 			s.ServeHTTP(w, r)
-			if w.Code != status || status == http.StatusOK && !strings.Contains(w.Body.String(), `"OK"`) {
+			if w.Code != status || (status == http.StatusOK && !strings.Contains(w.Body.String(), `"OK"`)) {
 				t.Errorf("%s: request %d: %d %s, want %d", tt.rule, i+1, w.Code, w.Body, status)
 			}
 		}

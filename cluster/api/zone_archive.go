@@ -73,7 +73,8 @@ func writeArchive(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", `attachment; filename="zones.zip"`)
 	archive := zip.NewWriter(c)
-	now, names := time.Now(), map[string]bool{}
+	now := time.Now()
+	names := map[string]bool{}
 	for z := range zones {
 		w, err := archive.CreateHeader(&zip.FileHeader{Name: archiveFileName(z.Apex, names), Method: zip.Deflate, Modified: now})
 		if err == nil {
@@ -93,7 +94,7 @@ func writeArchive(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.
 // yet in names.
 func archiveFileName(apex record.Name, names map[string]bool) string {
 	name := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '-' || r == '.' || r == '_' {
+		if (r >= 'a' && r <= 'z') || (r >= '0' && r <= '9') || r == '-' || r == '.' || r == '_' {
 			return r
 		}
 		return '_'

@@ -27,7 +27,10 @@ func getSigning(c *endpoint.Call) error {
 func writeSigningStatus(c *endpoint.Call, z record.Zone) error {
 	signed, err := c.Admin.SigningStatus(z.Apex)
 	if errors.Is(err, signer.ErrNotSigned) {
-		signed.Zone, signed.Serial, signed.State, err = z.Apex.String(), z.Serial, stateUnsigned, nil
+		signed.Zone = z.Apex.String()
+		signed.Serial = z.Serial
+		signed.State = stateUnsigned
+		err = nil
 	}
 	if err != nil {
 		return err

@@ -19,7 +19,8 @@ var statesParameter = endpoint.Parameter{
 
 // zoneLines returns the entries of zones in the list of zones.
 func (s *Server) zoneLines(c *endpoint.Call, view operator.Reader, zones []record.Zone, withCounts bool) []admin.ZoneLine {
-	lines, wantsStates := make([]admin.ZoneLine, len(zones)), endpoint.IsSet(c.R, "states")
+	lines := make([]admin.ZoneLine, len(zones))
+	wantsStates := endpoint.IsSet(c.R, "states")
 	for i, z := range zones {
 		lines[i] = c.ZoneLine(view, z)
 		switch {

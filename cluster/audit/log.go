@@ -102,7 +102,10 @@ func (l *Log) PrepareSwitch(path string) (activate func(), err error) {
 		if !isRegular || !os.SameFile(l.info, info) || info.Size() == 0 {
 			l.backlog.written = 0 // the new file needs the whole line
 		}
-		l.path, l.file, l.info, l.isPipe = path, f, info, !isRegular
+		l.path = path
+		l.file = f
+		l.info = info
+		l.isPipe = !isRegular
 		l.fileLog.Store(fileLog)
 		l.job.Finish(nil)
 	}, nil

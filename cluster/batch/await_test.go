@@ -24,9 +24,11 @@ func (s blockedFSM) Restore(io.ReadCloser) error { return nil }
 // Await does not leave a goroutine behind if Raft never completes the future.
 func TestAwaitLeavesNoGoroutine(t *testing.T) {
 	conf := raft.DefaultConfig()
-	conf.LocalID, conf.LogOutput = "0", io.Discard
+	conf.LocalID = "0"
+	conf.LogOutput = io.Discard
 	address, transport := raft.NewInmemTransport("")
-	log, fsm := raft.NewInmemStore(), make(blockedFSM)
+	log := raft.NewInmemStore()
+	fsm := make(blockedFSM)
 	servers := raft.Configuration{Servers: []raft.Server{{ID: "0", Address: address}}}
 	if err := raft.BootstrapCluster(conf, log, log, raft.NewInmemSnapshotStore(), transport, servers); err != nil {
 		t.Fatal(err)

@@ -150,7 +150,9 @@ type entryPart struct {
 func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	size, full, at := 0, false, 0
+	size := 0
+	full := false
+	at := 0
 	remaining := b.queue[:0]
 	for ; at < len(b.queue) && !full; at++ {
 		p := b.queue[at]

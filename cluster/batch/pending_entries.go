@@ -77,7 +77,8 @@ func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, 
 		if previous != nil { // deliver results in the order of the log
 			<-previous.done
 		}
-		entry.callers, entry.err = len(parts)+b.queuedCallers(), err
+		entry.callers = len(parts) + b.queuedCallers()
+		entry.err = err
 		deliverResults(parts, results, index, err)
 		b.addInFlight(-maxRequests(entry))
 		close(entry.done)

@@ -110,7 +110,8 @@ func (w *testCluster) dial(node string, to netip.Addr) (net.Conn, error) {
 
 func (w *testCluster) request(to string, q []byte) ([]byte, error) {
 	w.mu.Lock()
-	dead, c := w.dead[to], w.checkers[to]
+	dead := w.dead[to]
+	c := w.checkers[to]
 	w.mu.Unlock()
 	if dead || c == nil {
 		return nil, errors.New("node unavailable")
@@ -143,7 +144,7 @@ func (w *testCluster) propose(node string, changes []record.Change) ([]record.Re
 			case record.OpObserve:
 				s := record.Subject(op.Data[0])
 				now, exists := w.observed[s]
-				if was := op.Data[1]; exists != (len(was) > 0) || exists && string(now.Encode()) != string(was) {
+				if was := op.Data[1]; exists != (len(was) > 0) || (exists && string(now.Encode()) != string(was)) {
 					continue // its precondition does not hold
 				}
 				delete(w.observed, s)
@@ -157,12 +158,14 @@ func (w *testCluster) propose(node string, changes []record.Change) ([]record.Re
 			case record.OpRemake:
 				at := poolName{op.Zone, op.Owner}
 				if want := w.expectedAnswer(at); w.answers[at] != want {
-					w.answers[at], moved = want, true
+					w.answers[at] = want
+					moved = true
 				}
 			}
 		}
 		if moved {
-			w.authors, w.times = append(w.authors, c.By), append(w.times, time.Now())
+			w.authors = append(w.authors, c.By)
+			w.times = append(w.times, time.Now())
 		}
 		out = append(out, record.Result{Status: record.OK, Index: w.index})
 	}
@@ -356,7 +359,8 @@ func TestLeaderFailureDuringStateChange(t *testing.T) {
 					if seen-1 != step {
 						return nil
 					}
-					w.leader, w.dead["0"] = "", true
+					w.leader = ""
+					w.dead["0"] = true
 					time.AfterFunc(2*time.Second, func() { w.locked(func() { w.leader = "1" }) })
 					return errors.New("connection lost")
 				}
@@ -416,7 +420,7 @@ func TestFlappingServer(t *testing.T) {
 				w.locked(func() { w.down[addr1] = !w.down[addr1] })
 				time.Sleep(15 * time.Second)
 			}
-			if n := len(w.authors) - before; n > 20 || hour == 0 && n == 0 {
+			if n := len(w.authors) - before; n > 20 || (hour == 0 && n == 0) {
 				t.Errorf("%d new serials in hour %d", n, hour)
 			}
 			w.locked(func() { w.leader = fmt.Sprint((hour + 1) % 3) })

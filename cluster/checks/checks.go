@@ -131,7 +131,8 @@ func Open(o Options) *Checker {
 	}
 	c.reports.reports = map[string]nodeReport{}
 	c.reports.lastRequest = map[string]time.Time{}
-	c.updates.zones, c.updates.refused = map[record.Name]bool{}, map[poolName]refusedUpdate{}
+	c.updates.zones = map[record.Name]bool{}
+	c.updates.refused = map[poolName]refusedUpdate{}
 	c.updates.completed.L = &c.updates.mu
 	c.local = newLocalProbes(o.ID, o.Eyes, o.Now, func(out Outcome) { c.probes[out].Add(1) })
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -154,7 +155,8 @@ func (c *Checker) Close() {
 
 // runProbes starts the probes that are due. Without addresses, it polls less often.
 func (c *Checker) runProbes() {
-	fast, slow := time.NewTimer(probeTick), scheduling.NewTicker(leaderTick)
+	fast := time.NewTimer(probeTick)
+	slow := scheduling.NewTicker(leaderTick)
 	defer fast.Stop()
 	defer slow.Stop()
 	job := c.o.Jobs.Add("starting health checks")
@@ -244,14 +246,16 @@ func (c *Checker) refreshState() *poolState {
 	if v == nil {
 		return nil
 	}
-	old, now := c.state.Load(), c.o.Now()
+	old := c.state.Load()
+	now := c.o.Now()
 	if old == nil {
 		old = &poolState{}
 	}
 	// View.Same ignores created and deleted zones, so every entry is followed by a read, even if it
 	// is the last one.
 	isReadDue := c.readIndex != v.Applied() && now.Sub(c.lastRead) > max(poolReadInterval, poolReadShare*c.readDuration)
-	samePools, sameObservations := false, false
+	samePools := false
+	sameObservations := false
 	if c.lastView != nil {
 		if old.applied == v.Applied() && !isReadDue {
 			v.Close()

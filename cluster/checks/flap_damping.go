@@ -37,7 +37,9 @@ func (s *flapHistory) recordHold(until time.Time) {
 	if until.Equal(s.holdEnd) {
 		return
 	}
-	s.holds, s.holdEnd, s.changes = s.holds+1, until, nil
+	s.holds = s.holds + 1
+	s.holdEnd = until
+	s.changes = nil
 }
 
 // holdTime returns the time for which the address must be held down if its state changes now, or 0

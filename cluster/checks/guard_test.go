@@ -118,7 +118,8 @@ func TestGuard(t *testing.T) {
 		{"RFC 9637: documentation", "[3fff::10]:443", nil, healthyResult},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			at, m := netip.MustParseAddrPort(tt.at), &mockDialer{}
+			at := netip.MustParseAddrPort(tt.at)
+			m := &mockDialer{}
 			g := &Guard{Allow: allow(t, tt.allow...), Own: own}
 			shouldProbe, err := g.ShouldProbe(at)
 			got := probed
@@ -126,8 +127,8 @@ func TestGuard(t *testing.T) {
 			case err != nil:
 				got = rejected
 				if !errors.Is(err, ErrForbidden) ||
-					!strings.Contains(err.Error(), at.Addr().Unmap().WithZone("").String()) &&
-						at.Addr().Zone() == "" && !at.Addr().Is4In6() {
+					(!strings.Contains(err.Error(), at.Addr().Unmap().WithZone("").String()) &&
+						at.Addr().Zone() == "" && !at.Addr().Is4In6()) {
 					t.Errorf("%s: the error does not contain the address: %v", tt.at, err)
 				}
 			case !shouldProbe:

@@ -173,7 +173,7 @@ func hostHeader(a netip.Addr, c *record.Check) string {
 			name = "[" + name + "]"
 		}
 	}
-	if c.Kind == record.CheckHTTP && c.Port != 80 || c.Kind == record.CheckHTTPS && c.Port != 443 {
+	if (c.Kind == record.CheckHTTP && c.Port != 80) || (c.Kind == record.CheckHTTPS && c.Port != 443) {
 		name += ":" + strconv.Itoa(int(c.Port))
 	}
 	return name

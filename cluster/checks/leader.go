@@ -171,7 +171,8 @@ func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 		s := state.targets[k]
 		return s != nil && state.observed[s.subject].State == record.Down, s != nil
 	}
-	tallies, disputed := c.votes.count(probers, reports, down), []record.Subject(nil)
+	tallies := c.votes.count(probers, reports, down)
+	disputed := []record.Subject(nil)
 	for k, t := range tallies {
 		if t.isDisputed() {
 			disputed = append(disputed, state.targets[k].subject)
@@ -189,7 +190,8 @@ func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 			next.Until = now.Add(holdTime).Unix()
 			next.By = fmt.Sprintf("%s, held down for %v because it changes too often", next.By, holdTime)
 			if next.State == record.Up {
-				next.State, next.Since = record.Down, previous.Since
+				next.State = record.Down
+				next.Since = previous.Since
 			}
 		}
 		list = append(list, stateChange{s.subject, &previous, &next, t.outcome})
@@ -285,7 +287,8 @@ func (state *poolState) splitBatches(names []poolName) (list [][]poolName) {
 		}
 		size += n
 		if size > maxBatch {
-			list, size = append(list, nil), n
+			list = append(list, nil)
+			size = n
 		}
 		list[len(list)-1] = append(list[len(list)-1], name)
 	}
@@ -295,7 +298,8 @@ func (state *poolState) splitBatches(names []poolName) (list [][]poolName) {
 // batchReason returns the reason for a change of several names: that of the first one, and the
 // number of other reasons.
 func (state *poolState) batchReason(names []poolName) string {
-	first, reasons := state.reason(names[0]), map[string]bool{}
+	first := state.reason(names[0])
+	reasons := map[string]bool{}
 	for _, name := range names[1:] {
 		if reason := state.reason(name); reason != first {
 			reasons[reason] = true

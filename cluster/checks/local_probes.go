@@ -107,7 +107,8 @@ func (l *localProbes) startProbes(ctx context.Context) {
 		case assignedNode(k, round, len(l.schedule.Nodes)) != position:
 			s.round = round
 		case l.active < maxActiveProbes:
-			s.round, s.active = round, true
+			s.round = round
+			s.active = true
 			l.active++
 			l.running.Go(func() {
 				o := l.prober.Probe(ctx, s.address, &s.check)
@@ -129,9 +130,12 @@ func (l *localProbes) recordResult(s *probeState, o Outcome) {
 	up, conclusive := o.health()
 	wasUp, wasConclusive := s.outcome.health()
 	if s.streak == 0 || conclusive != wasConclusive || up != wasUp {
-		s.streak, s.since = 0, now
+		s.streak = 0
+		s.since = now
 	}
-	s.active, s.outcome, s.last = false, o, now
+	s.active = false
+	s.outcome = o
+	s.last = now
 	s.streak++
 	if up {
 		l.lastHealthy = now

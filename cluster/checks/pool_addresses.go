@@ -80,7 +80,9 @@ func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolNam
 		o = override // an override takes precedence over health checks
 	}
 	if o.State != 0 {
-		out.State, out.Since, out.By = o.State.String(), time.Unix(o.Since, 0).UTC(), o.By
+		out.State = o.State.String()
+		out.Since = time.Unix(o.Since, 0).UTC()
+		out.By = o.By
 		if o.Until > c.o.Now().Unix() {
 			out.Until = time.Unix(o.Until, 0).UTC()
 		}
@@ -88,7 +90,8 @@ func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolNam
 	var last time.Time
 	for _, n := range results {
 		if !n.Up && n.At.After(last) {
-			last, out.Error = n.At, n.Saw
+			last = n.At
+			out.Error = n.Saw
 		}
 	}
 	if a, k, _, err := s.Split(); err == nil && k.Kind != "" {
@@ -202,7 +205,8 @@ func (c *Checker) Changes(override Override, by string) ([]record.Change, error)
 	if state == nil || len(state.namesByAddress[override.Address]) == 0 {
 		return nil, fmt.Errorf("%v: %w; `eider check` lists all addresses", override.Address, ErrNoPool)
 	}
-	s, now := record.SubjectOf(override.Address, nil), c.o.Now()
+	s := record.SubjectOf(override.Address, nil)
+	now := c.o.Now()
 	previous := state.observed[s]
 	var next *record.Observation
 	reason := fmt.Sprintf("%v controlled by health checks", override.Address)

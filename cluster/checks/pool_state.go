@@ -89,7 +89,8 @@ func parsePool(rdata []byte) (*parsedPool, error) {
 		for _, a := range group {
 			s := record.SubjectOf(a, &pool.Check)
 			out.groups[i] = append(out.groups[i], s)
-			out.addresses, out.subjects = append(out.addresses, a), append(out.subjects, s)
+			out.addresses = append(out.addresses, a)
+			out.subjects = append(out.subjects, s)
 			if pool.Check.Kind != "" && findRange(documentationRanges, a) == nil {
 				out.targets = append(out.targets, &checkTarget{key: subjectKey(s), subject: s, address: a, check: pool.Check})
 			}
@@ -234,7 +235,7 @@ func newFlapTracker() *flapTracker {
 func (received *flapTracker) update(state *poolState) {
 	for s, current := range state.observed {
 		before := received.observed[s]
-		if current.State == 0 || current.State == before.State && current.Until == before.Until {
+		if current.State == 0 || (current.State == before.State && current.Until == before.Until) {
 			continue
 		}
 		history := received.flaps[s]
@@ -244,7 +245,7 @@ func (received *flapTracker) update(state *poolState) {
 		}
 		if current.Until != 0 && current.State == record.Down {
 			history.recordHold(time.Unix(current.Until, 0))
-		} else if current.State != before.State && before.State != 0 || current.State == record.Down {
+		} else if (current.State != before.State && before.State != 0) || current.State == record.Down {
 			history.recordChange(time.Unix(current.Since, 0))
 		}
 	}

@@ -88,7 +88,7 @@ func (o Outcome) String() string {
 
 // health reports whether the address is healthy. conclusive is false if the outcome does not tell.
 func (o Outcome) health() (isHealthy, conclusive bool) {
-	return o == healthy, o > notProbed && o < localFailure || o == badRedirect
+	return o == healthy, (o > notProbed && o < localFailure) || o == badRedirect
 }
 
 // connect opens all connections of this package. It asks the Guard about the exact address

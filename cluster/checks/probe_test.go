@@ -60,7 +60,8 @@ func TestProbe(t *testing.T) {
 		fmt.Fprint(w, "well")
 	})
 	pages.HandleFunc("/hangs", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	plain, secure := httptest.NewServer(pages), httptest.NewUnstartedServer(pages)
+	plain := httptest.NewServer(pages)
+	secure := httptest.NewUnstartedServer(pages)
 	secure.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // one test connects to it without TLS
 	secure.StartTLS()
 	t.Cleanup(plain.Close)

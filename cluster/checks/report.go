@@ -92,7 +92,8 @@ func (state *poolState) unhealthyPools() (out []UnhealthyPool) {
 		if i < 0 {
 			continue
 		}
-		p, since := pools[i], int64(0)
+		p := pools[i]
+		since := int64(0)
 		for j, a := range p.addresses {
 			since = max(since, state.observed[p.subjects[j]].Since, state.observed[record.SubjectOf(a, nil)].Since)
 		}

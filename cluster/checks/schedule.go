@@ -59,14 +59,16 @@ func chooseProbers(candidates []candidate) []string {
 	var chosen []string
 	labelCounts := map[[2]string]int{} // number of selected nodes with a label
 	for len(chosen) < maxProbers && len(candidates) > 0 {
-		best, lowest := 0, -1
+		best := 0
+		lowest := -1
 		for i, c := range candidates {
 			common := 0
 			for name, value := range c.labels {
 				common += labelCounts[[2]string{name, value}]
 			}
 			if lowest < 0 || common < lowest {
-				best, lowest = i, common
+				best = i
+				lowest = common
 			}
 		}
 		for name, value := range candidates[best].labels {

@@ -35,7 +35,8 @@ func (c *Checker) Stats() Stats {
 	_, out.Paused = c.Paused()
 	_, out.Outdated = c.Outdated(0)
 	for i := range c.probes {
-		outcome, n := "blind", c.probes[i].Load()
+		outcome := "blind"
+		n := c.probes[i].Load()
 		switch up, conclusive := Outcome(i).health(); {
 		case up:
 			outcome = "up"

@@ -69,7 +69,8 @@ func TestBatchSize(t *testing.T) {
 		var names []poolName
 		for i := range 1000 {
 			at := poolName{"z.", record.Name(fmt.Sprint(i))}
-			names, w.pools[at] = append(names, at), []*parsedPool{p}
+			names = append(names, at)
+			w.pools[at] = []*parsedPool{p}
 		}
 		all := 0
 		list := w.splitBatches(names)

@@ -88,7 +88,9 @@ func (c voteCounter) count(probers int, reports []nodeReport, down func(key uint
 			case !usable:
 				t.probers--
 			case up == isDown:
-				t.disagreeing, t.outcome, t.streaks[received.node] = t.disagreeing+1, r.outcome, r.streak
+				t.disagreeing = t.disagreeing + 1
+				t.outcome = r.outcome
+				t.streaks[received.node] = r.streak
 			}
 		}
 	}

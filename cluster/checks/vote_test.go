@@ -22,7 +22,8 @@ func emptyReport(node string) nodeReport {
 
 func TestStateDecision(t *testing.T) {
 	dark := func(received nodeReport, dark, good time.Duration) nodeReport {
-		received.report.AllDown, received.report.LastUp = dark.Milliseconds(), good.Milliseconds()
+		received.report.AllDown = dark.Milliseconds()
+		received.report.LastUp = good.Milliseconds()
 		return received
 	}
 	for _, tt := range []struct {
@@ -127,7 +128,8 @@ func TestStateDecision(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			j, down := voteCounter{}, func(k uint64) (bool, bool) { return tt.down, k == 1 }
+			j := voteCounter{}
+			down := func(k uint64) (bool, bool) { return tt.down, k == 1 }
 			tallies := j.count(tt.lookers, tt.all, down)
 			if tt.later != nil {
 				tallies = j.count(tt.lookers, tt.later, down)
@@ -185,7 +187,9 @@ func (s *sim) run(from, to int64) {
 		var all []nodeReport
 		for n := range s.nodes {
 			r := report{AllDown: -1, LastUp: -1}
-			dark, anyGood, anyDown := int64(0), false, false
+			dark := int64(0)
+			anyGood := false
+			anyDown := false
 			for i, k := range s.keys {
 				v := s.results[[2]int{n, i}]
 				if v == nil {
@@ -197,7 +201,10 @@ func (s *sim) run(from, to int64) {
 					if assignedNode(k, now, s.nodes) == n {
 						down := !s.up(n, i, clock)
 						if !v.any || down != v.down {
-							v.down, v.runs, v.since, v.any = down, 0, clock, true
+							v.down = down
+							v.runs = 0
+							v.since = clock
+							v.any = true
 						}
 						v.runs++
 						if !down {
@@ -209,7 +216,8 @@ func (s *sim) run(from, to int64) {
 					continue
 				}
 				if v.down {
-					anyDown, dark = true, max(dark, v.since)
+					anyDown = true
+					dark = max(dark, v.since)
 				} else {
 					anyGood = true
 				}
@@ -233,7 +241,8 @@ func (s *sim) run(from, to int64) {
 		for k, t := range s.votes.count(s.nodes, all, func(k uint64) (bool, bool) { i, ok := index[k]; return ok && s.down[i], ok }) {
 			if t.isDecided() {
 				i := index[k]
-				s.down[i], s.changedAt[i] = !s.down[i], clock
+				s.down[i] = !s.down[i]
+				s.changedAt[i] = clock
 				s.changes++
 			}
 		}
@@ -248,7 +257,8 @@ func newSim(t *rapid.T) *sim {
 		votes:   voteCounter{},
 	}
 	s.keys = rapid.SliceOfNDistinct(rapid.Uint64(), 1, 6, rapid.ID).Draw(t, "keys")
-	s.down, s.changedAt = make([]bool, len(s.keys)), make([]int64, len(s.keys))
+	s.down = make([]bool, len(s.keys))
+	s.changedAt = make([]int64, len(s.keys))
 	return s
 }
 
@@ -267,7 +277,8 @@ func TestFailureIsDetectedInTime(t *testing.T) {
 		s := newSim(t)
 		every := s.every.Milliseconds()
 		calm := simStart + 2*int64(s.nodes)*every
-		dies, lives := calm+rapid.Int64Range(0, every).Draw(t, "dies"), int64(1<<62)
+		dies := calm + rapid.Int64Range(0, every).Draw(t, "dies")
+		lives := int64(1 << 62)
 		dead := rapid.SliceOfN(rapid.Bool(), len(s.keys), len(s.keys)).Draw(t, "dead")
 		s.up = func(_, i int, clock int64) bool { return !dead[i] || clock < dies || clock >= lives }
 		s.run(simStart, dies)

@@ -27,7 +27,8 @@ func transact(t *testing.T, c *client.Client, params url.Values, steps ...client
 
 func TestPreconditionsCompareWhatIsListed(t *testing.T) {
 	const reverse = "113.0.203.in-addr.arpa."
-	ctx, c := t.Context(), connectAs(t, prod.Token)
+	ctx := t.Context()
+	c := connectAs(t, prod.Token)
 	must(client.RouteSetView.Call(ctx, c, nil, record.ClientView{
 		Name: "office", Prefixes: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
 	}))
@@ -80,7 +81,9 @@ func TestPreconditionsCompareWhatIsListed(t *testing.T) {
 }
 
 func TestRefusalsAdviseNoFlags(t *testing.T) {
-	ctx, c, zone := t.Context(), connectAs(t, prod.Token), rand.Text()+".test."
+	ctx := t.Context()
+	c := connectAs(t, prod.Token)
+	zone := rand.Text() + ".test."
 	asOwner := url.Values{"owner": {"dhcp"}}
 	transact(t, c, nil, client.Step{Do: "create-zone", Name: zone})
 	transact(t, c, asOwner, client.Step{Do: "add", Name: zone, Type: "A", Records: []string{"192.0.2.1"}})

@@ -93,12 +93,14 @@ type attempt struct {
 // run calls send until a node responds, as far as how allows. If a change may have been applied, but
 // no response says so, the error wraps operator.ErrUnknown.
 func (c *Client) run(ctx context.Context, how repetition, isChange bool, send func(context.Context, *attempt) error) error {
-	f, start := c.failover, time.Now()
+	f := c.failover
+	start := time.Now()
 	if how == byRequest && (f == nil || !f.hasRequestIDs) {
 		how = ifNotSent
 	}
 	request := operator.Request{ID: operator.NewRequestID()}
-	sentEarlier, unavailable := false, 0
+	sentEarlier := false
+	unavailable := 0
 	for attempts := 1; ; attempts++ {
 		a := &attempt{node: c.node()}
 		if how == byRequest {
@@ -121,7 +123,7 @@ func (c *Client) run(ctx context.Context, how repetition, isChange bool, send fu
 			next = selectWithin(ctx, append(f.others(a.node), a.node))
 		}
 		if !repeat || next.Node == nil {
-			if isChange && (sentEarlier && !a.settled || a.sent.Load() && !a.responded) {
+			if isChange && ((sentEarlier && !a.settled) || (a.sent.Load() && !a.responded)) {
 				return unknownOutcome(err)
 			}
 			return err
@@ -188,7 +190,7 @@ func (f *failover) sendWatched(
 	err = send(sending, a)
 	stopWatching()
 	next = <-found
-	if next.Node != nil && (!a.responded || how == harmless && err == nil) { // the rest of the response is cut off
+	if next.Node != nil && (!a.responded || (how == harmless && err == nil)) { // the rest of the response is cut off
 		a.responded = false
 		return next, fmt.Errorf("%s: %w", a.node.address, errNodeHangs)
 	}
@@ -209,7 +211,7 @@ func (f *failover) watch(ctx context.Context, node *Client, canRepeat bool) Sele
 		probing, cancel := context.WithTimeout(ctx, silence)
 		status, err := node.Status(probing)
 		cancel()
-		if ctx.Err() != nil || err == nil && (!canRepeat || KnowsLeader(&status)) {
+		if ctx.Err() != nil || (err == nil && (!canRepeat || KnowsLeader(&status))) {
 			continue
 		}
 		other := selectWithin(ctx, f.others(node))
@@ -316,10 +318,13 @@ func Select(ctx context.Context, nodes []*Client, preferred func(*NodeStatus) bo
 			switch {
 			case p.err != nil:
 			case preferred(&p.status):
-				best.Node, best.Status = nodes[p.position], p.status
+				best.Node = nodes[p.position]
+				best.Status = p.status
 				return best
 			case best.Node == nil:
-				best.Node, best.Status, settled = nodes[p.position], p.status, time.After(preferenceWait)
+				best.Node = nodes[p.position]
+				best.Status = p.status
+				settled = time.After(preferenceWait)
 			}
 		}
 	}

@@ -86,7 +86,7 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 			c := Select(t.Context(), nodes[:1], KnowsLeader).WithFailover(t.Context(), nodes)
 			defer c.Close()
 			err := tt.send(c)
-			if moved.Load() != tt.moves || errors.Is(err, operator.ErrUnknown) != tt.unknown || err != nil && !tt.unknown {
+			if moved.Load() != tt.moves || errors.Is(err, operator.ErrUnknown) != tt.unknown || (err != nil && !tt.unknown) {
 				t.Errorf("moved %t, error %v", moved.Load(), err)
 			}
 		})

@@ -61,7 +61,8 @@ func DecodeChanges(body []byte) ([]record.Change, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: change %d: %w", errFrame, len(changes), err)
 		}
-		changes, body = append(changes, c), body[n:]
+		changes = append(changes, c)
+		body = body[n:]
 	}
 	return changes, nil
 }

@@ -58,7 +58,8 @@ func (a *attempt) exchangeLines(ctx context.Context, lines []string) ([]string, 
 			return slices.Repeat([]string{result}, len(lines)), nil
 		}
 		if replies[0] != "OK" {
-			a.responded, a.unavailable = true, true
+			a.responded = true
+			a.unavailable = true
 			return nil, errors.New(operator.Sanitize(replies[0]))
 		}
 		a.settled = true

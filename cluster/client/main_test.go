@@ -57,11 +57,15 @@ func nodeConfig(dir string) (conf *config.Config, unused string) {
 	free := must(eidertest.FreePorts(4))
 	address := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", free[i]) }
 	conf = config.Default()
-	conf.Cluster, conf.CAFile, conf.Limits.TuneThreads = "examples", filepath.Join(dir, "ca.pem"), false
+	conf.Cluster = "examples"
+	conf.CAFile = filepath.Join(dir, "ca.pem")
+	conf.Limits.TuneThreads = false
 	self := &conf.Nodes[0]
 	self.RaftLoc, self.OperatorLoc, self.QueryLoc = address(0), address(1), []string{address(2)}
-	self.DataDir, self.AdminLoc = filepath.Join(dir, "data"), filepath.Join(dir, config.AdminSocketName)
-	self.CertFile, self.KeyFile = filepath.Join(dir, "node.pem"), filepath.Join(dir, "node.key")
+	self.DataDir = filepath.Join(dir, "data")
+	self.AdminLoc = filepath.Join(dir, config.AdminSocketName)
+	self.CertFile = filepath.Join(dir, "node.pem")
+	self.KeyFile = filepath.Join(dir, "node.key")
 
 	ca := must(pki.NewCA(conf.Cluster, time.Now(), 48*time.Hour))
 	cert, key, err := ca.Issue(pki.Name{Cluster: conf.Cluster, Role: pki.RoleNode, ID: self.ID}, nil, time.Now(), 24*time.Hour)

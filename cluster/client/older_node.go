@@ -97,7 +97,7 @@ func changesRequirement(changes []record.Change) (r requirement) {
 // checkRelease returns an error if the node of an attempt is too old for a request.
 func (a *attempt) checkRelease(ctx context.Context, r requirement) error {
 	// A sandbox changes nothing, so dry runs with the options of earlier releases stay accepted.
-	if r.level == 0 || a.node.sandbox != "" && r.level < record.Level9 {
+	if r.level == 0 || (a.node.sandbox != "" && r.level < record.Level9) {
 		return nil
 	}
 	outside := *a.node

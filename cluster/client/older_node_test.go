@@ -78,7 +78,7 @@ func TestOlderNodesGetNoOptionThatTheyLack(t *testing.T) {
 			node.Close()
 			server.Close()
 			isRefused := err != nil && strings.HasPrefix(err.Error(), "node ns1 runs an older release")
-			if isRefused != (level < tt.level) || isRefused && received.Load() {
+			if isRefused != (level < tt.level) || (isRefused && received.Load()) {
 				t.Errorf("%s at level %d: %v; received: %v", tt.rule, level, err, received.Load())
 			}
 		}

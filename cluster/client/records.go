@@ -260,14 +260,16 @@ func parseRRset(records []string) (set textRRset, err error) {
 		if err != nil {
 			return set, fmt.Errorf("%q: %w", text, err)
 		}
-		name, typ := rr.Owner.String(), zonefile.TypeString(rr.Type)
+		name := rr.Owner.String()
+		typ := zonefile.TypeString(rr.Type)
 		if i == 0 {
-			set.Name, set.Type = name, typ
+			set.Name = name
+			set.Type = typ
 		}
 		if rr.HasTTL && set.TTL == nil {
 			set.TTL = &rr.TTL
 		}
-		if !set.hasNameAndType(name, typ) || rr.HasTTL && rr.TTL != *set.TTL {
+		if !set.hasNameAndType(name, typ) || (rr.HasTTL && rr.TTL != *set.TTL) {
 			return set, fmt.Errorf("%q: the records of an RRset must have the same name, type and TTL", text)
 		}
 		set.Records = append(set.Records, zonefile.FormatRData(rr.Type, rr.Data))

@@ -49,7 +49,9 @@ func TestListedRecordsAreValidArguments(t *testing.T) {
 func TestRefusalsAreErrorsAndChangeNothing(t *testing.T) {
 	const name, set, other = "r.example.org", "r.example.org A", "r.example.org 60 A 192.0.2.2"
 	stored := []string{"r.example.org. 60 A 192.0.2.1"}
-	ctx, c, id := t.Context(), connectAs(t, prod.Token), strings.ToLower(rand.Text())
+	ctx := t.Context()
+	c := connectAs(t, prod.Token)
+	id := strings.ToLower(rand.Text())
 	must(c.SetRecords(ctx, stored))
 	reader := connectAs(t, must(c.AddToken(ctx, "r"+id, tokens.Read, 0)).Token)
 	must(client.RouteTransaction.Call(ctx, c, url.Values{"owner": {"dhcp"}}, client.Transaction{Ops: []client.Step{

@@ -34,7 +34,7 @@ func TestEveryRefusalIsARefusedError(t *testing.T) {
 		})
 		_, err := c.Keys(t.Context())
 		var got *RefusedError
-		if errors.As(err, &got) != (want != nil) || want != nil && *got != *want || !errors.As(err, new(*RequestError)) {
+		if errors.As(err, &got) != (want != nil) || (want != nil && *got != *want) || !errors.As(err, new(*RequestError)) {
 			t.Errorf("status %d: got %v (%+v), want %+v and a RequestError", status, err, got, want)
 		}
 	}

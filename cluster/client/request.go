@@ -81,7 +81,8 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 		return nil, err
 	}
 	isUnknown := resp.StatusCode == http.StatusGatewayTimeout && !isRead(method)
-	a.responded, a.unavailable = true, resp.StatusCode == http.StatusServiceUnavailable || isUnknown
+	a.responded = true
+	a.unavailable = resp.StatusCode == http.StatusServiceUnavailable || isUnknown
 	a.settled = a.request != "" && resp.Header.Get(RequestHeader) == a.request
 	if resp.StatusCode/100 != 2 {
 		defer resp.Body.Close()

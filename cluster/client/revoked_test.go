@@ -12,9 +12,11 @@ import (
 )
 
 func TestNewConnectionsRejectSavedRevocations(t *testing.T) {
-	contexts, path := must(os.ReadFile(os.Getenv(client.ContextsFileVariable))), filepath.Join(t.TempDir(), "new", "contexts.json")
+	contexts := must(os.ReadFile(os.Getenv(client.ContextsFileVariable)))
+	path := filepath.Join(t.TempDir(), "new", "contexts.json")
 	t.Setenv(client.ContextsFileVariable, path)
-	ctx, c := t.Context(), connectAs(t, prod.Token)
+	ctx := t.Context()
+	c := connectAs(t, prod.Token)
 	var valid []client.NodeCertificate
 	check(eidertest.Until("the certificate is recorded", func() bool {
 		valid = must(client.RouteNodeCertificates.Call(ctx, c, nil, client.NoBody{}))

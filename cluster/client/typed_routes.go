@@ -45,7 +45,7 @@ func postJSON[In, Out any](path, summary string, q query) JSONRoute[In, Out] {
 // a deadline or makes a change, the client waits a little longer, so that the node can report the outcome.
 func (r JSONRoute[In, Out]) call(ctx context.Context, c *Client, q url.Values, in In) (Out, error) {
 	params := c.queryParams(ctx, r.Route, q)
-	if r.Method != http.MethodGet || r.HasParameter("timeout") && !r.HasParameter("consistency") {
+	if r.Method != http.MethodGet || (r.HasParameter("timeout") && !r.HasParameter("consistency")) {
 		var cancel context.CancelFunc
 		ctx, cancel = withGrace(ctx)
 		defer cancel()

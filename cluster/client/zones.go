@@ -82,10 +82,10 @@ func (c *Client) ZoneWithFindings(ctx context.Context, apex record.Name) (ZoneDe
 func (c *Client) GeneratedRecords(ctx context.Context, apex record.Name) (generated draft.Generated, err error) {
 	z, err := c.Zone(ctx, apex)
 	for _, s := range z.Settings {
-		generated.Digest = generated.Digest || s.Set && s.Key == "zonemd"
-		generated.Signatures = generated.Signatures || s.Set && s.Key == "dnssec"
-		generated.Reverse = generated.Reverse || s.Set && s.Key == "reverse"
-		generated.Catalog = generated.Catalog || s.Key == "catalog" && s.Value == record.CatalogProducer
+		generated.Digest = generated.Digest || (s.Set && s.Key == "zonemd")
+		generated.Signatures = generated.Signatures || (s.Set && s.Key == "dnssec")
+		generated.Reverse = generated.Reverse || (s.Set && s.Key == "reverse")
+		generated.Catalog = generated.Catalog || (s.Key == "catalog" && s.Value == record.CatalogProducer)
 	}
 	return generated, err
 }
@@ -99,7 +99,7 @@ func (c *Client) GeneratedContent(ctx context.Context, current *draft.Content) (
 	}
 	types := map[record.Type]bool{}
 	for set := range current.RRsets() {
-		if set.Type == record.TypeDS || set.Type == record.TypePTR && generated.Reverse {
+		if set.Type == record.TypeDS || (set.Type == record.TypePTR && generated.Reverse) {
 			types[set.Type] = true
 		}
 	}

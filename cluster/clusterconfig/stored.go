@@ -114,14 +114,15 @@ func normalize(key, text string) (string, error) {
 
 // Restore returns the change that sets the values of a backup. With exact, it removes all others.
 func Restore(current, saved slots.Reader, exact bool) (record.Change, error) {
-	values, restored := Read(current), Read(saved)
+	values := Read(current)
+	restored := Read(saved)
 	isHTTPS := func(key string) bool { return strings.HasPrefix(key, HTTPSPrefix) }
 	const serve = HTTPSPrefix + "serve"
 	if !exact && restored[serve] == "" && values[serve] != "" { // what remains of a disabled listener does not replace an open one
 		maps.DeleteFunc(restored, func(key, _ string) bool { return isHTTPS(key) })
 	}
 	hasHTTPS := slices.ContainsFunc(slices.Collect(maps.Keys(restored)), isHTTPS) // these only make sense together
-	maps.DeleteFunc(values, func(key, _ string) bool { return exact || hasHTTPS && isHTTPS(key) })
+	maps.DeleteFunc(values, func(key, _ string) bool { return exact || (hasHTTPS && isHTTPS(key)) })
 	maps.Copy(values, restored)
 	if err := config.CheckSettings(values); err != nil {
 		return record.Change{}, fmt.Errorf("they conflict with those of the cluster: %w", err)
@@ -132,7 +133,8 @@ func Restore(current, saved slots.Reader, exact bool) (record.Change, error) {
 // replace returns the change after which the list has exactly these values. An entry keeps its slot,
 // and none takes a slot that the same change frees, so that each event of the history is about one key.
 func replace(view slots.Reader, values map[string]string) (record.Change, error) {
-	edit, unused := list.Edit(view), map[entry]int{}
+	edit := list.Edit(view)
+	unused := map[entry]int{}
 	for slot, e := range list.All(view) {
 		unused[entry{Name: e.Name, Part: e.Part}] = slot
 	}
@@ -167,7 +169,8 @@ func split(text string) (parts []string) {
 		if end == 0 {
 			break
 		}
-		parts, text = append(parts, text[:end]), text[end:]
+		parts = append(parts, text[:end])
+		text = text[end:]
 	}
 	return append(parts, text)
 }

@@ -56,7 +56,8 @@ func TestValuesHaveTheChecksOfTheFile(t *testing.T) {
 }
 
 func TestBackupWithDisabledHTTPSKeepsAnOpenListener(t *testing.T) {
-	current, saved := state{}, state{}
+	current := state{}
+	saved := state{}
 	current.apply(Change(current, map[string]string{"https.serve": "web", "https.allow": "10.0.0.0/8"}, nil))
 	saved.apply(Change(saved, map[string]string{"https.allow": "::/0"}, nil))
 	if change, err := Restore(current, saved, false); err != nil || len(change.Ops) > 0 || len(Read(current)) != 2 {
@@ -69,14 +70,16 @@ func TestLongestListIsStoredAndRestored(t *testing.T) {
 	for i := range config.MaxPrefixes {
 		prefixes = append(prefixes, fmt.Sprintf("2001:db8:1111:2222:3333:4444:5555:%x/128", i))
 	}
-	s, saved := state{}, state{}
+	s := state{}
+	saved := state{}
 	want := func(s state, err error, values map[string]string) {
 		t.Helper()
 		if got := Read(s); err != nil || !maps.Equal(got, values) {
 			t.Fatalf("%.80q, %v", got, err)
 		}
 	}
-	long, short := map[string]string{"proxy_from": strings.Join(prefixes, ","), "limits.rrl": "1"}, map[string]string{"proxy_from": "::1"}
+	long := map[string]string{"proxy_from": strings.Join(prefixes, ","), "limits.rrl": "1"}
+	short := map[string]string{"proxy_from": "::1"}
 	want(s, s.apply(Change(s, long, nil)), long)
 	want(saved, saved.apply(Change(saved, short, nil)), short)
 	want(s, s.apply(Restore(s, saved, false)), map[string]string{"proxy_from": "::1", "limits.rrl": "1"})

@@ -270,7 +270,9 @@ func (c *Cluster) Stop(i int) {
 func (c *Cluster) shutDown(ctx context.Context, i int) {
 	c.tb.Helper()
 	c.mu.Lock()
-	n, m, keys := c.nodes[i], c.machines[i], c.keepers[i]
+	n := c.nodes[i]
+	m := c.machines[i]
+	keys := c.keepers[i]
 	c.nodes[i] = nil
 	c.mu.Unlock()
 	if n == nil {
@@ -413,9 +415,12 @@ func (c *Cluster) WaitEqual() {
 		seen := false
 		for i := range c.running() {
 			m := c.Machine(i)
-			index, d := m.StateMachine.Applied(), m.Digest()
+			index := m.StateMachine.Applied()
+			d := m.Digest()
 			if !seen {
-				first, digest, seen = index, d, true
+				first = index
+				digest = d
+				seen = true
 			}
 			if index != first {
 				return fmt.Errorf("node %d is at index %d, another at %d", i, index, first)

@@ -20,7 +20,7 @@ func (l *heldConn) Write(b []byte) (int, error) {
 	limit := l.maxWrite()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.held = l.held || limit > 0 && len(b) > limit
+	l.held = l.held || (limit > 0 && len(b) > limit)
 	if l.held {
 		l.buffer = append(l.buffer, b...)
 		return len(b), nil

@@ -242,7 +242,8 @@ func (l *Ledger) Snapshot() (raft.FSMSnapshot, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.state
-	s.Seen, s.Answers = maps.Clone(s.Seen), maps.Clone(s.Answers)
+	s.Seen = maps.Clone(s.Seen)
+	s.Answers = maps.Clone(s.Answers)
 	return ledgerSnapshot(s), nil
 }
 

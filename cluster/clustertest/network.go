@@ -28,7 +28,8 @@ func (c *Cluster) currentHost(i int) netip.Addr {
 
 // Connect changes o so that a node runs on the host of node i.
 func (c *Cluster) Connect(i int, o *cluster.Options) {
-	o.Dial, o.Activity = c.dialer(i), &scheduling.Activity{}
+	o.Dial = c.dialer(i)
+	o.Activity = &scheduling.Activity{}
 	if network := c.options.Network; network != nil {
 		o.Listen = func(address string, _ bool) (net.Listener, error) { return network.Listen(address) }
 	}

@@ -228,7 +228,7 @@ func isHostName(s string) bool {
 // the same host. Host names are compared as text.
 func (t listener) overlaps(other listener) bool {
 	switch {
-	case t.port != other.port || t.network == "quic" && other.network == "tcp" || t.network == "tcp" && other.network == "quic":
+	case t.port != other.port || (t.network == "quic" && other.network == "tcp") || (t.network == "tcp" && other.network == "quic"):
 		return false
 	case t.host == "" || other.host == "":
 		return t.nodeHost == other.nodeHost
@@ -249,7 +249,7 @@ func hostOf(raftLoc string) string {
 
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
+	return host == "localhost" || (err == nil && ip.IsLoopback())
 }
 
 // nextFree returns t with the next unused port, as a suggestion.
@@ -283,7 +283,8 @@ func ParseCheckTarget(text string) (t CheckTarget, err error) {
 		if err != nil || n == 0 {
 			return t, fmt.Errorf("%q has the invalid port %q (must be from 1 to 65535)", text, port)
 		}
-		t.Port, prefix = uint16(n), host
+		t.Port = uint16(n)
+		prefix = host
 		if host == "" {
 			return t, nil
 		}

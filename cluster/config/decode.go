@@ -141,7 +141,7 @@ func CheckID(id string) error {
 }
 
 func isInvalidIDRune(r rune) bool {
-	return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
+	return !((r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || r == '.' || r == '-' || r == '_')
 }
 
 func (d *decoder) node(path, id string, o *object) Node {
@@ -217,7 +217,7 @@ func (d *decoder) labels(path string, v any, to *map[string]string) {
 	for _, key := range o.keys {
 		value := ""
 		stringValue(&value, `"north"`).decode(d, join(path, key), o.values[key])
-		if !isLabel(key) || value != "" && !isLabel(value) {
+		if !isLabel(key) || (value != "" && !isLabel(value)) {
 			d.problem("%s: %s: label names and values must have 1 to %d printable bytes", path, describe(key+"="+value), MaxLabel)
 			return
 		}
@@ -293,7 +293,8 @@ func parseResolver(text string) (netip.AddrPort, error) {
 func ParsePrefix(text string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(text)
 	if addr, addrErr := netip.ParseAddr(text); addrErr == nil && addr.Zone() == "" {
-		p, err = netip.PrefixFrom(addr, addr.BitLen()), nil
+		p = netip.PrefixFrom(addr, addr.BitLen())
+		err = nil
 	}
 	switch {
 	case err != nil || p.Addr().Is4In6():

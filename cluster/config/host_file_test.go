@@ -18,7 +18,8 @@ func TestHostFileInheritsOnlySharedSettings(t *testing.T) {
 		{"the file of all hosts", HostFile{Base: base}, true, true},
 	} {
 		tt.file.Node, _ = ParseInitialNode("ns2=192.0.2.2")
-		tt.file.Cluster, tt.file.BackupDir = "prod", "backups"
+		tt.file.Cluster = "prod"
+		tt.file.BackupDir = "backups"
 		text, c, err := tt.file.Encode()
 		if err != nil || !c.NoBootstrap || c.Backup.Dir != "backups" {
 			t.Fatalf("%s: %v\n%s", tt.rule, err, text)

@@ -33,9 +33,11 @@ func ParseInitialNode(text string) (Node, error) { return parseInitial(text, fal
 func ParseInitialWitness(text string) (Node, error) { return parseInitial(text, true) }
 
 func parseInitial(text string, witness bool) (Node, error) {
-	syntax, maxPorts := "ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], for example ns1=192.0.2.1 or ns1=[2001:db8::1]:4321:53", "three"
+	syntax := "ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], for example ns1=192.0.2.1 or ns1=[2001:db8::1]:4321:53"
+	maxPorts := "three"
 	if witness {
-		syntax, maxPorts = "ID=HOST[:RAFTPORT[:OPERATORPORT]], for example nas=192.0.2.3 or nas=[2001:db8::3]:4321", "two"
+		syntax = "ID=HOST[:RAFTPORT[:OPERATORPORT]], for example nas=192.0.2.3 or nas=[2001:db8::3]:4321"
+		maxPorts = "two"
 	}
 	invalid := func(why string) (Node, error) {
 		return Node{}, fmt.Errorf("%q %s; expected %s", text, why, syntax)
@@ -49,7 +51,7 @@ func parseInitial(text string, witness bool) (Node, error) {
 	}
 	var host, ports string
 	if rest, bracket := strings.CutPrefix(addr, "["); bracket {
-		if host, ports, ok = strings.Cut(rest, "]"); !ok || ports != "" && ports[0] != ':' {
+		if host, ports, ok = strings.Cut(rest, "]"); !ok || (ports != "" && ports[0] != ':') {
 			return invalid("has an address without a closing ]")
 		}
 		if ip, err := netip.ParseAddr(host); err != nil || !ip.Is6() {
@@ -68,7 +70,8 @@ func parseInitial(text string, witness bool) (Node, error) {
 		return invalid("has an invalid IP address")
 	}
 	n := Node{ID: id, Voter: true, Witness: witness}
-	raft, query := strconv.Itoa(initialRaftPort), strconv.Itoa(initialQueryPort)
+	raft := strconv.Itoa(initialRaftPort)
+	query := strconv.Itoa(initialQueryPort)
 	list := strings.Split(ports, ":")
 	if ports != "" {
 		if witness {
@@ -182,7 +185,8 @@ func setOperatorLocs(nodes []Node) {
 		for port := initialOperatorPort; loc == "" || used[loc]; port++ { // at most three iterations per node
 			loc = net.JoinHostPort(host, strconv.Itoa(port))
 		}
-		nodes[i].OperatorLoc, used[loc] = loc, true
+		nodes[i].OperatorLoc = loc
+		used[loc] = true
 	}
 }
 

@@ -20,7 +20,8 @@ func manualKeys(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	keys, prefix := map[string]string{}, ""
+	keys := map[string]string{}
+	prefix := ""
 	code := regexp.MustCompile("`([^`]+)`")
 	for line := range strings.Lines(string(text)) {
 		if title, ok := strings.CutPrefix(line, "## "); ok {
@@ -64,7 +65,8 @@ func TestManualHasEveryKey(t *testing.T) {
 		}
 	}
 	delete(read, "nodes.ID.dnstap")
-	got, want := slices.Sorted(maps.Keys(manualKeys(t))), slices.Sorted(maps.Keys(read))
+	got := slices.Sorted(maps.Keys(manualKeys(t)))
+	want := slices.Sorted(maps.Keys(read))
 	for _, key := range want {
 		if !slices.Contains(got, key) {
 			t.Errorf("%s does not explain %s", manualPage, key)

@@ -15,7 +15,8 @@ func (c *Config) Reloaded(next *Config, id string) *Config {
 		node, _ = c.Node(id)
 	}
 	out := c.withSettingsOf(next, node, id)
-	out.OpenID, out.source = next.OpenID, next.source
+	out.OpenID = next.OpenID
+	out.source = next.source
 	out.AutoJoin = next.AutoJoin && c.TLS() // the cluster port stays unencrypted until a restart
 	if i := slices.Index(out.IDs(), id); i >= 0 {
 		out.Nodes[i].reload(&node, c.CAFile == next.CAFile)
@@ -27,19 +28,34 @@ func (c *Config) Reloaded(next *Config, id string) *Config {
 // node id from node.
 func (c *Config) withSettingsOf(next *Config, node Node, id string) *Config {
 	out := *c
-	out.QueryACL, out.CheckAllow, out.Backup, out.AutoZone = next.QueryACL, next.CheckAllow, next.Backup, next.AutoZone
-	out.SecondFactor, out.Resolvers = next.SecondFactor, next.Resolvers
-	out.TopQueries, out.NoAutoZone = next.TopQueries, next.NoAutoZone
-	from, to := &next.Limits, &out.Limits
-	to.RRL, to.RRLSlip, to.RRLExempt = from.RRL, from.RRLSlip, from.RRLExempt
-	to.TCPConnections, to.TCPPerClient = from.TCPConnections, from.TCPPerClient
-	to.Transfers, to.TransferRate, to.PullMemory = from.Transfers, from.TransferRate, from.PullMemory
+	out.QueryACL = next.QueryACL
+	out.CheckAllow = next.CheckAllow
+	out.Backup = next.Backup
+	out.AutoZone = next.AutoZone
+	out.SecondFactor = next.SecondFactor
+	out.Resolvers = next.Resolvers
+	out.TopQueries = next.TopQueries
+	out.NoAutoZone = next.NoAutoZone
+	from := &next.Limits
+	to := &out.Limits
+	to.RRL = from.RRL
+	to.RRLSlip = from.RRLSlip
+	to.RRLExempt = from.RRLExempt
+	to.TCPConnections = from.TCPConnections
+	to.TCPPerClient = from.TCPPerClient
+	to.Transfers = from.Transfers
+	to.TransferRate = from.TransferRate
+	to.PullMemory = from.PullMemory
 	to.NotifyRate = from.NotifyRate
-	to.UpdateLeaseMin, to.UpdateLeaseMax, to.UpdateKeyLeaseMax = from.UpdateLeaseMin, from.UpdateLeaseMax, from.UpdateKeyLeaseMax
+	to.UpdateLeaseMin = from.UpdateLeaseMin
+	to.UpdateLeaseMax = from.UpdateLeaseMax
+	to.UpdateKeyLeaseMax = from.UpdateKeyLeaseMax
 	out.Nodes = slices.Clone(c.Nodes)
 	for i := range out.Nodes {
 		if n := &out.Nodes[i]; n.ID == id {
-			n.ProxyFrom, n.Stale, n.ExternalURL = node.ProxyFrom, node.Stale, node.ExternalURL
+			n.ProxyFrom = node.ProxyFrom
+			n.Stale = node.Stale
+			n.ExternalURL = node.ExternalURL
 			n.HTTPProxyFrom = node.HTTPProxyFrom
 		}
 	}
@@ -49,16 +65,21 @@ func (c *Config) withSettingsOf(next *Config, node Node, id string) *Config {
 // reload copies the other reloadable keys of next. Certificates can only be replaced: adding the
 // first changes listeners, and those of the cluster port depend on the CA.
 func (n *Node) reload(next *Node, sameCA bool) {
-	n.Labels, n.Dnstap, n.AuditFile = next.Labels, next.Dnstap, next.AuditFile
+	n.Labels = next.Labels
+	n.Dnstap = next.Dnstap
+	n.AuditFile = next.AuditFile
 	n.PublicAddrs = next.PublicAddrs
 	if sameCA {
-		n.CertFile, n.KeyFile = next.CertFile, next.KeyFile
+		n.CertFile = next.CertFile
+		n.KeyFile = next.KeyFile
 	}
 	if n.QueryCert != "" && next.QueryCert != "" {
-		n.QueryCert, n.QueryKey = next.QueryCert, next.QueryKey
+		n.QueryCert = next.QueryCert
+		n.QueryKey = next.QueryKey
 	}
 	if n.HTTPCert != "" && next.HTTPCert != "" {
-		n.HTTPCert, n.HTTPKey = next.HTTPCert, next.HTTPKey
+		n.HTTPCert = next.HTTPCert
+		n.HTTPKey = next.HTTPKey
 	}
 }
 
@@ -70,7 +91,8 @@ type Difference struct {
 
 // Differences returns the differences that affect node id, sorted by key. It ignores other nodes.
 func Differences(from, to *Config, id string) []Difference {
-	a, b := from.flat(id), to.flat(id)
+	a := from.flat(id)
+	b := to.flat(id)
 	keys := maps.Clone(a)
 	maps.Copy(keys, b)
 	var out []Difference

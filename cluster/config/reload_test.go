@@ -132,7 +132,8 @@ func withValue(t *testing.T, key, value string) *Config {
 	if err := json.Unmarshal([]byte(baseConfig), &tree); err != nil {
 		t.Fatal(err)
 	}
-	at, parts := tree, strings.Split(strings.Replace(key, ".ID.", ".0.", 1), ".")
+	at := tree
+	parts := strings.Split(strings.Replace(key, ".ID.", ".0.", 1), ".")
 	for _, part := range parts[:len(parts)-1] {
 		if at[part] == nil {
 			at[part] = map[string]any{}
@@ -224,12 +225,14 @@ func TestDifferences(t *testing.T) {
 	next := withValue(t, "limits.rrl", "9")
 	next.Nodes[1].QueryLoc = []string{"127.0.0.1:99"} // another node's
 	next.Nodes[0].Labels = map[string]string{"site": "b"}
-	next.Nodes[0].CertFile, next.CAFile = "b", "b"
+	next.Nodes[0].CertFile = "b"
+	next.CAFile = "b"
 	reloaded := old.Reloaded(next, "0")
 	if got, want := fmt.Sprint(Differences(old, reloaded, "0")), `[{limits.rrl 200 9} {nodes.0.labels  {"site":"b"}}]`; got != want {
 		t.Errorf("now:\n got %s\nwant %s", got, want)
 	}
-	got, want := fmt.Sprint(Differences(reloaded, next, "0")), `[{nodes.0.cert_file "a/node-0.pem" "b"} {tls.ca_file "a/ca.pem" "b"}]`
+	got := fmt.Sprint(Differences(reloaded, next, "0"))
+	want := `[{nodes.0.cert_file "a/node-0.pem" "b"} {tls.ca_file "a/ca.pem" "b"}]`
 	if got != want {
 		t.Errorf("at the next start:\n got %s\nwant %s", got, want)
 	}

@@ -149,7 +149,8 @@ func SettingValues(stored map[string]string) map[string]string {
 
 // settingTexts returns the value of every setting for node id.
 func (c *Config) settingTexts(id string) map[string]string {
-	texts, flat := map[string]string{}, c.flat(id)
+	texts := map[string]string{}
+	flat := c.flat(id)
 	for _, s := range settings {
 		texts[s.key] = trimDuration(formatText(s.parseText(cmp.Or(flat[strings.Join(s.path(id), ".")], s.omitted))))
 	}
@@ -159,7 +160,8 @@ func (c *Config) settingTexts(id string) map[string]string {
 // fileSettings returns the settings that the file has for node id, even if they equal the default. For
 // a Config that does not come from Load, these are the values other than the default.
 func (c *Config) fileSettings(id string) map[string]string {
-	texts, defaults := c.settingTexts(id), SettingValues(nil)
+	texts := c.settingTexts(id)
+	defaults := SettingValues(nil)
 	for _, s := range settings {
 		isSet := c.source.has(s.path(id)...) || c.source.has(s.key)
 		if c.source == nil {
@@ -197,7 +199,8 @@ func (c *Config) withStored(id string, stored map[string]string) (out *Config, i
 // mergeSettings returns the values of a file together with the stored ones that fit them, and the
 // reason for each stored value that has no effect although the file lacks its key.
 func mergeSettings(file, stored map[string]string, hasBackupDir bool) (values, ignored map[string]string) {
-	values, ignored = map[string]string{}, map[string]string{}
+	values = map[string]string{}
+	ignored = map[string]string{}
 	all := map[string]string{}
 	maps.Copy(values, file)
 	maps.Copy(all, stored)

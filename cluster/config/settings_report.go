@@ -48,7 +48,8 @@ type FileSetting struct {
 // its departures from them. The file wins.
 func (c *Config) WithSettings(id string, stored map[string]string) (*Config, *SettingsReport) {
 	effective, ignored := c.withStored(id, stored)
-	report, inherited := &SettingsReport{File: map[string]FileSetting{}, Ignored: ignored}, SettingValues(stored)
+	report := &SettingsReport{File: map[string]FileSetting{}, Ignored: ignored}
+	inherited := SettingValues(stored)
 	report.HasBackupDir = c.Backup.Dir != ""
 	for key, text := range c.fileSettings(id) {
 		_, isStored := stored[key]

@@ -59,11 +59,12 @@ func TestFileWinsOverStoredSetting(t *testing.T) {
 		{"", "", "limits.rrl", "many", "200", "not an integer"},
 	} {
 		c, ignored := loadWithKeys(t, tt.top, tt.node).withStored("a.b", map[string]string{tt.key: tt.stored, "limits.transfers": "3"})
-		got, reason := c.settingTexts("a.b")[tt.key], ignored[tt.key]
+		got := c.settingTexts("a.b")[tt.key]
+		reason := ignored[tt.key]
 		if got != tt.want || c.Limits.Transfers != 3 {
 			t.Errorf("%+v: got %q and %d transfers", tt, got, c.Limits.Transfers)
 		}
-		if !strings.Contains(reason, tt.ignored) || tt.ignored == "" && reason != "" {
+		if !strings.Contains(reason, tt.ignored) || (tt.ignored == "" && reason != "") {
 			t.Errorf("%+v: ignored because of %q", tt, reason)
 		}
 	}

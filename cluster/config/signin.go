@@ -68,7 +68,7 @@ func (o *OpenID) value() value {
 
 func (o *OpenID) check(d *decoder, path string) {
 	u, err := url.Parse(o.Issuer)
-	if o.Issuer != "" && (err != nil || u.Host == "" || u.Scheme != "https" && !(u.Scheme == "http" && isLoopback(u.Hostname()))) {
+	if o.Issuer != "" && (err != nil || u.Host == "" || (u.Scheme != "https" && !(u.Scheme == "http" && isLoopback(u.Hostname())))) {
 		d.problem("%s.issuer: %q is not an https URL; for example \"https://id.example.org\"", path, o.Issuer)
 	}
 	if o.Session > maxSession {
@@ -146,7 +146,7 @@ func (c *Config) WebURL(n Node) string {
 	if n.ExternalURL != "" {
 		return n.ExternalURL
 	}
-	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
+	if ip, err := netip.ParseAddr(host); host == "" || (err == nil && ip.IsUnspecified()) {
 		host = "localhost"
 	}
 	scheme := "http://"

@@ -52,7 +52,8 @@ func (c *Config) fillTLS() {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		cert, key := NodeFiles(filepath.Dir(c.CAFile), n.ID)
-		n.CertFile, n.KeyFile = cmp.Or(n.CertFile, cert), cmp.Or(n.KeyFile, key)
+		n.CertFile = cmp.Or(n.CertFile, cert)
+		n.KeyFile = cmp.Or(n.KeyFile, key)
 	}
 }
 
@@ -198,5 +199,5 @@ func isExposed(loc string) bool {
 		return false
 	}
 	ip, err := netip.ParseAddr(host)
-	return host == "" || err == nil && !ip.Unmap().IsLoopback()
+	return host == "" || (err == nil && !ip.Unmap().IsLoopback())
 }

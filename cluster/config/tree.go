@@ -34,7 +34,8 @@ func (o *object) put(v any, path ...string) {
 		o.values = map[string]any{}
 	}
 	if !o.has(path[0]) {
-		o.keys, o.values[path[0]] = append(o.keys, path[0]), &object{}
+		o.keys = append(o.keys, path[0])
+		o.values[path[0]] = &object{}
 	}
 	if inner, ok := o.values[path[0]].(*object); ok && len(path) > 1 {
 		inner.put(v, path[1:]...)

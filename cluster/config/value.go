@@ -41,7 +41,7 @@ func (val value) omitIf(omit bool) value {
 // omitEmpty omits the key from the output if its value is false, 0 or empty.
 func (val value) omitEmpty() value {
 	v := reflect.ValueOf(val.encoded)
-	return val.omitIf(v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0)
+	return val.omitIf(v.IsZero() || (v.Kind() == reflect.Slice && v.Len() == 0))
 }
 
 // then adds a function that runs after decoding, even if that failed.
@@ -192,7 +192,7 @@ func stringsValue(to *[]string, complaint string, valid func(string) bool) value
 		}
 		for _, item := range list {
 			s, _ := item.(string)
-			if s == "" || valid != nil && !valid(s) {
+			if s == "" || (valid != nil && !valid(s)) {
 				return nil, false
 			}
 			out = append(out, s)

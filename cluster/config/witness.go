@@ -16,8 +16,15 @@ func (c *Config) MakeWitness(id string) error {
 	if !n.Voter {
 		return fmt.Errorf("node %s has \"voter\": false, but a witness must vote; remove the key", id)
 	}
-	n.Witness, n.QueryLoc, n.PublicAddrs = true, []string{}, nil
-	n.QueryTLSLoc, n.QueryQUICLoc, n.QueryHTTPSLoc, n.QueryXDP, n.QueryCert, n.QueryKey = nil, nil, nil, nil, "", ""
+	n.Witness = true
+	n.QueryLoc = []string{}
+	n.PublicAddrs = nil
+	n.QueryTLSLoc = nil
+	n.QueryQUICLoc = nil
+	n.QueryHTTPSLoc = nil
+	n.QueryXDP = nil
+	n.QueryCert = ""
+	n.QueryKey = ""
 	if c.lacksNameServer() {
 		return errors.New("no other node of the configuration would serve DNS")
 	}

@@ -32,14 +32,14 @@ func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op,
 
 // missingZone returns the zone that auto_zone creates for an op, if any.
 func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool) {
-	if op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || len(op.Data) == 0 || view == nil {
+	if (op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset) || len(op.Data) == 0 || view == nil {
 		return "", false
 	}
 	if _, ok := view.ZoneOf(op.Owner); ok {
 		return "", false
 	}
 	apex = registrableDomain(op.Owner)
-	if apex == record.Root || apex.Labels() == 1 && diagnose.LacksKnownTLD(apex) {
+	if apex == record.Root || (apex.Labels() == 1 && diagnose.LacksKnownTLD(apex)) {
 		return "", false // the root and unknown top-level domains are created explicitly only
 	}
 	return apex, true

@@ -87,7 +87,7 @@ func readBatch(in *bufio.Reader) ([]Line, error) {
 	var batch []Line
 	for {
 		line, err := ReadLine(in)
-		if err == nil || errors.Is(err, io.EOF) && (line.TooLong || line.Text != "") {
+		if err == nil || (errors.Is(err, io.EOF) && (line.TooLong || line.Text != "")) {
 			batch = append(batch, line)
 		}
 		if err != nil {
@@ -167,7 +167,8 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 	replies := make([]reply, 0, len(batch))
 	for _, line := range batch {
 		s.line++
-		cmd, err := command{}, error(nil)
+		cmd := command{}
+		err := error(nil)
 		switch {
 		case line.TooLong:
 			err = fmt.Errorf("the line is longer than %d bytes; nothing of it was done", MaxLine)
@@ -223,7 +224,8 @@ func (s *lineSession) propose(ctx context.Context, change *pendingChange) {
 
 func (s *lineSession) flush(ctx context.Context) {
 	s.console.proposePending(ctx, s.pending)
-	s.pending, s.ttlRRsets = nil, nil
+	s.pending = nil
+	s.ttlRRsets = nil
 }
 
 // handle executes a command. It returns the response or the change to propose.

@@ -316,7 +316,8 @@ func FuzzServeLines(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		input, want := string(decoded), 0
+		input = string(decoded)
+		want := 0
 		for line := range strings.SplitSeq(input, "\n") {
 			line = strings.TrimSuffix(string(text.TrimBOM([]byte(line))), "\r")
 			if len(line) > MaxLine {

@@ -52,13 +52,14 @@ func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 	if b == nil || len(list) < minBatchedLines {
 		return 1, false
 	}
-	size, zones := 0, make(map[uint32]bool)
+	size := 0
+	zones := make(map[uint32]bool)
 	for _, change := range list {
 		id, kind := b.classify(change)
 		if n == 0 {
 			signed = kind == signedZone
 		}
-		if kind == unbatchedZone || signed != (kind == signedZone) || signed && n == maxSignedLines || n == record.MaxEach {
+		if kind == unbatchedZone || signed != (kind == signedZone) || (signed && n == maxSignedLines) || n == record.MaxEach {
 			break
 		}
 		size += 16 + len(change.ops[0].Owner)
@@ -68,7 +69,8 @@ func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 		if id != b.lastZone || n == 0 {
 			zones[id] = true
 		}
-		b.lastZone, b.lastKind = id, kind
+		b.lastZone = id
+		b.lastKind = kind
 		if size > maxBatchBytes || len(zones) > record.MaxResultZones {
 			break
 		}

@@ -52,7 +52,9 @@ func newBatchConsole(t *testing.T, level byte) (*Console, *countingProposer) {
 		t.Fatalf("%+v, %v", res, err)
 	}
 	s := newConsole(p, p.view)
-	p.changes, p.lines, p.largest = 0, 0, 0
+	p.changes = 0
+	p.lines = 0
+	p.largest = 0
 	return s, p
 }
 
@@ -94,7 +96,8 @@ func TestBatchedLinesEqualSeparateLines(t *testing.T) {
 			batchConsole, batched := newBatchConsole(t, record.EachLevel)
 			separateConsole, separate := newBatchConsole(t, record.EachLevel-1)
 			separate.level = record.EachLevel // the entries follow the same rules, although the cluster does not support batches yet
-			got, want := sendLines(t, batchConsole, input), sendLines(t, separateConsole, input)
+			got := sendLines(t, batchConsole, input)
+			want := sendLines(t, separateConsole, input)
 			if len(got) != len(want) {
 				t.Fatalf("%d answers, want %d", len(got), len(want))
 			}

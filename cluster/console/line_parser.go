@@ -150,7 +150,8 @@ func parseAdd(s string, note func(string)) (record.Op, error) {
 	}
 	op := record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 	if !rr.HasTTL {
-		op.TTL, op.Flags = zoneconfig.DefaultTTL, record.OpKeepTTL
+		op.TTL = zoneconfig.DefaultTTL
+		op.Flags = record.OpKeepTTL
 	}
 	return op, nil
 }
@@ -169,7 +170,8 @@ func parseRemove(s string, note func(string)) (record.Op, error) {
 	case target.HasData:
 		op.Kind, op.Type, op.Data = record.OpRemove, target.Type, record.StoredForms(target.Owner, target.Type, target.Data)
 	case target.HasType:
-		op.Kind, op.Type = record.OpRemoveRRset, target.Type
+		op.Kind = record.OpRemoveRRset
+		op.Type = target.Type
 	}
 	return op, nil
 }
@@ -177,7 +179,7 @@ func parseRemove(s string, note func(string)) (record.Op, error) {
 // parseTTL parses the owner, type and TTL of a TTL line. Class and TTL may precede the type, as in
 // other lines.
 func parseTTL(s string, note func(string)) (record.Op, error) {
-	if i := strings.IndexAny(s, ";#"); i == 0 || i > 0 && (s[i-1] == ' ' || s[i-1] == '\t') {
+	if i := strings.IndexAny(s, ";#"); i == 0 || (i > 0 && (s[i-1] == ' ' || s[i-1] == '\t')) {
 		s = s[:i]
 	}
 	words := strings.Fields(s)
@@ -202,7 +204,8 @@ func parseTTL(s string, note func(string)) (record.Op, error) {
 	}
 	op := record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: t, TTL: rr.TTL}
 	if v, inView := record.SplitInView(rr.Data); inView && rr.Type == record.TypeView { // records of a view contain their own TTL
-		v.Type, v.RData = t, nil
+		v.Type = t
+		v.RData = nil
 		op.Type, op.Data = record.TypeView, [][]byte{v.RDataOf()}
 	}
 	return op, nil
@@ -216,7 +219,7 @@ const maxVerbDistance = 2
 // not at all.
 func suggestVerb(line, word string) (v verb, suggestion string) {
 	letters := strings.ToUpper(strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' {
+		if (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') {
 			return r
 		}
 		return -1
@@ -230,13 +233,15 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 	case strings.HasPrefix(letters, "BEGIN"), letters == "START", letters == "TRANSACTION", letters == "STARTTRANSACTION":
 		return verbBegin, "; did you mean BEGIN?"
 	}
-	best, distance := "", maxVerbDistance+1
+	best := ""
+	distance := maxVerbDistance + 1
 	for _, name := range [...]string{"BEGIN", "COMMIT", "ABORT", "REMOVE", "STATUS"} { // other verbs are too short
 		if len(letters) > len(name)+maxVerbDistance {
 			continue
 		}
 		if d := operator.EditDistance(letters, name); d < distance {
-			best, distance = name, d
+			best = name
+			distance = d
 		}
 	}
 	switch best {

@@ -71,7 +71,8 @@ func (c *Console) groupChanges(pending []*pendingChange) (groups []changeGroup, 
 	batcher := newLineBatcher(view)
 	for len(pending) > 0 {
 		n, signed := batcher.nextBatch(pending)
-		groups, pending = append(groups, pending[:n]), pending[n:]
+		groups = append(groups, pending[:n])
+		pending = pending[n:]
 		if signed {
 			break // it may need so many signatures that it must be proposed alone, before the others
 		}
@@ -129,7 +130,8 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 			group.respond(formatError(tooLarge))
 			continue
 		}
-		changes, proposed = append(changes, *change), append(proposed, group)
+		changes = append(changes, *change)
+		proposed = append(proposed, group)
 	}
 	if view != nil {
 		view.Close()
@@ -201,7 +203,8 @@ func (c *Console) setResponses(group changeGroup, res *record.Result, created *c
 		}
 		pending.response = formatResult(c.explainNoZone(result, pending.ops), pending.notes...)
 		if plain {
-			lastSerial, lastResponse = result.Zones[0], pending.response
+			lastSerial = result.Zones[0]
+			lastResponse = pending.response
 		}
 	}
 }

@@ -27,7 +27,8 @@ func setTTL(c *record.Change, view operator.Reader) (response string) {
 		owner := op.Owner.Lower()
 		if isTTLChange(op) {
 			set, zone, _ := operator.LookupRRset(view, owner, op.Type)
-			stored, data := set.Data, set.Data
+			stored := set.Data
+			data := set.Data
 			for _, earlier := range previous[owner] {
 				data = applyToRRset(data, earlier, op.Type, owner.Equal(zone.Apex))
 			}
@@ -69,7 +70,7 @@ func keepAttributes(op *record.Op, data [][]byte, view operator.Reader, apex rec
 // applyToRRset returns the records of an RRset of type t after an op on the same name.
 func applyToRRset(data [][]byte, op *record.Op, t record.Type, atApex bool) [][]byte {
 	switch {
-	case op.Kind == record.OpRemoveName && (!atApex || t != record.TypeSOA && t != record.TypeNS):
+	case op.Kind == record.OpRemoveName && (!atApex || (t != record.TypeSOA && t != record.TypeNS)):
 		return nil
 	case op.Type != t:
 		return data

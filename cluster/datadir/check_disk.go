@@ -63,7 +63,7 @@ func CheckDiskWith(dir, raftDir string, store StoreCheck) (ofStore Finding, find
 	// Without the configuration, a node counts as one with peers unless its files show otherwise.
 	members, _ := raftconfig.Decode(store.Checkpoint.Configuration) // an invalid one lists no node
 	f.isAlone = f.identity.isAlone(false)
-	f.isOnlyNode = len(members.Servers) == 1 && len(f.identity.Nodes) == 0 || len(members.Servers) == 0 && f.isAlone
+	f.isOnlyNode = (len(members.Servers) == 1 && len(f.identity.Nodes) == 0) || (len(members.Servers) == 0 && f.isAlone)
 	log := f.describeLog(store.Checkpoint)
 	plan := planStart(f)
 	ofStore = plan.explain(Finding{File: StoreFile, OK: true}, plan.store, "the node refuses queries until it has its data again")
@@ -123,7 +123,8 @@ func (f *diskFacts) describeIdentity() Finding {
 		id.ID, id.Name, id.Cluster, id.Epoch, id.Incarnation, len(id.Nodes))
 	switch {
 	case f.identityErr != nil && f.storeCluster == (Token{}):
-		found.Says, found.Then = "missing: the directory is empty", "the next start creates it and looks for the other nodes"
+		found.Says = "missing: the directory is empty"
+		found.Then = "the next start creates it and looks for the other nodes"
 	case f.identityErr != nil:
 		found.OK, found.Says, found.Then = false, errNoIdentity.Error(), "the next start creates it, and answers from the checkpoint"
 	case id.Removed:
@@ -154,7 +155,9 @@ func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
 	}
 	defer log.Close()
 	f.logGap = f.findLogGap(checkpoint, log)
-	first, last, term := f.log.First, f.log.Last, f.log.Term
+	first := f.log.First
+	last := f.log.Last
+	term := f.log.Term
 	found.Then = ""
 	switch {
 	case last == 0:

@@ -68,7 +68,7 @@ func (f *diskFacts) readFiles(isClean bool, checkOwner func(*Identity) error) er
 	path := filepath.Join(f.raftDir, raftlog.File)
 	info, err := os.Stat(path)
 	f.isLogFileEmpty = err == nil && info.Size() == 0
-	f.isLogUnread = f.identityErr == nil && (f.readOnlyDir != "" || isClean && err == nil && !f.isLogFileEmpty)
+	f.isLogUnread = f.identityErr == nil && (f.readOnlyDir != "" || (isClean && err == nil && !f.isLogFileEmpty))
 	if !f.isLogUnread {
 		f.log, f.logDamage = raftlog.ReadFacts(f.raftDir)
 	}
@@ -105,7 +105,8 @@ func (f *diskFacts) readHint() error {
 	case !isValid:
 		f.hintDamage = errors.New("wrong checksum")
 	default:
-		f.hintIndex, f.hintLog = index, log
+		f.hintIndex = index
+		f.hintLog = log
 	}
 	return ExplainReadError(err)
 }
@@ -115,7 +116,7 @@ func (f *diskFacts) readHint() error {
 func (f *diskFacts) hasUsualFiles() bool {
 	isOwnLog := f.log.ID == f.identity.LogID && f.log.Follows(f.identity.StartMark)
 	isIntactLog := f.log.There && f.logDamage == nil && !f.log.OneMeta
-	return f.identityErr == nil && (f.isLogUnread || isOwnLog && isIntactLog)
+	return f.identityErr == nil && (f.isLogUnread || (isOwnLog && isIntactLog))
 }
 
 // isAlone reports whether the identity shows no other member. The configuration only counts while
@@ -132,7 +133,8 @@ func (f *diskFacts) addMembers(id string, c *config.Config, stored membershipRea
 	listsOneNode := len(c.Nodes) == 1 && len(c.Join) == 0
 	hasMetPeers := f.identityErr == nil && len(f.identity.Nodes) > 0
 	f.isAlone = f.identity.isAlone(listsOneNode)
-	f.presumedCluster, f.mayJoinAny = ClusterToken(c), len(c.Join) > 0
+	f.presumedCluster = ClusterToken(c)
+	f.mayJoinAny = len(c.Join) > 0
 	if f.hasUsualFiles() {
 		f.isOnlyNode = f.isAlone
 		return
@@ -150,7 +152,7 @@ func (f *diskFacts) addMembers(id string, c *config.Config, stored membershipRea
 		isOwnStore = address == self.RaftLoc
 	}
 	agreesWithIdentity := isListed && f.identityErr == nil && f.storeCluster == f.identity.Cluster
-	if isOwnStore || isListed && f.mayJoinAny || agreesWithIdentity && f.hadLogHere {
+	if isOwnStore || (isListed && f.mayJoinAny) || (agreesWithIdentity && f.hadLogHere) {
 		f.presumedCluster = f.storeCluster
 	}
 	f.isOnlyNode = listsOneNode

@@ -33,10 +33,12 @@ func (i *Inspection) hold(plan startPlan) {
 			h.found[path], _ = os.Stat(path)
 		}
 	}
-	name, problem := raftlog.File, plan.log.problem
+	name := raftlog.File
+	problem := plan.log.problem
 	advice := "stop the node, move the file away if it exists, and run `" + suggest.Command("eider cluster recover %v", i.facts.dir) + "`"
 	if plan.identity.problem != nil && !errors.Is(problem, errOlderCopy) {
-		name, problem = IdentityFile, plan.identity.problem
+		name = IdentityFile
+		problem = plan.identity.problem
 		advice = "move " + IdentityFile + " and " + raftlog.File + " away, and restart the node"
 	}
 	h.reason = fmt.Errorf("cannot use %s in %s (%w); if a volume is late or swapped, mount it and restart this node; "+
@@ -80,7 +82,8 @@ func (i *Inspection) OpenIdentity(id string, c *config.Config, log *slog.Logger)
 			s.id = f.identity
 			s.id.renew()
 		}
-		s.id.NeedsAdmission, s.id.CatchUpTo = true, f.identity.CatchUpTo
+		s.id.NeedsAdmission = true
+		s.id.CatchUpTo = f.identity.CatchUpTo
 	}
 	s.inspection = i
 	s.Protect(i.DataDir, log)
@@ -95,8 +98,13 @@ func (i *Identity) renew() {
 	if i.Nodes == nil {
 		i.Nodes = map[string]Token{}
 	}
-	i.Incarnation, i.LostLogID, i.LogID, i.StartMark = NewToken(), cmp.Or(i.LogID, i.LostLogID), Token{}, Token{}
-	i.Admitted, i.AdmittedAt, i.NeedsAdmission = false, 0, true
+	i.Incarnation = NewToken()
+	i.LostLogID = cmp.Or(i.LogID, i.LostLogID)
+	i.LogID = Token{}
+	i.StartMark = Token{}
+	i.Admitted = false
+	i.AdmittedAt = 0
+	i.NeedsAdmission = true
 }
 
 // GiveUpLog makes a running node with peers replace its closed log, as planStart would: a damaged one

@@ -187,8 +187,13 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 	}
 	if s.id.DiscardReason != "" { // the log and checkpoint have been moved to quarantine
 		return s, s.Change(func(i *Identity) {
-			i.Incarnation, i.LogID, i.StartMark = NewToken(), Token{}, Token{}
-			i.Admitted, i.NeedsAdmission, i.DiscardReason, i.SupersededBy = false, true, "", 0
+			i.Incarnation = NewToken()
+			i.LogID = Token{}
+			i.StartMark = Token{}
+			i.Admitted = false
+			i.NeedsAdmission = true
+			i.DiscardReason = ""
+			i.SupersededBy = 0
 			i.LargerCluster = nil
 		})
 	}
@@ -277,7 +282,7 @@ func (s *IdentityStore) ConfirmPeers(nodes map[string]Token, index uint64) error
 	var changed []string
 	s.mu.Lock()
 	for id, t := range nodes {
-		if id != s.id.ID && (s.id.Nodes[id] != t || s.id.ConfirmedAt[id] == 0 && index > 0) {
+		if id != s.id.ID && (s.id.Nodes[id] != t || (s.id.ConfirmedAt[id] == 0 && index > 0)) {
 			changed = append(changed, id)
 		}
 	}

@@ -82,9 +82,12 @@ func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger,
 	if plan.refusal != nil {
 		return nil, plan.refusal
 	}
-	in.Cluster, in.IsAlone, in.CatchUpTo = plan.cluster, f.isAlone, f.identity.CatchUpTo
+	in.Cluster = plan.cluster
+	in.IsAlone = f.isAlone
+	in.CatchUpTo = f.identity.CatchUpTo
 	if f.identityErr == nil {
-		in.ReadOnly, in.Discard = f.readOnlyDir, f.identity.DiscardReason
+		in.ReadOnly = f.readOnlyDir
+		in.Discard = f.identity.DiscardReason
 	}
 	var err error
 	if in.Aside, err = f.moveFiles(&plan, moveNow, cmp.Or(log, slog.New(slog.DiscardHandler))); err != nil {
@@ -101,7 +104,8 @@ func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger,
 // state belongs to.
 func (i *Inspection) JudgeStore(damage error, cluster [16]byte) (discard, refusal error) {
 	f := *i.facts
-	f.storeDamage, f.storeCluster = damage, cluster
+	f.storeDamage = damage
+	f.storeCluster = cluster
 	plan := planStart(&f)
 	return plan.store.problem, plan.refusal
 }
@@ -113,7 +117,8 @@ func (f *diskFacts) moveFiles(plan *startPlan, when action, log *slog.Logger) (m
 		name string
 		verdict
 	}{{IdentityFile, plan.identity}, {raftlog.File, plan.log}, {raftlog.HintFile, plan.hint}} {
-		reason, list := cmp.Or(file.problem, errLogUnowned), make([]Aside, 1)
+		reason := cmp.Or(file.problem, errLogUnowned)
+		list := make([]Aside, 1)
 		switch {
 		case file.action != when, file.name != raftlog.File && !exists(f.dir, file.name):
 			continue

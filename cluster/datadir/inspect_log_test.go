@@ -182,7 +182,8 @@ func TestDamageAfterCleanShutdown(t *testing.T) {
 func TestPartlyMovedLogIsRejected(t *testing.T) {
 	c := testConfig(3)
 	c.Nodes[0].LogStore = config.LogWAL
-	dir, to := stoppedNode(t, "0", c), t.TempDir()
+	dir := stoppedNode(t, "0", c)
+	to := t.TempDir()
 	c.Nodes[0].RaftDir = to
 	must(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(to, raftlog.File)))
 	if found, err := Inspect(dir, "0", c, false, nil); err == nil {

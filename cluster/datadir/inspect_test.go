@@ -48,7 +48,9 @@ func stoppedNode(t *testing.T, id string, c *config.Config) (dir string) {
 	s, err := OpenIdentity(dir, dir, id, c)
 	must(t, err)
 	logs := openLog(t, dir, c.Nodes[0].LogStore)
-	logID, boot, next := NewToken(), NewToken(), NewToken()
+	logID := NewToken()
+	boot := NewToken()
+	next := NewToken()
 	must(t, logs.SetID(logID))
 	must(t, logs.Mark(boot, Token{}))
 	must(t, logs.Mark(next, boot))
@@ -237,7 +239,7 @@ func TestExplainReadError(t *testing.T) {
 		{"privileged port", fmt.Errorf("listen: %w", os.NewSyscallError("bind", syscall.EACCES)), false},
 		{"no error", nil, false},
 	} {
-		if got := ExplainReadError(tt.err); (got != nil) != tt.want || tt.want && !errors.Is(got, tt.err) {
+		if got := ExplainReadError(tt.err); (got != nil) != tt.want || (tt.want && !errors.Is(got, tt.err)) {
 			t.Errorf("%s: %v", tt.rule, got)
 		}
 	}

@@ -15,7 +15,8 @@ func TestAnotherDirectoryIsOnlyUsedWithoutFilesOfANode(t *testing.T) {
 	} {
 		for _, key := range []string{"data_dir", "raft_dir"} {
 			t.Run(key+" with "+name, func(t *testing.T) {
-				dirs, c := map[string]string{"data_dir": t.TempDir(), "raft_dir": t.TempDir()}, testConfig(3)
+				dirs := map[string]string{"data_dir": t.TempDir(), "raft_dir": t.TempDir()}
+				c := testConfig(3)
 				c.Nodes[0].RaftDir = dirs["raft_dir"]
 				found, err := Inspect(dirs["data_dir"], "0", c, false, nil)
 				must(t, err)
@@ -37,7 +38,8 @@ func TestAnotherDirectoryIsOnlyUsedWithoutFilesOfANode(t *testing.T) {
 }
 
 func TestChangeNeverOverwritesAForeignIdentity(t *testing.T) {
-	c, log := testConfig(3), slog.New(slog.DiscardHandler)
+	c := testConfig(3)
+	log := slog.New(slog.DiscardHandler)
 	dir := stoppedNode(t, "0", c)
 	s, err := OpenIdentity(dir, dir, "0", c)
 	must(t, err)

@@ -30,7 +30,7 @@ func TestQuarantineIsBounded(t *testing.T) {
 		FreeQuarantineSpace(dir, fmt.Errorf("fold: %w", &os.PathError{Op: "write", Err: syscall.ENOSPC}), slog.New(slog.DiscardHandler))
 		remaining, err := os.ReadDir(filepath.Join(dir, QuarantineDir))
 		must(t, err)
-		if len(remaining) != want || want > 0 && remaining[want-1].Name() != filepath.Base(last.To) {
+		if len(remaining) != want || (want > 0 && remaining[want-1].Name() != filepath.Base(last.To)) {
 			t.Errorf("%d files, want %d including the newest", len(remaining), want)
 		}
 	}

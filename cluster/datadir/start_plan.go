@@ -181,12 +181,14 @@ func planRejoin(f *diskFacts, p *startPlan) {
 // only if the operator has removed that, or if this loses nothing: once it has a new log, the entries
 // of the old one no longer fit.
 func planOnlyNode(f *diskFacts, p *startPlan) error {
-	name, problem := raftlog.File, p.log.problem
+	name := raftlog.File
+	problem := p.log.problem
 	advice := "if you move it away, the node continues from its checkpoint and loses later changes"
 	hadLogHere := f.hadLogHere && f.identity.Admitted
 	switch {
 	case p.identity.problem != nil && !errors.Is(p.identity.problem, errNoIdentity):
-		name, problem = IdentityFile, p.identity.problem
+		name = IdentityFile
+		problem = p.identity.problem
 		advice = "if you cannot restore it, move it and " + raftlog.File +
 			" away; the node then continues from its checkpoint and loses later changes"
 	case errors.Is(problem, errLogForeign) && hadLogHere && !f.mayLackChanges && f.log.ID == f.identity.LostLogID:

@@ -43,7 +43,11 @@ func allStartCases() iter.Seq[startCase] {
 }
 
 func (c startCase) facts() *diskFacts {
-	ownCluster, ownLog, otherLog, mark, olderMark := Token{1}, Token{2}, Token{3}, Token{4}, Token{5}
+	ownCluster := Token{1}
+	ownLog := Token{2}
+	otherLog := Token{3}
+	mark := Token{4}
+	olderMark := Token{5}
 	f := &diskFacts{
 		dir: "data", raftDir: "data", isOnlyNode: !c.hasPeers, isAlone: !c.hasPeers, presumedCluster: ownCluster,
 		mayLackChanges: !c.hasStoppedCleanly,
@@ -55,29 +59,37 @@ func (c startCase) facts() *diskFacts {
 	case older:
 		f.identity.StartMark = olderMark
 	case absent:
-		f.identity, f.identityErr = Identity{}, fs.ErrNotExist
+		f.identity = Identity{}
+		f.identityErr = fs.ErrNotExist
 	case damaged:
-		f.identity, f.identityErr = Identity{}, errors.New("wrong checksum")
+		f.identity = Identity{}
+		f.identityErr = errors.New("wrong checksum")
 	case foreign:
-		f.identity.ID, f.identity.LogID, f.identityErr = "1", otherLog, ErrForeign
+		f.identity.ID = "1"
+		f.identity.LogID = otherLog
+		f.identityErr = ErrForeign
 	}
 	switch c.log {
 	case older:
-		f.log.Boot, f.log.Prior = Token{6}, Token{6}
+		f.log.Boot = Token{6}
+		f.log.Prior = Token{6}
 	case absent:
 		f.log = raftlog.Facts{}
 	case damaged:
-		f.log, f.logDamage = raftlog.Facts{There: true}, boltfile.ErrDamaged
+		f.log = raftlog.Facts{There: true}
+		f.logDamage = boltfile.ErrDamaged
 	case foreign:
 		f.log.ID = otherLog
 	case unread:
-		f.log, f.isLogUnread = raftlog.Facts{}, true
+		f.log = raftlog.Facts{}
+		f.isLogUnread = true
 	}
 	switch c.hint {
 	case absent:
 		f.hintLog = Token{}
 	case damaged:
-		f.hintLog, f.hintDamage = Token{}, errors.New("wrong checksum")
+		f.hintLog = Token{}
+		f.hintDamage = errors.New("wrong checksum")
 	case foreign:
 		f.hintLog = otherLog
 	}
@@ -89,12 +101,15 @@ func (c startCase) facts() *diskFacts {
 	case absent, unread:
 		f.storeCluster = Token{}
 	case damaged:
-		f.storeCluster, f.storeDamage = Token{}, errors.New("damaged")
+		f.storeCluster = Token{}
+		f.storeDamage = errors.New("damaged")
 	case foreign:
 		f.storeCluster = Token{7}
 	}
 	if c.hasRaftDir {
-		f.raftDir, f.hadLogHere, f.isRaftDirBlank = "log", f.identity.ID != "", c.log == absent
+		f.raftDir = "log"
+		f.hadLogHere = f.identity.ID != ""
+		f.isRaftDirBlank = c.log == absent
 	}
 	return f
 }

@@ -43,7 +43,7 @@ func addsZone(e *examination, op *record.Op) (record.Name, bool) {
 }
 
 func changesKeys(_ *examination, op *record.Op) (record.Name, bool) {
-	return "", replacesZone(op) || op.Kind.ChangesRecords() && op.Type == record.TypeDNSKEY
+	return "", replacesZone(op) || (op.Kind.ChangesRecords() && op.Type == record.TypeDNSKEY)
 }
 
 func makesPrimary(_ *examination, op *record.Op) (record.Name, bool) {
@@ -52,7 +52,7 @@ func makesPrimary(_ *examination, op *record.Op) (record.Name, bool) {
 }
 
 func addsLocalRecords(_ *examination, op *record.Op) (record.Name, bool) {
-	return "", op.Kind == record.OpLoadCommit || adds(op) && op.Type.Local()
+	return "", op.Kind == record.OpLoadCommit || (adds(op) && op.Type.Local())
 }
 
 // minLostRRsets keeps findShrinking quiet about ordinary edits of a tiny zone.
@@ -164,7 +164,8 @@ func (e *examination) isSignedElsewhere() bool {
 	}
 	// Keys are published before a zone is signed. A replaced SOA record has no signature either, so
 	// the rest of the apex has to show the difference.
-	soa, hasChain := e.atApex(record.TypeSOA), e.atApex(record.TypeNSEC) != nil || e.atApex(record.TypeNSEC3PARAM) != nil
+	soa := e.atApex(record.TypeSOA)
+	hasChain := e.atApex(record.TypeNSEC) != nil || e.atApex(record.TypeNSEC3PARAM) != nil
 	return soa != nil && (hasChain || soa.SigCount()+keys.SigCount() > 0)
 }
 
@@ -175,7 +176,8 @@ func findUnsignedSOA(e *examination) {
 	if !e.isSignedElsewhere() {
 		return
 	}
-	apex, soa := e.zone.Apex.Lower(), e.atApex(record.TypeSOA)
+	apex := e.zone.Apex.Lower()
+	soa := e.atApex(record.TypeSOA)
 	if zonefile.SOASignatureValid(soa.RRset(apex, record.TypeSOA), e.atApex(record.TypeDNSKEY).RRset(apex, record.TypeDNSKEY)) {
 		return
 	}
@@ -237,7 +239,8 @@ func findRemovedView(e *examination) {
 // findLostHistory reports a diff that was too large for the journal. Below record.RetainReplacedLevel, the
 // state machine must not warn: its results equal those of older releases.
 func findLostHistory(e *examination) {
-	view, res := e.stored, e.result
+	view := e.stored
+	res := e.result
 	creates := func(op record.Op) bool { return op.Kind == record.OpZoneCreate && op.Owner.Equal(e.zone.Apex) }
 	if view.Level() >= record.RetainReplacedLevel || res.Status != record.OK || slices.ContainsFunc(e.change.Ops, creates) {
 		return

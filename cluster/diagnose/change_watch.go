@@ -80,7 +80,8 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 	warns := operator.WarningsOf(ctx) != nil
 	var seen map[target]bool
 	for i := range changes {
-		e.change, e.removals = &changes[i], 0
+		e.change = &changes[i]
+		e.removals = 0
 		for j := range e.change.Ops {
 			op := &e.change.Ops[j]
 			if removes(op) {
@@ -91,7 +92,7 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 			}
 			e.opZone = e.zoneOf(op)
 			for k := range checks {
-				if checks[k].trigger == nil || checks[k].places&asWarning != 0 && (!warns || op.Kind.ChangesRecords()) {
+				if checks[k].trigger == nil || (checks[k].places&asWarning != 0 && (!warns || op.Kind.ChangesRecords())) {
 					continue
 				}
 				t, ok := e.targetOf(&checks[k], op)
@@ -99,7 +100,8 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 					continue
 				}
 				if seen == nil {
-					seen, e.now = map[target]bool{}, time.Now()
+					seen = map[target]bool{}
+					e.now = time.Now()
 				}
 				seen[t] = true
 				p := probe{target: t, change: i, op: j}
@@ -205,7 +207,9 @@ func (e *examination) examine(p *probe) []Finding {
 // Report adds the new findings to the warnings of ctx, or else to the notes of the results, which it
 // copies first. The view must include the changes. each is called with every finding.
 func (w *Watch) Report(ctx context.Context, view *store.View, results []record.Result, each func(Finding, uint32)) []record.Result {
-	e, probes, isShared := &w.e, w.probes, true
+	e := &w.e
+	probes := w.probes
+	isShared := true
 	e.view, e.stored, e.zone, e.isApplied = view, view, record.Zone{}, true
 	lineNotes, isFromLines := ctx.Value(lineNotesKey{}).(map[string]bool)
 	for i := range results {
@@ -238,7 +242,8 @@ func (w *Watch) Report(ctx context.Context, view *store.View, results []record.R
 			continue
 		}
 		if isShared { // other goroutines may use the results
-			results, isShared = slices.Clone(results), false
+			results = slices.Clone(results)
+			isShared = false
 		}
 		addNotes(&results[i], e.change, notes)
 	}
@@ -270,7 +275,8 @@ func (e *examination) examineResult(res *record.Result, add func(op int, f *Find
 
 // examineAgain reports what a probe did not find before its op.
 func (e *examination) examineAgain(p *probe, res *record.Result, add func(op int, f *Finding)) {
-	op, status := wholeChange, res.Status
+	op := wholeChange
+	status := res.Status
 	if e.change.Each {
 		op, status = p.op, res.ForOp(p.op, &e.change.Ops[p.op]).Status
 	}

@@ -69,7 +69,7 @@ func (e *examination) needsDelegation() bool {
 }
 
 func findEmptyZone(e *examination) {
-	if !e.hasPlaceholderSOA() || e.hasSetting(record.ZoneSecondary) || e.result != nil && !e.editsOnlyThisZone() {
+	if !e.hasPlaceholderSOA() || e.hasSetting(record.ZoneSecondary) || (e.result != nil && !e.editsOnlyThisZone()) {
 		return
 	}
 	apex, load := e.zone.Apex, suggest.Command("eider zone replace %v FILE", e.zone.Apex)
@@ -100,7 +100,7 @@ func findOtherServersWithoutAddress(e *examination) { e.findServersWithoutAddres
 func (e *examination) findServersWithoutAddress(own bool) {
 	for _, name := range e.servers(e.zone.Apex) {
 		home, ok := e.view.ZoneOf(name)
-		if !ok || e.focus != "" && !e.focus.Equal(name) || hasAddress(e.view, home, name) {
+		if !ok || (e.focus != "" && !e.focus.Equal(name)) || hasAddress(e.view, home, name) {
 			continue
 		}
 		if isOwn := home.ID == e.zone.ID && e.cutAbove(name) == ""; isOwn != own || !e.needsDelegation() {

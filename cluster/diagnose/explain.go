@@ -182,7 +182,8 @@ func answerReason(visible clientAccess, owner record.Name, t record.Type, data [
 	if !ok {
 		return ""
 	}
-	sourceName, source := owner, ""
+	sourceName := owner
+	source := ""
 	for {
 		viewSets, _ := state.InView(zone.ID, sourceName.Key(), viewName, nil)
 		if viewName != "" && slices.ContainsFunc(viewSets, func(s record.TypeSet) bool { return s.Type == t }) {
@@ -206,7 +207,7 @@ func answerReason(visible clientAccess, owner record.Name, t record.Type, data [
 	}
 	for generator := range state.AddressSourcesOf(zone) {
 		inView := generator.View != ""
-		otherView := inView != strings.HasPrefix(source, "view") || inView && generator.View != viewName
+		otherView := inView != strings.HasPrefix(source, "view") || (inView && generator.View != viewName)
 		if !generator.Owner.Equal(sourceName) || !t.IsGenerated() || otherView {
 			continue
 		}
@@ -247,7 +248,8 @@ func weightReason(served []netip.Addr, p *record.Pool, a, from netip.Addr) strin
 	if p.Weights == nil {
 		return ""
 	}
-	total, hasOthers := 0, false
+	total := 0
+	hasOthers := false
 	for _, other := range served {
 		if other.Is4() == a.Is4() {
 			total += max(p.Weights[other], 1)

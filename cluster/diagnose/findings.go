@@ -154,9 +154,12 @@ func (e *examination) start(apex, focus record.Name) bool {
 	if apex != e.zone.Apex {
 		e.key = apex.AppendKey(e.key[:0])
 		ref, ok := e.view.Zone(e.key)
-		e.zone, e.exists = record.Zone{ID: ref.ID, Apex: apex}, ok && ref.KeyLen == len(e.key)
+		e.zone = record.Zone{ID: ref.ID, Apex: apex}
+		e.exists = ok && ref.KeyLen == len(e.key)
 	}
-	e.focus, e.survey, e.found = focus, nil, e.found[:0]
+	e.focus = focus
+	e.survey = nil
+	e.found = e.found[:0]
 	e.content = nil
 	return e.exists
 }

@@ -81,7 +81,8 @@ func (s site) upload(lines ...string) []record.Op {
 	apex := record.MustName("z.test.")
 	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: record.LoadID{1}}}
 	for _, op := range s.add(lines...) {
-		op.Kind, op.Load = record.OpLoadAdd, record.LoadID{1}
+		op.Kind = record.OpLoadAdd
+		op.Load = record.LoadID{1}
 		ops = append(ops, op)
 	}
 	s.Must(ops...)

@@ -116,9 +116,13 @@ func reverseNameOf(name record.Name) (reverse string, ok bool) {
 // ReverseName returns the reverse zone of a prefix, or the reverse name of a single address (RFC
 // 1035 section 3.5, RFC 3596 section 2.5), without the final dot.
 func ReverseName(prefix netip.Prefix) string {
-	step, format, suffix := 8, "%d.", "in-addr.arpa"
+	step := 8
+	format := "%d."
+	suffix := "in-addr.arpa"
 	if prefix.Addr().Is6() {
-		step, format, suffix = 4, "%x.", "ip6.arpa"
+		step = 4
+		format = "%x."
+		suffix = "ip6.arpa"
 	}
 	octets := prefix.Masked().Addr().AsSlice()
 	for bit := 0; bit+step <= prefix.Bits(); bit += step {
@@ -144,7 +148,8 @@ func Qualify(name, zone record.Name) string {
 // overlap returns the length in bytes of the longest end of name, without the root label, that zone
 // starts with. For www.example and example.org it is the length of example.
 func overlap(name, zone record.Name) int {
-	labels, apex := []byte(name.Lower()[:len(name)-1]), []byte(zone.Lower())
+	labels := []byte(name.Lower()[:len(name)-1])
+	apex := []byte(zone.Lower())
 	for suffix := labels; len(suffix) > 0; suffix = suffix[1+int(suffix[0]):] {
 		if bytes.HasPrefix(apex, suffix) {
 			return len(suffix)

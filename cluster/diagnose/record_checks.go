@@ -141,7 +141,8 @@ func addsText(_ *examination, op *record.Op) (record.Name, bool) {
 	return op.Owner, slices.ContainsFunc(op.Data, func(data []byte) bool {
 		t := op.Type
 		if inView, ok := record.SplitInView(data); ok && t == record.TypeView {
-			t, data = inView.Type, inView.RData
+			t = inView.Type
+			data = inView.RData
 		}
 		return zonefile.MailMeaning(op.Owner, t, data) != "" || zonefile.MailWarning(op.Owner, t, data) != ""
 	})

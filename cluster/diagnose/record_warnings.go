@@ -184,7 +184,7 @@ func findUnqualifiedTargets(e *examination) {
 // caller, who must not learn which zones exist.
 func (e *examination) unqualifiedWarning(target record.Name) string {
 	_, isLocal := e.view.ZoneOf(target)
-	if !LooksUnqualified(target) || isLocal && !e.isRestricted {
+	if !LooksUnqualified(target) || (isLocal && !e.isRestricted) {
 		return ""
 	}
 
@@ -234,7 +234,7 @@ func nameExists(view operator.Reader, zone record.Zone, name record.Name) bool {
 		return true
 	}
 	for n := name; !n.Equal(zone.Apex) && n != record.Root; n = n.Parent() {
-		if view.Get(zone.ID, n.Key(), record.TypeNS) != nil || n != name && hasDataBelow(view, zone, "\x01*"+n) {
+		if view.Get(zone.ID, n.Key(), record.TypeNS) != nil || (n != name && hasDataBelow(view, zone, "\x01*"+n)) {
 			return true
 		}
 	}
@@ -271,7 +271,8 @@ func replacedAddressWarnings(op *record.Op, view operator.Reader) (warnings []st
 			return nil // applying the op reports the error
 		}
 	}
-	addresses, generated := slices.Concat(pool.Groups...), hasAddressSource(view, op.Owner)
+	addresses := slices.Concat(pool.Groups...)
+	generated := hasAddressSource(view, op.Owner)
 	for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
 		previous := addressesAt(view, op.Owner, t)
 		switch {

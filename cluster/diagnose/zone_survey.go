@@ -65,7 +65,7 @@ func (e *examination) contents() *survey {
 	isSignedElsewhere := e.atApex(record.TypeDNSKEY) != nil && !e.hasSetting(record.ZoneDNSSEC)
 	for set := range e.view.RRsets(e.zone.ID, e.focus) {
 		isApex := len(set.Owner) == len(e.zone.Apex)
-		if e.focus != "" && (!set.Owner.In(e.focus) || !isApex && len(e.focus) == len(e.zone.Apex)) {
+		if e.focus != "" && (!set.Owner.In(e.focus) || (!isApex && len(e.focus) == len(e.zone.Apex))) {
 			break
 		}
 		count++
@@ -74,7 +74,8 @@ func (e *examination) contents() *survey {
 			break
 		}
 		if set.Owner != previous && (cut == "" || !set.Owner.In(cut)) {
-			cut, cutsOwnName = "", true
+			cut = ""
+			cutsOwnName = true
 			if !isApex {
 				cut = e.cutAt(set.Owner)
 			}
@@ -93,7 +94,8 @@ func (e *examination) contents() *survey {
 			}
 		case t == record.TypeDS:
 		case cut == "" && t == record.TypeDNAME:
-			cut, cutsOwnName = set.Owner, false
+			cut = set.Owner
+			cutsOwnName = false
 		case cut == "", !isBelowCut && !cutsOwnName:
 		case t == record.TypeView:
 			for _, t := range typesInViews(&set) {
@@ -243,7 +245,7 @@ func findHiddenGuards(e *examination) {
 		exists := func(t record.Type) bool { return e.get(name, t) != nil }
 		isInDelegation := func(t record.Type) bool {
 			isGlue := (t == record.TypeA || t == record.TypeAAAA) && slices.ContainsFunc(e.servers(cut), name.Equal)
-			return exists(t) && (isGlue || (t == record.TypeNS || t == record.TypeDS) && cut.Equal(name))
+			return exists(t) && (isGlue || ((t == record.TypeNS || t == record.TypeDS) && cut.Equal(name)))
 		}
 		hider := withoutDot(cut)
 		if cut == "" || slices.ContainsFunc(k.Types, isInDelegation) {
@@ -280,11 +282,14 @@ func (e *examination) surveyDNSSEC(set *record.RRset, isSignedElsewhere bool) {
 			continue
 		}
 		if weakAlgorithms[sig[2]] != "" && s.weakSigned == "" {
-			s.weakSigned, s.weakName = set.Owner, weakAlgorithms[sig[2]]
+			s.weakSigned = set.Owner
+			s.weakName = weakAlgorithms[sig[2]]
 		}
-		end, start := binary.BigEndian.Uint32(sig[8:]), binary.BigEndian.Uint32(sig[12:])
+		end := binary.BigEndian.Uint32(sig[8:])
+		start := binary.BigEndian.Uint32(sig[12:])
 		if at := time.Unix(e.now.Unix()+int64(int32(end-uint32(e.now.Unix()))), 0); at.After(expires) { // RFC 1982
-			expires, validity = at, time.Duration(end-start)*time.Second
+			expires = at
+			validity = time.Duration(end-start) * time.Second
 		}
 	}
 	if !isSignedElsewhere || expires.IsZero() {
@@ -294,7 +299,8 @@ func (e *examination) surveyDNSSEC(set *record.RRset, isSignedElsewhere bool) {
 	if !next.After(e.now) {
 		next = expires
 		if s.expires.IsZero() || expires.Before(s.expires) {
-			s.expiring, s.expires = record.RRset{Owner: set.Owner, Type: set.Type}, expires
+			s.expiring = record.RRset{Owner: set.Owner, Type: set.Type}
+			s.expires = expires
 		}
 	}
 	if next.After(e.now) && (e.recheck.IsZero() || next.Before(e.recheck)) {
@@ -306,7 +312,8 @@ func findExpiringSignatures(e *examination) {
 	if e.atApex(record.TypeDNSKEY) == nil || e.hasSetting(record.ZoneDNSSEC) || e.contents().expires.IsZero() {
 		return
 	}
-	s, verb := e.contents(), "expire"
+	s := e.contents()
+	verb := "expire"
 	if !s.expires.After(e.now) {
 		verb = "have expired"
 	}

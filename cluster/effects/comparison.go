@@ -85,7 +85,8 @@ func (c *comparison) findSideEffects() {
 // record.AttributesLevel.
 func (c *comparison) describeUnlistedAttributes() {
 	for _, data := range c.is.Data {
-		was, is := c.was.Claims.Of(c.is.Type, data), c.is.Claims.Of(c.is.Type, data)
+		was := c.was.Claims.Of(c.is.Type, data)
+		is := c.is.Claims.Of(c.is.Type, data)
 		if was.Expires == 0 && is.Expires != 0 {
 			c.addEffect("attributes", data, "expires at %s", time.Unix(is.Expires, 0).UTC().Format(time.RFC3339))
 		}

@@ -252,7 +252,8 @@ func (r *reporter) withoutWarnings(note string) string {
 
 func (r *reporter) warn(s Subject, text string) {
 	if text != "" && !r.warned[s.Name+text] && len(r.out.Warnings) < zonefile.MaxFindings {
-		r.warned[s.Name+text], r.warned[text] = true, true
+		r.warned[s.Name+text] = true
+		r.warned[text] = true
 		code := "records"
 		if s.Zone == "" {
 			code = "other"

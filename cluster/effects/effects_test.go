@@ -28,7 +28,7 @@ func reportOf(t *testing.T, level uint16, records string, changes ...record.Chan
 	for _, change := range changes {
 		change, _ = change.AtLevel(level)
 		results, err := preview.Propose(t.Context(), []record.Change{change})
-		if err != nil || results[0].Status == record.Refused && len(preview.Violations()) == 0 {
+		if err != nil || (results[0].Status == record.Refused && len(preview.Violations()) == 0) {
 			t.Fatal(results, err)
 		}
 		if results[0].Status != record.Refused {
@@ -84,7 +84,8 @@ func checkEffects(t *testing.T, report Report, want string) {
 
 func TestMovedCommentIsNotLost(t *testing.T) {
 	for comment, want := range map[string]string{"x": "", "y": "comments_lost"} {
-		removal, addition := zonetest.Change(t, record.OpRemove, one), zonetest.Change(t, record.OpAdd, "b 60 TXT t +comment="+comment)
+		removal := zonetest.Change(t, record.OpRemove, one)
+		addition := zonetest.Change(t, record.OpAdd, "b 60 TXT t +comment="+comment)
 		checkEffects(t, reportOf(t, record.Level8, one+" +comment=x", removal, addition), want)
 	}
 }

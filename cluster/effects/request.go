@@ -31,12 +31,14 @@ type Request struct {
 // Add adds the ops of a change that was applied.
 func (r *Request) Add(c *record.Change) {
 	if r.intents == nil {
-		r.intents, r.wholeZones = map[rrsetID]intent{}, map[record.Name]bool{}
+		r.intents = map[rrsetID]intent{}
+		r.wholeZones = map[record.Name]bool{}
 	}
 	writer, _ := c.Writer()
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		id, stated := rrsetID{op.Zone.Lower(), op.Owner.Lower(), op.Type}, intent(0)
+		id := rrsetID{op.Zone.Lower(), op.Owner.Lower(), op.Type}
+		stated := intent(0)
 		switch op.Kind {
 		case record.OpAdd:
 			stated = addsRecords

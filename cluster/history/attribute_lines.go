@@ -77,7 +77,8 @@ func attributeLines(d *store.Diff) (lines []AttributeLine) {
 // appendAttributeLines appends the lines for a.Removed. shown contains the served records that have
 // a line with this sign, and opposite those with the other sign.
 func appendAttributeLines(lines []AttributeLine, sign string, a *store.AttributeDiff, shown, opposite [][]byte) []AttributeLine {
-	this, other := &a.Removed, &a.Added
+	this := &a.Removed
+	other := &a.Added
 	onlyHere := record.WithoutRData(a.Type, this.Note.Disabled, other.Note.Disabled)
 	changedTTL := this.Note.TTL != other.Note.TTL && len(other.Note.Disabled) > 0
 	if changedTTL {

@@ -13,7 +13,8 @@ const apexData = " 300 SOA ns h 1 3600 600 86400 60\n@ 300 NS ns\n"
 // A zone with an empty journal is not reported as changed.
 func TestAfterWithoutJournal(t *testing.T) {
 	s := storetest.Open(t)
-	withoutJournal, other := record.MustName("silent.test"), record.MustName("other.test")
+	withoutJournal := record.MustName("silent.test")
+	other := record.MustName("other.test")
 	for _, apex := range []record.Name{withoutJournal, other} {
 		s.LoadText("$ORIGIN " + apex.String() + "\n@" + apexData)
 	}

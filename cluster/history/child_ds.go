@@ -50,14 +50,17 @@ func (z *zoneRestore) restoreGeneratedDS(name record.Name, wanted, past, current
 		return
 	}
 	id := rrsetID{t: record.TypeDS}
-	was, want := past[id], wanted[id]
+	was := past[id]
+	want := wanted[id]
 	child, _ := record.ZoneAt(z.View, name)
 	for _, r := range was.records {
 		if !r.generated || !matchesKey(name, r.RData, draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data) {
 			continue // a key stays in the settings for a while after its DNSKEY record is removed
 		}
 		if len(want.records) == 0 {
-			want.owner, want.servedTTL, want.comments = was.owner, was.servedTTL, was.comments
+			want.owner = was.owner
+			want.servedTTL = was.servedTTL
+			want.comments = was.comments
 		}
 		want.put(id.t, r.RData, r)
 		wanted[id] = want

@@ -53,8 +53,10 @@ type ChangeEntry struct {
 
 func (e *ChangeEntry) setAttribution(a record.Attribution) {
 	shown := withDetails(a)
-	e.By, e.Reason, e.OwnerID = shown.String(), shown.Reason, a.Owner
-	if a.Undoes != "" || a.FromText && record.CutUndoDetails(a.Reason) != a.Reason {
+	e.By = shown.String()
+	e.Reason = shown.Reason
+	e.OwnerID = a.Owner
+	if a.Undoes != "" || (a.FromText && record.CutUndoDetails(a.Reason) != a.Reason) {
 		undo := a
 		e.undo = &undo
 	}
@@ -81,7 +83,8 @@ func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEnt
 	e.Attributes = attributeLines(d)
 	e.Summarize()
 	if !withRecords {
-		e.Changes, e.Attributes = nil, nil
+		e.Changes = nil
+		e.Attributes = nil
 	}
 	return e
 }
@@ -180,11 +183,15 @@ func diffLines(d *store.Diff) (out []DiffLine) {
 func recordOf(set record.RRset, data []byte) Record {
 	owner := set.Owner.String()
 	if v, ok := record.SplitInView(data); ok && set.Type == record.TypeView {
-		owner, set.TTL, set.Type, data = owner+"@"+v.View, v.TTL, v.Type, v.RData
+		owner = owner + "@" + v.View
+		set.TTL = v.TTL
+		set.Type = v.Type
+		data = v.RData
 	}
 	out := Record{Owner: owner, TTL: set.TTL, Type: zonefile.TypeString(set.Type), RData: zonefile.FormatRData(set.Type, data)}
 	if set.Type == record.Nothing {
-		out.Type, out.RData = record.NothingText, ""
+		out.Type = record.NothingText
+		out.RData = ""
 	}
 	return out
 }

@@ -102,7 +102,7 @@ func AppliedAttributeEntries(view View, index uint64, author string) (out []Chan
 			continue
 		}
 		d, ok := entry.Diff()
-		if !ok || len(out) > 0 && out[0].Change != d.Change {
+		if !ok || (len(out) > 0 && out[0].Change != d.Change) {
 			return nil
 		}
 		out = append(out, visibleChange(view, entry.Zone, &d, true))

@@ -39,7 +39,8 @@ func TestLargeRemovalsCanBeReversed(t *testing.T) {
 			z.limitJournal(z.apex, record.JournalBounds{Bytes: tt.journal})
 			removals := z.addTexts(tt.texts)
 			z.run("add "+a1+"; owner=git; lease=999", "comment www rack 7", "add app 60 POOL 192.0.2.7*2 192.0.2.8*1")
-			before, entries := z.content(), len(z.history())
+			before := z.content()
+			entries := len(z.history())
 			if tt.byLoad {
 				z.loadText(apexData)
 			} else {
@@ -92,7 +93,8 @@ func TestConfirmedLargeRemovalKeepsTheHistory(t *testing.T) {
 	z := newSharedZoneAt(t, record.RetainReplacedLevel)
 	z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
 	removals := z.addTexts(4)
-	before, entries := z.content(), len(z.history())
+	before := z.content()
+	entries := len(z.history())
 	confirm := record.Op{Kind: record.OpConfirm, Owner: record.Root, TTL: 600}
 	res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(removals, confirm)})
 	z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingTrials}) // confirms it

@@ -73,7 +73,8 @@ func recordsOf(sets []record.RRset, serial uint32) map[recordID]bool {
 				data = record.WithSerial(data, serial)
 			}
 			if v, ok := record.SplitInView(data); ok && set.Type == record.TypeView {
-				id, data = rrsetID{v.View, v.Type}, v.RData
+				id = rrsetID{v.View, v.Type}
+				data = v.RData
 			}
 			records[recordID{set.Owner.Lower(), id, string(data)}] = true
 		}

@@ -32,7 +32,7 @@ func (f *Filter) inZone(apex record.Name) bool {
 
 // isTooLate reports whether f.Before or f.Until excludes a change.
 func (f *Filter) isTooLate(index uint64, at int64) bool {
-	return f.Before > 0 && index >= f.Before || !f.Until.IsZero() && !time.Unix(0, at).Before(f.Until)
+	return (f.Before > 0 && index >= f.Before) || (!f.Until.IsZero() && !time.Unix(0, at).Before(f.Until))
 }
 
 // matchesAuthor reports whether the attribution of a change contains f.By.
@@ -49,7 +49,7 @@ func (f *Filter) matchesAuthor(a *record.Attribution) bool {
 
 // matches reports whether a change affected records with f.Name and f.Type.
 func (f *Filter) matches(d *store.Diff) bool {
-	if f.Name == "" && f.Type == 0 || f.Name != "" && (d.Deleted || d.Start && d.Like == 0) {
+	if (f.Name == "" && f.Type == 0) || (f.Name != "" && (d.Deleted || (d.Start && d.Like == 0))) {
 		return true
 	}
 	isMatch := func(set record.RRset) bool {
@@ -76,7 +76,8 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 		}
 	}
 	return func(yield func(ChangeEntry) bool) {
-		n, status := uint32(0), newUndoStatus(view)
+		n := uint32(0)
+		status := newUndoStatus(view)
 		for entry := range complete(view).Recent(journalZone) {
 			status.addLater(entry.Zone, entry.Change(), &entry.Attribution)
 			if at := time.Unix(0, entry.Time); at.Before(f.Since) {

@@ -148,7 +148,8 @@ func (id rrsetID) storedType() record.Type {
 
 // describe returns the RRset as users write it.
 func (id rrsetID) describe(name record.Name) string {
-	text, t := strings.TrimSuffix(name.String(), "."), zonefile.TypeString(id.t)
+	text := strings.TrimSuffix(name.String(), ".")
+	t := zonefile.TypeString(id.t)
 	if id.view != "" {
 		text += "@" + id.view
 	}
@@ -215,7 +216,9 @@ func (n nameState) addServed(set *record.RRset) {
 		v, _ := record.SplitInView(data)
 		id := rrsetID{v.View, v.Type}
 		s := n[id]
-		s.owner, s.ttl, s.servedTTL = set.Owner, v.TTL, v.TTL
+		s.owner = set.Owner
+		s.ttl = v.TTL
+		s.servedTTL = v.TTL
 		s.put(v.Type, v.RData, recordState{Claim: record.Claim{RData: v.RData}, exists: true})
 		n[id] = s
 	}
@@ -229,7 +232,7 @@ func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
 		s.ttl = a.Note.TTL // unless markGenerated finds served records of users
 	}
 	for _, data := range a.Note.Disabled {
-		if _, served := s.search(t, data); !served || t.Address() && n.hasAddressSource() { // an equal address may be generated
+		if _, served := s.search(t, data); !served || (t.Address() && n.hasAddressSource()) { // an equal address may be generated
 			s.put(t, data, recordState{Claim: record.Claim{RData: data}, exists: true, disabled: true})
 		}
 	}
@@ -251,7 +254,8 @@ func (n nameState) markGenerated(name record.Name, classes record.Classifier) {
 			continue
 		}
 		if classes.GeneratesRRset(name, id.t) {
-			set.records, set.sigs = slices.DeleteFunc(set.records, recordState.isServed), nil
+			set.records = slices.DeleteFunc(set.records, recordState.isServed)
+			set.sigs = nil
 		}
 		if classes.GeneratesRRset(name, record.TypeRRSIG) {
 			set.sigs = nil

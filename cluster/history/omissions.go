@@ -63,15 +63,18 @@ func (p *Omissions) add(items ...omission) {
 
 func (p *Omissions) addEndedLeases(zone record.Name, count int) {
 	if count > 0 {
-		p.ended, p.EndedLeases = append(p.ended, endedLeases{zone, count}), p.EndedLeases+count
+		p.ended = append(p.ended, endedLeases{zone, count})
+		p.EndedLeases = p.EndedLeases + count
 	}
 }
 
 // clipped returns a copy of p to which later additions do not write.
 func (p *Omissions) clipped() Omissions {
 	out := *p
-	out.items, out.NotUndone = slices.Clip(p.items), slices.Clip(p.NotUndone)
-	out.Refused, out.ended = slices.Clip(p.Refused), slices.Clip(p.ended)
+	out.items = slices.Clip(p.items)
+	out.NotUndone = slices.Clip(p.NotUndone)
+	out.Refused = slices.Clip(p.Refused)
+	out.ended = slices.Clip(p.ended)
 	return out
 }
 

@@ -28,7 +28,8 @@ func newWarnings(view View, apex record.Name, d *store.Diff) (warnings, repeated
 		t     record.Type
 	}
 	idOf := func(set *record.RRset) rrsetID { return rrsetID{set.Owner.Lower(), set.Type} }
-	sets, order := map[rrsetID]record.RRset{}, []rrsetID{}
+	sets := map[rrsetID]record.RRset{}
+	order := []rrsetID{}
 	for set := range draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, "")) {
 		if len(order) == maxCheckedRRsets {
 			return nil, nil

@@ -33,9 +33,12 @@ func (z *zoneRestore) restoreNames(names nameSet, restoreName func(record.Name) 
 	}
 	// Every round plans all names again, starting with the same omissions. The loop ends, since it
 	// continues only if z.refused has grown.
-	sorted, omissions := names.sorted(), z.plan.clipped()
+	sorted := names.sorted()
+	omissions := z.plan.clipped()
 	for {
-		z.plan.Omissions, z.written, z.names = omissions, restoreOps{}, nil
+		z.plan.Omissions = omissions
+		z.written = restoreOps{}
+		z.names = nil
 		for _, name := range sorted {
 			if err := restoreName(name); err != nil {
 				return err
@@ -79,19 +82,21 @@ func (z *zoneRestore) addRelatedNames(names nameSet) {
 // them: a removal is never applied without its replacement. It returns the RRsets that should have
 // changed.
 func (z *zoneRestore) keepRefused(name record.Name, wanted, current nameState) (kept []rrsetID) {
-	ids, stays := rrsetsOf(wanted, current), map[rrsetID]bool{}
+	ids := rrsetsOf(wanted, current)
+	stays := map[rrsetID]bool{}
 	// The state machine does not refuse a POOL or an ALIAS next to addresses, but removes these.
 	losesAddresses := wanted.hasAddressSource() && (wanted.has(record.TypeA) || wanted.has(record.TypeAAAA))
 	for _, id := range ids {
-		want, is := wanted[id], current[id]
+		want := wanted[id]
+		is := current[id]
 		returns := want.servesOtherThan(id.t, &is)
-		stays[id] = stays[id] || id == rrsetID{t: record.TypeDS} && z.addsStaleDS(name, &want, &is)
+		stays[id] = stays[id] || (id == rrsetID{t: record.TypeDS} && z.addsStaleDS(name, &want, &is))
 		isDisplacing := losesAddresses && returns && id.view == "" && providesAddresses(id.t)
 		if z.refused[rrsetRef{name, id}] == "" && !isDisplacing {
 			continue
 		}
 		for _, other := range ids {
-			stays[other] = stays[other] || other == id || returns && other.view == id.view && areAlternatives(id.t, other.t)
+			stays[other] = stays[other] || other == id || (returns && other.view == id.view && areAlternatives(id.t, other.t))
 		}
 	}
 	for _, id := range ids {
@@ -138,7 +143,8 @@ func (z *zoneRestore) findRefusals() error {
 		return err
 	}
 	for pending := z.names; s.progress; { // a step may depend on a later one
-		s.progress, s.refusals = false, map[rrsetRef]string{}
+		s.progress = false
+		s.refusals = map[rrsetRef]string{}
 		var incomplete []restoredName
 		for _, n := range pending {
 			isDone, err := s.restore(n)
@@ -196,7 +202,8 @@ func (s *refusalSearch) restore(n restoredName) (isDone bool, err error) {
 		return true, err
 	}
 	if s.probe.apply(strict(ops)...) == "" {
-		s.states[n.name], s.progress = n.wanted, true
+		s.states[n.name] = n.wanted
+		s.progress = true
 		return true, nil
 	}
 	for _, id := range rrsetsOf(n.wanted, n.current) {
@@ -212,7 +219,8 @@ func (s *refusalSearch) restore(n restoredName) (isDone bool, err error) {
 			s.refusals[rrsetRef{n.name, id}] = refusal
 			continue
 		}
-		s.states[n.name], s.progress = next, true
+		s.states[n.name] = next
+		s.progress = true
 	}
 	return false, nil
 }
@@ -222,16 +230,19 @@ func (s *refusalSearch) restore(n restoredName) (isDone bool, err error) {
 // that the earlier version did not have. The state machine refuses to add that RRset again.
 func (s *refusalSearch) applyAsBefore(ref rrsetRef, wanted rrsetState, ops []record.Op) bool {
 	past := s.past.at(ref.name)[ref.rrsetID]
-	is, was := wanted.served(), past.served()
+	is := wanted.served()
+	was := past.served()
 	hasGrown := len(is) > len(was) || len(slices.Concat(is...)) > len(slices.Concat(was...))
 	if hasGrown || len(is) == 0 || ref.view != "" { // removals and views have no lenient rules
 		return false
 	}
-	apex, related := s.current.zone.Apex, nameSet{ref.name: true}
+	apex := s.current.zone.Apex
+	related := nameSet{ref.name: true}
 	related.addAbove(ref.name, apex)
 	related.addBelow(ref.name, s.current)
 	for _, name := range related.sorted() {
-		state, earlier := s.stateOf(name), s.past.at(name)
+		state := s.stateOf(name)
+		earlier := s.past.at(name)
 		for _, id := range rrsetsOf(state) {
 			if id.view == "" && state.has(id.t) && !earlier.has(id.t) {
 				if id.t == record.TypeNS && ref.t.IsAddressSource() && ref.name.In(name) {

@@ -37,8 +37,11 @@ func (p *Plan) HasEffect() bool { return len(p.Change.Ops) > 0 && !p.Change.Ops[
 
 // Include adds what an earlier step of the same undo has not restored.
 func (p *Plan) Include(earlier *Plan) {
-	p.NotUndone, p.items, p.owner = slices.Concat(earlier.NotUndone, p.NotUndone), slices.Concat(earlier.items, p.items), earlier.owner
-	p.Refused, p.ended = slices.Concat(earlier.Refused, p.Refused), slices.Concat(earlier.ended, p.ended)
+	p.NotUndone = slices.Concat(earlier.NotUndone, p.NotUndone)
+	p.items = slices.Concat(earlier.items, p.items)
+	p.owner = earlier.owner
+	p.Refused = slices.Concat(earlier.Refused, p.Refused)
+	p.ended = slices.Concat(earlier.ended, p.ended)
 	p.EndedLeases += earlier.EndedLeases
 }
 
@@ -182,7 +185,9 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 		if id.view != "" {
 			continue
 		}
-		want, was, is := wanted[id], from[id], replaced[id]
+		want := wanted[id]
+		was := from[id]
+		is := replaced[id]
 		staleOwnership := len(is.attributes().Claims) > 0 && len(want.records) > 0
 		staleTTL := was.servesWritten() && !want.servesWritten() && want.hasWritten() // releases did not update that of disabled records
 		if err := z.writeAttributes(out, name, id.t, &want, &was, staleOwnership || staleTTL); err != nil {
@@ -195,7 +200,8 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 // writeAttributes adds the operations that give an RRset the wanted attributes, unless the state
 // machine does so by dropping those of removed records.
 func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t record.Type, wanted, from *rrsetState, always bool) error {
-	want, left := wanted.attributes(), from.attributes()
+	want := wanted.attributes()
+	left := from.attributes()
 	left.Claims = slices.DeleteFunc(left.Claims, func(c record.Claim) bool {
 		_, stays := wanted.search(t, c.RData)
 		return !stays
@@ -243,7 +249,8 @@ func (z *zoneRestore) returnOps() (ops []record.Op) {
 	if !z.returnsToVersion() {
 		return nil
 	}
-	apex, serial := z.current.zone.Apex, z.start.base.Serial
+	apex := z.current.zone.Apex
+	serial := z.start.base.Serial
 	if z.start.ownAttributes {
 		ops = append(ops, record.ReturnAttributes(apex, serial))
 	}
@@ -253,7 +260,8 @@ func (z *zoneRestore) returnOps() (ops []record.Op) {
 // addToPlan adds the operations and their preconditions to the plan. Below record.AttributesLevel,
 // these cover the RRsets if perRRset is set and they fit, and otherwise the whole zone.
 func (z *zoneRestore) addToPlan(perRRset bool) {
-	zone, ops := z.current.zone, z.ops
+	zone := z.current.zone
+	ops := z.ops
 	var pre []record.Precondition
 	if !z.attributeLevel {
 		pre = z.rrsetPreconditions()
@@ -267,5 +275,6 @@ func (z *zoneRestore) addToPlan(perRRset bool) {
 		pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}}
 	}
 	c := &z.plan.Change
-	c.Pre, c.Ops = append(c.Pre, pre...), append(c.Ops, ops...)
+	c.Pre = append(c.Pre, pre...)
+	c.Ops = append(c.Ops, ops...)
 }

@@ -52,7 +52,8 @@ func (z *sharedZone) change(text string) (c record.Change) {
 		case "lease":
 			_, _ = fmt.Sscan(value, &w.Lease)
 		case "limited":
-			w.ID, w.Limited = "token:k8s", true
+			w.ID = "token:k8s"
+			w.Limited = true
 		case "reassign":
 			w.Reassign = true
 		case "force":
@@ -287,11 +288,14 @@ func TestUndoKeepsLaterChanges(t *testing.T) {
 		if err != nil || z.content() != tt.want || strings.Join(plan.NotUndone, ",") != tt.notUndone {
 			t.Errorf("%s: %v, not undone: %q\n got %s\nwant %s", tt.rule, err, plan.NotUndone, z.content(), tt.want)
 		}
-		want, reported := "undone", 0
+		want := "undone"
+		reported := 0
 		if tt.notUndone != "" {
-			want, reported = "partly undone", 1
+			want = "partly undone"
+			reported = 1
 		}
-		entries, v := z.history(), z.View()
+		entries := z.history()
+		v := z.View()
 		status := entries[slices.IndexFunc(entries, func(e history.ChangeEntry) bool { return e.Change == number })].Trial
 		if status != want || len(history.PartlyUndoneTrials(v)) != reported || len(history.OpenTrials(v)) > 0 {
 			t.Errorf("%s: the history says %q, and %d changes are reported", tt.rule, status, len(history.PartlyUndoneTrials(v)))
@@ -380,7 +384,8 @@ func TestRollbackLeavesOtherOwnersAlone(t *testing.T) {
 
 // load replaces the content of the zone with count addresses.
 func (z *sharedZone) load(count int) {
-	id, text := record.LoadID{0xff, byte(z.Current().Index)}, "$ORIGIN z.test.\n@"+apexData
+	id := record.LoadID{0xff, byte(z.Current().Index)}
+	text := "$ORIGIN z.test.\n@" + apexData
 	for i := range count {
 		text += fmt.Sprintf("h%d 60 A 192.0.2.1\n", i)
 	}
@@ -453,7 +458,8 @@ func TestRollbackAcrossUpgradeKeepsOwnersOfRecordsThatExistAgain(t *testing.T) {
 func TestRollbackAcrossDeletionRestoresAttributes(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("add "+a1+"; owner=git", "comment www rack 7")
-	before, serial := z.content(), z.history()[0].To
+	before := z.content()
+	serial := z.history()[0].To
 	z.Must(record.Op{Kind: record.OpZoneDelete, Owner: z.apex})
 	z.load(1)
 	z.run("add " + a2 + "; owner=dhcp")
@@ -654,7 +660,9 @@ func TestChangeWithoutSerialIsFoundByIndexAndAuthor(t *testing.T) {
 	var changes []record.Change
 	for i, author := range []string{"ann", "bob", "bob"} {
 		c := z.change(fmt.Sprint("comment www number ", i))
-		c.By, c.ID, c.Level = author, record.RequestID{0xff, byte(i)}, record.AttributesLevel
+		c.By = author
+		c.ID = record.RequestID{0xff, byte(i)}
+		c.Level = record.AttributesLevel
 		changes = append(changes, c)
 	}
 	index := z.Apply(changes...)[0].Index

@@ -34,7 +34,8 @@ func (r *Restorer) planRollback(s *versions, serial uint32, owner record.OwnerID
 	var refused *refusedZoneError
 	if (errors.Is(err, errTooLarge) || errors.As(err, &refused)) && past.base.ID != zone.ID { // few records may need to be restored
 		if direct, directErr := r.rollbackTo(s, at, past, owner, force, false); directErr == nil {
-			plan, err = direct, nil
+			plan = direct
+			err = nil
 		}
 	}
 	if errors.Is(err, errTooLarge) {
@@ -88,9 +89,12 @@ type rollback struct {
 func (z *rollback) isForeign(c record.Claim) bool { return !z.force && c.Excludes(z.owner) }
 
 func (z *rollback) restoreName(name record.Name) error {
-	past, current, wanted := z.past.at(name), z.current.at(name), nameState{}
+	past := z.past.at(name)
+	current := z.current.at(name)
+	wanted := nameState{}
 	for _, id := range rrsetsOf(past, current) {
-		was, is := past[id], current[id]
+		was := past[id]
+		is := current[id]
 		wanted[id] = z.restoreRRset(id.t, &was, &is)
 	}
 	for _, id := range z.keepRefused(name, wanted, current) {
@@ -118,16 +122,17 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 	// owners and generated ones then stay without further work.
 	wanted.records = current.records
 	holdsTTL := func(r recordState) bool {
-		return r.isServed() || r.exists && !current.servesWritten() && !past.servesWritten()
+		return r.isServed() || (r.exists && !current.servesWritten() && !past.servesWritten())
 	}
 	for _, data := range rdataOf(t, past, current) {
-		was, is := past.written(t, data), current.written(t, data)
+		was := past.written(t, data)
+		is := current.written(t, data)
 		restored, leaseEnded := z.restoredRecord(was, is)
 		foreign := z.isForeign(was.Claim) || z.isForeign(is.Claim)
 		switch {
 		case leaseEnded && !is.exists:
 			z.plan.EndedLeases++
-		case foreign && (!was.same(is) || holdsTTL(is) && past.ttl != current.ttl):
+		case foreign && (!was.same(is) || (holdsTTL(is) && past.ttl != current.ttl)):
 			z.plan.OtherOwners++
 		case !foreign:
 			wanted.put(t, data, restored)
@@ -138,22 +143,25 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 	}
 	// All records of an RRset share the TTL, so restoring it would change those of other owners.
 	servesForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return r.isServed() && z.isForeign(r.Claim) })
-	if !past.servesWritten() && len(past.sigs) == 0 || servesForeign {
-		wanted.owner, wanted.servedTTL = current.owner, current.servedTTL
+	if (!past.servesWritten() && len(past.sigs) == 0) || servesForeign {
+		wanted.owner = current.owner
+		wanted.servedTTL = current.servedTTL
 	}
 	if past.hasChosenTTL(t) && wanted.hasChosenTTL(t) {
 		wanted.servedTTL = past.servedTTL
 	}
 	staysDisabled := !current.servesWritten() && !wanted.servesWritten()
 	hasForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return z.isForeign(r.Claim) })
-	if !past.hasWritten() || servesForeign || staysDisabled && hasForeign {
+	if !past.hasWritten() || servesForeign || (staysDisabled && hasForeign) {
 		wanted.ttl = current.ttl
 	}
 	switch {
 	case len(past.records) > 0 && len(wanted.records) == 0:
-		wanted.comments, wanted.sigs = nil, nil
+		wanted.comments = nil
+		wanted.sigs = nil
 	case len(past.records) == 0 && len(wanted.records) > 0: // they describe records that stay
-		wanted.comments, wanted.sigs = current.comments, current.sigs
+		wanted.comments = current.comments
+		wanted.sigs = current.sigs
 	}
 	return wanted
 }

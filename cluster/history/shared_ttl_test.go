@@ -117,7 +117,8 @@ func TestShortenedLeaseIsRestored(t *testing.T) {
 	for _, rollback := range []bool{false, true} {
 		z := newSharedZone(t)
 		z.run("add " + a1 + "; lease=999")
-		want, serial := z.content(), z.history()[0].To
+		want := z.content()
+		serial := z.history()[0].To
 		z.run("add "+a2, "add "+a1+"; lease=5")
 		z.run("remove " + a2)
 		var err error

@@ -75,7 +75,8 @@ func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
 	switch {
 	case a.Trial == "":
 	case s.unconfirmed[a.Trial] == statusPending:
-		e.Trial, e.Undone = statusPending, ""
+		e.Trial = statusPending
+		e.Undone = ""
 	default:
 		e.Undone = cmp.Or(e.Undone, s.unconfirmed[a.Trial])
 		e.Trial = cmp.Or(e.Undone, statusConfirmed)

@@ -75,7 +75,8 @@ func (c *Change) effects(view View) (zones []record.TrialZone) {
 			isFirst := d.Start && d.From == 0 && !slices.ContainsFunc(view.KeptOf(part.Zone), isReplaced) // 0 is also a serial
 			zones = append(zones, record.TrialZone{Zone: part.Zone.String(), From: d.From, Made: part.Again || isFirst})
 		}
-		zones[at].To, zones[at].Deleted = d.To, d.Deleted
+		zones[at].To = d.To
+		zones[at].Deleted = d.Deleted
 	}
 	return zones
 }
@@ -132,24 +133,27 @@ func (c *contentUndo) confine(name record.Name, wanted, after, current nameState
 		taken[id] = slices.ContainsFunc(set.records, func(r recordState) bool {
 			return isForeign(r) && !left.written(id.t, r.RData).exists
 		})
-		holdsName, nameTaken = holdsName || slices.ContainsFunc(set.records, isOwn), nameTaken || taken[id]
+		holdsName = holdsName || slices.ContainsFunc(set.records, isOwn)
+		nameTaken = nameTaken || taken[id]
 	}
 	for id, want := range wanted {
 		is := current[id]
 		changesTTL := want.ttl != is.ttl
 		if slices.ContainsFunc(is.records, isForeign) && (changesTTL || !slices.Equal(want.comments, is.comments)) {
-			want.ttl, want.comments = is.ttl, is.comments
-			wanted[id], shared[id] = want, true
+			want.ttl = is.ttl
+			want.comments = is.comments
+			wanted[id] = want
+			shared[id] = true
 		}
 		if !slices.ContainsFunc(want.records, func(r recordState) bool { return !r.Shared && !is.written(id.t, r.RData).exists }) {
 			continue
 		}
 		hidesNames := id.t == record.TypeNS || id.t == record.TypeDNAME
-		blocked = blocked || nameTaken && (!holdsName || hidesNames) || taken[id] && !slices.ContainsFunc(is.records, isOwn) ||
-			hidesNames && c.hasLaterRecordsBelow(name)
+		blocked = blocked || (nameTaken && (!holdsName || hidesNames)) || (taken[id] && !slices.ContainsFunc(is.records, isOwn)) ||
+			(hidesNames && c.hasLaterRecordsBelow(name))
 	}
 	for _, id := range rrsetsOf(wanted) {
-		if shared[id] || blocked && !slices.EqualFunc(wanted[id].records, current[id].records, recordState.same) {
+		if shared[id] || (blocked && !slices.EqualFunc(wanted[id].records, current[id].records, recordState.same)) {
 			kept = append(kept, id)
 		}
 		if blocked { // a deletion is never applied without its replacement

@@ -52,7 +52,8 @@ func (d undoDetails) String() string {
 func (r *Restorer) attribute(p *Plan, id, by string) {
 	details := undoDetails{Of: briefText(by), Owner: p.owner, Left: p.items}
 	c := &p.Change
-	c.Undoes, c.Partly = id, len(p.items) > 0
+	c.Undoes = id
+	c.Partly = len(p.items) > 0
 	if featureLevel(r.View) >= record.UndoLevel {
 		c.Reason, c.Details = "undo "+undoneName(id), details.encode()
 		return

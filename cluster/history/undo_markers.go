@@ -21,7 +21,9 @@ var dhcpTypes = []record.Type{record.TypeA, record.TypeAAAA, record.TypePTR}
 func (c *contentUndo) keepMarked(name record.Name, u *rrsetUndo) (changed bool) {
 	lostMarker := map[record.OwnerID]bool{}
 	for _, data := range rdataOf(u.t, &u.current, &u.wanted) {
-		is, wanted, stays := u.current.written(u.t, data), u.wanted.written(u.t, data), false
+		is := u.current.written(u.t, data)
+		wanted := u.wanted.written(u.t, data)
+		stays := false
 		switch {
 		case is.Owner != "" && !wanted.exists && isMarker(u.t, data):
 			stays = !u.wanted.hasMarker(u.t) && c.marksLaterRecords(name, u.t, is.Owner)
@@ -37,7 +39,9 @@ func (c *contentUndo) keepMarked(name record.Name, u *rrsetUndo) (changed bool) 
 		}
 	}
 	if changed && len(u.before.records) == 0 { // the undo would have removed the RRset
-		u.wanted.owner, u.wanted.ttl, u.wanted.comments = u.current.owner, u.current.ttl, u.current.comments
+		u.wanted.owner = u.current.owner
+		u.wanted.ttl = u.current.ttl
+		u.wanted.comments = u.current.comments
 	}
 	if changed && len(u.wanted.records) == 0 {
 		u.wanted.comments = nil
@@ -69,7 +73,7 @@ func (c *contentUndo) hasLostMarker(name record.Name, t record.Type, owner recor
 		return !c.undoOf(name, t).wanted.hasMarker(t)
 	}
 	marker := record.MarkerName(name, t)
-	return slices.Contains(dhcpTypes, t) && isLost(name, typeDHCID) || marker != "" && isLost(marker, record.TypeTXT)
+	return (slices.Contains(dhcpTypes, t) && isLost(name, typeDHCID)) || (marker != "" && isLost(marker, record.TypeTXT))
 }
 
 // undoOf returns the undo of an RRset outside of views.
@@ -78,7 +82,7 @@ func (c *contentUndo) undoOf(name record.Name, t record.Type) *rrsetUndo {
 }
 
 func isMarker(t record.Type, rdata []byte) bool {
-	return t == typeDHCID || t == record.TypeTXT && record.IsMarkerText(rdata)
+	return t == typeDHCID || (t == record.TypeTXT && record.IsMarkerText(rdata))
 }
 
 func (s *rrsetState) hasMarker(t record.Type) bool {

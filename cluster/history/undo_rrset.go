@@ -28,11 +28,13 @@ type rrsetUndo struct {
 func (u *rrsetUndo) run() {
 	u.wanted = u.current
 	overtaken := u.undoRecords()
-	u.conflict = u.conflict || overtaken && u.revertsRecords() // the removed record may have a replacement
+	u.conflict = u.conflict || (overtaken && u.revertsRecords()) // the removed record may have a replacement
 	u.undoTTL()
 	u.undoChosenTTL()
 	if u.conflict {
-		u.wanted, u.endedLeases, u.changedAgain = u.current, 0, true
+		u.wanted = u.current
+		u.endedLeases = 0
+		u.changedAgain = true
 		return
 	}
 	u.undoComments()
@@ -54,7 +56,9 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 	// A three-way merge: wanted starts as the current RRset, so records that only later changes have
 	// added stay. After a conflict, run discards everything that was restored here.
 	for _, data := range rdataOf(u.t, &u.before, &u.after) {
-		before, after, current := u.before.written(u.t, data), u.after.written(u.t, data), u.current.written(u.t, data)
+		before := u.before.written(u.t, data)
+		after := u.after.written(u.t, data)
+		current := u.current.written(u.t, data)
 		switch {
 		case before.same(after) && before.Expires <= after.Expires:
 			// The change left the record alone, or only renewed its lease.
@@ -73,10 +77,12 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 		case !after.exists: // it was added again
 			u.changedAgain = true
 			restored, leaseEnded := u.restoredRecord(before, recordState{})
-			restored.Shared, restored.RData = current.Shared, current.RData
-			u.ownershipConflict = u.ownershipConflict || !leaseEnded && !current.same(restored)
+			restored.Shared = current.Shared
+			restored.RData = current.RData
+			u.ownershipConflict = u.ownershipConflict || (!leaseEnded && !current.same(restored))
 		case current.same(before):
-			u.changedAgain, overtaken = true, true
+			u.changedAgain = true
+			overtaken = true
 		default:
 			u.conflict = true
 		}
@@ -87,14 +93,17 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 // undoTTL restores the TTL, unless a later change has set it.
 func (u *rrsetUndo) undoTTL() {
 	if !u.current.servesWritten() && (u.before.servesWritten() || len(u.current.served()) == 0) { // otherwise generated records remain
-		u.wanted.owner, u.wanted.servedTTL = u.before.owner, u.before.servedTTL
+		u.wanted.owner = u.before.owner
+		u.wanted.servedTTL = u.before.servedTTL
 	}
-	hadRecords, leftRecords := u.before.hasWritten(), u.after.hasWritten()
+	hadRecords := u.before.hasWritten()
+	leftRecords := u.after.hasWritten()
 	changedTTL := hadRecords && leftRecords && u.before.ttl != u.after.ttl
 	switch {
 	case !u.current.hasWritten():
 		// No remaining record has a TTL to keep.
-		u.wanted.ttl, u.changedAgain = u.before.ttl, u.changedAgain || changedTTL
+		u.wanted.ttl = u.before.ttl
+		u.changedAgain = u.changedAgain || changedTTL
 		if hadRecords {
 			u.wanted.ttl = u.earlierTTL.ttl
 		}
@@ -127,7 +136,7 @@ func (u *rrsetUndo) undoChosenTTL() {
 func (u *rrsetUndo) hasLaterRecord() bool {
 	return slices.ContainsFunc(u.current.records, func(r recordState) bool {
 		at, existed := u.after.search(u.t, r.RData)
-		return !existed || u.after.records[at].disabled && !r.disabled
+		return !existed || (u.after.records[at].disabled && !r.disabled)
 	})
 }
 
@@ -138,7 +147,9 @@ func (u *rrsetUndo) servesWrittenByChange() bool {
 }
 
 func (u *rrsetUndo) undoComments() {
-	before, after, current := u.before.comments, u.after.comments, u.current.comments
+	before := u.before.comments
+	after := u.after.comments
+	current := u.current.comments
 	lostRecords := len(u.current.records) == 0 && len(u.after.records) > 0
 	outlived := lostRecords && len(current) > 0 // they describe the generated addresses that replaced the records
 	switch {
@@ -153,7 +164,8 @@ func (u *rrsetUndo) undoComments() {
 	case slices.Equal(current, after):
 		u.wanted.comments = before
 	default:
-		u.changedAgain, u.commentConflict = true, !slices.EqualFunc(current, before, haveSameText)
+		u.changedAgain = true
+		u.commentConflict = !slices.EqualFunc(current, before, haveSameText)
 	}
 }
 
@@ -212,7 +224,8 @@ func (u *undoneChanges) ttlWithout(name record.Name, id rrsetID, set rrsetState)
 	slices.Sort(indexes)
 	followed := result
 	for _, i := range slices.Backward(slices.Compact(indexes)) {
-		before, after := u.state(i-1), u.state(i)
+		before := u.state(i - 1)
+		after := u.state(i)
 		if before == nil || after == nil {
 			break
 		}

@@ -165,16 +165,17 @@ func (r *Restorer) undoUnconfirmedZone(plan *Plan, t *OpenTrial, effects *record
 	u.nameServers = nameServers
 	u.isPart = func(d *store.Diff) bool { return d.Index == t.Index && d.Attribution.Trial == t.ID }
 	step, hasStep := undoSince(r.View, apex, t.ID, t.Index)
-	u.contentDone = hasStep || t.contentDone && hasOwnStep(effects)
+	u.contentDone = hasStep || (t.contentDone && hasOwnStep(effects))
 	if step.Partly {
 		plan.add(omission{Zone: effects.Zone, Subject: "some records of " + effects.Zone})
 	}
-	ops, left := len(plan.Change.Ops), len(plan.NotUndone)
+	ops := len(plan.Change.Ops)
+	left := len(plan.NotUndone)
 	if err := u.run(); err != nil {
 		return err
 	}
 	_, exists := record.ZoneAt(r.View, apex)
-	leavesNoTrace := len(plan.NotUndone) > left || len(effects.Settings) == 0 && !u.contentDone
+	leavesNoTrace := len(plan.NotUndone) > left || (len(effects.Settings) == 0 && !u.contentDone)
 	touch := record.Op{Kind: record.OpTouch, Owner: apex} // records the outcome in the history
 	if exists && len(plan.Change.Ops) == ops && leavesNoTrace && r.refusal(touch) == "" {
 		plan.Change.Ops = append(plan.Change.Ops, touch)

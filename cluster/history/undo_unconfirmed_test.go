@@ -47,7 +47,7 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 		open := history.OpenTrials(v)
 		_, _, err := history.Undo(v, &open[0], func(record.ZoneSetting) string { return "serial" })
 		if errors.Is(err, history.ErrLaterTrial) != (tt.waits != "") ||
-			err != nil && !strings.HasPrefix(err.Error(), tt.waits+" was changed again by change 02000000") {
+			(err != nil && !strings.HasPrefix(err.Error(), tt.waits+" was changed again by change 02000000")) {
 			t.Errorf("%s: %v", tt.rule, err)
 		}
 		due := time.Unix(0, open[0].Until)

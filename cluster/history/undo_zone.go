@@ -59,7 +59,8 @@ func (u *zoneUndo) addZoneOp(pre record.Precondition, op record.Op) error {
 	if refusal != "" {
 		return u.leave(omission{Zone: u.effects.Zone, Subject: "the zone " + u.effects.Zone, refusal: refusal})
 	}
-	c.Pre, c.Ops = append(c.Pre, pre), append(c.Ops, op)
+	c.Pre = append(c.Pre, pre)
+	c.Ops = append(c.Ops, op)
 	return nil
 }
 
@@ -116,9 +117,11 @@ func (s *versions) isCurrentContent(i int) bool {
 		return false
 	}
 	for name := range past.changed {
-		was, is := past.at(name), past.atBase().at(name)
+		was := past.at(name)
+		is := past.atBase().at(name)
 		for _, id := range rrsetsOf(was, is) {
-			a, b := was[id], is[id]
+			a := was[id]
+			b := is[id]
 			differs := func(data []byte) bool { return !a.written(id.t, data).same(b.written(id.t, data)) }
 			ttlDiffers := a.hasWritten() && a.ttl != b.ttl
 			if slices.ContainsFunc(rdataOf(id.t, &a, &b), differs) || ttlDiffers || !slices.Equal(a.comments, b.comments) {
@@ -138,7 +141,8 @@ func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 		}
 		return [][]byte{value}
 	}
-	c, first := &u.plan.Change, at
+	c := &u.plan.Change
+	first := at
 	for _, s := range u.effects.Settings {
 		left := omission{Zone: u.effects.Zone, Subject: fmt.Sprintf("%s= of %s", u.SettingName(s.Number), apex)}
 		ops := slices.Insert(slices.Clone(c.Ops), at, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: s.Number, Data: data(s.Was)})
@@ -153,7 +157,8 @@ func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 			continue
 		}
 		c.Pre = append(c.Pre, record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.Number, Data: data(s.Is)})
-		c.Ops, at = ops, at+1
+		c.Ops = ops
+		at = at + 1
 	}
 	return nil
 }
@@ -187,16 +192,19 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	s := versionsOf(u.View, zone)
 	err := u.planContent(s)
 	if err == nil && !u.fits(u.plan.Change.Ops) && (s.preferRetained() || u.direct) {
-		*u.plan, u.direct, u.directTooLarge = empty, false, true
+		*u.plan = empty
+		u.direct = false
+		u.directTooLarge = true
 		err = u.planContent(s)
 	}
 	var refused *refusedZoneError
 	isRefused := errors.As(err, &refused)
 	added := u.plan.Change.Ops[len(empty.Change.Ops):]
 	returns := slices.ContainsFunc(added, func(op record.Op) bool { return op.Kind == record.OpZoneReturn })
-	if isRefused && refused.viaBase || returns && u.plan.Change.Size() > record.MaxChange {
+	if (isRefused && refused.viaBase) || (returns && u.plan.Change.Size() > record.MaxChange) {
 		viaBase := *u.plan
-		*u.plan, u.direct = empty, true
+		*u.plan = empty
+		u.direct = true
 		if u.planContent(s) == nil && (isRefused || u.plan.Change.Size() <= viaBase.Change.Size()) {
 			return nil
 		}
@@ -258,7 +266,8 @@ const manyLaterNames = 1000
 // namesIfMostlyChanged returns the names that a large load affected, if later changes concern at least
 // half of them, or else nil. A return to the version before would probably be planned in vain.
 func (c *contentUndo) namesIfMostlyChanged() nameSet {
-	later, loaded := nameSet{}, nameSet{}
+	later := nameSet{}
+	loaded := nameSet{}
 	later.addChanged(c.after)
 	c.restore.addRelatedNames(later)
 	if c.directTooLarge || len(later) < manyLaterNames || loaded.addDifference(c.before, c.after) != nil || len(loaded) > 2*len(later) {
@@ -314,7 +323,9 @@ func (c *contentUndo) addReleasedComments() nameSet {
 }
 
 func (c *contentUndo) undoName(name record.Name) error {
-	before, after, current := c.before.at(name), c.after.at(name), c.restore.current.at(name)
+	before := c.before.at(name)
+	after := c.after.at(name)
+	current := c.restore.current.at(name)
 	// Each RRset is first undone separately. The rules that relate RRsets then put some of them back to
 	// their current state. Comments and generated records come last, since they depend on which records
 	// remain.
@@ -414,7 +425,8 @@ func (c *contentUndo) describe(prefix string, name record.Name, id rrsetID, neig
 	for _, changed := range append([]rrsetID{id}, neighbors...) {
 		if authors := c.later.authors[rrsetKey(name, changed.storedType())]; len(authors) > 0 && o.By == "" {
 			last := authors[len(authors)-1]
-			o.By, o.Owner = briefText(last.String()), last.Owner
+			o.By = briefText(last.String())
+			o.Owner = last.Owner
 		}
 	}
 	return o
@@ -496,7 +508,8 @@ func (c *contentUndo) addNameServers(t record.Type, before, after, current rrset
 	if t != record.TypeNS && t != record.TypeSOA {
 		return
 	}
-	earlier, written := before.hosts(), after.hosts()
+	earlier := before.hosts()
+	written := after.hosts()
 	for name := range current.hosts() {
 		if written[name] && !earlier[name] {
 			c.nameServers[name] = true

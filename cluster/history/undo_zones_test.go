@@ -69,11 +69,11 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 		v := s.View()
 		c, _, err := history.Undo(v, &history.OpenTrials(v)[0], func(record.ZoneSetting) string { return "" })
 		v.Close()
-		if errors.Is(err, history.ErrZoneDeleted) != tt.waits || err != nil && !tt.waits {
+		if errors.Is(err, history.ErrZoneDeleted) != tt.waits || (err != nil && !tt.waits) {
 			t.Errorf("%s: %v", tt.rule, err)
 		}
 		if !strings.Contains(c.Reason, tt.contains) ||
-			tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op }) {
+			(tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op })) {
 			t.Errorf("%s: it is undone by %q with %v, want %v", tt.rule, c.Reason, c.Ops, tt.op)
 		}
 		if len(c.Ops) > 0 {

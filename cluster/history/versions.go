@@ -81,7 +81,8 @@ func versionsOf(view View, zone record.Zone) *versions {
 func (s *versions) preferRetained() (found bool) {
 	for i := 1; i < len(s.list); i++ {
 		if s.list[i-1].id != 0 && s.list[i].diff != nil {
-			s.list[i].diff, found = nil, true
+			s.list[i].diff = nil
+			found = true
 		}
 	}
 	return found
@@ -99,7 +100,8 @@ func (s *versions) indexOf(serial uint32) int {
 
 // span returns the indexes of the first and the last version that a change led to, or -1.
 func (s *versions) span(isPart func(*store.Diff) bool) (first, last int) {
-	first, last = -1, -1
+	first = -1
+	last = -1
 	for i, v := range s.list {
 		if v.entry != nil && isPart(v.entry) {
 			last = i
@@ -191,7 +193,8 @@ func (s *versions) restoreDiff(from, to int) store.Diff {
 	case a.restoredFrom == to && a.changedSince != nil:
 		d = reversed(a.changedSince)
 	}
-	d.From, d.To = s.list[from].serial, s.list[to].serial
+	d.From = s.list[from].serial
+	d.To = s.list[to].serial
 	return d
 }
 
@@ -243,7 +246,8 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 	// No diffs connect the two. The path leads from each of them to a retained version, and the
 	// comparison of these closes the gap.
 	fromEnd := s.reachable(to)
-	a, b := s.latestRetained(fromStart), s.latestRetained(fromEnd)
+	a := s.latestRetained(fromStart)
+	b := s.latestRetained(fromEnd)
 	if a < 0 || b < 0 {
 		missing := s.list[from].serial
 		if a >= 0 {
@@ -258,7 +262,8 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 		return d, fmt.Errorf("the versions of %s with serials %d and %d have too many differences",
 			s.zone.Apex, s.list[from].serial, s.list[to].serial)
 	}
-	d.From, d.To = s.list[a].serial, s.list[b].serial
+	d.From = s.list[a].serial
+	d.To = s.list[b].serial
 	all := append(s.path(fromStart, a), d)
 	for _, step := range slices.Backward(s.path(fromEnd, b)) {
 		all = append(all, reversed(&step))

@@ -23,7 +23,8 @@ func (sees Visibility) Attribution(zone record.Name, a record.Attribution) recor
 		if !sees(zone, d.Owner) {
 			d.Of = ""
 		}
-		d.Left, d.More = sees.filter(d.Left, d.Owner, d.More > 0), 0
+		d.Left = sees.filter(d.Left, d.Owner, d.More > 0)
+		d.More = 0
 		a.Details = d.encode()
 	case a.Undoes != "" || a.FromText:
 		a.Reason = record.CutUndoDetails(a.Reason)
@@ -53,7 +54,10 @@ func (sees Visibility) Omissions(all Omissions) Omissions {
 		return all
 	}
 	out := all
-	out.items, out.NotUndone, out.Refused, out.ended = nil, nil, nil, nil
+	out.items = nil
+	out.NotUndone = nil
+	out.Refused = nil
+	out.ended = nil
 	out.add(sees.filter(all.items, all.owner, false)...)
 	for _, e := range all.ended {
 		if sees(e.zone, all.owner) {
@@ -85,7 +89,8 @@ func (sees Visibility) filter(items []omission, owner record.OwnerID, hasHidden 
 			continue
 		}
 		if !sees(zone, o.Owner) {
-			o.By, o.Owner = "", ""
+			o.By = ""
+			o.Owner = ""
 		}
 		if !sees(zone, "") { // it may name any record of the zone
 			o.refusal = ""

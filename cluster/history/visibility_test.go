@@ -82,7 +82,8 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 func TestEndedLeasesOfHiddenZonesAreNotCounted(t *testing.T) {
 	z := newSharedZoneAt(t, record.UndoLevel)
 	z.LoadText("$ORIGIN hidden.test.\n@" + apexData)
-	leased, removal := z.change("lease=5"), z.change("force")
+	leased := z.change("lease=5")
+	removal := z.change("force")
 	for _, name := range []string{"a.z.test.", "a.hidden.test.", "b.hidden.test."} {
 		leased.Ops = slices.Insert(leased.Ops, 0, storetest.Op(t, record.OpAdd, name+" 60 A 192.0.2.1"))
 		removal.Ops = slices.Insert(removal.Ops, 0, storetest.Op(t, record.OpRemove, name+" 60 A 192.0.2.1"))

@@ -118,7 +118,8 @@ func (z *zoneState) at(name record.Name) nameState {
 		}
 		stored[set.Type] = set
 	}
-	sets, attributes := stored, z.baseAttributes.At(name)
+	sets := stored
+	attributes := z.baseAttributes.At(name)
 	if d := z.changed[name]; d != nil {
 		sets = d.revertRecords(z.zone.Apex, stored)
 		for _, a := range slices.Backward(d.attributes) {
@@ -151,12 +152,15 @@ func (d *nameDiff) revertRecords(apex record.Name, stored map[record.Type]record
 	sets := maps.Clone(stored)
 	for _, side := range [...]map[record.Type]record.RRset{d.removed, d.added} {
 		for t, changed := range side {
-			set, removed, added := stored[t], d.removed[t], d.added[t]
+			set := stored[t]
+			removed := d.removed[t]
+			added := d.added[t]
 			if t == record.TypeZONEMD && changed.Owner.Equal(apex) {
 				removed = record.RRset{} // a digest is only valid for its serial, which is not restored
 			}
 			if removed.Owner != "" {
-				set.Owner, set.TTL = removed.Owner, removed.TTL
+				set.Owner = removed.Owner
+				set.TTL = removed.TTL
 			}
 			set.Type = t
 			set.Data = record.PatchRData(t, set.Data, added.Data, removed.Data)

@@ -170,7 +170,9 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 func (in *Inspector) checkDestination(ctx context.Context, c *ChildZone, checks []DelegationCheck) {
 	if ns := &checks[0]; ns.Subject == "ns" && ns.Status == StatusOK {
 		if text := in.LeadElsewhere(ctx, c.serverSet); text != "" {
-			ns.Status, ns.Text, c.leadsElsewhere = StatusWarning, text, true
+			ns.Status = StatusWarning
+			ns.Text = text
+			c.leadsElsewhere = true
 		}
 	}
 }
@@ -194,8 +196,10 @@ func (c *ChildZone) compare(d *parent.Delegation) []DelegationCheck {
 }
 
 func (c *ChildZone) compareNS(d *parent.Delegation) DelegationCheck {
-	own, delegated := slices.Sorted(maps.Keys(c.servers)), slices.Sorted(maps.Keys(d.NS))
-	missing, extra := difference(own, delegated), difference(delegated, own)
+	own := slices.Sorted(maps.Keys(c.servers))
+	delegated := slices.Sorted(maps.Keys(d.NS))
+	missing := difference(own, delegated)
+	extra := difference(delegated, own)
 	if len(extra) == len(delegated) {
 		return DelegationCheck{
 			Subject: "ns", Status: StatusError,
@@ -228,7 +232,9 @@ func (c *ChildZone) compareGlue(d *parent.Delegation) []DelegationCheck {
 		if name, err := record.ParseName(text); err != nil || !isListed || !name.In(c.apex) {
 			continue
 		}
-		own, glue, name := addressTexts(addrs), addressTexts(d.NS[text]), strings.TrimSuffix(text, ".")
+		own := addressTexts(addrs)
+		glue := addressTexts(d.NS[text])
+		name := strings.TrimSuffix(text, ".")
 		check := DelegationCheck{Subject: "glue", Status: StatusError}
 		switch {
 		case len(own) == 0:

@@ -36,7 +36,8 @@ func parentServer(t *testing.T, records ...string) netip.AddrPort {
 }
 
 func TestDelegationIsComparedWithTheZone(t *testing.T) {
-	apex, key := record.MustName("z.test."), append([]byte{1, 1, 3, 15}, make([]byte, 32)...)
+	apex := record.MustName("z.test.")
+	key := append([]byte{1, 1, 3, 15}, make([]byte, 32)...)
 	const ns1, ns2, glue = "z.test. NS NS1.z.test.", "z.test. NS ns2.other.test.", "ns1.z.test. A 192.0.2.1"
 	ds := fmt.Sprintf("z.test. DS %d 15 2 %x", dnssec.KeyTag(key), dnssec.DS(apex, key, 2)[4:])
 	otherDS := "z.test. DS 7 15 2 " + strings.Repeat("ab", 32)
@@ -110,7 +111,8 @@ func TestDelegationToOtherServersIsNoMatch(t *testing.T) {
 		{"own.test.", nil, StatusOK, StatusOK},
 		{"unknown.test.", nil, StatusOK, StatusOK},
 	} {
-		apex, servers := record.MustName("z.test."), map[string][]netip.Addr{tt.server: nil}
+		apex := record.MustName("z.test.")
+		servers := map[string][]netip.Addr{tt.server: nil}
 		child := &ChildZone{apex: apex, servers: servers, local: &parent.Delegation{NS: servers}}
 		child.serverSet = ServerSet{apex, servers, tt.secondaries}
 		if got, err := in.VerifyDelegation(t.Context(), child); err != nil || got.Status != tt.status || stored != tt.stored {

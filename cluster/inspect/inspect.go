@@ -119,7 +119,8 @@ func (in *Inspector) requestAll(ctx context.Context, ids []string, req request) 
 			if errors.Is(err, context.DeadlineExceeded) {
 				err = fmt.Errorf("no response within %v", nodeTimeout)
 			}
-			r.node, r.err = id, err
+			r.node = id
+			r.err = err
 		})
 	}
 	calls.Wait()

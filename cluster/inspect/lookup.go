@@ -97,7 +97,8 @@ func (r *NodeResponse) parse(packet []byte, isVisible func(record.Name, record.T
 	if err := m.Unpack(packet); err != nil {
 		return fmt.Errorf("cannot display the response: %w", err)
 	}
-	r.Rcode, r.Authoritative = message.RcodeName(uint16(m.Rcode)), m.Authoritative
+	r.Rcode = message.RcodeName(uint16(m.Rcode))
+	r.Authoritative = m.Authoritative
 	for _, section := range []struct {
 		name    string
 		records []dns.RR

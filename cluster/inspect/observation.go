@@ -30,7 +30,8 @@ func (in *Inspector) record(ctx context.Context, c *ChildZone, checks []Delegati
 	}
 	for _, d := range delegations {
 		if result, tag := c.classifyDS(d.DS); d.Err == nil && slices.Index(dsBySeverity, result) > slices.Index(dsBySeverity, seen.DS) {
-			seen.DS, seen.KeyTag = result, tag
+			seen.DS = result
+			seen.KeyTag = tag
 		}
 	}
 	seen.IsWrong = seen.Delegation == StatusError || slices.ContainsFunc(delegations, c.isMisled)

@@ -57,7 +57,10 @@ func (in *Inspector) QueryStatistics(ctx context.Context, p statistics.Period) Q
 		}
 		out.Nodes = append(out.Nodes, node)
 	}
-	out.Queries, out.Rcodes, out.Types, out.Transports = sum.Total(), sum.Rcodes, sum.Types, sum.Transports
+	out.Queries = sum.Total()
+	out.Rcodes = sum.Rcodes
+	out.Types = sum.Types
+	out.Transports = sum.Transports
 	return out
 }
 

@@ -79,7 +79,8 @@ func (r *reading) now() Bounds {
 func (r *reading) time() time.Time {
 	now := time.Now()
 	elapsed := now.Sub(r.local)
-	earliest, latest := r.likely.Earliest.Add(elapsed), r.likely.Latest.Add(elapsed)
+	earliest := r.likely.Earliest.Add(elapsed)
+	latest := r.likely.Latest.Add(elapsed)
 	if now.Before(earliest) || now.After(latest) {
 		return earliest
 	}
@@ -139,7 +140,7 @@ func (c *Clock) Steps() <-chan time.Duration { return c.steps }
 // unless changes need none either.
 func (c *Clock) Observe(cmp Comparison) {
 	n := len(cmp.Clocks)
-	if n == 0 || n == 1 && !cmp.SoleVoter {
+	if n == 0 || (n == 1 && !cmp.SoleVoter) {
 		return
 	}
 	low, high := cmp.middle()
@@ -148,7 +149,8 @@ func (c *Clock) Observe(cmp Comparison) {
 	r := &reading{Bounds: bounds, likely: bounds, local: cmp.End, disputed: n == 1 && cmp.Nodes > 1}
 	if high.Sub(low) > maxClockSpread {
 		likely := c.choose(low, high, cmp.LastEntry)
-		r.likely, r.disputed = Bounds{likely, likely.Add(took)}, true
+		r.likely = Bounds{likely, likely.Add(took)}
+		r.disputed = true
 	}
 	previous := c.last.Swap(r)
 	c.timedOut.Store(false)

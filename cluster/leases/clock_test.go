@@ -33,7 +33,8 @@ func TestOneWrongClockOnlyLengthensLeases(t *testing.T) {
 		{[]time.Duration{h, 0}, 0, h},
 		{[]time.Duration{0, -h}, -h, 0},
 	} {
-		c, cmp := NewClock(nil), comparison(tt.offsets...)
+		c := NewClock(nil)
+		cmp := comparison(tt.offsets...)
 		c.Observe(cmp)
 		r := c.last.Load()
 		if r.Earliest.Sub(cmp.End) != tt.earliest || r.Latest.Sub(cmp.End) != tt.latest || r.disputed != (tt.earliest != tt.latest) {
@@ -43,7 +44,8 @@ func TestOneWrongClockOnlyLengthensLeases(t *testing.T) {
 }
 
 func TestUpperBoundIncludesDurationOfComparison(t *testing.T) {
-	c, cmp := NewClock(nil), comparison(0, 0, 0)
+	c := NewClock(nil)
+	cmp := comparison(0, 0, 0)
 	cmp.End = cmp.Begin.Add(time.Second)
 	c.Observe(cmp)
 	if r := c.last.Load(); !r.Earliest.Equal(cmp.Clocks[0]) || r.Latest.Sub(r.Earliest) != time.Second {
@@ -118,7 +120,8 @@ func TestTimeOfTwoClocks(t *testing.T) {
 		c.Observe(comparison(0, correct))
 		wantOffset(t, c, correct)
 
-		restarted, cmp := NewClock(nil), comparison(0, correct)
+		restarted := NewClock(nil)
+		cmp := comparison(0, correct)
 		cmp.LastEntry = func() time.Time { return time.Now().Add(correct - 24*time.Hour) }
 		restarted.Observe(cmp)
 		wantOffset(t, restarted, correct)
@@ -133,7 +136,8 @@ func TestTimeOfTwoClocks(t *testing.T) {
 func TestAgreedWaitsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *Clock
-		offsets, comparisons := []time.Duration{0}, 0
+		offsets := []time.Duration{0}
+		comparisons := 0
 		compare := func(context.Context) {
 			comparisons++
 			c.Observe(comparison(offsets...))
@@ -146,7 +150,9 @@ func TestAgreedWaitsOnce(t *testing.T) {
 			}
 		}
 
-		c, offsets, comparisons = NewClock(compare), []time.Duration{0, -wrongBy}, 0
+		c = NewClock(compare)
+		offsets = []time.Duration{0, -wrongBy}
+		comparisons = 0
 		for range 3 {
 			if now, ok := c.Agreed(t.Context()); !ok || time.Until(now) != -wrongBy || comparisons != 1 {
 				t.Errorf("got %v, %t after %d comparisons", now, ok, comparisons)

@@ -123,7 +123,8 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 		return idle
 	}
 	if !e.hasLeases() {
-		e.knowsOutage, e.outages.graceEnd = true, time.Time{}
+		e.knowsOutage = true
+		e.outages.graceEnd = time.Time{}
 		return idle
 	}
 	now, err := e.options.Clock.Now(clockCtx)
@@ -205,7 +206,8 @@ func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePerio
 	}
 	changes := make([]record.Change, len(groups))
 	for i, group := range groups {
-		changes[i].By, changes[i].Pre = Author, []record.Precondition{grace.unchanged}
+		changes[i].By = Author
+		changes[i].Pre = []record.Precondition{grace.unchanged}
 		for _, set := range group {
 			changes[i].Ops = append(changes[i].Ops, record.Expire(set.Zone, set.Name, set.Type, now))
 		}
@@ -219,7 +221,8 @@ func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePerio
 			more = false
 		case len(group) > 1:
 			for _, set := range group {
-				e.refused[set], more = time.Now(), true
+				e.refused[set] = time.Now()
+				more = true
 			}
 		default: // also without an effect, so that no result can cause a busy loop
 			set := group[0]
@@ -241,7 +244,8 @@ func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePerio
 func (e *Expirer) dueGroups(now time.Time) (groups [][]view.LeasedSet, more bool) {
 	v := e.options.View()
 	defer v.Close()
-	local, count := time.Now(), 0
+	local := time.Now()
+	count := 0
 	open := -1 // index of the group that takes further RRsets
 	for set := range v.Leases(now.Unix()) {
 		retry, wasRefused := e.refused[set]
@@ -255,7 +259,8 @@ func (e *Expirer) dueGroups(now time.Time) (groups [][]view.LeasedSet, more bool
 		case open >= 0 && groups[open][0].Zone == set.Zone && len(groups[open]) < maxChangeSets:
 			groups[open] = append(groups[open], set)
 		default:
-			open, groups = len(groups), append(groups, []view.LeasedSet{set})
+			open = len(groups)
+			groups = append(groups, []view.LeasedSet{set})
 		}
 		count++
 	}

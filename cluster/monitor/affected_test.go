@@ -11,7 +11,9 @@ import (
 )
 
 func problemsOfLeader(n NodeStatus) []Problem {
-	n.ID, n.Role, n.Leader = "a", "leader", "a"
+	n.ID = "a"
+	n.Role = "leader"
+	n.Leader = "a"
 	return Problems(ClusterStatus{Asked: "a", Nodes: []NodeStatus{n}}, time.Now())
 }
 

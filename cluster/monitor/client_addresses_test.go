@@ -25,7 +25,8 @@ func TestClientAddrs(t *testing.T) {
 		for text := range strings.FieldsSeq(tt.host) {
 			host = append(host, netip.MustParseAddr(text))
 		}
-		got, gotUpdate := fmt.Sprint(n.ClientAddrs(host...)), fmt.Sprint(n.UpdateAddrs(host...))
+		got := fmt.Sprint(n.ClientAddrs(host...))
+		gotUpdate := fmt.Sprint(n.UpdateAddrs(host...))
 		if got != tt.want || gotUpdate != tt.wantUpdate {
 			t.Errorf("%s: got %s and %s, want %s and %s", tt.rule, got, gotUpdate, tt.want, tt.wantUpdate)
 		}

@@ -30,7 +30,8 @@ func clusterTime(c ClusterStatus, fallback time.Time) (now time.Time, isAgreed b
 		return fallback, true
 	}
 	slices.SortFunc(clocks, time.Time.Compare)
-	now, agreeing := clocks[(len(clocks)-1)/2], 0
+	now = clocks[(len(clocks)-1)/2]
+	agreeing := 0
 	for _, clock := range clocks {
 		if clock.Sub(now).Abs() <= maxClockOffset {
 			agreeing++
@@ -49,7 +50,8 @@ func (l *problemList) addClocks(st ClusterStatus, now time.Time, isAgreed bool) 
 			continue
 		}
 		offset := n.Clock.Sub(now)
-		readings, largest = append(readings, fmt.Sprintf("%s on node %s", formatTime(n.Clock), n.ID)), max(largest, offset.Abs())
+		readings = append(readings, fmt.Sprintf("%s on node %s", formatTime(n.Clock), n.ID))
+		largest = max(largest, offset.Abs())
 		if !isAgreed || offset.Abs() <= maxClockOffset {
 			continue
 		}

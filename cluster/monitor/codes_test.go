@@ -43,7 +43,9 @@ func TestAlertsAndCodesCorrespond(t *testing.T) {
 		}
 	}
 	for _, rule := range findInFile(t, "examples/alerts.yml", `(?s)alert: (\w+)\n(.*?)labels: \{severity: (\w+)`) {
-		alert, expression, isPage := rule[1], rule[2], rule[3] == "page"
+		alert := rule[1]
+		expression := rule[2]
+		isPage := rule[3] == "page"
 		if strings.Contains(expression, "eider_problems{severity=") {
 			continue
 		}

@@ -83,7 +83,9 @@ func (c *Collector) Fill(st *NodeStatus) {
 		st.Applied = view.Index()
 	}
 	t := c.zones.count(view)
-	st.Zones, st.DeletedZones, st.KeptBytes = t.Zones, t.Deleted, t.Kept
+	st.Zones = t.Zones
+	st.DeletedZones = t.Deleted
+	st.KeptBytes = t.Kept
 	if st.Role == "leader" {
 		st.NotUndone = history.OverdueTrials(view, cmp.Or(st.ClusterClock, time.Now()))
 		fillConflicts(st, view, cmp.Or(st.ClusterClock, time.Now()))
@@ -128,7 +130,8 @@ func (c *Collector) fillRates(st *NodeStatus) {
 	if n < 2 {
 		return
 	}
-	last, first := &c.samples[n-1], &c.samples[max(0, n-1-rateWindow)]
+	last := &c.samples[n-1]
+	first := &c.samples[max(0, n-1-rateWindow)]
 	if elapsed := last.at.Sub(first.at).Seconds(); elapsed > 0 {
 		if last.queries >= first.queries {
 			st.QueriesPerSecond = float64(last.queries-first.queries) / elapsed
@@ -188,7 +191,9 @@ func (z *zoneCounter) count(view operator.Reader) store.Totals {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	if index := view.Index(); !z.known || z.index != index {
-		z.known, z.index, z.Totals = true, index, store.Totals{}
+		z.known = true
+		z.index = index
+		z.Totals = store.Totals{}
 		for range view.Zones() {
 			z.Zones++
 		}

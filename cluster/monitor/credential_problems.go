@@ -119,9 +119,13 @@ func (l *problemList) addTokens(expiring []tokens.Token, now time.Time) {
 		if t.Lifetime() <= credentialWarnBefore { // the new secret would be reported at once
 			rotate = suggest.Command("eider token rotate %v --expires 90d", t.Name)
 		}
-		c, verb, effect := codeTokenExpiring, "expires", " (the old one works for up to a day)"
+		c := codeTokenExpiring
+		verb := "expires"
+		effect := " (the old one works for up to a day)"
 		if t.Expired(now) {
-			c, verb, effect = codeTokenExpired, "expired", ""
+			c = codeTokenExpired
+			verb = "expired"
+			effect = ""
 		}
 		l.add(c, Problem{
 			Subject: "token " + t.Name,
@@ -135,7 +139,8 @@ func (l *problemList) addTokens(expiring []tokens.Token, now time.Time) {
 // addOperatorCertificates adds each operator whose newest certificate, of those that any node has
 // seen, expires soon.
 func (l *problemList) addOperatorCertificates(st ClusterStatus, now time.Time) {
-	newest, due := map[string]time.Time{}, map[string]time.Time{}
+	newest := map[string]time.Time{}
+	due := map[string]time.Time{}
 	for i := range st.Nodes {
 		for name, expires := range st.Nodes[i].Conditions.Operators {
 			if expires.After(newest[name]) {

@@ -106,7 +106,8 @@ func (o *DirectoryOptions) ownAnnouncement(lookup lookupFunc) addressbook.Announ
 		host.Resolve(lookup, peers)
 	}
 	a := host.Announcement(self.ID)
-	a.NoDNS, a.Proxies = len(self.QueryLoc) == 0, self.ProxyFrom
+	a.NoDNS = len(self.QueryLoc) == 0
+	a.Proxies = self.ProxyFrom
 	a.Listeners = slices.Concat([]string{self.OperatorLoc}, self.QueryLoc, self.QueryTLSLoc, self.QueryQUICLoc, self.QueryHTTPSLoc)
 	return a
 }

@@ -27,5 +27,5 @@ func FollowsNodes(view operator.Reader, name record.Name) bool {
 		return len(operator.ClaimsOf(view, zone.Apex, name, record.TypeA).OwnedBy(owner)) > 0 ||
 			len(operator.ClaimsOf(view, zone.Apex, name, record.TypeAAAA).OwnedBy(owner)) > 0
 	}
-	return hasAddressOf(record.OwnerNodes) || hasAddressOf(record.OwnerHTTPS) && name.Equal(HTTPSName(view))
+	return hasAddressOf(record.OwnerNodes) || (hasAddressOf(record.OwnerHTTPS) && name.Equal(HTTPSName(view)))
 }

@@ -80,7 +80,9 @@ func (c *formerCache[T]) servers(
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(formerHosts) == 0 {
-		c.list, c.more, c.nextSearch = nil, 0, time.Time{}
+		c.list = nil
+		c.more = 0
+		c.nextSearch = time.Time{}
 	} else if !now.Before(c.nextSearch) {
 		watch := scheduling.StartStopwatch()
 		c.list, c.more = search(view, formerHosts)

@@ -32,11 +32,13 @@ func (l *problemList) addHTTPS(n *NodeStatus, now time.Time) {
 		l.addAtNode(codeHTTPSNameUnusable, n, "its http_cert_file is not valid for "+st.Name,
 			"replace the certificate, or remove http_cert_file and http_key_file from its configuration and restart it")
 	}
-	c, cause := codeHTTPSOrderFailed.asWarning(), "it has no public certificate"
+	c := codeHTTPSOrderFailed.asWarning()
+	cause := "it has no public certificate"
 	switch {
 	case st.Expires.IsZero():
 	case !now.Before(st.Expires):
-		c, cause = codeHTTPSOrderFailed, "its public certificate expired "+formatTime(st.Expires)
+		c = codeHTTPSOrderFailed
+		cause = "its public certificate expired " + formatTime(st.Expires)
 	default:
 		cause = "it cannot renew its public certificate, which expires " + formatTime(st.Expires)
 		if st.Expires.Sub(now) < st.Expires.Sub(st.Issued)/20 {

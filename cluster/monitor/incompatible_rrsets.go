@@ -78,7 +78,8 @@ func (s *compatibilityScanner) run(term context.Context, reader func() operator.
 			idleFactor = scanIdleFactor
 		}
 
-		start, watch := time.Now(), scheduling.StartStopwatch()
+		start := time.Now()
+		watch := scheduling.StartStopwatch()
 		if view := reader(); view != nil {
 			if v, ok := view.(*store.View); ok && v.Resident() {
 				s.scan(v, func() bool { return time.Since(start) >= maxScanTime })
@@ -98,7 +99,10 @@ func (s *compatibilityScanner) run(term context.Context, reader func() operator.
 
 // reset discards all findings.
 func (s *compatibilityScanner) reset() {
-	s.byZone, s.mark, s.next, s.complete = make(map[record.Name]IncompatibleRRset), nil, "", false
+	s.byZone = make(map[record.Name]IncompatibleRRset)
+	s.mark = nil
+	s.next = ""
+	s.complete = false
 	s.findings.reset()
 }
 
@@ -145,7 +149,8 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 	}
 	s.mark = view.ZonesOnly()
 	if !s.complete {
-		s.complete, changed = true, true
+		s.complete = true
+		changed = true
 		for zone := range view.ZonesAfter(s.next) {
 			s.scanZone(view, zone)
 			s.findings.examineCut(view, zone.Apex)

@@ -42,7 +42,7 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 	expect := func(want int, first record.Name) {
 		t.Helper()
 		list, n := i.results()
-		if n != want || len(list) != min(want, maxIncompatibleZones) || want > 0 && list[0].Zone != first.String() {
+		if n != want || len(list) != min(want, maxIncompatibleZones) || (want > 0 && list[0].Zone != first.String()) {
 			t.Errorf("found %d zones, first %v; want %d, first %v", n, list, want, first)
 		}
 	}
@@ -64,7 +64,8 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 }
 
 func TestServedZoneWithPlaceholderSOAIsReported(t *testing.T) {
-	s, apex := storetest.Open(t), record.MustName("a.test.")
+	s := storetest.Open(t)
+	apex := record.MustName("a.test.")
 	for i, op := range []record.Op{
 		{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}},
 		{Kind: record.OpAdd, Owner: apex.Below("www"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}},

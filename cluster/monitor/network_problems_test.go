@@ -13,7 +13,9 @@ import (
 
 func TestOnlyLastingCutsBetweenRunningVotersAreReported(t *testing.T) {
 	type links = map[string]cluster.Link
-	steady, recent, cut := cluster.Link{Works: true, Lasting: true}, cluster.Link{Works: true}, cluster.Link{Lasting: true}
+	steady := cluster.Link{Works: true, Lasting: true}
+	recent := cluster.Link{Works: true}
+	cut := cluster.Link{Lasting: true}
 	for _, tt := range []struct {
 		rule    string
 		a, b, c links
@@ -59,7 +61,8 @@ func TestMovedServersIncludeTheMNAME(t *testing.T) {
 
 func TestCorrectedServerIsNoLongerReported(t *testing.T) {
 	const zone = "$ORIGIN a.test.\n$TTL 60\n@ SOA ns1 h 1 1 1 1 1\n@ NS ns1\nns1 A "
-	before, after := storetest.View(t, zone+"10.0.0.1\n"), storetest.View(t, zone+"10.0.0.9\n")
+	before := storetest.View(t, zone+"10.0.0.1\n")
+	after := storetest.View(t, zone+"10.0.0.9\n")
 	synctest.Test(t, func(t *testing.T) {
 		var c formerCache[nodestatus.MovedServer]
 		moved := map[string]string{"10.0.0.1": "n1"}

@@ -146,7 +146,8 @@ func (l *problemList) addDisconnectedVoters(nodes []NodeStatus) {
 	for i := range nodes {
 		for id, link := range nodes[i].Links {
 			if link.Works && link.Lasting {
-				isConnected[id], isConnected[nodes[i].ID] = true, true
+				isConnected[id] = true
+				isConnected[nodes[i].ID] = true
 			}
 		}
 	}
@@ -175,7 +176,8 @@ func (l *problemList) addSilentPorts(nodes []NodeStatus) {
 		var addrs, reporters []string
 		for j := range nodes {
 			if silent := nodes[j].SilentPorts[n.ID]; len(silent) > 0 {
-				addrs, reporters = append(addrs, silent...), append(reporters, nodes[j].ID)
+				addrs = append(addrs, silent...)
+				reporters = append(reporters, nodes[j].ID)
 			}
 		}
 		if len(addrs) == 0 || n.Role == RoleUnreachable {

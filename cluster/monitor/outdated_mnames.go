@@ -100,7 +100,7 @@ func updateTargets(nodes []NodeStatus) (out []updateTarget) {
 func outdatedMNAMEs(
 	view operator.Reader, targets []updateTarget, left map[string]string, acceptsUpdates func(record.Name) bool,
 ) (out []OutdatedMNAME, more int) {
-	if len(targets) == 0 || len(targets) == 1 && len(left) == 0 {
+	if len(targets) == 0 || (len(targets) == 1 && len(left) == 0) {
 		return nil, 0
 	}
 	for zone := range view.Zones() {

@@ -13,7 +13,9 @@ func TestOutdatedMNAMEs(t *testing.T) {
 	node := func(id int, listen string) NodeStatus {
 		return NodeStatus{ID: fmt.Sprint("n", id), RaftAddr: fmt.Sprintf("10.0.0.%d:1", id), QueryAddrs: strings.Fields(listen)}
 	}
-	first, second, down := node(1, "10.0.0.1:53"), node(2, "0.0.0.0:53"), node(3, "")
+	first := node(1, "10.0.0.1:53")
+	second := node(2, "0.0.0.0:53")
+	down := node(3, "")
 	down.Role = RoleUnreachable
 	const create, repeat = " eider zone mname a.test update.a.test", " eider zone mname a.test all.a.test"
 	for _, tt := range []struct {
@@ -37,7 +39,9 @@ func TestOutdatedMNAMEs(t *testing.T) {
 		for address := range strings.FieldsSeq(tt.addresses) {
 			text += tt.mname + " A " + address + "\n"
 		}
-		view, left, got := storetest.View(t, text), map[string]string{"10.0.0.9": "n9"}, ""
+		view := storetest.View(t, text)
+		left := map[string]string{"10.0.0.9": "n9"}
+		got := ""
 		for _, m := range new(MNAMEChecker).Check(view, tt.nodes, left, func(record.Name) bool { return true }) {
 			got += fmt.Sprintf("%s %v %s", m.Node, m.Left, m.Command)
 		}

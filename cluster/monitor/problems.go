@@ -85,7 +85,7 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 // rank is higher for worse problems. The worst is a cluster without a leader, since monitoring systems
 // often show only the first problem.
 func (p *Problem) rank() int {
-	if p.Code == codeNoQuorum.name || p.Code == codeNoLeader.name && p.Node == "" {
+	if p.Code == codeNoQuorum.name || (p.Code == codeNoLeader.name && p.Node == "") {
 		return Critical.ExitStatus() + 1
 	}
 	return p.Severity.ExitStatus()
@@ -113,7 +113,9 @@ type problemList []Problem
 
 // add completes p, which has a cause and a next step, and adds it.
 func (l *problemList) add(c code, p Problem) {
-	p.Code, p.Severity, p.Text = c.name, c.severity, p.Cause+"; "+p.Next
+	p.Code = c.name
+	p.Severity = c.severity
+	p.Text = p.Cause + "; " + p.Next
 	p.Subject = cmp.Or(p.Subject, p.Zone, textIf(p.Node != "", "node "+p.Node))
 	*l = append(*l, p)
 }

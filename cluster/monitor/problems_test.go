@@ -33,7 +33,7 @@ func TestWarningsAboutSecretFiles(t *testing.T) {
 		}
 		st.Nodes[len(tt.ids)-1].KeysClosed = tt.closed
 		got := strings.Join(Warnings(st, time.Now()), "\n")
-		if tt.want == "" && got != "" || !strings.HasPrefix(got, tt.want) || strings.Contains(got, "\n") {
+		if (tt.want == "" && got != "") || !strings.HasPrefix(got, tt.want) || strings.Contains(got, "\n") {
 			t.Errorf("%s: %q, want %q", tt.rule, got, tt.want)
 		}
 	}
@@ -156,7 +156,8 @@ func TestProblemsNameTheCause(t *testing.T) {
 	fail := func(n *NodeStatus, f cluster.Failure) { *n = NodeStatus{ID: n.ID, Role: RoleUnreachable, Failure: f} }
 	isolate := func(f cluster.Failure) func(a, b, c *NodeStatus) {
 		return func(a, b, c *NodeStatus) {
-			a.Role, a.Leader = "candidate", ""
+			a.Role = "candidate"
+			a.Leader = ""
 			fail(b, f)
 			fail(c, f)
 		}
@@ -238,7 +239,9 @@ func TestProblemsNameTheCause(t *testing.T) {
 			func(a, b, c *NodeStatus) {
 				rekey := &cluster.Rekey{Host: a.ID, CA: "new"}
 				a.Rekey, b.Rekey, c.Rekey = rekey, rekey, rekey
-				b.CertificateCA, b.TrustsOldCA, b.NewSecrets = "new", true, []string{"3fa1"}
+				b.CertificateCA = "new"
+				b.TrustsOldCA = true
+				b.NewSecrets = []string{"3fa1"}
 			},
 			"rekey_unfinished", "commands on c (",
 		},
@@ -251,7 +254,8 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{
 			"a superseded secret is not advised",
 			func(a, b, _ *NodeStatus) {
-				a.Rekey, b.NewSecrets = &cluster.Rekey{Finished: true, Superseded: []string{"3fa1"}}, []string{"3fa1"}
+				a.Rekey = &cluster.Rekey{Finished: true, Superseded: []string{"3fa1"}}
+				b.NewSecrets = []string{"3fa1"}
 			},
 			"", "",
 		},
@@ -259,8 +263,10 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{
 			"critical problems come first",
 			func(a, _, c *NodeStatus) {
-				a.Asking, c.Conditions.FullDisks = []cluster.Asking{{ID: "d"}}, []FullDisk{{Dir: "/data"}}
-				a.CertificateExpires, a.CAExpires = testTime.Add(day), testTime.Add(100*day)
+				a.Asking = []cluster.Asking{{ID: "d"}}
+				c.Conditions.FullDisks = []FullDisk{{Dir: "/data"}}
+				a.CertificateExpires = testTime.Add(day)
+				a.CAExpires = testTime.Add(100 * day)
 			},
 			"disk_full certificate_expiring join_request", "`eider cluster admit d`",
 		},
@@ -288,7 +294,9 @@ func TestEmptyPrimariesAreNotCountedAsSecondaries(t *testing.T) {
 	st := healthyCluster()
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		n.NotPulled, n.Conditions.ExpiredZones, n.Conditions.EmptyPrimaries = 1, 5, 4
+		n.NotPulled = 1
+		n.Conditions.ExpiredZones = 5
+		n.Conditions.EmptyPrimaries = 4
 	}
 	var causes string
 	for _, p := range Problems(st, testTime) {

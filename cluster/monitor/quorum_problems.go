@@ -60,12 +60,18 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 
 // addQuorum adds the lack of a leader, in the cluster or at single nodes.
 func (l *problemList) addQuorum(st ClusterStatus) {
-	voters, nonVoters, responding, stopped, areOthersRunning := 0, 0, 0, 0, false
-	leader, isLeaderUnreachable := st.Leader(), false
+	voters := 0
+	nonVoters := 0
+	responding := 0
+	stopped := 0
+	areOthersRunning := false
+	leader := st.Leader()
+	isLeaderUnreachable := false
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		voters, nonVoters = max(voters, n.Voters), max(nonVoters, n.NonVoters)
-		isLeaderUnreachable = isLeaderUnreachable || n.ID == leader && n.Role == RoleUnreachable
+		voters = max(voters, n.Voters)
+		nonVoters = max(nonVoters, n.NonVoters)
+		isLeaderUnreachable = isLeaderUnreachable || (n.ID == leader && n.Role == RoleUnreachable)
 		areOthersRunning = areOthersRunning || n.Failure.ConcernsValidity() // others may run with an empty disk
 		if n.Voter {
 			responding++
@@ -84,7 +90,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 	}
 	hasMajority := voters == 0 || 2*responding > voters
 	// Nodes name their leader until a timeout ends. A leader that merely gets no status may be fine.
-	isLeaderLost := isLeaderUnreachable || leader == st.Asked && 2*(stopped-nonVoters) >= voters
+	isLeaderLost := isLeaderUnreachable || (leader == st.Asked && 2*(stopped-nonVoters) >= voters)
 	switch {
 	case leader != "" && (hasMajority || !isLeaderLost):
 	case slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.IsReplaced }): // the cluster has a leader without it

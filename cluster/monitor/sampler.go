@@ -40,14 +40,16 @@ func (s *Sampler[T]) Get() T {
 func (s *Sampler[T]) Sample() (value T, pending time.Duration) {
 	s.mu.Lock()
 	if s.done == nil && !time.Now().Before(s.expires) {
-		s.started, s.done = time.Now(), make(chan struct{})
+		s.started = time.Now()
+		s.done = make(chan struct{})
 		go s.refresh()
 	}
 	wait := sampleWait
 	if !s.isRecentAt(time.Now().Add(sampleWait)) {
 		wait = cmp.Or(s.MaxWait, sampleWait)
 	}
-	done, remaining := s.done, wait-time.Since(s.started)
+	done := s.done
+	remaining := wait - time.Since(s.started)
 	s.mu.Unlock()
 	if done != nil {
 		select {
@@ -69,7 +71,8 @@ func (s *Sampler[T]) refresh() {
 	value := s.Compute()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.value, s.sampled = value, s.started
+	s.value = value
+	s.sampled = s.started
 	s.expires = s.started.Add(min(s.MaxAge, sampleCostFactor*time.Since(s.started)))
 	close(s.done)
 	s.done = nil

@@ -20,7 +20,7 @@ func (l *problemList) addSecretMismatches(st ClusterStatus) {
 		if n.SecretID == access.NoSecret || n.Conditions.Secret.FileError != "" || n.Conditions.Secret.Missing != "" {
 			c = codeSecretMissing
 		}
-		if !hasUnusableKeys(n) || n.Witness && n.SecretID == access.NoSecret { // a witness may lack it on purpose
+		if !hasUnusableKeys(n) || (n.Witness && n.SecretID == access.NoSecret) { // a witness may lack it on purpose
 			c = c.asWarning()
 		}
 		usable := slices.DeleteFunc(slices.Clone(n.NewSecrets), func(id string) bool { return IsSecretSuperseded(st.Nodes, id) })
@@ -57,15 +57,17 @@ func secretSource(st ClusterStatus) (source *NodeStatus) {
 			isWrong[n.SecretID] = true // also on nodes that cannot tell, or have not noticed yet
 		}
 	}
-	counts, most := map[string]int{}, 0
+	counts := map[string]int{}
+	most := 0
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		if isWrong[n.SecretID] || hasUnusableKeys(n) || n.Conditions.Secret.Missing != "" {
 			continue
 		}
 		counts[n.SecretID]++
-		if count := counts[n.SecretID]; count > most || count == most && n.ID == st.Leader() {
-			source, most = n, count
+		if count := counts[n.SecretID]; count > most || (count == most && n.ID == st.Leader()) {
+			source = n
+			most = count
 		}
 	}
 	return source
@@ -134,7 +136,7 @@ func secretRemedy(st ClusterStatus, n, source *NodeStatus) string {
 // addRekey adds an unfinished rekey, in place of the problems that describe its single steps.
 func (l *problemList) addRekey(st ClusterStatus) {
 	current := mostCurrent(st)
-	if current == nil || !current.Rekey.IsUnfinished() && !current.Rekey.MustStartOver() {
+	if current == nil || (!current.Rekey.IsUnfinished() && !current.Rekey.MustStartOver()) {
 		return
 	}
 	*l = slices.DeleteFunc(*l, func(p Problem) bool {
@@ -155,9 +157,11 @@ func (l *problemList) addRekey(st ClusterStatus) {
 			lacking = append(lacking, n.ID)
 		}
 	}
-	cause, next := "the old CA still gives full access", "run `eider cluster rekey finish` on the host of node "+r.Host
+	cause := "the old CA still gives full access"
+	next := "run `eider cluster rekey finish` on the host of node " + r.Host
 	if r.TrustEnded {
-		cause, next = "the old secret may still be in use", "run `eider cluster rekey finish` on the host of a voter"
+		cause = "the old secret may still be in use"
+		next = "run `eider cluster rekey finish` on the host of a voter"
 	}
 	switch {
 	case lacking == nil:

@@ -11,7 +11,9 @@ func TestSecretIsCriticalIfKeysNeedIt(t *testing.T) {
 	node := func(id, secret string, state access.SecretState) NodeStatus {
 		return NodeStatus{ID: id, SecretID: secret, Witness: id == "witness", Conditions: Conditions{Secret: state}}
 	}
-	fine, wrong, missing := access.SecretState{}, access.SecretState{Unusable: 1}, access.SecretState{Unusable: 1, FileError: "gone"}
+	fine := access.SecretState{}
+	wrong := access.SecretState{Unusable: 1}
+	missing := access.SecretState{Unusable: 1, FileError: "gone"}
 	partial := access.SecretState{Unusable: 1, Remembered: 1, IsPartial: true}
 	right := node("right", "a", fine)
 	for _, tt := range []struct {

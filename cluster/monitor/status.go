@@ -60,11 +60,17 @@ func StatusOf(st cluster.Status) NodeStatus {
 		Left:           st.Left,
 		Asking:         st.Asking,
 	}
-	out.CertificateID, out.CertificateCA, out.ExpiringPeers = st.Certificate.ID, st.Certificate.CA, st.ExpiringPeers
+	out.CertificateID = st.Certificate.ID
+	out.CertificateCA = st.Certificate.CA
+	out.ExpiringPeers = st.ExpiringPeers
 	out.HoldsLostChanges = st.HoldsLostChanges
-	out.Duplicates, out.RefusedHosts = st.Duplicates, st.RefusedHosts
-	out.IsReplaced, out.IsCatchingUp, out.HasMoved = st.IsReplaced, st.IsCatchingUp, st.HasMoved
-	out.SecondCluster, out.LacksJoin = st.SecondCluster, st.LacksJoin
+	out.Duplicates = st.Duplicates
+	out.RefusedHosts = st.RefusedHosts
+	out.IsReplaced = st.IsReplaced
+	out.IsCatchingUp = st.IsCatchingUp
+	out.HasMoved = st.HasMoved
+	out.SecondCluster = st.SecondCluster
+	out.LacksJoin = st.LacksJoin
 	if d, ok := st.Staleness(); ok {
 		out.Staleness = d.Seconds()
 	}

@@ -21,9 +21,11 @@ func (l *problemList) addUpgrade(st ClusterStatus) {
 }
 
 func (l *problemList) addOlderNodes(nodes []NodeStatus) {
-	newest, current := uint16(0), uint16(0)
+	newest := uint16(0)
+	current := uint16(0)
 	for i := range nodes {
-		newest, current = max(newest, nodes[i].Level), max(current, nodes[i].ClusterLevel)
+		newest = max(newest, nodes[i].Level)
+		current = max(current, nodes[i].ClusterLevel)
 	}
 	if current >= newest {
 		return
@@ -48,13 +50,15 @@ func (l *problemList) addOlderNodes(nodes []NodeStatus) {
 // pendingUpgrade returns the upgrade that the leader has not recorded yet, without its end time,
 // once all nodes run the later release. Otherwise it returns nil.
 func pendingUpgrade(c ClusterStatus) *cluster.Upgrade {
-	current, supported := uint16(0), uint16(math.MaxUint16)
+	current := uint16(0)
+	supported := uint16(math.MaxUint16)
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		if n.Role == RoleUnreachable {
 			return nil
 		}
-		current, supported = max(current, n.ClusterLevel), min(supported, n.Level)
+		current = max(current, n.ClusterLevel)
+		supported = min(supported, n.Level)
 	}
 	if current == 0 || supported <= current || supported == math.MaxUint16 { // a new cluster has no earlier release to return to
 		return nil
@@ -64,7 +68,8 @@ func pendingUpgrade(c ClusterStatus) *cluster.Upgrade {
 
 // describeUpgrade returns the deadline for a downgrade, and the features that are not available yet.
 func describeUpgrade(st ClusterStatus) []string {
-	u, deadline := st.Upgrade(), ""
+	u := st.Upgrade()
+	deadline := ""
 	if u != nil {
 		deadline = ", or until " + u.Ends.Format(time.RFC3339)
 	} else {

@@ -32,7 +32,9 @@ type findingList struct {
 }
 
 func (l *findingList) reset() {
-	l.byZone, l.recheck, l.nextDue = map[record.Name][]diagnose.Finding{}, map[record.Name]int64{}, 0
+	l.byZone = map[record.Name][]diagnose.Finding{}
+	l.recheck = map[record.Name]int64{}
+	l.nextDue = 0
 	l.byCut = map[record.Name][]diagnose.Finding{}
 }
 
@@ -86,7 +88,7 @@ func (l *findingList) examineDue(view *store.View, now time.Time, pause func() b
 	}
 	l.nextDue = 0
 	for apex, at := range l.recheck {
-		if at > now.Unix() || hasExamined && pause() {
+		if at > now.Unix() || (hasExamined && pause()) {
 			l.schedule(apex, at)
 			continue
 		}
@@ -98,7 +100,8 @@ func (l *findingList) examineDue(view *store.View, now time.Time, pause func() b
 
 // publish selects the first findings of each code for current.
 func (l *findingList) publish() {
-	byCode, totals := map[string][]diagnose.Finding{}, map[string]int{}
+	byCode := map[string][]diagnose.Finding{}
+	totals := map[string]int{}
 	for _, found := range slices.AppendSeq(slices.Collect(maps.Values(l.byZone)), maps.Values(l.byCut)) {
 		for _, f := range found {
 			totals[f.Code]++
@@ -113,7 +116,8 @@ func (l *findingList) publish() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.first, l.totals = nil, totals
+	l.first = nil
+	l.totals = totals
 	for _, code := range slices.Sorted(maps.Keys(byCode)) {
 		l.first = append(l.first, byCode[code]...)
 	}

@@ -47,7 +47,8 @@ func newFindingSite(t *testing.T) *findingSite {
 
 // change returns the notes of a change and of its dry run.
 func (s *findingSite) change(ctx context.Context, c record.Change) (applied, dry record.Result) {
-	changes, ignore := []record.Change{c}, func(diagnose.Finding, uint32) {}
+	changes := []record.Change{c}
+	ignore := func(diagnose.Finding, uint32) {}
 	preview, err := s.View().Preview(1)
 	if err != nil {
 		s.t.Fatal(err)
@@ -58,7 +59,8 @@ func (s *findingSite) change(ctx context.Context, c record.Change) (applied, dry
 		s.t.Fatal(results, err)
 	}
 	dry = watch.Report(ctx, store.ViewOfPreview(preview), results, ignore)[0]
-	watch, results = diagnose.WatchChanges(ctx, s.View(), changes), s.Apply(c)
+	watch = diagnose.WatchChanges(ctx, s.View(), changes)
+	results = s.Apply(c)
 	return watch.Report(ctx, s.View(), results, ignore)[0], dry
 }
 
@@ -119,7 +121,9 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 	const cut, address, second = "eu.z.test. 60 NS ns.example.net.", "ns1.z.test. 60 A 192.0.2.1", "z.test. 60 NS ns2.any.z.test."
 	const wildcard = "*.any.z.test. 60 A 192.0.2.2"
 	ds := "kid.z.test. 60 DS 1 13 1 " + strings.Repeat("ab", 20)
-	soon, expired, weak := signedAddress(13, day), signedAddress(13, -day), signedAddress(5, 20*day)
+	soon := signedAddress(13, day)
+	expired := signedAddress(13, -day)
+	weak := signedAddress(5, 20*day)
 	for _, tt := range []struct {
 		text, places       string
 		before, cause, fix []record.Op
@@ -182,7 +186,8 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 }
 
 func TestWarningsAboutWholeZones(t *testing.T) {
-	apex, kid := record.MustName("z.test."), record.MustName("kid.z.test.")
+	apex := record.MustName("z.test.")
+	kid := record.MustName("kid.z.test.")
 	soa := storetest.Add(t, "test. 60 SOA ns. h. 1 1 1 1 1")[0].Data[0]
 	create := func(apex record.Name) record.Op {
 		return record.Op{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{soa, []byte(kid)}}
@@ -202,7 +207,8 @@ func TestWarningsAboutWholeZones(t *testing.T) {
 		"the first primaries":   {nil, primaries("192.0.2.1"), "becomes_secondary z.test."},
 		"other primaries":       {[]record.Op{primaries("192.0.2.1")}, primaries("192.0.2.2"), ""},
 	} {
-		s, ctx := newFindingSite(t), operator.WithWarnings(t.Context())
+		s := newFindingSite(t)
+		ctx := operator.WithWarnings(t.Context())
 		if tt.before != nil {
 			s.Must(tt.before...)
 		}

@@ -184,7 +184,9 @@ func (l *problemList) addUnauditedSecondaries(list []notify.UnauditedSecondary) 
 // addLaggingSecondaries adds each secondary that lacks changes.
 func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 	for _, secondary := range lagging[:min(len(lagging), maxListedSecondaries)] {
-		zones, others, example := operator.Count(secondary.Zones, "zone"), "", "ZONE"
+		zones := operator.Count(secondary.Zones, "zone")
+		others := ""
+		example := "ZONE"
 		if secondary.More {
 			zones += " or more"
 		}
@@ -209,10 +211,12 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 
 func (l *problemList) addDNSSECFindings(n *NodeStatus) {
 	for _, f := range n.ZoneFaults {
-		c, next := codeDNSSECInvalid, fmt.Sprintf("`%s` lists all errors", suggest.Command("eider dnssec check %v -n=%v", f.Zone, n.ID))
+		c := codeDNSSECInvalid
+		next := fmt.Sprintf("`%s` lists all errors", suggest.Command("eider dnssec check %v -n=%v", f.Zone, n.ID))
 		switch {
 		case f.Refused:
-			c, next = codeDNSSECRefused, fmt.Sprintf("`%s` shows the served version", suggest.Command("eider zone show %v", f.Zone))
+			c = codeDNSSECRefused
+			next = fmt.Sprintf("`%s` shows the served version", suggest.Command("eider zone show %v", f.Zone))
 		case f.Unverified:
 			c = codeDNSSECUnverified
 		}
@@ -239,7 +243,8 @@ func (l *problemList) addUnconfirmedChanges(n *NodeStatus) {
 
 // addZoneConditions adds the problems with zones that every node knows, as reported by n.
 func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
-	c, named := &n.Conditions, &n.Conditions.Affected
+	c := &n.Conditions
+	named := &n.Conditions.Affected
 	about := func(format string) func(Affected) string {
 		return func(a Affected) string { return fmt.Sprintf(format, cmp.Or(a.Name, a.Zone)) }
 	}

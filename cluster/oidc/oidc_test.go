@@ -60,7 +60,7 @@ func TestIdentity(t *testing.T) {
 		}
 		got, err := New(Options{Name: tt.name, Groups: tt.groups}).identity(claims)
 		if got.Name != tt.want || !slices.Equal(got.Groups, tt.in) || (err != nil) != (tt.want == "") ||
-			err != nil && !errors.Is(err, ErrInvalidResponse) {
+			(err != nil && !errors.Is(err, ErrInvalidResponse)) {
 			t.Errorf("%s: %+v, %v", tt.rule, got, err)
 		}
 	}

@@ -106,7 +106,8 @@ func changesClusterSettings(c record.Change) bool {
 // users with the role "rules" can neither set guards, nor override guards and owners, nor act as
 // another identity.
 func CheckGuardPermission(ctx context.Context, changes []record.Change) error {
-	caller, reason := CallerOf(ctx), ErrUserRequired
+	caller := CallerOf(ctx)
+	reason := ErrUserRequired
 	switch {
 	case caller.Token != "":
 	case caller.Role == tokens.Rules:

@@ -44,7 +44,8 @@ func OverrideName(kind record.Override) string {
 
 // SetForce parses the value of the option force.
 func (o *ChangeOptions) SetForce(text string) error {
-	o.Force, o.ForceOnly = true, 0
+	o.Force = true
+	o.ForceOnly = 0
 	switch strings.ToLower(text) {
 	case "0", "false":
 		o.Force = false
@@ -196,7 +197,8 @@ func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
 
 // WithoutForce returns the options for the first attempt of a change (WrapProposer).
 func (o ChangeOptions) WithoutForce() ChangeOptions {
-	o.Force, o.ForceOnly = false, 0
+	o.Force = false
+	o.ForceOnly = 0
 	return o
 }
 

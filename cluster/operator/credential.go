@@ -127,7 +127,8 @@ func (c *credentialProposal) attempt(ctx context.Context, p AppliedProposer, cha
 	if err := cmp.Or(err, invalid); err != nil {
 		return nil, err
 	}
-	c.pre, lost = current, slices.Clone(changes[n:])
+	c.pre = current
+	lost = slices.Clone(changes[n:])
 	for i := range lost {
 		lost[i].ID = NextRequestID(lost[i].ID)
 	}

@@ -119,7 +119,9 @@ func QuoteShellWord(text string) string { return suggest.Word(text) }
 // EditDistance returns the number of insertions, deletions, substitutions and transpositions of
 // adjacent letters between two short words (optimal string alignment).
 func EditDistance(a, b string) int {
-	beforeLast, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	beforeLast := make([]int, len(b)+1)
+	last := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j
 	}

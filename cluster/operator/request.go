@@ -125,7 +125,8 @@ func (p requestProposer) Propose(ctx context.Context, changes []record.Change) (
 		if ids.applied != nil {
 			ids.applied(&change)
 		}
-		ids.next, ids.applied = record.RequestID{}, nil
+		ids.next = record.RequestID{}
+		ids.applied = nil
 	case results[0].Index != 0 && results[0].Cause != record.CauseSigning: // the refusal is stored
 		ids.next = NextRequestID(ids.next)
 	}

@@ -78,7 +78,8 @@ func ReadRRset(view Reader, zone record.Zone, owner record.Name, t record.Type) 
 	}
 	set := draft.RRsetIn(view, zone.ID, owner, t)
 	if t.Address() && len(set.Data) > 0 && HasAddressSource(view, zone, owner) {
-		set.Data, set.TTL = nil, 0
+		set.Data = nil
+		set.TTL = 0
 	}
 	return WithAttributes(view, zone.Apex, set)
 }
@@ -91,7 +92,8 @@ func HasAddressSource(view Reader, zone record.Zone, owner record.Name) bool {
 
 // WithAttributes returns an RRset of a zone with its attributes.
 func WithAttributes(view Reader, apex record.Name, set record.RRset) StoredRRset {
-	ownerships, comments := ClaimsOf(view, apex, set.Owner, set.Type), view.NoteOf(apex, set.Owner, set.Type)
+	ownerships := ClaimsOf(view, apex, set.Owner, set.Type)
+	comments := view.NoteOf(apex, set.Owner, set.Type)
 	return StoredRRset{set, record.Attributes{Claims: ownerships, Note: comments}}
 }
 

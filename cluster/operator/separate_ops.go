@@ -52,13 +52,15 @@ func joinResults(changes []record.Change, results []record.Result, err error) ([
 		c := &changes[i]
 		switch {
 		case c.Each && len(results) >= len(c.Ops):
-			out, results = append(out, joinOps(c.Ops, results)), results[len(c.Ops):]
+			out = append(out, joinOps(c.Ops, results))
+			results = results[len(c.Ops):]
 		case len(results) == 0:
 			return out, err
 		case c.Each:
 			return out, fmt.Errorf("%w: only the first %d of %d ops have a result: %w", ErrUnknown, len(results), len(c.Ops), err)
 		default:
-			out, results = append(out, results[0]), results[1:]
+			out = append(out, results[0])
+			results = results[1:]
 		}
 	}
 	return out, err

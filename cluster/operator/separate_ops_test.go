@@ -89,7 +89,8 @@ func testIndependentOpsWithCredential(t *testing.T, level uint16) {
 			t.Fatalf("got %+v, %v\nwant %+v", got, err, want)
 		}
 	}
-	gotView, wantView := node.View(), plain.View()
+	gotView := node.View()
+	wantView := plain.View()
 	defer gotView.Close()
 	defer wantView.Close()
 	for wantZone := range wantView.Zones() {

@@ -139,7 +139,8 @@ func (w *Warnings) ReadHeader(h http.Header) {
 		for name, list := range map[string]*[]string{WarningsHeader: &w.warnings, hintsHeader: &w.hints} {
 			var texts []string
 			if json.Unmarshal([]byte(h.Get(name)), &texts) == nil {
-				*list, w.fromNode = append(*list, texts...), true
+				*list = append(*list, texts...)
+				w.fromNode = true
 			}
 		}
 	})

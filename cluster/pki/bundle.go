@@ -53,7 +53,8 @@ func ParseBundle(data []byte) (b Bundle, err error) {
 		if err != nil {
 			return Bundle{}, err
 		}
-		b.Transitional, b.NextSecret = append(b.Transitional, ca), block.Headers[nextSecretHeader]
+		b.Transitional = append(b.Transitional, ca)
+		b.NextSecret = block.Headers[nextSecretHeader]
 	}
 	return b, nil
 }
@@ -63,7 +64,8 @@ func (b Bundle) All() []*x509.Certificate { return slices.Concat(b.CAs, b.Transi
 
 // Encode returns the text that ParseBundle accepts.
 func (b Bundle) Encode() []byte {
-	text, headers := encodeCertificates(b.CAs), map[string]string{nextSecretHeader: b.NextSecret}
+	text := encodeCertificates(b.CAs)
+	headers := map[string]string{nextSecretHeader: b.NextSecret}
 	for _, ca := range b.Transitional {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: transitionalType, Headers: headers, Bytes: ca.Raw})...)
 	}
@@ -79,7 +81,8 @@ func (k *Keeper) AllowTransitional(allows func(caID string) bool) {
 
 // trusted returns the loaded certificates, with the transitional CAs that the node trusts now.
 func (k *Keeper) trusted() *certificates {
-	s, allows := k.state.Load(), k.allowsTransitional.Load()
+	s := k.state.Load()
+	allows := k.allowsTransitional.Load()
 	if allows == nil {
 		return s
 	}

@@ -45,7 +45,8 @@ func (s *certificates) findIssuer(chain []*x509.Certificate) (issuer *x509.Certi
 
 // warnExpiry logs a warning once a day if a certificate expires soon.
 func (k *Keeper) warnExpiry() {
-	now, s := k.o.Now(), k.state.Load()
+	now := k.o.Now()
+	s := k.state.Load()
 	k.mu.Lock()
 	due := now.Sub(k.lastWarning) >= warnInterval
 	k.mu.Unlock()
@@ -53,11 +54,13 @@ func (k *Keeper) warnExpiry() {
 	if !due || cert == nil {
 		return
 	}
-	subject, effect := "certificate", "clients that verify certificates reject this node"
+	subject := "certificate"
+	effect := "clients that verify certificates reject this node"
 	if !k.o.isPublic() {
 		effect = "other nodes reject this node"
 		if !s.issuer.NotAfter.After(cert.NotAfter) {
-			cert, subject = s.issuer, "CA certificate"
+			cert = s.issuer
+			subject = "CA certificate"
 		}
 	}
 	switch left := cert.NotAfter.Sub(now); {
@@ -94,7 +97,8 @@ func explainValidity(err error, now time.Time) error {
 func (e *ValidityError) IsExpired() bool { return e.now.After(e.cause.Cert.NotAfter) }
 
 func (e *ValidityError) Error() string {
-	cert, now := e.cause.Cert, e.now.UTC().Format(time.RFC3339)
+	cert := e.cause.Cert
+	now := e.now.UTC().Format(time.RFC3339)
 	if e.IsExpired() {
 		return fmt.Sprintf("the certificate of %.80q expired %s, and the clock of this host shows %s; "+
 			"correct the clock if it is wrong, otherwise renew the certificate",
@@ -118,7 +122,8 @@ var (
 // certificate of this one, which a TLS alert does not contain. A node trusts the CA of its own
 // certificate, so if that CA also signed a certificate that is valid now, only the clock remains.
 func (k *Keeper) ExplainRejection(cs tls.ConnectionState) error {
-	own, peer := k.state.Load().pair.Leaf, cs.PeerCertificates[0]
+	own := k.state.Load().pair.Leaf
+	peer := cs.PeerCertificates[0]
 	switch {
 	case k.o.Now().After(own.NotAfter):
 		return ErrOwnExpired

@@ -101,7 +101,8 @@ func Open(o Options) (*Keeper, error) {
 		return nil, err
 	}
 	if err != nil {
-		s, k.lastError = new(certificates), err.Error()
+		s = new(certificates)
+		k.lastError = err.Error()
 		k.failed.Add(1)
 	}
 	k.state.Store(s)
@@ -171,7 +172,8 @@ func (k *Keeper) Reload() error {
 	}
 	old := k.state.Load()
 	same := k.lastError == "" && old.equal(s)
-	k.versions, k.lastError = versions, ""
+	k.versions = versions
+	k.lastError = ""
 	if same {
 		k.mu.Unlock()
 		return nil
@@ -191,13 +193,15 @@ func (k *Keeper) Reload() error {
 // activate is called.
 func (k *Keeper) PrepareSwitch(cert, key string) (activate func(), err error) {
 	o := k.o
-	o.Files.Cert, o.Files.Key = cert, key
+	o.Files.Cert = cert
+	o.Files.Key = key
 	if _, err := (&Keeper{o: o}).load(); err != nil {
 		return nil, err
 	}
 	return func() {
 		k.mu.Lock()
-		k.o.Files.Cert, k.o.Files.Key = cert, key
+		k.o.Files.Cert = cert
+		k.o.Files.Key = key
 		k.mu.Unlock()
 		_ = k.Reload() // if the files have changed since, the next poll tries again
 	}, nil

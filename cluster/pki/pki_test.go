@@ -38,7 +38,7 @@ func TestParseName(t *testing.T) {
 		{"too long", "eider://prod/node/" + strings.Repeat("x", 64), false},
 	} {
 		n, err := ParseName(tt.text)
-		if (err == nil) != tt.ok || tt.ok && n.String() != tt.text {
+		if (err == nil) != tt.ok || (tt.ok && n.String() != tt.text) {
 			t.Errorf("%s: %q: %v, %v", tt.rule, tt.text, n, err)
 		}
 	}
@@ -253,7 +253,7 @@ func TestOpenRejectsInvalidFiles(t *testing.T) {
 			f := newTestFiles(t)
 			tt.do(f)
 			_, err := f.open()
-			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+			if (tt.want == "" && err != nil) || (tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want))) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
 		})
@@ -307,7 +307,7 @@ func TestExpiryIsLogged(t *testing.T) {
 			k.poll()
 			k.poll()
 			got := f.log.String()
-			if tt.want == "" && got != "" || strings.Count(got, "msg=\"certificate expire") != min(len(tt.want), 1) ||
+			if (tt.want == "" && got != "") || strings.Count(got, "msg=\"certificate expire") != min(len(tt.want), 1) ||
 				!strings.Contains(got, tt.want) {
 				t.Errorf("got %q", got)
 			}
@@ -337,7 +337,8 @@ func TestRenewalWithSameSizeAndTimeIsLoaded(t *testing.T) {
 
 func TestTransitionalCAIsTrustedOnlyOnRequestOrAsIssuer(t *testing.T) {
 	f := newTestFiles(t)
-	old, next := f.ca(), f.ca()
+	old := f.ca()
+	next := f.ca()
 	f.must(os.WriteFile(f.files.CA, Bundle{[]*x509.Certificate{next.Cert}, []*x509.Certificate{old.Cert}, "3fa1"}.Encode(), 0o600))
 	if b, err := ReadBundle(f.files.CA); err != nil || len(b.CAs) != 1 || len(b.Transitional) != 1 || b.NextSecret != "3fa1" {
 		t.Fatalf("%+v, %v", b, err)

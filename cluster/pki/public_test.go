@@ -60,7 +60,7 @@ func TestOpenPublicRejectsInvalidFiles(t *testing.T) {
 			f := newTestFiles(t)
 			tt.do(f)
 			_, err := f.openPublic(-1)
-			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+			if (tt.want == "" && err != nil) || (tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want))) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
 		})
@@ -105,7 +105,8 @@ func TestPublicCertificateIsReloaded(t *testing.T) {
 
 // A PublicCertificate switches to other files, provided that they contain a certificate.
 func TestPublicSwitchesToOtherFiles(t *testing.T) {
-	f, other := newTestFiles(t), newTestFiles(t)
+	f := newTestFiles(t)
+	other := newTestFiles(t)
 	ca := f.ca()
 	f.issue(ca, self, time.Hour)
 	p, err := f.openPublic(-1)

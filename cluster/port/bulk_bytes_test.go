@@ -19,7 +19,8 @@ func (endlessConn) Write(b []byte) (int, error) { return len(b), nil }
 func TestOnlyLargeMessagesCountAsBulk(t *testing.T) {
 	t.Parallel()
 	for _, isAnswered := range []bool{true, false} {
-		c, packet := &countingConn{Conn: endlessConn{}, stream: new(Stream)}, make([]byte, 1400)
+		c := &countingConn{Conn: endlessConn{}, stream: new(Stream)}
+		packet := make([]byte, 1400)
 		for range 100 {
 			c.Read(packet)
 			if isAnswered {
@@ -45,7 +46,8 @@ func TestRepeatedBytesAreNoProgress(t *testing.T) {
 func TestDeadlinesAreExtendedForOneAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for to, want := range map[raft.ServerAddress]time.Duration{"slow": time.Minute, "other": time.Second} {
-			s, start := NewStream(nil), time.Now()
+			s := NewStream(nil)
+			start := time.Now()
 			conn, _ := net.Pipe()
 			s.track(&trackedConn{Conn: conn, dialed: to})
 			conn.SetDeadline(start.Add(time.Second))

@@ -146,7 +146,8 @@ func TestCalls(t *testing.T) {
 // later ones wait longer than their own timeouts. Later calls use the connection when it is
 // established.
 func TestCallersDoNotWaitForConnecting(t *testing.T) {
-	p, other := testPort(t, "a"), testPort(t, "b")
+	p := testPort(t, "a")
+	other := testPort(t, "b")
 	unreachable := make(chan struct{})
 	dial := p.options.Dial
 	p.options.Dial = func(network, address string, timeout time.Duration) (net.Conn, error) {

@@ -24,7 +24,8 @@ func (p *Port) dial(id, address string, s Service, timeout time.Duration) (net.C
 	if timeout <= 0 || timeout > handshakeTimeout {
 		timeout = handshakeTimeout
 	}
-	deadline, connect := time.Now().Add(timeout), timeout
+	deadline := time.Now().Add(timeout)
+	connect := timeout
 	if s == ServiceJoin {
 		connect = min(connect, joinConnectTimeout)
 	}

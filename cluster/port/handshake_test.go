@@ -8,7 +8,9 @@ import (
 func FuzzHandshake(f *testing.F) {
 	h := Hello{Service: ServiceRaft, Cluster: newID(), Incarnation: newID(), ID: "0"}
 	f.Add(h.append(nil, false), false)
-	h.Status, h.Reason, h.Service = statusRefused, "why", 0
+	h.Status = statusRefused
+	h.Reason = "why"
+	h.Service = 0
 	f.Add(h.append(nil, true), true)
 	f.Fuzz(func(t *testing.T, data []byte, answer bool) {
 		r := bytes.NewReader(data)

@@ -83,6 +83,7 @@ var startTime = time.Now()
 
 // Allow reports whether a message may be logged now. If so, the caller must log it.
 func (s *LogLimiter) Allow() bool {
-	now, next := int64(time.Since(startTime)), s.next.Load()
+	now := int64(time.Since(startTime))
+	next := s.next.Load()
 	return now >= next && s.next.CompareAndSwap(next, now+int64(logInterval))
 }

@@ -94,7 +94,8 @@ func serveCalls(conn net.Conn, from Hello, limits callLimits, handle Handler) {
 				response.kind = responseUnknownCall
 			}
 			if len(response.payload) > maxResponse-frameHeaderSize {
-				response.kind, response.payload = responseError, []byte("the response is too large")
+				response.kind = responseError
+				response.payload = []byte("the response is too large")
 			}
 			select {
 			case out <- response:

@@ -33,10 +33,12 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 	if p.options.Keys == nil {
 		return raw, nil
 	}
-	conf, usage := p.options.Keys.NodeServer(), x509.ExtKeyUsageClientAuth
+	conf := p.options.Keys.NodeServer()
+	usage := x509.ExtKeyUsageClientAuth
 	deferRevocation(conf)
 	if dialed {
-		conf, usage = p.options.Keys.NodeClient(), x509.ExtKeyUsageServerAuth
+		conf = p.options.Keys.NodeClient()
+		usage = x509.ExtKeyUsageServerAuth
 	} else if p.options.Invitations != nil {
 		conf.GetConfigForClient = p.options.Invitations.ConfigFor
 	}

@@ -17,7 +17,8 @@ import (
 func TestDamagedPageCausesNoPanic(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}
-	path, size := filepath.Join(o.Dir, File), os.Getpagesize()
+	path := filepath.Join(o.Dir, File)
+	size := os.Getpagesize()
 	l, err := Open(t.Context(), o)
 	must(t, err)
 	var entries []*raft.Log

@@ -21,7 +21,8 @@ func testCachedLog(t *testing.T) {
 	inner := raft.NewInmemStore()
 	c := newCachedLog(inner)
 	rnd := rand.New(rand.NewPCG(1, 2))
-	first, next := uint64(1), uint64(1)
+	first := uint64(1)
+	next := uint64(1)
 	store := func(index uint64, n, size int) {
 		var logs []*raft.Log
 		for i := range n {
@@ -70,7 +71,8 @@ func testCachedLog(t *testing.T) {
 		for range 20 {
 			var got, want raft.Log
 			index := first + rnd.Uint64N(next-first+2)
-			err, wantErr := c.GetLog(index, &got), inner.GetLog(index, &want)
+			err := c.GetLog(index, &got)
+			wantErr := inner.GetLog(index, &want)
 			if (err == nil) != (wantErr == nil) || got.Term != want.Term || got.Index != want.Index {
 				t.Fatalf("step %d: entry %d is %v (%v), in the underlying log %v (%v)", step, index, got.Index, err, want.Index, wantErr)
 			}

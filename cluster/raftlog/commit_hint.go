@@ -125,7 +125,9 @@ func (h *Hint) Write(index uint64) error {
 func (h *Hint) Begin(log [16]byte) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.log, h.written, h.wanted = log, 0, 0
+	h.log = log
+	h.written = 0
+	h.wanted = 0
 	h.lastErr.Store(nil)
 }
 
@@ -158,7 +160,8 @@ func (h *Hint) Repair() {
 		return
 	}
 	_ = h.file.Close() // nothing reads it anymore
-	h.file, h.written = f, 0
+	h.file = f
+	h.written = 0
 	_ = h.write(h.wanted) // Trouble reports it
 }
 

@@ -8,7 +8,8 @@ import (
 )
 
 func TestHint(t *testing.T) {
-	dir, logID := t.TempDir(), newID()
+	dir := t.TempDir()
+	logID := newID()
 	h, err := OpenHint(dir, logID)
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +59,8 @@ func TestHint(t *testing.T) {
 
 // When a log is replaced, failed writes for the previous one are discarded.
 func TestHintOfReplacedLog(t *testing.T) {
-	dir, next := t.TempDir(), newID()
+	dir := t.TempDir()
+	next := newID()
 	h, err := OpenHint(dir, newID())
 	must(t, err)
 	good := h.file
@@ -91,7 +93,8 @@ func TestLostHintIsWrittenAgain(t *testing.T) {
 			return os.WriteFile(path, make([]byte, 2*hintSize), 0o600)
 		},
 	} {
-		dir, logID := t.TempDir(), newID()
+		dir := t.TempDir()
+		logID := newID()
 		h, err := OpenHint(dir, logID)
 		must(t, err)
 		must(t, h.Write(7))

@@ -70,13 +70,14 @@ func IsFileIntact(dir string) bool {
 func readFileFacts(dir string) (f Facts, err error) {
 	path := filepath.Join(dir, File)
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Mode().IsRegular() && info.Size() == 0 {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && info.Mode().IsRegular() && info.Size() == 0) {
 		return f, nil // the creation of the log was interrupted
 	}
 	f.There = true
 	deadline := time.Now().Add(lockTimeout)
 	for {
-		f.First, f.Last = 0, 0
+		f.First = 0
+		f.Last = 0
 		var info boltfile.Info
 		info, err = boltfile.Walk(path, f.addValue)
 		f.OneMeta = info.OneMeta
@@ -125,9 +126,11 @@ func (f *Facts) addValue(bucket, key, value []byte) error {
 			if f.tag, _, err = decodeTag(v); err != nil {
 				return err
 			}
-			f.ID, f.InSegments = f.tag.id, f.tag.wal
+			f.ID = f.tag.id
+			f.InSegments = f.tag.wal
 		case bytes.Equal(key, keyBoot) && len(v) == 2*len(f.Boot):
-			f.Boot, f.Prior = [16]byte(v[:16]), [16]byte(v[16:])
+			f.Boot = [16]byte(v[:16])
+			f.Prior = [16]byte(v[16:])
 		case string(key) == KeyCurrentTerm && len(v) == 8:
 			f.Term = binary.BigEndian.Uint64(v)
 		}

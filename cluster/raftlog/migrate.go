@@ -51,7 +51,8 @@ func (l *Store) migrateToSegments(id [16]byte) (err error) {
 	}
 	last, err := s.LastIndex()
 	if err == nil {
-		tag.newest, tag.last = s.Newest(), last
+		tag.newest = s.Newest()
+		tag.last = last
 		err = l.switchTag(tag, storageTag{id: id})
 	}
 	if err != nil {
@@ -99,7 +100,8 @@ func copyEntries(to, from raft.LogStore) (n int, err error) {
 		if err := from.GetLog(i, e); err != nil {
 			return n, fmt.Errorf("entry %d: %w", i, err)
 		}
-		list, size = append(list, e), size+len(e.Data)
+		list = append(list, e)
+		size = size + len(e.Data)
 		if len(list) < copyBatchEntries && size < copyBatchBytes && i < last {
 			continue
 		}
@@ -107,7 +109,8 @@ func copyEntries(to, from raft.LogStore) (n int, err error) {
 			return n, err
 		}
 		n += len(list)
-		list, size = nil, 0
+		list = nil
+		size = 0
 	}
 	return n, nil
 }

@@ -80,7 +80,7 @@ func readTag(bolt *boltStore) (storageTag, bool, error) {
 func openSegments(dir string, t storageTag, readOnly bool) (*segments.Log, error) {
 	path := filepath.Join(dir, SegmentsDir)
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir()) {
 		return nil, fmt.Errorf("%w: missing directory %s", segments.ErrDamaged, SegmentsDir)
 	}
 	if err != nil {

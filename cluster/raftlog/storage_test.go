@@ -91,7 +91,8 @@ func TestFullDiskStopsAppends(t *testing.T) {
 	l := openTestLogIn(t, dir, config.LogWAL, 0, 0)
 	obstacle := filepath.Join(dir, SegmentsDir, "spare.tmp")
 	must(t, os.MkdirAll(filepath.Join(obstacle, "x"), 0o700)) // prevents creating a file there
-	next, data := uint64(1), bytes.Repeat([]byte{1}, 60<<10)
+	next := uint64(1)
+	data := bytes.Repeat([]byte{1}, 60<<10)
 	store := func() error {
 		var list []*raft.Log
 		for i := range uint64(16) {

@@ -100,7 +100,8 @@ func TestEarlyIsCalledBeforeWriting(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string) {
 		l := openTestLog(t, kind, 0, 0)
 		fill(t, l, 1, 3)
-		calls, written := 0, false
+		calls := 0
+		written := false
 		l.Early = func(last End, entries []*raft.Log) {
 			if last != (End{3, 1}) || len(entries) != 1 || written {
 				t.Errorf("called after %+v with %d entries, written: %t", last, len(entries), written)

@@ -65,7 +65,8 @@ func (l *Store) loadTerms() {
 	logged := l.readTerms()
 	l.terms.mu.Lock()
 	defer l.terms.mu.Unlock()
-	l.terms.trimmed, l.terms.logged = trimmed, logged
+	l.terms.trimmed = trimmed
+	l.terms.logged = logged
 }
 
 // readTerms finds the start of each term in the log by a binary search. It returns nil after an error.
@@ -81,7 +82,8 @@ func (l *Store) readTerms() (logged progress.Terms) {
 	for first > 0 && first <= last && err == nil {
 		span := l.spanOf(read(first))
 		span.Last = first + uint64(sort.Search(int(last-first), func(i int) bool { return read(first+1+uint64(i)).Term != span.Term }))
-		logged, first = append(logged, span), span.Last+1
+		logged = append(logged, span)
+		first = span.Last + 1
 	}
 	if err != nil {
 		return nil

@@ -155,10 +155,13 @@ func (l *Store) lastDamaged(first, last uint64) (bad uint64, size int64) {
 			err = VerifyEntry(&e)
 		}
 		if err != nil || e.Index != i || e.Term < term {
-			bad, term, size = i, 0, 0
+			bad = i
+			term = 0
+			size = 0
 			continue
 		}
-		term, size = e.Term, size+int64(len(e.Data))
+		term = e.Term
+		size = size + int64(len(e.Data))
 	}
 	return bad, size
 }
@@ -173,7 +176,7 @@ func (l *Store) Short(applied, last, durable uint64) error { return checkEnd(app
 // in the log before they are applied, so they were lost, possibly together with later ones. A log
 // that was completely removed after a checkpoint is valid.
 func checkEnd(applied, last, durable uint64) error {
-	if last >= applied || last == 0 && durable >= applied {
+	if last >= applied || (last == 0 && durable >= applied) {
 		return nil
 	}
 	return fmt.Errorf("the log ends with entry %d, but entry %d was applied: its end is lost", last, applied)

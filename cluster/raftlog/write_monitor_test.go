@@ -96,7 +96,8 @@ func TestDeletionInBatchesAndStalledFile(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string) {
 		l := openTestLog(t, kind, 0, 1<<60)
 		fill(t, l, 1, 3*deleteBatch)
-		maxBatch, stalled := uint64(0), ""
+		maxBatch := uint64(0)
+		stalled := ""
 		l.LogStore = &observedLog{l.LogStore, func() {
 			start := l.writeStart.Swap(time.Now().Add(-time.Minute).UnixNano())
 			stalled, _, _ = l.Hanging()

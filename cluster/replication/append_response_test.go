@@ -27,7 +27,8 @@ func startFakeFollower(t *testing.T) (f *fakeFollower, leader *Transport, send f
 		cancel()
 		wg.Wait()
 	})
-	leader.ctx, leader.Spawn = ctx, wg.Go
+	leader.ctx = ctx
+	leader.Spawn = wg.Go
 	wg.Go(func() {
 		for {
 			select {
@@ -51,7 +52,8 @@ func (f *fakeFollower) appendEntries(m *raft.AppendEntriesRequest) *raft.AppendE
 	f.count++
 	ok := m.PrevLogEntry <= f.last
 	if ok {
-		f.last, f.commit = max(f.last, endIndex(m)), max(f.commit, m.LeaderCommitIndex)
+		f.last = max(f.last, endIndex(m))
+		f.commit = max(f.commit, m.LeaderCommitIndex)
 	}
 	return &raft.AppendEntriesResponse{Term: m.Term, LastLog: f.last, Success: ok}
 }

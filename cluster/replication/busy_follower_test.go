@@ -26,7 +26,7 @@ func TestWritingFollowerAnswersHeartbeatsOfItsTerm(t *testing.T) {
 			defer leader.Close()
 			var resp raft.AppendEntriesResponse
 			err := leader.AppendEntries("a", "a", &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("b")}, Term: 7}, &resp)
-			if (err == nil) != tt.answers || tt.answers && (resp.Term != 7 || !resp.Success) {
+			if (err == nil) != tt.answers || (tt.answers && (resp.Term != 7 || !resp.Success)) {
 				t.Errorf("%s: %+v, %v", tt.rule, resp, err)
 			}
 		})

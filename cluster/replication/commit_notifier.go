@@ -78,7 +78,8 @@ func (n *CommitNotifier) recordAppended(id raft.ServerID, address raft.ServerAdd
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f := n.follower(id, address, args.Term)
-	f.match, f.notifiedCommit = max(f.match, endIndex(args)), max(f.notifiedCommit, args.LeaderCommitIndex)
+	f.match = max(f.match, endIndex(args))
+	f.notifiedCommit = max(f.notifiedCommit, args.LeaderCommitIndex)
 	f.sent, f.lastConfirmed = max(f.sent, f.match), confirmation{endIndex(args), args.LeaderCommitIndex, sent}
 	if f.pipeline == nil {
 		n.startPipeline(id, f)
@@ -110,7 +111,8 @@ func (n *CommitNotifier) discard(id raft.ServerID, f *follower) {
 func (n *CommitNotifier) OnCommit(index, term uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.index, n.term = index, term
+	n.index = index
+	n.term = term
 	for _, f := range n.followers {
 		n.notifyCommit(f)
 	}

@@ -114,7 +114,8 @@ func TestLateResponseOfAReplacedDiskDoesNotCount(t *testing.T) {
 	voters := raft.Configuration{Servers: []raft.Server{{ID: "a"}, {ID: "b"}}}
 	for name, send := range messages {
 		t.Run(name, func(t *testing.T) {
-			p, start := newDiskPair(t), time.Now().Add(-time.Second)
+			p := newDiskPair(t)
+			start := time.Now().Add(-time.Second)
 			p.isReplacedNext.Store(true)
 			if err := send(p.leader, p.address(1)); !errors.Is(err, errOtherDisk) {
 				t.Errorf("the library gets %v, want %v", err, errOtherDisk)

@@ -101,7 +101,8 @@ func (t *Transport) sendHeartbeat(
 // cloneResponse returns a copy of a stored response that shares no memory with it. The library
 // decodes its next response into the slices of the previous one.
 func cloneResponse(resp raft.AppendEntriesResponse) raft.AppendEntriesResponse {
-	resp.ID, resp.Addr = bytes.Clone(resp.ID), bytes.Clone(resp.Addr)
+	resp.ID = bytes.Clone(resp.ID)
+	resp.Addr = bytes.Clone(resp.Addr)
 	return resp
 }
 
@@ -178,6 +179,6 @@ func (t *Transport) IsTermConfirmed(configuration raft.Configuration, term uint6
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return isMajority(configuration, func(id raft.ServerID) bool {
-		return id == t.config.LocalID || c.latest[id].term == term && c.latest[id].sent.After(moment)
+		return id == t.config.LocalID || (c.latest[id].term == term && c.latest[id].sent.After(moment))
 	})
 }

@@ -24,7 +24,8 @@ func voteRequest(id string) *raft.RequestVoteRequest {
 }
 
 func TestCandidatesAtOneAddressDiffer(t *testing.T) {
-	sender, voter := testTransport(t, "a"), testTransport(t, "voter")
+	sender := testTransport(t, "a")
+	voter := testTransport(t, "voter")
 	candidates := map[string]bool{}
 	for _, id := range []string{"a", "b", "a"} {
 		name := receivedCandidate(t, voter, func() error { // as an older release sends it
@@ -38,7 +39,8 @@ func TestCandidatesAtOneAddressDiffer(t *testing.T) {
 }
 
 func TestCandidatesWithOneIDDifferByTheirDisks(t *testing.T) {
-	sender, voter := testTransport(t, "a"), testTransport(t, "voter")
+	sender := testTransport(t, "a")
+	voter := testTransport(t, "voter")
 	candidates := map[string]bool{}
 	for _, disk := range []string{"01", "02", "01"} {
 		sender.Disk = disk

@@ -53,7 +53,8 @@ func (n *CommitNotifier) skipRepetition(id raft.ServerID, to raft.ServerAddress,
 	if !isIdle || t.IsReplicating == nil {
 		return false
 	}
-	isVoter, period := !t.isNonVoter(id), max(t.config.HeartbeatTimeout/2, 1)
+	isVoter := !t.isNonVoter(id)
+	period := max(t.config.HeartbeatTimeout/2, 1)
 	if isVoter {
 		if t.isDistant(id) { // answerFromPipeline saves these messages
 			return false
@@ -62,11 +63,12 @@ func (n *CommitNotifier) skipRepetition(id raft.ServerID, to raft.ServerAddress,
 	}
 	n.mu.Lock()
 	f := n.followers[id]
-	if f == nil || !f.hasConfirmed(to, args) || n.newest > args.PrevLogEntry || isVoter && time.Since(f.lastLate) < period {
+	if f == nil || !f.hasConfirmed(to, args) || n.newest > args.PrevLogEntry || (isVoter && time.Since(f.lastLate) < period) {
 		n.mu.Unlock()
 		return false
 	}
-	sent, released := f.lastConfirmed.sent, make(chan struct{})
+	sent := f.lastConfirmed.sent
+	released := make(chan struct{})
 	f.release()
 	f.released = released
 	n.mu.Unlock()

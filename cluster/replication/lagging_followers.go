@@ -59,7 +59,8 @@ func (t *Transport) standInFor(candidate []byte, lastIndex, lastTerm uint64) []b
 // before it votes.
 func (t *Transport) forwardHeartbeat(rpc raft.RPC) {
 	term := rpc.Command.(*raft.AppendEntriesRequest).Term
-	mainLoop, response := t.incoming, make(chan raft.RPCResponse, 1)
+	mainLoop := t.incoming
+	response := make(chan raft.RPCResponse, 1)
 	// A follower of this term answers without a write. It needs no ticker, which would wake up an idle
 	// process even after Stop.
 	if t.IsFollowing != nil && t.IsFollowing(term) {

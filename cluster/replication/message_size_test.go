@@ -8,7 +8,8 @@ import (
 
 func TestLargeEntriesAreSentInSeveralMessages(t *testing.T) {
 	for size, want := range map[int]int{0: 8, maxMessageBytes / 8: 8, maxMessageBytes / 3: 3, maxMessageBytes + 1: 1} {
-		entries, data := make([]*raft.Log, 8), make([]byte, size)
+		entries := make([]*raft.Log, 8)
+		data := make([]byte, size)
 		for i := range entries {
 			entries[i] = &raft.Log{Data: data}
 		}

@@ -53,7 +53,9 @@ func (n *CommitNotifier) stopPipeline(f *follower, pipeline *appendPipeline) {
 	if f.pipeline != pipeline {
 		return
 	}
-	f.pipeline, f.sent, f.notifiedCommit = nil, f.match, 0
+	f.pipeline = nil
+	f.sent = f.match
+	f.notifiedCommit = 0
 	close(pipeline.stopped)
 	f.signalProgress()
 }
@@ -136,7 +138,9 @@ func endIndex(m *raft.AppendEntriesRequest) uint64 { return m.PrevLogEntry + uin
 
 // recordResponse records a response and reports whether the pipeline can continue.
 func (n *CommitNotifier) recordResponse(id raft.ServerID, f *follower, future raft.AppendFuture) bool {
-	err, resp, m := future.Error(), future.Response(), future.Request()
+	err := future.Error()
+	resp := future.Response()
+	m := future.Request()
 	if n.trans.checkDisk(id, f.address) != nil {
 		return false
 	}
@@ -219,7 +223,8 @@ func (n *CommitNotifier) sendMissing(f *follower, last raftlog.End) bool {
 			if n.trans.Entries.GetLog(i, e) != nil || raftlog.CheckSendable(e) != nil {
 				return false
 			}
-			m.Entries, size = append(m.Entries, e), size+len(e.Data)
+			m.Entries = append(m.Entries, e)
+			size = size + len(e.Data)
 			before = *e
 		}
 		if !f.enqueue(m) {

@@ -25,7 +25,8 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 	}
 	log := raft.NewInmemStore()
 	must(t, log.StoreLogs([]*raft.Log{entry(5), entry(6)}))
-	accepted, refused := raft.AppendEntriesResponse{Success: true}, raft.AppendEntriesResponse{LastLog: 3}
+	accepted := raft.AppendEntriesResponse{Success: true}
+	refused := raft.AppendEntriesResponse{LastLog: 3}
 	for _, tt := range []struct {
 		rule    string
 		last    uint64      // last index of the leader's log
@@ -74,12 +75,15 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 		{"an old response is not a sign of life", 5, []*raft.Log{entry(6)}, accepted, true, []*raft.Log{entry(6)}, []int{1, 1}, 1},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a, b := testTransport(t, "a"), testTransport(t, "b")
+			a := testTransport(t, "a")
+			b := testTransport(t, "b")
 			ctx, cancel := context.WithCancel(t.Context())
 			var wg sync.WaitGroup
 			defer wg.Wait()
 			defer cancel()
-			a.ctx, a.Spawn, a.Entries = ctx, wg.Go, log
+			a.ctx = ctx
+			a.Spawn = wg.Go
+			a.Entries = log
 			n := a.Notifier
 			answer := func(resp raft.AppendEntriesResponse) (entries int) {
 				t.Helper()

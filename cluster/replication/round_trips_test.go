@@ -60,7 +60,8 @@ func TestRoundTripToQuorum(t *testing.T) {
 // Heartbeats to distant nodes are sent without waiting for the previous response. A response
 // completes all waiting calls, and for some time afterwards, no call waits.
 func TestHeartbeatsToDistantNodesOverlap(t *testing.T) {
-	a, b := testTransport(t, "a"), testTransport(t, "b")
+	a := testTransport(t, "a")
+	b := testTransport(t, "b")
 	a.RoundTrips.add("b", time.Second)
 	a.heartbeatInterval = time.Millisecond
 	heartbeat := func() chan error {

@@ -44,7 +44,9 @@ func (t *Transport) ReceiveSnapshot(ctx context.Context, payload []byte) ([]byte
 	if len(payload) < 17 {
 		return nil, fmt.Errorf("%w: truncated", errInvalidPiece)
 	}
-	op, snapshotID, payload := payload[0], [16]byte(payload[1:17]), payload[17:]
+	op := payload[0]
+	snapshotID := [16]byte(payload[1:17])
+	payload = payload[17:]
 	if op == opBegin {
 		receiver, err := t.startReceiver(ctx, snapshotID, payload)
 		if err != nil {
@@ -113,7 +115,8 @@ func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, mess
 		receiver.err = local.InstallSnapshot(t.config.LocalID, t.LocalAddr(), &args, &receiver.resp, receiver)
 		// Everything in the snapshot is applied here: the leader continues after it.
 		if receiver.err != nil && t.Applied() >= args.LastLogIndex {
-			receiver.err, receiver.resp = nil, raft.InstallSnapshotResponse{RPCHeader: args.RPCHeader, Term: args.Term, Success: true}
+			receiver.err = nil
+			receiver.resp = raft.InstallSnapshotResponse{RPCHeader: args.RPCHeader, Term: args.Term, Success: true}
 		}
 	}()
 	return receiver, nil

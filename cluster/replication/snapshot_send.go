@@ -251,7 +251,8 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 // short. It uses the fastest response in each window: a queue delays all pieces, while a busy host
 // delays only some.
 func (s *snapshotSender) adjustWindow(latency time.Duration) {
-	s.minLatency, s.recentLatency = min(s.minLatency, latency), min(s.recentLatency, latency)
+	s.minLatency = min(s.minLatency, latency)
+	s.recentLatency = min(s.recentLatency, latency)
 	s.samples++
 	if s.samples < s.window {
 		return
@@ -262,7 +263,8 @@ func (s *snapshotSender) adjustWindow(latency time.Duration) {
 	case queueDelay > maxQueueDelay:
 		s.window = max(s.window*4/5, minSendWindow)
 	}
-	s.samples, s.recentLatency = 0, time.Hour
+	s.samples = 0
+	s.recentLatency = time.Hour
 }
 
 // adjustSize derives the size of the next piece from an acknowledged one. It at most doubles.

@@ -192,7 +192,8 @@ func (t *Transport) AppendEntries(
 		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
 		return nil
 	}
-	err, sent := errStalled, time.Now()
+	err := errStalled
+	sent := time.Now()
 	switch {
 	case t.isHalted():
 		err = errHalted
@@ -253,11 +254,13 @@ func (t *Transport) recordExchange(id raft.ServerID, sent time.Time, err error) 
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	exchange, now := t.lastExchange[id], time.Now()
+	exchange := t.lastExchange[id]
+	now := time.Now()
 	if err != nil && sent.Before(exchange.answered) {
 		return // a later message was answered on another connection
 	}
-	exchange.finished, exchange.ok = now, err == nil
+	exchange.finished = now
+	exchange.ok = err == nil
 	if sent.After(exchange.sent) {
 		exchange.sent = sent
 	}
@@ -424,13 +427,14 @@ func (t *Transport) hasQuorum(c raft.Configuration, self raft.ServerID, inTime f
 	defer t.mu.Unlock()
 	return isMajority(c, func(id raft.ServerID) bool {
 		exchange := t.lastExchange[id]
-		return id == self || exchange.ok && inTime(id, exchange)
+		return id == self || (exchange.ok && inTime(id, exchange))
 	})
 }
 
 // isMajority reports whether more than half of the voters count.
 func isMajority(c raft.Configuration, counts func(raft.ServerID) bool) bool {
-	voters, counted := 0, 0
+	voters := 0
+	counted := 0
 	for _, s := range c.Servers {
 		if s.Suffrage != raft.Voter {
 			continue

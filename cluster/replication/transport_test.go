@@ -63,7 +63,8 @@ func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id st
 	p.Attach(s)
 	c := raft.DefaultConfig()
 	c.LocalID, c.Logger = raft.ServerID(gate.id), hclog.NewNullLogger()
-	o.Health, o.RoundTrips = new(fixedHealth), new(RoundTrips)
+	o.Health = new(fixedHealth)
+	o.RoundTrips = new(RoundTrips)
 	trans := NewTransport(t.Context(), s, c, o)
 	t.Cleanup(func() {
 		trans.Close()
@@ -76,7 +77,8 @@ func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id st
 // concurrently with the main loop (hashicorp/raft issue 695). They must be delivered by Consumer
 // like all messages, which the main loop reads.
 func TestHeartbeatsUseMainLoop(t *testing.T) {
-	a, b := testTransport(t, "a"), testTransport(t, "b")
+	a := testTransport(t, "a")
+	b := testTransport(t, "b")
 	fast := make(chan struct{}, 1)
 	raft.Transport(b).SetHeartbeatHandler(func(rpc raft.RPC) {
 		fast <- struct{}{}
@@ -117,7 +119,8 @@ func TestTransportKeepsOptionalInterfaces(t *testing.T) {
 
 // A leader with a stalled disk must not send messages (hashicorp/raft issue 503).
 func TestStalledLogSilencesTheLeader(t *testing.T) {
-	a, b := testTransport(t, "a"), testTransport(t, "b")
+	a := testTransport(t, "a")
+	b := testTransport(t, "b")
 	a.Health = &fixedHealth{stalled: true}
 	err := a.AppendEntries("b", b.LocalAddr(), &raft.AppendEntriesRequest{}, new(raft.AppendEntriesResponse))
 	if !errors.Is(err, errStalled) {

@@ -52,7 +52,8 @@ func TestFailedAppendsWaitForTheFollower(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a, b := testTransport(t, "a"), testTransport(t, "b")
+			a := testTransport(t, "a")
+			b := testTransport(t, "b")
 			health := new(switchableHealth)
 			health.stalled.Store(true)
 			a.Health = health

@@ -66,7 +66,8 @@ func (j *jsonReader) Read(p []byte) (int, error) {
 func (j *jsonReader) scanByte(c byte) error {
 	j.col++
 	if c == '\n' {
-		j.line, j.col = j.line+1, 0
+		j.line = j.line + 1
+		j.col = 0
 	}
 	if !j.begun {
 		j.begun = true
@@ -105,7 +106,8 @@ func (j *jsonReader) scanString(c byte) error {
 			return j.checkEscape()
 		}
 	case j.escape && c == 'u':
-		j.escape, j.hexDigitsLeft = false, 4
+		j.escape = false
+		j.hexDigitsLeft = 4
 	case j.escape:
 		j.escape = false
 		if j.highSurrogate != 0 {
@@ -163,7 +165,8 @@ func (j *jsonReader) checkMember() error {
 	if _, found := level.names[key]; found {
 		return &BodyError{fmt.Sprintf("line %d, column %d: duplicate member %q; keep one of them", j.line, j.col-len(j.name), name)}
 	}
-	level.names[key], level.expectsName = struct{}{}, false
+	level.names[key] = struct{}{}
+	level.expectsName = false
 	return nil
 }
 

@@ -34,7 +34,7 @@ func TestJSONReader(t *testing.T) {
 			"whole":        json.NewDecoder(NewJSONReader(strings.NewReader(tt.body))).Decode(&v),
 			"byte by byte": json.NewDecoder(NewJSONReader(iotest.OneByteReader(strings.NewReader(tt.body)))).Decode(&v),
 		} {
-			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+			if (tt.want == "" && err != nil) || (tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want))) {
 				t.Errorf("%s, %s: got %v, want %q", tt.rule, how, err, tt.want)
 			}
 		}

@@ -29,7 +29,8 @@ type DocumentInfo struct {
 
 // OpenAPI returns an OpenAPI 3.1 document for routes and the types of their bodies.
 func OpenAPI(info DocumentInfo, routes []*Route) []byte {
-	s, paths := schemas{byName: Object{}, goTypes: map[string]string{}}, Object{}
+	s := schemas{byName: Object{}, goTypes: map[string]string{}}
+	paths := Object{}
 	failure := Object{
 		"description": "error; nothing was changed unless the text says otherwise",
 		"content":     s.content(info.Failure, Responses),
@@ -138,7 +139,8 @@ func (s schemas) content(v any, direction Direction) Object {
 
 // addHeaders adds headers to an operation and its responses.
 func addHeaders(op Object, request, response []Parameter) {
-	text, headers := Object{"type": "string"}, Object{}
+	text := Object{"type": "string"}
+	headers := Object{}
 	for _, h := range request {
 		op["parameters"] = append(op["parameters"].([]any), Object{"name": h[0], "in": "header", "description": h[1], "schema": text})
 	}

@@ -49,7 +49,7 @@ const (
 // LeaderCheck returns the check of a route. Only routes for administrators can reveal secrets or act
 // outside the log, and those with a dry run only make a change.
 func (r *Route) LeaderCheck() LeaderCheck {
-	if r.Role != tokens.Admin || r.Preview != nil && !r.Sandboxed {
+	if r.Role != tokens.Admin || (r.Preview != nil && !r.Sandboxed) {
 		return CheckSkipped
 	}
 	return r.Confirm
@@ -86,7 +86,7 @@ func (r *Route) Roles() []tokens.Role {
 
 // Allows reports whether a role can use the route.
 func (r *Route) Allows(role tokens.Role) bool {
-	return role == tokens.Admin || r.Role == NoAuth || r.Role == AnyRole && role != "" || slices.Contains(r.Roles(), role)
+	return role == tokens.Admin || r.Role == NoAuth || (r.Role == AnyRole && role != "") || slices.Contains(r.Roles(), role)
 }
 
 // BodyLimit returns the maximum length of the body in bytes, or defaultLimit if the route sets
@@ -101,7 +101,8 @@ func (r *Route) BodyLimit(defaultLimit int64) int64 {
 // URL returns the path and query string of a request. Values of q that belong to the path are
 // inserted there.
 func (r *Route) URL(q url.Values) string {
-	path, rest := r.Path, maps.Clone(q)
+	path := r.Path
+	rest := maps.Clone(q)
 	for name := range q {
 		if placeholder := "{" + name + "}"; strings.Contains(path, placeholder) {
 			path = strings.Replace(path, placeholder, url.PathEscape(q.Get(name)), 1)

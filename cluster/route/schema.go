@@ -155,7 +155,8 @@ func (s schemas) structure(t reflect.Type, direction Direction) Object {
 		name = cmp.Or(schemaNames[name], name)
 	}
 	if _, exists := s.byName[name]; !exists {
-		members, required := Object{}, []string{}
+		members := Object{}
+		required := []string{}
 		out := Object{"type": "object", "properties": members}
 		s.byName[name], s.goTypes[name] = out, t.String()
 		s.fields(t, direction, members, &required)

@@ -196,7 +196,8 @@ func (k *Keeper) propose(ctx context.Context, value []byte) (record.Result, erro
 			return record.Result{}, err
 		}
 		pre.Data = [][]byte{value}
-		keys.Previous, keys.Current = old.Current, old.Next
+		keys.Previous = old.Current
+		keys.Current = old.Next
 	}
 	keys.Next = randomKey()
 	results, err := k.o.Proposer.Propose(ctx, []record.Change{{

@@ -106,7 +106,8 @@ func runTest(t *testing.T, f func(t *testing.T, s *testCluster)) {
 
 func TestLeaderCreatesAndRotatesKeys(t *testing.T) {
 	runTest(t, func(t *testing.T, s *testCluster) {
-		leader, follower := open(t, s, always), open(t, s, never)
+		leader := open(t, s, always)
+		follower := open(t, s, never)
 		if leader.lastKeys() != (Keys{}) {
 			t.Fatal("keys before the first proposal")
 		}
@@ -140,7 +141,8 @@ func TestLeaderCreatesAndRotatesKeys(t *testing.T) {
 
 func TestConcurrentLeadersCreateOneKeySet(t *testing.T) {
 	runTest(t, func(t *testing.T, s *testCluster) {
-		a, b := open(t, s, always), open(t, s, always)
+		a := open(t, s, always)
+		b := open(t, s, always)
 		s.setBeforeApply(func() { b.rotateIfDue() }) // both nodes have read an empty list of keys
 		advance(3*pollInterval + time.Millisecond)
 		if a.lastKeys() != b.lastKeys() || a.lastKeys() == (Keys{}) || a.publishCount() != 1 || b.publishCount() != 1 {
@@ -173,7 +175,8 @@ func TestWithoutQuorum(t *testing.T) {
 
 func TestRotate(t *testing.T) {
 	runTest(t, func(t *testing.T, s *testCluster) {
-		n, other := open(t, s, never), open(t, s, never)
+		n := open(t, s, never)
+		other := open(t, s, never)
 		if res, err := n.Rotate(t.Context()); err != nil || res.Index == 0 {
 			t.Fatal("first rotation by hand:", err)
 		}

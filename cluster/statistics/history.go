@@ -102,11 +102,13 @@ type history map[string][]Interval
 // add adds the increase of the counters during the elapsed time before now.
 func (h history) add(now time.Time, elapsed time.Duration, from, to *Counts) {
 	for _, p := range Periods {
-		list, start := h[p.Name], now.Truncate(p.Step).UTC()
+		list := h[p.Name]
+		start := now.Truncate(p.Step).UTC()
 		i := slices.IndexFunc(list, func(in Interval) bool { return in.Start.Equal(start) })
 		if i < 0 {
 			list = append(slices.Delete(list, 0, max(0, len(list)+1-p.Steps())), Interval{Start: start})
-			i, h[p.Name] = len(list)-1, list
+			i = len(list) - 1
+			h[p.Name] = list
 		}
 		list[i].Seconds += elapsed.Seconds()
 		list[i].addIncrease(from, to)

@@ -24,7 +24,8 @@ func total(list []Interval) (n uint64) {
 var midnight = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
 func TestEachPeriodCoversItsSpanInBoundedMemory(t *testing.T) {
-	h, now := history{}, midnight
+	h := history{}
+	now := midnight
 	for i := range uint64(40 * 24 * 60) { // one query per minute
 		now = midnight.Add(time.Duration(i) * time.Minute)
 		h.add(now, time.Minute, answered(i), answered(i+1))

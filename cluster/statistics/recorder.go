@@ -30,7 +30,7 @@ const (
 
 // isSaveDue reports whether to write the file, given the time and the responses since the last write.
 func isSaveDue(elapsed time.Duration, responses uint64) bool {
-	return elapsed >= quietSaveInterval || elapsed >= saveInterval && responses >= quietResponses
+	return elapsed >= quietSaveInterval || (elapsed >= saveInterval && responses >= quietResponses)
 }
 
 // Recorder samples the counters of a node. Its methods are safe for concurrent use.
@@ -95,7 +95,9 @@ func (r *Recorder) run() {
 	defer close(r.stopped)
 	tick := scheduling.NewTicker(sampleInterval)
 	defer tick.Stop()
-	lastSave, savedTotal, hasFailed := time.Now(), uint64(0), false
+	lastSave := time.Now()
+	savedTotal := uint64(0)
+	hasFailed := false
 	job := r.jobs.Add("writing query statistics")
 	for isRunning := true; isRunning; {
 		select {
@@ -113,7 +115,9 @@ func (r *Recorder) run() {
 		if err != nil && !hasFailed {
 			r.log.Warn("failed to write the query statistics", slog.String("file", r.path), slog.Any("err", err))
 		}
-		lastSave, savedTotal, hasFailed = time.Now(), total, err != nil
+		lastSave = time.Now()
+		savedTotal = total
+		hasFailed = err != nil
 	}
 }
 
@@ -121,9 +125,11 @@ func (r *Recorder) run() {
 func (r *Recorder) sample() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, counts := time.Now(), r.counters()
+	now := time.Now()
+	counts := r.counters()
 	r.history.add(now, now.Sub(r.lastTime), &r.last, &counts)
-	r.last, r.lastTime = counts, now
+	r.last = counts
+	r.lastTime = now
 	return counts.Total()
 }
 

@@ -40,7 +40,8 @@ func (o *Observer) Count(ctx context.Context, apex record.Name, duration time.Du
 	defer cancel()
 	tick := time.NewTicker(tap.PollInterval)
 	defer tick.Stop()
-	names, rcodes := frequencyCounter{}, frequencyCounter{}
+	names := frequencyCounter{}
+	rcodes := frequencyCounter{}
 	for ctx.Err() == nil {
 		out.Queries += o.countZoneQueries(ctx, queries, apex, names, rcodes)
 		select {

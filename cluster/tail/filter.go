@@ -172,7 +172,7 @@ func (f *Filter) match(m *tap.Message) (q Query, name record.Name, ok bool) {
 	} else if hasQuestion {
 		q.Type = zonefile.TypeString(qtype)
 	}
-	if f.Type != "" && q.Type != f.Type || f.Rcode != "" && q.Rcode != f.Rcode {
+	if (f.Type != "" && q.Type != f.Type) || (f.Rcode != "" && q.Rcode != f.Rcode) {
 		return q, name, false
 	}
 	if hasQuestion {

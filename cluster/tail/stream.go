@@ -76,13 +76,15 @@ func (stream *tailStream) run(ctx context.Context, authorized func() error) {
 	tick := time.NewTicker(tap.PollInterval)
 	defer tick.Stop()
 	now := time.Now()
-	end, nextSummary := now.Add(stream.filter.For), now
+	end := now.Add(stream.filter.For)
+	nextSummary := now
 	for ; now.Before(end); now = time.Now() {
 		if !now.Before(nextSummary) {
 			if authorized() != nil || stream.sendSummary(false) != nil {
 				return
 			}
-			stream.quota, nextSummary = MaxRate, now.Add(time.Second)
+			stream.quota = MaxRate
+			nextSummary = now.Add(time.Second)
 		}
 		if stream.sendQueries() {
 			continue

@@ -8,7 +8,8 @@ import (
 
 func TestTopHistoryIsBoundedAndExpires(t *testing.T) {
 	for _, keep := range []time.Duration{time.Hour, 3 * time.Hour} {
-		h, now := topHistory{keep: keep}, time.Unix(1e9, 0)
+		h := topHistory{keep: keep}
+		now := time.Unix(1e9, 0)
 		for i := range 100 {
 			lists := TopLists{Since: now, Queries: 1, Names: []TopEntry{{"frequent.test.", 5}}}
 			for j := range maxWindowKeys - 1 {
@@ -37,7 +38,8 @@ func TestTopHistoryIsBoundedAndExpires(t *testing.T) {
 
 func TestTopCountsAreScaledByTheSample(t *testing.T) {
 	r := TopRecorder{sample: 10, sampled: 3, current: newTopCounters()}
-	r.current.names["\x01a\x00"], r.current.clients["192.0.2.1"] = 3, 2
+	r.current.names["\x01a\x00"] = 3
+	r.current.clients["192.0.2.1"] = 2
 	if got := r.currentLists(); got.Queries != 30 || got.Names[0] != (TopEntry{"a.", 30}) || got.Clients[0] != (TopEntry{"192.0.2.1", 20}) {
 		t.Errorf("got %+v", got)
 	}

@@ -130,7 +130,7 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 		if isServer {
 			c.servers = append(c.servers, record.Name(rr.Data).Lower())
 		}
-		if isServer || rr.Type.Address() && slices.ContainsFunc(c.servers, rr.Owner.Equal) {
+		if isServer || (rr.Type.Address() && slices.ContainsFunc(c.servers, rr.Owner.Equal)) {
 			c.serverText = append(zonefile.AppendRR(c.serverText, rr), '\n')
 		}
 		if rr.Owner.Equal(z.Apex) {
@@ -139,7 +139,7 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 		switch rr.Type {
 		case record.TypeSOA:
 			numbers, ok := record.ParseSOA(rr.Data)
-			c.Serial, found = numbers.Serial, found || ok && rr.Owner.Equal(z.Apex)
+			c.Serial, found = numbers.Serial, found || (ok && rr.Owner.Equal(z.Apex))
 		case record.TypeNSEC3PARAM:
 			if rr.Owner.Equal(z.Apex) {
 				c.nsec3Params = append(c.nsec3Params, rr.Data)
@@ -252,7 +252,8 @@ func (t *Importer) chooseContent(ctx context.Context, task *task) {
 
 	for _, version := range task.zone.Alternatives {
 		zone := *task.zone
-		zone.File, zone.Text = version.File, version.Text
+		zone.File = version.File
+		zone.Text = version.Text
 
 		if content := readContent(ctx, &zone, t.Lenient); content.matches(task.served) {
 			task.zone = &zone

@@ -120,7 +120,8 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 		}
 	}
 	if err := t.load(ctx, cluster, primaries, func(task *task, l zoneload.Loaded) {
-		task.Records, task.err = l.Records, l.Err
+		task.Records = l.Records
+		task.err = l.Err
 		if l.Err != nil {
 			task.err = findError(l, t.Lenient)
 			t.skipInvalid(ctx, r, task)
@@ -134,7 +135,8 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 		change, err := t.createSecondary(task)
 		task.err = err
 		if err == nil {
-			changes, proposed = append(changes, change), append(proposed, task)
+			changes = append(changes, change)
+			proposed = append(proposed, task)
 		}
 	}
 	results, err := cluster.Propose(ctx, changes)
@@ -185,7 +187,8 @@ func (t *Importer) checkNameServers(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the node may have to resolve names
 	defer cancel()
-	count, example := 0, ""
+	count := 0
+	example := ""
 	for _, key := range slices.Sorted(maps.Keys(groups)) {
 		withGlue := slices.MaxFunc(groups[key], func(a, b *task) int { return len(a.serverText) - len(b.serverText) })
 		path := "/eider/v1/zones/" + url.PathEscape(withGlue.zone.Apex.String()) + "/import?dry_run=1"
@@ -197,7 +200,8 @@ func (t *Importer) checkNameServers(ctx context.Context) {
 		}
 		for _, w := range result.Warnings {
 			if w.Code == "name_servers_elsewhere" {
-				count, example = count+len(groups[key]), w.Text
+				count = count + len(groups[key])
+				example = w.Text
 			}
 		}
 	}

@@ -88,7 +88,7 @@ func (t *Importer) follow(ctx context.Context) error {
 	var changes []record.Change
 	for i := range t.tasks {
 		task := &t.tasks[i]
-		if !task.follows || !task.exists && !task.isLoaded {
+		if !task.follows || (!task.exists && !task.isLoaded) {
 			continue
 		}
 		ops, err := zoneconfig.ParseSettings(task.zone.Apex, []string{"primaries=" + t.Follow.String()})

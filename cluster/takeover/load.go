@@ -48,7 +48,8 @@ func (t *Importer) loadIntoCluster(ctx context.Context, tasks []*task, each func
 func (t *Importer) loadWith(
 	ctx context.Context, importer operator.Proposer, lenient bool, tasks []*task, each func(*task, zoneload.Loaded),
 ) error {
-	taskOf, settings := make(map[record.Name]*task, len(tasks)), make(map[record.Name][]record.Op, len(tasks))
+	taskOf := make(map[record.Name]*task, len(tasks))
+	settings := make(map[record.Name][]record.Op, len(tasks))
 	sources := make([]zoneload.Source, 0, len(tasks))
 	for _, task := range tasks {
 		apex := task.zone.Apex.Lower()

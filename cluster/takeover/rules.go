@@ -52,7 +52,8 @@ func (t *Importer) planRules(existing []access.Rule) error {
 		t.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones",
 			"after the import, %d of at most %d access rules are in use", n, limit)
 	}
-	t.rules, t.existingRules = p.rules, p.existing
+	t.rules = p.rules
+	t.existingRules = p.existing
 	for i := range t.keys {
 		t.keys[i].skippedRules = p.skipped[t.keys[i].key.Name]
 	}
@@ -142,7 +143,7 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 			id := t.ruleID(&r)
 			r.Zone = t.tasks[i].zone.Apex.Lower()
 			_, every := inCluster[zoneRule{access.EveryZone, id}]
-			if every || shared[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1 && o.everyZone {
+			if every || (shared[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1 && o.everyZone) {
 				r.Zone = access.EveryZone
 			}
 			if err := r.Check(); err != nil {
@@ -313,7 +314,8 @@ func (t *Importer) ruleID(r *access.Rule) int {
 		return id
 	}
 	if t.ruleKeys == nil {
-		t.ruleKeys, t.ruleIDs = make(map[ruleKey]int), make(map[string]int)
+		t.ruleKeys = make(map[ruleKey]int)
+		t.ruleIDs = make(map[string]int)
 	}
 	text := everyZoneText(*r)
 	id, ok := t.ruleIDs[text]

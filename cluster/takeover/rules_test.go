@@ -138,7 +138,8 @@ func TestExposureToPrincipals(t *testing.T) {
 	} {
 		zone := plan.Zone{Apex: apex, Rules: []access.Rule{{Principal: "a@R", Allow: access.Update}}}
 		importer := Importer{Plan: &plan.Plan{AcceptsKerberos: tt.acceptsKerberos}, tasks: []task{{zone: &zone}}}
-		tt.existing.Zone, tt.existing.Allow = apex, access.Update
+		tt.existing.Zone = apex
+		tt.existing.Allow = access.Update
 		importer.checkExposure([]access.Rule{tt.existing})
 		if err := importer.tasks[0].err; (err != nil) != tt.isSkipped || (len(importer.Plan.Remarks) > 0) != tt.hasRemark {
 			t.Errorf("%s: error %v, remarks %v", tt.name, err, importer.Plan.Remarks)

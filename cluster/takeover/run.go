@@ -195,7 +195,8 @@ func (t *Importer) addSecondaries(ctx context.Context) error {
 				err = t.sign(ctx, created[i])
 			}
 		}
-		changes, created = changes[:0], created[:0]
+		changes = changes[:0]
+		created = created[:0]
 		t.progress()
 		return err
 	}
@@ -260,7 +261,8 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 				err = t.sign(ctx, task)
 			}
 		}
-		batch, size = batch[:0], 0
+		batch = batch[:0]
+		size = 0
 		t.progress()
 		return err
 	}

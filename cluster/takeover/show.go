@@ -284,7 +284,7 @@ func (t *Importer) showRemarks(w io.Writer) {
 // sanitize replaces control characters, so that a configuration cannot control the terminal.
 func sanitize(s string) string {
 	return strings.Map(func(r rune) rune {
-		if r < ' ' || r >= 0x7f && r < 0xa0 {
+		if r < ' ' || (r >= 0x7f && r < 0xa0) {
 			return '?'
 		}
 		return r
@@ -334,7 +334,8 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 			SignsNow:     task.completesSigning,
 		}
 		if task.exists {
-			j.State, j.Serial = "here", task.serial
+			j.State = "here"
+			j.Serial = task.serial
 		} else if task.err != nil {
 			j.State, j.Reason = "bad", task.err.Error()
 		}

@@ -49,7 +49,8 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 		out[i].at = at(out[i].at.File, out[i].at.Line)
 	}
 	var text []byte
-	signed, altered := false, len(out) > 0 || slices.ContainsFunc(refused, func(why string) bool { return why != "" })
+	signed := false
+	altered := len(out) > 0 || slices.ContainsFunc(refused, func(why string) bool { return why != "" })
 	for i := range records {
 		rr := &records[i]
 		signed = signed || rr.Type == record.TypeRRSIG
@@ -88,13 +89,15 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 // readRecords returns the valid records of a zone, and those with syntax errors.
 func readRecords(ctx context.Context, task *task, lenient bool) (records []zonefile.RR, out []skippedRecord, err error) {
 	z := task.zone
-	path, content := z.File, io.ReaderAt(nil)
+	path := z.File
+	content := io.ReaderAt(nil)
 	if task.fromText || path == "" {
 		b, err := z.Text(ctx)
 		if err != nil {
 			return nil, nil, err
 		}
-		path, content = z.Source(), bytes.NewReader(b)
+		path = z.Source()
+		content = bytes.NewReader(b)
 	}
 	o := readOptions(z, content, lenient)
 	o.Unread = func(u zonefile.Unread) error {
@@ -102,7 +105,7 @@ func readRecords(ctx context.Context, task *task, lenient bool) (records []zonef
 		return nil
 	}
 	_, err = zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-		if !z.Unsigned || !record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != record.TypeBINDSigning {
+		if !z.Unsigned || (!record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != record.TypeBINDSigning) {
 			records = append(records, rr)
 		}
 		return nil

@@ -36,8 +36,12 @@ type mergedZone struct {
 // mergeViews returns a zone whose Text includes the records of z.InViews.
 func mergeViews(z *plan.Zone, lenient bool) *mergedZone {
 	v := &mergedZone{Zone: *z, original: z, lenient: lenient}
-	v.File, v.Include, v.FileTTL, v.LastTTL = "", nil, 0, 0
-	v.Text, v.Alternatives = v.text, nil
+	v.File = ""
+	v.Include = nil
+	v.FileTTL = 0
+	v.LastTTL = 0
+	v.Text = v.text
+	v.Alternatives = nil
 	return v
 }
 
@@ -53,17 +57,20 @@ func (v *mergedZone) summary() (text string) {
 
 // text returns the merged zone in zone file format.
 func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
-	v.diffs, v.deferred = v.diffs[:0], nil
+	v.diffs = v.diffs[:0]
+	v.deferred = nil
 	base, err := loadZoneData(ctx, v.original, v.lenient)
 	if err != nil {
 		return nil, err
 	}
-	signed, presigned := v.Keys != nil && !v.Unsigned, false
+	signed := v.Keys != nil && !v.Unsigned
+	presigned := false
 	for _, rr := range base.records {
-		presigned = presigned || rr.Type == record.TypeRRSIG && !v.Unsigned && !signed
+		presigned = presigned || (rr.Type == record.TypeRRSIG && !v.Unsigned && !signed)
 	}
 	var viewText []byte
-	serial, serials := base.serial, map[uint32]bool{base.serial: true}
+	serial := base.serial
+	serials := map[uint32]bool{base.serial: true}
 	for _, in := range v.original.InViews {
 		other, err := loadZoneData(ctx, in.Zone, v.lenient)
 		if err != nil {
@@ -165,7 +172,8 @@ func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out [
 	}
 	slices.Sort(owners)
 	for _, owner := range owners {
-		existing, want := c.names[owner], other.names[owner]
+		existing := c.names[owner]
+		want := other.names[owner]
 		if signed && !slices.EqualFunc(existing, want, func(a, b record.RRset) bool { return a.Type == b.Type }) {
 			d.typesDiffer++
 			continue

@@ -82,9 +82,11 @@ func (t *attemptLimiter) verify(ctx context.Context, name string, p *passwordHas
 	if err != nil {
 		return err
 	}
-	pool, client := t.strangers, fairshare.Client{Network: origin.Network()}
+	pool := t.strangers
+	client := fairshare.Client{Network: origin.Network()}
 	if origin.Browser != "" {
-		pool, client = t.known, fairshare.Client{Credential: name}
+		pool = t.known
+		client = fairshare.Client{Credential: name}
 	}
 	release, err := acquireHashSlot(ctx, pool, client)
 	if err != nil {

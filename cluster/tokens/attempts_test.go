@@ -16,7 +16,8 @@ func originAt(format string, a ...any) fairshare.Origin {
 }
 
 func TestGuessesKeepOutOnlyTheirSource(t *testing.T) {
-	office, known := originAt("192.0.2.9"), originAt("192.0.2.9")
+	office := originAt("192.0.2.9")
+	known := originAt("192.0.2.9")
 	known.Browser = "laptop"
 	proxy := fairshare.Origin{Addr: office.Addr, IsProxy: true}
 	for rule, tt := range map[string]struct {
@@ -31,7 +32,8 @@ func TestGuessesKeepOutOnlyTheirSource(t *testing.T) {
 		"a proxy":       {func(int) fairshare.Origin { return proxy }, 20, known, proxy},
 		"a browser":     {func(int) fairshare.Origin { return known }, 5, fairshare.Origin{Browser: "phone"}, known},
 	} {
-		limiter, now := newAttemptLimiter(), time.Now()
+		limiter := newAttemptLimiter()
+		now := time.Now()
 		limiter.rounds = 1
 		hash, _ := limiter.hashPassword(t.Context(), "alice", longEnough)
 		try := func(o fairshare.Origin, name string, p *passwordHash, text string) error {
@@ -44,7 +46,8 @@ func TestGuessesKeepOutOnlyTheirSource(t *testing.T) {
 				}
 			}
 		}
-		admitted, refused := try(tt.admitted, "alice", hash, longEnough), try(tt.refused, "alice", hash, longEnough)
+		admitted := try(tt.admitted, "alice", hash, longEnough)
+		refused := try(tt.refused, "alice", hash, longEnough)
 		now = now.Add(failureWindow)
 		if later := try(tt.refused, "alice", hash, longEnough); admitted != nil || !errors.Is(refused, ErrTooManyAttempts) || later != nil {
 			t.Errorf("%s: admitted: %v; refused: %v; a minute later: %v", rule, admitted, refused, later)

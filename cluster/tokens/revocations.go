@@ -123,7 +123,7 @@ func (s *Store) Revoke(ctx context.Context, r Revocation) (record.Result, error)
 	r.Revoked = s.now().UTC().Truncate(time.Second)
 	return revocationList.Update(ctx, s.cluster(), func(e *slots.Edit) error {
 		earlier, _, exists := revocationList.Find(e, r.key())
-		if !exists || r.Serial == "" && r.Revoked.After(earlier.Revoked) {
+		if !exists || (r.Serial == "" && r.Revoked.After(earlier.Revoked)) {
 			revocationList.Put(e, r)
 		}
 		return nil

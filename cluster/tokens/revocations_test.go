@@ -13,7 +13,8 @@ func TestRevocationCoversItsCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	earlier, later := now.Add(-time.Hour), now.Add(time.Second)
+	earlier := now.Add(-time.Hour)
+	later := now.Add(time.Second)
 	for _, tt := range []struct {
 		rule string
 		cert Certificate

@@ -49,7 +49,8 @@ func (t storedToken) hashes() []string {
 func (t storedToken) withMark(mark Mark, now time.Time) (Token, bool) {
 	for _, old := range t.Old {
 		if len(old.Hash) == sha256.Size && Mark(old.Hash) == mark {
-			t.Mark, t.Expires = mark, old.Expires
+			t.Mark = mark
+			t.Expires = old.Expires
 		}
 	}
 	return t.Token, t.Mark == mark && !t.Expired(now)
@@ -104,7 +105,9 @@ func (s *Store) Rotate(ctx context.Context, name string, keep time.Duration, lif
 			keep = min(keep, life) // an expired token has no valid secret
 		}
 		out.EndedOldest = t.retireSecret(t.Rotated.Add(keep))
-		t.Hash, t.Mark, t.Expires = hash[:], Mark(hash[:]), time.Time{}
+		t.Hash = hash[:]
+		t.Mark = Mark(hash[:])
+		t.Expires = time.Time{}
 		if life > 0 {
 			t.Expires = t.Rotated.Add(life)
 		}
@@ -126,7 +129,8 @@ func (t *storedToken) retireSecret(deadline time.Time) (endedOldest bool) {
 	}
 	t.Old = slices.DeleteFunc(t.Old, func(old oldSecret) bool { return !old.Expires.After(t.Rotated) })
 	excess := max(0, len(t.Old)-maxOldSecrets)
-	t.Old, t.PreviousExpires = t.Old[excess:], time.Time{}
+	t.Old = t.Old[excess:]
+	t.PreviousExpires = time.Time{}
 	if len(t.Old) > 0 {
 		t.PreviousExpires = t.Old[len(t.Old)-1].Expires
 	}

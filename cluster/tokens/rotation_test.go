@@ -28,7 +28,8 @@ func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {
 			Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) { return s.Apply(c...), nil },
 		}
 	}
-	source, target := open(), open()
+	source := open()
+	target := open()
 	old, _, err := source.Add(t.Context(), "ci", Admin, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +42,8 @@ func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	current, saved := target.View(), source.View()
+	current := target.View()
+	saved := source.View()
 	defer current.Close()
 	defer saved.Close()
 	changes := tokenList.PlanRestore(current, saved, true).Changes

@@ -114,7 +114,8 @@ func findStep(secret, code string, now time.Time) (step int64, ok bool) {
 	for i := now.Unix()/codeStep - codeDrift; i <= now.Unix()/codeStep+codeDrift; i++ {
 		expected, err := hotp.GenerateCode(secret, uint64(i))
 		if err == nil && subtle.ConstantTimeCompare([]byte(expected), []byte(code)) == 1 {
-			step, ok = i, true
+			step = i
+			ok = true
 		}
 	}
 	return step, ok
@@ -167,7 +168,9 @@ func (f secondFactor) verify(secret func() (string, error), code string, now tim
 			return subtle.ConstantTimeCompare(stored, hash) == 1
 		})
 		if len(remaining) < len(f.RecoveryHashes) {
-			f.RecoveryHashes, f.Failures, f.LastFailure = remaining, 0, time.Time{}
+			f.RecoveryHashes = remaining
+			f.Failures = 0
+			f.LastFailure = time.Time{}
 			return &f, nil
 		}
 	} else {
@@ -180,11 +183,14 @@ func (f secondFactor) verify(secret func() (string, error), code string, now tim
 			return nil, ErrUsedCode
 		}
 		if ok {
-			f.LastStep, f.Failures, f.LastFailure = step, 0, time.Time{}
+			f.LastStep = step
+			f.Failures = 0
+			f.LastFailure = time.Time{}
 			return &f, nil
 		}
 	}
-	f.Failures, f.LastFailure = f.Failures+1, now.UTC().Truncate(time.Second)
+	f.Failures = f.Failures + 1
+	f.LastFailure = now.UTC().Truncate(time.Second)
 	return &f, ErrWrongCode
 }
 

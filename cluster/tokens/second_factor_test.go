@@ -46,7 +46,7 @@ func TestRFC6238Codes(t *testing.T) {
 				continue
 			}
 			step, ok := findStep(secret, code, time.Unix(at+off, 0))
-			if ok != want || ok && step != at/codeStep {
+			if ok != want || (ok && step != at/codeStep) {
 				t.Errorf("%s, %d s off: step %d, %t", code, off, step, ok)
 			}
 		}
@@ -194,7 +194,8 @@ func TestWrongCodesCauseLockout(t *testing.T) {
 func TestCodeWorksOnce(t *testing.T) {
 	p, _, now, code, _ := newUserWithFactor(t)
 	*now = now.Add(codeStep * time.Second)
-	sharedCode, results := code(), make(chan error, 8)
+	sharedCode := code()
+	results := make(chan error, 8)
 	var all sync.WaitGroup
 	for range cap(results) {
 		all.Go(func() {

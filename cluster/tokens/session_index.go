@@ -124,10 +124,12 @@ func (x *sessionIndex) mergeAndInsert(edit *slots.Edit, own []int, entry *Listed
 		return 2
 	}
 	slices.SortStableFunc(own, func(i, j int) int {
-		a, b := &x.entries[i], &x.entries[j]
+		a := &x.entries[i]
+		b := &x.entries[j]
 		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Session.Started, b.Session.Started))
 	})
-	a, b := &x.entries[own[0]], &x.entries[own[1]]
+	a := &x.entries[own[0]]
+	b := &x.entries[own[1]]
 	merged := ListedSession{
 		Ended: true, Session: &Session{Kind: a.Session.Kind, Name: a.Session.Name},
 		Until: slices.MaxFunc([]time.Time{a.Until, b.Until}, time.Time.Compare), NotBefore: max(a.endingTime(), b.endingTime()),

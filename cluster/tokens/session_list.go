@@ -221,7 +221,8 @@ func sessionKey(s ListedSession) string {
 // mergeSessions returns the saved entries that are missing, except for sessions that were ended
 // since by a "not before" time. Listing these would make them valid again.
 func mergeSessions(current, saved []ListedSession, _ bool) (missing []ListedSession, _ []string) {
-	isListed, ended := map[string]bool{}, sessionIndex{notBefore: map[identity]int64{}}
+	isListed := map[string]bool{}
+	ended := sessionIndex{notBefore: map[identity]int64{}}
 	for _, s := range current {
 		isListed[sessionKey(s)] = true
 		if s.Session != nil {
@@ -229,6 +230,6 @@ func mergeSessions(current, saved []ListedSession, _ bool) (missing []ListedSess
 		}
 	}
 	return slices.DeleteFunc(saved, func(s ListedSession) bool {
-		return isListed[sessionKey(s)] || s.ID != "" && ended.hasEnded(s.ID, s.Session)
+		return isListed[sessionKey(s)] || (s.ID != "" && ended.hasEnded(s.ID, s.Session))
 	}), nil
 }

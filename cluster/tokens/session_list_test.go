@@ -11,7 +11,8 @@ import (
 
 func TestSessionList(t *testing.T) {
 	k, s, now := newTestStore()
-	l, ctx := NewSessionList(k), t.Context()
+	l := NewSessionList(k)
+	ctx := t.Context()
 	until := now.Add(time.Hour)
 	entry := func(id string) ListedSession {
 		return ListedSession{ID: id, Until: until, Session: &Session{Kind: ByPassword, Name: "alice"}, Begun: *now}

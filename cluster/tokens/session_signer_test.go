@@ -17,7 +17,10 @@ func TestSignedSessions(t *testing.T) {
 	now := time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)
 	want := Session{Kind: ByPassword, Name: "alice", Mark: []byte("12345678"), Until: now.Add(time.Hour)}
 	none := func(string) ([]byte, error) { return nil, errors.New("no file") }
-	a, b, other, alone := NewSigner(sharedKey(1)), NewSigner(sharedKey(1)), NewSigner(sharedKey(2)), NewSigner(none)
+	a := NewSigner(sharedKey(1))
+	b := NewSigner(sharedKey(1))
+	other := NewSigner(sharedKey(2))
+	alone := NewSigner(none)
 	text, err := a.Sign(ForSession, want)
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +51,7 @@ func TestSignedSessions(t *testing.T) {
 		{"signed without a secret, on another node", NewSigner(none), ForSession, lone, 0, false},
 	} {
 		got, err := tt.s.Verify(tt.use, tt.text, now.Add(tt.at))
-		if (err == nil) != tt.ok || tt.ok && (got.Name != want.Name || got.Kind != want.Kind || !bytes.Equal(got.Mark, want.Mark)) {
+		if (err == nil) != tt.ok || (tt.ok && (got.Name != want.Name || got.Kind != want.Kind || !bytes.Equal(got.Mark, want.Mark))) {
 			t.Errorf("%s: %+v, %v", tt.rule, got, err)
 		}
 	}

@@ -254,7 +254,8 @@ func (s *Store) Add(ctx context.Context, name string, role Role, lifetime time.D
 
 // AddToken is like Add, with the other fields of t. It sets Made and Expires.
 func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (Secret, record.Result, error) {
-	name, role := t.Name, t.Role
+	name := t.Name
+	role := t.Role
 	if err := checkName(name); err != nil {
 		return Secret{}, record.Result{}, err
 	}
@@ -263,7 +264,8 @@ func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (
 	}
 	secret := New()
 	hash := secret.hash()
-	t.Made, t.Expires = s.now().UTC().Truncate(time.Second), time.Time{}
+	t.Made = s.now().UTC().Truncate(time.Second)
+	t.Expires = time.Time{}
 	if lifetime > 0 {
 		t.Expires = t.Made.Add(lifetime)
 	}
@@ -286,7 +288,7 @@ func (s *Store) Remove(ctx context.Context, name string) (record.Result, error) 
 
 func checkName(name string) error {
 	bad := func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
+		return !((r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || r == '.' || r == '-' || r == '_')
 	}
 	if name == "" || len(name) > MaxName || strings.ContainsFunc(name, bad) {
 		return fmt.Errorf("invalid token name %.80q; use 1 to %d letters, digits, '.', '-' or '_'; for example \"external-dns\"",

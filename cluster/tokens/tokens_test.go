@@ -46,7 +46,7 @@ func (s *testSettings) propose(_ context.Context, changes []record.Change) ([]re
 	}
 	for _, p := range c.Pre {
 		value, ok := s.values[p.Type]
-		if ok != (len(p.Data) == 1) || ok && value != string(p.Data[0]) {
+		if ok != (len(p.Data) == 1) || (ok && value != string(p.Data[0])) {
 			return []record.Result{{Status: record.Refused, Cause: record.CauseSetting}}, nil
 		}
 	}
@@ -135,7 +135,8 @@ func TestConcurrentChanges(t *testing.T) {
 // The limits depend on the feature level, and every entry can be found.
 func TestLimits(t *testing.T) {
 	k, s, _ := newTestStore()
-	users, n := NewUserStore(k), 0
+	users := NewUserStore(k)
+	n := 0
 	for _, tt := range []struct {
 		level  byte
 		limit  int

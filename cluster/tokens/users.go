@@ -104,7 +104,9 @@ func (u *storedUser) user() User {
 func (u *storedUser) renewInvitation(now time.Time) Secret {
 	secret := New()
 	hash := secret.hash()
-	u.Invite, u.InviteExpires, u.PasswordHash = hash[:], now.Add(invitationLifetime).UTC().Truncate(time.Second), nil
+	u.Invite = hash[:]
+	u.InviteExpires = now.Add(invitationLifetime).UTC().Truncate(time.Second)
+	u.PasswordHash = nil
 	return secret
 }
 
@@ -129,7 +131,7 @@ type userFilter struct {
 // lookup returns the user that matches, and its slot.
 func (s *UserStore) lookup(view slots.Reader, matches userFilter) (found storedUser, slot int, ok bool) {
 	u, slot, ok := userList.Lookup(&s.index, view, matches.name)
-	if !ok || matches.condition != nil && !matches.condition(&u) {
+	if !ok || (matches.condition != nil && !matches.condition(&u)) {
 		return found, 0, false
 	}
 	return u, slot, true
@@ -287,7 +289,9 @@ func (s *UserStore) SetPasswordWithCode(ctx context.Context, secret Secret, pass
 		return out, err
 	}
 	_, err = s.update(ctx, errInvalidInvitation, matches, func(u *storedUser) error {
-		u.PasswordHash, u.Invite, u.InviteExpires = created, nil, time.Time{}
+		u.PasswordHash = created
+		u.Invite = nil
+		u.InviteExpires = time.Time{}
 		out = u.user()
 		return nil
 	})

@@ -15,7 +15,7 @@ func TestUserPasswords(t *testing.T) {
 	const good = "correct horse battery"
 	signsIn := func(rule, text string, want bool) {
 		t.Helper()
-		if got, err := p.CheckPassword(ctx, "alice", text); (err == nil) != want || want && got.Name != "alice" {
+		if got, err := p.CheckPassword(ctx, "alice", text); (err == nil) != want || (want && got.Name != "alice") {
 			t.Errorf("%s: %+v, %v", rule, got, err)
 		}
 	}

@@ -51,7 +51,8 @@ type CountedView struct {
 
 // CountedViews returns all views, sorted by name.
 func CountedViews(view operator.Reader) []CountedView {
-	names, lastOwner := map[string]int{}, map[string]record.Name{}
+	names := map[string]int{}
+	lastOwner := map[string]record.Name{}
 	for owner, v := range viewRecords(view) {
 		if lastOwner[v.View] != owner { // the records of a name are consecutive
 			lastOwner[v.View] = owner

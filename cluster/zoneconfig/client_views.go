@@ -78,7 +78,8 @@ func locationField(v *record.ClientView, location string) string {
 // mergeClientViews returns the client views that a restore changes. If two views contain the same
 // clients, the restored view gets them, or with onlyMissing the existing one.
 func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (changed []record.ClientView, warnings []string) {
-	preferred, others := saved, current
+	preferred := saved
+	others := current
 	if onlyMissing {
 		preferred, others = others, preferred
 	}

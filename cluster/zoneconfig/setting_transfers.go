@@ -93,7 +93,8 @@ func UnnotifiedSecondaries(view record.ZoneSettingReader, apex record.Name) (not
 	own := notify.Configured(view, apex)
 	for _, catalog := range record.CatalogsOf(view, apex) {
 		others, _ := notify.Decode(view.ZoneSetting(catalog, record.ZoneNotify)) // an invalid one has no targets
-		others.Only, others.Targets = false, slices.DeleteFunc(others.Targets, func(to notify.Target) bool {
+		others.Only = false
+		others.Targets = slices.DeleteFunc(others.Targets, func(to notify.Target) bool {
 			return slices.ContainsFunc(own.Targets, func(t notify.Target) bool { return t.Addr == to.Addr })
 		})
 		switch {

@@ -231,7 +231,8 @@ func Settings(view operator.Reader, zone record.Zone) []ZoneSettingInfo {
 	for i, s := range zoneSettings {
 		list[i] = ZoneSettingInfo{Key: s.key, Value: s.defaultText, Help: s.help}
 		if value := view.ZoneSetting(zone.Apex, s.number); value != nil {
-			list[i].Value, list[i].Set = s.format(value), true
+			list[i].Value = s.format(value)
+			list[i].Set = true
 		}
 	}
 	return list
@@ -266,7 +267,8 @@ func ExpectSettings(view operator.Reader, apex record.Name, seen map[string]stri
 		if err != nil {
 			return nil, err
 		}
-		p, text := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.number}, ""
+		p := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.number}
+		text := ""
 		if value := view.ZoneSetting(apex, s.number); value != nil {
 			p.Data, text = [][]byte{slices.Clone(value)}, s.format(value)
 		}

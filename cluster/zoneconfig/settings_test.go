@@ -131,7 +131,7 @@ func TestCheckLevel(t *testing.T) {
 		if err == nil {
 			err = CheckLevel(s.View, &record.Change{Ops: ops})
 		}
-		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+		if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("%s: got %v, want %q", tt.rule, err, tt.want)
 		}
 	}

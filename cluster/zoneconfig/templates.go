@@ -60,7 +60,7 @@ func isTemplateName(name string) bool {
 	n := 0
 	for _, c := range name {
 		n++
-		if n > maxTemplateName || !unicode.IsLetter(c) && !unicode.IsNumber(c) && (n == 1 || !strings.ContainsRune(" ._-", c)) {
+		if n > maxTemplateName || (!unicode.IsLetter(c) && !unicode.IsNumber(c) && (n == 1 || !strings.ContainsRune(" ._-", c))) {
 			return false
 		}
 	}
@@ -96,7 +96,9 @@ func RemoveTemplate(view operator.Reader, name string) (record.Change, error) {
 // record; the default is hostmaster below the zone. Additional settings override those of the
 // template.
 func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Name, settings ...record.Op) ([]record.Op, error) {
-	explicitServers, hasServers, serverTTL := len(servers) > 0, false, uint32(0)
+	explicitServers := len(servers) > 0
+	hasServers := false
+	serverTTL := uint32(0)
 	var records []record.Op
 	sum, err := t.readRecords(apex, nil, func(rr zonefile.RR) error {
 		switch {
@@ -106,7 +108,8 @@ func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Na
 			return fmt.Errorf("line %d: %s is outside the new zone; use {zone} for its name", rr.Line, rr.Owner)
 		case rr.Type == record.TypeNS && rr.Owner.Equal(apex):
 			if !hasServers {
-				hasServers, serverTTL = true, rr.TTL
+				hasServers = true
+				serverTTL = rr.TTL
 			}
 			if !explicitServers {
 				servers = append(servers, record.Name(rr.Data))

@@ -35,7 +35,8 @@ func apexOf(src Source) record.Name {
 		return src.Zone
 	}
 	var apex record.Name
-	errFound, records := errors.New("found"), 0
+	errFound := errors.New("found")
+	records := 0
 	sum, _ := zonefile.ReadFile(src.Path, src.options(true), func(rr zonefile.RR) error { // loading the file reports its errors
 		if rr.Type == record.TypeSOA {
 			apex = rr.Owner
@@ -84,7 +85,8 @@ func (f *finder) skipDuplicates() {
 	}
 	drop := map[string]bool{} // by path
 	for i, apex := range apexes {
-		src, key := &f.Sources[i], apex.Lower()
+		src := &f.Sources[i]
+		key := apex.Lower()
 		if apex == "" || src.directory == "" {
 			continue
 		}
@@ -100,7 +102,8 @@ func (f *finder) skipDuplicates() {
 			drop[src.Path] = true
 		default:
 			f.addError(&SameZoneError{Zone: apex, Files: [2]string{earlier.Path, src.Path}})
-			drop[src.Path], drop[earlier.Path] = true, true
+			drop[src.Path] = true
+			drop[earlier.Path] = true
 		}
 	}
 	f.Sources = slices.DeleteFunc(f.Sources, func(src Source) bool { return src.directory != "" && drop[src.Path] })

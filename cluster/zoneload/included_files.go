@@ -75,7 +75,8 @@ func includedFiles(src Source) (found []string) {
 				path = name
 			}
 			if at := location(path); !slices.Contains(found, at) {
-				found, queue = append(found, at), append(queue, path)
+				found = append(found, at)
+				queue = append(queue, path)
 			}
 		}
 	}

@@ -85,7 +85,8 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(seed, 1))
-			before, files := randomZones(t, r, 30), randomZones(t, r, 100)
+			before := randomZones(t, r, 30)
+			files := randomZones(t, r, 100)
 			stores := [2]*storeProposer{newStoreProposer(t), newStoreProposer(t)}
 			l := Loader{IfAbsent: r.IntN(2) == 0, Lenient: r.IntN(3) == 0}
 			checksVersions := r.IntN(2) == 0

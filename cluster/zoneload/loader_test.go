@@ -198,7 +198,8 @@ func TestLoadKnown(t *testing.T) {
 
 func TestLoadStrict(t *testing.T) {
 	dir := t.TempDir()
-	invalid, a := writeFile(t, dir, "bad.zone", "$ORIGIN x.test.\n@ BOGUS\n"), writeFile(t, dir, "a.zone", zoneFileText("a.test."))
+	invalid := writeFile(t, dir, "bad.zone", "$ORIGIN x.test.\n@ BOGUS\n")
+	a := writeFile(t, dir, "a.zone", zoneFileText("a.test."))
 	f := newFakeCluster()
 	if _, err := loadFiles(t, Loader{Proposer: f, Strict: true}, invalid, a); err == nil || !strings.Contains(err.Error(), invalid) {
 		t.Errorf("got %v, want the error of the invalid file", err)
@@ -435,7 +436,7 @@ func TestParseSources(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name := got[0].Origin; want == "" && name != "" || want != "" && !name.Equal(record.MustName(want)) {
+		if name := got[0].Origin; (want == "" && name != "") || (want != "" && !name.Equal(record.MustName(want))) {
 			t.Errorf("origin %v of %s; want %q", name, file, want)
 		}
 	}
@@ -506,7 +507,7 @@ func TestLenientLoadWarns(t *testing.T) {
 				t.Fatal(err)
 			}
 			want := lenient || tt.path == ancestor // always loaded leniently
-			if want != (len(warned) == 1) || want && !strings.Contains(warned[0], tt.path+tt.where) {
+			if want != (len(warned) == 1) || (want && !strings.Contains(warned[0], tt.path+tt.where)) {
 				t.Errorf("lenient %t: warnings %q", lenient, warned)
 			}
 		}
@@ -516,7 +517,8 @@ func TestLenientLoadWarns(t *testing.T) {
 // Concurrent changes during a load are preserved: the load is refused.
 func TestLoadOverChanges(t *testing.T) {
 	dir := t.TempDir()
-	small, large := writeFile(t, dir, "small.zone", zoneFileText("big.test.")), writeFile(t, dir, "big.zone", largeZoneFile(3000))
+	small := writeFile(t, dir, "small.zone", zoneFileText("big.test."))
+	large := writeFile(t, dir, "big.zone", largeZoneFile(3000))
 	edit := record.MustName("edit.big.test")
 	for _, tt := range []struct {
 		rule      string

@@ -18,7 +18,7 @@ func TestPreviewLoadAppliesTheRules(t *testing.T) {
 	} {
 		for _, zone := range []string{zoneFileText("big.test."), largeZoneFile(3000)} {
 			err := PreviewLoad(t.Context(), Source{Path: writeFile(t, t.TempDir(), "zone", zone+lines)}, false)
-			if refused != errors.Is(err, ErrRefused) || !refused && err != nil {
+			if refused != errors.Is(err, ErrRefused) || (!refused && err != nil) {
 				t.Errorf("%q after %d bytes: %v", lines, len(zone), err)
 			}
 		}

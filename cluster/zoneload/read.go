@@ -49,7 +49,8 @@ func (l *Loader) Read(ctx context.Context, sources []Source, each func(FileZone,
 
 // zonesOf returns the zones of a file, and reports its warnings.
 func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
-	src, sum := f.source, f.summary
+	src := f.source
+	sum := f.summary
 	if f.err != nil {
 		return nil, f.err
 	}
@@ -65,7 +66,8 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 	if r.Warn != nil {
 		r.reportFindings(f)
 	}
-	zones, contents := make([]FileZone, len(sum.Apexes)), map[record.Name]*draft.Content{}
+	zones := make([]FileZone, len(sum.Apexes))
+	contents := map[record.Name]*draft.Content{}
 	for i, apex := range sum.Apexes {
 		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient, &f.marked}
 		contents[apex.Lower()] = zones[i].Content

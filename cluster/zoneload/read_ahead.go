@@ -81,7 +81,8 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 // collect returns the callback that stores and checks the records of a file.
 func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zonefile.RR) error {
 	// read may call collect twice for one file, so the records of the first pass are discarded.
-	f.records, f.marked = new(recordBuffer), nil
+	f.records = new(recordBuffer)
+	f.marked = nil
 	var apex record.Name
 	keepsAutomatic := sync.OnceValues(func() (bool, error) { return r.KeepsAutomatic(apex) })
 	f.names = nameChecker{path: f.source.Path, next: func(rr zonefile.RR) error {
@@ -137,7 +138,8 @@ func (r *loadRun) forEachFile(ctx context.Context, sources []Source, fn func(f *
 		for i, src := range batch {
 			var f *readFile
 			if files != nil {
-				f, files[i] = files[i], nil
+				f = files[i]
+				files[i] = nil
 			}
 			if f == nil {
 				f = r.read(ctx, src, false)

@@ -80,5 +80,6 @@ func (f *recordBuffer) close() {
 	if f.sorted != nil {
 		_ = f.sorted.Close() // the data is no longer needed
 	}
-	f.packed, f.sorted = draft.Pack{}, nil
+	f.packed = draft.Pack{}
+	f.sorted = nil
 }

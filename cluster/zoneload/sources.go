@@ -153,7 +153,8 @@ func (f *finder) addDirectory(dir string) {
 		f.addError(err)
 		return
 	}
-	skipped, before := LeftOut{Folder: dir}, len(f.Sources)
+	skipped := LeftOut{Folder: dir}
+	before := len(f.Sources)
 	f.Sources = slices.Grow(f.Sources, len(entries))
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
@@ -222,13 +223,13 @@ func isZoneFile(path string) bool {
 	}
 	o := zonefile.Options{Form: zonefile.RFC1035, Origin: cmp.Or(origin, record.Root), Part: true, Lenient: true, IncludeAny: true}
 	_, err = zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-		if rr.Type == record.TypeSOA || hasNS && rr.Type == record.TypeNS && origin != "" && rr.Owner.Equal(origin) {
+		if rr.Type == record.TypeSOA || (hasNS && rr.Type == record.TypeNS && origin != "" && rr.Owner.Equal(origin)) {
 			return errFoundApex
 		}
 		return nil
 	})
 	// An error may hide the SOA record. Loading the file reports it.
-	return errors.Is(err, errFoundApex) || err != nil && (includes || hasNS)
+	return errors.Is(err, errFoundApex) || (err != nil && (includes || hasNS))
 }
 
 // TextSource returns a source for zone file content that is not a file. Messages and the zone

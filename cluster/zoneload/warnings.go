@@ -98,10 +98,15 @@ const maxNameWarnings = 100
 
 func (w *nameChecker) add(rr zonefile.RR) error {
 	if !rr.Owner.Equal(w.owner) {
-		w.owner, w.cname, w.otherData, w.cnameReported, w.count = rr.Owner, false, false, false, 0
+		w.owner = rr.Owner
+		w.cname = false
+		w.otherData = false
+		w.cnameReported = false
+		w.count = 0
 	}
 	if rr.Type != w.lastType {
-		w.lastType, w.count = rr.Type, 0
+		w.lastType = rr.Type
+		w.count = 0
 	}
 	w.count++
 	if w.count == zonefile.MaxRecordsPerType+1 && rr.Type != record.TypeRRSIG {

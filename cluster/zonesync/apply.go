@@ -94,7 +94,8 @@ func (s *Syncer) refresh(ctx context.Context, updates []*update) error {
 	for i, zone := range zones {
 		u := updates[i]
 		var stale []string
-		u.zone, u.result = zone, record.Result{}
+		u.zone = zone
+		u.result = record.Result{}
 		u.changes, stale = newComparison(zone, u.plan, u.options.Owner).verify()
 		if len(stale) > 0 {
 			u.err = StaleError(stale)
@@ -158,7 +159,8 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 		adoptions[i] = rest
 		switch {
 		case ok:
-			changes, origins = append(changes, change), append(origins, u)
+			changes = append(changes, change)
+			origins = append(origins, u)
 		case u.changesContent():
 			loads = append(loads, u)
 		default:
@@ -181,7 +183,8 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 	if err == nil {
 		err = loader.Flush(ctx)
 	}
-	changes, origins = nil, nil
+	changes = nil
+	origins = nil
 	for i, u := range updates {
 		switch {
 		case u.result.Status == 0:
@@ -189,7 +192,8 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 		case u.result.Status != record.Refused:
 			// The preconditions of adoptions require the new content, so they wait for its result.
 			for _, change := range u.adoptionChanges(adoptions[i]) {
-				changes, origins = append(changes, change), append(origins, u)
+				changes = append(changes, change)
+				origins = append(origins, u)
 			}
 		}
 	}
@@ -218,7 +222,8 @@ func (u *update) addResult(res record.Result) {
 	switch previous := u.result; {
 	case previous.Status == record.Refused, previous.Status == record.OK && res.Status == record.Unchanged:
 	case previous.Status == record.OK && res.Status == record.OK: // adoptions have no serial
-		u.result.Index, u.result.Reason = res.Index, cmp.Or(res.Reason, previous.Reason)
+		u.result.Index = res.Index
+		u.result.Reason = cmp.Or(res.Reason, previous.Reason)
 		u.result.Change = 0 // no single undo reverses both
 	default:
 		u.result = res
@@ -239,7 +244,10 @@ func (u *update) outcome() Result {
 	case res.Status == record.Refused:
 		out.Reason = "refused: " + res.Reason
 	default:
-		out.Status, out.Index, out.Change, out.Serial = res.Status.String(), res.Index, res.Change, u.zone.Serial
+		out.Status = res.Status.String()
+		out.Index = res.Index
+		out.Change = res.Change
+		out.Serial = u.zone.Serial
 		if !res.HasSerialNote() { // the serial of the file is never used
 			out.Reason = res.Reason
 		}

@@ -133,7 +133,7 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 	current, automatic := withoutReplacedPTRs(c.zone.names[name], wanted)
 	endsDelegation := c.endsDelegation(current, wanted)
 	isManaged := func(set *ownedSet, data []byte) bool {
-		return c.manages(set, data) || endsDelegation && set.Type == record.TypeDS && set.isGenerated(data)
+		return c.manages(set, data) || (endsDelegation && set.Type == record.TypeDS && set.isGenerated(data))
 	}
 	for _, want := range wanted {
 		change := c.compareRRset(current.find(want.Type), want.RRset, isManaged)
@@ -312,7 +312,8 @@ func (s *Syncer) Managed(ctx context.Context, apex record.Name) (*draft.Content,
 	if err != nil {
 		return nil, err
 	}
-	c, content := newComparison(zones[0], &ZonePlan{Apex: apex}, owner), draft.New(apex, draft.Bounds{})
+	c := newComparison(zones[0], &ZonePlan{Apex: apex}, owner)
+	content := draft.New(apex, draft.Bounds{})
 	for _, sets := range zones[0].names {
 		for _, set := range sets {
 			for _, data := range set.Data {

@@ -28,7 +28,8 @@ func TestPlanThatCannotBeUndoneIsRefused(t *testing.T) {
 		for i := range tt.added + tt.adopted {
 			c := RRsetChange{Name: record.MustName(fmt.Sprintf("h%d.example.org.", i)), Type: record.TypeA, Add: address}
 			if i >= tt.added {
-				c.Add, c.Adopt = nil, address
+				c.Add = nil
+				c.Adopt = address
 			}
 			u.changes = append(u.changes, c)
 		}

@@ -33,7 +33,9 @@ func (z *ZonePlan) print(w io.Writer) {
 		title = "new zone"
 	}
 	fmt.Fprintf(w, "%s %s (%s)\n", title, z.Apex, cmp.Or(operator.Sanitize(z.File), "no file"))
-	nameWidth, ttlWidth, typeWidth := 0, 0, 0
+	nameWidth := 0
+	ttlWidth := 0
+	typeWidth := 0
 	for i := range z.Changes {
 		c := &z.Changes[i]
 		nameWidth = min(max(nameWidth, len(c.Name.String())), maxNameColumn)
@@ -41,7 +43,8 @@ func (z *ZonePlan) print(w io.Writer) {
 	}
 	for i := range z.Changes {
 		c := &z.Changes[i]
-		name, typeName := c.Name.String(), zonefile.TypeString(c.Type)
+		name := c.Name.String()
+		typeName := zonefile.TypeString(c.Type)
 		printRecords := func(mark string, ttl uint32, list [][]byte, comment string) {
 			for _, data := range list {
 				fmt.Fprintf(w, "%s %-*s  %*d  %-*s  %s%s\n",
@@ -72,7 +75,7 @@ func (z *ZonePlan) print(w io.Writer) {
 // printable removes control characters, which a saved plan may contain.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
-		if r < ' ' || r >= 0x7f && r < 0xa0 {
+		if r < ' ' || (r >= 0x7f && r < 0xa0) {
 			return '?'
 		}
 		return r
@@ -114,7 +117,8 @@ func (p *Plan) summary() string {
 func describeStale(planned *RRsetChange, current ownedSet) string {
 	t := planned.Type
 	expected := record.SortRData(t, slices.Concat(planned.Keep, planned.Adopt, planned.Remove))
-	want, found := describeRecords(t, planned.OldTTL, expected, nil), describeRecords(t, current.TTL, current.Data, current.ownerships)
+	want := describeRecords(t, planned.OldTTL, expected, nil)
+	found := describeRecords(t, current.TTL, current.Data, current.ownerships)
 	if want == found {
 		return fmt.Sprintf("%s %s: its disabled records or other attributes have changed", planned.Name, zonefile.TypeString(t))
 	}

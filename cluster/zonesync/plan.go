@@ -123,7 +123,9 @@ func (z *ZonePlan) addTo(n *Counts) {
 	n.Conflicts += len(z.Conflicts)
 	for i := range z.Changes {
 		c := &z.Changes[i]
-		n.Added, n.Removed, n.Adopted = n.Added+len(c.Add), n.Removed+len(c.Remove), n.Adopted+len(c.Adopt)
+		n.Added = n.Added + len(c.Add)
+		n.Removed = n.Removed + len(c.Remove)
+		n.Adopted = n.Adopted + len(c.Adopt)
 		if c.OldTTL != c.TTL {
 			n.TTLs++
 		}

@@ -152,7 +152,8 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 				refusals = append(refusals, fmt.Sprintf("%s (%s): %s", u.plan.Apex, u.plan.File, res.Reason))
 			}
 		}
-		batch, origins = nil, nil
+		batch = nil
+		origins = nil
 		return err
 	}
 	run := func(updates []*update, options operator.ChangeOptions) error {

@@ -44,7 +44,7 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 func (c *comparison) replacesManaged(name record.Name, t record.Type) (replaces bool) {
 	sets := c.zone.names[name.Lower()]
 	for _, set := range sets {
-		isReplaced := set.Type == t || !sets.has(t) && excludeEachOther(t, set.Type)
+		isReplaced := set.Type == t || (!sets.has(t) && excludeEachOther(t, set.Type))
 		if !isReplaced {
 			continue
 		}
@@ -74,7 +74,7 @@ func (c *comparison) isSealed(file *draft.Content) bool {
 		if !set.Owner.Equal(c.plan.Apex) {
 			break
 		}
-		if set.Type == record.TypeZONEMD || set.Type == record.TypeSOA && len(set.Sigs) > 0 {
+		if set.Type == record.TypeZONEMD || (set.Type == record.TypeSOA && len(set.Sigs) > 0) {
 			return true
 		}
 	}

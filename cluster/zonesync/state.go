@@ -47,7 +47,8 @@ type nameIndex map[record.Name]nameSets
 // add adds an RRset. Its signatures join the RRSIG RRset of the name.
 func (names nameIndex) add(set ownedSet) {
 	name := set.Owner.Lower()
-	sets, sigs := names[name], set.Sigs
+	sets := names[name]
+	sigs := set.Sigs
 	set.Sigs = nil
 	if len(set.Data) > 0 {
 		sets = append(sets, set)
@@ -55,7 +56,8 @@ func (names nameIndex) add(set ownedSet) {
 	if len(sigs) > 0 {
 		at := slices.IndexFunc(sets, func(s ownedSet) bool { return s.Type == record.TypeRRSIG })
 		if at < 0 {
-			at, sets = len(sets), append(sets, ownedSet{RRset: record.RRset{Owner: set.Owner, Type: record.TypeRRSIG, TTL: set.TTL}})
+			at = len(sets)
+			sets = append(sets, ownedSet{RRset: record.RRset{Owner: set.Owner, Type: record.TypeRRSIG, TTL: set.TTL}})
 		}
 		sets[at].Data = record.SortRData(record.TypeRRSIG, slices.Concat(sets[at].Data, sigs))
 	}

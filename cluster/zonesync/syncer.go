@@ -39,7 +39,8 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 	plan := &Plan{Owner: s.Options.Owner}
 	var batch []zoneload.FileZone
 	var invalid []error
-	paths, records := map[record.Name]string{}, 0
+	paths := map[record.Name]string{}
+	records := 0
 	loader := zoneload.Loader{Lenient: s.Lenient, Warn: s.Warn, Check: true, Marks: true}
 	err := loader.Read(ctx, sources, func(z zoneload.FileZone, err error) error {
 		if err != nil {
@@ -59,7 +60,8 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 			return nil
 		}
 		full := batch
-		batch, records = nil, 0
+		batch = nil
+		records = 0
 		return s.addZones(ctx, plan, full)
 	})
 	if err = errors.Join(append(invalid, err)...); err != nil {

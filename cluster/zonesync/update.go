@@ -143,7 +143,8 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 		case c.Type.IsGenerated() && (current.has(record.TypePool) || current.has(record.TypeAlias)):
 			// The leader may change generated addresses at any time, so they get no precondition.
 		case setsTTL && u.ignoreSerial && len(set.Data) > 0:
-			pre.Kind, pre.Serial = record.PreRRsetAndTTL, set.TTL
+			pre.Kind = record.PreRRsetAndTTL
+			pre.Serial = set.TTL
 			change.Pre = append(change.Pre, pre)
 		case c.Type != record.TypeSOA:
 			change.Pre = append(change.Pre, pre)
@@ -201,7 +202,8 @@ func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Chan
 			changes, size = append(changes, record.Change{ID: operator.NewRequestID(), By: u.author()}), part.Size()
 		}
 		last := &changes[len(changes)-1]
-		last.Pre, last.Ops = append(last.Pre, part.Pre...), append(last.Ops, part.Ops...)
+		last.Pre = append(last.Pre, part.Pre...)
+		last.Ops = append(last.Ops, part.Ops...)
 	}
 	for i := range changes {
 		changes[i].Ops = append(changes[i].Ops, u.markers()...)

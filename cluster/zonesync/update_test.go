@@ -9,7 +9,8 @@ import (
 // A TTL that was set after the last check is never overwritten, also in a zone that changes too
 // often for a precondition on its serial.
 func TestChangeOfTTLIsAlwaysConditional(t *testing.T) {
-	apex, address := record.MustName("example.org."), [][]byte{{192, 0, 2, 1}}
+	apex := record.MustName("example.org.")
+	address := [][]byte{{192, 0, 2, 1}}
 	zone := &zoneState{ZoneHeader: ZoneHeader{Exists: true, Serial: 7}, names: nameIndex{}}
 	zone.names.add(ownedSet{RRset: record.RRset{Owner: apex, Type: record.TypeA, TTL: 300, Data: address}})
 	for _, tt := range []struct {

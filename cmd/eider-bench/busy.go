@@ -142,7 +142,8 @@ func (q *querySession) startControl(d *dataset) (*instance, error) {
 // duringWrites calls measure while it commits changes on the second node and counts the checkpoints
 // of the first.
 func (b *busyRun) duringWrites(c *eidertest.Cluster, measure func() (pacedResult, error)) (pacedResult, error) {
-	stop, done := make(chan struct{}), make(chan error, 1)
+	stop := make(chan struct{})
+	done := make(chan error, 1)
 	go func() { done <- b.change(c.Nodes[1], stop) }()
 	checkpoints := countCheckpoints(c.Nodes[0], stop)
 	p, err := measure()
@@ -155,7 +156,9 @@ func (s *latencyStats) add(p pacedResult) {
 	s.Sent += p.sent
 	s.Lost += p.lost
 	s.Dropped += p.dropped
-	s.all, s.late, s.calm = append(s.all, p.latency...), append(s.late, p.late...), append(s.calm, p.calm...)
+	s.all = append(s.all, p.latency...)
+	s.late = append(s.late, p.late...)
+	s.calm = append(s.calm, p.calm...)
 }
 
 // change adds records at a steady rate until stop is closed, and counts the results.
@@ -200,7 +203,8 @@ func (b *busyRun) change(n *eidertest.Node, stop chan struct{}) error {
 func countCheckpoints(n *eidertest.Node, stop chan struct{}) chan int {
 	out := make(chan int, 1)
 	go func() {
-		checkpoints, last := 0, uint64(0)
+		checkpoints := 0
+		last := uint64(0)
 		tick := time.NewTicker(50 * time.Millisecond)
 		defer tick.Stop()
 		for {

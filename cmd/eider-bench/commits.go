@@ -144,7 +144,8 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 			mu.Lock()
 			defer mu.Unlock()
 			r.Failed += failed
-			took, errs = append(took, mine...), append(errs, err)
+			took = append(took, mine...)
+			errs = append(errs, err)
 			if acked != "" && len(sample) < commitSample {
 				sample = append(sample, acked)
 			}
@@ -175,7 +176,8 @@ func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took 
 		name string
 		sent time.Time
 	}
-	waiting, sent := make([]line, 0, clients), 0
+	waiting := make([]line, 0, clients)
+	sent := 0
 	send := func() error {
 		name := fmt.Sprintf("%s-%d.bench.test.", prefix, sent)
 		sent++
@@ -193,13 +195,15 @@ func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took 
 		if err != nil {
 			return nil, "", 0, err
 		}
-		first, now := waiting[0], time.Now()
+		first := waiting[0]
+		now := time.Now()
 		waiting = waiting[1:]
 		switch {
 		case !strings.HasPrefix(answer, "OK"):
 			failed++
 		case now.Before(end):
-			took, acked = append(took, now.Sub(first.sent)), first.name
+			took = append(took, now.Sub(first.sent))
+			acked = first.name
 		}
 		if now.Before(end) {
 			if err := send(); err != nil {

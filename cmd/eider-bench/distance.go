@@ -239,7 +239,8 @@ func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 func (s *session) wanElections() error {
 	each := max(time.Duration(3*s.scale*float64(time.Minute)), 10*time.Second)
 	var wg sync.WaitGroup
-	found, errs := make([]string, len(electionRTTs)), make([]error, len(electionRTTs))
+	found := make([]string, len(electionRTTs))
+	errs := make([]error, len(electionRTTs))
 	for i, rtt := range electionRTTs {
 		wg.Go(func() { found[i], errs[i] = s.countElections(rtt, each) })
 	}
@@ -263,7 +264,8 @@ func (s *session) countElections(rtt, each time.Duration) (string, error) {
 	}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	done, failed := 0, 0
+	done := 0
+	failed := 0
 	end := time.Now().Add(each)
 	for _, n := range f.Nodes {
 		l, err := dialAdmin(n)

@@ -28,7 +28,8 @@ func (s *session) wanSnapshots() error {
 	}
 	defer f.stop()
 	records := s.scaled(700_000)
-	file, last := filepath.Join(s.dir, "far.zone"), fmt.Sprintf("h%d.million.test.", records-1)
+	file := filepath.Join(s.dir, "far.zone")
+	last := fmt.Sprintf("h%d.million.test.", records-1)
 	if err := writeZone(file, records); err != nil {
 		return err
 	}
@@ -49,7 +50,8 @@ func (s *session) wanSnapshots() error {
 
 // resync wipes node at and measures the time until it serves the name last again.
 func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets bool) error {
-	n, label := f.Nodes[at], "100 Mbit/s, 200ms"
+	n := f.Nodes[at]
+	label := "100 Mbit/s, 200ms"
 	if resets {
 		label += ", breaks"
 	}
@@ -74,7 +76,8 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 		}
 	})
 	defer f.mesh.Each(func(from, to int) { f.mesh.Set(from, to, mesh.Conditions{}) })
-	start, passed := time.Now(), f.mesh.Passed(leaderIndex, at)
+	start := time.Now()
+	passed := f.mesh.Passed(leaderIndex, at)
 	if err := n.Start(); err != nil {
 		return err
 	}
@@ -82,7 +85,8 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	go func() {
 		done <- eidertest.Until("the zone is on node "+n.ID+" again", func() bool { return len(n.Data(last, dns.TypeA)) == 1 })
 	}()
-	cut, ended := time.Now(), false
+	cut := time.Now()
+	ended := false
 	var waitErr error
 	during, err := f.changesUntil(leaderIndex, func() bool {
 		if resets && time.Since(cut) > 4*time.Second {
@@ -125,7 +129,8 @@ func (f *wanCluster) changesUntil(at int, done func() bool) (took []time.Duratio
 	defer l.conn.Close()
 	begin := time.Now()
 	for i := 0; time.Since(begin) < 2*eidertest.Patience; i++ {
-		start, answer := time.Now(), ""
+		start := time.Now()
+		answer := ""
 		for !strings.HasPrefix(answer, "OK") && !strings.HasPrefix(answer, "UNCHANGED") { // a busy host may cause an election
 			if answer, err = l.line(fmt.Sprintf("ADD: s%d-%d.bench.test A 192.0.2.1", begin.UnixNano(), i)); err != nil {
 				return nil, err

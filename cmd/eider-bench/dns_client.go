@@ -115,7 +115,7 @@ func recordTexts(section []dns.RR, t uint16) []string {
 	var out []string
 	for _, rr := range section {
 		h := rr.Header()
-		if h.Rrtype == t || t == 0 && h.Rrtype != dns.TypeRRSIG {
+		if h.Rrtype == t || (t == 0 && h.Rrtype != dns.TypeRRSIG) {
 			out = append(out,
 				strings.ToLower(fmt.Sprintf("%s ", h.Name))+dns.TypeToString[h.Rrtype]+" "+strings.TrimPrefix(rr.String(), h.String()))
 		}

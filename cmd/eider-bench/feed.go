@@ -82,7 +82,8 @@ func (s *session) followCatalog(primary *eidertest.Node, zones smallZones) error
 
 // changeBehindOthers reports when the last secondary learns of a change that follows a bulk change.
 func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) error {
-	urgent, bulk := zones.apex(int(zones)-1), int(zones)/10
+	urgent := zones.apex(int(zones) - 1)
+	bulk := int(zones) / 10
 	notified := make(chan time.Time, feedSecondaries)
 	var targets []string
 	for range feedSecondaries {
@@ -109,7 +110,8 @@ func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) err
 	if err := admin.pipeline(lines); err != nil {
 		return err
 	}
-	begin, last := time.Now(), time.Time{}
+	begin := time.Now()
+	last := time.Time{}
 	if err := admin.pipeline([]string{"ADD: new." + urgent + " A 192.0.2.1"}); err != nil {
 		return err
 	}
@@ -143,7 +145,8 @@ func (l *adminConn) pipeline(lines []string) error {
 // acknowledge acts as a secondary that has each change at once, until conn is closed. It calls
 // onChange for each NOTIFY about a change of one zone.
 func acknowledge(conn net.PacketConn, zone string, onChange func()) {
-	latest, buf := map[string][]dns.RR{}, make([]byte, dns.DefaultMsgSize)
+	latest := map[string][]dns.RR{}
+	buf := make([]byte, dns.DefaultMsgSize)
 	for {
 		n, from, err := conn.ReadFrom(buf)
 		if err != nil {
@@ -154,7 +157,8 @@ func acknowledge(conn net.PacketConn, zone string, onChange func()) {
 			continue
 		}
 		name, reply := m.Question[0].Name, new(dns.Msg).SetReply(&m)
-		reply.Authoritative, reply.Answer = true, latest[name]
+		reply.Authoritative = true
+		reply.Answer = latest[name]
 		if m.Opcode == dns.OpcodeNotify {
 			reply.Answer, latest[name] = nil, m.Answer
 			if soa := recordsOf[*dns.SOA](m.Answer); name == zone && len(soa) == 1 && soa[0].Serial > 1 {

@@ -86,12 +86,14 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 		add()
 	}
 	last := time.Now()
-	begin, longest := last, time.Duration(0)
+	begin := last
+	longest := time.Duration(0)
 	done := f.inject(c, at)
 	for over := done == nil; ; {
 		if add() {
 			now := time.Now()
-			longest, last = max(longest, now.Sub(last)), now
+			longest = max(longest, now.Sub(last))
+			last = now
 			if over {
 				break
 			}

@@ -76,7 +76,8 @@ func (s *session) compareIdle(workload string) error {
 
 // measureIdleCluster returns the costs of the leader and of a follower.
 func (s *session) measureIdleCluster(workload, name, binary string) ([]idleCost, error) {
-	isSecure, config := workload == "tls-signed", map[string]any{}
+	isSecure := workload == "tls-signed"
+	config := map[string]any{}
 	if isSecure {
 		config = map[string]any{"secret_file": "secret.key", "tls": map[string]any{"ca_file": "tls/ca.pem"}}
 	}

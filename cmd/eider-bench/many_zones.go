@@ -78,7 +78,8 @@ func (s *session) zonesOnOther(name string, list []zone, zones smallZones) error
 	}
 	defer os.RemoveAll(dir)
 	o := queryOptions[name]
-	o.Dir, o.Quiet = dir, true
+	o.Dir = dir
+	o.Quiet = true
 	for _, z := range list {
 		o.Zones = append(o.Zones, others.Zone{Apex: z.apex, File: z.file})
 	}

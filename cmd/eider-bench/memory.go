@@ -84,7 +84,8 @@ func memoryBench(s *session) error {
 
 func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error {
 	scale := min(1, m.scale)
-	pause, changing := time.Duration(scale*float64(memoryPause)), time.Duration(scale*float64(memoryTurns*m.each))
+	pause := time.Duration(scale * float64(memoryPause))
+	changing := time.Duration(scale * float64(memoryTurns*m.each))
 	if err := m.node.Start(); err != nil {
 		return err
 	}
@@ -108,7 +109,8 @@ func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error
 		return err
 	}
 	m.takePeak() // discard the old process's peak
-	begin, logged := time.Now(), len(m.node.Log())
+	begin := time.Now()
+	logged := len(m.node.Log())
 	if err := m.node.Start(); err != nil {
 		return err
 	}
@@ -209,7 +211,8 @@ func (m *memoryRun) sample(moment string) error {
 	if err != nil {
 		return err
 	}
-	h.Anonymous, h.Huge = kb["Anonymous:"]>>10, kb["AnonHugePages:"]>>10
+	h.Anonymous = kb["Anonymous:"] >> 10
+	h.Huge = kb["AnonHugePages:"] >> 10
 	h.Peak = max(m.takePeak(), h.Anonymous)
 	heap, err := m.node.Fetch("/debug/pprof/heap?debug=1", eidertest.Patience)
 	if err != nil {
@@ -217,7 +220,9 @@ func (m *memoryRun) sample(moment string) error {
 	}
 	v := parseMemStats(bytes.NewReader(heap))
 	const mb = 1 << 20
-	h.Goal, h.Objects, h.InUse = v["NextGC"]/mb, v["HeapAlloc"]/mb, v["HeapInuse"]/mb
+	h.Goal = v["NextGC"] / mb
+	h.Objects = v["HeapAlloc"] / mb
+	h.InUse = v["HeapInuse"] / mb
 	h.Idle = (v["HeapIdle"] - v["HeapReleased"]) / mb
 	h.Other = (v["Sys"] - v["HeapSys"]) / mb
 	m.List = append(m.List, h)

@@ -87,7 +87,8 @@ func (run probeRun) send(list []query, do bool, count int) (pacedResult, error) 
 	}
 	args := slices.Concat(run.within, []string{self, probeCommand, strconv.Itoa(run.port), strconv.Itoa(run.rate), run.arrivals})
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Stdin, cmd.Stderr = &in, os.Stderr
+	cmd.Stdin = &in
+	cmd.Stderr = os.Stderr
 	before, errBefore := cpuTime(run.pids)
 	out, err := cmd.Output()
 	after, errAfter := cpuTime(run.pids)
@@ -168,7 +169,8 @@ func steadySchedule(count, rate int) []time.Duration {
 
 // randomSchedule is steadySchedule for a Poisson process. It is the same in every run.
 func randomSchedule(count, rate int) []time.Duration {
-	due, random := make([]time.Duration, count), rand.New(rand.NewPCG(5, 6))
+	due := make([]time.Duration, count)
+	random := rand.New(rand.NewPCG(5, 6))
 	for i := 1; i < count; i++ {
 		due[i] = due[i-1] + time.Duration(random.ExpFloat64()*float64(time.Second)/float64(rate))
 	}
@@ -212,7 +214,8 @@ func readMessages(in io.Reader) (out [][]byte, err error) {
 		if len(all) < 2+n {
 			return nil, io.ErrUnexpectedEOF
 		}
-		out, all = append(out, all[2:2+n]), all[2+n:]
+		out = append(out, all[2:2+n])
+		all = all[2+n:]
 	}
 	return out, err
 }

@@ -77,7 +77,8 @@ func saturate(port int, packets [][]byte) (r probeOutput, err error) {
 		next := packets[len(sent):min(len(sent)+saturationBatch, len(packets))]
 		switch {
 		case len(next) > 0 && outstanding+len(next) <= maxOutstanding:
-			lastSent, outstanding = time.Now(), outstanding+len(next)
+			lastSent = time.Now()
+			outstanding = outstanding + len(next)
 			sent = append(sent, slices.Repeat([]int64{lastSent.UnixNano()}, len(next))...)
 			err = unix.Send(fd, slices.Concat(next...), 0)
 		case time.Since(lastSent) > probeTimeout:
@@ -99,7 +100,8 @@ func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (r p
 	defer unix.Close(fd)
 	sent := make([]int64, len(packets))
 	r.sentAt = sent
-	r.Latency, r.Late = make([]time.Duration, len(packets)), make([]time.Duration, len(packets))
+	r.Latency = make([]time.Duration, len(packets))
+	r.Late = make([]time.Duration, len(packets))
 	left := len(packets)
 	start := monotonic() + int64(time.Millisecond)
 	for i, packet := range packets {

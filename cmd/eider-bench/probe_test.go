@@ -30,14 +30,14 @@ func TestProbe(t *testing.T) {
 		binary.BigEndian.PutUint16(packets[i], uint16(i))
 	}
 	var r probeOutput
-	for try := 1; try == 1 || r.summarize().lost > 1 && try <= 5; try++ { // retry if the server got no CPU for probeTimeout
+	for try := 1; try == 1 || (r.summarize().lost > 1 && try <= 5); try++ { // retry if the server got no CPU for probeTimeout
 		var err error
 		if r, err = probe(port, steadySchedule(len(packets), 10_000), false, packets); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for i, l := range r.Latency {
-		if i == silent && l != 0 || i != silent && l <= 0 || i == slow && l < takes {
+		if (i == silent && l != 0) || (i != silent && l <= 0) || (i == slow && l < takes) {
 			t.Errorf("query %d: %v", i, l)
 		}
 	}
@@ -71,7 +71,7 @@ func TestResponseBelongsToLatestQueryWithItsID(t *testing.T) {
 		{3, 4, 3}, {4, 4, -1}, {3, 65_539, 3}, {3, 65_540, 65_539}, {65_535, 140_000, 131_071},
 	} {
 		response := append(binary.BigEndian.AppendUint16(nil, uint16(tt.id)), 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0)
-		if got, ok := answeredQuery(response, tt.sent); ok != (tt.want >= 0) || ok && got != tt.want {
+		if got, ok := answeredQuery(response, tt.sent); ok != (tt.want >= 0) || (ok && got != tt.want) {
 			t.Errorf("ID %d after %d queries: got %d, %v; want %d", tt.id, tt.sent, got, ok, tt.want)
 		}
 	}
@@ -80,7 +80,8 @@ func TestResponseBelongsToLatestQueryWithItsID(t *testing.T) {
 // Random arrivals have the requested rate, and 1/e of their intervals exceed the mean.
 func TestRandomScheduleIsPoisson(t *testing.T) {
 	const rate = 20_000
-	due, long := randomSchedule(rate, rate), 0
+	due := randomSchedule(rate, rate)
+	long := 0
 	for i := 1; i < len(due); i++ {
 		if due[i]-due[i-1] > time.Second/rate {
 			long++

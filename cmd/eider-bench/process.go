@@ -60,7 +60,8 @@ func schedulerStats(pids ...int) (cpu time.Duration, scheduled int64, err error)
 			if _, err := fmt.Sscan(string(b), &running, &waiting, &count); err != nil {
 				return 0, 0, fmt.Errorf("read %s: %w", path, err)
 			}
-			cpu, scheduled = cpu+time.Duration(running), scheduled+count
+			cpu = cpu + time.Duration(running)
+			scheduled = scheduled + count
 		}
 	}
 	return cpu, scheduled, nil

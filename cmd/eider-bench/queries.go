@@ -84,13 +84,15 @@ func (q *querySession) dataset(name string) (d *dataset, err error) {
 	d = &dataset{name: name, dir: filepath.Join(q.dir, fmt.Sprintf("zones-%s-%g", name, q.scale))}
 	if name == "zones" {
 		z := smallZones(q.scaled(10_000))
-		d.query, d.count = z.query, 100_000
+		d.query = z.query
+		d.count = 100_000
 		d.zones, err = z.writeDir(d.dir, z.write)
 	} else {
 		const file = "bench.test.zone"
 		hosts := map[string]int{"100k": 100_000, "1m": 1_000_000, "nsec": signedHosts, "nsec3": signedHosts}[name]
 		z := bigZone{"bench.test.", max(10, q.scaled(hosts)/10*10)}
-		d.query, d.count = z.query, max(100_000, z.hosts)
+		d.query = z.query
+		d.count = max(100_000, z.hosts)
 		d.zones = []zone{{z.apex, filepath.Join(d.dir, file)}}
 		err = generateOnce(d.dir, func(dir string) error {
 			if err := z.write(filepath.Join(dir, file)); err != nil || !strings.HasPrefix(name, "nsec") {
@@ -331,7 +333,8 @@ const idleFor = 2 * time.Second
 
 // idleCPU returns each server's CPU use without queries, in ms per second.
 func idleCPU(running []*instance) ([]float64, error) {
-	before, idle := make([]time.Duration, len(running)), make([]float64, len(running))
+	before := make([]time.Duration, len(running))
+	idle := make([]float64, len(running))
 	var err error
 	for i, in := range running {
 		if before[i], err = cpuTime(in.pids); err != nil {
@@ -409,7 +412,8 @@ func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance)
 		if err != nil {
 			return err
 		}
-		r.Checked, r.Wrong = min(sampleSize, len(list)), wrong
+		r.Checked = min(sampleSize, len(list))
+		r.Wrong = wrong
 		if first != nil {
 			r.FirstBad = first.Error()
 		}
@@ -488,7 +492,9 @@ func (r *result) finish(eider *result) {
 	for i := range r.cpu {
 		ratios = append(ratios, eider.cpu[i]/r.cpu[i])
 	}
-	r.Ratio, r.RatioMin, r.RatioMax = median(ratios), slices.Min(ratios), slices.Max(ratios)
+	r.Ratio = median(ratios)
+	r.RatioMin = slices.Min(ratios)
+	r.RatioMax = slices.Max(ratios)
 }
 
 // median returns the median of v, or 0 if v is empty.

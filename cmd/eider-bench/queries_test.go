@@ -80,7 +80,9 @@ func TestMixedSharesAddUpTo100(t *testing.T) {
 func TestCheckResponse(t *testing.T) {
 	z := bigZone{"bench.test.", 1000}
 	r := rand.New(rand.NewPCG(7, 8))
-	host, cut, gone := z.query(r, positive), z.query(r, referral), z.query(r, nxdomain)
+	host := z.query(r, positive)
+	cut := z.query(r, referral)
+	gone := z.query(r, nxdomain)
 	rr := func(text string) dns.RR {
 		rr, err := dns.NewRR(text)
 		if err != nil {
@@ -114,7 +116,8 @@ func TestCheckResponse(t *testing.T) {
 		{"NODATA for NXDOMAIN", gone, dns.Msg{Ns: []dns.RR{soa}}, false, false},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			tt.m.Response, tt.m.Authoritative = true, tt.q.referral == nil
+			tt.m.Response = true
+			tt.m.Authoritative = tt.q.referral == nil
 			if err := tt.q.checkResponse(&tt.m, tt.do); (err == nil) != tt.right {
 				t.Errorf("checkResponse returned %v", err)
 			}
@@ -182,7 +185,8 @@ func TestCPUTimeAndMemoryOfOwnProcess(t *testing.T) {
 	if err != nil {
 		t.Skip(err) // not Linux
 	}
-	x, after := 0, before
+	x := 0
+	after := before
 	// The kernel updates the counter only periodically.
 	for begin := time.Now(); after <= before && time.Since(begin) < eidertest.Patience; {
 		for range 1_000_000 {

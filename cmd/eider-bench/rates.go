@@ -114,7 +114,8 @@ func (q *querySession) takeTurn(in *instance, list []query, rate, turn int) (pac
 	}
 	count := int(float64(rate) * turnTime.Seconds())
 	if rate == saturation {
-		run.arrivals, count = saturatingArrivals, saturationTurn
+		run.arrivals = saturatingArrivals
+		count = saturationTurn
 	}
 	at := turn * count % len(list)
 	return run.send(slices.Concat(list[at:], list[:at]), false, count)
@@ -135,9 +136,11 @@ func (q *querySession) printRates(out io.Writer) {
 	fmt.Fprintln(w, "queries/s\tserver\tus/query\teider/it\tp50 us\teider/it\tp99 us\tlost\tsent late p50 us\t")
 	for i := range q.Rates {
 		r := &q.Rates[i]
-		cpuRatio, p50Ratio := "", ""
+		cpuRatio := ""
+		p50Ratio := ""
 		if r.CPURatio > 0 && r.Server != "eider" {
-			cpuRatio, p50Ratio = fmt.Sprintf("%.2f", r.CPURatio), fmt.Sprintf("%.2f", r.P50Ratio)
+			cpuRatio = fmt.Sprintf("%.2f", r.CPURatio)
+			p50Ratio = fmt.Sprintf("%.2f", r.P50Ratio)
 		}
 		if r.Rate == saturation { // latencies would only show the length of the queue
 			fmt.Fprintf(w, "%s\t%s\t%.2f\t%s\t\t\t\t%d\t\t\n", formatRate(r.Rate), r.Server, r.CPU, cpuRatio, r.Lost)

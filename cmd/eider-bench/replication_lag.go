@@ -24,7 +24,8 @@ func (t *updateTarget) sampleLag() (end func() []time.Duration) {
 	if len(t.ports) < 2 {
 		return func() []time.Duration { return nil }
 	}
-	stop, done := make(chan struct{}), make(chan []time.Duration)
+	stop := make(chan struct{})
+	done := make(chan []time.Duration)
 	before := t.last.Load() // left over from the previous round
 	go func() {
 		var lags []time.Duration

@@ -180,7 +180,7 @@ func (r *rolloverRun) awaitKeysAfter(group, command string, args ...string) erro
 			r.resolver.parentDS.Store(&tag)
 			err = runEider(r.in.nodes, "dnssec", "ds-seen", "--ttl", fmt.Sprintf("%ds", rolloverTTL), "bench.test", strconv.Itoa(int(tag)))
 		}
-		return err != nil || len(keys) == 1 && (previous == nil || *previous != tag)
+		return err != nil || (len(keys) == 1 && (previous == nil || *previous != tag))
 	})
 	return errors.Join(err, waitErr)
 }

@@ -160,7 +160,8 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	if _, err := n.Stop(); err != nil {
 		return fmt.Errorf("stop after the load: %w\n%s", err, tail(n.Log()))
 	}
-	begin, logged := time.Now(), len(n.Log())
+	begin := time.Now()
+	logged := len(n.Log())
 	if err := n.Start(); err != nil {
 		return err
 	}
@@ -214,7 +215,9 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 		}
 	default:
 		s := queryOptions[in.name]
-		s.Dir, s.Port, s.Quiet = dir, in.port, true
+		s.Dir = dir
+		s.Port = in.port
+		s.Quiet = true
 		in.configure(in.name, &s)
 		for _, z := range d.zones {
 			s.Zones = append(s.Zones, others.Zone{Apex: z.apex, File: z.file})
@@ -259,7 +262,8 @@ func startGdnsd(dir, addr string, d *dataset) (*others.Server, error) {
 }
 
 func buildEcho(dir string) (string, error) {
-	src, bin := filepath.Join(dir, "echo.c"), filepath.Join(dir, "echo")
+	src := filepath.Join(dir, "echo.c")
+	bin := filepath.Join(dir, "echo")
 	if err := os.WriteFile(src, echoSource, 0o644); err != nil {
 		return "", err
 	}
@@ -294,7 +298,7 @@ func firstAnswerWithin(port int, d *dataset, begin time.Time, timeout time.Durat
 		if time.Since(begin) > timeout {
 			return 0, errors.New("no first answer")
 		}
-		if err != nil && errors.Is(err, syscall.ECONNREFUSED) || err == nil {
+		if (err != nil && errors.Is(err, syscall.ECONNREFUSED)) || err == nil {
 			time.Sleep(time.Millisecond)
 		}
 	}

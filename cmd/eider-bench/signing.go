@@ -84,7 +84,8 @@ func (s *session) compareSigning(delegations int, wanted []string) (rows []compa
 }
 
 func (b *signingSession) measure(wanted []string) error {
-	eider, knot := &instance{name: "eider"}, &instance{name: "knot"}
+	eider := &instance{name: "eider"}
+	knot := &instance{name: "knot"}
 	defer eider.stop()
 	defer knot.stop()
 	ours, err := b.signWithEider(eider)
@@ -205,7 +206,8 @@ func (b *signingSession) signWithEider(in *instance) (cost, error) {
 		return c, err
 	}
 	b.note("load with Eider", "CPU time of the command %.2f s; peak of command and node %d MB", commandCPU.Seconds(), loadPeak)
-	c.cpu, c.peakMB = c.cpu+commandCPU, max(c.peakMB, loadPeak)
+	c.cpu = c.cpu + commandCPU
+	c.peakMB = max(c.peakMB, loadPeak)
 	signatures, err := in.nodes.Nodes[0].Figure("eider_dnssec_signatures_total")
 	b.note("signatures of Eider", "%.0f", signatures)
 	return c, err
@@ -259,7 +261,8 @@ func (s *session) profileContinuously(n *eidertest.Node, name string) (stop func
 
 // inBackground runs work in a goroutine. stop closes its channel and waits until it has returned.
 func inBackground(work func(stopped <-chan struct{})) (stop func()) {
-	stopped, done := make(chan struct{}), make(chan struct{})
+	stopped := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		work(stopped)

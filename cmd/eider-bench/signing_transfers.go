@@ -50,14 +50,17 @@ func transferOut(in *instance) (time.Duration, error) {
 
 // compareTransfersIn starts each server as a secondary of the primary at that port.
 func (b *signingSession) compareTransfersIn(name string, primary int, validate bool) error {
-	what, settings := "transfer in", []string{"--timeout", "60s", "bench.test", fmt.Sprintf("primaries=127.0.0.1@%d", primary)}
-	config, options := fmt.Sprintf("remote:\n  - id: primary\n    address: 127.0.0.1@%d\n", primary), "    master: primary\n"
+	what := "transfer in"
+	settings := []string{"--timeout", "60s", "bench.test", fmt.Sprintf("primaries=127.0.0.1@%d", primary)}
+	config := fmt.Sprintf("remote:\n  - id: primary\n    address: 127.0.0.1@%d\n", primary)
+	options := "    master: primary\n"
 	if validate {
 		what += " with validation"
 		settings = append(settings, "dnssec-validation=enforce")
 		options += "    dnssec-validation: on\n"
 	}
-	eider, knot := &instance{name: "eider"}, &instance{name: "knot"}
+	eider := &instance{name: "eider"}
+	knot := &instance{name: "knot"}
 	defer eider.stop()
 	defer knot.stop()
 	if err := b.startNode(eider, name+"-eider"); err != nil {

@@ -114,7 +114,8 @@ func (s *session) compareFirstChanges(targets []*updateTarget) error {
 	for round := range max(1, s.rounds) {
 		s.settle()
 		for turn := range targets {
-			i, start := (round+turn)%len(targets), time.Now()
+			i := (round + turn) % len(targets)
+			start := time.Now()
 			if _, err := targets[i].waitCaughtUp(); err != nil {
 				return fmt.Errorf("%s: %w", targets[i].name, err)
 			}

@@ -28,9 +28,11 @@ func (q *querySession) print(out io.Writer) {
 			name = ""
 		}
 		last = r.Workload
-		ratio, spread := "", ""
+		ratio := ""
+		spread := ""
 		if r.Ratio > 0 && r.Server != "eider" {
-			ratio, spread = fmt.Sprintf("%.2f", r.Ratio), fmt.Sprintf("%.2f..%.2f", r.RatioMin, r.RatioMax)
+			ratio = fmt.Sprintf("%.2f", r.Ratio)
+			spread = fmt.Sprintf("%.2f..%.2f", r.RatioMin, r.RatioMax)
 		}
 		wrong := "-"
 		if r.Checked > 0 {

@@ -104,7 +104,8 @@ func updates(s *session) error {
 			}
 			for _, t := range order {
 				for name, ports := range t.variants() {
-					watched, used := t.sampleLag(), t.cpuUsed()
+					watched := t.sampleLag()
+					used := t.cpuUsed()
 					done, times, err := t.send(ports, c.clients, c.records, s.each)
 					late := watched()
 					if took := t.cpuUsed() - used; took > 0 && done > 0 {
@@ -125,7 +126,8 @@ func updates(s *session) error {
 				}
 			}
 		}
-		best, label := 0.0, fmt.Sprintf("%d clients, %d a message", c.clients, c.records)
+		best := 0.0
+		label := fmt.Sprintf("%d clients, %d a message", c.clients, c.records)
 		for _, t := range targets {
 			for name := range t.variants() {
 				s.note(label+", "+name, "%.0f messages/s, %s", median(rates[name]), formatQuantiles(took[name]))
@@ -364,7 +366,8 @@ func (t *updateTarget) send(ports []int, clients, records int, each time.Duratio
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			took, errs = append(took, mine...), append(errs, err)
+			took = append(took, mine...)
+			errs = append(errs, err)
 		})
 	}
 	wg.Wait()

@@ -62,7 +62,8 @@ func (v *validatingClient) run(stopped <-chan struct{}) {
 func (v *validatingClient) resolve(c dnsConn, q *query) error {
 	now := time.Now()
 	if now.After(v.dsExpire) {
-		v.ds, v.dsExpire = v.parentDS.Load(), now.Add(time.Duration(v.zone.ttl)*time.Second)
+		v.ds = v.parentDS.Load()
+		v.dsExpire = now.Add(time.Duration(v.zone.ttl) * time.Second)
 	}
 	if now.After(v.keysExpire) {
 		if err := v.refreshKeys(c, now); err != nil {
@@ -91,7 +92,8 @@ func (v *validatingClient) refreshKeys(c dnsConn, now time.Time) error {
 	if err != nil {
 		return errNoResponse
 	}
-	v.keys, v.keysExpire = recordsOf[*dns.DNSKEY](m.Answer), now.Add(time.Duration(v.zone.ttl)*time.Second)
+	v.keys = recordsOf[*dns.DNSKEY](m.Answer)
+	v.keysExpire = now.Add(time.Duration(v.zone.ttl) * time.Second)
 	for tag, expires := range v.signaturesExpire {
 		if time.Now().Before(expires) && v.keyWithTag(tag) == nil {
 			return fmt.Errorf("key %d was removed while its signatures are cached", tag)

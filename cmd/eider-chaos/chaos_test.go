@@ -195,7 +195,8 @@ func TestScheduleIsDeterministicAndCoversAllKinds(t *testing.T) {
 		}
 	}
 	plan := session(7).plan()
-	again, other := session(7).plan(), session(8).plan()
+	again := session(7).plan()
+	other := session(8).plan()
 	seen := map[string]bool{}
 	for i, f := range plan {
 		seen[f.kind.name] = true
@@ -244,7 +245,8 @@ func historyOf(list ...entry) []entry {
 	for i := range list {
 		list[i].op.rrset = "r"
 		if list[i].ret == 0 {
-			list[i].call, list[i].ret = time.Duration(i)*time.Second, time.Duration(i)*time.Second+time.Second/2
+			list[i].call = time.Duration(i) * time.Second
+			list[i].ret = time.Duration(i)*time.Second + time.Second/2
 		}
 	}
 	return list
@@ -334,7 +336,8 @@ func TestCheckLogOrder(t *testing.T) {
 
 func TestCheckReads(t *testing.T) {
 	at := func(level client.Level) op { return op{action: read, level: level} }
-	local, linear := at(client.Level{Consistency: client.Local}), at(client.Level{Consistency: client.Linearizable})
+	local := at(client.Level{Consistency: client.Local})
+	linear := at(client.Level{Consistency: client.Linearizable})
 	ok := outcome{status: record.OK}
 	for _, tt := range []struct {
 		rule    string
@@ -398,7 +401,9 @@ func TestCheckSerials(t *testing.T) {
 }
 
 func TestCheckFinalSerial(t *testing.T) {
-	ok, unknown, rejected := entry{out: outcome{status: record.OK}}, entry{}, entry{out: outcome{known: true}}
+	ok := entry{out: outcome{status: record.OK}}
+	unknown := entry{}
+	rejected := entry{out: outcome{known: true}}
 	for _, tt := range []struct {
 		rule   string
 		serial uint32

@@ -102,7 +102,7 @@ func (c *loadClient) randomOperation() entry {
 		return c.changeContended()
 	case x < 55:
 		return c.addMarkerPair()
-	case len(c.markers) >= liveMarkers || x < 65 && len(c.markers) > 0:
+	case len(c.markers) >= liveMarkers || (x < 65 && len(c.markers) > 0):
 		return c.removeMarker()
 	}
 	return c.addMarker()
@@ -254,7 +254,8 @@ func (c *loadClient) read() entry {
 			e.out.state |= 1 << v
 			return nil
 		})
-	e.ret, e.dataLosses = c.s.now(), before.dataLosses
+	e.ret = c.s.now()
+	e.dataLosses = before.dataLosses
 	after := target.snapshot()
 	if err != nil || before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses || target.isReplaying(after) {
 		c.failedReads++

@@ -38,7 +38,8 @@ func mountDisks(s *session) (*disks, error) {
 			s.logf("disk faults disabled: %v", err)
 			return d, nil
 		}
-		d.mounted, d.nodes = true, append(d.nodes, n)
+		d.mounted = true
+		d.nodes = append(d.nodes, n)
 	}
 	return d, nil
 }

@@ -143,7 +143,10 @@ const calm = "calm"
 // lasting completes a lasting kind. Some of its faults outlast reportTime, which shows whether their
 // problem stays in the list.
 func lasting(k faultKind) faultKind {
-	k.exclusive, k.lasting, k.minLength, k.maxLength = true, true, 5*time.Second, reportTime+20*time.Second
+	k.exclusive = true
+	k.lasting = true
+	k.minLength = 5 * time.Second
+	k.maxLength = reportTime + 20*time.Second
 	return k
 }
 
@@ -208,7 +211,7 @@ func (s *session) plan() []fault {
 func (s *session) enabledKinds() []faultKind {
 	var out []faultKind
 	for _, k := range faultKinds {
-		selected := slices.Contains(s.only, k.name) || len(s.only) == 0 && (!k.lasting || s.once || s.duration >= minLastingRun)
+		selected := slices.Contains(s.only, k.name) || (len(s.only) == 0 && (!k.lasting || s.once || s.duration >= minLastingRun))
 		possible := (!k.disk || s.disks.mounted) && (!k.instrumented || s.instrumented != "")
 		if selected && possible {
 			out = append(out, k)

@@ -22,7 +22,8 @@ func (s *session) checkFinalState() {
 		return
 	}
 	s.logf("all nodes have %s", digest)
-	final, records := map[string]mask{}, map[string]int{}
+	final := map[string]mask{}
+	records := map[string]int{}
 	serial := uint32(0)
 	_, err := s.nodes[0].client.Records(context.Background(), client.Filter{Zone: record.MustName(apex)}, func(r history.Record) error {
 		if r.Type == "SOA" {
@@ -108,7 +109,8 @@ func (s *session) checkMarkers(records map[string]int) {
 // checkFinalSerial checks that no change was lost or applied twice. Each change increments the
 // serial by one.
 func (s *session) checkFinalSerial(all []entry, serial uint32) {
-	acknowledged, unknown := uint32(0), uint32(0)
+	acknowledged := uint32(0)
+	unknown := uint32(0)
 	for _, e := range all {
 		switch {
 		case !e.isChange():

@@ -104,7 +104,9 @@ func (o op) step(s mask) (mask, record.Status) {
 var model = porcupine.NondeterministicModel{
 	Init: func() []any { return []any{mask(0)} },
 	Step: func(state, input, output any) []any {
-		s, in, out := state.(mask), input.(op), output.(outcome)
+		s := state.(mask)
+		in := input.(op)
+		out := output.(outcome)
 		if in.action == read {
 			if s == out.state {
 				return []any{s}
@@ -199,7 +201,7 @@ func checkRRsets(entries []entry, final map[string]mask, interval intervalFunc) 
 		byRRset[name] = nil
 	}
 	for i, e := range entries {
-		if e.description != "" || e.out.known && e.out.status == 0 {
+		if e.description != "" || (e.out.known && e.out.status == 0) {
 			continue // certainly not applied, or not a contended RRset
 		}
 		if call, ret, ok := interval(e); ok {

@@ -150,5 +150,6 @@ func (n *node) setFaults(lines ...string) error {
 // instrument makes n run the instrumented build from its next start on.
 func (s *session) instrument(n *node) {
 	n.controlFile = filepath.Join(s.dir, n.ID+".orders")
-	n.Bin, n.Env = s.instrumented, []string{"EIDER_CHAOS=" + n.controlFile}
+	n.Bin = s.instrumented
+	n.Env = []string{"EIDER_CHAOS=" + n.controlFile}
 }

@@ -95,7 +95,8 @@ func killDuringInstall(f *injection) {
 			names = append(names, p.name)
 		}
 	}
-	point, pass := names[f.rnd.IntN(len(names))], 1
+	point := names[f.rnd.IntN(len(names))]
+	pass := 1
 	if point == "receive" {
 		pass = 1 + f.rnd.IntN(4)
 	}

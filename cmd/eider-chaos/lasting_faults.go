@@ -68,7 +68,8 @@ func dropLargeFromLeader(f *injection) {
 // dropLargeToLeader lets only small packets pass from a follower to the leader, so that the follower
 // can forward only small changes.
 func dropLargeToLeader(f *injection) {
-	n, leader := f.follower(), f.leader()
+	n := f.follower()
+	leader := f.leader()
 	f.log("drops large packets from %s to leader %s", n.ID, leader.ID)
 	f.s.mesh.DropLarge(n.index, leader.index)
 	f.log("sends a large change: %v", f.s.observer.change(n, "large", largeChange))

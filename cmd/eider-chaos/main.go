@@ -75,7 +75,8 @@ func (o *options) validate(only string) error {
 	if only == "" {
 		only = m.only
 	}
-	o.signed, o.once = only == signedKind, o.once || m.finding != ""
+	o.signed = only == signedKind
+	o.once = o.once || m.finding != ""
 	if only != "" && !o.signed {
 		o.only = strings.Split(only, ",")
 	}
@@ -131,7 +132,9 @@ func (o options) runAll(sizes string, duration time.Duration, keep bool) int {
 			break
 		}
 		run := o
-		run.nodes, run.duration, run.dir = n, duration/time.Duration(len(list)), filepath.Join(root, strconv.Itoa(n))
+		run.nodes = n
+		run.duration = duration / time.Duration(len(list))
+		run.dir = filepath.Join(root, strconv.Itoa(n))
 		if run.seed == 0 {
 			run.seed = uint64(time.Now().UnixNano()) % 1_000_000_000
 		}

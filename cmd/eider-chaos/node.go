@@ -62,7 +62,8 @@ func (n *node) markAnswered(epoch uint64) {
 func (n *node) setState(state nodeState) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.state, n.epoch = state, n.epoch+1
+	n.state = state
+	n.epoch = n.epoch + 1
 }
 
 // start starts the process. From then on the node must answer queries.
@@ -73,7 +74,10 @@ func (n *node) start() error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.state, n.epoch, n.answered, n.started = up, n.epoch+1, false, time.Now()
+	n.state = up
+	n.epoch = n.epoch + 1
+	n.answered = false
+	n.started = time.Now()
 	n.logStart = logStart
 	return nil
 }
@@ -96,7 +100,8 @@ func (n *node) pause() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.state == up {
-		n.state, n.epoch = paused, n.epoch+1
+		n.state = paused
+		n.epoch = n.epoch + 1
 		n.Signal(syscall.SIGSTOP)
 	}
 }
@@ -107,7 +112,8 @@ func (n *node) resume() {
 	defer n.mu.Unlock()
 	if n.state == paused {
 		n.Signal(syscall.SIGCONT)
-		n.state, n.epoch = up, n.epoch+1
+		n.state = up
+		n.epoch = n.epoch + 1
 	}
 }
 
@@ -115,7 +121,8 @@ func (n *node) resume() {
 func (n *node) markDataLost() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.catchingUp, n.mayExit = true, true
+	n.catchingUp = true
+	n.mayExit = true
 	n.dataLosses++
 }
 
@@ -130,7 +137,8 @@ func (n *node) setMayExit(mayExit bool) {
 func (n *node) markRecovered() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.catchingUp, n.mayExit = false, false
+	n.catchingUp = false
+	n.mayExit = false
 }
 
 // exitedUnexpectedly reports whether the process exited although it should be running.
@@ -140,7 +148,8 @@ func (n *node) exitedUnexpectedly() bool {
 	if n.state != up || n.mayExit || n.Running() {
 		return false
 	}
-	n.state, n.epoch = down, n.epoch+1
+	n.state = down
+	n.epoch = n.epoch + 1
 	return true
 }
 
@@ -149,7 +158,8 @@ func (n *node) exitedUnexpectedly() bool {
 func (n *node) stoppedSince(epoch uint64, timeout time.Duration) bool {
 	for end := time.Now().Add(timeout); ; time.Sleep(5 * time.Millisecond) {
 		n.mu.Lock()
-		changed, mayExit := n.epoch != epoch, n.mayExit
+		changed := n.epoch != epoch
+		mayExit := n.mayExit
 		n.mu.Unlock()
 		if changed || !n.Running() {
 			return true

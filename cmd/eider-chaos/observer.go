@@ -89,7 +89,10 @@ func (o *observer) run(ctx context.Context) {
 		r := o.observe()
 		o.mu.Lock()
 		v := o.oracle.judge(r)
-		o.last, o.verdict, o.rounds, o.transient = r, v, o.rounds+1, o.transient+len(v.transient)
+		o.last = r
+		o.verdict = v
+		o.rounds = o.rounds + 1
+		o.transient = o.transient + len(v.transient)
 		for f, age := range v.reported {
 			o.slowest[f.symptom] = max(o.slowest[f.symptom], age)
 			if age > 0 {
@@ -152,7 +155,8 @@ func (o *observer) askHealth(n *node, s *sample) {
 	}
 	if n.snapshot().epoch == before.epoch && n.Running() {
 		// The zones of the sessions need no working name servers.
-		s.asked, s.problems = true, slices.DeleteFunc(report.Problems, func(p monitor.Problem) bool {
+		s.asked = true
+		s.problems = slices.DeleteFunc(report.Problems, func(p monitor.Problem) bool {
 			return p.Code == "zone_incomplete" || p.Code == "records_hidden"
 		})
 	}

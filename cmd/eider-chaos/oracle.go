@@ -70,7 +70,7 @@ func describes(p monitor.Problem, node string, s symptom) bool {
 	case p.Node == "" && (p.Code == "no_quorum" || p.Code == "no_leader"):
 		return s == failsChanges || s == lacksChange
 	}
-	return slices.Contains(descriptions[s], p.Code) && (p.Node == node || p.Node == "" && s == badSignature)
+	return slices.Contains(descriptions[s], p.Code) && (p.Node == node || (p.Node == "" && s == badSignature))
 }
 
 // excuse allows problems while a fault lasts, and for reportTime after it.
@@ -84,13 +84,14 @@ type excuse struct {
 // excusedUntil returns the time up to which p may be reported, and whether any fault could cause it.
 func excusedUntil(excuses []excuse, p monitor.Problem) (until time.Duration, ok bool) {
 	for _, e := range excuses {
-		if !slices.Contains(e.codes, p.Code) || e.node != "" && e.node != p.Node {
+		if !slices.Contains(e.codes, p.Code) || (e.node != "" && e.node != p.Node) {
 			continue
 		}
 		if e.ended == never || slices.Contains(permanentNotices, p.Code) {
 			return never, true
 		}
-		until, ok = max(until, e.ended+reportTime), true
+		until = max(until, e.ended+reportTime)
+		ok = true
 	}
 	return until, ok
 }
@@ -187,7 +188,8 @@ func (o *oracle) judgeFindings(r round, v *verdict) {
 			c = &course{since: r.at, silent: map[string]int{}}
 		}
 		courses[f] = c
-		age, byAll := r.at-c.since, true
+		age := r.at - c.since
+		byAll := true
 		for _, s := range r.samples {
 			if !s.asked || slices.ContainsFunc(s.problems, func(p monitor.Problem) bool { return describes(p, f.node, f.symptom) }) {
 				delete(c.silent, s.node)

@@ -73,7 +73,7 @@ func TestSymptomsMustBeReported(t *testing.T) {
 		}, -1},
 	} {
 		got, text := judgeRounds([]excuse{{codes: commonProblems, ended: never}}, tt.change)
-		if got != tt.want || got >= 0 && !strings.Contains(text, "does not report that node b") {
+		if got != tt.want || (got >= 0 && !strings.Contains(text, "does not report that node b")) {
 			t.Errorf("%s: violation at %d s, want %d: %s", tt.rule, got, tt.want, text)
 		}
 	}

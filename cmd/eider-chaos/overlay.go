@@ -75,7 +75,8 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 	replaced := map[string]string{} // for the overlay
 	copies := map[string]string{}   // copies of cached modules, which an overlay cannot replace
 	for at, source := range files {
-		module, file := at[0], at[1]
+		module := at[0]
+		file := at[1]
 		if module == ourModule || module == std {
 			other := filepath.Join(dir, "edited", strings.ReplaceAll(module+"/"+file, "/", "_"))
 			if err := writeFile(other, source); err != nil {

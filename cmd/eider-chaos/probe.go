@@ -65,12 +65,15 @@ func (p *probe) run(ctx context.Context) {
 }
 
 func (p *probe) queryOnce(i int, before nodeSnapshot) {
-	name, qtype := apex, dns.TypeSOA
+	name := apex
+	qtype := dns.TypeSOA
 	switch i % 4 {
 	case 1:
-		name, qtype = "fixed."+apex, dns.TypeA
+		name = "fixed." + apex
+		qtype = dns.TypeA
 	case 3:
-		name, qtype = "never."+apex, dns.TypeA
+		name = "never." + apex
+		qtype = dns.TypeA
 	}
 	started := time.Now()
 	cancelDump := p.dumpIfSlow(name)
@@ -134,7 +137,8 @@ func (p *probe) checkResponse(r *dns.Msg, name string, qtype uint16, at nodeSnap
 			return "want a SOA"
 		}
 		if at.dataLosses != p.dataLosses || catchingUp {
-			p.dataLosses, p.serial = at.dataLosses, soa.Serial
+			p.dataLosses = at.dataLosses
+			p.serial = soa.Serial
 		}
 		if record.SerialLess(soa.Serial, p.serial) {
 			if p.n.isReplaying(at) {

@@ -31,7 +31,10 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	levels := map[client.Consistency]int{}
 	slowest := time.Duration(0)
 	for _, p := range s.probes {
-		sent, correct, excused, empty = sent+p.sent, correct+p.correct, excused+p.excused, empty+p.empty
+		sent = sent + p.sent
+		correct = correct + p.correct
+		excused = excused + p.excused
+		empty = empty + p.empty
 		slowest = max(slowest, p.slowest)
 	}
 	for _, c := range s.clients {
@@ -131,7 +134,7 @@ func (s *session) printHistory(all []entry, failures []string) {
 		fmt.Fprintln(w, e)
 		named := e.description == "" && strings.Contains(text, e.op.rrset)
 		for _, name := range strings.Fields(e.description) {
-			named = named || strings.HasSuffix(name, "."+apex) && strings.Contains(text, name)
+			named = named || (strings.HasSuffix(name, "."+apex) && strings.Contains(text, name))
 		}
 		if named && printed < maxLines {
 			fmt.Fprintln(s.out, "  "+e.String())

@@ -46,7 +46,9 @@ func revertQuorum(f *injection) {
 	s.operating.Lock()
 	defer s.operating.Unlock()
 	order := f.randomNodes(len(s.nodes))
-	reverted, holders, lagging := order[0], order[1:1+len(order)/2], order[1+len(order)/2:]
+	reverted := order[0]
+	holders := order[1 : 1+len(order)/2]
+	lagging := order[1+len(order)/2:]
 	files := f.copyDisk(reverted)
 	if err := f.makeLeader(holders[0]); err != nil { // the lagging nodes must know the term of the change
 		f.log("skipped: %v", err)

@@ -152,7 +152,8 @@ func tail(log string) string { return log[max(0, len(log)-logTailBytes):] }
 
 // open sets up the cluster, its network and its disks, and waits until it is healthy.
 func (s *session) open() error {
-	s.started, s.counts = time.Now(), map[string]int{}
+	s.started = time.Now()
+	s.counts = map[string]int{}
 	var err error
 	// Keep logs short, so that lagging nodes need snapshots.
 	limits := map[string]any{"trailing_entries": 300, "snapshot_entries": 700}
@@ -180,7 +181,8 @@ func (s *session) open() error {
 			*address = strings.Replace(*address, "127.0.0.1", host, 1)
 		}
 		n.Socket = filepath.Join(s.dir, n.ID+".sock") // outside the data directory, which may be full or wiped
-		ids, addresses = append(ids, n.ID), append(addresses, n.Raft)
+		ids = append(ids, n.ID)
+		addresses = append(addresses, n.Raft)
 		listens = append(listens, fmt.Sprintf("%s:%d", host, ports[3*s.options.nodes+i]))
 		// Peers connect to raft_loc, which belongs to the mesh.
 		err := n.Own(map[string]any{
@@ -305,10 +307,12 @@ func (s *session) eider(args ...string) error {
 
 // leader returns the index of the leader, or -1 if there is none.
 func (s *session) leader() int {
-	leader, term := -1, uint64(0)
+	leader := -1
+	term := uint64(0)
 	for i, n := range s.nodes {
 		if st, ok := n.status(); ok && st.Role == "leader" && st.Term >= term {
-			leader, term = i, st.Term
+			leader = i
+			term = st.Term
 		}
 	}
 	return leader
@@ -317,7 +321,8 @@ func (s *session) leader() int {
 // checkHealth returns an error unless there is a leader and all nodes have caught up.
 func (s *session) checkHealth() error {
 	states := make([]monitor.NodeStatus, len(s.nodes))
-	commit, leader := uint64(0), ""
+	commit := uint64(0)
+	leader := ""
 	for i, n := range s.nodes {
 		st, ok := n.status()
 		if !ok {
@@ -335,7 +340,7 @@ func (s *session) checkHealth() error {
 	// Under continuous writes a follower always lags a little.
 	maxLag := 20 + uint64(s.maxRTT/(5*time.Millisecond))
 	for i, st := range states {
-		if st.Role != "leader" && st.Role != "follower" || st.Applied+maxLag < commit || !st.Voter || st.Applied == 0 {
+		if (st.Role != "leader" && st.Role != "follower") || st.Applied+maxLag < commit || !st.Voter || st.Applied == 0 {
 			return fmt.Errorf("node %s is %s, voter %t, applied %d of %d %s",
 				s.nodes[i].ID, st.Role, st.Voter, st.Applied, commit, st.Error)
 		}

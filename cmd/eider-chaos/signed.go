@@ -164,7 +164,7 @@ func (s *session) runSigned(interrupt context.Context) (ok bool) {
 		steps = len(signedSteps) + 1 // finish with a signed zone
 	}
 	until := time.Now().Add(s.duration)
-	for i := 0; ctx.Err() == nil && (i < steps || s.steps == 0 && time.Now().Before(until)); i++ {
+	for i := 0; ctx.Err() == nil && (i < steps || (s.steps == 0 && time.Now().Before(until))); i++ {
 		r.step(ctx, i, &signedSteps[i%len(signedSteps)])
 	}
 	r.killer.stop(ctx)
@@ -243,7 +243,8 @@ func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 		}
 		if text := now.String(); answered && text != lastStatus {
 			r.logf("  %s until %s", text, now.Until)
-			lastStatus, end = text, time.Now().Add(stepTimeout)
+			lastStatus = text
+			end = time.Now().Add(stepTimeout)
 		}
 		if ctx.Err() != nil {
 			return
@@ -265,7 +266,8 @@ func (r *signedRun) isStepDone(st *signedStep, before []uint16, now signingStatu
 	if st.keys == 0 {
 		return now.State == "" && r.parent.tags() == nil && r.watch.allMatch(0, 0, 0)
 	}
-	tags, newKeys := now.tags(), 0
+	tags := now.tags()
+	newKeys := 0
 	var wantDS []uint16
 	for _, k := range now.Keys {
 		if k.Asked {

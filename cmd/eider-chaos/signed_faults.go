@@ -79,7 +79,8 @@ func (m *leaderKiller) restartIfCrashed(ctx context.Context, n *node) {
 // setClock skews the wall clock of one node by the given seconds and resets all others.
 func (m *leaderKiller) setClock(node int, seconds int64) {
 	m.controlMu.Lock()
-	m.skewedNode, m.skew = node, seconds
+	m.skewedNode = node
+	m.skew = seconds
 	m.controlMu.Unlock()
 	if node >= 0 {
 		m.r.logf("the clock of node %d is off by %d s", node, seconds)

@@ -89,7 +89,8 @@ func startParent(r *signedRun) (*parent, error) {
 		return nil, err
 	}
 	return p, eidertest.Until("the parent is signed", func() bool {
-		own, safe := p.key(parentApex), p.key(secureChild)
+		own := p.key(parentApex)
+		safe := p.key(secureChild)
 		if own == nil || safe == nil {
 			return false
 		}
@@ -263,7 +264,8 @@ func (p *parent) update(script string) error {
 	}
 	p.r.logf("the parent has DS %v", tags)
 	p.r.count("DS sets")
-	p.ds, p.reported = tags, false
+	p.ds = tags
+	p.reported = false
 	return nil
 }
 

@@ -34,9 +34,12 @@ func (u *updater) run(ctx context.Context) {
 			u.send(n, "m0-0."+apex, i%20 == 0)
 			continue
 		}
-		name, add := fmt.Sprintf("m1-%d.%s", i, apex), true
+		name := fmt.Sprintf("m1-%d.%s", i, apex)
+		add := true
 		if len(u.added) >= maxUpdateRecords {
-			name, add, u.added = u.added[0], false, u.added[1:]
+			name = u.added[0]
+			add = false
+			u.added = u.added[1:]
 		}
 		switch ok := u.send(n, name, add); {
 		case !ok:

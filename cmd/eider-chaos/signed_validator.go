@@ -179,15 +179,16 @@ func (v *validator) run(ctx context.Context) {
 		if name[0] == '.' {
 			name = fmt.Sprintf("x%d%s", i, name)
 		}
-		before, alive := v.epochs(), v.hasStableNode()
+		before := v.epochs()
+		alive := v.hasStableNode()
 		r, err := v.query(name, q.qtype)
 		v.queries++
 		switch {
-		case err == nil && r.Rcode == dns.RcodeSuccess || err == nil && r.Rcode == dns.RcodeNameError:
+		case (err == nil && r.Rcode == dns.RcodeSuccess) || (err == nil && r.Rcode == dns.RcodeNameError):
 			if r.AuthenticatedData {
 				v.secure++
 			}
-			if q.rcode >= 0 && r.Rcode != q.rcode || q.data && len(r.Answer) == 0 {
+			if (q.rcode >= 0 && r.Rcode != q.rcode) || (q.data && len(r.Answer) == 0) {
 				v.r.fail("%s: %s, %s: a wrong answer: %v", v.name, q.what, name, r)
 			}
 		case !alive || v.epochs() != before:

@@ -101,7 +101,8 @@ func (w *zoneWatch) transferFrom(n *node) error {
 		w.verify(n, axfr, c)
 	}
 	if w.records == nil {
-		w.records, w.serial = records, c.serial
+		w.records = records
+		w.serial = c.serial
 		return nil
 	}
 	list, err := transfer(n.Query, new(dns.Msg).SetIxfr(apex, w.serial, "ns1."+apex, "hostmaster."+apex))
@@ -112,7 +113,8 @@ func (w *zoneWatch) transferFrom(n *node) error {
 		w.r.count("IXFR fallbacks")
 		w.records = make(map[string]bool)
 	}
-	add, inconsistent := true, 0
+	add := true
+	inconsistent := 0
 	for _, rr := range list[1 : len(list)-1] {
 		if rr.Header().Rrtype == dns.TypeSOA { // old and new SOA alternate (RFC 1995 section 4)
 			add = !add
@@ -164,7 +166,8 @@ func (w *zoneWatch) recordVersion(from string, records map[string]bool) *zoneVer
 		case *dns.SOA:
 			c.serial = rr.Serial
 		case *dns.DNSKEY:
-			c.tags, c.algs = append(c.tags, rr.KeyTag()), append(c.algs, rr.Algorithm)
+			c.tags = append(c.tags, rr.KeyTag())
+			c.algs = append(c.algs, rr.Algorithm)
 		case *dns.NSEC, *dns.NSEC3:
 			if t := rr.Header().Rrtype; !slices.Contains(c.denials, t) {
 				c.denials = append(c.denials, t)
@@ -253,7 +256,7 @@ func (w *zoneWatch) allMatch(keys int, algorithm uint8, denial uint16) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.latest {
-		if c == nil || len(c.tags) != keys || keys == 0 && len(c.denials) > 0 {
+		if c == nil || len(c.tags) != keys || (keys == 0 && len(c.denials) > 0) {
 			return false
 		}
 		if keys > 0 &&

@@ -132,7 +132,8 @@ func (u *upgrade) comment(n *eidertest.Node, token string) (status int, text str
 		}
 		defer res.Body.Close()
 		b, err := io.ReadAll(res.Body)
-		status, text = res.StatusCode, string(b)
+		status = res.StatusCode
+		text = string(b)
 		isEarly := status == http.StatusUnauthorized || status == http.StatusGatewayTimeout || strings.Contains(text, "leader")
 		return err == nil && !isEarly
 	}))
@@ -246,8 +247,8 @@ func (u *upgrade) checkLateDowngrade(n *eidertest.Node, bin string) {
 		}
 		exited = !n.Running() && strings.Contains(tail(n.Log()), "the store's file has a format this")
 		return exited ||
-			n.Get("/v1/status", &st) == nil && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel)) &&
-				(os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses"))
+			(n.Get("/v1/status", &st) == nil && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel)) &&
+				(os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses")))
 	}))
 	switch got := n.Data("fixed.up.test.", dns.TypeA); {
 	case exited && os.Getenv("EIDER_OLD") == "":

@@ -99,7 +99,9 @@ func writeErrors(t *testing.T, bin, logStore string) {
 			if !tt.leader {
 				at = (at + 1) % 3
 			}
-			n, other, third := nodes[at], c.Nodes[(at+1)%3], c.Nodes[(at+2)%3]
+			n := nodes[at]
+			other := c.Nodes[(at+1)%3]
+			third := c.Nodes[(at+2)%3]
 			if third.ID == st.Leader { // do not wipe the leader
 				other, third = third, other
 			}

@@ -135,7 +135,8 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 		if a.tcpReplies != nil {
 			c.TheirsWhole, reason = parseReply(a.tcpReplies[i])
 			if reason != "" {
-				v.differing[p.Name], v.explained[p.Name] = reason, true
+				v.differing[p.Name] = reason
+				v.explained[p.Name] = true
 				continue
 			}
 		}
@@ -144,7 +145,8 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 		case rule == "" && len(parts) == 0:
 			v.matching = append(v.matching, p.Name)
 		case rule != "":
-			v.differing[p.Name], v.explained[p.Name] = rule, true
+			v.differing[p.Name] = rule
+			v.explained[p.Name] = true
 		default:
 			v.differing[p.Name] = fmt.Sprint(parts)
 		}

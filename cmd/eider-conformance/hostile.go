@@ -24,11 +24,13 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 		}
 		known := describeZones(f)
 		for _, p := range f.Hostile(r.o.seed, n*r.o.hostile/1000) {
-			packets, zones = append(packets, p), append(zones, known)
+			packets = append(packets, p)
+			zones = append(zones, known)
 		}
 	}
 	servers := s.all()
-	replies, errs := make([][][]byte, len(servers)), make([]error, len(servers))
+	replies := make([][][]byte, len(servers))
+	errs := make([]error, len(servers))
 	var wg sync.WaitGroup
 	for i, srv := range servers {
 		wg.Go(func() {
@@ -46,7 +48,8 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 	last := len(s.peers)
 	for k, p := range packets {
 		r.sum.Hostile++
-		votes, ours := make(map[string]int), outcome(replies[last][k])
+		votes := make(map[string]int)
+		ours := outcome(replies[last][k])
 		var all string
 		for i, srv := range s.peers {
 			o := outcome(replies[i][k])

@@ -33,7 +33,8 @@ const signConcurrency = 16
 
 // sign makes Eider sign and then change the zones, and writes the results for the peers.
 func (r *runner) sign(e *peer.Eider, zones []*liveZone) error {
-	errs, slots := make([]error, len(zones)), make(chan struct{}, signConcurrency)
+	errs := make([]error, len(zones))
+	slots := make(chan struct{}, signConcurrency)
 	var wg sync.WaitGroup
 	for i, l := range zones {
 		slots <- struct{}{}
@@ -108,7 +109,9 @@ func (l *liveZone) change(rng *rand.Rand, e *peer.Eider) error {
 		n := min(len(list), 1+rng.IntN(12))
 		part := list[:n]
 		list = list[n:]
-		lines, removed, added := []string{}, []dns.RR{}, []dns.RR{}
+		lines := []string{}
+		removed := []dns.RR{}
+		added := []dns.RR{}
 		needsUpdate := false
 		for _, c := range part {
 			lines = append(lines, c.String())
@@ -157,7 +160,8 @@ func (l *liveZone) diffContent(rrs []dns.RR) string {
 		slices.Sort(list)
 		return list
 	}
-	got, want := lines(rrs), lines(l.zone.Plain)
+	got := lines(rrs)
+	want := lines(l.zone.Plain)
 	for _, line := range got {
 		if !slices.Contains(want, line) {
 			return "unexpected record: " + line
@@ -197,7 +201,7 @@ var verifiers = []struct {
 		for line := range strings.Lines(kinds) {
 			ok = ok && (strings.TrimSpace(line) == "" || strings.Contains(line, "missing glue record") ||
 				// Knot misorders such names (see diff.Rules).
-				strings.Contains(line, "inconsistent NSEC(3) chain") && strings.Contains(zone, `\000`))
+				(strings.Contains(line, "inconsistent NSEC(3) chain") && strings.Contains(zone, `\000`)))
 		}
 		return ok || strings.Contains(out, "failed to run semantic checks") // it cannot parse some names
 	}},

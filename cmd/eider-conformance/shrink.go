@@ -55,7 +55,8 @@ func (r *runner) shrink(f failure) (failure, error) {
 		}
 		switch {
 		case len(found) > 0:
-			keep, best = found[len(found)-1], results[len(found)-1]
+			keep = found[len(found)-1]
+			best = results[len(found)-1]
 		case chunks >= maxVariants && len(steps) <= maxVariants:
 			return best, nil // no single element can be removed
 		default:
@@ -163,7 +164,8 @@ func (r *runner) tryReductions(f failure, k gen.Keep, steps []reduction) (found 
 	var worked []reduction
 	for i, ok := range failed {
 		if ok {
-			found, results = append(found[:0], variants[i]), append(results[:0], fails[i])
+			found = append(found[:0], variants[i])
+			results = append(results[:0], fails[i])
 			worked = append(worked, steps[i])
 		}
 	}
@@ -181,7 +183,8 @@ func (r *runner) tryReductions(f failure, k gen.Keep, steps []reduction) (found 
 	}
 	for i, ok := range failed {
 		if ok {
-			found, results = append(found, together[i]), append(results, fails[i])
+			found = append(found, together[i])
+			results = append(results, fails[i])
 		}
 	}
 	return found, results, nil
@@ -209,7 +212,8 @@ func (r *runner) serveVariants(f failure, variants []gen.Keep) (failed []bool, f
 	}
 	for _, a := range queries {
 		v := r.compare(s, a)
-		failed, fails = append(failed, v.unexplained()), append(fails, failure{a, v})
+		failed = append(failed, v.unexplained())
+		fails = append(fails, failure{a, v})
 	}
 	return failed, fails, nil
 }

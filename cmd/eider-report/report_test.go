@@ -111,7 +111,7 @@ func TestLongReport(t *testing.T) {
 		t.Errorf("%d runs failed (%v)", failed, err)
 	}
 	text, err := os.ReadFile(o.page)
-	if err != nil || !strings.Contains(string(text), "match all: ") && !strings.Contains(string(text), "not run: ") ||
+	if err != nil || (!strings.Contains(string(text), "match all: ") && !strings.Contains(string(text), "not run: ")) ||
 		!strings.Contains(string(text), "rounds, slowest") {
 		t.Errorf("%v\n%s", err, text)
 	}

@@ -63,7 +63,8 @@ func (s *stage) run(ctx context.Context, r request) run {
 	cmd.WaitDelay = time.Minute
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
-	done.took, done.output = time.Since(start), string(out)
+	done.took = time.Since(start)
+	done.output = string(out)
 	done.stats = matching(s.statsLine, done.output)
 	missing := ""
 	if err != nil {
@@ -72,7 +73,8 @@ func (s *stage) run(ctx context.Context, r request) run {
 		}
 		done.outcome = failedRun
 		if missing != "" {
-			done.outcome, done.stats = notRun, []string{missing}
+			done.outcome = notRun
+			done.stats = []string{missing}
 		}
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			done.output += fmt.Sprintf("\ntimed out after %v\n", done.took.Round(time.Second))

@@ -198,7 +198,8 @@ func TestAdviceSolvesTheProblemAndChangesNothingElse(t *testing.T) {
 				}
 			}
 			out, _ := n.paste(expand("eider " + tt.trigger))
-			before, advice := n.records(), n.suggestion(out, "eider "+tt.advice)
+			before := n.records()
+			advice := n.suggestion(out, "eider "+tt.advice)
 			if placeholder, value, ok := strings.Cut(tt.fill, "="); ok {
 				advice = strings.Replace(advice, placeholder, expand(value), 1)
 			}
@@ -329,7 +330,8 @@ func TestTransferRemovesOnlyLocalRecordsThatCannotStay(t *testing.T) {
 			}
 			return list
 		}
-		before, transfer := local(), n.file(zoneStart+tt.transfer)
+		before := local()
+		transfer := n.file(zoneStart + tt.transfer)
 		var out string
 		check(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
 			out, _ = n.paste("eider zone replace --from-transfer " + zone + " " + transfer)

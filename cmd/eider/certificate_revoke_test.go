@@ -81,7 +81,8 @@ func TestExtendedRevokedCertificate(t *testing.T) {
 
 func TestExtendedRestoreRevokesOthersAlongWithItsCaller(t *testing.T) {
 	t.Parallel()
-	old, r := startRemoteCluster(t), startRemoteCluster(t)
+	old := startRemoteCluster(t)
+	r := startRemoteCluster(t)
 	old.run("eider certificate revoke bob --timeout 1m")
 	old.run("eider certificate revoke alice --timeout 1m")
 	backup := filepath.Join(r.laptop, "backup")

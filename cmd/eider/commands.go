@@ -81,7 +81,8 @@ func prepareCommands(prefix string, commands []*cli.Command) {
 		cmd.OnUsageError = syntax.OnUsageError
 		cmd.Aliases = slices.Concat(cmd.Aliases, formerNames[name])
 		if len(cmd.Subcommands) == 0 { // cli would take the argument "h" for a request for help
-			cmd.HideHelpCommand, cmd.CustomHelpTemplate = true, cli.CommandHelpTemplate
+			cmd.HideHelpCommand = true
+			cmd.CustomHelpTemplate = cli.CommandHelpTemplate
 		} else if !cmdline.IsGroup(cmd) {
 			cmd.Action = syntax.SuggestingVerbs(cmd.Action)
 		}

@@ -25,7 +25,9 @@ func TestExtendedCompletionRunsNoCommand(t *testing.T) {
 		t.Errorf("completion ran %q", line)
 		return nil
 	}
-	app.Action, app.Before, app.After = forbidden, forbidden, forbidden
+	app.Action = forbidden
+	app.Before = forbidden
+	app.After = forbidden
 	starts := [][]string{nil, {"--version"}, {"-n", "0", "-c", "none.json"}, {"bogus"}}
 	for _, first := range []string{"help", "--", "--json"} {
 		starts = append(starts, []string{first, "version"}, []string{first, "zone", "delete"})
@@ -33,7 +35,9 @@ func TestExtendedCompletionRunsNoCommand(t *testing.T) {
 	var walk func(path []string, commands []*cli.Command)
 	walk = func(path []string, commands []*cli.Command) {
 		for _, cmd := range commands {
-			cmd.Action, cmd.Before, cmd.After = forbidden, forbidden, forbidden
+			cmd.Action = forbidden
+			cmd.Before = forbidden
+			cmd.After = forbidden
 			for _, name := range cmd.Names() {
 				starts = append(starts, slices.Concat(path, []string{name}))
 			}

@@ -186,7 +186,8 @@ func TestTourContainsAllCommandsWithContext(t *testing.T) {
 // that is empty.
 func (r *remoteCluster) runStep(step tourStep, word, wantError string) time.Duration {
 	r.t.Helper()
-	line, start := strings.ReplaceAll(step.line, "%", word), time.Now()
+	line := strings.ReplaceAll(step.line, "%", word)
+	start := time.Now()
 	out, err := r.try(line)
 	if (err != nil) != (wantError != "") || !strings.Contains(out, wantError) {
 		r.t.Errorf("%s: %v, want error %q:\n%s", line, err, wantError, out)
@@ -246,14 +247,16 @@ func TestMeasureCommandsWithOneFailedNode(t *testing.T) {
 	r := startRemoteCluster(t)
 	for i, f := range failures {
 		repair := r.failNode(f)
-		slowest, slowestLine := time.Duration(0), ""
+		slowest := time.Duration(0)
+		slowestLine := ""
 		for _, step := range commandTour {
 			took := r.runStep(step, fmt.Sprintf("tour%d", i), step.refusal)
 			if took > 5*time.Second {
 				t.Errorf("%+v: %s took %v", f, step.line, took)
 			}
 			if took > slowest {
-				slowest, slowestLine = took, step.line
+				slowest = took
+				slowestLine = step.line
 			}
 		}
 		t.Logf("%+v: the slowest of %d commands took %v: %s", f, len(commandTour), slowest.Round(time.Millisecond), slowestLine)
@@ -298,7 +301,8 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 		running.Go(func() {
 			for i := started.Add(2); i <= changes; i = started.Add(2) {
 				for _, verb := range []string{"add", "remove"} {
-					line, start := fmt.Sprintf("eider record %s h%d.example.test A 192.0.2.1 --timeout 30s", verb, i), time.Now()
+					line := fmt.Sprintf("eider record %s h%d.example.test A 192.0.2.1 --timeout 30s", verb, i)
+					start := time.Now()
 					if out, err := r.try(line + " --context all"); err != nil || !strings.HasPrefix(out, "OK ") {
 						t.Errorf("%s: %v\n%s", line, err, out)
 					}

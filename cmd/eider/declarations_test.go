@@ -209,7 +209,8 @@ func TestBackupAndRestoreFollowDeclarations(t *testing.T) {
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	check(t, err)
 	t.Cleanup(func() { silent.Close() })
-	source, target := startTestNode(t), startTestNode(t)
+	source := startTestNode(t)
+	target := startTestNode(t)
 	for kind := range slots.Kinds() {
 		_, view := source.backUp()
 		source.mustPropose(addSampleEntry(t, kind, view))
@@ -234,9 +235,10 @@ func TestBackupAndRestoreFollowDeclarations(t *testing.T) {
 		}
 	}
 	for n, apex := range zones {
-		got, want := restored.ZoneSetting(apex, n), saved.ZoneSetting(apex, n)
+		got := restored.ZoneSetting(apex, n)
+		want := saved.ZoneSetting(apex, n)
 		isRewritten := n == record.ZoneRefresh || n == record.ZoneGuard // they contain times or the author
-		if want == nil || got == nil || !isRewritten && !bytes.Equal(got, want) {
+		if want == nil || got == nil || (!isRewritten && !bytes.Equal(got, want)) {
 			t.Errorf("%s is %q in the backup, and %q after the restore", zoneconfig.SettingKey(n), want, got)
 		}
 	}

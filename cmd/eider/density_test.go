@@ -61,7 +61,8 @@ func eachSource(t *testing.T, visit func(name, text string)) {
 }
 
 func TestUnracedLinesAreShort(t *testing.T) {
-	total, long := 0, 0
+	total := 0
+	long := 0
 	eachSource(t, func(name, text string) {
 		inCodeBlock := false
 		for i, line := range strings.Split(text, "\n") {

@@ -72,7 +72,8 @@ func wrapOption(names, description string, isRepeatable bool, width int) (lines 
 		description += "; repeatable"
 	}
 	if len(names)+2 > optionIndent {
-		lines, names = []string{names}, ""
+		lines = []string{names}
+		names = ""
 	}
 	indent := strings.Repeat(" ", optionIndent)
 	return append(lines, output.Fill(strings.Fields(description), names+indent[len(names):], indent, "", width)...)

@@ -38,7 +38,8 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 func runApp(ctx context.Context, app *cli.App, args []string) int {
 	stdout := &output.EscapingWriter{Out: output.Unescaped(app.Writer)}
 	stderr := &output.EscapingWriter{Out: output.Unescaped(app.ErrWriter)}
-	app.Writer, app.ErrWriter = stdout, stderr
+	app.Writer = stdout
+	app.ErrWriter = stderr
 	defer stdout.Flush()
 	defer stderr.Flush()
 	if len(args) > 1 && args[len(args)-1] == completion.Flag {

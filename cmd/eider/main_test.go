@@ -210,7 +210,7 @@ func TestMisleadingArgumentsAreReported(t *testing.T) {
 		if _, err := syntax.Normalize(newApp(nil, nil, &out), args); err != nil {
 			out.WriteString(err.Error())
 		}
-		if got := out.String(); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := out.String(); !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}

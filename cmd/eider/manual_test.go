@@ -201,7 +201,8 @@ func TestArchitectureListsEveryJob(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	addsJob, found := regexp.MustCompile(`\b[jJ]obs\.Add\("([^"]+)"`), 0
+	addsJob := regexp.MustCompile(`\b[jJ]obs\.Add\("([^"]+)"`)
+	found := 0
 	for dir := range allowedImports {
 		files, _ := fs.Glob(os.DirFS("../.."), dir+"/*.go")
 		for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
@@ -261,7 +262,7 @@ func TestNamedFiles(t *testing.T) {
 		if d.IsDir() && (d.Name() == "bin" || d.Name() == "eider-data" || d.Name() == ".git") {
 			return fs.SkipDir
 		}
-		if d.IsDir() || d.Name() != "DESIGN.md" && !isManualPage(page) {
+		if d.IsDir() || (d.Name() != "DESIGN.md" && !isManualPage(page)) {
 			return nil
 		}
 		text, err := fs.ReadFile(root, page)
@@ -297,7 +298,8 @@ var (
 
 // The commands and options in the manual exist.
 func TestNamedCommands(t *testing.T) {
-	app, checked := newApp(nil, nil, nil), 0
+	app := newApp(nil, nil, nil)
+	checked := 0
 	for _, page := range manualPages(t) {
 		text, err := os.ReadFile("../../" + page)
 		if err != nil {
@@ -333,14 +335,16 @@ func commandLineError(app *cli.App, words []string) string {
 			words = slices.Concat(words[:1], names, rest)
 		}
 	}
-	commands, flags := app.Commands, []cli.Flag{cli.HelpFlag}
+	commands := app.Commands
+	flags := []cli.Flag{cli.HelpFlag}
 	at := 1
 	for ; at < len(words) && !strings.HasPrefix(words[at], "-"); at++ {
 		i := slices.IndexFunc(commands, func(c *cli.Command) bool { return c.HasName(words[at]) })
 		if i < 0 {
 			break
 		}
-		flags, commands = append(commands[i].Flags, cli.HelpFlag), commands[i].Subcommands
+		flags = append(commands[i].Flags, cli.HelpFlag)
+		commands = commands[i].Subcommands
 	}
 	switch {
 	case at == 1 && len(words) > 1 && !strings.HasPrefix(words[1], "-"):
@@ -352,7 +356,7 @@ func commandLineError(app *cli.App, words []string) string {
 	}
 	for _, word := range words[at:] {
 		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
-		if !strings.HasPrefix(word, "-") || name == "" || name[0] >= '0' && name[0] <= '9' {
+		if !strings.HasPrefix(word, "-") || name == "" || (name[0] >= '0' && name[0] <= '9') {
 			continue
 		}
 		if !slices.ContainsFunc(flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) }) {
@@ -363,7 +367,7 @@ func commandLineError(app *cli.App, words []string) string {
 }
 
 func isManualPage(name string) bool {
-	return name == "README.md" || strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md"
+	return name == "README.md" || (strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md")
 }
 
 func manualPages(t *testing.T) (names []string) {

@@ -63,7 +63,8 @@ func stringLiteral(n ast.Node) (string, bool) {
 
 // Commands and options suggested by messages exist.
 func TestUnracedCommandsInMessages(t *testing.T) {
-	app, checked := newApp(nil, nil, nil), 0
+	app := newApp(nil, nil, nil)
+	checked := 0
 	inspectProduct(t, func(at token.Position, n ast.Node) {
 		text, ok := stringLiteral(n)
 		if !ok {
@@ -124,7 +125,8 @@ func firstColumn(t *testing.T, page string) (spans []string) {
 }
 
 func TestUnracedManualListsEveryWarningAndError(t *testing.T) {
-	documented, used := firstColumn(t, "reference/log-messages.md"), map[string]bool{}
+	documented := firstColumn(t, "reference/log-messages.md")
+	used := map[string]bool{}
 	inspectProduct(t, func(at token.Position, n ast.Node) {
 		message, ok := logMessage(n)
 		if !ok {

@@ -78,9 +78,11 @@ func TestPreviewEqualsEffect(t *testing.T) {
 		if !predicts(r, preview, done) {
 			fail("request: %d %s\npredicted result: %s\nactual result:    %s", done.status, done.text, preview.result, done.result)
 		}
-		predicted, actual := before.after(&preview.effect).withoutHiddenComments(before, after), after.withoutHiddenComments(before, after)
+		predicted := before.after(&preview.effect).withoutHiddenComments(before, after)
+		actual := after.withoutHiddenComments(before, after)
 		if r.isLimited() { // its differences have no attributes
-			predicted, actual = predicted.served(), actual.served()
+			predicted = predicted.served()
+			actual = actual.served()
 		}
 		if !maps.Equal(predicted, actual) {
 			fail("request: %d %s\npredicted (-) and actual (+) state:\n%s", done.status, done.text, predicted.differences(actual))
@@ -98,7 +100,8 @@ func TestPreviewEqualsEffect(t *testing.T) {
 		case done.status == exit.Failed || done.status >= http.StatusBadRequest:
 			counts[kind+" refused"]++
 		}
-		before, serials = after, afterSerials
+		before = after
+		serials = afterSerials
 	}
 	t.Log(counts)
 	if want := 14; len(counts) < want && *previewSteps >= 300 {
@@ -109,7 +112,8 @@ func TestPreviewEqualsEffect(t *testing.T) {
 // unlistedOverrides repeats a refused dry run of a command with the overrides that it lists, and
 // returns those that only the second one lists.
 func (p *previewTest) unlistedOverrides(r request, first outcome) []effects.Override {
-	listed, kinds := first.effect.Overrides, map[string]bool{}
+	listed := first.effect.Overrides
+	kinds := map[string]bool{}
 	if first.status != exit.Failed || len(listed) == 0 || !slices.Contains([]string{"add", "set", "remove", "ttl", "replace"}, r.args[1]) {
 		return nil
 	}
@@ -125,7 +129,7 @@ func (p *previewTest) unlistedOverrides(r request, first outcome) []effects.Over
 // predicts reports whether a dry run has the status and the result of its request.
 func predicts(r request, preview, done outcome) bool {
 	if done.status == http.StatusNoContent { // the PowerDNS API has no result, and hides conflicts of limited writers
-		return preview.status == http.StatusOK || preview.status == http.StatusConflict && r.isLimited()
+		return preview.status == http.StatusOK || (preview.status == http.StatusConflict && r.isLimited())
 	}
 	return preview.status == done.status && preview.result == done.result
 }
@@ -144,13 +148,15 @@ func newPreviewTest(t *testing.T) *previewTest {
 	p.must(err)
 	t.Cleanup(func() { unused.Close() })
 	p.forbiddenPool = fmt.Sprintf("127.0.0.1 check=tcp:%d", unused.Addr().(*net.TCPAddr).Port)
-	driver, n := &inProcess{t, c.Config, map[string]func(){}}, c.Nodes[0]
+	driver := &inProcess{t, c.Config, map[string]func(){}}
+	n := c.Nodes[0]
 	if out, status := driver.Run("key", "init-secret", "-c", c.Config); status != exit.OK {
 		t.Fatal(out)
 	}
 	p.must(driver.Start(n))
 	t.Cleanup(func() { driver.Stop(n) })
-	p.node, p.httpAddr = client.New(n.Socket), n.HTTP
+	p.node = client.New(n.Socket)
+	p.httpAddr = n.HTTP
 	t.Cleanup(p.node.Close)
 	p.must(eidertest.Until("the node is the leader", func() bool {
 		st, err := p.node.Status(t.Context())
@@ -199,7 +205,8 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 	if r.args == nil {
 		return p.sendHTTP(r, isDryRun)
 	}
-	args, isSync := slices.Clone(r.args), r.args[1] == "sync"
+	args := slices.Clone(r.args)
+	isSync := r.args[1] == "sync"
 	if isDryRun {
 		args = append(args, "--dry-run")
 	} else if isSync {
@@ -235,7 +242,8 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 
 // effectOf runs a command in a sandbox, and returns its effect.
 func (p *previewTest) effectOf(r request, isSync bool) client.Effect {
-	sandbox, args := new(connect.SandboxRequest), r.args
+	sandbox := new(connect.SandboxRequest)
+	args := r.args
 	if isSync {
 		args = append(slices.Clone(args), "--yes")
 	}
@@ -260,9 +268,11 @@ func (p *previewTest) sendHTTP(r request, isDryRun bool) outcome {
 	if isDryRun {
 		q.Set("dry_run", "1")
 	}
-	host, transport := client.Host, http.RoundTripper(p.node)
+	host := client.Host
+	transport := http.RoundTripper(p.node)
 	if r.token != "" {
-		host, transport = p.httpAddr, http.DefaultTransport
+		host = p.httpAddr
+		transport = http.DefaultTransport
 	}
 	req, err := http.NewRequestWithContext(p.t.Context(), r.method, "http://"+host+r.path+"?"+q.Encode(), strings.NewReader(body))
 	p.must(err)

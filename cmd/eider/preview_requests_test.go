@@ -118,7 +118,8 @@ func (p *previewTest) lines(zone string) request {
 	var lines []string
 	for range 1 + p.random.IntN(4) {
 		r := p.record(zone)
-		whole, set := strings.Join(r.words(), " "), r.name+" "+r.rrtype
+		whole := strings.Join(r.words(), " ")
+		set := r.name + " " + r.rrtype
 		lines = append(lines, pick(p, "ADD: "+whole, "ADD: "+whole, "SET: "+whole, "REMOVE: "+set, "TTL: "+set+" "+r.ttl))
 	}
 	if p.oneIn(2) {
@@ -158,7 +159,8 @@ func (p *previewTest) recentChange() history.ChangeEntry {
 
 func (p *previewTest) undo(string) request {
 	e := p.recentChange()
-	change, serial := strconv.FormatUint(e.Change, 10), strconv.FormatUint(uint64(e.From), 10)
+	change := strconv.FormatUint(e.Change, 10)
+	serial := strconv.FormatUint(uint64(e.From), 10)
 	if e.Start || e.Deleted || e.Again { // keep the zones, and the signing of signedZone
 		return p.zoneCommand(e.Zone)
 	}
@@ -172,15 +174,17 @@ func (p *previewTest) undo(string) request {
 }
 
 func (p *previewTest) zoneFile(zone string) string {
-	text, names := previewFileHeader, map[string]randomRecord{}
+	text := previewFileHeader
+	names := map[string]randomRecord{}
 	for range p.random.IntN(6) {
 		r := p.record(zone)
 		first, seen := names[r.name]
 		if !seen {
-			names[r.name], first = r, r
+			names[r.name] = r
+			first = r
 		}
 		r.ttl = first.ttl
-		if !seen || first.rrtype == "A" && (r.rrtype == "A" || r.rrtype == "TXT") {
+		if !seen || (first.rrtype == "A" && (r.rrtype == "A" || r.rrtype == "TXT")) {
 			text += strings.Join(r.words(), " ") + pick(p, "", "", "", " ; owner=ci") + "\n"
 		}
 	}

@@ -49,7 +49,9 @@ func (f facts) addRecord(zone string, r history.Record) {
 
 // readFacts returns the state of the node, and the serials of its zones.
 func (p *previewTest) readFacts() (facts, map[string]uint32) {
-	f, serials, ctx := facts{}, map[string]uint32{}, p.t.Context()
+	f := facts{}
+	serials := map[string]uint32{}
+	ctx := p.t.Context()
 	_, err := p.node.Zones(ctx, func(z client.ZoneInfo) error {
 		serials[z.Zone], f[fact{zone: z.Zone, kind: zoneFact}] = z.Serial, attributes{}
 		return nil

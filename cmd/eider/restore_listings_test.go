@@ -165,7 +165,8 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	check(t, err)
 	n.mustPropose(record.Change{Ops: []record.Op{disable}})
 	_, view := n.backUp()
-	sessions, until := slots.KindOf(record.SettingSession), time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	sessions := slots.KindOf(record.SettingSession)
+	until := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 	edit := sessions.Edit(view)
 	edit.Write(sessions.First, fmt.Appendf(nil, `{"id":"0123abcd","until":%q,"session":{"k":"link","n":"operator","u":%[1]q}}`, until))
 	edit.SetUsed(sessions, 1)
@@ -207,7 +208,8 @@ func (l *listing) unexplained(out, restoreOutput string) string {
 	lines := strings.SplitAfter(out, "\n")
 	var masks []*regexp.Regexp
 	for _, m := range notRestoredLine.FindAllStringSubmatch(restoreOutput, -1) {
-		kind, names := m[1], strings.Split(m[2], ", ")
+		kind := m[1]
+		names := strings.Split(m[2], ", ")
 		if kind == l.whole {
 			return ""
 		}

@@ -98,7 +98,8 @@ func TestCLIAndAPIHaveTheSameChecks(t *testing.T) {
 	if eidertest.Signed() {
 		t.Skip("decides itself which zones are signed")
 	}
-	byCLI, byAPI := newPreviewTest(t), newPreviewTest(t)
+	byCLI := newPreviewTest(t)
+	byAPI := newPreviewTest(t)
 	peer, err := net.ListenPacket("udp", "127.0.0.1:0") // a primary and secondary that never responds
 	byCLI.must(err)
 	defer peer.Close()
@@ -122,8 +123,9 @@ func TestCLIAndAPIHaveTheSameChecks(t *testing.T) {
 					t.Errorf("%s (dry run: %v): want %q\nCLI: %q\nAPI: %q", in.command, isDryRun, in.says, command, request)
 				}
 			}
-			state, other := byAPI.listConfiguration(), byCLI.listConfiguration()
-			isExpected := isDryRun && state == before || !isDryRun && strings.Contains(state, in.stored)
+			state := byAPI.listConfiguration()
+			other := byCLI.listConfiguration()
+			isExpected := (isDryRun && state == before) || (!isDryRun && strings.Contains(state, in.stored))
 			if state != other || !isExpected {
 				t.Fatalf("%s (dry run: %v): want %q\nCLI:\n%s\nAPI:\n%s", in.command, isDryRun, in.stored, other, state)
 			}

@@ -89,11 +89,14 @@ func reasonError(app *cli.App, message string) string {
 }
 
 func TestUnracedOnlyPackageSuggestFillsCommands(t *testing.T) {
-	app, checked, templates := newApp(nil, nil, nil), map[ast.Node]bool{}, 0
+	app := newApp(nil, nil, nil)
+	checked := map[ast.Node]bool{}
+	templates := 0
 	var markOperands func(e ast.Expr)
 	markOperands = func(e ast.Expr) {
 		if sum, ok := e.(*ast.BinaryExpr); ok {
-			checked[sum.X], checked[sum.Y] = true, true
+			checked[sum.X] = true
+			checked[sum.Y] = true
 			markOperands(sum.X)
 			markOperands(sum.Y)
 		}

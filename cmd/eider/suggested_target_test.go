@@ -17,7 +17,8 @@ import (
 // inCommand returns the result of do with the context of a command line, without running the command.
 func inCommand(t *testing.T, line string, stdout io.Writer, do func(*cli.Context) string) (result string) {
 	t.Helper()
-	app, words := newApp(nil, stdout, io.Discard), strings.Fields(line)
+	app := newApp(nil, stdout, io.Discard)
+	words := strings.Fields(line)
 	command, _, _ := cmdline.FindCommand(app, words)
 	command.Action = func(c *cli.Context) error {
 		result = do(c)

@@ -59,7 +59,8 @@ func (a *attack) start(ctx context.Context, connections int) error {
 			c.Close()
 		}
 	})
-	a.conns, a.dialSlots = make([]atomic.Pointer[net.TCPConn], connections), make(chan struct{}, attackDialers)
+	a.conns = make([]atomic.Pointer[net.TCPConn], connections)
+	a.dialSlots = make(chan struct{}, attackDialers)
 	for i := range connections {
 		a.running.Go(func() { a.holdConnection(ctx, i) })
 	}

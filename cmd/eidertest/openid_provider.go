@@ -71,7 +71,11 @@ func (p *Provider) Close() { _ = p.server.Close() }
 func (p *Provider) Is(claims map[string]any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.claims, p.userInfoClaims, p.denyReason, p.tamper, p.useUnknownKey = claims, nil, "", nil, false
+	p.claims = claims
+	p.userInfoClaims = nil
+	p.denyReason = ""
+	p.tamper = nil
+	p.useUnknownKey = false
 }
 
 // TellsLater sets claims that only the UserInfo endpoint returns.
@@ -93,7 +97,8 @@ func (p *Provider) Denies(reason string) {
 func (p *Provider) Spoils(useUnknownKey bool, tamper func(claims map[string]any)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.useUnknownKey, p.tamper = useUnknownKey, tamper
+	p.useUnknownKey = useUnknownKey
+	p.tamper = tamper
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {
@@ -160,7 +165,8 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 	id, secret, ok := r.BasicAuth()
 	if !ok {
-		id, secret = r.PostFormValue("client_id"), r.PostFormValue("client_secret")
+		id = r.PostFormValue("client_id")
+		secret = r.PostFormValue("client_secret")
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -38,16 +38,20 @@ func (n *Node) Start(args ...string) error {
 	if n.out == nil {
 		n.out = newOutput()
 	}
-	cmd.Stdout, cmd.Stderr = n.out, &n.out.stderr
+	cmd.Stdout = n.out
+	cmd.Stderr = &n.out.stderr
 	if err := StartBound(cmd); err != nil {
 		return err
 	}
 	exited := make(chan struct{})
-	n.cmd, n.stdin, n.exited = cmd, stdin, exited
+	n.cmd = cmd
+	n.stdin = stdin
+	n.exited = exited
 	go func() {
 		err := cmd.Wait()
 		n.mu.Lock()
-		n.cmd, n.status = nil, err
+		n.cmd = nil
+		n.status = err
 		n.mu.Unlock()
 		close(exited)
 	}()

@@ -86,7 +86,7 @@ func (t Transport) Encrypted() bool { return t >= TLS }
 // Pads reports whether a response with an OPT record is padded: always over QUIC (RFC 9250 section
 // 5.4), over TLS and HTTPS if the query was padded (RFC 8467 section 4), and never in plain text
 // (RFC 7830 section 6).
-func (t Transport) Pads(queryPadded bool) bool { return t == QUIC || queryPadded && t.Encrypted() }
+func (t Transport) Pads(queryPadded bool) bool { return t == QUIC || (queryPadded && t.Encrypted()) }
 
 // Client describes a client: its address, its verified TSIG key, its login over HTTP, and whether
 // the connection is encrypted.
@@ -177,7 +177,7 @@ func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record
 		if r.Token == AnyToken {
 			client.Token = owner.String()
 		}
-		if r.Allow&op != 0 && (r.coversRRset(client, owner, t) || r.isMachineSelf() && r.coversMachineAt(owner, t)) {
+		if r.Allow&op != 0 && (r.coversRRset(client, owner, t) || (r.isMachineSelf() && r.coversMachineAt(owner, t))) {
 			out = append(out, *r)
 		}
 	}
@@ -382,7 +382,7 @@ func (r *Rule) matchesPrincipal(client Client) bool {
 }
 
 func (r *Rule) allowsClient(client Client, op Operation) bool {
-	if r.Allow&op == 0 || r.TLS && !client.TLS || r.principalCount() == 0 && len(r.Prefixes) == 0 || !r.matchesPrincipal(client) {
+	if r.Allow&op == 0 || (r.TLS && !client.TLS) || (r.principalCount() == 0 && len(r.Prefixes) == 0) || !r.matchesPrincipal(client) {
 		return false
 	}
 	from := client.From.Unmap()
@@ -392,7 +392,7 @@ func (r *Rule) allowsClient(client Client, op Operation) bool {
 // appliesToZone reports whether the rule can apply to names in a zone. This matters for EveryZone
 // with an owner.
 func (r *Rule) appliesToZone(zone record.Name) bool {
-	return r.Zone != EveryZone || r.Owner == "" || r.Owner.In(zone) || r.Match != MatchExact && zone.In(r.Owner)
+	return r.Zone != EveryZone || r.Owner == "" || r.Owner.In(zone) || (r.Match != MatchExact && zone.In(r.Owner))
 }
 
 // appliesTo is appliesToZone for one client. A rule for the name of a token or machine neither
@@ -404,13 +404,13 @@ func (r *Rule) appliesTo(client Client, zone record.Name) bool {
 	}
 	if r.isMachineSelf() {
 		host := client.Principal.Host()
-		return host != "" && (host.In(zone) || zone.IsReverse() && r.isForOwnPTRs())
+		return host != "" && (host.In(zone) || (zone.IsReverse() && r.isForOwnPTRs()))
 	}
 	return r.appliesToZone(zone)
 }
 
 func (r *Rule) coversRRset(client Client, owner record.Name, t record.Type) bool {
-	return (len(r.Types) == 0 && !t.Local() || slices.Contains(r.Types, t)) && r.coversName(client, owner)
+	return ((len(r.Types) == 0 && !t.Local()) || slices.Contains(r.Types, t)) && r.coversName(client, owner)
 }
 
 func (r *Rule) coversName(client Client, owner record.Name) bool {
@@ -457,7 +457,8 @@ func ParseOwner(s string) (Match, record.Name, error) {
 	case s == "self":
 		return MatchSelf, "", nil
 	case !ok:
-		match, text = string(MatchExact), s
+		match = string(MatchExact)
+		text = s
 	}
 	name, err := record.ParseName(text)
 	if err != nil {

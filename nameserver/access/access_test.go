@@ -339,7 +339,8 @@ func TestMappedPrefixes(t *testing.T) {
 // A rule for TLS denies all operations over other transports.
 func TestRuleWithTLS(t *testing.T) {
 	f := newFixture(t)
-	zone, from := record.MustName("example.org."), netip.MustParseAddr("192.0.2.1")
+	zone := record.MustName("example.org.")
+	from := netip.MustParseAddr("192.0.2.1")
 	rule := Rule{
 		Zone:     zone,
 		Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")},
@@ -392,7 +393,8 @@ func TestOperations(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	zone, open := record.MustName("example.org."), record.MustName("open.test.")
+	zone := record.MustName("example.org.")
+	open := record.MustName("open.test.")
 	prefix := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
 	for _, r := range []Rule{
 		{Zone: zone, Key: record.MustName("k."), Allow: Transfer | Query},
@@ -405,7 +407,8 @@ func TestOperations(t *testing.T) {
 	}
 	s := f.snapshot(NewCache(f.Secret))
 	guards := s.Guards(nil)
-	near, far := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("198.51.100.1")
+	near := netip.MustParseAddr("192.0.2.1")
+	far := netip.MustParseAddr("198.51.100.1")
 	for _, from := range []netip.Addr{near, far} {
 		for _, key := range []record.Name{"", record.MustName("k."), record.MustName("other.")} {
 			for _, z := range []record.Name{zone, open, record.MustName("a.example.org.")} {
@@ -444,7 +447,8 @@ func TestOperations(t *testing.T) {
 // section 7).
 func TestCatalogZonesAreRestricted(t *testing.T) {
 	f := newFixture(t)
-	cat, bare := record.MustName("Cat.test."), record.MustName("bare.test.")
+	cat := record.MustName("Cat.test.")
+	bare := record.MustName("bare.test.")
 	_, err := f.AddKey(t.Context(),
 		&tsig.Key{Name: record.MustName("k."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: []byte("0123456789abcdef0123456789abcdef")})
 	if err != nil {
@@ -502,7 +506,8 @@ func TestEveryZone(t *testing.T) {
 	if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
 		t.Fatal(err)
 	}
-	zone, other := record.MustName("example.org."), record.MustName("other.test.")
+	zone := record.MustName("example.org.")
+	other := record.MustName("other.test.")
 	for _, r := range []Rule{
 		{Zone: EveryZone, Key: record.MustName("k."), Allow: Transfer},
 		{Zone: zone, Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}, Allow: Transfer},
@@ -545,7 +550,8 @@ func TestEveryZone(t *testing.T) {
 
 // A rule with a token only applies to that token, and no other rules apply to it.
 func TestTokenRules(t *testing.T) {
-	zone, name := record.MustName("example.org."), record.MustName("_acme-challenge.example.org.")
+	zone := record.MustName("example.org.")
+	name := record.MustName("_acme-challenge.example.org.")
 	here := netip.MustParsePrefix("127.0.0.0/8")
 	s := newSnapshot([]*Rule{
 		{Zone: zone, Token: "acme", Allow: Update, Match: MatchSubtree, Owner: name, Types: []record.Type{record.TypeTXT}},
@@ -582,7 +588,8 @@ func TestTokenRules(t *testing.T) {
 // A rule for a user or group only applies to them, and no other rules apply to them.
 func TestUserRules(t *testing.T) {
 	f := newFixture(t)
-	zone, name := record.MustName("example.com."), record.MustName("www.example.com.")
+	zone := record.MustName("example.com.")
+	name := record.MustName("www.example.com.")
 	for _, r := range []Rule{
 		{Zone: zone, Person: "carol", Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeA}},
 		{Zone: zone, Group: "web team", Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeTXT}},
@@ -598,7 +605,8 @@ func TestUserRules(t *testing.T) {
 	}
 	v := f.store.View()
 	defer v.Close()
-	s, from := NewCache(f.Secret).At(v), netip.MustParseAddr("192.0.2.1")
+	s := NewCache(f.Secret).At(v)
+	from := netip.MustParseAddr("192.0.2.1")
 	for _, tt := range []struct {
 		rule  string
 		who   Client

@@ -53,7 +53,8 @@ func (c *Cache) At(view Reader) *Snapshot {
 		c.decoders = &decoders{}
 	}
 	s := newSnapshot(c.decoders.rules.Read(&ruleList.Kind, view, decodeEffectiveRule))
-	s.counter, s.createdAt = bytes.Clone(view.Setting(record.SettingAccess)), time.Now()
+	s.counter = bytes.Clone(view.Setting(record.SettingAccess))
+	s.createdAt = time.Now()
 	c.readKeys(view, s)
 	c.current.Store(s)
 	return s
@@ -73,7 +74,8 @@ func (c *Cache) readKeys(view Reader, s *Snapshot) {
 		}
 		return nil
 	})
-	s.keys, s.undecryptableKeys = make(map[record.Name]*tsig.Key, len(keys)), map[record.Name]struct{}{}
+	s.keys = make(map[record.Name]*tsig.Key, len(keys))
+	s.undecryptableKeys = map[record.Name]struct{}{}
 	for _, k := range keys {
 		if k == nil {
 			continue
@@ -81,7 +83,8 @@ func (c *Cache) readKeys(view Reader, s *Snapshot) {
 		if k.opened == nil {
 			var err error
 			if k.opened, err = c.secret.open(k.sealed); err != nil {
-				k.opened, s.undecryptableKeys[k.sealed.name] = nil, struct{}{}
+				k.opened = nil
+				s.undecryptableKeys[k.sealed.name] = struct{}{}
 				continue
 			}
 		}

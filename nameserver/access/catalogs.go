@@ -104,7 +104,7 @@ func (g *Guards) IsPrimaryOf(client Client, apexKey []byte) bool {
 		return false
 	}
 	for _, p := range g.settings.primaries[string(apexKey)] {
-		if p.Key != "" && p.Key == client.Key || p.Key == "" && p.From == client.From {
+		if (p.Key != "" && p.Key == client.Key) || (p.Key == "" && p.From == client.From) {
 			return true
 		}
 	}

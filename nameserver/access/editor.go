@@ -269,7 +269,7 @@ func (e *Editor) RemoveRuleIf(ctx context.Context, id int, apex *record.Name, is
 	return e.edit(ctx, func(edit *slots.Edit) error {
 		value := ruleValue(edit, id)
 		r, isValid := ruleList.Decode(value)
-		matches := isExpected == nil || isValid && isExpected(&r)
+		matches := isExpected == nil || (isValid && isExpected(&r))
 		switch {
 		case value != nil && !matches:
 			return fmt.Errorf("cannot remove rule %d: %w", id, ErrOtherRule)

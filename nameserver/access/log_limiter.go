@@ -15,6 +15,7 @@ type LogLimiter struct{ last atomic.Int64 }
 
 // Allow reports whether a line may be logged at this time.
 func (s *LogLimiter) Allow(at time.Time) bool {
-	now, last := at.UnixNano(), s.last.Load()
+	now := at.UnixNano()
+	last := s.last.Load()
 	return (now-last >= int64(minLogInterval) || now < last) && s.last.CompareAndSwap(last, now)
 }

@@ -83,7 +83,7 @@ func (p Principal) Host() record.Name {
 		text = account + "." + realm
 	}
 	isSpecial := func(c rune) bool {
-		return c > unicode.MaxASCII || !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("-_.", c)
+		return c > unicode.MaxASCII || (!unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("-_.", c))
 	}
 	host := TokenHost(text)
 	if host == "" || strings.ContainsFunc(text, isSpecial) || strings.Contains("."+text, "._") || host.IsReverse() {
@@ -106,7 +106,7 @@ func (r *Rule) KerberosRealm() string {
 func (r *Rule) isMachineSelf() bool { return r.Match == MatchSelf && r.UsesKerberos() }
 
 func (r *Rule) matchesKerberos(p Principal) bool {
-	return p != "" && (r.Realm == p.Realm() || r.Principal != "" && (r.Principal == p || r.Principal == p.pattern()))
+	return p != "" && (r.Realm == p.Realm() || (r.Principal != "" && (r.Principal == p || r.Principal == p.pattern())))
 }
 
 // isForOwnPTRs reports whether the rule lets machines write PTR records that point to their own names.
@@ -125,10 +125,11 @@ func (r *Rule) coversOwnPTRs(name record.Name) bool {
 
 // coversMachineAt reports whether a rule with MatchSelf lets any machine write an RRset.
 func (r *Rule) coversMachineAt(name record.Name, t record.Type) bool {
-	host, realm := strings.TrimSuffix(name.String(), "."), r.KerberosRealm()
+	host := strings.TrimSuffix(name.String(), ".")
+	realm := r.KerberosRealm()
 	label, _, _ := strings.Cut(host, ".")
 	machines := []Principal{r.Principal, Principal(hostService + host + "@" + realm), Principal(label + "$@" + realm).Canonical()}
-	return t == record.TypePTR && r.coversOwnPTRs(name) || slices.ContainsFunc(machines, func(p Principal) bool {
+	return (t == record.TypePTR && r.coversOwnPTRs(name)) || slices.ContainsFunc(machines, func(p Principal) bool {
 		return r.matchesKerberos(p) && r.coversRRset(Client{Principal: p}, name, t)
 	})
 }
@@ -183,7 +184,8 @@ func (s *Snapshot) ExpectsKerberos(zone record.Name) bool {
 func (s *Snapshot) AllowsOwnPTR(client Client, zone, name record.Name) (allowed, mayReplace bool) {
 	s.anyRule(&client, zone, func(r *Rule) bool {
 		if r.allowsClient(client, Update) && r.coversOwnPTRs(name) && client.Principal.Host() != "" {
-			allowed, mayReplace = true, r.ReplacePTR
+			allowed = true
+			mayReplace = r.ReplacePTR
 		}
 		return mayReplace
 	})

@@ -17,14 +17,15 @@ func TestHostOfPrincipal(t *testing.T) {
 		"HTTP/pc1.example.com@EXAMPLE.COM": "", "host/pc1@EXAMPLE.COM": "", "host/a.example.com/b@EXAMPLE.COM": "",
 		"host/1.2.0.192.in-addr.arpa@EXAMPLE.COM": "", "MÜLLER$@EXAMPLE.COM": "",
 	} {
-		if got := principal.Host(); (got == "") != (want == "") || got != "" && got.String() != want {
+		if got := principal.Host(); (got == "") != (want == "") || (got != "" && got.String() != want) {
 			t.Errorf("%s: got %q, want %q", principal, got, want)
 		}
 	}
 }
 
 func TestKerberosRulesMatchOnlyTheirPrincipals(t *testing.T) {
-	zone, from := record.MustName("a.test."), netip.MustParseAddr("192.0.2.1")
+	zone := record.MustName("a.test.")
+	from := netip.MustParseAddr("192.0.2.1")
 	clients := []Client{
 		{Principal: "PC1$@A.TEST"},
 		{Principal: "host/pc1.a.test@A.TEST"},

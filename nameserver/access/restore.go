@@ -49,7 +49,8 @@ type RestorePlan struct {
 // copied in encrypted form, so no secret is needed. Keys and rules that remain exist after each
 // change, and a zone whose queries are restricted before and after the restore is never open.
 func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err error) {
-	keys, rules := readKeyEntries(current), readRuleEntries(current)
+	keys := readKeyEntries(current)
+	rules := readRuleEntries(current)
 	wantedKeys := plan.selectKeys(keys, readKeyEntries(saved), keyList.Capacity(current), o)
 	wantedRules, err := plan.selectRules(rules, readRuleEntries(saved), o)
 	if err != nil {
@@ -112,7 +113,8 @@ func newRuleEntry(slot record.Setting, value []byte) *slotEntry {
 	r, ok := ruleList.Decode(value)
 	if ok {
 		r.ID = 0
-		e.restrictsQueries, e.rule = r.Allow&Query != 0, &r
+		e.restrictsQueries = r.Allow&Query != 0
+		e.rule = &r
 	} else {
 		r, e.restrictsQueries = denyQueriesRule(value)
 	}
@@ -147,7 +149,8 @@ func (p *RestorePlan) selectKeys(current, saved []*slotEntry, limit int, o Resto
 		case !o.Exact:
 			wanted = append(wanted, e)
 		case o.KeysInUse && len(wanted) < limit:
-			wanted, p.Deferred = append(wanted, e), true
+			wanted = append(wanted, e)
+			p.Deferred = true
 		}
 	}
 	return wanted

@@ -80,7 +80,8 @@ func randomAccess(t *testing.T, r *rand.Rand, n int) settingsMap {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m[record.SettingKeys+record.Setting(slots[i])], m[record.SettingRules+record.Setting(slots[i])] = key, value
+		m[record.SettingKeys+record.Setting(slots[i])] = key
+		m[record.SettingRules+record.Setting(slots[i])] = value
 	}
 	return m
 }
@@ -93,7 +94,8 @@ func TestExtendedPlanRestore(t *testing.T) {
 	}
 	for seed, n := range []int{0, 2, 5, 5, 5, 5, 30, 30, 400, record.MaxAccess} {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
-		old, saved := randomAccess(t, r, n), randomAccess(t, r, n)
+		old := randomAccess(t, r, n)
+		saved := randomAccess(t, r, n)
 		exact := seed%2 == 1
 		if seed%4 >= 2 { // keys stay in their slots
 			old[record.SettingLevel] = []byte{0, record.Level9}
@@ -119,11 +121,12 @@ func TestExtendedPlanRestore(t *testing.T) {
 			return states, early
 		}
 		states, early := restore(old)
-		if n <= 30 && early > 1 || n >= 400 && early < 2 {
+		if (n <= 30 && early > 1) || (n >= 400 && early < 2) {
 			t.Errorf("seed %d: %d changes for %d keys and rules", seed, early, n)
 		}
 		final := states[len(states)-1]
-		before, after := old.contents(), final.contents()
+		before := old.contents()
+		after := final.contents()
 		finalKeys := readKeyEntries(final)
 		for _, e := range readKeyEntries(saved) {
 			if !slices.ContainsFunc(finalKeys, e.hasValueOf) {
@@ -142,7 +145,7 @@ func TestExtendedPlanRestore(t *testing.T) {
 			now := state.contents()
 			for item := range before {
 				staysRestricted := strings.HasPrefix(item, "restricted ") && i <= early && n < record.MaxAccess
-				if !now[item] && (after[item] || staysRestricted || !exact && strings.HasPrefix(item, "key ")) {
+				if !now[item] && (after[item] || staysRestricted || (!exact && strings.HasPrefix(item, "key "))) {
 					t.Fatalf("seed %d: %.60s is missing after change %d", seed, item, i)
 				}
 			}

@@ -61,8 +61,12 @@ func (r Rule) MarshalJSON() ([]byte, error) {
 		Allow:    r.Allow.Names(),
 		Owner:    r.OwnerText(),
 	}
-	j.Shared, j.Expires, j.Narrow = r.Shared, uint32(r.Expires/time.Second), r.Narrow
-	j.Principal, j.Realm, j.ReplacePTR = string(r.Principal), r.Realm, r.ReplacePTR
+	j.Shared = r.Shared
+	j.Expires = uint32(r.Expires / time.Second)
+	j.Narrow = r.Narrow
+	j.Principal = string(r.Principal)
+	j.Realm = r.Realm
+	j.ReplacePTR = r.ReplacePTR
 	for _, zone := range r.Zones {
 		j.Zones = append(j.Zones, zone.String())
 	}
@@ -100,8 +104,12 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		Own:      j.Own,
 		Members:  j.Members,
 	}
-	r.Shared, r.Expires, r.Narrow = j.Shared, time.Duration(j.Expires)*time.Second, j.Narrow
-	r.Principal, r.Realm, r.ReplacePTR = Principal(j.Principal).Canonical(), j.Realm, j.ReplacePTR
+	r.Shared = j.Shared
+	r.Expires = time.Duration(j.Expires) * time.Second
+	r.Narrow = j.Narrow
+	r.Principal = Principal(j.Principal).Canonical()
+	r.Realm = j.Realm
+	r.ReplacePTR = j.ReplacePTR
 	if j.Zone != "" && len(j.Zones) > 0 {
 		return errors.New("a rule has either zone or zones; list all its zones in zones")
 	}

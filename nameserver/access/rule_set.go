@@ -33,7 +33,8 @@ type ruleIndex struct {
 }
 
 func (s *ruleSet) add(r *Rule) {
-	s.rules, s.isHidden = append(s.rules, r), s.isHidden || r.Hidden
+	s.rules = append(s.rules, r)
+	s.isHidden = s.isHidden || r.Hidden
 	s.hasKerberos = s.hasKerberos || r.UsesKerberos()
 	switch {
 	case s.index != nil:
@@ -217,7 +218,7 @@ func (s *Snapshot) hasUpdateRule(zone record.Name, counts func(*Rule) bool) bool
 }
 
 func (r *Rule) checkNarrow() error {
-	if r.Narrow && (r.Token == "" || r.Match != MatchExact && r.Match != MatchSelf) {
+	if r.Narrow && (r.Token == "" || (r.Match != MatchExact && r.Match != MatchSelf)) {
 		return errors.New("--narrow needs a rule for a token and a single name; for example --token home --name home.example.com")
 	}
 	return nil

@@ -59,7 +59,8 @@ func TestCostIsIndependentOfOtherRules(t *testing.T) {
 	var rules []*Rule
 	var clients []Client
 	for i := range record.MaxCredentials / 4 {
-		name, from := fmt.Sprintf("n%d.", i), netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)})
+		name := fmt.Sprintf("n%d.", i)
+		from := netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)})
 		clients = []Client{{Key: record.MustName(name)}, {Token: name}, {Person: name}, {From: from}}
 		rules = append(rules, &Rule{Zone: zone, Allow: Query, Key: clients[0].Key}, &Rule{Zone: zone, Allow: Update, Token: name},
 			&Rule{Zone: zone, Allow: Update, Person: name},
@@ -73,7 +74,8 @@ func TestCostIsIndependentOfOtherRules(t *testing.T) {
 			t.Errorf("%+v: visited %d rules", client, visited)
 		}
 	}
-	guards, key := s.Guards(nil), zone.Key()
+	guards := s.Guards(nil)
+	key := zone.Key()
 	if n := testing.AllocsPerRun(10, func() { guards.MayQuery(clients[3], key) }); n > 0 || !guards.MayQuery(clients[3], key) {
 		t.Errorf("a query is denied, or needs %v allocations", n)
 	}
@@ -88,7 +90,8 @@ func BenchmarkMayQuery(b *testing.B) {
 			last.From = netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 0})
 			rules = append(rules, &Rule{Zone: zone, Allow: Query, Prefixes: []netip.Prefix{netip.PrefixFrom(last.From, 24)}})
 		}
-		guards, key := newSnapshot(rules).Guards(nil), zone.Key()
+		guards := newSnapshot(rules).Guards(nil)
+		key := zone.Key()
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			for b.Loop() {
 				if !guards.MayQuery(last, key) {

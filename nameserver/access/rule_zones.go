@@ -21,7 +21,8 @@ func (r *Rule) NamesZone(apex record.Name) bool { return slices.ContainsFunc(r.A
 
 // WithZones returns the rule for other zones. It omits duplicates.
 func (r Rule) WithZones(zones ...record.Name) Rule {
-	r.Zone, r.Zones = "", nil
+	r.Zone = ""
+	r.Zones = nil
 	seen := make(map[record.Name]bool, len(zones))
 	for _, zone := range zones {
 		if !seen[zone.Lower()] {
@@ -30,7 +31,8 @@ func (r Rule) WithZones(zones ...record.Name) Rule {
 		}
 	}
 	if len(r.Zones) == 1 {
-		r.Zone, r.Zones = r.Zones[0], nil
+		r.Zone = r.Zones[0]
+		r.Zones = nil
 	}
 	return r
 }
@@ -41,7 +43,8 @@ func (r Rule) SplitOver(zones []record.Name) (rules []Rule) {
 	fixed, _ := json.Marshal(r.WithZones(record.Root)) // a rule can always be encoded
 	room := record.MaxSetting - len(fixed)
 	for len(zones) > 0 {
-		n, size := 0, 0
+		n := 0
+		size := 0
 		for ; n < len(zones); n++ {
 			text, _ := json.Marshal(zones[n].String())
 			size += len(text) + len(",")
@@ -49,7 +52,8 @@ func (r Rule) SplitOver(zones []record.Name) (rules []Rule) {
 				break
 			}
 		}
-		rules, zones = append(rules, r.WithZones(zones[:n]...)), zones[n:]
+		rules = append(rules, r.WithZones(zones[:n]...))
+		zones = zones[n:]
 	}
 	return rules
 }

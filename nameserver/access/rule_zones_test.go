@@ -32,7 +32,7 @@ func TestFormsAndLevelsOfRules(t *testing.T) {
 	} {
 		var r Rule
 		err := json.Unmarshal([]byte(`{"allow":["update"],`+tt.members+`}`), &r)
-		if (err == nil) != (tt.problem == "") || err != nil && !strings.Contains(err.Error(), tt.problem) {
+		if (err == nil) != (tt.problem == "") || (err != nil && !strings.Contains(err.Error(), tt.problem)) {
 			t.Errorf("%s: got %v, want %q", tt.members, err, tt.problem)
 		}
 		if err != nil {
@@ -45,8 +45,11 @@ func TestFormsAndLevelsOfRules(t *testing.T) {
 }
 
 func TestRemoveZonesOfRule(t *testing.T) {
-	f, cache := newFixture(t), NewCache(NewSecret(""))
-	a, b, c := record.MustName("a.test."), record.MustName("b.test."), record.MustName("c.test.")
+	f := newFixture(t)
+	cache := NewCache(NewSecret(""))
+	a := record.MustName("a.test.")
+	b := record.MustName("b.test.")
+	c := record.MustName("c.test.")
 	wantClosed := func(want string) {
 		t.Helper()
 		s := f.snapshot(cache)
@@ -124,7 +127,8 @@ func TestSlotsAboveReleasedLimit(t *testing.T) {
 
 // A restore divides a rule between the zones that the backup has and the others.
 func TestRestoreDividesRule(t *testing.T) {
-	a, b := record.MustName("a.test."), record.MustName("b.test.")
+	a := record.MustName("a.test.")
+	b := record.MustName("b.test.")
 	value, _ := json.Marshal(Rule{Prefixes: allAddresses[:1], Allow: Query | Transfer}.WithZones(a, b))
 	m := settingsMap{record.SettingAccess: counterValue(1, 0, 1), record.SettingRules: value}
 	for _, want := range []string{"b.test. [transfer query] a.test. [query] ", "b.test. [transfer query] "} {

@@ -86,7 +86,8 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 	if current == nil {
 		return nil, true
 	}
-	room, thefts := 0, readThefts(view)
+	room := 0
+	thefts := readThefts(view)
 	var exposed []fingerprintID
 	for v := range s.storedWithContexts(view) {
 		if opens(current, v) {
@@ -101,9 +102,11 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 			if len(changes) == maxReencryptions {
 				break
 			}
-			changes, room = append(changes, record.Change{Pre: choiceUnchanged(view)}), maxReencryptedBytes
+			changes = append(changes, record.Change{Pre: choiceUnchanged(view)})
+			room = maxReencryptedBytes
 		}
-		last, op := &changes[len(changes)-1], v.ReplaceOp(ciphertext)
+		last := &changes[len(changes)-1]
+		op := v.ReplaceOp(ciphertext)
 		last.Ops = append(last.Ops, op)
 		room -= len(op.Owner) + 2*len(ciphertext)
 

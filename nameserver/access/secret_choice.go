@@ -85,7 +85,8 @@ func (e *Editor) AdoptSecret(ctx context.Context) (record.Result, error) {
 			return fmt.Errorf("the secret %s of this node was replaced; first run `eider key new-secret` and `eider key switch-secret`", id)
 		}
 		c.IsSwitched = c.IsSwitched && id == c.Current
-		c.Current, c.IsAdopted = id, true
+		c.Current = id
+		c.IsAdopted = true
 		return nil
 	})
 }
@@ -112,7 +113,9 @@ func (e *Editor) SwitchSecret(ctx context.Context, id string, checkMembers func(
 			}
 		}
 		c.Previous = slices.DeleteFunc(c.Previous, func(other string) bool { return other == id })
-		c.Current, c.IsSwitched, c.IsAdopted = id, true, false
+		c.Current = id
+		c.IsSwitched = true
+		c.IsAdopted = false
 		return checkMembers()
 	})
 }
@@ -127,7 +130,8 @@ func (e *Editor) RetireSecrets(ctx context.Context, checkLost func(id string) er
 		if len(c.Previous)+len(c.Retired) == 0 {
 			return errors.New("the cluster has no previous secret; first run `eider key new-secret` and `eider key switch-secret`")
 		}
-		found, own := e.Secret.inventory(view), e.Secret.FileIDs()
+		found := e.Secret.inventory(view)
+		own := e.Secret.FileIDs()
 		if !slices.Contains(own, c.Current) {
 			return e.Secret.missingSecretError(c.Current)
 		}
@@ -144,7 +148,8 @@ func (e *Editor) RetireSecrets(ctx context.Context, checkLost func(id string) er
 			}
 		}
 		retired := slices.Concat(c.Retired, c.Previous)
-		c.Previous, c.Retired = nil, retired[max(0, len(retired)-maxRetired):]
+		c.Previous = nil
+		c.Retired = retired[max(0, len(retired)-maxRetired):]
 		return nil
 	})
 }

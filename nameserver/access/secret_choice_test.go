@@ -37,7 +37,7 @@ func (r replacement) restart() {
 
 func (r replacement) want(text string, err error) {
 	r.t.Helper()
-	if (err == nil) != (text == "") || err != nil && !strings.Contains(err.Error(), text) {
+	if (err == nil) != (text == "") || (err != nil && !strings.Contains(err.Error(), text)) {
 		r.t.Fatalf("got %v, want %q", err, text)
 	}
 }
@@ -95,7 +95,8 @@ func TestReplacementLosesNoKey(t *testing.T) {
 		},
 		"a concurrent change wins": func(r replacement) {
 			r.want("", r.switchTo(r.newID))
-			outdated, other := r.plan(), bytes.Repeat([]byte{7}, len(secret))
+			outdated := r.plan()
+			other := bytes.Repeat([]byte{7}, len(secret))
 			r.want("", r.putKey("k.", other, true))
 			r.store.Apply(outdated...)
 			r.wantKey(other, r.newID)

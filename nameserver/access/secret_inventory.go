@@ -107,10 +107,11 @@ func (s *Secret) inventory(view Reader) SecretInventory {
 // the result includes the secrets that the cluster has chosen and not retired.
 func (s *Secret) NeededIDs() string {
 	var ids []string
-	found, choice := s.Inventory(), s.Choice()
+	found := s.Inventory()
+	choice := s.Choice()
 	for _, secret := range found.Secrets {
 		isChosen := secret.ID == choice.Current || secret.State == SecretPrevious
-		if secret.Values > 0 || isChosen && len(found.Undecryptable) > 0 {
+		if secret.Values > 0 || (isChosen && len(found.Undecryptable) > 0) {
 			ids = append(ids, secret.ID)
 		}
 	}

@@ -112,7 +112,8 @@ func (s *Secret) load(rereadsUnchanged bool) (set secretSet, firstErr error) {
 	for _, secret := range s.set.known {
 		set.known = set.known.with(secret)
 	}
-	s.set, s.files = set, files
+	s.set = set
+	s.files = files
 	return set, firstErr
 }
 
@@ -150,7 +151,7 @@ const secretIDLength = 16
 // a file has the same name, followed by a dot and its Fingerprint.
 func IsSecretFile(path, name string) bool {
 	id, ok := strings.CutPrefix(name, path+".")
-	return name == path || ok && len(id) == secretIDLength && strings.Trim(id, "0123456789abcdef") == ""
+	return name == path || (ok && len(id) == secretIDLength && strings.Trim(id, "0123456789abcdef") == "")
 }
 
 // SecretFiles returns the files with the secrets of a host: path, and the further ones in the order

@@ -259,7 +259,7 @@ func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, sl
 				continue
 			}
 
-			isGone := v.IsDeleted || v.IsUnused != nil && v.IsUnused()
+			isGone := v.IsDeleted || (v.IsUnused != nil && v.IsUnused())
 			if !isGone && !yield(id, v) {
 				return
 			}

@@ -29,7 +29,8 @@ func TestRuleForAnyToken(t *testing.T) {
 	} {
 		s := newSnapshot([]*Rule{{Zone: record.MustName(tt.of), Token: AnyToken, Match: MatchSelf, Allow: Update, Own: true}})
 		zone := record.MustName(tt.zone)
-		sees, isLimited := s.Allows(tt.client, Update, zone, "", 0), s.Writer(tt.client, zone).Limited
+		sees := s.Allows(tt.client, Update, zone, "", 0)
+		isLimited := s.Writer(tt.client, zone).Limited
 		mayChange := s.Allows(tt.client, Update, zone, record.MustName(tt.name), record.TypeA)
 		if sees != tt.applies || isLimited != tt.applies || mayChange != tt.mayChange {
 			t.Errorf("%s: sees the zone: %t, is limited: %t, may change the name: %t", tt.rule, sees, isLimited, mayChange)

@@ -78,7 +78,8 @@ func (s *Secret) isSameKey(a, b []byte) bool {
 // KeyReplacements returns an op for each key that has another value in saved than in current, by
 // its name in lower case. The ops are only suitable for previews.
 func KeyReplacements(current, saved Reader) map[record.Name]record.Op {
-	ops, existing := map[record.Name]record.Op{}, readKeyEntries(current)
+	ops := map[record.Name]record.Op{}
+	existing := readKeyEntries(current)
 	for _, e := range readKeyEntries(saved) {
 		if at := slices.IndexFunc(existing, e.isReplacedBy); at >= 0 && !bytes.Equal(existing[at].value, e.value) {
 			ops[e.name] = record.Op{Kind: record.OpSetting, Type: existing[at].slot, Data: [][]byte{e.value}}

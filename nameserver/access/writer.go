@@ -76,8 +76,8 @@ func (s *Snapshot) Grant(client Client, zone, name record.Name, t record.Type) (
 	})
 	for _, apex := range [...]record.Name{zone.Lower(), EveryZone} {
 		for _, r := range s.rules[apex].matching(&client, hasTerms) {
-			g.Shared = g.Shared || r.Shared && r.allowsClient(client, Update) && r.coversRRset(client, name, t)
-			if r.Expires == 0 || hasOwnRule && r.Principal != client.Principal {
+			g.Shared = g.Shared || (r.Shared && r.allowsClient(client, Update) && r.coversRRset(client, name, t))
+			if r.Expires == 0 || (hasOwnRule && r.Principal != client.Principal) {
 				continue
 			}
 			seconds := uint32(r.Expires / time.Second)

@@ -10,7 +10,9 @@ import (
 
 func TestOneOwnRuleLimitsAllRulesOfTheZone(t *testing.T) {
 	f := newFixture(t)
-	a, b, key := record.MustName("a.test."), record.MustName("b.test."), record.MustName("k.")
+	a := record.MustName("a.test.")
+	b := record.MustName("b.test.")
+	key := record.MustName("k.")
 	if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
 		t.Fatal(err)
 	}

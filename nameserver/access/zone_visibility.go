@@ -37,7 +37,7 @@ func (g *Guards) OpenToAllOf(zone, apexKey []byte) bool {
 // transfers, may read the zone with this apex key. viewPrefixes are the networks of the audience's
 // view; nil if any client may be in it.
 func (g *Guards) OpenToAudience(a record.Audience, viewPrefixes []netip.Prefix, apexKey []byte) bool {
-	if g.OpenTo(nil, apexKey) || a.Zone != "" && string(a.Zone.Key()) == string(apexKey) {
+	if g.OpenTo(nil, apexKey) || (a.Zone != "" && string(a.Zone.Key()) == string(apexKey)) {
 		return true
 	}
 	return (g.OpenTo(viewPrefixes, apexKey) || g.openToQueryClients(a.Zone, apexKey)) && g.openToSecondaries(a, apexKey)
@@ -90,7 +90,7 @@ func (g *Guards) transferRules(zone record.Name) (out []*Rule) {
 		if r.Allow&Transfer == 0 || r.Own {
 			continue
 		}
-		if zone == "" || r.appliesToZone(zone) && !s.Writer(Client{Key: r.Key}, zone).Limited {
+		if zone == "" || (r.appliesToZone(zone) && !s.Writer(Client{Key: r.Key}, zone).Limited) {
 			out = append(out, r)
 		}
 	}

@@ -8,7 +8,9 @@ import (
 )
 
 func TestCopiedDataReachesOnlyClientsOfItsZone(t *testing.T) {
-	source, copied, key := record.MustName("source.test."), record.MustName("copy.test."), record.MustName("k.")
+	source := record.MustName("source.test.")
+	copied := record.MustName("copy.test.")
+	key := record.MustName("k.")
 	office := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	transfer := func(zone record.Name, view string) Rule {
 		return Rule{Zone: zone, Key: key, Allow: Transfer, View: view}

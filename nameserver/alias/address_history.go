@@ -43,7 +43,8 @@ func (f *addressHistory) update(now time.Time, found []netip.Addr) []netip.Addr 
 	case now.Sub(f.changedAt) < minStableTime:
 	case len(missing) > 0 && !slices.ContainsFunc(missing, func(a netip.Addr) bool { return !f.isRotating(now, a) }):
 	default:
-		f.addresses, f.changedAt = sorted(found), now
+		f.addresses = sorted(found)
+		f.changedAt = now
 	}
 	return f.addresses
 }

@@ -54,7 +54,8 @@ func TestFollow(t *testing.T) {
 // minutes.
 func TestRotatingAddresses(t *testing.T) {
 	var f addressHistory
-	now, changes := time.Unix(1e9, 0), 0
+	now := time.Unix(1e9, 0)
+	changes := 0
 	for i := range 600 {
 		before := f.addresses
 		if !slices.Equal(f.update(now, []netip.Addr{netip.AddrFrom4([4]byte{198, 51, 100, byte(i % 200)})}), before) {

@@ -202,7 +202,8 @@ func (f *Follower) updateTargets(term context.Context, now time.Time) (changes [
 	}
 	for _, a := range aliases(view) {
 		allClients := record.Audience{View: a.View}
-		found, restricted := f.resolveLocal(view, a.Target, allClients), 0
+		found := f.resolveLocal(view, a.Target, allClients)
+		restricted := 0
 		for _, zone := range a.Zones {
 			if found.deniedZone == "" {
 				break
@@ -222,7 +223,7 @@ func (f *Follower) updateTargets(term context.Context, now time.Time) (changes [
 	// previous one and always checks for unused addresses.
 	sweep := f.nextSweep.IsZero() || now.After(f.nextSweep)
 	maps.DeleteFunc(f.targets, func(s record.Subject, t *target) bool {
-		sweep = sweep || !used[s] && t.audience.Zone != ""
+		sweep = sweep || (!used[s] && t.audience.Zone != "")
 		return !used[s]
 	})
 	if sweep {
@@ -251,14 +252,15 @@ func (f *Follower) updateTarget(
 		t.externalName = ""
 		t.setLocal(now, l.addresses)
 	case l.externalName != t.externalName, !t.querying && !now.Before(t.nextQuery):
-		t.externalName, t.querying = l.externalName, true
+		t.externalName = l.externalName
+		t.querying = true
 		f.running.Go(func() { f.query(term, t, name, l.externalName) })
 	}
 	next := record.Observation{Since: now.Unix(), By: record.Author("alias: " + name.String()), Addresses: slices.Clone(t.addresses)}
 	if t.denied {
 		next.State = record.Down
 	}
-	if len(t.addresses) == 0 && !t.denied || slices.Equal(t.addresses, previous.Addresses) && next.State == previous.State {
+	if (len(t.addresses) == 0 && !t.denied) || (slices.Equal(t.addresses, previous.Addresses) && next.State == previous.State) {
 		return c, false
 	}
 	before := &previous

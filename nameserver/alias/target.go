@@ -42,7 +42,8 @@ func (t *target) setLocal(now time.Time, found []netip.Addr) {
 
 // revoke removes all addresses, since the audience may not query their zone.
 func (t *target) revoke(now time.Time, zone record.Name) {
-	t.denied, t.addresses = true, nil
+	t.denied = true
+	t.addresses = nil
 	t.setError(now, fmt.Errorf("%w: %v", ErrAccessDenied, zone))
 }
 
@@ -120,7 +121,8 @@ func (f *Follower) query(term context.Context, t *target, name, externalName rec
 	for _, kind := range addressTypes {
 		reply, err := servers.Ask(term, externalName.String(), uint16(kind))
 		if err != nil {
-			failed, failedTypes = fmt.Errorf("%v %v: %w", externalName, kind, err), append(failedTypes, kind)
+			failed = fmt.Errorf("%v %v: %w", externalName, kind, err)
+			failedTypes = append(failedTypes, kind)
 			continue
 		}
 		found, deniedZone = append(found, resolver.Addresses(reply)...),
@@ -148,7 +150,7 @@ func (f *Follower) query(term context.Context, t *target, name, externalName rec
 	t.denied = false
 	if len(found) > 0 {
 		for _, a := range t.addresses {
-			if a.Is4() && slices.Contains(failedTypes, record.TypeA) || a.Is6() && slices.Contains(failedTypes, record.TypeAAAA) {
+			if (a.Is4() && slices.Contains(failedTypes, record.TypeA)) || (a.Is6() && slices.Contains(failedTypes, record.TypeAAAA)) {
 				found = append(found, a)
 			}
 		}

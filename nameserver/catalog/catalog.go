@@ -101,7 +101,8 @@ func labelsBelow(name, apex record.Name) (labels []string, ok bool) {
 			return nil, false
 		}
 		end := 1 + int(rest[0])
-		labels, rest = append(labels, rest[1:end]), rest[end:]
+		labels = append(labels, rest[1:end])
+		rest = rest[end:]
 	}
 	return labels, true
 }

@@ -118,14 +118,15 @@ func TestFollowCatalog(t *testing.T) {
 		s, _ := x.follower.Status(record.MustName("cat."))
 		got := fmt.Sprintf("%d/%d +%d ~%d !%d -%d held=%v clash=%d %s",
 			s.Members, s.Zones, s.Create, s.Change, s.Reset, s.Remove, s.Held, s.Clashes, s.Problem)
-		if has := x.zones(); has != want && want != "" || !strings.HasPrefix(got, status) {
+		if has := x.zones(); (has != want && want != "") || !strings.HasPrefix(got, status) {
 			t.Errorf("%s: zones %q, want %q; %s, want %s", rule, has, want, got, status)
 		}
 	}
 	step("RFC 9432 4.1: members are created", "a.test.=cat.x b.test.=cat.yblue mine.test.", "2/2 +0 ~0 !0 -0 held=false clash=0", version,
 		"x.zones.cat. 0 PTR A.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`,
 		`foo.ext.y.zones.cat. 0 TXT "z"`, `a.b.c.d.cat. 0 TXT "z"`, "coo.nobody.zones.cat. 0 PTR z.")
-	a, b := content("a.test."), content("b.test.")
+	a := content("a.test.")
+	b := content("b.test.")
 	step("RFC 9432 5.4: a new label resets the zone", "a.test.=cat.z b.test.=cat.yblue mine.test.", "2/2 +0",
 		version, "z.zones.cat. 0 PTR a.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`)
 	if content("a.test.") == a || content("b.test.") != b {
@@ -321,7 +322,8 @@ func TestNestedCatalogIsIgnored(t *testing.T) {
 // unconfirmed removals.
 func TestChangeOfOwnershipDoesNotConfirmRemovals(t *testing.T) {
 	x := newFixture(t, "cat.", "new.")
-	old, now := []string{version}, []string{version}
+	old := []string{version}
+	now := []string{version}
 	for i := range 200 {
 		old = append(old, fmt.Sprintf("a%03d.zones.cat. 0 PTR a%03d.test.", i, i))
 	}

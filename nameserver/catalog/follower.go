@@ -123,7 +123,9 @@ func (f *Follower) run(term context.Context) {
 			pausedUntil = start.Add(pollPauseFactor * min(time.Since(start), pollInterval))
 		}
 	}
-	f.lastState, f.watcher, f.known = "", store.ZoneWatcher{}, nil
+	f.lastState = ""
+	f.watcher = store.ZoneWatcher{}
+	f.known = nil
 	clear(f.loggedProblems)
 	clear(f.loggedRefusals)
 	f.guarded.Clear()
@@ -134,13 +136,15 @@ func (f *Follower) run(term context.Context) {
 // of members do not: known has a hash of the relevant state of each zone that has a catalog as origin.
 func (f *Follower) noteChangedZones() {
 	if len(f.catalogNames) == 0 {
-		f.watcher, f.known = store.ZoneWatcher{}, nil
+		f.watcher = store.ZoneWatcher{}
+		f.known = nil
 		return
 	}
 	view := f.options.View()
 	defer view.Close()
 	update := func(apex record.Name) {
-		origin, sum := view.ZoneSetting(apex, record.ZoneOrigin), uint64(0)
+		origin := view.ZoneSetting(apex, record.ZoneOrigin)
+		sum := uint64(0)
 		if origin != nil {
 			sum = maphash.Bytes(hashSeed, slices.Concat(origin, view.ZoneSetting(apex, record.ZoneSecondary)))
 		}
@@ -153,7 +157,8 @@ func (f *Follower) noteChangedZones() {
 	}
 	f.watcher.Serials = true
 	if !f.watcher.Changed(view, update) {
-		f.isUnsettled, f.known = true, make(map[record.Name]uint64)
+		f.isUnsettled = true
+		f.known = make(map[record.Name]uint64)
 		for zone := range view.ZoneSettings(record.ZoneOrigin) {
 			update(zone.Apex.Lower())
 		}
@@ -169,7 +174,9 @@ func (f *Follower) compareAll(term context.Context, now time.Time) {
 	if state == f.lastState && (!f.isUnsettled || now.Before(f.nextComparison)) {
 		return
 	}
-	f.lastState, f.nextComparison, f.isUnsettled = state, now.Add(compareInterval), false
+	f.lastState = state
+	f.nextComparison = now.Add(compareInterval)
+	f.isUnsettled = false
 	var sum Stats
 	for _, apex := range list {
 		p := f.planFor(apex)
@@ -186,7 +193,7 @@ func (f *Follower) compareAll(term context.Context, now time.Time) {
 		switch err := f.propose(term, changes); {
 		case term.Err() != nil:
 			return
-		case errors.Is(err, errConcurrentChange) || err == nil && len(changes) > 0:
+		case errors.Is(err, errConcurrentChange) || (err == nil && len(changes) > 0):
 			f.nextComparison = now // compare again immediately
 		case errors.Is(err, errRefused) && f.loggedRefusals[apex] == err.Error():
 			f.failed.Add(1)
@@ -211,7 +218,8 @@ func (f *Follower) listCatalogs() (list []record.Name, state string) {
 	view := f.options.View()
 	defer view.Close()
 	if n := view.Catalogs(); n != f.catalogsVersion || n == 0 {
-		f.catalogsVersion, f.catalogNames = n, nil
+		f.catalogsVersion = n
+		f.catalogNames = nil
 		for zone := range view.ZoneSettings(record.ZoneCatalog) {
 			if isConsumer(view, zone.Apex) {
 				f.catalogNames = append(f.catalogNames, zone.Apex.Lower())

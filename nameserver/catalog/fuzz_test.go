@@ -42,14 +42,15 @@ func FuzzCatalog(f *testing.F) {
 		for i, m := range members {
 			o, err := record.DecodeOrigin(record.Origin{Catalog: cat, ID: m.ID, Group: m.Group}.Encode())
 			if err != nil || o.ID != m.ID || o.Group != m.Group || !m.Zone.Valid() ||
-				i > 0 && strings.Compare(string(members[i-1].Zone), string(m.Zone)) >= 0 {
+				(i > 0 && strings.Compare(string(members[i-1].Zone), string(m.Zone)) >= 0) {
 				t.Fatalf("member %d: %+v, %v", i, m, err)
 			}
 		}
 		v := x.View()
 		zone, _ := v.FindZone(cat)
 		s := readCatalog(v, zone)
-		s.members, s.err = members, nil
+		s.members = members
+		s.err = nil
 		p := compare(v, s, func(record.Name) *catalogState { return nil })
 		mine, _ := v.FindZone(record.MustName("mine.test."))
 		v.Close()
@@ -80,7 +81,8 @@ func FuzzCatalog(f *testing.F) {
 func setsOf(octets []byte) (sets []record.RRset) {
 	take := func() (b []byte) {
 		if len(octets) > 0 && 1+int(octets[0]) <= len(octets) {
-			b, octets = octets[1:1+int(octets[0])], octets[1+int(octets[0]):]
+			b = octets[1 : 1+int(octets[0])]
+			octets = octets[1+int(octets[0]):]
 		} else {
 			octets = nil
 		}
@@ -90,12 +92,13 @@ func setsOf(octets []byte) (sets []record.RRset) {
 		rrtype := record.Type(octets[0])
 		octets = octets[1:]
 		owner, data := record.Name(take()), take()
-		if !owner.Valid() || rrtype == record.TypePTR && !record.Name(data).Valid() {
+		if !owner.Valid() || (rrtype == record.TypePTR && !record.Name(data).Valid()) {
 			continue
 		}
 		i := slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == rrtype && s.Owner.Equal(owner) })
 		if i < 0 {
-			i, sets = len(sets), append(sets, record.RRset{Owner: owner, Type: rrtype})
+			i = len(sets)
+			sets = append(sets, record.RRset{Owner: owner, Type: rrtype})
 		}
 		sets[i].Data = append(sets[i].Data, data)
 	}

@@ -55,7 +55,8 @@ func (f *Follower) findMoves(watcher *store.ZoneWatcher, zones map[record.Name]*
 	view := f.options.View()
 	defer view.Close()
 	update := func(apex record.Name) {
-		value, before := view.ZoneSetting(apex, record.ZoneMember), zones[apex]
+		value := view.ZoneSetting(apex, record.ZoneMember)
+		before := zones[apex]
 		if before != nil && bytes.Equal(before.value, value) {
 			return
 		}

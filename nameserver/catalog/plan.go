@@ -165,7 +165,7 @@ func (p *plan) addMember(v View, m Member, others func(apex record.Name) *catalo
 		change.oldOwner = releasingCatalog(others(origin.Catalog), m, origin.ID, p.apex)
 	}
 	switch {
-	case err != nil || origin.Catalog != p.apex && change.oldOwner == nil:
+	case err != nil || (origin.Catalog != p.apex && change.oldOwner == nil):
 		p.clashes = append(p.clashes, m.Zone) // RFC 9432 section 5.2: keep existing zones
 	case origin.ID != m.ID:
 		p.reset = append(p.reset, change) // RFC 9432 section 5.4: reset the zone

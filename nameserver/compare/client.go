@@ -57,7 +57,8 @@ func newClient(addr string, from netip.Addr, timeout time.Duration, stats *Serve
 		return nil, err
 	}
 	a.batch = ipv4.NewPacketConn(a.udp)
-	a.out, a.in = make([]ipv4.Message, batchSize), make([]ipv4.Message, batchSize)
+	a.out = make([]ipv4.Message, batchSize)
+	a.in = make([]ipv4.Message, batchSize)
 	for i := range batchSize {
 		a.out[i].Buffers = make([][]byte, 1)
 		a.in[i].Buffers = [][]byte{make([]byte, MaxSize)}

@@ -220,8 +220,10 @@ func TestRunEnds(t *testing.T) {
 func TestQuestionCache(t *testing.T) {
 	known := newQuestionCache()
 	q := DNSSECQuestion(record.MustName("www.example."), dns.TypeA)
-	upper, plain := q, q
-	upper.Name, plain.DO = record.MustName("WWW.example."), false
+	upper := q
+	plain := q
+	upper.Name = record.MustName("WWW.example.")
+	plain.DO = false
 	for _, tt := range []struct {
 		q    Question
 		want bool

@@ -45,7 +45,8 @@ func (w *worker) compare(ctx context.Context, list []Question) error {
 // compareReplies compares the replies to one question.
 func (w *worker) compareReplies(list []Question, i int) Difference {
 	d := Difference{Question: list[i]}
-	old, new := w.old.replies[i], w.new.replies[i]
+	old := w.old.replies[i]
+	new := w.new.replies[i]
 	if old == nil || new == nil {
 		if old != nil || new != nil {
 			d.Cause = NoReply
@@ -66,7 +67,8 @@ func (w *worker) compareReplies(list []Question, i int) Difference {
 		d.Cause = Unreadable
 	default:
 		v := judge(&d.Question, d.Old, d.New, time.Now())
-		d.Cause, d.Detail = v.cause, v.detail
+		d.Cause = v.cause
+		d.Detail = v.detail
 	}
 	return d
 }
@@ -177,7 +179,8 @@ func (w *worker) hasTwoSerials(i int) bool {
 	if found[0] == nil || found[1] == nil || found[0][0].Owner != found[1][0].Owner {
 		return false
 	}
-	a, b := found[0][0].Data, found[1][0].Data
+	a := found[0][0].Data
+	b := found[1][0].Data
 	return len(a) >= soaFixedSize && len(b) >= soaFixedSize && serialOf(a) != serialOf(b)
 }
 

@@ -65,7 +65,8 @@ func (p *replyPair) final(c Cause) result {
 
 // stopAtDifferentAliases reports whether one server followed the aliases further than the other.
 func (p *replyPair) stopAtDifferentAliases() bool {
-	a, b := p.a, p.b
+	a := p.a
+	b := p.b
 	if p.stopsAtAlias(a) != p.stopsAtAlias(b) {
 		return true
 	}
@@ -74,7 +75,8 @@ func (p *replyPair) stopAtDifferentAliases() bool {
 
 // equivalent detects different replies that have the same result for resolvers.
 func (p *replyPair) equivalent() result {
-	a, b := p.a, p.b
+	a := p.a
+	b := p.b
 	bothAnswer := len(a.Sections[reply.Answer]) > 0 && len(b.Sections[reply.Answer]) > 0
 	switch {
 	case !hasZone(a) && !hasZone(b):
@@ -152,7 +154,8 @@ func isSigningType(t uint16) bool {
 }
 
 func (p *replyPair) rcode() result {
-	a, b := p.a, p.b
+	a := p.a
+	b := p.b
 	resolves := func(r *reply.Reply) bool {
 		return r.Flags&(reply.RA|reply.AA) == reply.RA && r.Rcode != dns.RcodeRefused
 	}
@@ -183,8 +186,8 @@ func rcodes(a, b *reply.Reply) string {
 func (p *replyPair) referral() result {
 	cut, isFirst := p.a.Referral()
 	other, isSecond := p.b.Referral()
-	isFirst = isFirst && p.a.Flags&reply.AA == 0 || isFirst && len(p.a.Sections[reply.Answer]) == 0
-	isSecond = isSecond && p.b.Flags&reply.AA == 0 || isSecond && len(p.b.Sections[reply.Answer]) == 0
+	isFirst = (isFirst && p.a.Flags&reply.AA == 0) || (isFirst && len(p.a.Sections[reply.Answer]) == 0)
+	isSecond = (isSecond && p.b.Flags&reply.AA == 0) || (isSecond && len(p.b.Sections[reply.Answer]) == 0)
 	if !isFirst && !isSecond {
 		return result{}
 	}
@@ -202,7 +205,8 @@ func (p *replyPair) referral() result {
 
 // answer compares the answer sections.
 func (p *replyPair) answer() result {
-	a, b := p.a.Sections[reply.Answer], p.b.Sections[reply.Answer]
+	a := p.a.Sections[reply.Answer]
+	b := p.b.Sections[reply.Answer]
 	switch p.q.Type {
 	case dns.TypeDNSKEY, dns.TypeCDS, dns.TypeCDNSKEY:
 		if len(a) > 0 && len(b) > 0 {
@@ -222,9 +226,10 @@ func (p *replyPair) answer() result {
 
 // denial compares the SOA records of negative answers, which determine how long these are cached.
 func (p *replyPair) denial() result {
-	a, b := findSOA(p.a.Sections[reply.Authority]), findSOA(p.b.Sections[reply.Authority])
+	a := findSOA(p.a.Sections[reply.Authority])
+	b := findSOA(p.b.Sections[reply.Authority])
 	switch {
-	case len(a) != len(b) || len(a) > 0 && a[0].Owner != b[0].Owner:
+	case len(a) != len(b) || (len(a) > 0 && a[0].Owner != b[0].Owner):
 		return result{cause: Denial}
 	case len(a) == 0:
 		return result{}
@@ -252,11 +257,13 @@ func findSOA(rrs []reply.Record) []reply.Record {
 
 // compareSerials compares two SOA records that differ only in their serial.
 func compareSerials(a, b []reply.Record) result {
-	a, b = findSOA(a), findSOA(b)
+	a = findSOA(a)
+	b = findSOA(b)
 	if len(a) == 0 || len(b) == 0 {
 		return result{}
 	}
-	x, y := a[0].Data, b[0].Data
+	x := a[0].Data
+	y := b[0].Data
 	serialAt := len(x) - soaFixedSize
 	if len(x) != len(y) || serialAt < 0 {
 		return result{}

@@ -15,7 +15,9 @@ import (
 func parseReply(t *testing.T, text string) *reply.Reply {
 	t.Helper()
 	m := new(dns.Msg).SetQuestion("www.example.", dns.TypeA)
-	m.RecursionDesired, m.Response, m.Compress = false, true, true
+	m.RecursionDesired = false
+	m.Response = true
+	m.Compress = true
 	lines := strings.Split(text, "\n")
 	for _, word := range strings.Fields(lines[0]) {
 		switch word {
@@ -29,7 +31,8 @@ func parseReply(t *testing.T, text string) *reply.Reply {
 			m.Rcode = dns.StringToRcode[word]
 		}
 	}
-	sections, at := []*[]dns.RR{&m.Answer, &m.Ns, &m.Extra}, 0
+	sections := []*[]dns.RR{&m.Answer, &m.Ns, &m.Extra}
+	at := 0
 	for _, l := range lines[1:] {
 		l = strings.TrimSpace(l)
 		if l == "--" {

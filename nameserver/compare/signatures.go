@@ -18,15 +18,18 @@ func (p *replyPair) signatures() result {
 	}
 	own := result{}
 	for _, section := range []int{reply.Answer, reply.Authority} {
-		a, b := requiredRecords(p.a, section), requiredRecords(p.b, section)
-		x, y := parseSignatures(a, p.now), parseSignatures(b, p.now)
+		a := requiredRecords(p.a, section)
+		b := requiredRecords(p.b, section)
+		x := parseSignatures(a, p.now)
+		y := parseSignatures(b, p.now)
 		if !slices.Equal(x.covered, y.covered) {
 			return result{cause: Signatures}
 		}
 		if !slices.Equal(x.keys, y.keys) || !slices.Equal(x.all, y.all) {
 			own.cause = OwnSignatures
 		}
-		p, q := denialRecords(a), denialRecords(b)
+		p := denialRecords(a)
+		q := denialRecords(b)
 		switch {
 		case slices.Equal(p, q):
 		case len(p) == 0 || len(q) == 0:
@@ -48,7 +51,7 @@ func requiredRecords(r *reply.Reply, section int) []reply.Record {
 		return rrs
 	}
 	return slices.DeleteFunc(slices.Clone(rrs), func(rr reply.Record) bool {
-		return rr.Type == dns.TypeNS || rr.Type == dns.TypeRRSIG && typeCovered(rr) == dns.TypeNS
+		return rr.Type == dns.TypeNS || (rr.Type == dns.TypeRRSIG && typeCovered(rr) == dns.TypeNS)
 	})
 }
 

@@ -21,17 +21,19 @@ func isOptionalSignerType(t uint16) bool {
 // onlyOneHasSignerRecords reports whether the query is for optional records at an apex, which one
 // server lacks. A request to delete the DS record (RFC 8078 section 4) is not optional.
 func (p *replyPair) onlyOneHasSignerRecords() bool {
-	with, without := p.a, p.b
+	with := p.a
+	without := p.b
 	if len(with.Sections[reply.Answer]) == 0 {
 		with, without = without, with
 	}
-	answer, soa := with.Sections[reply.Answer], findSOA(without.Sections[reply.Authority])
+	answer := with.Sections[reply.Answer]
+	soa := findSOA(without.Sections[reply.Authority])
 	if !isOptionalSignerType(p.q.Type) || len(answer) == 0 || len(without.Sections[reply.Answer]) > 0 {
 		return false
 	}
 	deletesDS := func(rr reply.Record) bool {
-		return rr.Type == dns.TypeCDS && strings.HasPrefix(rr.Data, "\x00\x00\x00") ||
-			rr.Type == dns.TypeCDNSKEY && strings.HasPrefix(rr.Data, "\x00\x00\x03\x00")
+		return (rr.Type == dns.TypeCDS && strings.HasPrefix(rr.Data, "\x00\x00\x00")) ||
+			(rr.Type == dns.TypeCDNSKEY && strings.HasPrefix(rr.Data, "\x00\x00\x03\x00"))
 	}
 	isApex := len(soa) > 0 && soa[0].Owner == answer[0].Owner
 	isUnsigned := p.q.DO && !without.Has(reply.Authority, dns.TypeRRSIG)
@@ -46,7 +48,8 @@ func (p *replyPair) hasOwnDigests() bool {
 		answer := slices.Clone(r.Sections[reply.Answer])
 		for i, rr := range answer {
 			if rr.Type == dns.TypeZONEMD && len(rr.Data) > digest {
-				answer[i].Data, answer[i].TTL = rr.Data[scheme:digest], 0
+				answer[i].Data = rr.Data[scheme:digest]
+				answer[i].TTL = 0
 			}
 		}
 		return answer
@@ -126,9 +129,11 @@ func normalizeDenials(rrs []reply.Record) (chain chainParameters, denials []stri
 		}
 		switch d := parsed.(type) {
 		case *dns.NSEC:
-			d.TypeBitMap, d.NextDomain = required(d.TypeBitMap), strings.ToLower(d.NextDomain)
+			d.TypeBitMap = required(d.TypeBitMap)
+			d.NextDomain = strings.ToLower(d.NextDomain)
 		case *dns.NSEC3:
-			d.TypeBitMap, chain = required(d.TypeBitMap), chainParameters{d.Hash, d.Flags&1 != 0, d.Iterations, d.Salt}
+			d.TypeBitMap = required(d.TypeBitMap)
+			chain = chainParameters{d.Hash, d.Flags&1 != 0, d.Iterations, d.Salt}
 		}
 		denials = append(denials, rr.Owner+parsed.String())
 	}

@@ -103,7 +103,7 @@ func (p position) bit(length int) bool {
 	return p.lo>>(128-length)&1 != 0
 }
 
-func (p position) less(q position) bool { return p.hi < q.hi || p.hi == q.hi && p.lo < q.lo }
+func (p position) less(q position) bool { return p.hi < q.hi || (p.hi == q.hi && p.lo < q.lo) }
 
 // trailingZeros returns the number of trailing zero bits of an address with width bits.
 func (p position) trailingZeros(width int) int {
@@ -155,9 +155,11 @@ func (b *Builder) Add(p netip.Prefix, loc Location) error {
 		place = uint16(len(b.locations))
 		b.byLocation[loc] = place
 	}
-	width, s := 128, &b.families[1]
+	width := 128
+	s := &b.families[1]
 	if p.Addr().Is4() {
-		width, s = 32, &b.families[0]
+		width = 32
+		s = &b.families[0]
 	}
 	first := positionOf(p.Masked().Addr())
 	if s.full || first.less(s.at) {
@@ -432,7 +434,8 @@ func (m *Map) Merge(other *Map) (packed []byte, ok bool) {
 	for i, width := range [...]int{32, 128} {
 		from := m
 		if !m.hasFamily(i) && other.hasFamily(i) {
-			from, ok = other, true
+			from = other
+			ok = true
 		}
 		at := position{}
 		for _, l := range from.families[i] {

@@ -20,9 +20,11 @@ func TestPlaceOfAddress(t *testing.T) {
 			for i := range b {
 				b[i] = byte(r.Uint32()) & 0x81 // so that many networks are close to each other
 			}
-			a, width := netip.AddrFrom16(b), 128
+			a := netip.AddrFrom16(b)
+			width := 128
 			if r.IntN(2) == 0 {
-				a, width = netip.AddrFrom4([4]byte(b[:4])), 32
+				a = netip.AddrFrom4([4]byte(b[:4]))
+				width = 32
 			}
 			p, _ := a.Prefix(r.IntN(width + 1))
 			if !slices.ContainsFunc(list, p.Overlaps) {

@@ -44,7 +44,8 @@ func TestMerge(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		four, six := got.Of(netip.MustParseAddr("203.0.113.9")), got.Of(netip.MustParseAddr("2001:db8::9"))
+		four := got.Of(netip.MustParseAddr("203.0.113.9"))
+		six := got.Of(netip.MustParseAddr("2001:db8::9"))
 		if four.Country != tt.four || six.Country != tt.six || four.Continent != "EU" {
 			t.Errorf("%s: %+v and %+v", tt.rule, four, six)
 		}

@@ -35,7 +35,8 @@ func waitUntil(t *testing.T, what string, holds func() bool) {
 // Messages are encoded as specified in dnstap.proto.
 func TestEncode(t *testing.T) {
 	at := time.Unix(1_800_000_000, 5)
-	query, reply := make([]byte, 40), bytes.Repeat([]byte{1}, 90)
+	query := make([]byte, 40)
+	reply := bytes.Repeat([]byte{1}, 90)
 	update := append([]byte{0, 0, 5 << 3}, query...)
 	f := newEncoder("ns1", "eider 1")
 	for _, tt := range []struct {
@@ -87,7 +88,7 @@ func TestEncode(t *testing.T) {
 		address, _ := netip.AddrFromSlice(m.GetQueryAddress())
 		if string(got.GetIdentity()) != "ns1" || string(got.GetVersion()) != "eider 1" || got.GetType() != dnstap.Dnstap_MESSAGE ||
 			m.GetType() != tt.kind || m.GetSocketProtocol() != tt.protocol ||
-			(m.SocketFamily != nil) != (tt.family != 0) || tt.family != 0 && m.GetSocketFamily() != tt.family ||
+			(m.SocketFamily != nil) != (tt.family != 0) || (tt.family != 0 && m.GetSocketFamily() != tt.family) ||
 			address.IsValid() != (tt.address != "") || tt.address != "" && address.String() != tt.address || m.GetQueryPort() != tt.port ||
 			!bytes.Equal(m.GetQueryMessage(), tt.m.Query) || !bytes.Equal(m.GetResponseMessage(), tt.m.Reply) ||
 			m.GetQueryTimeSec() != uint64(at.Add(-tt.m.Took).Unix()) || m.GetQueryTimeNsec() != 5 ||

@@ -36,34 +36,48 @@ type encoder struct {
 
 func newEncoder(identity, version string) *encoder {
 	f := new(encoder)
-	f.outer.Identity, f.outer.Version = []byte(identity), []byte(version)
-	f.outer.Type, f.outer.Message = dnstap.Dnstap_MESSAGE.Enum(), &f.inner
+	f.outer.Identity = []byte(identity)
+	f.outer.Version = []byte(version)
+	f.outer.Type = dnstap.Dnstap_MESSAGE.Enum()
+	f.outer.Message = &f.inner
 	return f
 }
 
 // encode returns the encoded message, which is valid until the next call.
 func (e *encoder) encode(m *tap.Message) ([]byte, error) {
 	in := &e.inner
-	in.QueryMessage, in.ResponseMessage = m.Query, m.Reply
-	e.kind, e.protocol = dnstap.Message_AUTH_RESPONSE, protocols[m.By]
-	in.Type, in.SocketProtocol = &e.kind, &e.protocol
+	in.QueryMessage = m.Query
+	in.ResponseMessage = m.Reply
+	e.kind = dnstap.Message_AUTH_RESPONSE
+	e.protocol = protocols[m.By]
+	in.Type = &e.kind
+	in.SocketProtocol = &e.protocol
 	if len(m.Query) > 2 && m.Query[2]>>3&15 == message.OpcodeUpdate {
 		e.kind = dnstap.Message_UPDATE_RESPONSE
 	}
 	e.sec[0], e.nsec[0] = split(m.Time.Add(-m.Took))
 	e.sec[1], e.nsec[1] = split(m.Time)
-	in.QueryTimeSec, in.QueryTimeNsec, in.ResponseTimeSec, in.ResponseTimeNsec = &e.sec[0], &e.nsec[0], &e.sec[1], &e.nsec[1]
+	in.QueryTimeSec = &e.sec[0]
+	in.QueryTimeNsec = &e.nsec[0]
+	in.ResponseTimeSec = &e.sec[1]
+	in.ResponseTimeNsec = &e.nsec[1]
 	if len(m.Reply) == 0 { // each RESPONSE type is preceded by the corresponding QUERY type
 		e.kind--
-		in.ResponseMessage, in.ResponseTimeSec, in.ResponseTimeNsec = nil, nil, nil
+		in.ResponseMessage = nil
+		in.ResponseTimeSec = nil
+		in.ResponseTimeNsec = nil
 	}
-	in.SocketFamily, in.QueryAddress, in.QueryPort = nil, nil, nil
+	in.SocketFamily = nil
+	in.QueryAddress = nil
+	in.QueryPort = nil
 	if a := m.From.Addr(); a.IsValid() {
-		e.family, e.address = dnstap.SocketFamily_INET6, append(e.address[:0], a.AsSlice()...)
+		e.family = dnstap.SocketFamily_INET6
+		e.address = append(e.address[:0], a.AsSlice()...)
 		if a.Is4() {
 			e.family = dnstap.SocketFamily_INET
 		}
-		in.SocketFamily, in.QueryAddress = &e.family, e.address
+		in.SocketFamily = &e.family
+		in.QueryAddress = e.address
 		e.port = uint32(m.From.Port())
 		if e.port != 0 {
 			in.QueryPort = &e.port

@@ -147,7 +147,8 @@ var refusalCauses = map[record.Cause]kerberos.Cause{
 
 // accept verifies the token, and returns the change that stores its context.
 func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal) {
-	view, now := n.options.View(), n.options.Now()
+	view := n.options.View()
+	now := n.options.Now()
 	defer view.Close()
 	var keys []kerberos.ServiceKey
 	var entrySlots []int // by key
@@ -158,7 +159,8 @@ func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal)
 			openErr = err
 		}
 		for _, k := range opened {
-			keys, entrySlots = append(keys, k), append(entrySlots, slot)
+			keys = append(keys, k)
+			entrySlots = append(entrySlots, slot)
 		}
 	}
 	if len(keys) == 0 && openErr != nil {

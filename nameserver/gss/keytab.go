@@ -187,7 +187,8 @@ func (e *Editor) Import(ctx context.Context, file []byte) (out ImportResult, err
 		}
 		return nil
 	})
-	out.Index, out.Skipped = res.Index, skipped
+	out.Index = res.Index
+	out.Skipped = skipped
 	return out, err
 }
 
@@ -196,7 +197,8 @@ func (e *Editor) seal(keys []kerberos.ServiceKey) (entry storedEntry, err error)
 	entry = storedEntry{Principal: keys[0].Principal, Version: keys[0].Version}
 	var secrets [][]byte
 	for _, k := range keys {
-		entry.Types, secrets = append(entry.Types, k.Type), append(secrets, k.Secret)
+		entry.Types = append(entry.Types, k.Type)
+		secrets = append(secrets, k.Secret)
 	}
 	text, _ := json.Marshal(secrets) // cannot fail
 	entry.Sealed, err = e.secret.Seal(entry.sealContext(), text)

@@ -44,7 +44,9 @@ func (l *limiter) admit(from netip.Addr, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !now.Before(l.end) {
-		l.end, l.total, l.byClient = now.Add(time.Second), 0, map[netip.Prefix]int{}
+		l.end = now.Add(time.Second)
+		l.total = 0
+		l.byClient = map[netip.Prefix]int{}
 	}
 	if l.total == maxRate || l.byClient[client] == maxClientRate {
 		return l.end.Sub(now)

@@ -119,7 +119,8 @@ func (s *Server) settingsVersion() []byte {
 // Failures returns the recent failures that an operator can fix. It omits those before the last change
 // of the keytab or the access rules, which may have fixed them.
 func (s *Server) Failures() (list []RefusedClient) {
-	settings, now := s.settingsVersion(), s.options.Now()
+	settings := s.settingsVersion()
+	now := s.options.Now()
 	s.outcomes.mu.Lock()
 	defer s.outcomes.mu.Unlock()
 	for _, f := range s.outcomes.latest {

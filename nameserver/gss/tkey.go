@@ -84,8 +84,10 @@ func (q *tkeyQuery) pack(answer dns.TKEY) ([]byte, error) {
 	reply := new(dns.Msg).SetRcode(&q.msg, dns.RcodeFormatError)
 	if q.record != nil {
 		answer.Hdr = dns.RR_Header{Name: q.record.Hdr.Name, Rrtype: dns.TypeTKEY, Class: dns.ClassANY}
-		answer.Algorithm, answer.Mode = q.record.Algorithm, q.record.Mode
-		reply.Rcode, reply.Answer = dns.RcodeSuccess, []dns.RR{&answer}
+		answer.Algorithm = q.record.Algorithm
+		answer.Mode = q.record.Mode
+		reply.Rcode = dns.RcodeSuccess
+		reply.Answer = []dns.RR{&answer}
 	}
 	if q.msg.IsEdns0() != nil {
 		reply.SetEdns0(replyUDP, false)

@@ -161,10 +161,15 @@ func (a *Answer) setSynthesis(labels int) {
 }
 
 func (a *Answer) reset() {
-	a.Outcome, a.Authoritative, a.Synthesis = Refused, false, -1
-	a.Answer, a.Authority, a.Additional = a.Answer[:0], a.Authority[:0], a.Additional[:0]
+	a.Outcome = Refused
+	a.Authoritative = false
+	a.Synthesis = -1
+	a.Answer = a.Answer[:0]
+	a.Authority = a.Authority[:0]
+	a.Additional = a.Additional[:0]
 	a.denial.known = false
-	a.nameBufUsed, a.questionApex = 0, -1
+	a.nameBufUsed = 0
+	a.questionApex = -1
 }
 
 // allocName returns memory for a name of n bytes that is valid as long as the answer, or nil if

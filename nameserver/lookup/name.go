@@ -18,11 +18,13 @@ type name struct {
 }
 
 func (n *name) set(wire []byte, isQuestion bool) {
-	n.wire, n.isQuestion = wire, isQuestion
+	n.wire = wire
+	n.isQuestion = isQuestion
 	// Read the labels from the left and write the key from its end. Without escapes, the key is as
 	// long as the name without the root label.
 	size := len(wire) - 1
-	labels, at := 0, 0
+	labels := 0
+	at := 0
 	for wire[at] != 0 {
 		length := int(wire[at])
 		n.starts[labels], n.ends[labels] = uint8(at), uint16(size-at)
@@ -38,8 +40,10 @@ func (n *name) set(wire []byte, isQuestion bool) {
 		to[length] = 0
 		at += length + 1
 	}
-	n.starts[labels], n.ends[labels] = uint8(size), 0
-	n.labels, n.key = labels, n.buf[:size]
+	n.starts[labels] = uint8(size)
+	n.ends[labels] = 0
+	n.labels = labels
+	n.key = n.buf[:size]
 }
 
 // setQuestion is like set, for the name of the question, whose key may already be known.
@@ -49,13 +53,17 @@ func (n *name) setQuestion(wire, key []byte) {
 		n.set(wire, true)
 		return
 	}
-	n.wire, n.isQuestion, n.key = wire, true, key
-	labels, at := 0, 0
+	n.wire = wire
+	n.isQuestion = true
+	n.key = key
+	labels := 0
+	at := 0
 	for ; wire[at] != 0; at += int(wire[at]) + 1 {
 		n.starts[labels], n.ends[labels] = uint8(at), uint16(size-at)
 		labels++
 	}
-	n.starts[labels], n.ends[labels] = uint8(size), 0
+	n.starts[labels] = uint8(size)
+	n.ends[labels] = 0
 	n.labels = labels
 }
 

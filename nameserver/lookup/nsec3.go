@@ -32,7 +32,8 @@ func (p *nsec3Params) read(set record.Set) bool {
 		if len(d) < 5 || len(d) != 5+int(d[4]) || d[0] != 1 || d[1] != 0 { // SHA-1, no flags (RFC 5155 section 4.1.2)
 			continue
 		}
-		p.iterations, p.salt = binary.BigEndian.Uint16(d[2:]), d[5:]
+		p.iterations = binary.BigEndian.Uint16(d[2:])
+		p.salt = d[5:]
 		if p.iterations <= MaxIterations {
 			return true
 		}
@@ -109,7 +110,8 @@ func (a *Answer) addCoveringNSEC3(r Reader, labels int) {
 // addWildcardNSEC3 adds the NSEC3 record that matches or covers the wildcard below an ancestor.
 func (a *Answer) addWildcardNSEC3(r Reader, encloser int) {
 	var wild [record.MaxName + 2]byte
-	wild[0], wild[1] = 1, '*'
+	wild[0] = 1
+	wild[1] = '*'
 	n := copy(wild[2:], a.name.ancestorWire(encloser))
 	var owner []byte
 	var set record.Set
@@ -179,7 +181,9 @@ type cachedNSEC3 struct {
 }
 
 func (c *cachedNSEC3) store(owner []byte, set record.Set, match bool) {
-	c.owner, c.set, c.match = append(c.buf[:0], owner...), set, match
+	c.owner = append(c.buf[:0], owner...)
+	c.set = set
+	c.match = match
 }
 
 // findCachedNSEC3 is findNSEC3 for a name that is the same for all queries of a zone.
@@ -188,7 +192,8 @@ func (a *Answer) findCachedNSEC3(r Reader, c *cachedNSEC3, wire []byte) (owner [
 		return a.findNSEC3(r, wire)
 	}
 	if c.version != a.version || c.zone != a.zone {
-		c.version, c.zone = a.version, a.zone
+		c.version = a.version
+		c.zone = a.zone
 		c.store(a.findNSEC3(r, wire))
 	}
 	return c.owner, c.set, c.match

@@ -66,7 +66,7 @@ func (a *Answer) addAddresses(r Reader, q *Question, zone uint32, required bool)
 			continue
 		}
 		found = true
-		if n := len(a.Additional); n >= MaxRequired || n >= MaxGlue && !required {
+		if n := len(a.Additional); n >= MaxRequired || (n >= MaxGlue && !required) {
 			return true
 		}
 		a.Additional = append(a.Additional, Entry{

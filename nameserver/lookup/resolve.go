@@ -56,7 +56,8 @@ func (a *Answer) resolveName(r Reader, q *Question, hops int) (target []byte) {
 	}
 	a.zone, a.apex, a.depths = ref.ID, n.labelsOfKey(ref.KeyLen), ref.Depths
 	if hops == 0 {
-		a.questionZone, a.questionApex = a.zone, a.apex
+		a.questionZone = a.zone
+		a.questionApex = a.apex
 	}
 	if n.labels > a.apex && a.depths.DNAMEs.Has(a.apex) {
 		if set := a.get(r, n.ancestorKey(a.apex), record.TypeDNAME); set != nil {
@@ -155,7 +156,8 @@ func (a *Answer) wildcardKey(encloser int) []byte {
 // wildcard below the ancestor with depth labels. If a name owns a CNAME and other data (possible in
 // lenient zones), existing types are answered normally, and the CNAME applies to the others.
 func (a *Answer) answerFromNode(r Reader, q *Question, depth int, wildcard bool) (target []byte) {
-	sets, all := a.sets, a.name.labels
+	sets := a.sets
+	all := a.name.labels
 	switch q.Type {
 	case record.TypeANY:
 		a.answerANY(q, sets)
@@ -302,7 +304,8 @@ func (a *Answer) applyDNAME(q *Question, set record.Set, depth int) (target []by
 	}
 	target = append(append(target, n.wire[:n.ancestorOffset(depth)]...), base...)
 	e := a.newEntry(n.labels, record.TypeCNAME, set, false)
-	e.Set, e.Target = nil, target
+	e.Set = nil
+	e.Target = target
 	a.Answer = append(a.Answer, e)
 	a.Outcome = Success
 	if q.Type == record.TypeCNAME || q.Type == record.TypeANY {

@@ -58,7 +58,8 @@ func (m *Builder) WriteSections(a *lookup.Answer) (whole bool) {
 // writeRequiredFirst writes the additional section again, starting at mark and with the required
 // RRsets first. It is called if these did not fit after the others.
 func (m *Builder) writeRequiredFirst(a *lookup.Answer, mark int) (whole bool) {
-	m.Buf, m.count[2] = m.Buf[:mark], 0
+	m.Buf = m.Buf[:mark]
+	m.count[2] = 0
 	m.names.truncate(mark)
 	whole = true
 	for _, required := range [2]bool{true, false} {
@@ -73,11 +74,13 @@ func (m *Builder) writeRequiredFirst(a *lookup.Answer, mark int) (whole bool) {
 
 // writeRRset writes an RRset with its signatures, or nothing if it does not fit.
 func (m *Builder) writeRRset(e *lookup.Entry, section int) bool {
-	mark, count := len(m.Buf), m.count[section]
+	mark := len(m.Buf)
+	count := m.count[section]
 	if m.writeRecords(e, section) {
 		return true
 	}
-	m.Buf, m.count[section] = m.Buf[:mark], count
+	m.Buf = m.Buf[:mark]
+	m.count[section] = count
 	m.names.truncate(mark)
 	return false
 }

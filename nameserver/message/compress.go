@@ -65,7 +65,8 @@ func (t *nameTable) truncate(at int) {
 // addWhole remembers the offset of a complete name and replaces the oldest one.
 func (t *nameTable) addWhole(wire []byte, at int) {
 	w := &t.whole[t.wholeCount%maxWhole]
-	w.wire, w.at = &wire[0], uint16(at)
+	w.wire = &wire[0]
+	w.at = uint16(at)
 	t.wholeCount++
 }
 
@@ -164,6 +165,7 @@ func equalAt(b []byte, at int, wire []byte) bool {
 		if string(b[at:at+n+1]) != string(wire[i:i+n+1]) {
 			return false
 		}
-		at, i = at+n+1, i+n+1
+		at = at + n + 1
+		i = i + n + 1
 	}
 }

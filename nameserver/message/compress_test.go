@@ -61,7 +61,8 @@ func TestCompressionDoesNotDependOnMemory(t *testing.T) {
 		}), 1, 40).Draw(t, "pool")
 		question := rapid.SampledFrom(pool).Draw(t, "question")
 		begin := append(make([]byte, HeaderSize), question...)
-		marked, plain := begin, bytes.Clone(begin)
+		marked := begin
+		plain := bytes.Clone(begin)
 		var c, copied nameTable
 		var starts []int
 		var want [][]byte
@@ -69,20 +70,24 @@ func TestCompressionDoesNotDependOnMemory(t *testing.T) {
 			wire := rapid.SampledFrom(pool).Draw(t, "name")
 			if rapid.IntRange(0, 9).Draw(t, "again") == 0 && len(starts) > 0 { // remove the last name again
 				at := starts[len(starts)-1]
-				starts, want = starts[:len(starts)-1], want[:len(want)-1]
-				marked, plain = marked[:at], plain[:at]
+				starts = starts[:len(starts)-1]
+				want = want[:len(want)-1]
+				marked = marked[:at]
+				plain = plain[:at]
 				c.truncate(at)
 				copied.truncate(at)
 			}
-			starts, want = append(starts, len(marked)), append(want, wire)
-			marked, plain = c.append(marked, wire), copied.append(plain, bytes.Clone(wire))
+			starts = append(starts, len(marked))
+			want = append(want, wire)
+			marked = c.append(marked, wire)
+			plain = copied.append(plain, bytes.Clone(wire))
 		}
 		if !bytes.Equal(marked, plain) {
 			t.Fatalf("from the same memory\n% x, from copies\n% x", marked, plain)
 		}
 		for i, at := range starts {
 			name, end, err := dns.UnpackDomainName(marked, at)
-			if err != nil || !strings.EqualFold(name, record.Name(want[i]).String()) || i+1 < len(starts) && end != starts[i+1] {
+			if err != nil || !strings.EqualFold(name, record.Name(want[i]).String()) || (i+1 < len(starts) && end != starts[i+1]) {
 				t.Fatalf("at %d: %q, %v, want %v", at, name, err, record.Name(want[i]))
 			}
 		}

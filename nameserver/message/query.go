@@ -161,7 +161,8 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 		if at < 0 || at+10 > len(p) {
 			return FormErr
 		}
-		fixed, length := p[at:at+10], int(binary.BigEndian.Uint16(p[at+8:]))
+		fixed := p[at : at+10]
+		length := int(binary.BigEndian.Uint16(p[at+8:]))
 		at += 10
 		if at+length > len(p) {
 			return FormErr
@@ -195,7 +196,8 @@ func (m *Query) ParseOptions(b []byte) bool {
 		if len(b) < 4 {
 			return false
 		}
-		code, n := binary.BigEndian.Uint16(b), 4+int(binary.BigEndian.Uint16(b[2:]))
+		code := binary.BigEndian.Uint16(b)
+		n := 4 + int(binary.BigEndian.Uint16(b[2:]))
 		if len(b) < n {
 			return false
 		}
@@ -229,7 +231,7 @@ func (m *Query) ParseOptions(b []byte) bool {
 
 // validCookieLength reports whether a COOKIE option may have n bytes (RFC 7873 section 5.2.2).
 func validCookieLength(n int) bool {
-	return n == ClientCookieSize || n >= ClientCookieSize+minServerCookie && n <= ClientCookieSize+maxServerCookie
+	return n == ClientCookieSize || (n >= ClientCookieSize+minServerCookie && n <= ClientCookieSize+maxServerCookie)
 }
 
 // Format of the client subnet option: family[2], source prefix length[1], scope prefix length[1]

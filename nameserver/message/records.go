@@ -68,7 +68,8 @@ func Truncate(p []byte) (size int, ok bool) {
 	if size < 0 {
 		return 0, false
 	}
-	at, opts := size, uint16(0)
+	at := size
+	opts := uint16(0)
 	for range sectionCount(p, 1) + sectionCount(p, 2) + sectionCount(p, 3) {
 		t, fixed, end := splitRecord(p, at)
 		if fixed < 0 || end > len(p) || t == record.TypeTSIG {
@@ -94,11 +95,12 @@ func Truncate(p []byte) (size int, ok bool) {
 // section 5).
 func CacheLifetime(reply []byte) (seconds uint32) {
 	at := skipQuestions(reply)
-	if at < 0 || reply[2]&(FlagTC>>8) != 0 || reply[3]&15 != NoError && reply[3]&15 != NXDomain {
+	if at < 0 || reply[2]&(FlagTC>>8) != 0 || (reply[3]&15 != NoError && reply[3]&15 != NXDomain) {
 		return 0
 	}
 	answers := sectionCount(reply, 1)
-	lifetime, found := uint32(math.MaxUint32), false
+	lifetime := uint32(math.MaxUint32)
+	found := false
 	for i := range answers + sectionCount(reply, 2) {
 		t, fixed, end := splitRecord(reply, at)
 		if fixed < 0 || end > len(reply) {
@@ -107,7 +109,8 @@ func CacheLifetime(reply []byte) (seconds uint32) {
 		ttl := binary.BigEndian.Uint32(reply[fixed+4:])
 		switch {
 		case i < answers:
-			lifetime, found = min(lifetime, ttl), true
+			lifetime = min(lifetime, ttl)
+			found = true
 		case t == record.TypeSOA && end-4 >= fixed+fixedSize:
 			lifetime, found = min(lifetime, ttl, binary.BigEndian.Uint32(reply[end-4:])), true // MINIMUM is the last field
 		}

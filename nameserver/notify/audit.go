@@ -52,7 +52,8 @@ func resumeAudit(from *lag, now time.Time) audit {
 		return audit{startedAt: now}
 	}
 	a := *from.Audit
-	a.startedAt, a.Secondaries = now.Add(-a.Age), maps.Clone(a.Secondaries)
+	a.startedAt = now.Add(-a.Age)
+	a.Secondaries = maps.Clone(a.Secondaries)
 	if !record.Name(a.After).Valid() {
 		a.After = nil
 	}
@@ -62,7 +63,8 @@ func resumeAudit(from *lag, now time.Time) audit {
 // snapshot returns a copy for a lag.
 func (a *audit) snapshot(now time.Time) *audit {
 	out := *a
-	out.Age, out.Secondaries = now.Sub(a.startedAt), maps.Clone(a.Secondaries)
+	out.Age = now.Sub(a.startedAt)
+	out.Secondaries = maps.Clone(a.Secondaries)
 	return &out
 }
 
@@ -93,7 +95,8 @@ type targetWatcher struct {
 func (st *senderState) auditNewTargets() {
 	view := st.sender.options.View()
 	defer view.Close()
-	before, a := st.watcher.previous, &st.audit
+	before := st.watcher.previous
+	a := &st.audit
 	st.watcher.previous = view
 
 	st.watcher.zones.Changed(view, func(apex record.Name) {
@@ -144,8 +147,11 @@ func (st *senderState) auditZone(view View, zone record.Zone, budget *auditBudge
 func (st *senderState) auditStep(now time.Time) {
 	a := &st.audit
 	if a.isDue || (!a.IsRunning && now.Sub(a.startedAt) >= auditInterval) {
-		a.IsRunning, a.After, a.startedAt = true, nil, now
-		a.isDue, a.joined = false, nil
+		a.IsRunning = true
+		a.After = nil
+		a.startedAt = now
+		a.isDue = false
+		a.joined = nil
 		for addr, s := range a.Secondaries {
 			a.Secondaries[addr] = auditedSecondary{Answers: s.Answers, Zone: s.Zone}
 		}
@@ -173,7 +179,8 @@ func (st *senderState) auditStep(now time.Time) {
 		a.After = []byte(zone.Apex)
 		st.auditZone(view, zone, &budget, now)
 	}
-	a.IsRunning, a.After = false, nil
+	a.IsRunning = false
+	a.After = nil
 	maps.DeleteFunc(a.Secondaries, func(_ netip.AddrPort, s auditedSecondary) bool { return !s.IsSeen })
 }
 
@@ -187,11 +194,14 @@ func (st *senderState) auditSecondary(view View, zone record.Zone, to Target, no
 	if !ok || record.IsPlaceholderSOA(soa) || st.findJob(k) != nil {
 		return false
 	}
-	if !st.hasRoom(to.Addr) || st.isSilent(to.Addr) && len(st.jobsAt(to.Addr)) > 0 {
+	if !st.hasRoom(to.Addr) || (st.isSilent(to.Addr) && len(st.jobsAt(to.Addr)) > 0) {
 		return false
 	}
 	j := st.addJob(k, now)
-	j.isAudit, j.speculative, j.changeIndex, j.notifiedSerial = true, true, noIndex, zone.Serial
+	j.isAudit = true
+	j.speculative = true
+	j.changeIndex = noIndex
+	j.notifiedSerial = zone.Serial
 	j.isMember = len(record.CatalogsOf(view, zone.Apex)) > 0
 	j.behindSince, j.createdAt, j.notifyUntil = now, now, now.Add(notifyDuration(numbers.Refresh))
 	st.schedule(j, actionQuery, now)
@@ -219,7 +229,8 @@ func (st *senderState) markBehind(j *job) {
 		zone, _ := view.FindZone(j.apex)
 		j.changeIndex = lastChange(view, zone)
 	}
-	j.speculative, j.isAudit = false, false
+	j.speculative = false
+	j.isAudit = false
 }
 
 // UnauditedSecondary is a secondary that has never shown a serial, so that its zones cannot be compared.

@@ -40,12 +40,13 @@ func TestAuditFindsLostZones(t *testing.T) {
 		{rule: "a secondary that never answers is only listed", isSilent: true, unaudited: true},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s, notified := newLeader(t, 5), false
+			s := newLeader(t, 5)
+			notified := false
 			s.auditFor(2*time.Minute, func(j *job) {
 				notified = notified || j.action == actionNotify || j.action == actionRepeat
 				switch {
 				case tt.isSilent:
-				case j.action == actionNotify || j.apex != lost || tt.repairs && notified:
+				case j.action == actionNotify || j.apex != lost || (tt.repairs && notified):
 					s.reply(j, 0, current)
 				default:
 					s.reply(j, tt.rcode, tt.serial)
@@ -61,7 +62,8 @@ func TestAuditFindsLostZones(t *testing.T) {
 
 func TestNewLeaderContinuesTheAudit(t *testing.T) {
 	const zones = 100
-	s, asked := newLeader(t, zones), map[record.Name]int{}
+	s := newLeader(t, zones)
+	asked := map[record.Name]int{}
 	respond := func(j *job) {
 		asked[j.apex]++
 		s.reply(j, 0, 11)
@@ -90,7 +92,8 @@ func TestNewLeaderContinuesTheAudit(t *testing.T) {
 }
 
 func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
-	b, at := newTestSender(t), newSecondary(t)
+	b := newTestSender(t)
+	at := newSecondary(t)
 	catalog := record.MustName("other.test.")
 	set := func(apex record.Name, n record.ZoneSetting, value []byte) {
 		b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{value}})

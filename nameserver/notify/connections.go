@@ -198,7 +198,8 @@ func (c *Connection) readDefaultKey() {
 	if (!isForAllZones && !isForZone) || !addressInKey.MatchString(address) {
 		return
 	}
-	c.Client, c.AllZones = match[1], isForAllZones
+	c.Client = match[1]
+	c.AllZones = isForAllZones
 
 	if parts := ipv4InKey.FindStringSubmatch(address); parts != nil && len(name) <= maxWholeKey {
 		text := strings.ReplaceAll(parts[1], "-", ".") + "@" + cmp.Or(parts[2], strconv.Itoa(dnsPort))

@@ -41,7 +41,7 @@ func TestSecondariesWithoutAnEntryAreRecognized(t *testing.T) {
 		rule.Key = record.MustName(tt.key + ".")
 
 		got := Connections(state, []*access.Rule{&rule})
-		if (len(got) == 1) != tt.isConnected || len(got) == 1 && !slices.Equal(got[0].Lacks, tt.lacks) {
+		if (len(got) == 1) != tt.isConnected || (len(got) == 1 && !slices.Equal(got[0].Lacks, tt.lacks)) {
 			t.Errorf("%s: got %+v, want connected: %v, without %v", tt.rule, got, tt.isConnected, tt.lacks)
 		}
 	}

@@ -126,7 +126,8 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 	if len(targets) == 0 {
 		return
 	}
-	bulk, isMember := isBulk(), len(record.CatalogsOf(view, apex)) > 0
+	bulk := isBulk()
+	isMember := len(record.CatalogsOf(view, apex)) > 0
 	// Changes that are reported together keep the order of the log.
 	changedAt := now.Add(time.Duration(lastChange(view, zone)) - time.Duration(viewIndex(view)))
 	for _, to := range targets {
@@ -140,15 +141,22 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 				continue
 			}
 			j = st.addJob(k, now)
-			j.behindSince, j.createdAt, j.changeIndex = now, now, noIndex
+			j.behindSince = now
+			j.createdAt = now
+			j.changeIndex = noIndex
 		}
 		j.changeIndex = min(j.changeIndex, st.recordedIndex+1)
 		j.isBulk = bulk && (j.isBulk || j.pendingFrom == 0) // a waiting single change stays urgent
-		j.speculative, j.isAudit, j.isMember, j.changedAt = false, false, isMember, changedAt
+		j.speculative = false
+		j.isAudit = false
+		j.isMember = isMember
+		j.changedAt = changedAt
 		if j.pendingFrom == 0 {
 			j.pendingFrom = viewIndex(view)
 		}
-		j.pendingTo, j.failedRounds, j.inconclusiveRounds = viewIndex(view), 0, 0
+		j.pendingTo = viewIndex(view)
+		j.failedRounds = 0
+		j.inconclusiveRounds = 0
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
 		soon := latest(now, j.notifiedAt.Add(minNotifyInterval))
 		if j.tries > 0 { // no response yet
@@ -310,7 +318,8 @@ func (st *senderState) sendNotify(j *job, now time.Time) {
 	if j.tries > 0 {
 		j.status = soaStatus{cause: CauseNoResponse}
 	}
-	j.notifiedSerial, j.notifiedAt = zone.Serial, now
+	j.notifiedSerial = zone.Serial
+	j.notifiedAt = now
 	j.pendingFrom = 0
 	if j.pendingTo > st.servedIndex && st.sender.options.Served != nil { // not all nodes serve the latest change yet
 		j.pendingFrom = j.pendingTo

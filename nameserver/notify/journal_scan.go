@@ -52,7 +52,8 @@ func (st *senderState) resumeDeferred(now time.Time) {
 		return
 	}
 	due := lag{All: st.deferred.All, Unsent: noIndex, Speculative: st.deferred.Speculative}
-	st.deferred.All, st.deferred.Speculative = noIndex, false
+	st.deferred.All = noIndex
+	st.deferred.Speculative = false
 	for a, f := range st.deferred.ByAddress {
 		if health := st.failing[a]; (health == nil || !health.nextAttempt.After(now)) && len(st.jobsAt(a)) < st.jobLimit()/2 {
 			delete(st.deferred.ByAddress, a)
@@ -154,17 +155,21 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 		}
 		health := st.failing[to.Addr]
 		speculative := scan.Speculative && now.Sub(when) > maxNotifyTime // the secondary has refreshed the zone itself since
-		if !st.hasRoom(to.Addr) || speculative && health != nil && health.nextAttempt.After(now) {
+		if !st.hasRoom(to.Addr) || (speculative && health != nil && health.nextAttempt.After(now)) {
 			st.deferCheck(k, index)
 			continue
 		}
 		j := st.addJob(k, latest(now, scan.nextJob[to.Addr]))
-		j.behindSince, j.createdAt, j.changeIndex, j.speculative, j.notifiedSerial = when, now, index, speculative, zone.Serial
+		j.behindSince = when
+		j.createdAt = now
+		j.changeIndex = index
+		j.speculative = speculative
+		j.notifiedSerial = zone.Serial
 		if when.IsZero() || when.After(now) {
 			j.behindSince = now
 		}
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
-		if index >= scan.Unsent || scan.Speculative && now.Sub(when) < recentTime {
+		if index >= scan.Unsent || (scan.Speculative && now.Sub(when) < recentTime) {
 			j.pendingFrom, j.pendingTo = viewIndex(view), viewIndex(view)
 		} else {
 			st.schedule(j, actionQuery, j.due)

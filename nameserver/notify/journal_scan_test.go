@@ -33,8 +33,10 @@ func (b *testSender) addZones(t *testing.T, n int, to string) (indexes []uint64)
 // the SOA of secondaries that lacked earlier ones, the latest change first.
 func TestNewLeaderContinuesFromLag(t *testing.T) {
 	b := newTestSender(t)
-	one, two := newSecondary(t), newSecondary(t)
-	first, second := netip.MustParseAddrPort(one.LocalAddr().String()), netip.MustParseAddrPort(two.LocalAddr().String())
+	one := newSecondary(t)
+	two := newSecondary(t)
+	first := netip.MustParseAddrPort(one.LocalAddr().String())
+	second := netip.MustParseAddrPort(two.LocalAddr().String())
 	at := b.addZones(t, 8, "only:"+one.at()+","+two.at())
 	for _, tt := range []struct {
 		rule string
@@ -55,7 +57,8 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := b.simulate(t, one)
-			s.leading, s.previousLag = true, tt.from
+			s.leading = true
+			s.previousLag = tt.from
 			s.takeOver(s.now)
 			var got []string
 			for j := s.nextMessage(time.Hour); j != nil; j = s.nextMessage(time.Hour) {
@@ -83,7 +86,8 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 // newLeader returns a leader with this number of zones and one secondary.
 func newLeader(t *testing.T, zones int) *simulation {
 	t.Helper()
-	b, at := newTestSender(t), newSecondary(t)
+	b := newTestSender(t)
+	at := newSecondary(t)
 	b.addZones(t, zones, "only:"+at.at())
 	s := b.simulate(t, at)
 	s.leading = true
@@ -173,7 +177,8 @@ func TestNewLeaderWaitsForAppliedIndex(t *testing.T) {
 	if !s.leading || s.scan == nil || s.scan.Speculative {
 		t.Fatalf("not started: %+v", s.scan)
 	}
-	s.leading, s.previousLag = false, &lag{All: told + 100, Unsent: told + 100}
+	s.leading = false
+	s.previousLag = &lag{All: told + 100, Unsent: told + 100}
 	s.poll(s.now.Add(2 * time.Second))
 	if s.leading {
 		t.Fatal("started from an index that was not applied")

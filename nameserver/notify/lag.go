@@ -57,13 +57,15 @@ func (l *lag) markMissingFrom(a netip.AddrPort, index uint64) {
 	}
 	l.ByAddress[a] = index
 	if len(l.ByAddress) > maxLagAddresses {
-		l.All, l.ByAddress = l.lowestIndex(), nil
+		l.All = l.lowestIndex()
+		l.ByAddress = nil
 	}
 }
 
 // merge combines two lags.
 func (l *lag) merge(o *lag) {
-	l.All, l.Speculative = min(l.All, o.All), l.Speculative || o.Speculative
+	l.All = min(l.All, o.All)
+	l.Speculative = l.Speculative || o.Speculative
 	for a, f := range o.ByAddress {
 		l.markMissingFrom(a, f)
 	}
@@ -91,7 +93,8 @@ func (st *senderState) fetchLag(ctx context.Context, now time.Time) {
 	if len(requesters) == 0 && now.Sub(st.lagFetchedAt) < lagInterval {
 		return
 	}
-	st.fetchingLag, st.lagFetchedAt = true, now
+	st.fetchingLag = true
+	st.lagFetchedAt = now
 	st.background.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, lagInterval)
 		defer cancel()

@@ -20,7 +20,8 @@ func notifyMessage(id uint16, apex record.Name, ttl uint32, soa []byte) []byte {
 	b := make([]byte, headerSize, headerSize+len(apex)+len(soa)+64)
 	binary.BigEndian.PutUint16(b, id)
 	b[2] = opcodeNotify<<3 | flagAA
-	b[5], b[7] = 1, 1
+	b[5] = 1
+	b[7] = 1
 	b = append(b, apex...)
 	b = append(b, 0, byte(record.TypeSOA), 0, classIN)
 	b = append(b, 0xc0, headerSize, 0, byte(record.TypeSOA), 0, classIN)
@@ -52,7 +53,8 @@ func parseResponse(b []byte) (a response, ok bool) {
 	if len(b) < headerSize || b[2]&flagQR == 0 {
 		return a, false
 	}
-	a.id, a.rcode = binary.BigEndian.Uint16(b), b[3]&15
+	a.id = binary.BigEndian.Uint16(b)
+	a.rcode = b[3] & 15
 	switch b[2] >> 3 & 15 {
 	case opcodeNotify:
 		a.isNotify = true

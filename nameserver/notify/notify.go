@@ -181,7 +181,8 @@ func New(o Options) *Sender {
 		s.routes.find = outgoing.Sources(o.Sources).Route
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	s.cancel, s.ctx = cancel, ctx
+	s.cancel = cancel
+	s.ctx = ctx
 	s.running.Go(func() { s.run(ctx) })
 	return s
 }

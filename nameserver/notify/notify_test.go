@@ -447,7 +447,8 @@ func (s *simulation) nextMessage(within time.Duration) *job {
 		}
 		next, found := s.nextDue()
 		if !found || next.After(end) {
-			next, found = end, false
+			next = end
+			found = false
 		}
 		if s.scan != nil && s.scan.next.Before(next) {
 			s.now = latest(s.now, s.scan.next)
@@ -468,7 +469,9 @@ func (s *simulation) reply(j *job, rcode uint8, serial uint32) {
 	if j.action == actionNotify {
 		m.Opcode = dns.OpcodeNotify
 	}
-	m.Id, m.Response, m.Rcode = j.messageID, true, int(rcode)
+	m.Id = j.messageID
+	m.Response = true
+	m.Rcode = int(rcode)
 	if j.action != actionNotify && rcode == 0 {
 		m.Answer = []dns.RR{
 			&dns.SOA{Hdr: dns.RR_Header{Name: j.apex.String(), Rrtype: dns.TypeSOA, Class: 1}, Ns: "ns.", Mbox: "h.", Serial: serial},
@@ -538,7 +541,9 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := b.simulate(t, at)
-			begin, told, asked := s.now, 0, 0
+			begin := s.now
+			told := 0
+			asked := 0
 			s.scheduleZones(slices.Values([]record.Name{record.MustName("day.test.")}), s.now)
 			for s.now.Sub(begin) < 2*maxNotifyTime {
 				j := s.nextMessage(time.Hour)
@@ -576,7 +581,8 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 // many zones. An address that responds again receives what it missed.
 func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 	b := newTestSender(t)
-	silent, well := newSecondary(t), newSecondary(t)
+	silent := newSecondary(t)
+	well := newSecondary(t)
 	var zones []string
 	var names []record.Name
 	for i := range 250 {
@@ -618,7 +624,8 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 			}
 		}
 	}
-	n, end := 0, s.now.Add(30*time.Minute)
+	n := 0
+	end := s.now.Add(30 * time.Minute)
 	for s.now.Before(end) {
 		if j := s.nextMessage(end.Sub(s.now)); j != nil && j.apex != names[0] {
 			n++
@@ -635,7 +642,8 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 		t.Fatal("no more messages to an address that does not respond")
 	}
 	s.reply(last, 0, 0)
-	begin, reached := s.now, map[record.Name]bool{}
+	begin := s.now
+	reached := map[record.Name]bool{}
 	for len(reached) < len(names)-2 && s.now.Sub(begin) < 5*time.Minute {
 		if j := s.nextMessage(time.Hour); j != nil && j.apex != names[0] {
 			reached[j.apex] = true

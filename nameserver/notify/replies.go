@@ -335,7 +335,9 @@ func (st *senderState) resumeRequesters(requesters []netip.Addr, now time.Time) 
 	}
 	for to, health := range st.failing {
 		if health.isSilent() && now.Sub(health.resumedAt) >= recheckInterval && slices.Contains(requesters, to.Addr()) {
-			health.nextAttempt, health.pause, health.resumedAt = now, 0, now
+			health.nextAttempt = now
+			health.pause = 0
+			health.resumedAt = now
 			st.resumeJobs(to, now)
 		}
 	}

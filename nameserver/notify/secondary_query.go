@@ -82,7 +82,7 @@ func (s *Sender) queryStatus(ctx context.Context, zone record.Zone, to Target, k
 	if status.hasSerial {
 		p.Serial = &status.serial
 	}
-	if known.Has == p.Has || known.Has && !status.hasSerial { // it had the zone, and does not respond now
+	if known.Has == p.Has || (known.Has && !status.hasSerial) { // it had the zone, and does not respond now
 		p.Since = known.Since
 	}
 	if p.Has {
@@ -149,7 +149,8 @@ func (s *Sender) exchange(ctx context.Context, network string, zone record.Zone,
 		_ = conn.SetDeadline(d)
 	}
 	id := uint16(rand.Uint32())
-	msg, signed := soaQuery(id, zone.Apex), (*tsig.ResponseVerifier)(nil)
+	msg := soaQuery(id, zone.Apex)
+	signed := (*tsig.ResponseVerifier)(nil)
 	if key != nil {
 		msg, signed = tsig.SignRequest(msg, key, time.Now())
 	}
@@ -250,7 +251,8 @@ func (s *Sender) awaitTargets(ctx context.Context, zones []record.ZoneSerial) (l
 		list, queryErr := queryLeader[[]SecondaryStatus](each, s, q)
 		cancel()
 		if queryErr == nil {
-			lacking, err = list, nil
+			lacking = list
+			err = nil
 		}
 		if err == nil && len(lacking) == 0 {
 			return nil, nil
@@ -284,7 +286,8 @@ func (st *senderState) queryFallback(j *job) {
 		key, _ = st.sender.options.Access().Key(j.to.Key)
 	}
 	st.fallbacks++
-	k, refused := j.jobKey, j.status
+	k := j.jobKey
+	refused := j.status
 	st.background.Go(func() {
 		ctx, cancel := context.WithTimeout(st.sender.ctx, queryTimeout)
 		defer cancel()

@@ -229,8 +229,10 @@ func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, n
 			continue
 		case j == nil:
 			j = st.addJob(k, now)
-			j.behindSince, j.createdAt = now, now
-			j.changeIndex, j.notifiedSerial = lastChange(view, zone), zone.Serial
+			j.behindSince = now
+			j.createdAt = now
+			j.changeIndex = lastChange(view, zone)
+			j.notifiedSerial = zone.Serial
 			j.notifyUntil = now.Add(minNotifyTime)
 			j.speculative = isConfirmed
 			st.schedule(j, actionQuery, now)
@@ -246,7 +248,7 @@ func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, n
 
 // canQueryEarly reports whether an SOA query may replace the next action of the job.
 func (j *job) canQueryEarly() bool {
-	return j.action == actionQuery || j.action == actionRepeat || j.action == actionNotify && j.pendingFrom == 0
+	return j.action == actionQuery || j.action == actionRepeat || (j.action == actionNotify && j.pendingFrom == 0)
 }
 
 // isBehind reports whether the secondary is reported as behind.

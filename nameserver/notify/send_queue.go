@@ -95,7 +95,9 @@ func (st *senderState) queueOf(j *job) *sendQueue {
 // countMessage delays the messages that follow that of a job.
 func (st *senderState) countMessage(j *job, now time.Time) {
 	t := j.action.messageType()
-	q, l, earliest := st.queueOf(j), &st.lanes[t], now.Add(-maxCatchUp)
+	q := st.queueOf(j)
+	l := &st.lanes[t]
+	earliest := now.Add(-maxCatchUp)
 	q.nextSend = latest(q.nextSend, earliest).Add(st.interval(t))
 	l.nextSend = latest(l.nextSend, earliest).Add(st.interval(t) / totalFactor)
 	q.sent++
@@ -158,19 +160,22 @@ func (st *senderState) reschedule(j *job, at time.Time) { st.schedule(j, j.actio
 // schedule sets the next action of a job and its time.
 func (st *senderState) schedule(j *job, next action, at time.Time) {
 	st.dequeue(j)
-	j.action, j.due = next, at
+	j.action = next
+	j.due = at
 	st.enqueue(j)
 }
 
 // nextDue returns the time at which the next job may run; false if there is none.
 func (st *senderState) nextDue() (at time.Time, found bool) {
 	if first := st.timers.First(); first != nil {
-		at, found = first.Time(), true
+		at = first.Time()
+		found = true
 	}
 	for i := range st.lanes {
 		l := &st.lanes[i]
 		if first := l.queues.First(); first != nil && (!found || latest(first.Time(), l.nextSend).Before(at)) {
-			at, found = latest(first.Time(), l.nextSend), true
+			at = latest(first.Time(), l.nextSend)
+			found = true
 		}
 	}
 	return at, found
@@ -233,9 +238,11 @@ type bulkDetector struct {
 func (d *bulkDetector) classifier(view View, zones []record.Name, now time.Time) func(record.Name) bool {
 	classify := sync.OnceValue(func() map[record.Name]bool {
 		if now.Sub(d.since) >= bulkWindow {
-			d.since, d.counts = now, map[string]int{}
+			d.since = now
+			d.counts = map[string]int{}
 		}
-		state, byAuthor := complete(view), map[string][]record.Name{}
+		state := complete(view)
+		byAuthor := map[string][]record.Name{}
 		for _, apex := range zones {
 			zone, _ := view.FindZone(apex)
 			last, _ := state.LastDiff(zone) // without a journal, the author is empty

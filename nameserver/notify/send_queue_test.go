@@ -14,7 +14,8 @@ import (
 // Each address has its own rate, also if one is silent, and a single change overtakes a bulk change.
 func TestSingleChangeOvertakesBulkChange(t *testing.T) {
 	const zones, secondaries, rate = 200, 10, 20
-	b, silent := newTestSender(t), newSecondary(t)
+	b := newTestSender(t)
+	silent := newSecondary(t)
 	targets := []string{silent.at()}
 	for range secondaries - 1 {
 		targets = append(targets, newSecondary(t).at())
@@ -27,7 +28,8 @@ func TestSingleChangeOvertakesBulkChange(t *testing.T) {
 	for i := range zones + 1 {
 		names = append(names, record.MustName(fmt.Sprintf("z%d.test.", i)))
 	}
-	sent, single := map[netip.AddrPort]int{}, 0
+	sent := map[netip.AddrPort]int{}
+	single := 0
 	run := func(d time.Duration) {
 		for end := s.now.Add(d); ; {
 			j := s.nextMessage(end.Sub(s.now))

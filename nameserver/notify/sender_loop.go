@@ -155,9 +155,11 @@ func (s *Sender) run(ctx context.Context) {
 // socketFor returns the socket for the family of an address, or nil. It is opened on demand, since
 // the host may get its source address after the start.
 func (st *senderState) socketFor(to netip.Addr) *net.UDPConn {
-	i, network := 0, "udp4"
+	i := 0
+	network := "udp4"
 	if to.Is6() {
-		i, network = 1, "udp6"
+		i = 1
+		network = "udp6"
 	}
 	if st.sockets[i] == nil && !st.sender.options.Offline {
 		source := outgoing.Sources(st.sender.options.Sources).For(to)
@@ -228,8 +230,12 @@ func (st *senderState) poll(now time.Time) {
 		clear(st.pendingReplies)
 		clear(st.failing)
 		clear(st.addresses)
-		st.timers, st.lanes, st.held, st.confirmed = due.Queue[*job]{}, [messageTypes]lane{}, nil, confirmations{}
-		st.deferred, st.scan = lag{All: noIndex}, nil
+		st.timers = due.Queue[*job]{}
+		st.lanes = [messageTypes]lane{}
+		st.held = nil
+		st.confirmed = confirmations{}
+		st.deferred = lag{All: noIndex}
+		st.scan = nil
 		st.watcher = targetWatcher{}
 	}
 	st.resumeDeferred(now)
@@ -278,8 +284,10 @@ func (st *senderState) takeChanges(now time.Time) {
 		s.mu.Unlock()
 		return
 	}
-	changed, more := s.changed, s.moreChanged
-	s.changed, s.moreChanged = make(map[record.Name]struct{}), false
+	changed := s.changed
+	more := s.moreChanged
+	s.changed = make(map[record.Name]struct{})
+	s.moreChanged = false
 	s.mu.Unlock()
 	for apex := range changed {
 		if len(st.recentChanges) == maxRecent {
@@ -334,7 +342,8 @@ func (st *senderState) checkServed(ctx context.Context) {
 
 // resumeHeld continues with jobs that waited for all nodes.
 func (st *senderState) resumeHeld(index uint64, now time.Time) {
-	st.checkingServed, st.servedIndex = false, max(st.servedIndex, index)
+	st.checkingServed = false
+	st.servedIndex = max(st.servedIndex, index)
 	held := st.held
 	st.held = nil
 	for _, j := range held {

@@ -74,7 +74,9 @@ func parseTarget(word string) (t Target, err error) {
 	rest, key, signed := strings.Cut(word, "%")
 	host, port, hasPort := strings.Cut(rest, "@")
 	if at, err := netip.ParseAddrPort(rest); err == nil { // also accept the usual form ADDR:PORT
-		host, port, hasPort = at.Addr().String(), strconv.Itoa(int(at.Port())), true
+		host = at.Addr().String()
+		port = strconv.Itoa(int(at.Port()))
+		hasPort = true
 	}
 	addr, err := netip.ParseAddr(host)
 	number := uint64(dnsPort)
@@ -145,7 +147,8 @@ func Decode(value []byte) (s Setting, err error) {
 	if err := json.Unmarshal(value, &j); err != nil {
 		return s, fmt.Errorf("cannot read the setting notify: %w", err)
 	}
-	s.Off, s.Only = j.Off, j.Only
+	s.Off = j.Off
+	s.Only = j.Only
 	for _, k := range j.Targets {
 		t := Target{Addr: k.Addr}
 		if k.Key != "" {
@@ -243,9 +246,10 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte) []Target {
 // usableAddresses returns the addresses of a name server that get NOTIFYs. If this host has a route to
 // only one of its address families, the other is omitted.
 func (s *Sender) usableAddresses(view View, zone uint32, key []byte) []netip.AddrPort {
-	v4, v6 := addressesIn(view.Get(zone, key, record.TypeA)), addressesIn(view.Get(zone, key, record.TypeAAAA))
+	v4 := addressesIn(view.Get(zone, key, record.TypeA))
+	v6 := addressesIn(view.Get(zone, key, record.TypeAAAA))
 	if len(v4) > 0 && len(v6) > 0 {
-		isCovered := func(a netip.AddrPort) bool { return s.isOwn(a) || !s.isExcluded(a) && s.routes.to(a).err == nil }
+		isCovered := func(a netip.AddrPort) bool { return s.isOwn(a) || (!s.isExcluded(a) && s.routes.to(a).err == nil) }
 		switch has4, has6 := slices.ContainsFunc(v4, isCovered), slices.ContainsFunc(v6, isCovered); {
 		case has4 && !has6:
 			v6 = nil
@@ -270,13 +274,13 @@ func addressesIn(set record.Set) (out []netip.AddrPort) {
 }
 
 func (s *Sender) isOwn(a netip.AddrPort) bool {
-	return slices.Contains(s.options.Own, a) || s.options.IsOwn != nil && s.options.IsOwn(a)
+	return slices.Contains(s.options.Own, a) || (s.options.IsOwn != nil && s.options.IsOwn(a))
 }
 
 // isExcluded reports whether an address from an NS record gets no NOTIFYs: those of the cluster's
 // nodes, and those that cannot belong to a name server.
 func (s *Sender) isExcluded(a netip.AddrPort) bool {
-	return s.isOwn(a) || !a.Addr().IsGlobalUnicast() && !a.Addr().IsLoopback() ||
+	return s.isOwn(a) || (!a.Addr().IsGlobalUnicast() && !a.Addr().IsLoopback()) ||
 		slices.ContainsFunc(documentationPrefixes, func(p netip.Prefix) bool { return p.Contains(a.Addr()) })
 }
 
@@ -312,7 +316,8 @@ func (c *routeCache) to(addr netip.AddrPort) route {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); now.After(c.expires) || len(c.routes) >= maxRecent {
-		c.routes, c.expires = map[netip.AddrPort]route{}, now.Add(routeAge)
+		c.routes = map[netip.AddrPort]route{}
+		c.expires = now.Add(routeAge)
 	}
 	r, ok := c.routes[addr]
 	if !ok && c.find != nil {

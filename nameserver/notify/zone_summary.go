@@ -32,7 +32,8 @@ func (s *Sender) Summarize(ctx context.Context, zones []record.Zone) map[string]
 	for _, z := range zones {
 		if _, soa := soaOf(view, z); len(s.targets(view, z, soa)) > 0 {
 			name := z.Apex.String()
-			names, out[name] = append(names, name), ZoneSummary{State: "unchecked"}
+			names = append(names, name)
+			out[name] = ZoneSummary{State: "unchecked"}
 		}
 	}
 	view.Close()

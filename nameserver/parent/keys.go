@@ -19,7 +19,9 @@ import (
 // Keys queries other name servers that sign the zone for its DNSKEY records. It returns their
 // sorted RDATA and their TTL in seconds. All servers must return the same records.
 func Keys(ctx context.Context, zone record.Name, servers []netip.AddrPort) (dnskeys [][]byte, ttl uint32, err error) {
-	sets, ttls, errs := make([][][]byte, len(servers)), make([]uint32, len(servers)), make([]error, len(servers))
+	sets := make([][][]byte, len(servers))
+	ttls := make([]uint32, len(servers))
+	errs := make([]error, len(servers))
 	var all sync.WaitGroup
 	for i, server := range servers {
 		all.Go(func() {

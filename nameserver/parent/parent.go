@@ -136,7 +136,8 @@ func (a *Asker) findServers(
 
 // combine combines the responses of all servers.
 func (out Answer) combine(sets [][][]byte, ttls []uint32, everyone bool) (Answer, error) {
-	answered, first := 0, -1
+	answered := 0
+	first := -1
 	var errs []error
 	for i := range out.Servers {
 		if err := out.Servers[i].Err; err != nil {
@@ -152,7 +153,7 @@ func (out Answer) combine(sets [][][]byte, ttls []uint32, everyone bool) (Answer
 				ErrUnsure, out.Servers[first].Name, describeDS(sets[first]), out.Servers[i].Name, describeDS(sets[i]))
 		}
 	}
-	if answered*2 <= len(sets) || everyone && answered < len(sets) {
+	if answered*2 <= len(sets) || (everyone && answered < len(sets)) {
 		return out, fmt.Errorf("%w: %d of %d name servers responded: %w", ErrUnsure, answered, len(sets), errors.Join(errs...))
 	}
 	out.DS = sets[first]

@@ -222,17 +222,19 @@ func (r addrRange[V]) commonBits(o addrRange[V]) int {
 // address itself.
 func (t *Table[V]) find(a netip.Addr) (ranges []addrRange[V], i int, r addrRange[V]) {
 	r = rangeAt[V](a)
-	s, first := &t.v6, first16Of6(r)
+	s := &t.v6
+	first := first16Of6(r)
 	if a.Unmap().Is4() {
 		s, first = &t.v4, first16Of4(r)
 	}
 	low, high := 0, len(s.ranges) // the first range starts at the lowest address
 	if s.index != nil {
-		low, high = max(0, int(s.index[first])-1), int(s.index[int(first)+1])
+		low = max(0, int(s.index[first])-1)
+		high = int(s.index[int(first)+1])
 	}
 	for high-low > 1 {
 		middle := int(uint(low+high) / 2)
-		if m := &s.ranges[middle]; m.hi < r.hi || m.hi == r.hi && m.lo <= r.lo {
+		if m := &s.ranges[middle]; m.hi < r.hi || (m.hi == r.hi && m.lo <= r.lo) {
 			low = middle
 		} else {
 			high = middle

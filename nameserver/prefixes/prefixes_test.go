@@ -64,11 +64,14 @@ func TestPrefixTableAgainstModel(t *testing.T) {
 		otherwise := rnd.IntN(2) == 0
 		table := FromLists(lists[1], lists[0], otherwise)
 		for range 50 {
-			a, want, longest := addr(), otherwise, -1
+			a := addr()
+			want := otherwise
+			longest := -1
 			for i, list := range lists {
 				for _, p := range list {
 					if p.Contains(a) && p.Bits() > longest {
-						want, longest = i == 1, p.Bits()
+						want = i == 1
+						longest = p.Bits()
 					}
 				}
 			}
@@ -91,11 +94,13 @@ func TestAround(t *testing.T) {
 		}
 		b.From(netip.IPv4Unspecified(), 0)
 		b.From(netip.IPv6Unspecified(), 0)
-		v4, v6 := netip.MustParseAddr("10.0.0.0"), netip.MustParseAddr("2001:db8::")
+		v4 := netip.MustParseAddr("10.0.0.0")
+		v6 := netip.MustParseAddr("2001:db8::")
 		for i := range values {
 			b.From(v4, values[i])
 			b.From(v6, values[i])
-			v4, v6 = v4.Next(), v6.Next()
+			v4 = v4.Next()
+			v6 = v6.Next()
 		}
 		b.From(v4, 0)
 		b.From(v6, 0)
@@ -115,7 +120,7 @@ func TestAround(t *testing.T) {
 				first := at / size * size
 				return !slices.Contains(values[first:first+size], 1-values[at])
 			}
-			if got != values[at] || table.Of(a) != got || !same(length) || length > 0 && same(length-1) {
+			if got != values[at] || table.Of(a) != got || !same(length) || (length > 0 && same(length-1)) {
 				t.Fatalf("%v has value %d in /%d; %v", a, got, length, values)
 			}
 		}
@@ -127,7 +132,8 @@ func TestIndexedTable(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(5, 6))
 	var long, short Builder[uint16]
 	starts := map[netip.Addr]uint16{}
-	at4, at6 := uint32(0), uint32(0)
+	at4 := uint32(0)
+	at6 := uint32(0)
 	for i := range 3 * minIndexed {
 		value := uint16(i)
 		four := netip.AddrFrom4([4]byte{byte(at4 >> 24), byte(at4 >> 16), byte(at4 >> 8), byte(at4)})

@@ -59,7 +59,7 @@ func NextFiltered(filtered []uint64, counts map[uint64]uint64, lost uint64, exem
 	var out []uint64
 	for prefix, n := range counts {
 		_, isFiltered := slices.BinarySearch(filtered, prefix)
-		if (isFiltered && n*floodPassRate >= FloodMin/2 || !isFiltered && lost >= FloodLost && n >= FloodMin) && !exempt(prefix) {
+		if ((isFiltered && n*floodPassRate >= FloodMin/2) || (!isFiltered && lost >= FloodLost && n >= FloodMin)) && !exempt(prefix) {
 			out = append(out, prefix)
 		}
 	}

@@ -51,9 +51,12 @@ func (l *Limiter) Allow(key []byte, now uint64) bool { return l.allow(maphash.By
 // allow is Allow for the hash of a key.
 func (l *Limiter) allow(key, now uint64) bool {
 	const burst = int64(burstTime / time.Microsecond)
-	line, tag := &l.lines[key%lineCount], key>>timeBits
+	line := &l.lines[key%lineCount]
+	tag := key >> timeBits
 	for range maxTries {
-		at, old, ahead := 0, uint64(0), int64(0)
+		at := 0
+		old := uint64(0)
+		ahead := int64(0)
 		earliest := int64(1) << 62
 		for i := range line {
 			word := line[i].Load()
@@ -62,11 +65,16 @@ func (l *Limiter) allow(key, now uint64) bool {
 				spent = -1 << timeBits // never used, or so old that the time has wrapped around
 			}
 			if word>>timeBits == tag && word != 0 {
-				at, old, ahead = i, word, spent
+				at = i
+				old = word
+				ahead = spent
 				break
 			}
 			if spent < earliest {
-				at, old, ahead, earliest = i, word, 0, spent
+				at = i
+				old = word
+				ahead = 0
+				earliest = spent
 			}
 		}
 		ahead = max(ahead, 0) + int64(l.interval)

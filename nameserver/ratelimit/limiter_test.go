@@ -56,7 +56,8 @@ func TestRateLimiterUnderAFlood(t *testing.T) {
 	l := New(10)
 	now := second
 	victim := maphash.Bytes(l.seed, []byte("victim"))
-	allowed, refused := 0, 0
+	allowed := 0
+	refused := 0
 	for i := range 2_000_000 { // ten seconds, 15 keys per bucket
 		if i%20 == 0 {
 			now += 100

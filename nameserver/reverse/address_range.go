@@ -43,7 +43,9 @@ func firstLabel(name record.Name) string { return string(name[1 : 1+name[0]]) }
 func prefixOf(name record.Name) (netip.Prefix, bool) {
 	size, base, step := 4, 10, 8 // step is the number of bits per label
 	if name.In(record.ReverseIPv6) {
-		size, base, step = 16, 16, 4
+		size = 16
+		base = 16
+		step = 4
 	} else if !name.In(record.ReverseIPv4) {
 		return netip.Prefix{}, false
 	}
@@ -91,7 +93,7 @@ func parseClassless(label string) (first, last byte, ok bool) {
 }
 
 func (r *addressRange) contains(addr netip.Addr) bool {
-	return r.prefix.Contains(addr) && (!r.classless || addr.As4()[3] >= r.first && addr.As4()[3] <= r.last)
+	return r.prefix.Contains(addr) && (!r.classless || (addr.As4()[3] >= r.first && addr.As4()[3] <= r.last))
 }
 
 // nameOf returns the name of the PTR record of an address in the range.
@@ -110,7 +112,8 @@ func (r *addressRange) addressOf(name record.Name) (netip.Addr, bool) {
 		p, ok := prefixOf(name)
 		return p.Addr(), ok && p.IsSingleIP()
 	}
-	raw, ok := r.prefix.Addr().As4(), false
+	raw := r.prefix.Addr().As4()
+	ok := false
 	raw[3], ok = parseNumber(firstLabel(name), 10, 8)
 	addr := netip.AddrFrom4(raw)
 	return addr, ok && name.Parent() == r.apex && r.contains(addr)

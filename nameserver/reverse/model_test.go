@@ -55,7 +55,8 @@ type ptrRecord struct{ zone, name, target string }
 
 // ptrRecords returns the automatic PTR records with their TTLs, and the manual ones.
 func ptrRecords(v *store.View) (automatic map[ptrRecord]uint32, manual map[ptrRecord]bool) {
-	automatic, manual = map[ptrRecord]uint32{}, map[ptrRecord]bool{}
+	automatic = map[ptrRecord]uint32{}
+	manual = map[ptrRecord]bool{}
 	for z := range v.Zones() {
 		for set := range v.RRsets(z.ID, "") {
 			for _, d := range set.Data {
@@ -139,10 +140,11 @@ func expectedRecords(v *store.View) map[ptrRecord]uint32 {
 		maps.DeleteFunc(want, func(r ptrRecord, _ uint32) bool { return r.zone == apex })
 		for addr, names := range modelNames {
 			for _, text := range names {
-				name, hosts := record.MustName(text), modelHostsOf(zones, addr)
+				name := record.MustName(text)
+				hosts := modelHostsOf(zones, addr)
 				isManual := z.has(name, record.TypeCNAME) || len(v.NoteOf(z.apex, name, record.TypePTR).Disabled) > 0
 				for r := range manual {
-					isManual = isManual || r.zone == apex && r.name == text
+					isManual = isManual || (r.zone == apex && r.name == text)
 				}
 				if isManual || len(hosts) == 0 || !z.serves(zones, name) ||
 					strings.HasSuffix(text, classlessZone) != (apex == classlessZone) {
@@ -163,7 +165,8 @@ func randomStep(f *fixture, r *rand.Rand) string {
 	pick := func(list ...string) string { return list[r.IntN(len(list))] }
 	addresses := slices.Sorted(maps.Keys(modelNames))
 	addressLine := func(name string) string {
-		addr, t := pick(addresses...), "A"
+		addr := pick(addresses...)
+		t := "A"
 		if strings.Contains(addr, ":") {
 			t = "AAAA"
 		}
@@ -173,7 +176,9 @@ func randomStep(f *fixture, r *rand.Rand) string {
 	for _, addr := range addresses {
 		reverseNames = append(reverseNames, modelNames[addr]...)
 	}
-	name, reverseName, apex := pick(modelHosts...), pick(reverseNames...), pick(slices.Concat(modelForward, modelReverse)...)
+	name := pick(modelHosts...)
+	reverseName := pick(reverseNames...)
+	apex := pick(slices.Concat(modelForward, modelReverse)...)
 	kind := []record.OpKind{record.OpAdd, record.OpRemoveRRset, record.OpRemoveRRset}[r.IntN(3)]
 	var op record.Op
 	switch n := r.IntN(28); {
@@ -212,7 +217,8 @@ func randomStep(f *fixture, r *rand.Rand) string {
 		return fmt.Sprint("load ", apex, lines)
 	}
 	if op.Kind == record.OpRemoveRRset {
-		op.Data, op.TTL = nil, 0
+		op.Data = nil
+		op.TTL = 0
 	}
 	res := f.Apply(record.Change{Ops: []record.Op{op}})[0]
 	return fmt.Sprintf("%v %v %v %q: %v %s", op.Kind, op.Owner, op.Type, op.Data, res.Status, res.Reason)

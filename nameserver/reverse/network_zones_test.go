@@ -30,7 +30,7 @@ func TestClasslessZoneCoversExactlyItsNetwork(t *testing.T) {
 			apex := ZonesOf(network)[0]
 			for last := range 256 {
 				addr := netip.AddrFrom4([4]byte{192, 0, 2, byte(last)})
-				if name, ok := NameIn(apex, addr); ok != network.Contains(addr) || ok && name != apex.Below(fmt.Sprint(last)) {
+				if name, ok := NameIn(apex, addr); ok != network.Contains(addr) || (ok && name != apex.Below(fmt.Sprint(last))) {
 					t.Fatalf("%s in %s: got %s, %v", addr, apex, name, ok)
 				}
 			}

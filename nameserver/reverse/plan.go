@@ -33,7 +33,7 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 			return current == nil || !record.HasRData(record.TypePTR, current.RRset(name, record.TypePTR).Data, d)
 		})
 	}
-	isManual := current != nil && current.Count() > len(own) ||
+	isManual := (current != nil && current.Count() > len(own)) ||
 		v.Get(stored.ID, key, record.TypeCNAME) != nil || len(disabled) > 0
 	var target record.Name
 	var ttl uint32
@@ -45,7 +45,8 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 	case target == "" && len(own) == 0:
 		return edit{}, false
 	case target == "":
-		op.Kind, op.Data = record.OpRemove, own
+		op.Kind = record.OpRemove
+		op.Data = own
 	case current == nil:
 		op.Kind = record.OpAdd
 	case len(own) == 1 && target.Equal(record.Name(own[0])) && current.TTL() == ttl:
@@ -64,19 +65,21 @@ func (t *tracker) chooseHost(z *zone, addr netip.Addr, current [][]byte) (target
 	for _, h := range t.index[addr] {
 		if slices.ContainsFunc(current, func(d []byte) bool { return h.name.Equal(record.Name(d)) }) {
 			if set := t.eligibleSet(z, h, addr); set != nil {
-				kept, ttl = h, set.TTL()
+				kept = h
+				ttl = set.TTL()
 				break
 			}
 		}
 	}
 	best := kept
 	for _, h := range t.index[addr] {
-		isCandidate := kept.name == "" || h.zone == kept.zone && t.rankOf(h) > t.rankOf(kept)
-		if !isCandidate || best.name != "" && !t.precedes(h, best) {
+		isCandidate := kept.name == "" || (h.zone == kept.zone && t.rankOf(h) > t.rankOf(kept))
+		if !isCandidate || (best.name != "" && !t.precedes(h, best)) {
 			continue
 		}
 		if set := t.eligibleSet(z, h, addr); set != nil {
-			best, ttl = h, set.TTL()
+			best = h
+			ttl = set.TTL()
 		}
 	}
 	return best.name, ttl
@@ -85,7 +88,8 @@ func (t *tracker) chooseHost(z *zone, addr netip.Addr, current [][]byte) (target
 // eligibleSet returns the RRset in which a host has an address, or nil if the zone z must not point
 // to the host.
 func (t *tracker) eligibleSet(z *zone, h host, addr netip.Addr) record.Set {
-	v, key := t.view, h.name.Key()
+	v := t.view
+	key := h.name.Key()
 	source, exists := v.FindZone(h.zone)
 	if !exists || h.name.Wildcard() || !isAuthoritative(v, source, key) {
 		return nil
@@ -144,7 +148,8 @@ func Preview(before, after *store.View, guards *access.Guards) (ops []record.Op)
 	} else {
 		t.view = before
 		t.rebuildIndex()
-		t.view, t.tasks = after, nil
+		t.view = after
+		t.tasks = nil
 		t.compare(before, whole)
 	}
 	t.queueZones(whole)

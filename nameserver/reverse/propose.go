@@ -75,7 +75,8 @@ func (m *Maintainer) proposeOnce(term context.Context, b *batch, edits []edit) b
 	defer cancel()
 	results, err := m.options.Propose(ctx, []record.Change{newChange(b.zone.apex, edits)})
 	if err != nil {
-		b.err, b.refusals = err, maxRefusals
+		b.err = err
+		b.refusals = maxRefusals
 		return false
 	}
 	res := &results[0]
@@ -141,6 +142,7 @@ func (r *retryState) start(guard []byte, now time.Time) bool {
 		return false
 	}
 	r.delay = min(2*r.delay, maxRetryDelay)
-	r.due, r.guard = now.Add(r.delay), string(guard)
+	r.due = now.Add(r.delay)
+	r.guard = string(guard)
 	return true
 }

@@ -155,7 +155,8 @@ func (m *Maintainer) update(term context.Context, tasks iter.Seq[task], now time
 		}
 		at := slices.IndexFunc(batches, func(b *batch) bool { return b.zone == next.zone && b.edits[0].op.Kind == e.op.Kind })
 		if at < 0 {
-			at, batches = len(batches), append(batches, &batch{zone: next.zone})
+			at = len(batches)
+			batches = append(batches, &batch{zone: next.zone})
 		}
 		batches[at].edits = append(batches[at].edits, e)
 		planned[next] = true
@@ -176,7 +177,8 @@ func (m *Maintainer) update(term context.Context, tasks iter.Seq[task], now time
 	for _, b := range batches {
 		if len(b.failed) > 0 {
 			b.zone.retry.add(b.failed, b.err, m.tracker.view.ZoneSetting(b.zone.apex, record.ZoneGuard), now)
-			m.failing[b.zone], ok = true, false
+			m.failing[b.zone] = true
+			ok = false
 		}
 		for i := range b.applied {
 			b.zone.retry.resolve(b.applied[i].addr)

@@ -102,7 +102,8 @@ func (f *fixture) remove(lines ...string) { f.Must(storetest.Remove(f.t, lines..
 func (f *fixture) wantPTR(name, want string) {
 	f.t.Helper()
 	f.settle()
-	v, key := f.View(), record.MustName(name).Key()
+	v := f.View()
+	key := record.MustName(name).Key()
 	ref, _ := v.Zone(key)
 	var got []string
 	if set := v.Get(ref.ID, key, record.TypePTR); set != nil {
@@ -142,7 +143,8 @@ func TestZoneNamesMapToAddresses(t *testing.T) {
 			addr := r.prefix.Addr()
 			got = r.prefix.String()
 			if r.classless {
-				got, addr = fmt.Sprintf("%d-%d", r.first, r.last), netip.AddrFrom4([4]byte{192, 0, 2, r.last})
+				got = fmt.Sprintf("%d-%d", r.first, r.last)
+				addr = netip.AddrFrom4([4]byte{192, 0, 2, r.last})
 			}
 			if back, ok := r.addressOf(r.nameOf(addr)); !ok || back != addr || !r.nameOf(addr).In(r.apex) {
 				t.Errorf("%s: %s has the name %s, which is read as %s", apex, addr, r.nameOf(addr), back)

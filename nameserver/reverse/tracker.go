@@ -41,7 +41,8 @@ type tracker struct {
 
 // advance moves to a later view, which must be resident. guards are its access rules for queries.
 func (t *tracker) advance(v *store.View, guards *access.Guards) {
-	before, backlog := t.view, len(t.tasks)
+	before := t.view
+	backlog := len(t.tasks)
 	settingsChanged := !t.started || v.Reverses() != t.version
 	if settingsChanged {
 		t.started, t.version = true, v.Reverses()
@@ -55,8 +56,10 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 		return
 	}
 	checkAll := settingsChanged || guards != t.guards || v.Catalogs() != before.Catalogs()
-	t.view, t.guards = v, guards
-	t.tasks, t.written = append(t.tasks, t.written...), nil
+	t.view = v
+	t.guards = guards
+	t.tasks = append(t.tasks, t.written...)
+	t.written = nil
 	whole := map[*zone]bool{} // zones to check completely
 	if settingsChanged {      // other addresses or MX records may count now
 		t.rebuildIndex()
@@ -67,7 +70,8 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 		for _, z := range t.zones.byApex {
 			whole[z] = true
 		}
-		t.tasks, backlog = nil, 0
+		t.tasks = nil
+		backlog = 0
 	}
 	t.queueZones(whole)
 	slices.SortFunc(t.tasks[backlog:], func(a, b task) int { // the lowest address is taken first
@@ -78,7 +82,8 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 
 // rebuildIndex reads the addresses of all forward zones.
 func (t *tracker) rebuildIndex() {
-	t.index, t.mailServers = addressIndex{}, map[record.Name]int{}
+	t.index = addressIndex{}
+	t.mailServers = map[record.Name]int{}
 	for z := range t.view.Zones() {
 		if !z.Apex.IsReverse() {
 			t.compareForward(t.view, z.Apex.Lower(), 0, z.ID)

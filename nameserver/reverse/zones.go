@@ -83,11 +83,13 @@ func (s *zoneSet) enclosing(name record.Name) iter.Seq[*zone] {
 // these are all zones of the next longer prefix, or for less than an IPv4 /24 the classless zone
 // FIRST-LAST (RFC 2317). The network must have more than one address.
 func ZonesOf(network netip.Prefix) (zones []record.Name) {
-	addr, step := network.Masked().Addr(), 4
+	addr := network.Masked().Addr()
+	step := 4
 	if addr.Is4() {
 		step = 8
 	}
-	raw, bits := addr.AsSlice(), network.Bits()
+	raw := addr.AsSlice()
+	bits := network.Bits()
 	if addr.Is4() && bits > 24 {
 		label := fmt.Sprintf("%d-%d", raw[3], raw[3]|0xff>>(bits-24))
 		return []record.Name{ZonesOf(netip.PrefixFrom(addr, 24))[0].Below(label)}

@@ -83,7 +83,8 @@ func (j *Job) begin(limit time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.failures += j.missedLimits()
-	j.since, j.limit = time.Now(), limit
+	j.since = time.Now()
+	j.limit = limit
 }
 
 func (j *Job) setError(err error, until time.Time) {
@@ -92,7 +93,8 @@ func (j *Job) setError(err error, until time.Time) {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.err, j.errUntil = err, until
+	j.err = err
+	j.errUntil = until
 	if err != nil {
 		j.failures++
 	}

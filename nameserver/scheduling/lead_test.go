@@ -79,7 +79,8 @@ func TestJobRunsOncePerTerm(t *testing.T) {
 func TestNoStepStartsAfterLeadershipEnds(t *testing.T) {
 	j := startLeaderJob(t)
 	j.leading.Store(true)
-	term, steps := <-j.terms, 0
+	term := <-j.terms
+	steps := 0
 	for range Ticks(term, time.Millisecond) {
 		j.leading.Store(false)
 		steps++

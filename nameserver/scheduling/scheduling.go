@@ -66,7 +66,8 @@ func SetExtraProcs(enabled bool) {
 		runtime.SetDefaultGOMAXPROCS() // follows the number of CPUs again
 		return
 	}
-	cpus, own := runtime.GOMAXPROCS(0), int(workers.Load())
+	cpus := runtime.GOMAXPROCS(0)
+	own := int(workers.Load())
 	if own > min(maxHeldProcs, maxHeldPerCPU*cpus) || !canPreempt() {
 		own = 0
 	}

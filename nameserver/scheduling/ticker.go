@@ -48,7 +48,8 @@ func (a *Activity) NewTicker(interval time.Duration) *Ticker {
 }
 
 func (a *Activity) newTicker(interval, first time.Duration) *Ticker {
-	c, ready := make(chan time.Time, 1), make(chan struct{})
+	c := make(chan time.Time, 1)
+	ready := make(chan struct{})
 	t := &Ticker{C: c, activity: cmp.Or(a, &processActivity), interval: interval}
 	t.timer = time.AfterFunc(first, func() {
 		<-ready

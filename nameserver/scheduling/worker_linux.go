@@ -40,7 +40,8 @@ func PrioritizeWorker(nice int) (preference Preference) {
 		_ = unix.SchedSetAttr(0, &wanted, 0)
 	}
 	if actual, err := unix.SchedGetAttr(0, 0); err == nil { // older kernels accept a slice without using it
-		preference.Nice, preference.Slice = actual.Nice < current.Nice, actual.Runtime == workerSlice
+		preference.Nice = actual.Nice < current.Nice
+		preference.Slice = actual.Runtime == workerSlice
 	}
 	return preference
 }

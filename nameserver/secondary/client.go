@@ -63,7 +63,8 @@ type Limits struct {
 
 // minRate returns the number of bytes required within a time.
 func (l *Limits) minRate() (least int, within time.Duration) {
-	least, within = l.Least, l.Pace
+	least = l.Least
+	within = l.Pace
 	if least <= 0 {
 		least = DefaultLeast
 	}
@@ -196,7 +197,8 @@ func (x *exchange) readMessage() error {
 
 // checkRate returns errSlow if the primary has sent too little.
 func (x *exchange) checkRate(octets int, took time.Duration) error {
-	x.received, x.waited = x.received+octets, x.waited+took
+	x.received = x.received + octets
+	x.waited = x.waited + took
 	least, within := x.client.Limits.minRate()
 	if x.waited < within {
 		return nil
@@ -205,7 +207,8 @@ func (x *exchange) checkRate(octets int, took time.Duration) error {
 		return fmt.Errorf("%w: received %d bytes in %v; the minimum is %d in %v",
 			errSlow, x.received, x.waited.Round(time.Millisecond), least, within)
 	}
-	x.received, x.waited = 0, 0
+	x.received = 0
+	x.waited = 0
 	return nil
 }
 
@@ -388,7 +391,7 @@ func (c *Client) IXFR(ctx context.Context, apex record.Name, soa []byte) (steps 
 // unreachable reports whether the connection failed.
 func unreachable(err error) bool {
 	var op *net.OpError
-	return errors.Is(err, errTLS) || errors.As(err, &op) && op.Op == "dial"
+	return errors.Is(err, errTLS) || (errors.As(err, &op) && op.Op == "dial")
 }
 
 func (c *Client) receive(ctx context.Context, apex record.Name, t record.Type, soa []byte, reader *transferReader) error {

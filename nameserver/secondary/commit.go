@@ -169,14 +169,15 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		By:    now.author(),
 	}
 	var d *draft.Diff
-	hasContent := h.transferred || h.wasPrimary && h.isSigned
+	hasContent := h.transferred || (h.wasPrimary && h.isSigned)
 	if hasContent || content.Records() <= record.MaxOps { // for a new zone, the difference would be as large as the zone
 		var err error
 		switch d, err = p.diff(h, content); {
 		case err != nil:
 			return err
 		case d.Empty():
-			next.Diff, next.By = d, ""
+			next.Diff = d
+			next.By = ""
 		case h.ownSerials || record.SerialLess(h.primarySerial, content.Serial()):
 			// A change must increase the serial. Only a load can keep or lower it.
 			next.Diff = d

@@ -30,7 +30,8 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 			return []*dns.Msg{m}
 		}).addr()
 	}
-	good, ailing := start(604800), start(300)
+	good := start(604800)
+	ailing := start(300)
 	for _, tt := range []struct {
 		name       string
 		primaries  []Primary

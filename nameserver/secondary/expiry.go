@@ -57,8 +57,9 @@ func (p *Puller) updateExpired() {
 // zones. p.mu must be held.
 func (p *Puller) followLifetimes(view View, now int64, all bool) {
 	update := func(apex record.Name) { p.updateLifetime(view, apex, now) }
-	isKnown := p.lifetimeWatcher.Changed(view, update) || !p.expiryStale && view.Settings() == p.expirySettings
-	p.expirySettings, p.expiryStale = view.Settings(), false
+	isKnown := p.lifetimeWatcher.Changed(view, update) || (!p.expiryStale && view.Settings() == p.expirySettings)
+	p.expirySettings = view.Settings()
+	p.expiryStale = false
 	if isKnown && !all {
 		return
 	}
@@ -102,7 +103,7 @@ func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
 			p.setExpired(old.id, false)
 		}
 	}
-	isExpired := isPlaceholder || canExpire && now > refreshed.Expires
+	isExpired := isPlaceholder || (canExpire && now > refreshed.Expires)
 	p.setExpired(zone.ID, isExpired)
 	if !isPlaceholder && !canExpire {
 		return
@@ -125,7 +126,8 @@ func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
 
 func (p *Puller) setExpired(id uint32, isExpired bool) {
 	if p.expired.Has(id) != isExpired {
-		p.expired, p.isUnpublished = p.expired.With(id, isExpired), true
+		p.expired = p.expired.With(id, isExpired)
+		p.isUnpublished = true
 	}
 }
 

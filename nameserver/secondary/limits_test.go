@@ -57,7 +57,8 @@ func (s *testSource) serve(c net.Conn, done <-chan struct{}) {
 	ns, _ := dns.NewRR(apex + " 60 NS ns.invalid.")
 	send := func(list ...dns.RR) bool {
 		m := new(dns.Msg).SetReply(q)
-		m.Authoritative, m.Answer = true, list
+		m.Authoritative = true
+		m.Answer = list
 		out, err := m.Pack()
 		if err == nil {
 			_, err = c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(out))), out...))
@@ -243,7 +244,9 @@ func TestMemoryOfRecords(t *testing.T) {
 			counted := 0
 			runtime.ReadMemStats(&before)
 			for counted < 8<<20 {
-				r.msg, r.offset, r.answers = msg, headerSize, 1
+				r.msg = msg
+				r.offset = headerSize
+				r.answers = 1
 				got, _, err := r.next()
 				must(t, err)
 				counted += memoryCost(got.owner, got.data)
@@ -266,7 +269,8 @@ func TestMemory(t *testing.T) {
 		t.Cleanup(func() { end(ctx.Err()) })
 		return h
 	}
-	a, b := hold("a"), hold("b")
+	a := hold("a")
+	b := hold("b")
 	must(t, a.acquire(t.Context(), 3*memoryStep))
 	must(t, b.acquire(t.Context(), memoryStep))
 	if err := a.acquire(t.Context(), 1); !errors.Is(err, errMemory) {
@@ -377,7 +381,8 @@ func TestRefusedNotifiesAreLogged(t *testing.T) {
 	} {
 		var lines strings.Builder
 		p := &Puller{options: b.secondary.options}
-		p.options.Log, p.options.Now = slog.New(slog.NewTextHandler(&lines, nil)), func() time.Time { return now }
+		p.options.Log = slog.New(slog.NewTextHandler(&lines, nil))
+		p.options.Now = func() time.Time { return now }
 		packed, err := new(dns.Msg).SetNotify(tt.zone).Pack()
 		must(t, err)
 		for range 20 {

@@ -99,7 +99,9 @@ func (h *reservation) grow(n int) (wait <-chan struct{}, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.used+n <= m.limit {
-		m.used, h.size, h.spare = m.used+n, h.size+n, h.spare+n
+		m.used = m.used + n
+		h.size = h.size + n
+		h.spare = h.spare + n
 		return nil, nil
 	}
 	// A canceled transfer keeps its memory until its goroutine releases it. Callers that find it again
@@ -139,7 +141,9 @@ func (h *reservation) release() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.used -= h.size
-	h.size, h.spare, h.isComplete = 0, 0, false
+	h.size = 0
+	h.spare = 0
+	h.isComplete = false
 	close(m.freed)
 	m.freed = make(chan struct{})
 }

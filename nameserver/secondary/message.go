@@ -111,14 +111,17 @@ func (r *response) parseHeader(msg []byte, end int, id uint16, apex record.Name,
 	case flags&flagTC != 0:
 		return fmt.Errorf("%w: truncated over TCP", errMessage)
 	}
-	r.msg, r.offset, r.aa = msg[:end], headerSize, flags&flagAA != 0
-	r.answers, r.authority, r.additional = int(binary.BigEndian.Uint16(msg[6:])),
-		int(binary.BigEndian.Uint16(msg[8:])), int(binary.BigEndian.Uint16(msg[10:]))
+	r.msg = msg[:end]
+	r.offset = headerSize
+	r.aa = flags&flagAA != 0
+	r.answers = int(binary.BigEndian.Uint16(msg[6:]))
+	r.authority = int(binary.BigEndian.Uint16(msg[8:]))
+	r.additional = int(binary.BigEndian.Uint16(msg[10:]))
 	if end < len(msg) {
 		r.additional--
 	}
 	questions := binary.BigEndian.Uint16(msg[4:])
-	if questions > 1 || first && questions == 0 && t != record.TypeAXFR {
+	if questions > 1 || (first && questions == 0 && t != record.TypeAXFR) {
 		return fmt.Errorf("%w: %d questions", errMessage, questions)
 	}
 	if questions == 0 {
@@ -149,7 +152,8 @@ func (r *response) nextHeader() (owner record.Name, t record.Type, class uint16,
 	if string(name) != string(r.lastOwner) {
 		r.lastOwner = record.Name(name)
 	}
-	t, class = record.Type(binary.BigEndian.Uint16(r.msg[at:])), binary.BigEndian.Uint16(r.msg[at+2:])
+	t = record.Type(binary.BigEndian.Uint16(r.msg[at:]))
+	class = binary.BigEndian.Uint16(r.msg[at+2:])
 	ttl = binary.BigEndian.Uint32(r.msg[at+4:])
 	start = at + 10
 	end = start + int(binary.BigEndian.Uint16(r.msg[at+8:]))

@@ -57,7 +57,8 @@ func (p Primary) String() string {
 // ADDR:PORT.
 func ParsePrimary(s string) (p Primary, err error) {
 	text, isTLS := strings.CutPrefix(s, schemeTLS)
-	server, hasServer := "", false
+	server := ""
+	hasServer := false
 	p.TLS = isTLS
 	if isTLS {
 		text, server, hasServer = strings.Cut(text, "#")
@@ -65,7 +66,9 @@ func ParsePrimary(s string) (p Primary, err error) {
 	text, key, signed := strings.Cut(text, "%")
 	addr, port, hasPort := strings.Cut(text, "@")
 	if at, err := netip.ParseAddrPort(text); err == nil {
-		addr, port, hasPort = at.Addr().String(), strconv.Itoa(int(at.Port())), true
+		addr = at.Addr().String()
+		port = strconv.Itoa(int(at.Port()))
+		hasPort = true
 	}
 	invalid := func(what string) (Primary, error) {
 		return Primary{}, fmt.Errorf("invalid primary %.80q: %s; "+

@@ -56,7 +56,8 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 			soa, newer, err = p.refreshFrom(ctx, z, client, mode)
 			if err == nil && !newer {
 				if answered < 0 {
-					current, answered = soa, index
+					current = soa
+					answered = index
 				}
 				continue
 			}
@@ -75,7 +76,8 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 		if lowerSerial < 0 && errors.Is(err, errLowerSerial) {
 			lowerSerial = index
 		}
-		errs, err = append(errs, err), nil
+		errs = append(errs, err)
+		err = nil
 	}
 	if answered >= 0 {
 		z.lastGood = answered
@@ -97,7 +99,7 @@ var errLowerSerial = errors.New("`eider zone refresh --force` accepts it")
 // content is no longer served. errs are the errors of all primaries.
 func (p *Puller) acceptLowerSerial(ctx context.Context, z *task, index int, memory *reservation, errs []error) (soa record.SOA, err error) {
 	h, ok := p.readZone(z)
-	if !ok || h.wasPrimary && !h.refreshed.Former || p.options.AgreedTime().Unix() <= h.refreshed.Expires {
+	if !ok || (h.wasPrimary && !h.refreshed.Former) || p.options.AgreedTime().Unix() <= h.refreshed.Expires {
 		return soa, errors.Join(errs...)
 	}
 	if err = p.moveSlot(z, z.primaries[index]); err != nil {
@@ -164,7 +166,7 @@ func (p *Puller) removeOldUnreachable() {
 // recordReachability records whether a primary could be reached.
 func (p *Puller) recordReachability(primary Primary, err error) {
 	var netErr net.Error
-	if err != nil && (unreachable(err) || errors.As(err, &netErr) && netErr.Timeout()) {
+	if err != nil && (unreachable(err) || (errors.As(err, &netErr) && netErr.Timeout())) {
 		p.unreachableSince.Store(primary, time.Now())
 	} else {
 		p.unreachableSince.Delete(primary)
@@ -206,7 +208,8 @@ func (p *Puller) readZone(z *task) (*zoneState, bool) {
 	}
 	var made bool
 	h.refreshed, made = DecodeRefreshed(view.ZoneSetting(z.apex, record.ZoneRefresh))
-	h.transferred, h.wasPrimary = h.refreshed.Checked > 0, !made || h.refreshed.Former
+	h.transferred = h.refreshed.Checked > 0
+	h.wasPrimary = !made || h.refreshed.Former
 	if serial := primarySerial(view, z.apex); serial != nil {
 		h.primarySerial, h.ownSerials, h.isSigned = *serial, true, view.ZoneSetting(z.apex, record.ZoneDNSSEC) != nil
 	}
@@ -235,7 +238,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	h.overrideGuard = mode == refreshOverride
 	// Local changes would be lost, and the zone's secondaries would not follow.
 	ahead := h.wasPrimary && !h.ownSerials && record.SerialLess(numbers.Serial, h.primarySerial)
-	whole := mode >= refreshForced || !h.transferred && !ahead || h.leavesSigning
+	whole := mode >= refreshForced || (!h.transferred && !ahead) || h.leavesSigning
 	// A primary that is about to expire does not revoke the lifetime granted by another one (RFC
 	// 7314 section 4).
 	if !whole && numbers.Serial == h.primarySerial {
@@ -261,7 +264,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	}
 	var kind string
 	if err == nil {
-		kind, err = p.transferZone(ctx, c, h, whole || h.ownSerials && !h.isSigned, now)
+		kind, err = p.transferZone(ctx, c, h, whole || (h.ownSerials && !h.isSigned), now)
 	}
 	// The primary responded, so the zone does not expire while the user decides.
 	if (errors.Is(err, errGuard) || errors.Is(err, validation.ErrRefused)) && h.transferred {

@@ -82,7 +82,9 @@ func (p *Puller) Told(message []byte) error {
 	if len(message) < 2 {
 		return errors.New("invalid refresh request: no zone")
 	}
-	kind, rest, from := message[0], message[1:], netip.Addr{}
+	kind := message[0]
+	rest := message[1:]
+	from := netip.Addr{}
 	if kind == requestNotified && len(rest) > net.IPv6len {
 		kind, rest, from = requestRefresh, rest[net.IPv6len:], netip.AddrFrom16([net.IPv6len]byte(rest)).Unmap()
 	}
@@ -123,7 +125,8 @@ func (p *Puller) scheduleNow(apex record.Name, mode refreshMode, from netip.Addr
 		z.notifiers = append(z.notifiers, from)
 	}
 	isWaiting := z.isRequested && !z.next.After(now) // it keeps its place
-	z.mode, z.isRequested = max(z.mode, mode), true
+	z.mode = max(z.mode, mode)
+	z.isRequested = true
 	if z.refreshing {
 		z.refreshAgain = true
 	} else if !isWaiting {
@@ -256,7 +259,9 @@ func (p *Puller) Status(apex record.Name) (s Status, ok bool) {
 	defer p.mu.Unlock()
 	s.Expired = p.expired.Has(zone.ID)
 	if z := p.tasks[apex]; z != nil {
-		s.Leading, s.Next, s.Pulling = true, z.next, z.refreshing
+		s.Leading = true
+		s.Next = z.next
+		s.Pulling = z.refreshing
 		if z.isFailing(view) {
 			s.Failures, s.Error = z.failures, z.lastErr.Error()
 		}

@@ -264,7 +264,7 @@ func (p *Puller) syncTasks() {
 	view := p.options.View() // opened after locking, so that it includes the results of finished refreshes
 	defer view.Close()
 	update := func(apex record.Name) { p.syncTask(view, apex, now) }
-	isKnown := p.taskWatcher.Changed(view, update) || view.Settings() == p.syncedSettings && p.syncedSettings != 0
+	isKnown := p.taskWatcher.Changed(view, update) || (view.Settings() == p.syncedSettings && p.syncedSettings != 0)
 	p.syncedSettings = view.Settings()
 	if isKnown {
 		return
@@ -401,7 +401,10 @@ func (p *Puller) markReady(z *task, addr netip.Addr) {
 func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
 	z.timer.Remove()
 	z.notifiers = z.notifiers[min(len(z.notifiers), 1):]
-	z.refreshing, z.refreshAgain, z.isRequested, z.slotAddr = true, len(z.notifiers) > 0, len(z.notifiers) > 0, addr
+	z.refreshing = true
+	z.refreshAgain = len(z.notifiers) > 0
+	z.isRequested = len(z.notifiers) > 0
+	z.slotAddr = addr
 	mode := z.mode
 	z.mode = refreshNormal
 	p.running.Go(func() {
@@ -437,7 +440,8 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 	now := p.options.Now()
 	if err == nil {
 		delete(p.failing, z.apex)
-		z.failures, z.checked = 0, true
+		z.failures = 0
+		z.checked = true
 		z.next = now.Add(time.Duration(float64(clampTimer(soa.Refresh)) * jitter))
 	} else {
 		wait := min(firstRetry<<min(z.failures, 16), maxRetry)
@@ -491,7 +495,7 @@ type transferSlots struct {
 // acquire occupies a slot for addr, if one is available.
 func (p *transferSlots) acquire(addr netip.Addr) bool {
 	n := p.byAddress[addr]
-	if p.used >= maxTransfers || n >= maxTransfersPerPrimary || n > 0 && p.used >= sharedSlots {
+	if p.used >= maxTransfers || n >= maxTransfersPerPrimary || (n > 0 && p.used >= sharedSlots) {
 		return false
 	}
 	p.used++

@@ -88,7 +88,9 @@ func (p *primary) serve(c net.Conn) {
 		}
 		p.mu.Lock()
 		p.queries = append(p.queries, dns.TypeToString[q.Question[0].Qtype])
-		messages, signs, raw := p.reply(q), p.signs, p.raw
+		messages := p.reply(q)
+		signs := p.signs
+		raw := p.raw
 		p.mu.Unlock()
 		mac := ""
 		if s := q.IsTsig(); s != nil {
@@ -357,10 +359,11 @@ func TestSignedTransfers(t *testing.T) {
 		p := startPrimary(t, func(q *dns.Msg) []*dns.Msg {
 			return []*dns.Msg{answer(t, q, "SOA 6", ns), answer(t, q, "a.z.test. 60 A 192.0.2.1"), answer(t, q, "SOA 6")}
 		})
-		p.signs, p.raw = tt.signs, tt.raw
+		p.signs = tt.signs
+		p.raw = tt.raw
 		c := &Client{Primary: p.addr(), Key: tt.key, Limits: Limits{Stall: testTimeout}}
 		content, err := c.AXFR(t.Context(), zoneName)
-		if tt.good != (err == nil) || tt.good && content.Records() != 3 {
+		if tt.good != (err == nil) || (tt.good && content.Records() != 3) {
 			t.Errorf("%s: got %v", tt.rule, err)
 		}
 	}
@@ -415,7 +418,7 @@ func TestSOA(t *testing.T) {
 		})
 		c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}}
 		_, expire, err := c.SOA(t.Context(), zoneName)
-		if expire != tt.expire || !errors.Is(err, tt.err) || tt.err == nil && err != nil {
+		if expire != tt.expire || !errors.Is(err, tt.err) || (tt.err == nil && err != nil) {
 			t.Errorf("%s: got %d, %v", tt.rule, expire, err)
 		}
 	}
@@ -455,7 +458,7 @@ func TestParsePrimaries(t *testing.T) {
 		{strings.Repeat("192.0.2.1,", MaxPrimaries) + "192.0.2.1", ""},
 	} {
 		list, err := ParsePrimaries(tt.text)
-		if got := FormatPrimaries(list); (err == nil) != (tt.want != "") || err == nil && got != tt.want {
+		if got := FormatPrimaries(list); (err == nil) != (tt.want != "") || (err == nil && got != tt.want) {
 			t.Errorf("%q: got %q, %v", tt.text, got, err)
 		}
 		if err != nil {

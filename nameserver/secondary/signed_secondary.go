@@ -18,7 +18,7 @@ import (
 // checkSignatures refuses a signed zone if its signatures would have to be served, but cannot be.
 // Those of the cluster can replace them if it publishes the same keys, as after an import.
 func (p *Puller) checkSignatures(h *zoneState, content *draft.Content) error {
-	if !h.ownSerials || h.leavesSigning || h.isSigned && h.transferred {
+	if !h.ownSerials || h.leavesSigning || (h.isSigned && h.transferred) {
 		return nil
 	}
 	apex := h.zone.Apex
@@ -73,7 +73,7 @@ func (h *zoneState) serialOps(serial uint32) []record.Op {
 // isGenerated reports whether a signer creates an RRset.
 func (h *zoneState) isGenerated(owner record.Name, t record.Type) bool {
 	atApex := owner.Equal(h.zone.Apex)
-	return record.MadeBySigning(t, atApex) || atApex && t == record.TypeBINDSigning
+	return record.MadeBySigning(t, atApex) || (atApex && t == record.TypeBINDSigning)
 }
 
 // primaryRecords returns the records that are taken from the primary.

@@ -77,7 +77,8 @@ func (c *Client) tlsConfig() (*tls.Config, error) {
 			return nil
 		}
 	default:
-		conf.ServerName, conf.InsecureSkipVerify = server, false
+		conf.ServerName = server
+		conf.InsecureSkipVerify = false
 		if c.Roots == nil {
 			TrustPublicCAs()
 			break

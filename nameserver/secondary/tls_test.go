@@ -52,7 +52,8 @@ func TestPrimaryOverTLS(t *testing.T) {
 		must(t, err)
 		return servePrimary(t, l, reply)
 	}
-	good, old := start(0), start(tls.VersionTLS12)
+	good := start(0)
+	old := start(tls.VersionTLS12)
 	other, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer other.Close()
@@ -81,11 +82,12 @@ func TestPrimaryOverTLS(t *testing.T) {
 		{"not a TLS server", "", nil, &primary{l: other}, "does not use TLS"},
 	} {
 		at := tt.at.addr()
-		at.TLS, at.Server = true, tt.server
+		at.TLS = true
+		at.Server = tt.server
 		c := &Client{Primary: at, Roots: tt.roots}
 		_, _, err := c.SOA(t.Context(), zoneName)
 		if (err == nil) != (tt.want == "") ||
-			err != nil && (!strings.Contains(err.Error(), tt.want) || !errors.Is(err, errTLS) || !unreachable(err)) {
+			(err != nil && (!strings.Contains(err.Error(), tt.want) || !errors.Is(err, errTLS) || !unreachable(err))) {
 			t.Errorf("%s: %v", tt.rule, err)
 		}
 	}

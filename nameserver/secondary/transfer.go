@@ -150,12 +150,13 @@ func (t *transferReader) addIncremental(r *rr) (done bool, err error) {
 			return false, t.errorf("the last SOA differs from the first one")
 		}
 		return true, nil
-	case n > 0 && t.steps[n-1].To != soa.Serial || n == 0 && soa.Serial != t.currentSerial:
+	case (n > 0 && t.steps[n-1].To != soa.Serial) || (n == 0 && soa.Serial != t.currentSerial):
 		return false, t.errorf("a step starts at serial %d, but the previous one ended at another", soa.Serial)
 	case n == maxSteps:
 		return false, t.errorf("more than %d steps", maxSteps)
 	}
-	t.steps, t.adding = append(t.steps, Step{From: soa.Serial}), false
+	t.steps = append(t.steps, Step{From: soa.Serial})
+	t.adding = false
 	return false, nil
 }
 

@@ -348,7 +348,8 @@ func TestExpiredZoneAcceptsLowerSerial(t *testing.T) {
 // An unreachable primary is tracked only for unreachableTime, even if it is no longer in use.
 func TestUnreachablePrimaryIsForgotten(t *testing.T) {
 	b := newTestSecondary(t, nil)
-	late, gone := Primary{Addr: netip.MustParseAddrPort("192.0.2.1:53")}, Primary{Addr: netip.MustParseAddrPort("192.0.2.2:53")}
+	late := Primary{Addr: netip.MustParseAddrPort("192.0.2.1:53")}
+	gone := Primary{Addr: netip.MustParseAddrPort("192.0.2.2:53")}
 	b.secondary.recordReachability(late, os.ErrDeadlineExceeded)
 	b.secondary.unreachableSince.Store(gone, time.Now().Add(-unreachableTime))
 	b.waitFor("the old entry is removed", func() bool {
@@ -387,7 +388,8 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"}, []string{"a.z.test. 60 A 192.0.2.2"})
 
 	b.secondary.mu.Lock() // prevents a poll in between
-	before, waits := b.currentZone(), b.secondary.tasks[silent]
+	before := b.currentZone()
+	waits := b.secondary.tasks[silent]
 	v := b.store.View()
 	primaries := slices.Clone(v.ZoneSetting(zoneName, record.ZoneSecondary))
 	v.Close()
@@ -501,7 +503,8 @@ func TestZONEMDAfterIXFR(t *testing.T) {
 		{"the result does not match", true, 1},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			second, third := addZONEMD(t, 2, a, b2), addZONEMD(t, 3, strings.Replace(a, "60", "300", 1), c)
+			second := addZONEMD(t, 2, a, b2)
+			third := addZONEMD(t, 3, strings.Replace(a, "60", "300", 1), c)
 			b := newTestSecondary(t, func(b *testSecondary, q *dns.Msg) []*dns.Msg {
 				lines := []string{"SOA 3", "SOA 1", "SOA 2"}
 				lines = append(append(lines, second...), "SOA 2")

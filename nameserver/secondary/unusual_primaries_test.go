@@ -22,7 +22,8 @@ func TestRecordsOutsideTheZoneAreSkipped(t *testing.T) {
 		{"differences", []string{"SOA 6", "SOA 5", glue, "SOA 6", similar, ns, "SOA 6"}, 1},
 	} {
 		p := startPrimary(t, func(q *dns.Msg) []*dns.Msg { return []*dns.Msg{answer(t, q, tt.reply...)} })
-		warning, records := "", 0
+		warning := ""
+		records := 0
 		c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}, Warn: func(_ record.Name, text string) { warning += text }}
 		steps, content, err := c.IXFR(t.Context(), zoneName, soa5)
 		must(t, err)

@@ -94,7 +94,8 @@ func (a *alarms) findings() (list []Finding, zones int) {
 			if _, isInvalid := a.byKind[alarmInvalid][apex]; kind == alarmTime && isInvalid {
 				continue // usually the same signatures
 			}
-			list, named[apex] = append(list, Finding{Zone: apex.String(), Text: found.text}), true
+			list = append(list, Finding{Zone: apex.String(), Text: found.text})
+			named[apex] = true
 		}
 	}
 	a.updateCount()

@@ -15,7 +15,8 @@ import (
 // withCachedTTLs returns f with the largest TTLs of any data of the zone that resolvers may have
 // cached. It scans the zone and its journal, so it is called only when a step is about to be taken.
 func withCachedTTLs(f rollover.Facts, cfg *signingConfig, view *store.View) rollover.Facts {
-	content, apex := view.Content(cfg.zone.ID), cfg.zone.Apex
+	content := view.Content(cfg.zone.ID)
+	apex := cfg.zone.Apex
 	removedTTL := removedTTLs(view, apex, f.Now, f.Gaps)
 	f.ZoneTTL = max(f.ZoneTTL, scanZone(view, cfg.zone.ID).maxTTL, removedTTL.Any)
 	f.KeyTTL = dnskeyCacheTTL(content, apex, cfg.state.publishesKeys(), f.KeyTTL, removedTTL)

@@ -26,7 +26,8 @@ func soaOp(ttl, minimum uint32) record.Op {
 // hostWithTTL replaces the A record of a name. The TTL is in seconds.
 func hostWithTTL(label string, ttl uint32) record.Op {
 	op := add(label, 1)
-	op.Kind, op.TTL = record.OpReplaceRRset, ttl
+	op.Kind = record.OpReplaceRRset
+	op.TTL = ttl
 	return op
 }
 
@@ -139,7 +140,8 @@ func (n *node) importSignedZone(ttl uint32) {
 		if err != nil {
 			n.t.Fatal(err)
 		}
-		keys, shown.Data = append(keys, k), append(shown.Data, k.DNSKEY)
+		keys = append(keys, k)
+		shown.Data = append(shown.Data, k.DNSKEY)
 	}
 	shown.Data = record.SortRData(record.TypeDNSKEY, shown.Data)
 	if ttl > 0 {

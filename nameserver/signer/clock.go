@@ -65,7 +65,8 @@ func (s *clusterClock) Time() (now time.Time, compared bool) {
 // compareClocks regularly measures the offset of the local clock to the majority. Until the
 // first comparison, the signer has used the wall clock, which showed start.
 func (s *clusterClock) compareClocks(start time.Time) {
-	previous, warned := &clockReading{local: start, cluster: start.Round(0)}, false
+	previous := &clockReading{local: start, cluster: start.Round(0)}
+	warned := false
 	for wait := clockRetryInterval; ; {
 		local := time.Now()
 		if ahead, ok := s.options.Ahead(s.ctx); ok {

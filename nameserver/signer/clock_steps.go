@@ -42,7 +42,8 @@ func (s *clusterClock) Replan() {
 
 // follow copies the steps of the previous reading, and adds one if r does not continue it.
 func (s *clusterClock) follow(r, previous *clockReading) {
-	r.lastStep, r.gaps = previous.lastStep, previous.gaps
+	r.lastStep = previous.lastStep
+	r.gaps = previous.gaps
 	expected := previous.cluster.Add(r.local.Sub(previous.local))
 	if r.cluster.Sub(expected).Abs() <= minClockStep+(r.took+previous.took)/2 {
 		return

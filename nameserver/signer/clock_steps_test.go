@@ -30,7 +30,8 @@ func openStepped(t *testing.T) *steppedNode {
 	n.node = openWith(t, true, 60, func(o *signer.Options) {
 		o.Ahead = func(context.Context) (time.Duration, bool) { return time.Duration(n.ahead.Load()), true }
 		o.Leading = func() bool { return !n.isFollower.Load() }
-		o.Offline, o.NotBefore = true, time.Now().AddDate(-1, 0, 0)
+		o.Offline = true
+		o.NotBefore = time.Now().AddDate(-1, 0, 0)
 	})
 	n.mu.Lock()
 	n.level = record.ClockGapsLevel

@@ -156,7 +156,9 @@ type maintainer struct {
 // connect returns a Signer whose components have their dependencies. It starts nothing.
 func connect(ctx context.Context, o Options) *Signer {
 	s := &Signer{environment: environment{options: o, ctx: ctx}}
-	env, keys, clock := &s.environment, &keyring{sealer: o.Secret}, &s.clusterClock
+	env := &s.environment
+	keys := &keyring{sealer: o.Secret}
+	clock := &s.clusterClock
 	s.clusterClock = clusterClock{environment: env, compareNow: make(chan struct{}, 1)}
 	s.pacer = pacer{environment: env}
 	s.bogus = bogusReporter{environment: env, alarms: &s.alarms}

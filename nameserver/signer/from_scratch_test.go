@@ -111,7 +111,8 @@ func (n *node) verifyAsFromScratch(when string, denial dnssec.Denial) {
 	defer view.Close()
 	zone, _ := view.FindZone(apex)
 	content := view.Content(zone.ID)
-	got, want := signingOutline(content), signingOutline(n.signedFromScratch(content, denial))
+	got := signingOutline(content)
+	want := signingOutline(n.signedFromScratch(content, denial))
 	without := func(a, b []string) string {
 		return strings.Join(slices.DeleteFunc(slices.Clone(a), func(line string) bool { return slices.Contains(b, line) }), "\n")
 	}

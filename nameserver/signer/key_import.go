@@ -27,7 +27,7 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 		return refusalf("the zone %v does not exist; load it first, including its signatures", apex)
 	case err != nil && !errors.Is(err, errNoKeys):
 		return err
-	case view.ZoneSetting(apex, record.ZoneDNSSEC) != nil || err == nil && !state.Imported:
+	case view.ZoneSetting(apex, record.ZoneDNSSEC) != nil || (err == nil && !state.Imported):
 		repair, err := s.keyring.replaceLostKeys(view, apex, list)
 		if err != nil {
 			return refusalf("%v", err)

@@ -38,7 +38,8 @@ var errUnchanged = errors.New("nothing to change")
 func (s *zoneScanner) rolloverFacts(cfg *signingConfig, view *store.View, now time.Time) rollover.Facts {
 	ttl := s.lastScan(cfg.zone.Apex).maxTTL
 	f := s.clock.timeFacts(cfg.policy, now.Unix())
-	f.KeyTTL, f.ZoneTTL = dnskeyTTL(view.Content(cfg.zone.ID), cfg.zone.Apex), ttl
+	f.KeyTTL = dnskeyTTL(view.Content(cfg.zone.ID), cfg.zone.Apex)
+	f.ZoneTTL = ttl
 	return f
 }
 
@@ -299,7 +300,7 @@ func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, 
 	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		roll := &cfg.state.Roll
 		seen := ObservedDS{TTL: uint32(ttl / time.Second), At: s.clock.now().Unix()}
-		seen.Early = roll.AskedAt == 0 || roll.Want == 0 && roll.Ask != 0
+		seen.Early = roll.AskedAt == 0 || (roll.Want == 0 && roll.Ask != 0)
 		public := publicKeys(&cfg.state, cfg.setting)
 		for _, tag := range tags {
 			var known []string

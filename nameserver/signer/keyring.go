@@ -41,7 +41,8 @@ type keyring struct {
 // cached.
 func (r *keyring) verifier(dnskey []byte) *validator.Key {
 	r.mu.Lock()
-	v, pair := r.verifiers[string(dnskey)], r.byDNSKEY[string(dnskey)]
+	v := r.verifiers[string(dnskey)]
+	pair := r.byDNSKEY[string(dnskey)]
 	r.mu.Unlock()
 	if v != nil {
 		return v

@@ -103,7 +103,8 @@ func (s *loadSigner) findUnsignedCommit(changes [][]byte) (at int, reason error)
 		}
 		l.requestedAt = time.Now()
 		if !l.done && l.requestedAt.Sub(l.previewedAt) < loadPreviewInterval {
-			at, reason = i, l.progressError(open.Apex)
+			at = i
+			reason = l.progressError(open.Apex)
 		} else if !l.done {
 			l.previewedAt = l.requestedAt
 		}
@@ -316,7 +317,8 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 		next, err := s.reuseSignatures(content, open, progress.reusePosition)
 		if err == nil {
 			s.mu.Lock()
-			l.reusePosition, l.reused = next, next == nil
+			l.reusePosition = next
+			l.reused = next == nil
 			s.mu.Unlock()
 		}
 		return err == nil, err
@@ -325,7 +327,8 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 		done, err := progress.validation.step(content, &params, s.keyring.verifier, open.Records)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		l.validation, l.done = progress.validation, done && err == nil
+		l.validation = progress.validation
+		l.done = done && err == nil
 		return !l.done, s.bogus.alertIfBogus(err)
 	}
 	now := s.clock.now().UnixNano()
@@ -348,9 +351,12 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l.recordsDone, l.foundDue = max(l.recordsDone, progress.pass.Progress()), l.foundDue || len(due) > 0
+	l.recordsDone = max(l.recordsDone, progress.pass.Progress())
+	l.foundDue = l.foundDue || len(due) > 0
 	if isComplete {
-		l.recordsDone, l.fullySigned, l.foundDue = l.records, !l.foundDue, false
+		l.recordsDone = l.records
+		l.fullySigned = !l.foundDue
+		l.foundDue = false
 	}
 	return !l.done, nil
 }

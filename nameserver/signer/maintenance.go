@@ -107,7 +107,7 @@ func (s *maintainer) maintainZones() {
 			} else if more {
 				p.retryDelay = 0
 			}
-			busy = busy || more && err == nil
+			busy = busy || (more && err == nil)
 		}
 	}
 }
@@ -156,13 +156,17 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 		return false, err
 	}
 	if cfg.zone.ID != p.zoneID {
-		p.zoneID, p.pass, p.foundDue, p.fullySigned = cfg.zone.ID, dnssec.Pass{}, false, false
+		p.zoneID = cfg.zone.ID
+		p.pass = dnssec.Pass{}
+		p.foundDue = false
+		p.fullySigned = false
 		p.signedWith = ""
 	}
 	content := view.Content(cfg.zone.ID)
 	params := signingParams(content, apex, cfg.policy, &cfg.state, &keys)
 	if p.signedWith == signaturesID(&params) && localNow.Before(p.signedUntil) { // most rollover steps affect only the apex
-		p.fullySigned, p.nextPass = true, p.signedUntil
+		p.fullySigned = true
+		p.nextPass = p.signedUntil
 		return false, nil
 	}
 	p.signedWith = ""
@@ -189,11 +193,14 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 	}
 	p.fullySigned = !p.foundDue
 	if p.fullySigned {
-		p.nextPass, p.dueAt = localNow.Add(cfg.policy.validity()/scansPerValidity), time.Time{}
-		p.signedWith, p.signedUntil = signaturesID(&params), p.nextPass
+		p.nextPass = localNow.Add(cfg.policy.validity() / scansPerValidity)
+		p.dueAt = time.Time{}
+		p.signedWith = signaturesID(&params)
+		p.signedUntil = p.nextPass
 		p.invalid = nil
 	}
-	p.foundDue, p.foundExpired = false, false
+	p.foundDue = false
+	p.foundExpired = false
 	if p.fullySigned && p.repaired > 0 {
 		return true, s.finishRepair(&cfg, p)
 	}
@@ -219,7 +226,8 @@ func (s *maintainer) proposeEnding(apex record.Name) error {
 // the ops of change.
 func (s *pacer) proposeStep(st *step, change record.Change) error {
 	st.id = s.newStepID()
-	change.ID, change.By = st.id, stepAuthor
+	change.ID = st.id
+	change.By = stepAuthor
 	change.Ops = append([]record.Op{{Kind: record.OpTouch, Owner: st.apex}}, change.Ops...)
 	s.currentStep.Store(st)
 	defer s.currentStep.Store(nil)

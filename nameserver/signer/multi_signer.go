@@ -32,7 +32,7 @@ func (s *entrySigner) joinOtherSigners(
 		}
 	}
 	if !slices.ContainsFunc(algorithms, func(a algorithmOption) bool { return a.number == algorithm }) ||
-		p.Algorithm != 0 && p.Algorithm != algorithm {
+		(p.Algorithm != 0 && p.Algorithm != algorithm) {
 		return state, nil, refusalf("the signers of %v use algorithm %d, and this cluster must use the same: "+
 			"ask them to switch to 13 (ecdsa), or ask the parent zone to remove the DS first",
 			z.Apex, algorithm)
@@ -55,7 +55,8 @@ func (s *State) addOtherKeys(apex record.Name, dnskeys [][]byte, now int64) (ops
 		if err != nil {
 			return nil, 0, refusalf("%v", err)
 		}
-		ops, added = append(ops, settingOp(apex, record.ZoneKey+record.ZoneSetting(id), record.AppendZoneKey(nil, d, nil))), added|1<<id
+		ops = append(ops, settingOp(apex, record.ZoneKey+record.ZoneSetting(id), record.AppendZoneKey(nil, d, nil)))
+		added = added | 1<<id
 	}
 	return ops, added, nil
 }
@@ -65,10 +66,12 @@ func (s *State) addOtherKeys(apex record.Name, dnskeys [][]byte, now int64) (ops
 func (s *entrySigner) updateOtherSigners(z *store.PreviewedZone, p Policy, state *State, now int64) (ops []record.Op, err error) {
 	f := s.clock.timeFacts(p, now/1e9)
 	f.KeyTTL = dnskeyTTL(z, z.Apex)
-	isMultiSigner, changed := state.Roll.IsMultiSigner(), false
+	isMultiSigner := state.Roll.IsMultiSigner()
+	changed := false
 	switch {
 	case p.Others != "" && !isMultiSigner:
-		state.Roll, changed = state.Roll.Join(f.Now, false), true
+		state.Roll = state.Roll.Join(f.Now, false)
+		changed = true
 	case p.Others == "" && isMultiSigner:
 		if st := state.withParentDS(f); !p.Off && !st.Roll.Trusted(f) {
 			return nil, refusalf("resolvers would reject responses for %v without its other signers; "+
@@ -78,7 +81,8 @@ func (s *entrySigner) updateOtherSigners(z *store.PreviewedZone, p Policy, state
 		view := s.options.View()
 		nsTTL := nsCacheTTL(z, view, z.Apex, removedTTLs(view, z.Apex, f.Now, f.Gaps))
 		view.Close()
-		state.Roll, changed = state.Roll.LeaveAfter(f.Now, int64(nsTTL)), true
+		state.Roll = state.Roll.LeaveAfter(f.Now, int64(nsTTL))
+		changed = true
 	}
 	isKeys := func(t dnssec.Touched) bool {
 		return t.Type == record.TypeDNSKEY && string(t.Key) == string(z.Apex.Key())

@@ -41,7 +41,9 @@ func refusingServer(t *testing.T) string {
 func TestMultiSigner(t *testing.T) {
 	t.Parallel()
 	n := open(t, true, 300)
-	otherKey, secondKey, ed25519Key := newKey(t, dnssec.ECDSAP256SHA256), newKey(t, dnssec.ECDSAP256SHA256), newKey(t, dnssec.ED25519)
+	otherKey := newKey(t, dnssec.ECDSAP256SHA256)
+	secondKey := newKey(t, dnssec.ECDSAP256SHA256)
+	ed25519Key := newKey(t, dnssec.ED25519)
 	refused := func(what, reason string, ops ...record.Op) {
 		t.Helper()
 		if res := n.tryChange(ops...); res.Status != record.Refused || !strings.Contains(res.Reason, reason) {

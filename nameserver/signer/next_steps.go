@@ -256,7 +256,7 @@ func (z *Status) KeysForParent() (keys []Key, early bool) {
 	early = !z.requestsOwnDS()
 	for _, k := range z.Keys {
 		isCandidate := k.KSK && k.Shown && !k.Leaves && !k.Other
-		if early && isCandidate || !early && k.Asked {
+		if (early && isCandidate) || (!early && k.Asked) {
 			keys = append(keys, k)
 		}
 	}

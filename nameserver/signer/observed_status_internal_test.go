@@ -23,7 +23,8 @@ func configWithDS(recorded ObservedDS, verified parent.Observation) *signingConf
 func TestStatusSaysOnlyWhatWasObserved(t *testing.T) {
 	view := storetest.Open(t).View()
 	defer view.Close()
-	before, after := time.Unix(1, 0), time.Unix(3, 0)
+	before := time.Unix(1, 0)
+	after := time.Unix(3, 0)
 	for _, tt := range []struct {
 		name      string
 		isQueried bool
@@ -49,7 +50,8 @@ func TestStatusSaysOnlyWhatWasObserved(t *testing.T) {
 }
 
 func TestDailyPollIsRepeatedWhileDSIsWrong(t *testing.T) {
-	schedule, now := pollSchedule{}, time.Now()
+	schedule := pollSchedule{}
+	now := time.Now()
 	for hour, tt := range []struct {
 		seen  ObservedDS
 		isDue bool

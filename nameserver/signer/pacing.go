@@ -120,7 +120,8 @@ func (s *pacer) newStepID() (id record.RequestID) {
 // findStep returns the current step if it is one of the changes, or nil. It records the time if
 // there are changes of others.
 func (s *pacer) findStep(changes [][]byte) (found *step) {
-	current, hasOthers := s.currentStep.Load(), false
+	current := s.currentStep.Load()
+	hasOthers := false
 	for _, c := range changes {
 		id := record.IDOf(c)
 		hasOthers = hasOthers || !bytes.HasPrefix(id[:], s.stepPrefix[:])

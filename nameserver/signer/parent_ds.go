@@ -43,7 +43,7 @@ type delegation struct {
 // localDelegation returns the delegation of a zone if the cluster is the primary of its parent
 // zone. ok is false if it is not, or if the user manages the DS.
 func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool) {
-	if setting := view.ZoneSetting(apex, record.ZoneParent); apex == record.Root || setting != nil && string(setting) != "auto" {
+	if setting := view.ZoneSetting(apex, record.ZoneParent); apex == record.Root || (setting != nil && string(setting) != "auto") {
 		return d, false
 	}
 	cut, ok := parent.LocalCut(view, apex)
@@ -51,9 +51,11 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 		return d, false
 	}
 	d.zone = cut.Parent
-	content, key := view.Content(d.zone.ID), apex.Key()
+	content := view.Content(d.zone.ID)
+	key := apex.Key()
 	if set := content.Get(key, record.TypeNS); set != nil {
-		d.nsTTL, d.hasNS = set.TTL(), true
+		d.nsTTL = set.TTL()
+		d.hasNS = true
 	}
 	if set := content.Get(key, record.TypeDS); set != nil {
 		d.dsTTL = set.TTL()
@@ -70,7 +72,7 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 	roll := &cfg.state.Roll
 	keys, hasUnknown := cfg.keysOfDS(d.ds)
-	if !d.hasNS || roll.AskedAt == 0 || keys == roll.Ask || roll.Ask == 0 && (hasUnknown || roll.Want != 0) {
+	if !d.hasNS || roll.AskedAt == 0 || keys == roll.Ask || (roll.Ask == 0 && (hasUnknown || roll.Want != 0)) {
 		return nil
 	}
 	op := func(kind record.OpKind, ds []byte) {
@@ -101,7 +103,8 @@ type parentVersion struct {
 
 // syncParentDS updates the DS RRsets in the parent zones of this cluster for one term.
 func (s *delegationKeeper) syncParentDS(term context.Context) {
-	unchanged, logged := make(map[record.Name]parentVersion), make(map[record.Name]string)
+	unchanged := make(map[record.Name]parentVersion)
+	logged := make(map[record.Name]string)
 	seed := maphash.MakeSeed()
 	var pausedUntil time.Time
 	job := s.options.Jobs.Add("updating DS records")
@@ -113,7 +116,8 @@ func (s *delegationKeeper) syncParentDS(term context.Context) {
 		}
 		watch := scheduling.StartStopwatch()
 		view := s.options.View()
-		due, existing := make(map[record.Name]parentVersion), make(map[record.Name]bool)
+		due := make(map[record.Name]parentVersion)
+		existing := make(map[record.Name]bool)
 		for _, zone := range s.zones.listSignedZones(view) {
 			existing[zone.Apex] = true
 			var hash maphash.Hash

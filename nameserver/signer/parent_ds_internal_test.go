@@ -7,7 +7,8 @@ import (
 )
 
 func TestRemoveDeleted(t *testing.T) {
-	stays, deleted := record.MustName("a.test."), record.MustName("b.test.")
+	stays := record.MustName("a.test.")
+	deleted := record.MustName("b.test.")
 	byZone := map[record.Name]string{stays: "", deleted: "an error"}
 	removeDeleted(byZone, map[record.Name]bool{stays: true})
 	if _, kept := byZone[stays]; len(byZone) != 1 || !kept {

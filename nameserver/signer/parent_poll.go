@@ -101,7 +101,8 @@ func (schedule pollSchedule) isDue(target pollTarget, cfg *signingConfig, waitin
 	case now.Before(q.next):
 		return false
 	case waiting, basis.hasWrongDS:
-		q.next, q.interval = now.Add(max(q.interval, pollInterval)), min(2*q.interval, maxPollInterval)
+		q.next = now.Add(max(q.interval, pollInterval))
+		q.interval = min(2*q.interval, maxPollInterval)
 	case target.otherSigners: // the cluster has to publish a new key of theirs before they sign with it
 		q.next = now.Add(maxPollInterval)
 	default:
@@ -215,7 +216,7 @@ func (s *delegationKeeper) pollParent(term context.Context, apex record.Name) er
 			seen.TTL = max(seen.TTL, uint32(DSTTL/time.Second)) // the TTL of the previous DS RRset is unknown
 		}
 		s.clock.recordParentDS(cfg, seen)
-		if sameKeys || p == nil && seen.isEmpty() && !cfg.state.Roll.HasDS() {
+		if sameKeys || (p == nil && seen.isEmpty() && !cfg.state.Roll.HasDS()) {
 			marking = cfg.stateChange(cfg.state)
 			return nil, errUnchanged
 		}
@@ -238,7 +239,8 @@ func (cfg *signingConfig) keysOfDS(ds [][]byte) (keys rollover.Set, hasUnknown b
 		found := false
 		for _, k := range cfg.state.Roll.Keys {
 			if k.KSK && public[k.ID] != nil && string(dnssec.DS(cfg.zone.Apex, public[k.ID], d[3])) == string(d) {
-				keys, found = keys|1<<k.ID, true
+				keys = keys | 1<<k.ID
+				found = true
 			}
 		}
 		hasUnknown = hasUnknown || !found

@@ -236,7 +236,9 @@ func formatDuration(d time.Duration) string {
 
 // options returns the policy without the fields Off, Force and Others.
 func (p Policy) options() Policy {
-	p.Off, p.Force, p.Others = false, false, ""
+	p.Off = false
+	p.Force = false
+	p.Others = ""
 	return p
 }
 
@@ -257,13 +259,14 @@ func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
 		previous.Off = true
 	}
 	noOptions := Policy{Needs: p.Needs}
-	if err != nil || previous == (Policy{}) || !p.Off && !previous.Off {
+	if err != nil || previous == (Policy{}) || (!p.Off && !previous.Off) {
 		return next
 	}
 	merged := previous.options()
 	merged.Needs = p.Needs
 	if p.Off {
-		merged.Off, merged.Force = true, p.Force
+		merged.Off = true
+		merged.Force = p.Force
 		noOptions.Propagation = p.Propagation // the only option that can be combined with off
 		if p.Propagation != 0 {
 			merged.Propagation = p.Propagation
@@ -286,9 +289,11 @@ type zoneKeys [rollover.MaxKeys]*dnssec.Key
 func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *zoneKeys) dnssec.Zone {
 	z := dnssec.Zone{Apex: apex.Lower(), Validity: p.validity(), KeyTTL: dnskeyTTL(c, apex)}
 	s.Chain.Use(&z)
-	published, signers := s.Roll.Published(), s.Roll.Signers()
+	published := s.Roll.Published()
+	signers := s.Roll.Signers()
 	for _, k := range s.Roll.Keys {
-		key, bit := all[k.ID], rollover.Set(1)<<k.ID
+		key := all[k.ID]
+		bit := rollover.Set(1) << k.ID
 		if key == nil {
 			continue
 		}
@@ -314,7 +319,8 @@ func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *
 		}
 	}
 	if s.publishesKeys() && s.Roll.Want == 0 && s.Roll.Ask == 0 { // RFC 8078 section 4: tells the parent zone to remove the DS
-		z.CDS, z.CDNSKEY = [][]byte{dnssec.DeleteCDS}, [][]byte{dnssec.DeleteCDNSKEY}
+		z.CDS = [][]byte{dnssec.DeleteCDS}
+		z.CDNSKEY = [][]byte{dnssec.DeleteCDNSKEY}
 	}
 	return z
 }

@@ -70,7 +70,7 @@ func TestParentText(t *testing.T) {
 		"": "", "ns.example": "", "192.0.2.1@0": "", "0.0.0.0": "", "224.0.0.1": "", "192.0.2.1,": "",
 	} {
 		servers, err := ParseParent(text)
-		if got := fmt.Sprint(servers); (err != nil) != (want == "") || err == nil && got != want {
+		if got := fmt.Sprint(servers); (err != nil) != (want == "") || (err == nil && got != want) {
 			t.Errorf("%q: %s %v, want %s", text, got, err, want)
 		}
 	}

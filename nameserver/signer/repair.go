@@ -33,10 +33,14 @@ func (s *repairQueue) scheduleRequestedPasses(progress map[record.Name]*zoneProg
 			continue
 		}
 		if len(confirmed) > 0 {
-			p.invalid, p.foundDue, p.signedWith = p.invalid.union(confirmed), true, ""
+			p.invalid = p.invalid.union(confirmed)
+			p.foundDue = true
+			p.signedWith = ""
 		}
 		if p.fullySigned {
-			p.fullySigned, p.signedWith, p.nextPass = false, "", time.Time{}
+			p.fullySigned = false
+			p.signedWith = ""
+			p.nextPass = time.Time{}
 		}
 	}
 	clear(s.requestedPasses)

@@ -54,7 +54,8 @@ var child = record.MustName("child.signed.test.")
 
 func openReplacedZone(t *testing.T, z *replacedZone) *replacedZone {
 	t.Helper()
-	z.node, z.variants = open(t, true, 60), map[[2]int]string{}
+	z.node = open(t, true, 60)
+	z.variants = map[[2]int]string{}
 	z.mu.Lock()
 	z.level = record.SignedRestoreLevel
 	z.mu.Unlock()
@@ -158,7 +159,8 @@ func (z *replacedZone) replace() {
 // edits returns ops that add a name, extend a signed RRset and remove an unsigned one.
 func (z *replacedZone) edits() []record.Op {
 	remove := z.line("cut NS ns")
-	remove.Kind, remove.TTL = record.OpRemove, 0
+	remove.Kind = record.OpRemove
+	remove.TTL = 0
 	n := z.rand.IntN(250)
 	return []record.Op{z.line(fmt.Sprintf("a.new%d TXT x", n)), z.line(fmt.Sprintf("fixed A 198.51.100.%d", n)), remove}
 }
@@ -281,7 +283,9 @@ func TestExtendedReplacedContentIsSignedAsFromScratch(t *testing.T) {
 	}
 	large := signer.Thresholds{ComparedRRsets: 5, WalkedNames: 3, ValidatedNames: 4}
 	steps := large
-	steps.Signatures, steps.RRsetsPerLoadStep, steps.NamesPerReuseStep = 32, 5, 4
+	steps.Signatures = 32
+	steps.RRsetsPerLoadStep = 5
+	steps.NamesPerReuseStep = 4
 	huge := steps
 	huge.ReusedRRsets = 5
 	for i, tt := range []struct {

@@ -52,11 +52,13 @@ type revalidation struct {
 
 // revalidateZones validates the signed zones until the Signer is closed.
 func (s *revalidator) revalidateZones() {
-	r, faulty := revalidation{}, revalidation{invalidOnly: true}
+	r := revalidation{}
+	faulty := revalidation{invalidOnly: true}
 	job := s.options.Jobs.Add("validating signatures")
 	for wait := time.Second; sleep.For(s.ctx, scheduling.UntilNextTick(wait)); {
 		job.Step()
-		start, watch := time.Now(), scheduling.StartStopwatch()
+		start := time.Now()
+		watch := scheduling.StartStopwatch()
 		for more := true; more && time.Since(start) < revalidationTime; {
 			more = s.revalidateStep(&faulty)
 			more = s.revalidateStep(&r) || more
@@ -129,7 +131,8 @@ func isDamage(p validator.Problem) bool { return p.Kind != validator.KindTime &&
 func (r *revalidation) start(s *revalidator, view *store.View) {
 	if !r.invalidOnly {
 		interval := min(cmp.Or(s.options.VerifyEvery, revalidationInterval), revalidationInterval)
-		r.zones, r.next = s.zones.listSignedZones(view), time.Now().Add(interval)
+		r.zones = s.zones.listSignedZones(view)
+		r.next = time.Now().Add(interval)
 		return
 	}
 	r.next = time.Now().Add(invalidZoneInterval)

@@ -41,7 +41,11 @@ func (m *settingCache[T]) read(setting []byte, decode func([]byte) (T, error)) (
 func decodeSharedState(setting []byte) (State, error) {
 	s, err := decodeState(setting)
 	r := &s.Roll
-	r.Keys, r.Asked = slices.Clip(r.Keys), slices.Clip(r.Asked)
-	r.DNSKEY, r.Signing, r.DS, r.Others = slices.Clip(r.DNSKEY), slices.Clip(r.Signing), slices.Clip(r.DS), slices.Clip(r.Others)
+	r.Keys = slices.Clip(r.Keys)
+	r.Asked = slices.Clip(r.Asked)
+	r.DNSKEY = slices.Clip(r.DNSKEY)
+	r.Signing = slices.Clip(r.Signing)
+	r.DS = slices.Clip(r.DS)
+	r.Others = slices.Clip(r.Others)
 	return s, err
 }

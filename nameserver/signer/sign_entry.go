@@ -110,7 +110,8 @@ func (s *entrySigner) signZones(entry *store.PreviewedEntry, single bool, st *st
 	if len(entry.Zones)+len(entry.Deleted) == 0 {
 		return nil, 0, nil
 	}
-	now, limit := s.clock.now().UnixNano(), maxGroupSignatures
+	now := s.clock.now().UnixNano()
+	limit := maxGroupSignatures
 	if single {
 		limit = maxSignatures
 	}
@@ -155,7 +156,8 @@ const opOverhead = 2*record.MaxName + 32
 // for.
 func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]byte, error) {
 	for len(ops) > 0 {
-		n, size := 0, 0
+		n := 0
+		size := 0
 		for ; n < len(ops) && n < record.MaxOps; n++ {
 			more := len(ops[n].Owner) + len(ops[n].Zone) + 32
 			for _, d := range ops[n].Data {
@@ -175,7 +177,8 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 		if err != nil {
 			return nil, fmt.Errorf("cannot encode the signatures of %v: %w", z.Apex, err)
 		}
-		to, ops = append(to, encoded), ops[n:]
+		to = append(to, encoded)
+		ops = ops[n:]
 	}
 	return to, nil
 }
@@ -329,9 +332,11 @@ func (s *entrySigner) Preview(entry *store.PreviewedEntry) *record.Refusal {
 // copy of the state. It does no background work and must not be closed.
 func (s *Signer) InSandbox(view func() *store.View, propose func(context.Context, []record.Change) ([]record.Result, error)) *Signer {
 	o := s.environment.options
-	o.View, o.Propose = view, propose
+	o.View = view
+	o.Propose = propose
 	out := connect(s.environment.ctx, o)
-	out.clocksCompared, out.markClocksCompared = s.clocksCompared, s.markClocksCompared
+	out.clocksCompared = s.clocksCompared
+	out.markClocksCompared = s.markClocksCompared
 	out.reading.Store(s.reading.Load())
 	s.zoneScanner.mu.Lock()
 	defer s.zoneScanner.mu.Unlock()

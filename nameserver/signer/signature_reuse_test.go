@@ -55,13 +55,15 @@ func TestExtendedLargeReloadKeepsSignatures(t *testing.T) {
 				one := func(in int) bool { return r.IntN(in) == 0 }
 				n := open(t, true, 300)
 				n.do(n.policyOp(policy))
-				list, cuts := make(map[string]testHost), map[int]bool{1: true, 2: true}
+				list := make(map[string]testHost)
+				cuts := map[int]bool{1: true, 2: true}
 				load := func(fresh int) (made, all int) {
 					t.Helper()
 					for range fresh {
 						list[fmt.Sprintf("h%d", r.IntN(1e9))] = testHost{group: r.IntN(60), last: byte(r.IntN(256)), ttl: 60}
 					}
-					before, asked := n.signer.Stats().Signatures, false
+					before := n.signer.Stats().Signatures
+					asked := false
 					res, err := draft.Load{Signing: func(string) {
 						asked = true
 					}}.Run(t.Context(), proposer(n.propose), n.zoneOfHosts(list, cuts))

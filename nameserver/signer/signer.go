@@ -103,7 +103,8 @@ func Open(o Options) *Signer {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := connect(ctx, o)
-	s.cancel, s.clocksCompared = cancel, make(chan struct{})
+	s.cancel = cancel
+	s.clocksCompared = make(chan struct{})
 	_, _ = rand.Read(s.pacer.stepPrefix[:]) // never fails
 	s.markClocksCompared = sync.OnceFunc(func() { close(s.clocksCompared) })
 	s.running.Go(s.maintainer.maintainZones)
@@ -139,7 +140,9 @@ func (s *signedZoneList) listSignedZones(view *store.View) []record.Zone {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if number := view.Settings(); !s.signedZonesRead || s.signedZonesVersion != number {
-		s.signedZones, s.signedZonesVersion, s.signedZonesRead = nil, number, true
+		s.signedZones = nil
+		s.signedZonesVersion = number
+		s.signedZonesRead = true
 		for zone := range view.ZoneSettings(record.ZoneDNSSEC) {
 			s.signedZones = append(s.signedZones, zone)
 		}

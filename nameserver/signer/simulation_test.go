@@ -78,7 +78,8 @@ func (w *simulation) findBogus() (bogus string) {
 	zone, _ := view.FindZone(apex)
 	if w.localParent {
 		above, _ := view.FindZone(record.MustName("test."))
-		w.ds, w.dsTTL = nil, 1
+		w.ds = nil
+		w.dsTTL = 1
 		if set := view.Get(above.ID, apex.Key(), record.TypeDS); set != nil {
 			w.ds, w.dsTTL = rdataOf(set), set.TTL()
 		}
@@ -125,7 +126,7 @@ func validates(ds [][]byte, keys cachedRRset, signers [][]byte) bool {
 	entry := slices.ContainsFunc(keys.values, func(k []byte) bool {
 		return contains(ds, dnssec.DS(apex, k, dnssec.DigestSHA256)) && contains(keys.signers, idOf(k))
 	})
-	return len(ds) == 0 || entry && slices.ContainsFunc(keys.values, func(k []byte) bool { return contains(signers, idOf(k)) })
+	return len(ds) == 0 || (entry && slices.ContainsFunc(keys.values, func(k []byte) bool { return contains(signers, idOf(k)) }))
 }
 
 // updateParent is the registry, which applies the CDS records at random times, and a user who
@@ -159,7 +160,8 @@ func (w *simulation) updateParent() {
 func (w *simulation) randomAction() {
 	ttl := []uint32{1, 5, 30, 100}[w.r.IntN(4)]
 	policies := []string{"on,ksk+zsk,propagation=2s", "on,nsec3,propagation=2s", "on,nsec,ksk+zsk,ed25519,propagation=2s"}
-	action, refused := "", error(nil)
+	action := ""
+	refused := error(nil)
 	ask := func(op record.Op) {
 		if res := w.tryChange(op); res.Status == record.Refused {
 			refused = errors.New(res.Reason)
@@ -227,7 +229,8 @@ func simulate(t *testing.T, seed uint64) {
 		cachedKeys:    map[string]cachedRRset{},
 		cachedSigners: map[string]cachedRRset{},
 	}
-	w.dsTTL, w.localParent = []uint32{1, 20, 60}[w.r.IntN(3)], seed%3 == 0
+	w.dsTTL = []uint32{1, 20, 60}[w.r.IntN(3)]
+	w.localParent = seed%3 == 0
 	w.do(hostWithTTL("www", 5))
 	if w.localParent {
 		ns := []byte("\x02ns\x06signed\x04test\x00")

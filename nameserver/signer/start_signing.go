@@ -88,7 +88,8 @@ func (s *entrySigner) startSigning(
 // with new ones.
 func (s *entrySigner) initialState(z *store.PreviewedZone, policy Policy, imported *State, now int64,
 ) (state State, ops []record.Op, err error) {
-	state.Roll, state.Chain.Shown = rollover.New(now/1e9), denialsByOption[policy.Denial]
+	state.Roll = rollover.New(now / 1e9)
+	state.Chain.Shown = denialsByOption[policy.Denial]
 	if imported.Imported {
 		state.Roll.Keys = imported.Roll.Keys
 		for _, k := range state.Roll.Keys {
@@ -131,7 +132,9 @@ func newKeys(p Policy, now int64) []rollover.Key {
 	if !p.Split {
 		return []rollover.Key{key}
 	}
-	ksk, zsk := key, key
-	ksk.ZSK, zsk.KSK = false, false
+	ksk := key
+	zsk := key
+	ksk.ZSK = false
+	zsk.KSK = false
 	return []rollover.Key{ksk, zsk}
 }

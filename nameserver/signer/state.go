@@ -119,7 +119,8 @@ func (s *State) setEnabled(off, manual bool, now int64) {
 		return
 	}
 	if ksks := r.KSKs(r.Want); r.Ask == 0 && !slices.Contains(r.Asked, ksks) {
-		r.Asked, r.AskedAt = append(slices.Clone(r.Asked), ksks), 0
+		r.Asked = append(slices.Clone(r.Asked), ksks)
+		r.AskedAt = 0
 	}
 	r.Want = 0
 	if p := s.Parent; manual && p != nil && p.isEmpty() && now-p.At < maxNoDSAge {

@@ -162,10 +162,12 @@ func (s *zoneScanner) status(view *store.View, cfg *signingConfig, err error) St
 // addWarnings sets the fields for settings that will cause some resolvers to reject the zone or to
 // treat it as unsigned.
 func (out *Status) addWarnings(c dnssec.Content, cfg *signingConfig) {
-	apex, left := cfg.zone.Apex.Key(), uint32(dnssec.MinRemainingValidity(cfg.policy.validity())/time.Second)
+	apex := cfg.zone.Apex.Key()
+	left := uint32(dnssec.MinRemainingValidity(cfg.policy.validity()) / time.Second)
 	if set := c.Get(apex, record.TypeSOA); set != nil {
 		if soa, _ := record.ParseSOA(set.First()); soa.Expire > left {
-			out.SOAExpire, out.LeastLeft = soa.Expire, left
+			out.SOAExpire = soa.Expire
+			out.LeastLeft = left
 		}
 	}
 	if set := c.Get(apex, record.TypeNSEC3PARAM); set != nil && cfg.policy.Denial == "" { // otherwise the signer replaces the chain
@@ -222,12 +224,12 @@ func (cfg *signingConfig) stateWithParent(view *store.View, f rollover.Facts) St
 }
 
 // wrongDS reports whether the parent zone has a DS that matches no published key.
-func (s *State) wrongDS() bool { return s.Roll.WrongDS() || s.Ending && s.Roll.HasDS() }
+func (s *State) wrongDS() bool { return s.Roll.WrongDS() || (s.Ending && s.Roll.HasDS()) }
 
 // securityStatus reports whether validating resolvers consider the zone secure or bogus. expires is
 // the first expiration of a signature.
 func (s *State) securityStatus(now, expires time.Time) (secure, bogus bool) {
-	if s.Ending || !expires.IsZero() && expires.Before(now) {
+	if s.Ending || (!expires.IsZero() && expires.Before(now)) {
 		return false, s.Roll.HasDS()
 	}
 	secure, bogus = s.Roll.SecurityStatus()
@@ -365,7 +367,8 @@ func DescribeState(value []byte) string {
 }
 
 func (s *State) describeKey(k rollover.Key) string {
-	role, bit := "ZSK", rollover.Set(1)<<k.ID
+	role := "ZSK"
+	bit := rollover.Set(1) << k.ID
 	switch {
 	case k.KSK && k.ZSK:
 		role = "CSK"
@@ -398,21 +401,25 @@ func (z *Status) addObservedDS(view *store.View, cfg *signingConfig) {
 		recorded = *cfg.state.Parent
 	}
 	if recorded.Queried {
-		z.ParentDS, z.Checked = cfg.compareDS(recorded.Keys, recorded.Strange), time.Unix(recorded.At, 0).UTC()
+		z.ParentDS = cfg.compareDS(recorded.Keys, recorded.Strange)
+		z.Checked = time.Unix(recorded.At, 0).UTC()
 	}
 	seen := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
 	isLatest := seen.Checked.Unix() >= recorded.At
 	isPublished := slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Shown && k.Tag == seen.KeyTag })
 	switch {
 	case seen.DS == parent.DSWrong && (isLatest || !recorded.Queried): // confirming a key tag does not correct a digest
-		z.Secure, z.Bogus, z.WrongDS = false, true, true
+		z.Secure = false
+		z.Bogus = true
+		z.WrongDS = true
 	case seen.DS == parent.DSMissing && isLatest:
 		z.Secure = z.Secure && z.Elsewhere != nil
-	case seen.DS == parent.DSMatches && isPublished && (isLatest || !recorded.Queried && z.Secure):
+	case seen.DS == parent.DSMatches && isPublished && (isLatest || (!recorded.Queried && z.Secure)):
 	default:
 		return
 	}
-	z.ParentDS, z.Checked = seen.DS, seen.Checked
+	z.ParentDS = seen.DS
+	z.Checked = seen.Checked
 }
 
 // compareDS returns the value of Status.ParentDS for a result of keysOfDS.

@@ -75,7 +75,8 @@ func (s *entrySigner) validate(z *store.PreviewedZone, ops []record.Op, now int6
 	}
 	signing := validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: maxValidatedNames}
 	if s.loads.isValidatedLoad(z.ID) {
-		signing.Whole, signing.Most = false, 1
+		signing.Whole = false
+		signing.Most = 1
 	}
 	problems := check.Check(&signing)
 	if len(problems) > 0 {
@@ -101,10 +102,12 @@ func parentDS(view *store.View, apex record.Name) [][]byte {
 // validateDS reports an error if ops would create a DS RRset in the parent zone that matches no key
 // of the signed zone. Removals are allowed if the RRset already matched none.
 func (s *delegationKeeper) validateDS(view *store.View, apex record.Name, d *delegation, ops []record.Op) error {
-	set, adds := slices.Clone(d.ds), false
+	set := slices.Clone(d.ds)
+	adds := false
 	for i := range ops {
 		if op := &ops[i]; op.Kind == record.OpAdd {
-			set, adds = append(set, op.Data...), true
+			set = append(set, op.Data...)
+			adds = true
 		} else {
 			set = slices.DeleteFunc(set, func(ds []byte) bool { return string(ds) == string(op.Data[0]) })
 		}
@@ -112,7 +115,7 @@ func (s *delegationKeeper) validateDS(view *store.View, apex record.Name, d *del
 	zone, _ := view.FindZone(apex)
 	keys := view.Content(zone.ID).Get(apex.Key(), record.TypeDNSKEY)
 	next := dnssec.UsableDS(set)
-	if len(next) == 0 || validator.MatchesDS(apex, next, keys) || !adds && !validator.MatchesDS(apex, dnssec.UsableDS(d.ds), keys) {
+	if len(next) == 0 || validator.MatchesDS(apex, next, keys) || (!adds && !validator.MatchesDS(apex, dnssec.UsableDS(d.ds), keys)) {
 		s.alarms.clear(alarmWrongDS, apex)
 		return nil
 	}

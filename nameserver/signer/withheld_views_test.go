@@ -24,7 +24,8 @@ func TestLeaseEndsDespiteViewRecord(t *testing.T) {
 				defer z.mu.Unlock()
 				z.level = level
 			}
-			address, inView := z.line("pc A 192.0.2.1"), z.line("pc@office A 10.0.0.1")
+			address := z.line("pc A 192.0.2.1")
+			inView := z.line("pc@office A 10.0.0.1")
 			lease := record.Writer{Lease: 60}.Op()
 			expire := record.Expire(apex, address.Owner, record.TypeA, time.Now().Add(time.Hour))
 			remove := record.Op{Kind: record.OpRemoveRRset, Owner: address.Owner, Type: record.TypeA}

@@ -60,10 +60,12 @@ func (s *zoneScanner) scanZones() {
 		job.Step()
 		start := time.Now()
 		view := s.options.View()
-		undecryptable, lastErr := 0, ""
+		undecryptable := 0
+		lastErr := ""
 		scans := make(map[record.Name]zoneScan)
 		for _, zone := range s.zones.listSignedZones(view) {
-			apex, now := zone.Apex.Lower(), time.Now()
+			apex := zone.Apex.Lower()
+			now := time.Now()
 			scan := s.lastScan(apex)
 			lastStep := s.clock.lastClockStep()
 			if !scan.lastStep.Equal(lastStep) {
@@ -87,7 +89,9 @@ func (s *zoneScanner) scanZones() {
 			if scan.zoneID != cfg.zone.ID || scan.signingSetting != signing || now.Sub(scan.scannedAt) > scan.maxAge(cfg.policy) {
 				clusterTime := s.clock.nowOrLocal()
 				scan = scanZone(view, cfg.zone.ID)
-				scan.signingSetting, scan.clusterTime, scan.lastStep = signing, clusterTime, lastStep
+				scan.signingSetting = signing
+				scan.clusterTime = clusterTime
+				scan.lastStep = lastStep
 				scan.isServedSigned = isServedSigned
 			}
 			scan.state, scan.settingsVersion, scan.validUntil = stateName(&cfg, err), view.Settings(), time.Time{}
@@ -98,7 +102,9 @@ func (s *zoneScanner) scanZones() {
 				scan.validUntil = scan.scannedAt.Add(scan.maxAge(cfg.policy))
 				f := s.rolloverFacts(&cfg, view, s.clock.nowOrLocal())
 				f.ZoneTTL = scan.maxTTL
-				scan.wrongDS, scan.parentDS, scan.parentChecked = st.WrongDS, st.ParentDS, st.Checked
+				scan.wrongDS = st.WrongDS
+				scan.parentDS = st.ParentDS
+				scan.parentChecked = st.Checked
 				scan.waitReason = rollover.Nothing
 				if cfg.state.Roll.Pending() {
 					_, scan.waitReason, _ = cfg.state.nextRolloverStep(f)

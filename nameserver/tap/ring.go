@@ -76,8 +76,12 @@ func (r *ring) write(m *Message, now int64) {
 		}
 	}
 	s := &r.slots[at%slots]
-	s.when, s.took, s.size, s.transport = now, int64(m.Took), m.Size, m.By
-	s.query, s.reply = uint16(len(m.Query)), uint16(len(m.Reply))
+	s.when = now
+	s.took = int64(m.Took)
+	s.size = m.Size
+	s.transport = m.By
+	s.query = uint16(len(m.Query))
+	s.reply = uint16(len(m.Reply))
 	s.port = m.From.Port()
 	switch a := m.From.Addr(); {
 	case a.Is4():
@@ -85,7 +89,8 @@ func (r *ring) write(m *Message, now int64) {
 		s.family = ipv4
 		copy(s.from[:], v4[:])
 	case a.IsValid():
-		s.family, s.from = ipv6, a.As16()
+		s.family = ipv6
+		s.from = a.As16()
 	default:
 		s.family = unknown
 	}
@@ -113,7 +118,8 @@ func (r *ring) read(m *Message) bool {
 	if s.sequence.Load() != at+1 {
 		return false
 	}
-	q, n := int(s.query), int(s.query)+int(s.reply)
+	q := int(s.query)
+	n := int(s.query) + int(s.reply)
 	start := int(at % slots * slotSize)
 	both := r.data[start:min(start+n, len(r.data))]
 	if len(both) < n {

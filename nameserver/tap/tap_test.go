@@ -113,7 +113,8 @@ func TestConcurrentWriters(t *testing.T) {
 	}
 	done := make(chan struct{})
 	go func() { wg.Wait(); close(done) }()
-	next, got := map[netip.Addr]uint32{}, 0
+	next := map[netip.Addr]uint32{}
+	got := 0
 	for ended := false; ; {
 		var m Message
 		if !tap.Next(&m) {

@@ -111,7 +111,7 @@ func TestIXFRFromEverySerial(t *testing.T) {
 				rrs, _, _ := b.query(m, localAddr, tcp)
 				switch {
 				case len(rrs) == 1:
-					if tcp != (serial == newest) && tcp || rrs[0].(*dns.SOA).Serial != newest {
+					if (tcp != (serial == newest) && tcp) || rrs[0].(*dns.SOA).Serial != newest {
 						t.Errorf("seed %d: from %d of %d, TCP %v: only the SOA: %v", seed, serial, newest, tcp, rrs)
 					}
 				case rrs[1].Header().Rrtype != dns.TypeSOA:

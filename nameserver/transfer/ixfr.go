@@ -41,7 +41,7 @@ func (c *ixfrBody) addToTotals(apex []byte, r *resourceRecord) {
 		c.changesNSEC = !c.changesNSEC
 	case r.t == record.TypeNSEC3:
 		params := r.rdata[:min(len(r.rdata), 5+int(r.rdata[4]))] // including the flags (RFC 5155 section 3.2)
-		c.mixedNSEC3 = c.mixedNSEC3 || c.nsec3Params != nil && !bytes.Equal(params, c.nsec3Params)
+		c.mixedNSEC3 = c.mixedNSEC3 || (c.nsec3Params != nil && !bytes.Equal(params, c.nsec3Params))
 		c.nsec3Params = params
 	}
 }
@@ -99,7 +99,8 @@ func rrsetSize(owner int, t record.Type, set record.Set) (n int) {
 // maxBytes.
 func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody, ok bool) {
 	var all []resourceRecord
-	n, size := 0, 0
+	n := 0
+	size := 0
 	net := netDiff{removed: make(map[string]resourceRecord), added: make(map[string]resourceRecord)}
 	for d := range diffs {
 		for _, side := range [...]struct {

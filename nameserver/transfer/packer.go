@@ -159,7 +159,8 @@ func hashLabel(h uint32, label []byte) uint32 {
 // suffix.
 func (p *packer) writeName(wire []byte) {
 	shared := p.sharedSuffix(wire)
-	labels, end := 0, len(wire)-max(shared, 1)
+	labels := 0
+	end := len(wire) - max(shared, 1)
 	for at := 0; at < end; at += 1 + int(wire[at]) {
 		p.labelStarts[labels] = uint8(at)
 		labels++
@@ -215,6 +216,7 @@ func equalAt(b []byte, at int, wire []byte) bool {
 		if n == 0 {
 			return true
 		}
-		at, i = at+n+1, i+n+1
+		at = at + n + 1
+		i = i + n + 1
 	}
 }

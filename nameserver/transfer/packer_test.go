@@ -35,12 +35,16 @@ func TestPackerKeepsNames(t *testing.T) {
 			label := rapid.SampledFrom(labels.Draw(t, "set"))
 			limit := rapid.SampledFrom([]int{60, 400, messageSize, maxMessage}).Draw(t, "limit")
 			for range rapid.IntRange(1, 40).Draw(t, "records") {
-				owner, target := name(t, label), name(t, label)
-				kind, rdata := record.TypeNS, []byte(record.MustName(target))
+				owner := name(t, label)
+				target := name(t, label)
+				kind := record.TypeNS
+				rdata := []byte(record.MustName(target))
 				if rapid.IntRange(0, 9).Draw(t, "kind") == 0 { // a long record; pointers may not reach names after it
-					kind, rdata = record.TypeA, []byte{192, 0, 2, 1}
+					kind = record.TypeA
+					rdata = []byte{192, 0, 2, 1}
 					if limit == maxMessage {
-						kind, rdata = 65280, make([]byte, 9000)
+						kind = 65280
+						rdata = make([]byte, 9000)
 					}
 				}
 				if !p.add([]byte(record.MustName(owner)), kind, 300, rdata, limit) {
@@ -62,7 +66,7 @@ func TestPackerKeepsNames(t *testing.T) {
 			if err := m.Unpack(msg); err != nil {
 				t.Fatalf("%v in %x", err, msg)
 			}
-			if len(msg) > limit && len(want) > 0 || len(m.Answer) != len(want) {
+			if (len(msg) > limit && len(want) > 0) || len(m.Answer) != len(want) {
 				t.Fatalf("%d bytes of at most %d, %d records of %d", len(msg), limit, len(m.Answer), len(want))
 			}
 			for i, rr := range m.Answer {

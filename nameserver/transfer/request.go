@@ -59,7 +59,8 @@ func (r *request) parse(msg []byte) (ok bool) {
 		return false
 	}
 	r.apex = name
-	r.t, r.class = record.Type(binary.BigEndian.Uint16(msg[at:])), binary.BigEndian.Uint16(msg[at+2:])
+	r.t = record.Type(binary.BigEndian.Uint16(msg[at:]))
+	r.class = binary.BigEndian.Uint16(msg[at+2:])
 	at += 4
 	r.questionLen = at - headerSize
 	counts := [3]int{}
@@ -79,9 +80,11 @@ func (r *request) parse(msg []byte) (ok bool) {
 				if !ok {
 					return false
 				}
-				r.serial, soa = numbers.Serial, true
+				r.serial = numbers.Serial
+				soa = true
 			case section == 2 && rr.t == record.TypeOPT:
-				r.edns, r.size = true, max(minUDP, int(rr.class))
+				r.edns = true
+				r.size = max(minUDP, int(rr.class))
 				options := msg[rr.rdata:next]
 				r.expire, r.padding = message.HasOption(options, message.OptionExpire), message.HasOption(options, message.OptionPadding)
 			}

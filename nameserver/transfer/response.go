@@ -175,7 +175,8 @@ func (a *session) sendMessage() error {
 	a.bytesSent += len(a.packer.b)
 	a.server.counters.bytesSent.Add(uint64(len(a.packer.b)))
 	a.server.counters.records.Add(uint64(a.packer.count))
-	a.hasSent, a.writing = true, false
+	a.hasSent = true
+	a.writing = false
 	if !a.server.options.PlainThreads {
 		scheduling.Yield()
 	}

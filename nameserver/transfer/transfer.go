@@ -222,7 +222,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 	}
 	zone, ok := view.FindZone(a.req.apex)
 	// A transfer from the file would block the reuse of its old pages.
-	if !ok || !view.Resident() || s.options.Down != nil && s.options.Down(zone.ID) {
+	if !ok || !view.Resident() || (s.options.Down != nil && s.options.Down(zone.ID)) {
 		s.counters.failed.Add(1)
 		return a.sendError(servFail)
 	}
@@ -240,7 +240,8 @@ func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 	rules := a.server.options.Access.At(view)
 	requester, sig, err := rules.VerifyQuery(a.req.msg, from.Addr(), a.server.options.FindContext, a.server.options.Now())
 	requester.TLS = a.transport.Encrypted()
-	a.sig, a.client = sig, requester
+	a.sig = sig
+	a.client = requester
 	_, zoneExists := view.FindZone(a.req.apex)
 	switch {
 	case err != nil && !errors.Is(err, tsig.ErrFormat): // another node can respond

@@ -211,7 +211,7 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 		t.Errorf("%d records in %d messages", len(rrs), messages)
 	}
 	for _, r := range rrs {
-		if strings.HasPrefix(r.Header().Name, "new") || r.Header().Rrtype == dns.TypeSOA && r.(*dns.SOA).Serial != 100 {
+		if strings.HasPrefix(r.Header().Name, "new") || (r.Header().Rrtype == dns.TypeSOA && r.(*dns.SOA).Serial != 100) {
 			t.Fatalf("%v belongs to another serial", r)
 		}
 	}
@@ -323,7 +323,7 @@ func TestIXFRFallsBackToWholeZone(t *testing.T) {
 			b.store.Must(tt.after...)
 			want, _, _ := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
 			rrs, _, _ := b.query(newQuery(dns.TypeIXFR, serial), localAddr, true)
-			if whole := slices.Equal(texts(rrs), texts(want)); whole != tt.whole || !whole && rrs[1].Header().Rrtype != dns.TypeSOA {
+			if whole := slices.Equal(texts(rrs), texts(want)); whole != tt.whole || (!whole && rrs[1].Header().Rrtype != dns.TypeSOA) {
 				t.Errorf("got\n%s", strings.Join(texts(rrs), "\n"))
 			}
 			m := newQuery(dns.TypeIXFR, serial)
@@ -501,7 +501,7 @@ func TestIXFRWithoutIncrements(t *testing.T) {
 	} {
 		rrs, code, _ := b.query(newQuery(dns.TypeIXFR, tt.serial), localAddr, tt.tcp)
 		whole := len(rrs) > 2 && rrs[1].Header().Rrtype != dns.TypeSOA
-		if code != 0 || whole != tt.whole || !whole && len(rrs) != 1 {
+		if code != 0 || whole != tt.whole || (!whole && len(rrs) != 1) {
 			t.Errorf("%s: got %d records", tt.rule, len(rrs))
 		}
 	}
@@ -532,16 +532,18 @@ func TestTransferAccess(t *testing.T) {
 						}
 						msg := pack(t, m)
 						if key != "" {
-							name, with := key, secret
+							name := key
+							with := secret
 							if key == "wrong." {
-								name, with = "good.", secret[1:]
+								name = "good."
+								with = secret[1:]
 							}
 							msg = sign(t, m, name, with)
 						}
 						want := map[bool]int{true: dns.RcodeSuccess, false: dns.RcodeRefused}[zone == "example.org." &&
-							(from == localAddr && (key == "" || key == "other." || key == "updates.") ||
-								key == "good." || key == "covert." && (by.Encrypted() || from == localAddr))]
-						if key == "unknown." || key == "wrong." || key != "" && zone != "example.org." {
+							((from == localAddr && (key == "" || key == "other." || key == "updates.")) ||
+								key == "good." || (key == "covert." && (by.Encrypted() || from == localAddr)))]
+						if key == "unknown." || key == "wrong." || (key != "" && zone != "example.org.") {
 							want = dns.RcodeNotAuth
 						}
 						got := -1
@@ -637,7 +639,8 @@ func expireOf(t *testing.T, b *testServer, want uint32) {
 // client disconnects or the server is closed.
 func TestQuota(t *testing.T) {
 	b := newTestServer(t, Options{Max: 2}, zoneText)
-	stuck, release := make(chan struct{}), make(chan struct{})
+	stuck := make(chan struct{})
+	release := make(chan struct{})
 	goOn := sync.OnceFunc(func() { close(release) })
 	defer goOn()
 	var first sync.WaitGroup
@@ -678,7 +681,8 @@ func TestSlotsPerClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Max: 4})
 		defer s.Close()
-		key, other := access.Client{Key: record.MustName("good.")}, access.Client{From: localAddr.Addr()}
+		key := access.Client{Key: record.MustName("good.")}
+		other := access.Client{From: localAddr.Addr()}
 		begin := func(requester access.Client) func() {
 			release, ok := s.acquireSlot(requester)
 			if !ok {
@@ -686,7 +690,8 @@ func TestSlotsPerClient(t *testing.T) {
 			}
 			return release
 		}
-		first, second := begin(key), begin(key)
+		first := begin(key)
+		second := begin(key)
 		start := time.Now()
 		waits := make(chan time.Duration, 3)
 		for range 2 {

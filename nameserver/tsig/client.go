@@ -104,7 +104,8 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 		sum.Write(appendTime(nil, r.time, r.fudge))
 	}
 	want := sum.Sum(nil)
-	nowAt, allowed := uint64(max(now.Unix(), 0)), uint64(min(r.fudge, maxFudge))
+	nowAt := uint64(max(now.Unix(), 0))
+	allowed := uint64(min(r.fudge, maxFudge))
 	switch {
 	case len(r.mac) < v.key.MinMAC || !hmac.Equal(want[:len(r.mac)], r.mac):
 		return 0, fmt.Errorf("the signature of the response does not match the key %v", v.key.Name)
@@ -114,7 +115,8 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 		return 0, fmt.Errorf("the signing time of the response differs from the local clock by %d s; at most %d s are allowed",
 			int64(nowAt)-int64(r.time), allowed)
 	}
-	v.first, v.unsigned = false, 0
+	v.first = false
+	v.unsigned = 0
 	v.startMAC(r.mac)
 	return at, nil
 }

@@ -41,7 +41,8 @@ func (r *Request) verifyMIC(msg []byte, end int, find ContextFunc, now time.Time
 		r.Error = BadSig
 		return
 	}
-	r.context, r.sum = context, r.mac
+	r.context = context
+	r.sum = r.mac
 	if !r.isInTime(now) {
 		r.Error = BadTime
 	}

@@ -128,7 +128,7 @@ func VerifyWithContexts(msg []byte, find KeyFunc, findContext ContextFunc, now t
 // Present reports whether msg has a TSIG record, valid or not.
 func Present(msg []byte) bool {
 	at, err := findRecord(msg)
-	return err == nil && at > 0 || errors.Is(err, errPosition)
+	return (err == nil && at > 0) || errors.Is(err, errPosition)
 }
 
 // checkMACSize checks the length of the MAC (RFC 8945 section 5.2.2.1): one that is longer than the
@@ -208,7 +208,8 @@ func parseRecord(msg []byte, at int) (*Request, error) {
 	if len(rdata) < size+6 {
 		return nil, fmt.Errorf("%w: truncated MAC field", ErrFormat)
 	}
-	r.mac, rdata = append([]byte(nil), rdata[:size]...), rdata[size:]
+	r.mac = append([]byte(nil), rdata[:size]...)
+	rdata = rdata[size:]
 	r.id = binary.BigEndian.Uint16(rdata)
 	if other := int(binary.BigEndian.Uint16(rdata[4:])); len(rdata) != 6+other {
 		return nil, fmt.Errorf("%w: wrong length of the other data", ErrFormat)
@@ -229,7 +230,8 @@ func (r *Request) verify(msg []byte, end int, find KeyFunc, now time.Time) {
 		r.Error = BadSig
 		return
 	}
-	r.Key, r.sum = key, want
+	r.Key = key
+	r.sum = want
 	switch {
 	case !r.isInTime(now):
 		r.Error = BadTime
@@ -248,7 +250,8 @@ func (r *Request) signedParts(msg []byte, end int) (header, variables []byte) {
 }
 
 func (r *Request) isInTime(now time.Time) bool {
-	at, allowed := uint64(max(now.Unix(), 0)), uint64(min(r.fudge, maxFudge))
+	at := uint64(max(now.Unix(), 0))
+	allowed := uint64(min(r.fudge, maxFudge))
 	return at <= r.time+allowed && r.time <= at+allowed
 }
 
@@ -330,17 +333,23 @@ func (s *Signer) Sign(msg []byte, now time.Time) []byte {
 // sign signs a message. prior is the MAC of the previous one. For the second and later messages of
 // a response, the MAC only includes the time instead of all TSIG variables.
 func (r *Request) sign(reply, prior []byte, later bool, now time.Time) (signed, mac []byte) {
-	at, window, other := uint64(max(now.Unix(), 0)), uint16(fudge), []byte(nil)
-	name, algorithm := r.keyName, r.algorithm
+	at := uint64(max(now.Unix(), 0))
+	window := uint16(fudge)
+	other := []byte(nil)
+	name := r.keyName
+	algorithm := r.algorithm
 	switch r.Error {
 	case BadKey, BadSig:
-		at, window = r.time, r.fudge
+		at = r.time
+		window = r.fudge
 	case BadTime: // the client's time, and the server's time as other data (RFC 8945 section 5.2.3)
 		other = appendTime(nil, at, 0)[:6]
-		at, window = r.time, r.fudge
+		at = r.time
+		window = r.fudge
 	}
 	if r.Key != nil {
-		name, algorithm = r.Key.Name, algorithmTable[r.Key.Algorithm].name
+		name = r.Key.Name
+		algorithm = algorithmTable[r.Key.Algorithm].name
 	}
 	if r.Key != nil || r.context != nil {
 		before := binary.BigEndian.AppendUint16(nil, uint16(len(prior)))

@@ -273,7 +273,8 @@ func TestManyMessages(t *testing.T) {
 	if err := dns.TsigVerify(bytes.Clone(query), text, "", false); err != nil && !errors.Is(err, dns.ErrTime) {
 		t.Errorf("request signed by Ask, verified by the dns package: %v", err)
 	}
-	signer, prior := r.Signer(), hex.EncodeToString(r.mac)
+	signer := r.Signer()
+	prior := hex.EncodeToString(r.mac)
 	for i := range 5 {
 		plain := []byte{0, 7, 0x84, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 		msg := signer.Sign(plain, now)
@@ -301,7 +302,8 @@ func TestReplyVerification(t *testing.T) {
 	}
 	library := func(prior string, later bool, at time.Time) ([]byte, string) {
 		m := new(dns.Msg)
-		m.Id, m.Response = 7, true
+		m.Id = 7
+		m.Response = true
 		m.SetTsig("k.example.", dns.HmacSHA256, 300, at.Unix())
 		b, mac, err := dns.TsigGenerate(m, text, prior, later)
 		if err != nil {
@@ -416,7 +418,8 @@ func TestReplyVerification(t *testing.T) {
 	for _, code := range []Error{BadKey, BadSig, BadTime} {
 		t.Run("RFC 8945 5.3.2: the server returns "+code.String(), func(t *testing.T) {
 			query, a := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
-			at, keys := now, keyFinder(k)
+			at := now
+			keys := keyFinder(k)
 			switch code {
 			case BadKey:
 				keys = keyFinder()

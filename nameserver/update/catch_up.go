@@ -38,7 +38,8 @@ func (s *Server) CatchUp(ctx context.Context) bool {
 		defer s.mu.Unlock()
 		s.catchUpWaiters--
 	}()
-	c, first := s.pendingCatchUp, s.pendingCatchUp == nil
+	c := s.pendingCatchUp
+	first := s.pendingCatchUp == nil
 	if first {
 		c = &catchUpCall{done: make(chan struct{})}
 		s.pendingCatchUp = c
@@ -55,7 +56,8 @@ func (s *Server) CatchUp(ctx context.Context) bool {
 	}
 	s.mu.Lock()
 	// Later messages must not join this call: it may miss changes acknowledged before they arrived.
-	s.pendingCatchUp, s.lastCatchUp = nil, time.Now()
+	s.pendingCatchUp = nil
+	s.lastCatchUp = time.Now()
 	s.mu.Unlock()
 	c.ok = s.options.CatchUp(ctx) == nil
 	return c.ok

@@ -99,7 +99,8 @@ func (m *message) decodeZone(msg []byte) (c cursor, code rcode) {
 		return c, formErr
 	}
 	t := record.Type(binary.BigEndian.Uint16(msg[at:]))
-	m.zone, m.class = record.Name(name), binary.BigEndian.Uint16(msg[at+2:])
+	m.zone = record.Name(name)
+	m.class = binary.BigEndian.Uint16(msg[at+2:])
 	c.offset = at + 4
 	m.questionLen = c.offset - headerSize
 	if t != record.TypeSOA {
@@ -175,11 +176,13 @@ func (m *message) addPrerequisite(r *rr, msg []byte) rcode {
 	case r.t.Local(): // no IANA type; clients must not find out what this number means here
 		return formErr
 	case r.class == classANY && whole:
-		p.Kind, p.Type = record.PreNameExists, 0
+		p.Kind = record.PreNameExists
+		p.Type = 0
 	case r.class == classANY:
 		p.Kind = record.PreRRsetExists
 	case r.class == classNONE && whole:
-		p.Kind, p.Type = record.PreNameAbsent, 0
+		p.Kind = record.PreNameAbsent
+		p.Type = 0
 	case r.class == classNONE:
 		p.Kind = record.PreRRsetAbsent
 	case r.class == m.class && !r.t.Meta():
@@ -222,17 +225,19 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 		if r.t.Meta() {
 			return formErr
 		}
-		op.Kind, op.TTL = record.OpAdd, r.ttl
+		op.Kind = record.OpAdd
+		op.TTL = r.ttl
 		if op.TTL > record.MaxTTL {
 			op.TTL = 0 // RFC 2181 section 8
 		}
 	case r.class == classANY:
-		if r.ttl != 0 || !r.empty() || r.t.Meta() && r.t != record.TypeANY {
+		if r.ttl != 0 || !r.empty() || (r.t.Meta() && r.t != record.TypeANY) {
 			return formErr
 		}
 		op.Kind = record.OpRemoveRRset
 		if r.t == record.TypeANY {
-			op.Kind, op.Type = record.OpRemoveName, 0
+			op.Kind = record.OpRemoveName
+			op.Type = 0
 		}
 		m.ops = append(m.ops, op)
 		return noError

@@ -220,7 +220,8 @@ func compareWith(t *testing.T, p *referenceServer) {
 	}
 	t.Logf("seed %d", seed)
 	g := generator{rand.New(rand.NewPCG(seed, 0))}
-	codes, why := map[string]int{}, map[string]int{}
+	codes := map[string]int{}
+	why := map[string]int{}
 	var before []string
 	for i := range *differential {
 		m := g.message(t, uint16(i))
@@ -243,10 +244,11 @@ func compareWith(t *testing.T, p *referenceServer) {
 			}
 			why[rule]++
 		}
-		if ours != dns.RcodeSuccess && theirs.Rcode != dns.RcodeSuccess || len(m.Ns) == 0 {
+		if (ours != dns.RcodeSuccess && theirs.Rcode != dns.RcodeSuccess) || len(m.Ns) == 0 {
 			continue
 		}
-		mine, its := p.normalize(contents(strings.Split(b.dump(), "\n"))), p.normalize(transferZone(t, addr))
+		mine := p.normalize(contents(strings.Split(b.dump(), "\n")))
+		its := p.normalize(transferZone(t, addr))
 		if !slices.Equal(mine, its) {
 			less := func(a, b []string) string {
 				return strings.Join(slices.DeleteFunc(slices.Clone(a), func(l string) bool { return slices.Contains(b, l) }), "\n")
@@ -321,7 +323,7 @@ func (p *referenceServer) explainDifference(m *dns.Msg, ours, theirs int) string
 	case ours == dns.RcodeFormatError && theirs == dns.RcodeNotZone && format && outside,
 		ours == dns.RcodeNotZone && theirs == dns.RcodeFormatError && format && outside:
 		return "RFC 2136 sections 3.2.5 and 3.4.1.3: the message has two errors, and either can be reported"
-	case p.name == "Knot" && (ours == dns.RcodeFormatError && format || ours == dns.RcodeNotZone && outside) &&
+	case p.name == "Knot" && ((ours == dns.RcodeFormatError && format) || (ours == dns.RcodeNotZone && outside)) &&
 		slices.Contains(unmet, theirs):
 		return "RFC 2136 sections 3.2 and 3.4.1: Knot DNS checks prerequisites before the format of updates; " +
 			"eider and BIND check the format first"
@@ -343,7 +345,7 @@ func faults(m *dns.Msg) (format, outside bool) {
 			case dns.ClassANY:
 				format = format || h.Ttl != 0 || !empty
 			case dns.ClassNONE:
-				format = format || h.Ttl != 0 || i == 0 && !empty || i == 1 && h.Rrtype == dns.TypeANY
+				format = format || h.Ttl != 0 || (i == 0 && !empty) || (i == 1 && h.Rrtype == dns.TypeANY)
 			case dns.ClassINET:
 				format = format || i == 0 && h.Ttl != 0 || h.Rrtype == dns.TypeANY || h.Rrtype == dns.TypeAXFR || h.Rrtype == dns.TypeMAILB
 			default:

@@ -78,9 +78,11 @@ func (l lease) repeatWindow() time.Duration {
 // setWriter determines the owner and the leases for the change of a message. If an access rule
 // limits the lease of an added record, it shortens the granted lease accordingly.
 func (a *request) setWriter(change *record.Change) {
-	w, granted := a.snapshot.Writer(a.client, a.message.zone), &a.message.lease
+	w := a.snapshot.Writer(a.client, a.message.zone)
+	granted := &a.message.lease
 	if granted.records != 0 && slices.ContainsFunc(a.message.ops, func(op record.Op) bool { return op.Kind == record.OpAdd }) {
-		w.Lease, w.KeyLease = granted.records, granted.keys
+		w.Lease = granted.records
+		w.KeyLease = granted.keys
 	}
 	if w.Limited {
 		grants := make([]record.Grant, len(a.message.ops))

@@ -52,7 +52,8 @@ func (a *request) logResult(code rcode, why string) {
 
 // logger returns a logger with the zone and the client of the message.
 func (a *request) logger() *slog.Logger {
-	zone, signer := "", slog.String("key", "")
+	zone := ""
+	signer := slog.String("key", "")
 	if a.message.zone != "" {
 		zone = a.message.zone.String()
 	}

@@ -64,7 +64,8 @@ func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
 	case isOwnPTR && mayReplace && isFromAddress && namesHost == (op.Kind == record.OpAdd):
 		if !a.message.replacesPTR {
 			removal := record.Op{Kind: record.OpRemoveRRset, Flags: record.OpUpdate, Zone: op.Zone, Owner: op.Owner, Type: op.Type}
-			a.message.ops, a.message.replacesPTR = slices.Insert(a.message.ops, 0, removal), true
+			a.message.ops = slices.Insert(a.message.ops, 0, removal)
+			a.message.replacesPTR = true
 		}
 	case a.allows(&op), isOwnPTR && namesHost && op.Kind == record.OpRemove:
 	case !isOwnPTR:
@@ -81,7 +82,8 @@ func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
 			}
 		}
 		if op.Kind == record.OpRemoveRRset {
-			op.Kind, op.Data = record.OpRemove, [][]byte{[]byte(host)}
+			op.Kind = record.OpRemove
+			op.Data = [][]byte{[]byte(host)}
 		}
 	}
 	a.message.ops = append(a.message.ops, op)

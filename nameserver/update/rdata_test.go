@@ -100,7 +100,7 @@ func TestAddedRDataIsComplete(t *testing.T) {
 				msg := rawUpdate(uint16(i<<8|n), qtype, data[:n], remove)
 				got := rcodeOf(t, msg, b.Handle(msg, localAddr, true))
 				out := got == dns.RcodeFormatError || got == dns.RcodeRefused // REFUSED for a digest that is valid but too short
-				if ends[n] && got != dns.RcodeSuccess || !ends[n] && !remove && !out {
+				if (ends[n] && got != dns.RcodeSuccess) || (!ends[n] && !remove && !out) {
 					t.Errorf("%s, %d of %d bytes, remove %v: %s", w.text, n, len(data), remove, dns.RcodeToString[got])
 				}
 			}
@@ -157,9 +157,11 @@ func packed(t *testing.T, text string) (record.Type, []byte) {
 
 // rawUpdate returns a message that adds or removes a record of x.example.org.
 func rawUpdate(id uint16, qtype record.Type, data []byte, remove bool) []byte {
-	class, ttl := uint16(dns.ClassINET), uint32(60)
+	class := uint16(dns.ClassINET)
+	ttl := uint32(60)
 	if remove {
-		class, ttl = dns.ClassNONE, 0
+		class = dns.ClassNONE
+		ttl = 0
 	}
 	msg := binary.BigEndian.AppendUint16(nil, id)
 	msg = append(msg, 0x28, 0, 0, 1, 0, 0, 0, 1, 0, 0)

@@ -35,7 +35,8 @@ func (s *Server) Stats() Stats {
 // replyTo returns the response for the result of the message's change, counts conflicts, and logs
 // why updates were not applied.
 func (a *request) replyTo(res *record.Result) []byte {
-	code, counters := resultCode(res), &a.server.counters
+	code := resultCode(res)
+	counters := &a.server.counters
 	hasLease := a.message.lease.records != 0
 	if res.HasConflict() && !hasLease && a.transfersOwnRecords() {
 		code = noError

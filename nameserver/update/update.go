@@ -184,8 +184,12 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 	defer view.Close()
 	snapshot := s.options.Access.At(view)
 	for _, a := range messages {
-		a.snapshot, a.tries, a.message, a.mayBeOutdated = snapshot, tries, message{}, false
-		a.context, a.refusal = nil, nil
+		a.snapshot = snapshot
+		a.tries = tries
+		a.message = message{}
+		a.mayBeOutdated = false
+		a.context = nil
+		a.refusal = nil
 		replies[a.index] = nil // remove the result of an earlier check
 		code, decided := a.check(view)
 		switch {
@@ -380,7 +384,8 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 		}
 		// The message counts as waiting until Propose has returned.
 		defer release()
-		changes, proposed = append(changes, change), append(proposed, a)
+		changes = append(changes, change)
+		proposed = append(proposed, a)
 	}
 	if len(changes) == 0 {
 		return nil
@@ -412,7 +417,8 @@ func (s *Server) sharedContext() context.Context {
 	if s.sharedCtx == nil || now.After(s.sharedUntil) {
 		ctx, cancel := context.WithTimeout(s.ctx, maxWait)
 		context.AfterFunc(ctx, cancel) // not earlier, because messages still use it
-		s.sharedCtx, s.sharedUntil = ctx, now.Add(contextReuse)
+		s.sharedCtx = ctx
+		s.sharedUntil = now.Add(contextReuse)
 	}
 	return s.sharedCtx
 }
@@ -498,7 +504,7 @@ func (s *Server) admit(k pendingKey, client access.Client, tcp bool) (release fu
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, again := s.pending[k]; again && !tcp || s.waiting[name] >= maxWaiting {
+	if _, again := s.pending[k]; (again && !tcp) || s.waiting[name] >= maxWaiting {
 		return nil, false
 	}
 	s.pending[k] = struct{}{}

@@ -118,7 +118,8 @@ func rrOf(t testing.TB, text string) dns.RR {
 	class := uint16(dns.ClassINET)
 	for name, c := range map[string]uint16{" ANY ": dns.ClassANY, " NONE ": dns.ClassNONE, " CH ": dns.ClassCHAOS} {
 		if head, rest, ok := strings.Cut(text, name); ok {
-			text, class = head+" IN "+rest, c
+			text = head + " IN " + rest
+			class = c
 		}
 	}
 	if f := strings.Fields(text); len(f) == 4 { // without RDATA
@@ -564,7 +565,8 @@ func TestRefusalsAreLogged(t *testing.T) {
 	} {
 		var lines strings.Builder
 		b := newTestServer(t, keyRule("good."))
-		b.options.Log, b.options.Now = slog.New(slog.NewTextHandler(&lines, nil)), func() time.Time { return now }
+		b.options.Log = slog.New(slog.NewTextHandler(&lines, nil))
+		b.options.Now = func() time.Time { return now }
 		for range 20 {
 			b.Handle(tt.msg, remoteAddr, false)
 		}
@@ -709,7 +711,8 @@ func TestOutdatedRulesAreChecked(t *testing.T) {
 	editor := &access.Editor{View: func() access.View { return b.store.View() }, Propose: b.options.Propose}
 	now := b.options.View
 	away := func() { // use the current view until the node applies another change
-		old, at := b.store.View(), b.store.Applied()
+		old := b.store.View()
+		at := b.store.Applied()
 		t.Cleanup(old.Close)
 		b.options.View = func() View {
 			if b.store.Applied() > at+1 {

@@ -41,7 +41,8 @@ type parentResponse struct {
 // is unreachable, s keeps its records for as long as resolvers may cache them. fresh bypasses the
 // cache.
 func (v *Validator) updateDS(ctx context.Context, view *store.View, settings zoneSettings, apex record.Name, s *state, fresh bool) {
-	servers, now := string(settings.ZoneSetting(apex, record.ZoneParent)), time.Now()
+	servers := string(settings.ZoneSetting(apex, record.ZoneParent))
+	now := time.Now()
 	r, isLocal := localDS(view, apex, now)
 	switch {
 	case isLocal && (servers == "" || servers == "auto"):
@@ -53,7 +54,8 @@ func (v *Validator) updateDS(ctx context.Context, view *store.View, settings zon
 			return
 		}
 	}
-	s.DS, s.DSAt = nil, r.at
+	s.DS = nil
+	s.DSAt = r.at
 	// Name servers may rotate the records, which must not count as a change.
 	for _, ds := range slices.SortedFunc(slices.Values(dnssec.UsableDS(r.ds)), bytes.Compare) {
 		if len(s.DS) < maxStoredDS {
@@ -92,7 +94,8 @@ func (v *Validator) queryParent(ctx context.Context, q parentQuery, fresh bool) 
 	if err == nil {
 		answer, err = (&parent.Asker{Resolvers: v.options.Resolvers()}).DS(queryCtx, q.apex, servers)
 	}
-	r, ttl := new(parentResponse), maxParentCache
+	r := new(parentResponse)
+	ttl := maxParentCache
 	switch {
 	case ctx.Err() != nil:
 		return *r
@@ -100,7 +103,9 @@ func (v *Validator) queryParent(ctx context.Context, q parentQuery, fresh bool) 
 		v.options.Log.Warn("failed to query the parent zone for DNSSEC validation",
 			slog.String("zone", q.apex.String()), slog.Any("err", err))
 	default:
-		r.ds, r.at, ttl = answer.DS, time.Now().Unix(), min(ttl, time.Duration(answer.TTL)*time.Second)
+		r.ds = answer.DS
+		r.at = time.Now().Unix()
+		ttl = min(ttl, time.Duration(answer.TTL)*time.Second)
 	}
 	v.parents.Store(q, r)
 	time.AfterFunc(ttl, func() { v.parents.CompareAndDelete(q, r) })

@@ -121,7 +121,7 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 // hasVersion reports whether a change is the output of a signer instead of an edit.
 func hasVersion(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind == record.OpLoadCommit || op.Kind == record.OpAdd && op.Type == record.TypeRRSIG
+		return op.Kind == record.OpLoadCommit || (op.Kind == record.OpAdd && op.Type == record.TypeRRSIG)
 	})
 }
 
@@ -282,7 +282,8 @@ func (s *state) refuse(next *version, problem string, validFrom, now time.Time) 
 		s.Refused = &refusal{Since: now.Unix()}
 	}
 	r := s.Refused
-	r.Serial, r.Problem = next.serial, problem
+	r.Serial = next.serial
+	r.Problem = problem
 	if next.primary == "" {
 		return
 	}

@@ -85,7 +85,7 @@ func firstExpiration(view *store.View, zone record.Zone, now time.Time) (first i
 
 // earliest returns the earlier of two times, where 0 means never.
 func earliest(a, b int64) int64 {
-	if a == 0 || b != 0 && b < a {
+	if a == 0 || (b != 0 && b < a) {
 		return b
 	}
 	return a

@@ -28,7 +28,9 @@ func (v *Validator) failedZones() (failed []failedZone, unverified []record.Name
 		return nil, nil
 	}
 	if number := view.Settings(); number != v.failedSettings || number == 0 {
-		v.failed, v.unverified, v.failedSettings = nil, nil, number
+		v.failed = nil
+		v.unverified = nil
+		v.failedSettings = number
 		for zone := range view.ZoneSettings(record.ZoneValidated) {
 			switch s := stateOf(view, zone); {
 			case policyOf(view, zone.Apex) == Off:

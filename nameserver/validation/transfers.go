@@ -17,7 +17,8 @@ import (
 // CheckContent need the precondition.
 func (v *Validator) Precondition(apex record.Name) (pre record.Precondition, validated bool) {
 	_, _ = v.withZone(apex, func(view *store.View, _ record.Zone) (*Verdict, error) {
-		pre, validated = record.ValidatedWith(apex, []byte(policyOf(view, apex))), true
+		pre = record.ValidatedWith(apex, []byte(policyOf(view, apex)))
+		validated = true
 		return nil, nil
 	})
 	return pre, validated
@@ -95,7 +96,7 @@ func (v *Validator) CheckServed(ctx context.Context, apex record.Name, primary s
 			s.withdraw(primary)
 			return &Verdict{apex: apex, state: s}, nil
 		}
-		if s.Refused != nil || s.Validated && (s.Problem == "" || !v.hasOtherDS(ctx, view, apex, s)) {
+		if s.Refused != nil || (s.Validated && (s.Problem == "" || !v.hasOtherDS(ctx, view, apex, s))) {
 			return nil, nil
 		}
 		return v.validate(ctx, view, zone, &version{serial: zone.Serial, content: view.Content(zone.ID), settings: view, isServed: true})
@@ -106,9 +107,10 @@ func (v *Validator) CheckServed(ctx context.Context, apex record.Name, primary s
 // be refused again.
 func (v *Validator) Refused(ctx context.Context, apex record.Name, serial uint32, primary string) error {
 	_, err := v.withZone(apex, func(view *store.View, zone record.Zone) (*Verdict, error) {
-		s, now := stateOf(view, zone), time.Now()
+		s := stateOf(view, zone)
+		now := time.Now()
 		offer := s.Refused.offerOf(primary)
-		if offer == nil || offer.Serial != serial || offer.Retry != 0 && offer.Retry <= now.Unix() ||
+		if offer == nil || offer.Serial != serial || (offer.Retry != 0 && offer.Retry <= now.Unix()) ||
 			!policyOf(view, apex).refuses(s.Expires, now) || v.hasOtherDS(ctx, view, apex, s) {
 			return nil, nil
 		}

@@ -72,7 +72,7 @@ func (v *Validator) Close() {
 // after the store is loaded or restored, and returns false for good after it has found a policy.
 func (v *Validator) isUnused(view *store.View) bool {
 	switch number := view.Validations(); {
-	case view.Level() < record.ValidationLevel || number != 0 && number == v.unusedAt.Load():
+	case view.Level() < record.ValidationLevel || (number != 0 && number == v.unusedAt.Load()):
 		return true
 	case number == 0 || v.noSearch.Swap(true):
 		return false
@@ -122,7 +122,9 @@ const (
 // validate validates the next version of a zone in view, whose ID is 0 if it does not exist yet. It
 // returns an error only if ctx is done.
 func (v *Validator) validate(ctx context.Context, view *store.View, zone record.Zone, next *version) (*Verdict, error) {
-	s, served, apexKey := stateOf(view, zone), view.Content(zone.ID), zone.Apex.Key()
+	s := stateOf(view, zone)
+	served := view.Content(zone.ID)
+	apexKey := zone.Apex.Key()
 	servedKeys := served.Get(apexKey, record.TypeDNSKEY)
 	stored := s
 	v.updateDS(ctx, view, next.settings, zone.Apex, &s, !bytes.Equal(servedKeys, next.content.Get(apexKey, record.TypeDNSKEY)))
@@ -139,7 +141,10 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	}
 	previousExpires := s.Expires
 	if next.restored.isValid(now) { // only the DS records may have changed
-		check.Previous, check.Incremental, check.Touched, previousExpires = next.content, true, nil, next.restored.Expires
+		check.Previous = next.content
+		check.Incremental = true
+		check.Touched = nil
+		previousExpires = next.restored.Expires
 	}
 	if s.Expires > now.Add(longValidity).Unix() {
 		check.MinValidity = shortValidity

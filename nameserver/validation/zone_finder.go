@@ -62,7 +62,7 @@ func (f *zoneFinder) addChange(c *record.Change) {
 
 // belongsToParent reports whether an op concerns DS records or their signatures.
 func belongsToParent(op *record.Op) bool {
-	isDS := op.Type == record.TypeDS || op.Type == record.TypeRRSIG && len(op.Data) > 0 && record.Covered(op.Data[0]) == record.TypeDS
+	isDS := op.Type == record.TypeDS || (op.Type == record.TypeRRSIG && len(op.Data) > 0 && record.Covered(op.Data[0]) == record.TypeDS)
 	return isDS && op.Owner.Valid() && op.Owner != record.Root
 }
 

@@ -32,7 +32,10 @@ type Reader struct {
 
 // Reset makes r read from s with the records of a view; an empty name means none.
 func (r *Reader) Reset(s Source, view string) {
-	r.Source, r.view, r.otherViews, r.differs = s, view, nil, false
+	r.Source = s
+	r.view = view
+	r.otherViews = nil
+	r.differs = false
 }
 
 // CompareWith sets the views with which DiffersInOtherViews compares the data that is read from now

@@ -105,7 +105,9 @@ func Explain(list []record.ClientView, geoIP *countries.Map, from netip.Addr) (n
 	for _, v := range list {
 		for _, p := range v.Prefixes {
 			if p.Contains(from) && p.Bits() > longest {
-				longest, name, reason = p.Bits(), v.Name, p.String()
+				longest = p.Bits()
+				name = v.Name
+				reason = p.String()
 			}
 		}
 	}

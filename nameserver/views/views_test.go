@@ -53,7 +53,8 @@ func TestExtendedWorldDatabaseFits(t *testing.T) {
 }
 
 func BenchmarkNewTable(b *testing.B) {
-	packed, list := worldDatabase(b), worldViews()
+	packed := worldDatabase(b)
+	list := worldViews()
 	b.ReportAllocs()
 	for b.Loop() {
 		m, err := countries.Read(packed)

@@ -31,10 +31,14 @@ type PoolReader struct {
 // given type from the client at from. It returns false if weighted pools do not affect such
 // queries.
 func (r *PoolReader) Reset(all lookup.Reader, pools PoolSource, view string, from netip.Addr, qtype record.Type) bool {
-	if !from.IsValid() || !qtype.IsGenerated() && qtype != record.TypeANY && qtype != record.TypeRRSIG {
+	if !from.IsValid() || (!qtype.IsGenerated() && qtype != record.TypeANY && qtype != record.TypeRRSIG) {
 		return false
 	}
-	r.Reader, r.pools, r.view, r.from, r.qtype = all, pools, view, from, qtype
+	r.Reader = all
+	r.pools = pools
+	r.view = view
+	r.from = from
+	r.qtype = qtype
 	return true
 }
 
@@ -45,7 +49,7 @@ func (r *PoolReader) Node(zone uint32, key []byte, dst []record.TypeSet) (sets [
 	sets, exists = r.Reader.Node(zone, key, dst)
 	for i := start; i < len(sets); i++ {
 		t := sets[i].Type
-		if !t.IsGenerated() || r.qtype.IsGenerated() && t != r.qtype {
+		if !t.IsGenerated() || (r.qtype.IsGenerated() && t != r.qtype) {
 			continue
 		}
 		if selected := r.pools.Share(zone, key, r.view, t, r.from); selected != nil {

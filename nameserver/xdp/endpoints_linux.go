@@ -79,7 +79,7 @@ func (i *Interface) findEndpoints() (map[endpoint]struct{}, error) {
 		}
 		tag, vlan := tags[ifi.Name]
 		service := !vlan && ifi.Index != i.index && isVirtual(ifi.Name)
-		if !vlan && ifi.Index != i.index && !service || service && stripped {
+		if (!vlan && ifi.Index != i.index && !service) || (service && stripped) {
 			continue
 		}
 		addrs, err := ifi.Addrs()
@@ -97,7 +97,7 @@ func (i *Interface) findEndpoints() (map[endpoint]struct{}, error) {
 				continue
 			}
 			for _, b := range i.options.Bound {
-				if b.Addr() == addr || b.Addr().IsUnspecified() && b.Addr().Is4() == addr.Is4() {
+				if b.Addr() == addr || (b.Addr().IsUnspecified() && b.Addr().Is4() == addr.Is4()) {
 					if len(out) < maxEndpoints {
 						out[newEndpoint(tag, netip.AddrPortFrom(addr, b.Port()))] = struct{}{}
 					}
@@ -127,7 +127,8 @@ func vlansOf(name string) map[string]uint16 {
 			continue
 		}
 		fields := strings.Fields(string(text))
-		at, device := slices.Index(fields, "VID:"), slices.Index(fields, "Device:")
+		at := slices.Index(fields, "VID:")
+		device := slices.Index(fields, "Device:")
 		if at < 0 || device < 0 || device+1 >= len(fields) || fields[device+1] != name {
 			continue
 		}

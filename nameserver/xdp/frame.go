@@ -46,7 +46,8 @@ func Read(f []byte) (h Headers, ok bool) {
 	kind := binary.BigEndian.Uint16(f[12:])
 	h.ip = ethernetSize
 	if kind == etherVLAN {
-		kind, h.ip = binary.BigEndian.Uint16(f[16:]), ethernetSize+tagSize
+		kind = binary.BigEndian.Uint16(f[16:])
+		h.ip = ethernetSize + tagSize
 	}
 	p := f[h.ip:]
 	var total int // length of the packet from the start of the IP header
@@ -57,11 +58,13 @@ func Read(f []byte) (h Headers, ok bool) {
 			return h, false
 		}
 		h.Start = h.ip + ipv4Size + udpSize
-		h.From, h.To = netip.AddrPortFrom(netip.AddrFrom4([4]byte(p[12:])), 0), netip.AddrPortFrom(netip.AddrFrom4([4]byte(p[16:])), 0)
+		h.From = netip.AddrPortFrom(netip.AddrFrom4([4]byte(p[12:])), 0)
+		h.To = netip.AddrPortFrom(netip.AddrFrom4([4]byte(p[16:])), 0)
 	case kind == etherIPv6 && len(p) >= ipv6Size+udpSize:
 		total = ipv6Size + int(binary.BigEndian.Uint16(p[4:]))
 		h.Start = h.ip + ipv6Size + udpSize
-		h.From, h.To = netip.AddrPortFrom(netip.AddrFrom16([16]byte(p[8:])), 0), netip.AddrPortFrom(netip.AddrFrom16([16]byte(p[24:])), 0)
+		h.From = netip.AddrPortFrom(netip.AddrFrom16([16]byte(p[8:])), 0)
+		h.To = netip.AddrPortFrom(netip.AddrFrom16([16]byte(p[24:])), 0)
 	default:
 		return h, false
 	}
@@ -103,11 +106,15 @@ func (h *Headers) Reply(out, f []byte, n int) int {
 	copy(out[0:6], f[6:12])
 	copy(out[6:12], f[0:6])
 	copy(out[12:h.ip], f[12:h.ip])
-	ip, old := out[h.ip:h.Start+n], f[h.ip:h.Start]
+	ip := out[h.ip : h.Start+n]
+	old := f[h.ip:h.Start]
 	u := out[h.Start-udpSize : h.Start+n]
 	if len(old) == ipv4Size+udpSize {
 		copy(ip, "\x45\x00\x00\x00\x00\x00\x40\x00") // do not fragment
-		ip[8], ip[9], ip[10], ip[11] = hopLimit, protocolUDP, 0, 0
+		ip[8] = hopLimit
+		ip[9] = protocolUDP
+		ip[10] = 0
+		ip[11] = 0
 		binary.BigEndian.PutUint16(ip[2:], uint16(len(ip)))
 		copy(ip[12:16], old[16:20])
 		copy(ip[16:20], old[12:16])
@@ -115,14 +122,16 @@ func (h *Headers) Reply(out, f []byte, n int) int {
 	} else {
 		copy(ip, "\x60\x00\x00\x00")
 		binary.BigEndian.PutUint16(ip[4:], uint16(len(u)))
-		ip[6], ip[7] = protocolUDP, hopLimit
+		ip[6] = protocolUDP
+		ip[7] = hopLimit
 		copy(ip[8:24], old[24:40])
 		copy(ip[24:40], old[8:24])
 	}
 	copy(u[0:2], old[len(old)-6:])
 	copy(u[2:4], old[len(old)-8:])
 	binary.BigEndian.PutUint16(u[4:], uint16(len(u)))
-	u[6], u[7] = 0, 0
+	u[6] = 0
+	u[7] = 0
 	c := ^fold(add(pseudoHeader(h.addresses(out), len(u)), sum(u)))
 	if c == 0 { // 0 stands for a missing checksum
 		c = 0xffff

@@ -16,7 +16,8 @@ type frame struct {
 }
 
 func (x frame) bytes() []byte {
-	from, to := netip.MustParseAddrPort(x.from), netip.MustParseAddrPort(x.to)
+	from := netip.MustParseAddrPort(x.from)
+	to := netip.MustParseAddrPort(x.to)
 	f := []byte("\x02\x00\x00\x00\x00\x01\x02\x00\x00\x00\x00\x02")
 	if x.tag != 0 {
 		f = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(f, etherVLAN), 0x6000|x.tag) // with a priority
@@ -87,7 +88,8 @@ func TestReplies(t *testing.T) {
 }
 
 func TestDamagedFrames(t *testing.T) {
-	v4, v6 := samples[0], samples[1]
+	v4 := samples[0]
+	v6 := samples[1]
 	udpOf := func(x frame, change func(u []byte)) []byte {
 		f := x.bytes()
 		change(f[len(f)-len(x.payload)-udpSize:])

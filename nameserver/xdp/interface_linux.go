@@ -208,7 +208,8 @@ func (i *Interface) FilterPrefixes(prefixes []netip.Prefix) error {
 		return err
 	}
 	_ = i.program.Close()
-	i.program, i.filtering = program, filtering
+	i.program = program
+	i.filtering = filtering
 	return nil
 }
 
@@ -225,7 +226,8 @@ func (i *Interface) Stats() Stats {
 		}
 	}
 	if i.removed.Load() {
-		s.Mode, s.Queues = "gone", 0
+		s.Mode = "gone"
+		s.Queues = 0
 	}
 	var dropped []uint64
 	if i.tables.dropped != nil && i.tables.dropped.Lookup(uint32(0), &dropped) == nil {

@@ -110,7 +110,7 @@ func TestProgram(t *testing.T) {
 				t.Fatalf("%s, with filtered prefixes: %d, %v, want %d", tt.rule, got, err, tt.want)
 			}
 		}
-		if tt.held && (dropped < tries*9/10 || dropped == tries) || !tt.held && dropped > 0 {
+		if (tt.held && (dropped < tries*9/10 || dropped == tries)) || (!tt.held && dropped > 0) {
 			t.Errorf("%s: %d of %d dropped", tt.rule, dropped, tries)
 		}
 	}

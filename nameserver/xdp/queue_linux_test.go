@@ -13,7 +13,10 @@ import (
 // entries that the kernel has not read yet.
 func TestRepliesDoNotOverflowRing(t *testing.T) {
 	start := uint32(math.MaxUint32 - 100) // indexes wrap around
-	producer, consumer, flags, received := start, start, uint32(0), uint32(0)
+	producer := start
+	consumer := start
+	flags := uint32(0)
+	received := uint32(0)
 	q := &Queue{memory: make([]byte, frameSize), free: make([]uint64, frames), sendConsumed: start}
 	q.send = ring[unix.XDPDesc]{
 		producer: &producer, consumer: &consumer, flags: &flags, entries: make([]unix.XDPDesc, ringSize), local: start, remote: start,

@@ -29,7 +29,8 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 			continue
 		}
 		applied = e.Index
-		b.index, b.time = e.Index, e.Time
+		b.index = e.Index
+		b.time = e.Time
 		b.settings.bindCluster(e.Cluster)
 		b.level = max(b.level, e.Level)
 		if b.level >= record.UndeleteLevel {
@@ -92,7 +93,10 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	ch := &b.ch
 	ch.reset()
 	before := b.counters
-	ch.by, ch.independent, ch.irreversible, ch.displaces = attributionOf(c), c.Each, false, false
+	ch.by = attributionOf(c)
+	ch.independent = c.Each
+	ch.irreversible = false
+	ch.displaces = false
 	if c.Each {
 		return b.applyIndependent(c)
 	}
@@ -275,7 +279,7 @@ func (b *batchState) changeResult() record.Result {
 		z := &ch.zones[i]
 		// A change with an effect lists the zones with a new version, any other all that it has
 		// used.
-		if z.isLoad() || z.fate == zoneSuperseded || ch.changed && !z.effect.newVersion || len(res.Zones) == record.MaxResultZones {
+		if z.isLoad() || z.fate == zoneSuperseded || (ch.changed && !z.effect.newVersion) || len(res.Zones) == record.MaxResultZones {
 			continue
 		}
 		res.Zones = append(res.Zones, record.ZoneSerial{Zone: z.apex, Serial: z.serial})

@@ -89,7 +89,8 @@ func (as *attributeStore) writeOwnership(s rrsetRef, old, list record.Claims) er
 		as.noOwnership, as.format = false, max(as.format, file.FormatClaims) // older releases would report the key as damage
 		as.ch.changed = as.put(key, list.Append(nil)) || as.ch.changed
 	}
-	was, is := old.FirstExpiry(), list.FirstExpiry()
+	was := old.FirstExpiry()
+	is := list.FirstExpiry()
 	if was != is && was != 0 {
 		as.delete(layout.AppendLease(nil, id, was, s.name, s.t))
 	}
@@ -175,7 +176,8 @@ func (as *attributeStore) ttlOfDisabled(tg *target) uint32 {
 // writtenRRsets returns the previous state of the RRsets whose records or attributes the change has
 // written, or the op if the ops are independent.
 func (as *attributeStore) writtenRRsets(z *zoneState) []*storedRRset {
-	attributesID, sets := as.idOf(z), map[string]*storedRRset{}
+	attributesID := as.idOf(z)
+	sets := map[string]*storedRRset{}
 	find := func(name []byte, t record.Type) *storedRRset {
 		key := string(record.AppendTypeKey(slices.Clip(name), t))
 		if sets[key] == nil {
@@ -215,7 +217,8 @@ func (as *attributeStore) replacedRRsets(z *zoneState) (list []*storedRRset) {
 	current := journal.AttributeSource{Root: as.tree.Freeze(), ID: as.idOf(z)}
 	before.Root = current.Root
 	if z.previous.wasCurrent {
-		before, content = as.previousAttributes(z), z.previous.id
+		before = as.previousAttributes(z)
+		content = z.previous.id
 	}
 	seen := map[string]bool{}
 	for _, source := range [...]journal.AttributeSource{before, current} {

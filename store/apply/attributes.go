@@ -79,7 +79,9 @@ func (ar *attributeRules) settleAttributes(z *zoneState) error {
 
 // detach copies the values, which later writes to the tree may move.
 func (s *storedRRset) detach() {
-	s.set, s.Claims, s.Note = bytes.Clone(s.set), bytes.Clone(s.Claims), bytes.Clone(s.Note)
+	s.set = bytes.Clone(s.set)
+	s.Claims = bytes.Clone(s.Claims)
+	s.Note = bytes.Clone(s.Note)
 }
 
 // settleRRset drops the attributes of records that are gone, and refuses changes of the records of
@@ -91,7 +93,8 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 	if len(previous.Claims)+len(current.Claims)+len(current.Note) == 0 {
 		return nil
 	}
-	was, is := previous.decode(), current.decode()
+	was := previous.decode()
+	is := current.decode()
 	isAutomatic := ar.ch.writer.ID == record.OwnerReverse
 	if isAutomatic && len(was.Note.Disabled) > 0 && len(record.WithoutRDataFold(s.t, is.served, was.served)) > 0 {
 		return refuse(record.ReasonRRsetExists, s.ownerName(), s.t) // a user has disabled a record since the leader planned the change
@@ -154,9 +157,10 @@ func (ar *attributeRules) otherOwnersAffected(was, is *decodedRRset) (owners []r
 		if !c.Excludes(writer) || !was.has(c.RData) {
 			continue
 		}
-		now, served := is.Claims.Of(is.t, c.RData), is.serves(c.RData)
+		now := is.Claims.Of(is.t, c.RData)
+		served := is.serves(c.RData)
 		wasServed := !record.HasRData(was.t, was.Note.Disabled, c.RData) // a POOL may have generated an equal address
-		changesTTL := served && was.ttl != is.ttl || changesDisabledTTL
+		changesTTL := (served && was.ttl != is.ttl) || changesDisabledTTL
 		if !c.SameTerms(now) || c.Expires != now.Expires || served != wasServed || changesTTL {
 			owners = append(owners, c.Owner)
 		}

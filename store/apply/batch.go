@@ -66,8 +66,10 @@ func (b *batchState) reset(state *machineState, at *file.Meta, excluded exclusio
 		b.connect()
 	}
 	b.open(state, at)
-	b.results.requests, b.chain.value = &state.requests, at.Chain
-	b.excluded, b.changeCount = excluded, 0
+	b.results.requests = &state.requests
+	b.chain.value = at.Chain
+	b.excluded = excluded
+	b.changeCount = 0
 	return b
 }
 
@@ -77,8 +79,11 @@ func (b *batchState) commit(state *machineState, batch []Entry, at *file.Meta) {
 	state.requests.commit()
 	for i := range batch {
 		if batch[i].Index > at.Index {
-			at.Index, at.Term = batch[i].Index, batch[i].Term
+			at.Index = batch[i].Index
+			at.Term = batch[i].Term
 		}
 	}
-	at.Chain, at.Format, at.Level = b.chain.value, b.format, b.level
+	at.Chain = b.chain.value
+	at.Format = b.format
+	at.Level = b.level
 }

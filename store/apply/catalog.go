@@ -122,7 +122,9 @@ func (cp *catalogProducer) join(apex record.Name, apexKey, value []byte) ([]byte
 	if cp.level >= catalogMoveLevel {
 		return cp.joinOrMove(apex, apexKey, old, next)
 	}
-	next.ID, next.From, next.Step = "", "", 0
+	next.ID = ""
+	next.From = ""
+	next.Step = 0
 	if errOld == nil && old.Catalog == next.Catalog {
 		next.ID = old.ID
 	}
@@ -205,7 +207,9 @@ func (cp *catalogProducer) joinOrMove(apex record.Name, apexKey []byte, old, nex
 	case next.Step != 0 && next.ID == old.ID && next.Catalog == old.Catalog && next.From == old.From:
 		return cp.continueMove(apex, old, next.Step)
 	}
-	next.ID, next.From, next.Step = old.ID, old.From, old.Step
+	next.ID = old.ID
+	next.From = old.From
+	next.Step = old.Step
 	switch {
 	case next.Catalog == old.Catalog:
 		if next.Group == old.Group || next.Step == record.MoveAnnounced {
@@ -216,13 +220,15 @@ func (cp *catalogProducer) joinOrMove(apex record.Name, apexKey []byte, old, nex
 	case old.Step > record.MoveAnnounced:
 		return nil, refuse(record.ReasonCatalogMove, apex, old.From, old.Catalog)
 	case next.Catalog == old.From: // no consumer has followed yet
-		next.From, next.Step = "", 0
+		next.From = ""
+		next.Step = 0
 		cp.removeMember(next.Catalog, next.ID)
 		return next.Encode(), cp.addMember(apex, next)
 	case cp.produced(next.Catalog) == nil:
 		return nil, refuseNoProducer(next.Catalog)
 	}
-	next.From, next.Step = owner, record.MoveAnnounced
+	next.From = owner
+	next.Step = record.MoveAnnounced
 	cp.dropName(cp.produced(owner), owner.Below("coo", next.ID, "zones").Key())
 	return next.Encode(), cp.addProperty(owner, record.TypePTR, []byte(next.Catalog), "coo", next.ID, "zones")
 }
@@ -235,7 +241,8 @@ func (cp *catalogProducer) continueMove(apex record.Name, m record.Member, step 
 	case m.Step == record.MoveListed && step == record.MoveDropped:
 		cp.removeMember(m.From, m.ID)
 	case m.Step == record.MoveDropped && step == record.MoveDone:
-		m.From, step = "", 0
+		m.From = ""
+		step = 0
 	case m.Step == record.MoveDropped && step == record.MoveRelisted:
 		cp.removeMember(m.Catalog, m.ID)
 		m.From, step, m.ID = "", 0, cp.newLabel(apex)
@@ -252,7 +259,8 @@ func (cp *catalogProducer) continueMove(apex record.Name, m record.Member, step 
 // same.
 func (cp *catalogProducer) addToCatalog(apex record.Name, apexKey []byte, next record.Member) ([]byte, error) {
 	cp.leave(apexKey)
-	next.From, next.Step = "", 0
+	next.From = ""
+	next.Step = 0
 	if len(next.ID) != 2*memberLabelBytes || cp.hasMember(next.Catalog, next.ID) {
 		next.ID = cp.newLabel(apex)
 	}

@@ -158,7 +158,8 @@ func (cp *catalogProducer) checkPublished() error {
 	}
 	slices.Sort(closed)
 	before := cp.stateBefore()
-	wasClosed, fed := feedRulesIn(before).Closed, feedRulesIn(cp.tree.Root).Fed
+	wasClosed := feedRulesIn(before).Closed
+	fed := feedRulesIn(cp.tree.Root).Fed
 	for _, apex := range closed {
 		_, wasCatalog := before.Get(codec.AppendZoneSettingKey(nil, apex.Key(), record.ZoneCatalog))
 		for _, catalog := range record.CatalogsOf(state, apex) {

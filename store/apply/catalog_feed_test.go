@@ -106,7 +106,8 @@ func TestUndeleteDoesNotPublishClosedZones(t *testing.T) {
 			res := applyFed(s, record.Op{Kind: record.OpZoneUndelete, Owner: name("a.test.")})
 			v := s.View()
 			defer v.Close()
-			rejoins, hasNote := len(record.CatalogsOf(v, name("a.test."))) > 0, res.Reason != "" || len(res.Coded) > 0
+			rejoins := len(record.CatalogsOf(v, name("a.test."))) > 0
+			hasNote := res.Reason != "" || len(res.Coded) > 0
 			if res.Status != record.OK || rejoins != tt.rejoins || hasNote == rejoins {
 				t.Errorf("got %v (%s), member: %v, want %v", res.Status, res.Reason, rejoins, tt.rejoins)
 			}

@@ -31,7 +31,8 @@ func TestCatalogFollowsItsMembers(t *testing.T) {
 		defer v.Close()
 		z, _ := v.FindZone(name(catalog))
 		labels = map[string]string{}
-		groups, version := map[string]string{}, false
+		groups := map[string]string{}
+		version := false
 		for set := range v.RRsets(z.ID, "") {
 			labelsOf := strings.Split(strings.TrimSuffix(set.Owner.String(), "."), ".")
 			switch {
@@ -223,7 +224,9 @@ func TestMemberMovesBetweenCatalogs(t *testing.T) {
 		}
 	}
 	set := func(m record.Member) record.Op { return zoneSet("a.test.", record.ZoneMember, string(m.Encode())) }
-	inOld, announced, inNew := label+".zones.old. a.test.", "coo."+label+".zones.old. new.", label+".zones.new. a.test."
+	inOld := label + ".zones.old. a.test."
+	announced := "coo." + label + ".zones.old. new."
+	inNew := label + ".zones.new. a.test."
 
 	s.Must(set(record.Member{Catalog: name("old."), ID: label}))
 	is("a zone of a backup keeps its label", inOld)

@@ -81,7 +81,8 @@ func TestChainDependsOnEntries(t *testing.T) {
 	odd.Store.Apply(more)
 	three := storetest.Open(t)
 	three.Store.Apply(chainEntries(t, 3))
-	a, b := odd.Current().Chain, three.Current().Chain
+	a := odd.Current().Chain
+	b := three.Current().Chain
 	if got, at := a.Compare(&b); got != record.Differ || at != 6 {
 		t.Errorf("another entry at index 6: got %v at %d", got, at)
 	}
@@ -89,7 +90,8 @@ func TestChainDependsOnEntries(t *testing.T) {
 
 // The chain covers results: if two nodes have different results for an entry, they have diverged.
 func TestChainCoversResults(t *testing.T) {
-	a, b := storetest.Open(t), storetest.Open(t)
+	a := storetest.Open(t)
+	b := storetest.Open(t)
 	entries := chainEntries(t, 400)
 	a.Store.Apply(entries)
 	b.Store.Apply(entries)
@@ -115,6 +117,7 @@ func TestChainCoversResults(t *testing.T) {
 }
 
 func compare(a, b *store.Store) (record.Agreement, uint64) {
-	x, y := a.Current().Chain, b.Current().Chain
+	x := a.Current().Chain
+	y := b.Current().Chain
 	return x.Compare(&y)
 }

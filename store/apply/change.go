@@ -75,7 +75,9 @@ type changeProgress struct {
 func (ch *changeState) reset() {
 	ch.begin()
 	clear(ch.zones)
-	ch.zones, ch.changeOptions, ch.changeProgress = ch.zones[:0], changeOptions{}, changeProgress{}
+	ch.zones = ch.zones[:0]
+	ch.changeOptions = changeOptions{}
+	ch.changeProgress = changeProgress{}
 }
 
 // readOptions sets the changeOptions of an ordinary change.
@@ -87,10 +89,11 @@ func (ch *changeState) readOptions(c *record.Change) error {
 	if ch.writer.ID != "" {
 		ch.by.setOwner(ch.writer.ID)
 	}
-	ch.maintenance, ch.preconditions = ch.isMaintenance(c), c.Pre
+	ch.maintenance = ch.isMaintenance(c)
+	ch.preconditions = c.Pre
 	ch.ops, ch.restoring = c.Ops, c.Marked(record.OpRestoring)
 	ch.overridden = c.Overrides()
-	if ch.maintenance || ch.overridden != 0 && ch.level < record.PartialOverrideLevel {
+	if ch.maintenance || (ch.overridden != 0 && ch.level < record.PartialOverrideLevel) {
 		ch.overridden = record.OverrideAll
 	}
 	ch.unconfirmed = c.ConfirmWithin() > 0
@@ -175,7 +178,8 @@ func guessApex(owner record.Name) record.Name {
 // previous case again, since that is no change (RFC 4343, section 3).
 func (ch *changeState) collectTouched() {
 	ch.touched = ch.touched[:0]
-	id, isNew := uint32(0), false
+	id := uint32(0)
+	isNew := false
 	for _, u := range ch.undo.writes {
 		if u.root != nil || !layout.HoldsSet(u.key[0]) {
 			continue
@@ -201,7 +205,7 @@ func (ch *changeState) collectTouched() {
 	for _, u := range ch.touched {
 		val, has := ch.tree.Get(u.key)
 		switch {
-		case has != u.had || has && !record.Set(val).EqualFold(u.old):
+		case has != u.had || (has && !record.Set(val).EqualFold(u.old)):
 			kept = append(kept, u)
 		case has && !bytes.Equal(val, u.old):
 			ch.tree.Put(u.key, u.old)
@@ -214,7 +218,7 @@ func (ch *changeState) collectTouched() {
 // do not matter.
 func (ch *changeState) isNewContent(id uint32) bool {
 	z := ch.zoneByID(id)
-	return z != nil && (z.isLoad() || z.isNew() && z.restoredSerial == 0)
+	return z != nil && (z.isLoad() || (z.isNew() && z.restoredSerial == 0))
 }
 
 // touchedIn returns the modified RRsets of a zone's content. The result may share memory with
@@ -310,7 +314,10 @@ func (ch *changeState) isMaintenance(c *record.Change) bool {
 
 // stamp sets the index, time and attribution of the current change in d, and returns d.
 func (ch *changeState) stamp(d *journal.Writer) *journal.Writer {
-	d.Index, d.Time, d.By, d.Attribution = ch.index, ch.time, ch.by.text, ch.by.fields
+	d.Index = ch.index
+	d.Time = ch.time
+	d.By = ch.by.text
+	d.Attribution = ch.by.fields
 	return d
 }
 

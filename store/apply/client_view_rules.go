@@ -162,7 +162,7 @@ func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
 		space = layout.Maker // includes VIEW records that currently generate nothing
 	}
 	ended := z.signing.ended && vr.level >= withheldViewsLevel // withheld records are served again
-	if !z.isLive() || vr.ch.signing || !ended && !vr.clusterSigns(z.apexKey) || !scan.HasSets(vr.tree.Root, space, z.id) {
+	if !z.isLive() || vr.ch.signing || (!ended && !vr.clusterSigns(z.apexKey)) || !scan.HasSets(vr.tree.Root, space, z.id) {
 		return nil
 	}
 	if z.isNew() || z.signing.started || ended {
@@ -188,7 +188,8 @@ func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
 			if !bytes.Equal(of, name) {
 				break
 			}
-			sources, writes = sources || t.Local() || t.Address(), writes[1:]
+			sources = sources || t.Local() || t.Address()
+			writes = writes[1:]
 		}
 		if err := vr.adaptName(z, name, sources && !vr.ch.maintenance, !vr.ch.maintenance); err != nil {
 			return err
@@ -286,7 +287,7 @@ func (vr *viewRules) dependedOnLeases(z *zoneState, name []byte, t record.Type, 
 // leniently as a restore does. Such content may have withheld records.
 func (vr *viewRules) restoresSignedZone(z *zoneState) bool {
 	return vr.level >= withheldViewsLevel && slices.ContainsFunc(vr.ch.ops, func(op record.Op) bool {
-		bringsKeys := op.Kind == record.OpZoneUndelete || op.Kind == record.OpZoneSetting && op.Type == record.ZoneSigning
+		bringsKeys := op.Kind == record.OpZoneUndelete || (op.Kind == record.OpZoneSetting && op.Type == record.ZoneSigning)
 		keepsKeys := op.Kind == record.OpLoadCommit && op.Flags&record.OpLenient != 0 && !z.signing.started
 		return (bringsKeys || keepsKeys) && op.Owner.Equal(z.apex)
 	})

@@ -54,7 +54,7 @@ func TestViewsKeepRulesOfZones(t *testing.T) {
 			}
 			res := s.Apply(record.Change{Ops: tt.ops})[0]
 			refused := tt.says != "" && level >= 6
-			if (res.Status == record.Refused) != refused || refused && !strings.Contains(res.Reason, tt.says) {
+			if (res.Status == record.Refused) != refused || (refused && !strings.Contains(res.Reason, tt.says)) {
 				t.Errorf("%s, level %d: got %v %q, want %q", tt.rule, level, res.Status, res.Reason, tt.says)
 			}
 		}
@@ -153,7 +153,7 @@ func TestViewsWithoutEffectInSignedZone(t *testing.T) {
 			"www A 192.0.2.1\npool POOL 192.0.2.2\nlb ALIAS lb.example.\n")
 		s.Must(zoneSet("z.test.", record.ZoneDNSSEC, "on"))
 		res := s.Apply(record.Change{Ops: storetest.Add(t, tt.line)})[0]
-		if res.Status != tt.want || res.Status == record.Refused && !strings.Contains(res.Reason, "same types in all views") {
+		if res.Status != tt.want || (res.Status == record.Refused && !strings.Contains(res.Reason, "same types in all views")) {
 			t.Errorf("%s: got %v %q, want %v", tt.rule, res.Status, res.Reason, tt.want)
 		}
 	}

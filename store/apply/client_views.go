@@ -32,7 +32,7 @@ func (rg *rrsetGenerator) setViewRecords(tg target) error {
 	}
 	next := record.MergeInViews(existing, tg.data, tg.replace, tg.keepTTL)
 	setsTTLOfAbsentRecords := rg.level >= stableTTLLevel && !tg.replace && lacksAll(next, tg.data)
-	if len(next) == 0 && len(existing) == 0 || setsTTLOfAbsentRecords {
+	if (len(next) == 0 && len(existing) == 0) || setsTTLOfAbsentRecords {
 		rg.ch.absentTargets++
 		return nil
 	}
@@ -112,7 +112,9 @@ func (rg *rrsetGenerator) removeViewRecords(tg target) error {
 	if len(next) == 0 {
 		return rg.removeAllViewRecords(&tg)
 	}
-	tg.lenient, tg.replace, tg.ttl = true, true, 0
+	tg.lenient = true
+	tg.replace = true
+	tg.ttl = 0
 	if err := rg.rrsets.write(tg, next, nil, false); err != nil {
 		return err
 	}
@@ -164,7 +166,8 @@ func (rg *rrsetGenerator) checkViewRecords(tg *target) error {
 func (rg *rrsetGenerator) hasView(name string) bool {
 	var c tree.Cursor
 	quoted := []byte(`"` + name + `"`)
-	from, end := codec.AppendSettingKey(nil, record.SettingView), codec.AppendSettingKey(nil, record.SettingView+record.MaxViews)
+	from := codec.AppendSettingKey(nil, record.SettingView)
+	end := codec.AppendSettingKey(nil, record.SettingView+record.MaxViews)
 	for ok := c.Seek(rg.tree.Root, from); ok; ok = c.Next() {
 		rg.key = c.AppendKey(rg.key[:0])
 		if bytes.Compare(rg.key, end) >= 0 {
@@ -202,9 +205,9 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 		}
 		views[v.View] = s
 		switch {
-		case s.cname > 1 || s.cname > 0 && s.source+s.address+s.other > 0:
+		case s.cname > 1 || (s.cname > 0 && s.source+s.address+s.other > 0):
 			return refuse(record.ReasonViewCNAME, owner, v.View)
-		case s.source > 1 || s.source > 0 && s.address > 0:
+		case s.source > 1 || (s.source > 0 && s.address > 0):
 			return refuse(record.ReasonViewAddresses, owner, v.View)
 		}
 	}
@@ -222,7 +225,8 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 // also applies to addresses written by users if the addresses outside of views are generated.
 func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name []byte) (changed bool) {
 	prefix := layout.AppendInView(nil, z.id, name, "")
-	generated, sameTypes := map[string]record.Set{}, !z.isLoad() && rg.clusterSigns(z.apexKey)
+	generated := map[string]record.Set{}
+	sameTypes := !z.isLoad() && rg.clusterSigns(z.apexKey)
 	put := func(v *record.InView, t record.Type, data [][]byte) {
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
 		generated[string(record.AppendTypeKey(append(bytes.Clone(prefix), v.View...), t))] = set.Append(nil)
@@ -237,12 +241,13 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 				if !next.Same(&v) {
 					break
 				}
-				data, list = append(data, next.RData), list[1:]
+				data = append(data, next.RData)
+				list = list[1:]
 			}
 			switch {
 			case v.Type.IsAddressSource():
 				rg.generateForView(z, name, &v, func(v *record.InView, t record.Type, data [][]byte) {
-					if !sameTypes || len(data) > 0 && names.SetIn(rg.tree.Root, z.id, name, t) != nil {
+					if !sameTypes || (len(data) > 0 && names.SetIn(rg.tree.Root, z.id, name, t) != nil) {
 						put(v, t, data)
 					}
 				})

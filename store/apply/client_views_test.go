@@ -165,7 +165,8 @@ func TestViewRRsetsMatchViewRecords(t *testing.T) {
 		apex := name("z.test.")
 		owners := []string{"z.test.", "www.z.test.", "a.b.z.test.", "*.w.z.test."}
 		for range rapid.IntRange(1, 12).Draw(rt, "changes") {
-			owner, view := rapid.SampledFrom(owners).Draw(rt, "owner"), rapid.SampledFrom([]string{"office", "home"}).Draw(rt, "view")
+			owner := rapid.SampledFrom(owners).Draw(rt, "owner")
+			view := rapid.SampledFrom([]string{"office", "home"}).Draw(rt, "view")
 			data := rapid.SampledFrom([]string{
 				"A 10.0.0.1", "A 10.0.0.2", "TXT a", "POOL 10.0.0.4 2001:db8::1",
 				"POOL 10.0.0.3*1 10.0.0.4*9 2001:db8::1*1", "NOTHING", "CNAME a.test.", "NS ns.test.",
@@ -180,7 +181,9 @@ func TestViewRRsetsMatchViewRecords(t *testing.T) {
 			op := storetest.Op(t, kind, line)
 			switch kind {
 			case record.OpRemoveName:
-				op.Type, op.Data, op.TTL = 0, nil, 0
+				op.Type = 0
+				op.Data = nil
+				op.TTL = 0
 			case record.OpZoneDelete:
 				s.Apply(record.Change{Ops: []record.Op{{Kind: kind, Owner: apex}}})
 				op = record.Op{Kind: record.OpZoneUndelete, Owner: apex}

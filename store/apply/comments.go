@@ -20,7 +20,7 @@ func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 	if op.Type == 0 && len(op.Data) == 0 && op.Zone == "" {
 		return ar.dropComments(op.Owner)
 	}
-	if op.Type.Meta() && !op.Type.Local() || len(op.Data) == 0 || op.Flags != 0 {
+	if (op.Type.Meta() && !op.Type.Local()) || len(op.Data) == 0 || op.Flags != 0 {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
 	if err := checkTTL(op.TTL); err != nil {
@@ -96,7 +96,7 @@ func (ar *attributeRules) updateDisabled(op *record.Op) error {
 		return nil
 	}
 	ar.key = layout.AppendSet(ar.key[:0], layout.Note, id, ar.name, op.Type)
-	if val, ok := ar.tree.Get(ar.key); !ok || op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0 {
+	if val, ok := ar.tree.Get(ar.key); !ok || (op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0) {
 		return nil // most RRsets have none, or only comments
 	}
 	z.writes |= clientAttributes

@@ -55,7 +55,8 @@ type opApplier interface {
 
 // connect gives each component its dependencies.
 func (b *batchState) connect() {
-	tx, ch := &b.transaction, &b.ch
+	tx := &b.transaction
+	ch := &b.ch
 	ch.transaction = tx
 	b.results = resultStore{transaction: tx}
 	b.events = eventLog{transaction: tx}

@@ -78,7 +78,7 @@ func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
 	undeletes := slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneUndelete })
 	for i := range dk.ch.zones {
 		z := &dk.ch.zones[i]
-		if dk.level < childDSWarningLevel || !z.isNew() && !undeletes || !z.isLive() || z.writes.has(primaryRecords) {
+		if dk.level < childDSWarningLevel || (!z.isNew() && !undeletes) || !z.isLive() || z.writes.has(primaryRecords) {
 			continue
 		}
 		for key := range (scan.Reader{Root: dk.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {
@@ -106,7 +106,8 @@ func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 		}
 		return list
 	}
-	dsRecords, keys := dnssec.UsableDS(rdata(parent.ID, record.TypeDS)), ownKeys(rdata(child.ID, record.TypeDNSKEY))
+	dsRecords := dnssec.UsableDS(rdata(parent.ID, record.TypeDS))
+	keys := ownKeys(rdata(child.ID, record.TypeDNSKEY))
 	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return keys.matchDS(apex, ds) }) {
 		dk.ch.warning = record.NewReason(record.ReasonNoteDS, apex)
 	}

@@ -58,7 +58,8 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	now, _ := record.ParseSOA(record.Set(val).First())
 	serial := db.serials.next(z.apexKey, z.serial, now.Serial, db.externallySigned(z.apexKey, val))
 	if !digested && db.digests.hasOutdatedDigest(z, serial) {
-		digested, writes = true, db.digests.includeDigest(z, writes, 0)
+		digested = true
+		writes = db.digests.includeDigest(z, writes, 0)
 	}
 	if serial != now.Serial {
 		db.serials.writeSerial(z, serial)
@@ -67,13 +68,16 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 		db.digests.write(z, serial, algorithm)
 	}
 	// A signing change follows also if this or an earlier change of the entry has ended signing.
-	signed := z.signing.ended || db.clusterSigns(z.apexKey) || db.level >= endOfSigningLevel && db.signed.find(z.apexKey) != nil
+	signed := z.signing.ended || db.clusterSigns(z.apexKey) || (db.level >= endOfSigningLevel && db.signed.find(z.apexKey) != nil)
 	d := &db.diff
 	d.Reset()
-	d.From, d.To, d.Signed = z.serial, serial, signed
+	d.From = z.serial
+	d.To = serial
+	d.Signed = signed
 	db.ch.stamp(d)
 	if z.signing.signedRoot != nil { // most RRsets have lost their signatures, so secondaries should transfer the whole zone
-		d.Start, d.Like = true, z.serial
+		d.Start = true
+		d.Like = z.serial
 	}
 	newSOA, _ := db.tree.Get(soaKey)
 	// The SOA comes first, as in an IXFR (RFC 1995, section 4).
@@ -83,7 +87,9 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	if db.needsPreviousVersion(z) {
 		db.retainModified(z, append(slices.Clip(writes), undo{key: soaKey, old: oldSOA, had: true}))
 	}
-	z.serial, z.effect.newVersion, ch.changed = serial, true, true
+	z.serial = serial
+	z.effect.newVersion = true
+	ch.changed = true
 	db.serials.writeZone(z)
 	db.journals.appendDiff(z, db.journals.numberPart(d, z.id, db.counters.NextDiff))
 	if d.Signed && db.signed.scope != nil {
@@ -190,7 +196,9 @@ func (db *diffBuilder) finishAttributes(z *zoneState) {
 	if len(d.Attributes) == 0 {
 		return
 	}
-	d.From, d.To, z.effect.attributeDiff = z.serial, z.serial, true
+	d.From = z.serial
+	d.To = z.serial
+	z.effect.attributeDiff = true
 	db.journals.appendAttributeDiff(z, d)
 }
 

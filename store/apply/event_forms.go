@@ -92,10 +92,12 @@ func isRecordedZoneSetting(n record.ZoneSetting, author string) bool {
 // setValues stores the recorded parts of two values in e.
 func (f *eventForm) setValues(e *journal.Event, before, after []byte) {
 	if f.fields == nil {
-		e.Before, e.After = string(before), string(after)
+		e.Before = string(before)
+		e.After = string(after)
 		return
 	}
-	old, current := objectMembers(before), objectMembers(after)
+	old := objectMembers(before)
+	current := objectMembers(after)
 	e.Before, e.After = f.redact(old), f.redact(current)
 	e.NewSecret = slices.ContainsFunc(f.secrets, func(name string) bool {
 		return old[name] != nil && current[name] != nil && !bytes.Equal(old[name], current[name])

@@ -40,7 +40,7 @@ func (el *eventLog) record(c *record.Change, watched []watchedSetting) {
 			continue
 		}
 		isFounding := w.form == &membersForm && w.before == nil
-		if isFounding || isFromCatalog && w.form == &zoneForm {
+		if isFounding || (isFromCatalog && w.form == &zoneForm) {
 			continue
 		}
 		e := journal.Event{
@@ -106,7 +106,8 @@ func (el *eventLog) watchedValue(op *record.Op) []byte {
 
 // addEvent stores an event, and removes the oldest ones of its class beyond maxEventBytes.
 func (el *eventLog) addEvent(class byte, e *journal.Event) {
-	val, prefix := e.Append(nil), []byte{layout.Event, class}
+	val := e.Append(nil)
+	prefix := []byte{layout.Event, class}
 	el.tree.Put(layout.EventKey(class, el.addToNumber([]byte{layout.Event}, 1)), val)
 	for size := el.addToNumber(prefix, len(val)); size > maxEventBytes; {
 		var oldest tree.Cursor

@@ -22,7 +22,8 @@ func writeSetting(id record.Setting, value string) record.Op {
 }
 
 func TestEventsOmitSecretsAndRoutine(t *testing.T) {
-	s, apex := storetest.Open(t), record.MustName("example.")
+	s := storetest.Open(t)
+	apex := record.MustName("example.")
 	s.Must(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 60, Data: apexData("example.", 1)})
 	s.Apply(record.Change{Level: record.EventLevel - 1, Ops: []record.Op{writeSetting(record.SettingRules, "{}")}})
 	if events := eventsOf(s); len(events) > 0 {
@@ -50,7 +51,8 @@ func TestEventsOmitSecretsAndRoutine(t *testing.T) {
 		{"step of the signer", record.SignerAuthor, signing(record.ZoneSigning, "1"), ""},
 		{"DNSSEC operation", "a", signing(record.ZoneSigning, "2"), "1>2 false"},
 	} {
-		res, got := s.Apply(record.Change{By: tt.by, Level: record.EventLevel, Ops: []record.Op{tt.op, tt.op}})[0], ""
+		res := s.Apply(record.Change{By: tt.by, Level: record.EventLevel, Ops: []record.Op{tt.op, tt.op}})[0]
+		got := ""
 		for _, e := range eventsOf(s) {
 			if e.Index == res.Index {
 				got += fmt.Sprintf("%s>%s %t", e.Before, e.After, e.NewSecret)

@@ -22,7 +22,7 @@ type externalVersion struct {
 // records. Restores and rollbacks are lenient, so they remain possible.
 func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
 	v := z.external
-	if zr.level < externalSignerLevel || !z.isLive() || !v.arrived && !v.reverseSet {
+	if zr.level < externalSignerLevel || !z.isLive() || (!v.arrived && !v.reverseSet) {
 		return nil
 	}
 	soa := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)
@@ -49,7 +49,7 @@ func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
 // been unknown to it. The proposer declares the validation by record.ValidatedWith, or for a new
 // zone by PreZoneAbsent. A Preview is exempt, since it is the input of the validation.
 func (zr *zoneRules) checkValidated(z *zoneState) error {
-	if zr.level < record.ValidationLevel || zr.signed.isPreview && zr.signed.scope == nil || !z.isLive() || z.signing.ended {
+	if zr.level < record.ValidationLevel || (zr.signed.isPreview && zr.signed.scope == nil) || !z.isLive() || z.signing.ended {
 		return nil
 	}
 	policy := zr.zoneSettingValue(z.apexKey, record.ZoneValidation)
@@ -67,7 +67,7 @@ func (zr *zoneRules) checkValidated(z *zoneState) error {
 	hasKeys := func(id uint32) bool { return names.SetIn(zr.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
 	keys := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
 	writesKeys := func(u undo) bool { return bytes.Equal(u.key, keys) }
-	if hasKeys(z.id) || z.previous.wasCurrent && hasKeys(z.previous.id) || slices.ContainsFunc(writes, writesKeys) {
+	if hasKeys(z.id) || (z.previous.wasCurrent && hasKeys(z.previous.id)) || slices.ContainsFunc(writes, writesKeys) {
 		return refuse(record.ReasonNotValidated, z.apex)
 	}
 	return nil

@@ -60,7 +60,7 @@ func (rg *rrsetGenerator) checkGenerated(tg *target, op *record.Op) error {
 		err := rg.checkNameServers(tg)
 		rg.reproducesOldBug = false
 		return err
-	case !rg.rrsets.excludedBySource(t) || t == record.TypeCNAME && len(tg.data) == 0:
+	case !rg.rrsets.excludedBySource(t) || (t == record.TypeCNAME && len(tg.data) == 0):
 		return nil
 	}
 	source, set := rg.rrsets.sourceAt(tg.z, tg.name)
@@ -104,7 +104,8 @@ func (rg *rrsetGenerator) setSource(tg target) error {
 	if err := rg.checkSource(&tg); err != nil {
 		return err
 	}
-	rg.sources, tg.lenient = hasSources, true
+	rg.sources = hasSources
+	tg.lenient = true
 	if err := rg.rrsets.write(tg, tg.data, nil, !tg.replace); err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
 	// and an undo must be able to restore it.
 	isRestored := rg.ch.restoring && tg.lenient && rg.level >= record.UndoLevel
-	allowOccluded := z.isLoad() && rg.level >= record.CorrectedLevel || isRestored
+	allowOccluded := (z.isLoad() && rg.level >= record.CorrectedLevel) || isRestored
 	for cut := tg.name; len(cut) > len(z.apexKey) && !allowOccluded; cut = record.ParentKey(cut) {
 		if names.SetIn(rg.tree.Root, z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
@@ -170,7 +171,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 // checkSourcesSigned refuses a POOL or an ALIAS in an externally signed zone, since generated
 // addresses would have no signatures. If z is a load, it is only refused if it contains one.
 func (rg *rrsetGenerator) checkSourcesSigned(z *zoneState, soa record.Set) error {
-	if soa == nil || !rg.externallySigned(z.apexKey, soa) || z.isLoad() && !scan.HasSets(rg.tree.Root, layout.Maker, z.id) {
+	if soa == nil || !rg.externallySigned(z.apexKey, soa) || (z.isLoad() && !scan.HasSets(rg.tree.Root, layout.Maker, z.id)) {
 		return nil
 	}
 	return refuse(record.ReasonMakerUnsigned, z.apex)

@@ -213,7 +213,8 @@ func TestNameWithoutAddressExists(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n* A 192.0.2.9\n"
 	down := record.Observe("192.0.2.1", nil, &record.Observation{State: record.Down, By: "ann"})
 	up := record.Observe("192.0.2.1", &record.Observation{State: record.Down, By: "ann"}, nil)
-	apex, www := name("z.test."), name("www.z.test.")
+	apex := name("z.test.")
+	www := name("www.z.test.")
 	view := record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}}
 	const pool = "www.z.test. 60 POOL 192.0.2.1 else nothing"
 	for _, tt := range []struct {
@@ -307,7 +308,8 @@ func TestLoadOfNameWithoutAddress(t *testing.T) {
 			}
 			s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" + strings.Join(lines, ""))
 			v := s.View()
-			id, key := zoneID(v, name("z.test.")), name("www.z.test.").Key()
+			id := zoneID(v, name("z.test."))
+			key := name("www.z.test.").Key()
 			address, none := v.Get(id, key, record.TypeA) != nil, v.Get(id, key, record.TypeNoAddress) != nil
 			if address == none || address != strings.Contains(marker, " A ") {
 				t.Errorf("%q, ALIAS first: %v: an address: %v, the record for none: %v", marker, first, address, none)

@@ -96,7 +96,7 @@ func (gr *guardRules) check(z *zoneState, writes []undo) error {
 // checkRequiredSets refuses the removal of required RRsets. If one is already missing, since a user
 // has overridden the guard, it does not refuse other changes.
 func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []undo, m *rrsetChanges) error {
-	if !gr.ch.enforces(record.OverrideGuards) || !m.anyRemoved && !z.pending.has(checkNewGuard) {
+	if !gr.ch.enforces(record.OverrideGuards) || (!m.anyRemoved && !z.pending.has(checkNewGuard)) {
 		return nil
 	}
 	for i := range g.Keeps {
@@ -122,7 +122,7 @@ func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []
 
 // hadAny reports whether the writes or new content have replaced an RRset of one of the types.
 func (gr *guardRules) hadAny(z *zoneState, name []byte, types []record.Type, writes []undo) bool {
-	return z.previous.wasCurrent && gr.hasAny(z.previous.id, name, types) || slices.ContainsFunc(writes, func(u undo) bool {
+	return (z.previous.wasCurrent && gr.hasAny(z.previous.id, name, types)) || slices.ContainsFunc(writes, func(u undo) bool {
 		_, of, t, ok := layout.SplitSet(u.key)
 		return ok && u.had && bytes.Equal(of, name) && slices.Contains(types, t)
 	})

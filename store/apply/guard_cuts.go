@@ -55,7 +55,8 @@ func (v zoneVersion) highestCut(apexKey, name []byte) (cut []byte, depth int) {
 	depth = noCut
 	for at := name; len(at) > len(apexKey); at = record.ParentKey(at) {
 		if v.set(at, record.TypeNS) != nil || v.isZone(at) {
-			cut, depth = at, 2*len(at)
+			cut = at
+			depth = 2 * len(at)
 		}
 		if parent := record.ParentKey(at); v.set(parent, record.TypeDNAME) != nil {
 			cut, depth = parent, 2*len(parent)+1 // it does not hide its own name
@@ -89,9 +90,9 @@ func (v zoneVersion) serves(apexKey []byte, name record.Name, types []record.Typ
 func (gr *guardRules) checkNewCuts(z *zoneState, g *record.Guard, writes []undo) error {
 	addsCut := func(u undo) bool {
 		_, _, t, ok := layout.SplitSet(u.key)
-		return ok && (t == record.TypeView || !u.had && (t == record.TypeNS || t == record.TypeDNAME))
+		return ok && (t == record.TypeView || (!u.had && (t == record.TypeNS || t == record.TypeDNAME)))
 	}
-	if !gr.protectsFromCuts() || z.appeared || !z.previous.wasCurrent && !slices.ContainsFunc(writes, addsCut) {
+	if !gr.protectsFromCuts() || z.appeared || (!z.previous.wasCurrent && !slices.ContainsFunc(writes, addsCut)) {
 		return nil
 	}
 	after := zoneVersion{gr.setsOf(z.id), gr.wasZone} // checkChildZone checks new zones
@@ -156,7 +157,8 @@ func (gr *guardRules) newlyHidden(z *zoneState, g *record.Guard, writes []undo, 
 			cuts = append(cuts, after.viewCuts(at)...)
 		}
 		if slices.ContainsFunc(slices.CompactFunc(cuts, func(a, b record.InView) bool { return a.Same(&b) }), func(cut record.InView) bool {
-			before, after := before.inView(cut.View), after.inView(cut.View)
+			before := before.inView(cut.View)
+			after := after.inView(cut.View)
 			_, was := before.highestCut(z.apexKey, name.Key())
 			_, is := after.highestCut(z.apexKey, name.Key())
 			return is < was && before.serves(z.apexKey, name, k.Types, true) && !after.serves(z.apexKey, name, k.Types, false)

@@ -25,7 +25,8 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 		id := record.LoadID{7}
 		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(zone), Load: id}}
 		for _, op := range content(zone, more...) {
-			op.Kind, op.Load = record.OpLoadAdd, id
+			op.Kind = record.OpLoadAdd
+			op.Load = id
 			ops = append(ops, op)
 		}
 		return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(zone), Load: id})

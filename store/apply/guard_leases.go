@@ -87,7 +87,8 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 
 // changedRRsets is guardRules.changedRRsets for a zone that may have leases.
 func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
-	z, m := l.z, rrsetChanges{leases: l, newContent: l.z.previous.wasCurrent}
+	z := l.z
+	m := rrsetChanges{leases: l, newContent: l.z.previous.wasCurrent}
 	if m.newContent {
 		for p := range scan.Pairs(l.tree.Root, z.previous.id, l.tree.Root, z.id, layout.RRset) {
 			if l.compare(&m, p.Key, p.Old, p.New) == rrsetPermanent && countsAsRemoval(z, p.Key) {
@@ -127,8 +128,9 @@ func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
 
 // compare adds the change of one RRset to m, and returns its new state.
 func (l *zoneLeases) compare(m *rrsetChanges, key []byte, old, current record.Set) permanence {
-	was, is := l.permanenceOf(key, old, l.ownershipBefore), l.permanenceOf(key, current, l.valueNow)
-	m.anyRemoved = m.anyRemoved || was != rrsetAbsent && is == rrsetAbsent
+	was := l.permanenceOf(key, old, l.ownershipBefore)
+	is := l.permanenceOf(key, current, l.valueNow)
+	m.anyRemoved = m.anyRemoved || (was != rrsetAbsent && is == rrsetAbsent)
 	if was == is || !countsAsRemoval(l.z, key) {
 		return is
 	}

@@ -31,7 +31,8 @@ func imported(t *testing.T, apex string, hosts int) record.Op {
 // A refused zone does not affect the others. The result contains the zone and the reason.
 func TestImportRefusesAlone(t *testing.T) {
 	s := storetest.Open(t)
-	there, gone := imported(t, "there.test.", 1), imported(t, "gone.test.", 1)
+	there := imported(t, "there.test.", 1)
+	gone := imported(t, "gone.test.", 1)
 	s.Apply(record.Change{Each: true, Ops: []record.Op{there, gone}})
 	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: gone.Owner})
 	ifAbsent := there
@@ -57,7 +58,7 @@ func TestImportRefusesAlone(t *testing.T) {
 		{Status: record.Refused, Cause: record.CauseExists},
 	} {
 		got := res.ForOp(i, &ops[i])
-		if got.Status != want.Status || got.Cause != want.Cause || got.Status != record.OK && got.Reason == "" {
+		if got.Status != want.Status || got.Cause != want.Cause || (got.Status != record.OK && got.Reason == "") {
 			t.Errorf("op %d has the result %+v when sent again, before %+v", i, got, want)
 		}
 	}

@@ -32,7 +32,8 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 	}
 	// finishPart empties the undo log, so only the root can revert all parts if a later one fails.
 	start := undo{root: b.tree.Freeze(), entries: b.tree.Entries}
-	counters, moved := b.counters, slices.Clone(b.signed.changed)
+	counters := b.counters
+	moved := slices.Clone(b.signed.changed)
 	e := independentOps{res: record.Result{Status: record.Unchanged, Index: b.index}}
 	var err error
 	if len(c.Ops) > record.MaxEach {
@@ -46,13 +47,15 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 		b.at.op = 0
 		if b.diffIsFull(&e, op) || i == len(c.Ops)-1 {
 			err = b.finishPart(&e.res)
-			e.writtenBytes, e.zones = 0, 0
+			e.writtenBytes = 0
+			e.zones = 0
 		}
 	}
 	if err != nil {
 		b.revertWrites([]undo{start})
 		b.settingsVersion.All++ // cached settings may be those of reverted writes
-		b.counters, b.signed.changed = counters, append(b.signed.changed[:0], moved...)
+		b.counters = counters
+		b.signed.changed = append(b.signed.changed[:0], moved...)
 		return b.result(err)
 	}
 	return e.res
@@ -63,7 +66,11 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	ch := &b.ch
 	b.undo.startOp()
-	ch.removed, ch.absentTargets, ch.warning, ch.guardsChecked, ch.replacedType = 0, 0, nil, true, 0
+	ch.removed = 0
+	ch.absentTargets = 0
+	ch.warning = nil
+	ch.guardsChecked = true
+	ch.replacedType = 0
 	err := b.checkIndependentOp(op)
 	if err == nil {
 		err = b.applyOp(op)
@@ -137,7 +144,7 @@ func (b *batchState) changesRRsets(undos []undo) bool {
 		if !u.had && len(undos) == 1 {
 			return true
 		}
-		if val, has := b.tree.Get(u.key); has != u.had || has && !record.Set(val).EqualFold(u.old) {
+		if val, has := b.tree.Get(u.key); has != u.had || (has && !record.Set(val).EqualFold(u.old)) {
 			return true
 		}
 	}
@@ -165,7 +172,8 @@ func (b *batchState) diffIsFull(e *independentOps, op *record.Op) bool {
 // finishPart gives the changed zones new serials and diffs, and adds them to the result.
 func (b *batchState) finishPart(res *record.Result) error {
 	ch := &b.ch
-	b.undo.opStart, ch.warning = 0, nil
+	b.undo.opStart = 0
+	ch.warning = nil
 	if err := b.finish(); err != nil {
 		return err
 	}

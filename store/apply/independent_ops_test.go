@@ -91,7 +91,8 @@ func TestIndependentOpsEqualSeparateChanges(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(seed, 1))
-			many, alone := openEach(t), openEach(t)
+			many := openEach(t)
+			alone := openEach(t)
 			for range 25 {
 				c := record.Change{By: "test", Each: true, ID: record.RequestID{1, byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}}
 				for range 1 + r.IntN(60) {
@@ -103,7 +104,8 @@ func TestIndependentOpsEqualSeparateChanges(t *testing.T) {
 				}
 				for i := range c.Ops {
 					op := &c.Ops[i]
-					got, want := res.ForOp(i, op), alone.Apply(record.Change{By: "test", Ops: c.Ops[i : i+1]})[0]
+					got := res.ForOp(i, op)
+					want := alone.Apply(record.Change{By: "test", Ops: c.Ops[i : i+1]})[0]
 					zones := func(list []record.ZoneSerial) (out []record.Name) {
 						for _, z := range list {
 							out = append(out, z.Zone)
@@ -156,9 +158,11 @@ func TestIndependentOpsKeepHistory(t *testing.T) {
 	if !ok {
 		t.Fatal("the journal does not reach back to the state before")
 	}
-	n, added := 0, 0
+	n := 0
+	added := 0
 	for d := range diffs {
-		n, added = n+1, added+len(d.Added)-1
+		n = n + 1
+		added = added + len(d.Added) - 1
 	}
 	if added != 600 || n > 12 {
 		t.Errorf("%d records in %d diffs, want 600 in a few", added, n)

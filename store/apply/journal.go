@@ -107,9 +107,11 @@ func (js *journalStore) bounds(apexKey []byte) record.JournalBounds {
 	if js.clusterSigns(apexKey) {
 		// The diffs are larger, some only refresh signatures, and up to half of them belong to
 		// signing changes.
-		bounds.Count, bounds.Bytes = 2*cmp.Or(bounds.Count, MaxSignedDiffs), cmp.Or(bounds.Bytes, MaxSignedJournal)
+		bounds.Count = 2 * cmp.Or(bounds.Count, MaxSignedDiffs)
+		bounds.Bytes = cmp.Or(bounds.Bytes, MaxSignedJournal)
 	} else {
-		bounds.Count, bounds.Bytes = cmp.Or(bounds.Count, MaxZoneDiffs), cmp.Or(bounds.Bytes, MaxZoneJournal)
+		bounds.Count = cmp.Or(bounds.Count, MaxZoneDiffs)
+		bounds.Bytes = cmp.Or(bounds.Bytes, MaxZoneJournal)
 	}
 	return bounds
 }
@@ -117,7 +119,7 @@ func (js *journalStore) bounds(apexKey []byte) record.JournalBounds {
 // trimToBounds drops the oldest diffs of a zone until its limits are met. The age of a diff depends
 // on the time of the current entry, so old diffs are only dropped when the zone changes.
 func (js *journalStore) trimToBounds(zone uint32, h *journal.Head, bounds record.JournalBounds) {
-	for h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes) || bounds.Age > 0 && js.oldestAge(zone) > int64(bounds.Age)*1e9 {
+	for h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes) || (bounds.Age > 0 && js.oldestAge(zone) > int64(bounds.Age)*1e9) {
 		js.dropOldest(zone, h)
 	}
 }
@@ -260,7 +262,8 @@ func (ch *changeState) exceedsUndo() bool {
 		if op.Kind != record.OpZoneSetting {
 			continue
 		}
-		zone, setting := op.Owner.AppendKey([]byte{layout.Zone}), codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)
+		zone := op.Owner.AppendKey([]byte{layout.Zone})
+		setting := codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)
 		_, exists := ch.tree.Get(zone)
 		value, _ := ch.tree.Get(setting)
 		if exists && len(ch.valueBefore(zone)) > 0 && !bytes.Equal(ch.valueBefore(setting), value) {

@@ -42,7 +42,9 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 		}
 	}
 	d := &db.diff
-	d.From, d.To, d.Signed = z.previous.serial, z.serial, signed
+	d.From = z.previous.serial
+	d.To = z.serial
+	d.Signed = signed
 	db.journals.appendDiff(z, db.journals.numberPart(db.ch.stamp(d), z.id, db.counters.NextDiff))
 	switch {
 	case !z.previous.wasCurrent:
@@ -66,7 +68,8 @@ func (db *diffBuilder) compareAttributes(previous journal.AttributeSource, z *zo
 func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 	d := &db.diff
 	if db.level >= record.AttributesLevel && !db.compareAttributes(retainedAttributes(db.stateBefore(), z, z.id), z) {
-		d.Attributes, d.Like = nil, 0
+		d.Attributes = nil
+		d.Like = 0
 		return
 	}
 	writes := db.ch.touchedIn(z.id)
@@ -90,7 +93,10 @@ func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 			d.AddRRset(u.key, u.old, val, u.had, has)
 		}
 		if d.Size() > maxBytes {
-			d.Removed, d.Added, d.Attributes, d.Like = d.Removed[:0], d.Added[:0], nil, 0
+			d.Removed = d.Removed[:0]
+			d.Added = d.Added[:0]
+			d.Attributes = nil
+			d.Like = 0
 			return
 		}
 	}

@@ -113,10 +113,12 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 	if len(loaded) == 0 || k.from.ch.restoring { // an undo states the owners
 		return nil
 	}
-	list, changed := slices.Clone(ownerships), false
+	list := slices.Clone(ownerships)
+	changed := false
 	for i, c := range ownerships {
 		if record.HasRData(s.t, loaded, c.RData) && k.classifier.ClassOf(s.ownerName(), s.t, c) == record.ClassGenerated {
-			list[i].Owner, changed = k.from.ch.writer.ID, true
+			list[i].Owner = k.from.ch.writer.ID
+			changed = true
 		}
 	}
 	if !changed {
@@ -129,7 +131,7 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 // op writes. Equal records stay; the op gives them to its writer.
 func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
 	writes := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if ar.level < record.KeepGeneratedLevel || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
+	if ar.level < record.KeepGeneratedLevel || !writes || (!op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME) {
 		return
 	}
 	if ar.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !ar.attributes.mayHaveOwnership(op) {

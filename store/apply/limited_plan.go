@@ -74,7 +74,7 @@ func (lw *limitedWriter) planLimited(ops []record.Op) (*limitedPlan, error) {
 	count := slices.IndexFunc(ops, func(op record.Op) bool { return op.Kind.Marker() })
 	grants, ok := lw.ch.writer.Grants.Decode()
 	isLate := func(op record.Op) bool { return !op.Kind.Marker() }
-	if !ok || grants != nil && len(grants) != count || slices.ContainsFunc(ops[count:], isLate) {
+	if !ok || (grants != nil && len(grants) != count) || slices.ContainsFunc(ops[count:], isLate) {
 		return nil, refuse(record.ReasonBadMarker, record.OpWriter)
 	}
 	replaced, err := lw.replacePTRs(ops, grants)
@@ -150,7 +150,8 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 func (lw *limitedWriter) newConflict(kind record.ConflictKind, p *limitedOp, other *foreignSet) *record.Conflict {
 	c := &record.Conflict{Kind: kind, Writer: lw.ch.writer.ID, Zone: p.name.apex, Name: p.name.name, Type: p.Type, Time: lw.time / 1e9}
 	if other != nil {
-		c.OtherName, c.OtherType = other.name, other.t
+		c.OtherName = other.name
+		c.OtherType = other.t
 	}
 	return c
 }
@@ -205,12 +206,13 @@ func (lw *limitedWriter) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 	addresses := func(list [][]byte, of [][]byte) bool {
 		return slices.ContainsFunc(list, func(d []byte) bool { return record.HasRData(s.t, of, d) })
 	}
-	added, comments := addedData(p.Op), hasUserComments(p.Op)
+	added := addedData(p.Op)
+	comments := hasUserComments(p.Op)
 	switch {
 	case p.Kind == record.OpAttributes: // it may restore disabled records; an earlier op for served ones has been checked
 		return n.find(func(f foreignSet) bool { return n.first == p && !n.hasOwn && !p.grant.Shared && !f.isZoneData })
 	case len(added) > 0 || comments:
-		if comments && same != nil || addresses(added, served) || addresses(added, disabled) {
+		if (comments && same != nil) || addresses(added, served) || addresses(added, disabled) {
 			return same
 		}
 		return lw.obstacleToAdding(s, p, same)
@@ -219,7 +221,7 @@ func (lw *limitedWriter) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 	case p.Kind == record.OpRemove, p.Kind == record.OpNote, n.hasOwn, p.grant.Shared: // it only removes own records, if any
 		return nil
 	}
-	return n.find(func(f foreignSet) bool { return p.Kind == record.OpRemoveName || f.t == s.t && f.isServed })
+	return n.find(func(f foreignSet) bool { return p.Kind == record.OpRemoveName || (f.t == s.t && f.isServed) })
 }
 
 // obstacleToAdding is obstacleTo for an op that adds records or comments. same is its RRset if that
@@ -231,7 +233,7 @@ func (lw *limitedWriter) obstacleToAdding(s rrsetRef, p *limitedOp, same *foreig
 		return f
 	}
 	own := lw.ownRecords(s)
-	if lw.holdsRRset(s) || len(own) > 0 && len(record.WithoutRDataFold(s.t, addedData(p.Op), own)) == 0 {
+	if lw.holdsRRset(s) || (len(own) > 0 && len(record.WithoutRDataFold(s.t, addedData(p.Op), own)) == 0) {
 		return nil
 	}
 	if s.t == record.TypeNS || s.t == record.TypeDNAME { // they hide the names below
@@ -273,7 +275,7 @@ func excludes(t, other record.Type) bool {
 	if t.IsAddressSource() {
 		return other.Address() || other.IsAddressSource()
 	}
-	return t.Address() && other.IsAddressSource() || t == record.TypeDNAME && other == t
+	return (t.Address() && other.IsAddressSource()) || (t == record.TypeDNAME && other == t)
 }
 
 // hasUserComments reports whether an op writes comments that users see.

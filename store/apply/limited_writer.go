@@ -44,8 +44,9 @@ func (lw *limitedWriter) applyOps(ops []record.Op) error {
 			// Each op may fall under another access rule, so the writer has its limit for this op
 			// only.
 			lease := record.ShorterLease(requested.LeaseOf(p.Type), p.grant.MaxLease(p.Type))
-			lw.ch.writer.Lease, lw.ch.writer.KeyLease = lease, 0
-			plan.renewed = plan.renewed || lease != 0 && len(addedData(p.Op)) > 0
+			lw.ch.writer.Lease = lease
+			lw.ch.writer.KeyLease = 0
+			plan.renewed = plan.renewed || (lease != 0 && len(addedData(p.Op)) > 0)
 			err = lw.applyNarrowed(p)
 			lw.ch.writer = requested
 		}
@@ -76,7 +77,8 @@ func (lw *limitedWriter) applyNarrowed(p *limitedOp) error {
 		lw.ch.absentTargets++
 	}
 	if p.Kind == record.OpReplaceRRset { // the records that stay keep their leases
-		lw.ch.replacedName, lw.ch.replacedType = p.Owner, p.Type
+		lw.ch.replacedName = p.Owner
+		lw.ch.replacedType = p.Type
 	}
 	for i := range ops {
 		if err := lw.next.applyOp(&ops[i]); err != nil {
@@ -102,11 +104,16 @@ func (lw *limitedWriter) applyNarrowed(p *limitedOp) error {
 // narrowToOwn returns the ops that have the effect of an op on the writer's own records. own are
 // those of its RRset.
 func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (ops []record.Op) {
-	op, isFree := *p.Op, len(p.name.foreign) == 0
+	op := *p.Op
+	isFree := len(p.name.foreign) == 0
 	if op.Kind == record.OpRemoveName && !isFree {
 		for _, set := range lw.attributes.ownedSetsAt(s) {
 			if data := lw.ownRecords(set); len(data) > 0 && !lw.rrsets.isGenerated(set) {
-				op.Kind, op.Flags, op.Zone, op.Type, op.Data = record.OpRemove, op.Flags&^record.OpNoted, s.z.apex, set.t, data
+				op.Kind = record.OpRemove
+				op.Flags = op.Flags &^ record.OpNoted
+				op.Zone = s.z.apex
+				op.Type = set.t
+				op.Data = data
 				ops = append(ops, op)
 			}
 		}
@@ -130,7 +137,7 @@ func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (op
 		op.Data = append([][]byte{nil}, op.Data[1:]...)
 		return []record.Op{op}
 	}
-	if len(served) > 0 || len(disabled) > 0 && !lw.ch.restoring {
+	if len(served) > 0 || (len(disabled) > 0 && !lw.ch.restoring) {
 		lw.keepSharedTTL(s, &op)
 	}
 	if op.Flags&record.OpNoted == 0 && lw.rrsets.isGenerated(s) {
@@ -138,7 +145,8 @@ func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (op
 	}
 	part := func(kind record.OpKind, data [][]byte) {
 		if len(data) > 0 {
-			op.Kind, op.Data = kind, data
+			op.Kind = kind
+			op.Data = data
 			ops = append(ops, op)
 		}
 	}
@@ -194,7 +202,7 @@ func (lw *limitedWriter) disabledRemovals(at rrsetRef, op *record.Op) (ops []rec
 	for _, s := range sets {
 		ownerships := lw.attributes.readOwnership(s)
 		data := slices.DeleteFunc(lw.attributes.disabledRecords(s), func(d []byte) bool {
-			return ownerships.Of(s.t, d).Owner != lw.ch.writer.ID || op.Kind == record.OpRemove && !contains(s.t, op.Data, d)
+			return ownerships.Of(s.t, d).Owner != lw.ch.writer.ID || (op.Kind == record.OpRemove && !contains(s.t, op.Data, d))
 		})
 		if len(data) > 0 {
 			ops = append(ops,
@@ -224,7 +232,8 @@ func (lw *limitedWriter) renewName(p *limitedOp) error {
 		list := slices.Clone(old)
 		for i := range list {
 			if c := &list[i]; c.Owner == w.ID && (c.Expires != 0 || mayLeasePermanent) {
-				c.Expires, lw.ch.limited.renewed = min(max(c.Expires, end), start+int64(limit)), true
+				c.Expires = min(max(c.Expires, end), start+int64(limit))
+				lw.ch.limited.renewed = true
 			}
 		}
 		if err := lw.attributes.writeOwnership(s, old, list); err != nil {

@@ -40,7 +40,8 @@ func TestLimitedWritersChangeANameCompletelyOrNotAtAll(t *testing.T) {
 	type records = map[string]ownedRecord
 	own := ownedRecord{60, limitedID, 0}
 	leased := ownedRecord{60, limitedID, 2100}
-	none, shared := record.Grant{}, record.Grant{Shared: true}
+	none := record.Grant{}
+	shared := record.Grant{Shared: true}
 	expires := record.Grant{Leases: []record.LeaseLimit{{Seconds: 100}}}
 	const address, dhcid, free, marker = "h A 192.0.2.1", "h DHCID aaib", "; add n 60 A 192.0.2.9", " 60 TXT heritage=external-dns"
 	added := records{"n A 192.0.2.9": own}
@@ -173,7 +174,9 @@ func TestRulesLimitRequestedLeases(t *testing.T) {
 }
 
 func TestLimitedWritersLeaveCommentsOfOthers(t *testing.T) {
-	apex, host, standby := name(ownedApex), name("h."+ownedApex), []byte{192, 0, 2, 50}
+	apex := name(ownedApex)
+	host := name("h." + ownedApex)
+	standby := []byte{192, 0, 2, 50}
 	commentOp := func(comments ...record.Comment) record.Op {
 		op, _ := record.NoteOp(apex, host, record.TypeA, 90, append([]record.Comment{}, comments...), nil)
 		return op
@@ -209,7 +212,10 @@ func TestLimitedWritersLeaveCommentsOfOthers(t *testing.T) {
 }
 
 func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
-	apex, host, own, standby := name(ownedApex), name("h."+ownedApex), []byte{192, 0, 2, 1}, []byte{192, 0, 2, 50}
+	apex := name(ownedApex)
+	host := name("h." + ownedApex)
+	own := []byte{192, 0, 2, 1}
+	standby := []byte{192, 0, 2, 50}
 	for _, tt := range []struct {
 		steps    string
 		disabled [][]byte
@@ -243,7 +249,8 @@ func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
 }
 
 func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
-	apex, host := name(ownedApex), name("h."+ownedApex)
+	apex := name(ownedApex)
+	host := name("h." + ownedApex)
 	for _, tt := range []struct {
 		steps    string
 		flags    uint8
@@ -340,7 +347,8 @@ func TestLimitedWritersNeverChangeOthers(t *testing.T) {
 			rrset := host + " " + strings.Fields(data)[0]
 			steps = append(steps, pick("add "+line, "add "+line, "replace "+line, "remove "+line, "clear "+rrset, "clear "+host))
 		}
-		ops, id := ownerOps(t, strings.Join(steps, ";")), record.OwnerID(pick("", "key:a", "key:b"))
+		ops := ownerOps(t, strings.Join(steps, ";"))
+		id := record.OwnerID(pick("", "key:a", "key:b"))
 		if id == "" {
 			s.Apply(record.Change{Ops: append(ops, record.Overrule())})
 			continue

@@ -76,7 +76,8 @@ func (lo *loadOps) limitLoads() {
 		var id record.LoadID
 		for other, l := range codec.OpenLoads(lo.tree.Root) {
 			if open == 0 || l.Order < oldest.Order {
-				id, oldest = other, l
+				id = other
+				oldest = l
 			}
 			open++
 		}
@@ -128,7 +129,7 @@ func (lo *loadOps) add(op *record.Op) error {
 		return err
 	}
 	signer := op.Flags&record.OpSigner != 0
-	if !op.Owner.Valid() || len(op.Data) == 0 && !signer {
+	if !op.Owner.Valid() || (len(op.Data) == 0 && !signer) {
 		return refuse(record.ReasonEmptyLoad, z.apex, op.Type)
 	}
 	lo.name = op.Owner.AppendKey(lo.name[:0])
@@ -148,7 +149,7 @@ func (lo *loadOps) add(op *record.Op) error {
 		return lo.loadSigned(z, op, data)
 	}
 	z.loadInfo.Count += uint64(len(data))
-	if z.loadInfo.Flags&record.OpSigner != 0 && (op.Type.IsSignerOutput() || z.isApex(lo.name) && op.Type.IsKey()) {
+	if z.loadInfo.Flags&record.OpSigner != 0 && (op.Type.IsSignerOutput() || (z.isApex(lo.name) && op.Type.IsKey())) {
 		z.loadInfo.Flags |= loadSkippedDNSSEC
 		return nil
 	}

@@ -57,7 +57,8 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		apex := []string{"a.test.", "A.Test.", "org."}[r.IntN(3)]
 		sets := loaded(t, r, apex, 1+r.IntN(500))
-		one, many := storetest.Open(t), storetest.Open(t)
+		one := storetest.Open(t)
+		many := storetest.Open(t)
 		for _, s := range [2]*storetest.Store{one, many} {
 			s.LoadText("$ORIGIN zz.test.\n@ 60 SOA ns h 1 1 1 1 1\n@ 60 NS ns\n") // sorts after the load in the tree
 		}
@@ -77,7 +78,8 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 			r.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
 		}
 		for _, part := range parts {
-			adds, load := []record.Op(nil), record.Op{Kind: record.OpLoadSets, Owner: name(apex), Load: id}
+			adds := []record.Op(nil)
+			load := record.Op{Kind: record.OpLoadSets, Owner: name(apex), Load: id}
 			for _, set := range part {
 				adds = append(adds,
 					record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
@@ -87,7 +89,8 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 				}
 				load.Data = append(load.Data, d)
 			}
-			a, b := one.Apply(record.Change{Ops: adds})[0], many.Apply(record.Change{Ops: []record.Op{load}})[0]
+			a := one.Apply(record.Change{Ops: adds})[0]
+			b := many.Apply(record.Change{Ops: []record.Op{load}})[0]
 			if a.Status != b.Status || a.Reason != b.Reason {
 				t.Fatalf("seed %d: one by one %+v, together %+v", seed, a, b)
 			}
@@ -97,7 +100,8 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 		if a.Status != b.Status || a.Reason != b.Reason {
 			t.Fatalf("seed %d: one by one %+v, together %+v", seed, a, b)
 		}
-		va, vb := one.View(), many.View()
+		va := one.View()
+		vb := many.View()
 		if err := checkIndex(vb); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -111,8 +115,10 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 
 // After an OpLoadSets with any data, the store is consistent.
 func TestDamagedLoadSets(t *testing.T) {
-	s, r := storetest.Open(t), rand.New(rand.NewPCG(5, 6))
-	apex, id := name("a.test."), record.LoadID{1}
+	s := storetest.Open(t)
+	r := rand.New(rand.NewPCG(5, 6))
+	apex := name("a.test.")
+	id := record.LoadID{1}
 	s.Must(record.Op{Kind: record.OpLoadBegin, Owner: apex, Load: id})
 	refused := 0
 	for i := range 600 {

@@ -79,7 +79,8 @@ func (m *Machine) Apply(batch []Entry, at *file.Meta, index *names.Indexer) (res
 // applyBatch runs a batch until it succeeds. If a change panics, possibly while writing the tree, or
 // a zone lacks signatures, it starts again from the previous root without that change.
 func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
-	root, entries := m.tree.Freeze(), m.tree.Entries
+	root := m.tree.Freeze()
+	entries := m.tree.Entries
 	var excluded exclusions
 	for {
 		b := m.scratch.reset(&m.machineState, at, excluded)

@@ -116,7 +116,7 @@ func TestPanicRefusesOneOp(t *testing.T) {
 	for i := range c.Ops {
 		got := res.ForOp(i, &c.Ops[i])
 		bomb := i%2 == 1
-		if bomb != (got.Status == record.Refused && strings.Contains(got.Reason, "boom")) || !bomb && got.Status != record.OK {
+		if bomb != (got.Status == record.Refused && strings.Contains(got.Reason, "boom")) || (!bomb && got.Status != record.OK) {
 			t.Errorf("op %d: %+v", i, got)
 		}
 	}

@@ -20,9 +20,11 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 	if len(p.Data) != 1 || len(p.Data[0]) != 8 {
 		return refuse(record.ReasonUnknownPre, p.Kind)
 	}
-	index, scope := binary.BigEndian.Uint64(p.Data[0]), scopeOf(pr.ch.ops, z.apex)
+	index := binary.BigEndian.Uint64(p.Data[0])
+	scope := scopeOf(pr.ch.ops, z.apex)
 	scope.ignoresSerial = pr.level >= record.UndoLevel
-	serial, budget := z.serial, maxUnchangedDiffs
+	serial := z.serial
+	budget := maxUnchangedDiffs
 	for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
 		prefix := layout.AppendID(nil, space, z.id)
 		var c tree.Cursor

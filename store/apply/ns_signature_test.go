@@ -19,7 +19,8 @@ func TestSignaturesCoveringNS(t *testing.T) {
 	soa := func(serial string) string {
 		return apex + " 300 SOA ns.example.org. admin.example.org. " + serial + " 1 1 1 1"
 	}
-	first, second := sig("NS", "AAAA"), sig("NS", "BBBB")
+	first := sig("NS", "AAAA")
+	second := sig("NS", "BBBB")
 	add := func(lines ...string) []record.Op { return storetest.Add(t, lines...) }
 	replace := func(line string) []record.Op {
 		return []record.Op{storetest.Op(t, record.OpReplaceRRset, line)}

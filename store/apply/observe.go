@@ -26,11 +26,14 @@ func (ot *observationTable) observe(op *record.Op) error {
 	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) != 3 {
 		return refuse(record.ReasonBadObserve, op.Kind)
 	}
-	subject, was, is := record.Subject(op.Data[0]), op.Data[1], op.Data[2]
+	subject := record.Subject(op.Data[0])
+	was := op.Data[1]
+	is := op.Data[2]
 	_, _, target, err := subject.Split()
 	if ot.level >= record.AliasAudiencesLevel {
 		if alias, _, ok := subject.Alias(); ok {
-			target, err = alias, nil
+			target = alias
+			err = nil
 		}
 	}
 	if err != nil {
@@ -39,7 +42,7 @@ func (ot *observationTable) observe(op *record.Op) error {
 	if len(is) > 0 {
 		o, err := record.DecodeObservation(is)
 		denied := ot.level >= record.AliasAudiencesLevel && o.State == record.Down // the audience may not query the target
-		if err != nil || (o.State == 0) != (target != "") && !(denied && target != "") {
+		if err != nil || ((o.State == 0) != (target != "") && !(denied && target != "")) {
 			return refuse(record.ReasonBadObservation, subject, err)
 		}
 	}

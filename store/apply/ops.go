@@ -43,10 +43,11 @@ func (ro *recordOps) addTo(tg target) error {
 		return err
 	}
 	if tg.t == record.TypeRRSIG {
-		tg.z.external.arrived = tg.z.external.arrived || !tg.lenient && !tg.transferred
+		tg.z.external.arrived = tg.z.external.arrived || (!tg.lenient && !tg.transferred)
 		for t, sigs := range byCovered(tg.data) {
 			sig := tg
-			sig.t, sig.data = t, nil
+			sig.t = t
+			sig.data = nil
 			if err := ro.rrsets.write(sig, nil, sigs, true); err != nil {
 				return err
 			}
@@ -71,7 +72,8 @@ func (ro *recordOps) addTo(tg target) error {
 func byCovered(sigs [][]byte) iter.Seq2[record.Type, [][]byte] {
 	return func(yield func(record.Type, [][]byte) bool) {
 		for i := 0; i < len(sigs); {
-			t, first := record.Covered(sigs[i]), i
+			t := record.Covered(sigs[i])
+			first := i
 			for i++; i < len(sigs) && record.Covered(sigs[i]) == t; i++ {
 			}
 			if !yield(t, sigs[first:i]) {
@@ -211,7 +213,7 @@ func (ro *recordOps) removeName(op *record.Op) error {
 	found := false
 	for _, key := range ro.rrsets.keysAt(tg.z, tg.name) {
 		_, _, t, _ := layout.SplitSet(key)
-		if tg.z.isApex(tg.name) && (t == record.TypeSOA || t == record.TypeNS) || ro.keptByRemoveName(tg.z, tg.name, t) {
+		if (tg.z.isApex(tg.name) && (t == record.TypeSOA || t == record.TypeNS)) || ro.keptByRemoveName(tg.z, tg.name, t) {
 			continue
 		}
 		found = true

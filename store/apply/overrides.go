@@ -41,7 +41,7 @@ func (ch *changeState) overrides(kind record.Override) bool { return ch.overridd
 
 // enforces reports whether the checks of a protection must run.
 func (ch *changeState) enforces(kind record.Override) bool {
-	return !ch.overrides(kind) || ch.violations != nil && !ch.maintenance
+	return !ch.overrides(kind) || (ch.violations != nil && !ch.maintenance)
 }
 
 // violate returns the refusal for a violation, or nil if the change overrides it.

@@ -34,11 +34,12 @@ type attributeRules struct {
 func (ar *attributeRules) writeWithOwnership(op *record.Op, write func(*record.Op) error) error {
 	w := &ar.ch.writer
 	if op.Kind == record.OpReplaceRRset {
-		ar.ch.replacedName, ar.ch.replacedType = op.Owner, op.Type
+		ar.ch.replacedName = op.Owner
+		ar.ch.replacedType = op.Type
 	}
 	// An undo states the owners itself (OpAttributes), and a new TTL takes over no record.
 	setsTTL := ar.level >= ownedValueLevel && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
-	if (ar.ch.restoring && w.Lease == 0 || setsTTL) && !w.Limited {
+	if ((ar.ch.restoring && w.Lease == 0) || setsTTL) && !w.Limited {
 		return write(op)
 	}
 	isUnowned := *w == (record.Writer{}) && !ar.attributes.mayHaveOwnership(op)
@@ -102,7 +103,8 @@ func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.C
 // assignOwnership gives the records of an applied op the owner and the lease of the writer.
 func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.Claims) error {
 	w := &ar.ch.writer
-	lease, start := int64(w.LeaseOf(s.t)), ar.ch.leaseStart()
+	lease := int64(w.LeaseOf(s.t))
+	start := ar.ch.leaseStart()
 	disabled := ar.attributes.disabledRecords(s)
 	written, _ := ar.rrsets.recordsIn(s.z.id, s)
 	if op.Kind == record.OpNote {
@@ -113,7 +115,7 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 		written = slices.DeleteFunc(written, func(d []byte) bool { return !record.HasRData(s.t, given, d) })
 	}
 	// Input lines replace an RRset by a SET for its first record and an ADD for each other one.
-	keepsLeases := w.Reassign || op.Kind != record.OpAdd || op.Type == ar.ch.replacedType && op.Owner.Equal(ar.ch.replacedName)
+	keepsLeases := w.Reassign || op.Kind != record.OpAdd || (op.Type == ar.ch.replacedType && op.Owner.Equal(ar.ch.replacedName))
 	list := slices.Clone(old)
 	if len(written) > 0 && !slices.ContainsFunc(written, func(d []byte) bool { return !old.Of(s.t, d).Excludes(w.ID) }) &&
 		!ar.ch.overrides(record.OverrideOwners) && ar.ch.warning == nil && op.Kind != record.OpNote {
@@ -133,7 +135,7 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 		}
 		enables := record.HasRData(s.t, disabled, d)
 		staysAutomatic := enables && ar.ch.enablesDisabled && op.Kind == record.OpAdd && c.Owner == record.OwnerReverse
-		if !foreign && !staysAutomatic || w.Reassign {
+		if (!foreign && !staysAutomatic) || w.Reassign {
 			c.Owner = w.ID
 		}
 		c.RData = d // its case may have changed

@@ -60,7 +60,8 @@ func ownedRecords(t *testing.T, s *storetest.Store) map[string]ownedRecord {
 			leases[fmt.Sprint(set.Name, set.Type)] = first
 		}
 	}
-	indexed, count := map[string]int64{}, 0
+	indexed := map[string]int64{}
+	count := 0
 	for l := range v.Leases(math.MaxInt64) {
 		indexed[fmt.Sprint(l.Name, l.Type)] = l.Expires
 		count++
@@ -108,7 +109,8 @@ func loadOps(t *testing.T, id byte, lines ...string) []record.Op {
 	for _, line := range append([]string{"@ 300 SOA ns1.example.org. admin.example.org. 1 1 1 1 1", "@ 300 NS ns1.example.org."},
 		lines...) {
 		op := ownerOps(t, "add "+line)[0]
-		op.Kind, op.Load = record.OpLoadAdd, load
+		op.Kind = record.OpLoadAdd
+		op.Load = load
 		ops = append(ops, op)
 	}
 	return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(ownedApex), Load: load})
@@ -128,7 +130,8 @@ func serialOfOwned(s *storetest.Store) uint32 {
 }
 
 func TestRecordsBelongToTheirOwners(t *testing.T) {
-	git, k8s := record.Writer{ID: "git"}, record.Writer{ID: "key:k8s", Limited: true}
+	git := record.Writer{ID: "git"}
+	k8s := record.Writer{ID: "key:k8s", Limited: true}
 	leased := record.Writer{Lease: 50, KeyLease: 70, Start: 2000}
 	const ofGit, ofK8s, lease = "g A 192.0.2.1", "k A 192.0.2.2", "l A 192.0.2.3"
 	for _, tt := range []struct {
@@ -279,7 +282,7 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 				tt.ops = ownerOps(t, tt.steps)
 			}
 			res := applyAs(s, tt.writer, tt.ops)
-			if res.Status != tt.status || res.Cause != tt.cause || res.Cause != 0 && res.Reason == "" {
+			if res.Status != tt.status || res.Cause != tt.cause || (res.Cause != 0 && res.Reason == "") {
 				t.Errorf("got %v, cause %d (%s), want %v, cause %d", res.Status, res.Cause, res.Reason, tt.status, tt.cause)
 			}
 			if got := ownedRecords(t, s); !maps.Equal(got, want) {
@@ -352,7 +355,7 @@ func TestGuardedNamesKeepAPermanentRecord(t *testing.T) {
 		{leased, ownerOps(t, "replace g 60 AAAA 2001:db8::2"), record.OK}, // it has no permanent record to lose
 	} {
 		res := applyAs(s, step.writer, step.ops)
-		if res.Status != step.status || res.Status == record.Refused && res.Cause != record.CauseGuard {
+		if res.Status != step.status || (res.Status == record.Refused && res.Cause != record.CauseGuard) {
 			t.Errorf("%v: got %v (%s), want %v", step.ops, res.Status, res.Reason, step.status)
 		}
 	}
@@ -409,7 +412,8 @@ func TestLimitedWritersRespectDisabledRecords(t *testing.T) {
 	k8s := record.Writer{ID: "key:k8s", Limited: true}
 	disable := func(line string) record.Op {
 		op := ownerOps(t, "add "+line)[0]
-		op.Kind, op.Data = record.OpNote, [][]byte{nil, op.Data[0]}
+		op.Kind = record.OpNote
+		op.Data = [][]byte{nil, op.Data[0]}
 		return op
 	}
 	s.Must(disable("off 60 A 192.0.2.1"))
@@ -492,16 +496,20 @@ func TestOwnershipAgainstModel(t *testing.T) {
 					pick("add "+line(), "add "+line(), "replace "+line(), "remove "+line(), "clear "+l[0]+" "+l[2], "clear "+l[0]))
 			}
 			c := record.Change{Ops: ownerOps(t, strings.Join(steps, ";"))}
-			expiring, isLoad := "", false
+			expiring := ""
+			isLoad := false
 			switch n := rng.IntN(20); {
 			case n < 4:
-				w.Lease, w.Start = uint32(1+rng.IntN(40)), now
+				w.Lease = uint32(1 + rng.IntN(40))
+				w.Start = now
 			case n < 7:
 				l := strings.Fields(line())
-				expiring, w = l[0]+" "+l[2]+" ", record.Writer{}
+				expiring = l[0] + " " + l[2] + " "
+				w = record.Writer{}
 				c.Ops = ownerOps(t, fmt.Sprint("expire ", expiring, now))
 			case n < 9:
-				w, c.Each = record.Writer{}, true
+				w = record.Writer{}
+				c.Each = true
 			case n == 9:
 				for j := range c.Ops {
 					if c.Ops[j].Kind <= record.OpRemoveRRset {
@@ -509,10 +517,12 @@ func TestOwnershipAgainstModel(t *testing.T) {
 					}
 				}
 			case n == 10 && !signed:
-				c.Ops, isLoad = loadOps(t, byte(i), line(), line()), true
+				c.Ops = loadOps(t, byte(i), line(), line())
+				isLoad = true
 			}
 			c.SetWriter(w)
-			before, serial := ownedRecords(t, s), serialOfOwned(s)
+			before := ownedRecords(t, s)
+			serial := serialOfOwned(s)
 			res := s.Apply(c)[0]
 			after := ownedRecords(t, s)
 			outcomes[fmt.Sprint(res.Status, res.Cause)]++
@@ -540,7 +550,7 @@ func TestOwnershipAgainstModel(t *testing.T) {
 			// Others may change the case.
 			onlyAdds := !slices.ContainsFunc(steps, func(s string) bool { return !strings.HasPrefix(s, "add") })
 			moved := serialOfOwned(s) != serial
-			if !sameRecords && !moved || sameRecords && moved && onlyAdds && !isLoad && len(steps) == 1 {
+			if (!sameRecords && !moved) || (sameRecords && moved && onlyAdds && !isLoad && len(steps) == 1) {
 				fail("the serial follows the records", "")
 			}
 			if res.Status == record.Refused && !maps.Equal(before, after) {

@@ -70,7 +70,7 @@ func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 			soa, _ := record.ParseSOA(names.SetIn(pr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
 			want[0] = record.WithSerial(want[0], soa.Serial)
 		}
-		if data, ttl := pr.readRRset(z, name, p.Type); !sameRData(p.Type, data, want) || withTTL && ttl != p.Serial {
+		if data, ttl := pr.readRRset(z, name, p.Type); !sameRData(p.Type, data, want) || (withTTL && ttl != p.Serial) {
 			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
 		}
 	case record.PreRRsetDigest:
@@ -208,7 +208,8 @@ func changesOnlySerial(d *journal.Diff) bool {
 	if len(d.Removed) != 1 || len(d.Added) != 1 {
 		return false
 	}
-	a, b := &d.Removed[0], &d.Added[0]
+	a := &d.Removed[0]
+	b := &d.Added[0]
 	return a.Type == record.TypeSOA && b.Type == record.TypeSOA && a.TTL == b.TTL && len(a.Data) == 1 && len(b.Data) == 1 &&
 		string(record.WithSerial(a.Data[0], 0)) == string(record.WithSerial(b.Data[0], 0))
 }

@@ -143,7 +143,8 @@ func (r *Preview) Different() (out []ZoneDiff) {
 // diffZone returns the difference between a zone in the view and in the preview, and its size in
 // bytes.
 func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int, differs bool) {
-	before, after := r.base, r.m.tree.Root
+	before := r.base
+	after := r.m.tree.Root
 	previous, had := codec.ReadZone(before, apexKey)
 	current, has := codec.ReadZone(after, apexKey)
 	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
@@ -153,10 +154,12 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	if sameRecords && len(w.Attributes) == 0 {
 		return out, 0, false
 	}
-	w.By, w.Attribution = r.m.scratch.ch.by.text, r.m.scratch.ch.by.fields
+	w.By = r.m.scratch.ch.by.text
+	w.Attribution = r.m.scratch.ch.by.fields
 	out.Zone = current.Apex
 	if !has {
-		out.Zone, w.To = previous.Apex, previous.Serial
+		out.Zone = previous.Apex
+		w.To = previous.Serial
 	}
 	switch {
 	case sameRecords:
@@ -186,7 +189,8 @@ var errStop = errors.New("comparison stopped")
 // The cost depends on the writes of the changes.
 func (r *Preview) diffContent(id uint32, apexKey []byte, maxBytes int, w *journal.Writer) bool {
 	soa := layout.AppendSet(nil, layout.RRset, id, apexKey, record.TypeSOA)
-	before, after := r.base, r.m.tree.Root
+	before := r.base
+	after := r.m.tree.Root
 	w.AddRRset(soa, names.SetIn(before, id, apexKey, record.TypeSOA), names.SetIn(after, id, apexKey, record.TypeSOA), true, true)
 	err := tree.Diff(before, after, func(key, old, val []byte, had, has bool) error {
 		if !layout.HoldsSet(key[0]) || string(key[1:layout.IDLen]) != string(soa[1:layout.IDLen]) || string(key) == string(soa) {
@@ -231,7 +235,7 @@ func (r *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
 	after := r.m.tree.Root
 	previous, _ := codec.ReadZone(r.base, apex.Key())
 	current, exists := codec.ReadZone(after, apex.Key())
-	if !exists || previous.ID == current.ID && previous.Serial == current.Serial {
+	if !exists || (previous.ID == current.ID && previous.Serial == current.Serial) {
 		return z, false
 	}
 	z.Zone = record.Zone{ID: current.ID, Apex: current.Apex, Serial: current.Serial}

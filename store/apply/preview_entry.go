@@ -66,7 +66,8 @@ func (z *PreviewedZone) Digest(ops []record.Op) ([]byte, error) {
 		return nil, nil // the setting was checked, so there is none
 	}
 	b := z.fork
-	root, entries := b.tree.Freeze(), b.tree.Entries
+	root := b.tree.Freeze()
+	entries := b.tree.Entries
 	defer func() { b.tree.Back(root, entries); b.zoneSettings.valid = false }()
 	c := record.Change{
 		By:  record.SignedBy,
@@ -105,7 +106,7 @@ func MayStartSigning(change []byte) bool {
 }
 
 func mayStartSigning(op record.Op) bool {
-	return op.Kind == record.OpZoneUndelete || op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC
+	return op.Kind == record.OpZoneUndelete || (op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC)
 }
 
 // PreviewEntry returns the effect of a change on signed zones after the changes so far, like
@@ -135,7 +136,8 @@ func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*sig
 		fork.requests.seq = m.requests.seq // only read
 		p := &signingScope{zones: make(map[string]*touchedZone)}
 		b := m.previewing.reset(fork, at, excluded)
-		b.signed.isPreview, b.signed.scope = true, p
+		b.signed.isPreview = true
+		b.signed.scope = p
 		_, err := b.run([]Entry{entry}, at.Index)
 		b.ch.reset()
 		p.signedChanged = b.signed.changed

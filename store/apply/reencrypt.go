@@ -26,7 +26,8 @@ func (co *ciphertextOps) reencrypt(op *record.Op) error {
 	if op.Zone != "" || op.Flags != 0 || !hasCiphertexts {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
-	old, next := op.Data[0], op.Data[1]
+	old := op.Data[0]
+	next := op.Data[1]
 	swap := func(ciphertext []byte) {
 		if bytes.Equal(ciphertext, old) {
 			copy(ciphertext, next)

@@ -13,7 +13,8 @@ func TestReencryptionComparesAndFollowsTheKey(t *testing.T) {
 	swap := func(old, next string) record.Op {
 		return (&slots.Sealed{Zone: apex, Ciphertext: []byte(old)}).ReplaceOp([]byte(next))
 	}
-	remove, undelete := record.Op{Kind: record.OpZoneDelete, Owner: apex}, record.Op{Kind: record.OpZoneUndelete, Owner: apex}
+	remove := record.Op{Kind: record.OpZoneDelete, Owner: apex}
+	undelete := record.Op{Kind: record.OpZoneUndelete, Owner: apex}
 	type changes [][]record.Op
 	for _, tt := range []struct {
 		rule    string

@@ -84,7 +84,7 @@ func (lw *releasedLimitedWriter) narrow(s rrsetRef, op *record.Op) (ops []record
 	if op.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil, true
 	}
-	adds := op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset && len(op.Data) > 0
+	adds := op.Kind == record.OpAdd || (op.Kind == record.OpReplaceRRset && len(op.Data) > 0)
 	hidesNames := adds && (s.t == record.TypeNS || s.t == record.TypeDNAME)
 	if !lw.hasForeignRecords(s, hidesNames, adds && !s.t.IsKey()) {
 		return []record.Op{*op}, false

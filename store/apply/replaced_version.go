@@ -68,7 +68,11 @@ func (db *diffBuilder) retainModified(z *zoneState, writes []undo) {
 		db.ch.displaces = true
 	}
 	if !hasDiff {
-		d.Removed, d.Added, d.Attributes, d.Start, d.Like = d.Removed[:0], d.Added[:0], nil, true, 0
+		d.Removed = d.Removed[:0]
+		d.Added = d.Added[:0]
+		d.Attributes = nil
+		d.Start = true
+		d.Like = 0
 	}
 	if !isRetained && !atPrimary {
 		db.previousLost(hasDiff)
@@ -140,7 +144,8 @@ func (db *diffBuilder) previousLost(hasDiff bool) {
 	case db.level < record.RetainReplacedLevel:
 		db.retained.reportLoss()
 	case !hasDiff || len(db.diff.Removed) > record.MaxValidatedChange:
-		db.ch.contentLost, db.ch.irreversible = true, true
+		db.ch.contentLost = true
+		db.ch.irreversible = true
 	}
 }
 

@@ -20,7 +20,7 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 	// A limited writer may not, since it could take over the records of others.
 	setsOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0 && !ar.ch.writer.Limited
 	hasValidType := op.Type == 0 || !op.Type.Meta() || op.Type.Local() // 0 selects a retained version
-	if !ar.ch.restoring && !setsOnlyOwnership || op.Flags != 0 || !hasValidType {
+	if (!ar.ch.restoring && !setsOnlyOwnership) || op.Flags != 0 || !hasValidType {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
 	s, err := ar.ch.resolveSet(op)
@@ -55,9 +55,11 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 func (ar *attributeRules) setOwnership(s rrsetRef, ownerships record.Claims) error {
 	current := ar.attributes.readOwnership(s)
 	served, _ := ar.rrsets.recordsIn(s.z.id, s)
-	disabled, list := ar.attributes.disabledRecords(s), slices.Clone(current)
+	disabled := ar.attributes.disabledRecords(s)
+	list := slices.Clone(current)
 	for _, c := range ownerships {
-		previous, isServed := current.Of(s.t, c.RData), record.HasRData(s.t, served, c.RData)
+		previous := current.Of(s.t, c.RData)
+		isServed := record.HasRData(s.t, served, c.RData)
 		leasesPermanent := c.Expires != 0 && previous.Expires == 0 && isServed
 		if !isServed && !record.HasRData(s.t, disabled, c.RData) {
 			continue
@@ -94,7 +96,7 @@ func (ar *attributeRules) restoreAttributes(s rrsetRef, a *record.Attributes, ke
 	for _, c := range a.Claims {
 		kept = kept.With(s.t, c.Restored(current.Of(s.t, c.RData)))
 	}
-	if err := ar.attributes.writeOwnership(s, current, kept); err != nil || a.Note.Empty() && ar.attributes.idOf(s.z) == 0 {
+	if err := ar.attributes.writeOwnership(s, current, kept); err != nil || (a.Note.Empty() && ar.attributes.idOf(s.z) == 0) {
 		return err
 	}
 	id, err := ar.attributes.ensureID(s.z)
@@ -112,7 +114,8 @@ func (ar *attributeRules) returnAttributes(z *zoneState, serial uint32) error {
 	if at < 0 {
 		return refuse(record.ReasonNoVersion, z.apex, serial)
 	}
-	k, root := &versions[at], ar.tree.Freeze()
+	k := &versions[at]
+	root := ar.tree.Freeze()
 	from, to := journal.AttributeSource{Root: root, ID: ar.attributes.idOf(z)}, journal.AttributeSource{Root: root, ID: k.NotesID()}
 	for _, key := range journal.DifferingAttributes(from, to) {
 		_, name, t, _ := layout.SplitSet(key)

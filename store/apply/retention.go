@@ -75,8 +75,12 @@ func (rv *retainedVersions) reportLoss() {
 // limits. If the version itself exceeds them, it is dropped. Call savepoint before, unless nothing
 // can fail any more.
 func (rv *retainedVersions) retain(apexKey []byte, k codec.Retained) (fits bool) {
-	bounds, maxBytes := rv.bounds(), rv.capacity()
-	k.Index, k.Time, k.By, k.Attribution = rv.index, rv.time, rv.ch.by.text, rv.ch.by.fields
+	bounds := rv.bounds()
+	maxBytes := rv.capacity()
+	k.Index = rv.index
+	k.Time = rv.time
+	k.By = rv.ch.by.text
+	k.Attribution = rv.ch.by.fields
 	if rv.level >= record.RetainReplacedLevel { // otherwise the next entry may drop it
 		maxBytes -= min(maxBytes, uint64(versionOverhead+len(k.Settings)))
 	}
@@ -193,7 +197,7 @@ func (rv *retainedVersions) expire() {
 	bounds := rv.bounds()
 	for range maxExpired {
 		apexKey, k, ok := rv.oldest()
-		if !ok || rv.time-k.Time < int64(bounds.Age)*1e9 && rv.total().Bytes <= bounds.Octets {
+		if !ok || (rv.time-k.Time < int64(bounds.Age)*1e9 && rv.total().Bytes <= bounds.Octets) {
 			return
 		}
 		rv.drop(apexKey, &k)

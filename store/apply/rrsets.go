@@ -26,7 +26,8 @@ type rrsetStore struct {
 // find returns an RRset. If it does not exist, it may return only signatures, as an orphan.
 // The Set is valid until the next write.
 func (rs *rrsetStore) find(z *zoneState, name []byte, t record.Type) (set record.Set, had, orphan bool) {
-	rs.setData, rs.setSigs = rs.setData[:0], rs.setSigs[:0]
+	rs.setData = rs.setData[:0]
+	rs.setSigs = rs.setSigs[:0]
 	rs.key = layout.AppendSet(rs.key[:0], layout.Of(t), z.id, name, t)
 	if val, ok := rs.tree.Get(rs.key); ok {
 		return val, true, false
@@ -41,7 +42,8 @@ func (rs *rrsetStore) findForWrite(tg *target) (set record.Set, had, orphan bool
 	if layout.Of(tg.t) != layout.RRset {
 		return rs.find(tg.z, tg.name, tg.t)
 	}
-	rs.setData, rs.setSigs = rs.setData[:0], rs.setSigs[:0]
+	rs.setData = rs.setData[:0]
+	rs.setSigs = rs.setSigs[:0]
 	if tg.neighbors == nil {
 		tg.neighbors = rs.findNeighbors(tg.z, tg.name, tg.t)
 	}
@@ -63,7 +65,8 @@ func (rs *rrsetStore) hasOrphanSignatures(z *zoneState) bool {
 
 // unpack copies a set to setData and setSigs.
 func (rs *rrsetStore) unpack(set record.Set) {
-	rs.setData, rs.setSigs = rs.setData[:0], rs.setSigs[:0]
+	rs.setData = rs.setData[:0]
+	rs.setSigs = rs.setSigs[:0]
 	it := set.Data()
 	for it.Next() {
 		rs.setData = append(rs.setData, it.RData())
@@ -153,7 +156,7 @@ func (rs *rrsetStore) isGenerated(s rrsetRef) bool {
 
 // excludedBySource reports whether RRsets of a type cannot exist next to a POOL or an ALIAS.
 func (rs *rrsetStore) excludedBySource(t record.Type) bool {
-	return t.Address() || t == record.TypeCNAME || t == record.TypeNoAddress && rs.level >= noAddressLevel
+	return t.Address() || t == record.TypeCNAME || (t == record.TypeNoAddress && rs.level >= noAddressLevel)
 }
 
 // write adds records and signatures to an RRset if merge is set. Otherwise it replaces the
@@ -179,7 +182,8 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
 		if had && !sameRData(tg.t, rs.setData, data) { // the case of names does not affect signatures
 			rs.setSigs = rs.setSigs[:0] // they are for other data
 		}
-		rs.setData, before = rs.setData[:0], -1
+		rs.setData = rs.setData[:0]
+		before = -1
 	}
 	rs.setData, rs.setSigs = union(tg.t, rs.setData, data), union(record.TypeRRSIG, rs.setSigs, sigs)
 	if had && len(rs.setData)+len(rs.setSigs) == before && set.TTL == old.TTL() {
@@ -202,7 +206,8 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
 	if err := checkSize(tg.owner, tg.t, rs.setData, rs.setSigs, tg.lenient); err != nil {
 		return err
 	}
-	set.Data, set.Sigs = rs.setData, rs.setSigs
+	set.Data = rs.setData
+	set.Sigs = rs.setSigs
 	// The signatures arrive later in the entry, and the RRset must still fit in a message then.
 	if rs.counters.Signed > 0 && !tg.z.isLoad() && !rs.ch.signing && rs.clusterSigns(tg.z.apexKey) {
 		if err := checkSize(tg.owner, tg.t, set.Data, [][]byte{signaturePlaceholder}, tg.lenient); err != nil {

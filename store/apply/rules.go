@@ -28,14 +28,15 @@ func checkSize(owner record.Name, t record.Type, data, sigs [][]byte, lenient bo
 	if n := max(len(data), len(sigs)); n > MaxSetRecords && (!lenient || n > record.MaxRecords) {
 		return refuse(record.ReasonSetRecords, owner, t, n, MaxSetRecords)
 	}
-	size, message := len(owner)+16, messageBase
+	size := len(owner) + 16
+	message := messageBase
 	for _, list := range [2][][]byte{data, sigs} {
 		for _, d := range list {
 			size += 2 + len(d)
 			message += messageRecord + len(d)
 		}
 	}
-	if size > record.MaxSet || !lenient && message > maxMessage {
+	if size > record.MaxSet || (!lenient && message > maxMessage) {
 		return refuse(record.ReasonSetSize, owner, t, message)
 	}
 	return nil
@@ -97,7 +98,11 @@ func (rs *rrsetStore) findNeighbors(z *zoneState, name []byte, t record.Type) *n
 // checkNeighbors refuses an RRset that conflicts with others, according to the rules for CNAME (RFC
 // 1034, section 3.6.2; RFC 2181, section 10.1) and DNAME (RFC 6672, sections 2.3 and 2.4).
 func (rs *rrsetStore) checkNeighbors(tg *target) error {
-	z, owner, name, t, n := tg.z, tg.owner, tg.name, tg.t, tg.neighbors
+	z := tg.z
+	owner := tg.owner
+	name := tg.name
+	t := tg.t
+	n := tg.neighbors
 	if t == record.TypeNSEC || t == record.TypeNSEC3 {
 		return nil // allowed next to a CNAME (RFC 4034, section 4)
 	}

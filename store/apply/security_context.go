@@ -64,7 +64,8 @@ func (ct *contextTable) store(op *record.Op) error {
 
 // makeRoomForContext drops expired contexts. If c would exceed a limit, it also drops the oldest one.
 func (ct *contextTable) makeRoomForContext(c *record.SecurityContext) error {
-	all, own := []byte{layout.Context, layout.ContextByTime}, layout.PrincipalContexts(c)
+	all := []byte{layout.Context, layout.ContextByTime}
+	own := layout.PrincipalContexts(c)
 	for range maxDroppedContexts {
 		oldest, exists := ct.oldestContext(all)
 		if !exists || !ct.hasOldToken(&oldest, record.MaxContextLifetime) {

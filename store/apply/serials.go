@@ -20,7 +20,8 @@ type serialAssigner struct {
 // policy of the zone. It applies a pending serial jump, unless the given serial is signed:
 // validators would reject another one.
 func (sa *serialAssigner) next(apexKey []byte, last, given uint32, signed bool) uint32 {
-	jump, later := sa.needsJump(apexKey), record.SerialLess(last, given)
+	jump := sa.needsJump(apexKey)
+	later := record.SerialLess(last, given)
 	if !jump && later {
 		return given
 	}

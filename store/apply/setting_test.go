@@ -20,7 +20,8 @@ func settingIs(value ...[]byte) []record.Precondition {
 }
 
 func TestSettings(t *testing.T) {
-	a, b := []byte("a"), []byte("b")
+	a := []byte("a")
+	b := []byte("b")
 	runOps(t, []opsRow{
 		{rule: "a first value", ops: []record.Op{set(a)}, status: record.OK},
 		{rule: "another value", before: []record.Op{set(a)}, ops: []record.Op{set(b)}, status: record.OK},

@@ -39,7 +39,9 @@ func (tx *transaction) zoneSettingValue(apexKey []byte, n record.ZoneSetting) []
 func (tx *transaction) loadSettings(apexKey []byte) {
 	s := &tx.zoneSettings
 	clear(s.list)
-	s.valid, s.version, s.apexKey = true, tx.settingsVersion.All, append(s.apexKey[:0], apexKey...)
+	s.valid = true
+	s.version = tx.settingsVersion.All
+	s.apexKey = append(s.apexKey[:0], apexKey...)
 	tx.key = append(append(append(tx.key[:0], layout.ZoneSetting), apexKey...), 0)
 	s.list = appendSettings(s.list[:0], tx.tree.Root, tx.key)
 }

@@ -26,7 +26,8 @@ type signedZones struct {
 
 // startEntry forgets the zones of the previous entry.
 func (sz *signedZones) startEntry(unsignable unsignableZones) {
-	sz.changed, sz.unsignable = sz.changed[:0], unsignable
+	sz.changed = sz.changed[:0]
+	sz.unsignable = unsignable
 }
 
 // isActive reports whether any zone is signed, or was earlier in the entry.
@@ -46,7 +47,7 @@ func (sz *signedZones) hasClusterSignatures(apexKey []byte) bool {
 
 // isSignerSetting reports whether only the signer writes a setting.
 func isSignerSetting(n record.ZoneSetting) bool {
-	return n == record.ZoneSigning || n >= record.ZoneKey && n < record.ZoneKey+record.MaxZoneKeys
+	return n == record.ZoneSigning || (n >= record.ZoneKey && n < record.ZoneKey+record.MaxZoneKeys)
 }
 
 // ownKeys contains the DNSKEY rdata of the keys that the cluster has.
@@ -71,7 +72,7 @@ func (keys ownKeys) matches(t record.Type, rdata []byte) bool {
 // signsRRsets reports whether a change has ops that are only allowed in signing changes.
 func signsRRsets(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind == record.OpSign || op.Kind.ChangesRecords() && op.Flags&record.OpSigner != 0
+		return op.Kind == record.OpSign || (op.Kind.ChangesRecords() && op.Flags&record.OpSigner != 0)
 	})
 }
 

@@ -152,11 +152,13 @@ func TestOpsOnSignedZone(t *testing.T) {
 // last change does.
 func TestLoadSignedWhileOpen(t *testing.T) {
 	s := openSigned(t)
-	apex, load := name("example.org."), record.LoadID{9}
+	apex := name("example.org.")
+	load := record.LoadID{9}
 	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: load}}
 	for i := range 500 {
 		op := storetest.Add(t, fmt.Sprintf("h%d.example.org. 60 A 192.0.2.7", i))[0]
-		op.Kind, op.Load = record.OpLoadAdd, load
+		op.Kind = record.OpLoadAdd
+		op.Load = load
 		ops = append(ops, op)
 	}
 	v := s.View()
@@ -242,7 +244,8 @@ func TestLoadOfSignedZone(t *testing.T) {
 // not be renewed.
 func TestSignedLoadAfterSigningEnded(t *testing.T) {
 	s := openSigned(t)
-	apex, load := name("example.org."), record.LoadID{9}
+	apex := name("example.org.")
+	load := record.LoadID{9}
 	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: load}}
 	for i, t := range []record.Type{record.TypeSOA, record.TypeNS} {
 		ops = append(ops, record.Op{
@@ -388,7 +391,10 @@ func TestLoadOfSignedZoneWithPool(t *testing.T) {
 		for _, set := range sets {
 			for _, part := range []record.Op{{Type: set.Type, Data: set.Data}, {Type: record.TypeRRSIG, Data: set.Sigs}} {
 				if len(part.Data) > 0 {
-					part.Kind, part.Owner, part.TTL, part.Load = record.OpLoadAdd, set.Owner, set.TTL, load
+					part.Kind = record.OpLoadAdd
+					part.Owner = set.Owner
+					part.TTL = set.TTL
+					part.Load = load
 					ops = append(ops, part)
 				}
 			}

@@ -116,5 +116,5 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 
 // keptByRemoveName reports whether OpRemoveName keeps an RRset because it belongs to the signer.
 func (ro *recordOps) keptByRemoveName(z *zoneState, name []byte, t record.Type) bool {
-	return (t.IsSignerOutput() || z.isApex(name) && t.IsKey()) && !z.isLoad() && ro.clusterSigns(z.apexKey)
+	return (t.IsSignerOutput() || (z.isApex(name) && t.IsKey())) && !z.isLoad() && ro.clusterSigns(z.apexKey)
 }

@@ -49,9 +49,14 @@ type entryInfo struct {
 
 // open prepares tx for a batch after the position at, and keeps its buffers.
 func (tx *transaction) open(state *machineState, at *file.Meta) {
-	tx.tree, tx.counters, tx.settingsVersion = &state.tree, state.counters, &state.settings
-	tx.format, tx.level = at.Format, at.Level
-	tx.zoneSettings.valid, tx.sources, tx.noOwnership = false, sourcesUnknown, false
+	tx.tree = &state.tree
+	tx.counters = state.counters
+	tx.settingsVersion = &state.settings
+	tx.format = at.Format
+	tx.level = at.Level
+	tx.zoneSettings.valid = false
+	tx.sources = sourcesUnknown
+	tx.noOwnership = false
 }
 
 // begin sets the point to which rollback returns.

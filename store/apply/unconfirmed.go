@@ -108,13 +108,15 @@ func (cs *confirmationStore) unconfirmedZone(
 	if cs.ch.contentLost {
 		return out, false, refuse(record.ReasonTrialContent, z.apex)
 	}
-	was, is := userSettings(before, z.apexKey), userSettings(cs.tree.Root, z.apexKey)
+	was := userSettings(before, z.apexKey)
+	is := userSettings(cs.tree.Root, z.apexKey)
 	if had != has && allZones != "" {
 		isListing := func(s zoneSettingEntry) bool {
 			m, _ := record.DecodeMember(s.value)
 			return s.n == record.ZoneMember && m.Catalog == allZones
 		}
-		was, is = slices.DeleteFunc(was, isListing), slices.DeleteFunc(is, isListing)
+		was = slices.DeleteFunc(was, isListing)
+		is = slices.DeleteFunc(is, isListing)
 	}
 	switch {
 	case had && has:

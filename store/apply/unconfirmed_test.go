@@ -92,7 +92,7 @@ func TestUnconfirmedChanges(t *testing.T) {
 		res := s.Apply(record.Change{ID: record.RequestID{1, 2, 3, 4}, By: "user ann", Ops: append(tt.ops, confirm)})[0]
 		unconfirmed, open := unconfirmedIn(t, s)
 		if !strings.Contains(res.Reason, tt.says) || open != (tt.want.Zone != "") ||
-			res.Status == record.Refused && before != digest(s.Store) && open {
+			(res.Status == record.Refused && before != digest(s.Store) && open) {
 			t.Errorf("%s: %v, on trial: %v", tt.rule, res, open)
 		}
 		if !open {

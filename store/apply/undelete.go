@@ -33,7 +33,8 @@ func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
 			return
 		}
 		zo.retained.dropContent(z.id)
-		k.ID, k.Serial = z.previous.id, z.previous.serial
+		k.ID = z.previous.id
+		k.Serial = z.previous.serial
 	}
 	zo.restoreContent(k.ID)
 	deletion := zo.ch.stamp(&journal.Writer{From: k.Serial, To: k.Serial, Deleted: true})
@@ -58,7 +59,7 @@ func (zo *zoneOps) encodeSettings(apexKey []byte) (out []byte) {
 // serial. Call savepoint before.
 func (zo *zoneOps) restoreContent(id uint32) {
 	restores := func(space byte) bool {
-		return layout.HoldsSet(space) || space == layout.InView && zo.level >= record.CorrectedLevel
+		return layout.HoldsSet(space) || (space == layout.InView && zo.level >= record.CorrectedLevel)
 	}
 	for _, u := range slices.Backward(zo.undo.writes) {
 		switch {
@@ -97,7 +98,8 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 			return refuse(record.ReasonNoDeletedSerial, op.Owner, op.Serial())
 		}
 	}
-	k, newest := list[at], list[len(list)-1]
+	k := list[at]
+	newest := list[len(list)-1]
 	last, _, _ := zo.ch.lastSerial(apexKey)
 	zo.savepoint()
 	zo.retained.unlist(apexKey, &k)
@@ -120,7 +122,9 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 	z := zoneState{id: k.ID, apex: k.Apex, apexKey: apexKey, serial: k.Serial, signing: signingTransition{signedRoot: signedRoot}}
 	if k.ID != newest.ID {
 		// The journal is with the newest version, so an older one counts as new content.
-		z.origin, z.serial, z.restoredSerial = contentRestored, serial, k.Serial
+		z.origin = contentRestored
+		z.serial = serial
+		z.restoredSerial = k.Serial
 		z.previous = previousContent{id: newest.ID, serial: newest.Serial}
 	}
 	zo.ch.setZone(z)

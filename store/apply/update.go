@@ -22,7 +22,7 @@ func (ro *recordOps) addByUpdate(tg target) error {
 	}
 	n := ro.rrsets.findNeighbors(tg.z, tg.name, tg.t)
 	tg.neighbors = n
-	if tg.t == record.TypeCNAME && n.other || tg.t != record.TypeCNAME && n.cname {
+	if (tg.t == record.TypeCNAME && n.other) || (tg.t != record.TypeCNAME && n.cname) {
 		return nil
 	}
 	if tg.t == record.TypeCNAME || tg.t == record.TypeDNAME {

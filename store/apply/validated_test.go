@@ -56,7 +56,7 @@ func TestEnforcedZoneRequiresValidatedChanges(t *testing.T) {
 			s.Must(storetest.Add(t, dnskey)...)
 		}
 		s.Must(zoneSet(apex, record.ZoneValidation, tt.policy))
-		if res := s.Apply(tt.change)[0]; res.Status != tt.want || tt.want == record.Refused && res.Cause != record.CauseSetting {
+		if res := s.Apply(tt.change)[0]; res.Status != tt.want || (tt.want == record.Refused && res.Cause != record.CauseSetting) {
 			t.Errorf("%s: %v, cause %d (%s), want %v", tt.rule, res.Status, res.Cause, res.Reason, tt.want)
 		}
 	}

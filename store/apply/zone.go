@@ -102,7 +102,8 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 	if err := zo.guards.checkDeletion(z); err != nil {
 		return err
 	}
-	apexKey, apex := z.apexKey, z.apex
+	apexKey := z.apexKey
+	apex := z.apex
 	zo.catalogs.leave(apexKey)
 	zo.delegations.removeParentDS(apex, apexKey)
 	z = zo.ch.zoneAt(apexKey) // looking up other zones may have moved it
@@ -123,7 +124,8 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 	}
 	zo.tree.Delete(append(append(zo.key[:0], layout.Zone), z.apexKey...))
 	zo.tree.Put(append(append(zo.key[:0], layout.Tombstone), z.apexKey...), codec.AppendTombstone(zo.val[:0], z.serial, z.apex))
-	z.fate, z.effect.newVersion = zoneRemoved, true
+	z.fate = zoneRemoved
+	z.effect.newVersion = true
 	zo.ch.changed = true
 	zo.ch.removed++
 	return nil

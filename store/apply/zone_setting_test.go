@@ -25,7 +25,8 @@ func TestZoneSettings(t *testing.T) {
 		op := zoneSet(apex, record.ZoneNotify, value...)
 		return []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: op.Owner, Type: op.Type, Data: op.Data}}
 	}
-	a, b := zoneSet(apex, record.ZoneNotify, "a"), zoneSet("EXAMPLE.org.", record.ZoneNotify, "b")
+	a := zoneSet(apex, record.ZoneNotify, "a")
+	b := zoneSet("EXAMPLE.org.", record.ZoneNotify, "b")
 	none := zoneSet(apex, record.ZoneNotify)
 	elsewhere := zoneSet("example.net.", record.ZoneNotify, "a")
 	withFlags := a
@@ -87,7 +88,8 @@ func TestAttachedValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	last, index := uint64(0), uint64(0)
+	last := uint64(0)
+	index := uint64(0)
 	check := func(rule string, moves bool) {
 		t.Helper()
 		v := s.View()
@@ -184,7 +186,8 @@ func TestZoneSettingsFollowZone(t *testing.T) {
 		t.Errorf("a setting changed the serial to %d", z.Serial)
 	}
 	load := record.LoadID{9}
-	soa, ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. 3 1 1 1 1"), storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
+	soa := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. 3 1 1 1 1")
+	ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
 	soa.Load, ns.Load = load, load
 	s.Must(record.Op{Kind: record.OpLoadBegin, Owner: name("z.test."), Load: load}, soa, ns,
 		record.Op{Kind: record.OpLoadCommit, Load: load})

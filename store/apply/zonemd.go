@@ -40,7 +40,7 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 		return 0, false // the signer generates it
 	}
 	a, err := zonemd.ParseAlgorithm(string(setting))
-	if err != nil && !z.pending.has(updateDigest) || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
+	if (err != nil && !z.pending.has(updateDigest)) || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
 		return 0, false
 	}
 	if names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {

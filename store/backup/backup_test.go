@@ -41,7 +41,8 @@ func TestBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, want := f.Store.View(), s.View()
+	got := f.Store.View()
+	want := s.View()
 	if f.Header != wrote || got.Digest() != want.Digest() {
 		t.Errorf("%+v was read as %+v", wrote, f.Header)
 	}

@@ -184,18 +184,20 @@ func (w *walker) readMeta() (root, freelist uint64, err error) {
 			}
 			return 0, 0, err
 		}
-		le, b := binary.LittleEndian, m[pageHeader:]
+		le := binary.LittleEndian
+		b := m[pageHeader:]
 		sum := fnv.New64a()
 		sum.Write(b[:56])
 		size := le.Uint32(b[8:])
 		if le.Uint32(b) != magic || le.Uint32(b[4:]) != version || sum.Sum64() != le.Uint64(b[56:]) ||
-			at != 0 && int64(size) != at || size < minPage || size > maxPage || size&(size-1) != 0 {
+			(at != 0 && int64(size) != at) || size < minPage || size > maxPage || size&(size-1) != 0 {
 			continue
 		}
 		found++
 		if tx := le.Uint64(b[48:]); found == 1 || tx > w.TxID {
 			w.Info = Info{PageSize: int(size), Pages: le.Uint64(b[40:]), TxID: tx}
-			root, freelist = le.Uint64(b[16:]), le.Uint64(b[32:])
+			root = le.Uint64(b[16:])
+			freelist = le.Uint64(b[32:])
 		}
 	}
 	if found == 0 {
@@ -269,7 +271,8 @@ func (w *walker) walkTree(id uint64, low, high []byte, depth int) error {
 }
 
 func (w *walker) walkPage(id uint64, p, low, high []byte, depth int) error {
-	flags, count := binary.LittleEndian.Uint16(p[8:]), int(binary.LittleEndian.Uint16(p[10:]))
+	flags := binary.LittleEndian.Uint16(p[8:])
+	count := int(binary.LittleEndian.Uint16(p[10:]))
 	if (flags != flagBranch && flags != flagLeaf) || pageHeader+count*elementSize > len(p) {
 		return damaged(id, "has the kind %#x and %d elements", flags, count)
 	}
@@ -339,7 +342,8 @@ func (w *walker) walkLeaf(id uint64, p []byte, count int, low, high []byte, dept
 		if to > uint64(len(p)) {
 			return damaged(id, "has values beyond its end")
 		}
-		key, val := p[from:mid:mid], p[mid:to:to]
+		key := p[from:mid:mid]
+		val := p[mid:to:to]
 		if err := checkOrder(id, i, key, prev, high); err != nil {
 			return err
 		}
@@ -394,7 +398,8 @@ func (w *walker) checkFreelist(id uint64) error {
 		if len(ids) < 8 {
 			return damaged(id, "has a truncated free list")
 		}
-		count, ids = binary.LittleEndian.Uint64(ids), ids[8:]
+		count = binary.LittleEndian.Uint64(ids)
+		ids = ids[8:]
 	}
 	if count > uint64(len(ids))/8 {
 		return damaged(id, "has a free list of %d pages", count)

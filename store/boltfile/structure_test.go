@@ -12,7 +12,8 @@ import (
 
 func TestQuickChecksFindDamageThatIsFatalInBbolt(t *testing.T) {
 	t.Parallel()
-	le, path := binary.LittleEndian, filepath.Join(t.TempDir(), "file")
+	le := binary.LittleEndian
+	path := filepath.Join(t.TempDir(), "file")
 	f, err := os.Create(path)
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +32,8 @@ func TestQuickChecksFindDamageThatIsFatalInBbolt(t *testing.T) {
 	intact, _ := os.ReadFile(path)
 	for id := firstDataPage; id < len(intact)/minPage; id++ {
 		original := intact[id*minPage:][:minPage]
-		page, check := bytes.Clone(original), func() error { return CheckBranches(path) }
+		page := bytes.Clone(original)
+		check := func() error { return CheckBranches(path) }
 		switch le.Uint16(page[8:]) {
 		case flagBranch: // its second child is the page itself
 			le.PutUint64(page[pageHeader+elementSize+8:], uint64(id))

@@ -68,10 +68,11 @@ func (w *Writer) Bucket(name string) error {
 	if err := w.endBucket(); err != nil {
 		return err
 	}
-	if len(name) == 0 || string(w.name) >= name && w.name != nil {
+	if len(name) == 0 || (string(w.name) >= name && w.name != nil) {
 		return fmt.Errorf("bucket %q does not sort after %q", name, w.name)
 	}
-	w.name, w.last = []byte(name), w.last[:0]
+	w.name = []byte(name)
+	w.last = w.last[:0]
 	w.levels = []level{{flag: flagLeaf}}
 	return nil
 }
@@ -161,14 +162,16 @@ func (w *Writer) flush(i int) error {
 	if i+1 == len(w.levels) {
 		w.levels = append(w.levels, level{flag: flagBranch})
 	}
-	l, up := &w.levels[i], &w.levels[i+1]
+	l := &w.levels[i]
+	up := &w.levels[i+1]
 	first := l.firstKey()
 	if up.count > minChildren && up.sizeWith(len(first)) > w.size*writeFill/100 {
 		spare := up.removeLast() // otherwise the last page might have only one child
 		if err := w.flush(i + 1); err != nil {
 			return err
 		}
-		l, up = &w.levels[i], &w.levels[i+1]
+		l = &w.levels[i]
+		up = &w.levels[i+1]
 		up.addBranch(spare.child, spare.key)
 	}
 	id, err := w.writePage(l)
@@ -238,11 +241,13 @@ func (l *level) sizeWith(more int) int {
 }
 
 func (l *level) addLeaf(flag uint32, key []byte, value ...[]byte) {
-	le, length := binary.LittleEndian, 0
+	le := binary.LittleEndian
+	length := 0
 	l.lastOffset = len(l.data)
 	l.data = append(l.data, key...)
 	for _, v := range value {
-		l.data, length = append(l.data, v...), length+len(v)
+		l.data = append(l.data, v...)
+		length = length + len(v)
 	}
 	l.elements = le.AppendUint32(l.elements, flag)
 	l.elements = le.AppendUint32(l.elements, uint32(l.lastOffset))
@@ -283,7 +288,8 @@ type branch struct {
 func (l *level) removeLast() branch {
 	at := len(l.elements) - elementSize
 	b := branch{binary.LittleEndian.Uint64(l.elements[at+8:]), append([]byte(nil), l.data[l.lastOffset:]...)}
-	l.elements, l.data = l.elements[:at], l.data[:l.lastOffset]
+	l.elements = l.elements[:at]
+	l.data = l.data[:l.lastOffset]
 	l.count--
 	return b
 }

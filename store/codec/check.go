@@ -98,7 +98,8 @@ func Check(key, val []byte) error {
 // ContentInUse returns the IDs under which zones, loads and retained versions store their records
 // and comments.
 func ContentInUse(root *tree.Node) map[uint32]bool {
-	r, used := scan.Reader{Root: root}, map[uint32]bool{}
+	r := scan.Reader{Root: root}
+	used := map[uint32]bool{}
 	for _, space := range [3]byte{layout.Zone, layout.Load, layout.Kept} {
 		for _, val := range r.Prefix([]byte{space}) {
 			used[layout.ZoneID(val)] = true // all values start with the id

@@ -62,16 +62,22 @@ func DecodeRetained(v []byte) (k Retained, ok bool) {
 	if len(v) < retainedHeader {
 		return k, false
 	}
-	k.ID, k.Serial = binary.BigEndian.Uint32(v), binary.BigEndian.Uint32(v[4:])
-	k.Index, k.Time = binary.BigEndian.Uint64(v[8:]), int64(binary.BigEndian.Uint64(v[16:]))
-	k.Records, k.Bytes = binary.BigEndian.Uint64(v[24:]), binary.BigEndian.Uint64(v[32:])
-	flags, n := v[40], int(v[41])
-	k.Deleted, k.Signed = flags&retainedDeleted != 0, flags&retainedSigned != 0
+	k.ID = binary.BigEndian.Uint32(v)
+	k.Serial = binary.BigEndian.Uint32(v[4:])
+	k.Index = binary.BigEndian.Uint64(v[8:])
+	k.Time = int64(binary.BigEndian.Uint64(v[16:]))
+	k.Records = binary.BigEndian.Uint64(v[24:])
+	k.Bytes = binary.BigEndian.Uint64(v[32:])
+	flags := v[40]
+	n := int(v[41])
+	k.Deleted = flags&retainedDeleted != 0
+	k.Signed = flags&retainedSigned != 0
 	v = v[retainedHeader:]
 	if len(v) < n {
 		return k, false
 	}
-	k.By, v = string(v[:n]), v[n:]
+	k.By = string(v[:n])
+	v = v[n:]
 	if flags&retainedAttribution != 0 {
 		if k.Attribution, v, ok = record.CutAttribution(v); !ok {
 			return k, false
@@ -81,7 +87,8 @@ func DecodeRetained(v []byte) (k Retained, ok bool) {
 		return k, false
 	}
 	n = 1 + int(v[0])
-	k.Apex, k.Settings = record.Name(v[1:n]), v[n:]
+	k.Apex = record.Name(v[1:n])
+	k.Settings = v[n:]
 	return k, k.Apex.Valid() && EachRetainedSetting(k.Settings, func(record.ZoneSetting, []byte) {})
 }
 

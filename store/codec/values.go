@@ -67,7 +67,8 @@ func DecodeLoad(v []byte) (l Load, ok bool) {
 	if len(v) <= loadValueHeader {
 		return l, false
 	}
-	l.ID, l.Flags = binary.BigEndian.Uint32(v), v[4]
+	l.ID = binary.BigEndian.Uint32(v)
+	l.Flags = v[4]
 	l.Order = binary.BigEndian.Uint64(v[5:])
 	l.Count = binary.BigEndian.Uint64(v[13:])
 	l.Apex = record.Name(v[loadValueHeader:])
@@ -110,7 +111,8 @@ func (c *Counters) Append(dst []byte) []byte {
 // DecodeCounters is the inverse of Counters.Append.
 func DecodeCounters(v []byte) (c Counters, ok bool) {
 	if len(v) == countersSize+4+2*8 {
-		c.AttributeBytes, c.FirstAttributeDiff = binary.BigEndian.Uint64(v[countersSize+4:]), binary.BigEndian.Uint64(v[countersSize+4+8:])
+		c.AttributeBytes = binary.BigEndian.Uint64(v[countersSize+4:])
+		c.FirstAttributeDiff = binary.BigEndian.Uint64(v[countersSize+4+8:])
 		v = v[:countersSize+4]
 	}
 	if len(v) == countersSize+4 {

@@ -41,8 +41,11 @@ func TestKeysOfOtherSignersArePreserved(t *testing.T) {
 		t.Error(problems)
 	}
 
-	z.Keys, z.Published, z.Withdrawn = []dnssec.Key{newKey}, [][]byte{newKey.DNSKEY}, [][]byte{ours}
-	z.CDS, z.CDNSKEY = [][]byte{cds(newKey.DNSKEY)}, [][]byte{newKey.DNSKEY}
+	z.Keys = []dnssec.Key{newKey}
+	z.Published = [][]byte{newKey.DNSKEY}
+	z.Withdrawn = [][]byte{ours}
+	z.CDS = [][]byte{cds(newKey.DNSKEY)}
+	z.CDNSKEY = [][]byte{newKey.DNSKEY}
 	signAllDue(t, z, c, testTime)
 	want("rolled", record.TypeDNSKEY, newKey.DNSKEY, theirs)
 	want("rolled", record.TypeCDNSKEY, newKey.DNSKEY, theirs)
@@ -56,13 +59,15 @@ func TestKeysOfOtherSignersArePreserved(t *testing.T) {
 
 // RFC 9077 section 3: the next walk adjusts the TTL of NSEC records to the SOA.
 func TestTTLOfNSEC(t *testing.T) {
-	z, c := testZone(t), zoneOf(t, minimalZone+"a.example. 60 A 192.0.2.1\n")
+	z := testZone(t)
+	c := zoneOf(t, minimalZone+"a.example. 60 A 192.0.2.1\n")
 	signAllDue(t, z, c, testTime)
 	for _, tt := range []struct{ soa, minimum, want uint32 }{{300, 60, 60}, {300, 600, 300}, {30, 600, 30}} {
 		soa := c.rrset(apex, record.TypeSOA)
 		data := bytes.Clone(soa.Data[0])
 		data[len(data)-2], data[len(data)-1] = byte(tt.minimum>>8), byte(tt.minimum)
-		soa.TTL, soa.Data = tt.soa, [][]byte{data}
+		soa.TTL = tt.soa
+		soa.Data = [][]byte{data}
 		c.put(apex, soa)
 		signAllDue(t, z, c, testTime)
 		if found := c.rrset(record.MustName("a.example."), record.TypeNSEC).TTL; found != tt.want {

@@ -31,7 +31,7 @@ func (c content) owners(of dnssec.Owners) (keys []string) {
 	for key, sets := range c {
 		_, nsec := sets[record.TypeNSEC]
 		_, nsec3 := sets[record.TypeNSEC3]
-		if of == dnssec.OfNSEC && nsec || of == dnssec.OfNSEC3 && nsec3 || of == dnssec.OfData && len(c.Node([]byte(key), nil)) > 0 {
+		if (of == dnssec.OfNSEC && nsec) || (of == dnssec.OfNSEC3 && nsec3) || (of == dnssec.OfData && len(c.Node([]byte(key), nil)) > 0) {
 			keys = append(keys, key)
 		}
 	}

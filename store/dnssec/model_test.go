@@ -122,7 +122,8 @@ func TestIncrementalSigningEqualsFullSigning(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			z := *z
-			z.Denial, z.Besides = denial[0], denial[1:]
+			z.Denial = denial[0]
+			z.Besides = denial[1:]
 			checkIncrementalSigning(t, &z)
 		})
 	}

@@ -45,7 +45,7 @@ func (n *names) kindOf(key []byte) (kind nameKind, occluder []byte) {
 
 // occludes reports whether a name is a delegation or has a DNAME.
 func (n *names) occludes(key []byte) bool {
-	return len(key) > len(n.apex) && n.c.Get(key, record.TypeNS) != nil || n.c.Get(key, record.TypeDNAME) != nil
+	return (len(key) > len(n.apex) && n.c.Get(key, record.TypeNS) != nil) || n.c.Get(key, record.TypeDNAME) != nil
 }
 
 // next returns the first name after key that is not occluded, wrapping around to the apex. It
@@ -61,7 +61,8 @@ func (n *names) next(key, buf []byte) []byte {
 			return found
 		}
 		n.probe = append(append(n.probe[:0], occluder...), pastSubtree...)
-		key, buf = n.probe, found
+		key = n.probe
+		buf = found
 	}
 }
 
@@ -83,7 +84,7 @@ func (n *names) prev(key, buf []byte) []byte {
 
 // signs reports whether an RRset of type t is signed at such a name.
 func (k nameKind) signs(t record.Type) bool {
-	return k == authoritative || k == delegation && (t == record.TypeDS || t == record.TypeNSEC)
+	return k == authoritative || (k == delegation && (t == record.TypeDS || t == record.TypeNSEC))
 }
 
 // appendBitmap appends a type bitmap (RFC 4034 section 4.1.2). It sorts types in place.

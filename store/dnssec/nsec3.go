@@ -292,7 +292,8 @@ type Chains struct {
 
 // Use configures z for these chains.
 func (c Chains) Use(z *Zone) {
-	z.Denial, z.Param = c.Shown, c.Param
+	z.Denial = c.Shown
+	z.Param = c.Param
 	z.Besides = nil
 	if c.Coming != nil {
 		z.Besides = []Denial{*c.Coming}

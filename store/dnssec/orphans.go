@@ -42,7 +42,8 @@ func (s *signing) findOrphans() (keys [][]byte) {
 	if s.param == nil {
 		return nil
 	}
-	unmatched, hasMalformed := make(map[[hashSize]byte]bool), false
+	unmatched := make(map[[hashSize]byte]bool)
+	hasMalformed := false
 	s.eachNSEC3(func(_, hash []byte) {
 		if hash == nil {
 			hasMalformed = true

@@ -35,7 +35,7 @@ func TestWalkFindsOrphansInChangingZone(t *testing.T) {
 				signAllDue(t, z, c, testTime)
 			}
 		}
-		if len(found) > 0 != hasOrphan || hasOrphan && !strings.Contains(found[0].String(), "1 NSEC3 records that match no name") {
+		if len(found) > 0 != hasOrphan || (hasOrphan && !strings.Contains(found[0].String(), "1 NSEC3 records that match no name")) {
 			t.Errorf("with an orphan: %t, problems: %v", hasOrphan, found)
 		}
 	}

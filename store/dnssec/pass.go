@@ -55,7 +55,7 @@ func (p *Pass) Step(z *Zone, c Content, now int64, limit int) (due []Touched, do
 	if isWalkDone && len(due) == 0 {
 		due = p.takeOrphans(s, max(limit, minOrphansPerStep))
 	}
-	done = isWalkDone && (s.param == nil || p.searched && len(p.orphans) == 0)
+	done = isWalkDone && (s.param == nil || (p.searched && len(p.orphans) == 0))
 	if done {
 		*p = Pass{Hidden: p.Hidden}
 	}
@@ -106,7 +106,8 @@ func (s *signing) checkLink(one []link) (isDue, isWrong bool) {
 	}
 	s.links = one
 	s.updateNSEC3Chain()
-	isDue, isWrong = len(s.sets)+len(s.ops) > 0, len(s.ops) > 0
+	isDue = len(s.sets)+len(s.ops) > 0
+	isWrong = len(s.ops) > 0
 	s.clearPending()
 	return isDue, isWrong
 }

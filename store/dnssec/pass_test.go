@@ -47,7 +47,8 @@ func signInOnePass(t testing.TB, z *dnssec.Zone, c content, limit int) (signatur
 func TestPassSignsEachRRsetOnce(t *testing.T) {
 	for _, denial := range []dnssec.Denial{dnssec.NSEC, dnssec.NSEC3, dnssec.OptOut} {
 		z := testZone(t)
-		z.Denial, z.Published = denial, nil
+		z.Denial = denial
+		z.Published = nil
 		c := zoneOf(t, minimalZone)
 		for i := range 300 { // with empty non-terminals
 			owner := record.MustName(fmt.Sprintf("h%d.g%d.example.", i, i/3))
@@ -165,7 +166,8 @@ func TestPassKeepsNSEC3OfNameThatReturns(t *testing.T) {
 	z := testZone(t)
 	z.Denial = dnssec.NSEC3
 	c := zoneOf(t, minimalZone)
-	owner, set := record.MustName("a.b.example."), record.RRset{Type: record.TypeA, TTL: 60, Data: [][]byte{{10, 0, 0, 1}}}
+	owner := record.MustName("a.b.example.")
+	set := record.RRset{Type: record.TypeA, TTL: 60, Data: [][]byte{{10, 0, 0, 1}}}
 	c.put(owner, set)
 	signAllDue(t, z, c, testTime)
 	complete := c.clone()

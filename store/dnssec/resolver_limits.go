@@ -12,7 +12,8 @@ func UsableDS(set [][]byte) (list [][]byte) {
 	hasStronger := false
 	for _, ds := range set {
 		if len(ds) > dsHeader && resolversSupport(ds[2]) && slices.Contains([]byte{DigestSHA1, DigestSHA256, DigestSHA384}, ds[3]) {
-			list, hasStronger = append(list, ds), hasStronger || ds[3] != DigestSHA1
+			list = append(list, ds)
+			hasStronger = hasStronger || ds[3] != DigestSHA1
 		}
 	}
 	return slices.DeleteFunc(list, func(ds []byte) bool { return hasStronger && ds[3] == DigestSHA1 })

@@ -15,7 +15,8 @@ func TestKeyRRsetInceptionIncreases(t *testing.T) {
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, rr := range []record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY} {
 		for _, later := range []time.Duration{time.Second, time.Hour, 10 * 24 * time.Hour} {
-			first, second := newSchedule(0, now.UnixNano()), newSchedule(24*time.Hour, now.Add(later).UnixNano())
+			first := newSchedule(0, now.UnixNano())
+			second := newSchedule(24*time.Hour, now.Add(later).UnixNano())
 			if a, b := first.periodFor(key, rr), second.periodFor(key, rr); b.inception <= a.inception {
 				t.Errorf("%v re-signed after %v has inception %d, previously %d", rr, later, b.inception, a.inception)
 			}

@@ -45,9 +45,11 @@ func (s *signing) finish() ([]record.Op, error) {
 	}
 	s.ops = slices.Grow(s.ops, len(s.sets))
 	for _, set := range s.sets {
-		t, data := set.t, set.sigs
+		t := set.t
+		data := set.sigs
 		if set.view != "" {
-			t, data = record.TypeView, validator.SignInView(set.view, set.t, set.sigs)
+			t = record.TypeView
+			data = validator.SignInView(set.view, set.t, set.sigs)
 		}
 		s.ops = append(s.ops, s.op(record.OpSign, set.owner, t, 0, data))
 	}
@@ -119,7 +121,7 @@ func (z *Zone) newSigning(c Content, now int64, limit int) (*signing, error) {
 			s.zsks = append(s.zsks, k)
 		}
 	}
-	if len(s.zsks) == 0 || len(z.Published) > 0 && len(s.ksks) == 0 {
+	if len(s.zsks) == 0 || (len(z.Published) > 0 && len(s.ksks) == 0) {
 		return nil, errors.New("cannot sign " + z.Apex.String() + ": the zone has no signing key")
 	}
 	s.apexSets = z.wantedApexSets(c, s.apex)
@@ -127,7 +129,8 @@ func (z *Zone) newSigning(c Content, now int64, limit int) (*signing, error) {
 		if d == NSEC {
 			s.nsec = true
 		} else {
-			s.param, s.optOut = z.param(), d == OptOut
+			s.param = z.param()
+			s.optOut = d == OptOut
 		}
 	}
 	if s.param != nil && len(s.apexName)+1+base32Hex.EncodedLen(hashSize) > record.MaxName {
@@ -171,7 +174,7 @@ func (s *signing) affected(touched, due []Touched) []candidate {
 			s.key = s.prev(t.Key, s.key)
 			names = append(names, candidate{key: bytes.Clone(s.key)})
 		}
-		if t.Type == record.TypeDNAME || t.Type == record.TypeNS && len(t.Key) > len(s.apex) {
+		if t.Type == record.TypeDNAME || (t.Type == record.TypeNS && len(t.Key) > len(s.apex)) {
 			names = s.appendDescendants(names, t.Key)
 		}
 	}
@@ -179,7 +182,8 @@ func (s *signing) affected(touched, due []Touched) []candidate {
 	out := names[:1]
 	for _, n := range names[1:] {
 		if last := &out[len(out)-1]; bytes.Equal(last.key, n.key) {
-			last.types, last.links = append(last.types, n.types...), min(last.links, n.links)
+			last.types = append(last.types, n.types...)
+			last.links = min(last.links, n.links)
 		} else {
 			out = append(out, n)
 		}
@@ -194,7 +198,7 @@ func (s *signing) appendDescendants(list []candidate, key []byte) []candidate {
 		return list
 	}
 	if bitmap := s.existingBitmap(key); bitmap != nil {
-		occludedBefore := inBitmap(bitmap, record.TypeDNAME) || len(key) > len(s.apex) && inBitmap(bitmap, record.TypeNS)
+		occludedBefore := inBitmap(bitmap, record.TypeDNAME) || (len(key) > len(s.apex) && inBitmap(bitmap, record.TypeNS))
 		if s.occludes(key) == occludedBefore {
 			return list
 		}
@@ -359,7 +363,7 @@ func (s *signing) isCurrent(set record.Set, keys []*Key) bool {
 	it := set.Sigs()
 	for it.Next() {
 		sig, ok := parseSig(it.RData())
-		if !ok || sig.ttl != set.TTL() || !s.zone.Late && s.schedule.due(sig.period) {
+		if !ok || sig.ttl != set.TTL() || (!s.zone.Late && s.schedule.due(sig.period)) {
 			return false
 		}
 		matches := func(k *Key) bool { return k.Tag() == sig.tag && k.Algorithm() == sig.algorithm }

@@ -109,7 +109,8 @@ a.example. A++ NSEC++ (example. a rrsig nsec)`, func(z *dnssec.Zone) {
 				t.Fatal(err)
 			}
 			k.Signs = dnssec.SignsKeys | dnssec.SignsZone
-			z.Keys, z.Published = append(z.Keys, k), append(z.Published, k.DNSKEY)
+			z.Keys = append(z.Keys, k)
+			z.Published = append(z.Published, k.DNSKEY)
 		}},
 		{
 			"RFC 6781 4.1: keys come last when a zone is signed for the first time", "",
@@ -136,7 +137,8 @@ ji6neoaepv8b5o6k4ev33abha8ht9fgc.example. NSEC3+ (1 0 12 aabbccdd k8udemvp1j2f7e
 k8udemvp1j2f7eg6jebps17vp3n8i58h.example. NSEC3+ (1 0 12 aabbccdd 0p9mhaveqvm6t7vbl5lop2u3t2rp3tom)
 ns1.example. A+
 x.y.w.example. A+`, func(z *dnssec.Zone) {
-			z.Denial, z.Param = dnssec.NSEC3, []byte{1, 0, 0, 12, 4, 0xaa, 0xbb, 0xcc, 0xdd}
+			z.Denial = dnssec.NSEC3
+			z.Param = []byte{1, 0, 0, 12, 4, 0xaa, 0xbb, 0xcc, 0xdd}
 		}},
 		{"RFC 5155 6: opt-out omits delegations without DS", "a.example. 60 NS ns1.example.net.", `
 example. NS+ SOA+ DNSKEY+ NSEC3PARAM+ CDS+ CDNSKEY+
@@ -144,7 +146,8 @@ example. NS+ SOA+ DNSKEY+ NSEC3PARAM+ CDS+ CDNSKEY+
 a.example. NS`, func(z *dnssec.Zone) { z.Denial = dnssec.OptOut }},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			c, z := zoneOf(t, minimalZone+tt.zone), testZone(t)
+			c := zoneOf(t, minimalZone+tt.zone)
+			z := testZone(t)
 			if tt.edit != nil {
 				tt.edit(z)
 			}
@@ -158,7 +161,8 @@ a.example. NS`, func(z *dnssec.Zone) { z.Denial = dnssec.OptOut }},
 
 // RFC 8976 section 3.3.1: the ZONEMD is added last, but the NSEC that it covers already lists it.
 func TestSignDigest(t *testing.T) {
-	z, c := testZone(t), zoneOf(t, minimalZone)
+	z := testZone(t)
+	c := zoneOf(t, minimalZone)
 	z.Digested = true
 	signAllDue(t, z, c, testTime)
 	ops, err := z.SignDigest(c, append([]byte{0, 0, 0, 1, 1, 1}, make([]byte, 48)...), testTime)
@@ -182,7 +186,8 @@ func TestSignDigest(t *testing.T) {
 // An imported zone keeps its denial chain.
 func TestDenialOf(t *testing.T) {
 	for _, denial := range []dnssec.Denial{dnssec.NSEC, dnssec.NSEC3, dnssec.OptOut} {
-		z, c := testZone(t), zoneOf(t, minimalZone)
+		z := testZone(t)
+		c := zoneOf(t, minimalZone)
 		z.Denial = denial
 		if denial != dnssec.NSEC {
 			z.Param = []byte{1, 0, 0, 3, 2, 0xab, 0xcd}
@@ -198,7 +203,9 @@ func TestDenialOf(t *testing.T) {
 func TestRoot(t *testing.T) {
 	for _, denial := range []dnssec.Denial{dnssec.NSEC, dnssec.NSEC3, dnssec.OptOut} {
 		z := testZone(t)
-		z.Apex, z.CDS, z.Denial = record.Root, nil, denial
+		z.Apex = record.Root
+		z.CDS = nil
+		z.Denial = denial
 		c := zoneOf(t, `
 . 60 SOA a. b. 1 2 3 4 5
 . 60 NS a.
@@ -222,7 +229,8 @@ x.y.z. 60 TXT "x"
 func TestNSEC3RejectsLongApex(t *testing.T) {
 	label := strings.Repeat("a", 63) + "."
 	z := testZone(t)
-	z.Apex, z.Denial = record.MustName(label+label+label+strings.Repeat("b", 32)), dnssec.NSEC3
+	z.Apex = record.MustName(label + label + label + strings.Repeat("b", 32))
+	z.Denial = dnssec.NSEC3
 	c := zoneOf(t, z.Apex.String()+" 60 SOA a.example. a.example. 1 2 3 4 5\n")
 	if _, err := z.Sign(c, nil, testTime, 100); err == nil || !strings.Contains(err.Error(), "use NSEC") {
 		t.Errorf("an apex of %d bytes: %v", len(z.Apex), err)
@@ -230,7 +238,8 @@ func TestNSEC3RejectsLongApex(t *testing.T) {
 }
 
 func TestTooManySignatures(t *testing.T) {
-	z, c := testZone(t), zoneOf(t, minimalZone+"a.example. 60 A 192.0.2.1\n")
+	z := testZone(t)
+	c := zoneOf(t, minimalZone+"a.example. 60 A 192.0.2.1\n")
 	touched := []dnssec.Touched{{Key: record.MustName("a.example.").Key(), Type: record.TypeA}}
 	if _, err := z.Sign(c, touched, testTime, 7); !errors.Is(err, dnssec.ErrTooMany) {
 		t.Errorf("8 signatures with a limit of 7: %v", err)

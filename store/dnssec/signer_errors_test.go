@@ -86,7 +86,7 @@ func TestValidatorFindsSignerErrors(t *testing.T) {
 			checked := validator.Zone{Content: c, Apex: apex, Now: testTime}
 			problems := checked.Check(&validator.Signing{Ops: tt.edit(ops), Touched: touched, Most: 100})
 			all := fmt.Sprint(problems)
-			if tt.want == "" && len(problems) > 0 || !strings.Contains(all, tt.want) {
+			if (tt.want == "" && len(problems) > 0) || !strings.Contains(all, tt.want) {
 				t.Errorf("%s\nwant %q", all, tt.want)
 			}
 		})

@@ -219,7 +219,9 @@ func TestSignsALoadInSteps(t *testing.T) {
 			if op.Kind == record.OpSign && op.Type != record.TypeView {
 				op.Type = record.TypeRRSIG
 			}
-			op.Kind, op.Zone, op.Load = record.OpLoadAdd, "", id
+			op.Kind = record.OpLoadAdd
+			op.Zone = ""
+			op.Load = id
 			ops = append(ops, op)
 		}
 	}

@@ -190,8 +190,11 @@ zone:
 func TestMatchesKnotSigner(t *testing.T) {
 	for name, denial := range map[string]dnssec.Denial{"NSEC": dnssec.NSEC, "NSEC3": dnssec.NSEC3, "opt-out": dnssec.OptOut} {
 		t.Run(name, func(t *testing.T) {
-			z, dir := testZone(t), t.TempDir()
-			z.CDS, z.CDNSKEY, z.Denial = nil, nil, denial
+			z := testZone(t)
+			dir := t.TempDir()
+			z.CDS = nil
+			z.CDNSKEY = nil
+			z.Denial = denial
 			public, private, err := z.Keys[0].FormatBIND(apex)
 			if err != nil {
 				t.Fatal(err)

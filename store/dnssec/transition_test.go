@@ -80,7 +80,9 @@ func TestChainTransitionStaysValid(t *testing.T) {
 }
 
 func TestChainsNext(t *testing.T) {
-	nsec, nsec3, optOut := dnssec.NSEC, dnssec.NSEC3, dnssec.OptOut
+	nsec := dnssec.NSEC
+	nsec3 := dnssec.NSEC3
+	optOut := dnssec.OptOut
 	for _, tt := range []struct {
 		rule     string
 		from     dnssec.Chains
@@ -107,9 +109,11 @@ func TestChainsNext(t *testing.T) {
 func TestKeyTransitionStaysValid(t *testing.T) {
 	z := testZone(t)
 	c := signedZone(t, z, testTime)
-	old, newKey := z.Keys[0], testKey(t, "young")
+	old := z.Keys[0]
+	newKey := testKey(t, "young")
 	old.Signs, newKey.Signs = dnssec.SignsKeys, dnssec.SignsZone
-	z.Keys, z.Published = []dnssec.Key{old, newKey}, [][]byte{old.DNSKEY, newKey.DNSKEY}
+	z.Keys = []dnssec.Key{old, newKey}
+	z.Published = [][]byte{old.DNSKEY, newKey.DNSKEY}
 	signInSteps(t, z, c, testTime)
 	for set := range c.sets {
 		for _, sig := range set.Sigs {

@@ -22,7 +22,8 @@ ns.d.example. 60 A 192.0.2.1
 	name := record.MustName
 	change := func(c content, owner string, kind record.Type, f func(*record.RRset)) {
 		set := c.rrset(name(owner), kind)
-		set.Data, set.Sigs = slices.Clone(set.Data), slices.Clone(set.Sigs)
+		set.Data = slices.Clone(set.Data)
+		set.Sigs = slices.Clone(set.Sigs)
 		f(&set)
 		c.put(name(owner), set)
 	}
@@ -73,7 +74,7 @@ ns.d.example. 60 A 192.0.2.1
 			tt.edit(c)
 			n, problems := validator.Verify(c, apex, tt.at, 5)
 			all := strings.Join(problems, "\n")
-			if tt.want == "" && (len(problems) > 0 || n != 11) || tt.want != "" && !strings.Contains(all, tt.want) {
+			if (tt.want == "" && (len(problems) > 0 || n != 11)) || (tt.want != "" && !strings.Contains(all, tt.want)) {
 				t.Errorf("%d valid signatures; problems:\n%s\nwant %q", n, all, tt.want)
 			}
 			if len(problems) > 6 {

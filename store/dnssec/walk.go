@@ -80,7 +80,8 @@ func (s *signing) clearPending() { s.sets, s.ops, s.count = s.sets[:0], s.ops[:0
 // records. It starts after the cursor from, or at the apex if that is nil, and stops when visit
 // returns false or after maxWalk names. It returns the next cursor, or nil at the end.
 func (s *signing) walk(from []byte, hashes bool, visit func(key []byte, phase byte) bool) (next []byte) {
-	at, phase := s.apex, byte(walkNames)
+	at := s.apex
+	phase := byte(walkNames)
 	if from != nil {
 		phase = from[0]
 		at = s.nextOwner(from[1:], phase)
@@ -111,8 +112,9 @@ func (s *signing) nextOwner(key []byte, phase byte) []byte {
 	if phase == walkHashes {
 		return s.c.After(OfNSEC3, key, nil)
 	}
-	data, nsec := s.c.After(OfData, key, nil), s.c.After(OfNSEC, key, nil)
-	if data == nil || nsec != nil && bytes.Compare(nsec, data) < 0 {
+	data := s.c.After(OfData, key, nil)
+	nsec := s.c.After(OfNSEC, key, nil)
+	if data == nil || (nsec != nil && bytes.Compare(nsec, data) < 0) {
 		return nsec
 	}
 	return data

@@ -109,7 +109,8 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 	}
 	e := entry{t: t, ttl: ttl, seq: uint32(len(c.entries))}
 	if t == record.TypeRRSIG {
-		e.t, e.sig = record.Covered(data), true
+		e.t = record.Covered(data)
+		e.sig = true
 	}
 	var buf [record.MaxKey]byte
 	var key []byte
@@ -131,7 +132,8 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 	if len(c.entries) == cap(c.entries) {
 		c.entries = slices.Grow(c.entries, len(c.entries)) // append would copy large lists five times
 	}
-	c.entries, c.sorted = append(c.entries, e), false
+	c.entries = append(c.entries, e)
+	c.sorted = false
 	return nil
 }
 
@@ -194,7 +196,8 @@ func (c *Content) RRsets() iter.Seq[record.RRset] {
 				lists = make([][]byte, min(listBatch, len(c.entries)-i))
 			}
 			set, n := c.firstRRset(c.entries[i:], lists)
-			i, lists = i+n, lists[min(n, len(lists)):]
+			i = i + n
+			lists = lists[min(n, len(lists)):]
 			if !yield(set) {
 				return
 			}
@@ -209,12 +212,15 @@ const listBatch = 256
 // use up to that many elements of space.
 func (c *Content) firstRRset(entries []entry, space [][]byte) (set record.RRset, n int) {
 	first := &entries[0]
-	set, seq := record.RRset{Owner: c.owner(first), Type: first.t, TTL: first.ttl}, first.seq
-	list, records := space[:0], 0
+	set = record.RRset{Owner: c.owner(first), Type: first.t, TTL: first.ttl}
+	seq := first.seq
+	list := space[:0]
+	records := 0
 	for ; n < len(entries) && c.sameRRset(&entries[n], first); n++ {
 		e := &entries[n]
 		if !e.sig && e.seq < seq {
-			set.TTL, seq = e.ttl, e.seq
+			set.TTL = e.ttl
+			seq = e.seq
 		}
 		if n > 0 && entries[n-1].sig == e.sig && record.EqualRData(e.dataType(), list[len(list)-1], c.data(e)) {
 			continue

@@ -32,7 +32,8 @@ func Compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exa
 // difference has more than maxOps operations.
 func compare(apex record.Name, from, to iter.Seq[record.RRset], generated Generated, flags uint8, exact bool, maxOps int) *Diff {
 	d := &Diff{Apex: apex}
-	from, to = generated.Without(apex, from), generated.Without(apex, to)
+	from = generated.Without(apex, from)
+	to = generated.Without(apex, to)
 	nextFrom, stopFrom := iter.Pull(byOwner(from))
 	defer stopFrom()
 	nextTo, stopTo := iter.Pull(byOwner(to))
@@ -74,7 +75,7 @@ func (d *Diff) compareOwner(prev, next []record.RRset, generated Generated, flag
 	prev, next = d.keepGenerated(generated, prev, next, flags)
 	for len(prev) > 0 || len(next) > 0 {
 		switch {
-		case len(next) == 0 || len(prev) > 0 && prev[0].Type < next[0].Type:
+		case len(next) == 0 || (len(prev) > 0 && prev[0].Type < next[0].Type):
 			d.compareRRset(&prev[0], nil, flags)
 			prev = prev[1:]
 		case len(prev) == 0 || prev[0].Type > next[0].Type:
@@ -85,7 +86,8 @@ func (d *Diff) compareOwner(prev, next []record.RRset, generated Generated, flag
 				ignoreEarlierSerial(&prev[0], &next[0])
 			}
 			d.compareRRset(&prev[0], &next[0], flags)
-			prev, next = prev[1:], next[1:]
+			prev = prev[1:]
+			next = next[1:]
 		}
 	}
 }
@@ -132,7 +134,8 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 		}
 		return
 	}
-	removed, added := *prev, *next
+	removed := *prev
+	added := *next
 	if prev.TTL == next.TTL {
 		removed.Data, added.Data = record.WithoutRData(prev.Type, prev.Data, next.Data),
 			record.WithoutRData(prev.Type, next.Data, prev.Data)
@@ -152,7 +155,8 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 	switch {
 	case len(removed.Data)+len(added.Data) == 0:
 		if prev.TTL != next.TTL { // the RRset has only signatures
-			removedSigs, addedSigs = prev.Sigs, next.Sigs
+			removedSigs = prev.Sigs
+			addedSigs = next.Sigs
 		}
 	case len(next.Data) == 0:
 		d.removes = append(d.removes, op(record.OpRemoveRRset, prev, prev.Type, nil))
@@ -173,10 +177,11 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 		// The store drops the signatures of replaced records unless only their case changes, and
 		// always those of an SOA.
 		same := slices.EqualFunc(prev.Data, next.Data, func(a, b []byte) bool { return record.EqualRData(prev.Type, a, b) })
-		stripped = len(prev.Data) > 0 && !same || prev.Type == record.TypeSOA
+		stripped = (len(prev.Data) > 0 && !same) || prev.Type == record.TypeSOA
 	}
 	if stripped {
-		removedSigs, addedSigs = nil, next.Sigs
+		removedSigs = nil
+		addedSigs = next.Sigs
 	}
 	if len(removedSigs) > 0 {
 		d.removes = append(d.removes, op(record.OpRemove, prev, record.TypeRRSIG, removedSigs))

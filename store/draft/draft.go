@@ -55,7 +55,8 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 	steps := (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
 	if d.Diff != nil {
 		change, ok := d.Diff.Change(d.Pre, d.More...)
-		change.By, change.ID = d.By, d.ID
+		change.By = d.By
+		change.ID = d.ID
 		if ok && !change.TooLarge(credentialBytes) {
 			if change.ID == (record.RequestID{}) {
 				change.ID = newID()

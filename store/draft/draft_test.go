@@ -141,7 +141,7 @@ func TestDiffYieldsNewContent(t *testing.T) {
 				steps++
 			}
 		}
-		if !d.Empty() && (steps != 1 || !record.SerialLess(z.Serial, after.Serial)) || d.Empty() != (after.Serial == z.Serial) {
+		if (!d.Empty() && (steps != 1 || !record.SerialLess(z.Serial, after.Serial))) || d.Empty() != (after.Serial == z.Serial) {
 			t.Errorf("round %d: %d diffs in the journal, serial %d after %d", round, steps, after.Serial, z.Serial)
 		}
 		v.Close()

@@ -194,7 +194,8 @@ func (d *Diff) keepGenerated(m Generated, prev, next []record.RRset, flags uint8
 		switch at := indexOf(set.Type); {
 		case !isCatalogContent && !record.SurvivesReplacement(set.Type, func(t record.Type) bool { return indexOf(t) >= 0 }):
 			remove := record.Op{Kind: record.OpRemove, Flags: flags, Zone: d.Apex, Owner: set.Owner, Type: set.Type, Data: generated}
-			d.Removed, d.removes = append(d.Removed, set), append(d.removes, remove)
+			d.Removed = append(d.Removed, set)
+			d.removes = append(d.removes, remove)
 			prev[i].Data = record.WithoutRData(set.Type, prev[i].Data, generated)
 			if len(prev[i].Data) == 0 {
 				prev = slices.Delete(prev, i, i+1)

@@ -15,7 +15,7 @@ func (c *Content) Indexed() validator.Content {
 	x := &index{Content: c}
 	for i := range c.entries {
 		e := &c.entries[i]
-		if e.sig || e.t.Local() || i > 0 && c.sameRRset(&c.entries[i-1], e) {
+		if e.sig || e.t.Local() || (i > 0 && c.sameRRset(&c.entries[i-1], e)) {
 			continue // signatures follow the records of their RRset
 		}
 		of := ownersOf(e.t)

@@ -107,7 +107,8 @@ func (l *Loader) Flush(ctx context.Context) error {
 	}
 	start := time.Now()
 	zones := l.queue
-	l.queue, l.queueSize = nil, 0
+	l.queue = nil
+	l.queueSize = 0
 	clear(l.queued)
 	err := l.importZones(ctx, zones)
 	if err == nil {
@@ -130,7 +131,8 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 	}
 	var changes []record.Change
 	var zonesOf [][]*Zone // the zones of each change
-	by, size := commonAuthor(zones), importSize
+	by := commonAuthor(zones)
+	size := importSize
 	for _, z := range zones {
 		op, ok := z.importOp(len(by))
 		if !ok {
@@ -142,11 +144,13 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 		}
 		size += n + opOverhead + len(op.Owner)
 		if size > importSize {
-			changes, zonesOf = append(changes, record.Change{ID: newID(), By: by, Each: true}), append(zonesOf, nil)
+			changes = append(changes, record.Change{ID: newID(), By: by, Each: true})
+			zonesOf = append(zonesOf, nil)
 			size = n
 		}
 		last := len(changes) - 1
-		changes[last].Ops, zonesOf[last] = append(changes[last].Ops, op), append(zonesOf[last], z)
+		changes[last].Ops = append(changes[last].Ops, op)
+		zonesOf[last] = append(zonesOf[last], z)
 	}
 	if len(changes) == 0 {
 		return nil
@@ -161,7 +165,8 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 		}
 	}
 	if err != nil && !isRetryable(err) {
-		l.legacy, err = true, nil
+		l.legacy = true
+		err = nil
 	}
 	return err
 }
@@ -213,7 +218,8 @@ func (l *Loader) loadSeparately(ctx context.Context, zones []*Zone) error {
 	var pending []*Zone
 	for _, z := range zones {
 		if z.Result.Status == 0 {
-			changes, pending = append(changes, z.change()), append(pending, z)
+			changes = append(changes, z.change())
+			pending = append(pending, z)
 		}
 	}
 	if len(changes) == 0 {

@@ -86,7 +86,7 @@ func TestLoadIsAtomicDespiteFailures(t *testing.T) {
 			v := s.View()
 			defer v.Close()
 			z, ok := v.FindZone(apex)
-			if ok != (tt.want == record.OK) || ok && dump(v.RRsets(z.ID, "")) != dump(next.RRsets()) {
+			if ok != (tt.want == record.OK) || (ok && dump(v.RRsets(z.ID, "")) != dump(next.RRsets())) {
 				t.Errorf("zone exists: %t; its existence or content is wrong", ok)
 			}
 			for open := range v.OpenLoads() {

@@ -117,7 +117,8 @@ func (p *multiLoad) begin(ctx context.Context) error {
 		if res.Status == record.OK {
 			z.opened = true
 		} else {
-			z.finished, z.Result = true, res
+			z.finished = true
+			z.Result = res
 		}
 	}
 	return err
@@ -153,7 +154,8 @@ func (p *multiLoad) push(ctx context.Context, z *zoneLoad) error {
 	if p.l.legacy {
 		apex = ""
 	}
-	p.group, p.owners = append(p.group, z.pack.flush(apex)), append(p.owners, z)
+	p.group = append(p.group, z.pack.flush(apex))
+	p.owners = append(p.owners, z)
 	p.groupRecords += z.pack.records - z.flushed
 	z.flushed = z.pack.records
 	if len(p.group) < loadGroup {
@@ -171,7 +173,9 @@ func (p *multiLoad) send(ctx context.Context) error {
 		return nil
 	}
 	group := p.group
-	p.inFlight, p.group, p.owners = p.owners, nil, nil
+	p.inFlight = p.owners
+	p.group = nil
+	p.owners = nil
 	p.reply = make(chan proposalOutcome, 1)
 	ctx, p.cancel = context.WithCancel(ctx)
 	go func(reply chan<- proposalOutcome) {
@@ -196,7 +200,8 @@ func (p *multiLoad) collect() error {
 	}
 	for i, res := range got.results {
 		if z := p.inFlight[i]; res.Status == record.Refused && !z.finished {
-			z.finished, z.Result = true, res
+			z.finished = true
+			z.Result = res
 		}
 	}
 	return got.err
@@ -230,7 +235,8 @@ func (p *multiLoad) finish(ctx context.Context) error {
 	var pending []*zoneLoad
 	for _, z := range p.zones {
 		if !z.finished {
-			commits, pending = append(commits, z.commitChange(z.pack.load, z.pack.records)), append(pending, z)
+			commits = append(commits, z.commitChange(z.pack.load, z.pack.records))
+			pending = append(pending, z)
 		}
 	}
 	if len(commits) == 0 {
@@ -239,7 +245,10 @@ func (p *multiLoad) finish(ctx context.Context) error {
 	results, err := p.l.Propose(ctx, commits)
 	for i, res := range results {
 		z := pending[i]
-		z.finished, z.committed, z.Result, z.records = true, res.Status != record.Refused, res, z.pack.records
+		z.finished = true
+		z.committed = res.Status != record.Refused
+		z.Result = res
+		z.records = z.pack.records
 	}
 	return err
 }

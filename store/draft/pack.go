@@ -79,7 +79,8 @@ func (p *Pack) flush(apex record.Name) record.Change {
 	if apex != "" {
 		c.Ops = record.LoadSets(apex, p.ops)
 		clear(p.ops)
-		p.ops, p.size = p.ops[:0], 0
+		p.ops = p.ops[:0]
+		p.size = 0
 		return c
 	}
 	p.ops, p.size = make([]record.Op, 0, len(p.ops)+len(p.ops)/8), 0 // the next change will be similar

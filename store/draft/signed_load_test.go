@@ -30,7 +30,8 @@ func signedDelegations(tb testing.TB, n int) []draft.Record {
 			names = append(names, draft.Record{Owner: owner, Type: record.TypeNS, TTL: 60, Data: []byte(record.MustName(server))})
 		}
 		if i%4 == 0 {
-			digest, hashed := sha256.Sum256([]byte(owner)), record.MustName(fmt.Sprintf("%032d.zone.test.", i))
+			digest := sha256.Sum256([]byte(owner))
+			hashed := record.MustName(fmt.Sprintf("%032d.zone.test.", i))
 			names = append(names, signed(owner, record.TypeDS, append([]byte{0, 1, 13, 2}, digest[:]...))...)
 			chain = append(chain, signed(hashed, record.TypeNSEC3, append([]byte{1, 1, 0, 0, 0, 20}, digest[:20]...))...)
 		}

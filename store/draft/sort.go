@@ -37,7 +37,8 @@ func (c *Content) mergeRuns(start int, ends []int, scratch []entry) []entry {
 	if half == 0 {
 		return scratch
 	}
-	middle, end := ends[half-1], ends[len(ends)-1]
+	middle := ends[half-1]
+	end := ends[len(ends)-1]
 	scratch = c.mergeRuns(middle, ends[half:], c.mergeRuns(start, ends[:half], scratch))
 	scratch = append(scratch[:0], c.entries[middle:end]...)
 	for left, right := middle-1, len(scratch)-1; right >= 0; {

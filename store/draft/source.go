@@ -44,7 +44,10 @@ func (s Source) rrsets(apex record.Name, failed *error) iter.Seq[record.RRset] {
 					return errStopped
 				}
 			}
-			c.entries, c.size, c.soa, c.sorted = c.entries[:0], 0, nil, false
+			c.entries = c.entries[:0]
+			c.size = 0
+			c.soa = nil
+			c.sorted = false
 			c.arena.forget()
 			return nil
 		}

@@ -71,7 +71,9 @@ func (f *File) checkpointTo(to State) (written int, err error) {
 		}
 		return 0, err
 	}
-	f.checkpointed, f.sum, f.isCommitUnsure = to.Root, run.meta.Sum, false
+	f.checkpointed = to.Root
+	f.sum = run.meta.Sum
+	f.isCommitUnsure = false
 	f.durable.Store(&run.meta.Meta) //chaos:checkpoint-after
 	return run.written, nil
 }
@@ -147,7 +149,8 @@ func (f *checkpointRun) write(tx *bbolt.Tx) error {
 	if err := f.purge(data); err != nil {
 		return err
 	}
-	f.meta.Entries, f.meta.Sum = uint64(f.to.Entries), f.sum
+	f.meta.Entries = uint64(f.to.Entries)
+	f.meta.Sum = f.sum
 	return putMeta(tx, &f.meta)
 }
 

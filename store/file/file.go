@@ -175,7 +175,8 @@ func (f *File) Load(ctx context.Context, each func(key, val []byte)) (tree.Tree,
 	if err != nil {
 		return tree.Tree{}, Meta{}, fmt.Errorf("load store file %s: %w", f.path, err)
 	}
-	f.checkpointed, f.sum = t.Freeze(), m.Sum
+	f.checkpointed = t.Freeze()
+	f.sum = m.Sum
 	f.durable.Store(&m)
 	return t, m, nil
 }

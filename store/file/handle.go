@@ -46,7 +46,8 @@ func openFile(path string, o Options) (db *handle, err error) {
 		if err != nil {
 			return nil, err
 		}
-		db.file, db.opened = disk.Of(f), f
+		db.file = disk.Of(f)
+		db.opened = f
 		return db.file, nil
 	}
 	db.DB, err = bbolt.Open(path, 0o600, &bbolt.Options{

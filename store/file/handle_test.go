@@ -23,7 +23,8 @@ func TestEmptyFileIsSmall(t *testing.T) {
 
 // cp keeps the inode, so only the content shows that the file is another one.
 func TestFileOverwrittenInPlaceCountsAsReplaced(t *testing.T) {
-	own, other := openTestFile(t, Options{}), openTestFile(t, Options{})
+	own := openTestFile(t, Options{})
+	other := openTestFile(t, Options{})
 	other.Put([]byte("S1"), []byte("other"))
 	if err := other.checkpoint(); err != nil {
 		t.Fatal(err)

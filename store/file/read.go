@@ -70,7 +70,8 @@ func (f *File) read(ctx context.Context, db *handle, each func(key, val []byte))
 			return t, at, p.err
 		}
 		builder.Join(&p.tree)
-		entries, sum = entries+p.entries, sum+p.sum
+		entries = entries + p.entries
+		sum = sum + p.sum
 	}
 	if err := m.checkTotals(entries, sum); err != nil {
 		return t, at, err
@@ -103,7 +104,8 @@ func splitRanges(data *bbolt.Bucket, parallel bool) (ranges []keyRange) {
 			continue
 		}
 		first, _ := c.Seek([]byte{space}) // exists, since last does
-		lo, hi := uint64(binary.BigEndian.Uint32(first[1:])), uint64(binary.BigEndian.Uint32(last[1:]))
+		lo := uint64(binary.BigEndian.Uint32(first[1:]))
+		hi := uint64(binary.BigEndian.Uint32(last[1:]))
 		for i := range uint64(readParts) {
 			if at := layout.AppendID(nil, space, uint32(lo+(hi-lo)*i/readParts)); bytes.Compare(from, at) < 0 {
 				cut(at)

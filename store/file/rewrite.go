@@ -69,7 +69,9 @@ func (f *File) rewrite(to State, keep func(path string)) error {
 		return errors.Join(fmt.Errorf("rewrite store file: %w", err), disk.RemoveIfThere(f.o.Disk, path))
 	}
 	f.swap(db)
-	f.checkpointed, f.sum, f.unsyncedRename = to.Root, m.Sum, &m.Meta
+	f.checkpointed = to.Root
+	f.sum = m.Sum
+	f.unsyncedRename = &m.Meta
 	return f.SyncName()
 }
 
@@ -129,7 +131,8 @@ func (f *File) writeTo(file disk.File, to State, m *fileMeta) error {
 		stored = appendWithCRC(stored[:0], key, val)
 		return w.Put(key, stored)
 	}
-	m.Entries, m.Sum = uint64(to.Entries), 0
+	m.Entries = uint64(to.Entries)
+	m.Sum = 0
 	var c tree.Cursor
 	for ok := c.First(to.Root); ok; ok = c.Next() {
 		key = c.AppendKey(key[:0])

@@ -36,7 +36,8 @@ func verifyValue(key, stored []byte) (val []byte, crc uint32, err error) {
 	if len(stored) < crcSize {
 		return nil, 0, fmt.Errorf("%w: the value of key %x is %d bytes long", ErrDamaged, key, len(stored))
 	}
-	val, crc = stored[crcSize:], binary.BigEndian.Uint32(stored)
+	val = stored[crcSize:]
+	crc = binary.BigEndian.Uint32(stored)
 	if got := sum(key, val); got != crc { //chaos:verify-value
 		return nil, 0, fmt.Errorf("%w: the value of key %x has checksum %08x, not %08x", ErrDamaged, key, got, crc)
 	}
@@ -59,7 +60,8 @@ func Sum(root *tree.Node, proceed func() bool) (total uint64) {
 // the keys in which the two differ. Unlike Sum, it is not affected if other keys have changed in
 // memory since they were written. The function may be called at any time.
 func (f *File) ExpectedSum() func(root *tree.Node) uint64 {
-	checkpointed, checkpointSum := f.checkpointed, f.sum
+	checkpointed := f.checkpointed
+	checkpointSum := f.sum
 	return func(root *tree.Node) uint64 {
 		total := checkpointSum
 		_ = tree.Diff(checkpointed, root, func(key, oldVal, val []byte, had, has bool) error { // never fails

@@ -31,7 +31,8 @@ func Verify(d disk.Disk, path string, check func(key, val []byte) error) (Meta, 
 
 func verify(d disk.Disk, path string, check func(key, val []byte) error) (m fileMeta, err error) {
 	t := tally{check: check}
-	data, meta := "/"+string(dataBucket), "/"+string(metaBucket)
+	data := "/" + string(dataBucket)
+	meta := "/" + string(metaBucket)
 	found := false
 	var chain, level []byte
 	// The list of garbage is in the meta value, which follows the data.

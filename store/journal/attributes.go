@@ -59,10 +59,12 @@ func AttributesIn(root *tree.Node, id uint32, name []byte, t record.Type) (a Sto
 func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttributes, isRestored bool) {
 	was, _ := record.DecodeClaims(old.Claims)
 	is, _ := record.DecodeClaims(val.Claims)
-	removed, added := was.Without(t, is), is.Without(t, was)
+	removed := was.Without(t, is)
+	added := is.Without(t, was)
 	for _, c := range was {
-		if now := is.Of(t, c.RData); c.SameTerms(now) && (now.Expires < c.Expires || isRestored && now.Expires > c.Expires) {
-			removed, added = removed.With(t, c), added.With(t, now)
+		if now := is.Of(t, c.RData); c.SameTerms(now) && (now.Expires < c.Expires || (isRestored && now.Expires > c.Expires)) {
+			removed = removed.With(t, c)
+			added = added.With(t, now)
 		}
 	}
 	if bytes.Equal(old.Note, val.Note) {

@@ -18,7 +18,11 @@ func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) {
 			out.From = d.From
 		}
 		ok = true
-		out.To, out.Index, out.Time, out.By, out.Attribution = d.To, d.Index, d.Time, d.By, d.Attribution
+		out.To = d.To
+		out.Index = d.Index
+		out.Time = d.Time
+		out.By = d.By
+		out.Attribution = d.Attribution
 		countRecords(net, d.Removed, -1)
 		countRecords(net, d.Added, 1)
 	}
@@ -51,7 +55,7 @@ func countRecords(net map[netRecord]netChange, sets []record.RRset, delta int) {
 			for _, d := range list {
 				r.data = string(d)
 				c, known := net[r]
-				if !known || delta > 0 && c.delta == 0 {
+				if !known || (delta > 0 && c.delta == 0) {
 					c.owner = s.Owner
 				}
 				c.delta += delta

@@ -54,7 +54,8 @@ func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
 	_, name, t, _ := layout.SplitSet(key)
 	if had && has && record.Set(old).TTL() == record.Set(val).TTL() && !replacesSingle(old, val) {
 		owner, _ := record.NameFromKey(name)
-		removed, added := record.Set(old).RRset(owner, t), record.Set(val).RRset(owner, t)
+		removed := record.Set(old).RRset(owner, t)
+		added := record.Set(val).RRset(owner, t)
 		removed.Data, added.Data = record.WithoutRData(t, removed.Data, added.Data), record.WithoutRData(t, added.Data, removed.Data)
 		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, removed.Sigs, added.Sigs),
 			record.WithoutRData(record.TypeRRSIG, added.Sigs, removed.Sigs)
@@ -250,7 +251,8 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 		if len(v) < 4 {
 			return d, false
 		}
-		d.Like, v = binary.BigEndian.Uint32(v), v[4:]
+		d.Like = binary.BigEndian.Uint32(v)
+		v = v[4:]
 	}
 	if length&diffExtended != 0 {
 		if v, ok = d.decodeExtension(v); !ok {
@@ -262,7 +264,8 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 	}
 	removed, okR := decodeDiffSets(v[:n])
 	added, okA := decodeDiffSets(v[n:])
-	d.Removed, d.Added = removed, added
+	d.Removed = removed
+	d.Added = added
 	return d, okR && okA
 }
 

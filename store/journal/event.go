@@ -42,8 +42,10 @@ func DecodeEvent(b []byte) (e Event, ok bool) {
 	if len(b) < eventHeaderSize {
 		return e, false
 	}
-	e.Index, e.Time = binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint64(b[8:]))
-	e.Setting, e.NewSecret = record.Setting(binary.BigEndian.Uint16(b[16:])), b[18] != 0
+	e.Index = binary.BigEndian.Uint64(b)
+	e.Time = int64(binary.BigEndian.Uint64(b[8:]))
+	e.Setting = record.Setting(binary.BigEndian.Uint16(b[16:]))
+	e.NewSecret = b[18] != 0
 	b = b[eventHeaderSize:]
 	for _, text := range e.texts() {
 		size, n := binary.Uvarint(b)

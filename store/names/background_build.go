@@ -26,7 +26,8 @@ type Whole struct {
 // Later is like Of, but leaves the work to Whole.Build. The Indexer is empty until Take.
 func Later(root *tree.Node) (*Indexer, *Whole) {
 	x := New()
-	x.zoneList, x.empty = nil, true
+	x.zoneList = nil
+	x.empty = true
 	x.rebuildViewFilter(root)
 	x.wholeBuild = &Whole{root: root}
 	return x, x.wholeBuild

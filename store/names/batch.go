@@ -69,9 +69,11 @@ func (x *Indexer) putEntries() {
 		e = e[4 : 4+binary.LittleEndian.Uint32(e)]
 		x.put(binary.LittleEndian.Uint32(e), entryKey(e), e)
 	}
-	b.entries, b.order = b.entries[:0], b.order[:0]
+	b.entries = b.entries[:0]
+	b.order = b.order[:0]
 	if cap(b.entries) > maxScratch {
-		b.entries, b.order = nil, nil
+		b.entries = nil
+		b.order = nil
 	}
 }
 

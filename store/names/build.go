@@ -179,7 +179,9 @@ func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete boo
 
 // makeBuckets allocates the planned buckets, and resets plan to track how far they are filled.
 func (x *Indexer) makeBuckets(plan []bucketPlan) {
-	x.dirs, x.size, x.dirsCopied = nil, 0, true
+	x.dirs = nil
+	x.size = 0
+	x.dirsCopied = true
 	for from := 0; from < len(plan); from += chunkSize {
 		x.makeChunk(x.writableChunk(uint32(from)), plan[from:min(from+chunkSize, len(plan))])
 	}
@@ -250,14 +252,17 @@ func (x *Indexer) fill(f *fillBatch, plan []bucketPlan) {
 	prefetch(&addrs[0], 2*f.n)
 	start := 0
 	for i, h := range f.hashes[:f.n] {
-		p, b, e := bucketAt(buckets[i]), plans[i], f.data[start:f.ends[i]]
+		p := bucketAt(buckets[i])
+		b := plans[i]
+		e := f.data[start:f.ends[i]]
 		p.setSlot(int(b.count), tagOf(h), int(b.size))
 		copy(p[b.size:], e)
 		b.count++
 		b.size += uint32(padded(len(e)))
 		start = f.ends[i]
 	}
-	f.n, f.data = 0, f.data[:0]
+	f.n = 0
+	f.data = f.data[:0]
 }
 
 // eachEntry calls fn with the entries of all names and zones in root, until stop returns true.
@@ -285,7 +290,8 @@ func (x *Indexer) eachEntry(root *tree.Node, stop func() bool, fn entryFunc) (co
 
 // eachEntryOf is like eachEntry for the names of the content c, at which w is positioned.
 func (x *Indexer) eachEntryOf(w *nameWalker, c contentInfo, stop func() bool, fn entryFunc) (complete bool) {
-	id, oldDepths := w.id, c.depths
+	id := w.id
+	oldDepths := c.depths
 	for name, sets := range w.names(c.apex) {
 		if stop() {
 			return false

@@ -32,7 +32,8 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 		return nil // views use the tree
 	}
 	var buf []byte
-	want, zones := 0, 0
+	want := 0
+	zones := 0
 	live := map[uint32]bool{0: true}
 	var err error
 	for apex, val := range EachZone(root) {
@@ -58,7 +59,7 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 			err = problem
 		}
 	}
-	if listed := zones <= maxListedZones; listed != (n.zoneList != nil) || listed && len(n.zoneList) != zones {
+	if listed := zones <= maxListedZones; listed != (n.zoneList != nil) || (listed && len(n.zoneList) != zones) {
 		err = fmt.Errorf("the list has %d zones, want %d", len(n.zoneList), zones)
 	}
 	got := 0
@@ -68,7 +69,8 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 		}
 		p := n.bucket(b)
 		for i := range p.count() {
-			id, key := p.zoneOf(i), p.keyOf(i)
+			id := p.zoneOf(i)
+			key := p.keyOf(i)
 			if bucketIndex(hashName(key), n.buckets) != b {
 				err = fmt.Errorf("content %d: %q is in the wrong bucket", id, key)
 			}

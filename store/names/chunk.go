@@ -65,7 +65,8 @@ func (c *chunk) allocate(sizes *[chunkSize]int) {
 			end += (size + bucketAlignment - 1) &^ (bucketAlignment - 1)
 		}
 	}
-	c.block, c.loose = make([]byte, tree.Lined(end)), nil
+	c.block = make([]byte, tree.Lined(end))
+	c.loose = nil
 }
 
 // pack copies all buckets to a new block if any is loose.
@@ -87,7 +88,8 @@ func (c *chunk) pack() {
 
 // set stores bucket b. p must be nil or come from newBucket.
 func (x *Indexer) set(b uint32, p bucket) {
-	c, i := x.writableChunk(b), b%chunkSize
+	c := x.writableChunk(b)
+	i := b % chunkSize
 	x.size += len(p) - len(bucketAt(c.head(i)))
 	if at := c.at[i]; at < 0 {
 		c.loose[^at] = unsafe.SliceData(p)
@@ -126,7 +128,8 @@ func (x *Indexer) MoveBuckets(c int, move func(buckets []byte) []byte) (more boo
 // writableChunk returns the chunk of bucket b, copying it unless it belongs to this generation.
 func (x *Indexer) writableChunk(b uint32) *chunk {
 	if !x.dirsCopied {
-		x.dirs, x.dirsCopied = slices.Clone(x.dirs), true
+		x.dirs = slices.Clone(x.dirs)
+		x.dirsCopied = true
 	}
 	at := int(b / (dirSize * chunkSize))
 	if at == len(x.dirs) {

@@ -17,7 +17,9 @@ import (
 // of these keeps a block alive, and no published index changes.
 func TestChangedBucketsReturnToBlocks(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
-	tr, x, w := tree.New(), New(), new(Written)
+	tr := tree.New()
+	x := New()
+	w := new(Written)
 	var builds []*Large
 	x.MakeLarge(2, func(l *Large) { builds = append(builds, l) })
 	published := map[*Index]*tree.Node{}

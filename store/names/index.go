@@ -148,7 +148,7 @@ func (e *Entry) Whole() bool { return e.sets&moreInTree == 0 }
 
 // LeavesToTree reports whether the names of a content are not indexed yet.
 func (n *Index) LeavesToTree(zone uint32) bool {
-	return n.empty || n.pending != nil && slices.Contains(n.pending, zone)
+	return n.empty || (n.pending != nil && slices.Contains(n.pending, zone))
 }
 
 // Zones returns the number of indexed zones.
@@ -264,14 +264,16 @@ func (n *Index) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 		for i := range n.zoneList {
 			z := &n.zoneList[i]
 			if len(key) >= len(z.key) && string(key[:len(z.key)]) == string(z.key) && (!ok || len(z.key) > ref.KeyLen) {
-				ref, ok = z.ref, true
+				ref = z.ref
+				ok = true
 			}
 		}
 		return ref, ok
 	}
 	// Start at the depth of the deepest apex, which is usually near the start of the key, and walk
 	// up.
-	labels, at := 0, 0
+	labels := 0
+	at := 0
 	for deepest := n.apexes.Deepest(); labels < deepest && at < len(key); labels++ {
 		at += bytes.IndexByte(key[at:], 0) + 1
 	}

@@ -70,7 +70,8 @@ const (
 // New returns the indexer of an empty tree.
 func New() *Indexer {
 	x := &Indexer{contents: make(map[uint32]contentInfo), dead: make(map[uint32]bool), deadNext: make(map[uint32]bool), generation: 1}
-	x.buckets, x.zoneList = 1, []listedZone{}
+	x.buckets = 1
+	x.zoneList = []listedZone{}
 	x.set(0, emptyBucket)
 	return x
 }
@@ -153,7 +154,13 @@ func (w *Written) Reset() {
 	if cap(w.keys) > maxScratch {
 		*w = Written{}
 	}
-	w.keys, w.ends, w.dropped, w.moved, w.load, w.loaded, w.inViews = w.keys[:0], w.ends[:0], w.dropped[:0], w.moved[:0], 0, 0, nil
+	w.keys = w.keys[:0]
+	w.ends = w.ends[:0]
+	w.dropped = w.dropped[:0]
+	w.moved = w.moved[:0]
+	w.load = 0
+	w.loaded = 0
+	w.inViews = nil
 }
 
 // sorted returns the distinct keys in order, so RRsets precede zones. The result is valid until w
@@ -421,7 +428,8 @@ func (x *Indexer) split() {
 func (x *Indexer) join() {
 	n := x.buckets - 1
 	from := n - 1<<(bits.Len32(n)-1)
-	p, q := x.bucket(from).filter(x.alive), x.bucket(n).filter(x.alive)
+	p := x.bucket(from).filter(x.alive)
+	q := x.bucket(n).filter(x.alive)
 	x.set(n, nil)
 	x.buckets--
 	x.set(from, p.concat(q))
@@ -497,7 +505,9 @@ func (p bucket) splice(i, replace int, h uint64, e []byte) bucket {
 	if e != nil {
 		added = 1
 	}
-	head, from, to := p.start(0), p.start(i), p.start(i+replace)
+	head := p.start(0)
+	from := p.start(i)
+	to := p.start(i + replace)
 	q := newBucket(p.count()+added-replace, len(p)-head-(to-from)+padded(len(e)))
 	shift := headSize(q.count()) - head
 	q.copySlots(0, p, 0, i, shift)
@@ -550,7 +560,8 @@ func (p bucket) filter(keep func(h uint64, zone uint32) bool) bucket {
 func (p bucket) concat(q bucket) bucket {
 	heads := [2]int{p.start(0), q.start(0)}
 	out := newBucket(p.count()+q.count(), len(p)-heads[0]+len(q)-heads[1])
-	end, n := headSize(out.count()), 0
+	end := headSize(out.count())
+	n := 0
 	for k, r := range [2]bucket{p, q} {
 		for i := range r.count() {
 			out.setSlot(n, r.tag(i), end+r.start(i)-heads[k])

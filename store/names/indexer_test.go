@@ -20,9 +20,13 @@ func addressSet(last byte) record.Set {
 // Both an updated and a rebuilt index match the tree while names and zones are added and removed.
 func TestIndexMatchesTree(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
-	tr, x, w := tree.New(), New(), new(Written)
+	tr := tree.New()
+	x := New()
+	w := new(Written)
 	put := func(key, val []byte) { w.Note(key); tr.Put(key, val) }
-	apexes, ids, next := []string{"a.test.", "b.a.test.", "test."}, []uint32{1, 2, 3}, uint32(4)
+	apexes := []string{"a.test.", "b.a.test.", "test."}
+	ids := []uint32{1, 2, 3}
+	next := uint32(4)
 	for round := range 400 {
 		for range rnd.IntN(20) {
 			i := rnd.IntN(len(apexes))
@@ -48,7 +52,8 @@ func TestIndexMatchesTree(t *testing.T) {
 		}
 		root := tr.Freeze()
 		x.Update(root, w)
-		updated, rebuilt := x.Freeze(), Of(root).Freeze()
+		updated := x.Freeze()
+		rebuilt := Of(root).Freeze()
 		for kind, n := range map[string]*Index{"updated": &updated, "rebuilt": &rebuilt} {
 			if err := n.Check(root); err != nil {
 				t.Fatalf("round %d, %s: %v", round, kind, err)

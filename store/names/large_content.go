@@ -39,7 +39,8 @@ type Large struct {
 
 // isLarge reports whether a content is indexed in the background.
 func (x *Indexer) isLarge(root *tree.Node, id uint32) bool {
-	from, to := layout.AppendID(nil, layout.RRset, id), layout.AppendID(nil, layout.RRset, id+1)
+	from := layout.AppendID(nil, layout.RRset, id)
+	to := layout.AppendID(nil, layout.RRset, id+1)
 	return x.startBuild != nil && tree.CountPages(root, from, to, x.largeFrom) >= x.largeFrom
 }
 
@@ -106,11 +107,13 @@ func (x *Indexer) mergeLarge(root *tree.Node, l *Large) {
 	}
 	if part.size > x.size { // copy the buckets of the smaller table
 		x.dirs, part.dirs = part.dirs, x.dirs
-		x.size, x.unpacked = part.size, part.unpacked
+		x.size = part.size
+		x.unpacked = part.unpacked
 	}
 	var full []bucket
 	for b := range part.buckets {
-		p, q := x.bucket(b), part.bucket(b)
+		p := x.bucket(b)
+		q := part.bucket(b)
 		switch {
 		case q.count() == 0:
 		case p.count() == 0 || len(p)+len(q) <= bucketFull:

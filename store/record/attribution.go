@@ -134,8 +134,8 @@ func splitAttribution(b []byte) (texts [len(fieldBits)][]byte, rest []byte, ok b
 // ID of an unconfirmed change.
 func (a *Attribution) isValidInChange() bool {
 	validReason := len(a.Reason) <= MaxChangeReason && utf8.ValidString(a.Reason)
-	validUndo := a.Undoes == "" && !a.Partly || isUnconfirmedID(a.Undoes) || isChangeRef(a.Undoes)
-	validDetails := a.Details == "" || a.Undoes != "" && len(a.Details) <= MaxDetails
+	validUndo := (a.Undoes == "" && !a.Partly) || isUnconfirmedID(a.Undoes) || isChangeRef(a.Undoes)
+	validDetails := a.Details == "" || (a.Undoes != "" && len(a.Details) <= MaxDetails)
 	return validReason && validUndo && validDetails && validAuthor(a.Author) && a.Owner == "" && a.Trial == ""
 }
 

@@ -9,7 +9,8 @@ import (
 )
 
 func TestReleasedText(t *testing.T) {
-	long, unconfirmed := strings.Repeat("x", 300), []Op{Confirm(time.Minute)}
+	long := strings.Repeat("x", 300)
+	unconfirmed := []Op{Confirm(time.Minute)}
 	for _, tt := range []struct {
 		rule   string
 		change Change
@@ -58,7 +59,8 @@ func FuzzReleasedText(f *testing.F) {
 	f.Add("undo 0123abcd of bob [owner: git] [on trial: 0123abcd]", true)
 	f.Add("Büro "+strings.Repeat("東", 100), false)
 	f.Fuzz(func(t *testing.T, reason string, marked bool) {
-		c, want := Change{By: "token ci", Reason: reason}, Attribution{Author: "token ci", FromText: true}
+		c := Change{By: "token ci", Reason: reason}
+		want := Attribution{Author: "token ci", FromText: true}
 		if marked {
 			want.Owner, want.Trial = "git", TrialID(c.ID)
 			c.Ops = []Op{Confirm(time.Minute), Writer{ID: want.Owner}.Op()}

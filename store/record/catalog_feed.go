@@ -65,7 +65,8 @@ func AllZonesCatalog(state ZoneSettingReader, value []byte) (catalog Name, since
 	if len(value) <= indexSize || !Name(value[indexSize:]).Valid() {
 		return "", 0
 	}
-	catalog, since = Name(value[indexSize:]), binary.BigEndian.Uint64(value)
+	catalog = Name(value[indexSize:])
+	since = binary.BigEndian.Uint64(value)
 	if Feed(state.ZoneSetting(catalog, ZoneFeed)) != FeedAllZones || string(state.ZoneSetting(catalog, ZoneCatalog)) != CatalogProducer {
 		return "", 0
 	}

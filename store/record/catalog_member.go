@@ -61,12 +61,15 @@ func DecodeMember(value []byte) (m Member, err error) {
 	if m.Catalog, err = ParseName(j.Catalog); err != nil {
 		return m, err
 	}
-	m.Catalog, m.Group, m.ID = m.Catalog.Lower(), j.Group, j.ID
+	m.Catalog = m.Catalog.Lower()
+	m.Group = j.Group
+	m.ID = j.ID
 	if j.From != "" {
 		if m.From, err = ParseName(j.From); err != nil {
 			return m, err
 		}
-		m.From, m.Step = m.From.Lower(), j.Step
+		m.From = m.From.Lower()
+		m.Step = j.Step
 	}
 	switch {
 	case len(m.Group) > MaxGroup:
@@ -103,7 +106,9 @@ func DecodeOrigin(value []byte) (o Origin, err error) {
 	if o.Catalog, err = ParseName(j.Catalog); err != nil {
 		return o, err
 	}
-	o.Catalog, o.ID, o.Group = o.Catalog.Lower(), j.ID, j.Group
+	o.Catalog = o.Catalog.Lower()
+	o.ID = j.ID
+	o.Group = j.Group
 	switch {
 	case o.ID == "" || len(o.ID) > MaxOriginID:
 		return o, NewReason(ReasonOriginLabel, MaxOriginID)

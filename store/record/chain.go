@@ -101,7 +101,7 @@ func (c *Chain) Compare(o *Chain) (Agreement, uint64) {
 		if q.Index != p.Index {
 			continue
 		}
-		if p.Stretch != q.Stretch || sameStart && p.Sum != q.Sum {
+		if p.Stretch != q.Stretch || (sameStart && p.Sum != q.Sum) {
 			return Differ, p.Index
 		}
 		result = Agree
@@ -109,7 +109,7 @@ func (c *Chain) Compare(o *Chain) (Agreement, uint64) {
 	if c.Index != o.Index || c.Index == 0 {
 		return result, 0
 	}
-	if c.Open != o.Open || sameStart && c.Sum != o.Sum {
+	if c.Open != o.Open || (sameStart && c.Sum != o.Sum) {
 		return Differ, c.Index
 	}
 	return Agree, 0
@@ -152,7 +152,9 @@ func DecodeChain(b []byte) (c Chain, err error) {
 	}
 	for i := c.count - n; i < c.count; i++ {
 		p := &c.ring[i%ChainPoints]
-		p.Index, p.Stretch, p.Sum = binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), binary.BigEndian.Uint64(b[16:])
+		p.Index = binary.BigEndian.Uint64(b)
+		p.Stretch = binary.BigEndian.Uint64(b[8:])
+		p.Sum = binary.BigEndian.Uint64(b[16:])
 		b = b[chainPointSize:]
 	}
 	return c, nil

@@ -59,7 +59,8 @@ func TestChain(t *testing.T) {
 			}
 		})
 	}
-	late, diverged := extendChain(record.NewChain(0), 0, 40000, 0), extendChain(record.NewChain(0), 0, 40000, 1)
+	late := extendChain(record.NewChain(0), 0, 40000, 0)
+	diverged := extendChain(record.NewChain(0), 0, 40000, 1)
 	if got, _ := late.Compare(&diverged); got != record.Differ {
 		t.Errorf("a difference in a dropped section: got %v", got)
 	}

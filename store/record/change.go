@@ -363,7 +363,7 @@ const MaxConfigEntries = 256
 
 // IsConfigSetting reports whether a setting is one of these slots, or their counter.
 func IsConfigSetting(t Setting) bool {
-	return t == SettingConfigs || t >= SettingConfig && t < SettingConfig+MaxConfigEntries
+	return t == SettingConfigs || (t >= SettingConfig && t < SettingConfig+MaxConfigEntries)
 }
 
 // IsGeoIPSetting reports whether a setting holds a part of a GeoIP database.
@@ -561,7 +561,7 @@ type Entry struct {
 func (k OpKind) ChangesRecords() bool { return k <= OpReplaceRRset }
 
 // IsLoad reports whether an op of this kind is a step of a load, and has a Load.
-func (k OpKind) IsLoad() bool { return k >= OpLoadBegin && k <= OpLoadAbort || k == OpLoadSets }
+func (k OpKind) IsLoad() bool { return (k >= OpLoadBegin && k <= OpLoadAbort) || k == OpLoadSets }
 
 // NeedsOwner reports whether an op of this kind is refused without a valid Owner.
 func (k OpKind) NeedsOwner() bool {

@@ -38,7 +38,8 @@ func NewClassifier(zones ZoneSettings, apex Name) Classifier {
 	c := Classifier{Apex: apex, Signed: has(ZoneDNSSEC), Digest: has(ZoneZONEMD)}
 	if !has(ZoneSecondary) {
 		c.Catalog = string(zones.ZoneSetting(apex, ZoneCatalog)) == CatalogProducer
-		c.Reverse, c.children = string(zones.ZoneSetting(apex, ZoneReverse)) == ReverseAuto, zones
+		c.Reverse = string(zones.ZoneSetting(apex, ZoneReverse)) == ReverseAuto
+		c.children = zones
 	}
 	return c
 }

@@ -17,7 +17,8 @@ func (z testZones) ZoneOf(name Name) (Zone, bool) {
 }
 
 func TestEachRecordHasOneClass(t *testing.T) {
-	on, key := []byte("auto"), []byte{1, 1, 3, 13, 7, 7}
+	on := []byte("auto")
+	key := []byte{1, 1, 3, 13, 7, 7}
 	zones := testZones{
 		MustName("plain."):          {},
 		MustName("signed.plain."):   {ZoneDNSSEC: on, ZoneKey + 2: AppendZoneKey(nil, key, []byte{1})},

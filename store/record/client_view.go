@@ -229,7 +229,7 @@ func HiddenInView(viewSets []TypeSet, t Type) bool {
 		return false
 	}
 	for _, s := range viewSets {
-		if hides(s.Type, t) || t == TypeCNAME && s.Set.Count() > 0 {
+		if hides(s.Type, t) || (t == TypeCNAME && s.Set.Count() > 0) {
 			return true
 		}
 	}

@@ -268,7 +268,12 @@ func (r *reader) attribution(c *Change, version byte) {
 		if !ok || !a.isValidInChange() {
 			r.fail("the author or the reason of a change is invalid")
 		}
-		c.Level, c.By, c.Reason, c.Undoes, c.Partly, r.b = uint16(version), a.Author, a.Reason, a.Undoes, a.Partly, rest
+		c.Level = uint16(version)
+		c.By = a.Author
+		c.Reason = a.Reason
+		c.Undoes = a.Undoes
+		c.Partly = a.Partly
+		r.b = rest
 	case version >= Level2:
 		c.By = string(r.next(int(r.u8())))
 		if !validAuthor(c.By) {
@@ -351,7 +356,8 @@ const EntryOverhead = 4
 
 // AppendBinary appends the encoding of e. A CRC-32C after the version covers the rest.
 func (e *Entry) AppendBinary(dst []byte) ([]byte, error) {
-	start, size := len(dst), entryHeader
+	start := len(dst)
+	size := entryHeader
 	for _, c := range e.Changes {
 		size += EntryOverhead + len(c)
 	}
@@ -481,7 +487,7 @@ func DecodeResult(b []byte) (Result, error) {
 	}
 	coded := version == resultCoded
 	res.Reason, res.Coded = r.reason(coded)
-	if version == resultEach || coded && len(r.b) > 0 {
+	if version == resultEach || (coded && len(r.b) > 0) {
 		res.Each = r.outcomes(coded)
 	}
 	if r.err == nil && coded != res.isCoded() {

@@ -112,7 +112,7 @@ func TestChangeVersions(t *testing.T) {
 		if err != nil || Level(b) != tt.level {
 			t.Errorf("%s: level %d, %v, want %d", tt.rule, Level(b), err, tt.level)
 		}
-		if IsEach(b) != tt.change.Each || tt.change.Each && Outcomes(b) != len(tt.change.Ops) {
+		if IsEach(b) != tt.change.Each || (tt.change.Each && Outcomes(b) != len(tt.change.Ops)) {
 			t.Errorf("%s: IsEach returns %t, and Outcomes %d", tt.rule, IsEach(b), Outcomes(b))
 		}
 		if got, err := DecodeChange(b); err != nil || !reflect.DeepEqual(got, tt.change) {
@@ -214,7 +214,10 @@ func FuzzDecodeChange(f *testing.F) {
 	f.Add(b)
 	b, _ = (&Change{By: "console", Each: true, Ops: fullChange.Ops}).AppendBinary(nil)
 	f.Add(b)
-	by.Reason, by.Undoes, by.Each, by.Pre = "Büro", "0123abcd", true, fullChange.Pre[2:]
+	by.Reason = "Büro"
+	by.Undoes = "0123abcd"
+	by.Each = true
+	by.Pre = fullChange.Pre[2:]
 	b, _ = by.AppendBinary(nil)
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -224,7 +227,7 @@ func FuzzDecodeChange(f *testing.F) {
 		}
 		raisesLevel := slices.ContainsFunc(c.Ops, func(o Op) bool { return o.raisedLevel() > Level(data) })
 		again, err := c.AppendBinary(nil)
-		if err != nil || !bytes.Equal(again, data) && !IsDisputed(data) && !raisesLevel {
+		if err != nil || (!bytes.Equal(again, data) && !IsDisputed(data) && !raisesLevel) {
 			t.Fatalf("decoded %x, encoded %x, %v", data, again, err)
 		}
 		if IsEach(data) != c.Each {
@@ -241,7 +244,10 @@ func FuzzDecodeChange(f *testing.F) {
 		if seen != len(c.Ops) {
 			t.Fatalf("%x: HasOp reads %d ops", data, seen)
 		}
-		c.By, c.Reason, c.Undoes, c.Level = "", "", "", Level7
+		c.By = ""
+		c.Reason = ""
+		c.Undoes = ""
+		c.Level = Level7
 		if bare, _ := c.AppendBinary(nil); c.Size() != len(bare)-1 { // an empty attribution has one byte
 			t.Fatalf("%x has size %d, want %d", data, c.Size(), len(bare)-1)
 		}

@@ -59,9 +59,11 @@ func compareFolded(layout []field, a, b []byte) int {
 			n = min(n, int(f-fieldOctets))
 		}
 		for i := at; i < at+n; i++ {
-			x, y := a[i], b[i]
+			x := a[i]
+			y := b[i]
 			if f == fieldName {
-				x, y = lowerOctet(x), lowerOctet(y)
+				x = lowerOctet(x)
+				y = lowerOctet(y)
 			}
 			if x != y {
 				return int(x) - int(y)

@@ -64,7 +64,8 @@ func TestCompareRDataMatchesCanonicalForms(t *testing.T) {
 			}
 			return c
 		}
-		a, b := list[0], list[1]
+		a := list[0]
+		b := list[1]
 		if got, want := sign(CompareRData(typ, a, b)), bytes.Compare(canonical(a), canonical(b)); got != want {
 			t.Fatalf("%v %q and %q: got %d, want %d", typ, a, b, got, want)
 		}
@@ -110,7 +111,8 @@ func FuzzCompareRData(f *testing.F) {
 }
 
 func TestCompareRDataDoesNotAllocate(t *testing.T) {
-	a, b := []byte("\x00\x05"+string(MustName("Mail.example.org"))), []byte("\x00\x05"+string(MustName("mail.example.org")))
+	a := []byte("\x00\x05" + string(MustName("Mail.example.org")))
+	b := []byte("\x00\x05" + string(MustName("mail.example.org")))
 	if n := testing.AllocsPerRun(100, func() {
 		if CompareRData(TypeMX, a, b) != 0 {
 			t.Error("not the same")

@@ -32,7 +32,8 @@ func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error)
 		if at+n > end {
 			return dst, fmt.Errorf("%w: %s is truncated", ErrRData, t)
 		}
-		dst, at = append(dst, msg[at:at+n]...), at+n
+		dst = append(dst, msg[at:at+n]...)
+		at = at + n
 	}
 	return append(dst, msg[at:end]...), nil
 }
@@ -41,7 +42,8 @@ func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error)
 // msg. Pointers must point backwards, which prevents loops (RFC 1035 section 4.1.4: "a prior
 // occurrence").
 func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error) {
-	start, limit := len(dst), at
+	start := len(dst)
+	limit := at
 	for {
 		if at >= len(msg) {
 			return dst, 0, fmt.Errorf("%w: truncated", ErrName)
@@ -71,7 +73,8 @@ func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error
 			if to >= limit {
 				return dst, 0, fmt.Errorf("%w: compression pointer does not point backwards", ErrName)
 			}
-			at, limit = to, to
+			at = to
+			limit = to
 		default:
 			return dst, 0, fmt.Errorf("%w: label type %#02x", ErrName, n&0xc0)
 		}

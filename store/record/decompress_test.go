@@ -25,7 +25,7 @@ func TestAppendExpanded(t *testing.T) {
 		{"past the end", TypeNS, 7, 99, ""},
 	} {
 		got, err := AppendExpanded(nil, tt.t, msg, tt.at, tt.end)
-		if (err != nil) != (tt.want == "") || err == nil && string(got) != tt.want {
+		if (err != nil) != (tt.want == "") || (err == nil && string(got) != tt.want) {
 			t.Errorf("%s: got %q, %v", tt.rule, got, err)
 		}
 	}

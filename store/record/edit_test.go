@@ -28,7 +28,8 @@ func TestEdit(t *testing.T) {
 		{"planning fails", []Result{{}}, nil, lost, 0, 0, "lost"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			proposed, planned := 0, 0
+			proposed := 0
+			planned := 0
 			res, err := Edit(t.Context(), "things", func(context.Context, []Change) ([]Result, error) {
 				proposed++
 				if tt.propose != nil {
@@ -40,7 +41,7 @@ func TestEdit(t *testing.T) {
 				return Change{}, tt.plan
 			})
 			if proposed != tt.proposed || planned != max(1, tt.proposed) || res.Status != tt.want ||
-				(err != nil) != (tt.err != "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+				(err != nil) != (tt.err != "") || (err != nil && !strings.Contains(err.Error(), tt.err)) {
 				t.Errorf("planned %d times, proposed %d, %v, %v", planned, proposed, res.Status, err)
 			}
 		})

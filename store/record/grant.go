@@ -26,7 +26,7 @@ type LeaseLimit struct {
 // MaxLease returns the shortest limit for records of type t in seconds, or 0 if there is none.
 func (g *Grant) MaxLease(t Type) (seconds uint32) {
 	for _, l := range g.Leases {
-		if l.Type == t || l.Type == 0 && !t.Local() {
+		if l.Type == t || (l.Type == 0 && !t.Local()) {
 			seconds = ShorterLease(seconds, l.Seconds)
 		}
 	}

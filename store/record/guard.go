@@ -88,7 +88,8 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 	case !validAuthor(in.By):
 		return g, NewReason(ReasonGuardBy)
 	}
-	g.Removals, g.By = in.Removals, in.By
+	g.Removals = in.Removals
+	g.By = in.By
 	for _, k := range in.Keeps {
 		name, err := ParseName(k.Name)
 		if err != nil {

@@ -89,9 +89,11 @@ func ParseCheck(text string) (c Check, err error) {
 func (c *Check) parseTarget(w string) error {
 	kind, rest, _ := strings.Cut(w, ":")
 	c.Kind = strings.ToLower(kind)
-	port, path := rest, ""
+	port := rest
+	path := ""
 	if at := strings.IndexByte(rest, '/'); at >= 0 {
-		port, path = rest[:at], rest[at:]
+		port = rest[:at]
+		path = rest[at:]
 	}
 	switch c.Kind {
 	case CheckTCP:
@@ -111,7 +113,8 @@ func (c *Check) parseTarget(w string) error {
 	if !isPlainText(path, maxCheckPath) && path != "" {
 		return NewReason(ReasonCheckPathText, maxCheckPath)
 	}
-	c.Path, c.Port = path, standardPorts[c.Kind]
+	c.Path = path
+	c.Port = standardPorts[c.Kind]
 	if port != "" || c.Port == 0 {
 		n, err := strconv.ParseUint(port, 10, 16)
 		if err != nil || n == 0 {
@@ -145,9 +148,11 @@ func (c *Check) parseOption(key, value string) error {
 		if errA != nil || errB != nil || a < 100 || b < a || b > 599 {
 			return NewReason(ReasonCheckStatus, value)
 		}
-		c.From, c.To = a, b
+		c.From = a
+		c.To = b
 		if a == 200 && b == 299 {
-			c.From, c.To = 0, 0
+			c.From = 0
+			c.To = 0
 		}
 	case "word":
 		if !isPlainText(value, maxCheckWord) {

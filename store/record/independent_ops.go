@@ -26,7 +26,7 @@ func (c *Change) preconditionCount() uint16 {
 
 // cutEachMark is the inverse of preconditionCount for a change in the given version.
 func cutEachMark(count uint16, version byte) (preconditions uint16, each bool) {
-	if version >= Level4 && count == eachMark || version >= ConditionalEachLevel && count > eachMark {
+	if (version >= Level4 && count == eachMark) || (version >= ConditionalEachLevel && count > eachMark) {
 		return count - eachMark, true
 	}
 	return count, false
@@ -62,7 +62,8 @@ func (res *Result) AddOutcome(i int, e OpOutcome) {
 			return
 		}
 	}
-	e.First, e.Count = i, 1
+	e.First = i
+	e.Count = 1
 	res.Each = append(res.Each, e)
 }
 
@@ -80,9 +81,11 @@ func (res *Result) ForOp(i int, op *Op) Result {
 	})
 	if found {
 		e := &res.Each[at]
-		out.Status, out.Cause = e.Status, e.Cause
+		out.Status = e.Status
+		out.Cause = e.Cause
 		if e.Reason+e.Coded != "" || e.Status != OK {
-			out.Reason, out.Coded = e.Reason, e.Coded
+			out.Reason = e.Reason
+			out.Coded = e.Coded
 		}
 	}
 	if out.Status == OK {
@@ -116,7 +119,8 @@ type zonesOfOp struct {
 func (o zonesOfOp) ZoneOf(name Name) (best Zone, ok bool) {
 	for i, z := range o.zones {
 		if name.In(z.Zone) && (o.op.Zone == "" || o.op.Zone.Equal(z.Zone)) && (!ok || len(z.Zone) > len(best.Apex)) {
-			best, ok = Zone{Apex: z.Zone, ID: uint32(i), Serial: z.Serial}, true
+			best = Zone{Apex: z.Zone, ID: uint32(i), Serial: z.Serial}
+			ok = true
 		}
 	}
 	return best, ok

@@ -7,7 +7,8 @@ import (
 )
 
 func TestResultForOp(t *testing.T) {
-	org, com := ZoneSerial{MustName("example.org"), 5}, ZoneSerial{MustName("sub.example.org"), 7}
+	org := ZoneSerial{MustName("example.org"), 5}
+	com := ZoneSerial{MustName("sub.example.org"), 7}
 	res := Result{Status: OK, Index: 9, Zones: []ZoneSerial{com, org}, Reason: "odd"}
 	outcomes := []OpOutcome{
 		{Status: OK},

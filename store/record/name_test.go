@@ -10,7 +10,8 @@ import (
 )
 
 func TestParseName(t *testing.T) {
-	label63, name253 := strings.Repeat("a", 63), strings.Repeat("abcdefg.", 31)+"abcde"
+	label63 := strings.Repeat("a", 63)
+	name253 := strings.Repeat("abcdefg.", 31) + "abcde"
 	for _, tt := range []struct{ rule, in, want string }{
 		{"absolute", "www.example.org.", "www.example.org."},
 		{"without the final dot a name is absolute too", "www.example.org", "www.example.org."},
@@ -108,7 +109,8 @@ func TestKeyOrderIsCanonical(t *testing.T) {
 	}
 	for i := range order {
 		for j := range order {
-			a, b := MustName(order[i]).Key(), MustName(order[j]).Key()
+			a := MustName(order[i]).Key()
+			b := MustName(order[j]).Key()
 			if got := bytes.Compare(a, b); got != cmp.Compare(i, j) {
 				t.Errorf("%s and %s: compare %d", order[i], order[j], got)
 			}
@@ -151,7 +153,8 @@ func TestKeys(t *testing.T) {
 }
 
 func TestAppendKeyDoesNotAllocate(t *testing.T) {
-	n, buf := MustName("www.example.org"), make([]byte, 0, MaxKey)
+	n := MustName("www.example.org")
+	buf := make([]byte, 0, MaxKey)
 	if allocs := testing.AllocsPerRun(100, func() { buf = n.AppendKey(buf[:0]) }); allocs != 0 {
 		t.Errorf("%v allocations", allocs)
 	}

@@ -53,9 +53,15 @@ func (o *Op) beginsWithNSSignature() bool {
 func appendWithPlaceholder(ops []Op, op Op) []Op {
 	placeholder := bytes.Clone(op.Data[0])
 	binary.BigEndian.PutUint16(placeholder, uint16(placeholderType))
-	add, remove := op, op
-	add.Kind, add.Flags, add.Data = OpAdd, op.Flags&^OpNoted, [][]byte{placeholder}
-	remove.Kind, remove.Flags, remove.Data, remove.TTL = OpRemove, op.Flags&^OpNoted, [][]byte{placeholder}, 0
+	add := op
+	remove := op
+	add.Kind = OpAdd
+	add.Flags = op.Flags &^ OpNoted
+	add.Data = [][]byte{placeholder}
+	remove.Kind = OpRemove
+	remove.Flags = op.Flags &^ OpNoted
+	remove.Data = [][]byte{placeholder}
+	remove.TTL = 0
 	op.Data = append([][]byte{placeholder}, op.Data...)
 	switch {
 	case op.Kind != OpRemove:

@@ -13,7 +13,8 @@ func signatureFor(t Type) []byte {
 
 // A release of feature level 5 refuses an op whose first signature covers NS.
 func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
-	ns, soa := signatureFor(TypeNS), signatureFor(TypeSOA)
+	ns := signatureFor(TypeNS)
+	soa := signatureFor(TypeSOA)
 	owner := MustName("example.org")
 	op := func(kind OpKind, flags uint8, data ...[]byte) Op {
 		return Op{Kind: kind, Flags: flags, Zone: owner, Owner: owner, Type: TypeRRSIG, TTL: 60, Data: data}

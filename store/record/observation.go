@@ -103,23 +103,26 @@ func DecodeObservation(b []byte) (o Observation, err error) {
 		return fail(ReasonObservationShort)
 	}
 	o.State = State(b[0])
-	o.Since, o.Until = int64(binary.BigEndian.Uint64(b[1:])), int64(binary.BigEndian.Uint64(b[9:]))
+	o.Since = int64(binary.BigEndian.Uint64(b[1:]))
+	o.Until = int64(binary.BigEndian.Uint64(b[9:]))
 	rest := b[observationHeader:]
 	n := int(b[observationHeader-1])
-	o.By, rest = string(rest[:n]), rest[n:]
+	o.By = string(rest[:n])
+	rest = rest[n:]
 	if o.State > Drained || !validAuthor(o.By) {
 		return fail(ReasonObservationState)
 	}
 	for len(rest) > 0 {
 		n := int(rest[0])
-		if n != 4 && n != 16 || len(rest) < 1+n {
+		if (n != 4 && n != 16) || len(rest) < 1+n {
 			return fail(ReasonObservationAddress)
 		}
 		a, _ := netip.AddrFromSlice(rest[1 : 1+n])
-		if k := len(o.Addresses); k > 0 && a.Compare(o.Addresses[k-1]) <= 0 || k == MaxObserved {
+		if k := len(o.Addresses); (k > 0 && a.Compare(o.Addresses[k-1]) <= 0) || k == MaxObserved {
 			return fail(ReasonObservationOrder)
 		}
-		o.Addresses, rest = append(o.Addresses, a), rest[1+n:]
+		o.Addresses = append(o.Addresses, a)
+		rest = rest[1+n:]
 	}
 	if (o.State == 0) != (len(o.Addresses) > 0) {
 		return fail(ReasonObservationEmpty)

@@ -84,7 +84,8 @@ func ParsePool(text string) (p Pool, err error) {
 			p.Groups = append(p.Groups, nil)
 			continue
 		case strings.EqualFold(w, poolNothing) && last > 0 && len(p.Groups[last]) == 0 && i == len(words)-1:
-			p.Nothing, p.Groups = true, p.Groups[:last]
+			p.Nothing = true
+			p.Groups = p.Groups[:last]
 			continue
 		}
 		address, weight, ok := strings.Cut(w, "*")
@@ -102,7 +103,8 @@ func ParsePool(text string) (p Pool, err error) {
 		if slices.Contains(all, a) {
 			return p, NewReason(ReasonPoolTwice, a)
 		}
-		all, weights = append(all, a), append(weights, n)
+		all = append(all, a)
+		weights = append(weights, n)
 		p.Groups[last] = append(p.Groups[last], a)
 	}
 	switch {
@@ -200,14 +202,15 @@ func checkAddressSource(t Type, rdata []byte) error {
 // types.
 func (o *Op) AddressSources() iter.Seq2[Type, []byte] {
 	return func(yield func(Type, []byte) bool) {
-		if !o.Type.Local() || o.Kind != OpAdd && o.Kind != OpReplaceRRset && o.Kind != OpLoadAdd {
+		if !o.Type.Local() || (o.Kind != OpAdd && o.Kind != OpReplaceRRset && o.Kind != OpLoadAdd) {
 			return
 		}
 		for _, data := range o.Data {
 			t := o.Type
 			if t == TypeView {
 				v, _ := SplitInView(data) // the state machine reports invalid rdata
-				t, data = v.Type, v.RData
+				t = v.Type
+				data = v.RData
 			}
 			if t.IsAddressSource() && len(data) > 0 && !yield(t, data) {
 				return

@@ -107,7 +107,8 @@ func EncodeReason(err error) string {
 	for i, a := range r.Args {
 		kind, arg := encodeArg(a)
 		if later := 2 * (len(r.Args) - i - 1); len(b)+3+len(arg)+later > MaxReason {
-			kind, arg = argOmitted, ""
+			kind = argOmitted
+			arg = ""
 		}
 		b = binary.AppendUvarint(append(b, kind), uint64(len(arg)))
 		b = append(b, arg...)
@@ -194,13 +195,15 @@ func FormatReasons(results []Result) []Result {
 
 func (res *Result) formatReasons() {
 	if res.Coded != "" {
-		res.Reason, res.Coded = message(res.Cause, res.Coded), ""
+		res.Reason = message(res.Cause, res.Coded)
+		res.Coded = ""
 	} else if res.Cause == CauseGuard { // the text of an earlier feature level; see cutGuardAuthor
 		res.Reason = CutUndoDetails(res.Reason)
 	}
 	for i := range res.Each {
 		if e := &res.Each[i]; e.Coded != "" {
-			e.Reason, e.Coded = message(e.Cause, e.Coded), ""
+			e.Reason = message(e.Cause, e.Coded)
+			e.Coded = ""
 		} else if e.Cause == CauseGuard {
 			e.Reason = CutUndoDetails(e.Reason)
 		}

@@ -9,7 +9,8 @@ import (
 
 // A decoded reason has the message of the original one.
 func TestReasonRoundTrip(t *testing.T) {
-	zone, long := MustName("example.org"), Name(strings.Repeat("\x30"+strings.Repeat("a", 48), 5)+"\x00")
+	zone := MustName("example.org")
+	long := Name(strings.Repeat("\x30"+strings.Repeat("a", 48), 5) + "\x00")
 	for _, tt := range []struct {
 		reason *Reason
 		want   string // empty: the message of reason

@@ -39,7 +39,8 @@ func RDataUnder(t Type, rdata []byte, from, to Name) (out []byte) {
 			if name == "" {
 				return nil
 			}
-			out, rdata = append(out, name...), rdata[n:]
+			out = append(out, name...)
+			rdata = rdata[n:]
 			continue
 		case fieldString:
 			n = 1 + int(rdata[0])
@@ -48,7 +49,8 @@ func RDataUnder(t Type, rdata []byte, from, to Name) (out []byte) {
 		default:
 			n = int(f - fieldOctets)
 		}
-		out, rdata = append(out, rdata[:n]...), rdata[n:]
+		out = append(out, rdata[:n]...)
+		rdata = rdata[n:]
 	}
 	return append(out, rdata...)
 }

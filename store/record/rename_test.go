@@ -7,9 +7,12 @@ import (
 )
 
 func TestRDataUnder(t *testing.T) {
-	from, to := MustName("old.test"), MustName("new.example")
+	from := MustName("old.test")
+	to := MustName("new.example")
 	join := func(parts ...string) []byte { return []byte(strings.Join(parts, "")) }
-	inside, outside, moved := string(MustName("ns.old.test")), string(MustName("ns.bold.test")), string(MustName("ns.new.example"))
+	inside := string(MustName("ns.old.test"))
+	outside := string(MustName("ns.bold.test"))
+	moved := string(MustName("ns.new.example"))
 	for _, tt := range []struct {
 		rule    string
 		t       Type

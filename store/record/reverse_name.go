@@ -49,7 +49,8 @@ func (n Name) ReverseAddress() (addr netip.Addr, ok bool) {
 		labels = append(labels, string(rest[1:1+rest[0]]))
 	}
 	if len(labels) == 5 && strings.ContainsAny(labels[1], "/-") {
-		labels, n = slices.Delete(labels, 1, 2), n[:1+n[0]]+n.Parent().Parent()
+		labels = slices.Delete(labels, 1, 2)
+		n = n[:1+n[0]] + n.Parent().Parent()
 	}
 	slices.Reverse(labels)
 	addr, _ = netip.ParseAddr(strings.Join(labels, "."))

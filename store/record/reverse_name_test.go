@@ -13,7 +13,7 @@ func TestOnlyNamesOfSingleAddressesHaveAnAddress(t *testing.T) {
 		"*.2.0.192.in-addr.arpa": "", "2.0.192.in-addr.arpa": "", "999.2.0.192.in-addr.arpa": "", "01.2.0.192.in-addr.arpa": "",
 		"1.1.2.0.192.in-addr.arpa": "", "1.2.0.192.ip6.arpa": "", "1.2.0.192.example.com": "", "in-addr.arpa": "",
 	} {
-		if addr, ok := MustName(name).ReverseAddress(); ok != (want != "") || ok && addr.String() != want {
+		if addr, ok := MustName(name).ReverseAddress(); ok != (want != "") || (ok && addr.String() != want) {
 			t.Errorf("%s: got %v, %t; want %q", name, addr, ok, want)
 		}
 	}

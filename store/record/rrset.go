@@ -141,7 +141,8 @@ func (it *RDatas) Next() bool {
 	}
 	it.left--
 	n := 2 + int(binary.BigEndian.Uint16(it.rest))
-	it.rdata, it.rest = it.rest[2:n:n], it.rest[n:]
+	it.rdata = it.rest[2:n:n]
+	it.rest = it.rest[n:]
 	return true
 }
 

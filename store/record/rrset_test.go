@@ -97,7 +97,8 @@ func FuzzSet(f *testing.F) {
 }
 
 func TestCanonicalRData(t *testing.T) {
-	lower, upper := string(MustName("a.b")), string(MustName("A.b"))
+	lower := string(MustName("a.b"))
+	upper := string(MustName("A.b"))
 	for _, tt := range []struct {
 		rule     string
 		t        Type

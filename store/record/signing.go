@@ -28,7 +28,7 @@ func (t Type) IsKey() bool { return t == TypeDNSKEY || t == TypeCDS || t == Type
 const TypeBINDSigning Type = 65534
 
 // MadeBySigning reports whether an RRset of type t results from signing the zone.
-func MadeBySigning(t Type, atApex bool) bool { return t.IsSignerOutput() || atApex && t.IsKey() }
+func MadeBySigning(t Type, atApex bool) bool { return t.IsSignerOutput() || (atApex && t.IsKey()) }
 
 // SealedPlace selects the value that OpReencrypt changes. The numbers must never change.
 type SealedPlace uint32

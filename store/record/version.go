@@ -22,7 +22,10 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 		adapted.Level = max(c.Level, min(level, latestLevel))
 		return adapted, adapted.version()
 	}
-	adapted.By, adapted.Reason, adapted.Undoes, adapted.Partly = c.ReleasedText(), "", "", false
+	adapted.By = c.ReleasedText()
+	adapted.Reason = ""
+	adapted.Undoes = ""
+	adapted.Partly = false
 	if level < Level2 {
 		adapted.By = ""
 	}
@@ -32,7 +35,7 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 // version returns the version in which c is encoded.
 func (c *Change) version() uint16 {
 	stated := c.Level
-	if c.Reason != "" || c.Undoes != "" || c.Each && len(c.Pre) > 0 || c.hasKindAfter(lastOp6, lastPre6) {
+	if c.Reason != "" || c.Undoes != "" || (c.Each && len(c.Pre) > 0) || c.hasKindAfter(lastOp6, lastPre6) {
 		stated = max(stated, Level7)
 	}
 	if c.Details != "" {

@@ -69,7 +69,8 @@ func ViewOverridesKeeping(view string, defaults, want []RRset, keep []Type) (vie
 	var types []Type
 	for i := range want {
 		if j := indexOfType(defaults, want[i].Type); j < 0 || !defaults[j].SameData(&want[i]) || slices.Contains(keep, want[i].Type) {
-			differing, types = append(differing, want[i]), append(types, want[i].Type)
+			differing = append(differing, want[i])
+			types = append(types, want[i].Type)
 		}
 	}
 	isWrong := func(set RRset) bool {

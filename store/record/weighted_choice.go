@@ -60,8 +60,10 @@ func minusLog2(x uint64) uint64 {
 	x |= 1
 	zeros := bits.LeadingZeros64(x)
 	x = x << zeros << 1 // the bits after the leading 1
-	at, fraction := x>>(64-logSteps), x<<logSteps>>(64-logBits)
-	low, high := log2s[at], log2s[at+1]
+	at := x >> (64 - logSteps)
+	fraction := x << logSteps >> (64 - logBits)
+	low := log2s[at]
+	high := log2s[at+1]
 	return uint64(zeros+1)<<logBits - (low + (high-low)*fraction>>logBits)
 }
 

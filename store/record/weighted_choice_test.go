@@ -12,7 +12,8 @@ func chosenAddress(from netip.Addr, weights map[string]int) (chosen string) {
 	lowest := uint64(math.MaxUint64)
 	for a, w := range weights {
 		if lot := ClientOf(from).Lot(SeedOf(netip.MustParseAddr(a)), w); lot < lowest {
-			lowest, chosen = lot, a
+			lowest = lot
+			chosen = a
 		}
 	}
 	return chosen
@@ -36,7 +37,8 @@ func TestSharesAreProportionalToWeights(t *testing.T) {
 		{"192.0.2.1": 1, "192.0.2.2": 1, "192.0.2.3": 1, "2001:db8::1": 1, "2001:db8::2": 1},
 		{"192.0.2.1": 5, "192.0.2.2": 30, "192.0.2.3": 15, "192.0.2.4": 50},
 	} {
-		sum, got := 0, map[string]int{}
+		sum := 0
+		got := map[string]int{}
 		for _, w := range weights {
 			sum += w
 		}
@@ -68,7 +70,8 @@ func TestOnlyAffectedClientsMove(t *testing.T) {
 	} {
 		moved := 0
 		for _, from := range clients(20_000) {
-			prev, next := chosenAddress(from, before), chosenAddress(from, tt.after)
+			prev := chosenAddress(from, before)
+			next := chosenAddress(from, tt.after)
 			if prev == next {
 				continue
 			}

@@ -21,7 +21,8 @@ func TestContentIsIndependentOfPreviousCalls(t *testing.T) {
 	view := s.View()
 	defer view.Close()
 	zone, _ := view.FindZone(record.MustName("example."))
-	walking, names := view.Content(zone.ID), 0
+	walking := view.Content(zone.ID)
+	names := 0
 	for key := zone.Apex.Key(); key != nil; names++ {
 		for _, read := range []func(dnssec.Content) any{
 			func(c dnssec.Content) any { return c.Node(key, nil) },

@@ -152,18 +152,22 @@ type Pair struct {
 func Pairs(oldRoot *tree.Node, oldID uint32, newRoot *tree.Node, newID uint32, space byte) iter.Seq[Pair] {
 	return func(yield func(Pair) bool) {
 		old, cur := spaceCursor{prefix: layout.AppendID(nil, space, oldID)}, spaceCursor{prefix: layout.AppendID(nil, space, newID)}
-		hasOld, hasNew := old.start(Reader{Root: oldRoot}, nil), cur.start(Reader{Root: newRoot}, nil)
+		hasOld := old.start(Reader{Root: oldRoot}, nil)
+		hasNew := cur.start(Reader{Root: newRoot}, nil)
 		for hasOld || hasNew {
 			p := Pair{Had: hasOld, Has: hasNew}
 			if hasOld && hasNew {
 				order := bytes.Compare(old.key[layout.IDLen:], cur.key[layout.IDLen:])
-				p.Had, p.Has = order <= 0, order >= 0
+				p.Had = order <= 0
+				p.Has = order >= 0
 			}
 			if p.Had {
-				p.Key, p.Old = old.key, old.val
+				p.Key = old.key
+				p.Old = old.val
 			}
 			if p.Has {
-				p.Key, p.New = cur.key, cur.val
+				p.Key = cur.key
+				p.New = cur.val
 			}
 			if !yield(p) {
 				return

@@ -39,7 +39,7 @@ func (r Reader) Floor(dst, limit, prefix []byte) (key, val []byte) {
 		return append(dst, key...), val
 	}
 	var c tree.Cursor
-	if (!c.Seek(r.Root, limit) || !c.Equal(limit)) && !c.Prev() || !c.HasPrefix(prefix) {
+	if ((!c.Seek(r.Root, limit) || !c.Equal(limit)) && !c.Prev()) || !c.HasPrefix(prefix) {
 		return nil, nil
 	}
 	return c.AppendKey(dst), c.Val()

@@ -89,7 +89,8 @@ func TestContentFindsNeighboringOwners(t *testing.T) {
 			{"a.z.test.", "c.z.test.", ""},
 		} {
 			c := r.Content(zone)
-			before, after := c.Before(dnssec.OfData, key(tt.owner), nil), c.After(dnssec.OfData, key(tt.owner), nil)
+			before := c.Before(dnssec.OfData, key(tt.owner), nil)
+			after := c.After(dnssec.OfData, key(tt.owner), nil)
 			if !bytes.Equal(before, key(tt.before)) || !bytes.Equal(after, key(tt.after)) {
 				t.Errorf("%s: %s is between %q and %q", source, tt.owner, before, after)
 			}

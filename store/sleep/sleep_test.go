@@ -11,7 +11,8 @@ import (
 )
 
 func TestRetryEnds(t *testing.T) {
-	temporary, permanent := errors.New("temporary"), errors.New("permanent")
+	temporary := errors.New("temporary")
+	permanent := errors.New("permanent")
 	for _, tt := range []struct {
 		rule              string
 		third             error // the result of the third attempt; all others fail temporarily

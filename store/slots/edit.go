@@ -162,16 +162,19 @@ func (l *List[T]) Remove(e *Edit, key string, missing error) error {
 // Change returns the writes since the previous call as a change, which is refused with
 // record.CauseSetting if another change of the lists comes first. Without writes, it has no ops.
 func (e *Edit) Change() (record.Change, error) {
-	c, err := record.Change{Pre: []record.Precondition{SettingIs(e.counter.Setting, e.required)}, Ops: e.ops}, e.err
-	e.ops, e.err = nil, nil
+	c := record.Change{Pre: []record.Precondition{SettingIs(e.counter.Setting, e.required)}, Ops: e.ops}
+	err := e.err
+	e.ops = nil
+	e.err = nil
 	previous := append(make([]byte, 0, len(e.next)), e.required...)[:len(e.next)] // zeros if there is no counter yet
-	if err != nil || len(c.Ops) == 0 && bytes.Equal(e.next, previous) {
+	if err != nil || (len(c.Ops) == 0 && bytes.Equal(e.next, previous)) {
 		return record.Change{Pre: c.Pre}, err
 	}
 	for _, op := range c.Ops {
 		c.Level = max(c.Level, statedLevel(&op))
 	}
-	version, at := binary.BigEndian.Uint64(e.next)+1, len(c.Ops)
+	version := binary.BigEndian.Uint64(e.next) + 1
+	at := len(c.Ops)
 	if e.counter.Lists == 0 { // as in the releases: this format starts at version 0, and is the second op
 		at = 1
 		if e.required == nil {

@@ -28,7 +28,8 @@ func (d *Decoder[E]) Read(k *Kind, view Reader, decode func(slot int, value []by
 		if bytes.Equal(value, d.values[slot]) {
 			continue
 		}
-		d.values[slot], d.entries[slot] = bytes.Clone(value), nil
+		d.values[slot] = bytes.Clone(value)
+		d.entries[slot] = nil
 		if value != nil {
 			d.entries[slot] = decode(slot, value)
 		}

@@ -67,7 +67,8 @@ func Declare[T any](l List[T]) *List[T] {
 			return entry, err == nil
 		}
 	}
-	l.Content, kinds = &l, append(kinds, &l.Kind)
+	l.Content = &l
+	kinds = append(kinds, &l.Kind)
 	return &l
 }
 
@@ -211,12 +212,15 @@ type Sealed struct {
 
 // ReplaceOp returns the op that replaces the ciphertext, unless that has changed by then.
 func (v *Sealed) ReplaceOp(ciphertext []byte) record.Op {
-	place, owner := record.SealedInSetting, record.Root
+	place := record.SealedInSetting
+	owner := record.Root
 	switch {
 	case v.Zone != "":
-		place, owner = record.SealedInZone, v.Zone
+		place = record.SealedInZone
+		owner = v.Zone
 	case v.Context != "":
-		place, owner = record.SealedInContext, v.Context
+		place = record.SealedInContext
+		owner = v.Context
 	}
 	data := [][]byte{bytes.Clone(v.Ciphertext), ciphertext}
 	return record.Op{Kind: record.OpReencrypt, Owner: owner, Type: v.Setting, TTL: uint32(place), Data: data}

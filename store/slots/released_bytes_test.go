@@ -92,7 +92,8 @@ func (r *recorder) view() *store.View {
 }
 
 func (r *recorder) editCredentials() {
-	ctx, now := r.t.Context(), time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	ctx := r.t.Context()
+	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	s := &tokens.Store{View: func() tokens.Reader { return r.store.View() }, Propose: r.propose, Now: func() time.Time { return now }}
 	r.must(s.Add(ctx, "a", tokens.Admin, 0))
 	r.must(s.Add(ctx, "b", tokens.Rules, time.Hour))
@@ -135,7 +136,8 @@ func (r *recorder) editCredentials() {
 }
 
 func (r *recorder) editAccess(names ...string) {
-	ctx, path := r.t.Context(), filepath.Join(r.t.TempDir(), "secret")
+	ctx := r.t.Context()
+	path := filepath.Join(r.t.TempDir(), "secret")
 	r.must(access.Init(path))
 	e := &access.Editor{Secret: access.NewSecret(path), View: func() access.View { return r.store.View() }, Propose: r.propose}
 	key := func(name string) *tsig.Key {
@@ -155,7 +157,9 @@ func (r *recorder) editAccess(names ...string) {
 	r.must(e.AddKey(ctx, key("Reuses.")))
 	r.must(e.RemoveRule(ctx, 2))
 	shared := rule("shared.")
-	shared.Own, shared.Shared, shared.Types = true, true, []record.Type{257}
+	shared.Own = true
+	shared.Shared = true
+	shared.Types = []record.Type{257}
 	r.must(e.AddRule(ctx, shared))
 	r.must(e.RemoveRule(ctx, 1))
 
@@ -210,7 +214,8 @@ func (r *recorder) restore(saved *store.View) {
 func TestChangesKeepTheirBytes(t *testing.T) {
 	cryptotest.SetGlobalRandom(t, 1)
 	var out bytes.Buffer
-	first, second := newRecorder(t, &out), newRecorder(t, &out)
+	first := newRecorder(t, &out)
+	second := newRecorder(t, &out)
 	first.editCredentials()
 	first.editAccess("a.", "b.", "c.")
 	first.editTemplatesAndViews("a", "b", "c")
@@ -222,7 +227,8 @@ func TestChangesKeepTheirBytes(t *testing.T) {
 
 	file, err := os.ReadFile("testdata/changes.txt")
 	first.must(err)
-	got, want := strings.Split(out.String(), "\n"), strings.Split(string(file), "\n")
+	got := strings.Split(out.String(), "\n")
+	want := strings.Split(string(file), "\n")
 	for i := range min(len(got), len(want)) { // both end with an empty line
 		if got[i] != want[i] {
 			t.Fatalf("line %d:\ngot  %s\nwant %s", i+1, got[i], want[i])

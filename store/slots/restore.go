@@ -43,7 +43,8 @@ type RestorePlan struct {
 
 // PlanRestore implements Content.
 func (l *List[T]) PlanRestore(current, saved Reader, onlyMissing bool) (plan RestorePlan) {
-	entries, slotOf := l.Sorted(saved), map[string]int{}
+	entries := l.Sorted(saved)
+	slotOf := map[string]int{}
 	for slot, entry := range l.All(current) {
 		slotOf[l.Key(entry)] = slot
 	}
@@ -53,7 +54,8 @@ func (l *List[T]) PlanRestore(current, saved Reader, onlyMissing bool) (plan Res
 	} else if onlyMissing {
 		entries = slices.DeleteFunc(entries, exists)
 	}
-	e, isOneChange := l.Edit(current), l.Restore == BeforeZones || l.Restore == AtEnd
+	e := l.Edit(current)
+	isOneChange := l.Restore == BeforeZones || l.Restore == AtEnd
 	for i, entry := range entries {
 		if slot, ok := slotOf[l.Key(entry)]; ok {
 			l.Set(e, slot, entry)

@@ -109,7 +109,10 @@ func SignLoad(v *store.View, open store.OpenLoad) []record.Op {
 		if op.Kind == record.OpSign {
 			op.Type = record.TypeRRSIG
 		}
-		op.Kind, op.Flags, op.Zone, op.Load = record.OpLoadAdd, record.OpSigner, "", open.Load
+		op.Kind = record.OpLoadAdd
+		op.Flags = record.OpSigner
+		op.Zone = ""
+		op.Load = open.Load
 	}
 	return s.ops
 }

@@ -150,7 +150,10 @@ func (s *Store) LoadZones(sets []record.RRset) {
 				if len(part.Data) == 0 {
 					continue
 				}
-				part.Kind, part.Owner, part.TTL, part.Load = record.OpLoadAdd, set.Owner, set.TTL, id
+				part.Kind = record.OpLoadAdd
+				part.Owner = set.Owner
+				part.TTL = set.TTL
+				part.Load = id
 				ops = append(ops, part)
 				for _, d := range part.Data {
 					size += len(d) + 2*record.MaxName
@@ -158,7 +161,8 @@ func (s *Store) LoadZones(sets []record.RRset) {
 			}
 			if size > maxLoadBytes {
 				s.Must(ops...)
-				ops, size = nil, 0
+				ops = nil
+				size = 0
 			}
 		}
 		s.Must(append(ops, record.Op{Kind: record.OpLoadCommit, Load: id})...)

@@ -48,7 +48,8 @@ func Surround(message string, additions func(words []string) (prefix string, opt
 				rest = part[end:]
 				break
 			}
-			words, end = append(words, word), at[0]+len(word)
+			words = append(words, word)
+			end = at[0] + len(word)
 			if end < at[1] {
 				rest = Surround(part[end:], additions)
 				break

@@ -29,7 +29,7 @@ func Command(template string, args ...any) string {
 	inOptions := false // an option has followed the protected arguments
 	for word := range strings.FieldsSeq(template) {
 		isOption := strings.HasPrefix(word, "-")
-		inOptions = inOptions || isOption && protected != nil
+		inOptions = inOptions || (isOption && protected != nil)
 		var values []string
 		switch filled := source.fill(word).(type) {
 		case constant:
@@ -99,7 +99,7 @@ func (a *arguments) forVerb(found string) any {
 }
 
 // isAmbiguous reports whether eider could read an argument as an option or a request for help.
-func isAmbiguous(value string) bool { return len(value) > 1 && value[0] == '-' || value == "help" }
+func isAmbiguous(value string) bool { return (len(value) > 1 && value[0] == '-') || value == "help" }
 
 // quoteValue quotes the text that fills a word of a template. A constant KEY= stays outside the quotes.
 func quoteValue(word, text string) string {

@@ -58,7 +58,8 @@ func TestShellReadsWordsUnchanged(t *testing.T) {
 		if strings.ContainsFunc(strings.TrimSuffix(word[strings.Index(word, "'")+1:], "'"), needsEscape) {
 			t.Errorf("%q is quoted as %q, which is not safe in a message", text, word)
 		}
-		texts, script = append(texts, text), script+" "+word
+		texts = append(texts, text)
+		script = script + " " + word
 	}
 	shell := exec.Command(bash, "-c", script)
 	shell.Dir = t.TempDir()

@@ -45,7 +45,8 @@ func (b *Builder) flush() {
 	b.last = append(b.last[:0], b.items[len(b.items)-1].Suffix...)
 	b.pages = append(b.pages, newPage(b.items, 0))
 	clear(b.items)
-	b.items, b.sizeKV = b.items[:0], 0
+	b.items = b.items[:0]
+	b.sizeKV = 0
 }
 
 // addSeparator adds the separator before a page that starts with the key first.
@@ -70,8 +71,10 @@ func (b *Builder) Join(next *Builder) {
 		return
 	}
 	b.addSeparator(next.first)
-	b.pages, b.seps = append(b.pages, next.pages...), append(b.seps, next.seps...)
-	b.last, b.count = next.last, b.count+next.count
+	b.pages = append(b.pages, next.pages...)
+	b.seps = append(b.seps, next.seps...)
+	b.last = next.last
+	b.count = b.count + next.count
 }
 
 // Finish returns the tree.
@@ -103,7 +106,8 @@ func (b *Builder) Finish() Tree {
 				upSeps = append(upSeps, seps[end-1])
 			}
 		}
-		level, seps = up, upSeps
+		level = up
+		seps = upSeps
 	}
 	return Tree{Root: level[0], generation: 1, Entries: b.count}
 }

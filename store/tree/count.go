@@ -13,7 +13,8 @@ func (n *Node) entriesBelow() (count int) {
 
 // Count returns the number of keys in [lo, hi).
 func (n *Node) Count(lo, hi []byte) (keys int) {
-	a, b := n.find(lo), n.find(hi)
+	a := n.find(lo)
+	b := n.find(hi)
 	for i := a; i <= b; i++ {
 		within := i > a && i < b
 		switch {
@@ -35,7 +36,8 @@ func (n *Node) Count(lo, hi []byte) (keys int) {
 // CountPages returns the number of pages that may hold keys between from and to; nil means
 // unbounded. It may stop counting once it has reached limit.
 func CountPages(n *Node, from, to []byte, limit int) (count int) {
-	first, last := 0, n.len()-1
+	first := 0
+	last := n.len() - 1
 	if from != nil {
 		first = n.find(from)
 	}
@@ -46,7 +48,8 @@ func CountPages(n *Node, from, to []byte, limit int) (count int) {
 		return last - first + 1
 	}
 	for i := first; i <= last && count < limit; i++ {
-		lo, hi := from, to
+		lo := from
+		hi := to
 		if i > first {
 			lo = nil
 		}
@@ -65,7 +68,8 @@ func (n *Node) PagesSince(before *Node) (changed, all int) { return n.pagesAfter
 func (n *Node) pagesAfter(gen uint64) (changed, all int) {
 	for _, k := range n.kids {
 		c, a := k.pagesAfter(gen)
-		changed, all = changed+c, all+a
+		changed = changed + c
+		all = all + a
 	}
 	if n.generation > gen {
 		for _, p := range n.leaves {

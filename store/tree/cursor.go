@@ -54,7 +54,8 @@ func (c *Cursor) nextPage() bool {
 				c.path[d] = step{n, 0}
 			}
 			s = &c.path[c.depth-1]
-			c.p, c.i = s.n.leaves[s.i], 0
+			c.p = s.n.leaves[s.i]
+			c.i = 0
 			if c.p.count() > 0 {
 				return true
 			}

@@ -15,7 +15,8 @@ func DiffFrom(from, to *Node, start []byte, fn func(key, old, val []byte, had, h
 		return nil
 	}
 	var a, b Cursor
-	okA, okB := a.Seek(from, start), b.Seek(to, start)
+	okA := a.Seek(from, start)
+	okB := b.Seek(to, start)
 	var ka, kb []byte
 	for okA || okB {
 		if okA && okB && a.i == 0 && b.i == 0 && &a.p[0] == &b.p[0] {
@@ -50,7 +51,8 @@ func DiffFrom(from, to *Node, start []byte, fn func(key, old, val []byte, had, h
 			if va, vb := a.Val(), b.Val(); !bytes.Equal(va, vb) {
 				err = fn(kb, va, vb, true, true)
 			}
-			okA, okB = a.Next(), b.Next()
+			okA = a.Next()
+			okB = b.Next()
 		}
 		if err != nil {
 			return err
@@ -64,7 +66,8 @@ func DiffFrom(from, to *Node, start []byte, fn func(key, old, val []byte, had, h
 func skipShared(a, b *Cursor) (okA, okB bool) {
 	up := 1 // levels above the page whose node is also shared and starts here
 	for up < a.depth && up < b.depth {
-		sa, sb := &a.path[a.depth-up], &b.path[b.depth-up]
+		sa := &a.path[a.depth-up]
+		sb := &b.path[b.depth-up]
 		if sa.n != sb.n || sa.i != 0 || sb.i != 0 {
 			break
 		}

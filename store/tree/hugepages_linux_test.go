@@ -57,7 +57,7 @@ func TestParseMapping(t *testing.T) {
 		{"", false},
 	} {
 		from, to, ok := parseMapping([]byte(c.line), 0x3a99e5e00000)
-		if ok != c.ok || ok && (from != 0x3a99e5c00000 || to != 0x3a99f8c00000) {
+		if ok != c.ok || (ok && (from != 0x3a99e5c00000 || to != 0x3a99f8c00000)) {
 			t.Errorf("%q: %x to %x, %v", c.line, from, to, ok)
 		}
 	}

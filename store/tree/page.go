@@ -67,11 +67,15 @@ func (p page) entry(fromEnd uint32) (suffix, val []byte) {
 	e := p[len(p)-int(fromEnd):]
 	var kl, vl, n int
 	if e[0] < 0x80 && e[1] < 0x80 {
-		kl, vl, n = int(e[0]), int(e[1]), 2
+		kl = int(e[0])
+		vl = int(e[1])
+		n = 2
 	} else {
 		k, a := binary.Uvarint(e)
 		v, b := binary.Uvarint(e[a:])
-		kl, vl, n = int(k), int(v), a+b
+		kl = int(k)
+		vl = int(v)
+		n = a + b
 	}
 	return e[n : n+kl : n+kl], e[n+kl : n+kl+vl : n+kl+vl]
 }
@@ -107,7 +111,8 @@ func head4(b []byte) uint32 {
 
 // find returns the index of the first entry not less than key, and whether it equals key.
 func (p page) find(key []byte) (int, bool) {
-	count, pl := p.count(), p.prefixLen()
+	count := p.count()
+	pl := p.prefixLen()
 	if pl > 0 {
 		prefix := p[pageHeader : pageHeader+pl]
 		if len(key) < pl || !bytes.Equal(key[:pl], prefix) {
@@ -120,7 +125,8 @@ func (p page) find(key []byte) (int, bool) {
 	}
 	h := head4(key)
 	slots := p[pageHeader+pl : pageHeader+pl+count*slotSize]
-	lo, hi := 0, count
+	lo := 0
+	hi := count
 	for lo < hi {
 		m := int(uint(lo+hi) >> 1)
 		s := binary.LittleEndian.Uint64(slots[m*slotSize:])

@@ -22,13 +22,14 @@ func (t *Tree) DeleteRange(lo, hi []byte) (deleted int) {
 }
 
 func (n *Node) empty() bool {
-	return len(n.kids) == 0 && (len(n.leaves) == 0 || len(n.leaves) == 1 && n.leaves[0].count() == 0)
+	return len(n.kids) == 0 && (len(n.leaves) == 0 || (len(n.leaves) == 1 && n.leaves[0].count() == 0))
 }
 
 // deleteRangeIn deletes the keys in [lo, hi) from the writable node n, which may lose all its
 // children.
 func (t *Tree) deleteRangeIn(n *Node, lo, hi []byte) (deleted int) {
-	a, b := n.find(lo), n.find(hi)
+	a := n.find(lo)
+	b := n.find(hi)
 	removed := make([]bool, n.len())
 	for i := a; i <= b; i++ {
 		if n.kids == nil {
@@ -64,7 +65,8 @@ func (n *Node) removeChildren(removed []bool) {
 		return
 	}
 	var seps [][]byte
-	kids, leaves := n.kids[:0], n.leaves[:0]
+	kids := n.kids[:0]
+	leaves := n.leaves[:0]
 	for i, g := range removed {
 		if g {
 			continue

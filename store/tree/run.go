@@ -10,7 +10,8 @@ func (t *Tree) PutRun(items []Item) {
 	f := pageFiller{items: t.items[:0]}
 	for len(items) > 0 {
 		depth := t.descend(last)
-		n, at := t.path[depth-1].n, t.path[depth-1].i
+		n := t.path[depth-1].n
+		at := t.path[depth-1].i
 		p := n.leaves[at]
 		if i, _ := p.find(last); i+1 < p.count() { // move the keys after the run to a new page
 			existing := p.items(f.items)
@@ -58,18 +59,23 @@ type pageFiller struct {
 
 func (f *pageFiller) reset() {
 	clear(f.items)
-	f.items, f.size = f.items[:0], pageHeader
+	f.items = f.items[:0]
+	f.size = pageHeader
 }
 
 // tryAdd adds an item if it fits, and reports whether it did.
 func (f *pageFiller) tryAdd(it Item) bool {
-	prefix, size, n := f.prefix, f.size, len(f.items)
+	prefix := f.prefix
+	size := f.size
+	n := len(f.items)
 	f.add(it)
 	if f.size-n*f.prefix <= PageSize {
 		return true
 	}
 	f.items[n] = Item{}
-	f.prefix, f.size, f.items = prefix, size, f.items[:n]
+	f.prefix = prefix
+	f.size = size
+	f.items = f.items[:n]
 	return false
 }
 

@@ -89,7 +89,8 @@ func (t *Tree) Freeze() *Node {
 
 // Back reverts to an earlier frozen root with the given number of entries.
 func (t *Tree) Back(root *Node, entries int) {
-	t.Root, t.Entries = root, entries
+	t.Root = root
+	t.Entries = entries
 	t.generation++
 }
 
@@ -132,11 +133,12 @@ func (n *Node) find(key []byte) int {
 		key = key[pl:]
 	}
 	h := head8(key)
-	lo, hi := 0, len(n.heads)
+	lo := 0
+	hi := len(n.heads)
 	for lo < hi {
 		m := int(uint(lo+hi) >> 1)
 		sh := n.heads[m]
-		if sh < h || sh == h && bytes.Compare(n.seps[m][len(n.prefix):], key) <= 0 {
+		if sh < h || (sh == h && bytes.Compare(n.seps[m][len(n.prefix):], key) <= 0) {
 			lo = m + 1
 		} else {
 			hi = m
@@ -164,7 +166,8 @@ func (n *Node) insertSep(i int, sep []byte) {
 
 // packSeps returns a copy of seps in one allocation, which the garbage collector marks faster.
 func packSeps(seps [][]byte) [][]byte {
-	all, packed := bytes.Join(seps, nil), make([][]byte, len(seps))
+	all := bytes.Join(seps, nil)
+	packed := make([][]byte, len(seps))
 	for i, s := range seps {
 		packed[i], all = all[:len(s):len(s)], all[len(s):]
 	}
@@ -204,8 +207,10 @@ func (t *Tree) writable(n *Node) *Node {
 	}
 	c := *n
 	c.generation = t.generation
-	c.kids, c.leaves = slices.Clone(n.kids), slices.Clone(n.leaves)
-	c.seps, c.heads = slices.Clip(n.seps), slices.Clip(n.heads)
+	c.kids = slices.Clone(n.kids)
+	c.leaves = slices.Clone(n.leaves)
+	c.seps = slices.Clip(n.seps)
+	c.heads = slices.Clip(n.heads)
 	return &c
 }
 
@@ -232,13 +237,14 @@ func (t *Tree) Get(key []byte) ([]byte, bool) { return t.Root.Get(key) }
 // Put sets key to val; both are copied.
 func (t *Tree) Put(key, val []byte) {
 	depth := t.descend(key)
-	n, at := t.path[depth-1].n, t.path[depth-1].i
+	n := t.path[depth-1].n
+	at := t.path[depth-1].i
 	p := n.leaves[at]
 	i, exact := p.find(key)
 	if !exact {
 		t.Entries++
 	}
-	inPrefix := exact || len(key) >= p.prefixLen() && bytes.Equal(key[:p.prefixLen()], p.prefix())
+	inPrefix := exact || (len(key) >= p.prefixLen() && bytes.Equal(key[:p.prefixLen()], p.prefix()))
 	if inPrefix {
 		suffix := key[p.prefixLen():]
 		need := entrySize(len(suffix), len(val))
@@ -248,8 +254,8 @@ func (t *Tree) Put(key, val []byte) {
 			need = 0
 		}
 		sameSize := need == 0
-		if sameSize || PageSize-p.heap()-p.slotsEnd() >= need && (p.generation() == t.generation || p.dead() < pageDead) {
-			if p.generation() != t.generation || p.free() < need && !sameSize {
+		if sameSize || (PageSize-p.heap()-p.slotsEnd() >= need && (p.generation() == t.generation || p.dead() < pageDead)) {
+			if p.generation() != t.generation || (p.free() < need && !sameSize) {
 				p = p.resized(p.sizeFor(need, t.generation), t.generation)
 				n.leaves[at] = p
 			}
@@ -269,7 +275,8 @@ func (t *Tree) Put(key, val []byte) {
 
 // rebuild replaces the page at the end of the path with one or two new pages that include key.
 func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
-	n, at := t.path[depth-1].n, t.path[depth-1].i
+	n := t.path[depth-1].n
+	at := t.path[depth-1].i
 	if p := n.leaves[at]; !exact && i > 0 && i == p.count() && p.used()+pageHeader+slotSize+len(key)+len(val) > PageSize {
 		t.appendPage(depth, key, val)
 		return
@@ -299,7 +306,8 @@ func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
 // appendPage puts key into a new page after the full page at the end of the path. For sequential
 // keys, splitPoint would choose the same split, and the full page need not be copied.
 func (t *Tree) appendPage(depth int, key, val []byte) {
-	n, at := t.path[depth-1].n, t.path[depth-1].i
+	n := t.path[depth-1].n
+	at := t.path[depth-1].i
 	p := n.leaves[at]
 	last, _ := p.at(p.count() - 1)
 	before := append(append(t.key[:0], p.prefix()...), last...)
@@ -313,7 +321,8 @@ func (t *Tree) appendPage(depth int, key, val []byte) {
 // insertPage inserts a page with items after the one at the end of the path, whose last key is
 // before.
 func (t *Tree) insertPage(depth int, before []byte, items []Item) {
-	n, at := t.path[depth-1].n, t.path[depth-1].i
+	n := t.path[depth-1].n
+	at := t.path[depth-1].i
 	n.leaves = slices.Insert(n.leaves, at+1, newPage(items, t.generation))
 	first := items[0].appendKey(nil)
 	t.addSep(depth, at, bytes.Clone(first[:CommonPrefix(before, first)+1]))
@@ -325,7 +334,8 @@ func (t *Tree) splitPoint(items []Item, atEnd bool) int {
 	if atEnd {
 		return len(items) - 1
 	}
-	half, sum := itemsSize(items, 0)/2, 0
+	half := itemsSize(items, 0) / 2
+	sum := 0
 	for i := range items {
 		sum += slotSize + entrySize(items[i].keyLen(), len(items[i].Val))
 		if sum >= half {
@@ -380,7 +390,8 @@ func (t *Tree) Delete(key []byte) bool {
 // Drop is like Delete, but is faster if the key exists, since it searches only once.
 func (t *Tree) Drop(key []byte) bool {
 	depth := t.descend(key)
-	n, at := t.path[depth-1].n, t.path[depth-1].i
+	n := t.path[depth-1].n
+	at := t.path[depth-1].i
 	p := n.leaves[at]
 	i, ok := p.find(key)
 	if !ok {
@@ -403,7 +414,8 @@ func (t *Tree) Drop(key []byte) bool {
 // dropChild removes the empty child at the end of the path, and any nodes that become empty.
 func (t *Tree) dropChild(depth int) {
 	for depth--; ; depth-- {
-		n, i := t.path[depth].n, t.path[depth].i
+		n := t.path[depth].n
+		i := t.path[depth].i
 		if n.len() > 1 {
 			n.removeChild(i)
 			break
@@ -436,7 +448,8 @@ func (n *Node) removeChild(i int) {
 
 // join merges the sparse page at the end of the path with a neighbor if both fit.
 func (t *Tree) join(depth int) {
-	n, at := t.path[depth-1].n, t.path[depth-1].i
+	n := t.path[depth-1].n
+	at := t.path[depth-1].i
 	for _, l := range [2]int{at, at - 1} { // index of the left page
 		if l < 0 || l+1 >= len(n.leaves) || n.leaves[l].used()+n.leaves[l+1].used() > pageJoined {
 			continue
@@ -463,7 +476,8 @@ func (t *Tree) MovePages(key []byte, move func(page []byte) []byte) (next []byte
 	}
 	for _, up := range t.path[:depth-1] {
 		if up.i < len(up.n.seps) {
-			next, more = up.n.seps[up.i], true
+			next = up.n.seps[up.i]
+			more = true
 		}
 	}
 	return next, more

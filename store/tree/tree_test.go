@@ -65,7 +65,8 @@ func keyGen() *rapid.Generator[string] {
 
 func TestTreeIsASortedMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		tr, want := New(), map[string]string{}
+		tr := New()
+		want := map[string]string{}
 		type frozen struct {
 			root *Node
 			want map[string]string
@@ -80,7 +81,8 @@ func TestTreeIsASortedMap(t *testing.T) {
 			"put": func(t *rapid.T) { put(keyGen().Draw(t, "key"), val(t)) },
 			"run": func(t *rapid.T) { // many at once, in order or not
 				seed := rapid.Uint64().Draw(t, "seed")
-				rnd, sorted := rand.New(rand.NewPCG(seed, 1)), rapid.Bool().Draw(t, "sorted")
+				rnd := rand.New(rand.NewPCG(seed, 1))
+				sorted := rapid.Bool().Draw(t, "sorted")
 				for i := range rapid.IntRange(1, 2000).Draw(t, "n") {
 					n := i
 					if !sorted {
@@ -90,7 +92,8 @@ func TestTreeIsASortedMap(t *testing.T) {
 				}
 			},
 			"putRun": func(t *rapid.T) { // between two neighbors
-				base, rnd := keyGen().Draw(t, "key"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 3))
+				base := keyGen().Draw(t, "key")
+				rnd := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 3))
 				var items []Item
 				for i := range rapid.IntRange(1, 1500).Draw(t, "n") {
 					items = append(items, Item{
@@ -132,7 +135,8 @@ func TestTreeIsASortedMap(t *testing.T) {
 				}
 			},
 			"deleteRange": func(t *rapid.T) {
-				lo, hi := keyGen().Draw(t, "lo"), keyGen().Draw(t, "hi")
+				lo := keyGen().Draw(t, "lo")
+				hi := keyGen().Draw(t, "hi")
 				n := 0
 				for k := range want {
 					if k >= lo && k < hi {
@@ -174,7 +178,7 @@ func TestTreeIsASortedMap(t *testing.T) {
 				} else if got && string(c.AppendKey(nil)) != keys[i] {
 					t.Fatalf("seek %q: got %q, want %q", k, c.AppendKey(nil), keys[i])
 				}
-				if got := c.Prev(); got != (i > 0) || got && string(c.AppendKey(nil)) != keys[i-1] {
+				if got := c.Prev(); got != (i > 0) || (got && string(c.AppendKey(nil)) != keys[i-1]) {
 					t.Fatalf("before %q: got %v", k, got)
 				}
 			},
@@ -190,7 +194,8 @@ func TestTreeIsASortedMap(t *testing.T) {
 			later := want
 			root := tr.Root
 			if i+1 < len(snaps) {
-				later, root = snaps[i+1].want, snaps[i+1].root
+				later = snaps[i+1].want
+				root = snaps[i+1].root
 			}
 			checkDiff(t, s.root, root, s.want, later)
 		}
@@ -228,7 +233,8 @@ func checkDiff(t *rapid.T, from, to *Node, before, after map[string]string) {
 
 // Separators are inserted in place, but never into the arrays of a frozen root.
 func TestSplitsLeaveFrozenRootsUnchanged(t *testing.T) {
-	tr, val := New(), make([]byte, PageSize/2)
+	tr := New()
+	val := make([]byte, PageSize/2)
 	key := func(i int) []byte { return []byte{byte(255 - i)} } // each shifts all separators
 	var roots []*Node
 	for i := range 2 * maxFan {

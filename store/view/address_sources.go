@@ -58,7 +58,8 @@ func (v *View) sources(prefix []byte) iter.Seq[AddressSource] {
 func (v *View) localSets(prefix []byte) iter.Seq2[record.Zone, record.RRset] {
 	return func(yield func(record.Zone, record.RRset) bool) {
 		var zone record.Zone
-		id, served := uint32(0), false
+		id := uint32(0)
+		served := false
 		for key, val := range v.data.Prefix(prefix) {
 			setZone, name, t, _ := layout.SplitSet(key)
 			if setZone != id {
@@ -163,7 +164,10 @@ func (src AddressSource) yieldViewSources(data [][]byte, yield func(AddressSourc
 		if !ok || !v.Type.IsAddressSource() {
 			continue
 		}
-		src.View, src.Type, src.TTL, src.RData = v.View, v.Type, v.TTL, v.RData
+		src.View = v.View
+		src.Type = v.Type
+		src.TTL = v.TTL
+		src.RData = v.RData
 		if !yield(src) {
 			return false
 		}

@@ -11,7 +11,8 @@ import (
 func TestSameAddressSources(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText("example.org. 60 SOA ns. h. 1 1 1 1 1\nexample.org. 60 NS ns.\n")
-	zone, www := record.MustName("example.org."), record.MustName("www.example.org.")
+	zone := record.MustName("example.org.")
+	www := record.MustName("www.example.org.")
 	pool := func(kind record.OpKind, text string) record.Op {
 		return record.Op{Kind: kind, Zone: zone, Owner: www, Type: record.TypePool, TTL: 60, Data: [][]byte{[]byte(text)}}
 	}
@@ -38,7 +39,8 @@ func TestSameAddressSources(t *testing.T) {
 		before := s.View()
 		s.Must(tt.op)
 		after := s.View()
-		sources, observed := after.SameAddressSources(before), after.SameObservations(before)
+		sources := after.SameAddressSources(before)
+		observed := after.SameObservations(before)
 		if sources != tt.sources || observed != tt.observed {
 			t.Errorf("%s: the same pools: %t, want %t; the same observations: %t, want %t",
 				tt.rule, sources, tt.sources, observed, tt.observed)
@@ -51,10 +53,12 @@ func TestSameAddressSources(t *testing.T) {
 func TestAddressSourcesDifferWhenALoadIsCommitted(t *testing.T) {
 	for line, wantSame := range map[string]bool{"ALIAS target.test.": false, "A 192.0.2.1": true} {
 		s := storetest.Open(t)
-		apex, id := record.MustName("example.org."), record.LoadID{1}
+		apex := record.MustName("example.org.")
+		id := record.LoadID{1}
 		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}
 		for _, op := range storetest.Add(t, "example.org. 60 SOA ns. h. 1 1 1 1 1", "example.org. 60 NS ns.", "www.example.org. 60 "+line) {
-			op.Kind, op.Load = record.OpLoadAdd, id
+			op.Kind = record.OpLoadAdd
+			op.Load = id
 			ops = append(ops, op)
 		}
 		s.Must(ops...)

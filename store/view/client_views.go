@@ -50,7 +50,8 @@ func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t recor
 		}
 	}
 	var own []record.TypeSet
-	current, continues := []byte(nil), true
+	current := []byte(nil)
+	continues := true
 	yieldView := func(name []byte) { // yields the records of the view at a name
 		own, _ = v.InView(zone, name, view, own[:0])
 		for _, s := range own {
@@ -61,7 +62,8 @@ func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t recor
 	}
 	v.EachSet(zone, func(name []byte, t record.Type, set record.Set) bool {
 		for len(names) > 0 && bytes.Compare(names[0], name) <= 0 && continues {
-			current, names = names[0], names[1:]
+			current = names[0]
+			names = names[1:]
 			yieldView(current)
 		}
 		switch {

@@ -37,7 +37,9 @@ func (emptyView) PreviewChange(record.Change, int64) (apply.Previewed, error) {
 func (v emptyView) ZonesAfter(apex record.Name) iter.Seq[record.Zone] {
 	return func(yield func(record.Zone) bool) {
 		if v.zones != nil {
-			v.zones(func(z record.Zone) bool { return apex != "" && string(z.Apex.Key()) <= string(apex.Key()) || yield(z) })
+			v.zones(func(z record.Zone) bool {
+				return (apex != "" && string(z.Apex.Key()) <= string(apex.Key())) || yield(z)
+			})
 		}
 	}
 }

@@ -24,7 +24,8 @@ func newZone(t testing.TB, k record.OpKind, apex string, serial uint32) record.O
 	t.Helper()
 	soa := storetest.Op(t, k, fmt.Sprintf("%s 300 SOA ns.%s admin.%s %d 3600 600 86400 60", apex, apex, apex, serial))
 	ns := storetest.Op(t, k, fmt.Sprintf("%s 300 NS ns.%s", apex, apex))
-	soa.Data, soa.Type = append(soa.Data, ns.Data...), 0
+	soa.Data = append(soa.Data, ns.Data...)
+	soa.Type = 0
 	return soa
 }
 

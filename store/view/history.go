@@ -29,7 +29,8 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 	earlier := false // that serial belongs to previous content without a diff to the next
 	last := uint64(0)
 	for key, val := range v.scanDiffs(z.ID, nil) {
-		before, index := val.From(), val.Index()
+		before := val.From()
+		index := val.Index()
 		sameEntry := index == last && val.IsSigned()
 		last = index
 		switch {
@@ -38,7 +39,7 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 			if before != 0 && !record.SerialLess(before, val.To()) && !record.SerialLess(before, from) {
 				return nil, false // the previous content may have had that serial, since transferred zones use those of their primary
 			}
-			earlier = earlier || start != nil || before != 0 && before == from
+			earlier = earlier || start != nil || (before != 0 && before == from)
 			start = nil
 		case before != from || sameEntry:
 		case start != nil, earlier: // the serial occurs twice, and the requested one is ambiguous
@@ -102,7 +103,7 @@ func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff]
 		}
 		for seq, val := range v.allDiffs(z.ID) {
 			before := signed
-			signed = val.IsSigned() || (val.IsDeleted() || val.IsAttributesOnly()) && before
+			signed = val.IsSigned() || ((val.IsDeleted() || val.IsAttributesOnly()) && before)
 			if val.IsSigning() && !signatures {
 				continue
 			}
@@ -130,7 +131,8 @@ func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff]
 			if !flush() {
 				return
 			}
-			last, attributes = d, attributes[:0]
+			last = d
+			attributes = attributes[:0]
 		}
 		flush()
 	}
@@ -143,7 +145,8 @@ func (v *View) allDiffs(zone uint32) iter.Seq2[uint64, journal.Encoded] {
 		var seqs []uint64
 		var attributes []journal.Encoded
 		for key, val := range v.scanDiffs(zone, layout.AppendDiff(nil, layout.AttributeJournal, zone, 0)) {
-			seqs, attributes = append(seqs, sequenceIn(key)), append(attributes, val)
+			seqs = append(seqs, sequenceIn(key))
+			attributes = append(attributes, val)
 		}
 		yieldAttributesBefore := func(end uint64) bool {
 			for ; len(seqs) > 0 && seqs[0] < end; seqs, attributes = seqs[1:], attributes[1:] {
@@ -257,7 +260,8 @@ func (v *View) ChangeBefore(seq uint64) (zone record.Zone, at, index uint64, whe
 	if val == nil {
 		return zone, at, 0, 0, ok
 	}
-	index, when = val.Index(), val.Time()
+	index = val.Index()
+	when = val.Time()
 	if _, last := v.diffUpTo(id, math.MaxUint64); last == at {
 		if apex := v.apexOf(id); apex != "" {
 			if z, exists := v.FindZone(apex); exists && z.ID == id {
@@ -284,7 +288,8 @@ func (v *View) eventBefore(end uint64) (seq uint64, val []byte) {
 	for class := range layout.EventClasses {
 		key, found := v.data.Floor(nil, layout.EventKey(class, end-1), []byte{layout.Event, class})
 		if n := layout.EventSeq(key); n > seq {
-			seq, val = n, found
+			seq = n
+			val = found
 		}
 	}
 	return seq, val

@@ -27,7 +27,8 @@ func history(s *storetest.Store, apex string) []store.Diff {
 func TestHistoryNamesAuthors(t *testing.T) {
 	s := storetest.Open(t)
 	load := record.LoadID{7}
-	soa, ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. 90 1 1 1 1"), storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
+	soa := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. 90 1 1 1 1")
+	ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
 	soa.Load, ns.Load = load, load
 	loadOps := []record.Op{{Kind: record.OpLoadBegin, Owner: name("z.test."), Load: load}, soa, ns, {Kind: record.OpLoadCommit, Load: load}}
 	create := newZone(t, record.OpZoneCreate, "z.test.", 5)

@@ -96,7 +96,7 @@ func (v *View) Leases(until int64) iter.Seq[LeasedSet] {
 			var checked uint32
 			for key, apex := range keys {
 				id, expires, nameKey, t, _ := layout.SplitLease(key)
-				if expires > until || id != checked && v.attributesID(record.Name(apex)) != id { // the latter: a deleted zone
+				if expires > until || (id != checked && v.attributesID(record.Name(apex)) != id) { // the latter: a deleted zone
 					if id < math.MaxUint32 {
 						start = binary.BigEndian.AppendUint32([]byte{layout.Lease}, id+1)
 					}
@@ -131,7 +131,8 @@ func (v *View) hasObstacle(c *record.Conflict) bool {
 	if !exists || c.Kind != record.ConflictTaken {
 		return exists
 	}
-	name, t := c.OtherName, c.OtherType
+	name := c.OtherName
+	t := c.OtherType
 	data := v.NoteOf(c.Zone, name, t).Disabled
 	if val, ok := v.data.Get(layout.AppendSet(nil, layout.Of(t), zone.ID, name.Key(), t)); ok {
 		data = append(data, record.Set(val).RRset(name, t).Data...)

@@ -138,8 +138,11 @@ func (p *Publisher) Publish(s State, replaced bool) {
 
 // Republish publishes a state with the same keys and values as the current one, which is in memory.
 func (p *Publisher) Republish(s State) {
-	v, old := s.newView(), p.current.Load()
-	v.deletedZones, v.attached, v.hasWeightedPools = old.deletedZones, old.attached, old.hasWeightedPools
+	v := s.newView()
+	old := p.current.Load()
+	v.deletedZones = old.deletedZones
+	v.attached = old.attached
+	v.hasWeightedPools = old.hasWeightedPools
 	p.replace(v)
 }
 

@@ -82,7 +82,7 @@ func (v *View) Recent(apex record.Name) iter.Seq[JournalEntry] {
 				apexes[zone] = v.apexOf(zone)
 			}
 			isListed := val != nil && !val.IsSigning() && apexes[zone] != ""
-			if isListed && !yield(journalEntry(apexes[zone], seq, val, v.diffBefore(zone, seq))) || seq == 0 {
+			if (isListed && !yield(journalEntry(apexes[zone], seq, val, v.diffBefore(zone, seq)))) || seq == 0 {
 				return
 			}
 		}
@@ -100,7 +100,8 @@ func (v *View) recentOf(apex record.Name) iter.Seq[JournalEntry] {
 		var seqs []uint64
 		for seq, val := range v.allDiffs(z.ID) {
 			if !val.IsSigning() {
-				all, seqs = append(all, val), append(seqs, seq)
+				all = append(all, val)
+				seqs = append(seqs, seq)
 			}
 		}
 		for i, val := range slices.Backward(all) {
@@ -149,7 +150,8 @@ func (v *View) anyDiffUpTo(limit uint64) (zone uint32, seq uint64, val journal.E
 	if len(key) != len(want) || len(id) < 4 {
 		return 0, 0, nil, false
 	}
-	zone, seq = binary.BigEndian.Uint32(id), binary.BigEndian.Uint64(key[1:])
+	zone = binary.BigEndian.Uint32(id)
+	seq = binary.BigEndian.Uint64(key[1:])
 	if val, ok = v.data.Get(layout.AppendJournal(nil, zone, seq)); !ok {
 		val, _ = v.data.Get(layout.AppendDiff(nil, layout.AttributeJournal, zone, seq))
 	}

@@ -222,7 +222,8 @@ func TestChangeBefore(t *testing.T) {
 			if at >= seq || index > before {
 				t.Fatalf("%s: position %d of entry %d after position %d of entry %d", how, at, index, seq, before)
 			}
-			seq, before = at, index
+			seq = at
+			before = index
 			if zone.Apex == "" {
 				continue
 			}

@@ -116,7 +116,8 @@ func (v *View) Difference(apex record.Name, from, to uint32) (d journal.Diff, ok
 		d.Signed = true
 		d.DropSignatures()
 		ofKeys := func(s record.RRset) bool { return s.Type.IsKey() && s.Owner.Equal(apex) }
-		d.Removed, d.Added = slices.DeleteFunc(d.Removed, ofKeys), slices.DeleteFunc(d.Added, ofKeys)
+		d.Removed = slices.DeleteFunc(d.Removed, ofKeys)
+		d.Added = slices.DeleteFunc(d.Added, ofKeys)
 	}
 	return d, ok
 }

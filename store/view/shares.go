@@ -64,7 +64,8 @@ func (d *shareSelection) consider(key, val []byte) {
 		return
 	}
 	if lot := d.client.Lot(seed, weight); lot < d.lowest || d.set == nil {
-		d.lowest, d.set = lot, val
+		d.lowest = lot
+		d.set = val
 	}
 }
 

@@ -145,7 +145,8 @@ func TestSharesBeforeLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cold.Close()
-	v, was := cold.View(), s.View()
+	v := cold.View()
+	was := s.View()
 	defer v.Close()
 	defer was.Close()
 	if v.Resident() || !v.HasShares() {

@@ -43,7 +43,8 @@ func bothViews(t *testing.T, zones ...string) (resident, file *store.View) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cold.Close() })
-	resident, file = s.View(), cold.View()
+	resident = s.View()
+	file = cold.View()
 	t.Cleanup(resident.Close)
 	t.Cleanup(file.Close)
 	if !resident.Resident() || file.Resident() {

@@ -182,7 +182,8 @@ func Verify(apex record.Name, sets iter.Seq[record.RRset]) (Outcome, error) {
 		return Absent, fmt.Errorf("%w: %d SOA records at %s", ErrMismatch, len(soas), apex)
 	}
 	soa, _ := record.ParseSOA(soas[0])
-	out, lastErr := Unknown, error(nil)
+	out := Unknown
+	lastErr := error(nil)
 	for i, d := range digests {
 		a, err := checkRecord(d, i, digests, soa.Serial)
 		if a == 0 && err == nil {

@@ -79,8 +79,8 @@ func TestVerify(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			got, err := zonemd.Verify(record.MustName("Example."), slices.Values(sets(t, tt.zone)))
-			if tt.wantErr == "" && (err != nil || got != tt.want) ||
-				tt.wantErr != "" && (!errors.Is(err, zonemd.ErrMismatch) || !strings.Contains(err.Error(), tt.wantErr)) {
+			if (tt.wantErr == "" && (err != nil || got != tt.want)) ||
+				(tt.wantErr != "" && (!errors.Is(err, zonemd.ErrMismatch) || !strings.Contains(err.Error(), tt.wantErr))) {
 				t.Errorf("got %v, %v; want %v %s", got, err, tt.want, tt.wantErr)
 			}
 		})

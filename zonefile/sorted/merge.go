@@ -40,7 +40,8 @@ func (r *runReader) next() (ok bool, err error) {
 	if left := r.buf[r.consumed:]; (len(left) < headerSize || len(left) < sizeAt(left)) && r.offset < r.end {
 		n := copy(r.buf[:cap(r.buf)], left)
 		more := min(int64(cap(r.buf)-n), r.end-r.offset)
-		r.buf, r.consumed = r.buf[:n+int(more)], 0
+		r.buf = r.buf[:n+int(more)]
+		r.consumed = 0
 		if _, err := r.file.ReadAt(r.buf[n:], r.offset); err != nil {
 			return false, fmt.Errorf("cannot sort the zone file: %w", err)
 		}
@@ -57,7 +58,7 @@ func (r *runReader) next() (ok bool, err error) {
 // before reports whether the current record of r sorts before that of o.
 func (r *runReader) before(o *runReader) bool {
 	c := bytes.Compare(sortKeyAt(r.current), sortKeyAt(o.current))
-	return c < 0 || c == 0 && r.index < o.index
+	return c < 0 || (c == 0 && r.index < o.index)
 }
 
 // merge calls fn for the records of all runs in order, using a min-heap of readers.

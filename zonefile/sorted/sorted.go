@@ -68,9 +68,11 @@ const headerSize = 4 + 2 + 2 + 4 + 1 + 1
 
 // appendSortKey appends the owner, the type of the RRset, and a byte that sorts signatures last.
 func appendSortKey(dst []byte, rr *zonefile.RR) []byte {
-	t, signature := rr.Type, byte(0)
+	t := rr.Type
+	signature := byte(0)
 	if t == record.TypeRRSIG && len(rr.Data) >= 2 {
-		t, signature = record.Covered(rr.Data), 1
+		t = record.Covered(rr.Data)
+		signature = 1
 	}
 	return append(record.AppendTypeKey(rr.Owner.AppendKey(dst), t), signature)
 }
@@ -125,9 +127,11 @@ func (b *batch) add(rr *zonefile.RR) {
 	key := sortKeyAt(block[start:])
 	first := sortKeyAt(b.blocks[0])
 	if len(b.entries) == 0 {
-		b.prefix, b.stale = len(first), 0
+		b.prefix = len(first)
+		b.stale = 0
 	} else if n := commonPrefixLen(first[:b.prefix], key); n < b.prefix {
-		b.prefix, b.stale = n, len(b.entries)
+		b.prefix = n
+		b.stale = len(b.entries)
 	}
 	b.entries = append(b.entries, entry{headOf(key[b.prefix:]), uint32(b.current<<blockBits | start)})
 }
@@ -225,7 +229,8 @@ func (b *batch) sortByHead() {
 		}
 		from, to = to, from
 	}
-	b.entries, b.spare = from, to
+	b.entries = from
+	b.spare = to
 }
 
 // startWrite writes the current batch in the background and starts a new one.
@@ -281,16 +286,20 @@ func (r *Records) writeRun(b *batch) error {
 	if err := flush(); err != nil {
 		return fmt.Errorf("cannot sort the zone file: %w", err)
 	}
-	first, last := sortKeyAt(b.from(b.entries[0].at)), sortKeyAt(b.from(b.entries[len(b.entries)-1].at))
+	first := sortKeyAt(b.from(b.entries[0].at))
+	last := sortKeyAt(b.from(b.entries[len(b.entries)-1].at))
 	if n := len(r.runs); n > 0 && bytes.Compare(r.runs[n-1].lastKey, first) <= 0 {
-		r.runs[n-1].end, r.runs[n-1].lastKey = r.size, bytes.Clone(last)
+		r.runs[n-1].end = r.size
+		r.runs[n-1].lastKey = bytes.Clone(last)
 	} else {
 		r.runs = append(r.runs, run{start: start, end: r.size, lastKey: bytes.Clone(last)})
 	}
 	for i := range b.blocks {
 		b.blocks[i] = b.blocks[i][:0]
 	}
-	b.current, b.bytes, b.entries = 0, 0, b.entries[:0]
+	b.current = 0
+	b.bytes = 0
+	b.entries = b.entries[:0]
 	return nil
 }
 
@@ -331,7 +340,8 @@ const dataBlock = 16 << 10
 func (d *decoder) decode(b []byte) zonefile.RR {
 	b = b[:sizeAt(b)]
 	rest := b[headerSize+len(sortKeyAt(b)):]
-	owner, data := rest[:b[12]], rest[b[12]:]
+	owner := rest[:b[12]]
+	data := rest[b[12]:]
 	if string(owner) != string(d.owner) {
 		d.owner = record.Name(owner)
 	}

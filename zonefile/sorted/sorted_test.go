@@ -33,7 +33,8 @@ func TestEachReturnsSortedRecords(t *testing.T) {
 				case 0:
 					rr.Type, rr.Data = record.TypeTXT, bytes.Repeat([]byte{255}, rnd.IntN(60000))
 				case 1:
-					rr.Type, rr.Data = record.TypeRRSIG, []byte{0, byte(record.TypeA), byte(i >> 8), byte(i)}
+					rr.Type = record.TypeRRSIG
+					rr.Data = []byte{0, byte(record.TypeA), byte(i >> 8), byte(i)}
 				}
 				want = append(want, rr)
 				if err := r.Add(rr); err != nil {

@@ -104,7 +104,8 @@ func (r *reader) normalizeLineEnds(p []byte) int {
 		}
 		at += i + 1
 		if at == len(p) {
-			p[at-1], r.afterCR = '\n', true
+			p[at-1] = '\n'
+			r.afterCR = true
 			return len(p)
 		}
 		if p[at] != '\n' {

@@ -88,7 +88,8 @@ func TestLineIsReturnedImmediately(t *testing.T) {
 		if err := r.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 			t.Fatal(err)
 		}
-		in, got := NewReader(r), []byte{}
+		in := NewReader(r)
+		got := []byte{}
 		for !bytes.HasSuffix(got, []byte("\n")) {
 			p := make([]byte, 64)
 			n, err := in.Read(p)

@@ -49,7 +49,7 @@ var addressRules = map[record.Type]rule{
 
 // portBitmap matches the service bitmap of a WKS, without trailing zeros.
 func portBitmap(b []byte) ([]byte, *Error) {
-	if len(b) > 8192 || len(b) > 0 && b[len(b)-1] == 0 {
+	if len(b) > 8192 || (len(b) > 0 && b[len(b)-1] == 0) {
 		return nil, expected("a bitmap of at most 8192 bytes without trailing zeros")
 	}
 	return nil, nil
@@ -64,7 +64,7 @@ func location(b []byte) ([]byte, *Error) {
 		return b[16:], nil
 	}
 	for i, what := range [...]string{"size", "horizontal precision", "vertical precision"} {
-		if n := b[1+i]; n>>4 > 9 || n&15 > 9 || n>>4 == 0 && n != 0 {
+		if n := b[1+i]; n>>4 > 9 || n&15 > 9 || (n>>4 == 0 && n != 0) {
 			return nil, expected("a %s encoded as a digit from 1 to 9 and a power of ten, got 0x%02x", what, n)
 		}
 	}
@@ -80,7 +80,7 @@ func location(b []byte) ([]byte, *Error) {
 
 // atmAddress matches an ATMA: a format and an address, which consists of digits in format 1.
 func atmAddress(b []byte) ([]byte, *Error) {
-	if len(b) < 2 || b[0] == 1 && !isDigits(b[1:]) {
+	if len(b) < 2 || (b[0] == 1 && !isDigits(b[1:])) {
 		return nil, expected("an address, which must consist of digits in format 1")
 	}
 	return nil, nil

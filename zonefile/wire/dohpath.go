@@ -27,7 +27,8 @@ func validDoHPath(value []byte) bool {
 		if !closed || !ok {
 			return false
 		}
-		found, rest = found || slices.Contains(names, "dns"), after
+		found = found || slices.Contains(names, "dns")
+		rest = after
 	}
 }
 

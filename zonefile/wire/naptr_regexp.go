@@ -37,7 +37,7 @@ func validSubstitution(s []byte) bool {
 		if i == len(replacement) {
 			return false
 		}
-		if group := int(replacement[i]) - '0'; group == 0 || group > p.groups && group <= 9 {
+		if group := int(replacement[i]) - '0'; group == 0 || (group > p.groups && group <= 9) {
 			return false
 		}
 	}
@@ -117,7 +117,7 @@ func (p *regexpParser) atom() bool {
 		}
 		escaped := p.rest[0]
 		p.rest = p.rest[1:]
-		return !(escaped >= '0' && escaped <= '9') || escaped > '0' && int(escaped-'0') <= p.groups
+		return !(escaped >= '0' && escaped <= '9') || (escaped > '0' && int(escaped-'0') <= p.groups)
 	}
 	return true
 }

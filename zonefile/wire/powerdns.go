@@ -14,7 +14,8 @@ func CheckPowerDNS(owner record.Name, t record.Type, rdata []byte) *Error {
 		if d, ok := powerDNSRules[t]; ok {
 			f = d.check(rdata)
 			if f != nil {
-				f.Type, f.Rule = d.name, d.section
+				f.Type = d.name
+				f.Rule = d.section
 			}
 		}
 	}
@@ -103,7 +104,8 @@ func checkPowerDNSBinding(b []byte) *Error {
 		return expected("a priority of at least 1 with parameters, got 0, which marks an alias")
 	}
 	for len(rest) >= 4 && len(rest) >= 4+int(u16(rest[2:])) {
-		key, value := u16(rest), rest[4:4+int(u16(rest[2:]))]
+		key := u16(rest)
+		value := rest[4 : 4+int(u16(rest[2:]))]
 		switch {
 		case key == keyALPN && slices.ContainsFunc(alpnBytes(value), needsEscape):
 			return expected(`alpn to have protocols of printable ASCII without "();`)
@@ -118,7 +120,8 @@ func checkPowerDNSBinding(b []byte) *Error {
 // alpnBytes returns the protocol IDs of an alpn value without their length prefixes.
 func alpnBytes(v []byte) (out []byte) {
 	for len(v) > 0 && len(v) > int(v[0]) {
-		out, v = append(out, v[1:1+int(v[0])]...), v[1+int(v[0]):]
+		out = append(out, v[1:1+int(v[0])]...)
+		v = v[1+int(v[0]):]
 	}
 	return out
 }

@@ -75,7 +75,7 @@ func key(flags func(uint16) bool, what string) step {
 
 // nxtBitmap matches the bitmap of an NXT: types up to 127, without trailing zeros.
 func nxtBitmap(b []byte) ([]byte, *Error) {
-	if len(b) > 16 || len(b) > 0 && (b[0]&0x80 != 0 || b[len(b)-1] == 0) {
+	if len(b) > 16 || (len(b) > 0 && (b[0]&0x80 != 0 || b[len(b)-1] == 0)) {
 		return nil, expected("a bitmap of types from 1 to 127 without trailing zeros")
 	}
 	return nil, nil
@@ -142,7 +142,8 @@ func signature(b []byte) ([]byte, *Error) {
 
 // nextHash matches the fields of an NSEC3 before the type bitmap.
 func nextHash(b []byte) ([]byte, *Error) {
-	salt, size := 0, 0
+	salt := 0
+	size := 0
 	if len(b) > 5 {
 		salt = int(b[4])
 	}
@@ -152,7 +153,7 @@ func nextHash(b []byte) ([]byte, *Error) {
 	if len(b) < 6+salt+size {
 		return nil, malformed("a salt and the next hash, got truncated rdata")
 	}
-	if size == 0 || b[0] == 1 && size != 20 {
+	if size == 0 || (b[0] == 1 && size != 20) {
 		return nil, expected("a next hash of 20 bytes, got %d", size)
 	}
 	return b[6+salt+size:], nil

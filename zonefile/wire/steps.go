@@ -114,7 +114,8 @@ func typeBitmap(allowEmpty bool) step {
 			if b[1+int(b[1])] == 0 {
 				return nil, expected("type bitmap windows without trailing zeros")
 			}
-			last, b = int(b[0]), b[2+int(b[1]):]
+			last = int(b[0])
+			b = b[2+int(b[1]):]
 		}
 		return nil, nil
 	}
@@ -125,7 +126,7 @@ func isDigits(s []byte) bool { return strings.Trim(string(s), "0123456789") == "
 // isAlphanumeric reports whether s is not empty and has only letters and digits.
 func isAlphanumeric(s []byte) bool {
 	for _, c := range s {
-		if !(c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z') {
+		if !((c >= '0' && c <= '9') || (c|0x20 >= 'a' && c|0x20 <= 'z')) {
 			return false
 		}
 	}

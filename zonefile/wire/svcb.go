@@ -57,7 +57,8 @@ func svcParams(b []byte) ([]byte, *Error) {
 		if len(b) < 4 || len(b) < 4+int(u16(b[2:])) {
 			return nil, malformed("complete parameters, got a truncated one")
 		}
-		key, value := u16(b), b[4:4+int(u16(b[2:]))]
+		key := u16(b)
+		value := b[4 : 4+int(u16(b[2:]))]
 		if n := len(keys); n > 0 && keys[n-1] >= key {
 			return nil, expected("parameters in ascending order without duplicates, got key%d after key%d", key, keys[n-1])
 		}
@@ -70,7 +71,8 @@ func svcParams(b []byte) ([]byte, *Error) {
 		if key == keyMandatory {
 			mandatory = value
 		}
-		keys, b = append(keys, key), b[4+len(value):]
+		keys = append(keys, key)
+		b = b[4+len(value):]
 	}
 	for ; len(mandatory) > 0; mandatory = mandatory[2:] {
 		if !slices.Contains(keys, u16(mandatory)) {

@@ -70,7 +70,8 @@ func CheckRData(t record.Type, rdata []byte) error {
 	if !ok {
 		return nil
 	}
-	rest, f := rdata, (*Error)(nil)
+	rest := rdata
+	f := (*Error)(nil)
 	for _, s := range r.steps {
 		rest, f = s(rest)
 		if f != nil {
@@ -83,7 +84,8 @@ func CheckRData(t record.Type, rdata []byte) error {
 	if f == nil {
 		return nil
 	}
-	f.Type, f.Rule = r.name, cmp.Or(f.Rule, r.section)
+	f.Type = r.name
+	f.Rule = cmp.Or(f.Rule, r.section)
 	return f
 }
 

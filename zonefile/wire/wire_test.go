@@ -68,7 +68,7 @@ func TestCheck(t *testing.T) {
 		err := CheckRData(tt.t, []byte(tt.data))
 		wireErr := (*Error)(nil)
 		if (err == nil) != (tt.want == "") ||
-			err != nil && (!errors.As(err, &wireErr) || !errors.Is(err, record.ErrRData) || !strings.Contains(err.Error(), tt.want)) {
+			(err != nil && (!errors.As(err, &wireErr) || !errors.Is(err, record.ErrRData) || !strings.Contains(err.Error(), tt.want))) {
 			t.Errorf("%s: %v, want %q", tt.rule, err, tt.want)
 		}
 	}

@@ -16,7 +16,8 @@ import (
 func TestOnlyBusyConnectionsSurviveAFullListener(t *testing.T) {
 	source := httptest.NewTLSServer(nil)
 	source.Close()
-	started, finish := make(chan struct{}), make(chan struct{})
+	started := make(chan struct{})
+	finish := make(chan struct{})
 	l, err := ListenFor("127.0.0.1:0", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		fairshare.SetBusy(r.Context(), r.URL.Path == "/busy")
 		started <- struct{}{}
@@ -36,7 +37,8 @@ func TestOnlyBusyConnectionsSurviveAFullListener(t *testing.T) {
 		<-started
 		return conn
 	}
-	busy, stranger := request("/busy"), request("/")
+	busy := request("/busy")
+	stranger := request("/")
 	wasFull := l.WasFull()
 	last := request("/")
 	close(finish)

@@ -44,7 +44,8 @@ func sources() Sources {
 		HTTPSFailed:      36,
 		Workers:          map[string]int{"slice": 26},
 	}
-	q.Latency[0], q.Latency[3] = 5, 2
+	q.Latency[0] = 5
+	q.Latency[3] = 2
 	return Sources{
 		Queries: func() nameserver.Stats { return q },
 		Status: func() monitor.NodeStatus {

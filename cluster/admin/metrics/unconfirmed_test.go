@@ -9,7 +9,8 @@ import (
 )
 
 func TestUnconfirmedTokenMayBeRepeated(t *testing.T) {
-	guard, w := &Guard{Allow: func(*http.Request) error { return tokens.ErrUnconfirmed }}, httptest.NewRecorder()
+	guard := &Guard{Allow: func(*http.Request) error { return tokens.ErrUnconfirmed }}
+	w := httptest.NewRecorder()
 	guard.Wrap(nil).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", http.NoBody))
 	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
 		t.Errorf("%d %v", w.Code, w.Header())

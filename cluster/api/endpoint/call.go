@@ -159,7 +159,7 @@ var IdempotencyKey = Parameter{idempotencyHeader, "any text of at most 255 bytes
 func (r *Route) Headers() (request, response []Parameter) {
 	request = append(request, r.headers...)
 	isZoneChange := r.HasParameter("wait")
-	if isZoneChange || r.Method == http.MethodGet && strings.Contains(r.Path, "{zone}") {
+	if isZoneChange || (r.Method == http.MethodGet && strings.Contains(r.Path, "{zone}")) {
 		response = append(response, Parameter{"ETag", "serial of the zone, if the response shows or previews its content"})
 	}
 	switch {
@@ -170,7 +170,7 @@ func (r *Route) Headers() (request, response []Parameter) {
 		request = append(request, Parameter{client.ReasonHeader, "one line of UTF-8 for the history"})
 		response = append(response, Parameter{"Eider-Warning", "notes and likely mistakes"})
 	}
-	if isEider := strings.HasPrefix(r.Path, EiderPath); isEider && r.isOnce || !isEider && isZoneChange {
+	if isEider := strings.HasPrefix(r.Path, EiderPath); (isEider && r.isOnce) || (!isEider && isZoneChange) {
 		response = append(response, Parameter{operator.WarningsHeader, "warnings as a JSON array of strings"})
 	}
 	if isZoneChange || r.isOnce {

@@ -49,7 +49,8 @@ func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[re
 			if HasClosedNames(v, apex, set.Owner, set.Type) {
 				ownerships := v.all.ClaimsOf(apex, set.Owner, set.Type)
 				isClosed := func(d []byte) bool { return v.isClosedOwnership(set.Type, ownerships.Of(set.Type, d)) }
-				set.Data, set.Sigs = slices.DeleteFunc(slices.Clone(set.Data), isClosed), nil
+				set.Data = slices.DeleteFunc(slices.Clone(set.Data), isClosed)
+				set.Sigs = nil
 				if len(set.Data) == 0 {
 					continue
 				}
@@ -70,7 +71,7 @@ func HideClosedNames(view operator.Reader, e *history.ChangeEntry, isSummary boo
 		return
 	}
 	hide := func(t string, owner record.OwnerID, mayBeAutomatic bool, rdata *string) {
-		if t != "PTR" || owner != record.OwnerReverse && (owner != "" || !mayBeAutomatic) {
+		if t != "PTR" || (owner != record.OwnerReverse && (owner != "" || !mayBeAutomatic)) {
 			return
 		}
 		if name, err := record.ParseName(*rdata); err == nil && v.isClosedName(name) {

@@ -30,7 +30,8 @@ func (c *Call) DryRun(view operator.Reader, pre []record.Precondition, attempt A
 	var e *Error
 	if errors.As(err, &e) && e.code == codeOverrideRequired && !c.hidesOverrides(view) {
 		e.overrides = out.Overrides
-		options.Force, options.ForceOnly = true, 0
+		options.Force = true
+		options.ForceOnly = 0
 		if res, forced, err := c.attemptOn(view, options, attempt); err == nil && res.Status != record.Refused {
 			e.preview = &forced
 		}

@@ -109,6 +109,7 @@ func (list Problems) Err() error {
 		texts[i] = list[i].position() + ": " + list[i].Text
 	}
 	e := texts.toError()
-	e.problems, e.field = list, list[0].Field
+	e.problems = list
+	e.field = list[0].Field
 	return e
 }

@@ -107,7 +107,8 @@ func serialsAfter(all store.Reader, apex record.Name, former formerZone) map[uin
 	zone, _ := all.FindZone(apex) // only an existing zone has a former one
 	serials := map[uint32]bool{zone.Serial: true}
 	for diff := range all.History(apex) {
-		isLater, followsFormer := diff.Index > former.index, diff.From == former.serial
+		isLater := diff.Index > former.index
+		followsFormer := diff.From == former.serial
 		isCreation := diff.Index == former.index && followsFormer && diff.To != former.serial
 		if isLater || isCreation {
 			serials[diff.To] = true

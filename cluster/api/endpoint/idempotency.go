@@ -28,7 +28,8 @@ func (r *Route) Once(replay func(*Call, record.Result) error) *Route {
 	if replay == nil && r.Status == http.StatusNoContent {
 		replay = func(c *Call, _ record.Result) error { return c.NoContent() }
 	}
-	r.isOnce, r.replay = true, replay
+	r.isOnce = true
+	r.replay = replay
 	return r
 }
 

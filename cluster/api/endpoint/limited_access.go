@@ -188,7 +188,7 @@ func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSe
 }
 
 func (v *restrictedView) visibleOwnerships(apex record.Name, w record.Writer, t record.Type, list record.Claims) record.Claims {
-	list = slices.DeleteFunc(list, func(c record.Claim) bool { return w.Limited && c.Owner != w.ID || v.isClosedOwnership(t, c) })
+	list = slices.DeleteFunc(list, func(c record.Claim) bool { return (w.Limited && c.Owner != w.ID) || v.isClosedOwnership(t, c) })
 	for i := range list {
 		list[i].Owner = v.visibleOwner(apex, list[i].Owner)
 	}
@@ -217,7 +217,8 @@ func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 	line := c.Backend.ZoneLine(Unrestricted(view), z)
 	line.By = VisibilityOf(view).Text(line.By)
 	if IsNarrow(view, z.Apex) {
-		line.By, line.RRsets = "", 0
+		line.By = ""
+		line.RRsets = 0
 		for range view.RRsets(z.ID, "") {
 			line.RRsets++
 		}
@@ -248,7 +249,8 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 		case op.Type == record.TypeView:
 			return c.CheckUnlimited(view, op.Zone, "change records of views")
 		default:
-			limit, limited = w, op.Zone
+			limit = w
+			limited = op.Zone
 			grant := view.rules.Grant(identity, op.Zone, op.Owner, op.Type)
 			grant.Denied = !view.rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type)
 			grants = append(grants, grant)
@@ -283,7 +285,7 @@ func (c *Call) isConflict(view *restrictedView, op *record.Op) bool {
 // for all its records, since the state machine compares all of them.
 func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
 	comparesRRset := pre.Kind == record.PreRRsetEquals || pre.Kind == record.PreRRsetAndTTL || pre.Kind == record.PreRRsetAbsent
-	if !comparesRRset || !v.writerIn(pre.Zone).Limited && !HasClosedNames(v, pre.Zone, pre.Owner, pre.Type) {
+	if !comparesRRset || (!v.writerIn(pre.Zone).Limited && !HasClosedNames(v, pre.Zone, pre.Owner, pre.Type)) {
 		return
 	}
 	zone, _ := record.ZoneAt(v, pre.Zone)

@@ -85,18 +85,23 @@ func NewWildcardFilter(q string) (func(string) bool, error) {
 // matchWildcard reports whether text matches the pattern q. It only backtracks to the last *, so
 // the time is at most proportional to the product of both lengths.
 func matchWildcard(q, text string) bool {
-	i, j, star, mark := 0, 0, -1, 0
+	i := 0
+	j := 0
+	star := -1
+	mark := 0
 	for j < len(text) {
 		switch {
 		case i < len(q) && q[i] == '*':
-			star, mark = i, j
+			star = i
+			mark = j
 			i++
 		case i < len(q) && (q[i] == '?' || q[i] == text[j]):
 			i++
 			j++
 		case star >= 0:
 			mark++
-			i, j = star+1, mark
+			i = star + 1
+			j = mark
 		default:
 			return false
 		}

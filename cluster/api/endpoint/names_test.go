@@ -10,7 +10,7 @@ func TestParseAbsoluteName(t *testing.T) {
 		{"missing final dot", "www.example.org", ""},
 	} {
 		name, err := ParseAbsoluteName("name", tt.text)
-		if got := name.String(); err == nil && got != tt.want || err != nil && tt.want != "" {
+		if got := name.String(); (err == nil && got != tt.want) || (err != nil && tt.want != "") {
 			t.Errorf("%s: got %q, %v; want %q", tt.rule, got, err, tt.want)
 		}
 	}

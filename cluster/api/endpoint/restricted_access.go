@@ -31,7 +31,8 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 	if !c.IsRestricted() {
 		return view
 	}
-	rules, identity := c.Rules(view), c.AccessIdentity()
+	rules := c.Rules(view)
+	identity := c.AccessIdentity()
 	return &restrictedView{
 		all: operator.Complete(view), rules: rules, identity: identity, formerZones: map[record.Name]formerZone{},
 		isVisible: func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) },

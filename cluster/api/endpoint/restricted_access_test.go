@@ -38,7 +38,9 @@ func (b storeBackend) View(context.Context) (operator.Reader, bool, error) {
 // returns a request with the token t.
 func restrictedCall(t *testing.T, st *zonetest.Store, rule access.Rule) *Call {
 	t.Helper()
-	rule.Zone, rule.Token, rule.Allow = cmp.Or(rule.Zone, zonetest.Apex), cmp.Or(rule.Token, "t"), access.Update
+	rule.Zone = cmp.Or(rule.Zone, zonetest.Apex)
+	rule.Token = cmp.Or(rule.Token, "t")
+	rule.Allow = access.Update
 	change, err := access.Replace(st.State(), func(*access.Rule) bool { return true }, []access.Rule{rule})
 	if err != nil {
 		t.Fatal(err)
@@ -110,7 +112,9 @@ func TestAccessRulesMustAllowTheWholeChange(t *testing.T) {
 		return change
 	}
 	name := record.MustName("a.z.test.")
-	zone, own, subtree := access.Rule{}, access.Rule{Own: true}, access.Rule{Match: access.MatchSubtree, Owner: name}
+	zone := access.Rule{}
+	own := access.Rule{Own: true}
+	subtree := access.Rule{Match: access.MatchSubtree, Owner: name}
 	conditional := add(one)
 	conditional.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: record.MustName("hidden.test.")}}
 	st := zonetest.New(t, record.Level8, "")
@@ -140,7 +144,8 @@ func TestAccessRulesMustAllowTheWholeChange(t *testing.T) {
 }
 
 func TestPermissionEndsWithItsAccessRule(t *testing.T) {
-	st, change := zonetest.New(t, record.Level8, ""), zonetest.Change(t, record.OpAdd, one)
+	st := zonetest.New(t, record.Level8, "")
+	change := zonetest.Change(t, record.OpAdd, one)
 	if err := restrictedCall(t, st, access.Rule{}).checkPermission(&change); err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +158,8 @@ func TestPermissionEndsWithItsAccessRule(t *testing.T) {
 func TestLimitedCallerComparesAndRemovesOnlyItsRecords(t *testing.T) {
 	const both = one + mine + "; " + two
 	for expected, want := range map[string]string{one: two, two: both} {
-		st, op := zonetest.New(t, record.Level8, both), zonetest.Op(t, record.OpAdd, expected)
+		st := zonetest.New(t, record.Level8, both)
+		op := zonetest.Op(t, record.OpAdd, expected)
 		change := record.Change{
 			Pre: []record.Precondition{{Kind: record.PreRRsetEquals, Owner: op.Owner, Type: op.Type, Data: op.Data}},
 			Ops: []record.Op{{Kind: record.OpRemoveRRset, Owner: op.Owner, Type: op.Type}},

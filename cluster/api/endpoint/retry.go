@@ -86,7 +86,8 @@ func (c *Call) propose(original record.Change, options operator.ChangeOptions, a
 		case res.LostRace(record.BasisSettings) && c.IsRestricted() && ruleAttempts < maxRuleAttempts:
 			ruleAttempts++
 		case res.Cause == record.CauseGuard && override != 0:
-			original.Ops, override = append(slices.Clip(original.Ops), override.Op()), 0
+			original.Ops = append(slices.Clip(original.Ops), override.Op())
+			override = 0
 		case !admin.LostRace(&change, res) || isOutdatedUndo:
 			return res, nil
 		case c.wholeZoneAttempts >= maxWholeZoneAttempts || races == maxRaces:

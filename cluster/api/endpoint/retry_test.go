@@ -49,7 +49,9 @@ func TestSameOpsAreProposedAgainOnlyForASerialOfTheNode(t *testing.T) {
 		{"the load of an undo", record.PreNamesUnchanged, 1, maxWholeZoneAttempts},
 		{"stored refusals", record.PreRRsetAbsent, 0, 1 + maxRaces},
 	} {
-		c, attempts, next := &Call{}, 0, record.RequestID{1}
+		c := &Call{}
+		attempts := 0
+		next := record.RequestID{1}
 		change := record.Change{ID: next, Pre: []record.Precondition{{Kind: tt.pre}}, Ops: []record.Op{{Kind: record.OpAdd}}}
 		_, _ = c.propose(change, operator.ChangeOptions{}, func(change record.Change) (record.Result, error) {
 			if change.ID != next || len(change.Pre) != 1 {

@@ -69,7 +69,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if err != nil {
 		return res, err
 	}
-	if res.HasConflict() || res.Status != record.Refused && res.Reason != "" { // responses of the PowerDNS API have no note
+	if res.HasConflict() || (res.Status != record.Refused && res.Reason != "") { // responses of the PowerDNS API have no note
 		c.SetWarning(res.Reason)
 	}
 	if !res.HasConflict() {

@@ -85,7 +85,7 @@ func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.OpenTrial, isU
 	for i := range reverse.Ops {
 		switch op := &reverse.Ops[i]; {
 		case op.Kind.Marker(), op.Kind == record.OpTouch, history.EndsTrial(op):
-		case (op.Kind == record.OpZoneReturn || op.Kind == record.OpAttributes && op.Type == 0) && !isUndo:
+		case (op.Kind == record.OpZoneReturn || (op.Kind == record.OpAttributes && op.Type == 0)) && !isUndo:
 			// A large change of a signed zone was applied as a load.
 		case isRecordOp(op):
 			sets = append(sets, rrsetsToAuthorize(view, op)...)

@@ -40,7 +40,8 @@ func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t re
 	case len(seen.Data) == 0:
 		pre.Kind = record.PreRRsetAbsent
 	case level >= record.CorrectedLevel && t != record.TypeView:
-		pre.Kind, pre.Serial = record.PreRRsetAndTTL, seen.TTL
+		pre.Kind = record.PreRRsetAndTTL
+		pre.Serial = seen.TTL
 	default:
 		pre.Kind = record.PreRRsetEquals
 	}

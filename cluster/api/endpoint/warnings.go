@@ -78,7 +78,9 @@ func (c *Call) WriteWarnings() {
 
 // WithSandbox adds the parameter dry_run to a route whose handler calls Call.PreviewInSandbox.
 func (r *Route) WithSandbox() *Route {
-	r.Query, r.Preview, r.Sandboxed = append(r.Query, DryRunParameter), ChangeResult{}, true
+	r.Query = append(r.Query, DryRunParameter)
+	r.Preview = ChangeResult{}
+	r.Sandboxed = true
 	return r
 }
 

@@ -45,7 +45,8 @@ func formatLOC(data []byte) string {
 	angle := func(b []byte, positive, negative string) string {
 		v, side := int64(binary.BigEndian.Uint32(b))-1<<31, positive // thousandths of a second of arc
 		if v < 0 {
-			v, side = -v, negative
+			v = -v
+			side = negative
 		}
 		return fmt.Sprintf("%d %d %d.%03d %s", v/3600000, v/60000%60, v/1000%60, v%1000, side)
 	}

@@ -282,11 +282,13 @@ func (b *zoneBody) signingSettings(state operator.Reader, apex record.Name) (set
 		return nil, endpoint.Invalidf("nsec3param: %s is not signed; also send \"dnssec\": true", apex)
 	case !shouldSign && isOn:
 		return []string{"dnssec=off"}, nil
-	case !shouldSign || isOn && (denial == policy.Denial || param == "" && policy.Denial == ""):
+	case !shouldSign || (isOn && (denial == policy.Denial || (param == "" && policy.Denial == ""))):
 		return nil, nil
 	case !isOn && param == "":
 		return []string{"dnssec=on"}, nil
 	}
-	policy.Off, policy.Force, policy.Denial = false, false, denial
+	policy.Off = false
+	policy.Force = false
+	policy.Denial = denial
 	return []string{"dnssec=" + policy.String()}, nil
 }

@@ -57,7 +57,8 @@ func inClientOrder(values, original []string, normalize func(text string) string
 	out := []string{}
 	for _, text := range original {
 		if i := slices.Index(values, normalize(text)); i >= 0 {
-			out, values = append(out, text), slices.Delete(slices.Clone(values), i, i+1)
+			out = append(out, text)
+			values = slices.Delete(slices.Clone(values), i, i+1)
 		}
 	}
 	return append(out, values...)
@@ -152,7 +153,8 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 		case kindAlsoNotify:
 			change, err = setAlsoNotify(state, z.Apex, values)
 		}
-		change.Pre, change.Ops = append(change.Pre, saved.Pre...), append(change.Ops, saved.Ops...)
+		change.Pre = append(change.Pre, saved.Pre...)
+		change.Ops = append(change.Ops, saved.Ops...)
 		return change, err
 	})
 	if err != nil {

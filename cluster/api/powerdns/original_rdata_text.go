@@ -166,7 +166,7 @@ func (z *annotationReader) track(key rrsetKey, ops []record.Op) {
 func (z *annotationReader) commentsAfter(
 	op *record.Op, changeType string, set *rrset, comments, originals []record.Comment, disabled [][]byte,
 ) []record.Comment {
-	if z == nil || changeType == "PRUNE" || set.Records != nil && len(set.Records) == 0 {
+	if z == nil || changeType == "PRUNE" || (set.Records != nil && len(set.Records) == 0) {
 		return comments
 	}
 	annotation := z.state.NoteOf(z.apex, op.Owner, op.Type)

@@ -30,7 +30,8 @@ func patchZone(c *endpoint.Call) error {
 	if err != nil && !res.HasConflict() {
 		return err
 	}
-	before, after := z.Serial, z.Serial
+	before := z.Serial
+	after := z.Serial
 	for _, changed := range res.Zones {
 		if changed.Zone.Equal(z.Apex) {
 			after = changed.Serial
@@ -145,7 +146,7 @@ func parseTarget(apex record.Name, set *rrset) (op record.Op, changeType string,
 		return op, "", endpoint.Invalidf("RRset %s IN %s: Name is out of zone %s", set.Name, set.Type, apex)
 	}
 	t, ok := zonefile.ParseType(set.Type)
-	if !ok || t.Meta() && !t.Local() {
+	if !ok || (t.Meta() && !t.Local()) {
 		return op, "", endpoint.Invalidf("RRset %s IN %.40s: unknown type given", set.Name, set.Type)
 	}
 	changeType = strings.ToUpper(set.ChangeType)
@@ -202,9 +203,12 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 	op.Data = served
 	switch {
 	case changeType == "PRUNE":
-		op.Kind, op.Data, disabled = record.OpRemove, append(served, disabled...), nil
+		op.Kind = record.OpRemove
+		op.Data = append(served, disabled...)
+		disabled = nil
 	case changeType == "EXTEND" && len(disabled) > 0: // the record may currently be served
-		op.Kind, op.Data = record.OpRemove, disabled
+		op.Kind = record.OpRemove
+		op.Data = disabled
 	case changeType == "EXTEND":
 		op.Kind = record.OpAdd
 		if !set.TTL.present {
@@ -265,7 +269,7 @@ func parseRecordData(op *record.Op, changeType string, set *rrset) (served, disa
 			return nil, nil, nil, endpoint.Invalidf("Duplicate record in RRset %s IN %s with content %q", set.Name, set.Type, rec.Content)
 		}
 		seen[string(data)] = true
-		if c, ok := originalText(op.Type, data, rec.Content); ok || len(set.Comments) > 1 && len(set.Records) > 1 { // for sortAsSent
+		if c, ok := originalText(op.Type, data, rec.Content); ok || (len(set.Comments) > 1 && len(set.Records) > 1) { // for sortAsSent
 			originals = append(originals, c)
 		}
 		if rec.Disabled {

@@ -65,7 +65,9 @@ func (s *server) getSearch(c *endpoint.Call) error {
 	defer state.Close()
 	f := search{c: c, state: state, match: match, limit: limit, deadline: time.Now().Add(searchTimeout), results: []searchResult{}}
 	all := kind == "" || kind == "all"
-	f.zones, f.records, f.comments = all || kind == "zone", all || kind == "record", all || kind == "comment"
+	f.zones = all || kind == "zone"
+	f.records = all || kind == "record"
+	f.comments = all || kind == "comment"
 	for z := range state.Zones() {
 		if !f.searchZone(z) {
 			break
@@ -92,7 +94,7 @@ type search struct {
 // of results is reached.
 func (s *search) hasBudget() bool {
 	s.scanned++
-	return len(s.results) < s.limit && (s.scanned%16 != 0 || time.Now().Before(s.deadline) && s.c.R.Context().Err() == nil)
+	return len(s.results) < s.limit && (s.scanned%16 != 0 || (time.Now().Before(s.deadline) && s.c.R.Context().Err() == nil))
 }
 
 func (s *search) add(r searchResult) {
@@ -103,7 +105,8 @@ func (s *search) add(r searchResult) {
 
 // searchZone searches a zone and its content. It returns false if the search must end.
 func (s *search) searchZone(z record.Zone) bool {
-	id, apex := formatZoneID(z.Apex), formatName(z.Apex)
+	id := formatZoneID(z.Apex)
+	apex := formatName(z.Apex)
 	if s.zones && s.match(apex) {
 		s.add(searchResult{ObjectType: "zone", ZoneID: id, Name: apex})
 	}

@@ -69,7 +69,8 @@ func namesType(ops []record.Op, t record.Type) bool {
 // unchangedTypes returns the types of the view's own RRsets at a name that are wanted as they are. The
 // type Nothing is among them unless a default RRset that it hides is wanted.
 func (e *variantEdit) unchangedTypes(n *nameData, wanted []record.RRset) []record.Type {
-	own, current := e.typesInView(n.viewData), record.RRsetsInView(e.viewName, n.sets, n.viewData)
+	own := e.typesInView(n.viewData)
+	current := record.RRsetsInView(e.viewName, n.sets, n.viewData)
 	find := func(sets []record.RRset, t record.Type) int {
 		return slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == t })
 	}
@@ -187,7 +188,8 @@ func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 			set.TTL = op.TTL
 		}
 	default:
-		set.TTL, set.Data = op.TTL, op.Data
+		set.TTL = op.TTL
+		set.Data = op.Data
 	}
 	if len(set.Data) == 0 {
 		return slices.Delete(sets, at, at+1)
@@ -199,7 +201,7 @@ func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 // always the default one, and so are the name servers of the zone if wanted contains none.
 func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RRset) ([]record.Op, error) {
 	for _, set := range n.sets {
-		required := set.Type == record.TypeSOA || set.Type == record.TypeNS && n.owner.Equal(e.zone.Apex)
+		required := set.Type == record.TypeSOA || (set.Type == record.TypeNS && n.owner.Equal(e.zone.Apex))
 		if required && !slices.ContainsFunc(wanted, func(s record.RRset) bool { return s.Type == set.Type }) {
 			wanted = append(wanted, set)
 		}
@@ -224,7 +226,8 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 	}
 	pre := record.Precondition{Kind: record.PreRRsetAbsent, Zone: e.zone.Apex, Owner: n.owner, Type: record.TypeView}
 	for _, d := range n.viewData {
-		pre.Kind, pre.Data = record.PreRRsetEquals, append(pre.Data, bytes.Clone(d))
+		pre.Kind = record.PreRRsetEquals
+		pre.Data = append(pre.Data, bytes.Clone(d))
 	}
 	e.pre = append(e.pre, pre)
 	op := record.Op{
@@ -236,7 +239,8 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 		Data:  append(others, next...),
 	}
 	if len(op.Data) == 0 {
-		op.Kind, op.Flags = record.OpRemoveRRset, 0
+		op.Kind = record.OpRemoveRRset
+		op.Flags = 0
 	}
 	return append(ops, op), nil
 }

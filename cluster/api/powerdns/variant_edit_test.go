@@ -11,7 +11,8 @@ import (
 
 func TestVariantEditChangesOnlyItsView(t *testing.T) {
 	const text = `a 60 TXT "t"`
-	patch, replace := (*variantEdit).patch, (*variantEdit).replace
+	patch := (*variantEdit).patch
+	replace := (*variantEdit).replace
 	for _, tt := range []struct {
 		rule, records          string
 		edit                   func(*variantEdit, []rrset) ([]record.Op, error)
@@ -33,7 +34,8 @@ func TestVariantEditChangesOnlyItsView(t *testing.T) {
 			st.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 			zone, _ := st.State().FindZone(zonetest.Apex)
 			inView := func(name string) string { return describeRRsets(rrsetsInView(st.State(), zone, "", name)) }
-			before, e := inView("other"), &variantEdit{state: st.State(), zone: zone, viewName: "office"}
+			before := inView("other")
+			e := &variantEdit{state: st.State(), zone: zone, viewName: "office"}
 			ops, err := tt.edit(e, parseRRsets(tt.request))
 			if (err == nil) != (tt.refusal == "") || !strings.Contains(fmt.Sprint(err), tt.refusal) {
 				t.Fatalf("got %v, want the refusal %q", err, tt.refusal)

@@ -23,7 +23,8 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 		z = current
 		edit := variantEdit{state: state, zone: z, viewName: viewName}
 		change.Ops, err = edit.patch(body.RRsets)
-		change.Pre, copied = edit.pre, edit.copied
+		change.Pre = edit.pre
+		copied = edit.copied
 		return change, err
 	})
 	if err == nil && len(copied) > 0 {
@@ -58,7 +59,8 @@ func (b *zoneBody) saveVariant(state operator.Reader, apex record.Name, viewName
 	data := apiClientDataOf(state, apex)
 	v := data.Variants[viewName]
 	if created {
-		v.Created, v.Removed = true, false
+		v.Created = true
+		v.Removed = false
 	}
 	if b.Kind != nil {
 		v.Kind = ""
@@ -161,7 +163,8 @@ func (b *zoneBody) createVariant(state operator.Reader, z record.Zone, viewName 
 	if change, err = b.saveVariant(state, z.Apex, viewName, true); err != nil {
 		return change, err
 	}
-	edit, replaceAll := variantEdit{state: state, zone: z, viewName: viewName}, len(sets) > 0
+	edit := variantEdit{state: state, zone: z, viewName: viewName}
+	replaceAll := len(sets) > 0
 	if len(servers) > 0 {
 		ns := rrset{Name: formatName(z.Apex), Type: "NS", TTL: numberOf(uint32(zoneconfig.DefaultTTL)), ChangeType: "REPLACE"}
 		if set := state.Get(z.ID, z.Apex.Key(), record.TypeNS); set != nil {

@@ -86,11 +86,13 @@ func (info *zoneInfo) setVariant(data *apiClientData, apex record.Name, viewName
 	v := data.Variants[viewName]
 	info.ID, info.Name = formatVariantID(apex, viewName), variantName(apex, viewName)
 	info.URL = zonesURL + info.ID
-	info.Kind, info.Account = v.Kind, v.Account
+	info.Kind = v.Kind
+	info.Account = v.Account
 	if info.Kind == "" {
 		info.Kind = "Native"
 	}
-	info.Masters, info.Catalog = []string{}, ""
+	info.Masters = []string{}
+	info.Catalog = ""
 }
 
 // variantName returns the name of a variant.
@@ -123,7 +125,8 @@ func eachName(state operator.Reader, z record.Zone, from record.Name) iter.Seq[*
 				n.viewData = set.Data
 				continue
 			}
-			n.sets, n.addresses = append(n.sets, set), append(n.addresses, addresses...)
+			n.sets = append(n.sets, set)
+			n.addresses = append(n.addresses, addresses...)
 		}
 		if n.owner != "" {
 			yield(n)

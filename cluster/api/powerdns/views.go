@@ -66,7 +66,7 @@ func zoneNameInView(state operator.Reader, z record.Zone, viewName string) strin
 	data := apiClientDataOf(state, z.Apex)
 	v, stored := data.Variants[viewName]
 	switch {
-	case stored && !v.Removed || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName):
+	case (stored && !v.Removed) || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName):
 		return variantName(z.Apex, viewName)
 	case slices.Contains(data.DefaultViews, viewName):
 		return formatName(z.Apex)
@@ -115,7 +115,8 @@ func postViewZone(c *endpoint.Call) error {
 			}
 		}
 		saved, err := data.saveChange(state, z.Apex)
-		change.Pre, change.Ops = append(change.Pre, saved.Pre...), append(change.Ops, saved.Ops...)
+		change.Pre = append(change.Pre, saved.Pre...)
+		change.Ops = append(change.Ops, saved.Ops...)
 		return change, err
 	})
 	if err != nil {

@@ -64,9 +64,11 @@ type zoneExport struct {
 func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	var err error
 	out := io.Writer(c)
-	contentType, suffix := "text/plain", ""
+	contentType := "text/plain"
+	suffix := ""
 	if wantsJSON(c.R) {
-		contentType, suffix = "application/json", `"}`
+		contentType = "application/json"
+		suffix = `"}`
 	}
 	c.W.Header().Set("Content-Type", contentType)
 	if suffix != "" {
@@ -92,7 +94,8 @@ func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 // wantsJSON reports whether the client prefers JSON to text.
 func wantsJSON(r *http.Request) bool {
 	accept := strings.ToLower(strings.Join(r.Header.Values("Accept"), ","))
-	jsonIndex, textIndex := strings.Index(accept, "application/json"), strings.Index(accept, "text/")
+	jsonIndex := strings.Index(accept, "application/json")
+	textIndex := strings.Index(accept, "text/")
 	return jsonIndex >= 0 && (textIndex < 0 || jsonIndex < textIndex)
 }
 

@@ -78,7 +78,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 			settings = append(settings, "primaries=")
 		}
 	}
-	if b.Catalog != nil && (*b.Catalog != "" || !isNew && !isInCatalogOfAllZones(state, apex)) {
+	if b.Catalog != nil && (*b.Catalog != "" || (!isNew && !isInCatalogOfAllZones(state, apex))) {
 		settings = append(settings, "member="+strings.TrimSuffix(*b.Catalog, "."))
 	}
 	if c.Ops, err = zoneconfig.ParseSettings(apex, settings); err != nil {
@@ -111,7 +111,8 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 	}
 	rules, err := setTransferList(state, apex, true, *b.PrimaryKeys)
 	if len(rules.Ops) > 0 {
-		c.Ops, c.Pre = append(c.Ops, rules.Ops...), append(c.Pre, rules.Pre...)
+		c.Ops = append(c.Ops, rules.Ops...)
+		c.Pre = append(c.Pre, rules.Pre...)
 	}
 	return c, err
 }
@@ -417,7 +418,7 @@ func editOpenedZone(
 		}
 		change, err := build(state, z)
 		state.Close()
-		if err != nil || len(change.Ops) == 0 && !endpoint.IsPreview(c.R) {
+		if err != nil || (len(change.Ops) == 0 && !endpoint.IsPreview(c.R)) {
 			return err
 		}
 		res, err = c.SubmitForZone(z.Apex, change)

@@ -212,9 +212,9 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		if onlyName && !set.Owner.Equal(from) {
 			break
 		}
-		otherType := t != 0 && set.Type != t || t == 0 && set.Type == record.TypeView
+		otherType := (t != 0 && set.Type != t) || (t == 0 && set.Type == record.TypeView)
 		onlyDisabled := len(set.Data) == 0 && len(set.annotation.Comments) == 0
-		if otherType || onlyDisabled && !includeDisabled {
+		if otherType || (onlyDisabled && !includeDisabled) {
 			continue
 		}
 		row := formatRRset(&set.RRset, &set.annotation, includeDisabled)
@@ -258,9 +258,11 @@ func (data *apiClientData) setKind(kind, current string) (settings []string, err
 		data.Kind = "Master"
 	case "slave", "secondary":
 	case "producer":
-		data.Kind, role = "", record.CatalogProducer
+		data.Kind = ""
+		role = record.CatalogProducer
 	case "consumer":
-		data.Kind, role = "", record.CatalogConsumer
+		data.Kind = ""
+		role = record.CatalogConsumer
 	default:
 		return nil, endpoint.Invalidf("invalid kind %.40q; valid kinds: Native, Master, Slave, Producer, Consumer", kind)
 	}
@@ -315,7 +317,8 @@ func (s sentTypes) keepsAddresses(name record.Name, t record.Type) bool {
 // contentOps returns the ops that replace all RRsets of a zone. The SOA is only replaced if the
 // request contains one. VIEW records stay, and so do generated records whose source remains.
 func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op, error) {
-	annotations, sent := newAnnotationReader(state, z.Apex), sentTypes{}
+	annotations := newAnnotationReader(state, z.Apex)
+	sent := sentTypes{}
 	targets := make([]record.Op, len(b.RRsets))
 	for i := range b.RRsets {
 		b.RRsets[i].ChangeType = "REPLACE"
@@ -345,7 +348,7 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 		has := func(t record.Type) bool { return slices.Contains(sent[set.Owner.Lower()], t) }
 		hasOnlyComments := len(set.Data) == 0 && len(set.annotation.Disabled) == 0
 		if set.Type == record.TypeSOA || set.Type == record.TypeView || has(set.Type) ||
-			hasOnlyComments && sent.keepsAddresses(set.Owner, set.Type) {
+			(hasOnlyComments && sent.keepsAddresses(set.Owner, set.Type)) {
 			continue
 		}
 		if len(ops)+len(replacements) >= record.MaxOps {
@@ -362,7 +365,8 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 			return classes.ClassOf(set.Owner, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated
 		})
 		if len(written) < len(set.Data) && record.SurvivesReplacement(set.Type, has) {
-			op.Kind, op.Data = record.OpRemove, append(written, set.annotation.Disabled...)
+			op.Kind = record.OpRemove
+			op.Data = append(written, set.annotation.Disabled...)
 		}
 		if op.Kind == record.OpRemoveRRset || len(op.Data) > 0 {
 			ops = append(ops, op)

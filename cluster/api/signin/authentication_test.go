@@ -56,7 +56,7 @@ func TestAuthorize(t *testing.T) {
 		}
 		_, err := Authorize(env, r, &route.Route{Role: tokens.Admin})
 		var refused *endpoint.Error
-		if (err == nil) != (tt.status == 0) || err != nil && (!errors.As(err, &refused) || refused.Status != tt.status) {
+		if (err == nil) != (tt.status == 0) || (err != nil && (!errors.As(err, &refused) || refused.Status != tt.status)) {
 			t.Errorf("%s: %v, want status %d", tt.rule, err, tt.status)
 		}
 	}

@@ -51,7 +51,9 @@ func getSignInMethods(c *endpoint.Call) error {
 // the browser back from another site, which excludes SameSite=Strict.
 func pendingCookie(env *endpoint.Env, r *http.Request) *http.Cookie {
 	cookie := sessionCookie(env, r)
-	cookie.Name, cookie.SameSite, cookie.MaxAge = cookie.Name+"-trip", http.SameSiteLaxMode, int(openIDTimeout/time.Second)
+	cookie.Name = cookie.Name + "-trip"
+	cookie.SameSite = http.SameSiteLaxMode
+	cookie.MaxAge = int(openIDTimeout / time.Second)
 	return cookie
 }
 
@@ -103,7 +105,8 @@ func finishOpenID(c *endpoint.Call) error {
 	pending, err := c.R.Cookie(cookie.Name)
 	cookie.MaxAge = -1 // the state is valid only once
 	http.SetCookie(c.W, cookie)
-	signIn, ok := oidc.PendingSignIn{}, false
+	signIn := oidc.PendingSignIn{}
+	ok := false
 	if err == nil {
 		signIn, ok = oidc.ParsePendingSignIn(pending.Value)
 	}
@@ -132,7 +135,8 @@ func claimAttrs(identity *oidc.Identity) []slog.Attr {
 	if len(identity.Claims) == 0 {
 		return nil
 	}
-	groups, claims := strings.Join(identity.Groups, ", "), strings.Join(identity.Claims, ", ")
+	groups := strings.Join(identity.Groups, ", ")
+	claims := strings.Join(identity.Claims, ", ")
 	out := []slog.Attr{
 		slog.String("user", identity.Name),
 		slog.String("groups", groups[:min(len(groups), maxLoggedClaims)]),

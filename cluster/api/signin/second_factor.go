@@ -108,7 +108,8 @@ func credentialError(err error) error {
 	err = signInError(err)
 	var httpErr *endpoint.Error
 	if errors.As(err, &httpErr) && httpErr.Status == http.StatusUnauthorized {
-		httpErr.Status, httpErr.Text = http.StatusForbidden, httpErr.Detail
+		httpErr.Status = http.StatusForbidden
+		httpErr.Text = httpErr.Detail
 	}
 	return err
 }

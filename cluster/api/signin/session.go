@@ -29,7 +29,8 @@ const (
 func sessionCookie(env *endpoint.Env, r *http.Request) *http.Cookie {
 	c := &http.Cookie{Name: plainCookie, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode}
 	if r.TLS != nil || env.Plaintext || isProxied(env, r) {
-		c.Name, c.Secure = SecureCookie, true
+		c.Name = SecureCookie
+		c.Secure = true
 	}
 	return c
 }
@@ -113,7 +114,9 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 	}
 	if c.Admin != nil {
 		if user, ok := c.Admin.UserOf(session.Caller); ok {
-			out.Password, out.Factor, out.RecoveryCodes = true, user.Factor, user.Paper
+			out.Password = true
+			out.Factor = user.Factor
+			out.RecoveryCodes = user.Paper
 		}
 	}
 	if session.Role == tokens.Admin && c.Groups != nil {
@@ -128,7 +131,8 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 		defer view.Close()
 		out.AdminContacts = c.AdminContacts()
 		for _, r := range c.Rules(view).RulesFor(c.AccessIdentity(), access.Update) {
-			out.Rules, out.RuleObjects = append(out.Rules, audit.RuleText(&r)), append(out.RuleObjects, r)
+			out.Rules = append(out.Rules, audit.RuleText(&r))
+			out.RuleObjects = append(out.RuleObjects, r)
 			if out.Views == nil && slices.Contains(r.Types, record.TypeView) {
 				for _, v := range zoneconfig.ClientViews(view) {
 					out.Views = append(out.Views, v.Name)
@@ -171,7 +175,8 @@ func postSession(c *endpoint.Call) error {
 // setSessionCookie sets the session cookie in the browser.
 func setSessionCookie(c *endpoint.Call, session accounts.SignedIn) {
 	cookie := sessionCookie(c.Env, c.R)
-	cookie.Value, cookie.Expires = session.Text, session.Until
+	cookie.Value = session.Text
+	cookie.Expires = session.Until
 	http.SetCookie(c.W, cookie)
 	rememberBrowser(c, session)
 	registerSession(c, session)

@@ -8,7 +8,8 @@ import (
 )
 
 func TestManualIsRenderedOnceOnFirstUse(t *testing.T) {
-	before, renders := manualFiles, 0
+	before := manualFiles
+	renders := 0
 	t.Cleanup(func() { manualFiles = before })
 	SetManual(func() map[string][]byte {
 		renders++

@@ -126,10 +126,12 @@ func ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", f.contentType)
 	h.Set("Cache-Control", "no-cache") // revalidate each time, to load new files after an upgrade
 	h.Set("Vary", "Accept-Encoding")
-	body, etag := f.data, f.etag
+	body := f.data
+	etag := f.etag
 	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		h.Set("Content-Encoding", "gzip")
-		body, etag = f.gzipped, etag+"z"
+		body = f.gzipped
+		etag = etag + "z"
 	}
 	h.Set("ETag", `"`+etag+`"`)
 	http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(body))

@@ -65,7 +65,8 @@ func nextPort() (int, error) {
 		}
 	}
 	if i >= len(reserved.blocks) {
-		reserved.next, i = 0, 0
+		reserved.next = 0
+		i = 0
 	}
 	port := reserved.blocks[i] + 1 + reserved.next%each
 	reserved.next++
@@ -80,7 +81,8 @@ func reserveBlock() error {
 		first := firstPort + (start+i)%blocks*blockSize
 		lock, err := net.Listen("tcp", address("127.0.0.1", first))
 		if err == nil {
-			reserved.blocks, reserved.locks = append(reserved.blocks, first), append(reserved.locks, lock)
+			reserved.blocks = append(reserved.blocks, first)
+			reserved.locks = append(reserved.locks, lock)
 			return nil
 		}
 	}

@@ -73,7 +73,7 @@ func (d *Directory) IsMemberAddress(at netip.AddrPort) bool {
 	stored := d.stored()
 	for id := range d.members() {
 		a := d.find(id, stored)
-		if isSilent := a.ID == ""; a.answersAt(at) || isSilent && d.configured[id].answersAt(at) {
+		if isSilent := a.ID == ""; a.answersAt(at) || (isSilent && d.configured[id].answersAt(at)) {
 			return true
 		}
 	}
@@ -93,8 +93,10 @@ func (d *Directory) Listeners() (locs []string) {
 // Former maps the addresses at which no member answers any more to the nodes that have left or moved.
 // leftHosts contains further hosts of nodes that have left.
 func (d *Directory) Former(leftHosts map[string]string) (left, moved map[string]string) {
-	stored, members := d.stored(), d.members()
-	left, moved = map[string]string{}, map[string]string{}
+	stored := d.stored()
+	members := d.members()
+	left = map[string]string{}
+	moved = map[string]string{}
 	maps.Copy(left, leftHosts)
 	for id, addrs := range stored.Members {
 		if _, isMember := members[id]; !isMember { // the next round stores this

@@ -143,7 +143,8 @@ func (d *Directory) confirmedAddrs(stored Stored, responses map[string]Announcem
 // exchange sends the announcement of this node, and returns the responses.
 func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id string) bool) map[string]Announcement {
 	request, _ := json.Marshal(d.find(d.self, Stored{})) // all fields can be encoded
-	members, responses := c.Addresses(), map[string]Announcement{}
+	members := c.Addresses()
+	responses := map[string]Announcement{}
 	var calls sync.WaitGroup
 	var hasOlderRelease atomic.Bool
 	d.mu.Lock()
@@ -154,7 +155,7 @@ func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id s
 		}
 	}
 	for id := range members {
-		if id == d.self || d.informed[id] && !isWatched(id) {
+		if id == d.self || (d.informed[id] && !isWatched(id)) {
 			continue
 		}
 		calls.Go(func() {
@@ -165,7 +166,9 @@ func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id s
 			} else if err == nil && json.Unmarshal(response, &a) == nil && a.ID == id {
 				d.mu.Lock()
 				defer d.mu.Unlock()
-				d.announced[id], d.informed[id], responses[id] = a, true, a
+				d.announced[id] = a
+				d.informed[id] = true
+				responses[id] = a
 			}
 		})
 	}

@@ -105,7 +105,8 @@ func queryPort(ctx context.Context, at netip.AddrPort, member Announcement) erro
 	header := [12]byte{5: 1}     // one question
 	_, _ = rand.Read(header[:2]) // the ID; never fails
 	query := slices.Concat(header[:], []byte(member.ProbeName), []byte{0, typeTXT, 0, classCH})
-	want, response := []byte{header[0], header[1], flagsQRAndAA, 0}, make([]byte, 512)
+	want := []byte{header[0], header[1], flagsQRAndAA, 0}
+	response := make([]byte, 512)
 	for range portTries {
 		_ = conn.SetDeadline(time.Now().Add(portTimeout))
 		_, _ = conn.Write(query) // after an error, no response arrives

@@ -34,7 +34,8 @@ func (s Stored) WithRestored(node string, addr netip.Addr) Stored {
 
 // with returns the record for the current public addresses of all members.
 func (s Stored) with(public map[string][]netip.AddrPort) (next Stored) {
-	isListed, size := map[netip.Addr]bool{}, 0
+	isListed := map[netip.Addr]bool{}
+	size := 0
 	for _, id := range slices.Sorted(maps.Keys(public)) {
 		addrs := slices.DeleteFunc(slices.Clone(public[id]), func(at netip.AddrPort) bool { return at.Addr().IsLoopback() })
 		for _, at := range addrs {
@@ -55,7 +56,8 @@ func (s Stored) with(public map[string][]netip.AddrPort) (next Stored) {
 	}
 	for _, f := range candidates {
 		if !isListed[f.Addr] {
-			next.Former, isListed[f.Addr] = append(next.Former, f), true
+			next.Former = append(next.Former, f)
+			isListed[f.Addr] = true
 		}
 	}
 	next.Former = next.Former[max(0, len(next.Former)-maxFormerAddrs):]

@@ -102,7 +102,8 @@ func (m publicMember) Send(_ context.Context, id string, request []byte) ([]byte
 }
 
 func (c *publicCluster) start(t *testing.T, size int) {
-	c.nodes, c.own = map[string]*Directory{}, map[string]Announcement{}
+	c.nodes = map[string]*Directory{}
+	c.own = map[string]Announcement{}
 	for i := range size {
 		id := strconv.Itoa(i)
 		c.own[id] = Announcement{ID: id, Public: listenersOf("10.0.0.1" + id + ":53")}

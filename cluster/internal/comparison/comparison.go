@@ -45,7 +45,8 @@ type Result struct {
 // Judge compares the members, which must include all voters.
 func Judge(members []Member) Result {
 	r := Result{Members: members, Outcomes: map[string]Outcome{}}
-	votersBySum, unrefutedSums := map[uint64][]string{}, map[uint64]bool{}
+	votersBySum := map[uint64][]string{}
+	unrefutedSums := map[uint64]bool{}
 	for _, m := range members {
 		if !m.HasSum || m.IsDamaged {
 			continue
@@ -60,7 +61,8 @@ func Judge(members []Member) Result {
 	var majoritySum uint64
 	for sum, voters := range votersBySum {
 		if r.isMajority(len(voters)) {
-			majoritySum, r.Majority = sum, voters
+			majoritySum = sum
+			r.Majority = voters
 		}
 	}
 	for _, m := range members {

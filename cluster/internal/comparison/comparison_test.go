@@ -101,7 +101,7 @@ func TestRepairIsCareful(t *testing.T) {
 		if got := r.NextRepair(Judge(parse(tt.previous)), "0"); got != tt.repaired {
 			t.Errorf("%s: repairs %q, want %q", tt.rule, got, tt.repaired)
 		}
-		if got := r.Obstacle(r.Members[1]); !strings.Contains(got, tt.obstacle) || tt.obstacle == "" && got != "" {
+		if got := r.Obstacle(r.Members[1]); !strings.Contains(got, tt.obstacle) || (tt.obstacle == "" && got != "") {
 			t.Errorf("%s: obstacle %q, want %q", tt.rule, got, tt.obstacle)
 		}
 	}

@@ -56,7 +56,8 @@ func TestNewAddressesAreFoundAndStored(t *testing.T) {
 			for i := range tt.hosts {
 				err := c.TryRestart(i, func(own *config.Config) {
 					if !tt.listsAll {
-						own.Nodes, own.Join = own.Nodes[i:i+1], tt.join
+						own.Nodes = own.Nodes[i : i+1]
+						own.Join = tt.join
 					}
 				})
 				if err != nil {
@@ -168,7 +169,8 @@ func TestOnlyProcessAtStoredAddressCounts(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.Sleep(20 * time.Second)
-			reason, reports := duplicate.Status().Reason, c.Node(0).Status().Duplicates
+			reason := duplicate.Status().Reason
+			reports := c.Node(0).Status().Duplicates
 			if !strings.Contains(reason, "copied data directory") || len(reports) != 1 || !duplicate.Status().IsReplaced {
 				t.Errorf("the copy reports %q, and a member %q", reason, reports)
 			}

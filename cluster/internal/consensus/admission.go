@@ -153,7 +153,7 @@ func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) erro
 	}
 	isReached := answer.ID == peer.ID && answer.Process == peer.Process
 	holdsSupersededFiles := peer.Former != (datadir.Token{}) && peer.Former != known
-	isSuperseded := isKnown && (peer.isMember() && !m.hasMissedAdmission(peer) || holdsSupersededFiles)
+	isSuperseded := isKnown && ((peer.isMember() && !m.hasMissedAdmission(peer)) || holdsSupersededFiles)
 	hasOlderFiles := !peer.isMember() && peer.Address != stored && peer.connection.Issued.Before(m.certificates.issuedAt(peer.ID))
 	switch {
 	case isReached:
@@ -212,7 +212,8 @@ func (m *memberManager) confirmMember(r *raftInstance, peer peerInfo) bool {
 	c, _ := r.configuration()
 	server := findServer(c, peer.ID)
 	known, hasIncarnation := m.addresses.countedDisk(peer.ID)
-	t, hasOtherDisk := m.settings.table(), hasIncarnation && known != peer.Incarnation
+	t := m.settings.table()
+	hasOtherDisk := hasIncarnation && known != peer.Incarnation
 	isExcluded := t != nil && t.checkAdmission(peer) != nil
 	return server != nil && !hasOtherDisk && !isExcluded
 }

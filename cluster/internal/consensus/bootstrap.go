@@ -58,7 +58,8 @@ func (b *bootstrapper) waitingReason() string {
 // file. It starts when a majority of the voters is present and none of them belongs to a cluster,
 // after waiting briefly for the others.
 func (b *bootstrapper) tryConfigured(r *raftInstance, local peerInfo, answers map[string]peerInfo, start time.Time) (bool, error) {
-	ready, foreign := 0, ""
+	ready := 0
+	foreign := ""
 	for _, node := range b.config.Nodes {
 		if !node.Voter {
 			continue
@@ -147,7 +148,9 @@ func (b *bootstrapper) tryExpect(r *raftInstance, local peerInfo, answers map[st
 		return false, nil // the other nodes see it in the next peerInfo
 	}
 	id := list.ClusterID()
-	agreed, present, started := 1, 1, false
+	agreed := 1
+	present := 1
+	started := false
 	for _, node := range list.Nodes {
 		peer, ok := answers[node.ID]
 		if !ok || node.ID == b.id {
@@ -162,7 +165,7 @@ func (b *bootstrapper) tryExpect(r *raftInstance, local peerInfo, answers map[st
 	}
 	first := list.Nodes[0]
 	switch {
-	case started || first.ID == b.id && agreed == len(list.Nodes):
+	case started || (first.ID == b.id && agreed == len(list.Nodes)):
 		var c raft.Configuration
 		for _, node := range list.Nodes {
 			c.Servers = append(c.Servers, newServer(node.ID, node.Address, node.Voter))

@@ -49,7 +49,8 @@ func wantOrderlyChanges(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	list := n.Configurations()
 	for k := 1; k < len(list); k++ {
-		before, after := list[k-1], list[k]
+		before := list[k-1]
+		after := list[k]
 		bound := countBound(before)
 		if isBinding := bound > 0 && bound < len(before); isBinding && (len(after) != len(before) || countBound(after) != bound+1) {
 			t.Errorf("another change interrupts the binding: %v, then %v", before, after)
@@ -301,7 +302,8 @@ func TestFaultAtEachWriteOfABinding(t *testing.T) {
 			runInVirtualTime(t, fmt.Sprint(name, " after ", bound), func(t *testing.T) {
 				o := clustertest.Options{Nodes: 3, Tuning: cluster.Tuning{WriteDelay: 10 * time.Millisecond}}
 				c := startAtLevel(t, o, 3, record.Level10)
-				leader, finished := c.Node(0), make(chan error)
+				leader := c.Node(0)
+				finished := make(chan error)
 				go func() { finished <- finishUpgrade(t.Context(), leader) }()
 				for leader.ClusterLevel() < record.BoundDiskLevel || countBound(leader.Servers()) < bound {
 					time.Sleep(time.Millisecond)
@@ -426,7 +428,8 @@ func TestFailoverIsNoSlowerWithBoundServers(t *testing.T) {
 			fastest := time.Hour
 			for range 3 {
 				time.Sleep(3 * time.Second)
-				leader, start := c.WaitLeader(), time.Now()
+				leader := c.WaitLeader()
+				start := time.Now()
 				c.Kill(leader)
 				propose(t, c.Node((leader+1)%3), 1)
 				fastest = min(fastest, time.Since(start))

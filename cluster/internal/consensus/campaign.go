@@ -37,7 +37,7 @@ func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 	for waited := false; r.hasLostLeader(lastContact); {
 		roundTrip := r.quorumRoundTrip()
 		silent := r.querySilentVoters(lastContact, deadline, roundTrip)
-		if wait := time.Until(deadline); wait > 0 && !sleep.For(r.ctx, wait) || !r.hasLostLeader(lastContact) {
+		if wait := time.Until(deadline); (wait > 0 && !sleep.For(r.ctx, wait)) || !r.hasLostLeader(lastContact) {
 			return
 		}
 		if r.trans.CheckMayCampaign() != nil {
@@ -85,7 +85,9 @@ func (r *raftInstance) querySilentVoters(lastContact, deadline time.Time, roundT
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, timeout)
 	defer cancel()
-	answers, pending, needed := make(chan *silentVoter), 0, countVoters(r.servers())/2
+	answers := make(chan *silentVoter)
+	pending := 0
+	needed := countVoters(r.servers()) / 2
 	for _, s := range r.servers() {
 		if s.Suffrage != raft.Voter || string(s.ID) == r.id {
 			continue

@@ -72,7 +72,8 @@ type comparisonRound struct {
 // compare runs one comparison, and the repair that follows from it.
 func (c *contentComparer) compare(reachable map[string]Status) error {
 	r := c.raft
-	term, previous := r.raft.CurrentTerm(), c.previous
+	term := r.raft.CurrentTerm()
+	previous := c.previous
 	if term != c.previousTerm {
 		previous = comparison.Result{} // other leaders have compared in between
 	}
@@ -93,7 +94,8 @@ func (c *contentComparer) compare(reachable map[string]Status) error {
 		return errors.New("leadership has changed")
 	}
 	result := comparison.Judge(round.members)
-	c.previous, c.previousTerm = result, term
+	c.previous = result
+	c.previousTerm = term
 
 	toRepair := result.NextRepair(previous, r.id)
 	var export *stateExport
@@ -145,8 +147,10 @@ func (c *comparisonRound) chooseIndex(ctx context.Context, reachable map[string]
 		if err != nil {
 			return
 		}
-		m.Release, m.Obstacle = response.Release, response.Obstacle
-		m.IsRepairing, m.WasDiverged = response.IsRepairing, response.WasDiverged
+		m.Release = response.Release
+		m.Obstacle = response.Obstacle
+		m.IsRepairing = response.IsRepairing
+		m.WasDiverged = response.WasDiverged
 		mu.Lock()
 		defer mu.Unlock()
 		c.index = max(c.index, response.Index)
@@ -166,7 +170,9 @@ func (c *comparisonRound) collectSums(ctx context.Context) (state record.FrozenS
 		if m.ID == c.id {
 			start := time.Now()
 			sum, m.IsDamaged, ownErr = state.Checksum(ctx)
-			m.HasSum, m.Sum, m.ChainAgrees = !m.IsRepairing, sum, true
+			m.HasSum = !m.IsRepairing
+			m.Sum = sum
+			m.ChainAgrees = true
 			time.AfterFunc(slowScanTimeout+slowScanFactor*time.Since(start), cancel)
 			return
 		}
@@ -177,7 +183,9 @@ func (c *comparisonRound) collectSums(ctx context.Context) (state record.FrozenS
 		if err != nil {
 			return
 		}
-		m.HasSum, m.Sum, m.IsDamaged = true, response.Sum, response.IsDamaged
+		m.HasSum = true
+		m.Sum = response.Sum
+		m.IsDamaged = response.IsDamaged
 		if chain, err := record.DecodeChain(response.Chain); err == nil {
 			agreement, _ := ownChain.Compare(&chain)
 			m.ChainAgrees = agreement == record.Agree

@@ -156,7 +156,7 @@ func (m *contentMember) isDue() bool {
 	isInDoubt, _ := sm.DataInDoubt()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !m.repair.isRunning && (time.Now().After(m.due) || isInDoubt && !isRefuted(m.status))
+	return !m.repair.isRunning && (time.Now().After(m.due) || (isInDoubt && !isRefuted(m.status)))
 }
 
 func (m *contentMember) currentStatus() ContentStatus {
@@ -275,9 +275,12 @@ func (m *contentMember) setOutcome(result contentRequest) {
 		m.node.log.Error("comparison found that the data of this node may be wrong",
 			slog.Uint64("index", result.Index), slog.String("outcome", string(outcome)))
 	}
-	since, at, pause := uint64(0), uint64(0), m.interval
+	since := uint64(0)
+	at := uint64(0)
+	pause := m.interval
 	if outcome == comparison.Differs {
-		since, at = m.status.Index, result.Index
+		since = m.status.Index
+		at = result.Index
 	}
 	if outcome != comparison.Equal && outcome != comparison.Unknown {
 		pause = min(pause, earlyComparison)

@@ -147,7 +147,8 @@ func (e *exportReader) Read(buf []byte) (int, error) {
 		if len(piece) == 0 {
 			return 0, io.EOF
 		}
-		e.unread, e.offset = piece, e.offset+uint64(len(piece))
+		e.unread = piece
+		e.offset = e.offset + uint64(len(piece))
 	}
 	n := copy(buf, e.unread)
 	e.unread = e.unread[n:]

@@ -127,7 +127,8 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 		return d, err
 	}
 	d.ID, d.Cluster, d.ClusterID, d.Epoch = id.ID, id.Name, id.Cluster.String(), id.Epoch
-	d.Recovery, d.IsIncomplete = id.RecoveryText(), d.Applied < id.CatchUpTo
+	d.Recovery = id.RecoveryText()
+	d.IsIncomplete = d.Applied < id.CatchUpTo
 	switch lost, err := inspectLog(dir, id, checkpoint.Index); {
 	case err != nil:
 		return d, err
@@ -145,7 +146,8 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 	if err != nil {
 		return d, err
 	}
-	d.LastIndex, d.LastTerm = last, term
+	d.LastIndex = last
+	d.LastTerm = term
 	return d, setDiskVoters(&d, config)
 }
 
@@ -181,7 +183,7 @@ func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err
 			fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
 	case err != nil:
 		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
-	case !facts.There || facts.ID != id.LogID && facts.Last == 0 && facts.Term == 0:
+	case !facts.There || (facts.ID != id.LogID && facts.Last == 0 && facts.Term == 0):
 		return true, nil
 	case facts.ID != id.LogID:
 		return false, fmt.Errorf("the log %s does not match %s of this disk; mount the right volume; "+
@@ -196,7 +198,9 @@ func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err
 // logEnd returns the position of the last entry in the log or checkpoint, and the newest
 // configuration.
 func logEnd(logs raft.LogStore, checkpoint datadir.Checkpoint) (index, term uint64, config []byte, err error) {
-	index, term, config = checkpoint.Index, checkpoint.Term, checkpoint.Configuration
+	index = checkpoint.Index
+	term = checkpoint.Term
+	config = checkpoint.Configuration
 	first, last, err := raftlog.Span(logs)
 	if err != nil || last <= checkpoint.Index {
 		return index, term, config, err
@@ -213,7 +217,8 @@ func logEnd(logs raft.LogStore, checkpoint datadir.Checkpoint) (index, term uint
 		if err := raftlog.VerifyEntry(&e); err != nil {
 			return index, term, config, err
 		}
-		index, term = e.Index, e.Term
+		index = e.Index
+		term = e.Term
 		if e.Type == raft.LogConfiguration {
 			config = e.Data
 		}

@@ -12,8 +12,12 @@ import (
 
 func TestDifferingDisks(t *testing.T) {
 	at := func(index, sum uint64) Disk { return Disk{Checkpoint: index, StateSum: sum} }
-	later, damaged, foreign := at(5, 2), at(5, 2), at(5, 2)
-	later.Epoch, damaged.Error, foreign.ClusterID = 1, "damaged", "other"
+	later := at(5, 2)
+	damaged := at(5, 2)
+	foreign := at(5, 2)
+	later.Epoch = 1
+	damaged.Error = "damaged"
+	foreign.ClusterID = "other"
 	for _, tt := range []struct {
 		rule  string
 		disks []Disk
@@ -34,10 +38,12 @@ func TestDifferingDisks(t *testing.T) {
 }
 
 func TestInspectDiskFindsLogInSeparateDirectory(t *testing.T) {
-	dir, logDir := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	logDir := t.TempDir()
 	s, err := datadir.OpenIdentity(dir, logDir, "0", config.Default())
 	must(t, err)
-	logs, logID := openLog(t, logDir, config.LogBolt), datadir.NewToken()
+	logs := openLog(t, logDir, config.LogBolt)
+	logID := datadir.NewToken()
 	must(t, logs.SetID(logID))
 	must(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
 	must(t, logs.Close())

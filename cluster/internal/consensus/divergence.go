@@ -86,7 +86,8 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 // receive as a snapshot.
 func referenceNode(chains map[string]record.Chain, leader string, nodes int) string {
 	for _, id := range append([]string{leader}, slices.Sorted(maps.Keys(chains))...) {
-		agreeing, chain := 0, chains[id]
+		agreeing := 0
+		chain := chains[id]
 		for _, other := range chains {
 			if relation, _ := chain.Compare(&other); relation == record.Agree {
 				agreeing++

@@ -115,7 +115,8 @@ func (r *raftInstance) runElectionTimer() {
 			timer.Reset(min(remaining, idleCheckInterval))
 			continue
 		}
-		last, delay = time.Now(), randomDelay()
+		last = time.Now()
+		delay = randomDelay()
 		r.checkTimeoutNow()
 	}
 }
@@ -164,7 +165,8 @@ func (r *raftInstance) setTimeouts(heartbeat, election time.Duration, inElection
 	if c.HeartbeatTimeout == heartbeat && c.ElectionTimeout == election {
 		return
 	}
-	c.HeartbeatTimeout, c.ElectionTimeout = heartbeat, election
+	c.HeartbeatTimeout = heartbeat
+	c.ElectionTimeout = election
 	if err := r.raft.ReloadConfig(c); err != nil {
 		r.log.Debug("failed to change the timeouts of Raft", slog.Any("err", err))
 		return

@@ -65,7 +65,7 @@ func isSeparate(local, peer peerInfo, servers []raft.Server) bool {
 	case peer.Cluster == local.Cluster && local.Epoch > 0: // a node that has rejoined may still have the former founding
 		return peer.Recovery == local.Recovery && isOtherLeader(local, peer, servers)
 	}
-	return hasOtherFounding(local, peer) || peer.Cluster == local.Cluster && isOtherLeader(local, peer, servers)
+	return hasOtherFounding(local, peer) || (peer.Cluster == local.Cluster && isOtherLeader(local, peer, servers))
 }
 
 // isOtherLeader reports whether both nodes lead different members, as after a disk was reverted to a time
@@ -111,7 +111,7 @@ func (f *formerCluster) hasAlwaysBeenAlone() bool {
 
 	// The index of the configuration is no sign of other members, since a binding changes it, too.
 	t := n.settings.table()
-	return t == nil || len(t.table.Nodes) <= 1 && len(t.table.Fenced) == 0
+	return t == nil || (len(t.table.Nodes) <= 1 && len(t.table.Fenced) == 0)
 }
 
 // rejectStranger returns an error if a node with this cluster's ID cannot be a member. Leaders up to
@@ -123,7 +123,8 @@ func (f *formerCluster) rejectStranger(id, host string) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.stranger, f.strangerAt = id, time.Now()
+	f.stranger = id
+	f.strangerAt = time.Now()
 	_, ownPort, _ := net.SplitHostPort(f.node.self.RaftLoc) // the configuration was validated
 	if address := net.JoinHostPort(host, ownPort); host != "" && address != f.node.self.RaftLoc && f.candidates[id] == "" {
 		f.addCandidateLocked(id, address)
@@ -203,8 +204,9 @@ func (f *formerCluster) findPeers() (found formerPeers) {
 	found.answers = n.peers.query(addresses, request, peerTimeout)
 	for _, id := range slices.Sorted(maps.Keys(found.answers)) {
 		peer := found.answers[id]
-		hasLeader, hasCommonPast := peer.Leader != "", peer.Cluster == local.Cluster && peer.Epoch != local.Epoch
-		isRival := peer.countsCaller() && (hasLeader || local.Epoch == 0) || hasCommonPast && hasLeader
+		hasLeader := peer.Leader != ""
+		hasCommonPast := peer.Cluster == local.Cluster && peer.Epoch != local.Epoch
+		isRival := (peer.countsCaller() && (hasLeader || local.Epoch == 0)) || (hasCommonPast && hasLeader)
 		if !isRival || !isSeparate(local, peer, n.addresses.servers()) {
 			continue
 		}

@@ -42,7 +42,9 @@ const (
 // changes, since the call is then canceled.
 func (p *proposer) forward(ctx context.Context, target leader, changes [][]byte, since uint64, canceled <-chan struct{}) proposeResult {
 	// Only a prefix is sent, of at least one change; proposeAll continues with the rest.
-	count, size, resultSize := 0, 0, 0
+	count := 0
+	size := 0
+	resultSize := 0
 	for count < len(changes) && count < maxForwardChanges {
 		size, resultSize = size+len(changes[count]), resultSize+record.MaxResultSize(changes[count])
 		if count > 0 && (size > maxForwardBytes || resultSize > maxForwardResults) {
@@ -179,9 +181,11 @@ func parseForward(b []byte) (time.Duration, batch.Age, [][]byte, error) {
 // appendForwardResult encodes a response: code[1] index[8] unsure[4] leader id, leader address,
 // reason (blobs), count[4] results (blobs).
 func appendForwardResult(dst []byte, result proposeResult) []byte {
-	code, reason := forwardDone, ""
+	code := forwardDone
+	reason := ""
 	if result.Err != nil {
-		code, reason = forwardNotDone, result.Err.Error()
+		code = forwardNotDone
+		reason = result.Err.Error()
 		if result.Unsure > len(result.Results) {
 			code = forwardUnknown
 		}
@@ -219,7 +223,8 @@ func parseForwardResult(b []byte, sent int) (proposeResult, error) {
 		if !ok || len(text) > record.MaxReason {
 			return invalid("truncated")
 		}
-		texts[i], b = string(text), rest
+		texts[i] = string(text)
+		b = rest
 	}
 	result.leader = leader{texts[0], texts[1]}
 	if code != forwardDone {
@@ -233,7 +238,7 @@ func parseForwardResult(b []byte, sent int) (proposeResult, error) {
 	}
 	count := int(binary.BigEndian.Uint32(b))
 	b = b[4:]
-	if count > sent || code == forwardDone && count != sent {
+	if count > sent || (code == forwardDone && count != sent) {
 		return invalid(fmt.Sprintf("%d results for %d changes", count, sent))
 	}
 	result.Results = make([]record.Result, count)

@@ -341,7 +341,8 @@ func TestCrashAtEachWriteOfAFirstStart(t *testing.T) {
 	for writes := 1; writes <= 5; writes++ {
 		runInVirtualTime(t, fmt.Sprint(writes), func(t *testing.T) {
 			c := startCluster(t, clustertest.Options{Nodes: 1, Late: 1})
-			dir, logID := c.Dir(0), datadir.NewToken()
+			dir := c.Dir(0)
+			logID := datadir.NewToken()
 			check(t, os.MkdirAll(dir, 0o700))
 			s, err := datadir.OpenIdentity(dir, dir, "0", c.Config)
 			check(t, err)
@@ -379,7 +380,11 @@ func TestLostResponseToAnAdmission(t *testing.T) {
 		c.Kill(2)
 		id := readIdentity(t, c.Dir(2))
 		c.Wipe(2)
-		id.Admitted, id.AdmittedAt, id.CatchUpTo, id.LogID, id.StartMark = false, 0, 0, datadir.Token{}, datadir.Token{}
+		id.Admitted = false
+		id.AdmittedAt = 0
+		id.CatchUpTo = 0
+		id.LogID = datadir.Token{}
+		id.StartMark = datadir.Token{}
 		check(t, os.Mkdir(c.Dir(2), 0o700), id.Write(filepath.Join(c.Dir(2), datadir.IdentityFile)))
 		before := c.Node(0).Members(t.Context()).Index
 		c.Restart(2)
@@ -404,7 +409,8 @@ func TestReplacedHostDoesNotEvictItsSuccessor(t *testing.T) {
 			c.Move(2, hostAddress(10))
 			node := &c.Config.Nodes[2]
 			if name == "with no disk" { // only the certificate is evidence
-				node.CertFile, node.KeyFile = node.CertFile+".new", node.KeyFile+".new"
+				node.CertFile = node.CertFile + ".new"
+				node.KeyFile = node.KeyFile + ".new"
 				c.Certify(c.CA(), 2, time.Hour)
 			}
 			old := replaceDisk(t, c, 2)

@@ -118,11 +118,12 @@ func (in *invitations) trusts(cert *x509.Certificate) bool {
 // watchTrust returns a function that returns an error once this node has ended its trust in the
 // certificate of an invitation, or in one of the CAs in its files.
 func (in *invitations) watchTrust(cert *x509.Certificate, cas []string) func() error {
-	wasTrusted, before := in.trusts(cert), in.keys.TrustedCAs()
+	wasTrusted := in.trusts(cert)
+	before := in.keys.TrustedCAs()
 	return func() error {
 		now := in.keys.TrustedCAs()
 		isRetired := func(id string) bool { return slices.Contains(before, id) && !slices.Contains(now, id) }
-		if wasTrusted && !in.trusts(cert) || slices.ContainsFunc(cas, isRetired) {
+		if (wasTrusted && !in.trusts(cert)) || slices.ContainsFunc(cas, isRetired) {
 			return errors.New("since the invitation, its certificate was revoked, or one of its CAs was retired")
 		}
 		return nil
@@ -180,7 +181,8 @@ func (in *invitations) askAll(ctx context.Context, cancelID string) (list invita
 	defer cancel()
 	addresses := n.Addresses()
 	ids := slices.Sorted(maps.Keys(addresses))
-	found, errs := make([][]invitation.Invitation, len(ids)), make([]error, len(ids))
+	found := make([][]invitation.Invitation, len(ids))
+	errs := make([]error, len(ids))
 	var calls sync.WaitGroup
 	for i, id := range ids {
 		if id == n.id {

@@ -180,8 +180,10 @@ func (j *joiner) resumeFromCheckpoint(r *raftInstance) error {
 
 	j.log.Error("log lost: resumed from the checkpoint; later changes are lost", slog.Uint64("index", latest.Index))
 	return j.identity.Change(func(i *datadir.Identity) {
-		i.Admitted, i.Cluster = true, id.Cluster
-		i.AdmittedAt, i.CatchUpTo = 0, 0
+		i.Admitted = true
+		i.Cluster = id.Cluster
+		i.AdmittedAt = 0
+		i.CatchUpTo = 0
 	})
 }
 
@@ -253,7 +255,10 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 	// The local configuration may still list this node as a voter, from before its readmission.
 	j.fsm.setHasVote(false)
 	return j.identity.Change(func(i *datadir.Identity) {
-		i.Admitted, i.Cluster, i.Epoch, i.Recovery = true, leader.Cluster, leader.Epoch, leader.Recovery
+		i.Admitted = true
+		i.Cluster = leader.Cluster
+		i.Epoch = leader.Epoch
+		i.Recovery = leader.Recovery
 		i.NeedsAdmission, i.PreRecoveryPeers, i.AdmittedAt, i.ConfirmedAt = false, nil, leader.applied(), nil
 		i.Founding = leader.Founding
 		i.SetPeer(leader.ID, leader.Incarnation, i.AdmittedAt)

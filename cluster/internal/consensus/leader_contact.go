@@ -37,7 +37,8 @@ func (n *Node) SetStaleLimit(limit time.Duration) { n.progress.staleLimit.Store(
 func (r *raftInstance) saveContactTimes() {
 	var savedAt time.Time
 	var savedIndex uint64
-	saved, failed := r.started, false
+	saved := r.started
+	failed := false
 	save := func() {
 		asOf := r.progress.observe().asOf
 		if !asOf.After(saved) || r.inspection.CheckDirectories() != nil {

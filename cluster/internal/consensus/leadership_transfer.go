@@ -173,7 +173,8 @@ func (r *raftInstance) waitReady(ctx context.Context, successors []raft.Server) 
 	if err := batch.Await(ctx, r.raft.VerifyLeader()); err != nil {
 		return raft.Server{}, fmt.Errorf("no majority confirms that node %s is the leader: %w", r.id, err)
 	}
-	term, last := r.raft.CurrentTerm(), r.raft.LastIndex()
+	term := r.raft.CurrentTerm()
+	last := r.raft.LastIndex()
 	hasAnswered := func(s raft.Server) bool { return r.trans.AnsweredSince(s.ID, start) }
 	at := -1
 	err := r.pollUntil(ctx, func() bool {

@@ -64,7 +64,8 @@ func testChangesAfterFailedTransfersInLaterTerm(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
 	defer cancel()
 	leader := c.WaitLeader()
-	silent, other := (leader+1)%3, (leader+2)%3
+	silent := (leader + 1) % 3
+	other := (leader + 2) % 3
 	c.Hold(leader, silent)
 	propose(t, c.Node(leader), 1) // the silent node does not receive it
 	for range 2 {
@@ -122,7 +123,8 @@ func TestTransferToRemovedNode(t *testing.T) { inVirtualTime(t, testTransferToRe
 func testTransferToRemovedNode(t *testing.T) {
 	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
-	removed, other := (leader+1)%3, (leader+2)%3
+	removed := (leader + 1) % 3
+	other := (leader + 2) % 3
 	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
 	defer cancel()
 	var order sync.WaitGroup

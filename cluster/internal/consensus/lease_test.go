@@ -14,7 +14,8 @@ import (
 // (election_timer.go). Raft accepts this only if the lease is shorter.
 func TestLeaseIsShorterThanHeartbeatTimeout(t *testing.T) {
 	c := config.Default()
-	c.Timeouts.Heartbeat, c.Timeouts.LeaderLease = 500*time.Millisecond, 500*time.Millisecond
+	c.Timeouts.Heartbeat = 500 * time.Millisecond
+	c.Timeouts.LeaderLease = 500 * time.Millisecond
 	n := &Node{resources: resources{id: "0", config: c, log: slog.New(slog.DiscardHandler)}}
 	rc := n.raftConfig()
 	rc.HeartbeatTimeout--

@@ -74,7 +74,8 @@ func (g *historyGuard) summary() progress.History {
 // judge returns an error if this node must not run Raft, given the answers of the others.
 func (g *historyGuard) judge(answers map[string]peerInfo) error {
 	n := g.node
-	local, servers := n.peers.localInfo(), n.addresses.servers()
+	local := n.peers.localInfo()
+	servers := n.addresses.servers()
 	if len(servers) == 0 { // nothing was applied yet
 		for _, node := range n.config.Nodes {
 			servers = append(servers, newServer(node.ID, node.RaftLoc, node.Voter))

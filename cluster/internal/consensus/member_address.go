@@ -14,7 +14,8 @@ import (
 // checkAddresses requests a search for each member that announces another address than the stored one.
 func (m *memberManager) checkAddresses(servers []raft.Server, answers map[string]Status) {
 	for _, s := range servers {
-		id, address := string(s.ID), answers[string(s.ID)].Address
+		id := string(s.ID)
+		address := answers[string(s.ID)].Address
 		if id == m.id {
 			address = m.self.RaftLoc
 		}
@@ -66,7 +67,7 @@ func (m *memberManager) moveMember(r *raftInstance, member peerInfo, mayDisplace
 
 	c, index := r.configuration()
 	server := findServer(c, member.ID)
-	if server == nil || member.ID != m.id && !m.peers.isKnownMember(member) { // removed or readmitted since the search
+	if server == nil || (member.ID != m.id && !m.peers.isKnownMember(member)) { // removed or readmitted since the search
 		return nil
 	}
 

@@ -177,8 +177,11 @@ func (m *memberManager) poll(r *raftInstance) {
 	defer cancel()
 	var calls sync.WaitGroup
 	var mu sync.Mutex
-	isComparisonDue, latest := m.content.isDue(), map[string]pollAnswer{}
-	answers, chains, reports := map[string]Status{}, map[string][]byte{}, map[string][]byte{}
+	isComparisonDue := m.content.isDue()
+	latest := map[string]pollAnswer{}
+	answers := map[string]Status{}
+	chains := map[string][]byte{}
+	reports := map[string][]byte{}
 	for _, s := range servers {
 		if string(s.ID) == m.id {
 			continue
@@ -195,7 +198,7 @@ func (m *memberManager) poll(r *raftInstance) {
 			mu.Lock()
 			latest[st.ID] = st
 			answers[st.ID], chains[st.ID], reports[st.ID] = st.Status, st.Chain, st.Report
-			isComparisonDue = isComparisonDue || st.IsComparisonDue && m.isCaughtUp(st.ID)
+			isComparisonDue = isComparisonDue || (st.IsComparisonDue && m.isCaughtUp(st.ID))
 			mu.Unlock()
 		})
 	}
@@ -296,7 +299,8 @@ func (m *memberManager) incarnations() map[string]datadir.Token {
 
 // recordAnswers stores the status of the nodes, and since when each has kept up.
 func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]pollAnswer) {
-	last, toApply := r.raft.LastIndex(), r.logs.ToApply()
+	last := r.raft.LastIndex()
+	toApply := r.logs.ToApply()
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
 	previous := m.polled

@@ -66,13 +66,14 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 		}
 	}
 	for id, e := range t.table.Nodes {
-		server, replaced := findServer(c, id), findServer(c, e.Replaces)
+		server := findServer(c, id)
+		replaced := findServer(c, e.Replaces)
 		switch {
 		case e.Replaces == "":
 		case replaced == nil:
 			return "", "a node was replaced"
 		case m.checkFullNodeRemains(c, e.Replaces) != nil: // its replacement is a witness, or has not joined yet
-		case server != nil && (server.Suffrage == raft.Voter || replaced.Suffrage == raft.Nonvoter && m.isCaughtUp(id)):
+		case server != nil && (server.Suffrage == raft.Voter || (replaced.Suffrage == raft.Nonvoter && m.isCaughtUp(id))):
 			return e.Replaces, "node " + id + " replaces it"
 		}
 	}

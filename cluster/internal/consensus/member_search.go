@@ -70,7 +70,8 @@ func (s *memberSearch) run(r *raftInstance, onFound func(*raftInstance, []string
 
 // find tries all addresses of some members, and selects one for each.
 func (s *memberSearch) find(r *raftInstance, ids []string) map[string]peerInfo {
-	stored, isInUse := map[string]string{}, map[string]bool{}
+	stored := map[string]string{}
+	isInUse := map[string]bool{}
 	for _, id := range ids {
 		stored[id] = s.addresses.stored(id)
 	}
@@ -78,7 +79,7 @@ func (s *memberSearch) find(r *raftInstance, ids []string) map[string]peerInfo {
 		isInUse[address] = !slices.Contains(ids, id)
 	}
 	hints := slices.DeleteFunc(s.addresses.Hints(), func(h addressbook.Hint) bool {
-		return h.ID == "" && isInUse[h.Address] || h.ID != "" && !slices.Contains(ids, h.ID)
+		return (h.ID == "" && isInUse[h.Address]) || (h.ID != "" && !slices.Contains(ids, h.ID))
 	})
 	if slices.Contains(ids, s.id) {
 		hints = append(hints, addressbook.Hint{ID: s.id, Address: s.self.RaftLoc})

@@ -99,7 +99,9 @@ func (t *memberTable) fence(incarnation datadir.Token) {
 
 func (t *memberTable) clone() *memberTable {
 	c := *t
-	c.Nodes, c.Fenced, c.Left = maps.Clone(t.Nodes), slices.Clone(t.Fenced), maps.Clone(t.Left)
+	c.Nodes = maps.Clone(t.Nodes)
+	c.Fenced = slices.Clone(t.Fenced)
+	c.Left = maps.Clone(t.Left)
 	if c.Left == nil {
 		c.Left = map[string]string{}
 	}

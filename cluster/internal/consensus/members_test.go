@@ -93,7 +93,8 @@ func testWipedMajorityDoesNotMergeWithOldNode(t *testing.T) {
 			c.Restart(i)
 		}
 	}
-	a, b := (survivor+1)%3, (survivor+2)%3
+	a := (survivor + 1) % 3
+	b := (survivor + 2) % 3
 	c.WaitLeader() // two empty disks are a majority and bootstrap a new cluster, since they cannot know the old one
 	propose(t, c.Node(a), 3)
 	c.Restart(survivor)
@@ -196,7 +197,8 @@ func testDemoteRequiresLiveQuorum(t *testing.T) {
 	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	c.WaitVoters(3)
-	stopped, other := (leader+1)%3, (leader+2)%3
+	stopped := (leader + 1) % 3
+	other := (leader + 2) % 3
 	c.Kill(stopped)
 	index, err := c.Node(leader).ChangeMembers(context.Background(), cluster.MemberOp{Kind: cluster.MemberDemote, ID: fmt.Sprint(other)})
 	if err == nil {

@@ -120,7 +120,8 @@ func (n *Node) requestMemberOp(ctx context.Context, op memberRequest) (memberRes
 	ctx, cancel := withDefaultTimeout(ctx, memberTimeout)
 	defer cancel()
 	op.Author, op.Reason = memberAuthor(ctx)
-	pause, sent := minBackoff, false
+	pause := minBackoff
+	sent := false
 	for {
 		result, err := n.requestMemberOpOnce(ctx, op)
 		switch {
@@ -206,11 +207,15 @@ func (m *memberManager) list() Members {
 	if t := m.settings.table(); t != nil {
 		for id, e := range t.table.Nodes {
 			n := nodes[id]
-			n.ID, n.Vote, n.Replaces, n.NoCAKey = id, e.Vote, e.Replaces, e.NoCAKey
+			n.ID = id
+			n.Vote = e.Vote
+			n.Replaces = e.Replaces
+			n.NoCAKey = e.NoCAKey
 			nodes[id] = n
 		}
 		out.Founding = t.table.Founding.String()
-		out.Fenced, out.Cleanup = len(t.table.Fenced), t.table.Cleanup
+		out.Fenced = len(t.table.Fenced)
+		out.Cleanup = t.table.Cleanup
 	}
 	ids := slices.Collect(maps.Keys(nodes))
 	config.SortIDs(ids)

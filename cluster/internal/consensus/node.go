@@ -81,7 +81,8 @@ func (n *Node) connectParts() {
 	}
 	n.addresses = newAddressBook(res, n.state)
 	n.settings = &appliedSettings{resources: res}
-	n.links.requests, n.links.byPeer = make(chan struct{}, 1), map[string]linkState{}
+	n.links.requests = make(chan struct{}, 1)
+	n.links.byPeer = map[string]linkState{}
 	n.disk = &diskMonitor{resources: res, state: n.state}
 	n.logFiles = &logFiles{resources: res, state: n.state, addresses: n.addresses, openLog: n.openLog, withoutLog: n.withoutLog}
 	n.proposer = &proposer{resources: res, settings: n.settings, state: n.state, progress: &n.progress, changes: &n.former.changes}

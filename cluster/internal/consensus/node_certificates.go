@@ -60,7 +60,8 @@ func (n *Node) startCertificateRegistry(keys *pki.Keeper) {
 	keys.OnChange(describeOwn)
 	describeOwn()
 	keys.CheckNodes(g.check)
-	n.certificates, n.fsm.onApplied = g, g.closeRevoked
+	n.certificates = g
+	n.fsm.onApplied = g.closeRevoked
 	keys.AllowTransitional(n.allowsTransitional)
 	g.invited.node = n
 	g.invited.resume()
@@ -75,7 +76,8 @@ func (g *certificateRegistry) refresh() {
 	if bytes.Equal(version, g.version) {
 		return
 	}
-	g.version, g.recorded = version, map[string]nodecerts.NodeCertificate{}
+	g.version = version
+	g.recorded = map[string]nodecerts.NodeCertificate{}
 	for _, c := range nodecerts.All(g) {
 		g.recorded[c.ID] = c
 		delete(g.unrecorded, c.ID)
@@ -105,9 +107,11 @@ func (g *certificateRegistry) check(node string, cert *x509.Certificate) error {
 
 // closeRevoked checks the open connections again if the list or the rekey has changed.
 func (g *certificateRegistry) closeRevoked() {
-	version, rekey := g.Setting(record.SettingNodeCertificates), g.settings.rekey()
+	version := g.Setting(record.SettingNodeCertificates)
+	rekey := g.settings.rekey()
 	if !bytes.Equal(version, g.closedAt) || rekey != g.closedRekey {
-		g.closedAt, g.closedRekey = version, rekey
+		g.closedAt = version
+		g.closedRekey = rekey
 		g.port.CloseUntrusted()
 	}
 }

@@ -68,7 +68,8 @@ func TestRenewalIsRecordedAndWatched(t *testing.T) { inVirtualTime(t, testRenewa
 
 func testRenewalIsRecordedAndWatched(t *testing.T) {
 	c := startCluster(t, clustertest.Options{TLS: true})
-	leader, renewed := c.WaitLeader(), follower(c)
+	leader := c.WaitLeader()
+	renewed := follower(c)
 	id := c.Config.Nodes[renewed].ID
 	c.Certify(c.CA(), renewed, 10*time.Minute) // its validity started an hour ago
 	c.Until("both certificates are recorded", func() error {

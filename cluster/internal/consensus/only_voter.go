@@ -45,7 +45,8 @@ func (w *refusalWatch) update(r *raftInstance, found formerPeers) {
 	}
 
 	if found.leader.Leads {
-		w.larger, w.leaderlessSince = nil, time.Time{}
+		w.larger = nil
+		w.leaderlessSince = time.Time{}
 		if w.former.mustYieldTo(found.leader) {
 			w.larger = newLargerCluster(n.id, found.leader)
 		}

@@ -20,7 +20,7 @@ import (
 // something first, such as a data directory of another node or an address in use. Later problems
 // appear in Status, and the process keeps running.
 func Open(ctx context.Context, o Options) (*Node, error) {
-	if o.Config == nil || o.Load == nil && (o.StateMachine == nil || o.Snapshots == nil) {
+	if o.Config == nil || (o.Load == nil && (o.StateMachine == nil || o.Snapshots == nil)) {
 		return nil, errors.New("cluster: Config, StateMachine and Snapshots are required")
 	}
 	if o.Config.TLS() != (o.Keys != nil) {
@@ -50,7 +50,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		measureRequests:  make(chan struct{}, 1),
 		agreedTime:       o.AgreedTime,
 	}
-	n.invitations.node, n.invitations.keys = n, o.Keys
+	n.invitations.node = n
+	n.invitations.keys = o.Keys
 	n.activity = o.Activity
 	n.connectParts()
 	if n.agreedTime == nil {
@@ -73,7 +74,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	}
 	n.inspection, n.state.quarantined = inspection, inspection.Aside
 	n.progress.node, n.content = n, newContentMember(n, o.Release)
-	n.guard.node, n.guard.wake = n, make(chan struct{}, 1)
+	n.guard.node = n
+	n.guard.wake = make(chan struct{}, 1)
 	n.members = newMembers(n, o.MayLead) // before prepare, which passes the parts to the first instance
 	n.SetAutoJoin(o.Config.AutoJoin)
 	n.SetStaleLimit(self.Stale.Limit)

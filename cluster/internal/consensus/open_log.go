@@ -158,7 +158,8 @@ func (l *logFiles) beginLog(r *raftInstance) (*raftInstance, error) {
 func (l *logFiles) markStart(r *raftInstance) (*raftInstance, error) {
 	// The two files cannot be written atomically. The log therefore accepts both marks until the
 	// identity has the new one, and a crash between the writes is not mistaken for a restored copy.
-	mark, prior := datadir.NewToken(), l.identity.Get().StartMark
+	mark := datadir.NewToken()
+	prior := l.identity.Get().StartMark
 	err := r.logs.Mark(mark, prior)
 	if err == nil {
 		if err := l.identity.Change(func(i *datadir.Identity) {
@@ -199,7 +200,7 @@ func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, e
 	if err != nil {
 		return logID, fmt.Errorf("read the log in %s: %w", l.raftDir, err)
 	}
-	if last > 0 || hasID && id.LogID != (datadir.Token{}) {
+	if last > 0 || (hasID && id.LogID != (datadir.Token{})) {
 		return logID, fmt.Errorf("%w: the log in %s does not match %s of this node; move it away to let this node rejoin",
 			ErrForeign, l.raftDir, datadir.IdentityFile)
 	}

@@ -16,7 +16,8 @@ import (
 
 // After a clean shutdown, damage is only found when the log is opened. The log is then replaced.
 func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
-	dir, c := t.TempDir(), config.Default()
+	dir := t.TempDir()
+	c := config.Default()
 	c.Nodes = []config.Node{
 		{ID: "0", RaftLoc: "127.0.0.1:1000", Voter: true, LogStore: config.LogWAL},
 		{ID: "1", RaftLoc: "127.0.0.1:1001", Voter: true},
@@ -29,7 +30,8 @@ func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
 	var err error
 	n.identity, err = datadir.OpenIdentity(dir, dir, "0", c)
 	must(t, err)
-	logs, logID := openLog(t, dir, config.LogWAL), datadir.NewToken()
+	logs := openLog(t, dir, config.LogWAL)
+	logID := datadir.NewToken()
 	must(t, logs.SetID(logID))
 	must(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
 	must(t, logs.Close())

@@ -68,7 +68,7 @@ func TestHandshakeRefusals(t *testing.T) {
 				must(t, its.Change(func(b *datadir.Identity) { tt.change(a, b) }))
 			}))
 			_, err := port.NewClientPool(a).Call(t.Context(), port.NewStream(b).Addr().String(), callStatus, nil)
-			if tt.why == "" && err != nil || tt.why != "" && (err == nil || !strings.Contains(err.Error(), tt.why)) {
+			if (tt.why == "" && err != nil) || (tt.why != "" && (err == nil || !strings.Contains(err.Error(), tt.why))) {
 				t.Errorf("got %v, want %q", err, tt.why)
 			}
 		})

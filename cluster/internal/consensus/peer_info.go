@@ -136,7 +136,8 @@ func (f *peerFinder) localInfo() peerInfo {
 		info.AdmittedAt = id.AdmittedAt
 	}
 	leader, _ := f.state.knownLeader()
-	info.Leader, info.LeaderAddress = leader.id, leader.address
+	info.Leader = leader.id
+	info.LeaderAddress = leader.address
 	if t := f.settings.table(); t != nil {
 		info.Founding = t.table.Founding
 	}
@@ -169,7 +170,7 @@ func (f *peerFinder) query(hints []addressbook.Hint, local peerInfo, timeout tim
 	f.sendToAll(f.ctx, hints, local, timeout, func(h addressbook.Hint, peer peerInfo) {
 		previous, hasAnswered := answers[peer.ID]
 		isExpected := h.ID == "" || h.ID == peer.ID
-		isPreferred := f.isKnownMember(peer) || isExpected && !hasAnswered
+		isPreferred := f.isKnownMember(peer) || (isExpected && !hasAnswered)
 		// The leader comes first: the incarnation that this node knows may be that of a replaced host.
 		if leads(peer) != leads(previous) {
 			isPreferred = leads(peer) && (isPreferred || isExpected)
@@ -237,7 +238,8 @@ func (f *peerFinder) sendToAll(
 // isKnownMember reports whether a node belongs to this cluster, with the incarnation that this node
 // knows or, before their first contact, with the same founding.
 func (f *peerFinder) isKnownMember(peer peerInfo) bool {
-	id, t := f.identity.Get(), f.settings.table()
+	id := f.identity.Get()
+	t := f.settings.table()
 	sharesHistory := peer.sharesHistory(peerInfo{Cluster: id.Cluster, Epoch: id.Epoch, Recovery: id.Recovery})
 	isFenced := t != nil && t.table.fenced(peer.Incarnation)
 	if !peer.isMember() || !sharesHistory || isFenced {
@@ -251,7 +253,8 @@ func (f *peerFinder) isKnownMember(peer peerInfo) bool {
 
 // isOfCluster is isComparable, also if the store is empty or from before a recovery. The identity then has the founding.
 func (f *peerFinder) isOfCluster(peer peerInfo) bool {
-	id, t := f.identity.Get(), f.settings.table()
+	id := f.identity.Get()
+	t := f.settings.table()
 	local := peerInfo{ID: f.id, Cluster: id.Cluster, Epoch: id.Epoch, Recovery: id.Recovery, Founding: id.Founding}
 	if t != nil && id.Founding != peer.Founding {
 		local.Founding = t.table.Founding
@@ -262,9 +265,10 @@ func (f *peerFinder) isOfCluster(peer peerInfo) bool {
 // observe learns addresses from the request or response of a member. The same founding suffices for
 // such hints, since this node may have missed changes of the members.
 func (f *peerFinder) observe(peer peerInfo) {
-	t, isKnown := f.settings.table(), f.isKnownMember(peer)
-	hasSameFounding := peer.isMember() && t != nil && t.table.Founding == peer.Founding || f.isOfCluster(peer)
-	if peer.IsDuplicate || !isKnown && !hasSameFounding {
+	t := f.settings.table()
+	isKnown := f.isKnownMember(peer)
+	hasSameFounding := (peer.isMember() && t != nil && t.table.Founding == peer.Founding) || f.isOfCluster(peer)
+	if peer.IsDuplicate || (!isKnown && !hasSameFounding) {
 		return
 	}
 	f.callers.observe(peer)
@@ -326,7 +330,7 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 	if t := n.settings.table(); t != nil {
 		_, answer.Expected = t.table.Nodes[peer.ID]
 		mayJoinAsNew := answer.Expected || n.members.autoJoin.Load()
-		answer.Removed = t.table.fenced(peer.Incarnation) || t.table.fenced(peer.Former) && !mayJoinAsNew
+		answer.Removed = t.table.fenced(peer.Incarnation) || (t.table.fenced(peer.Former) && !mayJoinAsNew)
 	}
 	if s := n.addresses.server(peer.ID); s != nil {
 		answer.YourAddress = addressOf(*s)

@@ -69,7 +69,8 @@ func (e *supersededError) Unwrap() error { return e.error }
 // because the cluster was recovered without it, because another process is running with a copy of
 // it, or because its entries conflict with theirs. Only nodes of the same cluster are considered.
 func (v *diskValidator) checkDiskValid(answers map[string]peerInfo) error {
-	local, isChecked := v.identity.Get(), map[string]bool{v.self.RaftLoc: true}
+	local := v.identity.Get()
+	isChecked := map[string]bool{v.self.RaftLoc: true}
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]
 		switch {

@@ -29,7 +29,8 @@ func testChangesArePipelined(t *testing.T) {
 		}
 		before := leader.Status()
 		var proposing sync.WaitGroup
-		followed, indexes := uint64(0), make([]uint64, changes)
+		followed := uint64(0)
+		indexes := make([]uint64, changes)
 		for ; followed < changes && leader.IsLeader(); followed++ {
 			index := &indexes[followed]
 			proposing.Go(func() {

@@ -98,7 +98,8 @@ func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []
 		// If no undecided change can be in a log, this counts as a first attempt. Otherwise, the
 		// leader must check that it would still recognize the IDs.
 		if uncertain <= len(results) {
-			firstTry, since = batch.FirstTry(p.fsm.sm), 0
+			firstTry = batch.FirstTry(p.fsm.sm)
+			since = 0
 		}
 		result := p.attempt(ctx, changes[len(results):], since, leaderHint)
 		if result.Unsure > 0 {

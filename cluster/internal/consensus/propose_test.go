@@ -251,7 +251,7 @@ func testNoResultBeforeApplying(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer cancel()
 	results, err := c.Node(isolated).Propose(ctx, []record.Change{proposed})
-	if applied := c.Ledger(isolated).Has(proposed.ID); len(results) > 0 && !applied || err == nil && !applied {
+	if applied := c.Ledger(isolated).Has(proposed.ID); (len(results) > 0 && !applied) || (err == nil && !applied) {
 		t.Errorf("result before the change was applied: %v, %v", results, err)
 	}
 	if err != nil && errors.Is(err, cluster.ErrUnknown) == errors.Is(err, cluster.ErrNoLeader) {

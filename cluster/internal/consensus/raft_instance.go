@@ -113,7 +113,8 @@ func (r *raftInstance) start() error {
 		},
 	})
 	logs := &observedLog{Store: r.logs, instance: r}
-	r.fsm.onInstall, r.fsm.onCommit = logs.onInstall, r.trans.Notifier.OnCommit
+	r.fsm.onInstall = logs.onInstall
+	r.fsm.onCommit = r.trans.Notifier.OnCommit
 	r.logs.Early = r.trans.Notifier.AppendParallel
 	snapshots := replication.RejectOlderSnapshots(withheldSnapshots{r.snaps, r}, applied)
 	var err error
@@ -125,8 +126,10 @@ func (r *raftInstance) start() error {
 	r.candidacy.watch(r.raft)
 	r.batcher = batch.New(r.ctx, r.identity.Get().Cluster, FeatureLevel, r.fsm.sm)
 	r.reads = &readConfirmer{raftInstance: r, wake: make(chan struct{}, 1)}
-	r.batcher.Now, r.batcher.OnCommit = r.entryTime, r.latencies.recordCommit
-	r.comparer.raft, r.repairs = r, make(chan func())
+	r.batcher.Now = r.entryTime
+	r.batcher.OnCommit = r.latencies.recordCommit
+	r.comparer.raft = r
+	r.repairs = make(chan func())
 	r.started = time.Now()
 	r.oldestEntry.Store(r.started.UnixNano())
 	r.former.changes.startIndex.CompareAndSwap(0, r.raft.LastIndex())

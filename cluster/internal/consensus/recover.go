@@ -132,10 +132,17 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	}
 	err = s.Change(func(i *datadir.Identity) {
 		i.Epoch, i.Recovery, i.YieldedTo = max(i.Epoch, i.SupersededBy)+1, datadir.NewToken(), datadir.Token{}
-		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs,
-			formerPeers, map[string]datadir.Token{}
-		point.Epoch, point.Recovery = i.Epoch, i.Recovery
-		i.RecoveryPoint, i.LostFrom, i.AdmittedAt, i.ConfirmedAt = &point, 0, 0, nil
+		i.Admitted = true
+		i.NeedsAdmission = false
+		i.PreRecoveryIDs = formerIDs
+		i.PreRecoveryPeers = formerPeers
+		i.Nodes = map[string]datadir.Token{}
+		point.Epoch = i.Epoch
+		point.Recovery = i.Recovery
+		i.RecoveryPoint = &point
+		i.LostFrom = 0
+		i.AdmittedAt = 0
+		i.ConfirmedAt = nil
 		i.LargerCluster = nil
 		i.CatchUpTo = min(i.CatchUpTo, last+1) // no node has later entries
 		if logID, _ := logs.ID(); logID != i.LogID {
@@ -229,7 +236,8 @@ func (n *Node) checkRecoverable(ctx context.Context, r *raftInstance, force bool
 		return err
 	}
 	disks := n.Disks(ctx)
-	reachable, self := 0, 0
+	reachable := 0
+	self := 0
 	for i, d := range disks {
 		if d.ID == n.id {
 			self = i

@@ -29,7 +29,8 @@ func TestRecoverWithLogBehindCheckpoint(t *testing.T) {
 			s, err := datadir.OpenIdentity(dir, dir, "0", c)
 			must(t, err)
 			open := func() *raftlog.Store { return openLog(t, dir, kind) }
-			l, id := open(), datadir.NewToken()
+			l := open()
+			id := datadir.NewToken()
 			must(t, l.SetID(id))
 			must(t, s.Change(func(i *datadir.Identity) { i.LogID, i.Admitted = id, true }))
 			must(t, l.SetUint64([]byte(raftlog.KeyCurrentTerm), 1))

@@ -190,7 +190,8 @@ func testMutuallyYieldedRecoveries(t *testing.T) {
 	c.Restart(0)
 	c.Restart(1)
 	c.Until("one node is the leader and the other one yields", func() error {
-		a, b := c.Node(0).Status(), c.Node(1).Status()
+		a := c.Node(0).Status()
+		b := c.Node(1).Status()
 		if b.State == "leader" {
 			a, b = b, a
 		}

@@ -65,7 +65,8 @@ func (f *refusals) addHost(id, host string, reason error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.removeExpired()
-	key, now := id+" "+host, time.Now()
+	key := id + " " + host
+	now := time.Now()
 	refused, isKnown := f.hosts[key]
 	if !isKnown && len(f.hosts) >= config.MaxNodes {
 		return

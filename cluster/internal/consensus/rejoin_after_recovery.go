@@ -42,7 +42,8 @@ func (n *Node) onCheckHistory(peer peerInfo) ([]byte, error) {
 // checkHistory returns nil if the peer's state is certainly a prefix of this leader's history,
 // across the latest recovery.
 func (m *memberManager) checkHistory(peer peerInfo) error {
-	local, t := m.identity.Get(), m.settings.table()
+	local := m.identity.Get()
+	t := m.settings.table()
 	if peer.Applied == 0 {
 		return nil // an empty history is a prefix of any other
 	}

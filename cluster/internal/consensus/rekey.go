@@ -54,7 +54,8 @@ func (t *memberTable) setRekey(next Rekey) error {
 	case isEnding && last.MustStartOver():
 		return errors.New("a stolen node may have the CA of this rekey; start over with `eider cluster rekey`")
 	case last.CA == next.CA:
-		next.TrustEnded, next.NewlyStolen = next.TrustEnded || last.TrustEnded, last.NewlyStolen
+		next.TrustEnded = next.TrustEnded || last.TrustEnded
+		next.NewlyStolen = last.NewlyStolen
 	case isEnding:
 		return errors.New("another rekey has started in the meantime; see `eider cluster health`")
 	default:

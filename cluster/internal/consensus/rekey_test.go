@@ -23,7 +23,8 @@ func TestOldCAIsTrustedOnlyDuringItsRekey(t *testing.T) {
 func testOldCAIsTrustedOnlyDuringItsRekey(t *testing.T) {
 	c := startCluster(t, clustertest.Options{TLS: true})
 	c.WaitLeader()
-	old, next := c.CA(), c.NewCA()
+	old := c.CA()
+	next := c.NewCA()
 	thief := issue(t, old, pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour)
 	state := cluster.Rekey{CA: pki.CAID(next.Cert), OldCAs: []string{pki.CAID(old.Cert)}, Secret: "3fa1"}
 	set := func(r cluster.Rekey) {
@@ -113,7 +114,8 @@ func testOldCAIsTrustedOnlyDuringItsRekey(t *testing.T) {
 	}
 	last := cluster.Rekey{CA: "last", Secret: "3fa3", Stolen: []string{"8"}, Superseded: []string{"unused"}}
 	set(last)
-	last.Finished, last.Superseded = true, nil
+	last.Finished = true
+	last.Superseded = nil
 	set(last)
 	set(cluster.Rekey{CA: "planned", Secret: "3fa4"})
 	if got := fmt.Sprint(c.Node(0).Rekey().Superseded); got != "[3fa1 3fa2 secret0 secret1 unused]" {
@@ -137,7 +139,8 @@ func testCertificatesOfInvitationsAreRecorded(t *testing.T) {
 	invite := func(terms invitation.Terms) (isRecorded func() error) {
 		pair := issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: terms.ID}, time.Hour)
 		offer := invitation.NewToken().Offer(terms, []byte("files"))
-		offer.Lifetime, offer.Certificate = time.Minute, pair.Certificate[0]
+		offer.Lifetime = time.Minute
+		offer.Certificate = pair.Certificate[0]
 		if _, err := c.Node(1).Invite(t.Context(), offer, func() error { return nil }); err != nil {
 			t.Fatal(err)
 		}

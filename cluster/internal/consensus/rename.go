@@ -50,7 +50,8 @@ func RenameDisk(dir string, checkpoint datadir.Checkpoint, cluster, id, address 
 		if i.ID != id {
 			i.FormerID = i.ID
 		}
-		i.Name, i.ID = cluster, id
+		i.Name = cluster
+		i.ID = id
 	})
 }
 

@@ -77,7 +77,8 @@ func (res *resources) durable() uint64 {
 // currentCheckpoint returns the position and configuration of the newest snapshot.
 func (res *resources) currentCheckpoint() (checkpoint datadir.Checkpoint) {
 	if last := newestSnapshot(res.snaps); last != nil {
-		checkpoint.Index, checkpoint.Term = last.Index, last.Term
+		checkpoint.Index = last.Index
+		checkpoint.Term = last.Term
 		if len(last.Configuration.Servers) > 0 {
 			checkpoint.Configuration = raft.EncodeConfiguration(last.Configuration)
 		}
@@ -92,7 +93,8 @@ func (res *resources) raftConfig() *raft.Config {
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.CommitTimeout = t.Heartbeat, t.Election, t.Lease(), t.Commit
 	c.MaxAppendEntries = raftMaxAppend
 	c.TrailingLogs = res.tuning.TrailingEntries
-	c.SnapshotThreshold, c.SnapshotInterval = neverSnapshot, neverSnapshotTime
+	c.SnapshotThreshold = neverSnapshot
+	c.SnapshotInterval = neverSnapshotTime
 	c.NoSnapshotRestoreOnStart = true // the state machine persists its own state
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false // a removed node keeps answering queries and reports its removal

@@ -98,7 +98,8 @@ func TestSingleNodeLeadsImmediately(t *testing.T) { inVirtualTime(t, testSingleN
 
 func testSingleNodeLeadsImmediately(t *testing.T) {
 	patient := defaultTimeouts
-	patient.Heartbeat, patient.Election = clustertest.Patience, clustertest.Patience
+	patient.Heartbeat = clustertest.Patience
+	patient.Election = clustertest.Patience
 	start := time.Now()
 	c := startCluster(t, clustertest.Options{Nodes: 1, Timeouts: patient})
 	propose(t, c.Node(0), 1)

@@ -40,7 +40,8 @@ func (n *Node) requestMeasurement() { signal(n.measureRequests) }
 // depends.
 func (r *raftInstance) quorumRoundTrip() time.Duration {
 	_, leader := r.raft.LeaderWithID()
-	servers, self := r.servers(), raft.ServerID(r.id)
+	servers := r.servers()
+	self := raft.ServerID(r.id)
 	return max(r.roundTrips.ToQuorum(servers, self, leader), r.roundTrips.Shortest(leader))
 }
 
@@ -157,7 +158,8 @@ func (r *raftInstance) leaderSilence() leaderSilence {
 	}
 	if r.trans.CheckMayCampaign() == nil { // otherwise, other nodes must not wait for this node's election
 		_, last := r.logs.Ends()
-		s.Term, s.Index = last.Term, last.Index
+		s.Term = last.Term
+		s.Index = last.Index
 	}
 	s.SilentMS = max(r.sinceContact().Milliseconds(), 1)
 	return s

@@ -120,9 +120,13 @@ const tableReadAttempts = 8
 func (a *appliedSettings) planTable(f func(*memberTable) error) (record.Change, error) {
 	// The first part contains the serial, so a precondition on it covers the whole table.
 	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingMembers}
-	next, serial, before := (&memberTable{}).clone(), uint64(0), 0
+	next := (&memberTable{}).clone()
+	serial := uint64(0)
+	before := 0
 	if old := a.table(); old != nil {
-		next, serial, before = old.table.clone(), old.serial, int(old.first[1])
+		next = old.table.clone()
+		serial = old.serial
+		before = int(old.first[1])
 		pre.Data = [][]byte{old.first}
 	}
 	if err := f(next); err != nil {

@@ -38,7 +38,8 @@ func (r *raftInstance) runSnapshots() {
 	for tick.Wait(r.ctx) {
 		job.Step()
 		// The state machine does not see all entries.
-		durable, last := r.durable(), max(r.applied(), r.raft.AppliedIndex())
+		durable := r.durable()
+		last := max(r.applied(), r.raft.AppliedIndex())
 		r.trimLog(durable)
 		if disputed > 0 && r.dropDisputedEntries(disputed, durable) {
 			disputed = 0
@@ -65,7 +66,8 @@ func (r *raftInstance) runSnapshots() {
 // trimLog removes entries that the checkpoint includes once all live nodes have caught up. Raft
 // itself would only do so at the next snapshot.
 func (r *raftInstance) trimLog(durable uint64) {
-	last, trailing := r.raft.LastIndex(), r.tuning.TrailingEntries
+	last := r.raft.LastIndex()
+	trailing := r.tuning.TrailingEntries
 	if last <= trailing {
 		return
 	}

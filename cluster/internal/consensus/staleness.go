@@ -46,7 +46,8 @@ type observation struct {
 func (t *progressTracker) observe() observation {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	now, r := time.Now(), t.node.state.running.Load()
+	now := time.Now()
+	r := t.node.state.running.Load()
 	o := observation{stalenessMS: -1}
 	if r != nil {
 		t.update(now, r)
@@ -68,7 +69,9 @@ func (t *progressTracker) observe() observation {
 
 // update records the position of the node. The caller holds t.mu.
 func (t *progressTracker) update(now time.Time, r *raftInstance) {
-	position, contact, term := r.position(), r.raft.LastContact(), uint64(0)
+	position := r.position()
+	contact := r.raft.LastContact()
+	term := uint64(0)
 	// No node polls the leader, so it sets its own target. Without a quorum, it sets none and
 	// becomes stale like a follower: another leader may be committing changes.
 	if r.leadsQuorum() {
@@ -104,7 +107,8 @@ func (t *progressTracker) withForwarding(leader string, use func(*progress.Forwa
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if leader != t.calledLeader {
-		t.calledLeader, t.forwarding = leader, progress.Forwarding{}
+		t.calledLeader = leader
+		t.forwarding = progress.Forwarding{}
 	}
 	use(&t.forwarding)
 }

@@ -62,7 +62,8 @@ func (s *nodeState) setJoining(reason string) {
 func (s *nodeState) set(state, reason string) {
 	s.mu.Lock()
 	changed := s.name != state || s.reason != reason
-	s.name, s.reason = state, reason
+	s.name = state
+	s.reason = reason
 	s.mu.Unlock()
 	if !changed {
 		return

@@ -303,14 +303,18 @@ func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 			continue
 		}
 		calls.Go(func() {
-			s, start := &out[i], time.Now()
+			s := &out[i]
+			start := time.Now()
 			answer, err := n.queryStatus(ctx, id)
 			s.Took = time.Since(start)
 			if err != nil {
 				s.Failure, s.Error = describeFailure(err)
 				return
 			}
-			s.Reachable, s.Witness, s.Status, s.Report = true, answer.Witness, answer.Status, answer.Report
+			s.Reachable = true
+			s.Witness = answer.Witness
+			s.Status = answer.Status
+			s.Report = answer.Report
 			s.Links = answer.Links
 		})
 	}

@@ -17,7 +17,8 @@ const packetSize = 1400
 // largeChange returns a change that does not fit into a packet.
 func largeChange() []record.Change {
 	c := newChange()
-	c.Ops[0].Type, c.Ops[0].Data = 65280, [][]byte{bytes.Repeat([]byte{1}, 2*packetSize)}
+	c.Ops[0].Type = 65280
+	c.Ops[0].Data = [][]byte{bytes.Repeat([]byte{1}, 2*packetSize)}
 	return []record.Change{c}
 }
 
@@ -61,7 +62,8 @@ func TestLeaderWithoutProgressYields(t *testing.T) { inVirtualTime(t, testLeader
 func testLeaderWithoutProgressYields(t *testing.T) {
 	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
-	a, b := (leader+1)%3, (leader+2)%3
+	a := (leader + 1) % 3
+	b := (leader + 2) % 3
 	c.LoseLargeMessages(leader, a, packetSize)
 	c.LoseLargeMessages(leader, b, packetSize)
 	ctx, cancel := context.WithTimeout(t.Context(), clustertest.Patience)

@@ -79,7 +79,8 @@ func (n *Node) supervise(r *raftInstance) {
 				n.log.Debug("ignored a repeated request to stop Raft", slog.Any("err", repeated))
 			default:
 			}
-			r, failed = nil, true
+			r = nil
+			failed = true
 			n.validator.persistHalt(err)
 			if errors.Is(err, errDuplicateIdentity) {
 				n.duplicates.reportSelf()

@@ -36,7 +36,8 @@ func (f *peerFinder) admitUnbound(h *port.Hello) error {
 // Clusters with the same configuration have the same ID, and the handshake lacks their founding. It passes
 // if the node does not respond, so it proves nothing.
 func (f *peerFinder) checkFounding(h *port.Hello) error {
-	id, t := f.identity.Get(), f.settings.table()
+	id := f.identity.Get()
+	t := f.settings.table()
 	// After a recovery, the handshake distinguishes clusters, and members may still have the former founding.
 	if _, isKnown := id.Nodes[h.ID]; isKnown || id.Epoch > 0 || t == nil || t.table.Founding == (datadir.Token{}) {
 		return nil
@@ -147,7 +148,8 @@ func (m *memberManager) checkListsAgree(ctx context.Context, r *raftInstance) er
 
 // compareLists is checkListsAgree by the last poll and the applied configuration.
 func (m *memberManager) compareLists(r *raftInstance) error {
-	want, term := listSum(m.incarnations()), r.raft.CurrentTerm()
+	want := listSum(m.incarnations())
+	term := r.raft.CurrentTerm()
 	for _, s := range r.servers() {
 		if string(s.ID) == m.id {
 			continue

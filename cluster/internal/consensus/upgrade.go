@@ -34,7 +34,8 @@ type Upgrade = clusterinfo.Upgrade
 
 // UpgradeOf returns the unfinished upgrade according to the settings, or nil if there is none.
 func UpgradeOf(setting func(record.Setting) []byte) *Upgrade {
-	mark, from := decodeUpgradeMark(setting(record.SettingUpgrade)), decodeLevel(setting(record.SettingLevel))
+	mark := decodeUpgradeMark(setting(record.SettingUpgrade))
+	from := decodeLevel(setting(record.SettingLevel))
 	if mark == nil || mark.Level <= from {
 		return nil
 	}
@@ -117,7 +118,8 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 		return
 	}
 	common, unheard := m.commonLevel(servers, answers)
-	level, mark := m.settings.level(), m.settings.upgradeMark()
+	level := m.settings.level()
+	mark := m.settings.upgradeMark()
 	if mark != nil && common < mark.Level { // regardless of nodes that did not respond
 		_ = m.clearUpgrade(r.ctx) // the next poll retries it
 		return
@@ -129,7 +131,8 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 	if !ok && level > 0 && m.config.UpgradeAfter > 0 {
 		return
 	}
-	after, now := int64(m.config.UpgradeAfter/time.Second), agreed.Unix()
+	after := int64(m.config.UpgradeAfter / time.Second)
+	now := agreed.Unix()
 	next := upgradeMark{Level: common, Since: now, After: after}
 	if mark != nil && mark.Level == common {
 		next.Since = mark.startedAt(now)
@@ -183,7 +186,8 @@ func (m *memberManager) observeOlderRelease(peer peerInfo) {
 
 // finishUpgrade finishes an upgrade on request. The caller holds m.mu.
 func (m *memberManager) finishUpgrade(ctx context.Context, r *raftInstance) (uint64, error) {
-	servers, answers := r.servers(), map[string]Status{}
+	servers := r.servers()
+	answers := map[string]Status{}
 	m.stateMu.Lock()
 	for id, polled := range m.polled {
 		answers[id] = polled.status

@@ -64,7 +64,7 @@ func (u *userChanges) hasAccepted(r *raftInstance) bool {
 	}
 	for index := uint64(bootstrapIndex); index <= u.startIndex.Load(); index++ {
 		var l raft.Log
-		if r.logs.GetLog(index, &l) != nil || l.Type == raft.LogCommand && hasUserChange(l.Data) {
+		if r.logs.GetLog(index, &l) != nil || (l.Type == raft.LogCommand && hasUserChange(l.Data)) {
 			return true
 		}
 	}

@@ -12,7 +12,8 @@ func TestLinkIsLastingAfterThreeEqualChecks(t *testing.T) {
 		"": {}, "++": {Works: true}, "+++": {Works: true, Lasting: true}, "+--": {}, "---": {Lasting: true},
 		"---+": {Works: true}, "+++ +": {Works: true}, "+++  ": {Works: true},
 	} {
-		l, now := voterLinks{byPeer: map[string]linkState{}}, time.Now()
+		l := voterLinks{byPeer: map[string]linkState{}}
+		now := time.Now()
 		for i, result := range checks {
 			if result != ' ' {
 				l.record("1", now.Add(time.Duration(i+1-len(checks))*measureInterval), result == '+')

@@ -57,7 +57,7 @@ func (r *raftInstance) standInFor(candidate raft.ServerID, last raftlog.End) raf
 
 	// Only a longer log can have a later configuration. So a removed server still disturbs nobody.
 	own := r.lastEntry()
-	isAhead := last.Term > own.Term || last.Term == own.Term && last.Index > own.Index
+	isAhead := last.Term > own.Term || (last.Term == own.Term && last.Index > own.Index)
 
 	// With unbound servers, the candidate may count the wrong disks, and the refusal is a protection.
 	countsDisks := slices.ContainsFunc(servers, isBound) || r.peers.boundPeers.hasNode(string(candidate))

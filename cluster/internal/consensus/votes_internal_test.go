@@ -84,7 +84,8 @@ func (s *scriptedVoters) RequestPreVote(
 	_ raft.ServerID, _ raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse,
 ) error {
 	<-s.release
-	response.Term, response.Granted = request.Term, true
+	response.Term = request.Term
+	response.Granted = true
 	return nil
 }
 
@@ -116,8 +117,11 @@ func TestCandidateNeedsAMajorityOfItsLatestConfiguration(t *testing.T) {
 		voters := &scriptedVoters{InmemTransport: local, release: make(chan struct{})}
 		voters.grantsVote = func(id raft.ServerID, term uint64) bool { return id == "b" || term > firstTerm }
 
-		config, store, snapshots := raft.DefaultConfig(), raft.NewInmemStore(), raft.NewInmemSnapshotStore()
-		config.LocalID, config.LogOutput = "a", io.Discard
+		config := raft.DefaultConfig()
+		store := raft.NewInmemStore()
+		snapshots := raft.NewInmemSnapshotStore()
+		config.LocalID = "a"
+		config.LogOutput = io.Discard
 		must(t, raft.BootstrapCluster(config, store, store, snapshots, voters, votersOf("a", "b", "c")))
 		node, err := raft.NewRaft(config, statelessFSM{}, store, store, snapshots, voters)
 		must(t, err)

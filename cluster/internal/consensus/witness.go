@@ -78,7 +78,7 @@ func (m *memberManager) transferToFullNode(r *raftInstance, reports map[string][
 	}
 	successors = slices.DeleteFunc(successors, func(s raft.Server) bool {
 		id := string(s.ID)
-		return m.witnesses.has(id) || !m.isCaughtUp(id) || m.hasProblem(id) || m.mayLead != nil && !m.mayLead(reports[id])
+		return m.witnesses.has(id) || !m.isCaughtUp(id) || m.hasProblem(id) || (m.mayLead != nil && !m.mayLead(reports[id]))
 	})
 	if len(successors) == 0 {
 		return

@@ -67,7 +67,7 @@ func (p *Pool) enter(c Client) *waiter {
 	w := &waiter{Client: c, turn: p.turn + 1, result: make(chan error, 1)}
 	at := 0
 	for i, other := range p.waiting {
-		if c.Credential != "" && c.Credential == other.Credential || c.Network != "" && c.Network == other.Network {
+		if (c.Credential != "" && c.Credential == other.Credential) || (c.Network != "" && c.Network == other.Network) {
 			w.turn = max(w.turn, other.turn+1)
 		}
 		if other.turn <= w.turn {

@@ -20,7 +20,8 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 		"two credentials":                 {func(i int) Client { return Client{Credential: fmt.Sprint(i / 16)} }, 12},
 		"a proxy with many credentials":   {func(i int) Client { return Client{Credential: fmt.Sprint(i)} }, 16},
 	} {
-		p, held := NewPool(16, 0), []func(){}
+		p := NewPool(16, 0)
+		held := []func(){}
 		for i := range 32 {
 			if release, err := p.Acquire(t.Context(), tt.client(i)); err == nil {
 				held = append(held, release, release)

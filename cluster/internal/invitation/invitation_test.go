@@ -25,7 +25,8 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	f, network := &fixture{onAdmissions: func() error { return nil }}, memnet.New()
+	f := &fixture{onAdmissions: func() error { return nil }}
+	network := memnet.New()
 	l, err := network.Listen(testAddress)
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +47,8 @@ func newFixture(t *testing.T) *fixture {
 	}
 	f.invite(t, "ns3")
 	token := f.invite(t, "ns2")
-	f.host, f.other = Client{token, "a", dial}, Client{token, "b", dial}
+	f.host = Client{token, "a", dial}
+	f.other = Client{token, "b", dial}
 	return f
 }
 

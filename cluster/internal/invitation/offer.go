@@ -64,7 +64,7 @@ type Cluster struct {
 // Differs reports whether other is known to be another cluster.
 func (c Cluster) Differs(other Cluster) bool {
 	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
-	return differ(c.ID, other.ID) || c.Epoch == other.Epoch && differ(c.Founding, other.Founding)
+	return differ(c.ID, other.ID) || (c.Epoch == other.Epoch && differ(c.Founding, other.Founding))
 }
 
 // Receipt identifies the node that has accepted an Offer.

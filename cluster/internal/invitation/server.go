@@ -48,7 +48,9 @@ func (e *entry) hasEnded() bool { return e.state != Open && e.state != Claimed }
 func (e *entry) end(state State) {
 	if !e.hasEnded() {
 		e.timer.Stop()
-		e.state, e.offer, e.admit = state, Offer{Terms: e.offer.Terms, ClientKey: e.offer.ClientKey}, nil
+		e.state = state
+		e.offer = Offer{Terms: e.offer.Terms, ClientKey: e.offer.ClientKey}
+		e.admit = nil
 	}
 }
 
@@ -102,7 +104,8 @@ func (s *Server) List() (list []Invitation) {
 	s.mu.Lock()
 	for _, e := range s.entries {
 		if !e.hasEnded() {
-			list, checks = append(list, e.status()), append(checks, e.offer.Verify)
+			list = append(list, e.status())
+			checks = append(checks, e.offer.Verify)
 		}
 	}
 	s.mu.Unlock() // the checks take locks of the node
@@ -210,7 +213,9 @@ func (s *Server) advance(client ed25519.PublicKey, req request, from string) (en
 	case e.state == Used, e.state == Claimed && req.Claim != e.claim:
 		refusal = "was already used, by the host at " + e.from
 	case req.Step == stepFetch:
-		e.state, e.claim, e.from = Claimed, req.Claim, from
+		e.state = Claimed
+		e.claim = req.Claim
+		e.from = from
 	case req.Step != stepPreview:
 		refusal = "does not allow this request"
 	}

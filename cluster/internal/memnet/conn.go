@@ -25,7 +25,7 @@ func (l Link) latency() time.Duration {
 	return l.Delay + 200*time.Microsecond + rand.N(time.Millisecond)
 }
 
-func (l Link) loses(s segment) bool { return l.IsDown || l.MTU > 0 && len(s.data) > l.MTU }
+func (l Link) loses(s segment) bool { return l.IsDown || (l.MTU > 0 && len(s.data) > l.MTU) }
 
 // segment is data on its way. Without data, it is the end of the stream.
 type segment struct {

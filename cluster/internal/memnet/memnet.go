@@ -106,7 +106,8 @@ func (n *Network) Dial(from netip.Addr, address string, timeout time.Duration) (
 	}
 	for ; timeout > 0; timeout -= synInterval {
 		n.mu.Lock()
-		out, back := n.links[route{from, to.Addr()}], n.links[route{to.Addr(), from}]
+		out := n.links[route{from, to.Addr()}]
+		back := n.links[route{to.Addr(), from}]
 		n.mu.Unlock()
 		if roundTrip := out.latency() + back.latency(); !out.IsDown && !back.IsDown && roundTrip < timeout {
 			time.Sleep(roundTrip)
@@ -125,7 +126,8 @@ func (n *Network) connect(from netip.Addr, to netip.AddrPort) (net.Conn, error) 
 		return nil, opError("dial", to, syscall.ECONNREFUSED)
 	}
 	source := n.assignPort(from)
-	out, back := n.newPipe(route{from, to.Addr()}), n.newPipe(route{to.Addr(), from})
+	out := n.newPipe(route{from, to.Addr()})
+	back := n.newPipe(route{to.Addr(), from})
 	l.backlog = append(l.backlog, &conn{network: n, local: to, remote: source, in: out, out: back})
 	l.changed.Broadcast()
 	return &conn{network: n, local: source, remote: to, in: back, out: out}, nil

@@ -83,7 +83,7 @@ type Members map[string]string
 // Use reports whether a member uses a certificate. Without a response, the stored value applies.
 func (m Members) Use(c NodeCertificate) bool {
 	id, isMember := m[c.Node]
-	return isMember && (id == c.ID || id == "" && c.InUse)
+	return isMember && (id == c.ID || (id == "" && c.InUse))
 }
 
 // Record returns the change that adds the unknown certificates of seen, and updates InUse.
@@ -126,7 +126,8 @@ type editor struct {
 func newEditor(view slots.Reader, now time.Time) *editor {
 	e := &editor{list.Edit(view), map[int]NodeCertificate{}, map[string]int{}, now}
 	for slot, stored := range list.All(view) {
-		e.bySlot[slot], e.slotOf[stored.ID] = stored.NodeCertificate, slot
+		e.bySlot[slot] = stored.NodeCertificate
+		e.slotOf[stored.ID] = slot
 	}
 	return e
 }
@@ -154,7 +155,8 @@ func (e *editor) put(c NodeCertificate) {
 	} else {
 		slot = list.Add(e.Edit, value)
 	}
-	e.bySlot[slot], e.slotOf[c.ID] = c, slot
+	e.bySlot[slot] = c
+	e.slotOf[c.ID] = slot
 }
 
 // leastNeeded returns the slot of the oldest unused certificate, preferably an expired one. A
@@ -167,7 +169,9 @@ func (e *editor) leastNeeded() (slot int, ok bool) {
 		switch {
 		case c.InUse, !isExpired && (c.IsRevoked() || hasExpired):
 		case !ok, isExpired && !hasExpired, c.NotBefore.Before(e.bySlot[slot].NotBefore):
-			slot, ok, hasExpired = i, true, isExpired
+			slot = i
+			ok = true
+			hasExpired = isExpired
 		}
 	}
 	return slot, ok
@@ -232,7 +236,8 @@ func Select(view slots.Reader, node, serial string) ([]NodeCertificate, error) {
 // Revoke returns the change that revokes certificates, which need not be recorded. It fails if a
 // member may use one of them.
 func Revoke(view slots.Reader, selected []NodeCertificate, members Members, now time.Time, by string) (record.Change, error) {
-	e, hasLatest := newEditor(view, now), map[string]bool{}
+	e := newEditor(view, now)
+	hasLatest := map[string]bool{}
 	for _, c := range e.bySlot {
 		hasLatest[c.Node] = hasLatest[c.Node] || c.InUse
 	}
@@ -251,7 +256,9 @@ func Revoke(view slots.Reader, selected []NodeCertificate, members Members, now 
 			return record.Change{}, fmt.Errorf("node %s is a member, and has not reported its certificate; start it, or first run `%s`",
 				c.Node, remove)
 		}
-		c.InUse, c.Revoked, c.By = false, now.UTC().Truncate(time.Second), by
+		c.InUse = false
+		c.Revoked = now.UTC().Truncate(time.Second)
+		c.By = by
 		e.put(c)
 	}
 	return e.Change()

@@ -91,7 +91,7 @@ func TestCertificateOfMemberIsNotRevoked(t *testing.T) {
 	} {
 		s := stateWith(certificates(tt.before))
 		err := s.apply(Revoke(s, certificates(tt.selected), tt.members, now, "root"))
-		if (err != nil) != (tt.want == "") || err == nil && s.String() != tt.want {
+		if (err != nil) != (tt.want == "") || (err == nil && s.String() != tt.want) {
 			t.Errorf("%s: %v, %v; want %q", tt.name, s, err, tt.want)
 		}
 	}
@@ -108,7 +108,8 @@ func TestRestoreNeitherRevivesNorLocksOut(t *testing.T) {
 
 func TestFullListKeepsRevocationsUntilTheyExpire(t *testing.T) {
 	all := certificates("a1* a2! a3 a4! a5")
-	all[3].Expires, all[4].NotBefore = now.Add(-time.Hour), now
+	all[3].Expires = now.Add(-time.Hour)
+	all[4].NotBefore = now
 	for i := len(all); i < list.Limit; i++ {
 		all = append(all, certificates(fmt.Sprintf("z%d!", i))...)
 	}

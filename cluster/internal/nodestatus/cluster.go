@@ -39,10 +39,12 @@ func (c ClusterStatus) HostsOf(id string) map[string]string {
 
 // Leader returns the ID of the leader with the highest term that any node knows, or "".
 func (c ClusterStatus) Leader() string {
-	leader, term := "", uint64(0)
+	leader := ""
+	term := uint64(0)
 	for _, n := range c.Nodes {
 		if n.Leader != "" && n.Term >= term {
-			leader, term = n.Leader, n.Term
+			leader = n.Leader
+			term = n.Term
 		}
 	}
 	return leader

@@ -245,7 +245,8 @@ func (f FormerServer) String() string {
 
 // DescribeFormerServer returns the problem, and the command that solves it.
 func DescribeFormerServer(f FormerServer) (cause, command string) {
-	zone, server := strings.TrimSuffix(f.Zone, "."), strings.TrimSuffix(f.Server, ".")
+	zone := strings.TrimSuffix(f.Zone, ".")
+	server := strings.TrimSuffix(f.Server, ".")
 	return fmt.Sprintf("zone %s lists the name server %s, at node %s, which has left the cluster", zone, server, f.Node),
 		suggest.Command("eider record remove %v NS %v", zone, server)
 }

@@ -44,7 +44,8 @@ const (
 // may be one that a majority refuses.
 func Judge(members []Member, voters int) (Verdict, uint64) {
 	majorities := func(h History) (agrees, refuses bool) {
-		with, against := 0, 0
+		with := 0
+		against := 0
 		for _, m := range members {
 			if m.IsVoter && h.Conflict(m.History) == 0 {
 				with++

@@ -55,11 +55,14 @@ func TestSupersededLogIsNotPartOfTheState(t *testing.T) {
 
 func TestTheMajorityDecidesBetweenHistories(t *testing.T) {
 	common := Terms{span(2, 1, 10)}
-	before, after := common.Merge(Terms{span(5, 11, 15)}), common.Merge(Terms{span(3, 11, 12)})
+	before := common.Merge(Terms{span(5, 11, 15)})
+	after := common.Merge(Terms{span(3, 11, 12)})
 	voter := func(applied, led Terms, term uint64) Member {
 		return Member{History{Applied: applied, Led: led, Term: term}, true}
 	}
-	holder, reverted, idle := voter(before, nil, 6), voter(after, nil, 6), voter(common, nil, 6)
+	holder := voter(before, nil, 6)
+	reverted := voter(after, nil, 6)
+	idle := voter(common, nil, 6)
 	for _, tt := range []struct {
 		name    string
 		members []Member

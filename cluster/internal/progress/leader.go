@@ -104,7 +104,9 @@ func (l *Leader) Decide(now time.Time, timeout time.Duration, voters int, respon
 	}
 	id := successor(voters, responses)
 	if id != "" {
-		l.attempts, l.attemptAt, l.attemptApplied = min(l.attempts+1, maxDoublings), now, l.applied
+		l.attempts = min(l.attempts+1, maxDoublings)
+		l.attemptAt = now
+		l.attemptApplied = l.applied
 	}
 	return id
 }

@@ -35,7 +35,8 @@ func TestLeaderYieldsOnlyToAWorkingMajority(t *testing.T) {
 		{"other voters are down or of an older release", 4, func([]Voter) {}, ""},
 	} {
 		var l Leader
-		voters, got := twoVoters(), ""
+		voters := twoVoters()
+		got := ""
 		for i := 0; i < 60 && got == ""; i++ {
 			tt.change(voters)
 			l.Observe(at(i), 1, Position{Last: 9})
@@ -78,7 +79,9 @@ func TestSuspendedLeaderStays(t *testing.T) {
 func TestLeaderWithAnyProgressStays(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var l Leader
-		voters, p, now := twoVoters(), Position{Last: 1000}, 0
+		voters := twoVoters()
+		p := Position{Last: 1000}
+		now := 0
 		counters := []*uint64{&p.Commit, &voters[0].Received, &voters[1].Received, &voters[1].LastIndex}
 		for range 30 {
 			*counters[rapid.IntRange(0, len(counters)-1).Draw(t, "counter")]++

@@ -40,7 +40,7 @@ func (p Position) Target() uint64 {
 
 // hasApplied reports whether no entry up to index remains to be applied.
 func (p Position) hasApplied(index uint64) bool {
-	return index <= p.Applied || index <= p.Commit && p.ToApply <= p.Applied
+	return index <= p.Applied || (index <= p.Commit && p.ToApply <= p.Applied)
 }
 
 // target is an index that a leader with a quorum had committed at a local time.
@@ -69,7 +69,8 @@ type Staleness struct {
 // 0, so that only contact counts.
 func (s *Staleness) Expect(now time.Time, index uint64) {
 	if len(s.pending) == maxTargets { // the node then appears staler while it catches up
-		s.pending[maxTargets-1].index, s.pending[maxTargets-1].renewed = index, now
+		s.pending[maxTargets-1].index = index
+		s.pending[maxTargets-1].renewed = now
 		return
 	}
 	s.pending = append(s.pending, target{index, now, now})
@@ -79,7 +80,8 @@ func (s *Staleness) Expect(now time.Time, index uint64) {
 // with a quorum. If isSound is false, the node has diverged or halted, and does not become current.
 func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
 	if s.AsOf.IsZero() { // the staleness of a new node starts at its first contact
-		s.AsOf, s.reached = contact, contact
+		s.AsOf = contact
+		s.reached = contact
 	}
 	if !isSound {
 		s.pending = nil
@@ -88,7 +90,8 @@ func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
 	// The newest applied target also settles all older ones.
 	for i, t := range slices.Backward(s.pending) {
 		if p.hasApplied(t.index) {
-			s.reached, s.pending = t.renewed, slices.Delete(s.pending, 0, i+1)
+			s.reached = t.renewed
+			s.pending = slices.Delete(s.pending, 0, i+1)
 			break
 		}
 	}

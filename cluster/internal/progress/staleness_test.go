@@ -81,11 +81,14 @@ func TestNodeHasEverythingPolledBeforeItWasCurrent(t *testing.T) {
 		var targets []uint64
 		var committed, applied uint64
 		for range 8 {
-			commits, applies := rapid.Uint64Range(0, 3).Draw(t, "commits"), rapid.Uint64Range(0, 5).Draw(t, "applies")
+			commits := rapid.Uint64Range(0, 3).Draw(t, "commits")
+			applies := rapid.Uint64Range(0, 5).Draw(t, "applies")
 			for range rapid.IntRange(1, 2*maxTargets).Draw(t, "seconds") {
-				now, before := at(len(targets)), s.AsOf
+				now := at(len(targets))
+				before := s.AsOf
 				committed += commits
-				applied, targets = min(applied+applies, committed), append(targets, committed)
+				applied = min(applied+applies, committed)
+				targets = append(targets, committed)
 				s.Expect(now, committed)
 				s.Observe(now, now, appliedTo(applied), true)
 				asOf := int(s.AsOf.Sub(at(0)).Seconds())

@@ -28,7 +28,9 @@ func (t Terms) Merge(other Terms) (out Terms) {
 			continue
 		}
 		last := &out[len(out)-1]
-		last.First, last.Last, last.Stamp = min(last.First, s.First), max(last.Last, s.Last), cmp.Or(last.Stamp, s.Stamp)
+		last.First = min(last.First, s.First)
+		last.Last = max(last.Last, s.Last)
+		last.Stamp = cmp.Or(last.Stamp, s.Stamp)
 	}
 	return out
 }
@@ -58,7 +60,7 @@ func (t Terms) WithSnapshot(index, term uint64) Terms {
 		snapshot = nil
 	}
 	containsSnapshot := slices.ContainsFunc(t, func(s Span) bool { return s.Term == term && s.First <= index && index <= s.Last })
-	if containsSnapshot || len(t) > 0 && t[0].First == index+1 {
+	if containsSnapshot || (len(t) > 0 && t[0].First == index+1) {
 		return t.Merge(snapshot)
 	}
 	return snapshot
@@ -69,7 +71,7 @@ func (t Terms) WithSnapshot(index, term uint64) Terms {
 func (t Terms) Conflict(other Terms) (index uint64) {
 	for _, a := range t {
 		for _, b := range other {
-			isOutOfOrder := a.Term < b.Term && a.Last >= b.First || b.Term < a.Term && b.Last >= a.First
+			isOutOfOrder := (a.Term < b.Term && a.Last >= b.First) || (b.Term < a.Term && b.Last >= a.First)
 			hasTwoLeaders := a.Term == b.Term && a.Stamp != 0 && b.Stamp != 0 && a.Stamp != b.Stamp
 			if at := max(a.First, b.First); (isOutOfOrder || hasTwoLeaders) && (index == 0 || at < index) {
 				index = at

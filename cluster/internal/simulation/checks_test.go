@@ -126,7 +126,8 @@ func (s *simulation) settle() {
 	for i := range s.hosts {
 		s.clients.mayBeAlone[i].Store(false)
 	}
-	s.isFragile, s.unfinished = false, nil
+	s.isFragile = false
+	s.unfinished = nil
 }
 
 func (s *simulation) checkHealth() error {
@@ -139,7 +140,8 @@ func (s *simulation) checkHealth() error {
 	}
 	for _, i := range s.members() {
 		n := s.cluster.Node(i)
-		members, status := knownMembers(n), n.Status()
+		members := knownMembers(n)
+		status := n.Status()
 		got := map[string]bool{}
 		for _, m := range members.Nodes {
 			if m.In {

@@ -98,7 +98,7 @@ func (c *clients) propose(ops ...record.Op) error {
 		err := c.call(func(ctx context.Context, n *cluster.Node) error {
 			return c.proposeAt(ctx, n, change)
 		})
-		if err == nil || attempt == 0 && errors.Is(err, cluster.ErrNoLeader) {
+		if err == nil || (attempt == 0 && errors.Is(err, cluster.ErrNoLeader)) {
 			return err
 		}
 	}
@@ -112,7 +112,8 @@ func (c *clients) proposeAt(ctx context.Context, n *cluster.Node, change record.
 		return err
 	}
 
-	op, term := change.Ops[0], n.Status().Term
+	op := change.Ops[0]
+	term := n.Status().Term
 	if results[0].Status != record.OK {
 		c.t.Errorf("change of %s: %+v", op.Owner, record.FormatReasons(results)[0])
 	} else if op.Kind == record.OpAdd && term > 0 { // a node that has stopped reports no term
@@ -153,7 +154,9 @@ func (c *clients) remember(ops []record.Op, outcome error) {
 }
 
 func (c *clients) newNames(op record.Op, zone string, count int) (ops []record.Op) {
-	op.Type, op.TTL, op.Data = record.TypeA, 60, [][]byte{{192, 0, 2, 1}}
+	op.Type = record.TypeA
+	op.TTL = 60
+	op.Data = [][]byte{{192, 0, 2, 1}}
 	for range count {
 		op.Owner = record.MustName(fmt.Sprintf("h%d.%s", c.counter.Add(1), zone))
 		ops = append(ops, op)

@@ -38,7 +38,9 @@ type host struct {
 
 // found starts the cluster in one of the three ways of the manual.
 func (s *simulation) found() {
-	size, way, hasTLS := pick(s.random, 3, 3, 4, 5), pick(s.random, "list", "expect", "growth"), s.random.IntN(4) == 0
+	size := pick(s.random, 3, 3, 4, 5)
+	way := pick(s.random, "list", "expect", "growth")
+	hasTLS := s.random.IntN(4) == 0
 	s.history.add("found a cluster of %d nodes by %s; TLS: %v", size, way, hasTLS)
 	s.cluster = clustertest.Start(s.t, clustertest.Options{
 		Nodes: hostCount, Late: hostCount, Network: s.network, Factory: s.openMachine, TLS: hasTLS, Timeouts: config.Default().Timeouts,
@@ -51,9 +53,10 @@ func (s *simulation) found() {
 	s.cluster.Config.Limits.VerifyEvery = verifyEvery
 	s.clients = newClients(s.t, s.cluster)
 	for i := range s.hosts {
-		h, node := &s.hosts[i], &s.cluster.Config.Nodes[i]
+		h := &s.hosts[i]
+		node := &s.cluster.Config.Nodes[i]
 		h.logStore, h.trailing = pick(s.random, config.LogWAL, config.LogBolt), pick(s.random, 16, 64, 4096)
-		node.Voter = i < 3 || size == 5 && i < 5 || s.random.IntN(2) == 0
+		node.Voter = i < 3 || (size == 5 && i < 5) || s.random.IntN(2) == 0
 		node.Witness = node.Voter && i >= contacts && s.random.IntN(4) == 0
 		if s.random.IntN(3) > 0 {
 			node.RaftDir = s.cluster.Dir(i) + "-log"
@@ -84,7 +87,9 @@ func (s *simulation) found() {
 // install starts the node of an unused host.
 func (s *simulation) install(i int) {
 	h := &s.hosts[i]
-	h.isUsed, h.isMember, h.isVoter = true, true, s.cluster.Config.Nodes[i].Voter
+	h.isUsed = true
+	h.isMember = true
+	h.isVoter = s.cluster.Config.Nodes[i].Voter
 	s.start(i)
 }
 
@@ -105,7 +110,9 @@ func (s *simulation) tryStart(i int) error {
 // configure reduces the configuration of all hosts to that of host i.
 func (s *simulation) configure(i int, c *config.Config) {
 	h := &s.hosts[i]
-	c.Nodes[i].LogStore, c.Limits.TrailingEntries, c.Expect = h.logStore, h.trailing, h.expect
+	c.Nodes[i].LogStore = h.logStore
+	c.Limits.TrailingEntries = h.trailing
+	c.Expect = h.expect
 	if h.listed > 0 {
 		c.Nodes = c.Nodes[:h.listed]
 		return

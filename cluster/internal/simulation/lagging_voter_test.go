@@ -85,7 +85,7 @@ func (a *absence) fallBehind() {
 // current returns the voters that acknowledge entries.
 func (a *absence) current() []int {
 	return slices.DeleteFunc(a.voterHosts(), func(i int) bool {
-		return i == a.voter && a.lag != hasFullDisk || slices.Contains(a.starved, i)
+		return (i == a.voter && a.lag != hasFullDisk) || slices.Contains(a.starved, i)
 	})
 }
 
@@ -116,7 +116,8 @@ func (a *absence) changeMembers() {
 }
 
 func (a *absence) addVoter(i int) {
-	a.cluster.Config.Nodes[i].Voter, a.newest = true, i
+	a.cluster.Config.Nodes[i].Voter = true
+	a.newest = i
 	a.install(i)
 	a.complete(cluster.MemberOp{Kind: cluster.MemberJoin, ID: nodeID(i), Vote: true})
 	a.awaitVote(i)

@@ -72,7 +72,8 @@ func (s *simulation) powerFailureWithWrongVolumes() {
 	}
 	var mounts []func()
 	for k, i := range hosts {
-		dir, instead := pick(s.random, s.volumes(i)...), ""
+		dir := pick(s.random, s.volumes(i)...)
+		instead := ""
 		if isSwapped {
 			dir, instead = s.volumes(i)[1], s.volumes(hosts[(k+1)%len(hosts)])[1]
 		}
@@ -289,7 +290,8 @@ func (s *simulation) removeAndRevoke() {
 	s.wait(3 * time.Second)
 	s.switchOffStrays(i)
 	s.stop(i)
-	s.hosts[i].isMember, s.hosts[i].isStopped = false, false
+	s.hosts[i].isMember = false
+	s.hosts[i].isStopped = false
 	s.request(cluster.MemberOp{Kind: cluster.MemberRemove, ID: nodeID(i)})
 	s.settle()
 	if s.cluster.Config.TLS() {

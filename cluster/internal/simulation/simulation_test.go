@@ -32,7 +32,8 @@ func TestSimulation(t *testing.T) {
 	}
 	storetest.LowerThresholds(t)
 	var simulated time.Duration
-	start, seed := time.Now(), *firstSeed
+	start := time.Now()
+	seed := *firstSeed
 	for ; seed < *firstSeed+*seeds || time.Since(start) < *duration; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			s := &simulation{random: rand.New(rand.NewPCG(seed, 0))}

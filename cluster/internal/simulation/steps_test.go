@@ -202,10 +202,12 @@ func (s *simulation) addMember() {
 		return
 	}
 	s.becomeFragile()
-	i, old := unused[0], pick(s.random, s.members()...)
+	i := unused[0]
+	old := pick(s.random, s.members()...)
 	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: nodeID(i), Vote: s.cluster.Config.Nodes[i].Voter}
 	if op.Vote && old >= contacts {
-		op.By, s.hosts[old].isMember = nodeID(old), false
+		op.By = nodeID(old)
+		s.hosts[old].isMember = false
 	}
 	s.install(i)
 	s.request(op)
@@ -220,11 +222,14 @@ func (s *simulation) changeMember() {
 	h, op := &s.hosts[i], cluster.MemberOp{ID: nodeID(i)}
 	switch {
 	case s.random.IntN(2) == 0 || s.cluster.Config.Nodes[i].Witness:
-		op.Kind, h.isMember = cluster.MemberRemove, false
+		op.Kind = cluster.MemberRemove
+		h.isMember = false
 	case h.isVoter:
-		op.Kind, h.isVoter = cluster.MemberDemote, false
+		op.Kind = cluster.MemberDemote
+		h.isVoter = false
 	default:
-		op.Kind, h.isVoter = cluster.MemberPromote, true
+		op.Kind = cluster.MemberPromote
+		h.isVoter = true
 	}
 	s.request(op)
 }

@@ -27,7 +27,7 @@ type kind struct {
 }
 
 func (k kind) isVisibleTo(role tokens.Role) bool {
-	return role == tokens.Admin || role == tokens.Read && k.isPublic
+	return role == tokens.Admin || (role == tokens.Read && k.isPublic)
 }
 
 // kinds is indexed by the first setting of a list.
@@ -99,7 +99,8 @@ func (k kind) event(e *store.Event) *history.Event {
 		step.Text = sentence(change{step, e})
 		return step
 	}
-	out, formerName := &history.Event{Kind: k.name, Action: "changed"}, ""
+	out := &history.Event{Kind: k.name, Action: "changed"}
+	formerName := ""
 	if e.Before == "" {
 		out.Action = "added"
 	} else {

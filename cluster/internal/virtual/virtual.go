@@ -64,7 +64,8 @@ func watchClock(seconds *atomic.Int64, done <-chan struct{}, abort func(any)) {
 		case now > maxDuration:
 			abort(fmt.Sprintf("the test still runs after %v of virtual time", now))
 		case now != last:
-			last, standstill = now, 0
+			last = now
+			standstill = 0
 		case standstill > maxStandstill:
 			abort(fmt.Sprintf("virtual time has stopped at %v: a goroutine waits for a mutex, or loops", now))
 		}

@@ -68,7 +68,8 @@ func Change(tb testing.TB, kind record.OpKind, text string) record.Change {
 		case "comment":
 			comments = append(comments, record.Comment{Text: value})
 		case "disabled":
-			change.Ops, disabled = nil, op.Data
+			change.Ops = nil
+			disabled = op.Data
 		default:
 			tb.Fatalf("unknown attribute %q", attribute)
 		}

@@ -21,7 +21,7 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	for i, e := range entries {
-		if e.Index != entries[0].Index+uint64(i) || i == 0 && (e.Index == 0 || l.nextIndex != 0 && e.Index != l.nextIndex) {
+		if e.Index != entries[0].Index+uint64(i) || (i == 0 && (e.Index == 0 || (l.nextIndex != 0 && e.Index != l.nextIndex))) {
 			return fmt.Errorf("append entry %d: expected entry %d", e.Index, l.nextIndex+uint64(i))
 		}
 	}
@@ -76,7 +76,8 @@ func (l *Log) writeRecord(r record, b []byte) (at int64, seg *segment, err error
 		l.writeErr = fmt.Errorf("write to %s: %w", seg.name, err)
 		return 0, nil, l.writeErr
 	}
-	l.nextOffset, l.lastCRC = at+int64(len(b)), r.crc
+	l.nextOffset = at + int64(len(b))
+	l.lastCRC = r.crc
 	if l.nextOffset > int64(seg.header.size)/2 {
 		l.spare.prepare(l.options.Disk, filepath.Join(l.dir, spareName), l.segmentSize(seg.header.seq+1), seg.header.seq)
 	}
@@ -131,7 +132,8 @@ func (l *Log) startSegment(need int) error {
 		l.writeErr = fmt.Errorf("create a segment of the log: %w", err) // the file may or may not exist after a crash
 		return l.writeErr
 	}
-	l.nextOffset, l.lastCRC = sectorSize, h.crc
+	l.nextOffset = sectorSize
+	l.lastCRC = h.crc
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.segments = append(l.segments, &segment{name: name, file: f, header: h})
@@ -167,7 +169,8 @@ func (l *Log) truncate(index uint64) error {
 	if err != nil {
 		return err
 	}
-	l.epoch, l.nextIndex = l.epoch+1, index+1
+	l.epoch = l.epoch + 1
+	l.nextIndex = index + 1
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.locations = l.locations[:index-l.first+1]
@@ -179,9 +182,11 @@ func (l *Log) reset() error {
 	if _, _, err := l.writeRecord(record{kind: kindReset, epoch: l.epoch + 1}, make([]byte, recordHeaderSize)); err != nil {
 		return err
 	}
-	l.epoch, l.nextIndex = l.epoch+1, 0
+	l.epoch = l.epoch + 1
+	l.nextIndex = 0
 	l.mu.Lock()
-	l.first, l.locations = 0, nil
+	l.first = 0
+	l.locations = nil
 	l.mu.Unlock()
 	// The entries are deleted even if a file remains; the next deletion removes it. An error would
 	// tell Raft otherwise.

@@ -128,7 +128,7 @@ func TestDiskErrorsWhileWriting(t *testing.T) {
 // deleted from the beginning may have returned.
 func checkState(l *Log, h logState) error {
 	last, err := l.LastIndex()
-	if err != nil || len(h.terms) > 0 && last != h.nextIndex()-1 || len(h.terms) == 0 && last >= h.nextIndex() {
+	if err != nil || (len(h.terms) > 0 && last != h.nextIndex()-1) || (len(h.terms) == 0 && last >= h.nextIndex()) {
 		return fmt.Errorf("last entry %d, want %d: %w", last, h.nextIndex()-1, err)
 	}
 	for i, term := range h.terms {
@@ -167,10 +167,11 @@ func TestDiskErrorsWhileOpening(t *testing.T) {
 			if lost {
 				break
 			}
-			n, lost = 0, true
+			n = 0
+			lost = true
 			continue
 		}
-		if !lost && (errors.Is(err, ErrDamaged) || err != nil && !errors.Is(err, disktest.ErrFault)) {
+		if !lost && (errors.Is(err, ErrDamaged) || (err != nil && !errors.Is(err, disktest.ErrFault))) {
 			t.Errorf("call %d, %s: got %v", n, failed, err)
 		}
 		again := reopen(t, dir, 4096)

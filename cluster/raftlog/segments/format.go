@@ -172,7 +172,8 @@ func scramble(b []byte, salt uint64, at int64) {
 
 // appendEntry appends the encoding of an entry.
 func appendEntry(b []byte, e *raft.Log) []byte {
-	be, start := binary.BigEndian, len(b)
+	be := binary.BigEndian
+	start := len(b)
 	var appendedAt int64
 	if !e.AppendedAt.IsZero() {
 		appendedAt = e.AppendedAt.UnixNano()
@@ -203,7 +204,8 @@ func decodeEntry(b []byte, e *raft.Log) (length int, err error) {
 		return 0, fmt.Errorf("%w: entry of %d bytes", ErrDamaged, len(b))
 	}
 	length = int(be.Uint32(b))
-	ext, data := int(be.Uint32(b[36:])), int(be.Uint32(b[40:]))
+	ext := int(be.Uint32(b[36:]))
+	data := int(be.Uint32(b[40:]))
 	switch {
 	case length < entryHeaderSize || length > len(b) || length%8 != 0 || ext > length || data > length || entryHeaderSize+data+ext > length:
 		return 0, fmt.Errorf("%w: entry of %d bytes with length %d", ErrDamaged, len(b), length)

@@ -43,7 +43,7 @@ func (s *scanner) readSegments(segs []*segment) error {
 			switch {
 			case after == nil:
 				return seg.damaged(0, "damaged header")
-			case after.size == 0 || s.started && !s.markUnreadable(after.firstIndex, after.epoch):
+			case after.size == 0 || (s.started && !s.markUnreadable(after.firstIndex, after.epoch)):
 				return seg.damaged(0, "damaged header, and its content cannot be determined")
 			}
 			s.lastCRC = after.previousCRC
@@ -65,12 +65,17 @@ func (s *scanner) readSegment(seg *segment, after *header) error {
 		return fmt.Errorf("read %s: %w", seg.name, err)
 	}
 	if !s.started {
-		s.started, s.nextIndex, s.epoch, s.lastCRC = true, seg.header.firstIndex, seg.header.epoch, seg.header.previousCRC
+		s.started = true
+		s.nextIndex = seg.header.firstIndex
+		s.epoch = seg.header.epoch
+		s.lastCRC = seg.header.previousCRC
 	}
 	if seg.header.previousCRC != s.lastCRC || seg.header.epoch != s.epoch || seg.header.firstIndex != s.nextIndex {
 		return seg.damaged(0, "it does not continue the previous segment")
 	}
-	s.lastCRC, s.lastRecord, s.tornEnd = seg.header.crc, 0, 0
+	s.lastCRC = seg.header.crc
+	s.lastRecord = 0
+	s.tornEnd = 0
 	at := sectorSize
 	var body []byte
 	for {
@@ -95,7 +100,8 @@ func (s *scanner) readSegment(seg *segment, after *header) error {
 		if err := s.apply(seg, at, r, body); err != nil {
 			return err
 		}
-		s.lastRecord, s.lastCRC = int64(at), r.crc
+		s.lastRecord = int64(at)
+		s.lastCRC = r.crc
 		at += r.size()
 	}
 	s.end = int64(at)
@@ -146,7 +152,7 @@ func dataLength(raw []byte) int {
 func (s *scanner) apply(seg *segment, at int, r record, body []byte) error {
 	switch r.kind {
 	case kindEntries:
-		if r.epoch != s.epoch || r.count == 0 || s.nextIndex != 0 && r.index != s.nextIndex {
+		if r.epoch != s.epoch || r.count == 0 || (s.nextIndex != 0 && r.index != s.nextIndex) {
 			return seg.damaged(at, "entry %d of epoch %d instead of entry %d of epoch %d", r.index, r.epoch, s.nextIndex, s.epoch)
 		}
 		from := at + recordHeaderSize
@@ -157,7 +163,8 @@ func (s *scanner) apply(seg *segment, at int, r record, body []byte) error {
 				return seg.damaged(at, "entry %d is missing in its record", r.index+i)
 			}
 			s.add(e.Index, location{seg, uint32(from), uint32(n)})
-			body, from = body[n:], from+n
+			body = body[n:]
+			from = from + n
 		}
 	case kindTruncate, kindReset:
 		if r.epoch != s.epoch+1 {
@@ -165,7 +172,9 @@ func (s *scanner) apply(seg *segment, at int, r record, body []byte) error {
 		}
 		s.epoch++
 		if r.kind == kindReset {
-			s.first, s.locations, s.nextIndex = 0, nil, 0
+			s.first = 0
+			s.locations = nil
+			s.nextIndex = 0
 			return nil
 		}
 		s.truncate(r.index)
@@ -268,7 +277,7 @@ func (s *scanner) checkTail(seg *segment, raw []byte, at, end int) error {
 		size = r.size()
 	}
 	size = min(size, len(raw)-at)
-	if head && end-at > size || raw[at+size-1] != 0 && !hasZeroSector(raw, at, at+size) {
+	if (head && end-at > size) || (raw[at+size-1] != 0 && !hasZeroSector(raw, at, at+size)) {
 		return seg.damaged(at, "the last record is damaged")
 	}
 	s.tornEnd = int64(end)

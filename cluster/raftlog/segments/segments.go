@@ -127,7 +127,12 @@ func (l *Log) open() error {
 	if err := s.readSegments(l.segments); err != nil {
 		return err
 	}
-	l.first, l.locations, l.nextIndex, l.epoch, l.lastCRC, l.nextOffset = s.first, s.locations, s.nextIndex, s.epoch, s.lastCRC, s.end
+	l.first = s.first
+	l.locations = s.locations
+	l.nextIndex = s.nextIndex
+	l.epoch = s.epoch
+	l.lastCRC = s.lastCRC
+	l.nextOffset = s.end
 	newest := l.segments[len(l.segments)-1]
 	switch last := l.last(); {
 	case newest.header.seq < l.options.Newest:
@@ -245,7 +250,8 @@ func (l *Log) Close() error {
 	if l.closed {
 		return nil
 	}
-	l.closed, l.writeErr = true, errClosed
+	l.closed = true
+	l.writeErr = errClosed
 	var errs []error
 	for _, s := range l.segments {
 		errs = append(errs, s.file.Close())
@@ -328,7 +334,8 @@ func (l *Log) Lost(index uint64) (last uint64, octets int64) {
 	defer l.mu.RUnlock()
 	for i, p := range l.locations[:min(uint64(len(l.locations)), max(index+1, l.first)-l.first)] {
 		if p.seg == nil {
-			last, octets = l.first+uint64(i), 0
+			last = l.first + uint64(i)
+			octets = 0
 			continue
 		}
 		octets += int64(p.length) - entryHeaderSize

@@ -288,7 +288,8 @@ func TestExtendedTornAppend(t *testing.T) {
 	closeLog(t, l)
 	after := readFiles(t, dir)
 	name := after.newest()
-	old, complete := before[name], after[name]
+	old := before[name]
+	complete := after[name]
 	end := len(bytes.TrimRight(complete, "\x00"))
 	from := len(bytes.TrimRight(old, "\x00"))
 	count := 0
@@ -357,7 +358,8 @@ func TestExtendedDamageIsDetected(t *testing.T) {
 		}
 	}
 	closeLog(t, l)
-	found, harmless := 0, 0
+	found := 0
+	harmless := 0
 	check := func(description string) {
 		l, err := Open(dir, Options{ID: testID, Size: size, ReadOnly: true})
 		if errors.Is(err, ErrDamaged) {
@@ -592,7 +594,10 @@ func TestModel(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { l.Close() }()
-		model, first, last, term := map[uint64]*raft.Log{}, uint64(0), uint64(0), uint64(1)
+		model := map[uint64]*raft.Log{}
+		first := uint64(0)
+		last := uint64(0)
+		term := uint64(1)
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
 				next := last + 1
@@ -626,9 +631,11 @@ func TestModel(t *testing.T) {
 				for i := low; i <= last; i++ {
 					delete(model, i)
 				}
-				last, term = low-1, term+1
+				last = low - 1
+				term = term + 1
 				if low == first {
-					first, last = 0, 0
+					first = 0
+					last = 0
 				}
 			},
 			"prefix": func(t *rapid.T) {

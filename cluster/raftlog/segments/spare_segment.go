@@ -28,7 +28,8 @@ func (s *spareSegment) prepare(d disk.Disk, path string, size int, seq uint64) {
 	s.preparedAfter = seq
 	s.wg.Go(func() {
 		if f, err := createZeroFile(d, path, size); err == nil { // otherwise, get tries again and returns the error
-			s.file, s.size = f, size
+			s.file = f
+			s.size = size
 		}
 	})
 }

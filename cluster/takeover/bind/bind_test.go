@@ -409,7 +409,8 @@ func TestViewsByCountry(t *testing.T) {
 	const note = "~1 view \"de\" matches clients by country, so the cluster needs a GeoIP database\n"
 	const alone = `view de { match-clients { geoip country DE; }; zone a { type primary; file "de"; }; }; ` +
 		`view world { zone b { type primary; file "world"; }; };`
-	got, want := planText(t, alone, plan.Options{}), "!1 a zone that was visible only in some countries is denied to all clients\n"
+	got := planText(t, alone, plan.Options{})
+	want := "!1 a zone that was visible only in some countries is denied to all clients\n"
 	if !strings.Contains(got, want) ||
 		!strings.Contains(got, "~1 clients of view \"de\" also see zones of the default view that their view did not have\n") ||
 		!strings.Contains(got, "a. de\n  --prefix 255.255.255.255/32 --allow query --hidden") {

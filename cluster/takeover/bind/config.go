@@ -238,7 +238,8 @@ func (r *reader) define(s *statement) bool {
 		r.policies[name] = s.block()
 	case "key":
 		in := newScope(s.block(), nil)
-		secret, algorithm := in.find("secret"), in.value("algorithm")
+		secret := in.find("secret")
+		algorithm := in.value("algorithm")
 		if secret == nil {
 			r.plan.NotImported(s.at, "", "key %q has no secret", s.text(1))
 			return true

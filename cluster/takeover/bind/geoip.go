@@ -57,8 +57,9 @@ func parseGeoIP(words []word) (kind, code string) {
 	if len(words) != 3 || !strings.EqualFold(words[0].text, "geoip") {
 		return "", ""
 	}
-	kind, code = strings.ToLower(words[1].text), strings.ToUpper(words[2].text)
-	if kind != "country" && kind != "continent" || !countries.ValidCode(code) {
+	kind = strings.ToLower(words[1].text)
+	code = strings.ToUpper(words[2].text)
+	if (kind != "country" && kind != "continent") || !countries.ValidCode(code) {
 		return "", ""
 	}
 	return kind, code

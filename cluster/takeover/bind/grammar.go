@@ -34,7 +34,7 @@ func (p *parser) checkSemicolon(s *statement, depth int) error {
 		} else if startsStatement {
 			startsStatement = slices.Contains(names, strings.ToLower(w.text))
 		}
-		if startsStatement || afterBlock && depth == 0 || s.name() == "include" && i > 1 {
+		if startsStatement || (afterBlock && depth == 0) || (s.name() == "include" && i > 1) {
 			return p.errorAt(int(w.line), int(w.column), "missing \";\" before %q", plan.Truncate(w.label()))
 		}
 		afterBlock = w.braces

@@ -21,7 +21,8 @@ var errNoKerberos = errors.New("named accepts no Kerberos clients without `tkey-
 
 // readKeytab processes the options for GSS-TSIG.
 func (r *reader) readKeytab(global *scope) {
-	keytab, credential := global.find("tkey-gssapi-keytab"), global.find("tkey-gssapi-credential")
+	keytab := global.find("tkey-gssapi-keytab")
+	credential := global.find("tkey-gssapi-credential")
 	r.plan.AcceptsKerberos = keytab != nil || credential != nil
 	switch {
 	case keytab != nil:
@@ -99,7 +100,8 @@ func (r *reader) grantMachines(p *policyRule) ([]access.Rule, error) {
 	}
 	pattern, variant, _ := splitMachineKind(p.kind)
 	coversPTR := typesOverlap(p.types, []record.Type{record.TypePTR})
-	ownerText, omitted := "self", ""
+	ownerText := "self"
+	omitted := ""
 	switch variant {
 	case "subdomain":
 		ownerText = "subtree:" + p.name
@@ -117,7 +119,7 @@ func (r *reader) grantMachines(p *policyRule) ([]access.Rule, error) {
 		p.types = []record.Type{record.TypePTR}
 	default:
 		isReverseParent := record.ReverseIPv4.In(p.apex) || record.ReverseIPv6.In(p.apex)
-		if p.apex.IsReverse() || isReverseParent && coversPTR {
+		if p.apex.IsReverse() || (isReverseParent && coversPTR) {
 			return nil, errors.New("it grants nothing for reverse names in BIND, but `self` in Eider would allow PTR records")
 		}
 		if variant == "selfsub" {
@@ -145,7 +147,8 @@ func (r *reader) denyMachines(p *policyRule) []access.Rule {
 	rules := []access.Rule{rule}
 	for _, k := range r.plan.Keys {
 		if isPrincipal(k.Name.String()) {
-			rule.Key, rule.Realm = k.Name, ""
+			rule.Key = k.Name
+			rule.Realm = ""
 			rules = append(rules, rule)
 		}
 	}
@@ -166,7 +169,8 @@ func denyPrincipals(p *policyRule) []access.Rule {
 		return nil
 	}
 	if !isWildcard(p.identity) {
-		rule.Principal, rule.Realm = access.Principal(unescapeIdentity(p.identity)), ""
+		rule.Principal = access.Principal(unescapeIdentity(p.identity))
+		rule.Realm = ""
 	}
 	return []access.Rule{rule}
 }

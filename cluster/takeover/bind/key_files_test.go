@@ -10,7 +10,9 @@ import (
 func TestKeyFilesStateTheUseOfAKey(t *testing.T) {
 	const past, future = ": 20200101000000\n", ": 20400101000000\n"
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
-	unused, published, active := keyState{}, keyState{isPublished: true}, keyState{isPublished: true, isActive: true}
+	unused := keyState{}
+	published := keyState{isPublished: true}
+	active := keyState{isPublished: true, isActive: true}
 
 	for _, tt := range []struct {
 		rule, private, state string

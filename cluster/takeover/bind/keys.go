@@ -37,7 +37,7 @@ func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func(
 	remarks := len(r.plan.Remarks)
 	enter()
 	for _, k := range slices.Clone(r.plan.Keys) {
-		if n.outgoing[k.Name] || (n.allowed[k.Name] || !n.denied[k.Name]) && plan.MayAllowKey(r.viewClients.list, k.Name) {
+		if n.outgoing[k.Name] || ((n.allowed[k.Name] || !n.denied[k.Name]) && plan.MayAllowKey(r.viewClients.list, k.Name)) {
 			continue
 		}
 		r.plan.RefuseKey(k.Name)
@@ -54,9 +54,11 @@ func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func(
 func (n *keyUsage) scan(block []statement, not bool) {
 	for i := range block {
 		s := &block[i]
-		negated, words := not, s.words
+		negated := not
+		words := s.words
 		for len(words) > 0 && words[0].text == "!" {
-			negated, words = !negated, words[1:]
+			negated = !negated
+			words = words[1:]
 		}
 		if len(words) == 1 && !words[0].braces {
 			n.scanACL(words[0].text, negated)
@@ -82,7 +84,8 @@ func (n *keyUsage) scan(block []statement, not bool) {
 // scanACL records the keys in a named ACL.
 func (n *keyUsage) scanACL(name string, not bool) {
 	name = strings.ToLower(name)
-	acl, id := n.acls[name], name
+	acl := n.acls[name]
+	id := name
 	if not {
 		id = "!" + name
 	}

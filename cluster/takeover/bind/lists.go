@@ -105,14 +105,16 @@ func (r *reader) matches(block []statement, depth int) []plan.Match {
 		words := s.words
 		not := false
 		for len(words) > 0 && words[0].text == "!" && !words[0].quoted {
-			not, words = !not, words[1:]
+			not = !not
+			words = words[1:]
 		}
 		if len(words) == 0 {
 			continue
 		}
 		m := r.match(s.at, words, depth)
 		if m.Unknown {
-			text, instead := statementText(&statement{words: words}), plan.HintPrefix
+			text := statementText(&statement{words: words})
+			instead := plan.HintPrefix
 			if r.merged && len(words) > 1 {
 				instead = "`--ignore " + strings.ToLower(words[0].text) + "`, if its clients may get the default view"
 			}
@@ -330,7 +332,8 @@ func (r *reader) peerKey(addr netip.Addr) (key string) {
 	bits := -1
 	for _, p := range r.peers {
 		if p.prefix.Contains(addr) && p.prefix.Bits() > bits {
-			key, bits = p.key, p.prefix.Bits()
+			key = p.key
+			bits = p.prefix.Bits()
 		}
 	}
 	return key

@@ -155,7 +155,7 @@ func (r *reader) hasEffect(s *statement) bool {
 // These omit addresses from responses, and deny no client its queries.
 func (r *reader) skipAddressFilter(s *statement) bool {
 	name := strings.TrimSuffix(path.Base(s.text(2)), ".so")
-	if s.name() != "plugin" || name != "filter-aaaa" && name != "filter-a" {
+	if s.name() != "plugin" || (name != "filter-aaaa" && name != "filter-a") {
 		return false
 	}
 	r.plan.Difference(s.at, hintFilter, "the plugin %s is ignored: all clients get both A and AAAA records", name)
@@ -174,7 +174,7 @@ func isYes(text string) bool {
 func (r *reader) isAny(s *statement) bool { return isOnly(s.block(), "any") }
 
 func (r *reader) isNone(s *statement) bool {
-	return s.hasBlock() && len(s.block()) == 0 || isOnly(s.block(), "none")
+	return (s.hasBlock() && len(s.block()) == 0) || isOnly(s.block(), "none")
 }
 
 func isOnly(block []statement, word string) bool {
@@ -195,7 +195,8 @@ func (r *reader) reportSource(at plan.Location, name, section string) {
 // addListeners records the addresses for unencrypted DNS in all listen-on statements. The default
 // is all addresses.
 func (r *reader) addListeners(all []statement) {
-	port, hasListenOn := "", false
+	port := ""
+	hasListenOn := false
 	var addrs [][2]string
 	for i := range all {
 		if all[i].name() != "options" {
@@ -207,7 +208,8 @@ func (r *reader) addListeners(all []statement) {
 				port = s.text(1)
 			case "listen-on", "listen-on-v6":
 				hasListenOn = hasListenOn || s.name() == "listen-on"
-				ownPort, plain := "", true
+				ownPort := ""
+				plain := true
 				for k := 1; k < len(s.words) && !s.words[k].braces; k++ {
 					switch strings.ToLower(s.text(k)) {
 					case "port":

@@ -17,7 +17,8 @@ func TestAllDocumentedOptionsAreKnown(t *testing.T) {
 	}
 	overstrike := regexp.MustCompile(".\x08")
 	word := regexp.MustCompile(`^( {10}| {15})([a-z][a-z0-9-]+) .*[;{]`)
-	block, n := "", 0
+	block := ""
+	n := 0
 	for line := range strings.Lines(overstrike.ReplaceAllString(string(text), "")) {
 		m := word.FindStringSubmatch(line)
 		switch {

@@ -158,7 +158,8 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			if err != nil {
 				return s, false, err
 			}
-			next.block, next.braces = block, true
+			next.block = block
+			next.braces = true
 			s.words = append(s.words, next)
 		case '}':
 			if depth == 0 {
@@ -174,7 +175,8 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			if err != nil {
 				return s, false, err
 			}
-			next.text, next.quoted = text, true
+			next.text = text
+			next.quoted = true
 			s.words = append(s.words, next)
 		case '!':
 			p.pos++
@@ -201,7 +203,8 @@ func (p *parser) skipSpace() error {
 				p.pos++
 			}
 		case len(rest) > 1 && c == '/' && rest[1] == '*':
-			line, column := p.line, p.pos-p.lineStart+1
+			line := p.line
+			column := p.pos - p.lineStart + 1
 			p.pos += 2
 			for !strings.HasPrefix(string(p.text[p.pos:min(p.pos+2, len(p.text))]), "*/") {
 				if p.pos == len(p.text) {
@@ -230,7 +233,8 @@ func (p *parser) newline() {
 // quoted parses a quoted string. A backslash escapes the next byte. As in named, it is only removed
 // before a quotation mark, so that names keep escapes such as \047.
 func (p *parser) quoted() (string, error) {
-	line, column := p.line, p.pos-p.lineStart+1
+	line := p.line
+	column := p.pos - p.lineStart + 1
 	var b []byte
 	for p.pos++; p.pos < len(p.text); p.pos++ {
 		switch c := p.text[p.pos]; {

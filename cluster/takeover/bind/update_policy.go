@@ -104,7 +104,8 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 	}
 	types := s.words[min(4, len(s.words)):]
 	if p.kind == "zonesub" {
-		p.name, types = "", s.words[min(3, len(s.words)):]
+		p.name = ""
+		types = s.words[min(3, len(s.words)):]
 	}
 	var implicit bool
 	if p.types, implicit, err = parseTypes(types, p.isDeny); err != nil {
@@ -176,13 +177,16 @@ func (p *policyRule) ownerText(key record.Name) string {
 // complete adds the operation, the types and the names in ownerText to a rule that has only its
 // client, and validates the result.
 func (p *policyRule) complete(rule access.Rule, ownerText string) (_ access.Rule, err error) {
-	rule.Zone, rule.Allow, rule.Types = p.apex, access.Update, p.types
+	rule.Zone = p.apex
+	rule.Allow = access.Update
+	rule.Types = p.types
 	if rule.Match, rule.Owner, err = access.ParseOwner(ownerText); err != nil {
 		return rule, err
 	}
-	coversApex := rule.Match == access.MatchSubtree || rule.Match == access.MatchWildcard && !p.apex.Equal(rule.Owner)
+	coversApex := rule.Match == access.MatchSubtree || (rule.Match == access.MatchWildcard && !p.apex.Equal(rule.Owner))
 	if coversApex && p.apex.In(rule.Owner) {
-		rule.Match, rule.Owner = access.MatchAny, ""
+		rule.Match = access.MatchAny
+		rule.Owner = ""
 	}
 	err = rule.Check()
 	rule.Zone = ""
@@ -196,7 +200,7 @@ func (r *reader) identities(text string) (keys []record.Name) {
 		return nil
 	}
 	for _, k := range r.plan.Keys {
-		if k.Name.Equal(name) || name.Wildcard() && k.Name.In(name.Parent()) && !k.Name.Equal(name.Parent()) {
+		if k.Name.Equal(name) || (name.Wildcard() && k.Name.In(name.Parent()) && !k.Name.Equal(name.Parent())) {
 			r.plan.HasKey(k.Name)
 			keys = append(keys, k.Name)
 		}
@@ -233,7 +237,8 @@ func firstOverlap(rules []access.Rule, rule access.Rule) int {
 		if !clientsOverlap(&d, &rule) || !typesOverlap(d.Types, rule.Types) {
 			continue
 		}
-		a, b := ownerRoot(&d), ownerRoot(&rule)
+		a := ownerRoot(&d)
+		b := ownerRoot(&rule)
 		if a == "" || b == "" || a.In(b) || b.In(a) {
 			return i
 		}

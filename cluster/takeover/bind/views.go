@@ -31,7 +31,7 @@ func (r *reader) selectView(views []*statement) (view *statement, err error) {
 	var names []string
 	for _, v := range views {
 		names = append(names, v.text(1))
-		if v.text(1) == r.View || r.View == "" && len(views) == 1 {
+		if v.text(1) == r.View || (r.View == "" && len(views) == 1) {
 			view = v
 		}
 	}
@@ -49,7 +49,9 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 		o := r.Options
 		o.View = v.text(1)
 		sub := newReader(o)
-		sub.dir, sub.merged, sub.byCountry = r.dir, true, r.byCountry
+		sub.dir = r.dir
+		sub.merged = true
+		sub.byCountry = r.byCountry
 		if err := sub.read(all); err != nil {
 			return err
 		}
@@ -112,7 +114,7 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 	for _, v := range views {
 		in := newScope(v.block(), nil)
 		clients, _ := r.splitRegions(in.find("match-clients"))
-		fallsThrough := !r.merged && r.ignored(in, "match-destinations", "match-recursive-only") || r.merged && r.matchesByRequest(v)
+		fallsThrough := (!r.merged && r.ignored(in, "match-destinations", "match-recursive-only")) || (r.merged && r.matchesByRequest(v))
 		switch {
 		case v != view && fallsThrough:
 		case v != view && clients != nil && !r.isAny(clients):

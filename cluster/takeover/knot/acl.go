@@ -39,7 +39,8 @@ func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) 
 				list = append(list, entry{Match: plan.Match{Not: true, Unknown: true}})
 				continue
 			}
-			actions, deny := it.all("action"), isOn(it.last("deny"))
+			actions := it.all("action")
+			deny := isOn(it.last("deny"))
 			if len(actions) > 0 && !slices.Contains(actions, op.Names()[0]) {
 				continue
 			}
@@ -91,7 +92,8 @@ var certificateKeys = []string{"cert-key", "cert-hostname", "cert-validate"}
 // remark, and the ACL allows no client.
 func (r *reader) isSupported(it *item) bool {
 	const hintKey = "a TSIG key: " + plan.HintKey
-	unsupported, instead := "", hintKey
+	unsupported := ""
+	instead := hintKey
 	for _, l := range it.lines {
 		switch {
 		case slices.Contains(aclKeys, l.key), isEmpty(l.values), slices.Contains(r.Ignore, l.key):

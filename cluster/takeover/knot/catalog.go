@@ -55,7 +55,8 @@ func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 		text, err = z.Text(context.Background())
 		content = bytes.NewReader(text)
 	}
-	groups, found := map[string]string{}, []zonefile.RR{}
+	groups := map[string]string{}
+	found := []zonefile.RR{}
 	collect := func(rr zonefile.RR) error {
 		switch owner := strings.ToLower(rr.Owner.String()); {
 		case rr.Type == record.TypePTR && strings.HasSuffix(owner, ".zones."+strings.ToLower(z.Apex.String())):

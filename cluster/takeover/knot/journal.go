@@ -39,7 +39,8 @@ func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
 		r.journaled, r.journalErr = journaledZones(dir)
 	}
 	if err := r.journalErr; err != nil { // the file may be older than the zone on the secondaries
-		z.File, z.Text = "", func(context.Context) ([]byte, error) { return nil, err }
+		z.File = ""
+		z.Text = func(context.Context) ([]byte, error) { return nil, err }
 		return true
 	}
 	if !r.journaled[z.Apex.Lower()] && !journalOnly {
@@ -51,7 +52,8 @@ func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
 	} else {
 		z.Alternatives = append(z.Alternatives, plan.Version{File: z.File}) // the journal may be from an earlier configuration
 	}
-	z.File, z.Text = "", j.text
+	z.File = ""
+	z.Text = j.text
 	return true
 }
 
@@ -86,7 +88,8 @@ type journal struct {
 }
 
 func (j journal) text(ctx context.Context) ([]byte, error) {
-	j.index, j.records = map[string]int{}, nil
+	j.index = map[string]int{}
+	j.records = nil
 	fileErr := j.read()
 	out, err := plan.Command(ctx, journalProgram, "-D", j.dir, "-x", j.apex.String()).Output()
 	if err == nil {
@@ -137,15 +140,20 @@ func (j *journal) add(rr zonefile.RR) error {
 func (j *journal) apply(printed []byte) error {
 	lines := bufio.NewScanner(bytes.NewReader(printed))
 	lines.Buffer(nil, zonefile.MaxLine+1024)
-	skip, removing := true, false
+	skip := true
+	removing := false
 	last := j.serial // final serial of the journal
 	for lines.Scan() {
 		line := lines.Text()
 		if comment, ok := strings.CutPrefix(line, ";; "); ok {
 			switch {
 			case strings.HasPrefix(comment, "Zone-in-journal"):
-				j.index, j.records, j.serial = map[string]int{}, nil, 0
-				j.hasFullZone, skip, removing = true, false, false
+				j.index = map[string]int{}
+				j.records = nil
+				j.serial = 0
+				j.hasFullZone = true
+				skip = false
+				removing = false
 			case strings.HasPrefix(comment, "Changes between zone versions: "):
 				words := strings.Fields(strings.TrimPrefix(comment, "Changes between zone versions: "))
 				from, err := strconv.ParseUint(words[0], 10, 32)
@@ -156,7 +164,8 @@ func (j *journal) apply(printed []byte) error {
 				if err != nil {
 					return fmt.Errorf("invalid changeset header %q", comment)
 				}
-				skip, last = uint32(from) != j.serial, uint32(to)
+				skip = uint32(from) != j.serial
+				last = uint32(to)
 			case comment == "Removed", comment == "Added":
 				removing = comment == "Removed"
 			}
@@ -183,7 +192,7 @@ func (j *journal) apply(printed []byte) error {
 	if lines.Err() != nil {
 		return lines.Err()
 	}
-	if newer := !j.hasFullZone && int32(j.serial-last) >= 0; len(j.records) == 0 || last != j.serial && !newer { // RFC 1982
+	if newer := !j.hasFullZone && int32(j.serial-last) >= 0; len(j.records) == 0 || (last != j.serial && !newer) { // RFC 1982
 		return fmt.Errorf("no changeset starts at serial %d of the zone file", j.serial)
 	}
 	return nil

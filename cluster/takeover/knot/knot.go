@@ -49,7 +49,7 @@ func (it *item) all(key string) (out []string) {
 	return out
 }
 
-func isEmpty(values []string) bool { return len(values) == 0 || len(values) == 1 && values[0] == "" }
+func isEmpty(values []string) bool { return len(values) == 0 || (len(values) == 1 && values[0] == "") }
 
 // last returns the last value of key, or "".
 func (it *item) last(key string) string {

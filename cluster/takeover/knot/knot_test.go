@@ -216,7 +216,7 @@ b.z. 60 A 192.0.2.2
 			}
 		}
 		err := j.apply([]byte(printed))
-		if (err == nil) != (tt.want > 0) || err == nil && (len(j.index) != tt.want || j.serial != 3) {
+		if (err == nil) != (tt.want > 0) || (err == nil && (len(j.index) != tt.want || j.serial != 3)) {
 			t.Errorf("%s: %v, serial %d, %q", tt.rule, err, j.serial, j.records)
 		}
 	}

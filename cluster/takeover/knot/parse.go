@@ -29,7 +29,8 @@ func parse(file string, text []byte) (all []line, err error) {
 			continue
 		}
 		if after, ok := strings.CutPrefix(rest, "-"); ok {
-			l.isItem, rest = true, strings.TrimLeft(after, " \t")
+			l.isItem = true
+			rest = strings.TrimLeft(after, " \t")
 		}
 		key, value, ok := strings.Cut(rest, ":")
 		l.key = strings.TrimSpace(key)
@@ -46,7 +47,8 @@ func parse(file string, text []byte) (all []line, err error) {
 
 // parseValues parses a value or a bracketed list, up to a comment.
 func parseValues(s string) (out []string, err error) {
-	list, closed := false, false
+	list := false
+	closed := false
 	for i := 0; i < len(s); {
 		switch c := s[i]; {
 		case c == ' ', c == '\t', c == '\r', c == ',' && list:
@@ -92,7 +94,7 @@ func parseValue(s string, list bool) (value string, n int, err error) {
 			b = append(b, s[n])
 		case quoted && c == '"':
 			return string(b), n + 1, nil
-		case !quoted && (c == ' ' || c == '\t' || c == '\r' || c == '#' || list && (c == ',' || c == ']')):
+		case !quoted && (c == ' ' || c == '\t' || c == '\r' || c == '#' || (list && (c == ',' || c == ']'))):
 			return string(b), n, nil
 		default:
 			b = append(b, c)

@@ -24,7 +24,8 @@ func (r *reader) setSigning(z *plan.Zone, in zoneItem) {
 	on := isOn(in.last("dnssec-signing"))
 	for _, ref := range in.all("module") {
 		if name, id, _ := strings.Cut(ref, "/"); name == "mod-onlinesign" || name == "mod-online-sign" {
-			on, policy = true, r.named["policy"][r.named[name][id].last("policy")]
+			on = true
+			policy = r.named["policy"][r.named[name][id].last("policy")]
 			z.Unpromotable = "mod-onlinesign denies names in another way than the cluster; use `dnssec-signing: on` instead"
 		}
 	}

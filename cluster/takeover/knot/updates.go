@@ -37,7 +37,8 @@ func (r *reader) updateRules(apex record.Name, in zoneItem, it *item, before, cl
 			scoped := rule
 			var err error
 			if scoped.Match, scoped.Owner, err = access.ParseOwner(owner); err == nil {
-				scoped.Zone, scoped.Types = apex, c.types
+				scoped.Zone = apex
+				scoped.Types = c.types
 				err = scoped.Check()
 			}
 			if err != nil {
@@ -119,7 +120,7 @@ func (r *reader) disjoint(apex record.Name, a, b *item, key record.Name) bool {
 // ownersOverlap reports whether two owner patterns may match the same name.
 func ownersOverlap(m access.Match, name record.Name, n access.Match, other record.Name) bool {
 	matches := func(m access.Match, root, name record.Name) bool {
-		return name.Equal(root) && m != access.MatchWildcard || name.In(root) && !name.Equal(root) && m != access.MatchExact
+		return (name.Equal(root) && m != access.MatchWildcard) || (name.In(root) && !name.Equal(root) && m != access.MatchExact)
 	}
 	switch {
 	case m == access.MatchAny || n == access.MatchAny:

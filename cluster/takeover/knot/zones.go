@@ -66,7 +66,7 @@ func (r *reader) addZone(it *item) error {
 		r.plan.NotImported(it.at, "`eider zone set ZONE member=CATALOG`", "membership in catalogs that Knot DNS generates")
 	}
 	if masters := in.all("master"); len(masters) > 0 {
-		if !r.plan.SetPrimaries(&z, r.formatPrimaries(it.at, masters)) || role == "interpret" && !r.setConsumer(&z, in) {
+		if !r.plan.SetPrimaries(&z, r.formatPrimaries(it.at, masters)) || (role == "interpret" && !r.setConsumer(&z, in)) {
 			return nil
 		}
 	} else if !r.setContent(&z, in) {
@@ -91,7 +91,8 @@ func parseSeconds(text string) uint32 {
 	unit := uint64(1)
 	for suffix, n := range map[string]uint64{"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400, "M": 30 * 86400, "y": 365 * 86400} {
 		if number, ok := strings.CutSuffix(text, suffix); ok {
-			text, unit = number, n
+			text = number
+			unit = n
 			break
 		}
 	}
@@ -152,7 +153,8 @@ func expandFileName(pattern string, apex record.Name) string {
 		if !found || after == "" {
 			return b.String()
 		}
-		kind, rest := after[0], after[1:]
+		kind := after[0]
+		rest := after[1:]
 		switch kind {
 		case 's':
 			b.WriteString(name)
@@ -240,7 +242,8 @@ func (r *reader) remotes(at plan.Location, ids []string) (out []remote, complete
 	complete = true
 	for _, id := range r.expandGroups(ids) {
 		list, all := r.remote(at, id)
-		out, complete = append(out, list...), complete && all
+		out = append(out, list...)
+		complete = complete && all
 	}
 	return out, complete
 }
@@ -258,7 +261,7 @@ func (r *reader) remote(at plan.Location, id string) (out []remote, complete boo
 	m := remote{at: it.at, id: id, tls: isOn(it.last("tls")) || isOn(it.last("quic")), name: it.last("cert-hostname")}
 	m.certificate = m.name != "" || it.last("cert-key") != "" || isOn(it.last("cert-validate"))
 	for _, l := range it.lines {
-		m.certificate = m.certificate || !slices.Contains(remoteKeys, l.key) && !slices.Contains(r.Ignore, l.key)
+		m.certificate = m.certificate || (!slices.Contains(remoteKeys, l.key) && !slices.Contains(r.Ignore, l.key))
 	}
 	if pin := it.last("cert-key"); pin != "" {
 		m.name = "pin-sha256=" + pin

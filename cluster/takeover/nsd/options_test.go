@@ -17,7 +17,8 @@ func TestAllDocumentedOptionsAreKnown(t *testing.T) {
 	}
 	attribute := regexp.MustCompile(`^ {7}([a-z][a-z0-9A-Z-]+): <`)
 	title := regexp.MustCompile(`^ {3}([A-Z][A-Za-z]+) `)
-	section, n := "", 0
+	section := ""
+	n := 0
 	for line := range strings.Lines(regexp.MustCompile(".\x08").ReplaceAllString(string(text), "")) {
 		if m := title.FindStringSubmatch(line); m != nil {
 			section = m[1]

@@ -65,7 +65,8 @@ type attributes struct {
 // attributes returns the attributes of a zone. Zones that consist of the same patterns only share
 // the result.
 func (r *reader) attributes(attrs []attribute) *attributes {
-	patterns, onlyPatterns := "", true
+	patterns := ""
+	onlyPatterns := true
 	for _, a := range attrs {
 		switch a.name {
 		case "name":
@@ -104,7 +105,8 @@ func (r *reader) addZone(at plan.Location, name string, attrs []attribute) error
 		r.plan.SkipZone(at, apex.String(), "", "its patterns expand to more than %d attributes", maxAttributes)
 		return nil
 	}
-	z, byName := plan.Zone{At: at, Apex: apex, Closed: r.closed | all.closed}, all.byName
+	z := plan.Zone{At: at, Apex: apex, Closed: r.closed | all.closed}
+	byName := all.byName
 	role := ""
 	if c := byName["catalog"]; len(c) > 0 {
 		role = c[len(c)-1].value(0)
@@ -316,7 +318,8 @@ func (r *reader) buildRules(lines []attribute, op access.Operation) []access.Rul
 	if rules, ok := r.rules[text.String()]; ok {
 		return rules
 	}
-	blocked, list := []plan.Match{}, []plan.Match{}
+	blocked := []plan.Match{}
+	list := []plan.Match{}
 	for _, a := range lines {
 		set, ok := parseAddresses(a.value(0))
 		if a.value(1) == "BLOCKED" {

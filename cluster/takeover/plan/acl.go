@@ -73,9 +73,10 @@ func ParsePrefix(text string) (netip.Prefix, bool) {
 func (p *Plan) ReportRange(at Location, span netipx.IPRange) bool {
 	from, to := span.From().AsSlice(), span.To().AsSlice()
 	for len(from) > 0 && from[0] == to[0] {
-		from, to = from[1:], to[1:]
+		from = from[1:]
+		to = to[1:]
 	}
-	if len(from) == 0 || bytes.Count(from[1:], []byte{0}) == len(from)-1 && bytes.Count(to[1:], []byte{255}) == len(to)-1 {
+	if len(from) == 0 || (bytes.Count(from[1:], []byte{0}) == len(from)-1 && bytes.Count(to[1:], []byte{255}) == len(to)-1) {
 		return false // the old server matches the whole range
 	}
 	p.Difference(at, "check the allowed clients with `eider acl list`",

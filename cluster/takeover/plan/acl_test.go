@@ -47,7 +47,8 @@ func TestRulesAllowSameClientsAsList(t *testing.T) {
 			m := Match{Not: random.IntN(3) == 0}
 			switch {
 			case random.IntN(20) == 0:
-				m.Unknown, hasUnknown = true, true
+				m.Unknown = true
+				hasUnknown = true
 			case depth < 2 && random.IntN(4) == 0:
 				m.List = build(depth + 1)
 			default:
@@ -78,7 +79,7 @@ func TestRulesAllowSameClientsAsList(t *testing.T) {
 					return (r.Key == "" || r.Key == key) &&
 						(len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) }))
 				})
-				if got != want && (same || got) || everyone && !want {
+				if (got != want && (same || got)) || (everyone && !want) {
 					t.Fatalf("%v with key %q: list allows: %v, rules allow: %v (%v)\n%s", from, key, want, got, err, fmt.Sprint(list))
 				}
 			}
@@ -157,7 +158,7 @@ func TestParsePrefix(t *testing.T) {
 		"::ffff:192.0.2.1": "192.0.2.1/32", "x/8": "", "1.2.3.4.5/8": "", "10/40": "",
 	} {
 		p, ok := ParsePrefix(text)
-		if ok != (want != "") || ok && p.String() != want {
+		if ok != (want != "") || (ok && p.String() != want) {
 			t.Errorf("%s: %v, %v", text, p, ok)
 		}
 	}

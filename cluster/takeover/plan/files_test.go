@@ -9,7 +9,8 @@ import (
 
 func TestAbsoluteLinksStayInTheCopy(t *testing.T) {
 	t.Parallel()
-	root, host := t.TempDir(), t.TempDir()
+	root := t.TempDir()
+	host := t.TempDir()
 	err := errors.Join(os.MkdirAll(root+host, 0o700), os.WriteFile(root+host+"/zone", []byte("copy"), 0o600),
 		os.WriteFile(host+"/zone", []byte("host"), 0o600), os.WriteFile(host+"/other", []byte("host"), 0o600))
 	links := map[string]string{"dir": host, "file": host + "/zone", "chain": "/dir/zone", "outside": host + "/other", "loop": "/loop"}

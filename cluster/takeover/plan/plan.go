@@ -92,7 +92,8 @@ func New(server string, o Options) *Plan { return &Plan{Server: server, ignore: 
 // RequireLevel raises Level if a feature requires a higher one.
 func (p *Plan) RequireLevel(level uint16, feature string) {
 	if level > p.Level {
-		p.Level, p.LevelFor = level, feature
+		p.Level = level
+		p.LevelFor = feature
 	}
 }
 

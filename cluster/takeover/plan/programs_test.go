@@ -10,7 +10,8 @@ import (
 
 // LookPath finds programs in the directories of daemons even if PATH lacks these.
 func TestLookPath(t *testing.T) {
-	onPath, daemons := t.TempDir(), t.TempDir()
+	onPath := t.TempDir()
+	daemons := t.TempDir()
 	t.Setenv("PATH", onPath)
 	defer func(dirs []string) { adminDirs = dirs }(adminDirs)
 	adminDirs = []string{filepath.Join(onPath, "none"), daemons}

@@ -109,7 +109,8 @@ func (m *merger) assignClients() error {
 	viewOf := []int{m.defaultView}
 	for i := range m.views {
 		if i != m.defaultView {
-			sets, viewOf = append(sets, m.views[i].Clients), append(viewOf, i)
+			sets = append(sets, m.views[i].Clients)
+			viewOf = append(viewOf, i)
 		}
 	}
 	tooMany := func(v *View, n int) error {
@@ -161,7 +162,7 @@ func (m *merger) assignClients() error {
 // viewName converts text to a valid view name that is not in taken.
 func viewName(text string, taken []string) string {
 	name := strings.Trim(strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
+		if (r >= 'a' && r <= 'z') || (r >= '0' && r <= '9') || r == '_' || r == '-' {
 			return r
 		}
 		return '-'
@@ -234,7 +235,8 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 		z.Closed &= other.Closed // the rules of each version already exclude its closed operations
 	}
 	for _, other := range list[1:] {
-		name, from := m.views[other.view].Name, m.views[list[0].view].Name
+		name := m.views[other.view].Name
+		from := m.views[list[0].view].Name
 		switch {
 		case sameContent(&z, other.Zone):
 			rules = append(rules, other.Rules...)
@@ -295,7 +297,8 @@ func (v *View) isRegional() bool {
 func mergeNotify(settings, other []string) []string {
 	const prefix = "notify="
 	isNotify := func(s string) bool { return strings.HasPrefix(s, prefix) }
-	i, k := slices.IndexFunc(settings, isNotify), slices.IndexFunc(other, isNotify)
+	i := slices.IndexFunc(settings, isNotify)
+	k := slices.IndexFunc(other, isNotify)
 	if k < 0 || other[k] == prefix+"off" {
 		return settings
 	}
@@ -305,7 +308,8 @@ func mergeNotify(settings, other []string) []string {
 	}
 	list, only := strings.CutPrefix(settings[i][len(prefix):], "only:")
 	if list == "off" {
-		list, only = "", true
+		list = ""
+		only = true
 	}
 	all := strings.Split(list, ",")
 	for _, server := range strings.Split(strings.TrimPrefix(other[k][len(prefix):], "only:"), ",") {
@@ -339,7 +343,8 @@ func mergePrefixes(rules []access.Rule) (out []access.Rule) {
 		r.Prefixes = nil
 		id := fmt.Sprint(r)
 		if from[id] == nil {
-			order, from[id] = append(order, r), &netipx.IPSet{}
+			order = append(order, r)
+			from[id] = &netipx.IPSet{}
 		}
 		from[id] = union(from[id], set)
 	}
@@ -388,7 +393,8 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 		case deniesQueries(r):
 		case r.Key != "":
 			if signed[r.Key] == nil {
-				keys, signed[r.Key] = append(keys, r.Key), &netipx.IPSet{}
+				keys = append(keys, r.Key)
+				signed[r.Key] = &netipx.IPSet{}
 			}
 			signed[r.Key] = union(signed[r.Key], sourcesOf(r))
 		default:

@@ -71,7 +71,8 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 		for _, line := range set.disabled {
 			_, err := zonefile.Read(strings.NewReader("$ORIGIN .\n"+line),
 				zonefile.Options{Name: "record", Form: zonefile.RFC1035, Origin: record.Root, Part: true}, func(rr zonefile.RR) error {
-					annotation.TTL, annotation.Disabled = rr.TTL, append(annotation.Disabled, rr.Data)
+					annotation.TTL = rr.TTL
+					annotation.Disabled = append(annotation.Disabled, rr.Data)
 					return nil
 				})
 			if err != nil {

@@ -119,7 +119,7 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	}
 	for _, s := range settings {
 		name := cmp.Or(renamedSettings[s.Name], s.Name) // the API reports both names
-		if existing, ok := r.settings[name]; !ok || existing.fromAPI && name == s.Name {
+		if existing, ok := r.settings[name]; !ok || (existing.fromAPI && name == s.Name) {
 			r.settings[name] = setting{plan.Location{File: a.base}, s.Value, true}
 		}
 	}

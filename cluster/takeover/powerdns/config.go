@@ -82,7 +82,9 @@ func Read(path string, o plan.Options) (*plan.Plan, error) {
 
 // readConfig reads the settings of a file and of its include-dir.
 func (r *reader) readConfig(path string, text []byte, depth int) error {
-	n, first, pending := 0, 1, ""
+	n := 0
+	first := 1
+	pending := ""
 	for line := range strings.SplitSeq(string(text), "\n") {
 		n++
 		line = pending + strings.TrimRight(line, " \t\r")
@@ -91,7 +93,8 @@ func (r *reader) readConfig(path string, text []byte, depth int) error {
 			continue
 		}
 		at := plan.Location{File: path, Line: first}
-		first, pending = n+1, ""
+		first = n + 1
+		pending = ""
 		if i := commentStart(line); i >= 0 {
 			line = line[:i]
 		}
@@ -184,7 +187,8 @@ func (r *reader) readBackends(ctx context.Context, path string) error {
 				"set `api=yes`, `webserver=yes` and `api-key`, then import again",
 				path, name, why)
 		}
-		host, port := cmp.Or(r.settings["webserver-address"].value, "127.0.0.1"), cmp.Or(r.settings["webserver-port"].value, "8081")
+		host := cmp.Or(r.settings["webserver-address"].value, "127.0.0.1")
+		port := cmp.Or(r.settings["webserver-port"].value, "8081")
 		// The API covers all backends.
 		return r.readAPI(ctx, "http://"+net.JoinHostPort(host, port), cmp.Or(r.APIKey, r.settings["api-key"].value))
 	}
@@ -257,7 +261,8 @@ func (r *reader) readBIND(ctx context.Context, path, db string) error {
 			d.kind = "SLAVE"
 		}
 		if b := r.bindExtras[z.Apex.Lower()]; b != nil {
-			d.meta, d.keys = b.meta, b.keys
+			d.meta = b.meta
+			d.keys = b.keys
 		}
 		if z.File != "" {
 			z.Text = nil // BIND's tools do not support the records of PowerDNS

@@ -193,7 +193,8 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 				masters: fields(row.Master), account: row.Account,
 			}
 			if b := known[fmt.Sprint(row.ID)]; b != nil {
-				d.meta, d.keys = b.meta, b.keys
+				d.meta = b.meta
+				d.keys = b.keys
 			}
 			d.soaEdit = r.soaEdit(&d)
 			if d.name != strings.ToLower(d.name) {
@@ -228,7 +229,8 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 			}
 			if i != last {
 				end()
-				last, start = i, r.spool.size
+				last = i
+				start = r.spool.size
 				r.beginZone()
 			}
 			if rr.Type == "MX" || rr.Type == "SRV" {

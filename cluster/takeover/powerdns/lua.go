@@ -214,7 +214,8 @@ func (c *luaAnswer) applyOptions(e ast.Expr) {
 		}
 		base := c.check
 		if key == "httpcode" {
-			base.From, base.To = 0, 0
+			base.From = 0
+			base.To = 0
 		}
 		check, err := record.ParseCheck(base.String() + more)
 		if err != nil || strings.ContainsAny(value, " \t\r\n") { // text after a space would be parsed as another option

@@ -44,7 +44,8 @@ func (r *reader) convertLUA(d *domain, row row) bool {
 			}
 			previous.groups[i] = append(previous.groups[i], group...)
 		}
-		c.groups, c.emptyIfDown = previous.groups, c.emptyIfDown || previous.emptyIfDown
+		c.groups = previous.groups
+		c.emptyIfDown = c.emptyIfDown || previous.emptyIfDown
 	}
 	if d.luaRecords == nil {
 		d.luaRecords = make(map[string]luaRecord)

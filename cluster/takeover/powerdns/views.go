@@ -44,11 +44,13 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 		own := map[string]bool{}
 		for _, z := range in.Zones {
 			if _, variant := record.SplitVariant(z); variant != "" {
-				own[strings.ToLower(z)], named[strings.ToLower(z)] = true, true
+				own[strings.ToLower(z)] = true
+				named[strings.ToLower(z)] = true
 			}
 		}
 		if len(own) > 0 { // otherwise the view equals the default
-			parts, variants = append(parts, plan.View{At: at, Name: name}), append(variants, own)
+			parts = append(parts, plan.View{At: at, Name: name})
+			variants = append(variants, own)
 		}
 	}
 	clients := make([]netipx.IPSetBuilder, len(parts))
@@ -93,7 +95,7 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 		for k := range all {
 			d := all[k]
 			zone, variant := record.SplitVariant(d.name)
-			if variant == "" && varied[strings.ToLower(zone)] || variant != "" && !variants[i][strings.ToLower(d.name)] {
+			if (variant == "" && varied[strings.ToLower(zone)]) || (variant != "" && !variants[i][strings.ToLower(d.name)]) {
 				continue
 			}
 			d.name = zone
@@ -101,7 +103,8 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 				return err
 			}
 		}
-		parts[i].Plan, parts[i].Clients = sub.plan, set
+		parts[i].Plan = sub.plan
+		parts[i].Clients = set
 		parts[i].RestrictToClients()
 	}
 	for i := range all {

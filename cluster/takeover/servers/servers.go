@@ -81,7 +81,7 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 		return nil, err
 	}
 	for _, s := range all {
-		if s.name == from || from == "" && slices.Contains(s.files, filepath.Base(path)) {
+		if s.name == from || (from == "" && slices.Contains(s.files, filepath.Base(path))) {
 			return s.read(path, o)
 		}
 	}

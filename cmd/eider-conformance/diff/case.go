@@ -26,11 +26,13 @@ type Rule struct {
 // Compare returns the parts in which the responses differ and the name of the first rule that
 // explains the difference, if any.
 func (c *Case) Compare() (rule string, parts []Part) {
-	ours, theirs := c.Ours, c.Theirs
+	ours := c.Ours
+	theirs := c.Theirs
 	parts = Parts(ours, theirs)
 	if c.isMetaQuery() && len(ours.Sections[Answer]) > 0 { // the choice of RRsets depends on the transport
 		if c.OursWhole != nil && ours.Flags&TC != 0 {
-			ours, theirs = c.OursWhole, c.TheirsWhole
+			ours = c.OursWhole
+			theirs = c.TheirsWhole
 			parts = Parts(ours, theirs)
 		}
 	} else if c.OursWhole != nil && c.TheirsWhole != nil {
@@ -38,13 +40,15 @@ func (c *Case) Compare() (rule string, parts []Part) {
 		if c.isTruncationCorrect() {
 			parts = Parts(c.OursWhole, c.TheirsWhole)
 		}
-		ours, theirs = c.OursWhole, c.TheirsWhole
+		ours = c.OursWhole
+		theirs = c.TheirsWhole
 	}
 	if len(parts) == 0 {
 		return "", nil
 	}
 	d := *c
-	d.Ours, d.Theirs = ours, theirs
+	d.Ours = ours
+	d.Theirs = theirs
 	for _, r := range Rules {
 		if r.Match(&d, parts) {
 			return r.Name, parts

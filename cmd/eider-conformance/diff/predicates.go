@@ -84,7 +84,8 @@ func only(parts []Part, allowed ...Part) bool {
 // hasCompleteRRsets reports whether each RRset in Eider's answer equals the union of that RRset in
 // all servers' answers.
 func (c *Case) hasCompleteRRsets() bool {
-	ours, all := groupRRsets(c.Ours.Sections[Answer]), groupRRsets(c.All)
+	ours := groupRRsets(c.Ours.Sections[Answer])
+	all := groupRRsets(c.All)
 	for key, set := range ours {
 		if !slices.Equal(set, all[key]) {
 			return false
@@ -153,7 +154,8 @@ func (c *Case) hasEmptyWildcard() bool {
 
 // aliasCrossesZones reports whether both servers follow an alias into another hosted zone.
 func (c *Case) aliasCrossesZones() bool {
-	ours, theirs := c.Ours.Aliases(), c.Theirs.Aliases()
+	ours := c.Ours.Aliases()
+	theirs := c.Theirs.Aliases()
 	for i := range min(len(ours), len(theirs)) {
 		if ours[i].Owner != theirs[i].Owner || ours[i].Data != theirs[i].Data {
 			return false
@@ -172,7 +174,8 @@ func (c *Case) hasStarLabel() bool {
 
 // isSectionSubset reports whether a section of one response is a subset of the other's.
 func (c *Case) isSectionSubset(section int) bool {
-	a, b := reply.Multiset(c.Ours.Sections[section]), reply.Multiset(c.Theirs.Sections[section])
+	a := reply.Multiset(c.Ours.Sections[section])
+	b := reply.Multiset(c.Theirs.Sections[section])
 	if len(a) > len(b) {
 		a, b = b, a
 	}
@@ -220,7 +223,7 @@ func (z *Zone) isInsecureENT(name string) bool {
 		insecure := false
 		for at := owner; len(at) > len(name); at = at[1+int(at[0]):] {
 			types := z.Types[at]
-			insecure = insecure || slices.Contains(types, dns.TypeNS) && !slices.Contains(types, dns.TypeDS)
+			insecure = insecure || (slices.Contains(types, dns.TypeNS) && !slices.Contains(types, dns.TypeDS))
 		}
 		if !insecure {
 			return false
@@ -284,13 +287,14 @@ func (c *Case) hasLabelBeforeStar() bool {
 // differsOnlyIn reports whether the responses differ only in part, apart from truncation and the
 // choice of RRsets for ANY.
 func (c *Case) differsOnlyIn(parts []Part, part Part) bool {
-	return only(parts, part, Truncated) || c.isMetaQuery() && only(parts, part, InAnswer, Truncated) && c.hasCompleteRRsets()
+	return only(parts, part, Truncated) || (c.isMetaQuery() && only(parts, part, InAnswer, Truncated) && c.hasCompleteRRsets())
 }
 
 // hasSynthesizedGlue reports whether the peer's glue is Eider's plus addresses that exist in no
 // zone.
 func (c *Case) hasSynthesizedGlue() bool {
-	ours, theirs := c.Ours.Glue(), c.Theirs.Glue()
+	ours := c.Ours.Glue()
+	theirs := c.Theirs.Glue()
 	if !subset(ours, theirs) {
 		return false
 	}

@@ -75,7 +75,7 @@ var Rules = []Rule{
 		Why: "RFC 2181 section 11: labels may contain any byte; " +
 			"Knot uses zero as its label separator and confuses such names, NSD picks the wrong preceding NSEC",
 		Match: func(c *Case, parts []Part) bool {
-			return (c.Peer == "knot" || c.Peer == "nsd" && only(parts, InAuth, Truncated)) && c.hasZeroBytes()
+			return (c.Peer == "knot" || (c.Peer == "nsd" && only(parts, InAuth, Truncated))) && c.hasZeroBytes()
 		},
 	},
 	{

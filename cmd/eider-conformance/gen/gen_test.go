@@ -9,13 +9,15 @@ import (
 
 func TestSameSeedSameZones(t *testing.T) {
 	for n := 1; n < 30; n++ {
-		a, b := NewFamily(7, n), NewFamily(7, n)
+		a := NewFamily(7, n)
+		b := NewFamily(7, n)
 		for i := range a.Zones {
 			if a.Zones[i].Text() != b.Zones[i].Text() {
 				t.Fatalf("family %d, zone %d: same seed, different zones", n, i)
 			}
 		}
-		p, q := a.Questions(7, 50), b.Questions(7, 50)
+		p := a.Questions(7, 50)
+		q := b.Questions(7, 50)
 		for i := range p {
 			if p[i] != q[i] {
 				t.Fatalf("family %d: query %d is %v and %v", n, i, p[i], q[i])

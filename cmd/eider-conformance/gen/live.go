@@ -33,7 +33,8 @@ func (z *Zone) Changes() (list []Change) {
 		}
 		return m
 	}
-	first, last := lines(z.First), lines(z.Plain)
+	first := lines(z.First)
+	last := lines(z.Plain)
 	for _, rr := range slices.Backward(z.First) { // DS before NS
 		if !last[strings.ToLower(Line(rr))] {
 			list = append(list, Change{false, rr})
@@ -76,7 +77,8 @@ func (s typesByName) add(rr dns.RR) {
 
 // fillFirst sets z.First to a part of the zone's records plus some that will be removed.
 func (b *builder) fillFirst(p *plan, z *Zone) {
-	types, cuts := make(typesByName), make(map[string]bool)
+	types := make(typesByName)
+	cuts := make(map[string]bool)
 	for _, rr := range z.Plain {
 		h := rr.Header()
 		name := strings.ToLower(h.Name)

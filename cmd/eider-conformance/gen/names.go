@@ -60,7 +60,7 @@ func (b *builder) name(apex string) string {
 	name := apex
 	for i := range depth {
 		label := b.plainLabel()
-		if i == depth-1 && b.chance(14) || b.chance(3) {
+		if (i == depth-1 && b.chance(14)) || b.chance(3) {
 			label = "*"
 		}
 		if !fits(label + "." + name) {

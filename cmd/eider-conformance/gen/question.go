@@ -128,7 +128,7 @@ func (a *queryBuilder) question() Question {
 	q := Question{Name: a.name(), Type: pick(a.rng, queryTypes)}
 	if a.chance(2) {
 		q.Type = uint16(1 + a.rng.IntN(65279))
-		if q.Type >= 128 && q.Type < 256 || q.Type == dns.TypeOPT { // Hostile covers meta-types
+		if (q.Type >= 128 && q.Type < 256) || q.Type == dns.TypeOPT { // Hostile covers meta-types
 			q.Type = dns.TypeA
 		}
 	}
@@ -151,7 +151,7 @@ func (a *queryBuilder) name() string {
 		return name
 	case n < 42: // an ancestor
 		for range 1 + a.rng.IntN(2) {
-			if labels := split(name); len(labels) > 2 || a.chance(5) && len(labels) > 1 {
+			if labels := split(name); len(labels) > 2 || (a.chance(5) && len(labels) > 1) {
 				name = join(labels[1:])
 			}
 		}

@@ -181,11 +181,12 @@ func (s *signer) nsec3() {
 	}
 	names := make(map[string]*signedName)
 	for _, n := range s.order {
-		if n.glue || o.OptOut && n.cut && n.sets[dns.TypeDS] == nil {
+		if n.glue || (o.OptOut && n.cut && n.sets[dns.TypeDS] == nil) {
 			continue
 		}
 		names[strings.ToLower(n.name)] = n
-		labels, apex := split(n.name), dns.CountLabel(s.z.Apex)
+		labels := split(n.name)
+		apex := dns.CountLabel(s.z.Apex)
 		for i := 1; i < len(labels)-apex; i++ { // its empty non-terminal ancestors
 			if name := join(labels[i:]); s.nodes[strings.ToLower(name)] == nil {
 				names[strings.ToLower(name)] = &signedName{name: name, empty: true}

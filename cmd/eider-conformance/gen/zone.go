@@ -37,10 +37,10 @@ func (p *plan) node(name string) *node {
 func (b *builder) put(p *plan, name string, t uint16, rdata ...string) {
 	n := p.node(name)
 	_, alias := n.sets[dns.TypeCNAME]
-	if len(n.sets[t]) > 0 || alias || t == dns.TypeCNAME && len(n.sets) > 0 {
+	if len(n.sets[t]) > 0 || alias || (t == dns.TypeCNAME && len(n.sets) > 0) {
 		return
 	}
-	dnameWithNS := t == dns.TypeDNAME && n.sets[dns.TypeNS] != nil || t == dns.TypeNS && n.sets[dns.TypeDNAME] != nil
+	dnameWithNS := (t == dns.TypeDNAME && n.sets[dns.TypeNS] != nil) || (t == dns.TypeNS && n.sets[dns.TypeDNAME] != nil)
 	if dnameWithNS && name != p.apex {
 		return
 	}
@@ -266,7 +266,7 @@ func (b *builder) finish(p *plan) *Zone {
 	hidden := "" // owner of the enclosing DNAME
 	for _, key := range keys {
 		n := p.nodes[key]
-		if len(n.sets) == 0 || hidden != "" && under(n.name, hidden) {
+		if len(n.sets) == 0 || (hidden != "" && under(n.name, hidden)) {
 			continue
 		}
 		hidden = ""
@@ -293,7 +293,8 @@ func (b *builder) finish(p *plan) *Zone {
 // dropGluelessNS removes apex NS records with in-zone targets that have no address. BIND rejects
 // such zones.
 func dropGluelessNS(rrs []dns.RR) []dns.RR {
-	apex, has := rrs[0].Header().Name, make(map[string]bool)
+	apex := rrs[0].Header().Name
+	has := make(map[string]bool)
 	for _, rr := range rrs {
 		if t := rr.Header().Rrtype; t == dns.TypeA || t == dns.TypeAAAA {
 			has[strings.ToLower(rr.Header().Name)] = true

@@ -70,7 +70,7 @@ func StartEider(bin, dir string, zones []Zone) (*Eider, error) {
 func (e *Eider) Sign(apex, policy string) error {
 	for end := time.Now().Add(eidertest.Patience); ; {
 		status, err := e.sign(apex, policy)
-		if status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout || time.Now().After(end) {
+		if (status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout) || time.Now().After(end) {
 			return err
 		}
 	}

@@ -65,7 +65,9 @@ func (s *Server) Ask(packets [][]byte, tcp bool) ([][]byte, error) {
 		return nil, err
 	}
 	defer conn.Close()
-	replies, tried, pending := make([][]byte, len(packets)), make([]uint8, len(packets)), make([]int, 0, window)
+	replies := make([][]byte, len(packets))
+	tried := make([]uint8, len(packets))
+	pending := make([]int, 0, window)
 	buf := make([]byte, 65536)
 	quiet := 0 // timeouts since the last response
 	for next := 0; next < len(packets) || len(pending) > 0; {
@@ -89,7 +91,8 @@ func (s *Server) Ask(packets [][]byte, tcp bool) ([][]byte, error) {
 			if err := s.retrySingly(conn, packets, pending, replies, buf, true); err != nil {
 				return nil, err
 			}
-			pending, quiet = pending[:0], 0
+			pending = pending[:0]
+			quiet = 0
 			continue
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			again := pending[:0]
@@ -150,7 +153,7 @@ func (s *Server) retrySingly(conn net.Conn, packets [][]byte, pending []int, rep
 				}
 			}
 			refused := errors.Is(err, syscall.ECONNREFUSED)
-			if refused || replies[i] == nil && try == 2 {
+			if refused || (replies[i] == nil && try == 2) {
 				if err := s.restart(!refused); err != nil {
 					return err
 				}
@@ -176,7 +179,9 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 			_ = conn.Close()
 		}
 	}()
-	fails, step, dials := 0, window/2, 0
+	fails := 0
+	step := window / 2
+	dials := 0
 	for from := 0; from < len(packets); {
 		if conn == nil {
 			c, err := net.DialTimeout("tcp", s.Addr, 5*time.Second)
@@ -189,7 +194,8 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s over TCP: %w", s.Name, err)
 			}
-			conn, dials = c, 0
+			conn = c
+			dials = 0
 		}
 		to := min(from+step, len(packets))
 		if err := exchange(conn, packets[from:to], replies[from:to], from); err != nil {
@@ -198,13 +204,16 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 			fails++
 			switch {
 			case step > 1: // find the query that the server rejects
-				step, fails = 1, 0
+				step = 1
+				fails = 0
 			case fails > tries/2:
-				fails, from = 0, to
+				fails = 0
+				from = to
 			}
 			continue
 		}
-		fails, from = 0, to
+		fails = 0
+		from = to
 		if from%(window/2) == 0 {
 			step = window / 2
 		}
@@ -244,7 +253,8 @@ func exchange(conn net.Conn, packets, replies [][]byte, number int) error {
 
 // SendMalformed sends packets that may get no response, each from its own socket.
 func (s *Server) SendMalformed(packets [][]byte) ([][]byte, error) {
-	replies, errs := make([][]byte, len(packets)), make(chan error, len(packets))
+	replies := make([][]byte, len(packets))
+	errs := make(chan error, len(packets))
 	slots := make(chan struct{}, malformedWindow)
 	for i := range packets {
 		slots <- struct{}{}

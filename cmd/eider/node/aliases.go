@@ -45,7 +45,7 @@ var _ alias.Audiences = aliasView{}
 func (v aliasView) refreshTargets() *targets {
 	before := v.known.view
 	v.known.view = v.View // even if nothing has changed: it releases the memory of the previous view
-	if before == v.View || before != nil && before.Level() == v.Level() && v.SameAddressSources(before) {
+	if before == v.View || (before != nil && before.Level() == v.Level() && v.SameAddressSources(before)) {
 		return v.known
 	}
 	type use struct {
@@ -61,7 +61,8 @@ func (v aliasView) refreshTargets() *targets {
 			}
 		}
 	}
-	v.known.names, v.known.aliases = nil, nil
+	v.known.names = nil
+	v.known.aliases = nil
 	for u := range uses {
 		v.known.names = append(v.known.names, u.target)
 	}

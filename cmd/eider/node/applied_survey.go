@@ -40,7 +40,8 @@ func (s *appliedSurvey) hasApplied(ctx context.Context, index uint64) bool {
 	begin := time.Now()
 	s.mu.Lock()
 	isConfirmed := begin.Before(s.validUntil) && s.lowest >= index
-	isPaused, isUnreachable := begin.Before(s.pausedUntil), s.isUnreachable
+	isPaused := begin.Before(s.pausedUntil)
+	isUnreachable := s.isUnreachable
 	s.mu.Unlock()
 
 	switch {
@@ -68,7 +69,8 @@ func (s *appliedSurvey) hasApplied(ctx context.Context, index uint64) bool {
 // survey queries the nodes, and stores the result. isComplete is false if any is unreachable.
 func (s *appliedSurvey) survey(ctx context.Context) (lowest uint64, isComplete bool) {
 	nodes := s.nodes(ctx)
-	lowest, isComplete = math.MaxUint64, len(nodes) > 0
+	lowest = math.MaxUint64
+	isComplete = len(nodes) > 0
 	for i := range nodes {
 		if st := &nodes[i]; !st.Witness {
 			lowest = min(lowest, st.Applied)
@@ -80,7 +82,8 @@ func (s *appliedSurvey) survey(ctx context.Context) (lowest uint64, isComplete b
 	defer s.mu.Unlock()
 	s.isUnreachable = !isComplete
 	if isComplete {
-		s.lowest, s.validUntil = lowest, time.Now().Add(surveyValidity)
+		s.lowest = lowest
+		s.validUntil = time.Now().Add(surveyValidity)
 	}
 	return lowest, isComplete
 }

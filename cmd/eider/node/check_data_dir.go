@@ -85,14 +85,16 @@ func checkStore(dir string) (found datadir.StoreCheck, f datadir.Finding, err er
 	facts, err := store.Inspect(filepath.Join(dir, storeFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		f.OK, f.Says, f.Then = true, "missing",
-			"the next start creates an empty one and fills it from the log or other nodes; queries are refused until then"
+		f.OK = true
+		f.Says = "missing"
+		f.Then = "the next start creates an empty one and fills it from the log or other nodes; queries are refused until then"
 	case errors.Is(err, store.ErrLocked):
 		return found, f, datadir.ErrInUse
 	case datadir.ExplainReadError(err) != nil:
 		return found, f, datadir.ExplainReadError(err)
 	case errors.Is(err, store.ErrFormat):
-		f.Says, f.Then = err.Error(), "the next start fails with this error; run a release that supports the format"
+		f.Says = err.Error()
+		f.Then = "the next start fails with this error; run a release that supports the format"
 	case err != nil:
 		found.Damage = err
 	default:
@@ -113,12 +115,14 @@ func checkCleanStop(dir, raftDir string) datadir.Finding {
 	var then map[string]fileState
 	switch {
 	case err != nil:
-		f.Says, f.Then = "missing: the node was killed, or never ran here", "the next start verifies all files first"
+		f.Says = "missing: the node was killed, or never ran here"
+		f.Then = "the next start verifies all files first"
 	case json.Unmarshal(b, &then) != nil || !maps.EqualFunc(then, fileStates(dir, raftDir), fileState.matches):
-		f.Says, f.Then = "the files have changed since the node stopped", "the next start verifies all files first"
+		f.Says = "the files have changed since the node stopped"
+		f.Then = "the next start verifies all files first"
 	default:
-		f.Says, f.Then = "the node was stopped cleanly and its files are unchanged",
-			"the next start loads the store without a separate verification"
+		f.Says = "the node was stopped cleanly and its files are unchanged"
+		f.Then = "the next start loads the store without a separate verification"
 	}
 	return f
 }

@@ -66,7 +66,8 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 		c.DnstapDisconnected = !stats.Connected
 	}
 	if cc.certs.keys != nil {
-		c.Operators, c.OperatorsDue = map[string]time.Time{}, map[string]time.Time{}
+		c.Operators = map[string]time.Time{}
+		c.OperatorsDue = map[string]time.Time{}
 		for name, cert := range cc.certs.keys.Operators() {
 			if !cc.adviser.credentials.IsRevoked(tokens.CertificateOf(name, cert)) {
 				c.Operators[name], c.OperatorsDue[name] = cert.NotAfter, pki.RenewalDue(cert.NotBefore, cert.NotAfter)
@@ -76,10 +77,14 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 	if all, err := cc.adviser.credentials.List(); err == nil {
 		c.Tokens = monitor.ExpiringTokens(all, cc.clock.Time())
 	}
-	catalogs, pools, signing := cc.workers.catalogs.Stats(), cc.workers.checks.Stats(), cc.workers.signer.Stats()
+	catalogs := cc.workers.catalogs.Stats()
+	pools := cc.workers.checks.Stats()
+	signing := cc.workers.signer.Stats()
 	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes
-	c.PoolsInLastGroup, c.DisputedChecks = pools.Pools["last"], pools.Disputed
-	c.SignaturesExpire, c.WrongDS = signing.Overdue, signing.WrongDS
+	c.PoolsInLastGroup = pools.Pools["last"]
+	c.DisputedChecks = pools.Disputed
+	c.SignaturesExpire = signing.Overdue
+	c.WrongDS = signing.WrongDS
 	for reason, wait := range signing.Waits {
 		if reason != "caches" { // that wait ends automatically
 			c.RolloverWait = max(c.RolloverWait, wait.Seconds())

@@ -68,7 +68,8 @@ func (w *configWatch) check() {
 		w.difference.Store(&text)
 		return
 	}
-	active, id := w.reloader.activeConfig(), w.reloader.settings.Node.ID
+	active := w.reloader.activeConfig()
+	id := w.reloader.settings.Node.ID
 	next := newActiveConfig(active.file.Reloaded(file, id), active.node, active.stored)
 	var text []string
 	if keys := differenceKeys(config.Differences(active.config, next.config, id)); len(keys) > 0 {

@@ -17,7 +17,8 @@ import (
 // A new leader continues with the stored result, and stops when the DS record is correct.
 func TestWrongDSIsVerifiedUntilItEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		st, apex := storetest.Open(t), record.MustName("a.test.")
+		st := storetest.Open(t)
+		apex := record.MustName("a.test.")
 		st.LoadText("$ORIGIN a.test.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 		st.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.Level9}}})
 		var checks, writes atomic.Int32

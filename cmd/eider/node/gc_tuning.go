@@ -115,11 +115,13 @@ type gcTuner struct {
 // afterGC is called once after each collection.
 func (g *gcTuner) afterGC() {
 	metrics.Read(g.sample)
-	now, forced := time.Now(), g.sample[1].Value.Uint64()
+	now := time.Now()
+	forced := g.sample[1].Value.Uint64()
 	after := now.Sub(g.lastGC)
 	g.headroom, g.minPercent = nextHeadroom(g.headroom, after, hasUDPQueries.Load()),
 		nextMinPercent(g.minPercent, after, forced != g.forced)
-	g.lastGC, g.forced = now, forced
+	g.lastGC = now
+	g.forced = forced
 	// SetGCPercent stops all threads for some microseconds, so small changes are skipped.
 	if p := gcPercent(g.headroom, g.sample[0].Value.Uint64(), g.minPercent); 8*abs(p-g.percent) > g.percent {
 		g.percent = p
@@ -147,8 +149,10 @@ type allocationBurst struct{ total, bytes uint64 }
 
 // hasEnded is called after each interval, and reports whether a large burst has ended before it.
 func (b *allocationBurst) hasEnded(total, live uint64) bool {
-	added, burst := total-b.total, b.bytes
-	b.total, b.bytes = total, 0
+	added := total - b.total
+	burst := b.bytes
+	b.total = total
+	b.bytes = 0
 	if added > quietBytes {
 		b.bytes = burst + added
 	}

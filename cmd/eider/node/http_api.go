@@ -109,7 +109,8 @@ func (sr *statusReporter) powerDNSStats() map[string]uint64 {
 		}
 	}
 	out["udp-answers"], out["tcp-answers"] = out["udp-queries"], out["tcp-queries"]
-	sampled, sum := uint64(0), uint64(0)
+	sampled := uint64(0)
+	sum := uint64(0)
 	for i, count := range st.Latency {
 		sampled += count
 		sum += count << i * 3 / 4 // middle of the interval from half of that value to the value

@@ -93,7 +93,8 @@ type importLog struct {
 }
 
 func (t *importLog) record(l zoneload.Loaded) {
-	file, zone := slog.String("file", l.Source.Path), slog.Any("zone", l.Zone)
+	file := slog.String("file", l.Source.Path)
+	zone := slog.Any("zone", l.Zone)
 	switch {
 	case l.Err != nil && errors.Is(l.Err, context.Canceled):
 	case errors.Is(l.Err, zonefile.ErrInclude):
@@ -145,7 +146,7 @@ func (l *localInput) hasZone(apex record.Name) bool {
 // autoZone reports whether input lines create missing zones. If auto_zone is unset, they do on a
 // node that was started with a file of distributed-dns, whose users expect it.
 func (l *localInput) autoZone(c *config.Config) bool {
-	return c.AutoZone || !c.NoAutoZone && l.hasLegacyFile
+	return c.AutoZone || (!c.NoAutoZone && l.hasLegacyFile)
 }
 
 // waitForImport delays the lines on standard input until the zone files are loaded, at most by the

@@ -61,7 +61,8 @@ func TestHealthReportsJobsWhileConditionsHang(t *testing.T) {
 		}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			n, out := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)}), make(blockedWriter)
+			n := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)})
+			out := make(blockedWriter)
 			n.conditions.sampler.Compute = func() monitor.Conditions { <-out; return monitor.Conditions{} }
 			isReported := func() bool {
 				st := monitor.ClusterStatus{Nodes: []monitor.NodeStatus{{ID: "0", Conditions: n.conditions.current()}}}

@@ -105,7 +105,7 @@ func (j *leaderJobs) deletedZonesOp(now time.Time) (op record.Op, due bool) {
 	have, _ := record.DecodeKeptBounds(view.Setting(record.SettingKept))
 	op = record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{want.Append(nil)}}
 	at, kept := view.KeptDue()
-	return op, have != want || kept && !now.Before(at)
+	return op, have != want || (kept && !now.Before(at))
 }
 
 // undoCheckInterval is the interval at which the leader checks for expired pending changes.

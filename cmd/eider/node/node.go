@@ -81,7 +81,8 @@ func Start(ctx context.Context, s Settings) (*Node, error) {
 // the process has to restart, with another error if systemd has to start it again, or with the error of
 // an invalid file if Strict is set. Call it once, then Stop.
 func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
-	imported, importEnded := make(chan error, 1), make(chan struct{})
+	imported := make(chan error, 1)
+	importEnded := make(chan struct{})
 	go func() {
 		defer close(importEnded)
 		imported <- n.input.importZones(ctx)

@@ -189,7 +189,8 @@ func (d *dataFiles) storeOptions() store.Options {
 		if last != nil {
 			next = *last
 		}
-		rules, viewsVersion := d.access.At(v), v.Setting(record.SettingViews)
+		rules := d.access.At(v)
+		viewsVersion := v.Setting(record.SettingViews)
 		hasGuards := last != nil && rules == lastRules && v.Catalogs() == lastCatalogs
 		hasGuards = hasGuards && (v.Settings() == lastSettings || last.guards.MatchesSettings(v))
 		lastSettings = v.Settings()

@@ -157,7 +157,7 @@ func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
 func (g *poolGuard) noteRestoredZones(view *store.View, changes []record.Change, results []record.Result) []record.Result {
 	for i := range results {
 		for _, op := range changes[i].Ops {
-			if op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn || results[i].Status != record.OK {
+			if (op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn) || results[i].Status != record.OK {
 				continue
 			}
 			if zone, ok := view.FindZone(op.Owner); ok {

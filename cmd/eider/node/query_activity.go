@@ -52,7 +52,8 @@ func (w *queryActivity) update(answers uint64) (changed bool) {
 	switch {
 	case !few:
 		w.quiet = 0
-		changed, w.active = !w.active, true
+		changed = !w.active
+		w.active = true
 	case w.active:
 		w.quiet++
 		changed = w.quiet >= quietSeconds

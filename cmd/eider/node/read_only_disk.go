@@ -69,7 +69,8 @@ func backUpStoreFile(path string, header backup.Header, w io.Writer) (backup.Hea
 	if err != nil {
 		return header, err
 	}
-	header.ClusterID, header.Made = datadir.Token(st.Cluster()).String(), time.Now().UTC()
+	header.ClusterID = datadir.Token(st.Cluster()).String()
+	header.Made = time.Now().UTC()
 	header, err = backup.Write(st, header, w)
 	return header, errors.Join(err, st.Close())
 }
@@ -82,7 +83,8 @@ func (d *dataFiles) watchReadOnlyMount(ctx context.Context) <-chan error {
 	if !d.isReadOnly() || os.Getenv(systemdSocket) == "" {
 		return nil
 	}
-	own, outdated := &d.settings.Node, make(chan error, 1)
+	own := &d.settings.Node
+	outdated := make(chan error, 1)
 	// A mount that is read-only on purpose must not cause an exit after each start.
 	dir := d.inspection.ReadOnly
 	if !slices.Contains(fileSystemOptions(dir), "ro") {

@@ -40,7 +40,8 @@ func (r reencryption) lead(term context.Context) {
 		job.Step()
 		applied := r.proposer.get().Applied()
 		r.followRecord(term)
-		current, start := r.secret.Choice().Current, time.Now()
+		current := r.secret.Choice().Current
+		start := time.Now()
 		changes, lacksSecret := r.secret.PlanReencryption()
 		rest := min(time.Since(start)*reencryptionRest, maxReencryptionRest)
 		if len(changes) > 0 {

@@ -98,7 +98,8 @@ func (r *reloader) nextConfig(done *client.Reloaded) (*activeConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	old, id := r.activeConfig(), r.settings.Node.ID
+	old := r.activeConfig()
+	id := r.settings.Node.ID
 	next := newActiveConfig(old.file.Reloaded(file, id), old.node, old.stored)
 	for _, d := range config.Differences(next.file, file, id) {
 		done.Waits = append(done.Waits, client.KeyChange(d))
@@ -121,7 +122,7 @@ func (r *reloader) openChangedFiles(next *activeConfig) (use []func(), err error
 		{c.queryCert != nil, "query_cert_file", from.QueryCert, from.QueryKey, to.QueryCert, to.QueryKey, c.queryCert.PrepareSwitch},
 		{c.httpCert != nil, "http_cert_file", from.HTTPCert, from.HTTPKey, to.HTTPCert, to.HTTPKey, c.httpCert.PrepareSwitch},
 	} {
-		if !pair.there || pair.oldCert == pair.newCert && pair.oldKey == pair.newKey {
+		if !pair.there || (pair.oldCert == pair.newCert && pair.oldKey == pair.newKey) {
 			continue
 		}
 		f, err := pair.next(pair.newCert, pair.newKey)
@@ -187,7 +188,8 @@ func (n *Node) apply(next *activeConfig) {
 
 // nameserverOptions returns the options of the query server that can change at run time.
 func nameserverOptions(c *activeConfig) nameserver.Options {
-	limits, acl := &c.config.Limits, &c.config.QueryACL
+	limits := &c.config.Limits
+	acl := &c.config.QueryACL
 	if c.node.Witness {
 		limits = &config.Limits{TCPConnections: 1, TCPPerClient: 1} // saves the table of the rate limiter
 	}

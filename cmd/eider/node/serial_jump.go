@@ -54,14 +54,15 @@ func (l *serialJump) nextChanges() (changes []record.Change, mark string) {
 		return nil, mark
 	}
 	if mark != l.current {
-		l.current, l.lastZone = mark, ""
+		l.current = mark
+		l.lastZone = ""
 	}
 	for zone := range view.ZonesAfter(l.lastZone) {
 		if view.ZoneSetting(zone.Apex, record.ZoneLeap) == nil {
 			continue
 		}
 		soa := view.Get(zone.ID, zone.Apex.Key(), record.TypeSOA)
-		if soa == nil || soa.SigCount() > 0 && view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil {
+		if soa == nil || (soa.SigCount() > 0 && view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil) {
 			continue
 		}
 		changes = append(changes, record.Change{Ops: []record.Op{{Kind: record.OpTouch, Owner: zone.Apex}}})

@@ -87,11 +87,13 @@ func medianClockOffset(nodes []monitor.NodeStatus, own string, asked time.Time) 
 	for i := range nodes {
 		switch st := &nodes[i]; {
 		case st.ID == own:
-			all, compared = append(all, 0), !st.ClusterClock.IsZero()
+			all = append(all, 0)
+			compared = !st.ClusterClock.IsZero()
 		case st.Role != monitor.RoleUnreachable && !st.Clock.IsZero():
 			all = append(all, st.Clock.Sub(asked))
 			if !st.ClusterClock.IsZero() {
-				ahead, ok = st.ClusterClock.Sub(asked), true
+				ahead = st.ClusterClock.Sub(asked)
+				ok = true
 			}
 		}
 	}

@@ -12,7 +12,8 @@ func TestClockOfMost(t *testing.T) {
 	node := func(id string, off, reckons time.Duration) monitor.NodeStatus {
 		return monitor.NodeStatus{ID: id, Role: "follower", Clock: now.Add(off), ClusterClock: now.Add(reckons)}
 	}
-	away, fresh := monitor.NodeStatus{ID: "c", Role: monitor.RoleUnreachable}, monitor.NodeStatus{ID: "a", Role: "leader", Clock: now}
+	away := monitor.NodeStatus{ID: "c", Role: monitor.RoleUnreachable}
+	fresh := monitor.NodeStatus{ID: "a", Role: "leader", Clock: now}
 	for _, tt := range []struct {
 		rule  string
 		nodes []monitor.NodeStatus // as seen by node a
@@ -44,7 +45,7 @@ func TestClockOfMost(t *testing.T) {
 			0, false,
 		},
 	} {
-		if got, ok := medianClockOffset(tt.nodes, "a", now); ok != tt.ok || ok && got != tt.want {
+		if got, ok := medianClockOffset(tt.nodes, "a", now); ok != tt.ok || (ok && got != tt.want) {
 			t.Errorf("%s: %v, %t, want %v, %t", tt.rule, got, ok, tt.want, tt.ok)
 		}
 	}

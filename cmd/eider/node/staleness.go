@@ -60,7 +60,7 @@ func (w *stalenessMonitor) update() {
 	if c := w.proposer.get(); c != nil {
 		c.SetStaleLimit(s.Limit)
 	}
-	w.exceeded.Store(s.Limit > 0 && age >= s.Limit || s.Expire && w.hasExpiredZone(age))
+	w.exceeded.Store((s.Limit > 0 && age >= s.Limit) || (s.Expire && w.hasExpiredZone(age)))
 }
 
 // age returns the time since this node was last up to date, or 0 if it has no data.

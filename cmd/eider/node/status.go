@@ -29,7 +29,8 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 		st = monitor.StatusOf(c.Status())
 		st.Rekey = c.Rekey()
 	}
-	st.Clock, st.Witness = time.Now(), sr.settings.Node.Witness
+	st.Clock = time.Now()
+	st.Witness = sr.settings.Node.Witness
 	st.OperatorAddr = sr.settings.Node.OperatorLoc
 	choice := sr.secret.Choice()
 	st.SecretID, st.SecretFiles, st.PreviousSecrets = sr.secret.Fingerprint(), sr.secret.FileIDs(), choice.Previous
@@ -40,7 +41,8 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 	durable := sr.store.Durable()
 	st.Applied, st.Checkpointed = sr.store.Applied(), durable.Applied()
 	if !sr.proposer.isServing() {
-		st.Applied, st.Checkpointed = 0, 0
+		st.Applied = 0
+		st.Checkpointed = 0
 	}
 	if since := sr.answeringSince.Load(); since != nil {
 		st.AnsweringSince, st.DynDNS = *since, sr.certs.certifiedURL(sr.settings.Node.DynDNSLoc)
@@ -60,7 +62,8 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 	}
 	if sr.workers.reverse != nil {
 		failures := sr.workers.reverse.Stats().Failures
-		st.ReverseErrors, st.ReverseFailed = failures[:min(len(failures), maxReverseErrors)], len(failures)
+		st.ReverseErrors = failures[:min(len(failures), maxReverseErrors)]
+		st.ReverseFailed = len(failures)
 	}
 	if sr.workers.alerts != nil {
 		st.Alerts = sr.workers.alerts.Status()

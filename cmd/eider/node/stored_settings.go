@@ -91,7 +91,8 @@ func (f *settingsFollower) refresh() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for again := f.isRunning; again; again = f.isBehind() {
-		view, old := f.view(), f.active()
+		view := f.view()
+		old := f.active()
 		version := string(view.Setting(record.SettingConfigs))
 		view.Close()
 		if next := old.at(f.view); next != old {

@@ -41,7 +41,8 @@ func (s *systemdNotifier) startStatus() (ended func()) {
 		for last := ""; ; {
 			if now := s.readinessText(); now != last {
 				s.notify(ready + "STATUS=" + now)
-				ready, last = "", now
+				ready = ""
+				last = now
 			}
 			if !tick.Wait(ctx) {
 				return

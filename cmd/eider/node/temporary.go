@@ -30,10 +30,13 @@ func StartTemporary(ctx context.Context, secretFile, version string) (*Temporary
 	}
 	conf := config.Default()
 	conf.Cluster = "temporary-" + strings.ToLower(rand.Text()) // other users cannot guess its ID, which the Raft port requires
-	conf.SecretFile, conf.Limits.TuneThreads = secretFile, false
+	conf.SecretFile = secretFile
+	conf.Limits.TuneThreads = false
 	self := &conf.Nodes[0]
-	self.RaftLoc, self.QueryLoc = "127.0.0.1:0", nil
-	self.DataDir, self.AdminLoc = dir, filepath.Join(dir, config.AdminSocketName)
+	self.RaftLoc = "127.0.0.1:0"
+	self.QueryLoc = nil
+	self.DataDir = dir
+	self.AdminLoc = filepath.Join(dir, config.AdminSocketName)
 	n := newNode(&Settings{Config: conf, Node: *self, Version: version, Log: slog.New(slog.DiscardHandler), offline: true})
 	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))

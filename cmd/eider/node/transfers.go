@@ -142,7 +142,7 @@ func (n *Node) newNotifies() *notify.Sender {
 // after the repair of this node, since the serial stays the same.
 func (n *Node) withholdsZone(zone uint32) bool {
 	c := n.proposer.get()
-	return n.dns.IsZoneExpired(zone) || c != nil && c.DiffersFromMajority()
+	return n.dns.IsZoneExpired(zone) || (c != nil && c.DiffersFromMajority())
 }
 
 // countSecondaries implements catalog.Options.Secondaries.

@@ -51,7 +51,8 @@ func readOnlySize(path string) uint64 {
 // The limit is necessary because emulations of Linux may not report these copies.
 func unmodifiedMappings(smaps, file string, size uint64) (ranges [][2]uintptr) {
 	var from, to, offset uint64
-	matches, modified := false, false
+	matches := false
+	modified := false
 	for line := range strings.Lines(smaps) {
 		switch f := strings.Fields(line); {
 		case len(f) < 2:

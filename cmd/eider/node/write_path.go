@@ -65,7 +65,8 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 
 // watchWarnings is called before changes are applied. The function that it returns reports what they have caused.
 func (w *writePath) watchWarnings(ctx context.Context, to destination, changes []record.Change) func([]record.Result) []record.Result {
-	watch, advise := diagnose.WatchChanges(ctx, to.view(), changes), w.adviser.watchWarnings(ctx, to, changes)
+	watch := diagnose.WatchChanges(ctx, to.view(), changes)
+	advise := w.adviser.watchWarnings(ctx, to, changes)
 	return func(results []record.Result) []record.Result {
 		view := to.view()
 		defer view.Close()
@@ -123,7 +124,8 @@ func proposeChecked(check func(*record.Change) error, changes []record.Change, p
 		if r, bad := refused[i]; bad {
 			out = append(out, r)
 		} else if len(results) > 0 {
-			out, results = append(out, results[0]), results[1:]
+			out = append(out, results[0])
+			results = results[1:]
 		} else {
 			break // the remaining changes have no result
 		}

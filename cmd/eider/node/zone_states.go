@@ -21,7 +21,8 @@ const secondariesTimeout = time.Second
 func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, zones []record.Zone) []monitor.ZoneStates {
 	ctx, cancel := context.WithTimeout(ctx, secondariesTimeout)
 	defer cancel()
-	secondaries, pools := sr.workers.notifies.Summarize(ctx, zones), map[record.Name]string{}
+	secondaries := sr.workers.notifies.Summarize(ctx, zones)
+	pools := map[record.Name]string{}
 	for _, p := range sr.workers.checks.PoolStates() {
 		switch apex := p.Zone.Lower(); {
 		case p.IsDown || pools[apex] == "down":

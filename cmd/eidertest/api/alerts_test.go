@@ -73,7 +73,8 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 	}
 	wantOutput(c, "status", "not set up")
 
-	hook, refusing := receiver.url+"/hook/SECRET", receiver.url+"/refuse/SECRET"
+	hook := receiver.url + "/hook/SECRET"
+	refusing := receiver.url + "/refuse/SECRET"
 	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"), []APIStep{
 		{"add", "POST", "/eider/v1/alerts", `{"url":"` + hook + `"}`, 200, "index"},
 		{"invalid URL", "POST", "/eider/v1/alerts", `{"url":"mailto:a@b.test"}`, 422, "https://"},

@@ -298,7 +298,8 @@ func TestAPIConditionalWrites(t *testing.T) {
 	t.Parallel()
 	c, token := APICluster(t)
 	const path = "/api/v1/servers/localhost/zones/zone.test"
-	first, second := APIClient{T: t, Node: c.Nodes[0], Token: token}, APIClient{T: t, Node: c.Nodes[1], Token: token}
+	first := APIClient{T: t, Node: c.Nodes[0], Token: token}
+	second := APIClient{T: t, Node: c.Nodes[1], Token: token}
 	_, _, header := first.Do("GET", path, "")
 	body := `{"rrsets":[{"changetype":"REPLACE","name":"once.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.1"}]}]}`
 	if status, text, _ := first.Do("PATCH", path, body, "If-Match", header.Get("ETag")); status != http.StatusNoContent {
@@ -404,7 +405,8 @@ func TestAPIWaitForAll(t *testing.T) {
 	const path = "/api/v1/servers/localhost/zones/zone.test?wait=all"
 	var late atomic.Int64 // counts nodes that missed the 2 seconds that a change waits
 	step := func(client, i int, nodes []*eidertest.Node) (behind string) {
-		name, want := fmt.Sprintf("all%d.zone.test.", client), fmt.Sprintf("%q", fmt.Sprint(i))
+		name := fmt.Sprintf("all%d.zone.test.", client)
+		want := fmt.Sprintf("%q", fmt.Sprint(i))
 		status, text, header := APIClient{T: t, Node: nodes[client%len(nodes)], Token: token}.DoWithRetry("PATCH", path,
 			fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":%q,"type":"TXT","ttl":60,"records":[{"content":"\"%d\""}]}]}`, name, i))
 		if status != http.StatusNoContent {
@@ -435,7 +437,7 @@ func TestAPIWaitForAll(t *testing.T) {
 	c.Nodes[2].Kill()
 	shortest := time.Hour
 	const limit = 1500 * time.Millisecond
-	for i := 0; i < 5+*apiStepCount/100 || shortest > limit && i < 50; i++ {
+	for i := 0; i < 5+*apiStepCount/100 || (shortest > limit && i < 50); i++ {
 		start := time.Now() // an election or other tests may delay single changes
 		if behind := step(i%2, *apiStepCount+i, c.Nodes[:2]); !strings.Contains(behind, "2") {
 			t.Errorf("node 2 is dead, but Eider-Behind is %q", behind)

@@ -70,8 +70,8 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 			}
 			Must(t, json.Unmarshal([]byte(line), &entry))
 			found = found ||
-				strings.HasPrefix(entry.What, a.what) && entry.Outcome == a.outcome && entry.Who != "" &&
-					!strings.HasPrefix(entry.Who, "node ")
+				(strings.HasPrefix(entry.What, a.what) && entry.Outcome == a.outcome && entry.Who != "" &&
+					!strings.HasPrefix(entry.Who, "node "))
 		}
 		if !found {
 			t.Errorf("no entry %q with outcome %s and an actor in\n%s", a.what, a.outcome, b)

@@ -140,7 +140,7 @@ func TestIXFRListsNoClosedData(t *testing.T) {
 		for _, network := range []string{"udp", "tcp"} {
 			got := ixfr(network, zone, serial)
 			if strings.Contains(got, closedHost) || strings.Contains(got, closedAddress) ||
-				network == "tcp" && !strings.Contains(got, "xxx") {
+				(network == "tcp" && !strings.Contains(got, "xxx")) {
 				t.Errorf("%s over %s: %s", zone, network, got)
 			}
 		}

@@ -179,7 +179,8 @@ func TestCallerWithoutANameIsNoOperator(t *testing.T) {
 	node := client.New(c.Nodes[0].Socket)
 	defer node.Close()
 	for i, name := range []string{"alice", ""} {
-		secret, isValid := tokens.New(), name != ""
+		secret := tokens.New()
+		isValid := name != ""
 		hash := sha256.Sum256(append([]byte("eider token\x00"), secret[:]...))
 		value, _ := json.Marshal(map[string]any{
 			"name": name, "role": "admin", "hash": hash[:], "invite": hash[:], "until": "2200-01-01T00:00:00Z",

@@ -62,7 +62,8 @@ func dynDNSWithoutHost(t *testing.T, addr, token, query string) string {
 func TestDynDNS(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	node, auditFile := c.Nodes[0], filepath.Join(c.Dir, "audit.log")
+	node := c.Nodes[0]
+	auditFile := filepath.Join(c.Dir, "audit.log")
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
 	addr := fmt.Sprint("127.0.0.1:", ports[0])
@@ -101,7 +102,8 @@ func TestDynDNS(t *testing.T) {
 		t.Errorf("HTTP/1.0 without Host: %s", got)
 	}
 
-	soa, listed := node.Data("zone.test.", dns.TypeSOA), Run(t, c, "record", "list", home)
+	soa := node.Data("zone.test.", dns.TypeSOA)
+	listed := Run(t, c, "record", "list", home)
 	if !strings.Contains(listed, "token:home.zone.test") {
 		t.Errorf("the records have no owner: %s", listed)
 	}

@@ -47,7 +47,8 @@ func TestRulesRevealNoHistoryOfAFormerZone(t *testing.T) {
 func TestRulesCoverLowerSerialsOfANewZone(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
-	c, primary := StartCluster(t, 1, nil), StartCluster(t, 1, nil)
+	c := StartCluster(t, 1, nil)
+	primary := StartCluster(t, 1, nil)
 	RunLines(t, primary, "zone create a.test notify=off", "acl add --zone a.test --prefix 127.0.0.0/8 --allow transfer",
 		"record add copied.a.test A 192.0.2.1")
 	token := APIToken(t, c, "holder", "rules")

@@ -154,7 +154,8 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 			})
 		}
 		conf := trusting(t, c.pebble.Root) // kdig 3.2 cannot check certificates over QUIC
-		conf.ServerName, conf.NextProtos = sharedName, []string{"doq"}
+		conf.ServerName = sharedName
+		conf.NextProtos = []string{"doq"}
 		Must(t, eidertest.Until("a valid certificate over QUIC", func() bool {
 			conn, err := quic.DialAddr(t.Context(), publicHost(node)+":853", conf, nil)
 			return err == nil && conn.CloseWithError(0, "") == nil

@@ -43,7 +43,8 @@ func TestRacedHTTPSListener(t *testing.T) {
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
-	port, token := strconv.Itoa(ports[0]), APIToken(t, c, "robot", "admin")
+	port := strconv.Itoa(ports[0])
+	token := APIToken(t, c, "robot", "admin")
 	base := "https://127.0.0.1:" + port
 	conf := trusting(t, filepath.Join(c.Dir, "tls/ca.pem"))
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true}}

@@ -206,8 +206,10 @@ func (d *zoneInterfaces) testDryRun(t *testing.T) {
 		if strings.Contains(tt.path, "?") {
 			separator = "&"
 		}
-		predicted, applied := d.change(t, tt.path+separator+"dry_run=1", tt.body), d.change(t, tt.path, tt.body)
-		a, b := fmt.Sprintf("%+v", predicted), fmt.Sprintf("%+v", applied)
+		predicted := d.change(t, tt.path+separator+"dry_run=1", tt.body)
+		applied := d.change(t, tt.path, tt.body)
+		a := fmt.Sprintf("%+v", predicted)
+		b := fmt.Sprintf("%+v", applied)
 		if a != b || len(applied.Diff) != 1 || len(applied.Diff[0].Changes) < 3 {
 			t.Errorf("%s: the dry run predicted\n%s\nbut the change was\n%s", tt.path, a, b)
 		}

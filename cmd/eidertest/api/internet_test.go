@@ -51,7 +51,8 @@ func TestWrongPasswordsDoNotLockOutAKnownBrowser(t *testing.T) {
 func TestRouterReadsOnlyItsName(t *testing.T) {
 	t.Parallel()
 	conf := refusingResolver(t)
-	conf["secret_file"], conf["external_url"] = "secret.key", "https://dns.zone.test"
+	conf["secret_file"] = "secret.key"
+	conf["external_url"] = "https://dns.zone.test"
 	c := StartCluster(t, 1, conf)
 	n := c.Nodes[0]
 	Run(t, c, "key", "init-secret")

@@ -44,7 +44,8 @@ func TestLongLeaderWithoutUplinkHandsOver(t *testing.T) {
 				return
 			}
 			all := NewHosts(t, 4)
-			hosts, primary := all[:3], all[3]
+			hosts := all[:3]
+			primary := all[3]
 			InitHosts(t, all[3:], "192.0.2.4")
 			InitHosts(t, hosts, "192.0.2.1", "192.0.2.2", "192.0.2.3")
 			for _, h := range hosts {

@@ -71,8 +71,11 @@ func TestMeasureLeaseRenewals(t *testing.T) {
 		Must(t, sendWithKey(node, "dhcp", m))
 	}
 	RequireSameStores(t, c)
-	soa, loaded := node.Data("zone.test.", dns.TypeSOA), figures("process_resident_memory_bytes")
-	cpu, entries, start := figures("process_cpu_seconds_total"), figures("eider_applied_index"), time.Now()
+	soa := node.Data("zone.test.", dns.TypeSOA)
+	loaded := figures("process_resident_memory_bytes")
+	cpu := figures("process_cpu_seconds_total")
+	entries := figures("eider_applied_index")
+	start := time.Now()
 	for host := range *leasedRecords {
 		renew(host)
 	}

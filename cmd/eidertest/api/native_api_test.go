@@ -415,9 +415,11 @@ func (o *nativeAPI) imports(t *testing.T) {
 		if !preview.DryRun || applied.DryRun || preview.Whole != tt.whole || applied.Whole != tt.whole {
 			t.Errorf("%s: dry run has whole=%+v", tt.name, preview.Whole)
 		}
-		removed, added := 0, 0
+		removed := 0
+		added := 0
 		for _, d := range preview.Diff {
-			removed, added = removed+d.Removed, added+d.Added
+			removed = removed + d.Removed
+			added = added + d.Added
 		}
 		if removed != tt.removed || added != tt.added {
 			t.Errorf("%s: -%d +%d, want -%d +%d", tt.name, removed, added, tt.removed, tt.added)

@@ -50,7 +50,8 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	RunLines(t, c, "certificate init", "certificate operator alice")
 	Must(t, c.StartAll())
 	waitCertificatesInUse(t, c, 3)
-	admin, stolen := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "admin", "admin")}, c.Nodes[2]
+	admin := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "admin", "admin")}
+	stolen := c.Nodes[2]
 	const path = "/eider/v1/node-certificates"
 	for body, want := range map[string]int{
 		`{"node":"2"}`: http.StatusConflict, `{"node":"7"}`: http.StatusNotFound, `{"node":"2","serial":"0"}`: http.StatusNotFound,

@@ -60,7 +60,8 @@ func failNodeUnderClients(t *testing.T, index int, fault string) {
 	}))
 	c.waitResolved(c.Nodes) // the resolver now has all nodes in its cache
 
-	victim, survivors := c.Nodes[index], slices.Delete(slices.Clone(c.Nodes), index, index+1)
+	victim := c.Nodes[index]
+	survivors := slices.Delete(slices.Clone(c.Nodes), index, index+1)
 	begin := time.Now()
 	if fault == "killed" {
 		victim.Kill()
@@ -103,7 +104,8 @@ func startClusterWithResolver(t *testing.T) *acmeCluster {
 		ip link add eth0 type veth peer name peer0; ip address add %s/24 dev eth0; ip link set eth0 up
 		echo nameserver 127.0.0.1 > resolv.conf; mount --bind resolv.conf /etc/resolv.conf`, routerAddress)
 
-	create, stubs := "zone create example.com", ""
+	create := "zone create example.com"
+	stubs := ""
 	for _, node := range c.Nodes {
 		node.Query = publicHost(node) + ":53"
 		Must(t, node.Own(map[string]any{"query_loc": node.Query}))

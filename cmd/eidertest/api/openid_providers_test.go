@@ -42,7 +42,8 @@ func TestOpenIDProviders(t *testing.T) {
 		t.Fatalf("%d providers in the manual, %d with recorded claims", len(blocks), len(files))
 	}
 	for _, block := range blocks {
-		name, text := block[1], block[2]
+		name := block[1]
+		text := block[2]
 		b, err := os.ReadFile("testdata/openid/" + name + ".json")
 		Must(t, err)
 		var claims recordedClaims

@@ -125,7 +125,8 @@ func TestOpenIDSignIn(t *testing.T) {
 			t.Errorf("callback without a pending sign-in redirects to %s", finalURL)
 		}
 	}
-	v, callback := newRedirectClient(t), ""
+	v := newRedirectClient(t)
+	callback := ""
 	v.CheckRedirect = func(r *http.Request, _ []*http.Request) error {
 		if strings.HasSuffix(r.URL.Path, "/back") {
 			callback = r.URL.RequestURI()

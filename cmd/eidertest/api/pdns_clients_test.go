@@ -91,7 +91,7 @@ func (s retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		elapsed := time.Since(start)
 		unknown := err == nil && res.StatusCode == http.StatusGatewayTimeout && req.Method != http.MethodPost &&
 			req.Method != http.MethodDelete
-		if err != nil || !unknown && (res.StatusCode != http.StatusServiceUnavailable || elapsed < 4*time.Second) {
+		if err != nil || (!unknown && (res.StatusCode != http.StatusServiceUnavailable || elapsed < 4*time.Second)) {
 			return res, err
 		}
 		s.Logf("%s %s: no leader for %v", req.Method, req.URL.Path, elapsed)

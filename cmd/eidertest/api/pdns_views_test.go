@@ -399,7 +399,9 @@ func TestVariantConcurrentChanges(t *testing.T) {
 	var wg sync.WaitGroup
 	want := 0
 	for i := range 30 {
-		name, rrtype, data := fmt.Sprintf("h%d.zone.test.", i), "A", "10.0.0.1"
+		name := fmt.Sprintf("h%d.zone.test.", i)
+		rrtype := "A"
+		data := "10.0.0.1"
 		if i%5 == 0 {
 			name, rrtype, data = "many.zone.test.", fmt.Sprintf("TYPE%d", 65300+i), `\# 1 00`
 		}

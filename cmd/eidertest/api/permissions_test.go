@@ -90,7 +90,7 @@ func TestRoutePermissions(t *testing.T) {
 	for _, pattern := range slices.Sorted(maps.Keys(routes)) {
 		for _, method := range slices.Sorted(maps.Keys(routes[pattern])) {
 			method = strings.ToUpper(method)
-			if pattern == "/eider/v1/session" && method != "GET" || pattern == "/eider/v1/watch" {
+			if (pattern == "/eider/v1/session" && method != "GET") || pattern == "/eider/v1/watch" {
 				continue // these change the session or never finish
 			}
 			q := query[pattern]
@@ -131,7 +131,7 @@ func TestRoutePermissions(t *testing.T) {
 				hidden, hiddenBody := request(client.do, secretWord+".test")
 				absent, absentBody := request(client.do, "nowhere.test")
 				normalized := strings.ReplaceAll(hiddenBody, secretWord+".test", "nowhere.test")
-				if hidden != absent || normalized != absentBody && strings.Contains(pattern, "{zone}") {
+				if hidden != absent || (normalized != absentBody && strings.Contains(pattern, "{zone}")) {
 					t.Errorf("%s %s, %s: hidden zone: %d %s\nmissing zone: %d %s",
 						method, pattern, client.name, hidden, hiddenBody, absent, absentBody)
 				}
@@ -141,7 +141,8 @@ func TestRoutePermissions(t *testing.T) {
 			lines = append(lines, strings.Join(append(row, fmt.Sprint("nobody=", status)), " "))
 		}
 	}
-	got, file := strings.Join(lines, "\n")+"\n", filepath.Join("testdata", "who-may.txt")
+	got := strings.Join(lines, "\n") + "\n"
+	file := filepath.Join("testdata", "who-may.txt")
 	if os.Getenv("UPDATE") != "" {
 		Must(t, os.WriteFile(file, []byte(got), 0o644))
 	}

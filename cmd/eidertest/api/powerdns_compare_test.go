@@ -44,7 +44,9 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	Must(t, err)
-	rule, zone, cases := "", "", 0
+	rule := ""
+	zone := ""
+	cases := 0
 	lines := strings.Split(string(text), "\n")
 	for i := 0; i < len(lines); i++ {
 		line, position := lines[i], fmt.Sprintf("%s:%d", path, i+1)
@@ -55,7 +57,8 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 		case strings.TrimSpace(line) == "" || line[0] == '#':
 		case strings.HasPrefix(line, "== "):
 			cases++
-			rule, zone = line[3:], fmt.Sprintf("c%d.test.", cases)
+			rule = line[3:]
+			zone = fmt.Sprintf("c%d.test.", cases)
 			list = append(list, comparedRequest{
 				position: position, rule: rule, zone: zone, method: "POST", path: "/zones?rrsets=false",
 				body: `{"name":"` + zone + `","kind":"Native","nameservers":["ns1.example.net."]}`,
@@ -105,7 +108,9 @@ type comparedServer struct {
 }
 
 func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error) {
-	url, key, id := s.url, s.key, s.id
+	url := s.url
+	key := s.key
+	id := s.id
 	path := "/api/v1/servers/localhost" + r.path
 	if strings.HasPrefix(r.path, "/api") {
 		path = r.path
@@ -283,7 +288,8 @@ func compareWithPowerDNS(t *testing.T, backend, options, table string) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	token := APIToken(t, c, "robot", "admin")
-	theirs, ours := comparedServer{pdnsURL, others.APIKey, new(string)}, comparedServer{"http://" + c.Nodes[0].HTTP, token, new(string)}
+	theirs := comparedServer{pdnsURL, others.APIKey, new(string)}
+	ours := comparedServer{"http://" + c.Nodes[0].HTTP, token, new(string)}
 	for _, r := range readComparedRequests(t, table) {
 		want, err := theirs.send(&r)
 		Must(t, err)

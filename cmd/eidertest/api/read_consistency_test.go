@@ -14,7 +14,8 @@ func TestReadConsistencyLevels(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"timeouts": map[string]any{"propose": "20s"}})
 	leader := LeaderIndex(t, c)
-	old, next := c.Nodes[leader], c.Nodes[(leader+1)%3]
+	old := c.Nodes[leader]
+	next := c.Nodes[(leader+1)%3]
 	index := changeIndex(t, WantLine(t, old, "ADD: a.zone.test A 192.0.2.1", "OK"))
 	for _, node := range c.Nodes {
 		out, err := c.Run("record", "list", "--socket", node.Socket, "--index", index, "--show-index", "a.zone.test")

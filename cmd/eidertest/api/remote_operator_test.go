@@ -197,7 +197,7 @@ func checkMetricsRequireToken(t *testing.T, c *eidertest.Cluster, token string) 
 		body, err := io.ReadAll(r.Body)
 		Must(t, err)
 		r.Body.Close()
-		if r.StatusCode != tt.want || tt.want == 401 && strings.Contains(string(body), "eider_dns") {
+		if r.StatusCode != tt.want || (tt.want == 401 && strings.Contains(string(body), "eider_dns")) {
 			t.Errorf("%s with %q: %s", tt.path, tt.token, r.Status)
 		}
 	}
@@ -258,7 +258,8 @@ func TestConsoleReportsUnfinishedLines(t *testing.T) {
 		"ADD: e.zone.test A 192.0.2.999\n":      {1, ""},
 	} {
 		cmd := exec.Command(c.Bin, "console", "-c", c.Config)
-		cmd.Dir, cmd.Stdin = c.Dir, strings.NewReader(in)
+		cmd.Dir = c.Dir
+		cmd.Stdin = strings.NewReader(in)
 		out, _ := cmd.CombinedOutput()
 		got := cmd.ProcessState.ExitCode()
 		if got != want.status || !strings.Contains(string(out), want.output) ||

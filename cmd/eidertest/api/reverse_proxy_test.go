@@ -87,14 +87,16 @@ func TestReverseProxyRecipes(t *testing.T) {
 	}
 	const proxy, office, stranger = "127.0.0.1", "127.0.0.9", "127.0.0.66"
 	c := StartCluster(t, 1, nil)
-	node, cert := c.Nodes[0], NewServerCertificate(t)
+	node := c.Nodes[0]
+	cert := NewServerCertificate(t)
 
 	addToken := func(name, prefix string) string {
 		token := regexp.MustCompile(`eider_[\w-]+`).FindString(Run(t, c, "token", "add", name, "--role", "rules"))
 		Run(t, c, "acl", "add", "--zone", "zone.test", "--token", name, "--prefix", prefix, "--allow", "update")
 		return token
 	}
-	officeToken, localToken := addToken("office", office), addToken("local", proxy)
+	officeToken := addToken("office", office)
+	localToken := addToken("local", proxy)
 
 	for name, start := range map[string]func(*testing.T, string, *eidertest.Node, *ServerCertificate){
 		"nginx": startNginx, "caddy": startCaddy,
@@ -102,7 +104,8 @@ func TestReverseProxyRecipes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ports, err := eidertest.FreePorts(1)
 			Must(t, err)
-			front, external := fmt.Sprintf("127.0.0.1:%d", ports[0]), fmt.Sprintf("https://dns.example.org:%d", ports[0])
+			front := fmt.Sprintf("127.0.0.1:%d", ports[0])
+			external := fmt.Sprintf("https://dns.example.org:%d", ports[0])
 			RunShell(t, c, strings.Replace(ManualBlock(t, "reverse proxy: settings"), "https://dns.example.org", external, 1))
 			start(t, front, node, cert)
 

@@ -41,7 +41,8 @@ func TestRevocationOnLaggingFollower(t *testing.T) {
 	}
 	remaining := APIToken(t, c, "remaining", "admin") // all nodes have applied it, and thus the users
 	leader := LeaderIndex(t, c)
-	lagging, other := (leader+1)%3, (leader+2)%3
+	lagging := (leader + 1) % 3
+	other := (leader + 2) % 3
 	network.Shut(leader, lagging)
 	network.Shut(other, lagging)
 	defer network.Heal()

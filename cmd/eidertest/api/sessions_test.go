@@ -57,7 +57,8 @@ func signInByLink(t *testing.T, c *eidertest.Cluster, node *eidertest.Node) *bro
 func TestSignOutEverywhere(t *testing.T) {
 	t.Parallel()
 	c := signInCluster(t)
-	one, other := signInByLink(t, c, c.Nodes[0]), signInByLink(t, c, c.Nodes[1])
+	one := signInByLink(t, c, c.Nodes[0])
+	other := signInByLink(t, c, c.Nodes[1])
 	stolen := maps.Clone(one.cookies)
 	if status, text := one.do(c.Nodes[0], "DELETE", "/eider/v1/session", ""); status != http.StatusNoContent || len(one.cookies) != 0 {
 		t.Fatalf("signing out: %d %s, left %v", status, text, one.cookies)
@@ -86,8 +87,10 @@ func TestSignOutEverywhere(t *testing.T) {
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	c := signInCluster(t)
-	admin, alice := signInNewUser(t, c, "root", "admin"), signInNewUser(t, c, "alice", "read")
-	all, aliceSessions := admin.waitSessions(c.Nodes[1], 2), alice.waitSessions(c.Nodes[2], 1)
+	admin := signInNewUser(t, c, "root", "admin")
+	alice := signInNewUser(t, c, "alice", "read")
+	all := admin.waitSessions(c.Nodes[1], 2)
+	aliceSessions := alice.waitSessions(c.Nodes[2], 1)
 	if aliceSessions[0].Who != "person alice" || !aliceSessions[0].Current {
 		t.Errorf("the sessions of alice: %+v", aliceSessions)
 	}

@@ -45,7 +45,8 @@ func (s *sharedZone) checkHistory(initial []string, systems []*zoneSystem) {
 	}
 	counts := map[string]int{}
 	for _, change := range s.changesOf(s.cluster.Nodes[0]) {
-		writer, network := string(change.OwnerID), 0
+		writer := string(change.OwnerID)
+		network := 0
 		if i := slices.IndexFunc(systems, func(z *zoneSystem) bool { return z.owner == writer }); i >= 0 {
 			network = systems[i].network
 		} else {

@@ -88,7 +88,8 @@ func (s *sharedZone) watchLeaseEnd(name string, earliest time.Time) {
 				case data != nil:
 					mu.Lock()
 					if !seen.IsZero() {
-						present, absent = append(present, seen), append(absent, time.Now())
+						present = append(present, seen)
+						absent = append(absent, time.Now())
 					}
 					mu.Unlock()
 					return

@@ -268,7 +268,8 @@ func (z *administeredZone) requireConverged(after string, wanted func(*zoneProgr
 			z.t.Logf("%s: %s: %v", after, z.programs[i].owner, err)
 		}
 	}
-	got, want := z.list(), slices.Clone(z.unowned)
+	got := z.list()
+	want := slices.Clone(z.unowned)
 	z.requireServed(after, got)
 	for _, p := range z.programs {
 		want = append(want, wanted(p)...)
@@ -285,7 +286,8 @@ func (z *administeredZone) requireConverged(after string, wanted func(*zoneProgr
 				r.TTL, r.Expires = 300, "" // Kea and the cluster choose them
 			}
 			if r.isMarker() && p.hasMarkers && markers < len(wanted(p)) {
-				want, markers = append(want, *r), markers+1
+				want = append(want, *r)
+				markers = markers + 1
 			}
 		}
 		if p.hasMarkers && markers < len(wanted(p)) {

@@ -83,12 +83,14 @@ func startZonePrograms(t *testing.T, c *eidertest.Cluster) (programs []*zoneProg
 		for _, rule := range rules {
 			Run(t, c, append([]string{"acl", "add", "--zone", "zone.test", "--" + kind, name}, strings.Fields(rule)...)...)
 		}
-		p.name, p.network = name, len(programs)+1
+		p.name = name
+		p.network = len(programs) + 1
 		programs = append(programs, &p)
 	}
 	const own = "--allow update --own"
 	add(zoneProgram{owner: "key:kea", isDHCP: true, hasMarkers: true, apply: keaProgram(t, c)}, own+" --expires 8d")
-	control, octo := APIToken(t, c, "control", "rules"), APIToken(t, c, "octo", "rules")
+	control := APIToken(t, c, "control", "rules")
+	octo := APIToken(t, c, "octo", "rules")
 	add(zoneProgram{owner: "token:control", apexType: "TXT", apply: dnscontrolProgram(t, control)}, own+" --shared")
 	add(zoneProgram{owner: "token:octo", apexType: "TXT", apply: octoDNSProgram(t, octo)}, own+" --shared")
 
@@ -97,9 +99,11 @@ func startZonePrograms(t *testing.T, c *eidertest.Cluster) (programs []*zoneProg
 		p := zoneProgram{hasMarkers: registry == "txt"}
 		var apexRule []string
 		if registry == "noop" { // the marker of the apex would be outside the zone
-			p.apexType, apexRule = "A", []string{own + " --shared --owner zone.test --type A,AAAA"}
+			p.apexType = "A"
+			apexRule = []string{own + " --shared --owner zone.test --type A,AAAA"}
 		}
-		token, key := APIToken(t, c, "api-"+registry, "rules"), "update-"+registry
+		token := APIToken(t, c, "api-"+registry, "rules")
+		key := "update-" + registry
 		p.owner, p.apply = "token:api-"+registry, externalDNSProgram(t, program, registry, func(node *eidertest.Node) []string {
 			return []string{"--provider=pdns", "--pdns-server=http://" + node.HTTP, "--pdns-api-key=" + token}
 		})
@@ -122,7 +126,8 @@ func externalDNSProgram(t *testing.T, program, registry string, provider func(*e
 	return func(node *eidertest.Node, want []listedRecord) error {
 		var list []*ExternalDNSEndpoint
 		for _, r := range want {
-			name, target := strings.TrimSuffix(r.Name, "."), strings.TrimSuffix(r.RData, ".")
+			name := strings.TrimSuffix(r.Name, ".")
+			target := strings.TrimSuffix(r.RData, ".")
 			list = append(list, &ExternalDNSEndpoint{DNSName: name, Targets: []string{target}, RecordType: r.Type, RecordTTL: r.TTL})
 		}
 		return apply(list, append(provider(node), "--registry="+registry)...)
@@ -156,7 +161,8 @@ func keaProgram(t *testing.T, c *eidertest.Cluster) programRun {
 }
 
 func dnscontrolProgram(t *testing.T, token string) programRun {
-	program, dir := optionalProgram(t, "dnscontrol"), t.TempDir()
+	program := optionalProgram(t, "dnscontrol")
+	dir := t.TempDir()
 	if program == "" {
 		return imitatedAPIProgram(t, token)
 	}
@@ -176,7 +182,8 @@ func dnscontrolProgram(t *testing.T, token string) programRun {
 }
 
 func octoDNSProgram(t *testing.T, token string) programRun {
-	program, dir := optionalProgram(t, "octodns-sync"), t.TempDir()
+	program := optionalProgram(t, "octodns-sync")
+	dir := t.TempDir()
 	if program == "" {
 		return imitatedAPIProgram(t, token)
 	}
@@ -204,7 +211,8 @@ zones:
 
 func imitatedAPIProgram(t *testing.T, token string) programRun {
 	return func(node *eidertest.Node, want []listedRecord) error {
-		client, contents := APIClient{T: t, Node: node, Token: token}, map[string]string{}
+		client := APIClient{T: t, Node: node, Token: token}
+		contents := map[string]string{}
 		if status, text, _ := client.Do("GET", OwnersZonePath, ""); status != http.StatusOK {
 			return errors.New(text)
 		}

@@ -291,7 +291,8 @@ func imitateKea(node *eidertest.Node, name, address string, add, checkConflicts 
 func (s *sharedZone) lego(network int) *zoneSystem {
 	obtain := func(node *eidertest.Node) error {
 		challenge := fmt.Sprintf("_acme-challenge.www.zone.test. 120 TXT %d", rand.Uint64())
-		present, cleanUp := new(dns.Msg).SetUpdate("zone.test."), new(dns.Msg).SetUpdate("zone.test.")
+		present := new(dns.Msg).SetUpdate("zone.test.")
+		cleanUp := new(dns.Msg).SetUpdate("zone.test.")
 		present.RemoveRRset(parseRecords(challenge))
 		present.Insert(parseRecords(challenge))
 		cleanUp.Remove(parseRecords(challenge))
@@ -328,7 +329,8 @@ func (s *sharedZone) lego(network int) *zoneSystem {
 
 // gitJob returns a job that synchronizes a directory with the initial zone file and further names.
 func (s *sharedZone) gitJob(network int) *zoneSystem {
-	z, dir := &zoneSystem{owner: "git", network: network}, s.t.TempDir()
+	z := &zoneSystem{owner: "git", network: network}
+	dir := s.t.TempDir()
 	apply := func(node *eidertest.Node, lines string) error {
 		if err := os.WriteFile(filepath.Join(dir, "zone.test.zone"), []byte(ZoneText+lines), 0o644); err != nil {
 			return err

@@ -198,7 +198,8 @@ func transferWithKey(node *eidertest.Node, apex, key string) (records []dns.RR, 
 		return nil, err
 	}
 	for part := range parts {
-		records, err = append(records, part.RR...), part.Error
+		records = append(records, part.RR...)
+		err = part.Error
 	}
 	return slices.DeleteFunc(records, func(rr dns.RR) bool {
 		return rr.Header().Rrtype == dns.TypeSOA || rr.Header().Rrtype == dns.TypeNS

@@ -95,7 +95,8 @@ func nextEvent(t *testing.T, events chan serverSentEvent, name string, lastID *s
 // gets a gap event if the journal is too short.
 func (o *nativeAPI) watches(t *testing.T) {
 	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"seen.test."}]}`, nil)
-	lastID, n := "", 0
+	lastID := ""
+	n := 0
 	step := func(zone string) {
 		n++
 		o.request(t, 200, "POST", "changes?wait=all",

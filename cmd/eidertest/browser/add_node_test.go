@@ -15,7 +15,8 @@ import (
 func TestLongAddNodeRecipe(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	b, dir := startBrowser(t), t.TempDir()
+	b := startBrowser(t)
+	dir := t.TempDir()
 	ports, err := eidertest.FreePorts(8)
 	must(t, err)
 	command := func(id, line string) *exec.Cmd {

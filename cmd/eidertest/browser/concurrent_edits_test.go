@@ -37,7 +37,8 @@ func TestLongRowsKeepTheirRecords(t *testing.T) {
 	t.Parallel()
 	b := startBrowser(t)
 	c, token := startCluster(t)
-	p, other := openSignedIn(t, b, c.Nodes[0], token), openSignedIn(t, b, c.Nodes[1], token)
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	other := openSignedIn(t, b, c.Nodes[1], token)
 	const home = "#/zones/zone.test."
 	other.open(home)
 	reset := func(name string) {
@@ -163,7 +164,8 @@ func TestLongConflictsCoverAttributes(t *testing.T) {
 	t.Parallel()
 	b := startBrowser(t)
 	c, token := startCluster(t)
-	p, other := openSignedIn(t, b, c.Nodes[0], token), openSignedIn(t, b, c.Nodes[1], token)
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	other := openSignedIn(t, b, c.Nodes[1], token)
 	const home = "#/zones/zone.test."
 	otherSets := func(field, text string) {
 		other.T = p.T

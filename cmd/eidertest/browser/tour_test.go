@@ -125,11 +125,13 @@ func (c *coverage) add(p *tab) {
 
 // hasRun reports whether the innermost range around an offset has run.
 func hasRun(functions []*profiler.FunctionCoverage, at int64) bool {
-	size, count := int64(1<<62), int64(0)
+	size := int64(1 << 62)
+	count := int64(0)
 	for _, f := range functions {
 		for _, r := range f.Ranges {
 			if r.StartOffset <= at && at < r.EndOffset && r.EndOffset-r.StartOffset <= size {
-				size, count = r.EndOffset-r.StartOffset, r.Count
+				size = r.EndOffset - r.StartOffset
+				count = r.Count
 			}
 		}
 	}

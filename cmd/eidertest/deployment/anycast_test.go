@@ -76,7 +76,8 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 func startUntilCleanup(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	var out strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	Must(t, eidertest.StartBound(cmd))
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)

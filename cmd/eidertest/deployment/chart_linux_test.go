@@ -28,7 +28,9 @@ func renderChart(t *testing.T, release, values string) (objects, helmError strin
 	cmd := exec.Command(chartTool(t, "helm"), "template", release, chartDir, "--namespace", "dns",
 		"--kube-version", "1.30.0", "--values", "-")
 	var out, problems bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(values), &out, &problems
+	cmd.Stdin = strings.NewReader(values)
+	cmd.Stdout = &out
+	cmd.Stderr = &problems
 	if err := cmd.Run(); err != nil {
 		return "", problems.String()
 	}
@@ -256,7 +258,8 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 	Must(t, err)
 	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
 		"--propagation", "private", "bash", path)
-	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(script)
+	cmd.Dir = t.TempDir()
+	cmd.Stdin = strings.NewReader(script)
 	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -329,7 +332,8 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	path, err := filepath.Abs("testdata/kubernetes/" + hostsScript)
 	Must(t, err)
 	cmd := exec.Command("unshare", append(namespaces, "bash", path)...)
-	cmd.Dir, cmd.Stdin = dir, strings.NewReader(script)
+	cmd.Dir = dir
+	cmd.Stdin = strings.NewReader(script)
 	cmd.Env = append(append(os.Environ(), "EIDER="+Binary), env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -72,7 +72,8 @@ func TestLongAPIServerUpgradeKeepsQuorum(t *testing.T) {
 	Must(t, err)
 	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation", "private",
 		"bash", path)
-	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(upgradeWithPodDown)
+	cmd.Dir = t.TempDir()
+	cmd.Stdin = strings.NewReader(upgradeWithPodDown)
 	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath, "EIDER="+Binary, "CONTROLLER="+controller)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -46,7 +46,8 @@ func (p clockPatch) step(pid string, offset time.Duration) {
 	defer memory.Close()
 	text := file.Section(".text")
 	parts := bytes.SplitAfter(p.code[text.Offset:][:text.Size], encodeEpoch(0))
-	end, epoch := int64(text.Addr), encodeEpoch(offset)
+	end := int64(text.Addr)
+	epoch := encodeEpoch(offset)
 	for _, part := range parts[:len(parts)-1] {
 		end += int64(len(part))
 		_, err := memory.WriteAt(epoch, end-int64(len(epoch)))

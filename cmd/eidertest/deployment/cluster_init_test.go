@@ -35,7 +35,8 @@ func TestManualInit(t *testing.T) {
 	Must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
 	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
 	cmd := exec.Command("bash", "-c", "set -eu\ntrap 'kill -9 $(jobs -p) 2>/dev/null' EXIT\n"+block)
-	cmd.Dir, cmd.WaitDelay = dir, 10*time.Second
+	cmd.Dir = dir
+	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

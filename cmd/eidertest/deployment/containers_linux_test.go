@@ -22,8 +22,13 @@ func TestLongManualContainers(t *testing.T) {
 	if len(blocks) != 7 {
 		t.Fatalf("docs/containers.md has %d blocks, want 7", len(blocks))
 	}
-	load, singleNode, compose, podman := blocks[0], blocks[1], blocks[2], blocks[3]
-	change, upgrade, remove := blocks[4], blocks[5], blocks[6]
+	load := blocks[0]
+	singleNode := blocks[1]
+	compose := blocks[2]
+	podman := blocks[3]
+	change := blocks[4]
+	upgrade := blocks[5]
+	remove := blocks[6]
 	files := strings.Join(ManualBlocks(t, "container files:"), "")
 	dir := t.TempDir()
 	makeImage(t, dir, "1.2.0")
@@ -58,7 +63,8 @@ func TestLongManualContainers(t *testing.T) {
 	hostScript, err := filepath.Abs("testdata/containers.sh")
 	Must(t, err)
 	cmd := exec.Command("unshare", append(UnshareFlags, "bash", hostScript)...)
-	cmd.Dir, cmd.Stdin = dir, strings.NewReader(script)
+	cmd.Dir = dir
+	cmd.Stdin = strings.NewReader(script)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -103,7 +103,7 @@ func checkPanelLayout(t *testing.T, panels []grafanaPanel) {
 		}
 		if slices.ContainsFunc(panels[:i], func(q grafanaPanel) bool {
 			b := q.GridPos
-			return q.Title == p.Title || a.X < b.X+b.W && b.X < a.X+a.W && a.Y < b.Y+b.H && b.Y < a.Y+a.H
+			return q.Title == p.Title || (a.X < b.X+b.W && b.X < a.X+a.W && a.Y < b.Y+b.H && b.Y < a.Y+a.H)
 		}) {
 			t.Errorf("panel %q overlaps another panel or has its title", p.Title)
 		}

@@ -23,11 +23,17 @@ func TestManualDisasterRecovery(t *testing.T) {
 	if h == nil {
 		return
 	}
-	install, lost := ManualBlocks(t, "install:"), append(ManualBlocks(t, "lost:"), ManualBlocks(t, "lost with an offline CA:")...)
+	install := ManualBlocks(t, "install:")
+	lost := append(ManualBlocks(t, "lost:"), ManualBlocks(t, "lost with an offline CA:")...)
 	if len(lost) != 6 {
 		t.Fatalf("the manual has %d blocks, want 6", len(lost))
 	}
-	save, restore, newer, verify, files, reuseFiles := lost[0], lost[1], lost[2], lost[3], lost[4], lost[5]
+	save := lost[0]
+	restore := lost[1]
+	newer := lost[2]
+	verify := lost[3]
+	files := lost[4]
+	reuseFiles := lost[5]
 	run := h.run
 
 	run(

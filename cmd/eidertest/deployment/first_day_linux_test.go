@@ -39,7 +39,9 @@ func TestManualFirstDay(t *testing.T) {
 	alertTargets := regexp.MustCompile(`https://\w+\.example\.net`)
 
 	const commands, outputs = "first day:", "output of first day:"
-	blocks, shown, shownMarks := ManualBlocks(t, commands), ManualBlocks(t, outputs), MarkedBlocks(t, outputs)
+	blocks := ManualBlocks(t, commands)
+	shown := ManualBlocks(t, outputs)
+	shownMarks := MarkedBlocks(t, outputs)
 	if len(blocks) == 0 || len(blocks) != len(shown) {
 		t.Fatalf("docs/first-day.md has %d blocks of commands and %d of output", len(blocks), len(shown))
 	}

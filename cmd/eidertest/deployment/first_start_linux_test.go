@@ -31,7 +31,8 @@ func TestFirstStartShowsNextSteps(t *testing.T) {
 	}
 	ptmx, terminal := OpenTerminal(t)
 	node := exec.Command(Binary, "node")
-	node.Dir, node.Stderr = t.TempDir(), terminal
+	node.Dir = t.TempDir()
+	node.Stderr = terminal
 	node.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	Must(t, node.Start())
 	defer func() { _ = node.Process.Kill(); _ = node.Wait() }()

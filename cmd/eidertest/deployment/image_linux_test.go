@@ -140,9 +140,9 @@ func TestImageContents(t *testing.T) {
 		if h.Typeflag == tar.TypeReg {
 			files = append(files, name)
 		}
-		hasTmpDir = hasTmpDir || name == "tmp" && h.Mode&0o7777 == 0o1777
+		hasTmpDir = hasTmpDir || (name == "tmp" && h.Mode&0o7777 == 0o1777)
 		isDataDir := name == "var/lib/eider"
-		if isDataDir != (h.Uid == imageUID) || isDataDir && h.Mode&0o777 != 0o750 || len(h.PAXRecords) > 0 {
+		if isDataDir != (h.Uid == imageUID) || (isDataDir && h.Mode&0o777 != 0o750) || len(h.PAXRecords) > 0 {
 			t.Errorf("%s: owner %d, mode %o, %v", name, h.Uid, h.Mode, h.PAXRecords)
 		}
 	}

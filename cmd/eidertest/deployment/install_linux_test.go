@@ -39,14 +39,19 @@ func TestManualInstall(t *testing.T) {
 	for i := range blocks {
 		blocks[i] = strings.ReplaceAll(blocks[i], "amd64", runtime.GOARCH)
 	}
-	install, upgrade, remove, files, change := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	install := blocks[0]
+	upgrade := blocks[1]
+	remove := blocks[2]
+	files := blocks[3]
+	change := blocks[4]
 	hostsScript, err := filepath.Abs("testdata/machines.sh")
 	Must(t, err)
 	c := &eidertest.Cluster{Bin: Binary, Dir: dist}
 	run := func(script, stdin string) string {
 		t.Helper()
 		cmd := exec.Command("bash", "-c", script)
-		cmd.Dir, cmd.Stdin = dist, strings.NewReader(stdin)
+		cmd.Dir = dist
+		cmd.Stdin = strings.NewReader(stdin)
 		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"),
 			"EIDER_CONTEXTS_FILE="+filepath.Join(dist, "contexts.json"))
 		out, err := cmd.CombinedOutput()
@@ -145,7 +150,8 @@ func TestManualInstall(t *testing.T) {
 // trackMinRunning keeps counting the hosts whose service is running. The returned function stops it
 // and returns the lowest count.
 func trackMinRunning(hosts []string) func() int {
-	stop, result := make(chan struct{}), make(chan int)
+	stop := make(chan struct{})
+	result := make(chan int)
 	go func() {
 		minRunning := len(hosts)
 		tick := time.NewTicker(5 * time.Millisecond)

@@ -66,7 +66,8 @@ func (h *installedHosts) run(lines ...string) string {
 		lines = append(lines, "export -p > "+h.dist+"/env")
 	}
 	cmd := exec.Command("bash", "-c", script)
-	cmd.Dir, cmd.Stdin = h.dist, strings.NewReader(strings.ReplaceAll(strings.Join(lines, "\n"), "amd64", runtime.GOARCH))
+	cmd.Dir = h.dist
+	cmd.Stdin = strings.NewReader(strings.ReplaceAll(strings.Join(lines, "\n"), "amd64", runtime.GOARCH))
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"),
 		"EIDER_CONTEXTS_FILE="+filepath.Join(h.dist, "contexts.json"))
 	out, err := cmd.CombinedOutput()

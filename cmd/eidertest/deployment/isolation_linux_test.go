@@ -29,7 +29,8 @@ func TestNetworkIsolation(t *testing.T) {
 	if os.Getenv(NamespaceBinaryEnv) != "" || unix.Geteuid() != 0 {
 		t.Skip("only root gets a separate network namespace")
 	}
-	own, outside := childNetworkNamespace(t), ""
+	own := childNetworkNamespace(t)
+	outside := ""
 	eidertest.Fetching(func() { outside = childNetworkNamespace(t) })
 	if own == outside {
 		if out, err := exec.Command("unshare", "--net", "true").CombinedOutput(); err != nil {

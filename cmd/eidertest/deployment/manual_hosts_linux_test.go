@@ -22,7 +22,9 @@ func TestManualMembers(t *testing.T) {
 	if len(blocks) != 3 {
 		t.Fatalf("docs/members.md has %d blocks, want 3", len(blocks))
 	}
-	list, roles, remove := blocks[0], blocks[1], blocks[2]
+	list := blocks[0]
+	roles := blocks[1]
+	remove := blocks[2]
 	h.waitVoters(3)
 	for _, addr := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"} {
 		WaitData(t, h.node(addr), "www.example.org.", dns.TypeA, "192.0.2.10")
@@ -30,7 +32,8 @@ func TestManualMembers(t *testing.T) {
 	CheckShownOutput(t, "init", h.run("cat ../said"))
 	CheckShownOutput(t, "status", h.run(ManualBlock(t, "status:")))
 	out := h.run(list, "eider zone create zone.test")
-	ns1, ns2 := h.node("192.0.2.1"), h.node("192.0.2.2")
+	ns1 := h.node("192.0.2.1")
+	ns2 := h.node("192.0.2.2")
 	load := StartWorkloadAt(t, WorkloadRates{Changes: 20}, ns1, ns2)
 
 	const wipe = "ssh ns4 'systemctl disable --now eider; rm -r /var/lib/eider /etc/eider/*'"

@@ -92,7 +92,8 @@ func TestManualQuickStart(t *testing.T) {
 	Must(t, err)
 	Must(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
 	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
-	cmd.Dir, cmd.WaitDelay = workspace, 10*time.Second
+	cmd.Dir = workspace
+	cmd.WaitDelay = 10 * time.Second
 	out, err := os.Create(filepath.Join(workspace, "output"))
 	Must(t, err)
 	defer out.Close()
@@ -102,7 +103,8 @@ func TestManualQuickStart(t *testing.T) {
 			return err == nil && strings.Contains(string(all), text)
 		}
 	}
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout = out
+	cmd.Stderr = out
 	stdin, err := cmd.StdinPipe()
 	Must(t, err)
 	Must(t, cmd.Start())
@@ -169,7 +171,8 @@ func TestManualWalkthrough(t *testing.T) {
 	mapped := map[string]string{}
 	remapPorts := func(text string) string {
 		return port.ReplaceAllStringFunc(text, func(addr string) string {
-			host, number := addr[:len("127.0.0.1:")], addr[len("127.0.0.1:"):]
+			host := addr[:len("127.0.0.1:")]
+			number := addr[len("127.0.0.1:"):]
 			if mapped[number] == "" {
 				mapped[number] = strconv.Itoa(ports[len(mapped)])
 			}

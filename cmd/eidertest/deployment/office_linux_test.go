@@ -145,7 +145,8 @@ func TestManualOffice(t *testing.T) {
 			}
 		}
 	}
-	leasing, other := officeServers[0], officeServers[1]
+	leasing := officeServers[0]
+	other := officeServers[1]
 	if strings.HasPrefix(address, other.poolPrefix) {
 		leasing, other = other, leasing
 	}

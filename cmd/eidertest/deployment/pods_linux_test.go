@@ -166,7 +166,8 @@ func (p *pods) assignAddress(n *eidertest.Node) {
 	p.run("ip", "-n", n.ID, "addr", "add", address+"/24", "dev", "eth0")
 	WantLine(p.t, p.clusterDNS, fmt.Sprintf("ADD: %s.%s 1 A %s", n.ID, headlessService, address), "OK")
 	WantLine(p.t, p.clusterDNS, fmt.Sprintf("ADD: %s 1 A %s", headlessService, address), "OK")
-	n.Query, n.HTTP = address+":10053", address+":9153"
+	n.Query = address + ":10053"
+	n.HTTP = address + ":9153"
 }
 
 func (p *pods) start(n *eidertest.Node) {
@@ -175,7 +176,8 @@ func (p *pods) start(n *eidertest.Node) {
 	Must(p.t, err)
 	defer log.Close()
 	cmd := exec.Command("runc", "--root", "/run/runc", "run", "--detach", "--bundle", p.path(n.ID), n.ID)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	if err := cmd.Run(); err != nil {
 		p.t.Fatalf("runc run %s: %v\n%s", n.ID, err, p.log(n))
 	}

@@ -14,13 +14,17 @@ import (
 // monitorWithPrometheus follows docs/monitoring.md. Prometheus runs on the operator's computer, in
 // another network namespace than the nodes. Only ns3 gets http_auth, so that one run covers both recipes.
 func (h *installedHosts) monitorWithPrometheus() {
-	t, dir := h.t, filepath.Join(h.dist, "prod")
+	t := h.t
+	dir := filepath.Join(h.dist, "prod")
 	prometheus, err := exec.LookPath("prometheus")
 	if err != nil {
 		t.Skip("prometheus is not installed: checked everything but docs/monitoring.md")
 	}
 	blocks := ManualBlocks(t, "prometheus:")
-	openPort, config, addToken, withToken := ManualBlock(t, "open the port:"), blocks[0], blocks[1], blocks[2]
+	openPort := ManualBlock(t, "open the port:")
+	config := blocks[0]
+	addToken := blocks[1]
+	withToken := blocks[2]
 	h.run(addToken, "cp tls/ca.pem .", strings.Replace(openPort, "ns1 ns2 ns3", "ns1 ns2", 1))
 	h.editConfig("\"http_auth\": true, \"nodes\": {\n")
 	h.run(strings.Replace(openPort, "ns1 ns2 ns3", "ns3", 1))

@@ -23,7 +23,8 @@ func resolves(resolver, name string, qtype uint16, want string) bool {
 		return false
 	}
 	defer conn.Close()
-	client, query := dns.Client{Timeout: time.Second}, new(dns.Msg).SetQuestion(name, qtype)
+	client := dns.Client{Timeout: time.Second}
+	query := new(dns.Msg).SetQuestion(name, qtype)
 	r, _, err := client.ExchangeWithConn(query, conn)
 	if err != nil {
 		r, _, err = client.ExchangeWithConn(query, conn)

@@ -54,7 +54,8 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	Must(t, err)
 	defer other.Close()
 	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
-	cmd.Dir, cmd.WaitDelay = workspace, 10*time.Second
+	cmd.Dir = workspace
+	cmd.WaitDelay = 10 * time.Second
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	elapsed := time.Since(start)

@@ -204,7 +204,8 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 		Must(t, err)
 		found = append(found, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
 	}
-	testNames, tests := "", regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
+	testNames := ""
+	tests := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 	for _, dir := range []string{"../*", "../../eider", "../../eider-chaos", "../../../cluster", "../../../cluster/internal/consensus"} {
 		files, err := filepath.Glob(dir + "/*_test.go")
 		Must(t, err)
@@ -238,11 +239,13 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 // symptomsInPage returns the symptoms that a page covers, each prefixed with the page name.
 func symptomsInPage(t *testing.T, page, text string) (list []string) {
 	t.Helper()
-	inRunbook, inRecovery := false, false
+	inRunbook := false
+	inRecovery := false
 	for line := range strings.Lines(fencedBlock.ReplaceAllString(text, "")) {
 		line = strings.TrimSpace(line)
 		cells := strings.Split(strings.Trim(line, "| "), " | ")
-		head, last := cells[0], cells[len(cells)-1]
+		head := cells[0]
+		last := cells[len(cells)-1]
 		title := strings.TrimLeft(line, "#")
 		switch {
 		case strings.HasPrefix(line, "##"):

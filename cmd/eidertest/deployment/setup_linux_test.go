@@ -217,7 +217,8 @@ func TestSetupRefusesBadTokens(t *testing.T) {
 	h.destroy("ns1")
 	h.wantRefusal("ssh ns2 eider setup --join "+foreign, "cannot reach the inviting node")
 	h.run("ssh ns1 eider setup ns1=192.0.2.1")
-	expired, canceled := h.token("ns1", "a=192.0.2.2 --expires 1ns"), h.token("ns1", "b=192.0.2.2")
+	expired := h.token("ns1", "a=192.0.2.2 --expires 1ns")
+	canceled := h.token("ns1", "b=192.0.2.2")
 	h.run("ssh ns1 eider cluster invite --cancel b")
 	valid := h.token("ns1", "ns2=192.0.2.2 --no-ca-key")
 	for token, refusal := range map[string]string{

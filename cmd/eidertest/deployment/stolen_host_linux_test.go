@@ -25,7 +25,8 @@ func TestLongStolenHost(t *testing.T) {
 	}
 	h.run(installPackage(t, "ns4"))
 	h.invite("ns1", "ns4", "ns4=192.0.2.4")
-	anchor, steps := h.signZone(), ManualBlocks(t, "stolen:")
+	anchor := h.signZone()
+	steps := ManualBlocks(t, "stolen:")
 	stop := h.startTraffic()
 	h.waitOutput("ssh ns1 eider certificate list", "ns4")
 	h.wantRefusal("ssh ns1 eider certificate revoke --node-id ns4", "still uses")
@@ -92,7 +93,8 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 	}
 	client := &dns.Client{Timeout: eidertest.Patience, TsigSecret: map[string]string{"dhcp.": secret}}
 	var names []string
-	queries, failedUpdates := 0, 0
+	queries := 0
+	failedUpdates := 0
 	repeat(10*time.Millisecond, func(server string) {
 		queries++
 		r, _, err := client.Exchange(new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA).SetEdns0(1232, true), server)
@@ -101,7 +103,8 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 		}
 	})
 	repeat(200*time.Millisecond, func(server string) {
-		name, m := fmt.Sprintf("host%d.example.org.", len(names)), new(dns.Msg).SetUpdate("example.org.")
+		name := fmt.Sprintf("host%d.example.org.", len(names))
+		m := new(dns.Msg).SetUpdate("example.org.")
 		rr, _ := dns.NewRR(name + " 60 A 192.0.2.77")
 		m.Insert([]dns.RR{rr})
 		switch r, _, err := client.Exchange(m.SetTsig("dhcp.", dns.HmacSHA256, 300, time.Now().Unix()), server); {

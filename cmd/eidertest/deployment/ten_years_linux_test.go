@@ -61,7 +61,9 @@ func runWithoutMaintenance(t *testing.T, steps []timeStep) {
 	if h == nil {
 		return
 	}
-	anchor, patch, start := h.signZone(), newClockPatch(t), time.Now()
+	anchor := h.signZone()
+	patch := newClockPatch(t)
+	start := time.Now()
 	for i, step := range steps {
 		offset := start.AddDate(0, step.month, 0).Sub(start)
 		h.stepClocks(patch, offset, step.off)

@@ -17,8 +17,11 @@ import (
 
 func TestDNSSECCheckOfAnyZone(t *testing.T) {
 	t.Parallel()
-	s, server, dir := newExternalSigner("signed.test."), startVersionServer(t), t.TempDir()
-	good, bad := s.sign(10, intactLines...), s.brokenVersion(11)
+	s := newExternalSigner("signed.test.")
+	server := startVersionServer(t)
+	dir := t.TempDir()
+	good := s.sign(10, intactLines...)
+	bad := s.brokenVersion(11)
 	server.publish(bad)
 	server.setDS(s.ksk)
 	file := WriteFile(t, filepath.Join(dir, "good"), good.text())

@@ -58,7 +58,7 @@ func TestDeleteWithDSInParent(t *testing.T) {
 	Must(t, eidertest.Until("the zone is unsigned", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 0 }))
 	for _, args := range [][]string{{"--dry-run"}, {"--dry-run", "--json"}, nil} { // the dry runs predict the real deletion
 		out := Run(t, c, append([]string{"zone", "delete", "example.org"}, args...)...)
-		if args != nil && !strings.Contains(out, "DRY-RUN") || args == nil && !strings.HasPrefix(out, "OK ") {
+		if (args != nil && !strings.Contains(out, "DRY-RUN")) || (args == nil && !strings.HasPrefix(out, "OK ")) {
 			t.Errorf("%v: %s", args, out)
 		}
 	}

@@ -27,10 +27,12 @@ func TestLargeLoadOfSignedZone(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
 	c := StartSigningCluster(t, 3, "on")
-	path, node := writeLargeZone(t, 4500), FollowerOf(t, c)
+	path := writeLargeZone(t, 4500)
+	node := FollowerOf(t, c)
 	leader := c.Nodes[LeaderIndex(t, c)]
 	signatureCount := func() float64 { n, _ := leader.Figure("eider_dnssec_signatures_total"); return n }
-	before, loaded := signatureCount(), make(chan string, 1)
+	before := signatureCount()
+	loaded := make(chan string, 1)
 	go func() {
 		out, err := c.Run("zone", "load", "example.org="+path, "-n", node.ID, "-c", c.Config)
 		loaded <- fmt.Sprint(out, err)

@@ -44,7 +44,7 @@ func TestDSInLocalParentZone(t *testing.T) {
 			m.SetEdns0(1232, true)
 			m.AuthenticatedData = true
 			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
-			if err != nil || r.Rcode != dns.RcodeSuccess || secure && !r.AuthenticatedData {
+			if err != nil || r.Rcode != dns.RcodeSuccess || (secure && !r.AuthenticatedData) {
 				t.Fatalf("before %s: %v %v", what, err, r)
 			}
 			return cond()

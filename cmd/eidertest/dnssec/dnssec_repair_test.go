@@ -24,7 +24,8 @@ func signedResponse(t *testing.T, node *eidertest.Node, apex, name string, qtype
 		return r
 	}
 	keys, r := ask(apex, dns.TypeDNSKEY).Answer, ask(name, qtype)
-	sets, sigs := map[rrsetID][]dns.RR{}, map[rrsetID][]*dns.RRSIG{}
+	sets := map[rrsetID][]dns.RR{}
+	sigs := map[rrsetID][]*dns.RRSIG{}
 	for _, rr := range slices.Concat(r.Answer, r.Ns) {
 		if sig, isSig := rr.(*dns.RRSIG); isSig {
 			id := rrsetID{sig.Hdr.Name, sig.TypeCovered}

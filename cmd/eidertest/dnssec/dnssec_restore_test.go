@@ -84,7 +84,7 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 		}
 		VerifyZone(t, withoutSecret, fmt.Sprintf("without the secret, after step %d", i+1))
 		keys := withoutSecret.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
-		if len(keys) == 0 || i == 1 && slices.Equal(keys, old) {
+		if len(keys) == 0 || (i == 1 && slices.Equal(keys, old)) {
 			t.Errorf("unexpected keys: %s", keys)
 		}
 		old = keys

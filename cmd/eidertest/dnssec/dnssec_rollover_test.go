@@ -34,13 +34,15 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 	resolver := startResolverFor(t, unbound, c.Nodes[2], "top.test", dnskey)
 
 	syncDS := func() { // acts as the registry: copies CDS to DS
-		want, current := c.Nodes[0].Data("sub.top.test.", dns.TypeCDS), c.Nodes[0].Data("sub.top.test.", dns.TypeDS)
+		want := c.Nodes[0].Data("sub.top.test.", dns.TypeCDS)
+		current := c.Nodes[0].Data("sub.top.test.", dns.TypeDS)
 		if len(want) > 0 && !slices.Equal(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(current))) {
 			args := []string{"record", "set", "sub.top.test", "--ttl", "1", "DS"}
 			Run(t, c, append(args, want...)...)
 		}
 	}
-	queries, authenticated := 0, false
+	queries := 0
+	authenticated := false
 	waitValid := func(what string, cond func(st dnssecStatus) bool) {
 		t.Helper()
 		Must(t, eidertest.Until(what, func() bool {
@@ -50,7 +52,7 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 			m.SetEdns0(1232, true)
 			m.AuthenticatedData = true
 			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
-			if err != nil || r.Rcode != dns.RcodeSuccess || authenticated && !r.AuthenticatedData {
+			if err != nil || r.Rcode != dns.RcodeSuccess || (authenticated && !r.AuthenticatedData) {
 				t.Fatalf("before %s: %v %v", what, err, r)
 			}
 			queries++

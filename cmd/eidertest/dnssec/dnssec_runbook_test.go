@@ -154,7 +154,8 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 0)
 
 	// An invalid signature in the stores of all nodes.
-	soa, a := SignatureOver(t, node, "top.test.", dns.TypeSOA), SignatureOver(t, node, "ns.top.test.", dns.TypeA)
+	soa := SignatureOver(t, node, "top.test.", dns.TypeSOA)
+	a := SignatureOver(t, node, "ns.top.test.", dns.TypeA)
 	restart(func() { corruptSignatures(t, filepath.Join(node.DataDir, "store.db"), "top.test.", soa, a) })
 	waitMetric("EiderZoneFaulty", "eider_dnssec_zones_faulty", 1)
 	fix := CommandsIn(ManualRow(t, "dnssec", "`cluster status` reports that responses"))

@@ -100,7 +100,8 @@ func TestValidatorsAcceptResponses(t *testing.T) {
 	SkipIfShort(t)
 	c := StartSigningCluster(t, 3, "on,ed25519")
 	file, dnskey := TrustAnchor(t, c, "example.org")
-	delv, unbound := RequireProgram(t, "delv", "Debian: bind9-dnsutils"), RequireProgram(t, "unbound", "Debian: unbound")
+	delv := RequireProgram(t, "delv", "Debian: bind9-dnsutils")
+	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	for _, node := range c.Nodes {
 		addr, port, err := net.SplitHostPort(node.Query)
 		Must(t, err)

@@ -162,11 +162,13 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 	for _, source := range []string{"axfr", "ixfr", "file"} {
 		t.Run(source, func(t *testing.T) {
 			t.Parallel()
-			c, primary := StartCluster(t, 1, nil), startVersionServer(t)
+			c := StartCluster(t, 1, nil)
+			primary := startVersionServer(t)
 			node := c.Nodes[0]
 			zones := map[string][3]*signedVersion{} // valid, broken, corrected
 			for name, damage := range signingErrors {
-				s, lines := newExternalSigner(name+".test."), spoiledLines
+				s := newExternalSigner(name + ".test.")
+				lines := spoiledLines
 				s.nsec3 = strings.HasPrefix(name, "hash")
 				if name == "load" {
 					lines = append(manyHosts("h", 1500), lines...)
@@ -254,12 +256,15 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 		}
 		return lines
 	}
-	s, outcomes := newExternalSigner("z.test."), map[bool]int{}
+	s := newExternalSigner("z.test.")
+	outcomes := map[bool]int{}
 	for round := range 1500 {
-		s.nsec3, s.optOut = round%3 > 0, round%3 == 2
+		s.nsec3 = round%3 > 0
+		s.optOut = round%3 == 2
 		lines := toggle(nil, 14)
 		nextLines := toggle(lines, 1+random.IntN(2))
-		previous, next := s.sign(1, lines...), s.sign(2, nextLines...)
+		previous := s.sign(1, lines...)
+		next := s.sign(2, nextLines...)
 		damage := random.IntN(5)
 		other := previous
 		if damage > 1 {
@@ -269,11 +274,12 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 		ids := slices.SortedFunc(maps.Keys(next.sets), compareRRsetIDs)
 		for _, id := range append(ids, slices.SortedFunc(maps.Keys(other.sets), compareRRsetIDs)...) {
 			isChain := id.t == dns.TypeNSEC || id.t == dns.TypeNSEC3
-			if damage == 2 && isChain || damage != 0 && damage != 2 && id.t != dns.TypeSOA && random.IntN(8) == 0 {
+			if (damage == 2 && isChain) || (damage != 0 && damage != 2 && id.t != dns.TypeSOA && random.IntN(8) == 0) {
 				next.copyRRset(other, id)
 			}
 		}
-		before, after := previous.content(t), next.content(t)
+		before := previous.content(t)
+		after := next.content(t)
 		zone := validator.External{Content: after.Indexed(), Apex: after.Apex(), Now: time.Now(), Previous: before.Indexed(), Limit: 5}
 		complete, err := zone.Validate(t.Context())
 		Must(t, err)
@@ -281,7 +287,7 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 		incremental, err := zone.Validate(t.Context())
 		Must(t, err)
 		outcomes[complete.Errors > 0]++
-		if (complete.Errors > 0) != (incremental.Errors > 0) || damage == 0 && len(complete.Problems) > 0 {
+		if (complete.Errors > 0) != (incremental.Errors > 0) || (damage == 0 && len(complete.Problems) > 0) {
 			t.Fatalf("round %d: complete: %v\nincremental: %v\nfrom:\n%s\nto:\n%s",
 				round, complete.Problems, incremental.Problems, previous.text(), next.text())
 		}
@@ -330,7 +336,8 @@ func TestSecondSignature(t *testing.T) {
 	t.Parallel()
 	s := newExternalSigner("z.test.")
 	for name, isError := range map[string]bool{"old-data": true, "labels": true, "expired": false, "future": false, "retired": false} {
-		v, id := s.sign(1, spoiledLines...), rrsetID{s.name("spoiled"), dns.TypeA}
+		v := s.sign(1, spoiledLines...)
+		id := rrsetID{s.name("spoiled"), dns.TypeA}
 		valid := v.sigs[id]
 		signingErrors[name](v, nil)
 		v.sigs[id] = append(v.sigs[id], valid...)
@@ -349,7 +356,8 @@ func TestSecondSignature(t *testing.T) {
 func TestOccludedNameInNSECChain(t *testing.T) {
 	t.Parallel()
 	s := newExternalSigner("z.test.")
-	cut, below := s.name("sub"), s.name("lab.sub")
+	cut := s.name("sub")
+	below := s.name("lab.sub")
 	plain := func(lines ...string) *signedVersion {
 		return s.sign(1, append(lines, "sub NS ns.test.", "lab.sub NS ns.test.", "www A 192.0.2.1")...)
 	}
@@ -364,7 +372,8 @@ func TestOccludedNameInNSECChain(t *testing.T) {
 		v.resign(below, dns.TypeNSEC, nil)
 		return v
 	}
-	unsigned, missing := linked("www"), linked("www")
+	unsigned := linked("www")
+	missing := linked("www")
 	delete(unsigned.sigs, rrsetID{below, dns.TypeNSEC})
 	missing.copyRRset(plain(), rrsetID{below, dns.TypeNSEC})
 	for _, tt := range []struct {
@@ -379,11 +388,13 @@ func TestOccludedNameInNSECChain(t *testing.T) {
 		{"it has no signature", plain(), unsigned, false},
 		{"the chain points to a missing link", linked("www"), missing, false},
 	} {
-		before, after := tt.previous.content(t), tt.next.content(t)
+		before := tt.previous.content(t)
+		after := tt.next.content(t)
 		touched := draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
 		for _, incremental := range []bool{false, true} {
 			zone := validator.External{Content: after.Indexed(), Apex: after.Apex(), Now: time.Now(), Previous: before.Indexed(), Limit: 5}
-			zone.Incremental, zone.Touched = incremental, touched
+			zone.Incremental = incremental
+			zone.Touched = touched
 			report, err := zone.Validate(t.Context())
 			Must(t, err)
 			if (report.Errors == 0) != tt.valid {

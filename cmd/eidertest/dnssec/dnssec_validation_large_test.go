@@ -121,7 +121,8 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 	var ours, theirs time.Duration
 	t.Run("eider", func(t *testing.T) {
 		c := StartCluster(t, 1, nil)
-		node, before := c.Nodes[0], 0.0
+		node := c.Nodes[0]
+		before := 0.0
 		seconds := func() float64 {
 			v, err := node.Figure("eider_dnssec_validation_seconds_total")
 			Must(t, err)

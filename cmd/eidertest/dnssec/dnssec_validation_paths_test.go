@@ -22,8 +22,11 @@ func requireValidationFailure(t *testing.T, c *eidertest.Cluster, args ...string
 func TestEnforceValidatesRestoredVersions(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "another server signs the zone")
-	c, s, parent := StartCluster(t, 1, nil), newExternalSigner("signed.test."), startVersionServer(t)
-	node, path := c.Nodes[0], filepath.Join(c.Dir, "signed.test.zone")
+	c := StartCluster(t, 1, nil)
+	s := newExternalSigner("signed.test.")
+	parent := startVersionServer(t)
+	node := c.Nodes[0]
+	path := filepath.Join(c.Dir, "signed.test.zone")
 	parent.setDS(s.ksk)
 	Run(t, c, "zone", "create", s.apex, "dnssec-validation=enforce", "parent="+parent.addr, "notify=off")
 	Run(t, c, "zone", "load", WriteFile(t, path, s.sign(10).text()))
@@ -57,7 +60,8 @@ func TestEnforceValidatesChangesWithSettings(t *testing.T) {
 	t.Parallel()
 	s := newExternalSigner("signed.test.")
 	c, _ := startValidatingSecondary(t, 1, s, "enforce")
-	node, apex := client.New(c.Nodes[0].Socket), record.MustName(s.apex)
+	node := client.New(c.Nodes[0].Socket)
+	apex := record.MustName(s.apex)
 	edit := record.Op{
 		Kind: record.OpAdd, Owner: record.MustName(s.name("www")), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}},
 	}

@@ -140,7 +140,8 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 					}
 				}
 			}
-			primary, c := sign(t, dir, cases), StartCluster(t, 1, nil)
+			primary := sign(t, dir, cases)
+			c := StartCluster(t, 1, nil)
 			for _, z := range cases {
 				create := []string{"zone", "create", z.apex, "dnssec-validation=enforce", "notify=off"}
 				check := []string{"dnssec", "check", z.apex, "--strict"}
@@ -196,7 +197,8 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 	} {
 		t.Run(tt.signer.Name, func(t *testing.T) {
 			t.Parallel()
-			zones, zoneConfig := []string{"default.test", "nsec3.test", "optout.test"}, map[string]string{}
+			zones := []string{"default.test", "nsec3.test", "optout.test"}
+			zoneConfig := map[string]string{}
 			for _, z := range zones {
 				zoneConfig[z] = fmt.Sprintf(tt.signed, strings.TrimSuffix(z, ".test"))
 			}
@@ -368,7 +370,9 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "BIND signs the zone")
 	const apex = "de.test."
-	ksk, zsks, dir := newSigningKey(apex, 257), collidingKeys(apex), t.TempDir()
+	ksk := newSigningKey(apex, 257)
+	zsks := collidingKeys(apex)
+	dir := t.TempDir()
 	writeZone := func(serial int, zsks []signingKey) {
 		text := fmt.Sprintf("$TTL 1\n@ SOA ns host %d 1 1 86400 1\n@ NS ns\nns A 127.0.0.1\n%s\n",
 			serial, strings.Join(manyHosts("h", 300), "\n"))

@@ -32,7 +32,8 @@ func startValidatingSecondary(
 ) (*eidertest.Cluster, *versionServer) {
 	t.Helper()
 	SkipIfSigned(t, "another server signs the zone")
-	c, primary := StartCluster(t, nodes, nil), startVersionServer(t)
+	c := StartCluster(t, nodes, nil)
+	primary := startVersionServer(t)
 	primary.publish(s.sign(10, lines...))
 	Run(t, c, "zone", "create", s.apex, "primaries="+primary.addr, "dnssec-validation="+policy, "notify=off")
 	for _, n := range c.Nodes {
@@ -189,7 +190,8 @@ func TestValidationFollowsTheParent(t *testing.T) {
 	t.Parallel()
 	s := newExternalSigner("kid.zone.test.")
 	c, primary := startValidatingSecondary(t, 1, s, "enforce")
-	node, unsigned := c.Nodes[0], s.sign(11)
+	node := c.Nodes[0]
+	unsigned := s.sign(11)
 	clear(unsigned.sigs)
 	delete(unsigned.sets, rrsetID{s.apex, dns.TypeDNSKEY})
 	primary.publish(unsigned)
@@ -218,7 +220,8 @@ func TestValidationFollowsTheParent(t *testing.T) {
 func TestValidationIsIncremental(t *testing.T) {
 	t.Parallel()
 	for _, nsec3 := range []bool{false, true} {
-		s, hosts := newExternalSigner("signed.test."), manyHosts("h", 1000)
+		s := newExternalSigner("signed.test.")
+		hosts := manyHosts("h", 1000)
 		s.nsec3 = nsec3
 		c, primary := startValidatingSecondary(t, 1, s, "enforce", hosts...)
 		for i, source := range []string{"ixfr", "axfr", "file"} {
@@ -252,7 +255,8 @@ func largeRecords(prefix string, size int) (lines []string) {
 // change, also one that was down.
 func TestLargeIXFRStepIsIncremental(t *testing.T) {
 	t.Parallel()
-	s, hosts := newExternalSigner("signed.test."), manyHosts("h", 300)
+	s := newExternalSigner("signed.test.")
+	hosts := manyHosts("h", 300)
 	c, primary := startValidatingSecondary(t, 3, s, "enforce", hosts...)
 	stopped := FollowerOf(t, c)
 	stopped.Kill()
@@ -275,7 +279,8 @@ func TestLargeIXFRWithBrokenSteps(t *testing.T) {
 	t.Parallel()
 	s := newExternalSigner("signed.test.")
 	c, primary := startValidatingSecondary(t, 1, s, "enforce")
-	first, second := largeRecords("a", 2<<20), largeRecords("b", 2<<20)
+	first := largeRecords("a", 2<<20)
+	second := largeRecords("b", 2<<20)
 	primary.publish(s.sign(11, first...), s.sign(12, slices.Concat(first, second)...))
 	waitServedSerial(t, c.Nodes[0], s.apex, 12)
 	if n := primary.count(s.apex, dns.TypeAXFR); n != 1 {
@@ -292,7 +297,8 @@ func TestLargeIXFRWithBrokenSteps(t *testing.T) {
 func TestEnforceProtectsPrimaryZone(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "another server signs the zone")
-	c, s := StartCluster(t, 3, nil), newExternalSigner("signed.test.")
+	c := StartCluster(t, 3, nil)
+	s := newExternalSigner("signed.test.")
 	path, follower := filepath.Join(c.Dir, "signed.test.zone"), FollowerOf(t, c)
 	Run(t, c, "zone", "load", WriteFile(t, path, s.sign(10).text()))
 	Run(t, c, "zone", "set", s.apex, "dnssec-validation=enforce", "notify=off", "-n", follower.ID)
@@ -346,7 +352,9 @@ func TestLoadOutlastsSlowValidation(t *testing.T) {
 	SkipIfShort(t)
 	SkipIfSigned(t, "another server signs the zone")
 	t.Parallel()
-	c, s, parent := StartCluster(t, 1, nil), newExternalSigner("signed.test."), startVersionServer(t)
+	c := StartCluster(t, 1, nil)
+	s := newExternalSigner("signed.test.")
+	parent := startVersionServer(t)
 	parent.setDS(s.ksk)
 	Run(t, c, "zone", "create", s.apex, "dnssec-validation=enforce", "parent="+parent.addr, "notify=off")
 	path := WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(10, manyHosts("h", 1500)...).text())
@@ -373,7 +381,9 @@ func TestLoadOutlastsSlowValidation(t *testing.T) {
 func TestEditCannotOvertakeFirstSignedVersion(t *testing.T) {
 	SkipIfSigned(t, "another server signs the zone")
 	t.Parallel()
-	c, s, parent := StartCluster(t, 1, nil), newExternalSigner("signed.test."), startVersionServer(t)
+	c := StartCluster(t, 1, nil)
+	s := newExternalSigner("signed.test.")
+	parent := startVersionServer(t)
 	parent.setDS(s.ksk)
 	Run(t, c, "zone", "create", s.apex, "dnssec-validation=enforce", "notify=off")
 	Run(t, c, "record", "add", "first.signed.test", "A", "192.0.2.1")
@@ -390,7 +400,7 @@ func TestEditCannotOvertakeFirstSignedVersion(t *testing.T) {
 	_, loadErr := c.Run("zone", "load", WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(10).text()), "-c", c.Config)
 	Must(t, errors.Join(silent.Close(), query.Close()))
 	// On a slow host, the edit may come first.
-	if editErr := edit.Wait(); editErr != nil && loadErr != nil || loadErr == nil && ServedSerial(c.Nodes[0], s.apex) != 10 {
+	if editErr := edit.Wait(); (editErr != nil && loadErr != nil) || (loadErr == nil && ServedSerial(c.Nodes[0], s.apex) != 10) {
 		t.Errorf("the signed version is not served unchanged; edit: %v, load: %v", editErr, loadErr)
 	}
 }

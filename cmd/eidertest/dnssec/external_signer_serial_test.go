@@ -14,8 +14,10 @@ import (
 func TestSignedFileNeedsLaterSerial(t *testing.T) {
 	SkipIfSigned(t, "another server signs the zone")
 	t.Parallel()
-	c, s := StartCluster(t, 1, nil), newExternalSigner("signed.test.")
-	file, serial := filepath.Join(c.Dir, "signed.test.zone"), uint32(10)
+	c := StartCluster(t, 1, nil)
+	s := newExternalSigner("signed.test.")
+	file := filepath.Join(c.Dir, "signed.test.zone")
+	serial := uint32(10)
 	WriteFile(t, file, s.sign(serial, intactLines...).text())
 	RunEider(t, c, "zone", "load", file)
 	for _, command := range [][]string{{"load"}, {"replace", s.apex}, {"sync", "--yes"}} {
@@ -41,7 +43,8 @@ func TestSignedFileNeedsLaterSerial(t *testing.T) {
 func TestSignedFileCanBeRepeated(t *testing.T) {
 	SkipIfSigned(t, "another server signs the zone")
 	t.Parallel()
-	c, s := StartCluster(t, 1, nil), newExternalSigner("signed.test.")
+	c := StartCluster(t, 1, nil)
+	s := newExternalSigner("signed.test.")
 	want := func(text string, succeeds bool, args ...string) {
 		t.Helper()
 		if out, err := c.Run(append(args, "-c", c.Config)...); (err == nil) != succeeds || !strings.Contains(out, text) {
@@ -49,7 +52,8 @@ func TestSignedFileCanBeRepeated(t *testing.T) {
 		}
 	}
 	for i, names := range []int{1, 1000} { // one change, and several
-		serial, lines := uint32(10+i), []string{fmt.Sprintf("$GENERATE 1-%d h$ 1 A 192.0.2.1", names)}
+		serial := uint32(10 + i)
+		lines := []string{fmt.Sprintf("$GENERATE 1-%d h$ 1 A 192.0.2.1", names)}
 		file := WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(serial, lines...).text())
 		other := WriteFile(t, filepath.Join(c.Dir, "other"), s.sign(serial, append(lines, "new A 192.0.2.2")...).text())
 		want("OK ", true, "zone", "load", file)
@@ -69,7 +73,8 @@ func TestSignedFileCanBeRepeated(t *testing.T) {
 func TestServedDigestIsChecked(t *testing.T) {
 	SkipIfSigned(t, "another server signs the zone")
 	t.Parallel()
-	c, s := StartCluster(t, 1, nil), newExternalSigner("signed.test.")
+	c := StartCluster(t, 1, nil)
+	s := newExternalSigner("signed.test.")
 	version := s.sign(10, "@ ZONEMD 10 1 1 "+strings.Repeat("00", 48))
 	RunEider(t, c, "zone", "load", "--lenient", WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), version.text()))
 	if out, err := c.Run("dnssec", "check", s.apex, "-c", c.Config); err == nil || !strings.Contains(out, "does not match its ZONEMD") {
@@ -81,7 +86,8 @@ func TestServedDigestIsChecked(t *testing.T) {
 func TestReverseAutoExcludesExternalSigner(t *testing.T) {
 	SkipIfSigned(t, "another server signs the zone")
 	t.Parallel()
-	c, s := StartCluster(t, 1, nil), newExternalSigner(AutoZone+".")
+	c := StartCluster(t, 1, nil)
+	s := newExternalSigner(AutoZone + ".")
 	file := WriteFile(t, filepath.Join(c.Dir, AutoZone+".zone"), s.sign(10).text())
 	wantRefusal := func(args ...string) {
 		t.Helper()

@@ -103,7 +103,7 @@ func (s *externalSigner) sign(serial uint32, lines ...string) *signedVersion {
 	types := map[string][]uint16{} // of the names in the chain
 	for id := range v.sets {
 		isCut := id.owner != s.apex && v.sets[rrsetID{id.owner, dns.TypeNS}] != nil
-		if v.isOccluded(id.owner) || isCut && id.t != dns.TypeNS && id.t != dns.TypeDS {
+		if v.isOccluded(id.owner) || (isCut && id.t != dns.TypeNS && id.t != dns.TypeDS) {
 			continue
 		}
 		types[id.owner] = append(types[id.owner], id.t)
@@ -156,7 +156,8 @@ func (v *signedVersion) addNSEC(types map[string][]uint16) {
 }
 
 func (v *signedVersion) addNSEC3(types map[string][]uint16) {
-	byHash, flags := map[string][]uint16{}, uint8(0)
+	byHash := map[string][]uint16{}
+	flags := uint8(0)
 	if v.optOut {
 		flags = 1
 	}
@@ -197,7 +198,8 @@ func packedRR(rr dns.RR) []byte {
 
 // resign replaces the signature of an RRset. If edit is nil, the signature is valid.
 func (v *signedVersion) resign(owner string, t uint16, edit func(*signatureInput)) {
-	id, in := rrsetID{owner, t}, signatureInput{key: v.zsk}
+	id := rrsetID{owner, t}
+	in := signatureInput{key: v.zsk}
 	if t == dns.TypeDNSKEY {
 		in.key = v.ksk
 	}
@@ -327,7 +329,9 @@ func (s *versionServer) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	for answer, first := s.answer(query), true; len(answer) > 0 || first; first = false {
 		m := new(dns.Msg).SetReply(query)
 		n := min(len(answer), 200)
-		m.Authoritative, m.Answer, answer = true, answer[:n], answer[n:]
+		m.Authoritative = true
+		m.Answer = answer[:n]
+		answer = answer[n:]
 		_ = w.WriteMsg(m)
 	}
 }

@@ -75,7 +75,8 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 					requireSigned(z)
 				}
 			}
-			ixfr, refused := 0, 0
+			ixfr := 0
+			refused := 0
 			for _, n := range c.Nodes {
 				ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
 				refused += MetricValue(t, n, `eider_secondary_transfers_total{by="fallback"}`)

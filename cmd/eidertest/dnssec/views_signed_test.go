@@ -38,7 +38,8 @@ func TestSignedViews(t *testing.T) {
 	inside := StartValidatorsFrom(t, OfficeIP, c.Nodes[1].Query, dnskey)
 	outside := StartValidatorsFrom(t, OutsideIP, c.Nodes[2].Query, dnskey)
 
-	stop, validated := make(chan struct{}), 0
+	stop := make(chan struct{})
+	validated := 0
 	var mu sync.Mutex
 	var clients sync.WaitGroup
 	startQueries := func(resolvers map[string]string, prefix string) {

@@ -128,7 +128,9 @@ func pump(dst, src net.Conn, l, back *link) {
 // behind earlier bytes.
 func (l *link) arrivalTime(n int, back time.Duration) time.Time {
 	l.mu.Lock()
-	now, c, extraDelay := time.Now(), l.conditions, l.extraDelay
+	now := time.Now()
+	c := l.conditions
+	extraDelay := l.extraDelay
 	if c.Rate > 0 {
 		if l.busyUntil.Before(now) {
 			l.busyUntil = now
@@ -180,7 +182,8 @@ func (l *link) block(t traffic) {
 func (l *link) waitOpen(t traffic) {
 	for {
 		l.mu.Lock()
-		blocked, reopened := l.blocked, l.reopened
+		blocked := l.blocked
+		reopened := l.reopened
 		l.mu.Unlock()
 		if blocked&t == 0 {
 			return

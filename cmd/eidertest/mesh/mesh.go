@@ -81,7 +81,9 @@ func Between(c *eidertest.Cluster) (*Mesh, error) {
 	for i, n := range c.Nodes {
 		target := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[i]))
 		nodes[n.ID]["raft_listen"] = target
-		ids, addresses, targets = append(ids, n.ID), append(addresses, n.Raft), append(targets, target)
+		ids = append(ids, n.ID)
+		addresses = append(addresses, n.Raft)
+		targets = append(targets, target)
 	}
 	if config["nodes"], err = json.Marshal(nodes); err != nil {
 		return nil, err
@@ -115,7 +117,8 @@ func (m *Mesh) forward(client net.Conn, to int, target string) {
 	if err != nil || from == to {
 		return
 	}
-	out, back := m.links[from][to], m.links[to][from]
+	out := m.links[from][to]
+	back := m.links[to][from]
 	out.addConn(client)
 	defer out.removeConn(client)
 	time.Sleep(2*out.minDelay() + back.minDelay()) // the TCP handshake and the first frame
@@ -178,7 +181,8 @@ func (m *Mesh) Open(from, to int) {
 		close(l.reopened)
 		l.reopened = nil
 	}
-	l.blocked, l.extraDelay = 0, 0
+	l.blocked = 0
+	l.extraDelay = 0
 }
 
 // Set sets the network conditions from one node to another.

@@ -27,7 +27,8 @@ func testMesh(t *testing.T) (m *Mesh, toB string, b net.Listener) {
 		}
 		return l
 	}
-	a, b := listen(), listen()
+	a := listen()
+	b = listen()
 	t.Cleanup(func() { a.Close(); b.Close() })
 	free, err := eidertest.FreePorts(1)
 	if err != nil {
@@ -226,7 +227,8 @@ func TestArrivalTime(t *testing.T) {
 			t.Errorf("%s: %v", tt.name, took)
 		}
 	}
-	l, late := &link{conditions: Conditions{Loss: 0.5, Delay: time.Minute}}, 0
+	l := &link{conditions: Conditions{Loss: 0.5, Delay: time.Minute}}
+	late := 0
 	for range 1000 {
 		if time.Until(l.arrivalTime(1, time.Minute)) > 2*time.Minute {
 			late++

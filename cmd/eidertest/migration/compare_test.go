@@ -123,7 +123,8 @@ func TestCompareShadow(t *testing.T) {
 	other := startReferenceServer(t, c, others.Knot)
 	cmd := exec.Command(Binary, "compare", "@"+c.Nodes[0].Query, "@"+other.Addr, "--dnstap", socket)
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	Must(t, eidertest.StartBound(cmd))
 	Must(t, eidertest.Until("the node is connected to dnstap", func() bool {
 		return MetricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1

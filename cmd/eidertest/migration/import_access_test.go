@@ -92,7 +92,7 @@ func (a accessAttempt) send(server string, timeout time.Duration) (allowed bool,
 	if r.Rcode == dns.RcodeServerFailure { // not a denial: Knot returns it for an unfinished update
 		return false, "", errors.New("server failure")
 	}
-	allowed = r.Rcode == dns.RcodeSuccess || isQuery && r.Rcode == dns.RcodeNameError
+	allowed = r.Rcode == dns.RcodeSuccess || (isQuery && r.Rcode == dns.RcodeNameError)
 	if a.operation == "transfer" {
 		return allowed && len(r.Answer) > 0, "", nil
 	}
@@ -166,14 +166,16 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 	if o.signed {
 		for _, zone := range o.zones {
 			WantTexts(t, Run(t, c, "dnssec", "check", zone), "OK zone="+zone)
-			before, after := publicKeysOfZone(t, old.Addr, zone), publicKeysOfZone(t, c.Nodes[0].Query, zone)
+			before := publicKeysOfZone(t, old.Addr, zone)
+			after := publicKeysOfZone(t, c.Nodes[0].Query, zone)
 			if before != after || before == "" {
 				t.Errorf("the keys of %s changed from\n%s\nto\n%s", zone, before, after)
 			}
 		}
 	}
 	node := c.Nodes[0].Query
-	allowedByBoth, allowedOnlyBefore := 0, 0
+	allowedByBoth := 0
+	allowedOnlyBefore := 0
 	compared := make(map[string]bool)
 	for _, a := range o.attempts() {
 		allowedNow, answer, err := a.send(node, eidertest.Patience)

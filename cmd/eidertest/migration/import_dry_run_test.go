@@ -26,7 +26,8 @@ type importReport struct {
 
 func readImportReport(t *testing.T, out string) (r importReport) {
 	t.Helper()
-	r.Made, r.Bad = map[string]int{}, map[string]string{}
+	r.Made = map[string]int{}
+	r.Bad = map[string]string{}
 	for line := range strings.Lines(out) {
 		if !strings.HasPrefix(line, "{") {
 			continue

@@ -193,7 +193,8 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	}))
 	WaitData(t, c.Nodes[0], "www.pulled.test", dns.TypeA, "10.0.0.7")
 	WantTexts(t, Run(t, c, "dnssec", "check", "pulled.test"), "OK zone=pulled.test.")
-	before, after := publicKeysOfZone(t, old.Addr, "pulled.test"), publicKeysOfZone(t, c.Nodes[0].Query, "pulled.test")
+	before := publicKeysOfZone(t, old.Addr, "pulled.test")
+	after := publicKeysOfZone(t, c.Nodes[0].Query, "pulled.test")
 	if before != after || before == "" {
 		t.Errorf("keys changed from %s to %s", before, after)
 	}

@@ -184,12 +184,13 @@ func (z *importedZone) compare(t *testing.T, old, node, report string) {
 	if len(lost) > 0 && z.wantRemark == "" {
 		t.Errorf("allowed only by the old server:\n%s", strings.Join(lost, "\n"))
 	}
-	if z.wantRemark != "" && (len(lost) == 0 && !z.recordsDiffer || !strings.Contains(report, z.wantRemark)) {
+	if z.wantRemark != "" && ((len(lost) == 0 && !z.recordsDiffer) || !strings.Contains(report, z.wantRemark)) {
 		t.Errorf("lost permissions: %q; want them reported as %q", lost, z.wantRemark)
 	}
 	isSOA := func(rr string) bool { return strings.Contains(rr, "\tSOA\t") }
 	if z.signed {
-		records, imported = slices.DeleteFunc(records, isSOA), slices.DeleteFunc(imported, isSOA)
+		records = slices.DeleteFunc(records, isSOA)
+		imported = slices.DeleteFunc(imported, isSOA)
 	}
 	if records != nil && imported != nil && !slices.Equal(records, imported) {
 		t.Errorf("records of the old server:\n%s\nof Eider:\n%s", strings.Join(records, "\n"), strings.Join(imported, "\n"))

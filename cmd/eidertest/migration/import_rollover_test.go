@@ -259,9 +259,11 @@ func wantInterchangeable(t *testing.T, old, node, apex string) {
 		return
 	}
 
-	oldKeys, newKeys := querySigned(old, apex, dns.TypeDNSKEY), querySigned(node, apex, dns.TypeDNSKEY)
+	oldKeys := querySigned(old, apex, dns.TypeDNSKEY)
+	newKeys := querySigned(node, apex, dns.TypeDNSKEY)
 	for name, qtype := range map[string]uint16{apex: dns.TypeSOA, "www." + apex: dns.TypeA} {
-		there, here := querySigned(old, name, qtype).validSigners(newKeys), querySigned(node, name, qtype).validSigners(oldKeys)
+		there := querySigned(old, name, qtype).validSigners(newKeys)
+		here := querySigned(node, name, qtype).validSigners(oldKeys)
 		if len(there) == 0 || !slices.Equal(there, here) {
 			t.Errorf("%s: with the other server's keys, the signatures %v of the old server validate, and %v of the cluster; want the same",
 				name, there, here)
@@ -269,7 +271,8 @@ func wantInterchangeable(t *testing.T, old, node, apex string) {
 	}
 
 	// The parent zone may have a DS for any KSK with which the old server signs.
-	ksks, signers := publishedTags(old, apex, dns.SEP), newKeys.validSigners(oldKeys)
+	ksks := publishedTags(old, apex, dns.SEP)
+	signers := newKeys.validSigners(oldKeys)
 	for _, tag := range oldKeys.validSigners(newKeys) {
 		isKSK := len(ksks) == 0 || slices.Contains(ksks, tag)
 		if isKSK && !slices.Contains(signers, tag) {

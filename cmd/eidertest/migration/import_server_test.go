@@ -65,7 +65,8 @@ func secondaryStarter(t *testing.T, port string, ports []int, sharedKey string) 
 			s := others.Setup{Dir: dirs[i], Port: ports[i], Keys: []others.Key{{Name: key, Secret: UpdateSecret}}}
 			zones := 1
 			if m == others.BIND {
-				zones, s.Options = oldServerZones, "  notify no;\n  serial-query-rate 1000;\n  transfers-in 50;\n  transfers-per-ns 50;\n"
+				zones = oldServerZones
+				s.Options = "  notify no;\n  serial-query-rate 1000;\n  transfers-in 50;\n  transfers-per-ns 50;\n"
 			}
 			for z := range zones {
 				s.Zones = append(s.Zones, others.Zone{
@@ -116,7 +117,9 @@ func importServer(t *testing.T, old oldServer) {
 	Run(t, c, "key", "init-secret")
 	ports, err := eidertest.FreePorts(4)
 	Must(t, err)
-	oldPort, port, ports := ports[0], strconv.Itoa(ports[0]), ports[1:]
+	oldPort := ports[0]
+	port := strconv.Itoa(ports[0])
+	ports = ports[1:]
 	config, err := os.ReadFile(c.Config)
 	Must(t, err)
 	own := strconv.Quote(c.Nodes[0].Query)
@@ -284,7 +287,8 @@ database:
   storage: "DIR"
 key:
 `)
-		remotes, acls := "remote:\n", "acl:\n  - id: secondaries\n    key: [xfr-named, xfr-nsd, xfr-knotd]\n    action: transfer\n"
+		remotes := "remote:\n"
+		acls := "acl:\n  - id: secondaries\n    key: [xfr-named, xfr-nsd, xfr-knotd]\n    action: transfer\n"
 		for i, key := range oldServerKeys {
 			text += fmt.Sprintf("  - id: %s\n    algorithm: hmac-sha256\n    secret: %s\n", key, UpdateSecret)
 			if i < len(secondaryPorts) {

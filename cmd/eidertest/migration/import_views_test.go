@@ -283,7 +283,8 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 			sent := 0
 			for _, from := range h.clients {
 				for _, apex := range h.apexes {
-					before, after := transferFromAddress(from, old.Addr, apex), transferFromAddress(from, c.Nodes[0].Query, apex)
+					before := transferFromAddress(from, old.Addr, apex)
+					after := transferFromAddress(from, c.Nodes[0].Query, apex)
 					if !slices.Equal(before, after) {
 						t.Errorf("transfer of %s to %s:\n%s\nwant\n%s", apex, from, strings.Join(after, "\n"), strings.Join(before, "\n"))
 					} else {

@@ -26,7 +26,8 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 	SkipIfSigned(t, "BIND signs the zone")
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	m := startManualMigration(t)
-	c, node := m.cluster, m.cluster.Nodes[0]
+	c := m.cluster
+	node := m.cluster.Nodes[0]
 	m.old = startSigningBIND(t, m.dir)
 	key := exampleDNSKEYs(m.old.Addr)[0]
 	servers := startDNSBalancer(t, m.old.Addr)

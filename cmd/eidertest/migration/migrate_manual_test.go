@@ -28,7 +28,8 @@ func TestManualMigration(t *testing.T) {
 	Must(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"),
 		pcapOfQueries(t, "www.example.org.", "nothing.example.org.", "lab.example.org.", "example.net."), 0o644))
 	blocks := ManualBlocks(t, "moving:")
-	move, goBack := blocks[:len(blocks)-1], blocks[len(blocks)-1]
+	move := blocks[:len(blocks)-1]
+	goBack := blocks[len(blocks)-1]
 	out := m.run(move...)
 	if n := strings.Count(out, " queries, 0 differences"); n != 2 {
 		t.Errorf("%d comparisons without differences, want 2:\n%s", n, out)
@@ -115,7 +116,8 @@ func (m *manualMigration) runScript(script string) string {
 
 // makeBINDSecondary adds a record in the cluster, and lets the old server transfer the zone.
 func (m *manualMigration) makeBINDSecondary() {
-	t, c := m.t, m.cluster
+	t := m.t
+	c := m.cluster
 	t.Helper()
 	Run(t, c, "key", "add", "xfr-key", "--secret", UpdateSecret)
 	Run(t, c, "acl", "add", "--zone", "example.org", "--key", "xfr-key", "--allow", "transfer")

@@ -52,7 +52,8 @@ func TestPromotionLosesNoChange(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	setup := others.Setup{Dir: t.TempDir(), Options: "notify no;\n"}
 	for _, name := range []string{"plain", "before", "during", "raced", "late", "edited", "foreign", "denied", "pool"} {
-		text, access := oldZone(1), "allow-update { 127.0.0.1; }; allow-transfer { 127.0.0.1; }; "
+		text := oldZone(1)
+		access := "allow-update { 127.0.0.1; }; allow-transfer { 127.0.0.1; }; "
 		switch name {
 		case "denied":
 			access = "allow-transfer { none; }; "
@@ -151,7 +152,8 @@ func TestImportUnderSudo(t *testing.T) {
 	SkipIfSigned(t, "signing does not affect contexts")
 	m := startManualMigration(t)
 	Run(t, m.cluster, "zone", "create", "z1.test")
-	home, dir := t.TempDir(), t.TempDir()
+	home := t.TempDir()
+	dir := t.TempDir()
 	Must(t, os.MkdirAll(home+"/.config/eider", 0o700))
 	Must(t, os.Rename(filepath.Join(m.dir, "contexts.json"), home+"/.config/eider/contexts.json"))
 	conf := WriteFile(t, dir+"/named.conf", fmt.Sprintf(`zone "z1.test" { type primary; file %q; };`, WriteFile(t, dir+"/z1", oldZone(1))))
@@ -173,7 +175,8 @@ func TestImportFindsNameServersElsewhere(t *testing.T) {
 	Must(t, c.Nodes[0].Own(map[string]any{"public_addrs": []string{"192.0.2.53"}}))
 	Must(t, c.StartAll())
 	WaitLeaderKnown(t, c)
-	dir, conf := t.TempDir(), ""
+	dir := t.TempDir()
+	conf := ""
 	for zone, server := range map[string]string{
 		"a.test": "ns1.a.test.\nns1 A 192.0.2.1", "b.test": "ns1.a.test.", "here.test": "ns1\nns1 A 192.0.2.53",
 	} {

@@ -54,7 +54,8 @@ func TestLeaderRepairsStoreBeforeSnapshot(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 100}})
 	leader := LeaderIndex(t, c)
-	wiped, others := c.Nodes[(leader+1)%3], []*eidertest.Node{c.Nodes[leader], c.Nodes[(leader+2)%3]}
+	wiped := c.Nodes[(leader+1)%3]
+	others := []*eidertest.Node{c.Nodes[leader], c.Nodes[(leader+2)%3]}
 	WantLine(t, others[0], `ADD: rots.zone.test TXT "`+rotText+`"`, "OK")
 	for i := range 250 { // one at a time: one log entry each
 		WantLine(t, others[0], fmt.Sprintf("ADD: r%d.zone.test A 192.0.2.1", i), "OK")

@@ -112,7 +112,8 @@ func TestCopiedDataDirStartsFirst(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	leader := LeaderIndex(t, c)
-	node, join := c.Nodes[(leader+1)%3], c.Nodes[leader].Raft
+	node := c.Nodes[(leader+1)%3]
+	join := c.Nodes[leader].Raft
 	node.Stop()
 	copied := filepath.Join(t.TempDir(), "copied")
 	Must(t, os.CopyFS(copied, os.DirFS(node.DataDir)))

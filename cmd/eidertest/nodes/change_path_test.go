@@ -107,12 +107,14 @@ func TestLongChangeEncodingCost(t *testing.T) {
 	}
 	t.Logf("a change sent to a follower runs through %d files on the follower and the leader:\n%s",
 		len(files), strings.Join(slices.Sorted(maps.Keys(files)), "\n"))
-	encode, decode := codecBlock(t, "Change.AppendBinary"), codecBlock(t, "DecodeChange")
+	encode := codecBlock(t, "Change.AppendBinary")
+	decode := codecBlock(t, "DecodeChange")
 	for i, tt := range []struct {
 		role             string
 		encoded, decoded int
 	}{{"follower", 1, 1}, {"leader", 0, 2}} {
-		encoded, decoded := paths[i].minCounts[encode], paths[i].minCounts[decode]
+		encoded := paths[i].minCounts[encode]
+		decoded := paths[i].minCounts[decode]
 		t.Logf("the %s encodes it %d times and decodes it %d times", tt.role, encoded, decoded)
 		if encoded > tt.encoded || decoded > tt.decoded {
 			t.Errorf("the %s encodes it %d times and decodes it %d times, more than %d and %d",

@@ -89,7 +89,8 @@ func TestSilentCorruptionWhileStopped(t *testing.T) {
 			if tt.data == nil { // within a record
 				b, err := os.ReadFile(filepath.Join(node.DataDir, tt.file))
 				Must(t, err)
-				offset, tt.data = int64(bytes.LastIndex(b, []byte{192, 0, 2, 1})), []byte{193}
+				offset = int64(bytes.LastIndex(b, []byte{192, 0, 2, 1}))
+				tt.data = []byte{193}
 			}
 			corruptSilently(t, filepath.Join(node.DataDir, tt.file), offset, tt.data)
 			err = node.Start()
@@ -190,7 +191,8 @@ func TestDamagedFilesOnSingleNode(t *testing.T) {
 // permanently diverge from the other nodes.
 func TestForeignStore(t *testing.T) {
 	t.Parallel()
-	here, there := StartCluster(t, 1, map[string]any{"cluster": "here"}), StartCluster(t, 1, map[string]any{"cluster": "there"})
+	here := StartCluster(t, 1, map[string]any{"cluster": "here"})
+	there := StartCluster(t, 1, map[string]any{"cluster": "there"})
 	for _, c := range []*eidertest.Cluster{here, there} {
 		_, err := c.Nodes[0].Stop()
 		Must(t, err)

@@ -118,7 +118,8 @@ func (b *damageFixture) round(n int) bool {
 			return false
 		}
 	}
-	description, kind := "", b.rand.IntN(8)
+	description := ""
+	kind := b.rand.IntN(8)
 	switch kind {
 	case 0:
 		description = b.deleteWhileRunning(victim)
@@ -239,7 +240,8 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			description = fmt.Sprintf("truncated at %d", offset)
 		case 1, 2:
 			for range 1 + b.rand.IntN(8) {
-				offset, bit := b.rand.IntN(len(data)), b.rand.IntN(8)
+				offset := b.rand.IntN(len(data))
+				bit := b.rand.IntN(8)
 				if kind == 2 { // near the start of a page, where the headers are
 					offset = offset / 4096 * 4096
 					offset = min(offset+b.rand.IntN(64), len(data)-1)
@@ -268,8 +270,8 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			description = "noise"
 		default:
 			from, origin := b.source(node, kind)
-			if from == "" || name == "identity.json" && foreign["raft.db"] == origin ||
-				name == "raft.db" && foreign["identity.json"] == origin {
+			if from == "" || (name == "identity.json" && foreign["raft.db"] == origin) ||
+				(name == "raft.db" && foreign["identity.json"] == origin) {
 				continue // both files together would make it the directory of another node
 			}
 			other, err := os.ReadFile(filepath.Join(from, name))
@@ -351,7 +353,7 @@ func (b *damageFixture) waitRecovered(n int, node *eidertest.Node) error {
 		var st struct {
 			Role string `json:"role"`
 		}
-		return !node.Running() || node.Get("/v1/status", &st) == nil && (st.Role == "follower" || st.Role == "leader")
+		return !node.Running() || (node.Get("/v1/status", &st) == nil && (st.Role == "follower" || st.Role == "leader"))
 	})
 	if err != nil || !node.Running() {
 		return err
@@ -377,7 +379,7 @@ func (b *damageFixture) waitVoterWith(node, writer *eidertest.Node, mark string)
 		if !node.Running() {
 			return true
 		}
-		if node.Get("/v1/status", &st) != nil || st.Role != "follower" && st.Role != "leader" {
+		if node.Get("/v1/status", &st) != nil || (st.Role != "follower" && st.Role != "leader") {
 			return false
 		}
 		upToDate := slices.Equal(node.Data("mark.zone.test.", dns.TypeA), []string{mark}) &&

@@ -42,7 +42,8 @@ func TestDivergedNodeIsReported(t *testing.T) {
 	SkipIfSigned(t, "it applies an unsigned entry")
 	c := StartCluster(t, 3, nil)
 	follower := (LeaderIndex(t, c) + 1) % 3
-	node, other := c.Nodes[follower], c.Nodes[(follower+1)%3]
+	node := c.Nodes[follower]
+	other := c.Nodes[(follower+1)%3]
 	WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 	_, err := node.Stop()
 	Must(t, err)

@@ -25,7 +25,8 @@ func TestDowngrade(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
 	for _, release := range record.PastReleases()[1:] { // the first release has no way back
-		commit, version := release.Commit, release.Version
+		commit := release.Commit
+		version := release.Version
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			old := ReleasedBinary(t, commit)

@@ -70,7 +70,8 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 	SkipIfSigned(t, "the leader refuses to sign a damaged zone")
 	c := StartCluster(t, 3, map[string]any{"limits": map[string]any{"verify_every": "1s"}})
 	leader := LeaderIndex(t, c)
-	n, other := c.Nodes[leader], c.Nodes[(leader+1)%3]
+	n := c.Nodes[leader]
+	other := c.Nodes[(leader+1)%3]
 	WantLine(t, n, `ADD: flips.zone.test TXT "`+rightText+`"`, "OK")
 	for _, node := range c.Nodes { // the others no longer need the entry from its memory
 		WaitData(t, node, "flips.zone.test.", dns.TypeTXT, `"`+rightText+`"`)
@@ -131,7 +132,9 @@ func TestDamagedLeaderDoesNotBlockASnapshot(t *testing.T) {
 	SkipIfSigned(t, "the leader refuses to sign a damaged zone")
 	c := StartCluster(t, 3, map[string]any{"limits": map[string]any{"trailing_entries": 16, "snapshot_entries": 32}})
 	leader := LeaderIndex(t, c)
-	n, other, late := c.Nodes[leader], c.Nodes[(leader+1)%3], c.Nodes[(leader+2)%3]
+	n := c.Nodes[leader]
+	other := c.Nodes[(leader+1)%3]
+	late := c.Nodes[(leader+2)%3]
 	late.Kill()
 	Must(t, os.RemoveAll(late.DataDir))
 	WantLine(t, n, `ADD: flips.zone.test TXT "`+rightText+`"`, "OK")

@@ -111,14 +111,16 @@ func TestFullDisks(t *testing.T) {
 	}
 
 	leader := LeaderIndex(t, c)
-	full, other := c.Nodes[(leader+1)%3], c.Nodes[(leader+2)%3]
+	full := c.Nodes[(leader+1)%3]
+	other := c.Nodes[(leader+2)%3]
 	fillDisk(t, full)
 	waitAccepted("a change while a follower's disk is full", other, "one")
 	Must(t, os.Remove(ballastPath(full)))
 	waitAccepted("a change on the follower after space was freed", full, "one-after")
 
 	leader = LeaderIndex(t, c)
-	full, other = c.Nodes[leader], c.Nodes[(leader+1)%3]
+	full = c.Nodes[leader]
+	other = c.Nodes[(leader+1)%3]
 	fillDisk(t, full)
 	Must(t, eidertest.Until("another leader", func() bool {
 		_, _, err := growRaftLog(other)
@@ -189,7 +191,9 @@ func TestFullRaftDir(t *testing.T) {
 				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 			}
 			leader := LeaderIndex(t, c)
-			full, other, dir := c.Nodes[leader], c.Nodes[(leader+1)%3], dirs[leader]
+			full := c.Nodes[leader]
+			other := c.Nodes[(leader+1)%3]
+			dir := dirs[leader]
 			probe, err := full.Probe(100, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
 				return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
 			})

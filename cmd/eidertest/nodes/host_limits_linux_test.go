@@ -26,7 +26,8 @@ func eiderAfter(t *testing.T, command string) string {
 func TestNodeStartsWorksAndStopsWhileItsLogIsBlocked(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, nil)
-	node, pipe := c.Nodes[0], filepath.Join(c.Dir, "log")
+	node := c.Nodes[0]
+	pipe := filepath.Join(c.Dir, "log")
 	Must(t, syscall.Mkfifo(pipe, 0o600))
 	fd, err := syscall.Open(pipe, syscall.O_RDWR|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
 	Must(t, err)

@@ -105,7 +105,8 @@ func TestHungAuditFileIsReported(t *testing.T) {
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
 	Must(t, err)
-	node, dir := c.Nodes[0], filepath.Join(t.TempDir(), "audit")
+	node := c.Nodes[0]
+	dir := filepath.Join(t.TempDir(), "audit")
 	mountDiskImage(t, dir)
 	t.Cleanup(c.StopAll)
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
@@ -162,7 +163,8 @@ var hungDiskWarning = regexp.MustCompile(`a write to (raft\.db|raft\.wal|commit-
 func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 	t.Helper()
 	index := LeaderIndex(t, c)
-	leader, other := c.Nodes[index], c.Nodes[(index+1)%3]
+	leader := c.Nodes[index]
+	other := c.Nodes[(index+1)%3]
 	pid := leader.Pid()
 	probe, err := leader.Probe(100, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
 		return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
@@ -170,7 +172,8 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 	Must(t, err)
 
 	// Changes continue while the disk freezes, so any of their writes may be the one that blocks.
-	stop, stopped := make(chan struct{}), make(chan struct{})
+	stop := make(chan struct{})
+	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		for i := 0; ; i++ {

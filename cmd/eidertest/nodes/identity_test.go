@@ -58,7 +58,8 @@ func TestIncompleteNodeServesNothing(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
-	node, other := c.Nodes[2], c.Nodes[0]
+	node := c.Nodes[2]
+	other := c.Nodes[0]
 	stopWhileCatchingUp(t, node, other)
 	if out := RunEider(t, c, "verify", node.DataDir); !strings.Contains(out, "has not caught up yet") {
 		t.Errorf("verify does not mention it:\n%s", out)
@@ -86,8 +87,10 @@ func TestIncompleteNodeServesNothing(t *testing.T) {
 func TestEmptiedAndReplacedNodeUnderOlderLeader(t *testing.T) {
 	t.Parallel()
 	c := StartUpgradingCluster(t, record.Release(record.Level9))
-	node, other := c.Nodes[0], c.Nodes[1]
-	oldAddress, oldDisk := raftLocOf(t, node), filepath.Join(c.Dir, "old")
+	node := c.Nodes[0]
+	other := c.Nodes[1]
+	oldAddress := raftLocOf(t, node)
+	oldDisk := filepath.Join(c.Dir, "old")
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
 	restartAt := func(address string, changeDisk func()) {

@@ -42,7 +42,9 @@ func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			t.Parallel()
 			c := StartCluster(t, nodes, map[string]any{"limits": map[string]any{"verify_every": "1s"}})
-			node, volume, hidden := c.Nodes[0], filepath.Join(c.Dir, "volume"), filepath.Join(c.Dir, "below")
+			node := c.Nodes[0]
+			volume := filepath.Join(c.Dir, "volume")
+			hidden := filepath.Join(c.Dir, "below")
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			if nodes > 1 {
 				WaitVoters(t, node, "0 1 2")
@@ -91,7 +93,9 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
-	node, dir, volume := c.Nodes[0], filepath.Join(c.Dir, "log"), t.TempDir()
+	node := c.Nodes[0]
+	dir := filepath.Join(c.Dir, "log")
+	volume := t.TempDir()
 	stop := func() {
 		_, err := node.Stop()
 		Must(t, err)

@@ -48,7 +48,8 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	var config map[string]any
 	Must(t, json.Unmarshal(b, &config))
 	keys := config["nodes"].(map[string]any)["2"].(map[string]any)
-	keys["stale_limit"], keys["stale_answer"] = "2s", "servfail"
+	keys["stale_limit"] = "2s"
+	keys["stale_answer"] = "servfail"
 	b, err = json.Marshal(config)
 	Must(t, err)
 	Must(t, os.WriteFile(c.Config, b, 0o644))
@@ -56,7 +57,9 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	for _, n := range c.Nodes {
 		Must(t, n.Start("-z", ZoneFile(c)))
 	}
-	recovered, second, absent := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	recovered := c.Nodes[0]
+	second := c.Nodes[1]
+	absent := c.Nodes[2]
 	for _, n := range c.Nodes {
 		WaitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}

@@ -27,7 +27,9 @@ type recordChange struct {
 var recordModel = porcupine.NondeterministicModel{
 	Init: func() []any { return []any{false} },
 	Step: func(state, input, output any) []any {
-		exists, in, out := state.(bool), input.(recordChange), output.(string)
+		exists := state.(bool)
+		in := input.(recordChange)
+		out := output.(string)
 		switch {
 		case out == "unknown":
 			return []any{exists, in.add}
@@ -97,11 +99,13 @@ func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 					}
 					continue
 				case err != nil: // the node died while it processed the line
-					word, end = "unknown", 1<<62
+					word = "unknown"
+					end = 1 << 62
 				case strings.HasPrefix(response, "UNAVAILABLE: not done"):
 					word = "not done"
 				case strings.HasPrefix(response, "UNAVAILABLE"):
-					word, end = "unknown", 1<<62
+					word = "unknown"
+					end = 1 << 62
 				}
 				mu.Lock()
 				history = append(history,

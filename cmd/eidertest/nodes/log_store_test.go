@@ -105,7 +105,8 @@ func TestRaftDir(t *testing.T) {
 		t.Run("log_store="+kind, func(t *testing.T) {
 			c := StartCluster(t, 3, map[string]any{"log_store": kind})
 			kinds := []string{kind, kind, kind}
-			node, dir := c.Nodes[1], filepath.Join(c.Dir, "logs", "of-1")
+			node := c.Nodes[1]
+			dir := filepath.Join(c.Dir, "logs", "of-1")
 			stop := func() {
 				t.Helper()
 				_, err := node.Stop()

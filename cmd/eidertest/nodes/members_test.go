@@ -176,7 +176,8 @@ func TestNodeChangesAddress(t *testing.T) {
 	Must(t, err)
 	b, err := os.ReadFile(c.Config)
 	Must(t, err)
-	oldAddr, newAddr := node.Raft, fmt.Sprintf("127.0.0.1:%d", ports[0])
+	oldAddr := node.Raft
+	newAddr := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	Must(t, os.WriteFile(c.Config, []byte(strings.ReplaceAll(string(b), oldAddr, newAddr)), 0o644))
 	node.Raft = newAddr
 	Must(t, node.Start())

@@ -87,7 +87,8 @@ func (d *changeGenerator) ttl() uint32 {
 // typeAndRData returns a type and matching rdata as text. The choice is small, so that changes
 // collide.
 func (d *changeGenerator) typeAndRData() (rrtype, rdata string) {
-	n, name := d.IntN(8), d.owner()
+	n := d.IntN(8)
+	name := d.owner()
 	hex := strings.Repeat(fmt.Sprintf("%02x", n), 32)
 	choices := [][2]string{
 		{"A", fmt.Sprintf("192.0.2.%d", n)},
@@ -233,7 +234,9 @@ func (d *changeGenerator) rrset() (owner record.Name, t record.Type, data [][]by
 		for range 1 + d.IntN(3) {
 			rr, err := zonefile.ParseRR(fmt.Sprintf("%s 60 %s %s", d.owner(), text, rdata), zonefile.LineOptions{})
 			if err == nil {
-				owner, t, data = rr.Owner, rr.Type, append(data, rr.Data)
+				owner = rr.Owner
+				t = rr.Type
+				data = append(data, rr.Data)
 			}
 			for next := ""; next != text; { // draw until the type matches
 				next, rdata = d.typeAndRData()
@@ -331,9 +334,12 @@ func (d *changeGenerator) rrsetOp() record.Op {
 	case n < 90:
 		op.Kind = record.OpReplaceRRset
 	case n < 97:
-		op.Kind, op.Data = record.OpRemoveRRset, nil
+		op.Kind = record.OpRemoveRRset
+		op.Data = nil
 	default:
-		op.Kind, op.Data, op.Type = record.OpRemoveName, nil, 0
+		op.Kind = record.OpRemoveName
+		op.Data = nil
+		op.Type = 0
 	}
 	return op
 }
@@ -428,11 +434,15 @@ func (d *changeGenerator) precondition() record.Precondition {
 	p.Owner, p.Type, p.Data = d.rrset()
 	switch p.Kind {
 	case record.PreZoneExists, record.PreZoneAbsent, record.PreSerialIs:
-		p.Owner, p.Type, p.Data = record.MustName(apex), 0, nil
+		p.Owner = record.MustName(apex)
+		p.Type = 0
+		p.Data = nil
 	case record.PreZoneSettingIs:
 		p.Owner, p.Type, p.Data = record.MustName(apex), record.ZoneSerialPolicy, pickRandom(d, nil, [][]byte{[]byte("dateserial")})
 	case record.PreSettingIs:
-		p.Owner, p.Type, p.Data = "", 0x900, nil
+		p.Owner = ""
+		p.Type = 0x900
+		p.Data = nil
 	}
 	return p
 }

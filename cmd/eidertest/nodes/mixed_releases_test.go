@@ -287,7 +287,8 @@ func (m *mixedCluster) stopAndReadStores() (stores []stoppedStore) {
 
 // firstDifferentLine describes the first line in which two dumps differ.
 func firstDifferentLine(a, b string) string {
-	linesA, linesB := strings.Split(a, "\n"), strings.Split(b, "\n")
+	linesA := strings.Split(a, "\n")
+	linesB := strings.Split(b, "\n")
 	for i := range min(len(linesA), len(linesB)) {
 		if linesA[i] != linesB[i] {
 			return fmt.Sprintf("%q and %q", linesA[i], linesB[i])

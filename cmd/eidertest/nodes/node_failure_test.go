@@ -49,7 +49,8 @@ func TestConcurrentAddsToOneRRset(t *testing.T) {
 		want = append(want, addr)
 		wg.Go(func() {
 			line := "ADD: many.zone.test A " + addr
-			got, retried := "", false
+			got := ""
+			retried := false
 			err := eidertest.Until(line, func() bool { // retry after an election; the change may have been applied
 				var err error
 				got, err = c.Nodes[i%3].Line(line)
@@ -59,7 +60,7 @@ func TestConcurrentAddsToOneRRset(t *testing.T) {
 				}
 				return true
 			})
-			if err != nil || !strings.HasPrefix(got, "OK") && !(retried && strings.HasPrefix(got, "UNCHANGED")) {
+			if err != nil || (!strings.HasPrefix(got, "OK") && !(retried && strings.HasPrefix(got, "UNCHANGED"))) {
 				t.Errorf("%s: %s (%v)", line, got, err)
 			}
 		})
@@ -76,7 +77,8 @@ func TestCoreKillTwoOfThree(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	leader := LeaderIndex(t, c)
-	second, survivor := c.Nodes[(leader+1)%3], c.Nodes[(leader+2)%3]
+	second := c.Nodes[(leader+1)%3]
+	survivor := c.Nodes[(leader+2)%3]
 	isCorrect := func(m *dns.Msg) bool {
 		return m.Rcode == dns.RcodeSuccess && m.Authoritative && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
 	}
@@ -170,7 +172,8 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 	Must(t, c.Nodes[2].Start())
 	LeaderIndex(t, c)
 	RequireSameStores(t, c)
-	lost, partial := 0, 0
+	lost := 0
+	partial := 0
 	for i := range changes {
 		a := len(c.Nodes[i%3].Data(fmt.Sprintf("a%d.zone.test.", i), dns.TypeA))
 		b := len(c.Nodes[i%3].Data(fmt.Sprintf("b%d.zone.test.", i), dns.TypeA))
@@ -211,7 +214,8 @@ func TestCoreWipedAndLaggingNodes(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 100}})
 	leader := LeaderIndex(t, c)
-	wiped, lagging := c.Nodes[(leader+1)%3], c.Nodes[(leader+2)%3]
+	wiped := c.Nodes[(leader+1)%3]
+	lagging := c.Nodes[(leader+2)%3]
 	lagging.Kill()
 	for round := range 20 {
 		lines := make([]string, 20)

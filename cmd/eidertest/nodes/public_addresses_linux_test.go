@@ -113,7 +113,8 @@ func TestLongMovedNodeInNameServerRecords(t *testing.T) {
 		return
 	}
 	startPrivateCluster(t, hosts)
-	first, moved := hosts[0], hosts[2]
+	first := hosts[0]
+	moved := hosts[2]
 	runAt(first, "zone create a.test --ns ns1.a.test=10.0.0.1 --ns ns3.a.test=10.0.0.3")
 	WaitOutput(t, "store.db", func() string { return first.Shell(`grep -rlF '"ns3":["10.0.0.3:53"]' eider-data || true`) })
 	moved.Stop()
@@ -141,7 +142,9 @@ func TestLongRestoreAtNewAddressesReportsNameServers(t *testing.T) {
 		configureAlone(t, h, privateFounders[i], wildcardDNS)
 		StartHosts(t, h)
 	}
-	lost, rebuilt, file := hosts[0], hosts[1], filepath.Join(t.TempDir(), "backup")
+	lost := hosts[0]
+	rebuilt := hosts[1]
+	file := filepath.Join(t.TempDir(), "backup")
 	runAt(lost, "zone create a.test --ns ns1.a.test=10.0.0.1 --ns other.a.test=10.0.0.9")
 	WaitOutput(t, "eider-data", func() string { return lost.Shell(`grep -rlF '"ns1":["10.0.0.1:53"]' eider-data/store.db || true`) })
 	lost.Eider("backup", file)
@@ -157,7 +160,8 @@ func TestLongFirewallsBetweenNodesAreReported(t *testing.T) {
 	if hosts == nil {
 		return
 	}
-	first, last := hosts[0], hosts[2]
+	first := hosts[0]
+	last := hosts[2]
 	last.Shell(`nft 'table ip wall { chain in { type filter hook input priority 0; }
 		chain out { type filter hook output priority 0; udp sport 53 counter; }; }'`)
 	startPrivateCluster(t, hosts)
@@ -183,7 +187,8 @@ func TestLongSourceAddressesAndDualStackSecondary(t *testing.T) {
 	if hosts == nil {
 		return
 	}
-	primary, secondary := hosts[0], hosts[1]
+	primary := hosts[0]
+	secondary := hosts[1]
 	configureAlone(t, primary, "10.0.0.1", `"source_addrs": ["10.0.0.51"], `+wildcardDNS)
 	configureAlone(t, secondary, "10.0.0.2", `"source_addrs": ["10.0.0.52"], `+wildcardDNS)
 	StartHosts(t, hosts...)

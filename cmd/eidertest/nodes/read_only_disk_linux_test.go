@@ -18,7 +18,8 @@ func TestNodeAnswersFromReadOnlyDiskUntilItIsWritable(t *testing.T) {
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 3, nil)
 	Must(t, err)
-	node, other := c.Nodes[2], c.Nodes[0]
+	node := c.Nodes[2]
+	other := c.Nodes[0]
 	mountSmallDisk(t, node.DataDir)
 	t.Cleanup(c.StopAll)
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
@@ -50,7 +51,8 @@ func TestServiceExitsWhenOnlyItsMountIsStillReadOnly(t *testing.T) {
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
 	Must(t, err)
-	node, disk := c.Nodes[0], filepath.Join(c.Dir, "disk")
+	node := c.Nodes[0]
+	disk := filepath.Join(c.Dir, "disk")
 	mountSmallDisk(t, disk)
 	Must(t, os.MkdirAll(node.DataDir, 0o700))
 	Must(t, syscall.Mount(disk, node.DataDir, "", syscall.MS_BIND, ""))

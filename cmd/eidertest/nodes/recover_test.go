@@ -162,7 +162,8 @@ func TestRecoverShowsChecksums(t *testing.T) {
 func TestRecoveryNeverReusesSerials(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
-	survivor, other := c.Nodes[0], c.Nodes[1]
+	survivor := c.Nodes[0]
+	other := c.Nodes[1]
 	survivor.Kill()
 	LeaderIndex(t, c)
 	WantLine(t, other, "ADD: lost1.zone.test A 192.0.2.1", "OK")
@@ -195,7 +196,8 @@ func serialInResponse(t *testing.T, response string) int {
 func TestRemovedNodeStaysOutAfterRecovery(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
-	survivor, removed := c.Nodes[0], c.Nodes[2]
+	survivor := c.Nodes[0]
+	removed := c.Nodes[2]
 	removed.Kill()
 	LeaderIndex(t, c)
 	Run(t, c, "cluster", "remove", removed.ID, "-n", survivor.ID)

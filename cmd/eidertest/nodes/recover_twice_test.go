@@ -87,10 +87,12 @@ func TestRecoveredTwice(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			c := recoveredTwice(t)
-			a, b := c.Nodes[0], c.Nodes[1]
+			a := c.Nodes[0]
+			b := c.Nodes[1]
 			MustFail(t, c, "were recovered independently", "cluster", "recover", "--yes", a.DataDir, b.DataDir)
 			tt.diverge(t, a, b)
-			loser, winner := a, b
+			loser := a
+			winner := b
 			Must(t, eidertest.Until("one node yields", func() bool {
 				for i, n := range []*eidertest.Node{a, b} {
 					// The winner may also be unready, for another reason.
@@ -142,7 +144,8 @@ func TestRecoveredTwice(t *testing.T) {
 			Must(t, os.RemoveAll(c.Nodes[2].DataDir))
 			Must(t, c.Nodes[2].Start())
 			Must(t, eidertest.Until("three voters again", func() bool { return VoterIDs(winner) == "0 1 2" }))
-			winnerName, loserName := "b.zone.test.", "a.zone.test."
+			winnerName := "b.zone.test."
+			loserName := "a.zone.test."
 			if winner == a {
 				winnerName, loserName = loserName, winnerName
 			}

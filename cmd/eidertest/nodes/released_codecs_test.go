@@ -83,9 +83,11 @@ func TestReleasedCodecs(t *testing.T) {
 // withVersion returns an encoded change with another version. Version 1 loses the author.
 func withVersion(encoded []byte, version byte) []byte {
 	const header = 1 + len(record.RequestID{})
-	author, rest := []byte{0}, encoded[header:]
+	author := []byte{0}
+	rest := encoded[header:]
 	if encoded[0] > 1 {
-		author, rest = rest[:1+int(rest[0])], rest[1+int(rest[0]):]
+		author = rest[:1+int(rest[0])]
+		rest = rest[1+int(rest[0]):]
 	}
 	if version == 1 {
 		author = nil
@@ -111,7 +113,9 @@ func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
 		fmt.Fprintf(&input, "%x\n", encoded)
 	}
 	cmd := exec.Command("go", "run", "-trimpath", "-buildvcs=false", ".")
-	cmd.Dir, cmd.Stdin, cmd.Stderr = dir, &input, &stderr
+	cmd.Dir = dir
+	cmd.Stdin = &input
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil || len(out) != len(encodings) {
 		t.Fatalf("%s decoded %d of %d changes: %v: %s", commit, len(out), len(encodings), err, &stderr)

@@ -113,7 +113,7 @@ func writeReleasedDataDir(t *testing.T) {
 	}
 	hasLaterFeatures := writeLaterFeatures(t, c)
 	for _, q := range slices.Concat(releasedCommands, laterCommands) {
-		if hasLaterFeatures || slices.Contains(q, "signed.test") && supportsDNSSEC || !isLaterCommand(q) {
+		if hasLaterFeatures || (slices.Contains(q, "signed.test") && supportsDNSSEC) || !isLaterCommand(q) {
 			Must(t, os.WriteFile(filepath.Join(c.Dir, outputFileName(q)), []byte(RunEider(t, c, append(q, "-c", c.Config)...)), 0o644))
 		}
 	}
@@ -206,7 +206,8 @@ func isCompatibleJSON(want, got any) bool {
 			value = reworded
 		}
 		if key == "lacks" && ok {
-			value, gotValue[key] = suggestedCommands(value), suggestedCommands(gotValue[key])
+			value = suggestedCommands(value)
+			gotValue[key] = suggestedCommands(gotValue[key])
 		}
 		if key != "secondary" && (key != "index" || wantValue["settings"] == nil) && !isCompatibleJSON(value, gotValue[key]) {
 			return false
@@ -243,14 +244,16 @@ var timeDependentLines = regexp.MustCompile(
 )
 
 func isCompatibleOutput(want, got string) bool {
-	a, b := strings.Split(strings.TrimSpace(want), "\n"), strings.Split(strings.TrimSpace(got), "\n")
+	a := strings.Split(strings.TrimSpace(want), "\n")
+	b := strings.Split(strings.TrimSpace(got), "\n")
 	if len(a) != len(b) {
 		return false
 	}
 	for i := range a {
 		var wantValue, gotValue any
 		if json.Unmarshal([]byte(a[i]), &wantValue) != nil || json.Unmarshal([]byte(b[i]), &gotValue) != nil {
-			wantValue, gotValue = strings.Join(strings.Fields(a[i]), " "), strings.Join(strings.Fields(b[i]), " ")
+			wantValue = strings.Join(strings.Fields(a[i]), " ")
+			gotValue = strings.Join(strings.Fields(b[i]), " ")
 		}
 		if !isCompatibleJSON(wantValue, gotValue) {
 			return false
@@ -292,7 +295,7 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 	v := s.View()
 	defer v.Close()
 	_, restored := v.FindZone(apex)
-	if restored != (commit != "28f9352") || restored && !strings.Contains(storetest.Dump(v, "deleted.test."), "192.0.2.12") {
+	if restored != (commit != "28f9352") || (restored && !strings.Contains(storetest.Dump(v, "deleted.test."), "192.0.2.12")) {
 		t.Errorf("undelete a zone that %s deleted: %v %s", commit, res.Status, res.Reason)
 	}
 }

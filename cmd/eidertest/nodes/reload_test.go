@@ -40,7 +40,8 @@ func TestConfigReload(t *testing.T) {
 	}
 	waitConfigDiffers(0, "")
 
-	auditDir, backups := filepath.Join(c.Dir, "old"), filepath.Join(c.Dir, "backups")
+	auditDir := filepath.Join(c.Dir, "old")
+	backups := filepath.Join(c.Dir, "backups")
 	Must(t, os.Mkdir(auditDir, 0o755))
 	audit := filepath.Join(auditDir, "audit")
 	EditConfig(t, c, map[string]any{

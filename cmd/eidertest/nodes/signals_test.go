@@ -25,7 +25,7 @@ func TestSIGHUPDuringStart(t *testing.T) {
 	node.Signal(syscall.SIGHUP)
 	Must(t, eidertest.Until("the node accepts a change", func() bool {
 		got, err := node.Line("ADD: www.zone.test A 192.0.2.80")
-		return err == nil && strings.HasPrefix(got, "OK") || !node.Running()
+		return (err == nil && strings.HasPrefix(got, "OK")) || !node.Running()
 	}))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
@@ -56,7 +56,8 @@ func TestClosedLogPipe(t *testing.T) {
 	read, write, err := os.Pipe()
 	Must(t, err)
 	cmd := exec.Command(Binary, "node", "-n", node.ID, "-c", c.Config, "--log-level", "debug")
-	cmd.Stdout, cmd.Stderr = write, write
+	cmd.Stdout = write
+	cmd.Stderr = write
 	Must(t, cmd.Start())
 	defer func() { _ = cmd.Process.Kill() }()
 	Must(t, write.Close())

@@ -260,7 +260,8 @@ func TestLargeZone(t *testing.T) {
 	Must(t, f.Close())
 
 	// All or nothing: the first and the last name of the zone appear together.
-	first, last := "h0.large.test.", fmt.Sprintf("h%d.large.test.", records-1)
+	first := "h0.large.test."
+	last := fmt.Sprintf("h%d.large.test.", records-1)
 	var probes []*eidertest.Probe
 	for _, node := range c.Nodes {
 		p, err := node.Probe(200, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool { return len(m.Answer) == 1 })

@@ -93,7 +93,8 @@ func finishUpgradeUntilRaised(t *testing.T, c *eidertest.Cluster) (leader, next 
 		before[i] = strings.Count(node.Log(), message)
 	}
 
-	isRaised, finished := make(chan struct{}), make(chan struct{})
+	isRaised := make(chan struct{})
+	finished := make(chan struct{})
 	t.Cleanup(func() { <-finished })
 	defer close(isRaised)
 	go func() {

@@ -14,7 +14,8 @@ import (
 func TestKeywordInRecordDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	c := StartUpgradingCluster(t, "f4d0e8bb")
-	upgraded, old := c.Nodes[0], c.Nodes[1]
+	upgraded := c.Nodes[0]
+	old := c.Nodes[1]
 	Run(t, c, "view", "set", "office", "10.0.0.0/8")
 	add := func(label string) string { return "ADD: " + label + `.zone.test@office TXT "v=app1 redirects=off"` }
 	// addWithLeader returns the responses of the older node while leader is the leader throughout.

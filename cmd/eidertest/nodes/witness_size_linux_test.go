@@ -49,7 +49,8 @@ func TestMeasureWitnessSize(t *testing.T) {
 			return kb << 10
 		}
 		disk := directorySize(witness.DataDir)
-		peakMemory, peakDisk = field("VmHWM"), max(peakDisk, disk)
+		peakMemory = field("VmHWM")
+		peakDisk = max(peakDisk, disk)
 		t.Logf("%6d changes: RSS %d MB (%d MB of mapped files), peak %d MB; disk %d MB (log %d MB)", changes,
 			field("VmRSS")/1e6, field("RssFile")/1e6, peakMemory/1e6, disk/1e6,
 			directorySize(filepath.Join(witness.DataDir, "raft.wal"))/1e6)

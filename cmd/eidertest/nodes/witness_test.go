@@ -26,7 +26,8 @@ func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
 	load := StartWorkloadAt(t, WorkloadRates{Queries: 100, Changes: 50}, full...)
 	leader, follower := WaitFullLeader(t, c)
 	for _, pair := range [][2]*eidertest.Node{{leader, follower}, {follower, leader}} {
-		lost, survivor := pair[0], pair[1]
+		lost := pair[0]
+		survivor := pair[1]
 		load.Remove(lost)
 		lost.Kill()
 		load.WaitAckedBy(survivor)

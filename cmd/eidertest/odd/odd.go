@@ -90,7 +90,8 @@ func (l *layout) forms() []Form {
 	}
 	for _, owner := range l.owners {
 		f := good
-		f.Owner, f.What = owner, "good, at "+owner
+		f.Owner = owner
+		f.What = "good, at " + owner
 		all = append(all, f)
 	}
 	all = append(all, Form{Owner: Owner, Type: l.t, What: "no rdata"})
@@ -118,7 +119,8 @@ func (l *layout) forms() []Form {
 
 // mixed returns a record with random unusual fields; ok reports whether there are several.
 func (l *layout) mixed(r *rand.Rand) (f Form, ok bool) {
-	with, what := map[int][]byte{}, ""
+	with := map[int][]byte{}
+	what := ""
 	for i, p := range l.fields {
 		if len(p.odd) > 0 && r.IntN(3) > 0 {
 			o := p.odd[r.IntN(len(p.odd))]

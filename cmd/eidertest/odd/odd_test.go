@@ -17,7 +17,8 @@ func TestSome(t *testing.T) {
 	if reflect.DeepEqual(list, Some(2, n)) {
 		t.Error("another seed returned the same records")
 	}
-	types, seen := map[record.Type]int{}, map[string]bool{}
+	types := map[record.Type]int{}
+	seen := map[string]bool{}
 	for _, f := range list {
 		types[f.Type]++
 		if seen[f.key()] {

@@ -21,7 +21,8 @@ func (s *Setup) writeFile(name string, b *strings.Builder) (string, error) {
 func withAt(addr string) string { return strings.Replace(addr, ":", "@", 1) }
 
 func writeNSD(s *Setup) (string, error) {
-	b, verbosity := new(strings.Builder), 2
+	b := new(strings.Builder)
+	verbosity := 2
 	if s.Quiet {
 		verbosity = 0
 	}
@@ -68,7 +69,8 @@ func writeNSD(s *Setup) (string, error) {
 func argsNSD(_ *Setup, config string) []string { return []string{"-d", "-c", config} }
 
 func writeKnot(s *Setup) (string, error) {
-	b, level := new(strings.Builder), "info"
+	b := new(strings.Builder)
+	level := "info"
 	if s.Quiet {
 		level = "warning"
 	}
@@ -125,7 +127,8 @@ func argsKnot(s *Setup, config string) []string {
 }
 
 func writeBIND(s *Setup) (string, error) {
-	b, level := new(strings.Builder), "info"
+	b := new(strings.Builder)
+	level := "info"
 	if s.Quiet {
 		level = "warning"
 	}

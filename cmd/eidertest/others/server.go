@@ -83,7 +83,8 @@ func (m *Make) Launch(s Setup) (*Server, error) {
 	}
 	command := slices.Concat(s.Within, []string{path}, m.args(&s, config))
 	server := newServer(m.Name, s.Dir, net.JoinHostPort(s.Addr, strconv.Itoa(s.Port)), command[0], command[1:]...)
-	server.Config, server.fatalLog = config, m.fatalLog
+	server.Config = config
+	server.fatalLog = m.fatalLog
 	return server, server.Restart()
 }
 
@@ -117,7 +118,8 @@ func (s *Server) Restart() error {
 		return fmt.Errorf("%s: %w", s.Name, err)
 	}
 	exited := make(chan struct{})
-	s.process, s.exited = cmd.Process, exited
+	s.process = cmd.Process
+	s.exited = exited
 	running.Store(cmd.Process, nil)
 	go func() {
 		_ = cmd.Wait()

@@ -57,7 +57,7 @@ func exchangeRaw(node *eidertest.Node, network string, packet []byte) (*dns.Msg,
 			return nil, err
 		}
 		response, err := c.ReadMsgHeader(nil)
-		if errors.Is(err, dns.ErrShortRead) || err != nil && network == "udp" {
+		if errors.Is(err, dns.ErrShortRead) || (err != nil && network == "udp") {
 			continue
 		}
 		if err != nil {
@@ -93,7 +93,8 @@ func TestQueryRuleTakesEffectAtOnce(t *testing.T) {
 		if id == nil {
 			t.Fatalf("acl add printed %q", out)
 		}
-		stop, leaks := make(chan struct{}), make(chan string, 1)
+		stop := make(chan struct{})
+		leaks := make(chan string, 1)
 		go func() {
 			leak := ""
 			for querying := true; querying; {
@@ -143,7 +144,8 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 4
 		}))
 	}
-	count, allowedCount := 0, 0
+	count := 0
+	allowedCount := 0
 	for _, op := range []struct {
 		name   string
 		make   func(zone, owner string) *dns.Msg
@@ -172,7 +174,9 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 		},
 		{
 			"query", func(zone, _ string) *dns.Msg { return new(dns.Msg).SetQuestion(zone, dns.TypeSOA) },
-			func(zone, key string) bool { return zone == "zone.test." || zone == "closed.test." && key == "queries" }, true,
+			func(zone, key string) bool {
+				return zone == "zone.test." || (zone == "closed.test." && key == "queries")
+			}, true,
 		},
 	} {
 		for _, node := range c.Nodes {
@@ -190,13 +194,13 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 						if allowed {
 							allowedCount++
 						}
-						if (r.Rcode == dns.RcodeSuccess) != allowed || !allowed && len(r.Answer)+len(r.Ns) > 0 {
+						if (r.Rcode == dns.RcodeSuccess) != allowed || (!allowed && len(r.Answer)+len(r.Ns) > 0) {
 							t.Errorf("%s of %s on node %s over %s, signed %+v, allowed %v: got\n%v",
 								op.name, zone, node.ID, network, s, allowed, r)
 						}
 						ts := r.IsTsig()
 						if (ts != nil) != (s.name != "") ||
-							s.invalid && (r.Rcode != dns.RcodeNotAuth && (network == "tcp" || op.udp) || ts.Error == 0) {
+							(s.invalid && ((r.Rcode != dns.RcodeNotAuth && (network == "tcp" || op.udp)) || ts.Error == 0)) {
 							t.Errorf("%s of %s over %s signed %+v: rcode %s, signature %v",
 								op.name, zone, network, s, dns.RcodeToString[r.Rcode], ts)
 						}

@@ -46,7 +46,9 @@ func TestResponsesAreByteStable(t *testing.T) {
 	loadZones(t, c, files)
 
 	leader := LeaderIndex(t, c)
-	applied, restarted, lagging := c.Nodes[leader], c.Nodes[(leader+1)%3], c.Nodes[(leader+2)%3]
+	applied := c.Nodes[leader]
+	restarted := c.Nodes[(leader+1)%3]
+	lagging := c.Nodes[(leader+2)%3]
 	Must(t, eidertest.Until("the zones at node "+lagging.ID, func() bool {
 		var behind, ahead NodeStatus
 		return lagging.Get("/v1/status", &behind) == nil && applied.Get("/v1/status", &ahead) == nil && behind.Applied == ahead.Applied
@@ -213,12 +215,14 @@ func stableResponses(t *testing.T, n *eidertest.Node, packets [][]byte, tcp bool
 // stripNodeSpecific removes the ID, cookie and NSID from a response. Eider puts the OPT record
 // last, so its options are located from the end.
 func stripNodeSpecific(r []byte) []byte {
-	r[0], r[1] = 0, 0
+	r[0] = 0
+	r[1] = 0
 	var m dns.Msg
 	if m.Unpack(r) != nil || m.IsEdns0() == nil {
 		return r
 	}
-	kept, size := []byte{}, 0
+	kept := []byte{}
+	size := 0
 	for _, o := range m.IsEdns0().Option {
 		data, length := optionData(o)
 		size += 4 + length

@@ -98,9 +98,11 @@ func TestCaseIsPreserved(t *testing.T) {
 // A secondary zone keeps the case that the primary sent, over AXFR and IXFR.
 func TestCaseIsPreservedInSecondaryZones(t *testing.T) {
 	t.Parallel()
-	primary, c := NewCluster(t, 1, nil), NewCluster(t, 1, nil)
+	primary := NewCluster(t, 1, nil)
+	c := NewCluster(t, 1, nil)
 	Must(t, os.WriteFile(ZoneFile(primary), []byte(mixedCaseZone), 0o644))
-	from, to := primary.Nodes[0], c.Nodes[0]
+	from := primary.Nodes[0]
+	to := c.Nodes[0]
 	Must(t, from.Start("-z", ZoneFile(primary)))
 	Must(t, to.Start())
 	WaitData(t, from, "www.zone.test.", dns.TypeA, "192.0.2.80")

@@ -17,7 +17,8 @@ import (
 // and follows its changes. So does the second tier of docs/reference/clients.md.
 func TestManualUntrustedSecondary(t *testing.T) {
 	t.Parallel()
-	blocks, tier := ManualBlocks(t, "edge:"), ManualBlocks(t, "second tier:")
+	blocks := ManualBlocks(t, "edge:")
+	tier := ManualBlocks(t, "second tier:")
 	if len(blocks) != 1 || len(tier) != 2 {
 		t.Fatalf("the recipes have %d and %d blocks, want 1 and 2", len(blocks), len(tier))
 	}

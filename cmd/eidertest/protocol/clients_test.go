@@ -214,7 +214,8 @@ func TestExternalDNS(t *testing.T) {
 				t.Fatalf("external-dns: %v\n%s", err, out)
 			}
 		}
-		a, b := fmt.Sprintf("a%d.zone.test", round), fmt.Sprintf("b%d.zone.test", round)
+		a := fmt.Sprintf("a%d.zone.test", round)
+		b := fmt.Sprintf("b%d.zone.test", round)
 		sync(&ExternalDNSEndpoint{DNSName: a, Targets: []string{"192.0.2.1", "192.0.2.2"}, RecordType: "A", RecordTTL: 60},
 			&ExternalDNSEndpoint{DNSName: b, Targets: []string{"www.zone.test"}, RecordType: "CNAME", RecordTTL: 60})
 		WaitData(t, node, a+".", dns.TypeA, "192.0.2.1", "192.0.2.2")

@@ -25,7 +25,8 @@ func createNetworkPair(t *testing.T) (server, client string) {
 	t.Helper()
 	ip := RequireProgram(t, "ip", "Debian: iproute2")
 	name := fmt.Sprintf("eider-%d-%d-", os.Getpid(), networkPairCount.Add(1))
-	server, client = name+"s", name+"c"
+	server = name + "s"
+	client = name + "c"
 	for _, line := range []string{
 		"netns add " + server, "netns add " + client,
 		"link add e0 netns " + server + " type veth peer name e0 netns " + client,
@@ -145,7 +146,8 @@ func TestDHCPD(t *testing.T) {
 	WithAndWithoutFailover(t, c, func(t *testing.T, round int, node *eidertest.Node) {
 		go relayDNS(listenUDPInNamespace(t, server, "127.0.0.1:53"), node)
 		dir := t.TempDir()
-		conf, leases := filepath.Join(dir, "conf"), filepath.Join(dir, "leases")
+		conf := filepath.Join(dir, "conf")
+		leases := filepath.Join(dir, "leases")
 		Must(t, os.WriteFile(leases, nil, 0o644))
 		Must(t, os.WriteFile(conf, fmt.Appendf(nil, `ddns-update-style standard;
 ddns-domainname "zone.test.";
@@ -162,7 +164,8 @@ subnet 192.0.2.0 netmask 255.255.255.0 { range 192.0.2.%d 192.0.2.%d; }
 		l := &dhcpClient{t: t, c: agent, mac: byte(1 + round), host: fmt.Sprintf("dhcp%d", round)}
 		l.exchange(dhcpDiscover, dhcpOffer)
 		l.exchange(dhcpRequest, dhcpAck, append([]byte{54, 4, 192, 0, 2, 1, 50, 4}, l.addr.To4()...)...)
-		name, ptr := l.host+".zone.test.", fmt.Sprintf("%d.%s.", 10+round, reverse)
+		name := l.host + ".zone.test."
+		ptr := fmt.Sprintf("%d.%s.", 10+round, reverse)
 		WaitData(t, node, name, dns.TypeA, l.addr.String())
 		WaitData(t, node, ptr, dns.TypePTR, name)
 		if len(node.Data(name, dns.TypeDHCID)) != 1 {

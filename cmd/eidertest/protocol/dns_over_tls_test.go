@@ -72,7 +72,9 @@ func TestKdigOverTLS(t *testing.T) {
 		return out
 	}
 	// Kdig 3.2 cannot check certificates over QUIC.
-	tls, quic, tcp := []string{"+tls", "+tls-ca=" + cert.CA, "+tls-hostname=" + TLSServerName}, []string{"+quic"}, []string{"+tcp"}
+	tls := []string{"+tls", "+tls-ca=" + cert.CA, "+tls-hostname=" + TLSServerName}
+	quic := []string{"+quic"}
+	tcp := []string{"+tcp"}
 	https := [][]string{append([]string{"+https"}, tls[1:]...), append([]string{"+https-get"}, tls[1:]...)}
 	for _, query := range [][]string{
 		{"www.zone.test", "A"},
@@ -251,7 +253,8 @@ func TestSecondariesOverTLS(t *testing.T) {
 // match the configured name or key pin. NOTIFY is accepted in plain text.
 func TestRacedTransferInOverTLS(t *testing.T) {
 	t.Parallel()
-	cert, other := NewServerCertificate(t), NewServerCertificate(t)
+	cert := NewServerCertificate(t)
+	other := NewServerCertificate(t)
 	source, ports := startEncryptedCluster(t, 1, cert)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key", "primary_ca_file": cert.CA})
 	Must(t, os.WriteFile(ZoneFile(c), []byte("own.test. SOA ns h 1 3600 900 1209600 60\nown.test. NS ns.example.\n"), 0o644))
@@ -317,7 +320,8 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 			if s.Zones == nil {
 				s.Zones = make([]others.Zone, 1)
 			}
-			s.Zones[0].Apex, s.Zones[0].File = apex, "zone"
+			s.Zones[0].Apex = apex
+			s.Zones[0].File = "zone"
 			Must(t, os.WriteFile(filepath.Join(s.Dir, "zone"), fmt.Appendf(nil, ExternalZone, apex, 3600), 0o644))
 			server := m.StartForTest(t, s)
 			Run(t, c, "zone", "create", apex, fmt.Sprintf("primaries=tls://127.0.0.1@%d%%%s#%s", free[0], xfrKey, TLSServerName))

@@ -208,7 +208,8 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 	c, ports := startEncryptedCluster(t, 1, cert, map[string]any{"query_acl": map[string]any{"deny": []string{"127.0.0.3/32"}}})
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", xfrKey, "--tls", "--allow", "update")
 	node := c.Nodes[0]
-	allowed, denied := newEncryptedClient(t, node, ports, cert, "127.0.0.2"), newEncryptedClient(t, node, ports, cert, "127.0.0.3")
+	allowed := newEncryptedClient(t, node, ports, cert, "127.0.0.2")
+	denied := newEncryptedClient(t, node, ports, cert, "127.0.0.3")
 	Must(t, eidertest.Until("the cookie secrets are generated", func() bool {
 		r, err := allowed.exchange("udp", queryWithCookieAndPadding(t, "www.zone.test."))
 		return err == nil && slices.ContainsFunc(r.IsEdns0().Option, func(o dns.EDNS0) bool { return o.Option() == dns.EDNS0COOKIE })
@@ -220,7 +221,8 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 			t.Errorf("over %s: %v, %v", transport, r, err)
 			continue
 		}
-		cookie, padded := false, false
+		cookie := false
+		padded := false
 		for _, o := range r.IsEdns0().Option {
 			switch o := o.(type) {
 			case *dns.EDNS0_COOKIE:
@@ -375,7 +377,8 @@ func testIdleConnections(t *testing.T, n int, extra map[string]any) {
 	cert := NewServerCertificate(t)
 	c, ports := startEncryptedCluster(t, 1, cert, extra)
 	node := c.Nodes[0]
-	idler, other := newEncryptedClient(t, node, ports, cert, "127.0.0.1"), newEncryptedClient(t, node, ports, cert, "127.0.0.2")
+	idler := newEncryptedClient(t, node, ports, cert, "127.0.0.1")
+	other := newEncryptedClient(t, node, ports, cert, "127.0.0.2")
 	for _, transport := range allTransports[1:] {
 		start := time.Now()
 		closeConns := idler.openIdleConnections(t, transport, n)

@@ -83,12 +83,18 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 			WaitData(t, node, name, dns.TypeA, healthy, failing)
 		}
 		time.Sleep(rand.N(probeInterval)) // a random moment between two probes
-		start, limit, longest, latest := time.Now(), failoverLimit, &slowest, &secondary
+		start := time.Now()
+		limit := failoverLimit
+		longest := &slowest
+		latest := &secondary
 		victim.stop()
 		killed := -1
 		if i%3 == 2 {
 			time.Sleep(rand.N(3 * probeInterval))
-			killed, limit, longest, latest = LeaderIndex(t, c), failoverLimitWithElection, &slowestWithElection, &secondaryWithElection
+			killed = LeaderIndex(t, c)
+			limit = failoverLimitWithElection
+			longest = &slowestWithElection
+			latest = &secondaryWithElection
 			c.Nodes[killed].Signal(syscall.SIGKILL)
 		}
 		for k, node := range c.Nodes {
@@ -135,8 +141,10 @@ func startValidatingClient(t *testing.T, unbound string, c *eidertest.Cluster, n
 		nodes += "\n  stub-addr: " + strings.Replace(node.Query, ":", "@", 1)
 	}
 	at := StartResolver(t, unbound, dnskey, [2]string{"zone.test", nodes})
-	quit, done := make(chan struct{}), make(chan struct{})
-	responses, wrong := 0, []string(nil)
+	quit := make(chan struct{})
+	done := make(chan struct{})
+	responses := 0
+	wrong := []string(nil)
 	go func() {
 		defer close(done)
 		client := dns.Client{Timeout: 5 * time.Second}
@@ -257,7 +265,8 @@ func countAddresses(t *testing.T, node *eidertest.Node, apex, prefix string) (n 
 // startBackgroundWriter keeps adding records to another zone. stop returns the sorted latencies of
 // these changes.
 func startBackgroundWriter(t *testing.T, c *eidertest.Cluster) (stop func() []time.Duration) {
-	quit, done := make(chan struct{}), make(chan struct{})
+	quit := make(chan struct{})
+	done := make(chan struct{})
 	var took []time.Duration
 	go func() {
 		defer close(done)

@@ -37,7 +37,8 @@ func startWebServers(t *testing.T, n int) (list []*webServer, port int) {
 	Must(t, eidertest.Until("a port is free on all addresses", func() bool {
 		ports, err := eidertest.FreePorts(1)
 		Must(t, err)
-		port, list = ports[0], nil
+		port = ports[0]
+		list = nil
 		for i := range n {
 			s := &webServer{T: t, addr: fmt.Sprintf("127.0.0.%d:%d", i+1, port)}
 			list = append(list, s)
@@ -216,7 +217,7 @@ func TestForbiddenCheckTargetsAreRefused(t *testing.T) {
 		{"one of several", "192.0.2.1 else 172.16.0.1 check=http:/"},
 	} {
 		got, err := c.Nodes[0].Line("ADD: bad.zone.test. 60 POOL " + tt.pool)
-		if err != nil || !strings.HasPrefix(got, "REFUSED: ") && !strings.HasPrefix(got, "ERROR: ") {
+		if err != nil || (!strings.HasPrefix(got, "REFUSED: ") && !strings.HasPrefix(got, "ERROR: ")) {
 			t.Errorf("%s, as a line: %q %v", tt.rule, got, err)
 		}
 		body := fmt.Sprintf(`{"ops":[{"do":"replace","name":"bad.zone.test.","type":"POOL","ttl":60,"records":[%q]}]}`, tt.pool)

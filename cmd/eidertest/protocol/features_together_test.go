@@ -130,7 +130,8 @@ func (f *featureFixture) startSecondaries() {
 	downstream := NewCluster(f.T, 1, nil)
 	Must(f.T, downstream.StartAll())
 	var primaries []string
-	f.servers, f.secondaries = map[string]string{}, map[string]bool{"bind": true, "secondary": true}
+	f.servers = map[string]string{}
+	f.secondaries = map[string]bool{"bind": true, "secondary": true}
 	for _, n := range f.c.Nodes {
 		primaries = append(primaries, n.Query)
 		f.servers["node "+n.ID] = n.Query

@@ -30,7 +30,8 @@ func TestLongFlapping(t *testing.T) {
 		Must(t, err)
 		return r.Answer[0].(*dns.SOA).Serial
 	}
-	first, flips := serial(), 0
+	first := serial()
+	flips := 0
 	for deadline := time.Now().Add(*flappingDuration); time.Now().Before(deadline); flips++ {
 		if flips%2 == 0 {
 			web[1].stop()

@@ -233,7 +233,8 @@ func lostDuringFlood(t *testing.T, node *eidertest.Node, packets [][]byte, queri
 	control := DialFrom(t, node, "127.0.10.1")
 	answers := make(chan []bool) // indexed by query ID
 	go func() {
-		answered, buf := make([]bool, queries), make([]byte, 1232)
+		answered := make([]bool, queries)
+		buf := make([]byte, 1232)
 		for {
 			size, err := control.Read(buf)
 			if err != nil {
@@ -310,7 +311,8 @@ func overloadCluster(t *testing.T, maxConns int) {
 			}
 			continue
 		}
-		served, sameLeader := o.UDP.Share() >= 0.95 && o.TCP.Share() >= 0.95, o.TermAfter == o.TermBefore && o.LeaderAfter == o.Leader
+		served := o.UDP.Share() >= 0.95 && o.TCP.Share() >= 0.95
+		sameLeader := o.TermAfter == o.TermBefore && o.LeaderAfter == o.Leader
 		if served && sameLeader {
 			break
 		}
@@ -331,7 +333,7 @@ func overloadCluster(t *testing.T, maxConns int) {
 	for _, n := range o.Nodes {
 		// Allow 192 MB for garbage and live data. An evicted connection keeps its descriptor until its worker runs.
 		evicted := min(maxConns, max(0, halfOpen-maxConns))
-		if n.MemoryMost > n.Memory+192 && !RaceEnabled || n.FilesMost > n.Files+maxConns+evicted+64 {
+		if (n.MemoryMost > n.Memory+192 && !RaceEnabled) || n.FilesMost > n.Files+maxConns+evicted+64 {
 			t.Errorf("node %s grew from %d to %d MB and from %d to %d descriptors", n.ID, n.Memory, n.MemoryMost, n.Files, n.FilesMost)
 		}
 	}

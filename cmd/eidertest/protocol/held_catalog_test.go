@@ -64,7 +64,8 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
 	config := map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")}
-	dir, backup := t.TempDir(), filepath.Join(t.TempDir(), "backup")
+	dir := t.TempDir()
+	backup := filepath.Join(t.TempDir(), "backup")
 	connect := func(c *eidertest.Cluster) others.Setup {
 		text := Connect(t, c, "knot", "--all-zones", "--credential", "edge", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 		text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)

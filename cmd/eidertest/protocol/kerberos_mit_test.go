@@ -29,7 +29,8 @@ func startMITKDC(t *testing.T) *mitKDC {
 	}
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
-	k, addr := &mitKDC{t, t.TempDir()}, fmt.Sprintf("127.0.0.1:%d", ports[0])
+	k := &mitKDC{t, t.TempDir()}
+	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	Must(t, os.WriteFile(k.path("krb5.conf"), fmt.Appendf(nil, `[libdefaults]
 default_realm = ZONE.TEST
 dns_lookup_kdc = false

@@ -126,7 +126,8 @@ func TestKerberosRefusals(t *testing.T) {
 	service := func(principal string, version uint8, keyType int32) gsstest.Service {
 		return gsstest.Service{Principal: principal, Version: version, Type: keyType}
 	}
-	rotated, alias := service(dnsService.Principal, 3, 0), service("DNS/ns2.zone.test@ZONE.TEST", 2, 0)
+	rotated := service(dnsService.Principal, 3, 0)
+	alias := service("DNS/ns2.zone.test@ZONE.TEST", 2, 0)
 	third := service("DNS/ns1.third.test@THIRD.TEST", 1, 0)
 	rotated.Password = "new"
 	importServices(t, c, third)

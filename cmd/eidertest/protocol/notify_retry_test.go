@@ -79,7 +79,7 @@ func (s *oneShotSecondary) refresh() {
 	if err != nil || len(r.Answer) != 1 {
 		return
 	}
-	if soa, ok := r.Answer[0].(*dns.SOA); !ok || int32(soa.Serial-current) <= 0 && current > 0 {
+	if soa, ok := r.Answer[0].(*dns.SOA); !ok || (int32(soa.Serial-current) <= 0 && current > 0) {
 		return
 	}
 	if _, serial := TransferOf(primary, strings.TrimSuffix(s.zone, "."), ""); serial > 0 {

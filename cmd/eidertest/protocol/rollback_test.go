@@ -140,7 +140,8 @@ func TestSecondariesFollowRollback(t *testing.T) {
 		t.Fatalf("from serial %d to %d", first, changed)
 	}
 
-	axfrBefore, ixfrBefore := transferCount("axfr"), transferCount("ixfr")
+	axfrBefore := transferCount("axfr")
+	ixfrBefore := transferCount("ixfr")
 	listed := 0
 	out := Run(t, c, "zone", "rollback", "zone.test", strconv.Itoa(int(first)), "-n", FollowerOf(t, c).ID)
 	_, text, _ := strings.Cut(out, "serial=")
@@ -185,7 +186,8 @@ func TestNotifyFromUnknownClients(t *testing.T) {
 			Must(t, err)
 			r, err := exchangeRaw(c.Nodes[0], network, packet)
 			Must(t, err)
-			r.Question, r.Id = nil, 0
+			r.Question = nil
+			r.Id = 0
 			want := (dns.MsgHdr{Response: true, Opcode: dns.OpcodeNotify, Authoritative: true, Rcode: dns.RcodeRefused})
 			if r.MsgHdr != want || len(r.Answer)+len(r.Ns)+len(r.Extra) > 0 {
 				t.Errorf("%s over %s: %v", zone, network, r)

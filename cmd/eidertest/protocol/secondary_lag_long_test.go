@@ -47,7 +47,8 @@ func startLagTestSecondary(t *testing.T, m *others.Make, c *eidertest.Cluster, p
 	s := others.Setup{Dir: t.TempDir(), Port: port, Quiet: true}
 	var primaries, knotAddrs []string
 	for _, n := range c.Nodes {
-		primaries, knotAddrs = append(primaries, n.Query), append(knotAddrs, strings.Replace(n.Query, ":", "@", 1))
+		primaries = append(primaries, n.Query)
+		knotAddrs = append(knotAddrs, strings.Replace(n.Query, ":", "@", 1))
 	}
 	switch m {
 	case others.Knot:
@@ -84,7 +85,8 @@ func startLagTestSecondary(t *testing.T, m *others.Make, c *eidertest.Cluster, p
 
 // lagTestSerials queries a server for the serials of zones. Zones without an answer are omitted.
 func lagTestSerials(addr string, zones []int) map[int]uint32 {
-	out, mu := map[int]uint32{}, sync.Mutex{}
+	out := map[int]uint32{}
+	mu := sync.Mutex{}
 	var wg sync.WaitGroup
 	for list := range slices.Chunk(zones, len(zones)/8+1) {
 		wg.Go(func() {
@@ -274,7 +276,8 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	Must(t, eidertest.Until("a minute has passed", func() bool { return time.Since(died) >= lagReportDeadline }))
 
 	actualLag := func() map[string]bool {
-		out, primarySerials := map[string]bool{}, lagTestSerials(survivor.Query, all)
+		out := map[string]bool{}
+		primarySerials := lagTestSerials(survivor.Query, all)
 		for target, s := range servers {
 			secondarySerials := lagTestSerials(s.Addr, all)
 			for i, serial := range primarySerials {

@@ -55,14 +55,16 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	_, dnskey := TrustAnchor(t, c, "zone.test")
 	machine := negotiateAs(t, c.Nodes[0], pc1)
 	at := LeaderIndex(t, c)
-	leader, others := c.Nodes[at], []*eidertest.Node{c.Nodes[(at+1)%3], c.Nodes[(at+2)%3]}
+	leader := c.Nodes[at]
+	others := []*eidertest.Node{c.Nodes[(at+1)%3], c.Nodes[(at+2)%3]}
 	probe, err := others[0].Probe(50, "zone.test.", dns.TypeSOA, func(r *dns.Msg) bool { return len(r.Answer) > 0 })
 	Must(t, err)
 	stopUpdates := UpdateContinuously(t, others)
 
 	RunEider(t, c, "key", "new-secret", "-d", c.Dir)
 	next := access.SecretFiles(original)[1]
-	oldID, newID := access.NewSecret(original).Fingerprint(), access.NewSecret(next).Fingerprint()
+	oldID := access.NewSecret(original).Fingerprint()
+	newID := access.NewSecret(next).Fingerprint()
 	distribute(next, others...)
 	wantRefused("key switch-secret -n "+others[0].ID, "is missing on node "+leader.ID)
 	distribute(next, leader)

@@ -97,7 +97,7 @@ func TestRacedSecondaryExpires(t *testing.T) {
 		}
 		for _, option := range r.IsEdns0().Option {
 			e, ok := option.(*dns.EDNS0_EDE)
-			ede = ede || ok && e.InfoCode == dns.ExtendedErrorCodeInvalidData
+			ede = ede || (ok && e.InfoCode == dns.ExtendedErrorCodeInvalidData)
 		}
 		return r.Rcode, ede
 	}

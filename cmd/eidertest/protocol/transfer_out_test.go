@@ -237,7 +237,8 @@ func (w *zoneWriter) step() {
 	for text == "" || w.abandoned[text] { // the range grows with the abandoned records
 		text = fmt.Sprintf("h%d.zone.test. 300 in a 10.0.0.%d", rand.IntN(50+len(w.abandoned)), rand.IntN(4))
 	}
-	verb, add := "ADD: ", !w.zone[text]
+	verb := "ADD: "
+	add := !w.zone[text]
 	if !add {
 		verb = "REMOVE: "
 	}
@@ -365,7 +366,8 @@ func TestLongSecondaries(t *testing.T) {
 		}
 		return n
 	}
-	axfrBefore, ixfrBefore := transferCount("axfr"), transferCount("ixfr")
+	axfrBefore := transferCount("axfr")
+	ixfrBefore := transferCount("ixfr")
 	const rounds = 3
 	for range rounds {
 		w.step()
@@ -424,10 +426,12 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 				Zones:   []others.Zone{{Apex: "zone.test", File: ZoneFile(c)}},
 			}
 			if m == others.Knot {
-				s.Options, s.Config = "", "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\n"
+				s.Options = ""
+				s.Config = "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\n"
 				s.Zones[0].More = "    acl: all\n    zonefile-sync: -1\n"
 			}
-			server, got := m.StartForTest(t, s), ""
+			server := m.StartForTest(t, s)
+			got := ""
 			Must(t, eidertest.Until(m.Name+" sends the zone", func() bool {
 				_, content, err := listZone(server.Addr, "")
 				got = content

@@ -139,7 +139,8 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 		}
 		if line := fmt.Sprintf("ADD: %s 300 %s %s", z.owner, zonefile.TypeString(z.form.Type), text); len(line) < maxLineLength {
 			z.sentAsLine = true
-			lines, typed = append(lines, line), append(typed, z)
+			lines = append(lines, line)
+			typed = append(typed, z)
 		}
 	}
 	responses, err := node.Lines(lines...)
@@ -210,7 +211,8 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 		}
 		return n
 	}
-	last, progress := len(zones)+1, time.Now()
+	last := len(zones) + 1
+	progress := time.Now()
 	for time.Since(progress) < eidertest.Patience {
 		if loaded, err = s.SOA(list); err != nil {
 			t.Error(err)
@@ -221,7 +223,8 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 			return loaded
 		}
 		if n < last {
-			last, progress = n, time.Now()
+			last = n
+			progress = time.Now()
 		}
 		select {
 		case <-t.Context().Done():

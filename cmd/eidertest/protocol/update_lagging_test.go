@@ -20,7 +20,8 @@ func TestUpdateOnLaggingNode(t *testing.T) {
 	c := StartUpdateCluster(t)
 	WaitRules(t, c)
 	leader := LeaderIndex(t, c)
-	at, lagging := c.Nodes[leader], c.Nodes[(leader+1)%3]
+	at := c.Nodes[leader]
+	lagging := c.Nodes[(leader+1)%3]
 	message := func() []byte {
 		msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) {
 			m.Insert([]dns.RR{
@@ -39,7 +40,8 @@ func TestUpdateOnLaggingNode(t *testing.T) {
 		} {
 			lagging.Signal(syscall.SIGSTOP)
 			Run(t, c, append(step.args, "-n", at.ID)...)
-			msg, responses := message(), make(chan *dns.Msg, 1)
+			msg := message()
+			responses := make(chan *dns.Msg, 1)
 			go func() {
 				reply, _ := sendUDP(lagging.Query, msg, eidertest.Patience)
 				responses <- reply

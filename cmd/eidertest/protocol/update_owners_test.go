@@ -155,7 +155,8 @@ func TestUpdateLease(t *testing.T) {
 	c := StartOwnKeysCluster(t, 3)
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	node := FollowerOf(t, c)
-	one, all := KeyClient{T: t, Node: node, Key: "one"}, KeyClient{T: t, Node: node, Key: "all"}
+	one := KeyClient{T: t, Node: node, Key: "one"}
+	all := KeyClient{T: t, Node: node, Key: "all"}
 	const hour, key = 3600, "+host KEY 512 3 13 AAAA"
 	got := one.Update(&dns.EDNS0_UL{Lease: 1 << 31}, dns.RcodeSuccess, "", "+long A 192.0.2.1")
 	if got == nil || got.Lease != 24*hour || got.KeyLease != 0 {
@@ -204,7 +205,8 @@ func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 	Run(t, c, "zone", "load", ZoneFile(c))
 	Run(t, c, "key", "add", "all", "--secret", UpdateSecret)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update")
-	client, lease := KeyClient{T: t, Node: c.Nodes[0], Key: "all"}, &dns.EDNS0_UL{Lease: 3600}
+	client := KeyClient{T: t, Node: c.Nodes[0], Key: "all"}
+	lease := &dns.EDNS0_UL{Lease: 3600}
 	ownRule := []string{"acl", "add", "--zone", "other.test", "--key", "all", "--allow", "update", "--own", "-c", c.Config}
 	for i, node := range c.Nodes[1:] {
 		address := fmt.Sprint("192.0.2.", i)

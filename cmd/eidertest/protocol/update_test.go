@@ -581,7 +581,8 @@ func TestRuleRightAfterKeyCreation(t *testing.T) {
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "20s"}})
 	Run(t, c, "key", "init-secret")
 	leader := LeaderIndex(t, c)
-	at, lagging := c.Nodes[leader], c.Nodes[(leader+1)%3]
+	at := c.Nodes[leader]
+	lagging := c.Nodes[(leader+1)%3]
 	for i := range 8 {
 		key := fmt.Sprintf("k%d", i)
 		lagging.Signal(syscall.SIGSTOP)

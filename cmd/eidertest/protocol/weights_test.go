@@ -67,7 +67,8 @@ func TestWeights(t *testing.T) {
 		share[first[from]] = append(share[first[from]], from)
 	}
 	for address, weight := range map[string]float64{heavy: 0.6, middle: 0.3, light: 0.1} {
-		n, tolerance := float64(len(share[address])), 4*math.Sqrt(1000*weight*(1-weight))
+		n := float64(len(share[address]))
+		tolerance := 4 * math.Sqrt(1000*weight*(1-weight))
 		if math.Abs(n-1000*weight) > tolerance {
 			t.Errorf("%s has %.0f of 1000 clients, want %.0f, give or take %.0f", address, n, 1000*weight, tolerance)
 		}

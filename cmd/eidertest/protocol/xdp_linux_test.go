@@ -66,7 +66,9 @@ func startXDP(t *testing.T) *xdpNode {
 	zone, err := filepath.Abs("../../../examples/example.org.zone")
 	Must(t, err)
 	n.cmd = exec.Command("ip", "netns", "exec", server, Binary, "node", "-n", "0", "-c", "cluster-config.json", "-z", zone)
-	n.cmd.Dir, n.cmd.Stdout, n.cmd.Stderr = dir, n.log, n.log
+	n.cmd.Dir = dir
+	n.cmd.Stdout = n.log
+	n.cmd.Stderr = n.log
 	n.cmd.Env = append(os.Environ(), "EIDER_SOCKET=")
 	Must(t, eidertest.StartBound(n.cmd))
 	t.Cleanup(func() {
@@ -190,7 +192,8 @@ func TestXDPMatchesSockets(t *testing.T) {
 	}
 	names := []string{"example.org.", "www.example.org.", "nothing.example.org.", "a.b.c.example.org.", "example.net.", "WwW.eXample.ORG."}
 	qtypes := []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeMX, dns.TypeTXT, dns.TypeSOA, dns.TypeNS, dns.TypeANY, dns.TypeDS, 65280}
-	before, sent := n.xdpPackets(), 0
+	before := n.xdpPackets()
+	sent := 0
 	for _, name := range names {
 		for _, qtype := range qtypes {
 			m := packedQuery(name, qtype)
@@ -221,7 +224,8 @@ func TestXDPMatchesSockets(t *testing.T) {
 		t.Errorf("UPDATE: %x", reply)
 	}
 	axfr := packedQuery("example.org.", dns.TypeAXFR)
-	got, want := n.exchangeWithRetry(n.client, "udp", v4, axfr), n.exchangeWithRetry(n.server, "udp", v4, axfr)
+	got := n.exchangeWithRetry(n.client, "udp", v4, axfr)
+	want := n.exchangeWithRetry(n.server, "udp", v4, axfr)
 	if got[3]&15 != want[3]&15 {
 		t.Errorf("AXFR over UDP: %x, over the socket %x", got, want)
 	}

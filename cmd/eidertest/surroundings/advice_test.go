@@ -209,7 +209,8 @@ func (w *world) removeTarget(f fault, key string) {
 
 // overtakeSerial gives a zone a later serial if the secondary has one that is later than the cluster's.
 func (w *world) overtakeSerial(f fault) {
-	theirs, ours := contentAt(f.address, f.apex), contentAt(w.nodeAddress(), f.apex)
+	theirs := contentAt(f.address, f.apex)
+	ours := contentAt(w.nodeAddress(), f.apex)
 	isLater := theirs.isServed && ours.isServed && int32(theirs.serial-ours.serial) > 0
 	if !isLater {
 		return

@@ -103,7 +103,8 @@ func TestEveryChangingCommandIsAStepOrExcused(t *testing.T) {
 
 	changing := changingCommands(t)
 	for _, command := range changing {
-		isStep, isExcused := slices.Contains(inSteps, command), slices.Contains(excused, command)
+		isStep := slices.Contains(inSteps, command)
+		isExcused := slices.Contains(excused, command)
 		if !isStep && !isExcused {
 			t.Errorf("eider %s changes the cluster: add it to steps, or with a reason to excusedCommands", command)
 		}

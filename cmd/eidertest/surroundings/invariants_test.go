@@ -47,7 +47,9 @@ type fault struct {
 
 // settle waits until nothing differs and health advises nothing, and follows its advice meanwhile.
 func (w *world) settle() {
-	started, lastAction, lastFlush := time.Now(), time.Now(), time.Now()
+	started := time.Now()
+	lastAction := time.Now()
+	lastFlush := time.Now()
 	followed := map[string]bool{}
 	ticker := time.NewTicker(fastPoll)
 	defer ticker.Stop()
@@ -81,7 +83,8 @@ func (w *world) settle() {
 			w.recordWait(started)
 			followed[due[next].identity()] = true
 			w.followAdvice(due[next], faults)
-			started, lastAction = time.Now(), time.Now()
+			started = time.Now()
+			lastAction = time.Now()
 			continue
 		}
 
@@ -305,7 +308,8 @@ func contentAt(address, apex string) content {
 		return content{status: soa.status}
 	}
 
-	host, probe := ask(address, "www."+apex, dns.TypeA), ask(address, "probe."+apex, dns.TypeTXT)
+	host := ask(address, "www."+apex, dns.TypeA)
+	probe := ask(address, "probe."+apex, dns.TypeTXT)
 	for _, r := range []response{host, probe} {
 		if !r.ok {
 			return content{status: r.status}

@@ -105,7 +105,8 @@ func (w *world) connect(s *secondary, selection string) {
 	if selection != s.selection {
 		words := strings.NewReplacer("--", "", " ", "-", ".", "-")
 		s.connection = connection{selection: selection, credential: s.name + "-" + words.Replace(selection)}
-		s.held, s.released = map[string]bool{}, map[string]bool{}
+		s.held = map[string]bool{}
+		s.released = map[string]bool{}
 	}
 
 	w.readZones()

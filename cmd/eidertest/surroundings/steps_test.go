@@ -117,7 +117,8 @@ var changeNumber = regexp.MustCompile(`\bchange=(\d+)`)
 func (w *world) take(s *step, act action) {
 	w.counts.steps++
 	w.script.add("\n# step %d: %s", w.counts.steps, s.name)
-	w.transcript, w.zonesBefore = "", w.zones
+	w.transcript = ""
+	w.zonesBefore = w.zones
 
 	act()
 	if w.random.IntN(repetitionOdds) == 0 {
@@ -190,7 +191,8 @@ func planCreate(w *world) action {
 }
 
 func planLoad(w *world) action {
-	apex, host := pick(w, newZones...), w.randomHost()
+	apex := pick(w, newZones...)
+	host := w.randomHost()
 	return func() { w.loadZone(apex, host) }
 }
 
@@ -424,7 +426,8 @@ func planTotalLoss(w *world) action {
 }
 
 func planNewCluster(w *world) action {
-	apex, host := pick(w, newZones...), w.randomHost()
+	apex := pick(w, newZones...)
+	host := w.randomHost()
 	return func() {
 		w.replaceCluster()
 		w.loadZone(apex, host)

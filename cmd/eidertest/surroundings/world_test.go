@@ -155,13 +155,15 @@ func (w *world) replaceCluster() {
 	w.must("rm -r data0 data1 data2")
 
 	// No command has deleted the zones of the lost cluster, so the secondaries must keep them.
-	w.changes, w.zonesBefore = nil, nil
+	w.changes = nil
+	w.zonesBefore = nil
 	w.startCluster()
 }
 
 // startServer starts BIND or Knot DNS in the existing directory name.
 func (w *world) startServer(name string, product *others.Make, setup others.Setup) *others.Server {
-	setup.Dir, setup.Port = w.path(name), 53
+	setup.Dir = w.path(name)
+	setup.Port = 53
 	server, err := product.Start(setup)
 	if err != nil {
 		w.fail(name+" does not start", err.Error())

@@ -57,7 +57,8 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 	if len(responses) != len(lines) {
 		t.Fatalf("%d responses to %d lines", len(responses), len(lines))
 	}
-	exists, unknown := map[string]bool{}, map[string]bool{}
+	exists := map[string]bool{}
+	unknown := map[string]bool{}
 	for i, a := range responses {
 		name := strings.Fields(lines[i])[1]
 		switch {

@@ -181,7 +181,8 @@ func TestTrialWithManySignatures(t *testing.T) {
 		RunShell(t, c, "eider zone create "+apex+" dnssec=on")
 		for i := range 2060 {
 			name := fmt.Sprintf("h%d.%s", i, apex)
-			lines, removals = append(lines, name+". 60 A 192.0.2.1\n"), append(removals, "REMOVE: "+name)
+			lines = append(lines, name+". 60 A 192.0.2.1\n")
+			removals = append(removals, "REMOVE: "+name)
 		}
 	}
 	WriteFile(t, filepath.Join(c.Dir, "FILE"), strings.Join(lines, ""))

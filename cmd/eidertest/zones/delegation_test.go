@@ -12,7 +12,8 @@ import (
 // The delegation queries in docs/zones.md return what its table describes.
 func TestManualDelegation(t *testing.T) {
 	t.Parallel()
-	parent, child := StartCluster(t, 1, nil), StartCluster(t, 1, nil)
+	parent := StartCluster(t, 1, nil)
+	child := StartCluster(t, 1, nil)
 	Run(t, parent, "zone", "create", "com", "--ns", "a.example.net")
 	runQueries := func() string {
 		t.Helper()

@@ -125,7 +125,8 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 		}
 	}
 	for command, replace := range commands {
-		before, texts := additions(), []string{delegation + command + " TXT x\n"}
+		before := additions()
+		texts := []string{delegation + command + " TXT x\n"}
 		if command == "load" { // it is signed in steps
 			texts = append(texts, delegation+"$GENERATE 1-4200 h$ TXT x\n", delegation)
 		}
@@ -169,7 +170,8 @@ func TestZoneSyncLeavesDisabledRecordsDisabled(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	file := WriteFile(t, filepath.Join(c.Dir, "off.test.zone"), zoneHead+"www A 192.0.2.1\nwww A 192.0.2.2\n")
 	RunEider(t, c, "zone", "sync", "--yes", file)
-	name, address := record.MustName("www.off.test."), [][]byte{{192, 0, 2, 1}}
+	name := record.MustName("www.off.test.")
+	address := [][]byte{{192, 0, 2, 1}}
 	disable, err := record.NoteOp("", name, record.TypeA, 1, nil, address)
 	Must(t, err)
 	node := client.New(c.Nodes[0].Socket)

@@ -114,7 +114,8 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 func TestGuardsApplyToTransfers(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "its primary sends unsigned zones")
-	primary, c := StartCluster(t, 1, nil), StartCluster(t, 3, nil)
+	primary := StartCluster(t, 1, nil)
+	c := StartCluster(t, 3, nil)
 	Run(t, primary, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
 	Run(t, primary, "zone", "load", writeHostsZone(t, primary, "big.test", 5, 0, 99))
 	Run(t, primary, "zone", "create", "cat.test", "catalog=producer")

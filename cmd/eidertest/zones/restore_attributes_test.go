@@ -39,7 +39,8 @@ func TestRestoreKeepsDisabledRecordsWithTheirClaims(t *testing.T) {
 			name, typ, content, disabled)
 		admin.CheckOwnerRequests(OwnerRequest{name, "PATCH", path, body, 204, ""})
 	}
-	reversePath, ptr := "/api/v1/servers/localhost/zones/"+AutoZone, "1.100.51.198.in-addr.arpa."
+	reversePath := "/api/v1/servers/localhost/zones/" + AutoZone
+	ptr := "1.100.51.198.in-addr.arpa."
 	RunLines(t, c, "zone create "+AutoZone+" reverse=auto")
 	patch(OwnersZonePath+"?owner=dhcp&expires=2h", "off.zone.test.", "A", "192.0.2.1", true)
 	patch(reversePath, ptr, "PTR", "host.zone.test.", true)

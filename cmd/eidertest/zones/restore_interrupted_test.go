@@ -254,7 +254,8 @@ func TestInterruptedRestoreOfZoneSettings(t *testing.T) {
 	RunLines(t, primary, "zone create catalog.test --ns invalid catalog=producer", "zone set zone.test member=catalog.test",
 		"acl add --zone * --prefix 127.0.0.1 --allow transfer")
 	from := "primaries=" + strings.Replace(primary.Nodes[0].Query, ":", "@", 1)
-	source, c := NewCluster(t, 1, nil), NewCluster(t, 1, nil)
+	source := NewCluster(t, 1, nil)
+	c := NewCluster(t, 1, nil)
 	for _, cluster := range []*eidertest.Cluster{source, c} {
 		Must(t, cluster.StartAll())
 		LeaderIndex(t, cluster)

@@ -100,7 +100,8 @@ func TestRestoreReportsWhatItDoes(t *testing.T) {
 func countContacts(t *testing.T) (port int, contacts *atomic.Int64) {
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
-	addr, contacts := fmt.Sprintf("127.0.0.1:%d", ports[0]), new(atomic.Int64)
+	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
+	contacts = new(atomic.Int64)
 	udp, err := net.ListenPacket("udp", addr)
 	Must(t, err)
 	tcp, err := net.Listen("tcp", addr)
@@ -167,7 +168,7 @@ func TestDeepVerification(t *testing.T) {
 		cmd.Stdin = strings.NewReader(string(secret))
 		out, _ := cmd.CombinedOutput()
 		isOneLine := strings.Count(string(out), "\n") == 1
-		if cmd.ProcessState.ExitCode() != tt.status || !strings.Contains(string(out), tt.want) || tt.status == 0 && !isOneLine {
+		if cmd.ProcessState.ExitCode() != tt.status || !strings.Contains(string(out), tt.want) || (tt.status == 0 && !isOneLine) {
 			t.Errorf("%s: %v: %s", tt.rule, cmd.ProcessState, out)
 		}
 		if err := os.Remove(dir); err != nil {

@@ -31,7 +31,8 @@ func TestSecondariesFollowRestore(t *testing.T) {
 	RequireServers(t, others.NSD, others.Knot)
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartSigningCluster(t, 1, "on")
-	node, zones := c.Nodes[0], []string{"example.org"}
+	node := c.Nodes[0]
+	zones := []string{"example.org"}
 	for _, z := range serialPolicyZones {
 		file := WriteFile(t, filepath.Join(t.TempDir(), z.apex),
 			"$TTL 60\n@ SOA ns h "+z.serial+" 3600 1 1209600 60\n@ NS ns\nns A 192.0.2.1\nkept A 192.0.2.2\n")
@@ -76,7 +77,8 @@ func TestSecondariesFollowRestore(t *testing.T) {
 	for _, addr := range addrs {
 		stops = append(stops, MonitorValidation(t, StartResolver(t, unbound, dnskey, [2]string{"example.org", addr})))
 	}
-	backup, secret := filepath.Join(t.TempDir(), "eider.backup"), filepath.Join(c.Dir, "secret.key")
+	backup := filepath.Join(t.TempDir(), "eider.backup")
+	secret := filepath.Join(c.Dir, "secret.key")
 	Run(t, c, "backup", backup)
 	for round := range 2 {
 		for _, apex := range zones {

@@ -30,10 +30,12 @@ func TestRestoreAsksOnlyInATerminal(t *testing.T) {
 		RunLines(t, c, "record add newer.zone.test A 192.0.2.9")
 		var stderr strings.Builder
 		cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", c.Nodes[0].Socket, tt.option, "saved")
-		cmd.Dir, cmd.Stderr = c.Dir, &stderr
+		cmd.Dir = c.Dir
+		cmd.Stderr = &stderr
 		ptmx, terminal := OpenTerminal(t)
 		if tt.answer != "" {
-			cmd.Stdin, cmd.Stdout = terminal, terminal
+			cmd.Stdin = terminal
+			cmd.Stdout = terminal
 			_, err := ptmx.WriteString(tt.answer)
 			Must(t, err)
 		}
@@ -90,7 +92,7 @@ func TestDeepVerificationDoesNotBlameTheBackupForAFullDisk(t *testing.T) {
 		out, err := inSmallDir(size, c.Bin, "backup", "verify", "--deep", filepath.Join(c.Dir, "saved"))
 		var exit *exec.ExitError
 		isUntested := errors.As(err, &exit) && exit.ExitCode() == 3 && strings.Contains(out, "TMPDIR")
-		if err != nil && !isUntested || strings.Contains(out, "damaged") {
+		if (err != nil && !isUntested) || strings.Contains(out, "damaged") {
 			t.Errorf("%s: %v: %s", size, err, out)
 		}
 	}

@@ -31,7 +31,8 @@ func TestRestoreOneZone(t *testing.T) {
 	WantLine(t, node, "REMOVE: www.zone.test", "OK")
 	RunEider(t, c, "zone", "set", "-c", c.Config, "zone.test", "notify=")
 	RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", "zone.test", "--prefix", "198.51.100.0/24", "--allow", "update")
-	other, before := ZoneSerial(t, node, "other.test."), ZoneSerial(t, node, "zone.test.")
+	other := ZoneSerial(t, node, "other.test.")
+	before := ZoneSerial(t, node, "zone.test.")
 
 	for _, tt := range []struct{ zone, want string }{
 		{"zones.test", "similar names: zone.test."},

@@ -90,7 +90,8 @@ func TestReverseAutoSurvivesLeaderChange(t *testing.T) {
 func TestReverseAutoFollowsSecondaryZone(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "the primary must send the zone unsigned")
-	primary, c := StartCluster(t, 1, nil), StartCluster(t, 1, nil)
+	primary := StartCluster(t, 1, nil)
+	c := StartCluster(t, 1, nil)
 	RunEider(t, primary, "zone", "create", "office.test")
 	RunEider(t, primary, "acl", "add", "--zone", "office.test", "--prefix", "127.0.0.0/8", "--allow", "transfer")
 	WantLine(t, primary.Nodes[0], "ADD: pc.office.test. 60 A 198.51.100.1", "OK")
@@ -192,7 +193,8 @@ func TestReverseAutoSplitsChangesForSigning(t *testing.T) {
 func TestReverseAutoContinuesAfterRestore(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "the backup would contain keys")
-	from, to := StartCluster(t, 1, nil), StartCluster(t, 1, nil)
+	from := StartCluster(t, 1, nil)
+	to := StartCluster(t, 1, nil)
 	RunEider(t, from, "zone", "create", AutoZone, "reverse=auto")
 	WantLine(t, from.Nodes[0], "ADD: a.zone.test. 60 A 198.51.100.1", "OK")
 	WaitPTR(t, from.Nodes, "198.51.100.1", "a.zone.test.")
@@ -225,7 +227,8 @@ func TestMeasureReverseAuto(t *testing.T) {
 
 	var delays []time.Duration
 	for i := range samples {
-		name, addr := fmt.Sprintf("new%d.big.test.", i), fmt.Sprintf("10.9.9.%d", i)
+		name := fmt.Sprintf("new%d.big.test.", i)
+		addr := fmt.Sprintf("10.9.9.%d", i)
 		WantLine(t, c.Nodes[0], "ADD: "+name+" 60 A "+addr, "OK")
 		start = time.Now()
 		WaitPTR(t, c.Nodes, addr, name)

@@ -26,7 +26,9 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	ptmx, terminal := OpenTerminal(t)
 	shell := exec.Command("sh", "-c", `set -m; setpriv --pdeathsig KILL "$@" & read line; fg`, "sh", Binary, "node",
 		"-n", node.ID, "-c", c.Config)
-	shell.Stdin, shell.Stdout, shell.Stderr = terminal, terminal, terminal
+	shell.Stdin = terminal
+	shell.Stdout = terminal
+	shell.Stderr = terminal
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	Must(t, shell.Start())
 	defer func() { _ = shell.Process.Kill() }() // also kills the node
@@ -83,7 +85,10 @@ func onTerminal(t *testing.T, dir, input string, words ...string) string {
 	_, err := ptmx.WriteString(input)
 	Must(t, err)
 	cmd := exec.CommandContext(t.Context(), Binary, words...)
-	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = dir, terminal, terminal, terminal
+	cmd.Dir = dir
+	cmd.Stdin = terminal
+	cmd.Stdout = terminal
+	cmd.Stderr = terminal
 	Must(t, cmd.Start())
 	terminal.Close()
 	screen, _ := io.ReadAll(ptmx) // ends with EIO

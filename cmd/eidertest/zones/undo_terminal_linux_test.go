@@ -35,7 +35,8 @@ func TestUndoTakesThePrintedNumberAndAsksBeforeItDeletesAZone(t *testing.T) {
 		}
 		cmd := exec.CommandContext(t.Context(), c.Bin, "undo", "--socket", c.Nodes[0].Socket, "--timeout=1m", tt.option, found[1])
 		ptmx, terminal := OpenTerminal(t)
-		cmd.Stdout, cmd.Stderr = terminal, terminal
+		cmd.Stdout = terminal
+		cmd.Stderr = terminal
 		if tt.answer != "" {
 			cmd.Stdin = terminal
 			_, err := ptmx.WriteString(tt.answer)
@@ -46,7 +47,8 @@ func TestUndoTakesThePrintedNumberAndAsksBeforeItDeletesAZone(t *testing.T) {
 		screen, _ := io.ReadAll(ptmx) // ends with EIO
 		shown := string(screen)
 		WantTexts(t, shown, tt.shown)
-		asked, undone := strings.Contains(shown, "[y]es"), strings.Contains(shown, "reversed change "+found[1]+": ")
+		asked := strings.Contains(shown, "[y]es")
+		undone := strings.Contains(shown, "reversed change "+found[1]+": ")
 		if asked != tt.asks || undone != tt.undoes || (err == nil) != tt.undoes {
 			t.Errorf("%s: %v\n%s", tt.rule, err, shown)
 		}

@@ -71,7 +71,8 @@ func (u *undoScenario) startWriters() (stop func()) {
 		cancel()
 		writers.Wait()
 		RequireSameStores(u.T, u.c)
-		dump, total := RunEider(u.T, u.c, "zone", "dump", "-c", u.c.Config, "zone.test"), 0
+		dump := RunEider(u.T, u.c, "zone", "dump", "-c", u.c.Config, "zone.test")
+		total := 0
 		for _, owners := range written {
 			for _, owner := range owners {
 				label, _, _ := strings.Cut(owner, ".")
@@ -123,7 +124,8 @@ func runUndoScenario(t *testing.T, apex string, hosts int) {
 	}))
 	stop := u.startWriters()
 	host := "h7." + apex + "."
-	good, bad := writeUniformZone(t, c, apex+".", "192.0.2.70", hosts), writeUniformZone(t, c, apex+".", "192.0.2.66", hosts)
+	good := writeUniformZone(t, c, apex+".", "192.0.2.70", hosts)
+	bad := writeUniformZone(t, c, apex+".", "192.0.2.66", hosts)
 	RunEider(t, c, "zone", "load", "-q", "-c", c.Config, good)
 	RunEider(t, c, "zone", "set", "-c", c.Config, apex, "notify=off")
 	RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", apex, "--prefix", "192.0.2.0/24", "--allow", "transfer")

@@ -105,7 +105,8 @@ func TestRacedRollbackOfManyChanges(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	WantLine(t, c.Nodes[0], "ADD: first.zone.test 60 A 192.0.2.1", "OK")
-	first, firstContent := serialAt(t, c.Nodes[0]), zoneContent(t, c, 0)
+	first := serialAt(t, c.Nodes[0])
+	firstContent := zoneContent(t, c, 0)
 	r := rand.New(rand.NewPCG(20261121, 1))
 	var middle uint32
 	var middleContent string
@@ -129,7 +130,8 @@ func TestRacedRollbackOfManyChanges(t *testing.T) {
 				}
 			}
 			if round == 1 && i == 0 {
-				middle, middleContent = serialAt(t, node), zoneContent(t, c, i)
+				middle = serialAt(t, node)
+				middleContent = zoneContent(t, c, i)
 			}
 		}
 	}

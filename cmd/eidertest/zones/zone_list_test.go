@@ -15,7 +15,9 @@ func TestZoneListPagination(t *testing.T) {
 	for i := range 7 {
 		Run(t, c, "zone", "create", fmt.Sprintf("z%d.test", i))
 	}
-	all, pages, after := Run(t, c, "zone", "list"), "", []string{}
+	all := Run(t, c, "zone", "list")
+	pages := ""
+	after := []string{}
 	for {
 		page := Run(t, c, append([]string{"zone", "list", "--limit", "3"}, after...)...)
 		if page == "" {

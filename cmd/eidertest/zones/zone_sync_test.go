@@ -150,9 +150,11 @@ func TestZoneSyncWithGeneratedPTRs(t *testing.T) {
 
 func TestZoneSyncOfSignedZones(t *testing.T) {
 	t.Parallel()
-	c, unsigned := StartSigningCluster(t, 1, "on"), StartCluster(t, 1, nil)
+	c := StartSigningCluster(t, 1, "on")
+	unsigned := StartCluster(t, 1, nil)
 	dir := t.TempDir()
-	plan, dump := filepath.Join(dir, "plan.json"), filepath.Join(dir, "example.org.zone")
+	plan := filepath.Join(dir, "plan.json")
+	dump := filepath.Join(dir, "example.org.zone")
 	original, err := os.ReadFile(ExampleZoneFile(t))
 	Must(t, err)
 	for _, records := range []string{"", "new.example.org. A 192.0.2.1", "$GENERATE 1-5000 host$.example.org. A 192.0.2.1"} {

@@ -39,7 +39,8 @@ func TestZonesInGit(t *testing.T) {
 	}
 	sh := func(script, token string) (string, int) {
 		cmd := exec.Command("sh", "-ec", script)
-		cmd.Dir, cmd.Env = repo, append(env, "EIDER_SOCKET="+addrs[1], "TOKEN="+tokens[token])
+		cmd.Dir = repo
+		cmd.Env = append(env, "EIDER_SOCKET="+addrs[1], "TOKEN="+tokens[token])
 		out, _ := cmd.CombinedOutput()
 		return string(out), cmd.ProcessState.ExitCode()
 	}

@@ -16,7 +16,7 @@ func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
 	next.remove(func(r Record, v Value) bool { return !v.Disabled && file.Records[r].TTL == 0 })
 	for r, line := range file.Records {
 		v := z.Records[r]
-		isWritten := v.TTL == 0 || v.Disabled || asDifference && v.TTL != line.TTL
+		isWritten := v.TTL == 0 || v.Disabled || (asDifference && v.TTL != line.TTL)
 		if isWritten && v.Owner == "" && r.View == "" {
 			v.Owner = w.Owner
 		}
@@ -33,20 +33,23 @@ func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
 // Sync makes the records that an owner manages match a file.
 // marked contains the RRsets to which one mark of the file applies as a whole.
 func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome) {
-	w, next, file := Writer{Owner: owner}, z.Clone(), file.Clone()
+	w := Writer{Owner: owner}
+	next := z.Clone()
+	file = file.Clone()
 	isSkipped := func(line Value) bool { return w.isForeign(line) || line.Lease != nil }
 	isManaged := func(v Value) bool { return v.Owner == owner && v.Lease == nil && !v.Disabled }
 	for r, line := range file.Records { // the mark of an RRset that replaces managed records is a comment
 		isReplaced := func(other Record, v Value) bool { return !v.Disabled && (other.Set == r.Set || excludes(r, other)) }
 		hasOthers := z.Has(func(other Record, v Value) bool { return isReplaced(other, v) && !isManaged(v) })
 		if marked[r.Set] && z.Has(isReplaced) && !hasOthers {
-			line.Owner, line.Lease = "", nil
+			line.Owner = ""
+			line.Lease = nil
 			file.Records[r] = line
 		}
 	}
 	next.remove(func(r Record, v Value) bool {
 		if file.Has(func(line Record, mark Value) bool {
-			return line == r || line.Set == r.Set && marked[r.Set] && isSkipped(mark)
+			return line == r || (line.Set == r.Set && marked[r.Set] && isSkipped(mark))
 		}) {
 			return false
 		}
@@ -93,7 +96,7 @@ func (z Zone) Restore(backup Zone) Zone {
 		if !exists || v.Lease == nil {
 			continue
 		}
-		if current.Lease == nil && current.Owner == v.Owner || current.Lease != nil && current.Lease.End > v.Lease.End {
+		if (current.Lease == nil && current.Owner == v.Owner) || (current.Lease != nil && current.Lease.End > v.Lease.End) {
 			v.Lease = current.Lease
 			next.Records[r] = v
 		}

@@ -66,7 +66,7 @@ func rank(zones map[string]Zone, name string) int {
 // Hosts and the current target. ok is false if the name has no automatic record.
 func (z Zone) AutomaticPTR(name string, hosts []Host, current string) (target Host, ok bool) {
 	isManual := z.Has(func(r Record, v Value) bool {
-		return r.Name == name && (r.Type == "PTR" || r.Type == "CNAME" && !v.Disabled)
+		return r.Name == name && (r.Type == "PTR" || (r.Type == "CNAME" && !v.Disabled))
 	})
 	if isManual || len(hosts) == 0 {
 		return Host{}, false

@@ -36,7 +36,8 @@ func (c Change) earlierTTL(set Set) int {
 
 // shortens reports whether c has shortened the lease of a record, and no renewal has made up for it.
 func (c Change) shortens(r Record) bool {
-	before, after := c.Before.Records[r].Lease, c.After.Records[r].Lease
+	before := c.Before.Records[r].Lease
+	after := c.After.Records[r].Lease
 	return before != nil && after != nil && after.End < before.End
 }
 
@@ -79,7 +80,7 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 		}
 		next.setTTL(set, ttl)
 		switch before, after, current := c.Before.Comments[set], c.After.Comments[set], z.Comments[set]; {
-		case current == after || before == after && !z.exists(set), current == "" && c.Uncommented[set] && len(records) > 0:
+		case current == after || (before == after && !z.exists(set)), current == "" && c.Uncommented[set] && len(records) > 0:
 			next.Comments[set] = before
 		case before != after && current != before && next.exists(set):
 			out.Partial = true
@@ -95,9 +96,9 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 	out.Partial = next.keepValid(z) || out.Partial
 	needsForce := next.Has(func(r Record, v Value) bool {
 		isNew := !z.terms(r).exists && w.Limited && z.conflicts(w, Op{Kind: Add, Set: r.Set, Data: []string{r.Data}})
-		return isNew || w.isForeign(v) && differs(z, next, r)
+		return isNew || (w.isForeign(v) && differs(z, next, r))
 	})
-	if w.Violates(z, next) || needsForce && !w.Force || out.Partial && next.tidy().Equal(z) {
+	if w.Violates(z, next) || (needsForce && !w.Force) || (out.Partial && next.tidy().Equal(z)) {
 		return z, refused
 	}
 	return next.commitRestored(z), out
@@ -116,7 +117,8 @@ func (z Zone) confine(w Writer, current Zone, c Change) bool {
 			z.setTTL(r.Set, current.ttl(r.Set))
 			z.Comments[r.Set] = current.Comments[r.Set]
 		}
-		atName, inSet := func(o Record) bool { return o.Name == r.Name }, func(o Record) bool { return o.Set == r.Set }
+		atName := func(o Record) bool { return o.Name == r.Name }
+		inSet := func(o Record) bool { return o.Set == r.Set }
 		if !current.terms(r).exists && (isTaken(atName) || isTaken(inSet)) {
 			z.copyName(current, r.Set)
 		}
@@ -130,7 +132,7 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 	isReverted := false
 	for _, r := range allRecords(c.Before, c.After) {
 		switch before, after, current := c.Before.terms(r), c.After.terms(r), z.terms(r); {
-		case r.Set != set || before == after && !c.shortens(r):
+		case r.Set != set || (before == after && !c.shortens(r)):
 		case !current.exists && !after.exists && c.Before.Records[r].Lease.hasEnded(now): // nothing to restore
 		case current == after && after.exists && !after.isDisabled && c.isAddedLater(r):
 			return nil, 0, false
@@ -154,8 +156,10 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 // undoTTL returns the TTL of an RRset after the undo of c. A later TTL stays. It is a conflict if c
 // wrote the TTL or a record that has it, unless it came with another record.
 func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
-	before, after, current := c.Before.ttl(set), c.After.ttl(set), z.ttl(set)
-	if current == 0 || current == after && before != after {
+	before := c.Before.ttl(set)
+	after := c.After.ttl(set)
+	current := z.ttl(set)
+	if current == 0 || (current == after && before != after) {
 		return cmp.Or(c.earlierTTL(set), current), true
 	}
 	servesNew := func(since, until Zone) bool {
@@ -163,7 +167,7 @@ func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
 			return !slices.Contains(since.Served(set), data) && slices.Contains(until.Served(set), data)
 		})
 	}
-	wrote := after != 0 && (before != 0 && before != after || servesNew(c.Before, c.After))
+	wrote := after != 0 && ((before != 0 && before != after) || servesNew(c.Before, c.After))
 	hasLater := servesNew(c.After, z) || z.Has(func(r Record, _ Value) bool { return r.Set == set && !c.After.terms(r).exists })
 	return current, !wrote || current == after || current == before || current == c.earlierTTL(set) || hasLater
 }

@@ -29,7 +29,8 @@ func (w Writer) Violates(before, after Zone) bool {
 
 // differs reports whether a record was changed. A disabled record follows the TTL of the served ones.
 func differs(before, after Zone, r Record) bool {
-	was, is := before.Records[r], after.Records[r]
+	was := before.Records[r]
+	is := after.Records[r]
 	if was.Disabled && (before.serves(r.Set) || after.serves(r.Set)) {
 		was.TTL = is.TTL
 	}
@@ -84,7 +85,8 @@ func (z Zone) Write(w Writer, ops []Op) (Zone, Outcome) {
 		ok := next.apply(w, op)
 		switch {
 		case w.Limited && z.conflicts(w, op):
-			skipped[op.Name], out.Partial = true, true
+			skipped[op.Name] = true
+			out.Partial = true
 			next.copyName(z, op.Set)
 		case !ok || len(next.invalidSets()) > 0:
 			return z, refused
@@ -115,7 +117,8 @@ func (z Zone) Write(w Writer, ops []Op) (Zone, Outcome) {
 func (z Zone) keepAttributes(before Zone) {
 	for r, v := range z.Records {
 		if old := before.Records[r]; v.Owner == "" && old.Owner != "" {
-			v.Owner, v.Lease = old.Owner, cmp.Or(v.Lease, old.Lease)
+			v.Owner = old.Owner
+			v.Lease = cmp.Or(v.Lease, old.Lease)
 			z.Records[r] = v
 		}
 	}
@@ -143,7 +146,7 @@ func (z Zone) conflicts(w Writer, op Op) bool {
 	case w.Shared && op.Type != "CNAME" && op.Type != "POOL":
 		return false
 	}
-	return nameIsTaken || has(true, inSet) && !has(false, inSet)
+	return nameIsTaken || (has(true, inSet) && !has(false, inSet))
 }
 
 // apply applies an operation to z, and reports whether it is valid.
@@ -154,7 +157,7 @@ func (z Zone) apply(w Writer, op Op) bool {
 			return isVisible && match(r)
 		})
 	}
-	isExcluded := z.isGenerated(op.Set) || op.Type == "CNAME" && len(op.Data) > 0 && z.serves(poolOf(op.Set))
+	isExcluded := z.isGenerated(op.Set) || (op.Type == "CNAME" && len(op.Data) > 0 && z.serves(poolOf(op.Set)))
 	isHidden := w.Limited && z.Has(func(r Record, v Value) bool { // a limited writer does not see the POOL of others
 		return r.Set == poolOf(op.Set) && w.isForeign(v)
 	})
@@ -218,7 +221,7 @@ func (z Zone) add(w Writer, op Op) {
 func (z Zone) SetOwner(name, from, to string, force bool) (Zone, Outcome) {
 	next := z.Clone()
 	for r, v := range z.Records {
-		if r.Name != name || r.View != "" || from != "" && v.Owner != from {
+		if r.Name != name || r.View != "" || (from != "" && v.Owner != from) {
 			continue
 		}
 		if v.Owner != from && v.Owner != to && !force {

@@ -158,7 +158,7 @@ func (z Zone) commitAs(before Zone, renews bool) Zone {
 		}
 		end := v.Lease.End
 		v.Lease = &Lease{}
-		if was := before.Records[r].Lease; z.terms(r) == before.terms(r) && (end == was.End || renews && end > was.End) {
+		if was := before.Records[r].Lease; z.terms(r) == before.terms(r) && (end == was.End || (renews && end > was.End)) {
 			v.Lease = was
 		}
 		v.Lease.End = end
@@ -170,7 +170,7 @@ func (z Zone) commitAs(before Zone, renews bool) Zone {
 // excludes reports whether two different records cannot both be served.
 func excludes(a, b Record) bool {
 	oneWay := func(a, b Record) bool {
-		return a.Type == "CNAME" || a.Type == "POOL" && (b.Type == "A" || b.Type == "POOL")
+		return a.Type == "CNAME" || (a.Type == "POOL" && (b.Type == "A" || b.Type == "POOL"))
 	}
 	return a != b && a.Name == b.Name && a.View == b.View && (oneWay(a, b) || oneWay(b, a))
 }

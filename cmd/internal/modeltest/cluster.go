@@ -53,7 +53,8 @@ func newCluster(o Options, dir string) *cluster {
 func (c *cluster) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	for _, n := range c.Nodes {
 		if address == "localhost:"+n.ID {
-			network, address = "unix", n.Socket
+			network = "unix"
+			address = n.Socket
 		}
 	}
 	return new(net.Dialer).DialContext(ctx, network, address)

@@ -81,7 +81,8 @@ func (e *episode) readZone(apex string) (z model.Zone, serial int) {
 		}
 		set := model.Set{Name: s.Name, Type: s.Type}
 		for _, data := range s.Records {
-			r, v := model.Record{Set: set, Data: data}, model.Value{TTL: s.TTL}
+			r := model.Record{Set: set, Data: data}
+			v := model.Value{TTL: s.TTL}
 			if s.Type == "VIEW" {
 				_, err := fmt.Sscan(data, &r.View, &v.TTL, &r.Type, &r.Data)
 				must(err)
@@ -123,7 +124,8 @@ func (e *episode) readDisabled(apex string, z model.Zone) {
 		set := model.Set{Name: s.Name, Type: s.Type}
 		showsAutomaticTTL := z.Has(func(r model.Record, v model.Value) bool { return r.Set == set && v.Owner == automaticOwner })
 		for _, r := range s.Records {
-			key, ttl := model.Record{Set: set, Data: r.Content}, s.TTL
+			key := model.Record{Set: set, Data: r.Content}
+			ttl := s.TTL
 			if showsAutomaticTTL { // until the leader removes that record, which the comparison waits for
 				ttl = e.zones[apex].Records[key].TTL
 			}
@@ -140,9 +142,11 @@ func (e *episode) readDisabled(apex string, z model.Zone) {
 // withAutomaticPTR returns the reverse zone of the model with its automatic records, and their
 // targets. got is the zone of the cluster.
 func (e *episode) withAutomaticPTR(got model.Zone) (model.Zone, map[string]model.Host) {
-	z, targets := e.zones[reverseZone].Clone(), map[string]model.Host{}
+	z := e.zones[reverseZone].Clone()
+	targets := map[string]model.Host{}
 	for _, name := range namesOf(reverseZone) {
-		set, current := model.Set{Name: name, Type: "PTR"}, e.targets[name].Name
+		set := model.Set{Name: name, Type: "PTR"}
+		current := e.targets[name].Name
 		if e.targets == nil {
 			current = strings.Join(got.Served(set), "")
 		}
@@ -167,7 +171,8 @@ func (e *episode) difference(selected []string) (text string) {
 		if exists && apex == reverseZone {
 			want, targets = e.withAutomaticPTR(got)
 		}
-		gotLines, wantLines := describe(got, false), describe(want, false)
+		gotLines := describe(got, false)
+		wantLines := describe(want, false)
 		if !slices.Equal(gotLines, wantLines) {
 			text += missing("cluster:", gotLines, wantLines) + missing("model:  ", wantLines, gotLines)
 			continue
@@ -231,7 +236,8 @@ func (e *episode) compareZones(selected []string, isFinal func(difference string
 
 // compareOwners compares the numbers of records and leases of each owner, with disabled records.
 func (e *episode) compareOwners() {
-	got, want := map[string][2]int{}, map[string][2]int{}
+	got := map[string][2]int{}
+	want := map[string][2]int{}
 	hasDisabled := false
 	for apex, z := range e.zones {
 		for _, v := range z.Records {

@@ -126,7 +126,7 @@ func (e *episode) randomOp(w writer, apex string) model.Op {
 		case r.View != "" && w.via != viaCommand,
 			r.Type == "POOL" && (w.Limited || w.IsUpdate || op.Kind == model.Disable),
 			isSingle && op.Kind == model.Add && !slices.Equal(append(e.zones[apex].Served(r.Set), r.Data)[:1], op.Data),
-			r.Type == "CNAME" && (w.IsUpdate || w.Shared && hasDisabled),
+			r.Type == "CNAME" && (w.IsUpdate || (w.Shared && hasDisabled)),
 			op.Kind == model.Comment && (w.Limited || apex == reverseZone),
 			op.Kind == model.SetTTL && (apex == reverseZone || len(e.zones[apex].Served(r.Set)) == 0):
 			continue
@@ -140,7 +140,7 @@ func (e *episode) randomOp(w writer, apex string) model.Op {
 			}
 		}
 		if host, ok := e.targets[op.Name]; ok && op.Type == "PTR" {
-			op.RemovesAutomatic = op.Kind == model.Delete || op.Kind == model.Remove && slices.Contains(op.Data, host.Name)
+			op.RemovesAutomatic = op.Kind == model.Delete || (op.Kind == model.Remove && slices.Contains(op.Data, host.Name))
 		}
 		return op
 	}
@@ -187,18 +187,21 @@ func (e *episode) addDeadline(w *writer, apex string, ops []model.Op) {
 	})
 	switch {
 	case canLease && !isLeased && !e.restored && !e.endsPending && e.oneIn(16):
-		w.expires, w.LeaseEnd = shortTime, e.now+1
+		w.expires = shortTime
+		w.LeaseEnd = e.now + 1
 		e.startShortTime()
 	case canLease && e.oneIn(4):
 		hours := imposedHours + 1 + e.steps // later than all earlier leases
-		w.expires, w.LeaseEnd = time.Duration(hours)*time.Hour, longLeaseBase+hours
+		w.expires = time.Duration(hours) * time.Hour
+		w.LeaseEnd = longLeaseBase + hours
 	case w.undoesOwnChanges() && e.pending == nil && e.oneIn(6):
 		if after, _ := z.Write(w.Writer, ops); after.Equal(z) {
 			return // there is nothing to confirm
 		}
 		w.confirm = time.Hour
 		if !e.isRunning() && e.oneIn(8) {
-			w.confirm, e.endsPending = shortTime, true
+			w.confirm = shortTime
+			e.endsPending = true
 			e.startShortTime()
 		}
 	}

@@ -44,7 +44,7 @@ func (w writer) String() string {
 func (w writer) undoesOwnChanges() bool { return !w.IsUpdate && !w.Shared }
 
 // removesDisabled reports whether the removals of w include disabled records.
-func (w writer) removesDisabled() bool { return w.via == viaPowerDNS || w.IsUpdate && w.Limited }
+func (w writer) removesDisabled() bool { return w.via == viaPowerDNS || (w.IsUpdate && w.Limited) }
 
 // query returns the options of w as HTTP parameters.
 func (w writer) query() url.Values {
@@ -110,8 +110,9 @@ func parseResult(body []byte) (r result) {
 func (c *cluster) submit(w writer, method, path string, q url.Values, body any) response {
 	previewStatus, preview := c.request(w.credential, method, path+"?dry_run=1&"+q.Encode(), body)
 	status, text := c.request(w.credential, method, path+"?"+q.Encode(), body)
-	got, predicted := parseResult(text), parseResult(preview)
-	if status == http.StatusNoContent && (previewStatus == http.StatusOK || w.Limited && previewStatus == http.StatusConflict) {
+	got := parseResult(text)
+	predicted := parseResult(preview)
+	if status == http.StatusNoContent && (previewStatus == http.StatusOK || (w.Limited && previewStatus == http.StatusConflict)) {
 		return response{predicted.outcome(previewStatus), string(preview)} // the PowerDNS API hides conflicts
 	}
 	if status != previewStatus || !reflect.DeepEqual(got, predicted) {
@@ -188,7 +189,8 @@ func powerDNSBody(ops []model.Op) object {
 func ownerName(set model.Set) string { return strings.TrimSuffix(set.Name+"@"+set.View, "@") }
 
 func recordCommand(op model.Op) []string {
-	name, ttl := ownerName(op.Set), strconv.Itoa(op.TTL)
+	name := ownerName(op.Set)
+	ttl := strconv.Itoa(op.TTL)
 	switch op.Kind {
 	case model.Add:
 		return []string{"record", "add", name, ttl, op.Type, op.Data[0]}

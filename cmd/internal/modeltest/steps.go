@@ -79,7 +79,8 @@ func (e *episode) logf(format string, a ...any) {
 
 // set changes a zone of the model, and adds the differences to the last line of the log.
 func (e *episode) set(apex string, z model.Zone) {
-	before, after := describe(e.zones[apex], true), describe(z, true)
+	before := describe(e.zones[apex], true)
+	after := describe(z, true)
 	e.log[len(e.log)-1] += missing("    -", before, after) + missing("    +", after, before)
 	e.zones[apex] = z
 	if apex == reverseZone {
@@ -90,7 +91,8 @@ func (e *episode) set(apex string, z model.Zone) {
 // commit makes a change in the cluster, and compares the response and the state with those of the
 // model. It checks the law that only an override alters the records of another owner.
 func (e *episode) commit(apex string, w writer, after model.Zone, want model.Outcome, send func() response) {
-	before, serial := e.zones[apex], e.serials[apex]
+	before := e.zones[apex]
+	serial := e.serials[apex]
 	e.set(apex, after)
 	got := send()
 	if got.Outcome != want {
@@ -132,7 +134,7 @@ func (e *episode) noteLaterChange(before, after model.Zone, isExpiry bool) {
 		}
 	}
 	for r, was := range before.Records {
-		if is := after.Records[r]; was.Lease == nil || is.Lease != nil && is.Owner == was.Owner {
+		if is := after.Records[r]; was.Lease == nil || (is.Lease != nil && is.Owner == was.Owner) {
 			continue
 		}
 		for _, c := range e.changes {
@@ -161,7 +163,8 @@ func (e *episode) lastChange(apex string) int {
 }
 
 func (e *episode) write() bool {
-	apex, w := e.randomApex(), e.randomWriter()
+	apex := e.randomApex()
+	w := e.randomWriter()
 	ops := e.randomOps(w, apex)
 	e.addDeadline(&w, apex, ops)
 	e.logf("%v: %v", w, ops)
@@ -185,8 +188,10 @@ func (e *episode) setOwner() bool {
 	if apex == reverseZone {
 		return false
 	}
-	name, from := pick(e, namesOf(apex)...), pick(e, "", "", "git", "ops")
-	to, force := pick(e, "", "git", "ops", "token:k8s", "key:dhcp"), e.oneIn(2)
+	name := pick(e, namesOf(apex)...)
+	from := pick(e, "", "", "git", "ops")
+	to := pick(e, "", "git", "ops", "token:k8s", "key:dhcp")
+	force := e.oneIn(2)
 	if from == to {
 		return false
 	}
@@ -299,7 +304,8 @@ func (e *episode) undoLast() bool {
 		return false
 	}
 	e.undoAs(overrider, c)
-	got, want := describe(withoutLeaseEnds(e.zones[c.apex]), true), describe(withoutLeaseEnds(c.Before), true)
+	got := describe(withoutLeaseEnds(e.zones[c.apex]), true)
+	want := describe(withoutLeaseEnds(c.Before), true)
 	if !slices.Equal(got, want) {
 		failf("the undo did not restore the state:%s%s", missing("now:   ", got, want), missing("before:", want, got))
 	}
@@ -318,7 +324,8 @@ func withoutLeaseEnds(z model.Zone) model.Zone {
 }
 
 func (e *episode) rollback() bool {
-	apex, w := e.randomApex(), e.randomUser()
+	apex := e.randomApex()
+	w := e.randomUser()
 	serials := slices.Sorted(maps.Keys(e.versions[apex]))
 	if apex == reverseZone { // its serials depend on timing, and must not affect later random numbers
 		serials = serials[max(0, len(serials)-2):][:1]
@@ -361,7 +368,8 @@ func (e *episode) finishPending() bool {
 		after, want = e.undoPending()
 	}
 	e.logf("%s pending change %d", action, c.number)
-	e.pending, e.endsPending = nil, false
+	e.pending = nil
+	e.endsPending = false
 	count := len(e.changes)
 	e.commit(c.apex, overrider, after, want, func() response {
 		path := "/eider/v1/trials/" + e.pendingID() + "/" + action
@@ -398,7 +406,8 @@ func (e *episode) wait() {
 		must(eidertest.Until("the pending change is undone", func() bool { return e.pendingID() == "" }))
 		e.noteUndo(*e.pending, want, len(e.changes), true)
 		e.compareStatus(*e.pending, want)
-		e.pending, e.endsPending = nil, false
+		e.pending = nil
+		e.endsPending = false
 	}
 	for apex, z := range e.zones {
 		if after := z.Expire(e.now); !after.Equal(z) {
@@ -414,8 +423,10 @@ func (e *episode) wait() {
 }
 
 func (e *episode) load() bool {
-	apex, w := e.randomApex(), e.randomUser()
-	file, how := e.randomFile(apex), pick(e, "load", "replace", "import")
+	apex := e.randomApex()
+	w := e.randomUser()
+	file := e.randomFile(apex)
+	how := pick(e, "load", "replace", "import")
 	e.logf("%v: %s %s: %s ", w, how, apex, strings.Join(describe(file.content, true), " , "))
 	after, want := e.zones[apex].Load(w.Writer, file.content, how != "load")
 	e.commit(apex, w, after, want, func() response {
@@ -432,7 +443,8 @@ func (e *episode) load() bool {
 
 // sync syncs a file. It checks the law that a second sync finds nothing.
 func (e *episode) sync() bool {
-	apex, w := e.randomApex(), writer{via: viaCommand, Writer: model.Writer{Owner: pick(e, "", "git", "git")}}
+	apex := e.randomApex()
+	w := writer{via: viaCommand, Writer: model.Writer{Owner: pick(e, "", "git", "git")}}
 	file := e.randomFile(apex)
 	e.logf("%v: sync %s: %s ", w, apex, strings.Join(describe(file.content, true), " , "))
 	args := append([]string{"zone", "sync", apex + "=" + e.writeFile(file.text)}, w.flags()...)
@@ -502,7 +514,8 @@ func (e *episode) restore() bool {
 	if e.backup == nil || e.pending != nil || e.steps < episodeSteps/2 {
 		return false
 	}
-	args, selected := []string{"restore", filepath.Join(e.Dir, "backup")}, apexes
+	args := []string{"restore", filepath.Join(e.Dir, "backup")}
+	selected := apexes
 	if e.oneIn(2) {
 		selected = []string{pick(e, apexes...)}
 		args = append(args, "--zone", selected[0])
@@ -516,7 +529,8 @@ func (e *episode) restore() bool {
 		e.isSigned = e.isSigned && apex != signedZone
 	}
 	e.mustRun(args...)
-	e.restored, e.targets = true, nil
+	e.restored = true
+	e.targets = nil
 	e.compare()
 	return true
 }
@@ -549,7 +563,8 @@ func (e *episode) transferLeader() bool {
 
 // restart restarts the leader, or all nodes.
 func (e *episode) restart() bool {
-	all, leader := e.oneIn(2), e.waitForLeader()
+	all := e.oneIn(2)
+	leader := e.waitForLeader()
 	e.logf("restart, all=%t", all)
 	e.client.CloseIdleConnections()
 	for _, n := range e.Nodes {

@@ -27,7 +27,8 @@ func (e event) name() string { return strings.TrimPrefix(e.Package, module) + " 
 // test to results. For a skipped test, the output of that event is the test's last message.
 func collect(events io.Reader, out, results io.Writer) error {
 	running := map[string]map[string][]string{} // output by package and test
-	decoder, encoder := json.NewDecoder(events), json.NewEncoder(results)
+	decoder := json.NewDecoder(events)
+	encoder := json.NewEncoder(results)
 	for {
 		var e event
 		if err := decoder.Decode(&e); errors.Is(err, io.EOF) {

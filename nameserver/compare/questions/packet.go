@@ -39,16 +39,20 @@ func readPacket(link uint32, p []byte, skipped *Skipped, put Put) error {
 	case linkNull, linkLoop:
 		at = 4
 	case linkEthernet:
-		kind, at = be16(p, 12), 14
+		kind = be16(p, 12)
+		at = 14
 	case linkCooked:
-		kind, at = be16(p, 14), 16
+		kind = be16(p, 14)
+		at = 16
 	case linkCooked2:
-		kind, at = be16(p, 0), 20
+		kind = be16(p, 0)
+		at = 20
 	}
 	for kind == etherVLAN || kind == etherQinQ {
-		kind, at = be16(p, at+2), at+4
+		kind = be16(p, at+2)
+		at = at + 4
 	}
-	if len(p) <= at || kind >= 0 && kind != etherIPv4 && kind != etherIPv6 {
+	if len(p) <= at || (kind >= 0 && kind != etherIPv4 && kind != etherIPv6) {
 		return nil // ARP and other protocols
 	}
 	return readIP(p[at:], skipped, put)
@@ -93,7 +97,8 @@ func readIP(p []byte, skipped *Skipped, put Put) error {
 			if len(rest) < 8 || len(rest) < 8+int(rest[1])*8 {
 				return nil
 			}
-			next, rest = rest[0], rest[8+int(rest[1])*8:]
+			next = rest[0]
+			rest = rest[8+int(rest[1])*8:]
 		}
 		if next == protoFragment {
 			skipped.add(skipIncomplete)

@@ -110,7 +110,8 @@ func readPcapng(r *bufio.Reader, skipped *Skipped, put Put) error {
 			}
 			links = links[:0]
 		}
-		kind, size := order.Uint32(head), order.Uint32(head[4:])
+		kind := order.Uint32(head)
+		size := order.Uint32(head[4:])
 		if size < 12 || size%4 != 0 || size > maxPacket {
 			return fmt.Errorf("invalid capture: block with %d bytes", size)
 		}

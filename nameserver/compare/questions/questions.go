@@ -163,6 +163,8 @@ func parse(p []byte) (q compare.Question, reason string) {
 	if err != nil {
 		return q, skipIncomplete
 	}
-	q.EDNS, q.DO, q.Size = r.EDNS, r.DO, r.Room
+	q.EDNS = r.EDNS
+	q.DO = r.DO
+	q.Size = r.Room
 	return q, ""
 }

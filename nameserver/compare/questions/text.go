@@ -34,7 +34,8 @@ func readText(r io.Reader, skipped *Skipped, put Put) error {
 		}
 		q, reason, err := parseLine(line)
 		if logged := strings.Contains(line, " query: "); logged && !isLog {
-			known, isLog = true, true
+			known = true
+			isLog = true
 			for ; others > 0; others-- {
 				skipped.add(skipNoQuestion)
 			}
@@ -84,7 +85,7 @@ func parseLine(line string) (q compare.Question, reason string, err error) {
 			return q, skipOtherClass, nil
 		}
 		return newQuestion(fields[3], fields[4])
-	case line[0] == '$' || len(fields) > 6 && strings.Contains(strings.ToUpper(line), " SOA "):
+	case line[0] == '$' || (len(fields) > 6 && strings.Contains(strings.ToUpper(line), " SOA ")):
 		return q, "", errors.New("this is a zone file; use --zone-file FILE to compare its content")
 	case len(fields) != 2:
 		return q, "", fmt.Errorf("invalid question %q; expected a name and a type, for example: www.example.org A", line)
@@ -146,7 +147,8 @@ func parseQueryLog(line string) (q compare.Question, reason string, err error) {
 	}
 	q, reason, err = newQuestion(fields[0], fields[2])
 	flags := fields[3]
-	q.EDNS, q.DO = strings.Contains(flags, "E"), strings.Contains(flags, "D")
+	q.EDNS = strings.Contains(flags, "E")
+	q.DO = strings.Contains(flags, "D")
 	if strings.HasPrefix(flags, "+") {
 		q.Flags |= reply.RD
 	}

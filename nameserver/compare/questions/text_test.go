@@ -35,7 +35,7 @@ func TestInvalidLines(t *testing.T) {
 		count := 0
 		err := Read(strings.NewReader(tt.text), &skipped, func(compare.Question) error { count++; return nil })
 		if count != tt.count || skipped.Counts()[skipNoQuestion] != tt.skipped || (err == nil) != (tt.err == "") ||
-			err != nil && !strings.Contains(err.Error(), tt.err) {
+			(err != nil && !strings.Contains(err.Error(), tt.err)) {
 			t.Errorf("%s: asked %d, left out %v, %v", tt.rule, count, skipped.Counts(), err)
 		}
 	}

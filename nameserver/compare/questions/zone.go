@@ -55,7 +55,8 @@ func (z *Zone) Record(apex, owner record.Name, t uint16) error {
 
 // addName passes on the questions for a name, and for its ancestors in the zone.
 func (z *Zone) addName(apex, owner record.Name) error {
-	z.owner, z.types = owner, append(z.types[:0], missingType)
+	z.owner = owner
+	z.types = append(z.types[:0], missingType)
 	if err := z.Put(compare.DNSSECQuestion(owner, missingType)); err != nil {
 		return err
 	}

@@ -49,7 +49,8 @@ func (r *Reply) OnlyAliases() bool {
 
 // SamePath reports whether the aliases of one answer are a prefix of those of the other.
 func SamePath(a, b *Reply) bool {
-	x, y := a.Aliases(), b.Aliases()
+	x := a.Aliases()
+	y := b.Aliases()
 	for i := range min(len(x), len(y)) {
 		if x[i].Owner != y[i].Owner || x[i].Data != y[i].Data {
 			return false

@@ -97,7 +97,9 @@ func (r *Reply) record(p []byte, at int) (rr Record, end int, err error) {
 	if at+10 > len(p) {
 		return rr, 0, errShort
 	}
-	rr.Type, rr.Class, rr.TTL = binary.BigEndian.Uint16(p[at:]), binary.BigEndian.Uint16(p[at+2:]), binary.BigEndian.Uint32(p[at+4:])
+	rr.Type = binary.BigEndian.Uint16(p[at:])
+	rr.Class = binary.BigEndian.Uint16(p[at+2:])
+	rr.TTL = binary.BigEndian.Uint32(p[at+4:])
 	end = at + 10 + int(binary.BigEndian.Uint16(p[at+8:]))
 	if end > len(p) {
 		return rr, 0, errShort
@@ -106,7 +108,10 @@ func (r *Reply) record(p []byte, at int) (rr Record, end int, err error) {
 		if r.EDNS {
 			return rr, 0, errors.New("two OPT records")
 		}
-		r.EDNS, r.DO, r.Version, r.Room = true, rr.TTL&0x8000 != 0, uint8(rr.TTL>>16), rr.Class
+		r.EDNS = true
+		r.DO = rr.TTL&0x8000 != 0
+		r.Version = uint8(rr.TTL >> 16)
+		r.Room = rr.Class
 		r.Rcode |= int(rr.TTL>>24) << 4
 	}
 	rr.Data, err = data(p, rr.Type, at+10, end)
@@ -147,7 +152,8 @@ func data(p []byte, t uint16, at, end int) (string, error) {
 // ReadName reads a possibly compressed name. Pointers must point backwards.
 func ReadName(p []byte, at int) (wire string, end int, err error) {
 	var b [256]byte
-	n, limit := 0, at
+	n := 0
+	limit := at
 	for {
 		if at >= len(p) {
 			return "", 0, errShort
@@ -165,7 +171,8 @@ func ReadName(p []byte, at int) (wire string, end int, err error) {
 			if to >= limit {
 				return "", 0, errors.New("a compression pointer points forwards")
 			}
-			at, limit = to, to
+			at = to
+			limit = to
 			continue
 		case c > 63:
 			return "", 0, errors.New("unsupported label type")

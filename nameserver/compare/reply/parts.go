@@ -84,7 +84,8 @@ func (r *Reply) Referral() (cut string, ok bool) {
 		case dns.TypeSOA:
 			return "", false
 		case dns.TypeNS:
-			cut, ok = rr.Owner, true
+			cut = rr.Owner
+			ok = true
 		}
 	}
 	return cut, ok

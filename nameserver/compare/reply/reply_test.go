@@ -11,7 +11,10 @@ func reply(t *testing.T, flags func(*dns.Msg), sections ...[]string) *Reply {
 	t.Helper()
 	m := new(dns.Msg)
 	m.SetQuestion("www.example.", dns.TypeA)
-	m.RecursionDesired, m.Response, m.Authoritative, m.Compress = false, true, true, true
+	m.RecursionDesired = false
+	m.Response = true
+	m.Authoritative = true
+	m.Compress = true
 	for i, texts := range sections {
 		for _, text := range texts {
 			rr, err := dns.NewRR(text)
@@ -61,7 +64,7 @@ func TestParts(t *testing.T) {
 		{"TC", reply(t, func(m *dns.Msg) { m.Truncated = true }, nil), []Part{Truncated}},
 	} {
 		got := DifferingParts(a, tt.b)
-		if len(got) != len(tt.want) || len(got) > 0 && got[0] != tt.want[0] {
+		if len(got) != len(tt.want) || (len(got) > 0 && got[0] != tt.want[0]) {
 			t.Errorf("%s: %v, want %v", tt.rule, got, tt.want)
 		}
 	}

@@ -93,7 +93,8 @@ func New(tb testing.TB, t Ticket) *Client {
 	now := time.Now().UTC()
 	client, clientRealm := types.ParseSPNString(t.Client)
 	service, realm := types.ParseSPNString(t.Service.Principal)
-	start, end := now.Add(-2*time.Hour), now.Add(cmp.Or(t.Valid, time.Hour))
+	start := now.Add(-2 * time.Hour)
+	end := now.Add(cmp.Or(t.Valid, time.Hour))
 	ticket, key, err := messages.NewTicket(client, clientRealm, service, realm, types.NewKrbFlags(),
 		newKeytab(tb, t.Service), t.Service.keyType(), int(t.Service.Version), start, start, end, end)
 	must(tb, err)
@@ -168,14 +169,16 @@ func (c *Client) readReply(token []byte) error {
 	if err := cmp.Or(err, part.Unmarshal(plain)); err != nil {
 		return err
 	}
-	c.key, c.serverSequence = part.Subkey, uint64(part.SequenceNumber)
+	c.key = part.Subkey
+	c.serverSequence = uint64(part.SequenceNumber)
 	return nil
 }
 
 // Exchange signs and sends a message, and returns the response code or the TSIG error. It verifies the
 // signature and the sequence number of other responses.
 func (c *Client) Exchange(client dns.Client, m *dns.Msg, server string) (rcode string, err error) {
-	client.TsigProvider, client.Timeout = provider{c}, timeout
+	client.TsigProvider = provider{c}
+	client.Timeout = timeout
 	reply, _, err := client.Exchange(m.Copy().SetTsig(c.KeyName, algorithm, fudge, time.Now().Add(c.Ahead).Unix()), server)
 	switch {
 	case reply == nil:

@@ -37,7 +37,9 @@ type Queue[T any] struct {
 func (q *Queue[T]) Set(it *Item[T], at time.Time) {
 	it.Remove()
 	q.added++
-	it.at, it.queue, it.order = at, q, q.added
+	it.at = at
+	it.queue = q
+	it.order = q.added
 	heap.Push(&q.items, it)
 }
 
@@ -64,7 +66,7 @@ func (h items[T]) Len() int { return len(h) }
 
 func (h items[T]) Less(i, k int) bool {
 	order := h[i].at.Compare(h[k].at)
-	return order < 0 || order == 0 && h[i].order < h[k].order
+	return order < 0 || (order == 0 && h[i].order < h[k].order)
 }
 
 func (h items[T]) Swap(i, k int) {

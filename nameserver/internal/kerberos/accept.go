@@ -80,7 +80,8 @@ func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) 
 		return a, Refuse(InvalidToken, "the authenticator does not belong to the ticket of %s", a.Client)
 	}
 	hash := sha256.Sum256(slices.Concat(ticket.Key.KeyValue, plain))
-	a.TokenHash, a.TicketEnd = [16]byte(hash[:]), ticket.EndTime
+	a.TokenHash = [16]byte(hash[:])
+	a.TicketEnd = ticket.EndTime
 	a.TokenTime = authenticator.CTime.Add(time.Duration(authenticator.Cusec) * time.Microsecond)
 	refusal = a.checkTimes(ticket, now, skew)
 	if refusal != nil {

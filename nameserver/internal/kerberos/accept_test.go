@@ -95,7 +95,8 @@ func TestAcceptNamesTheCause(t *testing.T) {
 }
 
 func TestKeytabErrorsContainNoKeys(t *testing.T) {
-	file, secret := gsstest.Keytab(t, service, service), parse(t, service)[0].Secret
+	file := gsstest.Keytab(t, service, service)
+	secret := parse(t, service)[0].Secret
 	if _, err := ParseKeytab(file[:len(file)-1]); err == nil || bytes.Contains([]byte(err.Error()), secret) {
 		t.Errorf("a truncated keytab: %q", err)
 	}
@@ -103,7 +104,8 @@ func TestKeytabErrorsContainNoKeys(t *testing.T) {
 
 // No input panics, and only the client of a real ticket is accepted.
 func FuzzAccept(f *testing.F) {
-	keys, now := parse(f, service), time.Now()
+	keys := parse(f, service)
+	now := time.Now()
 	token := gsstest.New(f, gsstest.Ticket{Service: service, Client: client}).Token
 	f.Add(token)
 	f.Add(inSPNEGO(token))

@@ -58,7 +58,8 @@ var (
 func ParseKeytab(file []byte) (keys []ServiceKey, err error) {
 	defer func() {
 		if recover() != nil {
-			keys, err = nil, errDamagedKeytab
+			keys = nil
+			err = errDamagedKeytab
 		}
 	}()
 	const version1, version2 = "\x05\x01", "\x05\x02"

@@ -31,7 +31,8 @@ func (s Set) With(id uint32, isMember bool) Set {
 	if s.Has(id) == isMember {
 		return s
 	}
-	next, p := Set{pages: map[uint32]*page{}, count: s.count - 1}, new(page)
+	next := Set{pages: map[uint32]*page{}, count: s.count - 1}
+	p := new(page)
 	if isMember {
 		next.count = s.count + 1
 	}

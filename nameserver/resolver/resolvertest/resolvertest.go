@@ -32,7 +32,8 @@ func Start(tb testing.TB, s *dns.Server) string {
 	if s.Listener == nil && s.PacketConn == nil {
 		serve = s.ListenAndServe
 	}
-	started, ended := make(chan struct{}), make(chan error, 1)
+	started := make(chan struct{})
+	ended := make(chan error, 1)
 	s.NotifyStartedFunc = func() { close(started) }
 	go func() { ended <- serve() }()
 	select {

@@ -31,7 +31,9 @@ type Disk struct {
 func (d *Disk) Arm(n int, permanent bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.calls, d.failAt, d.permanent = nil, n, permanent
+	d.calls = nil
+	d.failAt = n
+	d.permanent = permanent
 }
 
 // Disarm makes all calls succeed again. It returns the first call that failed, or "" if there were
@@ -50,7 +52,7 @@ func (d *Disk) call(op, name string, writes bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.calls = append(d.calls, fmt.Sprintf("%s %s", op, name))
-	if n := len(d.calls); d.failAt > 0 && (n == d.failAt || n > d.failAt && d.permanent && writes) {
+	if n := len(d.calls); d.failAt > 0 && (n == d.failAt || (n > d.failAt && d.permanent && writes)) {
 		return &fs.PathError{Op: op, Path: name, Err: cmp.Or[error](d.Err, ErrFault)}
 	}
 	return nil

@@ -71,7 +71,7 @@ func (w *world) addKeys(s *State, algorithm uint8) (all Set) {
 func (w *world) changeGoal(s State) State {
 	roll := func(zsk bool) {
 		for _, k := range s.Keys {
-			if s.Want&(1<<k.ID) != 0 && (zsk && !k.KSK || !zsk && k.KSK) {
+			if s.Want&(1<<k.ID) != 0 && ((zsk && !k.KSK) || (!zsk && k.KSK)) {
 				if id, err := s.Add(Key{Algorithm: k.Algorithm, KSK: k.KSK, ZSK: k.ZSK}); err == nil {
 					s.Want = s.Want&^(1<<k.ID) | 1<<id
 				}
@@ -101,7 +101,8 @@ func (w *world) facts() Facts {
 	}
 	f.Applied = f.Applied || w.ignoreLag
 	if w.ignoreTTL {
-		f.KeyTTL, f.ZoneTTL = 0, 0
+		f.KeyTTL = 0
+		f.ZoneTTL = 0
 	}
 	return f
 }

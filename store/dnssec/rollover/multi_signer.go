@@ -23,7 +23,8 @@ func (s State) Join(now int64, parent bool) State {
 	s.Want |= theirs
 	s.Others = append(slices.Clone(s.Others), Version{Keys: theirs, Since: now})
 	if parent {
-		s.Ask, s.AskedAt = s.KSKs(theirs), now
+		s.Ask = s.KSKs(theirs)
+		s.AskedAt = now
 		s.DS = []Version{{Keys: s.Ask, Since: now}}
 	}
 	return s
@@ -38,7 +39,9 @@ func (s State) LeaveAfter(now, delay int64) State {
 	s.Want &^= s.ExternalKeys()
 	s.Others = slices.Clone(s.Others)
 	current := &s.Others[len(s.Others)-1]
-	current.Stopped, current.Ended, current.Delay = now+delay, now+delay, delay
+	current.Stopped = now + delay
+	current.Ended = now + delay
+	current.Delay = delay
 	return s
 }
 
@@ -130,7 +133,9 @@ func (s State) TrustedFrom(f Facts) int64 {
 	s = s.withFacts(f)
 	for _, t := range append([]int64{f.Now}, s.expirations(f)...) {
 		later := f
-		later.Now, later.Swept, later.Applied = t, false, false
+		later.Now = t
+		later.Swept = false
+		later.Applied = false
 		if next := s.withFacts(later); next.Trusted(later) {
 			return t
 		}

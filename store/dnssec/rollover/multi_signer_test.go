@@ -31,7 +31,8 @@ func startMigration(seed uint64, hasty bool) *migration {
 	for i := range s.Keys {
 		s.Keys[i].Other = m.theirs&(1<<s.Keys[i].ID) != 0
 	}
-	s.Want, m.providerKeySet = ours, m.theirs
+	s.Want = ours
+	m.providerKeySet = m.theirs
 	s = s.Join(0, true)
 	w.t = 1
 	s, _ = s.Next(Facts{Now: w.t, KeyTTL: w.ttl.addKeys, ZoneTTL: w.ttl.zone})
@@ -91,7 +92,8 @@ func (m *migration) operate(s State) State {
 		m.clusterInNS = true
 	}
 	if m.clusterInNS && m.providerInNS && oneIn(40) {
-		m.providerInNS, m.removedAt = false, m.t
+		m.providerInNS = false
+		m.removedAt = m.t
 	}
 	if !m.providerInNS && s.IsMultiSigner() && m.t > m.removedAt+m.nsTTL && (m.hasty || s.Trusted(m.facts())) && oneIn(10) {
 		s = s.Leave(m.t)

@@ -91,7 +91,8 @@ func (s State) move(f Facts) (State, Move) {
 		if !slices.Contains(s.Asked, s.Ask) {
 			s.Asked = append(slices.Clone(s.Asked), s.Ask)
 		}
-		s.Ask, s.AskedAt = ask, 0
+		s.Ask = ask
+		s.AskedAt = 0
 		return s, Ask
 	}
 	for _, k := range s.Keys {
@@ -116,7 +117,8 @@ func (s State) publish(keys Set, f Facts) State {
 // wanted keys, the current keys with those of one algorithm replaced, or the current keys plus
 // those of a new algorithm. The last option signs each RRset twice.
 func (s *State) nextSigners(f Facts) (Set, bool) {
-	current, want := s.Signers(), s.ZSKs(s.Want)
+	current := s.Signers()
+	want := s.ZSKs(s.Want)
 	if current == want || s.Resigning() {
 		return 0, false
 	}

@@ -91,7 +91,8 @@ func Adopt(now int64, keys []Key, ds Set) State {
 	s.DNSKEY = []Version{{Keys: s.Want, Since: now}}
 	s.Signing = []Version{{Keys: s.ZSKs(s.Want), Since: now}}
 	s.DS = []Version{{Keys: ds, Since: now}}
-	s.Ask, s.AskedAt = s.KSKs(s.Want), now
+	s.Ask = s.KSKs(s.Want)
+	s.AskedAt = now
 	s.Asked = s.singletons(ds)
 	return s
 }
@@ -111,12 +112,15 @@ func (s *State) singletons(keys Set) (out []Set) {
 // after the next move. keyTTL and zoneTTL are the largest TTLs in seconds that the old servers use
 // for the DNSKEY RRset and for other data.
 func (s State) Migrated(now int64, keyTTL, zoneTTL, ns uint32) State {
-	keyTTL, zoneTTL = keyTTL+min(ns, LongestTTL), zoneTTL+min(ns, LongestTTL)
-	s.DNSKEY, s.Signing = slices.Clone(s.DNSKEY), slices.Clone(s.Signing)
+	keyTTL = keyTTL + min(ns, LongestTTL)
+	zoneTTL = zoneTTL + min(ns, LongestTTL)
+	s.DNSKEY = slices.Clone(s.DNSKEY)
+	s.Signing = slices.Clone(s.Signing)
 	if s.Published() == 0 { // so far, only the old servers publish the keys
 		old := Version{Keys: s.Want, Since: now, Stopped: now, Ended: now, TTL: keyTTL}
 		s.DNSKEY = slices.Insert(s.DNSKEY, 0, old)
-		old.Keys, old.TTL = s.ZSKs(s.Want), zoneTTL
+		old.Keys = s.ZSKs(s.Want)
+		old.TTL = zoneTTL
 		s.Signing = slices.Insert(s.Signing, 0, old)
 	}
 	raiseTTL(s.DNSKEY, keyTTL)
@@ -217,7 +221,8 @@ func observe(list []Version, at int64, keys Set, hasUnknown bool, ttl uint32) []
 	current := &list[len(list)-1]
 	current.TTL = max(current.TTL, ttl)
 	if current.Keys != keys || current.Strange != hasUnknown {
-		current.Stopped, current.Ended = at, at
+		current.Stopped = at
+		current.Ended = at
 		list = append(list, Version{Keys: keys, Strange: hasUnknown, Since: at, TTL: ttl})
 	}
 	return list

@@ -31,7 +31,7 @@ func (s *State) valid(d dsSet, k keySet, signing Set) bool {
 // since the leader serves no other zone. Signing starts and ends with no signing keys.
 func (s *State) isWellFormed(published, signing Set) bool {
 	algorithms := s.algorithms(published)
-	return signing == 0 || s.algorithms(signing&published) == algorithms && s.algorithms(signing&^published)&algorithms == 0
+	return signing == 0 || (s.algorithms(signing&published) == algorithms && s.algorithms(signing&^published)&algorithms == 0)
 }
 
 // cachedKeys returns the keys of each version that may be cached.
@@ -71,7 +71,8 @@ func (s *State) possibleDS(f Facts) (out []dsSet) {
 // repaired.
 
 func (s *State) mayPublish(keys Set, f Facts) bool {
-	before, ours := cachedKeys(s.DNSKEY, f), ^s.ExternalKeys()
+	before := cachedKeys(s.DNSKEY, f)
+	ours := ^s.ExternalKeys()
 	for _, d := range s.possibleDS(f) {
 		for _, signing := range s.cachedSigners(f) {
 			if !s.valid(d, keySet{keys, ours}, signing) &&

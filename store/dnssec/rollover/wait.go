@@ -53,7 +53,7 @@ func (s *State) Stuck(now, timeout int64) bool {
 	waits := func(list []Version) bool {
 		return slices.ContainsFunc(list, func(v Version) bool { return v.Stopped != 0 && v.Ended == 0 && now-v.Stopped > timeout })
 	}
-	return waits(s.DNSKEY) || waits(s.Signing) || s.Resigning() && now-last(s.Signing).Since > timeout
+	return waits(s.DNSKEY) || waits(s.Signing) || (s.Resigning() && now-last(s.Signing).Since > timeout)
 }
 
 // WaitsFor returns the next move and its condition. For Caches, until is the earliest time of the
@@ -66,7 +66,9 @@ func (s State) WaitsFor(f Facts) (next Move, reason Reason, until int64) {
 	}
 	for _, t := range s.expirations(f) {
 		later := f
-		later.Now, later.Swept, later.Applied = t, false, false
+		later.Now = t
+		later.Swept = false
+		later.Applied = false
 		_, next = s.withFacts(later).move(later)
 		if next != None {
 			return next, Caches, t

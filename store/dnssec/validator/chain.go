@@ -69,7 +69,8 @@ func previousNSEC3(c Content, key []byte) []byte {
 
 // checkNSEC checks the NSEC of a name. c.nodes must hold its RRsets.
 func (c *checker) checkNSEC(key []byte, kind nameKind) {
-	owner, set := c.owner(key), c.Get(key, record.TypeNSEC)
+	owner := c.owner(key)
+	set := c.Get(key, record.TypeNSEC)
 	isOccludedLink := kind == occluded && set != nil && c.external != nil
 	wanted := (kind != occluded || isOccludedLink) && len(c.nodes) > 0
 	switch {
@@ -104,7 +105,7 @@ func (c *checker) nextLink(key []byte) []byte {
 		return next
 	}
 	link := c.After(OfNSEC, key, nil)
-	if link == nil || len(next) > len(c.apexKey) && bytes.Compare(link, next) >= 0 {
+	if link == nil || (len(next) > len(c.apexKey) && bytes.Compare(link, next) >= 0) {
 		return next
 	}
 	if kind, _ := c.kindOf(link); kind != occluded {
@@ -143,7 +144,8 @@ func (c *checker) checkHashedName(key []byte, kind nameKind) {
 // matchNSEC3 checks the existence and type bitmap of a name's NSEC3. With opt-out, it is optional
 // for delegations without a DS and for empty non-terminals (RFC 5155 section 7.1).
 func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
-	exists, optional := kind != occluded, c.optOut && !hasData
+	exists := kind != occluded
+	optional := c.optOut && !hasData
 	if !hasData && exists { // an empty non-terminal needs a descendant
 		below := c.After(OfData, key, nil)
 		exists = len(below) > len(key) && bytes.HasPrefix(below, key)
@@ -195,7 +197,8 @@ func (c *checker) splitNSEC3(rdata []byte) (next, bitmap []byte) {
 
 // checkNSEC3Link checks the parameters and the successor of an NSEC3.
 func (c *checker) checkNSEC3Link(key []byte) {
-	set, owner := c.Get(key, record.TypeNSEC3), c.owner(key)
+	set := c.Get(key, record.TypeNSEC3)
+	owner := c.owner(key)
 	if set == nil {
 		return
 	}
@@ -247,7 +250,8 @@ func (c *checker) hadMixedOptOut() bool {
 	if c.external.Previous == nil {
 		return false
 	}
-	previous, seen := singleChain{c.external.Previous, c.param}, map[bool]bool{}
+	previous := singleChain{c.external.Previous, c.param}
+	seen := map[bool]bool{}
 	for key := previous.After(OfNSEC3, c.apexKey, nil); key != nil && len(seen) < 2; key = previous.After(OfNSEC3, key, nil) {
 		seen[hasOptOut(previous.Get(key, record.TypeNSEC3))] = true
 	}

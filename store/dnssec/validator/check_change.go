@@ -24,7 +24,8 @@ const maxDescendants = 10_000
 // or the chain change. Existing signatures are assumed to be valid.
 func (z *Zone) Check(s *Signing) []Problem {
 	next := *z
-	next.Content, next.Verified = After(z.Content, s.Ops), true
+	next.Content = After(z.Content, s.Ops)
+	next.Verified = true
 	c := next.newChecker()
 	if c == nil { // unsigned zone
 		return nil
@@ -100,7 +101,7 @@ func (c *checker) scopeOf(s *Signing) (scope changeScope) {
 
 // checkDenialTTL checks the TTL of a new NSEC or NSEC3 (RFC 9077 section 3).
 func (c *checker) checkDenialTTL(op *record.Op) {
-	if op.Kind != record.OpReplaceRRset || op.Type != record.TypeNSEC && op.Type != record.TypeNSEC3 {
+	if op.Kind != record.OpReplaceRRset || (op.Type != record.TypeNSEC && op.Type != record.TypeNSEC3) {
 		return
 	}
 	soa := c.Get(c.apexKey, record.TypeSOA)
@@ -161,7 +162,8 @@ func sameData(a, b record.Set) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil
 	}
-	ours, theirs := a.Data(), b.Data()
+	ours := a.Data()
+	theirs := b.Data()
 	for ours.Next() {
 		if !theirs.Next() || !bytes.Equal(ours.RData(), theirs.RData()) {
 			return false

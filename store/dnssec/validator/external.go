@@ -73,7 +73,7 @@ func (e *External) Validate(ctx context.Context) (Report, error) {
 		done = done || w.checkNames(c, namesPerStep)
 		c.verifyQueued()
 		run.takeProblems(c)
-		if done || e.StopAtError && run.report.Errors > 0 {
+		if done || (e.StopAtError && run.report.Errors > 0) {
 			break
 		}
 	}
@@ -101,9 +101,11 @@ func (e *External) newChecker(run *externalRun) *checker {
 // takeProblems moves the problems of c to the report.
 func (run *externalRun) takeProblems(c *checker) {
 	for _, p := range c.problems {
-		count, list := &run.report.Errors, &run.report.Problems
+		count := &run.report.Errors
+		list := &run.report.Problems
 		if p.Warning {
-			count, list = &run.report.Warnings, &run.warnings
+			count = &run.report.Warnings
+			list = &run.warnings
 		}
 		*count++
 		if len(*list) < max(run.Limit, 1) {
@@ -168,7 +170,8 @@ func (c *checker) checkExternalKeys() {
 // checkEntryPoint checks that the DNSKEY RRset has a valid signature from a key that matches a DS
 // record or, without DS records, from a KSK.
 func (c *checker) checkEntryPoint(keys record.Set) {
-	s, w := signedSet{owner: c.Apex, t: record.TypeDNSKEY, set: keys}, worker{apex: c.Apex}
+	s := signedSet{owner: c.Apex, t: record.TypeDNSKEY, set: keys}
+	w := worker{apex: c.Apex}
 	signers := record.RRset{Owner: c.Apex, Type: record.TypeDNSKEY}
 	signedByKSK := false
 	for it := keys.Sigs(); it.Next() && s.external.failures < maxFailures; {
@@ -226,7 +229,11 @@ func (c *checker) checkTouched() (done bool) {
 	if c.param == nil || c.skip || c.checkTouchedNSEC3(hashes) {
 		return true
 	}
-	c.problems, c.sets, c.last, c.matched, c.external.checkedHashes = c.problems[:before], c.sets[:0], nil, 0, nil
+	c.problems = c.problems[:before]
+	c.sets = c.sets[:0]
+	c.last = nil
+	c.matched = 0
+	c.external.checkedHashes = nil
 	return false
 }
 
@@ -236,7 +243,8 @@ func (c *checker) checkTouchedNSEC3(hashes [][]byte) (done bool) {
 	previous := singleChain{c.external.Previous, c.param}
 	var links [][]byte
 	for _, key := range hashes {
-		was, is := previous.Get(key, record.TypeNSEC3), c.Get(key, record.TypeNSEC3)
+		was := previous.Get(key, record.TypeNSEC3)
+		is := c.Get(key, record.TypeNSEC3)
 		if was == nil && is == nil { // of another chain
 			continue
 		}

@@ -59,7 +59,8 @@ func (c *checker) checkExternalSignatures(s *signedSet, w *worker) {
 	}
 	lacks := func(a uint8) bool { return !slices.Contains(algorithms, a) }
 	left := time.Unix(r.expires, 0).Sub(c.external.Now)
-	required, optional := slices.IndexFunc(c.external.required, lacks), slices.IndexFunc(c.algorithms, lacks)
+	required := slices.IndexFunc(c.external.required, lacks)
+	optional := slices.IndexFunc(c.algorithms, lacks)
 	switch {
 	case r.wrong.Text != "":
 		r.problem = r.wrong
@@ -85,7 +86,8 @@ func (c *checker) checkExternalSignatures(s *signedSet, w *worker) {
 		warning = problemf(KindTime, " has a signature that expires %s, within its TTL", displayTime(r.expires))
 	}
 	warning.Warning = true
-	r.problem, r.validFrom = warning, 0
+	r.problem = warning
+	r.validFrom = 0
 }
 
 // verifyExternal returns the key with which a signature is valid now. Otherwise, it returns nil and
@@ -95,7 +97,8 @@ func (c *checker) verifyExternal(s *signedSet, rrsig []byte, w *worker) (*Key, P
 	if len(rrsig) <= at || !record.EqualFold(rrsig[signerAt:at], []byte(c.Apex)) {
 		return nil, problemf(KindSignature, " has a signature whose signer is not the zone")
 	}
-	algorithm, tag := rrsig[2], binary.BigEndian.Uint16(rrsig[tagAt:])
+	algorithm := rrsig[2]
+	tag := binary.BigEndian.Uint16(rrsig[tagAt:])
 	expiration := c.unixTime(binary.BigEndian.Uint32(rrsig[expirationAt:]))
 	inception := c.unixTime(binary.BigEndian.Uint32(rrsig[inceptionAt:]))
 	switch now := c.external.Now.Unix(); {
@@ -129,9 +132,11 @@ func (c *checker) verifyExternal(s *signedSet, rrsig []byte, w *worker) (*Key, P
 
 // collectExternal adds the result for an RRset to the report.
 func (c *checker) collectExternal(s *signedSet) {
-	r, report := &s.external, &c.external.report
+	r := &s.external
+	report := &c.external.report
 	if r.problem.Text != "" {
-		r.problem.Owner, r.problem.Type = s.owner, s.t
+		r.problem.Owner = s.owner
+		r.problem.Type = s.t
 		c.problems = append(c.problems, r.problem)
 	}
 	if r.expires != 0 && (report.Expires.IsZero() || r.expires < report.Expires.Unix()) {

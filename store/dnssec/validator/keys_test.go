@@ -59,7 +59,9 @@ func TestPrivateKeyVerificationMatchesPublic(t *testing.T) {
 	for _, algorithm := range []uint8{algP256, algP384, algEd25519} {
 		private, dnskey := newTestKey(t, algorithm)
 		other, _ := newTestKey(t, algorithm)
-		with, without, mismatched := NewKeyPair(dnskey, private), NewKey(dnskey), NewKeyPair(dnskey, other)
+		with := NewKeyPair(dnskey, private)
+		without := NewKey(dnskey)
+		mismatched := NewKeyPair(dnskey, other)
 		if with.private == nil || mismatched.private != nil {
 			t.Fatalf("algorithm %d: exactly the matching private key must be used", algorithm)
 		}

@@ -27,7 +27,7 @@ func (c *checker) kindOf(key []byte) (kind nameKind, occluder []byte) {
 			continue // within a label
 		}
 		above := key[:i]
-		if c.Get(above, record.TypeDNAME) != nil || i > len(c.apexKey) && c.Get(above, record.TypeNS) != nil {
+		if c.Get(above, record.TypeDNAME) != nil || (i > len(c.apexKey) && c.Get(above, record.TypeNS) != nil) {
 			return occluded, above
 		}
 	}
@@ -106,7 +106,8 @@ func sameTypes(bitmap []byte, list []record.Type) bool {
 		if len(bitmap) < 2 || bitmap[1] < 1 || bitmap[1] > 32 || len(bitmap) < 2+int(bitmap[1]) {
 			return false
 		}
-		window, bits := record.Type(bitmap[0])<<8, bitmap[2:2+int(bitmap[1])]
+		window := record.Type(bitmap[0]) << 8
+		bits := bitmap[2 : 2+int(bitmap[1])]
 		if bits[len(bits)-1] == 0 {
 			return false
 		}

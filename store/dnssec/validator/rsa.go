@@ -58,7 +58,8 @@ func (k *rsaKey) verifies(algorithm uint8, text, sig []byte) bool {
 	if k.n.BitLen() >= minStandardModulus && k.e.BitLen() <= maxStandardExponent {
 		return rsa.VerifyPKCS1v15(&rsa.PublicKey{N: k.n, E: int(k.e.Int64())}, hash, digest, sig) == nil
 	}
-	size, s := (k.n.BitLen()+7)/8, new(big.Int).SetBytes(sig)
+	size := (k.n.BitLen() + 7) / 8
+	s := new(big.Int).SetBytes(sig)
 	padding := size - 3 - len(prefix) - len(digest)
 	if len(sig) != size || padding < minPadding || s.Cmp(k.n) >= 0 || k.e.BitLen() < 2 {
 		return false

@@ -24,7 +24,8 @@ func TestUnusualRSAKeysAreVerified(t *testing.T) {
 	} {
 		var private *rsa.PrivateKey
 		var d *big.Int
-		e, one := big.NewInt(tt.exponent), big.NewInt(1)
+		e := big.NewInt(tt.exponent)
+		one := big.NewInt(1)
 		for d == nil {
 			var err error
 			if private, err = rsa.GenerateKey(rand.Reader, tt.bits); err != nil {

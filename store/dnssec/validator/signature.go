@@ -121,17 +121,19 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 		case !record.EqualFold(rrsig[signerAt:at], []byte(c.Apex)):
 			s.report(" has a signature whose signer is not the zone")
 			continue
-		case (s.fresh || !c.Verified) && !c.checkPeriod(s, rrsig) || !c.checkFields(s, rrsig):
+		case ((s.fresh || !c.Verified) && !c.checkPeriod(s, rrsig)) || !c.checkFields(s, rrsig):
 			continue
 		}
-		algorithm, tag := rrsig[2], binary.BigEndian.Uint16(rrsig[tagAt:])
-		known, valid := false, false
+		algorithm := rrsig[2]
+		tag := binary.BigEndian.Uint16(rrsig[tagAt:])
+		known := false
+		valid := false
 		for _, k := range c.keys {
 			if k.tag != tag || k.algorithm != algorithm {
 				continue
 			}
 			known = true
-			valid = k.isUnverifiable() || c.Verified && !s.fresh
+			valid = k.isUnverifiable() || (c.Verified && !s.fresh)
 			if !valid {
 				valid = w.verifies(k, s, rrsig, rrsig[at:])
 				if valid {
@@ -161,7 +163,8 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 // checkFields checks the covered type, labels and TTL of a signature, and reports whether they
 // match the RRset.
 func (c *checker) checkFields(s *signedSet, rrsig []byte) bool {
-	tag, ttl := binary.BigEndian.Uint16(rrsig[tagAt:]), binary.BigEndian.Uint32(rrsig[ttlAt:])
+	tag := binary.BigEndian.Uint16(rrsig[tagAt:])
+	ttl := binary.BigEndian.Uint32(rrsig[ttlAt:])
 	switch {
 	case record.Covered(rrsig) != s.t:
 		s.report(" has a signature from key %d that covers %s", tag, record.Covered(rrsig))
@@ -178,7 +181,8 @@ func (c *checker) checkFields(s *signedSet, rrsig []byte) bool {
 // checkPeriod checks the validity period of a signature, and reports whether it includes the
 // current time.
 func (c *checker) checkPeriod(s *signedSet, sig []byte) bool {
-	expiration, inception := binary.BigEndian.Uint32(sig[expirationAt:]), binary.BigEndian.Uint32(sig[inceptionAt:])
+	expiration := binary.BigEndian.Uint32(sig[expirationAt:])
+	inception := binary.BigEndian.Uint32(sig[inceptionAt:])
 	left := int32(expiration - c.now) // RFC 4034 section 3.1.5
 	minLeft := (int64(expiration-inception) - inceptionOffset) / 3
 	if c.Least > 0 {
@@ -272,7 +276,8 @@ func canonicalRData(t record.Type, rdata []byte) []byte {
 			return rdata
 		}
 		if !copied {
-			rdata, copied = bytes.Clone(rdata), true
+			rdata = bytes.Clone(rdata)
+			copied = true
 		}
 		record.LowerASCII(rdata[at : at+n])
 		at += n

@@ -163,7 +163,8 @@ func (c *checker) warn(kind Kind, owner record.Name, t record.Type, format strin
 	c.report(owner, t, format, args...)
 	p := &c.problems[len(c.problems)-1]
 	if c.external != nil {
-		p.Kind, p.Warning = kind, true
+		p.Kind = kind
+		p.Warning = true
 	}
 }
 

@@ -59,7 +59,9 @@ func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Prob
 		done = true
 		*w = Walk{}
 	} else {
-		w.last, w.matched, w.queue = c.last, c.matched, c.sets[:0]
+		w.last = c.last
+		w.matched = c.matched
+		w.queue = c.sets[:0]
 	}
 	c.verifyQueued()
 	return c.valid, c.problems, done
@@ -90,7 +92,8 @@ func (w *Walk) checkNames(c *checker, limit int) (done bool) {
 // countSurplusNSEC3 returns the number of NSEC3 records that match no name. It visits the whole zone
 // at once, but verifies no signatures.
 func (z *Zone) countSurplusNSEC3() int {
-	c, total := z.newChecker(), 0
+	c := z.newChecker()
+	total := 0
 	for key := c.apexKey; key != nil; key = c.After(OfData, key, nil) {
 		kind, _ := c.kindOf(key)
 		c.nodes = c.Node(key, c.nodes[:0])
@@ -111,7 +114,7 @@ func (w *Walk) advance(c *checker) bool {
 	}
 	data := c.After(OfData, w.from, nil)
 	if c.param == nil { // with NSEC3, NSEC records are not served
-		if nsec := c.After(OfNSEC, w.from, nil); data == nil || nsec != nil && bytes.Compare(nsec, data) < 0 {
+		if nsec := c.After(OfNSEC, w.from, nil); data == nil || (nsec != nil && bytes.Compare(nsec, data) < 0) {
 			data = nsec
 		}
 	}
@@ -122,7 +125,8 @@ func (w *Walk) advance(c *checker) bool {
 	if c.param == nil || c.skip {
 		return false
 	}
-	w.from, w.hashes = c.After(OfNSEC3, c.apexKey, nil), true
+	w.from = c.After(OfNSEC3, c.apexKey, nil)
+	w.hashes = true
 	return w.from != nil
 }
 

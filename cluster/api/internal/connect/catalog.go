@@ -109,7 +109,8 @@ func allZonesCatalog(view operator.Reader) record.Name {
 // createCatalog creates the catalog of all zones, under a name that no zone has. A deleted zone keeps
 // its name if access rules name it, since they would apply to the catalog.
 func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error {
-	catalog, rules := record.MustName("all-zones.invalid."), feedRules(view)
+	catalog := record.MustName("all-zones.invalid.")
+	rules := feedRules(view)
 	for n := 2; ; n++ {
 		if _, exists := operator.Complete(view).FindZone(catalog); !exists && !rules.Closed[catalog] && !rules.Fed[catalog] {
 			break
@@ -175,7 +176,8 @@ func (a *attempt) checkMembers(view operator.Reader) error {
 // warnAboutMembers names the present and future members that are for private use, or whose own setting
 // notify keeps messages from the secondary. Imported zones often have one. It also sets isPrimary.
 func (a *attempt) warnAboutMembers(view operator.Reader) {
-	catalog, rules := a.names[0], feedRules(view)
+	catalog := a.names[0]
+	rules := feedRules(view)
 	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return rules }}
 	var unnotified, withOtherKey, private []record.Name
 	for zone := range view.Zones() {
@@ -303,21 +305,27 @@ func staysIn(view operator.Reader, apex, catalog record.Name) bool {
 }
 
 func planBatch(view operator.Reader, after record.Name, out *client.Connection) (c record.Change, err error) {
-	catalog, rules := allZonesCatalog(view), feedRules(view)
+	catalog := allZonesCatalog(view)
+	rules := feedRules(view)
 	if catalog == "" {
 		return c, errors.New("no catalog has feed=all-zones")
 	}
 	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return rules }}
 	c.Pre = append(c.Pre, slots.SettingIs(record.SettingAccess, slices.Clone(view.Setting(record.SettingAccess))))
 	replaceSetting(&c, view, catalog, record.ZoneFeed, []byte(record.FeedAllZones)) // marks the change as a batch
-	out.Catalog, out.Added, out.LeftOut, out.Next = catalog.String(), 0, nil, ""
-	scanned, member := 0, record.Member{Catalog: catalog}.Encode()
+	out.Catalog = catalog.String()
+	out.Added = 0
+	out.LeftOut = nil
+	out.Next = ""
+	scanned := 0
+	member := record.Member{Catalog: catalog}.Encode()
 	for zone := range operator.Complete(view).ZonesAfter(after) {
 		if out.Added == batchZones || scanned == scannedZones {
 			out.Next = after.String()
 			break
 		}
-		scanned, after = scanned+1, zone.Apex
+		scanned = scanned + 1
+		after = zone.Apex
 		if zone.Apex.Equal(catalog) || staysIn(view, zone.Apex, catalog) {
 			continue
 		}

@@ -213,10 +213,11 @@ func (a *attempt) warnUsedName(view operator.Reader) {
 		if a.Purpose != forServices || !set.Owner.Equal(name) {
 			return
 		}
-		ownerships, owner := operator.ClaimsOf(view, zone.Apex, name, set.Type), access.Client{Key: a.key}.OwnerID()
+		ownerships := operator.ClaimsOf(view, zone.Apex, name, set.Type)
+		owner := access.Client{Key: a.key}.OwnerID()
 		isForeign := func(data []byte) bool { return ownerships.Of(set.Type, data).Owner != owner }
 		isApex := name.Equal(zone.Apex)
-		isRequired := record.MadeBySigning(set.Type, isApex) || isApex && (set.Type == record.TypeSOA || set.Type == record.TypeNS)
+		isRequired := record.MadeBySigning(set.Type, isApex) || (isApex && (set.Type == record.TypeSOA || set.Type == record.TypeNS))
 		if !isRequired && slices.ContainsFunc(set.Data, isForeign) {
 			a.warnings = append(a.warnings, fmt.Sprintf("%v has %v records of others, so external-dns can only write below that name; "+
 				"to let it add addresses there, run `%s`", name, set.Type, suggest.Command(
@@ -228,7 +229,8 @@ func (a *attempt) warnUsedName(view operator.Reader) {
 
 // addNotifyTarget adds the secondary to the setting notify, and notifies no other server than before.
 func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) error {
-	apex, target := a.rules[0].Zone, notify.Target{Addr: a.secondary, Key: a.key}
+	apex := a.rules[0].Zone
+	target := notify.Target{Addr: a.secondary, Key: a.key}
 	setting, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil || slices.Contains(setting.Targets, target) {
 		return err

@@ -41,7 +41,8 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	defer view.Close()
 	name := in.Credential
 	key, _ := record.ParseName(name) // empty if only a token or user can have the name
-	key, out.Rules = key.Lower(), []int{}
+	key = key.Lower()
+	out.Rules = []int{}
 	forget, err := notify.ForgetConnection(view, key)
 	if err != nil {
 		return out, err
@@ -99,7 +100,7 @@ func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (k
 		roles[kindUser] = users[i].Role
 	}
 	kinds := slices.DeleteFunc([]string{kindKey, kindToken, kindUser}, func(kind string) bool {
-		return roles[kind] == "" || in.Kind != "" && kind != in.Kind
+		return roles[kind] == "" || (in.Kind != "" && kind != in.Kind)
 	})
 	switch {
 	case len(kinds) == 0:

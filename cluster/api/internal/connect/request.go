@@ -70,7 +70,9 @@ func parseRequest(in client.ConnectRequest) (*request, error) {
 
 // parseScope parses the names, or what a secondary has in their place.
 func (r *request) parseScope(in client.ConnectRequest) error {
-	r.allZones, r.isCatalog, r.force = in.AllZones, in.AllZones || in.Catalog != "", in.Force
+	r.allZones = in.AllZones
+	r.isCatalog = in.AllZones || in.Catalog != ""
+	r.force = in.Force
 	switch {
 	case in.After != "" && !r.allZones:
 		return invalid("after", "only a request for all zones can be continued; omit it")
@@ -78,7 +80,7 @@ func (r *request) parseScope(in client.ConnectRequest) error {
 		return r.parseNames(in.Names)
 	case r.Purpose != forSecondary:
 		return invalid("names", "only a secondary gets all zones or a catalog; %s needs a name", r.ID)
-	case len(in.Names) > 0 || in.AllZones && in.Catalog != "":
+	case len(in.Names) > 0 || (in.AllZones && in.Catalog != ""):
 		return invalid("names", "a secondary gets either a zone, a catalog or all zones; give only one of them")
 	case in.AllZones:
 		return nil

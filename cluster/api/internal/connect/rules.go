@@ -13,7 +13,8 @@ import (
 // rule returns the access rule for a name, or the reason why the client could not work there.
 func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule, err error) {
 	rule = grants[r.Purpose].rule
-	rule.Key, rule.Members = r.key, r.isCatalog
+	rule.Key = r.key
+	rule.Members = r.isCatalog
 	switch r.kind {
 	case kindToken:
 		rule.Token, rule.Narrow = r.credential, operator.FeatureLevel(view) >= record.NarrowReadLevel

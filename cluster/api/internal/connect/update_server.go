@@ -90,7 +90,9 @@ func (e *endpoint) parse(text string) bool {
 
 	host, port, hasPort := strings.Cut(strings.ToLower(text), "@")
 	if h, p, err := net.SplitHostPort(host); err == nil && !hasPort {
-		host, port, hasPort = h, p, true
+		host = h
+		port = p
+		hasPort = true
 	}
 	if hasPort {
 		number, err := strconv.ParseUint(port, 10, 16)
@@ -180,7 +182,8 @@ func (c *configuration) selectServer(r *request, zone, nodesName record.Name) (a
 		return fmt.Sprintf(". The client must be able to resolve %s, which has the addresses of the working nodes", c.Server.Host)
 	}
 
-	c.Server, c.IsOneNode = endpointOf(c.Servers[0]), true
+	c.Server = endpointOf(c.Servers[0])
+	c.IsOneNode = true
 	advice = fmt.Sprintf(". The client fails if the node at %s dies, or if that address changes, as that of a pod does; ", c.Server.Host)
 	switch {
 	case !takesName:

@@ -117,8 +117,10 @@ func addRemainingZones(ctx context.Context, c *cli.Context, node *client.Client,
 		if err != nil {
 			return fmt.Errorf("stopped after adding %s; repeat the command to add the others: %w", operator.Count(out.Added, "zone"), err)
 		}
-		out.Added, out.LeftOut = out.Added+batch.Added, append(out.LeftOut, batch.LeftOut...)
-		out.Next, out.Index = batch.Next, max(out.Index, batch.Index)
+		out.Added = out.Added + batch.Added
+		out.LeftOut = append(out.LeftOut, batch.LeftOut...)
+		out.Next = batch.Next
+		out.Index = max(out.Index, batch.Index)
 	}
 	return nil
 }

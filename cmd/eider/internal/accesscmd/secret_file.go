@@ -26,7 +26,8 @@ import (
 // secretConfig returns the local configuration, with the path of its secret_file.
 func secretConfig(c *cli.Context) (*config.Config, error) {
 	conf := config.Default()
-	path, dir := c.String(option.Config), c.String(option.DataDir)
+	path := c.String(option.Config)
+	dir := c.String(option.DataDir)
 	if path == "" && dir == "" {
 		path = connect.LocalConfigPath()
 	}
@@ -84,7 +85,7 @@ func initSecret(c *cli.Context) error {
 // checkSecretPath returns an error if root must not create a secret where the configuration says.
 func checkSecretPath(c *cli.Context, path string) error {
 	source := cmp.Or(c.String(option.Config), connect.LocalConfigPath())
-	if source == "" || c.IsSet(option.DataDir) && !c.IsSet(option.Config) {
+	if source == "" || (c.IsSet(option.DataDir) && !c.IsSet(option.Config)) {
 		return nil
 	}
 	return nodefiles.CheckWritable(filepath.Dir(source), path)

@@ -80,7 +80,8 @@ func newSecret(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	path, from := conf.SecretFile, c.String("from")
+	path := conf.SecretFile
+	from := c.String("from")
 	besideConfig := filepath.Join(filepath.Dir(c.String(option.Config)), path) // as for `eider cluster files`
 	if !filepath.IsAbs(path) && cmdline.FileExists(access.SecretFiles(besideConfig)[0]) {
 		path = besideConfig
@@ -183,7 +184,7 @@ func nextSecret(ctx context.Context, node *client.Client) (string, error) {
 func waitForReencryption(ctx context.Context, node *client.Client, id string) (access.SecretInventory, error) {
 	for {
 		found, err := node.Secrets(ctx)
-		if err != nil || found.Pending() == 0 && slices.Contains(found.IDs(access.SecretCurrent), id) {
+		if err != nil || (found.Pending() == 0 && slices.Contains(found.IDs(access.SecretCurrent), id)) {
 			return found, err
 		}
 		if !sleep.For(ctx, reencryptionPoll) {

@@ -42,7 +42,7 @@ func parseSessionSelection(c *cli.Context) (e sessionSelection, err error) {
 // belongsTo reports whether a session belongs to a user: "alice" is short for "person alice".
 func belongsTo(s *accounts.BrowserSession, user string) bool {
 	kind, name := operator.ParseAuthor(s.Who)
-	return s.Who == user || kind == operator.UserCaller && name == user
+	return s.Who == user || (kind == operator.UserCaller && name == user)
 }
 
 func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e sessionSelection) error {

@@ -86,7 +86,8 @@ func (c *client) register(ctx context.Context, keys *accountKeys, save func() er
 			return account, fmt.Errorf("external account binding: %w", err)
 		}
 	}
-	created, others := accountKey{For: [3]string{c.ca.Directory, c.ca.Email, c.ca.EABID}, Key: der}, keys.Others
+	created := accountKey{For: [3]string{c.ca.Directory, c.ca.Email, c.ca.EABID}, Key: der}
+	others := keys.Others
 	keys.Others = append(others, created)
 	if err := save(); err != nil {
 		return account, err

@@ -153,7 +153,9 @@ func windowOf(info *acme.RenewalInfo) (w window) {
 	if info == nil {
 		return w
 	}
-	w.start, w.end, w.explanation = info.SuggestedWindow.Start, info.SuggestedWindow.End, info.ExplanationURL
+	w.start = info.SuggestedWindow.Start
+	w.end = info.SuggestedWindow.End
+	w.explanation = info.ExplanationURL
 	if info.RetryAfter != nil {
 		w.retryAfter = time.Until(*info.RetryAfter)
 	}

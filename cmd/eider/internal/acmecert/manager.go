@@ -96,7 +96,8 @@ func (m *Manager) Status() *Status { return m.status.Load() }
 func (m *Manager) publish(step string) {
 	st := &Status{Revision: m.request.Revision, Certificate: m.pair, Previous: m.previous, Step: step, Error: m.localErr}
 	if m.isRequested() && m.isVerified() {
-		st.IsRequested, st.Issuers = true, m.state.Issuers
+		st.IsRequested = true
+		st.Issuers = m.state.Issuers
 	}
 	if st.Error == "" && step == "" {
 		st.Error = m.state.Pause.Error
@@ -119,7 +120,8 @@ func (m *Manager) isVerified() bool { return m.state.Verified == m.request.CA.fi
 
 // Run orders and renews the certificate until ctx ends.
 func (m *Manager) Run(ctx context.Context, r Request, zone Zone) {
-	m.request, m.localErr = r, ""
+	m.request = r
+	m.localErr = ""
 	m.state.Pause.adopt(r, m.now())
 	m.publish("")
 	for isClear := false; ctx.Err() == nil; {
@@ -132,7 +134,7 @@ func (m *Manager) Run(ctx context.Context, r Request, zone Zone) {
 			m.setLocalError(err)
 		}
 		m.publish("")
-		if err != nil || !isClear && wait > localRetry {
+		if err != nil || (!isClear && wait > localRetry) {
 			wait = localRetry
 		}
 		sleep.For(ctx, min(wait, maxSleep))
@@ -153,7 +155,9 @@ func (m *Manager) setLocalError(err error) {
 // advance takes the step that is due, and returns the time until the next one. Failures at the CA go
 // to the pause instead of err.
 func (m *Manager) advance(ctx context.Context, zone Zone, isClear *bool) (wait time.Duration, err error) {
-	now, renewal, pause := m.now(), &m.state.Renewal, &m.state.Pause
+	now := m.now()
+	renewal := &m.state.Renewal
+	pause := &m.state.Pause
 	if m.isRequested() && m.isVerified() && now.Before(renewal.At) {
 		if pause.Attempts > 0 { // not after each order: a certificate that is due at once must not cause a loop
 			pause.reset()
@@ -237,10 +241,14 @@ func (m *Manager) obtain(ctx context.Context, ca authority, s *solver) error {
 		return fmt.Errorf("the CA has sent an unusable certificate: %w", err)
 	}
 	if m.pair != nil && m.pair.Leaf.VerifyHostname(m.request.Names[0]) != nil {
-		m.previous, m.state.PreviousPEM = m.pair, m.state.PEM
+		m.previous = m.pair
+		m.state.PreviousPEM = m.state.PEM
 	}
-	m.pair, m.state.PEM, m.state.Renewal = &pair, string(issued.pem), renewal{}
-	m.state.Directory, m.state.OrderedBy = m.request.CA.Directory, account.Location
+	m.pair = &pair
+	m.state.PEM = string(issued.pem)
+	m.state.Renewal = renewal{}
+	m.state.Directory = m.request.CA.Directory
+	m.state.OrderedBy = account.Location
 	m.planRenewal(issued.window)
 	m.log.Info("obtained a public certificate", slog.Any("names", m.request.Names), slog.Time("expires", m.pair.Leaf.NotAfter))
 	return nil

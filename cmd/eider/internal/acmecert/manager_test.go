@@ -128,7 +128,8 @@ func TestOrderSchedule(t *testing.T) {
 		},
 		"a failure keeps the certificate, and shows the reason": func(t *testing.T, w *world) bool {
 			w.run(t, time.Second, 1)
-			w.offset, w.orderErr = 7*day, refusal
+			w.offset = 7 * day
+			w.orderErr = refusal
 			st := w.run(t, time.Hour, 7)
 			return st.IsRequested && st.Error == "the CA reports malformed: no way" && w.replaced == 1 && w.records == 0
 		},
@@ -142,15 +143,19 @@ func TestOrderSchedule(t *testing.T) {
 		"a new revision ends the pause, but not Retry-After": func(t *testing.T, w *world) bool {
 			w.orderErr = refusal
 			w.run(t, time.Second, 1)
-			w.request.Revision, w.requested = 2, time.Hour
+			w.request.Revision = 2
+			w.requested = time.Hour
 			w.run(t, time.Second, 2)
-			w.request.Revision, w.orderErr = 3, nil
+			w.request.Revision = 3
+			w.orderErr = nil
 			return w.run(t, 59*time.Minute, 2).Error != "" && w.run(t, time.Hour, 3).Error == ""
 		},
 		"a pause that began at a wrong time ends": func(t *testing.T, w *world) bool {
-			w.offset, w.orderErr = 999*day, refusal
+			w.offset = 999 * day
+			w.orderErr = refusal
 			w.run(t, time.Second, 1)
-			w.offset, w.orderErr = 0, nil
+			w.offset = 0
+			w.orderErr = nil
 			return w.run(t, 2*time.Minute, 2).IsRequested
 		},
 		"a failed check causes neither an order nor a pause": func(t *testing.T, w *world) bool {
@@ -161,9 +166,13 @@ func TestOrderSchedule(t *testing.T) {
 		},
 		"new options are tried at once, without an order": func(t *testing.T, w *world) bool {
 			w.run(t, time.Second, 1)
-			w.request.Revision, w.request.CA.Roots, w.accountErr = 2, "other", refusal
+			w.request.Revision = 2
+			w.request.CA.Roots = "other"
+			w.accountErr = refusal
 			wrong := w.run(t, time.Second, 1)
-			w.request.Revision, w.request.CA.Roots, w.accountErr = 3, "right", nil
+			w.request.Revision = 3
+			w.request.CA.Roots = "right"
+			w.accountErr = nil
 			right := w.run(t, time.Hour, 1)
 			w.request.Revision = 4
 			w.run(t, time.Hour, 1)
@@ -217,7 +226,8 @@ func TestRateLimitOfTheCAIsRecorded(t *testing.T) {
 }
 
 func TestOnlyALostAccountIsReplaced(t *testing.T) {
-	refusals, paths := make(chan string, 2), make(chan string, 9)
+	refusals := make(chan string, 2)
+	paths := make(chan string, 9)
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Replay-Nonce", "nonce")
 		w.Header().Set("Location", "https://"+r.Host+"/account")

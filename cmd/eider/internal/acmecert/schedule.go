@@ -47,18 +47,24 @@ func (p *pause) adopt(r Request, now time.Time) {
 	default:
 		p.reset()
 	}
-	p.Revision, p.Directory, p.Name = r.Revision, r.CA.Directory, r.Names[0]
+	p.Revision = r.Revision
+	p.Directory = r.CA.Directory
+	p.Name = r.Names[0]
 }
 
 // begin starts the pause for an attempt. Certificates that last less than a day get shorter pauses.
 func (p *pause) begin(now time.Time, current *tls.Certificate) {
-	first, limit := firstPause, maxPause
+	first := firstPause
+	limit := maxPause
 	if current != nil {
 		life := lifetime(current.Leaf)
-		first, limit = min(first, life/30), min(limit, life/4)
+		first = min(first, life/30)
+		limit = min(limit, life/4)
 	}
 	p.Length = max(time.Second, min(first<<min(p.Attempts, 16), limit))
-	p.Since, p.Requested, p.Error = now, 0, interrupted
+	p.Since = now
+	p.Requested = 0
+	p.Error = interrupted
 	p.Attempts++
 }
 

@@ -83,7 +83,8 @@ func (d *delivery) begin(m *message) {
 
 // finish records the result of a message.
 func (d *delivery) finish(m *message, err error, now time.Time) {
-	d.isBusy, d.notBefore = false, now.Add(messagePause)
+	d.isBusy = false
+	d.notBefore = now.Add(messagePause)
 	if err != nil {
 		return
 	}
@@ -93,7 +94,8 @@ func (d *delivery) finish(m *message, err error, now time.Time) {
 		return
 	}
 
-	d.IsUnconfirmed, d.LastSent = false, now
+	d.IsUnconfirmed = false
+	d.LastSent = now
 	for _, p := range m.ended {
 		delete(d.Told, keyOf(p))
 	}

@@ -56,7 +56,9 @@ func (s *Service) send(ctx context.Context, t target, m *message) error {
 		return errors.New("this node lacks the secret that decrypts the URL")
 	}
 
-	method, body, mediaType := http.MethodGet, []byte(nil), ""
+	method := http.MethodGet
+	body := []byte(nil)
+	mediaType := ""
 	if !t.isHeartbeat() {
 		method = http.MethodPost
 		body, mediaType = m.encode(t.Format)

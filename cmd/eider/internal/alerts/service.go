@@ -129,7 +129,8 @@ func (s *Service) poll(ctx context.Context, w *watch, now time.Time) {
 			d.failure = nil // the next leader reports its own
 		case !d.isReady(now):
 		case t.isHeartbeat() && mayCallHeartbeat:
-			d.isBusy, d.notBefore = true, now.Add(heartbeatPause)
+			d.isBusy = true
+			d.notBefore = now.Add(heartbeatPause)
 			w.requests.Go(func() { s.callHeartbeat(ctx, t, d) })
 		case !t.isHeartbeat():
 			if m, isDue := d.nextMessage(open, isResponsible, now); isDue {
@@ -161,7 +162,7 @@ func (s *Service) updateDeliveries(targets []target) (owesEnd bool) {
 	for id, d := range s.deliveries {
 		i := slices.IndexFunc(targets, func(t target) bool { return t.ID == id })
 		hasSentMessages := len(d.Told) > 0 || d.repeatsTest
-		if i < 0 || targets[i].isHeartbeat() && hasSentMessages {
+		if i < 0 || (targets[i].isHeartbeat() && hasSentMessages) {
 			delete(s.deliveries, id)
 			s.noteChange()
 		}
@@ -187,7 +188,8 @@ func (s *Service) deliveryOf(t target) *delivery {
 }
 
 func (s *Service) deliver(ctx context.Context, t target, d *delivery, m *message) {
-	m.cluster, m.node = s.options.ClusterName, s.options.Node
+	m.cluster = s.options.ClusterName
+	m.node = s.options.Node
 	err := s.send(ctx, t, m)
 	if err != nil && ctx.Err() != nil { // the next start repeats it
 		return
@@ -219,7 +221,8 @@ func (s *Service) callHeartbeat(ctx context.Context, t target, d *delivery) {
 // recordResult keeps the result of a request for Status, and logs the first failure in a row.
 func (s *Service) recordResult(d *delivery, err error) {
 	s.mu.Lock()
-	isFirstFailure, host := err != nil && d.failure == nil, d.host
+	isFirstFailure := err != nil && d.failure == nil
+	host := d.host
 	d.failure = err
 	s.mu.Unlock()
 

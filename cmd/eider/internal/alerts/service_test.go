@@ -333,7 +333,8 @@ func TestOnlyHealthyLeaderCallsHeartbeat(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newFakeNode(t)
-				n.role, n.health.Problems = tt.role, tt.problems
+				n.role = tt.role
+				n.health.Problems = tt.problems
 				n.add("https://monitor.test/ping", client.AlertHeartbeat)
 				n.start()
 				n.pass(9*time.Minute+30*time.Second, tt.problems, slices.Repeat([]string{http.MethodGet}, tt.calls)...)
@@ -411,8 +412,11 @@ func TestNoProblemEndsUntilTheLeaderHasExaminedTheZones(t *testing.T) {
 	t.Parallel()
 	healthOfLeader := func(isIncomplete bool) Health {
 		leader := monitor.NodeStatus{}
-		leader.ID, leader.Role, leader.Leader = "ns1", "leader", "ns1"
-		leader.Voter, leader.Voters = true, 1
+		leader.ID = "ns1"
+		leader.Role = "leader"
+		leader.Leader = "ns1"
+		leader.Voter = true
+		leader.Voters = 1
 		leader.Findings.IsIncomplete = isIncomplete
 		return HealthOf(monitor.ClusterStatus{Asked: "ns1", Nodes: []monitor.NodeStatus{leader}}, "conditions")
 	}

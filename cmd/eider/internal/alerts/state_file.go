@@ -29,7 +29,8 @@ func (s *Service) startSaving(t *tracker) (stop func()) {
 	}
 	s.load(t)
 
-	stopping, stopped := make(chan struct{}), make(chan struct{})
+	stopping := make(chan struct{})
+	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		s.saveChanges(stopping)

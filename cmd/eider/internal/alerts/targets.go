@@ -158,7 +158,7 @@ func parseURL(text string) (*url.URL, error) {
 }
 
 func isForeignToHosts(r rune) bool {
-	isLetter := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
+	isLetter := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z')
 	return !isLetter && !strings.ContainsRune("0123456789.-_:[]", r)
 }
 
@@ -191,7 +191,8 @@ func (s *Service) Add(ctx context.Context, in client.NewAlertTarget) (record.Res
 	res, err := targetList.Update(ctx, s.options.Cluster, func(edit *slots.Edit) error {
 		for slot, t := range targetList.All(edit) {
 			if s.hasURL(t, in.URL) {
-				t.Format, t.Paused = format, false
+				t.Format = format
+				t.Paused = false
 				targetList.Set(edit, slot, t)
 				return nil
 			}
@@ -208,7 +209,7 @@ func (s *Service) Add(ctx context.Context, in client.NewAlertTarget) (record.Res
 
 func isLoopback(host string) bool {
 	addr, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && addr.IsLoopback()
+	return host == "localhost" || (err == nil && addr.IsLoopback())
 }
 
 // selectTargets returns the targets with an ID, a host or a URL, or all for an empty text. It returns at

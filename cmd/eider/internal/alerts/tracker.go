@@ -60,7 +60,7 @@ func (h Health) mayHide(absent monitor.Problem) bool {
 
 	return h.has(func(p monitor.Problem) bool {
 		// Only a leader finds most problems of zones.
-		lacksLeader := p.Code == codeNoQuorum || p.Code == codeNoLeader && p.Node == ""
+		lacksLeader := p.Code == codeNoQuorum || (p.Code == codeNoLeader && p.Node == "")
 		// A long list names only its first zones or pools. One problem without a subject counts the others.
 		countsOthers := p.Code == absent.Code && p.Subject == ""
 		return lacksLeader || countsOthers

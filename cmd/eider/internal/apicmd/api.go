@@ -118,7 +118,8 @@ func (l *lastByteWriter) Write(p []byte) (int, error) {
 
 func parseAPIRequest(c *cli.Context, words []string) (req apiRequest, err error) {
 	if !strings.HasPrefix(words[0], "/") {
-		req.method, words = strings.ToUpper(words[0]), words[1:]
+		req.method = strings.ToUpper(words[0])
+		words = words[1:]
 	}
 	req.path = words[0]
 	if !strings.HasPrefix(req.path, "/") {

@@ -118,7 +118,8 @@ func withRestorer(c *cli.Context, opts restore.Options, do func(*restore.Restore
 
 // selectSavedZones applies --zone and --as.
 func selectSavedZones(c *cli.Context, r *restore.Restorer) error {
-	names, as := c.StringSlice("zone"), c.String("as")
+	names := c.StringSlice("zone")
+	as := c.String("as")
 	switch {
 	case len(names) > 0 && c.Bool("exact"):
 		return cmdline.Errorf(c, "--exact removes all other zones, and --zone keeps them; use only one of them")

@@ -108,7 +108,8 @@ func printTestResult(c *cli.Context, file *backup.File, report *restore.Report) 
 	out := testedBackup{summarizeBackup(file), "OK", report.NotRestored}
 	lost := slices.DeleteFunc(slices.Clone(report.NotRestored), func(o restore.Omission) bool { return o.Reason != "" })
 	if len(lost) > 0 || report.Failed() {
-		out.Status, err = "ERROR", errors.New("the backup cannot be restored completely")
+		out.Status = "ERROR"
+		err = errors.New("the backup cannot be restored completely")
 	}
 	switch {
 	case c.Bool("json"):

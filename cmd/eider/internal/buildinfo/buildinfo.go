@@ -20,7 +20,9 @@ var linked = Info{Go: runtime.Version()}
 
 // SetLinked stores the values that the linker has set in package main. It is called at initialization.
 func SetLinked(version, commit, date string) {
-	linked.Version, linked.Commit, linked.Date = version, commit, date
+	linked.Version = version
+	linked.Commit = commit
+	linked.Date = date
 }
 
 // Info describes this binary.
@@ -67,7 +69,8 @@ func complete(b Info, info *debug.BuildInfo) Info {
 	if b.Version == "" && info.Main.Version != "(devel)" {
 		b.Version = info.Main.Version
 	}
-	isLinked, changed := b.Commit != "", false
+	isLinked := b.Commit != ""
+	changed := false
 	for _, s := range info.Settings {
 		switch {
 		case s.Key == "vcs.revision" && b.Commit == "":

@@ -112,7 +112,8 @@ func OpenStore(c *cli.Context) (*Store, error) {
 	case err != nil:
 		return nil, err
 	}
-	out.Config, out.CAFile = conf, conf.CAFile
+	out.Config = conf
+	out.CAFile = conf.CAFile
 	if out.CAFile == "" {
 		out.CAFile = defaultCAFile
 	}
@@ -162,7 +163,8 @@ func (f *Store) nodeCertFile(n config.Node) string {
 // IssueNode writes the certificate of a node and returns its path. The certificate contains the
 // hosts of all ports of the node.
 func (f *Store) IssueNode(ca *pki.CA, n config.Node, life time.Duration, force bool) (string, error) {
-	certFile, keyFile := n.CertFile, n.KeyFile
+	certFile := n.CertFile
+	keyFile := n.KeyFile
 	if certFile == "" {
 		certFile, keyFile = config.NodeFiles(filepath.Dir(f.CAFile), n.ID)
 	}

@@ -208,7 +208,8 @@ func (f *Store) checkReissued(ca *x509.Certificate) error {
 	var who, then []string
 	for _, n := range f.Config.Nodes {
 		if _, old := outdated(f.nodeCertFile(n)); old {
-			who, then = append(who, "node "+n.ID), []string{"eider certificate node --all --force"}
+			who = append(who, "node "+n.ID)
+			then = []string{"eider certificate node --all --force"}
 		}
 	}
 	dir := filepath.Dir(f.CAFile)

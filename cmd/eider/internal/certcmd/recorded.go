@@ -42,10 +42,12 @@ func nodeCertificates(node *client.Client, ctx context.Context) ([]client.NodeCe
 }
 
 func formatNodeCertificate(c *client.NodeCertificate) string {
-	state, revoked := "unused", "-"
+	state := "unused"
+	revoked := "-"
 	switch {
 	case c.IsRevoked():
-		state, revoked = "revoked", c.Revoked.Format(time.RFC3339)
+		state = "revoked"
+		revoked = c.Revoked.Format(time.RFC3339)
 	case time.Now().After(c.Expires):
 		state = "expired"
 	case c.InUse:
@@ -92,7 +94,8 @@ func (f *Store) addInvited() error {
 		for _, n := range conf.Nodes {
 			if conf.Cluster == f.Config.Cluster && !slices.Contains(f.Config.IDs(), n.ID) {
 				n.CertFile, n.KeyFile = config.NodeFiles(dir, n.ID)
-				f.Config.Nodes, f.hasInvited = append(f.Config.Nodes, n), true
+				f.Config.Nodes = append(f.Config.Nodes, n)
+				f.hasInvited = true
 			}
 		}
 	}

@@ -55,7 +55,9 @@ type revocation struct {
 
 func parseRevocation(c *cli.Context) (r revocation, err error) {
 	const choice = "one of NAME, --node-id and --file"
-	file, id, name := c.String("file"), c.String("node-id"), c.Args().First()
+	file := c.String("file")
+	id := c.String("node-id")
+	name := c.Args().First()
 	switch {
 	case c.IsSet("serial") && id == "":
 		return r, cmdline.Errorf(c, "--serial requires --node-id")

@@ -47,7 +47,7 @@ func (f *Store) locateHostFiles() {
 	key, ofSetup := nodefiles.CAKeyFile(dir, f.CAFile)
 	caFile := nodefiles.Resolve(dir, f.CAFile)
 	isInstalled := f.Config.TLS() && cmdline.FileExists(caFile) && (ofSetup || nodefiles.SameFile(dir, nodefiles.ServiceDir))
-	if !isInstalled || cmdline.FileExists(f.CAFile) && !nodefiles.SameFile(f.CAFile, caFile) {
+	if !isInstalled || (cmdline.FileExists(f.CAFile) && !nodefiles.SameFile(f.CAFile, caFile)) {
 		return
 	}
 	f.CAFile = caFile
@@ -56,7 +56,8 @@ func (f *Store) locateHostFiles() {
 		n.CertFile, n.KeyFile = nodefiles.Resolve(dir, n.CertFile), nodefiles.Resolve(dir, n.KeyFile)
 	}
 	if f.CAKey == "" {
-		f.CAKey, f.isSetupHost = key, ofSetup
+		f.CAKey = key
+		f.isSetupHost = ofSetup
 	}
 }
 

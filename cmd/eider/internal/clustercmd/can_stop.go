@@ -104,7 +104,7 @@ func checkConnected(stopping string, voters []monitor.NodeStatus, quorum int, li
 	var broken []string
 	reaches := func(from, to *monitor.NodeStatus) bool {
 		link, isReported := from.Links[to.ID] // older releases report none
-		if !isReported || link.Works && link.AgeMS <= linkAge.Milliseconds() {
+		if !isReported || (link.Works && link.AgeMS <= linkAge.Milliseconds()) {
 			return true
 		}
 		broken = append(broken, from.ID+" does not reach "+to.ID)

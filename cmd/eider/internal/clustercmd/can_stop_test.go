@@ -11,7 +11,8 @@ import (
 
 func TestNodeCanStopIfAnotherFileHasItsSecret(t *testing.T) {
 	replaced := monitor.NodeStatus{ID: "0", SecretID: "b"}
-	replaced.Conditions.Secret.Unusable, replaced.Conditions.Secret.Remembered = 1, 1
+	replaced.Conditions.Secret.Unusable = 1
+	replaced.Conditions.Secret.Remembered = 1
 	for _, tt := range []struct {
 		other   monitor.NodeStatus
 		canStop bool
@@ -45,7 +46,9 @@ func TestNodeCanStopUnlessQuorumNeedsIt(t *testing.T) {
 		}
 		return n
 	}
-	works, cut, old := cluster.Link{Works: true}, cluster.Link{}, cluster.Link{Works: true, AgeMS: 2000}
+	works := cluster.Link{Works: true}
+	cut := cluster.Link{}
+	old := cluster.Link{Works: true, AgeMS: 2000}
 	for _, tt := range []struct {
 		rule    string
 		nodes   []node // the first one stops

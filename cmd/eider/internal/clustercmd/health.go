@@ -121,13 +121,16 @@ func fetchClusterStatus(c *cli.Context) (monitor.ClusterStatus, error) {
 
 // connectionProblem returns the problem for an error of fetchClusterStatus.
 func connectionProblem(err error) monitor.Problem {
-	cause, next := err.Error(), "if the cause names no remedy, run `sudo eider cluster health` on the host of each node"
+	cause := err.Error()
+	next := "if the cause names no remedy, run `sudo eider cluster health` on the host of each node"
 	var noNode *connect.NoNodeError
 	switch {
 	case errors.As(err, &noNode) && len(noNode.Tried) == 1:
-		cause, next = "this node does not respond, and no other was tried: "+noNode.Tried[0], noNode.Hint
+		cause = "this node does not respond, and no other was tried: " + noNode.Tried[0]
+		next = noNode.Hint
 	case errors.As(err, &noNode):
-		cause, next = "no node responds; tried "+strings.Join(noNode.Tried, ";"), noNode.Hint
+		cause = "no node responds; tried " + strings.Join(noNode.Tried, ";")
+		next = noNode.Hint
 	case errors.Is(err, context.DeadlineExceeded):
 		cause = "the node did not respond in time"
 	}

@@ -123,7 +123,8 @@ func planCluster(c *cli.Context) (*newCluster, error) {
 	if n.dir == "" {
 		n.dir = "."
 	}
-	n.Config, n.ConfigPath = conf, filepath.Join(n.dir, config.FileName)
+	n.Config = conf
+	n.ConfigPath = filepath.Join(n.dir, config.FileName)
 	n.CAFile = filepath.Join(n.dir, filepath.FromSlash(config.InitialCAFile))
 	n.CAKey = filepath.Join(filepath.Dir(n.CAFile), config.CAKeyName)
 	for i := range conf.Nodes { // paths in the configuration are relative to the directory of the node
@@ -208,9 +209,11 @@ func (n *newCluster) writeFiles(c *cli.Context) error {
 	}
 	output.Written(c, cert, "operator", n.operator.ID, "created %s and its key: operator %s, valid for %d days",
 		cert, n.operator.ID, int(pki.DefaultOperatorLife/(24*time.Hour)))
-	seal, from := access.Init, ""
+	seal := access.Init
+	from := ""
 	if n.oldSecretFile != "" {
-		seal, from = func(path string) error { return access.InitFrom(path, n.oldSecretFile) }, ", copied from "+n.oldSecretFile
+		seal = func(path string) error { return access.InitFrom(path, n.oldSecretFile) }
+		from = ", copied from " + n.oldSecretFile
 	}
 	if err := seal(n.secretFile()); err != nil {
 		return err
@@ -274,7 +277,8 @@ func (n *newCluster) printContextSteps(w io.Writer) {
 	for _, node := range n.Config.Nodes {
 		addresses = append(addresses, node.OperatorLoc)
 	}
-	name, force := n.Config.Cluster, suggest.Options("")
+	name := n.Config.Cluster
+	force := suggest.Options("")
 	if f, err := contexts.Load(); err == nil {
 		for i := 2; f.Contexts[name].Addresses != nil && !slices.Equal(f.Contexts[name].Addresses, addresses); i++ {
 			name = fmt.Sprintf("%s-%d", n.Config.Cluster, i)
@@ -321,7 +325,7 @@ func publicQueryAddress(n config.Node) (host, port string) {
 
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
+	return host == "localhost" || (err == nil && ip.IsLoopback())
 }
 
 func exportNodeFiles(c *cli.Context) error {

@@ -196,7 +196,8 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	case !member.In:
 		return in, fmt.Errorf("%q is not a member; name a new node as ID=ADDRESS, for example ns4=192.0.2.4", id)
 	case unlisted == nil && !p.issuer.Config.NoBootstrap:
-		in.node, in.isListed = listed, true
+		in.node = listed
+		in.isListed = true
 	default:
 		in.node, err = parse(id + "=" + member.Address + knownPorts(&status, role))
 	}
@@ -210,7 +211,8 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 		in.NoCAKey = p.c.Bool("no-ca-key") || in.node.Witness
 	}
 	if member.In {
-		in.Role, in.Replaces = invitation.Member, ""
+		in.Role = invitation.Member
+		in.Replaces = ""
 	}
 	if isRunning := member.In && status.Role != monitor.RoleUnreachable; isRunning && hasAddress && in.Address != member.Address {
 		return in, fmt.Errorf("node %s is running at %s; choose another ID, or stop it first", id, member.Address)

@@ -208,7 +208,8 @@ func parseNodeReplacement(c *cli.Context) (ids [2]string, err error) {
 }
 
 func replaceNode(ctx context.Context, c *cli.Context, node *client.Client, ids [2]string) error {
-	oldID, newID := ids[0], ids[1]
+	oldID := ids[0]
+	newID := ids[1]
 	m, err := node.Members(ctx)
 	if err != nil {
 		return err

@@ -112,7 +112,8 @@ func reportedLeader(disks []cluster.Disk) (id string, leads bool) {
 // recoverFromDirs recovers the cluster from the best of several data directories, or shows what
 // they contain.
 func recoverFromDirs(c *cli.Context, dirs []string) error {
-	disks, points := make([]cluster.Disk, len(dirs)), make([]datadir.Checkpoint, len(dirs))
+	disks := make([]cluster.Disk, len(dirs))
+	points := make([]datadir.Checkpoint, len(dirs))
 	for i, dir := range dirs {
 		var err error
 		if points[i], err = node.CheckpointIn(dir); err == nil {
@@ -177,7 +178,8 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 		warnIncomplete(c, disks[best].ID)
 	}
 	for _, p := range cluster.DifferingDisks(disks) {
-		a, b := disks[p[0]], disks[p[1]]
+		a := disks[p[0]]
+		b := disks[p[1]]
 		output.Line(c, "the content of node %s and node %s differs at index %d: one of them is damaged; "+
 			"compare `eider record list` or `eider zone dump` on both",
 			a.ID, b.ID, a.Checkpoint)

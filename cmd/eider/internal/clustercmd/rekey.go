@@ -176,7 +176,7 @@ func (r *rekey) say(format string, a ...any) {
 // hasFilesOf reports whether this host has the CA and the secret of a rekey. While the old CA is
 // trusted, a thief can alter the state of the cluster, so the files must confirm it.
 func (r *rekey) hasFilesOf(state *client.Rekey) bool {
-	isConfirmed := r.bundle.NextSecret == state.Secret || r.bundle.Transitional == nil && state.TrustEnded
+	isConfirmed := r.bundle.NextSecret == state.Secret || (r.bundle.Transitional == nil && state.TrustEnded)
 	_, err := pki.LoadCA(r.files.CAFile, r.files.CAKey)
 	return isConfirmed && err == nil && pki.CAID(r.bundle.CAs[0]) == state.CA && cmdline.FileExists(r.secretFile+"."+state.Secret)
 }
@@ -192,7 +192,8 @@ func (r *rekey) lacking(state *client.Rekey) (ids []string) {
 }
 
 func (r *rekey) start() error {
-	stolen, state := cmdline.SplitLists(r.c.StringSlice("stolen")), r.self.Rekey
+	stolen := cmdline.SplitLists(r.c.StringSlice("stolen"))
+	state := r.self.Rekey
 	mayHaveNewFiles := func(id string) bool { return !slices.Contains(state.Stolen, id) || r.isMember(id) }
 	isResumed := state.IsUnfinished() && !state.MustStartOver() && r.hasFilesOf(state) && !slices.ContainsFunc(stolen, mayHaveNewFiles)
 	var inherited []string
@@ -367,7 +368,8 @@ func (r *rekey) create(ctx context.Context, state *client.Rekey) error {
 			next.Transitional = append(next.Transitional, old)
 		}
 	}
-	state.CA, state.Secret = pki.CAID(ca.Cert), secret
+	state.CA = pki.CAID(ca.Cert)
+	state.Secret = secret
 	for _, old := range next.Transitional {
 		state.OldCAs = append(state.OldCAs, pki.CAID(old))
 	}

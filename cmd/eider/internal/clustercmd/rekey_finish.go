@@ -44,7 +44,8 @@ func (r *rekey) finish() error {
 			strings.Join(r.self.Rekey.NewlyStolen, ", "))
 	}
 	state := *r.self.Rekey
-	hasFiles, wasFinished := r.hasFilesOf(&state), state.Finished
+	hasFiles := r.hasFilesOf(&state)
+	wasFinished := state.Finished
 	switch isConfirmed := !slices.Contains(r.self.NewSecrets, cmp.Or(r.bundle.NextSecret, state.Secret)); {
 	case state.Finished && isConfirmed:
 		r.say("the rekey of %s is already finished", state.Started.Format(time.RFC3339))
@@ -77,14 +78,15 @@ func (r *rekey) finish() error {
 // hasQuorum reports whether this node and the others that match are a majority of the voters
 // that remain after a removal.
 func (r *rekey) hasQuorum(matches func(*monitor.NodeStatus) bool, removed ...string) bool {
-	voters, votes := 0, 0
+	voters := 0
+	votes := 0
 	for _, m := range r.members {
 		i := slices.IndexFunc(r.status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == m.ID })
 		if !m.Voter || slices.Contains(removed, m.ID) {
 			continue
 		}
 		voters++
-		if m.ID == r.self.ID || i >= 0 && matches(&r.status.Nodes[i]) {
+		if m.ID == r.self.ID || (i >= 0 && matches(&r.status.Nodes[i])) {
 			votes++
 		}
 	}
@@ -147,7 +149,8 @@ func (r *rekey) endTrust(state *client.Rekey) error {
 		return err
 	}
 
-	state.TrustEnded, state.Finished = true, false
+	state.TrustEnded = true
+	state.Finished = false
 	return r.do("end the trust in the old CA", func(ctx context.Context) error { return r.node.SetRekey(ctx, *state) })
 }
 
@@ -223,7 +226,8 @@ func (r *rekey) recordRetirement() error {
 		found, err = r.node.Secrets(ctx)
 		return err
 	})
-	current, retired := found.IDs(access.SecretCurrent), found.IDs(access.SecretRetired)
+	current := found.IDs(access.SecretCurrent)
+	retired := found.IDs(access.SecretRetired)
 	if err != nil || len(current) != 1 || len(retired) == 0 {
 		return err
 	}

@@ -46,7 +46,8 @@ func TestFinishDoesNotLockOutRunningFirstHost(t *testing.T) {
 		{"this is the first host", "ns1", "follower", "old", false},
 	} {
 		r := rekeyAmong(cluster.Member{ID: "ns2"})
-		r.status.Nodes[0].Role, r.status.Nodes[0].CertificateCA = tt.role, tt.ca
+		r.status.Nodes[0].Role = tt.role
+		r.status.Nodes[0].CertificateCA = tt.ca
 		if err := r.checkFirstHost(&client.Rekey{Host: tt.host, CA: "new"}); (err != nil) != tt.isRefused {
 			t.Errorf("%s: got %v, want a refusal: %t", tt.rule, err, tt.isRefused)
 		}

@@ -51,19 +51,26 @@ func showOverview(c *cli.Context) error {
 // overview returns the text of `eider status`. Of the problems with one cause, it has only the first.
 func (r statusReport) overview(c *cli.Context, width int) string {
 	var alerts monitor.AlertStatus
-	up, zones, queries, latest, backup := 0, 0, 0.0, time.Time{}, "none known; see `eider backup --help`"
+	up := 0
+	zones := 0
+	queries := 0.0
+	latest := time.Time{}
+	backup := "none known; see `eider backup --help`"
 	rows := [][]string{{"NODE", "STATUS", "ZONES", "QPS", "ADDRESS"}}
 	for _, n := range r.Nodes {
 		row := []string{n.ID, "not responding", "-", "-", cmp.Or(strings.Join(n.PublicAddrs, ","), strings.Join(n.QueryAddrs, ","), "-")}
 		if n.Role != monitor.RoleUnreachable {
-			up, queries = up+1, queries+n.QueriesPerSecond
+			up = up + 1
+			queries = queries + n.QueriesPerSecond
 			row[1], row[2], row[3] = describeNode(&n), fmt.Sprint(n.Zones), fmt.Sprintf("%.0f", n.QueriesPerSecond)
 		}
 		if n.ID == r.Asked {
-			zones, alerts = n.Zones, n.Alerts
+			zones = n.Zones
+			alerts = n.Alerts
 		}
 		if n.LastBackup.After(latest) {
-			latest, backup = n.LastBackup, n.LastBackup.Local().Format("2006-01-02 15:04 MST")+", at node "+n.ID
+			latest = n.LastBackup
+			backup = n.LastBackup.Local().Format("2006-01-02 15:04 MST") + ", at node " + n.ID
 		}
 		rows = append(rows, row)
 	}
@@ -71,7 +78,8 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 	isShown := map[string]bool{}
 	for _, p := range r.Problems {
 		if !isShown[p.Group] {
-			causes, isShown[p.Group] = append(causes, formatProblem(p)), p.Group != ""
+			causes = append(causes, formatProblem(p))
+			isShown[p.Group] = p.Group != ""
 		}
 	}
 	if effects := len(r.Problems) - len(causes); effects > 0 {
@@ -158,7 +166,8 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	if err != nil {
 		return err
 	}
-	leader, problems := st.Leader(), monitor.Problems(st, time.Now())
+	leader := st.Leader()
+	problems := monitor.Problems(st, time.Now())
 	switch {
 	case c.Bool("leader") && leader == "":
 		return errors.New("no node knows a leader")

@@ -21,7 +21,8 @@ func FindCommand(app *cli.App, words []string) (found *cli.Command, names, rest 
 		case words[i] == "help" || words[i] == "h":
 			words = slices.Concat([]string{"--help"}, words[:i], words[i+1:])
 		case found.Command(words[i]) != nil:
-			found, names = found.Command(words[i]), append(names, words[i])
+			found = found.Command(words[i])
+			names = append(names, words[i])
 			words = slices.Concat(words[:i], words[i+1:])
 		default:
 			return found, names, words
@@ -107,7 +108,7 @@ func SplitWords(known []cli.Flag, args []string, isFlag func(string) bool) (flag
 		name, _, inline := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		value, ok := takesValue[name]
 		switch {
-		case !strings.HasPrefix(arg, "-") || !ok && !isFlag(arg):
+		case !strings.HasPrefix(arg, "-") || (!ok && !isFlag(arg)):
 			rest = append(rest, arg)
 		case value && !inline && i+1 == len(args):
 			return append(flags, arg), nil // it would take the first argument as its value

@@ -53,10 +53,12 @@ func PrintList[T any](get func(*client.Client, context.Context) ([]T, error), he
 		case c.Bool("json"):
 			return output.JSON(c, all)
 		}
-		w, flush := c.App.Writer, func() error { return nil }
+		w := c.App.Writer
+		flush := func() error { return nil }
 		if head != "" {
 			columns := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-			w, flush = columns, columns.Flush
+			w = columns
+			flush = columns.Flush
 			fmt.Fprintln(w, head)
 		}
 		for i := range all {

@@ -51,7 +51,8 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	}
 	more := ""
 	if n := len(lacking) - maxListedSecondaries; n > 0 {
-		lacking, more = lacking[:maxListedSecondaries], fmt.Sprintf(", and %d more", n)
+		lacking = lacking[:maxListedSecondaries]
+		more = fmt.Sprintf(", and %d more", n)
 	}
 	return errors.New("the change succeeded, but some secondaries are still behind after " + c.Duration("wait").String() +
 		": " + strings.Join(lacking, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")

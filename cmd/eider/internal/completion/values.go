@@ -38,7 +38,8 @@ var namedThings = map[string]valueSource{
 
 // flagValues returns the source for the value of a flag, or nil.
 func flagValues(f cli.Flag) valueSource {
-	name, usage := f.Names()[0], ""
+	name := f.Names()[0]
+	usage := ""
 	if doc, ok := f.(cli.DocGenerationFlag); ok {
 		usage = doc.GetUsage()
 	}
@@ -56,7 +57,8 @@ func (l *completion) argumentValues(placeholder string) valueSource {
 	if placeholder == "" {
 		return nil
 	}
-	noun, verb := l.names[0], l.names[len(l.names)-1]
+	noun := l.names[0]
+	verb := l.names[len(l.names)-1]
 	switch {
 	case noun == "config" && strings.HasPrefix(placeholder, "KEY"):
 		return configKeys(strings.TrimSuffix(strings.TrimPrefix(placeholder, "KEY"), "VALUE"))

@@ -86,7 +86,9 @@ func parseCompletion(app *cli.App, words []string) (line completion, prefix stri
 	}
 	line.word = word
 	if flag, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(word, "-") {
-		words, prefix, line.word = slices.Concat(words, []string{flag}), flag+"=", value
+		words = slices.Concat(words, []string{flag})
+		prefix = flag + "="
+		line.word = value
 	}
 	var typed []string
 	line.cmd, typed, line.words = cmdline.FindCommand(app, words)

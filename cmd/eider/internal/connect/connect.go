@@ -241,7 +241,8 @@ func operatorAddress(nodes []monitor.NodeStatus, id string) (string, error) {
 
 // explainFailure returns the error for the failures of all addresses.
 func (t *Target) explainFailure(failures []error) error {
-	denied, hangs := false, false
+	denied := false
+	hangs := false
 	var tried []string
 	for i, p := range t.Addresses {
 		if why := rejection(p, failures[i], t.credentials); why != nil {

@@ -73,7 +73,8 @@ func (t *Target) replaceAddress(ctx context.Context, c *cli.Context, node *clien
 	for _, addr := range t.context.Addresses {
 		id := t.nodeAt(ctx, addr)
 		if slices.ContainsFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == id }) {
-			kept, reached = append(kept, addr), append(reached, id)
+			kept = append(kept, addr)
+			reached = append(reached, id)
 		} else {
 			dead = append(dead, addr)
 		}

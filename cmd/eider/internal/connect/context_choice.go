@@ -25,7 +25,8 @@ type chosenContext struct {
 // precede variables, and those precede the working directory and then the current context.
 // credentials are those of the flags and variables.
 func chooseContext(c *cli.Context, given Credentials) (*chosenContext, error) {
-	name, isLocal := c.String(option.Context), c.IsSet(option.Config) || c.IsSet(option.DataDir)
+	name := c.String(option.Context)
+	isLocal := c.IsSet(option.Config) || c.IsSet(option.DataDir)
 	switch {
 	case name != "" && isLocal:
 		return nil, cmdline.Errorf(c, "--context cannot be combined with --config or --data-dir; to select a node of the context, use -n")
@@ -46,7 +47,7 @@ func chooseContext(c *cli.Context, given Credentials) (*chosenContext, error) {
 	}
 	isImplicit := name == ""
 	name = cmp.Or(name, file.Current)
-	if name == "" || isImplicit && contexts.ConflictsWithLocalConfig(file.Contexts[name]) {
+	if name == "" || (isImplicit && contexts.ConflictsWithLocalConfig(file.Contexts[name])) {
 		return nil, nil
 	}
 	found, err := file.Find(name)
@@ -64,7 +65,7 @@ func loadContexts(name string) (*contexts.File, error) {
 		return own, err
 	}
 	data, _ := os.ReadDir(ServiceDir) // the package leaves it empty
-	if _, ok := own.Contexts[cmp.Or(name, own.Current)]; ok || name == "" && (len(data) > 0 || len(serviceAddresses()) > 0) {
+	if _, ok := own.Contexts[cmp.Or(name, own.Current)]; ok || (name == "" && (len(data) > 0 || len(serviceAddresses()) > 0)) {
 		return own, nil
 	}
 	if err := os.Setenv(contexts.FileVariable, sudoContextsPath()); err != nil { // it also selects the caller's revocations
@@ -127,7 +128,7 @@ func overriddenContextHint() string {
 // which one that is.
 func (x *chosenContext) checkOneNode(c *cli.Context) error {
 	name := cmdline.CommandName(c)
-	changesNode := name == "config reload" || name == "cluster recover" && c.Bool("yes")
+	changesNode := name == "config reload" || (name == "cluster recover" && c.Bool("yes"))
 	if changesNode && len(x.addresses(c)) > 1 && c.String(option.Node) == "" {
 		return cmdline.Errorf(c, "the command concerns one node, but context %s has several; select the node with -n or --socket", x.name)
 	}
@@ -147,9 +148,12 @@ func (x *chosenContext) addresses(c *cli.Context) (places []nodeAddress) {
 
 // complete returns the given credentials, with those of the context in place of missing ones.
 func (x *chosenContext) complete(given Credentials) Credentials {
-	given.CA, given.ofContext = cmp.Or(given.CA, x.CA), true
+	given.CA = cmp.Or(given.CA, x.CA)
+	given.ofContext = true
 	if given.Cert == "" && given.Token == "" {
-		given.Cert, given.Key, given.Token = x.Cert, x.Key, x.Token
+		given.Cert = x.Cert
+		given.Key = x.Key
+		given.Token = x.Token
 	}
 	return given
 }

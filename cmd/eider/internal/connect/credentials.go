@@ -77,7 +77,8 @@ func ParseCredentials(c *cli.Context) (Credentials, error) {
 		p.Key = strings.TrimSuffix(cert, ".pem") + ".key"
 	case cert == "" && hasTokenVariable(c):
 		token := text.TrimBOM([]byte(os.Getenv(option.TokenVariable))) // the shell may have read it from a file
-		p.Token, p.isTokenOfVariable = strings.TrimSpace(string(token)), true
+		p.Token = strings.TrimSpace(string(token))
+		p.isTokenOfVariable = true
 	case file != "":
 		token, err := readToken(c, file)
 		if err != nil {
@@ -148,7 +149,7 @@ func (p Credentials) checkValidity() error {
 
 // isRemote reports whether to connect to nodes over the network.
 func (p Credentials) isRemote() bool {
-	return p.CA != "" || p.Cert != "" || p.Token != "" && !p.isTokenOfVariable
+	return p.CA != "" || p.Cert != "" || (p.Token != "" && !p.isTokenOfVariable)
 }
 
 // clientFactory returns a function that creates a client for an address.

@@ -35,7 +35,7 @@ func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 	switch {
 	case c.String("socket") != "":
 		return []nodeAddress{{c.String("socket"), "--socket"}}, nil
-	case c.IsSet(option.Config) || c.IsSet(option.Node) && cmdline.FileExists(option.DefaultConfig):
+	case c.IsSet(option.Config) || (c.IsSet(option.Node) && cmdline.FileExists(option.DefaultConfig)):
 		path := c.String(option.Config)
 		if path == "" {
 			path = option.DefaultConfig

@@ -42,7 +42,7 @@ func TestQueryAddressComesFromTheService(t *testing.T) {
 		go func() { _ = server.Serve(listener) }()
 		got, err := LocalQueryAddress(cli.NewContext(&cli.App{}, flag.NewFlagSet("", flag.ContinueOnError), nil))
 		server.Close()
-		if got != tt.want || (err == nil) != (tt.wantErr == "") || err != nil && !strings.Contains(err.Error(), tt.wantErr) {
+		if got != tt.want || (err == nil) != (tt.wantErr == "") || (err != nil && !strings.Contains(err.Error(), tt.wantErr)) {
 			t.Errorf("%s: got %q, %v", tt.dir, got, err)
 		}
 	}

@@ -112,7 +112,10 @@ func parseContext(c *cli.Context) (x contexts.Context, err error) {
 	if _, err := (pki.Client{CA: given.CA, Cert: given.Cert, Key: given.Key}).Config(); err != nil {
 		return x, err
 	}
-	x.CA, x.Cert, x.Key, x.Token = given.CA, given.Cert, given.Key, given.Token
+	x.CA = given.CA
+	x.Cert = given.Cert
+	x.Key = given.Key
+	x.Token = given.Token
 	for _, path := range []*string{&x.CA, &x.Cert, &x.Key} {
 		if *path != "" && err == nil {
 			*path, err = filepath.Abs(*path)
@@ -125,7 +128,8 @@ func parseContext(c *cli.Context) (x contexts.Context, err error) {
 func parseOperatorAddress(text string) (addr string, ok bool) {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
-		host, port = strings.Trim(text, "[]"), defaultOperatorPort
+		host = strings.Trim(text, "[]")
+		port = defaultOperatorPort
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	return net.JoinHostPort(host, port), err == nil && number > 0 && host != "" && !strings.ContainsAny(host, "/,= ")
@@ -210,7 +214,8 @@ func listContexts(c *cli.Context) error {
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "CURRENT\tNAME\tADDRESSES\tCREDENTIAL")
 	for _, x := range all {
-		mark, credential := "", x.Cert
+		mark := ""
+		credential := x.Cert
 		if x.Current {
 			mark = "*"
 		}

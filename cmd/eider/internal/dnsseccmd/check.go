@@ -84,13 +84,15 @@ func (r *dnssecReport) add(p validator.Problem) {
 		f.Type = p.Type.String()
 	}
 	if !p.Warning {
-		f.Severity, r.Problems = "error", append(r.Problems, f.Text)
+		f.Severity = "error"
+		r.Problems = append(r.Problems, f.Text)
 	}
 	r.Findings = append(r.Findings, f)
 }
 
 func checkDNSSEC(c *cli.Context) error {
-	fromFile, fromPrimary := c.IsSet("file"), c.IsSet("from-primary")
+	fromFile := c.IsSet("file")
+	fromPrimary := c.IsSet("from-primary")
 	switch {
 	case fromFile && fromPrimary:
 		return cmdline.Errorf(c, "--file and --from-primary exclude each other")
@@ -101,9 +103,11 @@ func checkDNSSEC(c *cli.Context) error {
 	case !fromFile && !fromPrimary && (c.IsSet("min-validity") || c.IsSet("strict")):
 		return cmdline.Errorf(c, "--min-validity and --strict require --file or --from-primary")
 	}
-	parseZoneArg, read := cmdline.ZoneArg, transferSignedZone
+	parseZoneArg := cmdline.ZoneArg
+	read := transferSignedZone
 	if fromFile {
-		parseZoneArg, read = cmdline.OptionalZoneArg, readSignedZone
+		parseZoneArg = cmdline.OptionalZoneArg
+		read = readSignedZone
 	}
 	apex, err := parseZoneArg(c)
 	if err != nil {
@@ -146,7 +150,8 @@ func (r *dnssecReport) addDigest(content *draft.Content) {
 		p.Text = fmt.Sprintf(": %v", err)
 		r.Errors++
 	case outcome == zonemd.Unknown:
-		p.Text, p.Warning = " has a ZONEMD record with an unknown scheme or algorithm, which was not verified", true
+		p.Text = " has a ZONEMD record with an unknown scheme or algorithm, which was not verified"
+		p.Warning = true
 		r.Warnings++
 	default:
 		return
@@ -169,7 +174,8 @@ func validateContent(c *cli.Context, content *draft.Content, onlyKeys bool) (val
 		Limit:       maxDNSSECFindings,
 	}
 	if onlyKeys {
-		zone.Previous, zone.Incremental = zone.Content, true
+		zone.Previous = zone.Content
+		zone.Incremental = true
 	}
 	report, err := zone.Validate(c.Context)
 	if c.IsSet("ds") && len(ds) == 0 {
@@ -280,7 +286,8 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 	o := zonefile.Options{Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: true, IncludeAny: true}
 	var err error
 	if path == "-" {
-		path, o.Name = "standard input", "standard input"
+		path = "standard input"
+		o.Name = "standard input"
 		_, err = zonefile.Read(c.App.Reader, o, add)
 	} else {
 		if found, _ := zoneload.FindSources([]string{path}); apex == "" && len(found.Sources) == 1 {

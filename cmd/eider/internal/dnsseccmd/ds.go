@@ -109,7 +109,8 @@ func parseKeyRoll(c *cli.Context) (k keyRollover, err error) {
 		}
 	}
 	if !k.KSK && !k.ZSK {
-		k.KSK, k.ZSK = true, true
+		k.KSK = true
+		k.ZSK = true
 	}
 	return k, nil
 }

@@ -45,7 +45,7 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 	for _, path := range c.Args().Tail() {
 		k, err := plan.ReadZoneKey(path, apex, published)
 		isKey := func(dnskey []byte) bool { return string(dnskey) == string(k.DNSKEY) }
-		if errors.Is(err, dnssec.ErrNoDNSKEY) || err == nil && len(published) > 0 && !slices.ContainsFunc(published, isKey) {
+		if errors.Is(err, dnssec.ErrNoDNSKEY) || (err == nil && len(published) > 0 && !slices.ContainsFunc(published, isKey)) {
 			output.Notice(c, "skipped %s: %s has no DNSKEY record for its key", path, apex)
 			continue
 		}

@@ -49,7 +49,8 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 
 	at := Addresses{Name: name, Zone: zone, owner: owner, maxTTL: maxTTLOf(v, owner)}
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-		stored, ownerships := draft.RRsetIn(v, zone.ID, name, t), v.ClaimsOf(zone.Apex, name, t)
+		stored := draft.RRsetIn(v, zone.ID, name, t)
+		ownerships := v.ClaimsOf(zone.Apex, name, t)
 		set := addressRRset{t: t, ttl: stored.TTL}
 		for _, data := range stored.Data {
 			addr, _ := netip.AddrFromSlice(data)

@@ -53,7 +53,8 @@ func (m *memberHistory) record(now time.Time, works bool) {
 		m.downtime += now.Sub(m.since)
 	}
 	if works != m.works {
-		m.works, m.since = works, now
+		m.works = works
+		m.since = now
 	}
 
 	duration := now.Sub(m.since)
@@ -102,7 +103,7 @@ func (a availability) wanted(at *Addresses, public map[string][]netip.AddrPort) 
 	var chosen, working []netip.Addr
 	for id, m := range a {
 		for _, addr := range at.withoutOthers(AddressesOf(public[id])) {
-			if m.verdict == listed || m.verdict == undecided && slices.Contains(at.Owned, addr) {
+			if m.verdict == listed || (m.verdict == undecided && slices.Contains(at.Owned, addr)) {
 				chosen = append(chosen, addr)
 			}
 			if m.works {

@@ -300,7 +300,8 @@ func (h *HandOver) handOverTo(ctx context.Context, successor string) {
 // sampleTasks returns up to maxSample random tasks among the failing or the working ones, from as
 // many sources as possible. Their weights add up to the number of all such tasks.
 func sampleTasks(tasks []Task, isFailing bool) (sample []Task) {
-	bySource, total := map[string][]Task{}, 0
+	bySource := map[string][]Task{}
+	total := 0
 	for _, task := range tasks {
 		if task.IsFailing == isFailing {
 			bySource[task.Source] = append(bySource[task.Source], task)

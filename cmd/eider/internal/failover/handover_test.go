@@ -101,7 +101,8 @@ func TestClusterHandsOverAtMostHourly(t *testing.T) {
 
 		nodes["a"].TransferTo = transfer
 		nodes["a"].handOverTo(t.Context(), "b")
-		unreachable["a"], unreachable["b"] = "", "P"
+		unreachable["a"] = ""
+		unreachable["b"] = "P"
 		nodes["a"].last.Store(nil) // both restart
 		nodes["b"].last.Store(nil)
 
@@ -143,7 +144,8 @@ func TestSampleIsSmallAndRepresentsAllTasks(t *testing.T) {
 			tasks = append(tasks, Task{Source: fmt.Sprint(i % sources)})
 		}
 
-		sample, weight := sampleTasks(tasks, false), 0.0
+		sample := sampleTasks(tasks, false)
+		weight := 0.0
 		for _, task := range sample {
 			weight += task.weight
 		}

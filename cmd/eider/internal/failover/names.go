@@ -181,7 +181,8 @@ func (s *keeperState) plan(
 		}
 
 		c.By, c.Reason, c.Pre = string(n.owner), s.reason(), at.unchanged()
-		outdated, changes = append(outdated, n), append(changes, c)
+		outdated = append(outdated, n)
+		changes = append(changes, c)
 	}
 	return outdated, changes
 }

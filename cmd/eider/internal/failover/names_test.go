@@ -79,7 +79,8 @@ func (r *nameRig) run(seconds int, failing string) {
 }
 
 func (r *nameRig) rrset(label string, t record.Type) record.RRset {
-	v, name := r.store.View(), record.MustName(label+".z.test.")
+	v := r.store.View()
+	name := record.MustName(label + ".z.test.")
 	zone, _ := v.ZoneOf(name)
 	return draft.RRsetIn(v, zone.ID, name, t)
 }

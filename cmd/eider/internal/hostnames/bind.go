@@ -151,7 +151,7 @@ func (r *Resolver) open(b *binding, addrs []netip.Addr) (err error) {
 			err = cmp.Or(err, openErr)
 		}
 	}
-	needsFallback := errors.Is(err, syscall.EADDRNOTAVAIL) || err == nil && addrs[0] == debianHostAddr
+	needsFallback := errors.Is(err, syscall.EADDRNOTAVAIL) || (err == nil && addrs[0] == debianHostAddr)
 	b.usesInterfaces = needsFallback && b.Fallback.IsUnspecified()
 	if needsFallback && r.openFallback(b) {
 		return nil

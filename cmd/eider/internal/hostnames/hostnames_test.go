@@ -20,7 +20,8 @@ import (
 // testResolver returns a resolver on the host 10.0.0.1. Lookups yield the addresses in first, and
 // after a minute those in later; "fail" and "hang" are failures.
 func testResolver(t *testing.T, path, first, later string) *Resolver {
-	r, start := Open(path, slog.New(slog.DiscardHandler)), time.Now()
+	r := Open(path, slog.New(slog.DiscardHandler))
+	start := time.Now()
 	t.Cleanup(r.Close)
 	r.interfaces = func() ([]net.Addr, error) {
 		return []net.Addr{&net.IPNet{IP: net.IP{10, 0, 0, 1}, Mask: net.CIDRMask(8, 32)}}, nil
@@ -51,7 +52,8 @@ func TestAddressesSurviveRestartsWhileLookupsFail(t *testing.T) {
 		for _, step := range [][2]string{
 			{"fail", "[]"}, {"10.0.0.1", "[10.0.0.1]"}, {"fail", "[10.0.0.1]"}, {"10.0.0.2", "[10.0.0.2]"}, {"hang", "[10.0.0.2]"},
 		} {
-			r, start := testResolver(t, path, step[0], ""), time.Now()
+			r := testResolver(t, path, step[0], "")
+			start := time.Now()
 			if got, _ := r.Lookup(t.Context(), "ns1.test"); fmt.Sprint(got) != step[1] || time.Since(start) > grace {
 				t.Errorf("%v: %v after %v", step, got, time.Since(start))
 			}
@@ -78,7 +80,8 @@ func TestListenerOpensWithoutDelayingTheStart(t *testing.T) {
 		{"other loopback addresses", "", "127.0.0.1", "fail", true, "[127.0.0.1:53] 1", "[127.0.0.1:53] 1"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r, start := testResolver(t, "", tt.first, tt.later), time.Now()
+			r := testResolver(t, "", tt.first, tt.later)
+			start := time.Now()
 			if tt.remembered != "" {
 				r.remembered["ns1.test"] = []netip.Addr{netip.MustParseAddr(tt.remembered)}
 			}
@@ -113,8 +116,10 @@ func TestListenerOpensWithoutDelayingTheStart(t *testing.T) {
 
 func TestFallbackIncludesLateAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, start := testResolver(t, "", "127.0.1.1", "127.0.1.1"), time.Now()
-		interfaces, opened := r.interfaces, make(chan string, 100)
+		r := testResolver(t, "", "127.0.1.1", "127.0.1.1")
+		start := time.Now()
+		interfaces := r.interfaces
+		opened := make(chan string, 100)
 		r.interfaces = func() ([]net.Addr, error) {
 			if time.Since(start) < time.Minute {
 				return nil, nil

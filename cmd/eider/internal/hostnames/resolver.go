@@ -68,7 +68,8 @@ type lookup struct {
 // since its content can be obtained again.
 func Open(path string, log *slog.Logger) *Resolver {
 	r := &Resolver{path: path, log: log, lookups: map[string]*lookup{}}
-	r.query, r.interfaces = net.DefaultResolver.LookupNetIP, net.InterfaceAddrs
+	r.query = net.DefaultResolver.LookupNetIP
+	r.interfaces = net.InterfaceAddrs
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if b, err := os.ReadFile(path); err != nil || json.Unmarshal(b, &r.remembered) != nil || r.remembered == nil {
 		r.remembered = map[string][]netip.Addr{}
@@ -142,7 +143,8 @@ func (r *Resolver) run(host string, l *lookup) {
 		if len(r.remembered) >= maxNames {
 			clear(r.remembered) // those in use return with their next lookup
 		}
-		r.remembered[host], r.isUnsaved = sorted, true
+		r.remembered[host] = sorted
+		r.isUnsaved = true
 	}
 	r.mu.Unlock()
 	close(l.done)
@@ -172,7 +174,8 @@ func (r *Resolver) save() {
 func (r *Resolver) setUnsaved(value bool) (previous bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	previous, r.isUnsaved = r.isUnsaved, value
+	previous = r.isUnsaved
+	r.isUnsaved = value
 	return previous
 }
 
@@ -226,7 +229,8 @@ func (r *Resolver) Dial(network, address string, timeout time.Duration) (net.Con
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
-	connected, failed := make(chan net.Conn), make(chan error, len(addrs))
+	connected := make(chan net.Conn)
+	failed := make(chan error, len(addrs))
 	attempt := func(address string) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
 		if err != nil {

@@ -76,7 +76,8 @@ func (s *Service) finishRename(ctx context.Context, conf *settings) {
 	}
 	forget.Reason = "the nodes have certificates for " + conf.name
 	if len(removal.Ops) > 0 {
-		removal.Reason, removal.Pre = forget.Reason, forget.Pre
+		removal.Reason = forget.Reason
+		removal.Pre = forget.Pre
 		if res, err := s.propose(ctx, removal); err != nil {
 			s.Log.Warn("failed to update the addresses of the HTTPS name", slog.String("name", stored[previousKey]), slog.Any("err", err))
 			if res.Cause != record.CauseGuard { // the operator wants those

@@ -68,7 +68,8 @@ func (c *challenges) Add(ctx context.Context, name, value string) error {
 	if err != nil {
 		return fmt.Errorf("cannot add the record %s: %w", at, err)
 	}
-	c.index, c.serials = res.Index, append(c.serials, res.Zones...)
+	c.index = res.Index
+	c.serials = append(c.serials, res.Zones...)
 	return nil
 }
 

@@ -51,8 +51,8 @@ func checkChallenge(v view.Reader, isClosed func(record.Name) bool, challenge re
 	}
 	for name, data := range v.InViewsOf(zone) {
 		in, _ := record.SplitInView(data)
-		redirects := in.Type == record.TypeNS && !name.Equal(zone.Apex) || in.Type == record.TypeDNAME
-		if name.Equal(challenge) || redirects && challenge.In(name) {
+		redirects := (in.Type == record.TypeNS && !name.Equal(zone.Apex)) || in.Type == record.TypeDNAME
+		if name.Equal(challenge) || (redirects && challenge.In(name)) {
 			return fmt.Errorf("the view %s has records at %s that may hide the challenge; remove them, or use another name", in.View, name)
 		}
 	}
@@ -67,7 +67,7 @@ func checkChallenge(v view.Reader, isClosed func(record.Name) bool, challenge re
 // it may list a private CA, a proxy or secondaries.
 func withACLWarning(text string, acl config.QueryACL) string {
 	isAll := func(p netip.Prefix) bool { return p.Bits() == 0 }
-	if slices.ContainsFunc(acl.Allow, isAll) || len(acl.Allow) == 0 && !slices.ContainsFunc(acl.Deny, isAll) {
+	if slices.ContainsFunc(acl.Allow, isAll) || (len(acl.Allow) == 0 && !slices.ContainsFunc(acl.Deny, isAll)) {
 		return text
 	}
 	return strings.TrimPrefix(text+"; query_acl may refuse the queries of the CA: allow them, or use --cluster-ca", "; ")
@@ -118,14 +118,17 @@ func checkCAARecords(name record.Name, records [][]byte, issuers []string) error
 		return nil
 	}
 	known := []string{"issuewild", "iodef", "issuemail", "issuevmc", "contactemail", "contactphone"}
-	isRestricted, isAllowed := false, false
+	isRestricted := false
+	isAllowed := false
 	for _, data := range records {
 		if len(data) < 2 || len(data) < 2+int(data[1]) {
 			continue
 		}
-		tag, value := strings.ToLower(string(data[2:][:data[1]])), string(data[2:][data[1]:])
+		tag := strings.ToLower(string(data[2:][:data[1]]))
+		value := string(data[2:][data[1]:])
 		if tag == "issue" {
-			isRestricted, isAllowed = true, isAllowed || allowsIssuer(value, issuers)
+			isRestricted = true
+			isAllowed = isAllowed || allowsIssuer(value, issuers)
 		} else if data[0]&caaCritical != 0 && !slices.Contains(known, tag) {
 			return fmt.Errorf("a CAA record at %s has the unknown critical tag %q; remove it", name, tag)
 		}

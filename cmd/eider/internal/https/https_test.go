@@ -53,7 +53,8 @@ func TestNamesAreCheckedBeforeAnOrder(t *testing.T) {
 
 		"@ RRSIG SOA 13 2 60 20400101000000 20200101000000 1 z.test. AAAA": "signed elsewhere",
 	} {
-		v, names := storetest.View(t, zoneText+records+"\n"), []string{"dns.z.test", "a.dns.z.test"}
+		v := storetest.View(t, zoneText+records+"\n")
+		names := []string{"dns.z.test", "a.dns.z.test"}
 		err := checkNames(v, func(record.Name) bool { return false }, names, func() []string { return []string{"ca.test"} })
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: %v, want %s", records, err, want)
@@ -62,7 +63,8 @@ func TestNamesAreCheckedBeforeAnOrder(t *testing.T) {
 }
 
 func TestACLThatRefusesUnlistedClientsCausesAWarning(t *testing.T) {
-	some, all := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
+	some := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+	all := []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
 	for want, acls := range map[bool][]config.QueryACL{
 		false: {{}, {Deny: some}, {Allow: all, Deny: some}},
 		true:  {{Allow: some}, {Deny: all}, {Allow: some, Deny: all}},

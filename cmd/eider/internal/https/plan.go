@@ -27,7 +27,8 @@ const issuersTimeout = time.Second
 
 // Plan implements endpoint.Options.PlanHTTPS.
 func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HTTPSRequest) (plan endpoint.HTTPSPlan, err error) {
-	v, stored := operator.Complete(state), clusterconfig.Read(state)
+	v := operator.Complete(state)
+	stored := clusterconfig.Read(state)
 	old := settingsOf(stored)
 	next := settings{allow: old.allow} // the next enable must not open the port to all clients
 	if in != nil {
@@ -36,7 +37,8 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 		}
 		next.revision = strconv.FormatUint(max(v.Index(), old.revisionNumber()+1), 10)
 	}
-	set, unset := map[string]string{}, []string{}
+	set := map[string]string{}
+	unset := []string{}
 	for key, field := range next.fields() {
 		if *field != "" {
 			set[key] = *field
@@ -68,22 +70,25 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 	if in == nil {
 		return plan, nil
 	}
-	plan.Result.Revision, plan.Result.Name = next.revisionNumber(), next.name
+	plan.Result.Revision = next.revisionNumber()
+	plan.Result.Name = next.name
 	if next.eabID == old.eabID && next.directory == old.directory && in.EABKey != "" && !s.isStoredKey(v, in.EABKey) {
 		// A CA checks the key only when it creates an account, which may use up the binding.
 		defer func() { plan.Result.Warning = strings.TrimSuffix(untestedKey+"; "+plan.Result.Warning, "; ") }()
 	}
 	unchanged := old
-	unchanged.revision, unchanged.allow = next.revision, next.allow
+	unchanged.revision = next.revision
+	unchanged.allow = next.allow
 	onlyAllow := len(in.Allow) > 0 && next == unchanged // no state of the zone or the CA may keep the port open
 	if onlyAllow && in.Name == "" {
 		return plan, nil
 	}
 	unchanged.serve = next.serve
-	onlyReduces := next == unchanged && (in.Serve == serveNone || in.Serve == serveDynDNS && old.serve != serveNone)
+	onlyReduces := next == unchanged && (in.Serve == serveNone || (in.Serve == serveDynDNS && old.serve != serveNone))
 	if err := s.checkCertificates(ctx, v, &next); err != nil {
-		if onlyReduces || onlyAllow && next.allow != old.allow {
-			plan.Result.Warning, err = err.Error(), nil
+		if onlyReduces || (onlyAllow && next.allow != old.allow) {
+			plan.Result.Warning = err.Error()
+			err = nil
 		}
 		return plan, err
 	}
@@ -134,7 +139,8 @@ func (s *Service) checkCertificates(ctx context.Context, v view.Reader, next *se
 // planAddresses adds the addresses of the nodes to a plan, unless the operator manages the name.
 func (s *Service) planAddresses(v view.Reader, plan *endpoint.HTTPSPlan) {
 	name := plan.Result.Name
-	at, public := addressesAt(v, name), s.publicAddresses()
+	at := addressesAt(v, name)
+	public := s.publicAddresses()
 	if len(at.Owned) > 0 { // the leader may have left out a failed node
 		public = at.Owned
 	}

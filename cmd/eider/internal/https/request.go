@@ -45,7 +45,8 @@ func parseHostName(text string) (string, error) {
 }
 
 func (s *settings) setListener(in *client.HTTPSRequest) error {
-	s.serve, s.port = cmp.Or(in.Serve, s.serve, serveWeb), cmp.Or(s.port, defaultPort)
+	s.serve = cmp.Or(in.Serve, s.serve, serveWeb)
+	s.port = cmp.Or(s.port, defaultPort)
 	if !slices.Contains([]string{serveWeb, serveDynDNS, serveNone}, s.serve) {
 		return fmt.Errorf("--serve: invalid value %q; expected web, dyndns or none", s.serve)
 	}
@@ -87,7 +88,10 @@ func (s *settings) setCA(in *client.HTTPSRequest) (err error) {
 	}
 	isOtherCA := directory != s.directory
 	if isOtherCA {
-		s.directory, s.roots, s.email, s.eabID = directory, "", "", ""
+		s.directory = directory
+		s.roots = ""
+		s.email = ""
+		s.eabID = ""
 	}
 	isDefault := directory == acmecert.DefaultDirectory
 	switch address, _ := mail.ParseAddress(in.Email); {
@@ -107,7 +111,8 @@ func (s *settings) setCA(in *client.HTTPSRequest) (err error) {
 	if err := acmecert.CheckURL(directory); err != nil {
 		return fmt.Errorf("--directory: %w", err)
 	}
-	s.email, s.eabID = cmp.Or(in.Email, s.email), cmp.Or(in.EABID, s.eabID)
+	s.email = cmp.Or(in.Email, s.email)
+	s.eabID = cmp.Or(in.EABID, s.eabID)
 	if in.DirectoryCA != "" {
 		s.roots, err = onlyCertificates(in.DirectoryCA)
 	}

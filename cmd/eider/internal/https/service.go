@@ -134,7 +134,8 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 	defer ordering.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	open, state := listeners{}, activeState{settings: conf}
+	open := listeners{}
+	state := activeState{settings: conf}
 	defer open.close()
 	hasListener := conf.serve == serveWeb || conf.serve == serveDynDNS
 	hasAllFiles := hasListener && s.FileCertificate != nil && !s.IsNeededForDNS
@@ -150,13 +151,16 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 		awaitsCertificate := hasListener && s.FileCertificate == nil && state.lacksCertificate()
 		if awaitsCertificate {
 			open.close()
-			state.listenError, state.isListening, state.listeners = "", false, nil
+			state.listenError = ""
+			state.isListening = false
+			state.listeners = nil
 		} else if hasListener {
 			failure := open.open(ctx, s, &conf)
 			if failure != "" && failure != state.listenError {
 				s.Log.Warn("failed to open the HTTPS port", slog.String("err", failure))
 			}
-			state.listenError, state.isListening = failure, len(open) > 0
+			state.listenError = failure
+			state.isListening = len(open) > 0
 			state.listeners = slices.Collect(maps.Values(open))
 		}
 		state.lacksAddress = hasListener && s.lacksAddress(conf.name)
@@ -183,7 +187,8 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 func (s *Service) inspectNames(state *activeState) {
 	v := s.View()
 	defer v.Close()
-	state.previous, state.nameError = splitList(clusterconfig.Read(v)[previousKey]), ""
+	state.previous = splitList(clusterconfig.Read(v)[previousKey])
+	state.nameError = ""
 	if state.manager == nil {
 		return
 	}

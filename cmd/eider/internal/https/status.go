@@ -62,18 +62,22 @@ func (s *Service) Status() (st monitor.HTTPSStatus) {
 		Directory: state.directory, ClusterCA: state.directory == "", ListenError: state.listenError,
 		UsesFile: s.FileCertificate != nil && state.serve != serveNone, NameLacksAddress: state.lacksAddress, FullListeners: full,
 	}
-	isRequested, name := true, state.name
+	isRequested := true
+	name := state.name
 	if state.manager != nil {
 		order := state.manager.Status()
 		isRequested = order.IsRequested && order.Revision == st.Revision
 		if order.Revision == st.Revision {
-			st.Step, st.OrderError, st.NextOrder = order.Step, order.Error, order.NextOrder
+			st.Step = order.Step
+			st.OrderError = order.Error
+			st.NextOrder = order.NextOrder
 		}
 		if strings.Contains(st.OrderError, "DNS") { // the CA could not look up the challenge or CAA records
 			st.OrderError = withACLWarning(st.OrderError, s.QueryACL())
 		}
 		if state.nameError != "" {
-			isRequested, st.OrderError = false, state.nameError
+			isRequested = false
+			st.OrderError = state.nameError
 		}
 		isCertified := func(name string) bool {
 			return order.Certificate != nil && order.Certificate.Leaf.VerifyHostname(name) == nil
@@ -82,7 +86,8 @@ func (s *Service) Status() (st monitor.HTTPSStatus) {
 			name = state.previous[i]
 		}
 		if isCertified(name) {
-			st.Issued, st.Expires = order.Certificate.Leaf.NotBefore, order.Certificate.Leaf.NotAfter
+			st.Issued = order.Certificate.Leaf.NotBefore
+			st.Expires = order.Certificate.Leaf.NotAfter
 			isRequested = isRequested && s.Now().Before(st.Expires)
 		}
 	}

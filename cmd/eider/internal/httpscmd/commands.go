@@ -78,7 +78,8 @@ func parseRequest(c *cli.Context) (in client.HTTPSRequest, err error) {
 
 // readFlagFile returns the content of the file that a flag names, or "" without the flag.
 func readFlagFile(c *cli.Context, flag string) (string, error) {
-	path, in := c.String(flag), c.App.Reader
+	path := c.String(flag)
+	in := c.App.Reader
 	if path == "" {
 		return "", nil
 	}

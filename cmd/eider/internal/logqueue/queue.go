@@ -76,7 +76,8 @@ func (q *Queue) enqueue(line []byte) time.Duration {
 	}
 	q.drained = make(chan struct{})
 	if time.Since(q.period) > time.Second {
-		q.period, q.waited = time.Now(), 0
+		q.period = time.Now()
+		q.waited = 0
 	}
 	if q.waited >= waitBudget {
 		time.AfterFunc(batchDelay, q.drain)
@@ -110,13 +111,16 @@ func (q *Queue) dequeue() (chunk []byte, dropped uint64) {
 	defer q.mu.Unlock()
 	switch {
 	case len(q.chunks) > 0:
-		chunk, q.chunks = q.chunks[0], q.chunks[1:]
+		chunk = q.chunks[0]
+		q.chunks = q.chunks[1:]
 		q.size -= len(chunk)
 	case q.dropped > q.reported:
-		dropped, q.reported = q.dropped-q.reported, q.dropped
+		dropped = q.dropped - q.reported
+		q.reported = q.dropped
 	default:
 		close(q.drained)
-		q.chunks, q.drained = nil, nil
+		q.chunks = nil
+		q.drained = nil
 	}
 	return chunk, dropped
 }

@@ -34,7 +34,8 @@ func Render() map[string][]byte {
 	addFiles(sources, "examples", examples.Files)
 
 	frame := template.Must(template.New("").Parse(layout))
-	contents, version := parse("docs/README.md", sources["docs/README.md"]).contents(), buildinfo.Current().Version
+	contents := parse("docs/README.md", sources["docs/README.md"]).contents()
+	version := buildinfo.Current().Version
 	out := map[string][]byte{"manual.css": stylesheet, "search.js": searchScript}
 	var index []section
 	for _, name := range slices.Sorted(maps.Keys(sources)) { // all nodes serve the same index

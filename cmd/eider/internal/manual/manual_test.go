@@ -23,7 +23,8 @@ var (
 // readFiles returns the files of the repository at or below the roots whose paths match a pattern.
 func readFiles(t *testing.T, pattern string, roots ...string) map[string][]byte {
 	t.Helper()
-	out, wanted := map[string][]byte{}, regexp.MustCompile(pattern)
+	out := map[string][]byte{}
+	wanted := regexp.MustCompile(pattern)
 	for _, root := range roots {
 		err := fs.WalkDir(repository, root, func(name string, d fs.DirEntry, err error) error {
 			if err == nil && d.Type().IsRegular() && wanted.MatchString(name) {
@@ -108,7 +109,8 @@ func TestLinksWorkInArchives(t *testing.T) {
 }
 
 func TestHelpLinksAndMessagesReferToExistingSections(t *testing.T) {
-	reference, checked := regexp.MustCompile(`([a-z][a-z/-]*\.md)\b(?:#([\w-]+))?`), 0
+	reference := regexp.MustCompile(`([a-z][a-z/-]*\.md)\b(?:#([\w-]+))?`)
+	checked := 0
 	for name, data := range readFiles(t, `\.(go|js)$`, "checkpoint", "cluster", "cmd/eider", "nameserver", "store", "zonefile") {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
@@ -197,7 +199,8 @@ func TestSectionsThatReleasesNameStillExist(t *testing.T) {
 // The pages in the first section of the index are what a newcomer reads. Other pages have no limit.
 func TestPathOfANewcomerIsShort(t *testing.T) {
 	const maxWords = 10000
-	pages, words := readFiles(t, `\.md$`, "docs"), 0
+	pages := readFiles(t, `\.md$`, "docs")
+	words := 0
 	for _, e := range parse("docs/README.md", pages["docs/README.md"]).contents()[1:] {
 		if e.Target == "" {
 			break

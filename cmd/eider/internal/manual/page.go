@@ -173,7 +173,8 @@ type section struct{ Link, Page, Title, Text string }
 
 // split returns the sections of the rendered page.
 func (p *page) split(rendered string) (out []section) {
-	start, markup := regexp.MustCompile(`^<(?:h\d|td)\b.* id="([^"]+)"`), regexp.MustCompile(`<[^>]*>`)
+	start := regexp.MustCompile(`^<(?:h\d|td)\b.* id="([^"]+)"`)
+	markup := regexp.MustCompile(`<[^>]*>`)
 	for line := range strings.Lines(rendered) {
 		plain := strings.TrimSpace(stdhtml.UnescapeString(markup.ReplaceAllString(line, "")))
 		if m := start.FindStringSubmatch(line); m != nil {

@@ -91,7 +91,7 @@ func compareOptions(c *cli.Context) (o compare.Options, err error) {
 	for i, to := range []*string{&o.Old, &o.New} {
 		text, marked := strings.CutPrefix(c.Args().Get(i), "@")
 		_, noFile := os.Stat(text)
-		if text == "" || strings.ContainsAny(text, "/ ") || !marked && noFile == nil {
+		if text == "" || strings.ContainsAny(text, "/ ") || (!marked && noFile == nil) {
 			return o, cmdline.Errorf(c, "invalid nameserver %q; expected @HOST or @HOST:PORT twice, then files", c.Args().Get(i))
 		}
 		*to = cmdline.ServerAddress(text)
@@ -150,7 +150,8 @@ func compareProgress(c *cli.Context, run *compare.Comparison) (stop func()) {
 	if !output.IsTerminal(terminal) {
 		return func() {}
 	}
-	done, ended := make(chan struct{}), make(chan struct{})
+	done := make(chan struct{})
+	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		tick := time.NewTicker(time.Second)

@@ -336,9 +336,13 @@ type pendingRefresh struct {
 // nothing of them. Successes are replicated, but failures show only at the leader; elsewhere they time out.
 func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh) error {
 	const poll, repeat = 100 * time.Millisecond, 2 * time.Second
-	total, progress, deadline := len(pending), progressNotices(p.c, "transferred "), time.Time{}
+	total := len(pending)
+	progress := progressNotices(p.c, "transferred ")
+	deadline := time.Time{}
 	for next := time.Now(); len(pending) > 0 && (deadline.IsZero() || time.Now().Before(deadline)); time.Sleep(poll) {
-		isDue, hasProgress, waiting := !time.Now().Before(next), deadline.IsZero(), pending[:0]
+		isDue := !time.Now().Before(next)
+		hasProgress := deadline.IsZero()
+		waiting := pending[:0]
 		for _, r := range pending {
 			if isDue {
 				var refusal *client.RequestError
@@ -347,7 +351,8 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 				}
 			}
 			err := p.read(ctx, r.movingZone)
-			now, hasEnded := &r.transfers, true
+			now := &r.transfers
+			hasEnded := true
 			switch {
 			case err != nil:
 			case now.Checked > 0 && !record.SerialLess(r.transferred, r.wanted) && (!r.isForced || now.Checked != r.before.Checked):
@@ -355,12 +360,13 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 			case now.Error != "" && now.Failures != r.before.Failures:
 				r.set(failed, "the refresh failed: %s", now.Error)
 			default:
-				waiting, hasEnded = append(waiting, r), false
+				waiting = append(waiting, r)
+				hasEnded = false
 			}
 			if err != nil {
 				return err
 			}
-			hasProgress = hasProgress || hasEnded || now.Pulling && now.Error == ""
+			hasProgress = hasProgress || hasEnded || (now.Pulling && now.Error == "")
 		}
 		if isDue || hasProgress {
 			next = time.Now().Add(repeat)
@@ -389,7 +395,9 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 // compare returns a difference between the old server and a node for each zone that has one. The queries
 // come from the zones in the cluster, and from those at the old server if this host may transfer them.
 func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[record.Name]string, error) {
-	old, differences, progress := queryAddr(p.from), map[record.Name]string{}, progressNotices(p.c, "compared ")
+	old := queryAddr(p.from)
+	differences := map[record.Name]string{}
+	progress := progressNotices(p.c, "compared ")
 	to, err := queryAddress(ctx, p.node)
 	if err != nil || len(zones) == 0 {
 		return nil, err
@@ -438,7 +446,8 @@ func (p *promotion) promote(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	progress, zones := progressNotices(p.c, "promoted "), p.with(ready)
+	progress := progressNotices(p.c, "promoted ")
+	zones := p.with(ready)
 	for i, z := range zones {
 		serial, ok, err := p.oldSerial(ctx, z, failed)
 		switch {

@@ -73,7 +73,8 @@ func WriteBundle(caFile string, bundle pki.Bundle) error {
 // older CA may be a stolen one.
 func checkCAs(path string, bundle []byte) error {
 	installed, _ := readFile(path) // a new host has none
-	trusted, offered := generatedCAs(installed), generatedCAs(bundle)
+	trusted := generatedCAs(installed)
+	offered := generatedCAs(bundle)
 	if len(trusted) == 0 || len(offered) == 0 {
 		return nil
 	}

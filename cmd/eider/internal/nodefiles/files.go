@@ -46,7 +46,9 @@ func Configured(h config.HostFile) (*Files, error) {
 func (f *Files) Configure(h config.HostFile) error {
 	text, conf, err := h.Encode()
 	if err == nil {
-		f.ConfigText, f.Config, f.Node = text, conf, conf.Nodes[0]
+		f.ConfigText = text
+		f.Config = conf
+		f.Node = conf.Nodes[0]
 	}
 	return err
 }
@@ -88,7 +90,7 @@ func (f *Files) references() []reference {
 // covers reports whether a file belongs to the reference.
 func (r reference) covers(f file) bool {
 	path := filepath.Clean(r.path)
-	return r.path != "" && (f.path == path || r.key == "secret_file" && access.IsSecretFile(path, f.path))
+	return r.path != "" && (f.path == path || (r.key == "secret_file" && access.IsSecretFile(path, f.path)))
 }
 
 func (f *Files) isSecret(other file) bool {

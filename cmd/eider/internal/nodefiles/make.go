@@ -167,7 +167,8 @@ func (f *Files) Found(dir, secretFile string) error {
 
 // Issue returns a new certificate and its key. The certificate does not outlive the CA.
 func Issue(ca *pki.CA, name pki.Name, hosts []string, life time.Duration) (*x509.Certificate, crypto.Signer, error) {
-	now, end := time.Now(), ca.Cert.NotAfter
+	now := time.Now()
+	end := ca.Cert.NotAfter
 	if !now.Before(end) {
 		return nil, nil, fmt.Errorf("the CA expired at %s; create a new one: eider certificate rotate-ca", end.Format(time.RFC3339))
 	}

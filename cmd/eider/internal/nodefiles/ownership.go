@@ -55,7 +55,7 @@ func Protect(paths ...string) error {
 	for _, path := range paths {
 		for _, step := range stepsTo(ServiceDir, path) { // from the top, so that no later step can be replaced
 			info, err := root.Lstat(step)
-			if err != nil || !info.IsDir() && !info.Mode().IsRegular() {
+			if err != nil || (!info.IsDir() && !info.Mode().IsRegular()) {
 				break
 			}
 			mode := serviceFileMode
@@ -132,7 +132,8 @@ func CheckLinks(path string) error {
 		if !filepath.IsAbs(next) {
 			next = target[:len(target)-len(filepath.Base(target))] + next // not cleaned: ".." may follow a link
 		}
-		owners, target = append(owners, ownerOf(info).uid), next
+		owners = append(owners, ownerOf(info).uid)
+		target = next
 	}
 	dir, _ := filepath.Split(target)
 	dirOwner, _, _ := newfile.Owner(dir + ".")
@@ -188,5 +189,5 @@ func (a account) canRead(path string, opened fs.FileInfo) bool {
 
 func (a account) has(permission fs.FileMode, info fs.FileInfo) bool {
 	owner, isInGroup := ownerOf(info), a.gid != 0 && ownerOf(info).gid == a.gid // chown often leaves the group of root
-	return owner.uid == a.uid || info.Mode()&permission != 0 || isInGroup && info.Mode()&(permission<<3) != 0
+	return owner.uid == a.uid || info.Mode()&permission != 0 || (isInGroup && info.Mode()&(permission<<3) != 0)
 }

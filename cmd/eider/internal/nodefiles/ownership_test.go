@@ -29,8 +29,10 @@ func TestRootPassesOnOnlyWhatTheOwnerOfALinkCanRead(t *testing.T) {
 		{"a link to a file of root", other, 0, 0o600, false},
 		{"a link to a public file in a private directory", other, 0, 0o644, false},
 	} {
-		dir, private := t.TempDir(), t.TempDir()
-		link, target := filepath.Join(dir, "extra.pem"), filepath.Join(private, "key")
+		dir := t.TempDir()
+		private := t.TempDir()
+		link := filepath.Join(dir, "extra.pem")
+		target := filepath.Join(private, "key")
 		err := errors.Join(os.Chmod(private, 0o700), os.WriteFile(target, []byte("key"), tt.mode), os.Chown(target, tt.fileOwner, 0),
 			os.Symlink(target, link), os.Lchown(link, tt.linkOwner, 0))
 		if err != nil {
@@ -57,7 +59,8 @@ func TestOnlyKeysOfRetiredCAsAreRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	caFile, both := filepath.Join(dir, "ca.pem"), []*x509.Certificate{cas["ca.key"], cas["replaced-old.key"]}
+	caFile := filepath.Join(dir, "ca.pem")
+	both := []*x509.Certificate{cas["ca.key"], cas["replaced-old.key"]}
 	err := errors.Join(pki.WriteBundle(caFile, both), RemoveRetiredKeys(dir, caFile, pki.Bundle{CAs: both[:1], Transitional: both[1:]}))
 	if err != nil {
 		t.Fatal(err)

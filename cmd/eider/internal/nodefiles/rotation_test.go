@@ -18,7 +18,9 @@ func TestFilesNeverUndoCARotation(t *testing.T) {
 		}
 		return string(encodeCertificate(ca.Cert))
 	}
-	old, next, path := newCA(time.Hour), newCA(0), filepath.Join(t.TempDir(), "ca.pem")
+	old := newCA(time.Hour)
+	next := newCA(0)
+	path := filepath.Join(t.TempDir(), "ca.pem")
 	for _, tt := range []struct{ rule, installed, offered, advice string }{
 		{"new host", "", next + old, ""},
 		{"rotation", old, next + old, ""},
@@ -33,7 +35,7 @@ func TestFilesNeverUndoCARotation(t *testing.T) {
 			t.Fatal(err)
 		}
 		err := checkCAs(path, []byte(tt.offered))
-		if (err == nil) != (tt.advice == "") || err != nil && !strings.Contains(err.Error(), tt.advice) {
+		if (err == nil) != (tt.advice == "") || (err != nil && !strings.Contains(err.Error(), tt.advice)) {
 			t.Errorf("%s: %v, want the advice %q", tt.rule, err, tt.advice)
 		}
 	}

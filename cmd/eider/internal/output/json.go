@@ -43,7 +43,7 @@ func replaceNilLists(v reflect.Value) {
 	case t.Kind() == reflect.Struct:
 		for i := range t.NumField() {
 			field := t.Field(i)
-			isOmitted := strings.Contains(field.Tag.Get("json"), ",omitzero") && v.Field(i).IsZero() || field.Tag.Get("json") == "-"
+			isOmitted := (strings.Contains(field.Tag.Get("json"), ",omitzero") && v.Field(i).IsZero()) || field.Tag.Get("json") == "-"
 			if !isOmitted && (field.IsExported() || field.Anonymous) {
 				replaceNilLists(v.Field(i))
 			}

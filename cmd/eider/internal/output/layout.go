@@ -22,7 +22,8 @@ func Fill(words []string, first, indent, suffix string, width int) (lines []stri
 		case i == 0:
 			line += word
 		case len(line)+1+len(word)+len(suffix) > width:
-			lines, line = append(lines, line+suffix), indent+word
+			lines = append(lines, line+suffix)
+			line = indent + word
 		default:
 			line += " " + word
 		}

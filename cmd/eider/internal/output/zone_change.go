@@ -39,7 +39,8 @@ func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 		lines = append(lines, withComment(l.String(), operator.DescribeClaim(l.OwnerID, l.Expires)))
 	}
 	for _, l := range e.Attributes {
-		text, state := l.Sign+" "+l.Owner+" "+l.Type, ""
+		text := l.Sign + " " + l.Owner + " " + l.Type
+		state := ""
 		if l.RData == "" {
 			lines = append(lines, fmt.Sprintf("%s ; comment %q", text, l.Comment))
 			continue
@@ -57,7 +58,8 @@ func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 
 // FormatZoneChange returns the line of ZoneChange.
 func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
-	zone, what := "", ""
+	zone := ""
+	what := ""
 	switch {
 	case e.Deleted:
 		what = "deleted"

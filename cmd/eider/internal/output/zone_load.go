@@ -56,7 +56,8 @@ func Loaded(c *cli.Context, o zoneload.Loaded) {
 	case o.Err != nil:
 		r.Status, r.Reason = "ERROR", o.Err.Error()
 	case o.Unchanged:
-		r.Status, r.Reason = "UNCHANGED", "the zone already exists"
+		r.Status = "UNCHANGED"
+		r.Reason = "the zone already exists"
 	}
 	switch {
 	case c.Bool("json"):

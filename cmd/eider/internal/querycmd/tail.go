@@ -75,7 +75,10 @@ type tailColumns struct {
 const maxNameColumn = 48
 
 func (t *tailColumns) printQuery(q tail.Query) error {
-	conn, name, kind, took := "-", q.Name, q.Type, ""
+	conn := "-"
+	name := q.Name
+	kind := q.Type
+	took := ""
 	if q.Client.IsValid() {
 		conn = q.Client.String()
 	}

@@ -108,20 +108,22 @@ func parseRecords(words []string) ([]string, error) {
 		return nil, err
 	}
 	quoted := zonefile.QuoteArgs(words)
-	head, data := strings.Join(quoted[:at+1], " "), quoted[at+1:]
+	head := strings.Join(quoted[:at+1], " ")
+	data := quoted[at+1:]
 	together := head + " " + strings.Join(data, " ")
 	_, errTogether := zonefile.ParseRR(together, zonefile.LineOptions{})
 	if t, _ := zonefile.ParseType(words[at]); len(data) == 1 || t.IsAddressSource() { // a name has only one such record
 		return []string{together}, errTogether
 	}
-	each, own := make([]string, len(data)), true
+	each := make([]string, len(data))
+	own := true
 	for i, d := range data {
 		each[i] = head + " " + d
 		if _, err := zonefile.ParseRR(each[i], zonefile.LineOptions{}); err != nil {
 			return []string{together}, errTogether
 		}
 		as := words[at+1+i] // as typed: quotes show that the argument is a whole record
-		own = own && (strings.HasPrefix(as, `"`) || strings.ContainsAny(as, " \t") && quoted[at+1+i] == as)
+		own = own && (strings.HasPrefix(as, `"`) || (strings.ContainsAny(as, " \t") && quoted[at+1+i] == as))
 	}
 	if errTogether == nil && !own {
 		kind := strings.ToUpper(words[at])

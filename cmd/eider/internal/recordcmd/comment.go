@@ -56,7 +56,8 @@ func parseRRsetArg(c *cli.Context, low, high int, what string) (a rrsetArg, err 
 	}
 	target, err := zonefile.ParseTarget(c.Args().First())
 	if v, ok := record.SplitInView(target.Data); err == nil && target.Type == record.TypeView && ok {
-		a.name, a.view = target.Owner.String(), v.View
+		a.name = target.Owner.String()
+		a.view = v.View
 		return a, nil
 	}
 	owner, err := cmdline.ParseName(c, "OWNER", c.Args().First())
@@ -124,7 +125,8 @@ func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments 
 			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
 			v, ok := record.SplitInView(rr.Data)
 			isNamed := err == nil && ok && v.View == a.view && zonefile.TypeString(v.Type) == a.rrtype
-			exists, hasOthers = exists || isNamed, hasOthers || !isNamed
+			exists = exists || isNamed
+			hasOthers = hasOthers || !isNamed
 		}
 		replaces = slices.ContainsFunc(set.Comments, func(c operator.Comment) bool { return !slices.Contains(comments, c.Text) })
 	}

@@ -96,7 +96,7 @@ func printAnswers(c *cli.Context, conn io.Reader, out *lineSender) (good bool, b
 		if strings.HasPrefix(text, "OK bye") {
 			bye = strings.TrimSpace(text)
 		}
-		if text == "" || bye != "" && out.sentQuit.Load() {
+		if text == "" || (bye != "" && out.sentQuit.Load()) {
 			continue
 		}
 		answer := output.ParseAnswer(text)

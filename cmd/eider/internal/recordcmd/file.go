@@ -79,7 +79,8 @@ func fileName(c *cli.Context) string {
 
 // readAdditions reads the whole file and splits it into parts that fit into one change each.
 func readAdditions(c *cli.Context) (parts [][]addition, err error) {
-	path, ttl := c.String("file"), uint32(0)
+	path := c.String("file")
+	ttl := uint32(0)
 	// Relative to the root, names are absolute with or without a trailing dot.
 	o := zonefile.Options{Form: zonefile.RFC1035, Part: true, Origin: record.Root, Warn: output.WarningPrinter(c)}
 	if zone := c.String("zone"); zone != "" {
@@ -94,7 +95,8 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 		}
 		ttl = rr.TTL
 	}
-	room, records := 0, 0
+	room := 0
+	records := 0
 	told := make(map[string]bool) // RRsets whose TTL is set: the first record determines it, as in a zone file
 	take := func(rr zonefile.RR) error {
 		at := fmt.Sprintf("%s:%d", rr.File, rr.Line)
@@ -110,9 +112,11 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 				at, maxFileRecords)
 		}
 		if !rr.HasTTL && c.IsSet("ttl") {
-			rr.TTL, rr.HasTTL = ttl, true
+			rr.TTL = ttl
+			rr.HasTTL = true
 		}
-		text, set := zonefile.FormatRR(rr), string(record.AppendTypeKey(rr.Owner.Key(), rr.Type))
+		text := zonefile.FormatRR(rr)
+		set := string(record.AppendTypeKey(rr.Owner.Key(), rr.Type))
 		if !rr.HasTTL || told[set] { // the RRset keeps its TTL
 			words := strings.SplitN(text, "\t", 3)
 			text = words[0] + "\t" + words[2]
@@ -124,7 +128,8 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 		size := opOverhead + len(rr.Owner) + len(rr.Data)
 		// One operation is reserved for a zone that auto_zone creates.
 		if last := len(parts) - 1; last < 0 || room < size || len(parts[last]) == console.MaxTransaction-1 {
-			parts, room = append(parts, nil), maxChangeData
+			parts = append(parts, nil)
+			room = maxChangeData
 		}
 		room -= size
 		parts[len(parts)-1] = append(parts[len(parts)-1], addition{"ADD: " + text, rr.Line})
@@ -142,7 +147,8 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 // addParts adds the parts in order and stops at the first error. With --split it splits parts
 // that would need too many signatures.
 func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts [][]addition) error {
-	done, marks := 0, option.OfChange(c)
+	done := 0
+	marks := option.OfChange(c)
 	var last []output.ZoneSerial
 	changed := false
 	if zone := c.String("zone"); zone != "" {
@@ -180,7 +186,8 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 		if err := printAnswer(c, reply); err != nil {
 			return err
 		}
-		done, changed = done+len(part), changed || answer.Status == "OK"
+		done = done + len(part)
+		changed = changed || answer.Status == "OK"
 		last = slices.Concat(answer.Zones, slices.DeleteFunc(last, func(z output.ZoneSerial) bool {
 			return slices.ContainsFunc(answer.Zones, func(newer output.ZoneSerial) bool { return newer.Zone == z.Zone })
 		}))

@@ -143,13 +143,15 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 			return err
 		}
 		change.Start = res.Next
-		total.Index, total.More = res.Index, res.More
+		total.Index = res.Index
+		total.More = res.More
 		if res.Status == record.OK.String() {
 			total.Change = res.Change
 			if total.Records > 0 { // no single undo reverses several changes
 				total.Change = 0
 			}
-			total.Status, total.Records = res.Status, total.Records+res.Records
+			total.Status = res.Status
+			total.Records = total.Records + res.Records
 		}
 	}
 	if total.Records == 0 {

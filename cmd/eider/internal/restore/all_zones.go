@@ -41,7 +41,8 @@ func (r *zoneSteps) checkMemberships(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isClosed, isFed := map[record.Name]bool{}, map[record.Name]bool{r.allZones: r.allZones != ""}
+	isClosed := map[record.Name]bool{}
+	isFed := map[record.Name]bool{r.allZones: r.allZones != ""}
 	for _, rule := range access.RulesIn(current) {
 		for _, apex := range rule.Apexes() {
 			apex = apex.Lower()

@@ -102,7 +102,9 @@ func (r *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, 
 	op := record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: zone.Apex, Owner: set.Owner, Type: set.Type, Data: [][]byte{data}}
 	restored := draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type) // a renamed zone is new, so it has nothing to remove
 	if record.HasRData(set.Type, restored.Data, data) {
-		op.Kind, op.Flags, op.TTL = record.OpAdd, record.OpNoted|record.OpKeepTTL|record.OpLenient, restored.TTL
+		op.Kind = record.OpAdd
+		op.Flags = record.OpNoted | record.OpKeepTTL | record.OpLenient
+		op.TTL = restored.TTL
 	}
 	return op
 }

@@ -75,8 +75,8 @@ func (r *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []acc
 // permissions. Clients that may transfer a catalog may also query it.
 func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []access.Rule) {
 	for _, r := range rules {
-		coversZone := r.NamesZone(apex) || r.Zone == access.EveryZone && r.Owner == ""
-		if coversZone && (r.Allow&access.Query != 0 || isCatalog && r.Allow&access.Transfer != 0 && !r.Own) {
+		coversZone := r.NamesZone(apex) || (r.Zone == access.EveryZone && r.Owner == "")
+		if coversZone && (r.Allow&access.Query != 0 || (isCatalog && r.Allow&access.Transfer != 0 && !r.Own)) {
 			out = append(out, access.Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: access.Query})
 		}
 	}

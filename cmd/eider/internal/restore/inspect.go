@@ -104,7 +104,8 @@ func (r *Restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 			set[s.Key] = s.Value
 		}
 	}
-	isSecondary, wasSecondary := set["primaries"] != "", r.setting(zone, record.ZoneSecondary) != nil
+	isSecondary := set["primaries"] != ""
+	wasSecondary := r.setting(zone, record.ZoneSecondary) != nil
 	// A new secondary zone has serial 0 even before the node has marked it as expired.
 	isEmpty := now.Secondary != nil && now.Secondary.Expires == 0 && (now.Secondary.Expired || now.Serial == 0)
 	isProducer := !isSecondary && set["catalog"] == record.CatalogProducer

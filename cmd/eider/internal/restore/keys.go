@@ -58,7 +58,8 @@ func (r *keyChecks) checkKeys(ctx context.Context) error {
 func (r *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {
 	for len(zones) > 0 {
 		var ops []record.Op
-		n, size := 0, 0
+		n := 0
+		size := 0
 		for ; n < len(zones) && size < maxSettingsData; n++ {
 			more := r.keyTestOps(zones[n])
 			for i := range more {
@@ -161,7 +162,8 @@ func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	remedy, isSwitched := "copy the secret_file of the original cluster to every node", access.SecretChoiceOf(current).IsSwitched
+	remedy := "copy the secret_file of the original cluster to every node"
+	isSwitched := access.SecretChoiceOf(current).IsSwitched
 	if isSwitched { // see checkSecrets
 		remedy = "add the secret of the backup on every host"
 	}

@@ -79,7 +79,8 @@ func recordIDOf(rec *OwnedRecord, saved record.Claim) recordID {
 // one after a renewal, and 0 if its owner has made it permanent. The load loses both: it adds records
 // without a lease, and removes those that the backup has disabled.
 func (r *attributeSteps) findLeaseEnds(ctx context.Context) error {
-	r.leaseEnds, r.deferredLeases = map[recordID]int64{}, map[recordID]bool{}
+	r.leaseEnds = map[recordID]int64{}
+	r.deferredLeases = map[recordID]bool{}
 	for _, zone := range r.zones {
 		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
 			continue
@@ -143,10 +144,11 @@ func servedRecordID(zone *savedZone, set *record.RRset, data []byte) recordID {
 // the same change. Otherwise, a repeated restore could not tell them from records that a user has
 // made permanent. If the ops do not fit, it leaves the further records to addDeferredLeases.
 func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
-	if r.level < record.AttributesLevel || !r.hasLeases(zone) || r.currentGuard(zone) != "" && !r.maySetGuards() {
+	if r.level < record.AttributesLevel || !r.hasLeases(zone) || (r.currentGuard(zone) != "" && !r.maySetGuards()) {
 		return nil
 	}
-	size, mayDefer := 0, r.mayOmitRecords(zone)
+	size := 0
+	mayDefer := r.mayOmitRecords(zone)
 	for set := range r.ownableRRsets(zone) {
 		ownerships := r.savedOwnerships(zone, set.Owner, set.Type)
 		for _, data := range set.Data {
@@ -171,7 +173,7 @@ func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
 // the signatures and the NSEC chain of the backup.
 func (r *attributeSteps) mayOmitRecords(zone *savedZone) bool {
 	here := r.currentZones[zone.Apex.Lower()]
-	return here != nil && here.isSigned || !r.wasSigned(zone)
+	return (here != nil && here.isSigned) || !r.wasSigned(zone)
 }
 
 // withoutDeferredLeases returns the RRsets of a zone without the records for addDeferredLeases.

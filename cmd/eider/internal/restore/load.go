@@ -58,7 +58,7 @@ func (r *zoneSteps) loadZones(ctx context.Context, early bool) error {
 // changes after the backup.
 func (r *zoneSteps) draftZone(zone *savedZone) *draft.Zone {
 	flags := record.OpLenient
-	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.awaitsTransfer || r.becomesSecondary(zone) {
+	if here := r.currentZones[zone.Apex.Lower()]; (here != nil && here.awaitsTransfer) || r.becomesSecondary(zone) {
 		flags |= record.OpPulled // the zone gets the serial of its primary
 	}
 	return &draft.Zone{

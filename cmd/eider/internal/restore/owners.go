@@ -96,7 +96,8 @@ func (r *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, f
 	}
 	existing, _ := current.FindZone(zone.Apex)
 	for set := range r.ownableRRsets(zone) {
-		saved, ownerships := r.savedOwnerships(zone, set.Owner, set.Type), current.ClaimsOf(zone.Apex, set.Owner, set.Type)
+		saved := r.savedOwnerships(zone, set.Owner, set.Type)
+		ownerships := current.ClaimsOf(zone.Apex, set.Owner, set.Type)
 		if len(saved)+len(ownerships) == 0 {
 			continue
 		}

@@ -39,7 +39,8 @@ func TestOwnershipIsRestoredWithoutShorteningLeases(t *testing.T) {
 			add := record.Change{Ops: []record.Op{op}}
 			writer := record.Writer{ID: tt.current.Owner}
 			if tt.current.Expires != 0 {
-				writer.Start, writer.Lease = now, uint32(tt.current.Expires-now)
+				writer.Start = now
+				writer.Lease = uint32(tt.current.Expires - now)
 			}
 			add.SetWriter(writer)
 			if results, _ := propose([]record.Change{add}); results[0].Status != record.OK {

@@ -103,7 +103,8 @@ func (r *reporter) report(after statediff.State) Report {
 		if d.Change != statediff.Added {
 			report.NotRestored = append(report.NotRestored, Omission{d, r.reasonFor(d)})
 		} else if r.staysSigned(d) {
-			d.Change, d.Name = statediff.Changed, "dnssec=off"
+			d.Change = statediff.Changed
+			d.Name = "dnssec=off"
 			report.NotRestored = append(report.NotRestored, Omission{d, "the zone stays signed, since its parent may have a DS record"})
 		}
 	}
@@ -172,7 +173,7 @@ func (r *inspection) reasonInZone(d statediff.Difference) string {
 	apex, _ := record.ParseName(d.Zone) // was formatted from a name
 	here := r.currentZones[apex.Lower()]
 	key, _, _ := strings.Cut(d.Name, "=")
-	isSigning := d.Kind == statediff.SigningKeys || d.Kind == statediff.Settings && key == "dnssec"
+	isSigning := d.Kind == statediff.SigningKeys || (d.Kind == statediff.Settings && key == "dnssec")
 	switch {
 	case isSigning && r.keysUnreadable[apex.Lower()]:
 		return "the keys need the secret_file of the backup"
@@ -191,7 +192,8 @@ func (r *inspection) reasonInZone(d statediff.Difference) string {
 // unusedRules returns the access rules whose key, token or user does not exist.
 func unusedRules(view *store.View) []UnusedRule {
 	keys := slots.KindOf(record.SettingKeys).Entries(view)
-	tokenNames, users := slots.KindOf(record.SettingToken).Entries(view), slots.KindOf(record.SettingUser).Entries(view)
+	tokenNames := slots.KindOf(record.SettingToken).Entries(view)
+	users := slots.KindOf(record.SettingUser).Entries(view)
 	unused := []UnusedRule{}
 	for _, rule := range access.RulesIn(view) {
 		var missing string

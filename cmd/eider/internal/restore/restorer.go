@@ -117,7 +117,9 @@ func Open(path string, opts Options, out Output) (*Restorer, error) {
 		return nil, err
 	}
 	r := newRestorer(file)
-	r.path, r.opts, r.out = path, opts, out
+	r.path = path
+	r.opts = opts
+	r.out = out
 	return r, nil
 }
 

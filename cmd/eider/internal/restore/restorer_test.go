@@ -110,8 +110,9 @@ func TestSerialJumpsUnlessTheLatestOneIsKnown(t *testing.T) {
 	} {
 		r := openBackup(t, settingOps(t, tt.settings)...)
 		r.SelectAll()
-		r.isSameCluster, r.currentZones[apex] = tt.isSameCluster, tt.current
-		if got := r.restoredSerial(r.zones[0]); tt.jumps && got < 100+1<<16 || !tt.jumps && got != 100 {
+		r.isSameCluster = tt.isSameCluster
+		r.currentZones[apex] = tt.current
+		if got := r.restoredSerial(r.zones[0]); (tt.jumps && got < 100+1<<16) || (!tt.jumps && got != 100) {
 			t.Errorf("%s: serial 100 becomes %d", tt.rule, got)
 		}
 	}
@@ -161,7 +162,7 @@ func TestCopyGetsOnlyRulesForQueries(t *testing.T) {
 		{"transfers of own records", access.Rule{Zone: apex, Allow: access.Transfer, Own: true}, true, false},
 	} {
 		got := queryRules([]access.Rule{tt.original}, apex, tt.isCatalog)
-		if (len(got) == 1) != tt.isCopied || tt.isCopied && got[0].Allow != access.Query {
+		if (len(got) == 1) != tt.isCopied || (tt.isCopied && got[0].Allow != access.Query) {
 			t.Errorf("%s: got %+v", tt.rule, got)
 		}
 	}

@@ -20,10 +20,13 @@ func (r *Restorer) Run(ctx context.Context, node *client.Client) (*Report, error
 	}
 	var before statediff.State
 	if r.opts.DryRun { // keeps the copy that inspectCluster has made
-		file, view := r.currentFile, r.currentView
+		file := r.currentFile
+		view := r.currentView
 		defer file.Close()
 		defer view.Close()
-		before, r.currentFile, r.currentView = statediff.StateOf(view), nil, nil
+		before = statediff.StateOf(view)
+		r.currentFile = nil
+		r.currentView = nil
 	}
 	if err := r.runSteps(ctx); err != nil {
 		return nil, err
@@ -48,7 +51,9 @@ func (r *Restorer) Run(ctx context.Context, node *client.Client) (*Report, error
 func (r *Restorer) runSteps(ctx context.Context) error {
 	defer r.printOnlyLoad()
 	const early = true // see checkAccessLimits
-	whole, exact, hasEarlyZones := r.isWhole, r.opts.Exact, len(r.earlyZones) > 0
+	whole := r.isWhole
+	exact := r.opts.Exact
+	hasEarlyZones := len(r.earlyZones) > 0
 	for _, step := range []struct {
 		wanted bool
 		do     func(context.Context) error

@@ -31,7 +31,8 @@ func rulesIn(view *store.View) (rules []*access.Rule) {
 // inspectSecondaries records the connected secondaries, and the zones that must not follow one of them.
 func (r *inspection) inspectSecondaries(current *store.View) {
 	r.connections = notify.Connections(current, rulesIn(current))
-	r.staysPrimary, r.heldCatalogs = map[record.Name]bool{}, map[record.Name]bool{}
+	r.staysPrimary = map[record.Name]bool{}
+	r.heldCatalogs = map[record.Name]bool{}
 	for apex, zone := range r.savedZones {
 		if current.ZoneSetting(apex, record.ZoneHeld) != nil {
 			r.heldCatalogs[apex] = true

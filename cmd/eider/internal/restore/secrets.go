@@ -19,7 +19,7 @@ import (
 // about the keys that the cluster cannot decrypt.
 func (r *keyChecks) checkSecrets(ctx context.Context) error {
 	needed := BackupSecretIDs(r.File().SecretIDs, r.view)
-	if len(needed) == 0 || r.isTest && r.opts.WithoutKeys {
+	if len(needed) == 0 || (r.isTest && r.opts.WithoutKeys) {
 		return nil
 	}
 	st, err := r.node.Cluster(ctx)

@@ -90,12 +90,13 @@ func suggestZones(view *store.View, apex record.Name) string {
 		steps int
 	}
 	var all []near
-	want, n := apex.Lower().String(), 0
+	want := apex.Lower().String()
+	n := 0
 	for zone := range view.Zones() {
 		n++
 		name := zone.Apex.Lower().String()
 		steps := operator.EditDistance(want, name)
-		if zone.Apex.In(apex) || apex.In(zone.Apex) && zone.Apex != record.Root {
+		if zone.Apex.In(apex) || (apex.In(zone.Apex) && zone.Apex != record.Root) {
 			steps = 0
 		}
 		if steps <= max(2, len(want)/4) {

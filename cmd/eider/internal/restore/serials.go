@@ -72,7 +72,7 @@ func (r *zoneSteps) hasSavedVersion(ctx context.Context, zone *savedZone) (bool,
 // isSignedHere reports whether the cluster signs a zone after the restore.
 func (r *inspection) isSignedHere(zone *savedZone) bool {
 	here := r.currentZones[zone.Apex.Lower()]
-	return here != nil && here.isSigned || r.setting(zone, record.ZoneDNSSEC) != nil && !r.keysUnreadable[zone.Apex.Lower()]
+	return (here != nil && here.isSigned) || (r.setting(zone, record.ZoneDNSSEC) != nil && !r.keysUnreadable[zone.Apex.Lower()])
 }
 
 // wasSigned reports whether the SOA record of a zone is signed in the backup.
@@ -83,7 +83,8 @@ func (r *source) wasSigned(zone *savedZone) bool {
 
 // replaceSerial sets the serial of a zone and omits records that depend on the old one.
 func (r *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
-	serial, signs := r.restoredSerial(zone), r.isSignedHere(zone)
+	serial := r.restoredSerial(zone)
+	signs := r.isSignedHere(zone)
 	if r.isCatalogProducer(zone) {
 		serial = staleSerial(zone.Serial)
 	}
@@ -97,7 +98,8 @@ func (r *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) 
 				case record.TypeZONEMD:
 					continue
 				case record.TypeSOA:
-					set.Data, set.Sigs = [][]byte{record.WithSerial(set.Data[0], serial)}, nil
+					set.Data = [][]byte{record.WithSerial(set.Data[0], serial)}
+					set.Sigs = nil
 				}
 			}
 			if !yield(set) {
@@ -175,7 +177,8 @@ func (r *zoneSteps) printCatalog(ctx context.Context, zone *savedZone) {
 		return
 	}
 	if now, err := r.node.Zone(ctx, zone.Apex); err == nil {
-		loaded.Serial, loaded.Index = now.Serial, now.Index
+		loaded.Serial = now.Serial
+		loaded.Index = now.Index
 	}
 	r.out.Loaded(loaded)
 }

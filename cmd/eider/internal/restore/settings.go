@@ -24,7 +24,7 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 		for _, zone := range r.zones {
 			var ops []record.Op
 			for _, n := range settings {
-				if (n == record.ZoneMember) != members || members && r.keptMembers[zone.Apex.Lower()] {
+				if (n == record.ZoneMember) != members || (members && r.keptMembers[zone.Apex.Lower()]) {
 					continue
 				}
 				if n == record.ZoneSerialPolicy && r.isCatalogProducer(zone) {
@@ -34,7 +34,7 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 				if n == record.ZonePrimarySerial && (v == nil || r.keepsContent(zone)) {
 					continue
 				}
-				if n == record.ZoneGuard && (v == nil && r.currentGuard(zone) == "" || !r.maySetGuards()) {
+				if n == record.ZoneGuard && ((v == nil && r.currentGuard(zone) == "") || !r.maySetGuards()) {
 					continue // older clusters do not support guards; for tokens, see reportGuards
 				}
 				if n == record.ZoneRefresh {

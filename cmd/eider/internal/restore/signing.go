@@ -21,7 +21,7 @@ import (
 func (r *inspection) signingOps(apex record.Name) (ops []record.Op) {
 	zone := r.savedZones[apex.Lower()]
 	policy := r.setting(zone, record.ZoneDNSSEC)
-	if here := r.currentZones[apex.Lower()]; policy == nil || here != nil && here.isSigned || r.keysUnreadable[apex.Lower()] {
+	if here := r.currentZones[apex.Lower()]; policy == nil || (here != nil && here.isSigned) || r.keysUnreadable[apex.Lower()] {
 		return nil
 	}
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {

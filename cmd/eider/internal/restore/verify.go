@@ -23,7 +23,8 @@ func (r *Restorer) HasEncryptedKeys() bool {
 // Verify is like Run for an empty, temporary node. It reports no progress, and counts each key that
 // the node cannot decrypt as a failure. secretFile names the secret of the node in messages.
 func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile string) (report Report, err error) {
-	r.node, r.isTest = node, true
+	r.node = node
+	r.isTest = true
 	if err := r.inspectCluster(ctx); err != nil {
 		return report, err
 	}

@@ -131,7 +131,8 @@ func (c *Copies) stateOf(zone record.Zone, to notify.Target) *copyState {
 // producers returns the catalogs of the cluster. The caller holds mu.
 func (c *Copies) producers(view *store.View) (zones []record.Zone) {
 	if version := view.Catalogs(); version != c.catalogsVersion || c.catalogs == nil {
-		c.catalogs, c.catalogsVersion = []record.Name{}, version
+		c.catalogs = []record.Name{}
+		c.catalogsVersion = version
 		for zone := range view.ZoneSettings(record.ZoneCatalog) {
 			c.catalogs = append(c.catalogs, zone.Apex)
 		}
@@ -244,7 +245,8 @@ func (c *Copies) check(ctx context.Context, zone record.Zone, to notify.Target, 
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	state.checked, state.catalogSerial = time.Now(), zone.Serial
+	state.checked = time.Now()
+	state.catalogSerial = zone.Serial
 	isUnknown := copied.Serial == nil && copied.Error != ""
 	if isUnknown && state.last.IsForeign {
 		return copied
@@ -385,7 +387,8 @@ func (c *Copies) compare(ctx context.Context, zone record.Zone, to notify.Target
 		return copied
 	}
 
-	theirs, ours := readVersion(zone.Apex, sets), readVersion(zone.Apex, view.RRsets(zone.ID, ""))
+	theirs := readVersion(zone.Apex, sets)
+	ours := readVersion(zone.Apex, view.RRsets(zone.ID, ""))
 	extra := theirs.zonesNotIn(ours)
 	copied.Serial, copied.IsForeign = &theirs.serial, isForeign(view, zone, theirs, ours)
 	for _, apex := range extra {

@@ -54,15 +54,21 @@ func runSetup(c *cli.Context) error {
 	if c.Bool("force") && !c.Bool("new-cluster") {
 		return cmdline.Errorf(c, "--force needs --new-cluster")
 	}
-	mode, run, excluded := "", found, []string{"from", "cluster", "secret"}
+	mode := ""
+	run := found
+	excluded := []string{"from", "cluster", "secret"}
 	switch {
 	case c.Bool("new-cluster"):
-		mode, run = "new-cluster", foundAgain
+		mode = "new-cluster"
+		run = foundAgain
 		excluded = []string{"from", "cluster", "files", option.Join, "listen", "http-port", "replace-config"}
 	case c.IsSet("files"):
-		mode, run, excluded = "files", installArchive, append(excluded, option.Join, "listen", "http-port")
+		mode = "files"
+		run = installArchive
+		excluded = append(excluded, option.Join, "listen", "http-port")
 	case c.IsSet(option.Join):
-		mode, run = option.Join, join
+		mode = option.Join
+		run = join
 	default:
 		return run(c)
 	}

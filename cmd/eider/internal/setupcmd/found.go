@@ -39,7 +39,9 @@ func found(c *cli.Context) error {
 		wanted.Cluster = source.identity.Name
 	}
 	if old := h.current; old != nil {
-		wanted.Base, wanted.Cluster, wanted.Join = old.ConfigText, old.Config.Cluster, old.Config.Join
+		wanted.Base = old.ConfigText
+		wanted.Cluster = old.Config.Cluster
+		wanted.Join = old.Config.Join
 	}
 	wanted.Cluster = cmp.Or(c.String("cluster"), wanted.Cluster)
 	f, err := nodefiles.Configured(wanted)
@@ -101,7 +103,8 @@ func firstNode(c *cli.Context) (config.Node, error) {
 // prepareFounding completes the files, and prepares the data directory. The configuration is written
 // afterwards, so a host that has one never gets here again.
 func (h *host) prepareFounding(f *nodefiles.Files, source *takeover) error {
-	dataDir, secret := h.dataDir(f), h.c.String("secret")
+	dataDir := h.dataDir(f)
+	secret := h.c.String("secret")
 	wasSetUp := h.current == nil && (cmdline.FileExists(h.configPath()) || cmdline.FileExists(h.resolve(progressFile)))
 	switch {
 	case h.keepsConfig():
@@ -152,7 +155,7 @@ func (h *host) prepareFounding(f *nodefiles.Files, source *takeover) error {
 func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 	old := h.current
 	isSameNode := old.Node.ID == f.Node.ID && old.Config.Cluster == f.Config.Cluster
-	if !isSameNode || source != nil && !source.isCopiedTo(h.dataDir(f)) {
+	if !isSameNode || (source != nil && !source.isCopiedTo(h.dataDir(f))) {
 		return fmt.Errorf("this host is already set up as node %s of cluster %q; to start over, stop it, and move %s and its data away",
 			old.Node.ID, old.Config.Cluster, h.dir)
 	}

@@ -41,7 +41,8 @@ type host struct {
 func openHost(c *cli.Context) (_ *host, err error) {
 	h := &host{c: c, dir: c.String("dir"), backupDir: "backups"}
 	if h.dir == "" {
-		h.dir, h.backupDir = nodefiles.ServiceDir, serviceBackupDir
+		h.dir = nodefiles.ServiceDir
+		h.backupDir = serviceBackupDir
 		if h.service, err = findService(); err != nil {
 			return nil, err
 		}

@@ -135,7 +135,9 @@ func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 	if !bytes.Equal(f.ConfigText, preview.Config) {
 		return errors.New("the inviting node has altered the configuration of the invitation; nothing was installed")
 	}
-	f.ConfigText, f.Config, f.Node = adapted.ConfigText, adapted.Config, adapted.Node
+	f.ConfigText = adapted.ConfigText
+	f.Config = adapted.Config
+	f.Node = adapted.Node
 	if err := h.installAsMember(f); err != nil {
 		return err
 	}
@@ -215,7 +217,8 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 func (h *host) keepRole(f *nodefiles.Files, role invitation.Role) {
 	isSameNode := h.current != nil && h.current.Node.ID == f.Node.ID && h.current.Config.Cluster == f.Config.Cluster
 	if role == invitation.Member && f.Config.NoBootstrap && isSameNode && h.current.Node.Witness {
-		f.Node.Witness, f.Node.QueryLoc = true, nil
+		f.Node.Witness = true
+		f.Node.QueryLoc = nil
 	}
 }
 
@@ -233,7 +236,8 @@ func (h *host) notNewError(invited *nodefiles.Files) error {
 
 // checkFindsCluster returns an error if an empty node would wait forever, or found a second cluster.
 func (h *host) checkFindsCluster(invited *nodefiles.Files, role invitation.Role) error {
-	own, peers := h.effective(invited), peersOf(invited)
+	own := h.effective(invited)
+	peers := peersOf(invited)
 	switch {
 	case own.Config.NoBootstrap && role == invitation.Member: // the leader calls it
 	case !own.Config.NoBootstrap && len(own.Config.Join) > 0: // written by hand, perhaps with one name for all nodes

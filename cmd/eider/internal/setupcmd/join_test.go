@@ -56,7 +56,8 @@ func TestInvitedWitnessKeepsItsRole(t *testing.T) {
 		{"host of another witness", files("b", true), invitation.Member, false},
 		{"removed witness that returns as a voter", files("a", true), invitation.Voter, false},
 	} {
-		h, invited := host{current: tc.kept}, files("a", false)
+		h := host{current: tc.kept}
+		invited := files("a", false)
 		h.keepRole(invited, tc.role)
 		if invited.Node.Witness != tc.isWitness {
 			t.Errorf("%s: witness %v, want %v", tc.name, invited.Node.Witness, tc.isWitness)

@@ -134,7 +134,7 @@ func (h *host) checkPorts(f *nodefiles.Files) error {
 // tryListen opens and closes a socket. It skips host names, which the node resolves and retries.
 func tryListen(network, address string) error {
 	host, _, err := net.SplitHostPort(address)
-	if err != nil || host != "" && net.ParseIP(host) == nil {
+	if err != nil || (host != "" && net.ParseIP(host) == nil) {
 		return nil
 	}
 	var socket io.Closer

@@ -40,7 +40,8 @@ func TestNewClusterNeverGuessesItsSecret(t *testing.T) {
 			first, firstErr := access.SecretIDOf(path)
 			secondFile, second, secondErr := access.AddSecretFile(path, "")
 			thirdFile, third, thirdErr := access.AddSecretFile(path, "")
-			files, ids := []string{"", path, secondFile, thirdFile}, []string{"", first, second, third}
+			files := []string{"", path, secondFile, thirdFile}
+			ids := []string{"", first, second, third}
 
 			err := errors.Join(initErr, firstErr, secondErr, thirdErr)
 			for _, file := range files[1+tt.secrets:] {
@@ -57,7 +58,7 @@ func TestNewClusterNeverGuessesItsSecret(t *testing.T) {
 			if tt.isCopy {
 				choice, err = chooseFirstSecret(filepath.Join(t.TempDir(), "secret.key"), files[tt.named])
 			}
-			if (err != nil) != (tt.refusal != "") || err != nil && !strings.Contains(err.Error(), tt.refusal) {
+			if (err != nil) != (tt.refusal != "") || (err != nil && !strings.Contains(err.Error(), tt.refusal)) {
 				t.Fatalf("got the error %v, want %q", err, tt.refusal)
 			}
 			if err == nil && choice.Current != ids[tt.want] {

@@ -67,10 +67,12 @@ func (h *host) isRunning() bool {
 // start starts the node or prints how to, and reports the result. It returns the number of voters, or 0
 // if the node is not ready. That is an error for a service that mustJoin.
 func (h *host) start(mustJoin bool) (voters int, err error) {
-	c, id := h.c, h.current.Node.ID
+	c := h.c
+	id := h.current.Node.ID
 	done := result{Status: "OK", Node: id, Config: h.configPath()}
 	written := fmt.Sprintf("the files of node %s are in %s", id, h.dir)
-	needsRestart, wasRunning := c.Bool("replace-config"), h.isRunning()
+	needsRestart := c.Bool("replace-config")
+	wasRunning := h.isRunning()
 	switch {
 	case h.service == nil && !wasRunning:
 		defer h.advise("start the node:\n  %s", h.startCommand())
@@ -186,7 +188,8 @@ func (h *host) startCommand() string {
 }
 
 func (h *host) waitUntilReady(ctx context.Context, node *client.Client) (voters int, reason error) {
-	poll, report := time.NewTicker(pollInterval), time.NewTicker(reportInterval)
+	poll := time.NewTicker(pollInterval)
+	report := time.NewTicker(reportInterval)
 	defer poll.Stop()
 	defer report.Stop()
 	for {
@@ -226,7 +229,7 @@ func checkReady(ctx context.Context, node *client.Client) (voters int, err error
 	i := slices.IndexFunc(members.Nodes, func(m cluster.Member) bool { return m.ID == status.ID })
 	hasData := i >= 0 && members.Founding != "" && status.Applied >= members.Index
 	switch {
-	case !hasData || status.ToVote && !status.Voter:
+	case !hasData || (status.ToVote && !status.Voter):
 		return 0, errors.New("it is catching up")
 	case members.Nodes[i].Replaces != "":
 		return 0, fmt.Errorf("node %s is not removed yet", members.Nodes[i].Replaces)

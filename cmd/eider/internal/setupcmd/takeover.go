@@ -41,14 +41,16 @@ func findTakeover(dir, secretFile string) (*takeover, error) {
 		return nil, err
 	}
 	inner := filepath.Join(dir, config.DataDirParent)
-	candidates, configured := []string{dir, inner, dir + retiredSuffix, inner + retiredSuffix}, ""
+	candidates := []string{dir, inner, dir + retiredSuffix, inner + retiredSuffix}
+	configured := ""
 	for _, home := range []string{dir, filepath.Dir(dir), filepath.Dir(filepath.Dir(dir))} { // the default is eider-data/ID
 		conf, err := config.Load(filepath.Join(home, config.FileName))
 		if err != nil || len(conf.Nodes) != 1 {
 			continue
 		}
 		if data := nodefiles.Resolve(home, conf.Nodes[0].DataDir); dir == home || dir == data || dir == filepath.Dir(data) {
-			candidates, configured = append(candidates, data), nodefiles.Resolve(home, conf.SecretFile)
+			candidates = append(candidates, data)
+			configured = nodefiles.Resolve(home, conf.SecretFile)
 			break
 		}
 	}

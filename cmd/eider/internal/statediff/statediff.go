@@ -125,7 +125,8 @@ type items map[string]string
 
 // compareItems compares the items that read returns for each state.
 func (c *comparison) compareItems(kind Kind, zone string, read func(State) items) {
-	from, to := read(c.from), read(c.to)
+	from := read(c.from)
+	to := read(c.to)
 	for _, name := range slices.Sorted(maps.Keys(from)) {
 		if value, ok := to[name]; !ok {
 			c.add(Removed, kind, zone, name)

@@ -55,7 +55,8 @@ func (c *comparison) keepsHistory(zone record.Zone) bool {
 }
 
 func (c *comparison) compareRecords(from, to record.Zone) {
-	a, b := draft.ClassesIn(c.from.View, from.Apex), draft.ClassesIn(c.to.View, to.Apex)
+	a := draft.ClassesIn(c.from.View, from.Apex)
+	b := draft.ClassesIn(c.to.View, to.Apex)
 	diff := draft.Compare(from.Apex, writtenRRsets(c.from.RRsets(from.ID, ""), a, b), writtenRRsets(c.to.RRsets(to.ID, ""), b, a), 0, true)
 	add := func(change Change, sets []record.RRset) {
 		for _, set := range sets {
@@ -111,10 +112,12 @@ func writtenRRsets(sets iter.Seq[record.RRset], own, other *draft.Classes) iter.
 func (c *comparison) ownershipItems(s State, apex record.Name) items {
 	list := items{}
 	for set := range s.Claims(apex, "") {
-		before, after := c.from.ClaimsOf(apex, set.Name, set.Type), c.to.ClaimsOf(apex, set.Name, set.Type)
+		before := c.from.ClaimsOf(apex, set.Name, set.Type)
+		after := c.to.ClaimsOf(apex, set.Name, set.Type)
 		for _, ownership := range set.Claims {
-			from, to := before.Of(set.Type, ownership.RData), after.Of(set.Type, ownership.RData)
-			if ownership.Owner == record.OwnerReverse || from.SameTerms(to) && from.Expires <= to.Expires {
+			from := before.Of(set.Type, ownership.RData)
+			to := after.Of(set.Type, ownership.RData)
+			if ownership.Owner == record.OwnerReverse || (from.SameTerms(to) && from.Expires <= to.Expires) {
 				continue
 			}
 			var end time.Time

@@ -28,7 +28,8 @@ func parseFlags(known []cli.Flag, flags []string) (given []givenFlag) {
 		g := givenFlag{flag: cmdline.FindFlag(known, word), words: flags[:1], word: word, value: value}
 		g.hasValue = cmdline.NeedsValue(g.flag) && (inline || len(flags) > 1)
 		if g.hasValue && !inline {
-			g.words, g.value = flags[:2], flags[1]
+			g.words = flags[:2]
+			g.value = flags[1]
 		}
 		flags = flags[len(g.words):]
 		if _, isDuration := g.flag.(*cli.DurationFlag); isDuration && text.WithoutDays(g.value) != g.value {

@@ -50,7 +50,8 @@ func splitSoleData(app *cli.App, cmd *cli.Command, words []string) (flags, args 
 // arguments as typed, and args the arguments from cmdline.SplitFlags. A "--" within the data remains part of
 // it, unless it protects the next word. Words that may be mistyped options cause a warning.
 func checkRecordData(stderr io.Writer, cmd *cli.Command, words, args []string) ([]string, error) {
-	before, after := args, []string(nil)
+	before := args
+	after := []string(nil)
 	separator := slices.Index(words, "--")
 	if separator >= 0 && len(args) > 0 && args[0] == "--" {
 		_, before = cmdline.SplitFlags(cmd.Flags, words[:separator])

@@ -39,7 +39,8 @@ func SuggestingVerbs(action cli.ActionFunc) cli.ActionFunc {
 
 // commandHint returns the advice for a first argument that is not a subcommand, or "".
 func commandHint(c *cli.Context) string {
-	word, group := c.Args().First(), cmdline.CommandName(c)
+	word := c.Args().First()
+	group := cmdline.CommandName(c)
 	hint := equivalentOf(word, group)
 	if group == "" {
 		hint = cmp.Or(equivalentOf(word, c.Args().Get(1)), hint)
@@ -100,7 +101,8 @@ func nearest(word string, names []string) (best []string) {
 		switch {
 		case len(name) == 1 || slices.Contains(best, name):
 		case distance < least:
-			best, least = []string{name}, distance
+			best = []string{name}
+			least = distance
 		case distance == least:
 			best = append(best, name)
 		}

@@ -140,7 +140,7 @@ func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) (war
 	names, apex := map[record.Name]bool{}, next.Apex() // lower-case names that have records; true: the name is delegated
 	for set := range next.RRsets() {
 		name := set.Owner.Lower()
-		names[name] = names[name] || set.Type == record.TypeNS && !name.Equal(apex)
+		names[name] = names[name] || (set.Type == record.TypeNS && !name.Equal(apex))
 	}
 	exists := func(name record.Name) bool {
 		name = name.Lower()
@@ -148,7 +148,7 @@ func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) (war
 			return true
 		}
 		for n := name; n != apex.Lower() && n != record.Root; n = n.Parent() {
-			if _, wildcard := names["\x01*"+n]; names[n] || wildcard && n != name {
+			if _, wildcard := names["\x01*"+n]; names[n] || (wildcard && n != name) {
 				return true
 			}
 		}

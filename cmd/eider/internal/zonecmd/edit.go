@@ -109,7 +109,7 @@ func soaFirst(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 // fileNameFor returns a file name for a zone.
 func fileNameFor(apex record.Name) string {
 	text := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '-' || r == '.' || r == '_' {
+		if (r >= 'a' && r <= 'z') || (r >= '0' && r <= '9') || r == '-' || r == '.' || r == '_' {
 			return r
 		}
 		return '_'
@@ -197,7 +197,11 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 		}
 		return false, true, errors.New("the change was refused")
 	}
-	out.Status, out.Index, out.Change, out.Whole, out.Note = res.Status.String(), res.Index, res.Change, whole, res.Reason
+	out.Status = res.Status.String()
+	out.Index = res.Index
+	out.Change = res.Change
+	out.Whole = whole
+	out.Note = res.Reason
 	if soa := next.SOA(); next.Serial() == e.current.Serial() && !bytes.Equal(soa, e.current.SOA()) {
 		out.Note = "" // omit the note about the increased serial, which the text announces
 	}

@@ -81,7 +81,7 @@ func parseZoneListStart(c *cli.Context) (record.Name, error) {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
 		return "", err
 	}
-	if c.Bool("deleted") && (c.IsSet("limit") || c.IsSet("after")) || c.IsSet("limit") && c.Int("limit") < 1 {
+	if (c.Bool("deleted") && (c.IsSet("limit") || c.IsSet("after"))) || (c.IsSet("limit") && c.Int("limit") < 1) {
 		return "", cmdline.Errorf(c, "--limit must be at least 1; --limit and --after do not apply to deleted zones")
 	}
 	if c.IsSet("format") && (c.Bool("deleted") || c.Bool("json") || c.Bool("show-index")) {

@@ -91,7 +91,8 @@ func loadFromPrimary(c *cli.Context) error {
 // records to ALIAS records of Eider, unless the zone is signed or the name has other addresses. For
 // each ALIAS or LUA record that it cannot convert, it calls warn.
 func convertAliases(content *draft.Content, warn func(why string)) iter.Seq[record.RRset] {
-	signed, addresses := false, map[record.Name]bool{}
+	signed := false
+	addresses := map[record.Name]bool{}
 	for set := range content.RRsets() {
 		signed = signed || len(set.Sigs) > 0
 		if set.Type.Address() || set.Type == record.TypeCNAME {
@@ -100,12 +101,14 @@ func convertAliases(content *draft.Content, warn func(why string)) iter.Seq[reco
 	}
 	return func(yield func(record.RRset) bool) {
 		for set := range content.RRsets() {
-			target, ok := record.Name(""), false
+			target := record.Name("")
+			ok := false
 			if len(set.Data) == 1 && !signed && !addresses[set.Owner.Lower()] {
 				target, ok = secondary.AliasOf(set.Type, set.Data[0])
 			}
 			if ok {
-				set.Type, set.Data = record.TypeAlias, [][]byte{[]byte(target)}
+				set.Type = record.TypeAlias
+				set.Data = [][]byte{[]byte(target)}
 			}
 			for _, data := range set.Data {
 				if why := secondary.Uncomputed(set.Owner, set.Type, data); why != "" {

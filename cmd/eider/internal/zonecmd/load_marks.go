@@ -54,7 +54,8 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 	if err != nil {
 		return err
 	}
-	changes, permanent := restore.NewOwnershipChanges(level, time.Now()), 0
+	changes := restore.NewOwnershipChanges(level, time.Now())
+	permanent := 0
 	newRecords := sync.OnceValues(func() (func(history.Record) bool, error) { return addedByLoad(ctx, node, loaded) })
 	_, err = node.Records(ctx, client.Filter{Zone: loaded.Zone}, func(rec history.Record) error {
 		name, _ := record.ParseName(rec.Owner) // was formatted from a name
@@ -102,7 +103,7 @@ func addedByLoad(ctx context.Context, node *client.Client, loaded *zoneload.Load
 	hadSource := map[string]bool{} // names whose addresses were generated
 	isAdded := func(rec history.Record) bool {
 		t, _ := zonefile.ParseType(rec.Type)
-		return balance[keyOf(rec)] > 0 || t.Address() && hadSource[strings.ToLower(rec.Owner)]
+		return balance[keyOf(rec)] > 0 || (t.Address() && hadSource[strings.ToLower(rec.Owner)])
 	}
 	if loaded.Unchanged {
 		return isAdded, nil

@@ -182,7 +182,8 @@ func (p soaPrimary) replaceOps(existing []netip.Addr, adds []record.Op) (ops []r
 		replace := record.Op{Kind: record.OpReplaceRRset, Flags: record.OpKeepTTL, Owner: p.name, Type: t}
 		for _, add := range adds {
 			if add.Type == t {
-				replace.TTL, replace.Data = add.TTL, append(replace.Data, add.Data...)
+				replace.TTL = add.TTL
+				replace.Data = append(replace.Data, add.Data...)
 			}
 		}
 		if len(replace.Data) > 0 {
@@ -205,7 +206,8 @@ func zoneReader(ctx context.Context, node *client.Client, apex record.Name) rrse
 		}
 		_, err = node.Records(ctx, client.Filter{Zone: apex, Owner: name, Type: t}, func(r history.Record) error {
 			data, err := zonefile.ParseRData(t, r.RData)
-			set.TTL, set.Data = r.TTL, append(set.Data, data)
+			set.TTL = r.TTL
+			set.Data = append(set.Data, data)
 			return err
 		})
 		return set, err

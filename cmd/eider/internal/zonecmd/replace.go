@@ -164,7 +164,11 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	if err != nil {
 		return err
 	}
-	out.Status, out.Index, out.Change, out.Whole, out.Note = res.Status.String(), res.Index, res.Change, whole, res.Reason
+	out.Status = res.Status.String()
+	out.Index = res.Index
+	out.Change = res.Change
+	out.Whole = whole
+	out.Note = res.Reason
 	for _, z := range res.Zones {
 		out.Serial = z.Serial
 	}
@@ -177,7 +181,8 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 // warnInvalidSOASignature warns if the SOA record has signatures, and none is valid. The node adds
 // this note to changes, but a file that differs only by an earlier serial causes no change.
 func warnInvalidSOASignature(c *cli.Context, zone *draft.Content) {
-	soa, keys := apexRRset(zone, record.TypeSOA), apexRRset(zone, record.TypeDNSKEY)
+	soa := apexRRset(zone, record.TypeSOA)
+	keys := apexRRset(zone, record.TypeDNSKEY)
 	if len(soa.Sigs) > 0 && len(keys.Data) > 0 && !zonefile.SOASignatureValid(soa, keys) {
 		output.Warning(c, "the SOA record of %s with serial %d has no valid signature, so validating resolvers reject it: "+
 			"sign the zone again where its keys are, with a later serial, and load it", zone.Apex(), zone.Serial())
@@ -212,7 +217,8 @@ func previewReplacement(ctx context.Context, c *cli.Context, node *client.Client
 	out.Preview, err = connect.InSandbox(ctx, node, func(sandbox *client.Client) error {
 		res, whole, err := commitReplacement(ctx, c, sandbox, d)
 		if err == nil {
-			out.Whole, out.Note = whole, res.Reason
+			out.Whole = whole
+			out.Note = res.Reason
 		}
 		return err
 	})

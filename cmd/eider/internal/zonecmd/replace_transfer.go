@@ -95,7 +95,8 @@ func warnRemovedLocalRRsets(c *cli.Context, held, next *draft.Content) {
 // completeTransfer returns the content of a transfer with the local RRsets of the zone, and without
 // the records that the cluster generates from them.
 func completeTransfer(c *cli.Context, held, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
-	kept, next := missingLocalRRsets(held, transfer), draft.New(transfer.Apex(), draft.Bounds{})
+	kept := missingLocalRRsets(held, transfer)
+	next := draft.New(transfer.Apex(), draft.Bounds{})
 	for set := range transfer.RRsets() {
 		if set.Type == record.TypeCNAME && len(set.Data) > 0 { // it has replaced the addresses
 			kept.removeSource(set.Owner)
@@ -130,7 +131,8 @@ func completeTransfer(c *cli.Context, held, transfer *draft.Content, generated d
 // removeDisplaced removes the local records that the lost version of the zone cannot have had: those
 // below a new DNAME and, in a signed zone, those of views whose default records are gone.
 func (l localRRsets) removeDisplaced(c *cli.Context, held, transfer *draft.Content, signed bool) {
-	newDNAMEs, types := map[record.Name]bool{}, map[record.Name][]record.Type{}
+	newDNAMEs := map[record.Name]bool{}
+	types := map[record.Name][]record.Type{}
 	for set := range transfer.RRsets() {
 		name := set.Owner.Lower()
 		if _, ok := l[name]; ok {
@@ -154,7 +156,7 @@ func (l localRRsets) removeDisplaced(c *cli.Context, held, transfer *draft.Conte
 		_, hasSource := l.source(name)
 		displaced := func(data []byte) bool {
 			v, _ := record.SplitInView(data)
-			return hidden || signed && !hasDefaultFor(v.Type, types[name], hasSource)
+			return hidden || (signed && !hasDefaultFor(v.Type, types[name], hasSource))
 		}
 		for i, set := range l[name] {
 			if set.Type == record.TypeView && slices.ContainsFunc(set.Data, displaced) {
@@ -180,7 +182,7 @@ func hasDefaultFor(t record.Type, types []record.Type, hasSource bool) bool {
 	if t.IsAddressSource() {
 		return hasSource || slices.ContainsFunc(types, record.Type.Address)
 	}
-	return slices.Contains(types, t) || t.Address() && hasSource
+	return slices.Contains(types, t) || (t.Address() && hasSource)
 }
 
 // joinNames sorts names, and returns the first ones for a warning. For a transfer it returns all, since
@@ -251,7 +253,7 @@ func checkTransferEnd(text []byte, lastRecord int) (isCertain bool, err error) {
 	}
 	header := string(transferHeader.Find(text))
 	omitsSummary := strings.Contains(header, "+nostat") || strings.Contains(header, "+noall")
-	if header == "" || strings.Contains(header, "+one") && omitsSummary {
+	if header == "" || (strings.Contains(header, "+one") && omitsSummary) {
 		return directiveLine.Match(text), nil
 	}
 	return false, fmt.Errorf("the transfer is incomplete: no final SOA record follows line %d; "+

@@ -76,7 +76,7 @@ func escapeZoneName(name record.Name) string {
 	for name = name.Lower(); name.Labels() > 0; name = name.Parent() {
 		var label []byte
 		for _, b := range []byte(name[1 : 1+name[0]]) {
-			if b >= 'a' && b <= 'z' || b >= '0' && b <= '9' || b == '-' || b == '_' {
+			if (b >= 'a' && b <= 'z') || (b >= '0' && b <= '9') || b == '-' || b == '_' {
 				label = append(label, b)
 			} else {
 				label = fmt.Appendf(label, `\%03d`, b)

@@ -100,7 +100,8 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 		Node: node, Options: option.OfChange(c), Lenient: c.Bool("lenient"), Patience: c.Duration(option.RetryFor),
 		Warn: output.WarningPrinter(c), Signing: output.SigningProgress(c),
 	}
-	plan, pending := in.plan, false
+	plan := in.plan
+	pending := false
 	switch {
 	case plan == nil:
 		plan, err = syncer.Plan(ctx, in.sources)

@@ -55,14 +55,16 @@ const maxTemplateFile = 64 << 10
 
 // readTemplate reads the records of a template and converts them to UTF-8.
 func readTemplate(c *cli.Context) ([]byte, error) {
-	name, in := "standard input", c.App.Reader
+	name := "standard input"
+	in := c.App.Reader
 	if path := c.Args().Get(1); path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
 			return nil, err
 		}
 		defer f.Close()
-		name, in = path, f
+		name = path
+		in = f
 	}
 	records, err := io.ReadAll(io.LimitReader(text.NewReader(in), maxTemplateFile))
 	if err == nil {

@@ -35,7 +35,8 @@ type replacedRecords struct {
 // replacementsIn returns the RRsets in which a difference both removes and adds records.
 func replacementsIn(d *draft.Diff) map[rrsetKey]*replacedRecords {
 	keyOf := func(set *record.RRset) rrsetKey { return rrsetKey{set.Owner.Lower(), zonefile.TypeString(set.Type)} }
-	previous, replaced := map[rrsetKey][][]byte{}, map[rrsetKey]*replacedRecords{}
+	previous := map[rrsetKey][][]byte{}
+	replaced := map[rrsetKey]*replacedRecords{}
 	for i := range d.Removed {
 		previous[keyOf(&d.Removed[i])] = d.Removed[i].Data
 	}
@@ -124,7 +125,8 @@ func exceedsChange(ops []record.Op) bool {
 // commitBeforeOwners is commitReplacement for a draft with too many owners for one change. It sets them
 // afterwards. If only that fails, the result is record.OK.
 func commitBeforeOwners(ctx context.Context, c *cli.Context, node *client.Client, d draft.Draft) (record.Result, bool, error) {
-	ops, options := d.More, option.OfChange(c)
+	ops := d.More
+	options := option.OfChange(c)
 	if options.Confirm != 0 {
 		return record.Result{}, false, fmt.Errorf("the owners and leases of %d records need several changes, which --confirm cannot undo; "+
 			"omit it, and use `eider zone rollback --force` if necessary", len(ops))

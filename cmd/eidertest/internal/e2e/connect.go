@@ -15,7 +15,8 @@ func Connect(t *testing.T, c *eidertest.Cluster, args ...string) (text string) {
 	Must(t, eidertest.Until("the client is connected", func() bool {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(t.Context(), c.Bin, slices.Concat([]string{"connect", "-c", c.Config}, args)...)
-		cmd.Dir, cmd.Stderr = c.Dir, &stderr
+		cmd.Dir = c.Dir
+		cmd.Stderr = &stderr
 		out, err := cmd.Output()
 		if err != nil && !strings.Contains(stderr.String(), "not done") && !strings.Contains(stderr.String(), "outcome unknown") {
 			t.Fatalf("connect %q: %v\n%s", args, err, &stderr)

@@ -163,7 +163,8 @@ var migrationQueries = []struct {
 // validate. Timeouts are ignored. stop returns the number of validated responses.
 func MonitorValidation(t *testing.T, resolver string) (stop func() int) {
 	t.Helper()
-	done, stopped := make(chan struct{}), make(chan struct{})
+	done := make(chan struct{})
+	stopped := make(chan struct{})
 	validated := 0
 	go func() {
 		defer close(stopped)

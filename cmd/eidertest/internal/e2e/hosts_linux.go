@@ -59,7 +59,8 @@ func newHost(t *testing.T, id string) *Host {
 		echo 127.0.0.1 localhost >hosts; echo nameserver 127.0.0.1 >resolv.conf
 		mount --bind hosts /etc/hosts; mount --bind resolv.conf /etc/resolv.conf
 		ip link set lo up; echo ready; exec sleep infinity`)
-	keeper.Dir, keeper.Stderr = dir, os.Stderr
+	keeper.Dir = dir
+	keeper.Stderr = os.Stderr
 	ready, err := keeper.StdoutPipe()
 	Must(t, err)
 	Must(t, eidertest.StartBound(keeper))
@@ -70,8 +71,10 @@ func newHost(t *testing.T, id string) *Host {
 	c, err := eidertest.New(filepath.Join(dir, "eider"), dir, 1, nil)
 	Must(t, err)
 	h := &Host{Node: c.Nodes[0], Local: c, t: t, enter: fmt.Sprintf("nsenter --target %d --net --mount --wd", pid)}
-	h.ID, h.DataDir = id, filepath.Join(dir, "eider-data", id)
-	h.Socket, c.Env = filepath.Join(h.DataDir, "admin.sock"), []string{"HOME=" + dir}
+	h.ID = id
+	h.DataDir = filepath.Join(dir, "eider-data", id)
+	h.Socket = filepath.Join(h.DataDir, "admin.sock")
+	c.Env = []string{"HOME=" + dir}
 	h.Install(Binary)
 	t.Cleanup(func() {
 		h.Kill()
@@ -117,7 +120,8 @@ func (h *Host) SetAddress(address string) {
 // gives each a copy of the files.
 func InitHosts(t *testing.T, hosts []*Host, addresses ...string) {
 	t.Helper()
-	first, args := hosts[0].Local, []string{"cluster", "init"}
+	first := hosts[0].Local
+	args := []string{"cluster", "init"}
 	for i, h := range hosts {
 		args = append(args, "--node", h.ID+"="+addresses[i])
 		h.Shell("rm -f cluster-config.json secret.key")

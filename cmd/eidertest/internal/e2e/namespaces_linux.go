@@ -39,7 +39,8 @@ func RunInNamespaces(t *testing.T, env ...string) bool {
 	output, err := os.CreateTemp(t.TempDir(), "said")
 	Must(t, err)
 	defer output.Close()
-	cmd.Stdout, cmd.Stderr = output, output
+	cmd.Stdout = output
+	cmd.Stderr = output
 	Must(t, eidertest.StartBound(cmd))
 	err = cmd.Wait()
 	text, readErr := os.ReadFile(output.Name())

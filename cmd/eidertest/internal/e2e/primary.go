@@ -71,9 +71,11 @@ func StartPrimaryWith(
 	s := others.Setup{Dir: t.TempDir(), Keys: []others.Key{{Name: "out", Secret: UpdateSecret}}}
 	zoneOptions := "allow-update { key out; }; "
 	if m == others.Knot {
-		s.Config, zoneOptions = config+knotPrimaryConfig(c, s.Dir), ""
+		s.Config = config + knotPrimaryConfig(c, s.Dir)
+		zoneOptions = ""
 	} else {
-		s.Options, s.Config = bindPrimaryOptions(c), config
+		s.Options = bindPrimaryOptions(c)
+		s.Config = config
 	}
 	for _, z := range zones {
 		Must(t, os.WriteFile(filepath.Join(s.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, expire), 0o644))

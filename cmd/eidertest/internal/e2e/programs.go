@@ -75,9 +75,11 @@ func RunProgram(t *testing.T, env []string, stdin, name string, args ...string) 
 func StartDaemon(t *testing.T, env []string, dir, name string, args ...string) {
 	t.Helper()
 	cmd := exec.Command(name, args...)
-	cmd.Env, cmd.Dir = append(os.Environ(), env...), dir
+	cmd.Env = append(os.Environ(), env...)
+	cmd.Dir = dir
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	Must(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()

@@ -81,7 +81,8 @@ func (k KeyClient) Update(lease *dns.EDNS0_UL, rcode int, reason string, lines .
 			m.Remove([]dns.RR{rr})
 		}
 	}
-	r, text := k.Exchange(m), ""
+	r := k.Exchange(m)
+	text := ""
 	for _, option := range r.IsEdns0().Option {
 		switch o := option.(type) {
 		case *dns.EDNS0_EDE:
@@ -90,7 +91,7 @@ func (k KeyClient) Update(lease *dns.EDNS0_UL, rcode int, reason string, lines .
 			granted = o
 		}
 	}
-	if r.Rcode != rcode || !strings.Contains(text, reason) || reason == "" && text != "" {
+	if r.Rcode != rcode || !strings.Contains(text, reason) || (reason == "" && text != "") {
 		k.T.Fatalf("key %s, %q: got %s %q, want %s %q", k.Key, lines, dns.RcodeToString[r.Rcode], text, dns.RcodeToString[rcode], reason)
 	}
 	return granted
