@@ -13,7 +13,8 @@ import (
 const module = "github.com/eider-dns/eider/"
 
 // allowedImports lists the packages of Eider and the modules that each package may import, in
-// addition to the standard library. "*" matches every package of Eider. All may import store/suggest.
+// addition to the standard library. "*" matches every package of Eider. All may import store/suggest,
+// store/sleep and store/phrase.
 var allowedImports = map[string][]string{
 	"store": {
 		"store/apply", "store/codec", "store/disk", "store/file", "store/journal", "store/layout", "store/names", "store/record",
@@ -48,6 +49,7 @@ var allowedImports = map[string][]string{
 	"store/scan":      {"store/dnssec", "store/file", "store/layout", "store/names", "store/record", "store/tree"},
 	"store/slots":     {"store/record"},
 	"store/storetest": {"store", "store/dnssec", "store/internal/threshold", "store/record", "zonefile"},
+	"store/phrase":    {},
 	"store/sleep":     {},
 	"store/suggest":   {},
 	"store/tree":      {}, // knows only bytes
@@ -624,7 +626,8 @@ func TestLayersKeepPublicPackagesSmall(t *testing.T) {
 // importError returns the reason why an import is not allowed, or "".
 func importError(allowed []string, path string) string {
 	if own, ok := strings.CutPrefix(path, module); ok {
-		if own != "store/suggest" && own != "store/sleep" && !slices.Contains(allowed, own) && !slices.Contains(allowed, "*") {
+		isOpenToAll := own == "store/suggest" || own == "store/sleep" || own == "store/phrase"
+		if !isOpenToAll && !slices.Contains(allowed, own) && !slices.Contains(allowed, "*") {
 			return "the package is not listed in allowedImports"
 		}
 		return ""
