@@ -216,18 +216,6 @@ func (id RequestID) Equivalents() (same, first RequestID) {
 // LoadID identifies a load. It is the RequestID of the change that opened it.
 type LoadID = RequestID
 
-// Op is one step of a Change.
-type Op struct {
-	Kind  OpKind
-	Flags uint8
-	Zone  Name // empty: the closest zone that encloses Owner
-	Owner Name
-	Type  Type
-	TTL   uint32   // seconds; some kinds store Serial, Count or Change.ConfirmWithin here
-	Data  [][]byte // canonical rdata
-	Load  LoadID   // for the OpLoad kinds
-}
-
 // PreKind is the kind of a Precondition.
 type PreKind uint8
 
@@ -566,22 +554,4 @@ func (k OpKind) IsLoad() bool { return (k >= OpLoadBegin && k <= OpLoadAbort) ||
 // NeedsOwner reports whether an op of this kind is refused without a valid Owner.
 func (k OpKind) NeedsOwner() bool {
 	return k != OpLoadAdd && k != OpLoadCommit && k != OpLoadAbort && k != OpSetting
-}
-
-// Serial returns the serial by which OpZoneUndelete, OpZoneReturn or OpAttributes selects a version.
-func (o *Op) Serial() uint32 { return o.TTL }
-
-// WithSerial returns the op with that Serial.
-func (o Op) WithSerial(serial uint32) Op {
-	o.TTL = serial
-	return o
-}
-
-// Count returns the number of records for OpLoadCommit, or of names whose signatures OpLoadAdd reuses.
-func (o *Op) Count() uint32 { return o.TTL }
-
-// WithCount returns the op with that Count.
-func (o Op) WithCount(count uint32) Op {
-	o.TTL = count
-	return o
 }

@@ -155,11 +155,9 @@ func (o *Op) isPartialOverride() bool {
 
 // Overrides returns the protections that c overrides.
 func (c *Change) Overrides() Override {
-	switch op := c.marker(OpOverrule); {
-	case op == nil:
+	op := c.marker(OpOverrule)
+	if op == nil {
 		return 0
-	case op.isPartialOverride():
-		return Override(op.TTL)
 	}
-	return OverrideAll
+	return op.Override()
 }
