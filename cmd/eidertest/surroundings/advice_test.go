@@ -130,9 +130,10 @@ func (w *world) followAdvice(p problem, faults []fault) {
 		return
 	}
 
+	isSequence := strings.Contains(p.Next, "`, and then `") // otherwise the commands are alternatives
 	for _, command := range commands {
 		w.runAdvised(command)
-		if !slices.ContainsFunc(w.health(), func(other problem) bool { return other.identity() == p.identity() }) {
+		if !isSequence && !slices.ContainsFunc(w.health(), func(other problem) bool { return other.identity() == p.identity() }) {
 			break
 		}
 	}

@@ -142,6 +142,7 @@ func (s *Survey) Notices(view *store.View, rules *access.Snapshot) []monitor.Sec
 		var list findingList
 		if len(connections) > 0 {
 			addLoops(&list, view, connections)
+			addWaitingMoves(&list, view)
 		}
 
 		catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
@@ -174,6 +175,48 @@ func addLoops(list *findingList, view *store.View, connections []notify.Connecti
 					suggest.Command("eider zone set %v primaries=", zone.Apex)),
 			}
 		})
+	}
+}
+
+// addWaitingMoves adds the zones whose move from a catalog without NOTIFY targets keeps them from the
+// secondaries of their new catalog. The cluster cannot tell whether a server follows the old catalog,
+// so the move waits until such a server would have polled it.
+func addWaitingMoves(list *findingList, view *store.View) {
+	hasTargets := func(catalog record.Name) bool { return len(notify.Configured(view, catalog).Targets) > 0 }
+
+	withoutTargets := map[record.Name]bool{}
+	for catalog, role := range view.ZoneSettings(record.ZoneCatalog) {
+		if string(role) == record.CatalogProducer && !hasTargets(catalog.Apex) {
+			withoutTargets[catalog.Apex.Lower()] = true
+		}
+	}
+	if len(withoutTargets) == 0 {
+		return
+	}
+
+	for zone, value := range view.ZoneSettings(record.ZoneMember) {
+		member, err := record.DecodeMember(value)
+		if err != nil || member.Step != record.MoveAnnounced {
+			continue
+		}
+		if withoutTargets[member.From] && hasTargets(member.Catalog) {
+			list.add("zone_left_out", func() monitor.SecondaryFinding { return describeWaitingMove(zone.Apex, member) })
+		}
+	}
+}
+
+func describeWaitingMove(apex record.Name, member record.Member) monitor.SecondaryFinding {
+	destination := member.Catalog.String()
+	if member.Group != "" {
+		destination += "," + member.Group
+	}
+
+	return monitor.SecondaryFinding{
+		Zone: apex.String(),
+		Cause: fmt.Sprintf("the secondaries of the catalog %v lack zone %v, whose move waits for the REFRESH interval of %v, "+
+			"since that catalog notifies no server", member.Catalog, apex, member.From),
+		Next: fmt.Sprintf("if no server follows %v, run `%s`, and then `%s`", member.From,
+			suggest.Command("eider zone set %v member=", apex), suggest.Command("eider zone set %v member=%v", apex, destination)),
 	}
 }
 
