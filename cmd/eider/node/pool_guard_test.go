@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -45,27 +44,27 @@ func TestProposeChecked(t *testing.T) {
 	for _, tt := range []struct {
 		rule    string
 		decided int // number of allowed changes with a result
-		err     error
 		want    int
 	}{
-		{"all have results", 3, nil, 7},
-		{"the last one has no result", 2, errors.New("no leader"), 6},
-		{"none has a result", 0, errors.New("no leader"), 0},
+		{"all have results", 3, 7},
+		{"the last one has no result", 2, 6},
+		{"none has a result", 0, 0},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			check := func(c *record.Change) error { return checkChangedPools(g.CheckPool, c) }
-			results, err := proposeChecked(check, changes, func(rest []record.Change) ([]record.Result, error) {
-				var got []string
-				for _, c := range rest {
-					got = append(got, c.By)
-				}
-				if !slices.Equal(got, fine) {
-					t.Errorf("proposed %q, want %q", got, fine)
-				}
-				return slices.Repeat([]record.Result{{Status: record.OK}}, tt.decided), tt.err
-			})
-			if !errors.Is(err, tt.err) || len(results) != tt.want {
-				t.Fatalf("%d results and %v, want %d and %v", len(results), err, tt.want, tt.err)
+			refused := refusalsOf(check, changes)
+
+			var got []string
+			for _, c := range refused.remove(changes) {
+				got = append(got, c.By)
+			}
+			if !slices.Equal(got, fine) {
+				t.Errorf("proposed %q, want %q", got, fine)
+			}
+
+			results := refused.merge(slices.Repeat([]record.Result{{Status: record.OK}}, tt.decided), len(changes))
+			if len(results) != tt.want {
+				t.Fatalf("%d results, want %d", len(results), tt.want)
 			}
 			for i, r := range results {
 				good := slices.Contains(fine, changes[i].By)

@@ -24,7 +24,7 @@ type deferredProposer struct {
 	audit      *audit.Log    // audit log of all calls; this field and the next ones are set before the first proposal
 	signatures *soaSignatureCheck
 	validator  *validation.Validator
-	commit     validation.ProposeFunc // writePath.commit
+	writes     *writePath
 }
 
 func newDeferredProposer() *deferredProposer {
@@ -102,14 +102,14 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 		return nil, err
 	}
 	if l.isServing() {
-		return l.commit(ctx, changes)
+		return l.writes.commit(ctx, changes)
 	}
 	if n.Status().IsCatchingUp { // the checks of the write path need the data
 		if _, err := l.ReadIndex(ctx); err != nil {
 			return nil, fmt.Errorf("%w: %w", cluster.ErrNoLeader, errCatchingUp)
 		}
 	}
-	results, err := l.commit(ctx, changes)
+	results, err := l.writes.commit(ctx, changes)
 	if err == nil && len(changes) > 0 && n.Applied() > 0 && l.waitServing(ctx) != nil {
 		return nil, fmt.Errorf("%w: %w", cluster.ErrUnknown, errCatchingUp)
 	}

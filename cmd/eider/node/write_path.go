@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -18,10 +19,24 @@ import (
 // destination is the state to which changes are applied: the cluster, or a preview.
 type destination struct {
 	view       func() *store.View
-	apply      validation.ProposeFunc // checks owners, guards and limits, and commits
+	proposer   operator.Proposer // a raftProposer, or the preview of a dry run; checks owners, guards and limits
 	validator  *validation.Validator
 	signatures *soaSignatureCheck
 	isDryRun   bool
+}
+
+// validateAndApply applies changes, except those that would make a zone bogus that another server
+// signs. The validator may pass them on in several parts.
+func (d destination) validateAndApply(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	return d.validator.Propose(ctx, changes, d.proposer.Propose)
+}
+
+// raftProposer is the last step of the write path, which hands changes to Raft.
+type raftProposer struct{ node *cluster.Node }
+
+// Propose commits changes, provided that the credential of the caller is still valid then.
+func (p raftProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	return operator.ProposeAsCaller(ctx, operator.WithRequestIDs(p.node), changes)
 }
 
 // writePath checks, completes and audits changes. It keeps no state between them, so calls may be concurrent.
@@ -43,18 +58,19 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 		}
 		return cmp.Or(reverse.CheckChange(to.view, c), zoneconfig.CheckLevel(to.view, c))
 	}
-	validateAndApply := func(changes []record.Change) ([]record.Result, error) {
-		return to.validator.Propose(ctx, changes, to.apply)
-	}
 
 	addWarnings := w.watchWarnings(ctx, to, changes)
+
 	changes, err = operator.Authorize(ctx, operator.WithDefaultAuthor(ctx, changes))
 	if err == nil {
 		changes, err = w.startLeases(ctx, changes)
 	}
 	if err == nil {
-		results, err = proposeChecked(check, changes, validateAndApply)
+		results, err = to.applyUnlessRefused(ctx, changes, refusalsOf(check, changes))
 	}
+
+	// These steps also follow an error: the audit log records failed attempts, and the first changes
+	// may have been applied.
 	results = addWarnings(operator.CorrectedReasons(results))
 	if !to.isDryRun {
 		w.audit.LogChanges(ctx, changes, results, err)
@@ -78,59 +94,84 @@ func (w *writePath) watchWarnings(ctx context.Context, to destination, changes [
 
 // commit writes changes to the cluster, which must have started.
 func (w *writePath) commit(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	return w.write(ctx, destination{
-		view: w.proposer.signatures.view, validator: w.proposer.validator, signatures: w.proposer.signatures,
-		apply: func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-			return operator.ProposeAsCaller(ctx, operator.WithRequestIDs(w.proposer.get()), changes)
-		},
-	}, changes)
+	to := destination{
+		view:       w.proposer.signatures.view,
+		proposer:   raftProposer{w.proposer.get()},
+		validator:  w.proposer.validator,
+		signatures: w.proposer.signatures,
+	}
+	return w.write(ctx, to, changes)
 }
 
 // dryRun implements admin.DryRun.
-func (w *writePath) dryRun(ctx context.Context, state func() *store.View, apply operator.Proposer, changes []record.Change,
+func (w *writePath) dryRun(ctx context.Context, state func() *store.View, preview operator.Proposer, changes []record.Change,
 ) ([]record.Result, error) {
-	return w.write(ctx, destination{
-		view: state, apply: apply.Propose, validator: w.proposer.validator.DryRun(ctx, state), isDryRun: true,
+	to := destination{
+		view:       state,
+		proposer:   preview,
+		validator:  w.proposer.validator.DryRun(ctx, state),
 		signatures: &soaSignatureCheck{view: state, log: slog.New(slog.DiscardHandler)},
-	}, changes)
+		isDryRun:   true,
+	}
+	return w.write(ctx, to, changes)
 }
 
-// proposeChecked proposes changes and refuses those for which check returns an error. Results are in
-// the order of changes.
-func proposeChecked(check func(*record.Change) error, changes []record.Change, propose func([]record.Change) ([]record.Result, error),
-) ([]record.Result, error) {
-	refused := map[int]record.Result{}
+// applyUnlessRefused applies the changes that are not refused. Results are in the order of changes.
+func (d destination) applyUnlessRefused(ctx context.Context, changes []record.Change, refused refusals) ([]record.Result, error) {
+	if len(refused) == 0 {
+		return d.validateAndApply(ctx, changes)
+	}
+
+	var results []record.Result
+	var err error
+	if allowed := refused.remove(changes); len(allowed) > 0 {
+		results, err = d.validateAndApply(ctx, allowed)
+	}
+	return refused.merge(results, len(changes)), err
+}
+
+// refusals are the results of the changes that this node refuses itself, by the index of the change.
+type refusals map[int]record.Result
+
+// refusalsOf refuses the changes for which check returns an error.
+func refusalsOf(check func(*record.Change) error, changes []record.Change) refusals {
+	refused := refusals{}
 	for i := range changes {
 		if err := check(&changes[i]); err != nil {
 			refused[i] = record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()}
 		}
 	}
-	if len(refused) == 0 {
-		return propose(changes)
-	}
-	rest := make([]record.Change, 0, len(changes))
+	return refused
+}
+
+// remove returns a copy of changes without the refused ones.
+func (r refusals) remove(changes []record.Change) []record.Change {
+	allowed := make([]record.Change, 0, len(changes))
 	for i := range changes {
-		if _, bad := refused[i]; !bad {
-			rest = append(rest, changes[i])
+		if _, isRefused := r[i]; !isRefused {
+			allowed = append(allowed, changes[i])
 		}
 	}
-	var results []record.Result
-	var err error
-	if len(rest) > 0 {
-		results, err = propose(rest)
-	}
-	out := make([]record.Result, 0, len(changes))
-	for i := range changes {
-		if r, bad := refused[i]; bad {
-			out = append(out, r)
-		} else if len(results) > 0 {
-			out = append(out, results[0])
-			results = results[1:]
-		} else {
-			break // the remaining changes have no result
+	return allowed
+}
+
+// merge inserts the refusals between the results of the other changes. total is the number of all
+// changes. The returned results end before the first change that has none.
+func (r refusals) merge(results []record.Result, total int) []record.Result {
+	merged := make([]record.Result, 0, total)
+	for i := range total {
+		if refusal, isRefused := r[i]; isRefused {
+			merged = append(merged, refusal)
+			continue
 		}
+		if len(results) == 0 {
+			break
+		}
+
+		merged = append(merged, results[0])
+		results = results[1:]
 	}
-	return out, err
+	return merged
 }
 
 // notifyNewSecondaries notifies the secondaries of zones whose notify setting has changed: new
