@@ -32,7 +32,8 @@ func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op,
 
 // missingZone returns the zone that auto_zone creates for an op, if any.
 func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool) {
-	if (op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset) || len(op.Data) == 0 || view == nil {
+	addsRecords := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
+	if !addsRecords || view == nil {
 		return "", false
 	}
 	if _, ok := view.ZoneOf(op.Owner); ok {

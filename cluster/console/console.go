@@ -23,6 +23,17 @@ import (
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
+// A line passes through these steps:
+//
+//  1. Serve reads a batch: all lines that have already arrived.
+//  2. Each line is parsed into a command, and gets a reply. The reply to a line that changes data
+//     is only a reference to a pendingChange, since its result is not known yet.
+//  3. The pending changes are proposed together (propose_lines.go), which sets their responses.
+//  4. The replies are written in the order of the lines.
+//
+// For example, the batch "ADD: ...", "FOO", "REMOVE: ..." takes one proposal with two changes. The
+// error about the second line is known at once, but is written after the response to the first.
+
 const (
 	// maxBatch is the maximum number of lines that are read ahead and proposed together. This many
 	// changes of one record fill a log entry (record.MaxEntry).
@@ -87,14 +98,18 @@ func readBatch(in *bufio.Reader) ([]Line, error) {
 	var batch []Line
 	for {
 		line, err := ReadLine(in)
-		if err == nil || (errors.Is(err, io.EOF) && (line.TooLong || line.Text != "")) {
+		isEmpty := !line.TooLong && line.Text == ""
+		isLastWithoutEnd := errors.Is(err, io.EOF) && !isEmpty
+		if err == nil || isLastWithoutEnd {
 			batch = append(batch, line)
 		}
 		if err != nil {
 			return batch, err
 		}
+
 		buffered, _ := in.Peek(in.Buffered())
-		if len(batch) == maxBatch || bytes.IndexByte(buffered, '\n') < 0 {
+		hasAnotherLine := bytes.IndexByte(buffered, '\n') >= 0
+		if len(batch) == maxBatch || !hasAnotherLine {
 			return batch, nil
 		}
 	}
@@ -126,17 +141,17 @@ type lineSession struct {
 	line      int              // current line number, from 1
 	tx        *transaction     // open transaction, or nil
 	pending   []*pendingChange // changes to propose, in order
-	ttlRRsets map[string]bool  // RRsets of pending TTL lines
+	ttlRRsets map[string]bool  // the rrsetKey of each pending TTL line
 }
 
-// reply is the response to a line: text, the response of change, or the result of lateText, which
-// is called after the preceding changes.
+// reply is the response to a line, which may not be known yet. One of text, change and lateText is set.
 type reply struct {
-	line        int
-	text        string
-	lineNumbers string // line numbers of an error, if not line
-	change      *pendingChange
-	lateText    func() string
+	text     string
+	change   *pendingChange // has the response once it was proposed
+	lateText func() string  // is called after the changes of the batch, so that STATUS includes them
+
+	line        int    // number of the input line
+	lineNumbers string // replaces line in an error that concerns other lines
 }
 
 // String returns the response line without its end. Errors include the line number, since input and
@@ -163,38 +178,14 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 	if len(batch) == 0 {
 		return false
 	}
+
 	view := s.console.Reader()
-	replies := make([]reply, 0, len(batch))
-	for _, line := range batch {
-		s.line++
-		cmd := command{}
-		err := error(nil)
-		switch {
-		case line.TooLong:
-			err = fmt.Errorf("the line is longer than %d bytes; nothing of it was done", MaxLine)
-		case s.isTyped:
-			cmd, err = parseTyped(line.Text)
-		default:
-			cmd, err = parseLine(line.Text)
-		}
-		if err == nil && cmd.verb == verbNone {
-			continue
-		}
-		reply := s.handle(cmd, err, view)
-		reply.line = s.line
-		if reply.change != nil {
-			s.propose(ctx, reply.change)
-		}
-		replies = append(replies, reply)
-		quit = cmd.verb == verbQuit && err == nil
-		if quit {
-			break
-		}
-	}
+	replies, quit := s.handleLines(ctx, batch, view)
 	if view != nil {
 		view.Close()
 	}
 	s.flush(ctx)
+
 	for _, reply := range replies {
 		if _, err := io.WriteString(out, reply.String()+"\n"); err != nil {
 			return quit // Flush returns the error to Serve
@@ -203,16 +194,53 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 	return quit
 }
 
-// propose adds a change to the pending ones. It first flushes these if the change depends on their
-// results.
-func (s *lineSession) propose(ctx context.Context, change *pendingChange) {
-	separate := change.setsTTL && len(change.ops) > 1
-	if len(s.pending) > 0 && (separate || change.setsTTL != s.pending[0].setsTTL || change.setsTTL && s.ttlRRsets[change.rrsetKey()]) {
+// handleLines returns the replies to the lines up to the first QUIT. Their changes may still be pending.
+func (s *lineSession) handleLines(ctx context.Context, batch []Line, view operator.Reader) (replies []reply, quit bool) {
+	replies = make([]reply, 0, len(batch))
+	for _, line := range batch {
+		s.line++
+		cmd, err := s.parse(line)
+		if err == nil && cmd.verb == verbNone {
+			continue
+		}
+
+		reply := s.handle(cmd, err, view)
+		reply.line = s.line
+		if reply.change != nil {
+			s.enqueue(ctx, reply.change)
+		}
+		replies = append(replies, reply)
+
+		if err == nil && cmd.verb == verbQuit {
+			return replies, true
+		}
+	}
+	return replies, false
+}
+
+func (s *lineSession) parse(line Line) (command, error) {
+	switch {
+	case line.TooLong:
+		return command{}, fmt.Errorf("the line is longer than %d bytes; nothing of it was done", MaxLine)
+	case s.isTyped:
+		return parseTyped(line.Text)
+	}
+	return parseLine(line.Text)
+}
+
+// enqueue adds a change to the pending ones.
+//
+// A change of a TTL is built from the stored records (set_ttl.go), so earlier changes to these must
+// have been applied. Only single TTL lines for different RRsets are therefore pending together.
+func (s *lineSession) enqueue(ctx context.Context, change *pendingChange) {
+	isTTLTransaction := change.setsTTL && len(change.ops) > 1
+	if len(s.pending) > 0 && (isTTLTransaction || !s.canJoinPending(change)) {
 		s.flush(ctx)
 	}
+
 	s.pending = append(s.pending, change)
 	switch {
-	case separate:
+	case isTTLTransaction:
 		s.flush(ctx)
 	case change.setsTTL:
 		if s.ttlRRsets == nil {
@@ -222,53 +250,33 @@ func (s *lineSession) propose(ctx context.Context, change *pendingChange) {
 	}
 }
 
+// canJoinPending reports whether a change can be proposed with the pending ones, which must exist.
+func (s *lineSession) canJoinPending(change *pendingChange) bool {
+	if change.setsTTL != s.pending[0].setsTTL {
+		return false
+	}
+	return !change.setsTTL || !s.ttlRRsets[change.rrsetKey()]
+}
+
+// flush proposes the pending changes, and returns when each has its response.
 func (s *lineSession) flush(ctx context.Context) {
 	s.console.proposePending(ctx, s.pending)
 	s.pending = nil
 	s.ttlRRsets = nil
 }
 
-// handle executes a command. It returns the response or the change to propose.
-func (s *lineSession) handle(cmd command, err error, view operator.Reader) reply {
-	if err != nil {
-		return s.reject(cmd.verb, err)
+// handle executes a command, or rejects it with parseErr. It returns the response or the change to
+// propose. view may be nil.
+func (s *lineSession) handle(cmd command, parseErr error, view operator.Reader) reply {
+	if parseErr != nil {
+		return s.reject(cmd.verb, parseErr)
 	}
+
 	switch cmd.verb {
 	case verbAdd, verbRemove, verbSet, verbTTL:
-		if s.tx != nil && s.tx.invalidBegin {
-			return reply{
-				text: fmt.Sprintf("ERROR: not done, since the preceding BEGIN%s is invalid; end its block with COMMIT or ABORT",
-					lineSuffix(s.tx.badLines[0])),
-			}
-		}
-		if s.tx != nil {
-			note, err := setTargetZone(&cmd.op, s.tx.options.Zone, view)
-			if err != nil {
-				return s.reject(cmd.verb, err)
-			}
-			if note != "" {
-				cmd.notes = append(cmd.notes, note)
-			}
-		}
-		ops, err := s.console.withAutoZone(cmd.op, view)
-		if err != nil {
-			return s.reject(cmd.verb, err)
-		}
-		notes := append(cmd.notes, diagnose.RecordWarnings(&cmd.op, view)...)
-		if s.tx != nil {
-			if len(s.tx.badLines) == 0 { // otherwise nothing is proposed, and the lines are not limited
-				s.tx.notes = append(s.tx.notes, notes...)
-			}
-			return reply{text: s.tx.add(ops, s.line) + formatNotes(notes)}
-		}
-		return reply{change: newPendingChange(s.author, ops, notes)}
+		return s.handleRecordLine(cmd, view)
 	case verbBegin:
-		if s.tx != nil && !s.tx.invalidBegin {
-			s.tx.addBadLine(s.line)
-			return reply{text: "ERROR: a transaction is already open; use COMMIT or ABORT first"}
-		}
-		s.tx = &transaction{options: cmd.options}
-		return reply{text: "OK begun"}
+		return s.beginTransaction(cmd.options)
 	case verbCommit, verbAbort:
 		return s.endTransaction(cmd.verb == verbCommit)
 	case verbStatus:
@@ -279,10 +287,48 @@ func (s *lineSession) handle(cmd command, err error, view operator.Reader) reply
 		}
 		return reply{text: "OK bye"}
 	}
+
+	// Only HELP is left.
 	if s.isTyped {
 		return reply{text: TerminalHelp + nodeHelp}
 	}
 	return reply{text: helpText}
+}
+
+// handleRecordLine turns ADD, REMOVE, SET or TTL into a change, or adds it to the open transaction.
+func (s *lineSession) handleRecordLine(cmd command, view operator.Reader) reply {
+	if s.tx != nil && s.tx.invalidBegin {
+		return reply{
+			text: fmt.Sprintf("ERROR: not done, since the preceding BEGIN%s is invalid; end its block with COMMIT or ABORT",
+				lineSuffix(s.tx.badLines[0])),
+		}
+	}
+
+	if s.tx != nil {
+		note, err := setTargetZone(&cmd.op, s.tx.options.Zone, view)
+		if err != nil {
+			return s.reject(cmd.verb, err)
+		}
+		if note != "" {
+			cmd.notes = append(cmd.notes, note)
+		}
+	}
+
+	ops, err := s.console.withAutoZone(cmd.op, view)
+	if err != nil {
+		return s.reject(cmd.verb, err)
+	}
+
+	notes := append(cmd.notes, diagnose.RecordWarnings(&cmd.op, view)...)
+	if s.tx == nil {
+		return reply{change: newPendingChange(s.author, ops, notes)}
+	}
+
+	// A transaction with an invalid line is never proposed, and its notes could grow without limit.
+	if len(s.tx.badLines) == 0 {
+		s.tx.notes = append(s.tx.notes, notes...)
+	}
+	return reply{text: s.tx.add(ops, s.line) + formatNotes(notes)}
 }
 
 // reject responds to an invalid line. The line makes an open transaction fail. After an invalid

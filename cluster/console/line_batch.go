@@ -32,10 +32,10 @@ const (
 // lineBatcher groups lines that can share a change.
 type lineBatcher struct {
 	view     operator.Reader
-	key      []byte
-	kinds    map[uint32]zoneKind // by zone ID
-	lastZone uint32              // zone of the previous line
-	lastKind zoneKind
+	key      []byte              // reusable buffer for the store key of a name
+	kinds    map[uint32]zoneKind // cache of zoneKindOf, by zone ID
+	lastZone uint32              // ID of the zone of the previous line, which the next one usually shares
+	lastKind zoneKind            // kind of lastZone
 }
 
 // newLineBatcher returns nil if the feature level does not support batches.
@@ -47,11 +47,12 @@ func newLineBatcher(view operator.Reader) *lineBatcher {
 }
 
 // nextBatch returns the number of changes at the beginning of list that can be combined, at least
-// 1, and whether their zones are signed by the cluster.
+// 1, and whether their zones are signed by the cluster. A nil batcher combines nothing.
 func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 	if b == nil || len(list) < minBatchedLines {
 		return 1, false
 	}
+
 	size := 0
 	zones := make(map[uint32]bool)
 	for _, change := range list {
@@ -59,13 +60,16 @@ func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 		if n == 0 {
 			signed = kind == signedZone
 		}
-		if kind == unbatchedZone || signed != (kind == signedZone) || (signed && n == maxSignedLines) || n == record.MaxEach {
+
+		// Lines for signed and for unsigned zones are not mixed, since their limits differ.
+		if kind == unbatchedZone || signed != (kind == signedZone) {
 			break
 		}
-		size += 16 + len(change.ops[0].Owner)
-		for _, d := range change.ops[0].Data {
-			size += 2 + len(d)
+		if n == record.MaxEach || (signed && n == maxSignedLines) {
+			break
 		}
+
+		size += estimatedSize(&change.ops[0])
 		if id != b.lastZone || n == 0 {
 			zones[id] = true
 		}
@@ -76,19 +80,33 @@ func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 		}
 		n++
 	}
+
 	if n < minBatchedLines {
 		return 1, false
 	}
 	return n, signed
 }
 
+// estimatedSize returns the approximate size of an encoded op in bytes.
+func estimatedSize(op *record.Op) int {
+	const fixedFields, lengthPrefix = 16, 2
+
+	size := fixedFields + len(op.Owner)
+	for _, rdata := range op.Data {
+		size += lengthPrefix + len(rdata)
+	}
+	return size
+}
+
 // classify returns the zone ID of a change and its kind, unbatchedZone if the change cannot be
 // combined with others.
 func (b *lineBatcher) classify(change *pendingChange) (id uint32, kind zoneKind) {
 	op := &change.ops[0]
-	if len(change.ops) != 1 || change.setsTTL || !op.Kind.ChangesRecords() || needsOwnChange(op.Type) {
+	isSingleRecordOp := len(change.ops) == 1 && !change.setsTTL && op.Kind.ChangesRecords()
+	if !isSingleRecordOp || needsOwnChange(op.Type) {
 		return 0, unbatchedZone
 	}
+
 	b.key = op.Owner.AppendKey(b.key[:0])
 	zone, ok := b.view.Zone(b.key)
 	switch {
@@ -110,7 +128,8 @@ func (b *lineBatcher) classify(change *pendingChange) (id uint32, kind zoneKind)
 // needsOwnChange reports whether records of a type need separate changes: they set the serial,
 // control signing or require a feature level.
 func needsOwnChange(t record.Type) bool {
-	return t == record.TypeSOA || t.IsSignerOutput() || t.IsKey() || t.Local()
+	isForSigning := t.IsSignerOutput() || t.IsKey()
+	return t == record.TypeSOA || isForSigning || t.Local()
 }
 
 func zoneKindOf(view operator.Reader, zone record.ZoneRef, apexKey []byte) zoneKind {

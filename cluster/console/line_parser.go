@@ -117,9 +117,7 @@ func parseLine(line string) (_ command, err error) {
 // splitVerb separates the first word from the rest. It may be followed by a colon, white space or
 // both.
 func splitVerb(line string) (word, rest string) {
-	n := strings.IndexFunc(line, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
-	})
+	n := strings.IndexFunc(line, func(r rune) bool { return !isASCIILetter(r) })
 	if n < 0 {
 		return line, ""
 	}
@@ -137,6 +135,12 @@ func splitVerb(line string) (word, rest string) {
 	}
 	word, rest, _ = strings.Cut(line, " ") // not a verb: return the whole word
 	return word, rest
+}
+
+func isASCIILetter(r rune) bool {
+	isLower := 'a' <= r && r <= 'z'
+	isUpper := 'A' <= r && r <= 'Z'
+	return isLower || isUpper
 }
 
 // parseAdd parses the record of an ADD line. Without a TTL, an existing RRset keeps its TTL.
@@ -168,7 +172,9 @@ func parseRemove(s string, note func(string)) (record.Op, error) {
 	op := record.Op{Kind: record.OpRemoveName, Owner: target.Owner}
 	switch {
 	case target.HasData:
-		op.Kind, op.Type, op.Data = record.OpRemove, target.Type, record.StoredForms(target.Owner, target.Type, target.Data)
+		op.Kind = record.OpRemove
+		op.Type = target.Type
+		op.Data = record.StoredForms(target.Owner, target.Type, target.Data)
 	case target.HasType:
 		op.Kind = record.OpRemoveRRset
 		op.Type = target.Type
@@ -179,16 +185,15 @@ func parseRemove(s string, note func(string)) (record.Op, error) {
 // parseTTL parses the owner, type and TTL of a TTL line. Class and TTL may precede the type, as in
 // other lines.
 func parseTTL(s string, note func(string)) (record.Op, error) {
-	if i := strings.IndexAny(s, ";#"); i == 0 || (i > 0 && (s[i-1] == ' ' || s[i-1] == '\t')) {
-		s = s[:i]
-	}
-	words := strings.Fields(s)
-	if i := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "IN") }); i > 0 && len(words) == 4 {
-		words = slices.Delete(words, i, i+1)
+	words := strings.Fields(withoutComment(s))
+	classAt := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "IN") })
+	if classAt > 0 && len(words) == 4 {
+		words = slices.Delete(words, classAt, classAt+1)
 	}
 	if len(words) != 3 {
 		return record.Op{}, errNoTTL
 	}
+
 	t, ok := zonefile.ParseType(words[1])
 	ttl := words[2]
 	if !ok {
@@ -198,17 +203,35 @@ func parseTTL(s string, note func(string)) (record.Op, error) {
 	if !ok {
 		return record.Op{}, fmt.Errorf("unknown type %q; %w", operator.Truncate(words[1]), errNoTTL)
 	}
-	rr, err := zonefile.ParseRR(words[0]+" "+ttl+" TXT x", zonefile.LineOptions{Warn: note}) // validates the owner and TTL
+
+	// With a placeholder for type and data, the parser of records validates the owner and the TTL.
+	rr, err := zonefile.ParseRR(words[0]+" "+ttl+" TXT x", zonefile.LineOptions{Warn: note})
 	if err != nil || !rr.HasTTL {
 		return record.Op{}, cmp.Or(err, fmt.Errorf("invalid TTL %q; %w", operator.Truncate(ttl), errNoTTL))
 	}
+
 	op := record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: t, TTL: rr.TTL}
 	if v, inView := record.SplitInView(rr.Data); inView && rr.Type == record.TypeView { // records of a view contain their own TTL
 		v.Type = t
 		v.RData = nil
-		op.Type, op.Data = record.TypeView, [][]byte{v.RDataOf()}
+		op.Type = record.TypeView
+		op.Data = [][]byte{v.RDataOf()}
 	}
 	return op, nil
+}
+
+// withoutComment cuts s at its first ";" or "#", if that starts a word.
+func withoutComment(s string) string {
+	i := strings.IndexAny(s, ";#")
+	if i < 0 {
+		return s
+	}
+
+	startsWord := i == 0 || s[i-1] == ' ' || s[i-1] == '\t'
+	if !startsWord {
+		return s
+	}
+	return s[:i]
 }
 
 // maxVerbDistance is the maximum edit distance at which a misspelled verb is recognized.
@@ -219,7 +242,7 @@ const maxVerbDistance = 2
 // not at all.
 func suggestVerb(line, word string) (v verb, suggestion string) {
 	letters := strings.ToUpper(strings.Map(func(r rune) rune {
-		if (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') {
+		if isASCIILetter(r) {
 			return r
 		}
 		return -1

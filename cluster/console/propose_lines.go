@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,11 +15,13 @@ import (
 type pendingChange struct {
 	author   string
 	ops      []record.Op
-	notes    []string // notes for the response
+	notes    []string // warnings about the line, which its response will contain
 	setsTTL  bool     // an op changes only a TTL (set_ttl.go)
 	response string   // response line; empty until there is a result
 
-	queuedNotes []string // in the responses to the lines of its transaction
+	// queuedNotes are the warnings that the QUEUED responses of a transaction contained. The response
+	// to COMMIT does not repeat them.
+	queuedNotes []string
 }
 
 func newPendingChange(author string, ops []record.Op, notes []string) *pendingChange {
@@ -94,7 +97,8 @@ func (g changeGroup) change() *record.Change {
 	return c
 }
 
-// proposeGroups returns the error of the groups without a result.
+// proposeGroups proposes groups until each line has a response, or the attempts are used up. It
+// returns the error of the groups without a result.
 func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout())
 	defer cancel()
@@ -114,9 +118,51 @@ func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err 
 // proposeOnce returns the groups that must be proposed again, since the records changed in the
 // meantime or the lines must be separated, and the error of the groups without a result.
 func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry []changeGroup, err error) {
-	changes := make([]record.Change, 0, len(groups))
-	proposed := make([]changeGroup, 0, len(groups))
+	changes, proposed := c.buildChanges(ctx, groups)
+	if len(changes) == 0 {
+		return nil, nil
+	}
+
+	// In a node, the Proposer is the deferredProposer of package cmd/eider/node.
+	results, err := c.Proposer.Propose(diagnose.WithLineNotes(ctx, notesOf(proposed)), changes)
+
+	created := createdZones{console: c}
+	defer created.close()
+	for i, group := range proposed {
+		if i >= len(results) || results[i].Status == 0 {
+			group.respond(formatError(cmp.Or(err, operator.ErrNoResult)))
+			continue
+		}
+
+		result := &results[i]
+		setsTTL := group[0].setsTTL
+		switch {
+		case setsTTL && result.LostRace(record.BasisRecords):
+			retry = append(retry, group)
+		case len(group) > 1 && result.Status == record.Refused: // a single line may have caused it
+			for j := range group {
+				retry = append(retry, group[j:j+1])
+			}
+		default:
+			if setsTTL && result.HasSerialNote() {
+				result.Reason = "" // a new TTL of the SOA record comes without a new serial
+			}
+			c.setResponses(group, result, &created)
+		}
+	}
+	return retry, err
+}
+
+// buildChanges returns the changes to propose; proposed[i] is the group of changes[i]. The groups
+// that cannot be proposed get their response here.
+func (c *Console) buildChanges(ctx context.Context, groups []changeGroup) (changes []record.Change, proposed []changeGroup) {
 	view := c.Reader()
+	if view != nil {
+		defer view.Close()
+	}
+
+	changes = make([]record.Change, 0, len(groups))
+	proposed = make([]changeGroup, 0, len(groups))
 	for _, group := range groups {
 		change := group.change()
 		if group[0].setsTTL {
@@ -125,44 +171,17 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 				continue
 			}
 		}
+
 		change.Reason = operator.CallerOf(ctx).Reason
 		if tooLarge := change.Fits(); tooLarge != nil { // it must not cause the others to fail
 			group.respond(formatError(tooLarge))
 			continue
 		}
+
 		changes = append(changes, *change)
 		proposed = append(proposed, group)
 	}
-	if view != nil {
-		view.Close()
-	}
-	if len(changes) == 0 {
-		return nil, nil
-	}
-	results, err := c.Proposer.Propose(diagnose.WithLineNotes(ctx, notesOf(proposed)), changes)
-	created := createdZones{console: c}
-	defer created.close()
-	for i, group := range proposed {
-		first := group[0]
-		switch {
-		case i < len(results) && first.setsTTL && results[i].LostRace(record.BasisRecords):
-			retry = append(retry, group)
-		case i < len(results) && len(group) > 1 && results[i].Status == record.Refused: // a single line may have caused it
-			for j := range group {
-				retry = append(retry, group[j:j+1])
-			}
-		case i < len(results) && results[i].Status != 0:
-			if first.setsTTL && results[i].HasSerialNote() {
-				results[i].Reason = "" // a new TTL of the SOA record comes without a new serial
-			}
-			c.setResponses(group, &results[i], &created)
-		case err != nil:
-			group.respond(formatError(err))
-		default:
-			group.respond(formatError(operator.ErrNoResult))
-		}
-	}
-	return retry, err
+	return changes, proposed
 }
 
 // notesOf returns the notes that the lines of groups have before they are proposed.
@@ -193,16 +212,21 @@ func (c *Console) setResponses(group changeGroup, res *record.Result, created *c
 		pending.response = formatResult(c.explainNoZone(result, pending.ops), append(pending.notes, created.notes(*res, pending.ops)...)...)
 		return
 	}
-	lastSerial, lastResponse := record.ZoneSerial{}, "" // consecutive lines often have the same response
+
+	// Consecutive lines often have the same response, which is then formatted only once.
+	var lastSerial record.ZoneSerial
+	var lastResponse string
 	for i, pending := range group {
 		result := res.ForOp(i, &pending.ops[0])
-		plain := result.Status == record.OK && result.Reason == "" && len(pending.notes) == 0 && len(result.Zones) == 1
-		if plain && lastResponse != "" && result.Zones[0] == lastSerial {
+		hasNotes := result.Reason != "" || len(pending.notes) > 0
+		isReusable := result.Status == record.OK && !hasNotes && len(result.Zones) == 1
+		if isReusable && lastResponse != "" && result.Zones[0] == lastSerial {
 			pending.response = lastResponse
 			continue
 		}
+
 		pending.response = formatResult(c.explainNoZone(result, pending.ops), pending.notes...)
-		if plain {
+		if isReusable {
 			lastSerial = result.Zones[0]
 			lastResponse = pending.response
 		}
@@ -212,8 +236,8 @@ func (c *Console) setResponses(group changeGroup, res *record.Result, created *c
 // createdZones finds the zones that auto_zone created.
 type createdZones struct {
 	console  *Console
-	view     operator.Reader
-	reported map[record.Name]bool
+	view     operator.Reader      // opened at the first OpZoneEnsure
+	reported map[record.Name]bool // apexes that already have a note
 }
 
 func (c *createdZones) close() {

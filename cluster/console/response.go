@@ -16,8 +16,13 @@ func ResponseLine(res record.Result) string { return formatResult(res) }
 // zone without naming a catalog: scripts expect only their own zones. open may return nil.
 func OmitAutomaticCatalog(res record.Result, ops []record.Op, open func() operator.Reader) record.Result {
 	addsOrRemovesZone := func(op record.Op) bool {
-		mayCreate := op.Kind == record.OpZoneEnsure && len(res.Zones) > 1 // spares most lines a view
-		return mayCreate || op.Kind == record.OpZoneCreate || op.Kind == record.OpZoneDelete || op.Kind == record.OpZoneUndelete
+		switch op.Kind {
+		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete:
+			return true
+		case record.OpZoneEnsure:
+			return len(res.Zones) > 1 // otherwise no catalog was added to the result, which spares most lines a view
+		}
+		return false
 	}
 	if !slices.ContainsFunc(ops, addsOrRemovesZone) {
 		return res

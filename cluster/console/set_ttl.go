@@ -8,60 +8,82 @@ import (
 )
 
 // The state machine has no op that changes only a TTL. Instead, an OpAdd of an existing record sets
-// the TTL of its RRset. The records are read before the change, which requires that they are
-// unchanged. Until then, it is represented by an OpAdd without Data.
+// the TTL of its RRset. The parser does not know the records, so it returns an OpAdd without Data,
+// which setTTL completes just before the change is proposed.
+//
+// For example, "TTL: www.example.com A 60" becomes "add www.example.com 60 A 192.0.2.1", with the
+// precondition that the RRset is still the one that was read. Without it, the change could add a
+// record again that another client has just removed. If it fails, proposeGroups builds a new change.
 
 func isTTLChange(op *record.Op) bool { return op.Kind == record.OpAdd && len(op.Data) == 0 }
 
-// setTTL adds the missing data and preconditions to TTL changes. If that is not possible, it
-// returns the response.
+// setTTL adds the missing data and preconditions to the TTL changes in c. If that is not possible,
+// it returns the response; otherwise an empty string.
 func setTTL(c *record.Change, view operator.Reader) (response string) {
 	if view == nil {
 		return "UNAVAILABLE: not done, may be repeated: the node has no data yet"
 	}
+
+	// The ops are copied, since another attempt must start from the incomplete ones.
 	ops := make([]record.Op, len(c.Ops))
-	previous := make(map[record.Name][]*record.Op) // by owner, in order
+	earlier := make(map[record.Name][]*record.Op) // by name, in order
 	for i := range ops {
 		ops[i] = c.Ops[i]
 		op := &ops[i]
-		owner := op.Owner.Lower()
-		if isTTLChange(op) {
-			set, zone, _ := operator.LookupRRset(view, owner, op.Type)
-			stored := set.Data
-			data := set.Data
-			for _, earlier := range previous[owner] {
-				data = applyToRRset(data, earlier, op.Type, owner.Equal(zone.Apex))
+		name := op.Owner.Lower()
+		if isTTLChange(op) && !completeTTLChange(c, op, earlier[name], view) {
+			if len(ops) == 1 {
+				return fmt.Sprintf("NOT-FOUND index=%d", view.Index())
 			}
-			if len(data) == 0 {
-				if len(ops) == 1 {
-					return fmt.Sprintf("NOT-FOUND index=%d", view.Index())
-				}
-				return "REFUSED: " +
-					operator.Sanitize(fmt.Sprintf("%s %s does not exist, so its TTL cannot be changed; nothing of the transaction was done",
-						op.Owner, op.Type))
-			}
-			pre := record.Precondition{Kind: record.PreRRsetEquals, Owner: owner, Type: op.Type, Data: stored}
-			if len(stored) == 0 {
-				pre.Kind = record.PreRRsetAbsent
-			}
-			c.Pre = append(c.Pre, pre)
-			op.Data = data[:1]
-			if record.Claimable(op.Type, owner.Equal(zone.Apex)) &&
-				(c.Marked(record.OpWriter) || len(operator.ClaimsOf(view, zone.Apex, owner, op.Type)) > 0) {
-				keepAttributes(op, data, view, zone.Apex)
-			}
+			reason := fmt.Sprintf("%s %s does not exist, so its TTL cannot be changed; nothing of the transaction was done",
+				op.Owner, op.Type)
+			return "REFUSED: " + operator.Sanitize(reason)
 		}
-		previous[owner] = append(previous[owner], op)
+		earlier[name] = append(earlier[name], op)
 	}
+
 	c.Ops = ops
 	return ""
+}
+
+// completeTTLChange gives op its data, and adds its precondition to c. earlier are the preceding ops
+// of c for the same name. It returns false if the RRset does not exist after these.
+func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, view operator.Reader) bool {
+	name := op.Owner.Lower()
+	stored, zone, _ := operator.LookupRRset(view, name, op.Type)
+	atApex := name.Equal(zone.Apex)
+
+	data := stored.Data
+	for _, earlierOp := range earlier {
+		data = applyToRRset(data, earlierOp, op.Type, atApex)
+	}
+	if len(data) == 0 {
+		return false
+	}
+
+	pre := record.Precondition{Kind: record.PreRRsetEquals, Owner: name, Type: op.Type, Data: stored.Data}
+	if len(stored.Data) == 0 {
+		pre.Kind = record.PreRRsetAbsent
+	}
+	c.Pre = append(c.Pre, pre)
+	op.Data = data[:1]
+
+	if !record.Claimable(op.Type, atApex) {
+		return true
+	}
+	involvesOwners := c.Marked(record.OpWriter) || len(operator.ClaimsOf(view, zone.Apex, name, op.Type)) > 0
+	if involvesOwners {
+		keepAttributes(op, data, view, zone.Apex)
+	}
+	return true
 }
 
 // keepAttributes makes a TTL change keep the owners and leases of the records of its RRset.
 func keepAttributes(op *record.Op, data [][]byte, view operator.Reader, apex record.Name) {
 	isAutomatic := len(operator.ClaimsOf(view, apex, op.Owner, op.Type).OwnedBy(record.OwnerReverse)) > 0
 	if isAutomatic || operator.FeatureLevel(view) < record.AttributesLevel {
-		op.Kind, op.Data = record.OpReplaceRRset, data // it keeps leases, and makes an automatic record manual
+		op.Kind = record.OpReplaceRRset // it keeps leases, and makes an automatic record manual
+		op.Data = data
 		return
 	}
 	op.Flags |= record.OpIfAbsent
@@ -69,12 +91,14 @@ func keepAttributes(op *record.Op, data [][]byte, view operator.Reader, apex rec
 
 // applyToRRset returns the records of an RRset of type t after an op on the same name.
 func applyToRRset(data [][]byte, op *record.Op, t record.Type, atApex bool) [][]byte {
-	switch {
-	case op.Kind == record.OpRemoveName && (!atApex || (t != record.TypeSOA && t != record.TypeNS)):
+	survivesRemoveName := atApex && (t == record.TypeSOA || t == record.TypeNS)
+	if op.Kind == record.OpRemoveName && !survivesRemoveName {
 		return nil
-	case op.Type != t:
+	}
+	if op.Type != t {
 		return data
 	}
+
 	switch op.Kind {
 	case record.OpAdd:
 		if t == record.TypeSOA {

@@ -21,10 +21,11 @@ type transaction struct {
 	moreBadLines int                    // number of further invalid lines
 	invalidBegin bool                   // the BEGIN line was invalid
 	options      operator.ChangeOptions // options of BEGIN
-	notes        []string               // in the responses to its lines
+	notes        []string               // warnings that the responses to its lines already contained
 
-	ensured    map[record.Name]bool // zones that an op of the transaction creates if necessary
-	skippedOps int                  // number of omitted duplicates of such ops
+	// With auto_zone, each line for a new zone starts with an OpZoneEnsure. Only the first is kept.
+	ensured    map[record.Name]bool // apexes for which ops has an OpZoneEnsure
+	skippedOps int                  // number of omitted ones, which QUEUED still counts
 }
 
 // maxBadLines is the maximum number of lines named by COMMIT.
@@ -51,27 +52,18 @@ func (tx *transaction) badLinesSuffix() string {
 	return text + ")"
 }
 
-// add adds the ops of a line to the transaction.
+// add adds the ops of a line to the transaction, and returns the response to the line.
 func (tx *transaction) add(ops []record.Op, line int) string {
-	if ops[0].Kind == record.OpZoneEnsure {
-		if tx.ensured[ops[0].Zone] {
-			tx.skippedOps++
-			ops = ops[1:]
-		} else {
-			if tx.ensured == nil {
-				tx.ensured = make(map[record.Name]bool)
-			}
-			tx.ensured[ops[0].Zone] = true
-		}
-	}
+	ops = tx.skipRepeatedEnsure(ops)
 	if len(tx.ops)+len(ops) > MaxTransaction {
 		tx.addBadLine(line)
 		return fmt.Sprintf("ERROR: the maximum of %d lines per transaction is exceeded", MaxTransaction)
 	}
+
 	for i := range ops {
 		tx.size += len(ops[i].Owner)
-		for _, d := range ops[i].Data {
-			tx.size += len(d)
+		for _, rdata := range ops[i].Data {
+			tx.size += len(rdata)
 		}
 	}
 	if tx.size > record.MaxChange { // COMMIT would fail, so discard the ops
@@ -79,8 +71,39 @@ func (tx *transaction) add(ops []record.Op, line int) string {
 		tx.ops = nil
 		return fmt.Sprintf("ERROR: the maximum of %d bytes per transaction is exceeded; nothing of it will be done", record.MaxChange)
 	}
+
 	tx.ops = append(tx.ops, ops...)
 	return fmt.Sprintf("QUEUED ops=%d", len(tx.ops)+tx.skippedOps)
+}
+
+// skipRepeatedEnsure returns the ops of a line without an OpZoneEnsure that an earlier line had, too.
+func (tx *transaction) skipRepeatedEnsure(ops []record.Op) []record.Op {
+	if ops[0].Kind != record.OpZoneEnsure {
+		return ops
+	}
+
+	apex := ops[0].Zone
+	if tx.ensured[apex] {
+		tx.skippedOps++
+		return ops[1:]
+	}
+
+	if tx.ensured == nil {
+		tx.ensured = make(map[record.Name]bool)
+	}
+	tx.ensured[apex] = true
+	return ops
+}
+
+// beginTransaction opens a transaction. It replaces one whose BEGIN was invalid, and makes any other fail.
+func (s *lineSession) beginTransaction(options operator.ChangeOptions) reply {
+	if s.tx != nil && !s.tx.invalidBegin {
+		s.tx.addBadLine(s.line)
+		return reply{text: "ERROR: a transaction is already open; use COMMIT or ABORT first"}
+	}
+
+	s.tx = &transaction{options: options}
+	return reply{text: "OK begun"}
 }
 
 // endTransaction closes the transaction. It returns the change to propose, or the reason why there
