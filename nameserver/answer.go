@@ -77,7 +77,7 @@ func (w *scratch) random() uint32 {
 // its w.kind is handled elsewhere (see isSlow). The reply is stored in w. One store snapshot serves
 // the whole query, so no answer mixes two versions of the data. from is the client; checks that
 // need the address are skipped if it is the zero Addr: access, rate limit, cookies.
-func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport) (reply []byte) {
+func (r *responder) answer(w *scratch, packet []byte, from netip.Addr, t Transport) (reply []byte) {
 	w.from = from
 	w.kind = msgNone
 	w.signature = verifiedTSIG{}
@@ -85,24 +85,24 @@ func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport)
 	w.subnet = nil
 	defer func() {
 		if p := recover(); p != nil {
-			reply = s.replyAfterPanic(w, packet, t, p)
-			s.tapQuery(w, packet, reply, t)
+			reply = r.replyAfterPanic(w, packet, t, p)
+			r.tapQuery(w, packet, reply, t)
 		}
 	}()
-	w.kind = s.classify(w, packet, t)
+	w.kind = r.classify(w, packet, t)
 	switch w.kind {
 	case msgNone:
 		if w.drop == dropProxy {
-			s.dropProxyError(w.counts, w.from, unexpectedHeader(w.proxied))
+			r.dropProxyError(w.counts, w.from, unexpectedHeader(w.proxied))
 		} else {
 			w.counts.countDrop(w.drop)
 		}
-		s.countFloodPacket(w)
+		r.countFloodPacket(w)
 		return nil
 	case msgUpdate:
 		return nil
 	}
-	if w.query.Class == message.ClassCH && s.isProbe(w) {
+	if w.query.Class == message.ClassCH && r.isProbe(w) {
 		w.message.Begin(packet, w.query.QuestionSize, message.MaxSize)
 		return w.message.End(&w.query, message.FlagAA, message.NoError)
 	}
@@ -113,22 +113,22 @@ func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport)
 	if w.kind.isSlow() {
 		return nil
 	}
-	s.checkCookie(w)
-	reply = s.respond(w, packet, t)
-	if s.taps.HasSubscribers() {
-		s.tapQuery(w, packet, reply, t)
+	r.checkCookie(w)
+	reply = r.respond(w, packet, t)
+	if r.taps.HasSubscribers() {
+		r.tapQuery(w, packet, reply, t)
 	}
 	return reply
 }
 
 // respond answers a message that classify has parsed.
-func (s *Server) respond(w *scratch, packet []byte, t Transport) []byte {
+func (r *responder) respond(w *scratch, packet []byte, t Transport) []byte {
 	code := w.code
 	switch {
 	case code != message.NoError:
-		return s.emptyReply(w, packet, t, code, edeNone)
+		return r.emptyReply(w, packet, t, code, edeNone)
 	case !w.admitted():
-		return s.emptyReply(w, packet, t, message.Refused, edeProhibited)
+		return r.emptyReply(w, packet, t, message.Refused, edeProhibited)
 	case w.query.CookieOnly: // RFC 7873 section 5.4
 		switch {
 		case w.cookieState == cookieNone:
@@ -136,9 +136,9 @@ func (s *Server) respond(w *scratch, packet []byte, t Transport) []byte {
 		case w.cookieState == cookieClient && len(w.query.Cookie) > clientCookieSize:
 			code = message.BadCookie
 		}
-		return s.emptyReply(w, packet, t, code, edeNone)
+		return r.emptyReply(w, packet, t, code, edeNone)
 	}
-	return s.answerQuery(w, packet, t)
+	return r.answerQuery(w, packet, t)
 }
 
 // admitted reports whether the client may query this server, on any transport.
@@ -148,45 +148,45 @@ func (w *scratch) admitted() bool {
 
 // replyAfterPanic answers SERVFAIL after a panic, so that a bug affects only the query that
 // triggered it.
-func (s *Server) replyAfterPanic(w *scratch, packet []byte, t Transport, p any) []byte {
+func (r *responder) replyAfterPanic(w *scratch, packet []byte, t Transport, p any) []byte {
 	w.counts.panics.Add(1)
-	s.log.LogAttrs(context.Background(), slog.LevelError, "query handler panicked", slog.Any("err", p))
+	r.log.LogAttrs(context.Background(), slog.LevelError, "query handler panicked", slog.Any("err", p))
 	w.query.QuestionSize = 0
 	w.query.NSID = false
 	w.query.Keepalive = false
 	w.cookieState = cookieNone
-	return s.emptyReply(w, packet, t, message.ServFail, 0)
+	return r.emptyReply(w, packet, t, message.ServFail, 0)
 }
 
 // answerQuery answers a well-formed message of opcode QUERY.
-func (s *Server) answerQuery(w *scratch, packet []byte, t Transport) []byte {
+func (r *responder) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 	m := &w.query
 	switch m.Class {
 	case message.ClassIN, message.ClassANY:
 	case message.ClassCH:
-		return s.answerChaos(w, packet, t)
+		return r.answerChaos(w, packet, t)
 	default:
-		return s.emptyReply(w, packet, t, message.Refused, 0)
+		return r.emptyReply(w, packet, t, message.Refused, 0)
 	}
 	if m.Question.Type == record.TypeNXNAME {
-		return s.emptyReply(w, packet, t, message.FormErr, edeInvalidType) // RFC 9824 section 3.5
+		return r.emptyReply(w, packet, t, message.FormErr, edeInvalidType) // RFC 9824 section 3.5
 	}
 	if m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR {
-		return s.refuseTransfer(w, packet, t) // no name owns records of the other meta-types
+		return r.refuseTransfer(w, packet, t) // no name owns records of the other meta-types
 	}
 	m.Question.All = t != UDP
 	m.Question.Key = w.key
-	view := s.options.View()
+	view := r.options.View()
 	if view == nil {
-		return s.emptyReply(w, packet, t, message.ServFail, edeNotReady)
+		return r.emptyReply(w, packet, t, message.ServFail, edeNotReady)
 	}
 	defer view.Close()
-	stale := s.isStale(w, view)
+	stale := r.isStale(w, view)
 	if stale && w.policy.stale.Refuse {
-		return s.emptyReply(w, packet, t, message.ServFail, edeInvalidData)
+		return r.emptyReply(w, packet, t, message.ServFail, edeInvalidData)
 	}
-	if !s.resolve(w, view, t) {
-		return s.emptyReply(w, packet, t, message.FormErr, edeNone)
+	if !r.resolve(w, view, t) {
+		return r.emptyReply(w, packet, t, message.FormErr, edeNone)
 	}
 	code, ede := outcomeRcode(w.answer.Outcome)
 	if v, ok := view.(damageable); ok && v.Damaged() {
@@ -196,18 +196,18 @@ func (s *Server) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 		if code == message.Refused && w.clientView.hidden {
 			ede = edeProhibited
 		}
-		return s.emptyReply(w, packet, t, code, ede)
+		return r.emptyReply(w, packet, t, code, ede)
 	}
 	if stale && ede == edeNone {
 		ede = edeStale
 	}
-	if v := s.limitAnswer(w, t); v != actionSend {
-		return s.limitedReply(w, packet, t, v)
+	if v := r.limitAnswer(w, t); v != actionSend {
+		return r.limitedReply(w, packet, t, v)
 	}
 	if m.ZoneVersion {
 		m.ZoneVersion = m.Class == message.ClassIN && w.version.find(view, &w.answer, m.Question.Name)
 	}
-	s.beginReply(w, packet, t, ede)
+	r.beginReply(w, packet, t, ede)
 	var flags uint16
 	if w.answer.Authoritative && m.Class == message.ClassIN { // other classes may exist (RFC 1035 section 6.2)
 		flags = message.FlagAA
@@ -215,7 +215,7 @@ func (s *Server) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 	if !w.message.WriteSections(&w.answer) {
 		flags |= message.FlagTC
 	}
-	return s.finishReply(w, t, flags, code)
+	return r.finishReply(w, t, flags, code)
 }
 
 // damageable is implemented by views that can detect corrupt data while they are read.

@@ -46,9 +46,9 @@ func TestAnswersDoNotAllocate(t *testing.T) {
 		_, questions := goldenZones(t, file)
 		memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", file+".txtar")))
 		s := testServer(t, memory)
-		s.updatePolicy(func(p *policy) { p.stale.Expire = true }) // so that the SOA is read
+		s.responder.updatePolicy(func(p *policy) { p.stale.Expire = true }) // so that the SOA is read
 		s.SetStale(time.Hour)
-		w := newScratch(s.stats.addWorker(), s.policy.Load())
+		w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 		var packets [][]byte
 		var by []Transport
 		for _, q := range questions {
@@ -70,7 +70,7 @@ func TestAnswersDoNotAllocate(t *testing.T) {
 				defer s.Tap(tap.Options{}).Close()
 			}
 			for i, p := range packets {
-				if n := testing.AllocsPerRun(20, func() { s.answer(w, p, from, by[i]) }); n != 0 {
+				if n := testing.AllocsPerRun(20, func() { s.responder.answer(w, p, from, by[i]) }); n != 0 {
 					t.Errorf("%s: %s: %v allocations, want none; subscriber: %v", file, questions[i], n, listened)
 				}
 			}
@@ -82,9 +82,9 @@ func TestAnswersDoNotAllocate(t *testing.T) {
 // limit, from addresses of both families.
 func TestCookiesAndRateLimitDoNotAllocate(t *testing.T) {
 	s := rateServer(t, RateLimit{Rate: 30, Slip: 2, Exempt: cidrs("127.0.0.0/8")})
-	s.updatePolicy(func(p *policy) { p.access = prefixes.FromLists(nil, cidrs("203.0.113.0/24"), true) })
+	s.responder.updatePolicy(func(p *policy) { p.access = prefixes.FromLists(nil, cidrs("203.0.113.0/24"), true) })
 	s.SetCookieSecrets(CookieSecrets{Previous: secret(t, secretOld), Current: secret(t, secretA), Next: secret(t, secretNew)})
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	for _, from := range []string{"192.0.2.1", "2001:db8::1", "127.0.0.1", "203.0.113.1"} {
 		good := cookieOf(askFrom(t, s, cookieQuery("0102030405060708"), from, UDP))
 		for _, name := range []string{
@@ -100,7 +100,7 @@ func TestCookiesAndRateLimitDoNotAllocate(t *testing.T) {
 				}
 				for _, transport := range []Transport{UDP, TCP} {
 					addr := netip.MustParseAddr(from)
-					if n := testing.AllocsPerRun(20, func() { s.answer(w, p, addr, transport) }); n != 0 {
+					if n := testing.AllocsPerRun(20, func() { s.responder.answer(w, p, addr, transport) }); n != 0 {
 						t.Errorf("%s from %s: %v allocations, want none", name, from, n)
 					}
 				}
@@ -123,7 +123,7 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 	guards := rules().Guards(nil)
 	s.options.Guards = func(View) *access.Guards { return guards }
 	s.SetExpiredZones(map[uint32]struct{}{1 << 20: {}})
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	hid := 0
 	for _, q := range questions {
 		m, transport := parseQuestion(t, q)
@@ -133,7 +133,7 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 		}
 		for _, from := range []string{"192.0.2.1", "198.51.100.1", "2001:db8::1"} {
 			addr := netip.MustParseAddr(from)
-			if n := testing.AllocsPerRun(20, func() { s.answer(w, p, addr, transport) }); n != 0 {
+			if n := testing.AllocsPerRun(20, func() { s.responder.answer(w, p, addr, transport) }); n != 0 {
 				t.Errorf("%s from %s: %v allocations, want none", q, from, n)
 			}
 			if w.clientView.hidden {
@@ -169,9 +169,9 @@ func FuzzHandle(f *testing.F) {
 	}
 	s := testServer(f, fixed(zones))
 	s.SetCookieSecrets(CookieSecrets{Current: secret(f, secretA)})
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	f.Fuzz(func(t *testing.T, p []byte) {
-		if r := s.answer(w, p, netip.AddrFrom4([4]byte{192, 0, 2, 1}), TCP); r != nil {
+		if r := s.responder.answer(w, p, netip.AddrFrom4([4]byte{192, 0, 2, 1}), TCP); r != nil {
 			if err := new(dns.Msg).Unpack(r); err != nil {
 				t.Fatalf("% x: %v", r, err)
 			}
@@ -222,7 +222,7 @@ var benchmarkKinds = []struct{ kind, question string }{
 func BenchmarkAnswer(b *testing.B) {
 	zones, _ := goldenZones(b, "basic", "nsec", "dname")
 	s := testServer(b, fixed(zones))
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	for _, bm := range benchmarkKinds {
 		b.Run("kind="+bm.kind, func(b *testing.B) {
 			m, transport := parseQuestion(b, bm.question)
@@ -232,7 +232,7 @@ func BenchmarkAnswer(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for b.Loop() {
-				s.answer(w, p, netip.Addr{}, transport)
+				s.responder.answer(w, p, netip.Addr{}, transport)
 			}
 		})
 	}
@@ -251,7 +251,7 @@ func BenchmarkAnswerDefended(b *testing.B) {
 		b.Fatal(err)
 	}
 	s.SetCookieSecrets(CookieSecrets{Previous: secret(b, secretOld), Current: secret(b, secretA), Next: secret(b, secretNew)})
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	good := cookieOf(askFrom(b, s, cookieQuery("0102030405060708"), "10.0.0.1", UDP))
 	for _, bm := range benchmarkKinds {
 		for _, cookie := range []struct{ kind, cookie string }{{"none", ""}, {"first", good[:16]}, {"good", good}} {
@@ -275,10 +275,10 @@ func BenchmarkAnswerDefended(b *testing.B) {
 						i++
 						from = netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 1})
 						if i&0xffff == 0 {
-							s.clock.ticks.Add(second)
+							s.responder.clock.ticks.Add(second)
 						}
 					}
-					s.answer(w, p, from, transport)
+					s.responder.answer(w, p, from, transport)
 				}
 			})
 		}

@@ -40,25 +40,25 @@ func (c *chaos) find(qname []byte) []byte {
 }
 
 // answerChaos answers a query of class CH.
-func (s *Server) answerChaos(w *scratch, packet []byte, t Transport) []byte {
+func (r *responder) answerChaos(w *scratch, packet []byte, t Transport) []byte {
 	m := &w.query
-	rdata := s.chaos.find(m.Question.Name)
+	rdata := r.chaos.find(m.Question.Name)
 	if rdata == nil || (m.Question.Type != record.TypeTXT && m.Question.Type != record.TypeANY) {
-		return s.emptyReply(w, packet, t, message.Refused, edeNone)
+		return r.emptyReply(w, packet, t, message.Refused, edeNone)
 	}
-	if v := s.limitError(w, t); v != actionSend {
-		return s.limitedReply(w, packet, t, v)
+	if v := r.limitError(w, t); v != actionSend {
+		return r.limitedReply(w, packet, t, v)
 	}
 	m.ZoneVersion = false // the answer belongs to no zone
-	s.beginReply(w, packet, t, edeNone)
+	r.beginReply(w, packet, t, edeNone)
 	var flags uint16 = message.FlagAA
 	if !w.message.WriteChaosTXT(rdata) {
 		flags |= message.FlagTC
 	}
-	return s.finishReply(w, t, flags, message.NoError)
+	return r.finishReply(w, t, flags, message.NoError)
 }
 
 // isProbe reports whether a message of class CH is a query for Options.ProbeName.
-func (s *Server) isProbe(w *scratch) bool {
-	return w.kind == msgQuery && w.query.QuestionSize > 0 && string(w.query.Question.Name) == s.options.ProbeName
+func (r *responder) isProbe(w *scratch) bool {
+	return w.kind == msgQuery && w.query.QuestionSize > 0 && string(w.query.Question.Name) == r.options.ProbeName
 }

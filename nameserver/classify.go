@@ -20,13 +20,13 @@ const (
 	msgUpdate                      // Options.Update, together with others of the same connection
 )
 
-// isSlow reports whether Server.answerSlow handles the message.
+// isSlow reports whether slowPath.answer handles the message.
 func (k messageKind) isSlow() bool { return k >= msgSigned && k <= msgTKEY }
 
 // classify parses a message from w.from into w.query and returns its kind. All transports and the
 // slow path rely on this one function. It has no other effects, so it may be called again for the
 // same message.
-func (s *Server) classify(w *scratch, p []byte, t Transport) messageKind {
+func (r *responder) classify(w *scratch, p []byte, t Transport) messageKind {
 	m := &w.query
 	if !m.ParseHeader(p) {
 		w.drop = dropReply
@@ -35,7 +35,7 @@ func (s *Server) classify(w *scratch, p []byte, t Transport) messageKind {
 		}
 		return msgNone
 	}
-	if m.Opcode == message.OpcodeUpdate && s.updates.answer != nil && t != HTTPS {
+	if m.Opcode == message.OpcodeUpdate && r.options.Update != nil && t != HTTPS {
 		return msgUpdate // Options.Update parses it
 	}
 	w.code = m.Parse(p)
@@ -48,20 +48,20 @@ func (s *Server) classify(w *scratch, p []byte, t Transport) messageKind {
 		case hasProxyHeader(p):
 			w.drop = dropProxy
 			return msgNone
-		case m.Opcode == message.OpcodeNotify && s.options.Notify != nil && w.code != message.BadVers:
+		case m.Opcode == message.OpcodeNotify && r.options.Notify != nil && w.code != message.BadVers:
 			return msgNotify // signed or not
 		case m.Signed || tsig.Present(p): // the answer must be signed, whatever else is wrong
 			return msgSigned
-		case m.Opcode == message.OpcodeNotify && s.options.Notify != nil:
+		case m.Opcode == message.OpcodeNotify && r.options.Notify != nil:
 			// Unsupported EDNS version: the slow path parses the whole message, which may be FORMERR.
 			return msgSigned
 		}
 		return msgOther
-	case (m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR) && s.acceptsTransfer(w, t):
+	case (m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR) && r.acceptsTransfer(w, t):
 		return msgTransfer // signed or not
 	case m.Signed:
 		return msgSigned
-	case m.Question.Type == record.TypeTKEY && s.options.Negotiator != nil && t != HTTPS:
+	case m.Question.Type == record.TypeTKEY && r.options.Negotiator != nil && t != HTTPS:
 		return msgTKEY
 	}
 	return msgQuery

@@ -84,7 +84,7 @@ func subnetQuery(tb testing.TB, qname, client string) []byte {
 
 func TestClientSubnet(t *testing.T) {
 	s := geoServer(t)
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	for _, tt := range []struct {
 		rule, from, client, qname, want string
 		scope                           int // -1: no client subnet option in the reply
@@ -111,7 +111,7 @@ func TestClientSubnet(t *testing.T) {
 		{"the option does not leave a view by address", "10.0.0.1", "192.0.2.0/24", "www.example.org.", "10.0.0.1", 0},
 	} {
 		reply := new(dns.Msg)
-		if err := reply.Unpack(s.answer(w, subnetQuery(t, tt.qname, tt.client), netip.MustParseAddr(tt.from), UDP)); err != nil {
+		if err := reply.Unpack(s.responder.answer(w, subnetQuery(t, tt.qname, tt.client), netip.MustParseAddr(tt.from), UDP)); err != nil {
 			t.Fatalf("%s: %v", tt.rule, err)
 		}
 		got := ""
@@ -172,8 +172,8 @@ func TestMalformedClientSubnet(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			w := newScratch(s.stats.addWorker(), s.policy.Load())
-			if err := reply.Unpack(s.answer(w, packet, netip.MustParseAddr("192.0.2.9"), UDP)); err != nil || reply.Rcode != want {
+			w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+			if err := reply.Unpack(s.responder.answer(w, packet, netip.MustParseAddr("192.0.2.9"), UDP)); err != nil || reply.Rcode != want {
 				t.Errorf("%s: rcode %d, want %d (%v)", tt.rule, reply.Rcode, want, err)
 			}
 		}
@@ -182,12 +182,12 @@ func TestMalformedClientSubnet(t *testing.T) {
 
 func TestClientSubnetDoesNotAllocate(t *testing.T) {
 	s := geoServer(t)
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	for _, qname := range []string{"www.example.org.", "plain.example.org.", "nothere.example.org."} {
 		for _, client := range []string{"", "198.51.100.0/24", "2001:db8::/56"} {
 			p := subnetQuery(t, qname, client)
 			from := netip.MustParseAddr("192.0.2.9")
-			if n := testing.AllocsPerRun(50, func() { s.answer(w, p, from, UDP) }); n != 0 {
+			if n := testing.AllocsPerRun(50, func() { s.responder.answer(w, p, from, UDP) }); n != 0 {
 				t.Errorf("%s for %s: %v allocations, want none", qname, strconv.Quote(client), n)
 			}
 		}

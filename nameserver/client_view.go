@@ -41,8 +41,8 @@ func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 
 // resolve looks up the answer to the query in the store snapshot v, as its client sees it. It
 // returns false if the client subnet option is malformed.
-func (s *Server) resolve(w *scratch, v View, t Transport) bool {
-	name, alternatives, ok := s.clientViewName(w, v)
+func (r *responder) resolve(w *scratch, v View, t Transport) bool {
+	name, alternatives, ok := r.clientViewName(w, v)
 	if !ok {
 		return false
 	}
@@ -59,7 +59,7 @@ func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 	if pools, ok := v.(views.PoolSource); ok && pools.HasShares() && c.pools.Reset(reader, pools, name, w.from, w.query.Question.Type) {
 		reader = &c.pools
 	}
-	if rules := s.options.Guards(v); rules != nil || w.policy.expired.Len() > 0 {
+	if rules := r.options.Guards(v); rules != nil || w.policy.expired.Len() > 0 {
 		c.Reader = reader
 		c.rules = rules
 		c.expired = w.policy.expired
@@ -87,13 +87,13 @@ func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 // clientViewName returns the name of the client's DNS view (split horizon), or an empty string. If
 // the client subnet option decided, alternatives are the views that clients in other networks may
 // be in. ok is false if the option is malformed.
-func (s *Server) clientViewName(w *scratch, v View) (name string, alternatives []string, ok bool) {
+func (r *responder) clientViewName(w *scratch, v View) (name string, alternatives []string, ok bool) {
 	option := w.query.Subnet
 	w.scope = 0
-	if s.options.Views == nil {
+	if r.options.Views == nil {
 		return "", nil, true
 	}
-	table := s.options.Views(v)
+	table := r.options.Views(v)
 	if table == nil || !w.from.IsValid() {
 		return "", nil, true
 	}

@@ -67,7 +67,7 @@ func TestViewsDoNotAllocate(t *testing.T) {
 // checkNoAllocations checks queries from clients inside and outside of views.
 func checkNoAllocations(t *testing.T, s *Server, questions []struct{ kind, question string }) {
 	t.Helper()
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	for _, q := range questions {
 		m, _ := parseQuestion(t, q.question)
 		p, err := m.Pack()
@@ -76,7 +76,7 @@ func checkNoAllocations(t *testing.T, s *Server, questions []struct{ kind, quest
 		}
 		for _, from := range []string{"192.0.2.1", "10.0.0.1", "2001:db8:7::1"} {
 			a := netip.MustParseAddr(from)
-			if n := testing.AllocsPerRun(50, func() { s.answer(w, p, a, UDP) }); n != 0 {
+			if n := testing.AllocsPerRun(50, func() { s.responder.answer(w, p, a, UDP) }); n != 0 {
 				t.Errorf("%s from %s: %v allocations, want none", q.kind, from, n)
 			}
 		}
@@ -99,10 +99,10 @@ func BenchmarkAnswerInView(b *testing.B) {
 			s          *Server
 		}{{"none", "10.0.0.1", without}, {"outside", "192.0.2.1", with}, {"inside", "10.0.0.1", with}} {
 			b.Run("kind="+q.kind+"/views="+of.name, func(b *testing.B) {
-				w := newScratch(of.s.stats.addWorker(), of.s.policy.Load())
+				w := newScratch(of.s.responder.stats.addWorker(), of.s.responder.policy.Load())
 				from := netip.MustParseAddr(of.from)
 				for b.Loop() {
-					of.s.answer(w, p, from, UDP)
+					of.s.responder.answer(w, p, from, UDP)
 				}
 			})
 		}

@@ -42,7 +42,7 @@ func (c *clock) set(now time.Time) {
 func (s *Server) runClock() {
 	t := time.NewTimer(clockTick)
 	defer t.Stop()
-	next := s.clock.start.Add(floodInterval)
+	next := s.responder.clock.start.Add(floodInterval)
 	quiet := 0
 	received := uint64(0)
 	for {
@@ -52,13 +52,13 @@ func (s *Server) runClock() {
 			return
 		}
 		now := time.Now() // the time received from the timer may be old
-		s.clock.set(now)
+		s.responder.clock.set(now)
 		if now.After(next) {
-			s.updateFloodFilter()
+			s.floodFilter.update()
 			next = now.Add(floodInterval)
 		}
 		quiet++
-		if n := s.stats.received(); n != received {
+		if n := s.responder.stats.received(); n != received {
 			received = n
 			quiet = 0
 		}

@@ -21,10 +21,10 @@ type CookieSecrets struct{ Previous, Current, Next CookieSecret }
 // are ignored like unknown options.
 func (s *Server) SetCookieSecrets(c CookieSecrets) {
 	if c.Current == (CookieSecret{}) {
-		s.cookieSecrets.Store(nil)
+		s.responder.cookieSecrets.Store(nil)
 		return
 	}
-	s.cookieSecrets.Store(&c)
+	s.responder.cookieSecrets.Store(&c)
 }
 
 const (
@@ -50,17 +50,17 @@ const (
 )
 
 // checkCookie checks the cookie of the query and prepares that of the reply.
-func (s *Server) checkCookie(w *scratch) {
+func (r *responder) checkCookie(w *scratch) {
 	w.cookieState = cookieNone
 	received := w.query.Cookie
 	if received == nil || !w.from.IsValid() {
 		return
 	}
-	secrets := s.cookieSecrets.Load()
+	secrets := r.cookieSecrets.Load()
 	if secrets == nil {
 		return
 	}
-	now := s.clock.unix.Load()
+	now := r.clock.unix.Load()
 	w.cookieState = cookieClient
 	copy(w.cookie[:], received[:clientCookieSize])
 	if len(received) == cookieSize {

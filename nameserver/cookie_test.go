@@ -45,7 +45,7 @@ func cookieServer(t testing.TB, o Options, unix int64, previous, current, next s
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.clock.unix.Store(uint32(unix))
+	s.responder.clock.unix.Store(uint32(unix))
 	var c CookieSecrets
 	for to, text := range map[*CookieSecret]string{&c.Previous: previous, &c.Current: current, &c.Next: next} {
 		if text != "" {
@@ -73,9 +73,9 @@ func askFrom(t testing.TB, s *Server, m *dns.Msg, from string, transport Transpo
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := s.pool.Get().(*scratch)
-	defer s.pool.Put(w)
-	reply := s.answer(w, p, netip.MustParseAddr(from), transport)
+	w := s.responder.pool.Get().(*scratch)
+	defer s.responder.pool.Put(w)
+	reply := s.responder.answer(w, p, netip.MustParseAddr(from), transport)
 	if reply == nil {
 		return nil
 	}
@@ -257,9 +257,9 @@ func TestCookiesAcrossNodes(t *testing.T) {
 
 func TestClock(t *testing.T) {
 	s, _ := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
-	before := s.clock.ticks.Load()
-	waitUntil(t, "the clock advances", func() bool { return s.clock.ticks.Load() != before })
-	if d := time.Now().Unix() - int64(s.clock.unix.Load()); d < 0 || d > 10 {
+	before := s.responder.clock.ticks.Load()
+	waitUntil(t, "the clock advances", func() bool { return s.responder.clock.ticks.Load() != before })
+	if d := time.Now().Unix() - int64(s.responder.clock.unix.Load()); d < 0 || d > 10 {
 		t.Errorf("the clock is %d s off", d)
 	}
 }

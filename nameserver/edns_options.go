@@ -19,7 +19,7 @@ func (w *scratch) appendSubnet(dst []byte) []byte {
 
 // appendExpire adds the EXPIRE option: the value of the SOA, since every node is a primary (RFC
 // 7314 section 3), or the remaining time if this is a secondary zone (section 4).
-func (s *Server) appendExpire(w *scratch) {
+func (r *responder) appendExpire(w *scratch) {
 	if len(w.answer.Answer) == 0 || w.answer.Answer[0].Set == nil || w.answer.Answer[0].Type != record.TypeSOA {
 		return
 	}
@@ -31,8 +31,8 @@ func (s *Server) appendExpire(w *scratch) {
 	if !ok {
 		return
 	}
-	if zone, labels := w.answer.QuestionZone(); labels >= 0 && s.options.Left != nil {
-		if left, secondary := s.options.Left(zone); secondary {
+	if zone, labels := w.answer.QuestionZone(); labels >= 0 && r.options.Left != nil {
+		if left, secondary := r.options.Left(zone); secondary {
 			soa.Expire = left
 		}
 	}

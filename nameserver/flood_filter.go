@@ -17,7 +17,10 @@ import (
 // floodFilter contains the prefixes that the kernel filters. Only the goroutine of runClock
 // accesses the fields, except for active.
 type floodFilter struct {
-	hashFactor uint64       // odd and random, so that clients cannot predict which prefixes share a slot
+	udp       *udpServer
+	responder *responder
+	log       *slog.Logger
+
 	lost       uint64       // total packets lost at the sockets, as of the last update
 	filtered   []uint64     // filtered prefixes in the form of ratelimit.ClientPrefix, sorted
 	incomplete bool         // some sockets or interfaces could not be updated
@@ -26,41 +29,45 @@ type floodFilter struct {
 
 // countFloodPacket counts a useless packet for the flood filter. Packets from a proxy are ignored,
 // since filtering its address would affect all of its clients.
-func (s *Server) countFloodPacket(w *scratch) {
+func (r *responder) countFloodPacket(w *scratch) {
 	if w.policy.rate != nil && w.from.IsValid() && !w.proxied {
-		w.counts.floodSources.Add(ratelimit.ClientPrefix(w.from), s.floodFilter.hashFactor)
+		w.counts.floodSources.Add(ratelimit.ClientPrefix(w.from), r.floodHashFactor)
 	}
 }
 
-// updateFloodFilter evaluates the last interval and updates the filters.
-func (s *Server) updateFloodFilter() {
-	lost, known := s.kernelDrops()
+// update evaluates the last interval and updates the filters of the kernel.
+func (f *floodFilter) update() {
+	lost, known := f.udp.kernelDrops()
 	if !known {
 		return
 	}
-	newlyLost := lost - s.floodFilter.lost
-	s.floodFilter.lost = lost
+	newlyLost := lost - f.lost
+	f.lost = lost
+
 	var filtered []uint64 // stays empty if the rate limit is disabled
-	if s.policy.Load().rate != nil {
-		filtered = ratelimit.NextFiltered(s.floodFilter.filtered, s.stats.takeFloodSources(), newlyLost, s.isUnfilterable)
+	if f.responder.policy.Load().rate != nil {
+		filtered = ratelimit.NextFiltered(f.filtered, f.responder.stats.takeFloodSources(), newlyLost, f.isUnfilterable)
 	}
-	if slices.Equal(filtered, s.floodFilter.filtered) && !s.floodFilter.incomplete {
+	if slices.Equal(filtered, f.filtered) && !f.incomplete {
 		return
 	}
-	err := s.filterSources(filtered)
-	s.floodFilter.filtered, s.floodFilter.incomplete = filtered, err != nil // partially installed filters must be removed, too
-	s.floodFilter.active.Store(int64(len(filtered)))
+
+	// The prefixes are recorded even after an error: partially installed filters must be removed, too.
+	err := f.udp.filterSources(filtered)
+	f.filtered = filtered
+	f.incomplete = err != nil
+	f.active.Store(int64(len(filtered)))
 	if err != nil {
-		s.log.LogAttrs(context.Background(), slog.LevelWarn, "failed to install flood filters", slog.Any("err", err))
+		f.log.LogAttrs(context.Background(), slog.LevelWarn, "failed to install flood filters", slog.Any("err", err))
 		return
 	}
-	s.log.LogAttrs(context.Background(), slog.LevelWarn, "flood filters changed", slog.Any("prefixes", ratelimit.PrefixesOf(filtered)))
+	f.log.LogAttrs(context.Background(), slog.LevelWarn, "flood filters changed", slog.Any("prefixes", ratelimit.PrefixesOf(filtered)))
 }
 
 // isUnfilterable reports whether a prefix contains a client that is exempt from limits, or a proxy,
 // whose clients would all be affected.
-func (s *Server) isUnfilterable(prefix uint64) bool {
-	p := s.policy.Load()
+func (f *floodFilter) isUnfilterable(prefix uint64) bool {
+	p := f.responder.policy.Load()
 	overlaps := ratelimit.PrefixOf(prefix).Overlaps
 	return slices.ContainsFunc(p.limit.Exempt, overlaps) || slices.ContainsFunc(p.proxyFrom, overlaps)
 }

@@ -8,12 +8,12 @@ import (
 )
 
 // filterSources makes the kernel drop most packets from these prefixes at all UDP sockets.
-func (s *Server) filterSources(prefixes []uint64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (s *udpServer) filterSources(prefixes []uint64) error {
+	s.socketsMu.Lock()
+	defer s.socketsMu.Unlock()
 	var errs []error
-	for i := range s.udp {
-		u := &s.udp[i]
+	for i := range s.sockets {
+		u := &s.sockets[i]
 		if err := ratelimit.SetSocketFilter(u.handle, prefixes, u.bound.Addr().Is4()); err != nil {
 			errs = append(errs, fmt.Errorf("set socket filter: %w", err))
 		}

@@ -44,7 +44,7 @@ func TestFloodFilterInKernel(t *testing.T) {
 				ratelimit.ClientPrefix(netip.MustParseAddr("192.0.2.1")),
 				ratelimit.ClientPrefix(netip.MustParseAddr("2001:db8::1")),
 			}
-			if err := s.filterSources(filtered); err != nil {
+			if err := s.udp.filterSources(filtered); err != nil {
 				t.Fatal(err)
 			}
 			send := func(from string) (dropped uint64) {
@@ -54,7 +54,7 @@ func TestFloodFilterInKernel(t *testing.T) {
 				}
 				defer c.Close()
 				total := func() uint64 { st := s.Stats(); return st.Total() }
-				before, _ := s.kernelDrops()
+				before, _ := s.udp.kernelDrops()
 				answered := total()
 				for i := range uint64(tries) {
 					if _, err := c.Write(query); err != nil {
@@ -63,7 +63,7 @@ func TestFloodFilterInKernel(t *testing.T) {
 					// In small groups, since the socket buffer overflows if the server gets no CPU
 					// time.
 					for deadline := time.Now().Add(testTimeout); i%100 == 99; runtime.Gosched() {
-						after, _ := s.kernelDrops()
+						after, _ := s.udp.kernelDrops()
 						dropped = after - before
 						if dropped+total()-answered == i+1 {
 							break
@@ -84,7 +84,7 @@ func TestFloodFilterInKernel(t *testing.T) {
 				}
 			}
 			for _, other := range [][]uint64{filtered[1:], nil} {
-				if err := s.filterSources(other); err != nil {
+				if err := s.udp.filterSources(other); err != nil {
 					t.Fatal(err)
 				}
 				if n := send(tt.from); n != 0 {
@@ -138,12 +138,12 @@ func TestFloodFilterAfterChange(t *testing.T) {
 		s.floodFilter.filtered = []uint64{flood}
 		s.floodFilter.active.Store(1)
 		for range ratelimit.FloodMin {
-			s.sharedCounts.floodSources.Add(flood, s.floodFilter.hashFactor)
+			s.responder.sharedCounts.floodSources.Add(flood, s.responder.floodHashFactor)
 		}
 		if err := s.Reconfigure(tt.next); err != nil {
 			t.Fatal(err)
 		}
-		s.updateFloodFilter()
+		s.floodFilter.update()
 		if up := s.floodFilter.active.Load(); up != tt.held || len(s.floodFilter.filtered) != int(tt.held) {
 			t.Errorf("%s: %d filtered prefixes, want %d", tt.rule, up, tt.held)
 		}
@@ -153,19 +153,19 @@ func TestFloodFilterAfterChange(t *testing.T) {
 // A filter that was installed on some sockets only is removed at the end of the flood.
 func TestPartialFloodFilterIsRemoved(t *testing.T) {
 	s := listeningServer(t, Options{RateLimit: RateLimit{Rate: 1}})
-	good := s.udp
-	s.udp = append(slices.Clone(good), udpSocket{handle: -1, bound: good[0].bound})
+	good := s.udp.sockets
+	s.udp.sockets = append(slices.Clone(good), udpSocket{handle: -1, bound: good[0].bound})
 	flood := ratelimit.ClientPrefix(netip.MustParseAddr("192.0.2.66"))
 	for range ratelimit.FloodMin {
-		s.sharedCounts.floodSources.Add(flood, s.floodFilter.hashFactor)
+		s.responder.sharedCounts.floodSources.Add(flood, s.responder.floodHashFactor)
 	}
 	s.floodFilter.lost -= ratelimit.FloodLost
-	s.updateFloodFilter()
+	s.floodFilter.update()
 	if up := s.floodFilter.active.Load(); up != 1 {
 		t.Errorf("%d filtered prefixes", up)
 	}
-	s.udp = good
-	s.updateFloodFilter()
+	s.udp.sockets = good
+	s.floodFilter.update()
 	for _, u := range good {
 		if err := unix.SetsockoptInt(u.handle, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0); !errors.Is(err, unix.ENOENT) {
 			t.Errorf("%v still has a filter: %v", u.bound, err)

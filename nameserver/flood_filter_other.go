@@ -3,4 +3,4 @@
 package nameserver
 
 // filterSources does nothing: on this system packet loss cannot be measured, so it is never called.
-func (s *Server) filterSources([]uint64) error { return nil }
+func (s *udpServer) filterSources([]uint64) error { return nil }

@@ -41,7 +41,7 @@ const (
 
 // http2Conn is an HTTP/2 connection.
 type http2Conn struct {
-	server       *Server
+	server       *httpsServer
 	conn         *multiplexedConn
 	reader       *bufio.Reader
 	write        func([]byte) error
@@ -76,21 +76,23 @@ type http2Stream struct {
 }
 
 // serveHTTP2 answers the queries of a connection after the TLS handshake.
-func (s *Server) serveHTTP2(c *clientConn) {
+func (s *httpsServer) serveHTTP2(c *clientConn) {
 	conn := c.Conn.(*tlsConn)
-	if !s.awaitQuery(c) {
+	if !s.tcp.awaitQuery(c) {
 		return
 	}
-	s.runHTTP2(&multiplexedConn{conn: c, slots: make(chan struct{}, maxAnswersPerConn)}, conn, func(b []byte) error {
+
+	write := func(b []byte) error {
 		_ = conn.SetWriteDeadline(time.Now().Add(s.options.TCPWrite))
-		_, err := conn.Conn.Write(b)
+		_, err := conn.Conn.Write(b) // tlsConn.Write is only for DNS messages with length prefixes
 		return err
-	})
+	}
+	s.runHTTP2(newMultiplexedConn(s.transportBase, c), conn, write)
 	_ = conn.CloseWrite()
 }
 
 // runHTTP2 answers the requests read from in until the connection ends.
-func (s *Server) runHTTP2(q *multiplexedConn, in io.Reader, write func([]byte) error) {
+func (s *httpsServer) runHTTP2(q *multiplexedConn, in io.Reader, write func([]byte) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &http2Conn{
 		server: s, conn: q, reader: bufio.NewReader(in), write: write, ctx: ctx,
@@ -426,7 +428,7 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 		select {
 		case h.conn.slots <- struct{}{}:
 			st.pending.release()
-			return h.writeAnswer(st, func(send sendFunc) error { return h.server.answerInSlot(h.conn, packet, from, send) })
+			return h.writeAnswer(st, func(send sendFunc) error { return h.conn.answerInSlot(packet, from, send) })
 		default: // all slots are used by answers that may have to wait
 		}
 	}
@@ -435,7 +437,7 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 	h.mu.Unlock()
 	go func() {
 		err := h.writeAnswer(st, func(send sendFunc) error {
-			return h.server.answerQueued(h.ctx, h.conn, packet, &st.pending, from, send)
+			return h.conn.answerQueued(h.ctx, packet, &st.pending, from, send)
 		})
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -449,8 +451,6 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 	}()
 	return nil
 }
-
-type sendFunc = func(w *scratch, m []byte, first bool) error
 
 // writeAnswer writes the response that answer produces.
 func (h *http2Conn) writeAnswer(st *http2Stream, answer func(send sendFunc) error) error {

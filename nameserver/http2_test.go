@@ -62,16 +62,16 @@ func exchangeHTTP2(t *testing.T, s *Server, sent []byte) (frames []string) {
 	pipe, other := net.Pipe()
 	defer other.Close()
 	conn := &clientConn{Conn: pipe, transport: HTTPS, from: netip.MustParseAddrPort("192.0.2.1:1")}
-	if !s.https.admit(conn) {
+	if !s.https.limiter.admit(conn) {
 		t.Fatal("no room")
 	}
 	var out bytes.Buffer
-	s.runHTTP2(&multiplexedConn{conn: conn, slots: make(chan struct{}, maxAnswersPerConn)}, bytes.NewReader(sent),
+	s.https.runHTTP2(newMultiplexedConn(s.transportBase, conn), bytes.NewReader(sent),
 		func(b []byte) error { out.Write(b); return nil })
 	if conn.pending != 0 && !conn.removed {
 		t.Errorf("%d bytes are still reserved for queries", conn.pending)
 	}
-	s.https.close(conn)
+	s.https.limiter.close(conn)
 	r := http2.NewFramer(io.Discard, &out)
 	r.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	for {
@@ -104,7 +104,7 @@ func exchangeHTTP2(t *testing.T, s *Server, sent []byte) (frames []string) {
 func TestHTTP2(t *testing.T) {
 	zones := exampleZones(t)
 	s := testServer(t, fixed(zones))
-	s.https.connLimiter = newConnLimiter(100, 100)
+	s.https.limiter = newConnLimiter(100, 100)
 	good := packed(t, addressQuery("www.example.org."))
 	size := len(s.Handle(good, nil, HTTPS))
 	answered := func(ids ...int) (lines []string) {
@@ -215,7 +215,7 @@ func FuzzHTTP2(f *testing.F) {
 	f.Add(c.sent.Bytes()[len(http2.ClientPreface):])
 	s := testServer(f, fixed(exampleZones(f)))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s.https.connLimiter = newConnLimiter(10, 10)
+		s.https.limiter = newConnLimiter(10, 10)
 		exchangeHTTP2(t, s, append([]byte(http2.ClientPreface), b...))
 	})
 }

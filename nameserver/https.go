@@ -5,15 +5,16 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"mime"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/httppanic"
@@ -31,35 +32,71 @@ const (
 	maxHTTPSStreams = 100
 )
 
-// httpsState is the state of a Server for DNS over HTTPS.
-type httpsState struct {
-	connLimiter
-	config *tls.Config
-	server *http.Server // nil: HTTPS is disabled
-	failed atomic.Uint64
+// httpsServer serves DNS over HTTPS (RFC 8484). It implements HTTP/2 itself (http2.go), and passes
+// HTTP/1.1 connections to package net/http.
+type httpsServer struct {
+	*transportBase
+	tcp        *tcpServer
+	limiter    connLimiter
+	handshaker tlsHandshaker
+	http1      *http.Server // nil: HTTPS is disabled
+}
+
+func newHTTPSServer(base *transportBase, tcp *tcpServer) *httpsServer {
+	s := &httpsServer{
+		transportBase: base,
+		tcp:           tcp,
+		limiter:       newConnLimiter(base.options.MaxTCP, base.options.MaxTCPPerPrefix),
+		handshaker:    tlsHandshaker{transportBase: base, tcp: tcp},
+	}
+	if len(base.options.HTTPSAddrs) > 0 {
+		s.handshaker.config = tlsConfig(base.options, protocolH2, "http/1.1")
+		s.http1 = s.newHTTPServer()
+	}
+	return s
+}
+
+// listen is the openFunc of DNS over HTTPS.
+func (s *httpsServer) listen(ctx context.Context, addr netip.AddrPort) error {
+	l, err := listenTCP(ctx, addr, HTTPS, s)
+	if err != nil {
+		return fmt.Errorf("listen on TCP %v for DNS over HTTPS: %w", addr, withHint(addr, err))
+	}
+
+	s.tcp.listeners = append(s.tcp.listeners, l)
+	s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries over HTTPS", slog.String("addr", l.addr().String()))
+	return nil
+}
+
+// admit implements connHandler.
+func (s *httpsServer) admit(conn net.Conn) (*clientConn, bool) {
+	c := &clientConn{Conn: s.handshaker.newConn(conn), transport: HTTPS}
+	return c, s.limiter.admit(c)
 }
 
 // drain closes connections that have sent no query yet. http.Server shuts down the others.
-func (h *httpsState) drain() {
-	h.connLimiter.drain()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for c := range h.conns {
+func (s *httpsServer) drain() {
+	s.limiter.drain()
+
+	s.limiter.mu.Lock()
+	defer s.limiter.mu.Unlock()
+	for c := range s.limiter.conns {
 		if !c.hasQueried {
 			_ = c.Close()
 		}
 	}
 }
 
+// multiplexedConnKey is the context key under which a request finds its connection.
 type multiplexedConnKey struct{}
 
 // newHTTPServer returns the server for HTTP/1.1 connections, which have completed the TLS
 // handshake. Its timeouts are those of TCP.
-func (s *Server) newHTTPServer() *http.Server {
+func (s *httpsServer) newHTTPServer() *http.Server {
 	http1 := new(http.Protocols)
 	http1.SetHTTP1(true)
 	return &http.Server{
-		Handler:           httppanic.Recover(s.log, s.httpHandler()),
+		Handler:           httppanic.Recover(s.log, http.HandlerFunc(s.answerHTTP1)),
 		ReadHeaderTimeout: s.options.TCPIdle,
 		ReadTimeout:       s.options.TCPIdle,
 		IdleTimeout:       s.options.TCPIdle,
@@ -73,19 +110,24 @@ func (s *Server) newHTTPServer() *http.Server {
 	}
 }
 
-// serveHTTPS performs the TLS handshake and answers the queries of a connection until it ends.
-func (s *Server) serveHTTPS(c *clientConn) {
-	if !s.handshakeTLS(c, &s.https.failed) {
+// serveConn performs the TLS handshake and answers the queries of a connection until it ends.
+func (s *httpsServer) serveConn(c *clientConn) {
+	if !s.handshaker.handshake(c) {
 		return
 	}
-	if c.Conn.(*tlsConn).ConnectionState().NegotiatedProtocol == protocolH2 {
+
+	conn := c.Conn.(*tlsConn)
+	if conn.ConnectionState().NegotiatedProtocol == protocolH2 {
 		s.serveHTTP2(c)
 		return
 	}
-	conn, q := c.Conn.(*tlsConn), &multiplexedConn{conn: c, slots: make(chan struct{}, maxAnswersPerConn)}
+
+	q := newMultiplexedConn(s.transportBase, c)
 	conn.raw.queries = q
 	conn.usedByHTTP.Store(true)
-	_ = s.https.server.Serve(&singleListener{conn: conn}) // returns immediately, since the listener has only one connection
+
+	// Serve starts a goroutine for the only connection of the listener, and returns immediately.
+	_ = s.http1.Serve(&singleListener{conn: conn})
 	<-conn.raw.closed
 	q.close()
 }
@@ -112,36 +154,38 @@ func (h *singleListener) Close() error {
 
 func (h *singleListener) Addr() net.Addr { return nil }
 
-// httpHandler handles HTTP/1.1 requests.
-func (s *Server) httpHandler() http.Handler {
-	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		q := r.Context().Value(multiplexedConnKey{}).(*multiplexedConn)
-		pending := &pendingQuery{conn: q.conn}
-		defer pending.release()
-		packet, status, text := pending.readRequest(rw, r)
-		if status != 0 {
-			if status == http.StatusMethodNotAllowed {
-				rw.Header().Set("Allow", httpsMethods)
-			}
-			http.Error(rw, text, status)
-			return
+// answerHTTP1 handles an HTTP/1.1 request.
+func (s *httpsServer) answerHTTP1(rw http.ResponseWriter, r *http.Request) {
+	q := r.Context().Value(multiplexedConnKey{}).(*multiplexedConn)
+	pending := &pendingQuery{conn: q.conn}
+	defer pending.release()
+
+	packet, status, text := pending.readRequest(rw, r)
+	if status != 0 {
+		if status == http.StatusMethodNotAllowed {
+			rw.Header().Set("Allow", httpsMethods)
 		}
-		if !q.beginAnswer() {
-			return
-		}
-		defer q.endAnswer(s.options.TCPIdle)
-		err := s.answerQueued(r.Context(), q, packet, pending, q.conn.from, func(_ *scratch, m []byte, _ bool) error {
-			defer q.trackWrite(time.Now())()
-			rw.Header().Set("Content-Type", mediaDNS)
-			rw.Header().Set("Content-Length", strconv.Itoa(len(m)))
-			rw.Header().Set("Cache-Control", maxAge(m))
-			_, err := rw.Write(m)
-			return err
-		})
-		if status, text := answerError(err); status != 0 {
-			http.Error(rw, text, status)
-		}
-	})
+		http.Error(rw, text, status)
+		return
+	}
+
+	if !q.beginAnswer() {
+		return
+	}
+	defer q.endAnswer(s.options.TCPIdle)
+
+	send := func(_ *scratch, m []byte, _ bool) error {
+		defer q.trackWrite(time.Now())()
+		rw.Header().Set("Content-Type", mediaDNS)
+		rw.Header().Set("Content-Length", strconv.Itoa(len(m)))
+		rw.Header().Set("Cache-Control", maxAge(m))
+		_, err := rw.Write(m)
+		return err
+	}
+	err := q.answerQueued(r.Context(), packet, pending, q.conn.from, send)
+	if status, text := answerError(err); status != 0 {
+		http.Error(rw, text, status)
+	}
 }
 
 // answerError returns the HTTP status and message for an error of answerQueued; status is 0 if

@@ -15,7 +15,7 @@ func TestHTTPSLogsPanics(t *testing.T) {
 	s.log = slog.New(slog.NewTextHandler(&log, nil))
 	w := httptest.NewRecorder()
 	// Without a connection, which makes the handler panic.
-	s.newHTTPServer().Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/dns-query", nil))
+	s.https.newHTTPServer().Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/dns-query", nil))
 	text := log.String()
 	if w.Code != http.StatusInternalServerError || !strings.Contains(text, `route="GET /dns-query"`) ||
 		!strings.Contains(text, "https_panic_test.go") {

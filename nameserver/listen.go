@@ -26,42 +26,62 @@ func (s *Server) Listen(ctx context.Context) error {
 	return nil
 }
 
+// endpoint is the configured addresses of one transport, with the function that opens one of them.
+type endpoint struct {
+	addresses []string
+	open      openFunc
+}
+
+// openFunc opens the sockets of an address, and appends them to the list of their transport. The
+// caller holds socketsMu.
+type openFunc func(context.Context, netip.AddrPort) error
+
+func (s *Server) endpoints() []endpoint {
+	return []endpoint{
+		{s.options.Addrs, s.listenUDPAndTCP},
+		{s.options.TLSAddrs, s.tls.listen},
+		{s.options.QUICAddrs, s.quic.listen},
+		{s.options.HTTPSAddrs, s.https.listen},
+	}
+}
+
+// openSockets opens all addresses that are not left to Options.BindName, or none.
 func (s *Server) openSockets(ctx context.Context) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.socketsMu.Lock()
+	defer s.socketsMu.Unlock()
 	if s.stopped {
 		return errors.New("nameserver: the server is shut down")
 	}
-	err := eachAddr(ctx, s.withoutNames(s.options.Addrs), s.open)
-	if err == nil {
-		err = eachAddr(ctx, s.withoutNames(s.options.TLSAddrs), s.openTLS)
+
+	for _, e := range s.endpoints() {
+		addresses := slices.DeleteFunc(slices.Clone(e.addresses), s.options.isBoundByName)
+		if err := eachAddr(ctx, addresses, e.open); err != nil {
+			s.closeSockets()
+			return fmt.Errorf("nameserver: %w", err)
+		}
 	}
-	if err == nil {
-		err = eachAddr(ctx, s.withoutNames(s.options.QUICAddrs), s.openQUIC)
-	}
-	if err == nil {
-		err = eachAddr(ctx, s.withoutNames(s.options.HTTPSAddrs), s.openHTTPS)
-	}
-	if err == nil {
-		return nil
-	}
-	for _, u := range s.udp {
+	return nil
+}
+
+// closeSockets closes the sockets that a failed openSockets has opened. The caller holds socketsMu.
+func (s *Server) closeSockets() {
+	for _, u := range s.udp.sockets {
 		u.close()
 	}
-	for _, l := range s.tcpListeners {
+	for _, l := range s.tcp.listeners {
 		l.close()
 	}
 	for _, l := range s.quic.listeners {
 		l.close()
 	}
-	s.udp = nil
-	s.tcpListeners = nil
+
+	s.udp.sockets = nil
+	s.tcp.listeners = nil
 	s.quic.listeners = nil
-	return fmt.Errorf("nameserver: %w", err)
 }
 
 // eachAddr calls open for all addresses until the first error.
-func eachAddr(ctx context.Context, list []string, open func(context.Context, netip.AddrPort) error) error {
+func eachAddr(ctx context.Context, list []string, open openFunc) error {
 	for _, hostport := range list {
 		addrs, err := resolve(ctx, hostport)
 		if err != nil {
@@ -108,18 +128,19 @@ func resolve(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
 	return out, nil
 }
 
-// open listens on UDP and TCP at the same address and port.
-func (s *Server) open(ctx context.Context, addr netip.AddrPort) error {
+// listenUDPAndTCP listens on UDP and TCP at the same address and port. For port 0 the kernel selects a
+// free UDP port, which may be in use for TCP; it then tries another one.
+func (s *Server) listenUDPAndTCP(ctx context.Context, addr netip.AddrPort) error {
 	for try := 1; ; try++ {
 		udp, err := listenUDP(ctx, addr, s.options.UDPWorkers, s.options.MaxUDP)
 		if err != nil {
 			return fmt.Errorf("listen on UDP %v: %w", addr, withHint(addr, err))
 		}
 		bound := netip.AddrPortFrom(addr.Addr(), udp[0].addr().Port())
-		tcp, err := listenTCP(ctx, bound, TCP)
+		tcp, err := listenTCP(ctx, bound, TCP, s.tcp)
 		if err == nil {
-			s.udp = append(s.udp, udp...)
-			s.tcpListeners = append(s.tcpListeners, tcp)
+			s.udp.sockets = append(s.udp.sockets, udp...)
+			s.tcp.listeners = append(s.tcp.listeners, tcp)
 			s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries", slog.String("addr", bound.String()), slog.Int("workers", len(udp)))
 			return nil
 		}
@@ -130,28 +151,6 @@ func (s *Server) open(ctx context.Context, addr netip.AddrPort) error {
 			return fmt.Errorf("listen on TCP %v: %w", bound, withHint(bound, err))
 		}
 	}
-}
-
-// openTLS listens for DNS over TLS.
-func (s *Server) openTLS(ctx context.Context, addr netip.AddrPort) error {
-	l, err := listenTCP(ctx, addr, TLS)
-	if err != nil {
-		return fmt.Errorf("listen on TCP %v for DNS over TLS: %w", addr, withHint(addr, err))
-	}
-	s.tcpListeners = append(s.tcpListeners, l)
-	s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries over TLS", slog.String("addr", l.addr().String()))
-	return nil
-}
-
-// openHTTPS listens for DNS over HTTPS.
-func (s *Server) openHTTPS(ctx context.Context, addr netip.AddrPort) error {
-	l, err := listenTCP(ctx, addr, HTTPS)
-	if err != nil {
-		return fmt.Errorf("listen on TCP %v for DNS over HTTPS: %w", addr, withHint(addr, err))
-	}
-	s.tcpListeners = append(s.tcpListeners, l)
-	s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries over HTTPS", slog.String("addr", l.addr().String()))
-	return nil
 }
 
 // withHint adds the most likely solution to an error: port 53 needs a capability, and is often in
@@ -190,9 +189,9 @@ func (s *Server) TLSAddrs() []netip.AddrPort { return s.addrs(TLS) }
 func (s *Server) HTTPSAddrs() []netip.AddrPort { return s.addrs(HTTPS) }
 
 func (s *Server) addrs(transport Transport) (out []netip.AddrPort) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, l := range s.tcpListeners {
+	s.socketsMu.Lock()
+	defer s.socketsMu.Unlock()
+	for _, l := range s.tcp.listeners {
 		if l.transport == transport {
 			out = append(out, l.addr())
 		}
@@ -203,65 +202,62 @@ func (s *Server) addrs(transport Transport) (out []netip.AddrPort) {
 // Serve answers queries until Shutdown, and returns after the last reply. Listen must be called
 // first.
 func (s *Server) Serve() error {
-	s.mu.Lock()
+	s.socketsMu.Lock()
 	if s.stopped {
-		s.mu.Unlock()
+		s.socketsMu.Unlock()
 		return nil
 	}
-	if len(s.tcpListeners) == 0 && !slices.ContainsFunc(s.options.Addrs, s.isBoundByName) {
-		s.mu.Unlock()
+	if len(s.tcp.listeners) == 0 && !slices.ContainsFunc(s.options.Addrs, s.options.isBoundByName) {
+		s.socketsMu.Unlock()
 		return errors.New("nameserver: no open sockets; call Listen first")
 	}
 	s.serving.Go(s.runClock)
 	s.isServing = true
-	s.serveSockets(0, 0, 0, s.startTCP())
-	s.startXDP() // last, since some network cards take seconds to initialize
-	s.mu.Unlock()
+	hasTCPWorkers := s.tcp.startWorkers()
+	s.serveSockets(socketCounts{}, hasTCPWorkers)
+	s.udp.startXDP() // last, since some network cards take seconds to initialize
+	s.socketsMu.Unlock()
 	s.serving.Wait()
 	return nil
 }
 
-// serveSockets serves the sockets from the given indexes on. The caller holds s.mu.
-func (s *Server) serveSockets(udp, tcp, quic int, hasTCPWorkers bool) {
-	for _, u := range s.udp[udp:] {
-		w := newScratch(s.stats.addWorker(), s.policy.Load())
-		s.serving.Go(func() { s.serveUDP(u, w) })
+// socketCounts are lengths of the lists of sockets and listeners.
+type socketCounts struct{ udp, tcp, quic int }
+
+// serveSockets starts serving the sockets, except for the first ones of each list, which are already
+// served. hasTCPWorkers means that workers accept the connections of plain TCP. The caller holds
+// socketsMu.
+func (s *Server) serveSockets(served socketCounts, hasTCPWorkers bool) {
+	for _, u := range s.udp.sockets[served.udp:] {
+		w := s.responder.newWorkerScratch()
+		s.serving.Go(func() { s.udp.serveUDP(u, w) })
 	}
-	for _, l := range s.tcpListeners[tcp:] {
+	for _, l := range s.tcp.listeners[served.tcp:] {
 		if l.transport != TCP || !hasTCPWorkers {
-			s.serving.Go(func() { s.serveTCP(l) })
+			s.serving.Go(func() { s.tcp.acceptConns(l) })
 		}
 	}
-	for _, l := range s.quic.listeners[quic:] {
-		s.serving.Go(func() { s.acceptQUIC(l) })
+	for _, l := range s.quic.listeners[served.quic:] {
+		s.serving.Go(func() { s.quic.acceptConns(l) })
 	}
 }
 
-// isBoundByName reports whether Options.BindName opens an address.
-func (s *Server) isBoundByName(address string) bool {
+// isBoundByName reports whether an address is left to BindName, since it has a host name.
+func (o *Options) isBoundByName(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	_, err := netip.ParseAddr(host)
-	return s.options.BindName != nil && host != "" && err != nil
-}
-
-// withoutNames returns the addresses that Options.BindName does not open.
-func (s *Server) withoutNames(addresses []string) []string {
-	return slices.DeleteFunc(slices.Clone(addresses), s.isBoundByName)
+	return o.BindName != nil && host != "" && err != nil
 }
 
 // bindNames passes the addresses with host names to Options.BindName.
 func (s *Server) bindNames(ctx context.Context) error {
-	o := &s.options
-	for _, transport := range []struct {
-		addresses []string
-		open      func(context.Context, netip.AddrPort) error
-	}{{o.Addrs, s.open}, {o.TLSAddrs, s.openTLS}, {o.QUICAddrs, s.openQUIC}, {o.HTTPSAddrs, s.openHTTPS}} {
-		open := func(address string) error { return s.addSockets(ctx, address, transport.open) }
-		for _, address := range transport.addresses {
-			if !s.isBoundByName(address) {
+	for _, e := range s.endpoints() {
+		open := func(address string) error { return s.addSockets(ctx, address, e.open) }
+		for _, address := range e.addresses {
+			if !s.options.isBoundByName(address) {
 				continue
 			}
-			if err := o.BindName(address, open); err != nil {
+			if err := s.options.BindName(address, open); err != nil {
 				return fmt.Errorf("nameserver: %w", err)
 			}
 		}
@@ -270,18 +266,17 @@ func (s *Server) bindNames(ctx context.Context) error {
 }
 
 // addSockets opens an address before or during Serve.
-func (s *Server) addSockets(ctx context.Context, address string, open func(context.Context, netip.AddrPort) error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (s *Server) addSockets(ctx context.Context, address string, open openFunc) error {
+	s.socketsMu.Lock()
+	defer s.socketsMu.Unlock()
 	if s.stopped {
 		return net.ErrClosed
 	}
-	udp := len(s.udp)
-	tcp := len(s.tcpListeners)
-	quic := len(s.quic.listeners)
+
+	served := socketCounts{udp: len(s.udp.sockets), tcp: len(s.tcp.listeners), quic: len(s.quic.listeners)}
 	err := eachAddr(ctx, []string{address}, open)
 	if s.isServing {
-		s.serveSockets(udp, tcp, quic, false)
+		s.serveSockets(served, false) // TCP workers only know the listeners that were open when they started
 	}
 	return err
 }

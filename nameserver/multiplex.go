@@ -11,6 +11,16 @@ import (
 	"github.com/eider-dns/eider/nameserver/message"
 )
 
+// QUIC and HTTPS carry concurrent queries on one connection, each on its own stream. This file keeps a
+// client from using much memory that way. A query passes through these states:
+//
+//  1. It is pending while it is read and while it waits. A pendingQuery charges its bytes to the
+//     connLimiter, which closes the connection with the most bytes if the total is too high.
+//  2. Once it is complete, beginAnswer marks the connection as busy.
+//  3. It gets one of the answer slots of the connection, and with that a scratch for its reply. Its
+//     pending bytes are released.
+//  4. After the reply, endAnswer makes the connection idle again if no other query is unanswered.
+
 const (
 	// maxAnswersPerConn is the maximum number of replies that are computed and written concurrently
 	// per connection, except for transfers. Each uses the memory of the longest message until it is
@@ -77,8 +87,9 @@ func (l *connLimiter) release(c *clientConn, bytes int) {
 // multiplexedConn is a QUIC or HTTPS connection, which carries concurrent queries. It is idle while
 // no complete query is unanswered.
 type multiplexedConn struct {
+	base  *transportBase
 	conn  *clientConn
-	slots chan struct{} // slots for replies that are computed and written
+	slots chan struct{} // answer slots, for replies that are computed and written
 
 	mu         sync.Mutex
 	unanswered int
@@ -86,6 +97,10 @@ type multiplexedConn struct {
 	writes     []int64        // start times of the current writes in Unix nanoseconds, oldest first
 	closed     bool           // no more queries are answered
 	inProgress sync.WaitGroup // unanswered queries
+}
+
+func newMultiplexedConn(base *transportBase, c *clientConn) *multiplexedConn {
+	return &multiplexedConn{base: base, conn: c, slots: make(chan struct{}, maxAnswersPerConn)}
 }
 
 // beginAnswer is called for each complete query. It returns false if the connection has ended.
@@ -156,12 +171,14 @@ var (
 	errNoAnswer    = errors.New("the query gets no answer")
 )
 
+// sendFunc writes the message m of a response. first is false for the further messages of a transfer.
+// It may use the outgoing buffer of w.
+type sendFunc = func(w *scratch, m []byte, first bool) error
+
 // answerQueued waits for an answer slot of the connection until ctx is done, releases pending, and
-// answers the packet, which it owns. It calls send for each message of the response; send may use
-// the outgoing buffer of w.
-func (s *Server) answerQueued(
-	ctx context.Context, q *multiplexedConn, packet []byte, pending *pendingQuery, from netip.AddrPort,
-	send func(w *scratch, m []byte, first bool) error,
+// answers the packet, which it owns.
+func (q *multiplexedConn) answerQueued(
+	ctx context.Context, packet []byte, pending *pendingQuery, from netip.AddrPort, send sendFunc,
 ) error {
 	select {
 	case q.slots <- struct{}{}:
@@ -170,50 +187,55 @@ func (s *Server) answerQueued(
 		pending.release()
 		return ctx.Err()
 	}
-	return s.answerInSlot(q, packet, from, send)
+	return q.answerInSlot(packet, from, send)
 }
 
 // answerInSlot answers a packet after the caller has acquired an answer slot, which it releases.
-func (s *Server) answerInSlot(
-	q *multiplexedConn, packet []byte, from netip.AddrPort, send func(w *scratch, m []byte, first bool) error,
-) error {
-	release := sync.OnceFunc(func() { <-q.slots })
-	defer release()
-	w := s.pool.Get().(*scratch)
-	w.policy = s.policy.Load()
+func (q *multiplexedConn) answerInSlot(packet []byte, from netip.AddrPort, send sendFunc) error {
+	releaseSlot := sync.OnceFunc(func() { <-q.slots })
+	defer releaseSlot()
+
+	r := q.base.responder
+	w := r.pool.Get().(*scratch)
+	w.policy = r.policy.Load()
 	w.proxied = q.conn.proxied
 	w.port = from.Port()
 	defer func() {
 		w.port = 0
-		s.pool.Put(w)
+		r.pool.Put(w)
 	}()
-	transport := q.conn.transport
-	first := true
-	out := func(m []byte) error {
-		err := send(w, m, first)
-		first = false
+
+	hasSent := false
+	sendMessage := func(m []byte) error {
+		err := send(w, m, !hasSent)
+		hasSent = true
 		return err
 	}
+
+	transport := q.conn.transport
+	reply := r.answer(w, packet, from.Addr(), transport)
 	var err error
-	switch reply := s.answer(w, packet, from.Addr(), transport); {
+	switch {
 	case w.kind == msgUpdate:
-		release() // updates wait for the cluster, and do not need the memory of a reply
-		if !s.updates.acquire(1) {
+		releaseSlot() // updates wait for the cluster, and do not need the memory of a reply
+		updates := q.base.updates
+		if !updates.acquire(1) {
 			return errManyUpdates
 		}
-		defer s.updates.release()
-		err = sendReply(out, s.updates.answer([][]byte{packet}, from, transport)[0])
+		defer updates.release()
+		err = sendReply(sendMessage, updates.answer([][]byte{packet}, from, transport)[0])
 	case w.kind.isSlow():
 		if w.kind == msgTransfer || w.kind == msgTKEY {
-			release()
+			releaseSlot()
 		}
-		err = s.answerSlow(w, packet, from, transport, out)
+		err = q.base.slowPath.answer(w, packet, from, transport, sendMessage)
 	case reply == nil:
 		return errNotQuery
 	default:
-		err = out(reply)
+		err = sendMessage(reply)
 	}
-	if err == nil && first {
+
+	if err == nil && !hasSent {
 		return errNoAnswer
 	}
 	return err

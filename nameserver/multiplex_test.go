@@ -43,10 +43,10 @@ func TestPendingQueriesAreCounted(t *testing.T) {
 			if transport == QUIC {
 				s, at := serveOverQUIC(t, o)
 				c := dialQUIC(t, at)
-				l, ask = &s.quic.connLimiter, func(m *dns.Msg) ([]byte, error) { return overStream(t, c, frame(t, m)) }
+				l, ask = &s.quic.limiter, func(m *dns.Msg) ([]byte, error) { return overStream(t, c, frame(t, m)) }
 			} else {
 				s, url, client := serveOverHTTPS(t, o, true)
-				l, ask = &s.https.connLimiter, func(m *dns.Msg) ([]byte, error) {
+				l, ask = &s.https.limiter, func(m *dns.Msg) ([]byte, error) {
 					res, err := client.Post(url+httpsPath, mediaDNS, bytes.NewReader(packed(t, m)))
 					if err != nil {
 						return nil, err

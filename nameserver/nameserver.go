@@ -16,23 +16,29 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
-	"math/rand/v2"
 	"net/netip"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/nameserver/message"
-	"github.com/eider-dns/eider/nameserver/tap"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/nameserver/views"
-	"github.com/eider-dns/eider/nameserver/xdp"
 	"github.com/eider-dns/eider/store/record"
 )
+
+// The parts of a Server:
+//
+//   - Each transport has a type that owns its sockets, connections and limits: udpServer, tcpServer,
+//     tlsServer, quicServer and httpsServer.
+//   - They pass each message to the responder, which answers ordinary queries at once.
+//   - A message whose answer may have to wait is left to slowPath or, if it is an UPDATE, to
+//     updateLimiter.
+//
+// A worker is a goroutine that serves many clients over UDP, AF_XDP or TCP. It has its own scratch
+// and counters, and must never wait for one client or for the cluster.
 
 // View is an immutable snapshot of all zones in the store. It is unrelated to DNS views (split
 // horizon), which Options.Views configures.
@@ -165,98 +171,117 @@ const (
 
 // Server answers queries. Its methods are safe for concurrent use.
 type Server struct {
-	options          Options
-	log              *slog.Logger
-	stats            *stats
-	chaos            chaos
-	pool             sync.Pool // *scratch, for everything except the workers
-	tcp, tls         connLimiter
-	quic             quicState
-	https            httpsState
-	updates          updateLimiter
-	slowPath         slowPath
-	undecryptableLog access.LogLimiter // limits log lines about TSIG keys that this node cannot decrypt
-	oldTLSLog        access.LogLimiter // limits log lines about transfers over TLS 1.2
-	clock            clock
-	stale            staleness
-	policy           atomic.Pointer[policy] // never nil
-	policyLock       sync.Mutex             // held while the policy is replaced
-	proxyErrorLog    access.LogLimiter      // limits log lines about PROXY headers
-	acceptErrorLog   access.LogLimiter      // limits log lines about connections that could not be accepted
-	sharedCounts     *counters              // of everything except the workers
-	floodFilter      floodFilter
-	workerPriorities workerPriorities
-	taps             tap.Set // subscribers that observe queries and replies
+	*transportBase
 
-	tlsConfig        *tls.Config
-	handshakeSlots   chan struct{} // limits concurrent handshake computations to half of the processors
-	handshakesFailed atomic.Uint64
+	udp   *udpServer
+	tcp   *tcpServer
+	tls   *tlsServer
+	quic  *quicServer
+	https *httpsServer
 
-	cookieSecrets atomic.Pointer[CookieSecrets] // nil: cookies are disabled
-	keepalive     uint16                        // value of edns-tcp-keepalive in replies, in units of 100 ms
+	floodFilter floodFilter
 
-	closed chan struct{} // closed by Shutdown
+	// Guarded by socketsMu.
+	isServing bool // Serve was called, so a socket that is opened later must be served at once
+	stopped   bool // Shutdown was called
+}
 
-	mu           sync.Mutex // guards the fields below
-	udp          []udpSocket
-	xdp          []*xdp.Interface
-	tcpListeners []*tcpListener
-	isServing    bool
-	stopped      bool
-	serving      sync.WaitGroup // workers and connections
+// transportBase is what all transports of a Server share: the components that answer messages, and
+// the state of the shutdown.
+type transportBase struct {
+	options *Options // those of the responder
+	log     *slog.Logger
+
+	responder *responder
+	slowPath  *slowPath
+	updates   *updateLimiter
+
+	// handshakeSlots limits concurrent computations for handshakes over TLS, QUIC and HTTPS to half
+	// of the processors.
+	handshakeSlots chan struct{}
+
+	socketsMu sync.Mutex     // guards the lists of sockets and listeners of all transports
+	closed    chan struct{}  // closed by Shutdown
+	serving   sync.WaitGroup // workers, connections and slow answers; Shutdown waits for them
+}
+
+func newTransportBase(r *responder) *transportBase {
+	return &transportBase{
+		options:        &r.options,
+		log:            r.log,
+		responder:      r,
+		slowPath:       &slowPath{options: &r.options, log: r.log, responder: r, slots: make(chan struct{}, maxSlowQueries)},
+		updates:        &updateLimiter{answer: r.tapUpdates(r.options.Update), slots: make(chan struct{}, maxUpdates)},
+		handshakeSlots: make(chan struct{}, max(1, runtime.NumCPU()/2)),
+		closed:         make(chan struct{}),
+	}
+}
+
+// stopping reports whether Shutdown was called.
+func (b *transportBase) stopping() bool {
+	select {
+	case <-b.closed:
+		return true
+	default:
+		return false
+	}
 }
 
 // New checks the options and fills in the defaults. It opens no sockets.
 func New(o Options) (*Server, error) {
-	if o.View == nil {
-		return nil, errors.New("nameserver: Options.View is required")
+	o.setDefaults()
+	if err := o.check(); err != nil {
+		return nil, err
 	}
-	if o.MaxUDP == 0 {
+
+	base := newTransportBase(newResponder(o))
+	s := &Server{transportBase: base}
+	s.udp = &udpServer{transportBase: base}
+	s.tcp = &tcpServer{transportBase: base, limiter: newConnLimiter(o.MaxTCP, o.MaxTCPPerPrefix)}
+	s.tls = newTLSServer(base, s.tcp)
+	s.quic = newQUICServer(base)
+	s.https = newHTTPSServer(base, s.tcp)
+	s.floodFilter = floodFilter{udp: s.udp, responder: s.responder, log: s.log}
+
+	if err := s.Reconfigure(o); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (o *Options) setDefaults() {
+	if o.MaxUDP == 0 { // a negative size is an error
 		o.MaxUDP = DefaultMaxUDP
-	}
-	if o.MaxUDP < message.MinUDP || o.MaxUDP > message.MaxSize {
-		return nil, fmt.Errorf("nameserver: invalid MaxUDP of %d bytes; valid range: %d to %d", o.MaxUDP, message.MinUDP, message.MaxSize)
-	}
-	if len(o.Identity) > maxIdentity || len(o.Version) > maxIdentity {
-		return nil, fmt.Errorf("nameserver: Identity and Version are limited to %d bytes", maxIdentity)
-	}
-	if len(o.TLSAddrs)+len(o.QUICAddrs)+len(o.HTTPSAddrs) > 0 && o.Certificate == nil {
-		return nil, errors.New("nameserver: DNS over TLS, QUIC and HTTPS requires a Certificate")
 	}
 	setDefault(&o.UDPWorkers, runtime.GOMAXPROCS(0))
 	setDefault(&o.MaxTCP, defaultMaxTCP)
 	setDefault(&o.MaxTCPPerPrefix, defaultMaxTCPPerPrefix)
 	setDefault(&o.TCPIdle, defaultTCPIdle)
 	setDefault(&o.TCPWrite, defaultTCPWrite)
+
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	s := &Server{options: o, log: o.Log, stats: new(stats), closed: make(chan struct{})}
-	if s.options.Guards == nil {
-		s.options.Guards = func(View) *access.Guards { return nil }
+	if o.Guards == nil {
+		o.Guards = func(View) *access.Guards { return nil }
 	}
-	s.chaos = newChaos(o.Identity, o.Version)
-	s.tcp, s.tls = newConnLimiter(o.MaxTCP, o.MaxTCPPerPrefix), newConnLimiter(o.MaxTCP, o.MaxTCPPerPrefix)
-	s.quic.init(o.MaxTCP, o.MaxTCPPerPrefix)
-	s.https.connLimiter = newConnLimiter(o.MaxTCP, o.MaxTCPPerPrefix)
-	s.tlsConfig = tlsConfig(&o, protocolDoT)
-	if len(o.HTTPSAddrs) > 0 {
-		s.https.config, s.https.server = tlsConfig(&o, "h2", "http/1.1"), s.newHTTPServer()
+}
+
+// check validates the options that Reconfigure does not.
+func (o *Options) check() error {
+	if o.View == nil {
+		return errors.New("nameserver: Options.View is required")
 	}
-	s.handshakeSlots = make(chan struct{}, max(1, runtime.NumCPU()/2))
-	s.keepalive = uint16(min(o.TCPIdle/(100*time.Millisecond), math.MaxUint16))
-	s.updates.answer = s.tapUpdates(o.Update)
-	s.updates.slots = make(chan struct{}, maxUpdates)
-	s.slowPath.slots = make(chan struct{}, maxSlowQueries)
-	s.clock.set(time.Now())
-	s.floodFilter.hashFactor = rand.Uint64() | 1
-	s.policy.Store(new(policy))
-	if err := s.Reconfigure(o); err != nil {
-		return nil, err
+	if o.MaxUDP < message.MinUDP || o.MaxUDP > message.MaxSize {
+		return fmt.Errorf("nameserver: invalid MaxUDP of %d bytes; valid range: %d to %d", o.MaxUDP, message.MinUDP, message.MaxSize)
 	}
-	s.sharedCounts = s.stats.addWorker()
-	s.pool.New = func() any { return newScratch(s.sharedCounts, s.policy.Load()) }
-	return s, nil
+	if len(o.Identity) > maxIdentity || len(o.Version) > maxIdentity {
+		return fmt.Errorf("nameserver: Identity and Version are limited to %d bytes", maxIdentity)
+	}
+	if len(o.TLSAddrs)+len(o.QUICAddrs)+len(o.HTTPSAddrs) > 0 && o.Certificate == nil {
+		return errors.New("nameserver: DNS over TLS, QUIC and HTTPS requires a Certificate")
+	}
+	return nil
 }
 
 func setDefault[T int | time.Duration](v *T, d T) {
@@ -269,16 +294,16 @@ func setDefault[T int | time.Duration](v *T, d T) {
 // reply to dst[:0], and returns nil if the message gets none. The client is unknown, so access,
 // rate limit and cookies are skipped (see answer).
 func (s *Server) Handle(packet, dst []byte, t Transport) []byte {
-	w := s.pool.Get().(*scratch)
-	defer s.pool.Put(w)
-	w.policy = s.policy.Load()
+	w := s.responder.pool.Get().(*scratch)
+	defer s.responder.pool.Put(w)
+	w.policy = s.responder.policy.Load()
 	w.proxied = false
-	reply := s.answer(w, packet, netip.Addr{}, t)
+	reply := s.responder.answer(w, packet, netip.Addr{}, t)
 	switch {
 	case w.kind == msgUpdate:
 		reply = s.updates.answer([][]byte{packet}, netip.AddrPort{}, t)[0]
 	case w.kind.isSlow():
-		_ = s.answerSlow(w, packet, netip.AddrPort{}, t, func(m []byte) error { reply = m; return nil })
+		_ = s.slowPath.answer(w, packet, netip.AddrPort{}, t, func(m []byte) error { reply = m; return nil })
 	}
 	if reply == nil {
 		return nil
@@ -290,77 +315,92 @@ func (s *Server) Handle(packet, dst []byte, t Transport) []byte {
 // is not an ordinary query. If from is the zero Addr, the client is unknown (see answer). Counters,
 // rate limits and taps do not see the query.
 func (s *Server) Preview(packet []byte, from netip.Addr) (reply []byte) {
-	w := newScratch(new(counters), s.policy.Load())
+	w := newScratch(new(counters), s.responder.policy.Load())
 	w.from = from
 	defer func() {
 		if p := recover(); p != nil {
-			reply = s.replyAfterPanic(w, packet, TCP, p)
+			reply = s.responder.replyAfterPanic(w, packet, TCP, p)
 		}
 	}()
-	w.kind = s.classify(w, packet, TCP)
+	w.kind = s.responder.classify(w, packet, TCP)
 	if w.kind == msgNone || w.kind == msgUpdate || w.kind.isSlow() {
 		return nil
 	}
-	return s.respond(w, packet, TCP)
+	return s.responder.respond(w, packet, TCP)
 }
 
 // Shutdown stops accepting queries, answers those already received and closes all sockets. If ctx
 // expires first, it closes all connections and returns the error of ctx.
 func (s *Server) Shutdown(ctx context.Context) error {
-	s.mu.Lock()
+	s.socketsMu.Lock()
 	if !s.stopped {
 		s.stopped = true
 		close(s.closed)
 	}
-	sockets := s.udp
-	streams := s.tcpListeners
-	quics := s.quic.listeners
-	interfaces := s.xdp
-	s.udp, s.xdp = nil, nil // closed only once: the descriptor may be reused by then
-	s.mu.Unlock()
+	udpSockets := s.udp.sockets
+	interfaces := s.udp.xdp
+	tcpListeners := s.tcp.listeners
+	quicListeners := s.quic.listeners
+
+	// These are closed only once: at another call, their descriptors may have been reused.
+	s.udp.sockets = nil
+	s.udp.xdp = nil
+	s.socketsMu.Unlock()
+
+	// Stop receiving. UDP sockets stay open for now, since replies still need them.
 	for _, i := range interfaces {
 		i.Detach() // before the sockets are closed, which serve the remaining packets
 	}
-	for _, u := range sockets {
+	for _, u := range udpSockets {
 		u.interrupt()
 	}
-	for _, l := range streams {
+	for _, l := range tcpListeners {
 		l.close()
 	}
-	for _, l := range quics {
+	for _, l := range quicListeners {
 		_ = l.listener.Close()
 	}
-	s.tcp.drain()
-	s.tls.drain()
-	s.quic.drain()
+
+	err := s.finishAnswers(ctx)
+
+	for _, i := range interfaces {
+		i.Close()
+	}
+	for _, u := range udpSockets {
+		u.close()
+	}
+	for _, l := range quicListeners {
+		l.close()
+	}
+	return err
+}
+
+// finishAnswers waits until all workers and connections have ended. If ctx expires first, it closes
+// the connections and returns an error.
+func (s *Server) finishAnswers(ctx context.Context) error {
+	s.tcp.limiter.drain()
+	s.tls.limiter.drain()
+	s.quic.limiter.drain()
 	s.https.drain()
+
 	done := make(chan struct{})
 	go func() {
-		if s.https.server != nil {
-			_ = s.https.server.Shutdown(ctx)
+		if s.https.http1 != nil {
+			_ = s.https.http1.Shutdown(ctx)
 		}
 		s.serving.Wait()
 		close(done)
 	}()
-	var err error
 	select {
 	case <-done:
+		return nil
 	case <-ctx.Done():
-		err = fmt.Errorf("nameserver: shutdown timed out, remaining connections were closed: %w", ctx.Err())
-		s.tcp.closeAll()
-		s.tls.closeAll()
-		s.quic.closeAll()
-		s.https.closeAll()
-		<-done // the handlers return immediately now
 	}
-	for _, i := range interfaces {
-		i.Close()
-	}
-	for _, u := range sockets {
-		u.close()
-	}
-	for _, l := range quics {
-		l.close()
-	}
-	return err
+
+	s.tcp.limiter.closeAll()
+	s.tls.limiter.closeAll()
+	s.quic.limiter.closeAll()
+	s.https.limiter.closeAll()
+	<-done // the handlers return immediately now
+	return fmt.Errorf("nameserver: shutdown timed out, remaining connections were closed: %w", ctx.Err())
 }

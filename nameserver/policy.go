@@ -42,7 +42,7 @@ func (s *Server) Reconfigure(o Options) error {
 	}
 	setDefault(&o.MaxTCP, defaultMaxTCP)
 	setDefault(&o.MaxTCPPerPrefix, defaultMaxTCPPerPrefix)
-	s.updatePolicy(func(p *policy) {
+	s.responder.updatePolicy(func(p *policy) {
 		p.access = nil
 		p.proxies = nil
 		p.proxyFrom = o.ProxyFrom
@@ -65,20 +65,21 @@ func (s *Server) Reconfigure(o Options) error {
 		p.limit = o.RateLimit
 		p.stale = o.Stale
 	})
-	s.tcp.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)
-	s.tls.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)
+
+	s.tcp.limiter.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)
+	s.tls.limiter.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)
 	s.quic.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)
-	s.https.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)
+	s.https.limiter.setLimits(o.MaxTCP, o.MaxTCPPerPrefix)
 	return nil
 }
 
 // updatePolicy replaces the policy with a modified copy.
-func (s *Server) updatePolicy(change func(p *policy)) {
-	s.policyLock.Lock()
-	defer s.policyLock.Unlock()
-	next := *s.policy.Load()
+func (r *responder) updatePolicy(change func(p *policy)) {
+	r.policyLock.Lock()
+	defer r.policyLock.Unlock()
+	next := *r.policy.Load()
 	change(&next)
-	s.policy.Store(&next)
+	r.policy.Store(&next)
 }
 
 // SetExpiredZones replaces the set of expired secondary zones, by record.Zone.ID. Queries for them
@@ -93,12 +94,12 @@ func (s *Server) SetExpiredZones(zones map[uint32]struct{}) {
 
 // SetExpiredSet is SetExpiredZones at a constant cost, for secondary.Options.ExpiredSet.
 func (s *Server) SetExpiredSet(zones zoneset.Set) {
-	s.updatePolicy(func(p *policy) { p.expired = zones })
+	s.responder.updatePolicy(func(p *policy) { p.expired = zones })
 }
 
 // IsZoneExpired reports whether a secondary zone has expired.
 func (s *Server) IsZoneExpired(zone uint32) bool {
-	return s.policy.Load().expired.Has(zone)
+	return s.responder.policy.Load().expired.Has(zone)
 }
 
 // Stale configures answers from a node that has lost contact with the cluster. The zero value
@@ -117,15 +118,15 @@ type staleness struct{ seconds atomic.Uint32 }
 // expected to be called several times per second.
 func (s *Server) SetStale(d time.Duration) {
 	seconds := uint32(min(max(d, 0)/time.Second, math.MaxUint32))
-	if p := s.policy.Load().stale; !p.Expire && (p.Limit <= 0 || d < p.Limit) {
+	if p := s.responder.policy.Load().stale; !p.Expire && (p.Limit <= 0 || d < p.Limit) {
 		seconds = 0
 	}
-	s.stale.seconds.Store(seconds)
+	s.responder.stale.seconds.Store(seconds)
 }
 
 // isStale reports whether the answer would be stale. It uses w.answer as temporary memory.
-func (s *Server) isStale(w *scratch, view View) bool {
-	seconds := s.stale.seconds.Load()
+func (r *responder) isStale(w *scratch, view View) bool {
+	seconds := r.stale.seconds.Load()
 	if seconds == 0 {
 		return false
 	}

@@ -117,12 +117,12 @@ func (p *policy) stripProxyHeader(packet []byte, from netip.AddrPort) (out proxy
 
 // clientAddr returns the client of a packet: its sender or, behind a proxy, the address in the
 // header. It returns false if the header is invalid.
-func (s *Server) clientAddr(w *scratch, from netip.AddrPort, p *proxyResult) (netip.AddrPort, bool) {
+func (s *udpServer) clientAddr(w *scratch, from netip.AddrPort, p *proxyResult) (netip.AddrPort, bool) {
 	if !p.fromProxy {
 		return from, true
 	}
 	if p.err != nil {
-		s.dropProxyError(w.counts, from.Addr(), p.err)
+		s.responder.dropProxyError(w.counts, from.Addr(), p.err)
 		return from, false
 	}
 	w.proxied = true
@@ -131,10 +131,10 @@ func (s *Server) clientAddr(w *scratch, from netip.AddrPort, p *proxyResult) (ne
 
 // dropProxyError counts and logs a packet or connection whose use of the PROXY protocol does not
 // match the configuration.
-func (s *Server) dropProxyError(c *counters, from netip.Addr, err error) {
+func (r *responder) dropProxyError(c *counters, from netip.Addr, err error) {
 	c.countDrop(dropProxy)
-	if s.proxyErrorLog.Allow(time.Now()) {
-		s.log.LogAttrs(context.Background(), slog.LevelWarn, "dropped query: PROXY protocol mismatch",
+	if r.proxyErrorLog.Allow(time.Now()) {
+		r.log.LogAttrs(context.Background(), slog.LevelWarn, "dropped query: PROXY protocol mismatch",
 			slog.String("from", from.String()), slog.Any("err", err))
 	}
 }
@@ -149,9 +149,9 @@ func unexpectedHeader(proxied bool) error {
 
 // acceptProxyHeader reads the header of a connection if the remote address is a proxy. It returns
 // false if the connection must be closed. Over TLS the header precedes the handshake, as with
-// HAProxy, or is the first data inside TLS, as with dnsdist; handshakeTLS reads the latter.
-func (s *Server) acceptProxyHeader(c *clientConn) bool {
-	if p := s.policy.Load().proxies; p == nil || !p.Of(c.from.Addr()) {
+// HAProxy, or is the first data inside TLS, as with dnsdist; tlsHandshaker.handshake reads the latter.
+func (s *tcpServer) acceptProxyHeader(c *clientConn) bool {
+	if p := s.responder.policy.Load().proxies; p == nil || !p.Of(c.from.Addr()) {
 		return true
 	}
 	c.proxied = true
@@ -176,7 +176,7 @@ func (s *Server) acceptProxyHeader(c *clientConn) bool {
 }
 
 // readProxyHeader reads the header from r and replaces the client address of the connection.
-func (s *Server) readProxyHeader(c *clientConn, r io.Reader, deadline time.Time) bool {
+func (s *tcpServer) readProxyHeader(c *clientConn, r io.Reader, deadline time.Time) bool {
 	if !c.limiter.waitQuery(c, deadline) {
 		return false
 	}
@@ -199,7 +199,7 @@ func (s *Server) readProxyHeader(c *clientConn, r io.Reader, deadline time.Time)
 		client, _, err = parseProxy(b[:size])
 	}
 	if err != nil {
-		s.dropProxyError(s.sharedCounts, c.from.Addr(), err)
+		s.responder.dropProxyError(s.responder.sharedCounts, c.from.Addr(), err)
 		return false
 	}
 	if client.IsValid() {

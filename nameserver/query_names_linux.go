@@ -38,8 +38,8 @@ func (q *queryNames) add(i int, packet []byte) {
 }
 
 // prefetch loads the data of all names before the queries are answered.
-func (q *queryNames) prefetch(s *Server) {
-	if view := s.options.View(); view != nil {
+func (q *queryNames) prefetch(o *Options) {
+	if view := o.View(); view != nil {
 		view.Warm(q.keys[:q.known])
 		view.Close()
 	}

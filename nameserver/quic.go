@@ -39,23 +39,28 @@ const (
 	doqExcessiveLoad = 4
 )
 
-// quicState is the state of a Server for DNS over QUIC.
-type quicState struct {
-	connLimiter
-	listeners  []*quicListener // guarded by Server.mu
-	handshakes handshakeLimiter
+// quicServer serves DNS over QUIC (RFC 9250).
+type quicServer struct {
+	*transportBase
+	listeners  []*quicListener  // guarded by socketsMu
+	handshakes handshakeLimiter // of connections before the end of their handshake
+	limiter    connLimiter      // of connections after it, when their address cannot be forged
 }
 
-func (q *quicState) init(total, perClient int) {
-	q.connLimiter = newConnLimiter(total, perClient)
-	q.handshakes.clients = make(map[netip.Prefix]int)
-	q.handshakes.setLimits(total, perClient)
+func newQUICServer(base *transportBase) *quicServer {
+	total := base.options.MaxTCP
+	perClient := base.options.MaxTCPPerPrefix
+	return &quicServer{
+		transportBase: base,
+		handshakes:    handshakeLimiter{maxValidated: total, maxPerClient: perClient, clients: make(map[netip.Prefix]int)},
+		limiter:       newConnLimiter(total, perClient),
+	}
 }
 
 // setLimits changes the limits on connections and handshakes.
-func (q *quicState) setLimits(total, perClient int) {
-	q.connLimiter.setLimits(total, perClient)
-	q.handshakes.setLimits(total, perClient)
+func (s *quicServer) setLimits(total, perClient int) {
+	s.limiter.setLimits(total, perClient)
+	s.handshakes.setLimits(total, perClient)
 }
 
 // quicListener is a UDP socket for QUIC.
@@ -66,8 +71,8 @@ type quicListener struct {
 	bound     netip.AddrPort
 }
 
-// openQUIC listens for DNS over QUIC.
-func (s *Server) openQUIC(ctx context.Context, addr netip.AddrPort) error {
+// listen is the openFunc of DNS over QUIC.
+func (s *quicServer) listen(ctx context.Context, addr netip.AddrPort) error {
 	conn, err := new(net.ListenConfig).ListenPacket(ctx, family("udp", addr.Addr()), addr.String())
 	if err != nil {
 		return fmt.Errorf("listen on UDP %v for DNS over QUIC: %w", addr, withHint(addr, err))
@@ -78,24 +83,31 @@ func (s *Server) openQUIC(ctx context.Context, addr netip.AddrPort) error {
 	q := &quicListener{conn: conn.(*net.UDPConn)}
 	q.transport = &quic.Transport{
 		Conn:                q.conn,
-		VerifySourceAddress: s.quic.handshakes.requireValidation,
-		ConnContext:         s.quic.handshakes.begin,
+		VerifySourceAddress: s.handshakes.requireValidation,
+		ConnContext:         s.handshakes.begin,
 	}
 	at := q.conn.LocalAddr().(*net.UDPAddr).AddrPort()
 	q.bound = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
 	q.transport.StatelessResetKey = resetKey(s.options.QUICReset, q.bound)
-	q.listener, err = q.transport.Listen(quicTLS(&s.options, s.handshakeSlots), &quic.Config{
+
+	q.listener, err = q.transport.Listen(quicTLS(s.options, s.handshakeSlots), &quic.Config{
+		HandshakeIdleTimeout: handshakeTimeout,
 		// Safety net: idle connections are closed earlier, with a message to the client.
-		HandshakeIdleTimeout: handshakeTimeout, MaxIdleTimeout: s.options.TCPIdle + transferWriteTimeout,
-		MaxIncomingStreams: maxQUICStreams, MaxIncomingUniStreams: -1,
-		InitialStreamReceiveWindow: quicWindow, MaxStreamReceiveWindow: quicWindow,
-		InitialConnectionReceiveWindow: quicWindow, MaxConnectionReceiveWindow: quicWindow,
+		MaxIdleTimeout: s.options.TCPIdle + transferWriteTimeout,
+
+		MaxIncomingStreams:    maxQUICStreams,
+		MaxIncomingUniStreams: -1, // none
+
+		InitialStreamReceiveWindow:     quicWindow,
+		MaxStreamReceiveWindow:         quicWindow,
+		InitialConnectionReceiveWindow: quicWindow,
+		MaxConnectionReceiveWindow:     quicWindow,
 	})
 	if err != nil {
 		_ = conn.Close()
 		return fmt.Errorf("start DNS over QUIC on %v: %w", addr, err)
 	}
-	s.quic.listeners = append(s.quic.listeners, q)
+	s.listeners = append(s.listeners, q)
 	s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries over QUIC", slog.String("addr", q.bound.String()))
 	return nil
 }
@@ -119,36 +131,42 @@ func (q *quicListener) close() {
 	_ = q.conn.Close()
 }
 
-// acceptQUIC accepts connections after their handshake, until the listener is closed.
-func (s *Server) acceptQUIC(l *quicListener) {
+// acceptConns accepts connections after their handshake, until the listener is closed.
+func (s *quicServer) acceptConns(l *quicListener) {
 	for {
 		conn, err := l.listener.Accept(context.Background())
 		if err != nil {
 			return
 		}
-		s.quic.handshakes.accepted(conn)
-		q := &quicConn{quic: conn}
-		q.ctx, q.cancel = context.WithCancelCause(conn.Context())
-		q.timer = time.AfterFunc(s.options.TCPIdle, q.expire)
-		q.conn = &clientConn{Conn: q, transport: QUIC}
-		q.slots = make(chan struct{}, maxAnswersPerConn)
-		if !s.quic.admit(q.conn) {
+		s.handshakes.accepted(conn)
+
+		q := s.newConn(conn)
+		if !s.limiter.admit(q.conn) {
 			q.timer.Stop()
 			s.serving.Go(func() { _ = conn.CloseWithError(doqExcessiveLoad, "too many connections") })
 			continue
 		}
 		s.serving.Go(func() {
-			defer s.quic.close(q.conn)
-			s.serveQUIC(q)
+			defer s.limiter.close(q.conn)
+			s.serveConn(q)
 		})
 	}
 }
 
-// serveQUIC answers the queries of a connection, each on its own stream, until the client, the
+// newConn wraps a connection, and starts its idle timer.
+func (s *quicServer) newConn(conn *quic.Conn) *quicConn {
+	q := &quicConn{quic: conn}
+	q.multiplexedConn = newMultiplexedConn(s.transportBase, &clientConn{Conn: q, transport: QUIC})
+	q.ctx, q.cancel = context.WithCancelCause(conn.Context())
+	q.timer = time.AfterFunc(s.options.TCPIdle, q.expire)
+	return q
+}
+
+// serveConn answers the queries of a connection, each on its own stream, until the client, the
 // limiter or an error ends it.
-func (s *Server) serveQUIC(q *quicConn) {
+func (s *quicServer) serveConn(q *quicConn) {
 	defer q.timer.Stop()
-	if !s.quic.waitQuery(q.conn, time.Now().Add(s.options.TCPIdle)) {
+	if !s.limiter.waitQuery(q.conn, time.Now().Add(s.options.TCPIdle)) {
 		q.cancel(nil)
 	}
 	var streams sync.WaitGroup
@@ -172,7 +190,7 @@ func (s *Server) serveQUIC(q *quicConn) {
 // quicConn adapts a QUIC connection to the interface that the limiter uses.
 type quicConn struct {
 	net.Conn // nil: messages are sent over streams
-	multiplexedConn
+	*multiplexedConn
 	quic   *quic.Conn
 	ctx    context.Context // canceled when no more streams are accepted
 	cancel context.CancelCauseFunc
@@ -188,7 +206,7 @@ func (q *quicConn) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// Close makes serveQUIC close the connection, and does not wait for it.
+// Close makes serveConn close the connection, and does not wait for it.
 func (q *quicConn) Close() error {
 	q.cancel(nil)
 	return nil
@@ -218,8 +236,8 @@ func (q *quicConn) linger() {
 
 // QUICAddrs returns the addresses for DNS over QUIC.
 func (s *Server) QUICAddrs() (out []netip.AddrPort) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.socketsMu.Lock()
+	defer s.socketsMu.Unlock()
 	for _, l := range s.quic.listeners {
 		out = append(out, l.bound)
 	}

@@ -24,37 +24,56 @@ var (
 )
 
 // serveStream answers the single query of a stream (RFC 9250 section 4.2).
-func (s *Server) serveStream(q *quicConn, st *quic.Stream) {
+func (s *quicServer) serveStream(q *quicConn, st *quic.Stream) {
 	_ = st.SetReadDeadline(time.Now().Add(s.options.TCPIdle))
 	pending := &pendingQuery{conn: q.conn}
 	defer pending.release()
+
 	packet, ended, err := pending.readQuery(st)
-	switch {
-	case err != nil:
-	case packet[0]|packet[1] != 0:
-		err = errMessageID
-	case hasKeepalive(packet):
-		err = errKeepalive
-	case !q.beginAnswer():
-		return
-	default:
-		err = s.answerQueued(q.ctx, &q.multiplexedConn, packet, pending, peerOf(q.RemoteAddr()),
-			func(w *scratch, m []byte, first bool) error {
-				return s.sendQUIC(q, st, w, m, first)
-			})
-		if err == nil {
-			err = st.Close()
-		}
-		if !q.endAnswer(s.options.TCPIdle) {
-			q.cancel(nil)
-		}
+	if err == nil {
+		err = checkQUICQuery(packet)
 	}
+	if err != nil {
+		q.endStream(st, err)
+		return
+	}
+
+	if !q.beginAnswer() {
+		return
+	}
+	send := func(w *scratch, m []byte, first bool) error { return s.send(q, st, w, m, first) }
+	err = q.answerQueued(q.ctx, packet, pending, peerOf(q.RemoteAddr()), send)
+	if err == nil {
+		err = st.Close()
+	}
+	if !q.endAnswer(s.options.TCPIdle) {
+		q.cancel(nil)
+	}
+
+	// The query is answered without waiting for the end of the stream, so that is checked only now.
 	if err == nil && !ended {
 		var more [1]byte
 		if n, _ := st.Read(more[:]); n > 0 {
 			err = errSecondMessage
 		}
 	}
+	q.endStream(st, err)
+}
+
+// checkQUICQuery returns a protocol error if a message, which has at least a header, is not allowed over QUIC.
+func checkQUICQuery(packet []byte) error {
+	if id := binary.BigEndian.Uint16(packet); id != 0 {
+		return errMessageID
+	}
+	if hasKeepalive(packet) {
+		return errKeepalive
+	}
+	return nil
+}
+
+// endStream stops reading a stream. A protocol error closes the connection, and any other error resets
+// only the stream. err may be nil.
+func (q *quicConn) endStream(st *quic.Stream, err error) {
 	switch {
 	case errors.Is(err, errIncomplete), errors.Is(err, errSecondMessage), errors.Is(err, errMessageID),
 		errors.Is(err, errKeepalive), errors.Is(err, errNotQuery):
@@ -98,10 +117,10 @@ func (p *pendingQuery) readQuery(st io.Reader) (packet []byte, ended bool, err e
 	return b[2:size], ended, nil
 }
 
-// sendQUIC writes one message of a response with its length prefix, using the outgoing buffer of w.
+// send writes one message of a response with its length prefix, using the outgoing buffer of w.
 // The time limit is TCPWrite for the first message, and transferWriteTimeout for the others of a
 // transfer.
-func (s *Server) sendQUIC(q *quicConn, st *quic.Stream, w *scratch, m []byte, first bool) error {
+func (s *quicServer) send(q *quicConn, st *quic.Stream, w *scratch, m []byte, first bool) error {
 	now := time.Now()
 	timeout := transferWriteTimeout
 	if first {

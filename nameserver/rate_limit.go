@@ -60,7 +60,7 @@ const (
 )
 
 // limitAnswer applies the rate limit to w.answer.
-func (s *Server) limitAnswer(w *scratch, t Transport) limitAction {
+func (r *responder) limitAnswer(w *scratch, t Transport) limitAction {
 	if w.policy.rate == nil || t != UDP {
 		return actionSend
 	}
@@ -69,22 +69,22 @@ func (s *Server) limitAnswer(w *scratch, t Transport) limitAction {
 	switch a.Outcome {
 	case lookup.NXDomain, lookup.NoData:
 		k = binary.BigEndian.AppendUint32(k, a.Zone())
-		return s.limit(w, kindNegative, k)
+		return r.limit(w, kindNegative, k)
 	case lookup.Referral:
-		return s.limit(w, kindReferral, appendFolded(k, a.Authority[0].Owner))
+		return r.limit(w, kindReferral, appendFolded(k, a.Authority[0].Owner))
 	}
 	if at := a.Synthesis; at >= 0 { // a wildcard synthesizes a name for every query
-		return s.limit(w, kindPositive, appendFolded(append(k, '*'), w.query.Question.Name[at:]))
+		return r.limit(w, kindPositive, appendFolded(append(k, '*'), w.query.Question.Name[at:]))
 	}
-	return s.limit(w, kindPositive, appendFolded(k, w.query.Question.Name))
+	return r.limit(w, kindPositive, appendFolded(k, w.query.Question.Name))
 }
 
 // limitError applies the rate limit to a response that depends on no name.
-func (s *Server) limitError(w *scratch, t Transport) limitAction {
+func (r *responder) limitError(w *scratch, t Transport) limitAction {
 	if w.policy.rate == nil || t != UDP {
 		return actionSend
 	}
-	return s.limit(w, kindError, w.rateKey[:rateKeyHead])
+	return r.limit(w, kindError, w.rateKey[:rateKeyHead])
 }
 
 const (
@@ -93,14 +93,14 @@ const (
 )
 
 // limit counts a response. The caller has filled in key except for its first rateKeyHead bytes.
-func (s *Server) limit(w *scratch, kind answerKind, key []byte) limitAction {
+func (r *responder) limit(w *scratch, kind answerKind, key []byte) limitAction {
 	if w.cookieState == cookieValid || w.signature.key != "" || !w.from.IsValid() {
 		return actionSend
 	}
 	binary.BigEndian.PutUint64(key, ratelimit.ClientPrefix(w.from))
 	key[8] = byte(kind)
 	p := w.policy
-	if p.rate.Allow(key, s.clock.ticks.Load()) || p.exempt.Of(w.from) {
+	if p.rate.Allow(key, r.clock.ticks.Load()) || p.exempt.Of(w.from) {
 		return actionSend
 	}
 	// Random, since counting could give one of two clients with alternating queries all replies and
@@ -110,7 +110,7 @@ func (s *Server) limit(w *scratch, kind answerKind, key []byte) limitAction {
 		return actionSlip
 	}
 	w.counts.countDrop(dropRate)
-	s.countFloodPacket(w)
+	r.countFloodPacket(w)
 	return actionDrop
 }
 

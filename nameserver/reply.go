@@ -7,43 +7,43 @@ import (
 
 // emptyReply returns a reply without records. Over the rate limit it is either dropped or sent
 // unchanged, since TC would not make it shorter.
-func (s *Server) emptyReply(w *scratch, packet []byte, t Transport, code message.Rcode, ede uint16) []byte {
-	if s.limitError(w, t) == actionDrop {
+func (r *responder) emptyReply(w *scratch, packet []byte, t Transport, code message.Rcode, ede uint16) []byte {
+	if r.limitError(w, t) == actionDrop {
 		return nil
 	}
-	return s.buildEmptyReply(w, packet, t, 0, code, ede)
+	return r.buildEmptyReply(w, packet, t, 0, code, ede)
 }
 
 // limitedReply returns the substitute for an answer over the rate limit, or nil.
-func (s *Server) limitedReply(w *scratch, packet []byte, t Transport, v limitAction) []byte {
+func (r *responder) limitedReply(w *scratch, packet []byte, t Transport, v limitAction) []byte {
 	switch {
 	case v == actionDrop:
 		return nil
 	case w.cookieState == cookieClient:
-		return s.buildEmptyReply(w, packet, t, 0, message.BadCookie, edeNone)
+		return r.buildEmptyReply(w, packet, t, 0, message.BadCookie, edeNone)
 	}
-	return s.buildEmptyReply(w, packet, t, message.FlagTC, message.NoError, edeNone)
+	return r.buildEmptyReply(w, packet, t, message.FlagTC, message.NoError, edeNone)
 }
 
-func (s *Server) buildEmptyReply(w *scratch, packet []byte, t Transport, flags uint16, code message.Rcode, ede uint16) []byte {
+func (r *responder) buildEmptyReply(w *scratch, packet []byte, t Transport, flags uint16, code message.Rcode, ede uint16) []byte {
 	w.query.Expire, w.query.ZoneVersion = false, false // there is no answer that they could describe
-	s.beginReply(w, packet, t, ede)
-	return s.finishReply(w, t, flags, code)
+	r.beginReply(w, packet, t, ede)
+	return r.finishReply(w, t, flags, code)
 }
 
 // beginReply starts a reply and reserves space for its OPT record.
-func (s *Server) beginReply(w *scratch, packet []byte, t Transport, ede uint16) {
+func (r *responder) beginReply(w *scratch, packet []byte, t Transport, ede uint16) {
 	m := &w.query
 	limit := message.MaxSize
 	if t == UDP {
-		limit = min(m.PayloadSize, s.options.MaxUDP)
+		limit = min(m.PayloadSize, r.options.MaxUDP)
 	}
 	limit -= w.signature.size
 	w.options = w.options[:0]
 	if m.EDNS {
-		if m.NSID && s.options.Identity != "" {
-			w.options = append(w.options, 0, message.OptionNSID, 0, byte(len(s.options.Identity)))
-			w.options = append(w.options, s.options.Identity...)
+		if m.NSID && r.options.Identity != "" {
+			w.options = append(w.options, 0, message.OptionNSID, 0, byte(len(r.options.Identity)))
+			w.options = append(w.options, r.options.Identity...)
 		}
 		if m.ZoneVersion {
 			w.options = w.version.append(w.options)
@@ -59,10 +59,10 @@ func (s *Server) beginReply(w *scratch, packet []byte, t Transport, ede uint16) 
 			w.options = w.appendSubnet(w.options)
 		}
 		if m.Expire && m.Question.Type == record.TypeSOA {
-			s.appendExpire(w)
+			r.appendExpire(w)
 		}
 		if m.Keepalive && (t == TCP || t == TLS) { // not defined for other transports (RFC 7828 section 3.2.1)
-			w.options = append(w.options, 0, message.OptionKeepalive, 0, 2, byte(s.keepalive>>8), byte(s.keepalive))
+			w.options = append(w.options, 0, message.OptionKeepalive, 0, 2, byte(r.keepalive>>8), byte(r.keepalive))
 		}
 		limit -= message.OPTSize + len(w.options)
 		if t.Pads(m.Padding) {
@@ -73,10 +73,10 @@ func (s *Server) beginReply(w *scratch, packet []byte, t Transport, ede uint16) 
 }
 
 // finishReply completes a reply and counts it.
-func (s *Server) finishReply(w *scratch, t Transport, flags uint16, code message.Rcode) []byte {
+func (r *responder) finishReply(w *scratch, t Transport, flags uint16, code message.Rcode) []byte {
 	m := &w.query
 	if m.EDNS {
-		w.message.WriteOPT(s.options.MaxUDP, code, m.DO, w.options)
+		w.message.WriteOPT(r.options.MaxUDP, code, m.DO, w.options)
 		if t.Pads(m.Padding) {
 			w.message.Buf = message.Pad(w.message.Buf, len(w.options), w.signature.size)
 		}

@@ -18,8 +18,15 @@ import (
 // processed concurrently. Each uses the memory of one reply and may wait for the leader.
 const maxSlowQueries = 256
 
-// slowPath limits and counts the UDP queries that are answered outside of the workers.
+// slowPath answers the messages that take long or may have to wait: signed queries, transfers, NOTIFY
+// and TKEY. It never runs on a worker.
 type slowPath struct {
+	options          *Options
+	log              *slog.Logger
+	responder        *responder
+	undecryptableLog access.LogLimiter // limits log lines about TSIG keys that this node cannot decrypt
+
+	// These limit and count messages over UDP only. Others use the goroutine of their connection or stream.
 	slots    chan struct{}
 	accepted atomic.Uint64
 	dropped  atomic.Uint64
@@ -33,7 +40,7 @@ type verifiedTSIG struct {
 
 // answerSlowUDP answers a message on a new goroutine, from a copy of the packet and under the
 // policy of worker. If all slots are in use the message is dropped, and the client will retry.
-func (s *Server) answerSlowUDP(worker *scratch, packet []byte, from netip.AddrPort, send func(reply []byte)) {
+func (s *udpServer) answerSlowUDP(worker *scratch, packet []byte, from netip.AddrPort, send func(reply []byte)) {
 	select {
 	case s.slowPath.slots <- struct{}{}:
 		s.slowPath.accepted.Add(1)
@@ -46,25 +53,25 @@ func (s *Server) answerSlowUDP(worker *scratch, packet []byte, from netip.AddrPo
 	proxied := worker.proxied
 	s.serving.Go(func() { // keeps the sockets open until the reply is sent
 		defer func() { <-s.slowPath.slots }()
-		w := s.pool.Get().(*scratch)
-		defer s.pool.Put(w)
+		w := s.responder.pool.Get().(*scratch)
+		defer s.responder.pool.Put(w)
 		w.policy = p
 		w.proxied = proxied
-		_ = s.answerSlow(w, packet, from, UDP, func(m []byte) error { send(m); return nil })
+		_ = s.slowPath.answer(w, packet, from, UDP, func(m []byte) error { send(m); return nil })
 	})
 }
 
 // answerSlowTCP answers a message on the goroutine of its connection, after the replies to all
 // previous messages are written. It returns false if the connection must be closed.
-func (s *Server) answerSlowTCP(c *clientConn, w *scratch, packet []byte) bool {
+func (s *tcpServer) answerSlowTCP(c *clientConn, w *scratch, packet []byte) bool {
 	if !s.flush(c, w) {
 		return false
 	}
 	out := transferWriter{server: s, conn: c, scratch: w}
-	return s.answerSlow(w, packet, c.from, c.transport, out.send) == nil && out.flush(time.Now()) == nil
+	return s.slowPath.answer(w, packet, c.from, c.transport, out.send) == nil && out.flush(time.Now()) == nil
 }
 
-func (s *Server) tsigTime() time.Time {
+func (s *slowPath) tsigTime() time.Time {
 	if s.options.Now == nil {
 		return time.Now()
 	}
@@ -73,7 +80,7 @@ func (s *Server) tsigTime() time.Time {
 
 // hasValidTSIG reports whether a message is signed with a key of the cluster, which proves that its
 // source address is not forged.
-func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
+func (s *slowPath) hasValidTSIG(w *scratch, packet []byte) bool {
 	if !w.query.Signed || s.options.Access == nil {
 		return false
 	}
@@ -85,29 +92,29 @@ func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
 	return err == nil && sig != nil && sig.Good()
 }
 
-// answerSlow answers signed messages, transfers, NOTIFYs and TKEY queries. After an error the
+// answer answers signed messages, transfers, NOTIFYs and TKEY queries. After an error the
 // connection must be closed.
-func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func(message []byte) error) (err error) {
+func (s *slowPath) answer(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func(message []byte) error) (err error) {
 	w.from = from.Addr()
 	w.signature = verifiedTSIG{}
 	w.clientView.hidden = false
-	if s.taps.HasSubscribers() {
+	if s.responder.taps.HasSubscribers() {
 		var done func()
-		send, done = s.tapReplies(packet, from, t, send)
+		send, done = s.responder.tapReplies(packet, from, t, send)
 		defer done()
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			err = send(s.replyAfterPanic(w, packet, t, p))
+			err = send(s.responder.replyAfterPanic(w, packet, t, p))
 		}
 	}()
-	w.kind = s.classify(w, packet, t)
-	s.checkCookie(w)
+	w.kind = s.responder.classify(w, packet, t)
+	s.responder.checkCookie(w)
 	switch w.kind {
 	case msgTransfer:
 		if !s.hasValidTSIG(w, packet) { // over UDP the source address may be forged, and the response to an IXFR is larger than the query
-			if v := s.limitError(w, t); v != actionSend {
-				return sendReply(send, s.limitedReply(w, packet, t, v))
+			if v := s.responder.limitError(w, t); v != actionSend {
+				return sendReply(send, s.responder.limitedReply(w, packet, t, v))
 			}
 		}
 		return s.options.Transfer(packet, from, t, send)
@@ -115,7 +122,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		return s.answerNegotiation(w, packet, from, t, send)
 	case msgNotify:
 		reply := s.options.Notify(packet, from, t)
-		if len(reply) >= message.HeaderSize && reply[3]&0xf != 0 && !s.hasValidTSIG(w, packet) && s.limitError(w, t) == actionDrop {
+		if len(reply) >= message.HeaderSize && reply[3]&0xf != 0 && !s.hasValidTSIG(w, packet) && s.responder.limitError(w, t) == actionDrop {
 			return nil // the primaries of a zone are never limited
 		}
 		return sendReply(send, reply)
@@ -131,11 +138,11 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 	case err != nil && !errors.Is(err, tsig.ErrFormat): // another node may know the context
 		return nil
 	case err != nil:
-		reply = s.emptyReply(w, packet, t, message.FormErr, edeNone)
+		reply = s.responder.emptyReply(w, packet, t, message.FormErr, edeNone)
 	case sig == nil:
-		reply = s.respond(w, packet, t)
+		reply = s.responder.respond(w, packet, t)
 	case !sig.Good():
-		reply = s.emptyReply(w, packet, t, message.NotAuth, edeNone)
+		reply = s.responder.emptyReply(w, packet, t, message.NotAuth, edeNone)
 		if reply != nil {
 			reply = sig.Sign(reply, s.tsigTime())
 		}
@@ -144,7 +151,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		if w.query.Question.Type == record.TypeSOA && s.options.CatchUp != nil {
 			s.options.CatchUp()
 		}
-		reply = s.respond(w, packet, t)
+		reply = s.responder.respond(w, packet, t)
 		if reply != nil {
 			reply = sig.Sign(reply, s.tsigTime())
 		}
@@ -154,7 +161,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 
 // verifyQuery verifies the signature of a query, by a key or by a context of GSS-TSIG. The error is
 // that of access.Snapshot.Verify or of Options.FindContext.
-func (s *Server) verifyQuery(packet []byte, from netip.Addr) (access.Client, *tsig.Request, error) {
+func (s *slowPath) verifyQuery(packet []byte, from netip.Addr) (access.Client, *tsig.Request, error) {
 	var snapshot *access.Snapshot
 	if s.options.Access != nil {
 		snapshot = s.options.Access()
@@ -183,19 +190,19 @@ type Negotiator interface {
 }
 
 // answerNegotiation answers an unsigned TKEY query.
-func (s *Server) answerNegotiation(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func([]byte) error) error {
+func (s *slowPath) answerNegotiation(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func([]byte) error) error {
 	switch {
 	case !w.admitted() || !s.options.Negotiator.Enabled():
-		return sendReply(send, s.respond(w, packet, t))
+		return sendReply(send, s.responder.respond(w, packet, t))
 	case t != UDP:
 		reply, err := s.options.Negotiator.Negotiate(packet, from)
 		if err != nil {
 			return err
 		}
 		return send(reply)
-	case s.limitError(w, t) == actionDrop:
+	case s.responder.limitError(w, t) == actionDrop:
 		return nil
 	}
 	// A token is valid only once, so a client could not repeat it after a lost response.
-	return send(s.buildEmptyReply(w, packet, t, message.FlagTC, message.NoError, edeNone))
+	return send(s.responder.buildEmptyReply(w, packet, t, message.FlagTC, message.NoError, edeNone))
 }

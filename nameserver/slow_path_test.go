@@ -407,16 +407,16 @@ func TestSlowPathIsRateLimited(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range queries {
-			w := s.pool.Get().(*scratch)
-			if s.answer(w, packet, netip.MustParseAddr(from), tr) != nil || !w.kind.isSlow() {
+			w := s.responder.pool.Get().(*scratch)
+			if s.responder.answer(w, packet, netip.MustParseAddr(from), tr) != nil || !w.kind.isSlow() {
 				t.Fatal("answered by a worker")
 			}
-			err := s.answerSlow(w, packet, netip.AddrPortFrom(netip.MustParseAddr(from), 1053), tr,
+			err := s.slowPath.answer(w, packet, netip.AddrPortFrom(netip.MustParseAddr(from), 1053), tr,
 				func([]byte) error { replies++; return nil })
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.pool.Put(w)
+			s.responder.pool.Put(w)
 		}
 		return replies
 	}

@@ -373,7 +373,7 @@ func TestTCPCaps(t *testing.T) {
 			t.Fatal(err)
 		}
 		// Wait until it is idle, so that the first connection is certainly idle the longest.
-		waitUntil(t, "no client is busy", func() bool { return s.tcp.busyClients() == 0 })
+		waitUntil(t, "no client is busy", func() bool { return s.tcp.limiter.busyClients() == 0 })
 	}
 	third := dial(t, addrs[0])
 	if err := ask(third); err != nil {
@@ -662,12 +662,12 @@ func TestShutdownClosesStuckConnections(t *testing.T) {
 	near, far := net.Pipe() // a write blocks until the other end reads
 	defer near.Close()
 	stuck := &clientConn{transport: TCP, Conn: &writeWatch{Conn: far, written: make(chan struct{})}}
-	if !s.tcp.admit(stuck) {
+	if !s.tcp.limiter.admit(stuck) {
 		t.Fatal("connection rejected")
 	}
 	s.serving.Go(func() {
-		defer s.tcp.close(stuck)
-		s.serveConn(stuck)
+		defer s.tcp.limiter.close(stuck)
+		s.tcp.serveConn(stuck)
 	})
 	if _, err := near.Write(frame(t, addressQuery("www.example.org."))); err != nil {
 		t.Fatal(err)

@@ -196,31 +196,54 @@ func (s *Stats) Total() (n uint64) {
 // Stats returns the sum of all workers' counters.
 func (s *Server) Stats() Stats {
 	out := Stats{
-		Dropped:          make(map[string]uint64),
-		TCP:              s.tcp.stats(),
-		TLS:              s.tls.stats(),
-		HandshakesFailed: s.handshakesFailed.Load(),
+		Dropped: make(map[string]uint64),
+
+		TCP:              s.tcp.limiter.stats(),
+		TLS:              s.tls.limiter.stats(),
+		HandshakesFailed: s.tls.handshaker.failed.Load(),
 		HasTLS:           len(s.options.TLSAddrs) > 0,
+		QUIC:             s.quic.limiter.stats(),
+		QUICFailed:       s.quic.handshakes.failures(),
+		HasQUIC:          len(s.options.QUICAddrs) > 0,
+		HTTPS:            s.https.limiter.stats(),
+		HTTPSFailed:      s.https.handshaker.failed.Load(),
+		HasHTTPS:         len(s.options.HTTPSAddrs) > 0,
+
+		Updates:        s.updates.accepted.Load(),
+		UpdatesDropped: s.updates.dropped.Load(),
+		Asides:         s.slowPath.accepted.Load(),
+		AsidesDropped:  s.slowPath.dropped.Load(),
+
+		HeldOff: int(s.floodFilter.active.Load()),
+		TapLost: s.responder.taps.Lost(),
 	}
-	out.QUIC, out.QUICFailed, out.HasQUIC = s.quic.stats(), s.quic.handshakes.failures(), len(s.options.QUICAddrs) > 0
-	out.HTTPS, out.HTTPSFailed, out.HasHTTPS = s.https.stats(), s.https.failed.Load(), len(s.options.HTTPSAddrs) > 0
-	out.Updates, out.UpdatesDropped = s.updates.accepted.Load(), s.updates.dropped.Load()
-	out.Asides, out.AsidesDropped = s.slowPath.accepted.Load(), s.slowPath.dropped.Load()
+	s.udp.addStats(&out)
+	s.responder.stats.addTo(&out)
+	return out
+}
+
+// addStats sets the fields about UDP sockets, AF_XDP and the threads of the workers.
+func (s *udpServer) addStats(out *Stats) {
 	out.KernelDropped, out.HasKernel = s.kernelDrops()
-	out.HeldOff = int(s.floodFilter.active.Load())
-	s.mu.Lock()
+
+	s.socketsMu.Lock()
 	for _, i := range s.xdp {
 		out.XDP = append(out.XDP, i.Stats())
 	}
-	s.mu.Unlock()
-	out.TapLost = s.taps.Lost()
+	s.socketsMu.Unlock()
+
 	s.workerPriorities.mu.Lock()
 	out.Workers = maps.Clone(s.workerPriorities.count)
 	s.workerPriorities.mu.Unlock()
-	s.stats.mu.Lock()
-	workers := s.stats.workers
-	s.stats.mu.Unlock()
-	var replies [transports][len(typeClasses) + 1][len(rcodeNames)]uint64
+}
+
+// addTo adds the counters of all workers to out.
+func (s *stats) addTo(out *Stats) {
+	s.mu.Lock()
+	workers := s.workers
+	s.mu.Unlock()
+
+	var replies replyTotals
 	for _, c := range workers {
 		out.Truncated += c.truncated.Load()
 		out.Panics += c.panics.Load()
@@ -229,29 +252,42 @@ func (s *Server) Stats() Stats {
 		for r := dropNone + 1; r < dropReasons; r++ {
 			out.Dropped[dropNames[r]] += c.dropped[r].Load()
 		}
-		for t := range replies {
-			for class := range replies[t] {
-				for code := range replies[t][class] {
-					replies[t][class][code] += c.replies[t][class][code].Load()
-				}
-			}
-		}
+		replies.add(c)
 		for i := range out.Latency {
 			out.Latency[i] += c.latency[i].Load()
 		}
 	}
-	for t := range replies {
-		for class := range replies[t] {
-			name := "other"
-			if class < len(typeClasses) {
-				name = typeClasses[class].String()
+	out.Replies = replies.list()
+}
+
+// replyTotals is a sum of counters.replies, with the same indexes.
+type replyTotals [transports][len(typeClasses) + 1][len(rcodeNames)]uint64
+
+func (r *replyTotals) add(c *counters) {
+	for t := range r {
+		for class := range r[t] {
+			for code := range r[t][class] {
+				r[t][class][code] += c.replies[t][class][code].Load()
 			}
-			for code, n := range replies[t][class] {
+		}
+	}
+}
+
+// list returns the counts that are not 0.
+func (r *replyTotals) list() (counts []ReplyCount) {
+	for t := range r {
+		for class := range r[t] {
+			typeName := "other"
+			if class < len(typeClasses) {
+				typeName = typeClasses[class].String()
+			}
+
+			for code, n := range r[t][class] {
 				if n > 0 {
-					out.Replies = append(out.Replies, ReplyCount{Transport(t), name, rcodeNames[code], n})
+					counts = append(counts, ReplyCount{Transport(t), typeName, rcodeNames[code], n})
 				}
 			}
 		}
 	}
-	return out
+	return counts
 }

@@ -9,19 +9,19 @@ import (
 )
 
 // Tap subscribes to queries and their replies, until the caller closes the returned Tap.
-func (s *Server) Tap(o tap.Options) *tap.Tap { return s.taps.Open(o) }
+func (s *Server) Tap(o tap.Options) *tap.Tap { return s.responder.taps.Open(o) }
 
 // tapQuery publishes a query and its reply, which may be nil, to all subscribers. Subscribers get
 // copies, since the worker reuses its memory.
-func (s *Server) tapQuery(w *scratch, packet, reply []byte, t Transport) {
-	s.taps.Put(&tap.Message{
+func (r *responder) tapQuery(w *scratch, packet, reply []byte, t Transport) {
+	r.taps.Put(&tap.Message{
 		From: netip.AddrPortFrom(w.from, w.port), By: t, Query: packet, Reply: reply, Size: len(reply),
 	}, w.random())
 }
 
 // tapReplies wraps send for a query on the slow path while there are subscribers: done publishes
 // the query and the first message of the response.
-func (s *Server) tapReplies(
+func (r *responder) tapReplies(
 	packet []byte, from netip.AddrPort, t Transport, send func([]byte) error,
 ) (tapped func([]byte) error, done func()) {
 	begin := time.Now()
@@ -34,17 +34,17 @@ func (s *Server) tapReplies(
 			return send(reply)
 		}, func() {
 			m.Took = time.Since(begin)
-			s.taps.Put(&m, rand.Uint32())
+			r.taps.Put(&m, rand.Uint32())
 		}
 }
 
 // tapUpdates wraps answer and publishes UPDATE messages to subscribers.
-func (s *Server) tapUpdates(answer func([][]byte, netip.AddrPort, Transport) [][]byte) func([][]byte, netip.AddrPort, Transport) [][]byte {
+func (r *responder) tapUpdates(answer func([][]byte, netip.AddrPort, Transport) [][]byte) func([][]byte, netip.AddrPort, Transport) [][]byte {
 	if answer == nil {
 		return nil
 	}
 	return func(packets [][]byte, from netip.AddrPort, t Transport) [][]byte {
-		if !s.taps.HasSubscribers() {
+		if !r.taps.HasSubscribers() {
 			return answer(packets, from, t)
 		}
 		begin := time.Now()
@@ -55,7 +55,7 @@ func (s *Server) tapUpdates(answer func([][]byte, netip.AddrPort, Transport) [][
 		replies := answer(packets, from, t)
 		took := time.Since(begin)
 		for i := range min(len(queries), len(replies)) {
-			s.taps.Put(&tap.Message{Took: took, From: from, By: t, Query: queries[i], Reply: replies[i], Size: len(replies[i])},
+			r.taps.Put(&tap.Message{Took: took, From: from, By: t, Query: queries[i], Reply: replies[i], Size: len(replies[i])},
 				rand.Uint32())
 		}
 		return replies

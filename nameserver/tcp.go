@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/eider-dns/eider/nameserver/access"
 )
 
 const (
@@ -22,14 +24,33 @@ const (
 	acceptPause = 50 * time.Millisecond
 )
 
+// tcpServer serves DNS over TCP. TLS and HTTPS are built on it: it also accepts their connections and
+// reads their PROXY headers, and it answers the messages inside TLS.
+type tcpServer struct {
+	*transportBase
+	listeners      []*tcpListener    // of TCP, TLS and HTTPS; guarded by socketsMu
+	limiter        connLimiter       // of plain TCP; clientConn.limiter is the right one for any connection
+	acceptErrorLog access.LogLimiter // limits log lines about connections that could not be accepted
+}
+
+// connHandler is the protocol of a TCP listener: a tcpServer, tlsServer or httpsServer.
+type connHandler interface {
+	// admit registers a new connection with the limiter of the protocol. ok is false if there is no
+	// room. It does not wait for the client.
+	admit(conn net.Conn) (c *clientConn, ok bool)
+	// serveConn answers queries until the connection ends. The caller closes the connection.
+	serveConn(c *clientConn)
+}
+
 // tcpListener is a listening TCP socket.
 type tcpListener struct {
 	listener  net.Listener
 	bound     netip.AddrPort
 	transport Transport // TCP, TLS or HTTPS
+	handler   connHandler
 }
 
-func listenTCP(ctx context.Context, addr netip.AddrPort, transport Transport) (*tcpListener, error) {
+func listenTCP(ctx context.Context, addr netip.AddrPort, transport Transport, handler connHandler) (*tcpListener, error) {
 	// TCPIdle closes idle connections much earlier, and setting up keepalive takes four system
 	// calls per connection.
 	lc := net.ListenConfig{Control: setListenOptions, KeepAlive: -1}
@@ -39,8 +60,10 @@ func listenTCP(ctx context.Context, addr netip.AddrPort, transport Transport) (*
 	if err != nil {
 		return nil, err
 	}
+
 	at := l.Addr().(*net.TCPAddr).AddrPort()
-	return &tcpListener{listener: l, bound: netip.AddrPortFrom(at.Addr().Unmap(), at.Port()), transport: transport}, nil
+	bound := netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+	return &tcpListener{listener: l, bound: bound, transport: transport, handler: handler}, nil
 }
 
 func (l *tcpListener) addr() netip.AddrPort { return l.bound }
@@ -50,8 +73,8 @@ func (l *tcpListener) close() {
 	_ = l.listener.Close()
 }
 
-// serveTCP accepts connections until the listener is closed.
-func (s *Server) serveTCP(l *tcpListener) {
+// acceptConns accepts connections until the listener is closed, and serves each on its own goroutine.
+func (s *tcpServer) acceptConns(l *tcpListener) {
 	for {
 		conn, err := l.listener.Accept()
 		if err != nil {
@@ -66,33 +89,28 @@ func (s *Server) serveTCP(l *tcpListener) {
 			}
 			continue
 		}
-		c := &clientConn{Conn: conn, transport: l.transport}
-		limiter := &s.tcp
-		serve := s.serveConn
-		switch l.transport {
-		case TLS:
-			c.Conn = s.newTLSConn(conn, s.tlsConfig)
-			limiter = &s.tls
-			serve = s.serveTLS
-		case HTTPS:
-			c.Conn = s.newTLSConn(conn, s.https.config)
-			limiter = &s.https.connLimiter
-			serve = s.serveHTTPS
-		}
-		if !limiter.admit(c) {
+
+		c, ok := l.handler.admit(conn)
+		if !ok {
 			_ = conn.Close()
 			continue
 		}
 		s.serving.Go(func() {
-			defer limiter.close(c)
+			defer c.limiter.close(c)
 			if s.acceptProxyHeader(c) {
-				serve(c)
+				l.handler.serveConn(c)
 			}
 		})
 	}
 }
 
-func (s *Server) logAcceptError(err error) {
+// admit implements connHandler.
+func (s *tcpServer) admit(conn net.Conn) (*clientConn, bool) {
+	c := &clientConn{Conn: conn, transport: TCP}
+	return c, s.limiter.admit(c)
+}
+
+func (s *tcpServer) logAcceptError(err error) {
 	if s.acceptErrorLog.Allow(time.Now()) {
 		s.log.LogAttrs(context.Background(), slog.LevelWarn, "failed to accept connection", slog.Any("err", err))
 	}
@@ -100,7 +118,7 @@ func (s *Server) logAcceptError(err error) {
 
 // serveConn answers the queries of a connection in order (RFC 7766). Queries that arrived together
 // are answered together. Memory for replies is only used while there are queries to answer.
-func (s *Server) serveConn(c *clientConn) {
+func (s *tcpServer) serveConn(c *clientConn) {
 	if s.awaitQuery(c) {
 		s.answerConn(c, make([]byte, tcpReadBuffer), 0)
 	}
@@ -108,17 +126,17 @@ func (s *Server) serveConn(c *clientConn) {
 
 // awaitQuery marks a connection as idle for up to TCPIdle, in which a complete query must arrive.
 // It returns false if the connection must be closed instead.
-func (s *Server) awaitQuery(c *clientConn) bool {
+func (s *tcpServer) awaitQuery(c *clientConn) bool {
 	return c.limiter.waitQuery(c, time.Now().Add(s.options.TCPIdle))
 }
 
 // answerConn is serveConn for a connection that is already waiting, or has already received a
 // complete query. The first n bytes of in are received data.
-func (s *Server) answerConn(c *clientConn, in []byte, received int) {
+func (s *tcpServer) answerConn(c *clientConn, in []byte, received int) {
 	for {
 		for !isComplete(in[:received]) {
 			if hasProxyHeader(in[:received]) { // otherwise it would wait for the 3338 bytes that the header seems to announce
-				s.dropProxyError(s.sharedCounts, c.from.Addr(), unexpectedHeader(c.proxied))
+				s.responder.dropProxyError(s.responder.sharedCounts, c.from.Addr(), unexpectedHeader(c.proxied))
 				return
 			}
 			if received == len(in) { // grow with the received data, not to the announced length: two bytes must not allocate 64 KiB
@@ -153,16 +171,16 @@ func isComplete(b []byte) bool {
 
 // answerAll answers the complete messages in b. It returns the number of bytes used, and whether
 // the connection can continue.
-func (s *Server) answerAll(c *clientConn, b []byte) (used int, ok bool) {
-	w := s.pool.Get().(*scratch)
-	w.policy = s.policy.Load()
+func (s *tcpServer) answerAll(c *clientConn, b []byte) (used int, ok bool) {
+	w := s.responder.pool.Get().(*scratch)
+	w.policy = s.responder.policy.Load()
 	w.oldTLS = c.oldTLS
 	w.proxied = c.proxied
 	w.port = c.from.Port()
 	defer func() {
 		w.oldTLS = false
 		w.port = 0
-		s.pool.Put(w)
+		s.responder.pool.Put(w)
 	}()
 	w.outgoing = w.outgoing[:0]
 	for isComplete(b[used:]) {
@@ -197,10 +215,10 @@ func (s *Server) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 // answerFastPath appends the replies to the complete messages in b to w.outgoing. It stops if there
 // is enough to write, or at a message that it cannot answer: other is true then, and w.kind is the
 // kind of that message. used is the number of bytes before it.
-func (s *Server) answerFastPath(c *clientConn, w *scratch, b []byte) (used int, other bool) {
+func (s *tcpServer) answerFastPath(c *clientConn, w *scratch, b []byte) (used int, other bool) {
 	for isComplete(b[used:]) && len(w.outgoing) < tcpFlushBytes {
 		n := 2 + int(binary.BigEndian.Uint16(b[used:]))
-		reply := s.answer(w, b[used+2:used+n], c.from.Addr(), c.transport)
+		reply := s.responder.answer(w, b[used+2:used+n], c.from.Addr(), c.transport)
 		if reply == nil {
 			return used, true
 		}
@@ -212,7 +230,7 @@ func (s *Server) answerFastPath(c *clientConn, w *scratch, b []byte) (used int, 
 }
 
 // flush writes the buffered replies. It returns false if that failed.
-func (s *Server) flush(c *clientConn, w *scratch) bool {
+func (s *tcpServer) flush(c *clientConn, w *scratch) bool {
 	if len(w.outgoing) == 0 {
 		return true
 	}
@@ -222,7 +240,7 @@ func (s *Server) flush(c *clientConn, w *scratch) bool {
 }
 
 // write writes replies with the time limit TCPWrite.
-func (s *Server) write(c *clientConn, b []byte, now time.Time) error {
+func (s *tcpServer) write(c *clientConn, b []byte, now time.Time) error {
 	_ = c.SetWriteDeadline(now.Add(s.options.TCPWrite))
 	c.writingSince.Store(now.UnixNano())
 	_, err := c.Write(b)

@@ -10,5 +10,5 @@ func setListenOptions(_, _ string, _ syscall.RawConn) error { return nil }
 // interrupt does nothing on this system.
 func (l *tcpListener) interrupt() {}
 
-// startTCP starts no workers on this system: each connection has its own goroutine.
-func (s *Server) startTCP() bool { return false }
+// startWorkers starts no workers on this system: each connection has its own goroutine.
+func (s *tcpServer) startWorkers() bool { return false }

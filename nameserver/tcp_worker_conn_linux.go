@@ -49,7 +49,7 @@ func (t *tcpWorker) serve(h *workerConn) {
 	b := t.in[:n]
 	w.port = h.conn.from.Port()
 	if isComplete(b) {
-		t.server.tcp.gotQuery(&h.conn)
+		t.server.limiter.gotQuery(&h.conn)
 		h.deadline = time.Time{}
 	}
 	for {
@@ -87,7 +87,7 @@ func (t *tcpWorker) send(fd int, b []byte) []byte {
 // awaitQuery makes a connection wait for the next query or its end.
 func (t *tcpWorker) awaitQuery(h *workerConn) {
 	h.deadline = t.now.Add(t.server.options.TCPIdle)
-	if !t.server.tcp.waitQuery(&h.conn, h.deadline) {
+	if !t.server.limiter.waitQuery(&h.conn, h.deadline) {
 		t.closeConn(h)
 		return
 	}
@@ -108,7 +108,7 @@ func (t *tcpWorker) awaitQuery(h *workerConn) {
 // closeConn closes a connection.
 func (t *tcpWorker) closeConn(h *workerConn) {
 	delete(t.conns, int32(h.fd))
-	t.server.tcp.drop(&h.conn) // before the descriptor is closed, since it may be reused immediately
+	t.server.limiter.drop(&h.conn) // before the descriptor is closed, since it may be reused immediately
 	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(h.fd), 0, 0)
 }
 
@@ -123,12 +123,12 @@ func (t *tcpWorker) detach(h *workerConn, unsent, received []byte, prepare func(
 	s := t.server
 	c := &h.conn
 	waits := !h.deadline.IsZero()
-	s.tcp.replaceConn(c, detachedConn{os.NewFile(uintptr(h.fd), c.from.String())}, h.deadline)
+	s.limiter.replaceConn(c, detachedConn{os.NewFile(uintptr(h.fd), c.from.String())}, h.deadline)
 	unsent = bytes.Clone(unsent)
 	in := make([]byte, tcpReadBuffer)
 	n := copy(in, received)
 	s.serving.Go(func() {
-		defer s.tcp.close(c)
+		defer s.limiter.close(c)
 		if prepare != nil && !prepare(c) {
 			return
 		}

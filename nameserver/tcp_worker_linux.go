@@ -31,7 +31,7 @@ const (
 // connection is most of the cost of a single query. Connections that have to wait for anything but
 // their next query are handed over to a goroutine.
 type tcpWorker struct {
-	server    *Server
+	server    *tcpServer
 	scratch   *scratch
 	epoll     int   // epoll descriptor
 	listeners []int // duplicated descriptors of the listening sockets
@@ -47,10 +47,10 @@ type tcpWorker struct {
 	pause  unix.Timespec
 }
 
-// startTCP starts the workers for TCP connections. It returns false if that failed; the listening
-// sockets are unchanged then. The caller holds Server.mu.
-func (s *Server) startTCP() bool {
-	if !slices.ContainsFunc(s.tcpListeners, func(l *tcpListener) bool { return l.transport == TCP }) {
+// startWorkers starts the workers for TCP connections. It returns false if that failed; the listening
+// sockets are unchanged then. The caller holds socketsMu.
+func (s *tcpServer) startWorkers() bool {
+	if !slices.ContainsFunc(s.listeners, func(l *tcpListener) bool { return l.transport == TCP }) {
 		return false
 	}
 	var workers []*tcpWorker
@@ -67,7 +67,7 @@ func (s *Server) startTCP() bool {
 		}
 	}
 	for _, t := range workers {
-		t.scratch = newScratch(s.stats.addWorker(), s.policy.Load())
+		t.scratch = s.responder.newWorkerScratch()
 		s.serving.Go(t.run)
 	}
 	return true
@@ -78,7 +78,7 @@ func (t *tcpWorker) openDescriptors() (err error) {
 	if t.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return os.NewSyscallError("epoll_create1", err)
 	}
-	for _, l := range t.server.tcpListeners {
+	for _, l := range t.server.listeners {
 		if l.transport != TCP {
 			continue
 		}
@@ -129,7 +129,7 @@ func (t *tcpWorker) run() {
 		if t.server.stopping() {
 			break
 		}
-		t.now, t.scratch.policy, last = time.Now(), t.server.policy.Load(), 0
+		t.now, t.scratch.policy, last = time.Now(), t.server.responder.policy.Load(), 0
 		for _, e := range t.events[:n] {
 			if h := t.conns[e.Fd]; h != nil {
 				t.serve(h)
@@ -221,7 +221,7 @@ func (t *tcpWorker) add(fd int) {
 	h := &workerConn{fd: fd, conn: clientConn{transport: TCP, from: addrPort(&t.from)}}
 	h.conn.Conn = h
 	switch proxies := t.scratch.policy.proxies; {
-	case !t.server.tcp.admit(&h.conn):
+	case !t.server.limiter.admit(&h.conn):
 		_ = unix.Close(fd)
 	case proxies != nil && proxies.Of(h.conn.from.Addr()):
 		t.detach(h, nil, nil, t.server.acceptProxyHeader)

@@ -160,13 +160,13 @@ func TestShutdownAnswersBehindASlowClient(t *testing.T) {
 	if _, err := c.Write(all); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the replies wait for the client", func() bool { return s.tcp.detached() == 1 })
+	waitUntil(t, "the replies wait for the client", func() bool { return s.tcp.limiter.detached() == 1 })
 	ended := make(chan error, 1)
 	go func() { ended <- s.Shutdown(t.Context()) }()
 	waitUntil(t, "the shutdown waits for the connection", func() bool {
-		s.tcp.mu.Lock()
-		defer s.tcp.mu.Unlock()
-		return s.tcp.draining
+		s.tcp.limiter.mu.Lock()
+		defer s.tcp.limiter.mu.Unlock()
+		return s.tcp.limiter.draining
 	})
 	for id := range questions {
 		if r, err := readReply(c); err != nil || r.Id != uint16(id) {
@@ -200,7 +200,7 @@ func TestPartialTCPQueryDoesNotResetIdleTime(t *testing.T) {
 	if _, err := first.Write(question[:1]); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "a goroutine waits for the rest of the query", func() bool { return s.tcp.detached() == 1 })
+	waitUntil(t, "a goroutine waits for the rest of the query", func() bool { return s.tcp.limiter.detached() == 1 })
 	ask(dial(t, addrs[0]))
 	ask(second)
 	if _, err := first.Read(make([]byte, 1)); err == nil {
@@ -230,7 +230,7 @@ func TestResumeAcceptRegistersAllListeners(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Shutdown(t.Context())
-	w := &tcpWorker{server: s, epoll: -1}
+	w := &tcpWorker{server: s.tcp, epoll: -1}
 	defer w.close()
 	if err := w.openDescriptors(); err != nil {
 		t.Fatal(err)

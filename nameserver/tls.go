@@ -1,10 +1,14 @@
 package nameserver
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"log/slog"
 	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,6 +28,97 @@ const (
 )
 
 var errHandshakeSize = errors.New("the TLS handshake exceeds the size limit")
+
+// tlsServer serves DNS over TLS (RFC 7858). After the handshake, a connection is like one over TCP.
+type tlsServer struct {
+	*transportBase
+	tcp        *tcpServer
+	limiter    connLimiter
+	handshaker tlsHandshaker
+}
+
+func newTLSServer(base *transportBase, tcp *tcpServer) *tlsServer {
+	return &tlsServer{
+		transportBase: base,
+		tcp:           tcp,
+		limiter:       newConnLimiter(base.options.MaxTCP, base.options.MaxTCPPerPrefix),
+		handshaker:    tlsHandshaker{transportBase: base, tcp: tcp, config: tlsConfig(base.options, protocolDoT)},
+	}
+}
+
+// listen is the openFunc of DNS over TLS.
+func (s *tlsServer) listen(ctx context.Context, addr netip.AddrPort) error {
+	l, err := listenTCP(ctx, addr, TLS, s)
+	if err != nil {
+		return fmt.Errorf("listen on TCP %v for DNS over TLS: %w", addr, withHint(addr, err))
+	}
+
+	s.tcp.listeners = append(s.tcp.listeners, l)
+	s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries over TLS", slog.String("addr", l.addr().String()))
+	return nil
+}
+
+// admit implements connHandler.
+func (s *tlsServer) admit(conn net.Conn) (*clientConn, bool) {
+	c := &clientConn{Conn: s.handshaker.newConn(conn), transport: TLS}
+	return c, s.limiter.admit(c)
+}
+
+// serveConn performs the handshake and answers the queries of a connection like those over TCP.
+func (s *tlsServer) serveConn(c *clientConn) {
+	if !s.handshaker.handshake(c) {
+		return
+	}
+	s.tcp.serveConn(c)
+
+	c.limiter.waitQuery(c, time.Now()) // idle again: closing TLS may have to wait for the client
+	_ = c.Conn.(*tlsConn).CloseWrite()
+}
+
+// tlsHandshaker sets up the TLS connections of a tlsServer or an httpsServer.
+type tlsHandshaker struct {
+	*transportBase
+	tcp    *tcpServer
+	config *tls.Config
+	failed atomic.Uint64 // number of failed handshakes
+}
+
+// newConn returns a TLS connection on top of conn. It does not start the handshake.
+func (h *tlsHandshaker) newConn(conn net.Conn) *tlsConn {
+	raw := &rawConn{Conn: conn, remaining: maxHandshakeBytes, slots: h.handshakeSlots, closed: make(chan struct{})}
+	return &tlsConn{Conn: tls.Server(raw, h.config), raw: raw, writeTimeout: h.options.TCPIdle + h.options.TCPWrite}
+}
+
+// handshake performs the TLS handshake and returns false if it failed. The connection remains idle
+// until then, so that it can be closed to make room.
+func (h *tlsHandshaker) handshake(c *clientConn) bool {
+	conn := c.Conn.(*tlsConn)
+	deadline := time.Now().Add(handshakeTimeout)
+	if !c.limiter.waitQuery(c, deadline) {
+		return false
+	}
+
+	_ = conn.SetWriteDeadline(deadline)
+	err := conn.Handshake()
+	conn.raw.releaseSlot()
+	if err != nil {
+		h.failed.Add(1)
+		if isProxyHeaderError(err) {
+			h.responder.dropProxyError(h.responder.sharedCounts, c.from.Addr(), unexpectedHeader(c.proxied))
+		}
+		return false
+	}
+
+	conn.raw.remaining = unlimited
+	c.oldTLS = conn.ConnectionState().Version < tls.VersionTLS13
+	return !c.awaitsProxyHeader || h.tcp.readProxyHeader(c, conn, time.Now().Add(proxyHeaderTimeout))
+}
+
+// isProxyHeaderError reports whether a handshake failed because a PROXY header arrived in its place.
+func isProxyHeaderError(err error) bool {
+	var notTLS tls.RecordHeaderError
+	return errors.As(err, &notTLS) && strings.HasPrefix(proxySignature, string(notTLS.RecordHeader[:]))
+}
 
 // tlsConfig returns the TLS configuration for the listeners. RFC 7858 requires version 1.2;
 // transfers require 1.3 (RFC 9103 section 7.2).
@@ -46,12 +141,6 @@ type tlsConn struct {
 	raw          *rawConn
 	writeTimeout time.Duration
 	usedByHTTP   atomic.Bool // net/http reads from the connection and sets its deadlines
-}
-
-// newTLSConn returns a TLS connection on top of conn. It does not start the handshake.
-func (s *Server) newTLSConn(conn net.Conn, conf *tls.Config) *tlsConn {
-	raw := &rawConn{Conn: conn, remaining: maxHandshakeBytes, slots: s.handshakeSlots, closed: make(chan struct{})}
-	return &tlsConn{Conn: tls.Server(raw, conf), raw: raw, writeTimeout: s.options.TCPIdle + s.options.TCPWrite}
 }
 
 // Close closes the connection immediately. tls.Conn.Close may block on a full socket, and the
@@ -144,38 +233,4 @@ func (c *rawConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p[:min(len(p), c.remaining)])
 	c.remaining -= n
 	return n, err
-}
-
-// serveTLS performs the handshake and answers the queries of a connection like those over TCP.
-func (s *Server) serveTLS(c *clientConn) {
-	if !s.handshakeTLS(c, &s.handshakesFailed) {
-		return
-	}
-	s.serveConn(c)
-	c.limiter.waitQuery(c, time.Now()) // idle again: closing TLS may have to wait for the client
-	_ = c.Conn.(*tlsConn).CloseWrite()
-}
-
-// handshakeTLS performs the TLS handshake and returns false if it failed. The connection remains
-// idle until then, so that it can be closed to make room.
-func (s *Server) handshakeTLS(c *clientConn, failed *atomic.Uint64) bool {
-	conn := c.Conn.(*tlsConn)
-	deadline := time.Now().Add(handshakeTimeout)
-	if !c.limiter.waitQuery(c, deadline) {
-		return false
-	}
-	_ = conn.SetWriteDeadline(deadline)
-	err := conn.Handshake()
-	conn.raw.releaseSlot()
-	if err != nil {
-		failed.Add(1)
-		var notTLS tls.RecordHeaderError
-		if errors.As(err, &notTLS) && strings.HasPrefix(proxySignature, string(notTLS.RecordHeader[:])) {
-			s.dropProxyError(s.sharedCounts, c.from.Addr(), unexpectedHeader(c.proxied))
-		}
-		return false
-	}
-	conn.raw.remaining = unlimited
-	c.oldTLS = conn.ConnectionState().Version < tls.VersionTLS13
-	return !c.awaitsProxyHeader || s.readProxyHeader(c, conn, time.Now().Add(proxyHeaderTimeout))
 }

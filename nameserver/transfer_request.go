@@ -24,7 +24,7 @@ const (
 // transferWriter writes the messages of a response over TCP: the first immediately, those of a
 // transfer that follow in groups.
 type transferWriter struct {
-	server  *Server
+	server  *tcpServer
 	conn    *clientConn
 	scratch *scratch  // its outgoing buffer holds the messages
 	count   int       // number of buffered messages
@@ -69,23 +69,23 @@ func isTransfer(qtype record.Type, t Transport) bool {
 }
 
 // refuseTransfer answers a transfer request that acceptsTransfer rejected.
-func (s *Server) refuseTransfer(w *scratch, packet []byte, t Transport) []byte {
+func (r *responder) refuseTransfer(w *scratch, packet []byte, t Transport) []byte {
 	switch {
 	case t == HTTPS: // supports only one message per response
-		return s.emptyReply(w, packet, t, message.Refused, edeProhibited)
+		return r.emptyReply(w, packet, t, message.Refused, edeProhibited)
 	case !isTransfer(w.query.Question.Type, t):
-		return s.emptyReply(w, packet, t, message.NotImp, edeNone)
-	case s.options.Transfer != nil: // received over TLS 1.2
-		s.logOldTLS(w)
-		return s.emptyReply(w, packet, t, message.Refused, edeProhibited)
+		return r.emptyReply(w, packet, t, message.NotImp, edeNone)
+	case r.options.Transfer != nil: // received over TLS 1.2
+		r.logOldTLS(w)
+		return r.emptyReply(w, packet, t, message.Refused, edeProhibited)
 	}
-	return s.emptyReply(w, packet, t, message.Refused, edeNone)
+	return r.emptyReply(w, packet, t, message.Refused, edeNone)
 }
 
 // logOldTLS logs that a transfer was refused because of the TLS version.
-func (s *Server) logOldTLS(w *scratch) {
-	if s.oldTLSLog.Allow(time.Now()) {
-		s.log.LogAttrs(context.Background(), slog.LevelInfo, "transfer refused",
+func (r *responder) logOldTLS(w *scratch) {
+	if r.oldTLSLog.Allow(time.Now()) {
+		r.log.LogAttrs(context.Background(), slog.LevelInfo, "transfer refused",
 			slog.String("zone", record.Name(w.query.Question.Name).String()), slog.String("from", w.from.String()),
 			slog.String("why", "the client uses TLS 1.2; transfers over TLS require 1.3 (RFC 9103 section 7.2)"))
 	}
@@ -93,9 +93,9 @@ func (s *Server) logOldTLS(w *scratch) {
 
 // acceptsTransfer reports whether Options.Transfer handles the transfer request in w. Otherwise
 // answerQuery refuses it.
-func (s *Server) acceptsTransfer(w *scratch, t Transport) bool {
+func (r *responder) acceptsTransfer(w *scratch, t Transport) bool {
 	m := &w.query
-	if !isTransfer(m.Question.Type, t) || s.options.Transfer == nil {
+	if !isTransfer(m.Question.Type, t) || r.options.Transfer == nil {
 		return false
 	}
 	suitableTransport := t != HTTPS && !w.oldTLS

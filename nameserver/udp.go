@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/nameserver/xdp"
 )
 
 const (
@@ -19,6 +20,14 @@ const (
 	// controlSize is the buffer size for the destination address of a packet in bytes.
 	controlSize = 128
 )
+
+// udpServer serves DNS over UDP, with one worker for each socket and for each AF_XDP queue.
+type udpServer struct {
+	*transportBase
+	sockets          []udpSocket      // guarded by socketsMu
+	xdp              []*xdp.Interface // guarded by socketsMu
+	workerPriorities workerPriorities
+}
 
 // udpSocket is a bound socket that one goroutine reads.
 type udpSocket struct {
@@ -51,27 +60,18 @@ func newUDPSocket(conn *net.UDPConn) (udpSocket, error) {
 
 // kernelDrops returns the number of packets that the kernel dropped at the open sockets. Shutdown
 // removes a socket from the list, under the same lock, before it closes the descriptor.
-func (s *Server) kernelDrops() (n uint64, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i := range s.udp {
-		d, known := s.udp[i].kernelDrops()
-		n = n + d
+func (s *udpServer) kernelDrops() (n uint64, ok bool) {
+	s.socketsMu.Lock()
+	defer s.socketsMu.Unlock()
+	for i := range s.sockets {
+		d, known := s.sockets[i].kernelDrops()
+		n += d
 		ok = ok || known
 	}
 	for _, i := range s.xdp {
 		n += i.Stats().Lost
 	}
 	return n, ok
-}
-
-func (s *Server) stopping() bool {
-	select {
-	case <-s.closed:
-		return true
-	default:
-		return false
-	}
 }
 
 // checkSource rejects packets from sources that no legitimate query has, and to which a reply could
@@ -101,7 +101,7 @@ type workerPriorities struct {
 }
 
 // raisePriority is called by each UDP worker when it starts. The first worker logs the result.
-func (s *Server) raisePriority() {
+func (s *udpServer) raisePriority() {
 	if s.options.PlainThreads {
 		return
 	}

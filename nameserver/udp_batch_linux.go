@@ -74,7 +74,7 @@ func newBatch(maxUDP int) *batch {
 
 // serveUDP is a worker: it receives at least one packet, answers all of them and sends the replies.
 // Shutdown closes the socket after all workers have returned.
-func (s *Server) serveUDP(u udpSocket, w *scratch) {
+func (s *udpServer) serveUDP(u udpSocket, w *scratch) {
 	s.raisePriority()
 	scheduling.CountWorkers(1)
 	defer scheduling.CountWorkers(-1)
@@ -86,11 +86,11 @@ func (s *Server) serveUDP(u udpSocket, w *scratch) {
 		if s.stopping() {
 			return // after shutdown(2), receive returns without packets
 		}
-		w.policy = s.policy.Load()
+		w.policy = s.responder.policy.Load()
 		if w.policy.proxies != nil {
 			b.stripProxyHeaders(w.policy, n)
 		}
-		b.prefetch(s, n)
+		b.prefetch(s.options, n)
 		sent := 0
 		for i := range n {
 			if b.answer(s, &u, w, i, sent) {
@@ -147,12 +147,12 @@ func (b *batch) receiveRaw(fd int, flags uintptr) (uintptr, syscall.Errno) {
 }
 
 // prefetch loads the data of the names in n packets.
-func (b *batch) prefetch(s *Server, n int) {
+func (b *batch) prefetch(o *Options, n int) {
 	if b.names.reset(n) {
 		for i := range n {
 			b.names.add(i, b.packets[i][:b.in[i].Len])
 		}
-		b.names.prefetch(s)
+		b.names.prefetch(o)
 	}
 }
 
@@ -167,7 +167,7 @@ func (b *batch) stripProxyHeaders(p *policy, n int) {
 
 // answer answers packet i and stores the reply as number k of those to send. It returns false if
 // there is no reply.
-func (b *batch) answer(s *Server, u *udpSocket, w *scratch, i, k int) bool {
+func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, k int) bool {
 	from := b.sender(i)
 	if drop := u.checkSource(from); drop != dropNone {
 		w.counts.countDrop(drop)
@@ -185,7 +185,7 @@ func (b *batch) answer(s *Server, u *udpSocket, w *scratch, i, k int) bool {
 	w.port = from.Port()
 	at := k * b.replySize
 	w.message.Buf = b.replies[at : at : at+b.replySize]
-	reply := s.answer(w, packet, from.Addr(), UDP)
+	reply := s.responder.answer(w, packet, from.Addr(), UDP)
 	if reply == nil {
 		switch {
 		case w.kind == msgUpdate:

@@ -91,8 +91,8 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 		memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", file+".txtar")))
 		s := testServer(t, memory)
 		alone := testServer(t, memory)
-		w := newScratch(s.stats.addWorker(), s.policy.Load())
-		single := newScratch(alone.stats.addWorker(), alone.policy.Load())
+		w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+		single := newScratch(alone.responder.stats.addWorker(), alone.responder.policy.Load())
 		b := newBatch(s.options.MaxUDP)
 		u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
 		for i := range batchSize {
@@ -127,12 +127,12 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 				}
 				b.in[i].Len = uint32(copy(b.packets[i][:], p))
 			}
-			b.prefetch(s, n)
+			b.prefetch(s.options, n)
 			for i := range n {
 				p := b.packets[i][:b.in[i].Len]
-				want := alone.answer(single, bytes.Clone(p), netip.MustParseAddr("127.0.0.1"), UDP)
+				want := alone.responder.answer(single, bytes.Clone(p), netip.MustParseAddr("127.0.0.1"), UDP)
 				var got []byte
-				if b.answer(s, u, w, i, i) {
+				if b.answer(s.udp, u, w, i, i) {
 					got = unsafe.Slice(b.outVec[i].Base, int(b.outVec[i].Len))
 				}
 				if !bytes.Equal(got, want) {
@@ -160,7 +160,7 @@ func BenchmarkBatch(b *testing.B) {
 			started := storetest.Reopen(b, copyFile(b, st)) // state after a restart
 			defer started.Close()
 			s := testServer(b, func() View { return started.View() })
-			w := newScratch(s.stats.addWorker(), s.policy.Load())
+			w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 			r := rand.New(rand.NewPCG(1, 2))
 			packets := make([][]byte, 1<<17)
 			for i := range packets {
@@ -189,9 +189,9 @@ func BenchmarkBatch(b *testing.B) {
 						p := packets[(i+j)&(len(packets)-1)]
 						batch.in[j].Len = uint32(copy(batch.packets[j][:], p))
 					}
-					batch.prefetch(s, together)
+					batch.prefetch(s.options, together)
 				}
-				if !batch.answer(s, u, w, k, k) {
+				if !batch.answer(s.udp, u, w, k, k) {
 					b.Fatal("no answer")
 				}
 				i++
@@ -251,7 +251,7 @@ func TestRepliesIgnorePathMTU(t *testing.T) {
 func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 	memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", "basic.txtar")))
 	s := testServer(t, memory)
-	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
 	b := newBatch(s.options.MaxUDP)
 	u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
 	m, _ := parseQuestion(t, "www.example.org. A")
@@ -259,11 +259,11 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := bytes.Clone(s.answer(w, question, netip.MustParseAddr("203.0.113.7"), UDP))
+	want := bytes.Clone(s.responder.answer(w, question, netip.MustParseAddr("203.0.113.7"), UDP))
 	if err := s.Reconfigure(Options{ProxyFrom: cidrs("127.0.0.1/32")}); err != nil {
 		t.Fatal(err)
 	}
-	w.policy = s.policy.Load()
+	w.policy = s.responder.policy.Load()
 	packet := append(proxyHeader(1, 0x12, "203.0.113.7:4711", 8), question...)
 	answers := 0
 	if n := testing.AllocsPerRun(20, func() {
@@ -274,9 +274,9 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 			b.in[i].Len = uint32(copy(b.packets[i][:], packet))
 		}
 		b.stripProxyHeaders(w.policy, prefetchBatch)
-		b.prefetch(s, prefetchBatch)
+		b.prefetch(s.options, prefetchBatch)
 		for i := range prefetchBatch {
-			if b.answer(s, u, w, i, i) && b.names.byPacket[i] != nil &&
+			if b.answer(s.udp, u, w, i, i) && b.names.byPacket[i] != nil &&
 				bytes.Equal(want, unsafe.Slice(b.outVec[i].Base, int(b.outVec[i].Len))) {
 				answers++
 			}

@@ -72,7 +72,7 @@ func replySource(control []byte) []byte {
 func (u *udpSocket) interrupt() { _ = u.handle.SetReadDeadline(time.Unix(1, 0)) }
 
 // serveUDP is a worker: it receives, answers and sends one packet at a time.
-func (s *Server) serveUDP(u udpSocket, w *scratch) {
+func (s *udpServer) serveUDP(u udpSocket, w *scratch) {
 	packet := make([]byte, maxUDPQuery)
 	control := make([]byte, controlSize)
 	for {
@@ -93,7 +93,7 @@ func (s *Server) serveUDP(u udpSocket, w *scratch) {
 			continue
 		}
 		client := from
-		w.policy, w.proxied = s.policy.Load(), false
+		w.policy, w.proxied = s.responder.policy.Load(), false
 		if w.policy.proxies != nil {
 			var p proxyResult
 			p, n = w.policy.stripProxyHeader(packet[:n], from)
@@ -107,7 +107,7 @@ func (s *Server) serveUDP(u udpSocket, w *scratch) {
 			return func(reply []byte) { _, _, _ = u.handle.WriteMsgUDPAddrPort(reply, back, from) }
 		}
 		w.port = client.Port()
-		reply = s.answer(w, packet[:n], client.Addr(), UDP)
+		reply = s.responder.answer(w, packet[:n], client.Addr(), UDP)
 		switch {
 		case reply != nil:
 			_, _, _ = u.handle.WriteMsgUDPAddrPort(reply, source, from) // the client retries if the reply is lost

@@ -45,7 +45,7 @@ func (u *updateLimiter) release() { <-u.slots }
 
 // answerUpdateUDP answers an UPDATE on a new goroutine, from a copy of the packet. If all slots are
 // in use the message is dropped, and the client will retry.
-func (s *Server) answerUpdateUDP(packet []byte, from netip.AddrPort, send func(reply []byte)) {
+func (s *udpServer) answerUpdateUDP(packet []byte, from netip.AddrPort, send func(reply []byte)) {
 	if !s.updates.acquire(1) {
 		return
 	}
@@ -64,12 +64,12 @@ func (s *Server) answerUpdateUDP(packet []byte, from netip.AddrPort, send func(r
 // messages are written. Messages that arrived together are processed together, so that a pipelining
 // client waits for the cluster only once. used is the number of bytes consumed; if ok is false, the
 // connection must be closed.
-func (s *Server) answerUpdatesTCP(c *clientConn, w *scratch, b []byte) (used int, ok bool) {
+func (s *tcpServer) answerUpdatesTCP(c *clientConn, w *scratch, b []byte) (used int, ok bool) {
 	var packets [][]byte
 	for isComplete(b[used:]) && len(packets) < maxPipelined {
 		n := 2 + int(binary.BigEndian.Uint16(b[used:]))
 		packet := b[used+2 : used+n]
-		if s.classify(w, packet, c.transport) != msgUpdate {
+		if s.responder.classify(w, packet, c.transport) != msgUpdate {
 			break
 		}
 		packets = append(packets, packet)

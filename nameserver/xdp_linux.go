@@ -16,11 +16,11 @@ import (
 
 // startXDP starts receiving queries with AF_XDP on the interfaces of Options.XDP. The sockets
 // continue to serve everything else, and all queries if AF_XDP does not work; a warning is logged
-// then. The caller holds s.mu.
-func (s *Server) startXDP() {
+// then. The caller holds socketsMu.
+func (s *udpServer) startXDP() {
 	var bound []netip.AddrPort
-	for i := range s.udp {
-		bound = append(bound, s.udp[i].bound)
+	for i := range s.sockets {
+		bound = append(bound, s.sockets[i].bound)
 	}
 	for _, name := range s.options.XDP {
 		i, err := xdp.Open(xdp.Options{Name: name, Bound: bound})
@@ -33,9 +33,9 @@ func (s *Server) startXDP() {
 		s.log.LogAttrs(context.Background(), slog.LevelInfo, "AF_XDP enabled",
 			slog.String("interface", st.Interface), slog.String("driver", st.Driver), slog.String("mode", st.Mode),
 			slog.Int("queues", st.Queues))
-		sockets := s.udp
+		sockets := s.sockets
 		for _, q := range i.Queues() {
-			w := newScratch(s.stats.addWorker(), s.policy.Load())
+			w := s.responder.newWorkerScratch()
 			s.serving.Go(func() { s.serveXDP(i, q, sockets, w) })
 		}
 	}
@@ -49,7 +49,7 @@ type xdpBatch struct {
 }
 
 // serveXDP is a worker like serveUDP, but uses AF_XDP rings instead of a socket.
-func (s *Server) serveXDP(i *xdp.Interface, q *xdp.Queue, sockets []udpSocket, w *scratch) {
+func (s *udpServer) serveXDP(i *xdp.Interface, q *xdp.Queue, sockets []udpSocket, w *scratch) {
 	s.raisePriority()
 	own := w.message.Buf
 	defer func() { w.message.Buf = own }()
@@ -60,7 +60,7 @@ func (s *Server) serveXDP(i *xdp.Interface, q *xdp.Queue, sockets []udpSocket, w
 			busy = shortWait
 		}
 		n = q.Receive(batchSize, busy)
-		w.policy = s.policy.Load()
+		w.policy = s.responder.policy.Load()
 		q.Prefetch(n)
 		for k := range n {
 			b.headers[k], b.valid[k] = xdp.Read(q.Frame(k))
@@ -71,7 +71,7 @@ func (s *Server) serveXDP(i *xdp.Interface, q *xdp.Queue, sockets []udpSocket, w
 					b.names.add(k, q.Frame(k)[b.headers[k].Start:b.headers[k].End])
 				}
 			}
-			b.names.prefetch(s)
+			b.names.prefetch(s.options)
 		}
 		for k := range n {
 			if b.valid[k] {
@@ -85,7 +85,7 @@ func (s *Server) serveXDP(i *xdp.Interface, q *xdp.Queue, sockets []udpSocket, w
 }
 
 // answerFrame answers packet k of a batch.
-func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int, sockets []udpSocket, w *scratch) {
+func (s *udpServer) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int, sockets []udpSocket, w *scratch) {
 	h, frame := &b.headers[k], q.Frame(k)
 	u := socketOf(sockets, h.To)
 	if u == nil {
@@ -111,7 +111,7 @@ func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int,
 	w.key = b.names.byPacket[k]
 	w.port = h.From.Port()
 	w.message.Buf = out[h.Start:h.Start:len(out)]
-	reply := s.answer(w, packet, h.From.Addr(), UDP)
+	reply := s.responder.answer(w, packet, h.From.Addr(), UDP)
 	switch {
 	case reply == nil:
 		q.ReleaseFrame(at)
@@ -162,8 +162,8 @@ func (u *udpSocket) sendFrom(from netip.Addr, to netip.AddrPort) func(reply []by
 	}
 }
 
-// filterSourcesXDP makes the XDP programs drop floods, where it costs least. The caller holds s.mu.
-func (s *Server) filterSourcesXDP(prefixes []uint64) error {
+// filterSourcesXDP makes the XDP programs drop floods, where it costs least. The caller holds socketsMu.
+func (s *udpServer) filterSourcesXDP(prefixes []uint64) error {
 	var errs []error
 	for _, i := range s.xdp {
 		errs = append(errs, i.FilterPrefixes(ratelimit.PrefixesOf(prefixes)))

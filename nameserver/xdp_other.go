@@ -4,7 +4,7 @@ package nameserver
 
 import "github.com/eider-dns/eider/nameserver/xdp"
 
-func (s *Server) startXDP() {
+func (s *udpServer) startXDP() {
 	if len(s.options.XDP) > 0 {
 		s.log.Warn("AF_XDP is unavailable; using sockets only", "err", xdp.ErrUnsupported)
 	}
