@@ -27,36 +27,51 @@ const (
 	transports = HTTPS + 1
 )
 
-// scratch is the reusable memory for answering queries. One goroutine uses it at a time.
+// scratch is the reusable working memory for answering queries, usually called w. One goroutine uses it
+// at a time: a worker has its own, and others borrow one from responder.pool.
+//
+// It also carries the state of a message from step to step, so that the query path allocates nothing.
+// The fields are grouped by the step that sets them.
 type scratch struct {
-	query      message.Query
-	answer     lookup.Answer
-	clientView clientView
-	message    message.Builder
-	options    []byte // encoded EDNS options of the reply
-	outgoing   []byte // replies to be written to a connection in one call
+	query      message.Query   // the parsed message, from classify
+	answer     lookup.Answer   // from resolve
+	clientView clientView      // used during resolve
+	message    message.Builder // the reply. UDP workers point its Buf at the memory from which they send
+	options    []byte          // encoded EDNS options of the reply
+	outgoing   []byte          // replies to be written to a connection in one call
 	counts     *counters
-	policy     *policy // fixed while a message is handled
 
-	key         []byte        // store key of the queried name, nil if not computed yet
-	from        netip.Addr    // address of the client; the zero Addr if unknown
-	port        uint16        // port of the client, for taps; 0 if unknown. Must be 0 when the scratch returns to the pool
-	proxied     bool          // a proxy sent the packet on behalf of the client
-	kind        messageKind   // result of classify for the message in query
-	drop        dropReason    // why a msgNone is dropped
-	code        message.Rcode // result of parsing the message
-	oldTLS      bool          // received over TLS 1.2, which is too old for transfers
-	signature   verifiedTSIG  // the verified signature of the query, if any
-	version     zoneVersion   // of the answer, if query.ZoneVersion is set
-	subnet      []byte        // the client subnet option, if answers depend on it; part of the query
-	scope       uint8         // length of the prefix that gets the same answer, if subnet is set
+	// Set by the transport before it calls answer.
+	policy  *policy // fixed while a message is handled
+	key     []byte  // store key of the queried name, if it was computed for prefetching; otherwise nil
+	port    uint16  // port of the client, for taps; 0 if unknown. Must be 0 when the scratch returns to the pool
+	proxied bool    // a proxy sent the packet on behalf of the client
+	oldTLS  bool    // received over TLS 1.2, which is too old for transfers. Must be false in the pool
+
+	// Set by answer. The transport reads kind to learn why there is no reply.
+	from netip.Addr  // address of the client; the zero Addr if unknown
+	kind messageKind // result of classify
+
+	// Set by classify.
+	drop dropReason    // why a msgNone is dropped
+	code message.Rcode // result of parsing the message
+
+	// Set by checkCookie.
 	cookieState cookieState
 	cookie      [cookieSize]byte // cookie of the reply, unless cookieState is cookieNone
-	rateKey     [rateKeySize]byte
-	randomState uint32 // never 0
+
+	// Set while the answer is determined, and read when the reply is encoded.
+	signature verifiedTSIG // the verified signature of the query, if any
+	version   zoneVersion  // of the answer, if query.ZoneVersion is set
+	subnet    []byte       // the client subnet option, if answers depend on it; part of the query
+	scope     uint8        // length of the prefix that gets the same answer, if subnet is set
+
+	rateKey     [rateKeySize]byte // buffer for the key of the rate limit
+	randomState uint32            // never 0
 }
 
-// maxOptions is the maximum size of all options of a reply in bytes.
+// maxOptions is the maximum size of all options of a reply in bytes: seven headers, and the data of
+// NSID, EDE, COOKIE, edns-tcp-keepalive, EXPIRE, ZONEVERSION and the client subnet option.
 const maxOptions = 7*4 + maxIdentity + 2 + cookieSize + 2 + 4 + versionSize + message.MaxSubnet
 
 func newScratch(c *counters, p *policy) *scratch {
@@ -155,7 +170,7 @@ func (r *responder) replyAfterPanic(w *scratch, packet []byte, t Transport, p an
 	w.query.NSID = false
 	w.query.Keepalive = false
 	w.cookieState = cookieNone
-	return r.emptyReply(w, packet, t, message.ServFail, 0)
+	return r.emptyReply(w, packet, t, message.ServFail, edeNone)
 }
 
 // answerQuery answers a well-formed message of opcode QUERY.
@@ -166,21 +181,27 @@ func (r *responder) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 	case message.ClassCH:
 		return r.answerChaos(w, packet, t)
 	default:
-		return r.emptyReply(w, packet, t, message.Refused, 0)
+		return r.emptyReply(w, packet, t, message.Refused, edeNone)
 	}
+
+	// Other meta-types need no special case, since no name owns records of them.
 	if m.Question.Type == record.TypeNXNAME {
 		return r.emptyReply(w, packet, t, message.FormErr, edeInvalidType) // RFC 9824 section 3.5
 	}
 	if m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR {
-		return r.refuseTransfer(w, packet, t) // no name owns records of the other meta-types
+		return r.refuseTransfer(w, packet, t) // classify passes acceptable requests to the slow path
 	}
-	m.Question.All = t != UDP
+
+	m.Question.All = t != UDP // over UDP, a forged address could turn a large answer into an attack
 	m.Question.Key = w.key
+
 	view := r.options.View()
 	if view == nil {
 		return r.emptyReply(w, packet, t, message.ServFail, edeNotReady)
 	}
 	defer view.Close()
+
+	// isStale overwrites w.answer, so it must come before resolve.
 	stale := r.isStale(w, view)
 	if stale && w.policy.stale.Refuse {
 		return r.emptyReply(w, packet, t, message.ServFail, edeInvalidData)
@@ -188,9 +209,11 @@ func (r *responder) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 	if !r.resolve(w, view, t) {
 		return r.emptyReply(w, packet, t, message.FormErr, edeNone)
 	}
+
 	code, ede := outcomeRcode(w.answer.Outcome)
-	if v, ok := view.(damageable); ok && v.Damaged() {
-		code, ede = message.Refused, edeInvalidData // the record that could not be read may be the answer
+	if v, ok := view.(damageable); ok && v.Damaged() { // the record that could not be read may be the answer
+		code = message.Refused
+		ede = edeInvalidData
 	}
 	if code == message.Refused || code == message.ServFail {
 		if code == message.Refused && w.clientView.hidden {
@@ -201,12 +224,16 @@ func (r *responder) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 	if stale && ede == edeNone {
 		ede = edeStale
 	}
-	if v := r.limitAnswer(w, t); v != actionSend {
-		return r.limitedReply(w, packet, t, v)
+
+	if action := r.limitAnswer(w, t); action != actionSend {
+		return r.limitedReply(w, packet, t, action)
 	}
+
+	// From here on, ZoneVersion means that the reply has the option, not that the query had it.
 	if m.ZoneVersion {
 		m.ZoneVersion = m.Class == message.ClassIN && w.version.find(view, &w.answer, m.Question.Name)
 	}
+
 	r.beginReply(w, packet, t, ede)
 	var flags uint16
 	if w.answer.Authoritative && m.Class == message.ClassIN { // other classes may exist (RFC 1035 section 6.2)

@@ -46,8 +46,8 @@ func (r *responder) answerChaos(w *scratch, packet []byte, t Transport) []byte {
 	if rdata == nil || (m.Question.Type != record.TypeTXT && m.Question.Type != record.TypeANY) {
 		return r.emptyReply(w, packet, t, message.Refused, edeNone)
 	}
-	if v := r.limitError(w, t); v != actionSend {
-		return r.limitedReply(w, packet, t, v)
+	if action := r.limitError(w, t); action != actionSend {
+		return r.limitedReply(w, packet, t, action)
 	}
 	m.ZoneVersion = false // the answer belongs to no zone
 	r.beginReply(w, packet, t, edeNone)

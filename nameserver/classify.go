@@ -23,14 +23,14 @@ const (
 // isSlow reports whether slowPath.answer handles the message.
 func (k messageKind) isSlow() bool { return k >= msgSigned && k <= msgTKEY }
 
-// classify parses a message from w.from into w.query and returns its kind. All transports and the
-// slow path rely on this one function. It has no other effects, so it may be called again for the
-// same message.
-func (r *responder) classify(w *scratch, p []byte, t Transport) messageKind {
+// classify parses a message from w.from into w.query and returns its kind. It also sets w.code or
+// w.drop. All transports and the slow path rely on this one function. It has no other effects, so it
+// may be called again for the same message.
+func (r *responder) classify(w *scratch, packet []byte, t Transport) messageKind {
 	m := &w.query
-	if !m.ParseHeader(p) {
+	if !m.ParseHeader(packet) {
 		w.drop = dropReply
-		if len(p) < message.HeaderSize {
+		if len(packet) < message.HeaderSize {
 			w.drop = dropShort
 		}
 		return msgNone
@@ -38,25 +38,11 @@ func (r *responder) classify(w *scratch, p []byte, t Transport) messageKind {
 	if m.Opcode == message.OpcodeUpdate && r.options.Update != nil && t != HTTPS {
 		return msgUpdate // Options.Update parses it
 	}
-	w.code = m.Parse(p)
+
+	w.code = m.Parse(packet)
 	switch {
 	case w.code != message.NoError:
-		if t == HTTPS && m.Opcode == message.OpcodeUpdate && w.code == message.NotImp {
-			w.code = message.Refused // implemented, but only for other transports
-		}
-		switch {
-		case hasProxyHeader(p):
-			w.drop = dropProxy
-			return msgNone
-		case m.Opcode == message.OpcodeNotify && r.options.Notify != nil && w.code != message.BadVers:
-			return msgNotify // signed or not
-		case m.Signed || tsig.Present(p): // the answer must be signed, whatever else is wrong
-			return msgSigned
-		case m.Opcode == message.OpcodeNotify && r.options.Notify != nil:
-			// Unsupported EDNS version: the slow path parses the whole message, which may be FORMERR.
-			return msgSigned
-		}
-		return msgOther
+		return r.classifyUnparsed(w, packet, t)
 	case (m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR) && r.acceptsTransfer(w, t):
 		return msgTransfer // signed or not
 	case m.Signed:
@@ -65,4 +51,28 @@ func (r *responder) classify(w *scratch, p []byte, t Transport) messageKind {
 		return msgTKEY
 	}
 	return msgQuery
+}
+
+// classifyUnparsed is classify for a message that Query.Parse has rejected with w.code. This includes
+// valid messages with another opcode than QUERY, such as NOTIFY.
+func (r *responder) classifyUnparsed(w *scratch, packet []byte, t Transport) messageKind {
+	m := &w.query
+	if t == HTTPS && m.Opcode == message.OpcodeUpdate && w.code == message.NotImp {
+		w.code = message.Refused // implemented, but only for other transports
+	}
+
+	isHandledNotify := m.Opcode == message.OpcodeNotify && r.options.Notify != nil
+	switch {
+	case hasProxyHeader(packet):
+		w.drop = dropProxy
+		return msgNone
+	case isHandledNotify && w.code != message.BadVers:
+		return msgNotify // signed or not
+	case m.Signed || tsig.Present(packet): // the answer must be signed, whatever else is wrong
+		return msgSigned
+	case isHandledNotify:
+		// Unsupported EDNS version: the slow path parses the whole message, which may be FORMERR.
+		return msgSigned
+	}
+	return msgOther
 }

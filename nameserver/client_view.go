@@ -9,6 +9,19 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// "View" has two meanings here. The interface View is a snapshot of the store, and a DNS view is a set of
+// records for some clients (split horizon).
+//
+// lookup.Resolve knows nothing about clients. It reads through a stack of lookup.Readers instead, in
+// which each layer is present only if the query needs it:
+//
+//	clientView        hides denied zones, marks expired ones
+//	views.PoolReader  selects one address from each weighted pool
+//	views.Reader      adds the records of the client's DNS view
+//	View              the snapshot
+//
+// The layers are fields of the scratch, so that building the stack allocates nothing.
+
 // clientView shows the zones as one client sees them. It hides the zones that access rules deny to
 // the client and marks expired ones, including those that an alias or the name of a name server
 // leads to.
@@ -39,44 +52,55 @@ func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 	return ref, ok
 }
 
-// resolve looks up the answer to the query in the store snapshot v, as its client sees it. It
-// returns false if the client subnet option is malformed.
-func (r *responder) resolve(w *scratch, v View, t Transport) bool {
-	name, alternatives, ok := r.clientViewName(w, v)
+// resolve looks up the answer to the query in a snapshot, as its client sees it, and stores it in
+// w.answer. It returns false if the client subnet option is malformed.
+func (r *responder) resolve(w *scratch, snapshot View, t Transport) bool {
+	viewName, alternatives, ok := r.clientViewName(w, snapshot)
 	if !ok {
 		return false
 	}
+
 	c := &w.clientView
-	reader := lookup.Reader(v)
-	if name != "" || alternatives != nil {
-		source, ok := v.(views.Source)
-		c.records.Reset(source, name)
+	question := &w.query.Question
+	reader := lookup.Reader(snapshot)
+	if viewName != "" || alternatives != nil {
+		source, ok := snapshot.(views.Source)
+		c.records.Reset(source, viewName)
 		if ok {
 			c.records.CompareWith(alternatives)
 			reader = &c.records
 		}
 	}
-	if pools, ok := v.(views.PoolSource); ok && pools.HasShares() && c.pools.Reset(reader, pools, name, w.from, w.query.Question.Type) {
-		reader = &c.pools
+
+	if pools, ok := snapshot.(views.PoolSource); ok && pools.HasShares() {
+		if c.pools.Reset(reader, pools, viewName, w.from, question.Type) {
+			reader = &c.pools
+		}
 	}
-	if rules := r.options.Guards(v); rules != nil || w.policy.expired.Len() > 0 {
+
+	if rules := r.options.Guards(snapshot); rules != nil || w.policy.expired.Len() > 0 {
 		c.Reader = reader
 		c.rules = rules
 		c.expired = w.policy.expired
-		c.isSOA = w.query.Question.Type == record.TypeSOA
+		c.isSOA = question.Type == record.TypeSOA
 		c.client = access.Client{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}
 		reader = c
 	}
-	w.query.Question.Version = 0
-	if versioned, ok := v.(interface{ Version() uint64 }); ok { // all clients see the same NSEC3 records
-		w.query.Question.Version = versioned.Version()
+
+	// All clients see the same NSEC3 records, so the version of the snapshot is valid for every stack.
+	question.Version = 0
+	if versioned, ok := snapshot.(interface{ Version() uint64 }); ok {
+		question.Version = versioned.Version()
 	}
-	lookup.Resolve(reader, &w.query.Question, &w.answer)
-	if c.Reader != nil || c.records.Source != nil || c.pools.Reader != nil { // they would keep old data in memory
+	lookup.Resolve(reader, question, &w.answer)
+
+	// The scratch outlives the query, and the layers would keep the snapshot in memory.
+	if c.Reader != nil || c.records.Source != nil || c.pools.Reader != nil {
 		c.Reader = nil
 		c.records.Source = nil
 		c.pools = views.PoolReader{}
 	}
+
 	// Weighted pools depend on the resolver's address, so they do not affect the scope.
 	if !c.records.DiffersInOtherViews() { // clients in other networks get the same answer
 		w.scope = 0
@@ -86,7 +110,7 @@ func (r *responder) resolve(w *scratch, v View, t Transport) bool {
 
 // clientViewName returns the name of the client's DNS view (split horizon), or an empty string. If
 // the client subnet option decided, alternatives are the views that clients in other networks may
-// be in. ok is false if the option is malformed.
+// be in. ok is false if the option is malformed. It also sets w.subnet and w.scope for the reply.
 func (r *responder) clientViewName(w *scratch, v View) (name string, alternatives []string, ok bool) {
 	option := w.query.Subnet
 	w.scope = 0

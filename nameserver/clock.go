@@ -42,9 +42,10 @@ func (c *clock) set(now time.Time) {
 func (s *Server) runClock() {
 	t := time.NewTimer(clockTick)
 	defer t.Stop()
-	next := s.responder.clock.start.Add(floodInterval)
-	quiet := 0
-	received := uint64(0)
+
+	nextFloodUpdate := s.responder.clock.start.Add(floodInterval)
+	quiet := 0            // number of ticks since the last packet
+	received := uint64(0) // number of packets at the last tick
 	for {
 		select {
 		case <-t.C:
@@ -53,9 +54,9 @@ func (s *Server) runClock() {
 		}
 		now := time.Now() // the time received from the timer may be old
 		s.responder.clock.set(now)
-		if now.After(next) {
+		if now.After(nextFloodUpdate) {
 			s.floodFilter.update()
-			next = now.Add(floodInterval)
+			nextFloodUpdate = now.Add(floodInterval)
 		}
 		quiet++
 		if n := s.responder.stats.received(); n != received {

@@ -10,8 +10,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/ratelimit"
 )
 
-// clientConn is a connection over TCP, TLS, QUIC or HTTPS. The limiter owns the second group of
-// fields.
+// clientConn is a connection over TCP, TLS, QUIC or HTTPS.
 type clientConn struct {
 	net.Conn
 	transport         Transport
@@ -20,17 +19,25 @@ type clientConn struct {
 	awaitsProxyHeader bool // the PROXY header is expected inside TLS
 	sentUpdate        bool // has sent an UPDATE
 
-	limiter       *connLimiter
-	from          netip.AddrPort // the client: the remote address, or the one in the PROXY header
-	prefix        netip.Prefix
-	group         uint64      // its /24 or /56
-	idle, removed bool        // idle: waiting for a complete query, or for its goroutine to start; removed: no longer counted
-	hasQueried    bool        // has sent a complete query
-	pending       int         // bytes held by queries that wait for an answer slot, on multiplexed connections
-	prev, next    *clientConn // neighbors in the idle list
+	limiter *connLimiter   // set by admit
+	from    netip.AddrPort // the client: the remote address, or the one in the PROXY header
+
+	// The limiter sets these in admit, from the remote address. A PROXY header does not change them.
+	prefix netip.Prefix // the IPv4 address or IPv6 /56, for the limit per client
+	group  uint64       // the /24 or /56, for the choice of a connection to evict
+
+	// Guarded by limiter.mu.
+	idle       bool        // in the idle list: it waits for a complete query, or for its goroutine to start
+	removed    bool        // evicted or closed, and no longer counted
+	hasQueried bool        // has sent a complete query
+	pending    int         // bytes held by queries that wait for an answer slot (multiplex.go)
+	prev, next *clientConn // neighbors in the idle list
 
 	writingSince atomic.Int64 // start of the current write in Unix nanoseconds; 0: not writing. Set by the goroutine of the connection
 }
+
+// longAgo is a deadline in the past, which interrupts a blocked read.
+var longAgo = time.Unix(1, 0)
 
 // stuckAfter is the duration of a write after which the connection may be closed to make room.
 const stuckAfter = 500 * time.Millisecond
@@ -44,13 +51,13 @@ const stuckAfter = 500 * time.Millisecond
 type connLimiter struct {
 	mu                     sync.Mutex
 	maxConns, maxPerClient int
-	conns                  map[*clientConn]struct{}
-	count                  int // number of conns without removed ones
-	prefixes               map[netip.Prefix]int
-	groups                 map[uint64]int
-	idle                   clientConn // sentinel of the idle list, a ring; idle.next has been idle the longest
-	draining               bool
-	pending                int // total of all connections
+	conns                  map[*clientConn]struct{} // includes evicted ones until their goroutine or worker drops them
+	count                  int                      // number of conns without removed ones
+	prefixes               map[netip.Prefix]int     // the same by clientConn.prefix
+	groups                 map[uint64]int           // the same by clientConn.group
+	idle                   clientConn               // sentinel of the idle list, a ring; idle.next has been idle the longest
+	draining               bool                     // the server shuts down: no more connections or queries
+	pending                int                      // sum of clientConn.pending
 	counts                 TCPStats
 }
 
@@ -94,7 +101,8 @@ func (l *connLimiter) admit(c *clientConn) bool {
 		c.from = peerOf(c.RemoteAddr())
 	}
 	if c.from.IsValid() {
-		c.prefix, c.group = ratelimit.ClientNetwork(c.from.Addr()), ratelimit.ClientPrefix(c.from.Addr())
+		c.prefix = ratelimit.ClientNetwork(c.from.Addr())
+		c.group = ratelimit.ClientPrefix(c.from.Addr())
 	}
 	c.limiter = l
 	l.mu.Lock()
@@ -124,8 +132,12 @@ func (l *connLimiter) makeRoom() bool {
 	if l.count < l.maxConns {
 		return true
 	}
+
 	anyClient := func(*clientConn) bool { return true }
-	return l.evictIdle(l.hasFairShare) || l.evictIdle(anyClient) || l.evictStuck(l.hasFairShare) || l.evictStuck(anyClient)
+	if l.evictIdle(l.hasFairShare) || l.evictIdle(anyClient) {
+		return true
+	}
+	return l.evictStuck(l.hasFairShare) || l.evictStuck(anyClient)
 }
 
 // peerOf returns the address of a client in the form used by access rules and limits, or the zero
@@ -157,17 +169,21 @@ func (l *connLimiter) evictIdle(match func(*clientConn) bool) bool {
 // evictStuck closes the matching connection whose client has blocked a write for the longest time.
 func (l *connLimiter) evictStuck(match func(*clientConn) bool) bool {
 	var stuck *clientConn
-	since := time.Now().Add(-stuckAfter).UnixNano()
+	earliest := time.Now().Add(-stuckAfter).UnixNano()
 	for c := range l.conns {
-		if at := c.writingSince.Load(); at != 0 && at < since && !c.removed && match(c) {
+		since := c.writingSince.Load()
+		isStuckLonger := since != 0 && since < earliest
+		if isStuckLonger && !c.removed && match(c) {
 			stuck = c
-			since = at
+			earliest = since
 		}
 	}
-	if stuck != nil {
-		l.evictConn(stuck)
+	if stuck == nil {
+		return false
 	}
-	return stuck != nil
+
+	l.evictConn(stuck)
+	return true
 }
 
 func (l *connLimiter) evictConn(c *clientConn) {
@@ -216,7 +232,7 @@ func (l *connLimiter) replaceConn(c *clientConn, conn net.Conn, deadline time.Ti
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.draining {
-		deadline = time.Unix(1, 0)
+		deadline = longAgo
 	}
 	c.Conn = conn
 	_ = conn.SetReadDeadline(deadline)
@@ -245,22 +261,29 @@ func (l *connLimiter) gotQuery(c *clientConn) {
 
 // link appends a connection to the idle list.
 func (l *connLimiter) link(c *clientConn) {
-	if l.idle.next == nil {
-		l.idle.next, l.idle.prev = &l.idle, &l.idle
+	if l.idle.next == nil { // the first use: the ring cannot be set up before the limiter has its final address
+		l.idle.next = &l.idle
+		l.idle.prev = &l.idle
 	}
+
 	c.prev = l.idle.prev
 	c.next = &l.idle
-	c.prev.next, c.next.prev = c, c
+	c.prev.next = c
+	c.next.prev = c
 	c.idle = true
 }
 
+// unlink removes a connection from the idle list, if it is in it.
 func (l *connLimiter) unlink(c *clientConn) {
-	if c.idle {
-		c.prev.next, c.next.prev = c.next, c.prev
-		c.prev = nil
-		c.next = nil
-		c.idle = false
+	if !c.idle {
+		return
 	}
+
+	c.prev.next = c.next
+	c.next.prev = c.prev
+	c.prev = nil
+	c.next = nil
+	c.idle = false
 }
 
 // drain stops all connections from waiting for further queries.
@@ -269,7 +292,7 @@ func (l *connLimiter) drain() {
 	defer l.mu.Unlock()
 	l.draining = true
 	for c := range l.conns {
-		_ = c.SetReadDeadline(time.Unix(1, 0))
+		_ = c.SetReadDeadline(longAgo)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/subtle"
 	"encoding/binary"
 	"math/bits"
+	"net"
 	"net/netip"
 
 	"github.com/eider-dns/eider/nameserver/message"
@@ -33,6 +34,12 @@ const (
 	cookieSize       = clientCookieSize + serverCookieSize
 	cookieVersion    = 1
 
+	// A cookie consists of the client cookie, the version, three reserved bytes, a timestamp and a hash
+	// (RFC 9018 section 4). These are offsets in bytes.
+	cookieVersionAt = clientCookieSize
+	cookieTimeAt    = cookieVersionAt + 4
+	cookieHashAt    = cookieTimeAt + 4
+
 	// In seconds (RFC 9018 section 4.3): maximum age, maximum clock difference for cookies from the
 	// future, and the age at which a cookie is replaced.
 	cookieMaxAge   = 3600
@@ -60,6 +67,7 @@ func (r *responder) checkCookie(w *scratch) {
 	if secrets == nil {
 		return
 	}
+
 	now := r.clock.unix.Load()
 	w.cookieState = cookieClient
 	copy(w.cookie[:], received[:clientCookieSize])
@@ -68,26 +76,30 @@ func (r *responder) checkCookie(w *scratch) {
 		if secret != nil {
 			w.cookieState = cookieValid
 			w.counts.cookies.Add(1)
-			if age <= cookieRenewAge && secret != &secrets.Previous {
+
+			needsRenewal := age > cookieRenewAge || secret == &secrets.Previous
+			if !needsRenewal {
 				copy(w.cookie[:], received)
 				return
 			}
 		}
 	}
-	c := w.cookie[:]
-	binary.BigEndian.PutUint32(c[clientCookieSize:], cookieVersion<<24)
-	binary.BigEndian.PutUint32(c[clientCookieSize+4:], now)
-	binary.LittleEndian.PutUint64(c[clientCookieSize+8:], cookieHash(&secrets.Current, c, w.from))
+
+	issued := w.cookie[:]
+	binary.BigEndian.PutUint32(issued[cookieVersionAt:], cookieVersion<<24) // with the reserved bytes
+	binary.BigEndian.PutUint32(issued[cookieTimeAt:], now)
+	binary.LittleEndian.PutUint64(issued[cookieHashAt:], cookieHash(&secrets.Current, issued, w.from))
 }
 
 // verify returns the key with which a server cookie was made for this address, and the age of the
 // cookie in seconds. It returns nil if the cookie is invalid or too old.
 func (c *CookieSecrets) verify(cookie []byte, from netip.Addr, now uint32) (secret *CookieSecret, age int32) {
-	age = int32(now - binary.BigEndian.Uint32(cookie[clientCookieSize+4:])) // serial number arithmetic (RFC 1982)
-	if cookie[clientCookieSize] != cookieVersion || age > cookieMaxAge || age < -cookieMaxAhead {
+	age = int32(now - binary.BigEndian.Uint32(cookie[cookieTimeAt:])) // serial number arithmetic (RFC 1982)
+	if cookie[cookieVersionAt] != cookieVersion || age > cookieMaxAge || age < -cookieMaxAhead {
 		return nil, 0
 	}
-	hash := binary.LittleEndian.Uint64(cookie[clientCookieSize+8:])
+
+	hash := binary.LittleEndian.Uint64(cookie[cookieHashAt:])
 	for _, secret = range [...]*CookieSecret{&c.Current, &c.Previous, &c.Next} {
 		if *secret != (CookieSecret{}) && equalHash(hash, cookieHash(secret, cookie, from)) {
 			return secret, age
@@ -104,9 +116,8 @@ func equalHash(a, b uint64) bool {
 // cookieHash computes the hash over client cookie, version, reserved bytes, timestamp and client
 // address (RFC 9018 section 4.4).
 func cookieHash(secret *CookieSecret, cookie []byte, from netip.Addr) uint64 {
-	const head = clientCookieSize + 8
-	var b [head + 16]byte
-	n := copy(b[:head], cookie)
+	var b [cookieHashAt + net.IPv6len]byte
+	n := copy(b[:cookieHashAt], cookie)
 	if from.Is4() || from.Is4In6() {
 		a := from.As4()
 		n += copy(b[n:], a[:])

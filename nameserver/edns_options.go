@@ -8,12 +8,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// subnetScopeAt is the offset of SCOPE PREFIX-LENGTH in the data of the client subnet option (RFC 7871
+// section 6).
+const subnetScopeAt = 3
+
 // appendSubnet appends the option of the reply: a copy of the query's with the scope of the answer.
 func (w *scratch) appendSubnet(dst []byte) []byte {
 	dst = append(dst, 0, message.OptionSubnet, 0, byte(len(w.subnet)))
 	start := len(dst)
 	dst = append(dst, w.subnet...)
-	dst[start+3] = w.scope
+	dst[start+subnetScopeAt] = w.scope
 	return dst
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"os"
 	"strconv"
@@ -37,6 +38,9 @@ const (
 	// maximum.
 	http2Window    = 65535
 	http2MaxWindow = 1<<31 - 1
+	// hpackTableSize is the initial size of the table for header compression in bytes (RFC 9113 section
+	// 6.5.2). It is never increased.
+	hpackTableSize = 4096
 )
 
 // http2Conn is an HTTP/2 connection.
@@ -44,11 +48,11 @@ type http2Conn struct {
 	server       *httpsServer
 	conn         *multiplexedConn
 	reader       *bufio.Reader
-	write        func([]byte) error
-	frames       *http2.Framer
-	ctx          context.Context // canceled when the connection ends
-	lastStream   uint32          // highest stream ID used by the client
-	disconnected bool            // the client has disconnected
+	write        func([]byte) error // writes to the client; only flush calls it
+	frames       *http2.Framer      // reads from reader, and writes to output; writing requires mu
+	ctx          context.Context    // canceled when the connection ends
+	lastStream   uint32             // highest stream ID used by the client
+	disconnected bool               // the client has disconnected
 
 	mu             sync.Mutex // guards the fields below: slow answers are written by their own goroutines
 	output         bytes.Buffer
@@ -67,12 +71,12 @@ type http2Conn struct {
 type http2Stream struct {
 	httpsRequest
 	id            uint32
-	pending       pendingQuery
-	contentLength string // Content-Length
-	body          []byte
-	complete      bool
-	window        int64
-	unsent        []byte // unsent part of the response body, which exceeds the client's window
+	pending       pendingQuery // accounts for body, and later for unsent
+	contentLength string       // value of the Content-Length field, if any
+	body          []byte       // of the request
+	complete      bool         // no more of the request is read
+	window        int64        // bytes that the client accepts on this stream
+	unsent        []byte       // unsent part of the response body, which exceeds the client's window
 }
 
 // serveHTTP2 answers the queries of a connection after the TLS handshake.
@@ -100,7 +104,7 @@ func (s *httpsServer) runHTTP2(q *multiplexedConn, in io.Reader, write func([]by
 	}
 	h.headers = hpack.NewEncoder(&h.headerBlock)
 	h.frames = http2.NewFramer(&h.output, h.reader)
-	h.frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	h.frames.ReadMetaHeaders = hpack.NewDecoder(hpackTableSize, nil)
 	h.frames.MaxHeaderListSize = maxHTTPSHeaderBytes
 	h.frames.SetMaxReadFrameSize(http2FrameSize)
 	h.frames.SetReuseFrames()
@@ -228,27 +232,60 @@ func (h *http2Conn) handleFrame(f http2.Frame) error {
 func (h *http2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 	h.mu.Lock()
 	st := h.streams[f.StreamID]
-	full := len(h.streams) >= maxHTTPSStreams || h.slowAnswers >= maxHTTPSStreams // answers may still be in progress for canceled streams
+	// Answers may still be in progress for canceled streams, so they are counted separately.
+	isFull := len(h.streams) >= maxHTTPSStreams || h.slowAnswers >= maxHTTPSStreams
 	h.mu.Unlock()
-	if st != nil && !st.complete {
+
+	if isTrailer := st != nil && !st.complete; isTrailer {
 		if !f.StreamEnded() {
 			return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeProtocol}
 		}
 		return h.answerRequest(st)
 	}
-	if f.StreamID%2 == 0 {
+
+	if f.StreamID%2 == 0 { // clients use odd IDs (RFC 9113 section 5.1.1)
 		return http2.ConnectionError(http2.ErrCodeProtocol)
 	}
 	if f.StreamID <= h.lastStream { // a request may be answered before its end has arrived
 		return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeStreamClosed}
 	}
 	h.lastStream = f.StreamID
-	if full {
+	if isFull {
 		return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeRefusedStream}
 	}
-	st = &http2Stream{id: f.StreamID, pending: pendingQuery{conn: h.conn.conn}}
+	return h.openStream(f)
+}
+
+// openStream starts a request, and answers it if it has no body.
+func (h *http2Conn) openStream(f *http2.MetaHeadersFrame) error {
+	st := &http2Stream{id: f.StreamID, pending: pendingQuery{conn: h.conn.conn}}
+	expectsContinue, ok := st.readHeader(f)
+	if !ok {
+		return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeProtocol}
+	}
+
+	h.mu.Lock()
+	st.window = h.initialWindow
+	h.streams[st.id] = st
+	if expectsContinue {
+		h.writeHeader(st.id, false, "100")
+	}
+	h.mu.Unlock()
+
+	st.pending.reserve(streamCost)
+	if f.Truncated {
+		return h.writeError(st, http.StatusRequestHeaderFieldsTooLarge, "request header too large")
+	}
+	if f.StreamEnded() {
+		return h.answerRequest(st)
+	}
+	return nil
+}
+
+// readHeader stores the relevant fields of a request. expectsContinue means that the client waits for
+// status 100 before it sends the body. ok is false if the request is malformed.
+func (st *http2Stream) readHeader(f *http2.MetaHeadersFrame) (expectsContinue, ok bool) {
 	target := ""
-	expectsContinue := false
 	for _, field := range f.Fields {
 		switch field.Name {
 		case ":method":
@@ -262,33 +299,20 @@ func (h *http2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 		case "expect":
 			expectsContinue = !f.StreamEnded()
 		case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade": // RFC 9113 section 8.2.2
-			return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeProtocol}
+			return false, false
 		}
 	}
 	if st.method == "" || target == "" {
-		return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeProtocol}
+		return false, false
 	}
+
 	st.path, st.query, _ = strings.Cut(target, "?")
 	if st.path != httpsPath {
 		if u, err := url.ParseRequestURI(target); err == nil { // it may be percent-encoded or an absolute URL
 			st.path = u.Path
 		}
 	}
-	h.mu.Lock()
-	st.window = h.initialWindow
-	h.streams[st.id] = st
-	if expectsContinue {
-		h.writeHeader(st.id, false, "100")
-	}
-	h.mu.Unlock()
-	st.pending.reserve(streamCost)
-	if f.Truncated {
-		return h.writeError(st, http.StatusRequestHeaderFieldsTooLarge, "request header too large")
-	}
-	if f.StreamEnded() {
-		return h.answerRequest(st)
-	}
-	return nil
+	return expectsContinue, true
 }
 
 // handleData processes a part of a request body.
@@ -319,33 +343,38 @@ func (h *http2Conn) handleSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
 		return nil
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if err := f.ForeachSetting(func(set http2.Setting) error {
-		if err := set.Valid(); err != nil {
-			return err
-		}
-		switch set.ID {
-		case http2.SettingHeaderTableSize:
-			h.headers.SetMaxDynamicTableSize(min(set.Val, 4096))
-		case http2.SettingInitialWindowSize:
-			more := int64(set.Val) - h.initialWindow
-			h.initialWindow = int64(set.Val)
-			for _, st := range h.streams {
-				st.window += more
-				if st.window > http2MaxWindow {
-					return http2.ConnectionError(http2.ErrCodeFlowControl)
-				}
-			}
-		}
-		return nil
-	}); err != nil {
+	if err := f.ForeachSetting(h.applySetting); err != nil {
 		return err
 	}
 	if err := h.frames.WriteSettingsAck(); err != nil {
 		return err
 	}
 	h.resumeBodies()
+	return nil
+}
+
+// applySetting applies one setting of the client. The caller holds mu.
+func (h *http2Conn) applySetting(setting http2.Setting) error {
+	if err := setting.Valid(); err != nil {
+		return err
+	}
+
+	switch setting.ID {
+	case http2.SettingHeaderTableSize:
+		h.headers.SetMaxDynamicTableSize(min(setting.Val, hpackTableSize))
+	case http2.SettingInitialWindowSize: // it also changes the windows of open streams (RFC 9113 section 6.9.2)
+		difference := int64(setting.Val) - h.initialWindow
+		h.initialWindow = int64(setting.Val)
+		for _, st := range h.streams {
+			st.window += difference
+			if st.window > http2MaxWindow {
+				return http2.ConnectionError(http2.ErrCodeFlowControl)
+			}
+		}
+	}
 	return nil
 }
 
@@ -424,7 +453,7 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 		return http2.StreamError{StreamID: st.id, Code: http2.ErrCodeRefusedStream}
 	}
 	from := h.conn.conn.from
-	if len(packet) >= message.HeaderSize && packet[2]>>3&15 == 0 { // opcode QUERY
+	if hasOpcodeQuery(packet) {
 		select {
 		case h.conn.slots <- struct{}{}:
 			st.pending.release()
@@ -432,13 +461,27 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 		default: // all slots are used by answers that may have to wait
 		}
 	}
+
+	h.answerLater(st, packet, from)
+	return nil
+}
+
+// hasOpcodeQuery reports whether a packet has a complete header with the opcode QUERY, which is 0.
+func hasOpcodeQuery(packet []byte) bool {
+	return len(packet) >= message.HeaderSize && packet[2]>>3&0xf == 0
+}
+
+// answerLater answers a request on a new goroutine, so that the connection continues to read frames.
+func (h *http2Conn) answerLater(st *http2Stream, packet []byte, from netip.AddrPort) {
 	h.mu.Lock()
 	h.slowAnswers++
 	h.mu.Unlock()
+
 	go func() {
 		err := h.writeAnswer(st, func(send sendFunc) error {
 			return h.conn.answerQueued(h.ctx, packet, &st.pending, from, send)
 		})
+
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.slowAnswers--
@@ -449,7 +492,6 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 			_ = h.conn.conn.Close()
 		}
 	}()
-	return nil
 }
 
 // writeAnswer writes the response that answer produces.
@@ -526,9 +568,11 @@ func (h *http2Conn) writeBody(st *http2Stream) {
 		if n <= 0 {
 			return
 		}
+
 		end := n == len(st.unsent)
 		_ = h.frames.WriteData(st.id, end, st.unsent[:n])
-		h.window, st.window = h.window-int64(n), st.window-int64(n)
+		h.window -= int64(n)
+		st.window -= int64(n)
 		if end {
 			h.endStream(st)
 			st.unsent = nil

@@ -20,6 +20,16 @@ const (
 	proxySize4     = 2*4 + 2*2               // addresses and ports
 	proxySize6     = 2*16 + 2*2
 
+	// After the signature come these bytes, given by their offsets.
+	proxyCommandAt = 12 // version in the upper four bits, command in the lower ones
+	proxyFamilyAt  = 13 // address family in the upper four bits, transport protocol in the lower ones
+	proxyLengthAt  = 14 // two bytes: length of the addresses and extensions that follow
+
+	proxyCommandLocal = 0x20 // version 2, LOCAL: the proxy sends on its own behalf
+	proxyCommandProxy = 0x21 // version 2, PROXY: it sends for a client
+	proxyFamilyIPv4   = 1
+	proxyFamilyIPv6   = 2
+
 	// maxProxyHeader is the maximum length of a header in bytes: IPv6 addresses and 484 bytes of
 	// extensions (TLV), which are ignored.
 	maxProxyHeader = 536
@@ -56,10 +66,11 @@ func proxySize(head []byte) (int, error) {
 		}
 		return 0, errProxyMissing
 	}
-	if command := head[12]; command != 0x20 && command != 0x21 {
+	if command := head[proxyCommandAt]; command != proxyCommandLocal && command != proxyCommandProxy {
 		return 0, errProxyVersion
 	}
-	size := proxyFixedSize + int(binary.BigEndian.Uint16(head[14:]))
+
+	size := proxyFixedSize + int(binary.BigEndian.Uint16(head[proxyLengthAt:]))
 	if size > maxProxyHeader {
 		return 0, errProxyLong
 	}
@@ -79,14 +90,18 @@ func parseProxy(b []byte) (client netip.AddrPort, size int, err error) {
 	if size > len(b) {
 		return client, 0, errProxyIncomplete
 	}
-	if b[12] == 0x20 {
+	if b[proxyCommandAt] == proxyCommandLocal {
 		return client, size, nil
 	}
-	switch at := b[proxyFixedSize:size]; { // the transport protocol in the header does not matter
-	case b[13]>>4 == 1 && len(at) >= proxySize4:
-		client = netip.AddrPortFrom(netip.AddrFrom4([4]byte(at)), binary.BigEndian.Uint16(at[8:]))
-	case b[13]>>4 == 2 && len(at) >= proxySize6:
-		client = netip.AddrPortFrom(netip.AddrFrom16([16]byte(at)).Unmap(), binary.BigEndian.Uint16(at[32:]))
+
+	// The order is source address, destination address, source port, destination port. The transport
+	// protocol in the header does not matter.
+	addrs := b[proxyFixedSize:size]
+	switch family := b[proxyFamilyAt] >> 4; {
+	case family == proxyFamilyIPv4 && len(addrs) >= proxySize4:
+		client = netip.AddrPortFrom(netip.AddrFrom4([4]byte(addrs)), binary.BigEndian.Uint16(addrs[2*4:]))
+	case family == proxyFamilyIPv6 && len(addrs) >= proxySize6:
+		client = netip.AddrPortFrom(netip.AddrFrom16([16]byte(addrs)).Unmap(), binary.BigEndian.Uint16(addrs[2*16:]))
 	default:
 		return client, 0, errProxyFamily
 	}
@@ -180,31 +195,43 @@ func (s *tcpServer) readProxyHeader(c *clientConn, r io.Reader, deadline time.Ti
 	if !c.limiter.waitQuery(c, deadline) {
 		return false
 	}
-	b := make([]byte, maxProxyHeader)
-	n, err := io.ReadFull(r, b[:proxyFixedSize])
+
+	buf := make([]byte, maxProxyHeader)
+	n, err := io.ReadFull(r, buf[:proxyFixedSize])
 	if n == 0 {
 		return false // closed without data: a health check
 	}
-	size := n
+
+	var client netip.AddrPort
 	if err == nil {
-		if size, err = proxySize(b); err == nil {
-			_, err = io.ReadFull(r, b[proxyFixedSize:size])
-		}
+		client, err = finishProxyHeader(r, buf)
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, os.ErrDeadlineExceeded) {
 		err = errProxyIncomplete
-	}
-	var client netip.AddrPort
-	if err == nil {
-		client, _, err = parseProxy(b[:size])
 	}
 	if err != nil {
 		s.responder.dropProxyError(s.responder.sharedCounts, c.from.Addr(), err)
 		return false
 	}
+
 	if client.IsValid() {
 		c.from = client
 	}
 	c.awaitsProxyHeader = false
 	return true
+}
+
+// finishProxyHeader reads the rest of a header whose first proxyFixedSize bytes are in buf. It returns
+// the client like parseProxy.
+func finishProxyHeader(r io.Reader, buf []byte) (netip.AddrPort, error) {
+	size, err := proxySize(buf)
+	if err != nil {
+		return netip.AddrPort{}, err
+	}
+	if _, err := io.ReadFull(r, buf[proxyFixedSize:size]); err != nil {
+		return netip.AddrPort{}, err
+	}
+
+	client, _, err := parseProxy(buf[:size])
+	return client, err
 }

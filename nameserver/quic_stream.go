@@ -92,7 +92,7 @@ func (p *pendingQuery) readQuery(st io.Reader) (packet []byte, ended bool, err e
 	p.reserve(streamCost)
 	for !isComplete(b[:received]) {
 		if received == len(b) { // grow with the received data, not to the announced length
-			need := min(2+int(binary.BigEndian.Uint16(b)), 4*len(b))
+			need := min(framedSize(b), 4*len(b))
 			p.reserve(need - len(b))
 			b = append(make([]byte, 0, need), b...)[:need]
 		}
@@ -107,14 +107,15 @@ func (p *pendingQuery) readQuery(st io.Reader) (packet []byte, ended bool, err e
 			return nil, false, err
 		}
 	}
-	size := 2 + int(binary.BigEndian.Uint16(b))
+
+	size := framedSize(b)
 	switch {
-	case size < 2+message.HeaderSize:
+	case size < lengthPrefix+message.HeaderSize:
 		return nil, ended, errNotQuery
 	case received > size:
 		return nil, ended, errSecondMessage
 	}
-	return b[2:size], ended, nil
+	return b[lengthPrefix:size], ended, nil
 }
 
 // send writes one message of a response with its length prefix, using the outgoing buffer of w.

@@ -65,18 +65,18 @@ func (r *responder) limitAnswer(w *scratch, t Transport) limitAction {
 		return actionSend
 	}
 	a := &w.answer
-	k := w.rateKey[:rateKeyHead]
+	key := w.rateKey[:rateKeyHead]
 	switch a.Outcome {
 	case lookup.NXDomain, lookup.NoData:
-		k = binary.BigEndian.AppendUint32(k, a.Zone())
-		return r.limit(w, kindNegative, k)
+		key = binary.BigEndian.AppendUint32(key, a.Zone())
+		return r.limit(w, kindNegative, key)
 	case lookup.Referral:
-		return r.limit(w, kindReferral, appendFolded(k, a.Authority[0].Owner))
+		return r.limit(w, kindReferral, appendFolded(key, a.Authority[0].Owner))
 	}
 	if at := a.Synthesis; at >= 0 { // a wildcard synthesizes a name for every query
-		return r.limit(w, kindPositive, appendFolded(append(k, '*'), w.query.Question.Name[at:]))
+		return r.limit(w, kindPositive, appendFolded(append(key, '*'), w.query.Question.Name[at:]))
 	}
-	return r.limit(w, kindPositive, appendFolded(k, w.query.Question.Name))
+	return r.limit(w, kindPositive, appendFolded(key, w.query.Question.Name))
 }
 
 // limitError applies the rate limit to a response that depends on no name.
@@ -87,9 +87,12 @@ func (r *responder) limitError(w *scratch, t Transport) limitAction {
 	return r.limit(w, kindError, w.rateKey[:rateKeyHead])
 }
 
+// The key under which a response is counted consists of the client prefix, the answerKind, and the zone
+// ID or name that makes responses similar.
 const (
-	rateKeyHead = 8 + 1 // client prefix, answerKind
-	rateKeySize = rateKeyHead + 1 + record.MaxName
+	rateKeyKindAt = 8                                // offset of the answerKind
+	rateKeyHead   = rateKeyKindAt + 1                // size of the first two parts
+	rateKeySize   = rateKeyHead + 1 + record.MaxName // one byte marks a synthesized answer
 )
 
 // limit counts a response. The caller has filled in key except for its first rateKeyHead bytes.
@@ -98,7 +101,7 @@ func (r *responder) limit(w *scratch, kind answerKind, key []byte) limitAction {
 		return actionSend
 	}
 	binary.BigEndian.PutUint64(key, ratelimit.ClientPrefix(w.from))
-	key[8] = byte(kind)
+	key[rateKeyKindAt] = byte(kind)
 	p := w.policy
 	if p.rate.Allow(key, r.clock.ticks.Load()) || p.exempt.Of(w.from) {
 		return actionSend

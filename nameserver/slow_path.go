@@ -108,55 +108,79 @@ func (s *slowPath) answer(w *scratch, packet []byte, from netip.AddrPort, t Tran
 			err = send(s.responder.replyAfterPanic(w, packet, t, p))
 		}
 	}()
+
+	// Over UDP, w is not the scratch in which the worker has parsed the message.
 	w.kind = s.responder.classify(w, packet, t)
 	s.responder.checkCookie(w)
+
 	switch w.kind {
 	case msgTransfer:
-		if !s.hasValidTSIG(w, packet) { // over UDP the source address may be forged, and the response to an IXFR is larger than the query
-			if v := s.responder.limitError(w, t); v != actionSend {
-				return sendReply(send, s.responder.limitedReply(w, packet, t, v))
-			}
-		}
-		return s.options.Transfer(packet, from, t, send)
+		return s.answerTransfer(w, packet, from, t, send)
 	case msgTKEY:
 		return s.answerNegotiation(w, packet, from, t, send)
 	case msgNotify:
-		reply := s.options.Notify(packet, from, t)
-		if len(reply) >= message.HeaderSize && reply[3]&0xf != 0 && !s.hasValidTSIG(w, packet) && s.responder.limitError(w, t) == actionDrop {
-			return nil // the primaries of a zone are never limited
-		}
-		return sendReply(send, reply)
+		return sendReply(send, s.answerNotify(w, packet, from, t))
 	}
+	return sendReply(send, s.answerSigned(w, packet, t))
+}
+
+// answerTransfer passes an AXFR or IXFR query to Options.Transfer.
+func (s *slowPath) answerTransfer(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func([]byte) error) error {
+	// Over UDP the source address may be forged, and the response to an IXFR is larger than the query.
+	if !s.hasValidTSIG(w, packet) {
+		if action := s.responder.limitError(w, t); action != actionSend {
+			return sendReply(send, s.responder.limitedReply(w, packet, t, action))
+		}
+	}
+	return s.options.Transfer(packet, from, t, send)
+}
+
+// answerNotify returns the reply of Options.Notify, or nil. The rate limit applies only to errors for
+// senders without a valid signature, so that it never affects the primaries of a zone.
+func (s *slowPath) answerNotify(w *scratch, packet []byte, from netip.AddrPort, t Transport) []byte {
+	const rcodeAt, rcodeMask = 3, 0xf // in the header
+
+	reply := s.options.Notify(packet, from, t)
+	isError := len(reply) >= message.HeaderSize && reply[rcodeAt]&rcodeMask != 0
+	if isError && !s.hasValidTSIG(w, packet) && s.responder.limitError(w, t) == actionDrop {
+		return nil
+	}
+	return reply
+}
+
+// answerSigned returns the reply to a message that may have a TSIG record, or nil if it gets none.
+func (s *slowPath) answerSigned(w *scratch, packet []byte, t Transport) []byte {
 	client, sig, err := s.verifyQuery(packet, w.from)
-	var reply []byte
 	switch {
-	case errors.Is(err, access.ErrUndecryptableKey): // the key exists, but this node cannot decrypt it; another node may be able to answer
+	case errors.Is(err, access.ErrUndecryptableKey):
+		// The key exists, but this node cannot decrypt it. Another node may be able to answer.
 		if s.undecryptableLog.Allow(time.Now()) {
 			s.log.LogAttrs(context.Background(), slog.LevelError, "signed query not answered", slog.Any("err", err))
 		}
 		return nil
-	case err != nil && !errors.Is(err, tsig.ErrFormat): // another node may know the context
+	case errors.Is(err, tsig.ErrFormat):
+		return s.responder.emptyReply(w, packet, t, message.FormErr, edeNone)
+	case err != nil: // another node may know the context of GSS-TSIG
 		return nil
-	case err != nil:
-		reply = s.responder.emptyReply(w, packet, t, message.FormErr, edeNone)
-	case sig == nil:
-		reply = s.responder.respond(w, packet, t)
+	case sig == nil: // it has no TSIG record after all
+		return s.responder.respond(w, packet, t)
 	case !sig.Good():
-		reply = s.responder.emptyReply(w, packet, t, message.NotAuth, edeNone)
-		if reply != nil {
-			reply = sig.Sign(reply, s.tsigTime())
-		}
-	default:
-		w.signature = verifiedTSIG{key: client.Key, size: sig.Size()}
-		if w.query.Question.Type == record.TypeSOA && s.options.CatchUp != nil {
-			s.options.CatchUp()
-		}
-		reply = s.responder.respond(w, packet, t)
-		if reply != nil {
-			reply = sig.Sign(reply, s.tsigTime())
-		}
+		return s.sign(s.responder.emptyReply(w, packet, t, message.NotAuth, edeNone), sig)
 	}
-	return sendReply(send, reply)
+
+	w.signature = verifiedTSIG{key: client.Key, size: sig.Size()}
+	if w.query.Question.Type == record.TypeSOA && s.options.CatchUp != nil {
+		s.options.CatchUp()
+	}
+	return s.sign(s.responder.respond(w, packet, t), sig)
+}
+
+// sign adds the TSIG record for a request to its reply, unless that is nil.
+func (s *slowPath) sign(reply []byte, request *tsig.Request) []byte {
+	if reply == nil {
+		return nil
+	}
+	return request.Sign(reply, s.tsigTime())
 }
 
 // verifyQuery verifies the signature of a query, by a key or by a context of GSS-TSIG. The error is

@@ -26,20 +26,23 @@ func (r *responder) tapReplies(
 ) (tapped func([]byte) error, done func()) {
 	begin := time.Now()
 	m := tap.Message{From: from, By: t, Query: append([]byte(nil), packet...)}
-	return func(reply []byte) error {
-			if m.Size == 0 {
-				m.Reply = append(m.Reply, reply...)
-			}
-			m.Size += len(reply)
-			return send(reply)
-		}, func() {
-			m.Took = time.Since(begin)
-			r.taps.Put(&m, rand.Uint32())
+
+	tapped = func(reply []byte) error {
+		if m.Size == 0 {
+			m.Reply = append(m.Reply, reply...)
 		}
+		m.Size += len(reply)
+		return send(reply)
+	}
+	done = func() {
+		m.Took = time.Since(begin)
+		r.taps.Put(&m, rand.Uint32())
+	}
+	return tapped, done
 }
 
 // tapUpdates wraps answer and publishes UPDATE messages to subscribers.
-func (r *responder) tapUpdates(answer func([][]byte, netip.AddrPort, Transport) [][]byte) func([][]byte, netip.AddrPort, Transport) [][]byte {
+func (r *responder) tapUpdates(answer updateFunc) updateFunc {
 	if answer == nil {
 		return nil
 	}

@@ -13,6 +13,9 @@ import (
 )
 
 const (
+	// lengthPrefix is the size of the length that precedes each message on a stream, in bytes (RFC 1035
+	// section 4.2.2).
+	lengthPrefix = 2
 	// tcpReadBuffer is the initial read buffer of a connection in bytes; it grows for longer
 	// queries.
 	tcpReadBuffer = 2048
@@ -131,30 +134,23 @@ func (s *tcpServer) awaitQuery(c *clientConn) bool {
 }
 
 // answerConn is serveConn for a connection that is already waiting, or has already received a
-// complete query. The first n bytes of in are received data.
+// complete query. in is the read buffer, of which the first received bytes are filled.
 func (s *tcpServer) answerConn(c *clientConn, in []byte, received int) {
 	for {
-		for !isComplete(in[:received]) {
-			if hasProxyHeader(in[:received]) { // otherwise it would wait for the 3338 bytes that the header seems to announce
-				s.responder.dropProxyError(s.responder.sharedCounts, c.from.Addr(), unexpectedHeader(c.proxied))
-				return
-			}
-			if received == len(in) { // grow with the received data, not to the announced length: two bytes must not allocate 64 KiB
-				need := min(2+int(binary.BigEndian.Uint16(in)), 2*len(in))
-				in = append(make([]byte, 0, need), in[:received]...)[:need]
-			}
-			n, err := c.Read(in[received:])
-			received += n
-			if err != nil && !isComplete(in[:received]) {
-				return
-			}
+		var ok bool
+		in, received, ok = s.readMessage(c, in, received)
+		if !ok {
+			return
 		}
 		c.limiter.gotQuery(c)
+
 		used, ok := s.answerAll(c, in[:received])
 		if !ok {
 			return
 		}
 		received = copy(in, in[used:received])
+
+		// Only the UPDATEs that are in the buffer at the same time can wait for the cluster together.
 		if c.sentUpdate && len(in) < updateBuffer {
 			in = append(make([]byte, 0, updateBuffer), in[:received]...)[:updateBuffer]
 		}
@@ -164,10 +160,37 @@ func (s *tcpServer) answerConn(c *clientConn, in []byte, received int) {
 	}
 }
 
-// isComplete reports whether b starts with a complete message and its length prefix.
-func isComplete(b []byte) bool {
-	return len(b) >= 2 && len(b) >= 2+int(binary.BigEndian.Uint16(b))
+// readMessage reads until the buffer in starts with a complete message. It returns the buffer, which
+// may have been replaced by a larger one, and the new value of received. If ok is false, the connection
+// must be closed.
+func (s *tcpServer) readMessage(c *clientConn, in []byte, received int) (_ []byte, _ int, ok bool) {
+	for !isComplete(in[:received]) {
+		if hasProxyHeader(in[:received]) { // otherwise it would wait for the 3338 bytes that the header seems to announce
+			s.responder.dropProxyError(s.responder.sharedCounts, c.from.Addr(), unexpectedHeader(c.proxied))
+			return nil, 0, false
+		}
+
+		// Grow with the received data, not to the announced length: two bytes must not allocate 64 KiB.
+		if received == len(in) {
+			size := min(framedSize(in), 2*len(in))
+			in = append(make([]byte, 0, size), in[:received]...)[:size]
+		}
+
+		n, err := c.Read(in[received:])
+		received += n
+		if err != nil && !isComplete(in[:received]) {
+			return nil, 0, false
+		}
+	}
+	return in, received, true
 }
+
+// framedSize returns the size of the message at the start of b, including its length prefix. b must
+// contain at least the prefix.
+func framedSize(b []byte) int { return lengthPrefix + int(binary.BigEndian.Uint16(b)) }
+
+// isComplete reports whether b starts with a complete message and its length prefix.
+func isComplete(b []byte) bool { return len(b) >= lengthPrefix && len(b) >= framedSize(b) }
 
 // answerAll answers the complete messages in b. It returns the number of bytes used, and whether
 // the connection can continue.
@@ -184,10 +207,10 @@ func (s *tcpServer) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 	}()
 	w.outgoing = w.outgoing[:0]
 	for isComplete(b[used:]) {
-		n, other := s.answerFastPath(c, w, b[used:])
+		n, unanswered := s.answerFastPath(c, w, b[used:])
 		used += n
 		switch {
-		case !other:
+		case !unanswered:
 			if len(w.outgoing) >= tcpFlushBytes && !s.flush(c, w) {
 				return used, false
 			}
@@ -199,8 +222,8 @@ func (s *tcpServer) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 				return used, false
 			}
 		case w.kind.isSlow():
-			n := 2 + int(binary.BigEndian.Uint16(b[used:]))
-			if !s.answerSlowTCP(c, w, b[used+2:used+n]) {
+			n := framedSize(b[used:])
+			if !s.answerSlowTCP(c, w, b[used+lengthPrefix:used+n]) {
 				return used, false
 			}
 			used += n
@@ -213,12 +236,12 @@ func (s *tcpServer) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 }
 
 // answerFastPath appends the replies to the complete messages in b to w.outgoing. It stops if there
-// is enough to write, or at a message that it cannot answer: other is true then, and w.kind is the
-// kind of that message. used is the number of bytes before it.
-func (s *tcpServer) answerFastPath(c *clientConn, w *scratch, b []byte) (used int, other bool) {
+// is enough to write, or at a message that it cannot answer: unanswered is true then, and w.kind is
+// the kind of that message. used is the number of bytes before it.
+func (s *tcpServer) answerFastPath(c *clientConn, w *scratch, b []byte) (used int, unanswered bool) {
 	for isComplete(b[used:]) && len(w.outgoing) < tcpFlushBytes {
-		n := 2 + int(binary.BigEndian.Uint16(b[used:]))
-		reply := s.responder.answer(w, b[used+2:used+n], c.from.Addr(), c.transport)
+		n := framedSize(b[used:])
+		reply := s.responder.answer(w, b[used+lengthPrefix:used+n], c.from.Addr(), c.transport)
 		if reply == nil {
 			return used, true
 		}

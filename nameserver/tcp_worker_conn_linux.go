@@ -20,10 +20,10 @@ type workerConn struct {
 }
 
 // Close makes the worker close the connection. The limiter calls it while holding its lock.
-func (h *workerConn) Close() error { return unix.Shutdown(h.fd, unix.SHUT_RDWR) }
+func (wc *workerConn) Close() error { return unix.Shutdown(wc.fd, unix.SHUT_RDWR) }
 
 // SetReadDeadline is called by the limiter and does nothing: the worker uses deadline.
-func (h *workerConn) SetReadDeadline(time.Time) error { return nil }
+func (wc *workerConn) SetReadDeadline(time.Time) error { return nil }
 
 // detachedConn is a connection that a worker has handed over to a goroutine. Its addresses are not
 // used, since clientConn.from contains the client.
@@ -34,38 +34,41 @@ func (detachedConn) LocalAddr() net.Addr { return nil }
 func (detachedConn) RemoteAddr() net.Addr { return nil }
 
 // serve answers the received queries of a connection.
-func (t *tcpWorker) serve(h *workerConn) {
-	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(h.fd), uintptr(unsafe.Pointer(&t.in)),
+func (t *tcpWorker) serve(wc *workerConn) {
+	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(wc.fd), uintptr(unsafe.Pointer(&t.in)),
 		tcpReadBuffer, unix.MSG_DONTWAIT, 0, 0)
 	switch {
 	case errno == unix.EAGAIN || errno == unix.EINTR:
-		t.awaitQuery(h)
+		t.awaitQuery(wc)
 		return
 	case errno != 0 || n == 0:
-		t.closeConn(h)
+		t.closeConn(wc)
 		return
 	}
 	w := t.scratch
 	b := t.in[:n]
-	w.port = h.conn.from.Port()
+	w.port = wc.conn.from.Port()
 	if isComplete(b) {
-		t.server.limiter.gotQuery(&h.conn)
-		h.deadline = time.Time{}
+		t.server.limiter.gotQuery(&wc.conn)
+		wc.deadline = time.Time{}
 	}
+
 	for {
 		w.outgoing = w.outgoing[:0]
-		used, other := t.server.answerFastPath(&h.conn, w, b)
+		used, unanswered := t.server.answerFastPath(&wc.conn, w, b)
 		b = b[used:]
-		unsent := t.send(h.fd, w.outgoing)
+		unsent := t.send(wc.fd, w.outgoing)
+
+		isPartial := len(b) > 0 && !isComplete(b)
 		switch {
-		case len(unsent) == 0 && other && w.kind == msgNone: // a dropped message: the rest is not usable, either
-			t.closeConn(h)
+		case len(unsent) == 0 && unanswered && w.kind == msgNone: // a dropped message: the rest is not usable, either
+			t.closeConn(wc)
 			return
-		case len(unsent) > 0 || other || (len(b) > 0 && !isComplete(b)):
-			t.detach(h, unsent, b, nil)
+		case len(unsent) > 0 || unanswered || isPartial: // the worker would have to wait for the client or the cluster
+			t.detach(wc, unsent, b, nil)
 			return
 		case len(b) == 0:
-			t.awaitQuery(h)
+			t.awaitQuery(wc)
 			return
 		}
 	}
@@ -85,45 +88,45 @@ func (t *tcpWorker) send(fd int, b []byte) []byte {
 }
 
 // awaitQuery makes a connection wait for the next query or its end.
-func (t *tcpWorker) awaitQuery(h *workerConn) {
-	h.deadline = t.now.Add(t.server.options.TCPIdle)
-	if !t.server.limiter.waitQuery(&h.conn, h.deadline) {
-		t.closeConn(h)
+func (t *tcpWorker) awaitQuery(wc *workerConn) {
+	wc.deadline = t.now.Add(t.server.options.TCPIdle)
+	if !t.server.limiter.waitQuery(&wc.conn, wc.deadline) {
+		t.closeConn(wc)
 		return
 	}
-	if h.registered {
+	if wc.registered {
 		return
 	}
-	e := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(h.fd)}
-	_, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_CTL, uintptr(t.epoll), unix.EPOLL_CTL_ADD, uintptr(h.fd),
+	e := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(wc.fd)}
+	_, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_CTL, uintptr(t.epoll), unix.EPOLL_CTL_ADD, uintptr(wc.fd),
 		uintptr(unsafe.Pointer(&e)), 0, 0)
 	if errno != 0 {
-		t.closeConn(h)
+		t.closeConn(wc)
 		return
 	}
-	t.conns[e.Fd] = h
-	h.registered = true
+	t.conns[e.Fd] = wc
+	wc.registered = true
 }
 
 // closeConn closes a connection.
-func (t *tcpWorker) closeConn(h *workerConn) {
-	delete(t.conns, int32(h.fd))
-	t.server.limiter.drop(&h.conn) // before the descriptor is closed, since it may be reused immediately
-	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(h.fd), 0, 0)
+func (t *tcpWorker) closeConn(wc *workerConn) {
+	delete(t.conns, int32(wc.fd))
+	t.server.limiter.drop(&wc.conn) // before the descriptor is closed, since it may be reused immediately
+	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(wc.fd), 0, 0)
 }
 
 // detach hands a connection over to a new goroutine, with the unsent part of its replies and the
 // received data that is not answered yet. If prepare is not nil, the goroutine calls it first and
 // closes the connection if it returns false.
-func (t *tcpWorker) detach(h *workerConn, unsent, received []byte, prepare func(*clientConn) bool) {
-	if h.registered {
-		delete(t.conns, int32(h.fd))
-		_ = unix.EpollCtl(t.epoll, unix.EPOLL_CTL_DEL, h.fd, nil)
+func (t *tcpWorker) detach(wc *workerConn, unsent, received []byte, prepare func(*clientConn) bool) {
+	if wc.registered {
+		delete(t.conns, int32(wc.fd))
+		_ = unix.EpollCtl(t.epoll, unix.EPOLL_CTL_DEL, wc.fd, nil)
 	}
 	s := t.server
-	c := &h.conn
-	waits := !h.deadline.IsZero()
-	s.limiter.replaceConn(c, detachedConn{os.NewFile(uintptr(h.fd), c.from.String())}, h.deadline)
+	c := &wc.conn
+	isWaiting := !wc.deadline.IsZero()
+	s.limiter.replaceConn(c, detachedConn{os.NewFile(uintptr(wc.fd), c.from.String())}, wc.deadline)
 	unsent = bytes.Clone(unsent)
 	in := make([]byte, tcpReadBuffer)
 	n := copy(in, received)
@@ -135,7 +138,7 @@ func (t *tcpWorker) detach(h *workerConn, unsent, received []byte, prepare func(
 		if len(unsent) > 0 && s.write(c, unsent, time.Now()) != nil {
 			return
 		}
-		if waits || isComplete(in[:n]) || s.awaitQuery(c) { // a partial query does not extend the time limit
+		if isWaiting || isComplete(in[:n]) || s.awaitQuery(c) { // a partial query does not extend the time limit
 			s.answerConn(c, in, n)
 		}
 	})

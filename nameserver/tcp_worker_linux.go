@@ -124,20 +124,18 @@ func (t *tcpWorker) run() {
 	if !t.server.options.PlainThreads {
 		scheduling.PrioritizeWorker(0) // for precise timers
 	}
-	for last := 0; ; {
-		n := t.wait(last)
+
+	served := 0 // number of connections in the previous round
+	for {
+		n := t.wait(served)
 		if t.server.stopping() {
 			break
 		}
-		t.now, t.scratch.policy, last = time.Now(), t.server.responder.policy.Load(), 0
-		for _, e := range t.events[:n] {
-			if h := t.conns[e.Fd]; h != nil {
-				t.serve(h)
-				last++
-			} else {
-				last += t.accept(int(e.Fd))
-			}
-		}
+
+		t.now = time.Now()
+		t.scratch.policy = t.server.responder.policy.Load()
+		served = t.handleEvents(t.events[:n])
+
 		if t.now.After(t.nextExpiry) {
 			t.expire()
 		}
@@ -145,20 +143,33 @@ func (t *tcpWorker) run() {
 			t.resumeAt = time.Time{}
 		}
 	}
-	for _, h := range t.conns {
-		t.closeConn(h)
+	for _, wc := range t.conns {
+		t.closeConn(wc)
 	}
+}
+
+// handleEvents serves or accepts the connections that epoll has reported, and returns their number.
+func (t *tcpWorker) handleEvents(events []unix.EpollEvent) (served int) {
+	for _, e := range events {
+		if wc := t.conns[e.Fd]; wc != nil {
+			t.serve(wc)
+			served++
+		} else {
+			served += t.accept(int(e.Fd))
+		}
+	}
+	return served
 }
 
 // expire closes connections that have exceeded the idle time.
 func (t *tcpWorker) expire() {
 	t.nextExpiry = t.now.Add(t.server.options.TCPIdle)
-	for _, h := range t.conns {
+	for _, wc := range t.conns {
 		switch {
-		case t.now.After(h.deadline):
-			t.closeConn(h)
-		case h.deadline.Before(t.nextExpiry):
-			t.nextExpiry = h.deadline
+		case t.now.After(wc.deadline):
+			t.closeConn(wc)
+		case wc.deadline.Before(t.nextExpiry):
+			t.nextExpiry = wc.deadline
 		}
 	}
 	// Do not check for each connection separately.
@@ -218,14 +229,14 @@ func (t *tcpWorker) accept(listener int) (n int) {
 
 // add registers a new connection from the client t.from and serves it.
 func (t *tcpWorker) add(fd int) {
-	h := &workerConn{fd: fd, conn: clientConn{transport: TCP, from: addrPort(&t.from)}}
-	h.conn.Conn = h
+	wc := &workerConn{fd: fd, conn: clientConn{transport: TCP, from: addrPort(&t.from)}}
+	wc.conn.Conn = wc
 	switch proxies := t.scratch.policy.proxies; {
-	case !t.server.limiter.admit(&h.conn):
+	case !t.server.limiter.admit(&wc.conn):
 		_ = unix.Close(fd)
-	case proxies != nil && proxies.Of(h.conn.from.Addr()):
-		t.detach(h, nil, nil, t.server.acceptProxyHeader)
+	case proxies != nil && proxies.Of(wc.conn.from.Addr()):
+		t.detach(wc, nil, nil, t.server.acceptProxyHeader)
 	default:
-		t.serve(h)
+		t.serve(wc)
 	}
 }

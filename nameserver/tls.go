@@ -3,7 +3,6 @@ package nameserver
 import (
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -152,7 +151,7 @@ func (c *tlsConn) Close() error { return c.raw.Close() }
 func (c *tlsConn) Write(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var wrote int
-		wrote, err = c.Conn.Write(b[n : n+2+int(binary.BigEndian.Uint16(b[n:]))])
+		wrote, err = c.Conn.Write(b[n : n+framedSize(b[n:])])
 		n += wrote
 	}
 	return n, err
@@ -212,10 +211,18 @@ func (c *rawConn) releaseSlot() {
 	}
 }
 
-func (c *rawConn) Write(p []byte) (int, error) { c.releaseSlot(); return c.Conn.Write(p) }
+// Write releases the slot first: the computation is over, and the write may wait for the client.
+func (c *rawConn) Write(p []byte) (int, error) {
+	c.releaseSlot()
+	return c.Conn.Write(p)
+}
 
-func (c *rawConn) Close() error { c.closeOnce.Do(func() { close(c.closed) }); return c.Conn.Close() }
+func (c *rawConn) Close() error {
+	c.closeOnce.Do(func() { close(c.closed) })
+	return c.Conn.Close()
+}
 
+// unlimited is the value of rawConn.remaining after the handshake.
 const unlimited = -1
 
 func (c *rawConn) Read(p []byte) (int, error) {

@@ -98,6 +98,8 @@ func (r *responder) acceptsTransfer(w *scratch, t Transport) bool {
 	if !isTransfer(m.Question.Type, t) || r.options.Transfer == nil {
 		return false
 	}
+
 	suitableTransport := t != HTTPS && !w.oldTLS
-	return suitableTransport && w.admitted() && (m.Signed || m.Class == message.ClassIN || m.Class == message.ClassANY)
+	suitableClass := m.Class == message.ClassIN || m.Class == message.ClassANY
+	return suitableTransport && w.admitted() && (m.Signed || suitableClass)
 }

@@ -39,20 +39,25 @@ const (
 // destination address; for each reply a header and a buffer. It must not move, since the headers
 // contain pointers into it.
 type batch struct {
-	in, out    [batchSize]unix.Mmsghdr
-	inVec      [batchSize]unix.Iovec
-	outVec     [batchSize]unix.Iovec
-	from       [batchSize]unix.RawSockaddrInet6 // large enough for any address
-	control    [batchSize][controlSize]byte
-	packets    [batchSize][packetStride]byte
-	replies    []byte // batchSize buffers of replySize bytes
-	replySize  int
-	used       int // number of entries of in that the kernel has modified
+	// The arguments of the system calls. Each header points to the entries with its index.
+	in, out [batchSize]unix.Mmsghdr
+	inVec   [batchSize]unix.Iovec
+	outVec  [batchSize]unix.Iovec
+	from    [batchSize]unix.RawSockaddrInet6 // large enough for any address
+	control [batchSize][controlSize]byte     // destination addresses, for wildcard sockets
+	packets [batchSize][packetStride]byte
+
+	replies   []byte // batchSize buffers of replySize bytes
+	replySize int
+	used      int // number of entries of in that the kernel has modified
+
+	// isBusy is measured again after every busyBatches batches.
 	isBusy     bool
 	batches    int // since countStart
 	countStart time.Time
-	names      queryNames
-	proxied    [batchSize]proxyResult // by packet; only set if there are proxies
+
+	names   queryNames
+	proxied [batchSize]proxyResult // by packet; only set if there are proxies
 }
 
 func newBatch(maxUDP int) *batch {
@@ -102,22 +107,25 @@ func (s *udpServer) serveUDP(u udpSocket, w *scratch) {
 }
 
 // receive waits for packets and returns their number; last is the number in the previous batch.
+// wantsDestination requests the destination address of each packet.
 //
 // System calls bypass the Go scheduler (RawSyscall6) if they do not block. Otherwise the runtime's
 // monitor would take the processor away whenever it sees the worker in one, and then poll 10,000
 // times per second for another. So does the wait of a busy worker that has its own processor.
 // The signal with which the runtime preempts a goroutine ends that wait, since the socket has a timeout.
-func (b *batch) receive(fd int, control bool, last int) int {
+func (b *batch) receive(fd int, wantsDestination bool, last int) int {
+	// The kernel has replaced the sizes of the buffers by the lengths of their contents.
 	for i := range b.used {
 		h := &b.in[i].Hdr
 		h.Namelen = unix.SizeofSockaddrInet6
-		if control {
+		if wantsDestination {
 			h.Control = &b.control[i][0]
 			h.SetControllen(controlSize)
 		}
 	}
+
 	n := uintptr(0)
-	errno := syscall.EAGAIN
+	errno := syscall.EAGAIN // no packets yet
 	if last > 0 && b.isBusy && scheduling.HoldProc() {
 		n, errno = b.receiveRaw(fd, unix.MSG_WAITFORONE)
 		scheduling.ReleaseProc()
@@ -131,14 +139,20 @@ func (b *batch) receive(fd int, control bool, last int) int {
 		b.used = 1
 		return 0 // timeout, signal, or an error of a single packet
 	}
+
 	b.used = int(n)
+	b.countBatch()
+	return int(n)
+}
+
+// countBatch counts a received batch, and updates isBusy if it is due.
+func (b *batch) countBatch() {
 	b.batches++
 	if b.batches == busyBatches {
 		b.isBusy = time.Since(b.countStart) < busyTime
 		b.batches = 0
 		b.countStart = time.Now()
 	}
-	return int(n)
 }
 
 func (b *batch) receiveRaw(fd int, flags uintptr) (uintptr, syscall.Errno) {

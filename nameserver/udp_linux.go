@@ -72,35 +72,43 @@ func (u *udpSocket) kernelDrops() (uint64, bool) {
 
 // listenUDP opens one socket per worker; the kernel distributes the clients over them.
 func listenUDP(ctx context.Context, addr netip.AddrPort, workers, maxUDP int) ([]udpSocket, error) {
-	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
-		var err error
-		if e := raw.Control(func(fd uintptr) {
-			err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
-			if err == nil {
-				err = ignorePathMTU(int(fd), addr.Addr().Is4(), maxUDP)
-			}
-		}); e != nil {
-			return e
-		}
-		return err
-	}}
-	var out []udpSocket
+	var sockets []udpSocket
 	for range workers {
-		conn, err := lc.ListenPacket(ctx, family("udp", addr.Addr()), addr.String())
-		if err == nil {
-			var u udpSocket
-			if u, err = newUDPSocket(conn.(*net.UDPConn)); err == nil {
-				out = append(out, u)
-				addr = netip.AddrPortFrom(addr.Addr(), u.bound.Port())
-				continue
+		u, err := openUDPSocket(ctx, addr, maxUDP)
+		if err != nil {
+			for _, u := range sockets {
+				u.close()
 			}
+			return nil, err
 		}
-		for _, u := range out {
-			u.close()
-		}
-		return nil, err
+
+		sockets = append(sockets, u)
+		addr = netip.AddrPortFrom(addr.Addr(), u.bound.Port()) // for port 0, the others must share the port of the first
 	}
-	return out, nil
+	return sockets, nil
+}
+
+// openUDPSocket opens a socket whose address other sockets may use, too (SO_REUSEPORT).
+func openUDPSocket(ctx context.Context, addr netip.AddrPort, maxUDP int) (udpSocket, error) {
+	setOptions := func(fd int) error {
+		if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1); err != nil {
+			return err
+		}
+		return ignorePathMTU(fd, addr.Addr().Is4(), maxUDP)
+	}
+	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
+		var optionErr error
+		if err := raw.Control(func(fd uintptr) { optionErr = setOptions(int(fd)) }); err != nil {
+			return err
+		}
+		return optionErr
+	}}
+
+	conn, err := lc.ListenPacket(ctx, family("udp", addr.Addr()), addr.String())
+	if err != nil {
+		return udpSocket{}, err
+	}
+	return newUDPSocket(conn.(*net.UDPConn))
 }
 
 // ignorePathMTU makes the kernel ignore the discovered path MTU when it sends replies: anyone can
@@ -161,8 +169,9 @@ func replySource(control []byte) []byte {
 		clear(info[:4]) // interface index; the source address follows
 		return control[:unix.CmsgSpace(unix.SizeofInet4Pktinfo)]
 	case level == unix.IPPROTO_IPV6 && kind == unix.IPV6_PKTINFO && len(info) >= unix.SizeofInet6Pktinfo:
-		if info[0] != 0xfe || info[1]&0xc0 != 0x80 { // link-local addresses need their interface
-			clear(info[16:20])
+		isLinkLocal := info[0] == 0xfe && info[1]&0xc0 == 0x80 // fe80::/10
+		if !isLinkLocal {
+			clear(info[16:20]) // interface index, which only link-local addresses need
 		}
 		return control[:unix.CmsgSpace(unix.SizeofInet6Pktinfo)]
 	}

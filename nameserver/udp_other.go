@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
-	"time"
 
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
@@ -69,52 +68,64 @@ func replySource(control []byte) []byte {
 }
 
 // interrupt makes a blocked read return.
-func (u *udpSocket) interrupt() { _ = u.handle.SetReadDeadline(time.Unix(1, 0)) }
+func (u *udpSocket) interrupt() { _ = u.handle.SetReadDeadline(longAgo) }
 
 // serveUDP is a worker: it receives, answers and sends one packet at a time.
 func (s *udpServer) serveUDP(u udpSocket, w *scratch) {
 	packet := make([]byte, maxUDPQuery)
 	control := make([]byte, controlSize)
 	for {
-		n, cn, _, from, err := u.handle.ReadMsgUDPAddrPort(packet, control)
+		n, controlLen, _, from, err := u.handle.ReadMsgUDPAddrPort(packet, control)
 		if err != nil {
 			if s.stopping() || errors.Is(err, net.ErrClosed) {
 				return
 			}
 			continue // an error of a single packet: ICMP, or too long on some systems
 		}
-		var reply []byte
+
 		var source []byte
 		if u.wildcard {
-			source = replySource(control[:cn])
+			source = replySource(control[:controlLen])
 		}
-		if drop := u.checkSource(from); drop != dropNone {
-			w.counts.countDrop(drop)
-			continue
-		}
-		client := from
-		w.policy, w.proxied = s.responder.policy.Load(), false
-		if w.policy.proxies != nil {
-			var p proxyResult
-			p, n = w.policy.stripProxyHeader(packet[:n], from)
-			var ok bool
-			if client, ok = s.clientAddr(w, from, &p); !ok {
-				continue
-			}
-		}
-		later := func() func(reply []byte) {
-			back := append([]byte(nil), source...)
-			return func(reply []byte) { _, _, _ = u.handle.WriteMsgUDPAddrPort(reply, back, from) }
-		}
-		w.port = client.Port()
-		reply = s.responder.answer(w, packet[:n], client.Addr(), UDP)
-		switch {
-		case reply != nil:
-			_, _, _ = u.handle.WriteMsgUDPAddrPort(reply, source, from) // the client retries if the reply is lost
-		case w.kind == msgUpdate:
-			s.answerUpdateUDP(packet[:n], client, later())
-		case w.kind.isSlow():
-			s.answerSlowUDP(w, packet[:n], client, later())
+		s.answerPacket(&u, w, packet[:n], from, source)
+	}
+}
+
+// answerPacket answers one packet. source is the control message for its reply, or nil.
+func (s *udpServer) answerPacket(u *udpSocket, w *scratch, packet []byte, from netip.AddrPort, source []byte) {
+	if drop := u.checkSource(from); drop != dropNone {
+		w.counts.countDrop(drop)
+		return
+	}
+
+	client := from
+	w.policy = s.responder.policy.Load()
+	w.proxied = false
+	if w.policy.proxies != nil {
+		header, n := w.policy.stripProxyHeader(packet, from)
+		packet = packet[:n]
+
+		var ok bool
+		if client, ok = s.clientAddr(w, from, &header); !ok {
+			return
 		}
 	}
+
+	w.port = client.Port()
+	reply := s.responder.answer(w, packet, client.Addr(), UDP)
+	switch {
+	case reply != nil:
+		_, _, _ = u.handle.WriteMsgUDPAddrPort(reply, source, from) // the client retries if the reply is lost
+	case w.kind == msgUpdate:
+		s.answerUpdateUDP(packet, client, u.deferredReply(from, source))
+	case w.kind.isSlow():
+		s.answerSlowUDP(w, packet, client, u.deferredReply(from, source))
+	}
+}
+
+// deferredReply returns a function that sends a reply later, with a copy of the control message source.
+func (u *udpSocket) deferredReply(to netip.AddrPort, source []byte) func(reply []byte) {
+	conn := u.handle
+	control := append([]byte(nil), source...)
+	return func(reply []byte) { _, _, _ = conn.WriteMsgUDPAddrPort(reply, control, to) }
 }

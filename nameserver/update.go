@@ -19,10 +19,13 @@ const (
 	updateBuffer = 16 << 10
 )
 
+// updateFunc is the type of Options.Update.
+type updateFunc = func(packets [][]byte, from netip.AddrPort, t Transport) (replies [][]byte)
+
 // updateLimiter limits and counts UPDATE messages in progress. They wait for the cluster, so they
 // never run on a UDP worker.
 type updateLimiter struct {
-	answer   func(packets [][]byte, from netip.AddrPort, t Transport) [][]byte // nil: NOTIMP
+	answer   updateFunc // Options.Update, wrapped by tapUpdates; nil: NOTIMP
 	slots    chan struct{}
 	accepted atomic.Uint64
 	dropped  atomic.Uint64
@@ -67,8 +70,8 @@ func (s *udpServer) answerUpdateUDP(packet []byte, from netip.AddrPort, send fun
 func (s *tcpServer) answerUpdatesTCP(c *clientConn, w *scratch, b []byte) (used int, ok bool) {
 	var packets [][]byte
 	for isComplete(b[used:]) && len(packets) < maxPipelined {
-		n := 2 + int(binary.BigEndian.Uint16(b[used:]))
-		packet := b[used+2 : used+n]
+		n := framedSize(b[used:])
+		packet := b[used+lengthPrefix : used+n]
 		if s.responder.classify(w, packet, c.transport) != msgUpdate {
 			break
 		}

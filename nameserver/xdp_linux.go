@@ -33,61 +33,83 @@ func (s *udpServer) startXDP() {
 		s.log.LogAttrs(context.Background(), slog.LevelInfo, "AF_XDP enabled",
 			slog.String("interface", st.Interface), slog.String("driver", st.Driver), slog.String("mode", st.Mode),
 			slog.Int("queues", st.Queues))
-		sockets := s.sockets
-		for _, q := range i.Queues() {
-			w := s.responder.newWorkerScratch()
-			s.serving.Go(func() { s.serveXDP(i, q, sockets, w) })
+		for _, queue := range i.Queues() {
+			worker := &xdpWorker{server: s, iface: i, queue: queue, sockets: s.sockets, scratch: s.responder.newWorkerScratch()}
+			s.serving.Go(worker.run)
 		}
 	}
 }
 
-// xdpBatch describes the packets of the current batch.
-type xdpBatch struct {
+// xdpWorker serves one queue of a network interface. It works like serveUDP, but uses AF_XDP rings
+// instead of a socket. A frame is the memory of one packet in these rings, including its headers.
+type xdpWorker struct {
+	server  *udpServer
+	iface   *xdp.Interface
+	queue   *xdp.Queue
+	sockets []udpSocket // send the replies that do not go through the queue
+	scratch *scratch
+
+	// The current batch, by packet.
 	headers [batchSize]xdp.Headers
 	valid   [batchSize]bool
 	names   queryNames
 }
 
-// serveXDP is a worker like serveUDP, but uses AF_XDP rings instead of a socket.
-func (s *udpServer) serveXDP(i *xdp.Interface, q *xdp.Queue, sockets []udpSocket, w *scratch) {
+// run answers queries until Shutdown.
+func (x *xdpWorker) run() {
+	s := x.server
+	w := x.scratch
 	s.raisePriority()
-	own := w.message.Buf
-	defer func() { w.message.Buf = own }()
-	b := new(xdpBatch)
+
+	ownBuf := w.message.Buf // answerFrame builds replies in frames instead
+	defer func() { w.message.Buf = ownBuf }()
+
 	for n := 0; !s.stopping(); {
-		busy := time.Duration(0)
+		busyWait := time.Duration(0)
 		if n > 1 && !s.options.PlainThreads {
-			busy = shortWait
+			busyWait = shortWait
 		}
-		n = q.Receive(batchSize, busy)
+		n = x.queue.Receive(batchSize, busyWait)
+
 		w.policy = s.responder.policy.Load()
-		q.Prefetch(n)
+		x.readHeaders(n)
 		for k := range n {
-			b.headers[k], b.valid[k] = xdp.Read(q.Frame(k))
-		}
-		if b.names.reset(n) {
-			for k := range n {
-				if b.valid[k] {
-					b.names.add(k, q.Frame(k)[b.headers[k].Start:b.headers[k].End])
-				}
-			}
-			b.names.prefetch(s.options)
-		}
-		for k := range n {
-			if b.valid[k] {
-				s.answerFrame(i, q, b, k, sockets, w)
+			if x.valid[k] {
+				x.answerFrame(k)
 			} else {
 				w.counts.countDrop(dropDamaged)
 			}
 		}
-		q.Flush(n)
+		x.queue.Flush(n)
 	}
 }
 
-// answerFrame answers packet k of a batch.
-func (s *udpServer) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int, sockets []udpSocket, w *scratch) {
-	h, frame := &b.headers[k], q.Frame(k)
-	u := socketOf(sockets, h.To)
+// readHeaders parses the headers of n frames, and prefetches the data of their names.
+func (x *xdpWorker) readHeaders(n int) {
+	x.queue.Prefetch(n)
+	for k := range n {
+		x.headers[k], x.valid[k] = xdp.Read(x.queue.Frame(k))
+	}
+
+	if !x.names.reset(n) {
+		return
+	}
+	for k := range n {
+		if x.valid[k] {
+			x.names.add(k, x.queue.Frame(k)[x.headers[k].Start:x.headers[k].End])
+		}
+	}
+	x.names.prefetch(x.server.options)
+}
+
+// answerFrame answers packet k of the batch.
+func (x *xdpWorker) answerFrame(k int) {
+	s := x.server
+	w := x.scratch
+	h := &x.headers[k]
+	frame := x.queue.Frame(k)
+
+	u := socketOf(x.sockets, h.To)
 	if u == nil {
 		return // the address was just removed
 	}
@@ -95,45 +117,55 @@ func (s *udpServer) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k i
 		w.counts.countDrop(drop)
 		return
 	}
+
 	packet := frame[h.Start:h.End]
 	w.proxied = false
 	if w.policy.proxies != nil { // the kernel handles packets with a PROXY header, so this one lacks it
 		if p, _ := w.policy.stripProxyHeader(packet, h.From); p.fromProxy {
-			_, _ = s.clientAddr(w, h.From, &p)
+			_, _ = s.clientAddr(w, h.From, &p) // counts and logs the error
 			return
 		}
 	}
-	at, out := q.AllocFrame()
+
+	// The reply is built in the frame that will be sent, after the space for its headers.
+	at, out := x.queue.AllocFrame()
 	if out == nil {
 		w.counts.countDrop(dropNoBuffer)
 		return
 	}
-	w.key = b.names.byPacket[k]
+	w.key = x.names.byPacket[k]
 	w.port = h.From.Port()
 	w.message.Buf = out[h.Start:h.Start:len(out)]
+
 	reply := s.responder.answer(w, packet, h.From.Addr(), UDP)
-	switch {
-	case reply == nil:
-		q.ReleaseFrame(at)
+	if reply == nil {
+		x.queue.ReleaseFrame(at)
 		switch {
 		case w.kind == msgUpdate:
 			s.answerUpdateUDP(packet, h.From, u.sendFrom(h.To.Addr(), h.From))
 		case w.kind.isSlow():
 			s.answerSlowUDP(w, packet, h.From, u.sendFrom(h.To.Addr(), h.From))
 		}
-	case &reply[0] != &out[h.Start] || h.Start+len(reply) > i.MTU():
-		q.ReleaseFrame(at)
-		u.sendFrom(h.To.Addr(), h.From)(reply) // truncates or fragments it, depending on the options
-	default:
-		q.Send(at, h.Reply(out, frame, len(reply)))
+		return
 	}
+
+	outgrewFrame := &reply[0] != &out[h.Start] // append has moved it
+	if outgrewFrame || h.Start+len(reply) > x.iface.MTU() {
+		x.queue.ReleaseFrame(at)
+		u.sendFrom(h.To.Addr(), h.From)(reply) // truncates or fragments it, depending on the options
+		return
+	}
+	x.queue.Send(at, h.Reply(out, frame, len(reply)))
 }
 
-// socketOf returns the socket that would have received a packet to this address.
+// socketOf returns the socket that would have received a packet to this address, or nil.
 func socketOf(sockets []udpSocket, to netip.AddrPort) *udpSocket {
 	for i := range sockets {
 		u := &sockets[i]
-		if u.bound.Port() == to.Port() && (u.bound.Addr() == to.Addr() || (u.wildcard && u.bound.Addr().Is4() == to.Addr().Is4())) {
+		if u.bound.Port() != to.Port() {
+			continue
+		}
+		if u.bound.Addr() == to.Addr() || (u.wildcard && u.bound.Addr().Is4() == to.Addr().Is4()) {
 			return u
 		}
 	}
