@@ -19,7 +19,7 @@ const (
 	denialNone              denialKind = iota // unsigned
 	denialNSEC                                // RFC 4034 section 4
 	denialNSEC3                               // RFC 5155
-	denialTooManyIterations                   // NSEC3 with more than MaxIterations iterations
+	denialTooManyIterations                   // NSEC3 with more than MaxIterations iterations, or otherwise unsupported parameters
 )
 
 // denialKind determines how the current zone denies existence. The result is cached until an alias
@@ -31,14 +31,16 @@ func (a *Answer) denialKind(r Reader, q *Question) denialKind {
 	if a.denial.known {
 		return a.denial.kind
 	}
+
 	a.denial = denial{known: true}
-	apex := a.name.ancestorKey(a.apex)
-	if set := a.get(r, apex, record.TypeNSEC3PARAM); set != nil {
+	apexKey := a.name.ancestorKey(a.apexLabels)
+	params := a.get(r, apexKey, record.TypeNSEC3PARAM)
+	switch {
+	case params != nil && a.denial.nsec3.read(params):
+		a.denial.kind = denialNSEC3
+	case params != nil:
 		a.denial.kind = denialTooManyIterations
-		if a.denial.nsec3.read(set) {
-			a.denial.kind = denialNSEC3
-		}
-	} else if a.get(r, apex, record.TypeNSEC) != nil {
+	case a.get(r, apexKey, record.TypeNSEC) != nil:
 		a.denial.kind = denialNSEC
 	}
 	return a.denial.kind
@@ -73,7 +75,7 @@ func (a *Answer) proveNoData(r Reader, q *Question, labels int) {
 		switch {
 		case match:
 			a.addDenial(record.TypeNSEC3, owner, set)
-		case labels > a.apex:
+		case labels > a.apexLabels:
 			a.nextCloser.store(owner, set, false)
 			a.proveEncloser(r, labels-1, true)
 		}
@@ -122,15 +124,19 @@ func (a *Answer) addDenial(t record.Type, owner []byte, set record.Set) {
 	if len(set) == 0 || set.Count() == 0 {
 		return
 	}
+
 	for i := range a.Authority {
 		if e := &a.Authority[i]; e.Type == t && len(e.Set) == len(set) && &e.Set[0] == &set[0] {
 			return
 		}
 	}
+
+	// owner is in a temporary buffer. If it is an ancestor, its wire form exists already.
 	if depth := a.name.labelsOfKey(len(owner)); bytes.Equal(a.name.ancestorKey(depth), owner) {
 		a.Authority = append(a.Authority, a.newEntry(depth, t, set, true))
 		return
 	}
+
 	wire := a.allocName(wireKeyLen(owner))
 	if wire == nil {
 		return

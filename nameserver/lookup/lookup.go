@@ -121,26 +121,33 @@ type Answer struct {
 	Authority  []Entry
 	Additional []Entry
 
-	name   name   // current name: that of the question, then the target of each alias
-	nsName name   // name of a name server, for glue
-	zone   uint32 // ID of the zone that contains name
-	apex   int    // label count of its apex
+	// The position of the search, which changes with each alias.
+	name       name          // current name: that of the question, then the target of each alias
+	nsName     name          // name of a name server, for glue
+	zone       uint32        // ID of the zone that contains name
+	apexLabels int           // label count of its apex
+	depths     record.Depths // label counts at which it has zone cuts, DNAMEs and wildcards
 
-	questionZone uint32 // ID of the zone that contains the name of the question
-	questionApex int    // label count of its apex
+	questionZone       uint32 // ID of the zone that contains the name of the question
+	questionApexLabels int    // label count of its apex; -1 if there is no such zone
 
-	depths record.Depths // of zone
-
-	version                  uint64 // of the question
-	apexNSEC3, wildcardNSEC3 cachedNSEC3
+	version                  uint64      // Question.Version
+	apexNSEC3, wildcardNSEC3 cachedNSEC3 // kept from one query to the next (findCachedNSEC3)
 	nextCloser               cachedNSEC3 // see proveEncloser
 
-	denial      denial           // of zone
-	sets        []record.TypeSet // of the node that was read last
-	wildcardBuf [record.MaxKey + 2]byte
-	ownerBuf    [record.MaxKey]byte
-	hashKey     [record.MaxKey + hashLabelLen + 3]byte
-	hashBuf     [record.MaxName + maxSalt + 2]byte
+	denial denial // of zone
+
+	// sets are the RRsets of the name that was read last. Each call of readNode or addAddresses
+	// overwrites the list, but a record.Set that was taken from it stays valid.
+	sets []record.TypeSet
+
+	// Buffers for temporary values. Each is overwritten by its next use.
+	wildcardBuf [record.MaxKey + 2]byte                // result of wildcardKey
+	ownerBuf    [record.MaxKey]byte                    // owner returned by Reader.Before
+	hashKey     [record.MaxKey + hashLabelLen + 3]byte // key of a hashed owner name
+	hashBuf     [record.MaxName + maxSalt + 2]byte     // input of SHA-1
+
+	// nameBuf holds the names that entries refer to, and that exist in no record (allocName).
 	nameBuf     [maxNames * record.MaxName]byte
 	nameBufUsed int // number of used bytes in nameBuf
 }
@@ -150,7 +157,9 @@ func (a *Answer) Zone() uint32 { return a.zone }
 
 // QuestionZone returns the zone that contains the name of the question, regardless of aliases, and
 // the label count of its apex. labels is -1 if there is none.
-func (a *Answer) QuestionZone() (zone uint32, labels int) { return a.questionZone, a.questionApex }
+func (a *Answer) QuestionZone() (zone uint32, labels int) {
+	return a.questionZone, a.questionApexLabels
+}
 
 // setSynthesis records that the answer to the question was synthesized below the ancestor with the
 // given label count.
@@ -169,7 +178,7 @@ func (a *Answer) reset() {
 	a.Additional = a.Additional[:0]
 	a.denial.known = false
 	a.nameBufUsed = 0
-	a.questionApex = -1
+	a.questionApexLabels = -1
 }
 
 // allocName returns memory for a name of n bytes that is valid as long as the answer, or nil if
@@ -206,14 +215,18 @@ func Expire(r Reader, q *Question, a *Answer) (seconds uint32, ok bool) {
 	if !ok {
 		return 0, false
 	}
+
 	set := r.Get(ref.ID, a.name.key[:ref.KeyLen], record.TypeSOA)
 	if set == nil {
 		return 0, false
 	}
+
 	it := set.Data()
 	if !it.Next() || len(it.RData()) < soaFixedSize {
 		return 0, false
 	}
+
+	const expireFromEnd = 2 * 4 // only the minimum follows it
 	data := it.RData()
-	return binary.BigEndian.Uint32(data[len(data)-8:]), true
+	return binary.BigEndian.Uint32(data[len(data)-expireFromEnd:]), true
 }

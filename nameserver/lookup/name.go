@@ -5,21 +5,35 @@ import "github.com/eider-dns/eider/store/record"
 // maxLabels is the maximum number of labels in a name without the root label.
 const maxLabels = record.MaxName / 2
 
+// keyEscape precedes a label byte 0 or 1 in a key, which is then increased by one. A byte 0 ends a label.
+const keyEscape = 1
+
 // name is a parsed name that provides the wire form and the key of each ancestor without parsing it
-// again.
+// again. The wire form of an ancestor is a suffix of wire, and its key a prefix of key.
+//
+// For example, for www.example.org:
+//
+//	wire    \3www\7example\3org\0
+//	key     org\0example\0www\0
+//	starts  0, 4, 12, 16
+//	ends    16, 12, 4, 0
+//
+// Index 1 describes example.org as wire[4:] and key[:12], and index 3 the root.
 type name struct {
-	wire       []byte // uncompressed
-	key        []byte // in buf, or Question.Key
-	labels     int
+	wire       []byte                // uncompressed
+	key        []byte                // in buf, or Question.Key
+	labels     int                   // number of labels without the root label
 	isQuestion bool                  // wire is Question.Name
 	starts     [maxLabels + 1]uint8  // offset in wire of each label, from the left
 	ends       [maxLabels + 1]uint16 // length of the key of the ancestor that starts there
 	buf        [record.MaxKey]byte
 }
 
+// set parses a valid name. n refers to wire afterwards.
 func (n *name) set(wire []byte, isQuestion bool) {
 	n.wire = wire
 	n.isQuestion = isQuestion
+
 	// Read the labels from the left and write the key from its end. Without escapes, the key is as
 	// long as the name without the root label.
 	size := len(wire) - 1
@@ -27,12 +41,14 @@ func (n *name) set(wire []byte, isQuestion bool) {
 	at := 0
 	for wire[at] != 0 {
 		length := int(wire[at])
-		n.starts[labels], n.ends[labels] = uint8(at), uint16(size-at)
+		n.starts[labels] = uint8(at)
+		n.ends[labels] = uint16(size - at)
 		labels++
+
 		to := n.buf[size-at-length-1:][:length+1]
 		for i, c := range wire[at+1 : at+1+length] {
 			to[i] = record.KeyOctet(c)
-			if to[i] == 0 {
+			if to[i] == 0 { // the byte needs an escape
 				n.setEscaped()
 				return
 			}
@@ -40,6 +56,7 @@ func (n *name) set(wire []byte, isQuestion bool) {
 		to[length] = 0
 		at += length + 1
 	}
+
 	n.starts[labels] = uint8(size)
 	n.ends[labels] = 0
 	n.labels = labels
@@ -53,15 +70,19 @@ func (n *name) setQuestion(wire, key []byte) {
 		n.set(wire, true)
 		return
 	}
+
 	n.wire = wire
 	n.isQuestion = true
 	n.key = key
+
 	labels := 0
 	at := 0
 	for ; wire[at] != 0; at += int(wire[at]) + 1 {
-		n.starts[labels], n.ends[labels] = uint8(at), uint16(size-at)
+		n.starts[labels] = uint8(at)
+		n.ends[labels] = uint16(size - at)
 		labels++
 	}
+
 	n.starts[labels] = uint8(size)
 	n.ends[labels] = 0
 	n.labels = labels
@@ -70,12 +91,14 @@ func (n *name) setQuestion(wire, key []byte) {
 // setEscaped is like set, for a name with bytes that are escaped in keys.
 func (n *name) setEscaped() {
 	n.key = record.AppendWireKey(n.buf[:0], n.wire)
+
 	n.labels = 0
 	for at := 0; n.wire[at] != 0; at += int(n.wire[at]) + 1 {
 		n.starts[n.labels] = uint8(at)
 		n.labels++
 	}
 	n.starts[n.labels] = uint8(len(n.wire) - 1)
+
 	rest := n.key
 	for l := range n.labels + 1 {
 		n.ends[l] = uint16(len(rest))
@@ -110,17 +133,18 @@ func wireFromKey(dst, key []byte) []byte {
 		for start > 0 && key[start-1] != 0 {
 			start--
 		}
-		length := len(dst)
-		dst = append(dst, 0)
+
+		lengthAt := len(dst)
+		dst = append(dst, 0) // the length of the label, which is known after its escapes are removed
 		for i := start; i < end-1; i++ {
 			c := key[i]
-			if c == 1 {
+			if c == keyEscape {
 				i++
 				c = key[i] - 1
 			}
 			dst = append(dst, c)
 		}
-		dst[length] = byte(len(dst) - length - 1)
+		dst[lengthAt] = byte(len(dst) - lengthAt - 1)
 		end = start
 	}
 	return append(dst, 0)
@@ -130,7 +154,7 @@ func wireFromKey(dst, key []byte) []byte {
 func wireKeyLen(key []byte) int {
 	n := len(key) + 1
 	for _, c := range key {
-		if c == 1 {
+		if c == keyEscape {
 			n--
 		}
 	}

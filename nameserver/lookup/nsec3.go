@@ -17,6 +17,19 @@ const (
 	maxForeignNSEC3 = 16
 )
 
+// The rdata of NSEC3 and NSEC3PARAM starts with the same fields (RFC 5155 sections 3.2 and 4.2). These
+// are their offsets in bytes.
+const (
+	algorithmAt  = 0
+	flagsAt      = 1
+	iterationsAt = 2
+	saltLenAt    = 4
+	saltAt       = 5
+)
+
+// algorithmSHA1 is the only hash algorithm of NSEC3.
+const algorithmSHA1 = 1
+
 // nsec3Params are the parameters of the NSEC3 chain that is used (RFC 5155 section 4).
 type nsec3Params struct {
 	iterations uint16
@@ -28,12 +41,16 @@ type nsec3Params struct {
 func (p *nsec3Params) read(set record.Set) bool {
 	it := set.Data()
 	for it.Next() {
-		d := it.RData()
-		if len(d) < 5 || len(d) != 5+int(d[4]) || d[0] != 1 || d[1] != 0 { // SHA-1, no flags (RFC 5155 section 4.1.2)
+		rdata := it.RData()
+		if len(rdata) < saltAt || len(rdata) != saltAt+int(rdata[saltLenAt]) {
 			continue
 		}
-		p.iterations = binary.BigEndian.Uint16(d[2:])
-		p.salt = d[5:]
+		if rdata[algorithmAt] != algorithmSHA1 || rdata[flagsAt] != 0 { // RFC 5155 section 4.1.2
+			continue
+		}
+
+		p.iterations = binary.BigEndian.Uint16(rdata[iterationsAt:])
+		p.salt = rdata[saltAt:]
 		if p.iterations <= MaxIterations {
 			return true
 		}
@@ -50,17 +67,24 @@ const (
 
 // maxHashes returns the number of names that may be hashed to find one with an NSEC3 record.
 func (p *nsec3Params) maxHashes() int {
-	blocks := (int(p.iterations) + 1) * ((sha1.Size+len(p.salt)+8)/sha1.BlockSize + 1)
-	return max(maxBlocks/blocks, minHashes)
+	const lengthField = 8 // SHA-1 appends the length and at least one byte of padding to its input
+	blocksPerIteration := (sha1.Size+len(p.salt)+lengthField)/sha1.BlockSize + 1
+	blocksPerName := (int(p.iterations) + 1) * blocksPerIteration
+	return max(maxBlocks/blocksPerName, minHashes)
 }
 
 // matches reports whether an NSEC3 RRset belongs to this chain.
 func (p *nsec3Params) matches(set record.Set) bool {
+	saltEnd := saltAt + len(p.salt)
 	it := set.Data()
 	for it.Next() {
-		d := it.RData()
-		if len(d) >= 5+len(p.salt) && d[0] == 1 && binary.BigEndian.Uint16(d[2:]) == p.iterations &&
-			int(d[4]) == len(p.salt) && bytes.Equal(d[5:5+len(p.salt)], p.salt) {
+		rdata := it.RData()
+		if len(rdata) < saltEnd || rdata[algorithmAt] != algorithmSHA1 {
+			continue
+		}
+
+		sameIterations := binary.BigEndian.Uint16(rdata[iterationsAt:]) == p.iterations
+		if sameIterations && int(rdata[saltLenAt]) == len(p.salt) && bytes.Equal(rdata[saltAt:saltEnd], p.salt) {
 			return true
 		}
 	}
@@ -69,7 +93,7 @@ func (p *nsec3Params) matches(set record.Set) bool {
 
 // addAnyNSEC3 adds the last NSEC3 record of the zone, to show its iteration count.
 func (a *Answer) addAnyNSEC3(r Reader) {
-	key := append(append(a.hashKey[:0], a.name.ancestorKey(a.apex)...), 0xff, 0)
+	key := append(append(a.hashKey[:0], a.name.ancestorKey(a.apexLabels)...), 0xff, 0) // a label that sorts after every hash
 	owner, set := r.Before(a.zone, key, record.TypeNSEC3, a.ownerBuf[:0])
 	a.addDenial(record.TypeNSEC3, owner, set)
 }
@@ -80,18 +104,19 @@ func (a *Answer) addAnyNSEC3(r Reader) {
 // first one or, with opt-out, one of the next. The search is limited, so a zone cannot force us to
 // hash all ancestors of a deep name.
 //
-// If isKnown is set, a.nextCloser already has the record that covers the ancestor with one more
+// If hasNextCloser is set, a.nextCloser already has the record that covers the ancestor with one more
 // label.
-func (a *Answer) proveEncloser(r Reader, labels int, isKnown bool) int {
-	for last := labels - a.denial.nsec3.maxHashes(); labels >= a.apex && labels > last; labels-- {
+func (a *Answer) proveEncloser(r Reader, labels int, hasNextCloser bool) int {
+	for last := labels - a.denial.nsec3.maxHashes(); labels >= a.apexLabels && labels > last; labels-- {
 		owner, set, match := a.findAncestorNSEC3(r, labels)
 		if !match {
 			a.nextCloser.store(owner, set, false)
-			isKnown = true
+			hasNextCloser = true
 			continue
 		}
+
 		a.addDenial(record.TypeNSEC3, owner, set)
-		if isKnown {
+		if hasNextCloser {
 			a.addDenial(record.TypeNSEC3, a.nextCloser.owner, a.nextCloser.set)
 		} else {
 			a.addCoveringNSEC3(r, labels+1)
@@ -109,13 +134,14 @@ func (a *Answer) addCoveringNSEC3(r Reader, labels int) {
 
 // addWildcardNSEC3 adds the NSEC3 record that matches or covers the wildcard below an ancestor.
 func (a *Answer) addWildcardNSEC3(r Reader, encloser int) {
-	var wild [record.MaxName + 2]byte
+	var wild [record.MaxName + 2]byte // the wire form of the wildcard
 	wild[0] = 1
 	wild[1] = '*'
 	n := copy(wild[2:], a.name.ancestorWire(encloser))
+
 	var owner []byte
 	var set record.Set
-	if encloser == a.apex {
+	if encloser == a.apexLabels {
 		owner, set, _ = a.findCachedNSEC3(r, &a.wildcardNSEC3, wild[:2+n])
 	} else {
 		owner, set, _ = a.findNSEC3(r, wild[:2+n])
@@ -123,25 +149,33 @@ func (a *Answer) addWildcardNSEC3(r Reader, encloser int) {
 	a.addDenial(record.TypeNSEC3, owner, set)
 }
 
-// findNSEC3 returns the NSEC3 RRset that matches the hash of a name or covers it.
+// findNSEC3 returns the NSEC3 RRset that matches the hash of a name or covers it, or nil if it finds
+// none. owner is a key, which is valid until the next search.
+//
+// While the parameters of a zone change, it has two chains whose records are interleaved. The search
+// then steps back over those of the other chain.
 func (a *Answer) findNSEC3(r Reader, wire []byte) (owner []byte, set record.Set, match bool) {
-	key := append(a.hashKey[:0], a.name.ancestorKey(a.apex)...)
-	at := len(key)
+	key := append(a.hashKey[:0], a.name.ancestorKey(a.apexLabels)...)
+	ownerLen := len(key) + hashLabelLen + 1 // of the key of a hashed owner name
 	key = append(a.hash(key, wire), 0)
+
 	for range maxForeignNSEC3 {
 		owner, set = r.Before(a.zone, key, record.TypeNSEC3, a.ownerBuf[:0])
 		if set == nil {
 			return nil, nil, false
 		}
 		if a.denial.nsec3.matches(set) {
-			return owner, set, bytes.Equal(owner, key[:at+hashLabelLen+1]) && len(key) == at+hashLabelLen+1
+			isFirstSearch := len(key) == ownerLen // after a step back, key is longer and no longer the hash
+			return owner, set, isFirstSearch && bytes.Equal(owner, key)
 		}
-		if len(owner) != at+hashLabelLen+1 {
+		if len(owner) != ownerLen {
 			return nil, nil, false
 		}
+
 		// Continue with the last possible key before this owner.
+		lastDigit := ownerLen - 2
 		copy(key, owner)
-		key = append(key[:at+hashLabelLen-1], owner[at+hashLabelLen-1]-1, 0xff, 0)
+		key = append(key[:lastDigit], owner[lastDigit]-1, 0xff, 0)
 	}
 	return nil, nil, false
 }
@@ -157,6 +191,7 @@ func (a *Answer) hash(dst, wire []byte) []byte {
 		buf = append(append(a.hashBuf[:0], sum[:]...), p.salt...)
 		sum = sha1.Sum(buf)
 	}
+
 	const digits = "0123456789abcdefghijklmnopqrstuv"
 	for i := 0; i < len(sum); i += 5 { // 40 bits are 8 digits
 		v := uint64(sum[i])<<32 | uint64(binary.BigEndian.Uint32(sum[i+1:]))
@@ -191,6 +226,7 @@ func (a *Answer) findCachedNSEC3(r Reader, c *cachedNSEC3, wire []byte) (owner [
 	if a.version == 0 {
 		return a.findNSEC3(r, wire)
 	}
+
 	if c.version != a.version || c.zone != a.zone {
 		c.version = a.version
 		c.zone = a.zone
@@ -201,7 +237,7 @@ func (a *Answer) findCachedNSEC3(r Reader, c *cachedNSEC3, wire []byte) (owner [
 
 // findAncestorNSEC3 is findNSEC3 for the ancestor with the given label count.
 func (a *Answer) findAncestorNSEC3(r Reader, labels int) (owner []byte, set record.Set, match bool) {
-	if labels == a.apex {
+	if labels == a.apexLabels {
 		return a.findCachedNSEC3(r, &a.apexNSEC3, a.name.ancestorWire(labels))
 	}
 	return a.findNSEC3(r, a.name.ancestorWire(labels))

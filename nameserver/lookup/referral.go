@@ -7,7 +7,7 @@ import "github.com/eider-dns/eider/store/record"
 // zone cut.
 func (a *Answer) addReferral(r Reader, q *Question, ns record.Set, cut, hops int) {
 	a.Outcome = Referral
-	a.Authoritative = hops > 0
+	a.Authoritative = hops > 0 // AA refers to the first owner in the answer section, which is then an alias
 	a.Authority = append(a.Authority, a.newEntry(cut, record.TypeNS, ns, false))
 	if q.DNSSEC {
 		if ds := find(a.sets, record.TypeDS); ds != nil && ds.SigCount() > 0 { // an unsigned DS proves nothing
@@ -16,6 +16,7 @@ func (a *Answer) addReferral(r Reader, q *Question, ns record.Set, cut, hops int
 			a.proveNoData(r, q, cut)
 		}
 	}
+
 	it := ns.Data()
 	for it.Next() {
 		a.addGlue(r, q, it.RData(), cut)
@@ -25,12 +26,13 @@ func (a *Answer) addReferral(r Reader, q *Question, ns record.Set, cut, hops int
 // addGlue adds the addresses of a name server if its name is in the delegating zone, since
 // resolvers ignore others. Addresses at or below the cut are required (RFC 9471 section 2.1).
 func (a *Answer) addGlue(r Reader, q *Question, target []byte, cut int) {
-	o := &a.nsName
-	o.set(target, false)
-	if !hasPrefix(o.key, a.name.ancestorKey(a.apex)) {
+	server := &a.nsName
+	server.set(target, false)
+	if !hasPrefix(server.key, a.name.ancestorKey(a.apexLabels)) {
 		return
 	}
-	if hasPrefix(o.key, a.name.ancestorKey(cut)) {
+
+	if hasPrefix(server.key, a.name.ancestorKey(cut)) {
 		a.addAddresses(r, q, a.zone, true)
 		return
 	}
@@ -49,15 +51,18 @@ func (a *Answer) addRootAddresses(r Reader, q *Question, ns record.Set) {
 
 // addOptionalGlue adds the addresses of a.nsName.
 func (a *Answer) addOptionalGlue(r Reader, q *Question) {
-	o := &a.nsName
+	server := &a.nsName
+
 	// The zone that contains the name is authoritative, unlike the glue in this zone.
-	ref, ok := r.Zone(o.key)
+	ref, ok := r.Zone(server.key)
 	if ok && ref.ID != a.zone && a.addAddresses(r, q, ref.ID, false) {
 		return
 	}
 	a.addAddresses(r, q, a.zone, false)
 }
 
+// addAddresses adds the A and AAAA RRsets of a.nsName in a zone, up to the limits for glue. It reports
+// whether there are any.
 func (a *Answer) addAddresses(r Reader, q *Question, zone uint32, required bool) (found bool) {
 	a.sets, _ = r.Node(zone, a.nsName.key, a.sets[:0])
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
@@ -65,6 +70,7 @@ func (a *Answer) addAddresses(r Reader, q *Question, zone uint32, required bool)
 		if set == nil {
 			continue
 		}
+
 		found = true
 		if n := len(a.Additional); n >= MaxRequired || (n >= MaxGlue && !required) {
 			return true
@@ -77,7 +83,7 @@ func (a *Answer) addAddresses(r Reader, q *Question, zone uint32, required bool)
 	return found
 }
 
-// hasPrefix reports whether the name of key is at or below ancestor.
+// hasPrefix reports whether the name of key is at or below that of the key ancestor.
 func hasPrefix(key, ancestor []byte) bool {
 	return len(key) >= len(ancestor) && string(key[:len(ancestor)]) == string(ancestor)
 }

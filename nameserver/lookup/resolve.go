@@ -2,6 +2,21 @@ package lookup
 
 import "github.com/eider-dns/eider/store/record"
 
+// All names that matter to a lookup are ancestors of the current name, or wildcards below these. So this
+// package identifies a name by its label count, also called its depth, and gets its key or wire form
+// from Answer.name.
+//
+// For example, the zone example.org contains b.example.org and *.b.example.org, and the query is for
+// x.y.b.example.org, which has 5 labels:
+//
+//  1. The apex is at depth 2. Depths 3 and 4 are read only if the zone has a zone cut or a DNAME at
+//     that depth somewhere (resolveName).
+//  2. The name itself does not exist. Its closest encloser, the deepest ancestor that exists, is
+//     b.example.org at depth 3 (closestEncloser).
+//  3. The wildcard below the closest encloser exists, and provides the records (answerMissing).
+//
+// A node is all RRsets of one name, and a key is a name in the order of the store (record.AppendWireKey).
+
 // Resolve determines the answer to q and stores it in a.
 func Resolve(r Reader, q *Question, a *Answer) {
 	a.reset()
@@ -50,28 +65,36 @@ func (a *Answer) resolveName(r Reader, q *Question, hops int) (target []byte) {
 		}
 		return nil
 	}
+
 	a.Authoritative = true
 	if a.zone != ref.ID {
 		a.denial.known = false
 	}
-	a.zone, a.apex, a.depths = ref.ID, n.labelsOfKey(ref.KeyLen), ref.Depths
+	a.zone = ref.ID
+	a.apexLabels = n.labelsOfKey(ref.KeyLen)
+	a.depths = ref.Depths
 	if hops == 0 {
 		a.questionZone = a.zone
-		a.questionApex = a.apex
+		a.questionApexLabels = a.apexLabels
 	}
-	if n.labels > a.apex && a.depths.DNAMEs.Has(a.apex) {
-		if set := a.get(r, n.ancestorKey(a.apex), record.TypeDNAME); set != nil {
-			return a.applyDNAME(q, set, a.apex)
+
+	// The apex is not part of the following loop, since its NS records are no zone cut.
+	if n.labels > a.apexLabels && a.depths.DNAMEs.Has(a.apexLabels) {
+		if set := a.get(r, n.ancestorKey(a.apexLabels), record.TypeDNAME); set != nil {
+			return a.applyDNAME(q, set, a.apexLabels)
 		}
 	}
-	encloser := a.apex // label count of the deepest ancestor known to exist
-	for depth := a.apex + 1; depth < n.labels; depth++ {
+
+	// The search goes from the top down, since a zone cut or a DNAME hides everything below it.
+	encloser := a.apexLabels // label count of the deepest ancestor known to exist
+	for depth := a.apexLabels + 1; depth < n.labels; depth++ {
 		if !a.depths.Cuts.Has(depth) && !a.depths.DNAMEs.Has(depth) {
 			continue
 		}
 		if !a.readNode(r, n.ancestorKey(depth)) {
 			return a.answerMissing(r, q, a.closestEncloser(r, encloser, depth-1))
 		}
+
 		encloser = depth
 		if ns := find(a.sets, record.TypeNS); ns != nil {
 			a.addReferral(r, q, ns, depth, hops)
@@ -81,13 +104,15 @@ func (a *Answer) resolveName(r Reader, q *Question, hops int) (target []byte) {
 			return a.applyDNAME(q, set, depth)
 		}
 	}
+
 	exists := a.readNode(r, n.key)
-	if n.labels == a.apex {
+	if n.labels == a.apexLabels {
 		return a.answerFromNode(r, q, n.labels, false)
 	}
 	if !exists {
 		return a.answerMissing(r, q, a.closestEncloser(r, encloser, n.labels-1))
 	}
+
 	// The DS RRset at a zone cut belongs to the parent zone (RFC 4035 section 3.1.4.1).
 	if ns := find(a.sets, record.TypeNS); ns != nil && q.Type != record.TypeDS {
 		a.addReferral(r, q, ns, n.labels, hops)
@@ -156,49 +181,61 @@ func (a *Answer) wildcardKey(encloser int) []byte {
 // wildcard below the ancestor with depth labels. If a name owns a CNAME and other data (possible in
 // lenient zones), existing types are answered normally, and the CNAME applies to the others.
 func (a *Answer) answerFromNode(r Reader, q *Question, depth int, wildcard bool) (target []byte) {
-	sets := a.sets
-	all := a.name.labels
-	switch q.Type {
-	case record.TypeANY:
-		a.answerANY(q, sets)
-	case record.TypeRRSIG:
-		a.answerRRSIG(r, q, sets, wildcard)
-	case record.TypeNSEC:
-		// The NSEC record of a wildcard is expanded if it is requested (RFC 4592 section 4.7).
-		if set := a.get(r, a.sourceKey(depth, wildcard), q.Type); set != nil {
-			a.Answer = append(a.Answer, a.newEntry(all, q.Type, set, q.DNSSEC))
-		}
-	default:
-		if set := find(sets, q.Type); set != nil {
-			if !a.hasDNAME(set) { // a requested DNAME may already be in the answer, because it led here
-				a.Answer = append(a.Answer, a.newEntry(all, q.Type, set, q.DNSSEC))
-			}
-			if q.Type == record.TypeNS && all == 0 {
-				a.addRootAddresses(r, q, set)
-			}
-		} else if set := find(sets, record.TypeCNAME); set != nil {
-			a.Answer = append(a.Answer, a.newEntry(all, record.TypeCNAME, set, q.DNSSEC))
-			target = set.First()
-		} else {
-			a.answerNoData(r, q, depth, wildcard)
-			return nil
-		}
-		a.Outcome = Success
-		if wildcard {
-			a.proveWildcard(r, q, depth)
-		}
-		return target
+	if q.Type == record.TypeANY || q.Type == record.TypeRRSIG || q.Type == record.TypeNSEC {
+		a.answerWithoutAlias(r, q, depth, wildcard)
+		return nil
 	}
-	// Meta-types request existing data, so aliases are not followed.
-	if n := len(a.Answer); n == 0 || !record.EqualFold(a.Answer[n-1].Owner, a.name.wire) {
+
+	labels := a.name.labels // the owner is the current name, even if the records are those of a wildcard
+	if set := find(a.sets, q.Type); set != nil {
+		if !a.hasDNAME(set) { // a requested DNAME may already be in the answer, because it led here
+			a.Answer = append(a.Answer, a.newEntry(labels, q.Type, set, q.DNSSEC))
+		}
+		if q.Type == record.TypeNS && labels == 0 {
+			a.addRootAddresses(r, q, set)
+		}
+	} else if cname := find(a.sets, record.TypeCNAME); cname != nil {
+		a.Answer = append(a.Answer, a.newEntry(labels, record.TypeCNAME, cname, q.DNSSEC))
+		target = cname.First()
+	} else {
 		a.answerNoData(r, q, depth, wildcard)
 		return nil
 	}
+
 	a.Outcome = Success
 	if wildcard {
 		a.proveWildcard(r, q, depth)
 	}
-	return nil
+	return target
+}
+
+// answerWithoutAlias is answerFromNode for ANY, RRSIG and NSEC. These request data that the owner of a
+// CNAME may have itself, so the alias is not followed.
+func (a *Answer) answerWithoutAlias(r Reader, q *Question, depth int, wildcard bool) {
+	switch q.Type {
+	case record.TypeANY:
+		a.answerANY(q, a.sets)
+	case record.TypeRRSIG:
+		a.answerRRSIG(r, q, a.sets, wildcard)
+	case record.TypeNSEC:
+		// The NSEC record of a wildcard is expanded if it is requested (RFC 4592 section 4.7).
+		if set := a.get(r, a.sourceKey(depth, wildcard), q.Type); set != nil {
+			a.Answer = append(a.Answer, a.newEntry(a.name.labels, q.Type, set, q.DNSSEC))
+		}
+	}
+
+	// The section may contain a DNAME and its CNAME that led here, so it is not enough that it has entries.
+	last := len(a.Answer) - 1
+	hasData := last >= 0 && record.EqualFold(a.Answer[last].Owner, a.name.wire)
+	if !hasData {
+		a.answerNoData(r, q, depth, wildcard)
+		return
+	}
+
+	a.Outcome = Success
+	if wildcard {
+		a.proveWildcard(r, q, depth)
+	}
 }
 
 // sourceKey returns the key of the node that answerFromNode uses.
@@ -259,11 +296,11 @@ func (a *Answer) answerNoData(r Reader, q *Question, depth int, wildcard bool) {
 // addSOA adds the SOA record with the TTL of a negative answer to the authority section (RFC 2308
 // section 3).
 func (a *Answer) addSOA(r Reader, q *Question) {
-	set := a.get(r, a.name.ancestorKey(a.apex), record.TypeSOA)
+	set := a.get(r, a.name.ancestorKey(a.apexLabels), record.TypeSOA)
 	if set == nil {
 		return
 	}
-	e := a.newEntry(a.apex, record.TypeSOA, set, q.DNSSEC)
+	e := a.newEntry(a.apexLabels, record.TypeSOA, set, q.DNSSEC)
 	if soa, ok := record.ParseSOA(set.First()); ok {
 		e.TTL = min(e.TTL, soa.Minimum)
 	}
@@ -278,6 +315,7 @@ func (a *Answer) get(r Reader, key []byte, t record.Type) record.Set {
 	return nil
 }
 
+// find returns the RRset of a type, or nil if there is none or it contains only signatures.
 func find(sets []record.TypeSet, t record.Type) record.Set {
 	for i := range sets {
 		if sets[i].Type == t && sets[i].Set.Count() > 0 {
@@ -295,23 +333,27 @@ func (a *Answer) applyDNAME(q *Question, set record.Set, depth int) (target []by
 	if !a.hasDNAME(set) {
 		a.Answer = append(a.Answer, a.newEntry(depth, record.TypeDNAME, set, q.DNSSEC))
 	}
-	base := set.First()
-	size := n.ancestorOffset(depth) + len(base)
-	target = a.allocName(size)
+
+	// The target is the current name with its suffix, the owner of the DNAME, replaced.
+	newSuffix := set.First()
+	prefixLen := n.ancestorOffset(depth)
+	target = a.allocName(prefixLen + len(newSuffix))
 	if target == nil {
 		a.Outcome = YXDomain
 		return nil
 	}
-	target = append(append(target, n.wire[:n.ancestorOffset(depth)]...), base...)
-	e := a.newEntry(n.labels, record.TypeCNAME, set, false)
-	e.Set = nil
-	e.Target = target
-	a.Answer = append(a.Answer, e)
+	target = append(append(target, n.wire[:prefixLen]...), newSuffix...)
+
+	cname := a.newEntry(n.labels, record.TypeCNAME, set, false) // with the TTL of the DNAME
+	cname.Set = nil
+	cname.Target = target
+	a.Answer = append(a.Answer, cname)
+
 	a.Outcome = Success
 	if q.Type == record.TypeCNAME || q.Type == record.TypeANY {
 		return nil // the alias was requested
 	}
-	if isSubdomain(base, e.Owner[n.ancestorOffset(depth):]) {
+	if isSubdomain(newSuffix, cname.Owner[prefixLen:]) {
 		a.Outcome = Chain // a DNAME that points to itself or below would be followed forever
 		return nil
 	}
@@ -327,7 +369,8 @@ func isSubdomain(wire, ancestor []byte) bool {
 	return record.EqualFold(wire[at:], ancestor)
 }
 
-// hasDNAME reports whether the answer already contains the DNAME, which is only added once.
+// hasDNAME reports whether the answer already contains the DNAME, which is only added once. It compares
+// the addresses of the RRsets in the memory of the Reader.
 func (a *Answer) hasDNAME(set record.Set) bool {
 	for i := range a.Answer {
 		if e := &a.Answer[i]; e.Type == record.TypeDNAME && &e.Set[0] == &set[0] {
