@@ -98,12 +98,14 @@ func (r *responder) answer(w *scratch, packet []byte, from netip.Addr, t Transpo
 	w.signature = verifiedTSIG{}
 	w.clientView.hidden = false
 	w.subnet = nil
+
 	defer func() {
 		if p := recover(); p != nil {
 			reply = r.replyAfterPanic(w, packet, t, p)
 			r.tapQuery(w, packet, reply, t)
 		}
 	}()
+
 	w.kind = r.classify(w, packet, t)
 	switch w.kind {
 	case msgNone:
@@ -117,17 +119,22 @@ func (r *responder) answer(w *scratch, packet []byte, from netip.Addr, t Transpo
 	case msgUpdate:
 		return nil
 	}
+
+	// Probes of other nodes are answered before anything counts, limits or publishes the query.
 	if w.query.Class == message.ClassCH && r.isProbe(w) {
 		w.message.Begin(packet, w.query.QuestionSize, message.MaxSize)
 		return w.message.End(&w.query, message.FlagAA, message.NoError)
 	}
+
 	if w.counts.sample() {
 		start := time.Now()
 		defer func() { w.counts.observeLatency(time.Since(start)) }()
 	}
+
 	if w.kind.isSlow() {
 		return nil
 	}
+
 	r.checkCookie(w)
 	reply = r.respond(w, packet, t)
 	if r.taps.HasSubscribers() {
@@ -166,6 +173,7 @@ func (w *scratch) admitted() bool {
 func (r *responder) replyAfterPanic(w *scratch, packet []byte, t Transport, p any) []byte {
 	w.counts.panics.Add(1)
 	r.log.LogAttrs(context.Background(), slog.LevelError, "query handler panicked", slog.Any("err", p))
+
 	w.query.QuestionSize = 0
 	w.query.NSID = false
 	w.query.Keepalive = false

@@ -49,6 +49,7 @@ func (r *responder) answerChaos(w *scratch, packet []byte, t Transport) []byte {
 	if action := r.limitError(w, t); action != actionSend {
 		return r.limitedReply(w, packet, t, action)
 	}
+
 	m.ZoneVersion = false // the answer belongs to no zone
 	r.beginReply(w, packet, t, edeNone)
 	var flags uint16 = message.FlagAA

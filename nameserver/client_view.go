@@ -46,6 +46,7 @@ func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 		ref, ok, hidden = c.rules.Zone(c.client, c.Reader, key)
 		c.hidden = c.hidden || hidden
 	}
+
 	if c.expired.Len() > 0 {
 		ref.Down = c.expired.Has(ref.ID)
 	}
@@ -117,13 +118,16 @@ func (r *responder) clientViewName(w *scratch, v View) (name string, alternative
 	if r.options.Views == nil {
 		return "", nil, true
 	}
+
 	table := r.options.Views(v)
 	if table == nil || !w.from.IsValid() {
 		return "", nil, true
 	}
+
 	if option == nil || len(table.GeoViews()) == 0 {
 		return table.Of(w.from), nil, true
 	}
+
 	client, length, known, ok := message.ParseSubnet(option)
 	if !ok {
 		return "", nil, false
@@ -131,10 +135,12 @@ func (r *responder) clientViewName(w *scratch, v View) (name string, alternative
 	if !known {
 		return table.Of(w.from), nil, true
 	}
+
 	w.subnet = option
 	if length == 0 { // the client opted out (RFC 7871 section 7.1.2), so the resolver's address is used
 		return table.Of(w.from), nil, true
 	}
+
 	name, scope, byClient := table.OfSubnet(w.from, client)
 	if !byClient {
 		return name, nil, true

@@ -52,17 +52,20 @@ func (s *Server) runClock() {
 		case <-s.closed:
 			return
 		}
+
 		now := time.Now() // the time received from the timer may be old
 		s.responder.clock.set(now)
 		if now.After(nextFloodUpdate) {
 			s.floodFilter.update()
 			nextFloodUpdate = now.Add(floodInterval)
 		}
+
 		quiet++
 		if n := s.responder.stats.received(); n != received {
 			received = n
 			quiet = 0
 		}
+
 		switch {
 		case quiet < quietTicks:
 			t.Reset(clockTick)

@@ -105,12 +105,14 @@ func (l *connLimiter) admit(c *clientConn) bool {
 		c.group = ratelimit.ClientPrefix(c.from.Addr())
 	}
 	c.limiter = l
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.draining || !l.makeRoomForClient(c.prefix) || !l.makeRoom() {
 		l.counts.Refused++
 		return false
 	}
+
 	l.counts.Accepted++
 	l.count++
 	l.prefixes[c.prefix]++
@@ -192,19 +194,22 @@ func (l *connLimiter) evictConn(c *clientConn) {
 	_ = c.Close()
 }
 
-// remove removes a connection from the counts.
+// remove removes a connection from the counts and the idle list. It may be called repeatedly.
 func (l *connLimiter) remove(c *clientConn) {
 	l.unlink(c)
 	if c.removed {
 		return
 	}
+
 	c.removed = true
 	l.pending -= c.pending
 	l.count--
+
 	l.prefixes[c.prefix]--
 	if l.prefixes[c.prefix] == 0 {
 		delete(l.prefixes, c.prefix)
 	}
+
 	l.groups[c.group]--
 	if l.groups[c.group] == 0 {
 		delete(l.groups, c.group)
@@ -246,6 +251,7 @@ func (l *connLimiter) waitQuery(c *clientConn, deadline time.Time) bool {
 	if l.draining || c.removed {
 		return false
 	}
+
 	l.unlink(c)
 	l.link(c)
 	return c.SetReadDeadline(deadline) == nil
@@ -326,12 +332,14 @@ func (l *LimitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		c := &clientConn{Conn: conn}
 		evicted := l.limiter.stats().Evicted
 		isAdmitted := l.limiter.admit(c)
 		if !isAdmitted || l.limiter.stats().Evicted > evicted {
 			l.lastFull.Store(new(time.Now()))
 		}
+
 		if isAdmitted {
 			return limitedConn{c}, nil
 		}

@@ -135,13 +135,16 @@ func sipHash(key *[16]byte, b []byte) uint64 {
 	k1 := binary.LittleEndian.Uint64(key[8:])
 	v := sipState{k0 ^ 0x736f6d6570736575, k1 ^ 0x646f72616e646f6d, k0 ^ 0x6c7967656e657261, k1 ^ 0x7465646279746573}
 	last := uint64(len(b)) << 56
+
 	for ; len(b) >= 8; b = b[8:] {
 		v.mix(binary.LittleEndian.Uint64(b))
 	}
+
 	for i, c := range b {
 		last |= uint64(c) << (8 * i)
 	}
 	v.mix(last)
+
 	v.v2 ^= 0xff
 	for range 4 {
 		v.round()

@@ -35,11 +35,13 @@ func (r *responder) appendExpire(w *scratch) {
 	if !ok {
 		return
 	}
+
 	if zone, labels := w.answer.QuestionZone(); labels >= 0 && r.options.Left != nil {
 		if left, secondary := r.options.Left(zone); secondary {
 			soa.Expire = left
 		}
 	}
+
 	w.options = append(w.options, 0, message.OptionExpire, 0, 4)
 	w.options = binary.BigEndian.AppendUint32(w.options, soa.Expire)
 }
@@ -65,6 +67,7 @@ func (v *zoneVersion) find(view lookup.Reader, a *lookup.Answer, qname []byte) b
 	if labels < 0 {
 		return false
 	}
+
 	total := 0
 	for i := 0; qname[i] != 0; i += int(qname[i]) + 1 {
 		total++
@@ -73,10 +76,12 @@ func (v *zoneVersion) find(view lookup.Reader, a *lookup.Answer, qname []byte) b
 	for range total - labels {
 		apex = apex[int(apex[0])+1:]
 	}
+
 	set := view.Get(zone, record.AppendWireKey(v.key[:0], apex), record.TypeSOA)
 	if set == nil {
 		return false
 	}
+
 	soa, ok := record.ParseSOA(set.First())
 	v.labels = labels
 	v.serial = soa.Serial

@@ -108,15 +108,19 @@ func (s *httpsServer) runHTTP2(q *multiplexedConn, in io.Reader, write func([]by
 	h.frames.MaxHeaderListSize = maxHTTPSHeaderBytes
 	h.frames.SetMaxReadFrameSize(http2FrameSize)
 	h.frames.SetReuseFrames()
+
 	code := http2.ErrCodeProtocol
 	if h.readPreface() {
 		code = h.readFrames()
 	}
+
+	// After an idle timeout or at shutdown, the client may still read the answers that wait for a slot.
 	if h.disconnected {
 		cancel()
 	}
 	q.close()
 	cancel()
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, st := range h.streams {
@@ -149,6 +153,7 @@ func (h *http2Conn) readFrames() http2.ErrCode {
 		if err == nil {
 			err = h.handleFrame(f)
 		}
+
 		var ofStream http2.StreamError
 		var ofConn http2.ConnectionError
 		switch {
@@ -164,6 +169,8 @@ func (h *http2Conn) readFrames() http2.ErrCode {
 			h.disconnected = !errors.Is(err, os.ErrDeadlineExceeded)
 			return http2.ErrCodeNo
 		}
+
+		// While more frames have already arrived, their responses are collected for one write.
 		if h.reader.Buffered() > 0 && h.buffered() < http2FlushBytes {
 			continue
 		}
@@ -191,6 +198,7 @@ func (h *http2Conn) flush() error {
 	if h.output.Len() == 0 {
 		return nil
 	}
+
 	defer h.conn.trackWrite(time.Now())()
 	err := h.write(h.output.Bytes())
 	h.output.Reset()
@@ -320,6 +328,7 @@ func (h *http2Conn) handleData(f *http2.DataFrame) error {
 	if f.StreamID > h.lastStream {
 		return http2.ConnectionError(http2.ErrCodeProtocol)
 	}
+
 	h.mu.Lock()
 	h.unacknowledged += int(f.Length)
 	st := h.streams[f.StreamID]
@@ -327,9 +336,11 @@ func (h *http2Conn) handleData(f *http2.DataFrame) error {
 	if st == nil || st.complete {
 		return nil // already answered
 	}
+
 	if len(st.body)+len(f.Data()) > message.MaxSize {
 		return h.writeError(st, http.StatusRequestEntityTooLarge, messageTooLong)
 	}
+
 	st.pending.reserve(len(f.Data()))
 	st.body = append(st.body, f.Data()...)
 	if f.StreamEnded() {
@@ -390,6 +401,7 @@ func (h *http2Conn) handleWindowUpdate(id uint32, increment int64) error {
 		h.resumeBodies()
 		return nil
 	}
+
 	if id > h.lastStream {
 		return http2.ConnectionError(http2.ErrCodeProtocol)
 	}
@@ -441,6 +453,7 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 	if st.contentLength != "" && st.contentLength != strconv.Itoa(len(st.body)) && st.method != http.MethodHead {
 		return h.writeError(st, http.StatusBadRequest, messageIncomplete)
 	}
+
 	var packet []byte
 	status, text := st.check()
 	if status == 0 {
@@ -449,9 +462,12 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 	if status != 0 {
 		return h.writeError(st, status, text)
 	}
+
 	if !h.conn.beginAnswer() {
 		return http2.StreamError{StreamID: st.id, Code: http2.ErrCodeRefusedStream}
 	}
+	// With a free slot, a query is answered on this goroutine. An UPDATE would block it while it waits
+	// for the cluster.
 	from := h.conn.conn.from
 	if hasOpcodeQuery(packet) {
 		select {
@@ -514,10 +530,12 @@ func (h *http2Conn) writeError(st *http2Stream, status int, text string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	st.pending.release()
+
 	fields := []string{"content-type", "text/plain; charset=utf-8", "x-content-type-options", "nosniff"}
 	if status == http.StatusMethodNotAllowed {
 		fields = append(fields, "allow", httpsMethods)
 	}
+
 	incomplete := !st.complete
 	h.writeResponse(st, strconv.Itoa(status), []byte(text+"\n"), fields...)
 	if incomplete { // the rest of the request is not needed (RFC 9113 section 8.1)
@@ -532,16 +550,19 @@ func (h *http2Conn) writeResponse(st *http2Stream, status string, body []byte, f
 	if h.streams[st.id] != st {
 		return // the client has canceled the request
 	}
+
 	if now := time.Now(); now.Unix() != h.dateSeconds {
 		h.date = now.UTC().Format(http.TimeFormat)
 		h.dateSeconds = now.Unix()
 	}
+
 	isHead := st.method == http.MethodHead
 	h.writeHeader(st.id, isHead, status, append(fields, "content-length", strconv.Itoa(len(body)), "date", h.date)...)
 	if isHead {
 		h.endStream(st)
 		return
 	}
+
 	st.complete = true
 	st.unsent = body
 	h.writeBody(st)

@@ -209,10 +209,12 @@ func (p *pendingQuery) readRequest(rw http.ResponseWriter, r *http.Request) (pac
 	if status != 0 {
 		return nil, status, text
 	}
+
 	if r.Method == http.MethodPost {
 		if r.ContentLength > message.MaxSize {
 			return nil, http.StatusRequestEntityTooLarge, messageTooLong
 		}
+
 		var err error
 		var tooLarge *http.MaxBytesError
 		packet, err = io.ReadAll(&countingReader{http.MaxBytesReader(rw, r.Body, message.MaxSize), p})
@@ -261,6 +263,7 @@ func (a *httpsRequest) message(body []byte) (packet []byte, status int, text str
 	if a.method == http.MethodPost {
 		return body, 0, ""
 	}
+
 	values, _ := url.ParseQuery(a.query) // parameters that could be parsed are used despite errors in others
 	encoded := values.Get("dns")
 	packet, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(encoded, "="))

@@ -87,6 +87,7 @@ func eachAddr(ctx context.Context, list []string, open openFunc) error {
 		if err != nil {
 			return err
 		}
+
 		for _, addr := range addrs {
 			err := open(ctx, addr)
 			isOptional := errors.Is(err, syscall.EAFNOSUPPORT) && len(addrs) > 1 // the kernel has no IPv6
@@ -108,6 +109,7 @@ func resolve(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid address %q: the port must be a number from 0 to 65535", hostport)
 	}
+
 	if host == "" {
 		return []netip.AddrPort{
 			netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(port)),
@@ -117,10 +119,12 @@ func resolve(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return []netip.AddrPort{netip.AddrPortFrom(addr.Unmap(), uint16(port))}, nil
 	}
+
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
 		return nil, fmt.Errorf("resolve %q: %w", hostport, err)
 	}
+
 	var out []netip.AddrPort
 	for _, addr := range found {
 		out = append(out, netip.AddrPortFrom(addr.Unmap(), uint16(port)))
@@ -136,6 +140,7 @@ func (s *Server) listenUDPAndTCP(ctx context.Context, addr netip.AddrPort) error
 		if err != nil {
 			return fmt.Errorf("listen on UDP %v: %w", addr, withHint(addr, err))
 		}
+
 		bound := netip.AddrPortFrom(addr.Addr(), udp[0].addr().Port())
 		tcp, err := listenTCP(ctx, bound, TCP, s.tcp)
 		if err == nil {
@@ -144,6 +149,7 @@ func (s *Server) listenUDPAndTCP(ctx context.Context, addr netip.AddrPort) error
 			s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries", slog.String("addr", bound.String()), slog.Int("workers", len(udp)))
 			return nil
 		}
+
 		for _, u := range udp {
 			u.close()
 		}
@@ -211,6 +217,7 @@ func (s *Server) Serve() error {
 		s.socketsMu.Unlock()
 		return errors.New("nameserver: no open sockets; call Listen first")
 	}
+
 	s.serving.Go(s.runClock)
 	s.isServing = true
 	hasTCPWorkers := s.tcp.startWorkers()

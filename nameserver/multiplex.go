@@ -60,11 +60,13 @@ func (l *connLimiter) reserve(c *clientConn, bytes int) {
 	if c.removed {
 		return
 	}
+
 	c.pending += bytes
 	l.pending += bytes
 	if l.pending <= l.maxConns*message.MaxSize { // as much as the same number of TCP connections can use
 		return
 	}
+
 	largest := c // c has at least the new bytes, so closing a larger one makes enough room, too
 	for other := range l.conns {
 		if !other.removed && other.pending > largest.pending {
@@ -110,6 +112,7 @@ func (q *multiplexedConn) beginAnswer() bool {
 	if q.closed {
 		return false
 	}
+
 	q.inProgress.Add(1)
 	q.unanswered++
 	if q.unanswered == 1 {
@@ -152,6 +155,7 @@ func (q *multiplexedConn) trackWrite(now time.Time) (written func()) {
 	defer q.mu.Unlock()
 	q.writes = append(q.writes, at)
 	q.conn.writingSince.Store(q.writes[0])
+
 	return func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()

@@ -298,6 +298,7 @@ func (s *Server) Handle(packet, dst []byte, t Transport) []byte {
 	defer s.responder.pool.Put(w)
 	w.policy = s.responder.policy.Load()
 	w.proxied = false
+
 	reply := s.responder.answer(w, packet, netip.Addr{}, t)
 	switch {
 	case w.kind == msgUpdate:
@@ -305,6 +306,7 @@ func (s *Server) Handle(packet, dst []byte, t Transport) []byte {
 	case w.kind.isSlow():
 		_ = s.slowPath.answer(w, packet, netip.AddrPort{}, t, func(m []byte) error { reply = m; return nil })
 	}
+
 	if reply == nil {
 		return nil
 	}
@@ -322,6 +324,7 @@ func (s *Server) Preview(packet []byte, from netip.Addr) (reply []byte) {
 			reply = s.responder.replyAfterPanic(w, packet, TCP, p)
 		}
 	}()
+
 	w.kind = s.responder.classify(w, packet, TCP)
 	if w.kind == msgNone || w.kind == msgUpdate || w.kind.isSlow() {
 		return nil

@@ -40,6 +40,7 @@ func (s *Server) Reconfigure(o Options) error {
 			return errors.New("nameserver: invalid prefix in ProxyFrom")
 		}
 	}
+
 	setDefault(&o.MaxTCP, defaultMaxTCP)
 	setDefault(&o.MaxTCPPerPrefix, defaultMaxTCPPerPrefix)
 	s.responder.updatePolicy(func(p *policy) {
@@ -53,6 +54,7 @@ func (s *Server) Reconfigure(o Options) error {
 		if len(o.ProxyFrom) > 0 {
 			p.proxies = prefixes.FromLists(o.ProxyFrom, nil, false)
 		}
+
 		switch {
 		case o.RateLimit.Rate <= 0:
 			p.rate = nil
@@ -62,6 +64,7 @@ func (s *Server) Reconfigure(o Options) error {
 		if p.rate != nil {
 			p.exempt = prefixes.FromLists(o.RateLimit.Exempt, nil, false)
 		}
+
 		p.limit = o.RateLimit
 		p.stale = o.Stale
 	})
@@ -130,6 +133,7 @@ func (r *responder) isStale(w *scratch, view View) bool {
 	if seconds == 0 {
 		return false
 	}
+
 	expire, ok := lookup.Expire(view, &w.query.Question, &w.answer)
 	switch {
 	case !ok:

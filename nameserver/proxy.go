@@ -121,6 +121,7 @@ func (p *policy) stripProxyHeader(packet []byte, from netip.AddrPort) (out proxy
 	if !p.proxies.Of(from.Addr()) {
 		return out, len(packet)
 	}
+
 	out.fromProxy = true
 	var size int
 	out.client, size, out.err = parseProxy(packet)
@@ -140,6 +141,7 @@ func (s *udpServer) clientAddr(w *scratch, from netip.AddrPort, p *proxyResult) 
 		s.responder.dropProxyError(w.counts, from.Addr(), p.err)
 		return from, false
 	}
+
 	w.proxied = true
 	return p.client, true
 }
@@ -169,11 +171,13 @@ func (s *tcpServer) acceptProxyHeader(c *clientConn) bool {
 	if p := s.responder.policy.Load().proxies; p == nil || !p.Of(c.from.Addr()) {
 		return true
 	}
+
 	c.proxied = true
 	conn, overTLS := c.Conn.(*tlsConn)
 	if !overTLS {
 		return s.readProxyHeader(c, c.Conn, time.Now().Add(proxyHeaderTimeout))
 	}
+
 	first := make([]byte, 1)
 	deadline := time.Now().Add(proxyHeaderTimeout)
 	if !c.limiter.waitQuery(c, deadline) {
@@ -182,6 +186,7 @@ func (s *tcpServer) acceptProxyHeader(c *clientConn) bool {
 	if _, err := io.ReadFull(conn.raw.Conn, first); err != nil {
 		return false
 	}
+
 	if first[0] == tlsHandshake {
 		conn.raw.buffered = first
 		c.awaitsProxyHeader = true

@@ -77,9 +77,11 @@ func (s *quicServer) listen(ctx context.Context, addr netip.AddrPort) error {
 	if err != nil {
 		return fmt.Errorf("listen on UDP %v for DNS over QUIC: %w", addr, withHint(addr, err))
 	}
+
 	// The library would print a warning to the standard logger; it recommends buffers for bulk
 	// transfers.
 	_ = os.Setenv("QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING", "true")
+
 	q := &quicListener{conn: conn.(*net.UDPConn)}
 	q.transport = &quic.Transport{
 		Conn:                q.conn,
@@ -107,6 +109,7 @@ func (s *quicServer) listen(ctx context.Context, addr netip.AddrPort) error {
 		_ = conn.Close()
 		return fmt.Errorf("start DNS over QUIC on %v: %w", addr, err)
 	}
+
 	s.listeners = append(s.listeners, q)
 	s.log.LogAttrs(ctx, slog.LevelInfo, "listening for queries over QUIC", slog.String("addr", q.bound.String()))
 	return nil
@@ -146,6 +149,7 @@ func (s *quicServer) acceptConns(l *quicListener) {
 			s.serving.Go(func() { _ = conn.CloseWithError(doqExcessiveLoad, "too many connections") })
 			continue
 		}
+
 		s.serving.Go(func() {
 			defer s.limiter.close(q.conn)
 			s.serveConn(q)
@@ -169,6 +173,7 @@ func (s *quicServer) serveConn(q *quicConn) {
 	if !s.limiter.waitQuery(q.conn, time.Now().Add(s.options.TCPIdle)) {
 		q.cancel(nil)
 	}
+
 	var streams sync.WaitGroup
 	for {
 		st, err := q.quic.AcceptStream(q.ctx)
@@ -177,6 +182,7 @@ func (s *quicServer) serveConn(q *quicConn) {
 		}
 		streams.Go(func() { s.serveStream(q, st) })
 	}
+
 	var appErr *quic.ApplicationError
 	if errors.As(context.Cause(q.ctx), &appErr) {
 		_ = q.quic.CloseWithError(appErr.ErrorCode, appErr.ErrorMessage)

@@ -62,6 +62,7 @@ func (l *handshakeLimiter) begin(ctx context.Context, info *quic.ClientInfo) (co
 	h := &handshake{}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if info.AddrVerified {
 		h.client = ratelimit.ClientNetwork(peerOf(info.RemoteAddr).Addr())
 		if l.validated >= l.maxValidated || l.clients[h.client] >= l.maxPerClient {
@@ -71,6 +72,7 @@ func (l *handshakeLimiter) begin(ctx context.Context, info *quic.ClientInfo) (co
 		l.validated++
 		l.clients[h.client]++
 	}
+
 	l.total++
 	var once sync.Once
 	h.done = func(failed bool) { once.Do(func() { l.end(h, failed) }) }
@@ -85,6 +87,7 @@ func (l *handshakeLimiter) end(h *handshake, failed bool) {
 	if failed {
 		l.failed++
 	}
+
 	if h.client.IsValid() {
 		l.validated--
 		l.clients[h.client]--
@@ -135,6 +138,7 @@ func (s *limitedSigner) Sign(rand io.Reader, digest []byte, opts crypto.SignerOp
 	case <-timeout.C:
 		return nil, context.DeadlineExceeded
 	}
+
 	defer func() { <-s.slots }()
 	return s.Signer.Sign(rand, digest, opts)
 }

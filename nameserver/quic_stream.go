@@ -90,12 +90,14 @@ func (p *pendingQuery) readQuery(st io.Reader) (packet []byte, ended bool, err e
 	b := make([]byte, streamBuffer)
 	received := 0
 	p.reserve(streamCost)
+
 	for !isComplete(b[:received]) {
 		if received == len(b) { // grow with the received data, not to the announced length
 			need := min(framedSize(b), 4*len(b))
 			p.reserve(need - len(b))
 			b = append(make([]byte, 0, need), b...)[:need]
 		}
+
 		n, err := st.Read(b[received:])
 		received += n
 		ended = errors.Is(err, io.EOF)
@@ -129,6 +131,7 @@ func (s *quicServer) send(q *quicConn, st *quic.Stream, w *scratch, m []byte, fi
 		defer q.trackWrite(now)()
 	}
 	_ = st.SetWriteDeadline(now.Add(timeout))
+
 	b := append(binary.BigEndian.AppendUint16(w.outgoing[:0], uint16(len(m))), m...)
 	w.outgoing = b[:0]
 	_, err := st.Write(b)

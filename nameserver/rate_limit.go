@@ -64,6 +64,7 @@ func (r *responder) limitAnswer(w *scratch, t Transport) limitAction {
 	if w.policy.rate == nil || t != UDP {
 		return actionSend
 	}
+
 	a := &w.answer
 	key := w.rateKey[:rateKeyHead]
 	switch a.Outcome {
@@ -73,6 +74,7 @@ func (r *responder) limitAnswer(w *scratch, t Transport) limitAction {
 	case lookup.Referral:
 		return r.limit(w, kindReferral, appendFolded(key, a.Authority[0].Owner))
 	}
+
 	if at := a.Synthesis; at >= 0 { // a wildcard synthesizes a name for every query
 		return r.limit(w, kindPositive, appendFolded(append(key, '*'), w.query.Question.Name[at:]))
 	}
@@ -100,18 +102,21 @@ func (r *responder) limit(w *scratch, kind answerKind, key []byte) limitAction {
 	if w.cookieState == cookieValid || w.signature.key != "" || !w.from.IsValid() {
 		return actionSend
 	}
+
 	binary.BigEndian.PutUint64(key, ratelimit.ClientPrefix(w.from))
 	key[rateKeyKindAt] = byte(kind)
 	p := w.policy
 	if p.rate.Allow(key, r.clock.ticks.Load()) || p.exempt.Of(w.from) {
 		return actionSend
 	}
+
 	// Random, since counting could give one of two clients with alternating queries all replies and
 	// the other none.
 	if slip := uint32(p.limit.Slip); slip > 0 && w.random()%slip == 0 {
 		w.counts.slipped.Add(1)
 		return actionSlip
 	}
+
 	w.counts.countDrop(dropRate)
 	r.countFloodPacket(w)
 	return actionDrop

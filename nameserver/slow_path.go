@@ -48,6 +48,7 @@ func (s *udpServer) answerSlowUDP(worker *scratch, packet []byte, from netip.Add
 		s.slowPath.dropped.Add(1)
 		return
 	}
+
 	packet = append([]byte(nil), packet...)
 	p := worker.policy
 	proxied := worker.proxied
@@ -227,6 +228,7 @@ func (s *slowPath) answerNegotiation(w *scratch, packet []byte, from netip.AddrP
 	case s.responder.limitError(w, t) == actionDrop:
 		return nil
 	}
+
 	// A token is valid only once, so a client could not repeat it after a lost response.
 	return send(s.responder.buildEmptyReply(w, packet, t, message.FlagTC, message.NoError, edeNone))
 }

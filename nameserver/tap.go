@@ -50,11 +50,13 @@ func (r *responder) tapUpdates(answer updateFunc) updateFunc {
 		if !r.taps.HasSubscribers() {
 			return answer(packets, from, t)
 		}
+
 		begin := time.Now()
 		queries := make([][]byte, len(packets))
 		for i := range packets { // copied, since answer owns the packets
 			queries[i] = append([]byte(nil), packets[i]...)
 		}
+
 		replies := answer(packets, from, t)
 		took := time.Since(begin)
 		for i := range min(len(queries), len(replies)) {

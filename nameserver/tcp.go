@@ -59,6 +59,7 @@ func listenTCP(ctx context.Context, addr netip.AddrPort, transport Transport, ha
 	lc := net.ListenConfig{Control: setListenOptions, KeepAlive: -1}
 	// Go's default; it has no advantage for DNS and costs time for each connection.
 	lc.SetMultipathTCP(false)
+
 	l, err := lc.Listen(ctx, family("tcp", addr.Addr()), addr.String())
 	if err != nil {
 		return nil, err
@@ -205,6 +206,7 @@ func (s *tcpServer) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 		w.port = 0
 		s.responder.pool.Put(w)
 	}()
+
 	w.outgoing = w.outgoing[:0]
 	for isComplete(b[used:]) {
 		n, unanswered := s.answerFastPath(c, w, b[used:])

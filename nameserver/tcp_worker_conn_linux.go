@@ -45,6 +45,7 @@ func (t *tcpWorker) serve(wc *workerConn) {
 		t.closeConn(wc)
 		return
 	}
+
 	w := t.scratch
 	b := t.in[:n]
 	w.port = wc.conn.from.Port()
@@ -94,6 +95,7 @@ func (t *tcpWorker) awaitQuery(wc *workerConn) {
 		t.closeConn(wc)
 		return
 	}
+
 	if wc.registered {
 		return
 	}
@@ -123,13 +125,17 @@ func (t *tcpWorker) detach(wc *workerConn, unsent, received []byte, prepare func
 		delete(t.conns, int32(wc.fd))
 		_ = unix.EpollCtl(t.epoll, unix.EPOLL_CTL_DEL, wc.fd, nil)
 	}
+
 	s := t.server
 	c := &wc.conn
 	isWaiting := !wc.deadline.IsZero()
 	s.limiter.replaceConn(c, detachedConn{os.NewFile(uintptr(wc.fd), c.from.String())}, wc.deadline)
+
+	// The worker reuses the memory of unsent and received for its next connection.
 	unsent = bytes.Clone(unsent)
 	in := make([]byte, tcpReadBuffer)
 	n := copy(in, received)
+
 	s.serving.Go(func() {
 		defer s.limiter.close(c)
 		if prepare != nil && !prepare(c) {

@@ -53,6 +53,7 @@ func (s *tcpServer) startWorkers() bool {
 	if !slices.ContainsFunc(s.listeners, func(l *tcpListener) bool { return l.transport == TCP }) {
 		return false
 	}
+
 	var workers []*tcpWorker
 	for range s.options.UDPWorkers {
 		t := &tcpWorker{server: s, epoll: -1, conns: make(map[int32]*workerConn)}
@@ -66,6 +67,7 @@ func (s *tcpServer) startWorkers() bool {
 			return false
 		}
 	}
+
 	for _, t := range workers {
 		t.scratch = s.responder.newWorkerScratch()
 		s.serving.Go(t.run)
@@ -78,6 +80,7 @@ func (t *tcpWorker) openDescriptors() (err error) {
 	if t.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return os.NewSyscallError("epoll_create1", err)
 	}
+
 	for _, l := range t.server.listeners {
 		if l.transport != TCP {
 			continue
@@ -172,6 +175,7 @@ func (t *tcpWorker) expire() {
 			t.nextExpiry = wc.deadline
 		}
 	}
+
 	// Do not check for each connection separately.
 	if soon := t.now.Add(t.server.options.TCPIdle / idleCheckDivisor); t.nextExpiry.Before(soon) {
 		t.nextExpiry = soon
@@ -191,6 +195,7 @@ func (t *tcpWorker) wait(last int) int {
 			return int(n)
 		}
 	}
+
 	timeout := receiveTimeout * time.Second // to check for Shutdown
 	if len(t.conns) > 0 {
 		timeout = min(timeout, time.Until(t.nextExpiry))
@@ -198,6 +203,7 @@ func (t *tcpWorker) wait(last int) int {
 	if !t.resumeAt.IsZero() {
 		timeout = min(timeout, acceptPause)
 	}
+
 	n, err := unix.EpollWait(t.epoll, t.events[:], int(max(0, timeout)/time.Millisecond)+1)
 	if err != nil {
 		return 0 // interrupted by a signal

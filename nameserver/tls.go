@@ -232,11 +232,13 @@ func (c *rawConn) Read(p []byte) (int, error) {
 	if c.remaining == 0 {
 		return 0, errHandshakeSize
 	}
+
 	if len(c.buffered) > 0 {
 		n := copy(p, c.buffered)
 		c.buffered = c.buffered[n:]
 		return n, nil
 	}
+
 	n, err := c.Conn.Read(p[:min(len(p), c.remaining)])
 	c.remaining -= n
 	return n, err

@@ -35,6 +35,7 @@ type transferWriter struct {
 func (t *transferWriter) send(m []byte) error {
 	t.scratch.outgoing = append(binary.BigEndian.AppendUint16(t.scratch.outgoing, uint16(len(m))), m...)
 	t.count++
+
 	now := time.Now()
 	if !t.last.IsZero() && len(t.scratch.outgoing) < transferFlushBytes && now.Sub(t.last) < transferDelay {
 		return nil
@@ -48,12 +49,15 @@ func (t *transferWriter) flush(now time.Time) error {
 	if t.count == 0 {
 		return nil
 	}
+
 	first := t.last.IsZero()
 	limit := time.Duration(t.count) * transferWriteTimeout
 	b := t.scratch.outgoing
+
 	t.count = 0
 	t.last = now
 	t.scratch.outgoing = b[:0]
+
 	if first {
 		return t.server.write(t.conn, b, now)
 	}

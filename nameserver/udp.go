@@ -42,9 +42,11 @@ func (u *udpSocket) addr() netip.AddrPort { return u.bound }
 func newUDPSocket(conn *net.UDPConn) (udpSocket, error) {
 	_ = conn.SetReadBuffer(socketBuffer)
 	_ = conn.SetWriteBuffer(socketBuffer)
+
 	bound := conn.LocalAddr().(*net.UDPAddr).AddrPort()
 	u := udpSocket{bound: netip.AddrPortFrom(bound.Addr().Unmap(), bound.Port())}
 	u.wildcard = u.bound.Addr().IsUnspecified()
+
 	var err error
 	if u.wildcard {
 		err = enablePacketInfo(conn, u.bound.Addr().Is4())
@@ -86,6 +88,7 @@ func (u *udpSocket) checkSource(from netip.AddrPort) dropReason {
 			return dropSource
 		}
 	}
+
 	if addr := from.Addr().Unmap(); addr.IsMulticast() || addr.IsUnspecified() || addr == broadcast {
 		return dropSource
 	}
@@ -109,6 +112,7 @@ func (s *udpServer) raisePriority() {
 	if s.options.WorkerNice >= 0 {
 		return
 	}
+
 	s.workerPriorities.mu.Lock()
 	first := len(s.workerPriorities.count) == 0
 	if first {
@@ -116,6 +120,7 @@ func (s *udpServer) raisePriority() {
 	}
 	s.workerPriorities.count[preference]++
 	s.workerPriorities.mu.Unlock()
+
 	if first {
 		s.log.Info("raised worker thread priority", slog.String("by", preference), slog.Int("nice", s.options.WorkerNice))
 	}

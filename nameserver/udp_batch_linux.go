@@ -83,19 +83,23 @@ func (s *udpServer) serveUDP(u udpSocket, w *scratch) {
 	s.raisePriority()
 	scheduling.CountWorkers(1)
 	defer scheduling.CountWorkers(-1)
+
 	b := newBatch(s.options.MaxUDP)
-	own := w.message.Buf
+	own := w.message.Buf // batch.answer builds replies in the memory of the batch instead
 	defer func() { w.message.Buf = own }()
+
 	for n := 0; !s.stopping(); {
 		n = b.receive(u.handle, u.wildcard, n)
 		if s.stopping() {
 			return // after shutdown(2), receive returns without packets
 		}
+
 		w.policy = s.responder.policy.Load()
 		if w.policy.proxies != nil {
 			b.stripProxyHeaders(w.policy, n)
 		}
 		b.prefetch(s.options, n)
+
 		sent := 0
 		for i := range n {
 			if b.answer(s, &u, w, i, sent) {
@@ -187,6 +191,7 @@ func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, k int) bool {
 		w.counts.countDrop(drop)
 		return false
 	}
+
 	w.proxied = false
 	if w.policy.proxies != nil {
 		var ok bool
@@ -194,11 +199,13 @@ func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, k int) bool {
 			return false
 		}
 	}
+
 	packet := b.packets[i][:b.in[i].Len]
 	w.key = b.names.byPacket[i]
 	w.port = from.Port()
 	at := k * b.replySize
 	w.message.Buf = b.replies[at : at : at+b.replySize]
+
 	reply := s.responder.answer(w, packet, from.Addr(), UDP)
 	if reply == nil {
 		switch {
@@ -209,6 +216,7 @@ func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, k int) bool {
 		}
 		return false
 	}
+
 	b.outVec[k].Base = &reply[0]
 	b.outVec[k].SetLen(len(reply))
 	in := &b.in[i].Hdr
@@ -236,6 +244,7 @@ func (b *batch) send(fd, n int) {
 		if errno == syscall.EAGAIN {
 			sent, _, errno = unix.Syscall6(unix.SYS_SENDMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.out[at])), uintptr(n-at), 0, 0, 0)
 		}
+
 		switch {
 		case errno == syscall.EINTR:
 		case errno == syscall.EMSGSIZE && truncateReply(&b.outVec[at]):
@@ -270,6 +279,7 @@ func (b *batch) deferredReply(u *udpSocket, i int) func(reply []byte) {
 	if u.wildcard {
 		control = append(control, replySource(b.control[i][:b.in[i].Hdr.Controllen])...)
 	}
+
 	return func(reply []byte) {
 		vec := unix.Iovec{Base: &reply[0]}
 		vec.SetLen(len(reply))
@@ -279,6 +289,7 @@ func (b *batch) deferredReply(u *udpSocket, i int) func(reply []byte) {
 			h.Control = &control[0]
 			h.SetControllen(len(control))
 		}
+
 		// The client retries if the reply is lost.
 		_, _, errno := unix.Syscall(unix.SYS_SENDMSG, uintptr(fd), uintptr(unsafe.Pointer(&h)), 0)
 		if errno == unix.EMSGSIZE && truncateReply(&vec) {

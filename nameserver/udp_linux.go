@@ -24,8 +24,10 @@ func takeOver(conn *net.UDPConn) (udpHandle, error) {
 	if err != nil {
 		return fd, err
 	}
+
 	// A size above net.core.rmem_max requires CAP_NET_ADMIN. Without it the granted size is used.
 	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, socketBuffer)
+
 	_ = conn.Close() // before the mode changes, since Close requires a non-blocking descriptor
 	if err = unix.SetNonblock(fd, false); err == nil {
 		err = unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: udpReceiveTimeout})
@@ -124,6 +126,7 @@ func ignorePathMTU(fd int, v4 bool, maxUDP int) error {
 		option = unix.IP_MTU_DISCOVER
 		mode = unix.IP_PMTUDISC_PROBE
 	}
+
 	if maxUDP > DefaultMaxUDP {
 		mode = unix.IP_PMTUDISC_OMIT // the value is the same for IPv6
 	}
@@ -136,12 +139,14 @@ func enablePacketInfo(conn *net.UDPConn, v4 bool) error {
 	if err != nil {
 		return err
 	}
+
 	level := unix.IPPROTO_IPV6
 	option := unix.IPV6_RECVPKTINFO
 	if v4 {
 		level = unix.IPPROTO_IP
 		option = unix.IP_PKTINFO
 	}
+
 	if e := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), level, option, 1) }); e != nil {
 		return e
 	}
@@ -154,6 +159,7 @@ func replySource(control []byte) []byte {
 	if len(control) < unix.SizeofCmsghdr {
 		return nil
 	}
+
 	// The kernel uses native byte order and word size.
 	var level, kind int32
 	if unix.SizeofCmsghdr == 16 {
@@ -163,6 +169,7 @@ func replySource(control []byte) []byte {
 		level = int32(binary.NativeEndian.Uint32(control[4:]))
 		kind = int32(binary.NativeEndian.Uint32(control[8:]))
 	}
+
 	info := control[unix.SizeofCmsghdr:]
 	switch {
 	case level == unix.IPPROTO_IP && kind == unix.IP_PKTINFO && len(info) >= unix.SizeofInet4Pktinfo:

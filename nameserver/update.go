@@ -52,6 +52,7 @@ func (s *udpServer) answerUpdateUDP(packet []byte, from netip.AddrPort, send fun
 	if !s.updates.acquire(1) {
 		return
 	}
+
 	packet = append([]byte(nil), packet...)
 	s.serving.Go(func() { // keeps the sockets open until the reply is sent
 		defer s.updates.release()
@@ -78,10 +79,12 @@ func (s *tcpServer) answerUpdatesTCP(c *clientConn, w *scratch, b []byte) (used 
 		packets = append(packets, packet)
 		used += n
 	}
+
 	if !s.flush(c, w) || !s.updates.acquire(len(packets)) {
 		return used, false
 	}
 	defer s.updates.release()
+
 	for _, reply := range s.updates.answer(packets, c.from, c.transport) {
 		if reply == nil {
 			continue // no answer: the client times out

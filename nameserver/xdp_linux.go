@@ -22,12 +22,14 @@ func (s *udpServer) startXDP() {
 	for i := range s.sockets {
 		bound = append(bound, s.sockets[i].bound)
 	}
+
 	for _, name := range s.options.XDP {
 		i, err := xdp.Open(xdp.Options{Name: name, Bound: bound})
 		if err != nil {
 			s.log.LogAttrs(context.Background(), slog.LevelWarn, "AF_XDP is unavailable; using sockets only", slog.Any("err", err))
 			continue
 		}
+
 		s.xdp = append(s.xdp, i)
 		st := i.Stats()
 		s.log.LogAttrs(context.Background(), slog.LevelInfo, "AF_XDP enabled",
@@ -184,6 +186,7 @@ func (u *udpSocket) sendFrom(from netip.Addr, to netip.AddrPort) func(reply []by
 		control = unix.PktInfo6(&unix.Inet6Pktinfo{Addr: from.As16()})
 		sockaddr = &unix.SockaddrInet6{Port: int(to.Port()), Addr: to.Addr().As16()}
 	}
+
 	return func(reply []byte) {
 		_, err := unix.SendmsgN(fd, reply, control, sockaddr, 0) // the client retries if the reply is lost
 		if err == unix.EMSGSIZE {
