@@ -18,10 +18,12 @@ func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op,
 	if !c.AutoZone.Load() {
 		return []record.Op{op}, nil
 	}
+
 	apex, ok := missingZone(&op, view)
 	if !ok {
 		return []record.Op{op}, nil
 	}
+
 	data, err := zoneconfig.DefaultZoneData(apex)
 	if err != nil {
 		return nil, err
@@ -39,6 +41,7 @@ func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool
 	if _, ok := view.ZoneOf(op.Owner); ok {
 		return "", false
 	}
+
 	apex = registrableDomain(op.Owner)
 	if apex == record.Root || (apex.Labels() == 1 && diagnose.LacksKnownTLD(apex)) {
 		return "", false // the root and unknown top-level domains are created explicitly only
@@ -53,11 +56,13 @@ func (c *Console) explainNoZone(res record.Result, ops []record.Op) record.Resul
 	if res.Cause != record.CauseNoZone || explained.Reason != res.Reason || c.AutoZone.Load() {
 		return explained
 	}
+
 	view := c.Reader()
 	if view == nil {
 		return res
 	}
 	defer view.Close()
+
 	for i := range ops {
 		if _, ok := missingZone(&ops[i], view); ok {
 			res.Reason += `; or create zones automatically: eider config set auto_zone=true`
@@ -73,10 +78,12 @@ func registrableDomain(name record.Name) record.Name {
 	for name.Wildcard() {
 		name = name.Parent()
 	}
+
 	text := strings.TrimSuffix(name.Lower().String(), ".")
 	if strings.Contains(text, `\`) {
 		return name.Lower()
 	}
+
 	apex, err := publicsuffix.EffectiveTLDPlusOne(text)
 	if err != nil {
 		return name.Lower()

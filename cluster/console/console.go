@@ -65,15 +65,18 @@ func (c *Console) Serve(ctx context.Context, author string, r io.Reader, w io.Wr
 	out := bufio.NewWriter(w)
 	session := &lineSession{console: c, author: author, isTyped: isTerminal(ctx)}
 	defer session.inputEnded()
+
 	for {
 		batch, err := readBatch(in)
 		quit := session.serve(ctx, batch, out)
 		if errors.Is(err, text.ErrInvalidUTF16) {
 			fmt.Fprintf(out, "ERROR: %v; nothing from here on was done%s\n", err, lineSuffix(session.line+1)) // Flush returns the error
 		}
+
 		if flushErr := out.Flush(); flushErr != nil {
 			return fmt.Errorf("writing a response: %w", flushErr)
 		}
+
 		switch {
 		case quit || errors.Is(err, io.EOF):
 			return nil
@@ -122,9 +125,11 @@ func ReadLine(in *bufio.Reader) (Line, error) {
 	for errors.Is(err, bufio.ErrBufferFull) { // skip the rest of the line
 		_, err = in.ReadSlice('\n')
 	}
+
 	if line.TooLong {
 		return line, err
 	}
+
 	b = bytes.TrimSuffix(bytes.TrimSuffix(b, []byte("\n")), []byte("\r"))
 	if len(b) > MaxLine {
 		return Line{TooLong: true}, err

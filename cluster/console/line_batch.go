@@ -117,6 +117,7 @@ func (b *lineBatcher) classify(change *pendingChange) (id uint32, kind zoneKind)
 	case zone.ID == b.lastZone:
 		return zone.ID, b.lastKind
 	}
+
 	kind, known := b.kinds[zone.ID]
 	if !known {
 		kind = zoneKindOf(b.view, zone, b.key[:zone.KeyLen])
@@ -137,6 +138,7 @@ func zoneKindOf(view operator.Reader, zone record.ZoneRef, apexKey []byte) zoneK
 	if err != nil {
 		return unbatchedZone
 	}
+
 	if view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {
 		return signedZone
 	}

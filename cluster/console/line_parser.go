@@ -82,6 +82,7 @@ func parseLine(line string) (_ command, err error) {
 	if line == "" || line[0] == '#' || line[0] == ';' {
 		return command{}, nil
 	}
+
 	word, rest := splitVerb(line)
 	verb, ok := verbs[strings.ToUpper(word)]
 	if !ok {
@@ -89,6 +90,7 @@ func parseLine(line string) (_ command, err error) {
 		return command{verb: verb}, fmt.Errorf("unknown verb %q; use ADD:, REMOVE: or another verb listed by HELP%s",
 			operator.Truncate(word), suggestion)
 	}
+
 	cmd := command{verb: verb}
 	switch verb {
 	case verbAdd:
@@ -108,6 +110,7 @@ func parseLine(line string) (_ command, err error) {
 		cmd.options, err = operator.ParseOptionWords(rest)
 		return cmd, err
 	}
+
 	if rest != "" && rest[0] != '#' && rest[0] != ';' {
 		return command{verb: verb}, fmt.Errorf("unexpected text after %s: %q", strings.ToUpper(word), operator.Truncate(rest))
 	}
@@ -121,6 +124,7 @@ func splitVerb(line string) (word, rest string) {
 	if n < 0 {
 		return line, ""
 	}
+
 	switch line[n] {
 	case ':':
 		return line[:n], strings.TrimSpace(line[n+1:])
@@ -152,6 +156,7 @@ func parseAdd(s string, note func(string)) (record.Op, error) {
 	if err != nil {
 		return record.Op{}, err
 	}
+
 	op := record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 	if !rr.HasTTL {
 		op.TTL = zoneconfig.DefaultTTL
@@ -169,6 +174,7 @@ func parseRemove(s string, note func(string)) (record.Op, error) {
 	if err != nil {
 		return record.Op{}, err
 	}
+
 	op := record.Op{Kind: record.OpRemoveName, Owner: target.Owner}
 	switch {
 	case target.HasData:
@@ -247,6 +253,7 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 		}
 		return -1
 	}, word))
+
 	if _, err := zonefile.ParseRR(line, zonefile.LineOptions{}); err == nil {
 		return verbNone, `; did you mean "ADD: ` + operator.Truncate(line) + `"?`
 	}
@@ -256,6 +263,7 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 	case strings.HasPrefix(letters, "BEGIN"), letters == "START", letters == "TRANSACTION", letters == "STARTTRANSACTION":
 		return verbBegin, "; did you mean BEGIN?"
 	}
+
 	best := ""
 	distance := maxVerbDistance + 1
 	for _, name := range [...]string{"BEGIN", "COMMIT", "ABORT", "REMOVE", "STATUS"} { // other verbs are too short
@@ -267,6 +275,7 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 			distance = d
 		}
 	}
+
 	switch best {
 	case "":
 		return verbNone, ""

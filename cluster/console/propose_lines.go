@@ -71,6 +71,7 @@ func (c *Console) groupChanges(pending []*pendingChange) (groups []changeGroup, 
 	if view != nil {
 		defer view.Close()
 	}
+
 	batcher := newLineBatcher(view)
 	for len(pending) > 0 {
 		n, signed := batcher.nextBatch(pending)
@@ -88,6 +89,7 @@ func (g changeGroup) change() *record.Change {
 	if len(g) == 1 {
 		return newChange(g[0].author, g[0].ops)
 	}
+
 	ops := make([]record.Op, len(g))
 	for i, pending := range g {
 		ops[i] = pending.ops[0]
@@ -106,6 +108,7 @@ func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err 
 		retry, err = c.proposeOnce(ctx, groups)
 		return retry
 	})
+
 	for _, group := range lost {
 		for _, pending := range group {
 			pending.response = fmt.Sprintf("REFUSED: %s %s is changed too often by others; nothing was done, try again",
@@ -252,11 +255,13 @@ func (c *createdZones) notes(res record.Result, ops []record.Op) (notes []string
 	if res.Status != record.OK {
 		return nil
 	}
+
 	for i := range ops {
 		apex := ops[i].Zone
 		if ops[i].Kind != record.OpZoneEnsure || c.reported[apex] {
 			continue
 		}
+
 		if c.view == nil {
 			c.view = c.console.Reader()
 			if c.view == nil {
@@ -264,6 +269,7 @@ func (c *createdZones) notes(res record.Result, ops []record.Op) (notes []string
 			}
 			c.reported = make(map[record.Name]bool)
 		}
+
 		for d := range c.view.History(apex) {
 			if d.Start && d.Index == res.Index {
 				c.reported[apex] = true

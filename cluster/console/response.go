@@ -27,11 +27,13 @@ func OmitAutomaticCatalog(res record.Result, ops []record.Op, open func() operat
 	if !slices.ContainsFunc(ops, addsOrRemovesZone) {
 		return res
 	}
+
 	view := open()
 	if view == nil {
 		return res
 	}
 	defer view.Close()
+
 	catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
 	namesCatalog := func(op record.Op) bool {
 		return op.Owner.Equal(catalog) || (op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember)
@@ -51,6 +53,7 @@ func formatResult(res record.Result, notes ...string) string {
 		}
 		return "REFUSED: " + operator.Sanitize(reason)
 	}
+
 	var b strings.Builder
 	b.WriteString(res.Status.String())
 	b.WriteString(" index=")
@@ -61,10 +64,12 @@ func formatResult(res record.Result, notes ...string) string {
 		b.WriteString(" serial=")
 		b.WriteString(strconv.FormatUint(uint64(z.Serial), 10))
 	}
+
 	if res.Change != 0 {
 		b.WriteString(" change=")
 		b.WriteString(strconv.FormatUint(res.Change, 10))
 	}
+
 	if res.Reason != "" {
 		notes = append(notes, res.Reason)
 	}

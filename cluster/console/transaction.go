@@ -145,6 +145,7 @@ func setTargetZone(op *record.Op, apex record.Name, view operator.Reader) (note 
 	if apex == "" || view == nil || !op.Owner.In(apex) {
 		return "", nil
 	}
+
 	closest, ok := view.ZoneOf(op.Owner)
 	if !ok || closest.Apex.Equal(apex) {
 		return "", nil
@@ -152,9 +153,11 @@ func setTargetZone(op *record.Op, apex record.Name, view operator.Reader) (note 
 	if zone, ok := view.ZoneOf(apex); !ok || !zone.Apex.Equal(apex) {
 		return "", nil // not a zone, only the origin of relative names
 	}
+
 	if isTTLChange(op) {
 		return "", fmt.Errorf("TTL lines are not supported in a transaction for another zone; %s is in %s", op.Owner, closest.Apex)
 	}
+
 	op.Zone = apex
 	delegates := op.Owner.Equal(closest.Apex) && (op.Type == record.TypeNS || op.Type == record.TypeDS)
 	if (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && !delegates {
