@@ -48,7 +48,7 @@ func TestAnswersDoNotAllocate(t *testing.T) {
 		s := testServer(t, memory)
 		s.responder.updatePolicy(func(p *policy) { p.stale.Expire = true }) // so that the SOA is read
 		s.SetStale(time.Hour)
-		w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+		w := s.responder.newWorkerScratch()
 		var packets [][]byte
 		var by []Transport
 		for _, q := range questions {
@@ -84,7 +84,7 @@ func TestCookiesAndRateLimitDoNotAllocate(t *testing.T) {
 	s := rateServer(t, RateLimit{Rate: 30, Slip: 2, Exempt: cidrs("127.0.0.0/8")})
 	s.responder.updatePolicy(func(p *policy) { p.access = prefixes.FromLists(nil, cidrs("203.0.113.0/24"), true) })
 	s.SetCookieSecrets(CookieSecrets{Previous: secret(t, secretOld), Current: secret(t, secretA), Next: secret(t, secretNew)})
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	for _, from := range []string{"192.0.2.1", "2001:db8::1", "127.0.0.1", "203.0.113.1"} {
 		good := cookieOf(askFrom(t, s, cookieQuery("0102030405060708"), from, UDP))
 		for _, name := range []string{
@@ -123,7 +123,7 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 	guards := rules().Guards(nil)
 	s.options.Guards = func(View) *access.Guards { return guards }
 	s.SetExpiredZones(map[uint32]struct{}{1 << 20: {}})
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	hid := 0
 	for _, q := range questions {
 		m, transport := parseQuestion(t, q)
@@ -169,7 +169,7 @@ func FuzzHandle(f *testing.F) {
 	}
 	s := testServer(f, fixed(zones))
 	s.SetCookieSecrets(CookieSecrets{Current: secret(f, secretA)})
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	f.Fuzz(func(t *testing.T, p []byte) {
 		if r := s.responder.answer(w, p, netip.AddrFrom4([4]byte{192, 0, 2, 1}), TCP); r != nil {
 			if err := new(dns.Msg).Unpack(r); err != nil {
@@ -222,7 +222,7 @@ var benchmarkKinds = []struct{ kind, question string }{
 func BenchmarkAnswer(b *testing.B) {
 	zones, _ := goldenZones(b, "basic", "nsec", "dname")
 	s := testServer(b, fixed(zones))
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	for _, bm := range benchmarkKinds {
 		b.Run("kind="+bm.kind, func(b *testing.B) {
 			m, transport := parseQuestion(b, bm.question)
@@ -251,7 +251,7 @@ func BenchmarkAnswerDefended(b *testing.B) {
 		b.Fatal(err)
 	}
 	s.SetCookieSecrets(CookieSecrets{Previous: secret(b, secretOld), Current: secret(b, secretA), Next: secret(b, secretNew)})
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	good := cookieOf(askFrom(b, s, cookieQuery("0102030405060708"), "10.0.0.1", UDP))
 	for _, bm := range benchmarkKinds {
 		for _, cookie := range []struct{ kind, cookie string }{{"none", ""}, {"first", good[:16]}, {"good", good}} {

@@ -84,7 +84,7 @@ func subnetQuery(tb testing.TB, qname, client string) []byte {
 
 func TestClientSubnet(t *testing.T) {
 	s := geoServer(t)
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	for _, tt := range []struct {
 		rule, from, client, qname, want string
 		scope                           int // -1: no client subnet option in the reply
@@ -172,7 +172,7 @@ func TestMalformedClientSubnet(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+			w := s.responder.newWorkerScratch()
 			if err := reply.Unpack(s.responder.answer(w, packet, netip.MustParseAddr("192.0.2.9"), UDP)); err != nil || reply.Rcode != want {
 				t.Errorf("%s: rcode %d, want %d (%v)", tt.rule, reply.Rcode, want, err)
 			}
@@ -182,7 +182,7 @@ func TestMalformedClientSubnet(t *testing.T) {
 
 func TestClientSubnetDoesNotAllocate(t *testing.T) {
 	s := geoServer(t)
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	for _, qname := range []string{"www.example.org.", "plain.example.org.", "nothere.example.org."} {
 		for _, client := range []string{"", "198.51.100.0/24", "2001:db8::/56"} {
 			p := subnetQuery(t, qname, client)

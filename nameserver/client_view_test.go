@@ -67,7 +67,7 @@ func TestViewsDoNotAllocate(t *testing.T) {
 // checkNoAllocations checks queries from clients inside and outside of views.
 func checkNoAllocations(t *testing.T, s *Server, questions []struct{ kind, question string }) {
 	t.Helper()
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	for _, q := range questions {
 		m, _ := parseQuestion(t, q.question)
 		p, err := m.Pack()
@@ -99,7 +99,7 @@ func BenchmarkAnswerInView(b *testing.B) {
 			s          *Server
 		}{{"none", "10.0.0.1", without}, {"outside", "192.0.2.1", with}, {"inside", "10.0.0.1", with}} {
 			b.Run("kind="+q.kind+"/views="+of.name, func(b *testing.B) {
-				w := newScratch(of.s.responder.stats.addWorker(), of.s.responder.policy.Load())
+				w := of.s.responder.newWorkerScratch()
 				from := netip.MustParseAddr(of.from)
 				for b.Loop() {
 					of.s.responder.answer(w, p, from, UDP)

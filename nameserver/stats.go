@@ -46,11 +46,13 @@ var typeClasses = [...]record.Type{
 	record.TypeHTTPS, record.TypeSVCB, record.TypeNAPTR, record.TypeANY,
 }
 
-// rcodeNames are the counted rcodes, in the order of rcodeIndex.
-var rcodeNames = [...]string{
-	"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN", "BADVERS", "BADCOOKIE", "NOTAUTH",
+// countedRcodes are the rcodes with counters. Up to YXDOMAIN, each is at the index of its value.
+var countedRcodes = [...]message.Rcode{
+	message.NoError, message.FormErr, message.ServFail, message.NXDomain, message.NotImp, message.Refused, message.YXDomain,
+	message.BadVers, message.BadCookie, message.NotAuth,
 }
 
+// rcodeIndex returns the index of an rcode in countedRcodes.
 func rcodeIndex(c message.Rcode) int {
 	switch c {
 	case message.BadVers:
@@ -84,7 +86,7 @@ type counters struct {
 	slipped      atomic.Uint64
 	cookies      atomic.Uint64
 	dropped      [dropReasons]atomic.Uint64
-	replies      [transports][len(typeClasses) + 1][len(rcodeNames)]atomic.Uint64
+	replies      [transports][len(typeClasses) + 1][len(countedRcodes)]atomic.Uint64 // the last class is "other"
 	latency      [latencyBuckets]atomic.Uint64
 	floodSources ratelimit.FloodSources
 	_            [64]byte
@@ -261,7 +263,7 @@ func (s *stats) addTo(out *Stats) {
 }
 
 // replyTotals is a sum of counters.replies, with the same indexes.
-type replyTotals [transports][len(typeClasses) + 1][len(rcodeNames)]uint64
+type replyTotals [transports][len(typeClasses) + 1][len(countedRcodes)]uint64
 
 func (r *replyTotals) add(c *counters) {
 	for t := range r {
@@ -284,7 +286,8 @@ func (r *replyTotals) list() (counts []ReplyCount) {
 
 			for code, n := range r[t][class] {
 				if n > 0 {
-					counts = append(counts, ReplyCount{Transport(t), typeName, rcodeNames[code], n})
+					rcodeName := message.RcodeName(uint16(countedRcodes[code]))
+					counts = append(counts, ReplyCount{Transport(t), typeName, rcodeName, n})
 				}
 			}
 		}

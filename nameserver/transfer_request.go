@@ -104,6 +104,8 @@ func (r *responder) acceptsTransfer(w *scratch, t Transport) bool {
 	}
 
 	suitableTransport := t != HTTPS && !w.oldTLS
-	suitableClass := m.Class == message.ClassIN || m.Class == message.ClassANY
-	return suitableTransport && w.admitted() && (m.Signed || suitableClass)
+	if !suitableTransport || !w.admitted() {
+		return false
+	}
+	return m.Signed || m.Class == message.ClassIN || m.Class == message.ClassANY
 }

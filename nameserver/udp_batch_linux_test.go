@@ -91,8 +91,8 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 		memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", file+".txtar")))
 		s := testServer(t, memory)
 		alone := testServer(t, memory)
-		w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
-		single := newScratch(alone.responder.stats.addWorker(), alone.responder.policy.Load())
+		w := s.responder.newWorkerScratch()
+		single := alone.responder.newWorkerScratch()
 		b := newBatch(s.options.MaxUDP)
 		u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
 		for i := range batchSize {
@@ -160,7 +160,7 @@ func BenchmarkBatch(b *testing.B) {
 			started := storetest.Reopen(b, copyFile(b, st)) // state after a restart
 			defer started.Close()
 			s := testServer(b, func() View { return started.View() })
-			w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+			w := s.responder.newWorkerScratch()
 			r := rand.New(rand.NewPCG(1, 2))
 			packets := make([][]byte, 1<<17)
 			for i := range packets {
@@ -251,7 +251,7 @@ func TestRepliesIgnorePathMTU(t *testing.T) {
 func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 	memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", "basic.txtar")))
 	s := testServer(t, memory)
-	w := newScratch(s.responder.stats.addWorker(), s.responder.policy.Load())
+	w := s.responder.newWorkerScratch()
 	b := newBatch(s.options.MaxUDP)
 	u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
 	m, _ := parseQuestion(t, "www.example.org. A")

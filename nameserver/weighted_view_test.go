@@ -107,7 +107,7 @@ func BenchmarkAnswerShared(b *testing.B) {
 			s       *Server
 		}{{"none", without}, {"some", with}} {
 			b.Run("kind="+q.kind+"/weights="+of.weights, func(b *testing.B) {
-				w := newScratch(of.s.responder.stats.addWorker(), of.s.responder.policy.Load())
+				w := of.s.responder.newWorkerScratch()
 				from := netip.MustParseAddr("192.0.2.1")
 				for b.Loop() {
 					of.s.responder.answer(w, p, from, UDP)
