@@ -28,14 +28,13 @@ func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op,
 	if err != nil {
 		return nil, err
 	}
-	ensure := record.Op{Kind: record.OpZoneEnsure, Zone: apex, Owner: op.Owner, TTL: zoneconfig.DefaultTTL, Data: data}
+	ensure := record.EnsureZoneOp(apex, op.Owner, zoneconfig.DefaultTTL, data)
 	return []record.Op{ensure, op}, nil
 }
 
 // missingZone returns the zone that auto_zone creates for an op, if any.
 func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool) {
-	addsRecords := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if !addsRecords || view == nil {
+	if !op.WritesRecords() || view == nil {
 		return "", false
 	}
 	if _, ok := view.ZoneOf(op.Owner); ok {

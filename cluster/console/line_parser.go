@@ -157,12 +157,10 @@ func parseAdd(s string, note func(string)) (record.Op, error) {
 		return record.Op{}, err
 	}
 
-	op := record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 	if !rr.HasTTL {
-		op.TTL = zoneconfig.DefaultTTL
-		op.Flags = record.OpKeepTTL
+		return record.AddOp("", rr.Owner, rr.Type, zoneconfig.DefaultTTL, rr.Data).WithFlags(record.OpKeepTTL), nil
 	}
-	return op, nil
+	return record.AddOp("", rr.Owner, rr.Type, rr.TTL, rr.Data), nil
 }
 
 // parseRemove parses the name, RRset or record of a REMOVE line. A TTL is ignored.
@@ -175,17 +173,14 @@ func parseRemove(s string, note func(string)) (record.Op, error) {
 		return record.Op{}, err
 	}
 
-	op := record.Op{Kind: record.OpRemoveName, Owner: target.Owner}
 	switch {
 	case target.HasData:
-		op.Kind = record.OpRemove
-		op.Type = target.Type
-		op.Data = record.StoredForms(target.Owner, target.Type, target.Data)
+		forms := record.StoredForms(target.Owner, target.Type, target.Data)
+		return record.RemoveOp("", target.Owner, target.Type, forms...), nil
 	case target.HasType:
-		op.Kind = record.OpRemoveRRset
-		op.Type = target.Type
+		return record.RemoveRRsetOp("", target.Owner, target.Type), nil
 	}
-	return op, nil
+	return record.RemoveNameOp("", target.Owner), nil
 }
 
 // parseTTL parses the owner, type and TTL of a TTL line. Class and TTL may precede the type, as in
@@ -216,7 +211,7 @@ func parseTTL(s string, note func(string)) (record.Op, error) {
 		return record.Op{}, cmp.Or(err, fmt.Errorf("invalid TTL %q; %w", operator.Truncate(ttl), errNoTTL))
 	}
 
-	op := record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: t, TTL: rr.TTL}
+	op := record.AddOp("", rr.Owner, t, rr.TTL)                                         // without records, which setTTL adds
 	if v, inView := record.SplitInView(rr.Data); inView && rr.Type == record.TypeView { // records of a view contain their own TTL
 		v.Type = t
 		v.RData = nil

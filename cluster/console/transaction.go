@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -46,10 +47,7 @@ func (tx *transaction) badLinesSuffix() string {
 		return lineSuffix(tx.badLines[0])
 	}
 	text := " (lines " + strings.Trim(strings.ReplaceAll(fmt.Sprint(tx.badLines), " ", ", "), "[]")
-	if tx.moreBadLines > 0 {
-		text += fmt.Sprintf(" and %d more", tx.moreBadLines)
-	}
-	return text + ")"
+	return text + phrase.AndMore(" ", tx.moreBadLines) + ")"
 }
 
 // add adds the ops of a line to the transaction, and returns the response to the line.
@@ -160,7 +158,7 @@ func setTargetZone(op *record.Op, apex record.Name, view operator.Reader) (note 
 
 	op.Zone = apex
 	delegates := op.Owner.Equal(closest.Apex) && (op.Type == record.TypeNS || op.Type == record.TypeDS)
-	if (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && !delegates {
+	if op.WritesRecords() && !delegates {
 		note = fmt.Sprintf("in %s this record can only be glue: %s belongs to the child zone %s", apex, op.Owner, closest.Apex)
 	}
 	return note, nil

@@ -179,7 +179,7 @@ func (r refusals) merge(results []record.Result, total int) []record.Result {
 func (w *writePath) notifyNewSecondaries(ctx context.Context, changes []record.Change, results []record.Result) {
 	for i := range results {
 		for _, op := range changes[i].Ops {
-			if op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify && results[i].Status == record.OK {
+			if op.IsZoneSetting(record.ZoneNotify) && results[i].Status == record.OK {
 				_ = w.notifySecondaries(ctx, op.Owner) // they are notified of the next change
 			}
 		}
@@ -207,7 +207,7 @@ func (w *writePath) checkUndoLevel(state func() *store.View, c *record.Change) e
 	var undo record.Change
 	for _, zone := range previewed.Zones {
 		for _, set := range zone.Diff.Removed {
-			undo.Ops = append(undo.Ops, record.Op{Kind: record.OpAdd, Type: set.Type, Data: set.Data})
+			undo.Ops = append(undo.Ops, record.AddOp("", "", set.Type, 0, set.Data...))
 		}
 	}
 	if _, required := undo.AtLevel(level); required > level {
