@@ -173,7 +173,8 @@ func TestMalformedClientSubnet(t *testing.T) {
 				}
 			}
 			w := s.responder.newWorkerScratch()
-			if err := reply.Unpack(s.responder.answer(w, packet, netip.MustParseAddr("192.0.2.9"), UDP)); err != nil || reply.Rcode != want {
+			err := reply.Unpack(s.responder.answer(w, packet, netip.MustParseAddr("192.0.2.9"), UDP))
+			if err != nil || reply.Rcode != want {
 				t.Errorf("%s: rcode %d, want %d (%v)", tt.rule, reply.Rcode, want, err)
 			}
 		}
@@ -191,5 +192,28 @@ func TestClientSubnetDoesNotAllocate(t *testing.T) {
 				t.Errorf("%s for %s: %v allocations, want none", qname, strconv.Quote(client), n)
 			}
 		}
+	}
+}
+
+// Over UDP, the slow path answers with a scratch from the pool, which has served another client before.
+func TestSignedReplyHasNoSubnetOfAnotherClient(t *testing.T) {
+	s := geoServer(t)
+	w := s.responder.newWorkerScratch()
+	s.responder.answer(w, subnetQuery(t, "www.example.org.", "198.51.100.0/24"), netip.MustParseAddr("192.0.2.9"), TCP)
+
+	m := new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA)
+	m.SetEdns0(1232, false)
+	m.SetTsig("unknown.", dns.HmacSHA256, 300, 1)
+	packet, _, err := dns.TsigGenerate(m, "c2VjcmV0", "", false)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	reply := new(dns.Msg)
+	if err := s.slowPath.answer(w, packet, netip.MustParseAddrPort("203.0.113.1:1053"), UDP, reply.Unpack); err != nil {
+		t.Fatal(err)
+	}
+	if opt := reply.IsEdns0(); opt == nil || len(opt.Option) > 0 {
+		t.Errorf("the reply has the OPT record %v, want one without options", opt)
 	}
 }

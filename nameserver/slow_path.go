@@ -99,6 +99,8 @@ func (s *slowPath) answer(w *scratch, packet []byte, from netip.AddrPort, t Tran
 	w.from = from.Addr()
 	w.signature = verifiedTSIG{}
 	w.clientView.hidden = false
+	w.subnet = nil
+
 	if s.responder.taps.HasSubscribers() {
 		var done func()
 		send, done = s.responder.tapReplies(packet, from, t, send)
