@@ -95,7 +95,7 @@ var mutants = map[string]mutant{
 }
 
 var (
-	forgetIDs       = replaceLine("store/apply/apply.go", "repeated", "if res, ok := b.results.find(c.ID); ok && false {")
+	forgetIDs       = replaceLine("store/apply/apply.go", "repeated", "if res, ok := b.results.find(&c); ok && false {")
 	skipSegmentSync = replaceLine("cluster/raftlog/segments/sync_linux.go", "segment-sync", "err := error(nil)")
 )
 

@@ -6,13 +6,36 @@ import (
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
 )
 
-// run applies all changes until one panics or an entry leaves a signed zone without signatures.
-func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, err *failedRun) {
+// This file has the order of the steps. A batch consists of log entries, an entry of changes, and a
+// change of preconditions and ops. There are three kinds of changes:
+//
+//   - An ordinary change is applied completely or not at all (applyAndCheck).
+//   - In a change of independent ops, each op succeeds or fails alone (independent_ops.go).
+//   - A signing change adds the signatures for the earlier changes of its entry, and gets no serial
+//     of its own (signing.go).
+//
+// For example, an ordinary change replaces the only name server of a zone with two ops:
+//
+//  1. The first op removes the NS RRset. It does not check the zone, but notes checkApexNS in its
+//     zoneState.
+//  2. The second op adds the new record.
+//  3. finish finds that the apex has a name server, and reduces the undo log to the net effect: one
+//     modified RRset. It checks owners and guards against that.
+//  4. finish gives the zone the next serial, and appends the net effect to its journal.
+//
+// If any step refuses the change, its writes are reverted (rollback.go). The first refusal becomes
+// the result, which is part of the hash chain. The order of all checks is therefore fixed.
+
+// run applies the entries after the log index applied, and returns the results of their changes. It
+// fails if a change panics, or if an entry leaves a signed zone without signatures. The caller must
+// then discard the state, and run the batch again.
+func (b *batchState) run(batch []Entry, applied uint64) (results [][]record.Result, failure *failedRun) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = &failedRun{
+			failure = &failedRun{
 				at:         b.at,
 				panicValue: fmt.Sprintf("the state machine cannot digest it: %v", r),
 				stack:      debug.Stack(),
@@ -21,126 +44,117 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 		}
 	}()
 	b.generator.reproducesOldBug = false
-	out = make([][]record.Result, len(batch))
+
+	results = make([][]record.Result, len(batch))
 	for i := range batch {
 		e := &batch[i]
+
 		// After a restart, Raft replays entries that the checkpoint already contains.
 		if e.Index <= applied { //chaos:replayed
 			continue
 		}
 		applied = e.Index
-		b.index = e.Index
-		b.time = e.Time
-		b.settings.bindCluster(e.Cluster)
-		b.level = max(b.level, e.Level)
-		if b.level >= record.UndeleteLevel {
-			b.format = max(b.format, formatAt(b.level))
-			// Once per entry, not per batch: nodes divide the log into batches differently.
-			b.retained.expire()
-		}
+
+		b.startEntry(e)
 		b.signed.startEntry(b.excluded.unsignable[i])
-		out[i] = make([]record.Result, len(e.Changes))
+
+		results[i] = make([]record.Result, len(e.Changes))
 		for j, encoded := range e.Changes {
+			// The preview of an entry stops once the signer has enough work for one entry.
 			if b.signed.scope != nil && !b.signed.scope.startChange() {
 				break
 			}
+
 			b.at = position{entry: i, change: j}
-			out[i][j] = b.applyEncoded(encoded, b.excluded.panicked[b.at])
+			results[i][j] = b.applyEncoded(encoded, b.excluded.panicked[b.at])
 			b.changeCount++
 			b.format = max(b.format, formatOf(encoded))
 		}
+
 		// The undo log covers only the last change, so the whole batch must run again.
 		if unsigned := b.signed.unsignedZones(); unsigned != nil {
-			return out, &failedRun{at: b.at, unsignable: unsigned}
+			return results, &failedRun{at: b.at, unsignable: unsigned}
 		}
-		b.chain.extend(e, out[i], b.level)
+		b.chain.extend(e, results[i], b.level)
 	}
-	return out, nil
+	return results, nil
 }
 
-// applyEncoded applies a change and returns its result. If the request id is known, it returns the
-// stored result.
-func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result {
+// startEntry adopts the index, time and feature level of an entry, and does what is due at its time.
+func (b *batchState) startEntry(e *Entry) {
+	b.index = e.Index
+	b.time = e.Time
+	b.settings.bindCluster(e.Cluster)
+	b.level = max(b.level, e.Level)
+
+	if b.level >= record.UndeleteLevel {
+		b.format = max(b.format, formatAt(b.level))
+		// Once per entry, not per batch: nodes divide the log into batches differently.
+		b.retained.expire()
+	}
+}
+
+// applyEncoded applies a change and returns its result. If the request ID is known, it returns the
+// stored result. If the change has panicked in an earlier run, it is refused with that error.
+func (b *batchState) applyEncoded(encoded []byte, earlierPanic error) record.Result {
 	c, err := record.DecodeChange(encoded)
 	if err != nil {
 		return b.result(refuseError(record.CauseFormat, err))
 	}
-	b.results.hasEquivalentIDs = c.By != ""
-	if res, ok := b.results.find(c.ID); ok { //chaos:repeated
+
+	if res, ok := b.results.find(&c); ok { //chaos:repeated
 		return res
 	}
+
 	var res record.Result
-	if panicked != nil {
-		res = b.result(refuse(record.ReasonInternal, panicked))
+	if earlierPanic != nil {
+		res = b.result(refuse(record.ReasonInternal, earlierPanic))
 	} else {
 		firstDiff := b.counters.NextDiff
 		watched := b.events.watchSettings(&c)
+
 		res = b.applyChange(&c)
+
 		if len(watched) > 0 && res.Status == record.OK {
 			b.events.record(&c, watched)
 		}
 		res.Change = b.journals.changeNumber(firstDiff)
 	}
+
 	// A change that only lacked signatures may be proposed again under the same ID.
 	if res.Cause != record.CauseSigning {
-		b.results.store(c.ID, &res)
+		b.results.store(&c, &res)
 	}
 	return res
 }
 
-// applyChange applies all of c, or nothing if an op is refused.
+// applyChange applies a change of any kind, and returns its result.
 func (b *batchState) applyChange(c *record.Change) record.Result {
-	ch := &b.ch
-	ch.reset()
-	before := b.counters
-	ch.by = attributionOf(c)
-	ch.independent = c.Each
-	ch.irreversible = false
-	ch.displaces = false
+	b.ch.start(c)
 	if c.Each {
 		return b.applyIndependent(c)
 	}
+
 	// Without an earlier change of a signed zone, the ops of the signer are refused below.
 	if len(b.signed.changed) > 0 && signsRRsets(c) {
-		return b.signingChange(c)
+		return b.applySigning(c)
 	}
-	err := ch.readOptions(c)
-	if err != nil {
+
+	if err := b.ch.readOptions(c); err != nil {
 		return b.result(err)
 	}
-	if len(b.signed.unsignable) > 0 || ch.unconfirmed {
-		b.savepoint() // otherwise rollback could not revert the writes of finish
-	}
-	if err = b.preconditions.check(c.Pre); err == nil {
-		err = b.applyOps(c.Ops)
-	}
-	if err == nil {
-		err = b.catalogs.addNewZones()
-	}
-	if err == nil {
-		err = b.catalogs.checkPublished()
-	}
-	if err == nil {
-		err = b.finish()
-	}
-	if err == nil {
-		// This and the next two steps need the net effect, so they can refuse a finished change.
-		err = b.limited.checkApplied()
-	}
-	if err == nil && ch.unconfirmed && ch.changed {
-		err = b.confirmations.require(c, b.undo.writes[0].root, c.ConfirmWithin())
-	}
-	if err == nil && (before.Signed > 0 || b.signed.isActive()) {
-		err = b.signed.recordChange()
-	}
-	if err != nil {
+
+	countersBefore := b.counters
+	if err := b.applyAndCheck(c); err != nil {
 		b.rollback()
-		b.counters = before
+		b.counters = countersBefore
+
 		// After the rollback, since the operator must also see the conflicts of refused changes.
 		b.limited.storeConflicts(err)
 		return b.result(err)
 	}
 	b.limited.storeConflicts(nil)
+
 	for i := range c.Ops {
 		b.delegations.warnAboutDS(&c.Ops[i])
 	}
@@ -148,28 +162,89 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	return b.changeResult()
 }
 
-// applyOps applies the ops of a change in order, until one is refused.
-func (b *batchState) applyOps(ops []record.Op) (err error) {
-	if b.ch.writer.Limited && b.level >= limitedWriterLevel {
-		return b.limited.applyOps(ops)
+// applyAndCheck runs the steps of an ordinary change that can refuse it. After an error, the caller
+// must roll back.
+func (b *batchState) applyAndCheck(c *record.Change) error {
+	ch := &b.ch
+	hadSignedZones := b.counters.Signed > 0
+
+	// Such a change may be refused after finish, whose writes only a savepoint can revert.
+	var rootBefore *tree.Node
+	if len(b.signed.unsignable) > 0 || ch.unconfirmed {
+		rootBefore = b.savepoint()
 	}
-	for i := 0; i < len(ops) && err == nil; i++ {
-		switch {
-		case ops[i].Kind == record.OpWriter && i+1 < len(ops) && !ops[i+1].Kind.Marker(): // it would be ignored
-			err = refuse(record.ReasonBadMarker, record.OpWriter)
-		case b.ch.writer.Limited:
-			err = b.releasedLimited.applyLimited(&ops[i])
-		default:
-			err = b.applyOp(&ops[i])
-		}
-	}
-	if err != nil {
+
+	if err := b.preconditions.check(c.Pre); err != nil {
 		return err
 	}
-	return b.releasedLimited.checkConflicts()
+	if err := b.applyOps(c.Ops); err != nil {
+		return err
+	}
+
+	if err := b.catalogs.addNewZones(); err != nil {
+		return err
+	}
+	if err := b.catalogs.checkPublished(); err != nil {
+		return err
+	}
+
+	if err := b.finish(); err != nil {
+		return err
+	}
+
+	// The remaining steps need the effect on each zone, which finish has determined.
+	if err := b.limited.checkApplied(); err != nil {
+		return err
+	}
+	if ch.unconfirmed && ch.changed {
+		if err := b.confirmations.require(c, rootBefore, c.ConfirmWithin()); err != nil {
+			return err
+		}
+	}
+	if hadSignedZones || b.signed.isActive() {
+		return b.signed.recordChange()
+	}
+	return nil
 }
 
-// applyOp applies one op.
+// applyOps applies the ops of a change in order, until one is refused.
+func (b *batchState) applyOps(ops []record.Op) error {
+	if b.ch.writer.Limited {
+		if b.level < limitedWriterLevel {
+			return b.releasedLimited.applyOps(ops)
+		}
+		return b.limited.applyOps(ops)
+	}
+
+	for i := range ops {
+		if err := checkWriterPosition(ops, i); err != nil {
+			return err
+		}
+		if err := b.applyOp(&ops[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkWriterPosition refuses an OpWriter at index i that precedes an ordinary op, since it would be
+// ignored there.
+func checkWriterPosition(ops []record.Op, i int) error {
+	if ops[i].Kind == record.OpWriter && i+1 < len(ops) && !ops[i+1].Kind.Marker() {
+		return refuse(record.ReasonBadMarker, record.OpWriter)
+	}
+	return nil
+}
+
+// opScope is the set of records that an op addresses.
+type opScope uint8
+
+const (
+	servedOnly        opScope = iota
+	servedAndDisabled         // record.OpNoted: the op enables the disabled records that it adds
+)
+
+// applyOp applies one op to the served records and, with record.OpNoted, to the disabled ones.
 func (b *batchState) applyOp(op *record.Op) error {
 	if b.beforeOp != nil {
 		b.beforeOp(op)
@@ -177,32 +252,34 @@ func (b *batchState) applyOp(op *record.Op) error {
 	if !op.Owner.Valid() && op.Kind.NeedsOwner() {
 		return refuse(record.ReasonOpWithoutOwner, op.Kind)
 	}
-	if op.Flags&record.OpNoted != 0 && op.Kind.ChangesRecords() {
-		if b.owners.removesOnlyDisabled(op) {
-			return b.owners.updateDisabled(op)
-		}
+
+	if !op.HasFlag(record.OpNoted) || !op.Kind.ChangesRecords() {
+		return b.dispatchOp(op, servedOnly)
+	}
+
+	if !b.owners.removesOnlyDisabled(op) {
 		plain := *op
 		plain.Flags &^= record.OpNoted
-		b.ch.enablesDisabled = true
-		err := b.applyOp(&plain)
-		b.ch.enablesDisabled = false
-		if err != nil {
+		if err := b.dispatchOp(&plain, servedAndDisabled); err != nil {
 			return err
 		}
-		return b.owners.updateDisabled(op)
 	}
+	return b.owners.updateDisabled(op)
+}
+
+// dispatchOp passes an op to the component that applies it.
+func (b *batchState) dispatchOp(op *record.Op, scope opScope) error {
 	b.automatic.replaceAutomaticPTRs(op)
+
 	switch op.Kind {
-	case record.OpAdd:
-		return b.owners.writeWithOwnership(op, b.records.addRecords)
+	case record.OpAdd, record.OpReplaceRRset:
+		return b.owners.writeWithOwnership(op, scope)
 	case record.OpRemove:
 		return b.records.remove(op)
 	case record.OpRemoveRRset:
 		return b.records.removeRRset(op)
 	case record.OpRemoveName:
 		return b.records.removeName(op)
-	case record.OpReplaceRRset:
-		return b.owners.writeWithOwnership(op, b.records.replaceRRset)
 	case record.OpZoneCreate:
 		return b.zones.create(op)
 	case record.OpZoneEnsure:
@@ -253,10 +330,14 @@ func (b *batchState) applyOp(op *record.Op) error {
 
 // checkMarker checks an op that only sets options of the change (Change.Marked).
 func (b *batchState) checkMarker(op *record.Op) error {
+	// OpConfirm has its deadline in the TTL field, and OpOverrule may have a set of protections there.
 	isPartialOverride := b.level >= record.PartialOverrideLevel && op.Kind == record.OpOverrule && op.TTL < uint32(record.OverrideAll)
 	hasValidTTL := (op.TTL != 0) == (op.Kind == record.OpConfirm) || isPartialOverride
 	hasValidData := (len(op.Data) > 0) == (op.Kind == record.OpWriter)
-	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || op.Flags != 0 || !hasValidTTL || !hasValidData {
+	namesRRset := op.Zone != "" || op.Owner != record.Root || op.Type != 0
+
+	isValid := hasValidTTL && hasValidData && op.Flags == 0
+	if namesRRset || !isValid {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
 	return nil
@@ -266,32 +347,49 @@ func (b *batchState) checkMarker(op *record.Op) error {
 func (b *batchState) changeResult() record.Result {
 	ch := &b.ch
 	res := record.Result{Status: record.OK, Index: b.index}
+	if !ch.changed {
+		res.Status = ch.statusWithoutEffect()
+	}
+
+	// A conflict of a limited writer replaces any other warning.
 	res.Reason, res.Coded = b.reason(ch.warning)
 	b.releasedLimited.reportConflicts(&res)
 	b.limited.reportSkipped(&res)
-	if !ch.changed {
-		res.Status = record.Unchanged
-		if ch.absentTargets > 0 && ch.removed == 0 {
-			res.Status = record.NotFound
-		}
-	}
+
 	for i := range ch.zones {
 		z := &ch.zones[i]
-		// A change with an effect lists the zones with a new version, any other all that it has
-		// used.
-		if z.isLoad() || z.fate == zoneSuperseded || (ch.changed && !z.effect.newVersion) || len(res.Zones) == record.MaxResultZones {
+		if z.isLoad() || z.fate == zoneSuperseded {
 			continue
 		}
-		res.Zones = append(res.Zones, record.ZoneSerial{Zone: z.apex, Serial: z.serial})
+
+		// A change with an effect lists the zones with a new version, any other all that it has
+		// used.
+		isListed := z.effect.newVersion || !ch.changed
+		if isListed && len(res.Zones) < record.MaxResultZones {
+			res.Zones = append(res.Zones, record.ZoneSerial{Zone: z.apex, Serial: z.serial})
+		}
 	}
 	return res
 }
 
 // finish checks the change as a whole. Then it gives every changed zone a new serial and a diff.
-// After the checks, nothing can fail.
 func (b *batchState) finish() error {
+	if err := b.checkZones(); err != nil {
+		return err
+	}
+	if err := b.checkOwnersAndGuards(); err != nil {
+		return err
+	}
+
+	b.writeVersions()
+	return nil
+}
+
+// checkZones refuses a change that leaves a zone invalid. It also completes the writes of RRsets,
+// and sets changeState.touched to their net effect.
+func (b *batchState) checkZones() error {
 	ch := &b.ch
-	// The order of the checks decides which reason a result has, so it is the same in all releases.
+
 	// keepGenerated and keepNodesTTL write RRsets, and must precede collectTouched.
 	for i := range ch.zones {
 		if err := b.automatic.keepGenerated(&ch.zones[i]); err != nil {
@@ -307,10 +405,12 @@ func (b *batchState) finish() error {
 			return err
 		}
 	}
+
 	// From here on, only the net effect counts: an RRset that ops have removed and added again as
 	// it was needs no permission of its owner, breaks no guard and causes no serial.
 	ch.collectTouched()
 	b.signatures.keepSignatures()
+
 	for i := range ch.zones {
 		z := &ch.zones[i]
 		if err := b.views.checkAndAdapt(z, ch.touchedIn(z.id)); err != nil {
@@ -323,21 +423,36 @@ func (b *batchState) finish() error {
 			return err
 		}
 	}
-	for i := 0; i < len(ch.zones) && !ch.guardsChecked; i++ {
+	return nil
+}
+
+// checkOwnersAndGuards refuses a change whose net effect violates an owner or a guard. Call it after
+// checkZones.
+func (b *batchState) checkOwnersAndGuards() error {
+	ch := &b.ch
+	for i := 0; i < len(ch.zones); i++ {
 		z := &ch.zones[i]
 		if err := b.owners.checkOwners(z, ch.touched); err != nil {
 			return err
 		}
+
 		// Guards read the leases, which are final only after checkOwners.
 		if err := b.guards.check(z, ch.touched); err != nil {
 			return err
 		}
 	}
-	// Most of the remaining writes bypass the undo log.
+	return nil
+}
+
+// writeVersions writes the serials and diffs of the changed zones, and the progress of open loads.
+// Most of these writes bypass the undo log.
+func (b *batchState) writeVersions() {
+	ch := &b.ch
 	for i := range ch.zones {
 		z := &ch.zones[i]
 		switch {
 		case z.isGone():
+		// The op that ended it has written everything.
 		case z.isLoad():
 			b.tree.Put(codec.AppendLoadKey(b.key[:0], z.loadID), z.loadInfo.Append(b.val[:0]))
 		case z.isNew():
@@ -351,6 +466,6 @@ func (b *batchState) finish() error {
 			}
 		}
 	}
+
 	ch.warnIfIrreversible()
-	return nil
 }

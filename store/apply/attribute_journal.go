@@ -105,7 +105,8 @@ func (js *journalStore) zoneOfOldestAttributeDiff() (zone uint32, ok bool) {
 	var c tree.Cursor
 	start := layout.AppendSeq(nil, layout.Order, js.counters.FirstAttributeDiff)
 	for ok := c.Seek(js.tree.Root, start); ok && c.HasPrefix(start[:1]); ok = c.Next() {
-		zone, seq := binary.BigEndian.Uint32(c.Val()), binary.BigEndian.Uint64(c.AppendKey(nil)[1:])
+		zone := binary.BigEndian.Uint32(c.Val())
+		seq := binary.BigEndian.Uint64(c.AppendKey(nil)[1:])
 		if js.isAttributeDiff(zone, seq) {
 			js.counters.FirstAttributeDiff = seq
 			return zone, true

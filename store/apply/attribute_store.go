@@ -82,20 +82,27 @@ func (as *attributeStore) writeOwnership(s rrsetRef, old, list record.Claims) er
 	if err != nil {
 		return err
 	}
+
 	key := layout.AppendSet(nil, layout.Claim, id, s.name, s.t)
 	if len(list) == 0 {
 		as.ch.changed = as.delete(key) || as.ch.changed
 	} else {
-		as.noOwnership, as.format = false, max(as.format, file.FormatClaims) // older releases would report the key as damage
+		as.noOwnership = false
+		as.format = max(as.format, file.FormatClaims) // older releases would report the key as damage
 		as.ch.changed = as.put(key, list.Append(nil)) || as.ch.changed
 	}
-	was := old.FirstExpiry()
-	is := list.FirstExpiry()
-	if was != is && was != 0 {
-		as.delete(layout.AppendLease(nil, id, was, s.name, s.t))
+
+	// The index lists each RRset once, under the end of its first lease. 0 means that it has none.
+	oldExpiry := old.FirstExpiry()
+	newExpiry := list.FirstExpiry()
+	if oldExpiry == newExpiry {
+		return nil
 	}
-	if was != is && is != 0 {
-		as.put(layout.AppendLease(nil, id, is, s.name, s.t), []byte(s.z.apex))
+	if oldExpiry != 0 {
+		as.delete(layout.AppendLease(nil, id, oldExpiry, s.name, s.t))
+	}
+	if newExpiry != 0 {
+		as.put(layout.AppendLease(nil, id, newExpiry, s.name, s.t), []byte(s.z.apex))
 	}
 	return nil
 }
@@ -186,7 +193,9 @@ func (as *attributeStore) writtenRRsets(z *zoneState) []*storedRRset {
 		}
 		return sets[key]
 	}
-	for _, u := range slices.Backward(as.undo.current()) { // the first write has the previous value
+
+	// Start with the current values, and revert the writes. The first one has the previous value.
+	for _, u := range slices.Backward(as.undo.current()) {
 		id, name, t, ok := layout.SplitSet(u.key)
 		switch {
 		case !ok:

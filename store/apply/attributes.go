@@ -62,11 +62,14 @@ func (ar *attributeRules) settleAttributes(z *zoneState) error {
 	if ar.attributes.idOf(z) == 0 {
 		return nil
 	}
-	previous := ar.attributes.writtenRRsets
+
+	var before []*storedRRset
 	if z.isNew() {
-		previous = ar.attributes.replacedRRsets
+		before = ar.attributes.replacedRRsets(z)
+	} else {
+		before = ar.attributes.writtenRRsets(z)
 	}
-	for _, was := range previous(z) {
+	for _, was := range before {
 		if err := ar.settleRRset(z, was); err != nil {
 			return err
 		}
@@ -87,18 +90,23 @@ func (s *storedRRset) detach() {
 // settleRRset drops the attributes of records that are gone, and refuses changes of the records of
 // other owners.
 func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error {
-	s, id := rrsetRef{z, previous.name, previous.t}, ar.attributes.idOf(z)
-	current := storedIn(ar.tree.Root, z.id, id, s.name, s.t)
+	s := rrsetRef{z, previous.name, previous.t}
+	attributesID := ar.attributes.idOf(z)
+	current := storedIn(ar.tree.Root, z.id, attributesID, s.name, s.t)
+
 	// Nobody owned the RRset, and it has no attributes to drop.
 	if len(previous.Claims)+len(current.Claims)+len(current.Note) == 0 {
 		return nil
 	}
 	was := previous.decode()
 	is := current.decode()
+
+	// A user may have disabled a record since the leader planned an automatic PTR record.
 	isAutomatic := ar.ch.writer.ID == record.OwnerReverse
 	if isAutomatic && len(was.Note.Disabled) > 0 && len(record.WithoutRDataFold(s.t, is.served, was.served)) > 0 {
-		return refuse(record.ReasonRRsetExists, s.ownerName(), s.t) // a user has disabled a record since the leader planned the change
+		return refuse(record.ReasonRRsetExists, s.ownerName(), s.t)
 	}
+
 	stored := is.Attributes
 	if ar.rrsets.isGenerated(s) {
 		is.served = nil // they belong to their POOL or ALIAS
@@ -107,26 +115,12 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 		// Comments go with the last record, unless this change has written them.
 		is.Note.Comments = nil
 	}
-	// A record is served or disabled, never both.
-	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
-	byClient := z.writes.has(clientRecords | clientAttributes)
-	if len(is.Note.Disabled) > 0 && is.servesWritten() && (byClient || z.isNew()) {
-		is.Note.TTL = is.ttl // an RRset has one TTL
+	is.alignAttributes(z)
+
+	if err := ar.checkSettled(s, &was, &is); err != nil {
+		return err
 	}
-	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
-	isExempt := ar.isMaintainedDS(s) || ar.ch.limited.hasReplacedPTRs(s)
-	if byClient && ar.ch.enforces(record.OverrideOwners) && !isExempt { // not against the signer and the primary
-		for _, owner := range ar.otherOwnersAffected(&was, &is) {
-			if err := ar.ch.violateOwner(s, s.ownerName(), owner); err != nil {
-				return err
-			}
-		}
-	}
-	if ar.ch.writer.LeaseOf(s.t) != 0 && ar.guards.guardOf(z.apexKey) != nil && leasesDisabledRecord(&was, &is) {
-		if err := ar.guards.violateLeaseGuard(s, s.ownerName()); err != nil {
-			return err
-		}
-	}
+
 	if len(is.Claims) != len(stored.Claims) {
 		if err := ar.attributes.writeOwnership(s, stored.Claims, is.Claims); err != nil {
 			return err
@@ -135,7 +129,40 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 	if is.Note.Equal(&stored.Note) {
 		return nil
 	}
-	return ar.attributes.writeCommentsAndDisabled(id, s.ownerName(), s.name, s.t, &is.Note)
+	return ar.attributes.writeCommentsAndDisabled(attributesID, s.ownerName(), s.name, s.t, &is.Note)
+}
+
+// alignAttributes makes the attributes of an RRset in z agree with its records.
+func (s *decodedRRset) alignAttributes(z *zoneState) {
+	// A record is served or disabled, never both.
+	s.Note.Disabled = record.WithoutRDataFold(s.t, s.Note.Disabled, s.served)
+
+	// An RRset has one TTL.
+	mayChangeTTL := z.writes.has(clientRecords|clientAttributes) || z.isNew()
+	if len(s.Note.Disabled) > 0 && s.servesWritten() && mayChangeTTL {
+		s.Note.TTL = s.ttl
+	}
+
+	s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(c record.Claim) bool { return !s.has(c.RData) })
+}
+
+// checkSettled checks the net effect on an RRset against its owners, and against the guard of its zone.
+func (ar *attributeRules) checkSettled(s rrsetRef, was, is *decodedRRset) error {
+	// Owners are not protected against the signer and the primary.
+	byClient := s.z.writes.has(clientRecords | clientAttributes)
+	isExempt := ar.isMaintainedDS(s) || ar.ch.limited.hasReplacedPTRs(s)
+	if byClient && ar.ch.enforces(record.OverrideOwners) && !isExempt {
+		for _, owner := range ar.otherOwnersAffected(was, is) {
+			if err := ar.ch.violateOwner(s, s.ownerName(), owner); err != nil {
+				return err
+			}
+		}
+	}
+
+	if ar.ch.writer.LeaseOf(s.t) != 0 && ar.guards.guardOf(s.z.apexKey) != nil && leasesDisabledRecord(was, is) {
+		return ar.guards.violateLeaseGuard(s, s.ownerName())
+	}
+	return nil
 }
 
 // leasesDisabledRecord reports whether a permanent record that is or was disabled has got a lease.
@@ -157,14 +184,17 @@ func (ar *attributeRules) otherOwnersAffected(was, is *decodedRRset) (owners []r
 		if !c.Excludes(writer) || !was.has(c.RData) {
 			continue
 		}
+
 		now := is.Claims.Of(is.t, c.RData)
-		served := is.serves(c.RData)
+		changesOwnership := !c.SameTerms(now) || c.Expires != now.Expires
+		isServed := is.serves(c.RData)
 		wasServed := !record.HasRData(was.t, was.Note.Disabled, c.RData) // a POOL may have generated an equal address
-		changesTTL := (served && was.ttl != is.ttl) || changesDisabledTTL
-		if !c.SameTerms(now) || c.Expires != now.Expires || served != wasServed || changesTTL {
+		changesTTL := (isServed && was.ttl != is.ttl) || changesDisabledTTL
+		if changesOwnership || isServed != wasServed || changesTTL {
 			owners = append(owners, c.Owner)
 		}
 	}
+
 	for _, c := range is.Claims {
 		if ar.ch.restoring && c.Excludes(writer) && was.Claims.Of(is.t, c.RData).Owner != c.Owner {
 			owners = append(owners, c.Owner)

@@ -14,6 +14,13 @@ import (
 // A zone whose setting record.ZoneCatalog is producer lists its members (RFC 9432). The change that
 // creates, deletes or moves a member also updates the records of the catalog, so no reader sees one
 // without the other.
+//
+// For example, example.com is a member of the catalog cat. with the label L:
+//
+//	version.cat.        TXT  "2"
+//	L.zones.cat.        PTR  example.com.
+//	group.L.zones.cat.  TXT  "its group"  (if it has one)
+//	coo.L.zones.cat.    PTR  other.       (change of ownership: while it moves to the catalog other.)
 
 // catalogTTL is the TTL of all records in a catalog. Resolvers do not query them.
 const catalogTTL = 0
@@ -34,8 +41,12 @@ type catalogProducer struct {
 func (cp *catalogProducer) produced(catalog record.Name) *zoneState {
 	key := catalog.Key()
 	z := cp.ch.zoneAt(key)
-	if z == nil || string(cp.zoneSettingValue(key, record.ZoneCatalog)) != record.CatalogProducer ||
-		cp.zoneSettingValue(key, record.ZoneSecondary) != nil {
+	if z == nil {
+		return nil
+	}
+
+	isProducer := string(cp.zoneSettingValue(key, record.ZoneCatalog)) == record.CatalogProducer
+	if !isProducer || cp.isSecondary(key) {
 		return nil
 	}
 	return z
@@ -55,14 +66,20 @@ func (cp *catalogProducer) setCatalog(apexKey []byte, value []byte) error {
 		}
 		return nil // its primaries provide the content
 	}
+
+	// The apex must leave room for the longest name of a member.
+	isTooLong := func() bool {
+		return version == "" || z.apex.Lower().Below("group", string(make([]byte, 2*memberLabelBytes)), "zones") == ""
+	}
+
 	switch {
 	case value != nil && string(value) != record.CatalogProducer:
 		return refuse(record.ReasonCatalogRole, string(value), record.CatalogProducer, record.CatalogConsumer)
 	case value == nil && !produces:
 		return nil
-	case value != nil && cp.zoneSettingValue(apexKey, record.ZoneSecondary) != nil:
+	case value != nil && cp.isSecondary(apexKey):
 		return refuse(record.ReasonCatalogSecondary, z.apex)
-	case version == "" || z.apex.Lower().Below("group", string(make([]byte, 2*memberLabelBytes)), "zones") == "":
+	case isTooLong():
 		return refuse(record.ReasonCatalogName, z.apex)
 	case value == nil && cp.hasMembers(z):
 		return refuse(record.ReasonCatalogMembers, z.apex)
@@ -72,7 +89,7 @@ func (cp *catalogProducer) setCatalog(apexKey []byte, value []byte) error {
 	case !produces && cp.hasMembers(z):
 		return refuse(record.ReasonCatalogInUse, z.apex)
 	}
-	return cp.addRecord(z, version, record.TypeTXT, []byte{1, '2'})
+	return cp.addRecord(z, version, record.TypeTXT, []byte{1, '2'}) // the text "2" (RFC 9432, section 4.2.1)
 }
 
 // catalogNames are the keys of the names in a catalog that only the cluster writes, relative to the
@@ -119,22 +136,11 @@ func (cp *catalogProducer) join(apex record.Name, apexKey, value []byte) ([]byte
 	if next.Catalog.Equal(apex) {
 		return nil, refuse(record.ReasonCatalogOfItself, apex)
 	}
-	if cp.level >= catalogMoveLevel {
-		return cp.joinOrMove(apex, apexKey, old, next)
+
+	if cp.level < catalogMoveLevel {
+		return cp.joinWithoutMove(apex, apexKey, old, next, errOld == nil)
 	}
-	next.ID = ""
-	next.From = ""
-	next.Step = 0
-	if errOld == nil && old.Catalog == next.Catalog {
-		next.ID = old.ID
-	}
-	if next != old { // otherwise the catalog may have been created again: list the zone again
-		cp.leave(apexKey)
-	}
-	if next.ID == "" {
-		next.ID = cp.newLabel(apex)
-	}
-	return next.Encode(), cp.addMember(apex, next)
+	return cp.joinOrMove(apex, apexKey, old, next)
 }
 
 // newLabel returns the label of a zone that joins a catalog in this log entry.
@@ -166,7 +172,7 @@ func (cp *catalogProducer) addProperty(catalog record.Name, t record.Type, data 
 }
 
 func (cp *catalogProducer) addRecord(z *zoneState, name record.Name, t record.Type, data []byte) error {
-	return cp.rrsets.write(target{z: z, owner: name, name: name.Key(), t: t, ttl: catalogTTL}, [][]byte{data}, nil, true)
+	return cp.rrsets.write(target{z: z, owner: name, name: name.Key(), t: t, ttl: catalogTTL}, [][]byte{data}, nil, mergeRecords)
 }
 
 // leave removes a zone from the catalogs that list it, if they still exist.
@@ -197,21 +203,25 @@ func (cp *catalogProducer) removeMember(catalog record.Name, label string) {
 // joinOrMove adds a zone to the catalog of next, or moves it there, and returns the new value of
 // ZoneMember. old is the previous value; its ID is empty if there is none.
 func (cp *catalogProducer) joinOrMove(apex record.Name, apexKey []byte, old, next record.Member) ([]byte, error) {
-	owner := old.Catalog
+	// In the first two steps of a move, the zone still belongs to the catalog that it leaves.
+	owning := old.Catalog
 	if old.Step == record.MoveAnnounced || old.Step == record.MoveListed {
-		owner = old.From
+		owning = old.From
 	}
-	switch {
-	case old.ID == "" || !cp.hasMember(owner, old.ID): // the catalog may have been deleted and created again
+	if old.ID == "" || !cp.hasMember(owning, old.ID) { // the catalog may have been deleted and created again
 		return cp.addToCatalog(apex, apexKey, next)
-	case next.Step != 0 && next.ID == old.ID && next.Catalog == old.Catalog && next.From == old.From:
+	}
+
+	isSameMove := next.ID == old.ID && next.Catalog == old.Catalog && next.From == old.From
+	if next.Step != 0 && isSameMove {
 		return cp.continueMove(apex, old, next.Step)
 	}
+
 	next.ID = old.ID
 	next.From = old.From
 	next.Step = old.Step
 	switch {
-	case next.Catalog == old.Catalog:
+	case next.Catalog == old.Catalog: // at most the group changes
 		if next.Group == old.Group || next.Step == record.MoveAnnounced {
 			return next.Encode(), nil
 		}
@@ -219,7 +229,7 @@ func (cp *catalogProducer) joinOrMove(apex record.Name, apexKey []byte, old, nex
 		return next.Encode(), cp.addMember(apex, next)
 	case old.Step > record.MoveAnnounced:
 		return nil, refuse(record.ReasonCatalogMove, apex, old.From, old.Catalog)
-	case next.Catalog == old.From: // no consumer has followed yet
+	case next.Catalog == old.From: // the move is cancelled; no consumer has followed yet
 		next.From = ""
 		next.Step = 0
 		cp.removeMember(next.Catalog, next.ID)
@@ -227,10 +237,12 @@ func (cp *catalogProducer) joinOrMove(apex record.Name, apexKey []byte, old, nex
 	case cp.produced(next.Catalog) == nil:
 		return nil, refuseNoProducer(next.Catalog)
 	}
-	next.From = owner
+
+	// Announce the move, in place of any earlier announcement.
+	next.From = owning
 	next.Step = record.MoveAnnounced
-	cp.dropName(cp.produced(owner), owner.Below("coo", next.ID, "zones").Key())
-	return next.Encode(), cp.addProperty(owner, record.TypePTR, []byte(next.Catalog), "coo", next.ID, "zones")
+	cp.dropName(cp.produced(owning), owning.Below("coo", next.ID, "zones").Key())
+	return next.Encode(), cp.addProperty(owning, record.TypePTR, []byte(next.Catalog), "coo", next.ID, "zones")
 }
 
 // continueMove applies the next step of a move. Any other step changes nothing.
@@ -245,7 +257,9 @@ func (cp *catalogProducer) continueMove(apex record.Name, m record.Member, step 
 		step = 0
 	case m.Step == record.MoveDropped && step == record.MoveRelisted:
 		cp.removeMember(m.Catalog, m.ID)
-		m.From, step, m.ID = "", 0, cp.newLabel(apex)
+		m.From = ""
+		m.ID = cp.newLabel(apex)
+		step = 0
 		err = cp.addMember(apex, m)
 	default:
 		step = m.Step

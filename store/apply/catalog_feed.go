@@ -80,13 +80,15 @@ func (cp *catalogProducer) addNewZones() error {
 	var filter record.FeedFilter
 	for i := range len(cp.ch.zones) {
 		z := &cp.ch.zones[i]
-		if !z.isLive() || !z.isNew() || z.origin == contentRestored || z.previous.wasCurrent {
+		isFirstContent := z.isNew() && z.origin != contentRestored && !z.previous.wasCurrent
+		if !z.isLive() || !isFirstContent {
 			continue
 		}
+
 		if filter.Catalog == "" {
 			filter = cp.newFilter()
 		}
-		isDecided := func(op record.Op) bool { return isZoneSetting(&op, record.ZoneMember) && op.Owner.Equal(z.apex) }
+		isDecided := func(op record.Op) bool { return op.IsZoneSetting(record.ZoneMember) && op.Owner.Equal(z.apex) }
 		if filter.Catalog == "" || slices.ContainsFunc(cp.ch.ops, isDecided) {
 			continue
 		}
@@ -95,10 +97,6 @@ func (cp *catalogProducer) addNewZones() error {
 		}
 	}
 	return nil
-}
-
-func isZoneSetting(op *record.Op, n record.ZoneSetting) bool {
-	return op.Kind == record.OpZoneSetting && op.Type == n
 }
 
 // offer adds a zone with a content ID to the catalog of filter. If the zone is left out although
@@ -135,38 +133,48 @@ func (cp *catalogProducer) checkPublished() error {
 	if cp.level < record.CatalogFeedLevel || cp.ch.overrides(record.OverrideGuards) {
 		return nil
 	}
-	var rules [][]byte
-	var closed []record.Name
-	for i := range cp.ch.ops {
-		switch op := &cp.ch.ops[i]; {
-		case len(op.Data) == 0:
-		case op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials:
-			rules = append(rules, op.Data[0])
-		case isZoneSetting(op, record.ZoneCatalog):
-			closed = append(closed, op.Owner.Lower())
-		}
-	}
-	if rules != nil {
-		for apex := range record.ReadFeedRules(slices.Values(rules)).Closed {
-			closed = append(closed, apex)
-		}
-	}
+
 	state := treeSettings{cp.tree}
-	closed = slices.DeleteFunc(closed, func(apex record.Name) bool { return len(record.CatalogsOf(state, apex)) == 0 })
-	if len(closed) == 0 {
+	members := slices.DeleteFunc(zonesRestrictedBy(cp.ch.ops), func(apex record.Name) bool {
+		return len(record.CatalogsOf(state, apex)) == 0
+	})
+	if len(members) == 0 {
 		return nil
 	}
-	slices.Sort(closed)
+	slices.Sort(members) // all nodes must name the same zone, but the order is that of a map
+
 	before := cp.stateBefore()
-	wasClosed := feedRulesIn(before).Closed
-	fed := feedRulesIn(cp.tree.Root).Fed
-	for _, apex := range closed {
+	hadRule := feedRulesIn(before).Closed
+	hasSecondaries := feedRulesIn(cp.tree.Root).Fed
+	for _, apex := range members {
 		_, wasCatalog := before.Get(codec.AppendZoneSettingKey(nil, apex.Key(), record.ZoneCatalog))
 		for _, catalog := range record.CatalogsOf(state, apex) {
-			if fed[catalog] && !wasClosed[apex] && !wasCatalog {
+			if hasSecondaries[catalog] && !hadRule[apex] && !wasCatalog {
 				return refuse(record.ReasonFeedPrivate, apex, catalog)
 			}
 		}
 	}
 	return nil
+}
+
+// zonesRestrictedBy returns the zones that ops give a rule for queries or the role of a catalog, in
+// no particular order.
+func zonesRestrictedBy(ops []record.Op) (zones []record.Name) {
+	var rules [][]byte
+	for i := range ops {
+		switch op := &ops[i]; {
+		case op.DeletesSetting():
+		case op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials:
+			rules = append(rules, op.SettingValue())
+		case op.IsZoneSetting(record.ZoneCatalog):
+			zones = append(zones, op.Owner.Lower())
+		}
+	}
+
+	if rules != nil {
+		for apex := range record.ReadFeedRules(slices.Values(rules)).Closed {
+			zones = append(zones, apex)
+		}
+	}
+	return zones
 }

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"slices"
 
@@ -24,19 +23,18 @@ type changeState struct {
 	// append to it, which invalidates all pointers to its elements.
 	zones []zoneState
 	// touched is the net effect on RRsets. It is valid only after collectTouched.
-	touched []undo
+	touched []undoEntry
 
 	// reset keeps the following fields, since it also runs between the diffs of independent ops.
-	by              attribution
-	independent     bool           // record.Change.Each
-	irreversible    bool           // neither a diff nor a retained version leads back
-	displaces       bool           // its diff fits only while changes are unconfirmed, and then displaces all others
-	signing         bool           // it is a signing change
-	enablesDisabled bool           // the current op has record.OpNoted, so it enables the disabled records that it adds
-	violations      *violationList // collects the overridden owners and guards; nil except in previews
+	by           attribution
+	independent  bool           // record.Change.Each
+	irreversible bool           // neither a diff nor a retained version leads back
+	displaces    bool           // its diff fits only while changes are unconfirmed, and then displaces all others
+	violations   *violationList // collects the overridden owners and guards; nil except in previews
 }
 
-// changeOptions is the request of the proposer. It is zero for signing changes and independent ops.
+// changeOptions is the request of the proposer. It is zero for independent ops, and for a signing
+// change except for the field signing.
 type changeOptions struct {
 	ops           []record.Op
 	preconditions []record.Precondition
@@ -45,6 +43,7 @@ type changeOptions struct {
 	// maintenance, and below record.PartialOverrideLevel.
 	overridden record.Override
 
+	signing     bool // it is a signing change
 	maintenance bool // it only updates generated records or ends leases, and overrides all protections
 	unconfirmed bool // it will be undone unless a user confirms it (record.OpConfirm)
 	restoring   bool // it is an undo or a rollback (record.OpRestoring)
@@ -59,19 +58,37 @@ type changeProgress struct {
 	absentTargets int   // number of removing ops that found nothing
 	warning       error // a record.Reason for the result of a change that is not refused
 
-	guardsChecked bool // guards and owners were checked for each op
-	contentLost   bool // some removed content was not stored and cannot be restored
+	contentLost bool // some removed content was not stored and cannot be restored
 
 	diffs        uint64 // number of diffs
 	lastDiffZone uint32 // content ID of the last one
 
-	limited      *limitedPlan // of a limited writer
-	conflicts    conflicts    // the same below limitedWriterLevel
-	replacedName record.Name  // of the last OpReplaceRRset
+	limited   *limitedPlan // of a limited writer
+	conflicts conflicts    // the same below limitedWriterLevel
+
+	// The RRset of the last OpReplaceRRset. Ops that add to it continue the replacement.
+	replacedName record.Name
 	replacedType record.Type
 }
 
-// reset starts a change. Earlier writes can no longer be rolled back.
+// statusWithoutEffect returns the status of a change or an independent op that has changed nothing.
+func (p *changeProgress) statusWithoutEffect() record.Status {
+	if p.absentTargets > 0 && p.removed == 0 {
+		return record.NotFound
+	}
+	return record.Unchanged
+}
+
+// start prepares ch for the change c.
+func (ch *changeState) start(c *record.Change) {
+	ch.reset()
+	ch.by = attributionOf(c)
+	ch.independent = c.Each
+	ch.irreversible = false
+	ch.displaces = false
+}
+
+// reset forgets the zones, options and progress. Earlier writes can no longer be rolled back.
 func (ch *changeState) reset() {
 	ch.begin()
 	clear(ch.zones)
@@ -89,13 +106,17 @@ func (ch *changeState) readOptions(c *record.Change) error {
 	if ch.writer.ID != "" {
 		ch.by.setOwner(ch.writer.ID)
 	}
-	ch.maintenance = ch.isMaintenance(c)
+
 	ch.preconditions = c.Pre
-	ch.ops, ch.restoring = c.Ops, c.Marked(record.OpRestoring)
+	ch.ops = c.Ops
+	ch.restoring = c.Marked(record.OpRestoring)
+	ch.maintenance = ch.isMaintenance(c)
+
 	ch.overridden = c.Overrides()
 	if ch.maintenance || (ch.overridden != 0 && ch.level < record.PartialOverrideLevel) {
 		ch.overridden = record.OverrideAll
 	}
+
 	ch.unconfirmed = c.ConfirmWithin() > 0
 	if ch.unconfirmed {
 		ch.by.setUnconfirmed(record.TrialID(c.ID))
@@ -178,53 +199,59 @@ func guessApex(owner record.Name) record.Name {
 // previous case again, since that is no change (RFC 4343, section 3).
 func (ch *changeState) collectTouched() {
 	ch.touched = ch.touched[:0]
-	id := uint32(0)
+
+	// Consecutive writes mostly have the same content, which is then looked up once.
+	var content uint32
 	isNew := false
 	for _, u := range ch.undo.writes {
-		if u.root != nil || !layout.HoldsSet(u.key[0]) {
+		if !u.isRRset() {
 			continue
 		}
-		if of := binary.BigEndian.Uint32(u.key[1:]); of != id {
-			id, isNew = of, ch.isNewContent(of)
+		if u.contentID() != content {
+			content = u.contentID()
+			isNew = ch.isNewContent(content)
 		}
 		if u.had || !isNew {
 			ch.touched = append(ch.touched, u)
 		}
 	}
-	// The sort is stable, so the first write of each key stays first.
+
+	// Only the first write of a key has the previous value. The sort is stable, so it stays first.
 	sortUndo(ch.touched)
-	kept := ch.touched[:0]
+	firstWrites := ch.touched[:0]
 	for i, u := range ch.touched {
-		if i > 0 && bytes.Equal(u.key, ch.touched[i-1].key) {
-			continue // only the first write has the previous value
+		if i == 0 || !bytes.Equal(u.key, ch.touched[i-1].key) {
+			firstWrites = append(firstWrites, u)
 		}
-		kept = append(kept, u)
 	}
-	ch.touched = kept
-	kept = kept[:0]
-	for _, u := range ch.touched {
+
+	modified := firstWrites[:0]
+	for _, u := range firstWrites {
 		val, has := ch.tree.Get(u.key)
 		switch {
 		case has != u.had || (has && !record.Set(val).EqualFold(u.old)):
-			kept = append(kept, u)
-		case has && !bytes.Equal(val, u.old):
+			modified = append(modified, u)
+		case has && !bytes.Equal(val, u.old): // only the case differs
 			ch.tree.Put(u.key, u.old)
 		}
 	}
-	ch.touched = kept
+	ch.touched = modified
 }
 
 // isNewContent reports whether this change or a load creates the content, so that previous values
 // do not matter.
 func (ch *changeState) isNewContent(id uint32) bool {
 	z := ch.zoneByID(id)
-	return z != nil && (z.isLoad() || (z.isNew() && z.restoredSerial == 0))
+	if z == nil {
+		return false
+	}
+	return z.isLoad() || (z.isNew() && z.restoredSerial == 0)
 }
 
 // touchedIn returns the modified RRsets of a zone's content. The result may share memory with
 // touched.
-func (ch *changeState) touchedIn(id uint32) (writes []undo) {
-	other := func(u undo) bool { return binary.BigEndian.Uint32(u.key[1:]) != id }
+func (ch *changeState) touchedIn(id uint32) (writes []undoEntry) {
+	other := func(u undoEntry) bool { return u.contentID() != id }
 	if !slices.ContainsFunc(ch.touched, other) {
 		return slices.Clip(ch.touched)
 	}
@@ -307,9 +334,14 @@ func (ch *changeState) hasWarning(except record.ReasonNumber) bool {
 // generate, or ends leases. Guards protect against deletions and do not apply to such a change:
 // they would keep the addresses of failed servers and stale records in responses.
 func (ch *changeState) isMaintenance(c *record.Change) bool {
-	return ch.level >= maintenanceLevel && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && op.Kind != record.OpExpire && !op.Kind.Marker()
-	})
+	hasOtherEffect := func(op record.Op) bool {
+		switch op.Kind {
+		case record.OpRemake, record.OpObserve, record.OpExpire:
+			return false
+		}
+		return !op.Kind.Marker()
+	}
+	return ch.level >= maintenanceLevel && !slices.ContainsFunc(c.Ops, hasOtherEffect)
 }
 
 // stamp sets the index, time and attribution of the current change in d, and returns d.

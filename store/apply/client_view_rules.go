@@ -27,7 +27,7 @@ type viewRules struct {
 
 // checkAndAdapt refuses invalid records in views of a zone, and adapts the others to the
 // records outside of views. writes lists the writes to its RRsets to check.
-func (vr *viewRules) checkAndAdapt(z *zoneState, writes []undo) error {
+func (vr *viewRules) checkAndAdapt(z *zoneState, writes []undoEntry) error {
 	if err := vr.checkViews(z, writes); err != nil {
 		return err
 	}
@@ -35,11 +35,15 @@ func (vr *viewRules) checkAndAdapt(z *zoneState, writes []undo) error {
 }
 
 // checkViews refuses a change that makes the content of a view invalid.
-func (vr *viewRules) checkViews(z *zoneState, writes []undo) error {
+func (vr *viewRules) checkViews(z *zoneState, writes []undoEntry) error {
 	isByCluster := vr.ch.signing || vr.ch.maintenance
-	if vr.level < checkedViewsLevel || !z.isLive() || isByCluster || !scan.HasSets(vr.tree.Root, layout.Maker, z.id) {
+	if vr.level < checkedViewsLevel || isByCluster {
 		return nil
 	}
+	if !z.isLive() || !scan.HasSets(vr.tree.Root, layout.Maker, z.id) {
+		return nil
+	}
+
 	if z.isNew() {
 		if z.restoredSerial != 0 { // the content was checked before
 			return nil
@@ -156,62 +160,91 @@ func (vr *viewRules) anyBelowInView(z *zoneState, name []byte, view string) bool
 
 // adaptViews adapts the records of views in a signed zone to the records outside of views. A name
 // must have the same types for all clients, since they share one NSEC or NSEC3 chain.
-func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
-	space := byte(layout.InView)
-	if vr.level >= checkedViewsLevel {
-		space = layout.Maker // includes VIEW records that currently generate nothing
-	}
-	ended := z.signing.ended && vr.level >= withheldViewsLevel // withheld records are served again
-	if !z.isLive() || vr.ch.signing || (!ended && !vr.clusterSigns(z.apexKey)) || !scan.HasSets(vr.tree.Root, space, z.id) {
+func (vr *viewRules) adaptViews(z *zoneState, writes []undoEntry) error {
+	if !z.isLive() || vr.ch.signing {
 		return nil
 	}
-	if z.isNew() || z.signing.started || ended {
-		isChecked := vr.clusterSigns(z.apexKey) && !vr.restoresSignedZone(z)
-		var names [][]byte
-		for key := range scan.SetsIn(vr.tree.Freeze(), layout.Maker, z.id) {
-			if _, name, t, _ := layout.SplitSet(key); t == record.TypeView {
-				names = append(names, bytes.Clone(name))
-			}
-		}
-		for _, name := range names {
-			if err := vr.adaptName(z, name, isChecked && z.signing.started, isChecked); err != nil {
-				return err
-			}
-		}
+
+	signingEnded := z.signing.ended && vr.level >= withheldViewsLevel // withheld records are served again
+	if !signingEnded && !vr.clusterSigns(z.apexKey) {
 		return nil
 	}
-	for len(writes) > 0 {
-		_, name, _, _ := layout.SplitSet(writes[0].key)
-		sources := false // the change affects the sources of the addresses at the name
-		for len(writes) > 0 {
-			_, of, t, _ := layout.SplitSet(writes[0].key)
-			if !bytes.Equal(of, name) {
-				break
-			}
-			sources = sources || t.Local() || t.Address()
-			writes = writes[1:]
+
+	space := byte(layout.Maker) // includes VIEW records that currently generate nothing
+	if vr.level < checkedViewsLevel {
+		space = layout.InView
+	}
+	if !scan.HasSets(vr.tree.Root, space, z.id) {
+		return nil
+	}
+
+	if z.isNew() || z.signing.started || signingEnded {
+		return vr.adaptAllNames(z)
+	}
+	return vr.adaptWrittenNames(z, writes)
+}
+
+// viewChecks selects the checks of adaptName.
+type viewChecks struct {
+	sources  bool // checkViewSourceServed
+	withheld bool // checkWithheld; without it, any record of a view may be withheld
+}
+
+// adaptAllNames calls adaptName for all names of a zone with VIEW records.
+func (vr *viewRules) adaptAllNames(z *zoneState) error {
+	isChecked := vr.clusterSigns(z.apexKey) && !vr.restoresSignedZone(z)
+	checks := viewChecks{sources: isChecked && z.signing.started, withheld: isChecked}
+
+	var nameKeys [][]byte
+	for key := range scan.SetsIn(vr.tree.Freeze(), layout.Maker, z.id) {
+		if _, name, t, _ := layout.SplitSet(key); t == record.TypeView {
+			nameKeys = append(nameKeys, bytes.Clone(name))
 		}
-		if err := vr.adaptName(z, name, sources && !vr.ch.maintenance, !vr.ch.maintenance); err != nil {
+	}
+
+	for _, name := range nameKeys {
+		if err := vr.adaptName(z, name, checks); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// adaptName is like adaptViews for a single name. sources reports whether the change affects the
-// sources of its addresses. Unless strict is set, any record of a view may be withheld.
-func (vr *viewRules) adaptName(z *zoneState, name []byte, sources, strict bool) error {
+// adaptWrittenNames calls adaptName once for each run of writes with the same name.
+func (vr *viewRules) adaptWrittenNames(z *zoneState, writes []undoEntry) error {
+	isChecked := !vr.ch.maintenance
+	for len(writes) > 0 {
+		_, name, _, _ := layout.SplitSet(writes[0].key)
+		affectsAddresses := false
+		for len(writes) > 0 {
+			_, nextName, t, _ := layout.SplitSet(writes[0].key)
+			if !bytes.Equal(nextName, name) {
+				break
+			}
+			affectsAddresses = affectsAddresses || t.Local() || t.Address()
+			writes = writes[1:]
+		}
+
+		if err := vr.adaptName(z, name, viewChecks{sources: isChecked && affectsAddresses, withheld: isChecked}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// adaptName is like adaptViews for a single name.
+func (vr *viewRules) adaptName(z *zoneState, name []byte, checks viewChecks) error {
 	set, had, _ := vr.rrsets.find(z, name, record.TypeView)
 	if !had {
 		return nil
 	}
 	owner, _ := record.NameFromKey(name)
-	if sources && vr.level >= checkedViewsLevel {
+	if checks.sources && vr.level >= checkedViewsLevel {
 		if err := vr.checkViewSourceServed(z, owner, name, cloneRData(set)); err != nil {
 			return err
 		}
 	}
-	if strict && vr.level >= withheldViewsLevel {
+	if checks.withheld && vr.level >= withheldViewsLevel {
 		if err := vr.checkWithheld(z, owner, name, cloneRData(set)); err != nil {
 			return err
 		}
@@ -240,12 +273,16 @@ func (vr *viewRules) adaptName(z *zoneState, name []byte, sources, strict bool) 
 func (vr *viewRules) checkViewSourceServed(z *zoneState, owner record.Name, name []byte, views [][]byte) error {
 	for _, d := range views {
 		v, _ := record.SplitInView(d)
-		if !v.Type.IsAddressSource() || slices.ContainsFunc(addresses.Types[:], func(t record.Type) bool {
-			return addresses.MayGenerate(v.Type, v.RData, t) && vr.generator.mayHaveAddress(z, name, t)
-		}) {
+		if !v.Type.IsAddressSource() {
 			continue
 		}
-		return refuse(record.ReasonSignedViewAddress, z.apex, v.Type, owner, v.View)
+
+		mayBeServed := func(t record.Type) bool {
+			return addresses.MayGenerate(v.Type, v.RData, t) && vr.generator.mayHaveAddress(z, name, t)
+		}
+		if !slices.ContainsFunc(addresses.Types[:], mayBeServed) {
+			return refuse(record.ReasonSignedViewAddress, z.apex, v.Type, owner, v.View)
+		}
 	}
 	return nil
 }
@@ -287,8 +324,8 @@ func (vr *viewRules) dependedOnLeases(z *zoneState, name []byte, t record.Type, 
 // leniently as a restore does. Such content may have withheld records.
 func (vr *viewRules) restoresSignedZone(z *zoneState) bool {
 	return vr.level >= withheldViewsLevel && slices.ContainsFunc(vr.ch.ops, func(op record.Op) bool {
-		bringsKeys := op.Kind == record.OpZoneUndelete || (op.Kind == record.OpZoneSetting && op.Type == record.ZoneSigning)
-		keepsKeys := op.Kind == record.OpLoadCommit && op.Flags&record.OpLenient != 0 && !z.signing.started
+		bringsKeys := op.Kind == record.OpZoneUndelete || op.IsZoneSetting(record.ZoneSigning)
+		keepsKeys := op.Kind == record.OpLoadCommit && op.HasFlag(record.OpLenient) && !z.signing.started
 		return (bringsKeys || keepsKeys) && op.Owner.Equal(z.apex)
 	})
 }

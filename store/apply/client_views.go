@@ -45,9 +45,13 @@ func (rg *rrsetGenerator) setViewRecords(tg target) error {
 	if err := checkSize(tg.owner, tg.t, next, nil, false); err != nil {
 		return err
 	}
-	rg.sources = hasSources                                           // VIEW records count as sources of generated records
-	tg.lenient, tg.replace, tg.ttl, tg.keepTTL = true, true, 0, false // each has its own TTL
-	if err := rg.rrsets.write(tg, next, nil, false); err != nil {
+
+	rg.sources = hasSources // VIEW records count as sources of generated records
+	tg.lenient = true
+	tg.replace = true
+	tg.ttl = 0 // each record contains its own TTL
+	tg.keepTTL = false
+	if err := rg.rrsets.write(tg, next, nil, replaceRecords); err != nil {
 		return err
 	}
 	rg.generateInViews(tg.z, tg.owner, tg.name)
@@ -115,7 +119,7 @@ func (rg *rrsetGenerator) removeViewRecords(tg target) error {
 	tg.lenient = true
 	tg.replace = true
 	tg.ttl = 0
-	if err := rg.rrsets.write(tg, next, nil, false); err != nil {
+	if err := rg.rrsets.write(tg, next, nil, replaceRecords); err != nil {
 		return err
 	}
 	rg.generateInViews(tg.z, tg.owner, tg.name)
@@ -186,10 +190,10 @@ func (rg *rrsetGenerator) hasView(name string) bool {
 // checkViewConflicts checks the VIEW records of a name against the rules for RRsets within each
 // view (checkNeighbors).
 func checkViewConflicts(owner record.Name, list [][]byte) error {
-	type seen struct {
+	type typeCounts struct {
 		cname, source, address, other int
 	}
-	views := map[string]seen{}
+	views := map[string]typeCounts{}
 	for _, d := range list {
 		v, _ := record.SplitInView(d)
 		s := views[v.View]
@@ -364,7 +368,10 @@ func (rg *rrsetGenerator) hasSourceInView(z *zoneState, name []byte) bool {
 // awaitsGeneratedAddress reports whether a name has no address of a type outside of views, but its
 // POOL or ALIAS may generate one.
 func (rg *rrsetGenerator) awaitsGeneratedAddress(z *zoneState, name []byte, t record.Type) bool {
-	return rg.level >= checkedViewsLevel && t.Address() && names.SetIn(rg.tree.Root, z.id, name, t) == nil && rg.mayHaveAddress(z, name, t)
+	if rg.level < checkedViewsLevel || !t.Address() {
+		return false
+	}
+	return names.SetIn(rg.tree.Root, z.id, name, t) == nil && rg.mayHaveAddress(z, name, t)
 }
 
 // mayHaveAddress reports whether a name has an address of a type outside of views, or its POOL or

@@ -3,11 +3,9 @@ package apply
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Users store comments and disabled records with RRsets. Queries never return them.
@@ -15,12 +13,15 @@ import (
 // of the zone is replaced, and are deleted, retained and restored with the zone without being
 // moved.
 
-// setCommentsAndDisabled applies OpNote.
+// setCommentsAndDisabled applies OpNote. Data[0] has the new comments, or is empty to keep them. The
+// rest are records to add as disabled ones.
 func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 	if op.Type == 0 && len(op.Data) == 0 && op.Zone == "" {
 		return ar.dropComments(op.Owner)
 	}
-	if (op.Type.Meta() && !op.Type.Local()) || len(op.Data) == 0 || op.Flags != 0 {
+
+	hasValidType := !op.Type.Meta() || op.Type.Local()
+	if !hasValidType || len(op.Data) == 0 || op.Flags != 0 {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
 	if err := checkTTL(op.TTL); err != nil {
@@ -30,6 +31,7 @@ func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 	if err != nil {
 		return err
 	}
+
 	ar.name = op.Owner.AppendKey(ar.name[:0])
 	z, err := ar.ch.zoneFor(op.Zone, op.Owner, ar.name, op.Type)
 	if err != nil {
@@ -39,25 +41,36 @@ func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	n := ar.attributes.readCommentsAndDisabled(id, ar.name, op.Type)
-	if len(op.Data[0]) > 0 {
-		if n.Comments, err = record.DecodeComments(op.Data[0]); err != nil {
+
+	note := ar.attributes.readCommentsAndDisabled(id, ar.name, op.Type)
+	if encodedComments := op.Data[0]; len(encodedComments) > 0 {
+		if note.Comments, err = record.DecodeComments(encodedComments); err != nil {
 			return refuse(record.ReasonBadComments, op.Owner, op.Type, err)
 		}
-		for i := range n.Comments {
-			if c := &n.Comments[i]; c.Time == 0 {
-				c.Time = uint64(max(ar.time, 0)) / 1e9
-			}
-		}
+		ar.dateComments(&note)
 	}
 	if len(disabled) > 0 {
-		n.TTL, n.Disabled = op.TTL, union(op.Type, n.Disabled, disabled)
+		note.TTL = op.TTL
+		note.Disabled = union(op.Type, note.Disabled, disabled)
 	}
+
 	z.writes |= clientAttributes
-	if err := ar.attributes.writeCommentsAndDisabled(id, op.Owner, ar.name, op.Type, &n); err != nil || len(disabled) == 0 {
+	if err := ar.attributes.writeCommentsAndDisabled(id, op.Owner, ar.name, op.Type, &note); err != nil {
 		return err
 	}
+	if len(disabled) == 0 {
+		return nil
+	}
 	return ar.ownDisabled(rrsetRef{z, op.Owner.Key(), op.Type}, op)
+}
+
+// dateComments gives the comments without a time that of the entry, in Unix seconds.
+func (ar *attributeRules) dateComments(note *record.Note) {
+	for i := range note.Comments {
+		if c := &note.Comments[i]; c.Time == 0 {
+			c.Time = uint64(max(ar.time, 0)) / 1e9
+		}
+	}
 }
 
 // ownDisabled gives the records that an OpNote disables the owner and the lease of the writer,
@@ -67,15 +80,19 @@ func (ar *attributeRules) ownDisabled(s rrsetRef, op *record.Op) error {
 	if ar.level < ownedValueLevel || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil
 	}
-	return ar.assignOwnership(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, ar.attributes.readOwnership(s))
+
+	disabling := record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]} // without the comments
+	return ar.assignOwnership(s, &disabling, ar.attributes.readOwnership(s), servedOnly)
 }
 
 // removesOnlyDisabled reports whether an op removes disabled records next to a POOL or an ALIAS,
 // which would refuse any op on served ones.
 func (ar *attributeRules) removesOnlyDisabled(op *record.Op) bool {
-	if ar.level < record.AttributesLevel || op.Kind != record.OpRemove || len(op.Data) == 0 || !ar.rrsets.excludedBySource(op.Type) {
+	removesRecords := op.Kind == record.OpRemove && len(op.Data) > 0
+	if ar.level < record.AttributesLevel || !removesRecords || !ar.rrsets.excludedBySource(op.Type) {
 		return false
 	}
+
 	s, err := ar.ch.resolveSet(op)
 	if err != nil || !ar.rrsets.hasSource(s.z, s.name) {
 		return false
@@ -123,23 +140,17 @@ func (ar *attributeRules) dropComments(apex record.Name) error {
 		ar.ch.absentTargets++
 		return nil
 	}
-	if ar.level >= record.AttributesLevel { // one by one, so that the history has them
-		for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
-			z.writes |= clientAttributes
-			ar.ch.changed = ar.delete(key)
-			ar.ch.removed++
-		}
+
+	if ar.level < record.AttributesLevel {
+		ar.dropCommentsAtOnce(z, id)
 		return nil
 	}
-	ar.savepoint()
-	var c tree.Cursor
-	if ownerships := layout.AppendID(nil, layout.Claim, id); c.Seek(ar.tree.Root, ownerships) && c.HasPrefix(ownerships) {
-		ar.deleteSpace(layout.Note, id) // the ownerships keep the id
-	} else {
-		ar.retained.dropContent(id)
-		ar.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
+
+	// They are deleted one by one, so that the history has them.
+	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
+		z.writes |= clientAttributes
+		ar.ch.changed = ar.delete(key)
+		ar.ch.removed++
 	}
-	ar.ch.changed = true
-	ar.ch.removed++
 	return nil
 }

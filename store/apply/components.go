@@ -67,7 +67,8 @@ func (b *batchState) connect() {
 	b.retained = retainedVersions{transaction: tx, ch: ch, journals: &b.journals}
 	b.attributes = attributeStore{transaction: tx, ch: ch}
 	b.rrsets = rrsetStore{transaction: tx, ch: ch, attributes: &b.attributes}
-	b.signed.transaction, b.signed.ch = tx, ch // NewPreview has set isPreview
+	b.signed.transaction = tx // by field, since NewPreview has set isPreview
+	b.signed.ch = ch
 	b.signatures = signatureStore{transaction: tx, ch: ch, rrsets: &b.rrsets}
 	b.digests = digestWriter{transaction: tx, ch: ch}
 	b.generator = rrsetGenerator{

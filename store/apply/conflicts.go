@@ -70,23 +70,29 @@ func (lw *limitedWriter) storeConflicts(err error) {
 	if plan == nil {
 		return
 	}
+
 	var refused *refusal // allocated, so declared only here
 	if errors.As(err, &refused) && refused.cause != record.CauseOwner {
 		return
 	}
+
 	hash := sha256.Sum256([]byte(lw.ch.writer.ID)) // an ID is too long for a key
 	prefix := append([]byte{layout.Conflict}, hash[:8]...)
 	keyOf := func(name record.Name, t record.Type) []byte {
 		return record.AppendTypeKey(name.AppendKey(append(lw.key[:0], prefix...)), t)
 	}
+
 	for i := range plan.ops {
-		if p := &plan.ops[i]; err == nil && p.name != nil && !p.name.isSkipped() && len(addedData(p.Op)) > 0 {
+		p := &plan.ops[i]
+		wasApplied := err == nil && p.name != nil && !p.name.isSkipped()
+		if wasApplied && len(addedData(p.Op)) > 0 {
 			lw.tree.Delete(keyOf(p.Owner, p.Type))
 		}
 	}
 	if plan.firstConflict() == nil {
 		return
 	}
+
 	count := lw.dropOldConflicts(prefix)
 	for _, n := range plan.names {
 		if n.conflict == nil {

@@ -13,6 +13,9 @@ import (
 	"github.com/eider-dns/eider/store/scan"
 )
 
+// maxListedKeyTags is the maximum number of DS records that the warning of removeParentDS names.
+const maxListedKeyTags = 16
+
 // delegationKeeper compares the DS records in a parent zone with the keys of its children in this
 // cluster.
 type delegationKeeper struct {
@@ -35,25 +38,30 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 	}
 	parentKey := apexKey[:ref.KeyLen]
 	set := names.SetIn(dk.tree.Root, ref.ID, apexKey, record.TypeDS)
-	if set == nil || dk.zoneSettingValue(parentKey, record.ZoneSecondary) != nil {
+	if set == nil || dk.isSecondary(parentKey) {
 		return
 	}
+
 	var keys ownKeys
-	if by := dk.zoneSettingValue(apexKey, record.ZoneParent); dk.clusterSigns(apexKey) && (by == nil || string(by) == "auto") {
+	parentSetting := dk.zoneSettingValue(apexKey, record.ZoneParent)
+	signerManagesDS := parentSetting == nil || string(parentSetting) == "auto"
+	if dk.clusterSigns(apexKey) && signerManagesDS {
 		keys = dk.ownKeys(apexKey)
 	}
+
 	var obsolete [][]byte
-	var others []string
+	var otherKeyTags []string
 	for it := set.Data(); it.Next(); {
 		if ds := it.RData(); keys.matchDS(apex, ds) {
 			obsolete = append(obsolete, bytes.Clone(ds))
-		} else if len(ds) > 1 && len(others) < maxLinearSearch {
-			others = append(others, fmt.Sprint(uint16(ds[0])<<8|uint16(ds[1])))
+		} else if len(ds) > 1 && len(otherKeyTags) < maxListedKeyTags {
+			otherKeyTags = append(otherKeyTags, fmt.Sprint(keyTagOfDS(ds)))
 		}
 	}
+
 	z := dk.ch.zoneAt(parentKey)
-	if len(others) > 0 {
-		dk.ch.warning = record.NewReason(record.ReasonNoteOtherDS, z.apex, strings.Join(others, " "), apex)
+	if len(otherKeyTags) > 0 {
+		dk.ch.warning = record.NewReason(record.ReasonNoteOtherDS, z.apex, strings.Join(otherKeyTags, " "), apex)
 	}
 	if len(obsolete) > 0 {
 		z.writes |= clientRecords
@@ -65,22 +73,27 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 // that zone. The change is applied, since the keys may be added next, or the zone may move to
 // another server. Additional DS records for future keys are fine.
 func (dk *delegationKeeper) warnAboutDS(op *record.Op) {
-	addsRecords := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if op.Type != record.TypeDS || !addsRecords || dk.level < foreignDSWarningLevel || dk.ch.warning != nil {
-		return
+	writesDS := op.Type == record.TypeDS && op.WritesRecords()
+	if writesDS && dk.level >= foreignDSWarningLevel && dk.ch.warning == nil {
+		dk.warnAboutDSOf(op.Owner)
 	}
-	dk.warnAboutDSOf(op.Owner)
 }
 
 // warnAboutChildren is warnAboutDS for zones with new content: a backup, a file or a deleted zone may
 // have the DS record of a key that a child zone has removed since.
 func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
+	if dk.level < childDSWarningLevel {
+		return
+	}
+
 	undeletes := slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneUndelete })
 	for i := range dk.ch.zones {
 		z := &dk.ch.zones[i]
-		if dk.level < childDSWarningLevel || (!z.isNew() && !undeletes) || !z.isLive() || z.writes.has(primaryRecords) {
+		hasNewContent := z.isNew() || undeletes
+		if !hasNewContent || !z.isLive() || z.writes.has(primaryRecords) {
 			continue
 		}
+
 		for key := range (scan.Reader{Root: dk.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {
 			hasDS := !z.isApex(key[1:]) && names.SetIn(dk.tree.Root, z.id, key[1:], record.TypeDS) != nil
 			if hasDS && !dk.ch.hasWarning(record.ReasonNoteDNSSECRecords) { // that one matters less
@@ -115,7 +128,15 @@ func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 
 // matchDS reports whether a DS record belongs to one of the keys.
 func (keys ownKeys) matchDS(apex record.Name, ds []byte) bool {
-	return len(ds) > 3 && slices.ContainsFunc(keys, func(key []byte) bool {
-		return uint16(ds[0])<<8|uint16(ds[1]) == dnssec.KeyTag(key) && string(ds) == string(dnssec.DS(apex, key, ds[3]))
+	if len(ds) <= 3 {
+		return false
+	}
+
+	digestType := ds[3]
+	return slices.ContainsFunc(keys, func(key []byte) bool {
+		return keyTagOfDS(ds) == dnssec.KeyTag(key) && string(ds) == string(dnssec.DS(apex, key, digestType))
 	})
 }
+
+// keyTagOfDS returns the key tag in the rdata of a DS or CDS record (RFC 4034, section 5.1).
+func keyTagOfDS(ds []byte) uint16 { return uint16(ds[0])<<8 | uint16(ds[1]) }

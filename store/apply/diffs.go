@@ -28,70 +28,63 @@ type diffBuilder struct {
 // finishZone increments the serial of a zone if the change has modified it, and adds the diff to
 // the journal. It reports whether it did so.
 func (db *diffBuilder) finishZone(z *zoneState) bool {
-	ch := db.ch
-	writes := ch.touchedIn(z.id)
+	writes := db.ch.touchedIn(z.id)
 	if len(writes) == 0 && !z.pending.has(raiseSerial|updateDigest) {
 		return false
 	}
+
 	// The digest is written last and bypasses the undo log, so writes must get its old value now.
-	algorithm, digested := db.digests.algorithm(z)
-	if !digested && db.digests.becomesSigned(z, writes) {
-		digested = true // the digest of the previous serial is removed
-	}
-	if digested {
+	// If the zone becomes signed, the digest of the previous serial is removed.
+	algorithm, writesDigest := db.digests.algorithm(z)
+	writesDigest = writesDigest || db.digests.becomesSigned(z, writes)
+	if writesDigest {
 		writes = db.digests.includeDigest(z, writes, algorithm)
-		if len(writes) == 0 && !z.pending.has(raiseSerial) {
-			return false
-		}
-	} else if len(writes) == 0 && !z.pending.has(raiseSerial) {
+	}
+	if len(writes) == 0 && !z.pending.has(raiseSerial) {
 		return false
 	}
+
 	soaKey := db.undo.save(layout.AppendSet(db.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
-	val, _ := db.tree.Get(soaKey)
-	oldSOA := db.undo.save(val)
-	// If an op has replaced the SOA, only the undo log has the previous one.
+	soa, _ := db.tree.Get(soaKey)
+	oldSOA := db.undo.save(soa)
 	for i := range writes {
 		if string(writes[i].key) == string(soaKey) {
-			oldSOA = writes[i].old
+			oldSOA = writes[i].old // an op has replaced the SOA, so only the undo log has the previous one
 		}
 	}
-	now, _ := record.ParseSOA(record.Set(val).First())
-	serial := db.serials.next(z.apexKey, z.serial, now.Serial, db.externallySigned(z.apexKey, val))
-	if !digested && db.digests.hasOutdatedDigest(z, serial) {
-		digested = true
-		writes = db.digests.includeDigest(z, writes, 0)
+
+	given, _ := record.ParseSOA(record.Set(soa).First())
+	serial := db.serials.next(z.apexKey, z.serial, given.Serial, db.externallySigned(z.apexKey, soa))
+	if !writesDigest && db.digests.hasOutdatedDigest(z, serial) {
+		writesDigest = true
+		writes = db.digests.includeDigest(z, writes, noDigest)
 	}
-	if serial != now.Serial {
+
+	// The digest covers the SOA, so the serial comes first.
+	if serial != given.Serial {
 		db.serials.writeSerial(z, serial)
 	}
-	if digested {
+	if writesDigest {
 		db.digests.write(z, serial, algorithm)
 	}
-	// A signing change follows also if this or an earlier change of the entry has ended signing.
-	signed := z.signing.ended || db.clusterSigns(z.apexKey) || (db.level >= endOfSigningLevel && db.signed.find(z.apexKey) != nil)
-	d := &db.diff
-	d.Reset()
-	d.From = z.serial
-	d.To = serial
-	d.Signed = signed
-	db.ch.stamp(d)
-	if z.signing.signedRoot != nil { // most RRsets have lost their signatures, so secondaries should transfer the whole zone
-		d.Start = true
-		d.Like = z.serial
-	}
+
+	d := db.startDiff(z, serial)
 	newSOA, _ := db.tree.Get(soaKey)
-	// The SOA comes first, as in an IXFR (RFC 1995, section 4).
-	d.AddRRset(soaKey, oldSOA, newSOA, true, true)
+	d.AddRRset(soaKey, oldSOA, newSOA, true, true) // first, as in an IXFR (RFC 1995, section 4)
 	db.fillDiff(d, z, writes, soaKey)
 	db.addWrittenAttributes(d, z)
+
+	// The version is retained under z.serial, which must still be the previous one.
 	if db.needsPreviousVersion(z) {
-		db.retainModified(z, append(slices.Clip(writes), undo{key: soaKey, old: oldSOA, had: true}))
+		db.retainModified(z, append(slices.Clip(writes), undoEntry{key: soaKey, old: oldSOA, had: true}))
 	}
+
 	z.serial = serial
 	z.effect.newVersion = true
-	ch.changed = true
+	db.ch.changed = true
 	db.serials.writeZone(z)
 	db.journals.appendDiff(z, db.journals.numberPart(d, z.id, db.counters.NextDiff))
+
 	if d.Signed && db.signed.scope != nil {
 		touched := db.signed.scope.zone(z.apexKey)
 		for i := range writes {
@@ -99,6 +92,32 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 		}
 	}
 	return true
+}
+
+// startDiff resets db.diff to an empty diff from the serial of z to the next one, and returns it.
+func (db *diffBuilder) startDiff(z *zoneState, serial uint32) *journal.Writer {
+	d := &db.diff
+	d.Reset()
+	d.From = z.serial
+	d.To = serial
+	d.Signed = db.expectsSigningChange(z)
+	db.ch.stamp(d)
+
+	// Most RRsets have lost their signatures, so secondaries should transfer the whole zone.
+	if z.signing.signedRoot != nil {
+		d.Start = true
+		d.Like = z.serial
+	}
+	return d
+}
+
+// expectsSigningChange reports whether a signing change for z follows in this entry. One also follows
+// if this or an earlier change of the entry has ended signing.
+func (db *diffBuilder) expectsSigningChange(z *zoneState) bool {
+	if z.signing.ended || db.clusterSigns(z.apexKey) {
+		return true
+	}
+	return db.level >= endOfSigningLevel && db.signed.find(z.apexKey) != nil
 }
 
 // alignSerial aligns the serial of a new zone with its SOA, which later ops of the change may
@@ -118,7 +137,7 @@ func (db *diffBuilder) alignSerial(z *zoneState) {
 
 // fillDiff adds the modified RRsets of z to a diff, except for the key skip. It stops once the diff
 // is too large for the journal.
-func (db *diffBuilder) fillDiff(d *journal.Writer, z *zoneState, writes []undo, skip []byte) {
+func (db *diffBuilder) fillDiff(d *journal.Writer, z *zoneState, writes []undoEntry, skip []byte) {
 	maxBytes := math.MaxInt
 	if len(writes) > maxLinearSearch {
 		// The same limit as in appendDiff, so that no partial diff is stored.
@@ -137,7 +156,7 @@ func (db *diffBuilder) fillDiff(d *journal.Writer, z *zoneState, writes []undo, 
 
 // addWrittenAttributes adds the attributes that the change has modified in a zone to d.
 func (db *diffBuilder) addWrittenAttributes(d *journal.Writer, z *zoneState) {
-	isAttribute := func(u undo) bool { return len(u.key) > 0 && (u.key[0] == layout.Claim || u.key[0] == layout.Note) }
+	isAttribute := func(u undoEntry) bool { return len(u.key) > 0 && (u.key[0] == layout.Claim || u.key[0] == layout.Note) }
 	if db.level < record.AttributesLevel || !slices.ContainsFunc(db.undo.writes, isAttribute) {
 		return
 	}
@@ -146,15 +165,6 @@ func (db *diffBuilder) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(db.tree.Root, id, was.name, was.t), db.ch.restoring)
 		}
 	}
-}
-
-// appendStart adds the beginning of new content, with its author, to the journal below level 4. The
-// first release does so for changes with an author.
-func (db *diffBuilder) appendStart(z *zoneState) {
-	if db.ch.by.text == "" {
-		return
-	}
-	db.journals.appendDiff(z, db.ch.stamp(&journal.Writer{From: z.previous.serial, To: z.serial, Start: true}))
 }
 
 // finishSigning finishes a signing change. Its writes belong to the serial of the previous changes.

@@ -98,7 +98,8 @@ func (f *eventForm) setValues(e *journal.Event, before, after []byte) {
 	}
 	old := objectMembers(before)
 	current := objectMembers(after)
-	e.Before, e.After = f.redact(old), f.redact(current)
+	e.Before = f.redact(old)
+	e.After = f.redact(current)
 	e.NewSecret = slices.ContainsFunc(f.secrets, func(name string) bool {
 		return old[name] != nil && current[name] != nil && !bytes.Equal(old[name], current[name])
 	})

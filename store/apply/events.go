@@ -31,12 +31,13 @@ type eventLog struct {
 // record adds an event to the history for each watched setting that an applied change has altered.
 func (el *eventLog) record(c *record.Change, watched []watchedSetting) {
 	isFromCatalog := slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneOrigin && len(op.Data) > 0
+		return op.IsZoneSetting(record.ZoneOrigin) && !op.DeletesSetting()
 	})
 	// The history of the catalog shows a batch of new members, whose events would displace all others.
-	isBatch := el.level >= record.CatalogFeedLevel && len(c.Ops) > 0 && isZoneSetting(&c.Ops[0], record.ZoneFeed)
+	isBatch := el.level >= record.CatalogFeedLevel && len(c.Ops) > 0 && c.Ops[0].IsZoneSetting(record.ZoneFeed)
+
 	for _, w := range watched {
-		if isBatch && isZoneSetting(w.op, record.ZoneMember) && !w.op.Owner.Equal(c.Ops[0].Owner) {
+		if isBatch && w.op.IsZoneSetting(record.ZoneMember) && !w.op.Owner.Equal(c.Ops[0].Owner) {
 			continue
 		}
 		isFounding := w.form == &membersForm && w.before == nil
@@ -93,7 +94,7 @@ func (el *eventLog) watchedValue(op *record.Op) []byte {
 		return nil
 	}
 	value = bytes.Clone(value)
-	if op.Kind != record.OpSetting || op.Type != record.SettingMembers {
+	if !op.IsSetting(record.SettingMembers) {
 		return value
 	}
 	for i := record.Setting(1); i < record.MaxMemberParts; i++ {

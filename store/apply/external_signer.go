@@ -21,22 +21,26 @@ type externalVersion struct {
 // signatures of another server: by replacing the serial that they cover, or by maintaining PTR
 // records. Restores and rollbacks are lenient, so they remain possible.
 func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
-	v := z.external
-	if zr.level < externalSignerLevel || !z.isLive() || (!v.arrived && !v.reverseSet) {
+	if zr.level < externalSignerLevel || !z.isLive() {
 		return nil
 	}
+	version := z.external
+	if !version.arrived && !version.reverseSet {
+		return nil
+	}
+
 	soa := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)
 	if !zr.externallySigned(z.apexKey, soa) || z.signing.ended || names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil {
 		return nil
 	}
+
 	numbers, _ := record.ParseSOA(soa.First())
-	policy := zr.zoneSettingValue(z.apexKey, record.ZoneValidation)
 	switch {
 	case string(zr.zoneSettingValue(z.apexKey, record.ZoneReverse)) == record.ReverseAuto:
 		return refuse(record.ReasonSignedReverse, z.apex)
-	case !v.arrived:
-	case policy != nil && string(policy) != record.ValidationLog: // the validation refuses it, and raises an alert
-	case v.serialReplaced:
+	case !version.arrived:
+	case zr.enforcesValidation(z): // the validation refuses it, and raises an alert
+	case version.serialReplaced:
 		return refuse(record.ReasonSignedSerial, z.apex, z.previous.serial)
 	case !z.isNew() && len(zr.ch.touchedIn(z.id)) > 0 && !record.SerialLess(z.serial, numbers.Serial):
 		return refuse(record.ReasonSignedSerial, z.apex, z.serial)
@@ -44,18 +48,28 @@ func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
 	return nil
 }
 
+// enforcesValidation reports whether the setting record.ZoneValidation refuses invalid versions of a zone.
+func (zr *zoneRules) enforcesValidation(z *zoneState) bool {
+	policy := zr.zoneSettingValue(z.apexKey, record.ZoneValidation)
+	return policy != nil && string(policy) != record.ValidationLog
+}
+
 // checkValidated refuses a new version of a zone that another server signs if record.ZoneValidation
 // is enforced, but the proposer has not validated it: the setting or the signed version may have
 // been unknown to it. The proposer declares the validation by record.ValidatedWith, or for a new
 // zone by PreZoneAbsent. A Preview is exempt, since it is the input of the validation.
 func (zr *zoneRules) checkValidated(z *zoneState) error {
-	if zr.level < record.ValidationLevel || (zr.signed.isPreview && zr.signed.scope == nil) || !z.isLive() || z.signing.ended {
+	isPreviewOfChange := zr.signed.isPreview && zr.signed.scope == nil // not that of an entry
+	if zr.level < record.ValidationLevel || isPreviewOfChange {
 		return nil
 	}
-	policy := zr.zoneSettingValue(z.apexKey, record.ZoneValidation)
-	if policy == nil || string(policy) == record.ValidationLog || zr.clusterSigns(z.apexKey) {
+	if !z.isLive() || z.signing.ended {
 		return nil
 	}
+	if !zr.enforcesValidation(z) || zr.clusterSigns(z.apexKey) {
+		return nil
+	}
+
 	writes := zr.ch.touchedIn(z.id)
 	isModified := len(writes) > 0 || z.isNew() || z.pending.has(raiseSerial|updateDigest)
 	exempts := func(p record.Precondition) bool {
@@ -64,10 +78,12 @@ func (zr *zoneRules) checkValidated(z *zoneState) error {
 	if !isModified || slices.ContainsFunc(zr.ch.preconditions, exempts) {
 		return nil
 	}
+
 	hasKeys := func(id uint32) bool { return names.SetIn(zr.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
-	keys := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
-	writesKeys := func(u undo) bool { return bytes.Equal(u.key, keys) }
-	if hasKeys(z.id) || (z.previous.wasCurrent && hasKeys(z.previous.id)) || slices.ContainsFunc(writes, writesKeys) {
+	dnskeyKey := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
+	writesKeys := func(u undoEntry) bool { return bytes.Equal(u.key, dnskeyKey) }
+	hasOrHadKeys := hasKeys(z.id) || (z.previous.wasCurrent && hasKeys(z.previous.id))
+	if hasOrHadKeys || slices.ContainsFunc(writes, writesKeys) {
 		return refuse(record.ReasonNotValidated, z.apex)
 	}
 	return nil

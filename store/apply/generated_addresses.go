@@ -2,11 +2,9 @@ package apply
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"github.com/eider-dns/eider/store/addresses"
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
@@ -37,7 +35,7 @@ type rrsetGenerator struct {
 	rrsets       *rrsetStore
 	signed       *signedZones
 
-	reproducesOldBug bool // the current op reproduces a bug of a released version: its panic is not reported
+	reproducesOldBug bool // see checkSignaturesAsNameServers
 }
 
 // checkGenerated refuses an op that changes generated records, or others that a POOL or an ALIAS
@@ -53,13 +51,13 @@ func (rg *rrsetGenerator) checkGenerated(tg *target, op *record.Op) error {
 	switch {
 	case op.Kind == record.OpRemoveName:
 		if !tg.update {
-			return nil // it is removed, too
+			return nil // the POOL or ALIAS is removed, too
 		}
 	case t == record.TypeNS && len(tg.data) > 0:
-		rg.reproducesOldBug = tg.t == record.TypeRRSIG // 0.3.0 reads signatures as servers, too, and may panic
-		err := rg.checkNameServers(tg)
-		rg.reproducesOldBug = false
-		return err
+		if tg.t == record.TypeRRSIG {
+			return rg.checkSignaturesAsNameServers(tg)
+		}
+		return rg.checkNameServers(tg)
 	case !rg.rrsets.excludedBySource(t) || (t == record.TypeCNAME && len(tg.data) == 0):
 		return nil
 	}
@@ -106,16 +104,19 @@ func (rg *rrsetGenerator) setSource(tg target) error {
 	}
 	rg.sources = hasSources
 	tg.lenient = true
-	if err := rg.rrsets.write(tg, tg.data, nil, !tg.replace); err != nil {
+	if err := rg.rrsets.write(tg, tg.data, nil, mergeIf(!tg.replace)); err != nil {
 		return err
 	}
+
 	if tg.keepTTL && rg.level >= stableTTLLevel {
 		_, set := rg.rrsets.sourceAt(tg.z, tg.name)
 		tg.ttl = set.TTL()
 	}
-	if tg.t == record.TypePool && tg.ttl > poolWarningTTL && !tg.z.isLoad() && rg.ch.warning == nil {
+	isSlowPool := tg.t == record.TypePool && tg.ttl > poolWarningTTL
+	if isSlowPool && !tg.z.isLoad() && rg.ch.warning == nil {
 		rg.ch.warning = record.NewReason(record.ReasonNotePoolTTL, tg.owner, tg.ttl)
 	}
+
 	return rg.generateAddresses(tg.z, tg.owner, tg.name)
 }
 
@@ -145,15 +146,9 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 			return err
 		}
 	}
-	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
-	// and an undo must be able to restore it.
-	isRestored := rg.ch.restoring && tg.lenient && rg.level >= record.UndoLevel
-	allowOccluded := (z.isLoad() && rg.level >= record.CorrectedLevel) || isRestored
-	for cut := tg.name; len(cut) > len(z.apexKey) && !allowOccluded; cut = record.ParentKey(cut) {
-		if names.SetIn(rg.tree.Root, z.id, cut, record.TypeNS) != nil {
-			cutName, _ := record.NameFromKey(cut)
-			return refuse(record.ReasonMakerDelegated, cutName, tg.owner, tg.t)
-		}
+
+	if err := rg.checkNotDelegated(tg); err != nil {
+		return err
 	}
 	if ns := names.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeNS); ns != nil {
 		for it := ns.Data(); it.Next(); {
@@ -168,22 +163,45 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	return rg.checkSourcesSigned(z, names.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeSOA))
 }
 
+// checkNotDelegated refuses a POOL or an ALIAS at or below a delegation.
+func (rg *rrsetGenerator) checkNotDelegated(tg *target) error {
+	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
+	// and an undo must be able to restore it.
+	isLoaded := tg.z.isLoad() && rg.level >= record.CorrectedLevel
+	isRestored := rg.ch.restoring && tg.lenient && rg.level >= record.UndoLevel
+	if isLoaded || isRestored {
+		return nil
+	}
+
+	for cut := tg.name; len(cut) > len(tg.z.apexKey); cut = record.ParentKey(cut) {
+		if names.SetIn(rg.tree.Root, tg.z.id, cut, record.TypeNS) != nil {
+			cutName, _ := record.NameFromKey(cut)
+			return refuse(record.ReasonMakerDelegated, cutName, tg.owner, tg.t)
+		}
+	}
+	return nil
+}
+
 // checkSourcesSigned refuses a POOL or an ALIAS in an externally signed zone, since generated
 // addresses would have no signatures. If z is a load, it is only refused if it contains one.
 func (rg *rrsetGenerator) checkSourcesSigned(z *zoneState, soa record.Set) error {
-	if soa == nil || !rg.externallySigned(z.apexKey, soa) || (z.isLoad() && !scan.HasSets(rg.tree.Root, layout.Maker, z.id)) {
+	if soa == nil || !rg.externallySigned(z.apexKey, soa) {
+		return nil
+	}
+	if z.isLoad() && !scan.HasSets(rg.tree.Root, layout.Maker, z.id) {
 		return nil
 	}
 	return refuse(record.ReasonMakerUnsigned, z.apex)
 }
 
 // isGeneratedInLoad reports whether a load adds addresses to a name whose POOL or ALIAS has already
-// generated them. They are skipped: a zone file written by Eider contains both.
-func (rg *rrsetGenerator) isGeneratedInLoad(z *zoneState, op *record.Op) (skip bool, err error) {
+// generated them. They are skipped: a zone file written by Eider contains both. name is the key of
+// the name of op.
+func (rg *rrsetGenerator) isGeneratedInLoad(z *zoneState, op *record.Op, name []byte) (skip bool, err error) {
 	if !rg.rrsets.excludedBySource(op.Type) {
 		return false, nil
 	}
-	source, set := rg.rrsets.sourceAt(z, rg.name)
+	source, set := rg.rrsets.sourceAt(z, name)
 	if source == 0 {
 		return false, nil
 	}
@@ -193,9 +211,11 @@ func (rg *rrsetGenerator) isGeneratedInLoad(z *zoneState, op *record.Op) (skip b
 	if op.Type == record.TypeNoAddress {
 		return true, nil
 	}
+
+	// Until the target of an ALIAS is resolved, the name serves the addresses of the load.
 	_, known := addresses.Generate(rg.source(z, "", source, set.First()), rg.observations.observed)
 	if !known {
-		rg.deleteGenerated(z, rg.name, record.TypeNoAddress)
+		rg.deleteGenerated(z, name, record.TypeNoAddress)
 	}
 	return known, nil
 }
@@ -226,7 +246,7 @@ func (rg *rrsetGenerator) generateAddresses(z *zoneState, owner record.Name, nam
 			rg.deleteGenerated(z, name, t)
 			continue
 		}
-		if err := rg.rrsets.write(target{z: z, owner: owner, name: name, t: t, ttl: ttl, lenient: true}, data[i], nil, false); err != nil {
+		if err := rg.rrsets.write(target{z: z, owner: owner, name: name, t: t, ttl: ttl, lenient: true}, data[i], nil, replaceRecords); err != nil {
 			return err
 		}
 	}
@@ -246,7 +266,7 @@ func (rg *rrsetGenerator) ensureNameExists(z *zoneState, owner record.Name, name
 		}
 	}
 	return rg.rrsets.write(target{z: z, owner: owner, name: name, t: record.TypeNoAddress, ttl: ttl, lenient: true},
-		[][]byte{record.NoAddressData}, nil, false)
+		[][]byte{record.NoAddressData}, nil, replaceRecords)
 }
 
 // restoreAddresses restores the addresses that a name had before this change, if it has none.
@@ -261,7 +281,7 @@ func (rg *rrsetGenerator) restoreAddresses(z *zoneState, name []byte) {
 	}
 	writes := rg.undo.current()
 	for _, key := range keys {
-		if i := slices.IndexFunc(writes, func(u undo) bool { return u.had && bytes.Equal(u.key, key) }); i >= 0 {
+		if i := slices.IndexFunc(writes, func(u undoEntry) bool { return u.had && bytes.Equal(u.key, key) }); i >= 0 {
 			rg.put(key, writes[i].old)
 		}
 	}
@@ -283,7 +303,7 @@ func (rg *rrsetGenerator) removeGenerated(tg *target) {
 
 // regenerate applies OpRemake.
 func (rg *rrsetGenerator) regenerate(op *record.Op) error {
-	if op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) > 0 {
+	if op.Type != 0 || !hasOnlyName(op) {
 		return refuse(record.ReasonBadRemake, op.Kind)
 	}
 	rg.name = op.Owner.AppendKey(rg.name[:0])
@@ -328,11 +348,7 @@ func (rg *rrsetGenerator) generateShares(z *zoneState, owner record.Name, name [
 // an ALIAS. It returns 0 if they need no check.
 func (rg *rrsetGenerator) coveredType(signatures [][]byte) record.Type {
 	if rg.level < record.CorrectedLevel {
-		covered := record.Covered(signatures[0])
-		if covered == record.TypeNS && rg.acceptsNSSignatureFirst() {
-			return 0
-		}
-		return covered
+		return rg.firstCoveredType(signatures)
 	}
 	for _, s := range signatures {
 		if covered := record.Covered(s); rg.rrsets.excludedBySource(covered) {
@@ -340,18 +356,6 @@ func (rg *rrsetGenerator) coveredType(signatures [][]byte) record.Type {
 		}
 	}
 	return 0
-}
-
-// acceptsNSSignatureFirst reports whether the cluster accepts an RRSIG op whose first signature
-// covers NS. Releases before feature level 5 do. Release 0.3.0 refuses such an op at any level
-// (record.Change.AppendProposal). Once all nodes run that release or a later one, the leader begins
-// the upgrade to level 5, and from then on the op is refused until level 6.
-//
-// No rule suits both while nodes of 0.3.0 and of an earlier release are in one cluster.
-func (rg *rrsetGenerator) acceptsNSSignatureFirst() bool {
-	level, _ := rg.tree.Get(codec.AppendSettingKey(nil, record.SettingLevel))
-	_, upgrading := rg.tree.Get(codec.AppendSettingKey(nil, record.SettingUpgrade))
-	return len(level) == 2 && binary.BigEndian.Uint16(level) < nsSignatureLevel && !upgrading
 }
 
 // refreshSources generates the addresses of a retained version from the current observations. It
@@ -365,7 +369,8 @@ func (rg *rrsetGenerator) refreshSources(apex record.Name, content uint32) error
 			}
 		}
 		owner, _ := record.NameFromKey(name)
-		if err := rg.regenerate(&record.Op{Kind: record.OpRemake, Zone: apex, Owner: owner}); err != nil {
+		remake := record.Remake(apex, owner)
+		if err := rg.regenerate(&remake); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
@@ -70,7 +69,7 @@ func (gr *guardRules) setGuard(z *zoneState, value []byte) ([]byte, error) {
 
 // check refuses writes that break the guard of a zone. writes lists the writes of RRsets:
 // those of the change, or of one op if the ops are independent.
-func (gr *guardRules) check(z *zoneState, writes []undo) error {
+func (gr *guardRules) check(z *zoneState, writes []undoEntry) error {
 	if !z.isLive() {
 		return nil
 	}
@@ -86,17 +85,17 @@ func (gr *guardRules) check(z *zoneState, writes []undo) error {
 	if err := gr.checkNewCuts(z, g, writes); err != nil {
 		return err
 	}
-	m := gr.changedRRsets(z, writes)
-	if err := gr.checkRequiredSets(z, g, writes, &m); err != nil || g.Removals == 0 {
+	changes := gr.changedRRsets(z, writes)
+	if err := gr.checkRequiredSets(z, g, writes, &changes); err != nil || g.Removals == 0 {
 		return err
 	}
-	return gr.checkRemovals(z, g, &m)
+	return gr.checkRemovals(z, g, &changes)
 }
 
 // checkRequiredSets refuses the removal of required RRsets. If one is already missing, since a user
 // has overridden the guard, it does not refuse other changes.
-func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []undo, m *rrsetChanges) error {
-	if !gr.ch.enforces(record.OverrideGuards) || (!m.anyRemoved && !z.pending.has(checkNewGuard)) {
+func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []undoEntry, changes *rrsetChanges) error {
+	if !gr.ch.enforces(record.OverrideGuards) || (!changes.anyRemoved && !z.pending.has(checkNewGuard)) {
 		return nil
 	}
 	for i := range g.Keeps {
@@ -121,10 +120,15 @@ func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []
 }
 
 // hadAny reports whether the writes or new content have replaced an RRset of one of the types.
-func (gr *guardRules) hadAny(z *zoneState, name []byte, types []record.Type, writes []undo) bool {
-	return (z.previous.wasCurrent && gr.hasAny(z.previous.id, name, types)) || slices.ContainsFunc(writes, func(u undo) bool {
-		_, of, t, ok := layout.SplitSet(u.key)
-		return ok && u.had && bytes.Equal(of, name) && slices.Contains(types, t)
+func (gr *guardRules) hadAny(z *zoneState, name []byte, types []record.Type, writes []undoEntry) bool {
+	if z.previous.wasCurrent && gr.hasAny(z.previous.id, name, types) {
+		return true
+	}
+
+	return slices.ContainsFunc(writes, func(u undoEntry) bool {
+		_, writtenName, t, isRRset := layout.SplitSet(u.key)
+		isRequired := isRRset && bytes.Equal(writtenName, name) && slices.Contains(types, t)
+		return isRequired && u.had
 	})
 }
 
@@ -134,8 +138,8 @@ func (gr *guardRules) hasAny(id uint32, name []byte, types []record.Type) bool {
 }
 
 // checkRemovals refuses a change if too many RRsets of the zone were removed recently.
-func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChanges) error {
-	if m.removed+len(m.addedHashes)+len(m.returnedHashes) == 0 && !m.newContent {
+func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, changes *rrsetChanges) error {
+	if changes.removed+len(changes.addedHashes)+len(changes.returnedHashes) == 0 && !changes.newContent {
 		return nil
 	}
 	key := codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals)
@@ -146,19 +150,19 @@ func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChang
 		return window
 	}
 	if gr.ch.maintenance {
-		m.addedHashes = nil // otherwise a later removal of such an RRset would not be counted
+		changes.addedHashes = nil // otherwise a later removal of such an RRset would not be counted
 	}
 	// A preview both enforces and overrides: it lists the violation, but stores the window of the
 	// real change.
 	window := currentWindow()
 	if gr.ch.enforces(record.OverrideGuards) {
-		if err := gr.countRemovals(z, g, m, &window); err != nil {
+		if err := gr.countRemovals(z, g, changes, &window); err != nil {
 			return err
 		}
 	}
 	if gr.ch.overrides(record.OverrideGuards) { // the removals are not counted
 		window = currentWindow()
-		window.update(m, minuteOf(gr.time), true)
+		window.update(changes, minuteOf(gr.time), true)
 	}
 	if value := window.append(nil); len(value) > 0 {
 		gr.put(key, value)
@@ -169,15 +173,18 @@ func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChang
 }
 
 // countRemovals adds the changes of RRsets to a window, and checks the limit of the guard.
-func (gr *guardRules) countRemovals(z *zoneState, g *record.Guard, m *rrsetChanges, window *removalWindow) error {
+func (gr *guardRules) countRemovals(z *zoneState, g *record.Guard, changes *rrsetChanges, window *removalWindow) error {
 	before := window.count()
-	window.update(m, minuteOf(gr.time), false)
+	window.update(changes, minuteOf(gr.time), false)
 	removed := window.count()
 	if removed <= before || removed <= 1 { // a single removal is always allowed, for tiny zones
 		return nil
 	}
-	// Counting can stop once enough RRsets remain for the removals to be below the limit.
-	total := removed + gr.countRRsetsUpTo(z, m.leases, window, removed*(100-g.Removals)/g.Removals+1)
+
+	// The limit is a percentage of the removed and the remaining RRsets. Counting can stop once
+	// enough remain: for 10 removals and a limit of 20 %, that is 41.
+	enough := removed*(100-g.Removals)/g.Removals + 1
+	total := removed + gr.countRRsetsUpTo(z, changes.leases, window, enough)
 	if removed*100 < g.Removals*total {
 		return nil
 	}
@@ -213,34 +220,34 @@ func (gr *guardRules) checkDeletion(z *zoneState) error {
 }
 
 // changedRRsets returns the RRsets of a zone that were removed and added.
-func (gr *guardRules) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges) {
+func (gr *guardRules) changedRRsets(z *zoneState, writes []undoEntry) (changes rrsetChanges) {
 	if leases := gr.leasesOf(z); leases != nil {
 		return leases.changedRRsets(writes)
 	}
 	if z.previous.wasCurrent {
-		gr.compareOwners(z, &m)
-		return m
+		gr.compareWithPrevious(z, &changes)
+		return changes
 	}
 	for _, u := range writes {
-		if !layout.HoldsSet(u.key[0]) || binary.BigEndian.Uint32(u.key[1:]) != z.id {
+		if !layout.HoldsSet(u.key[0]) || u.contentID() != z.id {
 			continue
 		}
 		if _, has := gr.tree.Get(u.key); has != u.had {
-			m.add(z, u.key, u.had)
+			changes.add(z, u.key, u.had)
 		}
 	}
-	return m
+	return changes
 }
 
-// compareOwners is changedRRsets for a zone with new content.
-func (gr *guardRules) compareOwners(z *zoneState, m *rrsetChanges) {
-	m.newContent = true
+// compareWithPrevious is changedRRsets for a zone with new content.
+func (gr *guardRules) compareWithPrevious(z *zoneState, changes *rrsetChanges) {
+	changes.newContent = true
 	for p := range scan.Pairs(gr.tree.Root, z.previous.id, gr.tree.Root, z.id, layout.RRset) {
 		if p.Had != p.Has {
-			m.add(z, p.Key, p.Had)
+			changes.add(z, p.Key, p.Had)
 		}
 		if p.Has && countsAsRemoval(z, p.Key) {
-			m.remaining++
+			changes.remaining++
 		}
 	}
 }

@@ -24,7 +24,7 @@ type zoneVersion struct {
 
 // inView returns v with the NS and DNAME records of a view.
 func (v zoneVersion) inView(view string) zoneVersion {
-	return zoneVersion{func(name []byte, t record.Type) record.Set {
+	setInView := func(name []byte, t record.Type) record.Set {
 		own := record.RRset{Owner: record.Root, Type: t}
 		for _, cut := range v.viewCuts(name) {
 			if cut.View == view && cut.Type == t {
@@ -35,7 +35,8 @@ func (v zoneVersion) inView(view string) zoneVersion {
 			return v.set(name, t)
 		}
 		return own.Append(nil)
-	}, v.isZone}
+	}
+	return zoneVersion{set: setInView, isZone: v.isZone}
 }
 
 // viewCuts returns the NS and DNAME records that views have at a name.
@@ -50,7 +51,9 @@ func (v zoneVersion) viewCuts(name []byte) (cuts []record.InView) {
 	return cuts
 }
 
-// highestCut returns the key of the highest cut at or above a name, and its depth for comparisons.
+// highestCut returns the key of the highest cut at or above a name, and its depth. A smaller depth
+// hides more. A DNAME record counts as deeper than a delegation at the same name, since it does not
+// hide its own name.
 func (v zoneVersion) highestCut(apexKey, name []byte) (cut []byte, depth int) {
 	depth = noCut
 	for at := name; len(at) > len(apexKey); at = record.ParentKey(at) {
@@ -59,7 +62,8 @@ func (v zoneVersion) highestCut(apexKey, name []byte) (cut []byte, depth int) {
 			depth = 2 * len(at)
 		}
 		if parent := record.ParentKey(at); v.set(parent, record.TypeDNAME) != nil {
-			cut, depth = parent, 2*len(parent)+1 // it does not hide its own name
+			cut = parent
+			depth = 2*len(parent) + 1
 		}
 	}
 	return cut, depth
@@ -87,14 +91,20 @@ func (v zoneVersion) serves(apexKey []byte, name record.Name, types []record.Typ
 }
 
 // checkNewCuts refuses delegations and DNAME records that hide a required RRset.
-func (gr *guardRules) checkNewCuts(z *zoneState, g *record.Guard, writes []undo) error {
-	addsCut := func(u undo) bool {
-		_, _, t, ok := layout.SplitSet(u.key)
-		return ok && (t == record.TypeView || (!u.had && (t == record.TypeNS || t == record.TypeDNAME)))
-	}
-	if !gr.protectsFromCuts() || z.appeared || (!z.previous.wasCurrent && !slices.ContainsFunc(writes, addsCut)) {
+func (gr *guardRules) checkNewCuts(z *zoneState, g *record.Guard, writes []undoEntry) error {
+	if !gr.protectsFromCuts() || z.appeared {
 		return nil
 	}
+
+	mayAddCut := func(u undoEntry) bool {
+		_, _, t, ok := layout.SplitSet(u.key)
+		addsCut := !u.had && (t == record.TypeNS || t == record.TypeDNAME)
+		return ok && (addsCut || t == record.TypeView)
+	}
+	if !z.previous.wasCurrent && !slices.ContainsFunc(writes, mayAddCut) {
+		return nil
+	}
+
 	after := zoneVersion{gr.setsOf(z.id), gr.wasZone} // checkChildZone checks new zones
 	for _, k := range gr.newlyHidden(z, g, writes, after) {
 		name := k.Under(z.apex)
@@ -145,24 +155,29 @@ func (gr *guardRules) protectsFromCuts() bool {
 
 // newlyHidden returns the required RRsets that were served before the writes, and now lie behind a higher
 // cut. An address that becomes glue is among them: otherwise a delegation could hide any address by naming it.
-func (gr *guardRules) newlyHidden(z *zoneState, g *record.Guard, writes []undo, after zoneVersion) (hidden []record.RequiredRRset) {
+func (gr *guardRules) newlyHidden(z *zoneState, g *record.Guard, writes []undoEntry, after zoneVersion) (hidden []record.RequiredRRset) {
 	before := zoneVersion{gr.setsBefore(z, writes), gr.wasZone}
 	for _, k := range g.Keeps {
 		name := k.Under(z.apex)
 		if name == "" {
 			continue
 		}
-		cuts := append(after.viewCuts(z.apexKey), record.InView{}) // the last stands for the default records
+
+		// Check the clients outside of views, and those of each view with a cut at or above the name.
+		cuts := append(after.viewCuts(z.apexKey), record.InView{})
 		for at := name.Key(); len(at) > len(z.apexKey); at = record.ParentKey(at) {
 			cuts = append(cuts, after.viewCuts(at)...)
 		}
-		if slices.ContainsFunc(slices.CompactFunc(cuts, func(a, b record.InView) bool { return a.Same(&b) }), func(cut record.InView) bool {
-			before := before.inView(cut.View)
-			after := after.inView(cut.View)
-			_, was := before.highestCut(z.apexKey, name.Key())
-			_, is := after.highestCut(z.apexKey, name.Key())
-			return is < was && before.serves(z.apexKey, name, k.Types, true) && !after.serves(z.apexKey, name, k.Types, false)
-		}) {
+		cuts = slices.CompactFunc(cuts, func(a, b record.InView) bool { return a.Same(&b) })
+
+		isHiddenInView := func(cut record.InView) bool {
+			was := before.inView(cut.View)
+			is := after.inView(cut.View)
+			_, oldDepth := was.highestCut(z.apexKey, name.Key())
+			_, newDepth := is.highestCut(z.apexKey, name.Key())
+			return newDepth < oldDepth && was.serves(z.apexKey, name, k.Types, true) && !is.serves(z.apexKey, name, k.Types, false)
+		}
+		if slices.ContainsFunc(cuts, isHiddenInView) {
 			hidden = append(hidden, k)
 		}
 	}
@@ -175,7 +190,7 @@ func (gr *guardRules) setsOf(id uint32) func([]byte, record.Type) record.Set {
 }
 
 // setsBefore is like setsOf for the content of a zone before the writes.
-func (gr *guardRules) setsBefore(z *zoneState, writes []undo) func([]byte, record.Type) record.Set {
+func (gr *guardRules) setsBefore(z *zoneState, writes []undoEntry) func([]byte, record.Type) record.Set {
 	id := z.id
 	if z.previous.wasCurrent {
 		id = z.previous.id
@@ -183,7 +198,7 @@ func (gr *guardRules) setsBefore(z *zoneState, writes []undo) func([]byte, recor
 	old := map[string]record.Set{}
 	for _, u := range slices.Backward(writes) { // the first write has the previous value
 		switch {
-		case u.root != nil:
+		case u.isSavepoint():
 		case u.had:
 			old[string(u.key)] = u.old
 		default:

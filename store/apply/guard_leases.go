@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"github.com/eider-dns/eider/store/layout"
@@ -45,7 +44,8 @@ func (gr *guardRules) leasesOf(z *zoneState) *zoneLeases {
 	prefix := layout.AppendID(nil, layout.Claim, l.attributesID)
 	for _, u := range gr.undo.current() {
 		if _, seen := l.previous[string(u.key)]; !seen && bytes.HasPrefix(u.key, prefix) {
-			l.previous[string(u.key)], l.written = u.old, append(l.written, u.key)
+			l.previous[string(u.key)] = u.old
+			l.written = append(l.written, u.key)
 		}
 	}
 	return l
@@ -86,31 +86,31 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 }
 
 // changedRRsets is guardRules.changedRRsets for a zone that may have leases.
-func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
+func (l *zoneLeases) changedRRsets(writes []undoEntry) rrsetChanges {
 	z := l.z
-	m := rrsetChanges{leases: l, newContent: l.z.previous.wasCurrent}
-	if m.newContent {
+	changes := rrsetChanges{leases: l, newContent: l.z.previous.wasCurrent}
+	if changes.newContent {
 		for p := range scan.Pairs(l.tree.Root, z.previous.id, l.tree.Root, z.id, layout.RRset) {
-			if l.compare(&m, p.Key, p.Old, p.New) == rrsetPermanent && countsAsRemoval(z, p.Key) {
-				m.remaining++
+			if l.compare(&changes, p.Key, p.Old, p.New) == rrsetPermanent && countsAsRemoval(z, p.Key) {
+				changes.remaining++
 			}
 		}
-		return m
+		return changes
 	}
 	seen := map[string]bool{}
 	compareOnce := func(key, old []byte) {
 		if !seen[string(key)] {
 			seen[string(key)] = true
-			l.compare(&m, key, old, l.valueNow(key))
+			l.compare(&changes, key, old, l.valueNow(key))
 		}
 	}
 	for _, u := range writes {
-		if u.root == nil && layout.HoldsSet(u.key[0]) && binary.BigEndian.Uint32(u.key[1:]) == z.id {
+		if u.isRRset() && u.contentID() == z.id {
 			compareOnce(u.key, u.old)
 		}
 	}
 	if z.isNew() {
-		return m
+		return changes
 	}
 	for _, ownershipKey := range l.written { // the records may be the same as before
 		_, name, t, _ := layout.SplitSet(ownershipKey)
@@ -123,33 +123,33 @@ func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
 			compareOnce(key, l.valueNow(key))
 		}
 	}
-	return m
+	return changes
 }
 
-// compare adds the change of one RRset to m, and returns its new state.
-func (l *zoneLeases) compare(m *rrsetChanges, key []byte, old, current record.Set) permanence {
+// compare adds the change of one RRset to changes, and returns its new state.
+func (l *zoneLeases) compare(changes *rrsetChanges, key []byte, old, current record.Set) permanence {
 	was := l.permanenceOf(key, old, l.ownershipBefore)
 	is := l.permanenceOf(key, current, l.valueNow)
-	m.anyRemoved = m.anyRemoved || (was != rrsetAbsent && is == rrsetAbsent)
+	changes.anyRemoved = changes.anyRemoved || (was != rrsetAbsent && is == rrsetAbsent)
 	if was == is || !countsAsRemoval(l.z, key) {
 		return is
 	}
 	sum := rrsetHash(key)
 	switch {
 	case was == rrsetPermanent:
-		m.addRemoval(sum)
+		changes.addRemoval(sum)
 	case is == rrsetAbsent:
-		m.addRemoval(leasedHash(sum))
+		changes.addRemoval(leasedHash(sum))
 	}
 	switch {
 	case is == rrsetLeased:
-		m.addedHashes = appendTracked(m.addedHashes, leasedHash(sum))
+		changes.addedHashes = appendTracked(changes.addedHashes, leasedHash(sum))
 		l.replaced[sum] = was == rrsetPermanent
 	case is == rrsetPermanent && was == rrsetAbsent:
-		m.addedHashes = appendTracked(m.addedHashes, sum)
-		m.returnedHashes = appendTracked(m.returnedHashes, leasedHash(sum))
+		changes.addedHashes = appendTracked(changes.addedHashes, sum)
+		changes.returnedHashes = appendTracked(changes.returnedHashes, leasedHash(sum))
 	case is == rrsetPermanent:
-		m.returnedHashes = appendTracked(m.returnedHashes, sum)
+		changes.returnedHashes = appendTracked(changes.returnedHashes, sum)
 	}
 	return is
 }
@@ -171,30 +171,28 @@ func (gr *guardRules) checkPermanentRecords(z *zoneState) error {
 	if g == nil || !gr.ch.enforces(record.OverrideGuards) {
 		return nil
 	}
-	current := func(key []byte) []byte { val, _ := gr.tree.Get(key); return val }
-	previous := z.id
-	if z.previous.wasCurrent {
-		previous = z.previous.id
+
+	valueNow := func(key []byte) []byte {
+		val, _ := gr.tree.Get(key)
+		return val
 	}
+	previousID := z.id
+	if z.previous.wasCurrent {
+		previousID = z.previous.id
+	}
+
 	for i := range g.Keeps {
 		k := &g.Keeps[i]
 		name := k.Under(z.apex)
 		if name == "" {
 			continue
 		}
+
 		key := name.Key()
 		hasPermanent := func(id uint32, valueOf func([]byte) []byte) bool {
-			return slices.ContainsFunc(k.Types, func(t record.Type) bool {
-				data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(t), id, key, t)))
-				ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, gr.attributes.idOf(z), key, t)))
-				if source, _ := gr.rrsets.sourceAt(z, key); source != 0 && t.Address() && len(ownerships) == 0 {
-					ownerships, _ = record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, gr.attributes.idOf(z), key, source)))
-					return len(data) > 0 && ownerships.FirstExpiry() == 0
-				}
-				return slices.ContainsFunc(data, func(d []byte) bool { return ownerships.Of(t, d).Expires == 0 })
-			})
+			return slices.ContainsFunc(k.Types, func(t record.Type) bool { return gr.hasPermanentRecord(rrsetRef{z, key, t}, id, valueOf) })
 		}
-		if gr.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, current) && hasPermanent(previous, gr.valueBefore) {
+		if gr.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, valueNow) && hasPermanent(previousID, gr.valueBefore) {
 			v := guardViolation(z, k.Text, name)
 			if err := gr.ch.violate(v, record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name); err != nil {
 				return err
@@ -202,6 +200,23 @@ func (gr *guardRules) checkPermanentRecords(z *zoneState) error {
 		}
 	}
 	return nil
+}
+
+// hasPermanentRecord reports whether an RRset has a record without a lease in the content id.
+// valueOf reads the state before or after the change.
+func (gr *guardRules) hasPermanentRecord(s rrsetRef, id uint32, valueOf func(key []byte) []byte) bool {
+	ownershipOf := func(t record.Type) record.Claims {
+		ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, gr.attributes.idOf(s.z), s.name, t)))
+		return ownerships
+	}
+	data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(s.t), id, s.name, s.t)))
+	ownerships := ownershipOf(s.t)
+
+	// Generated addresses end with their source.
+	if source, _ := gr.rrsets.sourceAt(s.z, s.name); source != 0 && s.t.Address() && len(ownerships) == 0 {
+		return len(data) > 0 && ownershipOf(source).FirstExpiry() == 0
+	}
+	return slices.ContainsFunc(data, func(d []byte) bool { return ownerships.Of(s.t, d).Expires == 0 })
 }
 
 // violateLeaseGuard is violate for a permanent record that gets a lease in a zone with a guard.

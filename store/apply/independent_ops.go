@@ -2,23 +2,29 @@ package apply
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Input lines that arrive together become one change with record.Change.Each. Each op has the
+// outcome that it would have as a change of its own, but the ops share a serial and a diff, which
+// are most of the cost of a change.
+//
+// A part is a run of ops that share one diff. Most changes have one part; diffIsFull ends it early.
+// Each op is checked when it is applied, and reverted alone if it is refused. If finishing a part
+// fails nevertheless, the whole change is refused.
+
 // independentDiffDivisor limits a diff of independent ops to this fraction of the zone's journal,
 // unless a single op needs more. Otherwise one change could push older diffs out of the journal.
 const independentDiffDivisor = 32
 
-// independentOps is the state of a change with record.Change.Each.
-type independentOps struct {
-	res          record.Result
+// partSize decides when a part of a change with independent ops ends.
+type partSize struct {
 	zones        int // number of zones that maxDiffBytes takes into account
-	maxDiffBytes int // approximate size limit of the next diff in bytes
-	writtenBytes int // approximate size of the writes since the last diff
+	maxDiffBytes int // approximate size limit of the diff in bytes
+	writtenBytes int // approximate size of the writes of the part
 }
 
 // applyIndependent applies the ops of a change independently of each other. They share a serial and
@@ -30,35 +36,40 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 	if len(c.Ops) > 0 && c.Ops[0].Kind == record.OpZoneImport {
 		return b.importZones(c)
 	}
+
 	// finishPart empties the undo log, so only the root can revert all parts if a later one fails.
-	start := undo{root: b.tree.Freeze(), entries: b.tree.Entries}
-	counters := b.counters
-	moved := slices.Clone(b.signed.changed)
-	e := independentOps{res: record.Result{Status: record.Unchanged, Index: b.index}}
-	var err error
-	if len(c.Ops) > record.MaxEach {
-		err = refuse(record.ReasonBadEach)
-	}
-	b.changeCount += len(c.Ops) // write a checkpoint as early as after that many separate changes
-	for i := 0; i < len(c.Ops) && err == nil; i++ {
-		op := &c.Ops[i]
-		b.at.op = i + 1
-		e.res.AddOutcome(i, b.applyIndependentOp(op))
-		b.at.op = 0
-		if b.diffIsFull(&e, op) || i == len(c.Ops)-1 {
-			err = b.finishPart(&e.res)
-			e.writtenBytes = 0
-			e.zones = 0
-		}
-	}
+	start := b.saveChangeStart()
+	res, err := b.applyParts(c.Ops)
 	if err != nil {
-		b.revertWrites([]undo{start})
-		b.settingsVersion.All++ // cached settings may be those of reverted writes
-		b.counters = counters
-		b.signed.changed = append(b.signed.changed[:0], moved...)
+		b.rollbackTo(&start)
 		return b.result(err)
 	}
-	return e.res
+	return res
+}
+
+// applyParts applies independent ops. An error refuses all of them, and the caller must roll back.
+func (b *batchState) applyParts(ops []record.Op) (record.Result, error) {
+	b.changeCount += len(ops) // write a checkpoint as early as after that many separate changes
+	if len(ops) > record.MaxEach {
+		return record.Result{}, refuse(record.ReasonBadEach)
+	}
+
+	res := record.Result{Status: record.Unchanged, Index: b.index}
+	var size partSize
+	for i := range ops {
+		op := &ops[i]
+		b.at.op = i + 1 // a panic excludes only this op
+		res.AddOutcome(i, b.applyIndependentOp(op))
+		b.at.op = 0
+
+		if b.diffIsFull(&size, op) || i == len(ops)-1 {
+			if err := b.finishPart(&res); err != nil {
+				return record.Result{}, err
+			}
+			size = partSize{}
+		}
+	}
+	return res, nil
 }
 
 // applyIndependentOp applies an op, or reverts it, and returns the same result as for a change with
@@ -69,55 +80,79 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	ch.removed = 0
 	ch.absentTargets = 0
 	ch.warning = nil
-	ch.guardsChecked = true
 	ch.replacedType = 0
-	err := b.checkIndependentOp(op)
-	if err == nil {
-		err = b.applyOp(op)
-	}
-	// These checks belong to finish, where they could only refuse all ops together.
-	for i := 0; i < len(ch.zones) && err == nil; i++ {
-		z := &ch.zones[i]
-		if err = b.zoneRules.checkApex(z); err == nil {
-			err = b.zoneRules.checkSecondary(z)
-		}
-		if err == nil {
-			err = b.automatic.keepNodesTTL(z)
-		}
-		if err == nil && z.writes.has(clientRecords) {
-			err = b.owners.checkOwners(z, b.undo.current())
-		}
-		if err == nil && z.writes.has(clientRecords) {
-			err = b.guards.check(z, b.undo.current())
-		}
-		if err == nil && z.writes.has(clientRecords) && b.level >= checkedViewsLevel && b.sources != noSources {
-			// In finish, one invalid op would refuse all others.
-			err = b.views.checkAndAdapt(z, writesOf(z, b.undo.current()))
-		}
-		if err == nil {
-			z.endOp()
-		}
-	}
-	if err != nil {
+
+	if err := b.applyAndCheckOp(op); err != nil {
 		b.revertOp()
-		for i := range ch.zones { // results of checks may depend on reverted writes
+		for i := range ch.zones {
 			z := &ch.zones[i]
 			z.endOp()
-			z.known = knownFacts{}
+			z.known = knownFacts{} // they may depend on reverted writes
 		}
-		res := b.result(err)
-		return record.OpOutcome{Status: res.Status, Cause: res.Cause, Reason: res.Reason, Coded: res.Coded}
+		return b.refusedOutcome(err)
 	}
+
 	b.delegations.warnAboutDS(op)
-	end := record.OpOutcome{Status: record.OK}
-	end.Reason, end.Coded = b.reason(ch.warning)
+	outcome := record.OpOutcome{Status: record.OK}
+	outcome.Reason, outcome.Coded = b.reason(ch.warning)
 	if !b.changesRRsets(b.undo.current()) {
-		end.Status = record.Unchanged
-		if ch.absentTargets > 0 && ch.removed == 0 {
-			end.Status = record.NotFound
-		}
+		outcome.Status = ch.statusWithoutEffect()
 	}
-	return end
+	return outcome
+}
+
+// refusedOutcome is entryInfo.result for one independent op.
+func (b *batchState) refusedOutcome(err error) record.OpOutcome {
+	res := b.result(err)
+	return record.OpOutcome{Status: res.Status, Cause: res.Cause, Reason: res.Reason, Coded: res.Coded}
+}
+
+// applyAndCheckOp is applyAndCheck for one independent op.
+func (b *batchState) applyAndCheckOp(op *record.Op) error {
+	if err := b.checkIndependentOp(op); err != nil {
+		return err
+	}
+	if err := b.applyOp(op); err != nil {
+		return err
+	}
+
+	for i := 0; i < len(b.ch.zones); i++ {
+		z := &b.ch.zones[i]
+		if err := b.checkZoneAfterOp(z); err != nil {
+			return err
+		}
+		z.endOp()
+	}
+	return nil
+}
+
+// checkZoneAfterOp runs checks of finish on the writes of one independent op. At the end of the part,
+// they could only refuse all ops together.
+func (b *batchState) checkZoneAfterOp(z *zoneState) error {
+	if err := b.zoneRules.checkApex(z); err != nil {
+		return err
+	}
+	if err := b.zoneRules.checkSecondary(z); err != nil {
+		return err
+	}
+	if err := b.automatic.keepNodesTTL(z); err != nil {
+		return err
+	}
+
+	if !z.writes.has(clientRecords) {
+		return nil // the op has not written to this zone
+	}
+	if err := b.owners.checkOwners(z, b.undo.current()); err != nil {
+		return err
+	}
+	if err := b.guards.check(z, b.undo.current()); err != nil {
+		return err
+	}
+
+	if b.level < checkedViewsLevel || b.sources == noSources {
+		return nil
+	}
+	return b.views.checkAndAdapt(z, writesOf(z, b.undo.current()))
 }
 
 // checkIndependentOp refuses ops that are not independent, and ops that panicked in a previous run.
@@ -125,14 +160,14 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 	if panicked, bad := b.excluded.panicked[b.at]; bad {
 		return refuse(record.ReasonInternal, panicked)
 	}
-	if !op.Kind.ChangesRecords() || op.Flags&(record.OpSigner|record.OpPulled|record.OpNoted) != 0 || op.Type == record.TypeSOA {
+	if !op.Kind.ChangesRecords() || op.HasFlag(record.OpSigner|record.OpPulled|record.OpNoted) || op.Type == record.TypeSOA {
 		return refuse(record.ReasonNotIndependent, op.Kind, op.Owner)
 	}
 	return nil
 }
 
 // changesRRsets reports whether the writes changed any RRset or its ownerships.
-func (b *batchState) changesRRsets(undos []undo) bool {
+func (b *batchState) changesRRsets(undos []undoEntry) bool {
 	for i := range undos {
 		u := &undos[i]
 		if u.key[0] == layout.Claim || u.key[0] == layout.Note {
@@ -152,36 +187,43 @@ func (b *batchState) changesRRsets(undos []undo) bool {
 }
 
 // diffIsFull adds the size of the writes of an op and reports whether the diff should end with it.
-func (b *batchState) diffIsFull(e *independentOps, op *record.Op) bool {
-	ch := &b.ch
-	if e.zones == 0 {
-		e.maxDiffBytes = MaxZoneJournal / independentDiffDivisor
+func (b *batchState) diffIsFull(size *partSize, op *record.Op) bool {
+	// The smallest journal among the zones of the part sets the limit.
+	if size.zones == 0 {
+		size.maxDiffBytes = MaxZoneJournal / independentDiffDivisor
 	}
-	for ; e.zones < len(ch.zones); e.zones++ {
-		e.maxDiffBytes = min(e.maxDiffBytes, int(b.journals.bounds(ch.zones[e.zones].apexKey).Bytes)/independentDiffDivisor)
+	for ; size.zones < len(b.ch.zones); size.zones++ {
+		bounds := b.journals.bounds(b.ch.zones[size.zones].apexKey)
+		size.maxDiffBytes = min(size.maxDiffBytes, int(bounds.Bytes)/independentDiffDivisor)
 	}
+
 	for _, u := range b.undo.current() {
-		e.writtenBytes += len(u.key) + 2*len(u.old)
+		size.writtenBytes += len(u.key) + 2*len(u.old)
 	}
 	for _, d := range op.Data {
-		e.writtenBytes += len(d)
+		size.writtenBytes += len(d)
 	}
-	return e.writtenBytes >= e.maxDiffBytes
+	return size.writtenBytes >= size.maxDiffBytes
 }
 
 // finishPart gives the changed zones new serials and diffs, and adds them to the result.
 func (b *batchState) finishPart(res *record.Result) error {
 	ch := &b.ch
-	b.undo.opStart = 0
+	b.undo.endOps()
 	ch.warning = nil
-	if err := b.finish(); err != nil {
+
+	// This is finish without the owners and guards, which checkZoneAfterOp has checked.
+	if err := b.checkZones(); err != nil {
 		return err
 	}
+	b.writeVersions()
+
 	if b.signed.isActive() {
 		if err := b.signed.recordChange(); err != nil {
 			return err
 		}
 	}
+
 	if ch.changed {
 		res.Status = record.OK
 	}
@@ -210,23 +252,27 @@ func listZone(res *record.Result, z record.ZoneSerial) {
 
 // importZones applies a change whose ops are OpZoneImport.
 func (b *batchState) importZones(c *record.Change) record.Result {
-	res, filter := record.Result{Status: record.Unchanged, Index: b.index}, b.catalogs.newFilter()
+	res := record.Result{Status: record.Unchanged, Index: b.index}
+	filter := b.catalogs.newFilter()
+
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		b.at.op = i + 1
+		b.at.op = i + 1 // a panic excludes only this op
 		err := b.applyImport(op)
 		b.at.op = 0
 		if err != nil {
-			refused := b.result(err)
-			res.AddOutcome(i, record.OpOutcome{Status: refused.Status, Cause: refused.Cause, Reason: refused.Reason, Coded: refused.Coded})
+			res.AddOutcome(i, b.refusedOutcome(err))
 			continue
 		}
+
 		res.Status = record.OK
 		res.Zones = append(res.Zones, record.ZoneSerial{Zone: op.Owner, Serial: b.loads.importing.serial})
 		if filter.Catalog != "" {
 			res.AddOutcome(i, b.offerImported(filter, op.Owner))
 		}
 	}
+
+	// Imports are complete and bypass the undo log. Only the catalog may still need a serial.
 	if filter.Catalog == "" || len(b.undo.writes) == 0 {
 		return res
 	}

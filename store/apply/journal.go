@@ -84,20 +84,29 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d
 	js.counters.JournalBytes += size
 	js.trimToBounds(zone, &h, bounds)
 	js.setHead(zone, h)
-	// The total limit also holds for unconfirmed changes, and may shorten the journal of any zone.
+
+	js.trimAllJournals()
+}
+
+// trimAllJournals drops the oldest diffs of all zones until they meet MaxJournal. This limit also
+// holds while changes are unconfirmed.
+func (js *journalStore) trimAllJournals() {
 	for js.counters.JournalBytes > MaxJournal {
 		var c tree.Cursor
 		if !c.Seek(js.tree.Root, []byte{layout.Order}) || !c.HasPrefix([]byte{layout.Order}) {
 			return
 		}
-		oldest := binary.BigEndian.Uint32(c.Val())
-		if js.isAttributeDiff(oldest, binary.BigEndian.Uint64(c.AppendKey(js.key[:0])[1:])) {
-			js.dropOldestAttributeDiff(oldest, false)
+
+		zone := binary.BigEndian.Uint32(c.Val())
+		seq := binary.BigEndian.Uint64(c.AppendKey(js.key[:0])[1:])
+		if js.isAttributeDiff(zone, seq) {
+			js.dropOldestAttributeDiff(zone, false)
 			continue
 		}
-		h := js.head(oldest)
-		js.dropOldest(oldest, &h)
-		js.setHead(oldest, h)
+
+		h := js.head(zone)
+		js.dropOldest(zone, &h)
+		js.setHead(zone, h)
 	}
 }
 
@@ -119,7 +128,12 @@ func (js *journalStore) bounds(apexKey []byte) record.JournalBounds {
 // trimToBounds drops the oldest diffs of a zone until its limits are met. The age of a diff depends
 // on the time of the current entry, so old diffs are only dropped when the zone changes.
 func (js *journalStore) trimToBounds(zone uint32, h *journal.Head, bounds record.JournalBounds) {
-	for h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes) || (bounds.Age > 0 && js.oldestAge(zone) > int64(bounds.Age)*1e9) {
+	for {
+		isTooLarge := h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes)
+		exceedsBounds := isTooLarge || (bounds.Age > 0 && js.oldestAge(zone) > int64(bounds.Age)*1e9)
+		if !exceedsBounds {
+			return
+		}
 		js.dropOldest(zone, h)
 	}
 }
@@ -206,7 +220,8 @@ func (js *journalStore) moveDiffs(space byte, from, to uint32) {
 	}
 }
 
-// unconfirmedJournal contains these higher limits.
+// unconfirmedJournal has the limits of all journals while any change is unconfirmed. They are the
+// highest possible ones, since the automatic undo reads the change from the journal.
 var unconfirmedJournal = record.JournalBounds{Count: record.MaxJournalCount, Bytes: record.MaxJournalBytes}
 
 // hasUnconfirmed reports whether any change is waiting for confirmation.

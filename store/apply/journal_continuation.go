@@ -28,30 +28,43 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 		// Before the comparison, in which every signed RRset would differ otherwise.
 		db.signatures.reuseSignatures(z)
 	}
+
 	// A diff must lead to a later serial, which a transfer or a repeated load does not guarantee.
-	comparable := z.previous.id != 0 && record.SerialLess(z.previous.serial, z.serial) && db.compareContents(z)
-	var previous journal.AttributeSource
+	hasDiff := z.previous.id != 0 && record.SerialLess(z.previous.serial, z.serial) && db.compareContents(z)
+	var previousAttributes journal.AttributeSource
 	if db.level >= record.AttributesLevel && z.previous.id != 0 {
-		previous = db.attributes.previousAttributes(z)
-		comparable = comparable && db.compareAttributes(previous, z)
+		previousAttributes = db.attributes.previousAttributes(z)
+		hasDiff = hasDiff && db.compareAttributes(previousAttributes, z)
 	}
-	if !comparable {
+	if !hasDiff {
 		db.diff = journal.Writer{Removed: db.diff.Removed[:0], Added: db.diff.Added[:0], Start: true, Like: z.restoredSerial}
 		if z.restoredSerial != 0 {
 			db.diffSinceRollback(z)
 		}
 	}
+
 	d := &db.diff
 	d.From = z.previous.serial
 	d.To = z.serial
 	d.Signed = signed
 	db.journals.appendDiff(z, db.journals.numberPart(db.ch.stamp(d), z.id, db.counters.NextDiff))
-	switch {
-	case !z.previous.wasCurrent:
-	case comparable && !db.needsPreviousVersion(z), z.writes.has(primaryRecords): // the journal or the primary has the previous content
+
+	if z.previous.wasCurrent {
+		db.retainOrDropPrevious(z, previousAttributes, hasDiff)
+	}
+}
+
+// retainOrDropPrevious retains the content that z has replaced, unless the journal or the primary
+// can restore it. hasDiff reports whether db.diff leads from that content to z.
+func (db *diffBuilder) retainOrDropPrevious(z *zoneState, attributes journal.AttributeSource, hasDiff bool) {
+	diffSuffices := hasDiff && !db.needsPreviousVersion(z)
+	if diffSuffices || z.writes.has(primaryRecords) {
 		db.retained.dropContent(z.previous.id)
-	case !db.retainPrevious(z, z.previous, previous):
-		db.previousLost(comparable)
+		return
+	}
+
+	if !db.retainPrevious(z, z.previous, attributes) {
+		db.previousLost(hasDiff)
 	}
 }
 

@@ -35,10 +35,11 @@ type automaticRecords struct {
 // keepGenerated copies the generated records that a load lacks from the previous content, if their
 // source remains. An automatic PTR record that the load contains becomes a record of its writer.
 func (ar *automaticRecords) keepGenerated(z *zoneState) error {
-	isReplacedByLoad := z.origin == contentLoaded && z.previous.wasCurrent
-	if ar.level < record.KeepGeneratedLevel || !isReplacedByLoad || z.isGone() || z.writes.has(primaryRecords) {
+	isReplacedByLoad := z.origin == contentLoaded && z.previous.wasCurrent && !z.isGone()
+	if ar.level < record.KeepGeneratedLevel || !isReplacedByLoad || z.writes.has(primaryRecords) {
 		return nil
 	}
+
 	k := generatedKeeper{from: ar, z: z, classifier: ar.classifier(z), room: math.MaxInt}
 	if !k.classifier.Reverse && ar.counters.Signed == 0 {
 		return nil
@@ -101,7 +102,7 @@ func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
 	if len(data) == 0 || !record.SurvivesReplacement(s.t, isLoaded) {
 		return
 	}
-	if k.from.rrsets.write(target{z: k.z, owner: name, name: s.name, t: s.t, ttl: ttl, keepTTL: true}, data, nil, true) != nil {
+	if k.from.rrsets.write(target{z: k.z, owner: name, name: s.name, t: s.t, ttl: ttl, keepTTL: true}, data, nil, mergeRecords) != nil {
 		return // the load excludes it, for example by a DNAME record
 	}
 	k.room--
@@ -130,13 +131,18 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 // replaceAutomaticPTRs removes the automatic PTR records that conflict with the records that an
 // op writes. Equal records stay; the op gives them to its writer.
 func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
-	writes := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if ar.level < record.KeepGeneratedLevel || !writes || (!op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME) {
+	if ar.level < record.KeepGeneratedLevel || !op.WritesRecords() {
 		return
 	}
-	if ar.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !ar.attributes.mayHaveOwnership(op) {
+	if !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
 		return
 	}
+
+	isByClient := ar.ch.writer.ID != record.OwnerReverse && !op.HasFlag(record.OpSigner|record.OpPulled)
+	if !isByClient || !ar.attributes.mayHaveOwnership(op) {
+		return
+	}
+
 	s, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return // the op reports it
@@ -152,18 +158,25 @@ func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
 	case op.Type == record.TypeCNAME && ar.rrsets.findNeighbors(s.z, s.name, record.TypePTR).types > 0:
 		return // the op has no effect next to other types, or replaces a CNAME
 	}
-	for _, s := range sets {
-		name := s.ownerName()
-		var replaced [][]byte
-		for _, c := range ar.attributes.readOwnership(s) {
-			isWritten := op.Type == s.t && slices.ContainsFunc(op.Data, func(d []byte) bool { return record.EqualFold(d, c.RData) })
-			if !isWritten && classifier.ClassOf(name, s.t, c) == record.ClassGenerated {
-				replaced = append(replaced, c.RData)
-			}
+
+	for _, ptrs := range sets {
+		ar.removeAutomaticPTRs(ptrs, op, &classifier)
+	}
+}
+
+// removeAutomaticPTRs removes the automatic records of a PTR RRset, except for those that op writes.
+func (ar *automaticRecords) removeAutomaticPTRs(s rrsetRef, op *record.Op, classifier *record.Classifier) {
+	name := s.ownerName()
+	var replaced [][]byte
+	for _, c := range ar.attributes.readOwnership(s) {
+		isWritten := op.Type == s.t && slices.ContainsFunc(op.Data, func(d []byte) bool { return record.EqualFold(d, c.RData) })
+		if !isWritten && classifier.ClassOf(name, s.t, c) == record.ClassGenerated {
+			replaced = append(replaced, c.RData)
 		}
-		existing, _ := ar.rrsets.recordsIn(s.z.id, s)
-		if slices.ContainsFunc(replaced, func(d []byte) bool { return record.HasRData(s.t, existing, d) }) {
-			ar.rrsets.removeFrom(target{z: s.z, owner: name, name: s.name, t: s.t}, s.t, replaced, nil)
-		}
+	}
+
+	existing, _ := ar.rrsets.recordsIn(s.z.id, s)
+	if slices.ContainsFunc(replaced, func(d []byte) bool { return record.HasRData(s.t, existing, d) }) {
+		ar.rrsets.removeFrom(target{z: s.z, owner: name, name: s.name, t: s.t}, s.t, replaced, nil)
 	}
 }

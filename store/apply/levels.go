@@ -4,7 +4,8 @@ import "github.com/eider-dns/eider/store/record"
 
 // The feature levels from which the rules of the state machine hold. Below its level, a rule must not
 // apply, even if it corrects a defect: a node of that release applies the same entries, and both must
-// get the same state and results. Package record names the levels that other packages need as well.
+// get the same state and results. Package record names the levels that other packages need as well,
+// and old_levels.go has the rules that were replaced.
 const (
 	zoneSettingsLevel      = record.Level2 // zones have settings
 	serialJumpLevel        = record.Level3 // a recovery makes serials jump

@@ -9,6 +9,17 @@ import (
 	"github.com/eider-dns/eider/store/scan"
 )
 
+// This file decides which ops of a limited writer conflict with records of others, in the state
+// before the change. A record is foreign if the writer neither owns it nor can take it over. Each op
+// has a grant: the terms of the access rule that permits it, which the proposer has evaluated.
+//
+// For example, "dhcp" owns host A 192.0.2.1, and the limited writer "k8s" adds host A 192.0.2.2:
+//
+//   - By default, the name is taken. All ops on it are skipped, and the conflict is stored.
+//   - If the grant is Shared, the op joins the RRset. The ownership records this, so that the new
+//     record gives k8s no right to add others at the name.
+//   - A CNAME record conflicts in both cases, since it cannot exist next to the foreign one.
+
 // limitedPlan is the decision about the ops of a limited writer.
 type limitedPlan struct {
 	ops    []limitedOp
@@ -71,12 +82,15 @@ func (n *limitedName) find(match func(foreignSet) bool) *foreignSet {
 
 // planLimited finds the conflicts of ops. It changes nothing, except through replacePTRs.
 func (lw *limitedWriter) planLimited(ops []record.Op) (*limitedPlan, error) {
-	count := slices.IndexFunc(ops, func(op record.Op) bool { return op.Kind.Marker() })
+	// The markers must come last, and each other op needs a grant if any has one.
+	firstMarker := slices.IndexFunc(ops, func(op record.Op) bool { return op.Kind.Marker() })
 	grants, ok := lw.ch.writer.Grants.Decode()
-	isLate := func(op record.Op) bool { return !op.Kind.Marker() }
-	if !ok || (grants != nil && len(grants) != count) || slices.ContainsFunc(ops[count:], isLate) {
+	hasValidGrants := ok && (grants == nil || len(grants) == firstMarker)
+	isOrdinary := func(op record.Op) bool { return !op.Kind.Marker() }
+	if !hasValidGrants || slices.ContainsFunc(ops[firstMarker:], isOrdinary) {
 		return nil, refuse(record.ReasonBadMarker, record.OpWriter)
 	}
+
 	replaced, err := lw.replacePTRs(ops, grants)
 	if err != nil {
 		return nil, err
@@ -129,7 +143,9 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 	id := zonedName{s.z.id, p.Owner.Lower()}
 	if plan.byName[id] == nil {
 		n := lw.inspectName(s)
-		n.first, plan.byName[id], plan.names = p, n, append(plan.names, n)
+		n.first = p
+		plan.byName[id] = n
+		plan.names = append(plan.names, n)
 	}
 	p.name = plan.byName[id]
 	switch n := p.name; {
@@ -189,7 +205,7 @@ func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSe
 				_, name, t, _ := layout.SplitSet(key)
 				s := rrsetRef{at.z, name, t}
 				served, disabled := lw.othersIn(s)
-				isZoneData := at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true))
+				isZoneData := at.z.isZoneData(name, t)
 				if len(served)+len(disabled) > 0 && !yield(foreignSet{s.ownerName(), t, len(served) > 0, isZoneData}) {
 					return
 				}
@@ -203,20 +219,23 @@ func (lw *limitedWriter) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 	n := p.name
 	same := n.find(func(f foreignSet) bool { return f.t == s.t })
 	served, disabled := lw.othersIn(s)
-	addresses := func(list [][]byte, of [][]byte) bool {
-		return slices.ContainsFunc(list, func(d []byte) bool { return record.HasRData(s.t, of, d) })
+	overlaps := func(list, sorted [][]byte) bool {
+		return slices.ContainsFunc(list, func(d []byte) bool { return record.HasRData(s.t, sorted, d) })
 	}
 	added := addedData(p.Op)
 	comments := hasUserComments(p.Op)
+
 	switch {
 	case p.Kind == record.OpAttributes: // it may restore disabled records; an earlier op for served ones has been checked
-		return n.find(func(f foreignSet) bool { return n.first == p && !n.hasOwn && !p.grant.Shared && !f.isZoneData })
+		needsFreeName := n.first == p && !n.hasOwn && !p.grant.Shared
+		return n.find(func(f foreignSet) bool { return needsFreeName && !f.isZoneData })
 	case len(added) > 0 || comments:
-		if (comments && same != nil) || addresses(added, served) || addresses(added, disabled) {
+		commentsOnForeign := comments && same != nil
+		if commentsOnForeign || overlaps(added, served) || overlaps(added, disabled) {
 			return same
 		}
 		return lw.obstacleToAdding(s, p, same)
-	case p.Kind == record.OpRemove && addresses(p.Data, served):
+	case p.Kind == record.OpRemove && overlaps(p.Data, served):
 		return same
 	case p.Kind == record.OpRemove, p.Kind == record.OpNote, n.hasOwn, p.grant.Shared: // it only removes own records, if any
 		return nil
@@ -228,42 +247,60 @@ func (lw *limitedWriter) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 // has records of others. It sets p.joins.
 func (lw *limitedWriter) obstacleToAdding(s rrsetRef, p *limitedOp, same *foreignSet) *foreignSet {
 	n := p.name
-	isIgnored := s.t == record.TypeCNAME && p.Flags&record.OpUpdate != 0 // at the apex; otherwise it is refused
-	if f := n.find(func(f foreignSet) bool { return f.isServed && (!f.isZoneData || isIgnored) && excludes(s.t, f.t) }); f != nil {
-		return f
+
+	// At the apex, DNS UPDATE would ignore a CNAME record. Other ops are refused there.
+	includesZoneData := s.t == record.TypeCNAME && p.HasFlag(record.OpUpdate)
+	excluded := n.find(func(f foreignSet) bool {
+		counts := !f.isZoneData || includesZoneData
+		return f.isServed && counts && excludes(s.t, f.t)
+	})
+	if excluded != nil {
+		return excluded
 	}
+
+	// The writer may extend an RRset that it holds, and repeat its own records.
 	own := lw.ownRecords(s)
 	if lw.holdsRRset(s) || (len(own) > 0 && len(record.WithoutRDataFold(s.t, addedData(p.Op), own)) == 0) {
 		return nil
 	}
-	if s.t == record.TypeNS || s.t == record.TypeDNAME { // they hide the names below
-		if !n.scannedBelow {
-			n.scannedBelow = true
-			for f := range lw.foreignSets(s, true) {
-				n.foreignBelow = &f
-				break
-			}
-		}
-		if n.foreignBelow != nil {
-			return n.foreignBelow
+
+	hidesNamesBelow := s.t == record.TypeNS || s.t == record.TypeDNAME
+	if hidesNamesBelow {
+		if below := lw.firstForeignBelow(s, n); below != nil {
+			return below
 		}
 	}
+
 	other := same
 	if other == nil {
 		other = n.find(func(f foreignSet) bool { return !f.isZoneData || s.t.IsKey() })
 	}
+	isShareable := s.t != record.TypeDS && s.t != record.TypeCNAME && !s.t.IsAddressSource()
 	switch {
 	case other == nil:
 		return nil
-	case s.t == record.TypeNS, s.t == record.TypeDNAME, s.t.IsKey() && s.z.isApex(s.name):
+	case hidesNamesBelow, s.t.IsKey() && s.z.isApex(s.name):
 		return other
 	case n.isHeld && same == nil:
 		return n.find(func(f foreignSet) bool { return s.t == record.TypeDS && f.t == record.TypeNS }) // the delegation is not its own
-	case p.grant.Shared && s.t != record.TypeDS && s.t != record.TypeCNAME && !s.t.IsAddressSource():
+	case p.grant.Shared && isShareable:
 		p.joins = true
 		return nil
 	}
 	return other
+}
+
+// firstForeignBelow returns the first RRset with records of others below the name of s, or nil. It
+// caches the result in n.
+func (lw *limitedWriter) firstForeignBelow(s rrsetRef, n *limitedName) *foreignSet {
+	if !n.scannedBelow {
+		n.scannedBelow = true
+		for f := range lw.foreignSets(s, true) {
+			n.foreignBelow = &f
+			break
+		}
+	}
+	return n.foreignBelow
 }
 
 // excludes reports whether a new record of type t cannot exist next to one of another type, or
@@ -275,7 +312,10 @@ func excludes(t, other record.Type) bool {
 	if t.IsAddressSource() {
 		return other.Address() || other.IsAddressSource()
 	}
-	return (t.Address() && other.IsAddressSource()) || (t == record.TypeDNAME && other == t)
+	if t == record.TypeDNAME {
+		return other == record.TypeDNAME
+	}
+	return t.Address() && other.IsAddressSource()
 }
 
 // hasUserComments reports whether an op writes comments that users see.

@@ -29,31 +29,25 @@ func (lw *limitedWriter) applyOps(ops []record.Op) error {
 		return err
 	}
 	lw.ch.limited = plan
-	requested := lw.ch.writer
+
 	for i := range plan.ops {
 		switch p := &plan.ops[i]; {
 		case p.name == nil:
 			err = lw.next.applyOp(p.Op)
 		case p.name.isSkipped() && lw.ch.restoring: // the history would call the change undone
-			err = refuse(record.ReasonConflict, p.Owner, requested.ID)
+			err = refuse(record.ReasonConflict, p.Owner, lw.ch.writer.ID)
 		case p.name.isSkipped():
 			plan.skipped++
 		case p.Kind == record.OpAttributes:
 			err = lw.next.applyOp(p.Op)
 		default:
-			// Each op may fall under another access rule, so the writer has its limit for this op
-			// only.
-			lease := record.ShorterLease(requested.LeaseOf(p.Type), p.grant.MaxLease(p.Type))
-			lw.ch.writer.Lease = lease
-			lw.ch.writer.KeyLease = 0
-			plan.renewed = plan.renewed || (lease != 0 && len(addedData(p.Op)) > 0)
-			err = lw.applyNarrowed(p)
-			lw.ch.writer = requested
+			err = lw.applyWithGrantedLease(p)
 		}
 		if err != nil {
 			return err
 		}
 	}
+
 	for _, n := range plan.names {
 		if len(n.first.grant.Leases) == 0 || n.isSkipped() {
 			continue
@@ -65,17 +59,35 @@ func (lw *limitedWriter) applyOps(ops []record.Op) error {
 	return nil
 }
 
+// applyWithGrantedLease calls applyNarrowed with the lease that the grant of the op allows. Each op
+// may fall under another access rule, so the writer has this lease for one op only.
+func (lw *limitedWriter) applyWithGrantedLease(p *limitedOp) error {
+	requested := lw.ch.writer
+	lease := record.ShorterLease(requested.LeaseOf(p.Type), p.grant.MaxLease(p.Type))
+	if lease != 0 && len(addedData(p.Op)) > 0 {
+		lw.ch.limited.renewed = true
+	}
+
+	lw.ch.writer.Lease = lease
+	lw.ch.writer.KeyLease = 0
+	err := lw.applyNarrowed(p)
+	lw.ch.writer = requested
+	return err
+}
+
 // applyNarrowed applies an op to the writer's own records.
 func (lw *limitedWriter) applyNarrowed(p *limitedOp) error {
 	s, err := lw.ch.resolveSet(p.Op)
 	if err != nil {
 		return err
 	}
-	known := lw.ownRecords(s)
-	ops := append(lw.narrowToOwn(s, p, known), lw.disabledRemovals(s, p.Op)...)
+
+	own := lw.ownRecords(s)
+	ops := append(lw.narrowToOwn(s, p, own), lw.disabledRemovals(s, p.Op)...)
 	if len(ops) == 0 {
 		lw.ch.absentTargets++
 	}
+
 	if p.Kind == record.OpReplaceRRset { // the records that stay keep their leases
 		lw.ch.replacedName = p.Owner
 		lw.ch.replacedType = p.Type
@@ -85,15 +97,24 @@ func (lw *limitedWriter) applyNarrowed(p *limitedOp) error {
 			return err
 		}
 	}
+
 	if !p.joins {
 		return nil
 	}
-	if s, err = lw.ch.resolveSet(p.Op); err != nil {
+	return lw.markShared(p.Op, own)
+}
+
+// markShared sets record.Claim.Shared for the records that an op has added, except for those that
+// the writer owned before.
+func (lw *limitedWriter) markShared(op *record.Op, ownedBefore [][]byte) error {
+	s, err := lw.ch.resolveSet(op)
+	if err != nil {
 		return err
 	}
+
 	old := lw.attributes.readOwnership(s)
 	list := slices.Clone(old)
-	for _, d := range record.WithoutRDataFold(s.t, addedData(p.Op), known) {
+	for _, d := range record.WithoutRDataFold(s.t, addedData(op), ownedBefore) {
 		if at, found := list.Search(s.t, d); found {
 			list[at].Shared = true
 		}
@@ -103,64 +124,84 @@ func (lw *limitedWriter) applyNarrowed(p *limitedOp) error {
 
 // narrowToOwn returns the ops that have the effect of an op on the writer's own records. own are
 // those of its RRset.
-func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (ops []record.Op) {
+func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) []record.Op {
 	op := *p.Op
-	isFree := len(p.name.foreign) == 0
-	if op.Kind == record.OpRemoveName && !isFree {
-		for _, set := range lw.attributes.ownedSetsAt(s) {
-			if data := lw.ownRecords(set); len(data) > 0 && !lw.rrsets.isGenerated(set) {
-				op.Kind = record.OpRemove
-				op.Flags = op.Flags &^ record.OpNoted
-				op.Zone = s.z.apex
-				op.Type = set.t
-				op.Data = data
-				ops = append(ops, op)
-			}
-		}
-		return ops
+	isFreeName := len(p.name.foreign) == 0
+	if op.Kind == record.OpRemoveName && !isFreeName {
+		return lw.narrowRemoveName(s, op)
 	}
-	served, disabled := lw.othersIn(s)
+
+	// Without records of others in the RRset, most ops stay as they are.
+	foreignServed, foreignDisabled := lw.othersIn(s)
+	isFreeRRset := len(foreignServed)+len(foreignDisabled) == 0
 	adds := len(addedData(&op)) > 0
-	if len(served)+len(disabled) == 0 && (isFree || adds || lw.servesOwn(s, own)) {
+	if isFreeRRset && (isFreeName || adds || lw.servesOwn(s, own)) {
 		if len(own) == 0 && op.Kind == record.OpRemoveRRset {
 			op.Flags &^= record.OpNoted // its comments are not the writer's
 		}
 		return []record.Op{op}
 	}
-	if op.Kind == record.OpNote { // the comments of an RRset with records of others are theirs
+
+	// The comments of an RRset with records of others are theirs, so only disabled records remain.
+	if op.Kind == record.OpNote {
 		if !adds {
 			return nil
 		}
-		if len(disabled) > 0 {
+		if len(foreignDisabled) > 0 {
 			op.TTL = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).TTL
 		}
 		op.Data = append([][]byte{nil}, op.Data[1:]...)
 		return []record.Op{op}
 	}
-	if len(served) > 0 || (len(disabled) > 0 && !lw.ch.restoring) {
+
+	if len(foreignServed) > 0 || (len(foreignDisabled) > 0 && !lw.ch.restoring) {
 		lw.keepSharedTTL(s, &op)
 	}
-	if op.Flags&record.OpNoted == 0 && lw.rrsets.isGenerated(s) {
+	if !op.HasFlag(record.OpNoted) && lw.rrsets.isGenerated(s) {
 		own = nil // they are disabled, and removing served addresses would be refused
 	}
-	part := func(kind record.OpKind, data [][]byte) {
+	return splitIntoRecords(op, own)
+}
+
+// narrowRemoveName turns an OpRemoveName into removals of the writer's records at the name.
+func (lw *limitedWriter) narrowRemoveName(at rrsetRef, op record.Op) (ops []record.Op) {
+	op.Kind = record.OpRemove
+	op.Flags &^= record.OpNoted
+	op.Zone = at.z.apex
+
+	for _, s := range lw.attributes.ownedSetsAt(at) {
+		if own := lw.ownRecords(s); len(own) > 0 && !lw.rrsets.isGenerated(s) {
+			op.Type = s.t
+			op.Data = own
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}
+
+// splitIntoRecords turns an op on an RRset into OpRemove and OpAdd, which remove no record other
+// than own.
+func splitIntoRecords(op record.Op, own [][]byte) (ops []record.Op) {
+	appendOp := func(kind record.OpKind, data [][]byte) {
 		if len(data) > 0 {
 			op.Kind = kind
 			op.Data = data
 			ops = append(ops, op)
 		}
 	}
-	given := record.SortRData(s.t, op.Data)
+
+	given := record.SortRData(op.Type, op.Data)
 	switch op.Kind {
 	case record.OpAdd:
-		part(record.OpAdd, given)
+		appendOp(record.OpAdd, given)
 	case record.OpRemove:
-		part(record.OpRemove, slices.DeleteFunc(slices.Clone(own), func(d []byte) bool { return !record.HasRData(s.t, given, d) }))
+		isKept := func(d []byte) bool { return !record.HasRData(op.Type, given, d) }
+		appendOp(record.OpRemove, slices.DeleteFunc(slices.Clone(own), isKept))
 	case record.OpRemoveRRset:
-		part(record.OpRemove, own)
+		appendOp(record.OpRemove, own)
 	default:
-		part(record.OpRemove, record.WithoutRDataFold(s.t, own, given))
-		part(record.OpAdd, given)
+		appendOp(record.OpRemove, record.WithoutRDataFold(op.Type, own, given))
+		appendOp(record.OpAdd, given)
 	}
 	return ops
 }
@@ -171,7 +212,7 @@ func (lw *limitedWriter) keepSharedTTL(s rrsetRef, op *record.Op) {
 	if len(served) == 0 {
 		ttl = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).TTL
 	}
-	if op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && len(addedData(op)) > 0 {
+	if !op.HasFlag(record.OpKeepTTL) && op.TTL != ttl && len(addedData(op)) > 0 {
 		lw.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
 	}
 	op.Flags |= record.OpKeepTTL
@@ -192,7 +233,7 @@ func (lw *limitedWriter) servesOwn(s rrsetRef, own [][]byte) bool {
 // lock a DHCP server out of the name.
 func (lw *limitedWriter) disabledRemovals(at rrsetRef, op *record.Op) (ops []record.Op) {
 	isRemoval := op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset || op.Kind == record.OpRemoveName
-	if !isRemoval || op.Flags&record.OpUpdate == 0 {
+	if !isRemoval || !op.HasFlag(record.OpUpdate) {
 		return nil
 	}
 	sets := []rrsetRef{at}
@@ -205,8 +246,7 @@ func (lw *limitedWriter) disabledRemovals(at rrsetRef, op *record.Op) (ops []rec
 			return ownerships.Of(s.t, d).Owner != lw.ch.writer.ID || (op.Kind == record.OpRemove && !contains(s.t, op.Data, d))
 		})
 		if len(data) > 0 {
-			ops = append(ops,
-				record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: data})
+			ops = append(ops, record.RemoveOp(s.z.apex, op.Owner, s.t, data...).WithFlags(record.OpNoted))
 		}
 	}
 	return ops
@@ -254,6 +294,12 @@ func addedData(op *record.Op) [][]byte {
 	return nil
 }
 
+// markerLink is a name with a marker of external-dns, and the name that it marks. A marker is a TXT
+// record in which external-dns notes that it manages the records of another name.
+type markerLink struct {
+	marker, marked *limitedName
+}
+
 // linkMarkers extends the conflicts of a plan from names to their markers, and the reverse, since
 // external-dns needs both or neither (record.MarkedRRset).
 func (lw *limitedWriter) linkMarkers(plan *limitedPlan) {
@@ -263,7 +309,8 @@ func (lw *limitedWriter) linkMarkers(plan *limitedPlan) {
 			hasOtherTypes[p.name] = true
 		}
 	}
-	var pairs [][2]*limitedName // a marker and the name that it marks
+
+	var links []markerLink
 	for i := range plan.ops {
 		p := &plan.ops[i]
 		if hasOtherTypes[p.name] || p.name == nil {
@@ -279,7 +326,7 @@ func (lw *limitedWriter) linkMarkers(plan *limitedPlan) {
 			continue
 		}
 		if marked := plan.byName[zonedName{s.z.id, name}]; marked != nil {
-			pairs = append(pairs, [2]*limitedName{p.name, marked})
+			links = append(links, markerLink{marker: p.name, marked: marked})
 			continue
 		}
 		if !adds || p.name.hasOwn {
@@ -292,14 +339,17 @@ func (lw *limitedWriter) linkMarkers(plan *limitedPlan) {
 			p.name.partner = marked
 		}
 	}
-	for _, pair := range pairs {
-		if marker, marked := pair[0], pair[1]; marker.conflict != nil {
-			marked.partner = marker
+
+	for _, link := range links {
+		if link.marker.conflict != nil {
+			link.marked.partner = link.marker
 		}
 	}
-	for _, pair := range pairs { // a name may have several markers
-		if marker, marked := pair[0], pair[1]; marked.isSkipped() {
-			marker.partner = marked
+
+	// A second pass is needed, since a name may have several markers.
+	for _, link := range links {
+		if link.marked.isSkipped() {
+			link.marker.partner = link.marked
 		}
 	}
 }

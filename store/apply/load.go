@@ -11,13 +11,22 @@ import (
 	"github.com/eider-dns/eider/store/scan"
 )
 
+// A load replaces a whole zone with more records than one log entry can hold:
+//
+//  1. OpLoadBegin allocates a content ID to which no zone refers, so queries cannot find it.
+//  2. OpLoadAdd and OpLoadSets fill that content, in any number of changes.
+//  3. OpLoadCommit checks it, chooses the serial, and makes the zone refer to it.
+//  4. At the end of that change, continueJournal compares it with the previous content, which it
+//     then drops or retains.
+
 // MaxLoads is the maximum number of open loads. A load uploads a whole zone in several log entries
 // and is invisible until it is committed. If there are more, the oldest one is aborted, for example
 // one that a crash has left open.
 const MaxLoads = 64
 
-// loadSkippedDNSSEC is a flag of a load. It means that DNSSEC records were skipped, since the
-// cluster signs the zone. With the flag record.OpSigner, a load skips them.
+// loadSkippedDNSSEC is a flag in codec.Load.Flags, next to those of its OpLoadBegin. It means that
+// DNSSEC records were skipped. A load skips them if it has the flag record.OpSigner, which start sets
+// if the cluster signs the zone.
 const loadSkippedDNSSEC = 1 << 7
 
 // loadOps applies loads and imports. A load fills content that no zone refers to, so its commit
@@ -47,7 +56,7 @@ func (lo *loadOps) start(op *record.Op) error {
 		return refuse(record.ReasonLoadOpen, op.Load)
 	}
 	apexKey := lo.undo.save(op.Owner.AppendKey(lo.name[:0]))
-	if op.Flags&record.OpIfAbsent != 0 {
+	if op.HasFlag(record.OpIfAbsent) {
 		if last, exists, tombstone := lo.ch.lastSerial(apexKey); exists || tombstone {
 			return zoneNotAbsent(op.Owner, last, exists)
 		}
@@ -128,71 +137,83 @@ func (lo *loadOps) add(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	signer := op.Flags&record.OpSigner != 0
-	if !op.Owner.Valid() || (len(op.Data) == 0 && !signer) {
+
+	bySigner := op.HasFlag(record.OpSigner)
+	if !op.Owner.Valid() || (len(op.Data) == 0 && !bySigner) {
 		return refuse(record.ReasonEmptyLoad, z.apex, op.Type)
 	}
 	lo.name = op.Owner.AppendKey(lo.name[:0])
-	if !bytes.HasPrefix(lo.name, z.apexKey) {
+	name := lo.name
+	if !bytes.HasPrefix(name, z.apexKey) {
 		return refuse(record.ReasonNotInZone, op.Owner, z.apex)
 	}
-	if signer && op.Type == record.TypeView { // its data are signatures
+
+	if bySigner && op.Type == record.TypeView { // its data are signatures
 		lo.ch.changed = true
-		return lo.loadSigned(z, op, nil)
+		return lo.addBySigner(z, op, name, nil)
 	}
+
 	data, err := lo.rrsets.checkRData(op.Type, op.Data)
 	if err != nil {
 		return err
 	}
 	lo.ch.changed = true
-	if signer {
-		return lo.loadSigned(z, op, data)
+	if bySigner {
+		return lo.addBySigner(z, op, name, data)
 	}
 	z.loadInfo.Count += uint64(len(data))
-	if z.loadInfo.Flags&record.OpSigner != 0 && (op.Type.IsSignerOutput() || (z.isApex(lo.name) && op.Type.IsKey())) {
-		z.loadInfo.Flags |= loadSkippedDNSSEC
-		return nil
-	}
-	if z.loadInfo.Flags&record.OpSigner != 0 { // further records of a signed RRset
-		if set, had, _ := lo.rrsets.find(z, lo.name, op.Type); had && set.SigCount() > 0 {
-			if err := lo.signatures.setSignatures(z, op.Owner, op.Type, nil); err != nil {
+
+	if isSignedLoad := z.loadInfo.Flags&record.OpSigner != 0; isSignedLoad {
+		if record.MadeBySigning(op.Type, z.isApex(name)) {
+			z.loadInfo.Flags |= loadSkippedDNSSEC
+			return nil
+		}
+
+		// Further records invalidate the signatures of an RRset.
+		if set, had, _ := lo.rrsets.find(z, name, op.Type); had && set.SigCount() > 0 {
+			if err := lo.signatures.setSignatures(rrsetRef{z, name, op.Type}, op.Owner, nil); err != nil {
 				return err
 			}
 		}
 	}
-	if skip, err := lo.generator.isGeneratedInLoad(z, op); skip || err != nil {
+
+	if skip, err := lo.generator.isGeneratedInLoad(z, op, name); skip || err != nil {
 		return err
 	}
 	return lo.records.addTo(target{
-		z: z, owner: op.Owner, name: lo.name, t: op.Type, data: data, ttl: op.TTL,
-		keepTTL: op.Flags&record.OpKeepTTL != 0,
+		z: z, owner: op.Owner, name: name, t: op.Type, data: data, ttl: op.TTL,
+		keepTTL: op.HasFlag(record.OpKeepTTL),
 		lenient: (op.Flags|z.loadInfo.Flags)&record.OpLenient != 0,
 	})
 }
 
-// loadSigned is add by the signer. A large load is signed in steps while it is open, as a zone
-// is.
-func (lo *loadOps) loadSigned(z *zoneState, op *record.Op, data [][]byte) error {
-	if z.loadInfo.Flags&record.OpSigner == 0 && lo.level < record.SignedRestoreLevel { // its commit may restore the keys
+// addBySigner applies an OpLoadAdd of the signer, which signs a large load in steps while it is
+// open. name is the key of the name of op, and data its checked records.
+func (lo *loadOps) addBySigner(z *zoneState, op *record.Op, name []byte, data [][]byte) error {
+	// From SignedRestoreLevel on, the zone may still be unsigned: the commit may restore the keys.
+	if z.loadInfo.Flags&record.OpSigner == 0 && lo.level < record.SignedRestoreLevel {
 		return refuse(record.ReasonLoadNotSigned, z.apex)
 	}
+
 	switch {
 	case op.Type == record.TypeView:
-		return lo.signatures.signViewRRset(z, op)
+		return lo.signatures.signViewRRset(z, op, name)
 	case op.Type == record.TypeRRSIG && len(data) > 0:
-		return lo.signatures.setSignatures(z, op.Owner, record.Covered(data[0]), data)
+		return lo.signatures.setSignatures(rrsetRef{z, name, record.Covered(data[0])}, op.Owner, data)
 	case op.Type == record.TypeRRSIG:
-		lo.signatures.reuseInLoad(z, bytes.Clone(lo.name), min(int(op.Count()), MaxReusedNames))
+		lo.signatures.reuseInLoad(z, bytes.Clone(name), min(int(op.Count()), MaxReusedNames))
 		return nil
-	case len(data) == 0 && !op.Type.IsSignerOutput() && !(z.isApex(lo.name) && op.Type.IsKey()):
-		return lo.signatures.setSignatures(z, op.Owner, op.Type, nil)
+	case len(data) > 0:
+		tg := target{z: z, owner: op.Owner, name: name, t: op.Type, data: data, ttl: op.TTL, lenient: true}
+		return lo.rrsets.write(tg, data, nil, replaceRecords)
 	}
-	if len(data) > 0 {
-		return lo.rrsets.write(target{z: z, owner: op.Owner, name: lo.name, t: op.Type, data: data, ttl: op.TTL, lenient: true},
-			data, nil, false)
+
+	// Without data, the op removes an RRset of the signer, or the signatures of any other.
+	if !record.MadeBySigning(op.Type, z.isApex(name)) {
+		return lo.signatures.setSignatures(rrsetRef{z, name, op.Type}, op.Owner, nil)
 	}
-	if _, had, _ := lo.rrsets.find(z, lo.name, op.Type); had {
-		lo.rrsets.deleteRRset(z, lo.name, bytes.Clone(lo.key))
+	if _, had, _ := lo.rrsets.find(z, name, op.Type); had {
+		lo.rrsets.deleteRRset(rrsetRef{z, name, op.Type}, layout.Of(op.Type))
 	}
 	return nil
 }
@@ -204,91 +225,132 @@ func (lo *loadOps) commit(op *record.Op) error {
 		return err
 	}
 	load := *z // looking up the zone may move it
-	last, exists, tombstone := lo.ch.lastSerial(load.apexKey)
+	lastSerial, exists, tombstone := lo.ch.lastSerial(load.apexKey)
+	hasHistory := exists || tombstone
+
 	// The zone has appeared since the load began. A refusal would leave the load open.
-	if (exists || tombstone) && load.loadInfo.Flags&record.OpIfAbsent != 0 {
+	if hasHistory && load.loadInfo.Flags&record.OpIfAbsent != 0 {
 		lo.closeLoad(op.Load, load.id)
-		if !exists {
-			lo.ch.zones = append(lo.ch.zones, zoneState{apex: load.apex, serial: last, fate: zoneRemoved})
+		if !exists { // the result lists the deleted zone
+			lo.ch.zones = append(lo.ch.zones, zoneState{apex: load.apex, serial: lastSerial, fate: zoneRemoved})
 		}
 		lo.ch.warning = record.NewReason(record.ReasonNoteZoneExisted)
 		return nil
 	}
+
 	if exists && lo.catalogs.produced(load.apex) != nil {
 		return refuse(record.ReasonCatalogLoad, load.apex)
 	}
-	if n := load.loadInfo.Count; op.Count() != 0 && uint64(op.Count()) != n {
-		return refuse(record.ReasonLoadCount, load.apex, n, op.Count())
+	soa := names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA)
+	if err := lo.checkComplete(&load, soa, op.Count()); err != nil {
+		return err
 	}
-	switch signed, signedAtStart := lo.clusterSigns(load.apexKey), load.loadInfo.Flags&record.OpSigner != 0; {
-	case signed && !signedAtStart:
+	if soa, err = lo.unsignIfGenerating(&load, soa); err != nil {
+		return err
+	}
+
+	given, _ := record.ParseSOA(soa.First())
+	arrived := (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0 // see externalVersion
+
+	// The signature of another signer covers the serial, which must therefore stay if possible.
+	mustKeepSerial := lo.level >= externalSignerLevel && arrived && lo.externallySigned(load.apexKey, soa)
+	isRepeated := mustKeepSerial && given.Serial == lastSerial && lo.repeatsLastVersion(&load, lastSerial)
+	if isRepeated && exists {
+		lo.discardRepeatedLoad(&load)
+		return nil
+	}
+
+	// A serial must not identify two versions. Only a primary may repeat or lower one.
+	serial := given.Serial
+	hasPrimarySerial := op.HasFlag(record.OpPulled) && !lo.serials.hasOwnSerials(load.apexKey)
+	if hasHistory && !isRepeated && !hasPrimarySerial {
+		serial = lo.serials.next(load.apexKey, lastSerial, serial, lo.externallySigned(load.apexKey, soa))
+	}
+
+	if hasHistory { // otherwise all writes can be reverted by key, which is cheaper for many small zones
+		lo.savepoint()
+	}
+
+	next := zoneState{
+		id:       load.id,
+		apex:     load.apex,
+		apexKey:  load.apexKey,
+		previous: previousContent{serial: lastSerial},
+		serial:   serial,
+		origin:   contentLoaded,
+		external: externalVersion{arrived: arrived, serialReplaced: serial != given.Serial},
+	}
+	lo.followPreviousContent(&next, tombstone)
+	next.recordWrite(op.Flags)
+	if serial != given.Serial {
+		lo.serials.writeSerial(&next, serial)
+	}
+
+	lo.closeLoad(op.Load, 0) // the content stays
+	lo.ch.setZone(next)
+	return nil
+}
+
+// checkComplete refuses to commit a load that lacks records, or whose zone has started or ended
+// signing since it began. count is the number of records that the client has sent, or 0.
+func (lo *loadOps) checkComplete(load *zoneState, soa record.Set, count uint32) error {
+	if count != 0 && uint64(count) != load.loadInfo.Count {
+		return refuse(record.ReasonLoadCount, load.apex, load.loadInfo.Count, count)
+	}
+
+	isSigned := lo.clusterSigns(load.apexKey)
+	wasSigned := load.loadInfo.Flags&record.OpSigner != 0
+	switch {
+	case isSigned && !wasSigned:
 		return refuse(record.ReasonLoadUnsigned, load.apex)
-	case !signed && signedAtStart: // it may contain signatures that would not be renewed
+	case !isSigned && wasSigned: // it may contain signatures that would not be renewed
 		return refuse(record.ReasonLoadSigned, load.apex)
 	case load.loadInfo.Flags&loadSkippedDNSSEC != 0:
 		lo.ch.warning = record.NewReason(record.ReasonNoteDNSSECRecords)
 	}
-	soa := names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA)
+
 	if soa == nil || soa.Count() != 1 {
 		return refuse(record.ReasonLoadSOA, load.apex)
 	}
 	if names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeNS) == nil {
 		return refuse(record.ReasonLoadNS, load.apex)
 	}
-	if err := lo.generator.checkSourcesSigned(&load, soa); err != nil && !lo.restoresKeys(load.apex) {
-		if lo.level < record.CorrectedLevel {
-			return err
-		}
-		lo.savepoint()
-		// Generated addresses would be bogus among the signatures of another server.
-		lo.signatures.removeSignatures(load.id, load.apexKey)
-		soa = names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA)
-		lo.ch.warning = record.NewReason(record.ReasonNoteUnsigned, load.apex)
-	}
-	numbers, _ := record.ParseSOA(soa.First())
-	serial := numbers.Serial
-	arrived := (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0
-	// The signature of another signer covers the serial.
-	needsOwnSerial := lo.level >= externalSignerLevel && arrived && lo.externallySigned(load.apexKey, soa)
-	repeated := needsOwnSerial && serial == last && lo.repeatsLastVersion(&load, last)
-	// A serial must not identify two versions. Only a primary may repeat or lower one.
-	switch transferred := op.Flags&record.OpPulled != 0; {
-	case repeated && exists:
-		lo.discardRepeatedLoad(&load)
-		return nil
-	case repeated:
-	case (!transferred || lo.serials.hasOwnSerials(load.apexKey)) && (exists || tombstone):
-		serial = lo.serials.next(load.apexKey, last, serial, lo.externallySigned(load.apexKey, soa))
-	}
-	if exists || tombstone { // otherwise all writes can be reverted by key, which is cheaper for many small zones
-		lo.savepoint()
-	}
-	next := zoneState{
-		id:       load.id,
-		apex:     load.apex,
-		apexKey:  load.apexKey,
-		previous: previousContent{serial: last},
-		serial:   serial,
-		origin:   contentLoaded,
-	}
-	switch old := lo.ch.zoneAt(load.apexKey); {
-	case old != nil && lo.level >= continuedJournalLevel:
-		lo.zones.replaceContent(&next, old)
-	case old != nil:
-		lo.retained.dropContent(old.id)
-		old.fate = zoneSuperseded
-	case lo.level >= continuedJournalLevel && tombstone:
-		lo.zones.continueDeleted(&next)
-	}
-	next.recordWrite(op.Flags)
-	next.external.arrived = arrived
-	next.external.serialReplaced = serial != numbers.Serial
-	if serial != numbers.Serial {
-		lo.serials.writeSerial(&next, serial)
-	}
-	lo.closeLoad(op.Load, 0)
-	lo.ch.setZone(next)
 	return nil
+}
+
+// unsignIfGenerating removes the signatures of another server from a load with a POOL, an ALIAS or a
+// VIEW, since the generated records would be bogus among them. Earlier levels refuse such a load.
+// It returns the SOA RRset as it is afterwards.
+func (lo *loadOps) unsignIfGenerating(load *zoneState, soa record.Set) (record.Set, error) {
+	err := lo.generator.checkSourcesSigned(load, soa)
+	if err == nil || lo.restoresKeys(load.apex) {
+		return soa, nil
+	}
+	if lo.level < record.CorrectedLevel {
+		return nil, err
+	}
+
+	lo.savepoint()
+	lo.signatures.removeSignatures(load.id, load.apexKey)
+	lo.ch.warning = record.NewReason(record.ReasonNoteUnsigned, load.apex)
+	return names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA), nil
+}
+
+// followPreviousContent ends the current content of the zone of next, and makes next continue its
+// journal, or that of a deleted zone with a tombstone.
+func (lo *loadOps) followPreviousContent(next *zoneState, tombstone bool) {
+	old := lo.ch.zoneAt(next.apexKey)
+	switch {
+	case lo.level < continuedJournalLevel:
+		if old != nil {
+			lo.retained.dropContent(old.id)
+			old.fate = zoneSuperseded
+		}
+	case old != nil:
+		lo.zones.replaceContent(next, old)
+	case tombstone:
+		lo.zones.continueDeleted(next)
+	}
 }
 
 // restoresKeys reports whether the change restores the signing state and the policy of a zone. The
@@ -296,7 +358,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 func (lo *loadOps) restoresKeys(apex record.Name) bool {
 	sets := func(n record.ZoneSetting) bool {
 		return slices.ContainsFunc(lo.ch.ops, func(op record.Op) bool {
-			return op.Kind == record.OpZoneSetting && op.Type == n && len(op.Data) > 0 && op.Owner.Equal(apex)
+			return op.IsZoneSetting(n) && !op.DeletesSetting() && op.Owner.Equal(apex)
 		})
 	}
 	return lo.level >= record.SignedRestoreLevel && sets(record.ZoneSigning) && sets(record.ZoneDNSSEC)

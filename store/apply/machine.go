@@ -3,6 +3,26 @@
 //
 // The result of an entry depends only on the entry and the state, and may only change with a new
 // feature level.
+//
+// Start with apply.go for the order of the steps, rollback.go for the ways to revert them, and
+// components.go for the parts that perform them. The code uses these terms:
+//
+//   - The tree is one sorted map with all replicated state. The first byte of a key is its key
+//     space (package layout).
+//   - A content is a set of RRsets whose keys have the same content ID. A zone refers to one content.
+//     A load fills another, and its commit makes the zone refer to that. A retained version is a
+//     content that no zone refers to any more.
+//   - The attributes of a record are its owner and lease (an ownership, record.Claim), and its
+//     comments and disabled state (record.Note). They are stored under a content ID of their own.
+//   - The writer is the sender of a change (record.Writer), and becomes the owner of its records.
+//     A field or parameter "owner" of type record.Name is the domain name of a record instead, and a
+//     "name" of type []byte is the same name encoded as a key.
+//   - An address source is a POOL or an ALIAS record. These and VIEW records are in the key space
+//     layout.Maker, and the state machine generates served RRsets from them.
+//   - A diff is the effect of a change on one zone. The journal of the zone keeps the diffs for IXFR
+//     and the history. A start takes the place of a diff if none leads to new content.
+//   - A lenient op (record.OpLenient) may write data that is normally refused, such as a CNAME
+//     record next to other records.
 package apply
 
 import (
@@ -42,7 +62,10 @@ type machineState struct {
 // Restore replaces the state.
 func (m *Machine) Restore(t tree.Tree) {
 	r := scan.Reader{Root: t.Root}
-	m.tree, m.counters, m.requests = trackedTree{Tree: t}, codec.ReadCounters(r), requestIndex{}
+	m.tree = trackedTree{Tree: t}
+	m.counters = codec.ReadCounters(r)
+
+	m.requests = requestIndex{}
 	for key, val := range r.Prefix([]byte{layout.Request}) {
 		id, _, _ := codec.SplitRequest(val)
 		m.requests.load(id, binary.BigEndian.Uint64(key[1:]))
@@ -77,7 +100,7 @@ func (m *Machine) Apply(batch []Entry, at *file.Meta, index *names.Indexer) (res
 }
 
 // applyBatch runs a batch until it succeeds. If a change panics, possibly while writing the tree, or
-// a zone lacks signatures, it starts again from the previous root without that change.
+// a zone lacks signatures, it starts again from the previous root without that change (rollback.go).
 func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
 	root := m.tree.Freeze()
 	entries := m.tree.Entries
@@ -85,17 +108,20 @@ func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
 	for {
 		b := m.scratch.reset(&m.machineState, at, excluded)
 		b.beforeOp = m.BeforeOp
-		results, err := b.run(batch, at.Index)
-		if err == nil {
+		results, failure := b.run(batch, at.Index)
+		if failure == nil {
 			b.commit(&m.machineState, batch, at)
 			return results
 		}
+
 		m.tree.Back(root, entries)
 		m.tree.written.Reset()
 		m.requests.revert()
-		excluded.add(err)
-		if err.unsignable == nil && !err.expected && m.Panicked != nil {
-			m.Panicked(err.panicValue, err.stack)
+		excluded.add(failure)
+
+		isBug := failure.unsignable == nil && !failure.expected
+		if isBug && m.Panicked != nil {
+			m.Panicked(failure.panicValue, failure.stack)
 		}
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// checkNamesUnchanged evaluates PreNamesUnchanged.
+// checkNamesUnchanged evaluates PreNamesUnchanged. It reads the journals backwards to the log index in
+// the precondition, and refuses the change if a diff affects one of the names of its ops.
 func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zoneState) error {
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, p.Owner)
@@ -29,7 +30,12 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 		prefix := layout.AppendID(nil, space, z.id)
 		var c tree.Cursor
 		c.Seek(pr.tree.Root, binary.BigEndian.AppendUint64(bytes.Clone(prefix), math.MaxUint64))
-		for c.Prev() && c.HasPrefix(prefix) && c.KeyLen() > len(prefix) && journal.Encoded(c.Val()).Index() > index {
+		for c.Prev() && c.HasPrefix(prefix) {
+			isHead := c.KeyLen() <= len(prefix)
+			if isHead || journal.Encoded(c.Val()).Index() <= index {
+				break
+			}
+
 			d, ok := journal.Encoded(c.Val()).Decode()
 			budget--
 			if budget < 0 || !ok || scope.isAffectedBy(&d) {
@@ -77,6 +83,11 @@ func (s *changeScope) isAffectedBy(d *journal.Diff) bool {
 		}
 		return s.all || s.names[set.Owner.Lower()]
 	}
-	return d.Start || d.Deleted || slices.ContainsFunc(d.Removed, isAffected) || slices.ContainsFunc(d.Added, isAffected) ||
-		slices.ContainsFunc(d.Attributes, func(a journal.AttributeDiff) bool { return s.all || s.names[a.Owner] })
+	affectsAttributes := func(a journal.AttributeDiff) bool { return s.all || s.names[a.Owner] }
+
+	if d.Start || d.Deleted {
+		return true
+	}
+	return slices.ContainsFunc(d.Removed, isAffected) || slices.ContainsFunc(d.Added, isAffected) ||
+		slices.ContainsFunc(d.Attributes, affectsAttributes)
 }

@@ -29,13 +29,14 @@ func (ar *automaticRecords) keepNodesTTL(z *zoneState) error {
 			continue
 		}
 
-		s, kept := rrsetRef{z, previous.name, previous.t}, previous.set.TTL()
+		s := rrsetRef{z, previous.name, previous.t}
+		kept := previous.set.TTL()
 		data, ttl := recordsOf(slices.Clone(names.SetIn(ar.tree.Root, z.id, s.name, s.t)))
 		if ttl <= kept || ar.isSealed(z) { // another TTL would invalidate a sealed zone
 			continue
 		}
 
-		if err := ar.rrsets.write(target{z: z, owner: s.ownerName(), name: s.name, t: s.t, ttl: kept}, data, nil, true); err != nil {
+		if err := ar.rrsets.write(target{z: z, owner: s.ownerName(), name: s.name, t: s.t, ttl: kept}, data, nil, mergeRecords); err != nil {
 			return err
 		}
 		if ar.ch.warning == nil {
@@ -55,7 +56,7 @@ func (ar *automaticRecords) candidatesForNodesTTL(z *zoneState) []*storedRRset {
 	}
 
 	// Most changes overwrite no RRset with such a TTL, and need no second pass over their attributes.
-	hadShortTTL := func(u undo) bool {
+	hadShortTTL := func(u undoEntry) bool {
 		return len(u.old) > 0 && u.key[0] == layout.RRset && record.Set(u.old).TTL() <= record.NodesTTL
 	}
 	if !slices.ContainsFunc(ar.undo.current(), hadShortTTL) {

@@ -21,42 +21,62 @@ type observationTable struct {
 	ch *changeState
 }
 
-// observe applies OpObserve.
+// observe applies OpObserve. Its data are the subject, the expected value, and the new one. An empty
+// value means that there is no observation.
 func (ot *observationTable) observe(op *record.Op) error {
-	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) != 3 {
+	namesRRset := op.Zone != "" || op.Owner != record.Root || op.Type != 0
+	hasOptions := op.TTL != 0 || op.Flags != 0
+	if namesRRset || hasOptions || len(op.Data) != 3 {
 		return refuse(record.ReasonBadObserve, op.Kind)
 	}
+
 	subject := record.Subject(op.Data[0])
-	was := op.Data[1]
-	is := op.Data[2]
-	_, _, target, err := subject.Split()
+	expected := op.Data[1]
+	value := op.Data[2]
+	if err := ot.checkObservation(subject, value); err != nil {
+		return err
+	}
+
+	key := codec.AppendObservationKey(nil, subject)
+	old, had := ot.tree.Get(key)
+	switch {
+	case !bytes.Equal(old, expected):
+		return refuse(record.ReasonObservationChanged, subject)
+	case len(value) == 0:
+		ot.ch.setOrDelete(key, nil)
+	case !had && ot.tree.Root.Count([]byte{layout.Observation}, []byte{layout.Observation + 1}) >= MaxObservations:
+		return refuse(record.ReasonObservations, MaxObservations)
+	default:
+		ot.ch.setOrDelete(key, value)
+	}
+	return nil
+}
+
+// checkObservation refuses an invalid subject, and a value that does not suit it.
+func (ot *observationTable) checkObservation(subject record.Subject, value []byte) error {
+	_, _, aliasTarget, err := subject.Split()
 	if ot.level >= record.AliasAudiencesLevel {
 		if alias, _, ok := subject.Alias(); ok {
-			target = alias
+			aliasTarget = alias
 			err = nil
 		}
 	}
 	if err != nil {
 		return refuseError(record.CauseFormat, err)
 	}
-	if len(is) > 0 {
-		o, err := record.DecodeObservation(is)
-		denied := ot.level >= record.AliasAudiencesLevel && o.State == record.Down // the audience may not query the target
-		if err != nil || ((o.State == 0) != (target != "") && !(denied && target != "")) {
-			return refuse(record.ReasonBadObservation, subject, err)
-		}
+	if len(value) == 0 {
+		return nil
 	}
-	key := codec.AppendObservationKey(nil, subject)
-	old, had := ot.tree.Get(key)
-	switch {
-	case !bytes.Equal(old, was):
-		return refuse(record.ReasonObservationChanged, subject)
-	case len(is) == 0:
-		ot.ch.setOrDelete(key, nil)
-	case !had && ot.tree.Root.Count([]byte{layout.Observation}, []byte{layout.Observation + 1}) >= MaxObservations:
-		return refuse(record.ReasonObservations, MaxObservations)
-	default:
-		ot.ch.setOrDelete(key, is)
+
+	// A health check has a state. The target of an ALIAS has none, unless its audience may not query it.
+	o, err := record.DecodeObservation(value)
+	hasValidState := o.State != 0
+	if aliasTarget != "" {
+		isDenied := ot.level >= record.AliasAudiencesLevel && o.State == record.Down
+		hasValidState = o.State == 0 || isDenied
+	}
+	if err != nil || !hasValidState {
+		return refuse(record.ReasonBadObservation, subject, err)
 	}
 	return nil
 }

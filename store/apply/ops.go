@@ -22,6 +22,14 @@ type recordOps struct {
 	catalogs   *catalogProducer
 }
 
+// addOrReplace applies OpAdd or OpReplaceRRset.
+func (ro *recordOps) addOrReplace(op *record.Op) error {
+	if op.Kind == record.OpAdd {
+		return ro.addRecords(op)
+	}
+	return ro.replaceRRset(op)
+}
+
 // addRecords applies OpAdd.
 func (ro *recordOps) addRecords(op *record.Op) error {
 	if len(op.Data) == 0 {
@@ -48,7 +56,7 @@ func (ro *recordOps) addTo(tg target) error {
 			sig := tg
 			sig.t = t
 			sig.data = nil
-			if err := ro.rrsets.write(sig, nil, sigs, true); err != nil {
+			if err := ro.rrsets.write(sig, nil, sigs, mergeRecords); err != nil {
 				return err
 			}
 		}
@@ -65,20 +73,23 @@ func (ro *recordOps) addTo(tg target) error {
 	case tg.t.IsAddressSource():
 		return ro.generator.setSource(tg)
 	}
-	return ro.rrsets.write(tg, tg.data, nil, true)
+	return ro.rrsets.write(tg, tg.data, nil, mergeRecords)
 }
 
 // byCovered groups consecutive signatures that cover the same type.
 func byCovered(sigs [][]byte) iter.Seq2[record.Type, [][]byte] {
 	return func(yield func(record.Type, [][]byte) bool) {
-		for i := 0; i < len(sigs); {
-			t := record.Covered(sigs[i])
-			first := i
-			for i++; i < len(sigs) && record.Covered(sigs[i]) == t; i++ {
+		for start := 0; start < len(sigs); {
+			t := record.Covered(sigs[start])
+			end := start + 1
+			for end < len(sigs) && record.Covered(sigs[end]) == t {
+				end++
 			}
-			if !yield(t, sigs[first:i]) {
+
+			if !yield(t, sigs[start:end]) {
 				return
 			}
+			start = end
 		}
 	}
 }
@@ -101,8 +112,10 @@ func (ro *recordOps) setSOA(tg target) error {
 	given, _ := record.ParseSOA(tg.data[0])
 	current, _ := record.ParseSOA(old.First())
 	if !record.SerialLess(current.Serial, given.Serial) {
+		// Only a replacement changes the case of names.
 		next := record.WithSerial(tg.data[0], current.Serial)
-		if ttl == old.TTL() && (bytes.Equal(next, old.First()) || !tg.replace && record.EqualRData(record.TypeSOA, next, old.First())) {
+		isSame := bytes.Equal(next, old.First()) || (!tg.replace && record.EqualRData(record.TypeSOA, next, old.First()))
+		if isSame && ttl == old.TTL() {
 			return nil
 		}
 		ro.ch.warning = record.NewReason(record.ReasonNoteSerial)
@@ -154,7 +167,7 @@ func (ro *recordOps) removeRRset(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if tg.update && tg.z.isApex(tg.name) && (tg.t == record.TypeSOA || tg.t == record.TypeNS) {
+	if tg.update && tg.z.isApexSOAOrNS(tg.name, tg.t) {
 		ro.ch.absentTargets++ // ignored (RFC 2136, section 3.4.2.3)
 		return nil
 	}
@@ -172,8 +185,10 @@ func (ro *recordOps) removeRRset(op *record.Op) error {
 	case had && tg.t == record.TypeSOA:
 		return refuse(record.ReasonRemoveSOA, tg.z.apex)
 	}
+
 	ro.ch.removed++
-	ro.rrsets.deleteRRset(tg.z, tg.name, bytes.Clone(ro.key))
+	ro.rrsets.deleteRRset(rrsetRef{tg.z, tg.name, tg.t}, spaceOf(tg.t, orphan))
+
 	switch {
 	case tg.t.IsAddressSource():
 		ro.generator.removeGenerated(&tg)
@@ -213,7 +228,7 @@ func (ro *recordOps) removeName(op *record.Op) error {
 	found := false
 	for _, key := range ro.rrsets.keysAt(tg.z, tg.name) {
 		_, _, t, _ := layout.SplitSet(key)
-		if (tg.z.isApex(tg.name) && (t == record.TypeSOA || t == record.TypeNS)) || ro.keptByRemoveName(tg.z, tg.name, t) {
+		if tg.z.isApexSOAOrNS(tg.name, t) || ro.keptByRemoveName(tg.z, tg.name, t) {
 			continue
 		}
 		found = true
@@ -223,7 +238,7 @@ func (ro *recordOps) removeName(op *record.Op) error {
 	if t, _ := ro.rrsets.sourceAt(tg.z, tg.name); t != 0 {
 		found = true
 		ro.ch.removed++
-		ro.delete(bytes.Clone(ro.key))
+		ro.delete(layout.AppendSet(ro.key[:0], layout.Maker, tg.z.id, tg.name, t))
 		ro.generator.generateShares(tg.z, tg.owner, tg.name, 0, nil)
 	}
 	if !tg.update && ro.generator.deleteViewRecords(tg) {
@@ -256,36 +271,47 @@ func (ro *recordOps) replaceRRset(op *record.Op) error {
 	if err := cmp.Or(checkTTL(tg.ttl), checkType(&tg)); err != nil {
 		return err
 	}
-	return ro.rrsets.write(tg, ro.spelledAsByOwners(&tg), nil, false)
+	return ro.rrsets.write(tg, ro.spelledAsByOwners(&tg), nil, replaceRecords)
 }
 
 // resolveTarget finds the zone of an op on an RRset and checks the fields of the op.
 func (ro *recordOps) resolveTarget(op *record.Op) (target, error) {
 	ro.name = op.Owner.AppendKey(ro.name[:0])
 	tg := target{
-		owner: op.Owner, name: ro.name, t: op.Type, ttl: op.TTL,
-		keepTTL: op.Flags&record.OpKeepTTL != 0, lenient: op.Flags&record.OpLenient != 0,
-		update: op.Flags&record.OpUpdate != 0, transferred: op.Flags&record.OpPulled != 0, replaceAll: op.Flags&record.OpWhole != 0,
+		owner:       op.Owner,
+		name:        ro.name,
+		t:           op.Type,
+		ttl:         op.TTL,
+		keepTTL:     op.HasFlag(record.OpKeepTTL),
+		lenient:     op.HasFlag(record.OpLenient),
+		update:      op.HasFlag(record.OpUpdate),
+		transferred: op.HasFlag(record.OpPulled),
+		replaceAll:  op.HasFlag(record.OpWhole),
 	}
+
 	var err error
 	if tg.data, err = ro.rrsets.checkRData(op.Type, op.Data); err != nil {
 		return tg, err
 	}
-	of := op.Type
-	if of == record.TypeRRSIG && allCover(tg.data, record.TypeDS) {
-		of = record.TypeDS // signatures are in the zone of the records that they cover
+
+	zoneType := op.Type
+	if zoneType == record.TypeRRSIG && allCover(tg.data, record.TypeDS) {
+		zoneType = record.TypeDS // signatures are in the zone of the records that they cover
 	}
-	if tg.z, err = ro.ch.zoneFor(op.Zone, op.Owner, tg.name, of); err != nil {
+	if tg.z, err = ro.ch.zoneFor(op.Zone, op.Owner, tg.name, zoneType); err != nil {
 		return tg, err
 	}
-	if ro.counters.Signed > 0 || op.Flags&record.OpSigner != 0 {
+
+	bySigner := op.HasFlag(record.OpSigner)
+	if ro.counters.Signed > 0 || bySigner {
 		if err := ro.checkSignerRecords(&tg, op); err != nil {
 			return tg, err
 		}
 	}
-	if op.Flags&record.OpSigner != 0 {
+	if bySigner {
 		return tg, nil
 	}
+
 	tg.z.recordWrite(op.Flags)
 	if err := ro.generator.checkGenerated(&tg, op); err != nil {
 		return tg, err
@@ -293,12 +319,19 @@ func (ro *recordOps) resolveTarget(op *record.Op) (target, error) {
 	return tg, ro.catalogs.checkCatalog(tg.z, tg.name)
 }
 
+// hasOnlyName reports whether an op has no TTL, flags or data.
+func hasOnlyName(op *record.Op) bool { return op.TTL == 0 && op.Flags == 0 && len(op.Data) == 0 }
+
 // spelledAsByOwners returns the new records of an RRset. Those that belong to other owners keep the
 // letter case of their names.
 func (ro *recordOps) spelledAsByOwners(tg *target) [][]byte {
-	if ro.level < ownedValueLevel || !ro.attributes.anyOwnership() || tg.transferred || ro.ch.overrides(record.OverrideOwners) {
+	if ro.level < ownedValueLevel || !ro.attributes.anyOwnership() {
 		return tg.data
 	}
+	if tg.transferred || ro.ch.overrides(record.OverrideOwners) {
+		return tg.data
+	}
+
 	s := rrsetRef{tg.z, tg.name, tg.t}
 	ownerships := ro.attributes.readOwnership(s)
 	served, _ := ro.rrsets.recordsIn(s.z.id, s)
@@ -314,13 +347,13 @@ func (ro *recordOps) spelledAsByOwners(tg *target) [][]byte {
 // target is the RRset that an op changes.
 type target struct {
 	z           *zoneState
-	owner       record.Name
-	name        []byte // key of owner
+	owner       record.Name // the domain name, in the case that the op has
+	name        []byte      // key of owner
 	t           record.Type
 	data        [][]byte // checked
 	ttl         uint32
-	keepTTL     bool
-	lenient     bool
+	keepTTL     bool // ttl applies only if the RRset has no TTL yet
+	lenient     bool // record.OpLenient
 	update      bool // according to the rules of RFC 2136, section 3.4.2
 	transferred bool // from the primary of a secondary zone
 	replace     bool // the records replace the existing ones, including their case

@@ -79,11 +79,14 @@ func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 	if res.Status == record.Refused && res.Cause != record.CauseGuard {
 		return res
 	}
+
+	// Apply the change to a copy with all overrides, so that it does not stop at the first violation.
 	if res.Status == record.Refused {
 		root, entries, at := r.State()
 		forced := NewPreview(root, entries, at.Index, at.Level, r.now)
 		forced.m.scratch.ch.violations = &found
-		c.ID, c.Ops = record.RequestID{}, append(slices.Clip(c.Ops), record.Overrule())
+		c.ID = record.RequestID{}
+		c.Ops = append(slices.Clip(c.Ops), record.Overrule())
 		if encoded, err := c.AppendProposal(nil); err == nil {
 			forced.applyEncoded(encoded)
 		}

@@ -1,20 +1,25 @@
 package apply
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/scan"
 )
 
-// Ownerships are the owners and leases of records (record.Writer). They are stored under the content id
-// of the zone's attributes. Ops write the ownerships of the records that they add. Ownerships of
-// removed records are checked and dropped at the end of the change, when its net effect is known.
+// An ownership (record.Claim) is the owner and the lease of one record. Ownerships are stored under
+// the content ID of the zone's attributes. Ops write the ownerships of the records that they add.
+// Ownerships of removed records are checked and dropped at the end of the change, when its net
+// effect is known.
+//
+// For example, the writer "dhcp" owns host A 192.0.2.1, and the writer "git" sends a change:
+//
+//   - If it adds 192.0.2.2, it owns that record. The RRset keeps its TTL (writeWithOwnership).
+//   - If it adds 192.0.2.1, nothing changes, and the result has a warning (assignOwnership).
+//   - If it removes 192.0.2.1, the op succeeds, and checkOwners then refuses the change.
 
 // attributeRules applies the effects of ops on attributes, and protects the records of other
 // owners. Within a change, attributes may outlive their records, so that a record that is removed
@@ -29,60 +34,80 @@ type attributeRules struct {
 	records    *recordOps
 }
 
-// writeWithOwnership applies OpAdd or OpReplaceRRset with write, and updates the ownerships of its
-// records.
-func (ar *attributeRules) writeWithOwnership(op *record.Op, write func(*record.Op) error) error {
-	w := &ar.ch.writer
+// writeWithOwnership applies OpAdd or OpReplaceRRset, and updates the ownerships of its records.
+func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error {
 	if op.Kind == record.OpReplaceRRset {
 		ar.ch.replacedName = op.Owner
 		ar.ch.replacedType = op.Type
 	}
-	// An undo states the owners itself (OpAttributes), and a new TTL takes over no record.
-	setsTTL := ar.level >= ownedValueLevel && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
-	if ((ar.ch.restoring && w.Lease == 0) || setsTTL) && !w.Limited {
-		return write(op)
+	if !ar.mayAssignOwnership(op) {
+		return ar.records.addOrReplace(op)
 	}
-	isUnowned := *w == (record.Writer{}) && !ar.attributes.mayHaveOwnership(op)
-	if isUnowned || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
-		return write(op)
-	}
+
 	s, err := ar.ch.resolveSet(op)
 	if err != nil {
-		return write(op) // it may find another zone, or reports the error
+		return ar.records.addOrReplace(op) // it may find another zone, or reports the error
 	}
-	lease := w.LeaseOf(s.t)
+
+	writer := &ar.ch.writer
+	lease := writer.LeaseOf(s.t)
 	if !record.Claimable(s.t, s.z.isApex(s.name)) {
 		if lease != 0 {
 			return refuse(record.ReasonLeaseType, op.Owner, s.t)
 		}
-		return write(op)
+		return ar.records.addOrReplace(op)
 	}
+
 	old := ar.attributes.readOwnership(s)
-	if w.ID == "" && lease == 0 && len(old) == 0 {
-		return write(op)
+	if writer.ID == "" && lease == 0 && len(old) == 0 {
+		return ar.records.addOrReplace(op)
 	}
+
 	if _, err := ar.rrsets.checkRData(s.t, op.Data); err != nil {
 		return err
 	}
-	before, ttl := ar.rrsets.recordsIn(s.z.id, s)
-	if err := ar.checkNewLeases(s, op, old, before); err != nil {
+	served, ttl := ar.rrsets.recordsIn(s.z.id, s)
+	if err := ar.checkNewLeases(s, op, old, served); err != nil {
 		return err
 	}
+
 	// An RRset has one TTL, so adding a record with another would modify the records of others.
-	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && record.HasRData(s.t, before, c.RData) }
+	isForeign := func(c record.Claim) bool { return c.Excludes(writer.ID) && record.HasRData(s.t, served, c.RData) }
+	changesTTL := op.Kind == record.OpAdd && !op.HasFlag(record.OpKeepTTL) && op.TTL != ttl
 	mayChangeTTL := ar.ch.overrides(record.OverrideOwners) && ar.level < ownedValueLevel
-	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
-		shared := *op
-		shared.Flags |= record.OpKeepTTL
-		op, ar.ch.warning = &shared, record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
+	if changesTTL && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
+		ar.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
+		keepingTTL := *op
+		keepingTTL.Flags |= record.OpKeepTTL
+		op = &keepingTTL
 	}
-	if err := write(op); err != nil {
+
+	if err := ar.records.addOrReplace(op); err != nil {
 		return err
 	}
-	if s, err = ar.ch.resolveSet(op); err != nil { // the op may have moved the zone
+
+	// The op has looked up a zone, which may have invalidated s.z.
+	if s, err = ar.ch.resolveSet(op); err != nil {
 		return err
 	}
-	return ar.assignOwnership(s, op, old)
+	return ar.assignOwnership(s, op, old, scope)
+}
+
+// mayAssignOwnership reports whether an OpAdd or OpReplaceRRset may change the ownerships of its records.
+func (ar *attributeRules) mayAssignOwnership(op *record.Op) bool {
+	writer := &ar.ch.writer
+
+	// An undo states the owners itself (OpAttributes), and a new TTL takes over no record.
+	statesOwners := ar.ch.restoring && writer.Lease == 0
+	setsTTL := ar.level >= ownedValueLevel && op.Kind == record.OpAdd && op.HasFlag(record.OpIfAbsent)
+	if (statesOwners || setsTTL) && !writer.Limited {
+		return false
+	}
+
+	if *writer == (record.Writer{}) && !ar.attributes.mayHaveOwnership(op) {
+		return false
+	}
+	return !op.HasFlag(record.OpSigner|record.OpPulled) && len(op.Data) > 0
 }
 
 // checkNewLeases refuses a lease for a permanent record in a zone with a guard, since guards do not
@@ -100,52 +125,49 @@ func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.C
 	return nil
 }
 
-// assignOwnership gives the records of an applied op the owner and the lease of the writer.
-func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.Claims) error {
-	w := &ar.ch.writer
-	lease := int64(w.LeaseOf(s.t))
-	start := ar.ch.leaseStart()
+// assignOwnership gives the records of an applied op the owner and the lease of the writer. old are
+// the ownerships of the RRset before the op.
+func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.Claims, scope opScope) error {
+	writer := &ar.ch.writer
 	disabled := ar.attributes.disabledRecords(s)
-	written, _ := ar.rrsets.recordsIn(s.z.id, s)
-	if op.Kind == record.OpNote {
-		written = disabled
-	}
-	if !s.t.IsAddressSource() || op.Kind == record.OpNote { // a POOL or ALIAS is the only record of its RRset
-		given := record.SortRData(s.t, op.Data)
-		written = slices.DeleteFunc(written, func(d []byte) bool { return !record.HasRData(s.t, given, d) })
-	}
+	written := ar.recordsWrittenBy(op, s, disabled)
+	ar.warnIfAllForeign(s, op, old, written)
+
 	// Input lines replace an RRset by a SET for its first record and an ADD for each other one.
-	keepsLeases := w.Reassign || op.Kind != record.OpAdd || (op.Type == ar.ch.replacedType && op.Owner.Equal(ar.ch.replacedName))
+	continuesReplacement := op.Type == ar.ch.replacedType && op.Owner.Equal(ar.ch.replacedName)
+	keepsLeases := writer.Reassign || op.Kind != record.OpAdd || continuesReplacement
+	addsToEnable := scope == servedAndDisabled && op.Kind == record.OpAdd
+	lease := int64(writer.LeaseOf(s.t))
+	leaseStart := ar.ch.leaseStart()
+
 	list := slices.Clone(old)
-	if len(written) > 0 && !slices.ContainsFunc(written, func(d []byte) bool { return !old.Of(s.t, d).Excludes(w.ID) }) &&
-		!ar.ch.overrides(record.OverrideOwners) && ar.ch.warning == nil && op.Kind != record.OpNote {
-		ar.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, s.t, old.Of(s.t, written[0]).Owner)
-	}
-	for _, d := range written {
-		c := old.Of(s.t, d)
-		foreign := c.Excludes(w.ID)
-		// Adding a record that another owner already has is no error, and does not take it over.
-		if foreign && lease == 0 && !w.Reassign {
-			continue
-		}
-		if foreign {
+	for _, rdata := range written {
+		c := old.Of(s.t, rdata)
+		isForeign := c.Excludes(writer.ID)
+		if isForeign {
+			// Adding a record that another owner already has is no error, and does not take it over.
+			if lease == 0 && !writer.Reassign {
+				continue
+			}
 			if err := ar.ch.violateOwner(s, op.Owner, c.Owner); err != nil {
 				return err
 			}
 		}
-		enables := record.HasRData(s.t, disabled, d)
-		staysAutomatic := enables && ar.ch.enablesDisabled && op.Kind == record.OpAdd && c.Owner == record.OwnerReverse
-		if (!foreign && !staysAutomatic) || w.Reassign {
-			c.Owner = w.ID
+
+		wasDisabled := record.HasRData(s.t, disabled, rdata)
+		staysAutomatic := wasDisabled && addsToEnable && c.Owner == record.OwnerReverse
+		if (!isForeign && !staysAutomatic) || writer.Reassign {
+			c.Owner = writer.ID
 		}
-		c.RData = d // its case may have changed
+		c.RData = rdata // its case may have changed
+
 		switch {
 		case lease != 0:
-			c.Expires = start + lease
+			c.Expires = leaseStart + lease
 		case keepsLeases:
-		case !enables:
+		case !wasDisabled: // adding a record without a lease makes it permanent
 			c.Expires = 0
-		case c.Expires != 0 && !ar.ch.enablesDisabled && ar.ch.warning == nil:
+		case c.Expires != 0 && scope == servedOnly && ar.ch.warning == nil:
 			ar.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, s.t)
 		}
 		list = list.With(s.t, c)
@@ -153,106 +175,53 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 	return ar.attributes.writeOwnership(s, old, list)
 }
 
+// recordsWrittenBy returns the records of an applied op as they are stored. disabled are the disabled
+// records of its RRset. For an OpNote, the result shares their memory, and overwrites that list.
+func (ar *attributeRules) recordsWrittenBy(op *record.Op, s rrsetRef, disabled [][]byte) [][]byte {
+	stored, _ := ar.rrsets.recordsIn(s.z.id, s)
+	if op.Kind == record.OpNote {
+		stored = disabled
+	} else if s.t.IsAddressSource() {
+		return stored // a POOL or ALIAS is the only record of its RRset
+	}
+
+	given := record.SortRData(s.t, op.Data)
+	return slices.DeleteFunc(stored, func(d []byte) bool { return !record.HasRData(s.t, given, d) })
+}
+
+// warnIfAllForeign adds a warning if all records that an op has written belong to other owners.
+func (ar *attributeRules) warnIfAllForeign(s rrsetRef, op *record.Op, old record.Claims, written [][]byte) {
+	isAvailable := func(d []byte) bool { return !old.Of(s.t, d).Excludes(ar.ch.writer.ID) }
+	if len(written) == 0 || slices.ContainsFunc(written, isAvailable) {
+		return
+	}
+
+	if !ar.ch.overrides(record.OverrideOwners) && ar.ch.warning == nil && op.Kind != record.OpNote {
+		ar.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, s.t, old.Of(s.t, written[0]).Owner)
+	}
+}
+
 // checkOwners refuses writes that remove or modify records of other owners, and drops the ownerships of
 // removed records. writes are those of the change, or of one op if the ops are independent.
-func (ar *attributeRules) checkOwners(z *zoneState, writes []undo) error {
+func (ar *attributeRules) checkOwners(z *zoneState, writes []undoEntry) error {
 	if !z.isLive() {
 		return nil
 	}
-	if ar.level >= record.AttributesLevel {
-		if err := ar.settleAttributes(z); err != nil {
-			return err
-		}
-	} else if !ar.noOwnership && ar.attributes.idOf(z) != 0 && ar.attributes.anyOwnership() {
-		check := ar.checkWrittenOwnership
-		if z.isNew() {
-			check = ar.checkAllOwnership
-		}
-		if err := check(z, writes); err != nil {
-			return err
-		}
-		if err := ar.guards.checkPermanentRecords(z); err != nil {
-			return err
-		}
+
+	var err error
+	if ar.level < record.AttributesLevel {
+		err = ar.settleOwnerships(z, writes)
+	} else {
+		err = ar.settleAttributes(z)
 	}
+	if err != nil {
+		return err
+	}
+
 	if z.origin == contentLoaded && !z.writes.has(primaryRecords) && !ar.ch.restoring {
 		return ar.ownLoaded(z)
 	}
 	return nil
-}
-
-// checkWrittenOwnership checks the RRsets that were modified, and then those whose ownerships were: a
-// record may have been added and removed again.
-func (ar *attributeRules) checkWrittenOwnership(z *zoneState, writes []undo) error {
-	writes = writesOf(z, writes)
-	for _, u := range writes {
-		if _, name, t, _ := layout.SplitSet(u.key); t.IsAddressSource() { // it may generate the addresses that the name had
-			for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-				writes = append(writes, undo{
-					key: layout.AppendSet(nil, layout.RRset, z.id, name, t),
-					old: bytes.Clone(names.SetIn(ar.tree.Root, z.id, name, t)),
-				})
-			}
-		}
-	}
-	prefix := layout.AppendID(nil, layout.Claim, ar.attributes.idOf(z))
-	for _, u := range ar.undo.current() {
-		if bytes.HasPrefix(u.key, prefix) {
-			writes = append(writes, undo{key: u.key})
-		}
-	}
-	for _, u := range writes {
-		_, name, t, _ := layout.SplitSet(u.key)
-		if err := ar.checkOwnership(rrsetRef{z, name, t}, u.old); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkAllOwnership is checkWrittenOwnership for a zone with new content.
-func (ar *attributeRules) checkAllOwnership(z *zoneState, _ []undo) error {
-	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Claim, ar.attributes.idOf(z))) {
-		_, name, t, _ := layout.SplitSet(key)
-		var previous record.Set
-		if z.previous.wasCurrent {
-			previous = names.SetIn(ar.tree.Root, z.previous.id, name, t)
-		}
-		if err := ar.checkOwnership(rrsetRef{z, name, t}, previous); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkOwnership is checkOwners for one RRset and its value before the change.
-func (ar *attributeRules) checkOwnership(s rrsetRef, previous record.Set) error {
-	old := ar.attributes.readOwnership(s)
-	if len(old) == 0 {
-		return nil
-	}
-	data, ttl := ar.rrsets.recordsIn(s.z.id, s)
-	if ar.rrsets.isGenerated(s) {
-		data = nil // they belong to their POOL or ALIAS
-	}
-	modified := len(previous) > 0 && previous.TTL() != ttl
-	protected := s.z.writes.has(clientRecords) && ar.ch.enforces(record.OverrideOwners) && !ar.isMaintainedDS(s)
-	var list record.Claims
-	for _, c := range old {
-		exists := record.HasRData(s.t, data, c.RData)
-		if protected && len(previous) > 0 && (!exists || modified) && c.Excludes(ar.ch.writer.ID) {
-			if err := ar.ch.violateOwner(s, s.ownerName(), c.Owner); err != nil {
-				return err
-			}
-		}
-		if exists {
-			list = append(list, c)
-		}
-	}
-	if len(list) == len(old) {
-		return nil
-	}
-	return ar.attributes.writeOwnership(s, old, list)
 }
 
 // isMaintainedDS reports whether an RRset is the DS of a zone that the cluster signs, or has signed
@@ -275,12 +244,16 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 	if w.ID == "" {
 		return nil
 	}
-	root, previous, count := ar.tree.Freeze(), uint32(0), 0 // id 0 has no content
+
+	root := ar.tree.Freeze()
+	var previousID uint32 // 0 has no content
 	if z.previous.wasCurrent {
-		previous = z.previous.id
+		previousID = z.previous.id
 	}
+
+	count := 0
 	for _, space := range [...]byte{layout.RRset, layout.Maker} {
-		for p := range scan.Pairs(root, previous, root, z.id, space) {
+		for p := range scan.Pairs(root, previousID, root, z.id, space) {
 			_, name, t, _ := layout.SplitSet(p.Key)
 			s := rrsetRef{z, name, t}
 			if !p.Has && t.IsAddressSource() && ar.level >= ownedValueLevel {
@@ -291,23 +264,30 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 			if !p.Has || !record.Claimable(t, z.isApex(name)) || ar.rrsets.isGenerated(s) {
 				continue
 			}
+
 			was, _ := recordsOf(p.Old)
 			is, _ := recordsOf(p.New)
 			added := record.WithoutRDataFold(t, is, was)
 			if len(added) == 0 {
 				continue
 			}
+
 			count++
 			if count > maxLoadedOwnerships {
 				return refuse(record.ReasonLoadedClaims, z.apex, maxLoadedOwnerships)
 			}
-			op := record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}
-			if err := ar.assignOwnership(s, &op, ar.attributes.readOwnership(s)); err != nil {
+			if err := ar.ownAdded(s, added); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// ownAdded gives served records of an RRset the owner of the writer, as an OpReplaceRRset would.
+func (ar *attributeRules) ownAdded(s rrsetRef, data [][]byte) error {
+	op := record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}
+	return ar.assignOwnership(s, &op, ar.attributes.readOwnership(s), servedOnly)
 }
 
 // ownFormerlyGenerated is ownLoaded for the addresses that replace a POOL or an ALIAS. They are
@@ -318,8 +298,7 @@ func (ar *attributeRules) ownFormerlyGenerated(s rrsetRef) error {
 		if len(data) == 0 || ar.rrsets.isGenerated(s) {
 			continue
 		}
-		op := record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}
-		if err := ar.assignOwnership(s, &op, ar.attributes.readOwnership(s)); err != nil {
+		if err := ar.ownAdded(s, data); err != nil {
 			return err
 		}
 	}
@@ -335,23 +314,29 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 	if err != nil {
 		return err
 	}
+
 	// The op has the agreed time. Leases that were renewed since it was proposed stay.
 	now := int64(binary.BigEndian.Uint64(op.Data[0]))
 	old := ar.attributes.readOwnership(s)
-	var list record.Claims
+	var remaining record.Claims
 	var ended [][]byte
 	for _, c := range old {
 		if c.Expires != 0 && c.Expires <= now {
 			ended = append(ended, c.RData)
 		} else {
-			list = append(list, c)
+			remaining = append(remaining, c)
 		}
 	}
-	isSecondary := ar.zoneSettingValue(s.z.apexKey, record.ZoneSecondary) != nil // its records now belong to the primary
-	if err := ar.attributes.writeOwnership(s, old, list); err != nil || len(ended) == 0 || isSecondary {
+
+	isSecondary := ar.isSecondary(s.z.apexKey) // its records now belong to the primary
+	if err := ar.attributes.writeOwnership(s, old, remaining); err != nil {
 		return err
 	}
-	removal := record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: op.Owner, Type: op.Type, Data: ended}
+	if len(ended) == 0 || isSecondary {
+		return nil
+	}
+
+	removal := record.RemoveOp(op.Zone, op.Owner, op.Type, ended...)
 	if ar.level >= ownedValueLevel {
 		if err := ar.updateDisabled(&removal); err != nil { // leases of disabled records end, too
 			return err

@@ -61,18 +61,7 @@ func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 			return refuse(record.ReasonRRsetExists, p.Owner, p.Type)
 		}
 	case record.PreRRsetEquals, record.PreRRsetAndTTL:
-		want, err := pr.rrsets.checkRData(p.Type, p.Data)
-		if err != nil {
-			return err
-		}
-		withTTL := p.Kind == record.PreRRsetAndTTL
-		if withTTL && p.Type == record.TypeSOA && len(want) == 1 {
-			soa, _ := record.ParseSOA(names.SetIn(pr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
-			want[0] = record.WithSerial(want[0], soa.Serial)
-		}
-		if data, ttl := pr.readRRset(z, name, p.Type); !sameRData(p.Type, data, want) || (withTTL && ttl != p.Serial) {
-			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
-		}
+		return pr.checkRRsetEquals(p, z, name)
 	case record.PreRRsetDigest:
 		if len(p.Data) != 1 || !bytes.Equal(p.Data[0], pr.rrsetDigest(rrsetRef{z, p.Owner.Key(), p.Type})) {
 			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
@@ -91,6 +80,28 @@ func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 	return nil
 }
 
+// checkRRsetEquals evaluates PreRRsetEquals and PreRRsetAndTTL. The latter has its TTL in the field
+// Serial, and ignores the serial of an SOA record.
+func (pr *preconditionRules) checkRRsetEquals(p *record.Precondition, z *zoneState, name []byte) error {
+	want, err := pr.rrsets.checkRData(p.Type, p.Data)
+	if err != nil {
+		return err
+	}
+
+	withTTL := p.Kind == record.PreRRsetAndTTL
+	if withTTL && p.Type == record.TypeSOA && len(want) == 1 {
+		soa, _ := record.ParseSOA(names.SetIn(pr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
+		want[0] = record.WithSerial(want[0], soa.Serial)
+	}
+
+	data, ttl := pr.readRRset(z, name, p.Type)
+	if !sameRData(p.Type, data, want) || (withTTL && ttl != p.Serial) {
+		return refuse(record.ReasonOtherRData, p.Owner, p.Type)
+	}
+	return nil
+}
+
+// checkZone evaluates PreZoneExists, PreZoneAbsent and PreSerialIs. z is nil if there is no such zone.
 func (pr *preconditionRules) checkZone(p *record.Precondition, z *zoneState) error {
 	switch {
 	case p.Kind == record.PreZoneAbsent:
@@ -99,8 +110,11 @@ func (pr *preconditionRules) checkZone(p *record.Precondition, z *zoneState) err
 		}
 	case z == nil:
 		return refuse(record.ReasonNoSuchZone, p.Owner)
-	case p.Kind == record.PreSerialIs && z.serial != p.Serial && (pr.ch.signing || !pr.unchangedSince(z, p.Serial)):
-		return refuse(record.ReasonOtherSerial, p.Owner, z.serial, p.Serial)
+	case p.Kind == record.PreSerialIs && z.serial != p.Serial:
+		// Signatures are made for one serial, so a signing change needs exactly that.
+		if pr.ch.signing || !pr.unchangedSince(z, p.Serial) {
+			return refuse(record.ReasonOtherSerial, p.Owner, z.serial, p.Serial)
+		}
 	}
 	return nil
 }
@@ -193,7 +207,8 @@ func (pr *preconditionRules) unchangedSince(z *zoneState, serial uint32) bool {
 		}
 		d, ok := val.Decode()
 		d.DropSignatures()
-		if !ok || d.Start || d.Deleted || !changesOnlySerial(&d) {
+		endsContent := d.Start || d.Deleted
+		if !ok || endsContent || !changesOnlySerial(&d) {
 			return false
 		}
 		if val.From() == serial {
@@ -208,10 +223,14 @@ func changesOnlySerial(d *journal.Diff) bool {
 	if len(d.Removed) != 1 || len(d.Added) != 1 {
 		return false
 	}
-	a := &d.Removed[0]
-	b := &d.Added[0]
-	return a.Type == record.TypeSOA && b.Type == record.TypeSOA && a.TTL == b.TTL && len(a.Data) == 1 && len(b.Data) == 1 &&
-		string(record.WithSerial(a.Data[0], 0)) == string(record.WithSerial(b.Data[0], 0))
+
+	old := &d.Removed[0]
+	current := &d.Added[0]
+	isSOA := func(set *record.RRset) bool { return set.Type == record.TypeSOA && len(set.Data) == 1 }
+	if !isSOA(old) || !isSOA(current) || old.TTL != current.TTL {
+		return false
+	}
+	return bytes.Equal(record.WithSerial(old.Data[0], 0), record.WithSerial(current.Data[0], 0))
 }
 
 // checkSetting evaluates PreSettingIs.

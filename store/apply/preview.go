@@ -39,7 +39,8 @@ type Preview struct {
 func NewPreview(root *tree.Node, entries int, index uint64, level uint16, now int64) *Preview {
 	r := &Preview{base: root, at: file.Meta{Index: index, Level: level}, now: now}
 	r.at.Chain.Since = math.MaxUint64 // never compared
-	r.m.tree.Tree, r.m.counters = tree.Fork(root, entries), codec.ReadCounters(scan.Reader{Root: root})
+	r.m.tree.Tree = tree.Fork(root, entries)
+	r.m.counters = codec.ReadCounters(scan.Reader{Root: root})
 	r.m.scratch.signed.isPreview = true
 	return r
 }
@@ -106,7 +107,9 @@ func (r *Preview) loadStoredResults(id record.RequestID) {
 	}
 	same, first := id.Equivalents()
 	for key, val := range (scan.Reader{Root: r.base}).Prefix([]byte{layout.Request}) {
-		if known, _, ok := codec.SplitRequest(val); ok && (known == id || known == same || known == first) {
+		known, _, ok := codec.SplitRequest(val)
+		isSameRequest := known == id || known == same || known == first
+		if ok && isSameRequest {
 			r.m.requests.load(known, binary.BigEndian.Uint64(key[1:]))
 		}
 	}

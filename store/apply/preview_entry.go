@@ -65,17 +65,23 @@ func (z *PreviewedZone) Digest(ops []record.Op) ([]byte, error) {
 	if err != nil {
 		return nil, nil // the setting was checked, so there is none
 	}
+
+	// The signatures are applied to the copy of the state only to compute the digest.
 	b := z.fork
 	root := b.tree.Freeze()
 	entries := b.tree.Entries
-	defer func() { b.tree.Back(root, entries); b.zoneSettings.valid = false }()
+	defer func() {
+		b.tree.Back(root, entries)
+		b.zoneSettings.valid = false
+	}()
+
 	c := record.Change{
 		By:  record.SignedBy,
 		Ops: ops,
 		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
 	}
 	b.ch.reset()
-	if res := b.signingChange(&c); res.Status == record.Refused {
+	if res := b.applySigning(&c); res.Status == record.Refused {
 		return nil, fmt.Errorf("invalid signatures for %v: %s", z.Apex, record.FormatReasons([]record.Result{res})[0].Reason)
 	}
 	return b.digests.compute(&zoneState{id: z.ID, apex: z.Apex, apexKey: z.key}, z.Serial, a), nil
@@ -106,7 +112,7 @@ func MayStartSigning(change []byte) bool {
 }
 
 func mayStartSigning(op record.Op) bool {
-	return op.Kind == record.OpZoneUndelete || (op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC)
+	return op.Kind == record.OpZoneUndelete || op.IsZoneSetting(record.ZoneDNSSEC)
 }
 
 // PreviewEntry returns the effect of a change on signed zones after the changes so far, like
@@ -220,10 +226,13 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
 	if ok && m.isSigned(key[:ref.KeyLen]) {
 		return true
 	}
-	if !ok || op.Zone != "" || ref.KeyLen < len(key) || len(key) == 0 {
+
+	// If the op names no zone and its name is an apex, it may be about the DS RRset in the parent zone.
+	isApex := ok && ref.KeyLen >= len(key)
+	if !isApex || op.Zone != "" || len(key) == 0 {
 		return false
 	}
-	ref, ok = zoneOf(record.ParentKey(key)) // the zone of a DS record
+	ref, ok = zoneOf(record.ParentKey(key))
 	return ok && m.isSigned(key[:ref.KeyLen])
 }
 

@@ -33,7 +33,7 @@ func (co *ciphertextOps) reencrypt(op *record.Op) error {
 			copy(ciphertext, next)
 		}
 	}
-	switch record.SealedPlace(op.TTL) {
+	switch op.SealedPlace() {
 	case record.SealedInSetting:
 		co.modify(codec.AppendSettingKey(nil, op.Type), func(value []byte) {
 			copy(value, bytes.ReplaceAll(value, sealedMember(old), sealedMember(next)))

@@ -27,6 +27,19 @@ type releasedLimitedWriter struct {
 	next opApplier
 }
 
+// applyOps applies the ops of a limited writer.
+func (lw *releasedLimitedWriter) applyOps(ops []record.Op) error {
+	for i := range ops {
+		if err := checkWriterPosition(ops, i); err != nil {
+			return err
+		}
+		if err := lw.applyLimited(&ops[i]); err != nil {
+			return err
+		}
+	}
+	return lw.checkConflicts()
+}
+
 // applyLimited applies an op of a limited writer.
 func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 	switch op.Kind {
@@ -135,8 +148,7 @@ func (lw *releasedLimitedWriter) removalsOfOwn(s rrsetRef, op *record.Op) (ops [
 	for key := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
 		_, _, s.t, _ = layout.SplitSet(key)
 		if own := lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID); len(own) > 0 {
-			ops = append(ops,
-				record.Op{Kind: record.OpRemove, Flags: op.Flags &^ record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: own})
+			ops = append(ops, record.RemoveOp(s.z.apex, op.Owner, s.t, own...).WithFlags(op.Flags&^record.OpNoted))
 		}
 	}
 	return ops, len(ops) == 0
@@ -175,7 +187,7 @@ func (lw *releasedLimitedWriter) hasForeignRecords(at rrsetRef, below, exceptApe
 				if record.DisabledIn(val) > 0 && len(lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)) == 0 {
 					return true
 				}
-			case exceptApex && at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true)):
+			case exceptApex && at.z.isZoneData(name, t):
 			case len(lw.foreignRecords(s)) > 0:
 				return true
 			}

@@ -113,27 +113,31 @@ func (w *removalWindow) count() (n int) {
 	return n
 }
 
-// update adds the effects of a change. Removals that override the guard do not count.
-func (w *removalWindow) update(m *rrsetChanges, now uint32, overridden bool) {
-	w.minRRsets = max(0, w.minRRsets-m.removed)
-	if m.newContent {
-		w.minRRsets = m.remaining
+// update adds the effects of a change at the minute now. Removals that override the guard do not count.
+func (w *removalWindow) update(changes *rrsetChanges, now uint32, overridden bool) {
+	w.minRRsets = max(0, w.minRRsets-changes.removed)
+	if changes.newContent {
+		w.minRRsets = changes.remaining
 	}
-	for _, sum := range m.addedHashes {
-		w.track(sum, now, true, !m.newContent && len(m.addedHashes) <= maxTrackedAdditions)
+
+	tracksAdditions := !changes.newContent && len(changes.addedHashes) <= maxTrackedAdditions
+	for _, sum := range changes.addedHashes {
+		w.track(recentRRset{hash: sum, minute: now, added: true}, tracksAdditions)
 	}
-	for _, sum := range m.returnedHashes {
-		w.track(sum, now, true, false)
+	for _, sum := range changes.returnedHashes {
+		w.track(recentRRset{hash: sum, minute: now, added: true}, false)
 	}
+
 	switch {
 	case overridden:
-	case m.removed > len(m.removedHashes):
-		w.add(now, m.removed)
+	case changes.removed > len(changes.removedHashes): // too many to track
+		w.add(now, changes.removed)
 	default:
-		for _, sum := range m.removedHashes {
-			w.track(sum, now, false, true)
+		for _, sum := range changes.removedHashes {
+			w.track(recentRRset{hash: sum, minute: now}, true)
 		}
 	}
+
 	w.trim()
 }
 
@@ -160,14 +164,14 @@ func (w *removalWindow) trim() {
 	}
 }
 
-// track records the removal or addition of an RRset. If the opposite was recorded before, both
-// cancel out.
-func (w *removalWindow) track(sum uint64, now uint32, added, remember bool) {
-	i := slices.IndexFunc(w.recent, func(m recentRRset) bool { return m.hash == sum })
+// track cancels the opposite of a removal or an addition, if the window has it. An RRset that the
+// window does not have yet is stored only if remember is set.
+func (w *removalWindow) track(event recentRRset, remember bool) {
+	i := slices.IndexFunc(w.recent, func(m recentRRset) bool { return m.hash == event.hash })
 	switch {
 	case i < 0 && remember:
-		w.recent = append(w.recent, recentRRset{sum, now, added})
-	case i >= 0 && w.recent[i].added != added:
+		w.recent = append(w.recent, event)
+	case i >= 0 && w.recent[i].added != event.added:
 		w.recent = slices.Delete(w.recent, i, i+1)
 	}
 }

@@ -45,17 +45,11 @@ func (db *diffBuilder) needsPreviousVersion(z *zoneState) bool {
 
 // retainModified retains the version of a zone before some writes. If db.diff exceeds the journal, it
 // becomes a start, so that the earlier diffs stay.
-func (db *diffBuilder) retainModified(z *zoneState, writes []undo) {
-	d, maxBytes := &db.diff, db.retained.capacity()
-	if d.Size() <= maxUndoneDiff {
-		modified := 0
-		for _, u := range writes {
-			modified += len(u.key) + len(u.old)
-		}
-		maxBytes = min(maxBytes, maxCopyRatio*uint64(max(modified, d.Size())))
-	}
+func (db *diffBuilder) retainModified(z *zoneState, writes []undoEntry) {
+	d := &db.diff
 	atPrimary := z.writes.has(primaryRecords) // the primary has the previous content
-	isRetained := !atPrimary && db.retainBefore(z, writes, maxBytes)
+	isRetained := !atPrimary && db.retainBefore(z, writes, db.maxCopyBytes(writes))
+
 	// A diff that needs the higher limits displaces the history when they end. It is stored only if
 	// an automatic undo may depend on it.
 	bounds := db.journals.bounds(z.apexKey)
@@ -79,8 +73,22 @@ func (db *diffBuilder) retainModified(z *zoneState, writes []undo) {
 	}
 }
 
+// maxCopyBytes returns the size up to which a zone is copied to retain its version before some writes.
+func (db *diffBuilder) maxCopyBytes(writes []undoEntry) uint64 {
+	capacity := db.retained.capacity()
+	if db.diff.Size() > maxUndoneDiff {
+		return capacity
+	}
+
+	modifiedBytes := 0
+	for _, u := range writes {
+		modifiedBytes += len(u.key) + len(u.old)
+	}
+	return min(capacity, maxCopyRatio*uint64(max(modifiedBytes, db.diff.Size())))
+}
+
 // retainBefore retains a copy of z without some writes, and reports whether it fits.
-func (db *diffBuilder) retainBefore(z *zoneState, writes []undo, maxBytes uint64) bool {
+func (db *diffBuilder) retainBefore(z *zoneState, writes []undoEntry, maxBytes uint64) bool {
 	state := tree.Fork(db.stateBefore(), db.tree.Entries)
 	for _, u := range writes { // the serial and the digest have bypassed the undo log
 		if u.had {

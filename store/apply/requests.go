@@ -15,25 +15,25 @@ const MaxRequests = 65536
 type resultStore struct {
 	*transaction
 
-	requests         *requestIndex
-	hasEquivalentIDs bool // the current change has an author (equivalentIDs)
+	requests *requestIndex
 }
 
-// find returns the stored result of a request id.
-func (rs *resultStore) find(id record.RequestID) (record.Result, bool) {
-	if id == (record.RequestID{}) {
+// find returns the stored result of a change, by its request ID or an equivalent one.
+func (rs *resultStore) find(c *record.Change) (record.Result, bool) {
+	if c.ID == (record.RequestID{}) {
 		return record.Result{}, false
 	}
-	seq, ok := rs.requests.find(id)
-	if !ok {
-		id, _ = rs.equivalentIDs(id)
-		if id != (record.RequestID{}) {
-			seq, ok = rs.requests.find(id)
-		}
-		if !ok {
-			return record.Result{}, false
+
+	seq, ok := rs.requests.find(c.ID)
+	if !ok && hasEquivalentIDs(c) {
+		if same, _ := c.ID.Equivalents(); same != (record.RequestID{}) {
+			seq, ok = rs.requests.find(same)
 		}
 	}
+	if !ok {
+		return record.Result{}, false
+	}
+
 	rs.key = layout.AppendSeq(rs.key[:0], layout.Request, seq)
 	val, ok := rs.tree.Get(rs.key)
 	if !ok {
@@ -44,43 +44,56 @@ func (rs *resultStore) find(id record.RequestID) (record.Result, bool) {
 	return res, err == nil
 }
 
-// equivalentIDs returns the ids that identify the same request (record.RequestID.Equivalents). The
-// first release does not know them. Changes without an author may be applied by that release, too,
-// so they have none.
-func (rs *resultStore) equivalentIDs(id record.RequestID) (same, first record.RequestID) {
-	if !rs.hasEquivalentIDs {
-		return same, first
-	}
-	return id.Equivalents()
-}
+// hasEquivalentIDs reports whether other IDs identify the same request (record.RequestID.Equivalents).
+// The first release does not know them. Changes without an author may be applied by that release,
+// too, so they have none.
+func hasEquivalentIDs(c *record.Change) bool { return c.By != "" }
 
-// store stores the result of a request id, and also under the id of the first sender, if
-// there is one. It drops the oldest results.
-func (rs *resultStore) store(id record.RequestID, res *record.Result) {
-	if id == (record.RequestID{}) {
+// store stores the result of a change under its request ID, if it has one.
+func (rs *resultStore) store(c *record.Change, res *record.Result) {
+	if c.ID == (record.RequestID{}) {
 		return
 	}
-	if _, first := rs.equivalentIDs(id); first != (record.RequestID{}) && first != id {
-		// An id dropped in this batch is still found until the batch ends.
-		if seq, known := rs.requests.find(first); !known || seq < rs.counters.FirstRequest {
-			rs.store(first, res)
-		}
+
+	if hasEquivalentIDs(c) {
+		rs.storeForFirstSender(c.ID, res)
 	}
-	c := &rs.counters
+	rs.storeUnder(c.ID, res)
+}
+
+// storeForFirstSender stores a result under the ID that the first sender of the request has used,
+// unless that is id or already has a result.
+func (rs *resultStore) storeForFirstSender(id record.RequestID, res *record.Result) {
+	_, first := id.Equivalents()
+	if first == (record.RequestID{}) || first == id {
+		return
+	}
+
+	// An id dropped in this batch is still found until the batch ends.
+	if seq, known := rs.requests.find(first); !known || seq < rs.counters.FirstRequest {
+		rs.storeUnder(first, res)
+	}
+}
+
+// storeUnder stores a result under an ID, and drops the oldest results beyond MaxRequests.
+func (rs *resultStore) storeUnder(id record.RequestID, res *record.Result) {
+	counters := &rs.counters
 	rs.val, _ = res.AppendBinary(append(rs.val[:0], id[:]...)) // never fails
-	rs.key = layout.AppendSeq(rs.key[:0], layout.Request, c.NextRequest)
+	rs.key = layout.AppendSeq(rs.key[:0], layout.Request, counters.NextRequest)
 	rs.tree.Put(rs.key, rs.val)
-	rs.requests.add(id, c.NextRequest)
+	rs.requests.add(id, counters.NextRequest)
+
 	// A long result takes several numbers, so that MaxRequests also limits the bytes.
-	c.NextRequest += res.Slots()
-	for c.NextRequest-c.FirstRequest > MaxRequests {
-		rs.key = layout.AppendSeq(rs.key[:0], layout.Request, c.FirstRequest)
+	counters.NextRequest += res.Slots()
+
+	for counters.NextRequest-counters.FirstRequest > MaxRequests {
+		rs.key = layout.AppendSeq(rs.key[:0], layout.Request, counters.FirstRequest)
 		if val, ok := rs.tree.Get(rs.key); ok {
 			old, _, _ := codec.SplitRequest(val)
 			rs.requests.drop(old)
 			rs.tree.Drop(rs.key)
 		}
-		c.FirstRequest++
+		counters.FirstRequest++
 	}
 }
 

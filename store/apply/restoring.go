@@ -18,11 +18,13 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 	// Only an undo or a rollback may replace all attributes. Other changes may set owners and leases
 	// (record.SetClaim): the op names an RRset, and Data[0], its comments and disabled records, is empty.
 	// A limited writer may not, since it could take over the records of others.
-	setsOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0 && !ar.ch.writer.Limited
+	hasOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0
+	isAllowed := ar.ch.restoring || (hasOnlyOwnership && !ar.ch.writer.Limited)
 	hasValidType := op.Type == 0 || !op.Type.Meta() || op.Type.Local() // 0 selects a retained version
-	if (!ar.ch.restoring && !setsOnlyOwnership) || op.Flags != 0 || !hasValidType {
+	if !isAllowed || op.Flags != 0 || !hasValidType {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
+
 	s, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return err
@@ -114,12 +116,15 @@ func (ar *attributeRules) returnAttributes(z *zoneState, serial uint32) error {
 	if at < 0 {
 		return refuse(record.ReasonNoVersion, z.apex, serial)
 	}
-	k := &versions[at]
+	version := &versions[at]
+
 	root := ar.tree.Freeze()
-	from, to := journal.AttributeSource{Root: root, ID: ar.attributes.idOf(z)}, journal.AttributeSource{Root: root, ID: k.NotesID()}
-	for _, key := range journal.DifferingAttributes(from, to) {
+	current := journal.AttributeSource{Root: root, ID: ar.attributes.idOf(z)}
+	retained := journal.AttributeSource{Root: root, ID: version.NotesID()}
+	for _, key := range journal.DifferingAttributes(current, retained) {
 		_, name, t, _ := layout.SplitSet(key)
-		s, past := rrsetRef{z, name, t}, storedIn(root, k.ID, to.ID, name, t).decode()
+		s := rrsetRef{z, name, t}
+		past := storedIn(root, version.ID, retained.ID, name, t).decode()
 		kept := slices.DeleteFunc(ar.attributes.readOwnership(s), func(c record.Claim) bool { return past.has(c.RData) })
 		if err := ar.restoreAttributes(s, &past.Attributes, kept); err != nil {
 			return err

@@ -36,16 +36,16 @@ type retainedVersions struct {
 
 func (rv *retainedVersions) total() codec.RetainedTotal {
 	val, _ := rv.tree.Get([]byte{layout.KeptAge})
-	s, _ := codec.DecodeRetainedTotal(val)
-	return s
+	total, _ := codec.DecodeRetainedTotal(val)
+	return total
 }
 
-func (rv *retainedVersions) setTotal(s codec.RetainedTotal) {
-	if s.Count == 0 {
+func (rv *retainedVersions) setTotal(total codec.RetainedTotal) {
+	if total.Count == 0 {
 		rv.tree.Delete([]byte{layout.KeptAge})
 		return
 	}
-	rv.tree.Put([]byte{layout.KeptAge}, s.Append(nil))
+	rv.tree.Put([]byte{layout.KeptAge}, total.Append(nil))
 }
 
 func (rv *retainedVersions) bounds() record.KeptBounds {
@@ -74,39 +74,39 @@ func (rv *retainedVersions) reportLoss() {
 // retain stores a version that no zone refers to any more. It drops the oldest versions to meet the
 // limits. If the version itself exceeds them, it is dropped. Call savepoint before, unless nothing
 // can fail any more.
-func (rv *retainedVersions) retain(apexKey []byte, k codec.Retained) (fits bool) {
+func (rv *retainedVersions) retain(apexKey []byte, version codec.Retained) (fits bool) {
 	bounds := rv.bounds()
 	maxBytes := rv.capacity()
-	k.Index = rv.index
-	k.Time = rv.time
-	k.By = rv.ch.by.text
-	k.Attribution = rv.ch.by.fields
+	version.Index = rv.index
+	version.Time = rv.time
+	version.By = rv.ch.by.text
+	version.Attribution = rv.ch.by.fields
 	if rv.level >= record.RetainReplacedLevel { // otherwise the next entry may drop it
-		maxBytes -= min(maxBytes, uint64(versionOverhead+len(k.Settings)))
+		maxBytes -= min(maxBytes, uint64(versionOverhead+len(version.Settings)))
 	}
-	k.Records, k.Bytes, fits = rv.measureContent(rv.tree.Root, k.ID, maxBytes)
-	if fits && k.NotesID() != 0 {
+	version.Records, version.Bytes, fits = rv.measureContent(rv.tree.Root, version.ID, maxBytes)
+	if fits && version.NotesID() != 0 {
 		var commentBytes uint64
-		_, commentBytes, fits = rv.measureContent(rv.tree.Root, k.NotesID(), maxBytes-k.Bytes)
-		k.Bytes += commentBytes
+		_, commentBytes, fits = rv.measureContent(rv.tree.Root, version.NotesID(), maxBytes-version.Bytes)
+		version.Bytes += commentBytes
 	}
 	if !fits {
-		rv.dropContents(&k)
+		rv.dropContents(&version)
 		return false
 	}
-	k.Bytes += uint64(versionOverhead + len(k.Settings))
+	version.Bytes += uint64(versionOverhead + len(version.Settings))
 	for list := rv.versionsOf(apexKey); len(list) >= maxVersions; list = list[1:] {
 		rv.drop(apexKey, &list[0])
 	}
-	s := rv.total()
-	for s.Count > 0 && s.Bytes+k.Bytes > bounds.Octets {
+	total := rv.total()
+	for total.Count > 0 && total.Bytes+version.Bytes > bounds.Octets {
 		rv.dropOldest()
-		s = rv.total()
+		total = rv.total()
 	}
-	rv.tree.Put(codec.AppendRetainedKey(nil, apexKey, k.ID), k.Append(nil))
-	rv.tree.Put(codec.AppendAgeKey(nil, k.Index, k.ID), apexKey)
-	rv.setTotal(codec.RetainedTotal{Count: s.Count + 1, Bytes: s.Bytes + k.Bytes})
-	rv.tree.written.Move(k.ID, apexKey)
+	rv.tree.Put(codec.AppendRetainedKey(nil, apexKey, version.ID), version.Append(nil))
+	rv.tree.Put(codec.AppendAgeKey(nil, version.Index, version.ID), apexKey)
+	rv.setTotal(codec.RetainedTotal{Count: total.Count + 1, Bytes: total.Bytes + version.Bytes})
+	rv.tree.written.Move(version.ID, apexKey)
 	return true
 }
 
@@ -138,52 +138,52 @@ func (rv *retainedVersions) versionsOf(apexKey []byte) (list []codec.Retained) {
 	prefix := codec.AppendRetainedPrefix(nil, apexKey)
 	var c tree.Cursor
 	for ok := c.Seek(rv.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-		k, _ := codec.DecodeRetained(bytes.Clone(c.Val()))
-		list = append(list, k)
+		version, _ := codec.DecodeRetained(bytes.Clone(c.Val()))
+		list = append(list, version)
 	}
 	codec.SortRetained(list)
 	return list
 }
 
 // unlist removes a version from the list, but not its content.
-func (rv *retainedVersions) unlist(apexKey []byte, k *codec.Retained) {
-	rv.tree.Delete(codec.AppendRetainedKey(nil, apexKey, k.ID))
-	rv.tree.Delete(codec.AppendAgeKey(nil, k.Index, k.ID))
-	s := rv.total()
-	rv.setTotal(codec.RetainedTotal{Count: s.Count - 1, Bytes: s.Bytes - k.Bytes})
-	rv.tree.written.Move(k.ID, apexKey)
+func (rv *retainedVersions) unlist(apexKey []byte, version *codec.Retained) {
+	rv.tree.Delete(codec.AppendRetainedKey(nil, apexKey, version.ID))
+	rv.tree.Delete(codec.AppendAgeKey(nil, version.Index, version.ID))
+	total := rv.total()
+	rv.setTotal(codec.RetainedTotal{Count: total.Count - 1, Bytes: total.Bytes - version.Bytes})
+	rv.tree.written.Move(version.ID, apexKey)
 }
 
 // drop removes a version and its content.
-func (rv *retainedVersions) drop(apexKey []byte, k *codec.Retained) {
-	rv.unlist(apexKey, k)
-	rv.dropContents(k)
+func (rv *retainedVersions) drop(apexKey []byte, version *codec.Retained) {
+	rv.unlist(apexKey, version)
+	rv.dropContents(version)
 }
 
 // dropContents removes the content of a version and the comments deleted with it.
-func (rv *retainedVersions) dropContents(k *codec.Retained) {
-	rv.dropContent(k.ID)
-	if id := k.NotesID(); id != 0 {
+func (rv *retainedVersions) dropContents(version *codec.Retained) {
+	rv.dropContent(version.ID)
+	if id := version.NotesID(); id != 0 {
 		rv.dropContent(id)
 	}
 }
 
 // oldest returns the oldest version.
-func (rv *retainedVersions) oldest() (apexKey []byte, k codec.Retained, ok bool) {
+func (rv *retainedVersions) oldest() (apexKey []byte, version codec.Retained, ok bool) {
 	var c tree.Cursor
 	if !c.Seek(rv.tree.Root, layout.AppendSeq(nil, layout.KeptAge, 0)) || !c.HasPrefix([]byte{layout.KeptAge}) {
-		return nil, k, false
+		return nil, version, false
 	}
 	key := c.AppendKey(nil)
 	apexKey = bytes.Clone(c.Val())
 	val, _ := rv.tree.Get(codec.AppendRetainedKey(nil, apexKey, binary.BigEndian.Uint32(key[len(key)-4:])))
-	k, ok = codec.DecodeRetained(bytes.Clone(val))
-	return apexKey, k, ok
+	version, ok = codec.DecodeRetained(bytes.Clone(val))
+	return apexKey, version, ok
 }
 
 func (rv *retainedVersions) dropOldest() {
-	if apexKey, k, ok := rv.oldest(); ok {
-		rv.drop(apexKey, &k)
+	if apexKey, version, ok := rv.oldest(); ok {
+		rv.drop(apexKey, &version)
 	} else {
 		rv.setTotal(codec.RetainedTotal{})
 	}
@@ -196,11 +196,11 @@ func (rv *retainedVersions) expire() {
 	}
 	bounds := rv.bounds()
 	for range maxExpired {
-		apexKey, k, ok := rv.oldest()
-		if !ok || (rv.time-k.Time < int64(bounds.Age)*1e9 && rv.total().Bytes <= bounds.Octets) {
+		apexKey, version, ok := rv.oldest()
+		if !ok || (rv.time-version.Time < int64(bounds.Age)*1e9 && rv.total().Bytes <= bounds.Octets) {
 			return
 		}
-		rv.drop(apexKey, &k)
+		rv.drop(apexKey, &version)
 	}
 }
 

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"github.com/eider-dns/eider/store/dnssec"
@@ -164,14 +163,19 @@ func (ss *signatureStore) keepSignatures() {
 	if ss.level < leaseRefreshLevel || ss.counters.Signed == 0 {
 		return
 	}
-	ss.ch.touched = slices.DeleteFunc(ss.ch.touched, func(u undo) bool {
+	ss.ch.touched = slices.DeleteFunc(ss.ch.touched, func(u undoEntry) bool {
 		if !u.had || u.key[0] != layout.RRset || record.Set(u.old).SigCount() == 0 {
 			return false
 		}
-		z := ss.ch.zoneByID(binary.BigEndian.Uint32(u.key[1:]))
-		if z == nil || z.isNew() || z.isLoad() || z.signing.started || !ss.clusterSigns(z.apexKey) {
+
+		z := ss.ch.zoneByID(u.contentID())
+		if z == nil || z.isNew() || z.isLoad() {
 			return false
 		}
+		if z.signing.started || !ss.clusterSigns(z.apexKey) {
+			return false
+		}
+
 		_, name, t, _ := layout.SplitSet(u.key)
 		owner, _ := record.NameFromKey(name)
 		ss.val = appendUnsigned(ss.val[:0], u.old, owner, t)

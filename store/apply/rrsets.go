@@ -23,8 +23,8 @@ type rrsetStore struct {
 	setData, setSigs [][]byte  // result of unpack; they point into the tree
 }
 
-// find returns an RRset. If it does not exist, it may return only signatures, as an orphan.
-// The Set is valid until the next write.
+// find returns an RRset, and had reports whether it exists. Otherwise, orphan reports whether set has
+// signatures for it. The Set is valid until the next write.
 func (rs *rrsetStore) find(z *zoneState, name []byte, t record.Type) (set record.Set, had, orphan bool) {
 	rs.setData = rs.setData[:0]
 	rs.setSigs = rs.setSigs[:0]
@@ -35,6 +35,14 @@ func (rs *rrsetStore) find(z *zoneState, name []byte, t record.Type) (set record
 	rs.key[0] = layout.Orphan
 	val, ok := rs.tree.Get(rs.key)
 	return val, false, ok
+}
+
+// spaceOf returns the key space of an RRset that find has returned.
+func spaceOf(t record.Type, orphan bool) byte {
+	if orphan {
+		return layout.Orphan
+	}
+	return layout.Of(t)
 }
 
 // findForWrite is like find for an RRset that will be written. It also finds its neighbors.
@@ -109,8 +117,8 @@ func recordsOf(set record.Set) (data [][]byte, ttl uint32) {
 	return data, set.TTL()
 }
 
-// sourceAt returns the POOL or ALIAS of a name; t is 0 if there is none. The set is valid until the
-// next write, and rs.key is its key.
+// sourceAt returns the POOL or ALIAS of a name; kind is 0 if there is none. The set is valid until the
+// next write.
 func (rs *rrsetStore) sourceAt(z *zoneState, name []byte) (kind record.Type, set record.Set) {
 	var c tree.Cursor
 	if rs.sources == sourcesUnknown {
@@ -156,20 +164,39 @@ func (rs *rrsetStore) isGenerated(s rrsetRef) bool {
 
 // excludedBySource reports whether RRsets of a type cannot exist next to a POOL or an ALIAS.
 func (rs *rrsetStore) excludedBySource(t record.Type) bool {
-	return t.Address() || t == record.TypeCNAME || (t == record.TypeNoAddress && rs.level >= noAddressLevel)
+	if t == record.TypeNoAddress {
+		return rs.level >= noAddressLevel
+	}
+	return t.Address() || t == record.TypeCNAME
 }
 
-// write adds records and signatures to an RRset if merge is set. Otherwise it replaces the
-// RRset.
-func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
+// writeMode decides what happens to the existing records of an RRset that is written.
+type writeMode uint8
+
+const (
+	mergeRecords   writeMode = iota // they stay, with the case of their names
+	replaceRecords                  // they are removed, and so are their signatures if the data differ
+)
+
+// mergeIf returns mergeRecords if keep is set, and replaceRecords otherwise.
+func mergeIf(keep bool) writeMode {
+	if keep {
+		return mergeRecords
+	}
+	return replaceRecords
+}
+
+// write stores records and signatures in the RRset of tg, unless that would break a limit or a rule.
+// It builds the new lists in rs.setData and rs.setSigs.
+func (rs *rrsetStore) write(tg target, data, sigs [][]byte, mode writeMode) error {
 	old, had, orphan := rs.findForWrite(&tg)
 	set := record.RRset{Owner: tg.owner, Type: tg.t, TTL: tg.ttl}
 	if old != nil {
 		rs.unpack(old)
 		set.Owner = old.Owner(tg.owner.Lower())
 	}
-	// union only adds, so an equal count afterwards means equal records. A replacement sets -1.
-	before := len(rs.setData) + len(rs.setSigs)
+	oldCount := len(rs.setData) + len(rs.setSigs)
+
 	if had && (len(data) == 0 || tg.keepTTL) {
 		set.TTL = old.TTL() // signatures have the TTL of their RRset (RFC 4034, section 3)
 	} else if tg.keepTTL {
@@ -178,54 +205,50 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
 		}
 		set.TTL = rs.attributes.ttlOfDisabled(&tg)
 	}
-	if !merge && !slices.EqualFunc(rs.setData, record.SortRData(tg.t, data), bytes.Equal) {
+
+	replaces := mode == replaceRecords && !slices.EqualFunc(rs.setData, record.SortRData(tg.t, data), bytes.Equal)
+	if replaces {
 		if had && !sameRData(tg.t, rs.setData, data) { // the case of names does not affect signatures
 			rs.setSigs = rs.setSigs[:0] // they are for other data
 		}
 		rs.setData = rs.setData[:0]
-		before = -1
 	}
-	rs.setData, rs.setSigs = union(tg.t, rs.setData, data), union(record.TypeRRSIG, rs.setSigs, sigs)
-	if had && len(rs.setData)+len(rs.setSigs) == before && set.TTL == old.TTL() {
-		return nil
-	}
-	if orphan && len(rs.setData) == 0 && len(rs.setSigs) == before {
-		return nil
-	}
-	if len(data) > 0 {
-		if (tg.t == record.TypeCNAME || tg.t == record.TypeDNAME) && len(rs.setData) > 1 && !tg.lenient {
-			return refuse(record.ReasonSecondRecord, tg.owner, len(rs.setData), tg.t)
-		}
-		// Only a new type can conflict with the other types of the name.
-		if !had && !tg.lenient {
-			if err := rs.checkNeighbors(&tg); err != nil {
-				return err
-			}
-		}
-	}
-	if err := checkSize(tg.owner, tg.t, rs.setData, rs.setSigs, tg.lenient); err != nil {
-		return err
-	}
+	rs.setData = union(tg.t, rs.setData, data)
+	rs.setSigs = union(record.TypeRRSIG, rs.setSigs, sigs)
 	set.Data = rs.setData
 	set.Sigs = rs.setSigs
-	// The signatures arrive later in the entry, and the RRset must still fit in a message then.
-	if rs.counters.Signed > 0 && !tg.z.isLoad() && !rs.ch.signing && rs.clusterSigns(tg.z.apexKey) {
-		if err := checkSize(tg.owner, tg.t, set.Data, [][]byte{signaturePlaceholder}, tg.lenient); err != nil {
+
+	// union only adds, so an equal count means equal records.
+	isSame := !replaces && len(set.Data)+len(set.Sigs) == oldCount
+	if had && isSame && set.TTL == old.TTL() {
+		return nil
+	}
+	if orphan && isSame && len(set.Data) == 0 {
+		return nil
+	}
+
+	if len(data) > 0 {
+		if err := rs.checkAddition(&tg, len(set.Data), had); err != nil {
 			return err
 		}
 	}
+	if err := rs.checkSetSize(&tg, set.Data, set.Sigs); err != nil {
+		return err
+	}
+
 	rs.val = set.Append(rs.val[:0]) // before the tree changes, which backs old
 	switch {
 	case len(set.Data) == 0:
 		tg.z.known.noOrphans = false
 		rs.put(layout.AppendSet(rs.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t), rs.val)
 		return nil
-	case orphan:
+	case orphan: // its signatures move to the RRset
 		rs.delete(layout.AppendSet(rs.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t))
 		old = nil
 	case had && bytes.Equal(old, rs.val):
 		return nil
 	}
+
 	if tg.t == record.TypeDNAME {
 		tg.z.known.withoutDNAME = nil
 	}
@@ -233,12 +256,48 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
 	return nil
 }
 
+// checkAddition applies the rules for CNAME and DNAME to an RRset that will have count records.
+// exists reports whether it has any yet.
+func (rs *rrsetStore) checkAddition(tg *target, count int, exists bool) error {
+	if tg.lenient {
+		return nil
+	}
+
+	isSingleton := tg.t == record.TypeCNAME || tg.t == record.TypeDNAME
+	if isSingleton && count > 1 {
+		return refuse(record.ReasonSecondRecord, tg.owner, count, tg.t)
+	}
+
+	// Only a new type can conflict with the other types of the name.
+	if exists {
+		return nil
+	}
+	return rs.checkNeighbors(tg)
+}
+
+// checkSetSize refuses an RRset that exceeds the limits, or will once the cluster has signed it.
+func (rs *rrsetStore) checkSetSize(tg *target, data, sigs [][]byte) error {
+	if err := checkSize(tg.owner, tg.t, data, sigs, tg.lenient); err != nil {
+		return err
+	}
+
+	// The signatures arrive later in the entry, and the RRset must still fit in a message then.
+	if tg.z.isLoad() || rs.ch.signing || !rs.clusterSigns(tg.z.apexKey) {
+		return nil
+	}
+	return checkSize(tg.owner, tg.t, data, [][]byte{signaturePlaceholder}, tg.lenient)
+}
+
 // setBeforeChange returns the RRset of tg as it was before the change, if an earlier op has written
 // it. Otherwise, removing the last record and adding another one would reset the TTL.
 func (rs *rrsetStore) setBeforeChange(tg *target) record.Set {
-	if rs.level < stableTTLLevel || rs.ch.removed == 0 || tg.z.isLoad() || tg.transferred {
+	if rs.level < stableTTLLevel || rs.ch.removed == 0 {
 		return nil
 	}
+	if tg.z.isLoad() || tg.transferred {
+		return nil
+	}
+
 	key := layout.AppendSet(nil, layout.Of(tg.t), tg.z.id, tg.name, tg.t)
 	if !rs.undo.isRecorded(key) {
 		return nil
@@ -290,20 +349,19 @@ func (rs *rrsetStore) removeFrom(tg target, t record.Type, data, sigs [][]byte) 
 	}
 	rs.setData = slices.DeleteFunc(rs.setData, isRemoved(t, data))
 	rs.setSigs = slices.DeleteFunc(rs.setSigs, isRemoved(record.TypeRRSIG, sigs))
-	n := before - len(rs.setData) - len(rs.setSigs)
-	if n == 0 {
+	removed := before - len(rs.setData) - len(rs.setSigs)
+	if removed == 0 {
 		rs.ch.absentTargets++
 		return
 	}
-	rs.ch.removed += n
-	space := layout.Of(t)
-	if orphan {
-		space = layout.Orphan
-	}
+	rs.ch.removed += removed
+
+	space := spaceOf(t, orphan)
 	if len(rs.setData) == 0 && (had || len(rs.setSigs) == 0) {
-		rs.deleteRRset(tg.z, tg.name, layout.AppendSet(rs.key[:0], space, tg.z.id, tg.name, t))
+		rs.deleteRRset(rrsetRef{tg.z, tg.name, t}, space)
 		return
 	}
+
 	s := record.RRset{Owner: set.Owner(tg.owner.Lower()), Type: t, TTL: set.TTL(), Data: rs.setData, Sigs: rs.setSigs}
 	rs.val = s.Append(rs.val[:0])
 	rs.put(layout.AppendSet(rs.key[:0], space, tg.z.id, tg.name, t), rs.val)
@@ -319,10 +377,10 @@ func countMissing(t record.Type, list, existing [][]byte) (n int) {
 	return n
 }
 
-// deleteRRset deletes an RRset by its key.
-func (rs *rrsetStore) deleteRRset(z *zoneState, name, key []byte) {
-	if _, _, t, _ := layout.SplitSet(key); t == record.TypeNS && key[0] == layout.RRset && z.isApex(name) {
-		z.pending |= checkApexNS
+// deleteRRset deletes an RRset from the key space that holds it.
+func (rs *rrsetStore) deleteRRset(s rrsetRef, space byte) {
+	if s.t == record.TypeNS && space == layout.RRset && s.z.isApex(s.name) {
+		s.z.pending |= checkApexNS
 	}
-	rs.delete(key)
+	rs.delete(layout.AppendSet(rs.key[:0], space, s.z.id, s.name, s.t))
 }

@@ -31,7 +31,8 @@ type contextTable struct {
 
 // store applies OpContext.
 func (ct *contextTable) store(op *record.Op) error {
-	if op.Zone != "" || op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) != 1 {
+	hasOptions := op.Type != 0 || op.TTL != 0 || op.Flags != 0
+	if op.Zone != "" || hasOptions || len(op.Data) != 1 {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
 	c, ok := record.DecodeSecurityContext(op.Data[0])

@@ -33,8 +33,10 @@ func (sa *serialAssigner) next(apexKey []byte, last, given uint32, signed bool) 
 	if sa.level >= jumpPastDateLevel {
 		last = policy.Next(last, sa.time) // lost changes may have used serials of the current day
 	}
-	if jump := policy.Leap(last, sa.time); !record.SerialLess(jump, given) && !(signed && later) {
-		return jump
+	jumped := policy.Leap(last, sa.time)
+	mustKeepGiven := signed && later
+	if !record.SerialLess(jumped, given) && !mustKeepGiven {
+		return jumped
 	}
 	return given
 }
@@ -72,7 +74,7 @@ func (sa *serialAssigner) jumpAll() {
 // assignsSerials reports whether the cluster assigns the serials of a zone. A secondary zone has
 // those of its primary, unless the cluster signs it (record.ZonePrimarySerial).
 func (sa *serialAssigner) assignsSerials(apexKey []byte) bool {
-	return sa.zoneSettingValue(apexKey, record.ZoneSecondary) == nil || sa.hasOwnSerials(apexKey)
+	return !sa.isSecondary(apexKey) || sa.hasOwnSerials(apexKey)
 }
 
 func (sa *serialAssigner) hasOwnSerials(apexKey []byte) bool {

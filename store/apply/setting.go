@@ -31,7 +31,8 @@ func (so *settingOps) bindCluster(cluster [16]byte) {
 
 // setForCluster applies OpSetting.
 func (so *settingOps) setForCluster(op *record.Op) error {
-	if op.Zone != "" || op.Owner != "" || op.TTL != 0 || op.Flags != 0 {
+	namesRRset := op.Zone != "" || op.Owner != ""
+	if namesRRset || op.TTL != 0 || op.Flags != 0 {
 		return refuse(record.ReasonBadSetting, op.Kind)
 	}
 	if op.Type == record.SettingCluster {

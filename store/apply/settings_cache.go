@@ -79,6 +79,11 @@ func (tx *transaction) dropZoneSettings(apexKey []byte) {
 	}
 }
 
+// isSecondary reports whether the zone is transferred from a primary.
+func (tx *transaction) isSecondary(apexKey []byte) bool {
+	return tx.zoneSettingValue(apexKey, record.ZoneSecondary) != nil
+}
+
 // clusterSigns reports whether the cluster signs the zone.
 func (tx *transaction) clusterSigns(apexKey []byte) bool {
 	return tx.counters.Signed > 0 && tx.zoneSettingValue(apexKey, record.ZoneDNSSEC) != nil

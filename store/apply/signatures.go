@@ -29,7 +29,7 @@ func (ss *signatureStore) sign(op *record.Op) error {
 		if err != nil {
 			return err
 		}
-		return ss.signViewRRset(z, op)
+		return ss.signViewRRset(z, op, ss.name)
 	}
 	sigs, err := ss.rrsets.checkRData(record.TypeRRSIG, op.Data)
 	if err != nil {
@@ -39,31 +39,33 @@ func (ss *signatureStore) sign(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	return ss.setSignatures(z, op.Owner, op.Type, sigs)
+	return ss.setSignatures(rrsetRef{z, ss.name, op.Type}, op.Owner, sigs)
 }
 
-// setSignatures replaces all signatures of an RRset with sigs, which were checked. ss.name is the
-// key of the owner.
-func (ss *signatureStore) setSignatures(z *zoneState, owner record.Name, t record.Type, sigs [][]byte) error {
-	if len(sigs) > 0 && !allCover(sigs, t) {
-		return refuse(record.ReasonOtherSignatures, owner, t)
+// setSignatures replaces all signatures of an RRset with sigs, which were checked. owner is its name
+// as the op has it.
+func (ss *signatureStore) setSignatures(s rrsetRef, owner record.Name, sigs [][]byte) error {
+	if len(sigs) > 0 && !allCover(sigs, s.t) {
+		return refuse(record.ReasonOtherSignatures, owner, s.t)
 	}
-	set, had, _ := ss.rrsets.find(z, ss.name, t)
+	set, had, _ := ss.rrsets.find(s.z, s.name, s.t)
 	if !had {
-		return refuse(record.ReasonSignNoRRset, owner, t)
+		return refuse(record.ReasonSignNoRRset, owner, s.t)
 	}
+
 	ss.rrsets.unpack(set)
-	signed := record.RRset{Owner: set.Owner(owner.Lower()), Type: t, TTL: set.TTL(), Data: ss.rrsets.setData, Sigs: sigs}
-	if err := checkSize(owner, t, signed.Data, signed.Sigs, true); err != nil {
+	signed := record.RRset{Owner: set.Owner(owner.Lower()), Type: s.t, TTL: set.TTL(), Data: ss.rrsets.setData, Sigs: sigs}
+	if err := checkSize(owner, s.t, signed.Data, signed.Sigs, true); err != nil {
 		return err
 	}
+
 	ss.val = signed.Append(ss.val[:0]) // before the tree changes, which backs set
-	ss.put(layout.AppendSet(ss.key[:0], layout.Of(t), z.id, ss.name, t), ss.val)
+	ss.put(layout.AppendSet(ss.key[:0], layout.Of(s.t), s.z.id, s.name, s.t), ss.val)
 	return nil
 }
 
-// signViewRRset sets the signatures of an RRset in a view.
-func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op) error {
+// signViewRRset sets the signatures of an RRset in a view. name is the key of the name of op.
+func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op, name []byte) error {
 	rrset, sigs, ok := validator.SplitInView(op.Data)
 	if !ok {
 		return refuse(record.ReasonViewSignature, op.Owner)
@@ -75,7 +77,8 @@ func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op) error {
 	if len(sigs) > 0 && !allCover(sigs, rrset.Type) {
 		return refuse(record.ReasonOtherSignatures, op.Owner, rrset.Type)
 	}
-	key := record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, z.id, ss.name, rrset.View), []byte{0}), rrset.Type)
+
+	key := record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, z.id, name, rrset.View), []byte{0}), rrset.Type)
 	set, had := ss.tree.Get(key)
 	if !had {
 		return refuse(record.ReasonNoViewRRset, op.Owner, rrset.Type, rrset.View)

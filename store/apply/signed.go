@@ -59,7 +59,7 @@ func (keys ownKeys) matches(t record.Type, rdata []byte) bool {
 	switch t {
 	case record.TypeCDS:
 		return string(rdata) == string(dnssec.DeleteCDS) || slices.ContainsFunc(keys, func(key []byte) bool {
-			return len(rdata) > 3 && rdata[2] == dnssec.KeyAlgorithm(key) && uint16(rdata[0])<<8|uint16(rdata[1]) == dnssec.KeyTag(key)
+			return len(rdata) > 3 && rdata[2] == dnssec.KeyAlgorithm(key) && keyTagOfDS(rdata) == dnssec.KeyTag(key)
 		})
 	case record.TypeCDNSKEY:
 		if string(rdata) == string(dnssec.DeleteCDNSKEY) {
@@ -72,7 +72,7 @@ func (keys ownKeys) matches(t record.Type, rdata []byte) bool {
 // signsRRsets reports whether a change has ops that are only allowed in signing changes.
 func signsRRsets(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind == record.OpSign || (op.Kind.ChangesRecords() && op.Flags&record.OpSigner != 0)
+		return op.Kind == record.OpSign || (op.Kind.ChangesRecords() && op.HasFlag(record.OpSigner))
 	})
 }
 
@@ -101,17 +101,17 @@ func (sz *signedZones) recordChange() error {
 		if !z.effect.newVersion || z.isLoad() {
 			continue
 		}
-		m := sz.find(z.apexKey)
-		isSigned := m != nil || z.signing.ended || sz.clusterSigns(z.apexKey)
+		tracked := sz.find(z.apexKey)
+		isSigned := tracked != nil || z.signing.ended || sz.clusterSigns(z.apexKey)
 		if isSigned && sz.scope != nil {
 			sz.scope.recordChange(z)
 		}
 		switch {
 		case z.isGone():
-			sz.changed = slices.DeleteFunc(sz.changed, func(m signedZoneChange) bool { return m.apexKey == string(z.apexKey) })
-		case m != nil:
+			sz.changed = slices.DeleteFunc(sz.changed, func(tracked signedZoneChange) bool { return tracked.apexKey == string(z.apexKey) })
+		case tracked != nil:
 			// Earlier signing changes do not cover the new serial.
-			*m = signedZoneChange{apexKey: m.apexKey}
+			*tracked = signedZoneChange{apexKey: tracked.apexKey}
 		case isSigned:
 			sz.changed = append(sz.changed, signedZoneChange{apexKey: string(z.apexKey)})
 		}
@@ -122,17 +122,21 @@ func (sz *signedZones) recordChange() error {
 // unsignedZones returns the signed zones that the current entry would leave without signatures for
 // their serial, each with the reason. It returns nil if there are none.
 func (sz *signedZones) unsignedZones() (zones unsignableZones) {
-	for i := 0; i < len(sz.changed) && !sz.isPreview; i++ {
-		m := &sz.changed[i]
-		if m.signed {
+	if sz.isPreview {
+		return nil
+	}
+
+	for i := range sz.changed {
+		tracked := &sz.changed[i]
+		if tracked.signed {
 			continue
 		}
 		if zones == nil {
 			zones = make(unsignableZones)
 		}
-		zones[m.apexKey] = record.NewReason(record.ReasonUnsigned)
-		if m.refused != nil {
-			zones[m.apexKey] = record.NewReason(record.ReasonUnsignedFor, m.refused)
+		zones[tracked.apexKey] = record.NewReason(record.ReasonUnsigned)
+		if tracked.refused != nil {
+			zones[tracked.apexKey] = record.NewReason(record.ReasonUnsignedFor, tracked.refused)
 		}
 	}
 	return zones

@@ -8,51 +8,60 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// signingChange applies a change that signs the results of previous changes in the same entry.
-func (b *batchState) signingChange(c *record.Change) record.Result {
+// applySigning applies a change that signs the results of previous changes in the same entry. Its
+// first precondition names the zone and the serial for which the signatures were made.
+func (b *batchState) applySigning(c *record.Change) record.Result {
 	if len(c.Pre) == 0 || c.Pre[0].Kind != record.PreSerialIs || !c.Pre[0].Owner.Valid() {
 		return b.result(refuse(record.ReasonSigningNoSerial))
 	}
+
 	b.name = c.Pre[0].Owner.AppendKey(b.name[:0])
-	m := b.signed.find(b.name)
-	if m == nil {
+	zone := b.signed.find(b.name)
+	if zone == nil {
 		return b.result(refuse(record.ReasonSigningNotMoved, c.Pre[0].Owner))
 	}
+
 	b.ch.signing = true
-	defer func() { b.ch.signing = false }()
-	err := checkSigning(c)
-	if err == nil {
-		err = b.preconditions.check(c.Pre)
-	}
-	for i := 0; i < len(c.Ops) && err == nil; i++ {
-		err = b.applyOp(&c.Ops[i])
-	}
-	if err == nil {
-		err = b.diffs.finishSigning(m)
-	}
-	if err != nil {
+	if err := b.applyAndCheckSigning(c, zone); err != nil {
 		b.rollback()
-		if m.refused == nil {
-			m.refused = err
+		if zone.refused == nil {
+			zone.refused = err
 		}
 		return b.result(err)
 	}
+
 	// A zone may need several signing changes, and is signed only if none was refused.
-	m.signed = m.refused == nil
+	zone.signed = zone.refused == nil
 	return b.changeResult()
 }
 
-// checkSigning refuses ops that are not allowed in signing changes.
-func checkSigning(c *record.Change) error {
+// applyAndCheckSigning is applyAndCheck for a signing change of a zone.
+func (b *batchState) applyAndCheckSigning(c *record.Change, zone *signedZoneChange) error {
 	for i := range c.Ops {
-		op := &c.Ops[i]
-		allowed := op.Kind == record.OpSign ||
-			op.Flags&record.OpSigner != 0 && (op.Kind.ChangesRecords() && op.Kind != record.OpRemoveName || op.Kind == record.OpZoneSetting)
-		if !allowed {
+		if op := &c.Ops[i]; !isSigningOp(op) {
 			return refuse(record.ReasonSigningOp, op.Kind)
 		}
 	}
-	return nil
+	if err := b.preconditions.check(c.Pre); err != nil {
+		return err
+	}
+
+	for i := range c.Ops {
+		if err := b.applyOp(&c.Ops[i]); err != nil {
+			return err
+		}
+	}
+	return b.diffs.finishSigning(zone)
+}
+
+// isSigningOp reports whether an op is allowed in a signing change.
+func isSigningOp(op *record.Op) bool {
+	if op.Kind == record.OpSign {
+		return true
+	}
+
+	changesRRset := op.Kind.ChangesRecords() && op.Kind != record.OpRemoveName
+	return op.HasFlag(record.OpSigner) && (changesRRset || op.Kind == record.OpZoneSetting)
 }
 
 // hasNothingToUnsign reports whether a value of ZoneDNSSEC disables signing in a zone without keys
@@ -65,7 +74,7 @@ func (so *settingOps) hasNothingToUnsign(z *zoneState, value []byte) bool {
 	if json.Unmarshal(value, &policy) != nil || !policy.Off || policy.Force {
 		return false
 	}
-	if slices.ContainsFunc(so.ch.ops, func(op record.Op) bool { return op.Flags&record.OpSigner != 0 }) {
+	if slices.ContainsFunc(so.ch.ops, func(op record.Op) bool { return op.HasFlag(record.OpSigner) }) {
 		return false // a restore adds the keys in the same change
 	}
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
@@ -80,7 +89,7 @@ func (so *settingOps) hasNothingToUnsign(z *zoneState, value []byte) bool {
 // checkSignerRecords refuses changes of the signer's records by others.
 func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 	switch {
-	case op.Flags&record.OpSigner != 0:
+	case op.HasFlag(record.OpSigner):
 		if !ro.ch.signing {
 			return refuse(record.ReasonSignerOp, op.Kind, op.Owner, op.Type)
 		}
@@ -116,5 +125,5 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 
 // keptByRemoveName reports whether OpRemoveName keeps an RRset because it belongs to the signer.
 func (ro *recordOps) keptByRemoveName(z *zoneState, name []byte, t record.Type) bool {
-	return (t.IsSignerOutput() || (z.isApex(name) && t.IsKey())) && !z.isLoad() && ro.clusterSigns(z.apexKey)
+	return record.MadeBySigning(t, z.isApex(name)) && !z.isLoad() && ro.clusterSigns(z.apexKey)
 }

@@ -18,7 +18,8 @@ type DeletedZone struct {
 // own.
 const maxEntrySignatures = 500
 
-// signingScope records the effects of changes on signed zones.
+// signingScope collects the work that the changes of a previewed entry cause for the signer, so that
+// PreviewEntry can end the entry before that work takes too long.
 type signingScope struct {
 	zones              map[string]*touchedZone // by apex key
 	signedChanged      []signedZoneChange      // zones to sign
@@ -33,12 +34,13 @@ func (p *signingScope) delete(apex record.Name, dnssec, signing []byte) {
 	p.deleted = append(p.deleted, DeletedZone{apex, bytes.Clone(dnssec), bytes.Clone(signing)})
 }
 
+// touchedZone is the part of a signingScope for one zone.
 type touchedZone struct {
 	first          int                 // index of the first change
 	signingStarted bool                // it may have other keys now
 	replaced       bool                // its content was replaced or deleted, or its signing started
 	counted        map[string]struct{} // keys of RRsets without key space and id
-	names          map[string]bool
+	names          map[string]bool     // keys of their names
 }
 
 // startChange is called before each change. It returns false if the entry is full.
@@ -67,7 +69,9 @@ func (p *signingScope) zone(apexKey []byte) *touchedZone {
 func (p *signingScope) recordChange(z *zoneState) {
 	touched := p.zone(z.apexKey)
 	touched.signingStarted = touched.signingStarted || z.signing.started
-	touched.replaced = touched.replaced || z.isNew() || z.isGone() || z.signing.started
+	replaces := z.isNew() || z.isGone() || z.signing.started
+	touched.replaced = touched.replaced || replaces
+
 	if current := p.changeCount - 1; touched.replaced && touched.first < current && p.split == 0 {
 		p.split = current
 	}
@@ -85,7 +89,7 @@ func (z *touchedZone) count(p *signingScope, key []byte) {
 	}
 	z.counted[string(key)] = struct{}{}
 	p.signatures++
-	if name := key[:len(key)-3]; !z.names[string(name)] {
+	if name := key[:len(key)-typeSuffixLen]; !z.names[string(name)] {
 		z.names[string(name)] = true
 		p.signatures += 2
 	}

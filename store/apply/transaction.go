@@ -15,9 +15,9 @@ import (
 // transaction is the access of a batch to the replicated state. It knows keys, values and the
 // settings of zones, but no rules for changes.
 //
-// There are two ways to write. put and delete record the previous value, so that rollback can revert
-// them. Writes directly to the tree are cheaper, but allowed only after a savepoint, or if the change
-// can no longer be refused. Any write invalidates cursors and the values that the tree has returned.
+// There are two ways to write. put and delete record the previous value in the undo log. Writes
+// directly to the tree are cheaper, but not always allowed (rollback.go). Any write invalidates
+// cursors and the values that the tree has returned.
 type transaction struct {
 	entryInfo
 
@@ -116,47 +116,6 @@ func (tx *transaction) countSettingWrite(key []byte) {
 	}
 }
 
-// savepoint makes rollback restore the current tree. Use it before writes that are too many to
-// record by key.
-func (tx *transaction) savepoint() {
-	entries := tx.tree.Entries
-	tx.undo.writes = append(tx.undo.writes, undo{root: tx.tree.Freeze(), entries: entries})
-}
-
-// rollback reverts all writes of the change.
-func (tx *transaction) rollback() {
-	if tx.settingsWritten {
-		tx.settingsVersion.All++
-	}
-	tx.revertWrites(tx.undo.writes)
-}
-
-// revertOp reverts the writes of the current independent op, and forgets them.
-func (tx *transaction) revertOp() {
-	writes := tx.undo.current()
-	tx.revertWrites(writes)
-	clear(writes)
-	tx.undo.writes = tx.undo.writes[:tx.undo.opStart]
-}
-
-// revertWrites reverts writes, the last one first.
-func (tx *transaction) revertWrites(undos []undo) {
-	tx.noOwnership = false
-	if tx.level >= revertedSourcesLevel { // the writes may have removed the last source
-		tx.sources = sourcesUnknown
-	}
-	for i := len(undos) - 1; i >= 0; i-- {
-		switch u := &undos[i]; {
-		case u.root != nil:
-			tx.tree.Back(u.root, u.entries)
-		case u.had:
-			tx.tree.Put(u.key, u.old)
-		default:
-			tx.tree.Delete(u.key)
-		}
-	}
-}
-
 // valueBefore returns the value of a key before the change, or before the op if the ops are
 // independent. It searches all writes.
 func (tx *transaction) valueBefore(key []byte) []byte {
@@ -175,7 +134,7 @@ func (tx *transaction) stateBefore() *tree.Node {
 	tx.tree.Freeze()
 	before := tx.tree.Fork()
 	// Writes after the first savepoint may be missing from the log, so start from its root.
-	if i := slices.IndexFunc(writes, func(u undo) bool { return u.root != nil }); i >= 0 {
+	if i := slices.IndexFunc(writes, func(u undoEntry) bool { return u.isSavepoint() }); i >= 0 {
 		before.Back(writes[i].root, writes[i].entries)
 		writes = writes[:i]
 	}

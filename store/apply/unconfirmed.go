@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
 )
@@ -39,59 +38,83 @@ func isInternalSetting(n record.ZoneSetting) bool {
 	return isSignerSetting(n)
 }
 
-// require stores the effects of a change that needs confirmation. before is the state
-// without the change.
+// require stores the effects of a change that must be confirmed within that many seconds. before is
+// the state without the change.
 func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within uint32) error {
 	if within > uint32(record.MaxTrial/time.Second) {
 		return refuse(record.ReasonTrialTime, record.MaxTrial)
 	}
-	t := record.Trial{
-		ID:    record.TrialID(c.ID),
-		By:    c.By,
-		Owner: cs.ch.writer.ID,
-		Index: cs.index,
-		Until: cs.time + int64(within)*int64(time.Second),
+
+	zones, err := cs.unconfirmedZones(c, before)
+	if err != nil {
+		return err
 	}
-	if cs.ch.by.inFields {
-		t.By, t.Author = record.Shorten(cs.ch.by.fields.String(), record.MaxBy), c.By // the history has the whole reason
-	}
-	t.Limited = cs.level >= limitedWriterLevel && cs.ch.writer.Limited
-	var done [][]byte
-	catalog, _ := cs.allZonesCatalog()
-	if catalog != "" && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner.Valid() && op.Owner.In(catalog) }) {
-		done = append(done, catalog.Key()) // it only follows its members, also in the undo
-	}
-	for i := range cs.ch.zones {
-		z := &cs.ch.zones[i]
-		if z.isLoad() || len(z.apexKey) == 0 || slices.ContainsFunc(done, func(key []byte) bool { return bytes.Equal(key, z.apexKey) }) {
-			continue
-		}
-		done = append(done, z.apexKey)
-		effects, differs, err := cs.unconfirmedZone(z, before, catalog)
-		if err != nil {
-			return err
-		}
-		if differs {
-			t.Zones = append(t.Zones, effects)
-		}
-	}
-	if len(t.Zones) == 0 {
+	if len(zones) == 0 {
 		return refuse(record.ReasonTrialNoZone)
 	}
-	value := t.Encode()
+
+	unconfirmed := record.Trial{
+		ID:      record.TrialID(c.ID),
+		By:      c.By,
+		Owner:   cs.ch.writer.ID,
+		Limited: cs.level >= limitedWriterLevel && cs.ch.writer.Limited,
+		Index:   cs.index,
+		Until:   cs.time + int64(within)*int64(time.Second),
+		Zones:   zones,
+	}
+	if cs.ch.by.inFields {
+		unconfirmed.By = record.Shorten(cs.ch.by.fields.String(), record.MaxBy) // the history has the whole reason
+		unconfirmed.Author = c.By
+	}
+	return cs.store(&unconfirmed)
+}
+
+// store stores an unconfirmed change in the first free setting, and adds the deadline to the result.
+func (cs *confirmationStore) store(unconfirmed *record.Trial) error {
+	value := unconfirmed.Encode()
 	if len(value) > record.MaxSetting {
 		return refuse(record.ReasonTrialSize)
 	}
+
 	for n := record.SettingTrials; n < record.SettingTrials+record.MaxTrials; n++ {
 		cs.key = codec.AppendSettingKey(cs.key[:0], n)
-		if _, taken := cs.tree.Get(cs.key); !taken {
-			cs.put(cs.key, value)
-			cs.ch.warning = record.NewReason(record.ReasonNoteTrial, time.Unix(0, t.Until).UTC().Format(time.RFC3339), t.ID)
-			cs.ch.warnIfIrreversible()
-			return nil
+		if _, taken := cs.tree.Get(cs.key); taken {
+			continue
 		}
+		cs.put(cs.key, value)
+
+		deadline := time.Unix(0, unconfirmed.Until).UTC().Format(time.RFC3339)
+		cs.ch.warning = record.NewReason(record.ReasonNoteTrial, deadline, unconfirmed.ID)
+		cs.ch.warnIfIrreversible()
+		return nil
 	}
 	return refuse(record.ReasonTrials, record.MaxTrials)
+}
+
+// unconfirmedZones returns the effects of a change on each zone that differs from the state before.
+func (cs *confirmationStore) unconfirmedZones(c *record.Change, before *tree.Node) (zones []record.TrialZone, err error) {
+	var handled [][]byte // apex keys; several zoneStates may have the same one
+	catalog, _ := cs.allZonesCatalog()
+	if catalog != "" && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner.Valid() && op.Owner.In(catalog) }) {
+		handled = append(handled, catalog.Key()) // it only follows its members, also in the undo
+	}
+
+	for i := range cs.ch.zones {
+		z := &cs.ch.zones[i]
+		if z.isLoad() || len(z.apexKey) == 0 || slices.ContainsFunc(handled, z.isApex) {
+			continue
+		}
+		handled = append(handled, z.apexKey)
+
+		effects, differs, err := cs.unconfirmedZone(z, before, catalog)
+		if err != nil {
+			return nil, err
+		}
+		if differs {
+			zones = append(zones, effects)
+		}
+	}
+	return zones, nil
 }
 
 // unconfirmedZone returns the effects of a change on one zone. A zone that the change creates or
@@ -133,7 +156,10 @@ func (cs *confirmationStore) unconfirmedZone(
 		out.Notes = cs.commentsSince(z, before)
 	}
 	out.Attributes = z.effect.attributeDiff
-	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0 || out.Attributes, nil
+
+	hasOtherRecords := !had || !has || out.From != out.To
+	hasOtherAttributes := len(out.Notes) > 0 || out.Attributes
+	return out, hasOtherRecords || hasOtherAttributes || len(out.Settings) > 0, nil
 }
 
 // changedSettings returns the settings of a zone that differ between two states.
@@ -174,31 +200,4 @@ func refuseUndo(z *zoneState, n record.ZoneSetting) error {
 // userSettings returns the settings of a zone that users set, ordered by number.
 func userSettings(root *tree.Node, apexKey []byte) []zoneSettingEntry {
 	return slices.DeleteFunc(settingsOf(root, apexKey), func(s zoneSettingEntry) bool { return isInternalSetting(s.n) })
-}
-
-// commentsSince returns the comments and disabled records of a zone that have changed since an earlier
-// state.
-func (cs *confirmationStore) commentsSince(z *zoneState, before *tree.Node) (list []record.TrialNote) {
-	was, _ := before.Get(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
-	ids := []uint32{codec.NotesID(was), codec.NotesID(cs.zoneSettingValue(z.apexKey, record.ZoneNotes))}
-	if ids[0] == ids[1] {
-		ids = ids[1:]
-	}
-	now := cs.tree.Freeze()
-	for _, id := range ids {
-		if id == 0 {
-			continue
-		}
-		prefix := layout.AppendID(nil, layout.Note, id)
-		_ = tree.DiffFrom(before, now, prefix, func(key, old, val []byte, _, _ bool) error {
-			if !bytes.HasPrefix(key, prefix) {
-				return errStop // after the attributes
-			}
-			_, name, t, _ := layout.SplitSet(key)
-			owner, _ := record.NameFromKey(name)
-			list = append(list, record.TrialNote{Owner: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
-			return nil
-		})
-	}
-	return list
 }

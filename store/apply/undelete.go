@@ -16,7 +16,7 @@ import (
 // retainDeleted stores the content and settings of a deleted zone as a retained version. Call
 // savepoint before. last is the last serial of the content.
 func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
-	k := codec.Retained{
+	version := codec.Retained{
 		ID:       z.id,
 		Serial:   last,
 		Deleted:  true,
@@ -29,17 +29,17 @@ func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
 	zo.dropZoneSettings(z.apexKey)
 	if z.isNew() { // by this change, so it was never visible
 		if !z.previous.wasCurrent {
-			zo.retained.dropContents(&k)
+			zo.retained.dropContents(&version)
 			return
 		}
 		zo.retained.dropContent(z.id)
-		k.ID = z.previous.id
-		k.Serial = z.previous.serial
+		version.ID = z.previous.id
+		version.Serial = z.previous.serial
 	}
-	zo.restoreContent(k.ID)
-	deletion := zo.ch.stamp(&journal.Writer{From: k.Serial, To: k.Serial, Deleted: true})
-	zo.journals.appendDiffTo(k.ID, bounds, zo.journals.numberPart(deletion, k.ID, zo.counters.NextDiff))
-	if !zo.retained.retain(z.apexKey, k) {
+	zo.restoreContent(version.ID)
+	deletion := zo.ch.stamp(&journal.Writer{From: version.Serial, To: version.Serial, Deleted: true})
+	zo.journals.appendDiffTo(version.ID, bounds, zo.journals.numberPart(deletion, version.ID, zo.counters.NextDiff))
+	if !zo.retained.retain(z.apexKey, version) {
 		zo.retained.reportLoss()
 	}
 }
@@ -63,7 +63,7 @@ func (zo *zoneOps) restoreContent(id uint32) {
 	}
 	for _, u := range slices.Backward(zo.undo.writes) {
 		switch {
-		case u.root != nil || !restores(u.key[0]) || binary.BigEndian.Uint32(u.key[1:]) != id:
+		case u.isSavepoint() || !restores(u.key[0]) || u.contentID() != id:
 		case u.had:
 			zo.tree.Put(u.key, u.old)
 		default:
@@ -80,71 +80,94 @@ func (zo *zoneOps) restoreContent(id uint32) {
 // undelete applies OpZoneUndelete.
 func (zo *zoneOps) undelete(op *record.Op) error {
 	apexKey := zo.undo.save(op.Owner.AppendKey(zo.name[:0]))
-	list := slices.DeleteFunc(zo.retained.versionsOf(apexKey), func(k codec.Retained) bool { return !k.Deleted })
-	if z := zo.ch.zoneAt(apexKey); z != nil {
-		if len(list) == 0 {
-			return refuse(record.ReasonUndeleteNone, z.apex)
-		}
-		serial := list[len(list)-1].Serial
-		return refuse(record.ReasonUndeleteExists, z.apex, serial)
+	deleted := zo.deletedVersionsOf(apexKey)
+	at, err := zo.chooseDeleted(op, apexKey, deleted)
+	if err != nil {
+		return err
 	}
-	if len(list) == 0 {
-		return refuse(record.ReasonNoDeleted, op.Owner)
-	}
-	at := len(list) - 1
-	if op.Serial() != 0 {
-		at = slices.IndexFunc(list, func(k codec.Retained) bool { return k.Serial == op.Serial() })
-		if at < 0 {
-			return refuse(record.ReasonNoDeletedSerial, op.Owner, op.Serial())
-		}
-	}
-	k := list[at]
-	newest := list[len(list)-1]
-	last, _, _ := zo.ch.lastSerial(apexKey)
+	version := deleted[at]
+	lastSerial, _, _ := zo.ch.lastSerial(apexKey)
+
 	zo.savepoint()
-	zo.retained.unlist(apexKey, &k)
+	zo.retained.unlist(apexKey, &version)
 	zo.ch.changed = true
-	member := zo.restoreSettings(apexKey, &k)
+	member := zo.restoreSettings(apexKey, &version)
+
 	var signedRoot *tree.Node
-	if k.Signed && !zo.clusterSigns(apexKey) { // it was deleted in the entry that ended its signing
-		signedRoot = zo.signatures.removeSignatures(k.ID, apexKey)
+	if version.Signed && !zo.clusterSigns(apexKey) { // it was deleted in the entry that ended its signing
+		signedRoot = zo.signatures.removeSignatures(version.ID, apexKey)
 		if zo.level < endOfSigningLevel {
 			signedRoot = nil
 		}
 	}
-	ownSerials := zo.serials.assignsSerials(apexKey)
-	soa := names.SetIn(zo.tree.Root, k.ID, apexKey, record.TypeSOA)
-	serial := k.Serial
+
 	// An externally signed zone keeps its serial if there is no later one.
-	if ownSerials && (last != serial || !zo.externallySigned(apexKey, soa)) {
-		serial = zo.serials.next(apexKey, last, serial, zo.externallySigned(apexKey, soa))
+	soa := names.SetIn(zo.tree.Root, version.ID, apexKey, record.TypeSOA)
+	serial := version.Serial
+	if zo.serials.assignsSerials(apexKey) {
+		isExternallySigned := zo.externallySigned(apexKey, soa)
+		if lastSerial != serial || !isExternallySigned {
+			serial = zo.serials.next(apexKey, lastSerial, serial, isExternallySigned)
+		}
 	}
-	z := zoneState{id: k.ID, apex: k.Apex, apexKey: apexKey, serial: k.Serial, signing: signingTransition{signedRoot: signedRoot}}
-	if k.ID != newest.ID {
+
+	z := zoneState{id: version.ID, apex: version.Apex, apexKey: apexKey, serial: version.Serial}
+	z.signing.signedRoot = signedRoot
+	if newest := &deleted[len(deleted)-1]; version.ID != newest.ID {
 		// The journal is with the newest version, so an older one counts as new content.
 		z.origin = contentRestored
 		z.serial = serial
-		z.restoredSerial = k.Serial
+		z.restoredSerial = version.Serial
 		z.previous = previousContent{id: newest.ID, serial: newest.Serial}
 	}
 	zo.ch.setZone(z)
+
 	// By put, so that finish sees a modified SOA and adds a diff for the new serial.
-	if serial != k.Serial {
-		key := layout.AppendSet(nil, layout.RRset, k.ID, apexKey, record.TypeSOA)
+	if serial != version.Serial {
+		key := layout.AppendSet(nil, layout.RRset, version.ID, apexKey, record.TypeSOA)
 		val := bytes.Clone(soa)
 		record.Set(val).SetSerial(serial)
 		zo.put(key, val)
 	}
-	if catalog, since := zo.allZonesCatalog(); member == nil && catalog != "" && k.Index < since { // it was never offered
-		return zo.catalogs.offer(zo.catalogs.newFilter(), k.Apex, k.ID)
+
+	// A zone that was deleted before new zones began to join the catalog was never offered to it.
+	if catalog, since := zo.allZonesCatalog(); member == nil && catalog != "" && version.Index < since {
+		return zo.catalogs.offer(zo.catalogs.newFilter(), version.Apex, version.ID)
 	}
-	return zo.rejoinCatalog(k.Apex, apexKey, member)
+	return zo.rejoinCatalog(version.Apex, apexKey, member)
+}
+
+// deletedVersionsOf returns the versions that deletions of a zone have left, oldest first.
+func (zo *zoneOps) deletedVersionsOf(apexKey []byte) []codec.Retained {
+	return slices.DeleteFunc(zo.retained.versionsOf(apexKey), func(version codec.Retained) bool { return !version.Deleted })
+}
+
+// chooseDeleted returns the index of the version that an OpZoneUndelete restores: the one with its
+// serial, or the newest if that is 0.
+func (zo *zoneOps) chooseDeleted(op *record.Op, apexKey []byte, deleted []codec.Retained) (int, error) {
+	newest := len(deleted) - 1
+	switch existing := zo.ch.zoneAt(apexKey); {
+	case existing != nil && len(deleted) == 0:
+		return 0, refuse(record.ReasonUndeleteNone, existing.apex)
+	case existing != nil:
+		return 0, refuse(record.ReasonUndeleteExists, existing.apex, deleted[newest].Serial)
+	case len(deleted) == 0:
+		return 0, refuse(record.ReasonNoDeleted, op.Owner)
+	case op.Serial() == 0:
+		return newest, nil
+	}
+
+	at := slices.IndexFunc(deleted, func(version codec.Retained) bool { return version.Serial == op.Serial() })
+	if at < 0 {
+		return 0, refuse(record.ReasonNoDeletedSerial, op.Owner, op.Serial())
+	}
+	return at, nil
 }
 
 // restoreSettings restores the settings of a zone, except for its catalog, which it returns. It
 // also omits ZoneOrigin, so that the catalog of another primary does not delete the zone again.
-func (zo *zoneOps) restoreSettings(apexKey []byte, k *codec.Retained) (member []byte) {
-	codec.EachRetainedSetting(k.Settings, func(n record.ZoneSetting, value []byte) {
+func (zo *zoneOps) restoreSettings(apexKey []byte, version *codec.Retained) (member []byte) {
+	codec.EachRetainedSetting(version.Settings, func(n record.ZoneSetting, value []byte) {
 		switch n {
 		case record.ZoneMember:
 			member = value
@@ -152,7 +175,7 @@ func (zo *zoneOps) restoreSettings(apexKey []byte, k *codec.Retained) (member []
 		case record.ZoneFeed:
 			zo.put(codec.AppendZoneSettingKey(nil, apexKey, n), value)
 			if record.Feed(value) == record.FeedAllZones && zo.level >= record.CatalogFeedLevel {
-				zo.restoreAllZones(k.Apex, apexKey)
+				zo.restoreAllZones(version.Apex, apexKey)
 			}
 		case record.ZoneDNSSEC:
 			zo.counters.Signed++
@@ -214,21 +237,28 @@ func (zo *zoneOps) returnToVersion(op *record.Op) error {
 		return refuse(record.ReasonRollbackCatalog, op.Owner)
 	}
 	list := zo.retained.versionsOf(apexKey)
-	at := slices.IndexFunc(list, func(k codec.Retained) bool { return k.Serial == op.Serial() })
+	at := slices.IndexFunc(list, func(version codec.Retained) bool { return version.Serial == op.Serial() })
 	if at < 0 {
 		return refuse(record.ReasonNoVersion, op.Owner, op.Serial())
 	}
-	k := list[at]
+	version := list[at]
 	old = zo.ch.zoneAt(apexKey) // looking up a catalog may have moved it
 	zo.savepoint()
-	zo.retained.unlist(apexKey, &k)
-	zo.restoreAttributesID(apexKey, &k)
-	if k.Signed && !zo.clusterSigns(apexKey) {
-		zo.signatures.removeSignatures(k.ID, apexKey)
+	zo.retained.unlist(apexKey, &version)
+	zo.restoreAttributesID(apexKey, &version)
+	if version.Signed && !zo.clusterSigns(apexKey) {
+		zo.signatures.removeSignatures(version.ID, apexKey)
 	}
-	soa := names.SetIn(zo.tree.Root, k.ID, apexKey, record.TypeSOA)
-	next := zoneState{id: k.ID, apex: old.apex, apexKey: apexKey, origin: contentRestored, writes: clientRecords, restoredSerial: k.Serial}
-	next.serial = zo.serials.next(apexKey, old.serial, k.Serial, zo.externallySigned(apexKey, soa))
+	soa := names.SetIn(zo.tree.Root, version.ID, apexKey, record.TypeSOA)
+	next := zoneState{
+		id:             version.ID,
+		apex:           old.apex,
+		apexKey:        apexKey,
+		origin:         contentRestored,
+		writes:         clientRecords,
+		restoredSerial: version.Serial,
+	}
+	next.serial = zo.serials.next(apexKey, old.serial, version.Serial, zo.externallySigned(apexKey, soa))
 	zo.replaceContent(&next, old)
 	zo.serials.writeSerial(&next, next.serial)
 	zo.ch.setZone(next)
@@ -241,10 +271,10 @@ func (zo *zoneOps) returnToVersion(op *record.Op) error {
 // restoreAttributesID gives a zone the comments and disabled records of a deleted version, unless
 // it has comments and disabled records of its own or the change restores attributes by
 // record.OpAttributes.
-func (zo *zoneOps) restoreAttributesID(apexKey []byte, k *codec.Retained) {
-	switch id := k.NotesID(); {
+func (zo *zoneOps) restoreAttributesID(apexKey []byte, version *codec.Retained) {
+	switch id := version.NotesID(); {
 	case id == 0:
-	case !k.Deleted, zo.ch.restoring, zo.zoneSettingValue(apexKey, record.ZoneNotes) != nil:
+	case !version.Deleted, zo.ch.restoring, zo.zoneSettingValue(apexKey, record.ZoneNotes) != nil:
 		zo.retained.dropContent(id)
 	default:
 		zo.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
@@ -267,9 +297,9 @@ func (zo *zoneOps) replaceContent(next, old *zoneState) {
 // continueDeleted makes a new zone continue the journal of the last deleted zone of that name, if
 // it is retained.
 func (zo *zoneOps) continueDeleted(next *zoneState) {
-	list := slices.DeleteFunc(zo.retained.versionsOf(next.apexKey), func(k codec.Retained) bool { return !k.Deleted })
+	list := zo.deletedVersionsOf(next.apexKey)
 	if len(list) > 0 {
-		k := &list[len(list)-1]
-		next.previous = previousContent{id: k.ID, serial: k.Serial}
+		version := &list[len(list)-1]
+		next.previous = previousContent{id: version.ID, serial: version.Serial}
 	}
 }

@@ -22,9 +22,14 @@ func (ro *recordOps) addByUpdate(tg target) error {
 	}
 	n := ro.rrsets.findNeighbors(tg.z, tg.name, tg.t)
 	tg.neighbors = n
-	if (tg.t == record.TypeCNAME && n.other) || (tg.t != record.TypeCNAME && n.cname) {
+	conflictsWithCNAME := n.cname
+	if tg.t == record.TypeCNAME {
+		conflictsWithCNAME = n.other
+	}
+	if conflictsWithCNAME {
 		return nil
 	}
+
 	if tg.t == record.TypeCNAME || tg.t == record.TypeDNAME {
 		// Only one is allowed, so the new one replaces the existing one. RFC 2136 does not mention
 		// DNAME, which follows the same rule (RFC 6672, section 2.4).
@@ -34,7 +39,7 @@ func (ro *recordOps) addByUpdate(tg target) error {
 		next := tg.data[len(tg.data)-1:]
 		set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
 		unchanged := set != nil && set.Count() == 1 && record.EqualRData(tg.t, set.First(), next[0]) // equal except for case: keep it
-		return ro.rrsets.write(tg, next, nil, unchanged)
+		return ro.rrsets.write(tg, next, nil, mergeIf(unchanged))
 	}
 	return ro.addTo(tg)
 }

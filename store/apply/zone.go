@@ -43,7 +43,7 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 	apexKey := zo.undo.save(apex.AppendKey(zo.name[:0]))
 	last, exists, tombstone := zo.ch.lastSerial(apexKey)
 	switch {
-	case (exists || tombstone) && op.Flags&record.OpIfAbsent != 0:
+	case (exists || tombstone) && op.HasFlag(record.OpIfAbsent):
 		return zoneNotAbsent(apex, last, exists)
 	case exists:
 		return refuse(record.ReasonZoneExists, apex)
@@ -62,12 +62,12 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 	if tombstone {
 		serial = zo.serials.next(apexKey, last, serial, false)
 	}
-	first := record.WithSerial(soa[0], serial)
+	soaRData := record.WithSerial(soa[0], serial) // now, since the next checkRData overwrites soa
 	ns, err := zo.rrsets.checkRData(record.TypeNS, op.Data[1:])
 	if err != nil {
 		return err
 	}
-	if err := checkSize(apex, record.TypeNS, ns, nil, op.Flags&record.OpLenient != 0); err != nil {
+	if err := checkSize(apex, record.TypeNS, ns, nil, op.HasFlag(record.OpLenient)); err != nil {
 		return err
 	}
 	id, err := zo.newContentID()
@@ -75,7 +75,7 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 		return err
 	}
 	for _, set := range [2]record.RRset{
-		{Owner: apex, Type: record.TypeSOA, TTL: op.TTL, Data: [][]byte{first}},
+		{Owner: apex, Type: record.TypeSOA, TTL: op.TTL, Data: [][]byte{soaRData}},
 		{Owner: apex, Type: record.TypeNS, TTL: op.TTL, Data: ns},
 	} {
 		zo.val = set.Append(zo.val[:0])
@@ -112,7 +112,7 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 	if zo.serials.needsJump(apexKey) {
 		z.serial = record.SerialIncrement.Leap(z.serial, zo.time)
 	}
-	if zo.signed.scope != nil && op.Flags&record.OpLenient == 0 && zo.clusterSigns(apexKey) {
+	if zo.signed.scope != nil && !op.HasFlag(record.OpLenient) && zo.clusterSigns(apexKey) {
 		zo.signed.scope.delete(z.apex, zo.zoneSettingValue(apexKey, record.ZoneDNSSEC), zo.zoneSettingValue(apexKey, record.ZoneSigning))
 	}
 	zo.savepoint()
@@ -143,7 +143,7 @@ func zoneNotAbsent(apex record.Name, serial uint32, exists bool) error {
 
 // touch applies OpTouch.
 func (zo *zoneOps) touch(op *record.Op) error {
-	if op.Zone != "" || op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) > 0 {
+	if op.Zone != "" || op.Type != 0 || !hasOnlyName(op) {
 		return refuse(record.ReasonBadTouch, op.Kind)
 	}
 	zo.name = op.Owner.AppendKey(zo.name[:0])

@@ -38,25 +38,21 @@ func (tx *transaction) maxZoneSetting(n record.ZoneSetting) int {
 
 // setForZone applies OpZoneSetting.
 func (so *settingOps) setForZone(op *record.Op) error {
-	if op.Zone != "" || op.TTL != 0 || op.Flags&^record.OpSigner != 0 || op.Type == 0 {
+	hasOptions := op.TTL != 0 || op.Flags&^record.OpSigner != 0
+	if op.Zone != "" || op.Type == 0 || hasOptions {
 		return refuse(record.ReasonBadZoneSetting, op.Kind)
 	}
 	value, err := settingValue(op.Data, so.maxZoneSetting(op.Type))
 	if err != nil {
 		return err
 	}
-	if op.Type == record.ZoneNotes && so.level >= record.CommentsLevel {
-		return refuse(record.ReasonSetNotes)
-	}
-	if op.Type == record.ZoneRemovals {
-		return refuse(record.ReasonSetRemovals)
-	}
-	if isSignerSetting(op.Type) != (op.Flags&record.OpSigner != 0) && so.level >= signingLevel {
-		return refuse(record.ReasonSignerSetting, uint16(op.Type))
+	if err := so.checkWritable(op); err != nil {
+		return err
 	}
 	if err := checkZoneSetting(op.Type, value); err != nil {
 		return err
 	}
+
 	so.name = op.Owner.AppendKey(so.name[:0])
 	z := so.ch.zoneAt(so.name)
 	if z == nil {
@@ -97,6 +93,19 @@ func (so *settingOps) setForZone(op *record.Op) error {
 	}
 	so.key = codec.AppendZoneSettingKey(so.key[:0], z.apexKey, op.Type)
 	so.ch.setOrDelete(so.key, value)
+	return nil
+}
+
+// checkWritable refuses an op on a setting that its sender may not write.
+func (so *settingOps) checkWritable(op *record.Op) error {
+	switch {
+	case op.Type == record.ZoneNotes && so.level >= record.CommentsLevel:
+		return refuse(record.ReasonSetNotes)
+	case op.Type == record.ZoneRemovals:
+		return refuse(record.ReasonSetRemovals)
+	case isSignerSetting(op.Type) != op.HasFlag(record.OpSigner) && so.level >= signingLevel:
+		return refuse(record.ReasonSignerSetting, uint16(op.Type))
+	}
 	return nil
 }
 
@@ -150,27 +159,38 @@ func (so *settingOps) setSigning(z *zoneState, value []byte) {
 // replace their members, and consumers would delete these. It also refuses zones with records that
 // no primary sends.
 func (so *settingOps) setSecondary(z *zoneState, value []byte) error {
-	if value != nil && so.catalogs.produced(z.apex) != nil {
+	if value == nil {
+		so.makePrimary(z)
+		return nil
+	}
+
+	if so.catalogs.produced(z.apex) != nil {
 		return refuse(record.ReasonZoneIsProducer, z.apex)
 	}
-	was := so.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
-	if value != nil && !was && so.level >= sourcesLevel && scan.HasSets(so.tree.Root, layout.Maker, z.id) {
-		return refuse(record.ReasonSecondaryLocal, z.apex)
-	}
-	if value == nil && so.level >= promotedSerialLevel && so.clusterSigns(z.apexKey) && so.serials.equalsPrimarySerial(z) {
-		// Secondaries of a signing primary have this serial with its signatures, and would keep them until they expire.
-		z.pending |= raiseSerial
-	}
-	if value == nil || !was {
+	if !so.isSecondary(z.apexKey) {
+		if so.level >= sourcesLevel && scan.HasSets(so.tree.Root, layout.Maker, z.id) {
+			return refuse(record.ReasonSecondaryLocal, z.apex)
+		}
 		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRefresh))
 	}
-	if value == nil {
-		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneOrigin))
-		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial))
-	} else if so.clusterSigns(z.apexKey) && !so.serials.hasOwnSerials(z.apexKey) {
+
+	if so.clusterSigns(z.apexKey) && !so.serials.hasOwnSerials(z.apexKey) {
 		so.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial), binary.BigEndian.AppendUint32(nil, z.serial))
 	}
 	return nil
+}
+
+// makePrimary is setSecondary for the removal of the setting.
+func (so *settingOps) makePrimary(z *zoneState) {
+	// Secondaries of a signing primary have this serial with its signatures, and would keep them
+	// until they expire.
+	if so.level >= promotedSerialLevel && so.clusterSigns(z.apexKey) && so.serials.equalsPrimarySerial(z) {
+		z.pending |= raiseSerial
+	}
+
+	so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRefresh))
+	so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneOrigin))
+	so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial))
 }
 
 // A secondary zone has the setting record.ZoneSecondary. Its content only comes from its primaries,
@@ -182,7 +202,8 @@ func (zr *zoneRules) checkSecondary(z *zoneState) error {
 	if !z.isLive() || !z.writes.has(clientRecords|primaryRecords) {
 		return nil
 	}
-	secondary := zr.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
+
+	secondary := zr.isSecondary(z.apexKey)
 	switch {
 	case secondary && z.writes.has(clientRecords):
 		return refuse(record.ReasonSecondary, z.apex)

@@ -158,6 +158,16 @@ func (z *zoneState) endOp() {
 
 func (z *zoneState) isApex(ownerKey []byte) bool { return bytes.Equal(z.apexKey, ownerKey) }
 
+// isZoneData reports whether an RRset is the SOA, the NS or a DNSSEC RRset of the apex.
+func (z *zoneState) isZoneData(name []byte, t record.Type) bool {
+	return z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true))
+}
+
+// isApexSOAOrNS reports whether an RRset is one of the two that every zone must have.
+func (z *zoneState) isApexSOAOrNS(name []byte, t record.Type) bool {
+	return z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS)
+}
+
 // recordWrite records whether a change of z comes from its primary or from others.
 func (z *zoneState) recordWrite(flags uint8) {
 	if flags&record.OpPulled != 0 {

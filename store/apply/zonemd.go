@@ -20,6 +20,9 @@ const MaxZONEMDRecords = 2000
 // MaxZONEMDOctets is the maximum size of the rdata in such a zone, in bytes.
 const MaxZONEMDOctets = 1 << 20
 
+// noDigest is the algorithm with which the ZONEMD record is removed instead of generated.
+const noDigest zonemd.Algorithm = 0
+
 // digestWriter maintains ZONEMD records. A digest covers the SOA, so it is written after the
 // serial.
 type digestWriter struct {
@@ -40,7 +43,7 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 		return 0, false // the signer generates it
 	}
 	a, err := zonemd.ParseAlgorithm(string(setting))
-	if (err != nil && !z.pending.has(updateDigest)) || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
+	if (err != nil && !z.pending.has(updateDigest)) || dw.isSecondary(z.apexKey) {
 		return 0, false
 	}
 	if names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
@@ -57,13 +60,21 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 // since their NSEC records list the types at the apex.
 func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 	set := names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeZONEMD)
-	if set != nil && dw.clusterSigns(z.apexKey) {
-		return true // the signer generates a new one
-	}
-	if set == nil || dw.level < outdatedDigestLevel || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil ||
-		names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+	if set == nil {
 		return false
 	}
+	if dw.clusterSigns(z.apexKey) {
+		return true // the signer generates a new one
+	}
+
+	if dw.level < outdatedDigestLevel || dw.isSecondary(z.apexKey) {
+		return false
+	}
+	if names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+		return false
+	}
+
+	// The rdata begins with the serial (RFC 8976, section 2.2).
 	for it := set.Data(); it.Next(); {
 		if d := it.RData(); len(d) < 4 || binary.BigEndian.Uint32(d) != serial {
 			if dw.ch.warning == nil {
@@ -77,18 +88,19 @@ func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 
 // becomesSigned reports whether a change adds signatures to a zone with a generated ZONEMD record,
 // and no new one.
-func (dw *digestWriter) becomesSigned(z *zoneState, writes []undo) bool {
-	if dw.zoneSettingValue(z.apexKey, record.ZoneZONEMD) == nil || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
+func (dw *digestWriter) becomesSigned(z *zoneState, writes []undoEntry) bool {
+	if dw.zoneSettingValue(z.apexKey, record.ZoneZONEMD) == nil || dw.isSecondary(z.apexKey) {
 		return false
 	}
 	find := func(t record.Type) (had, written bool) {
 		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
-		i := slices.IndexFunc(writes, func(u undo) bool { return bytes.Equal(u.key, key) })
+		i := slices.IndexFunc(writes, func(u undoEntry) bool { return bytes.Equal(u.key, key) })
 		return i >= 0 && writes[i].had, i >= 0
 	}
-	had, signed := find(record.TypeDNSKEY)
-	_, hasDigest := find(record.TypeZONEMD)
-	return signed && !had && !hasDigest
+
+	hadKeys, writesKeys := find(record.TypeDNSKEY)
+	_, writesDigest := find(record.TypeZONEMD)
+	return writesKeys && !hadKeys && !writesDigest
 }
 
 // write generates the ZONEMD record of a zone whose SOA has the final serial, or removes it.
@@ -133,15 +145,15 @@ func (dw *digestWriter) compute(z *zoneState, serial uint32, a zonemd.Algorithm)
 }
 
 // includeDigest adds the ZONEMD record to the modified RRsets, if it will be generated or removed.
-func (dw *digestWriter) includeDigest(z *zoneState, writes []undo, a zonemd.Algorithm) []undo {
+func (dw *digestWriter) includeDigest(z *zoneState, writes []undoEntry, a zonemd.Algorithm) []undoEntry {
 	key := dw.undo.save(layout.AppendSet(dw.key[:0], layout.RRset, z.id, z.apexKey, record.TypeZONEMD))
 	val, had := dw.tree.Get(key)
-	if len(writes) == 0 && a == 0 && !had {
+	if len(writes) == 0 && a == noDigest && !had {
 		return nil
 	}
-	at, found := slices.BinarySearchFunc(writes, key, func(u undo, key []byte) int { return bytes.Compare(u.key, key) })
+	at, found := slices.BinarySearchFunc(writes, key, func(u undoEntry, key []byte) int { return bytes.Compare(u.key, key) })
 	if found {
 		return writes
 	}
-	return slices.Insert(writes, at, undo{key: key, old: dw.undo.save(val), had: had})
+	return slices.Insert(writes, at, undoEntry{key: key, old: dw.undo.save(val), had: had})
 }
