@@ -20,21 +20,26 @@ const maxAttributeJournal = MaxJournal / 4
 func (js *journalStore) appendAttributeDiff(z *zoneState, d *journal.Writer) {
 	seq := js.counters.NextDiff
 	js.counters.NextDiff++
+
 	val := js.numberPart(js.ch.stamp(d), z.id, seq).Append(nil)
 	js.tree.Put(layout.AppendDiff(nil, layout.AttributeJournal, z.id, seq), val)
 	js.tree.Put(layout.AppendSeq(nil, layout.Order, seq), binary.BigEndian.AppendUint32(nil, z.id))
+
 	if js.counters.AttributeBytes == 0 {
 		js.counters.FirstAttributeDiff = seq
 	}
 	js.counters.AttributeBytes += uint64(len(val))
+
 	h := js.attributeHead(z.id)
 	h.Count++
 	h.Bytes += uint64(len(val))
 	js.setAttributeHead(z.id, h)
+
 	bounds := js.extendIfUnconfirmed(js.bounds(z.apexKey))
 	for h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes) {
 		h = js.dropOldestAttributeDiff(z.id, true)
 	}
+
 	for js.counters.AttributeBytes > maxAttributeJournal {
 		zone, ok := js.zoneOfOldestAttributeDiff()
 		if !ok {
@@ -77,14 +82,17 @@ func (js *journalStore) dropOldestAttributeDiff(zone uint32, leavesGap bool) jou
 	if !ok {
 		return journal.AttributeHead{}
 	}
+
 	js.tree.Drop(layout.AppendDiff(nil, layout.AttributeJournal, zone, seq))
 	js.tree.Drop(layout.AppendSeq(nil, layout.Order, seq))
 	js.counters.AttributeBytes -= size
+
 	h.Count--
 	h.Bytes -= size
 	if leavesGap {
 		h.CompleteFrom = seq + 1
 	}
+
 	js.setAttributeHead(zone, h)
 	return h
 }
@@ -129,7 +137,10 @@ func (js *journalStore) numberPart(d *journal.Writer, zone uint32, seq uint64) *
 	if js.level < linkedDiffsLevel || js.ch.independent {
 		return d
 	}
+
 	ch := js.ch
+
+	// Mark the previous diff as continued. It may be in either journal.
 	d.Part = ch.diffs
 	if d.Part > 0 {
 		for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
@@ -139,6 +150,7 @@ func (js *journalStore) numberPart(d *journal.Writer, zone uint32, seq uint64) *
 			}
 		}
 	}
+
 	ch.diffs++
 	ch.lastDiffZone = zone
 	return d

@@ -33,6 +33,7 @@ func (as *attributeStore) ensureID(z *zoneState) (id uint32, err error) {
 	if id != 0 {
 		return id, nil
 	}
+
 	if id, err = as.newContentID(); err == nil {
 		as.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
 	}
@@ -78,6 +79,7 @@ func (as *attributeStore) writeOwnership(s rrsetRef, old, list record.Claims) er
 	if len(old)+len(list) == 0 {
 		return nil
 	}
+
 	id, err := as.ensureID(s.z)
 	if err != nil {
 		return err
@@ -142,11 +144,13 @@ func (as *attributeStore) writeCommentsAndDisabled(id uint32, owner record.Name,
 	if len(n.Disabled) == 0 {
 		n.TTL = 0
 	}
+
 	key := layout.AppendSet(nil, layout.Note, id, name, t)
 	if n.Empty() {
 		as.ch.changed = as.delete(key) || as.ch.changed
 		return nil
 	}
+
 	val, err := n.Append(nil)
 	if err == nil && len(val) > record.MaxNote {
 		return refuse(record.ReasonNoteSize, owner, t, len(val), record.MaxNote)
@@ -154,6 +158,7 @@ func (as *attributeStore) writeCommentsAndDisabled(id uint32, owner record.Name,
 	if err != nil {
 		return refuse(record.ReasonBadDisabled, owner, t, err)
 	}
+
 	as.ch.changed = as.put(key, val) || as.ch.changed
 	return nil
 }
@@ -172,6 +177,7 @@ func (as *attributeStore) ttlOfDisabled(tg *target) uint32 {
 	if as.level < stableTTLLevel || tg.z.isLoad() || tg.transferred {
 		return tg.ttl
 	}
+
 	if id := as.idOf(tg.z); id != 0 {
 		if stored := as.readCommentsAndDisabled(id, tg.name, tg.t); len(stored.Disabled) > 0 {
 			return stored.TTL
@@ -211,6 +217,7 @@ func (as *attributeStore) writtenRRsets(z *zoneState) []*storedRRset {
 			}
 		}
 	}
+
 	list := make([]*storedRRset, 0, len(sets))
 	for _, key := range slices.Sorted(maps.Keys(sets)) {
 		list = append(list, sets[key])
@@ -229,6 +236,7 @@ func (as *attributeStore) replacedRRsets(z *zoneState) (list []*storedRRset) {
 		before = as.previousAttributes(z)
 		content = z.previous.id
 	}
+
 	seen := map[string]bool{}
 	for _, source := range [...]journal.AttributeSource{before, current} {
 		for _, space := range [...]byte{layout.Claim, layout.Note} {

@@ -74,6 +74,7 @@ func (ar *attributeRules) settleAttributes(z *zoneState) error {
 			return err
 		}
 	}
+
 	if !ar.attributes.anyOwnership() {
 		return nil
 	}
@@ -180,6 +181,7 @@ func leasesDisabledRecord(was, is *decodedRRset) bool {
 func (ar *attributeRules) otherOwnersAffected(was, is *decodedRRset) (owners []record.OwnerID) {
 	writer := ar.ch.writer.ID
 	changesDisabledTTL := was.Note.TTL != is.Note.TTL && !was.servesWritten() && !is.servesWritten() // otherwise it follows the served ones
+
 	for _, c := range was.Claims {
 		if !c.Excludes(writer) || !was.has(c.RData) {
 			continue

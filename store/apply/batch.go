@@ -24,6 +24,7 @@ func (v *exclusions) add(f *failedRun) {
 		v.panicked[f.at] = errors.New(f.panicValue)
 		return
 	}
+
 	if v.unsignable == nil {
 		v.unsignable = make(map[int]unsignableZones)
 	}
@@ -65,6 +66,7 @@ func (b *batchState) reset(state *machineState, at *file.Meta, excluded exclusio
 	if b.ch.transaction != &b.transaction {
 		b.connect()
 	}
+
 	b.open(state, at)
 	b.results.requests = &state.requests
 	b.chain.value = at.Chain
@@ -77,12 +79,14 @@ func (b *batchState) reset(state *machineState, at *file.Meta, excluded exclusio
 func (b *batchState) commit(state *machineState, batch []Entry, at *file.Meta) {
 	state.counters = b.counters
 	state.requests.commit()
+
 	for i := range batch {
 		if batch[i].Index > at.Index {
 			at.Index = batch[i].Index
 			at.Term = batch[i].Term
 		}
 	}
+
 	at.Chain = b.chain.value
 	at.Format = b.format
 	at.Level = b.level

@@ -57,9 +57,11 @@ func (cp *catalogProducer) setCatalog(apexKey []byte, value []byte) error {
 	z := cp.ch.zoneAt(apexKey)
 	version := z.apex.Lower().Below("version")
 	produces := string(cp.zoneSettingValue(apexKey, record.ZoneCatalog)) == record.CatalogProducer
+
 	if value != nil && cp.clusterSigns(apexKey) {
 		return refuse(record.ReasonCatalogSigned, z.apex)
 	}
+
 	if value != nil && string(value) == record.CatalogConsumer {
 		if produces {
 			return refuse(record.ReasonZoneIsProducer, z.apex)
@@ -129,6 +131,7 @@ func (cp *catalogProducer) join(apex record.Name, apexKey, value []byte) ([]byte
 		cp.leave(apexKey)
 		return nil, nil
 	}
+
 	next, err := record.DecodeMember(value)
 	if err != nil {
 		return nil, refuseError(record.CauseRule, err)
@@ -167,6 +170,7 @@ func (cp *catalogProducer) addProperty(catalog record.Name, t record.Type, data 
 	if z == nil {
 		return refuseNoProducer(catalog)
 	}
+
 	z.writes |= clientRecords
 	return cp.addRecord(z, catalog.Below(labels...), t, data)
 }
@@ -181,6 +185,7 @@ func (cp *catalogProducer) leave(apexKey []byte) {
 	if err != nil || m.ID == "" {
 		return
 	}
+
 	cp.removeMember(m.Catalog, m.ID)
 	if m.From != "" {
 		cp.removeMember(m.From, m.ID)
@@ -264,6 +269,7 @@ func (cp *catalogProducer) continueMove(apex record.Name, m record.Member, step 
 	default:
 		step = m.Step
 	}
+
 	m.Step = step
 	return m.Encode(), err
 }

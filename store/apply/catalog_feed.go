@@ -38,6 +38,7 @@ func (cp *catalogProducer) setFeed(apex record.Name, value []byte) error {
 	if cp.level < record.CatalogFeedLevel || record.Feed(value) != record.FeedAllZones {
 		return nil
 	}
+
 	switch current, _ := cp.allZonesCatalog(); {
 	case current.Equal(apex):
 		return nil
@@ -46,6 +47,7 @@ func (cp *catalogProducer) setFeed(apex record.Name, value []byte) error {
 	case current != "":
 		return refuse(record.ReasonFeedTaken, apex, current)
 	}
+
 	cp.put(codec.AppendSettingKey(nil, record.SettingAllZones), record.EncodeAllZones(apex, cp.index))
 	return nil
 }
@@ -92,6 +94,7 @@ func (cp *catalogProducer) addNewZones() error {
 		if filter.Catalog == "" || slices.ContainsFunc(cp.ch.ops, isDecided) {
 			continue
 		}
+
 		if err := cp.offer(filter, z.apex, z.id); err != nil {
 			return err
 		}

@@ -103,6 +103,7 @@ func (ch *changeState) readOptions(c *record.Change) error {
 	if ch.writer, err = c.Writer(); err != nil {
 		return refuseError(record.CauseRule, err)
 	}
+
 	if ch.writer.ID != "" {
 		ch.by.setOwner(ch.writer.ID)
 	}
@@ -161,6 +162,7 @@ func (ch *changeState) zoneFor(zone, owner record.Name, ownerKey []byte, t recor
 				return z, nil
 			}
 		}
+
 		apexKey := zone.AppendKey(make([]byte, 0, 64))
 		z := ch.zoneAt(apexKey)
 		if z == nil {
@@ -171,6 +173,7 @@ func (ch *changeState) zoneFor(zone, owner record.Name, ownerKey []byte, t recor
 		}
 		return z, nil
 	}
+
 	ref, ok := record.ZoneForKey(zonesIn{ch.tree.Root}, ownerKey, t)
 	if !ok {
 		return nil, refuse(record.ReasonNoZoneOf, owner, guessApex(owner))
@@ -275,6 +278,7 @@ func (ch *changeState) lastSerial(apexKey []byte) (serial uint32, exists, tombst
 	if z := ch.zoneAt(apexKey); z != nil {
 		return z.serial, true, false
 	}
+
 	val, ok := ch.tree.Get(append(append(ch.key[:0], layout.Tombstone), apexKey...))
 	if ok {
 		serial, _ = codec.DecodeTombstone(val)
@@ -287,13 +291,17 @@ func (ch *changeState) setZone(z zoneState) {
 	v := codec.Zone{ID: z.id, Serial: z.serial, Apex: z.apex}
 	ch.put(append(append(ch.key[:0], layout.Zone), z.apexKey...), v.Append(ch.val[:0]))
 	ch.delete(append(append(ch.key[:0], layout.Tombstone), z.apexKey...))
+
 	z.appeared = true
+
+	// The zone has not appeared if this change has deleted or replaced one that existed before.
 	for i := range ch.zones {
 		if old := &ch.zones[i]; old.isGone() && old.isApex(z.apexKey) {
 			old.fate = zoneSuperseded // deleted and created again in the same change
 			z.appeared = z.appeared && (old.appeared || old.isLoad())
 		}
 	}
+
 	z.effect.newVersion = true
 	ch.zones = append(ch.zones, z)
 	ch.changed = true
@@ -312,6 +320,7 @@ func (ch *changeState) setOrDelete(key, value []byte) (changed bool) {
 			ch.absentTargets++
 		}
 	}
+
 	ch.changed = ch.changed || changed
 	return changed
 }

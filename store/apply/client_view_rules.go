@@ -50,16 +50,19 @@ func (vr *viewRules) checkViews(z *zoneState, writes []undoEntry) error {
 		}
 		return vr.checkViewsBelow(z, z.apexKey)
 	}
+
 	for _, u := range writes {
 		_, name, t, _ := layout.SplitSet(u.key)
 		if _, has := vr.tree.Get(u.key); !has && t != record.TypeView {
 			continue
 		}
+
 		if t == record.TypeDNAME {
 			if err := vr.checkViewsBelow(z, name); err != nil {
 				return err
 			}
 		}
+
 		for at := name; len(at) >= len(z.apexKey); at = record.ParentKey(at) { // a view may have a DNAME there
 			if err := vr.checkViewsAt(z, at); err != nil {
 				return err
@@ -96,6 +99,7 @@ func (vr *viewRules) checkViewsAt(z *zoneState, name []byte) error {
 	if !had {
 		return nil
 	}
+
 	owner, _ := record.NameFromKey(name)
 	for _, d := range cloneRData(set) {
 		v, _ := record.SplitInView(d)
@@ -107,6 +111,7 @@ func (vr *viewRules) checkViewsAt(z *zoneState, name []byte) error {
 		case v.Type == record.TypeDNAME && vr.anyBelowInView(z, name, v.View):
 			return refuse(record.ReasonViewBelowNewDNAME, owner, v.View)
 		}
+
 		for at := name; len(at) > len(z.apexKey); {
 			at = record.ParentKey(at)
 			if vr.typeInView(z, at, v.View, record.TypeDNAME) {
@@ -149,6 +154,7 @@ func (vr *viewRules) anyBelowInView(z *zoneState, name []byte, view string) bool
 			return true
 		}
 	}
+
 	common := append(layout.AppendID(nil, layout.RRset, z.id), name...)
 	for ok := c.Seek(vr.tree.Root, append(bytes.Clone(common), 1)); ok && c.HasPrefix(common); ok = c.Next() {
 		if _, at, t, _ := layout.SplitSet(c.AppendKey(nil)); !record.HiddenInView(vr.setsInView(z, at, view), t) {
@@ -238,6 +244,7 @@ func (vr *viewRules) adaptName(z *zoneState, name []byte, checks viewChecks) err
 	if !had {
 		return nil
 	}
+
 	owner, _ := record.NameFromKey(name)
 	if checks.sources && vr.level >= checkedViewsLevel {
 		if err := vr.checkViewSourceServed(z, owner, name, cloneRData(set)); err != nil {
@@ -249,10 +256,12 @@ func (vr *viewRules) adaptName(z *zoneState, name []byte, checks viewChecks) err
 			return err
 		}
 	}
+
 	vr.generator.generateInViews(z, owner, name)
 	if !vr.clusterSigns(z.apexKey) {
 		return nil
 	}
+
 	prefix := layout.AppendInView(nil, z.id, name, "")
 	var c tree.Cursor
 	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {

@@ -23,6 +23,7 @@ func (rg *rrsetGenerator) setViewRecords(tg target) error {
 	if err := rg.checkViewRecords(&tg); err != nil {
 		return err
 	}
+
 	var existing [][]byte
 	if !tg.replaceAll {
 		existing = rg.viewRecords(&tg)
@@ -30,15 +31,18 @@ func (rg *rrsetGenerator) setViewRecords(tg target) error {
 	if tg.keepTTL {
 		tg.data = withViewTTLs(tg.data, rg.rrsets.setBeforeChange(&tg))
 	}
+
 	next := record.MergeInViews(existing, tg.data, tg.replace, tg.keepTTL)
 	setsTTLOfAbsentRecords := rg.level >= stableTTLLevel && !tg.replace && lacksAll(next, tg.data)
 	if (len(next) == 0 && len(existing) == 0) || setsTTLOfAbsentRecords {
 		rg.ch.absentTargets++
 		return nil
 	}
+
 	if len(next) == 0 {
 		return rg.removeAllViewRecords(&tg)
 	}
+
 	if err := checkViewConflicts(tg.owner, next); err != nil {
 		return err
 	}
@@ -54,6 +58,7 @@ func (rg *rrsetGenerator) setViewRecords(tg target) error {
 	if err := rg.rrsets.write(tg, next, nil, replaceRecords); err != nil {
 		return err
 	}
+
 	rg.generateInViews(tg.z, tg.owner, tg.name)
 	return nil
 }
@@ -112,16 +117,19 @@ func (rg *rrsetGenerator) removeViewRecords(tg target) error {
 		rg.ch.absentTargets++
 		return nil
 	}
+
 	rg.ch.removed += len(existing) - len(next)
 	if len(next) == 0 {
 		return rg.removeAllViewRecords(&tg)
 	}
+
 	tg.lenient = true
 	tg.replace = true
 	tg.ttl = 0
 	if err := rg.rrsets.write(tg, next, nil, replaceRecords); err != nil {
 		return err
 	}
+
 	rg.generateInViews(tg.z, tg.owner, tg.name)
 	return nil
 }
@@ -152,6 +160,7 @@ func (rg *rrsetGenerator) checkViewRecords(tg *target) error {
 	case !tg.z.isLoad() && rg.isExternallySigned(tg.z):
 		return refuse(record.ReasonViewsUnsigned, tg.z.apex)
 	}
+
 	checked := map[string]bool{}
 	for _, d := range tg.data {
 		v, _ := record.SplitInView(d)
@@ -172,11 +181,13 @@ func (rg *rrsetGenerator) hasView(name string) bool {
 	quoted := []byte(`"` + name + `"`)
 	from := codec.AppendSettingKey(nil, record.SettingView)
 	end := codec.AppendSettingKey(nil, record.SettingView+record.MaxViews)
+
 	for ok := c.Seek(rg.tree.Root, from); ok; ok = c.Next() {
 		rg.key = c.AppendKey(rg.key[:0])
 		if bytes.Compare(rg.key, end) >= 0 {
 			return false
 		}
+
 		if !bytes.Contains(c.Val(), quoted) {
 			continue
 		}
@@ -208,6 +219,7 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 			s.other++
 		}
 		views[v.View] = s
+
 		switch {
 		case s.cname > 1 || (s.cname > 0 && s.source+s.address+s.other > 0):
 			return refuse(record.ReasonViewCNAME, owner, v.View)
@@ -215,6 +227,7 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 			return refuse(record.ReasonViewAddresses, owner, v.View)
 		}
 	}
+
 	if len(views) > record.MaxNameViews {
 		return refuse(record.ReasonNameViews, owner, len(views), record.MaxNameViews)
 	}
@@ -235,6 +248,7 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
 		generated[string(record.AppendTypeKey(append(bytes.Clone(prefix), v.View...), t))] = set.Append(nil)
 	}
+
 	set, _, _ := rg.rrsets.find(z, name, record.TypeView)
 	if set != nil {
 		for list := cloneRData(set); len(list) > 0; { // records of the same view and type are adjacent
@@ -264,6 +278,7 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 			}
 		}
 	}
+
 	common := layout.AppendShares(nil, z.id, name, "")
 	return rg.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, common) }, generated)
 }
@@ -278,9 +293,11 @@ func (rg *rrsetGenerator) replaceViewRRsets(prefix []byte, accepts func(key []by
 			obsolete = append(obsolete, key)
 		}
 	}
+
 	for _, key := range obsolete {
 		changed = rg.delete(key) || changed
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(generated)) {
 		old, had := rg.tree.Get([]byte(key))
 		if had && bytes.Equal(appendUnsigned(nil, old, record.Root, record.TypeView), generated[key]) {
@@ -324,9 +341,11 @@ func (rg *rrsetGenerator) generateForView(
 	default: // the target of the ALIAS has not been resolved for this view yet
 		m.Common = rg.addressesInView(z, name, v.View)
 	}
+
 	addresses.ShareSets(m.Shares, v.View, func(view string, t record.Type, data [][]byte) {
 		put(&record.InView{View: view, TTL: v.TTL}, t, data)
 	})
+
 	data := m.RData()
 	put(v, record.TypeA, data[0])
 	put(v, record.TypeAAAA, data[1])

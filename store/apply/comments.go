@@ -108,14 +108,17 @@ func (ar *attributeRules) updateDisabled(op *record.Op) error {
 	if err != nil {
 		return err
 	}
+
 	id := ar.attributes.idOf(z)
 	if id == 0 {
 		return nil
 	}
+
 	ar.key = layout.AppendSet(ar.key[:0], layout.Note, id, ar.name, op.Type)
 	if val, ok := ar.tree.Get(ar.key); !ok || (op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0) {
 		return nil // most RRsets have none, or only comments
 	}
+
 	z.writes |= clientAttributes
 	n := ar.attributes.readCommentsAndDisabled(id, ar.name, op.Type)
 	switch op.Kind {
@@ -126,6 +129,7 @@ func (ar *attributeRules) updateDisabled(op *record.Op) error {
 	case record.OpAdd, record.OpRemove:
 		n.Disabled = slices.DeleteFunc(n.Disabled, func(d []byte) bool { return contains(op.Type, op.Data, d) })
 	}
+
 	return ar.attributes.writeCommentsAndDisabled(id, op.Owner, ar.name, op.Type, &n)
 }
 
@@ -135,6 +139,7 @@ func (ar *attributeRules) dropComments(apex record.Name) error {
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, apex)
 	}
+
 	id := ar.attributes.idOf(z)
 	if id == 0 {
 		ar.ch.absentTargets++

@@ -58,6 +58,7 @@ func (b *batchState) connect() {
 	tx := &b.transaction
 	ch := &b.ch
 	ch.transaction = tx
+
 	b.results = resultStore{transaction: tx}
 	b.events = eventLog{transaction: tx}
 	b.serials = serialAssigner{transaction: tx}
@@ -77,10 +78,12 @@ func (b *batchState) connect() {
 	b.catalogs = catalogProducer{transaction: tx, ch: ch, rrsets: &b.rrsets}
 	b.delegations = delegationKeeper{transaction: tx, ch: ch, rrsets: &b.rrsets}
 	b.automatic = automaticRecords{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
+
 	b.preconditions = preconditionRules{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
 	b.zoneRules = zoneRules{transaction: tx, ch: ch, serials: &b.serials, signed: &b.signed}
 	b.views = viewRules{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets, generator: &b.generator}
 	b.guards = guardRules{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
+
 	b.records = recordOps{
 		transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets, generator: &b.generator,
 		catalogs: &b.catalogs,
@@ -105,6 +108,7 @@ func (b *batchState) connect() {
 		signatures: &b.signatures, generator: &b.generator, catalogs: &b.catalogs, records: &b.records,
 		diffs: &b.diffs, zones: &b.zones,
 	}
+
 	b.confirmations = confirmationStore{transaction: tx, ch: ch}
 	b.limited = limitedWriter{
 		transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets, guards: &b.guards, next: b,

@@ -55,10 +55,12 @@ func (lw *limitedWriter) reportSkipped(res *record.Result) {
 	if c == nil {
 		return
 	}
+
 	reason := record.NewReason(record.ReasonNoteConflict, c.Name, c.Writer, lw.ch.limited.skipped)
 	if c.Kind == record.ConflictDenied {
 		reason = record.NewReason(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
 	}
+
 	res.Cause = record.CauseOwner
 	res.Reason, res.Coded = lw.reason(reason)
 }
@@ -98,6 +100,7 @@ func (lw *limitedWriter) storeConflicts(err error) {
 		if n.conflict == nil {
 			continue
 		}
+
 		key := keyOf(n.conflict.Name, n.conflict.Type)
 		if _, known := lw.tree.Get(key); !known {
 			if count == maxWriterConflicts {
@@ -105,6 +108,7 @@ func (lw *limitedWriter) storeConflicts(err error) {
 			}
 			count++
 		}
+
 		lw.tree.Put(key, n.conflict.Append(nil))
 	}
 }
@@ -120,6 +124,7 @@ func (lw *limitedWriter) dropOldConflicts(prefix []byte) (count int) {
 			old = append(old, bytes.Clone(key))
 		}
 	}
+
 	for _, key := range old {
 		lw.tree.Delete(key)
 	}

@@ -32,10 +32,12 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 	if dk.level < signingLevel || len(apexKey) == 0 {
 		return
 	}
+
 	ref, found := names.ZoneIn(dk.tree.Root, record.ParentKey(apexKey))
 	if !found {
 		return
 	}
+
 	parentKey := apexKey[:ref.KeyLen]
 	set := names.SetIn(dk.tree.Root, ref.ID, apexKey, record.TypeDS)
 	if set == nil || dk.isSecondary(parentKey) {
@@ -111,6 +113,7 @@ func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 	if !found || !delegated || child.KeyLen != len(key) {
 		return
 	}
+
 	rdata := func(zone uint32, t record.Type) (list [][]byte) {
 		if set := names.SetIn(dk.tree.Root, zone, key, t); set != nil {
 			for it := set.Data(); it.Next(); {
@@ -119,8 +122,10 @@ func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 		}
 		return list
 	}
+
 	dsRecords := dnssec.UsableDS(rdata(parent.ID, record.TypeDS))
 	keys := ownKeys(rdata(child.ID, record.TypeDNSKEY))
+
 	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return keys.matchDS(apex, ds) }) {
 		dk.ch.warning = record.NewReason(record.ReasonNoteDS, apex)
 	}

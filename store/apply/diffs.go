@@ -127,11 +127,13 @@ func (db *diffBuilder) alignSerial(z *zoneState) {
 	if soa.Serial == z.serial {
 		return
 	}
+
 	if record.SerialLess(z.serial, soa.Serial) {
 		z.serial = soa.Serial
 	} else {
 		db.serials.writeSerial(z, z.serial)
 	}
+
 	db.serials.writeZone(z)
 }
 
@@ -143,6 +145,7 @@ func (db *diffBuilder) fillDiff(d *journal.Writer, z *zoneState, writes []undoEn
 		// The same limit as in appendDiff, so that no partial diff is stored.
 		maxBytes = int(db.journals.extendIfUnconfirmed(db.journals.bounds(z.apexKey)).Bytes)
 	}
+
 	for i := range writes {
 		if len(d.Removed)+len(d.Added) > maxBytes {
 			return
@@ -160,6 +163,7 @@ func (db *diffBuilder) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 	if db.level < record.AttributesLevel || !slices.ContainsFunc(db.undo.writes, isAttribute) {
 		return
 	}
+
 	if id := db.attributes.idOf(z); id != 0 {
 		for _, was := range db.attributes.writtenRRsets(z) {
 			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(db.tree.Root, id, was.name, was.t), db.ch.restoring)
@@ -175,17 +179,20 @@ func (db *diffBuilder) finishSigning(m *signedZoneChange) error {
 			return refuse(record.ReasonSigningOtherZone, z.apex)
 		}
 	}
+
 	z := &ch.zones[0] // the zone of the precondition
 	ch.collectTouched()
 	writes := ch.touchedIn(z.id)
 	if len(writes) == 0 {
 		return nil
 	}
+
 	d := &db.diff
 	*d = journal.Writer{From: z.serial, To: z.serial, Signed: true, Removed: d.Removed[:0], Added: d.Added[:0]}
 	db.ch.stamp(d)
 	db.fillDiff(d, z, writes, nil)
 	db.journals.appendSigningDiff(z, d)
+
 	ch.changed = true
 	return nil
 }
@@ -206,6 +213,7 @@ func (db *diffBuilder) finishAttributes(z *zoneState) {
 	if len(d.Attributes) == 0 {
 		return
 	}
+
 	d.From = z.serial
 	d.To = z.serial
 	z.effect.attributeDiff = true

@@ -96,6 +96,7 @@ func (f *eventForm) setValues(e *journal.Event, before, after []byte) {
 		e.After = string(after)
 		return
 	}
+
 	old := objectMembers(before)
 	current := objectMembers(after)
 	e.Before = f.redact(old)
@@ -122,11 +123,13 @@ func (f *eventForm) redact(members map[string]json.RawMessage) string {
 			kept = append(kept, `"`+name+`":`+value)
 		}
 	}
+
 	for _, name := range f.flags {
 		if members[name] != nil {
 			kept = append(kept, `"`+name+`":true`)
 		}
 	}
+
 	if kept == nil {
 		return ""
 	}

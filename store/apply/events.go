@@ -40,10 +40,12 @@ func (el *eventLog) record(c *record.Change, watched []watchedSetting) {
 		if isBatch && w.op.IsZoneSetting(record.ZoneMember) && !w.op.Owner.Equal(c.Ops[0].Owner) {
 			continue
 		}
+
 		isFounding := w.form == &membersForm && w.before == nil
 		if isFounding || (isFromCatalog && w.form == &zoneForm) {
 			continue
 		}
+
 		e := journal.Event{
 			Index: el.index, Time: el.time, Zone: w.op.Owner, Setting: w.op.Type,
 			Attribution: record.Attribution{Author: c.By, Reason: c.Reason},
@@ -61,6 +63,7 @@ func (el *eventLog) watchSettings(c *record.Change) (watched []watchedSetting) {
 	if el.level < record.EventLevel {
 		return nil
 	}
+
 	var seen map[string]bool
 	for i := range c.Ops {
 		op := &c.Ops[i]
@@ -68,6 +71,7 @@ func (el *eventLog) watchSettings(c *record.Change) (watched []watchedSetting) {
 		if form == nil || el.level < form.level {
 			continue
 		}
+
 		if seen == nil {
 			seen = map[string]bool{}
 		}
@@ -93,14 +97,17 @@ func (el *eventLog) watchedValue(op *record.Op) []byte {
 	if !ok {
 		return nil
 	}
+
 	value = bytes.Clone(value)
 	if !op.IsSetting(record.SettingMembers) {
 		return value
 	}
+
 	for i := record.Setting(1); i < record.MaxMemberParts; i++ {
 		part, _ := el.tree.Get(codec.AppendSettingKey(nil, record.SettingMembers+i))
 		value = append(value, part...)
 	}
+
 	const headerSize = 10 // see cluster/internal/consensus/member_table.go
 	return value[min(headerSize, len(value)):]
 }
@@ -110,11 +117,13 @@ func (el *eventLog) addEvent(class byte, e *journal.Event) {
 	val := e.Append(nil)
 	prefix := []byte{layout.Event, class}
 	el.tree.Put(layout.EventKey(class, el.addToNumber([]byte{layout.Event}, 1)), val)
+
 	for size := el.addToNumber(prefix, len(val)); size > maxEventBytes; {
 		var oldest tree.Cursor
 		if !oldest.Seek(el.tree.Root, layout.EventKey(class, 0)) || !oldest.HasPrefix(prefix) {
 			return
 		}
+
 		freed := len(oldest.Val())
 		el.tree.Delete(oldest.AppendKey(nil))
 		size = el.addToNumber(prefix, -freed)

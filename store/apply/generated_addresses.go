@@ -48,6 +48,7 @@ func (rg *rrsetGenerator) checkGenerated(tg *target, op *record.Op) error {
 			return nil
 		}
 	}
+
 	switch {
 	case op.Kind == record.OpRemoveName:
 		if !tg.update {
@@ -61,6 +62,7 @@ func (rg *rrsetGenerator) checkGenerated(tg *target, op *record.Op) error {
 	case !rg.rrsets.excludedBySource(t) || (t == record.TypeCNAME && len(tg.data) == 0):
 		return nil
 	}
+
 	source, set := rg.rrsets.sourceAt(tg.z, tg.name)
 	if source == 0 {
 		return nil
@@ -99,9 +101,11 @@ func (rg *rrsetGenerator) setSource(tg target) error {
 	if rg.level < sourcesLevel {
 		return refuse(record.ReasonNeedsLevel, tg.t, sourcesLevel)
 	}
+
 	if err := rg.checkSource(&tg); err != nil {
 		return err
 	}
+
 	rg.sources = hasSources
 	tg.lenient = true
 	if err := rg.rrsets.write(tg, tg.data, nil, mergeIf(!tg.replace)); err != nil {
@@ -129,6 +133,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	if len(tg.data) != 1 {
 		return refuse(record.ReasonOneMaker, tg.owner, len(tg.data), tg.t)
 	}
+
 	existing, set := rg.rrsets.sourceAt(z, tg.name)
 	switch {
 	case existing != 0 && existing != tg.t:
@@ -136,6 +141,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	case existing != 0 && !tg.replace && string(set.First()) != string(tg.data[0]):
 		return refuse(record.ReasonSecondMaker, tg.owner, existing, sourceText(existing, tg.data[0]))
 	}
+
 	candidate := *tg
 	candidate.neighbors = rg.rrsets.findNeighbors(z, tg.name, tg.t)
 	if candidate.neighbors.cname { // even in lenient mode
@@ -150,6 +156,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	if err := rg.checkNotDelegated(tg); err != nil {
 		return err
 	}
+
 	if ns := names.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeNS); ns != nil {
 		for it := ns.Data(); it.Next(); {
 			if record.Name(it.RData()).Equal(tg.owner) {
@@ -157,6 +164,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 			}
 		}
 	}
+
 	if z.isLoad() {
 		return nil
 	}
@@ -201,10 +209,12 @@ func (rg *rrsetGenerator) isGeneratedInLoad(z *zoneState, op *record.Op, name []
 	if !rg.rrsets.excludedBySource(op.Type) {
 		return false, nil
 	}
+
 	source, set := rg.rrsets.sourceAt(z, name)
 	if source == 0 {
 		return false, nil
 	}
+
 	if op.Type == record.TypeCNAME {
 		return false, refuse(record.ReasonMakerAndCNAME, op.Owner, source)
 	}
@@ -233,12 +243,14 @@ func (rg *rrsetGenerator) generateAddresses(z *zoneState, owner record.Name, nam
 	if source == 0 {
 		return nil
 	}
+
 	ttl := set.TTL()
 	m, known := addresses.Generate(rg.source(z, "", source, set.First()), rg.observations.observed)
 	if !known {
 		rg.restoreAddresses(z, name)
 		return rg.ensureNameExists(z, owner, name, ttl)
 	}
+
 	rg.generateShares(z, owner, name, ttl, m.Shares)
 	data := m.RData()
 	for i, t := range addresses.Types {
@@ -250,6 +262,7 @@ func (rg *rrsetGenerator) generateAddresses(z *zoneState, owner record.Name, nam
 			return err
 		}
 	}
+
 	return rg.ensureNameExists(z, owner, name, ttl)
 }
 
@@ -259,12 +272,14 @@ func (rg *rrsetGenerator) ensureNameExists(z *zoneState, owner record.Name, name
 	if rg.level < noAddressLevel {
 		return nil
 	}
+
 	for _, family := range addresses.Types {
 		if names.SetIn(rg.tree.Root, z.id, name, family) != nil {
 			rg.deleteGenerated(z, name, record.TypeNoAddress)
 			return nil
 		}
 	}
+
 	return rg.rrsets.write(target{z: z, owner: owner, name: name, t: record.TypeNoAddress, ttl: ttl, lenient: true},
 		[][]byte{record.NoAddressData}, nil, replaceRecords)
 }
@@ -279,6 +294,7 @@ func (rg *rrsetGenerator) restoreAddresses(z *zoneState, name []byte) {
 			return
 		}
 	}
+
 	writes := rg.undo.current()
 	for _, key := range keys {
 		if i := slices.IndexFunc(writes, func(u undoEntry) bool { return u.had && bytes.Equal(u.key, key) }); i >= 0 {
@@ -306,17 +322,20 @@ func (rg *rrsetGenerator) regenerate(op *record.Op) error {
 	if op.Type != 0 || !hasOnlyName(op) {
 		return refuse(record.ReasonBadRemake, op.Kind)
 	}
+
 	rg.name = op.Owner.AppendKey(rg.name[:0])
 	z, err := rg.ch.zoneFor(op.Zone, op.Owner, rg.name, record.TypeA)
 	if err != nil {
 		return err
 	}
+
 	inView := rg.hasSourceInView(z, rg.name)
 	source, set := rg.rrsets.sourceAt(z, rg.name)
 	if source == 0 && !inView {
 		rg.ch.absentTargets++
 		return nil
 	}
+
 	z.recordWrite(op.Flags)
 	if inView {
 		if rg.generateInViews(z, op.Owner, rg.name) {
@@ -327,6 +346,7 @@ func (rg *rrsetGenerator) regenerate(op *record.Op) error {
 			return nil
 		}
 	}
+
 	return rg.generateAddresses(z, set.Owner(op.Owner.Lower()), rg.name)
 }
 
@@ -339,6 +359,7 @@ func (rg *rrsetGenerator) generateShares(z *zoneState, owner record.Name, name [
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: ttl, Data: data}
 		generated[string(record.AppendTypeKey(append(layout.AppendInView(nil, z.id, name, ""), view...), t))] = set.Append(nil)
 	})
+
 	if rg.replaceViewRRsets(prefix, func([]byte) bool { return true }, generated) {
 		rg.markViewsChanged(z, name)
 	}
@@ -350,6 +371,7 @@ func (rg *rrsetGenerator) coveredType(signatures [][]byte) record.Type {
 	if rg.level < record.CorrectedLevel {
 		return rg.firstCoveredType(signatures)
 	}
+
 	for _, s := range signatures {
 		if covered := record.Covered(s); rg.rrsets.excludedBySource(covered) {
 			return covered
@@ -368,6 +390,7 @@ func (rg *rrsetGenerator) refreshSources(apex record.Name, content uint32) error
 				return refuse(record.ReasonNoView, v.View)
 			}
 		}
+
 		owner, _ := record.NameFromKey(name)
 		remake := record.Remake(apex, owner)
 		if err := rg.regenerate(&remake); err != nil {

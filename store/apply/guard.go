@@ -53,9 +53,11 @@ func (gr *guardRules) setGuard(z *zoneState, value []byte) ([]byte, error) {
 		if err != nil {
 			return nil, refuseError(record.CauseRule, err)
 		}
+
 		if old != nil && old.String() == next.String() {
 			return bytes.Clone(gr.zoneSettingValue(z.apexKey, record.ZoneGuard)), nil
 		}
+
 		next.By = gr.ch.by.asciiText()
 		value = next.Encode()
 		if len(value) > record.MaxSetting {
@@ -63,6 +65,7 @@ func (gr *guardRules) setGuard(z *zoneState, value []byte) ([]byte, error) {
 		}
 		z.pending |= checkNewGuard
 	}
+
 	gr.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals))
 	return value, nil
 }
@@ -73,11 +76,13 @@ func (gr *guardRules) check(z *zoneState, writes []undoEntry) error {
 	if !z.isLive() {
 		return nil
 	}
+
 	if z.appeared {
 		if err := gr.checkChildZone(z.apex, z.apexKey); err != nil {
 			return err
 		}
 	}
+
 	g := gr.guardOf(z.apexKey)
 	if g == nil {
 		return nil
@@ -85,6 +90,7 @@ func (gr *guardRules) check(z *zoneState, writes []undoEntry) error {
 	if err := gr.checkNewCuts(z, g, writes); err != nil {
 		return err
 	}
+
 	changes := gr.changedRRsets(z, writes)
 	if err := gr.checkRequiredSets(z, g, writes, &changes); err != nil || g.Removals == 0 {
 		return err
@@ -98,6 +104,7 @@ func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []
 	if !gr.ch.enforces(record.OverrideGuards) || (!changes.anyRemoved && !z.pending.has(checkNewGuard)) {
 		return nil
 	}
+
 	for i := range g.Keeps {
 		k := &g.Keeps[i]
 		name := k.Under(z.apex)
@@ -142,6 +149,7 @@ func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, changes *rrse
 	if changes.removed+len(changes.addedHashes)+len(changes.returnedHashes) == 0 && !changes.newContent {
 		return nil
 	}
+
 	key := codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals)
 	old, _ := gr.tree.Get(key)
 	currentWindow := func() removalWindow {
@@ -149,9 +157,11 @@ func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, changes *rrse
 		window.expire(minuteOf(gr.time))
 		return window
 	}
+
 	if gr.ch.maintenance {
 		changes.addedHashes = nil // otherwise a later removal of such an RRset would not be counted
 	}
+
 	// A preview both enforces and overrides: it lists the violation, but stores the window of the
 	// real change.
 	window := currentWindow()
@@ -164,6 +174,7 @@ func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, changes *rrse
 		window = currentWindow()
 		window.update(changes, minuteOf(gr.time), true)
 	}
+
 	if value := window.append(nil); len(value) > 0 {
 		gr.put(key, value)
 	} else {
@@ -188,6 +199,7 @@ func (gr *guardRules) countRemovals(z *zoneState, g *record.Guard, changes *rrse
 	if removed*100 < g.Removals*total {
 		return nil
 	}
+
 	text := g.RemovalsText()
 	return gr.ch.violate(guardViolation(z, text, ""), record.ReasonGuardRemovals, z.apex, text, guardAuthor(g.By), removed, total)
 }
@@ -198,6 +210,7 @@ func (gr *guardRules) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *
 	if window.minRRsets >= enough {
 		return window.minRRsets
 	}
+
 	window.minRRsets = 0
 	for key := range scan.SetsIn(gr.tree.Root, layout.RRset, z.id) {
 		if countsAsRemoval(z, key) && !leases.isCountedAsRemoved(key, window) {
@@ -228,6 +241,7 @@ func (gr *guardRules) changedRRsets(z *zoneState, writes []undoEntry) (changes r
 		gr.compareWithPrevious(z, &changes)
 		return changes
 	}
+
 	for _, u := range writes {
 		if !layout.HoldsSet(u.key[0]) || u.contentID() != z.id {
 			continue

@@ -121,14 +121,17 @@ func (gr *guardRules) checkChildZone(apex record.Name, apexKey []byte) error {
 	if !gr.protectsFromCuts() || len(apexKey) == 0 {
 		return nil
 	}
+
 	ref, found := names.ZoneIn(gr.tree.Root, record.ParentKey(apexKey))
 	if !found {
 		return nil
 	}
+
 	g := gr.guardOf(apexKey[:ref.KeyLen])
 	if g == nil {
 		return nil
 	}
+
 	parent := gr.ch.zoneByID(ref.ID) // zoneAt would add the parent to the result
 	if parent == nil {
 		parent = &zoneState{id: ref.ID, apexKey: apexKey[:ref.KeyLen]}
@@ -137,6 +140,7 @@ func (gr *guardRules) checkChildZone(apex record.Name, apexKey []byte) error {
 	if parent.appeared {
 		return nil
 	}
+
 	after := zoneVersion{gr.setsOf(parent.id), func(key []byte) bool { return bytes.Equal(key, apexKey) }}
 	for _, k := range gr.newlyHidden(parent, g, gr.undo.writes, after) {
 		if name := k.Under(parent.apex); name.In(apex) {
@@ -195,6 +199,7 @@ func (gr *guardRules) setsBefore(z *zoneState, writes []undoEntry) func([]byte, 
 	if z.previous.wasCurrent {
 		id = z.previous.id
 	}
+
 	old := map[string]record.Set{}
 	for _, u := range slices.Backward(writes) { // the first write has the previous value
 		switch {
@@ -205,6 +210,7 @@ func (gr *guardRules) setsBefore(z *zoneState, writes []undoEntry) func([]byte, 
 			old[string(u.key)] = nil
 		}
 	}
+
 	return func(name []byte, t record.Type) record.Set {
 		if set, ok := old[string(layout.AppendSet(nil, layout.Of(t), id, name, t))]; ok {
 			return set

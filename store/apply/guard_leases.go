@@ -41,6 +41,7 @@ func (gr *guardRules) leasesOf(z *zoneState) *zoneLeases {
 		return nil
 	}
 	l := &zoneLeases{tree: gr.tree, z: z, attributesID: gr.attributes.idOf(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
+
 	prefix := layout.AppendID(nil, layout.Claim, l.attributesID)
 	for _, u := range gr.undo.current() {
 		if _, seen := l.previous[string(u.key)]; !seen && bytes.HasPrefix(u.key, prefix) {
@@ -68,6 +69,7 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 	if len(set) == 0 {
 		return rrsetAbsent
 	}
+
 	_, name, t, _ := layout.SplitSet(key)
 	ownershipOf := func(t record.Type) record.Claims {
 		ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, l.attributesID, name, t)))
@@ -76,6 +78,7 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 	if t.Address() && (ownershipOf(record.TypePool).FirstExpiry() != 0 || ownershipOf(record.TypeAlias).FirstExpiry() != 0) {
 		return rrsetLeased // generated addresses end with their source
 	}
+
 	ownerships := ownershipOf(t)
 	for it := set.Data(); it.Next(); {
 		if ownerships.Of(t, it.RData()).Expires == 0 {
@@ -97,6 +100,7 @@ func (l *zoneLeases) changedRRsets(writes []undoEntry) rrsetChanges {
 		}
 		return changes
 	}
+
 	seen := map[string]bool{}
 	compareOnce := func(key, old []byte) {
 		if !seen[string(key)] {
@@ -104,14 +108,17 @@ func (l *zoneLeases) changedRRsets(writes []undoEntry) rrsetChanges {
 			l.compare(&changes, key, old, l.valueNow(key))
 		}
 	}
+
 	for _, u := range writes {
 		if u.isRRset() && u.contentID() == z.id {
 			compareOnce(u.key, u.old)
 		}
 	}
+
 	if z.isNew() {
 		return changes
 	}
+
 	for _, ownershipKey := range l.written { // the records may be the same as before
 		_, name, t, _ := layout.SplitSet(ownershipKey)
 		types := []record.Type{t}
@@ -134,6 +141,7 @@ func (l *zoneLeases) compare(changes *rrsetChanges, key []byte, old, current rec
 	if was == is || !countsAsRemoval(l.z, key) {
 		return is
 	}
+
 	sum := rrsetHash(key)
 	switch {
 	case was == rrsetPermanent:
@@ -141,6 +149,7 @@ func (l *zoneLeases) compare(changes *rrsetChanges, key []byte, old, current rec
 	case is == rrsetAbsent:
 		changes.addRemoval(leasedHash(sum))
 	}
+
 	switch {
 	case is == rrsetLeased:
 		changes.addedHashes = appendTracked(changes.addedHashes, leasedHash(sum))

@@ -33,6 +33,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 	if err := b.preconditions.check(c.Pre); err != nil {
 		return b.result(err)
 	}
+
 	if len(c.Ops) > 0 && c.Ops[0].Kind == record.OpZoneImport {
 		return b.importZones(c)
 	}
@@ -173,9 +174,11 @@ func (b *batchState) changesRRsets(undos []undoEntry) bool {
 		if u.key[0] == layout.Claim || u.key[0] == layout.Note {
 			return true
 		}
+
 		if !layout.HoldsSet(u.key[0]) {
 			continue
 		}
+
 		if !u.had && len(undos) == 1 {
 			return true
 		}
@@ -227,9 +230,11 @@ func (b *batchState) finishPart(res *record.Result) error {
 	if ch.changed {
 		res.Status = record.OK
 	}
+
 	if ch.warning != nil {
 		res.Reason, res.Coded = b.reason(ch.warning)
 	}
+
 	for i := range ch.zones {
 		listZone(res, record.ZoneSerial{Zone: ch.zones[i].apex, Serial: ch.zones[i].serial})
 	}
@@ -281,6 +286,7 @@ func (b *batchState) importZones(c *record.Change) record.Result {
 		res.Reason, res.Coded = b.reason(err)
 		return res
 	}
+
 	if catalog := b.catalogs.produced(filter.Catalog); catalog != nil && catalog.effect.newVersion {
 		res.Zones = append(res.Zones, record.ZoneSerial{Zone: catalog.apex, Serial: catalog.serial})
 	}
@@ -291,6 +297,7 @@ func (b *batchState) importZones(c *record.Change) record.Result {
 func (b *batchState) offerImported(filter record.FeedFilter, apex record.Name) record.OpOutcome {
 	zone, _ := codec.ReadZone(b.tree.Root, apex.Key())
 	err := b.catalogs.offer(filter, apex, zone.ID)
+
 	out := record.OpOutcome{Status: record.OK}
 	out.Reason, out.Coded = b.reason(cmp.Or(err, b.ch.warning))
 	b.ch.warning = nil

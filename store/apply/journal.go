@@ -60,11 +60,13 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d
 	h := js.head(zone)
 	js.val = d.Append(js.val[:0])
 	size := uint64(len(js.val))
+
 	// Looking for unconfirmed changes costs a search, which is needed only if a diff may be
 	// dropped.
 	if h.Count >= bounds.Count || h.Bytes+size > uint64(bounds.Bytes) || bounds.Age > 0 {
 		bounds = js.extendIfUnconfirmed(bounds)
 	}
+
 	if size > uint64(bounds.Bytes) {
 		js.drop(zone) // older diffs are useless without it
 		js.setHead(zone, journal.Head{})
@@ -73,12 +75,14 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d
 		}
 		return
 	}
+
 	seq := js.counters.NextDiff
 	js.counters.NextDiff++
 	js.key = layout.AppendJournal(js.key[:0], zone, seq)
 	js.tree.Put(js.key, js.val)
 	js.key = layout.AppendSeq(js.key[:0], layout.Order, seq)
 	js.tree.Put(js.key, binary.BigEndian.AppendUint32(js.val[:0], zone))
+
 	h.Count++
 	h.Bytes += size
 	js.counters.JournalBytes += size
@@ -167,11 +171,14 @@ func (js *journalStore) dropOldest(zone uint32, h *journal.Head) {
 		*h = journal.Head{}
 		return
 	}
+
 	size := uint64(len(c.Val()))
 	js.key = c.AppendKey(js.key[:0])
 	seq := binary.BigEndian.Uint64(js.key[layout.IDLen:])
+
 	js.tree.Drop(js.key)
 	js.tree.Drop(layout.AppendSeq(js.key[:0], layout.Order, seq))
+
 	h.Count--
 	h.Bytes -= size
 	js.counters.JournalBytes -= size
@@ -192,6 +199,7 @@ func (js *journalStore) move(from, to uint32) {
 		js.moveDiffs(layout.Journal, from, to)
 		js.setHead(to, h)
 	}
+
 	if js.level < record.AttributesLevel {
 		return
 	}
@@ -210,6 +218,7 @@ func (js *journalStore) moveDiffs(space byte, from, to uint32) {
 	for ok := c.Seek(js.tree.Root, layout.AppendDiff(nil, space, from, 0)); ok && c.HasPrefix(prefix); ok = c.Next() {
 		entries = append(entries, entry{c.AppendKey(nil), bytes.Clone(c.Val())})
 	}
+
 	js.deleteSpace(space, from)
 	id := layout.AppendID(nil, space, to)
 	for _, e := range entries {
@@ -251,12 +260,14 @@ func (js *journalStore) changeNumber(first uint64) uint64 {
 	if js.level < record.ChangeNumberLevel || end == first {
 		return 0
 	}
+
 	if js.ch.independent && end > first+1 {
 		return 0
 	}
 	if js.level >= reversibleNumberLevel && (js.ch.irreversible || js.ch.exceedsUndo()) {
 		return 0
 	}
+
 	for seq := first; seq < end; seq++ {
 		js.key = layout.AppendSeq(js.key[:0], layout.Order, seq)
 		if _, ok := js.tree.Get(js.key); !ok {

@@ -20,9 +20,11 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 		db.appendStart(z)
 		return
 	}
+
 	if z.previous.id != 0 {
 		db.journals.move(z.previous.id, z.id)
 	}
+
 	signed := db.clusterSigns(z.apexKey)
 	if signed && z.previous.wasCurrent && !z.signing.started {
 		// Before the comparison, in which every signed RRset would differ otherwise.
@@ -85,10 +87,12 @@ func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 		d.Like = 0
 		return
 	}
+
 	writes := db.ch.touchedIn(z.id)
 	if len(writes) == 0 {
 		return
 	}
+
 	soaKey := db.undo.save(layout.AppendSet(db.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
 	soa, _ := db.tree.Get(soaKey)
 	before := bytes.Clone(soa)
@@ -99,6 +103,7 @@ func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 	}
 	record.Set(before).SetSerial(z.restoredSerial)
 	d.AddRRset(soaKey, before, soa, true, true)
+
 	maxBytes := db.roomIn(db.journals.bounds(z.apexKey))
 	for i := range writes {
 		if u := &writes[i]; !bytes.Equal(u.key, soaKey) {

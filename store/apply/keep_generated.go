@@ -44,6 +44,7 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 	if !k.classifier.Reverse && ar.counters.Signed == 0 {
 		return nil
 	}
+
 	k.root = ar.tree.Freeze()
 	switch {
 	case ar.isSealed(z):
@@ -53,9 +54,11 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC, z.id):
 		k.room = maxKeptWithNSEC
 	}
+
 	for key := range (scan.Reader{Root: k.root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) { // the zone and those below it
 		k.keep(rrsetRef{z, bytes.Clone(key[1:]), record.TypeDS}, nil)
 	}
+
 	if !k.classifier.Reverse {
 		return nil
 	}
@@ -92,6 +95,7 @@ func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
 	if previous == nil || k.room == 0 {
 		return
 	}
+
 	name := previous.Owner(s.ownerName())
 	isLoaded := func(t record.Type) bool { return names.SetIn(k.root, k.z.id, s.name, t) != nil }
 	data, ttl := recordsOf(previous)
@@ -99,9 +103,11 @@ func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
 	data = slices.DeleteFunc(data, func(d []byte) bool {
 		return record.HasRData(s.t, loaded, d) || k.classifier.ClassOf(name, s.t, ownerships.Of(s.t, d)) != record.ClassGenerated
 	})
+
 	if len(data) == 0 || !record.SurvivesReplacement(s.t, isLoaded) {
 		return
 	}
+
 	if k.from.rrsets.write(target{z: k.z, owner: name, name: s.name, t: s.t, ttl: ttl, keepTTL: true}, data, nil, mergeRecords) != nil {
 		return // the load excludes it, for example by a DNAME record
 	}
@@ -114,6 +120,7 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 	if len(loaded) == 0 || k.from.ch.restoring { // an undo states the owners
 		return nil
 	}
+
 	list := slices.Clone(ownerships)
 	changed := false
 	for i, c := range ownerships {
@@ -122,6 +129,7 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 			changed = true
 		}
 	}
+
 	if !changed {
 		return nil
 	}
@@ -147,10 +155,12 @@ func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
 	if err != nil {
 		return // the op reports it
 	}
+
 	classifier := ar.classifier(s.z)
 	if !classifier.Reverse {
 		return
 	}
+
 	sets := []rrsetRef{{s.z, s.name, record.TypePTR}}
 	switch {
 	case op.Type == record.TypeDNAME:

@@ -95,6 +95,7 @@ func (lw *limitedWriter) planLimited(ops []record.Op) (*limitedPlan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	plan := &limitedPlan{ops: make([]limitedOp, len(ops)), byName: map[zonedName]*limitedName{}, replacedPTRs: replaced}
 	for i := range ops {
 		p := &plan.ops[i]
@@ -106,6 +107,7 @@ func (lw *limitedWriter) planLimited(ops []record.Op) (*limitedPlan, error) {
 			return nil, err
 		}
 	}
+
 	lw.linkMarkers(plan)
 	return plan, nil
 }
@@ -130,6 +132,7 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 	default:
 		return nil
 	}
+
 	if !p.Owner.Valid() {
 		return refuse(record.ReasonOpWithoutOwner, p.Kind)
 	}
@@ -137,9 +140,11 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 	if err != nil {
 		return err
 	}
+
 	if _, err := lw.rrsets.checkRData(p.Type, data); err != nil {
 		return err
 	}
+
 	id := zonedName{s.z.id, p.Owner.Lower()}
 	if plan.byName[id] == nil {
 		n := lw.inspectName(s)
@@ -148,6 +153,7 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 		plan.names = append(plan.names, n)
 	}
 	p.name = plan.byName[id]
+
 	switch n := p.name; {
 	case n.conflict != nil:
 	case p.grant.Denied:
@@ -175,6 +181,7 @@ func (lw *limitedWriter) newConflict(kind record.ConflictKind, p *limitedOp, oth
 // inspectName returns the state of the name of s.
 func (lw *limitedWriter) inspectName(s rrsetRef) *limitedName {
 	n := &limitedName{zonedName: zonedName{s.z.id, s.ownerName()}, apex: s.z.apex, foreign: slices.Collect(lw.foreignSets(s, false))}
+
 	for _, set := range lw.attributes.ownedSetsAt(s) {
 		n.hasOwn = n.hasOwn || len(lw.ownRecords(set)) > 0
 		n.isHeld = n.isHeld || lw.holdsRRset(set)
@@ -195,12 +202,14 @@ func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSe
 			if space == layout.Note {
 				id = lw.attributes.idOf(at.z)
 			}
+
 			prefix := append(layout.AppendID(nil, space, id), at.name...)
 			start := append(slices.Clone(prefix), 1) // a 0 separates the name from its types
 			if !below {
 				prefix = append(prefix, 0)
 				start = prefix
 			}
+
 			for key := range (scan.Reader{Root: lw.tree.Root}).From(start, prefix) {
 				_, name, t, _ := layout.SplitSet(key)
 				s := rrsetRef{at.z, name, t}
@@ -351,8 +360,10 @@ func (lw *limitedWriter) conflictDetail(s rrsetRef, p *limitedOp) record.Conflic
 	if p.Kind == record.OpRemove {
 		data = p.Data
 	}
+
 	shared := *p
 	shared.grant.Shared = true
+
 	switch {
 	case slices.ContainsFunc(data, func(d []byte) bool { return record.HasRData(s.t, served, d) }):
 		return record.DetailRecord

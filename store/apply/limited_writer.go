@@ -212,9 +212,11 @@ func (lw *limitedWriter) keepSharedTTL(s rrsetRef, op *record.Op) {
 	if len(served) == 0 {
 		ttl = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).TTL
 	}
+
 	if !op.HasFlag(record.OpKeepTTL) && op.TTL != ttl && len(addedData(op)) > 0 {
 		lw.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
 	}
+
 	op.Flags |= record.OpKeepTTL
 }
 
@@ -236,15 +238,18 @@ func (lw *limitedWriter) disabledRemovals(at rrsetRef, op *record.Op) (ops []rec
 	if !isRemoval || !op.HasFlag(record.OpUpdate) {
 		return nil
 	}
+
 	sets := []rrsetRef{at}
 	if op.Kind == record.OpRemoveName {
 		sets = lw.attributes.ownedSetsAt(at)
 	}
+
 	for _, s := range sets {
 		ownerships := lw.attributes.readOwnership(s)
 		data := slices.DeleteFunc(lw.attributes.disabledRecords(s), func(d []byte) bool {
 			return ownerships.Of(s.t, d).Owner != lw.ch.writer.ID || (op.Kind == record.OpRemove && !contains(s.t, op.Data, d))
 		})
+
 		if len(data) > 0 {
 			ops = append(ops, record.RemoveOp(s.z.apex, op.Owner, s.t, data...).WithFlags(record.OpNoted))
 		}
@@ -259,14 +264,17 @@ func (lw *limitedWriter) renewName(p *limitedOp) error {
 	if err != nil {
 		return err
 	}
+
 	w := &lw.ch.writer
 	start := lw.ch.leaseStart()
 	mayLeasePermanent := lw.guards.guardOf(at.z.apexKey) == nil // see checkNewLeases
+
 	for _, s := range lw.attributes.ownedSetsAt(at) {
 		limit := p.grant.MaxLease(s.t)
 		if limit == 0 {
 			continue
 		}
+
 		end := start + int64(record.ShorterLease(w.LeaseOf(s.t), limit))
 		old := lw.attributes.readOwnership(s)
 		list := slices.Clone(old)
@@ -276,6 +284,7 @@ func (lw *limitedWriter) renewName(p *limitedOp) error {
 				lw.ch.limited.renewed = true
 			}
 		}
+
 		if err := lw.attributes.writeOwnership(s, old, list); err != nil {
 			return err
 		}
@@ -316,22 +325,27 @@ func (lw *limitedWriter) linkMarkers(plan *limitedPlan) {
 		if hasOtherTypes[p.name] || p.name == nil {
 			continue
 		}
+
 		name, _ := record.MarkedRRset(p.name.name)
 		if name == "" || !name.In(p.name.apex) {
 			continue
 		}
+
 		s, _ := lw.ch.resolveSet(p.Op) // planOp has checked it
 		adds := slices.ContainsFunc(addedData(p.Op), record.IsMarkerText)
 		if !adds && !slices.ContainsFunc(lw.ownRecords(s), record.IsMarkerText) {
 			continue
 		}
+
 		if marked := plan.byName[zonedName{s.z.id, name}]; marked != nil {
 			links = append(links, markerLink{marker: p.name, marked: marked})
 			continue
 		}
+
 		if !adds || p.name.hasOwn {
 			continue
 		}
+
 		// The record was in an earlier request, since external-dns splits large ones.
 		marked := lw.inspectName(rrsetRef{z: s.z, name: name.Key()})
 		if other := marked.find(func(f foreignSet) bool { return !f.isZoneData }); other != nil && !marked.hasOwn {
@@ -366,22 +380,26 @@ func (lw *limitedWriter) replacePTRs(ops []record.Op, grants []record.Grant) (re
 		if op.Kind != record.OpRemoveRRset || op.Type != record.TypePTR || !op.Owner.Valid() {
 			return nil, refuse(record.ReasonBadMarker, record.OpWriter)
 		}
+
 		s, err := lw.ch.resolveSet(op)
 		if err != nil {
 			return nil, err
 		}
+
 		_, disabled := lw.othersIn(s)
 		foreign := slices.Collect(lw.foreignSets(s, false))
 		hasOtherTypes := slices.ContainsFunc(foreign, func(f foreignSet) bool { return f.t != record.TypePTR })
 		if len(foreign) == 0 || hasOtherTypes || len(disabled) > 0 {
 			continue
 		}
+
 		replaced = append(replaced, zonedName{s.z.id, s.ownerName()})
 		old := lw.attributes.readOwnership(s)
 		own := slices.DeleteFunc(slices.Clone(old), func(c record.Claim) bool { return c.Owner != lw.ch.writer.ID })
 		if err := lw.attributes.writeOwnership(s, old, own); err != nil {
 			return nil, err
 		}
+
 		if err := lw.next.applyOp(op); err != nil {
 			return nil, err
 		}

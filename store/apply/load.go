@@ -55,21 +55,25 @@ func (lo *loadOps) start(op *record.Op) error {
 	if _, ok := lo.tree.Get(codec.AppendLoadKey(lo.key[:0], op.Load)); ok {
 		return refuse(record.ReasonLoadOpen, op.Load)
 	}
+
 	apexKey := lo.undo.save(op.Owner.AppendKey(lo.name[:0]))
 	if op.HasFlag(record.OpIfAbsent) {
 		if last, exists, tombstone := lo.ch.lastSerial(apexKey); exists || tombstone {
 			return zoneNotAbsent(op.Owner, last, exists)
 		}
 	}
+
 	lo.limitLoads()
 	id, err := lo.newContentID()
 	if err != nil {
 		return err
 	}
+
 	flags := op.Flags &^ record.OpSigner
 	if lo.clusterSigns(apexKey) {
 		flags |= record.OpSigner
 	}
+
 	l := codec.Load{ID: id, Flags: flags, Order: lo.counters.NextLoad, Apex: op.Owner}
 	lo.counters.NextLoad++
 	lo.put(codec.AppendLoadKey(lo.key[:0], op.Load), l.Append(lo.val[:0]))
@@ -90,6 +94,7 @@ func (lo *loadOps) limitLoads() {
 			}
 			open++
 		}
+
 		if open < MaxLoads {
 			return
 		}
@@ -103,6 +108,7 @@ func (lo *loadOps) closeLoad(id record.LoadID, zone uint32) {
 		lo.savepoint()
 		lo.retained.dropContent(zone)
 	}
+
 	lo.delete(codec.AppendLoadKey(lo.key[:0], id))
 	for i := range lo.ch.zones {
 		if z := &lo.ch.zones[i]; z.isLoad() && z.loadID == id {
@@ -119,10 +125,12 @@ func (lo *loadOps) findLoad(id record.LoadID) (*zoneState, error) {
 			return z, nil
 		}
 	}
+
 	val, ok := lo.tree.Get(codec.AppendLoadKey(lo.key[:0], id))
 	if !ok {
 		return nil, refuse(record.ReasonNoLoad, id, MaxLoads)
 	}
+
 	l, _ := codec.DecodeLoad(val)
 	lo.tree.written.Loading(l.ID)
 	ch.zones = append(ch.zones, zoneState{
@@ -371,6 +379,7 @@ func (lo *loadOps) abort(op *record.Op) error {
 		lo.ch.absentTargets++
 		return nil
 	}
+
 	lo.closeLoad(op.Load, z.id)
 	lo.ch.changed = true
 	lo.ch.removed++
@@ -383,6 +392,7 @@ func (lo *loadOps) repeatsLastVersion(load *zoneState, last uint32) bool {
 	if z := lo.ch.zoneAt(load.apexKey); z != nil {
 		return lo.sameContent(load.id, z.id)
 	}
+
 	list := lo.retained.versionsOf(load.apexKey)
 	i := slices.IndexFunc(list, func(k codec.Retained) bool { return k.Deleted && k.Serial == last })
 	return i >= 0 && lo.sameContent(load.id, list[i].ID)
@@ -394,6 +404,7 @@ func (lo *loadOps) sameContent(id, other uint32) bool {
 		if !layout.HoldsSet(space) {
 			continue
 		}
+
 		sets := 0
 		otherKey := layout.AppendID(nil, space, other)
 		for key, set := range scan.SetsIn(lo.tree.Root, space, id) {
@@ -403,6 +414,7 @@ func (lo *loadOps) sameContent(id, other uint32) bool {
 			}
 			sets++
 		}
+
 		for range scan.SetsIn(lo.tree.Root, space, other) {
 			sets--
 		}

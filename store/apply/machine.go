@@ -70,6 +70,7 @@ func (m *Machine) Restore(t tree.Tree) {
 		id, _, _ := codec.SplitRequest(val)
 		m.requests.load(id, binary.BigEndian.Uint64(key[1:]))
 	}
+
 	m.settings.All++
 	m.settings.Catalogs++
 	m.settings.Validations++
@@ -90,10 +91,12 @@ func (m *Machine) Settings() SettingsVersion { return m.settings }
 func (m *Machine) Apply(batch []Entry, at *file.Meta, index *names.Indexer) (results [][]record.Result, changes int) {
 	before := m.counters
 	results = m.applyBatch(batch, at)
+
 	b := &m.scratch
 	if m.counters != before {
 		m.tree.Put(codec.CountersKey, m.counters.Append(b.val[:0]))
 	}
+
 	index.Update(m.tree.Freeze(), &m.tree.written)
 	b.ch.reset() // it may hold an old root with deleted zones
 	return results, b.changeCount
@@ -104,6 +107,7 @@ func (m *Machine) Apply(batch []Entry, at *file.Meta, index *names.Indexer) (res
 func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
 	root := m.tree.Freeze()
 	entries := m.tree.Entries
+
 	var excluded exclusions
 	for {
 		b := m.scratch.reset(&m.machineState, at, excluded)

@@ -21,11 +21,13 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 	if len(p.Data) != 1 || len(p.Data[0]) != 8 {
 		return refuse(record.ReasonUnknownPre, p.Kind)
 	}
+
 	index := binary.BigEndian.Uint64(p.Data[0])
 	scope := scopeOf(pr.ch.ops, z.apex)
 	scope.ignoresSerial = pr.level >= record.UndoLevel
 	serial := z.serial
 	budget := maxUnchangedDiffs
+
 	for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
 		prefix := layout.AppendID(nil, space, z.id)
 		var c tree.Cursor
@@ -41,11 +43,13 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 			if budget < 0 || !ok || scope.isAffectedBy(&d) {
 				return refuse(record.ReasonNamesChanged, p.Owner)
 			}
+
 			if space == layout.Journal {
 				serial = d.From
 			}
 		}
 	}
+
 	if serial != p.Serial { // the journal lacks later changes
 		return refuse(record.ReasonNamesChanged, p.Owner)
 	}

@@ -35,10 +35,12 @@ func (ro *recordOps) addRecords(op *record.Op) error {
 	if len(op.Data) == 0 {
 		return refuse(record.ReasonAddWithoutData, op.Owner, op.Type)
 	}
+
 	tg, err := ro.resolveTarget(op)
 	if err != nil {
 		return err
 	}
+
 	if tg.update {
 		return ro.addByUpdate(tg)
 	}
@@ -50,6 +52,7 @@ func (ro *recordOps) addTo(tg target) error {
 	if err := checkTTL(tg.ttl); err != nil {
 		return err
 	}
+
 	if tg.t == record.TypeRRSIG {
 		tg.z.external.arrived = tg.z.external.arrived || (!tg.lenient && !tg.transferred)
 		for t, sigs := range byCovered(tg.data) {
@@ -62,9 +65,11 @@ func (ro *recordOps) addTo(tg target) error {
 		}
 		return nil
 	}
+
 	if err := checkType(&tg); err != nil {
 		return err
 	}
+
 	switch {
 	case tg.t == record.TypeSOA && !tg.z.isLoad():
 		return ro.setSOA(tg)
@@ -101,14 +106,17 @@ func (ro *recordOps) setSOA(tg target) error {
 	if len(tg.data) != 1 {
 		return refuse(record.ReasonSecondSOA, tg.owner, len(tg.data))
 	}
+
 	old, had, _ := ro.rrsets.find(tg.z, tg.name, record.TypeSOA)
 	if !had {
 		return refuse(record.ReasonNoSOA, tg.z.apex)
 	}
+
 	ttl := tg.ttl
 	if tg.keepTTL {
 		ttl = old.TTL()
 	}
+
 	given, _ := record.ParseSOA(tg.data[0])
 	current, _ := record.ParseSOA(old.First())
 	if !record.SerialLess(current.Serial, given.Serial) {
@@ -120,6 +128,7 @@ func (ro *recordOps) setSOA(tg target) error {
 		}
 		ro.ch.warning = record.NewReason(record.ReasonNoteSerial)
 	}
+
 	set := record.RRset{Owner: old.Owner(tg.owner.Lower()), Type: record.TypeSOA, TTL: ttl, Data: tg.data}
 	ro.val = set.Append(ro.val[:0])
 	ro.put(layout.AppendSet(ro.key[:0], layout.RRset, tg.z.id, tg.name, record.TypeSOA), ro.val)
@@ -131,10 +140,12 @@ func (ro *recordOps) remove(op *record.Op) error {
 	if len(op.Data) == 0 {
 		return refuse(record.ReasonRemoveWithoutData, op.Owner, op.Type)
 	}
+
 	tg, err := ro.resolveTarget(op)
 	if err != nil {
 		return err
 	}
+
 	if op.Type == record.TypeRRSIG {
 		for t, sigs := range byCovered(tg.data) {
 			ro.rrsets.removeFrom(tg, t, nil, sigs)
@@ -142,17 +153,21 @@ func (ro *recordOps) remove(op *record.Op) error {
 		}
 		return nil
 	}
+
 	if tg.update && ro.ignoredByUpdate(tg) {
 		return nil
 	}
+
 	if tg.t == record.TypeView {
 		return ro.generator.removeViewRecords(tg)
 	}
+
 	if op.Type == record.TypeSOA && tg.z.isApex(tg.name) {
 		if set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, record.TypeSOA); set != nil && contains(tg.t, tg.data, set.First()) {
 			return refuse(record.ReasonRemoveSOA, tg.z.apex)
 		}
 	}
+
 	hadSource := ro.rrsets.hasSourceOf(&tg)
 	ro.rrsets.removeFrom(tg, tg.t, tg.data, nil)
 	if hadSource && !ro.rrsets.hasSourceOf(&tg) {
@@ -167,16 +182,19 @@ func (ro *recordOps) removeRRset(op *record.Op) error {
 	if err != nil {
 		return err
 	}
+
 	if tg.update && tg.z.isApexSOAOrNS(tg.name, tg.t) {
 		ro.ch.absentTargets++ // ignored (RFC 2136, section 3.4.2.3)
 		return nil
 	}
+
 	if tg.t == record.TypeRRSIG {
 		if ro.stripSigs(tg) == 0 {
 			ro.ch.absentTargets++
 		}
 		return nil
 	}
+
 	_, had, orphan := ro.rrsets.find(tg.z, tg.name, tg.t)
 	switch {
 	case !had && !orphan:
@@ -206,12 +224,14 @@ func (ro *recordOps) stripSigs(tg target) (stripped int) {
 		if set.SigCount() == 0 {
 			continue
 		}
+
 		stripped++
 		ro.ch.removed++
 		if key[0] == layout.Orphan {
 			ro.delete(key)
 			continue
 		}
+
 		_, _, t, _ := layout.SplitSet(key)
 		ro.val = appendUnsigned(ro.val[:0], set, tg.owner.Lower(), t)
 		ro.put(key, ro.val)
@@ -225,6 +245,7 @@ func (ro *recordOps) removeName(op *record.Op) error {
 	if err != nil {
 		return err
 	}
+
 	found := false
 	for _, key := range ro.rrsets.keysAt(tg.z, tg.name) {
 		_, _, t, _ := layout.SplitSet(key)
@@ -235,16 +256,19 @@ func (ro *recordOps) removeName(op *record.Op) error {
 		ro.ch.removed++
 		ro.delete(key)
 	}
+
 	if t, _ := ro.rrsets.sourceAt(tg.z, tg.name); t != 0 {
 		found = true
 		ro.ch.removed++
 		ro.delete(layout.AppendSet(ro.key[:0], layout.Maker, tg.z.id, tg.name, t))
 		ro.generator.generateShares(tg.z, tg.owner, tg.name, 0, nil)
 	}
+
 	if !tg.update && ro.generator.deleteViewRecords(tg) {
 		found = true
 		ro.ch.removed++
 	}
+
 	if !found {
 		ro.ch.absentTargets++
 	}
@@ -256,18 +280,22 @@ func (ro *recordOps) replaceRRset(op *record.Op) error {
 	if len(op.Data) == 0 {
 		return ro.removeRRset(op)
 	}
+
 	tg, err := ro.resolveTarget(op)
 	if err != nil {
 		return err
 	}
+
 	if tg.t == record.TypeRRSIG {
 		ro.stripSigs(tg)
 		return ro.addTo(tg)
 	}
+
 	tg.replace = true
 	if tg.t == record.TypeSOA || tg.t.Local() {
 		return ro.addTo(tg)
 	}
+
 	if err := cmp.Or(checkTTL(tg.ttl), checkType(&tg)); err != nil {
 		return err
 	}
@@ -335,12 +363,14 @@ func (ro *recordOps) spelledAsByOwners(tg *target) [][]byte {
 	s := rrsetRef{tg.z, tg.name, tg.t}
 	ownerships := ro.attributes.readOwnership(s)
 	served, _ := ro.rrsets.recordsIn(s.z.id, s)
+
 	others := slices.DeleteFunc(served, func(d []byte) bool {
 		return !ownerships.Of(s.t, d).Excludes(ro.ch.writer.ID) || !record.HasRData(s.t, tg.data, d)
 	})
 	if len(others) == 0 {
 		return tg.data
 	}
+
 	return record.SortRData(s.t, slices.Concat(others, record.WithoutRDataFold(s.t, tg.data, others)))
 }
 

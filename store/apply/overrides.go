@@ -49,6 +49,7 @@ func (ch *changeState) violate(v Violation, n record.ReasonNumber, args ...any) 
 	if !ch.overrides(v.Kind) {
 		return refuse(n, args...)
 	}
+
 	if ch.enforces(v.Kind) {
 		coded := record.EncodeReason(record.NewReason(n, args...)) // some arguments have another text in earlier releases
 		v.Reason = record.FormatReasons([]record.Result{{Cause: n.Cause(), Coded: coded}})[0].Reason
@@ -76,6 +77,7 @@ func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 	var found violationList
 	r.m.scratch.ch.violations = &found
 	res := r.applyEncoded(encoded)
+
 	if res.Status == record.Refused && res.Cause != record.CauseGuard {
 		return res
 	}
@@ -91,6 +93,7 @@ func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 			forced.applyEncoded(encoded)
 		}
 	}
+
 	for _, v := range found.list {
 		r.violations.add(v)
 	}

@@ -241,6 +241,7 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 	if w.Lease|w.KeyLease != 0 {
 		return refuse(record.ReasonLeaseLoad, z.apex)
 	}
+
 	if w.ID == "" {
 		return nil
 	}
@@ -310,6 +311,7 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 	if len(op.Data) != 1 || len(op.Data[0]) != 8 || op.Flags != 0 {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
+
 	s, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return err
@@ -337,6 +339,7 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 	}
 
 	removal := record.RemoveOp(op.Zone, op.Owner, op.Type, ended...)
+
 	if ar.level >= ownedValueLevel {
 		if err := ar.updateDisabled(&removal); err != nil { // leases of disabled records end, too
 			return err
@@ -345,5 +348,6 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 			return nil
 		}
 	}
+
 	return ar.records.remove(&removal)
 }

@@ -34,9 +34,11 @@ func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 	if p.Kind == record.PreSettingIs {
 		return pr.checkSetting(p)
 	}
+
 	if !p.Owner.Valid() {
 		return refuse(record.ReasonPreWithoutOwner)
 	}
+
 	pr.name = p.Owner.AppendKey(pr.name[:0])
 	name := pr.name
 	switch p.Kind {
@@ -47,10 +49,12 @@ func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 	case record.PreZoneSettingIs:
 		return pr.checkZoneSettingIs(p, pr.ch.zoneAt(name))
 	}
+
 	z, err := pr.ch.zoneFor(p.Zone, p.Owner, name, p.Type)
 	if err != nil {
 		return err
 	}
+
 	switch p.Kind {
 	case record.PreRRsetExists:
 		if !pr.hasRRset(z, name, p.Type) {
@@ -141,10 +145,12 @@ func (pr *preconditionRules) readRRset(z *zoneState, name []byte, t record.Type)
 		}
 		return record.SortRData(t, data), 0
 	}
+
 	set, had, _ := pr.rrsets.find(z, name, t)
 	if !had {
 		return nil, 0
 	}
+
 	pr.rrsets.unpack(set)
 	return pr.rrsets.setData, set.TTL()
 }
@@ -172,6 +178,7 @@ func (pr *preconditionRules) hasRRset(z *zoneState, name []byte, t record.Type) 
 		_, had, _ := pr.rrsets.find(z, name, t)
 		return had
 	}
+
 	for _, space := range [...]byte{layout.Orphan, layout.RRset, layout.NSEC, layout.NSEC3} {
 		pr.key = append(append(layout.AppendID(pr.key[:0], space, z.id), name...), 0)
 		var c tree.Cursor
@@ -194,6 +201,7 @@ func (pr *preconditionRules) unchangedSince(z *zoneState, serial uint32) bool {
 	if !pr.clusterSigns(z.apexKey) || z.isNew() || z.isLoad() {
 		return false
 	}
+
 	prefix := layout.AppendID(nil, layout.Journal, z.id)
 	var c tree.Cursor
 	c.Seek(pr.tree.Root, layout.AppendJournal(nil, z.id, math.MaxUint64))
@@ -201,10 +209,12 @@ func (pr *preconditionRules) unchangedSince(z *zoneState, serial uint32) bool {
 		if !c.Prev() || !c.HasPrefix(prefix) || c.KeyLen() == len(prefix) {
 			return false
 		}
+
 		val := journal.Encoded(c.Val())
 		if val.IsSigning() {
 			continue
 		}
+
 		d, ok := val.Decode()
 		d.DropSignatures()
 		endsContent := d.Start || d.Deleted
@@ -239,6 +249,7 @@ func (pr *preconditionRules) checkSetting(p *record.Precondition) error {
 	if err != nil {
 		return err
 	}
+
 	pr.key = codec.AppendSettingKey(pr.key[:0], p.Type)
 	if value, _ := pr.tree.Get(pr.key); !bytes.Equal(value, want) { // values are never empty
 		return refuse(record.ReasonSettingChanged, uint16(p.Type))
@@ -252,6 +263,7 @@ func (pr *preconditionRules) checkZoneSettingIs(p *record.Precondition, z *zoneS
 	if err != nil {
 		return err
 	}
+
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, p.Owner)
 	}

@@ -70,10 +70,12 @@ func (r *Preview) Propose(ctx context.Context, changes []record.Change) ([]recor
 		if err := ctx.Err(); err != nil {
 			return out, err
 		}
+
 		encoded, err := changes[i].AppendProposal(nil)
 		if err != nil {
 			return out, fmt.Errorf("invalid change: %w", err)
 		}
+
 		out = append(out, r.applyAndList(changes[i], encoded))
 	}
 	return out, nil
@@ -85,14 +87,17 @@ func (r *Preview) applyEncoded(encoded []byte) record.Result {
 	results := r.m.applyBatch([]Entry{entry}, &r.at)[0]
 	results[0].Change = 0 // another change will get this number
 	r.m.tree.written.Reset()
+
 	ch := &r.m.scratch.ch
 	for i := range ch.zones {
 		if z := &ch.zones[i]; !z.isLoad() {
 			r.zones = append(r.zones, string(z.apexKey))
 		}
 	}
+
 	r.restores = r.restores || ch.restoring
 	ch.reset()
+
 	for _, z := range results[0].Zones { // a change with Each has reset the list of zones
 		r.zones = append(r.zones, string(z.Zone.Key()))
 	}
@@ -105,6 +110,7 @@ func (r *Preview) loadStoredResults(id record.RequestID) {
 	if id == (record.RequestID{}) {
 		return
 	}
+
 	same, first := id.Equivalents()
 	for key, val := range (scan.Reader{Root: r.base}).Prefix([]byte{layout.Request}) {
 		known, _, ok := codec.SplitRequest(val)
@@ -134,6 +140,7 @@ func (r *Preview) Different() (out []ZoneDiff) {
 		if seen[apexKey] {
 			continue
 		}
+
 		seen[apexKey] = true
 		if d, size, differs := r.diffZone([]byte(apexKey), left); differs {
 			left -= size
@@ -150,6 +157,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	after := r.m.tree.Root
 	previous, had := codec.ReadZone(before, apexKey)
 	current, has := codec.ReadZone(after, apexKey)
+
 	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
 	attributesFit := r.at.Level < record.AttributesLevel || !has ||
 		w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2, r.restores)
@@ -157,6 +165,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	if sameRecords && len(w.Attributes) == 0 {
 		return out, 0, false
 	}
+
 	w.By = r.m.scratch.ch.by.text
 	w.Attribution = r.m.scratch.ch.by.fields
 	out.Zone = current.Apex
@@ -164,6 +173,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 		out.Zone = previous.Apex
 		w.To = previous.Serial
 	}
+
 	switch {
 	case sameRecords:
 	case previous.ID == current.ID:
@@ -180,6 +190,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 		}
 		out.Cut = !c.Run(apexKey)
 	}
+
 	out.Cut = out.Cut || !attributesFit
 	out.Diff, _ = w.Append(nil).Decode() // cannot fail
 	return out, w.Size(), true
@@ -192,9 +203,11 @@ var errStop = errors.New("comparison stopped")
 // The cost depends on the writes of the changes.
 func (r *Preview) diffContent(id uint32, apexKey []byte, maxBytes int, w *journal.Writer) bool {
 	soa := layout.AppendSet(nil, layout.RRset, id, apexKey, record.TypeSOA)
+
 	before := r.base
 	after := r.m.tree.Root
 	w.AddRRset(soa, names.SetIn(before, id, apexKey, record.TypeSOA), names.SetIn(after, id, apexKey, record.TypeSOA), true, true)
+
 	err := tree.Diff(before, after, func(key, old, val []byte, had, has bool) error {
 		if !layout.HoldsSet(key[0]) || string(key[1:layout.IDLen]) != string(soa[1:layout.IDLen]) || string(key) == string(soa) {
 			return nil
@@ -241,12 +254,14 @@ func (r *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
 	if !exists || (previous.ID == current.ID && previous.Serial == current.Serial) {
 		return z, false
 	}
+
 	z.Zone = record.Zone{ID: current.ID, Apex: current.Apex, Serial: current.Serial}
 	z.Content = scan.Reader{Root: after}.Content(current.ID)
 	z.Replaced = previous.ID != current.ID
 	if z.Replaced {
 		return z, true
 	}
+
 	_ = tree.Diff(r.base, after, func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does
 		if id, name, t, isSet := layout.SplitSet(key); layout.HoldsSet(key[0]) && isSet && id == current.ID {
 			z.Touched = append(z.Touched, dnssec.Touched{Key: bytes.Clone(name), Type: t})

@@ -93,6 +93,7 @@ func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, inde
 	if !m.mayAffectSigned(changes, index) {
 		return &PreviewedEntry{Changes: len(changes)}
 	}
+
 	for {
 		p, after := m.applyOnFork(at, changes, time)
 		if p.changeCount <= 1 || p.signatures-p.previousSignatures <= maxEntrySignatures {
@@ -123,9 +124,11 @@ func (r *Preview) PreviewEntry(c record.Change) (*PreviewedEntry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid change: %w", err)
 	}
+
 	if r.m.counters.Signed == 0 && !slices.ContainsFunc(c.Ops, mayStartSigning) {
 		return &PreviewedEntry{Changes: 1}, nil
 	}
+
 	before := r.m.tree.Freeze()
 	p, after := r.m.applyOnFork(&r.at, [][]byte{encoded}, r.now)
 	return p.toPreviewedEntry(before, after, &r.m.previewing), nil
@@ -137,16 +140,20 @@ func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*sig
 	for _, c := range changes {
 		entry.Level = max(entry.Level, record.Level(c))
 	}
+
 	for excluded := (exclusions{}); ; {
 		fork := &machineState{tree: trackedTree{Tree: m.tree.Fork()}, counters: m.counters}
 		fork.requests.seq = m.requests.seq // only read
+
 		p := &signingScope{zones: make(map[string]*touchedZone)}
 		b := m.previewing.reset(fork, at, excluded)
 		b.signed.isPreview = true
 		b.signed.scope = p
+
 		_, err := b.run([]Entry{entry}, at.Index)
 		b.ch.reset()
 		p.signedChanged = b.signed.changed
+
 		if err == nil {
 			return p, fork.tree.Freeze()
 		}
@@ -162,6 +169,7 @@ func (p *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchSta
 		apexKey := p.signedChanged[i].apexKey
 		v, _ := codec.ReadZone(after, []byte(apexKey))
 		recorded := p.zone([]byte(apexKey))
+
 		z := PreviewedZone{
 			Apex:   v.Apex,
 			ID:     v.ID,
@@ -172,6 +180,7 @@ func (p *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchSta
 			key:    []byte(apexKey),
 			fork:   fork,
 		}
+
 		z.Content = scan.Reader{Root: after}.Content(v.ID)
 		z.Setting = z.ZoneSetting(record.ZoneDNSSEC)
 		z.Was, _ = before.Get(codec.AppendZoneSettingKey(nil, z.key, record.ZoneDNSSEC))
@@ -197,9 +206,11 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
 	if mayStartSigning(*op) {
 		return true
 	}
+
 	if m.counters.Signed == 0 {
 		return false
 	}
+
 	switch op.Kind {
 	case record.OpSetting, record.OpZoneCreate, record.OpZoneEnsure, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAbort,
 		record.OpNote, record.OpZoneImport, record.OpLoadSets, record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpObserve:
@@ -213,14 +224,17 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
 			return true
 		}
 	}
+
 	name := op.Owner
 	if op.Zone != "" {
 		name = op.Zone
 	}
+
 	zoneOf := index.Zone
 	if index.None() {
 		zoneOf = zonesIn{m.tree.Root}.Zone
 	}
+
 	key := name.Key()
 	ref, ok := zoneOf(key)
 	if ok && m.isSigned(key[:ref.KeyLen]) {

@@ -26,6 +26,7 @@ func (co *ciphertextOps) reencrypt(op *record.Op) error {
 	if op.Zone != "" || op.Flags != 0 || !hasCiphertexts {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
+
 	old := op.Data[0]
 	next := op.Data[1]
 	swap := func(ciphertext []byte) {
@@ -33,6 +34,7 @@ func (co *ciphertextOps) reencrypt(op *record.Op) error {
 			copy(ciphertext, next)
 		}
 	}
+
 	switch op.SealedPlace() {
 	case record.SealedInSetting:
 		co.modify(codec.AppendSettingKey(nil, op.Type), func(value []byte) {
@@ -72,9 +74,11 @@ func (co *ciphertextOps) modifyPrivateKeys(apexKey []byte, edit func(private []b
 			edit(private)
 		}
 	}
+
 	for _, s := range settingsOf(co.tree.Root, apexKey) {
 		co.modify(codec.AppendZoneSettingKey(nil, apexKey, s.n), func(value []byte) { editSetting(s.n, value) })
 	}
+
 	for _, version := range co.retained.versionsOf(apexKey) {
 		co.modify(codec.AppendRetainedKey(nil, apexKey, version.ID), func(value []byte) {
 			decoded, _ := codec.DecodeRetained(value)

@@ -53,9 +53,11 @@ func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 	default:
 		return lw.next.applyOp(op)
 	}
+
 	if !op.Owner.Valid() {
 		return lw.next.applyOp(op) // reports the error
 	}
+
 	s, err := lw.ch.resolveSet(op)
 	if err != nil {
 		return err
@@ -65,12 +67,14 @@ func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 			return err
 		}
 	}
+
 	ops, conflict := lw.narrow(s, op)
 	if op.Kind == record.OpNote && len(op.Data) > 1 && !conflict {
 		if data, _ := lw.rrsets.recordsIn(s.z.id, s); len(data) == 0 { // the name would then count as one of others
 			return refuse(record.ReasonLimitedDisable, op.Owner, s.t, lw.ch.writer.ID)
 		}
 	}
+
 	c := &lw.ch.conflicts
 	if conflict {
 		c.skipped++
@@ -83,6 +87,7 @@ func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 	if !conflict || len(ops) > 0 {
 		c.applied++
 	}
+
 	for i := range ops {
 		if err := lw.next.applyOp(&ops[i]); err != nil {
 			return err
@@ -97,38 +102,46 @@ func (lw *releasedLimitedWriter) narrow(s rrsetRef, op *record.Op) (ops []record
 	if op.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil, true
 	}
+
 	adds := op.Kind == record.OpAdd || (op.Kind == record.OpReplaceRRset && len(op.Data) > 0)
 	hidesNames := adds && (s.t == record.TypeNS || s.t == record.TypeDNAME)
 	if !lw.hasForeignRecords(s, hidesNames, adds && !s.t.IsKey()) {
 		return []record.Op{*op}, false
 	}
+
 	if op.Kind == record.OpRemoveName {
 		return lw.removalsOfOwn(s, op)
 	}
+
 	// Until the end of the change, own includes the records that it has removed. The writer can
 	// therefore replace its records in two ops.
 	own := lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)
 	foreign := lw.foreignRecords(s)
+
 	if op.Kind == record.OpNote {
 		if len(own) == 0 || len(foreign) > 0 {
 			return nil, true
 		}
 		return []record.Op{*op}, false
 	}
+
 	if len(own) == 0 && adds {
 		return nil, true
 	}
 	if len(foreign) == 0 && len(own) > 0 {
 		return []record.Op{*op}, false
 	}
+
 	data := record.WithoutRDataFold(s.t, record.SortRData(s.t, op.Data), foreign)
 	conflict = slices.ContainsFunc(op.Data, func(d []byte) bool { return record.HasRData(s.t, foreign, d) })
+
 	part := func(kind record.OpKind, data [][]byte) {
 		if len(data) > 0 {
 			flags := op.Flags&^record.OpNoted | record.OpKeepTTL
 			ops = append(ops, record.Op{Kind: kind, Flags: flags, Zone: op.Zone, Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: data})
 		}
 	}
+
 	switch {
 	case op.Kind == record.OpAdd, op.Kind == record.OpRemove:
 		part(op.Kind, data)
@@ -176,10 +189,12 @@ func (lw *releasedLimitedWriter) hasForeignRecords(at rrsetRef, below, exceptApe
 		if space == layout.Note {
 			id = lw.attributes.idOf(at.z)
 		}
+
 		prefix := append(layout.AppendID(nil, space, id), at.name...)
 		if !below {
 			prefix = append(prefix, 0)
 		}
+
 		for key, val := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
 			_, name, t, _ := layout.SplitSet(key)
 			switch s := (rrsetRef{at.z, name, t}); {

@@ -61,11 +61,13 @@ func (w *removalWindow) append(dst []byte) []byte {
 	if len(w.perMinute)+len(w.recent) == 0 {
 		return dst
 	}
+
 	dst = binary.BigEndian.AppendUint32(dst, uint32(w.minRRsets))
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(w.perMinute)))
 	for _, m := range w.perMinute {
 		dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, m.minute), m.count)
 	}
+
 	for _, m := range w.recent {
 		at := m.minute << 1
 		if m.added {
@@ -80,12 +82,14 @@ func decodeRemovalWindow(v []byte) (w removalWindow) {
 	if len(v) < removalWindowHeader {
 		return w
 	}
+
 	w.minRRsets = int(binary.BigEndian.Uint32(v))
 	n := int(binary.BigEndian.Uint16(v[4:]))
 	for v = v[removalWindowHeader:]; n > 0 && len(v) >= minuteRemovalsSize; n-- {
 		w.perMinute = append(w.perMinute, minuteRemovals{binary.BigEndian.Uint32(v), binary.BigEndian.Uint32(v[4:])})
 		v = v[minuteRemovalsSize:]
 	}
+
 	for ; len(v) >= recentRRsetSize; v = v[recentRRsetSize:] {
 		at := binary.BigEndian.Uint32(v[8:])
 		w.recent = append(w.recent, recentRRset{binary.BigEndian.Uint64(v), at >> 1, at&1 != 0})
@@ -149,6 +153,7 @@ func (w *removalWindow) trim() {
 			additions++
 		}
 	}
+
 	w.recent = slices.DeleteFunc(w.recent, func(m recentRRset) bool {
 		drop := m.added && additions > maxRecentAdditions
 		if drop {
@@ -156,6 +161,7 @@ func (w *removalWindow) trim() {
 		}
 		return drop
 	})
+
 	for len(w.recent) > maxRecentRemovals {
 		if first := w.recent[0]; !first.added {
 			w.add(first.minute, 1)
@@ -184,6 +190,7 @@ func (w *removalWindow) add(minute uint32, count int) {
 	if i < 0 && len(w.perMinute) == maxMinutes {
 		i = maxMinutes - 1
 	}
+
 	if i < 0 {
 		w.perMinute = append(w.perMinute, minuteRemovals{minute, uint32(count)})
 		return

@@ -58,9 +58,11 @@ func (db *diffBuilder) retainModified(z *zoneState, writes []undoEntry) {
 		bounds = db.journals.extendIfUnconfirmed(bounds)
 	}
 	hasDiff := d.Size() <= db.roomIn(bounds)
+
 	if hasDiff && !fitsLater && !atPrimary {
 		db.ch.displaces = true
 	}
+
 	if !hasDiff {
 		d.Removed = d.Removed[:0]
 		d.Added = d.Added[:0]
@@ -68,6 +70,7 @@ func (db *diffBuilder) retainModified(z *zoneState, writes []undoEntry) {
 		d.Start = true
 		d.Like = 0
 	}
+
 	if !isRetained && !atPrimary {
 		db.previousLost(hasDiff)
 	}
@@ -97,8 +100,10 @@ func (db *diffBuilder) retainBefore(z *zoneState, writes []undoEntry, maxBytes u
 			state.Delete(u.key)
 		}
 	}
+
 	before := attributesOf(state.Freeze(), z.apexKey)
 	before.ID = cmp.Or(before.ID, db.attributes.idOf(z)) // the change may have undeleted the zone
+
 	id, ok := db.copyContent(before.Root, z.id, maxBytes)
 	return ok && db.retainPrevious(z, previousContent{id: id, serial: z.serial}, before)
 }
@@ -108,14 +113,17 @@ func (db *diffBuilder) copyContent(root *tree.Node, from uint32, maxBytes uint64
 	if _, _, fits := db.retained.measureContent(root, from, maxBytes); !fits {
 		return 0, false
 	}
+
 	id, err := db.newContentID()
 	if err != nil {
 		return 0, false
 	}
+
 	for _, space := range layout.OfContent {
 		if !layout.HoldsSet(space) && space != layout.InView {
 			continue
 		}
+
 		prefix := layout.AppendID(nil, space, id)
 		var run []tree.Item
 		for key, val := range (scan.Reader{Root: root}).Prefix(layout.AppendID(nil, space, from)) {
@@ -129,6 +137,7 @@ func (db *diffBuilder) copyContent(root *tree.Node, from uint32, maxBytes uint64
 			}
 			run = append(run, tree.Item{Prefix: prefix, Suffix: slices.Clone(key[layout.IDLen:]), Val: val})
 		}
+
 		if len(run) > 0 {
 			db.tree.PutRun(run)
 		}
@@ -162,10 +171,12 @@ func (ch *changeState) warnIfIrreversible() {
 	if !ch.irreversible && !ch.displaces {
 		return
 	}
+
 	lost := record.NewReason(record.ReasonNoteIrreversible)
 	if ch.displaces {
 		lost = record.NewReason(record.ReasonNoteDisplacesHistory)
 	}
+
 	if ch.hasWarning(record.ReasonNoteSerial) {
 		lost = record.NewReason(record.ReasonNotes, lost, ch.warning)
 	}
@@ -178,6 +189,7 @@ func (js *journalStore) appendSigningDiff(z *zoneState, d *journal.Writer) {
 	if js.level >= record.RetainReplacedLevel {
 		js.val = d.Append(js.val[:0])
 		size := len(js.val)
+
 		js.key = layout.AppendJournal(js.key[:0], z.id, math.MaxUint64)
 		var c tree.Cursor
 		c.Seek(js.tree.Root, js.key)
@@ -193,5 +205,6 @@ func (js *journalStore) appendSigningDiff(z *zoneState, d *journal.Writer) {
 			bounds.Bytes = max(bounds.Bytes, uint32(size))
 		}
 	}
+
 	js.appendDiffTo(z.id, bounds, d)
 }

@@ -39,6 +39,7 @@ func (rs *resultStore) find(c *record.Change) (record.Result, bool) {
 	if !ok {
 		return record.Result{}, false
 	}
+
 	_, encoded, _ := codec.SplitRequest(val)
 	res, err := record.DecodeResult(encoded)
 	return res, err == nil

@@ -29,14 +29,17 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 	if err != nil {
 		return err
 	}
+
 	s.z.writes |= clientAttributes
 	if op.Type == 0 {
 		return ar.returnAttributes(s.z, op.Serial())
 	}
+
 	a, err := op.Attributes()
 	if err != nil {
 		return refuseError(record.CauseFormat, err)
 	}
+
 	if _, err := ar.rrsets.checkRData(s.t, a.Note.Disabled); err != nil {
 		return err
 	}
@@ -45,9 +48,11 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 			return refuse(record.ReasonBadNote, op.Kind)
 		}
 	}
+
 	if !ar.ch.restoring {
 		return ar.setOwnership(s, a.Claims)
 	}
+
 	a.Note.Disabled = record.SortRData(s.t, a.Note.Disabled)
 	return ar.restoreAttributes(s, &a, nil)
 }
@@ -59,13 +64,16 @@ func (ar *attributeRules) setOwnership(s rrsetRef, ownerships record.Claims) err
 	served, _ := ar.rrsets.recordsIn(s.z.id, s)
 	disabled := ar.attributes.disabledRecords(s)
 	list := slices.Clone(current)
+
 	for _, c := range ownerships {
 		previous := current.Of(s.t, c.RData)
 		isServed := record.HasRData(s.t, served, c.RData)
 		leasesPermanent := c.Expires != 0 && previous.Expires == 0 && isServed
+
 		if !isServed && !record.HasRData(s.t, disabled, c.RData) {
 			continue
 		}
+
 		if c.Owner != "" && c.Owner != ar.ch.writer.ID {
 			if err := ar.ch.violateOwner(s, s.ownerName(), c.Owner); err != nil {
 				return err
@@ -76,6 +84,7 @@ func (ar *attributeRules) setOwnership(s rrsetRef, ownerships record.Claims) err
 				return err
 			}
 		}
+
 		c.Expires = min(c.Expires, ar.ch.leaseStart()+int64(record.MaxLease/time.Second))
 		list = list.With(s.t, c.Restored(previous))
 	}
@@ -87,6 +96,7 @@ func (ar *attributeRules) wasPermanent(s rrsetRef, rdata []byte) bool {
 	if s.z.isNew() {
 		return true
 	}
+
 	served, _ := recordsOf(ar.valueBefore(layout.AppendSet(nil, layout.Of(s.t), s.z.id, s.name, s.t)))
 	ownerships, _ := record.DecodeClaims(ar.valueBefore(layout.AppendSet(nil, layout.Claim, ar.attributes.idOf(s.z), s.name, s.t)))
 	return record.HasRData(s.t, served, rdata) && ownerships.Of(s.t, rdata).Expires == 0
@@ -101,6 +111,7 @@ func (ar *attributeRules) restoreAttributes(s rrsetRef, a *record.Attributes, ke
 	if err := ar.attributes.writeOwnership(s, current, kept); err != nil || (a.Note.Empty() && ar.attributes.idOf(s.z) == 0) {
 		return err
 	}
+
 	id, err := ar.attributes.ensureID(s.z)
 	if err != nil {
 		return err

@@ -77,10 +77,12 @@ func (rv *retainedVersions) reportLoss() {
 func (rv *retainedVersions) retain(apexKey []byte, version codec.Retained) (fits bool) {
 	bounds := rv.bounds()
 	maxBytes := rv.capacity()
+
 	version.Index = rv.index
 	version.Time = rv.time
 	version.By = rv.ch.by.text
 	version.Attribution = rv.ch.by.fields
+
 	if rv.level >= record.RetainReplacedLevel { // otherwise the next entry may drop it
 		maxBytes -= min(maxBytes, uint64(versionOverhead+len(version.Settings)))
 	}
@@ -90,19 +92,23 @@ func (rv *retainedVersions) retain(apexKey []byte, version codec.Retained) (fits
 		_, commentBytes, fits = rv.measureContent(rv.tree.Root, version.NotesID(), maxBytes-version.Bytes)
 		version.Bytes += commentBytes
 	}
+
 	if !fits {
 		rv.dropContents(&version)
 		return false
 	}
+
 	version.Bytes += uint64(versionOverhead + len(version.Settings))
 	for list := rv.versionsOf(apexKey); len(list) >= maxVersions; list = list[1:] {
 		rv.drop(apexKey, &list[0])
 	}
+
 	total := rv.total()
 	for total.Count > 0 && total.Bytes+version.Bytes > bounds.Octets {
 		rv.dropOldest()
 		total = rv.total()
 	}
+
 	rv.tree.Put(codec.AppendRetainedKey(nil, apexKey, version.ID), version.Append(nil))
 	rv.tree.Put(codec.AppendAgeKey(nil, version.Index, version.ID), apexKey)
 	rv.setTotal(codec.RetainedTotal{Count: total.Count + 1, Bytes: total.Bytes + version.Bytes})
@@ -117,6 +123,7 @@ func (rv *retainedVersions) measureContent(root *tree.Node, id uint32, maxBytes 
 		if space == layout.Journal || space == layout.AttributeJournal {
 			continue
 		}
+
 		prefix := layout.AppendID(rv.key[:0], space, id)
 		var c tree.Cursor
 		for ok := c.Seek(root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
@@ -174,6 +181,7 @@ func (rv *retainedVersions) oldest() (apexKey []byte, version codec.Retained, ok
 	if !c.Seek(rv.tree.Root, layout.AppendSeq(nil, layout.KeptAge, 0)) || !c.HasPrefix([]byte{layout.KeptAge}) {
 		return nil, version, false
 	}
+
 	key := c.AppendKey(nil)
 	apexKey = bytes.Clone(c.Val())
 	val, _ := rv.tree.Get(codec.AppendRetainedKey(nil, apexKey, binary.BigEndian.Uint32(key[len(key)-4:])))
@@ -194,6 +202,7 @@ func (rv *retainedVersions) expire() {
 	if _, kept := rv.tree.Get([]byte{layout.KeptAge}); !kept {
 		return
 	}
+
 	bounds := rv.bounds()
 	for range maxExpired {
 		apexKey, version, ok := rv.oldest()

@@ -38,18 +38,22 @@ func (ss *signatureStore) reuseSignatures(z *zoneState) {
 			ss.tree.Delete(key)
 		}
 	}
+
 	if hasChain(before, z.id) {
 		return // it was signed when it was retained, or while the load was open
 	}
+
 	if hasMoreThan(before, z.previous.id, maxReusedSets) || hasMoreThan(before, z.id, maxReusedSets) {
 		return
 	}
+
 	for _, space := range chainSpaces {
 		ss.deleteSpace(space, z.id)
 		for key, set := range scan.SetsIn(before, space, z.previous.id) {
 			ss.tree.Put(keyInContent(key, z.id), set)
 		}
 	}
+
 	for key, set := range scan.SetsIn(before, layout.RRset, z.previous.id) {
 		if set.SigCount() == 0 {
 			continue
@@ -68,6 +72,7 @@ func (ss *signatureStore) copySignatures(key []byte, val, signed record.Set) {
 	if val.TTL() != signed.TTL() || !sameRecords(t, val, signed) {
 		return
 	}
+
 	owner, _ := record.NameFromKey(name)
 	next := val.RRset(owner, t)
 	next.Sigs = signed.RRset(owner, t).Sigs
@@ -82,12 +87,14 @@ func (ss *signatureStore) reuseInLoad(z *zoneState, from []byte, n int) {
 	if !ok || ref.KeyLen != len(z.apexKey) {
 		return
 	}
+
 	ss.savepoint()
 	before := ss.tree.Root // not written to from here on
 	var param []byte
 	if set := names.SetIn(before, ref.ID, z.apexKey, record.TypeNSEC3PARAM); set != nil && set.Count() == 1 {
 		param = set.First()
 	}
+
 	var last []byte
 	left := 4 * n // a name may have many RRsets
 	for key, set := range scan.SetsFrom(before, layout.RRset, z.id, from) {
@@ -100,10 +107,12 @@ func (ss *signatureStore) reuseInLoad(z *zoneState, from []byte, n int) {
 			ss.reuseDenials(before, ref.ID, z, name, last, param)
 			last = append(last[:0], name...)
 		}
+
 		left--
 		if left < 0 {
 			return
 		}
+
 		if signed := names.SetIn(before, ref.ID, name, t); signed != nil && signed.SigCount() > 0 && set.SigCount() == 0 {
 			ss.copySignatures(key, set, signed)
 		}
@@ -120,6 +129,7 @@ func (ss *signatureStore) reuseDenials(before *tree.Node, previousID uint32, z *
 		}
 	}
 	copyRRset(name, record.TypeNSEC)
+
 	isPending := func(at []byte) bool { return len(at) == len(name) || !bytes.HasPrefix(last, at) }
 	for at := name; param != nil && len(at) >= len(z.apexKey) && isPending(at); at = record.ParentKey(at) {
 		if key := dnssec.NSEC3Key(z.apexKey, at, param); key != nil {
@@ -183,6 +193,7 @@ func (ss *signatureStore) keepSignatures() {
 		if !has || !record.Set(val).EqualFold(ss.val) {
 			return false
 		}
+
 		ss.tree.Put(u.key, u.old)
 		return true
 	})

@@ -28,10 +28,12 @@ type rrsetStore struct {
 func (rs *rrsetStore) find(z *zoneState, name []byte, t record.Type) (set record.Set, had, orphan bool) {
 	rs.setData = rs.setData[:0]
 	rs.setSigs = rs.setSigs[:0]
+
 	rs.key = layout.AppendSet(rs.key[:0], layout.Of(t), z.id, name, t)
 	if val, ok := rs.tree.Get(rs.key); ok {
 		return val, true, false
 	}
+
 	rs.key[0] = layout.Orphan
 	val, ok := rs.tree.Get(rs.key)
 	return val, false, ok
@@ -50,11 +52,13 @@ func (rs *rrsetStore) findForWrite(tg *target) (set record.Set, had, orphan bool
 	if layout.Of(tg.t) != layout.RRset {
 		return rs.find(tg.z, tg.name, tg.t)
 	}
+
 	rs.setData = rs.setData[:0]
 	rs.setSigs = rs.setSigs[:0]
 	if tg.neighbors == nil {
 		tg.neighbors = rs.findNeighbors(tg.z, tg.name, tg.t)
 	}
+
 	if tg.neighbors.set != nil || !rs.hasOrphanSignatures(tg.z) {
 		return tg.neighbors.set, tg.neighbors.set != nil, false
 	}
@@ -75,10 +79,12 @@ func (rs *rrsetStore) hasOrphanSignatures(z *zoneState) bool {
 func (rs *rrsetStore) unpack(set record.Set) {
 	rs.setData = rs.setData[:0]
 	rs.setSigs = rs.setSigs[:0]
+
 	it := set.Data()
 	for it.Next() {
 		rs.setData = append(rs.setData, it.RData())
 	}
+
 	it = set.Sigs()
 	for it.Next() {
 		rs.setSigs = append(rs.setSigs, it.RData())
@@ -128,13 +134,16 @@ func (rs *rrsetStore) sourceAt(z *zoneState, name []byte) (kind record.Type, set
 			rs.sources = noSources
 		}
 	}
+
 	if rs.sources == noSources {
 		return 0, nil
 	}
+
 	rs.key = append(append(layout.AppendID(rs.key[:0], layout.Maker, z.id), name...), 0)
 	if !c.Seek(rs.tree.Root, rs.key) || !c.HasPrefix(rs.key) {
 		return 0, nil
 	}
+
 	rs.key = c.AppendKey(rs.key[:0])
 	_, _, kind, _ = layout.SplitSet(rs.key)
 	if !kind.IsAddressSource() { // VIEW records sort after them
@@ -334,12 +343,15 @@ func (rs *rrsetStore) removeFrom(tg target, t record.Type, data, sigs [][]byte) 
 		rs.ch.absentTargets++
 		return
 	}
+
 	rs.unpack(set)
 	before := len(rs.setData) + len(rs.setSigs)
+
 	// Any missing record shows that the zone differs from that of the primary (checkSecondary).
 	if tg.transferred {
 		rs.ch.absentTargets += countMissing(t, data, rs.setData) + countMissing(record.TypeRRSIG, sigs, rs.setSigs)
 	}
+
 	isRemoved := func(t record.Type, from [][]byte) func([]byte) bool {
 		if len(from) > maxLinearSearch { // otherwise ops with thousands of records would take seconds on large RRsets
 			from = record.SortRData(t, from)
@@ -347,6 +359,7 @@ func (rs *rrsetStore) removeFrom(tg target, t record.Type, data, sigs [][]byte) 
 		}
 		return func(d []byte) bool { return contains(t, from, d) }
 	}
+
 	rs.setData = slices.DeleteFunc(rs.setData, isRemoved(t, data))
 	rs.setSigs = slices.DeleteFunc(rs.setSigs, isRemoved(record.TypeRRSIG, sigs))
 	removed := before - len(rs.setData) - len(rs.setSigs)

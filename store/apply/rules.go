@@ -28,6 +28,7 @@ func checkSize(owner record.Name, t record.Type, data, sigs [][]byte, lenient bo
 	if n := max(len(data), len(sigs)); n > MaxSetRecords && (!lenient || n > record.MaxRecords) {
 		return refuse(record.ReasonSetRecords, owner, t, n, MaxSetRecords)
 	}
+
 	size := len(owner) + 16
 	message := messageBase
 	for _, list := range [2][][]byte{data, sigs} {
@@ -36,6 +37,7 @@ func checkSize(owner record.Name, t record.Type, data, sigs [][]byte, lenient bo
 			message += messageRecord + len(d)
 		}
 	}
+
 	if size > record.MaxSet || (!lenient && message > maxMessage) {
 		return refuse(record.ReasonSetSize, owner, t, message)
 	}
@@ -71,12 +73,14 @@ type neighbors struct {
 func (rs *rrsetStore) findNeighbors(z *zoneState, name []byte, t record.Type) *neighbors {
 	rs.neighbors = neighbors{}
 	n := &rs.neighbors
+
 	rs.key = append(append(layout.AppendID(rs.key[:0], layout.RRset, z.id), name...), 0)
 	prefix := rs.key
 	var c tree.Cursor
 	if !c.Seek(rs.tree.Root, prefix) {
 		return n
 	}
+
 	ok := true
 	for ; ok && c.HasPrefix(prefix); ok = c.Next() {
 		suffix, val := c.Entry()
@@ -91,6 +95,7 @@ func (rs *rrsetStore) findNeighbors(z *zoneState, name []byte, t record.Type) *n
 		n.ns = n.ns || other == record.TypeNS
 		n.other = n.other || other != record.TypeCNAME
 	}
+
 	n.below = ok && c.HasPrefix(prefix[:len(prefix)-1])
 	return n
 }
@@ -103,9 +108,11 @@ func (rs *rrsetStore) checkNeighbors(tg *target) error {
 	name := tg.name
 	t := tg.t
 	n := tg.neighbors
+
 	if t == record.TypeNSEC || t == record.TypeNSEC3 {
 		return nil // allowed next to a CNAME (RFC 4034, section 4)
 	}
+
 	switch {
 	case t == record.TypeCNAME && n.other && z.isApex(name):
 		return refuse(record.ReasonApexCNAME, owner)
@@ -120,13 +127,16 @@ func (rs *rrsetStore) checkNeighbors(tg *target) error {
 	case n.types >= MaxNameTypes:
 		return refuse(record.ReasonNameTypes, owner, n.types, MaxNameTypes)
 	}
+
 	if len(name) <= len(z.apexKey) {
 		return nil
 	}
+
 	parent := record.ParentKey(name)
 	if z.known.withoutDNAME != nil && bytes.Equal(parent, z.known.withoutDNAME) {
 		return nil
 	}
+
 	for key := name; len(key) > len(z.apexKey); {
 		key = record.ParentKey(key)
 		rs.key = layout.AppendSet(rs.key[:0], layout.RRset, z.id, key, record.TypeDNAME)
@@ -135,6 +145,7 @@ func (rs *rrsetStore) checkNeighbors(tg *target) error {
 			return refuse(record.ReasonBelowDNAME, owner, above)
 		}
 	}
+
 	z.known.withoutDNAME = rs.undo.save(parent)
 	return nil
 }
@@ -155,13 +166,16 @@ func (rs *rrsetStore) checkRData(t record.Type, data [][]byte) ([][]byte, error)
 		if err != nil {
 			return nil, refuseError(record.CauseFormat, err)
 		}
+
 		if t == record.TypeRRSIG {
 			if covered := record.Covered(c); covered.Meta() || covered == record.TypeRRSIG {
 				return nil, refuse(record.ReasonSignedType, covered)
 			}
 		}
+
 		out = append(out, c)
 	}
+
 	rs.rdata = out
 	return out, nil
 }

@@ -35,6 +35,7 @@ func (ct *contextTable) store(op *record.Op) error {
 	if op.Zone != "" || hasOptions || len(op.Data) != 1 {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
+
 	c, ok := record.DecodeSecurityContext(op.Data[0])
 	now := time.Unix(0, ct.time)
 	switch {
@@ -43,20 +44,24 @@ func (ct *contextTable) store(op *record.Op) error {
 	case time.UnixMicro(c.TokenTime).Sub(now).Abs() > record.MaxTokenSkew:
 		return refuse(record.ReasonTokenTime)
 	}
+
 	key := layout.ContextKey(op.Owner)
 	byPrincipal, byTime := layout.ContextIndexKeys(&c)
 	if _, isReplay := ct.tree.Get(byTime); isReplay {
 		return refuse(record.ReasonTokenReplayed)
 	}
+
 	if err := ct.makeRoomForContext(&c); err != nil {
 		return err
 	}
+
 	if previous, exists := ct.contextAt(key); exists {
 		if now.Unix() < previous.Expires || !ct.hasOldToken(&previous, 0) {
 			return refuse(record.ReasonContextExists, op.Owner)
 		}
 		ct.dropContext(&previous)
 	}
+
 	ct.ch.setOrDelete(key, op.Data[0])
 	ct.put(byPrincipal, key)
 	ct.put(byTime, key)
@@ -67,6 +72,7 @@ func (ct *contextTable) store(op *record.Op) error {
 func (ct *contextTable) makeRoomForContext(c *record.SecurityContext) error {
 	all := []byte{layout.Context, layout.ContextByTime}
 	own := layout.PrincipalContexts(c)
+
 	for range maxDroppedContexts {
 		oldest, exists := ct.oldestContext(all)
 		if !exists || !ct.hasOldToken(&oldest, record.MaxContextLifetime) {
@@ -74,6 +80,7 @@ func (ct *contextTable) makeRoomForContext(c *record.SecurityContext) error {
 		}
 		ct.dropContext(&oldest)
 	}
+
 	switch {
 	case ct.countContexts(own) >= record.MaxPrincipalContexts:
 		oldest, _ := ct.oldestContext(own)

@@ -22,13 +22,16 @@ type serialAssigner struct {
 func (sa *serialAssigner) next(apexKey []byte, last, given uint32, signed bool) uint32 {
 	jump := sa.needsJump(apexKey)
 	later := record.SerialLess(last, given)
+
 	if !jump && later {
 		return given
 	}
+
 	policy := record.SerialPolicy(sa.zoneSettingValue(apexKey, record.ZoneSerialPolicy))
 	if !jump {
 		return policy.Next(last, sa.time)
 	}
+
 	sa.delete(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneLeap))
 	if sa.level >= jumpPastDateLevel {
 		last = policy.Next(last, sa.time) // lost changes may have used serials of the current day
@@ -57,6 +60,7 @@ func (sa *serialAssigner) jumpAll() {
 		}
 		return list
 	}
+
 	for _, key := range keys(layout.Tombstone) { // a zone of that name may be created again
 		val, _ := sa.tree.Get(key)
 		val = bytes.Clone(val)
@@ -64,6 +68,7 @@ func (sa *serialAssigner) jumpAll() {
 		binary.BigEndian.PutUint32(val, record.SerialIncrement.Leap(serial, sa.time))
 		sa.put(key, val)
 	}
+
 	for _, key := range keys(layout.Zone) {
 		if apexKey := key[1:]; sa.assignsSerials(apexKey) {
 			sa.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneLeap), []byte{1})

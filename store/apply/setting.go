@@ -35,9 +35,11 @@ func (so *settingOps) setForCluster(op *record.Op) error {
 	if namesRRset || op.TTL != 0 || op.Flags != 0 {
 		return refuse(record.ReasonBadSetting, op.Kind)
 	}
+
 	if op.Type == record.SettingCluster {
 		return refuse(record.ReasonSetCluster)
 	}
+
 	value, err := settingValue(op.Data, record.MaxSetting)
 	if err != nil {
 		return err
@@ -45,6 +47,7 @@ func (so *settingOps) setForCluster(op *record.Op) error {
 	if value != nil && so.level >= record.ConfirmLevel && record.IsTrialSetting(op.Type) {
 		return refuse(record.ReasonSetTrials)
 	}
+
 	so.key = codec.AppendSettingKey(so.key[:0], op.Type)
 	if so.ch.setOrDelete(so.key, value) && value != nil && op.Type == record.SettingLeap {
 		so.serials.jumpAll()

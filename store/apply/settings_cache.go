@@ -28,6 +28,7 @@ func (tx *transaction) zoneSettingValue(apexKey []byte, n record.ZoneSetting) []
 	if s := &tx.zoneSettings; !s.valid || s.version != tx.settingsVersion.All || !bytes.Equal(s.apexKey, apexKey) {
 		tx.loadSettings(apexKey)
 	}
+
 	for i := range tx.zoneSettings.list {
 		if tx.zoneSettings.list[i].n == n {
 			return tx.zoneSettings.list[i].value
@@ -42,6 +43,7 @@ func (tx *transaction) loadSettings(apexKey []byte) {
 	s.valid = true
 	s.version = tx.settingsVersion.All
 	s.apexKey = append(s.apexKey[:0], apexKey...)
+
 	tx.key = append(append(append(tx.key[:0], layout.ZoneSetting), apexKey...), 0)
 	s.list = appendSettings(s.list[:0], tx.tree.Root, tx.key)
 }
@@ -69,9 +71,11 @@ func (tx *transaction) dropZoneSettings(apexKey []byte) {
 	if tx.clusterSigns(apexKey) {
 		tx.counters.Signed--
 	}
+
 	prefix := append([]byte{layout.ZoneSetting}, apexKey...)
 	// A 0 separates a name from its settings. No label of a name below begins with 0.
 	tx.tree.DeleteRange(append(bytes.Clone(prefix), 0), append(prefix, 1))
+
 	tx.settingsVersion.All++
 	tx.settingsWritten = true
 	if catalog {

@@ -23,6 +23,7 @@ func (ss *signatureStore) sign(op *record.Op) error {
 	if !ss.ch.signing {
 		return refuse(record.ReasonNotSigning, op.Kind)
 	}
+
 	ss.name = op.Owner.AppendKey(ss.name[:0])
 	if op.Type == record.TypeView {
 		z, err := ss.ch.zoneFor(op.Zone, op.Owner, ss.name, op.Type)
@@ -31,10 +32,12 @@ func (ss *signatureStore) sign(op *record.Op) error {
 		}
 		return ss.signViewRRset(z, op, ss.name)
 	}
+
 	sigs, err := ss.rrsets.checkRData(record.TypeRRSIG, op.Data)
 	if err != nil {
 		return err
 	}
+
 	z, err := ss.ch.zoneFor(op.Zone, op.Owner, ss.name, op.Type)
 	if err != nil {
 		return err
@@ -70,6 +73,7 @@ func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op, name []byte
 	if !ok {
 		return refuse(record.ReasonViewSignature, op.Owner)
 	}
+
 	sigs, err := ss.rrsets.checkRData(record.TypeRRSIG, sigs)
 	if err != nil {
 		return err
@@ -83,6 +87,7 @@ func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op, name []byte
 	if !had {
 		return refuse(record.ReasonNoViewRRset, op.Owner, rrset.Type, rrset.View)
 	}
+
 	signed := record.Set(set).RRset(record.Root, rrset.Type)
 	signed.Sigs = sigs
 	ss.put(key, signed.Append(nil))
@@ -93,9 +98,11 @@ func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op, name []byte
 // It returns the previous state. Call savepoint before.
 func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *tree.Node) {
 	signed = ss.tree.Freeze()
+
 	for _, space := range [...]byte{layout.NSEC, layout.NSEC3} {
 		ss.deleteSpace(space, id)
 	}
+
 	for key, set := range scan.SetsIn(signed, layout.RRset, id) {
 		_, name, t, _ := layout.SplitSet(key)
 		switch {
@@ -107,6 +114,7 @@ func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *t
 			ss.tree.Put(key, ss.val)
 		}
 	}
+
 	for key, set := range scan.SetsIn(signed, layout.InView, id) {
 		if set.SigCount() > 0 {
 			ss.val = appendUnsigned(ss.val[:0], set, record.Root, record.TypeView)

@@ -96,16 +96,19 @@ func (sz *signedZones) recordChange() error {
 			return refuseError(record.CauseSigning, cause)
 		}
 	}
+
 	for i := range sz.ch.zones {
 		z := &sz.ch.zones[i]
 		if !z.effect.newVersion || z.isLoad() {
 			continue
 		}
+
 		tracked := sz.find(z.apexKey)
 		isSigned := tracked != nil || z.signing.ended || sz.clusterSigns(z.apexKey)
 		if isSigned && sz.scope != nil {
 			sz.scope.recordChange(z)
 		}
+
 		switch {
 		case z.isGone():
 			sz.changed = slices.DeleteFunc(sz.changed, func(tracked signedZoneChange) bool { return tracked.apexKey == string(z.apexKey) })
@@ -131,6 +134,7 @@ func (sz *signedZones) unsignedZones() (zones unsignableZones) {
 		if tracked.signed {
 			continue
 		}
+
 		if zones == nil {
 			zones = make(unsignableZones)
 		}

@@ -70,18 +70,22 @@ func (so *settingOps) hasNothingToUnsign(z *zoneState, value []byte) bool {
 	if so.level < nothingToUnsignLevel || so.clusterSigns(z.apexKey) {
 		return false
 	}
+
 	var policy struct{ Off, Force bool } // see signer.Policy; Force also removes the DS RRset from the parent zone
 	if json.Unmarshal(value, &policy) != nil || !policy.Off || policy.Force {
 		return false
 	}
+
 	if slices.ContainsFunc(so.ch.ops, func(op record.Op) bool { return op.HasFlag(record.OpSigner) }) {
 		return false // a restore adds the keys in the same change
 	}
+
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		if so.zoneSettingValue(z.apexKey, n) != nil {
 			return false
 		}
 	}
+
 	soa := names.SetIn(so.tree.Root, z.id, z.apexKey, record.TypeSOA)
 	return soa != nil && soa.SigCount() == 0 && names.SetIn(so.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil
 }
@@ -101,10 +105,12 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 	case !tg.z.isApex(tg.name) || !tg.t.IsKey():
 		return nil
 	}
+
 	own := ro.ownKeys(tg.z.apexKey)
 	if len(own) == 0 {
 		return nil
 	}
+
 	if op.Kind == record.OpAdd || op.Kind == record.OpRemove {
 		for _, d := range tg.data {
 			if op.Kind == record.OpRemove && own.matches(tg.t, d) {
@@ -113,6 +119,7 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 		}
 		return nil
 	}
+
 	if set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t); set != nil { // the other records are replaced
 		for it := set.Data(); it.Next(); {
 			if own.matches(tg.t, it.RData()) {

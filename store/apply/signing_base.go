@@ -29,6 +29,7 @@ func (z *PreviewedZone) compareWithBase(before *tree.Node) {
 	served, wasServed := codec.ReadZone(before, z.key)
 	z.Touched = []dnssec.Touched{{Key: z.key, Type: record.TypeSOA}}
 	z.Whole = z.Whole || z.Was == nil
+
 	switch {
 	case wasServed && served.ID == z.ID:
 		z.addWritten(before)
@@ -40,12 +41,14 @@ func (z *PreviewedZone) compareWithBase(before *tree.Node) {
 	default:
 		z.Whole = true
 	}
+
 	compare := func(a, b dnssec.Touched) int {
 		if order := bytes.Compare(a.Key, b.Key); order != 0 {
 			return order
 		}
 		return int(a.Type) - int(b.Type)
 	}
+
 	slices.SortFunc(z.Touched, compare)
 	z.Touched = slices.CompactFunc(z.Touched, func(a, b dnssec.Touched) bool { return compare(a, b) == 0 })
 }

@@ -83,12 +83,15 @@ func (z *touchedZone) count(p *signingScope, key []byte) {
 	if _, _, t, _ := layout.SplitSet(key); t.IsAddressSource() {
 		return // the generated records are counted separately
 	}
+
 	key = key[layout.IDLen:]
 	if _, known := z.counted[string(key)]; known {
 		return
 	}
+
 	z.counted[string(key)] = struct{}{}
 	p.signatures++
+
 	if name := key[:len(key)-typeSuffixLen]; !z.names[string(name)] {
 		z.names[string(name)] = true
 		p.signatures += 2

@@ -99,10 +99,12 @@ func (tx *transaction) countSettingWrite(key []byte) {
 	if key[0] != layout.ZoneSetting {
 		return
 	}
+
 	_, n, ok := codec.SplitZoneSettingKey(key)
 	if ok && n == record.ZoneRemovals { // only checkRemovals reads it
 		return
 	}
+
 	tx.settingsVersion.All++
 	tx.settingsWritten = true
 	if ok && n == record.ZoneCatalog {

@@ -127,12 +127,15 @@ func (cs *confirmationStore) unconfirmedZone(
 	if !had && !has {
 		return out, false, nil
 	}
+
 	out = record.TrialZone{Zone: z.apex.String(), Made: !had, Deleted: !has, From: previous.Serial, To: current.Serial}
 	if cs.ch.contentLost {
 		return out, false, refuse(record.ReasonTrialContent, z.apex)
 	}
+
 	was := userSettings(before, z.apexKey)
 	is := userSettings(cs.tree.Root, z.apexKey)
+
 	if had != has && allZones != "" {
 		isListing := func(s zoneSettingEntry) bool {
 			m, _ := record.DecodeMember(s.value)
@@ -141,6 +144,7 @@ func (cs *confirmationStore) unconfirmedZone(
 		was = slices.DeleteFunc(was, isListing)
 		is = slices.DeleteFunc(is, isListing)
 	}
+
 	switch {
 	case had && has:
 		out.Settings, err = changedSettings(z, was, is)
@@ -152,6 +156,7 @@ func (cs *confirmationStore) unconfirmedZone(
 	if err != nil {
 		return out, false, err
 	}
+
 	if had && has && cs.level == undoneCommentsLevel {
 		out.Notes = cs.commentsSince(z, before)
 	}
@@ -171,11 +176,13 @@ func changedSettings(z *zoneState, was, is []zoneSettingEntry) (list []record.Tr
 			list = append(list, record.TrialSetting{Number: s.n, Was: s.value, Is: is[i].value})
 		}
 	}
+
 	for _, s := range is {
 		if !slices.ContainsFunc(was, func(o zoneSettingEntry) bool { return o.n == s.n }) {
 			list = append(list, record.TrialSetting{Number: s.n, Is: s.value})
 		}
 	}
+
 	for _, s := range list {
 		if notUndoable[s.Number] != 0 {
 			return nil, refuseUndo(z, s.Number)

@@ -24,9 +24,11 @@ func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
 		Apex:     z.apex,
 		Settings: zo.encodeSettings(z.apexKey),
 	}
+
 	// The limits are settings of the zone, which the next step removes.
 	bounds := zo.journals.bounds(z.apexKey)
 	zo.dropZoneSettings(z.apexKey)
+
 	if z.isNew() { // by this change, so it was never visible
 		if !z.previous.wasCurrent {
 			zo.retained.dropContents(&version)
@@ -36,6 +38,7 @@ func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
 		version.ID = z.previous.id
 		version.Serial = z.previous.serial
 	}
+
 	zo.restoreContent(version.ID)
 	deletion := zo.ch.stamp(&journal.Writer{From: version.Serial, To: version.Serial, Deleted: true})
 	zo.journals.appendDiffTo(version.ID, bounds, zo.journals.numberPart(deletion, version.ID, zo.counters.NextDiff))
@@ -70,6 +73,7 @@ func (zo *zoneOps) restoreContent(id uint32) {
 			zo.tree.Delete(u.key)
 		}
 	}
+
 	for i := range zo.ch.zones {
 		if z := &zo.ch.zones[i]; z.id == id && z.signing.signedRoot != nil {
 			zo.signatures.restoreSignatures(z)
@@ -202,11 +206,13 @@ func (zo *zoneOps) rejoinCatalog(apex record.Name, apexKey, member []byte) error
 	if member == nil {
 		return nil
 	}
+
 	m, err := record.DecodeMember(member)
 	if err != nil || zo.catalogs.produced(m.Catalog) == nil {
 		zo.ch.warning = record.NewReason(record.ReasonNoteMember, m.Catalog)
 		return nil
 	}
+
 	if zo.level >= record.CatalogFeedLevel {
 		allZones, _ := zo.allZonesCatalog()
 		rules := feedRulesIn(zo.tree.Root)
@@ -215,6 +221,7 @@ func (zo *zoneOps) rejoinCatalog(apex record.Name, apexKey, member []byte) error
 			return nil
 		}
 	}
+
 	value, err := zo.catalogs.join(apex, apexKey, record.Member{Catalog: m.Catalog, Group: m.Group}.Encode())
 	if err != nil {
 		return err
@@ -236,13 +243,16 @@ func (zo *zoneOps) returnToVersion(op *record.Op) error {
 	if zo.catalogs.produced(old.apex) != nil {
 		return refuse(record.ReasonRollbackCatalog, op.Owner)
 	}
+
 	list := zo.retained.versionsOf(apexKey)
 	at := slices.IndexFunc(list, func(version codec.Retained) bool { return version.Serial == op.Serial() })
 	if at < 0 {
 		return refuse(record.ReasonNoVersion, op.Owner, op.Serial())
 	}
+
 	version := list[at]
 	old = zo.ch.zoneAt(apexKey) // looking up a catalog may have moved it
+
 	zo.savepoint()
 	zo.retained.unlist(apexKey, &version)
 	zo.restoreAttributesID(apexKey, &version)
@@ -262,6 +272,7 @@ func (zo *zoneOps) returnToVersion(op *record.Op) error {
 	zo.replaceContent(&next, old)
 	zo.serials.writeSerial(&next, next.serial)
 	zo.ch.setZone(next)
+
 	if zo.ch.restoring {
 		return zo.generator.refreshSources(next.apex, next.id)
 	}

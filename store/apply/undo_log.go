@@ -70,6 +70,7 @@ func (l *undoLog) save(b []byte) []byte {
 	if cap(l.arena)-len(l.arena) < len(b) { // allocate a new block: growing would copy data that existing slices keep alive anyway
 		l.arena = make([]byte, 0, max(min(2*cap(l.arena), maxReusedArena), len(b), 4096))
 	}
+
 	start := len(l.arena)
 	l.arena = append(l.arena, b...)
 	return l.arena[start:len(l.arena):len(l.arena)]
@@ -92,12 +93,14 @@ func (l *undoLog) isRecorded(key []byte) bool {
 	if len(l.writes)-l.opStart <= maxLinearSearch {
 		return slices.ContainsFunc(l.current(), func(u undoEntry) bool { return bytes.Equal(u.key, key) })
 	}
+
 	if l.keys == nil {
 		l.keys = make(map[string]struct{}, len(l.writes))
 	}
 	for ; l.indexedWrites < len(l.writes); l.indexedWrites++ {
 		l.keys[string(l.writes[l.indexedWrites].key)] = struct{}{}
 	}
+
 	_, is := l.keys[string(key)]
 	return is
 }

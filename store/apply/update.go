@@ -20,6 +20,7 @@ func (ro *recordOps) addByUpdate(tg target) error {
 	case record.TypeNSEC, record.TypeNSEC3, record.TypeRRSIG: // allowed next to a CNAME
 		return ro.addTo(tg)
 	}
+
 	n := ro.rrsets.findNeighbors(tg.z, tg.name, tg.t)
 	tg.neighbors = n
 	conflictsWithCNAME := n.cname
@@ -36,6 +37,7 @@ func (ro *recordOps) addByUpdate(tg target) error {
 		if err := cmp.Or(checkTTL(tg.ttl), checkType(&tg)); err != nil {
 			return err
 		}
+
 		next := tg.data[len(tg.data)-1:]
 		set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
 		unchanged := set != nil && set.Count() == 1 && record.EqualRData(tg.t, set.First(), next[0]) // equal except for case: keep it
@@ -62,11 +64,13 @@ func (ro *recordOps) ignoredByUpdate(tg target) bool {
 	if !tg.z.isApex(tg.name) {
 		return false
 	}
+
 	kept := tg.t == record.TypeSOA
 	if tg.t == record.TypeNS {
 		set, had, _ := ro.rrsets.find(tg.z, tg.name, record.TypeNS)
 		kept = had && set.Count() == 1 && contains(tg.t, tg.data, set.First())
 	}
+
 	if kept {
 		ro.ch.absentTargets++
 	}

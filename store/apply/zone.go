@@ -50,9 +50,11 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 	case len(op.Data) < 2:
 		return refuse(record.ReasonZoneApex, apex)
 	}
+
 	if err := checkTTL(op.TTL); err != nil {
 		return err
 	}
+
 	soa, err := zo.rrsets.checkRData(record.TypeSOA, op.Data[:1])
 	if err != nil {
 		return err
@@ -63,6 +65,7 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 		serial = zo.serials.next(apexKey, last, serial, false)
 	}
 	soaRData := record.WithSerial(soa[0], serial) // now, since the next checkRData overwrites soa
+
 	ns, err := zo.rrsets.checkRData(record.TypeNS, op.Data[1:])
 	if err != nil {
 		return err
@@ -70,10 +73,12 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 	if err := checkSize(apex, record.TypeNS, ns, nil, op.HasFlag(record.OpLenient)); err != nil {
 		return err
 	}
+
 	id, err := zo.newContentID()
 	if err != nil {
 		return err
 	}
+
 	for _, set := range [2]record.RRset{
 		{Owner: apex, Type: record.TypeSOA, TTL: op.TTL, Data: [][]byte{soaRData}},
 		{Owner: apex, Type: record.TypeNS, TTL: op.TTL, Data: ns},
@@ -81,6 +86,7 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 		zo.val = set.Append(zo.val[:0])
 		zo.put(layout.AppendSet(zo.key[:0], layout.RRset, id, apexKey, set.Type), zo.val)
 	}
+
 	next := zoneState{id: id, apex: apex, apexKey: apexKey, serial: serial, origin: contentCreated, previous: previousContent{serial: last}}
 	if zo.level >= continuedJournalLevel && tombstone {
 		zo.continueDeleted(&next)
@@ -96,25 +102,30 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 		zo.ch.absentTargets++
 		return nil
 	}
+
 	if zo.level >= keepCatalogLevel && zo.catalogs.produced(z.apex) != nil && zo.catalogs.hasMembers(z) {
 		return refuse(record.ReasonCatalogDelete, z.apex)
 	}
 	if err := zo.guards.checkDeletion(z); err != nil {
 		return err
 	}
+
 	apexKey := z.apexKey
 	apex := z.apex
 	zo.catalogs.leave(apexKey)
 	zo.delegations.removeParentDS(apex, apexKey)
 	z = zo.ch.zoneAt(apexKey) // looking up other zones may have moved it
+
 	// A pending jump is a setting, which is deleted with the zone, so the tombstone takes it over.
 	last := z.serial
 	if zo.serials.needsJump(apexKey) {
 		z.serial = record.SerialIncrement.Leap(z.serial, zo.time)
 	}
+
 	if zo.signed.scope != nil && !op.HasFlag(record.OpLenient) && zo.clusterSigns(apexKey) {
 		zo.signed.scope.delete(z.apex, zo.zoneSettingValue(apexKey, record.ZoneDNSSEC), zo.zoneSettingValue(apexKey, record.ZoneSigning))
 	}
+
 	zo.savepoint()
 	if zo.level >= record.UndeleteLevel {
 		zo.retainDeleted(z, last)
@@ -122,8 +133,10 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 		zo.retained.dropContent(z.id)
 		zo.dropZoneSettings(z.apexKey)
 	}
+
 	zo.tree.Delete(append(append(zo.key[:0], layout.Zone), z.apexKey...))
 	zo.tree.Put(append(append(zo.key[:0], layout.Tombstone), z.apexKey...), codec.AppendTombstone(zo.val[:0], z.serial, z.apex))
+
 	z.fate = zoneRemoved
 	z.effect.newVersion = true
 	zo.ch.changed = true
@@ -146,11 +159,13 @@ func (zo *zoneOps) touch(op *record.Op) error {
 	if op.Zone != "" || op.Type != 0 || !hasOnlyName(op) {
 		return refuse(record.ReasonBadTouch, op.Kind)
 	}
+
 	zo.name = op.Owner.AppendKey(zo.name[:0])
 	z := zo.ch.zoneAt(zo.name)
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, op.Owner)
 	}
+
 	if !zo.serials.hasOwnSerials(z.apexKey) { // otherwise this would count as a change of a secondary zone
 		z.recordWrite(op.Flags)
 	}

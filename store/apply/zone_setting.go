@@ -42,6 +42,7 @@ func (so *settingOps) setForZone(op *record.Op) error {
 	if op.Zone != "" || op.Type == 0 || hasOptions {
 		return refuse(record.ReasonBadZoneSetting, op.Kind)
 	}
+
 	value, err := settingValue(op.Data, so.maxZoneSetting(op.Type))
 	if err != nil {
 		return err
@@ -58,6 +59,7 @@ func (so *settingOps) setForZone(op *record.Op) error {
 	if z == nil {
 		return refuse(record.ReasonNoZone, op.Owner)
 	}
+
 	switch op.Type {
 	case record.ZoneSecondary:
 		err = so.setSecondary(z, value)
@@ -82,6 +84,7 @@ func (so *settingOps) setForZone(op *record.Op) error {
 	if err != nil {
 		return err
 	}
+
 	if op.Type == record.ZoneJournal {
 		z.pending |= trimJournal
 	}
@@ -91,6 +94,7 @@ func (so *settingOps) setForZone(op *record.Op) error {
 	if z.pending.has(updateDigest) && so.clusterSigns(z.apexKey) {
 		z.pending |= raiseSerial // the signer generates the ZONEMD record
 	}
+
 	so.key = codec.AppendZoneSettingKey(so.key[:0], z.apexKey, op.Type)
 	so.ch.setOrDelete(so.key, value)
 	return nil
@@ -141,6 +145,7 @@ func (so *settingOps) setSigning(z *zoneState, value []byte) {
 	if string(old) != string(value) {
 		z.pending |= raiseSerial
 	}
+
 	if old == nil && value != nil {
 		so.serials.startOwnSerials(z)
 		so.counters.Signed++
@@ -216,6 +221,7 @@ func (zr *zoneRules) checkSecondary(z *zoneState) error {
 	case zr.serials.hasOwnSerials(z.apexKey):
 		return nil
 	}
+
 	soa, _ := record.ParseSOA(names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
 	if !record.SerialLess(z.serial, soa.Serial) {
 		return refuse(record.ReasonTransferSerial, z.apex, soa.Serial, z.serial)

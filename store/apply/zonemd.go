@@ -39,13 +39,16 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 	if setting == nil && !z.pending.has(updateDigest) {
 		return 0, false // the most common case
 	}
+
 	if dw.clusterSigns(z.apexKey) {
 		return 0, false // the signer generates it
 	}
+
 	a, err := zonemd.ParseAlgorithm(string(setting))
 	if (err != nil && !z.pending.has(updateDigest)) || dw.isSecondary(z.apexKey) {
 		return 0, false
 	}
+
 	if names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		if err == nil && dw.ch.warning == nil {
 			dw.ch.warning = record.NewReason(record.ReasonNoteSignedDigest)
@@ -92,6 +95,7 @@ func (dw *digestWriter) becomesSigned(z *zoneState, writes []undoEntry) bool {
 	if dw.zoneSettingValue(z.apexKey, record.ZoneZONEMD) == nil || dw.isSecondary(z.apexKey) {
 		return false
 	}
+
 	find := func(t record.Type) (had, written bool) {
 		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
 		i := slices.IndexFunc(writes, func(u undoEntry) bool { return bytes.Equal(u.key, key) })
@@ -111,6 +115,7 @@ func (dw *digestWriter) write(z *zoneState, serial uint32, a zonemd.Algorithm) {
 		dw.tree.Delete(key)
 		return
 	}
+
 	soa := names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeSOA)
 	set := record.RRset{Owner: z.apex.Lower(), Type: record.TypeZONEMD, TTL: soa.TTL(), Data: [][]byte{data}}
 	dw.val = set.Append(dw.val[:0])
@@ -124,12 +129,14 @@ func (dw *digestWriter) compute(z *zoneState, serial uint32, a zonemd.Algorithm)
 	if h == nil {
 		return nil
 	}
+
 	state := scan.Reader{Root: dw.tree.Root}
 	size := 0
 	for set := range state.RRsets(z.id, "") {
 		for _, d := range set.Data {
 			size += len(d)
 		}
+
 		large := dw.level >= outdatedDigestLevel && size > MaxZONEMDOctets
 		if !large {
 			h.Add(set)
@@ -151,6 +158,7 @@ func (dw *digestWriter) includeDigest(z *zoneState, writes []undoEntry, a zonemd
 	if len(writes) == 0 && a == noDigest && !had {
 		return nil
 	}
+
 	at, found := slices.BinarySearchFunc(writes, key, func(u undoEntry, key []byte) int { return bytes.Compare(u.key, key) })
 	if found {
 		return writes
