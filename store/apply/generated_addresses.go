@@ -258,7 +258,8 @@ func (rg *rrsetGenerator) generateAddresses(z *zoneState, owner record.Name, nam
 			rg.deleteGenerated(z, name, t)
 			continue
 		}
-		if err := rg.rrsets.write(target{z: z, owner: owner, name: name, t: t, ttl: ttl, lenient: true}, data[i], nil, replaceRecords); err != nil {
+		tg := target{z: z, owner: owner, name: name, t: t, ttl: ttl, lenient: true}
+		if err := rg.rrsets.write(tg, data[i], nil, replaceRecords); err != nil {
 			return err
 		}
 	}

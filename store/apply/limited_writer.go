@@ -135,7 +135,8 @@ func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) []r
 	foreignServed, foreignDisabled := lw.othersIn(s)
 	isFreeRRset := len(foreignServed)+len(foreignDisabled) == 0
 	adds := len(addedData(&op)) > 0
-	if isFreeRRset && (isFreeName || adds || lw.servesOwn(s, own)) {
+	needsNoOwnRecords := isFreeName || adds
+	if isFreeRRset && (needsNoOwnRecords || lw.servesOwn(s, own)) {
 		if len(own) == 0 && op.Kind == record.OpRemoveRRset {
 			op.Flags &^= record.OpNoted // its comments are not the writer's
 		}

@@ -36,7 +36,8 @@ func (ar *automaticRecords) keepNodesTTL(z *zoneState) error {
 			continue
 		}
 
-		if err := ar.rrsets.write(target{z: z, owner: s.ownerName(), name: s.name, t: s.t, ttl: kept}, data, nil, mergeRecords); err != nil {
+		tg := target{z: z, owner: s.ownerName(), name: s.name, t: s.t, ttl: kept}
+		if err := ar.rrsets.write(tg, data, nil, mergeRecords); err != nil {
 			return err
 		}
 		if ar.ch.warning == nil {

@@ -160,7 +160,10 @@ func (z *zoneState) isApex(ownerKey []byte) bool { return bytes.Equal(z.apexKey,
 
 // isZoneData reports whether an RRset is the SOA, the NS or a DNSSEC RRset of the apex.
 func (z *zoneState) isZoneData(name []byte, t record.Type) bool {
-	return z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true))
+	if !z.isApex(name) {
+		return false
+	}
+	return t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true)
 }
 
 // isApexSOAOrNS reports whether an RRset is one of the two that every zone must have.
