@@ -66,15 +66,19 @@ const (
 	defaultWriteChanges = 100_000
 	defaultWriteAge     = 2 * time.Second
 	defaultVerifyEvery  = time.Hour
-	// writeInterval limits checkpoints to 1/writeInterval of the time. In a large store, the cost
-	// of a checkpoint depends on the size of its pages, so the cost per key decreases with the
-	// number of changes. The log contains the changes until then, and a killed node applies them
-	// again, so the delay is limited to maxWriteDelay.
-	writeInterval = 10
-	maxWriteDelay = 10 * time.Second
+
+	// The next checkpoint is delayed by writeDelayFactor times the duration of the last one, so that
+	// checkpoints take about a tenth of the time. In a large store, the cost of a checkpoint depends
+	// on the size of its pages, so the cost per key decreases with the number of changes. The log
+	// contains the changes until then, and a killed node applies them again, so the delay is limited
+	// to maxWriteDelay.
+	writeDelayFactor = 10
+	maxWriteDelay    = 10 * time.Second
+
 	// maxUnwritten is the number of changes since the last checkpoint at which applying entries
 	// waits for the next one. It limits the memory and the size of a bbolt transaction.
 	maxUnwritten = 3 * defaultWriteChanges
+
 	// writeRetryDelay is the pause after a failed checkpoint, usually because the disk is full.
 	writeRetryDelay = 500 * time.Millisecond
 )
@@ -113,9 +117,20 @@ type FSM struct {
 
 type haltError struct{ err error }
 
+// counters holds the values of Stats.
 type counters struct {
-	entries, changes, refused, writes, writeErrors, rewrites, snapshotsOut, snapshotsIn atomic.Uint64
-	writeNanos, applyNanos                                                              atomic.Int64
+	entries, changes, refused     atomic.Uint64
+	writes, writeErrors, rewrites atomic.Uint64
+	snapshotsOut, snapshotsIn     atomic.Uint64
+	writeNanos, applyNanos        atomic.Int64
+}
+
+// countEntry counts an entry and its encoded changes. Each independent op counts as a change.
+func (c *counters) countEntry(changes [][]byte) {
+	c.entries.Add(1)
+	for _, change := range changes {
+		c.changes.Add(uint64(record.Outcomes(change)))
+	}
 }
 
 // Stats contains statistics since the start of the process.
@@ -147,16 +162,25 @@ func New(st *store.Store, o Options) (*FSM, error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	o.Disk = disk.Or(o.Disk)
+
 	f := &FSM{
-		store: st, options: o, log: o.Log,
-		wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), damaged: make(chan struct{}, 1),
-		applying: make(applyLock, 1), done: make(chan struct{}), written: make(chan struct{}),
+		store:    st,
+		options:  o,
+		log:      o.Log,
+		wake:     make(chan struct{}, 1),
+		urgent:   make(chan struct{}, 1),
+		damaged:  make(chan struct{}, 1),
+		done:     make(chan struct{}),
+		applying: make(applyLock, 1),
+		written:  make(chan struct{}),
 	}
+
 	if err := f.removeLeftovers(); err != nil && !errors.Is(err, syscall.EROFS) {
 		return nil, err
 	}
-	f.checkLevel()
+	f.haltIfLevelUnsupported()
 	f.loadDoubt()
+
 	f.stopped.Add(2)
 	go f.runWriter()
 	go f.runVerifier()
@@ -166,17 +190,25 @@ func New(st *store.Store, o Options) (*FSM, error) {
 // Stats returns the statistics. It is safe for concurrent use.
 func (f *FSM) Stats() Stats {
 	s := Stats{
-		Entries: f.stats.entries.Load(), Changes: f.stats.changes.Load(), Refused: f.stats.refused.Load(),
-		Folds: f.stats.writes.Load(), FoldErrors: f.stats.writeErrors.Load(), Rewrites: f.stats.rewrites.Load(),
-		FoldTime: time.Duration(f.stats.writeNanos.Load()), ApplyTime: time.Duration(f.stats.applyNanos.Load()),
-		SnapshotsOut: f.stats.snapshotsOut.Load(), SnapshotsIn: f.stats.snapshotsIn.Load(),
-		Unfolded: f.store.Dirty(), Panics: f.store.Panics(),
+		Entries:      f.stats.entries.Load(),
+		Changes:      f.stats.changes.Load(),
+		Refused:      f.stats.refused.Load(),
+		Folds:        f.stats.writes.Load(),
+		FoldErrors:   f.stats.writeErrors.Load(),
+		Rewrites:     f.stats.rewrites.Load(),
+		FoldTime:     time.Duration(f.stats.writeNanos.Load()),
+		ApplyTime:    time.Duration(f.stats.applyNanos.Load()),
+		SnapshotsOut: f.stats.snapshotsOut.Load(),
+		SnapshotsIn:  f.stats.snapshotsIn.Load(),
+		Unfolded:     f.store.Dirty(),
+		Panics:       f.store.Panics(),
 	}
-	if err := f.writeErr.Load(); err != nil && *err != nil {
-		s.FoldError = (*err).Error()
+
+	if err := f.lastWriteError(); err != nil {
+		s.FoldError = err.Error()
 	}
-	if h := f.halted.Load(); h != nil {
-		s.Halted = h.err.Error()
+	if err := f.Halted(); err != nil {
+		s.Halted = err.Error()
 	}
 	return s
 }
@@ -225,6 +257,7 @@ func (f *FSM) Setting(id record.Setting) []byte {
 // Durable returns the index of the latest checkpoint.
 func (f *FSM) Durable() uint64 { return f.store.Durable().Index }
 
+// countRefused returns the number of refused changes. Each independent op counts as a change.
 func countRefused(results []record.Result) (refused uint64) {
 	for i := range results {
 		if results[i].Status == record.Refused {

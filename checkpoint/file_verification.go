@@ -18,6 +18,8 @@ const rewriteRetryDelay = 30 * time.Second
 // found elsewhere.
 func (f *FSM) runVerifier() {
 	defer f.stopped.Done()
+
+	// Close interrupts a running scan.
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
@@ -27,33 +29,40 @@ func (f *FSM) runVerifier() {
 		case <-ctx.Done():
 		}
 	}()
+
 	tick := time.NewTicker(f.options.VerifyEvery)
 	defer tick.Stop()
+	var retry <-chan time.Time // fires after a failed rewrite
 	job := f.options.Jobs.Add("verifying the store")
-	var retry <-chan time.Time // after a failed rewrite
+
 	for {
-		var err error
+		wasReported := false
 		select {
 		case <-tick.C:
-			job.StepIO(f.store.Durable().Entries)
-			err = f.store.Scrub(ctx)
 		case <-retry:
-			job.StepIO(f.store.Durable().Entries)
-			err = f.store.Scrub(ctx)
 		case <-f.damaged:
-			job.StepIO(f.store.Durable().Entries)
-			err = f.verifyFile()
+			wasReported = true
 		case <-f.done:
 			return
 		}
-		if errors.Is(err, store.ErrDamaged) && f.rewrite(err) {
+
+		job.StepIO(f.store.Durable().Entries)
+		var err error
+		if wasReported {
+			err = f.verifyFile()
+		} else {
+			err = f.store.Scrub(ctx)
+		}
+
+		if errors.Is(err, store.ErrDamaged) {
+			if !f.rewrite(err) {
+				job.Finish(err)
+				retry = time.After(rewriteRetryDelay)
+				continue
+			}
 			err = nil
 		}
-		if errors.Is(err, store.ErrDamaged) {
-			job.Finish(err)
-			retry = time.After(rewriteRetryDelay)
-			continue
-		}
+
 		job.End()
 		job.RecordIncident(err) // its cause may end long before the next verification
 	}
@@ -94,9 +103,11 @@ func (f *FSM) verifiedCopy() (*store.Copy, error) {
 func (f *FSM) rewrite(reason error) bool {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
+
 	job := f.options.Jobs.Add("rewriting the store")
 	job.StepIO(f.store.KeyCount())
 	defer job.End()
+
 	start := time.Now()
 	err := f.store.Rewrite(func(path string) {
 		if f.store.IsMemoryDamaged() {
@@ -113,6 +124,7 @@ func (f *FSM) rewrite(reason error) bool {
 			slog.Any("err", errors.Join(reason, err)))
 		return false
 	}
+
 	f.notifyWritten(nil)
 	f.stats.rewrites.Add(1)
 	f.log.Error("rewrote the damaged file of the store from memory",

@@ -20,116 +20,166 @@ func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // It is nil for all other entries, and for entries that have already been applied.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	start := time.Now() // only for statistics; the state must not depend on it
-	var answers []any
+
 	f.applying.lock()
+	var responses []any
 	if r := f.recording.Load(); r.covers(logs) {
-		answers = f.applyRecorded(r, logs)
+		responses = f.applyRecorded(r, logs)
 	} else {
-		answers = f.applyEntries(logs)
+		responses = f.applyEntries(logs)
 	}
-	f.observe(answers)
+	f.observe(responses)
 	f.applying.unlock()
+
 	// The observer needed all zones, but a caller must get the same result as its retry would.
-	truncateZones(answers)
+	truncateZones(responses)
+
 	f.stats.applyNanos.Add(int64(time.Since(start)))
-	f.afterApply()
-	return answers
+	f.scheduleCheckpoint()
+	return responses
 }
 
 // applyEntries applies entries to the store, and returns the results of ApplyBatch.
+//
+// Consecutive commands are collected and applied together, as one view. The collected commands are
+// applied before a configuration and before a halt, so that the store always holds a prefix of the
+// log.
 func (f *FSM) applyEntries(logs []*raft.Log) []any {
-	answers := make([]any, len(logs))
-	entries := make([]store.Entry, 0, len(logs))
-	positions := make([]int, 0, len(logs)) // index in logs of each entry
-	cluster := f.store.Cluster()
-	// Consecutive commands are applied together, as one view. They are flushed before a
-	// configuration and before a halt, so that the store always holds a prefix of the log.
-	flush := func() {
-		for i, results := range f.store.Apply(entries) {
-			if results == nil {
-				continue
-			}
-			answers[positions[i]] = results
-			f.stats.refused.Add(countRefused(results))
-		}
-		entries = entries[:0]
-		positions = positions[:0]
+	responses := make([]any, len(logs))
+	pending := pendingCommands{
+		entries:   make([]store.Entry, 0, len(logs)),
+		positions: make([]int, 0, len(logs)),
 	}
+	cluster := f.store.Cluster()
+
 	for i, l := range logs {
-		if h := f.halted.Load(); h != nil {
-			answers[i] = h.err
+		if err := f.Halted(); err != nil {
+			responses[i] = err
 			continue
 		}
+
 		switch l.Type {
 		case raft.LogCommand:
-			e, err := record.DecodeEntry(l.Data)
-			if err == nil && e.Level > Level {
-				err = fmt.Errorf("feature level %d; this release supports up to %d", e.Level, Level)
-			}
+			entry, err := decodeCommand(l)
 			if err == nil && l.Index > f.store.Applied() {
-				// An empty store adopts the cluster of its first entry, which may not be flushed
-				// yet.
-				if cluster == ([16]byte{}) {
-					cluster = e.Cluster
-				}
-				if e.Cluster != cluster && e.Cluster != ([16]byte{}) {
-					err = fmt.Errorf("the entry belongs to cluster %.4x, but the state of this node to another cluster (%.4x)",
-						e.Cluster, cluster)
-				}
+				cluster, err = clusterAfter(cluster, entry.Cluster)
 			}
 			if err != nil {
-				flush()
-				answers[i] = f.halt(l.Index, err)
+				f.applyPending(&pending, responses)
+				responses[i] = f.halt(l.Index, err)
 				continue
 			}
-			entries = append(entries,
-				store.Entry{Index: l.Index, Term: l.Term, Cluster: e.Cluster, Time: e.Time, Level: e.Level, Changes: e.Changes})
-			positions = append(positions, i)
-			f.stats.entries.Add(1)
-			for _, c := range e.Changes {
-				f.stats.changes.Add(uint64(record.Outcomes(c)))
-			}
+
+			pending.entries = append(pending.entries, entry)
+			pending.positions = append(pending.positions, i)
+			f.stats.countEntry(entry.Changes)
+
 		case raft.LogConfiguration:
-			flush()
+			f.applyPending(&pending, responses)
 			if l.Index > f.store.Applied() {
 				f.store.SetConfiguration(l.Index, l.Term, l.Data)
 			}
 		}
 	}
-	flush()
-	return answers
+
+	f.applyPending(&pending, responses)
+	return responses
+}
+
+// pendingCommands holds the decoded commands of a batch that the store has not applied yet.
+type pendingCommands struct {
+	entries   []store.Entry
+	positions []int // index of each entry in Raft's batch
+}
+
+// applyPending applies the pending commands, stores their results in responses, and empties pending.
+func (f *FSM) applyPending(pending *pendingCommands, responses []any) {
+	for i, results := range f.store.Apply(pending.entries) {
+		wasSkipped := results == nil
+		if wasSkipped {
+			continue
+		}
+		responses[pending.positions[i]] = results
+		f.stats.refused.Add(countRefused(results))
+	}
+
+	pending.entries = pending.entries[:0]
+	pending.positions = pending.positions[:0]
+}
+
+// decodeCommand decodes a command of the log. It fails if this release cannot apply it.
+func decodeCommand(l *raft.Log) (store.Entry, error) {
+	e, err := record.DecodeEntry(l.Data)
+	if err != nil {
+		return store.Entry{}, err
+	}
+	if e.Level > Level {
+		return store.Entry{}, fmt.Errorf("feature level %d; this release supports up to %d", e.Level, Level)
+	}
+
+	return store.Entry{Index: l.Index, Term: l.Term, Cluster: e.Cluster, Time: e.Time, Level: e.Level, Changes: e.Changes}, nil
+}
+
+// clusterAfter returns the cluster ID that a state has after an entry, or an error if the two belong
+// to different clusters. An empty state adopts the ID of its first entry. The store cannot be asked
+// for it, since that entry may still be pending.
+func clusterAfter(ofState, ofEntry [16]byte) ([16]byte, error) {
+	var unset [16]byte
+	if ofState == unset {
+		return ofEntry, nil
+	}
+	if ofEntry != unset && ofEntry != ofState {
+		return ofState, fmt.Errorf("the entry belongs to cluster %.4x, but the state of this node to another cluster (%.4x)",
+			ofEntry, ofState)
+	}
+	return ofState, nil
 }
 
 // observe calls Options.Observe with the zones changed by a batch. It combines consecutive changes
 // of the same zone.
-func (f *FSM) observe(answers []any) {
+func (f *FSM) observe(responses []any) {
 	if f.options.Observe == nil {
 		return
 	}
+
 	var zones []record.ZoneSerial
-	more := false
-	for _, a := range answers {
-		results, _ := a.([]record.Result)
+	mayBeIncomplete := false
+	for _, response := range responses {
+		results, _ := response.([]record.Result)
 		for i := range results {
-			if results[i].Status == record.OK {
-				for _, z := range results[i].Zones {
-					if last := len(zones) - 1; last >= 0 && zones[last].Zone == z.Zone {
-						zones[last] = z
-					} else {
-						zones = append(zones, z)
-					}
-				}
-				more = more || len(results[i].Zones) == record.MaxResultZones // a change with record.OpZoneImport lists all zones
+			if results[i].Status != record.OK {
+				continue
+			}
+			zones = appendLatestSerials(zones, results[i].Zones)
+
+			// A list of exactly this length may have been cut. Only a change with record.OpZoneImport has
+			// a longer one, which is complete.
+			if len(results[i].Zones) == record.MaxResultZones {
+				mayBeIncomplete = true
 			}
 		}
 	}
-	f.options.Observe(zones, more)
+
+	f.options.Observe(zones, mayBeIncomplete)
+}
+
+// appendLatestSerials appends changed to zones. A zone that directly follows itself replaces its
+// previous element.
+func appendLatestSerials(zones, changed []record.ZoneSerial) []record.ZoneSerial {
+	for _, z := range changed {
+		if last := len(zones) - 1; last >= 0 && zones[last].Zone == z.Zone {
+			zones[last] = z
+		} else {
+			zones = append(zones, z)
+		}
+	}
+	return zones
 }
 
 // truncateZones limits the zones in results to the number that is remembered for retries.
-func truncateZones(answers []any) {
-	for _, a := range answers {
-		results, _ := a.([]record.Result)
+func truncateZones(responses []any) {
+	for _, response := range responses {
+		results, _ := response.([]record.Result)
 		for i := range results {
 			results[i].Zones = results[i].Zones[:min(len(results[i].Zones), record.MaxResultZones)]
 		}
@@ -149,9 +199,9 @@ func (f *FSM) halt(index uint64, reason error) error {
 	return err
 }
 
-// checkLevel stops applying entries if the state was written by a newer release, since further
+// haltIfLevelUnsupported stops applying entries if the state was written by a newer release, since further
 // changes would have a different result than on other nodes.
-func (f *FSM) checkLevel() {
+func (f *FSM) haltIfLevelUnsupported() {
 	current := f.store.Current()
 	if current.Level > Level {
 		// Halted returns it.
@@ -189,18 +239,29 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 // snapshots and for the node's own checkpoint, which Raft restores when it recovers a cluster.
 // Entries that have already been applied are then skipped.
 func (f *FSM) Restore(from io.ReadCloser) error {
-	var source any = from
+	received, ok := asReceivedSnapshot(from)
+	if !ok {
+		return nil
+	}
+
+	f.applying.lock()
+	defer f.applying.unlock()
+	return f.install(received)
+}
+
+// asReceivedSnapshot removes Raft's wrappers from a reader that Snapshots.Open has returned. ok is
+// false if that is not the snapshot of another node.
+func asReceivedSnapshot(source io.ReadCloser) (received *receivedSnapshot, ok bool) {
 	for {
-		if r, ok := source.(*receivedSnapshot); ok {
-			f.applying.lock()
-			defer f.applying.unlock()
-			return f.install(r)
+		if received, ok := source.(*receivedSnapshot); ok {
+			return received, true
 		}
-		w, ok := source.(raft.ReadCloserWrapper)
+
+		wrapper, ok := source.(raft.ReadCloserWrapper)
 		if !ok {
-			return nil
+			return nil, false
 		}
-		source = w.WrappedReadCloser()
+		source = wrapper.WrappedReadCloser()
 	}
 }
 
@@ -223,22 +284,28 @@ func (s fsmSnapshot) Persist(to raft.SnapshotSink) error {
 
 func (fsmSnapshot) Release() {}
 
-// Apart implements batch.Separator: signatures of different zones are independent. The first
-// precondition of each signing change names its zone (record.PreSerialIs).
+// Apart implements batch.Separator. It reports whether two lists of signing changes have no zone in
+// common, since signatures of different zones are independent. A change whose zone is unknown may
+// concern any zone.
 func (f *FSM) Apart(more, others [][]byte) bool {
-	zones := make(map[record.Name]bool, len(others))
-	for _, c := range others {
-		zones[signedZone(c)] = true
+	const unknownZone record.Name = ""
+
+	otherZones := make(map[record.Name]bool, len(others))
+	for _, change := range others {
+		otherZones[signedZone(change)] = true
 	}
-	for _, c := range more {
-		if zone := signedZone(c); zone == "" || zones[zone] || zones[""] {
+
+	for _, change := range more {
+		zone := signedZone(change)
+		if zone == unknownZone || otherZones[unknownZone] || otherZones[zone] {
 			return false
 		}
 	}
 	return true
 }
 
-// signedZone returns the apex of the zone that a signing change is for, or "" for any other change.
+// signedZone returns the apex of the zone that a signing change is for, which its first precondition
+// names (record.SignedBy). It returns "" if the change has no such precondition.
 func signedZone(change []byte) record.Name {
 	c, err := record.DecodeChange(change)
 	if err != nil || len(c.Pre) == 0 || c.Pre[0].Kind != record.PreSerialIs {

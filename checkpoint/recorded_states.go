@@ -29,7 +29,10 @@ type recording struct {
 
 // covers reports whether the state after one of the entries is needed. r may be nil.
 func (r *recording) covers(logs []*raft.Log) bool {
-	return r != nil && len(logs) > 0 && logs[len(logs)-1].Index >= r.first && logs[0].Index <= r.last
+	if r == nil || len(logs) == 0 {
+		return false
+	}
+	return logs[len(logs)-1].Index >= r.first && logs[0].Index <= r.last
 }
 
 // RecordStates keeps the states at first and at the following indexes, until TakeState. It returns
@@ -39,6 +42,7 @@ func (f *FSM) RecordStates(ctx context.Context, first uint64) (from, to uint64, 
 		return 0, 0, err
 	}
 	defer f.applying.unlock()
+
 	r := &recording{first: first, last: first + maxRecordedEntries, states: map[uint64]record.FrozenState{}}
 	f.recording.Store(r)
 	time.AfterFunc(recordingTimeout, func() {
@@ -46,6 +50,7 @@ func (f *FSM) RecordStates(ctx context.Context, first uint64) (from, to uint64, 
 			f.log.Debug("abandoned a comparison of data")
 		}
 	})
+
 	f.recordState(r)
 	return max(first, f.store.Applied()), r.last, nil
 }
@@ -56,6 +61,7 @@ func (f *FSM) TakeState(ctx context.Context, index uint64) (record.FrozenState, 
 		return nil, err
 	}
 	defer f.applying.unlock()
+
 	if r := f.recording.Swap(nil); r != nil {
 		defer clear(r.states) // the timer still refers to r
 		if state := r.states[index]; state != nil {
@@ -66,12 +72,12 @@ func (f *FSM) TakeState(ctx context.Context, index uint64) (record.FrozenState, 
 }
 
 // applyRecorded applies entries one at a time, and keeps the states. The caller holds f.applying.
-func (f *FSM) applyRecorded(r *recording, logs []*raft.Log) (answers []any) {
+func (f *FSM) applyRecorded(r *recording, logs []*raft.Log) (responses []any) {
 	for i := range logs {
-		answers = append(answers, f.applyEntries(logs[i:i+1])...)
+		responses = append(responses, f.applyEntries(logs[i:i+1])...)
 		f.recordState(r)
 	}
-	return answers
+	return responses
 }
 
 func (f *FSM) recordState(r *recording) {

@@ -25,16 +25,10 @@ const replayBatch = 64
 func (f *FSM) Repair(ctx context.Context, from io.Reader, sum uint64, logs raft.LogStore, keep func(path string) error) error {
 	path := f.receivedPath(receivedPrefix + "repair")
 	defer func() { _ = disk.RemoveIfThere(f.options.Disk, path) }() // otherwise the next start removes it
-	if err := f.receive(path, from); err != nil {
-		return fmt.Errorf("receive the data of the leader: %w", err)
-	}
-	m, err := f.store.Verify(path)
-	if err != nil {
+	if err := f.receiveVerified(path, from, sum); err != nil {
 		return err
 	}
-	if m.Sum != sum {
-		return errors.New("the data that the leader sent differs from that of the majority")
-	}
+
 	replacement, err := store.Open(path, store.Options{Disk: f.options.Disk, LowMemory: true})
 	if err != nil {
 		return err
@@ -43,15 +37,18 @@ func (f *FSM) Repair(ctx context.Context, from io.Reader, sum uint64, logs raft.
 	if err := replacement.Load(ctx); err != nil {
 		return err
 	}
-	// Entries wait only for the second replay.
+
+	// The first replay runs without locks, so that new entries wait only for the second one.
 	if err := f.replay(ctx, replacement, logs); err != nil {
 		return err
 	}
+
 	if err := f.applying.lockWithin(ctx); err != nil {
 		return err
 	}
 	defer f.applying.unlock()
 	_ = f.writeCheckpoint(store.LogPosition{}) // completes the old file, unless that is damaged
+
 	// With both locks, neither the state nor its file advances. The replacement thus reaches the
 	// position of the old file, up to which Raft may have trimmed the log.
 	f.writeMu.Lock()
@@ -59,13 +56,13 @@ func (f *FSM) Repair(ctx context.Context, from io.Reader, sum uint64, logs raft.
 	if err := f.replay(ctx, replacement, logs); err != nil {
 		return err
 	}
+
 	// The wrong data may have changed the results of entries that this node has already reported. A
 	// repair would hide that.
-	own := f.Chain()
-	replayed := replacement.Current().Chain
-	if agreement, _ := own.Compare(&replayed); agreement != record.Agree || own.Index != replayed.Index {
+	if !f.hasSameResults(replacement) {
 		return errors.New("later entries have other results with the data of the majority")
 	}
+
 	if err := replacement.Close(); err != nil {
 		return err
 	}
@@ -73,6 +70,31 @@ func (f *FSM) Repair(ctx context.Context, from io.Reader, sum uint64, logs raft.
 		return err
 	}
 	return f.replaceStore(path)
+}
+
+// receiveVerified writes an exported state to path, and checks that it is intact and has this checksum.
+func (f *FSM) receiveVerified(path string, from io.Reader, sum uint64) error {
+	if err := f.receive(path, from); err != nil {
+		return fmt.Errorf("receive the data of the leader: %w", err)
+	}
+
+	meta, err := f.store.Verify(path)
+	if err != nil {
+		return err
+	}
+	if meta.Sum != sum {
+		return errors.New("the data that the leader sent differs from that of the majority")
+	}
+	return nil
+}
+
+// hasSameResults reports whether the hash chain of another store ends at the same index as that of
+// this node, and agrees with it.
+func (f *FSM) hasSameResults(other *store.Store) bool {
+	own := f.Chain()
+	replayed := other.Current().Chain
+	agreement, _ := own.Compare(&replayed)
+	return agreement == record.Agree && own.Index == replayed.Index
 }
 
 // receive writes a file.
@@ -87,21 +109,34 @@ func (f *FSM) receive(path string, from io.Reader) error {
 
 // replay brings another store and its file to the log position of this one.
 func (f *FSM) replay(ctx context.Context, to *store.Store, logs raft.LogStore) error {
-	at := f.store.Current()
-	other := &FSM{store: to, log: slog.New(slog.DiscardHandler)}
-	for next := to.Current().Index + 1; next <= at.Index; {
-		var entries []*raft.Log
-		for ; next <= at.Index && len(entries) < replayBatch; next++ {
-			e := new(raft.Log)
-			if err := logs.GetLog(next, e); err != nil {
-				return fmt.Errorf("read log entry %d: %w", next, err)
-			}
-			entries = append(entries, e)
+	target := f.store.Current()
+
+	// applyEntries needs none of the channels and goroutines that New would create.
+	replayer := &FSM{store: to, log: slog.New(slog.DiscardHandler)}
+	for first := to.Current().Index + 1; first <= target.Index; first += replayBatch {
+		entries, err := readLog(logs, first, min(first+replayBatch-1, target.Index))
+		if err != nil {
+			return err
 		}
-		other.applyEntries(entries)
-		if err := errors.Join(other.Halted(), ctx.Err()); err != nil {
+
+		replayer.applyEntries(entries)
+		if err := errors.Join(replayer.Halted(), ctx.Err()); err != nil {
 			return err
 		}
 	}
-	return to.Fold(store.LogPosition{Index: at.Index, Term: at.Term, ConfigIndex: at.ConfigIndex, Config: at.Config})
+
+	return to.Fold(store.LogPosition{Index: target.Index, Term: target.Term, ConfigIndex: target.ConfigIndex, Config: target.Config})
+}
+
+// readLog returns the entries from first to last, inclusive.
+func readLog(logs raft.LogStore, first, last uint64) ([]*raft.Log, error) {
+	var entries []*raft.Log
+	for index := first; index <= last; index++ {
+		entry := new(raft.Log)
+		if err := logs.GetLog(index, entry); err != nil {
+			return nil, fmt.Errorf("read log entry %d: %w", index, err)
+		}
+		entries = append(entries, entry)
+	}
+	return entries, nil
 }

@@ -8,27 +8,37 @@ import (
 	"github.com/eider-dns/eider/store"
 )
 
-// afterApply signals that changes are waiting for a checkpoint. If there are too many, it waits,
-// which limits the memory and slows down writers.
-func (f *FSM) afterApply() {
+// scheduleCheckpoint tells the writer that changes are waiting for a checkpoint. If there are more
+// than maxUnwritten, it waits for one, which limits the memory and slows down writers. The caller
+// must not hold f.applying.
+func (f *FSM) scheduleCheckpoint() {
 	signal(f.wake)
 	if f.store.Dirty() < f.options.FoldChanges {
 		return
 	}
+
 	signal(f.urgent)
 	for f.store.Dirty() > maxUnwritten && f.halted.Load() == nil {
-		next := f.nextWrite()
-		if err := f.writeErr.Load(); f.store.Dirty() <= maxUnwritten || (err != nil && *err != nil) {
+		// Get the channel before checking again. Otherwise a checkpoint that ends in between would be
+		// missed, and no other one may follow.
+		written := f.nextWrite()
+		isFailing := f.lastWriteError() != nil
+		if f.store.Dirty() <= maxUnwritten {
+			return
+		}
+		if isFailing {
 			return // the disk is full: the log contains all changes that are in memory
 		}
+
 		select {
-		case <-next:
+		case <-written:
 		case <-f.done:
 			return
 		}
 	}
 }
 
+// signal wakes the receiver of c, which has a buffer of one. It never blocks.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -39,33 +49,37 @@ func signal(c chan struct{}) {
 // runWriter writes checkpoints after enough changes or enough time, until Close is called.
 func (f *FSM) runWriter() {
 	defer f.stopped.Done()
+
 	for {
 		select {
 		case <-f.wake:
 		case <-f.done:
 			return
 		}
-		for wait := f.writeDelay(); f.store.Dirty() > 0; wait = writeRetryDelay {
-			if !f.awaitCheckpoint(wait) {
+
+		delay := f.writeDelay()
+		for f.store.Dirty() > 0 {
+			if !f.waitUntilDue(delay) {
 				return
 			}
-			if f.Checkpoint() == nil {
+			if err := f.Checkpoint(); err == nil {
 				break
 			}
+			delay = writeRetryDelay
 		}
 	}
 }
 
-// awaitCheckpoint waits until a checkpoint is due, and returns false if Close is called first. The
+// waitUntilDue waits until a checkpoint is due, and returns false if Close is called first. The
 // wait restarts after any other checkpoint, such as that for a Raft snapshot. Otherwise the two
 // would write the same pages shortly after each other.
-func (f *FSM) awaitCheckpoint(wait time.Duration) bool {
+func (f *FSM) waitUntilDue(wait time.Duration) bool {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	for {
 		select {
 		case <-f.nextWrite():
-			if *f.writeErr.Load() == nil {
+			if f.lastWriteError() == nil {
 				timer.Reset(f.writeDelay())
 			}
 		case <-timer.C:
@@ -88,20 +102,23 @@ func (f *FSM) nextWrite() <-chan struct{} {
 // writeDelay returns the time between a change and the next checkpoint: FoldAge, or longer if
 // checkpoints take long.
 func (f *FSM) writeDelay() time.Duration {
-	return max(f.options.FoldAge, min(maxWriteDelay, writeInterval*time.Duration(f.lastDuration.Load())))
+	return max(f.options.FoldAge, min(maxWriteDelay, writeDelayFactor*time.Duration(f.lastDuration.Load())))
 }
 
 // writeCheckpoint durably writes all applied changes to the store's file.
-func (f *FSM) writeCheckpoint(w store.LogPosition) error {
+func (f *FSM) writeCheckpoint(reached store.LogPosition) error {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
+
 	job := f.options.Jobs.Add("writing a checkpoint")
 	job.StepIO(max(f.store.KeyCount(), f.store.Durable().Entries))
 	defer job.End() // Stats reports errors
+
 	start := time.Now()
 	changes := f.store.Dirty()
-	err := f.store.Fold(w)
+	err := f.store.Fold(reached)
 	took := time.Since(start)
+
 	f.lastDuration.Store(int64(took))
 	f.notifyWritten(err)
 	f.stats.writeNanos.Add(int64(took))
@@ -111,9 +128,18 @@ func (f *FSM) writeCheckpoint(w store.LogPosition) error {
 		f.reportFailure(err)
 		return err
 	}
+
 	f.stats.writes.Add(1)
 	f.log.Debug("checkpoint written",
 		slog.Uint64("index", f.store.Durable().Index), slog.Int("changes", changes), slog.Duration("took", took))
+	return nil
+}
+
+// lastWriteError returns the error of the last attempt to write the store's file, or nil.
+func (f *FSM) lastWriteError() error {
+	if err := f.writeErr.Load(); err != nil {
+		return *err
+	}
 	return nil
 }
 
@@ -140,14 +166,20 @@ func (f *FSM) Checkpoint() error {
 func (f *FSM) Close() error {
 	f.closing.Do(func() { close(f.done) })
 	f.stopped.Wait()
-	err := f.Checkpoint()
-	// A change of a damaged RRset leaves a wrong sum in the file, with which the node could not start.
-	if err == nil && f.store.IsMemoryDamaged() {
-		if damage := f.verifyFile(); errors.Is(damage, store.ErrDamaged) && !f.rewrite(damage) {
-			return damage
-		}
+
+	if err := f.Checkpoint(); err != nil {
+		return err
 	}
-	return err
+	if !f.store.IsMemoryDamaged() {
+		return nil
+	}
+
+	// A change of a damaged RRset leaves a wrong sum in the file, with which the node could not start.
+	damage := f.verifyFile()
+	if errors.Is(damage, store.ErrDamaged) && !f.rewrite(damage) {
+		return damage
+	}
+	return nil
 }
 
 func (f *FSM) reportFailure(err error) {

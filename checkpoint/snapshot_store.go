@@ -248,7 +248,7 @@ func (f *FSM) replaceStore(path string) error {
 		return err
 	}
 	f.clearDoubt()
-	f.checkLevel()
+	f.haltIfLevelUnsupported()
 	if f.options.Observe != nil {
 		f.options.Observe(nil, true)
 	}
