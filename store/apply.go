@@ -18,6 +18,7 @@ import (
 func (s *Store) Apply(batch []Entry) [][]record.Result {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
+
 	at, loaded := s.position()
 	if !loaded {
 		panic("store: Apply called before Load returned")
@@ -33,6 +34,7 @@ func (s *Store) Apply(batch []Entry) [][]record.Result {
 	s.applied.Chain = at.Chain
 	s.applied.Format = at.Format
 	s.applied.Level = at.Level
+
 	s.dirtyChanges += changes
 	s.publish(s.applied.Index, false)
 	return results
@@ -52,8 +54,14 @@ func (s *Store) publish(index uint64, replaced bool) {
 	counters := s.machine.Counters()
 	s.requestCount.Store(counters.NextRequest)
 	s.signedZones.Store(counters.Signed)
+
 	s.views.Publish(view.State{
-		Index: index, Root: t.Root, Entries: t.Entries, Names: s.indexer.Freeze(), Settings: s.machine.Settings(), Level: s.applied.Level,
+		Index:    index,
+		Root:     t.Root,
+		Entries:  t.Entries,
+		Names:    s.indexer.Freeze(),
+		Settings: s.machine.Settings(),
+		Level:    s.applied.Level,
 	}, replaced)
 }
 
@@ -62,8 +70,10 @@ func (s *Store) publish(index uint64, replaced bool) {
 func (s *Store) republish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	state := s.state()
-	state.Root, state.Names = s.machine.Tree().Root, s.indexer.Freeze()
+	state.Root = s.machine.Tree().Root
+	state.Names = s.indexer.Freeze()
 	s.views.Republish(state)
 }
 

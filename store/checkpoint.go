@@ -16,37 +16,50 @@ type LogPosition struct {
 }
 
 // Fold writes a checkpoint: it writes the changes since the last one to the file, in one synced
-// transaction with the index, the term and the configuration. A later position w advances the index
-// and term, but never reverts the configuration. Fold may run concurrently with Apply and blocks
-// neither writers nor readers.
+// transaction with the index, the term and the configuration. If reached is later than the position
+// of the store, it advances the index and term; it never reverts the configuration. Fold may run
+// concurrently with Apply and blocks neither writers nor readers.
 //
 // If the commit fails, no data is lost and all changes remain dirty. The file is opened again,
 // since bbolt's handle is unreliable after a failed sync, and the error is returned.
-func (s *Store) Fold(w LogPosition) error {
+func (s *Store) Fold(reached LogPosition) error {
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	if w.ConfigIndex > s.applied.ConfigIndex {
-		s.applied.ConfigIndex = w.ConfigIndex
-		s.applied.Config = bytes.Clone(w.Config)
-	}
-	s.mu.Unlock()
-	s.Advance(w.Index, w.Term)
 
-	to, changes := s.currentState()
-	written, err := s.file.Fold(to)
+	s.adoptConfiguration(reached)
+	s.Advance(reached.Index, reached.Term)
+
+	state, changes := s.currentState()
+	writtenKeys, err := s.file.Fold(state)
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	s.dirtyChanges -= changes
-	idle := s.dirtyChanges == 0
-	s.mu.Unlock()
-	s.reclaimMemory(to.Root, to.Entries, written, idle)
+
+	isIdle := s.markWritten(changes) == 0
+	s.reclaimMemory(state.Root, state.Entries, writtenKeys, isIdle)
 	return nil
+}
+
+// adoptConfiguration stores the cluster configuration of a position, unless a later one is known.
+func (s *Store) adoptConfiguration(reached LogPosition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if reached.ConfigIndex > s.applied.ConfigIndex {
+		s.applied.ConfigIndex = reached.ConfigIndex
+		s.applied.Config = bytes.Clone(reached.Config)
+	}
+}
+
+// markWritten records that the file now contains this number of dirty changes. It returns the number
+// of those that remain, since they were applied during the write.
+func (s *Store) markWritten(changes int) (remaining int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dirtyChanges -= changes
+	return s.dirtyChanges
 }
 
 // KeyCount returns the number of keys in a checkpoint of the current state.
@@ -88,16 +101,19 @@ func (s *Store) Rewrite(keep func(path string)) error {
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
-	to, changes := s.currentState()
-	if file.Sum(to.Root, func() bool { return true }) != s.file.ExpectedSum()(to.Root) {
+
+	state, changes := s.currentState()
+	neverPause := func() bool { return true }
+	actualSum := file.Sum(state.Root, neverPause)
+	expectedSumOf := s.file.ExpectedSum()
+	if actualSum != expectedSumOf(state.Root) {
 		s.MarkMemoryDamaged() // the new file hides the difference
 	}
-	if err := s.file.Rewrite(to, keep); err != nil {
+
+	if err := s.file.Rewrite(state, keep); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	s.dirtyChanges -= changes
-	s.mu.Unlock()
+	s.markWritten(changes)
 	return nil
 }
 

@@ -52,6 +52,7 @@ func (s *Store) MarkMemoryDamaged() {
 func (f *frozenState) Chain() record.Chain { return f.at.Chain }
 
 func (f *frozenState) Checksum(ctx context.Context) (sum uint64, isDamaged bool, err error) {
+	// Damaged memory can make the scan panic or fault. That is a finding, and must not end the process.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if recover() != nil { // a wrong length or offset in a page
@@ -60,6 +61,7 @@ func (f *frozenState) Checksum(ctx context.Context) (sum uint64, isDamaged bool,
 			err = nil
 		}
 	}()
+
 	expected := f.store.expectedSum(f.state)
 	proceed := pacedScan(ctx)
 	sum = file.Sum(f.state.Root, proceed)
@@ -67,6 +69,7 @@ func (f *frozenState) Checksum(ctx context.Context) (sum uint64, isDamaged bool,
 	if err := ctx.Err(); err != nil {
 		return 0, false, err
 	}
+
 	if sum != expected || indexErr != nil {
 		f.isDamaged.Store(true)
 	}
@@ -95,11 +98,13 @@ func pacedScan(ctx context.Context) func() bool {
 	items := 0
 	stepStart := time.Now()
 	isDone := false
+
 	return func() bool {
 		items++
 		if items%scanStep == 0 && !isDone {
 			time.Sleep(min(time.Since(stepStart), maxScanPause))
-			stepStart, isDone = time.Now(), ctx.Err() != nil
+			stepStart = time.Now()
+			isDone = ctx.Err() != nil
 		}
 		return !isDone
 	}

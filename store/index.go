@@ -13,48 +13,57 @@ const backgroundIndexMinKeys = 100_000
 const sweepBuckets = 1 << 11
 
 // buildFullIndex builds the index of a state that was read from a file, and then reclaims memory.
-func (s *Store) buildFullIndex(w *names.Whole) {
+func (s *Store) buildFullIndex(whole *names.Whole) {
 	s.background.Go(func() {
-		w.Build(s.stopping.Load)
-		s.useFullIndex(w)
+		whole.Build(s.stopping.Load)
+		s.useFullIndex(whole)
 		s.ReleaseMemory()
 	})
 }
 
 // useFullIndex makes views use the new index, if it is still valid.
-func (s *Store) useFullIndex(w *names.Whole) {
+func (s *Store) useFullIndex(whole *names.Whole) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
-	if s.indexer.Take(s.machine.Tree().Root, w) {
+	if s.indexer.Take(s.machine.Tree().Root, whole) {
 		s.republish()
 	}
 }
 
 // indexLarge indexes the records of a large zone in the background and adds them to the index. The
 // entries of replaced records are removed first, so that memory never holds both.
-func (s *Store) indexLarge(l *names.Large) {
+func (s *Store) indexLarge(large *names.Large) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		l.Drop()
+		large.Drop()
 		return
 	}
+
 	s.background.Go(func() {
-		for s.sweepIndex() && !s.stopping.Load() {
-		}
-		l.Build(s.stopping.Load)
-		s.useLargeIndex(l)
-		for s.sweepIndex() && !s.stopping.Load() {
-		}
+		s.sweepWholeIndex()
+		large.Build(s.stopping.Load)
+		s.useLargeIndex(large)
+		s.sweepWholeIndex()
 	})
 }
 
 // useLargeIndex adds the index of a large zone to the index, if it is still valid.
-func (s *Store) useLargeIndex(l *names.Large) {
+func (s *Store) useLargeIndex(large *names.Large) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
-	if s.indexer.TakeBuilt(s.machine.Tree().Root, l) {
+	if s.indexer.TakeBuilt(s.machine.Tree().Root, large) {
 		s.republish()
+	}
+}
+
+// sweepWholeIndex calls sweepIndex until it is done or the store is closed. Changes are applied
+// between the steps.
+func (s *Store) sweepWholeIndex() {
+	for {
+		if more := s.sweepIndex(); !more || s.stopping.Load() {
+			return
+		}
 	}
 }
 

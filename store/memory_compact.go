@@ -35,20 +35,28 @@ func heapUsage() (free, used uint64) {
 // compact moves all tree pages and index buckets. Views do not change. Apply waits for fractions of
 // a millisecond. The caller holds fileMu.
 func (s *Store) compact() {
-	var b largeBlocks
-	for _, to := range []allocator{&b, separateBlocks{}} {
-		for key, more := []byte(nil), true; more; {
-			to.prepare()
-			key, more = s.compactPages(key, to)
-		}
-		for c, more := 0, true; more; c++ {
-			to.prepare()
-			more = s.compactBuckets(c, to)
-		}
-		b = largeBlocks{}
-		s.publishMoved()
-		runtime.GC()
+	// Each collection frees the previous copies.
+	s.moveAll(new(largeBlocks))
+	runtime.GC()
+
+	s.moveAll(separateBlocks{})
+	runtime.GC()
+}
+
+// moveAll moves all tree pages and index buckets in small steps, and publishes the result.
+func (s *Store) moveAll(to allocator) {
+	var key []byte
+	for more := true; more; {
+		to.prepare()
+		key, more = s.compactPages(key, to)
 	}
+
+	for chunk, more := 0, true; more; chunk++ {
+		to.prepare()
+		more = s.compactBuckets(chunk, to)
+	}
+
+	s.publishMoved()
 }
 
 // publishMoved publishes a View of the moved memory.
@@ -68,17 +76,17 @@ func (s *Store) compactPages(key []byte, to allocator) (next []byte, more bool) 
 	return next, more
 }
 
-// compactBuckets moves the buckets of chunk c of the index.
-func (s *Store) compactBuckets(c int, to allocator) (more bool) {
+// compactBuckets moves the buckets of one chunk of the index, and reports whether more chunks follow.
+func (s *Store) compactBuckets(chunk int, to allocator) (more bool) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
-	return s.indexer.MoveBuckets(c, to.move)
+	return s.indexer.MoveBuckets(chunk, to.move)
 }
 
-// allocator returns the new location of b.
+// allocator provides the memory to which pages and buckets are moved.
 type allocator interface {
-	prepare() // called before each step
-	move(b []byte) []byte
+	prepare()             // called before each step
+	move(b []byte) []byte // returns a copy of b
 }
 
 // separateBlocks allocates each copy separately.
@@ -104,8 +112,9 @@ func (k *largeBlocks) move(b []byte) []byte {
 	if len(k.rest) < room {
 		return separateBlocks{}.move(b)
 	}
-	q := k.rest[:len(b):room]
+
+	moved := k.rest[:len(b):room]
 	k.rest = k.rest[room:]
-	copy(q, b)
-	return q
+	copy(moved, b)
+	return moved
 }

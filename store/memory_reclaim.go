@@ -33,10 +33,14 @@ func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 	if !reclaimDue(keys, s.writtenSinceReclaim, s.keysAtReclaim, idle) {
 		return
 	}
+
 	s.writtenSinceReclaim = 0
 	s.keysAtReclaim = keys
 	s.releaseMemory(root)
-	if unused, used := heapUsage(); idle && unused > max(compactMinBytes, used/compactDivisor) {
+
+	unused, used := heapUsage()
+	isFragmented := unused > max(compactMinBytes, used/compactDivisor)
+	if idle && isFragmented {
 		s.compact()
 		s.releaseMemory(s.file.Folded())
 	}
@@ -46,8 +50,13 @@ func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 // at the last time, and written the number of keys written since. It takes 2 s of processor time
 // for two million names, so it requires that a fraction of all keys was written.
 func reclaimDue(keys, written, keysAtReclaim int, idle bool) bool {
-	due := idle && written >= max(reclaimMinKeys, keys/reclaimDivisor)
-	return keys >= reclaimMinKeys && (due || keys >= max(reclaimMinKeysInLoad, 2*keysAtReclaim))
+	if keys < reclaimMinKeys {
+		return false
+	}
+
+	hasWrittenEnough := written >= max(reclaimMinKeys, keys/reclaimDivisor)
+	hasDoubled := keys >= max(reclaimMinKeysInLoad, 2*keysAtReclaim)
+	return (idle && hasWrittenEnough) || hasDoubled
 }
 
 // releaseMemory does the work of reclaimMemory. Only one call runs at a time, and none after the
@@ -57,7 +66,8 @@ func (s *Store) releaseMemory(root *tree.Node) {
 		return
 	}
 	defer s.reclaimMu.Unlock()
-	runtime.GC() // the second collection frees what pools hold
+
+	runtime.GC() // FreeOSMemory runs a second collection, which frees what pools hold
 	debug.FreeOSMemory()
 	tree.CollapseHeap(unsafe.Pointer(root), s.stopping.Load)
 }

@@ -18,20 +18,37 @@ import (
 // ErrDamaged if the file is damaged.
 func Open(path string, o Options) (*Store, error) {
 	f, err := file.Open(path, file.Options{
-		Disk: o.Disk, NoSync: o.NoSync, LowMemory: o.LowMemory, ReadOnly: o.ReadOnly, Check: codec.Check, InUse: codec.ContentInUse,
+		Disk:      o.Disk,
+		NoSync:    o.NoSync,
+		LowMemory: o.LowMemory,
+		ReadOnly:  o.ReadOnly,
+		Check:     codec.Check,
+		InUse:     codec.ContentInUse,
 	})
 	if err != nil {
 		return nil, err
 	}
-	from, at, err := f.View()
+
+	fileView, at, err := f.View()
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open store file %s: %w", path, err), f.Close())
 	}
-	s := &Store{path: path, options: o, file: f, applied: at, largeZoneMinPages: threshold.Select(names.LargeFrom, 2)}
+
+	// The second value of each threshold is for tests, which reach that code with few names.
+	s := &Store{
+		path:              path,
+		options:           o,
+		file:              f,
+		applied:           at,
+		largeZoneMinPages: threshold.Select(names.LargeFrom, 2),
+		backgroundMinKeys: threshold.Select(backgroundIndexMinKeys, 100),
+	}
 	s.startLargeIndex = s.indexLarge
-	s.backgroundMinKeys, s.startFullIndex = threshold.Select(backgroundIndexMinKeys, 100), s.buildFullIndex
-	s.views.Attach, s.machine.Panicked = o.Attach, s.reportPanic
-	s.views.PublishFile(at.Applied(), from)
+	s.startFullIndex = s.buildFullIndex
+	s.views.Attach = o.Attach
+	s.machine.Panicked = s.reportPanic
+
+	s.views.PublishFile(at.Applied(), fileView)
 	return s, nil
 }
 
@@ -43,8 +60,9 @@ func (s *Store) Load(ctx context.Context) error {
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); !errors.Is(err, ErrNotLoaded) {
-		return err
+		return err // ErrClosed, or nil if the store is loaded already
 	}
+
 	t, at, err := s.file.Load(ctx, nil)
 	if err != nil {
 		return err
@@ -65,6 +83,7 @@ func (s *Store) Replace(path string) error {
 	if at := s.Current().Index; meta.Index < at {
 		return fmt.Errorf("cannot replace the store at index %d with %s at index %d: %w", at, path, meta.Index, ErrOlder)
 	}
+
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); errors.Is(err, ErrClosed) {
@@ -76,7 +95,8 @@ func (s *Store) Replace(path string) error {
 	}
 
 	s.mu.Lock()
-	s.applied.ConfigIndex, s.applied.Config = 0, nil // that of the file is used
+	s.applied.ConfigIndex = 0 // installState then uses the configuration of the file
+	s.applied.Config = nil
 	s.mu.Unlock()
 	s.install(t, at)
 	return s.file.SyncName()
@@ -87,12 +107,14 @@ func (s *Store) Replace(path string) error {
 func (s *Store) install(t tree.Tree, at Meta) {
 	s.writtenSinceReclaim = 0
 	s.keysAtReclaim = t.Entries
+
 	if t.Entries >= s.backgroundMinKeys {
 		indexer, whole := names.Later(t.Freeze())
 		s.installState(t, at, indexer)
 		s.startFullIndex(whole)
 		return
 	}
+
 	s.installState(t, at, names.Of(t.Root))
 	if t.Entries >= reclaimMinKeys {
 		s.background.Go(s.ReleaseMemory)
@@ -109,17 +131,18 @@ func (s *Store) installState(t tree.Tree, at Meta, indexer *names.Indexer) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	conf := s.applied.Config
-	confIndex := s.applied.ConfigIndex
+
+	previous := s.applied
 	s.applied = at
-	s.applied.Entries = 0
+	s.applied.Entries = 0 // the counts describe a file, and are not maintained in memory
 	s.applied.Sum = 0
 	s.dirtyChanges = 0
-	if confIndex > s.applied.ConfigIndex {
-		s.applied.Config = conf
-		s.applied.ConfigIndex = confIndex
+	if previous.ConfigIndex > at.ConfigIndex {
+		s.applied.Config = previous.Config
+		s.applied.ConfigIndex = previous.ConfigIndex
 		s.dirtyChanges++
 	}
+
 	s.loaded = true
 	s.isMemoryDamaged = new(atomic.Bool)
 	s.publish(s.applied.Applied(), true)
