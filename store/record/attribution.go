@@ -113,19 +113,25 @@ func CutAttribution(b []byte) (a Attribution, rest []byte, ok bool) {
 
 // splitAttribution is CutAttribution without allocations.
 func splitAttribution(b []byte) (texts [len(fieldBits)][]byte, rest []byte, ok bool) {
-	if len(b) == 0 || b[0] >= 2*attributionDetails {
+	const firstUnknownBit = attributionDetails << 1
+	if len(b) == 0 || b[0] >= firstUnknownBit {
 		return texts, nil, false
 	}
+
+	present := b[0]
 	rest = b[1:]
 	for i := range texts {
-		if b[0]&fieldBits[i] == 0 {
+		if present&fieldBits[i] == 0 {
 			continue
 		}
+
 		size, n := binary.Uvarint(rest)
 		if n <= 0 || rest[n-1] == 0 || size > uint64(len(rest)-n) { // a final zero is an empty or a padded length
 			return texts, nil, false
 		}
-		texts[i], rest = rest[n:n+int(size)], rest[n+int(size):]
+		end := n + int(size)
+		texts[i] = rest[n:end]
+		rest = rest[end:]
 	}
 	return texts, rest, true
 }
@@ -133,10 +139,20 @@ func splitAttribution(b []byte) (texts [len(fieldBits)][]byte, rest []byte, ok b
 // isValidInChange reports whether a proposer may state a. The state machine adds the owner and the
 // ID of an unconfirmed change.
 func (a *Attribution) isValidInChange() bool {
-	validReason := len(a.Reason) <= MaxChangeReason && utf8.ValidString(a.Reason)
-	validUndo := (a.Undoes == "" && !a.Partly) || isUnconfirmedID(a.Undoes) || isChangeRef(a.Undoes)
-	validDetails := a.Details == "" || (a.Undoes != "" && len(a.Details) <= MaxDetails)
-	return validReason && validUndo && validDetails && validAuthor(a.Author) && a.Owner == "" && a.Trial == ""
+	if a.Owner != "" || a.Trial != "" {
+		return false
+	}
+
+	isValidReason := len(a.Reason) <= MaxChangeReason && utf8.ValidString(a.Reason)
+	if !isValidReason || !validAuthor(a.Author) {
+		return false
+	}
+
+	if a.Undoes == "" {
+		return !a.Partly && a.Details == "" // both only describe an undo
+	}
+	namesChange := isUnconfirmedID(a.Undoes) || isChangeRef(a.Undoes)
+	return namesChange && len(a.Details) <= MaxDetails
 }
 
 // maxChangeRef is the maximum length of a ChangeRef in bytes.

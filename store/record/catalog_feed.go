@@ -65,6 +65,7 @@ func AllZonesCatalog(state ZoneSettingReader, value []byte) (catalog Name, since
 	if len(value) <= indexSize || !Name(value[indexSize:]).Valid() {
 		return "", 0
 	}
+
 	catalog = Name(value[indexSize:])
 	since = binary.BigEndian.Uint64(value)
 	if Feed(state.ZoneSetting(catalog, ZoneFeed)) != FeedAllZones || string(state.ZoneSetting(catalog, ZoneCatalog)) != CatalogProducer {
@@ -93,6 +94,7 @@ func ReadFeedRules(values iter.Seq[[]byte]) FeedRules {
 		if !mayMatter || json.Unmarshal(value, &rule) != nil {
 			continue
 		}
+
 		for _, text := range append(rule.Zones, rule.Zone) {
 			apex, err := ParseName(text)
 			if err != nil {
@@ -164,17 +166,29 @@ func FollowsTarget(primaries, targets []byte) bool {
 	if primaries == nil || json.Unmarshal(primaries, &zone) != nil || json.Unmarshal(targets, &catalog) != nil {
 		return false
 	}
-	for _, primary := range zone.Primaries { // [tls://]ADDR[@PORT][%KEY][#SERVER]
-		text, isTLS := strings.CutPrefix(primary[:strings.IndexAny(primary+"%", "%#")], "tls://")
-		host, port, hasPort := strings.Cut(text, "@")
-		if !hasPort {
-			port = "53"
-		}
-		for _, to := range catalog.Targets {
-			if to.Addr.Addr().String() == host && (isTLS || fmt.Sprint(to.Addr.Port()) == port) { // TLS has a port of its own
+
+	for _, primary := range zone.Primaries {
+		host, port, isTLS := splitPrimary(primary)
+		for _, target := range catalog.Targets {
+			// TLS has a port of its own, so the ports cannot be compared.
+			if target.Addr.Addr().String() == host && (isTLS || fmt.Sprint(target.Addr.Port()) == port) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// splitPrimary returns the address of a primary of the form [tls://]ADDR[@PORT][%KEY][#SERVER].
+func splitPrimary(primary string) (host, port string, isTLS bool) {
+	if at := strings.IndexAny(primary, "%#"); at >= 0 {
+		primary = primary[:at]
+	}
+
+	address, isTLS := strings.CutPrefix(primary, "tls://")
+	host, port, hasPort := strings.Cut(address, "@")
+	if !hasPort {
+		port = "53"
+	}
+	return host, port, isTLS
 }

@@ -6,6 +6,15 @@ import (
 	"errors"
 )
 
+// Nodes detect that they have diverged by comparing hashes of what they have applied. They are
+// rarely at the same index, so the log is divided into sections ("stretches") of 256 indexes, and
+// each node keeps a point for each of its recent sections.
+//
+// For example, a node at index 700 has points at 256 and 512, and an open section from 513 on. A node
+// at index 900 also has a point at 768. The two are compared at 256 and 512.
+//
+// The state machine hashes an entry itself: Begin returns the hash so far, and Add stores the new one.
+
 const (
 	// ChainStretch is the number of log indexes in one section of a Chain. Nodes apply entries at
 	// different speeds, so they are compared at the ends of sections.
@@ -41,28 +50,37 @@ func NewChain(index uint64) Chain {
 
 func sectionEnd(index uint64) uint64 { return (index + ChainStretch - 1) / ChainStretch * ChainStretch }
 
-// Begin must be called before Add. It returns the running hash; ok is false if the entry precedes
-// the start of the chain.
+// Begin must be called before Add. It closes the current section if index is beyond it, and returns
+// the running hash. ok is false if the entry precedes the start of the chain.
 func (c *Chain) Begin(index uint64) (open uint64, ok bool) {
 	if index <= c.Since {
 		return 0, false
 	}
 	if end := sectionEnd(c.Index); c.Index > 0 && index > end {
-		var b [24]byte
-		binary.BigEndian.PutUint64(b[:], c.Sum)
-		binary.BigEndian.PutUint64(b[8:], end)
-		binary.BigEndian.PutUint64(b[16:], c.Open)
-		sum := sha256.Sum256(b[:])
-		c.Sum = binary.BigEndian.Uint64(sum[:])
-		c.ring[c.count%ChainPoints] = ChainPoint{Index: end, Stretch: c.Open, Sum: c.Sum}
-		c.count++
-		c.Open = 0
+		c.closeSection(end)
 	}
 	return c.Open, true
 }
 
+// closeSection adds the current section to Sum, and stores its point.
+func (c *Chain) closeSection(end uint64) {
+	var b [3 * 8]byte
+	binary.BigEndian.PutUint64(b[:], c.Sum)
+	binary.BigEndian.PutUint64(b[8:], end)
+	binary.BigEndian.PutUint64(b[16:], c.Open)
+	sum := sha256.Sum256(b[:])
+	c.Sum = binary.BigEndian.Uint64(sum[:])
+
+	c.ring[c.count%ChainPoints] = ChainPoint{Index: end, Stretch: c.Open, Sum: c.Sum}
+	c.count++
+	c.Open = 0
+}
+
 // Add adds the entry at index. open is the hash over the result of Begin and the entry.
-func (c *Chain) Add(index, open uint64) { c.Index, c.Open = index, open }
+func (c *Chain) Add(index, open uint64) {
+	c.Index = index
+	c.Open = open
+}
 
 // Points returns the stored points, oldest first.
 func (c *Chain) Points() []ChainPoint {
@@ -87,32 +105,45 @@ const (
 // Compare compares two chains at their common indexes. If they differ, it returns the first such
 // index: the nodes diverged at or before it.
 func (c *Chain) Compare(o *Chain) (Agreement, uint64) {
-	sameStart := c.Since == o.Since // otherwise only single sections are comparable
-	result := NotComparable
-	otherPoints := o.Points()
-	for _, p := range c.Points() {
-		for len(otherPoints) > 0 && otherPoints[0].Index < p.Index {
-			otherPoints = otherPoints[1:]
-		}
-		if len(otherPoints) == 0 {
-			break
-		}
-		q := otherPoints[0]
-		if q.Index != p.Index {
-			continue
-		}
-		if p.Stretch != q.Stretch || (sameStart && p.Sum != q.Sum) {
-			return Differ, p.Index
-		}
-		result = Agree
+	// Sums cover everything after Since. With different starts, only single sections are comparable.
+	sameStart := c.Since == o.Since
+
+	agreement, index := comparePoints(c.Points(), o.Points(), sameStart)
+	if agreement == Differ {
+		return Differ, index
 	}
+
+	// The open sections are only comparable if they end with the same entry.
 	if c.Index != o.Index || c.Index == 0 {
-		return result, 0
+		return agreement, 0
 	}
 	if c.Open != o.Open || (sameStart && c.Sum != o.Sum) {
 		return Differ, c.Index
 	}
 	return Agree, 0
+}
+
+// comparePoints is Compare for two sorted lists of points.
+func comparePoints(own, others []ChainPoint, compareSums bool) (Agreement, uint64) {
+	agreement := NotComparable
+	for _, point := range own {
+		for len(others) > 0 && others[0].Index < point.Index {
+			others = others[1:]
+		}
+		if len(others) == 0 {
+			break
+		}
+
+		other := others[0]
+		if other.Index != point.Index {
+			continue
+		}
+		if point.Stretch != other.Stretch || (compareSums && point.Sum != other.Sum) {
+			return Differ, point.Index
+		}
+		agreement = Agree
+	}
+	return agreement, 0
 }
 
 // chainVersion is the first byte of an encoded Chain.
@@ -142,14 +173,17 @@ func DecodeChain(b []byte) (c Chain, err error) {
 	if len(b) < chainHeaderSize || b[0] != chainVersion {
 		return c, errors.New("hash chain is truncated or has an unsupported version")
 	}
+
 	for i, p := range [...]*uint64{&c.Since, &c.Index, &c.Open, &c.Sum, &c.count} {
 		*p = binary.BigEndian.Uint64(b[1+8*i:])
 	}
 	b = b[chainHeaderSize:]
+
 	n := min(c.count, ChainPoints)
 	if uint64(len(b)) != n*chainPointSize {
 		return Chain{}, errors.New("hash chain has the wrong number of points")
 	}
+
 	for i := c.count - n; i < c.count; i++ {
 		p := &c.ring[i%ChainPoints]
 		p.Index = binary.BigEndian.Uint64(b)

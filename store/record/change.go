@@ -183,6 +183,7 @@ type RequestID [16]byte
 const (
 	senderOffset = 12
 	senderTag    = 0x53
+	anySender    = 0
 	firstSender  = 1<<32 - 1 // in the ID that stores the result for the first sender
 )
 
@@ -200,17 +201,20 @@ func SenderID(hash [senderOffset - 1]byte, sender uint32) (id RequestID) {
 // result.
 func (id RequestID) Equivalents() (same, first RequestID) {
 	if id[senderOffset-1] != senderTag {
-		return same, first
+		return RequestID{}, RequestID{}
 	}
-	other := id
-	if binary.BigEndian.Uint32(id[senderOffset:]) == 0 {
-		binary.BigEndian.PutUint32(other[senderOffset:], firstSender)
-		return other, first
+
+	sender := binary.BigEndian.Uint32(id[senderOffset:])
+	if sender == anySender {
+		return id.withSender(firstSender), RequestID{}
 	}
-	clear(other[senderOffset:])
-	same = other
-	binary.BigEndian.PutUint32(other[senderOffset:], firstSender)
-	return same, other
+	return id.withSender(anySender), id.withSender(firstSender)
+}
+
+// withSender returns a SenderID with another sender.
+func (id RequestID) withSender(sender uint32) RequestID {
+	binary.BigEndian.PutUint32(id[senderOffset:], sender)
+	return id
 }
 
 // LoadID identifies a load. It is the RequestID of the change that opened it.
@@ -553,5 +557,9 @@ func (k OpKind) IsLoad() bool { return (k >= OpLoadBegin && k <= OpLoadAbort) ||
 
 // NeedsOwner reports whether an op of this kind is refused without a valid Owner.
 func (k OpKind) NeedsOwner() bool {
-	return k != OpLoadAdd && k != OpLoadCommit && k != OpLoadAbort && k != OpSetting
+	switch k {
+	case OpLoadAdd, OpLoadCommit, OpLoadAbort, OpSetting:
+		return false
+	}
+	return true
 }

@@ -83,7 +83,12 @@ func (c *Classifier) isCatalogContent(name Name) bool {
 // maintainsDS reports whether a DS record belongs to a key with which the cluster signs a child
 // zone, unless the user manages the DS records of that zone (ZoneParent).
 func (c *Classifier) maintainsDS(child Name, ds []byte) bool {
-	if c.children == nil || len(ds) < 4 || child.Equal(c.Apex) || c.children.ZoneSetting(child, ZoneDNSSEC) == nil {
+	const digestTypeOffset = 3 // after the key tag and the algorithm (RFC 4034 section 5.1)
+	if c.children == nil || len(ds) <= digestTypeOffset || child.Equal(c.Apex) {
+		return false
+	}
+
+	if c.children.ZoneSetting(child, ZoneDNSSEC) == nil {
 		return false
 	}
 	if setting := c.children.ZoneSetting(child, ZoneParent); setting != nil && string(setting) != "auto" {
@@ -92,9 +97,10 @@ func (c *Classifier) maintainsDS(child Name, ds []byte) bool {
 	if parent, ok := c.children.ZoneOf(child.Parent()); !ok || !parent.Apex.Equal(c.Apex) {
 		return false
 	}
+
 	for n := ZoneKey; n < ZoneKey+MaxZoneKeys; n++ {
 		dnskey, private, ok := SplitZoneKey(c.children.ZoneSetting(child, n))
-		if ok && len(private) > 0 && string(DSOf(child, dnskey, ds[3])) == string(ds) {
+		if ok && len(private) > 0 && string(DSOf(child, dnskey, ds[digestTypeOffset])) == string(ds) {
 			return true
 		}
 	}

@@ -71,8 +71,10 @@ func ValidViewName(s string) bool {
 	if len(s) == 0 || len(s) > MaxViewName || strings.ContainsAny(s[:1]+s[len(s)-1:], "-_") {
 		return false
 	}
+
 	for _, c := range []byte(s) {
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' && c != '_' {
+		isAlphanumeric := (c >= 'a' && c <= 'z') || isDigit(c)
+		if !isAlphanumeric && c != '-' && c != '_' {
 			return false
 		}
 	}
@@ -142,6 +144,7 @@ func checkInView(rdata []byte) error {
 	case v.Type == Nothing || v.Type == AllInView:
 		return nil
 	}
+
 	if err := CheckViewType(v.Type); err != nil {
 		return NewReason(ReasonBadRData, err)
 	}
@@ -168,59 +171,87 @@ func CheckViewType(t Type) error {
 // data only sets the TTL, or adds nothing with replace.
 func MergeInViews(existing, added [][]byte, replace, keepTTL bool) [][]byte {
 	out := slices.Clone(existing)
-	replaced := map[string]bool{}
-	for _, d := range added {
-		v, ok := SplitInView(d)
+	seenGroups := map[string]bool{}
+	for _, rdata := range added {
+		v, ok := SplitInView(rdata)
 		if !ok {
 			continue
 		}
-		group := d[:len(d)-len(v.RData)-4] // without the TTL
-		inGroup := func(existing []byte) bool { return bytes.HasPrefix(existing, group) }
-		ttlOf := func(existing []byte) []byte { return existing[len(group):][:4] }
-		if i := slices.IndexFunc(out, inGroup); i >= 0 && keepTTL {
-			v.TTL = binary.BigEndian.Uint32(ttlOf(out[i]))
+		group := viewGroup(rdata[:len(rdata)-len(v.RData)-ttlSize])
+
+		// The TTL is read first, since replace may remove the records that have it.
+		if i := slices.IndexFunc(out, group.contains); i >= 0 && keepTTL {
+			v.TTL = binary.BigEndian.Uint32(group.ttlOf(out[i]))
 		}
-		if replace && !replaced[string(group)] {
-			out = slices.DeleteFunc(out, inGroup)
+
+		// Only the first record of a group replaces it. Later ones would remove those just added.
+		if replace && !seenGroups[string(group)] {
+			out = slices.DeleteFunc(out, group.contains)
 		}
-		replaced[string(group)] = true
-		empty := len(v.RData) == 0 && v.Type != Nothing
-		if !empty {
-			out = slices.DeleteFunc(out, func(existing []byte) bool {
-				return inGroup(existing) && EqualRData(v.Type, existing[len(group)+4:], v.RData)
-			})
+		seenGroups[string(group)] = true
+
+		isRecord := len(v.RData) > 0 || v.Type == Nothing
+		if !isRecord {
+			group.setTTL(out, v.TTL)
+			continue
 		}
-		for i := range out {
-			if inGroup(out[i]) {
-				out[i] = slices.Clone(out[i])
-				binary.BigEndian.PutUint32(ttlOf(out[i]), v.TTL)
-			}
-		}
-		if !empty {
-			out = append(out, v.RDataOf())
-		}
+
+		out = slices.DeleteFunc(out, func(other []byte) bool {
+			return group.contains(other) && EqualRData(v.Type, group.rdataOf(other), v.RData)
+		})
+		group.setTTL(out, v.TTL)
+		out = append(out, v.RDataOf())
 	}
 	return SortRData(TypeView, out)
+}
+
+// viewGroup identifies the VIEW records with one view and type, which form an RRset in that view. It
+// is the common beginning of their rdata, up to the TTL.
+type viewGroup []byte
+
+// ttlSize is the size of an encoded TTL in bytes.
+const ttlSize = 4
+
+func (g viewGroup) contains(viewRecord []byte) bool { return bytes.HasPrefix(viewRecord, g) }
+
+func (g viewGroup) ttlOf(viewRecord []byte) []byte { return viewRecord[len(g):][:ttlSize] }
+
+func (g viewGroup) rdataOf(viewRecord []byte) []byte { return viewRecord[len(g)+ttlSize:] }
+
+// setTTL replaces the records of the group in a list by copies with this TTL.
+func (g viewGroup) setTTL(viewRecords [][]byte, ttl uint32) {
+	for i := range viewRecords {
+		if g.contains(viewRecords[i]) {
+			viewRecords[i] = slices.Clone(viewRecords[i])
+			binary.BigEndian.PutUint32(g.ttlOf(viewRecords[i]), ttl)
+		}
+	}
 }
 
 // WithoutInViews removes VIEW records from the existing ones of a name, ignoring TTLs. A record
 // without data removes all records of its view and type, or of its view if the type is AllInView.
 func WithoutInViews(existing, removed [][]byte) [][]byte {
 	out := slices.Clone(existing)
-	for _, d := range removed {
-		v, ok := SplitInView(d)
-		if !ok {
-			continue
+	for _, rdata := range removed {
+		if removal, ok := SplitInView(rdata); ok {
+			out = slices.DeleteFunc(out, removal.selects)
 		}
-		out = slices.DeleteFunc(out, func(d []byte) bool {
-			existing, _ := SplitInView(d)
-			if existing.View != v.View {
-				return false
-			}
-			return v.Type == AllInView || v.Type == existing.Type && (len(v.RData) == 0 || EqualRData(v.Type, existing.RData, v.RData))
-		})
 	}
 	return out
+}
+
+// selects reports whether the removal of v applies to a VIEW record.
+func (v *InView) selects(viewRecord []byte) bool {
+	other, _ := SplitInView(viewRecord)
+	switch {
+	case other.View != v.View:
+		return false
+	case v.Type == AllInView:
+		return true
+	case other.Type != v.Type:
+		return false
+	}
+	return len(v.RData) == 0 || EqualRData(v.Type, other.RData, v.RData)
 }
 
 // HiddenInView reports whether the RRsets of a view at a name hide the default records of type t.

@@ -8,6 +8,19 @@ import (
 	"slices"
 )
 
+// This file encodes what is replicated: changes, the log entries that contain them, and their
+// results. Numbers are big-endian, with their size in bytes in brackets. A name has a length of one
+// byte. Data is a count (2) followed by that many values, each with a length (2).
+//
+//	entry:        version (1), CRC (4), cluster (16), time (8), level (2), count (4), changes with a length (4)
+//	change:       version (1), ID (16), attribution, count (2), preconditions, count (2), ops
+//	precondition: kind (1), zone, owner, type (2), serial (4), data
+//	op:           kind (1), flags (1), zone, owner, type (2), TTL (4), load ID (16, only in loads), data
+//	result:       version (1), status (1), cause (1), index (8), change number (8, optional), zones, reason, outcomes
+//
+// The attribution of a change is absent in version 1, only the author in versions 2 to 6, and an
+// Attribution from version 7 on. The count of preconditions also holds Change.Each (eachMark).
+
 // ErrEncoding is wrapped by all errors about an invalid encoding of a Change, Entry or Result.
 var ErrEncoding = errors.New("bad encoding")
 
@@ -41,6 +54,7 @@ func (c *Change) checkLimits() error {
 	if !c.hasValidPreconditions() {
 		return fmt.Errorf("a change has more than %d preconditions, or independent ops and preconditions on zones", eachMark-1)
 	}
+
 	if !validAuthor(c.By) {
 		return fmt.Errorf("invalid author %q of a change: too long or not printable ASCII", c.By)
 	}
@@ -50,6 +64,7 @@ func (c *Change) checkLimits() error {
 	if c.Level > latestLevel {
 		return fmt.Errorf("a change needs feature level %d, this release supports up to %d", c.Level, latestLevel)
 	}
+
 	for i := range c.Pre {
 		if err := checkDataLimits(c.Pre[i].Data); err != nil {
 			return err
@@ -60,8 +75,9 @@ func (c *Change) checkLimits() error {
 			return err
 		}
 	}
-	if n := c.Size(); n > MaxChange && n > c.maxSize() {
-		return fmt.Errorf("a change is %d bytes long, at most %d are allowed; %w", n, c.maxSize(), ErrTooLarge)
+
+	if size := c.Size(); size > MaxChange && size > c.maxSize() {
+		return fmt.Errorf("a change is %d bytes long, at most %d are allowed; %w", size, c.maxSize(), ErrTooLarge)
 	}
 	return nil
 }
@@ -84,6 +100,7 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	if err := c.checkLimits(); err != nil {
 		return dst, err
 	}
+
 	version := c.version()
 	dst = append(dst, byte(version))
 	dst = append(dst, c.ID[:]...)
@@ -94,6 +111,7 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	case version >= Level2:
 		dst = append(append(dst, byte(len(c.By))), c.By...)
 	}
+
 	dst = binary.BigEndian.AppendUint16(dst, c.preconditionCount())
 	for i := range c.Pre {
 		p := &c.Pre[i]
@@ -103,6 +121,7 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 		dst = binary.BigEndian.AppendUint32(dst, p.Serial)
 		dst = appendData(dst, p.Data)
 	}
+
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(c.Ops)))
 	for i := range c.Ops {
 		o := &c.Ops[i]
@@ -121,14 +140,15 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 // Size returns the number of bytes that count towards MaxChange: the encoding without the
 // attribution, so that adding one never makes a change too large.
 func (c *Change) Size() int {
-	size := 1 + len(c.ID) + 2 + 2
+	size := 1 + len(c.ID) + 2 + 2 // the version, the ID and both counts
 	for i := range c.Pre {
 		p := &c.Pre[i]
-		size += 1 + 1 + len(p.Zone) + 1 + len(p.Owner) + 2 + 4 + dataSize(p.Data)
+		size += preconditionHeader + len(p.Zone) + len(p.Owner) + dataSize(p.Data)
 	}
+
 	for i := range c.Ops {
 		o := &c.Ops[i]
-		size += minOpSize + len(o.Zone) + len(o.Owner) - 2 + dataSize(o.Data)
+		size += opHeader + len(o.Zone) + len(o.Owner) + dataSize(o.Data)
 		if o.Kind.IsLoad() {
 			size += len(o.Load)
 		}
@@ -136,6 +156,7 @@ func (c *Change) Size() int {
 	return size
 }
 
+// dataSize returns the number of bytes that appendData appends.
 func dataSize(data [][]byte) int {
 	size := 2
 	for _, d := range data {
@@ -156,13 +177,15 @@ func appendData(dst []byte, data [][]byte) []byte {
 	return dst
 }
 
-// reader decodes a byte slice. After the first error, all methods return zero values.
+// reader decodes a byte slice. After the first error, all methods return zero values, so a decoder
+// may read all fields and check for an error once.
 type reader struct {
-	b     []byte
-	err   error
+	b     []byte   // the unread bytes
+	err   error    // the first error
 	lists [][]byte // preallocated space for lists of records
 }
 
+// next reads n bytes, without copying them.
 func (r *reader) next(n int) []byte {
 	if r.err != nil {
 		return nil
@@ -176,6 +199,7 @@ func (r *reader) next(n int) []byte {
 	return out
 }
 
+// fail records an error, unless there is an earlier one.
 func (r *reader) fail(reason string) {
 	if r.err == nil {
 		r.err = fmt.Errorf("%w: %s", ErrEncoding, reason)
@@ -228,12 +252,19 @@ func (r *reader) name() Name {
 }
 
 const (
-	// minOpSize is the minimum size of an encoded op in bytes.
-	minOpSize = 1 + 1 + 1 + 1 + 2 + 4 + 2
+	// preconditionHeader is the size in bytes of the kind, the lengths of both names, the type and the
+	// serial of a precondition.
+	preconditionHeader = 1 + 1 + 1 + 2 + 4
+	// opHeader is the size in bytes of the kind, the flags, the lengths of both names, the type and the
+	// TTL of an op.
+	opHeader = 1 + 1 + 1 + 1 + 2 + 4
+	// minOpSize is the size in bytes of an op without names and data.
+	minOpSize = opHeader + 2
 	// listBatch is the number of list elements that are allocated at once.
 	listBatch = 64
 )
 
+// data is the inverse of appendData.
 func (r *reader) data() [][]byte {
 	n := int(r.u16())
 	if n*2 > len(r.b) { // check an untrusted count before allocating
@@ -243,11 +274,15 @@ func (r *reader) data() [][]byte {
 	if n == 0 {
 		return nil
 	}
-	if n > len(r.lists) { // most ops have one record
-		r.lists = make([][]byte, max(n, min(listBatch, len(r.b)/(minOpSize+2))))
+
+	// Most ops have one record, so one allocation serves the lists of many ops.
+	if n > len(r.lists) {
+		maxRemainingOps := len(r.b) / (minOpSize + 2)
+		r.lists = make([][]byte, max(n, min(listBatch, maxRemainingOps)))
 	}
 	out := r.lists[:n:n]
 	r.lists = r.lists[n:]
+
 	for i := range out {
 		out[i] = r.next(int(r.u16()))
 		if out[i] == nil {
@@ -263,12 +298,13 @@ func (r *reader) attribution(c *Change, version byte) {
 	case r.err != nil:
 	case version >= Level7:
 		a, rest, ok := CutAttribution(r.b)
-		ok = ok && (a.Details == "" || version >= UndoLevel)
-		c.Details = a.Details
-		if !ok || !a.isValidInChange() {
+		hasPrematureDetails := a.Details != "" && version < UndoLevel
+		if !ok || hasPrematureDetails || !a.isValidInChange() {
 			r.fail("the author or the reason of a change is invalid")
 		}
+
 		c.Level = uint16(version)
+		c.Details = a.Details
 		c.By = a.Author
 		c.Reason = a.Reason
 		c.Undoes = a.Undoes
@@ -295,10 +331,11 @@ func (r *reader) precondition() Precondition {
 // Below CorrectedLevel, its error messages, including those of reader, become results of the state
 // machine. They must equal those of earlier releases: do not reword them.
 func DecodeChange(b []byte) (Change, error) {
-	var c Change
-	if len(b) > MaxChange+1+MaxBy && (b[0] < ValidationLevel || len(b) > MaxValidatedChange+maxAttribution) {
-		return c, fmt.Errorf("%w: a change of %d octets, at most %d are allowed", ErrEncoding, len(b), MaxChange)
+	if isOversized(b) {
+		return Change{}, fmt.Errorf("%w: a change of %d octets, at most %d are allowed", ErrEncoding, len(b), MaxChange)
 	}
+
+	var c Change
 	r := reader{b: b}
 	version := r.u8()
 	if version < Level1 || version > latestLevel {
@@ -307,22 +344,56 @@ func DecodeChange(b []byte) (Change, error) {
 	copy(c.ID[:], r.next(len(c.ID)))
 	r.attribution(&c, version)
 	size := 1 + len(c.ID) + len(r.b) // as in Change.Size
-	var pre uint16
-	pre, c.Each = cutEachMark(r.u16(), version)
-	for ; pre > 0 && r.err == nil; pre-- {
+
+	var preconditions uint16
+	preconditions, c.Each = cutEachMark(r.u16(), version)
+	for ; preconditions > 0 && r.err == nil; preconditions-- {
 		c.Pre = append(c.Pre, r.precondition())
 	}
 	if version >= Level7 && !c.hasValidPreconditions() {
 		r.fail("independent ops with preconditions on zones")
 	}
-	ops := int(r.u16())
-	if c.Each && ops > MaxEach {
-		r.fail(fmt.Sprintf("%d ops that are each on their own, at most %d are allowed", ops, MaxEach))
+
+	c.Ops = r.ops(c.Each)
+
+	// The remaining checks need the complete change.
+	switch {
+	case r.err != nil:
+	case len(r.b) > 0:
+		r.fail(fmt.Sprintf("%d octets too many", len(r.b)))
+	case size > c.maxSize():
+		r.fail(fmt.Sprintf("a change of %d octets, at most %d are allowed", len(b), c.maxSize()))
+	case version <= Level6:
+		r.checkReleasedVersion(&c, version)
 	}
-	if limit := len(r.b) / minOpSize; ops > 0 && limit > 0 {
-		c.Ops = make([]Op, 0, min(ops, limit))
+
+	if r.err != nil {
+		return Change{}, r.err
 	}
-	for n := ops; n > 0 && r.err == nil; n-- {
+	return c, nil
+}
+
+// isOversized reports whether an encoded change is too long for its version, whatever it contains.
+// The exact limit depends on the content (Change.maxSize).
+func isOversized(encoded []byte) bool {
+	if len(encoded) <= MaxChange+1+MaxBy {
+		return false
+	}
+	version := encoded[0]
+	return version < ValidationLevel || len(encoded) > MaxValidatedChange+maxAttribution
+}
+
+// ops reads the count and the ops of a change. each is Change.Each.
+func (r *reader) ops(each bool) (ops []Op) {
+	count := int(r.u16())
+	if each && count > MaxEach {
+		r.fail(fmt.Sprintf("%d ops that are each on their own, at most %d are allowed", count, MaxEach))
+	}
+	if capacity := min(count, len(r.b)/minOpSize); capacity > 0 { // the count is untrusted
+		ops = make([]Op, 0, capacity)
+	}
+
+	for ; count > 0 && r.err == nil; count-- {
 		o := Op{Kind: OpKind(r.u8()), Flags: r.u8(), Zone: r.name(), Owner: r.name(), Type: Type(r.u16()), TTL: r.u32()}
 		if o.Kind == 0 || o.Kind >= opKinds || o.Flags&^opFlags != 0 {
 			r.fail(fmt.Sprintf("unknown %v with flags %#x", o.Kind, o.Flags))
@@ -331,25 +402,19 @@ func DecodeChange(b []byte) (Change, error) {
 			copy(o.Load[:], r.next(len(o.Load)))
 		}
 		o.Data = r.data()
-		c.Ops = append(c.Ops, o)
+		ops = append(ops, o)
 	}
-	if r.err == nil && len(r.b) > 0 {
-		r.fail(fmt.Sprintf("%d octets too many", len(r.b)))
-	}
-	if r.err == nil && size > c.maxSize() {
-		r.fail(fmt.Sprintf("a change of %d octets, at most %d are allowed", len(b), c.maxSize()))
-	}
-	if r.err == nil && version <= Level6 {
-		r.checkReleasedVersion(&c, version)
-	}
-	if r.err != nil {
-		return Change{}, r.err
-	}
-	return c, nil
+	return ops
 }
 
-// entryHeader is the size of the version, CRC, cluster ID, time, level and count.
-const entryHeader = 1 + 4 + 16 + 8 + 2 + 4
+const (
+	// entryHeader is the size of the version, CRC, cluster ID, time, level and count.
+	entryHeader = 1 + 4 + 16 + 8 + 2 + 4
+
+	// The offsets of the CRC in an entry, and of the bytes that it covers.
+	entryCRCOffset  = 1
+	entryBodyOffset = entryCRCOffset + 4
+)
 
 // EntryOverhead is the number of bytes that an Entry adds to each change.
 const EntryOverhead = 4
@@ -361,7 +426,8 @@ func (e *Entry) AppendBinary(dst []byte) ([]byte, error) {
 	for _, c := range e.Changes {
 		size += EntryOverhead + len(c)
 	}
-	dst = append(slices.Grow(dst, size), entryVersion, 0, 0, 0, 0)
+
+	dst = append(slices.Grow(dst, size), entryVersion, 0, 0, 0, 0) // the CRC is filled in last
 	dst = append(dst, e.Cluster[:]...)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(e.Time))
 	dst = binary.BigEndian.AppendUint16(dst, e.Level)
@@ -370,7 +436,9 @@ func (e *Entry) AppendBinary(dst []byte) ([]byte, error) {
 		dst = binary.BigEndian.AppendUint32(dst, uint32(len(c)))
 		dst = append(dst, c...)
 	}
-	binary.BigEndian.PutUint32(dst[start+1:], crc32.Checksum(dst[start+5:], castagnoli))
+
+	encoded := dst[start:]
+	binary.BigEndian.PutUint32(encoded[entryCRCOffset:], crc32.Checksum(encoded[entryBodyOffset:], castagnoli))
 	return dst, nil
 }
 
@@ -384,13 +452,15 @@ func DecodeEntry(b []byte) (Entry, error) {
 	if b[0] != entryVersion {
 		return e, fmt.Errorf("%w: log entry version %d, this release supports %d", ErrEncoding, b[0], entryVersion)
 	}
-	if crc32.Checksum(b[5:], castagnoli) != binary.BigEndian.Uint32(b[1:]) {
+	if crc32.Checksum(b[entryBodyOffset:], castagnoli) != binary.BigEndian.Uint32(b[entryCRCOffset:]) {
 		return e, fmt.Errorf("%w: the checksum of a log entry does not match", ErrEncoding)
 	}
-	r := reader{b: b[5:]}
+
+	r := reader{b: b[entryBodyOffset:]}
 	copy(e.Cluster[:], r.next(len(e.Cluster)))
 	e.Time = int64(r.u64())
 	e.Level = r.u16()
+
 	n := int(r.u32())
 	if n*EntryOverhead > len(r.b) {
 		return Entry{}, fmt.Errorf("%w: log entry declares %d changes in %d bytes", ErrEncoding, n, len(r.b))
@@ -399,6 +469,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 	for range n {
 		e.Changes = append(e.Changes, r.next(int(r.u32())))
 	}
+
 	if r.finish() != nil {
 		return Entry{}, r.err
 	}
@@ -418,18 +489,22 @@ func (res *Result) AppendBinary(dst []byte) ([]byte, error) {
 	if res.Change != 0 {
 		version |= resultNumbered
 	}
+
 	dst = append(dst, version, byte(res.Status), byte(res.Cause))
 	dst = binary.BigEndian.AppendUint64(dst, res.Index)
 	if res.Change != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, res.Change)
 	}
+
 	zones := res.Zones[:min(len(res.Zones), MaxResultZones)]
 	dst = append(dst, byte(len(zones)))
 	for _, z := range zones {
 		dst = appendName(dst, z.Zone)
 		dst = binary.BigEndian.AppendUint32(dst, z.Serial)
 	}
-	return appendOutcomes(appendReason(dst, res.Reason, res.Coded, coded), res.Each, coded), nil
+
+	dst = appendReason(dst, res.Reason, res.Coded, coded)
+	return appendOutcomes(dst, res.Each, coded), nil
 }
 
 // isCoded reports whether res has a coded reason.
@@ -468,8 +543,9 @@ func DecodeResult(b []byte) (Result, error) {
 	if version < resultVersion || version > resultCoded {
 		r.fail(fmt.Sprintf("result version %d, this release supports up to %d", version, resultCoded))
 	}
+
 	res := Result{Status: Status(r.u8()), Cause: Cause(r.u8()), Index: r.u64()}
-	if res.Status == 0 || res.Status >= statuses || res.Cause >= causes {
+	if !isKnownOutcome(res.Status, res.Cause) {
 		r.fail("unknown status or cause")
 	}
 	if numbered {
@@ -478,6 +554,7 @@ func DecodeResult(b []byte) (Result, error) {
 			r.fail("a numbered result without a number")
 		}
 	}
+
 	zones := int(r.u8())
 	if zones > MaxResultZones {
 		r.fail(fmt.Sprintf("%d zones, at most %d are listed", zones, MaxResultZones))
@@ -485,6 +562,7 @@ func DecodeResult(b []byte) (Result, error) {
 	for n := zones; n > 0 && r.err == nil; n-- {
 		res.Zones = append(res.Zones, ZoneSerial{Zone: r.name(), Serial: r.u32()})
 	}
+
 	coded := version == resultCoded
 	res.Reason, res.Coded = r.reason(coded)
 	if version == resultEach || (coded && len(r.b) > 0) {
@@ -493,10 +571,16 @@ func DecodeResult(b []byte) (Result, error) {
 	if r.err == nil && coded != res.isCoded() {
 		r.fail("a coded result without any code")
 	}
+
 	if r.finish() != nil {
 		return Result{}, r.err
 	}
 	return res, nil
+}
+
+// isKnownOutcome reports whether this release defines both the status and the cause.
+func isKnownOutcome(status Status, cause Cause) bool {
+	return status > 0 && status < statuses && cause < causes
 }
 
 // HasOp reports whether match returns true for an op of an encoded change. The ops have only Kind,
@@ -527,12 +611,14 @@ func IDOf(encoded []byte) (id RequestID) {
 func (r *reader) skipToOps() (ops int, each bool) {
 	version := r.u8()
 	r.next(len(RequestID{}))
+
 	switch {
 	case version >= Level7:
 		_, r.b, _ = splitAttribution(r.b)
 	case version >= Level2:
 		r.next(int(r.u8()))
 	}
+
 	pre, each := cutEachMark(r.u16(), version)
 	for ; pre > 0 && r.err == nil; pre-- {
 		r.u8()
@@ -542,12 +628,13 @@ func (r *reader) skipToOps() (ops int, each bool) {
 	return int(r.u16()), each
 }
 
-// skipToData reads the zone, name, type and number of an op or precondition, and returns the type.
+// skipToData reads the fields that ops and preconditions have in common before their data, and
+// returns the type.
 func (r *reader) skipToData() Type {
-	r.next(int(r.u8()))
-	r.next(int(r.u8()))
+	r.next(int(r.u8())) // zone
+	r.next(int(r.u8())) // owner
 	t := Type(r.u16())
-	r.u32()
+	r.u32() // TTL or serial
 	return t
 }
 

@@ -62,7 +62,7 @@ func DecodeNote(b []byte) (Note, error) {
 // DisabledIn returns the number of disabled records in an encoded Note without decoding it.
 func DisabledIn(b []byte) int {
 	r := reader{b: b}
-	r.u32()
+	r.u32() // the TTL
 	return int(r.u16())
 }
 
@@ -79,6 +79,7 @@ func AppendComments(dst []byte, list []Comment) ([]byte, error) {
 	if size > MaxNote {
 		return dst, NewReason(ReasonCommentsLong, size, MaxNote)
 	}
+
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(list)))
 	for _, c := range list {
 		dst = binary.BigEndian.AppendUint64(dst, c.Time)
@@ -105,10 +106,13 @@ func (r *reader) comments() (list []Comment) {
 		r.err = NewReason(ReasonCommentCount)
 		return nil
 	}
+
 	for range n {
 		c := Comment{Time: r.u64()}
-		account, text := int(r.u16()), int(r.u16())
-		c.Account, c.Text = string(r.next(account)), string(r.next(text))
+		accountSize := int(r.u16())
+		textSize := int(r.u16())
+		c.Account = string(r.next(accountSize))
+		c.Text = string(r.next(textSize))
 		list = append(list, c)
 	}
 	return list

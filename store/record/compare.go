@@ -27,6 +27,7 @@ func CompareRData(t Type, a, b []byte) int {
 	if !t.foldsCase() {
 		return bytes.Compare(a, b)
 	}
+
 	n := min(len(a), len(b))
 	i := 0
 	for i < n && a[i] == b[i] {
@@ -35,8 +36,9 @@ func CompareRData(t Type, a, b []byte) int {
 	if i == n {
 		return len(a) - len(b)
 	}
-	if x, y := a[i], b[i]; lowerOctet(x) == x && lowerOctet(y) == y {
-		return int(x) - int(y) // neither is upper case, so the field does not matter
+
+	if lowerOctet(a[i]) == a[i] && lowerOctet(b[i]) == b[i] {
+		return int(a[i]) - int(b[i]) // neither is upper case, so the field does not matter
 	}
 	return compareFolded(t.layout(), a, b)
 }
@@ -58,6 +60,7 @@ func compareFolded(layout []field, a, b []byte) int {
 		default:
 			n = min(n, int(f-fieldOctets))
 		}
+
 		for i := at; i < at+n; i++ {
 			x := a[i]
 			y := b[i]

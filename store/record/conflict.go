@@ -60,8 +60,20 @@ func (c *Conflict) Append(dst []byte) []byte {
 func DecodeConflict(b []byte) (c Conflict, ok bool) {
 	r := reader{b: b}
 	text := func() string { return string(r.next(int(r.u8()))) }
-	c = Conflict{Kind: ConflictKind(r.u8()), Detail: ConflictDetail(r.u8()), Time: int64(r.u64())}
-	c.Type, c.OtherType = Type(r.u16()), Type(r.u16())
-	c.Writer, c.Zone, c.Name, c.OtherName = OwnerID(text()), Name(text()), Name(text()), Name(text())
-	return c, r.finish() == nil && c.Zone.Valid() && c.Name.Valid() && (c.Kind != ConflictTaken || c.OtherName.Valid())
+
+	c.Kind = ConflictKind(r.u8())
+	c.Detail = ConflictDetail(r.u8())
+	c.Time = int64(r.u64())
+	c.Type = Type(r.u16())
+	c.OtherType = Type(r.u16())
+	c.Writer = OwnerID(text())
+	c.Zone = Name(text())
+	c.Name = Name(text())
+	c.OtherName = Name(text())
+	if r.finish() != nil {
+		return c, false
+	}
+
+	hasOtherName := c.Kind != ConflictTaken || c.OtherName.Valid()
+	return c, c.Zone.Valid() && c.Name.Valid() && hasOtherName
 }

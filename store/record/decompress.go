@@ -9,6 +9,7 @@ func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error)
 	if at < 0 || end > len(msg) || at > end {
 		return dst, fmt.Errorf("%w: %s is truncated", ErrRData, t)
 	}
+
 	for _, f := range t.layout() {
 		n := 0
 		switch f {
@@ -29,11 +30,12 @@ func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error)
 		default:
 			n = int(f - fieldOctets)
 		}
+
 		if at+n > end {
 			return dst, fmt.Errorf("%w: %s is truncated", ErrRData, t)
 		}
 		dst = append(dst, msg[at:at+n]...)
-		at = at + n
+		at += n
 	}
 	return append(dst, msg[at:end]...), nil
 }
@@ -43,7 +45,10 @@ func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error)
 // occurrence").
 func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error) {
 	start := len(dst)
-	limit := at
+	limit := at // the next pointer must point before this offset
+
+	// The name ends in msg after its first pointer, or after the root label if it has none. end is 0
+	// until one of them is found.
 	for {
 		if at >= len(msg) {
 			return dst, 0, fmt.Errorf("%w: truncated", ErrName)

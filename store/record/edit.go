@@ -30,12 +30,14 @@ func Edit(
 		if err != nil {
 			return Result{}, err
 		}
+
 		results, err := propose(ctx, []Change{change})
 		if err != nil {
 			return Result{}, err
 		}
 		return results[0], nil
 	})
+
 	switch {
 	case res.LostRace(BasisSettings):
 		return Result{}, fmt.Errorf("cannot change %s: %w", what, ErrContended)
@@ -63,11 +65,16 @@ func (q *EditQueue) Edit(
 			<-q.turn
 		}
 	}()
-	return Edit(ctx, what, func(ctx context.Context, changes []Change) ([]Result, error) {
+
+	proposeThenQueue := func(ctx context.Context, changes []Change) ([]Result, error) {
 		results, err := propose(ctx, changes)
-		if lost := err == nil && results[0].LostRace(BasisSettings); !lost || hasTurn || q == nil {
+		hasLostRace := err == nil && results[0].LostRace(BasisSettings)
+		if !hasLostRace || hasTurn || q == nil {
 			return results, err
 		}
+
+		// Edit builds the change again as soon as this function returns. The edit keeps its turn until
+		// it is finished.
 		q.once.Do(func() { q.turn = make(chan struct{}, 1) })
 		select {
 		case q.turn <- struct{}{}:
@@ -76,5 +83,6 @@ func (q *EditQueue) Edit(
 		case <-ctx.Done():
 			return nil, fmt.Errorf("cannot change %s: %w", what, ErrContended)
 		}
-	}, catchUp, plan)
+	}
+	return Edit(ctx, what, proposeThenQueue, catchUp, plan)
 }

@@ -53,9 +53,10 @@ const (
 
 // EncodeGrants returns the encoding of a list.
 func EncodeGrants(list []Grant) Grants {
-	if !slices.ContainsFunc(list, func(g Grant) bool { return g.Shared || g.Denied || g.ReplacesPTR || len(g.Leases) > 0 }) {
+	if !slices.ContainsFunc(list, Grant.hasTerms) {
 		return ""
 	}
+
 	var table, indexes, encoded []byte
 	indexOf := map[string]uint16{}
 	for i := range list {
@@ -63,11 +64,20 @@ func EncodeGrants(list []Grant) Grants {
 		index, known := indexOf[string(encoded)]
 		if !known {
 			index = uint16(len(indexOf))
-			indexOf[string(encoded)], table = index, append(table, encoded...)
+			indexOf[string(encoded)] = index
+			table = append(table, encoded...)
 		}
 		indexes = binary.BigEndian.AppendUint16(indexes, index)
 	}
-	return Grants(slices.Concat(binary.BigEndian.AppendUint16(nil, uint16(len(indexOf))), table, indexes))
+
+	count := binary.BigEndian.AppendUint16(nil, uint16(len(indexOf)))
+	return Grants(slices.Concat(count, table, indexes))
+}
+
+// hasTerms reports whether g differs from the zero Grant.
+func (g Grant) hasTerms() bool {
+	hasFlags := g.Shared || g.Denied || g.ReplacesPTR
+	return hasFlags || len(g.Leases) > 0
 }
 
 func (g *Grant) append(dst []byte) []byte {
@@ -81,6 +91,7 @@ func (g *Grant) append(dst []byte) []byte {
 	if g.ReplacesPTR {
 		flags |= grantReplacesPTR
 	}
+
 	dst = binary.BigEndian.AppendUint16(append(dst, flags), uint16(len(g.Leases)))
 	for _, l := range g.Leases {
 		dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(dst, uint16(l.Type)), l.Seconds)
@@ -93,23 +104,17 @@ func (g Grants) Decode() (list []Grant, ok bool) {
 	if g == "" {
 		return nil, true
 	}
+
 	r := reader{b: []byte(g)}
 	var table []Grant
 	for n := r.u16(); n > 0 && r.err == nil; n-- {
-		flags := r.u8()
-		if flags&^(grantShared|grantDenied|grantReplacesPTR) != 0 {
+		grant, ok := r.grant()
+		if !ok {
 			return nil, false
-		}
-		grant := Grant{Shared: flags&grantShared != 0, Denied: flags&grantDenied != 0, ReplacesPTR: flags&grantReplacesPTR != 0}
-		for n := r.u16(); n > 0 && r.err == nil; n-- {
-			limit := LeaseLimit{Type: Type(r.u16()), Seconds: r.u32()}
-			if time.Duration(limit.Seconds)*time.Second > MaxLease {
-				return nil, false
-			}
-			grant.Leases = append(grant.Leases, limit)
 		}
 		table = append(table, grant)
 	}
+
 	for len(r.b) > 0 && r.err == nil {
 		index := int(r.u16())
 		if index >= len(table) {
@@ -118,6 +123,26 @@ func (g Grants) Decode() (list []Grant, ok bool) {
 		list = append(list, table[index])
 	}
 	return list, r.err == nil
+}
+
+// grant is the inverse of Grant.append. ok is false for an unknown flag or a lease that is too long.
+func (r *reader) grant() (g Grant, ok bool) {
+	flags := r.u8()
+	if flags&^(grantShared|grantDenied|grantReplacesPTR) != 0 {
+		return g, false
+	}
+	g.Shared = flags&grantShared != 0
+	g.Denied = flags&grantDenied != 0
+	g.ReplacesPTR = flags&grantReplacesPTR != 0
+
+	for n := r.u16(); n > 0 && r.err == nil; n-- {
+		limit := LeaseLimit{Type: Type(r.u16()), Seconds: r.u32()}
+		if time.Duration(limit.Seconds)*time.Second > MaxLease {
+			return g, false
+		}
+		g.Leases = append(g.Leases, limit)
+	}
+	return g, true
 }
 
 // hasLeases reports whether any grant imposes a lease.

@@ -78,6 +78,7 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 	if err := json.Unmarshal(value, &in); err != nil {
 		return g, NewReason(ReasonGuardJSON, err)
 	}
+
 	switch {
 	case len(in.Keeps) == 0 && in.Removals == 0:
 		return g, NewReason(ReasonGuardEmpty)
@@ -88,6 +89,7 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 	case !validAuthor(in.By):
 		return g, NewReason(ReasonGuardBy)
 	}
+
 	g.Removals = in.Removals
 	g.By = in.By
 	for _, k := range in.Keeps {
@@ -109,7 +111,11 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 // Marker reports whether ops of this kind only modify how the whole change is applied. Markers
 // follow all other ops.
 func (k OpKind) Marker() bool {
-	return k == OpOverrule || k == OpConfirm || k == OpWriter || k == OpRestoring
+	switch k {
+	case OpOverrule, OpConfirm, OpWriter, OpRestoring:
+		return true
+	}
+	return false
 }
 
 // Marked reports whether c has a marker of the given kind.

@@ -71,6 +71,7 @@ func ParseCheck(text string) (c Check, err error) {
 	if err := c.parseTarget(words[0]); err != nil {
 		return c, err
 	}
+
 	var seen []string
 	for _, w := range words[1:] {
 		key, value, _ := strings.Cut(w, "=")
@@ -95,6 +96,7 @@ func (c *Check) parseTarget(w string) error {
 		port = rest[:at]
 		path = rest[at:]
 	}
+
 	switch c.Kind {
 	case CheckTCP:
 		if path != "" {
@@ -110,10 +112,12 @@ func (c *Check) parseTarget(w string) error {
 	default:
 		return NewReason(ReasonCheckKind, w)
 	}
+
 	if !isPlainText(path, maxCheckPath) && path != "" {
 		return NewReason(ReasonCheckPathText, maxCheckPath)
 	}
 	c.Path = path
+
 	c.Port = standardPorts[c.Kind]
 	if port != "" || c.Port == 0 {
 		n, err := strconv.ParseUint(port, 10, 16)
@@ -130,6 +134,7 @@ func (c *Check) parseOption(key, value string) error {
 	if c.Kind == CheckTCP && key != "every" {
 		return NewReason(ReasonCheckTCPOption, key+"="+value)
 	}
+
 	switch key {
 	case "name":
 		n, err := ParseName(strings.TrimSuffix(value, "."))
@@ -139,21 +144,7 @@ func (c *Check) parseOption(key, value string) error {
 		}
 		c.Name = name
 	case "status":
-		from, to, isRange := strings.Cut(value, "-")
-		if !isRange {
-			to = from
-		}
-		a, errA := strconv.Atoi(from)
-		b, errB := strconv.Atoi(to)
-		if errA != nil || errB != nil || a < 100 || b < a || b > 599 {
-			return NewReason(ReasonCheckStatus, value)
-		}
-		c.From = a
-		c.To = b
-		if a == 200 && b == 299 {
-			c.From = 0
-			c.To = 0
-		}
+		return c.parseStatus(value)
 	case "word":
 		if !isPlainText(value, maxCheckWord) {
 			return NewReason(ReasonCheckWord, maxCheckWord)
@@ -167,7 +158,8 @@ func (c *Check) parseOption(key, value string) error {
 		c.Redirects = n
 	case "every":
 		d, err := time.ParseDuration(value)
-		if err != nil || d < MinEvery || d > MaxEvery || d%time.Second != 0 {
+		isInRange := d >= MinEvery && d <= MaxEvery
+		if err != nil || !isInRange || d%time.Second != 0 {
 			return NewReason(ReasonCheckEvery, value, MinEvery, MaxEvery)
 		}
 		c.EveryOther = d
@@ -180,11 +172,34 @@ func (c *Check) parseOption(key, value string) error {
 	return nil
 }
 
+// parseStatus parses the value of status=: one status code, or a range such as 200-399.
+func (c *Check) parseStatus(value string) error {
+	fromText, toText, isRange := strings.Cut(value, "-")
+	if !isRange {
+		toText = fromText
+	}
+
+	from, fromErr := strconv.Atoi(fromText)
+	to, toErr := strconv.Atoi(toText)
+	isValidRange := 100 <= from && from <= to && to <= 599
+	if fromErr != nil || toErr != nil || !isValidRange {
+		return NewReason(ReasonCheckStatus, value)
+	}
+
+	// The default has only one form, so that equal checks have the same text.
+	if from == 200 && to == 299 {
+		from = 0
+		to = 0
+	}
+	c.From = from
+	c.To = to
+	return nil
+}
+
 // isPlainText reports whether text has 1 to limit bytes and needs no escaping in a zone file.
 func isPlainText(text string, limit int) bool {
-	return text != "" && len(text) <= limit && strings.IndexFunc(text, func(r rune) bool {
-		return r <= ' ' || r > '~' || strings.ContainsRune(`"';()\`, r)
-	}) < 0
+	needsEscape := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"';()\`, r) }
+	return text != "" && len(text) <= limit && !strings.ContainsFunc(text, needsEscape)
 }
 
 // String returns the canonical text of the check. It is the inverse of ParseCheck.
@@ -195,6 +210,7 @@ func (c *Check) String() string {
 		b.WriteString(strconv.Itoa(int(c.Port)))
 	}
 	b.WriteString(c.Path)
+
 	if c.Name != "" {
 		b.WriteString(" name=" + c.Name)
 	}

@@ -26,7 +26,14 @@ func (c *Change) preconditionCount() uint16 {
 
 // cutEachMark is the inverse of preconditionCount for a change in the given version.
 func cutEachMark(count uint16, version byte) (preconditions uint16, each bool) {
-	if (version >= Level4 && count == eachMark) || (version >= ConditionalEachLevel && count > eachMark) {
+	switch {
+	case count == eachMark: // no preconditions
+		each = version >= Level4
+	case count > eachMark:
+		each = version >= ConditionalEachLevel
+	}
+
+	if each {
 		return count - eachMark, true
 	}
 	return count, false
@@ -49,19 +56,29 @@ type OpOutcome struct {
 	Coded  string // as in Result
 }
 
+// hasReason reports whether the outcome has a warning or the reason of a refusal.
+func (e *OpOutcome) hasReason() bool { return e.Reason != "" || e.Coded != "" }
+
+// isSameAs reports whether two outcomes differ at most in the ops that they are for.
+func (e *OpOutcome) isSameAs(other *OpOutcome) bool {
+	hasSameReason := e.Reason == other.Reason && e.Coded == other.Coded
+	return e.Status == other.Status && e.Cause == other.Cause && hasSameReason
+}
+
 // AddOutcome records the outcome of op i. Ops must be added in order.
 func (res *Result) AddOutcome(i int, e OpOutcome) {
-	if e.Status == OK && e.Reason+e.Coded == "" {
-		return
+	if e.Status == OK && !e.hasReason() {
+		return // ForOp assumes this for ops that are not listed
 	}
+
 	if n := len(res.Each); n > 0 {
 		last := &res.Each[n-1]
-		if last.First+last.Count == i && last.Status == e.Status && last.Cause == e.Cause &&
-			last.Reason == e.Reason && last.Coded == e.Coded {
+		if last.First+last.Count == i && last.isSameAs(&e) {
 			last.Count++
 			return
 		}
 	}
+
 	e.First = i
 	e.Count = 1
 	res.Each = append(res.Each, e)
@@ -72,22 +89,17 @@ func (res *Result) ForOp(i int, op *Op) Result {
 	if res.Status == Refused {
 		return *res // the whole change was refused
 	}
+
 	out := Result{Status: OK, Index: res.Index, Reason: res.Reason, Coded: res.Coded}
-	at, found := slices.BinarySearchFunc(res.Each, i, func(e OpOutcome, i int) int {
-		if i >= e.First && i < e.First+e.Count {
-			return 0
-		}
-		return e.First - i
-	})
-	if found {
-		e := &res.Each[at]
+	if e := res.outcomeOf(i); e != nil {
 		out.Status = e.Status
 		out.Cause = e.Cause
-		if e.Reason+e.Coded != "" || e.Status != OK {
+		if e.hasReason() || e.Status != OK {
 			out.Reason = e.Reason
 			out.Coded = e.Coded
 		}
 	}
+
 	if out.Status == OK {
 		out.Change = res.Change
 	}
@@ -95,6 +107,20 @@ func (res *Result) ForOp(i int, op *Op) Result {
 		out.Zones = res.zoneOf(op)
 	}
 	return out
+}
+
+// outcomeOf returns the element of res.Each that includes op i, or nil.
+func (res *Result) outcomeOf(i int) *OpOutcome {
+	at, found := slices.BinarySearchFunc(res.Each, i, func(e OpOutcome, i int) int {
+		if i >= e.First && i < e.First+e.Count {
+			return 0
+		}
+		return e.First - i
+	})
+	if !found {
+		return nil
+	}
+	return &res.Each[at]
 }
 
 // zoneOf returns the element of res.Zones that op applied to.
@@ -118,7 +144,12 @@ type zonesOfOp struct {
 // ZoneOf returns the closest zone that encloses name.
 func (o zonesOfOp) ZoneOf(name Name) (best Zone, ok bool) {
 	for i, z := range o.zones {
-		if name.In(z.Zone) && (o.op.Zone == "" || o.op.Zone.Equal(z.Zone)) && (!ok || len(z.Zone) > len(best.Apex)) {
+		isAllowed := o.op.Zone == "" || o.op.Zone.Equal(z.Zone)
+		if !isAllowed || !name.In(z.Zone) {
+			continue
+		}
+
+		if !ok || len(z.Zone) > len(best.Apex) {
 			best = Zone{Apex: z.Zone, ID: uint32(i), Serial: z.Serial}
 			ok = true
 		}
@@ -164,7 +195,13 @@ func countIndependentOps(encoded []byte) (n int, each bool) {
 
 // MaxResultSize returns the maximum size in bytes of the result of an encoded change.
 func MaxResultSize(encoded []byte) int {
-	size := 1 + 1 + 1 + 8 + 1 + MaxResultZones*(1+MaxName+4) + 2 + MaxReason
+	const (
+		headerSize = 1 + 1 + 1 + 8 // version, status, cause and index
+		zonesSize  = 1 + MaxResultZones*(1+MaxName+4)
+		reasonSize = 2 + MaxReason
+	)
+
+	size := headerSize + zonesSize + reasonSize
 	if IsEach(encoded) {
 		size += 2 + min(len(encoded)/minOpSize, MaxEach)*(outcomeSize+MaxReason)
 	}
@@ -193,15 +230,20 @@ func (r *reader) outcomes(coded bool) []OpOutcome {
 		r.fail("invalid number of op outcomes")
 		return nil
 	}
+
 	out := make([]OpOutcome, 0, n)
-	for next := 0; n > 0 && r.err == nil; n-- {
+	previousEnd := 0
+	for ; n > 0 && r.err == nil; n-- {
 		e := OpOutcome{First: int(r.u16()), Count: int(r.u16()), Status: Status(r.u8()), Cause: Cause(r.u8())}
-		if e.First < next || e.Count == 0 || e.First+e.Count > MaxEach || e.Status == 0 || e.Status >= statuses || e.Cause >= causes {
+		end := e.First + e.Count
+		hasValidRange := e.First >= previousEnd && e.Count > 0 && end <= MaxEach
+		if !hasValidRange || !isKnownOutcome(e.Status, e.Cause) {
 			r.fail("invalid op outcome")
 		}
+
 		e.Reason, e.Coded = r.reason(coded)
-		next = e.First + e.Count
 		out = append(out, e)
+		previousEnd = end
 	}
 	return out
 }

@@ -13,6 +13,8 @@ import (
 //   - keys compare bytewise in the canonical order of names (RFC 4034 section 6.1);
 //   - the key of an ancestor is a prefix of the keys of its descendants;
 //   - the byte after the key of a name distinguishes its data (keyEnd) from its descendants.
+//
+// For example, WWW.Example.com. has the key "com\x00example\x00www\x00". The root has the empty key.
 const (
 	keyEnd    = 0x00
 	keyEscape = 0x01
@@ -28,6 +30,7 @@ func AppendWireKey(dst, wire []byte) []byte {
 	for size < len(wire) && wire[size] != 0 {
 		size += int(wire[size]) + 1
 	}
+
 	// Fast path without escapes: read labels from the left and fill the key from its end.
 	start := len(dst)
 	dst = slices.Grow(dst, size)[:start+size]
@@ -68,6 +71,7 @@ func appendEscapedKey(dst, wire []byte) []byte {
 		starts[labels] = uint8(i)
 		labels++
 	}
+
 	for labels > 0 {
 		labels--
 		at := int(starts[labels])
@@ -98,12 +102,15 @@ func AppendKeyName(dst, key []byte) ([]byte, error) {
 	var wire [MaxName + 1]byte
 	at := len(wire) - 1 // wire[at] is the root label; labels are prepended
 	for len(key) > 0 {
+		// Find the end of the label, or its first escape. Labels are short, so a loop suffices.
 		end := 0
-		for end < len(key) && key[end] > keyEscape { // labels are short
+		for end < len(key) && key[end] > keyEscape {
 			end++
 		}
 		label := key[:end]
-		if end < len(key) && key[end] == keyEscape {
+
+		hasEscape := end < len(key) && key[end] == keyEscape
+		if hasEscape {
 			var err error
 			end = bytes.IndexByte(key, keyEnd)
 			if end > 0 {
@@ -116,15 +123,17 @@ func AppendKeyName(dst, key []byte) ([]byte, error) {
 			return dst[:0], fmt.Errorf("%w: key %x is truncated", ErrName, key)
 		}
 		key = key[end+1:]
-		n := len(label)
-		if n > MaxLabel {
+
+		size := len(label)
+		if size > MaxLabel {
 			return dst[:0], fmt.Errorf("%w: key has a label longer than %d bytes", ErrName, MaxLabel)
 		}
-		if n == 0 || at-n-1 < 1 {
+		if size == 0 || at-size-1 < 1 {
 			return dst[:0], fmt.Errorf("%w: key has an empty label or is too long", ErrName)
 		}
-		at -= n + 1
-		wire[at] = byte(n)
+
+		at -= size + 1
+		wire[at] = byte(size)
 		copy(wire[at+1:], label)
 	}
 	return append(dst, wire[at:]...), nil
@@ -192,15 +201,18 @@ func (k *KeyNames) Name(key []byte) ([]byte, error) {
 	if k.at > 0 && (string(key) == string(k.key) || k.replaceFirstLabel(key)) {
 		return k.wire[k.at:], nil
 	}
+
 	var buf [MaxName]byte
 	name, err := AppendKeyName(buf[:0], key)
 	if err != nil {
 		k.at = 0
 		return nil, err
 	}
+
 	k.at = len(k.wire) - len(name)
 	copy(k.wire[k.at:], name)
-	k.key, k.parent = append(k.key[:0], key...), len(ParentKey(key))
+	k.key = append(k.key[:0], key...)
+	k.parent = len(ParentKey(key))
 	return k.wire[k.at:], nil
 }
 
@@ -210,16 +222,24 @@ func (k *KeyNames) replaceFirstLabel(key []byte) bool {
 	if len(key) < k.parent+2 || string(key[:k.parent]) != string(k.key[:k.parent]) {
 		return false
 	}
+
 	label := key[k.parent : len(key)-1]
 	for _, c := range label {
 		if c <= keyEscape { // an escape, or more than one label
 			return false
 		}
 	}
-	at := k.at + int(k.wire[k.at]) - len(label) // the parent follows the first label of the previous name
-	if key[len(key)-1] != keyEnd || len(label) > MaxLabel || at <= 0 || k.wire[k.at] == 0 {
+	if key[len(key)-1] != keyEnd || len(label) > MaxLabel {
 		return false
 	}
+
+	// The parent stays in place, so the start of the name moves by the difference of the two labels.
+	previousLabelSize := int(k.wire[k.at])
+	at := k.at + previousLabelSize - len(label)
+	if at <= 0 || previousLabelSize == 0 { // the name is too long, or the previous one was the root
+		return false
+	}
+
 	k.at = at
 	k.wire[at] = byte(len(label))
 	copy(k.wire[at+1:], label)

@@ -32,6 +32,7 @@ func (c *Change) proposal() Change {
 	if c.Each || !slices.ContainsFunc(c.Ops, func(o Op) bool { return o.beginsWithNSSignature() }) {
 		return p
 	}
+
 	p.Ops = make([]Op, 0, len(c.Ops)+2)
 	for _, op := range c.Ops {
 		if op.beginsWithNSSignature() {
@@ -45,7 +46,10 @@ func (c *Change) proposal() Change {
 
 // beginsWithNSSignature reports whether the defect affects o.
 func (o *Op) beginsWithNSSignature() bool {
-	return o.Type == TypeRRSIG && o.Kind.ChangesRecords() && o.Flags&OpSigner == 0 && len(o.Data) > 0 && Covered(o.Data[0]) == TypeNS
+	if o.Type != TypeRRSIG || !o.Kind.ChangesRecords() || o.HasFlag(OpSigner) {
+		return false
+	}
+	return len(o.Data) > 0 && Covered(o.Data[0]) == TypeNS
 }
 
 // appendWithPlaceholder appends op with a placeholder as its first signature, and an op that removes
@@ -53,20 +57,23 @@ func (o *Op) beginsWithNSSignature() bool {
 func appendWithPlaceholder(ops []Op, op Op) []Op {
 	placeholder := bytes.Clone(op.Data[0])
 	binary.BigEndian.PutUint16(placeholder, uint16(placeholderType))
+
 	add := op
-	remove := op
 	add.Kind = OpAdd
-	add.Flags = op.Flags &^ OpNoted
+	add.Flags &^= OpNoted
 	add.Data = [][]byte{placeholder}
+
+	remove := op
 	remove.Kind = OpRemove
-	remove.Flags = op.Flags &^ OpNoted
+	remove.Flags &^= OpNoted
 	remove.Data = [][]byte{placeholder}
 	remove.TTL = 0
+
 	op.Data = append([][]byte{placeholder}, op.Data...)
 	switch {
 	case op.Kind != OpRemove:
 		return append(ops, op, remove)
-	case op.Flags&OpPulled != 0: // what it removes must exist
+	case op.HasFlag(OpPulled): // the records that a transfer removes must exist
 		return append(ops, add, op)
 	}
 	return append(ops, op)

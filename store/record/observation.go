@@ -34,11 +34,13 @@ func (s Subject) Split() (a netip.Addr, c Check, target Name, err error) {
 		}
 		return netip.Addr{}, c, target, nil
 	}
+
 	if checked {
 		if c, err = ParseCheck(check); err != nil {
 			return a, c, "", err
 		}
 	}
+
 	if SubjectOf(a, &c) != s {
 		return a, c, "", NewReason(ReasonSubjectText, string(s), string(SubjectOf(a, &c)))
 	}
@@ -80,6 +82,7 @@ type Observation struct {
 // MaxObserved is the maximum number of stored addresses of an ALIAS target.
 const MaxObserved = MaxPoolAddresses
 
+// observationHeader is the size in bytes of State, Since, Until and the length of By.
 const observationHeader = 1 + 8 + 8 + 1
 
 // Encode is the inverse of DecodeObservation.
@@ -98,36 +101,51 @@ func (o *Observation) Encode() []byte {
 
 // DecodeObservation is the inverse of Encode.
 func DecodeObservation(b []byte) (o Observation, err error) {
-	fail := func(n ReasonNumber) (Observation, error) { return Observation{}, NewReason(n) }
-	if len(b) < observationHeader || len(b) < observationHeader+int(b[observationHeader-1]) {
-		return fail(ReasonObservationShort)
+	if len(b) < observationHeader {
+		return Observation{}, NewReason(ReasonObservationShort)
 	}
+	authorEnd := observationHeader + int(b[observationHeader-1])
+	if len(b) < authorEnd {
+		return Observation{}, NewReason(ReasonObservationShort)
+	}
+
 	o.State = State(b[0])
 	o.Since = int64(binary.BigEndian.Uint64(b[1:]))
 	o.Until = int64(binary.BigEndian.Uint64(b[9:]))
-	rest := b[observationHeader:]
-	n := int(b[observationHeader-1])
-	o.By = string(rest[:n])
-	rest = rest[n:]
+	o.By = string(b[observationHeader:authorEnd])
 	if o.State > Drained || !validAuthor(o.By) {
-		return fail(ReasonObservationState)
+		return Observation{}, NewReason(ReasonObservationState)
 	}
-	for len(rest) > 0 {
-		n := int(rest[0])
-		if (n != 4 && n != 16) || len(rest) < 1+n {
-			return fail(ReasonObservationAddress)
-		}
-		a, _ := netip.AddrFromSlice(rest[1 : 1+n])
-		if k := len(o.Addresses); (k > 0 && a.Compare(o.Addresses[k-1]) <= 0) || k == MaxObserved {
-			return fail(ReasonObservationOrder)
-		}
-		o.Addresses = append(o.Addresses, a)
-		rest = rest[1+n:]
+
+	if o.Addresses, err = decodeAddresses(b[authorEnd:]); err != nil {
+		return Observation{}, err
 	}
-	if (o.State == 0) != (len(o.Addresses) > 0) {
-		return fail(ReasonObservationEmpty)
+
+	// An observation has either a state or addresses.
+	if (o.State != 0) == (len(o.Addresses) > 0) {
+		return Observation{}, NewReason(ReasonObservationEmpty)
 	}
 	return o, nil
+}
+
+// decodeAddresses decodes the sorted addresses of an Observation, each of which follows its length.
+func decodeAddresses(b []byte) (list []netip.Addr, err error) {
+	for len(b) > 0 {
+		size := int(b[0])
+		if (size != 4 && size != 16) || len(b) < 1+size {
+			return nil, NewReason(ReasonObservationAddress)
+		}
+
+		addr, _ := netip.AddrFromSlice(b[1 : 1+size])
+		isSorted := len(list) == 0 || addr.Compare(list[len(list)-1]) > 0
+		if !isSorted || len(list) == MaxObserved {
+			return nil, NewReason(ReasonObservationOrder)
+		}
+
+		list = append(list, addr)
+		b = b[1+size:]
+	}
+	return list, nil
 }
 
 // Observe returns an op that changes the observation of s from prev to next (compare-and-set). nil
@@ -175,14 +193,20 @@ func SubjectOfAlias(target Name, a Audience) Subject {
 func (s Subject) Alias() (target Name, a Audience, ok bool) {
 	text, zone, hasZone := strings.Cut(string(s), zoneOption)
 	text, a.View, _ = strings.Cut(text, viewOption)
-	if _, _, target, err := Subject(text).Split(); err == nil && target != "" {
-		var zoneErr error
-		if hasZone {
-			a.Zone, zoneErr = ParseName(zone)
-		}
-		if zoneErr == nil && (a.View == "" || ValidViewName(a.View)) && SubjectOfAlias(target, a) == s {
-			return target, a, true
+	_, _, target, err := Subject(text).Split()
+	if err != nil || target == "" {
+		return "", Audience{}, false
+	}
+
+	if hasZone {
+		if a.Zone, err = ParseName(zone); err != nil {
+			return "", Audience{}, false
 		}
 	}
-	return "", Audience{}, false
+
+	isValidView := a.View == "" || ValidViewName(a.View)
+	if !isValidView || SubjectOfAlias(target, a) != s {
+		return "", Audience{}, false
+	}
+	return target, a, true
 }

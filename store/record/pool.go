@@ -70,60 +70,74 @@ func ParsePool(text string) (p Pool, err error) {
 		}
 		words = words[:at]
 	}
+
+	err = p.parseGroups(words)
+	return p, err
+}
+
+// parseGroups parses the words before check=, and sets Groups, Weights and Nothing.
+func (p *Pool) parseGroups(words []string) error {
 	p.Groups = make([][]netip.Addr, 1)
-	var all []netip.Addr
-	var weights []int // parallel to all
-	weighted := false
-	for i, w := range words {
+	var addresses []netip.Addr // of all groups
+	var weights []int          // parallel to addresses
+	isWeighted := false
+
+	for i, word := range words {
 		last := len(p.Groups) - 1
-		switch {
-		case strings.EqualFold(w, poolElse):
+		if strings.EqualFold(word, poolElse) {
 			if len(p.Groups[last]) == 0 {
-				return p, NewReason(ReasonPoolElseFirst)
+				return NewReason(ReasonPoolElseFirst)
 			}
 			p.Groups = append(p.Groups, nil)
 			continue
-		case strings.EqualFold(w, poolNothing) && last > 0 && len(p.Groups[last]) == 0 && i == len(words)-1:
+		}
+
+		followsElse := last > 0 && len(p.Groups[last]) == 0
+		if followsElse && i == len(words)-1 && strings.EqualFold(word, poolNothing) {
 			p.Nothing = true
 			p.Groups = p.Groups[:last]
 			continue
 		}
-		address, weight, ok := strings.Cut(w, "*")
-		a, err := parsePoolAddress(address)
+
+		addressText, weightText, hasWeight := strings.Cut(word, "*")
+		addr, err := parsePoolAddress(addressText)
 		if err != nil {
-			return p, err
+			return err
 		}
-		n := 1
-		if ok {
-			if n, err = parseWeight(a, weight); err != nil {
-				return p, err
+		weight := 1
+		if hasWeight {
+			if weight, err = parseWeight(addr, weightText); err != nil {
+				return err
 			}
-			weighted = true
+			isWeighted = true
 		}
-		if slices.Contains(all, a) {
-			return p, NewReason(ReasonPoolTwice, a)
+		if slices.Contains(addresses, addr) {
+			return NewReason(ReasonPoolTwice, addr)
 		}
-		all = append(all, a)
-		weights = append(weights, n)
-		p.Groups[last] = append(p.Groups[last], a)
+
+		addresses = append(addresses, addr)
+		weights = append(weights, weight)
+		p.Groups[last] = append(p.Groups[last], addr)
 	}
+
 	switch {
-	case len(all) == 0:
-		return p, NewReason(ReasonPoolEmpty)
+	case len(addresses) == 0:
+		return NewReason(ReasonPoolEmpty)
 	case len(p.Groups[len(p.Groups)-1]) == 0:
-		return p, NewReason(ReasonPoolElseLast)
-	case len(all) > MaxPoolAddresses:
-		return p, NewReason(ReasonPoolAddresses, len(all), MaxPoolAddresses)
+		return NewReason(ReasonPoolElseLast)
+	case len(addresses) > MaxPoolAddresses:
+		return NewReason(ReasonPoolAddresses, len(addresses), MaxPoolAddresses)
 	case len(p.Groups) > MaxPoolGroups:
-		return p, NewReason(ReasonPoolGroups, len(p.Groups), MaxPoolGroups)
+		return NewReason(ReasonPoolGroups, len(p.Groups), MaxPoolGroups)
 	}
-	if weighted {
-		p.Weights = make(map[netip.Addr]int, len(all))
-		for i, a := range all {
-			p.Weights[a] = weights[i]
+
+	if isWeighted {
+		p.Weights = make(map[netip.Addr]int, len(addresses))
+		for i, addr := range addresses {
+			p.Weights[addr] = weights[i]
 		}
 	}
-	return p, nil
+	return nil
 }
 
 // parseWeight parses the text after the * of an address.
@@ -170,6 +184,7 @@ func (p *Pool) String() string {
 			}
 		}
 	}
+
 	if p.Nothing {
 		b.WriteString(" " + poolElse + " " + poolNothing)
 	}
@@ -187,6 +202,7 @@ func checkAddressSource(t Type, rdata []byte) error {
 		}
 		return nil
 	}
+
 	p, err := ParsePool(string(rdata))
 	if err != nil {
 		return NewReason(ReasonBadRData, err)
@@ -202,9 +218,11 @@ func checkAddressSource(t Type, rdata []byte) error {
 // types.
 func (o *Op) AddressSources() iter.Seq2[Type, []byte] {
 	return func(yield func(Type, []byte) bool) {
-		if !o.Type.Local() || (o.Kind != OpAdd && o.Kind != OpReplaceRRset && o.Kind != OpLoadAdd) {
+		addsRecords := o.Kind == OpAdd || o.Kind == OpReplaceRRset || o.Kind == OpLoadAdd
+		if !addsRecords || !o.Type.Local() {
 			return
 		}
+
 		for _, data := range o.Data {
 			t := o.Type
 			if t == TypeView {

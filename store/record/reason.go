@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
@@ -42,6 +43,8 @@ func (r *Reason) Error() string {
 	if !strings.Contains(text, "%") {
 		return text
 	}
+
+	// Each suggested command is built with shell quoting, and becomes one more argument.
 	args := slices.Clip(r.Args)
 	text = commandInReason.ReplaceAllStringFunc(text, func(template string) string {
 		args = append(args, suggest.Command(template, r.commandArgs()...))
@@ -103,13 +106,20 @@ func EncodeReason(err error) string {
 	if !errors.As(err, &r) {
 		r = NewReason(ReasonInvalid)
 	}
+
+	const (
+		emptyArgSize = 2 // the kind and a length of 0
+		maxArgHeader = 3 // the kind and a length of two bytes
+	)
 	b := binary.AppendUvarint(nil, uint64(r.Number))
 	for i, a := range r.Args {
 		kind, arg := encodeArg(a)
-		if later := 2 * (len(r.Args) - i - 1); len(b)+3+len(arg)+later > MaxReason {
+		reserved := emptyArgSize * (len(r.Args) - i - 1) // each later argument needs at least that
+		if len(b)+maxArgHeader+len(arg)+reserved > MaxReason {
 			kind = argOmitted
 			arg = ""
 		}
+
 		b = binary.AppendUvarint(append(b, kind), uint64(len(arg)))
 		b = append(b, arg...)
 	}
@@ -132,6 +142,7 @@ func encodeArg(a any) (kind byte, arg string) {
 		}
 		return argOmitted, ""
 	}
+
 	v := reflect.ValueOf(a)
 	switch {
 	case v.Kind() == reflect.String:
@@ -147,19 +158,16 @@ func encodeArg(a any) (kind byte, arg string) {
 
 // decodeReason is the inverse of EncodeReason, for any input.
 func decodeReason(encoded string) *Reason {
-	b := []byte(encoded)
-	number := func(b []byte) (n uint64, rest []byte) {
-		n, size := binary.Uvarint(b)
-		return n, b[max(size, 0):]
-	}
-	n, b := number(b)
-	r := NewReason(ReasonNumber(min(n, 1<<16-1)))
+	number, b := cutUvarint([]byte(encoded))
+	r := NewReason(ReasonNumber(min(number, math.MaxUint16)))
+
 	for len(b) > 0 {
 		kind := b[0]
-		size, rest := number(b[1:])
+		size, rest := cutUvarint(b[1:])
 		arg := rest[:min(size, uint64(len(rest)))]
 		b = rest[len(arg):]
-		value, _ := number(arg)
+
+		value, _ := cutUvarint(arg)
 		switch name := Name(arg); {
 		case kind == argNumber:
 			r.Args = append(r.Args, value)
@@ -180,6 +188,13 @@ func decodeReason(encoded string) *Reason {
 	return r
 }
 
+// cutUvarint returns the number at the start of b, and the bytes after it. If there is no valid
+// number, it returns 0 and all of b.
+func cutUvarint(b []byte) (n uint64, rest []byte) {
+	n, size := binary.Uvarint(b)
+	return n, b[max(size, 0):]
+}
+
 // omitted replaces an argument that was not encoded. It fits any format verb.
 type omitted struct{}
 
@@ -195,14 +210,15 @@ func FormatReasons(results []Result) []Result {
 
 func (res *Result) formatReasons() {
 	if res.Coded != "" {
-		res.Reason = message(res.Cause, res.Coded)
+		res.Reason = formatCoded(res.Cause, res.Coded)
 		res.Coded = ""
 	} else if res.Cause == CauseGuard { // the text of an earlier feature level; see cutGuardAuthor
 		res.Reason = CutUndoDetails(res.Reason)
 	}
+
 	for i := range res.Each {
 		if e := &res.Each[i]; e.Coded != "" {
-			e.Reason = message(e.Cause, e.Coded)
+			e.Reason = formatCoded(e.Cause, e.Coded)
 			e.Coded = ""
 		} else if e.Cause == CauseGuard {
 			e.Reason = CutUndoDetails(e.Reason)
@@ -230,7 +246,8 @@ var causeTexts = [causes]string{
 	CauseKey:        "a key that cannot be decrypted",
 }
 
-func message(cause Cause, coded string) string {
+// formatCoded returns the message of an encoded reason.
+func formatCoded(cause Cause, coded string) string {
 	r := decodeReason(coded)
 	if !r.known() && cause > CauseNone && cause < causes {
 		return fmt.Sprintf("refused because of %s: %v", causeTexts[cause], r)

@@ -51,7 +51,7 @@ func TestUnknownReasonIsShown(t *testing.T) {
 func FuzzDecodeReason(f *testing.F) {
 	f.Add(EncodeReason(NewReason(ReasonBadDisabled, Root, TypeA, NewReason(ReasonNoZone, Root))))
 	f.Fuzz(func(t *testing.T, encoded string) {
-		if message(CauseRule, encoded) == "" {
+		if formatCoded(CauseRule, encoded) == "" {
 			t.Errorf("%x has no message", encoded)
 		}
 	})

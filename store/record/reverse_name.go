@@ -24,6 +24,7 @@ func ReverseName(addr netip.Addr) Name {
 		label := strconv.FormatUint(uint64(n), base)
 		wire = append(append(wire, byte(len(label))), label...)
 	}
+
 	for _, b := range slices.Backward(addr.AsSlice()) {
 		if addr.Is4() {
 			appendLabel(b, 10)
@@ -32,6 +33,7 @@ func ReverseName(addr netip.Addr) Name {
 			appendLabel(b>>4, 16)
 		}
 	}
+
 	if addr.Is4() {
 		return Name(wire) + ReverseIPv4
 	}
@@ -44,14 +46,20 @@ func (n Name) ReverseAddress() (addr netip.Addr, ok bool) {
 	if !n.IsReverse() {
 		return addr, false
 	}
+
 	var labels []string
 	for rest := n; rest.Labels() > ReverseIPv4.Labels(); rest = rest.Parent() {
 		labels = append(labels, string(rest[1:1+rest[0]]))
 	}
+
+	// The second label of a classless name, such as 0/25, is no part of the address.
 	if len(labels) == 5 && strings.ContainsAny(labels[1], "/-") {
 		labels = slices.Delete(labels, 1, 2)
 		n = n[:1+n[0]] + n.Parent().Parent()
 	}
+
+	// Parse the labels as an IPv4 address and as the nibbles of an IPv6 address. The final comparison
+	// rejects the wrong tree and other spellings.
 	slices.Reverse(labels)
 	addr, _ = netip.ParseAddr(strings.Join(labels, "."))
 	if raw, err := hex.DecodeString(strings.Join(labels, "")); err == nil && len(raw) == 16 {

@@ -38,14 +38,16 @@ type RRset struct {
 type Set []byte
 
 const (
-	setFlagOwner = 1 << 0 // the owner follows the header
-	setHeader    = 1 + 4 + 2 + 2
+	setFlagOwner = 1 << 0        // the owner follows the header
+	setHeader    = 1 + 4 + 2 + 2 // flags, TTL, number of records, number of RRSIGs
 )
 
 // Append sorts and deduplicates Data and Sigs, which must pass CheckRData, and appends the encoding
 // of s.
 func (s *RRset) Append(dst []byte) Set {
-	s.Data, s.Sigs = SortRData(s.Type, s.Data), SortRData(TypeRRSIG, s.Sigs)
+	s.Data = SortRData(s.Type, s.Data)
+	s.Sigs = SortRData(TypeRRSIG, s.Sigs)
+
 	flags := byte(0)
 	if s.Owner.Lower() != s.Owner {
 		flags |= setFlagOwner
@@ -53,6 +55,7 @@ func (s *RRset) Append(dst []byte) Set {
 	if dst == nil {
 		dst = make([]byte, 0, setHeader+dataSize(s.Data)+dataSize(s.Sigs))
 	}
+
 	dst = append(dst, flags)
 	dst = binary.BigEndian.AppendUint32(dst, s.TTL)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(s.Data)))
@@ -61,6 +64,7 @@ func (s *RRset) Append(dst []byte) Set {
 		dst = append(dst, byte(len(s.Owner)))
 		dst = append(dst, s.Owner...)
 	}
+
 	for _, list := range [2][][]byte{s.Data, s.Sigs} {
 		for _, rdata := range list {
 			dst = binary.BigEndian.AppendUint16(dst, uint16(len(rdata)))
@@ -103,6 +107,7 @@ func (v Set) EqualFold(o Set) bool {
 	return bytes.Equal(v[1:setHeader], o[1:setHeader]) && bytes.Equal(v.body(), o.body())
 }
 
+// body returns the records and RRSIGs, which follow the header and the optional owner.
 func (v Set) body() []byte {
 	if v[0]&setFlagOwner == 0 {
 		return v[setHeader:]
@@ -169,6 +174,7 @@ func (v Set) Check() error {
 	if len(v) < setHeader || v[0]&^setFlagOwner != 0 {
 		return NewReason(ReasonSetHeader, len(v))
 	}
+
 	if v[0]&setFlagOwner != 0 {
 		if len(v) < setHeader+1 || len(v) < setHeader+1+int(v[setHeader]) {
 			return NewReason(ReasonSetOwner)
@@ -177,6 +183,7 @@ func (v Set) Check() error {
 			return NewReason(ReasonSetOwnerName)
 		}
 	}
+
 	rest := v.body()
 	for range v.Count() + v.SigCount() {
 		if len(rest) < 2 || len(rest) < 2+int(binary.BigEndian.Uint16(rest)) {
@@ -224,11 +231,13 @@ func RRsetDigest(t Type, ttl uint32, data [][]byte, a *Attributes) []byte {
 			b = append(binary.BigEndian.AppendUint32(b, ttl), byte(min(uint64(ownership.Expires), 1)))
 		}
 	}
+
 	addRecords(ttl, data)
 	addRecords(a.Note.TTL, a.Note.Disabled)
 	for _, c := range a.Note.UserComments() {
 		addText(c.Text)
 	}
+
 	sum := sha256.Sum256(b)
 	return sum[:16]
 }

@@ -44,6 +44,8 @@ func DecodeSecurityContext(b []byte) (c SecurityContext, ok bool) {
 	r := reader{b: b}
 	copy(c.Principal[:], r.next(len(c.Principal)))
 	copy(c.Token[:], r.next(len(c.Token)))
-	c.TokenTime, c.Expires, c.Sealed = int64(r.u64()), int64(r.u64()), r.b
+	c.TokenTime = int64(r.u64())
+	c.Expires = int64(r.u64())
+	c.Sealed = r.b
 	return c, r.err == nil && c.TokenTime > 0 && len(c.Sealed) <= maxSealedContext
 }

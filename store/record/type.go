@@ -51,7 +51,9 @@ const (
 // Meta reports whether t may never be data: the QTYPEs and meta-TYPEs 128 to
 // 255 (RFC 6895 section 3.1), OPT, and the reserved 0 and 65535.
 func (t Type) Meta() bool {
-	return t == 0 || t == TypeOPT || (t >= 128 && t <= 255) || t == 65535
+	isReserved := t == 0 || t == 65535
+	isInMetaRange := t >= 128 && t <= 255
+	return isReserved || isInMetaRange || t == TypeOPT
 }
 
 // Local reports whether t is POOL, ALIAS or VIEW. These types are specific to Eider and never

@@ -22,6 +22,8 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 		adapted.Level = max(c.Level, min(level, latestLevel))
 		return adapted, adapted.version()
 	}
+
+	// Below Level7, the attribution is one text in By.
 	adapted.By = c.ReleasedText()
 	adapted.Reason = ""
 	adapted.Undoes = ""
@@ -34,24 +36,31 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 
 // version returns the version in which c is encoded.
 func (c *Change) version() uint16 {
-	stated := c.Level
-	if c.Reason != "" || c.Undoes != "" || (c.Each && len(c.Pre) > 0) || c.hasKindAfter(lastOp6, lastPre6) {
-		stated = max(stated, Level7)
+	required := c.Level
+	hasLevel7Fields := c.Reason != "" || c.Undoes != ""
+	isConditionalEach := c.Each && len(c.Pre) > 0
+	if hasLevel7Fields || isConditionalEach || c.hasKindAfter(lastOp6, lastPre6) {
+		required = max(required, Level7)
 	}
 	if c.Details != "" {
-		stated = max(stated, UndoLevel)
+		required = max(required, UndoLevel)
 	}
+
 	for i := range c.Ops {
-		if c.Ops[i].Kind == OpReencrypt {
-			stated = max(stated, ReencryptLevel)
+		op := &c.Ops[i]
+		if op.Kind == OpReencrypt {
+			required = max(required, ReencryptLevel)
 		}
-		if c.Ops[i].isPartialOverride() {
-			stated = max(stated, Level7)
+		if op.isPartialOverride() {
+			required = max(required, Level7)
 		}
-		stated = max(stated, min(c.Ops[i].raisedLevel(), latestLevel)) // a release without support for it must stop here
+
+		// A release that does not support the new level must stop at the change that raises it.
+		required = max(required, min(op.raisedLevel(), latestLevel))
 	}
-	if stated >= Level7 {
-		return stated
+
+	if required >= Level7 {
+		return required
 	}
 	return uint16(c.versionAt6())
 }

@@ -25,13 +25,14 @@ func SplitVariant(id string) (zone, variant string) {
 // RRsetsInView returns the RRsets that clients of a view get at a name, given its default RRsets
 // and the rdata of its VIEW records. RRsets of the view have no Owner.
 func RRsetsInView(view string, defaults []RRset, viewRecords [][]byte) []RRset {
-	var types []Type
+	var types []Type // of the view, including Nothing
 	var sets []RRset
 	for _, d := range viewRecords {
 		v, ok := SplitInView(d)
 		if !ok || v.View != view {
 			continue
 		}
+
 		if !slices.Contains(types, v.Type) {
 			types = append(types, v.Type)
 			if v.Type != Nothing {
@@ -43,9 +44,11 @@ func RRsetsInView(view string, defaults []RRset, viewRecords [][]byte) []RRset {
 			last.Data = append(last.Data, v.RData)
 		}
 	}
+
 	if len(types) == 0 {
 		return defaults
 	}
+
 	for i := range defaults {
 		if !overridden(types, defaults[i].Type) {
 			sets = append(sets, defaults[i])
@@ -66,21 +69,30 @@ func ViewOverrides(view string, defaults, want []RRset) (viewRecords [][]byte, u
 // if they equal the defaults. With the type Nothing, it hides all defaults.
 func ViewOverridesKeeping(view string, defaults, want []RRset, keep []Type) (viewRecords [][]byte, unsupported []RRset) {
 	var differing []RRset
-	var types []Type
+	var types []Type // of differing
 	for i := range want {
-		if j := indexOfType(defaults, want[i].Type); j < 0 || !defaults[j].SameData(&want[i]) || slices.Contains(keep, want[i].Type) {
+		j := indexOfType(defaults, want[i].Type)
+		equalsDefault := j >= 0 && defaults[j].SameData(&want[i])
+		if !equalsDefault || slices.Contains(keep, want[i].Type) {
 			differing = append(differing, want[i])
 			types = append(types, want[i].Type)
 		}
 	}
-	isWrong := func(set RRset) bool {
-		wanted := indexOfType(want, set.Type) >= 0
-		return set.Type != TypeSOA && !slices.Contains(types, set.Type) && wanted == overridden(types, set.Type)
+
+	// With only the differing RRsets in the view, a default may be hidden although it is wanted, or
+	// visible although it is not.
+	hasWrongVisibility := func(set RRset) bool {
+		if set.Type == TypeSOA || slices.Contains(types, set.Type) {
+			return false
+		}
+		isWanted := indexOfType(want, set.Type) >= 0
+		return isWanted == overridden(types, set.Type)
 	}
-	if slices.Contains(keep, Nothing) || slices.ContainsFunc(defaults, isWrong) {
+	if slices.Contains(keep, Nothing) || slices.ContainsFunc(defaults, hasWrongVisibility) {
 		differing = want // hide all defaults and list everything
 		viewRecords = append(viewRecords, (&InView{View: view, Type: Nothing}).RDataOf())
 	}
+
 	for _, set := range differing {
 		switch {
 		case sameInAllViews(set.Type) && !slices.Contains(types, set.Type):
@@ -112,13 +124,31 @@ func (s *RRset) SameData(other *RRset) bool {
 // overridden is like HiddenInView for types as users write them.
 func overridden(viewTypes []Type, t Type) bool {
 	for _, served := range servedTypes(t) {
-		if sameInAllViews(served) || !slices.ContainsFunc(viewTypes, func(o Type) bool {
-			return served == TypeCNAME && o != Nothing || slices.ContainsFunc(servedTypes(o), func(o Type) bool { return hides(o, served) })
-		}) {
+		if !isServedTypeHidden(viewTypes, served) {
 			return false
 		}
 	}
 	return true
+}
+
+// isServedTypeHidden reports whether RRsets of a view with the types viewTypes hide the default
+// records that responses contain with the type served.
+func isServedTypeHidden(viewTypes []Type, served Type) bool {
+	if sameInAllViews(served) {
+		return false
+	}
+
+	for _, written := range viewTypes {
+		if served == TypeCNAME && written != Nothing { // a CNAME cannot be served next to other data
+			return true
+		}
+		for _, viewType := range servedTypes(written) {
+			if hides(viewType, served) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // servedTypes returns the types that responses contain for records written with type t.

@@ -65,9 +65,11 @@ func (w Writer) Op() Op {
 	if w.Reassign {
 		flags |= writerReassign
 	}
+
 	b := binary.BigEndian.AppendUint32([]byte{flags}, w.Lease)
 	b = binary.BigEndian.AppendUint32(b, w.KeyLease)
 	b = binary.BigEndian.AppendUint64(b, uint64(w.Start))
+
 	op := Op{Kind: OpWriter, Owner: Root, Data: [][]byte{append(b, w.ID...)}}
 	if w.Grants != "" {
 		op.Data = append(op.Data, []byte(w.Grants))
@@ -85,10 +87,12 @@ func (c *Change) Writer() (Writer, error) {
 	if op == nil {
 		return Writer{}, nil
 	}
+
 	hasGrants := len(op.Data) == 2 && c.Level >= GrantLevel
 	if len(op.Data) != 1 && !hasGrants {
 		return Writer{}, NewReason(ReasonBadMarker, op.Kind)
 	}
+
 	r := reader{b: op.Data[0]}
 	flags := r.u8()
 	w := Writer{
@@ -102,10 +106,13 @@ func (c *Change) Writer() (Writer, error) {
 	if hasGrants {
 		w.Grants = Grants(op.Data[1])
 	}
+
+	hasValidFlags := flags&^(writerLimited|writerReassign) == 0
+	hasValidStart := w.Start >= 0 && w.Start <= maxTime
 	switch {
-	case hasGrants && !w.Limited:
+	case r.err != nil, !hasValidFlags, !hasValidStart:
 		return Writer{}, NewReason(ReasonBadMarker, op.Kind)
-	case r.err != nil, flags&^(writerLimited|writerReassign) != 0, w.Start < 0, w.Start > maxTime, w.Limited && (w.ID == "" || w.Reassign):
+	case hasGrants && !w.Limited, w.Limited && (w.ID == "" || w.Reassign):
 		return Writer{}, NewReason(ReasonBadMarker, op.Kind)
 	case !w.ID.Valid():
 		return Writer{}, NewReason(ReasonOwnerID, w.ID, MaxOwnerID)
