@@ -2,7 +2,6 @@ package zoneload
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -86,12 +85,15 @@ type nameChecker struct {
 	lastType         record.Type // type of the previous record
 	count            int         // number of consecutive records of that type
 
-	warnings []zonefile.Warning
+	warnings []nameWarning
 	omitted  int
 }
 
-// bothStoredSuffix ends the warning about a CNAME next to other data.
-const bothStoredSuffix = "; both are stored"
+// nameWarning is a warning of a nameChecker.
+type nameWarning struct {
+	zonefile.Warning
+	isAboutCNAME bool // a CNAME is next to other data
+}
 
 // maxNameWarnings is the maximum number of these warnings per file.
 const maxNameWarnings = 100
@@ -132,24 +134,37 @@ func (w *nameChecker) add(rr zonefile.RR) error {
 	}
 	if w.cname && w.otherData && !w.cnameReported {
 		w.cnameReported = true
-		w.warn(rr, fmt.Sprintf("%s has a CNAME and other data%s", rr.Owner, bothStoredSuffix))
+		w.warnAboutCNAME(rr)
 	}
 	return w.next(rr)
 }
 
 func (w *nameChecker) warn(rr zonefile.RR, message string) {
+	w.collect(nameWarning{Warning: w.warningAt(rr, message)})
+}
+
+func (w *nameChecker) warnAboutCNAME(rr zonefile.RR) {
+	message := fmt.Sprintf("%s has a CNAME and other data; both are stored", rr.Owner)
+	w.collect(nameWarning{Warning: w.warningAt(rr, message), isAboutCNAME: true})
+}
+
+func (w *nameChecker) warningAt(rr zonefile.RR, message string) zonefile.Warning {
+	return zonefile.Warning{File: w.path, Line: rr.Line, Column: rr.Column, What: message}
+}
+
+func (w *nameChecker) collect(warning nameWarning) {
 	if len(w.warnings) == maxNameWarnings {
 		w.omitted++
 		return
 	}
-	w.warnings = append(w.warnings, zonefile.Warning{File: w.path, Line: rr.Line, Column: rr.Column, What: message})
+	w.warnings = append(w.warnings, warning)
 }
 
 // report emits the warnings. Warnings about CNAMEs are included only if cnames is set.
 func (w *nameChecker) report(warn func(zonefile.Warning), cnames bool) {
 	for _, f := range w.warnings {
-		if cnames || !strings.HasSuffix(f.What, bothStoredSuffix) {
-			warn(f)
+		if cnames || !f.isAboutCNAME {
+			warn(f.Warning)
 		}
 	}
 	if w.omitted > 0 {
