@@ -131,6 +131,12 @@ func IsUnsupportedChange(err error) bool {
 	return errors.As(err, &refused) && strings.Contains(refused.Text, "this build knows")
 }
 
+// IsUnknownMember reports whether a node is too old for a member of the JSON body of a request.
+func IsUnknownMember(err error) bool {
+	var refused *RequestError
+	return errors.As(err, &refused) && strings.HasPrefix(refused.Text, "unknown member")
+}
+
 // isMuxNotFound reports whether body is the response of http.ServeMux to an unknown path.
 func isMuxNotFound(body []byte) bool { return bytes.Contains(body, []byte("page not found")) }
 

@@ -79,7 +79,7 @@ func connectClient(ctx context.Context, c *cli.Context, node *client.Client, in 
 	}
 	var refused *client.RequestError
 	switch {
-	case errors.As(err, &refused) && (refused.Status == http.StatusNotFound || strings.HasPrefix(refused.Text, "unknown member")):
+	case errors.As(err, &refused) && (refused.Status == http.StatusNotFound || client.IsUnknownMember(err)):
 		return errors.New(output.OldNodeMessage)
 	case err != nil:
 		return err
