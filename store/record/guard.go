@@ -108,16 +108,6 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 	return g, nil
 }
 
-// Marker reports whether ops of this kind only modify how the whole change is applied. Markers
-// follow all other ops.
-func (k OpKind) Marker() bool {
-	switch k {
-	case OpOverrule, OpConfirm, OpWriter, OpRestoring:
-		return true
-	}
-	return false
-}
-
 // Marked reports whether c has a marker of the given kind.
 func (c *Change) Marked(kind OpKind) bool { return c.marker(kind) != nil }
 

@@ -38,3 +38,13 @@ func TestRefusalsHaveCommandsOnlyInTheirAdvice(t *testing.T) {
 		}
 	}
 }
+
+// The text is the only thing that distinguishes an owner from a guard, so a new wording must keep it.
+func TestOnlyTheOwnerOfARecordIsRecognizedAsOwner(t *testing.T) {
+	for number := ReasonNumber(1); int(number) < len(reasons); number++ {
+		res := Result{Status: Refused, Cause: number.Cause(), Reason: reasons[number].text}
+		if got, want := res.IsRefusedByOwner(), number == ReasonOtherOwner; got != want {
+			t.Errorf("IsRefusedByOwner of %q: got %v, want %v", res.Reason, got, want)
+		}
+	}
+}

@@ -200,7 +200,7 @@ func commitReplacement(ctx context.Context, c *cli.Context, node *client.Client,
 	case err != nil || res.Status != record.Refused:
 	case res.Cause == record.CauseSerial:
 		err = fmt.Errorf("refused: %s: the zone was changed in the meantime; check the difference again", res.Reason)
-	case res.Cause == record.CauseGuard && strings.Contains(res.Reason, "override the owner") && !c.Bool(flagFromTransfer):
+	case res.IsRefusedByOwner() && !c.Bool(flagFromTransfer):
 		err = fmt.Errorf("refused: %s; to keep the records of other owners, use `eider zone sync`", res.Reason)
 	default:
 		err = fmt.Errorf("refused: %s", res.Reason)
