@@ -74,6 +74,7 @@ func SetAttributes(zone, name Name, t Type, a *Attributes) (Op, error) {
 		}
 		op.Data[0] = commentsAndDisabled
 	}
+
 	for i := range a.Claims {
 		op.Data = append(op.Data, a.Claims[i:i+1].Append(nil))
 	}

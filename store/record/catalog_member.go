@@ -58,6 +58,7 @@ func DecodeMember(value []byte) (m Member, err error) {
 	if err := json.Unmarshal(value, &j); err != nil {
 		return m, NewReason(ReasonMemberJSON, err)
 	}
+
 	if m.Catalog, err = ParseName(j.Catalog); err != nil {
 		return m, err
 	}
@@ -71,6 +72,7 @@ func DecodeMember(value []byte) (m Member, err error) {
 		m.From = m.From.Lower()
 		m.Step = j.Step
 	}
+
 	switch {
 	case len(m.Group) > MaxGroup:
 		return m, NewReason(ReasonGroupLong, MaxGroup)
@@ -103,12 +105,14 @@ func DecodeOrigin(value []byte) (o Origin, err error) {
 	if err := json.Unmarshal(value, &j); err != nil {
 		return o, NewReason(ReasonOriginJSON, err)
 	}
+
 	if o.Catalog, err = ParseName(j.Catalog); err != nil {
 		return o, err
 	}
 	o.Catalog = o.Catalog.Lower()
 	o.ID = j.ID
 	o.Group = j.Group
+
 	switch {
 	case o.ID == "" || len(o.ID) > MaxOriginID:
 		return o, NewReason(ReasonOriginLabel, MaxOriginID)

@@ -44,10 +44,12 @@ func ParseAttribution(by string) Attribution {
 	if by == "" {
 		return Attribution{}
 	}
+
 	a := Attribution{FromText: true}
 	by, a.Trial = CutTrial(by)
 	by, a.Owner = CutOwner(by)
 	a.Author, a.Reason, _ = strings.Cut(by, ": ")
+
 	if rest, ok := strings.CutPrefix(a.Reason, undoMark); ok {
 		id, details, _ := strings.Cut(rest, " ")
 		if isUnconfirmedID(id) && (strings.HasPrefix(details, "of ") || strings.HasPrefix(details, "but for ")) {
@@ -65,6 +67,7 @@ func (c *Change) ReleasedText() string {
 	if details, ok := strings.CutPrefix(c.Reason, undoMark+c.Undoes); ok && c.Undoes != "" {
 		text = escapeMarks(c.By) + ": " + undoMark + c.Undoes + escapeMarks(details)
 	}
+
 	room := MaxBy
 	if w, _ := c.Writer(); w.ID != "" {
 		room -= len(TrialBy(OwnerBy("", w.ID), TrialID(c.ID)))
@@ -93,6 +96,7 @@ func escapeMarks(text string) string {
 		}
 		text = b.String()
 	}
+
 	if !strings.Contains(text, "[o") && !strings.Contains(text, undoMark) {
 		return text
 	}

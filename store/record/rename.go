@@ -19,6 +19,7 @@ func RDataUnder(t Type, rdata []byte, from, to Name) (out []byte) {
 	if CheckRData(t, rdata) != nil {
 		return nil
 	}
+
 	if v, ok := SplitInView(rdata); ok && t == TypeView && v.Type != Nothing {
 		v.RData = RDataUnder(v.Type, v.RData, from, to)
 		if v.RData == nil {
@@ -26,10 +27,12 @@ func RDataUnder(t Type, rdata []byte, from, to Name) (out []byte) {
 		}
 		return v.RDataOf()
 	}
+
 	fields := t.layout()
 	if t == TypeAlias {
 		fields = TypeCNAME.layout()
 	}
+
 	for _, f := range fields {
 		n := 0
 		switch f {

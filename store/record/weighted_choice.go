@@ -60,6 +60,7 @@ func minusLog2(x uint64) uint64 {
 	x |= 1
 	zeros := bits.LeadingZeros64(x)
 	x = x << zeros << 1 // the bits after the leading 1
+
 	at := x >> (64 - logSteps)
 	fraction := x << logSteps >> (64 - logBits)
 	low := log2s[at]
