@@ -35,11 +35,13 @@ func (f *FSM) loadDoubt() {
 	if _, err := os.Lstat(f.doubtPath()); err != nil {
 		return
 	}
+
 	f.isFileInDoubt.Store(true)
 	if f.store.Durable().Index == 0 {
 		f.clearDoubt()
 		return
 	}
+
 	f.store.MarkMemoryDamaged()
 }
 

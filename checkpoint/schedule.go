@@ -8,6 +8,14 @@ import (
 	"github.com/eider-dns/eider/store"
 )
 
+// A checkpoint writes the applied changes to the store's file, after which Raft may trim its log.
+// One goroutine, the writer (runWriter), decides when:
+//   - After a batch of entries, it is woken (wake), and waits for writeDelay to collect more changes.
+//   - If FoldChanges changes are waiting, it writes at once (urgent).
+//   - If more than maxUnwritten are waiting, applying entries pauses until it has written them.
+//
+// Raft's snapshots, repairs and Close also write checkpoints. writeMu serializes all of them.
+
 // scheduleCheckpoint tells the writer that changes are waiting for a checkpoint. If there are more
 // than maxUnwritten, it waits for one, which limits the memory and slows down writers. The caller
 // must not hold f.applying.

@@ -17,6 +17,13 @@ import (
 	"github.com/eider-dns/eider/store/disk"
 )
 
+// This file adapts the store's file to Raft's snapshots, which take three paths:
+//   - Raft takes a snapshot of this node: Create, then fsmSnapshot.Persist, which writes a checkpoint
+//     and leaves the sink empty.
+//   - The leader sends its snapshot: Open(ownID) returns a verified copy of the file.
+//   - This node receives one: Create, Write and Close store it in a temporary file, Open verifies
+//     that, and FSM.Restore renames it to the store's file (install).
+
 // ownID is the ID of a node's only snapshot: the checkpoint in its store.
 const ownID = "checkpoint"
 
@@ -39,6 +46,7 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	if m.Index == 0 {
 		return nil, nil
 	}
+
 	meta, err := s.fsm.meta(ownID, m)
 	if err != nil {
 		return nil, err
@@ -53,6 +61,7 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if id != ownID {
 		return s.openReceived(id)
 	}
+
 	c, err := s.fsm.verifiedCopy()
 	if err != nil {
 		s.fsm.Rotten(err)
@@ -61,12 +70,14 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if s.fsm.store.IsMemoryDamaged() { // the file may have been written from it
 		return nil, nil, errors.Join(errors.New("the memory of this node is damaged, so it sends no snapshots"), c.Close())
 	}
+
 	meta, err := s.fsm.meta(ownID, c.Meta)
 	if err != nil {
 		c.Close()
 		return nil, nil, err
 	}
 	meta.Size = c.Size
+
 	s.fsm.stats.snapshotsOut.Add(1)
 	return meta, c, nil
 }
@@ -89,6 +100,7 @@ func (f *FSM) meta(id string, m store.Meta) (*raft.SnapshotMeta, error) {
 		last = &decodedConfiguration{m.Config, c}
 		f.configuration.Store(last)
 	}
+
 	return &raft.SnapshotMeta{
 		Version: raft.SnapshotVersionMax, ID: id, Index: m.Index, Term: m.Term,
 		Configuration: last.decoded.Clone(), ConfigurationIndex: m.ConfigIndex,
@@ -143,6 +155,7 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 		s.file = file
 		s.fsm.log.Info("receiving a snapshot", slog.Uint64("index", s.meta.Index))
 	}
+
 	n, err := s.file.Write(p) //chaos:receive
 	s.fsm.reportFailure(err)
 	return n, err
@@ -189,17 +202,20 @@ func (s *Snapshots) openReceived(id string) (*raft.SnapshotMeta, io.ReadCloser, 
 	if !strings.HasPrefix(id, receivedPrefix) || strings.ContainsRune(id, filepath.Separator) {
 		return nil, nil, fmt.Errorf("unknown snapshot %q", id)
 	}
+
 	path := s.fsm.receivedPath(id)
 	m, err := s.fsm.store.Verify(path)
 	if err != nil {
 		s.fsm.options.Disk.Remove(path)
 		return nil, nil, fmt.Errorf("removed a damaged snapshot of another node: %w", err)
 	}
+
 	meta, err := s.fsm.meta(id, m)
 	if err != nil {
 		s.fsm.options.Disk.Remove(path)
 		return nil, nil, err
 	}
+
 	file, err := s.fsm.options.Disk.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {
 		return nil, nil, err
@@ -218,6 +234,7 @@ func (f *FSM) install(r *receivedSnapshot) (err error) {
 			_ = f.options.Disk.Remove(path)
 		}
 	}()
+
 	if current := f.store.Current().Index; r.meta.Index <= current {
 		// Raft regards the snapshot as installed and may trim the log up to its index, so the file
 		// must contain at least as much.
@@ -227,15 +244,18 @@ func (f *FSM) install(r *receivedSnapshot) (err error) {
 		f.log.Info("ignored an outdated snapshot", slog.Uint64("index", r.meta.Index), slog.Uint64("own", current))
 		return f.options.Disk.Remove(path)
 	}
+
 	// The snapshot would overwrite a foreign file. A checkpoint detects it, and a rewrite moves it aside.
 	if err := f.store.Fold(store.LogPosition{}); errors.Is(err, disk.ErrReplaced) && !f.rewrite(err) {
 		return fmt.Errorf("install the snapshot at index %d: %w", r.meta.Index, err)
 	}
+
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
 	if err := f.replaceStore(path); err != nil {
 		return fmt.Errorf("install the snapshot at index %d: %w", r.meta.Index, err)
 	}
+
 	f.stats.snapshotsIn.Add(1)
 	f.log.Info("installed a snapshot", slog.Uint64("index", r.meta.Index))
 	return nil
@@ -247,6 +267,7 @@ func (f *FSM) replaceStore(path string) error {
 		f.reportFailure(err)
 		return err
 	}
+
 	f.clearDoubt()
 	f.haltIfLevelUnsupported()
 	if f.options.Observe != nil {
@@ -262,6 +283,7 @@ func (f *FSM) removeLeftovers() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("find incomplete snapshots: %w", err)
 	}
+
 	for _, e := range entries {
 		// The store of a repair appends to the suffix for its temporary files.
 		if !strings.HasPrefix(e.Name(), receivedPrefix) || !strings.Contains(e.Name(), receivedSuffix) {
