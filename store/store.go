@@ -6,6 +6,13 @@
 // view). Fold writes a checkpoint to the file on disk (package file).
 //
 // The package must not depend on Raft or a DNS library. Reading works without a quorum.
+//
+// # Terms
+//
+// The state has three forms. The state machine changes a tree in memory. The current View is a frozen
+// version of that tree, published after each batch of entries. The file lags behind until the next
+// checkpoint; the changes that it lacks are "dirty". In names, Fold means writing a checkpoint, and
+// Durable refers to the last one written.
 package store
 
 import (
@@ -80,11 +87,11 @@ type Store struct {
 	indexer   *names.Indexer
 
 	// The number of tree pages from which on a zone is indexed in the background, and the function
-	// that does so.
+	// that does so (indexLarge, except in tests).
 	largeZoneMinPages int
 	startLargeIndex   func(l *names.Large)
 	// The number of keys from which on a state that was read from a file is indexed in the
-	// background, and the function that does so.
+	// background, and the function that does so (buildFullIndex, except in tests).
 	backgroundMinKeys int
 	startFullIndex    func(w *names.Whole)
 
@@ -173,6 +180,7 @@ func (s *Store) SetConfiguration(index, term uint64, conf []byte) {
 		s.dirtyChanges++
 	}
 	s.mu.Unlock()
+
 	s.Advance(index, term)
 }
 
@@ -184,8 +192,10 @@ func (s *Store) Advance(index, term uint64) {
 	if index <= s.applied.Index {
 		return
 	}
+
 	s.applied.Index = index
 	s.applied.Term = term
+
 	if !s.loaded {
 		return
 	}
@@ -200,6 +210,7 @@ func (s *Store) Advance(index, term uint64) {
 func (s *Store) Close() error {
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
+
 	s.mu.Lock()
 	wasClosed := s.closed
 	loaded := s.loaded
@@ -209,6 +220,7 @@ func (s *Store) Close() error {
 	if wasClosed {
 		return nil
 	}
+
 	if !loaded {
 		s.views.Publish(*view.EmptyState(s.applied.Applied()), true)
 	}
