@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
 const (
@@ -52,32 +54,118 @@ func (s *session) measureFeed(zones smallZones) error {
 			return err
 		}
 	}
-	if err := s.followCatalog(c.Nodes[0], zones); err != nil {
+	if err := s.compareConsumers(c.Nodes[0], zones); err != nil {
 		return err
 	}
 	return s.changeBehindOthers(c, zones)
 }
 
-// followCatalog reports the CPU time that a new node needs to transfer the members of the catalog.
-func (s *session) followCatalog(primary *eidertest.Node, zones smallZones) error {
-	c, err := s.startCluster(1, "feed-consumer", nil)
-	if err != nil {
-		return err
+// compareConsumers reports the CPU time that a new secondary needs to transfer and store the members of the catalog.
+func (s *session) compareConsumers(primary *eidertest.Node, zones smallZones) error {
+	names := s.eiderNames()
+	if program, debian := missingProgram("knot"); program != "" {
+		s.note("knot", "skipped: %s is not installed (Debian: %s)", program, debian)
+	} else {
+		names = append(names, "knot")
 	}
-	defer os.RemoveAll(c.Dir)
-	defer c.StopAll()
-	defer s.profileContinuously(c.Nodes[0], fmt.Sprintf("feed-%d", int(zones)))()
-	cpu, elapsed, err := cpuDuring(c.Nodes[0].Pid(), func() error {
-		if err := runEider(c, "zone", "create", feedCatalog, "primaries="+primary.Query, "catalog=consumer"); err != nil {
-			return err
+
+	var ours time.Duration
+	for _, name := range names {
+		c, err := s.followCatalog(name, primary, zones)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
-		return zones.waitServed(portOf(c.Nodes[0].Query), time.Now())
-	})
-	if err == nil {
-		s.note(fmt.Sprintf("follow a catalog of %d zones", int(zones)), "%v of CPU time, %v for each zone; served after %v",
-			cpu.Round(10*time.Millisecond), (cpu / time.Duration(zones)).Round(time.Microsecond), elapsed.Round(10*time.Millisecond))
+		if name == "eider" {
+			ours = c.cpu
+		}
+
+		s.note(fmt.Sprintf("follow a catalog of %d zones, %s", int(zones), name),
+			"%v of CPU time, %v for each zone, eider/it %.2f; served after %v",
+			c.cpu.Round(10*time.Millisecond), (c.cpu / time.Duration(zones)).Round(time.Microsecond),
+			ours.Seconds()/c.cpu.Seconds(), c.elapsed.Round(10*time.Millisecond))
 	}
-	return err
+	return nil
+}
+
+// followCatalog returns the cost of a new server with that label until it has all members.
+func (s *session) followCatalog(name string, primary *eidertest.Node, zones smallZones) (cost, error) {
+	if name == "knot" {
+		return s.followWithKnot(primary, zones)
+	}
+
+	c, stop, err := s.startSingle(name, "feed-consumer")
+	if err != nil {
+		return cost{}, err
+	}
+	defer stop()
+
+	node := c.Nodes[0]
+	defer s.profileContinuously(node, fmt.Sprintf("feed-%s-%d", name, int(zones)))()
+
+	begin := time.Now()
+	if err := runEider(c, "zone", "create", feedCatalog, "primaries="+primary.Query, "catalog=consumer"); err != nil {
+		return cost{}, err
+	}
+	return zones.costUntilServed(node.Pid(), portOf(node.Query), begin)
+}
+
+// knotConsumer follows a catalog at a port, and stores its members in the journal.
+const knotConsumer = `remote:
+  - id: primary
+    address: 127.0.0.1@%d
+template:
+  - id: member
+    master: primary
+` + knotJournalOnly + `zone:
+  - domain: ` + feedCatalog + `
+    template: member
+    catalog-role: interpret
+    catalog-template: member
+`
+
+func (s *session) followWithKnot(primary *eidertest.Node, zones smallZones) (cost, error) {
+	dir, err := os.MkdirTemp(s.dir, "feed-knot")
+	if err != nil {
+		return cost{}, err
+	}
+	defer os.RemoveAll(dir)
+
+	// Knot logs each transfer, as Eider does.
+	server, err := others.Knot.Launch(others.Setup{Dir: dir, Config: fmt.Sprintf(knotConsumer, portOf(primary.Query))})
+	if err != nil {
+		return cost{}, err
+	}
+	defer server.Stop()
+
+	c, err := zones.costUntilServed(server.Pid(), portOf(server.Addr), server.Began)
+	if err != nil {
+		return c, fmt.Errorf("%w\n%s", err, server.LogTail())
+	}
+	return c, nil
+}
+
+// costUntilServed waits until a server has the zones and is idle. It sends few queries, since they
+// count as CPU time of the server.
+func (z smallZones) costUntilServed(pid, port int, begin time.Time) (c cost, err error) {
+	const pollInterval = 100 * time.Millisecond
+
+	r := rand.New(rand.NewPCG(5, 6))
+	for served, sample := 0, z.query(r, positive); served < sampledZones; {
+		if _, err := firstAnswerWithin(port, &dataset{known: sample}, begin, 0); err == nil {
+			served++
+			sample = z.query(r, positive)
+			continue
+		}
+
+		if time.Since(begin) > manyZonesTimeout {
+			return c, fmt.Errorf("%s is not served after %v", sample.name, manyZonesTimeout)
+		}
+		time.Sleep(pollInterval)
+	}
+	c.elapsed = time.Since(begin)
+
+	c.cpu, err = timeUntilIdle(pid)
+	return c, err
 }
 
 // changeBehindOthers reports when the last secondary learns of a change that follows a bulk change.

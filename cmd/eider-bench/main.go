@@ -29,7 +29,8 @@ var benches = []bench{
 	{"members", "CPU time of the leader with up to 100 members, idle and for each change", membersBench},
 	{"distance", "three nodes over a WAN: latency, throughput, failover, unnecessary elections", distance},
 	{"load", "load of ten million names into one node and into three: time, CPU, memory, restart", loadBench},
-	{"updates", "DNS UPDATEs over TCP at three nodes, compared with a single Knot or BIND", updates},
+	{"input", "CPU time of one node for a million records until it is idle, and for pipelined lines", inputBench},
+	{"updates", "DNS UPDATEs over TCP at three nodes, compared with a single Knot or BIND, and with three nodes of etcd", updates},
 	{"memory", "memory use of a node with a million names, by phase", memoryBench},
 	{"overload", "two minutes of attack on the leader, from one prefix", overload},
 	{
@@ -47,7 +48,7 @@ var benches = []bench{
 // session holds the flags and the results.
 type session struct {
 	eider    string
-	base     string // binary to compare with in idle, updates, members and queries, if any
+	base     string // binary to compare with, if any
 	dir      string
 	scale    float64
 	json     bool
@@ -82,18 +83,19 @@ func main() {
 	}
 	only := flag.String("only", "", "comma-separated benchmarks to run: "+strings.Join(names, ", "))
 	flag.StringVar(&s.eider, "eider", "bin/eider", "eider binary")
-	flag.StringVar(&s.base, "base", "", "binary to compare with in idle, updates, members and queries")
+	flag.StringVar(&s.base, "base", "", "binary to compare with in idle, input, updates, members, feed and queries")
 	flag.StringVar(&s.dir, "dir", "", "directory for data (default: a temporary directory)")
 	flag.Float64Var(&s.scale, "scale", 1, "factor for the number of changes, kills and records")
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")
 	flag.StringVar(&s.workloads, "workloads", "",
 		"comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+
 			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
+			"; for input: "+strings.Join(inputWorkloads, ", ")+
 			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", "))
 	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing, growth and rollover)")
 	flag.BoolVar(&s.ed25519, "ed25519", false, "use Ed25519 instead of ECDSA P-256 (signing and growth)")
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers for updates and queries: "+strings.Join(serverNames, ", "))
-	flag.IntVar(&s.rounds, "rounds", 3, "number of rounds per server and workload (idle, updates, members and queries)")
+	flag.IntVar(&s.rounds, "rounds", 3, "number of rounds per server and workload (idle, input, updates, members and queries)")
 	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a round in whole seconds (idle, updates, members and queries)")
 	flag.BoolVar(&s.signed, "signed", false, "sign the zone in updates (DNSSEC, one key of algorithm 13)")
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")

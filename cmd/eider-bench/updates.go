@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -35,7 +36,7 @@ func updateCaseNames() []string {
 	for _, c := range updateCases {
 		names = append(names, c.String())
 	}
-	return names
+	return append(names, slices.Sorted(maps.Keys(etcdWorkloads))...)
 }
 
 // updateTarget is a server or cluster that receives UPDATEs.
@@ -57,8 +58,24 @@ const baseName = "base"
 // other servers send to the primary.
 func atLeader(name string) string { return name + "'s leader" }
 
-// updates measures RFC 2136 updates over TCP on three Eider nodes, Knot and BIND in turn.
+// updates measures RFC 2136 updates over TCP.
 func updates(s *session) error {
+	cases, err := parseSelection(s.workloads, updateCaseNames(), "workload")
+	if err != nil {
+		return err
+	}
+
+	isForNameServers := func(name string) bool { return etcdWorkloads[name] == 0 }
+	if slices.ContainsFunc(cases, isForNameServers) {
+		if err := s.compareUpdates(cases); err != nil {
+			return err
+		}
+	}
+	return s.compareWithEtcd(cases)
+}
+
+// compareUpdates runs the selected cases on three Eider nodes, Knot and BIND in turn.
+func (s *session) compareUpdates(cases []string) error {
 	var targets []*updateTarget
 	defer func() {
 		for _, t := range targets {
@@ -66,10 +83,6 @@ func updates(s *session) error {
 		}
 	}()
 	wanted, err := parseSelection(s.servers, serverNames, "server")
-	if err != nil {
-		return err
-	}
-	cases, err := parseSelection(s.workloads, updateCaseNames(), "workload")
 	if err != nil {
 		return err
 	}
@@ -342,25 +355,33 @@ func (t *updateTarget) cpuUsed() time.Duration {
 // send connects the clients and lets them send for the given duration. It returns the number and
 // the latencies of the messages that succeeded in that time.
 func (t *updateTarget) send(ports []int, clients, records int, each time.Duration) (done int, took []time.Duration, err error) {
-	conns := make([]dnsConn, clients)
-	for i := range conns {
+	senders := make([]func() error, clients)
+	for i := range senders {
 		conn, err := dns.DialTimeout("tcp", fmt.Sprintf("127.0.0.1:%d", ports[i%len(ports)]), eidertest.Patience)
 		if err != nil {
 			return 0, nil, err
 		}
 		defer conn.Close()
-		conns[i] = dnsConn{conn}
+		senders[i] = func() error { return t.update(dnsConn{conn}, records) }
 	}
+
+	took, err = sendFor(each, senders)
+	return len(took), took, err
+}
+
+// sendFor calls each sender repeatedly on a goroutine of its own. It returns the durations of the calls
+// that succeeded in the given time.
+func sendFor(each time.Duration, senders []func() error) (took []time.Duration, err error) {
 	var mu sync.Mutex
 	var errs []error
 	var wg sync.WaitGroup
 	end := time.Now().Add(each)
-	for _, c := range conns {
+	for _, send := range senders {
 		wg.Go(func() {
 			var mine []time.Duration
 			var err error
 			for start := time.Now(); err == nil && start.Before(end); start = time.Now() {
-				if err = t.update(c, records); err == nil && time.Now().Before(end) {
+				if err = send(); err == nil && time.Now().Before(end) {
 					mine = append(mine, time.Since(start))
 				}
 			}
@@ -371,7 +392,7 @@ func (t *updateTarget) send(ports []int, clients, records int, each time.Duratio
 		})
 	}
 	wg.Wait()
-	return len(took), took, errors.Join(errs...)
+	return took, errors.Join(errs...)
 }
 
 // verify waits for replication and checks a sample of the acknowledged records on every port.

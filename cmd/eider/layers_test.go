@@ -515,7 +515,7 @@ var allowedImports = map[string][]string{
 	},
 	"cmd/eider-bench": {
 		"cluster/pki", "cluster/raftlog/segments", "cmd/eidertest", "cmd/eidertest/mesh", "cmd/eidertest/others", "github.com/miekg/dns",
-		"golang.org/x/sys",
+		"golang.org/x/net", "golang.org/x/sys", "google.golang.org/protobuf",
 	},
 	"cmd/eider-chaos": {
 		"cluster", "cluster/client", "cluster/datadir", "cluster/history", "cluster/monitor", "cluster/operator", "cmd/eidertest",

@@ -1,0 +1,267 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// etcdWorkloads are the workloads of the benchmark "updates" that compare with etcd, by their number of clients.
+var etcdWorkloads = map[string]int{"etcd-1": 1, "etcd-64": 64}
+
+// etcdTurn is the time for which one cluster gets changes. It is short, because the speed of a
+// virtual machine changes within seconds.
+const etcdTurn = 500 * time.Millisecond
+
+// replicatedTarget is a cluster of three nodes that acknowledges a change when a majority has it on disk.
+type replicatedTarget struct {
+	name    string
+	pids    []int
+	connect func() (changeClient, error) // to the leader
+	verify  func() error
+	stop    func()
+}
+
+// changeClient is a connection with one outstanding change.
+type changeClient struct {
+	io.Closer
+	change func() error
+}
+
+// turnResults has one value for each turn of a target.
+type turnResults struct {
+	cpu, latency, rate []float64 // microseconds per change, median microseconds, changes per second
+}
+
+// compareWithEtcd runs those of the workloads that are etcdWorkloads.
+func (s *session) compareWithEtcd(workloads []string) error {
+	workloads = slices.DeleteFunc(slices.Clone(workloads), func(name string) bool { return etcdWorkloads[name] == 0 })
+	if len(workloads) == 0 {
+		return nil
+	}
+	if _, err := exec.LookPath("etcd"); err != nil {
+		s.note("etcd", "skipped: etcd is not installed (Debian: etcd-server)")
+		return nil
+	}
+
+	own := *s // the other workloads use the same names for their directories
+	own.dir = filepath.Join(s.dir, "replicated")
+
+	var targets []*replicatedTarget
+	for _, name := range append(s.eiderNames(), "etcd") {
+		t, err := own.startReplicated(name)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		defer t.stop()
+		targets = append(targets, t)
+	}
+
+	for _, name := range workloads {
+		if err := s.takeTurns(targets, etcdWorkloads[name]); err != nil {
+			return err
+		}
+	}
+
+	for _, t := range targets {
+		if err := t.verify(); err != nil {
+			return fmt.Errorf("%s: %w", t.name, err)
+		}
+	}
+	return nil
+}
+
+// takeTurns measures the targets alternately, and compares the first one with the others.
+func (s *session) takeTurns(targets []*replicatedTarget, clients int) error {
+	results := make([]turnResults, len(targets))
+	for round := range max(1, s.rounds*int(s.each/etcdTurn)) {
+		for turn := range targets {
+			i := (round + turn) % len(targets)
+			if err := targets[i].measureTurn(clients, &results[i]); err != nil {
+				return fmt.Errorf("%s, %d clients: %w", targets[i].name, clients, err)
+			}
+		}
+	}
+
+	ours := results[0]
+	for i, r := range results {
+		s.note(fmt.Sprintf("%d clients at the leader, %s", clients, targets[i].name),
+			"%.0f changes/s; CPU time of all nodes %.0f us, eider/it %.2f; median latency %.0f us, eider/it %.2f",
+			median(r.rate), median(r.cpu), median(quotients(ours.cpu, r.cpu)),
+			median(r.latency), median(quotients(ours.latency, r.latency)))
+	}
+	return nil
+}
+
+// measureTurn lets clients send changes for etcdTurn, and appends the results.
+func (t *replicatedTarget) measureTurn(clients int, results *turnResults) error {
+	var senders []func() error
+	for range clients {
+		client, err := t.connect()
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+
+		// The first change also pays for the connection.
+		if err := client.change(); err != nil {
+			return err
+		}
+		senders = append(senders, client.change)
+	}
+
+	before, err := cpuTime(t.pids)
+	if err != nil {
+		return err
+	}
+	took, err := sendFor(etcdTurn, senders)
+	if err != nil {
+		return err
+	}
+	after, err := cpuTime(t.pids)
+	if err != nil {
+		return err
+	}
+
+	// The last change of each client ends after the turn.
+	results.cpu = append(results.cpu, float64((after-before).Microseconds())/float64(len(took)+clients))
+	results.latency = append(results.latency, percentile(took, 0.5))
+	results.rate = append(results.rate, float64(len(took))/etcdTurn.Seconds())
+	return nil
+}
+
+func (s *session) startReplicated(name string) (*replicatedTarget, error) {
+	if name == "etcd" {
+		return s.startEtcd()
+	}
+
+	t, err := s.startUpdates(name)
+	if err != nil {
+		if t != nil {
+			t.stop()
+		}
+		return nil, err
+	}
+
+	connect := func() (changeClient, error) {
+		conn, _, err := t.dialPrimary()
+		return changeClient{conn, func() error { return t.update(conn, 1) }}, err
+	}
+	return &replicatedTarget{name: name, pids: t.pids(), connect: connect, verify: t.verify, stop: t.stop}, nil
+}
+
+// etcdCluster is three nodes of etcd with its default settings.
+type etcdCluster struct {
+	nodes []*others.Server
+	keys  atomic.Uint64 // number of keys sent
+}
+
+func (s *session) startEtcd() (*replicatedTarget, error) {
+	const nodes = 3
+
+	ports, err := eidertest.FreePorts(2 * nodes)
+	if err != nil {
+		return nil, err
+	}
+
+	var members []string
+	for i := range nodes {
+		members = append(members, fmt.Sprintf("etcd%d=http://127.0.0.1:%d", i, ports[nodes+i]))
+	}
+
+	c := &etcdCluster{}
+	target := &replicatedTarget{name: "etcd", connect: c.connect, verify: c.verify, stop: c.stop}
+	for i, member := range members {
+		node, err := s.startEtcdNode(member, fmt.Sprintf("127.0.0.1:%d", ports[i]), members)
+		if err != nil {
+			c.stop()
+			return nil, err
+		}
+		c.nodes = append(c.nodes, node)
+		target.pids = append(target.pids, node.Pid())
+	}
+
+	if err := eidertest.Until("etcd has a leader", func() bool { return c.leader() != "" }); err != nil {
+		c.stop()
+		return nil, fmt.Errorf("%w\n%s", err, c.nodes[0].LogTail())
+	}
+	return target, nil
+}
+
+// startEtcdNode starts one of the members, which have the form NAME=URL. Clients reach it at addr.
+func (s *session) startEtcdNode(member, addr string, members []string) (*others.Server, error) {
+	name, peerURL, _ := strings.Cut(member, "=")
+	dir := filepath.Join(s.dir, name)
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
+		return nil, err
+	}
+
+	return others.Run("etcd", dir, addr, "etcd", "--name", name, "--data-dir", filepath.Join(dir, "data"),
+		"--listen-client-urls", "http://"+addr, "--advertise-client-urls", "http://"+addr,
+		"--listen-peer-urls", peerURL, "--initial-advertise-peer-urls", peerURL, "--initial-cluster", strings.Join(members, ","))
+}
+
+func (c *etcdCluster) stop() {
+	for _, node := range c.nodes {
+		node.Stop()
+	}
+}
+
+// leader returns the address of the leader, or "".
+func (c *etcdCluster) leader() string {
+	for _, node := range c.nodes {
+		conn, err := dialEtcd(node.Addr)
+		if err != nil {
+			continue
+		}
+
+		isLeader, err := conn.isLeader()
+		_ = conn.Close()
+		if err == nil && isLeader {
+			return node.Addr
+		}
+	}
+	return ""
+}
+
+// connect returns a client that stores what an UPDATE adds: a new name with an address.
+func (c *etcdCluster) connect() (changeClient, error) {
+	addr := c.leader()
+	if addr == "" {
+		return changeClient{}, errors.New("there is no leader")
+	}
+
+	conn, err := dialEtcd(addr)
+	put := func() error { return conn.put(fmt.Sprintf("u%d.bench.test.", c.keys.Add(1)), "60 A 10.0.0.1") }
+	return changeClient{conn, put}, err
+}
+
+// verify checks that each node has all keys.
+func (c *etcdCluster) verify() error {
+	for _, node := range c.nodes {
+		conn, err := dialEtcd(node.Addr)
+		if err != nil {
+			return err
+		}
+
+		count, err := conn.count("u", "v")
+		_ = conn.Close()
+		if err != nil {
+			return err
+		}
+		if count != c.keys.Load() {
+			return fmt.Errorf("%s has %d keys, but %d were acknowledged", node.Addr, count, c.keys.Load())
+		}
+	}
+	return nil
+}
