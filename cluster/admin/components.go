@@ -96,6 +96,7 @@ type poolOps struct {
 type zoneOps struct {
 	transfers Puller
 	catalogs  Catalogs
+	collector *monitor.Collector
 }
 
 // memberOps lists and changes the members of the cluster.
@@ -192,7 +193,7 @@ func (s *Server) connect(o *Options, cancel context.CancelFunc) {
 	s.accessOps = accessOps{backend: b, accounts: s.Manager, status: status, access: o.Access, audit: o.Audit}
 	s.signingOps = signingOps{backend: b, signer: o.Signer, audit: o.Audit}
 	s.poolOps = poolOps{backend: b, checks: o.Checks}
-	s.zoneOps = zoneOps{transfers: o.Puller, catalogs: o.Catalogs}
+	s.zoneOps = zoneOps{transfers: o.Puller, catalogs: o.Catalogs, collector: &status.collector}
 	s.memberOps = memberOps{backend: b, status: status, members: o.Members, leaveInProgress: make(chan struct{}, 1)}
 	s.nodeOps = nodeOps{
 		auth: auth, audit: o.Audit, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload,

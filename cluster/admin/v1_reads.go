@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
@@ -79,7 +78,7 @@ func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (a
 		Lacks:    diagnose.DelegationProblems(view, zone),
 	}
 	if r.query.Get("findings") == "1" {
-		out.Findings, _ = diagnose.Examine(view, zone.Apex, diagnose.InZone, time.Now())
+		out.Findings = s.collector.ExamineZone(view, zone.Apex)
 	}
 	for i := range out.Settings {
 		out.Settings[i].Help = ""

@@ -94,44 +94,80 @@ func hidesGuards(e *examination, op *record.Op) (record.Name, bool) {
 	switch {
 	case op.Kind == record.OpZoneSetting && op.Type == record.ZoneGuard:
 		return op.Owner, true
-	case adds(op) && op.Type == record.TypeView, dropsGlue(e, op):
+	case adds(op) && op.Type == record.TypeView, len(e.cutsOfDroppedGlue(op)) > 0:
 		return op.Owner, e.start(e.opZone, "") && e.hasSetting(record.ZoneGuard)
 	}
 	return addsCut(e, op)
 }
 
-// hidesRecords selects the whole zone for changes behind an existing cut, since any delegation may use an address as glue.
+// hidesRecords leaves a cut below another one to changesBehindCut, unless that ignores the caller.
 func hidesRecords(e *examination, op *record.Op) (record.Name, bool) {
-	if !e.isRestricted && addsHiddenDelegation(e, op) {
-		return "", true
-	}
-	if focus, ok := addsCut(e, op); ok || e.isRestricted {
+	focus, ok := addsCut(e, op)
+	if !ok || focus == "" || e.isRestricted {
 		return focus, ok
 	}
-	if !adds(op) || op.Type == record.TypeNS || op.Type == record.TypeDS || !e.start(e.opZone, "") {
-		return "", dropsGlue(e, op)
-	}
-	cut := e.cutAbove(op.Owner)
-	return "", cut != "" && e.get(op.Owner, op.Type) == nil && !slices.ContainsFunc(e.servers(cut), op.Owner.Equal)
+	return focus, e.cutAbove(focus) == ""
 }
 
-// addsHiddenDelegation reports whether an op adds an NS or DS RRset below an existing cut.
-func addsHiddenDelegation(e *examination, op *record.Op) bool {
-	isDelegation := op.Type == record.TypeNS || op.Type == record.TypeDS
-	if !adds(op) || !isDelegation || !e.start(e.opZone, "") {
-		return false
+// changesBehindCut selects the existing cut behind which an op may leave a hidden RRset.
+func changesBehindCut(e *examination, op *record.Op) (record.Name, bool) {
+	if e.isRestricted {
+		return "", false
+	}
+
+	cuts := e.cutsOfDroppedGlue(op)
+	if cut := e.cutAboveAddition(op); cut != "" {
+		cuts = append(cuts, cut)
+	}
+	if len(cuts) == 0 {
+		return "", false
+	}
+
+	// A focus is one cut, and at the apex it would exclude the names that a DNAME record hides.
+	differs := func(cut record.Name) bool { return !cut.Equal(cuts[0]) }
+	if slices.ContainsFunc(cuts, differs) || cuts[0].Equal(e.zone.Apex) {
+		return "", true
+	}
+	return cuts[0], true
+}
+
+// cutAboveAddition returns the cut that may hide the RRset that an op creates, or "".
+func (e *examination) cutAboveAddition(op *record.Op) record.Name {
+	if !adds(op) || !e.start(e.opZone, "") {
+		return ""
 	}
 
 	cut := e.cutAbove(op.Owner)
-	return cut != "" && len(cut) < len(op.Owner) && e.get(op.Owner, op.Type) == nil
+	if cut == "" || e.get(op.Owner, op.Type) != nil {
+		return ""
+	}
+
+	isDelegation := (op.Type == record.TypeNS || op.Type == record.TypeDS) && len(cut) == len(op.Owner)
+	isGlue := isAddress(op.Type) && slices.ContainsFunc(e.servers(cut), op.Owner.Equal)
+	if isDelegation || isGlue {
+		return ""
+	}
+	return cut
 }
 
-// dropsGlue reports whether an op removes a name server that has glue in the zone from NS records.
-func dropsGlue(e *examination, op *record.Op) bool {
+// cutsOfDroppedGlue returns the cuts above the name servers that an op removes from NS records.
+func (e *examination) cutsOfDroppedGlue(op *record.Op) (cuts []record.Name) {
 	editsNS := op.Type == record.TypeNS && len(op.Data) > 0 && (op.Kind == record.OpRemove || op.Kind == record.OpReplaceRRset)
-	return editsNS && e.start(e.opZone, "") && slices.ContainsFunc(e.servers(op.Owner), func(server record.Name) bool {
-		return isNameServer(op.Data, server) == (op.Kind == record.OpRemove) && server.In(e.zone.Apex) && e.cutAbove(server) != ""
-	})
+	if !editsNS || !e.start(e.opZone, "") {
+		return nil
+	}
+
+	for _, server := range e.servers(op.Owner) {
+		isDropped := isNameServer(op.Data, server) == (op.Kind == record.OpRemove)
+		if !isDropped || !server.In(e.zone.Apex) {
+			continue
+		}
+
+		if cut := e.cutAbove(server); cut != "" {
+			cuts = append(cuts, cut)
+		}
+	}
+	return cuts
 }
 
 // addsSignatures ignores single signatures outside the apex: each version of a zone has a new one of its SOA record.

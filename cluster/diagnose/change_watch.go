@@ -25,6 +25,14 @@ type changeInput struct {
 	probe        *probe         // only for the checks with a trigger
 	isApplied    bool           // the view includes the change
 	isRestricted bool           // the caller may not be allowed to read the whole zone
+
+	zoneServers map[uint32]serverSet // by zone ID, in stored; see serversOfAllDelegations
+	surveyed    zoneSurvey           // of the last probe without a focus, in stored
+}
+
+type zoneSurvey struct {
+	zone   uint32
+	survey *survey // nil if the check needed none
 }
 
 // earlier returns the value that a check has passed before the change, or the zero value if the zone
@@ -95,7 +103,11 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 				if checks[k].trigger == nil || (checks[k].places&asWarning != 0 && (!warns || op.Kind.ChangesRecords())) {
 					continue
 				}
-				t, ok := e.targetOf(&checks[k], op)
+				focus, ok := checks[k].trigger(e, op)
+				if !ok {
+					continue
+				}
+				t, ok := e.targetOf(&checks[k], op, focus)
 				if !ok || seen[t] {
 					continue
 				}
@@ -113,12 +125,8 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 	return w
 }
 
-// targetOf returns what to examine if an op triggers a check.
-func (e *examination) targetOf(c *check, op *record.Op) (t target, ok bool) {
-	focus, ok := c.trigger(e, op)
-	if !ok {
-		return t, false
-	}
+// targetOf returns what to examine for an op that has triggered a check.
+func (e *examination) targetOf(c *check, op *record.Op, focus record.Name) (t target, ok bool) {
 	t = target{check: c, apex: e.opZone.Lower(), focus: focus.Lower()}
 	if c.places&ofRecords != 0 {
 		t.rrType = op.Type
@@ -138,7 +146,18 @@ func (e *examination) zoneOf(op *record.Op) record.Name {
 	if !op.Kind.ChangesRecords() {
 		return op.Owner
 	}
-	return operator.ZoneOfRRset(e.view, op.Zone, op.Owner, op.Type).Apex
+	// Most ops are in the zone of the previous one. This lookup does not allocate, unlike that of the apex.
+	if op.Zone == "" && e.lastZone.Apex != "" {
+		e.buf = op.Owner.AppendKey(e.buf[:0])
+		ref, ok := record.ZoneForKey(e.view, e.buf, op.Type)
+		isSameLength := ref.KeyLen == len(e.lastZone.Apex)-1
+		if ok && isSameLength && ref.ID == e.lastZone.ID && op.Owner.In(e.lastZone.Apex) {
+			return e.lastZone.Apex
+		}
+	}
+
+	e.lastZone = operator.ZoneOfRRset(e.view, op.Zone, op.Owner, op.Type)
+	return e.lastZone.Apex
 }
 
 // examineFirst fills a probe with what it needs of the state before its op.
@@ -194,13 +213,24 @@ func (e *examination) examine(p *probe) []Finding {
 	if !e.start(p.apex, p.focus) {
 		return nil
 	}
-	if p.focus == "" && e.stored.CountDataRRsets(e.zone.ID) > maxFocusedRRsets {
+	e.probe = p
+	if p.focus != "" {
+		e.run(p.check)
+		return e.found
+	}
+
+	// A load triggers several checks, which share one survey.
+	if e.surveyed.zone == e.zone.ID {
+		e.survey = e.surveyed.survey
+	}
+	if e.survey == nil && e.stored.CountDataRRsets(e.zone.ID) > maxFocusedRRsets {
 		e.focus = p.apex
 		e.contents()
 		e.focus = ""
 	}
-	e.probe = p
+
 	e.run(p.check)
+	e.surveyed = zoneSurvey{e.zone.ID, e.survey}
 	return e.found
 }
 
@@ -211,6 +241,8 @@ func (w *Watch) Report(ctx context.Context, view *store.View, results []record.R
 	probes := w.probes
 	isShared := true
 	e.view, e.stored, e.zone, e.isApplied = view, view, record.Zone{}, true
+	e.zoneServers = nil
+	e.surveyed = zoneSurvey{}
 	lineNotes, isFromLines := ctx.Value(lineNotesKey{}).(map[string]bool)
 	for i := range results {
 		var notes map[int]*itemList // by op, for a change with Each; wholeChange otherwise

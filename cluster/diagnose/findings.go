@@ -97,6 +97,7 @@ var checks = []check{
 	{cutCheck.code, warning, 0, findBogusChildren, changesCut},
 	{"records_hidden", "", inZone | inSetup | asWarning, findHiddenInParent, addsZone},
 	{"records_hidden", "", inZone | inHealth | inFile, findHiddenRecords, hidesRecords},
+	{"records_hidden", "", 0, findHiddenBehindCut, changesBehindCut},
 	{"guard_hidden", "", inZone | inHealth | inFile, findHiddenGuards, hidesGuards},
 	{"guard_hidden", "", asWarning | inParent, findHiddenGuards, addsZone},
 	{"name_servers_replaced", "", asWarning, findReplacedServers, ofKind(record.OpLoadCommit)},
@@ -135,6 +136,8 @@ type examination struct {
 	buf    []byte      // for other keys
 	focus  record.Name // limits checks to this name and, except at the apex, those below it; "": no limit
 
+	lastZone record.Zone // see zoneOf
+
 	changeInput // zero unless a change is examined
 
 	added addition // only for the checks ofRecords
@@ -143,7 +146,6 @@ type examination struct {
 	survey  *survey             // see contents
 	content *[]zonefile.Finding // see contentFindings
 	found   []Finding
-	recheck time.Time // when time alone changes the findings; zero: never
 }
 
 // start prepares e for a zone, and reports whether it exists.
@@ -201,12 +203,21 @@ func Examine(view operator.Reader, apex record.Name, place Place, now time.Time)
 	if !e.start(apex, "") {
 		return nil, recheck
 	}
+	return e.runChecks(place)
+}
+
+// runChecks runs the checks of a place, and returns the results of Examine.
+func (e *examination) runChecks(place Place) (found []Finding, recheck time.Time) {
 	for i := range checks {
 		if checks[i].places&placeSet(place) != 0 {
 			e.run(&checks[i])
 		}
 	}
-	return e.found, e.recheck
+
+	if e.survey != nil {
+		recheck = e.survey.recheck
+	}
+	return e.found, recheck
 }
 
 // ExamineCut returns the findings for health about the cut between a zone and its parent zone on this cluster.
@@ -259,9 +270,14 @@ type itemList struct {
 }
 
 func (l *itemList) add(text string) {
+	l.addLazily(func() string { return text })
+}
+
+// addLazily calls describe only if the list shows the item.
+func (l *itemList) addLazily(describe func() string) {
 	l.total++
 	if len(l.first) < maxNamed {
-		l.first = append(l.first, text)
+		l.first = append(l.first, describe())
 	}
 }
 

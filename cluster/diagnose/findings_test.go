@@ -211,6 +211,24 @@ var hiddenRecordCases = []findingCase{
 		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
 		return s.add("kid.z.test.@v 60 NS ns.example.org.", "kid.z.test."+otherDS)
 	}},
+	{"records_hidden", "kid.z.test A is hidden", "change show", adding("kid.z.test. 60 A 192.0.2.4")},
+	{"records_hidden", "ns.kid.z.test A is hidden", "change show", func(s site) []record.Op {
+		s.Must(s.add("kid.z.test. 60 NS ns.kid.z.test.", "ns.kid.z.test. 60 A 192.0.2.4")...)
+		return s.remove("kid.z.test. 60 NS ns.kid.z.test.")
+	}},
+	{"records_hidden", "ns.kid.z.test A, ns.us.z.test A are hidden", "change show", func(s site) []record.Op {
+		s.Must(s.add("us.z.test. 60 NS ns.us.z.test.", "us.z.test. 60 NS ns.kid.z.test.",
+			"ns.us.z.test. 60 A 192.0.2.4", "ns.kid.z.test. 60 A 192.0.2.5")...)
+		ops := s.add("us.z.test. 60 NS ns.example.net.")
+		ops[0].Kind = record.OpReplaceRRset
+		return ops
+	}},
+	{"records_hidden", "hidden", "", adding("kid.z.test. 60 NS KID.z.test.", "kid.z.test. 60 A 192.0.2.4")},
+	{"records_hidden", "hidden", "", adding("us.z.test. 60 NS ns.kid.z.test.", "ns.kid.z.test. 60 A 192.0.2.4")},
+	{"records_hidden", "hidden", "", func(s site) []record.Op { // a sibling still uses the glue
+		s.Must(s.add("kid.z.test. 60 NS ns.kid.z.test.", "a.z.test. 60 NS ns.kid.z.test.", "ns.kid.z.test. 60 A 192.0.2.4")...)
+		return s.remove("kid.z.test. 60 NS ns.kid.z.test.")
+	}},
 	{"guard_hidden", "since eu.z.test hides the record", "change show", func(s site) []record.Op {
 		s.Must(guardShop()...)
 		return append(s.add("eu.z.test. 60 NS ns.example.net."), record.Overrule())

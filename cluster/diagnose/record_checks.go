@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -50,15 +49,11 @@ func (e *examination) contentFindings() []zonefile.Finding {
 		return *e.content
 	}
 
-	var sets []record.RRset
-	for set := range e.view.RRsets(e.zone.ID, "") {
-		if len(sets) == maxFocusedRRsets {
-			return nil
-		}
-		sets = append(sets, set)
+	if e.contents().rrsets > maxFocusedRRsets {
+		return nil
 	}
 
-	*e.content = zonefile.ContentFindings(e.zone.Apex, slices.Values(sets))
+	*e.content = zonefile.ContentFindings(e.zone.Apex, slices.Values(slices.Collect(e.view.RRsets(e.zone.ID, ""))))
 	return *e.content
 }
 
@@ -162,7 +157,7 @@ func findMailMistakes(e *examination) {
 	}
 
 	count := 0
-	for _, name := range e.namesWithText() {
+	for name := range e.namesWithText {
 		for _, text := range e.mailMistakesAt(name) {
 			e.report(name, withoutDot(name)+" TXT: "+text, "")
 			count++
@@ -173,29 +168,30 @@ func findMailMistakes(e *examination) {
 	}
 }
 
-// namesWithText returns the names with TXT records, also in views. For a change of a large zone, it
-// returns only the apex.
-func (e *examination) namesWithText() (names []record.Name) {
-	if e.change != nil && e.stored.CountDataRRsets(e.zone.ID) > maxFocusedRRsets {
-		return []record.Name{e.zone.Apex}
-	}
-
-	view := operator.Complete(e.view)
-	view.EachSet(e.zone.ID, func(key []byte, t record.Type, _ record.Set) bool {
-		if t == record.TypeTXT {
-			name, _ := record.NameFromKey(key) // it was checked when it was stored
-			names = append(names, name)
-		}
-		return true
-	})
-
-	for name, data := range view.InViewsOf(e.zone) {
-		inView, _ := record.SplitInView(data)
-		if inView.Type == record.TypeTXT && e.get(name, record.TypeTXT) == nil {
-			names = append(names, name)
+// namesWithText iterates over the names with TXT records, also in views. For a change of a large zone,
+// the survey covers only the apex.
+func (e *examination) namesWithText(yield func(record.Name) bool) {
+	listed := e.contents().textNames
+	for _, name := range listed {
+		if !yield(name) {
+			return
 		}
 	}
-	return slices.Compact(names)
+	if len(listed) < maxTextNames {
+		return
+	}
+
+	last := listed[len(listed)-1]
+	for set := range e.view.RRsets(e.zone.ID, last) {
+		if !hasText(&set) || set.Owner.Equal(last) {
+			continue
+		}
+
+		last = set.Owner.Lower()
+		if !yield(last) {
+			return
+		}
+	}
 }
 
 // mailMistakesAt checks the TXT records of a name, also those of views.

@@ -80,7 +80,7 @@ var examinations = sync.Pool{New: func() any { return new(examination) }}
 func examineAddition(view operator.Reader, op *record.Op, omitted placeSet, describe func(*examination) addition) (texts []string) {
 	e, _ := examinations.Get().(*examination)
 	defer func() {
-		*e = examination{key: e.key, buf: e.buf}
+		*e = examination{key: e.key, buf: e.buf, lastZone: e.lastZone}
 		examinations.Put(e)
 	}()
 

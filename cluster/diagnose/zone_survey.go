@@ -19,12 +19,19 @@ const maxFocusedRRsets = 10_000
 // default. These are the limits of that time, unless it would exceed half of the validity.
 const minExpiryNotice, maxExpiryNotice = 6 * time.Hour, 72 * time.Hour
 
-// survey contains the results of one pass over the RRsets of a zone, for several checks.
+// maxTextNames is the maximum number of names with TXT records that a survey lists.
+const maxTextNames = 1000
+
+// survey contains the results of one pass over the RRsets of a zone (survey_pass.go), for several checks.
 type survey struct {
+	rrsets    int // number of those that were read
 	isPartial bool
 
-	hidden   itemList
-	firstCut record.Name // that hides the first of them
+	hidden      itemList
+	firstCut    record.Name // that hides the first of them
+	mayListGlue bool        // hidden has addresses that a delegation outside the focus may use
+
+	textNames []record.Name // the first names with TXT records
 
 	weakDS      itemList
 	firstWeakDS record.Name
@@ -34,6 +41,7 @@ type survey struct {
 
 	expiring record.RRset // the RRset whose signatures expire first, if that is soon; without data
 	expires  time.Time
+	recheck  time.Time // when time alone changes the survey; zero: never
 }
 
 // hiddenSet is an RRset at or below a cut.
@@ -44,93 +52,10 @@ type hiddenSet struct {
 
 // contents returns the survey of the zone or of its focus.
 func (e *examination) contents() *survey {
-	if e.survey != nil {
-		return e.survey
+	if e.survey == nil {
+		e.survey = e.runSurvey(nil).survey
 	}
-	s := &survey{}
-	e.survey = s
-	var (
-		previous, cut record.Name
-		cutsOwnName   bool                 // false for a DNAME record
-		addresses     []hiddenSet          // they are glue if an NS record names them
-		servers       map[record.Name]bool // within the zone
-		count         int
-	)
-	addServer := func(name record.Name) {
-		if servers == nil {
-			servers = map[record.Name]bool{}
-		}
-		servers[name.Lower()] = true
-	}
-	isSignedElsewhere := e.atApex(record.TypeDNSKEY) != nil && !e.hasSetting(record.ZoneDNSSEC)
-	for set := range e.view.RRsets(e.zone.ID, e.focus) {
-		isApex := len(set.Owner) == len(e.zone.Apex)
-		if e.focus != "" && (!set.Owner.In(e.focus) || (!isApex && len(e.focus) == len(e.zone.Apex))) {
-			break
-		}
-		count++
-		if e.focus != "" && count > maxFocusedRRsets {
-			s.isPartial = true
-			break
-		}
-		if set.Owner != previous && (cut == "" || !set.Owner.In(cut)) {
-			cut = ""
-			cutsOwnName = true
-			if !isApex {
-				cut = e.cutAt(set.Owner)
-			}
-		}
-		previous = set.Owner
-		isBelowCut := cut != "" && len(set.Owner) > len(cut)
-		switch t := set.Type; {
-		case t == record.TypeNSEC, t == record.TypeNSEC3, t == record.TypeRRSIG: // they only accompany other records
-		case isBelowCut && (t == record.TypeNS || t == record.TypeDS):
-			s.addHidden(hiddenSet{cut, set.Owner, t})
-		case t == record.TypeNS:
-			for _, data := range set.Data {
-				if name := record.Name(data); !isApex && name.In(e.zone.Apex) {
-					addServer(name)
-				}
-			}
-		case t == record.TypeDS:
-		case cut == "" && t == record.TypeDNAME:
-			cut = set.Owner
-			cutsOwnName = false
-		case cut == "", !isBelowCut && !cutsOwnName:
-		case t == record.TypeView:
-			for _, t := range typesInViews(&set) {
-				isDelegation := !isBelowCut && (t == record.TypeNS || t == record.TypeDS)
-				if isAddress(t) {
-					addresses = append(addresses, hiddenSet{cut, set.Owner, t})
-				} else if !isDelegation {
-					s.addHidden(hiddenSet{cut, set.Owner, t})
-				}
-			}
-			continue
-		case isAddress(t):
-			if !servers[set.Owner.Lower()] {
-				addresses = append(addresses, hiddenSet{cut, set.Owner, t})
-			}
-			continue
-		default:
-			s.addHidden(hiddenSet{cut, set.Owner, t})
-			continue
-		}
-		if !isBelowCut {
-			e.surveyDNSSEC(&set, isSignedElsewhere)
-		}
-	}
-	if len(addresses) > 0 {
-		for _, name := range e.servers(e.zone.Apex) {
-			addServer(name)
-		}
-	}
-	for _, a := range addresses {
-		if !servers[a.name.Lower()] {
-			s.addHidden(a)
-		}
-	}
-	return s
+	return e.survey
 }
 
 func isAddress(t record.Type) bool {
@@ -147,20 +72,21 @@ func typesInViews(set *record.RRset) (types []record.Type) {
 	return types
 }
 
-// cutAt returns the apex of the child zone that contains a name, or the name itself if it is delegated, or "".
-func (e *examination) cutAt(name record.Name) record.Name {
-	e.buf = name.AppendKey(e.buf[:0])
-	if ref, _ := e.view.Zone(e.buf); ref.KeyLen > len(e.key) {
-		return e.childZoneOf(name)
+func hasText(set *record.RRset) bool {
+	if set.Type == record.TypeView {
+		return slices.Contains(typesInViews(set), record.TypeTXT)
 	}
-	if e.view.Get(e.zone.ID, e.buf, record.TypeNS) != nil {
-		return name
-	}
-	return ""
+	return set.Type == record.TypeTXT && len(set.Data) > 0
 }
 
-// childZoneOf returns the apex of the highest zone below the examined one that contains a name.
+// childZoneOf returns the apex of the highest zone below the examined one that contains a name, or "".
 func (e *examination) childZoneOf(name record.Name) (apex record.Name) {
+	// Unlike ZoneOf, this lookup does not allocate.
+	e.buf = name.AppendKey(e.buf[:0])
+	if ref, _ := e.view.Zone(e.buf); ref.KeyLen <= len(e.key) {
+		return ""
+	}
+
 	for {
 		zone, ok := e.view.ZoneOf(name)
 		if !ok || len(zone.Apex) <= len(e.zone.Apex) {
@@ -173,11 +99,17 @@ func (e *examination) childZoneOf(name record.Name) (apex record.Name) {
 
 // cutAbove returns the highest child zone, delegation or DNAME record that hides a name, or "".
 func (e *examination) cutAbove(name record.Name) (cut record.Name) {
+	cut = e.childZoneOf(name)
+	isHigher := func(at record.Name) bool { return cut == "" || len(at) < len(cut) }
+
+	key := e.buf // childZoneOf has left the key of the name there
 	for at := name; len(at) > len(e.zone.Apex); at = at.Parent() {
-		if found := e.cutAt(at); found != "" {
-			cut = found
+		if isHigher(at) && e.view.Get(e.zone.ID, key, record.TypeNS) != nil {
+			cut = at
 		}
-		if e.get(at.Parent(), record.TypeDNAME) != nil {
+
+		key = record.ParentKey(key)
+		if isHigher(at.Parent()) && e.view.Get(e.zone.ID, key, record.TypeDNAME) != nil {
 			cut = at.Parent()
 		}
 	}
@@ -202,7 +134,7 @@ func (s *survey) addHidden(set hiddenSet) {
 	if s.hidden.total == 0 {
 		s.firstCut = set.cut
 	}
-	s.hidden.add(withoutDot(set.name) + " " + zonefile.TypeString(set.t))
+	s.hidden.addLazily(func() string { return withoutDot(set.name) + " " + zonefile.TypeString(set.t) })
 }
 
 func (s *survey) hiddenText() string {
@@ -231,6 +163,14 @@ func findHiddenRecords(e *examination) {
 		return
 	}
 	e.report(s.firstCut, cause, editFix("move or remove them", e.zone.Apex))
+}
+
+// findHiddenBehindCut is silent if it cannot tell hidden addresses from glue, as in a large zone. The
+// cut is not new, so an address behind it is probably meant as glue.
+func findHiddenBehindCut(e *examination) {
+	if e.isEditedHere() && !e.contents().mayListGlue {
+		findHiddenRecords(e)
+	}
 }
 
 func findHiddenGuards(e *examination) {
@@ -267,13 +207,14 @@ var (
 func isWeakDS(ds []byte) bool { return len(ds) > 3 && weakAlgorithms[ds[2]]+weakDigests[ds[3]] != "" }
 
 // surveyDNSSEC checks the DS records and the signatures of an RRset (RFC 4034 sections 3.1 and 5.1).
-func (e *examination) surveyDNSSEC(set *record.RRset, isSignedElsewhere bool) {
-	s := e.survey
+func (p *surveyPass) surveyDNSSEC(set *record.RRset) {
+	s := p.survey
+	now := p.e.now
 	if set.Type == record.TypeDS && slices.ContainsFunc(set.Data, isWeakDS) {
 		if s.weakDS.total == 0 {
 			s.firstWeakDS = set.Owner
 		}
-		s.weakDS.add(withoutDot(set.Owner))
+		s.weakDS.addLazily(func() string { return withoutDot(set.Owner) })
 	}
 	var expires time.Time // of the last signature, since resolvers need only one
 	var validity time.Duration
@@ -287,24 +228,24 @@ func (e *examination) surveyDNSSEC(set *record.RRset, isSignedElsewhere bool) {
 		}
 		end := binary.BigEndian.Uint32(sig[8:])
 		start := binary.BigEndian.Uint32(sig[12:])
-		if at := time.Unix(e.now.Unix()+int64(int32(end-uint32(e.now.Unix()))), 0); at.After(expires) { // RFC 1982
+		if at := time.Unix(now.Unix()+int64(int32(end-uint32(now.Unix()))), 0); at.After(expires) { // RFC 1982
 			expires = at
 			validity = time.Duration(end-start) * time.Second
 		}
 	}
-	if !isSignedElsewhere || expires.IsZero() {
+	if !p.isSignedElsewhere || expires.IsZero() {
 		return
 	}
 	next := expires.Add(-min(max(validity/10, minExpiryNotice), maxExpiryNotice, validity/2))
-	if !next.After(e.now) {
+	if !next.After(now) {
 		next = expires
 		if s.expires.IsZero() || expires.Before(s.expires) {
 			s.expiring = record.RRset{Owner: set.Owner, Type: set.Type}
 			s.expires = expires
 		}
 	}
-	if next.After(e.now) && (e.recheck.IsZero() || next.Before(e.recheck)) {
-		e.recheck = next
+	if next.After(now) && (s.recheck.IsZero() || next.Before(s.recheck)) {
+		s.recheck = next
 	}
 }
 

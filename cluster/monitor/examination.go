@@ -1,8 +1,12 @@
 package monitor
 
 import (
+	"time"
+
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // The findings about zones are not replicated, so each leader starts without any. Until it has examined
@@ -31,6 +35,12 @@ func (c *Collector) latestScan(reader operator.Reader) (scanner *compatibilitySc
 	scanner = new(compatibilityScanner)
 	scanner.scan(view, func() bool { return false })
 	return scanner, true
+}
+
+// ExamineZone returns the findings that `zone show` lists. On the leader, it reuses the scan of a large
+// zone while that is current.
+func (c *Collector) ExamineZone(view operator.Reader, apex record.Name) []diagnose.Finding {
+	return c.incompatible.findings.surveys.Examine(view, apex, diagnose.InZone, time.Now())
 }
 
 // isSmall reports whether a status may examine all zones of a view.

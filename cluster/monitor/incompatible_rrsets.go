@@ -138,14 +138,14 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 		s.findings.examineCutsAround(view, zone.Apex)
 		switch {
 		case !exists:
-			s.findings.examine(view, zone.Apex, time.Now())
+			s.findings.examine(view, zone.Apex, time.Now(), nil)
 			delete(s.byZone, zone.Apex.Lower())
 		case s.complete || bytes.Compare(zone.Apex.Key(), s.next.Key()) <= 0: // later zones are scanned in order
 			s.scanZone(view, zone)
 		}
 	})
 	for apex := range parents {
-		s.findings.examine(view, apex, time.Now())
+		s.findings.examine(view, apex, time.Now(), nil)
 	}
 	s.mark = view.ZonesOnly()
 	if !s.complete {
@@ -166,41 +166,47 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 	}
 }
 
-// scanZone checks one zone.
+// scanZone checks one zone, in one pass.
 func (s *compatibilityScanner) scanZone(view *store.View, zone record.Zone) {
 	s.scanned++
-	s.findings.examine(view, zone.Apex, time.Now())
-	if u := findIncompatible(view, zone); u != nil {
-		s.byZone[zone.Apex.Lower()] = *u
+
+	var first *IncompatibleRRset
+	s.findings.examine(view, zone.Apex, time.Now(), func(set *record.RRset) {
+		if first == nil {
+			first = asIncompatible(view, zone, set)
+		}
+	})
+
+	if first == nil {
+		delete(s.byZone, zone.Apex.Lower())
 		return
 	}
-	delete(s.byZone, zone.Apex.Lower())
+	s.byZone[zone.Apex.Lower()] = *first
 }
 
 // placeholderSOAReason describes a zone that became primary before its first transfer, and is served
 // because it got single records.
 const placeholderSOAReason = "its EXPIRE is 0, since the zone was never transferred; it denies all names except those added since"
 
-// findIncompatible returns the first incompatible RRset of a zone, or nil.
-func findIncompatible(view *store.View, z record.Zone) *IncompatibleRRset {
-	for set := range view.RRsets(z.ID, "") {
-		for _, data := range set.Data {
-			if set.Type == record.TypeSOA && record.IsPlaceholderSOA(data) && !draft.IsPlaceholder(view, z) {
-				return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: "SOA", Why: placeholderSOAReason}
-			}
-			if reason := secondary.Uncomputed(set.Owner, set.Type, data); reason != "" {
-				return &IncompatibleRRset{
-					Zone:      z.Apex.String(),
-					Owner:     set.Owner.String(),
-					Type:      zonefile.TypeString(set.Type),
-					Why:       reason,
-					NoAddress: true,
-				}
+// asIncompatible describes an RRset of a zone if it is incompatible, and otherwise returns nil.
+func asIncompatible(view *store.View, z record.Zone, set *record.RRset) *IncompatibleRRset {
+	for _, data := range set.Data {
+		if set.Type == record.TypeSOA && record.IsPlaceholderSOA(data) && !draft.IsPlaceholder(view, z) {
+			return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: "SOA", Why: placeholderSOAReason}
+		}
+		if reason := secondary.Uncomputed(set.Owner, set.Type, data); reason != "" {
+			return &IncompatibleRRset{
+				Zone:      z.Apex.String(),
+				Owner:     set.Owner.String(),
+				Type:      zonefile.TypeString(set.Type),
+				Why:       reason,
+				NoAddress: true,
 			}
 		}
-		if t, reason := incompatibility(&set); reason != "" {
-			return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: zonefile.TypeString(t), Why: reason}
-		}
+	}
+
+	if t, reason := incompatibility(set); reason != "" {
+		return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: zonefile.TypeString(t), Why: reason}
 	}
 	return nil
 }

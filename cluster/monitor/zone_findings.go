@@ -19,8 +19,10 @@ import (
 const maxFindings = 5
 
 // findingList contains the findings of package diagnose about the zones that the leader has scanned.
-// Only current is safe for concurrent use.
+// Only current and surveys are safe for concurrent use.
 type findingList struct {
+	surveys diagnose.Surveys
+
 	byZone  map[record.Name][]diagnose.Finding
 	byCut   map[record.Name][]diagnose.Finding // by the apex of the child zone
 	recheck map[record.Name]int64              // Unix time at which the findings of a zone change, since signatures age
@@ -32,15 +34,16 @@ type findingList struct {
 }
 
 func (l *findingList) reset() {
+	l.surveys.Clear()
 	l.byZone = map[record.Name][]diagnose.Finding{}
 	l.recheck = map[record.Name]int64{}
 	l.nextDue = 0
 	l.byCut = map[record.Name][]diagnose.Finding{}
 }
 
-// examine replaces the findings about a zone, which may have been deleted.
-func (l *findingList) examine(view *store.View, apex record.Name, now time.Time) {
-	found, recheck := diagnose.Examine(view, apex, diagnose.InHealth, now)
+// examine replaces the findings about a zone, which may have been deleted. It passes each RRset to visit, which may be nil.
+func (l *findingList) examine(view *store.View, apex record.Name, now time.Time, visit func(*record.RRset)) {
+	found, recheck := l.surveys.Scan(view, apex, now, visit)
 	apex = apex.Lower()
 	delete(l.byZone, apex)
 	delete(l.recheck, apex)
@@ -92,7 +95,7 @@ func (l *findingList) examineDue(view *store.View, now time.Time, pause func() b
 			l.schedule(apex, at)
 			continue
 		}
-		l.examine(view, apex, now)
+		l.examine(view, apex, now, nil)
 		hasExamined = true
 	}
 	return hasExamined

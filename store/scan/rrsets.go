@@ -46,6 +46,11 @@ func (r Reader) EachSet(zone uint32, fn func(name []byte, t record.Type, set rec
 	r.mergeSpaces(allRRsetSpaces[:servedSpaceCount], zone, nil, fn)
 }
 
+// EachStoredSet is like EachSet, but includes the RRsets that other servers must not see.
+func (r Reader) EachStoredSet(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool) {
+	r.mergeSpaces(allRRsetSpaces[:], zone, nil, fn)
+}
+
 // RRsetOf decodes a stored RRset. name is the key of its owner.
 func RRsetOf(name []byte, t record.Type, val []byte) record.RRset {
 	owner, _ := record.NameFromKey(name) // checked when it was stored

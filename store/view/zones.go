@@ -182,6 +182,11 @@ func (v *View) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
 	return v.data.RRsets(zone, from)
 }
 
+// EachStoredSet is like EachSet, but includes POOL and ALIAS records and those of views.
+func (v *View) EachStoredSet(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool) {
+	v.data.EachStoredSet(zone, fn)
+}
+
 // EachSet calls fn for the stored RRsets of a zone that are visible to clients, until it returns
 // false. The order is that of RRsets, but with the SOA in its regular place. name is the key of the
 // owner, valid until fn returns.
