@@ -124,6 +124,7 @@ var allowedImports = map[string][]string{
 	},
 	"nameserver/signer": {
 		"zonefile/text",
+		"nameserver/internal/due",
 		"nameserver/access", "nameserver/parent", "nameserver/resolver", "nameserver/scheduling", "store", "store/dnssec",
 		"store/dnssec/rollover", "store/dnssec/validator", "store/record", "store/slots", "store/zonemd",
 	},

@@ -108,7 +108,7 @@ type zoneScanner struct {
 
 	undecryptableZones atomic.Int64 // number of zones whose keys this node cannot decrypt
 	mu                 sync.Mutex
-	zoneScans          map[record.Name]zoneScan // by apex in lower case; replaced as a whole
+	zoneScans          map[record.Name]zoneScan // by apex in lower case
 }
 
 // repairQueue passes the errors that revalidation finds to the maintainer. An RRset reaches
@@ -147,7 +147,6 @@ type delegationKeeper struct {
 // run in the goroutine of maintainZones.
 type maintainer struct {
 	signingTools
-	zones   *signedZoneList
 	loads   *loadSigner
 	scanner *zoneScanner
 	repairs *repairQueue
@@ -166,7 +165,7 @@ func connect(ctx context.Context, o Options) *Signer {
 	s.loads = loadSigner{signingTools: tools, loads: make(map[record.LoadID]*loadProgress)}
 	s.entrySigner = entrySigner{signingTools: tools, loads: &s.loads}
 	watching := watchingTools{environment: env, alarms: &s.alarms, zones: &signedZoneList{count: o.SignedZones}, clock: clock}
-	s.zoneScanner = zoneScanner{watchingTools: watching, keyring: keys}
+	s.zoneScanner = zoneScanner{watchingTools: watching, keyring: keys, zoneScans: make(map[record.Name]zoneScan)}
 	s.repairs = repairQueue{
 		environment: env, foundInvalid: make(chan struct{}, 1),
 		unconfirmed: make(map[record.Name]invalidSets), requestedPasses: make(map[record.Name]invalidSets),
@@ -174,6 +173,6 @@ func connect(ctx context.Context, o Options) *Signer {
 	s.revalidator = revalidator{watchingTools: watching, repairs: &s.repairs}
 	s.keyEditor = keyEditor{environment: env, keyring: keys, clock: clock}
 	s.delegationKeeper = delegationKeeper{watchingTools: watching}
-	s.maintainer = maintainer{signingTools: tools, zones: watching.zones, loads: &s.loads, scanner: &s.zoneScanner, repairs: &s.repairs}
+	s.maintainer = maintainer{signingTools: tools, loads: &s.loads, scanner: &s.zoneScanner, repairs: &s.repairs}
 	return s
 }

@@ -98,6 +98,7 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 	}
 	if string(st.encode()) == string(cfg.state.encode()) {
 		p.nextRolloverCheck = time.Now().Add(checkInterval)
+		p.settledUntil = time.Now().Add(s.settledFor(cfg, f, checkInterval))
 		return false, nil
 	}
 	if move != rollover.None || newChain {
@@ -124,6 +125,43 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 		err = nil
 	}
 	return true, err
+}
+
+// maxSkippedChecks limits the checks for a rollover step that settledFor saves. A scan may find a
+// larger TTL in the meantime, which the next check stores.
+const maxSkippedChecks = 64
+
+// settledFor returns for how long advanceRollover has nothing to do in a zone that does not change, as
+// a multiple of interval. It looks ahead with the rules themselves, so a wait that has ended by then
+// shows as a change of the state.
+func (s *maintainer) settledFor(cfg *signingConfig, f rollover.Facts, interval time.Duration) time.Duration {
+	// The scan of the current state may find a larger TTL than f has.
+	if s.scanner.lastScan(cfg.zone.Apex).signingSetting != string(cfg.setting(record.ZoneSigning)) {
+		return 0
+	}
+
+	current := string(cfg.state.encode())
+	later := f
+	later.Swept = true
+	later.Applied = true
+	for wait := maxSkippedChecks * interval; wait > interval; wait /= 4 {
+		later.Now = f.Now + int64(wait/time.Second) + 1
+		st, _ := nextState(cfg.state, later)
+		st.removeUnusedKeys(time.Unix(later.Now, 0), func(uint8) {})
+
+		needsNewZSK := slices.ContainsFunc(st.Roll.Keys, func(k rollover.Key) bool {
+			return st.Roll.Want&(1<<k.ID) != 0 && !k.Other && cfg.policy.hasZSKEnded(k, later.Now)
+		})
+		if !needsNewZSK && string(st.encode()) == current {
+			return wait
+		}
+	}
+	return 0
+}
+
+// hasZSKEnded reports whether a key is a ZSK whose lifetime has ended at a time in Unix seconds.
+func (p Policy) hasZSKEnded(k rollover.Key, now int64) bool {
+	return p.ZSK != 0 && k.ZSK && !k.KSK && now >= k.Made+p.ZSK
 }
 
 // stateUnchanged returns the precondition that the stored signing state is still the one that was
@@ -160,7 +198,7 @@ func (s *maintainer) replaceZSKs(cfg *signingConfig, st *State, now time.Time) (
 
 	st.Roll = st.Roll.Release(now.Unix(), cfg.keptKeys(RolloverRequest{ZSK: true}))
 
-	hasEnded := func(k rollover.Key) bool { return k.ZSK && !k.KSK && now.Unix() >= k.Made+cfg.policy.ZSK }
+	hasEnded := func(k rollover.Key) bool { return cfg.policy.hasZSKEnded(k, now.Unix()) }
 	return s.keyring.replaceKeys(cfg, st, hasEnded, 0, now)
 }
 

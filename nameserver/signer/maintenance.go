@@ -33,7 +33,6 @@ type zoneProgress struct {
 	policy, state     string        // the stored values of ZoneDNSSEC and ZoneSigning
 	signedWith        string        // signaturesID of the last pass with this policy that found nothing to sign, unless another has begun
 	signedUntil       time.Time     // when that pass has to be repeated
-	settingsVersion   uint64        // store.View.Settings when policy and state were read; changes with any setting
 	appliedIndex      uint64        // a log index at which they applied already
 	zoneID            uint32        // record.Zone.ID; changes when the whole zone is replaced
 	pass              dnssec.Pass   // the current one
@@ -46,25 +45,38 @@ type zoneProgress struct {
 	nextPass          time.Time     // when to start the next pass
 	retryDelay        time.Duration // after the last failed step
 	nextRolloverCheck time.Time     // when to check for the next rollover step
+	settledUntil      time.Time     // until then, that check finds nothing unless the zone changes
 }
 
 // maxDueAge limits the age of dueAt. The inception of new signatures is an hour before they are
 // made; with an older reference time they would appear to be due.
 const maxDueAge = 50 * time.Minute
 
-// isIdle reports whether nothing is scheduled for the zone yet.
-func (p *zoneProgress) isIdle(now time.Time) bool {
-	return now.Before(p.nextPass) && (!p.fullySigned || now.Before(p.nextRolloverCheck))
+// nextVisit returns when the zone needs work if it does not change.
+func (p *zoneProgress) nextVisit() time.Time {
+	if !p.fullySigned {
+		return p.nextPass
+	}
+
+	check := p.nextRolloverCheck
+	if p.settledUntil.After(check) {
+		check = p.settledUntil
+	}
+	if check.Before(p.nextPass) {
+		return check
+	}
+	return p.nextPass
 }
 
 // maintainZones renews signatures and advances key rollovers while this node is the leader.
 func (s *maintainer) maintainZones() {
-	progress := make(map[record.Name]*zoneProgress)
+	var zones *agenda[zoneProgress] // nil unless this node is the leader
 	var nextHandOver, lastStep time.Time
 	ticker := scheduling.NewTicker(pollInterval)
 	defer ticker.Stop()
 	job := s.options.Jobs.Add("signing zones")
 	defer job.End()
+
 	for busy := false; busy || ticker.Wait(s.ctx); {
 		job.Step()
 		busy = false
@@ -72,13 +84,14 @@ func (s *maintainer) maintainZones() {
 			return
 		}
 		if !s.options.Leading() {
-			clear(progress)
+			zones = nil
 			s.loads.clearLoads()
 			continue
 		}
-		if step := s.clock.lastClockStep(); !step.Equal(lastStep) {
+
+		if step := s.clock.lastClockStep(); zones == nil || !step.Equal(lastStep) {
 			lastStep = step
-			clear(progress)
+			zones = newAgenda[zoneProgress](&s.options)
 		}
 		if now := time.Now(); s.scanner.undecryptableZones.Load() > 0 && s.options.HandOver != nil && now.After(nextHandOver) {
 			nextHandOver = now.Add(leaderTransferInterval)
@@ -86,30 +99,40 @@ func (s *maintainer) maintainZones() {
 				s.options.Log.Warn("failed to transfer leadership to a node that can decrypt all zone keys", slog.Any("err", err))
 			}
 		}
+
 		view := s.options.View()
-		zones := s.zones.listSignedZones(view)
+		zones.update(view)
 		view.Close()
+
 		busy = s.loads.signLoads()
-		s.repairs.scheduleRequestedPasses(progress)
-		for _, zone := range zones {
-			p := progress[zone.Apex]
-			if p == nil {
-				p = &zoneProgress{}
-				progress[zone.Apex] = p
-			}
+		s.repairs.scheduleRequestedPasses(zones)
+		for _, z := range zones.takeDue(time.Now()) {
 			job.Step()
-			more, err := s.maintainZone(zone.Apex, p)
-			if err != nil && s.ctx.Err() == nil {
-				s.options.Log.Warn("failed to sign a zone; will retry", slog.String("zone", zone.Apex.String()), slog.Any("err", err))
-				p.retryDelay = min(max(2*p.retryDelay, minRetryDelay), maxRetryDelay)
-				p.nextPass = time.Now().Add(p.retryDelay)
-				p.nextRolloverCheck = p.nextPass
-			} else if more {
-				p.retryDelay = 0
-			}
-			busy = busy || (more && err == nil)
+			more := s.visitZone(z.apex, &z.state)
+			zones.schedule(z, z.state.nextVisit())
+			busy = busy || more
 		}
 	}
+}
+
+// visitZone is maintainZone for a zone that has changed or is due. It delays the retry of a step that fails.
+func (s *maintainer) visitZone(apex record.Name, p *zoneProgress) (more bool) {
+	p.settledUntil = time.Time{}
+	more, err := s.maintainZone(apex, p)
+	if err == nil {
+		if more {
+			p.retryDelay = 0
+		}
+		return more
+	}
+
+	if s.ctx.Err() == nil {
+		s.options.Log.Warn("failed to sign a zone; will retry", slog.String("zone", apex.String()), slog.Any("err", err))
+	}
+	p.retryDelay = min(max(2*p.retryDelay, minRetryDelay), maxRetryDelay)
+	p.nextPass = time.Now().Add(p.retryDelay)
+	p.nextRolloverCheck = p.nextPass
+	return false
 }
 
 // maintainZone takes the next step for one zone and reports whether another one is due immediately.
@@ -117,9 +140,6 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 	view := s.options.View()
 	defer view.Close()
 	now, localNow := s.clock.now(), time.Now() // pauses use the local monotonic clock
-	if p.settingsVersion == view.Settings() && p.isIdle(localNow) {
-		return false, nil
-	}
 	cfg, err := readSigningConfig(view, apex)
 	policy, state := string(cfg.setting(record.ZoneDNSSEC)), string(cfg.setting(record.ZoneSigning))
 	switch {
@@ -131,9 +151,8 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil, repaired: p.repaired, invalid: p.invalid,
 		}
 	}
-	p.settingsVersion = view.Settings()
 	switch {
-	case p.isIdle(localNow):
+	case localNow.Before(p.nextVisit()):
 		return false, nil
 	case errors.Is(err, errNoKeys) && cfg.policy.Off: // signatures and keys are removed already
 		ops := append(cfg.removeDSOps(view), record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC})

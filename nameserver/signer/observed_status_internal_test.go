@@ -50,14 +50,14 @@ func TestStatusSaysOnlyWhatWasObserved(t *testing.T) {
 }
 
 func TestDailyPollIsRepeatedWhileDSIsWrong(t *testing.T) {
-	schedule := pollSchedule{}
+	var schedule poll
 	now := time.Now()
 	for hour, tt := range []struct {
 		seen  ObservedDS
 		isDue bool
 	}{{ObservedDS{Keys: 1}, true}, {ObservedDS{Keys: 1}, false}, {ObservedDS{Strange: true}, true}, {ObservedDS{Strange: true}, true}} {
 		now = now.Add(time.Hour)
-		if got := schedule.isDue(pollTarget{}, configWithDS(tt.seen, parent.Observation{}), false, now); got != tt.isDue {
+		if got := schedule.advanceIfDue(configWithDS(tt.seen, parent.Observation{}), false, idlePollInterval, now); got != tt.isDue {
 			t.Errorf("hour %d: due: %v", hour, got)
 		}
 	}

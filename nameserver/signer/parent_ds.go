@@ -3,9 +3,7 @@ package signer
 import (
 	"context"
 	"errors"
-	"hash/maphash"
 	"log/slog"
-	"maps"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/parent"
@@ -95,116 +93,115 @@ func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 	return ops
 }
 
-// parentVersion identifies the state of a zone and its parent zone in which the DS was up to date.
-type parentVersion struct {
-	zoneID, serial uint32 // of the parent zone
-	signing        uint64 // hash of the signed zone's settings
-}
+// dsAuditInterval is the interval at which syncParentDS compares a DS RRset although nothing has changed.
+const dsAuditInterval = day
 
 // syncParentDS updates the DS RRsets in the parent zones of this cluster for one term.
 func (s *delegationKeeper) syncParentDS(term context.Context) {
-	unchanged := make(map[record.Name]parentVersion)
-	logged := make(map[record.Name]string)
-	seed := maphash.MakeSeed()
-	var pausedUntil time.Time
+	zones := newAgenda[string](&s.options) // with the last error that was logged
 	job := s.options.Jobs.Add("updating DS records")
 	defer job.End()
-	for start := range scheduling.Ticks(term, pollInterval) {
+
+	for now := range scheduling.Ticks(term, pollInterval) {
 		job.Step()
-		if start.Before(pausedUntil) {
-			continue
-		}
-		watch := scheduling.StartStopwatch()
-		view := s.options.View()
-		due := make(map[record.Name]parentVersion)
-		existing := make(map[record.Name]bool)
-		for _, zone := range s.zones.listSignedZones(view) {
-			existing[zone.Apex] = true
-			var hash maphash.Hash
-			hash.SetSeed(seed)
-			for _, n := range []record.ZoneSetting{record.ZoneDNSSEC, record.ZoneSigning, record.ZoneParent} {
-				_, _ = hash.Write(view.ZoneSetting(zone.Apex, n))
-				_ = hash.WriteByte(0)
-			}
-			parent, _ := view.ZoneOf(zone.Apex.Parent())
-			if version := (parentVersion{parent.ID, parent.Serial, hash.Sum64()}); unchanged[zone.Apex] != version {
-				due[zone.Apex] = version
-			}
-		}
-		view.Close()
-		removeDeleted(unchanged, existing)
-		removeDeleted(logged, existing)
-		wait := scanPauseFactor * watch.Cost()
-		for apex, version := range due {
-			done, err := s.updateParentDS(term, apex)
+		for _, z := range s.takeOutdatedDS(zones, now) {
+			job.Step()
+			err := s.updateParentDS(term, z.apex)
 			if term.Err() != nil {
 				return
 			}
-			if done && err == nil {
-				unchanged[apex] = version
-				delete(logged, apex)
-			} else if err != nil && logged[apex] != err.Error() {
-				logged[apex] = err.Error()
-				s.options.Log.Warn("failed to update the DS in the parent zone", slog.String("zone", apex.String()), slog.Any("err", err))
+			if err == nil {
+				zones.schedule(z, now) // the next round finds out whether anything remains
+				continue
 			}
-			if err != nil {
-				wait = max(wait, minRetryDelay)
+
+			zones.schedule(z, time.Now().Add(minRetryDelay))
+			if z.state != err.Error() {
+				z.state = err.Error()
+				s.options.Log.Warn("failed to update the DS in the parent zone", slog.String("zone", z.apex.String()), slog.Any("err", err))
 			}
 		}
-		pausedUntil = time.Now().Add(wait)
 	}
 }
 
-// removeDeleted removes the entries of zones that no longer exist.
-func removeDeleted[V any](byZone map[record.Name]V, existing map[record.Name]bool) {
-	maps.DeleteFunc(byZone, func(apex record.Name, _ V) bool { return !existing[apex] })
-}
-
-// updateParentDS updates the DS of a signed zone in its parent zone. Once all nodes serve the
-// result, it records that in the zone's state. done reports that nothing remains to be done.
-func (s *delegationKeeper) updateParentDS(term context.Context, apex record.Name) (done bool, err error) {
+// takeOutdatedDS updates the agenda, and takes the due zones that need updateParentDS.
+func (s *delegationKeeper) takeOutdatedDS(zones *agenda[string], now time.Time) (outdated []*agendaZone[string]) {
 	view := s.options.View()
 	defer view.Close()
-	cfg, err := readSigningConfig(view, apex)
-	d, isLocal := localDelegation(view, apex)
-	if err != nil || !isLocal || !cfg.state.publishesKeys() || cfg.state.Ending {
-		return true, nil //nolint:nilerr // maintainZone reports the error
+
+	zones.update(view)
+	for _, z := range zones.takeDue(now) {
+		if _, _, isOutdated := readOutdatedDS(view, z.apex); isOutdated {
+			outdated = append(outdated, z)
+			continue
+		}
+		z.state = ""
+		zones.schedule(z, now.Add(dsAuditInterval))
 	}
-	unchanged := cfg.stateUnchanged()
+	return outdated
+}
+
+// readOutdatedDS returns a zone and its delegation if the cluster maintains its DS RRset, and that
+// RRset or the record of it in the signing state has to change.
+func readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d delegation, isOutdated bool) {
+	d, isLocal := localDelegation(view, apex)
+	if !isLocal {
+		return cfg, d, false
+	}
+	cfg, err := readSigningConfig(view, apex) // maintainZone reports the error
+	if err != nil || !cfg.state.publishesKeys() || cfg.state.Ending {
+		return cfg, d, false
+	}
+	if len(cfg.dsOps(&d)) > 0 {
+		return cfg, d, true
+	}
+
+	keys, hasUnknown := cfg.keysOfDS(d.ds)
+	p := cfg.state.Parent
+	isUnchanged := p != nil && p.Keys == keys && p.Strange == hasUnknown && p.TTL == d.dsTTL
+	return cfg, d, !isUnchanged || p.Early || p.At < cfg.state.Roll.AskedAt
+}
+
+// updateParentDS takes one step: it updates the DS of a signed zone in its parent zone, or records that DS
+// in the zone's state once all nodes serve it.
+func (s *delegationKeeper) updateParentDS(term context.Context, apex record.Name) error {
+	view := s.options.View()
+	defer view.Close()
+	cfg, d, isOutdated := readOutdatedDS(view, apex)
+	if !isOutdated {
+		return nil
+	}
+
 	if ops := cfg.dsOps(&d); len(ops) > 0 {
 		if err := s.validateDS(view, apex, &d, ops); err != nil { //chaos:validate-ds
-			return false, err
+			return err
 		}
 		delegated := record.Precondition{Kind: record.PreRRsetExists, Zone: d.zone.Apex, Owner: apex, Type: record.TypeNS}
-		err := s.propose(term, record.Change{By: record.Author("DS of " + apex.String()), Ops: ops, Pre: append(unchanged, delegated)})
+		change := record.Change{By: record.Author("DS of " + apex.String()), Ops: ops, Pre: append(cfg.stateUnchanged(), delegated)}
+		err := s.propose(term, change)
 		if errors.Is(err, errConcurrentChange) {
-			return false, nil
+			return nil
 		}
 		if err == nil {
 			s.options.Log.Info("updated the DS in the parent zone",
 				slog.String("zone", apex.String()), slog.String("above", d.zone.Apex.String()))
 		}
-		return false, err
+		return err
 	}
-	seen := ObservedDS{TTL: d.dsTTL}
-	seen.Keys, seen.Strange = cfg.keysOfDS(d.ds)
-	requestedAt := cfg.state.Roll.AskedAt
-	p := cfg.state.Parent
-	isUnchanged := p != nil && p.Keys == seen.Keys && p.Strange == seen.Strange && p.TTL == seen.TTL
-	if isUnchanged && !p.Early && p.At >= requestedAt {
-		return true, nil
-	}
+
 	if !s.options.Applied(term, view.Index()) {
-		return false, nil
+		return nil
 	}
-	seen.At = max(s.clock.now().Unix(), requestedAt)
+	seen := ObservedDS{TTL: d.dsTTL, At: max(s.clock.now().Unix(), cfg.state.Roll.AskedAt)}
+	seen.Keys, seen.Strange = cfg.keysOfDS(d.ds)
 	s.clock.recordParentDS(&cfg, seen)
+
 	// No served data changes, so the serial stays.
-	err = s.propose(term, cfg.stateChange(cfg.state))
+	err := s.propose(term, cfg.stateChange(cfg.state))
 	if errors.Is(err, errConcurrentChange) {
-		err = nil
+		return nil
 	}
-	return false, err
+	return err
 }
 
 // removeDSOps returns the op that removes the DS RRset from the parent zone after signing was

@@ -14,6 +14,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
@@ -80,70 +81,102 @@ type pollBasis struct {
 	hasWrongDS   bool
 }
 
-// pollSchedule contains the next poll of each target.
-type pollSchedule map[pollTarget]*poll
-
+// pollTarget is the subject of a poll.
 type pollTarget struct {
 	apex         record.Name
 	otherSigners bool // the other signers of the zone instead of its parent zone
 }
 
-// isDue reports whether to poll now: at increasing intervals while a change is expected, otherwise
-// hourly or daily.
-func (schedule pollSchedule) isDue(target pollTarget, cfg *signingConfig, waiting bool, now time.Time) bool {
-	q := schedule[target]
+// zonePolls are the schedules of one zone.
+type zonePolls struct {
+	parent, otherSigners poll
+}
+
+// advanceIfDue reports whether to poll now, and then schedules the next poll: at increasing intervals
+// while a change is expected, otherwise after idleInterval.
+func (q *poll) advanceIfDue(cfg *signingConfig, waiting bool, idleInterval time.Duration, now time.Time) bool {
 	basis := pollBasis{cfg.state.Roll.AskedAt, string(cfg.setting(record.ZoneDelegation)), cfg.hasWrongDS()}
-	if q == nil || q.basis != basis {
-		q = &poll{basis: basis, interval: cfg.policy.propagation() / 60}
-		schedule[target] = q
+	if q.next.IsZero() || q.basis != basis {
+		*q = poll{basis: basis, interval: cfg.policy.propagation() / 60}
 	}
+
 	switch {
 	case now.Before(q.next):
 		return false
 	case waiting, basis.hasWrongDS:
 		q.next = now.Add(max(q.interval, pollInterval))
 		q.interval = min(2*q.interval, maxPollInterval)
-	case target.otherSigners: // the cluster has to publish a new key of theirs before they sign with it
-		q.next = now.Add(maxPollInterval)
 	default:
-		q.next = now.Add(idlePollInterval)
+		q.next = now.Add(idleInterval)
 	}
 	return true
+}
+
+// needsParentPoll reports whether the DS RRset of a zone is to be queried over the network.
+func needsParentPoll(view *store.View, apex record.Name) bool {
+	setting := view.ZoneSetting(apex, record.ZoneParent)
+	if setting == nil || string(setting) == parentOff {
+		return false
+	}
+
+	// In a parent zone on this cluster, syncParentDS maintains the DS RRset directly.
+	_, isLocal := localDelegation(view, apex)
+	return !isLocal
+}
+
+// advance returns the polls of a zone that are due now, and the time of its next one.
+func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (due []pollTarget, next time.Time) {
+	next = now.Add(idlePollInterval)
+	pollsParent := needsParentPoll(view, apex)
+	hasOthers := bytes.Contains(view.ZoneSetting(apex, record.ZoneDNSSEC), []byte(`"others"`))
+	if !pollsParent && !hasOthers {
+		return nil, next
+	}
+	cfg, err := readSigningConfig(view, apex)
+	if err != nil || !cfg.state.publishesKeys() {
+		return nil, next
+	}
+
+	if pollsParent {
+		if p.parent.advanceIfDue(&cfg, cfg.awaitsParent(), idlePollInterval, now) {
+			due = append(due, pollTarget{apex: apex})
+		}
+		next = p.parent.next
+	}
+
+	if hasOthers {
+		// The cluster has to publish a new key of theirs before they sign with it.
+		if p.otherSigners.advanceIfDue(&cfg, cfg.hasUnknownKeys(), maxPollInterval, now) {
+			due = append(due, pollTarget{apex: apex, otherSigners: true})
+		}
+		if p.otherSigners.next.Before(next) {
+			next = p.otherSigners.next
+		}
+	}
+	return due, next
 }
 
 // pollServers queries the parent zones of signed zones for their DS RRset, and other signers for
 // their DNSKEY RRset, for one term.
 func (s *delegationKeeper) pollServers(term context.Context) {
-	schedule := make(pollSchedule)
+	zones := newAgenda[zonePolls](&s.options)
 	job := s.options.Jobs.Add("querying parent zones")
 	defer job.End()
 	for now := range scheduling.Ticks(term, pollInterval) {
 		job.Step()
 		view := s.options.View()
+		zones.update(view)
 		var due []pollTarget
-		for _, zone := range s.zones.listSignedZones(view) {
-			text := view.ZoneSetting(zone.Apex, record.ZoneParent)
-			pollsParent := text != nil && string(text) != parentOff
-			if pollsParent {
-				_, isLocal := localDelegation(view, zone.Apex)
-				pollsParent = !isLocal
-			}
-			others := bytes.Contains(view.ZoneSetting(zone.Apex, record.ZoneDNSSEC), []byte(`"others"`))
-			if !pollsParent && !others {
-				continue
-			}
-			cfg, err := readSigningConfig(view, zone.Apex)
-			if err != nil || !cfg.state.publishesKeys() {
-				continue
-			}
-			if target := (pollTarget{zone.Apex, false}); pollsParent && schedule.isDue(target, &cfg, cfg.awaitsParent(), now) {
-				due = append(due, target)
-			}
-			if target := (pollTarget{zone.Apex, true}); others && schedule.isDue(target, &cfg, cfg.hasUnknownKeys(), now) {
-				due = append(due, target)
-			}
+		for _, z := range zones.takeDue(now) {
+			targets, next := z.state.advance(view, z.apex, now)
+			zones.schedule(z, next)
+			due = append(due, targets...)
 		}
 		view.Close()
+		if len(due) == 0 {
+			continue
+		}
+
 		var running sync.WaitGroup
 		slots := make(chan struct{}, maxParallelPolls)
 		for _, target := range due {

@@ -24,14 +24,17 @@ func (s *repairQueue) requestPass(apex record.Name, confirmed invalidSets) {
 
 // scheduleRequestedPasses makes the requested passes due. A zone with an unfinished pass needs
 // another only for confirmed RRsets: if that pass misses other errors, revalidation repeats the request.
-func (s *repairQueue) scheduleRequestedPasses(progress map[record.Name]*zoneProgress) {
+func (s *repairQueue) scheduleRequestedPasses(zones *agenda[zoneProgress]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for apex, confirmed := range s.requestedPasses {
-		p := progress[apex]
-		if p == nil {
+		z := zones.zones[apex.Lower()]
+		if z == nil {
 			continue
 		}
+		zones.makeDue(apex.Lower())
+
+		p := &z.state
 		if len(confirmed) > 0 {
 			p.invalid = p.invalid.union(confirmed)
 			p.foundDue = true

@@ -17,28 +17,46 @@ import (
 // EachSealed passes the encrypted part of each signing key to yield, also those of deleted zones. It
 // stops and returns false if yield does.
 func EachSealed(view *store.View, yield func(slots.Sealed) bool) bool {
-	eachOfZone := func(apex record.Name, setting settingReader, noun string, isDeleted bool) bool {
-		for id := range record.ZoneSetting(record.MaxZoneKeys) {
-			dnskey, sealed, _ := record.SplitZoneKey(setting(record.ZoneKey + id))
-			if len(sealed) == 0 { // no key, or that of another signer
-				continue
-			}
-			label := fmt.Sprintf("key %d of %s %v", dnssec.KeyTag(dnskey), noun, apex)
-			v := slots.Sealed{Label: label, AdditionalData: sealContext(apex, dnskey), Ciphertext: sealed, IsDeleted: isDeleted, Zone: apex}
-			v.IsUnused = func() bool { return isUnusedKey(setting(record.ZoneSigning), uint8(id)) }
-			if !yield(v) {
-				return false
-			}
-		}
-		return true
-	}
 	for zone := range view.ZoneSettings(record.ZoneSigning) {
-		if !eachOfZone(zone.Apex, func(n record.ZoneSetting) []byte { return view.ZoneSetting(zone.Apex, n) }, "zone", false) {
+		if !EachSealedOfZone(view, zone.Apex, yield) {
 			return false
 		}
 	}
+	return EachSealedOfDeletedZones(view, yield)
+}
+
+// EachSealedOfZone is EachSealed for one existing zone.
+func EachSealedOfZone(view *store.View, apex record.Name, yield func(slots.Sealed) bool) bool {
+	setting := func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
+	return eachSealedKey(apex, setting, false, yield)
+}
+
+// EachSealedOfDeletedZones is EachSealed without the existing zones.
+func EachSealedOfDeletedZones(view *store.View, yield func(slots.Sealed) bool) bool {
 	for version := range view.Kept() {
-		if version.Deleted && !eachOfZone(version.Apex, version.Setting, "the deleted zone", true) {
+		if version.Deleted && !eachSealedKey(version.Apex, version.Setting, true, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+func eachSealedKey(apex record.Name, setting settingReader, isDeleted bool, yield func(slots.Sealed) bool) bool {
+	noun := "zone"
+	if isDeleted {
+		noun = "the deleted zone"
+	}
+
+	for id := range record.ZoneSetting(record.MaxZoneKeys) {
+		dnskey, sealed, _ := record.SplitZoneKey(setting(record.ZoneKey + id))
+		if len(sealed) == 0 { // no key, or that of another signer
+			continue
+		}
+
+		label := fmt.Sprintf("key %d of %s %v", dnssec.KeyTag(dnskey), noun, apex)
+		v := slots.Sealed{Label: label, AdditionalData: sealContext(apex, dnskey), Ciphertext: sealed, IsDeleted: isDeleted, Zone: apex}
+		v.IsUnused = func() bool { return isUnusedKey(setting(record.ZoneSigning), uint8(id)) }
+		if !yield(v) {
 			return false
 		}
 	}

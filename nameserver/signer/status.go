@@ -121,6 +121,12 @@ func (s *zoneScanner) Status(apex record.Name) (list []Status, err error) {
 }
 
 func (s *zoneScanner) status(view *store.View, cfg *signingConfig, err error) Status {
+	scan := s.lastScan(cfg.zone.Apex)
+	return s.statusAfterScan(view, cfg, err, &scan)
+}
+
+// statusAfterScan returns the status of a zone with the expiration and the TTL that a scan has found.
+func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err error, scan *zoneScan) Status {
 	out := Status{Zone: cfg.zone.Apex.String(), Serial: cfg.zone.Serial, Policy: cfg.policy.String()}
 	if err == nil {
 		_, err = s.keyring.decryptAll(cfg.zone.Apex, &cfg.state, cfg.setting)
@@ -141,9 +147,10 @@ func (s *zoneScanner) status(view *store.View, cfg *signingConfig, err error) St
 	parentSetting := cfg.setting(record.ZoneParent)
 	out.Looks = out.Above == nil && parentSetting != nil && string(parentSetting) != parentOff
 	out.addWarnings(view.Content(cfg.zone.ID), cfg)
-	out.Expires = s.lastScan(cfg.zone.Apex).expires
+	out.Expires = scan.expires
 	now := s.clock.nowOrLocal()
 	f := s.rolloverFacts(cfg, view, now)
+	f.ZoneTTL = scan.maxTTL
 	state := cfg.stateWithParent(view, f)
 	out.WrongDS, out.Elsewhere = state.wrongDS(), cfg.multiSignerStatus(f)
 	out.Secure, out.Bogus = state.securityStatus(now, out.Expires)

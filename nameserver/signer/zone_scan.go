@@ -29,99 +29,59 @@ const (
 
 // zoneScan is the result of scanning a signed zone as this node serves it.
 type zoneScan struct {
-	state           string
-	expires         time.Time     // first expiration of a signature; zero if unsigned
-	begins          time.Time     // last inception of a signature; zero if unsigned
-	validity        time.Duration // of new signatures
-	maxTTL          uint32        // largest TTL of all RRsets in seconds
-	scannedAt       time.Time
-	clusterTime     time.Time // at scannedAt
-	lastStep        time.Time // clusterClock.lastClockStep at scannedAt
-	isServedSigned  bool
-	zoneID          uint32
-	signingSetting  string          // value of the setting ZoneSigning
-	validUntil      time.Time       // when to scan again if neither the zone nor any setting changes; zero: with the next scan
-	settingsVersion uint64          // store.View.Settings at the time of the scan; changes with any setting
-	waitReason      rollover.Reason // what the next rollover step waits for; Nothing if there is none
-	waitsSince      int64           // Unix seconds
-	wrongDS         bool
-	parentDS        string // see Status
-	parentChecked   time.Time
-	needsOperator   bool // a step of the status is for the operator
+	state          string
+	expires        time.Time     // first expiration of a signature; zero if unsigned
+	begins         time.Time     // last inception of a signature; zero if unsigned
+	validity       time.Duration // of new signatures
+	maxTTL         uint32        // largest TTL of all RRsets in seconds
+	scannedAt      time.Time
+	clusterTime    time.Time // at scannedAt
+	lastStep       time.Time // clusterClock.lastClockStep at scannedAt
+	isServedSigned bool
+	zoneID         uint32
+	signingSetting string          // value of the setting ZoneSigning
+	validUntil     time.Time       // when to read the zone again if it does not change; zero: in the next round
+	waitReason     rollover.Reason // what the next rollover step waits for; Nothing if there is none
+	waitsSince     int64           // Unix seconds
+	wrongDS        bool
+	parentDS       string // see Status
+	parentChecked  time.Time
+	needsOperator  bool // a step of the status is for the operator
 }
 
 // scanZones determines the first signature expiration of each signed zone, and whether this node
 // can decrypt its keys. It runs on all nodes.
 func (s *zoneScanner) scanZones() {
+	zones := newAgenda[struct{}](&s.options)
+	var lastStep time.Time
 	loggedErr := ""
 	job := s.options.Jobs.Add("checking signature expirations")
 	defer job.End()
+
 	for elapsed := time.Duration(0); sleep.For(s.ctx, scheduling.UntilNextTick(scanPause(elapsed))); {
 		job.Step()
 		start := time.Now()
 		view := s.options.View()
+		s.forgetZones(zones.update(view))
+		if step := s.clock.lastClockStep(); !step.Equal(lastStep) {
+			lastStep = step
+			zones.makeAllDue()
+		}
+
+		// A zone with an error is due in each round, so the round counts all of them.
 		undecryptable := 0
 		lastErr := ""
-		scans := make(map[record.Name]zoneScan)
-		for _, zone := range s.zones.listSignedZones(view) {
-			apex := zone.Apex.Lower()
-			now := time.Now()
-			scan := s.lastScan(apex)
-			lastStep := s.clock.lastClockStep()
-			if !scan.lastStep.Equal(lastStep) {
-				scan = zoneScan{}
-			}
-			current, _ := view.FindZone(apex)
-			if scan.settingsVersion == view.Settings() && scan.zoneID == current.ID && now.Before(scan.validUntil) {
-				scans[apex] = scan
-				continue
-			}
-			cfg, err := readSigningConfig(view, zone.Apex)
-			isServedSigned := err == nil && cfg.state.publishesKeys() && !cfg.state.Ending
-			if err == nil {
-				_, err = s.keyring.decryptAll(zone.Apex, &cfg.state, cfg.setting)
-			}
+		for _, z := range zones.takeDue(start) {
+			scan, err := s.renewScan(view, z.apex, lastStep)
 			if err != nil && !errors.Is(err, errNoKeys) && !errors.Is(err, ErrNotSigned) {
 				undecryptable++
 				lastErr = err.Error()
 			}
-			signing := string(cfg.setting(record.ZoneSigning))
-			if scan.zoneID != cfg.zone.ID || scan.signingSetting != signing || now.Sub(scan.scannedAt) > scan.maxAge(cfg.policy) {
-				clusterTime := s.clock.nowOrLocal()
-				scan = scanZone(view, cfg.zone.ID)
-				scan.signingSetting = signing
-				scan.clusterTime = clusterTime
-				scan.lastStep = lastStep
-				scan.isServedSigned = isServedSigned
-			}
-			scan.state, scan.settingsVersion, scan.validUntil = stateName(&cfg, err), view.Settings(), time.Time{}
-			scan.validity = cfg.policy.validity()
-			st := s.status(view, &cfg, err)
-			scan.needsOperator = slices.ContainsFunc(st.Steps(now), func(step Step) bool { return step.Who == ByOperator })
-			if err == nil {
-				scan.validUntil = scan.scannedAt.Add(scan.maxAge(cfg.policy))
-				f := s.rolloverFacts(&cfg, view, s.clock.nowOrLocal())
-				f.ZoneTTL = scan.maxTTL
-				scan.wrongDS = st.WrongDS
-				scan.parentDS = st.ParentDS
-				scan.parentChecked = st.Checked
-				scan.waitReason = rollover.Nothing
-				if cfg.state.Roll.Pending() {
-					_, scan.waitReason, _ = cfg.state.nextRolloverStep(f)
-					scan.waitReason = max(scan.waitReason, rollover.Leader) // a pending rollover is always reported as waiting
-					scan.waitsSince = cfg.state.Roll.Since(f)
-					if soon := now.Add(stallTimeout / 2); soon.Before(scan.validUntil) {
-						scan.validUntil = soon // the reason depends on the time
-					}
-				}
-			}
-			scans[apex] = scan
+			s.publishScan(z.apex.Lower(), scan)
+			zones.schedule(z, scan.validUntil)
 		}
 		view.Close()
-		s.reportInvalidTimes(scans)
-		s.mu.Lock()
-		s.zoneScans = scans
-		s.mu.Unlock()
+
 		s.undecryptableZones.Store(int64(undecryptable))
 		if lastErr != "" && lastErr != loggedErr {
 			s.options.Log.Error("cannot decrypt the keys of signed zones; another node has to be the leader",
@@ -133,19 +93,89 @@ func (s *zoneScanner) scanZones() {
 	}
 }
 
-// reportInvalidTimes updates the alarms about signatures that have expired or are not valid yet.
-// Revalidation finds them too, but can take hours.
-func (s *zoneScanner) reportInvalidTimes(scans map[record.Name]zoneScan) {
-	resolved := s.alarms.zones(alarmTime)
-	for apex, scan := range scans {
-		if reason := scan.invalidTime(); reason != "" {
-			delete(resolved, apex)
-			s.alarms.raise(alarmTime, apex,
-				fmt.Sprintf("resolvers reject responses for %v: %s. %s", apex, reason, clockAdvice(scan.clusterTime)))
-		}
+// renewScan returns the current status of a zone, also together with an error about its state or its
+// keys. It reads the RRsets only if their last scan is outdated.
+func (s *zoneScanner) renewScan(view *store.View, apex record.Name, lastStep time.Time) (zoneScan, error) {
+	now := time.Now()
+	cfg, err := readSigningConfig(view, apex)
+	isServedSigned := err == nil && cfg.state.publishesKeys() && !cfg.state.Ending
+	if err == nil {
+		_, err = s.keyring.decryptAll(apex, &cfg.state, cfg.setting)
 	}
-	for apex := range resolved {
+
+	scan := s.lastScan(apex)
+	signing := string(cfg.setting(record.ZoneSigning))
+	hasChanged := scan.zoneID != cfg.zone.ID || scan.signingSetting != signing || !scan.lastStep.Equal(lastStep)
+	if hasChanged || now.Sub(scan.scannedAt) > scan.maxAge(cfg.policy) {
+		clusterTime := s.clock.nowOrLocal()
+		scan = scanZone(view, cfg.zone.ID)
+		scan.signingSetting = signing
+		scan.clusterTime = clusterTime
+		scan.lastStep = lastStep
+		scan.isServedSigned = isServedSigned
+	}
+	scan.state = stateName(&cfg, err)
+	scan.validity = cfg.policy.validity()
+
+	st := s.statusAfterScan(view, &cfg, err, &scan)
+	scan.needsOperator = slices.ContainsFunc(st.Steps(now), func(step Step) bool { return step.Who == ByOperator })
+	if err != nil {
+		scan.validUntil = time.Time{}
+		return scan, err
+	}
+
+	scan.validUntil = scan.scannedAt.Add(scan.maxAge(cfg.policy))
+	scan.wrongDS = st.WrongDS
+	scan.parentDS = st.ParentDS
+	scan.parentChecked = st.Checked
+	scan.waitReason = rollover.Nothing
+
+	// The next steps depend on the time while the zone waits for caches.
+	clusterTime := s.clock.nowOrLocal()
+	if left := st.Until.Sub(clusterTime); left > 0 {
+		scan.expireBy(now.Add(left))
+	}
+
+	if cfg.state.Roll.Pending() {
+		f := s.rolloverFacts(&cfg, view, clusterTime)
+		f.ZoneTTL = scan.maxTTL
+		_, scan.waitReason, _ = cfg.state.nextRolloverStep(f)
+		scan.waitReason = max(scan.waitReason, rollover.Leader) // a pending rollover is always reported as waiting
+		scan.waitsSince = cfg.state.Roll.Since(f)
+		scan.expireBy(now.Add(stallTimeout / 2)) // the reason depends on the time
+	}
+	return scan, nil
+}
+
+// expireBy makes the result expire at a time, unless it does so earlier.
+func (z *zoneScan) expireBy(at time.Time) {
+	if at.Before(z.validUntil) {
+		z.validUntil = at
+	}
+}
+
+// publishScan stores the result for a zone, and updates the alarm about signatures that have expired or
+// are not valid yet. Revalidation finds them too, but can take hours.
+func (s *zoneScanner) publishScan(apex record.Name, scan zoneScan) {
+	if reason := scan.invalidTime(); reason != "" {
+		text := fmt.Sprintf("resolvers reject responses for %v: %s. %s", apex, reason, clockAdvice(scan.clusterTime))
+		s.alarms.raise(alarmTime, apex, text)
+	} else {
 		s.alarms.clear(alarmTime, apex)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.zoneScans[apex] = scan
+}
+
+// forgetZones removes the results and the alarms of zones that are no longer signed.
+func (s *zoneScanner) forgetZones(zones []record.Name) {
+	for _, apex := range zones {
+		s.alarms.clear(alarmTime, apex)
+		s.mu.Lock()
+		delete(s.zoneScans, apex)
+		s.mu.Unlock()
 	}
 }
 
@@ -161,8 +191,8 @@ func (z *zoneScan) invalidTime() string {
 	return ""
 }
 
-// scanPause returns the pause after a scan of this duration. Any changed setting causes all zones
-// to be scanned again, which could otherwise keep a node with many zones permanently busy.
+// scanPause returns the pause after a scan of this duration. Changes of many zones could otherwise keep
+// a node permanently busy.
 // Rollovers need the TTLs that are found, so the pause is at most a minute.
 func scanPause(took time.Duration) time.Duration {
 	return max(scanInterval, min(scanPauseFactor*took, time.Minute))
