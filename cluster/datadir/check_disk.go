@@ -55,21 +55,29 @@ func CheckDiskWith(dir, raftDir string, store StoreCheck) (ofStore Finding, find
 		dir: dir, raftDir: cmp.Or(raftDir, LogDir(dir)),
 		storeDamage: store.Damage, storeCluster: store.Cluster, mayLackChanges: store.MayLackChanges,
 	}
-	if err := f.readFiles(false, nil); errors.As(err, new(logInUseError)) {
+	err = f.readFiles(false, nil)
+	if errors.As(err, new(logInUseError)) {
 		return ofStore, nil, ErrInUse
-	} else if err != nil {
+	}
+	if err != nil {
 		return ofStore, nil, err
 	}
+
 	// Without the configuration, a node counts as one with peers unless its files show otherwise.
 	members, _ := raftconfig.Decode(store.Checkpoint.Configuration) // an invalid one lists no node
 	f.isAlone = f.identity.isAlone(false)
-	f.isOnlyNode = (len(members.Servers) == 1 && len(f.identity.Nodes) == 0) || (len(members.Servers) == 0 && f.isAlone)
+	storeListsOneNode := len(members.Servers) == 1 && len(f.identity.Nodes) == 0
+	f.isOnlyNode = storeListsOneNode || (len(members.Servers) == 0 && f.isAlone)
+
+	// describeLog adds damage and gaps to f, so it must run before planStart.
 	log := f.describeLog(store.Checkpoint)
 	plan := planStart(f)
+
 	ofStore = plan.explain(Finding{File: StoreFile, OK: true}, plan.store, "the node refuses queries until it has its data again")
 	if store.Checkpoint.Applied < f.identity.CatchUpTo && ofStore.OK {
 		ofStore.Then = "the node has not caught up yet; it refuses queries until it has"
 	}
+
 	rejoin := "the node answers from its checkpoint, and rejoins as a non-voter until it has caught up"
 	if f.isOnlyNode {
 		rejoin = "the node continues from its checkpoint"
@@ -78,16 +86,19 @@ func CheckDiskWith(dir, raftDir string, store StoreCheck) (ofStore Finding, find
 	if f.isOnlyNode && f.logGap != nil && plan.refusal == nil {
 		log.Then = "the only node of a cluster answers queries, but accepts no changes"
 	}
+
 	findings = []Finding{
 		plan.explain(f.describeIdentity(), plan.identity, rejoin), log,
 		plan.explain(f.describeHint(), plan.hint, "without a leader, the node answers from its checkpoint"),
 	}
-	if f.hasSegments && f.log.There && f.logDamage == nil && !f.log.InSegments {
+	logIsInFile := f.log.There && f.logDamage == nil && !f.log.InSegments
+	if f.hasSegments && logIsInFile {
 		findings = append(findings, Finding{
 			File: raftlog.SegmentsDir, OK: true, Says: "segments that " + raftlog.File + " does not list",
 			Then: "the next start removes them: a migration of the log was interrupted",
 		})
 	}
+
 	findings = append(findings, checkQuarantine(dir)...)
 	if SeparateLogDir(dir, f.raftDir) != "" {
 		findings = append(findings, checkQuarantine(f.raftDir)...)
@@ -101,7 +112,10 @@ func (p *startPlan) explain(f Finding, v verdict, effect string) Finding {
 	if v.problem == nil {
 		return f
 	}
-	f.OK, f.Says = false, v.problem.Error()
+
+	f.OK = false
+	f.Says = v.problem.Error()
+
 	isAbsent := errors.Is(v.problem, errLogMissing) || errors.Is(v.problem, errNoIdentity)
 	switch {
 	case p.refusal != nil:
@@ -121,18 +135,24 @@ func (f *diskFacts) describeIdentity() Finding {
 	found := Finding{File: IdentityFile, OK: true}
 	found.Says = fmt.Sprintf("node %s of cluster %q (%v), epoch %d, incarnation %v, knows %d other nodes",
 		id.ID, id.Name, id.Cluster, id.Epoch, id.Incarnation, len(id.Nodes))
+
 	switch {
 	case f.identityErr != nil && f.storeCluster == (Token{}):
 		found.Says = "missing: the directory is empty"
+
 		found.Then = "the next start creates it and looks for the other nodes"
 	case f.identityErr != nil:
-		found.OK, found.Says, found.Then = false, errNoIdentity.Error(), "the next start creates it, and answers from the checkpoint"
+		found.OK = false
+		found.Says = errNoIdentity.Error()
+		found.Then = "the next start creates it, and answers from the checkpoint"
 	case id.Removed:
-		found.OK, found.Says = false, fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name)
+		found.OK = false
+		found.Says = fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name)
 		found.Then = "Raft never starts on this disk again; with an empty directory, the node can join"
 	case !id.Admitted:
 		found.Then = "not a member of a cluster yet: the next start looks for the other nodes"
 	}
+
 	if f.identityErr != nil && f.raftDir == f.dir {
 		found.Then += ", unless a raft_dir has a log; name that with --raft-dir"
 	}
@@ -148,13 +168,16 @@ func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
 	if !f.log.There || f.logDamage != nil {
 		return found
 	}
+
 	log, err := raftlog.OpenReadOnly(f.raftDir)
 	if err != nil {
 		f.logDamage = fmt.Errorf("%w: %w", boltfile.ErrDamaged, err)
 		return found
 	}
 	defer log.Close()
+
 	f.logGap = f.findLogGap(checkpoint, log)
+
 	first := f.log.First
 	last := f.log.Last
 	term := f.log.Term
@@ -168,9 +191,11 @@ func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
 	default:
 		found.Says = fmt.Sprintf("entries %d to %d, term %d, %d of them after the checkpoint", first, last, term, last-checkpoint.Index)
 	}
+
 	if f.log.InSegments {
 		found.Says += ", in segments"
 	}
+
 	for i := max(first, 1); i <= min(checkpoint.Index, last); i++ {
 		var e raft.Log
 		err := log.GetLog(i, &e)
@@ -178,7 +203,8 @@ func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
 			err = raftlog.VerifyEntry(&e)
 		}
 		if err != nil {
-			found.OK, found.Says = false, fmt.Sprintf("entry %d, which the checkpoint includes: %v", i, err)
+			found.OK = false
+			found.Says = fmt.Sprintf("entry %d, which the checkpoint includes: %v", i, err)
 			found.Then = "the next start removes the log up to it: no change is lost, and nodes that lag behind receive a snapshot"
 			break
 		}

@@ -63,15 +63,20 @@ func (f *diskFacts) readFiles(isClean bool, checkOwner func(*Identity) error) er
 	if f.identityErr == nil && checkOwner != nil {
 		f.identityErr = checkOwner(&f.identity)
 	}
+
 	f.hadLogHere = f.identity.RaftDir != "" && f.identity.RaftDir == SeparateLogDir(f.dir, f.raftDir)
-	f.isRaftDirBlank, f.hasSegments = !mayHaveNodeFiles(f.raftDir), exists(f.raftDir, raftlog.SegmentsDir)
+	f.isRaftDirBlank = !mayHaveNodeFiles(f.raftDir)
+	f.hasSegments = exists(f.raftDir, raftlog.SegmentsDir)
+
 	path := filepath.Join(f.raftDir, raftlog.File)
 	info, err := os.Stat(path)
 	f.isLogFileEmpty = err == nil && info.Size() == 0
-	f.isLogUnread = f.identityErr == nil && (f.readOnlyDir != "" || (isClean && err == nil && !f.isLogFileEmpty))
+	isLogUnchanged := isClean && err == nil && !f.isLogFileEmpty
+	f.isLogUnread = f.identityErr == nil && (f.readOnlyDir != "" || isLogUnchanged)
 	if !f.isLogUnread {
 		f.log, f.logDamage = raftlog.ReadFacts(f.raftDir)
 	}
+
 	switch damage := f.logDamage; {
 	case ExplainReadError(damage) != nil:
 		return ExplainReadError(damage)
@@ -80,6 +85,7 @@ func (f *diskFacts) readFiles(isClean bool, checkOwner func(*Identity) error) er
 	case damage != nil && !errors.Is(damage, boltfile.ErrDamaged):
 		return fmt.Errorf("read the log %s: %w", path, damage)
 	}
+
 	return f.readHint()
 }
 
@@ -114,9 +120,16 @@ func (f *diskFacts) readHint() error {
 // hasUsualFiles reports whether the identity and the log are intact and belong together, so that the plan
 // does not depend on the members.
 func (f *diskFacts) hasUsualFiles() bool {
+	if f.identityErr != nil {
+		return false
+	}
+	if f.isLogUnread {
+		return true
+	}
+
 	isOwnLog := f.log.ID == f.identity.LogID && f.log.Follows(f.identity.StartMark)
 	isIntactLog := f.log.There && f.logDamage == nil && !f.log.OneMeta
-	return f.identityErr == nil && (f.isLogUnread || (isOwnLog && isIntactLog))
+	return isOwnLog && isIntactLog
 }
 
 // isAlone reports whether the identity shows no other member. The configuration only counts while
@@ -139,22 +152,28 @@ func (f *diskFacts) addMembers(id string, c *config.Config, stored membershipRea
 		f.isOnlyNode = f.isAlone
 		return
 	}
+
 	var encoded []byte
 	f.storeCluster, encoded = stored()
 	members, _ := raftconfig.Decode(encoded) // an invalid one lists no node
 	self, _ := c.Node(id)                    // an unknown node matches no server
 	at := slices.IndexFunc(members.Servers, func(s raft.Server) bool { return string(s.ID) == id })
 	isListed := at >= 0 && f.storeCluster != (Token{})
+
 	// A store that lists this node at another address may belong to another cluster with the same IDs.
 	isOwnStore := false
 	if isListed {
 		address, _ := raftconfig.Split(members.Servers[at].Address)
 		isOwnStore = address == self.RaftLoc
 	}
+
 	agreesWithIdentity := isListed && f.identityErr == nil && f.storeCluster == f.identity.Cluster
-	if isOwnStore || (isListed && f.mayJoinAny) || (agreesWithIdentity && f.hadLogHere) {
+	mayJoinStoredCluster := isListed && f.mayJoinAny
+	ranHereBefore := agreesWithIdentity && f.hadLogHere
+	if isOwnStore || mayJoinStoredCluster || ranHereBefore {
 		f.presumedCluster = f.storeCluster
 	}
+
 	f.isOnlyNode = listsOneNode
 	if isOwnStore || agreesWithIdentity {
 		f.isOnlyNode = len(members.Servers) == 1

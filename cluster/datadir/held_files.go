@@ -51,9 +51,15 @@ func (h *heldFiles) checkReturned() error {
 	if h == nil {
 		return nil
 	}
+
 	for path, before := range h.found {
 		now, err := os.Stat(path)
-		if err == nil && (before == nil || !os.SameFile(before, now) || !before.ModTime().Equal(now.ModTime())) {
+		if err != nil {
+			continue
+		}
+
+		isUnchanged := before != nil && os.SameFile(before, now) && before.ModTime().Equal(now.ModTime())
+		if !isUnchanged {
 			return fmt.Errorf("%s has returned or changed; restart this node to use it", path)
 		}
 	}
@@ -140,8 +146,12 @@ func (i *Inspection) LeaveBehind(log *slog.Logger) ([]Aside, error) {
 func (i *Inspection) StoreIdentity(s *IdentityStore, logID Token) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
+
 	h := i.held.Swap(nil)
-	err := s.changeLocked(func(id *Identity) { id.LogID, id.FormerIncarnation = logID, Token{} })
+	err := s.changeLocked(func(id *Identity) {
+		id.LogID = logID
+		id.FormerIncarnation = Token{}
+	})
 	if err != nil {
 		i.held.Store(h)
 	}

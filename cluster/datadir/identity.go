@@ -176,6 +176,7 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 			fmt.Errorf("read the node's identity: %s: %w; if you cannot restore it, move the data directory away to let this node rejoin",
 				s.Path, err)
 	}
+
 	if s.id.Nodes == nil {
 		s.id.Nodes = map[string]Token{}
 	}
@@ -185,6 +186,7 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 	if err := s.id.checkOwner(dir, id, c); err != nil {
 		return nil, err
 	}
+
 	if s.id.DiscardReason != "" { // the log and checkpoint have been moved to quarantine
 		return s, s.Change(func(i *Identity) {
 			i.Incarnation = NewToken()
@@ -197,8 +199,12 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 			i.LargerCluster = nil
 		})
 	}
-	if current := ClusterToken(c); !s.id.Admitted && !s.id.NeedsAdmission && s.id.BootstrapList == nil && s.id.Cluster != current {
-		return s, s.Change(func(i *Identity) { i.Cluster = current }) // the list of nodes was changed before the bootstrap
+
+	// The list of nodes may have been changed before the bootstrap.
+	current := ClusterToken(c)
+	isBeforeBootstrap := !s.id.Admitted && !s.id.NeedsAdmission && s.id.BootstrapList == nil
+	if isBeforeBootstrap && s.id.Cluster != current {
+		return s, s.Change(func(i *Identity) { i.Cluster = current })
 	}
 	return s, nil
 }
@@ -207,8 +213,10 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 func (s *IdentityStore) Get() Identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	id := s.id
-	id.Nodes, id.ConfirmedAt = maps.Clone(s.id.Nodes), maps.Clone(s.id.ConfirmedAt)
+	id.Nodes = maps.Clone(s.id.Nodes)
+	id.ConfirmedAt = maps.Clone(s.id.ConfirmedAt)
 	return id
 }
 
@@ -282,11 +290,13 @@ func (s *IdentityStore) ConfirmPeers(nodes map[string]Token, index uint64) error
 	var changed []string
 	s.mu.Lock()
 	for id, t := range nodes {
-		if id != s.id.ID && (s.id.Nodes[id] != t || (s.id.ConfirmedAt[id] == 0 && index > 0)) {
+		isFirstConfirmation := s.id.ConfirmedAt[id] == 0 && index > 0
+		if id != s.id.ID && (s.id.Nodes[id] != t || isFirstConfirmation) {
 			changed = append(changed, id)
 		}
 	}
 	s.mu.Unlock()
+
 	if len(changed) == 0 || len(nodes) > config.MaxNodes {
 		return nil
 	}
@@ -394,7 +404,10 @@ func (l *BootstrapList) Has(id string, incarnation Token) bool {
 
 // Valid reports whether the list, which may be nil, can start the cluster with this name.
 func (l *BootstrapList) Valid(name string) bool {
-	return l != nil && l.Name == name && len(l.Nodes) > 0 && len(l.Nodes) <= config.MaxNodes
+	if l == nil || l.Name != name {
+		return false
+	}
+	return len(l.Nodes) > 0 && len(l.Nodes) <= config.MaxNodes
 }
 
 // Token is a random or hashed ID of 16 bytes for a cluster, an incarnation, a log and similar

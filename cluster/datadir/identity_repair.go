@@ -10,7 +10,10 @@ import (
 
 // Protect makes all further writes respect other files: they fail if the guard does, and first move
 // a file with another content aside. Call it before s is shared.
-func (s *IdentityStore) Protect(guard *pathGuard, log *slog.Logger) { s.guard, s.log = guard, log }
+func (s *IdentityStore) Protect(guard *pathGuard, log *slog.Logger) {
+	s.guard = guard
+	s.log = log
+}
 
 // Repair writes the identity again if its file is missing or has another content. It returns the
 // files that were moved to quarantine since the last call. WriteError reports a failed write.

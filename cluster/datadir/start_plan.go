@@ -65,16 +65,20 @@ func planStart(f *diskFacts) (p startPlan) {
 	id := &f.identity
 	p.identity.problem, p.log.problem = judgeIdentityAndLog(f)
 	isTrusted := p.identity.problem == nil && f.identityErr == nil
+	isTrustedOrOlderCopy := isTrusted || errors.Is(p.identity.problem, errOlderCopy)
 	switch {
-	case f.identityErr == nil && id.Admitted && (isTrusted || errors.Is(p.identity.problem, errOlderCopy)):
+	case f.identityErr == nil && id.Admitted && isTrustedOrOlderCopy:
 		p.cluster = id.Cluster
 	case !isTrusted && !f.isOnlyNode:
 		p.cluster = f.presumedCluster // do not trust the state of any other cluster
 	}
+
 	p.hint.problem = f.hintDamage
-	if isTrusted && id.LogID != (Token{}) && f.hintLog != (Token{}) && f.hintLog != id.LogID {
+	areLogIDsKnown := id.LogID != (Token{}) && f.hintLog != (Token{})
+	if isTrusted && areLogIDsKnown && f.hintLog != id.LogID {
 		p.hint.problem = errors.New("it belongs to another log")
 	}
+
 	p.store.problem = f.storeDamage
 	if f.storeCluster != (Token{}) && p.cluster != (Token{}) && f.storeCluster != p.cluster {
 		p.store.problem = fmt.Errorf("the store belongs to cluster %.8s, but this node to cluster %.8s", f.storeCluster, p.cluster)
@@ -102,12 +106,15 @@ func planStart(f *diskFacts) (p startPlan) {
 	if p.refusal != nil {
 		return p
 	}
+
 	for _, v := range []*verdict{&p.hint, &p.store} {
 		if v.problem != nil {
 			v.action = moveNow
 		}
 	}
-	if f.hasSegments && !f.isLogUnread && !f.log.There && p.log.action == useFile {
+
+	hasOrphanedSegments := f.hasSegments && !f.isLogUnread && !f.log.There
+	if hasOrphanedSegments && p.log.action == useFile {
 		p.log = verdict{cmp.Or(p.log.problem, errors.New("the "+raftlog.File+" that lists them is missing")), moveNow}
 	}
 	return p
@@ -185,18 +192,21 @@ func planOnlyNode(f *diskFacts, p *startPlan) error {
 	problem := p.log.problem
 	advice := "if you move it away, the node continues from its checkpoint and loses later changes"
 	hadLogHere := f.hadLogHere && f.identity.Admitted
+	isLostLogBack := errors.Is(problem, errLogForeign) && hadLogHere && f.log.ID == f.identity.LostLogID
+	mayBeUnmounted := errors.Is(problem, errLogMissing) && hadLogHere && f.isRaftDirBlank
+
 	switch {
 	case p.identity.problem != nil && !errors.Is(p.identity.problem, errNoIdentity):
 		name = IdentityFile
 		problem = p.identity.problem
 		advice = "if you cannot restore it, move it and " + raftlog.File +
 			" away; the node then continues from its checkpoint and loses later changes"
-	case errors.Is(problem, errLogForeign) && hadLogHere && !f.mayLackChanges && f.log.ID == f.identity.LostLogID:
+	case isLostLogBack && !f.mayLackChanges:
 		p.log = verdict{errLogOutlived, moveNow}
 		return nil
 	case errors.Is(problem, errLogMissing) && f.isLogFileEmpty: // unlike a missing file, this is not a decision of the operator
 		problem = errors.New("the file is empty")
-	case errors.Is(problem, errLogMissing) && hadLogHere && f.mayLackChanges && f.isRaftDirBlank:
+	case mayBeUnmounted && f.mayLackChanges:
 		return fmt.Errorf("raft_dir %s has no log, and the checkpoint may lack the last changes; this is the only node of its cluster, "+
 			"so mount the volume and start it again; if the log is permanently lost, "+
 			"create the empty directory %s to continue without them",
@@ -204,6 +214,7 @@ func planOnlyNode(f *diskFacts, p *startPlan) error {
 	case problem == nil, errors.Is(problem, errLogMissing), errors.Is(problem, f.logGap):
 		return nil
 	}
+
 	if f.raftDir != f.dir {
 		advice = "first check that data_dir and raft_dir are mounted; " + advice
 	}
