@@ -68,20 +68,24 @@ func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger,
 			clean = raftlog.IsFileIntact(f.raftDir)
 		}
 	}
+
 	in := &Inspection{DataDir: newPathGuard(dir), facts: f}
 	if SeparateLogDir(dir, f.raftDir) != "" {
 		in.raftDir = newPathGuard(f.raftDir)
 	}
+
 	f.readOnlyDir = ReadOnlyDir(dir, f.raftDir)
 	if err := f.readFiles(clean, func(i *Identity) error { return i.checkOwner(dir, id, c) }); err != nil {
 		return nil, err
 	}
 	f.addMembers(id, c, store.Membership)
 	f.misplacedLog = f.findMisplacedLog()
+
 	plan := planStart(f)
 	if plan.refusal != nil {
 		return nil, plan.refusal
 	}
+
 	in.Cluster = plan.cluster
 	in.IsAlone = f.isAlone
 	in.CatchUpTo = f.identity.CatchUpTo
@@ -89,6 +93,7 @@ func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger,
 		in.ReadOnly = f.readOnlyDir
 		in.Discard = f.identity.DiscardReason
 	}
+
 	var err error
 	if in.Aside, err = f.moveFiles(&plan, moveNow, cmp.Or(log, slog.New(slog.DiscardHandler))); err != nil {
 		return nil, err
