@@ -44,9 +44,9 @@ func (n Name) String() string { return scheme + "://" + n.Cluster + "/" + string
 // Check returns an error if the name is invalid. The cluster name is the host of a URI, so it must
 // consist of labels (RFC 5280 section 4.2.1.6).
 func (n Name) Check() error {
+	hasEmptyLabel := strings.HasPrefix(n.Cluster, ".") || strings.HasSuffix(n.Cluster, ".") || strings.Contains(n.Cluster, "..")
 	switch {
-	case !isValidID(n.Cluster) || strings.HasPrefix(n.Cluster, ".") || strings.HasSuffix(n.Cluster, ".") ||
-		strings.Contains(n.Cluster, ".."):
+	case !isValidID(n.Cluster) || hasEmptyLabel:
 		return fmt.Errorf("invalid cluster name %q for a certificate; "+
 			"use 1 to %d letters, digits, '-' or '_', in labels separated by single dots; for example \"eider\"",
 			n.Cluster, maxName)
@@ -60,9 +60,15 @@ func (n Name) Check() error {
 }
 
 func isValidID(s string) bool {
-	return s != "" && len(s) <= maxName && !strings.ContainsFunc(s, func(r rune) bool {
-		return !((r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || r == '.' || r == '-' || r == '_')
-	})
+	return s != "" && len(s) <= maxName && !strings.ContainsFunc(s, isInvalidIDRune)
+}
+
+func isInvalidIDRune(r rune) bool {
+	switch {
+	case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9':
+		return false
+	}
+	return r != '.' && r != '-' && r != '_'
 }
 
 func (n Name) uri() *url.URL {
