@@ -79,7 +79,7 @@ type certificates struct {
 }
 
 // fileVersion is the hash of a file, or zero if it cannot be read. A renewed certificate usually has
-// the same size, and archives and package stores may give it the same modification time.
+// the same size, and archives and package stores may give it the isUnchanged_ modification time.
 type fileVersion [sha256.Size]byte
 
 // Open loads the files and follows them until Close. For a public certificate, it returns a Keeper
@@ -94,6 +94,7 @@ func Open(o Options) (*Keeper, error) {
 	if o.Look == 0 {
 		o.Look = pollInterval
 	}
+
 	k := &Keeper{o: o, done: make(chan struct{})}
 	k.versions = k.fileVersions()
 	s, err := k.load()
@@ -107,6 +108,7 @@ func Open(o Options) (*Keeper, error) {
 	}
 	k.state.Store(s)
 	k.warnExpiry()
+
 	ctx, cancel := context.WithCancel(context.Background())
 	k.cancel = cancel
 	go k.run(ctx)
@@ -170,6 +172,7 @@ func (k *Keeper) Reload() error {
 		k.mu.Unlock()
 		return err
 	}
+
 	old := k.state.Load()
 	same := k.lastError == "" && old.equal(s)
 	k.versions = versions
@@ -178,10 +181,12 @@ func (k *Keeper) Reload() error {
 		k.mu.Unlock()
 		return nil
 	}
+
 	k.state.Store(s)
 	k.lastWarning = time.Time{}
 	callbacks := k.callbacks
 	k.mu.Unlock()
+
 	k.o.Log.Info("certificates reloaded", slog.Time("expires", s.pair.Leaf.NotAfter), slog.Int("cas", len(s.cas)))
 	for _, f := range callbacks {
 		f()
@@ -229,6 +234,7 @@ func (k *Keeper) load() (*certificates, error) {
 	if k.o.isPublic() {
 		return loadPublic(f)
 	}
+
 	s, err := loadCAs(f.CA)
 	if err != nil {
 		return nil, withHint(err, "`eider certificate init` creates a CA and the certificates of all nodes")
@@ -238,11 +244,13 @@ func (k *Keeper) load() (*certificates, error) {
 			fmt.Sprintf("run `%s` on the host with the CA key, then copy the certificate and key to this node",
 				suggest.Command("eider certificate node %v", k.o.Self.ID)))
 	}
+
 	chain, err := parseChain(s.pair.Certificate)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Cert, err)
 	}
 	s = s.withTransitional(func(ca *x509.Certificate) bool { return chain[len(chain)-1].CheckSignatureFrom(ca) == nil })
+
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		name, err := s.verify(chain, usage, clampToValidity(chain[0], k.o.Now()))
 		if expired(err) {
@@ -256,6 +264,7 @@ func (k *Keeper) load() (*certificates, error) {
 				f.Cert, name, k.o.Self, suggest.Command("eider certificate node %v", k.o.Self.ID))
 		}
 	}
+
 	s.issuer = s.findIssuer(chain)
 	return s, nil
 }
