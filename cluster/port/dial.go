@@ -25,18 +25,22 @@ func (p *Port) dial(id, address string, s Service, timeout time.Duration) (net.C
 		timeout = handshakeTimeout
 	}
 	deadline := time.Now().Add(timeout)
-	connect := timeout
+
+	connectTimeout := timeout
 	if s == ServiceJoin {
-		connect = min(connect, joinConnectTimeout)
+		connectTimeout = min(connectTimeout, joinConnectTimeout)
 	}
-	conn, err := p.options.Dial("tcp", address, connect)
+	conn, err := p.options.Dial("tcp", address, connectTimeout)
 	if err != nil {
 		return nil, Hello{}, err
 	}
-	if a, ok := conn.RemoteAddr().(*net.TCPAddr); ok && p.options.Keys == nil && !p.options.Plaintext && !a.IP.IsLoopback() {
+
+	isLoopbackOnly := p.options.Keys == nil && !p.options.Plaintext
+	if remote, ok := conn.RemoteAddr().(*net.TCPAddr); ok && isLoopbackOnly && !remote.IP.IsLoopback() {
 		conn.Close()
 		return nil, Hello{}, fmt.Errorf("%s is not a loopback address, but neither \"tls\" nor \"plaintext\" is set", address)
 	}
+
 	p.mu.Lock()
 	if p.closed {
 		p.mu.Unlock()
@@ -45,6 +49,7 @@ func (p *Port) dial(id, address string, s Service, timeout time.Duration) (net.C
 	}
 	p.conns[conn] = struct{}{}
 	p.mu.Unlock()
+
 	conn.SetDeadline(deadline)
 	secured, err := p.startTLS(conn, true)
 	if err != nil {
@@ -52,6 +57,7 @@ func (p *Port) dial(id, address string, s Service, timeout time.Duration) (net.C
 		return nil, Hello{}, fmt.Errorf("connect to node at %s: %w", address, err)
 	}
 	conn = secured
+
 	h, err := p.exchangeHello(conn, id, s)
 	if err != nil {
 		p.closeConn(conn)

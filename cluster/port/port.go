@@ -271,6 +271,7 @@ func (p *Port) closeConn(conn net.Conn) {
 // handleConn performs the handshake on an incoming connection and then passes it on.
 func (p *Port) handleConn(raw net.Conn, host string) {
 	defer p.wg.Done()
+
 	raw.SetDeadline(time.Now().Add(handshakeTimeout)) // for the whole handshake
 	conn, err := p.startTLS(raw, false)
 	if err != nil {
@@ -285,6 +286,7 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		p.closeConn(raw)
 		return
 	}
+
 	h, err := readHello(conn, false)
 	if err == nil {
 		err = checkPeerID(conn, h.ID)
@@ -295,10 +297,13 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		p.recordRejection(rejectedHandshake, conn.RemoteAddr(), err)
 		return
 	}
-	h.Host, h.Local = host, conn.LocalAddr().String()
+
+	h.Host = host
+	h.Local = conn.LocalAddr().String()
 	if secure, ok := conn.(*secureConn); ok {
 		h.Issued = secure.ConnectionState().PeerCertificates[0].NotBefore
 	}
+
 	rejection := p.checkHello(&h)
 	_, err = conn.Write(p.newHello(h.Service, rejection).append(nil, true))
 	p.finishHandshake(raw)
@@ -310,30 +315,41 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		p.options.Log.Debug("rejected the connection of a node", slog.String("node", h.ID), slog.Any("err", rejection))
 		return
 	}
+
 	conn.SetDeadline(time.Time{})
-	if h.Service != ServiceRaft {
-		if h.Service == ServiceJoin {
-			if !p.acquireJoin(host) {
-				p.rejected[rejectedLimit].Add(1)
-				p.closeConn(conn)
-				return
-			}
-			defer p.releaseJoin(host)
+	p.dispatchConn(conn, h)
+}
+
+// dispatchConn passes a connection on to its service after the handshake. Raft takes over its
+// connections; any other is served until it ends, and is then closed.
+func (p *Port) dispatchConn(conn net.Conn, h Hello) {
+	if h.Service == ServiceRaft {
+		if s := p.stream.Load(); s == nil || !s.deliver(&trackedConn{Conn: conn, onClose: p.closeConn}) {
+			p.closeConn(conn)
 		}
-		p.serve(conn, h)
-		p.closeConn(conn)
 		return
 	}
-	if s := p.stream.Load(); s == nil || !s.deliver(&trackedConn{Conn: conn, onClose: p.closeConn}) {
-		p.closeConn(conn)
+
+	if h.Service == ServiceJoin {
+		host := h.Host
+		if !p.acquireJoin(host) {
+			p.rejected[rejectedLimit].Add(1)
+			p.closeConn(conn)
+			return
+		}
+		defer p.releaseJoin(host)
 	}
+
+	p.serve(conn, h)
+	p.closeConn(conn)
 }
 
 func (p *Port) newHello(s Service, rejection error) *Hello {
 	h := p.options.Gate.Self()
 	h.Service = s
 	if rejection != nil {
-		h.Status, h.Reason = statusRefused, rejection.Error()
+		h.Status = statusRefused
+		h.Reason = rejection.Error()
 	}
 	return &h
 }

@@ -43,8 +43,10 @@ func (p *Port) recordRejection(reason int, from net.Addr, err error) {
 	}
 
 	p.rejected[reason].Add(1)
+
 	level := slog.LevelDebug
-	if p.options.Keys != nil && reason != rejectedNonMember && !errors.Is(err, io.EOF) && p.warnings.Allow() {
+	lacksValidCertificate := p.options.Keys != nil && reason != rejectedNonMember && !errors.Is(err, io.EOF)
+	if lacksValidCertificate && p.warnings.Allow() {
 		level = slog.LevelWarn
 	}
 	p.options.Log.Log(context.Background(), level, "rejected a connection on the cluster port",

@@ -66,6 +66,7 @@ func serveCalls(conn net.Conn, from Hello, limits callLimits, handle Handler) {
 			conn.Close()
 		}
 	})
+
 	slots := make(chan struct{}, limits.concurrent)
 	r := bufio.NewReaderSize(conn, 32<<10)
 	timeout := limits.firstTimeout
@@ -78,6 +79,7 @@ func serveCalls(conn net.Conn, from Hello, limits callLimits, handle Handler) {
 		if err != nil {
 			break
 		}
+
 		select {
 		case slots <- struct{}{}:
 		case <-ctx.Done():
@@ -85,25 +87,34 @@ func serveCalls(conn net.Conn, from Hello, limits callLimits, handle Handler) {
 		}
 		handlers.Go(func() {
 			defer func() { <-slots }()
+
 			payload, err := handle(ctx, from, Method(f.kind), f.payload)
-			response := frame{f.seq, responseOK, payload}
-			if err != nil {
-				response.kind, response.payload = responseError, []byte(err.Error())
-			}
-			if errors.Is(err, ErrUnknownCall) {
-				response.kind = responseUnknownCall
-			}
-			if len(response.payload) > maxResponse-frameHeaderSize {
-				response.kind = responseError
-				response.payload = []byte("the response is too large")
-			}
 			select {
-			case out <- response:
+			case out <- responseTo(f, payload, err):
 			case <-ctx.Done():
 			}
 		})
 	}
+
 	cancel()
 	conn.Close()
 	handlers.Wait()
+}
+
+// responseTo returns the frame that answers a request with the results of its handler.
+func responseTo(request frame, payload []byte, err error) frame {
+	response := frame{request.seq, responseOK, payload}
+	if err != nil {
+		response.kind = responseError
+		response.payload = []byte(err.Error())
+	}
+	if errors.Is(err, ErrUnknownCall) {
+		response.kind = responseUnknownCall
+	}
+
+	if len(response.payload) > maxResponse-frameHeaderSize {
+		response.kind = responseError
+		response.payload = []byte("the response is too large")
+	}
+	return response
 }
