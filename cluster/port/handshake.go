@@ -93,12 +93,14 @@ func readHello(r io.Reader, isResponse bool) (Hello, error) {
 	if [4]byte(b[:4]) != magic {
 		return h, errNotNode
 	}
+
 	if _, err := io.ReadFull(r, b[4:]); err != nil {
 		return h, fmt.Errorf("%w: %w", errNotNode, err)
 	}
 	if b[4] != protocolVersion {
 		return h, fmt.Errorf("%w: protocol version %d, this release supports %d", errNotNode, b[4], protocolVersion)
 	}
+
 	if isResponse {
 		h.Status = b[5]
 	} else {
@@ -110,6 +112,7 @@ func readHello(r io.Reader, isResponse bool) (Hello, error) {
 	h.Cluster = [16]byte(b[6:22])
 	h.Epoch = binary.BigEndian.Uint64(b[22:])
 	h.Incarnation = [16]byte(b[30:46])
+
 	n := int(b[46])
 	if n == 0 || n > config.MaxID {
 		return h, fmt.Errorf("%w: node ID of %d bytes", errNotNode, n)
@@ -119,6 +122,7 @@ func readHello(r io.Reader, isResponse bool) (Hello, error) {
 		return h, fmt.Errorf("%w: %w", errNotNode, err)
 	}
 	h.ID = string(id)
+
 	if isResponse {
 		if _, err := io.ReadFull(r, b[:1]); err != nil {
 			return h, fmt.Errorf("%w: %w", errNotNode, err)

@@ -33,6 +33,7 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 	if p.options.Keys == nil {
 		return raw, nil
 	}
+
 	conf := p.options.Keys.NodeServer()
 	usage := x509.ExtKeyUsageClientAuth
 	deferRevocation(conf)
@@ -42,6 +43,7 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 	} else if p.options.Invitations != nil {
 		conf.GetConfigForClient = p.options.Invitations.ConfigFor
 	}
+
 	conn, err := pki.Handshake(raw, conf, dialed)
 	if errors.As(err, new(*pki.RefusedError)) || isTLSAlert(err) {
 		p.reportRefusal(raw, "", err)
@@ -52,6 +54,7 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 	if conn.ConnectionState().NegotiatedProtocol == invitation.Protocol {
 		return invitedConn{conn}, nil
 	}
+
 	peer, err := p.options.Keys.Peer(conn.ConnectionState(), pki.RoleNode, usage)
 	if err != nil {
 		if !dialed && errors.Is(err, clusterinfo.ErrRevoked) {
@@ -59,6 +62,7 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 		}
 		return nil, err
 	}
+
 	c := &secureConn{conn, raw, peer}
 	if !p.replaceConn(raw, c) {
 		return nil, ErrClosed
