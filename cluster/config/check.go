@@ -26,6 +26,7 @@ func (d *decoder) check(c *Config) {
 		d.problem("second_factor: %q requires \"secret_file\", which seals second factors; for example \"secret_file\": \"secret.key\"",
 			c.SecondFactor)
 	}
+
 	d.checkTLS(c)
 	for _, n := range c.Nodes {
 		d.checkEncrypted(join("nodes", n.ID), n)
@@ -35,6 +36,14 @@ func (d *decoder) check(c *Config) {
 		d.problem("nodes: every node has \"query_loc\": [] or is a witness, so none would serve DNS; " +
 			"give at least one an address, for example \"127.0.0.1:10053\"")
 	}
+
+	d.checkExpect(c)
+	d.checkTimeouts(c.Timeouts)
+	d.checkListenersAndPaths(c)
+}
+
+// checkExpect reports keys that "expect" requires or conflicts with.
+func (d *decoder) checkExpect(c *Config) {
 	if c.Expect > 0 && len(c.Join) == 0 {
 		d.problem("expect: %d requires \"join\", the addresses of the other nodes; for example \"join\": [\"eider.default.svc:4321\"]",
 			c.Expect)
@@ -46,7 +55,10 @@ func (d *decoder) check(c *Config) {
 	if c.Expect > 0 && c.NoBootstrap {
 		d.problem("expect: %d conflicts with \"bootstrap\": false; remove one of them", c.Expect)
 	}
-	d.checkTimeouts(c.Timeouts)
+}
+
+// checkListenersAndPaths reports invalid addresses, and addresses or paths that are used twice.
+func (d *decoder) checkListenersAndPaths(c *Config) {
 	var used []listener
 	dirs := map[string]string{}
 	for _, n := range c.Nodes {
@@ -55,12 +67,16 @@ func (d *decoder) check(c *Config) {
 			if loc == "" {
 				return
 			}
+
 			t, why := parseLoc(loc, network, anyHost)
 			if why != "" {
 				d.problem("%s.%s: %q %s; for example %q", path, key, loc, why, example)
 				return
 			}
-			t.path, t.loc, t.nodeHost = path+"."+key, loc, hostOf(n.RaftLoc)
+			t.path = path + "." + key
+			t.loc = loc
+			t.nodeHost = hostOf(n.RaftLoc)
+
 			// raft_listen may overlap the node's own raft_loc.
 			collides := func(other listener) bool {
 				return t.overlaps(other) && (key != "raft_listen" || other.path != path+".raft_loc")
@@ -71,6 +87,7 @@ func (d *decoder) check(c *Config) {
 			}
 			used = append(used, t)
 		}
+
 		use("raft_loc", n.RaftLoc, "tcp", "127.0.0.1:4321", false)
 		use("raft_listen", n.RaftListen, "tcp", "0.0.0.0:4321", true)
 		for _, e := range append([]queryTransport{{"query_loc", "udp", "127.0.0.1:10053", n.QueryLoc}}, n.encrypted()...) {
@@ -82,6 +99,7 @@ func (d *decoder) check(c *Config) {
 				use(key, loc, e.network, e.example, true)
 			}
 		}
+
 		if IsSocketPath(n.AdminLoc) {
 			d.checkSocket(path+".admin_loc", n.AdminLoc)
 			d.checkUnique(dirs, "admin_loc", path, filepath.Clean(n.AdminLoc))
@@ -91,6 +109,7 @@ func (d *decoder) check(c *Config) {
 		use("operator_loc", n.OperatorLoc, "tcp", "192.0.2.1:8053", true)
 		use("http_loc", n.HTTPLoc, "tcp", "127.0.0.1:8080", true)
 		use("dyndns_loc", n.DynDNSLoc, "tcp", "192.0.2.1:443", true)
+
 		if n.AuditFile != "" {
 			d.checkUnique(dirs, "audit_file", path, filepath.Clean(n.AuditFile))
 		}
@@ -227,8 +246,9 @@ func isHostName(s string) bool {
 // overlaps reports whether two listeners conflict. Wildcard and loopback addresses only conflict on
 // the same host. Host names are compared as text.
 func (t listener) overlaps(other listener) bool {
+	isQUICAndTCP := (t.network == "quic" && other.network == "tcp") || (t.network == "tcp" && other.network == "quic")
 	switch {
-	case t.port != other.port || (t.network == "quic" && other.network == "tcp") || (t.network == "tcp" && other.network == "quic"):
+	case t.port != other.port || isQUICAndTCP:
 		return false
 	case t.host == "" || other.host == "":
 		return t.nodeHost == other.nodeHost

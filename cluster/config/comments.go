@@ -16,6 +16,7 @@ func strictJSON(data []byte) []byte {
 			}
 		}
 	}
+
 	comma := -1       // offset of a comma that may be trailing, or -1
 	before := byte(0) // last byte that is neither white space nor comment
 	for i := 0; i < len(data); i++ {
@@ -25,13 +26,15 @@ func strictJSON(data []byte) []byte {
 			i += end - 1
 			continue
 		}
+
 		c := data[i]
 		switch c {
 		case ' ', '\t', '\r', '\n':
 			continue
 		case ',':
 			comma = -1
-			if before != '[' && before != '{' && before != ',' && before != 0 {
+			followsValue := !slices.Contains([]byte{'[', '{', ',', 0}, before)
+			if followsValue {
 				comma = i
 			}
 		case ']', '}':

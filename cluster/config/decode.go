@@ -31,6 +31,7 @@ func parse(data []byte, file string) (*Config, error) {
 	if err := text.CheckUTF8(data); err != nil {
 		return nil, &Error{File: file, Problems: []string{err.Error()}}
 	}
+
 	d := &decoder{}
 	tree, err := parseTree(data, func(path string) { d.problem("%s: duplicate key; remove one", path) })
 	if err != nil {
@@ -40,6 +41,7 @@ func parse(data []byte, file string) (*Config, error) {
 	if !ok {
 		return nil, &Error{File: file, Problems: []string{fmt.Sprintf("%s is not an object; for example %s", describe(tree), nodesExample)}}
 	}
+
 	c := d.config(root)
 	c.source = root
 	if len(d.problems) == 0 || len(c.Nodes) > 0 {
@@ -110,12 +112,14 @@ func (d *decoder) nodes(path string, v any, to *[]Node) {
 		d.problem("%s: %d nodes, but a cluster needs 1 to %d; for example %s", path, n, MaxNodes, nodesExample)
 		return
 	}
+
 	for _, id := range slices.SortedFunc(slices.Values(list.keys), compareIDs) {
 		path := join(path, id)
 		if err := CheckID(id); err != nil {
 			d.problem("%s: %v", path, err)
 			continue
 		}
+
 		value := list.values[id]
 		if old, ok := value.(string); ok {
 			d.problem("%s: %q is the obsolete form with only the Raft address; "+
@@ -141,7 +145,11 @@ func CheckID(id string) error {
 }
 
 func isInvalidIDRune(r rune) bool {
-	return !((r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || r == '.' || r == '-' || r == '_')
+	switch {
+	case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9':
+		return false
+	}
+	return r != '.' && r != '-' && r != '_'
 }
 
 func (d *decoder) node(path, id string, o *object) Node {

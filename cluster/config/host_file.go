@@ -41,10 +41,14 @@ func (h HostFile) Encode() ([]byte, *Config, error) {
 			return nil, nil, err
 		}
 	}
+
 	maps.DeleteFunc(keys, func(key string, _ json.RawMessage) bool {
-		return slices.Contains([]string{"nodes", "join", "expect", "plaintext"}, key) || h.OnlyCommon && !slices.Contains(commonKeys, key)
+		isReplaced := slices.Contains([]string{"nodes", "join", "expect", "plaintext"}, key)
+		return isReplaced || (h.OnlyCommon && !slices.Contains(commonKeys, key))
 	})
-	keys["cluster"], keys["bootstrap"] = encode(h.Cluster), encode(false)
+
+	keys["cluster"] = encode(h.Cluster)
+	keys["bootstrap"] = encode(false)
 	if keys["secret_file"] == nil {
 		keys["secret_file"] = encode(SecretFileName)
 	}
@@ -57,6 +61,7 @@ func (h HostFile) Encode() ([]byte, *Config, error) {
 		backup["dir"] = h.BackupDir
 		keys["backup"] = encode(backup)
 	}
+
 	n := h.Node
 	host, _, _ := net.SplitHostPort(n.RaftLoc)
 	n.OperatorLoc = cmp.Or(n.OperatorLoc, net.JoinHostPort(host, n.shiftPort(initialOperatorPort)))
@@ -64,6 +69,7 @@ func (h HostFile) Encode() ([]byte, *Config, error) {
 		host = "127.0.0.1"
 	}
 	n.HTTPLoc = cmp.Or(n.HTTPLoc, net.JoinHostPort(host, n.shiftPort(initialHTTPPort)))
+
 	b := bytes.NewBufferString("{\n")
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		fmt.Fprintf(b, "  %s: %s,\n", encode(key), keys[key])

@@ -42,6 +42,7 @@ func parseInitial(text string, witness bool) (Node, error) {
 	invalid := func(why string) (Node, error) {
 		return Node{}, fmt.Errorf("%q %s; expected %s", text, why, syntax)
 	}
+
 	id, addr, ok := strings.Cut(text, "=")
 	if !ok {
 		return invalid("has no =")
@@ -49,26 +50,12 @@ func parseInitial(text string, witness bool) (Node, error) {
 	if err := CheckID(id); err != nil {
 		return Node{}, err
 	}
-	var host, ports string
-	if rest, bracket := strings.CutPrefix(addr, "["); bracket {
-		if host, ports, ok = strings.Cut(rest, "]"); !ok || (ports != "" && ports[0] != ':') {
-			return invalid("has an address without a closing ]")
-		}
-		if ip, err := netip.ParseAddr(host); err != nil || !ip.Is6() {
-			return invalid("has no IPv6 address in its brackets")
-		}
-		ports = strings.TrimPrefix(ports, ":")
-	} else if _, err := netip.ParseAddr(addr); err == nil && strings.Contains(addr, ":") {
-		return invalid("has an IPv6 address without brackets")
-	} else {
-		host, ports, _ = strings.Cut(addr, ":")
+
+	host, ports, problem := splitInitialAddress(addr)
+	if problem != "" {
+		return invalid(problem)
 	}
-	if host == "" {
-		return invalid("has no host")
-	}
-	if _, err := netip.ParseAddr(host); err != nil && strings.Trim(host, "0123456789.") == "" {
-		return invalid("has an invalid IP address")
-	}
+
 	n := Node{ID: id, Voter: true, Witness: witness}
 	raft := strconv.Itoa(initialRaftPort)
 	query := strconv.Itoa(initialQueryPort)
@@ -88,16 +75,51 @@ func parseInitial(text string, witness bool) (Node, error) {
 			return invalid("has more than " + maxPorts + " ports (an IPv6 address needs brackets)")
 		}
 	}
+
 	n.RaftLoc = net.JoinHostPort(host, raft)
-	if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
+	ip, err := netip.ParseAddr(host)
+	if err == nil && ip.IsUnspecified() {
 		return invalid("has no address that other nodes can reach")
-	} else if err != nil && host != "localhost" {
-		host, n.RaftListen = "", ":"+raft // a name may have several addresses, or another one on its own host
+	}
+
+	// A name may have several addresses, or another one on its own host, so the node listens on all.
+	isName := err != nil
+	if isName && host != "localhost" {
+		host = ""
+		n.RaftListen = ":" + raft
 	}
 	if !witness {
 		n.QueryLoc = []string{net.JoinHostPort(host, query)}
 	}
 	return n, nil
+}
+
+// splitInitialAddress splits HOST[:PORT...] after the host. If the host is invalid, problem
+// completes a sentence about the argument.
+func splitInitialAddress(addr string) (host, ports, problem string) {
+	if rest, hasBracket := strings.CutPrefix(addr, "["); hasBracket {
+		var ok bool
+		if host, ports, ok = strings.Cut(rest, "]"); !ok || (ports != "" && ports[0] != ':') {
+			return "", "", "has an address without a closing ]"
+		}
+		if ip, err := netip.ParseAddr(host); err != nil || !ip.Is6() {
+			return "", "", "has no IPv6 address in its brackets"
+		}
+		return host, strings.TrimPrefix(ports, ":"), ""
+	}
+
+	if _, err := netip.ParseAddr(addr); err == nil && strings.Contains(addr, ":") {
+		return "", "", "has an IPv6 address without brackets"
+	}
+
+	host, ports, _ = strings.Cut(addr, ":")
+	if host == "" {
+		return "", "", "has no host"
+	}
+	if _, err := netip.ParseAddr(host); err != nil && strings.Trim(host, "0123456789.") == "" {
+		return "", "", "has an invalid IP address"
+	}
+	return host, ports, ""
 }
 
 // InitialConfig returns the configuration file for all nodes of a new cluster, with mutual TLS,
@@ -113,10 +135,12 @@ func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 		}
 		seen[n.ID] = true
 	}
+
 	nodes = slices.Clone(nodes)
 	slices.SortFunc(nodes, func(a, b Node) int { return compareIDs(a.ID, b.ID) })
 	setOperatorLocs(nodes)
 	setHTTPLocs(nodes)
+
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "{\n  \"cluster\": %s,\n  \"tls\": {\"ca_file\": %s},\n  \"secret_file\": %s,\n  \"nodes\": {\n",
 		encode(cluster), encode(InitialCAFile), encode(SecretFileName))
@@ -128,6 +152,7 @@ func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 		fmt.Fprintf(&b, "    %s%s\n", n.initialText(), comma)
 	}
 	b.WriteString("  }\n}\n")
+
 	conf, err := Parse(b.Bytes(), FileName)
 	return b.Bytes(), conf, err
 }

@@ -67,13 +67,21 @@ func (o *OpenID) value() value {
 }
 
 func (o *OpenID) check(d *decoder, path string) {
-	u, err := url.Parse(o.Issuer)
-	if o.Issuer != "" && (err != nil || u.Host == "" || (u.Scheme != "https" && !(u.Scheme == "http" && isLoopback(u.Hostname())))) {
+	if o.Issuer != "" && !isSecureURL(o.Issuer) {
 		d.problem("%s.issuer: %q is not an https URL; for example \"https://id.example.org\"", path, o.Issuer)
 	}
 	if o.Session > maxSession {
 		d.problem("%s.session: %v is too long; the maximum is %v, since groups are only read at sign-in", path, o.Session, maxSession)
 	}
+}
+
+// isSecureURL reports whether text is an https URL, or an http URL of a loopback host.
+func isSecureURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" {
+		return false
+	}
+	return u.Scheme == "https" || (u.Scheme == "http" && isLoopback(u.Hostname()))
 }
 
 func (o *OpenID) decodeRoles(d *decoder, path string, v any) {
@@ -114,7 +122,8 @@ func (o *OpenID) RoleOf(groups []string) (role string, matched []string) {
 func (o *OpenID) Equal(other *OpenID) bool {
 	sameClient := o.Issuer == other.Issuer && o.ClientID == other.ClientID && o.SecretFile == other.SecretFile
 	sameClaims := o.Name == other.Name && o.Groups == other.Groups && slices.Equal(o.Scopes, other.Scopes)
-	return sameClient && sameClaims && o.Session == other.Session && maps.Equal(o.Roles, other.Roles)
+	sameAccess := o.Session == other.Session && maps.Equal(o.Roles, other.Roles)
+	return sameClient && sameClaims && sameAccess
 }
 
 // CheckURL returns an error unless text is an HTTP or HTTPS URL without user, path, query and
@@ -160,5 +169,6 @@ func (c *Config) WebURL(n Node) string {
 func isOrigin(u *url.URL) bool {
 	isHTTP := u.Scheme == "http" || u.Scheme == "https"
 	hasResource := strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != ""
-	return isHTTP && u.Host != "" && u.User == nil && !hasResource
+	hasPlainHost := u.Host != "" && u.User == nil
+	return isHTTP && hasPlainHost && !hasResource
 }

@@ -73,20 +73,20 @@ func (d *decoder) checkTLS(c *Config) {
 			"add it, for example %s, or remove auto_join and admit nodes with `eider cluster admit`",
 			tlsExample)
 	}
+
 	dirs := map[string]string{}
 	for _, n := range c.Nodes {
 		path := join("nodes", n.ID)
 		if !c.TLS() {
-			for _, k := range [3]struct {
-				key,
-				value string
-			}{{"cert_file", n.CertFile}, {"key_file", n.KeyFile}, {"operator_loc", n.OperatorLoc}} {
+			needTLS := []struct{ key, value string }{{"cert_file", n.CertFile}, {"key_file", n.KeyFile}, {"operator_loc", n.OperatorLoc}}
+			for _, k := range needTLS {
 				if k.value != "" {
 					d.problem("%s.%s: %q requires \"tls\"; add it, for example %s", path, k.key, k.value, tlsExample)
 				}
 			}
 			continue
 		}
+
 		d.checkUnique(dirs, "cert_file", path, filepath.Clean(n.CertFile))
 		d.checkUnique(dirs, "key_file", path, filepath.Clean(n.KeyFile))
 	}

@@ -74,6 +74,7 @@ func parseValue(dec *json.Decoder, path string, depth int, dup func(string)) (an
 	if depth > maxDepth {
 		return nil, fmt.Errorf("nested deeper than %d", maxDepth)
 	}
+
 	token, err := dec.Token()
 	if err != nil {
 		return nil, err
@@ -82,44 +83,60 @@ func parseValue(dec *json.Decoder, path string, depth int, dup func(string)) (an
 	if !ok {
 		return token, nil
 	}
+
 	switch delim {
 	case '[':
-		list := []any{}
-		for dec.More() {
-			v, err := parseValue(dec, fmt.Sprintf("%s[%d]", path, len(list)), depth+1, dup)
-			if err != nil {
-				return nil, err
-			}
-			list = append(list, v)
-		}
-		_, err := dec.Token()
-		return list, err
+		return parseArray(dec, path, depth, dup)
 	case '{':
-		o := &object{values: map[string]any{}}
-		for dec.More() {
-			token, err := dec.Token()
-			if err != nil {
-				return nil, err
-			}
-			key, ok := token.(string)
-			if !ok {
-				return nil, fmt.Errorf("expected a string as key, got %v", token)
-			}
-			v, err := parseValue(dec, join(path, key), depth+1, dup)
-			if err != nil {
-				return nil, err
-			}
-			if _, exists := o.values[key]; exists {
-				dup(join(path, key))
-				continue
-			}
-			o.keys = append(o.keys, key)
-			o.values[key] = v
-		}
-		_, err := dec.Token()
-		return o, err
+		return parseObject(dec, path, depth, dup)
 	}
 	return nil, fmt.Errorf("unexpected %q", delim.String())
+}
+
+// parseArray parses the rest of an array after its opening bracket.
+func parseArray(dec *json.Decoder, path string, depth int, dup func(string)) (any, error) {
+	list := []any{}
+	for dec.More() {
+		v, err := parseValue(dec, fmt.Sprintf("%s[%d]", path, len(list)), depth+1, dup)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, v)
+	}
+
+	_, err := dec.Token() // the closing bracket
+	return list, err
+}
+
+// parseObject parses the rest of an object after its opening brace. If a key is repeated, it keeps
+// the first value and calls dup with the path.
+func parseObject(dec *json.Decoder, path string, depth int, dup func(string)) (any, error) {
+	o := &object{values: map[string]any{}}
+	for dec.More() {
+		token, err := dec.Token()
+		if err != nil {
+			return nil, err
+		}
+		key, ok := token.(string)
+		if !ok {
+			return nil, fmt.Errorf("expected a string as key, got %v", token)
+		}
+
+		v, err := parseValue(dec, join(path, key), depth+1, dup)
+		if err != nil {
+			return nil, err
+		}
+
+		if _, exists := o.values[key]; exists {
+			dup(join(path, key))
+			continue
+		}
+		o.keys = append(o.keys, key)
+		o.values[key] = v
+	}
+
+	_, err := dec.Token() // the closing brace
+	return o, err
 }
 
 func join(path, key string) string {
