@@ -36,6 +36,7 @@ func (c *Config) withSettingsOf(next *Config, node Node, id string) *Config {
 	out.Resolvers = next.Resolvers
 	out.TopQueries = next.TopQueries
 	out.NoAutoZone = next.NoAutoZone
+
 	from := &next.Limits
 	to := &out.Limits
 	to.RRL = from.RRL
@@ -50,6 +51,7 @@ func (c *Config) withSettingsOf(next *Config, node Node, id string) *Config {
 	to.UpdateLeaseMin = from.UpdateLeaseMin
 	to.UpdateLeaseMax = from.UpdateLeaseMax
 	to.UpdateKeyLeaseMax = from.UpdateKeyLeaseMax
+
 	out.Nodes = slices.Clone(c.Nodes)
 	for i := range out.Nodes {
 		if n := &out.Nodes[i]; n.ID == id {
