@@ -138,16 +138,19 @@ func replace(view slots.Reader, values map[string]string) (record.Change, error)
 	for slot, e := range list.All(view) {
 		unused[entry{Name: e.Name, Part: e.Part}] = slot
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		for part, text := range split(values[key]) {
 			e := entry{Name: key, Part: part}
 			slot, exists := unused[e]
 			delete(unused, e)
+
 			if strings.HasSuffix(key, SealedSuffix) {
 				e.Sealed = text
 			} else {
 				e.Value = text
 			}
+
 			if exists {
 				list.Set(edit, slot, e)
 			} else {
@@ -155,6 +158,7 @@ func replace(view slots.Reader, values map[string]string) (record.Change, error)
 			}
 		}
 	}
+
 	for _, slot := range slices.Sorted(maps.Values(unused)) {
 		edit.Write(list.Setting(slot), nil)
 	}
