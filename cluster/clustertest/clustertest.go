@@ -83,24 +83,8 @@ type link struct{ from, to int }
 // late, and until then, the two others have no majority without each other.
 func Start(tb testing.TB, o Options) *Cluster {
 	tb.Helper()
-	setDefault(&o.Nodes, 3)
-	setDefault(&o.Voters, o.Nodes)
-	setDefault(&o.Timeouts, config.Timeouts{
-		Propose: Patience, Heartbeat: time.Second, Election: time.Second, LeaderLease: time.Second, Commit: 50 * time.Millisecond,
-	})
-	setDefault(&o.Tuning.Poll, 100*time.Millisecond)
-	setDefault(&o.Tuning.Stable, 300*time.Millisecond)
-	setDefault(&o.Tuning.Gather, 500*time.Millisecond)
-	if o.Factory == nil {
-		o.Factory = NewLedger
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-		if testing.Verbose() && os.Getenv("EIDER_TEST_LOG") != "" {
-			o.Log = slog.New(slog.NewTextHandler(os.Stderr,
-				&slog.HandlerOptions{Level: slog.LevelDebug})).With(slog.String("test", tb.Name()))
-		}
-	}
+	o.setDefaults(tb)
+
 	c := &Cluster{
 		tb:       tb,
 		options:  o,
@@ -114,10 +98,13 @@ func Start(tb testing.TB, o Options) *Cluster {
 	}
 	if o.Network == nil {
 		waitToStart(tb)
-		c.dir, c.Config = tb.TempDir(), Config(tb, o.Nodes)
+		c.dir = tb.TempDir()
+		c.Config = Config(tb, o.Nodes)
 	} else {
-		c.dir, c.Config = virtual.Dir(tb), configAt(o.Nodes, func(i int) string { return memnet.Host(i).String() + ":4321" })
+		c.dir = virtual.Dir(tb)
+		c.Config = configAt(o.Nodes, func(i int) string { return memnet.Host(i).String() + ":4321" })
 	}
+
 	c.Config.Timeouts = o.Timeouts
 	if o.LogStore != "" {
 		for i := range c.Config.Nodes {
@@ -130,6 +117,7 @@ func Start(tb testing.TB, o Options) *Cluster {
 	if o.TLS {
 		c.makeKeys()
 	}
+
 	tb.Cleanup(c.cleanUp)
 	for i := range o.Nodes - o.Late {
 		c.Restart(i)
@@ -138,6 +126,28 @@ func Start(tb testing.TB, o Options) *Cluster {
 		c.WaitVoters(o.Voters)
 	}
 	return c
+}
+
+func (o *Options) setDefaults(tb testing.TB) {
+	setDefault(&o.Nodes, 3)
+	setDefault(&o.Voters, o.Nodes)
+	setDefault(&o.Timeouts, config.Timeouts{
+		Propose: Patience, Heartbeat: time.Second, Election: time.Second, LeaderLease: time.Second, Commit: 50 * time.Millisecond,
+	})
+	setDefault(&o.Tuning.Poll, 100*time.Millisecond)
+	setDefault(&o.Tuning.Stable, 300*time.Millisecond)
+	setDefault(&o.Tuning.Gather, 500*time.Millisecond)
+
+	if o.Factory == nil {
+		o.Factory = NewLedger
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+		if testing.Verbose() && os.Getenv("EIDER_TEST_LOG") != "" {
+			o.Log = slog.New(slog.NewTextHandler(os.Stderr,
+				&slog.HandlerOptions{Level: slog.LevelDebug})).With(slog.String("test", tb.Name()))
+		}
+	}
 }
 
 func setDefault[T comparable](v *T, d T) {
@@ -211,6 +221,7 @@ func (c *Cluster) TryRestart(i int, change func(*config.Config)) error {
 	if change != nil {
 		change(&own)
 	}
+
 	if err := os.MkdirAll(c.Dir(i), 0o700); err != nil {
 		return err
 	}
@@ -218,6 +229,7 @@ func (c *Cluster) TryRestart(i int, change func(*config.Config)) error {
 	if err != nil {
 		return err
 	}
+
 	o := cluster.Options{
 		ID: self.ID, Config: &own, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: c.Dir(i),
 		Log: c.options.Log, Tuning: c.options.Tuning,
@@ -235,6 +247,7 @@ func (c *Cluster) TryRestart(i int, change func(*config.Config)) error {
 		o.Report = c.options.Report(i)
 	}
 	o.AgreedTime = c.options.AgreedTime
+
 	n, err := cluster.Open(context.Background(), o)
 	if err != nil {
 		if m.Close != nil {
@@ -245,9 +258,12 @@ func (c *Cluster) TryRestart(i int, change func(*config.Config)) error {
 		}
 		return err
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[i], c.machines[i], c.keepers[i] = n, m, o.Keys
+	c.nodes[i] = n
+	c.machines[i] = m
+	c.keepers[i] = o.Keys
 	return nil
 }
 
