@@ -150,6 +150,7 @@ type entryPart struct {
 func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	size := 0
 	full := false
 	at := 0
@@ -162,9 +163,11 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 			p.mu.Unlock()
 			continue
 		}
+
 		if p.firstTry > 0 && p.proposed < len(p.changes) && mayBeForgotten(b.machine, p.firstTry, b.requestsInFlight) {
 			p.finish(ErrRetryTooLate)
 		}
+
 		n := 0
 		for !p.abandoned && p.err == nil && p.proposed < len(p.changes) {
 			c := p.changes[p.proposed]
@@ -173,6 +176,7 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 			if full {
 				break
 			}
+
 			changes = append(changes, c)
 			size += changeSize
 			b.queuedBytes -= len(c)
@@ -184,6 +188,7 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 			p.inFlight = true
 			parts = append(parts, entryPart{p, n})
 		}
+
 		p.queued = full
 		if full {
 			remaining = append(remaining, p)
@@ -195,6 +200,7 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 		}
 		p.mu.Unlock()
 	}
+
 	remaining = append(remaining, b.queue[at:]...)
 	clear(b.queue[len(remaining):])
 	b.queue = remaining
@@ -244,6 +250,7 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 			b.refuseAll(context.Cause(ctx), &inFlight)
 			return
 		}
+
 		for ctx.Err() == nil {
 			inFlight.waitForNext(ctx, b, r)
 			now := b.Now() // may wait, so it precedes mayAppend
@@ -251,10 +258,12 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 				b.refuseAll(err, &inFlight)
 				break
 			}
+
 			changes, parts := b.nextEntry()
 			if len(changes) == 0 {
 				break
 			}
+
 			b.lastTime = nextEntryTime(b.lastTime, now.UnixNano())
 			n, added, err := b.completeEntry(ctx, r, changes, &inFlight)
 			if errors.Is(err, errDependent) {
@@ -273,6 +282,7 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 				deliverResults(parts, nil, 0, err)
 				continue
 			}
+
 			inFlight.propose(ctx, b, r, parts, changes[:n], added)
 		}
 	}
@@ -339,10 +349,15 @@ func setShutdownCh(f raft.Future) chan struct{} {
 	if v.Kind() != reflect.Struct {
 		return nil
 	}
+
 	field := v.FieldByName("ShutdownCh")
-	if !field.IsValid() || !field.CanSet() || field.Type() != reflect.TypeFor[chan struct{}]() || !field.IsNil() {
+	if !field.IsValid() || !field.CanSet() {
 		return nil
 	}
+	if field.Type() != reflect.TypeFor[chan struct{}]() || !field.IsNil() {
+		return nil
+	}
+
 	shutdown := make(chan struct{})
 	field.Set(reflect.ValueOf(shutdown))
 	return shutdown

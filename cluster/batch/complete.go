@@ -51,12 +51,17 @@ func (b *Batcher) completeEntry(
 	if !ok {
 		return len(changes), nil, nil
 	}
+
 	n, added, err = c.Complete(changes, b.lastTime)
 	unmodified := err == nil && n == len(changes) && len(added) == 0
-	if !unmodified && inFlight.removeCompleted(b) > 0 && (err != nil || !b.isIndependent(added, inFlight)) {
-		inFlight.requireSequential()
-		return 0, nil, errDependent
+	if !unmodified && inFlight.removeCompleted(b) > 0 {
+		dependsOnPending := err != nil || !b.isIndependent(added, inFlight)
+		if dependsOnPending {
+			inFlight.requireSequential()
+			return 0, nil, errDependent
+		}
 	}
+
 	if term := r.CurrentTerm(); !unmodified && term != b.confirmedTerm {
 		if err := Await(ctx, r.Barrier(EnqueueTimeout)); err != nil {
 			return 0, nil, fmt.Errorf("%w: %w", errNotReady, err)
@@ -64,6 +69,7 @@ func (b *Batcher) completeEntry(
 		b.confirmedTerm = term
 		n, added, err = c.Complete(changes, b.lastTime)
 	}
+
 	if err == nil && (n < 1 || n > len(changes)) {
 		err = fmt.Errorf("the state machine accepted %d of %d changes", n, len(changes))
 	}
