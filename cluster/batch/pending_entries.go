@@ -59,16 +59,19 @@ func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, 
 		deliverResults(parts, nil, 0, err)
 		return
 	}
+
 	entry := &pendingEntry{changes: len(changes), added: added, term: r.CurrentTerm(), done: make(chan struct{})}
 	var previous *pendingEntry
 	if len(f.list) > 0 {
 		previous = f.list[len(f.list)-1]
 	}
+
 	f.previousIndex = r.LastIndex()
 	entry.sent = time.Now()
 	entry.future = r.Apply(data, EnqueueTimeout)
 	f.list = append(f.list, entry)
 	b.addInFlight(maxRequests(entry))
+
 	go func() {
 		results, index, err := entry.wait(ctx)
 		if err == nil && b.OnCommit != nil {
@@ -77,6 +80,7 @@ func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, 
 		if previous != nil { // deliver results in the order of the log
 			<-previous.done
 		}
+
 		entry.callers = len(parts) + b.queuedCallers()
 		entry.err = err
 		deliverResults(parts, results, index, err)
