@@ -70,9 +70,11 @@ func IsFileIntact(dir string) bool {
 func readFileFacts(dir string) (f Facts, err error) {
 	path := filepath.Join(dir, File)
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) || (err == nil && info.Mode().IsRegular() && info.Size() == 0) {
+	isEmpty := err == nil && info.Mode().IsRegular() && info.Size() == 0
+	if errors.Is(err, fs.ErrNotExist) || isEmpty {
 		return f, nil // the creation of the log was interrupted
 	}
+
 	f.There = true
 	deadline := time.Now().Add(lockTimeout)
 	for {

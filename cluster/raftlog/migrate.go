@@ -30,23 +30,15 @@ func (l *Store) migrateToSegments(id [16]byte) (err error) {
 			l.removeSegments() // they may have filled the disk
 		}
 	}()
-	path := filepath.Join(l.options.Dir, SegmentsDir)
-	s, err := segments.Create(filepath.Join(l.options.Dir, newSegmentsDir), segments.Options{ID: id})
+
+	n, err := l.copyToSegments(id)
 	if err != nil {
 		return err
 	}
-	n, err := copyEntries(s, l.bolt)
-	if err = errors.Join(err, s.Close()); err == nil {
-		err = os.Rename(filepath.Join(l.options.Dir, newSegmentsDir), path)
-	}
-	if err == nil {
-		err = newfile.SyncDir(l.options.Dir)
-	}
-	if err != nil {
-		return err
-	}
+
 	tag := storageTag{id: id, wal: true}
-	if s, err = openSegments(l.options.Dir, tag, false); err != nil {
+	s, err := openSegments(l.options.Dir, tag, false)
+	if err != nil {
 		return err
 	}
 	last, err := s.LastIndex()
@@ -58,11 +50,32 @@ func (l *Store) migrateToSegments(id [16]byte) (err error) {
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}
+
 	l.segments = s
 	if n > 0 {
 		l.options.Log.Info("migrated log entries to segments", slog.Int("entries", n), slog.Duration("took", time.Since(start)))
 	}
 	return l.clearBolt()
+}
+
+// copyToSegments writes the entries of raft.db to a temporary directory, which it then renames to
+// SegmentsDir. It returns the number of entries.
+func (l *Store) copyToSegments(id [16]byte) (int, error) {
+	temporary := filepath.Join(l.options.Dir, newSegmentsDir)
+	s, err := segments.Create(temporary, segments.Options{ID: id})
+	if err != nil {
+		return 0, err
+	}
+
+	n, err := copyEntries(s, l.bolt)
+	if err := errors.Join(err, s.Close()); err != nil {
+		return 0, err
+	}
+
+	if err := os.Rename(temporary, filepath.Join(l.options.Dir, SegmentsDir)); err != nil {
+		return 0, err
+	}
+	return n, newfile.SyncDir(l.options.Dir)
 }
 
 // migrateToBolt copies the entries of the segments to raft.db.

@@ -98,10 +98,16 @@ func appendChecksum(key, value []byte) []byte {
 
 // verifyChecksum returns the value of a key, or an error if the checksum does not match.
 func verifyChecksum(key, stored []byte) ([]byte, error) {
-	end := len(stored) - checksumSize
-	if string(key) == string(keyLogID) || string(key) == string(keyBoot) || len(stored) == 8 || end < 0 || stored[end] != checksumMark {
+	if string(key) == string(keyLogID) || string(key) == string(keyBoot) {
 		return stored, nil
 	}
+
+	end := len(stored) - checksumSize
+	hasChecksum := len(stored) != 8 && end >= 0 && stored[end] == checksumMark
+	if !hasChecksum {
+		return stored, nil
+	}
+
 	value := stored[:end:end]
 	if sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value); sum != binary.BigEndian.Uint32(stored[end+1:]) {
 		return nil, fmt.Errorf("wrong checksum of the stored value of %q", key)

@@ -98,15 +98,18 @@ func findGap(logs raft.LogStore, bolt *boltStore, after, term uint64) (missing u
 	case err != nil:
 		return 0, 0, err
 	}
+
 	for i := after + 1; i <= last; i++ {
 		var e raft.Log
 		err := logs.GetLog(i, &e)
 		if err == nil {
 			err = VerifyEntry(&e)
 		}
-		if err == nil && (e.Index != i || e.Term < term || e.Term > maxTerm) {
+		isValid := e.Index == i && e.Term >= term && e.Term <= maxTerm
+		if err == nil && !isValid {
 			err = fmt.Errorf("index %d and term %d are invalid after term %d; the node is at term %d", e.Index, e.Term, term, maxTerm)
 		}
+
 		term = max(term, e.Term)
 		size += int64(len(e.Data))
 		switch {

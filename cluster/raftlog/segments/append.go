@@ -20,22 +20,28 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	}
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
+
+	// nextIndex is 0 if the log may start at any index.
+	continuesLog := entries[0].Index != 0 && (l.nextIndex == 0 || entries[0].Index == l.nextIndex)
 	for i, e := range entries {
-		if e.Index != entries[0].Index+uint64(i) || (i == 0 && (e.Index == 0 || (l.nextIndex != 0 && e.Index != l.nextIndex))) {
+		if !continuesLog || e.Index != entries[0].Index+uint64(i) {
 			return fmt.Errorf("append entry %d: expected entry %d", e.Index, l.nextIndex+uint64(i))
 		}
 	}
+
 	b := append(l.buffer[:0], make([]byte, recordHeaderSize)...)
 	ends := make([]int, len(entries))
 	for i, e := range entries {
 		b = appendEntry(b, e)
 		ends[i] = len(b)
 	}
+
 	at, seg, err := l.writeRecord(record{kind: kindEntries, index: entries[0].Index, count: uint32(len(entries)), epoch: l.epoch}, b)
 	if err != nil {
 		return err
 	}
 	l.nextIndex = entries[0].Index + uint64(len(entries))
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.locations) == 0 {
@@ -54,11 +60,13 @@ func (l *Log) writeRecord(r record, b []byte) (at int64, seg *segment, err error
 	if l.writeErr != nil {
 		return 0, nil, l.writeErr
 	}
+
 	b = append(b, make([]byte, recordMarkSize)...)
 	l.buffer = b[:0]
 	if cap(b) > DefaultSize {
 		l.buffer = nil // such large batches are rare
 	}
+
 	seg = l.segments[len(l.segments)-1]
 	if l.nextOffset+int64(len(b)) > int64(seg.header.size) {
 		if err := l.startSegment(len(b)); err != nil {
@@ -66,6 +74,7 @@ func (l *Log) writeRecord(r record, b []byte) (at int64, seg *segment, err error
 		}
 		seg = l.segments[len(l.segments)-1]
 	}
+
 	at = l.nextOffset
 	r.previousCRC = l.lastCRC
 	r.encode(b, seg.header.salt, at)
@@ -76,6 +85,7 @@ func (l *Log) writeRecord(r record, b []byte) (at int64, seg *segment, err error
 		l.writeErr = fmt.Errorf("write to %s: %w", seg.name, err)
 		return 0, nil, l.writeErr
 	}
+
 	l.nextOffset = at + int64(len(b))
 	l.lastCRC = r.crc
 	if l.nextOffset > int64(seg.header.size)/2 {
@@ -100,6 +110,7 @@ func (l *Log) startSegment(need int) error {
 	if size > maxSize {
 		return fmt.Errorf("append %d bytes: the limit is %d", need, maxSize-sectorSize)
 	}
+
 	h := header{
 		size:        uint32(size),
 		epoch:       l.epoch,
@@ -109,11 +120,13 @@ func (l *Log) startSegment(need int) error {
 		id:          l.options.ID,
 		previousCRC: l.lastCRC,
 	}
+
 	tmp := filepath.Join(l.dir, spareName)
 	f, err := l.spare.get(l.options.Disk, tmp, size)
 	if err != nil {
 		return fmt.Errorf("create a segment of the log: %w", err)
 	}
+
 	name := fileName(h.seq)
 	_, err = f.WriteAt(h.encode(), 0)
 	if err == nil {
@@ -132,6 +145,7 @@ func (l *Log) startSegment(need int) error {
 		l.writeErr = fmt.Errorf("create a segment of the log: %w", err) // the file may or may not exist after a crash
 		return l.writeErr
 	}
+
 	l.nextOffset = sectorSize
 	l.lastCRC = h.crc
 	l.mu.Lock()
@@ -146,11 +160,13 @@ func (l *Log) startSegment(need int) error {
 func (l *Log) DeleteRange(low, high uint64) error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
+
 	last := l.last()
+	deletesNothing := last == 0 || low > high
 	switch {
 	case l.writeErr != nil:
 		return l.writeErr
-	case last == 0 || high < l.first || low > last || low > high:
+	case deletesNothing, high < l.first, low > last:
 		return nil
 	case high >= last && low <= l.first:
 		return l.reset()

@@ -111,7 +111,9 @@ func (r *record) size() int { return recordHeaderSize + int(r.length) + recordMa
 func (r *record) encode(b []byte, salt uint64, at int64) {
 	be := binary.BigEndian
 	body := b[recordHeaderSize : len(b)-recordMarkSize]
-	r.length, r.bodyCRC = uint32(len(body)), crc32.Checksum(body, castagnoli)
+	r.length = uint32(len(body))
+	r.bodyCRC = crc32.Checksum(body, castagnoli)
+
 	be.PutUint32(b, magicRecord)
 	be.PutUint32(b[4:], uint32(r.kind)<<24)
 	be.PutUint64(b[8:], r.index)
@@ -122,6 +124,7 @@ func (r *record) encode(b []byte, salt uint64, at int64) {
 	be.PutUint32(b[32:], r.bodyCRC)
 	r.crc = crc32.Checksum(b[:36], castagnoli)
 	be.PutUint32(b[36:], r.crc)
+
 	scramble(b[:40], salt, at)
 	scramble(body, salt, at+recordHeaderSize)
 	be.PutUint64(b[40:], mark)
@@ -203,15 +206,19 @@ func decodeEntry(b []byte, e *raft.Log) (length int, err error) {
 	if len(b) < entryHeaderSize {
 		return 0, fmt.Errorf("%w: entry of %d bytes", ErrDamaged, len(b))
 	}
+
 	length = int(be.Uint32(b))
 	ext := int(be.Uint32(b[36:]))
 	data := int(be.Uint32(b[40:]))
+	isLengthValid := length >= entryHeaderSize && length <= len(b) && length%8 == 0
+	partsFit := ext <= length && data <= length && entryHeaderSize+data+ext <= length
 	switch {
-	case length < entryHeaderSize || length > len(b) || length%8 != 0 || ext > length || data > length || entryHeaderSize+data+ext > length:
+	case !isLengthValid || !partsFit:
 		return 0, fmt.Errorf("%w: entry of %d bytes with length %d", ErrDamaged, len(b), length)
 	case crc32.Checksum(b[8:length], castagnoli) != be.Uint32(b[4:]):
 		return 0, fmt.Errorf("%w: wrong checksum of an entry", ErrDamaged)
 	}
+
 	*e = raft.Log{Index: be.Uint64(b[8:]), Term: be.Uint64(b[16:]), Type: raft.LogType(b[32])}
 	if appendedAt := int64(be.Uint64(b[24:])); appendedAt != 0 {
 		e.AppendedAt = time.Unix(0, appendedAt).UTC()

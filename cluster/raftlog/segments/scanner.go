@@ -64,6 +64,7 @@ func (s *scanner) readSegment(seg *segment, after *header) error {
 	} else if err != nil {
 		return fmt.Errorf("read %s: %w", seg.name, err)
 	}
+
 	if !s.started {
 		s.started = true
 		s.nextIndex = seg.header.firstIndex
@@ -73,6 +74,7 @@ func (s *scanner) readSegment(seg *segment, after *header) error {
 	if seg.header.previousCRC != s.lastCRC || seg.header.epoch != s.epoch || seg.header.firstIndex != s.nextIndex {
 		return seg.damaged(0, "it does not continue the previous segment")
 	}
+
 	s.lastCRC = seg.header.crc
 	s.lastRecord = 0
 	s.tornEnd = 0
@@ -83,17 +85,18 @@ func (s *scanner) readSegment(seg *segment, after *header) error {
 		var ok bool
 		r, body, ok = decodeRecord(body, raw, at, seg.header.salt)
 		if !ok {
-			found, there := nextRecord(raw, at, end, seg.header.salt)
-			if !there {
+			found, hasNext := nextRecord(raw, at, end, seg.header.salt)
+			if !hasNext {
 				break
 			}
-			f, _ := decodeRecordHeader(raw, found, seg.header.salt)
-			if err := s.skipDamaged(seg, at, f); err != nil {
+			next, _ := decodeRecordHeader(raw, found, seg.header.salt)
+			if err := s.skipDamaged(seg, at, next); err != nil {
 				return err
 			}
 			at = found
 			continue
 		}
+
 		if r.previousCRC != s.lastCRC {
 			return seg.damaged(at, "the record does not continue the previous one")
 		}
@@ -104,6 +107,7 @@ func (s *scanner) readSegment(seg *segment, after *header) error {
 		s.lastCRC = r.crc
 		at += r.size()
 	}
+
 	s.end = int64(at)
 	if after != nil {
 		return s.checkEnd(seg, at, after)
@@ -152,9 +156,11 @@ func dataLength(raw []byte) int {
 func (s *scanner) apply(seg *segment, at int, r record, body []byte) error {
 	switch r.kind {
 	case kindEntries:
-		if r.epoch != s.epoch || r.count == 0 || (s.nextIndex != 0 && r.index != s.nextIndex) {
+		leavesGap := s.nextIndex != 0 && r.index != s.nextIndex
+		if r.epoch != s.epoch || r.count == 0 || leavesGap {
 			return seg.damaged(at, "entry %d of epoch %d instead of entry %d of epoch %d", r.index, r.epoch, s.nextIndex, s.epoch)
 		}
+
 		from := at + recordHeaderSize
 		for i := range uint64(r.count) {
 			var e raft.Log
@@ -209,7 +215,8 @@ func (s *scanner) skipDamaged(seg *segment, at int, found record) error {
 	case kindEntries:
 		ok = s.markUnreadable(found.index, found.epoch)
 	case kindTruncate: // the deleted entries need not be readable
-		ok = found.epoch == s.epoch+1 && (s.nextIndex == 0 || found.index < s.nextIndex || s.markUnreadable(found.index+1, s.epoch))
+		hasKeptEntries := s.nextIndex == 0 || found.index < s.nextIndex
+		ok = found.epoch == s.epoch+1 && (hasKeptEntries || s.markUnreadable(found.index+1, s.epoch))
 	default:
 		ok = found.epoch == s.epoch+1
 	}
@@ -271,15 +278,19 @@ func (s *scanner) checkTail(seg *segment, raw []byte, at, end int) error {
 	if end <= at {
 		return nil
 	}
+
 	size := recordHeaderSize
-	r, head := decodeRecordHeader(raw, at, seg.header.salt)
-	if head {
+	r, hasHeader := decodeRecordHeader(raw, at, seg.header.salt)
+	if hasHeader {
 		size = r.size()
 	}
 	size = min(size, len(raw)-at)
-	if (head && end-at > size) || (raw[at+size-1] != 0 && !hasZeroSector(raw, at, at+size)) {
+
+	hasDataAfterRecord := hasHeader && end-at > size
+	if hasDataAfterRecord || (raw[at+size-1] != 0 && !hasZeroSector(raw, at, at+size)) {
 		return seg.damaged(at, "the last record is damaged")
 	}
+
 	s.tornEnd = int64(end)
 	return nil
 }
