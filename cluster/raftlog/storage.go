@@ -97,6 +97,7 @@ func (l *Store) openEntries() error {
 		return err
 	}
 	l.tag = tag
+
 	if tag.wal {
 		if l.segments, err = openSegments(l.options.Dir, tag, false); err != nil {
 			return err
@@ -116,6 +117,7 @@ func (l *Store) openEntries() error {
 			}
 		}
 	}
+
 	if l.segments != nil {
 		if err := l.saveExtent(); err != nil { // the disk is full: the stored extent is outdated, and the next append retries it
 			l.options.Log.Warn("failed to store the extent of the log", slog.Any("err", err))

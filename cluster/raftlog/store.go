@@ -212,11 +212,13 @@ func (l *Store) StoreLogs(entries []*raft.Log) error {
 	if last := l.end.Load(); last != nil && l.Early != nil {
 		l.Early(*last, entries)
 	}
+
 	err := l.timeWrite(func() error { return l.store(entries) }) //chaos:append-before
 	if err != nil {
 		l.reportFailure(fmt.Errorf("append to the log: %w", err))
 		return err
 	}
+
 	// The copies in memory change only now, so that Ends never reports an entry before it is
 	// durable.
 	l.addTerms(entries)

@@ -56,15 +56,18 @@ func (l *Store) DropPrefix(high uint64) error {
 		// The terms outlive their entries, so that nodes can still detect conflicting histories.
 		l.KeepTerms(l.Terms(high))
 	}
+
 	for low <= high {
 		if err := l.checkDir(); err != nil {
 			return err
 		}
+
 		batchEnd := min(low+deleteBatch-1, high) // in segments, this removes files with a sync for each; appends only wait for one batch
 		l.first.Store(batchEnd + 1)              // first, so that ReadEntry does not miss these entries
 		if err := l.LogStore.DeleteRange(low, batchEnd); err != nil {
 			return fmt.Errorf("delete the beginning of the log: %w", err)
 		}
+
 		size := l.size.Load()
 		l.size.Add(-size * int64(batchEnd-low+1) / int64(entries))
 		low = batchEnd + 1

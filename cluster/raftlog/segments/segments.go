@@ -156,6 +156,7 @@ func (l *Log) openFiles() error {
 	if err != nil {
 		return err
 	}
+
 	for _, e := range entries { // sorted by name, and thus by number
 		hex, ok := strings.CutSuffix(e.Name(), suffix)
 		if !ok {
@@ -168,6 +169,7 @@ func (l *Log) openFiles() error {
 		if n := len(l.segments); n > 0 && l.segments[n-1].header.seq+1 != seq {
 			return fmt.Errorf("%w: segment %d is missing", ErrDamaged, l.segments[n-1].header.seq+1)
 		}
+
 		s := &segment{name: e.Name(), header: header{seq: seq}}
 		mode := os.O_RDWR
 		if l.options.ReadOnly {
@@ -181,6 +183,7 @@ func (l *Log) openFiles() error {
 			return err
 		}
 	}
+
 	if len(l.segments) == 0 {
 		return fmt.Errorf("%w: no segments in %s", ErrDamaged, l.dir)
 	}
