@@ -75,12 +75,15 @@ func (n *CommitNotifier) recordAppended(id raft.ServerID, address raft.ServerAdd
 	if args.PrevLogEntry == 0 {
 		return
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f := n.follower(id, address, args.Term)
 	f.match = max(f.match, endIndex(args))
 	f.notifiedCommit = max(f.notifiedCommit, args.LeaderCommitIndex)
-	f.sent, f.lastConfirmed = max(f.sent, f.match), confirmation{endIndex(args), args.LeaderCommitIndex, sent}
+	f.sent = max(f.sent, f.match)
+	f.lastConfirmed = confirmation{endIndex(args), args.LeaderCommitIndex, sent}
+
 	if f.pipeline == nil {
 		n.startPipeline(id, f)
 	}
@@ -123,9 +126,13 @@ func (n *CommitNotifier) OnCommit(index, term uint64) {
 func (n *CommitNotifier) notifyCommit(f *follower) {
 	connected := f.pipeline != nil && f.term == n.term
 	lacksOnlyCommit := f.sent >= n.index && f.notifiedCommit < n.index
-	if !connected || !lacksOnlyCommit || n.trans.Health.Stalled() || n.trans.isHalted() {
+	if !connected || !lacksOnlyCommit {
 		return
 	}
+	if n.trans.Health.Stalled() || n.trans.isHalted() {
+		return
+	}
+
 	f.enqueue(raft.AppendEntriesRequest{
 		RPCHeader:         n.header,
 		Term:              n.term,
@@ -161,6 +168,8 @@ func (n *CommitNotifier) matchIndex(id raft.ServerID) uint64 {
 func (n *CommitNotifier) HasEntries(id raft.ServerID, term, index uint64) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	f := n.followers[id]
-	return f != nil && f.term == term && f.match >= index && n.trans.checkDisk(id, f.address) == nil
+	hasAccepted := f != nil && f.term == term && f.match >= index
+	return hasAccepted && n.trans.checkDisk(id, f.address) == nil
 }

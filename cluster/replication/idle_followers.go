@@ -53,6 +53,7 @@ func (n *CommitNotifier) skipRepetition(id raft.ServerID, to raft.ServerAddress,
 	if !isIdle || t.IsReplicating == nil {
 		return false
 	}
+
 	isVoter := !t.isNonVoter(id)
 	period := max(t.config.HeartbeatTimeout/2, 1)
 	if isVoter {
@@ -61,9 +62,11 @@ func (n *CommitNotifier) skipRepetition(id raft.ServerID, to raft.ServerAddress,
 		}
 		period = quietTimeouts * t.config.HeartbeatTimeout
 	}
+
 	n.mu.Lock()
 	f := n.followers[id]
-	if f == nil || !f.hasConfirmed(to, args) || n.newest > args.PrevLogEntry || (isVoter && time.Since(f.lastLate) < period) {
+	isRepetition := f != nil && f.hasConfirmed(to, args) && n.newest <= args.PrevLogEntry
+	if !isRepetition || (isVoter && time.Since(f.lastLate) < period) {
 		n.mu.Unlock()
 		return false
 	}
@@ -72,6 +75,7 @@ func (n *CommitNotifier) skipRepetition(id raft.ServerID, to raft.ServerAddress,
 	f.release()
 	f.released = released
 	n.mu.Unlock()
+
 	select {
 	case <-released:
 		if !isVoter { // a made-up response of a voter would extend the lease
@@ -86,7 +90,8 @@ func (n *CommitNotifier) skipRepetition(id raft.ServerID, to raft.ServerAddress,
 // hasConfirmed reports whether the follower has accepted the same empty message. The caller holds n.mu.
 func (f *follower) hasConfirmed(to raft.ServerAddress, args *raft.AppendEntriesRequest) bool {
 	last := f.lastConfirmed
-	return f.term == args.Term && f.address == to && last.index == args.PrevLogEntry && last.commit == args.LeaderCommitIndex
+	isSameMessage := last.index == args.PrevLogEntry && last.commit == args.LeaderCommitIndex
+	return f.term == args.Term && f.address == to && isSameMessage
 }
 
 // release ends the wait of a message in skipRepetition. The caller holds n.mu.

@@ -154,9 +154,11 @@ func (n *CommitNotifier) recordResponse(id raft.ServerID, f *follower, future ra
 		n.recordRejected(id, m.Term)
 		return false
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	f.match, f.resp = max(f.match, endIndex(m)), *resp
+	f.match = max(f.match, endIndex(m))
+	f.resp = *resp
 	f.signalProgress()
 	return true
 }
@@ -212,6 +214,7 @@ func (n *CommitNotifier) sendMissing(f *follower, last raftlog.End) bool {
 	if last.Index-f.sent > maxCatchUp || n.trans.Entries == nil {
 		return false
 	}
+
 	var before raft.Log
 	if f.sent > 0 && n.trans.Entries.GetLog(f.sent, &before) != nil {
 		return false
@@ -227,6 +230,7 @@ func (n *CommitNotifier) sendMissing(f *follower, last raftlog.End) bool {
 			size = size + len(e.Data)
 			before = *e
 		}
+
 		if !f.enqueue(m) {
 			return false
 		}
@@ -246,22 +250,28 @@ func (n *CommitNotifier) answerFromPipeline(
 	if args.PrevLogEntry == 0 {
 		return false
 	}
+
 	hasFreshAnswer := n.trans.hasFreshAnswer(id)
 	first := args.PrevLogEntry + 1
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	f := n.followers[id]
-	if f == nil || f.pipeline == nil || !f.pipeline.connected || f.term != args.Term || f.address != to {
+	isConnected := f != nil && f.pipeline != nil && f.pipeline.connected
+	if !isConnected || f.term != args.Term || f.address != to {
 		return false
 	}
 	f.leaderCommit = max(f.leaderCommit, args.LeaderCommitIndex)
+
 	if len(args.Entries) == 0 {
-		if !hasFreshAnswer || !f.resp.Success || !n.trans.isDistant(id) || f.match < args.PrevLogEntry {
+		hasFreshSuccess := hasFreshAnswer && f.resp.Success
+		if !hasFreshSuccess || !n.trans.isDistant(id) || f.match < args.PrevLogEntry {
 			return false
 		}
 		*resp = cloneResponse(f.resp)
 		return f.notifiedCommit >= min(args.LeaderCommitIndex, endIndex(args)) || f.enqueue(*args)
 	}
+
 	pipeline := f.pipeline
 	// The pipeline can take the message only if it leaves no gap. It gets a copy, since it may send
 	// it after this call has returned.
@@ -272,10 +282,12 @@ func (n *CommitNotifier) answerFromPipeline(
 			return false
 		}
 	}
+
 	// The library counts each response as contact, so an old one would extend its lease.
 	if f.match >= first && !hasFreshAnswer {
 		return false
 	}
+
 	for f.match < first && f.pipeline == pipeline {
 		progress := f.progress
 		n.mu.Unlock()
@@ -291,6 +303,7 @@ func (n *CommitNotifier) answerFromPipeline(
 	if f.match < first {
 		return false
 	}
+
 	args.Entries = args.Entries[:min(uint64(len(args.Entries)), f.match-args.PrevLogEntry)]
 	*resp = cloneResponse(f.resp)
 	return true

@@ -77,7 +77,8 @@ func (d *RoundTrips) ToQuorum(servers []raft.Server, self, excluded raft.ServerI
 // effect.
 func (t *Transport) Measure(s raft.Server) {
 	start := time.Now()
-	request, target := &raft.AppendEntriesRequest{RPCHeader: t.Notifier.header}, t.withDisk(s.ID, s.Address)
+	request := &raft.AppendEntriesRequest{RPCHeader: t.Notifier.header}
+	target := t.withDisk(s.ID, s.Address)
 	if sendToDisk(t, t.NetworkTransport.AppendEntries, s.ID, target, request, new(raft.AppendEntriesResponse)) != nil {
 		t.Notifier.resumeRepetitions(s.ID) // this may have used up the broken connection, so that no heartbeat fails
 		return

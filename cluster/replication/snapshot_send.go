@@ -190,9 +190,11 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 	sent := make(chan snapshotPiece, maxSendWindow)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	// A single piece has no timeout, since it may wait behind others that do arrive.
 	idle := time.AfterFunc(snapshotIdleTimeout, func() { cancel(fmt.Errorf("no response for %v", snapshotIdleTimeout)) })
 	defer idle.Stop()
+
 	inFlight := 0
 	for next := 0; ; {
 		for inFlight < s.window {
@@ -200,6 +202,7 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 				next++
 				continue
 			}
+
 			if next == len(s.pieces) {
 				data := make([]byte, min(max(s.nextSize, minPieceSize), s.args.Size-s.read))
 				if len(data) == 0 {
@@ -211,29 +214,34 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 				s.pieces = append(s.pieces, snapshotPiece{offset: s.read, data: data})
 				s.read += int64(len(data))
 			}
+
 			piece := s.pieces[next]
 			next++
 			inFlight++
 			go func() {
 				piece.sent = time.Now()
-				_, piece.err = s.call(ctx, opPiece,
-					append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(piece.data)), uint64(piece.offset)), piece.data...))
+				message := binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(piece.data)), uint64(piece.offset))
+				_, piece.err = s.call(ctx, opPiece, append(message, piece.data...))
 				sent <- piece
 			}()
 		}
 		if inFlight == 0 {
 			return nil
 		}
+
 		piece := <-sent
 		inFlight--
 		if piece.err != nil {
 			return cmp.Or(context.Cause(ctx), piece.err)
 		}
+
 		idle.Reset(snapshotIdleTimeout)
 		s.acknowledged++
 		latency := time.Since(piece.sent)
 		s.adjustWindow(latency)
 		s.adjustSize(int64(len(piece.data)), latency)
+
+		// Acknowledgments arrive in any order. A piece leaves the list once all before it have left.
 		for i := range s.pieces {
 			if s.pieces[i].offset == piece.offset {
 				s.pieces[i].data = nil
