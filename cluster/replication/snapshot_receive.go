@@ -85,6 +85,7 @@ func (t *Transport) ReceiveSnapshot(ctx context.Context, payload []byte) ([]byte
 func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, message []byte) (*snapshotReceiver, error) {
 	t.receiverMu.Lock()
 	defer t.receiverMu.Unlock()
+
 	if receiver := t.receiver; receiver != nil {
 		if receiver.id == snapshotID {
 			return receiver, nil
@@ -96,6 +97,7 @@ func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, mess
 			return nil, ctx.Err()
 		}
 	}
+
 	var offer snapshotOffer
 	if err := json.Unmarshal(message, &offer); err != nil {
 		return nil, fmt.Errorf("%w: %w", errInvalidPiece, err)
@@ -106,6 +108,7 @@ func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, mess
 			return nil, err
 		}
 	}
+
 	receiver := newSnapshotReceiver(t.ctx, snapshotID, args.Size)
 	t.receiver = receiver
 	go func() {
@@ -113,6 +116,7 @@ func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, mess
 		local := t.localTransport(0) // the receiver has a timeout of its own
 		defer local.Close()
 		receiver.err = local.InstallSnapshot(t.config.LocalID, t.LocalAddr(), &args, &receiver.resp, receiver)
+
 		// Everything in the snapshot is applied here: the leader continues after it.
 		if receiver.err != nil && t.Applied() >= args.LastLogIndex {
 			receiver.err = nil

@@ -252,6 +252,7 @@ func (t *Transport) recordExchange(id raft.ServerID, sent time.Time, err error) 
 	if err != nil {
 		t.Notifier.resumeRepetitions(id)
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	exchange := t.lastExchange[id]
@@ -259,6 +260,7 @@ func (t *Transport) recordExchange(id raft.ServerID, sent time.Time, err error) 
 	if err != nil && sent.Before(exchange.answered) {
 		return // a later message was answered on another connection
 	}
+
 	exchange.finished = now
 	exchange.ok = err == nil
 	if sent.After(exchange.sent) {
