@@ -41,19 +41,23 @@ func (s Stored) with(public map[string][]netip.AddrPort) (next Stored) {
 		for _, at := range addrs {
 			isListed[at.Addr()] = true
 		}
+
 		if need := len(fmt.Sprintf("%q:%q,", id, addrs)); len(addrs) > 0 && size+need <= maxStoredBytes {
 			if next.Members == nil {
 				next.Members = map[string][]netip.AddrPort{}
 			}
-			next.Members[id], size = addrs, size+need
+			next.Members[id] = addrs
+			size += need
 		}
 	}
+
 	candidates := slices.Clone(s.Former)
 	for _, id := range slices.Sorted(maps.Keys(s.Members)) {
 		for _, at := range s.Members[id] {
 			candidates = append(candidates, FormerAddr{Node: id, Addr: at.Addr()})
 		}
 	}
+
 	for _, f := range candidates {
 		if !isListed[f.Addr] {
 			next.Former = append(next.Former, f)

@@ -64,7 +64,11 @@ type Link struct {
 // ConcernsValidity reports whether the node runs, but a clock or the validity of a
 // certificate prevents the connection.
 func (f Failure) ConcernsValidity() bool {
-	return f == FailureExpired || f == FailureNotYetValid || f == FailurePeerClock || f == FailureOwnCertificate || f == FailureRevoked
+	switch f {
+	case FailureExpired, FailureNotYetValid, FailurePeerClock, FailureOwnCertificate, FailureRevoked:
+		return true
+	}
+	return false
 }
 
 // Back describes the release to which nodes can still be downgraded.

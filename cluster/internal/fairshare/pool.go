@@ -60,20 +60,25 @@ func (p *Pool) Acquire(ctx context.Context, c Client) (release func(), err error
 func (p *Pool) enter(c Client) *waiter {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.mayTake(c) { // then no waiting client may
 		p.count(c, 1)
 		return nil
 	}
+
 	w := &waiter{Client: c, turn: p.turn + 1, result: make(chan error, 1)}
 	at := 0
 	for i, other := range p.waiting {
-		if (c.Credential != "" && c.Credential == other.Credential) || (c.Network != "" && c.Network == other.Network) {
+		sharesCredential := c.Credential != "" && c.Credential == other.Credential
+		sharesNetwork := c.Network != "" && c.Network == other.Network
+		if sharesCredential || sharesNetwork {
 			w.turn = max(w.turn, other.turn+1)
 		}
 		if other.turn <= w.turn {
 			at = i + 1
 		}
 	}
+
 	p.waiting = slices.Insert(p.waiting, at, w)
 	if len(p.waiting) > p.maxWaiting {
 		p.finish(p.maxWaiting, ErrFull)

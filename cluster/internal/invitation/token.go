@@ -36,7 +36,10 @@ func NewToken() (t Token) {
 }
 
 // Bind ties the token to the node that has accepted its offer.
-func (t *Token) Bind(r Receipt) { t.pin, t.address = pinOf(r.ServerKey), r.Address }
+func (t *Token) Bind(r Receipt) {
+	t.pin = pinOf(r.ServerKey)
+	t.address = r.Address
+}
 
 func pinOf(key []byte) [16]byte {
 	sum := sha256.Sum256(key)

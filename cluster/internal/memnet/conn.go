@@ -179,7 +179,10 @@ func (c *conn) change(f func()) error {
 }
 
 func (c *conn) SetDeadline(t time.Time) error {
-	return c.change(func() { c.in.readDeadline, c.out.writeDeadline = t, t })
+	return c.change(func() {
+		c.in.readDeadline = t
+		c.out.writeDeadline = t
+	})
 }
 
 func (c *conn) SetReadDeadline(t time.Time) error { return c.change(func() { c.in.readDeadline = t }) }

@@ -83,7 +83,10 @@ type Members map[string]string
 // Use reports whether a member uses a certificate. Without a response, the stored value applies.
 func (m Members) Use(c NodeCertificate) bool {
 	id, isMember := m[c.Node]
-	return isMember && (id == c.ID || (id == "" && c.InUse))
+	if !isMember {
+		return false
+	}
+	return id == c.ID || (id == "" && c.InUse)
 }
 
 // Record returns the change that adds the unknown certificates of seen, and updates InUse.
@@ -221,10 +224,13 @@ func (restorer) Entries(view slots.Reader) map[string]string {
 // Select returns the recorded certificates of a node: all, or those with a hexadecimal serial.
 func Select(view slots.Reader, node, serial string) ([]NodeCertificate, error) {
 	digits := strings.TrimLeft(strings.ToLower(strings.ReplaceAll(serial, ":", "")), "0") // OpenSSL prints it differently
-	selected := slices.DeleteFunc(All(view), func(c NodeCertificate) bool { return c.Node != node || serial != "" && c.Serial != digits })
+	selected := slices.DeleteFunc(All(view), func(c NodeCertificate) bool {
+		return c.Node != node || (serial != "" && c.Serial != digits)
+	})
 	if len(selected) > 0 {
 		return selected, nil
 	}
+
 	subject := fmt.Sprintf("node %.80q", node)
 	if serial != "" {
 		subject += fmt.Sprintf(" with the serial %.80q", serial)

@@ -55,6 +55,7 @@ func Judge(members []Member, voters int) (Verdict, uint64) {
 		}
 		return with > voters/2, against > voters/2
 	}
+
 	own := members[0].History
 	isAccepted, isRefused := majorities(own)
 	var undecided uint64
@@ -63,9 +64,11 @@ func Judge(members []Member, voters int) (Verdict, uint64) {
 		if index == 0 {
 			continue
 		}
+
 		bothHaveChanges := own.Applied.Conflict(m.Applied) != 0
 		isOtherAccepted, isOtherRefused := majorities(m.History)
-		mustFollow := len(m.Led) > 0 && m.lacks(own) != 0 && !isOtherRefused && (isOtherAccepted || !bothHaveChanges)
+		isConflictingLeader := len(m.Led) > 0 && m.lacks(own) != 0
+		mustFollow := isConflictingLeader && !isOtherRefused && (isOtherAccepted || !bothHaveChanges)
 		if isRefused || mustFollow {
 			return Lost, index
 		}
@@ -73,6 +76,7 @@ func Judge(members []Member, voters int) (Verdict, uint64) {
 			undecided = index
 		}
 	}
+
 	if undecided != 0 {
 		return Undecided, undecided
 	}

@@ -71,12 +71,26 @@ func (t Terms) WithSnapshot(index, term uint64) Terms {
 func (t Terms) Conflict(other Terms) (index uint64) {
 	for _, a := range t {
 		for _, b := range other {
-			isOutOfOrder := (a.Term < b.Term && a.Last >= b.First) || (b.Term < a.Term && b.Last >= a.First)
-			hasTwoLeaders := a.Term == b.Term && a.Stamp != 0 && b.Stamp != 0 && a.Stamp != b.Stamp
-			if at := max(a.First, b.First); (isOutOfOrder || hasTwoLeaders) && (index == 0 || at < index) {
+			if !contradict(a, b) {
+				continue
+			}
+			if at := max(a.First, b.First); index == 0 || at < index {
 				index = at
 			}
 		}
 	}
 	return index
+}
+
+// contradict reports whether two ranges of entries cannot belong to the same log.
+func contradict(a, b Span) bool {
+	switch {
+	case a.Term < b.Term:
+		return a.Last >= b.First
+	case b.Term < a.Term:
+		return b.Last >= a.First
+	}
+
+	hasTwoLeaders := a.Stamp != 0 && b.Stamp != 0 && a.Stamp != b.Stamp
+	return hasTwoLeaders
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -36,7 +37,7 @@ func ruleClient(r *access.Rule) string {
 	case r.Group != "":
 		who = "the group " + r.Group
 	case r.Key != "":
-		who = "the key " + withoutDot(r.Key)
+		who = "the key " + r.Key.WithoutDot()
 	case r.Token == access.AnyToken:
 		who = "any token"
 	case r.Token != "":
@@ -55,11 +56,12 @@ func ruleClient(r *access.Rule) string {
 func rulePermissions(r *access.Rule) string {
 	zones := "all zones"
 	if r.Zone != access.EveryZone {
-		zones = joinAs(r.Apexes(), withoutDot)
+		zones = joinAs(r.Apexes(), record.Name.WithoutDot)
 	}
 	if r.Members {
 		zones += " with all member zones"
 	}
+
 	var parts []string
 	add := func(op access.Operation, text string) {
 		if r.Allow&op != 0 {
@@ -70,6 +72,7 @@ func rulePermissions(r *access.Rule) string {
 	add(access.Transfer, "transfer "+zones)
 	add(access.Notify, "send NOTIFY for "+zones)
 	add(access.Query, "query "+zones)
+
 	text := joinWords(parts)
 	if r.View != "" {
 		text += " in the view " + r.View
@@ -90,11 +93,11 @@ func ruleRecords(r *access.Rule, zones string) string {
 	names := zones
 	switch r.Match {
 	case access.MatchExact:
-		names = "the name " + withoutDot(r.Owner)
+		names = "the name " + r.Owner.WithoutDot()
 	case access.MatchSubtree:
-		names = withoutDot(r.Owner) + " and the names below it"
+		names = r.Owner.WithoutDot() + " and the names below it"
 	case access.MatchWildcard:
-		names = "the names below " + withoutDot(r.Owner)
+		names = "the names below " + r.Owner.WithoutDot()
 	case access.MatchSelf:
 		names = "its own name in " + zones
 	}

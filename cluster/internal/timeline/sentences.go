@@ -62,8 +62,6 @@ func decode[T any](c change) (was, is T) {
 	return was, is
 }
 
-func withoutDot(name record.Name) string { return cmp.Or(strings.TrimSuffix(name.String(), "."), ".") }
-
 // joinWords returns a list such as "a, b and c".
 func joinWords(words []string) string {
 	const maxWords = 5
@@ -130,7 +128,7 @@ func revocationSentence(c change) string {
 }
 
 func zoneSettingSentence(c change) string {
-	zone := withoutDot(c.stored.Zone)
+	zone := c.stored.Zone.WithoutDot()
 	if c.stored.Setting != record.ZoneDNSSEC {
 		return settingSentence(c, c.Name+" of "+zone)
 	}
@@ -158,7 +156,7 @@ func configSentence(c change) string {
 }
 
 func signingSentence(c change) string {
-	zone := withoutDot(c.stored.Zone)
+	zone := c.stored.Zone.WithoutDot()
 	was, is := decode[signer.State](c)
 	isConfirmed := is.Parent != nil && (was.Parent == nil || *was.Parent != *is.Parent)
 	switch {

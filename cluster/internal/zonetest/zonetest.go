@@ -39,7 +39,7 @@ func New(tb testing.TB, level uint16, records string) *Store {
 	tb.Helper()
 	s := &Store{storetest.Open(tb), tb, level}
 	s.LoadText(Header)
-	s.Commit(record.Change{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, byte(level)}}}}})
+	s.Commit(record.Change{Ops: []record.Op{record.SetSettingOp(record.SettingLevel, []byte{0, byte(level)})}})
 	s.Add(records)
 	return s
 }
@@ -135,10 +135,12 @@ func Records(view store.Reader) string {
 		if set.Owner.Equal(Apex) {
 			return
 		}
+
 		annotations := view.NoteOf(Apex, set.Owner, set.Type)
 		for _, comment := range annotations.UserComments() {
 			suffix += " +comment=" + comment.Text
 		}
+
 		name := strings.TrimSuffix(set.Owner.String(), ".z.test.")
 		for _, data := range set.Data {
 			text := fmt.Sprintf("%s %d %s %s", name, set.TTL, zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, data))
@@ -152,6 +154,7 @@ func Records(view store.Reader) string {
 			texts = append(texts, text+suffix)
 		}
 	}
+
 	zone, ok := view.FindZone(Apex)
 	if !ok {
 		return "no zone"
