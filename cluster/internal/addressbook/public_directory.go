@@ -95,6 +95,7 @@ func (d *Directory) Listeners() (locs []string) {
 func (d *Directory) Former(leftHosts map[string]string) (left, moved map[string]string) {
 	stored := d.stored()
 	members := d.members()
+
 	left = map[string]string{}
 	moved = map[string]string{}
 	maps.Copy(left, leftHosts)
@@ -105,6 +106,7 @@ func (d *Directory) Former(leftHosts map[string]string) (left, moved map[string]
 			}
 		}
 	}
+
 	for _, f := range stored.Former {
 		if _, isMember := members[f.Node]; !isMember && !f.Restored {
 			left[f.Addr.String()] = f.Node
@@ -115,6 +117,8 @@ func (d *Directory) Former(leftHosts map[string]string) (left, moved map[string]
 	if len(left)+len(moved) == 0 {
 		return nil, nil
 	}
+
+	// An address that a member uses now is no former address, whichever node had it before.
 	for id := range members {
 		a := d.find(id, stored)
 		for _, at := range slices.Concat(a.Public, a.Other) {

@@ -147,6 +147,7 @@ func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id s
 	responses := map[string]Announcement{}
 	var calls sync.WaitGroup
 	var hasOlderRelease atomic.Bool
+
 	d.mu.Lock()
 	for id := range d.announced {
 		if _, isMember := members[id]; !isMember {
@@ -154,6 +155,7 @@ func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id s
 			delete(d.informed, id)
 		}
 	}
+
 	for id := range members {
 		if id == d.self || (d.informed[id] && !isWatched(id)) {
 			continue
@@ -174,6 +176,7 @@ func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id s
 	}
 	d.mu.Unlock()
 	calls.Wait()
+
 	if hasOlderRelease.Load() {
 		for _, a := range c.Infer(ctx) {
 			d.accept(a)

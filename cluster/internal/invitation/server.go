@@ -71,6 +71,7 @@ func (o *Offer) Check() error {
 func (s *Server) Add(o Offer, admit admitFunc) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.conf == nil {
 		public, private, err := ed25519.GenerateKey(nil)
 		if err != nil {
@@ -81,6 +82,7 @@ func (s *Server) Add(o Offer, admit admitFunc) ([]byte, error) {
 		}
 		s.key = public
 	}
+
 	if len(s.entries) == maxEntries {
 		i := slices.IndexFunc(s.entries, (*entry).hasEnded)
 		if i < 0 {
@@ -88,6 +90,7 @@ func (s *Server) Add(o Offer, admit admitFunc) ([]byte, error) {
 		}
 		s.entries = slices.Delete(s.entries, i, i+1)
 	}
+
 	e := &entry{offer: o, admit: admit, state: Open, deadline: time.Now().Add(o.Lifetime)}
 	e.timer = time.AfterFunc(o.Lifetime, func() {
 		s.mu.Lock()

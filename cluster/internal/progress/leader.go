@@ -82,10 +82,12 @@ func (l *Leader) Decide(now time.Time, timeout time.Duration, voters int, respon
 	if s.since.IsZero() {
 		return ""
 	}
+
 	if l.applied > l.attemptApplied && s.since.Sub(l.attemptAt) > calmTimeouts*timeout<<l.attempts {
 		l.attempts = 0
 	}
 	timeout <<= l.attempts
+
 	s.probes++
 	for _, v := range responses {
 		before, isKnown := s.voters[v.ID]
@@ -93,6 +95,7 @@ func (l *Leader) Decide(now time.Time, timeout time.Duration, voters int, respon
 			s.voters[v.ID] = probed{v, now}
 		}
 	}
+
 	advancing := 1 // the leader
 	for _, v := range s.voters {
 		if now.Sub(v.advanced) < timeout {
@@ -102,6 +105,7 @@ func (l *Leader) Decide(now time.Time, timeout time.Duration, voters int, respon
 	if advancing > voters/2 || s.probes < minProbes || now.Sub(l.attemptAt) < timeout {
 		return ""
 	}
+
 	id := successor(voters, responses)
 	if id != "" {
 		l.attempts = min(l.attempts+1, maxDoublings)

@@ -87,6 +87,7 @@ func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
 		s.pending = nil
 		return
 	}
+
 	// The newest applied target also settles all older ones.
 	for i, t := range slices.Backward(s.pending) {
 		if p.hasApplied(t.index) {
@@ -95,6 +96,7 @@ func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
 			break
 		}
 	}
+
 	// Contact alone proves no progress, so it counts only for a while after an applied target, and
 	// never beyond a missing one.
 	asOf := contact
@@ -112,6 +114,7 @@ func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
 		}
 	}
 	s.position = p
+
 	// AsOf never decreases. A value from before a restart stays until a target is reached.
 	if !s.reached.IsZero() && asOf.After(s.AsOf) {
 		s.AsOf = asOf

@@ -99,6 +99,7 @@ func (k kind) event(e *store.Event) *history.Event {
 		step.Text = sentence(change{step, e})
 		return step
 	}
+
 	out := &history.Event{Kind: k.name, Action: "changed"}
 	formerName := ""
 	if e.Before == "" {
@@ -111,6 +112,7 @@ func (k kind) event(e *store.Event) *history.Event {
 	} else {
 		out.Name, out.After = k.describe([]byte(e.After))
 	}
+
 	out.Name = cmp.Or(out.Name, formerName)
 	if formerName != "" && formerName != out.Name { // another entry has taken the slot
 		out.Before = formerName + " " + out.Before
@@ -118,6 +120,7 @@ func (k kind) event(e *store.Event) *history.Event {
 	if firstSetting(e) == record.SettingRules {
 		out.Name = strconv.Itoa(int(e.Setting-record.SettingRules) + 1)
 	}
+
 	out.Text = sentence(change{out, e})
 	if e.NewSecret {
 		out.After += " (new secret)"
