@@ -102,7 +102,10 @@ func chooseAddresses(p *record.Pool, groups [][]netip.Addr, accept func(netip.Ad
 			for _, group := range groups {
 				n := len(list)
 				for _, a := range group {
-					if a.Is4() == is4 && accept(a) && (allowZeroWeight || p.Weights == nil || p.Weights[a] > 0) {
+					if a.Is4() != is4 || !accept(a) {
+						continue
+					}
+					if allowZeroWeight || p.Weights == nil || p.Weights[a] > 0 {
 						list = append(list, a)
 					}
 				}

@@ -69,6 +69,7 @@ func WriteCopy(file *store.Copy, h Header, w io.Writer) (_ Header, err error) {
 	if _, h.Zones, err = store.Examine(file.Name()); err != nil {
 		return h, fmt.Errorf("verify the store before the backup: %w", err)
 	}
+
 	sum := sha256.New()
 	if _, err := io.Copy(sum, file); err != nil {
 		return h, fmt.Errorf("read the copy of the store: %w", err)
@@ -76,12 +77,17 @@ func WriteCopy(file *store.Copy, h Header, w io.Writer) (_ Header, err error) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return h, err
 	}
-	h.Index, h.Term, h.Keys, h.Size, h.SHA256 = file.Meta.Index, file.Meta.Term, file.Meta.Entries, file.Size,
-		hex.EncodeToString(sum.Sum(nil))
+
+	h.Index = file.Meta.Index
+	h.Term = file.Meta.Term
+	h.Keys = file.Meta.Entries
+	h.Size = file.Size
+	h.SHA256 = hex.EncodeToString(sum.Sum(nil))
 	line, err := json.Marshal(h)
 	if err != nil {
 		return h, err
 	}
+
 	all := sha256.New()
 	out := io.MultiWriter(w, all)
 	if _, err := fmt.Fprintf(out, "%s%s\n", magic, line); err != nil {
@@ -113,6 +119,7 @@ func Open(path, dir string) (f *File, err error) {
 		return nil, fmt.Errorf("%s is a directory, not a backup; if it is a copy of a data directory, use: %s",
 			path, suggest.Command("eider cluster recover %v", path))
 	}
+
 	f = &File{}
 	if f.dir, err = os.MkdirTemp(dir, "eider-backup-"); err != nil {
 		return nil, err
@@ -123,6 +130,7 @@ func Open(path, dir string) (f *File, err error) {
 			f = nil
 		}
 	}()
+
 	copied := filepath.Join(f.dir, "store.db")
 	if f.Header, err = extract(in, copied); err != nil {
 		return f, err
@@ -131,10 +139,13 @@ func Open(path, dir string) (f *File, err error) {
 	if err != nil {
 		return f, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	if meta.Index != f.Index || meta.Term != f.Term || meta.Entries != f.Keys || zones != f.Zones {
+	samePosition := meta.Index == f.Index && meta.Term == f.Term
+	sameTotals := meta.Entries == f.Keys && zones == f.Zones
+	if !samePosition || !sameTotals {
 		return f, fmt.Errorf("%w: the header declares %d entries and %d zones at index %d, but the store has %d and %d at %d",
 			ErrDamaged, f.Keys, f.Zones, f.Index, meta.Entries, zones, meta.Index)
 	}
+
 	if f.Store, err = store.Open(copied, store.Options{NoSync: true}); err != nil {
 		return f, err
 	}
@@ -158,6 +169,7 @@ func extract(in io.Reader, to string) (h Header, err error) {
 	if _, err := io.ReadFull(r, head); err != nil || !bytes.Equal(head, []byte(magic)) {
 		return h, fmt.Errorf("%w: it does not begin with %q", ErrDamaged, magic[:len(magic)-1])
 	}
+
 	line, err := r.ReadSlice('\n') // valid until the next read
 	if err != nil || len(line) > maxHeader+1 {
 		return h, fmt.Errorf("%w: its header is truncated or too long", ErrDamaged)
@@ -168,6 +180,7 @@ func extract(in io.Reader, to string) (h Header, err error) {
 	if h.Size <= 0 || h.Size > maxSize {
 		return h, fmt.Errorf("%w: the header declares a store of %d bytes", ErrDamaged, h.Size)
 	}
+
 	all.Write(head)
 	all.Write(line)
 	if err := copyBody(r, to, h, all); err != nil {

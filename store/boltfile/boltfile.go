@@ -108,7 +108,9 @@ func walkPath(d disk.Disk, path string, w *walker) (Info, error) {
 	if err := lock(disk.Of(f)); err != nil {
 		return Info{}, err
 	}
-	w.r, w.size = f, uint64(info.Size())
+
+	w.r = f
+	w.size = uint64(info.Size())
 	if err := w.walk(); err != nil {
 		return Info{}, asDamage(err)
 	}
@@ -172,6 +174,7 @@ func (w *walker) readMeta() (root, freelist uint64, err error) {
 	for size := int64(minPage); size <= maxPage; size *= 2 {
 		offsets = append(offsets, size)
 	}
+
 	found := 0
 	for _, at := range offsets {
 		if found > 0 && at != int64(w.PageSize) {
@@ -184,27 +187,44 @@ func (w *walker) readMeta() (root, freelist uint64, err error) {
 			}
 			return 0, 0, err
 		}
+
 		le := binary.LittleEndian
-		b := m[pageHeader:]
-		sum := fnv.New64a()
-		sum.Write(b[:56])
-		size := le.Uint32(b[8:])
-		if le.Uint32(b) != magic || le.Uint32(b[4:]) != version || sum.Sum64() != le.Uint64(b[56:]) ||
-			(at != 0 && int64(size) != at) || size < minPage || size > maxPage || size&(size-1) != 0 {
+		meta := m[pageHeader:]
+		size := le.Uint32(meta[8:])
+		isMisplaced := at != 0 && int64(size) != at // the second meta page is one page into the file
+		if !isIntactMeta(meta) || isMisplaced || !isValidPageSize(size) {
 			continue
 		}
+
 		found++
-		if tx := le.Uint64(b[48:]); found == 1 || tx > w.TxID {
-			w.Info = Info{PageSize: int(size), Pages: le.Uint64(b[40:]), TxID: tx}
-			root = le.Uint64(b[16:])
-			freelist = le.Uint64(b[32:])
+		if tx := le.Uint64(meta[48:]); found == 1 || tx > w.TxID {
+			w.Info = Info{PageSize: int(size), Pages: le.Uint64(meta[40:]), TxID: tx}
+			root = le.Uint64(meta[16:])
+			freelist = le.Uint64(meta[32:])
 		}
 	}
+
 	if found == 0 {
 		return 0, 0, fmt.Errorf("%w: neither of its meta pages is valid", ErrDamaged)
 	}
 	w.OneMeta = found == 1
 	return root, freelist, w.checkSize()
+}
+
+// isIntactMeta reports whether the body of a meta page has the right magic number, version and
+// checksum.
+func isIntactMeta(meta []byte) bool {
+	const checksumAt = 56
+	sum := fnv.New64a()
+	sum.Write(meta[:checksumAt])
+
+	le := binary.LittleEndian
+	return le.Uint32(meta) == magic && le.Uint32(meta[4:]) == version && sum.Sum64() == le.Uint64(meta[checksumAt:])
+}
+
+func isValidPageSize(size uint32) bool {
+	isPowerOfTwo := size&(size-1) == 0
+	return size >= minPage && size <= maxPage && isPowerOfTwo
 }
 
 func (w *walker) checkSize() error {
@@ -308,6 +328,7 @@ func (w *walker) walkBranch(id uint64, p []byte, count int, low, high []byte, de
 		}
 		return p[from:to:to]
 	}
+
 	prev := low
 	for i := range count {
 		k := key(i)
@@ -319,6 +340,7 @@ func (w *walker) walkBranch(id uint64, p []byte, count int, low, high []byte, de
 		}
 		prev = k
 	}
+
 	for i := range count {
 		next := high
 		if i+1 < count {
@@ -392,6 +414,7 @@ func (w *walker) checkFreelist(id uint64) error {
 	if flags := binary.LittleEndian.Uint16(p[8:]); flags != flagFreelist {
 		return damaged(id, "has the kind %#x and should be the free list", flags)
 	}
+
 	ids := p[pageHeader:]
 	count := uint64(binary.LittleEndian.Uint16(p[10:]))
 	if count == manyFree {
@@ -405,6 +428,7 @@ func (w *walker) checkFreelist(id uint64) error {
 		return damaged(id, "has a free list of %d pages", count)
 	}
 	w.Free = count
+
 	last := uint64(firstDataPage - 1)
 	for ; count > 0; count, ids = count-1, ids[8:] {
 		free := binary.LittleEndian.Uint64(ids)

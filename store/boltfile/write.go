@@ -191,11 +191,13 @@ func (w *Writer) writePage(l *level) (id uint64, err error) {
 	if l.count >= manyFree || span*w.size > maxSpan {
 		return 0, errors.New("a page of a new file would be too large")
 	}
+
 	le := binary.LittleEndian
 	w.buf = le.AppendUint64(w.buf, id)
 	w.buf = le.AppendUint16(w.buf, l.flag)
 	w.buf = le.AppendUint16(w.buf, uint16(l.count))
 	w.buf = le.AppendUint32(w.buf, uint32(span-1))
+
 	at := 0 // offset of the position in an element
 	if l.flag == flagLeaf {
 		at = 4
@@ -204,6 +206,7 @@ func (w *Writer) writePage(l *level) (id uint64, err error) {
 		p := l.elements[i*elementSize+at:]
 		le.PutUint32(p, le.Uint32(p)+uint32((l.count-i)*elementSize))
 	}
+
 	w.buf = append(append(w.buf, l.elements...), l.data...)
 	w.buf = append(w.buf, make([]byte, span*w.size-length)...)
 	w.next += uint64(span)
@@ -294,4 +297,8 @@ func (l *level) removeLast() branch {
 	return b
 }
 
-func (l *level) reset() { l.elements, l.data, l.count = l.elements[:0], l.data[:0], 0 }
+func (l *level) reset() {
+	l.elements = l.elements[:0]
+	l.data = l.data[:0]
+	l.count = 0
+}

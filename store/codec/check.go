@@ -76,8 +76,7 @@ func Check(key, val []byte) error {
 	case space == layout.Setting:
 		ok = len(key) == SettingKeyLen && len(val) > 0 && len(val) <= record.MaxSetting
 	case space == layout.ZoneSetting:
-		ok = len(key) >= zoneSettingKeyLen && key[len(key)-3] == 0 && len(val) > 0 &&
-			len(val) <= MaxZoneSetting(record.ZoneSetting(binary.BigEndian.Uint16(key[len(key)-2:])))
+		ok = isValidZoneSetting(key, val)
 	case space == layout.Order:
 		ok = len(key) == 1+8 && len(val) == 4
 	case space == layout.Kept:
@@ -89,10 +88,21 @@ func Check(key, val []byte) error {
 			ok = len(key) == 1+8+4
 		}
 	}
+
 	if !ok {
 		return fmt.Errorf("%w: key %x holds no valid value", file.ErrDamaged, key)
 	}
 	return nil
+}
+
+// isValidZoneSetting reports whether key ends with a zero byte and the number of a setting, and
+// whether val has a valid length for that setting.
+func isValidZoneSetting(key, val []byte) bool {
+	if len(key) < zoneSettingKeyLen || key[len(key)-3] != 0 {
+		return false
+	}
+	setting := record.ZoneSetting(binary.BigEndian.Uint16(key[len(key)-2:]))
+	return len(val) > 0 && len(val) <= MaxZoneSetting(setting)
 }
 
 // ContentInUse returns the IDs under which zones, loads and retained versions store their records

@@ -62,6 +62,7 @@ func DecodeRetained(v []byte) (k Retained, ok bool) {
 	if len(v) < retainedHeader {
 		return k, false
 	}
+
 	k.ID = binary.BigEndian.Uint32(v)
 	k.Serial = binary.BigEndian.Uint32(v[4:])
 	k.Index = binary.BigEndian.Uint64(v[8:])
@@ -69,26 +70,29 @@ func DecodeRetained(v []byte) (k Retained, ok bool) {
 	k.Records = binary.BigEndian.Uint64(v[24:])
 	k.Bytes = binary.BigEndian.Uint64(v[32:])
 	flags := v[40]
-	n := int(v[41])
 	k.Deleted = flags&retainedDeleted != 0
 	k.Signed = flags&retainedSigned != 0
+
+	authorLen := int(v[41])
 	v = v[retainedHeader:]
-	if len(v) < n {
+	if len(v) < authorLen {
 		return k, false
 	}
-	k.By = string(v[:n])
-	v = v[n:]
+	k.By = string(v[:authorLen])
+	v = v[authorLen:]
+
 	if flags&retainedAttribution != 0 {
 		if k.Attribution, v, ok = record.CutAttribution(v); !ok {
 			return k, false
 		}
 	}
+
 	if len(v) == 0 || len(v) < 1+int(v[0]) {
 		return k, false
 	}
-	n = 1 + int(v[0])
-	k.Apex = record.Name(v[1:n])
-	k.Settings = v[n:]
+	apexEnd := 1 + int(v[0])
+	k.Apex = record.Name(v[1:apexEnd])
+	k.Settings = v[apexEnd:]
 	return k, k.Apex.Valid() && EachRetainedSetting(k.Settings, func(record.ZoneSetting, []byte) {})
 }
 

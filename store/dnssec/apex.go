@@ -34,6 +34,7 @@ func (z *Zone) wantedApexSets(c Content, apex []byte) []apexSet {
 	for _, k := range ours {
 		digests = append(digests, DS(z.Apex, k, DigestSHA256), DS(z.Apex, k, DigestSHA384))
 	}
+
 	ttl := cmp.Or(z.KeyTTL, DefaultKeyTTL)
 	sets := []apexSet{
 		{t: record.TypeDNSKEY, ttl: ttl, data: z.Published},
@@ -42,15 +43,18 @@ func (z *Zone) wantedApexSets(c Content, apex []byte) []apexSet {
 		{t: record.TypeNSEC3PARAM},
 	}
 	if len(z.Published) == 0 {
-		sets[1].data, sets[2].data = nil, nil
+		sets[1].data = nil // CDS
+		sets[2].data = nil // CDNSKEY
 	} else if z.Denial != NSEC {
 		sets[3].data = [][]byte{z.param()}
 	}
+
 	for i, ourData := range [][][]byte{ours, digests, append(ours, DeleteCDNSKEY)} {
 		s := &sets[i]
 		if len(s.data) == 1 && (bytes.Equal(s.data[0], DeleteCDS) || bytes.Equal(s.data[0], DeleteCDNSKEY)) {
 			continue // it must be the only record (RFC 8078 section 4)
 		}
+
 		s.data = slices.Clone(s.data)
 		if existing := c.Get(apex, s.t); existing != nil {
 			it := existing.Data()

@@ -173,7 +173,9 @@ const minRSA, maxRSA = 1024, 4096
 func encodePublicKey(algorithm uint8, public crypto.PublicKey) ([]byte, error) {
 	switch p := public.(type) {
 	case *ecdsa.PublicKey:
-		if (algorithm == ECDSAP256SHA256 && p.Curve == elliptic.P256()) || (algorithm == ECDSAP384SHA384 && p.Curve == elliptic.P384()) {
+		isP256 := algorithm == ECDSAP256SHA256 && p.Curve == elliptic.P256()
+		isP384 := algorithm == ECDSAP384SHA384 && p.Curve == elliptic.P384()
+		if isP256 || isP384 {
 			b, err := p.Bytes()
 			if err != nil {
 				return nil, fmt.Errorf("%w: %w", ErrKey, err)

@@ -9,6 +9,7 @@ import (
 	"crypto/rsa"
 	"encoding/base64"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"math/big"
 	"slices"
@@ -47,11 +48,13 @@ func parsePublic(text []byte) (record.Name, []byte, error) {
 	if err != nil {
 		return "", nil, err
 	}
+
 	var words []string
 	for _, line := range lines {
 		line, _, _ = strings.Cut(line, ";")
 		words = append(words, strings.Fields(strings.NewReplacer("(", " ", ")", " ").Replace(line))...)
 	}
+
 	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "DNSKEY") })
 	if at < 1 || len(words) < at+5 {
 		return "", nil,
@@ -61,11 +64,12 @@ func parsePublic(text []byte) (record.Name, []byte, error) {
 	if err != nil {
 		return "", nil, fmt.Errorf("%w: %w", ErrKey, err)
 	}
+
 	flags, err1 := strconv.ParseUint(words[at+1], 10, 16)
 	protocol, err2 := strconv.ParseUint(words[at+2], 10, 8)
 	algorithm, err3 := strconv.ParseUint(words[at+3], 10, 8)
 	key, err4 := base64.StdEncoding.DecodeString(strings.Join(words[at+4:], ""))
-	if err1 != nil || err2 != nil || err3 != nil || err4 != nil {
+	if errors.Join(err1, err2, err3, err4) != nil {
 		return "", nil, fmt.Errorf("%w: the DNSKEY of %s must consist of flags, protocol, algorithm and a base64 key", ErrKey, owner)
 	}
 	return owner, append([]byte{byte(flags >> 8), byte(flags), byte(protocol), byte(algorithm)}, key...), nil
@@ -177,10 +181,12 @@ func rawECDSA(algorithm uint8, number []byte) (crypto.Signer, error) {
 
 func rawRSA(modulus, public, private, prime1, prime2 []byte) (crypto.Signer, error) {
 	bits := len(modulus) * 8
-	if bits > maxRSA || len(private) > len(modulus) || len(prime1)+len(prime2) > len(modulus)+2 || len(public) > 4 {
+	exceedsModulus := len(private) > len(modulus) || len(prime1)+len(prime2) > len(modulus)+2
+	if bits > maxRSA || exceedsModulus || len(public) > 4 {
 		return nil, fmt.Errorf("unsupported RSA key of %d bits with a %d-byte exponent; supported: up to %d bits and 4 bytes",
 			bits, len(public), maxRSA)
 	}
+
 	number := func(b []byte) *big.Int { return new(big.Int).SetBytes(b) }
 	k := &rsa.PrivateKey{
 		PublicKey: rsa.PublicKey{N: number(modulus), E: int(number(public).Int64())},

@@ -84,7 +84,10 @@ func (n *names) prev(key, buf []byte) []byte {
 
 // signs reports whether an RRset of type t is signed at such a name.
 func (k nameKind) signs(t record.Type) bool {
-	return k == authoritative || (k == delegation && (t == record.TypeDS || t == record.TypeNSEC))
+	if k == delegation {
+		return t == record.TypeDS || t == record.TypeNSEC
+	}
+	return k == authoritative
 }
 
 // appendBitmap appends a type bitmap (RFC 4034 section 4.1.2). It sorts types in place.

@@ -170,9 +170,11 @@ func (s *signing) linkOf(key []byte, kind nameKind, hasData bool) link {
 		s.key = s.c.After(OfData, key, s.key)
 		l.exists = bytes.HasPrefix(s.key, key) && len(s.key) > 0
 	case kind == authoritative || slices.ContainsFunc(s.nodes, func(ts record.TypeSet) bool { return ts.Type == record.TypeDS }):
-		l.exists, l.bitmap = true, appendBitmap(nil, append(s.bitmapTypes(key, kind), record.TypeRRSIG))
+		l.exists = true
+		l.bitmap = appendBitmap(nil, append(s.bitmapTypes(key, kind), record.TypeRRSIG))
 	case !s.optOut:
-		l.exists, l.bitmap = true, appendBitmap(nil, s.bitmapTypes(key, kind))
+		l.exists = true
+		l.bitmap = appendBitmap(nil, s.bitmapTypes(key, kind))
 	}
 	return l
 }
@@ -187,12 +189,14 @@ func (s *signing) updateNSEC3Chain() {
 	if len(links) == 0 {
 		return
 	}
+
 	slices.SortFunc(links, func(a, b link) int { return bytes.Compare(a.key, b.key) })
 	links = slices.CompactFunc(links, func(a, b link) bool { return bytes.Equal(a.key, b.key) })
 	gaps := make([]gap, len(links))
 	for i, l := range links {
 		gaps[i] = s.findGap(l.key, links[(i+1)%len(links)].key)
 	}
+
 	// Iterate backward, so that each successor is known. The chain is circular: the first pass only
 	// finds the successor of the last record.
 	var next []byte
@@ -262,7 +266,8 @@ func (s *signing) relink(key, next []byte) {
 func (s *signing) putNSEC3(key, rdata []byte) {
 	existing := s.nsec3At(key)
 	owner := s.owner(key)
-	if existing == nil || existing.TTL() != s.denialTTL || existing.Count() != 1 || !bytes.Equal(existing.First(), rdata) {
+	isUnchanged := existing != nil && existing.TTL() == s.denialTTL && existing.Count() == 1 && bytes.Equal(existing.First(), rdata)
+	if !isUnchanged {
 		s.replace(key, owner, record.TypeNSEC3, s.denialTTL, s.zsks, rdata)
 	} else if !s.isCurrent(existing, s.zsks) {
 		s.sign(key, owner, record.TypeSet{Type: record.TypeNSEC3, Set: existing}, s.zsks)

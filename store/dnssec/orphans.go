@@ -29,7 +29,9 @@ func (s *signing) eachHash(fn func(hash [hashSize]byte)) {
 				break
 			}
 		}
-		previous, spare = key, previous
+
+		spare = previous
+		previous = key
 		key = s.c.After(OfData, previous, spare)
 		if key == nil {
 			return

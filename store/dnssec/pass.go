@@ -46,6 +46,7 @@ func (p *Pass) Step(z *Zone, c Content, now int64, limit int) (due []Touched, do
 		*p = Pass{Hidden: p.Hidden}
 		return nil, true // SignDue reports the error
 	}
+
 	if p.walked {
 		due = p.takeDeferred(s.apex, limit)
 	} else {
@@ -55,7 +56,9 @@ func (p *Pass) Step(z *Zone, c Content, now int64, limit int) (due []Touched, do
 	if isWalkDone && len(due) == 0 {
 		due = p.takeOrphans(s, max(limit, minOrphansPerStep))
 	}
-	done = isWalkDone && (s.param == nil || (p.searched && len(p.orphans) == 0))
+
+	areOrphansDone := s.param == nil || (p.searched && len(p.orphans) == 0)
+	done = isWalkDone && areOrphansDone
 	if done {
 		*p = Pass{Hidden: p.Hidden}
 	}
@@ -132,7 +135,8 @@ func (p *Pass) takeDeferred(apex []byte, limit int) []Touched {
 // takeOrphans removes and returns up to limit orphans. The first call searches for them.
 func (p *Pass) takeOrphans(s *signing, limit int) []Touched {
 	if !p.searched {
-		p.searched, p.orphans = true, s.findOrphans()
+		p.orphans = s.findOrphans()
+		p.searched = true
 	}
 	due := make([]Touched, min(limit, len(p.orphans)))
 	for i := range due {

@@ -107,11 +107,13 @@ func (z *Zone) newSigning(c Content, now int64, limit int) (*signing, error) {
 		names: names{c: c, apex: z.Apex.Key()}, zone: z, apexName: z.Apex.Lower(),
 		schedule: newSchedule(z.Validity, now), limit: limit,
 	}
+
 	soa := c.Get(s.apex, record.TypeSOA)
 	if soa == nil {
 		return nil, fmt.Errorf("cannot sign %s: the zone has no SOA", z.Apex)
 	}
 	s.denialTTL = denialTTL(soa)
+
 	for i := range z.Keys {
 		k := &z.Keys[i]
 		if k.Signs&SignsKeys != 0 {
@@ -124,6 +126,7 @@ func (z *Zone) newSigning(c Content, now int64, limit int) (*signing, error) {
 	if len(s.zsks) == 0 || (len(z.Published) > 0 && len(s.ksks) == 0) {
 		return nil, errors.New("cannot sign " + z.Apex.String() + ": the zone has no signing key")
 	}
+
 	s.apexSets = z.wantedApexSets(c, s.apex)
 	for _, d := range append([]Denial{z.Denial}, z.Besides...) {
 		if d == NSEC {
@@ -168,6 +171,7 @@ func (s *signing) affected(touched, due []Touched) []candidate {
 			names = append(names, candidate{key: t.Key, types: []record.Type{t.Type}, links: noLinks})
 		}
 	}
+
 	for i, t := range touched {
 		names = append(names, candidate{key: t.Key, types: []record.Type{t.Type}})
 		if s.nsec && (i == 0 || !bytes.Equal(t.Key, touched[i-1].Key)) {
@@ -178,6 +182,8 @@ func (s *signing) affected(touched, due []Touched) []candidate {
 			names = s.appendDescendants(names, t.Key)
 		}
 	}
+
+	// Merge the candidates of each name.
 	slices.SortStableFunc(names, func(a, b candidate) int { return bytes.Compare(a.key, b.key) })
 	out := names[:1]
 	for _, n := range names[1:] {
@@ -282,10 +288,14 @@ func (s *signing) bitmapTypes(key []byte, kind nameKind) []record.Type {
 	atApex := len(key) == len(s.apex)
 	types := make([]record.Type, 0, len(s.nodes)+8)
 	for _, ts := range s.nodes {
-		if !(atApex && isManaged(ts.Type)) && (kind == authoritative || ts.Type == record.TypeNS || ts.Type == record.TypeDS) {
+		if atApex && isManaged(ts.Type) {
+			continue // s.apexSets decides whether it will exist
+		}
+		if kind == authoritative || ts.Type == record.TypeNS || ts.Type == record.TypeDS {
 			types = append(types, ts.Type)
 		}
 	}
+
 	if atApex {
 		for _, o := range s.apexSets {
 			if len(o.data) > 0 {
@@ -359,13 +369,18 @@ func (s *signing) isCurrent(set record.Set, keys []*Key) bool {
 	if s.zone.IsInvalid != nil && s.zone.IsInvalid(set) {
 		return false
 	}
+
 	var signedBy uint64
 	it := set.Sigs()
 	for it.Next() {
 		sig, ok := parseSig(it.RData())
-		if !ok || sig.ttl != set.TTL() || (!s.zone.Late && s.schedule.due(sig.period)) {
+		if !ok || sig.ttl != set.TTL() {
 			return false
 		}
+		if !s.zone.Late && s.schedule.due(sig.period) {
+			return false
+		}
+
 		matches := func(k *Key) bool { return k.Tag() == sig.tag && k.Algorithm() == sig.algorithm }
 		if i := slices.IndexFunc(keys, matches); i >= 0 {
 			signedBy |= 1 << i

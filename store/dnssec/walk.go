@@ -52,12 +52,16 @@ func (s *signing) takePending(touched []Touched, key []byte) []Touched {
 	if len(s.sets)+len(s.ops) == 0 {
 		return touched
 	}
+
 	key = bytes.Clone(key)
 	add := func(t record.Type) {
-		if n := len(touched); n == 0 || t == record.TypeView || touched[n-1].Type != t || !bytes.Equal(touched[n-1].Key, key) {
+		n := len(touched)
+		isRepeated := n > 0 && touched[n-1].Type == t && bytes.Equal(touched[n-1].Key, key)
+		if !isRepeated || t == record.TypeView {
 			touched = append(touched, Touched{Key: key, Type: t})
 		}
 	}
+
 	for _, set := range s.sets {
 		if set.view != "" {
 			add(record.TypeView)
@@ -74,7 +78,11 @@ func (s *signing) takePending(touched []Touched, key []byte) []Touched {
 	return touched
 }
 
-func (s *signing) clearPending() { s.sets, s.ops, s.count = s.sets[:0], s.ops[:0], 0 }
+func (s *signing) clearPending() {
+	s.sets = s.sets[:0]
+	s.ops = s.ops[:0]
+	s.count = 0
+}
 
 // walk visits the owners of data or NSEC records and then, if hashes is set, those of NSEC3
 // records. It starts after the cursor from, or at the apex if that is nil, and stops when visit
@@ -124,8 +132,10 @@ func (s *signing) nextOwner(key []byte, phase byte) []byte {
 // works in steps like Due.
 func (z *Zone) Unsign(c Content, from []byte, limit int) (ops []record.Op, next []byte) {
 	withoutKeys := *z
-	withoutKeys.Published, withoutKeys.Withdrawn = nil, append(z.Withdrawn[:len(z.Withdrawn):len(z.Withdrawn)], z.Published...)
+	withoutKeys.Published = nil
+	withoutKeys.Withdrawn = append(z.Withdrawn[:len(z.Withdrawn):len(z.Withdrawn)], z.Published...)
 	s := &signing{names: names{c: c, apex: z.Apex.Key()}, zone: &withoutKeys, apexName: z.Apex.Lower()}
+
 	if from == nil {
 		for _, o := range withoutKeys.wantedApexSets(c, s.apex) {
 			switch existing := c.Get(s.apex, o.t); {
@@ -138,6 +148,7 @@ func (z *Zone) Unsign(c Content, from []byte, limit int) (ops []record.Op, next 
 			}
 		}
 	}
+
 	next = s.walk(from, true, func(key []byte, phase byte) bool {
 		owner := s.owner(key)
 		s.nodes = c.Node(key, s.nodes[:0])

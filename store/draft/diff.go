@@ -119,12 +119,13 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 		}
 		return o
 	}
-	if prev == nil || next == nil {
-		if next == nil {
-			d.Removed = append(d.Removed, *prev)
-			d.removes = append(d.removes, op(record.OpRemoveRRset, prev, prev.Type, nil))
-			return
-		}
+
+	if next == nil {
+		d.Removed = append(d.Removed, *prev)
+		d.removes = append(d.removes, op(record.OpRemoveRRset, prev, prev.Type, nil))
+		return
+	}
+	if prev == nil {
 		d.Added = append(d.Added, *next)
 		if len(next.Data) > 0 {
 			d.adds = append(d.adds, op(record.OpAdd, next, next.Type, next.Data))
@@ -134,13 +135,15 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 		}
 		return
 	}
+
+	// In Removed and Added, a changed TTL replaces all records.
 	removed := *prev
 	added := *next
 	if prev.TTL == next.TTL {
-		removed.Data, added.Data = record.WithoutRData(prev.Type, prev.Data, next.Data),
-			record.WithoutRData(prev.Type, next.Data, prev.Data)
-		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs),
-			record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
+		removed.Data = record.WithoutRData(prev.Type, prev.Data, next.Data)
+		added.Data = record.WithoutRData(prev.Type, next.Data, prev.Data)
+		removed.Sigs = record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs)
+		added.Sigs = record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
 	}
 	if len(removed.Data)+len(removed.Sigs) > 0 {
 		d.Removed = append(d.Removed, removed)
@@ -148,10 +151,11 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 	if len(added.Data)+len(added.Sigs) > 0 {
 		d.Added = append(d.Added, added)
 	}
+
 	removedData := record.WithoutRData(prev.Type, prev.Data, next.Data) // the removed records, regardless of the TTL
 	removedSigs := record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs)
 	addedSigs := record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
-	stripped := false
+	dropsSigs := false
 	switch {
 	case len(removed.Data)+len(added.Data) == 0:
 		if prev.TTL != next.TTL { // the RRset has only signatures
@@ -160,7 +164,7 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 		}
 	case len(next.Data) == 0:
 		d.removes = append(d.removes, op(record.OpRemoveRRset, prev, prev.Type, nil))
-		stripped = true
+		dropsSigs = true
 	case prev.TTL == next.TTL && len(removedData) < len(prev.Data) && prev.Type != record.TypeSOA:
 		if len(removedData) > 0 {
 			d.removes = append(d.removes, op(record.OpRemove, prev, prev.Type, removedData))
@@ -177,9 +181,10 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 		// The store drops the signatures of replaced records unless only their case changes, and
 		// always those of an SOA.
 		same := slices.EqualFunc(prev.Data, next.Data, func(a, b []byte) bool { return record.EqualRData(prev.Type, a, b) })
-		stripped = (len(prev.Data) > 0 && !same) || prev.Type == record.TypeSOA
+		dropsSigs = (len(prev.Data) > 0 && !same) || prev.Type == record.TypeSOA
 	}
-	if stripped {
+
+	if dropsSigs {
 		removedSigs = nil
 		addedSigs = next.Sigs
 	}

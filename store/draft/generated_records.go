@@ -193,7 +193,7 @@ func (d *Diff) keepGenerated(m Generated, prev, next []record.RRset, flags uint8
 		set := record.RRset{Owner: prev[i].Owner, Type: prev[i].Type, TTL: prev[i].TTL, Data: generated}
 		switch at := indexOf(set.Type); {
 		case !isCatalogContent && !record.SurvivesReplacement(set.Type, func(t record.Type) bool { return indexOf(t) >= 0 }):
-			remove := record.Op{Kind: record.OpRemove, Flags: flags, Zone: d.Apex, Owner: set.Owner, Type: set.Type, Data: generated}
+			remove := record.RemoveOp(d.Apex, set.Owner, set.Type, generated...).WithFlags(flags)
 			d.Removed = append(d.Removed, set)
 			d.removes = append(d.removes, remove)
 			prev[i].Data = record.WithoutRData(set.Type, prev[i].Data, generated)

@@ -15,8 +15,11 @@ func (c *Content) Indexed() validator.Content {
 	x := &index{Content: c}
 	for i := range c.entries {
 		e := &c.entries[i]
-		if e.sig || e.t.Local() || (i > 0 && c.sameRRset(&c.entries[i-1], e)) {
+		if e.sig || e.t.Local() {
 			continue // signatures follow the records of their RRset
+		}
+		if i > 0 && c.sameRRset(&c.entries[i-1], e) {
+			continue
 		}
 		of := ownersOf(e.t)
 		x.sets[of] = append(x.sets[of], int32(i))

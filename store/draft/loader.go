@@ -129,6 +129,7 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 	if l.legacy || len(zones) < minImportZones {
 		return nil
 	}
+
 	var changes []record.Change
 	var zonesOf [][]*Zone // the zones of each change
 	by := commonAuthor(zones)
@@ -138,6 +139,7 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 		if !ok {
 			continue
 		}
+
 		n := 0
 		for _, d := range op.Data {
 			n += 2 + len(d)
@@ -148,6 +150,7 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 			zonesOf = append(zonesOf, nil)
 			size = n
 		}
+
 		last := len(changes) - 1
 		changes[last].Ops = append(changes[last].Ops, op)
 		zonesOf[last] = append(zonesOf[last], z)
@@ -155,6 +158,7 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 	if len(changes) == 0 {
 		return nil
 	}
+
 	results, err := l.Propose(ctx, changes)
 	for i := range results {
 		for j, z := range zonesOf[i] {
@@ -164,6 +168,7 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 			}
 		}
 	}
+
 	if err != nil && !isRetryable(err) {
 		l.legacy = true
 		err = nil
@@ -244,9 +249,12 @@ func (l *Loader) loadSeparately(ctx context.Context, zones []*Zone) error {
 // change returns the change that loads the whole zone.
 func (z *Zone) change() record.Change {
 	last := z.commitChange(newID(), z.records)
-	ops := append(append(make([]record.Op, 0, len(z.ops)+len(last.Ops)+1), z.beginOp(last.Ops[0].Load)), z.ops...)
-	for i := range ops[1:] {
-		ops[1+i].Load, ops[1+i].Flags = ops[0].Load, z.recordFlags()
+	ops := make([]record.Op, 0, len(z.ops)+len(last.Ops)+1)
+	ops = append(ops, z.beginOp(last.Ops[0].Load))
+	ops = append(ops, z.ops...)
+	for i := 1; i < len(ops); i++ {
+		ops[i].Load = ops[0].Load
+		ops[i].Flags = z.recordFlags()
 	}
 	last.Ops = append(ops, last.Ops...)
 	return last
@@ -254,7 +262,7 @@ func (z *Zone) change() record.Change {
 
 // beginOp returns the op that opens a load.
 func (z *Zone) beginOp(load record.LoadID) record.Op {
-	return record.Op{Kind: record.OpLoadBegin, Flags: z.Flags, Owner: z.Apex, Load: load}
+	return record.BeginLoadOp(load, z.Apex).WithFlags(z.Flags)
 }
 
 // recordFlags returns the flags of the ops that add records.
@@ -266,7 +274,7 @@ func (z *Zone) commitChange(load record.LoadID, records int) record.Change {
 	if c.ID == (record.RequestID{}) {
 		c.ID = newID()
 	}
-	commit := record.Op{Kind: record.OpLoadCommit, Flags: z.Flags, Owner: z.Apex, Load: load}.WithCount(uint32(records))
+	commit := record.CommitLoadOp(load, z.Apex, uint32(records)).WithFlags(z.Flags)
 	c.Ops = append([]record.Op{commit}, z.More...)
 	return c
 }

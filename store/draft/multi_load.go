@@ -104,14 +104,17 @@ func (p *multiLoad) begin(ctx context.Context) error {
 	for i, z := range p.zones {
 		begins[i] = record.Change{ID: z.pack.load, Ops: []record.Op{z.beginOp(z.pack.load)}}
 		if !p.l.legacy {
-			begins[i].Ops = append(begins[i].Ops, record.Op{Kind: record.OpLoadSets, Owner: z.Apex, Load: z.pack.load})
+			begins[i].Ops = append(begins[i].Ops, record.LoadSetsOp(z.pack.load, z.Apex))
 		}
 	}
+
 	results, err := p.l.Propose(ctx, begins)
-	if !p.l.legacy && len(results) == 0 && err != nil && !isRetryable(err) {
+	isRejected := len(results) == 0 && err != nil && !isRetryable(err)
+	if isRejected && !p.l.legacy {
 		p.l.legacy = true
 		return p.begin(ctx)
 	}
+
 	for i, res := range results {
 		z := p.zones[i]
 		if res.Status == record.OK {
@@ -231,6 +234,7 @@ func (p *multiLoad) finish(ctx context.Context) error {
 	if err := p.collect(); err != nil {
 		return err
 	}
+
 	var commits []record.Change
 	var pending []*zoneLoad
 	for _, z := range p.zones {
@@ -242,6 +246,7 @@ func (p *multiLoad) finish(ctx context.Context) error {
 	if len(commits) == 0 {
 		return nil
 	}
+
 	results, err := p.l.Propose(ctx, commits)
 	for i, res := range results {
 		z := pending[i]
@@ -260,7 +265,7 @@ func (p *multiLoad) abort(ctx context.Context) {
 	for _, z := range p.zones {
 		if z.opened && (!z.committed || z.ID != (record.RequestID{})) {
 			aborts = append(aborts,
-				record.Change{ID: newID(), By: z.By, Ops: []record.Op{{Kind: record.OpLoadAbort, Owner: z.Apex, Load: z.pack.load}}})
+				record.Change{ID: newID(), By: z.By, Ops: []record.Op{record.AbortLoadOp(z.pack.load, z.Apex)}})
 		}
 	}
 	if len(aborts) == 0 {

@@ -40,10 +40,7 @@ func (p *Pack) Add(r Record) {
 			return
 		}
 	}
-	p.ops = append(p.ops, record.Op{
-		Kind: record.OpLoadAdd, Flags: p.flags | record.OpKeepTTL, Load: p.load,
-		Owner: r.Owner, Type: r.Type, TTL: r.TTL, Data: [][]byte{r.Data},
-	})
+	p.ops = append(p.ops, record.LoadAddOp(p.load, r.Owner, r.Type, r.TTL, r.Data).WithFlags(p.flags|record.OpKeepTTL))
 	p.size += len(r.Owner) + len(r.Data) + opOverhead
 }
 
@@ -83,6 +80,8 @@ func (p *Pack) flush(apex record.Name) record.Change {
 		p.size = 0
 		return c
 	}
-	p.ops, p.size = make([]record.Op, 0, len(p.ops)+len(p.ops)/8), 0 // the next change will be similar
+
+	p.ops = make([]record.Op, 0, len(p.ops)+len(p.ops)/8) // the next change will be similar
+	p.size = 0
 	return c
 }

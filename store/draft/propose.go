@@ -103,8 +103,8 @@ func (s *Sender) proposeOne(ctx context.Context, c record.Change) (res record.Re
 // isRetryable reports whether changes without a result may be proposed again after err. After a
 // context error they may already be in the log, as with record.ErrUnknown.
 func isRetryable(err error) bool {
-	return errors.Is(err, record.ErrNotDone) || errors.Is(err, record.ErrUnknown) ||
-		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	isContextError := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	return errors.Is(err, record.ErrNotDone) || errors.Is(err, record.ErrUnknown) || isContextError
 }
 
 // waitReady waits until a retry may succeed.

@@ -78,11 +78,13 @@ type File struct {
 func Open(path string, o Options) (*File, error) {
 	o.Disk = disk.Or(o.Disk)
 	_, statErr := os.Stat(path)
-	if errors.Is(statErr, os.ErrNotExist) { // no process has it open, and the new file may need the space
+	isNew := errors.Is(statErr, os.ErrNotExist)
+	if isNew { // no process has it open, and the new file may need the space
 		if err := removeLeftovers(o.Disk, path); err != nil {
 			return nil, err
 		}
 	}
+
 	db, err := openFile(path, o)
 	if err != nil {
 		return nil, err
@@ -91,7 +93,8 @@ func Open(path string, o Options) (*File, error) {
 		db.Close()
 		return nil, err
 	}
-	if errors.Is(statErr, os.ErrNotExist) {
+
+	if isNew {
 		if err := initFile(db); err != nil {
 			db.Close()
 			o.Disk.Remove(path)
@@ -102,6 +105,7 @@ func Open(path string, o Options) (*File, error) {
 			return nil, err
 		}
 	}
+
 	f := &File{path: path, o: o, parallelKeys: uint64(threshold.Select(parallelReadKeys, 100))}
 	f.db.Store(db)
 	var at Meta
@@ -114,6 +118,7 @@ func Open(path string, o Options) (*File, error) {
 		db.Close()
 		return nil, fmt.Errorf("open store file %s: %w", path, err)
 	}
+
 	f.durable.Store(&at)
 	return f, nil
 }
@@ -143,7 +148,8 @@ func removeLeftovers(d disk.Disk, path string) error {
 func globEscape(path string) string {
 	var b []byte
 	for _, c := range []byte(path) {
-		if c == '*' || c == '?' || c == '[' || c == '\\' {
+		switch c {
+		case '*', '?', '[', '\\':
 			b = append(b, '\\')
 		}
 		b = append(b, c)

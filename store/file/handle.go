@@ -34,12 +34,15 @@ func openFile(path string, o Options) (db *handle, err error) {
 	if err := checkFileLength(o.Disk, path); err != nil {
 		return nil, fmt.Errorf("open store file %s: %w", path, err)
 	}
+
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() { // bbolt panics on some damage
 		if r := recover(); r != nil {
-			db, err = nil, fmt.Errorf("open store file %s: %w: %v", path, ErrDamaged, r)
+			db = nil
+			err = fmt.Errorf("open store file %s: %w: %v", path, ErrDamaged, r)
 		}
 	}()
+
 	db = new(handle)
 	open := func(name string, flag int, mode os.FileMode) (*os.File, error) {
 		f, err := o.Disk.OpenFile(name, flag, mode)
@@ -50,6 +53,7 @@ func openFile(path string, o Options) (db *handle, err error) {
 		db.opened = f
 		return db.file, nil
 	}
+
 	db.DB, err = bbolt.Open(path, 0o600, &bbolt.Options{
 		OpenFile:        open,
 		Timeout:         lockTimeout,

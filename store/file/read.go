@@ -36,46 +36,41 @@ type keyRange struct {
 func (f *File) read(ctx context.Context, db *handle, each func(key, val []byte)) (t tree.Tree, at Meta, err error) {
 	var m fileMeta
 	var ranges []keyRange
-	if err := db.view(func(tx *bbolt.Tx) (err error) {
+	err = db.view(func(tx *bbolt.Tx) (err error) {
 		var data *bbolt.Bucket
-		if m, data, err = readMeta(tx); err == nil {
-			ranges = splitRanges(data, m.Entries >= f.parallelKeys)
+		if m, data, err = readMeta(tx); err != nil {
+			return err
 		}
-		return err
-	}); err != nil {
+		ranges = splitRanges(data, m.Entries >= f.parallelKeys)
+		return nil
+	})
+	if err != nil {
 		return t, at, err
 	}
-	var remaining atomic.Int64 // start with the last range, which is the largest
-	remaining.Store(int64(len(ranges)))
-	var reading, ahead sync.WaitGroup
+
+	var ahead sync.WaitGroup
 	done := make(chan struct{})
 	ahead.Go(func() { readAhead(db.file, done) })
 	defer ahead.Wait()
 	defer close(done)
-	for range min(len(ranges), maxReaders, runtime.GOMAXPROCS(0)) {
-		reading.Go(func() {
-			for i := remaining.Add(-1); i >= 0; i = remaining.Add(-1) {
-				if f.readRange(ctx, db, &m, &ranges[i]) != nil {
-					remaining.Store(0) // skip the remaining ranges
-				}
-			}
-		})
-	}
-	reading.Wait()
+
+	f.readRanges(ctx, db, &m, ranges)
+
 	var builder tree.Builder
 	var entries, sum uint64
 	for i := range ranges {
-		p := &ranges[i]
-		if p.err != nil {
-			return t, at, p.err
+		part := &ranges[i]
+		if part.err != nil {
+			return t, at, part.err
 		}
-		builder.Join(&p.tree)
-		entries = entries + p.entries
-		sum = sum + p.sum
+		builder.Join(&part.tree)
+		entries += part.entries
+		sum += part.sum
 	}
 	if err := m.checkTotals(entries, sum); err != nil {
 		return t, at, err
 	}
+
 	t = builder.Finish()
 	if each != nil {
 		var c tree.Cursor
@@ -86,23 +81,44 @@ func (f *File) read(ctx context.Context, db *handle, each func(key, val []byte))
 	return t, m.Meta, nil
 }
 
+// readRanges reads ranges in parallel, and leaves the result or error of each in its keyRange.
+func (f *File) readRanges(ctx context.Context, db *handle, m *fileMeta, ranges []keyRange) {
+	var remaining atomic.Int64 // start with the last range, which is the largest
+	remaining.Store(int64(len(ranges)))
+
+	var reading sync.WaitGroup
+	for range min(len(ranges), maxReaders, runtime.GOMAXPROCS(0)) {
+		reading.Go(func() {
+			for i := remaining.Add(-1); i >= 0; i = remaining.Add(-1) {
+				if f.readRange(ctx, db, m, &ranges[i]) != nil {
+					remaining.Store(0) // skip the remaining ranges
+				}
+			}
+		})
+	}
+	reading.Wait()
+}
+
 // splitRanges splits a file into ranges that can be read in parallel. It splits by content ID, so a
 // single large zone is read sequentially.
 func splitRanges(data *bbolt.Bucket, parallel bool) (ranges []keyRange) {
 	if !parallel {
 		return make([]keyRange, 1)
 	}
+
 	var from []byte
 	cut := func(to []byte) {
 		ranges = append(ranges, keyRange{from: from, to: to})
 		from = to
 	}
+
 	c := data.Cursor()
 	for _, space := range [2]byte{layout.Journal, layout.RRset} {
 		last, _ := seekFloor(c, []byte{space + 1})
 		if len(last) < layout.IDLen || last[0] != space {
 			continue
 		}
+
 		first, _ := c.Seek([]byte{space}) // exists, since last does
 		lo := uint64(binary.BigEndian.Uint32(first[1:]))
 		hi := uint64(binary.BigEndian.Uint32(last[1:]))
@@ -112,6 +128,7 @@ func splitRanges(data *bbolt.Bucket, parallel bool) (ranges []keyRange) {
 			}
 		}
 	}
+
 	cut([]byte{layout.Zone})
 	cut(nil)
 	return ranges
@@ -130,6 +147,7 @@ func (f *File) readRange(ctx context.Context, db *handle, m *fileMeta, p *keyRan
 			if m.isGarbage(key) {
 				continue
 			}
+
 			val, crc, err := verifyValue(key, stored)
 			if err != nil {
 				return err
@@ -137,10 +155,12 @@ func (f *File) readRange(ctx context.Context, db *handle, m *fileMeta, p *keyRan
 			if err := f.o.Check(key, val); err != nil {
 				return err
 			}
+
 			p.tree.Add(key, val)
 			p.entries++
 			p.sum += mixCRC(crc)
 		}
+
 		p.tree.Settle() // the keys are only valid during the transaction
 		return nil
 	})

@@ -142,6 +142,7 @@ func (f *File) Replace(path string, each func(key, val []byte)) (tree.Tree, Meta
 	if err != nil {
 		return tree.Tree{}, Meta{}, err
 	}
+
 	t, at, err := f.read(context.Background(), db, each)
 	if err == nil {
 		err = f.renameOver(path) //chaos:install-before
@@ -150,8 +151,11 @@ func (f *File) Replace(path string, each func(key, val []byte)) (tree.Tree, Meta
 		db.Close()
 		return tree.Tree{}, Meta{}, fmt.Errorf("replace store file %s: %w", f.path, err)
 	}
-	f.swap(db)                                                        //chaos:install-after
-	f.checkpointed, f.sum, f.unsyncedRename = t.Freeze(), at.Sum, &at // log entries must be retained until the rename is durable
+
+	f.swap(db) //chaos:install-after
+	f.checkpointed = t.Freeze()
+	f.sum = at.Sum
+	f.unsyncedRename = &at // log entries must be retained until the rename is durable
 	return t, at, nil
 }
 

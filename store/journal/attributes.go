@@ -62,17 +62,23 @@ func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttrib
 	removed := was.Without(t, is)
 	added := is.Without(t, was)
 	for _, c := range was {
-		if now := is.Of(t, c.RData); c.SameTerms(now) && (now.Expires < c.Expires || (isRestored && now.Expires > c.Expires)) {
+		now := is.Of(t, c.RData)
+		isShortened := now.Expires < c.Expires
+		isExtendedByUndo := isRestored && now.Expires > c.Expires
+		if c.SameTerms(now) && (isShortened || isExtendedByUndo) {
 			removed = removed.With(t, c)
 			added = added.With(t, now)
 		}
 	}
+
 	if bytes.Equal(old.Note, val.Note) {
 		if len(removed)+len(added) == 0 {
 			return
 		}
-		old.Note, val.Note = nil, nil
+		old.Note = nil
+		val.Note = nil
 	}
+
 	for _, field := range [attributeFields][]byte{
 		record.AppendTypeKey(bytes.Clone(name), t), removed.Append(nil), old.Note, added.Append(nil), val.Note,
 	} {

@@ -26,7 +26,9 @@ func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) {
 		countRecords(net, d.Removed, -1)
 		countRecords(net, d.Added, 1)
 	}
-	out.Removed, out.Added = collectRRsets(net, -1), collectRRsets(net, 1)
+
+	out.Removed = collectRRsets(net, -1)
+	out.Added = collectRRsets(net, 1)
 	return out, ok
 }
 
@@ -93,7 +95,9 @@ func collectRRsets(net map[netRecord]netChange, delta int) (sets []record.RRset)
 
 // compareNet sorts the SOA record first, the others by owner, type and rdata, signatures last.
 func compareNet(a, b netRecord) int {
-	switch soaA, soaB := a.t == record.TypeSOA, b.t == record.TypeSOA; {
+	soaA := a.t == record.TypeSOA
+	soaB := b.t == record.TypeSOA
+	switch {
 	case soaA != soaB && soaA:
 		return -1
 	case soaA != soaB:
@@ -107,6 +111,7 @@ func compareNet(a, b netRecord) int {
 	case a.sig != b.sig:
 		return 1
 	}
+
 	t := a.t
 	if a.sig {
 		t = record.TypeRRSIG

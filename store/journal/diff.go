@@ -38,7 +38,8 @@ type Diff struct {
 
 // AttributesOnly reports whether the change altered nothing that is served, and has no serial.
 func (d *Diff) AttributesOnly() bool {
-	return len(d.Attributes) > 0 && d.From == d.To && !d.Start && !d.Deleted
+	createsOrDeletesZone := d.Start || d.Deleted
+	return len(d.Attributes) > 0 && d.From == d.To && !createsOrDeletesZone
 }
 
 // SetSequence sets Change from the sequence number of the diff.

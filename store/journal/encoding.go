@@ -52,17 +52,25 @@ func (d *Writer) Size() int { return len(d.Removed) + len(d.Added) + len(d.Attri
 // AddRRset adds the change of the RRset at key from old (if had) to val (if has).
 func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
 	_, name, t, _ := layout.SplitSet(key)
-	if had && has && record.Set(old).TTL() == record.Set(val).TTL() && !replacesSingle(old, val) {
+	keepsTTL := had && has && record.Set(old).TTL() == record.Set(val).TTL()
+	if keepsTTL && !replacesSingle(old, val) {
 		owner, _ := record.NameFromKey(name)
-		removed := record.Set(old).RRset(owner, t)
-		added := record.Set(val).RRset(owner, t)
-		removed.Data, added.Data = record.WithoutRData(t, removed.Data, added.Data), record.WithoutRData(t, added.Data, removed.Data)
-		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, removed.Sigs, added.Sigs),
-			record.WithoutRData(record.TypeRRSIG, added.Sigs, removed.Sigs)
+		before := record.Set(old).RRset(owner, t)
+		after := record.Set(val).RRset(owner, t)
+
+		removed := before
+		removed.Data = record.WithoutRData(t, before.Data, after.Data)
+		removed.Sigs = record.WithoutRData(record.TypeRRSIG, before.Sigs, after.Sigs)
+
+		added := after
+		added.Data = record.WithoutRData(t, after.Data, before.Data)
+		added.Sigs = record.WithoutRData(record.TypeRRSIG, after.Sigs, before.Sigs)
+
 		d.Removed = appendDiffSet(d.Removed, &removed)
 		d.Added = appendDiffSet(d.Added, &added)
 		return
 	}
+
 	if had {
 		d.Removed = appendDiffWhole(d.Removed, name, t, old)
 	}
@@ -116,7 +124,10 @@ func (d *Writer) Append(dst []byte) Encoded {
 // replacesSingle reports whether both sets have a single unsigned record, and these differ, as with
 // the SOA in each change.
 func replacesSingle(a, b record.Set) bool {
-	return a.Count() == 1 && b.Count() == 1 && a.SigCount() == 0 && b.SigCount() == 0 && !bytes.Equal(a.First(), b.First())
+	if a.Count() != 1 || b.Count() != 1 {
+		return false
+	}
+	return a.SigCount() == 0 && b.SigCount() == 0 && !bytes.Equal(a.First(), b.First())
 }
 
 // appendDiffWhole is appendDiffSet for all records of a stored RRset. It copies the encoding.
@@ -240,13 +251,16 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 	if len(v) < HeaderSize {
 		return d, false
 	}
+
 	d = Diff{From: v.From(), To: v.To(), Index: v.Index(), Time: v.Time(), Start: v.IsStart(), Deleted: v.IsDeleted(), Signed: v.IsSigned()}
 	d.Continued = binary.BigEndian.Uint64(v[8:])&diffContinued != 0
+
 	length := v.flags()
-	n := int(length &^ diffFlags)
+	removedLen := int(length &^ diffFlags)
 	if d.By, d.Attribution, v, ok = v.cutAttribution(); !ok {
 		return d, false
 	}
+
 	if length&diffRestored != 0 {
 		if len(v) < 4 {
 			return d, false
@@ -259,14 +273,14 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 			return d, false
 		}
 	}
-	if n > len(v) {
+
+	if removedLen > len(v) {
 		return d, false
 	}
-	removed, okR := decodeDiffSets(v[:n])
-	added, okA := decodeDiffSets(v[n:])
-	d.Removed = removed
-	d.Added = added
-	return d, okR && okA
+	var removedOK, addedOK bool
+	d.Removed, removedOK = decodeDiffSets(v[:removedLen])
+	d.Added, addedOK = decodeDiffSets(v[removedLen:])
+	return d, removedOK && addedOK
 }
 
 // decodeExtension decodes the part and the attributes at the start of v, and returns the rest.

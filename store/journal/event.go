@@ -42,18 +42,25 @@ func DecodeEvent(b []byte) (e Event, ok bool) {
 	if len(b) < eventHeaderSize {
 		return e, false
 	}
+
 	e.Index = binary.BigEndian.Uint64(b)
 	e.Time = int64(binary.BigEndian.Uint64(b[8:]))
 	e.Setting = record.Setting(binary.BigEndian.Uint16(b[16:]))
 	e.NewSecret = b[18] != 0
 	b = b[eventHeaderSize:]
+
 	for _, text := range e.texts() {
 		size, n := binary.Uvarint(b)
 		if n <= 0 || size > uint64(len(b)-n) {
 			return e, false
 		}
-		*text, b = string(b[n:n+int(size)]), b[n+int(size):]
+		*text = string(b[n : n+int(size)])
+		b = b[n+int(size):]
 	}
+
 	e.Attribution, b, ok = record.CutAttribution(b)
-	return e, ok && len(b) == 0 && (e.Zone == "" || e.Zone.Valid())
+	if !ok || len(b) > 0 {
+		return e, false
+	}
+	return e, e.Zone == "" || e.Zone.Valid()
 }

@@ -148,6 +148,7 @@ func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete boo
 	if !each(measure) {
 		return
 	}
+
 	x.buckets = uint32(total/(bucketSize-headSize(1))) + 1
 	plan := make([]bucketPlan, x.buckets)
 	for _, e := range entries {
@@ -157,6 +158,7 @@ func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete boo
 	}
 	entries = nil
 	x.makeBuckets(plan)
+
 	hasCrowded := slices.Contains(plan, crowdedPlan) // saves a cache miss for each entry
 	var f fillBatch
 	var deferred []deferredEntry
@@ -171,6 +173,7 @@ func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete boo
 	if !complete {
 		return
 	}
+
 	x.fill(&f, plan)
 	for i := range deferred {
 		x.put(deferred[i].id, deferred[i].key, deferred[i].e)
@@ -192,12 +195,17 @@ func (x *Indexer) makeChunk(c *chunk, plan []bucketPlan) {
 	var counts, sizes [chunkSize]int
 	for i, b := range plan {
 		head := headSize(int(b.count))
-		counts[i], sizes[i], plan[i] = int(b.count), head+int(b.size), bucketPlan{0, uint32(head)}
+		counts[i] = int(b.count)
+		sizes[i] = head + int(b.size)
+		plan[i] = bucketPlan{0, uint32(head)}
 		if sizes[i] > bucketFull {
-			counts[i], sizes[i], plan[i] = 0, headSize(0), crowdedPlan
+			counts[i] = 0
+			sizes[i] = headSize(0)
+			plan[i] = crowdedPlan
 		}
 		x.size += sizes[i]
 	}
+
 	c.allocate(&sizes)
 	for i := range plan {
 		bucket(c.block[c.at[i]:][:sizes[i]]).setHeader(counts[i])
@@ -230,7 +238,8 @@ type fillBatch struct {
 // add adds an entry and reports whether the batch is full.
 func (f *fillBatch) add(h uint64, e []byte) bool {
 	f.data = append(f.data, e...)
-	f.hashes[f.n], f.ends[f.n] = h, len(f.data)
+	f.hashes[f.n] = h
+	f.ends[f.n] = len(f.data)
 	f.n++
 	return f.n == maxWarm
 }
@@ -244,12 +253,14 @@ func (x *Indexer) fill(f *fillBatch, plan []bucketPlan) {
 		addrs[i] = unsafe.Pointer(plans[i])
 	}
 	prefetch(&addrs[0], f.n)
+
 	for i, h := range f.hashes[:f.n] {
 		buckets[i] = x.head(bucketIndex(h, x.buckets))
 		addrs[2*i] = unsafe.Pointer(buckets[i])
 		addrs[2*i+1] = unsafe.Add(addrs[2*i], plans[i].size) // within the bucket, since an entry will be written there
 	}
 	prefetch(&addrs[0], 2*f.n)
+
 	start := 0
 	for i, h := range f.hashes[:f.n] {
 		p := bucketAt(buckets[i])
@@ -261,6 +272,7 @@ func (x *Indexer) fill(f *fillBatch, plan []bucketPlan) {
 		b.size += uint32(padded(len(e)))
 		start = f.ends[i]
 	}
+
 	f.n = 0
 	f.data = f.data[:0]
 }

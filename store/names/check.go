@@ -31,6 +31,7 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 	if n.empty {
 		return nil // views use the tree
 	}
+
 	var buf []byte
 	want := 0
 	zones := 0
@@ -41,6 +42,7 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 		live[id] = true
 		want++
 		zones++
+
 		var d record.Depths
 		for name, sets := range EachNameOf(root, id, len(apex)) {
 			if !proceed() {
@@ -55,13 +57,18 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 				err = problem
 			}
 		}
+
 		if problem := n.checkZone(apex, id, d); problem != nil {
 			err = problem
 		}
 	}
-	if listed := zones <= maxListedZones; listed != (n.zoneList != nil) || (listed && len(n.zoneList) != zones) {
+
+	needsList := zones <= maxListedZones
+	hasList := n.zoneList != nil
+	if needsList != hasList || (needsList && len(n.zoneList) != zones) {
 		err = fmt.Errorf("the list has %d zones, want %d", len(n.zoneList), zones)
 	}
+
 	got := 0
 	for b := range n.buckets {
 		if !proceed() {
@@ -79,6 +86,7 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 			}
 		}
 	}
+
 	if err == nil && got != want {
 		err = fmt.Errorf("%d names and zones in the index, want %d", got, want)
 	}

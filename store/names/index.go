@@ -263,13 +263,15 @@ func (n *Index) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 	if n.zoneList != nil {
 		for i := range n.zoneList {
 			z := &n.zoneList[i]
-			if len(key) >= len(z.key) && string(key[:len(z.key)]) == string(z.key) && (!ok || len(z.key) > ref.KeyLen) {
+			encloses := len(key) >= len(z.key) && string(key[:len(z.key)]) == string(z.key)
+			if encloses && (!ok || len(z.key) > ref.KeyLen) {
 				ref = z.ref
 				ok = true
 			}
 		}
 		return ref, ok
 	}
+
 	// Start at the depth of the deepest apex, which is usually near the start of the key, and walk
 	// up.
 	labels := 0

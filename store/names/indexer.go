@@ -182,18 +182,23 @@ func (x *Indexer) Update(root *tree.Node, w *Written) {
 		return
 	}
 	defer x.packChunks(len(x.unpacked)) // those of an earlier merge are left to Sweep
+
 	for _, id := range w.dropped {
 		x.drop(root, id)
 	}
+
+	// The keys of zones sort after those of names.
 	keys := w.sorted()
-	zones := keys[sort.Search(len(keys), func(i int) bool { return keys[i][0] >= layout.Zone }):]
+	firstZone := sort.Search(len(keys), func(i int) bool { return keys[i][0] >= layout.Zone })
+	zones := keys[firstZone:]
 	for _, key := range zones {
 		if val, ok := root.Get(key); ok {
 			x.addContent(root, layout.ZoneID(val), key[1:])
 		}
 	}
 	x.putEntries()
-	for _, key := range keys[:len(keys)-len(zones)] {
+
+	for _, key := range keys[:firstZone] {
 		id := binary.BigEndian.Uint32(key[1:])
 		if l := x.large[id]; l != nil {
 			l.pending.add(key)
@@ -201,6 +206,7 @@ func (x *Indexer) Update(root *tree.Node, w *Written) {
 			x.updateName(root, id, key[layout.IDLen:])
 		}
 	}
+
 	for _, key := range zones {
 		x.updateZone(root, key)
 	}
@@ -209,12 +215,14 @@ func (x *Indexer) Update(root *tree.Node, w *Written) {
 			x.forget(m.id)
 		}
 	}
+
 	if x.zoneList == nil && x.zones <= maxListedZones {
 		x.zoneList = []listedZone{}
 		for apex, val := range EachZone(root) {
 			x.putListed(apex, layout.ZoneID(val))
 		}
 	}
+
 	x.updateViewFilter(root, w.inViews)
 	x.finishLarge(root)
 	if len(x.dead)+len(x.deadNext) > 0 {
@@ -308,6 +316,8 @@ func (x *Indexer) updateName(root *tree.Node, id uint32, name []byte) {
 	if len(name) < apex {
 		return
 	}
+
+	// A name that exists needs an entry, and so do its ancestors.
 	sets, exists := NodeIn(root, id, name, x.sets[:0])
 	for exists {
 		existed := x.putName(id, name, sets)
@@ -320,6 +330,8 @@ func (x *Indexer) updateName(root *tree.Node, id uint32, name []byte) {
 		}
 		sets, exists = NodeIn(root, id, name, sets[:0])
 	}
+
+	// A name that is gone loses its entry, and so do the ancestors that existed only for it.
 	for !exists {
 		existed := x.put(id, name, nil)
 		if !existed || len(name) <= apex {
@@ -328,6 +340,7 @@ func (x *Indexer) updateName(root *tree.Node, id uint32, name []byte) {
 		name = record.ParentKey(name)
 		sets, exists = NodeIn(root, id, name, sets[:0])
 	}
+
 	clear(sets)
 	x.sets = sets[:0]
 }
@@ -358,10 +371,21 @@ func depthsWith(d record.Depths, name []byte, sets []record.TypeSet) record.Dept
 			d.DNAMEs.Add(labels)
 		}
 	}
-	if n := len(name); n >= 2 && name[n-2] == '*' && (n == 2 || name[n-3] == 0) {
+
+	if isWildcardKey(name) {
 		d.Wildcards.Add(labels)
 	}
 	return d
+}
+
+// isWildcardKey reports whether the last label of a key, which is the first of its name, is "*".
+// Each label of a key ends with a zero byte.
+func isWildcardKey(key []byte) bool {
+	n := len(key)
+	if n < 2 || key[n-2] != '*' {
+		return false
+	}
+	return n == 2 || key[n-3] == 0
 }
 
 // put inserts or replaces the entry for a zone and key, or deletes it if e is nil. It reports
@@ -453,10 +477,12 @@ func (x *Indexer) Sweep(buckets int) (more bool) {
 func (x *Indexer) collect(steps int) {
 	for ; steps > 0 && len(x.dead)+len(x.deadNext) > 0; steps-- {
 		if x.sweep >= x.buckets || len(x.dead) == 0 {
-			x.dead, x.deadNext, x.sweep = x.deadNext, x.dead, 0
+			x.dead, x.deadNext = x.deadNext, x.dead
+			x.sweep = 0
 			clear(x.deadNext)
 			continue
 		}
+
 		p := x.bucket(x.sweep)
 		if q := p.filter(x.alive); len(q) != len(p) {
 			x.set(x.sweep, q)
@@ -574,4 +600,7 @@ func (p bucket) concat(q bucket) bucket {
 
 // MakeLarge enables background indexing for contents with at least from pages. begin is called to
 // start each build.
-func (x *Indexer) MakeLarge(from int, begin func(l *Large)) { x.largeFrom, x.startBuild = from, begin }
+func (x *Indexer) MakeLarge(from int, begin func(l *Large)) {
+	x.largeFrom = from
+	x.startBuild = begin
+}

@@ -18,6 +18,7 @@ func ZoneIn(root *tree.Node, key []byte) (record.ZoneRef, bool) {
 				return record.ZoneRef{}, false
 			}
 		}
+
 		// This is the last apex not greater than k. Unless it is an ancestor, only their common
 		// ancestors remain as candidates.
 		apex := c.KeyLen()
@@ -28,13 +29,14 @@ func ZoneIn(root *tree.Node, key []byte) (record.ZoneRef, bool) {
 		if common == 0 {
 			return record.ZoneRef{}, false // in another key space
 		}
+
 		n = len(AncestorWithin(k[1:], common-1))
 		if n == 0 {
-			root, ok := root.Get(k[:1])
+			rootZone, ok := root.Get(k[:1])
 			if !ok {
 				return record.ZoneRef{}, false
 			}
-			return record.ZoneRef{ID: layout.ZoneID(root), Depths: record.AnyDepths}, true
+			return record.ZoneRef{ID: layout.ZoneID(rootZone), Depths: record.AnyDepths}, true
 		}
 	}
 }

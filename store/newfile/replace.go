@@ -20,31 +20,40 @@ func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
+
 	path = followLinks(path)
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if err != nil {
 		return err
 	}
-	err = write(f)
-	if err == nil {
-		err = f.Chmod(mode)
+	if err := fillAndClose(f, mode, write); err != nil {
+		os.Remove(f.Name())
+		return err
 	}
-	if err == nil {
-		err = f.Sync()
-	}
-	closeErr := f.Close()
-	if err == nil {
-		err = closeErr
-	}
-	if err == nil {
-		ChownLike(f.Name(), path)
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
+
+	ChownLike(f.Name(), path)
+	if err := os.Rename(f.Name(), path); err != nil {
 		os.Remove(f.Name())
 		return err
 	}
 	return SyncDir(filepath.Dir(path))
+}
+
+// fillAndClose writes f, sets its mode and syncs it. It always closes f, and returns the first error.
+func fillAndClose(f *os.File, mode os.FileMode, write func(io.Writer) error) (err error) {
+	defer func() {
+		if closeErr := f.Close(); err == nil {
+			err = closeErr
+		}
+	}()
+
+	if err := write(f); err != nil {
+		return err
+	}
+	if err := f.Chmod(mode); err != nil {
+		return err
+	}
+	return f.Sync()
 }
 
 func writeInto(path string, write func(io.Writer) error) error {

@@ -72,7 +72,8 @@ func (c *content) Get(key []byte, t record.Type) record.Set {
 		return nil
 	case t == record.TypeDNAME && len(key) > 0:
 		if !bytes.Equal(key, c.dnameOwner) {
-			c.dnameOwner, c.dname = append(c.dnameOwner[:0], key...), names.SetIn(c.r.Root, c.id, key, t)
+			c.dnameOwner = append(c.dnameOwner[:0], key...)
+			c.dname = names.SetIn(c.r.Root, c.id, key, t)
 		}
 		return c.dname
 	}
@@ -115,6 +116,7 @@ func (c *content) After(of dnssec.Owners, key, buf []byte) []byte {
 	if c.isEmpty(ownerSpaces[of]) {
 		return nil
 	}
+
 	var space [layout.MaxKey + 8]byte
 	start := append(c.appendOwner(space[:0], of, key), 0xff, 0xff, 0xff) // after all types
 	prefix := start[:layout.IDLen]
@@ -126,6 +128,7 @@ func (c *content) After(of dnssec.Owners, key, buf []byte) []byte {
 		var found [layout.MaxKey + 8]byte
 		return copyOwner(buf, at.AppendKey(found[:0]))
 	}
+
 	if !c.isCurrent(key) {
 		c.hasNext = c.next.Seek(c.r, start, prefix)
 	}
@@ -133,6 +136,8 @@ func (c *content) After(of dnssec.Owners, key, buf []byte) []byte {
 	if !c.hasNext {
 		return nil
 	}
+
+	// Cache the RRsets of the name, so that Get finds them without another search.
 	first := c.next.AppendKey(space[:0])
 	name := first[:len(first)-2] // without the type
 	for at := &c.next.tree; c.hasNext && at.HasPrefix(name); c.hasNext = c.next.Next(first[:layout.IDLen]) {

@@ -156,9 +156,11 @@ type Pair struct {
 // Pairs iterates over the RRsets in one key space of two versions of a zone together, in key order.
 func Pairs(oldRoot *tree.Node, oldID uint32, newRoot *tree.Node, newID uint32, space byte) iter.Seq[Pair] {
 	return func(yield func(Pair) bool) {
-		old, cur := spaceCursor{prefix: layout.AppendID(nil, space, oldID)}, spaceCursor{prefix: layout.AppendID(nil, space, newID)}
+		old := spaceCursor{prefix: layout.AppendID(nil, space, oldID)}
+		cur := spaceCursor{prefix: layout.AppendID(nil, space, newID)}
 		hasOld := old.start(Reader{Root: oldRoot}, nil)
 		hasNew := cur.start(Reader{Root: newRoot}, nil)
+
 		for hasOld || hasNew {
 			p := Pair{Had: hasOld, Has: hasNew}
 			if hasOld && hasNew {
@@ -166,6 +168,7 @@ func Pairs(oldRoot *tree.Node, oldID uint32, newRoot *tree.Node, newID uint32, s
 				p.Had = order <= 0
 				p.Has = order >= 0
 			}
+
 			if p.Had {
 				p.Key = old.key
 				p.Old = old.val
@@ -177,7 +180,13 @@ func Pairs(oldRoot *tree.Node, oldID uint32, newRoot *tree.Node, newID uint32, s
 			if !yield(p) {
 				return
 			}
-			hasOld, hasNew = hasOld && (!p.Had || old.next()), hasNew && (!p.Has || cur.next())
+
+			if p.Had {
+				hasOld = old.next()
+			}
+			if p.Has {
+				hasNew = cur.next()
+			}
 		}
 	}
 }

@@ -38,8 +38,13 @@ func (r Reader) Floor(dst, limit, prefix []byte) (key, val []byte) {
 		}
 		return append(dst, key...), val
 	}
+
 	var c tree.Cursor
-	if ((!c.Seek(r.Root, limit) || !c.Equal(limit)) && !c.Prev()) || !c.HasPrefix(prefix) {
+	isAtLimit := c.Seek(r.Root, limit) && c.Equal(limit)
+	if !isAtLimit && !c.Prev() {
+		return nil, nil
+	}
+	if !c.HasPrefix(prefix) {
 		return nil, nil
 	}
 	return c.AppendKey(dst), c.Val()

@@ -20,7 +20,11 @@ func For(ctx context.Context, d time.Duration) bool {
 // ended. It pauses between the attempts, and returns the error of the last one.
 func Retry(ctx context.Context, pause, patience time.Duration, isTemporary func(error) bool, do func() error) error {
 	for end := time.Now().Add(patience); ; {
-		if err := do(); err == nil || !isTemporary(err) || !time.Now().Before(end) || !For(ctx, pause) {
+		err := do()
+		if err == nil || !isTemporary(err) {
+			return err
+		}
+		if !time.Now().Before(end) || !For(ctx, pause) {
 			return err
 		}
 	}

@@ -90,9 +90,9 @@ func (e *Edit) SetUsed(k *Kind, n int) {
 
 // Write sets a setting, or removes it if value is nil.
 func (e *Edit) Write(id record.Setting, value []byte) {
-	op := record.Op{Kind: record.OpSetting, Type: id}
+	op := record.DeleteSettingOp(id)
 	if value != nil {
-		op.Data = [][]byte{value}
+		op = record.SetSettingOp(id, value)
 	}
 	e.written[id] = value
 	for i := range e.ops {
@@ -183,7 +183,7 @@ func (e *Edit) Change() (record.Change, error) {
 	}
 	binary.BigEndian.PutUint64(e.next, version)
 	e.required = bytes.Clone(e.next)
-	c.Ops = slices.Insert(c.Ops, at, record.Op{Kind: record.OpSetting, Type: e.counter.Setting, Data: [][]byte{e.required}})
+	c.Ops = slices.Insert(c.Ops, at, record.SetSettingOp(e.counter.Setting, e.required))
 	return c, nil
 }
 
@@ -191,8 +191,8 @@ func (e *Edit) Change() (record.Change, error) {
 func statedLevel(op *record.Op) (level uint16) {
 	if k := KindOf(op.Type); k != nil {
 		level = k.Level
-		if k.ValueLevel != nil && len(op.Data) > 0 {
-			level = max(level, k.ValueLevel(op.Data[0]))
+		if k.ValueLevel != nil && !op.DeletesSetting() {
+			level = max(level, k.ValueLevel(op.SettingValue()))
 		}
 		if k.ReleasedLimit > 0 && int(op.Type-k.First) >= k.ReleasedLimit {
 			level = max(level, record.CredentialsLevel)

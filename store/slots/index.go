@@ -21,8 +21,10 @@ type Decoder[E any] struct {
 func (d *Decoder[E]) Read(k *Kind, view Reader, decode func(slot int, value []byte) *E) []*E {
 	used := k.Used(view)
 	if missing := used - len(d.values); missing > 0 {
-		d.values, d.entries = append(d.values, make([][]byte, missing)...), append(d.entries, make([]*E, missing)...)
+		d.values = append(d.values, make([][]byte, missing)...)
+		d.entries = append(d.entries, make([]*E, missing)...)
 	}
+
 	for slot := range used {
 		value := view.Setting(k.Setting(slot))
 		if bytes.Equal(value, d.values[slot]) {
@@ -67,11 +69,13 @@ func (l *List[T]) indexAt(x *Index, view Reader) *indexState {
 	if s := x.current.Load(); s != nil && bytes.Equal(s.counter, counter) {
 		return s
 	}
+
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if s := x.current.Load(); s != nil && bytes.Equal(s.counter, counter) {
 		return s
 	}
+
 	entries := x.decoder.Read(&l.Kind, view, l.decodeForIndex)
 	s := &indexState{counter: bytes.Clone(counter), byKey: make(map[string]int, len(entries)), byTerm: make(map[string][]int, len(entries))}
 	for slot, e := range slices.Backward(entries) { // as in Find, the first entry with a key wins
@@ -86,6 +90,7 @@ func (l *List[T]) indexAt(x *Index, view Reader) *indexState {
 	for _, list := range s.byTerm {
 		slices.SortFunc(list, func(a, b int) int { return cmp.Compare(entries[a].key, entries[b].key) })
 	}
+
 	x.current.Store(s)
 	return s
 }

@@ -222,6 +222,5 @@ func (v *Sealed) ReplaceOp(ciphertext []byte) record.Op {
 		place = record.SealedInContext
 		owner = v.Context
 	}
-	data := [][]byte{bytes.Clone(v.Ciphertext), ciphertext}
-	return record.Op{Kind: record.OpReencrypt, Owner: owner, Type: v.Setting, TTL: uint32(place), Data: data}
+	return record.ReencryptOp(place, owner, v.Setting, bytes.Clone(v.Ciphertext), ciphertext)
 }

@@ -78,8 +78,10 @@ func (s *fakeSigner) signTouched() {
 // updateNSEC adds or removes the NSEC record of a name, depending on whether it has data.
 func (s *fakeSigner) updateNSEC(key []byte) {
 	owner, _ := record.NameFromKey(key)
-	has, want := s.z.Get(key, record.TypeNSEC) != nil, len(s.z.Node(key, nil)) > 0 && s.z.Setting != nil
-	op := record.Op{Kind: record.OpReplaceRRset, Flags: record.OpSigner, Zone: s.z.Apex, Owner: owner, Type: record.TypeNSEC, TTL: 60}
+	has := s.z.Get(key, record.TypeNSEC) != nil
+	want := len(s.z.Node(key, nil)) > 0 && s.z.Setting != nil
+
+	op := record.ReplaceOp(s.z.Apex, owner, record.TypeNSEC, 60).WithFlags(record.OpSigner)
 	switch {
 	case want && !has:
 		op.Data = [][]byte{append([]byte(owner), 0, 1, 0x40)}
@@ -93,7 +95,7 @@ func (s *fakeSigner) updateNSEC(key []byte) {
 
 func (s *fakeSigner) sign(key []byte, t record.Type, set record.Set) {
 	owner, _ := record.NameFromKey(key)
-	op := record.Op{Kind: record.OpSign, Zone: s.z.Apex, Owner: owner, Type: t}
+	op := record.SignOp(s.z.Apex, owner, t)
 	if s.z.Setting != nil {
 		op.Data = [][]byte{signature(t, set)}
 	}

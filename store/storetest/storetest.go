@@ -96,8 +96,10 @@ func (s *Store) Apply(changes ...record.Change) []record.Result {
 		if err != nil {
 			s.tb.Fatal(err)
 		}
-		entry.Changes, entry.Level = append(entry.Changes, b), max(entry.Level, record.Level(b))
+		entry.Changes = append(entry.Changes, b)
+		entry.Level = max(entry.Level, record.Level(b))
 	}
+
 	p, err := s.PreviewEntry(entry.Changes, entry.Time)
 	if err != nil || p.Changes != len(changes) {
 		s.tb.Fatalf("%d of %d changes previewed: %v", p.Changes, len(changes), err)
@@ -107,7 +109,8 @@ func (s *Store) Apply(changes ...record.Change) []record.Result {
 		if err != nil {
 			s.tb.Fatal(err)
 		}
-		entry.Changes, entry.Level = append(entry.Changes, b), max(entry.Level, record.Level(b))
+		entry.Changes = append(entry.Changes, b)
+		entry.Level = max(entry.Level, record.Level(b))
 	}
 	return record.FormatReasons(s.Store.Apply([]store.Entry{entry})[0][:len(changes)])
 }
@@ -135,9 +138,11 @@ func (s *Store) LoadZones(sets []record.RRset) {
 			apexes = append(apexes, set.Owner)
 		}
 	}
+
 	for i, apex := range apexes {
 		id := record.LoadID{'t', byte(i), byte(i >> 8), byte(s.index), byte(s.index >> 8), 1}
-		s.Must(record.Op{Kind: record.OpLoadBegin, Flags: record.OpLenient, Owner: apex, Load: id})
+		s.Must(record.BeginLoadOp(id, apex).WithFlags(record.OpLenient))
+
 		var ops []record.Op
 		size := 0
 		for _, set := range sets {
@@ -145,20 +150,18 @@ func (s *Store) LoadZones(sets []record.RRset) {
 				continue
 			}
 			for _, part := range [2]record.Op{
-				{Type: set.Type, Data: set.Data}, {Type: record.TypeRRSIG, Data: set.Sigs},
+				record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...),
+				record.LoadAddOp(id, set.Owner, record.TypeRRSIG, set.TTL, set.Sigs...),
 			} {
 				if len(part.Data) == 0 {
 					continue
 				}
-				part.Kind = record.OpLoadAdd
-				part.Owner = set.Owner
-				part.TTL = set.TTL
-				part.Load = id
 				ops = append(ops, part)
 				for _, d := range part.Data {
 					size += len(d) + 2*record.MaxName
 				}
 			}
+
 			if size > maxLoadBytes {
 				s.Must(ops...)
 				ops = nil
@@ -173,7 +176,8 @@ func (s *Store) LoadZones(sets []record.RRset) {
 func belongsTo(apex record.Name, apexes []record.Name, set record.RRset) bool {
 	best := record.Name("")
 	for _, a := range apexes {
-		if set.Owner.In(a) && len(a) > len(best) && !(set.Type == record.TypeDS && set.Owner.Equal(a)) {
+		belongsToParent := set.Type == record.TypeDS && set.Owner.Equal(a)
+		if set.Owner.In(a) && len(a) > len(best) && !belongsToParent {
 			best = a
 		}
 	}

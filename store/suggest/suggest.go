@@ -146,5 +146,6 @@ func needsQuotes(r rune) bool {
 }
 
 func needsEscape(r rune) bool {
-	return r == '`' || r == '\'' || r == utf8.RuneError || !unicode.IsPrint(r)
+	isQuote := r == '`' || r == '\''
+	return isQuote || r == utf8.RuneError || !unicode.IsPrint(r)
 }

@@ -83,6 +83,8 @@ func (b *Builder) Finish() Tree {
 	if len(b.pages) == 0 {
 		return New()
 	}
+
+	// Group the pages into the lowest level of nodes. seps[i] separates level[i] from level[i+1].
 	var level []*Node
 	var seps [][]byte
 	for i := 0; i < len(b.pages); i += packedFan {
@@ -94,20 +96,23 @@ func (b *Builder) Finish() Tree {
 			seps = append(seps, b.seps[end-1])
 		}
 	}
+
 	for len(level) > 1 {
-		var up []*Node
-		var upSeps [][]byte
-		for i := 0; i < len(level); i += packedFan {
-			end := min(i+packedFan, len(level))
-			n := &Node{kids: slices.Clone(level[i:end])}
-			n.setSeps(packSeps(seps[i : end-1]))
-			up = append(up, n)
-			if end < len(level) {
-				upSeps = append(upSeps, seps[end-1])
-			}
-		}
-		level = up
-		seps = upSeps
+		level, seps = groupNodes(level, seps)
 	}
 	return Tree{Root: level[0], generation: 1, Entries: b.count}
+}
+
+// groupNodes returns the level of nodes above kids, and the separators between those nodes.
+func groupNodes(kids []*Node, seps [][]byte) (parents []*Node, parentSeps [][]byte) {
+	for i := 0; i < len(kids); i += packedFan {
+		end := min(i+packedFan, len(kids))
+		n := &Node{kids: slices.Clone(kids[i:end])}
+		n.setSeps(packSeps(seps[i : end-1]))
+		parents = append(parents, n)
+		if end < len(kids) {
+			parentSeps = append(parentSeps, seps[end-1])
+		}
+	}
+	return parents, parentSeps
 }

@@ -14,15 +14,18 @@ func DiffFrom(from, to *Node, start []byte, fn func(key, old, val []byte, had, h
 	if from == to {
 		return nil
 	}
+
 	var a, b Cursor
 	okA := a.Seek(from, start)
 	okB := b.Seek(to, start)
 	var ka, kb []byte
 	for okA || okB {
-		if okA && okB && a.i == 0 && b.i == 0 && &a.p[0] == &b.p[0] {
+		bothStartPage := okA && okB && a.i == 0 && b.i == 0
+		if bothStartPage && &a.p[0] == &b.p[0] { // both trees share this page
 			okA, okB = skipShared(&a, &b)
 			continue
 		}
+
 		order := 0
 		switch {
 		case !okB:
@@ -39,6 +42,7 @@ func DiffFrom(from, to *Node, start []byte, fn func(key, old, val []byte, had, h
 		if order == 0 {
 			order = bytes.Compare(ka, kb)
 		}
+
 		var err error
 		switch {
 		case order < 0:
@@ -48,8 +52,10 @@ func DiffFrom(from, to *Node, start []byte, fn func(key, old, val []byte, had, h
 			err = fn(kb, nil, b.Val(), false, true)
 			okB = b.Next()
 		default:
-			if va, vb := a.Val(), b.Val(); !bytes.Equal(va, vb) {
-				err = fn(kb, va, vb, true, true)
+			old := a.Val()
+			val := b.Val()
+			if !bytes.Equal(old, val) {
+				err = fn(kb, old, val, true, true)
 			}
 			okA = a.Next()
 			okB = b.Next()

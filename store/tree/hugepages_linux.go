@@ -36,6 +36,7 @@ func CollapseHeap(inside unsafe.Pointer, stop func() bool) {
 	if err != nil {
 		return
 	}
+
 	var resident [hugePage / smallPage]byte
 	left := maxCollapse
 	for s := bufio.NewScanner(bytes.NewReader(maps)); s.Scan(); {
@@ -43,6 +44,7 @@ func CollapseHeap(inside unsafe.Pointer, stop func() bool) {
 		if !ok {
 			continue
 		}
+
 		for at := (from + hugePage - 1) &^ (hugePage - 1); at+hugePage <= to && left > 0 && !stop(); at += hugePage {
 			if _, _, errno := syscall.Syscall(syscall.SYS_MINCORE, at, hugePage, uintptr(unsafe.Pointer(&resident[0]))); errno != 0 {
 				break
@@ -54,6 +56,7 @@ func CollapseHeap(inside unsafe.Pointer, stop func() bool) {
 			if used < minResidentPages {
 				continue
 			}
+
 			left--
 			if _, _, errno := syscall.Syscall(syscall.SYS_MADVISE, at, hugePage, madvCollapse); isPermanentCollapseError(errno) {
 				return
@@ -66,7 +69,11 @@ func CollapseHeap(inside unsafe.Pointer, stop func() bool) {
 // process has no huge pages, or the host or cgroup lacks memory. Continuing would make the kernel
 // search for memory for every page.
 func isPermanentCollapseError(errno syscall.Errno) bool {
-	return errno == syscall.EINVAL || errno == syscall.EPERM || errno == syscall.ENOSYS || errno == syscall.ENOMEM || errno == syscall.EBUSY
+	switch errno {
+	case syscall.EINVAL, syscall.EPERM, syscall.ENOSYS, syscall.ENOMEM, syscall.EBUSY:
+		return true
+	}
+	return false
 }
 
 // hugePagesEnabled reports whether the setting in file, such as "always [madvise] never", is not

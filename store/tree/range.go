@@ -22,16 +22,19 @@ func (t *Tree) DeleteRange(lo, hi []byte) (deleted int) {
 }
 
 func (n *Node) empty() bool {
-	return len(n.kids) == 0 && (len(n.leaves) == 0 || (len(n.leaves) == 1 && n.leaves[0].count() == 0))
+	if len(n.kids) > 0 {
+		return false
+	}
+	return len(n.leaves) == 0 || (len(n.leaves) == 1 && n.leaves[0].count() == 0)
 }
 
 // deleteRangeIn deletes the keys in [lo, hi) from the writable node n, which may lose all its
 // children.
 func (t *Tree) deleteRangeIn(n *Node, lo, hi []byte) (deleted int) {
-	a := n.find(lo)
-	b := n.find(hi)
+	first := n.find(lo)
+	last := n.find(hi)
 	removed := make([]bool, n.len())
-	for i := a; i <= b; i++ {
+	for i := first; i <= last; i++ {
 		if n.kids == nil {
 			p := n.leaves[i]
 			from, _ := p.find(lo)
@@ -45,16 +48,19 @@ func (t *Tree) deleteRangeIn(n *Node, lo, hi []byte) (deleted int) {
 			}
 			continue
 		}
-		if i > a && i < b {
+
+		if i > first && i < last { // the whole subtree is within the range
 			deleted += n.kids[i].entriesBelow()
 			removed[i] = true
 			continue
 		}
+
 		kid := t.writable(n.kids[i])
 		deleted += t.deleteRangeIn(kid, lo, hi)
 		n.kids[i] = kid
 		removed[i] = kid.empty()
 	}
+
 	n.removeChildren(removed)
 	return deleted
 }
@@ -64,11 +70,12 @@ func (n *Node) removeChildren(removed []bool) {
 	if !slices.Contains(removed, true) {
 		return
 	}
+
 	var seps [][]byte
 	kids := n.kids[:0]
 	leaves := n.leaves[:0]
-	for i, g := range removed {
-		if g {
+	for i, isRemoved := range removed {
+		if isRemoved {
 			continue
 		}
 		if len(kids)+len(leaves) > 0 {
@@ -80,6 +87,7 @@ func (n *Node) removeChildren(removed []bool) {
 			leaves = append(leaves, n.leaves[i])
 		}
 	}
+
 	clear(n.kids[len(kids):])
 	clear(n.leaves[len(leaves):])
 	if n.kids != nil {

@@ -149,7 +149,8 @@ func (n *Node) find(key []byte) int {
 
 // setSeps replaces the separators of n.
 func (n *Node) setSeps(seps [][]byte) {
-	n.seps, n.heads = seps, make([]uint64, len(seps))
+	n.seps = seps
+	n.heads = make([]uint64, len(seps))
 	n.updateHeads()
 }
 
@@ -169,7 +170,8 @@ func packSeps(seps [][]byte) [][]byte {
 	all := bytes.Join(seps, nil)
 	packed := make([][]byte, len(seps))
 	for i, s := range seps {
-		packed[i], all = all[:len(s):len(s)], all[len(s):]
+		packed[i] = all[:len(s):len(s)]
+		all = all[len(s):]
 	}
 	return packed
 }
@@ -244,43 +246,57 @@ func (t *Tree) Put(key, val []byte) {
 	if !exact {
 		t.Entries++
 	}
+
 	inPrefix := exact || (len(key) >= p.prefixLen() && bytes.Equal(key[:p.prefixLen()], p.prefix()))
-	if inPrefix {
-		suffix := key[p.prefixLen():]
-		need := entrySize(len(suffix), len(val))
-		if !exact {
-			need += slotSize
-		} else if _, old := p.at(i); len(old) == len(val) {
-			need = 0
-		}
-		sameSize := need == 0
-		if sameSize || (PageSize-p.heap()-p.slotsEnd() >= need && (p.generation() == t.generation || p.dead() < pageDead)) {
-			if p.generation() != t.generation || (p.free() < need && !sameSize) {
-				p = p.resized(p.sizeFor(need, t.generation), t.generation)
-				n.leaves[at] = p
-			}
-			switch {
-			case sameSize:
-				p.overwrite(i, val)
-			case exact:
-				p.replace(i, val)
-			default:
-				p.insert(i, suffix, val)
-			}
+	if !inPrefix {
+		t.rebuild(depth, i, exact, key, val)
+		return
+	}
+
+	suffix := key[p.prefixLen():]
+	need := entrySize(len(suffix), len(val))
+	if !exact {
+		need += slotSize
+	} else if _, old := p.at(i); len(old) == len(val) {
+		need = 0
+	}
+
+	// A page of an earlier generation is shared with readers, and must be copied before a write.
+	isShared := p.generation() != t.generation
+	sameSize := need == 0
+	if !sameSize {
+		fits := PageSize-p.heap()-p.slotsEnd() >= need
+		if !fits || (isShared && p.dead() >= pageDead) {
+			t.rebuild(depth, i, exact, key, val)
 			return
 		}
 	}
-	t.rebuild(depth, i, exact, key, val)
+	if isShared || (p.free() < need && !sameSize) {
+		p = p.resized(p.sizeFor(need, t.generation), t.generation)
+		n.leaves[at] = p
+	}
+
+	switch {
+	case sameSize:
+		p.overwrite(i, val)
+	case exact:
+		p.replace(i, val)
+	default:
+		p.insert(i, suffix, val)
+	}
 }
 
 // rebuild replaces the page at the end of the path with one or two new pages that include key.
 func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
 	n := t.path[depth-1].n
 	at := t.path[depth-1].i
-	if p := n.leaves[at]; !exact && i > 0 && i == p.count() && p.used()+pageHeader+slotSize+len(key)+len(val) > PageSize {
+	p := n.leaves[at]
+	followsLastKey := !exact && i > 0 && i == p.count()
+	if followsLastKey && p.used()+pageHeader+slotSize+len(key)+len(val) > PageSize {
 		t.appendPage(depth, key, val)
 		return
 	}
+
 	items := n.leaves[at].items(t.items[:0])
 	atEnd := i == len(items)
 	if exact {
@@ -289,18 +305,24 @@ func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
 		items = slices.Insert(items, i, Item{nil, key, val})
 	}
 	defer func() { clear(items); t.items = items[:0] }()
+
 	if itemsSize(items, itemsPrefix(items)) <= PageSize || len(items) == 1 {
 		n.leaves[at] = newPage(items, t.generation)
 		return
 	}
+
 	cut := t.splitPoint(items, atEnd)
 	left := newPage(items[:cut], t.generation)
 	right := newPage(items[cut:], t.generation)
-	a := items[cut-1].appendKey(nil)
-	b := items[cut].appendKey(nil)
 	n.leaves[at] = left
 	n.leaves = slices.Insert(n.leaves, at+1, right)
-	t.addSep(depth, at, b[:CommonPrefix(a, b)+1:CommonPrefix(a, b)+1])
+
+	// The separator is the shortest prefix of the first key on the right that sorts after all keys
+	// on the left.
+	lastLeft := items[cut-1].appendKey(nil)
+	firstRight := items[cut].appendKey(nil)
+	sepLen := CommonPrefix(lastLeft, firstRight) + 1
+	t.addSep(depth, at, firstRight[:sepLen:sepLen])
 }
 
 // appendPage puts key into a new page after the full page at the end of the path. For sequential
@@ -356,6 +378,7 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 		if len(seps) < maxFan {
 			return
 		}
+
 		m := len(seps) / 2
 		right := &Node{generation: t.generation}
 		if n.kids != nil {
@@ -368,6 +391,7 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 		right.setSeps(packSeps(seps[m+1:]))
 		n.setSeps(packSeps(seps[:m]))
 		sep = bytes.Clone(seps[m])
+
 		if depth == 0 {
 			t.Root = &Node{generation: t.generation, kids: []*Node{n, right}}
 			t.Root.setSeps([][]byte{sep})

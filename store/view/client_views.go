@@ -45,10 +45,14 @@ func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t recor
 	var names [][]byte // names with records of the view
 	for key := range v.data.Prefix(layout.AppendID(nil, layout.InView, zone)) {
 		_, name, viewName, _, ok := layout.SplitInView(key)
-		if ok && viewName == view && (len(names) == 0 || !bytes.Equal(names[len(names)-1], name)) {
+		if !ok || viewName != view {
+			continue
+		}
+		if len(names) == 0 || !bytes.Equal(names[len(names)-1], name) {
 			names = append(names, bytes.Clone(name))
 		}
 	}
+
 	var own []record.TypeSet
 	current := []byte(nil)
 	continues := true
@@ -60,6 +64,7 @@ func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t recor
 			}
 		}
 	}
+
 	v.EachSet(zone, func(name []byte, t record.Type, set record.Set) bool {
 		for len(names) > 0 && bytes.Compare(names[0], name) <= 0 && continues {
 			current = names[0]
@@ -74,6 +79,7 @@ func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t recor
 		}
 		return continues
 	})
+
 	for _, name := range names {
 		yieldView(name)
 	}

@@ -25,32 +25,12 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 	if z.Serial == from {
 		return func(func(journal.Diff) bool) {}, true
 	}
-	var start []byte
-	earlier := false // that serial belongs to previous content without a diff to the next
-	last := uint64(0)
-	for key, val := range v.scanDiffs(z.ID, nil) {
-		before := val.From()
-		index := val.Index()
-		sameEntry := index == last && val.IsSigned()
-		last = index
-		switch {
-		case val.IsDeleted():
-		case val.IsStart():
-			if before != 0 && !record.SerialLess(before, val.To()) && !record.SerialLess(before, from) {
-				return nil, false // the previous content may have had that serial, since transferred zones use those of their primary
-			}
-			earlier = earlier || start != nil || (before != 0 && before == from)
-			start = nil
-		case before != from || sameEntry:
-		case start != nil, earlier: // the serial occurs twice, and the requested one is ambiguous
-			return nil, false
-		default:
-			start = bytes.Clone(key)
-		}
-	}
+
+	start := v.findDiffFrom(z.ID, from)
 	if start == nil {
 		return nil, false
 	}
+
 	return func(yield func(journal.Diff) bool) {
 		var entry []journal.Diff // the diffs of one log entry
 		flush := func() bool {
@@ -65,18 +45,52 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 			d.DropLocal()
 			return yield(d)
 		}
+
 		for _, val := range v.scanDiffs(z.ID, start) {
 			d, ok := val.Decode()
 			if !ok || d.Deleted {
 				continue
 			}
-			if len(entry) > 0 && !(d.Signed && d.Index == entry[0].Index) && !flush() {
+
+			continuesEntry := len(entry) > 0 && d.Signed && d.Index == entry[0].Index
+			if !continuesEntry && !flush() {
 				return
 			}
 			entry = append(entry, d)
 		}
 		flush()
 	}, true
+}
+
+// findDiffFrom returns the key of the diff that starts at the serial from. It returns nil if there
+// is none, or if the serial is ambiguous.
+func (v *View) findDiffFrom(zone, from uint32) []byte {
+	var start []byte
+	earlier := false // that serial belongs to previous content without a diff to the next
+	lastIndex := uint64(0)
+	for key, val := range v.scanDiffs(zone, nil) {
+		before := val.From()
+		index := val.Index()
+		sameEntry := index == lastIndex && val.IsSigned()
+		lastIndex = index
+
+		switch {
+		case val.IsDeleted():
+		case val.IsStart():
+			if before != 0 && !record.SerialLess(before, val.To()) && !record.SerialLess(before, from) {
+				return nil // the previous content may have had that serial, since transferred zones use those of their primary
+			}
+			endedWithFrom := before != 0 && before == from
+			earlier = earlier || start != nil || endedWithFrom
+			start = nil
+		case before != from || sameEntry:
+		case start != nil, earlier: // the serial occurs twice, and the requested one is ambiguous
+			return nil
+		default:
+			start = bytes.Clone(key)
+		}
+	}
+	return start
 }
 
 // History iterates over all diffs in the journal of a zone, oldest first, including new content,
@@ -95,27 +109,32 @@ func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff]
 		if !ok {
 			return
 		}
+
 		var last journal.Diff // not yielded yet
 		signed := false
 		var attributes []journal.Diff // changes of attributes after last, which a signing change may still follow
 		flush := func() bool {
 			return (last.Index == 0 || yield(last)) && !slices.ContainsFunc(attributes, func(d journal.Diff) bool { return !yield(d) })
 		}
+
 		for seq, val := range v.allDiffs(z.ID) {
-			before := signed
-			signed = val.IsSigned() || ((val.IsDeleted() || val.IsAttributesOnly()) && before)
+			wasSigned := signed
+			inheritsSigned := val.IsDeleted() || val.IsAttributesOnly()
+			signed = val.IsSigned() || (inheritsSigned && wasSigned)
 			if val.IsSigning() && !signatures {
 				continue
 			}
+
 			d, ok := val.Decode()
 			d.SetSequence(seq)
+			isRecreatedUnsigned := wasSigned && !signed && last.Deleted
 			switch {
 			case !ok:
 				continue
 			case d.AttributesOnly():
 				attributes = append(attributes, d)
 				continue
-			case !signatures && before && !signed && last.Deleted: // the zone was created again without signing
+			case !signatures && isRecreatedUnsigned:
 				d.Removed = slices.DeleteFunc(d.Removed, func(s record.RRset) bool {
 					return len(s.Data) == 0 || record.MadeBySigning(s.Type, s.Owner.Equal(z.Apex))
 				})
@@ -128,6 +147,7 @@ func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff]
 				last.MergeSigning(&d)
 				continue
 			}
+
 			if !flush() {
 				return
 			}
@@ -256,10 +276,12 @@ func (v *View) ChangeBefore(seq uint64) (zone record.Zone, at, index uint64, whe
 	if seq == 0 {
 		return zone, 0, 0, 0, false
 	}
+
 	id, at, val, ok := v.anyDiffUpTo(seq - 1)
 	if val == nil {
 		return zone, at, 0, 0, ok
 	}
+
 	index = val.Index()
 	when = val.Time()
 	if _, last := v.diffUpTo(id, math.MaxUint64); last == at {

@@ -118,7 +118,9 @@ func (v *View) Leases(until int64) iter.Seq[LeasedSet] {
 func (v *View) Conflicts(now time.Time) iter.Seq[record.Conflict] {
 	return func(yield func(record.Conflict) bool) {
 		for _, val := range v.data.Prefix([]byte{layout.Conflict}) {
-			if c, ok := record.DecodeConflict(val); ok && c.IsRecent(now.Unix()) && v.hasObstacle(&c) && !yield(c) {
+			c, ok := record.DecodeConflict(val)
+			isUnresolved := ok && c.IsRecent(now.Unix()) && v.hasObstacle(&c)
+			if isUnresolved && !yield(c) {
 				return
 			}
 		}

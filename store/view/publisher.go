@@ -128,8 +128,10 @@ func (p *Publisher) Publish(s State, replaced bool) {
 	if replaced {
 		before = nil
 	}
+
 	v := s.newView()
-	v.deletedZones, v.hasWeightedPools = countDeletedZones(v, before), v.names.AnyShares()
+	v.deletedZones = countDeletedZones(v, before)
+	v.hasWeightedPools = v.names.AnyShares()
 	p.attach(v)
 	if old := p.replace(v); old != nil {
 		old.Close()

@@ -175,33 +175,36 @@ func Verify(apex record.Name, sets iter.Seq[record.RRset]) (Outcome, error) {
 			digests = append(digests, set.Data...)
 		}
 	}
+
 	if len(digests) == 0 {
 		return Absent, nil
 	}
 	if len(soas) != 1 {
 		return Absent, fmt.Errorf("%w: %d SOA records at %s", ErrMismatch, len(soas), apex)
 	}
+
 	soa, _ := record.ParseSOA(soas[0])
-	out := Unknown
-	lastErr := error(nil)
-	for i, d := range digests {
-		a, err := checkRecord(d, i, digests, soa.Serial)
-		if a == 0 && err == nil {
+	var lastErr error
+	for i, digest := range digests {
+		algorithm, err := checkRecord(digest, i, digests, soa.Serial)
+		if err != nil {
+			lastErr = err
 			continue
 		}
-		if err == nil {
-			h := NewHasher(a, apex)
-			for set := range sets {
-				h.Add(set)
-			}
-			if bytes.Equal(h.Sum(), d[rdataHeader:]) {
-				return Verified, nil
-			}
-			err = fmt.Errorf("%w: the digests differ", ErrMismatch)
+		if algorithm == 0 { // unsupported
+			continue
 		}
-		lastErr = err
+
+		h := NewHasher(algorithm, apex)
+		for set := range sets {
+			h.Add(set)
+		}
+		if bytes.Equal(h.Sum(), digest[rdataHeader:]) {
+			return Verified, nil
+		}
+		lastErr = fmt.Errorf("%w: the digests differ", ErrMismatch)
 	}
-	return out, lastErr
+	return Unknown, lastErr
 }
 
 // checkRecord returns the algorithm of the ZONEMD record d, or 0 if it is unsupported. It returns
@@ -210,16 +213,23 @@ func checkRecord(d []byte, at int, all [][]byte, serial uint32) (Algorithm, erro
 	if len(d) <= rdataHeader {
 		return 0, fmt.Errorf("%w: the record has only %d bytes", ErrMismatch, len(d))
 	}
+
 	a := Algorithm(d[5])
 	h := a.new()
 	if d[4] != schemeSimple || h == nil {
 		return 0, nil
 	}
+
 	for i, other := range all {
-		if i != at && len(other) > rdataHeader && other[4] == d[4] && other[5] == d[5] && !bytes.Equal(other, d) {
+		if i == at || len(other) <= rdataHeader {
+			continue
+		}
+		sameMethod := other[4] == d[4] && other[5] == d[5]
+		if sameMethod && !bytes.Equal(other, d) {
 			return 0, fmt.Errorf("%w: two ZONEMD records with the same scheme and algorithm", ErrMismatch)
 		}
 	}
+
 	switch got := binary.BigEndian.Uint32(d); {
 	case got != serial:
 		return 0, fmt.Errorf("%w: it is for serial %d but the zone has %d", ErrMismatch, got, serial)

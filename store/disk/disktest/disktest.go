@@ -52,7 +52,10 @@ func (d *Disk) call(op, name string, writes bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.calls = append(d.calls, fmt.Sprintf("%s %s", op, name))
-	if n := len(d.calls); d.failAt > 0 && (n == d.failAt || (n > d.failAt && d.permanent && writes)) {
+
+	n := len(d.calls)
+	keepsFailing := n > d.failAt && d.permanent && writes
+	if d.failAt > 0 && (n == d.failAt || keepsFailing) {
 		return &fs.PathError{Op: op, Path: name, Err: cmp.Or[error](d.Err, ErrFault)}
 	}
 	return nil

@@ -27,11 +27,16 @@ func (s State) Next(f Facts) (State, Move) {
 
 // withFacts returns s updated with the events since the last step.
 func (s State) withFacts(f Facts) State {
-	s.DNSKEY, s.Signing, s.DS, s.Others = expireVersions(s.DNSKEY, f), expireVersions(s.Signing, f),
-		expireVersions(s.DS, f), s.cachedOthers(f)
+	others := s.cachedOthers(f)
+	s.DNSKEY = expireVersions(s.DNSKEY, f)
+	s.Signing = expireVersions(s.Signing, f)
+	s.DS = expireVersions(s.DS, f)
+	s.Others = others
+
 	if s.AskedAt == 0 && f.Applied {
 		s.AskedAt = f.Now
 	}
+
 	if current := &s.DNSKEY[len(s.DNSKEY)-1]; current.TTL < f.KeyTTL {
 		current.TTL = f.KeyTTL
 	}
@@ -43,6 +48,7 @@ func (s State) withFacts(f Facts) State {
 	if s.Resigning() && f.Swept {
 		s.Signing[len(s.Signing)-2].Stopped = f.Now
 	}
+
 	used := s.Want | s.Ask
 	for _, list := range [][]Version{s.DNSKEY, s.Signing, s.DS, s.Others} {
 		for i := range list {
@@ -52,6 +58,7 @@ func (s State) withFacts(f Facts) State {
 	for _, keys := range s.Asked {
 		used |= keys
 	}
+
 	s.Keys = slices.Clone(s.Keys)
 	for i := range s.Keys {
 		switch k := &s.Keys[i]; {
@@ -83,10 +90,12 @@ func (s State) move(f Facts) (State, Move) {
 	if add := s.Want &^ published; add != 0 && s.mayMoveKeys(published|add, f) {
 		return s.publish(published|add, f), Publish
 	}
+
 	if signing, ok := s.nextSigners(f); ok {
 		s.Signing = append(s.Signing, Version{Keys: signing, Since: f.Now, TTL: f.ZoneTTL})
 		return s, Resign
 	}
+
 	if ask := s.KSKs(s.Want); ask != s.Ask && s.mayAsk(ask, f) {
 		if !slices.Contains(s.Asked, s.Ask) {
 			s.Asked = append(slices.Clone(s.Asked), s.Ask)
@@ -95,6 +104,7 @@ func (s State) move(f Facts) (State, Move) {
 		s.AskedAt = 0
 		return s, Ask
 	}
+
 	for _, k := range s.Keys {
 		leaving := Set(1) << k.ID & published &^ s.Want
 		if same := s.keysOf(1 << (k.Algorithm & 31)); leaving != 0 && same&s.Want == 0 {

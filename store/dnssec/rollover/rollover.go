@@ -196,13 +196,16 @@ func (s *State) WrongDS() bool {
 // whether it has other records, and its TTL or negative TTL. It is idempotent.
 func (s State) ObserveDS(f Facts, at int64, keys Set, hasUnknown bool, ttl uint32) State {
 	s.DS = observe(s.DS, at, keys, hasUnknown, ttl)
+
 	// If the parent zone has the latest requested DS after all nodes served the request, it will
 	// not act on older requests once pending updates have propagated. Until then, it may publish
 	// any of them unobserved, so they count as cached.
 	done := f.Gaps.After(s.AskedAt, f.Propagation)
-	if keys != s.Ask || s.AskedAt == 0 || at < s.AskedAt || f.Now < done {
+	followsRequest := s.AskedAt != 0 && at >= s.AskedAt
+	if keys != s.Ask || !followsRequest || f.Now < done {
 		return s
 	}
+
 	for i := range s.DS {
 		ttl = max(ttl, s.DS[i].TTL)
 	}

@@ -25,7 +25,8 @@ func Reasons() []Reason { return []Reason{Leader, Caches, Nodes, Signatures, Par
 
 // Pending reports whether further moves are needed. Waiting for the first DS does not count.
 func (s *State) Pending() bool {
-	return s.Published() != s.Want || s.Signers() != s.ZSKs(s.Want) || s.Resigning() || s.Ask != s.KSKs(s.Want)
+	isSignedAsWanted := s.Published() == s.Want && s.Signers() == s.ZSKs(s.Want) && !s.Resigning()
+	return !isSignedAsWanted || s.Ask != s.KSKs(s.Want)
 }
 
 // Since returns the time of the last progress in Unix seconds: a step, or the expiration of a
@@ -53,7 +54,10 @@ func (s *State) Stuck(now, timeout int64) bool {
 	waits := func(list []Version) bool {
 		return slices.ContainsFunc(list, func(v Version) bool { return v.Stopped != 0 && v.Ended == 0 && now-v.Stopped > timeout })
 	}
-	return waits(s.DNSKEY) || waits(s.Signing) || (s.Resigning() && now-last(s.Signing).Since > timeout)
+	if waits(s.DNSKEY) || waits(s.Signing) {
+		return true
+	}
+	return s.Resigning() && now-last(s.Signing).Since > timeout
 }
 
 // WaitsFor returns the next move and its condition. For Caches, until is the earliest time of the
@@ -106,6 +110,5 @@ func (s *State) expirations(f Facts) (times []int64) {
 
 // Done reports whether the goal is reached, including the DS in the parent zone.
 func (s *State) Done() bool {
-	return s.Published() == s.Want && s.Signers() == s.ZSKs(s.Want) && !s.Resigning() &&
-		s.Ask == s.KSKs(s.Want) && last(s.DS).Keys == s.Ask && len(s.Asked) == 0
+	return !s.Pending() && last(s.DS).Keys == s.Ask && len(s.Asked) == 0
 }

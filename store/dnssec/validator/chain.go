@@ -155,6 +155,7 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 		types = c.bitmapTypes(kind, false)
 		optional = c.optOut && kind == delegation && !slices.Contains(types, record.TypeDS)
 	}
+
 	hashed := c.nsec3Key(key)
 	set := c.Get(hashed, record.TypeNSEC3)
 	if c.external != nil {
@@ -163,12 +164,14 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 		}
 		optional = set == nil && exists && c.isOptedOut(key, hashed)
 	}
+
 	if set == nil {
 		if exists && !optional {
 			c.report(c.owner(key), 0, " has no NSEC3, so its existence can be denied")
 		}
 		return
 	}
+
 	c.matched++
 	if !exists {
 		switch {
@@ -189,7 +192,13 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 // than the chain.
 func (c *checker) splitNSEC3(rdata []byte) (next, bitmap []byte) {
 	at := len(c.param) + 1
-	if len(rdata) < at+sha1.Size || rdata[0] != c.param[0] || !bytes.Equal(rdata[2:at-1], c.param[2:]) || rdata[at-1] != sha1.Size {
+	if len(rdata) < at+sha1.Size {
+		return nil, nil
+	}
+
+	// The flags, at offset 1, may differ from those of the NSEC3PARAM record.
+	sameParams := rdata[0] == c.param[0] && bytes.Equal(rdata[2:at-1], c.param[2:])
+	if !sameParams || rdata[at-1] != sha1.Size {
 		return nil, nil
 	}
 	return rdata[at : at+sha1.Size], rdata[at+sha1.Size:]
@@ -240,7 +249,11 @@ const firstPrivateType record.Type = 65280
 func (c *checker) isRebuildingChain() bool {
 	return slices.ContainsFunc(c.Node(c.apexKey, nil), func(ts record.TypeSet) bool {
 		return ts.Type >= firstPrivateType && anyOf(ts.Set, func(rdata []byte) bool {
-			return len(rdata) == 1+len(c.param) && rdata[0] == 0 && rdata[1] == c.param[0] && bytes.Equal(rdata[3:], c.param[2:])
+			if len(rdata) != 1+len(c.param) || rdata[0] != 0 {
+				return false
+			}
+			param := rdata[1:]
+			return param[0] == c.param[0] && bytes.Equal(param[2:], c.param[2:])
 		})
 	})
 }

@@ -82,9 +82,12 @@ func (c *checker) scopeOf(s *Signing) (scope changeScope) {
 			scope.inactive = append(scope.inactive, Touched{key, t})
 		default:
 			scope.names = append(scope.names, key)
-			scope.keys = scope.keys || t == record.TypeDNSKEY || t == record.TypeCDS || t == record.TypeCDNSKEY
+			if t == record.TypeDNSKEY || t == record.TypeCDS || t == record.TypeCDNSKEY {
+				scope.keys = true
+			}
 		}
 	}
+
 	for i := range s.Ops {
 		if op := &s.Ops[i]; op.Kind == record.OpSign || op.Kind.ChangesRecords() { // not a setting
 			add(op.Owner.Key(), op.Type)
@@ -94,6 +97,7 @@ func (c *checker) scopeOf(s *Signing) (scope changeScope) {
 	for i := 0; i < len(s.Touched) && !s.Whole; i++ {
 		add(s.Touched[i].Key, s.Touched[i].Type)
 	}
+
 	slices.SortFunc(scope.names, bytes.Compare)
 	scope.names = slices.CompactFunc(scope.names, bytes.Equal)
 	return scope

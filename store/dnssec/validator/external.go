@@ -91,9 +91,11 @@ func (e *External) newChecker(run *externalRun) *checker {
 		z.Content = singleChain{e.Content, state.Param}
 	}
 	z.Next = &state
+
 	c := z.newChecker()
 	if c != nil {
-		c.external, run.allowsMixedOptOut = run, sync.OnceValue(func() bool { return c.isRebuildingChain() || c.hadMixedOptOut() })
+		c.external = run
+		run.allowsMixedOptOut = sync.OnceValue(func() bool { return c.isRebuildingChain() || c.hadMixedOptOut() })
 	}
 	return c
 }
@@ -138,6 +140,7 @@ func (c *checker) checkExternalKeys() {
 	c.keys = slices.DeleteFunc(c.keys, func(k *Key) bool {
 		return len(k.dnskey) <= publicAt || !k.hasFlag(zoneFlag) || k.dnskey[protocolAt] != 3
 	})
+
 	c.algorithms = nil
 	byID := make(map[uint32]*Key)
 	for _, k := range c.keys {
@@ -154,12 +157,14 @@ func (c *checker) checkExternalKeys() {
 			c.algorithms = append(c.algorithms, k.algorithm)
 		}
 	}
+
 	for _, ds := range c.DS {
 		if dsMatchesKey(c.Apex, ds, keys, nil) {
 			c.external.required = append(c.external.required, ds[2])
 		}
 	}
 	c.checkEntryPoint(keys)
+
 	from := len(c.problems)
 	c.checkCDS(keys)
 	for i := from; i < len(c.problems); i++ {
@@ -176,9 +181,11 @@ func (c *checker) checkEntryPoint(keys record.Set) {
 	signedByKSK := false
 	for it := keys.Sigs(); it.Next() && s.external.failures < maxFailures; {
 		if k, _ := c.verifyExternal(&s, it.RData(), &w); k != nil && !k.hasFlag(revokeFlag) {
-			signers.Data, signedByKSK = append(signers.Data, k.dnskey), signedByKSK || k.hasFlag(sepFlag)
+			signers.Data = append(signers.Data, k.dnskey)
+			signedByKSK = signedByKSK || k.hasFlag(sepFlag)
 		}
 	}
+
 	isKSK := func(k *Key) bool { return k.hasFlag(sepFlag) && !k.hasFlag(revokeFlag) }
 	if len(c.DS) > 0 {
 		set := signers.Append(nil)
@@ -198,6 +205,7 @@ func (c *checker) checkTouched() (done bool) {
 	mark := func(key []byte, t record.Type) {
 		c.fresh[string(record.AppendTypeKey(slices.Clip(key), t))] = struct{}{}
 	}
+
 	for _, t := range c.external.Touched {
 		mark(t.Key, t.Type)
 		if t.Type == record.TypeNSEC3 {
@@ -211,6 +219,7 @@ func (c *checker) checkTouched() (done bool) {
 				names = append(names, link)
 			}
 		}
+
 		isCut := t.Type == record.TypeNS || t.Type == record.TypeDNAME
 		if !isCut || (c.Get(t.Key, t.Type) == nil) == (c.external.Previous.Get(t.Key, t.Type) == nil) {
 			continue
@@ -220,6 +229,7 @@ func (c *checker) checkTouched() (done bool) {
 			names = append(names, at)
 		}
 	}
+
 	slices.SortFunc(names, bytes.Compare)
 	before := len(c.problems)
 	c.external.checkedHashes = make(map[string]bool)
@@ -229,6 +239,8 @@ func (c *checker) checkTouched() (done bool) {
 	if c.param == nil || c.skip || c.checkTouchedNSEC3(hashes) {
 		return true
 	}
+
+	// Discard the partial results, since the caller checks all names.
 	c.problems = c.problems[:before]
 	c.sets = c.sets[:0]
 	c.last = nil
@@ -248,9 +260,13 @@ func (c *checker) checkTouchedNSEC3(hashes [][]byte) (done bool) {
 		if was == nil && is == nil { // of another chain
 			continue
 		}
-		if !c.external.checkedHashes[string(key)] && (was == nil || is == nil || !bytes.Equal(c.bitmapOf(was), c.bitmapOf(is))) {
-			return false
+		if !c.external.checkedHashes[string(key)] {
+			keepsTypes := was != nil && is != nil && bytes.Equal(c.bitmapOf(was), c.bitmapOf(is))
+			if !keepsTypes {
+				return false
+			}
 		}
+
 		for _, link := range [][]byte{key, previousNSEC3(c, key)} {
 			for _, set := range []record.Set{previous.Get(link, record.TypeNSEC3), c.Get(link, record.TypeNSEC3)} {
 				if set != nil && hasOptOut(set) != c.optOut { // omitted delegations may have lost their cover
@@ -260,6 +276,7 @@ func (c *checker) checkTouchedNSEC3(hashes [][]byte) (done bool) {
 			links = append(links, link)
 		}
 	}
+
 	slices.SortFunc(links, bytes.Compare)
 	for _, key := range slices.CompactFunc(links, bytes.Equal) {
 		c.checkNSEC3Link(key)
@@ -297,7 +314,8 @@ func activeParam(set record.Set) []byte {
 	unusable := []byte{}
 	for it := set.Data(); it.Next(); {
 		p := it.RData()
-		if len(p) < saltAt || len(p) != saltAt+int(p[4]) || p[0] != 1 || p[flagsAt] != 0 {
+		isWellFormed := len(p) >= saltAt && len(p) == saltAt+int(p[4])
+		if !isWellFormed || p[0] != 1 || p[flagsAt] != 0 { // hash algorithm 1 is SHA-1
 			continue
 		}
 		if int(p[2])<<8|int(p[3]) <= maxIterations {
@@ -324,7 +342,10 @@ func (s singleChain) Get(key []byte, t record.Type) record.Set {
 }
 
 func (s singleChain) matches(rdata []byte) bool {
-	return len(s.param) >= saltAt && len(rdata) >= len(s.param) && rdata[0] == s.param[0] && bytes.Equal(rdata[2:len(s.param)], s.param[2:])
+	if len(s.param) < saltAt || len(rdata) < len(s.param) {
+		return false
+	}
+	return rdata[0] == s.param[0] && bytes.Equal(rdata[2:len(s.param)], s.param[2:])
 }
 
 func (s singleChain) After(of Owners, key, buf []byte) []byte {

@@ -103,14 +103,20 @@ func (c *checker) bitmapTypes(kind nameKind, nsec bool) (list []record.Type) {
 // sameTypes reports whether bitmap is the canonical encoding of list (RFC 4034 section 4.1.2).
 func sameTypes(bitmap []byte, list []record.Type) bool {
 	for len(bitmap) > 0 {
-		if len(bitmap) < 2 || bitmap[1] < 1 || bitmap[1] > 32 || len(bitmap) < 2+int(bitmap[1]) {
+		if len(bitmap) < 2 {
 			return false
 		}
+		length := int(bitmap[1])
+		if length < 1 || length > 32 || len(bitmap) < 2+length {
+			return false
+		}
+
 		window := record.Type(bitmap[0]) << 8
-		bits := bitmap[2 : 2+int(bitmap[1])]
+		bits := bitmap[2 : 2+length]
 		if bits[len(bits)-1] == 0 {
 			return false
 		}
+
 		for i, b := range bits {
 			for bit := range 8 {
 				if b&(0x80>>bit) == 0 {

@@ -27,11 +27,15 @@ type rsaKey struct{ n, e *big.Int }
 
 // parseRSA parses an RSA key (RFC 3110 section 2). It returns nil if the key is unsupported.
 func parseRSA(key []byte) *rsaKey {
-	size := int(key[0])
-	if size == 0 || size > maxExponent || len(key) <= 1+size || len(key) > 1+size+maxModulus {
+	exponentLen := int(key[0])
+	if exponentLen == 0 || exponentLen > maxExponent {
 		return nil
 	}
-	return &rsaKey{e: new(big.Int).SetBytes(key[1 : 1+size]), n: new(big.Int).SetBytes(key[1+size:])}
+	modulusAt := 1 + exponentLen
+	if len(key) <= modulusAt || len(key) > modulusAt+maxModulus {
+		return nil
+	}
+	return &rsaKey{e: new(big.Int).SetBytes(key[1:modulusAt]), n: new(big.Int).SetBytes(key[modulusAt:])}
 }
 
 // rsaHash returns the hash function of an algorithm, and the prefix of its DigestInfo (RFC 3110
@@ -58,12 +62,15 @@ func (k *rsaKey) verifies(algorithm uint8, text, sig []byte) bool {
 	if k.n.BitLen() >= minStandardModulus && k.e.BitLen() <= maxStandardExponent {
 		return rsa.VerifyPKCS1v15(&rsa.PublicKey{N: k.n, E: int(k.e.Int64())}, hash, digest, sig) == nil
 	}
+
 	size := (k.n.BitLen() + 7) / 8
 	s := new(big.Int).SetBytes(sig)
 	padding := size - 3 - len(prefix) - len(digest)
-	if len(sig) != size || padding < minPadding || s.Cmp(k.n) >= 0 || k.e.BitLen() < 2 {
+	isKeyUsable := padding >= minPadding && k.e.BitLen() >= 2
+	if !isKeyUsable || len(sig) != size || s.Cmp(k.n) >= 0 {
 		return false
 	}
+
 	want := slices.Concat([]byte{0, 1}, bytes.Repeat([]byte{0xff}, padding), []byte{0}, []byte(prefix), digest)
 	return bytes.Equal(s.Exp(s, k.e, k.n).FillBytes(make([]byte, size)), want)
 }

@@ -83,6 +83,7 @@ func (c *checker) verifyQueued() {
 			}
 		}
 	}
+
 	var wg sync.WaitGroup
 	toVerify := len(c.sets)
 	if c.Verified {
@@ -93,6 +94,7 @@ func (c *checker) verifyQueued() {
 	}
 	work()
 	wg.Wait()
+
 	for i := range c.sets {
 		s := &c.sets[i]
 		c.valid += s.valid
@@ -104,6 +106,7 @@ func (c *checker) verifyQueued() {
 			c.collectExternal(s)
 		}
 	}
+
 	clear(c.sets) // a Walk reuses the queue, which must not keep an old state alive
 	c.sets = c.sets[:0]
 }
@@ -114,6 +117,7 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 	for it := s.set.Sigs(); it.Next(); {
 		rrsig := it.RData()
 		at := signerAt + len(c.Apex)
+		needsPeriodCheck := s.fresh || !c.Verified
 		switch {
 		case len(rrsig) <= at:
 			s.report(" has a signature that is truncated or from another zone")
@@ -121,9 +125,12 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 		case !record.EqualFold(rrsig[signerAt:at], []byte(c.Apex)):
 			s.report(" has a signature whose signer is not the zone")
 			continue
-		case ((s.fresh || !c.Verified) && !c.checkPeriod(s, rrsig)) || !c.checkFields(s, rrsig):
+		case needsPeriodCheck && !c.checkPeriod(s, rrsig):
+			continue
+		case !c.checkFields(s, rrsig):
 			continue
 		}
+
 		algorithm := rrsig[2]
 		tag := binary.BigEndian.Uint16(rrsig[tagAt:])
 		known := false
@@ -145,6 +152,7 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 				break
 			}
 		}
+
 		switch {
 		case !known && slices.Contains(c.algorithms, algorithm): // signatures of a new algorithm precede its key (RFC 6781 section 4.1.4)
 			s.report(" has a signature from key %d, which the zone does not publish", tag)
@@ -153,6 +161,7 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 			s.report(msgInvalidSignature, tag)
 		}
 	}
+
 	for _, a := range c.algorithms {
 		if !slices.Contains(validAlgorithms, a) {
 			s.report(" has no valid signature with algorithm %d", a)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -35,6 +36,7 @@ func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Prob
 		*w = Walk{}
 		return 0, []Problem{{Owner: z.Apex, Text: msgUnsigned}}, true
 	}
+
 	if w.hashes && (c.param == nil || c.skip) { // the chain has changed
 		*w = Walk{}
 	}
@@ -51,6 +53,7 @@ func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Prob
 	} else {
 		c.problems = c.problems[:0] // those of the apex were reported in the first step
 	}
+
 	w.changed = w.changed || w.version != version
 	c.sets = append(w.queue, c.sets...)
 	c.last = w.last
@@ -63,6 +66,7 @@ func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Prob
 		w.matched = c.matched
 		w.queue = c.sets[:0]
 	}
+
 	c.verifyQueued()
 	return c.valid, c.problems, done
 }
@@ -136,7 +140,8 @@ func (c *checker) checkName(key []byte) {
 	c.nodes = c.Node(key, c.nodes[:0])
 	owner := c.owner(key)
 	for _, ts := range c.nodes {
-		if c.Lost != nil && kind == delegation && ts.Type == record.TypeDS && c.Lost(owner, ts.Set) {
+		isDelegationDS := kind == delegation && ts.Type == record.TypeDS
+		if isDelegationDS && c.Lost != nil && c.Lost(owner, ts.Set) {
 			c.report(owner, ts.Type, msgUnmatchedDS)
 		}
 		if kind.signs(ts.Type) {
@@ -145,11 +150,13 @@ func (c *checker) checkName(key []byte) {
 			c.warn(KindUnused, owner, ts.Type, " is signed but not authoritative: there is a delegation or DNAME at or above it")
 		}
 	}
+
 	InViews(c.Content, key, func(_ string, t record.Type, set record.Set) {
 		if kind.signs(t) {
 			c.sets = append(c.sets, signedSet{owner: owner, t: t, set: set, fresh: c.isFresh(key, record.TypeView)})
 		}
 	})
+
 	switch {
 	case c.skip:
 	case c.param != nil:
@@ -168,7 +175,8 @@ func (c *checker) queue(key []byte, t record.Type) {
 }
 
 func (c *checker) queueSet(key []byte, owner record.Name, ts record.TypeSet) {
-	if c.external != nil && c.fresh != nil && !c.isFresh(key, ts.Type) && !c.isFresh(key, allTypes) {
+	checksOnlyTouched := c.external != nil && c.fresh != nil
+	if checksOnlyTouched && !c.isFresh(key, ts.Type) && !c.isFresh(key, allTypes) {
 		return // unchanged since it was validated
 	}
 	c.sets = append(c.sets, signedSet{owner: owner, t: ts.Type, set: ts.Set, fresh: c.isFresh(key, ts.Type)})
@@ -197,6 +205,7 @@ func Verify(c Content, apex record.Name, now int64, limit int) (signatures int, 
 				Problem{Owner: apex, Type: record.TypeDNSKEY, Text: fmt.Sprintf(msgUnverifiable, k.tag, k.algorithm)}.String())
 		}
 	}
+
 	for done := false; !done; {
 		var valid int
 		var found []Problem
@@ -210,8 +219,9 @@ func Verify(c Content, apex record.Name, now int64, limit int) (signatures int, 
 			}
 		}
 	}
+
 	if more > 0 {
-		problems = append(problems, fmt.Sprintf("and %d more", more))
+		problems = append(problems, phrase.AndMore("", more))
 	}
 	return signatures, problems
 }
