@@ -107,11 +107,14 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 		}
 		c.soa = bytes.Clone(data)
 	}
+
 	e := entry{t: t, ttl: ttl, seq: uint32(len(c.entries))}
 	if t == record.TypeRRSIG {
 		e.t = record.Covered(data)
 		e.sig = true
 	}
+
+	// Consecutive records with the same owner share one copy of it.
 	var buf [record.MaxKey]byte
 	var key []byte
 	isNewOwner := len(c.entries) == 0 || c.owner(&c.entries[e.seq-1]) != owner
@@ -123,6 +126,7 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 	if len(c.entries) == c.bounds.Records || c.size > c.bounds.Octets {
 		return fmt.Errorf("zone %v is %w: more than %d records or %d bytes", c.apex, ErrTooLarge, c.bounds.Records, c.bounds.Octets)
 	}
+
 	if isNewOwner {
 		e.name = c.arena.add(key, []byte(owner))
 	} else {
@@ -132,6 +136,7 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 	if len(c.entries) == cap(c.entries) {
 		c.entries = slices.Grow(c.entries, len(c.entries)) // append would copy large lists five times
 	}
+
 	c.entries = append(c.entries, e)
 	c.sorted = false
 	return nil
@@ -216,6 +221,7 @@ func (c *Content) firstRRset(entries []entry, space [][]byte) (set record.RRset,
 	seq := first.seq
 	list := space[:0]
 	records := 0
+
 	for ; n < len(entries) && c.sameRRset(&entries[n], first); n++ {
 		e := &entries[n]
 		if !e.sig && e.seq < seq {
@@ -230,6 +236,7 @@ func (c *Content) firstRRset(entries []entry, space [][]byte) (set record.RRset,
 			records++
 		}
 	}
+
 	if records > 0 {
 		set.Data = list[:records:records]
 	}

@@ -61,6 +61,7 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 			if change.ID == (record.RequestID{}) {
 				change.ID = newID()
 			}
+
 			sender := Sender{Proposer: p, Patience: DefaultTimeout, Signing: d.Signing}
 			res, err := sender.proposeOne(ctx, change)
 			if err != nil || !res.TooLarge() {
@@ -69,6 +70,7 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 			steps = true
 		}
 	}
+
 	if d.TooLarge != "" {
 		return record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: d.TooLarge}, false, nil
 	}
@@ -76,6 +78,7 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 		res, err = d.loadSource(ctx, p, steps)
 		return res, true, err
 	}
+
 	load := Load{Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, Steps: steps, Signing: d.Signing}
 	res, err = load.Run(ctx, p, d.Whole)
 	return res, true, err

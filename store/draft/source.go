@@ -44,6 +44,7 @@ func (s Source) rrsets(apex record.Name, failed *error) iter.Seq[record.RRset] {
 					return errStopped
 				}
 			}
+
 			c.entries = c.entries[:0]
 			c.size = 0
 			c.soa = nil
@@ -51,6 +52,7 @@ func (s Source) rrsets(apex record.Name, failed *error) iter.Seq[record.RRset] {
 			c.arena.forget()
 			return nil
 		}
+
 		err := s(func(r Record) error {
 			if n := len(c.entries); n > 0 && !c.owner(&c.entries[n-1]).Equal(r.Owner) {
 				if err := flush(); err != nil {
@@ -62,6 +64,7 @@ func (s Source) rrsets(apex record.Name, failed *error) iter.Seq[record.RRset] {
 		if err == nil {
 			err = flush()
 		}
+
 		if !errors.Is(err, errStopped) {
 			*failed = err
 		}

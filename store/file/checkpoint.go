@@ -127,6 +127,7 @@ func (f *checkpointRun) write(tx *bbolt.Tx) error {
 		// relative to the state before it.
 		return errOtherState
 	}
+
 	f.meta.garbage = old.garbage
 	data.FillPercent = checkpointFill
 	err = tree.Diff(f.from, f.to.Root, func(key, oldVal, val []byte, had, has bool) error {
@@ -146,9 +147,11 @@ func (f *checkpointRun) write(tx *bbolt.Tx) error {
 	if err != nil {
 		return err
 	}
+
 	if err := f.purge(data); err != nil {
 		return err
 	}
+
 	f.meta.Entries = uint64(f.to.Entries)
 	f.meta.Sum = f.sum
 	return putMeta(tx, &f.meta)

@@ -122,6 +122,7 @@ func (f *File) writeTo(file disk.File, to State, m *fileMeta) error {
 		}
 		newfile.ChownLike(file.Name(), f.path)
 	}
+
 	w := boltfile.NewWriterOn(file, os.Getpagesize(), f.o.NoSync)
 	if err := w.Bucket(string(dataBucket)); err != nil {
 		return err
@@ -131,6 +132,7 @@ func (f *File) writeTo(file disk.File, to State, m *fileMeta) error {
 		stored = appendWithCRC(stored[:0], key, val)
 		return w.Put(key, stored)
 	}
+
 	m.Entries = uint64(to.Entries)
 	m.Sum = 0
 	var c tree.Cursor
@@ -141,6 +143,7 @@ func (f *File) writeTo(file disk.File, to State, m *fileMeta) error {
 		}
 		m.Sum += mixCRC(binary.BigEndian.Uint32(stored))
 	}
+
 	if err := w.Bucket(string(metaBucket)); err != nil {
 		return err
 	}

@@ -36,6 +36,7 @@ func (f *File) Scrub(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		var entries, total uint64
 		var last []byte
 		c := data.Cursor()
@@ -47,6 +48,7 @@ func (f *File) Scrub(ctx context.Context) error {
 				return fmt.Errorf("%w: its keys are not in order", ErrDamaged)
 			}
 			last = key
+
 			if m.isGarbage(key) {
 				continue
 			}
@@ -59,6 +61,7 @@ func (f *File) Scrub(ctx context.Context) error {
 		}
 		return m.checkTotals(entries, total)
 	})
+
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return ctx.Err()

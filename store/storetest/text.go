@@ -36,6 +36,7 @@ func RRsets(tb testing.TB, text string) []record.RRset {
 		owner record.Name
 		t     record.Type
 	}
+
 	var sets []record.RRset
 	at := make(map[key]int)
 	_, err := zonefile.Read(strings.NewReader(text),
@@ -44,6 +45,7 @@ func RRsets(tb testing.TB, text string) []record.RRset {
 			if t == record.TypeRRSIG {
 				t = record.Covered(rr.Data)
 			}
+
 			k := key{rr.Owner.Lower(), t}
 			i, ok := at[k]
 			if !ok {
@@ -51,6 +53,7 @@ func RRsets(tb testing.TB, text string) []record.RRset {
 				at[k] = i
 				sets = append(sets, record.RRset{Owner: rr.Owner, Type: t, TTL: rr.TTL})
 			}
+
 			if rr.Type == record.TypeRRSIG {
 				sets[i].Sigs = append(sets[i].Sigs, rr.Data)
 			} else {

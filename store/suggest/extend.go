@@ -36,6 +36,7 @@ func Surround(message string, additions func(words []string) (prefix string, opt
 		if !strings.HasPrefix(part, "eider ") {
 			return part
 		}
+
 		var words []string
 		var end int
 		var rest string
@@ -48,6 +49,7 @@ func Surround(message string, additions func(words []string) (prefix string, opt
 				rest = part[end:]
 				break
 			}
+
 			words = append(words, word)
 			end = at[0] + len(word)
 			if end < at[1] {
@@ -55,6 +57,7 @@ func Surround(message string, additions func(words []string) (prefix string, opt
 				break
 			}
 		}
+
 		prefix, options := additions(words[1:])
 		if options != "" {
 			rest = " " + string(options) + rest

@@ -7,6 +7,7 @@ func (t *Tree) PutRun(items []Item) {
 	t.Put(last, items[0].Val)
 	items = items[1:]
 	t.Entries += len(items)
+
 	f := pageFiller{items: t.items[:0]}
 	for len(items) > 0 {
 		depth := t.descend(last)
@@ -20,6 +21,7 @@ func (t *Tree) PutRun(items []Item) {
 			clear(existing)
 			continue
 		}
+
 		f.reset()
 		extend := false // p has room for more items
 		if p.used() <= pageJoined {
@@ -37,6 +39,7 @@ func (t *Tree) PutRun(items []Item) {
 		for items = items[1:]; len(items) > 0 && f.tryAdd(items[0]); {
 			items = items[1:]
 		}
+
 		if extend {
 			n.leaves[at] = newPage(f.items, t.generation)
 		} else {
@@ -44,6 +47,7 @@ func (t *Tree) PutRun(items []Item) {
 		}
 		last = f.items[len(f.items)-1].appendKey(last[:0])
 	}
+
 	f.reset()
 	t.items = f.items
 }

@@ -87,6 +87,7 @@ func (v *View) HasCurrentAddresses(src *AddressSource) bool {
 	if src.View == "" && !v.nameExists(src, key) {
 		return false
 	}
+
 	source := addresses.Source{
 		Audience: record.Audience{View: src.View, Zone: src.Zone.Apex},
 		Type:     src.Type,
@@ -97,6 +98,7 @@ func (v *View) HasCurrentAddresses(src *AddressSource) bool {
 	if !known {
 		return true
 	}
+
 	if src.View != "" {
 		empty := len(generated.Common) == 0 && v.level >= record.CorrectedLevel
 		if v.ZoneSetting(src.Zone.Apex, record.ZoneDNSSEC) != nil { // views have no types that do not exist outside of them
@@ -107,6 +109,7 @@ func (v *View) HasCurrentAddresses(src *AddressSource) bool {
 		}
 		return v.isCurrentInView(src, key, generated.Common, empty) && v.hasCurrentShares(src, key, &generated)
 	}
+
 	rest := generated.Common
 	for _, t := range addresses.Types {
 		if set := v.Get(src.Zone.ID, key, t); set != nil {

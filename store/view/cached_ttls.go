@@ -19,11 +19,13 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 	if !ok {
 		return out
 	}
+
 	for _, val := range v.scanDiffs(z.ID, nil) {
 		at := val.Time() / 1e9
 		if at < since {
 			continue
 		}
+
 		d, _ := val.Decode()
 		for i := range d.Removed {
 			set := &d.Removed[i]
@@ -34,6 +36,7 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 			out.add(set.Type, set.Owner.Equal(apex), set.TTL, first, now-at)
 		}
 	}
+
 	key := apex.Key()
 	for _, version := range v.KeptOf(apex) {
 		at := version.Time / 1e9

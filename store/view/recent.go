@@ -185,6 +185,7 @@ func (v *View) Since(index uint64) (list []JournalEntry, complete bool) {
 		if val == nil { // the oldest diff in the journals was the previous one
 			return nil, false
 		}
+
 		consecutive := seq == last-1
 		if val.Index() <= index {
 			if !consecutive {
@@ -195,17 +196,20 @@ func (v *View) Since(index uint64) (list []JournalEntry, complete bool) {
 		if !consecutive || len(list) == maxDiffsSince {
 			return nil, false
 		}
+
 		if _, known := apexes[zone]; !known {
 			apexes[zone] = v.apexOf(zone)
 		}
 		if apexes[zone] != "" && !val.IsSigning() {
 			list = append(list, journalEntry(apexes[zone], seq, val, v.diffBefore(zone, seq)))
 		}
+
 		last = seq
 		if last == 0 {
 			break // the first diff ever
 		}
 	}
+
 	slices.Reverse(list)
 	return list, true
 }
