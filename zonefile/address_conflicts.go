@@ -47,15 +47,20 @@ func (s addressSources) check(path string, o Options) error {
 			return nil // a pipe cannot be read twice
 		}
 	}
+
 	warn := o.Warn
 	onError := o.onError
 	o.Warn = nil
 	o.onError = nil
 	_, err := readFile(path, o, func(rr RR) error {
 		source := s[rr.Owner.Lower()]
-		if source == nil || !rr.Type.Address() || (source.isCommented && source.mayHaveGenerated(&rr)) {
+		if source == nil || !rr.Type.Address() {
 			return nil
 		}
+		if source.isCommented && source.mayHaveGenerated(&rr) {
+			return nil
+		}
+
 		e := &Error{File: rr.File, Line: rr.Line, Column: rr.Column, What: source.conflictWith(&rr)}
 		isWarning := o.Lenient || source.isCommented
 		switch {

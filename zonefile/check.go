@@ -81,27 +81,28 @@ func Check(path string, o Options) (Report, error) { return CheckEach(path, o, n
 // CheckEach is like Check, but also calls emit for each record. After fatal findings, the records
 // may differ from those of ReadFile. An error from emit stops the check.
 func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
-	c := checker{lenient: o.Lenient, emit: emit}
+	c := checker{lenient: o.Lenient, emit: emit, nodes: map[record.Name]*node{}}
 	o.skipCNAMECheck = true
 	o.onError = func(e *Error) bool {
-		c.addFinding(Finding{Fatal: true, File: e.File, Line: e.Line, Column: e.Column, What: e.What})
+		c.addError(e)
 		return c.report.More == 0
 	}
 	o.Warn = func(w Warning) {
 		c.addFinding(Finding{File: w.File, Line: w.Line, Column: w.Column, What: w.What, Code: w.Code})
 	}
-	c.nodes = map[record.Name]*node{}
+
 	sum, err := ReadFile(path, o, c.addRecord)
 	c.report.Summary = sum
 	c.lenient = c.lenient || sum.Form == Legacy // legacy files are always loaded leniently
-	e := &Error{}
+	var e *Error
 	if errors.As(err, &e) {
-		c.addFinding(Finding{Fatal: true, File: e.File, Line: e.Line, Column: e.Column, What: e.What})
+		c.addError(e)
 		err = nil
 	}
 	if err != nil {
 		return c.report, err
 	}
+
 	c.checkZones()
 	slices.SortStableFunc(c.report.Findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
@@ -118,6 +119,7 @@ type checker struct {
 	order   []*node
 }
 
+// node holds the records of one owner.
 type node struct {
 	owner record.Name // lower case
 	apex  record.Name // of its zone, lower case
@@ -138,8 +140,12 @@ func (n *node) first(t record.Type) *RR {
 }
 
 func (n *node) hasAddress() bool {
-	return n.first(record.TypeA) != nil || n.first(record.TypeAAAA) != nil || n.first(record.TypePool) != nil ||
-		n.first(record.TypeAlias) != nil
+	hasRecord := n.first(record.TypeA) != nil || n.first(record.TypeAAAA) != nil
+	return hasRecord || n.first(record.TypePool) != nil || n.first(record.TypeAlias) != nil
+}
+
+func (c *checker) addError(e *Error) {
+	c.addFinding(Finding{Fatal: true, File: e.File, Line: e.Line, Column: e.Column, What: e.What})
 }
 
 func (c *checker) addFinding(f Finding) {
@@ -156,7 +162,10 @@ func (c *checker) reportf(fatal bool, rr *RR, format string, args ...any) {
 
 // reportAs adds the position and the text to a finding that has only flags and a code.
 func (c *checker) reportAs(f Finding, rr *RR, format string, args ...any) {
-	f.File, f.Line, f.Column, f.What = rr.File, rr.Line, rr.Column, fmt.Sprintf(format, args...)
+	f.File = rr.File
+	f.Line = rr.Line
+	f.Column = rr.Column
+	f.What = fmt.Sprintf(format, args...)
 	if f.Code != "" {
 		f.Owner = rr.Owner
 	}
@@ -179,7 +188,8 @@ func (c *checker) addRecord(rr RR) error {
 	n := c.nodes[key]
 	if n == nil {
 		n = &node{owner: key}
-		c.nodes[key], c.order = n, append(c.order, n)
+		c.nodes[key] = n
+		c.order = append(c.order, n)
 	}
 	n.rrs = append(n.rrs, rr)
 	if c.emit == nil {
@@ -195,12 +205,14 @@ func (c *checker) checkZones() {
 			n.apex = apex.Lower()
 		}
 	}
+
 	for _, apex := range c.report.Summary.Apexes {
 		n := c.nodes[apex.Lower()]
 		if soa := n.first(record.TypeSOA); soa != nil {
 			c.checkSOA(n, soa)
 		}
 	}
+
 	for _, n := range c.order {
 		if n.apex == "" {
 			continue // the missing SOA is already reported
@@ -232,6 +244,7 @@ func (c *checker) checkRRsets(n *node) {
 	reported := map[set]bool{}
 	seen := map[string]int{}
 	counts := map[set]int{}
+
 	for i := range n.rrs {
 		rr := &n.rrs[i]
 		s := set{t: rr.Type}
@@ -246,16 +259,19 @@ func (c *checker) checkRRsets(n *node) {
 				"an RRset must have a single TTL (RFC 2181 section 5.2)",
 				TypeString(rr.Type), rr.Owner, rr.TTL, f.TTL, inLine(f.Line))
 		}
+
 		if f := wire.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
 			c.reportf(false, rr, "%v", f)
 		}
 		if mistake := c.mistake(n, rr); mistake != "" {
 			c.reportAs(Finding{Code: CodeLikelyMistake}, rr, "%s", mistake)
 		}
+
 		counts[s]++
 		if counts[s] == MaxRecordsPerType+1 {
 			c.reportf(false, rr, "%s", TooManyRecords(rr.Owner, rr.Type))
 		}
+
 		key := string(append([]byte{byte(rr.Type >> 8), byte(rr.Type)}, record.Canonical(rr.Type, rr.Data)...))
 		if line, ok := seen[key]; ok {
 			c.reportf(false, rr, "duplicate of the record%s", inLine(line))
@@ -269,9 +285,13 @@ func (c *checker) checkRRsets(n *node) {
 func (c *checker) mistake(n *node, rr *RR) string {
 	return LikelyMistake(n.apex, rr.Owner, rr.Type, rr.Data, func(name record.Name) bool {
 		name = name.Lower()
+		if c.nodes[name] != nil || c.cutOf(name, n.apex) != nil {
+			return true
+		}
+
+		// A wildcard at the apex matches any name, even a misspelled one.
 		wildcard := c.wildcard(name, n.apex)
-		return c.nodes[name] != nil || c.cutOf(name, n.apex) != nil ||
-			(wildcard != nil && wildcard.owner.Parent() != n.apex) // a wildcard at the apex matches any name, even a misspelled one
+		return wildcard != nil && wildcard.owner.Parent() != n.apex
 	})
 }
 
@@ -286,6 +306,7 @@ func (c *checker) checkCNAME(n *node) {
 			}
 		}
 	}
+
 	cname := n.first(record.TypeCNAME)
 	if cname == nil {
 		return
@@ -329,6 +350,7 @@ func (c *checker) checkOcclusion(n *node) {
 			rr.Owner, dname.Owner, inLine(dname.Line))
 		return
 	}
+
 	atCut := n.owner != n.apex && n.first(record.TypeNS) != nil
 	if atCut && n.owner.Wildcard() {
 		c.reportAs(Finding{Code: CodeDelegationInvalid}, n.first(record.TypeNS),
@@ -341,10 +363,13 @@ func (c *checker) checkOcclusion(n *node) {
 	default:
 		c.reportAs(Finding{Code: CodeDelegationInvalid}, ds, "%s has a DS record but is not a delegation (RFC 4034 section 5)", ds.Owner)
 	}
+
 	if dname := n.first(record.TypeDNAME); dname != nil && atCut {
 		c.reportf(!c.lenient, dname, "%s is a zone cut, so it cannot have a DNAME (RFC 6672 section 2.3)", dname.Owner)
 		return
 	}
+
+	// Report only the first occluded record of the name.
 	cut := c.findAncestor(n, record.TypeNS)
 	for i := range n.rrs {
 		rr := &n.rrs[i]
@@ -356,6 +381,7 @@ func (c *checker) checkOcclusion(n *node) {
 				continue
 			}
 		}
+
 		hidden := Finding{IsInZoneShow: true}
 		if cut != nil {
 			c.reportAs(hidden, rr, "the %s of %s is occluded by the zone cut %s%s; it is never served",
@@ -379,21 +405,26 @@ func (c *checker) checkTargets(n *node) {
 		default:
 			continue
 		}
+
 		name, _, err := record.NameFromWire(rr.Data[record.TargetOffset(rr.Type):])
 		name = name.Lower()
-		if apex, ok := c.report.Summary.ApexOf(name); err != nil || !ok || apex.Lower() != n.apex || name == record.Root {
+		apex, ok := c.report.Summary.ApexOf(name)
+		isInSameZone := ok && apex.Lower() == n.apex
+		if err != nil || !isInSameZone || name == record.Root {
 			continue
 		}
 		c.checkTarget(n, rr, name)
 	}
 }
 
+// checkTarget checks that name, the target of the record rr at n, has an address and is no alias.
 func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 	isNS := rr.Type == record.TypeNS
 	target := c.nodes[name]
 	if target == nil {
 		target = c.wildcard(name, n.apex)
 	}
+
 	if target.first(record.TypeCNAME) != nil {
 		c.reportAs(Finding{Fatal: isNS, Code: CodeTargetIsAlias}, rr,
 			"the %s of %s points to %s, which is a CNAME; the target must have A or AAAA records (RFC 2181 section 10.3)",
@@ -403,6 +434,7 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 	if target != nil && target.hasAddress() {
 		return
 	}
+
 	needsGlue := n.owner != n.apex && name.In(n.owner)
 	noAddress := Finding{Fatal: true, Loads: true, IsInZoneShow: n.owner == n.apex}
 	switch cut := c.cutOf(name, n.apex); {
@@ -479,6 +511,7 @@ func (c *checker) checkLimits(n *node) {
 	if len(n.rrs) <= record.MaxNameTypes && bytes <= record.MaxMessage {
 		return // most names
 	}
+
 	type usage struct {
 		records, signatures, bytes int
 		reported                   bool
@@ -490,6 +523,7 @@ func (c *checker) checkLimits(n *node) {
 	sets := map[record.Type]usage{}
 	seen := map[recordID]bool{}
 	types := 0
+
 	for i := range n.rrs {
 		rr := &n.rrs[i]
 		id := recordID{rr.Type, string(record.Canonical(rr.Type, rr.Data))}
@@ -497,6 +531,7 @@ func (c *checker) checkLimits(n *node) {
 			continue
 		}
 		seen[id] = true
+
 		t := rr.Type
 		if t == record.TypeRRSIG {
 			t = record.Covered(rr.Data)
@@ -508,12 +543,15 @@ func (c *checker) checkLimits(n *node) {
 		} else {
 			u.records++
 		}
-		if u.records == 1 && rr.Type == t && t != record.TypeNSEC && t != record.TypeNSEC3 {
+
+		isFirstRecord := u.records == 1 && rr.Type == t
+		if isFirstRecord && t != record.TypeNSEC && t != record.TypeNSEC3 {
 			types++
 			if types == record.MaxNameTypes+1 {
 				c.reportf(!c.lenient, rr, "%s has more than %d record types, which is the limit for a name", rr.Owner, record.MaxNameTypes)
 			}
 		}
+
 		switch {
 		case u.reported:
 		case max(u.records, u.signatures) > record.MaxSetRecords:

@@ -24,8 +24,9 @@ const DetectWindow = 64 << 10
 func Detect(window []byte, origin record.Name) Form {
 	truncated := len(window) >= DetectWindow
 	hasHashComment := false
-	master := false
-	absolute := false
+	hasMasterHint := false
+	hasAbsoluteOwner := false
+
 	for len(window) > 0 {
 		line, rest, complete := bytes.Cut(window, []byte{'\n'})
 		window = rest
@@ -36,18 +37,20 @@ func Detect(window []byte, origin record.Name) Form {
 		if len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
+
 		switch line[0] {
 		case '#':
 			hasHashComment = true
 			continue
 		case ';', ' ', '\t', '(':
-			master = true
+			hasMasterHint = true
 			if line[0] == ';' {
 				continue
 			}
 		case '$':
 			return RFC1035
 		}
+
 		c := cluesOf(line)
 		switch {
 		case c.legacy:
@@ -55,15 +58,16 @@ func Detect(window []byte, origin record.Name) Form {
 		case c.master:
 			return RFC1035
 		}
-		master = master || c.hint
-		absolute = absolute || c.isUndottedAbsolute(origin)
+		hasMasterHint = hasMasterHint || c.hint
+		hasAbsoluteOwner = hasAbsoluteOwner || c.isUndottedAbsolute(origin)
 	}
+
 	switch {
 	case hasHashComment:
 		return Legacy
-	case master:
+	case hasMasterHint:
 		return RFC1035
-	case absolute:
+	case hasAbsoluteOwner:
 		return Legacy
 	}
 	return RFC1035
@@ -97,6 +101,7 @@ func cluesOf(line []byte) (c formatClues) {
 		}
 		words = words[1:]
 	}
+
 	for i, w := range words {
 		if i > 2 { // owner, TTL, class, type
 			return c
@@ -109,6 +114,7 @@ func cluesOf(line []byte) (c formatClues) {
 			c.hint = true
 			continue
 		}
+
 		t, ok := lookupType(w)
 		if !ok {
 			return c
@@ -117,6 +123,7 @@ func cluesOf(line []byte) (c formatClues) {
 		if len(value) == 0 {
 			return c
 		}
+
 		switch {
 		case value[0][0] == '[':
 			c.legacy = true
@@ -155,25 +162,31 @@ func checkOtherFormat(name string, window []byte) error {
 func otherFormatOf(line, window []byte) string {
 	isType := func(word []byte) bool { _, ok := lookupType(word); return ok }
 	words := bytes.Fields(line)
-	switch first := words[0]; {
-	case first[0] == '$' || slices.ContainsFunc(words[:min(len(words), 4)], isType): // after the owner, TTL and class
+	first := words[0]
+	if first[0] == '$' || slices.ContainsFunc(words[:min(len(words), 4)], isType) { // after the owner, TTL and class
 		return ""
-	case (first[0] == '{' || first[0] == '[') && (len(first) == 1 || bytes.ContainsAny(first[1:2], `{"`)):
+	}
+
+	opensJSON := first[0] == '{' || first[0] == '['
+	if opensJSON && (len(first) == 1 || bytes.ContainsAny(first[1:2], `{"`)) {
 		if bytes.Contains(window, []byte(`"ResourceRecord`)) {
 			return "JSON from Route 53"
 		}
 		return "JSON"
 	}
+
 	_, err := netip.ParseAddr(string(words[0]))
 	if err == nil && len(words) > 1 && !bytes.Equal(words[1], bytes.ToUpper(words[1])) { // otherwise a TTL, or an unknown type
 		return "a hosts file"
 	}
+
 	line, _, _ = bytes.Cut(line, []byte(" ;"))
 	fields := bytes.FieldsFunc(line, func(c rune) bool { return c == ',' || c == ';' })
-	if len(fields) > 2 && slices.ContainsFunc(fields, func(field []byte) bool {
+	isTypeColumn := func(field []byte) bool {
 		field = bytes.Trim(field, `" `)
 		return isType(field) || bytes.HasSuffix(bytes.ToLower(field), []byte("type")) // a record, or the header
-	}) && !bytes.Contains(line, []byte("(")) {
+	}
+	if len(fields) > 2 && slices.ContainsFunc(fields, isTypeColumn) && !bytes.Contains(line, []byte("(")) {
 		return "CSV"
 	}
 	return ""

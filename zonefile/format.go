@@ -29,7 +29,6 @@ func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRse
 	out := bufio.NewWriterSize(w, 64<<10)
 	var buf []byte
 	first := true
-	err := error(nil)
 	for set := range sets {
 		if first {
 			if set.Type != record.TypeSOA || len(set.Data) == 0 || !set.Owner.Equal(apex) {
@@ -43,6 +42,7 @@ func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRse
 		} else {
 			buf = buf[:0]
 		}
+
 		if comments != nil {
 			for _, text := range comments(&set) {
 				buf = AppendComment(buf, text)
@@ -53,10 +53,11 @@ func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRse
 		} else {
 			buf = AppendRRset(buf, set)
 		}
-		if _, err = out.Write(buf); err != nil {
+		if _, err := out.Write(buf); err != nil {
 			return err
 		}
 	}
+
 	if first {
 		return fmt.Errorf("the zone %s has no records to write", apex)
 	}
@@ -128,13 +129,14 @@ func FormatRData(t record.Type, data []byte) string { return string(AppendRData(
 // AppendRData appends the result of FormatRData to dst.
 func AppendRData(dst []byte, t record.Type, data []byte) []byte {
 	start := len(dst)
-	if layout := layoutOf(t); layout != nil {
+	if layout := fieldsOf(t); layout != nil {
 		dst, ok := appendFields(dst, layout, data)
 		if ok {
 			return dst
 		}
 		return appendGeneric(dst[:start], data)
 	}
+
 	switch t {
 	case record.TypePool:
 		return append(dst, data...)
@@ -144,6 +146,7 @@ func AppendRData(dst []byte, t record.Type, data []byte) []byte {
 			return appendTyped(append(strconv.AppendUint(dst, uint64(v.TTL), 10), ' '), ' ', &v)
 		}
 	}
+
 	if text, ok := miekgText(t, data); ok {
 		return append(dst, text...)
 	}
@@ -159,12 +162,15 @@ func appendGeneric(dst, data []byte) []byte {
 	return hex.AppendEncode(dst, data)
 }
 
+// appendFields appends rdata as text. It returns false if data does not match the layout, and may
+// then have appended a part of it.
 func appendFields(dst []byte, layout []field, data []byte) ([]byte, bool) {
 	for i, f := range layout {
 		if i > 0 {
 			dst = append(dst, ' ')
 		}
-		n := 0
+
+		n := 0 // length of the field in data
 		switch f.kind {
 		case kindName:
 			name, l, err := record.NameFromWire(data)
@@ -187,6 +193,7 @@ func appendFields(dst []byte, layout []field, data []byte) ([]byte, bool) {
 		if len(data) < n {
 			return dst, false
 		}
+
 		switch f.kind {
 		case kindIPv4, kindIPv6:
 			ip, _ := netip.AddrFromSlice(data[:n])
@@ -210,6 +217,7 @@ func appendStrings(dst, data []byte) ([]byte, bool) {
 		if !first {
 			dst = append(dst, ' ')
 		}
+
 		dst = append(dst, '"')
 		n := 1 + int(data[0])
 		for _, c := range data[1:n] {
@@ -238,6 +246,7 @@ func appendNameText(dst []byte, n record.Name) []byte {
 	if len(n) <= 1 {
 		return append(dst, '.')
 	}
+
 	first := true
 	for i := 0; i < len(n) && n[i] != 0; {
 		l := int(n[i])

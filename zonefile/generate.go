@@ -22,6 +22,7 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 			"for example: $GENERATE 1-254 host-$ A 192.0.2.$",
 			len(args))
 	}
+
 	start, stop, step, ok := parseRange(string(args[0].text))
 	if !ok {
 		return args[0].expected("a range such as 1-254 or 0-100/2")
@@ -29,12 +30,14 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 	if (stop-start)/step >= MaxGenerate {
 		return args[0].errorf("expected a range of at most %d records, got %s", MaxGenerate, args[0])
 	}
+
 	pattern := slices.Clone(args[1:])
 	isQuoted := hasQuotedRData(pattern)
 	if isQuoted {
 		last := &pattern[len(pattern)-1]
 		last.text = bytes.ReplaceAll(last.text, []byte(`\"`), []byte(`"`))
 	}
+
 	expanded := make([]token, len(pattern))
 	var text []byte
 	var inner tokenizer // splits quoted rdata
@@ -50,6 +53,7 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 			t.text = text[begin:len(text):len(text)]
 			expanded[i] = t
 		}
+
 		record := expanded
 		if isQuoted {
 			last := expanded[len(expanded)-1]
@@ -58,6 +62,7 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 			}
 			record = append(expanded[:len(expanded)-1:len(expanded)-1], inner.tokens...)
 		}
+
 		r.ownerText = r.ownerText[:0]
 		if err := r.parseRR(src, record, false); err != nil {
 			return err
@@ -69,10 +74,9 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 // hasQuotedRData reports whether the rdata of a $GENERATE pattern is a single quoted string.
 func hasQuotedRData(pattern []token) bool {
 	var h header
-	hasClass := false
 	last := len(pattern) - 1
 	for i := 1; i < last; i++ {
-		if done, err := h.parseToken(pattern[i], &hasClass); err != nil || done {
+		if done, err := h.parseToken(pattern[i]); err != nil || done {
 			return err == nil && i == last-1 && pattern[last].quoted
 		}
 	}
@@ -106,10 +110,12 @@ func parseRange(s string) (start, stop, step int64, ok bool) {
 		}
 		step = int64(v)
 	}
+
 	from, to, found := strings.Cut(s, "-")
-	a, okA := parseNumber([]byte(from), 1<<31-1)
-	b, okB := parseNumber([]byte(to), 1<<31-1)
-	return int64(a), int64(b), step, found && okA && okB && a <= b
+	first, firstOK := parseNumber([]byte(from), 1<<31-1)
+	last, lastOK := parseNumber([]byte(to), 1<<31-1)
+	hasBounds := found && firstOK && lastOK
+	return int64(first), int64(last), step, hasBounds && first <= last
 }
 
 // maxWidth is the maximum width in ${offset,width,base}. No name is longer.
@@ -155,6 +161,7 @@ func appendModified(dst []byte, spec string, n int64) ([]byte, bool) {
 	if err != nil || len(parts) > 3 || n+offset < 0 {
 		return dst, false
 	}
+
 	width := uint64(0)
 	base := "d"
 	if len(parts) > 1 {
@@ -166,6 +173,7 @@ func appendModified(dst []byte, spec string, n int64) ([]byte, bool) {
 	if len(parts) > 2 {
 		base = parts[2]
 	}
+
 	n += offset
 	digits := ""
 	switch base {
@@ -180,6 +188,7 @@ func appendModified(dst []byte, spec string, n int64) ([]byte, bool) {
 	default:
 		return dst, false
 	}
+
 	if base == "n" || base == "N" {
 		return appendNibbles(dst, digits, int(width)), true
 	}

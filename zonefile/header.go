@@ -13,6 +13,7 @@ import (
 type header struct {
 	ttl       uint32
 	hasTTL    bool
+	hasClass  bool
 	typ       record.Type
 	typeToken token
 	inView    bool // the record belongs to a view
@@ -29,33 +30,52 @@ func (h *header) ttlOr(otherwise uint32) uint32 {
 // record: [AGE:3614123].
 var agePrefix = []byte("[AGE:")
 
+// parse parses tokens up to and including the type, and returns the remaining ones. hasType is
+// false if the tokens end before a type. On error, rest starts with the invalid token.
+func (h *header) parse(tokens []token) (rest []token, hasType bool, err *Error) {
+	for i := range tokens {
+		done, err := h.parseToken(tokens[i])
+		if err != nil {
+			return tokens[i:], false, err
+		}
+		if done {
+			return tokens[i+1:], true, nil
+		}
+	}
+	return nil, false, nil
+}
+
 // parseToken parses the next token of the header. done is true after the type.
-func (h *header) parseToken(t token, hasClass *bool) (done bool, err *Error) {
+func (h *header) parseToken(t token) (done bool, err *Error) {
 	if t.quoted || len(t.text) == 0 {
 		return false, t.expected("a type such as A, MX or TXT")
 	}
-	if c := t.text[0]; c >= '0' && c <= '9' && !h.hasTTL {
+
+	if isDigit(t.text[0]) && !h.hasTTL {
 		if h.ttl, err = parseTTL(t); err != nil {
 			return false, err
 		}
 		h.hasTTL = true
 		return false, nil
 	}
-	if class, ok := parseClass(t.text); ok && !*hasClass {
+
+	if class, ok := parseClass(t.text); ok && !h.hasClass {
 		if class != classIN {
 			return false, t.errorf("expected class IN, got %s; other classes are not supported", t)
 		}
-		*hasClass = true
+		h.hasClass = true
 		return false, nil
 	}
+
 	if h.inView && equalFold(t.text, record.NothingText) {
 		h.typ = record.Nothing
 		h.typeToken = t
 		return true, nil
 	}
 	if h.typ, err = parseType(t); err != nil {
-		if bytes.HasPrefix(t.text, agePrefix) && t.text[len(t.text)-1] == ']' {
-			err = nil
+		isTimestamp := bytes.HasPrefix(t.text, agePrefix) && t.text[len(t.text)-1] == ']'
+		if isTimestamp {
+			return false, nil
 		}
 		return false, err
 	}
@@ -91,7 +111,7 @@ func parseClass(text []byte) (class uint16, ok bool) {
 		case equalFold(text, "CS"):
 			return 2, true
 		}
-	case 0, 1, 3, 4, 5:
+	case 0, 1, 3, 4, 5: // too short for CLASSnnn
 	default:
 		if equalFold(text[:5], "CLASS") {
 			v, ok := parseNumber(text[5:], math.MaxUint16)

@@ -59,8 +59,7 @@ func ToASCII(s string) (text, problem string) {
 	for i, label := range labels {
 		switch {
 		case isASCII(label):
-		case i+2 < len(labels) && strings.HasPrefix(labels[i+1], "_") &&
-			(strings.EqualFold(labels[i+2], "_tcp") || strings.EqualFold(labels[i+2], "_udp")):
+		case startsWithService(labels[i+1:]):
 			labels[i] = escapeNonASCII(label)
 		case strings.Contains(label, `\`):
 			return "", fmt.Sprintf("expected a non-ASCII label without a backslash, got %q", label)
@@ -76,6 +75,14 @@ func ToASCII(s string) (text, problem string) {
 		}
 	}
 	return strings.Join(labels, "."), ""
+}
+
+// startsWithService reports whether labels start with a service and its protocol, as in _ipp._tcp.
+func startsWithService(labels []string) bool {
+	if len(labels) < 2 || !strings.HasPrefix(labels[0], "_") {
+		return false
+	}
+	return strings.EqualFold(labels[1], "_tcp") || strings.EqualFold(labels[1], "_udp")
 }
 
 // isLabelTooLong reports whether a label has too many characters for any xn-- form. It takes linear

@@ -25,6 +25,7 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 	if r.includes > MaxIncludes {
 		return at.errorf("expected at most %d $INCLUDE directives in total", MaxIncludes)
 	}
+
 	origin := r.origin
 	if len(args) == 2 {
 		name, err := r.parseOrigin(src, args[1])
@@ -33,6 +34,7 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 		}
 		origin = name
 	}
+
 	f, path, parseErr := r.openInclude(src, args[0])
 	if parseErr != nil {
 		return parseErr
@@ -40,6 +42,7 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 	defer f.Close()
 	sub := &source{name: path, dir: filepath.Dir(path), depth: src.depth + 1}
 	sub.scanner.lines.br = bufio.NewReaderSize(text.NewReader(f), includeBuffer)
+
 	savedOrigin := r.origin
 	savedOwner := r.owner
 	savedView := r.view
@@ -63,21 +66,9 @@ var ErrInclude = errors.New("cannot include the file")
 // and then against Options.IncludeDirs, since BIND resolves it against its working directory.
 func (r *masterReader) openInclude(src *source, at token) (_ *os.File, path string, parseErr *Error) {
 	if r.opts.Include != nil {
-		path := r.opts.Include(string(at.text))
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(src.dir, path)
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return nil, "", &Error{
-				Line:   at.line,
-				Column: at.column,
-				Err:    fmt.Errorf("%w: %w", ErrInclude, err),
-				What:   fmt.Sprintf("expected a file to include, got %s: %v", at, err),
-			}
-		}
-		return f, path, nil
+		return r.openMapped(src, at)
 	}
+
 	dirs := r.opts.IncludeDirs
 	if r.opts.Dir != "" {
 		dirs = append([]string{r.opts.Dir}, dirs...)
@@ -85,19 +76,9 @@ func (r *masterReader) openInclude(src *source, at token) (_ *os.File, path stri
 	if len(dirs) == 0 && !r.opts.IncludeAny {
 		return nil, "", at.errorf("$INCLUDE is not allowed here: there is no directory to include files from")
 	}
-	text := string(at.text)
-	paths := []string{text}
-	if !filepath.IsAbs(text) {
-		paths[0] = filepath.Join(src.dir, text)
-		for _, dir := range r.opts.IncludeDirs {
-			paths = append(paths, filepath.Join(dir, text))
-		}
-		if r.opts.IncludeAny {
-			paths = append(paths, text)
-		}
-	}
+
 	var firstErr error
-	for _, path := range paths {
+	for _, path := range r.includePaths(src, string(at.text)) {
 		f, err := r.openWithin(dirs, path)
 		if err == nil {
 			return f, path, nil
@@ -106,13 +87,52 @@ func (r *masterReader) openInclude(src *source, at token) (_ *os.File, path stri
 			firstErr = err
 		}
 	}
+
 	what := "a file"
 	if !r.opts.IncludeAny {
 		what += " in " + strings.Join(dirs, " or ")
 	}
-	return nil, "", &Error{
-		Line: at.line, Column: at.column, Err: fmt.Errorf("%w: %w", ErrInclude, firstErr),
-		What: fmt.Sprintf("expected %s to include, got %s: %v", what, at, firstErr),
+	return nil, "", includeError(at, what, firstErr)
+}
+
+// openMapped opens the file to which Options.Include maps the argument of $INCLUDE. It is not
+// confined to a directory.
+func (r *masterReader) openMapped(src *source, at token) (_ *os.File, path string, parseErr *Error) {
+	path = r.opts.Include(string(at.text))
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(src.dir, path)
+	}
+
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, "", includeError(at, "a file", err)
+	}
+	return f, path, nil
+}
+
+// includePaths returns the paths to try for the argument of $INCLUDE, in order.
+func (r *masterReader) includePaths(src *source, name string) []string {
+	if filepath.IsAbs(name) {
+		return []string{name}
+	}
+
+	paths := []string{filepath.Join(src.dir, name)}
+	for _, dir := range r.opts.IncludeDirs {
+		paths = append(paths, filepath.Join(dir, name))
+	}
+	if r.opts.IncludeAny {
+		paths = append(paths, name)
+	}
+	return paths
+}
+
+// includeError returns the error for a file that cannot be opened. what describes the expected file.
+func includeError(at token, what string, err error) *Error {
+	return &Error{
+		Line:   at.line,
+		Column: at.column,
+		Err:    fmt.Errorf("%w: %w", ErrInclude, err),
+		What:   fmt.Sprintf("expected %s to include, got %s: %v", what, at, err),
 	}
 }
 
@@ -122,6 +142,7 @@ func (r *masterReader) openWithin(dirs []string, path string) (*os.File, error) 
 	if r.opts.IncludeAny {
 		return os.Open(path)
 	}
+
 	var firstErr error
 	for _, dir := range dirs {
 		root := r.roots[dir]
@@ -133,6 +154,7 @@ func (r *masterReader) openWithin(dirs []string, path string) (*os.File, error) 
 			}
 			r.roots[dir] = root
 		}
+
 		rel, err := relativePath(dir, path)
 		if err == nil {
 			var f *os.File

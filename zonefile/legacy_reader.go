@@ -38,11 +38,12 @@ type ownerInfo struct {
 	otherLine int // of the first record that conflicts with a CNAME
 	soaLine   int
 	hasNS     bool
-	warned    bool
+	warned    bool // a CNAME with other data was reported
 	soaData   []byte
 	soaTTL    uint32
 }
 
+// readLegacy is Read for the legacy format.
 func readLegacy(br *bufio.Reader, o Options, emit func(RR) error) (Summary, error) {
 	r := &legacyReader{opts: o, emit: emit, sum: Summary{Form: Legacy}, owners: map[record.Name]*ownerInfo{}}
 	r.parser.rdata.absolute = true
@@ -50,23 +51,29 @@ func readLegacy(br *bufio.Reader, o Options, emit func(RR) error) (Summary, erro
 	if o.Lenient {
 		r.parser.onInteropError = func(e *Error) { r.warn(e.Line, e.What) }
 	}
+
 	err := r.read(&lineReader{br: br})
-	if err == nil && r.parser.rdata.converted.count > 0 {
-		r.warn(0, r.parser.rdata.converted.String())
-	}
-	for i := range r.parser.rdata.warnings {
-		if err == nil {
-			r.warn(r.parser.rdata.warnings[i].at.line, r.parser.rdata.warnings[i].String())
-		}
-	}
 	if err == nil {
+		r.warnAboutRData()
 		err = r.finish()
 	}
+
 	var e *Error
 	if errors.As(err, &e) && e.File == "" {
 		e.File = o.Name
 	}
 	return r.sum, err
+}
+
+// warnAboutRData reports the warnings that the parser has collected for the whole file.
+func (r *legacyReader) warnAboutRData() {
+	rdata := &r.parser.rdata
+	if rdata.converted.count > 0 {
+		r.warn(0, rdata.converted.String())
+	}
+	for i := range rdata.warnings {
+		r.warn(rdata.warnings[i].at.line, rdata.warnings[i].String())
+	}
 }
 
 // read joins continuation lines and parses each record.
@@ -82,6 +89,7 @@ func (r *legacyReader) read(in *lineReader) error {
 		start = 0
 		return r.tolerate(err)
 	}
+
 	for {
 		line, err := in.next()
 		if errors.Is(err, io.EOF) {
@@ -90,6 +98,7 @@ func (r *legacyReader) read(in *lineReader) error {
 		if err != nil {
 			return err
 		}
+
 		stripped := bytes.TrimSpace(line)
 		switch {
 		case len(stripped) == 0:
@@ -137,6 +146,7 @@ func (r *legacyReader) tolerate(err error) error {
 	return err
 }
 
+// parseRecord parses the joined lines of a record that begins in the line start, and emits it.
 func (r *legacyReader) parseRecord(text []byte, start int) error {
 	r.parser.s = text
 	r.parser.i = 0
@@ -149,11 +159,13 @@ func (r *legacyReader) parseRecord(text []byte, start int) error {
 				text[:min(len(text), maxShown)]),
 		}
 	}
+
 	rr, err := r.parser.parseRR(LineOptions{DefaultTTL: min(r.opts.DefaultTTL, record.MaxTTL)})
 	if err != nil {
 		return err
 	}
 	rr.File = r.opts.Name
+
 	skip, parseErr := r.trackOwner(&rr)
 	if parseErr != nil {
 		return parseErr
@@ -161,6 +173,7 @@ func (r *legacyReader) parseRecord(text []byte, start int) error {
 	if skip {
 		return nil
 	}
+
 	r.sum.Records++
 	return r.emit(rr)
 }
@@ -189,8 +202,10 @@ func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 			return false, at.errorf("expected at most %d owners in the legacy format; RFC 1035 zone files have no limit", MaxOwners)
 		}
 		info = &ownerInfo{name: rr.Owner, line: rr.Line}
-		r.owners[key], r.order = info, append(r.order, info)
+		r.owners[key] = info
+		r.order = append(r.order, info)
 	}
+
 	switch rr.Type {
 	case record.TypeSOA:
 		if info.soaLine != 0 {
@@ -205,6 +220,7 @@ func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 	case record.TypeNS:
 		info.hasNS = true
 	}
+
 	switch rr.Type {
 	case record.TypeCNAME:
 		info.cnameLine = rr.Line
@@ -214,7 +230,9 @@ func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 			info.otherLine = rr.Line
 		}
 	}
-	if info.cnameLine == 0 || info.otherLine == 0 || info.warned || r.opts.skipCNAMECheck {
+
+	hasConflict := info.cnameLine != 0 && info.otherLine != 0
+	if !hasConflict || info.warned || r.opts.skipCNAMECheck {
 		return false, nil
 	}
 	info.warned = true
@@ -228,28 +246,24 @@ func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 func (r *legacyReader) finish() error {
 	synthesized := map[record.Name]bool{}
 	for _, info := range r.order {
-		_, ok := r.zoneOf(info.name)
-		switch {
-		case ok && info.soaLine != 0:
-			r.sum.Apexes = append(r.sum.Apexes, info.name)
-			if !info.hasNS {
-				mname, _, _ := record.NameFromWire(info.soaData)
-				r.warn(info.soaLine,
-					fmt.Sprintf("the zone %s has no NS record; added NS %s, the primary name server in its SOA", info.name, mname))
-				r.synthesize(RR{Owner: info.name, Type: record.TypeNS, TTL: info.soaTTL, Data: []byte(mname), Line: info.soaLine})
+		_, isInZone := r.zoneOf(info.name)
+		if isInZone {
+			if info.soaLine != 0 {
+				r.addApex(info)
 			}
-		case ok:
-		default:
-			apex := registrableDomain(info.name)
-			if synthesized[apex.Lower()] {
-				continue
-			}
-			synthesized[apex.Lower()] = true
-			if err := r.synthesizeZone(apex, info); err != nil {
-				return err
-			}
+			continue
+		}
+
+		apex := registrableDomain(info.name)
+		if synthesized[apex.Lower()] {
+			continue
+		}
+		synthesized[apex.Lower()] = true
+		if err := r.synthesizeZone(apex, info); err != nil {
+			return err
 		}
 	}
+
 	for _, rr := range r.sum.Synthesized {
 		r.sum.Records++
 		if err := r.emit(rr); err != nil {
@@ -257,6 +271,18 @@ func (r *legacyReader) finish() error {
 		}
 	}
 	return nil
+}
+
+// addApex adds the zone of an owner with an SOA record, and an NS record if it has none.
+func (r *legacyReader) addApex(info *ownerInfo) {
+	r.sum.Apexes = append(r.sum.Apexes, info.name)
+	if info.hasNS {
+		return
+	}
+
+	mname, _, _ := record.NameFromWire(info.soaData)
+	r.warn(info.soaLine, fmt.Sprintf("the zone %s has no NS record; added NS %s, the primary name server in its SOA", info.name, mname))
+	r.synthesize(RR{Owner: info.name, Type: record.TypeNS, TTL: info.soaTTL, Data: []byte(mname), Line: info.soaLine})
 }
 
 // zoneOf returns the closest SOA owner at or above name.
@@ -282,6 +308,7 @@ func (r *legacyReader) synthesizeZone(apex record.Name, info *ownerInfo) error {
 			What:   fmt.Sprintf("expected an SOA for %s, since the name is too long for a default SOA", apex),
 		}
 	}
+
 	r.warn(info.line,
 		fmt.Sprintf("%s is outside all zones of this file; added the zone %s with a default SOA and NS ns1.%s", info.name, apex, apex))
 	r.sum.Apexes = append(r.sum.Apexes, apex)
@@ -318,6 +345,7 @@ func registrableDomain(n record.Name) record.Name {
 			labels = append(labels, strings.ToLower(label))
 		}
 	}
+
 	want := 2
 	if registered, err := publicsuffix.EffectiveTLDPlusOne(strings.Join(labels, ".")); err == nil {
 		want = strings.Count(registered, ".") + 1

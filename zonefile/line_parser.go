@@ -92,8 +92,8 @@ func (o LineOptions) ParseTarget(s string) (Target, error) {
 // lineParser parses a line token by token, since tokenization depends on the type: an unquoted TXT
 // extends to the end of the line.
 type lineParser struct {
-	s              []byte
-	i              int
+	s              []byte       // the line
+	i              int          // index of the next byte to read
 	commentAt      int          // index of the comment that ended the line, or 0
 	line           int          // for messages
 	view           string       // empty for all clients
@@ -113,6 +113,7 @@ func (p *lineParser) parseRR(o LineOptions) (RR, *Error) {
 	if err != nil {
 		return RR{}, err
 	}
+
 	tokens, err := p.rdataTokens(h.typ)
 	if err != nil {
 		return RR{}, err
@@ -121,15 +122,16 @@ func (p *lineParser) parseRR(o LineOptions) (RR, *Error) {
 		tokens = completeSOA(tokens)
 	}
 	data, err := p.rdata.parse(h.typ, h.typeToken, tokens)
-	if err == nil {
-		if err = p.rdata.checkInterop(owner, h.typ, h.typeToken); err != nil && p.onInteropError != nil {
-			p.onInteropError(err)
-			err = nil
-		}
-	}
 	if err != nil {
 		return RR{}, err
 	}
+	if err := p.rdata.checkInterop(owner, h.typ, h.typeToken); err != nil {
+		if p.onInteropError == nil {
+			return RR{}, err
+		}
+		p.onInteropError(err)
+	}
+
 	data = record.WithServerName(owner, h.typ, data)
 	rr := RR{Owner: owner, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL, Data: append([]byte{}, data...), Line: p.line, Column: 1}
 	if !h.hasTTL {
@@ -148,10 +150,12 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 	if t.Owner, err = p.parseOwner(exampleTarget); err != nil {
 		return t, err
 	}
+
 	p.skipSpace()
 	if p.i == len(p.s) {
 		return t.inView(p.view, 0), nil
 	}
+
 	t.HasType = true
 	if p.consumeAny() {
 		t.HasType = false
@@ -163,12 +167,16 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 		}
 		return t, nil
 	}
+
 	h, err := p.parseHeader(exampleTarget)
 	if err != nil {
 		return t, err
 	}
 	t.Type = h.typ
-	if rest := bytes.TrimLeft(p.s[p.i:], " \t"); h.typ == record.TypeTXT && len(rest) > 0 && (rest[0] == '#' || rest[0] == ';') {
+
+	rest := bytes.TrimLeft(p.s[p.i:], " \t")
+	looksLikeComment := len(rest) > 0 && (rest[0] == '#' || rest[0] == ';')
+	if h.typ == record.TypeTXT && looksLikeComment {
 		at := token{text: rest, line: p.line, column: len(p.s) - len(rest) + 1}
 		return t,
 			at.errorf("expected a text in quotes, or nothing for all TXT records of the name, got %s, which may be a text or a comment", at)
@@ -177,6 +185,7 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 	if p.i == len(p.s) {
 		return t.inView(p.view, h.ttlOr(DefaultTTL)), nil
 	}
+
 	tokens, err := p.rdataTokens(h.typ)
 	if err != nil {
 		return t, err
@@ -185,7 +194,8 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 	if err != nil {
 		return t, err
 	}
-	t.HasData, t.Data = true, append([]byte{}, record.WithServerName(t.Owner, h.typ, data)...)
+	t.HasData = true
+	t.Data = append([]byte{}, record.WithServerName(t.Owner, h.typ, data)...)
 	return t.inView(p.view, h.ttlOr(DefaultTTL)), nil
 }
 
@@ -198,7 +208,11 @@ func (t Target) inView(view string, ttl uint32) Target {
 	if !t.HasType {
 		v.Type = record.AllInView
 	}
-	t.HasType, t.Type, t.HasData, t.Data = true, record.TypeView, true, v.RDataOf()
+
+	t.HasType = true
+	t.Type = record.TypeView
+	t.HasData = true
+	t.Data = v.RDataOf()
 	return t
 }
 
@@ -218,6 +232,7 @@ func (p *lineParser) parseOwner(example string) (record.Name, *Error) {
 	if i := bytes.IndexAny(p.s, "\n\x00"); i >= 0 && !p.legacy {
 		return "", &Error{Line: p.line, Column: i + 1, What: "expected one line of text"}
 	}
+
 	t, ok, err := p.next()
 	if err != nil {
 		return "", err
@@ -227,8 +242,10 @@ func (p *lineParser) parseOwner(example string) (record.Name, *Error) {
 	}
 	if !p.legacy {
 		t, p.view = splitView(t)
-		p.ownerHasAt = p.view == "" && !t.quoted && len(t.text) > 1 && hasViewSeparator(t.text)
+		isPlainOwner := p.view == "" && !t.quoted
+		p.ownerHasAt = isPlainOwner && len(t.text) > 1 && hasViewSeparator(t.text)
 	}
+
 	name, converted, err := scanName(nil, t, p.rdata.origin, p.rdata.absolute, "an owner name")
 	if err != nil {
 		return "", err
@@ -241,7 +258,6 @@ func (p *lineParser) parseOwner(example string) (record.Name, *Error) {
 
 func (p *lineParser) parseHeader(example string) (h header, err *Error) {
 	h.inView = p.view != ""
-	hasClass := false
 	for {
 		t, ok, err := p.next()
 		if err != nil {
@@ -251,7 +267,7 @@ func (p *lineParser) parseHeader(example string) (h header, err *Error) {
 			return h, t.errorf("expected a type, got the end of the line; for example: %s", example)
 		}
 
-		done, err := h.parseToken(t, &hasClass)
+		done, err := h.parseToken(t)
 		if err != nil {
 			return h, cmp.Or(p.explainMissingType(t), err)
 		}
@@ -283,6 +299,7 @@ func (p *lineParser) next() (t token, ok bool, err *Error) {
 	if p.i == len(p.s) {
 		return t, false, nil
 	}
+
 	switch rest := p.s[p.i:]; rest[0] {
 	case '(', ')':
 		return t, false, t.errorf("expected a record on one line without parentheses, got %q", rest[0])
@@ -307,34 +324,22 @@ func (p *lineParser) next() (t token, ok bool, err *Error) {
 
 // rdataTokens tokenizes the rdata, which is a JSON list, an unquoted TXT or a sequence of words.
 func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
-	for p.i < len(p.s) && (p.s[p.i] == ' ' || p.s[p.i] == '\t' || p.s[p.i] == '\r') {
+	for p.i < len(p.s) && (isBlank(p.s[p.i]) || p.s[p.i] == '\r') {
 		p.i++
 	}
 	rest := p.s[p.i:]
-	switch {
-	case len(rest) > 0 && rest[0] == '[':
-		tokens, n, err := parseJSONList(rest, t, token{line: p.line, column: p.i + 1})
-		if err != nil {
-			return nil, err
-		}
-		p.i += n
-		extra, ok, err := p.next()
-		if err != nil {
-			return nil, err
-		}
-		if ok {
-			return nil, extra.errorf("expected the end of the line after the JSON list, got %s", extra)
-		}
-		if t == record.TypeSOA {
-			tokens = completeSOA(tokens)
-		}
-		return tokens, nil
-	case t == record.TypeTXT && len(rest) > 0 && rest[0] != '"' && !isGeneric(rest):
+	if len(rest) > 0 && rest[0] == '[' {
+		return p.jsonListTokens(t)
+	}
+
+	isUnquoted := len(rest) > 0 && rest[0] != '"' && !isGeneric(rest)
+	if t == record.TypeTXT && isUnquoted {
 		if text := p.restOfLine(rest); len(text) > 0 {
 			return []token{{text: text, raw: true, line: p.line, column: p.i + 1}}, nil
 		}
 		return nil, nil
 	}
+
 	var tokens []token
 	p.commentAt = 0
 	for {
@@ -343,7 +348,8 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 			tokens = append(tokens, next)
 			continue
 		}
-		if n := len(tokens); p.commentAt > 0 && p.s[p.commentAt] == ';' && n > 0 && isTextType(t) {
+		endsAtSemicolon := p.commentAt > 0 && p.s[p.commentAt] == ';'
+		if n := len(tokens); endsAtSemicolon && n > 0 && isTextType(t) {
 			if c := newComment(p.s, p.commentAt, p.line, tokens[n-1], n-1); c.cutsText() {
 				p.rdata.warnings.add("comment", c.warning(), c.at)
 			}
@@ -352,9 +358,31 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 	}
 }
 
+// jsonListTokens tokenizes rdata that is a JSON list, which must end the line.
+func (p *lineParser) jsonListTokens(t record.Type) ([]token, *Error) {
+	tokens, n, err := parseJSONList(p.s[p.i:], t, token{line: p.line, column: p.i + 1})
+	if err != nil {
+		return nil, err
+	}
+	p.i += n
+
+	extra, ok, err := p.next()
+	if err != nil {
+		return nil, err
+	}
+	if ok {
+		return nil, extra.errorf("expected the end of the line after the JSON list, got %s", extra)
+	}
+
+	if t == record.TypeSOA {
+		tokens = completeSOA(tokens)
+	}
+	return tokens, nil
+}
+
 // isGeneric reports whether rdata is in the generic form of RFC 3597.
 func isGeneric(rest []byte) bool {
-	return len(rest) > 2 && rest[0] == '\\' && rest[1] == '#' && (rest[2] == ' ' || rest[2] == '\t')
+	return len(rest) > 2 && string(rest[:2]) == `\#` && isBlank(rest[2])
 }
 
 // restOfLine returns the text of an unquoted TXT without trailing white space and, except in the
@@ -362,7 +390,8 @@ func isGeneric(rest []byte) bool {
 func (p *lineParser) restOfLine(rest []byte) []byte {
 	if !p.legacy {
 		for i, c := range rest {
-			if (c == ';' || c == '#') && (i == 0 || rest[i-1] == ' ' || rest[i-1] == '\t') {
+			isCommentSign := c == ';' || c == '#'
+			if isCommentSign && (i == 0 || isBlank(rest[i-1])) {
 				if i > 0 {
 					p.rdata.warnings.add("comment",
 						fmt.Sprintf("the text ends before the %c, which starts a comment; in quotes it is part of the text", c),

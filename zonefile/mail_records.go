@@ -52,6 +52,7 @@ func MailRRsetWarning(owner record.Name, t record.Type, records [][]byte) string
 		}
 		return n
 	}
+
 	switch {
 	case t != record.TypeTXT:
 	case count(spfVersion) > 1:
@@ -75,6 +76,7 @@ func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning 
 	if t != record.TypeTXT {
 		return "", ""
 	}
+
 	name := owner.Lower().String()
 	text := joinStrings(data)
 	isDKIMName := strings.Contains(name, "._domainkey.")
@@ -104,8 +106,9 @@ var spfQualifiers = map[string]string{
 	"?all": "SPF: no statement about other senders",
 }
 
+// checkSPF explains a valid SPF policy (RFC 7208), or returns a warning about its first problem.
 func checkSPF(text string) (meaning, warning string) {
-	var all string
+	var all string // the "all" mechanism with its qualifier, once it has occurred
 	lookups := 0
 	redirects := false
 	for _, word := range strings.Split(strings.ToLower(text), " ")[1:] {
@@ -116,6 +119,7 @@ func checkSPF(text string) (meaning, warning string) {
 		if strings.ContainsAny(word[:1], "-+~?") {
 			term = word[1:]
 		}
+
 		switch {
 		case !isSPFTerm(term):
 			return "", fmt.Sprintf("SPF: invalid term %.60q; use mx, a, ip4:192.0.2.1, ip6:2001:db8::1 or include:example.net, "+
@@ -129,6 +133,7 @@ func checkSPF(text string) (meaning, warning string) {
 			redirects = redirects || strings.HasPrefix(term, "redirect=")
 		}
 	}
+
 	switch {
 	case lookups > maxSPFLookups:
 		return "", fmt.Sprintf("SPF: this needs at least %d DNS lookups; receivers allow %d", lookups, maxSPFLookups)
@@ -172,6 +177,7 @@ var dmarcPolicies = map[string]string{
 	"reject":     "DMARC: mail that fails is rejected",
 }
 
+// checkDMARC is like checkSPF for a DMARC policy (RFC 7489).
 func checkDMARC(text string) (meaning, warning string) {
 	tags := parseTags(text)
 	meaning = dmarcPolicies[strings.ToLower(tags["p"])]
@@ -179,6 +185,7 @@ func checkDMARC(text string) (meaning, warning string) {
 	hasInvalidAddress := func(list string) bool {
 		return list != "" && slices.ContainsFunc(strings.Split(list, ","), func(uri string) bool { return !dmarcAddress.MatchString(uri) })
 	}
+
 	switch {
 	case !dmarcVersion.MatchString(text):
 		return "", `DMARC: the record must start with "v=DMARC1;"`
@@ -194,12 +201,14 @@ func checkDMARC(text string) (meaning, warning string) {
 	return meaning, ""
 }
 
+// checkDKIM is like checkSPF for a DKIM key (RFC 6376).
 func checkDKIM(text string) (meaning, warning string) {
 	tags := parseTags(text)
 	encoded := strings.Join(strings.Fields(tags["p"]), "")
 	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
 	var sequence []asn1.RawValue
 	rest, derErr := asn1.Unmarshal(key, &sequence)
+
 	switch isEd25519 := tags["k"] == "ed25519"; {
 	case encoded == "":
 		return "", "DKIM: paste the public key of your mail server after p=; an empty key revokes the selector"

@@ -50,6 +50,7 @@ func parseMark(text string) (m markLine, ok bool) {
 			return m, false
 		}
 	}
+
 	if rest, found := strings.CutPrefix(text, "expires="); found {
 		var value string
 		value, text, _ = strings.Cut(rest, " ")
@@ -59,14 +60,17 @@ func parseMark(text string) (m markLine, ok bool) {
 			return m, false
 		}
 	}
+
 	if word, rest, _ := strings.Cut(text, " "); word == SharedMark && m.Owner != "" {
 		m.Shared = true
 		text = rest
 	}
+
 	var hasData bool
 	m.text, hasData = strings.CutPrefix(text, "for ")
 	m.WholeRRset = text == ""
-	return m, (m.Owner != "" || m.Expires != 0) && (hasData || m.WholeRRset)
+	hasTerms := m.Owner != "" || m.Expires != 0
+	return m, hasTerms && (hasData || m.WholeRRset)
 }
 
 // EscapeMarks indents the lines of a comment that would be read as a Mark.
@@ -101,6 +105,7 @@ func (m *rrsetMarks) addComment(line []byte) {
 
 // next returns the mark of the next record, or nil.
 func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
+	// Marks belong to the RRset of the first record after them, and end with that RRset.
 	if len(m.pending) > 0 {
 		m.current = m.pending
 		m.pending = nil
@@ -112,10 +117,12 @@ func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
 			}
 		}
 	}
+
 	if len(m.current) == 0 || t != m.t || !name.Equal(m.name) {
 		m.current = nil
 		return nil
 	}
+
 	for i := len(m.current) - 1; i >= 0; i-- { // earlier marks may remain from deleted lines
 		if line := &m.current[i]; line.WholeRRset || (line.data != nil && record.EqualRData(t, line.data, data)) {
 			return &line.Mark

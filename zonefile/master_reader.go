@@ -15,6 +15,20 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// This file reads master files. An *entry* is a record or a directive: one line, or several within
+// parentheses. The tokenizer splits off one entry at a time, and masterReader keeps what later
+// entries inherit from earlier ones:
+//
+//	$ORIGIN example.org.    ; sets origin, which completes relative names
+//	$TTL 1h                 ; sets fileTTL
+//	www  300  A  192.0.2.1  ; sets owner and lastTTL
+//	          A  192.0.2.2  ; indented, so it inherits the owner
+//
+// A record is parsed in three parts: the owner, the *header* (TTL, class and type) and the rdata.
+// Tokens and parsed rdata point into buffers that the next entry overwrites, so emitted rdata is
+// copied first (cloneRData). Records are emitted as they are read: an error later in the file does
+// not take them back.
+
 // masterReader parses a master file (RFC 1035 section 5) with $TTL (RFC 2308 section 4) and
 // $GENERATE.
 type masterReader struct {
@@ -31,23 +45,25 @@ type masterReader struct {
 	ownerOrigin record.Name
 	omitsDots   bool // an earlier origin was fully qualified without its final dot
 
-	fileTTL, lastTTL       uint32 // from $TTL or the SOA MINIMUM; the last explicit TTL
-	hasFileTTL, hasLastTTL bool
+	fileTTL    uint32 // from $TTL or the SOA MINIMUM
+	hasFileTTL bool
+	lastTTL    uint32 // the last explicit TTL
+	hasLastTTL bool
 
 	cloudflare cloudflareExport
 
 	ttls     rrsetTTLs
 	roots    map[string]*os.Root // directories for $INCLUDE, opened on demand
-	includes int
-	name     []byte // scratch
-	arena    []byte // backing array for emitted rdata
+	includes int                 // number of $INCLUDE directives so far
+	name     []byte              // scratch space for an owner in wire form
+	arena    []byte              // backing array for emitted rdata
 }
 
 // source is a file being read.
 type source struct {
 	name    string // for messages
-	dir     string
-	depth   int
+	dir     string // base of relative paths in $INCLUDE
+	depth   int    // number of $INCLUDE directives that lead to this file
 	scanner tokenizer
 }
 
@@ -60,6 +76,7 @@ func addCommand(o Options) string {
 	return suggest.Command("eider record add -f=%v --zone=%v", file, o.Origin)
 }
 
+// readRFC1035 is Read for a master file.
 func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, error) {
 	r := &masterReader{opts: o, emit: emit, origin: o.Origin, sum: Summary{Form: RFC1035}, roots: map[string]*os.Root{}}
 	r.fileTTL = min(o.Before.TTL, record.MaxTTL)
@@ -71,6 +88,7 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 			_ = root.Close() // read-only
 		}
 	}()
+
 	src := &source{name: o.Name, dir: o.Dir, scanner: tokenizer{lines: lineReader{br: br}}}
 	if o.path != "" {
 		src.dir = filepath.Dir(o.path)
@@ -78,6 +96,7 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 	if err := r.read(src); err != nil {
 		return r.sum, err
 	}
+
 	if r.rdata.converted.count > 0 {
 		r.warn(src, token{}, "%s", &r.rdata.converted)
 	}
@@ -85,16 +104,12 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 		r.warn(src, r.rdata.warnings[i].at, "%s", &r.rdata.warnings[i])
 	}
 	r.warnAboutCloudflare()
+
 	if o.Part {
 		return r.sum, nil
 	}
 	if r.zone.apex == "" {
-		err := &Error{
-			File: o.Name, Line: max(1, src.scanner.lines.line), Column: 1,
-			What: fmt.Sprintf("expected an SOA record before the end of the file, got none; for example: @ IN %s; "+
-				"to add records to an existing zone, run: %s",
-				example(record.TypeSOA), addCommand(o)),
-		}
+		err := errMissingSOA(o, src.scanner.lines.line)
 		if o.onError == nil || !o.onError(err) {
 			return r.sum, err
 		}
@@ -104,6 +119,16 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 	return r.sum, nil
 }
 
+// errMissingSOA returns the error for a file that ends in lastLine without an SOA record.
+func errMissingSOA(o Options, lastLine int) *Error {
+	return &Error{
+		File: o.Name, Line: max(1, lastLine), Column: 1,
+		What: fmt.Sprintf("expected an SOA record before the end of the file, got none; for example: @ IN %s; "+
+			"to add records to an existing zone, run: %s",
+			example(record.TypeSOA), addCommand(o)),
+	}
+}
+
 // read parses a file and the files that it includes.
 func (r *masterReader) read(src *source) error {
 	for {
@@ -111,146 +136,177 @@ func (r *masterReader) read(src *source) error {
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
+
 		if err == nil {
 			err = r.parseEntry(src, src.scanner.tokens, src.scanner.indented)
-			src.scanner.singleLine = true
+			src.scanner.singleLine = true // the entry was read completely, so it can be skipped as well
 		}
 		if err != nil && r.opts.Unread != nil && src.scanner.singleLine {
 			err = r.reportUnread(src, err)
 		}
-		if err == nil {
-			continue
-		}
-		var e *Error
-		if !errors.As(err, &e) {
-			return err // from emit
-		}
-		if e.File == "" {
-			e.File = src.name
-		}
-		if r.opts.onError == nil || (e.Err != nil && !errors.Is(e.Err, record.ErrRData)) || !r.opts.onError(e) {
+
+		if err != nil && !r.continuesAfter(src, err) {
 			return err
 		}
 	}
 }
 
+// continuesAfter sets the file of an error and passes it to Options.onError. It reports whether
+// reading continues.
+func (r *masterReader) continuesAfter(src *source, err error) bool {
+	var e *Error
+	if !errors.As(err, &e) {
+		return false // from emit
+	}
+	if e.File == "" {
+		e.File = src.name
+	}
+	return r.opts.onError != nil && e.isRecoverable() && r.opts.onError(e)
+}
+
 // parseEntry parses a record or a directive.
 func (r *masterReader) parseEntry(src *source, tokens []token, indented bool) error {
 	first := tokens[0]
-	if !indented && !first.quoted && len(first.text) > 1 && first.text[0] == '$' && !src.scanner.local {
+	if !indented && first.isDirective() && !src.scanner.hasLocalPrefix {
 		src.scanner.marks = rrsetMarks{}
 		return r.parseDirective(src, first, tokens[1:])
 	}
 	return r.parseRR(src, tokens, indented)
 }
 
+// parseRR parses a record and emits it.
 func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error {
 	first := tokens[0]
-	rest := tokens
+	afterOwner := tokens
 	if !indented {
-		rest = tokens[1:]
-		err := r.readOwner(first)
-		if !r.opts.Part && isSOA(rest) && r.undottedApex(first, err) {
-			err = r.readOwner(token{text: append(slices.Clone(first.text), '.'), line: first.line, column: first.column})
-		}
-		if err != nil {
+		afterOwner = tokens[1:]
+		if err := r.readRecordOwner(first, afterOwner); err != nil {
 			return err
 		}
 	} else if r.owner == "" {
 		return first.errorf("expected an owner name in column 1, got an indented line with no previous owner to inherit")
 	}
+
 	h := header{inView: r.view != ""}
-	hasClass := false
-	i := 0
-	for {
-		if i == len(rest) {
-			return endOf(first, rest).errorf("expected a type, got the end of the record; for example: www 3600 IN A 192.0.2.1")
-		}
-		done, err := h.parseToken(rest[i], &hasClass)
-		if err != nil {
-			if pseudoTSIG(rest[i:]) {
-				return nil
-			}
-			if len(first.text) > 0 && first.text[0] == '#' {
-				return first.errorf("expected a record or a comment, which starts with ; in this format, got %s", first)
-			}
-			return err
-		}
-		i++
-		if done {
-			break
-		}
+	rest, hasType, err := h.parse(afterOwner)
+	switch {
+	case err != nil && pseudoTSIG(rest):
+		return nil
+	case err != nil && bytes.HasPrefix(first.text, []byte("#")):
+		return first.errorf("expected a record or a comment, which starts with ; in this format, got %s", first)
+	case err != nil:
+		return err
+	case !hasType:
+		return endOf(first, afterOwner).errorf("expected a type, got the end of the record; for example: www 3600 IN A 192.0.2.1")
 	}
-	if src.scanner.local && !h.typ.Local() && r.view == "" {
+
+	if src.scanner.hasLocalPrefix && !h.typ.Local() && r.view == "" {
 		return h.typeToken.errorf("expected POOL, ALIAS or a record of a view in a line that starts with ;$, got %s; "+
 			"for a comment, insert a space after the semicolon",
 			h.typeToken)
 	}
 	r.applyCloudflareConventions(src, first, &h)
-	data, parseErr := r.rdata.parseAt(h.typ, h.typeToken, rest[i:], r.origin)
-	if parseErr != nil {
-		return parseErr
+
+	data, err := r.readRData(src, &h, rest)
+	if err != nil {
+		return err
 	}
-	r.cloudflare.detect(h.typ, data, src.scanner.comments)
-	if parseErr := r.rdata.checkInterop(r.owner, h.typ, h.typeToken); parseErr != nil {
-		if !r.opts.Lenient {
-			return parseErr
-		}
-		r.warn(src, h.typeToken, "%s", parseErr.What)
-	}
-	if r.opts.WholeTexts && isTextType(h.typ) {
-		if err := cutTextError(src.scanner.comments, len(src.scanner.tokens)-len(rest[i:])); err != nil {
-			return err
-		}
-	}
-	if len(src.scanner.comments) > 0 {
-		r.warnTruncatedText(src, h.typ, len(src.scanner.tokens)-len(rest[i:]))
-	}
-	data = record.WithServerName(r.owner, h.typ, data)
+
 	rr := RR{Owner: r.owner, Type: h.typ, HasTTL: h.hasTTL, File: src.name, Line: first.line, Column: first.column}
 	rr.TTL = r.ttlOf(h, data)
 	if r.view != "" {
-		rr.Type, data, parseErr = wrapInView(r.view, &h, rr.TTL, data)
-		if parseErr != nil {
-			return parseErr
+		rr.Type, data, err = wrapInView(r.view, &h, rr.TTL, data)
+		if err != nil {
+			return err
 		}
 	}
 	rr.Mark = src.scanner.marks.next(rr.Owner, rr.Type, data)
-	if rr.Type == record.TypeView && !r.opts.Part {
-		rr.TTL = 0 // the TTL is in the rdata
-	}
+
 	if r.opts.Part {
 		rr.HasTTL = r.hasFileTTL || r.hasLastTTL
 		rr.Data = r.cloneRData(data)
 		r.sum.Records++
 		return r.emit(rr)
 	}
-	skip, parseErr := r.zone.check(&rr, data)
-	if parseErr != nil {
-		if !r.opts.Lenient || h.typ == record.TypeSOA {
-			return parseErr
+	return r.emitInZone(src, &rr, h.typ, data)
+}
+
+// readRecordOwner sets the current owner from the first token of a record. It adds the final dot
+// that the owner of an SOA record may lack.
+func (r *masterReader) readRecordOwner(owner token, afterOwner []token) *Error {
+	err := r.readOwner(owner)
+	if !r.opts.Part && isSOA(afterOwner) && r.undottedApex(owner, err) {
+		return r.readOwner(token{text: append(slices.Clone(owner.text), '.'), line: owner.line, column: owner.column})
+	}
+	return err
+}
+
+// readRData parses and checks the rdata of the current record. The result is valid until the next
+// call.
+func (r *masterReader) readRData(src *source, h *header, tokens []token) ([]byte, *Error) {
+	data, err := r.rdata.parseAt(h.typ, h.typeToken, tokens, r.origin)
+	if err != nil {
+		return nil, err
+	}
+	r.cloudflare.detect(h.typ, data, src.scanner.comments)
+
+	if err := r.rdata.checkInterop(r.owner, h.typ, h.typeToken); err != nil {
+		if !r.opts.Lenient {
+			return nil, err
 		}
-		r.warn(src, first, "%s; it is skipped", parseErr.What)
+		r.warn(src, h.typeToken, "%s", err.What)
+	}
+
+	// A semicolon that was meant as part of an unquoted text starts a comment.
+	rdataAt := len(src.scanner.tokens) - len(tokens)
+	if r.opts.WholeTexts && isTextType(h.typ) {
+		if err := cutTextError(src.scanner.comments, rdataAt); err != nil {
+			return nil, err
+		}
+	}
+	if len(src.scanner.comments) > 0 {
+		r.warnTruncatedText(src, h.typ, rdataAt)
+	}
+
+	return record.WithServerName(r.owner, h.typ, data), nil
+}
+
+// emitInZone applies the rules for a file with a whole zone to a record, and emits it with data as
+// its rdata. writtenType is the type in the file, which differs from rr.Type for a record of a view.
+func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, data []byte) error {
+	at := token{line: rr.Line, column: rr.Column}
+	if rr.Type == record.TypeView {
+		rr.TTL = 0 // the TTL is in the rdata
+	}
+
+	isRepeatedSOA, err := r.zone.check(rr, data)
+	if err != nil {
+		if !r.opts.Lenient || writtenType == record.TypeSOA {
+			return err
+		}
+		r.warn(src, at, "%s; it is skipped", err.What)
 		return nil
 	}
-	if skip {
+	if isRepeatedSOA {
 		return nil
 	}
-	if h.typ == record.TypeSOA && r.origin == "" {
+	if writtenType == record.TypeSOA && r.origin == "" {
 		r.origin = r.owner
 	}
-	if ttl := r.ttls.ttl(&rr); ttl != rr.TTL {
-		r.warn(src, first, "the %s records of %s have different TTLs, %d here and %d before; "+
+
+	if ttl := r.ttls.ttl(rr); ttl != rr.TTL {
+		r.warn(src, at, "the %s records of %s have different TTLs, %d here and %d before; "+
 			"the first TTL applies to the whole RRset (RFC 2181 section 5.2)",
 			TypeString(rr.Type), rr.Owner, rr.TTL, ttl)
 		rr.TTL = ttl
 	}
+
 	rr.Data = r.cloneRData(data)
 	if rr.Type.IsAddressSource() {
-		r.sum.sources.add(&rr, src.scanner.local)
+		r.sum.sources.add(rr, src.scanner.hasLocalPrefix)
 	}
 	r.sum.Records++
-	return r.emit(rr)
+	return r.emit(*rr)
 }
 
 // pseudoTSIG reports whether a record is a TSIG, which dig -y prints after a zone transfer: KEY 0
@@ -265,9 +321,11 @@ func (r *rdataParser) parseAt(t record.Type, head token, tokens []token, origin 
 
 // readOwner sets the current owner. It has a fast path for a repeated owner.
 func (r *masterReader) readOwner(t token) *Error {
-	if r.ownerOrigin == r.origin && len(r.ownerText) > 0 && string(r.ownerText) == string(t.text) && !t.quoted {
+	hasSameText := len(r.ownerText) > 0 && string(r.ownerText) == string(t.text) && !t.quoted
+	if hasSameText && r.ownerOrigin == r.origin {
 		return nil
 	}
+
 	original := t
 	t, view := splitView(t)
 	name, converted, err := scanName(r.name[:0], t, r.origin, false, "an owner name")
@@ -278,11 +336,18 @@ func (r *masterReader) readOwner(t token) *Error {
 	if converted {
 		r.rdata.converted.add(t, name)
 	}
+
 	r.owner = record.Name(name)
 	r.view = view
 	r.ownerText = append(r.ownerText[:0], original.text...)
 	r.ownerOrigin = r.origin
 	return nil
+}
+
+// forgetOwner ensures that indented records do not inherit the owner from before an invalid one.
+func (r *masterReader) forgetOwner() {
+	r.owner = ""
+	r.ownerText = r.ownerText[:0]
 }
 
 // undottedApex reports whether the owner of an SOA record is a fully qualified name without its
@@ -397,18 +462,21 @@ func (r *masterReader) parseOrigin(src *source, t token) (record.Name, *Error) {
 	if err != nil {
 		return "", err
 	}
+
 	written, _ := appendName(nil, t, record.Root, false, what) // valid, since it is no longer
 	name := record.Name(completed)
 	absolute := record.Name(written)
 	given := r.opts.Origin
 	beforeSOA := r.zone.apex == ""
+
+	beforeSOAInGivenOrigin := beforeSOA && r.origin == given
 	switch {
 	case name == absolute, name == r.origin, given == "", given == record.Root:
 	case absolute.In(given) && (beforeSOA || r.omitsDots):
 		r.omitsDots = true
 		r.warn(src, t, "the origin %s has no final dot; it is read as %s instead of %s", t, absolute, name)
 		return absolute, nil
-	case beforeSOA && !r.opts.Part && r.origin == given && absolute.Labels() > 1:
+	case beforeSOAInGivenOrigin && !r.opts.Part && absolute.Labels() > 1:
 		r.warn(src, t, "the origin %s has no final dot, so it is %s; if the zone is %s, add the dot", t, name, absolute)
 	}
 	return name, nil

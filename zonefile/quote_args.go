@@ -17,16 +17,22 @@ func QuoteArgs(args []string) []string {
 	if strings.HasPrefix(args[0], "#") { // names are printed without this escape
 		args = append([]string{`\` + args[0]}, args[1:]...)
 	}
-	at := 1 + slices.IndexFunc(args[1:], func(w string) bool { _, is := ParseType(w); return is })
+
+	at := 1 + slices.IndexFunc(args[1:], func(w string) bool { _, is := ParseType(w); return is }) // of the type; 0 if none
 	data := args[at+1:]
-	if at == 0 || len(data) == 0 || data[0] == `\#` || strings.HasPrefix(data[0], "[") {
+	if at == 0 || len(data) == 0 {
 		return args
 	}
+	if data[0] == `\#` || strings.HasPrefix(data[0], "[") {
+		return args
+	}
+
 	t, _ := ParseType(args[at])
 	out := slices.Clone(args[:at+1])
-	if layout := layoutOf(t); layout != nil && layout[0].kind == kindStrings {
+	if layout := fieldsOf(t); layout != nil && layout[0].kind == kindStrings {
 		return append(out, quoteTXTArgs(data)...)
 	}
+
 	for i, w := range data {
 		switch {
 		case strings.Contains(w, `"`):

@@ -14,14 +14,23 @@ import (
 	"github.com/eider-dns/eider/zonefile/wire"
 )
 
-// rdataParser converts rdata tokens to uncompressed wire form, preserving case. The most common
-// types use a table of fields that also serves for formatting; all others use parts.
+// rdataParser converts rdata tokens to uncompressed wire form, preserving case. A type is described
+// in one of two ways:
+//
+//   - The most common types are lists of *fields* (fieldsOf). A field has one of a few kinds, so
+//     the same list serves for parsing and for formatting.
+//   - The others are lists of *parts* (layouts). A part has its own function, which only parses.
+//
+// Any type may also be written in the generic form, as in A \# 4 c0000201.
+//
+// A parser is reused for all records of a file. Each record overwrites wire and generic, whereas
+// converted and warnings accumulate until the caller reports them.
 type rdataParser struct {
 	origin    record.Name // for relative names; may be empty
 	absolute  bool        // names are absolute even without a final dot
-	wire      []byte      // of the last record
+	wire      []byte      // rdata of the last record
 	scratch   []byte
-	converted convertedNames
+	converted convertedNames // names that were converted to their xn-- form
 	warnings  textWarnings
 	generic   bool // the last record was in the generic form of RFC 3597
 
@@ -76,7 +85,8 @@ var (
 	}
 )
 
-func layoutOf(t record.Type) []field {
+// fieldsOf returns the fields of a common type, and nil for any other.
+func fieldsOf(t record.Type) []field {
 	switch t {
 	case record.TypeA:
 		return layoutA
@@ -101,12 +111,13 @@ func layoutOf(t record.Type) []field {
 // parse parses rdata of type t. head is the type token. The result is valid until the next call.
 func (r *rdataParser) parse(t record.Type, head token, tokens []token) ([]byte, *Error) {
 	r.wire = r.wire[:0]
-	var err *Error
 	r.generic = len(tokens) > 0 && !tokens[0].quoted && string(tokens[0].text) == `\#`
-	switch layout := layoutOf(t); {
+
+	var err *Error
+	switch layout := fieldsOf(t); {
 	case t == record.Nothing:
-		isEmpty := len(tokens) == 0 || (r.generic && len(tokens) == 2 && string(tokens[1].text) == "0")
-		if !isEmpty {
+		isEmptyGeneric := r.generic && len(tokens) == 2 && string(tokens[1].text) == "0"
+		if len(tokens) > 0 && !isEmptyGeneric {
 			return nil, tokens[0].errorf("expected the end of the record after %s, got %s", record.NothingText, tokens[0])
 		}
 		return r.wire, nil
@@ -124,6 +135,7 @@ func (r *rdataParser) parse(t record.Type, head token, tokens []token) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
+
 	if err := record.CheckRData(t, r.wire); err != nil {
 		at := head
 		if len(tokens) > 0 {
@@ -161,6 +173,7 @@ func (r *rdataParser) parseParts(t record.Type, head token, tokens []token) *Err
 		}
 		return at.expected(`\# and the rdata in hexadecimal, as ` + TypeString(t) + ` has no text form (RFC 3597): \# 4 0a000001`)
 	}
+
 	rest := tokens
 	for _, p := range layout {
 		if len(rest) == 0 {
@@ -175,17 +188,20 @@ func (r *rdataParser) parseParts(t record.Type, head token, tokens []token) *Err
 		}
 		rest = rest[n:]
 	}
+
 	if len(rest) > 0 {
 		return extraToken(t, rest[0])
 	}
 	return nil
 }
 
+// parseFields parses the types of fieldsOf. head is the type token.
 func (r *rdataParser) parseFields(t record.Type, layout []field, head token, tokens []token) (err *Error) {
 	for i, f := range layout {
 		if i >= len(tokens) {
 			return endOf(head, tokens).errorf("expected %s, got the end of the record; for example: %s", f.what, example(t))
 		}
+
 		at := tokens[i]
 		switch f.kind {
 		case kindName:
@@ -211,6 +227,7 @@ func (r *rdataParser) parseFields(t record.Type, layout []field, head token, tok
 			}
 		}
 	}
+
 	if len(tokens) > len(layout) {
 		return extraToken(t, tokens[len(layout)])
 	}
@@ -256,12 +273,12 @@ func (r *rdataParser) appendValue(f field, at token) *Error {
 
 // parseIPv4 parses dotted decimal. It rejects leading zeros, which some parsers treat as octal.
 func parseIPv4(s []byte) (ip [4]byte, ok bool) {
-	part := 0
-	digits := 0
-	v := 0
+	part := 0   // index of the current number in ip
+	digits := 0 // of that number
+	v := 0      // its value so far
 	for _, c := range s {
 		switch {
-		case c >= '0' && c <= '9':
+		case isDigit(c):
 			if digits > 0 && v == 0 {
 				return ip, false
 			}
@@ -272,13 +289,14 @@ func parseIPv4(s []byte) (ip [4]byte, ok bool) {
 			}
 		case c == '.' && digits > 0 && part < 3:
 			ip[part] = byte(v)
-			part = part + 1
+			part++
 			digits = 0
 			v = 0
 		default:
 			return ip, false
 		}
 	}
+
 	ip[3] = byte(v)
 	return ip, part == 3 && digits > 0
 }
@@ -299,6 +317,7 @@ func (r *rdataParser) parseGeneric(t record.Type, tokens []token) *Error {
 	if !ok {
 		return tokens[1].expected("the length of the rdata in bytes, from 0 to 65535")
 	}
+
 	for _, at := range tokens[2:] {
 		if len(bytes.Trim(at.text, hexChars)) > 0 {
 			return at.expected("hexadecimal digits")
@@ -324,14 +343,16 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 	if i := bytes.IndexAny(p.s, "\r\n\x00"); i >= 0 {
 		return nil, &Error{Column: i + 1, What: "expected one line of text"}
 	}
+
 	var tokens []token
 	for {
-		for p.i < len(p.s) && (p.s[p.i] == ' ' || p.s[p.i] == '\t') {
+		for p.i < len(p.s) && isBlank(p.s[p.i]) {
 			p.i++
 		}
 		if p.i < len(p.s) && p.s[p.i] == ';' {
 			return nil, token{column: p.i + 1}.errorf("expected a value, got a comment; put a text that contains a semicolon in quotes")
 		}
+
 		if p.i < len(p.s) && p.s[p.i] == '#' { // not a comment here
 			n, problem := scanWord(p.s[p.i:])
 			if problem != "" {
@@ -341,6 +362,7 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 			p.i += n
 			continue
 		}
+
 		tok, ok, err := p.next()
 		if err != nil {
 			return nil, err
@@ -348,11 +370,13 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 		if !ok {
 			break
 		}
-		if (t == record.TypeTXT || t == typeSPF) && !tok.quoted && !isGeneric(p.s) {
+		isText := t == record.TypeTXT || t == typeSPF
+		if isText && !tok.quoted && !isGeneric(p.s) {
 			return nil, tok.errorf(`expected a quoted text, for example "v=spf1 -all", got %s`, tok)
 		}
 		tokens = append(tokens, tok)
 	}
+
 	data, err := p.rdata.parse(t, head, tokens)
 	if err != nil && errors.Is(err, errNoOrigin) {
 		err = &Error{Column: err.Column, What: "expected a name that ends in a dot", Err: err}
@@ -387,7 +411,8 @@ func WellFormed(t record.Type, data []byte) bool { return wire.CheckRData(t, dat
 // not used for removals, so that such records can still be removed.
 func (r *rdataParser) checkInterop(owner record.Name, t record.Type, head token) *Error {
 	err := wire.CheckOwner(owner, t)
-	if err == nil && (r.generic || layoutOf(t) == nil || t == typeSPF) { // the text form of other types is always valid
+	mayBeInvalid := r.generic || fieldsOf(t) == nil || t == typeSPF // the text form of other types is always valid
+	if err == nil && mayBeInvalid {
 		err = wire.CheckRData(t, r.wire)
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package zonefile
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
@@ -70,6 +71,7 @@ func readHIP(r *rdataParser, what string, tokens []token) (int, *Error) {
 	if len(tokens) < 3 {
 		return 0, missingToken(tokens, "an algorithm, a host identity tag in hexadecimal digits and a key in base64")
 	}
+
 	algorithm, ok := parseNumber(tokens[0].text, math.MaxUint8)
 	if !ok {
 		return 0, tokens[0].expected(what)
@@ -82,6 +84,7 @@ func readHIP(r *rdataParser, what string, tokens []token) (int, *Error) {
 	if err != nil || len(key) == 0 || len(key) > math.MaxUint16 {
 		return 0, tokens[2].expected("a key in base64, without white space")
 	}
+
 	r.wire = append(r.wire, byte(len(tag)), byte(algorithm))
 	r.wire = binary.BigEndian.AppendUint16(r.wire, uint16(len(key)))
 	r.wire = append(append(r.wire, tag...), key...)
@@ -97,13 +100,16 @@ func readPrefixes(r *rdataParser, what string, tokens []token) (int, *Error) {
 			text = text[1:]
 			negation = 0x80
 		}
-		if len(text) < 2 || text[1] != ':' || (text[0] != '1' && text[0] != '2') {
+
+		hasFamily := bytes.HasPrefix(text, []byte("1:")) || bytes.HasPrefix(text, []byte("2:")) // IPv4 or IPv6
+		if !hasFamily {
 			return 0, at.expected(what)
 		}
 		p, err := netip.ParsePrefix(string(text[2:]))
 		if err != nil || p.Addr().Is4() != (text[0] == '1') {
 			return 0, at.expected(what)
 		}
+
 		address := p.Addr().AsSlice()
 		for len(address) > 0 && address[len(address)-1] == 0 {
 			address = address[:len(address)-1]

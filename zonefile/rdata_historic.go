@@ -32,6 +32,7 @@ func readServices(r *rdataParser, what string, tokens []token) (int, *Error) {
 		}
 	}
 	r.wire = append(r.wire, protocol)
+
 	start := len(r.wire)
 	for _, at := range tokens[1:] {
 		port, ok := parseNumber(at.text, math.MaxUint16)
@@ -46,6 +47,7 @@ func readServices(r *rdataParser, what string, tokens []token) (int, *Error) {
 				return 0, at.expected("a service such as smtp, or a port number")
 			}
 		}
+
 		if missing := start + int(port/8) + 1 - len(r.wire); missing > 0 {
 			r.wire = append(r.wire, make([]byte, missing)...)
 		}
@@ -57,9 +59,11 @@ func readServices(r *rdataParser, what string, tokens []token) (int, *Error) {
 // readNSAP reads 0x and hexadecimal digits with optional dots (RFC 1706 section 7).
 func readNSAP(r *rdataParser, what string, tokens []token) (int, *Error) {
 	text := tokens[0].text
-	if len(text) < 4 || text[0] != '0' || (text[1] != 'x' && text[1] != 'X') {
+	hasPrefix := bytes.HasPrefix(text, []byte("0x")) || bytes.HasPrefix(text, []byte("0X"))
+	if len(text) < 4 || !hasPrefix {
 		return 0, tokens[0].expected(what)
 	}
+
 	wire, err := hex.AppendDecode(r.wire, bytes.ReplaceAll(text[2:], []byte("."), nil))
 	if err != nil {
 		return 0, tokens[0].expected(what)
@@ -94,6 +98,7 @@ func readA6(r *rdataParser, what string, tokens []token) (_ int, parseErr *Error
 		return 0, tokens[0].expected(what)
 	}
 	r.wire = append(r.wire, byte(bits))
+
 	consumed := 1
 	if bits < 128 {
 		if len(tokens) == consumed {
@@ -108,6 +113,7 @@ func readA6(r *rdataParser, what string, tokens []token) (_ int, parseErr *Error
 		r.wire = append(r.wire, address[first:]...)
 		consumed++
 	}
+
 	if bits > 0 {
 		if len(tokens) == consumed {
 			return 0, missingToken(tokens, "the name of the prefix")

@@ -37,6 +37,7 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 	if err != nil {
 		return 0, err
 	}
+
 	const aLongitude = "a longitude such as 4 53 32.000 E"
 	if n == len(tokens) {
 		return 0, missingToken(tokens, aLongitude)
@@ -46,6 +47,7 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 		return 0, err
 	}
 	n += m
+
 	if n == len(tokens) {
 		return 0, missingToken(tokens, "an altitude in meters such as 10m")
 	}
@@ -54,6 +56,7 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 		return 0, tokens[n].expected("an altitude in meters such as 10m or -2.50m")
 	}
 	n++
+
 	sizes := [3]byte{0x12, 0x16, 0x13} // 1 m, 10 km and 10 m
 	for i := range sizes {
 		if n == len(tokens) {
@@ -64,6 +67,7 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 		}
 		n++
 	}
+
 	r.wire = append(append(r.wire, 0), sizes[:]...)
 	r.wire = binary.BigEndian.AppendUint32(r.wire, latitude)
 	r.wire = binary.BigEndian.AppendUint32(r.wire, longitude)
@@ -93,6 +97,7 @@ func parseAngle(tokens []token, maxDegrees int64, positive, negative, what strin
 			}
 			return uint32(zeroAngle + sum), i + 1, nil
 		}
+
 		places := 0
 		limit := int64(60)
 		switch i {
@@ -105,9 +110,11 @@ func parseAngle(tokens []token, maxDegrees int64, positive, negative, what strin
 			return 0, 0, at.expected(positive + " or " + negative)
 		}
 		part, ok := parseDecimal(string(at.text), places)
-		if !ok || part < 0 || part >= limit || at.text[0] == '-' {
+		isInRange := ok && part >= 0 && part < limit
+		if !isInRange || at.text[0] == '-' {
 			return 0, 0, at.expected(what)
 		}
+
 		if i == 2 {
 			unit = 1
 		}

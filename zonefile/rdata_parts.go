@@ -182,7 +182,7 @@ func readText(r *rdataParser, _ string, tokens []token) (_ int, err *Error) {
 
 func readTag(r *rdataParser, what string, tokens []token) (int, *Error) {
 	for _, c := range tokens[0].text {
-		if !((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')) {
+		if !isDigit(c) && !isLetter(c) {
 			return 0, tokens[0].expected(what)
 		}
 	}

@@ -38,46 +38,27 @@ func lookupParam(name string) (p svcParam, ok bool) {
 	}
 	digits, isKey := strings.CutPrefix(name, "key")
 	v, ok := parseNumber([]byte(digits), math.MaxUint16-1)
-	return svcParam{uint16(v), paramText}, ok && isKey && (digits == "0" || digits[0] != '0')
+	hasLeadingZero := len(digits) > 1 && digits[0] == '0'
+	return svcParam{uint16(v), paramText}, ok && isKey && !hasLeadingZero
+}
+
+// parsedParam is a SvcParam with its value in wire form.
+type parsedParam struct {
+	key   uint16
+	at    token
+	value []byte
 }
 
 // readParams reads SvcParams in any order (RFC 9460 appendix A).
 func readParams(r *rdataParser, what string, tokens []token) (int, *Error) {
-	type parsedParam struct {
-		key   uint16
-		at    token
-		value []byte
-	}
 	params := make([]parsedParam, len(tokens))
 	for i, at := range tokens {
-		name, value, _ := bytes.Cut(at.text, []byte("="))
-		p, ok := lookupParam(string(name))
-		if !ok || at.quoted {
-			return 0, at.expected(what + ", or by its number as key65000=value")
-		}
-		text, parseErr := paramValue(at, value)
-		if parseErr != nil {
-			return 0, parseErr
-		}
-		params[i] = parsedParam{key: p.key, at: at}
-		if p.read == nil && len(text) > 0 {
-			return 0, at.errorf("expected %s without a value, got %s", name, at)
-		}
-		if p.read == nil {
-			continue
-		}
-		if strings.EqualFold(string(name), "mandatory") {
-			p.read = paramKeys // not in the table, to avoid an initialization cycle
-		}
-		expected := ""
-		params[i].value, expected = p.read(nil, text)
-		if expected != "" {
-			return 0, at.errorf("expected %s, got %s", expected, at)
-		}
-		if !validParamValue(p.key, params[i].value) {
-			return 0, at.errorf("expected a value in wire format after keyNNNNN, or the parameter's name, got %s", at)
+		var err *Error
+		if params[i], err = parseParam(at, what); err != nil {
+			return 0, err
 		}
 	}
+
 	slices.SortStableFunc(params, func(a, b parsedParam) int { return cmp.Compare(a.key, b.key) })
 	for i, p := range params {
 		if i > 0 && p.key == params[i-1].key {
@@ -90,20 +71,64 @@ func readParams(r *rdataParser, what string, tokens []token) (int, *Error) {
 		r.wire = binary.BigEndian.AppendUint16(r.wire, uint16(len(p.value)))
 		r.wire = append(r.wire, p.value...)
 	}
-	has := func(key uint16) bool {
-		return slices.ContainsFunc(params, func(p parsedParam) bool { return p.key == key })
+
+	if err := checkRequiredParams(params); err != nil {
+		return 0, err
 	}
-	if params[0].key == keyMandatory {
-		for keys := params[0].value; len(keys) > 1; keys = keys[2:] {
-			if !has(binary.BigEndian.Uint16(keys)) {
-				return 0, params[0].at.errorf("expected all parameters listed in mandatory, got %s", params[0].at)
+	return len(tokens), nil
+}
+
+// parseParam parses one SvcParam: key or key=value.
+func parseParam(at token, what string) (parsedParam, *Error) {
+	name, value, _ := bytes.Cut(at.text, []byte("="))
+	p, ok := lookupParam(string(name))
+	if !ok || at.quoted {
+		return parsedParam{}, at.expected(what + ", or by its number as key65000=value")
+	}
+	text, err := paramValue(at, value)
+	if err != nil {
+		return parsedParam{}, err
+	}
+
+	if p.read == nil {
+		if len(text) > 0 {
+			return parsedParam{}, at.errorf("expected %s without a value, got %s", name, at)
+		}
+		return parsedParam{key: p.key, at: at}, nil
+	}
+
+	if strings.EqualFold(string(name), "mandatory") {
+		p.read = paramKeys // not in the table, to avoid an initialization cycle
+	}
+	wireValue, expected := p.read(nil, text)
+	if expected != "" {
+		return parsedParam{}, at.errorf("expected %s, got %s", expected, at)
+	}
+	if !validParamValue(p.key, wireValue) {
+		return parsedParam{}, at.errorf("expected a value in wire format after keyNNNNN, or the parameter's name, got %s", at)
+	}
+	return parsedParam{key: p.key, at: at, value: wireValue}, nil
+}
+
+// checkRequiredParams checks that the parameters that others require are present. params must be
+// sorted by key and not be empty.
+func checkRequiredParams(params []parsedParam) *Error {
+	indexOf := func(key uint16) int {
+		return slices.IndexFunc(params, func(p parsedParam) bool { return p.key == key })
+	}
+
+	if first := params[0]; first.key == keyMandatory {
+		for keys := first.value; len(keys) > 1; keys = keys[2:] {
+			if indexOf(binary.BigEndian.Uint16(keys)) < 0 {
+				return first.at.errorf("expected all parameters listed in mandatory, got %s", first.at)
 			}
 		}
 	}
-	if i := slices.IndexFunc(params, func(p parsedParam) bool { return p.key == keyNoDefaultALPN }); i >= 0 && !has(keyALPN) {
-		return 0, params[i].at.errorf("expected alpn=... together with no-default-alpn")
+
+	if i := indexOf(keyNoDefaultALPN); i >= 0 && indexOf(keyALPN) < 0 {
+		return params[i].at.errorf("expected alpn=... together with no-default-alpn")
 	}
-	return len(tokens), nil
+	return nil
 }
 
 // validParamValue reports whether a value in wire form is valid for its key. Values of keyNNNNN are
@@ -125,13 +150,13 @@ func validParamValue(key uint16, value []byte) bool {
 			}
 		}
 		return false
-	case 2, 8:
+	case 2, 8: // no-default-alpn, ohttp
 		return len(value) == 0
-	case 3:
+	case 3: // port
 		return len(value) == 2
-	case 4:
+	case 4: // ipv4hint
 		return len(value) > 0 && len(value)%4 == 0
-	case 6:
+	case 6: // ipv6hint
 		return len(value) > 0 && len(value)%16 == 0
 	}
 	return true
@@ -158,13 +183,14 @@ func paramValue(at token, value []byte) ([]byte, *Error) {
 func splitValueList(value []byte) (out [][]byte, ok bool) {
 	item := []byte{}
 	for i := 0; i < len(value); i++ {
-		switch c := value[i]; {
-		case c == '\\' && i+1 < len(value) && (value[i+1] == ',' || value[i+1] == '\\'):
+		switch c := value[i]; c {
+		case '\\':
 			i++
+			if i == len(value) || (value[i] != ',' && value[i] != '\\') {
+				return nil, false
+			}
 			item = append(item, value[i])
-		case c == '\\':
-			return nil, false
-		case c == ',':
+		case ',':
 			if len(item) == 0 {
 				return nil, false
 			}

@@ -30,6 +30,7 @@ func ReadableRData(t record.Type, data []byte) string {
 	if !strings.Contains(text, `\`) && !strings.Contains(text, acePrefix) {
 		return text
 	}
+
 	unescaped := unescapeUTF8(text)
 	words := strings.Split(unescaped, " ")
 	for i, word := range words {
@@ -37,6 +38,8 @@ func ReadableRData(t record.Type, data []byte) string {
 			words[i] = unicodeLabels(word)
 		}
 	}
+
+	// If the names in Unicode do not parse back, try without converting them.
 	for _, readable := range [...]string{strings.Join(words, " "), unescaped} {
 		if parsed, err := ParseRData(t, readable); err == nil && bytes.Equal(parsed, data) {
 			return readable
@@ -67,10 +70,11 @@ func unescapeUTF8(text string) string {
 	if !strings.Contains(text, `\`) {
 		return text
 	}
+
 	const escapeLength = len(`\000`)
 	var out []byte
 	for rest := []byte(text); len(rest) > 0; {
-		var encoded []byte
+		var encoded []byte // the values of the next escapes, enough for one character
 		for next := rest; len(encoded) < utf8.UTFMax && len(next) >= escapeLength && next[0] == '\\'; next = next[escapeLength:] {
 			b, n, ok := unescape(next[1:])
 			if !ok || n != escapeLength-1 {
@@ -78,6 +82,7 @@ func unescapeUTF8(text string) string {
 			}
 			encoded = append(encoded, b)
 		}
+
 		c, size := utf8.DecodeRune(encoded)
 		switch {
 		case size > 1 && unicode.IsPrint(c):

@@ -48,6 +48,7 @@ func textProblem(t token) string {
 	if !utf8.Valid(t.text) {
 		return "is not UTF-8; its bytes are stored unchanged"
 	}
+
 	text := string(t.text)
 	first, _ := utf8.DecodeRuneInString(text)
 	last, _ := utf8.DecodeLastRuneInString(text)
@@ -60,6 +61,7 @@ func textProblem(t token) string {
 		strings.ContainsRune(singleQuotes, first) && strings.ContainsRune(singleQuotes, last):
 		return "has typographic quotes, which become part of the text; use \" to quote it"
 	}
+
 	if dash, ok := optionDash(text); ok {
 		return fmt.Sprintf("has a dash (%U) instead of a hyphen", dash)
 	}
@@ -71,13 +73,14 @@ func textProblem(t token) string {
 func TextWarning(t record.Type, data []byte) string {
 	var texts [][]byte
 	switch {
-	case layoutOf(t) != nil && layoutOf(t)[0].kind == kindStrings:
+	case fieldsOf(t) != nil && fieldsOf(t)[0].kind == kindStrings:
 		for rest := data; len(rest) > 0 && len(rest) > int(rest[0]); rest = rest[1+int(rest[0]):] {
 			texts = append(texts, rest[1:1+int(rest[0])])
 		}
 	case uint16(t) == dns.TypeCAA && len(data) > 1 && len(data) >= 2+int(data[1]):
 		texts = [][]byte{data[2+int(data[1]):]}
 	}
+
 	var warnings textWarnings
 	for _, text := range texts {
 		warnings.check(token{text: text, quoted: true})
@@ -93,9 +96,10 @@ func TextWarning(t record.Type, data []byte) string {
 func optionDash(text string) (dash rune, ok bool) {
 	before := ' '
 	for i, c := range text {
-		if before == ' ' && ((c >= '\u2010' && c <= '\u2015') || c == '\u2212') {
+		isDash := (c >= '\u2010' && c <= '\u2015') || c == '\u2212'
+		if before == ' ' && isDash {
 			rest := text[i+utf8.RuneLen(c):]
-			if rest != "" && ((rest[0] >= 'a' && rest[0] <= 'z') || (rest[0] >= 'A' && rest[0] <= 'Z')) {
+			if rest != "" && isLetter(rest[0]) {
 				return c, true
 			}
 		}
@@ -108,16 +112,20 @@ func optionDash(text string) (dash rune, ok bool) {
 func (o *textWarnings) checkTexts(texts []token) {
 	for i, t := range texts {
 		o.check(t)
-		if i > 0 && !t.quoted && !t.raw && bytes.HasPrefix(t.text, []byte("#")) {
+		isWord := !t.quoted && !t.raw
+		if i > 0 && isWord && bytes.HasPrefix(t.text, []byte("#")) {
 			o.add("hash", "the # and the words after it are part of the text; in a zone file, comments start with a semicolon", t)
 		}
 	}
+
 	if word, _, more := bytes.Cut(texts[0].text, []byte(" ")); !texts[0].quoted && (more || len(texts) > 1) {
 		if _, isTTL := parseDuration(word); isTTL {
 			o.add("ttl", fmt.Sprintf("%s is part of the text; write a TTL before the type, or put the text in quotes", word), texts[0])
 		}
 	}
-	if len(texts) > 1 && !texts[0].quoted && !texts[0].raw && bytes.HasPrefix(texts[0].text, []byte("v=")) {
+
+	startsWithWord := !texts[0].quoted && !texts[0].raw
+	if len(texts) > 1 && startsWithWord && bytes.HasPrefix(texts[0].text, []byte("v=")) {
 		o.add("words",
 			fmt.Sprintf("the text starting with %s has no quotes, so each word is a separate string; "+
 				"clients join the strings without spaces",

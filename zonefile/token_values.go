@@ -35,6 +35,7 @@ func scanName(dst []byte, t token, origin record.Name, absolute bool, what strin
 	case len(s) == 1 && s[0] == '.':
 		return append(dst, 0), false, nil
 	}
+
 	high := byte(0)   // OR of all unescaped bytes
 	start := len(dst) // of the name
 	label := start    // index of the current label's length byte
@@ -49,7 +50,8 @@ func scanName(dst []byte, t token, origin record.Name, absolute bool, what strin
 			if n > record.MaxLabel {
 				return dst, false, t.errorf("expected labels of at most %d bytes in %s, got one of %d", record.MaxLabel, what, n)
 			}
-			dst[label], label = byte(n), len(dst)
+			dst[label] = byte(n)
+			label = len(dst)
 			dst = append(dst, 0)
 		case '\\':
 			b, n, ok := unescape(s[i+1:])
@@ -68,6 +70,8 @@ func scanName(dst []byte, t token, origin record.Name, absolute bool, what strin
 			high |= c
 		}
 	}
+
+	// A name with non-ASCII characters is parsed again in its xn-- form.
 	if high >= utf8.RuneSelf {
 		text, problem := ToASCII(string(s))
 		if problem != "" {
@@ -77,6 +81,7 @@ func scanName(dst []byte, t token, origin record.Name, absolute bool, what strin
 		dst, _, err := scanName(dst[:start], t, origin, absolute, what)
 		return dst, true, err
 	}
+
 	if n := len(dst) - label - 1; n > 0 { // no final dot
 		if n > record.MaxLabel {
 			return dst, false, t.errorf("expected labels of at most %d bytes in %s, got one of %d", record.MaxLabel, what, n)
@@ -91,6 +96,7 @@ func scanName(dst []byte, t token, origin record.Name, absolute bool, what strin
 			dst = append(dst, origin...)
 		}
 	}
+
 	if n := len(dst) - start; n > record.MaxName {
 		return dst, false, t.errorf("expected %s of at most %d bytes, got one of %d", what, record.MaxName, n)
 	}
@@ -115,10 +121,10 @@ func unescape(s []byte) (b byte, n int, ok bool) {
 	if len(s) == 0 {
 		return 0, 0, false
 	}
-	if s[0] < '0' || s[0] > '9' {
+	if !isDigit(s[0]) {
 		return s[0], 1, true
 	}
-	if len(s) < 3 || s[1] < '0' || s[1] > '9' || s[2] < '0' || s[2] > '9' {
+	if len(s) < 3 || !isDigit(s[1]) || !isDigit(s[2]) {
 		return 0, 0, false
 	}
 	v := int(s[0]-'0')*100 + int(s[1]-'0')*10 + int(s[2]-'0')
@@ -130,6 +136,7 @@ func appendUnescaped(dst []byte, t token) ([]byte, *Error) {
 	if t.raw {
 		return append(dst, t.text...), nil
 	}
+
 	for i := 0; i < len(t.text); i++ {
 		c := t.text[i]
 		switch c {
@@ -191,11 +198,13 @@ func ParseSeconds(text string) (seconds int64, ok bool) { return parseDuration([
 // case; a final number without a unit is in seconds. For values that exceed 32 bits, it returns
 // math.MaxInt64 and true.
 func parseDuration(text []byte) (seconds int64, ok bool) {
-	if len(text) == 0 || text[0] < '0' || text[0] > '9' {
+	if len(text) == 0 || !isDigit(text[0]) {
 		return 0, false
 	}
+
+	// Both sums stop just above 32 bits, so that no text can make them overflow.
 	total := int64(0)
-	part := int64(0)
+	part := int64(0) // the number before the next unit
 	digits := 0
 	for _, c := range text {
 		unit := int64(0)
@@ -220,6 +229,7 @@ func parseDuration(text []byte) (seconds int64, ok bool) {
 		default:
 			return 0, false
 		}
+
 		if digits == 0 {
 			return 0, false
 		}
@@ -227,6 +237,7 @@ func parseDuration(text []byte) (seconds int64, ok bool) {
 		part = 0
 		digits = 0
 	}
+
 	total += part
 	if total > math.MaxUint32 {
 		return math.MaxInt64, true

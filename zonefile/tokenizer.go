@@ -11,8 +11,8 @@ import (
 // lineReader reads a file line by line.
 type lineReader struct {
 	br   *bufio.Reader
-	line int // number of the current line, starting at 1
-	long []byte
+	line int    // number of the current line, starting at 1
+	long []byte // holds a line that exceeds the buffer of br
 }
 
 // next returns the next line without its CR LF or LF, or io.EOF. The line is valid until the next
@@ -23,6 +23,7 @@ func (l *lineReader) next() ([]byte, error) {
 		return nil, io.EOF
 	}
 	l.line++
+
 	if errors.Is(err, bufio.ErrBufferFull) {
 		l.long = append(l.long[:0], part...)
 		for errors.Is(err, bufio.ErrBufferFull) {
@@ -38,6 +39,7 @@ func (l *lineReader) next() ([]byte, error) {
 		}
 		part = l.long
 	}
+
 	if err != nil && err != io.EOF {
 		return nil, &Error{Line: l.line, What: err.Error(), Err: err}
 	}
@@ -88,6 +90,14 @@ func (t token) noBreakSpace() string {
 // is reports whether t is the unquoted upper-case word, ignoring case.
 func (t token) is(word string) bool { return !t.quoted && equalFold(t.text, word) }
 
+// isDirective reports whether t has the form of a directive such as $TTL.
+func (t token) isDirective() bool { return !t.quoted && len(t.text) > 1 && t.text[0] == '$' }
+
+func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
+func isLetter(c byte) bool { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') }
+func isBlank(c byte) bool  { return c == ' ' || c == '\t' }
+
+// equalFold reports whether text equals an upper-case word, ignoring the case of ASCII letters.
 func equalFold(text []byte, upper string) bool {
 	if len(text) != len(upper) {
 		return false
@@ -155,70 +165,82 @@ func scanQuoted(text []byte) (n int, problem string) {
 // tokenizer splits a master file into records. A record ends with its line unless parentheses are
 // open (RFC 1035 section 5.1).
 type tokenizer struct {
-	lines      lineReader
-	tokens     []token
-	comments   []lineComment // on the lines of the record, after its first word
-	marks      rrsetMarks
-	local      bool   // the record starts with localPrefix
-	skip       int    // number of bytes to skip in the next line
-	indented   bool   // the record is indented and inherits the previous owner
-	singleLine bool   // the error of next affects only a record on a single line
-	text       []byte // backing array of the tokens
+	lines          lineReader
+	tokens         []token
+	comments       []lineComment // on the lines of the record, after its first word
+	marks          rrsetMarks    // the owners and leases that comments state for the next RRset
+	hasLocalPrefix bool          // the record starts with localPrefix, which hides it from other servers
+	skip           int           // length of the localPrefix that split skips in the next line
+	indented       bool          // the record is indented and inherits the previous owner
+	singleLine     bool          // the error of next affects only a record on a single line
+	text           []byte        // backing array of the tokens
 }
 
 // next tokenizes the next non-empty record, or returns io.EOF. The tokens are valid until the next
 // call.
 func (r *tokenizer) next() error {
 	for {
-		r.tokens = r.tokens[:0]
-		r.comments = r.comments[:0]
-		r.text = r.text[:0]
-		depth := 0
-		open := token{}
-		first := true
-		for first || depth > 0 {
-			line, err := r.lines.next()
-			if errors.Is(err, io.EOF) && depth > 0 {
-				return open.errorf("expected a ) to close this (, got the end of the file")
-			}
-			if err != nil {
-				return err
-			}
-			if len(r.text)+len(line) > MaxRecordText {
-				return &Error{
-					Line:   r.lines.line,
-					Column: 1,
-					What:   fmt.Sprintf("expected the end of the record within %d bytes", MaxRecordText),
-				}
-			}
-			if first {
-				r.local = bytes.HasPrefix(line, localPrefix)
-				if r.local {
-					r.skip = len(localPrefix)
-				}
-				r.indented = len(line) > r.skip && (line[r.skip] == ' ' || line[r.skip] == '\t')
-				first = false
-			}
-			r.singleLine = depth == 0
-			if depth, err = r.split(line, depth, &open); err != nil {
-				return err
-			}
-			r.singleLine = false
-		}
-		if r.local && len(r.tokens) == 0 {
-			return &Error{Line: r.lines.line, Column: 1, What: "expected a POOL or an ALIAS after ;$, got nothing"}
+		if err := r.readEntry(); err != nil {
+			return err
 		}
 		if len(r.tokens) > 0 {
 			return nil
 		}
+		if r.hasLocalPrefix {
+			return &Error{Line: r.lines.line, Column: 1, What: "expected a POOL or an ALIAS after ;$, got nothing"}
+		}
 	}
 }
 
-// split appends the tokens of a line. depth is the number of open parentheses.
+// readEntry tokenizes a line, and further ones while parentheses are open. A blank line or a
+// comment yields no tokens.
+func (r *tokenizer) readEntry() error {
+	r.tokens = r.tokens[:0]
+	r.comments = r.comments[:0]
+	r.text = r.text[:0]
+
+	depth := 0     // number of open parentheses
+	var open token // the outermost of them
+	for isFirstLine := true; isFirstLine || depth > 0; isFirstLine = false {
+		line, err := r.lines.next()
+		if errors.Is(err, io.EOF) && depth > 0 {
+			return open.errorf("expected a ) to close this (, got the end of the file")
+		}
+		if err != nil {
+			return err
+		}
+		if len(r.text)+len(line) > MaxRecordText {
+			return &Error{
+				Line:   r.lines.line,
+				Column: 1,
+				What:   fmt.Sprintf("expected the end of the record within %d bytes", MaxRecordText),
+			}
+		}
+
+		if isFirstLine {
+			r.hasLocalPrefix = bytes.HasPrefix(line, localPrefix)
+			if r.hasLocalPrefix {
+				r.skip = len(localPrefix)
+			}
+			r.indented = len(line) > r.skip && isBlank(line[r.skip])
+		}
+
+		r.singleLine = depth == 0 // stays set if split fails
+		if depth, err = r.split(line, depth, &open); err != nil {
+			return err
+		}
+		r.singleLine = false
+	}
+	return nil
+}
+
+// split appends the tokens of a line. depth is the number of open parentheses before the line, and
+// the result is that after it. split stores the position of an outermost parenthesis in open.
 func (r *tokenizer) split(line []byte, depth int, open *token) (int, error) {
 	start := len(r.text)
 	r.text = append(r.text, line...) // after a reallocation, earlier tokens keep the old array
 	line = r.text[start:]
+
 	at := func(i int) token { return token{line: r.lines.line, column: i + 1} }
 	i := r.skip
 	r.skip = 0

@@ -104,7 +104,6 @@ func (r *masterReader) warnTruncatedText(src *source, t record.Type, from int) {
 }
 
 func isTagByte(c byte) bool {
-	isLetter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-	isDigit := c >= '0' && c <= '9'
-	return isLetter || isDigit || c == '-' || c == '_'
+	isAlphanumeric := isLetter(c) || isDigit(c)
+	return isAlphanumeric || c == '-' || c == '_'
 }

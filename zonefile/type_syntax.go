@@ -35,7 +35,7 @@ func AllWritten() []Written {
 }
 
 func partsOf(t record.Type) (parts []Part) {
-	for _, f := range layoutOf(t) {
+	for _, f := range fieldsOf(t) {
 		parts = append(parts, Part{What: f.what})
 	}
 	for _, p := range layouts[uint16(t)] {
@@ -69,8 +69,9 @@ func joinParts(t record.Type, values []string) (rdata string, missing int) {
 	words := make([]string, len(values))
 	for i, value := range values {
 		words[i] = strings.TrimSpace(value)
+		isOmittedLast := value == "" && i >= len(parts)-1
 		switch {
-		case isTextField(t, i) && (value != "" || i < len(parts)-1) && !strings.HasPrefix(value, `"`):
+		case isTextField(t, i) && !isOmittedLast && !strings.HasPrefix(value, `"`):
 			words[i] = `"` + strings.NewReplacer(`\\`, `\\`, `\"`, `\"`, `"`, `\"`).Replace(value) + `"` // escapes stay
 		case words[i] == "" && i < len(parts) && !parts[i].Optional:
 			return strings.Join(words[:i], " "), i

@@ -61,6 +61,7 @@ func (p *TypedParser) ParseFields(f Fields) (rr Typed) {
 	if err := p.parseOwner(&rr, p.startField("name", f.Name)); err != nil {
 		p.addError(err)
 	}
+
 	view := p.startField("view", strings.ToLower(f.View))
 	switch name := string(view.text); {
 	case name == "":
@@ -71,12 +72,14 @@ func (p *TypedParser) ParseFields(f Fields) (rr Typed) {
 	default:
 		rr.View = name
 	}
+
 	if ttl := p.startField("ttl", f.TTL); len(ttl.text) > 0 {
 		var err *Error
 		rr.TTL, err = parseTTL(ttl)
 		rr.HasTTL = err == nil
 		p.addError(err)
 	}
+
 	typ := p.startField("type", f.Type)
 	if len(typ.text) == 0 {
 		return rr
@@ -90,6 +93,7 @@ func (p *TypedParser) ParseFields(f Fields) (rr Typed) {
 			return rr
 		}
 	}
+
 	p.parseDataField(&rr, &f)
 	return rr
 }
@@ -110,11 +114,14 @@ func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
 	if n, problem := scanWord(t.text); problem != "" || n < len(t.text) {
 		return t.errorf("expected a name without spaces, semicolons and parentheses, got %s", t)
 	}
+
 	t, view := splitView(t)
 	isApex := string(t.text) == "@"
 	if !isApex && hasViewSeparator(t.text) {
 		return t.errorf(`expected a view only at the end of the name, as in www@office, got %s; write \@ for an @ in a name`, t)
 	}
+
+	// Try the name as an absolute one first, since it may end with the name of the zone.
 	wire, _, err := scanName(nil, t, p.Zone, !isApex, "a name")
 	if err != nil {
 		return err
@@ -130,6 +137,7 @@ func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
 			p.addWarning(t, fmt.Sprintf("%s is not in this zone, so the name becomes %s", t.text, ReadableName(record.Name(wire))))
 		}
 	}
+
 	rr.Owner = record.Name(wire)
 	rr.View = view
 	return nil
@@ -142,9 +150,12 @@ func (p *TypedParser) isOtherDomain(name record.Name) bool {
 	if !hasParent {
 		return false
 	}
-	if own, _ := topLevelDomain(p.Zone); top == own || top == "com" || top == "net" || top == "org" {
+	own, _ := topLevelDomain(p.Zone)
+	isCommon := top == "com" || top == "net" || top == "org"
+	if top == own || isCommon {
 		return true
 	}
+
 	if p.ZoneOf == nil {
 		return false
 	}
@@ -175,6 +186,7 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 			return
 		}
 	}
+
 	whole := p.startField("data", data)
 	var tokens []token
 	var err *Error
@@ -186,12 +198,14 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 			p.warnAboutComments(comments)
 		}
 	}
+
 	if err == nil {
 		err = p.parseData(rr, token{line: 1, column: 1}, tokens)
 	}
 	if err == nil {
 		return
 	}
+
 	p.addError(err)
 	if len(parts) > 1 {
 		p.Errors[len(p.Errors)-1].Part = min(wordsBefore(tokens, err)+1, len(parts))
@@ -211,8 +225,11 @@ func (p *TypedParser) isValidStart(t record.Type, data string) bool {
 
 // isPlainText reports whether data is the text of a TXT record itself, not its zone file syntax.
 func isPlainText(t record.Type, data []byte) bool {
+	if t != record.TypeTXT && t != typeSPF {
+		return false
+	}
 	inner := bytes.TrimLeft(data, "( \t\r\n")
-	return (t == record.TypeTXT || t == typeSPF) && len(inner) > 0 && inner[0] != '"' && !isGeneric(data)
+	return len(inner) > 0 && inner[0] != '"' && !isGeneric(data)
 }
 
 // plainText returns a text as one string. Line breaks become spaces, which SPF requires and DKIM
@@ -279,6 +296,7 @@ func (p *TypedParser) parseData(rr *Typed, head token, tokens []token) *Error {
 	if err != nil {
 		return err
 	}
+
 	if rr.Owner != "" {
 		if err := parser.checkInterop(rr.Owner, rr.Type, head); err != nil {
 			return err
@@ -290,6 +308,7 @@ func (p *TypedParser) parseData(rr *Typed, head token, tokens []token) *Error {
 			return err
 		}
 	}
+
 	rr.Data = data
 	rr.HasData = true
 	for i := range parser.warnings {
@@ -311,12 +330,13 @@ func (p *TypedParser) parseData(rr *Typed, head token, tokens []token) *Error {
 func (p *TypedParser) ParseText(text string) (records []Typed) {
 	p.field = ""
 	p.lines = strings.Split(text, "\n")
+
 	type rrsetID struct {
 		owner record.Name
 		view  string
 		t     record.Type
 	}
-	withTTL := map[rrsetID]Typed{}
+	withTTL := map[rrsetID]Typed{} // the first record of each RRset that states a TTL
 	previous := Typed{Owner: p.Zone}
 	for scanner := newTextTokenizer(text); len(p.Errors) < MaxFindings; {
 		var err *Error
@@ -326,6 +346,7 @@ func (p *TypedParser) ParseText(text string) (records []Typed) {
 			p.addError(err)
 			continue
 		}
+
 		rr, err := p.parseLine(scanner, &previous)
 		id := rrsetID{rr.Owner.Lower(), rr.View, rr.Type}
 		first, known := withTTL[id]
@@ -359,23 +380,25 @@ func (p *TypedParser) parseLine(scanner *tokenizer, previous *Typed) (rr Typed, 
 		}
 		rest = rest[1:]
 	}
+
 	h := header{inView: previous.View != ""}
-	hasClass := false
-	for done := false; !done; rest = rest[1:] {
-		if len(rest) == 0 {
-			return rr, endOf(first, scanner.tokens).errorf("expected a type, got the end of the record; for example: www 5m A 192.0.2.1")
-		}
-		var err *Error
-		if done, err = h.parseToken(rest[0], &hasClass); err != nil {
-			return rr, err
-		}
+	rest, hasType, err := h.parse(rest)
+	if err != nil {
+		return rr, err
 	}
+	if !hasType {
+		return rr, endOf(first, scanner.tokens).errorf("expected a type, got the end of the record; for example: www 5m A 192.0.2.1")
+	}
+
 	rr = Typed{Owner: previous.Owner, View: previous.View, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL}
 	rr.Line = first.line
-	rr.Explicit = h.hasTTL || hasClass
-	line, end := p.lines[h.typeToken.line-1], endOf(h.typeToken, nil)
-	text := strings.TrimSpace(line[end.column-1:])
-	isPlain := len(rest) > 0 && isPlainText(h.typ, []byte(text)) && text[0] != '(' && rest[len(rest)-1].line == first.line
+	rr.Explicit = h.hasTTL || h.hasClass
+
+	// A plain text is the rest of the line after the type, as it was typed.
+	line := p.lines[h.typeToken.line-1]
+	text := strings.TrimSpace(line[endOf(h.typeToken, nil).column-1:])
+	isOnOneLine := len(rest) > 0 && rest[len(rest)-1].line == first.line
+	isPlain := isOnOneLine && isPlainText(h.typ, []byte(text)) && text[0] != '('
 	switch {
 	case isPlain && (strings.Contains(text, " ;") || strings.Contains(text, "\t;")):
 		return rr, rest[0].errorf("a semicolon after a space may be part of the text or start a comment; put the text in quotes")
@@ -386,10 +409,11 @@ func (p *TypedParser) parseLine(scanner *tokenizer, previous *Typed) (rr Typed, 
 			return rr, err
 		}
 	}
+
 	if !isPlain {
 		p.warnAboutComments(scanner.comments)
 	}
-	err := p.parseData(&rr, h.typeToken, rest)
+	err = p.parseData(&rr, h.typeToken, rest)
 	return rr, err
 }
 

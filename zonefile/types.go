@@ -27,7 +27,8 @@ func init() {
 	}
 	maps.Copy(typeByMnemonic, extraMnemonics)
 	for _, t := range [...]record.Type{record.TypePool, record.TypeAlias, record.TypeView} {
-		mnemonics[t], typeByMnemonic[t.String()] = t.String(), t
+		mnemonics[t] = t.String()
+		typeByMnemonic[t.String()] = t
 	}
 }
 
@@ -63,6 +64,7 @@ func lookupType(text []byte) (record.Type, bool) {
 	if len(text) > maxMnemonic {
 		return 0, false
 	}
+
 	var upper [maxMnemonic]byte
 	for i, c := range text {
 		if c >= 'a' && c <= 'z' {
@@ -71,6 +73,7 @@ func lookupType(text []byte) (record.Type, bool) {
 		upper[i] = c
 	}
 	up := upper[:len(text)]
+
 	switch string(up) { // fast path for the most common types
 	case "A":
 		return record.TypeA, true
@@ -82,6 +85,7 @@ func lookupType(text []byte) (record.Type, bool) {
 	if t, ok := typeByMnemonic[string(up)]; ok {
 		return t, true
 	}
+
 	if len(up) > 4 && string(up[:4]) == "TYPE" {
 		v, ok := parseNumber(up[4:], math.MaxUint16)
 		if record.Type(v).Local() {

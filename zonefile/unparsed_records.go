@@ -31,15 +31,17 @@ func (u *Unread) Name() string {
 // affect more than this record: those of emit, files, directives, parentheses and the SOA record.
 func (r *masterReader) reportUnread(src *source, err error) error {
 	var e *Error
-	tokens := src.scanner.tokens
-	indented := src.scanner.indented
-	if !errors.As(err, &e) || (e.Err != nil && !errors.Is(e.Err, record.ErrRData)) {
+	if !errors.As(err, &e) || !e.isRecoverable() {
 		return err
 	}
-	directive := !indented && len(tokens) > 0 && !tokens[0].quoted && len(tokens[0].text) > 1 && tokens[0].text[0] == '$'
+
+	tokens := src.scanner.tokens
+	indented := src.scanner.indented
+	directive := !indented && len(tokens) > 0 && tokens[0].isDirective()
 	if directive && !tokens[0].is("$GENERATE") {
 		return err
 	}
+
 	if e.File == "" {
 		e.File = src.name
 	}
@@ -48,30 +50,32 @@ func (r *masterReader) reportUnread(src *source, err error) error {
 		u.Words = wordsOf(tokens)
 		return r.opts.Unread(u)
 	}
+
 	if len(tokens) == 0 {
-		if !indented { // following records without an owner must not get the previous one
-			r.owner = ""
-			r.ownerText = r.ownerText[:0]
+		if !indented {
+			r.forgetOwner()
 		}
 		return r.opts.Unread(u)
 	}
 	if !indented {
-		if r.readOwner(tokens[0]) != nil { // following records without an owner must not get the previous one
-			r.owner = ""
-			r.ownerText = r.ownerText[:0]
+		if r.readOwner(tokens[0]) != nil {
+			r.forgetOwner()
 		}
 		tokens = tokens[1:]
 	}
 	u.Owner = r.owner
+
+	// Skip the TTL and class. The words of the record start with its type, which may be unknown.
 	h := header{inView: r.view != ""}
-	for hasClass := false; len(tokens) > 0; tokens = tokens[1:] {
-		if done, parseErr := h.parseToken(tokens[0], &hasClass); done || parseErr != nil {
+	for ; len(tokens) > 0; tokens = tokens[1:] {
+		if done, parseErr := h.parseToken(tokens[0]); done || parseErr != nil {
 			break
 		}
 	}
 	if h.typ == record.TypeSOA && r.zone.apex == "" {
 		return err
 	}
+
 	u.TTL = r.ttlOf(h, nil)
 	u.Words = wordsOf(tokens)
 	return r.opts.Unread(u)

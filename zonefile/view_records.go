@@ -25,25 +25,19 @@ func (r *rdataParser) parseView(head token, tokens []token) *Error {
 	if !record.ValidViewName(v.View) {
 		return tokens[0].expected("the name of a view, such as office")
 	}
+
 	h := header{inView: true}
-	hasClass := false
-	rest := tokens[1:]
-	for {
-		if len(rest) == 0 {
-			return missing("a type")
-		}
-		done, err := h.parseToken(rest[0], &hasClass)
-		if err != nil {
-			return err
-		}
-		rest = rest[1:]
-		if done {
-			break
-		}
+	rest, hasType, err := h.parse(tokens[1:])
+	if err != nil {
+		return err
+	}
+	if !hasType {
+		return missing("a type")
 	}
 	if h.hasTTL {
 		v.TTL = h.ttl
 	}
+
 	data, err := r.parse(h.typ, h.typeToken, rest)
 	if err != nil {
 		return err
@@ -60,13 +54,16 @@ const viewSeparator = '@'
 // splitView splits owner@view. view is empty if there is none. An omitted owner means the origin.
 func splitView(t token) (owner token, view string) {
 	at := bytes.LastIndexByte(t.text, viewSeparator)
-	if t.quoted || at < 0 || at == len(t.text)-1 || (at > 0 && t.text[at-1] == '\\') {
+	isEscaped := at > 0 && t.text[at-1] == '\\'
+	hasView := at >= 0 && at < len(t.text)-1 && !isEscaped
+	if t.quoted || !hasView {
 		return t, ""
 	}
 	name := string(bytes.ToLower(t.text[at+1:]))
 	if !record.ValidViewName(name) {
 		return t, ""
 	}
+
 	t.text = t.text[:at]
 	if at == 0 {
 		t.text = []byte{viewSeparator}

@@ -20,23 +20,15 @@ type zoneBounds struct {
 // check checks a record, whose rdata is in data instead of rr.Data. skip is true for a repeated
 // SOA, as at the end of a zone transfer.
 func (e *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
-	at := token{line: rr.Line, column: rr.Column}
 	if e.apex != "" {
-		if !rr.Owner.In(e.apex) {
-			return false, at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", e.apex, e.soaLine, rr.Owner)
-		}
-		if rr.Type != record.TypeSOA {
-			return false, nil
-		}
-		if rr.Owner.Equal(e.apex) && record.EqualRData(rr.Type, data, e.soa) {
-			return true, nil
-		}
-		return false, at.errorf("expected one SOA, got a second one that differs from line %d", e.soaLine)
+		return e.checkAfterSOA(rr, data)
 	}
 	if rr.Type != record.TypeSOA {
 		e.narrow(rr)
 		return false, nil
 	}
+
+	// This is the SOA, so the records before it can now be checked.
 	for _, other := range e.seen {
 		if !other.Owner.In(rr.Owner) {
 			at := token{line: other.Line, column: other.Column}
@@ -46,6 +38,7 @@ func (e *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
 			return false, parseErr
 		}
 	}
+
 	e.apex = rr.Owner
 	e.soa = bytes.Clone(data)
 	e.soaLine = rr.Line
@@ -53,10 +46,27 @@ func (e *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
 	return false, nil
 }
 
+// checkAfterSOA is check once the apex is known.
+func (e *zoneBounds) checkAfterSOA(rr *RR, data []byte) (skip bool, parseErr *Error) {
+	at := token{line: rr.Line, column: rr.Column}
+	if !rr.Owner.In(e.apex) {
+		return false, at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", e.apex, e.soaLine, rr.Owner)
+	}
+	if rr.Type != record.TypeSOA {
+		return false, nil
+	}
+
+	if rr.Owner.Equal(e.apex) && record.EqualRData(rr.Type, data, e.soa) {
+		return true, nil
+	}
+	return false, at.errorf("expected one SOA, got a second one that differs from line %d", e.soaLine)
+}
+
 // narrow shortens the common suffix to include the owner of rr.
 func (e *zoneBounds) narrow(rr *RR) {
 	if e.suffix == "" {
-		e.suffix, e.seen = rr.Owner, append(e.seen, *rr)
+		e.suffix = rr.Owner
+		e.seen = append(e.seen, *rr)
 		return
 	}
 	if rr.Owner.In(e.suffix) {

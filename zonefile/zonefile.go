@@ -12,6 +12,7 @@ package zonefile
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -150,6 +151,10 @@ type Error struct {
 func (e *Error) Error() string { return formatPosition(e.File, e.Line, e.Column) + e.What }
 func (e *Error) Unwrap() error { return e.Err }
 
+// isRecoverable reports whether reading may continue with the next record. It may not after an
+// underlying error other than invalid rdata, such as a failure to read a file.
+func (e *Error) isRecoverable() bool { return e.Err == nil || errors.Is(e.Err, record.ErrRData) }
+
 // Warning describes suspicious input that was accepted.
 type Warning struct {
 	File         string
@@ -193,12 +198,14 @@ func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 	if emit == nil {
 		emit = func(RR) error { return nil }
 	}
+
 	br := readerPool.Get().(*bufio.Reader)
 	br.Reset(text.NewReader(r))
 	defer func() {
 		br.Reset(nil)
 		readerPool.Put(br)
 	}()
+
 	if head, _ := br.Peek(len(rawMagic)); IsRaw(head) {
 		return Summary{}, &Error{
 			File:   o.Name,
@@ -207,6 +214,7 @@ func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 			What:   "expected text, got BIND's raw format; convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE",
 		}
 	}
+
 	window, err := br.Peek(DetectWindow)
 	if err != nil && err != io.EOF {
 		return Summary{}, &Error{File: o.Name, What: err.Error(), Err: err}
@@ -214,6 +222,7 @@ func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 	if err := checkOtherFormat(o.Name, window); err != nil && o.Unread == nil {
 		return Summary{}, err
 	}
+
 	form := o.Form
 	if form == Auto {
 		form = Detect(window, o.Origin)
@@ -245,6 +254,7 @@ func readFile(path string, o Options, emit func(RR) error) (Summary, error) {
 	if o.Content != nil {
 		return Read(io.NewSectionReader(o.Content, 0, math.MaxInt64), o, emit)
 	}
+
 	b := smallFilePool.Get().(*[smallFileSize]byte)
 	defer smallFilePool.Put(b)
 	n, f, err := openOrRead(path, b[:])
@@ -255,6 +265,7 @@ func readFile(path string, o Options, emit func(RR) error) (Summary, error) {
 		return Read(bytes.NewReader(b[:n]), o, emit)
 	}
 	defer f.Close()
+
 	if info, err := f.Stat(); err == nil && info.IsDir() {
 		return Summary{}, &Error{File: path, What: "expected a zone file, got a directory"}
 	}

@@ -170,7 +170,8 @@ func (r *Records) Sort() error {
 		}
 	}
 	err := r.waitForWrite()
-	r.batch, r.previous = batch{}, batch{}
+	r.batch = batch{}
+	r.previous = batch{}
 	return err
 }
 
@@ -208,6 +209,7 @@ func (b *batch) sortByHead() {
 		slices.SortFunc(from, func(x, y entry) int { return cmp.Compare(x.head, y.head) })
 		return
 	}
+
 	to := slices.Grow(b.spare[:0], len(from))[:len(from)]
 	for shift := 0; shift < 64; shift += digitBits {
 		var ends [1 << digitBits]uint32 // count per digit, then the next output index
@@ -217,11 +219,13 @@ func (b *batch) sortByHead() {
 		if ends[from[0].head>>shift&(1<<digitBits-1)] == uint32(len(from)) {
 			continue // all entries have the same digit
 		}
+
 		sum := uint32(0)
 		for i, n := range ends {
 			ends[i] = sum
 			sum += n
 		}
+
 		for _, e := range from {
 			end := &ends[e.head>>shift&(1<<digitBits-1)]
 			to[*end] = e
@@ -229,6 +233,7 @@ func (b *batch) sortByHead() {
 		}
 		from, to = to, from
 	}
+
 	b.entries = from
 	b.spare = to
 }
@@ -265,6 +270,7 @@ func (r *Records) writeRun(b *batch) error {
 		_ = os.Remove(f.Name()) // fails on systems that cannot remove open files
 		r.file = f
 	}
+
 	b.sort()
 	out := make([]byte, 0, writeSize+b.bytes/max(1, len(b.entries)))
 	flush := func() error {
@@ -273,6 +279,7 @@ func (r *Records) writeRun(b *batch) error {
 		out = out[:0]
 		return err
 	}
+
 	start := r.size
 	for _, e := range b.entries {
 		rec := b.from(e.at)
@@ -286,6 +293,7 @@ func (r *Records) writeRun(b *batch) error {
 	if err := flush(); err != nil {
 		return fmt.Errorf("cannot sort the zone file: %w", err)
 	}
+
 	first := sortKeyAt(b.from(b.entries[0].at))
 	last := sortKeyAt(b.from(b.entries[len(b.entries)-1].at))
 	if n := len(r.runs); n > 0 && bytes.Compare(r.runs[n-1].lastKey, first) <= 0 {
@@ -294,6 +302,7 @@ func (r *Records) writeRun(b *batch) error {
 	} else {
 		r.runs = append(r.runs, run{start: start, end: r.size, lastKey: bytes.Clone(last)})
 	}
+
 	for i := range b.blocks {
 		b.blocks[i] = b.blocks[i][:0]
 	}
@@ -321,7 +330,8 @@ func (r *Records) Each(fn func(zonefile.RR) error) error {
 // Close releases the memory and the temporary file.
 func (r *Records) Close() error {
 	_ = r.waitForWrite() // the result is no longer needed
-	r.batch, r.previous = batch{}, batch{}
+	r.batch = batch{}
+	r.previous = batch{}
 	if r.file == nil {
 		return nil
 	}

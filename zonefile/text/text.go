@@ -78,7 +78,8 @@ func (r *reader) Read(p []byte) (int, error) {
 		return 0, nil
 	}
 	if !r.started {
-		r.started, r.src = true, newDecoder(r.src)
+		r.src = newDecoder(r.src)
+		r.started = true
 	}
 	for {
 		n, err := r.src.Read(p)

@@ -63,11 +63,17 @@ func location(b []byte) ([]byte, *Error) {
 	if b[0] != 0 {
 		return b[16:], nil
 	}
+
 	for i, what := range [...]string{"size", "horizontal precision", "vertical precision"} {
-		if n := b[1+i]; n>>4 > 9 || n&15 > 9 || (n>>4 == 0 && n != 0) {
+		n := b[1+i]
+		digit := n >> 4
+		power := n & 15
+		isValid := digit >= 1 && digit <= 9 && power <= 9
+		if n != 0 && !isValid {
 			return nil, expected("a %s encoded as a digit from 1 to 9 and a power of ten, got 0x%02x", what, n)
 		}
 	}
+
 	for i, limit := range [...]int64{90, 180} { // in thousandths of an arc second, offset by 2^31
 		n := int64(u16(b[4+4*i:]))<<16 | int64(u16(b[6+4*i:]))
 		n -= 1 << 31
@@ -98,7 +104,9 @@ func prefixes(b []byte) ([]byte, *Error) {
 		if len(b) < 4 || len(b) < 4+int(b[3]&0x7f) {
 			return nil, malformed("complete prefixes, got a truncated one")
 		}
-		size, family := int(b[3]&0x7f), u16(b)
+
+		family := u16(b)
+		size := int(b[3] & 0x7f) // without the negation flag
 		maxBytes, known := map[uint16]int{1: 4, 2: 16}[family]
 		switch {
 		case known && (int(b[2]) > 8*maxBytes || size > maxBytes):

@@ -43,7 +43,8 @@ func variables(expression string) (names []string, ok bool) {
 		if !prefix {
 			name = strings.TrimSuffix(name, "*")
 		}
-		if prefix && (length == "" || len(length) > 4 || length[0] == '0' || !isDigits([]byte(length))) {
+		isValidLength := len(length) >= 1 && len(length) <= 4 && length[0] != '0'
+		if prefix && (!isValidLength || !isDigits([]byte(length))) {
 			return nil, false
 		}
 		if name == "" || !validEscapes(name) ||
@@ -58,7 +59,10 @@ func variables(expression string) (names []string, ok bool) {
 // validEscapes reports whether two hexadecimal digits follow each %.
 func validEscapes(s string) bool {
 	for i := 0; i < len(s); i++ {
-		if s[i] == '%' && (i+2 >= len(s) || !isHexDigit(s[i+1]) || !isHexDigit(s[i+2])) {
+		if s[i] != '%' {
+			continue
+		}
+		if i+2 >= len(s) || !isHexDigit(s[i+1]) || !isHexDigit(s[i+2]) {
 			return false
 		}
 	}

@@ -14,9 +14,14 @@ func naptrRegexp(b []byte) ([]byte, *Error) {
 
 func validSubstitution(s []byte) bool {
 	delimiter := s[0]
-	if delimiter == 0 || delimiter == '\\' || delimiter == 'i' || isDigits(s[:1]) {
+	switch delimiter {
+	case 0, '\\', 'i':
 		return false
 	}
+	if isDigits(s[:1]) {
+		return false
+	}
+
 	regexp, rest, ok := cutUnescaped(s[1:], delimiter)
 	if !ok || len(regexp) == 0 || bytes.IndexByte(s, 0) >= 0 {
 		return false
@@ -25,10 +30,13 @@ func validSubstitution(s []byte) bool {
 	if !ok || strings.Trim(string(flags), "i") != "" {
 		return false
 	}
+
 	p := &regexpParser{rest: string(regexp)}
 	if !p.branches() || p.rest != "" {
 		return false
 	}
+
+	// Each back reference in the replacement must name a group of the expression.
 	for i := 0; i < len(replacement); i++ {
 		if replacement[i] != '\\' {
 			continue
@@ -88,7 +96,8 @@ func (p *regexpParser) branch() bool {
 		if !p.atom() {
 			return false
 		}
-		if p.rest != "" && strings.IndexByte("*+?{", p.rest[0]) >= 0 && (anchor || !p.repetition()) {
+		isRepeated := p.rest != "" && strings.IndexByte("*+?{", p.rest[0]) >= 0
+		if isRepeated && (anchor || !p.repetition()) {
 			return false
 		}
 	}
@@ -117,7 +126,10 @@ func (p *regexpParser) atom() bool {
 		}
 		escaped := p.rest[0]
 		p.rest = p.rest[1:]
-		return !(escaped >= '0' && escaped <= '9') || (escaped > '0' && int(escaped-'0') <= p.groups)
+		if escaped < '0' || escaped > '9' {
+			return true
+		}
+		return escaped > '0' && int(escaped-'0') <= p.groups // a back reference
 	}
 	return true
 }
@@ -133,7 +145,8 @@ func (p *regexpParser) repetition() bool {
 		if !ok || !isNumber {
 			return false
 		}
-		if upper, isNumber := parseCount(to); two && to != "" && (!isNumber || upper < lower) {
+		hasUpper := two && to != ""
+		if upper, isNumber := parseCount(to); hasUpper && (!isNumber || upper < lower) {
 			return false
 		}
 		p.rest = after

@@ -75,7 +75,10 @@ func key(flags func(uint16) bool, what string) step {
 
 // nxtBitmap matches the bitmap of an NXT: types up to 127, without trailing zeros.
 func nxtBitmap(b []byte) ([]byte, *Error) {
-	if len(b) > 16 || (len(b) > 0 && (b[0]&0x80 != 0 || b[len(b)-1] == 0)) {
+	if len(b) == 0 {
+		return nil, nil
+	}
+	if len(b) > 16 || b[0]&0x80 != 0 || b[len(b)-1] == 0 {
 		return nil, expected("a bitmap of types from 1 to 127 without trailing zeros")
 	}
 	return nil, nil
@@ -176,7 +179,8 @@ func nsec3Params(b []byte) ([]byte, *Error) {
 
 // hostIdentity matches a HIP: a tag and a key with their lengths, and rendezvous servers.
 func hostIdentity(b []byte) (_ []byte, f *Error) {
-	if len(b) < 4 || b[0] == 0 || u16(b[2:]) == 0 || len(b) < 4+int(b[0])+int(u16(b[2:])) {
+	hasLengths := len(b) >= 4 && b[0] != 0 && u16(b[2:]) != 0
+	if !hasLengths || len(b) < 4+int(b[0])+int(u16(b[2:])) {
 		return nil, malformed("a tag and a key that match their length fields")
 	}
 	for b = b[4+int(b[0])+int(u16(b[2:])):]; len(b) > 0; {

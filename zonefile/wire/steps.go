@@ -105,7 +105,8 @@ func typeBitmap(allowEmpty bool) step {
 			return nil, malformed("a type bitmap, got none")
 		}
 		for last := -1; len(b) > 0; {
-			if len(b) < 2 || b[1] == 0 || b[1] > 32 || len(b) < 2+int(b[1]) {
+			hasValidLength := len(b) >= 2 && b[1] >= 1 && b[1] <= 32
+			if !hasValidLength || len(b) < 2+int(b[1]) {
 				return nil, malformed("windows of 1 to 32 bytes in the type bitmap")
 			}
 			if int(b[0]) <= last {
@@ -126,7 +127,9 @@ func isDigits(s []byte) bool { return strings.Trim(string(s), "0123456789") == "
 // isAlphanumeric reports whether s is not empty and has only letters and digits.
 func isAlphanumeric(s []byte) bool {
 	for _, c := range s {
-		if !((c >= '0' && c <= '9') || (c|0x20 >= 'a' && c|0x20 <= 'z')) {
+		isDigit := c >= '0' && c <= '9'
+		isLetter := c|0x20 >= 'a' && c|0x20 <= 'z'
+		if !isDigit && !isLetter {
 			return false
 		}
 	}
