@@ -18,6 +18,7 @@ func parseJSONList(text []byte, t record.Type, at token) (tokens []token, n int,
 		what := fmt.Sprintf(format, args...)
 		return nil, 0, at.errorf(`expected a JSON list of strings and numbers, such as ["mail.example.org.", 5]: %s`, what)
 	}
+
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	for depth := 0; ; {
@@ -25,6 +26,7 @@ func parseJSONList(text []byte, t record.Type, at token) (tokens []token, n int,
 		if err != nil {
 			return fail("%v at byte %d; put a text that starts with [ in quotes", err, d.InputOffset())
 		}
+
 		element := token{raw: true, line: at.line, column: at.column + int(d.InputOffset())}
 		switch v := item.(type) {
 		case json.Delim:
@@ -49,6 +51,7 @@ func parseJSONList(text []byte, t record.Type, at token) (tokens []token, n int,
 		default:
 			return fail("got %v", item)
 		}
+
 		element.column -= len(element.text)
 		tokens = append(tokens, element)
 	}

@@ -37,6 +37,8 @@ func miekgText(t record.Type, data []byte) (text string, ok bool) {
 			ok = false
 		}
 	}()
+
+	// miekg/dns unpacks whole records, so prepend the root name, type, class, TTL and length.
 	msg := append([]byte{0, byte(t >> 8), byte(t), 0, classIN, 0, 0, 0, 0, byte(len(data) >> 8), byte(len(data))}, data...)
 	discovery := t == typeAMTRELAY && len(data) > 1 && data[1]&relayDiscovery != 0
 	if discovery {
@@ -49,10 +51,12 @@ func miekgText(t record.Type, data []byte) (text string, ok bool) {
 	if relay, is := rr.(*dns.AMTRELAY); is && discovery {
 		relay.GatewayType |= relayDiscovery
 	}
+
 	text = strings.TrimPrefix(rr.String(), rr.Header().String())
 	if strings.ContainsAny(text, "\n\r") {
 		return "", false
 	}
+
 	p := lineParser{s: []byte(text)}
 	p.rdata.absolute = true
 	tokens, parseErr := p.rdataTokens(t)

@@ -19,6 +19,7 @@ func openOrRead(path string, b []byte) (n int, f *os.File, err error) {
 	if err != nil {
 		return 0, nil, &os.PathError{Op: "open", Path: path, Err: err}
 	}
+
 	var st syscall.Stat_t
 	if syscall.Fstat(fd, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFREG && st.Size < int64(len(b)) {
 		n, err = syscall.Read(fd, b)

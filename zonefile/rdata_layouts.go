@@ -88,7 +88,7 @@ var (
 	}
 )
 
-// layouts has the parts of all types with a presentation format, except those of layoutOf.
+// layouts has the parts of all types with a presentation format, except those of fieldsOf.
 var layouts = map[uint16][]part{
 	dns.TypeMD: oneName, dns.TypeMF: oneName, dns.TypeMB: oneName, dns.TypeMG: oneName, dns.TypeMR: oneName, dns.TypeNSAPPTR: oneName,
 	typeWKS:       {{what: "an IPv4 address", read: readIPv4}, {what: "tcp, udp or the number of a protocol", read: readServices}},

@@ -25,6 +25,7 @@ func SOASignatureValid(soa, keys record.RRset) bool {
 		if !ok || tried > maxSignatures {
 			continue
 		}
+
 		for _, rr := range miekgRRs(keys.Owner, record.TypeDNSKEY, keys.TTL, keys.Data) {
 			key, ok := rr.(*dns.DNSKEY)
 			if !ok || key.KeyTag() != sig.KeyTag {

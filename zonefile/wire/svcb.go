@@ -59,6 +59,7 @@ func svcParams(b []byte) ([]byte, *Error) {
 		}
 		key := u16(b)
 		value := b[4 : 4+int(u16(b[2:]))]
+
 		if n := len(keys); n > 0 && keys[n-1] >= key {
 			return nil, expected("parameters in ascending order without duplicates, got key%d after key%d", key, keys[n-1])
 		}
@@ -68,12 +69,14 @@ func svcParams(b []byte) ([]byte, *Error) {
 		if key == keyInvalid {
 			return nil, &Error{Wants: "a key other than 65535, which is reserved", Rule: "RFC 9460 section 14.3.2"}
 		}
+
 		if key == keyMandatory {
 			mandatory = value
 		}
 		keys = append(keys, key)
 		b = b[4+len(value):]
 	}
+
 	for ; len(mandatory) > 0; mandatory = mandatory[2:] {
 		if !slices.Contains(keys, u16(mandatory)) {
 			return nil, &Error{
@@ -82,6 +85,7 @@ func svcParams(b []byte) ([]byte, *Error) {
 			}
 		}
 	}
+
 	switch {
 	case slices.Contains(keys, keyNoDefaultALPN) && !slices.Contains(keys, keyALPN):
 		return nil, &Error{Wants: "alpn together with no-default-alpn", Rule: "RFC 9460 section 7.1.1"}
