@@ -98,7 +98,7 @@ func (a *absence) changeMembers() {
 
 	remaining := len(a.current()) - 1
 	others := slices.DeleteFunc(a.current(), func(i int) bool { return i == 0 || i == a.voter })
-	if remaining > (a.voters()-1-len(a.starved))/2 && len(others) > 0 {
+	if remaining > (a.configuredVoters()-1)/2 && len(others) > 0 {
 		i := pick(a.random, others...)
 		switch {
 		case a.lag == getsOnlyPolls:
@@ -125,21 +125,56 @@ func (a *absence) addVoter(i int) {
 
 // replace moves an ID to an empty host, and keeps the old one for later.
 func (a *absence) replace(i int) {
+	wasDemoted := a.demoteIfQuorumNeeds(i)
+
 	a.stop(i)
 	a.replaced = append(a.replaced, a.copyHost(i))
 	a.move(i, a.newAddress())
 	a.emptyNode(i)
+
+	if wasDemoted {
+		a.awaitAdmission(i)
+		a.complete(cluster.MemberOp{Kind: cluster.MemberPromote, ID: nodeID(i)})
+	}
 	a.awaitVote(i)
 }
 
 // starve empties a node, which is then admitted, but does not catch up.
 func (a *absence) starve(i int) {
+	wasDemoted := a.demoteIfQuorumNeeds(i)
+
 	a.starved = append(a.starved, i)
 	a.stop(i)
 	a.setLinks(a.members(), []int{i}, memnet.Link{MTU: pollMTU})
 	a.emptyNode(i)
-	a.expect("the emptied node is admitted", func() bool { return a.cluster.Node(i).Status().State == "follower" })
+	a.awaitAdmission(i)
+
+	if wasDemoted { // it becomes a voter only when it has caught up, after the absence
+		a.complete(cluster.MemberOp{Kind: cluster.MemberPromote, ID: nodeID(i)})
+	}
 	a.wait(3 * time.Second)
+}
+
+// demoteIfQuorumNeeds prepares the loss of a current voter, and reports whether it had to demote it.
+//
+// If one of four voters lags, the loss of a second leaves no quorum. The leader could still remove the lost
+// disk, since the other two are a majority of three, but only until it steps down. Raft does not promise that.
+func (a *absence) demoteIfQuorumNeeds(i int) bool {
+	if len(a.current())-1 > a.configuredVoters()/2 {
+		return false
+	}
+
+	a.complete(cluster.MemberOp{Kind: cluster.MemberDemote, ID: nodeID(i)})
+	return true
+}
+
+// configuredVoters returns the number of voters in the leader's configuration.
+func (a *absence) configuredVoters() int { return a.voters() - len(a.starved) }
+
+// awaitAdmission waits until the leader has replaced the disk of an emptied node. An earlier promotion could
+// apply to the lost disk.
+func (a *absence) awaitAdmission(i int) {
+	a.expect("the emptied node is admitted", func() bool { return a.cluster.Node(i).Status().State == "follower" })
 }
 
 func (a *absence) remove(i int) {
@@ -158,9 +193,15 @@ func (a *absence) complete(op cluster.MemberOp) {
 }
 
 func (a *absence) awaitVote(i int) {
-	n := a.cluster.Node(i)
-	a.expect("the new disk votes", func() bool { return n.Status().Voter && isClosed(n.CaughtUp()) })
+	a.expect("the new disk votes", func() bool { return a.isPromoted(i) })
 	a.wait(2 * time.Second)
+}
+
+// isPromoted reports whether a new disk has become a voter. Until it has caught up, it passes through
+// configurations in which its predecessor votes, so the status must be read second.
+func (s *simulation) isPromoted(i int) bool {
+	n := s.cluster.Node(i)
+	return isClosed(n.CaughtUp()) && n.Status().Voter
 }
 
 // missLastChange lets the others acknowledge a change that the lagging voter lacks.

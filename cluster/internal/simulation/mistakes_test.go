@@ -164,8 +164,7 @@ func (s *simulation) readmitTwoWhileOneIsDown() {
 	s.stop(voters[0])
 	for _, i := range voters[1:3] {
 		s.emptyNode(i)
-		n := s.cluster.Node(i)
-		s.expect("the emptied node votes", func() bool { return n.Status().Voter && isClosed(n.CaughtUp()) })
+		s.expect("the emptied node votes", func() bool { return s.isPromoted(i) })
 		s.wait(5 * time.Second)
 	}
 	s.stop(voters[3])
