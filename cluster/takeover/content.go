@@ -200,7 +200,7 @@ func (t *Importer) validateZones(ctx context.Context) error {
 	if p := failed.Load(); p != nil {
 		err = *p
 	}
-	return errors.Join(ctx.Err(), err, r.close())
+	return errors.Join(ctx.Err(), err)
 }
 
 // validateBatch imports zones into the dry run, and chooses the keys of the primary ones. That comes

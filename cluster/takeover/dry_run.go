@@ -8,8 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -20,19 +18,16 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// dryRun is an empty state machine. Each import first runs there, with the same code as in the
-// cluster, to determine its results before the cluster changes.
-type dryRun struct {
-	dir   string
-	store *store.Store
-	view  *store.View
-}
+// dryRun is a state without zones. Each import first runs in a preview of it, with the same code as in the
+// cluster, to determine its results before the cluster changes. It is safe for concurrent use.
+type dryRun struct{ empty *store.View }
 
-// newDryRun returns an empty state machine at the feature level of the cluster.
+// newDryRun returns a state with the feature level of the cluster and the views of the plan.
 func (t *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
 	level := uint16(cluster.FeatureLevel)
 	if t.Node != nil {
@@ -45,50 +40,35 @@ func (t *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
 			"upgrade all nodes, then run `eider cluster upgrade finish`",
 			t.Plan.LevelFor, t.Plan.Level, max(level, 1))
 	}
-	r = new(dryRun)
-	if r.dir, err = os.MkdirTemp("", "eider-import-"); err != nil {
+
+	state := apply.NewEmptyPreviewAt(level)
+	if err := defineViews(ctx, state, t.Plan.Views); err != nil { // records of a view require the view
 		return nil, err
 	}
-	if r.store, err = store.Open(filepath.Join(r.dir, "store"), store.Options{NoSync: true}); err == nil {
-		err = r.store.Load(ctx)
+	return &dryRun{empty: store.ViewOfPreview(state)}, nil
+}
+
+func defineViews(ctx context.Context, state *store.Preview, views []record.ClientView) error {
+	if len(views) == 0 {
+		return nil
 	}
-	if err != nil {
-		return nil, errors.Join(err, r.close())
-	}
-	entry := store.Entry{Index: 1, Term: 1, Time: time.Now().UnixNano(), Level: level}
-	if len(t.Plan.Views) > 0 { // records of a view require the view
-		views := record.Change{}
-		for i, v := range t.Plan.Views {
-			value, err := json.Marshal(v)
-			if err != nil {
-				return nil, errors.Join(err, r.close())
-			}
-			views.Ops = append(views.Ops,
-				record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{value}})
-		}
-		change, err := views.AppendProposal(nil)
+
+	var change record.Change
+	for i, v := range views {
+		value, err := json.Marshal(v)
 		if err != nil {
-			return nil, errors.Join(err, r.close())
+			return err
 		}
-		entry.Changes = [][]byte{change}
+		change.Ops = append(change.Ops,
+			record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{value}})
 	}
-	r.store.Apply([]store.Entry{entry})
-	r.view = r.store.View()
-	return r, nil
+
+	_, err := state.Propose(ctx, []record.Change{change})
+	return err
 }
 
-func (r *dryRun) close() (err error) {
-	if r.view != nil {
-		r.view.Close()
-	}
-	if r.store != nil {
-		err = r.store.Close()
-	}
-	return errors.Join(err, os.RemoveAll(r.dir))
-}
-
-// preview returns a copy of the state before the import. It is not safe for concurrent use.
-func (r *dryRun) preview() (*store.Preview, error) { return r.view.Preview(time.Now().UnixNano()) }
+// preview returns a copy of the state before the import. The copy is not safe for concurrent use.
+func (r *dryRun) preview() (*store.Preview, error) { return r.empty.Preview(time.Now().UnixNano()) }
 
 // maxDryRunRecords is the maximum size of a zone in the dry run, which needs about 150 bytes of
 // memory per record. Larger zones are only parsed.

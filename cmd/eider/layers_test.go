@@ -331,7 +331,7 @@ var allowedImports = map[string][]string{
 	"cluster/takeover": {
 		"cluster", "cluster/audit", "cluster/client", "cluster/operator", "cluster/takeover/plan", "cluster/zoneconfig", "cluster/zoneload",
 		"cluster/history",
-		"nameserver/secondary", "nameserver/access", "store", "store/dnssec", "store/record", "zonefile",
+		"nameserver/secondary", "nameserver/access", "store", "store/apply", "store/dnssec", "store/record", "zonefile",
 		"github.com/jcmturner/gokrb5/v8/keytab", "github.com/miekg/dns",
 	},
 	"cluster/takeover/bind": {

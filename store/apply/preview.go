@@ -279,7 +279,10 @@ func (r *Preview) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
 
 // NewEmptyPreview returns a preview on a state without zones and settings, at the latest feature
 // level.
-func NewEmptyPreview() *Preview { return NewPreview(tree.New().Root, 0, 0, record.LatestLevel(), 0) }
+func NewEmptyPreview() *Preview { return NewEmptyPreviewAt(record.LatestLevel()) }
+
+// NewEmptyPreviewAt is NewEmptyPreview for a cluster at another feature level.
+func NewEmptyPreviewAt(level uint16) *Preview { return NewPreview(tree.New().Root, 0, 0, level, 0) }
 
 // State returns the state after the changes so far: an immutable root, its number of entries, and
 // the position in the log. Later changes do not affect it.
