@@ -79,7 +79,6 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 
 // checkAdmission returns an error if a node must not join.
 func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c raft.Configuration, peer peerInfo) error {
-	server := findServer(c, peer.ID)
 	local := m.identity.Get()
 	sameHistory := peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery == local.Recovery
 	if peer.isMember() && !sameHistory {
@@ -87,46 +86,70 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 			"to let it join, move its data directory away",
 			peer.ID, peer.Cluster, peer.Epoch, local.Cluster, local.Epoch)
 	}
+
 	if level := m.settings.level(); peer.Level < level {
 		return fmt.Errorf("node %s supports feature level %d, and the cluster is at %d; "+
 			"install the release of the other nodes (see `eider cluster status`)",
 			peer.ID, max(peer.Level, 1), level)
 	}
+
 	for _, s := range c.Servers {
 		if string(s.ID) != peer.ID && addressOf(s) == peer.Address {
 			return fmt.Errorf("the address %s belongs to node %s; give node %s another address, or remove node %s first",
 				peer.Address, s.ID, peer.ID, s.ID)
 		}
 	}
-	_, hasSettings := m.fsm.sm.(settingReader)
-	if t := m.settings.table(); t == nil || len(local.PreRecoveryIDs) > 0 {
-		if hasSettings && (server == nil || t != nil) {
-			return errors.New("the cluster membership is not initialized yet")
-		}
-	} else if peer.State == helloWaiting && m.checkHistory(peer) == nil {
-		peer.Founding = t.table.Founding // the founding before the recovery was a different one
-		if err := t.checkAdmission(peer); err != nil {
-			return err
-		}
-	} else if peer.State == helloWaiting && peer.Founding == (datadir.Token{}) && local.Epoch > 0 {
-		return fmt.Errorf("node %s may have data from before the recovery of the cluster; "+
-			"move its data directory away to let it join as a new node",
-			peer.ID)
-	} else if err := t.checkAdmission(peer); errors.Is(err, errNotExpected) && m.autoJoin.Load() {
-		if err := m.autoExpect(ctx, r, peer.ID); err != nil {
-			return err
-		}
-	} else if err != nil {
-		if errors.Is(err, errNotExpected) {
-			m.addJoinRequest(peer)
-		}
+
+	isIDInUse := findServer(c, peer.ID) != nil
+	if err := m.checkExpected(ctx, r, local, peer, isIDInUse); err != nil {
 		return err
 	}
-	if server == nil {
+
+	if !isIDInUse {
 		return nil
 	}
 	return m.checkSuccession(ctx, peer)
 }
+
+// checkExpected returns an error unless the table of members lets a node join. For a node that the table
+// lacks, it adds the node (auto_join), or records its request for the operator.
+func (m *memberManager) checkExpected(ctx context.Context, r *raftInstance, local datadir.Identity, peer peerInfo, isIDInUse bool) error {
+	t := m.settings.table()
+	if t == nil {
+		// Until the first leader has written the table, only the nodes of the bootstrap may join.
+		if _, hasSettings := m.fsm.sm.(settingReader); hasSettings && !isIDInUse {
+			return errMembersNotInitialized
+		}
+		return nil
+	}
+	if len(local.PreRecoveryIDs) > 0 { // the table is still that from before a recovery
+		return errMembersNotInitialized
+	}
+
+	if peer.State == helloWaiting {
+		if m.checkHistory(peer) == nil {
+			peer.Founding = t.table.Founding // the founding before the recovery was a different one
+			return t.checkAdmission(peer)
+		}
+		if peer.Founding == (datadir.Token{}) && local.Epoch > 0 {
+			return fmt.Errorf("node %s may have data from before the recovery of the cluster; "+
+				"move its data directory away to let it join as a new node",
+				peer.ID)
+		}
+	}
+
+	err := t.checkAdmission(peer)
+	if !errors.Is(err, errNotExpected) {
+		return err
+	}
+	if m.autoJoin.Load() {
+		return m.autoExpect(ctx, r, peer.ID)
+	}
+	m.addJoinRequest(peer)
+	return err
+}
+
+var errMembersNotInitialized = errors.New("the cluster membership is not initialized yet")
 
 // successionLevel is the first feature level whose releases refuse a replaced host.
 const successionLevel = record.Level10
@@ -144,24 +167,29 @@ func replacedError(peer peerInfo, stored string) error {
 // moves to another host only with its disk or with a new one, and never back.
 func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) error {
 	stored := m.addresses.stored(peer.ID)
-	known, isKnown := m.addresses.countedDisk(peer.ID)
-	var answer peerInfo
-	if isKnown {
+	counted, isCounted := m.addresses.countedDisk(peer.ID)
+
+	// resident is the node that responds where the leader dials this ID. It is zero without a response.
+	var resident peerInfo
+	if isCounted {
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		answer, _ = m.peers.sendHello(ctx, m.addresses.Address(peer.ID), callHello, m.peers.localInfo()) // empty without a response
+		resident, _ = m.peers.sendHello(ctx, m.addresses.Address(peer.ID), callHello, m.peers.localInfo())
 	}
-	isReached := answer.ID == peer.ID && answer.Process == peer.Process
-	holdsSupersededFiles := peer.Former != (datadir.Token{}) && peer.Former != known
-	isSuperseded := isKnown && ((peer.isMember() && !m.hasMissedAdmission(peer)) || holdsSupersededFiles)
-	hasOlderFiles := !peer.isMember() && peer.Address != stored && peer.connection.Issued.Before(m.certificates.issuedAt(peer.ID))
-	switch {
-	case isReached:
+	if resident.ID == peer.ID && resident.Process == peer.Process { // the ID stays on its host
 		return nil
-	case known != peer.Incarnation && stored != "" && (isSuperseded || hasOlderFiles):
+	}
+
+	isFormerMember := isCounted && peer.isMember() && !m.hasMissedAdmission(peer)
+	holdsSupersededFiles := isCounted && peer.Former != (datadir.Token{}) && peer.Former != counted
+	hasOlderCertificate := !peer.isMember() && peer.Address != stored && peer.connection.Issued.Before(m.certificates.issuedAt(peer.ID))
+	isPredecessor := isFormerMember || holdsSupersededFiles || hasOlderCertificate
+	if counted != peer.Incarnation && stored != "" && isPredecessor {
 		return replacedError(peer, stored)
-	case answer.ID == peer.ID && answer.Incarnation == known:
-		// A wrong ID in a configuration file must not evict a running node, whatever address it claims.
+	}
+
+	// A wrong ID in a configuration file must not evict a running node, whatever address it claims.
+	if resident.ID == peer.ID && resident.Incarnation == counted {
 		return fmt.Errorf("node %s is already running at %s; nodes must not share an ID or a copied data directory", peer.ID, stored)
 	}
 	return nil

@@ -120,5 +120,5 @@ func (m *memberManager) applyPendingLevel(ctx context.Context, r *raftInstance) 
 // hasConfiguration reports whether the disk that counts as a follower has acknowledged the applied
 // configuration to this leader.
 func (r *raftInstance) hasConfiguration(id raft.ServerID) bool {
-	return r.trans.Notifier.HasEntries(id, r.raft.CurrentTerm(), r.fsm.configIndex.Load())
+	return r.transport.Notifier.HasEntries(id, r.raft.CurrentTerm(), r.fsm.configIndex.Load())
 }

@@ -96,24 +96,36 @@ func (b *bootstrapper) tryConfigured(r *raftInstance, local peerInfo, answers ma
 	return true, b.bootstrap(r, c)
 }
 
-// bootstrap writes the first entry, which is identical on every node.
+// bootstrap writes the first entry, which is identical on every node, and records that this node is a member.
 func (b *bootstrapper) bootstrap(r *raftInstance, c raft.Configuration) error {
-	last, err := r.logs.LastIndex()
-	if err == nil && last == 0 { // otherwise, a previous start was interrupted before it saved the identity
-		// A previous start may also have been interrupted between writing the term and the entry.
-		// It cannot have voted, since nodes vote only after bootstrapping.
-		if voted, _ := r.logs.GetUint64([]byte(keyVoteTerm)); voted == 0 {
-			err = r.logs.SetUint64([]byte(raftlog.KeyCurrentTerm), 0)
-		}
-		if err == nil {
-			err = raft.BootstrapCluster(b.raftConfig(), r.logs, r.logs, b.snaps, nil, c)
-		}
-	}
-	if err != nil {
+	if err := b.writeFirstEntry(r.logs, c); err != nil {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
+
 	b.log.Info("cluster bootstrapped", slog.String("cluster", b.config.Cluster), slog.Int("nodes", len(c.Servers)))
-	return b.identity.Change(func(i *datadir.Identity) { i.Admitted, i.CatchUpTo = true, 0 })
+	return b.identity.Change(func(i *datadir.Identity) {
+		i.Admitted = true
+		i.CatchUpTo = 0
+	})
+}
+
+func (b *bootstrapper) writeFirstEntry(logs *raftlog.Store, c raft.Configuration) error {
+	last, err := logs.LastIndex()
+	if err != nil {
+		return err
+	}
+	if last > 0 { // a previous start was interrupted before it saved the identity
+		return nil
+	}
+
+	// A previous start may also have been interrupted between writing the term and the entry.
+	// It cannot have voted, since nodes vote only after bootstrapping.
+	if voted, _ := logs.GetUint64([]byte(keyVoteTerm)); voted == 0 {
+		if err := logs.SetUint64([]byte(raftlog.KeyCurrentTerm), 0); err != nil {
+			return err
+		}
+	}
+	return raft.BootstrapCluster(b.raftConfig(), logs, logs, b.snaps, nil, c)
 }
 
 func newServer(id, address string, voter bool) raft.Server {
@@ -131,55 +143,79 @@ func newServer(id, address string, voter bool) raft.Server {
 // exchanged in peerInfo.
 
 // tryExpect makes one attempt to start a cluster with the expected number of nodes.
-func (b *bootstrapper) tryExpect(r *raftInstance, local peerInfo, answers map[string]peerInfo) (bool, error) {
+func (b *bootstrapper) tryExpect(r *raftInstance, local peerInfo, answers map[string]peerInfo) (isMember bool, err error) {
 	list := b.identity.Get().BootstrapList
 	if list == nil {
-		var reason string
-		list, reason = b.chooseList(local, answers)
-		if list == nil {
-			b.state.setJoining(reason)
-			return false, nil
-		}
-		id := list.ClusterID()
-		if err := b.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = list, id }); err != nil {
-			return false, err
-		}
-		b.log.Info("agreed to bootstrap the cluster", slog.String("decided_by", list.Nodes[0].ID), slog.Int("nodes", len(list.Nodes)))
-		return false, nil // the other nodes see it in the next peerInfo
+		return false, b.agreeToList(local, answers) // the other nodes see it in the next peerInfo
 	}
-	id := list.ClusterID()
-	agreed := 1
-	present := 1
-	started := false
-	for _, node := range list.Nodes {
-		peer, ok := answers[node.ID]
-		if !ok || node.ID == b.id {
-			continue
-		}
-		present++
-		if peer.Incarnation != node.Incarnation || peer.Cluster != id {
-			continue
-		}
-		agreed++
-		started = started || peer.isMember()
-	}
-	first := list.Nodes[0]
-	switch {
-	case started || (first.ID == b.id && agreed == len(list.Nodes)):
+
+	count := b.countAgreement(list, answers)
+	proposer := list.Nodes[0]
+	if count.hasStarted || (proposer.ID == b.id && count.agreed == len(list.Nodes)) {
 		var c raft.Configuration
 		for _, node := range list.Nodes {
 			c.Servers = append(c.Servers, newServer(node.ID, node.Address, node.Voter))
 		}
 		return true, b.bootstrap(r, c)
-	case present == len(list.Nodes) && answers[first.ID].Incarnation != first.Incarnation && first.ID != b.id:
-		// All nodes are present and none has started, but the node that proposed the list lost its
-		// disk.
-		b.log.Warn("restarted the bootstrap: the node that proposed the list has an empty disk", slog.String("peer", first.ID))
-		return false, b.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = nil, datadir.ClusterToken(b.config) })
 	}
-	b.state.setJoining(
-		fmt.Sprintf("bootstrap: %d of %d nodes have agreed to the list of node %s; all are required", agreed, len(list.Nodes), first.ID))
+
+	// Only if all nodes are present is it certain that none has started with this list.
+	proposerLostDisk := proposer.ID != b.id && answers[proposer.ID].Incarnation != proposer.Incarnation
+	if proposerLostDisk && count.present == len(list.Nodes) {
+		b.log.Warn("restarted the bootstrap: the node that proposed the list has an empty disk", slog.String("peer", proposer.ID))
+		return false, b.saveList(nil, datadir.ClusterToken(b.config))
+	}
+
+	b.state.setJoining(fmt.Sprintf("bootstrap: %d of %d nodes have agreed to the list of node %s; all are required",
+		count.agreed, len(list.Nodes), proposer.ID))
 	return false, nil
+}
+
+// agreeToList saves the list to which this node agrees, if there is one yet.
+func (b *bootstrapper) agreeToList(local peerInfo, answers map[string]peerInfo) error {
+	list, reason := b.chooseList(local, answers)
+	if list == nil {
+		b.state.setJoining(reason)
+		return nil
+	}
+
+	if err := b.saveList(list, list.ClusterID()); err != nil {
+		return err
+	}
+	b.log.Info("agreed to bootstrap the cluster", slog.String("decided_by", list.Nodes[0].ID), slog.Int("nodes", len(list.Nodes)))
+	return nil
+}
+
+func (b *bootstrapper) saveList(list *datadir.BootstrapList, cluster datadir.Token) error {
+	return b.identity.Change(func(i *datadir.Identity) {
+		i.BootstrapList = list
+		i.Cluster = cluster
+	})
+}
+
+// agreement counts the nodes of a bootstrap list, including this one.
+type agreement struct {
+	present    int  // have responded
+	agreed     int  // have saved this list, on the disk that it names
+	hasStarted bool // one of the latter has bootstrapped
+}
+
+func (b *bootstrapper) countAgreement(list *datadir.BootstrapList, answers map[string]peerInfo) agreement {
+	cluster := list.ClusterID()
+	count := agreement{present: 1, agreed: 1}
+	for _, node := range list.Nodes {
+		peer, ok := answers[node.ID]
+		if !ok || node.ID == b.id {
+			continue
+		}
+
+		count.present++
+		if peer.Incarnation == node.Incarnation && peer.Cluster == cluster {
+			count.agreed++
+			count.hasStarted = count.hasStarted || peer.isMember()
+		}
+	}
+	return count
 }
 
 // chooseList returns the list to which this node agrees: one that another node agreed to

@@ -80,7 +80,7 @@ func (b *addressBook) isSelfBound(own datadir.Token) bool {
 
 // countsDisk implements replication.Options.CountsDisk.
 func (r *raftInstance) countsDisk(id raft.ServerID, disk string) bool {
-	if r.state.running.Load() != r { // r.raft may not be set yet
+	if !r.isRunning() {
 		return false
 	}
 
@@ -100,7 +100,7 @@ var errOtherOwnDisk = errors.New("the latest configuration of this node has anot
 
 // checkOwnDisk returns an error if this node must not count its own vote. Raft would count it by the ID.
 func (r *raftInstance) checkOwnDisk() error {
-	if r.state.running.Load() != r { // r.raft may not be set yet
+	if !r.isRunning() {
 		return ErrStopped
 	}
 

@@ -30,9 +30,14 @@ const (
 	callTarget        port.Method = 'e' // record the leaderTarget
 )
 
+// isOpenToAll reports whether a node may make a call before it is a member.
+func isOpenToAll(m port.Method) bool {
+	return m == callHello || m == callAdmit || m == callCheckHistory
+}
+
 // handleCall answers a call of another node.
 func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, payload []byte) ([]byte, error) {
-	if from.Service == port.ServiceJoin && m != callHello && m != callAdmit && m != callCheckHistory {
+	if from.Service == port.ServiceJoin && !isOpenToAll(m) {
 		return nil, fmt.Errorf("call %q is for members of the cluster", byte(m))
 	}
 	if err := n.checkCaller(from, m); err != nil {
@@ -41,21 +46,13 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 
 	switch m {
 	case callHello, callAdmit, callCheckHistory:
-		var peer peerInfo
-		if err := json.Unmarshal(payload, &peer); err != nil {
-			return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
+		return n.handlePeerInfoCall(ctx, from, m, payload)
+	case callSnapshot, callExport, callProbe, callLeaderSilence, callTransfer:
+		r := n.state.running.Load()
+		if r == nil {
+			return nil, n.state.notRunningError()
 		}
-		if peer.ID != from.ID || peer.Incarnation != from.Incarnation || len(peer.Address) > maxAddress {
-			return nil, fmt.Errorf("%w: sender does not match the connection", errInvalidCall)
-		}
-		peer.connection = from
-		switch m {
-		case callHello:
-			return json.Marshal(n.onHello(ctx, peer, from.Host))
-		case callCheckHistory:
-			return n.onCheckHistory(peer)
-		}
-		return n.onAdmit(ctx, peer)
+		return r.handleCall(ctx, from, m, payload)
 	case callPropose:
 		return n.proposer.onPropose(ctx, payload)
 	case callRead:
@@ -72,40 +69,68 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 		return n.content.onCall(ctx, from, payload)
 	case callTarget:
 		return n.onTarget(from, payload)
-	case callSnapshot, callExport, callProbe, callLeaderSilence, callTransfer:
-		r := n.state.running.Load()
-		if r == nil {
-			return nil, n.state.notRunningError()
-		}
-		switch m {
-		case callSnapshot:
-			return r.trans.ReceiveSnapshot(ctx, payload)
-		case callExport:
-			return r.comparer.onExport(payload)
-		case callProbe:
-			return r.onProbe(ctx, from.ID)
-		case callLeaderSilence:
-			return json.Marshal(r.leaderSilence())
-		case callTransfer:
-			ctx, cancel := context.WithTimeout(ctx, admitTimeout)
-			defer cancel()
-			return nil, r.transferLeadership(ctx, string(payload))
-		}
 	case callMember:
 		return n.onMember(ctx, from, payload)
 	}
-	return nil, fmt.Errorf("%w %q", port.ErrUnknownCall, byte(m))
+	return nil, unknownCallError(m)
 }
+
+// handlePeerInfoCall answers the calls whose request is a peerInfo.
+func (n *Node) handlePeerInfoCall(ctx context.Context, from port.Hello, m port.Method, payload []byte) ([]byte, error) {
+	var peer peerInfo
+	if err := json.Unmarshal(payload, &peer); err != nil {
+		return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
+	}
+	if peer.ID != from.ID || peer.Incarnation != from.Incarnation || len(peer.Address) > maxAddress {
+		return nil, fmt.Errorf("%w: sender does not match the connection", errInvalidCall)
+	}
+	peer.connection = from
+
+	switch m {
+	case callHello:
+		return json.Marshal(n.onHello(ctx, peer, from.Host))
+	case callCheckHistory:
+		return n.onCheckHistory(peer)
+	case callAdmit:
+		return n.onAdmit(ctx, peer)
+	}
+	return nil, unknownCallError(m)
+}
+
+// handleCall answers the calls that need a running Raft.
+func (r *raftInstance) handleCall(ctx context.Context, from port.Hello, m port.Method, payload []byte) ([]byte, error) {
+	switch m {
+	case callSnapshot:
+		return r.transport.ReceiveSnapshot(ctx, payload)
+	case callExport:
+		return r.comparer.onExport(payload)
+	case callProbe:
+		return r.onProbe(ctx, from.ID)
+	case callLeaderSilence:
+		return json.Marshal(r.leaderSilence())
+	case callTransfer:
+		ctx, cancel := context.WithTimeout(ctx, admitTimeout)
+		defer cancel()
+		return nil, r.transferLeadership(ctx, string(payload))
+	}
+	return nil, unknownCallError(m)
+}
+
+func unknownCallError(m port.Method) error { return fmt.Errorf("%w %q", port.ErrUnknownCall, byte(m)) }
 
 // callJSON makes a call to node id whose request and response are JSON.
 func callJSON[T any](ctx context.Context, pool *port.ClientPool, id string, m port.Method, request any) (response T, err error) {
 	payload, err := json.Marshal(request)
-	if err == nil {
-		payload, err = pool.Call(ctx, id, m, payload)
+	if err != nil {
+		return response, err
 	}
-	if err == nil {
-		err = json.Unmarshal(payload, &response)
+
+	encoded, err := pool.Call(ctx, id, m, payload)
+	if err != nil {
+		return response, err
 	}
+
+	err = json.Unmarshal(encoded, &response)
 	return response, err
 }
 

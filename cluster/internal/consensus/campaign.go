@@ -34,28 +34,34 @@ const (
 func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 	timeout := r.heartbeatTimeout()
 	deadline := lastContact.Add(timeout)
-	for waited := false; r.hasLostLeader(lastContact); {
+	hasYielded := false
+
+	for r.hasLostLeader(lastContact) {
 		roundTrip := r.quorumRoundTrip()
 		silent := r.querySilentVoters(lastContact, deadline, roundTrip)
-		if wait := time.Until(deadline); (wait > 0 && !sleep.For(r.ctx, wait)) || !r.hasLostLeader(lastContact) {
+
+		if wait := time.Until(deadline); wait > 0 && !sleep.For(r.ctx, wait) {
 			return
 		}
-		if r.trans.CheckMayCampaign() != nil {
+		if !r.hasLostLeader(lastContact) || r.transport.CheckMayCampaign() != nil {
 			return
 		}
-		switch wins, yields := canWin(r.id, r.leaderSilence(), countVoters(r.servers()), silent, deadline, timeout, roundTrip); {
-		case wins && (!yields || waited):
-			if err := r.trans.StartElection(); err != nil {
+
+		// This node yields only once, since the preferred voter may never start.
+		wins, yields := canWin(r.id, r.leaderSilence(), countVoters(r.servers()), silent, deadline, timeout, roundTrip)
+		if wins && (!yields || hasYielded) {
+			if err := r.transport.StartElection(); err != nil {
 				r.log.Debug("failed to start an election", slog.Any("err", err))
 			}
 			return
-		case wins:
-			// This node yields only once, since the preferred voter may never start.
-			waited = true
-			if !sleep.For(r.ctx, 2*roundTrip+2*campaignSpacing) { // the other node should start an election by then
-				return
-			}
-		case !sleep.For(r.ctx, max(roundTrip/2, campaignRetry)):
+		}
+
+		pause := max(roundTrip/2, campaignRetry)
+		if wins {
+			hasYielded = true
+			pause = 2*roundTrip + 2*campaignSpacing // the other node should start an election by then
+		}
+		if !sleep.For(r.ctx, pause) {
 			return
 		}
 	}
@@ -85,46 +91,55 @@ func (r *raftInstance) querySilentVoters(lastContact, deadline time.Time, roundT
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, timeout)
 	defer cancel()
+
 	answers := make(chan *silentVoter)
 	pending := 0
-	needed := countVoters(r.servers()) / 2
+	needed := countVoters(r.servers()) / 2 // a majority together with this node
 	for _, s := range r.servers() {
 		if s.Suffrage != raft.Voter || string(s.ID) == r.id {
 			continue
 		}
 		pending++
 		go func() {
-			var voter *silentVoter
-			start := time.Now()
-			if a, err := r.queryLeaderSilence(ctx, string(s.ID)); err == nil {
-				now := time.Now()
-				// Only durations are exchanged, so the clocks need not agree. The response is
-				// assumed to be half a round trip old.
-				voter = &silentVoter{a, s.ID, now.Add(-time.Duration(a.SilentMS)*time.Millisecond - now.Sub(start)/2)}
-			}
 			select {
-			case answers <- voter:
+			case answers <- r.querySilentVoter(ctx, s.ID):
 			case <-ctx.Done():
 			}
 		}()
 	}
+
 	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()
-	expired := false
-	for ; pending > 0 && !(expired && len(list) >= needed); pending-- {
+	isLate := false
+	for pending > 0 && (!isLate || len(list) < needed) {
 		select {
 		case voter := <-answers:
+			pending--
 			if voter != nil && voter.SilentMS > 0 {
 				list = append(list, *voter)
 			}
 		case <-timer.C:
-			expired = true
-			pending++ // this iteration has consumed no response
+			isLate = true
 		case <-ctx.Done():
 			return list
 		}
 	}
 	return list
+}
+
+// querySilentVoter returns the response of one voter, or nil if there is none.
+func (r *raftInstance) querySilentVoter(ctx context.Context, id raft.ServerID) *silentVoter {
+	start := time.Now()
+	silence, err := r.queryLeaderSilence(ctx, string(id))
+	if err != nil {
+		return nil
+	}
+
+	// Only durations are exchanged, so the clocks need not agree. The response is assumed to be
+	// half a round trip old.
+	now := time.Now()
+	silentFor := time.Duration(silence.SilentMS)*time.Millisecond + now.Sub(start)/2
+	return &silentVoter{leaderSilence: silence, id: id, since: now.Add(-silentFor)}
 }
 
 // canWin reports whether a majority of the voters has lost contact with the leader and would vote

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -61,15 +60,21 @@ func (c *conflictResolver) isConflicting(peer peerInfo) bool {
 // yielded.
 func (c *conflictResolver) resolve(peer peerInfo) error {
 	local := c.identity.Get()
-	l, _ := c.state.knownLeader()
+	leader, _ := c.state.knownLeader()
+	hasLeader := leader.id != ""
+	peerHasLeader := peer.Leader != ""
 	voters := countVoters(c.addresses.servers())
-	yields := bytes.Compare(peer.Recovery[:], local.Recovery[:]) > 0
-	switch hasLeader, peerHasLeader := l.id != "", peer.Leader != ""; {
+
+	var yields bool
+	switch {
 	case hasLeader != peerHasLeader:
 		yields = peerHasLeader
 	case voters != peer.Voters:
 		yields = peer.Voters > voters
+	default:
+		yields = bytes.Compare(peer.Recovery[:], local.Recovery[:]) > 0
 	}
+
 	if yields {
 		c.saveYielded(peer.Recovery)
 		return c.yieldedError(peer.ID, peer.Recovery)
@@ -115,35 +120,46 @@ func (c *conflictResolver) checkCaller(peer peerInfo) {
 	}
 }
 
-// findConflictingRecovery searches for conflicting recoveries. The leader calls it after each poll.
-func (m *memberManager) findConflictingRecovery(ctx context.Context, r *raftInstance) {
-	id := m.identity.Get()
-	if id.Recovery == (datadir.Token{}) || time.Since(m.lastConflictCheck) < conflictCheckInterval ||
-		!m.checkingConflict.CompareAndSwap(false, true) {
+// startConflictCheck searches for conflicting recoveries in the background, unless the cluster was never
+// recovered or the last search is recent. The leader calls it after each poll.
+func (m *memberManager) startConflictCheck(r *raftInstance) {
+	wasRecovered := m.identity.Get().Recovery != (datadir.Token{})
+	if !wasRecovered || time.Since(m.lastConflictCheck) < conflictCheckInterval {
 		return
 	}
+	if !m.checkingConflict.CompareAndSwap(false, true) {
+		return
+	}
+
 	m.lastConflictCheck = time.Now()
 	r.wg.Go(func() {
 		defer m.checkingConflict.Store(false)
-		members, _ := r.configuration()
-		local := m.peers.localInfo()
-		for id, peer := range m.peers.queryAll(local, peerTimeout) {
-			m.former.observeHello(local, peer) // the nodes that seemed lost may have a leader
-			if findServer(members, id) != nil || ctx.Err() != nil {
-				continue
-			}
-			if m.conflicts.yieldedToUs(peer) {
-				m.conflicts.report(peer)
-			}
-			if !m.conflicts.isConflicting(peer) {
-				continue
-			}
-			if err := m.conflicts.resolve(peer); err != nil {
-				m.state.requestHalt(err)
-				return
-			}
-		}
+		m.resolveConflicts(r)
 	})
+}
+
+// resolveConflicts queries all known addresses, and halts this node if it yields to another recovery.
+func (m *memberManager) resolveConflicts(r *raftInstance) {
+	members, _ := r.configuration()
+	local := m.peers.localInfo()
+
+	for id, peer := range m.peers.queryAll(local, peerTimeout) {
+		m.secondCluster.observeHello(local, peer) // the nodes that seemed lost may have a leader
+		if findServer(members, id) != nil || r.ctx.Err() != nil {
+			continue
+		}
+
+		if m.conflicts.yieldedToUs(peer) {
+			m.conflicts.report(peer)
+		}
+		if !m.conflicts.isConflicting(peer) {
+			continue
+		}
+		if err := m.conflicts.resolve(peer); err != nil {
+			m.state.requestHalt(err)
+			return
+		}
+	}
 }
 
 // timedReport describes a problem that the status shows for some time after it was last seen.

@@ -114,8 +114,8 @@ func (c *contentComparer) compare(reachable map[string]Status) error {
 	return nil
 }
 
-// each calls f concurrently for all members, and waits.
-func (c *comparisonRound) each(f func(m *comparison.Member)) {
+// forEachMember calls f concurrently for all members, and waits.
+func (c *comparisonRound) forEachMember(f func(m *comparison.Member)) {
 	var calls sync.WaitGroup
 	for i := range c.members {
 		calls.Go(func() { f(&c.members[i]) })
@@ -139,7 +139,7 @@ func (c *comparisonRound) chooseIndex(ctx context.Context, reachable map[string]
 	var mu sync.Mutex
 	request := contentRequest{Step: stepRecord, Index: c.applied()}
 	c.index = request.Index
-	c.each(func(m *comparison.Member) {
+	c.forEachMember(func(m *comparison.Member) {
 		if _, ok := reachable[m.ID]; !ok && m.ID != c.id {
 			return
 		}
@@ -162,43 +162,56 @@ func (c *comparisonRound) collectSums(ctx context.Context) (state record.FrozenS
 	if state, err = c.content.stateAt(ctx, c.index); err != nil {
 		return nil, 0, err
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ownChain := state.Chain()
+
 	var ownErr error
-	c.each(func(m *comparison.Member) {
-		if m.ID == c.id {
-			start := time.Now()
-			sum, m.IsDamaged, ownErr = state.Checksum(ctx)
-			m.HasSum = !m.IsRepairing
-			m.Sum = sum
-			m.ChainAgrees = true
-			time.AfterFunc(slowScanTimeout+slowScanFactor*time.Since(start), cancel)
+	c.forEachMember(func(m *comparison.Member) {
+		if m.ID != c.id {
+			c.querySum(ctx, m, &ownChain)
 			return
 		}
-		if m.Release == "" || m.IsRepairing { // the state that it has kept is about to be replaced
-			return
-		}
-		response, err := c.call(ctx, m.ID, contentRequest{Step: stepChecksum, Index: c.index})
-		if err != nil {
-			return
-		}
-		m.HasSum = true
-		m.Sum = response.Sum
-		m.IsDamaged = response.IsDamaged
-		if chain, err := record.DecodeChain(response.Chain); err == nil {
-			agreement, _ := ownChain.Compare(&chain)
-			m.ChainAgrees = agreement == record.Agree
-		}
+
+		start := time.Now()
+		sum, m.IsDamaged, ownErr = state.Checksum(ctx)
+		m.HasSum = !m.IsRepairing
+		m.Sum = sum
+		m.ChainAgrees = true
+		time.AfterFunc(slowScanTimeout+slowScanFactor*time.Since(start), cancel)
 	})
 	return state, sum, ownErr
+}
+
+// querySum stores the checksum of another member in m. Without a response, m.HasSum stays false.
+func (c *comparisonRound) querySum(ctx context.Context, m *comparison.Member, ownChain *record.Chain) {
+	if m.Release == "" { // it has not responded to stepRecord
+		return
+	}
+	if m.IsRepairing { // the state that it has kept is about to be replaced
+		return
+	}
+
+	response, err := c.call(ctx, m.ID, contentRequest{Step: stepChecksum, Index: c.index})
+	if err != nil {
+		return
+	}
+
+	m.HasSum = true
+	m.Sum = response.Sum
+	m.IsDamaged = response.IsDamaged
+	if chain, err := record.DecodeChain(response.Chain); err == nil {
+		agreement, _ := ownChain.Compare(&chain)
+		m.ChainAgrees = agreement == record.Agree
+	}
 }
 
 // announce sends each member its outcome. A member that misses it stays due.
 func (c *comparisonRound) announce(ctx context.Context, result comparison.Result, toRepair string, sum uint64) {
 	ctx, cancel := context.WithTimeout(ctx, c.patience(contentCallTimeout))
 	defer cancel()
-	c.each(func(m *comparison.Member) {
+	c.forEachMember(func(m *comparison.Member) {
 		if !m.HasSum {
 			return
 		}

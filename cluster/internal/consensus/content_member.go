@@ -153,16 +153,21 @@ func (m *contentMember) isDue() bool {
 	if m.confirmation.Load() != nil && m.node.IsLeader() {
 		return true
 	}
+
 	isInDoubt, _ := sm.DataInDoubt()
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !m.repair.isRunning && (time.Now().After(m.due) || (isInDoubt && !isRefuted(m.status)))
+	hasNewDoubt := isInDoubt && !isRefuted(m.status)
+	return !m.repair.isRunning && (time.Now().After(m.due) || hasNewDoubt)
 }
 
 func (m *contentMember) currentStatus() ContentStatus {
 	m.mu.Lock()
-	s, failure := m.status, m.repair.failure()
+	s := m.status
+	failure := m.repair.failure()
 	m.mu.Unlock()
+
 	sm, ok := m.node.fsm.sm.(comparableStateMachine)
 	outcome := comparison.Outcome(s.Outcome)
 	switch {
@@ -261,31 +266,32 @@ func (m *contentMember) setOutcome(result contentRequest) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	before := comparison.Outcome(m.status.Outcome)
-	outcome := cmp.Or(result.Outcome, before)
 	switch result.Outcome {
-	case comparison.Unknown:
-	case before, comparison.Equal:
+	case comparison.Unknown: // the previous outcome stands
+	case comparison.Equal:
+		m.status = ContentStatus{Index: result.Index, Outcome: string(result.Outcome)}
+	case before: // Index stays that of the first comparison with this outcome
 		m.status.Obstacle = result.Obstacle
-		if outcome == comparison.Equal {
-			m.status = ContentStatus{Index: result.Index, Outcome: string(outcome)}
-		}
 	default:
-		m.status = ContentStatus{Index: result.Index, Outcome: string(outcome), Obstacle: result.Obstacle}
+		m.status = ContentStatus{Index: result.Index, Outcome: string(result.Outcome), Obstacle: result.Obstacle}
 		m.node.log.Error("comparison found that the data of this node may be wrong",
-			slog.Uint64("index", result.Index), slog.String("outcome", string(outcome)))
+			slog.Uint64("index", result.Index), slog.String("outcome", string(result.Outcome)))
 	}
-	since := uint64(0)
-	at := uint64(0)
-	pause := m.interval
+
+	outcome := cmp.Or(result.Outcome, before)
+	var differsSince, differsAt uint64
 	if outcome == comparison.Differs {
-		since = m.status.Index
-		at = result.Index
+		differsSince = m.status.Index
+		differsAt = result.Index
 	}
+	m.differsSince.Store(differsSince)
+	m.differsAt.Store(differsAt)
+
+	pause := m.interval
 	if outcome != comparison.Equal && outcome != comparison.Unknown {
 		pause = min(pause, earlyComparison)
 	}
-	m.differsSince.Store(since)
-	m.differsAt.Store(at)
 	m.due = time.Now().Add(pause)
 }

@@ -85,35 +85,58 @@ func (r *raftInstance) runRepairs() {
 	}
 }
 
+// runRepair copies the state that the leader has offered in order, and swaps the stores.
 func (m *contentMember) runRepair(r *raftInstance, sm comparableStateMachine, order contentRequest) error {
 	n := m.node
 	n.log.Info("replacing the store by that of the majority", slog.String("from", order.leader.id), slog.Uint64("index", order.Index))
-	reason := fmt.Errorf("its data differed from that of the majority at index %d, and was replaced", order.Index)
-	var saved datadir.Aside
-	discard := func() error { return nil }
+
+	old := replacedStore{reason: fmt.Errorf("its data differed from that of the majority at index %d, and was replaced", order.Index)}
 	from := &exportReader{ctx: r.ctx, calls: n.snapshotCalls, leader: order.leader.id, index: order.Index}
-	err := sm.Repair(r.ctx, from, order.Sum, r.logs, func(path string) error {
-		old, err := os.Stat(path)
-		if err == nil {
-			saved, err = datadir.SaveBeforeRepair(path, reason)
-		}
-		if err != nil {
-			return err
-		}
-		discard = func() error { // the saved file would prevent the next attempt
-			if current, err := os.Stat(path); err != nil || !os.SameFile(old, current) {
-				return err
-			}
-			return os.Remove(saved.To)
-		}
-		return nil
-	})
-	if err != nil {
-		return errors.Join(err, discard())
+	if err := sm.Repair(r.ctx, from, order.Sum, r.logs, old.save); err != nil {
+		return errors.Join(err, old.undoSave())
 	}
-	n.NoteAside(saved)
-	n.log.Warn("store replaced by that of the majority", slog.String("saved", saved.To))
+
+	n.NoteAside(old.saved)
+	n.log.Warn("store replaced by that of the majority", slog.String("saved", old.saved.To))
 	return nil
+}
+
+// replacedStore keeps the file that a repair replaces in quarantine.
+type replacedStore struct {
+	reason error
+
+	// These are set once save has succeeded.
+	path  string
+	file  os.FileInfo // that was at path
+	saved datadir.Aside
+}
+
+func (s *replacedStore) save(path string) error {
+	file, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if s.saved, err = datadir.SaveBeforeRepair(path, s.reason); err != nil {
+		return err
+	}
+
+	s.path = path
+	s.file = file
+	return nil
+}
+
+// undoSave removes the saved file after a failed repair, since it would prevent the next attempt. It keeps
+// the file if the stores were already swapped.
+func (s *replacedStore) undoSave() error {
+	if s.file == nil {
+		return nil
+	}
+
+	current, err := os.Stat(s.path)
+	if err != nil || !os.SameFile(s.file, current) {
+		return err
+	}
+	return os.Remove(s.saved.To)
 }
 
 func (m *contentMember) finishRepair(order contentRequest, err error) {
@@ -148,7 +171,7 @@ func (e *exportReader) Read(buf []byte) (int, error) {
 			return 0, io.EOF
 		}
 		e.unread = piece
-		e.offset = e.offset + uint64(len(piece))
+		e.offset += uint64(len(piece))
 	}
 	n := copy(buf, e.unread)
 	e.unread = e.unread[n:]

@@ -126,7 +126,11 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 	if err != nil {
 		return d, err
 	}
-	d.ID, d.Cluster, d.ClusterID, d.Epoch = id.ID, id.Name, id.Cluster.String(), id.Epoch
+
+	d.ID = id.ID
+	d.Cluster = id.Name
+	d.ClusterID = id.Cluster.String()
+	d.Epoch = id.Epoch
 	d.Recovery = id.RecoveryText()
 	d.IsIncomplete = d.Applied < id.CatchUpTo
 	switch lost, err := inspectLog(dir, id, checkpoint.Index); {
@@ -177,13 +181,15 @@ func readIdentityOf(dir string) (id datadir.Identity, err error) {
 func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err error) {
 	path := filepath.Join(id.LogDir(dir), raftlog.File)
 	facts, err := raftlog.ReadFacts(id.LogDir(dir))
+	isUnused := facts.ID != id.LogID && facts.Last == 0 && facts.Term == 0
+
 	switch {
 	case errors.Is(err, boltfile.ErrLocked):
 		return false,
 			fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
 	case err != nil:
 		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
-	case !facts.There || (facts.ID != id.LogID && facts.Last == 0 && facts.Term == 0):
+	case !facts.There || isUnused:
 		return true, nil
 	case facts.ID != id.LogID:
 		return false, fmt.Errorf("the log %s does not match %s of this disk; mount the right volume; "+

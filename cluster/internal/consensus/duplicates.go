@@ -40,24 +40,24 @@ type duplicateFinder struct {
 // caller may have restarted in between, so only its own report proves that both run.
 func (d *duplicateFinder) findOriginal(ctx context.Context, caller peerInfo, host string) string {
 	stored := d.addresses.stored(caller.ID)
+
 	d.mu.Lock()
 	isOriginal := d.originals[caller.ID] == caller.Process
 	if caller.IsDuplicate {
-		text := fmt.Sprintf("a second process on host %s runs with a copy of the data directory of node %s (%s)", host, caller.ID, stored)
-		if time.Since(d.reports[caller.ID].at) > duplicateReportTime {
-			d.log.Error("rejected a second process with the same identity; its data directory is a copy",
-				slog.String("peer", caller.ID), slog.String("at", stored), slog.String("and", caller.Address))
-		}
-		d.reports[caller.ID] = timedReport{text, time.Now()}
+		d.addReportLocked(caller, host, stored)
 	}
 	d.mu.Unlock()
+
 	if isOriginal || caller.IsDuplicate || caller.Patience <= 0 {
 		return ""
 	}
-	original := d.peers.probe(ctx, []addressbook.Hint{{ID: caller.ID, Address: stored}}, min(caller.Patience, peerTimeout))[stored]
+
+	hints := []addressbook.Hint{{ID: caller.ID, Address: stored}}
+	original := d.peers.probe(ctx, hints, min(caller.Patience, peerTimeout))[stored]
 	if original.Incarnation != caller.Incarnation {
 		return ""
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.originals[caller.ID] = original.Process
@@ -65,6 +65,17 @@ func (d *duplicateFinder) findOriginal(ctx context.Context, caller peerInfo, hos
 		return ""
 	}
 	return stored
+}
+
+// addReportLocked records that a caller has reported to be a duplicate. The caller of this method holds d.mu.
+func (d *duplicateFinder) addReportLocked(caller peerInfo, host, stored string) {
+	if time.Since(d.reports[caller.ID].at) > duplicateReportTime {
+		d.log.Error("rejected a second process with the same identity; its data directory is a copy",
+			slog.String("peer", caller.ID), slog.String("at", stored), slog.String("and", caller.Address))
+	}
+
+	text := fmt.Sprintf("a second process on host %s runs with a copy of the data directory of node %s (%s)", host, caller.ID, stored)
+	d.reports[caller.ID] = timedReport{text, time.Now()}
 }
 
 // withAddress returns Identity.Addresses after a start at an address.
@@ -107,7 +118,7 @@ func (f *peerFinder) findLaterCopy(peer peerInfo) string {
 // A copy that started without a network has passed the check at its start, and could win an election.
 func (r *raftInstance) confirmOriginal(voter raft.ServerID) error {
 	// Members only dial the process that counts, and a new cluster has no copies.
-	isExempt := r.state.running.Load() == r && (!r.raft.LastContact().IsZero() || r.raft.LastIndex() <= bootstrapIndex)
+	isExempt := r.isRunning() && (!r.raft.LastContact().IsZero() || r.raft.LastIndex() <= bootstrapIndex)
 	if _, isConfirmed := r.confirmedBy.Load(voter); isConfirmed || isExempt {
 		return nil
 	}

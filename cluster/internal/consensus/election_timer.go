@@ -11,6 +11,19 @@ import (
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
+// This file decides when a voter that has lost its leader starts an election. The Raft library checks the
+// heartbeat timeout at random intervals of one to two timeouts, so it may notice the loss up to three
+// timeouts late. Two mechanisms are faster:
+//
+//   - A *campaign* (campaign.go) asks the other voters one round trip before the timeout. If a majority has
+//     lost the leader, too, one node starts an election without a pre-vote.
+//   - The *library's election* is the fallback, for example with older releases. checkTimeoutNow makes the
+//     library check its timeout at once. It then decides as usual, and its pre-vote prevents slow nodes from
+//     disturbing a leader.
+//
+// For example, with a timeout of 750 ms and a round trip of 10 ms, the campaign begins 740 ms after the last
+// contact. The fallback follows after 750 + 320 ms, plus a jitter of up to a quarter of the timeout.
+
 const (
 	// electionCheckInterval is the interval at which a candidate or the only voter checks its
 	// state.
@@ -31,94 +44,142 @@ const (
 	distantRoundTrip = 250 * time.Millisecond
 )
 
-// runElectionTimer starts an election as soon as the heartbeat timeout expires. The Raft library
-// checks the timeout at random intervals of one to two timeouts, so it may notice a lost leader up
-// to three timeouts late. To make it check immediately, checkTimeoutNow shortens the timeout by a
-// nanosecond. The library then decides as usual, and its pre-vote prevents slow nodes from
-// disturbing a leader. Before that, campaignIfLeaderLost queries the other voters. The only voter
-// of a cluster does not wait. The loop sleeps until the timeout can expire, since frequent wake-ups
-// of an idle node take CPU time from queries.
+// electionTimer is the state of runElectionTimer. Only its goroutine uses it.
+type electionTimer struct {
+	r     *raftInstance
+	timer *time.Timer // for the next check
+
+	// silentSince is the latest of the start, the last contact with a leader, and the last call of
+	// checkTimeoutNow.
+	silentSince time.Time
+	jitter      time.Duration // of the library's next election
+	failed      failedElections
+
+	campaignedFor time.Time  // the silentSince for which campaignIfLeaderLost was last called
+	campaigning   sync.Mutex // held while it runs
+	yieldedFor    time.Time  // start of the stalled write for which leadership was last yielded
+}
+
+// runElectionTimer starts an election as soon as the heartbeat timeout expires. It sleeps until the
+// timeout can expire, since frequent wake-ups of an idle node take CPU time from queries.
 func (r *raftInstance) runElectionTimer() {
-	timer := time.NewTimer(electionCheckInterval)
-	defer timer.Stop()
-	randomDelay := func() time.Duration { return rand.N(r.config.Timeouts.Heartbeat/electionSpread + 1) }
-	// last is the start of the current silence: the latest of the start, the last contact with a
-	// leader, and the last call of checkTimeoutNow.
-	last, delay := r.started, randomDelay()
-	var yieldedFor time.Time   // start of the stalled write for which leadership was yielded
-	var lastCampaign time.Time // last contact for which campaignIfLeaderLost was called
-	var campaigning sync.Mutex
-	var failed failedElections
-	var deposed <-chan struct{} // nil unless this node leads
+	e := &electionTimer{r: r, timer: time.NewTimer(electionCheckInterval), silentSince: r.started, jitter: r.electionJitter()}
+	defer e.timer.Stop()
+
+	var deposed <-chan struct{}
 	for {
 		select {
-		case <-timer.C:
+		case <-e.timer.C:
+			deposed = e.check()
 		case <-deposed:
 			deposed = nil
-			timer.Reset(idleCheckInterval) // the library has yet to record this moment as the last contact
-			continue
+			e.timer.Reset(idleCheckInterval) // the library has yet to record this moment as the last contact
 		case <-r.ctx.Done():
 			return
 		}
-		timer.Reset(electionCheckInterval)
-		_, leaderChanged := r.state.knownLeader() // before the state is read, so that no change is missed
-		deposed = nil
-		if contact := r.raft.LastContact(); contact.After(last) {
-			last = contact
-		}
-		state := r.raft.State()
-		timeout := r.heartbeatTimeout()
-		r.setTimeouts(timeout, failed.timeout(r, state), state == raft.Candidate)
-		if state != raft.Follower {
-			if state == raft.Leader {
-				deposed = leaderChanged
-				timer.Reset(r.untilStallCheck())
-				if _, since, stalled := r.logs.Hanging(); stalled && !since.Equal(yieldedFor) && len(r.servers()) > 1 {
-					yieldedFor = since
-					r.wg.Go(r.yieldStalledLeadership)
-				}
-			}
-			continue
-		}
-		servers := r.servers()
-		voters := countVoters(servers)
-		if !hasVoter(servers, r.id) {
-			timer.Reset(timeout / 2) // less than the timeout of a voter, in case it is promoted
-			continue
-		}
-		roundTrip := r.quorumRoundTrip()
-		// Nearby nodes elect their first leader with the library's method. A node that starts an
-		// election without it and loses remains a candidate for more than a second, although there
-		// is a leader.
-		first := last.Equal(r.started) && roundTrip < campaignSpacing
-		// The library's election is the fallback, so it waits until a campaign has had time to
-		// finish.
-		extra := delay
-		if !first {
-			extra += 2*roundTrip + 3*campaignSpacing
-		}
-		if voters > 1 && !first && !last.Equal(lastCampaign) {
-			if remaining := time.Until(last.Add(timeout - min(roundTrip, timeout/2))); remaining > 0 {
-				timer.Reset(remaining) // contact with a leader in the meantime postpones it
-				continue
-			}
-			if campaigning.TryLock() {
-				contact := last
-				lastCampaign = contact
-				r.wg.Go(func() {
-					defer campaigning.Unlock()
-					r.campaignIfLeaderLost(contact)
-				})
-			}
-		}
-		if remaining := time.Until(last.Add(timeout + extra)); voters > 1 && remaining > 0 {
-			timer.Reset(min(remaining, idleCheckInterval))
-			continue
-		}
-		last = time.Now()
-		delay = randomDelay()
-		r.checkTimeoutNow()
 	}
+}
+
+func (r *raftInstance) electionJitter() time.Duration {
+	return rand.N(r.config.Timeouts.Heartbeat/electionSpread + 1)
+}
+
+// check acts on the current state of Raft, and schedules the next check. If this node leads, it returns a
+// channel that is closed when the leader changes, and otherwise nil.
+func (e *electionTimer) check() (deposed <-chan struct{}) {
+	r := e.r
+	e.timer.Reset(electionCheckInterval) // unless a step below chooses another time
+
+	_, leaderChanged := r.state.knownLeader() // before the state is read, so that no change is missed
+	if contact := r.raft.LastContact(); contact.After(e.silentSince) {
+		e.silentSince = contact
+	}
+
+	state := r.raft.State()
+	timeout := r.heartbeatTimeout()
+	r.setTimeouts(timeout, e.failed.timeout(r, state), state == raft.Candidate)
+
+	switch state {
+	case raft.Leader:
+		e.checkAsLeader()
+		return leaderChanged
+	case raft.Follower:
+		e.checkAsFollower(timeout)
+	}
+	return nil
+}
+
+// checkAsLeader yields the leadership once for each write that stalls.
+func (e *electionTimer) checkAsLeader() {
+	r := e.r
+	e.timer.Reset(r.untilStallCheck())
+
+	_, since, isStalled := r.logs.Hanging()
+	if isStalled && !since.Equal(e.yieldedFor) && len(r.servers()) > 1 {
+		e.yieldedFor = since
+		r.wg.Go(r.yieldStalledLeadership)
+	}
+}
+
+// checkAsFollower starts a campaign or the library's election if its time has come. timeout is the
+// heartbeat timeout.
+func (e *electionTimer) checkAsFollower(timeout time.Duration) {
+	r := e.r
+	servers := r.servers()
+	if !hasVoter(servers, r.id) {
+		e.timer.Reset(timeout / 2) // less than the timeout of a voter, in case it is promoted
+		return
+	}
+	if countVoters(servers) == 1 { // there is no other leader to wait for
+		e.startLibraryElection()
+		return
+	}
+
+	// Nearby nodes elect their first leader with the library's method. A node that starts an
+	// election without it and loses remains a candidate for more than a second, although there
+	// is a leader.
+	roundTrip := r.quorumRoundTrip()
+	mayCampaign := !e.silentSince.Equal(r.started) || roundTrip >= campaignSpacing
+
+	if mayCampaign && !e.silentSince.Equal(e.campaignedFor) {
+		campaignAt := e.silentSince.Add(timeout - min(roundTrip, timeout/2))
+		if remaining := time.Until(campaignAt); remaining > 0 {
+			e.timer.Reset(remaining) // contact with a leader in the meantime postpones it
+			return
+		}
+		e.startCampaign()
+	}
+
+	// The library's election is the fallback, so it waits until a campaign has had time to finish.
+	electionAt := e.silentSince.Add(timeout + e.jitter)
+	if mayCampaign {
+		electionAt = electionAt.Add(2*roundTrip + 3*campaignSpacing)
+	}
+	if remaining := time.Until(electionAt); remaining > 0 {
+		e.timer.Reset(min(remaining, idleCheckInterval))
+		return
+	}
+	e.startLibraryElection()
+}
+
+// startCampaign calls campaignIfLeaderLost in the background, unless the previous call is still running.
+func (e *electionTimer) startCampaign() {
+	if !e.campaigning.TryLock() {
+		return
+	}
+
+	lastContact := e.silentSince
+	e.campaignedFor = lastContact
+	e.r.wg.Go(func() {
+		defer e.campaigning.Unlock()
+		e.r.campaignIfLeaderLost(lastContact)
+	})
+}
+
+func (e *electionTimer) startLibraryElection() {
+	e.silentSince = time.Now()
+	e.jitter = e.r.electionJitter()
+	e.r.checkTimeoutNow()
 }
 
 // untilStallCheck returns the time until a leader looks for a stalled write. A write that has not
@@ -131,7 +192,8 @@ func (r *raftInstance) untilStallCheck() time.Duration {
 }
 
 // checkTimeoutNow makes the Raft library check the heartbeat timeout immediately, or restarts its
-// wait for votes.
+// wait for votes. The library does so when the timeout shrinks, so this shortens it by a nanosecond
+// and then restores it.
 func (r *raftInstance) checkTimeoutNow() {
 	c := r.raft.ReloadableConfig()
 	current := c
@@ -192,9 +254,10 @@ func (e *failedElections) timeout(r *raftInstance, state raft.RaftState) time.Du
 	if needed := electionRoundTrips*r.quorumRoundTrip() + writes; needed > minimum {
 		minimum = roundUpTimeout(needed)
 	}
+
 	if _, leader := r.raft.LeaderWithID(); leader != "" {
-		e.count, e.term, e.since = 0, r.trans.LastCampaignTerm(), time.Now()
-	} else if term := r.trans.LastCampaignTerm(); term != e.term && state == raft.Candidate {
+		*e = failedElections{term: r.transport.LastCampaignTerm(), since: time.Now()}
+	} else if term := r.transport.LastCampaignTerm(); term != e.term && state == raft.Candidate {
 		e.term = term
 		e.count++
 	}

@@ -27,7 +27,7 @@ func (n *Node) AppendBarrier() error { return n.state.running.Load().raft.Barrie
 // StartElection starts an election although this node has a leader, unless one is in progress.
 func (n *Node) StartElection() error {
 	if r := n.state.running.Load(); r != nil && r.raft.State() == raft.Follower {
-		return r.trans.StartElection()
+		return r.transport.StartElection()
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 			ConfigurationIndex: meta.ConfigurationIndex,
 		}
 		var resp raft.InstallSnapshotResponse
-		err := r.trans.InstallSnapshot(raft.ServerID(to.id), raft.ServerAddress(to.self.RaftLoc), args, &resp, bytes.NewReader(data))
+		err := r.transport.InstallSnapshot(raft.ServerID(to.id), raft.ServerAddress(to.self.RaftLoc), args, &resp, bytes.NewReader(data))
 		if err != nil {
 			return err
 		}

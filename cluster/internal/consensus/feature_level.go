@@ -98,7 +98,7 @@ func (m *memberManager) pollInterval(r *raftInstance) time.Duration {
 
 // commonLevel returns the highest feature level that all nodes support according to their latest
 // responses, and a node that has not responded, or "".
-func (m *memberManager) commonLevel(servers []raft.Server, answers map[string]Status) (common uint16, unheard string) {
+func (m *memberManager) commonLevel(servers []raft.Server, answers map[string]Status) (common uint16, unreachableID string) {
 	common = FeatureLevel
 	for _, s := range servers {
 		if string(s.ID) == m.id {
@@ -107,10 +107,10 @@ func (m *memberManager) commonLevel(servers []raft.Server, answers map[string]St
 		if st, answered := answers[string(s.ID)]; answered {
 			common = min(common, max(st.Level, 1)) // releases without feature levels omit it
 		} else {
-			unheard = string(s.ID)
+			unreachableID = string(s.ID)
 		}
 	}
-	return common, unheard
+	return common, unreachableID
 }
 
 // raiseLevel sets the feature level that all of these servers support. The caller holds m.mu, since
@@ -126,12 +126,12 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 		}
 	}
 
-	ops := []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{binary.BigEndian.AppendUint16(nil, level)}}}
+	ops := []record.Op{record.SetSettingOp(record.SettingLevel, binary.BigEndian.AppendUint16(nil, level))}
 	if m.settings.upgradeMark() != nil {
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade})
+		ops = append(ops, record.DeleteSettingOp(record.SettingUpgrade))
 	}
 	if previous > 0 && previous < record.ConfigLevel && level >= record.ConfigLevel { // earlier releases let tokens fill this list
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingConfigs})
+		ops = append(ops, record.DeleteSettingOp(record.SettingConfigs))
 	}
 
 	// Another leader may have changed the members since these checks.

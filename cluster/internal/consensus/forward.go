@@ -41,31 +41,23 @@ const (
 // connection is lost after sending, the outcome is uncertain. This also applies if the leader
 // changes, since the call is then canceled.
 func (p *proposer) forward(ctx context.Context, target leader, changes [][]byte, since uint64, canceled <-chan struct{}) proposeResult {
-	// Only a prefix is sent, of at least one change; proposeAll continues with the rest.
-	count := 0
-	size := 0
-	resultSize := 0
-	for count < len(changes) && count < maxForwardChanges {
-		size, resultSize = size+len(changes[count]), resultSize+record.MaxResultSize(changes[count])
-		if count > 0 && (size > maxForwardBytes || resultSize > maxForwardResults) {
-			size -= len(changes[count])
-			break
-		}
-		count++
-	}
+	count, size := forwardedPrefix(changes) // proposeAll continues with the rest
 	timeout := port.TimeLeft(ctx, maxForwardTime)
 	request := appendForward(make([]byte, 0, size+4*count+8), timeout, since, changes[:count])
+
 	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > timeout {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	response, err := p.calls.CallUntil(ctx, canceled, target.id, callPropose, request)
+
 	// In both cases, nothing was appended: onPropose returns an error only before it proposes, and
 	// puts later failures into its response.
 	if errors.Is(err, port.ErrNotSent) || errors.As(err, new(port.RemoteError)) {
 		return failedOutcome(fmt.Errorf("forward to leader %s: %w", target.id, err))
 	}
+
 	var result proposeResult
 	if err == nil {
 		p.progress.withForwarding(target.id, func(f *progress.Forwarding) { f.RecordCall(time.Now(), true) })
@@ -79,29 +71,57 @@ func (p *proposer) forward(ctx context.Context, target leader, changes [][]byte,
 	return result
 }
 
-// onPropose answers callPropose.
+// forwardedPrefix returns the number of changes that fit into one call, which is at least one, and their
+// size in bytes.
+func forwardedPrefix(changes [][]byte) (count, size int) {
+	resultSize := 0
+	for _, change := range changes[:min(len(changes), maxForwardChanges)] {
+		resultSize += record.MaxResultSize(change)
+		if count > 0 && (size+len(change) > maxForwardBytes || resultSize > maxForwardResults) {
+			break
+		}
+
+		count++
+		size += len(change)
+	}
+	return count, size
+}
+
+// screenForwarded returns an error if none of the changes may be proposed. Otherwise it returns the number
+// of changes before the first disputed one (record.IsDisputed).
+func (p *proposer) screenForwarded(changes [][]byte, age batch.Age) (undisputed int, err error) {
+	undisputed = len(changes)
+	for i, encoded := range changes {
+		change, err := record.DecodeChange(encoded)
+		if err != nil {
+			return 0, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
+		}
+		if err := p.changes.checkRefusal(); err != nil && isUserChange(change) { // the only voter may have non-voters
+			return 0, err
+		}
+
+		isFirstAttempt := age == 0 // a repeated change may be in the log, so a refusal could be untrue
+		if isFirstAttempt && record.IsDisputed(encoded) {
+			undisputed = min(undisputed, i)
+		}
+	}
+	return undisputed, nil
+}
+
+// onPropose answers callPropose. It returns an error only before it has proposed anything; forward relies on that.
 func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error) {
 	timeout, age, changes, err := parseForward(payload)
 	if err != nil {
 		return nil, err
 	}
-	// Results are matched to changes by position, so nothing after a disputed change is proposed,
-	// and its refusal is only added once all earlier changes have results.
-	undisputed := len(changes) // number of changes before the first disputed one
-	for i, encoded := range changes {
-		change, err := record.DecodeChange(encoded)
-		if err != nil {
-			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
-		}
-		if err := p.changes.checkRefusal(); err != nil && isUserChange(change) { // the only voter may have non-voters
-			return nil, err
-		}
-		if age == 0 && record.IsDisputed(encoded) { // a repeated change may be in the log, so a refusal could be untrue
-			undisputed = min(undisputed, i)
-		}
+	undisputed, err := p.screenForwarded(changes, age)
+	if err != nil {
+		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	r := p.state.running.Load()
 	if r == nil {
 		return appendForwardResult(nil, failedOutcome(p.state.notRunningError())), nil
@@ -111,6 +131,9 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 		result.leader, _ = p.state.knownLeader()
 		return appendForwardResult(nil, result), nil
 	}
+
+	// Results are matched to changes by position, so nothing after a disputed change is proposed,
+	// and its refusal is only added once all earlier changes have results.
 	var result proposeResult
 	if undisputed > 0 {
 		result = p.proposeLocal(ctx, r, changes[:undisputed], age.Since(p.fsm.sm))
@@ -121,6 +144,7 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 			result.Err = errSendAgain
 		}
 	}
+
 	response := appendForwardResult(nil, result)
 	if errors.Is(result.Err, batch.ErrRetryTooLate) && p.settings.level() >= record.Level9 {
 		response[0] = forwardTooLate
@@ -156,7 +180,7 @@ func appendForward(dst []byte, timeout time.Duration, since uint64, changes [][]
 // changes.
 func parseForward(b []byte) (time.Duration, batch.Age, [][]byte, error) {
 	if len(b) < 8 {
-		return 0, 0, nil, fmt.Errorf("%w: truncated", errInvalidCall)
+		return 0, 0, nil, errTruncatedCall
 	}
 	age := batch.Age(binary.BigEndian.Uint16(b))
 	timeout := min(time.Duration(binary.BigEndian.Uint16(b[2:]))*time.Millisecond, maxForwardTime)
@@ -169,7 +193,7 @@ func parseForward(b []byte) (time.Duration, batch.Age, [][]byte, error) {
 	for i := range changes {
 		var ok bool
 		if changes[i], b, ok = cutBlob(b); !ok {
-			return 0, 0, nil, fmt.Errorf("%w: truncated", errInvalidCall)
+			return 0, 0, nil, errTruncatedCall
 		}
 	}
 	if len(b) > 0 {
@@ -204,59 +228,75 @@ func appendForwardResult(dst []byte, result proposeResult) []byte {
 	return dst
 }
 
-// parseForwardResult decodes the response to the given number of changes.
+// forwardHeaderSize is the size of code, index and unsure in a response.
+const forwardHeaderSize = 1 + 8 + 4
+
+var errTruncatedCall = fmt.Errorf("%w: truncated", errInvalidCall)
+
+// parseForwardResult decodes the response to the given number of changes. appendForwardResult shows its layout.
 func parseForwardResult(b []byte, sent int) (proposeResult, error) {
+	if len(b) < forwardHeaderSize || b[0] >= forwardCodes {
+		return proposeResult{}, fmt.Errorf("%w: unknown result code", errInvalidCall)
+	}
+
 	var result proposeResult
-	invalid := func(reason string) (proposeResult, error) {
-		return proposeResult{}, fmt.Errorf("%w: %s", errInvalidCall, reason)
-	}
-	if len(b) < 13 || b[0] >= forwardCodes {
-		return invalid("unknown result code")
-	}
 	code := b[0]
 	result.Index = binary.BigEndian.Uint64(b[1:])
 	result.Unsure = int(min(binary.BigEndian.Uint32(b[9:]), uint32(sent)))
-	b = b[13:]
-	var texts [3]string
-	for i := range texts {
+	b = b[forwardHeaderSize:]
+
+	var reason string
+	for _, field := range [...]*string{&result.leader.id, &result.leader.address, &reason} {
 		text, rest, ok := cutBlob(b)
 		if !ok || len(text) > record.MaxReason {
-			return invalid("truncated")
+			return proposeResult{}, errTruncatedCall
 		}
-		texts[i] = string(text)
+		*field = string(text)
 		b = rest
 	}
-	result.leader = leader{texts[0], texts[1]}
+
 	if code != forwardDone {
-		result.Err = port.RemoteError(texts[2])
+		result.Err = port.RemoteError(reason)
 		if code == forwardTooLate || port.IsRemote(result.Err, batch.ErrRetryTooLate) { // ends the retries
 			result.Err = batch.ErrRetryTooLate
 		}
 	}
+
 	if len(b) < 4 {
-		return invalid("truncated")
+		return proposeResult{}, errTruncatedCall
 	}
 	count := int(binary.BigEndian.Uint32(b))
-	b = b[4:]
 	if count > sent || (code == forwardDone && count != sent) {
-		return invalid(fmt.Sprintf("%d results for %d changes", count, sent))
+		return proposeResult{}, fmt.Errorf("%w: %d results for %d changes", errInvalidCall, count, sent)
 	}
-	result.Results = make([]record.Result, count)
-	for i := range result.Results {
+
+	var err error
+	if result.Results, err = parseResults(b[4:], count); err != nil {
+		return proposeResult{}, err
+	}
+	return result, nil
+}
+
+// parseResults decodes the blobs at the end of a response.
+func parseResults(b []byte, count int) ([]record.Result, error) {
+	results := make([]record.Result, count)
+	for i := range results {
 		blob, rest, ok := cutBlob(b)
 		if !ok {
-			return invalid("truncated")
+			return nil, errTruncatedCall
 		}
+
 		var err error
-		if result.Results[i], err = record.DecodeResult(blob); err != nil {
-			return proposeResult{}, err
+		if results[i], err = record.DecodeResult(blob); err != nil {
+			return nil, err
 		}
 		b = rest
 	}
+
 	if len(b) > 0 {
-		return invalid("extra bytes")
+		return nil, fmt.Errorf("%w: extra bytes", errInvalidCall)
 	}
-	return result, nil
+	return results, nil
 }
 
 func appendBlob(dst, b []byte) []byte {

@@ -20,12 +20,12 @@ import (
 // fsm connects Raft with the state machine. It writes the commit hint and wakes goroutines that
 // wait for an index. Raft calls it from one goroutine.
 type fsm struct {
-	sm      StateMachine
-	hint    *raftlog.Hint
-	snaps   raft.SnapshotStore
-	log     *slog.Logger
-	onHalt  func(error) // called when the state machine stops applying entries
-	waiters indexWaiters
+	sm          StateMachine
+	hint        *raftlog.Hint
+	snaps       raft.SnapshotStore
+	log         *slog.Logger
+	onApplyStop func(error) // called when the state machine stops applying entries
+	waiters     indexWaiters
 	// activity is that of the node.
 	activity *scheduling.Activity
 	// onInstall is called after a snapshot of another node was installed. It must be set before
@@ -84,7 +84,7 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	}
 	m.notifyApplied()
 	if applied < last.Index {
-		m.onHalt(fmt.Errorf("the state machine stopped at index %d, before entry %d", applied, last.Index))
+		m.onApplyStop(fmt.Errorf("the state machine stopped at index %d, before entry %d", applied, last.Index))
 	}
 	m.waiters.publish(applied) //chaos:apply-after
 	m.activity.Record()
@@ -128,26 +128,28 @@ func (m *fsm) loadConfigIndex() {
 
 // replay applies the entries of the local log that this node had applied before it stopped. Raft
 // would apply them only after a leader is elected. It stops at last or at a gap in the log, which
-// remains when a snapshot beyond its end was installed.
-func (m *fsm) replay(logs raft.LogStore, last uint64, batch int) int {
-	next, end := m.sm.Applied()+1, min(m.hint.Read(), last)
+// remains when a snapshot beyond its end was installed. It returns the number of applied entries.
+func (m *fsm) replay(logs raft.LogStore, last uint64, batchSize int) (applied int) {
+	next := m.sm.Applied() + 1
+	end := min(m.hint.Read(), last)
 	if latest := newestSnapshot(m.snaps); latest != nil {
 		next = max(next, latest.Index+1) // the log may start after the snapshot
 	}
-	applied := 0
-	for next <= end {
+
+	for hasGap := false; next <= end && !hasGap; {
 		var entries []*raft.Log
-		for ; next <= end && len(entries) < batch; next++ {
+		for ; next <= end && len(entries) < batchSize; next++ {
 			e := new(raft.Log)
 			if err := logs.GetLog(next, e); err != nil {
 				m.log.Warn("replay of the log stopped early", slog.Uint64("index", next), slog.Any("err", err))
-				end = 0
+				hasGap = true
 				break
 			}
 			if raftlog.Applies(e) {
 				entries = append(entries, e)
 			}
 		}
+
 		if len(entries) > 0 {
 			m.ApplyBatch(entries)
 			applied += len(entries)
@@ -219,7 +221,11 @@ func (h waiterHeap) Len() int { return len(h) }
 
 func (h waiterHeap) Less(i, j int) bool { return h[i].index < h[j].index }
 
-func (h waiterHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i]; h[i].heapIndex, h[j].heapIndex = i, j }
+func (h waiterHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].heapIndex = i
+	h[j].heapIndex = j
+}
 
 func (h *waiterHeap) Push(x any) {
 	w := x.(*waiter)

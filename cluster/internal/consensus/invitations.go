@@ -43,42 +43,56 @@ func (n *Node) Invite(ctx context.Context, o invitation.Offer, verify func() err
 	if err != nil {
 		return invitation.Receipt{}, err
 	}
+
 	o.Cluster = invitation.Cluster{ID: members.ClusterID, Epoch: members.Epoch, Founding: members.Founding}
-	checkCurrent := in.watchTrust(cert, o.CAs)
-	terms := o.Terms // the callback must not retain the files
-	o.Verify = func() error { return cmp.Or(verify(), checkCurrent()) }
-	if err := in.record(ctx, terms, invitation.Open, ""); err != nil {
+	checkTrust := in.watchTrust(cert, o.CAs)
+	o.Verify = func() error { return cmp.Or(verify(), checkTrust()) }
+
+	if err := in.record(ctx, o.Terms, invitation.Open, ""); err != nil {
 		return invitation.Receipt{}, err
 	}
 	if err := n.certificates.invited.add(ctx, nodecerts.Describe(o.ID, cert)); err != nil {
 		return invitation.Receipt{}, err
 	}
-	in.askAll(ctx, o.ID)
+	in.callAll(ctx, o.ID) // cancels the earlier invitations
+
+	key, err := in.server.Add(o, in.onUse(ctx, o.Terms, o.Verify))
+	return invitation.Receipt{Address: n.self.RaftLoc, ServerKey: key}, err
+}
+
+// onUse returns the function that admits the host which uses an invitation. It attributes the change to the
+// author in ctx. It takes the terms instead of the offer, since it must not retain the files.
+func (in *invitations) onUse(ctx context.Context, terms invitation.Terms, verify func() error) func(context.Context, string) error {
 	author, reason := memberAuthor(ctx)
 	var isAdmitted atomic.Bool // a repetition must not undo a removal
-	key, err := in.server.Add(o, func(ctx context.Context, from string) error {
-		if err := cmp.Or(verify(), checkCurrent()); err != nil {
+
+	return func(ctx context.Context, from string) error {
+		if err := verify(); err != nil {
 			return fmt.Errorf("%w; get a new token with `eider cluster invite`", err)
 		}
 		if isAdmitted.Load() {
 			return nil
 		}
-		err := in.admit(WithMemberAuthor(ctx, author, reason), terms, from)
-		isAdmitted.CompareAndSwap(false, err == nil)
-		return err
-	})
-	return invitation.Receipt{Address: n.self.RaftLoc, ServerKey: key}, err
+
+		if err := in.admit(WithMemberAuthor(ctx, author, reason), terms, from); err != nil {
+			return err
+		}
+		isAdmitted.Store(true)
+		return nil
+	}
 }
 
 // Invitations returns the invitations of all nodes that can still be used.
-func (n *Node) Invitations(ctx context.Context) invitation.List { return n.invitations.askAll(ctx, "") }
+func (n *Node) Invitations(ctx context.Context) invitation.List {
+	return n.invitations.callAll(ctx, "")
+}
 
 // CancelInvitation cancels the invitations for a node, and returns them.
 func (n *Node) CancelInvitation(ctx context.Context, id string) (invitation.List, error) {
 	if err := config.CheckID(id); err != nil {
 		return invitation.List{}, err
 	}
-	list := n.invitations.askAll(ctx, id)
+	list := n.invitations.callAll(ctx, id)
 	if len(list.Invitations) == 0 {
 		return list, nil
 	}
@@ -174,8 +188,8 @@ func (in *invitations) admit(ctx context.Context, t invitation.Terms, from strin
 	return nil
 }
 
-// askAll sends callInvitations to every member.
-func (in *invitations) askAll(ctx context.Context, cancelID string) (list invitation.List) {
+// callAll returns the invitations of all members. With a cancelID, it cancels those for that node, and returns only them.
+func (in *invitations) callAll(ctx context.Context, cancelID string) (list invitation.List) {
 	n := in.node
 	ctx, cancel := context.WithTimeout(ctx, n.Patience(invitationPatience))
 	defer cancel()

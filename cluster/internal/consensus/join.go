@@ -48,40 +48,24 @@ func (j *joiner) waitForMembership(r *raftInstance) error {
 		return lostChangesError(index)
 	}
 	if id := j.identity.Get(); id.Admitted {
-		if id.SupersededBy > id.Epoch { // reported at an earlier start; the nodes that know it may be down now
-			return j.validator.supersededError("of the recovered cluster", id.SupersededBy)
-		}
-		if id.YieldedTo != (datadir.Token{}) { // as above
-			return j.conflicts.yieldedError("of the other recovery", id.YieldedTo)
-		}
-		if j.addresses.isAlone() && len(j.config.Join) == 0 && id.Recovery == (datadir.Token{}) {
-			return nil
-		}
-		timeout := startupCheckTimeout
-		if j.addresses.stored(j.id) != j.self.RaftLoc { // this may be a copy, which must not vote
-			timeout = peerTimeout
-		}
-		local := j.peers.localInfo()
-		answers := j.peers.queryAll(local, timeout)
-		if err := j.validator.checkDiskValid(answers); err != nil {
-			return err
-		}
-		maps.DeleteFunc(answers, func(_ string, peer peerInfo) bool { return !isComparable(local, peer) })
-		j.followLeader(answers) // before a superseded disk can vote
-		return nil
+		return j.checkMembership(id)
 	}
+
 	if err := j.inspection.CheckDirectories(); err != nil {
 		return err
 	}
+
 	j.state.setJoining("querying the other nodes")
 	start := time.Now()
 	tick := time.NewTicker(joinInterval)
 	defer tick.Stop()
+
 	for {
 		done, err := j.tryJoin(r, start)
 		if done || err != nil {
 			return err
 		}
+
 		select {
 		case <-tick.C:
 		case reason := <-j.state.haltRequests:
@@ -92,6 +76,36 @@ func (j *joiner) waitForMembership(r *raftInstance) error {
 			return ErrStopped
 		}
 	}
+}
+
+// checkMembership returns an error if the disk of a member that starts must not run Raft.
+func (j *joiner) checkMembership(id datadir.Identity) error {
+	// These were reported at an earlier start. The nodes that know of them may be down now.
+	if id.SupersededBy > id.Epoch {
+		return j.validator.supersededError("of the recovered cluster", id.SupersededBy)
+	}
+	if id.YieldedTo != (datadir.Token{}) {
+		return j.conflicts.yieldedError("of the other recovery", id.YieldedTo)
+	}
+
+	hasNobodyToAsk := j.addresses.isAlone() && len(j.config.Join) == 0 && id.Recovery == (datadir.Token{})
+	if hasNobodyToAsk {
+		return nil
+	}
+
+	timeout := startupCheckTimeout
+	if j.addresses.stored(j.id) != j.self.RaftLoc { // this may be a copy, which must not vote
+		timeout = peerTimeout
+	}
+	local := j.peers.localInfo()
+	answers := j.peers.queryAll(local, timeout)
+	if err := j.validator.checkDiskValid(answers); err != nil {
+		return err
+	}
+
+	maps.DeleteFunc(answers, func(_ string, peer peerInfo) bool { return !isComparable(local, peer) })
+	j.followLeader(answers) // before a superseded disk can vote
+	return nil
 }
 
 // tryJoin makes one attempt to become a member. It reports whether Raft may run. start is the time
@@ -127,8 +141,14 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 			"if most voters have lost theirs, run `eider cluster recover`")
 		return false, nil
 	}
+	return j.tryBootstrap(r, local, answers, start)
+}
+
+// tryBootstrap is tryJoin for an empty node that has found no running cluster. It creates one if its
+// configuration allows that.
+func (j *joiner) tryBootstrap(r *raftInstance, local peerInfo, answers map[string]peerInfo, start time.Time) (bool, error) {
 	switch {
-	case j.bootstrapper.hasPermit():
+	case j.bootstrapper.hasPermit(): // overrides the following cases
 	case j.config.NoBootstrap:
 		j.state.setJoining(j.bootstrapper.waitingReason())
 		return false, nil
@@ -259,8 +279,13 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 		i.Cluster = leader.Cluster
 		i.Epoch = leader.Epoch
 		i.Recovery = leader.Recovery
-		i.NeedsAdmission, i.PreRecoveryPeers, i.AdmittedAt, i.ConfirmedAt = false, nil, leader.applied(), nil
 		i.Founding = leader.Founding
+
+		i.NeedsAdmission = false
+		i.PreRecoveryPeers = nil
+		i.ConfirmedAt = nil
+
+		i.AdmittedAt = leader.applied()
 		i.SetPeer(leader.ID, leader.Incarnation, i.AdmittedAt)
 		if !j.catchUp.isDone() {
 			i.CatchUpTo = cmp.Or(i.AdmittedAt, unknownIndex)
@@ -289,23 +314,37 @@ func (j *joiner) contactPeers(r *raftInstance) {
 func (j *joiner) followLeader(answers map[string]peerInfo) {
 	local := j.peers.localInfo()
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
-		switch leader := answers[id]; {
-		case !leader.Leads || leader.Cluster != local.Cluster:
-		case leader.Known:
+		leader := answers[id]
+		if !leader.Leads || leader.Cluster != local.Cluster {
+			continue
+		}
+
+		if leader.Known {
 			j.state.replaced.Store(nil)
 			j.acceptDisk(leader, leader.applied())
-		case leader.Level < successionLevel && isComparable(local, leader) && j.isAnotherHost(leader.YourAddress):
-			j.state.replaced.Store(new(replacedError(local, leader.YourAddress).Error()))
-			return
-		default:
-			if err := j.requestAdmissionFrom(leader.Address); err != nil && !errors.Is(err, context.Canceled) {
-				j.log.Warn("leader rejected this node", slog.String("leader", id), slog.Any("err", err))
-				if isComparable(local, leader) && !leader.countsCaller() { // its ID was removed after a replacement
-					j.state.replaced.Store(new("the ID of this node was removed from the cluster; " + err.Error()))
-				}
-			}
-			return
+			continue
 		}
+		j.requestReadmission(local, leader)
+		return
+	}
+}
+
+// requestReadmission asks a leader that counts another disk as this node, or none, to admit this one.
+func (j *joiner) requestReadmission(local, leader peerInfo) {
+	// A leader of an older release would admit a replaced host, so that refuses itself.
+	if leader.Level < successionLevel && isComparable(local, leader) && j.isAnotherHost(leader.YourAddress) {
+		j.state.replaced.Store(new(replacedError(local, leader.YourAddress).Error()))
+		return
+	}
+
+	err := j.requestAdmissionFrom(leader.Address)
+	if err == nil || errors.Is(err, context.Canceled) {
+		return
+	}
+
+	j.log.Warn("leader rejected this node", slog.String("leader", leader.ID), slog.Any("err", err))
+	if isComparable(local, leader) && !leader.countsCaller() { // its ID was removed after a replacement
+		j.state.replaced.Store(new("the ID of this node was removed from the cluster; " + err.Error()))
 	}
 }
 

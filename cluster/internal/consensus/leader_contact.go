@@ -33,35 +33,57 @@ func LastContact(dir string) time.Time {
 // crash. It is safe for concurrent use.
 func (n *Node) SetStaleLimit(limit time.Duration) { n.progress.staleLimit.Store(int64(limit)) }
 
+// contactSaver is the state of saveContactTimes.
+type contactSaver struct {
+	r *raftInstance
+
+	// These describe the last attempt to write the file.
+	asOf      time.Time // the time to store
+	savedAt   time.Time
+	index     uint64 // applied at that time
+	hasFailed bool
+}
+
 // saveContactTimes updates the file periodically, and when r is closed.
 func (r *raftInstance) saveContactTimes() {
-	var savedAt time.Time
-	var savedIndex uint64
-	saved := r.started
-	failed := false
-	save := func() {
-		asOf := r.progress.observe().asOf
-		if !asOf.After(saved) || r.inspection.CheckDirectories() != nil {
-			return
-		}
-		saved, savedAt, savedIndex = asOf, time.Now(), r.applied()
-		err := r.touchContactFile(savedAt.Add(asOf.Sub(savedAt))) // the clock may have stepped since asOf
-		if err != nil && !failed {
-			r.log.Warn("failed to save the time of the last contact; after a restart, this node may appear staler than it is",
-				slog.Any("err", err))
-		}
-		failed = err != nil
-	}
+	s := contactSaver{r: r, asOf: r.started}
 	job := r.jobs.Add("writing leader-contact")
+
 	for now := range r.activity.Ticks(r.ctx, contactCheckInterval) {
-		elapsed := now.Round(0).Sub(savedAt).Abs() // by the wall clock, since a step invalidates the stored time
-		if elapsed >= progress.SaveInterval(time.Duration(r.progress.staleLimit.Load()), r.applied() == savedIndex) {
+		if s.isDue(now) {
 			job.StepIO(0)
-			save()
+			s.save()
 			job.End()
 		}
 	}
-	save()
+	s.save()
+}
+
+func (s *contactSaver) isDue(now time.Time) bool {
+	elapsed := now.Round(0).Sub(s.savedAt).Abs() // by the wall clock, since a step invalidates the stored time
+	staleLimit := time.Duration(s.r.progress.staleLimit.Load())
+	isIdle := s.r.applied() == s.index
+	return elapsed >= progress.SaveInterval(staleLimit, isIdle)
+}
+
+// save stores the time as of which the node is current, if that has advanced.
+func (s *contactSaver) save() {
+	r := s.r
+	asOf := r.progress.observe().asOf
+	if !asOf.After(s.asOf) || r.inspection.CheckDirectories() != nil {
+		return
+	}
+
+	s.asOf = asOf
+	s.savedAt = time.Now()
+	s.index = r.applied()
+
+	err := r.touchContactFile(s.savedAt.Add(asOf.Sub(s.savedAt))) // the clock may have stepped since asOf
+	if err != nil && !s.hasFailed {
+		r.log.Warn("failed to save the time of the last contact; after a restart, this node may appear staler than it is",
+			slog.Any("err", err))
+	}
+	s.hasFailed = err != nil
 }
 
 func (r *raftInstance) touchContactFile(at time.Time) error {

@@ -79,9 +79,12 @@ func (r *raftInstance) transferLocked(ctx context.Context, to string) error {
 // eligibleSuccessors returns the nodes that may become the leader: the requested one, or all
 // healthy ones. The latter include witnesses only if no full node is available.
 func (r *raftInstance) eligibleSuccessors(to string) ([]raft.Server, error) {
-	m, c, t := r.members, r.raft.GetConfiguration().Configuration(), r.settings.table()
-	known := m.incarnations()
-	isFenced := func(id raft.ServerID) bool { return t != nil && t.table.fenced(known[string(id)]) }
+	m := r.members
+	c := r.raft.GetConfiguration().Configuration()
+	t := r.settings.table()
+	disks := m.incarnations()
+	isFenced := func(id raft.ServerID) bool { return t != nil && t.table.fenced(disks[string(id)]) }
+
 	if to != "" {
 		server := findServer(c, to)
 		switch {
@@ -115,7 +118,8 @@ func (m *memberManager) hasProblem(id string) bool {
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
 	s := m.polled[id].status
-	return s.Degraded || s.Reason != "" || s.Diverged != 0 || isRefuted(s.Content) || m.diverged[id] != 0
+	hasWrongData := s.Diverged != 0 || isRefuted(s.Content) || m.diverged[id] != 0
+	return s.Degraded || s.Reason != "" || hasWrongData
 }
 
 // transferTo transfers leadership to the first node that is ready. New changes wait for the
@@ -146,7 +150,7 @@ func (r *raftInstance) transferTo(ctx context.Context, successors []raft.Server)
 	// The node responded recently. If it does not respond now, it is slow and will start the
 	// election later. Returning early would lead to another attempt, which would disturb the next
 	// leader.
-	if err := r.trans.TriggerElection(ctx, successor); err != nil {
+	if err := r.transport.TriggerElection(ctx, successor); err != nil {
 		return fmt.Errorf("node %s failed to take over: %w", id, err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, r.transferStepTimeout())
@@ -175,11 +179,11 @@ func (r *raftInstance) waitReady(ctx context.Context, successors []raft.Server) 
 	}
 	term := r.raft.CurrentTerm()
 	last := r.raft.LastIndex()
-	hasAnswered := func(s raft.Server) bool { return r.trans.AnsweredSince(s.ID, start) }
+	hasAnswered := func(s raft.Server) bool { return r.transport.AnsweredSince(s.ID, start) }
 	at := -1
 	err := r.pollUntil(ctx, func() bool {
 		at = slices.IndexFunc(successors, func(s raft.Server) bool {
-			return hasAnswered(s) && r.trans.Notifier.HasEntries(s.ID, term, last)
+			return hasAnswered(s) && r.transport.Notifier.HasEntries(s.ID, term, last)
 		})
 		return at >= 0
 	})
@@ -242,7 +246,7 @@ func (r *raftInstance) prepareShutdown(ctx context.Context) {
 	}
 	last, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
-	if r.applied() > r.durable() {
+	if r.applied() > r.snapshotIndex() {
 		if err := r.takeSnapshot(last); err != nil {
 			r.log.Warn("failed to take a last snapshot", slog.Any("err", err))
 		}

@@ -44,7 +44,8 @@ type refusal struct{ index, term uint64 }
 
 // history returns the history of this node, which is empty if it takes no part in the cluster.
 func (g *historyGuard) history() (h progress.History) {
-	n, logs := g.node, g.logs.Load()
+	n := g.node
+	logs := g.logs.Load()
 	if id := n.identity.Get(); logs == nil || !id.Admitted || id.LostFrom != 0 {
 		return h
 	}
@@ -56,7 +57,9 @@ func (g *historyGuard) history() (h progress.History) {
 	if r.raft.State() == raft.Leader {
 		h.Led = r.logs.Terms(r.raft.LastIndex())
 	}
-	h.Applied, h.Term = r.logs.Terms(n.Applied()), r.raft.CurrentTerm()
+	h.Applied = r.logs.Terms(n.Applied())
+	h.Term = r.raft.CurrentTerm()
+
 	// The reads are not atomic. After a new term, the log may no longer be that of a leader.
 	if h.Term != term {
 		h.Led = nil
@@ -67,7 +70,8 @@ func (g *historyGuard) history() (h progress.History) {
 // summary returns the history for peerInfo.
 func (g *historyGuard) summary() progress.History {
 	h := g.history()
-	h.Applied, h.Led = h.Applied.Newest(helloTerms), h.Led.Newest(helloTerms)
+	h.Applied = h.Applied.Newest(helloTerms)
+	h.Led = h.Led.Newest(helloTerms)
 	return h
 }
 
@@ -101,7 +105,8 @@ func (g *historyGuard) judge(answers map[string]peerInfo) error {
 // isComparable reports whether another node must have the same entries as the local one.
 func isComparable(local, peer peerInfo) bool {
 	hasSameFounding := peer.Founding == local.Founding && peer.Founding != (datadir.Token{})
-	return peer.ID != local.ID && peer.isMember() && peer.sharesHistory(local) && hasSameFounding
+	isOtherMember := peer.ID != local.ID && peer.isMember()
+	return isOtherMember && peer.sharesHistory(local) && hasSameFounding
 }
 
 // observeHello requests a comparison if the history of a node that calls conflicts with the local one.
@@ -138,8 +143,10 @@ func (g *historyGuard) run(r *raftInstance) {
 	}
 }
 
+// compare queries the other nodes, and returns an error if this node must stop Raft.
 func (g *historyGuard) compare(r *raftInstance) error {
-	n, refused := g.node, g.refused.Swap(nil)
+	n := g.node
+	refused := g.refused.Swap(nil)
 	answers := n.peers.queryAll(n.peers.localInfo(), n.Patience(pollTimeout))
 	if err := g.judge(answers); err != nil || refused == nil {
 		return err
@@ -174,7 +181,8 @@ func (l *observedLog) DeleteRange(from, to uint64) error {
 	request := progress.Truncation{From: from, To: to, First: first, Last: last, Applied: r.applied(), MayCompact: l.isInstalling.Load()}
 	if index, term := r.lastSnapshot(); index >= from {
 		var e raft.Log
-		request.MayCompact, request.Superseded = true, index > last || l.Store.GetLog(index, &e) != nil || e.Term != term
+		request.MayCompact = true
+		request.Superseded = index > last || l.Store.GetLog(index, &e) != nil || e.Term != term
 	}
 	if request.DropsApplied() {
 		return r.guard.refuse(from)

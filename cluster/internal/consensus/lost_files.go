@@ -23,25 +23,24 @@ var errLogReplaced = errors.New("a file of the log was deleted or replaced while
 // deleted or replaced. Writes to such a file succeed, but are lost at the next start. It also stops
 // Raft while another directory has taken the place of the node's own.
 func (r *raftInstance) watchFiles() {
-	for range r.activity.Ticks(r.ctx, min(cmp.Or(r.config.Limits.VerifyEvery, fileCheckInterval), fileCheckInterval)) {
-		if r.state.running.Load() != r {
+	interval := min(cmp.Or(r.config.Limits.VerifyEvery, fileCheckInterval), fileCheckInterval)
+	for range r.activity.Ticks(r.ctx, interval) {
+		if !r.isRunning() {
 			continue
 		}
+
 		if err := r.inspection.CheckDirectories(); err != nil {
 			r.failLog(err)
 			r.waitForDirectories()
 			return
 		}
-		for _, a := range r.identity.Repair(r.log) {
-			r.state.addQuarantined(a)
-		}
-		if r.logFiles.missingDirectory() == "" && r.inspection.CheckDirectories() == nil {
-			r.fsm.hint.Repair()
-		}
+
+		r.repairSmallFiles()
 		lost := r.logs.CheckPaths()
 		if lost == nil {
 			continue
 		}
+
 		if dir := r.logFiles.missingDirectory(); dir != "" {
 			r.failLog(missingDirectoryError(dir))
 			r.waitForDirectories()
@@ -51,6 +50,17 @@ func (r *raftInstance) watchFiles() {
 			r.failLog(lost)
 			return
 		}
+	}
+}
+
+// repairSmallFiles restores the identity and the commit hint from memory if their files need it.
+func (r *raftInstance) repairSmallFiles() {
+	for _, file := range r.identity.Repair(r.log) {
+		r.state.addQuarantined(file)
+	}
+
+	if r.logFiles.missingDirectory() == "" && r.inspection.CheckDirectories() == nil {
+		r.fsm.hint.Repair()
 	}
 }
 

@@ -54,6 +54,7 @@ func (m *memberManager) execute(ctx context.Context, r *raftInstance, op memberR
 func (m *memberManager) updateTable(ctx context.Context, r *raftInstance, f func(*memberTable) error) (uint64, error) {
 	id := m.identity.Get()
 	formerIDs := id.PreRecoveryIDs
+
 	err := m.changeTable(ctx, func(t *memberTable) error {
 		delete(t.Nodes, id.FormerID)
 		addServers(t, r.servers())
@@ -70,9 +71,16 @@ func (m *memberManager) updateTable(ctx context.Context, r *raftInstance, f func
 		}
 		return f(t)
 	})
-	if err == nil && (len(formerIDs) > 0 || id.FormerID != "") {
-		err = m.identity.Change(func(i *datadir.Identity) { i.PreRecoveryIDs, i.RecoveryPoint, i.FormerID = nil, nil, "" })
+	if err != nil || (len(formerIDs) == 0 && id.FormerID == "") {
+		return m.applied(), err
 	}
+
+	// The table now has what the identity kept of a recovery or a renaming.
+	err = m.identity.Change(func(i *datadir.Identity) {
+		i.PreRecoveryIDs = nil
+		i.RecoveryPoint = nil
+		i.FormerID = ""
+	})
 	return m.applied(), err
 }
 
@@ -172,21 +180,27 @@ func (m *memberManager) removeMember(ctx context.Context, r *raftInstance, id st
 			t.fence(incarnation)
 			t.addLeft(id, addressOf(*server))
 		}
-		for other, e := range t.Nodes {
-			if e.Replaces == id {
-				e.Replaces = ""
-				t.Nodes[other] = e
-			}
-		}
+		t.cancelReplacementOf(id)
 		return nil
 	})
 	if err != nil || server == nil {
 		return done, err
 	}
+
 	removed := r.raft.RemoveServer(server.ID, index, changeTimeout)
 	if err := r.await(removed); err != nil {
 		return 0, fmt.Errorf("%w: remove node %s: %w", errRetry, id, err)
 	}
 	m.log.Info("node removed", slog.String("peer", id), slog.Uint64("index", removed.Index()))
 	return removed.Index(), nil
+}
+
+// cancelReplacementOf removes a node from the Replaces of all others.
+func (t *memberTable) cancelReplacementOf(id string) {
+	for other, member := range t.Nodes {
+		if member.Replaces == id {
+			member.Replaces = ""
+			t.Nodes[other] = member
+		}
+	}
 }

@@ -41,15 +41,15 @@ const (
 // It makes one change at a time, based on the configuration with which the decision was made.
 type memberManager struct {
 	peerParts
-	settings     *appliedSettings
-	proposer     *proposer
-	search       *memberSearch
-	joiner       *joiner
-	content      *contentMember
-	former       *formerCluster
-	witnesses    *witnessSet
-	certificates *certificateRegistry // set before the cluster port opens; nil without TLS
-	safe         *atomic.Uint64       // Node.safe
+	settings      *appliedSettings
+	proposer      *proposer
+	search        *memberSearch
+	joiner        *joiner
+	content       *contentMember
+	secondCluster *secondClusterResolver
+	witnesses     *witnessSet
+	certificates  *certificateRegistry // set before the cluster port opens; nil without TLS
+	safe          *atomic.Uint64       // Node.safe
 
 	propose     func(context.Context, []record.Change) ([]record.Result, error)
 	mayLead     func(report []byte) bool // may be nil
@@ -83,16 +83,16 @@ type memberManager struct {
 
 // pollResult is the latest status of a node.
 type pollResult struct {
-	status  Status
-	listSum uint64    // as in statusAnswer
-	since   time.Time // start of the period for which it has kept up; zero: it does not
-	stalled time.Time // start of the period for which it has lacked entries and received none; zero: it does not
+	status       Status
+	listSum      uint64    // as in statusAnswer
+	keptUpSince  time.Time // start of the period for which it has kept up; zero: it does not
+	stalledSince time.Time // start of the period for which it has lacked entries and received none; zero: it does not
 }
 
 func newMembers(n *Node, mayLead func(report []byte) bool) *memberManager {
 	return &memberManager{
 		peerParts: n.joiner.peerParts, settings: n.settings, proposer: n.proposer, search: n.search, joiner: n.joiner,
-		content: n.content, former: &n.former, witnesses: &n.witnesses, safe: &n.safe, propose: n.Propose, mayLead: mayLead,
+		content: n.content, secondCluster: &n.secondCluster, witnesses: &n.witnesses, safe: &n.safe, propose: n.Propose, mayLead: mayLead,
 		setDiverged: n.setDiverged, mu: make(waitingLock, 1),
 		polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]uint64{},
 	}
@@ -168,74 +168,105 @@ func (m *memberManager) resetPolls() {
 // that the responses require.
 func (m *memberManager) poll(r *raftInstance) {
 	servers := r.servers()
-	var update leaderUpdate
-	if len(servers) > 1 {
-		update = m.newLeaderUpdate(r)
-		_ = m.identity.ConfirmPeers(update.Nodes, update.Target) // diskErrors reports it
-	}
-	ctx, cancel := context.WithTimeout(r.ctx, r.patience(pollTimeout))
-	defer cancel()
-	var calls sync.WaitGroup
-	var mu sync.Mutex
-	isComparisonDue := m.content.isDue()
-	latest := map[string]pollAnswer{}
-	answers := map[string]Status{}
-	chains := map[string][]byte{}
-	reports := map[string][]byte{}
-	for _, s := range servers {
-		if string(s.ID) == m.id {
-			continue
-		}
-		calls.Go(func() {
-			st, err := m.pollMember(ctx, string(s.ID), update, m.lastAnswers[string(s.ID)])
-			if err != nil {
-				if failure, _ := describeFailure(err); failure == FailureHandshake {
-					m.former.invite(ctx, m.addresses.Address(string(s.ID)))
-				}
-				return
-			}
-			m.witnesses.set(st.ID, st.Witness)
-			mu.Lock()
-			latest[st.ID] = st
-			answers[st.ID], chains[st.ID], reports[st.ID] = st.Status, st.Chain, st.Report
-			isComparisonDue = isComparisonDue || (st.IsComparisonDue && m.isCaughtUp(st.ID))
-			mu.Unlock()
-		})
-	}
-	calls.Wait()
-	m.lastAnswers = latest
+	round := m.queryMembers(r, servers)
+	m.lastAnswers = round.answers
+
 	// Nodes that did not respond do not hold the log back; they may need a snapshot later.
-	safe := m.durable()
-	for _, st := range answers {
-		safe = min(safe, st.Durable)
+	safe := m.snapshotIndex()
+	for _, status := range round.statuses {
+		safe = min(safe, status.Durable)
 	}
 	m.safe.Store(safe)
-	m.recordAnswers(r, latest)
-	m.checkAddresses(servers, answers)
-	m.compareChains(r, chains)
+
+	m.recordAnswers(r, round.answers)
+	m.checkAddresses(servers, round.statuses)
+
+	m.compareChains(r, round.chains)
 	if r.divergedAt() != 0 || isRefuted(m.content.currentStatus()) {
 		m.transferToHealthy(r) // repeated with each poll until it succeeds, since the others may be slow now
 	}
-	if isComparisonDue && r.raft.State() == raft.Leader {
-		r.comparer.start(answers)
+	if round.isComparisonDue && r.raft.State() == raft.Leader {
+		r.comparer.start(round.statuses)
 	}
-	m.advanceUpgrade(r, servers, answers)
+
+	m.advanceUpgrade(r, servers, round.statuses)
 	m.continueBinding(r)
-	m.certificates.recordPoll(r.ctx, servers, answers)
+	m.certificates.recordPoll(r.ctx, servers, round.statuses)
+
 	for _, s := range servers {
 		if s.Suffrage == raft.Nonvoter && m.isCaughtUp(string(s.ID)) && m.shouldVote(string(s.ID)) {
 			m.promote(r, s)
 			return // the next promotion is based on the new configuration
 		}
 	}
+
 	m.reconcile(r)
-	m.findConflictingRecovery(r.ctx, r)
+	m.startConflictCheck(r)
 	if m.self.Witness {
-		m.transferToFullNode(r, reports)
+		m.transferToFullNode(r, round.reports)
 	}
 	if len(servers) == 1 {
 		m.forgetFormerMembers(r)
 	}
+}
+
+// pollRound contains the responses to one poll, by node ID. It lacks the leader and unreachable nodes.
+type pollRound struct {
+	answers map[string]pollAnswer
+
+	// These are parts of the answers.
+	statuses map[string]Status
+	chains   map[string][]byte
+	reports  map[string][]byte
+
+	isComparisonDue bool // at the leader, or at a member that has caught up
+}
+
+// queryMembers sends a leaderUpdate to the other servers concurrently, and waits for their responses.
+func (m *memberManager) queryMembers(r *raftInstance, servers []raft.Server) *pollRound {
+	var update leaderUpdate
+	if len(servers) > 1 {
+		update = m.newLeaderUpdate(r)
+		_ = m.identity.ConfirmPeers(update.Nodes, update.Target) // diskErrors reports it
+	}
+
+	ctx, cancel := context.WithTimeout(r.ctx, r.patience(pollTimeout))
+	defer cancel()
+
+	var mu sync.Mutex // guards round
+	round := &pollRound{
+		answers: map[string]pollAnswer{}, statuses: map[string]Status{}, chains: map[string][]byte{}, reports: map[string][]byte{},
+		isComparisonDue: m.content.isDue(),
+	}
+
+	var calls sync.WaitGroup
+	for _, s := range servers {
+		id := string(s.ID)
+		if id == m.id {
+			continue
+		}
+
+		calls.Go(func() {
+			answer, err := m.pollMember(ctx, id, update, m.lastAnswers[id])
+			if err != nil {
+				if failure, _ := describeFailure(err); failure == FailureHandshake {
+					m.secondCluster.invite(ctx, m.addresses.Address(id))
+				}
+				return
+			}
+			m.witnesses.set(answer.ID, answer.Witness)
+
+			mu.Lock()
+			defer mu.Unlock()
+			round.answers[answer.ID] = answer
+			round.statuses[answer.ID] = answer.Status
+			round.chains[answer.ID] = answer.Chain
+			round.reports[answer.ID] = answer.Report
+			round.isComparisonDue = round.isComparisonDue || (answer.IsComparisonDue && m.isCaughtUp(answer.ID))
+		})
+	}
+	calls.Wait()
+	return round
 }
 
 // forgetFormerMembers empties the list in the identity once the other nodes have left, since they cannot
@@ -311,15 +342,16 @@ func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]pollAn
 			delete(previous, id) // it was about another disk
 		}
 
-		poll := pollResult{status: st.Status, listSum: st.ListSum, since: previous[id].since}
-		switch {
-		case st.LastIndex < m.previousIndex || st.Applied+maxPromotionLag < toApply || st.Leader != m.id:
-			poll.since = time.Time{}
-		case poll.since.IsZero():
-			poll.since = time.Now()
+		before := previous[id]
+		poll := pollResult{status: st.Status, listSum: st.ListSum}
+
+		lacksEntries := st.LastIndex < m.previousIndex
+		keepsUp := !lacksEntries && st.Applied+maxPromotionLag >= toApply && st.Leader == m.id
+		if keepsUp {
+			poll.keptUpSince = cmp.Or(before.keptUpSince, time.Now())
 		}
-		if before := previous[id]; st.LastIndex < m.previousIndex && st.LastIndex == before.status.LastIndex {
-			poll.stalled = cmp.Or(before.stalled, time.Now())
+		if lacksEntries && st.LastIndex == before.status.LastIndex {
+			poll.stalledSince = cmp.Or(before.stalledSince, time.Now())
 		}
 		m.polled[id] = poll
 	}
@@ -332,8 +364,8 @@ func (m *memberManager) stalledSeconds() map[string]int {
 	defer m.stateMu.Unlock()
 	seconds := map[string]int{}
 	for id, poll := range m.polled {
-		if !poll.stalled.IsZero() {
-			seconds[id] = int(time.Since(poll.stalled).Seconds())
+		if !poll.stalledSince.IsZero() {
+			seconds[id] = int(time.Since(poll.stalledSince).Seconds())
 		}
 	}
 	return seconds

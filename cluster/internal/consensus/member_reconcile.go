@@ -65,18 +65,21 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 			return string(s.ID), "its removal was not completed"
 		}
 	}
-	for id, e := range t.table.Nodes {
-		server := findServer(c, id)
-		replaced := findServer(c, e.Replaces)
-		switch {
-		case e.Replaces == "":
-		case replaced == nil:
+
+	for id, member := range t.table.Nodes {
+		if member.Replaces == "" {
+			continue
+		}
+
+		replaced := findServer(c, member.Replaces)
+		if replaced == nil {
 			return "", "a node was replaced"
-		case m.checkFullNodeRemains(c, e.Replaces) != nil: // its replacement is a witness, or has not joined yet
-		case server != nil && (server.Suffrage == raft.Voter || (replaced.Suffrage == raft.Nonvoter && m.isCaughtUp(id))):
-			return e.Replaces, "node " + id + " replaces it"
+		}
+		if m.isReplaceable(c, replaced, id) {
+			return member.Replaces, "node " + id + " replaces it"
 		}
 	}
+
 	for _, s := range c.Servers {
 		if _, ok := t.table.Nodes[string(s.ID)]; !ok {
 			return "", "nodes are missing from the member list"
@@ -87,6 +90,19 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 		return "", ""
 	}
 	return id, reason
+}
+
+// isReplaceable reports whether a server can be removed because its successor is ready.
+func (m *memberManager) isReplaceable(c raft.Configuration, server *raft.Server, successorID string) bool {
+	if m.checkFullNodeRemains(c, string(server.ID)) != nil { // its successor is a witness, or has not joined yet
+		return false
+	}
+
+	successor := findServer(c, successorID)
+	if successor == nil {
+		return false
+	}
+	return successor.Suffrage == raft.Voter || (server.Suffrage == raft.Nonvoter && m.isCaughtUp(successorID))
 }
 
 // expiredMember returns a node that has been unreachable for longer than the cleanup limit.

@@ -68,42 +68,61 @@ func (s *memberSearch) run(r *raftInstance, onFound func(*raftInstance, []string
 	}
 }
 
-// find tries all addresses of some members, and selects one for each.
+// find tries all addresses of some members, and selects one for each. It returns the responses by address.
 func (s *memberSearch) find(r *raftInstance, ids []string) map[string]peerInfo {
 	stored := map[string]string{}
-	isInUse := map[string]bool{}
 	for _, id := range ids {
 		stored[id] = s.addresses.stored(id)
 	}
-	for id, address := range s.addresses.members() {
-		isInUse[address] = !slices.Contains(ids, id)
+
+	hints := s.hintsFor(ids)
+	if !slices.ContainsFunc(hints, func(h addressbook.Hint) bool { return h.Address != stored[h.ID] }) {
+		return nil // Raft already tries the only address
 	}
+
+	found := s.peers.probe(r.ctx, hints, peerTimeout)
+	for _, id := range ids {
+		s.selectAddress(r, id, stored[id], found)
+	}
+	return found
+}
+
+// hintsFor returns the addresses at which some members may be.
+func (s *memberSearch) hintsFor(ids []string) []addressbook.Hint {
+	belongsToOther := map[string]bool{} // by address
+	for id, address := range s.addresses.members() {
+		belongsToOther[address] = !slices.Contains(ids, id)
+	}
+
 	hints := slices.DeleteFunc(s.addresses.Hints(), func(h addressbook.Hint) bool {
-		return (h.ID == "" && isInUse[h.Address]) || (h.ID != "" && !slices.Contains(ids, h.ID))
+		if h.ID == "" {
+			return belongsToOther[h.Address]
+		}
+		return !slices.Contains(ids, h.ID)
 	})
 	if slices.Contains(ids, s.id) {
 		hints = append(hints, addressbook.Hint{ID: s.id, Address: s.self.RaftLoc})
 	}
-	if !slices.ContainsFunc(hints, func(h addressbook.Hint) bool { return h.Address != stored[h.ID] }) {
-		return nil // Raft already tries the only address
-	}
-	found := s.peers.probe(r.ctx, hints, peerTimeout)
-	for _, id := range ids {
-		var answered []string
-		for address, peer := range found {
-			if peer.ID == id {
-				answered = append(answered, address)
-			}
-		}
-		before := s.port.Target(id)
-		s.addresses.Select(id, stored[id], answered)
-		if s.port.Target(id) != before {
-			r.stream.Disconnect(before)
-			s.log.Info("node found at another address", slog.String("peer", id), slog.String("address", s.addresses.Address(id)))
-		}
-		if s.addresses.Address(id) != s.addresses.stored(id) {
-			s.request(id) // it may return to the stored address
+	return hints
+}
+
+// selectAddress decides from the responses where this node dials a member.
+func (s *memberSearch) selectAddress(r *raftInstance, id, stored string, found map[string]peerInfo) {
+	var answered []string
+	for address, peer := range found {
+		if peer.ID == id {
+			answered = append(answered, address)
 		}
 	}
-	return found
+
+	before := s.port.Target(id)
+	s.addresses.Select(id, stored, answered)
+	if s.port.Target(id) != before {
+		r.stream.Disconnect(before)
+		s.log.Info("node found at another address", slog.String("peer", id), slog.String("address", s.addresses.Address(id)))
+	}
+
+	if s.addresses.Address(id) != s.addresses.stored(id) {
+		s.request(id) // it may return to the stored address
+	}
 }

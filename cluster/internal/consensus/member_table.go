@@ -28,8 +28,11 @@ import (
 //	first part:  version[1] parts[1] serial[8] and the beginning of the JSON
 //	other parts: the rest of the JSON
 const (
-	tableVersion    = 1
-	tableHeaderSize = 1 + 1 + 8
+	tableVersion      = 1
+	tablePartsOffset  = 1
+	tableSerialOffset = 2
+	tableHeaderSize   = 1 + 1 + 8
+
 	// maxFenced is the number of removed disks that are remembered. Beyond that, the oldest is
 	// forgotten; it can still join only if its ID is expected again.
 	maxFenced = 128
@@ -127,7 +130,7 @@ func (t *memberTable) encode(serial uint64) ([][]byte, error) {
 		return nil, fmt.Errorf("the table of members has %d bytes; the limit is %d; use shorter node IDs",
 			len(b), record.MaxMemberParts*record.MaxSetting)
 	}
-	parts[0][1] = byte(len(parts))
+	parts[0][tablePartsOffset] = byte(len(parts))
 	return parts, nil
 }
 
@@ -137,14 +140,14 @@ func decodeTable(first []byte, setting func(record.Setting) []byte) (*memberTabl
 		return nil, 0, errors.New("the table of members was written by a newer release")
 	}
 	body := bytes.Clone(first[tableHeaderSize:])
-	for i := 1; i < int(first[1]); i++ {
+	for i := 1; i < int(first[tablePartsOffset]); i++ {
 		body = append(body, setting(record.SettingMembers+record.Setting(i))...)
 	}
 	t := &memberTable{}
 	if err := json.Unmarshal(body, t); err != nil {
 		return nil, 0, fmt.Errorf("the table of members: %w", err)
 	}
-	return t.clone(), binary.BigEndian.Uint64(first[2:]), nil
+	return t.clone(), binary.BigEndian.Uint64(first[tableSerialOffset:]), nil // clone replaces nil maps
 }
 
 // StoredMembers is the part of the table of members that a backup is compared by.

@@ -121,27 +121,27 @@ func (n *Node) requestMemberOp(ctx context.Context, op memberRequest) (memberRes
 	defer cancel()
 	op.Author, op.Reason = memberAuthor(ctx)
 	pause := minBackoff
-	sent := false
+	mayHaveRun := false
 	for {
 		result, err := n.requestMemberOpOnce(ctx, op)
 		switch {
 		case err == nil && result.Error == "":
 			return result, nil
 		case err == nil && !result.Retry:
-			if sent && op.Kind == MemberRemove && result.lacksMember(op.ID) {
+			if mayHaveRun && op.Kind == MemberRemove && result.lacksMember(op.ID) {
 				return result, nil // completed by an earlier attempt
 			}
 			return result, errors.New(result.Error)
 		case err == nil:
 			err = errors.New(result.Error)
 		case !errors.Is(err, port.ErrNotSent) && !errors.Is(err, errRetry) && !errors.As(err, new(port.RemoteError)):
-			sent = true
+			mayHaveRun = true
 		}
 		if ctx.Err() == nil {
 			n.state.waitForLeaderChange(ctx, &pause)
 		}
 		if ctx.Err() != nil || n.ctx.Err() != nil {
-			if sent {
+			if mayHaveRun {
 				return result, fmt.Errorf("%w: %w", ErrUnknown, err)
 			}
 			return result, fmt.Errorf("%w: %w", ErrNoLeader, err)
@@ -187,10 +187,11 @@ func (m *memberManager) handle(ctx context.Context, r *raftInstance, op memberRe
 		list := m.list()
 		return memberResult{Members: &list}
 	}
+
 	index, err := m.execute(WithMemberAuthor(ctx, op.Author, op.Reason), r, op)
 	if err != nil {
-		retry := errors.Is(err, errRetry) || errors.Is(err, ErrNoLeader) || errors.Is(err, raft.ErrNotLeader) ||
-			errors.Is(err, raft.ErrLeadershipLost)
+		lostLeadership := errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost)
+		retry := errors.Is(err, errRetry) || errors.Is(err, ErrNoLeader) || lostLeadership
 		return memberResult{Error: err.Error(), Retry: retry, NoMember: errors.Is(err, unknownMemberError(op.ID))}
 	}
 	return memberResult{Index: index}

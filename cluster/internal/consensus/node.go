@@ -40,10 +40,10 @@ type Node struct {
 	roundTrips   replication.RoundTrips
 
 	// These parts coordinate the others, and refer to the node.
-	content  *contentMember
-	progress progressTracker
-	guard    historyGuard
-	former   formerCluster
+	content       *contentMember
+	progress      progressTracker
+	guard         historyGuard
+	secondCluster secondClusterResolver
 
 	invitations invitations
 
@@ -73,7 +73,7 @@ type Node struct {
 func (n *Node) connectParts() {
 	res := &n.resources
 	n.witnesses = witnessSet{self: n.self, ids: map[string]bool{}}
-	n.former = formerCluster{node: n, candidates: map[string]string{}}
+	n.secondCluster = secondClusterResolver{node: n, suspects: map[string]string{}}
 	n.state = &nodeState{
 		resources: res, name: stateStarting, leaderChanged: make(chan struct{}),
 		haltRequests: make(chan error, 1), restartRequired: make(chan struct{}),
@@ -85,7 +85,7 @@ func (n *Node) connectParts() {
 	n.links.byPeer = map[string]linkState{}
 	n.disk = &diskMonitor{resources: res, state: n.state}
 	n.logFiles = &logFiles{resources: res, state: n.state, addresses: n.addresses, openLog: n.openLog, withoutLog: n.withoutLog}
-	n.proposer = &proposer{resources: res, settings: n.settings, state: n.state, progress: &n.progress, changes: &n.former.changes}
+	n.proposer = &proposer{resources: res, settings: n.settings, state: n.state, progress: &n.progress, changes: &n.secondCluster.changes}
 	n.reader = &indexReader{resources: res, state: n.state}
 	n.catchUp = &catchUp{resources: res, reader: n.reader, done: make(chan struct{})}
 	n.peers = &peerFinder{

@@ -22,16 +22,16 @@ import (
 // leaderlessTime is the time for which voters must respond without a leader. It exceeds that of an election.
 const leaderlessTime = 15 * time.Second
 
-// refusalWatch decides whether this node refuses changes. Only formerCluster.run uses it.
+// refusalWatch decides whether this node refuses changes. Only secondClusterResolver.run uses it.
 type refusalWatch struct {
-	former *formerCluster
+	resolver *secondClusterResolver
 
 	larger          *datadir.LargerCluster // nil: changes are accepted
 	leaderlessSince time.Time              // start of the responses that rule out its leader; zero: none
 }
 
 // update takes the result of one check into account.
-func (w *refusalWatch) update(r *raftInstance, found formerPeers) {
+func (w *refusalWatch) update(r *raftInstance, found sighting) {
 	// A cluster of several voters may have been restored to replace the other one. One returning
 	// node must not be able to stop it.
 	if servers := r.servers(); countVoters(servers) != 1 || !hasVoter(servers, r.id) {
@@ -39,7 +39,7 @@ func (w *refusalWatch) update(r *raftInstance, found formerPeers) {
 		return
 	}
 
-	n := w.former.node
+	n := w.resolver.node
 	if !n.IsLeader() { // Alone is not reliable yet
 		return
 	}
@@ -47,7 +47,7 @@ func (w *refusalWatch) update(r *raftInstance, found formerPeers) {
 	if found.leader.Leads {
 		w.larger = nil
 		w.leaderlessSince = time.Time{}
-		if w.former.mustYieldTo(found.leader) {
+		if w.resolver.mustYieldTo(found.leader) {
 			w.larger = newLargerCluster(n.id, found.leader)
 		}
 		return
@@ -65,7 +65,7 @@ func (w *refusalWatch) update(r *raftInstance, found formerPeers) {
 
 // save stores the refusal for later starts.
 func (w *refusalWatch) save() {
-	n := w.former.node
+	n := w.resolver.node
 	if reflect.DeepEqual(n.identity.Get().LargerCluster, w.larger) {
 		return
 	}
@@ -75,20 +75,20 @@ func (w *refusalWatch) save() {
 }
 
 // mustYieldTo reports whether the only voter must refuse changes because of another cluster's leader.
-func (f *formerCluster) mustYieldTo(leader peerInfo) bool {
+func (sc *secondClusterResolver) mustYieldTo(leader peerInfo) bool {
 	// A later epoch means that an operator has chosen this node for a recovery.
-	if f.node.identity.Get().Epoch > leader.Epoch {
+	if sc.node.identity.Get().Epoch > leader.Epoch {
 		return false
 	}
 
-	otherIsLarger := leader.Voters > 1 || f.node.Alone()
+	otherIsLarger := leader.Voters > 1 || sc.node.Alone()
 	return leader.countsCaller() && otherIsLarger
 }
 
 // refuseFor refuses changes because of a larger cluster, and returns the reason. With nil, it accepts them again.
-func (f *formerCluster) refuseFor(larger *datadir.LargerCluster) string {
+func (sc *secondClusterResolver) refuseFor(larger *datadir.LargerCluster) string {
 	if larger == nil {
-		f.changes.refusal.Store(nil)
+		sc.changes.refusal.Store(nil)
 		return ""
 	}
 
@@ -96,9 +96,9 @@ func (f *formerCluster) refuseFor(larger *datadir.LargerCluster) string {
 	for _, voter := range larger.Voters {
 		ids = append(ids, voter.ID)
 	}
-	refusal := describeFormerPeers(ids...) + "; this node refuses changes while that cluster may have a leader; " +
+	refusal := describeSecondCluster(ids...) + "; this node refuses changes while that cluster may have a leader; " +
 		"if its nodes are gone for good, run `eider cluster recover --yes` here"
-	f.changes.refusal.Store(&refusal)
+	sc.changes.refusal.Store(&refusal)
 	return refusal
 }
 
@@ -122,7 +122,7 @@ func newLargerCluster(id string, leader peerInfo) *datadir.LargerCluster {
 }
 
 // rulesOutLeader reports whether too many voters of a cluster have responded without a leader that counts this node.
-func rulesOutLeader(larger *datadir.LargerCluster, found formerPeers) bool {
+func rulesOutLeader(larger *datadir.LargerCluster, found sighting) bool {
 	leaderless := 0
 	for _, voter := range larger.Voters {
 		peer, hasResponded := found.answers[voter.ID]

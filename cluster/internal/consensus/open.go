@@ -20,27 +20,74 @@ import (
 // something first, such as a data directory of another node or an address in use. Later problems
 // appear in Status, and the process keeps running.
 func Open(ctx context.Context, o Options) (*Node, error) {
-	if o.Config == nil || (o.Load == nil && (o.StateMachine == nil || o.Snapshots == nil)) {
-		return nil, errors.New("cluster: Config, StateMachine and Snapshots are required")
+	n, err := newNode(&o)
+	if err != nil {
+		return nil, err
 	}
+	if err := n.openDirectories(&o); err != nil {
+		return nil, err
+	}
+
+	n.content = newContentMember(n, o.Release)
+	n.members = newMembers(n, o.MayLead) // before prepare, which passes the parts to the first instance
+	n.SetAutoJoin(o.Config.AutoJoin)
+
+	n.ctx, n.cancel = context.WithCancel(context.Background())
+	r, err := n.prepare(&o)
+	if err != nil {
+		n.cancel()
+		return nil, err
+	}
+	n.catchUp.check()
+
+	n.createPort(&o)
+	if err := n.listen(o); err != nil {
+		n.cancel()
+		n.port.Close()
+		return nil, errors.Join(err, r.close(), n.fsm.hint.Close())
+	}
+
+	n.retrying.Go(n.disk.retryWrites)
+	go n.supervise(r) // closes r and the port, and waits for n.retrying
+	return n, nil
+}
+
+func (o *Options) check() error {
+	hasState := o.Load != nil || (o.StateMachine != nil && o.Snapshots != nil)
+	if o.Config == nil || !hasState {
+		return errors.New("cluster: Config, StateMachine and Snapshots are required")
+	}
+
+	// Never fall back to plaintext by mistake.
 	if o.Config.TLS() != (o.Keys != nil) {
-		// Never fall back to plaintext by mistake.
-		return nil, errors.New("cluster: Keys must be set if and only if the configuration has \"tls\"")
+		return errors.New("cluster: Keys must be set if and only if the configuration has \"tls\"")
+	}
+	return nil
+}
+
+// newNode returns a node and connects its parts. It touches neither the disk nor the network.
+func newNode(o *Options) (*Node, error) {
+	if err := o.check(); err != nil {
+		return nil, err
 	}
 	self, err := o.Config.Node(o.ID)
 	if err != nil {
 		return nil, err
 	}
+
+	dir := cmp.Or(o.Dir, self.DataDir)
 	n := &Node{
 		resources: resources{
-			id:      o.ID,
-			self:    self,
-			config:  o.Config,
-			dir:     cmp.Or(o.Dir, self.DataDir),
-			tuning:  o.Tuning.withDefaults(o.Config, self),
-			log:     cmp.Or(o.Log, slog.New(slog.DiscardHandler)).With(slog.String("node", o.ID)),
-			jobs:    o.Jobs,
-			stopped: make(chan struct{}),
+			id:       o.ID,
+			self:     self,
+			config:   o.Config,
+			dir:      dir,
+			raftDir:  self.LogDir(dir),
+			tuning:   o.Tuning.withDefaults(o.Config, self),
+			log:      cmp.Or(o.Log, slog.New(slog.DiscardHandler)).With(slog.String("node", o.ID)),
+			jobs:     o.Jobs,
+			activity: o.Activity,
+			stopped:  make(chan struct{}),
 		},
 		report:           o.Report,
 		onMessage:        o.Told,
@@ -50,55 +97,58 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		measureRequests:  make(chan struct{}, 1),
 		agreedTime:       o.AgreedTime,
 	}
-	n.invitations.node = n
-	n.invitations.keys = o.Keys
-	n.activity = o.Activity
-	n.connectParts()
 	if n.agreedTime == nil {
 		n.agreedTime = func(context.Context) (time.Time, bool) { return time.Now(), true }
 	}
+
+	n.connectParts()
+	n.invitations.node = n
+	n.invitations.keys = o.Keys
+	n.progress.node = n
+	n.guard.node = n
+	n.guard.wake = make(chan struct{}, 1)
 	for _, node := range o.Config.Nodes {
 		n.witnesses.set(node.ID, node.Witness)
 	}
-	n.raftDir = self.LogDir(n.dir)
+	n.SetStaleLimit(self.Stale.Limit)
+	return n, nil
+}
+
+// openDirectories creates and inspects the directories of the node, and reads its identity.
+func (n *Node) openDirectories(o *Options) (err error) {
 	for _, dir := range []string{n.dir, n.raftDir} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return nil, fmt.Errorf("create the data directory: %w", err)
+			return fmt.Errorf("create the data directory: %w", err)
 		}
 	}
-	inspection := o.Found
-	if inspection == nil {
-		if inspection, err = datadir.Inspect(n.dir, n.id, n.config, false, n.log); err != nil {
-			return nil, err
+
+	n.inspection = o.Found
+	if n.inspection == nil {
+		if n.inspection, err = datadir.Inspect(n.dir, n.id, n.config, false, n.log); err != nil {
+			return err
 		}
 	}
-	n.inspection, n.state.quarantined = inspection, inspection.Aside
-	n.progress.node, n.content = n, newContentMember(n, o.Release)
-	n.guard.node = n
-	n.guard.wake = make(chan struct{}, 1)
-	n.members = newMembers(n, o.MayLead) // before prepare, which passes the parts to the first instance
-	n.SetAutoJoin(o.Config.AutoJoin)
-	n.SetStaleLimit(self.Stale.Limit)
+	n.state.quarantined = n.inspection.Aside
+
 	if saved := LastContact(n.dir); !saved.IsZero() {
 		n.progress.staleness.AsOf = time.Now().Add(-time.Since(saved)) // continues on the monotonic clock
 	}
+
 	if err := n.inspection.CheckDirectories(); err != nil {
-		return nil, err
+		return err
 	}
-	if n.identity, err = inspection.OpenIdentity(n.id, n.config, n.log); err != nil {
-		return nil, err
+	if n.identity, err = n.inspection.OpenIdentity(n.id, n.config, n.log); err != nil {
+		return err
 	}
-	n.former.refuseFor(n.identity.Get().LargerCluster) // before the first change can arrive
-	n.ctx, n.cancel = context.WithCancel(context.Background())
-	r, err := n.prepare(&o)
-	if err != nil {
-		n.cancel()
-		return nil, err
-	}
-	n.catchUp.check()
+	n.secondCluster.refuseFor(n.identity.Get().LargerCluster) // before the first change can arrive
+	return nil
+}
+
+// createPort creates the cluster port and the pools of its connections. The port does not listen yet.
+func (n *Node) createPort(o *Options) {
 	n.names = cmp.Or[addressbook.Resolver](o.Names, addressbook.SystemResolver{})
 	n.port = port.New(port.Options{
-		Advertise: self.RaftLoc,
+		Advertise: n.self.RaftLoc,
 		Plaintext: n.config.Plaintext,
 		Keys:      o.Keys,
 		Handle:    n.handleCall,
@@ -112,25 +162,24 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 			checkPeer:   n.checkPeer,
 			countedDisk: n.addresses.countedDisk,
 		},
-		Invitations: &n.invitations.server,
-		Locate:      n.addresses.Address, Disk: n.addresses.countedDiskText, OnUnreachable: n.search.request,
-		OnRefusal: n.state.refusals.addHandshake, Standing: n.standing,
+		Invitations:   &n.invitations.server,
+		Locate:        n.addresses.Address,
+		Disk:          n.addresses.countedDiskText,
+		OnUnreachable: n.search.request,
+		OnRefusal:     n.state.refusals.addHandshake,
+		Standing:      n.standing,
 	})
+
 	if o.Keys != nil {
 		o.Keys.OnChange(n.port.CloseUntrusted)
 		n.startCertificateRegistry(o.Keys)
 	}
-	n.calls, n.smallCalls = port.NewClientPool(n.port), port.NewClientPool(n.port)
-	n.snapshotCalls, n.probeCalls = port.NewClientPool(n.port), port.NewClientPool(n.port)
 	n.members.certificates = n.certificates
-	if err := n.listen(o); err != nil {
-		n.cancel()
-		n.port.Close()
-		return nil, errors.Join(err, r.close(), n.fsm.hint.Close())
-	}
-	n.retrying.Go(n.disk.retryWrites)
-	go n.supervise(r) // waits for both
-	return n, nil
+
+	n.calls = port.NewClientPool(n.port)
+	n.smallCalls = port.NewClientPool(n.port)
+	n.snapshotCalls = port.NewClientPool(n.port)
+	n.probeCalls = port.NewClientPool(n.port)
 }
 
 // listen opens the cluster port, now or when its name resolves.
@@ -160,8 +209,8 @@ func clusterOf(sm StateMachine) datadir.Token {
 	return datadir.Token{}
 }
 
-// prepare opens the log while the state machine loads its state. It then checks that both belong to
-// this node, and replays the entries that the node had applied.
+// prepare loads the state and opens the log. It then checks that both belong to this node, and replays the
+// entries that the node had applied. After an error, all files that it has opened are closed.
 func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	if o.Load == nil {
 		o.Load = func(*Options) error { return nil }
@@ -169,26 +218,16 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	if o.Found != nil && o.Found.ReadOnly != "" {
 		return n.prepareReadOnly(o)
 	}
-	loaded := make(chan error, 1)
-	go func() { loaded <- o.Load(o) }()
-	r, err := n.logFiles.openUnlessHeld()
-	if failed := <-loaded; failed != nil {
-		if err == nil {
-			err = r.close()
-		}
-		return nil, errors.Join(failed, err)
-	}
-	sm := o.StateMachine
-	n.snaps = o.Snapshots
-	if r, err = n.logFiles.replaceDamaged(r, err); err != nil {
+
+	r, err := n.loadStateAndOpenLog(o)
+	if err != nil {
 		return nil, err
 	}
-	if id, stateCluster := n.identity.Get(), clusterOf(sm); id.Admitted && stateCluster != (datadir.Token{}) && stateCluster != id.Cluster {
-		err := fmt.Errorf("%w: the state in %s belongs to cluster %.8s, but this node to cluster %.8s; "+
-			"move it away to rebuild it from the log or from other nodes",
-			ErrForeign, n.dir, stateCluster, id.Cluster)
+	sm := o.StateMachine // Load may have set it
+	if err := n.checkStateCluster(sm); err != nil {
 		return nil, errors.Join(err, r.close())
 	}
+
 	logID := n.identity.Get().LostLogID
 	if r.logs != nil {
 		if logID, err = n.logFiles.adopt(r.logs, sm); err != nil {
@@ -202,38 +241,71 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}
+
 	n.setStateMachine(sm, hint)
 	if sm, ok := sm.(interface{ Halted() error }); ok {
 		if err := sm.Halted(); err != nil {
-			n.state.setHalted(err)
+			n.state.setApplyStopped(err)
 		}
 	}
 	n.fsm.loadConfigIndex()
 	n.catchUp.beginAfterLostStore()
-	r, err = n.logFiles.ensureUsable(r)
-	if r == nil {
-		return nil, errors.Join(err, n.fsm.hint.Close())
-	}
-	if err != nil {
-		n.state.set(stateFailed, err.Error())
-		// Acknowledged changes, which the next checkpoint then includes.
-		entries := n.fsm.replay(r.logs, r.logs.WholeTo(n.durable()), raftMaxAppend)
-		n.log.Info("state restored up to a gap in the log", slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries))
-		n.fsm.waiters.publish(sm.Applied())
-		if n.addresses.isAlone() && sm.Applied() > 0 { // no other node has more
-			n.catchUp.finish()
+	return n.restoreState(r)
+}
+
+// loadStateAndOpenLog opens the log while the state machine loads its state.
+func (n *Node) loadStateAndOpenLog(o *Options) (*raftInstance, error) {
+	loaded := make(chan error, 1)
+	go func() { loaded <- o.Load(o) }()
+	r, openErr := n.logFiles.openUnlessHeld()
+
+	if loadErr := <-loaded; loadErr != nil {
+		if openErr != nil {
+			return nil, errors.Join(loadErr, openErr)
 		}
-		return r, nil
+		return nil, errors.Join(loadErr, r.close())
 	}
-	if r.logs == nil {
+
+	n.snaps = o.Snapshots
+	return n.logFiles.replaceDamaged(r, openErr)
+}
+
+// checkStateCluster returns an error if a member has the state of another cluster.
+func (n *Node) checkStateCluster(sm StateMachine) error {
+	id := n.identity.Get()
+	stateCluster := clusterOf(sm)
+	if !id.Admitted || stateCluster == (datadir.Token{}) || stateCluster == id.Cluster {
+		return nil
+	}
+
+	return fmt.Errorf("%w: the state in %s belongs to cluster %.8s, but this node to cluster %.8s; "+
+		"move it away to rebuild it from the log or from other nodes",
+		ErrForeign, n.dir, stateCluster, id.Cluster)
+}
+
+// restoreState replays the log as far as it is usable, and returns the instance to continue with. A log
+// with which Raft cannot run is no error: the node answers queries, and its state is stateFailed.
+func (n *Node) restoreState(r *raftInstance) (*raftInstance, error) {
+	sm := n.fsm.sm
+	r, err := n.logFiles.ensureUsable(r)
+	switch {
+	case r == nil:
+		return nil, errors.Join(err, n.fsm.hint.Close())
+	case err != nil:
+		n.state.set(stateFailed, err.Error())
+		n.replayUpToGap(r)
+		return r, nil
+	case r.logs == nil:
 		n.fsm.waiters.publish(sm.Applied())
 		return r, nil
 	}
+
 	start := time.Now()
 	last, err := r.logs.LastIndex()
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("replay the log: %w", err), r.close(), n.fsm.hint.Close())
 	}
+
 	entries := n.fsm.replay(r.logs, last, raftMaxAppend)
 	n.fsm.waiters.publish(sm.Applied())
 	n.log.Info("state restored",
@@ -241,8 +313,21 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	return r, nil
 }
 
+// replayUpToGap saves what it can of an unusable log: acknowledged changes, which the next checkpoint then includes.
+func (n *Node) replayUpToGap(r *raftInstance) {
+	sm := n.fsm.sm
+	entries := n.fsm.replay(r.logs, r.logs.WholeTo(n.snapshotIndex()), raftMaxAppend)
+	n.log.Info("state restored up to a gap in the log", slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries))
+	n.fsm.waiters.publish(sm.Applied())
+
+	if n.addresses.isAlone() && sm.Applied() > 0 { // no other node has more
+		n.catchUp.finish()
+	}
+}
+
 func (n *Node) setStateMachine(sm StateMachine, hint *raftlog.Hint) {
 	n.fsm = &fsm{
-		sm: sm, hint: hint, snaps: n.snaps, log: n.log, activity: n.activity, onHalt: n.state.setHalted, onProgress: n.catchUp.check,
+		sm: sm, hint: hint, snaps: n.snaps, log: n.log, activity: n.activity,
+		onApplyStop: n.state.setApplyStopped, onProgress: n.catchUp.check,
 	}
 }

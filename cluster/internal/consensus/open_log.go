@@ -156,24 +156,11 @@ func (l *logFiles) beginLog(r *raftInstance) (*raftInstance, error) {
 // is restored from an older copy, the next start detects it; votes would be lost. If a write fails,
 // the node starts without the mark. It reopens the log, as after any failed write.
 func (l *logFiles) markStart(r *raftInstance) (*raftInstance, error) {
-	// The two files cannot be written atomically. The log therefore accepts both marks until the
-	// identity has the new one, and a crash between the writes is not mistaken for a restored copy.
-	mark := datadir.NewToken()
-	prior := l.identity.Get().StartMark
-	err := r.logs.Mark(mark, prior)
-	if err == nil {
-		if err := l.identity.Change(func(i *datadir.Identity) {
-			i.StartMark, i.RaftDir = mark, datadir.SeparateLogDir(l.dir, l.raftDir)
-			i.Addresses = withAddress(i.Addresses, l.self.RaftLoc)
-		}); err != nil {
-			l.log.Warn("failed to store the start mark", slog.String("file", datadir.IdentityFile), slog.Any("err", err))
-			return r, nil
-		}
-		err = r.logs.Mark(mark, mark) // the previous mark is no longer valid
-	}
+	err := l.writeStartMark(r.logs)
 	if err == nil {
 		return r, nil
 	}
+
 	l.log.Warn("failed to store the start mark in the log", slog.Any("err", err))
 	if err := r.close(); err != nil {
 		l.log.Warn("failed to close the log", slog.Any("err", err))
@@ -181,12 +168,35 @@ func (l *logFiles) markStart(r *raftInstance) (*raftInstance, error) {
 	return l.openLog()
 }
 
-// adopt assigns the log to this identity. If the log is not the known one, its terms and votes
-// were lost, and the node must be readmitted as if its disk were new.
+// writeStartMark returns an error only if a write to the log has failed.
+func (l *logFiles) writeStartMark(logs *raftlog.Store) error {
+	// The two files cannot be written atomically. The log therefore accepts both marks until the
+	// identity has the new one, and a crash between the writes is not mistaken for a restored copy.
+	mark := datadir.NewToken()
+	if err := logs.Mark(mark, l.identity.Get().StartMark); err != nil {
+		return err
+	}
+
+	err := l.identity.Change(func(i *datadir.Identity) {
+		i.StartMark = mark
+		i.RaftDir = datadir.SeparateLogDir(l.dir, l.raftDir)
+		i.Addresses = withAddress(i.Addresses, l.self.RaftLoc)
+	})
+	if err != nil {
+		l.log.Warn("failed to store the start mark", slog.String("file", datadir.IdentityFile), slog.Any("err", err))
+		return nil
+	}
+
+	return logs.Mark(mark, mark) // the previous mark is no longer valid
+}
+
+// adopt assigns the log to this identity, and returns the ID of the log. If the log is not the known one,
+// its terms and votes were lost, and the node must be readmitted as if its disk were new.
 func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, error) {
 	if err := l.inspection.CheckDirectories(); err != nil {
 		return datadir.Token{}, err
 	}
+
 	id := l.identity.Get()
 	logID, hasID := logs.ID()
 	if hasID && logID == id.LogID {
@@ -196,14 +206,17 @@ func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, e
 		}
 		return logID, err
 	}
+
 	last, err := logs.LastIndex()
 	if err != nil {
 		return logID, fmt.Errorf("read the log in %s: %w", l.raftDir, err)
 	}
-	if last > 0 || (hasID && id.LogID != (datadir.Token{})) {
+	hadOtherLog := id.LogID != (datadir.Token{})
+	if last > 0 || (hasID && hadOtherLog) {
 		return logID, fmt.Errorf("%w: the log in %s does not match %s of this node; move it away to let this node rejoin",
 			ErrForeign, l.raftDir, datadir.IdentityFile)
 	}
+
 	if !hasID {
 		logID = datadir.NewToken()
 		if err := logs.SetID(logID); err != nil {
@@ -213,18 +226,19 @@ func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, e
 	if l.inspection.Held() != nil {
 		return logID, l.inspection.StoreIdentity(l.identity, logID)
 	}
+	if !hadOtherLog {
+		return logID, l.identity.Change(func(i *datadir.Identity) { i.LogID = logID })
+	}
+
 	// One write stores the new log ID and the new incarnation, so that no crash pairs an empty log
 	// with the old incarnation.
-	lost := id.LogID != (datadir.Token{})
-	if lost {
-		l.log.Warn("log lost: rejoining the cluster", slog.Uint64("index", sm.Applied()))
-	}
+	l.log.Warn("log lost: rejoining the cluster", slog.Uint64("index", sm.Applied()))
 	return logID, l.identity.Change(func(i *datadir.Identity) {
 		i.LogID = logID
-		if lost {
-			i.Admitted, i.AdmittedAt, i.Incarnation = false, 0, datadir.NewToken()
-			i.LostLogID = id.LogID
-		}
+		i.LostLogID = id.LogID
+		i.Incarnation = datadir.NewToken()
+		i.Admitted = false
+		i.AdmittedAt = 0
 	})
 }
 
@@ -235,13 +249,13 @@ func (l *logFiles) preflight(logs *raftlog.Store) error {
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
-	if err := logs.Short(l.fsm.hint.Said(), last, l.durable()); err != nil {
+	if err := logs.Short(l.fsm.hint.Said(), last, l.snapshotIndex()); err != nil {
 		return fmt.Errorf("%w: %w", errLogMismatch, err)
 	}
-	if err := logs.DropStale(l.durable()); err != nil {
+	if err := logs.DropStale(l.snapshotIndex()); err != nil {
 		return fmt.Errorf("remove a log that ends before the checkpoint: %w", err)
 	}
-	if err := logs.DropDamaged(l.durable()); err != nil {
+	if err := logs.DropDamaged(l.snapshotIndex()); err != nil {
 		l.log.Warn("failed to remove damaged entries that the checkpoint includes; they cannot be sent to other nodes",
 			slog.Any("err", err))
 	}
@@ -249,7 +263,7 @@ func (l *logFiles) preflight(logs *raftlog.Store) error {
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
-	durable := l.durable()
+	durable := l.snapshotIndex()
 	if first > durable+1 {
 		return fmt.Errorf("%w: %s", errLogMismatch, datadir.MissingEntries(durable, first))
 	}
@@ -328,7 +342,7 @@ func (l *observedLog) GetLog(index uint64, e *raft.Log) error {
 	if !errors.Is(err, raftlog.ErrEntryDamaged) {
 		return err
 	}
-	if r.state.running.Load() != r || index > min(r.durable(), r.raft.AppliedIndex()) { // r.raft may not be set yet
+	if !r.isRunning() || index > min(r.snapshotIndex(), r.raft.AppliedIndex()) {
 		r.failLog(err)
 		runtime.Goexit()
 	}
@@ -346,7 +360,7 @@ func (l *observedLog) newRaft(c *raft.Config, snaps raft.SnapshotStore) (started
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		started, err = raft.NewRaft(c, r.fsm, l, votes, snaps, r.trans)
+		started, err = raft.NewRaft(c, r.fsm, l, votes, snaps, r.transport)
 	}()
 	<-done
 	if started == nil && err == nil {

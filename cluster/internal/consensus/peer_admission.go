@@ -28,7 +28,7 @@ func (n *Node) checkPeer(h *port.Hello) error {
 			return err
 		}
 	}
-	if err := n.former.rejectStranger(h.ID, h.Host); err != nil {
+	if err := n.secondCluster.screenHandshake(h.ID, h.Host); err != nil {
 		return err
 	}
 	return n.peers.admitDisk(h)

@@ -92,7 +92,8 @@ func (p *peerInfo) applied() (index uint64) {
 // reportsRemoval reports whether a response proves that the caller's disk was removed from its cluster.
 // A recovery preserves the removals.
 func (p *peerInfo) reportsRemoval(cluster datadir.Token, epoch uint64) bool {
-	return p.Removed && p.isMember() && p.Cluster == cluster && p.Epoch >= epoch
+	isSameOrLater := p.Cluster == cluster && p.Epoch >= epoch
+	return p.Removed && p.isMember() && isSameOrLater
 }
 
 // isMember reports whether the node has bootstrapped or joined a cluster and still has its log.
@@ -204,8 +205,11 @@ func (f *peerFinder) sendToAll(
 ) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var mu sync.Mutex
-	expected, answers := map[string][]string{}, map[string]peerInfo{} // by address
+
+	var mu sync.Mutex                 // guards both maps, whose keys are addresses
+	expected := map[string][]string{} // the IDs of the hints that lead there
+	answers := map[string]peerInfo{}
+
 	var calls sync.WaitGroup
 	send := func(address string) {
 		if peer, err := f.sendHello(ctx, address, callHello, request); err == nil {
@@ -267,7 +271,8 @@ func (f *peerFinder) isOfCluster(peer peerInfo) bool {
 func (f *peerFinder) observe(peer peerInfo) {
 	t := f.settings.table()
 	isKnown := f.isKnownMember(peer)
-	hasSameFounding := (peer.isMember() && t != nil && t.table.Founding == peer.Founding) || f.isOfCluster(peer)
+	hasTableFounding := peer.isMember() && t != nil && t.table.Founding == peer.Founding
+	hasSameFounding := hasTableFounding || f.isOfCluster(peer)
 	if peer.IsDuplicate || (!isKnown && !hasSameFounding) {
 		return
 	}
@@ -314,41 +319,60 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 	n.guard.observeHello(peer)
 	n.peers.boundPeers.observe(peer)
 	n.peers.observe(peer)
+
 	answer := n.peers.localInfo()
 	if n.peers.isKnownMember(peer) {
-		answer.OriginalAt, answer.Addresses = n.duplicates.findOriginal(ctx, peer, host), n.addresses.members()
-		answer.MovedTo = n.peers.findLaterCopy(peer)
-		for id := range answer.Addresses {
-			answer.Addresses[id] = n.addresses.Address(id)
-		}
-		if peer.Address != answer.Addresses[peer.ID] && !peer.IsDuplicate {
-			n.search.request(peer.ID)
-			signal(n.addresses.announced) // it may have returned to a known address
-		}
+		n.addAddresses(ctx, &answer, peer, host)
 	}
-	n.former.observeHello(answer, peer)
+	n.secondCluster.observeHello(answer, peer)
+	n.addMembership(&answer, peer)
+	return answer
+}
+
+// addAddresses adds to the response to a member where its original runs, and where this node dials the others.
+// If the member calls from another address, it requests a search.
+func (n *Node) addAddresses(ctx context.Context, answer *peerInfo, caller peerInfo, host string) {
+	answer.OriginalAt = n.duplicates.findOriginal(ctx, caller, host)
+	answer.Addresses = n.addresses.members()
+	answer.MovedTo = n.peers.findLaterCopy(caller)
+	for id := range answer.Addresses {
+		answer.Addresses[id] = n.addresses.Address(id)
+	}
+
+	if caller.Address != answer.Addresses[caller.ID] && !caller.IsDuplicate {
+		n.search.request(caller.ID)
+		signal(n.addresses.announced) // it may have returned to a known address
+	}
+}
+
+// addMembership adds to a response how this cluster counts the caller.
+func (n *Node) addMembership(answer *peerInfo, caller peerInfo) {
 	if t := n.settings.table(); t != nil {
-		_, answer.Expected = t.table.Nodes[peer.ID]
+		_, answer.Expected = t.table.Nodes[caller.ID]
 		mayJoinAsNew := answer.Expected || n.members.autoJoin.Load()
-		answer.Removed = t.table.fenced(peer.Incarnation) || (t.table.fenced(peer.Former) && !mayJoinAsNew)
+		answer.Removed = t.table.fenced(caller.Incarnation) || (t.table.fenced(caller.Former) && !mayJoinAsNew)
 	}
-	if s := n.addresses.server(peer.ID); s != nil {
+	if s := n.addresses.server(caller.ID); s != nil {
 		answer.YourAddress = addressOf(*s)
 	}
-	if answer.Leads && answer.countsCaller() {
+	if !answer.Leads {
+		return
+	}
+
+	if answer.countsCaller() {
 		answer.VotersAt = voterAddresses(n.addresses.servers())
 	}
 	r := n.state.running.Load()
-	if r != nil && answer.Leads && peer.isMember() && peer.sharesHistory(answer) {
-		answer.Known = n.members.confirmMember(r, peer)
+	if r != nil && caller.isMember() && caller.sharesHistory(*answer) {
+		answer.Known = n.members.confirmMember(r, caller)
 	}
-	return answer
 }
 
 // addAppliedState adds the last applied entry, so that a leader can check this node's history.
 func (f *peerFinder) addAppliedState(info *peerInfo) {
 	at, term := f.lastSnapshot()
-	info.Applied, info.Chain = max(f.fsm.sm.Applied(), at), f.fsm.encodedChain()
+	info.Applied = max(f.fsm.sm.Applied(), at)
+	info.Chain = f.fsm.encodedChain()
 	if at == info.Applied {
 		info.Term = term
 	}

@@ -30,8 +30,12 @@ var (
 // isPermanentHalt reports whether Raft must not run on this disk until the operator has resolved
 // err.
 func isPermanentHalt(err error) bool {
-	return errors.Is(err, ErrRemoved) || errors.Is(err, errSuperseded) || errors.Is(err, errConflictingRecovery) ||
-		errors.Is(err, errDuplicateIdentity) || errors.Is(err, errSeparateCluster) || errors.As(err, new(lostChangesError))
+	for _, reason := range []error{ErrRemoved, errSuperseded, errConflictingRecovery, errDuplicateIdentity, errSeparateCluster} {
+		if errors.Is(err, reason) {
+			return true
+		}
+	}
+	return errors.As(err, new(lostChangesError))
 }
 
 // diskValidator decides from the responses of other nodes whether Raft may run on this disk.
@@ -71,14 +75,23 @@ func (e *supersededError) Unwrap() error { return e.error }
 func (v *diskValidator) checkDiskValid(answers map[string]peerInfo) error {
 	local := v.identity.Get()
 	isChecked := map[string]bool{v.self.RaftLoc: true}
+
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]
+		if !peer.isMember() {
+			continue
+		}
+
+		if peer.Cluster != local.Cluster {
+			if v.addresses.isAlone() && len(v.config.Join) > 0 {
+				return fmt.Errorf("%w: the disk in %s was started as a cluster of its own (%.8s), but node %s, which it must join, "+
+					"belongs to cluster %.8s; clusters cannot be merged: move the data directory away to let this node join",
+					errSeparateCluster, v.dir, local.Cluster, id, peer.Cluster)
+			}
+			continue
+		}
+
 		switch {
-		case peer.Cluster != local.Cluster && v.addresses.isAlone() && len(v.config.Join) > 0 && peer.isMember():
-			return fmt.Errorf("%w: the disk in %s was started as a cluster of its own (%.8s), but node %s, which it must join, "+
-				"belongs to cluster %.8s; clusters cannot be merged: move the data directory away to let this node join",
-				errSeparateCluster, v.dir, local.Cluster, id, peer.Cluster)
-		case peer.Cluster != local.Cluster || !peer.isMember():
 		case peer.reportsRemoval(local.Cluster, local.Epoch):
 			return v.removedError(id)
 		case peer.Epoch > local.Epoch:

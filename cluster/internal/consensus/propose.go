@@ -15,6 +15,19 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file takes changes to the leader, across elections and broken connections. An attempt may be repeated,
+// because the state machine remembers the results of recent changes by their IDs, and applies each only once.
+//
+// Results arrive in order, so the changes of a call always form three consecutive groups:
+//
+//   - *decided* ones have a result,
+//   - *uncertain* ones may be in the log of some leader,
+//   - the rest are in no log.
+//
+// For example, a follower forwards five changes, and the connection breaks: all five are uncertain. If the
+// next leader refuses them, they stay so, since a later refusal proves nothing about an earlier attempt.
+// When the time is up, the call fails with ErrUnknown if a change is uncertain, and otherwise with ErrNoLeader.
+
 const (
 	// minBackoff and maxBackoff limit the pause between attempts while no leader is known. A new
 	// leader ends the pause.
@@ -51,7 +64,7 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
 		}
 	}
-	return n.former.changes.pass(ctx, changes, func() ([]record.Result, error) { return n.proposer.proposeEncoded(ctx, encoded) })
+	return n.secondCluster.changes.pass(ctx, changes, func() ([]record.Result, error) { return n.proposer.proposeEncoded(ctx, encoded) })
 }
 
 // proposer takes encoded changes to the leader, and accepts those that other nodes forward. It
@@ -83,24 +96,25 @@ func (p *proposer) proposeEncoded(ctx context.Context, encoded [][]byte) ([]reco
 }
 
 // proposeAll retries with each new leader until all changes have results or ctx ends. Retries have
-// the same IDs.
+// the same IDs. index is the highest index that a leader has reported for them.
 func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []record.Result, index uint64, err error) {
-	// Results arrive in order, so changes[:len(results)] are decided. Those from there up to
-	// uncertain may be in some leader's log, and the rest are in none. uncertain never decreases: a
-	// later refusal proves nothing about an earlier attempt.
-	uncertain := 0        // number of changes that were or may have been appended
-	firstTry := uint64(0) // result of batch.FirstTry before their first attempt
+	var (
+		uncertain  int    // number of changes that were or may have been appended; see the top of this file
+		firstTry   uint64 // result of batch.FirstTry before the first attempt of the uncertain changes
+		leaderHint leader // named by the node that refused the last attempt
+		lastErr    error
+	)
 	pause := minBackoff
-	var leaderHint leader
-	var lastErr error
+
 	for {
-		since := firstTry
 		// If no undecided change can be in a log, this counts as a first attempt. Otherwise, the
 		// leader must check that it would still recognize the IDs.
+		since := firstTry
 		if uncertain <= len(results) {
 			firstTry = batch.FirstTry(p.fsm.sm)
 			since = 0
 		}
+
 		result := p.attempt(ctx, changes[len(results):], since, leaderHint)
 		if result.Unsure > 0 {
 			uncertain = max(uncertain, len(results)+result.Unsure)
@@ -110,36 +124,53 @@ func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []
 		if len(results) == len(changes) {
 			return results, index, nil
 		}
+
 		leaderHint = result.leader
-		// The end of ctx would hide the cause that an earlier attempt has found.
-		if result.Err != nil && !errors.Is(result.Err, context.DeadlineExceeded) && !errors.Is(result.Err, context.Canceled) {
+		if result.Err != nil && !isContextError(result.Err) { // that would hide the cause that an earlier attempt has found
 			lastErr = result.Err
 		}
 		if len(result.Results) > 0 && result.Err == nil {
 			pause = minBackoff
-			continue // continue with the next part of a large batch
+			continue // with the next part of a large batch
 		}
-		if ctx.Err() == nil && !p.isStopping() && !errors.Is(result.Err, batch.ErrRetryTooLate) {
-			p.state.waitForLeaderChange(ctx, &pause)
-			if ctx.Err() == nil {
-				continue
-			}
+
+		if !p.awaitRetry(ctx, result.Err, &pause) {
+			return results, index, proposalError(lastErr, uncertain > len(results))
 		}
-		lastErr = cmp.Or(lastErr, errors.New("no response in time"))
-		// ErrNoLeader promises that the rest will never be made, so all attempts decide the kind of
-		// the error, not only the last one.
-		kind := ErrNoLeader
-		if uncertain > len(results) {
-			kind = ErrUnknown
-		}
-		if errors.Is(lastErr, kind) {
-			return results, index, lastErr
-		}
-		if uncertain <= len(results) && errors.Is(lastErr, ErrUnknown) { // the error concerns an attempt whose changes have results by now
-			lastErr = errors.New("no leader accepted the remaining changes in time")
-		}
-		return results, index, fmt.Errorf("%w: %w", kind, lastErr)
 	}
+}
+
+// awaitRetry waits after an attempt has failed with err, and reports whether another one may follow.
+func (p *proposer) awaitRetry(ctx context.Context, err error, pause *time.Duration) bool {
+	if ctx.Err() != nil || p.isStopping() || errors.Is(err, batch.ErrRetryTooLate) {
+		return false
+	}
+
+	p.state.waitForLeaderChange(ctx, pause)
+	return ctx.Err() == nil
+}
+
+// proposalError returns the error of Propose for the changes without results. ErrNoLeader promises that they
+// will never be made, so mayBeInLog must cover all attempts, and not only the one that failed with cause.
+func proposalError(cause error, mayBeInLog bool) error {
+	cause = cmp.Or(cause, errors.New("no response in time"))
+
+	kind := ErrNoLeader
+	if mayBeInLog {
+		kind = ErrUnknown
+	}
+	if errors.Is(cause, kind) {
+		return cause
+	}
+
+	if errors.Is(cause, ErrUnknown) { // it concerns an attempt whose changes have results by now
+		cause = errors.New("no leader accepted the remaining changes in time")
+	}
+	return fmt.Errorf("%w: %w", kind, cause)
+}
+
+func isContextError(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 }
 
 // withDefaultTimeout adds a timeout to ctx unless it has a deadline.

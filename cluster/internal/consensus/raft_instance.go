@@ -48,11 +48,11 @@ type raftDependencies struct {
 	roundTrips *replication.RoundTrips
 
 	// The instance runs the loops of these, and close waits for them.
-	members *memberManager
-	search  *memberSearch
-	guard   *historyGuard
-	former  *formerCluster
-	catchUp *catchUp
+	members       *memberManager
+	search        *memberSearch
+	guard         *historyGuard
+	secondCluster *secondClusterResolver
+	catchUp       *catchUp
 
 	measureRequests <-chan struct{}
 	agreedTime      func(context.Context) (time.Time, bool)
@@ -65,7 +65,7 @@ func (n *Node) raftDependencies() raftDependencies {
 		resources: &n.resources, state: n.state, addresses: n.addresses, settings: n.settings, logFiles: n.logFiles,
 		peers: n.peers, validator: n.validator, content: n.content, witnesses: &n.witnesses,
 		progress: &n.progress, links: &n.links, latencies: &n.latencies, roundTrips: &n.roundTrips,
-		members: n.members, search: n.search, guard: &n.guard, former: &n.former, catchUp: n.catchUp,
+		members: n.members, search: n.search, guard: &n.guard, secondCluster: &n.secondCluster, catchUp: n.catchUp,
 		measureRequests: n.measureRequests, agreedTime: n.agreedTime, patience: n.Patience, divergedAt: n.divergedAt,
 	}
 }
@@ -78,7 +78,7 @@ type raftInstance struct {
 	cancel      func()
 	logs        *raftlog.Store
 	stream      *port.Stream
-	trans       *replication.Transport
+	transport   *replication.Transport
 	raft        *raft.Raft
 	batcher     *batch.Batcher
 	reads       *readConfirmer
@@ -92,52 +92,101 @@ type raftInstance struct {
 	oldestEntry atomic.Int64           // lower limit for the time of the oldest entry without a snapshot, in Unix nanoseconds
 }
 
+// isRunning reports whether r has been started and not closed. Raft's goroutines begin before start has
+// assigned r.raft, so their callbacks must check this before they use that field.
+func (r *raftInstance) isRunning() bool { return r.state.running.Load() == r }
+
 // start starts Raft and all goroutines that depend on it.
 func (r *raftInstance) start() error {
+	if err := r.startLibrary(); err != nil {
+		return err
+	}
+
+	r.batcher = batch.New(r.ctx, r.identity.Get().Cluster, FeatureLevel, r.fsm.sm)
+	r.batcher.Now = r.entryTime
+	r.batcher.OnCommit = r.latencies.recordCommit
+	r.reads = &readConfirmer{raftInstance: r, wake: make(chan struct{}, 1)}
+	r.comparer.raft = r
+	r.repairs = make(chan func())
+
+	r.started = time.Now()
+	r.oldestEntry.Store(r.started.UnixNano())
+	r.secondCluster.changes.startIndex.CompareAndSwap(0, r.raft.LastIndex())
+	r.port.Attach(r.stream)
+
+	// This publishes r to other goroutines, so all its fields must be assigned by now.
+	r.state.running.Store(r)
+	r.state.set("", "")
+	r.startLoops()
+	return nil
+}
+
+// startLibrary creates the transport, and starts the Raft library with it.
+func (r *raftInstance) startLibrary() (err error) {
 	r.logs.Hint = r.fsm.hint
 	if err := r.logs.LookAtEnds(); err != nil {
 		return err
 	}
-	r.stream = port.NewStream(r.port)
+
 	c := r.raftConfig()
-	applied := func() uint64 { return r.raft.AppliedIndex() } // called only after Raft has started
-	r.trans = replication.NewTransport(r.ctx, r.stream, c, replication.Options{
-		Health: r.logs, Entries: r.logs, RoundTrips: r.roundTrips, Log: r.log, Spawn: r.wg.Go,
-		Halted: func() bool { return r.state.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers,
-		Applied: applied, IsNonVoter: r.isNonVoter, Terms: r.logs.Terms, CheckSnapshot: r.guard.checkSnapshot,
-		WritingTerm: r.writingTerm, IsFollowing: r.isFollowing, CheckVoter: r.confirmOriginal,
-		Disk: r.identity.Get().Incarnation.String(), CheckMayVote: r.checkMayVote, CheckOwnDisk: r.checkOwnDisk,
-		DiskOf: r.addresses.countedDiskText, CountsDisk: r.countsDisk, StandInFor: r.standInFor, CheckElection: r.checkElection,
-		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
-			return r.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
-		},
-	})
+	r.stream = port.NewStream(r.port)
+	r.transport = replication.NewTransport(r.ctx, r.stream, c, r.transportOptions())
+
 	logs := &observedLog{Store: r.logs, instance: r}
 	r.fsm.onInstall = logs.onInstall
-	r.fsm.onCommit = r.trans.Notifier.OnCommit
-	r.logs.Early = r.trans.Notifier.AppendParallel
-	snapshots := replication.RejectOlderSnapshots(withheldSnapshots{r.snaps, r}, applied)
-	var err error
-	r.raft, err = logs.newRaft(c, snapshots)
-	if err != nil {
-		r.trans.Close()
+	r.fsm.onCommit = r.transport.Notifier.OnCommit
+	r.logs.Early = r.transport.Notifier.AppendParallel
+
+	snapshots := replication.RejectOlderSnapshots(withheldSnapshots{r.snaps, r}, r.libraryApplied)
+	if r.raft, err = logs.newRaft(c, snapshots); err != nil {
+		r.transport.Close()
 		return fmt.Errorf("start raft: %w", err)
 	}
 	r.candidacy.watch(r.raft)
-	r.batcher = batch.New(r.ctx, r.identity.Get().Cluster, FeatureLevel, r.fsm.sm)
-	r.reads = &readConfirmer{raftInstance: r, wake: make(chan struct{}, 1)}
-	r.batcher.Now = r.entryTime
-	r.batcher.OnCommit = r.latencies.recordCommit
-	r.comparer.raft = r
-	r.repairs = make(chan func())
-	r.started = time.Now()
-	r.oldestEntry.Store(r.started.UnixNano())
-	r.former.changes.startIndex.CompareAndSwap(0, r.raft.LastIndex())
-	r.port.Attach(r.stream)
-	// This publishes the fields of r. Raft's goroutines are already running, so callbacks such as
-	// followers check running before they use r.raft.
-	r.state.running.Store(r)
-	r.state.set("", "")
+	return nil
+}
+
+// libraryApplied returns the last index that the library has passed on to be applied, including entries
+// that the state machine does not see. It is only called after Raft has started.
+func (r *raftInstance) libraryApplied() uint64 { return r.raft.AppliedIndex() }
+
+func (r *raftInstance) transportOptions() replication.Options {
+	return replication.Options{
+		Health:     r.logs,
+		Entries:    r.logs,
+		Terms:      r.logs.Terms,
+		RoundTrips: r.roundTrips,
+		Log:        r.log,
+		Spawn:      r.wg.Go,
+
+		// The state of this node.
+		Halted:        func() bool { return r.state.applyStoppedAt.Load() != 0 },
+		Applied:       r.libraryApplied,
+		Followers:     r.followers,
+		IsReplicating: r.isReplicating,
+		IsFollowing:   r.isFollowing,
+		IsNonVoter:    r.isNonVoter,
+		WritingTerm:   r.writingTerm,
+
+		// Which disks count, and when this one may vote or campaign.
+		Disk:          r.identity.Get().Incarnation.String(),
+		DiskOf:        r.addresses.countedDiskText,
+		CountsDisk:    r.countsDisk,
+		CheckOwnDisk:  r.checkOwnDisk,
+		CheckMayVote:  r.checkMayVote,
+		CheckVoter:    r.confirmOriginal,
+		CheckElection: r.checkElection,
+		StandInFor:    r.standInFor,
+
+		CheckSnapshot: r.guard.checkSnapshot,
+		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
+			return r.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
+		},
+	}
+}
+
+// startLoops starts the background work of the instance. Each loop ends with r.ctx, and close waits for it.
+func (r *raftInstance) startLoops() {
 	r.wg.Go(r.trackLeader)
 	r.wg.Go(func() { r.batcher.Run(r.raft, r.mayAppend) })
 	r.wg.Go(r.reads.run)
@@ -147,13 +196,12 @@ func (r *raftInstance) start() error {
 	r.wg.Go(r.runSnapshots)
 	r.wg.Go(r.runRepairs)
 	r.wg.Go(func() { r.guard.run(r) })
-	r.wg.Go(func() { r.former.run(r) })
+	r.wg.Go(func() { r.secondCluster.run(r) })
 	r.wg.Go(func() { r.search.run(r, r.members.recordAddresses) })
 	r.wg.Go(func() { r.catchUp.findIndex(r) })
 	r.wg.Go(r.runElectionTimer)
 	r.wg.Go(r.measureRoundTrips)
 	r.wg.Go(func() { r.members.run(r) })
-	return nil
 }
 
 // mayAppend returns an error if this node must not append changes. A leader without contact to a
@@ -172,7 +220,7 @@ func (r *raftInstance) mayAppend() error {
 	if r.logs.Degraded() {
 		return errors.New("the log of the leader is not writable")
 	}
-	if !r.trans.HasLease(r.raft.GetConfiguration().Configuration()) {
+	if !r.transport.HasLease(r.raft.GetConfiguration().Configuration()) {
 		return errors.New("the leader has no contact with a majority of the nodes")
 	}
 	return nil
@@ -180,7 +228,7 @@ func (r *raftInstance) mayAppend() error {
 
 // checkApplying returns an error if the state machine has stopped applying entries.
 func (r *raftInstance) checkApplying() error {
-	if r.state.haltedAt.Load() != 0 {
+	if r.state.applyStoppedAt.Load() != 0 {
 		return fmt.Errorf("the state machine of leader %s stopped; see its status", r.id)
 	}
 	return nil
@@ -211,7 +259,7 @@ func (r *raftInstance) lastEntry() raftlog.End {
 
 // followers returns the other nodes if this one is the leader.
 func (r *raftInstance) followers() []raft.Server {
-	if r.state.running.Load() != r || r.raft.State() != raft.Leader { // r.raft may not be set yet
+	if !r.isRunning() || r.raft.State() != raft.Leader {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(r.servers()), func(s raft.Server) bool { return string(s.ID) == r.id })
@@ -228,7 +276,7 @@ func (r *raftInstance) close() error {
 		if err := future.Error(); err != nil {
 			r.log.Warn("failed to shut down Raft", slog.Any("err", err))
 		}
-		r.trans.CloseStreams()
+		r.transport.CloseStreams()
 		r.wg.Wait()
 	}
 	if err := r.logs.Close(); err != nil {
@@ -248,19 +296,22 @@ func (r *raftInstance) await(f raft.Future) error {
 
 // isReplicating reports whether this node is the leader of a term and replicates to a node.
 func (r *raftInstance) isReplicating(id raft.ServerID, term uint64) bool {
-	return r.ctx.Err() == nil && r.state.running.Load() == r && // r.raft may not be set yet
-		r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term &&
-		findServer(r.raft.GetConfiguration().Configuration(), string(id)) != nil
+	if r.ctx.Err() != nil || !r.isRunning() {
+		return false
+	}
+
+	leadsTerm := r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term
+	return leadsTerm && findServer(r.raft.GetConfiguration().Configuration(), string(id)) != nil
 }
 
 // isFollowing reports whether this node is a follower in a term.
 func (r *raftInstance) isFollowing(term uint64) bool {
-	return r.state.running.Load() == r && r.raft.State() == raft.Follower && r.raft.CurrentTerm() == term // r.raft may not be set yet
+	return r.isRunning() && r.raft.State() == raft.Follower && r.raft.CurrentTerm() == term
 }
 
 // isNonVoter reports whether a node is a member without a vote.
 func (r *raftInstance) isNonVoter(id raft.ServerID) bool {
-	if r.state.running.Load() != r { // r.raft may not be set yet
+	if !r.isRunning() {
 		return false
 	}
 	s := findServer(r.raft.GetConfiguration().Configuration(), string(id))
@@ -269,7 +320,7 @@ func (r *raftInstance) isNonVoter(id raft.ServerID) bool {
 
 // writingTerm returns the current term while Raft waits for a write, and otherwise 0.
 func (r *raftInstance) writingTerm() uint64 {
-	if r.state.running.Load() != r || !r.logs.IsWriting() { // r.raft may not be set yet
+	if !r.isRunning() || !r.logs.IsWriting() {
 		return 0
 	}
 	return r.raft.CurrentTerm()

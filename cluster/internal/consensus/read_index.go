@@ -53,7 +53,7 @@ func (ir *indexReader) confirmIndex(ctx context.Context) (uint64, error) {
 			return index, nil
 		case ir.isStopping():
 			return 0, ErrStopped
-		case !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled):
+		case !isContextError(err):
 			lastErr = err
 		}
 		if ctx.Err() == nil {
@@ -174,7 +174,7 @@ func (c *readConfirmer) runRound() (uint64, error) {
 	if err := c.waitForMajority(term); err != nil {
 		return 0, err
 	}
-	durable := c.durable() // read first, so that the applied index includes it
+	durable := c.snapshotIndex() // read first, so that the applied index includes it
 	index, err := c.position().ReadIndex(durable, func(index uint64) (bool, error) {
 		var e raft.Log
 		err := c.logs.GetLog(index, &e)
@@ -201,11 +201,11 @@ func (c *readConfirmer) waitForMajority(term uint64) error {
 	defer tick.Stop()
 	for {
 		// The channel is obtained before the check, so that no confirmation in between is missed.
-		confirmed := c.trans.NextConfirmation()
+		confirmed := c.transport.NextConfirmation()
 		if err := c.checkLeading(term); err != nil {
 			return err
 		}
-		if c.hasCommitted(term) && c.trans.IsTermConfirmed(c.raft.GetConfiguration().Configuration(), term, start) {
+		if c.hasCommitted(term) && c.transport.IsTermConfirmed(c.raft.GetConfiguration().Configuration(), term, start) {
 			return nil
 		}
 		select {

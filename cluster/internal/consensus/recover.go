@@ -109,6 +109,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 			"this disk was never a member of the cluster",
 			last, id.ID)
 	}
+
 	current, err := logs.GetUint64([]byte(raftlog.KeyCurrentTerm))
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return fmt.Errorf("read the term: %w", err)
@@ -116,42 +117,18 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	if id.LogID == (datadir.Token{}) {
 		return fmt.Errorf("this disk has no log; start node %s first and let it look for the others", id.ID)
 	}
-	var formerIDs []string
-	var formerPeers []datadir.FormerPeer
-	for _, server := range c.Servers {
-		formerIDs = append(formerIDs, string(server.ID))
-		if string(server.ID) != id.ID {
-			formerPeers = append(formerPeers, datadir.FormerPeer{ID: string(server.ID), Address: addressOf(server)})
-		}
-	}
+
 	point := datadir.RecoveryPoint{
 		FromEpoch:    id.Epoch,
 		FromRecovery: id.Recovery,
 		Index:        last,
 		Committed:    max(checkpoint.Index, raftlog.CommittedBefore(filepath.Dir(s.Path), id.LogID)),
 	}
-	err = s.Change(func(i *datadir.Identity) {
-		i.Epoch, i.Recovery, i.YieldedTo = max(i.Epoch, i.SupersededBy)+1, datadir.NewToken(), datadir.Token{}
-		i.Admitted = true
-		i.NeedsAdmission = false
-		i.PreRecoveryIDs = formerIDs
-		i.PreRecoveryPeers = formerPeers
-		i.Nodes = map[string]datadir.Token{}
-		point.Epoch = i.Epoch
-		point.Recovery = i.Recovery
-		i.RecoveryPoint = &point
-		i.LostFrom = 0
-		i.AdmittedAt = 0
-		i.ConfirmedAt = nil
-		i.LargerCluster = nil
-		i.CatchUpTo = min(i.CatchUpTo, last+1) // no node has later entries
-		if logID, _ := logs.ID(); logID != i.LogID {
-			i.LogID, i.LostLogID = logID, i.LogID
-		}
-	})
-	if err != nil {
+	logID, _ := logs.ID()
+	if err := s.Change(func(i *datadir.Identity) { beginEpoch(i, c.Servers, point, logID) }); err != nil {
 		return err
 	}
+
 	// The term is stored before its entries: a node's log never has a later term than the node.
 	next := max(current, term) + 1
 	if err := logs.SetUint64([]byte(raftlog.KeyCurrentTerm), next); err != nil {
@@ -170,14 +147,49 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	})
 }
 
+// beginEpoch changes the identity of the disk that a cluster is recovered from. servers are the members
+// until now, point describes the end of their history, and logID is that of the log to continue with.
+func beginEpoch(i *datadir.Identity, servers []raft.Server, point datadir.RecoveryPoint, logID datadir.Token) {
+	i.Epoch = max(i.Epoch, i.SupersededBy) + 1
+	i.Recovery = datadir.NewToken()
+	point.Epoch = i.Epoch
+	point.Recovery = i.Recovery
+	i.RecoveryPoint = &point
+
+	// The other members may rejoin, or may have been recovered, too.
+	i.PreRecoveryIDs = nil
+	i.PreRecoveryPeers = nil
+	for _, server := range servers {
+		id := string(server.ID)
+		i.PreRecoveryIDs = append(i.PreRecoveryIDs, id)
+		if id != i.ID {
+			i.PreRecoveryPeers = append(i.PreRecoveryPeers, datadir.FormerPeer{ID: id, Address: addressOf(server)})
+		}
+	}
+	i.Nodes = map[string]datadir.Token{}
+	i.ConfirmedAt = nil
+
+	// The operator has chosen this disk, which ends every reason to wait or to yield.
+	i.Admitted = true
+	i.AdmittedAt = 0
+	i.NeedsAdmission = false
+	i.YieldedTo = datadir.Token{}
+	i.LostFrom = 0
+	i.LargerCluster = nil
+	i.CatchUpTo = min(i.CatchUpTo, point.Index+1) // no node has later entries
+
+	if logID != i.LogID {
+		i.LostLogID = i.LogID
+		i.LogID = logID
+	}
+}
+
 // serialJumpEntry returns an entry that increases the serials of all zones, so that none from the
 // lost part of the history is used again: secondaries may have transferred it. It does not change
 // the feature level, since the operator may want to return to the previous release.
 func serialJumpEntry(id datadir.Identity) ([]byte, error) {
 	mark := datadir.NewToken()
-	c := record.Change{ID: record.RequestID(datadir.NewToken()), Ops: []record.Op{
-		{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{mark[:]}},
-	}}
+	c := record.Change{ID: record.RequestID(datadir.NewToken()), Ops: []record.Op{record.SetSettingOp(record.SettingLeap, mark[:])}}
 	encoded, err := c.AppendBinary(nil)
 	if err != nil {
 		return nil, err
@@ -225,8 +237,8 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 // checkRecoverable returns an error if the cluster needs no recovery, or should be recovered elsewhere.
 func (n *Node) checkRecoverable(ctx context.Context, r *raftInstance, force bool) error {
 	// An only voter that refuses changes leads, and a recovery is how an operator chooses it.
-	if n.former.changes.checkRefusal() != nil {
-		if n.former.seesLeader.Load() && !force {
+	if n.secondCluster.changes.checkRefusal() != nil {
+		if n.secondCluster.seesLeader.Load() && !force {
 			return errors.New("the larger cluster that counts this node has a leader; stop its nodes first, or add --force")
 		}
 		return nil
@@ -275,7 +287,7 @@ func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftI
 	err = writeRecovery(next.logs, n.identity, n.currentCheckpoint())
 	// The epoch is only checked in the handshake. It may have changed even after an error.
 	n.port.CloseConns()
-	n.former.refuseFor(n.identity.Get().LargerCluster)
+	n.secondCluster.refuseFor(n.identity.Get().LargerCluster)
 	if err == nil {
 		n.log.Warn("cluster recovered: this node is its only voter",
 			slog.Uint64("epoch", n.identity.Get().Epoch), slog.Uint64("index", n.Applied()))

@@ -30,7 +30,7 @@ func (n *Node) onCheckHistory(peer peerInfo) ([]byte, error) {
 		return nil, fmt.Errorf("node %s is not the leader", n.id)
 	}
 	if local := n.identity.Get(); len(local.PreRecoveryIDs) > 0 || n.settings.table() == nil {
-		return nil, errors.New("the cluster membership is not initialized yet")
+		return nil, errMembersNotInitialized
 	}
 	var a historyAnswer
 	if err := n.members.checkHistory(peer); err != nil {
@@ -74,12 +74,21 @@ func (m *memberManager) checkHistory(peer peerInfo) error {
 	}
 	// Within an epoch, there is at most one entry with a given index and term, with one history
 	// before it (Raft section 5.3).
-	r := m.state.running.Load()
-	var e raft.Log
-	if r == nil || peer.Term == 0 || r.logs.GetLog(peer.Applied, &e) != nil || e.Term != peer.Term {
+	if !m.hasEntry(peer.Applied, peer.Term) {
 		return fmt.Errorf("entry %d, the last one it applied, may differ from that of the leader", peer.Applied)
 	}
 	return nil
+}
+
+// hasEntry reports whether the log certainly has an entry with an index and a term. Term 0 is unknown.
+func (m *memberManager) hasEntry(index, term uint64) bool {
+	r := m.state.running.Load()
+	if r == nil || term == 0 {
+		return false
+	}
+
+	var e raft.Log
+	return r.logs.GetLog(index, &e) == nil && e.Term == term
 }
 
 // rejoiner brings a node back whose disk was superseded by a recovery, or yielded to one. It runs
@@ -96,17 +105,22 @@ type rejoiner struct {
 func (j *rejoiner) run() *raftInstance {
 	tick := time.NewTicker(rejoinInterval)
 	defer tick.Stop()
+
 	for {
-		try, id := j.tryRejoin, j.identity.Get()
-		if id.SupersededBy <= id.Epoch {
-			if id.YieldedTo == (datadir.Token{}) {
-				break
-			}
-			try = j.tryResume
+		var r *raftInstance
+		switch id := j.identity.Get(); {
+		case id.SupersededBy > id.Epoch:
+			r = j.tryRejoin()
+		case id.YieldedTo != (datadir.Token{}):
+			r = j.tryResume()
+		default:
+			<-j.ctx.Done()
+			return nil
 		}
-		if r := try(); r != nil {
+		if r != nil {
 			return r
 		}
+
 		select {
 		case <-tick.C:
 		case reason := <-j.state.haltRequests:
@@ -119,74 +133,100 @@ func (j *rejoiner) run() *raftInstance {
 			return nil
 		}
 	}
-	<-j.ctx.Done()
-	return nil
 }
 
 // tryRejoin makes one attempt to rejoin. It returns nil if it must be repeated.
 func (j *rejoiner) tryRejoin() *raftInstance {
-	local := j.identity.Get()
-	leader := peerInfo{}
-	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
-		switch {
-		case peer.Cluster != local.Cluster:
-		case peer.reportsRemoval(local.Cluster, local.SupersededBy):
-			j.state.requestHalt(j.removedError(peer.ID))
-			return nil
-		case peer.Epoch == local.Epoch && peer.Recovery == local.Recovery && peer.Leader != "":
-			j.state.set(stateFailed,
-				fmt.Sprintf("%v: node %s is at epoch %d and has a leader, but the cluster was recovered at epoch %d; "+
-					"decide which one to keep, and stop the other",
-					errSuperseded, peer.ID, peer.Epoch, local.SupersededBy))
-			return nil
-		case peer.Leads && peer.Epoch >= local.SupersededBy && peer.YieldedTo == (datadir.Token{}):
-			leader = peer
-		}
-	}
-	if leader.ID == "" {
+	leader, ok := j.findRecoveredLeader()
+	if !ok {
 		return nil
 	}
+
 	if sm, ok := j.fsm.sm.(interface{ Checkpoint() error }); ok {
 		if err := sm.Checkpoint(); err != nil { // preserve the applied state, which needs the log otherwise
 			j.log.Warn("failed to write a checkpoint; rejoining later", slog.Any("err", err))
 			return nil
 		}
 	}
-	ctx, cancel := context.WithTimeout(j.ctx, peerTimeout)
-	defer cancel()
-	info := j.peers.localInfo()
-	j.peers.addAppliedState(&info)
-	request, err := json.Marshal(info)
+
+	local := j.peers.localInfo()
+	j.peers.addAppliedState(&local)
+	verdict, err := j.queryHistoryCheck(leader, local)
 	if err != nil {
-		return nil
-	}
-	b, _, err := j.calls.Join(ctx, leader.Address, callCheckHistory, request)
-	var peer historyAnswer
-	if err != nil || json.Unmarshal(b, &peer) != nil {
 		return nil // retry with the next leader, or the same one later
 	}
-	if peer.Reason != "" {
-		j.discardState(leader,
-			fmt.Sprintf("%v at epoch %d, and its state is not part of the recovered history: %s", errSuperseded, leader.Epoch, peer.Reason))
+	if verdict.Reason != "" {
+		reason := fmt.Sprintf("%v at epoch %d, and its state is not part of the recovered history: %s",
+			errSuperseded, leader.Epoch, verdict.Reason)
+		j.discardState(leader, reason)
 		return nil
 	}
-	// The leader has only confirmed the applied state. Later entries of the log may conflict with
-	// the recovered history, so the log is replaced, and the node gets a new incarnation.
-	err = j.logFiles.quarantine(datadir.QuarantineLeftBehind,
-		fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept",
-			errSuperseded, leader.Epoch, info.Applied))
-	if err != nil {
-		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
-		return nil
-	}
-	r, err := j.reopenWith(func(i *datadir.Identity) { i.SupersededBy, i.NeedsAdmission = 0, true })
+
+	r, err := j.replaceLog(leader, local.Applied)
 	if err != nil {
 		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return nil
 	}
 	j.log.Info("rejoining the recovered cluster with the existing checkpoint",
-		slog.String("leader", leader.ID), slog.Uint64("epoch", leader.Epoch), slog.Uint64("index", info.Applied))
+		slog.String("leader", leader.ID), slog.Uint64("epoch", leader.Epoch), slog.Uint64("index", local.Applied))
 	return r
+}
+
+// findRecoveredLeader returns the leader of the recovered cluster. ok is false if it does not respond, or
+// if this node must not rejoin.
+func (j *rejoiner) findRecoveredLeader() (leader peerInfo, ok bool) {
+	local := j.identity.Get()
+	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
+		switch {
+		case peer.Cluster != local.Cluster:
+		case peer.reportsRemoval(local.Cluster, local.SupersededBy):
+			j.state.requestHalt(j.removedError(peer.ID))
+			return peerInfo{}, false
+		case peer.Epoch == local.Epoch && peer.Recovery == local.Recovery && peer.Leader != "":
+			// The recovery may have been started on the wrong side of a partition.
+			j.state.set(stateFailed,
+				fmt.Sprintf("%v: node %s is at epoch %d and has a leader, but the cluster was recovered at epoch %d; "+
+					"decide which one to keep, and stop the other",
+					errSuperseded, peer.ID, peer.Epoch, local.SupersededBy))
+			return peerInfo{}, false
+		case peer.Leads && peer.Epoch >= local.SupersededBy && peer.YieldedTo == (datadir.Token{}):
+			leader = peer
+		}
+	}
+	return leader, leader.ID != ""
+}
+
+// queryHistoryCheck sends callCheckHistory to a leader.
+func (j *rejoiner) queryHistoryCheck(leader, local peerInfo) (verdict historyAnswer, err error) {
+	ctx, cancel := context.WithTimeout(j.ctx, peerTimeout)
+	defer cancel()
+
+	request, err := json.Marshal(local)
+	if err != nil {
+		return verdict, err
+	}
+	response, _, err := j.calls.Join(ctx, leader.Address, callCheckHistory, request)
+	if err != nil {
+		return verdict, err
+	}
+
+	err = json.Unmarshal(response, &verdict)
+	return verdict, err
+}
+
+// replaceLog keeps the checkpoint, and gives the node an empty log and a new incarnation. The leader has only
+// confirmed the applied state; later entries of the log may conflict with the recovered history.
+func (j *rejoiner) replaceLog(leader peerInfo, applied uint64) (*raftInstance, error) {
+	reason := fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept",
+		errSuperseded, leader.Epoch, applied)
+	if err := j.logFiles.quarantine(datadir.QuarantineLeftBehind, reason); err != nil {
+		return nil, err
+	}
+
+	return j.reopenWith(func(i *datadir.Identity) {
+		i.SupersededBy = 0
+		i.NeedsAdmission = true
+	})
 }
 
 // discardState requests a restart that moves the log and checkpoint to quarantine, and waits for
@@ -198,7 +238,12 @@ func (j *rejoiner) discardState(leader peerInfo, text string) {
 			peers = append(peers, datadir.FormerPeer{ID: string(s.ID), Address: addressOf(s)})
 		}
 	}
-	if err := j.identity.Change(func(i *datadir.Identity) { i.DiscardReason, i.PreRecoveryPeers = text, peers }); err != nil {
+
+	err := j.identity.Change(func(i *datadir.Identity) {
+		i.DiscardReason = text
+		i.PreRecoveryPeers = peers
+	})
+	if err != nil {
 		j.log.Warn("failed to rejoin the cluster", slog.Any("err", err))
 		return
 	}

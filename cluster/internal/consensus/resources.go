@@ -68,8 +68,8 @@ func (res *resources) lastSnapshot() (index, term uint64) {
 	return 0, 0
 }
 
-// durable returns the index of the newest snapshot, or 0 if there is none.
-func (res *resources) durable() uint64 {
+// snapshotIndex returns the index of the newest snapshot, or 0 if there is none.
+func (res *resources) snapshotIndex() uint64 {
 	index, _ := res.lastSnapshot()
 	return index
 }
@@ -90,7 +90,12 @@ func (res *resources) raftConfig() *raft.Config {
 	t := res.config.Timeouts
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(res.id)
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.CommitTimeout = t.Heartbeat, t.Election, t.Lease(), t.Commit
+
+	c.HeartbeatTimeout = t.Heartbeat
+	c.ElectionTimeout = t.Election
+	c.LeaderLeaseTimeout = t.Lease()
+	c.CommitTimeout = t.Commit
+
 	c.MaxAppendEntries = raftMaxAppend
 	c.TrailingLogs = res.tuning.TrailingEntries
 	c.SnapshotThreshold = neverSnapshot

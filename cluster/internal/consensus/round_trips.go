@@ -92,7 +92,7 @@ func (r *raftInstance) measureRoundTrips() {
 // for a connection.
 func (r *raftInstance) measurePeer(s raft.Server) {
 	var calls sync.WaitGroup
-	sendAppend := func() { r.trans.Measure(s) }
+	sendAppend := func() { r.transport.Measure(s) }
 	calls.Go(sendAppend)
 	calls.Go(func() { r.callPeer(s, r.calls, 0, (*progress.Forwarding).RecordCall) })
 	calls.Go(func() { r.checkLink(s) }) // opens the connection of smallCalls
@@ -156,7 +156,7 @@ func (r *raftInstance) leaderSilence() leaderSilence {
 	if r.checkMayVote() != nil { // no node may start an election that counts on this vote
 		return s
 	}
-	if r.trans.CheckMayCampaign() == nil { // otherwise, other nodes must not wait for this node's election
+	if r.transport.CheckMayCampaign() == nil { // otherwise, other nodes must not wait for this node's election
 		_, last := r.logs.Ends()
 		s.Term = last.Term
 		s.Index = last.Index

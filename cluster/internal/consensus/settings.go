@@ -122,13 +122,14 @@ func (a *appliedSettings) planTable(f func(*memberTable) error) (record.Change, 
 	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingMembers}
 	next := (&memberTable{}).clone()
 	serial := uint64(0)
-	before := 0
+	oldParts := 0
 	if old := a.table(); old != nil {
 		next = old.table.clone()
 		serial = old.serial
-		before = int(old.first[1])
+		oldParts = int(old.first[tablePartsOffset])
 		pre.Data = [][]byte{old.first}
 	}
+
 	if err := f(next); err != nil {
 		return record.Change{}, err
 	}
@@ -136,12 +137,13 @@ func (a *appliedSettings) planTable(f func(*memberTable) error) (record.Change, 
 	if err != nil {
 		return record.Change{}, err
 	}
+
 	ops := make([]record.Op, 0, record.MaxMemberParts)
 	for i, part := range parts {
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingMembers + record.Setting(i), Data: [][]byte{part}})
+		ops = append(ops, record.SetSettingOp(record.SettingMembers+record.Setting(i), part))
 	}
-	for i := len(parts); i < before; i++ {
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingMembers + record.Setting(i)})
+	for i := len(parts); i < oldParts; i++ {
+		ops = append(ops, record.DeleteSettingOp(record.SettingMembers+record.Setting(i)))
 	}
 	return record.Change{Pre: []record.Precondition{pre}, Ops: ops}, nil
 }

@@ -29,38 +29,44 @@ func newestSnapshot(store raft.SnapshotStore) *raft.SnapshotMeta {
 
 // runSnapshots takes a snapshot when the log has grown enough since the last one.
 func (r *raftInstance) runSnapshots() {
-	var retry time.Time
+	var retryAt time.Time
 	disputed := r.lastDisputedEntry()
+
 	tick := r.activity.NewTicker(min(snapshotCheckInterval, r.tuning.Poll))
 	defer tick.Stop()
 	job := r.jobs.Add("compacting the log")
 	defer job.End()
+
 	for tick.Wait(r.ctx) {
 		job.Step()
-		// The state machine does not see all entries.
-		durable := r.durable()
-		last := max(r.applied(), r.raft.AppliedIndex())
+		durable := r.snapshotIndex()
+		last := max(r.applied(), r.raft.AppliedIndex()) // the state machine does not see all entries
+
 		r.trimLog(durable)
 		if disputed > 0 && r.dropDisputedEntries(disputed, durable) {
 			disputed = 0
 		}
+
 		if last <= durable {
 			r.oldestEntry.Store(time.Now().UnixNano())
 			continue
 		}
-		t := r.tuning
-		if last-durable < t.SnapshotEntries && r.logs.Bytes.Load() < t.SnapshotBytes &&
-			time.Since(time.Unix(0, r.oldestEntry.Load())) < t.SnapshotAge {
+		if !r.isSnapshotDue(last-durable) || time.Now().Before(retryAt) {
 			continue
 		}
-		if time.Now().Before(retry) {
-			continue
-		}
+
 		if err := r.takeSnapshot(r.ctx); err != nil {
 			r.log.Warn("failed to take a snapshot", slog.Any("err", err))
-			retry = time.Now().Add(snapshotRetry)
+			retryAt = time.Now().Add(snapshotRetry)
 		}
 	}
+}
+
+// isSnapshotDue reports whether the entries since the last snapshot have reached a limit of number, size or age.
+func (r *raftInstance) isSnapshotDue(entries uint64) bool {
+	t := r.tuning
+	age := time.Since(time.Unix(0, r.oldestEntry.Load()))
+	return entries >= t.SnapshotEntries || r.logs.Bytes.Load() >= t.SnapshotBytes || age >= t.SnapshotAge
 }
 
 // trimLog removes entries that the checkpoint includes once all live nodes have caught up. Raft

@@ -78,13 +78,13 @@ func (t *progressTracker) update(now time.Time, r *raftInstance) {
 		contact = now
 		t.staleness.Expect(now, position.Target())
 	} else if r.raft.State() == raft.Leader {
-		contact = r.trans.QuorumContact(r.servers())
+		contact = r.transport.QuorumContact(r.servers())
 	}
 	if r.raft.State() == raft.Leader {
 		term = r.raft.CurrentTerm()
 	}
 	t.staleness.TrustsContact = t.olderLeaderTerm == r.raft.CurrentTerm()
-	t.staleness.Observe(now, contact, position, t.node.state.haltedAt.Load() == 0 && t.node.divergedAt() == 0)
+	t.staleness.Observe(now, contact, position, t.node.state.applyStoppedAt.Load() == 0 && t.node.divergedAt() == 0)
 	t.leader.Observe(now, term, position)
 }
 
@@ -124,7 +124,7 @@ func (r *raftInstance) position() progress.Position {
 // leadsQuorum reports whether this node is the leader and a majority responds to it. The state of
 // Raft is not sufficient, since it does not change while a write hangs.
 func (r *raftInstance) leadsQuorum() bool {
-	return r.raft.State() == raft.Leader && r.trans.HasLease(r.raft.GetConfiguration().Configuration())
+	return r.raft.State() == raft.Leader && r.transport.HasLease(r.raft.GetConfiguration().Configuration())
 }
 
 // slowSync is the duration from which an append to the log is slow. A healthy disk under load

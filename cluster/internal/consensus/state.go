@@ -26,9 +26,9 @@ type nodeState struct {
 	// running is set once all fields of the instance are, and cleared before it is closed. An
 	// instance that a caller has loaded may be closed at any time; its ctx then ends.
 	running atomic.Pointer[raftInstance]
-	// haltedAt is the time at which the state machine stopped, in Unix nanoseconds, or 0. It is
+	// applyStoppedAt is the time at which the state machine stopped, in Unix nanoseconds, or 0. It is
 	// never reset. Raft keeps running, unlike after a request in haltRequests.
-	haltedAt atomic.Int64
+	applyStoppedAt atomic.Int64
 
 	haltRequests    chan error    // reasons for the supervisor to stop Raft; has room for one
 	restartRequired chan struct{} // closed when the node must be opened again
@@ -76,12 +76,12 @@ func (s *nodeState) set(state, reason string) {
 	}
 }
 
-// setHalted is called when the state machine stops applying entries.
-func (s *nodeState) setHalted(reason error) {
+// setApplyStopped is called when the state machine stops applying entries.
+func (s *nodeState) setApplyStopped(reason error) {
 	s.mu.Lock()
 	first := s.reason == ""
 	s.reason = reason.Error()
-	s.haltedAt.CompareAndSwap(0, time.Now().UnixNano())
+	s.applyStoppedAt.CompareAndSwap(0, time.Now().UnixNano())
 	s.mu.Unlock()
 	if first {
 		s.log.Error("state machine stopped; the node keeps answering queries from its last state", slog.Any("err", reason))

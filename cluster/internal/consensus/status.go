@@ -129,6 +129,7 @@ func (n *Node) Status() Status {
 	id := n.identity.Get()
 	l, _ := n.state.knownLeader()
 	observed := n.progress.observe()
+
 	n.state.mu.Lock()
 	s := Status{
 		ID:           n.id,
@@ -154,18 +155,41 @@ func (n *Node) Status() Status {
 		Diverged:     cmp.Or(id.LostFrom, n.divergedAt()),
 	}
 	n.state.mu.Unlock()
+
 	s.ToVote = n.settings.shouldVote(n.id, n.self.Voter)
+	s.Upgrade = UpgradeOf(n.settings.value)
+	s.IsCatchingUp = n.catchUp.isActive()
+	n.certificates.addStatus(&s)
+	n.addProblems(&s, &id)
+
+	s.Durable = n.snapshotIndex()
+	if sm, ok := n.fsm.sm.(checkpointSummer); ok {
+		if at, sum := sm.CheckpointSum(); at == s.Durable {
+			s.StateSum = sum
+		}
+	}
+
+	if r := n.state.running.Load(); r != nil {
+		n.addRaftStatus(&s, r)
+	}
+	return s
+}
+
+// addProblems sets the fields of s that describe problems of the disk, the data or the membership.
+// It keeps a Reason that is already set.
+func (n *Node) addProblems(s *Status, id *datadir.Identity) {
 	s.Content = n.content.currentStatus()
 	s.HoldsLostChanges = id.LostFrom != 0
-	n.certificates.addStatus(&s)
 	s.Duplicates = n.duplicates.describe()
-	s.RefusedHosts, s.IsCatchingUp = n.state.refusals.describeHosts(), n.catchUp.isActive()
-	if refusal := n.state.replaced.Load(); refusal != nil && l.id == "" {
-		s.IsReplaced, s.Reason = true, cmp.Or(s.Reason, *refusal)
-	}
-	s.IsReplaced = s.IsReplaced || n.peers.isDuplicate.Load()
+	s.RefusedHosts = n.state.refusals.describeHosts()
 	s.Troubles = n.disk.diskErrors()
-	s.Upgrade = UpgradeOf(n.settings.value)
+
+	s.IsReplaced = n.peers.isDuplicate.Load()
+	if refusal := n.state.replaced.Load(); refusal != nil && s.Leader == "" {
+		s.IsReplaced = true
+		s.Reason = cmp.Or(s.Reason, *refusal)
+	}
+
 	switch {
 	case id.SupersededBy > id.Epoch:
 		s.LeftBehind = id.SupersededBy
@@ -174,35 +198,38 @@ func (n *Node) Status() Status {
 	case s.Reason == "":
 		s.Reason = n.conflicts.recent()
 	}
-	s.Durable = n.durable()
-	if sm, ok := n.fsm.sm.(checkpointSummer); ok {
-		if at, sum := sm.CheckpointSum(); at == s.Durable {
-			s.StateSum = sum
-		}
-	}
-	r := n.state.running.Load()
-	if r == nil {
-		return s
-	}
+}
+
+// addRaftStatus sets the fields of s that exist only while Raft is running.
+func (n *Node) addRaftStatus(s *Status, r *raftInstance) {
 	state := r.raft.State()
 	last := r.lastEntry()
-	s.State, s.Term, s.LastIndex, s.LastTerm = stateName(state), r.raft.CurrentTerm(), last.Index, last.Term
+	s.State = stateName(state)
+	s.Term = r.raft.CurrentTerm()
+	s.LastIndex = last.Index
+	s.LastTerm = last.Term
 	s.Commit = max(s.Applied, min(r.raft.CommitIndex(), r.logs.ToApply()))
 	s.FirstIndex, _ = r.logs.Ends()
-	c := r.raft.GetConfiguration().Configuration()
-	s.Voters, s.Left = countVoters(c.Servers), n.settings.formerNodes(c.Servers)
-	s.SecondCluster, s.LacksJoin = n.former.report(), n.lacksJoin(c.Servers)
+
+	servers := r.servers()
+	s.Voters = countVoters(servers)
+	s.NonVoters = len(servers) - s.Voters
+	s.Left = n.settings.formerNodes(servers)
+	s.SecondCluster = n.secondCluster.currentWarning()
+	s.LacksJoin = n.lacksJoin(servers)
 	s.HasMoved = n.joiner.isAnotherHost(n.addresses.stored(n.id))
-	s.NonVoters = len(c.Servers) - s.Voters
-	s.Voter = hasVoter(c.Servers, n.id) && (state == raft.Leader || !n.fsm.isVoteless())
-	s.Queued, s.LogBytes, s.Degraded = r.batcher.QueuedChanges(), r.logs.Bytes.Load(), r.logs.Degraded()
+	s.Voter = hasVoter(servers, n.id) && (state == raft.Leader || !n.fsm.isVoteless())
+
+	s.Queued = r.batcher.QueuedChanges()
+	s.LogBytes = r.logs.Bytes.Load()
+	s.Degraded = r.logs.Degraded()
 	s.LogStore = r.logs.KeptIn()
+	s.LogSlowest = r.logs.Slowest().String()
+
 	if state == raft.Leader {
 		s.StalledSeconds = n.members.stalledSeconds()
 		s.Asking = n.members.waitingToJoin()
 	}
-	s.LogSlowest = r.logs.Slowest().String()
-	return s
 }
 
 func stateName(s raft.RaftState) string {
@@ -290,36 +317,45 @@ func (n *Node) queryStatus(ctx context.Context, id string) (statusAnswer, error)
 func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, n.Patience(statusTimeout))
 	defer cancel()
+
 	addresses := n.addresses.members()
 	ids := slices.Collect(maps.Keys(addresses))
 	config.SortIDs(ids)
+
 	out := make([]NodeStatus, len(ids))
 	var calls sync.WaitGroup
 	for i, id := range ids {
-		out[i] = NodeStatus{ID: id, Address: addresses[id], Witness: n.witnesses.has(id)}
-		if id == n.id {
-			out[i].Reachable, out[i].Status, out[i].Report = true, n.Status(), n.currentReport()
-			out[i].Links = n.reportLinks()
+		s := &out[i]
+		*s = NodeStatus{ID: id, Address: addresses[id], Witness: n.witnesses.has(id)}
+		if id != n.id {
+			calls.Go(func() { n.addRemoteStatus(ctx, s) })
 			continue
 		}
-		calls.Go(func() {
-			s := &out[i]
-			start := time.Now()
-			answer, err := n.queryStatus(ctx, id)
-			s.Took = time.Since(start)
-			if err != nil {
-				s.Failure, s.Error = describeFailure(err)
-				return
-			}
-			s.Reachable = true
-			s.Witness = answer.Witness
-			s.Status = answer.Status
-			s.Report = answer.Report
-			s.Links = answer.Links
-		})
+
+		s.Reachable = true
+		s.Status = n.Status()
+		s.Report = n.currentReport()
+		s.Links = n.reportLinks()
 	}
 	calls.Wait()
 	return out
+}
+
+// addRemoteStatus queries node s.ID, and stores its response or the failure in s.
+func (n *Node) addRemoteStatus(ctx context.Context, s *NodeStatus) {
+	start := time.Now()
+	answer, err := n.queryStatus(ctx, s.ID)
+	s.Took = time.Since(start)
+	if err != nil {
+		s.Failure, s.Error = describeFailure(err)
+		return
+	}
+
+	s.Reachable = true
+	s.Witness = answer.Witness
+	s.Status = answer.Status
+	s.Report = answer.Report
+	s.Links = answer.Links
 }
 
 // NoteAside adds a quarantined file to the status.

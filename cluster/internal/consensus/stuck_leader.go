@@ -35,7 +35,7 @@ func (r *raftInstance) yieldIfStuck() {
 	responses := queryVoters(r, "", func(s raft.Server) (v progress.Voter, ok bool) {
 		answer, err := r.smallCalls.Call(ctx, string(s.ID), callProbe, nil)
 		ok = err == nil && json.Unmarshal(answer, &v) == nil && v.ID == string(s.ID)
-		v.Acknowledged = r.trans.Notifier.HasEntries(s.ID, r.raft.CurrentTerm(), v.LastIndex)
+		v.Acknowledged = r.transport.Notifier.HasEntries(s.ID, r.raft.CurrentTerm(), v.LastIndex)
 		return v, ok
 	})
 	if !r.leadsQuorum() { // the others may have a new leader, which must not be disturbed
@@ -47,7 +47,7 @@ func (r *raftInstance) yieldIfStuck() {
 	}
 	r.log.Warn("entries do not reach a majority: giving up leadership; check the network of this host, including its MTU",
 		slog.String("to", string(successor.ID)))
-	if err := r.trans.TriggerElection(r.ctx, *successor); err != nil {
+	if err := r.transport.TriggerElection(r.ctx, *successor); err != nil {
 		r.log.Warn("failed to transfer leadership", slog.Any("err", err))
 	}
 }
@@ -72,7 +72,7 @@ func (r *raftInstance) onProbe(ctx context.Context, leader string) ([]byte, erro
 	})
 	last := r.lastEntry()
 	return json.Marshal(progress.Voter{
-		ID: r.id, Witness: r.self.Witness, CanWrite: r.trans.CheckMayCampaign() == nil && r.divergedAt() == 0,
+		ID: r.id, Witness: r.self.Witness, CanWrite: r.transport.CheckMayCampaign() == nil && r.divergedAt() == 0,
 		LastTerm: last.Term, LastIndex: last.Index, Received: r.stream.Furthest.Offset(), Reaches: reaches,
 	})
 }
@@ -107,11 +107,11 @@ func (r *raftInstance) yieldStalledLeadership() {
 	ctx, cancel := context.WithTimeout(r.ctx, timeout/2)
 	defer cancel()
 	full, witnesses := r.witnesses.split(r.servers()) // a witness comes first only if its log is longer
-	for _, successor := range r.trans.Successors(append(full, witnesses...), raft.ServerID(r.id), timeout) {
+	for _, successor := range r.transport.Successors(append(full, witnesses...), raft.ServerID(r.id), timeout) {
 		if ctx.Err() != nil {
 			return // the followers now start an election on their own
 		}
-		err := r.trans.TriggerElection(ctx, successor)
+		err := r.transport.TriggerElection(ctx, successor)
 		if err == nil {
 			r.log.Warn("disk stalled: leadership transferred",
 				slog.String("file", r.logs.Target()), slog.String("to", string(successor.ID)))

@@ -74,7 +74,7 @@ func (r *raftInstance) sendTarget(s raft.Server, previous targetAnswer) (answer 
 	}
 	r.members.postponeCleanup(answer.ID)
 	if answer.BulkBytes > previous.BulkBytes {
-		r.trans.RenewTimeouts(raft.ServerAddress(r.port.Target(answer.ID)))
+		r.transport.RenewTimeouts(raft.ServerAddress(r.port.Target(answer.ID)))
 	}
 	return answer
 }

@@ -37,11 +37,16 @@ func (f *peerFinder) admitUnbound(h *port.Hello) error {
 // if the node does not respond, so it proves nothing.
 func (f *peerFinder) checkFounding(h *port.Hello) error {
 	id := f.identity.Get()
-	t := f.settings.table()
-	// After a recovery, the handshake distinguishes clusters, and members may still have the former founding.
-	if _, isKnown := id.Nodes[h.ID]; isKnown || id.Epoch > 0 || t == nil || t.table.Founding == (datadir.Token{}) {
+	if _, isKnown := id.Nodes[h.ID]; isKnown {
 		return nil
 	}
+
+	// After a recovery, the handshake distinguishes clusters, and members may still have the former founding.
+	t := f.settings.table()
+	if id.Epoch > 0 || t == nil || t.table.Founding == (datadir.Token{}) {
+		return nil
+	}
+
 	ctx, cancel := context.WithTimeout(f.ctx, peerTimeout)
 	defer cancel()
 	peer, err := f.sendHello(ctx, f.addresses.Address(h.ID), callHello, f.probeRequest())

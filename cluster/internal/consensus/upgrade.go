@@ -117,40 +117,42 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 	if _, ok := m.fsm.sm.(settingReader); !ok {
 		return
 	}
-	common, unheard := m.commonLevel(servers, answers)
+
+	common, unreachableID := m.commonLevel(servers, answers)
 	level := m.settings.level()
 	mark := m.settings.upgradeMark()
 	if mark != nil && common < mark.Level { // regardless of nodes that did not respond
 		_ = m.clearUpgrade(r.ctx) // the next poll retries it
 		return
 	}
-	if unheard != "" || common <= level {
+	if unreachableID != "" || common <= level {
 		return
 	}
-	agreed, ok := r.agreedTime(r.ctx)
-	if !ok && level > 0 && m.config.UpgradeAfter > 0 {
+
+	// A new cluster has no previous release to return to, so it does not wait.
+	isNewCluster := level == 0
+	agreed, isAgreed := r.agreedTime(r.ctx)
+	if !isAgreed && !isNewCluster && m.config.UpgradeAfter > 0 {
 		return
 	}
-	after := int64(m.config.UpgradeAfter / time.Second)
+
 	now := agreed.Unix()
-	next := upgradeMark{Level: common, Since: now, After: after}
+	next := upgradeMark{Level: common, Since: now, After: int64(m.config.UpgradeAfter / time.Second)}
 	if mark != nil && mark.Level == common {
 		next.Since = mark.startedAt(now)
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(r.ctx, changeTimeout)
 	defer cancel()
+
 	var err error
 	switch {
-	case level == 0 || next.Since+after <= now: // a new cluster has no previous release
+	case isNewCluster || next.Since+next.After <= now:
 		_, err = m.raiseLevel(ctx, r, servers, common)
 	case mark == nil || *mark != next:
-		var value []byte
-		if value, err = json.Marshal(next); err == nil {
-			_, err = m.proposer.proposeSetting(ctx, record.SettingUpgrade,
-				record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade, Data: [][]byte{value}})
-		}
+		err = m.storeUpgradeMark(ctx, next)
 		if err == nil && mark == nil {
 			m.log.Info("all nodes run a new release; new features are available when the upgrade is finished",
 				slog.Int("from", int(level)), slog.Int("to", int(common)), slog.Duration("after", m.config.UpgradeAfter))
@@ -161,12 +163,22 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 	}
 }
 
+func (m *memberManager) storeUpgradeMark(ctx context.Context, mark upgradeMark) error {
+	value, err := json.Marshal(mark)
+	if err != nil {
+		return err
+	}
+
+	_, err = m.proposer.proposeSetting(ctx, record.SettingUpgrade, record.SetSettingOp(record.SettingUpgrade, value))
+	return err
+}
+
 // clearUpgrade removes the upgrade mark. The time until the upgrade is finished starts again when
 // all nodes run the new release.
 func (m *memberManager) clearUpgrade(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	_, err := m.proposer.proposeSetting(ctx, record.SettingUpgrade, record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade})
+	_, err := m.proposer.proposeSetting(ctx, record.SettingUpgrade, record.DeleteSettingOp(record.SettingUpgrade))
 	if err == nil {
 		m.log.Info("a node runs an older release again; the upgrade continues when all nodes run the new one")
 	}
@@ -193,20 +205,22 @@ func (m *memberManager) finishUpgrade(ctx context.Context, r *raftInstance) (uin
 		answers[id] = polled.status
 	}
 	m.stateMu.Unlock()
+
 	level := m.settings.level()
-	switch common, unheard := m.commonLevel(servers, answers); {
-	case unheard != "":
-		return 0, fmt.Errorf("%w: the release of node %s is unknown", errRetry, unheard)
+	common, unreachableID := m.commonLevel(servers, answers)
+	switch {
+	case unreachableID != "":
+		return 0, fmt.Errorf("%w: the release of node %s is unknown", errRetry, unreachableID)
 	case common < FeatureLevel:
 		return 0, fmt.Errorf("%w: a node runs a release that only supports feature level %d", errRetry, common)
 	case common <= level:
 		return 0, nil
-	default:
-		index, err := m.raiseLevel(ctx, r, servers, common)
-		if err != nil {
-			return 0, err
-		}
-		_ = m.bindServers(ctx, r) // the upgrade is finished, and the next poll continues this
-		return index, nil
 	}
+
+	index, err := m.raiseLevel(ctx, r, servers, common)
+	if err != nil {
+		return 0, err
+	}
+	_ = m.bindServers(ctx, r) // the upgrade is finished, and the next poll continues this
+	return index, nil
 }

@@ -26,7 +26,7 @@ const (
 func (m *memberManager) isCaughtUp(id string) bool {
 	poll := m.lastPoll(id)
 	isSameDisk := poll.status.Incarnation == m.addresses.countedDiskText(id)
-	return isSameDisk && !poll.since.IsZero() && time.Since(poll.since) >= m.tuning.Stable
+	return isSameDisk && !poll.keptUpSince.IsZero() && time.Since(poll.keptUpSince) >= m.tuning.Stable
 }
 
 // shouldVote reports whether a node should be a voter.
@@ -128,7 +128,7 @@ func (r *raftInstance) waitQuorum(ctx context.Context, c raft.Configuration, sel
 	defer cancel()
 	tick := time.NewTicker(quorumPollInterval)
 	defer tick.Stop()
-	for !r.trans.HasQuorumSince(c, self, start) {
+	for !r.transport.HasQuorumSince(c, self, start) {
 		if r.raft.State() != raft.Leader {
 			return false
 		}

@@ -24,7 +24,7 @@ var errBeforeAdmission = errors.New("this node has not caught up since its admis
 // which it may be the only voter.
 func (r *raftInstance) checkMayVote() error {
 	admittedAt := r.identity.Get().AdmittedAt
-	if _, end := r.logs.Ends(); end.Index < admittedAt && r.durable() < admittedAt {
+	if _, end := r.logs.Ends(); end.Index < admittedAt && r.snapshotIndex() < admittedAt {
 		return errBeforeAdmission
 	}
 	return nil
@@ -45,7 +45,7 @@ func (r *raftInstance) checkVote(candidate []byte) error {
 // the local configuration. A voter that has missed its promotion could thus keep a majority from electing
 // a leader. Raft's safety does not depend on that refusal, since the candidate counts by its own configuration.
 func (r *raftInstance) standInFor(candidate raft.ServerID, last raftlog.End) raft.ServerID {
-	if r.state.running.Load() != r { // r.raft may not be set yet
+	if !r.isRunning() {
 		return candidate
 	}
 
@@ -98,7 +98,8 @@ func (c *candidacy) check(r *raft.Raft, term uint64) error {
 
 	// After the timeout of this election, the library computes the size again without a change of its state.
 	if quorum := quorumSize(r); c.quorum != 0 && quorum > c.quorum {
-		c.quorum, c.refusedTerm = quorum, max(c.refusedTerm, r.CurrentTerm())
+		c.quorum = quorum
+		c.refusedTerm = max(c.refusedTerm, r.CurrentTerm())
 	}
 
 	if term <= c.refusedTerm {
@@ -113,7 +114,7 @@ func quorumSize(r *raft.Raft) int {
 
 // checkElection implements replication.Options.CheckElection.
 func (r *raftInstance) checkElection(term uint64) error {
-	if r.state.running.Load() != r { // r.raft may not be set yet
+	if !r.isRunning() {
 		return ErrStopped
 	}
 	return r.candidacy.check(r.raft, term)

@@ -58,7 +58,7 @@ func (w *witnessSet) split(servers []raft.Server) (full, witnesses []raft.Server
 // preferFullNodes removes the witnesses from successors if one of the full nodes is reachable.
 func (r *raftInstance) preferFullNodes(successors []raft.Server) []raft.Server {
 	full, _ := r.witnesses.split(successors)
-	if len(r.trans.Successors(full, raft.ServerID(r.id), r.heartbeatTimeout())) == 0 {
+	if len(r.transport.Successors(full, raft.ServerID(r.id), r.heartbeatTimeout())) == 0 {
 		return successors
 	}
 	return full
@@ -76,9 +76,13 @@ func (m *memberManager) transferToFullNode(r *raftInstance, reports map[string][
 	if err != nil || r.raft.State() != raft.Leader {
 		return
 	}
+
 	successors = slices.DeleteFunc(successors, func(s raft.Server) bool {
 		id := string(s.ID)
-		return m.witnesses.has(id) || !m.isCaughtUp(id) || m.hasProblem(id) || (m.mayLead != nil && !m.mayLead(reports[id]))
+		if m.witnesses.has(id) || !m.isCaughtUp(id) || m.hasProblem(id) {
+			return true
+		}
+		return m.mayLead != nil && !m.mayLead(reports[id])
 	})
 	if len(successors) == 0 {
 		return
@@ -100,7 +104,7 @@ func (m *memberManager) restartCatchUp(servers []raft.Server) {
 	defer m.stateMu.Unlock()
 	for _, s := range servers {
 		if p, ok := m.polled[string(s.ID)]; ok {
-			p.since = time.Time{}
+			p.keptUpSince = time.Time{}
 			m.polled[string(s.ID)] = p
 		}
 	}
