@@ -38,7 +38,8 @@ func newAddressBook(res *resources, state *nodeState) *addressBook {
 	return b
 }
 
-// stored implements addressbook.Sources.Stored.
+// stored returns the address that the cluster has stored for a node, or "" if it has none. It implements
+// addressbook.Sources.Stored.
 func (b *addressBook) stored(id string) string {
 	if s := b.server(id); s != nil {
 		if addressOf(*s) == addressbook.Placeholder(id) {
@@ -46,6 +47,7 @@ func (b *addressBook) stored(id string) string {
 		}
 		return addressOf(*s)
 	}
+
 	if l, _ := b.state.knownLeader(); l.id == id { // this node has not received the configuration yet
 		return l.address
 	}
@@ -66,6 +68,7 @@ func (b *addressBook) servers() []raft.Server {
 	if r := b.state.running.Load(); r != nil {
 		return r.servers()
 	}
+
 	latest := cmp.Or(newestSnapshot(b.snaps), &raft.SnapshotMeta{})
 	if b.fsm != nil {
 		if entry := b.fsm.configEntry.Load(); entry != nil && entry.Index > latest.Index {
@@ -83,13 +86,16 @@ func (n *Node) Alone() bool { return n.addresses.isAlone() }
 
 func (b *addressBook) isAlone() bool {
 	id := b.identity.Get()
+
 	// Only a leader certainly has the latest configuration.
 	if r := b.state.running.Load(); len(id.Nodes) > 0 && (r == nil || r.raft.State() != raft.Leader) {
 		return false
 	}
+
 	if s := b.servers(); len(s) > 0 {
 		return len(s) == 1 && string(s[0].ID) == b.id
 	}
+
 	return len(b.config.Nodes) == 1 && len(b.config.Join) == 0 && len(id.PreRecoveryPeers) == 0
 }
 
@@ -100,33 +106,39 @@ func (b *addressBook) members() map[string]string {
 	for _, s := range b.servers() {
 		out[string(s.ID)] = addressOf(s)
 	}
+
 	if len(out) == 0 {
 		for _, node := range b.config.Nodes {
 			out[node.ID] = node.RaftLoc
 		}
 	}
+
 	out[b.id] = b.self.RaftLoc
 	return out
 }
 
-// listed implements addressbook.Sources.Hints.
+// listed returns every address at which another node may be, from the configuration file, from Raft and from
+// earlier contacts. It implements addressbook.Sources.Hints.
 func (b *addressBook) listed() (hints []addressbook.Hint) {
 	add := func(id, address string) {
 		if id != b.id && address != b.self.RaftLoc {
 			hints = append(hints, addressbook.Hint{ID: id, Address: address})
 		}
 	}
+
 	for _, address := range b.config.Join {
 		add("", address)
 	}
 	for _, node := range b.config.Nodes {
 		add(node.ID, node.RaftLoc)
 	}
+
 	// If the configuration names other nodes, the operator may have replaced the inviting cluster.
 	followsCaller := len(hints) == 0 || b.config.NoBootstrap
 	if leader := b.inviter.Load(); leader != nil && followsCaller && !b.identity.Get().Admitted {
 		add(leader.ID, leader.Address)
 	}
+
 	for _, s := range b.servers() {
 		add(string(s.ID), addressOf(s))
 		if string(s.ID) == b.id && addressOf(s) != addressbook.Placeholder(b.id) {
@@ -136,6 +148,7 @@ func (b *addressBook) listed() (hints []addressbook.Hint) {
 	for _, peer := range b.identity.Get().PreRecoveryPeers {
 		add(peer.ID, peer.Address)
 	}
+
 	leader, _ := b.state.knownLeader()
 	add(leader.id, leader.address)
 	return hints
@@ -147,6 +160,7 @@ func (b *addressBook) expand(ctx context.Context, h addressbook.Hint) (addresses
 	if err != nil || h.ID != "" {
 		return []string{h.Address}
 	}
+
 	ips, _ := b.names.Lookup(ctx, host) // it may resolve at the next attempt
 	for _, ip := range ips[:min(len(ips), config.MaxNodes)] {
 		addresses = append(addresses, net.JoinHostPort(ip.Unmap().String(), port))
@@ -173,6 +187,7 @@ func (n *Node) StorePublicAddrs(ctx context.Context, update func(addressbook.Sto
 	if !mayStore || reflect.DeepEqual(update(t.table.Public), t.table.Public) {
 		return nil
 	}
+
 	_, err := record.Edit(ctx, "the table of members", n.Propose, nil, func() (record.Change, error) {
 		c, err := n.settings.planTable(func(t *memberTable) error {
 			t.Public = update(t.Public)

@@ -17,6 +17,15 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// This file has the leader's side of joining; join.go has that of the node. A node asks with callAdmit,
+// whether it is new or has lost its disk. The leader then checks, in this order:
+//
+//  1. that the node fits the cluster: its history, its feature level and its address (checkAdmission),
+//  2. that an operator expects its ID, and has not removed its disk (checkExpected),
+//  3. if the ID is in use, that the node succeeds the member instead of preceding it (checkSuccession).
+//
+// An admitted node is a non-voter until it has caught up (voters.go).
+
 // admit adds a node with a new disk to the cluster. If the node's ID is known, the votes and
 // entries of its previous disk are lost: admit removes the node first, so that nothing depends on
 // them, and adds it again as a non-voter. The caller holds m.mu.
@@ -69,9 +78,11 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 	if err := r.await(added); err != nil {
 		return fmt.Errorf("add the node: %w", err)
 	}
+
 	m.stateMu.Lock()
 	m.joinRequests = slices.DeleteFunc(m.joinRequests, func(a Asking) bool { return a.ID == peer.ID })
 	m.stateMu.Unlock()
+
 	m.log.Info("node admitted", slog.String("peer", peer.ID), slog.String("address", peer.Address), slog.Bool("before", server != nil))
 	m.announceMembers(ctx, r)
 	return nil
@@ -237,10 +248,12 @@ func (m *memberManager) autoExpect(ctx context.Context, r *raftInstance, id stri
 func (m *memberManager) confirmMember(r *raftInstance, peer peerInfo) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	c, _ := r.configuration()
 	server := findServer(c, peer.ID)
 	known, hasIncarnation := m.addresses.countedDisk(peer.ID)
 	t := m.settings.table()
+
 	hasOtherDisk := hasIncarnation && known != peer.Incarnation
 	isExcluded := t != nil && t.checkAdmission(peer) != nil
 	return server != nil && !hasOtherDisk && !isExcluded
@@ -273,12 +286,14 @@ func (n *Node) onAdmit(ctx context.Context, peer peerInfo) ([]byte, error) {
 	if r == nil {
 		return nil, n.state.notRunningError()
 	}
+
 	if peer.Name != n.config.Cluster {
 		return nil, fmt.Errorf("this is cluster %q, not %q", n.config.Cluster, peer.Name)
 	}
 	if r.raft.State() != raft.Leader {
 		return nil, fmt.Errorf("node %s is not the leader", n.id)
 	}
+
 	// The response has the applied index, which must precede any later admission for this ID.
 	n.members.mu.Lock()
 	defer n.members.mu.Unlock()

@@ -47,6 +47,7 @@ func (b *bootstrapper) waitingReason() string {
 		return "this node has no data, and cannot join its cluster; " +
 			"if it has missed a new certificate or CA, see members.md#give-a-member-new-files"
 	}
+
 	reason := "this node has no data, and waits for the other members of its cluster"
 	if len(b.config.Join) > 0 {
 		reason += ", of which none is running at " + strings.Join(b.config.Join, ", ")
@@ -77,6 +78,7 @@ func (b *bootstrapper) tryConfigured(r *raftInstance, local peerInfo, answers ma
 			ready++
 		}
 	}
+
 	voters := b.config.Voters()
 	if ready <= voters/2 {
 		reason := fmt.Sprintf("found %d of %d voters; %d are required to bootstrap the cluster", ready, voters, voters/2+1)
@@ -89,6 +91,7 @@ func (b *bootstrapper) tryConfigured(r *raftInstance, local peerInfo, answers ma
 	if ready < voters && time.Since(start) < b.tuning.Gather {
 		return false, nil // nodes that are started together may be slightly late
 	}
+
 	var c raft.Configuration
 	for _, node := range b.config.Nodes {
 		c.Servers = append(c.Servers, newServer(node.ID, node.RaftLoc, node.Voter))
@@ -237,10 +240,12 @@ func (b *bootstrapper) chooseList(local peerInfo, answers map[string]peerInfo) (
 			candidates[id] = peer
 		}
 	}
+
 	if len(candidates) < local.Expect {
 		return nil, fmt.Sprintf("found %d of %d nodes; all are required to bootstrap the cluster%s",
 			len(candidates), local.Expect, mismatch)
 	}
+
 	ids := slices.Collect(maps.Keys(candidates))
 	config.SortIDs(ids)
 	list := &datadir.BootstrapList{Name: local.Name}
@@ -248,6 +253,7 @@ func (b *bootstrapper) chooseList(local peerInfo, answers map[string]peerInfo) (
 		p := candidates[id]
 		list.Nodes = append(list.Nodes, datadir.BootstrapNode{ID: p.ID, Address: p.Address, Voter: p.Voter, Incarnation: p.Incarnation})
 	}
+
 	if list.Nodes[0].ID != b.id {
 		return nil, fmt.Sprintf("waiting for node %s, which has the lowest ID, to bootstrap the cluster%s", list.Nodes[0].ID, mismatch)
 	}

@@ -162,6 +162,7 @@ func (n *Node) Tell(ctx context.Context, message []byte) error {
 	if len(message) > MaxNote {
 		return fmt.Errorf("message of %d bytes is too long; the limit is %d", len(message), MaxNote)
 	}
+
 	r, to, _, err := n.state.findLeader()
 	switch {
 	case r != nil:
@@ -171,6 +172,7 @@ func (n *Node) Tell(ctx context.Context, message []byte) error {
 	case err != nil:
 		return err
 	}
+
 	_, err = n.calls.Call(ctx, to.id, callLeaderMessage, message)
 	return err
 }

@@ -153,6 +153,7 @@ func canWin(
 		if now.Sub(voter.since) < time.Duration(silentFraction*float64(timeout)) {
 			continue
 		}
+
 		switch {
 		case voter.isBehind(local):
 			votes++

@@ -173,6 +173,7 @@ func (c *conflictResolver) report(peer peerInfo) {
 	text := fmt.Sprintf("node %s was recovered independently to epoch %d, like this cluster; the two histories cannot be merged. "+
 		"This cluster stays active. Save what only node %s has (`eider zone dump` there), move its data directory away and start it",
 		peer.ID, peer.Epoch, peer.ID)
+
 	if before := c.latest.Swap(&timedReport{text, time.Now()}); before == nil || before.text != text {
 		c.log.Error("found a conflicting recovery of the cluster", slog.String("err", text))
 	}

@@ -14,6 +14,18 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Equal log entries do not prove equal data: a bug or a faulty disk can change a store. So the nodes compare
+// their *content*, without a log entry and without delaying changes. The leader takes three steps:
+//
+//  1. stepRecord: each member starts to keep its states, and reports the first index for which it has one.
+//     If the members report 100, 102 and 101, they are compared at 102 (chooseIndex).
+//  2. stepChecksum: each member waits until it has applied that index, and returns the checksum of that state.
+//  3. stepOutcome: the leader sends each member the verdict of package comparison. It may order one of them
+//     to copy its own state (content_repair.go).
+//
+// divergence.go compares hash chains of the entries and their results instead. That is cheap enough for each
+// poll, but does not notice damage to data that was already stored.
+
 const (
 	// After a comparison, the leader waits for at least minComparisonPause and for comparisonPauseFactor
 	// times its duration, unless verify_every is shorter.
@@ -45,17 +57,20 @@ func (c *contentComparer) start(reachable map[string]Status) {
 	if !c.isRunning.CompareAndSwap(false, true) {
 		return
 	}
+
 	started := time.Now()
 	if started.Before(c.notBefore) {
 		c.isRunning.Store(false)
 		return
 	}
+
 	c.raft.wg.Go(func() {
 		defer c.isRunning.Store(false)
 		r := c.raft
 		if err := c.compare(reachable); err != nil {
 			r.log.Debug("failed to compare the data of the nodes", slog.Any("err", err)) // they remain due
 		}
+
 		c.notBefore = started.Add(min(r.content.interval, max(minComparisonPause, comparisonPauseFactor*time.Since(started))))
 	})
 }
@@ -77,10 +92,14 @@ func (c *contentComparer) compare(reachable map[string]Status) error {
 	if term != c.previousTerm {
 		previous = comparison.Result{} // other leaders have compared in between
 	}
+
 	c.previous = comparison.Result{}
+
+	// ConfirmData waits for this comparison. After an error, c.previous is zero and confirms nothing.
 	if waiting := r.content.confirmation.Swap(nil); waiting != nil {
 		defer func() { *waiting <- c.previous.Confirms(r.id) }()
 	}
+
 	round := comparisonRound{resources: r.resources, content: r.content, patience: r.patience}
 	for _, s := range r.servers() {
 		round.members = append(round.members, comparison.Member{ID: string(s.ID), IsVoter: s.Suffrage == raft.Voter})
@@ -90,9 +109,11 @@ func (c *contentComparer) compare(reachable map[string]Status) error {
 	if err != nil {
 		return err
 	}
+
 	if r.raft.State() != raft.Leader || r.raft.CurrentTerm() != term {
 		return errors.New("leadership has changed")
 	}
+
 	result := comparison.Judge(round.members)
 	c.previous = result
 	c.previousTerm = term
@@ -105,6 +126,7 @@ func (c *contentComparer) compare(reachable map[string]Status) error {
 			toRepair = ""
 		}
 	}
+
 	c.export.Store(export)
 	defer c.export.Store(nil)
 	round.announce(r.ctx, result, toRepair, sum)
@@ -136,13 +158,16 @@ func (c *comparisonRound) call(ctx context.Context, id string, request contentRe
 func (c *comparisonRound) chooseIndex(ctx context.Context, reachable map[string]Status) {
 	ctx, cancel := context.WithTimeout(ctx, c.patience(contentCallTimeout))
 	defer cancel()
+
 	var mu sync.Mutex
 	request := contentRequest{Step: stepRecord, Index: c.applied()}
 	c.index = request.Index
+
 	c.forEachMember(func(m *comparison.Member) {
 		if _, ok := reachable[m.ID]; !ok && m.ID != c.id {
 			return
 		}
+
 		response, err := c.call(ctx, m.ID, request)
 		if err != nil {
 			return
@@ -151,6 +176,7 @@ func (c *comparisonRound) chooseIndex(ctx context.Context, reachable map[string]
 		m.Obstacle = response.Obstacle
 		m.IsRepairing = response.IsRepairing
 		m.WasDiverged = response.WasDiverged
+
 		mu.Lock()
 		defer mu.Unlock()
 		c.index = max(c.index, response.Index)
@@ -211,10 +237,12 @@ func (c *comparisonRound) querySum(ctx context.Context, m *comparison.Member, ow
 func (c *comparisonRound) announce(ctx context.Context, result comparison.Result, toRepair string, sum uint64) {
 	ctx, cancel := context.WithTimeout(ctx, c.patience(contentCallTimeout))
 	defer cancel()
+
 	c.forEachMember(func(m *comparison.Member) {
 		if !m.HasSum {
 			return
 		}
+
 		request := contentRequest{Step: stepOutcome, Index: c.index, Outcome: result.Outcomes[m.ID], Repair: m.ID == toRepair, Sum: sum}
 		request.HasDifference = result.HasDifference()
 		if request.Outcome == comparison.Differs {

@@ -65,6 +65,7 @@ func (n *Node) ConfirmData(ctx context.Context) bool {
 		n.content.due = time.Now()
 		return false
 	}
+
 	result := make(chan bool, 1)
 	if r := n.state.running.Load(); r == nil || len(r.servers()) < 2 || !n.content.confirmation.CompareAndSwap(nil, &result) {
 		return false
@@ -191,10 +192,12 @@ func (m *contentMember) onCall(ctx context.Context, from port.Hello, payload []b
 	if err := json.Unmarshal(payload, &request); err != nil {
 		return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
 	}
+
 	request.leader, _ = m.node.state.knownLeader()
 	if request.leader.id != from.ID {
 		return nil, fmt.Errorf("node %s is not the leader", from.ID)
 	}
+
 	response, err := m.handle(ctx, request)
 	if err != nil {
 		return nil, err
@@ -207,6 +210,7 @@ func (m *contentMember) handle(ctx context.Context, request contentRequest) (res
 	if !ok || request.Definition != checksumDefinition {
 		return response, errors.New("this node does not compute such checksums")
 	}
+
 	switch request.Step {
 	case stepRecord:
 		return m.recordStates(ctx, sm, request.Index)
@@ -234,6 +238,7 @@ func (m *contentMember) recordStates(ctx context.Context, sm comparableStateMach
 	m.mu.Lock()
 	repair := m.repair
 	m.mu.Unlock()
+
 	response := contentResponse{Release: m.release, IsRepairing: repair.isRunning, WasDiverged: m.differsSince.Load() != 0}
 	ctx, cancel := context.WithTimeout(ctx, contentCallTimeout)
 	defer cancel()
@@ -241,6 +246,7 @@ func (m *contentMember) recordStates(ctx context.Context, sm comparableStateMach
 	if from <= to {
 		response.Index = from
 	}
+
 	response.Obstacle = m.repairObstacle(repair)
 	return response, err
 }
@@ -251,6 +257,7 @@ func (m *contentMember) stateAt(ctx context.Context, index uint64) (record.Froze
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, reachIndexTimeout)
 	defer cancel()
 	if err := m.node.WaitApplied(ctx, index); err != nil {
@@ -264,6 +271,7 @@ func (m *contentMember) setOutcome(result contentRequest) {
 	if result.HasDifference {
 		m.differences.Add(1)
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 

@@ -62,6 +62,7 @@ func (m *contentMember) repairObstacle(last repairState) string {
 func (m *contentMember) startRepair(sm comparableStateMachine, order contentRequest) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	r := m.node.state.running.Load()
 	if r == nil || m.repair.isRunning {
 		return
@@ -145,6 +146,7 @@ func (m *contentMember) finishRepair(order contentRequest, err error) {
 	} else {
 		m.node.log.Error("failed to replace the store by that of the majority", slog.Any("err", err))
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.repair = repairState{err: err, ended: time.Now()}
@@ -173,6 +175,7 @@ func (e *exportReader) Read(buf []byte) (int, error) {
 		e.unread = piece
 		e.offset += uint64(len(piece))
 	}
+
 	n := copy(buf, e.unread)
 	e.unread = e.unread[n:]
 	return n, nil
@@ -182,6 +185,7 @@ func (e *exportReader) Read(buf []byte) (int, error) {
 func (e *exportReader) nextPiece() ([]byte, error) {
 	ctx, cancel := context.WithTimeout(e.ctx, exportIdleTimeout)
 	defer cancel()
+
 	request := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, e.index), e.offset)
 	for {
 		piece, err := e.calls.Call(ctx, e.leader, callExport, request)
@@ -211,7 +215,7 @@ func newStateExport(state record.FrozenState, index uint64) (*stateExport, error
 	return &stateExport{index: index, pieces: make(chan int, 1), file: file}, nil
 }
 
-// serve keeps the copy until it has been read, or its reader has stopped.
+// serve keeps the copy until it has been read, or its reader has stopped. An empty piece is the end.
 func (e *stateExport) serve(ctx context.Context) error {
 	for length := 1; length > 0; {
 		select {
@@ -230,10 +234,12 @@ func (c *contentComparer) onExport(payload []byte) ([]byte, error) {
 	if len(payload) != 16 {
 		return nil, fmt.Errorf("%w: %d bytes", errInvalidCall, len(payload))
 	}
+
 	e := c.export.Load()
 	if e == nil || e.index != binary.BigEndian.Uint64(payload) {
 		return nil, errors.New("the leader no longer has a copy of that state")
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if _, err := e.file.Seek(int64(binary.BigEndian.Uint64(payload[8:])), io.SeekStart); err != nil {

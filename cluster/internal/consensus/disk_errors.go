@@ -30,10 +30,12 @@ func (d *diskMonitor) diskErrors() []string {
 			out = append(out, "the last write to "+r.logs.Target()+" failed; the node retries it")
 		}
 	}
+
 	if err := d.identity.WriteError(); err != nil {
 		out = append(out, fmt.Sprintf("failed to write %s: %v; until this succeeds, replaced disks of other nodes are rejected",
 			datadir.IdentityFile, err))
 	}
+
 	if err := d.fsm.hint.Trouble(); err != nil {
 		out = append(out,
 			fmt.Sprintf("failed to write %s: %v; after a restart without a quorum, the node would answer from its last checkpoint",
@@ -51,6 +53,7 @@ const retryInterval = time.Second
 func (d *diskMonitor) retryWrites() {
 	tick := d.activity.NewTicker(retryInterval)
 	defer tick.Stop()
+
 	hadErrors := false
 	for tick.Wait(d.ctx) {
 		diskErrs := d.diskErrors()
@@ -60,6 +63,7 @@ func (d *diskMonitor) retryWrites() {
 		case len(diskErrs) == 0 && hadErrors:
 			d.log.Info("disk errors resolved")
 		}
+
 		hadErrors = len(diskErrs) > 0
 		if hadErrors {
 			d.identity.RetryWrite()
@@ -74,9 +78,11 @@ func (n *Node) prepareReadOnly(o *Options) (*raftInstance, error) {
 	if err := o.Load(o); err != nil {
 		return nil, err
 	}
+
 	n.snaps = o.Snapshots
 	n.setStateMachine(o.StateMachine, &raftlog.Hint{})
 	n.fsm.waiters.publish(o.StateMachine.Applied())
+
 	n.state.set(stateFailed, fmt.Sprintf("%s is on a read-only file system, so this node answers from its checkpoint, "+
 		"and neither votes nor accepts changes; check the disk, and mount it writable; "+
 		"if the problem remains, as in a container, restart the node", o.Found.ReadOnly))

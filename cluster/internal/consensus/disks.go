@@ -43,6 +43,7 @@ func BestDisk(disks []Disk) (int, error) {
 			return -1, fmt.Errorf("%s belongs to cluster %.8s, and %s to cluster %.8s; only disks of the same cluster can be compared",
 				d.Where, d.ClusterID, disks[best].Where, disks[best].ClusterID)
 		}
+
 		if best < 0 || compareDisks(d, &disks[best]) > 0 {
 			best = i
 		}
@@ -58,12 +59,14 @@ func DifferingDisks(disks []Disk) (pairs [][2]int) {
 		epoch, index uint64
 		recovery     string
 	}
+
 	first := map[checkpointPosition]int{}
 	for i := range disks {
 		d := &disks[i]
 		if d.Error != "" || d.StateSum == 0 || d.Checkpoint == 0 {
 			continue
 		}
+
 		position := checkpointPosition{d.Epoch, d.Checkpoint, d.Recovery}
 		j, seen := first[position]
 		switch {
@@ -122,6 +125,7 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 		Applied:    max(raftlog.AppliedBefore(dir), checkpoint.Applied),
 		StateSum:   checkpoint.Sum,
 	}
+
 	id, err := readIdentityOf(dir)
 	if err != nil {
 		return d, err
@@ -133,6 +137,7 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 	d.Epoch = id.Epoch
 	d.Recovery = id.RecoveryText()
 	d.IsIncomplete = d.Applied < id.CatchUpTo
+
 	switch lost, err := inspectLog(dir, id, checkpoint.Index); {
 	case err != nil:
 		return d, err
@@ -141,15 +146,18 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 	case lost:
 		return d, setDiskVoters(&d, checkpoint.Configuration)
 	}
+
 	logs, err := raftlog.OpenReadOnly(id.LogDir(dir))
 	if err != nil {
 		return d, err
 	}
 	defer logs.Close()
+
 	last, term, config, err := logEnd(logs, checkpoint)
 	if err != nil {
 		return d, err
 	}
+
 	d.LastIndex = last
 	d.LastTerm = term
 	return d, setDiskVoters(&d, config)
@@ -195,6 +203,7 @@ func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err
 		return false, fmt.Errorf("the log %s does not match %s of this disk; mount the right volume; "+
 			"if you move the log away instead, the disk still has its checkpoint", path, datadir.IdentityFile)
 	}
+
 	if err := facts.Short(dir, durable); err != nil {
 		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
 	}
@@ -207,6 +216,7 @@ func logEnd(logs raft.LogStore, checkpoint datadir.Checkpoint) (index, term uint
 	index = checkpoint.Index
 	term = checkpoint.Term
 	config = checkpoint.Configuration
+
 	first, last, err := raftlog.Span(logs)
 	if err != nil || last <= checkpoint.Index {
 		return index, term, config, err
@@ -215,6 +225,7 @@ func logEnd(logs raft.LogStore, checkpoint datadir.Checkpoint) (index, term uint
 		return index, term, config, fmt.Errorf("%s; if you move the log away, the disk still has its checkpoint",
 			datadir.MissingEntries(checkpoint.Index, first))
 	}
+
 	for i := checkpoint.Index + 1; i <= last; i++ {
 		var e raft.Log
 		if err := logs.GetLog(i, &e); err != nil {
@@ -223,6 +234,7 @@ func logEnd(logs raft.LogStore, checkpoint datadir.Checkpoint) (index, term uint
 		if err := raftlog.VerifyEntry(&e); err != nil {
 			return index, term, config, err
 		}
+
 		index = e.Index
 		term = e.Term
 		if e.Type == raft.LogConfiguration {

@@ -39,15 +39,18 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 			chains[id] = c
 		}
 	}
+
 	sm, ok := m.fsm.sm.(chainedStateMachine)
 	if !ok {
 		return
 	}
+
 	chains[m.id] = sm.Chain() // read after the other chains, so it includes their entries
 	reference := referenceNode(chains, m.id, len(r.servers()))
 	if r.raft.State() != raft.Leader {
 		return // the new leader compares instead
 	}
+
 	m.stateMu.Lock()
 	before := maps.Clone(m.diverged)
 	for id, c := range chains {
@@ -61,12 +64,15 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 			}
 		}
 	}
+
 	maps.DeleteFunc(m.diverged, func(id string, _ uint64) bool {
 		return findServer(r.raft.GetConfiguration().Configuration(), id) == nil
 	})
+
 	after := maps.Clone(m.diverged)
 	m.compared = true
 	m.stateMu.Unlock()
+
 	for _, id := range slices.Sorted(maps.Keys(after)) {
 		if _, known := before[id]; !known {
 			m.log.Error("state of a node differs from that of the other nodes; wipe its data directory to let it rejoin",
@@ -78,6 +84,7 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 			m.log.Info("state of a node matches that of the other nodes again", slog.String("peer", id))
 		}
 	}
+
 	m.setDiverged(after[m.id])
 }
 
@@ -93,6 +100,7 @@ func referenceNode(chains map[string]record.Chain, leader string, nodes int) str
 				agreeing++
 			}
 		}
+
 		if agreeing > nodes/2 {
 			return id
 		}
@@ -105,12 +113,14 @@ func referenceNode(chains map[string]record.Chain, leader string, nodes int) str
 func (m *memberManager) transferToHealthy(r *raftInstance) {
 	ctx, cancel := context.WithTimeout(r.ctx, r.patience(transferTimeout))
 	defer cancel()
+
 	isHealthy := func(s raft.Server) bool {
 		return s.Suffrage == raft.Voter && string(s.ID) != m.id && !m.hasProblem(string(s.ID))
 	}
 	if r.raft.State() != raft.Leader || !slices.ContainsFunc(r.servers(), isHealthy) {
 		return
 	}
+
 	if err := r.transferLeadership(ctx, ""); err != nil {
 		m.log.Warn("failed to transfer leadership", slog.Any("err", err))
 	}
@@ -139,6 +149,7 @@ func (n *Node) setDiverged(index uint64) {
 	if index != 0 {
 		n.guard.requestComparison() // Raft sees no conflict if a reverted disk has repeated a term
 	}
+
 	if previous := n.diverged.Swap(index); index != 0 && previous == 0 {
 		n.log.Error("state of this node differs from that of the other nodes, so its answers may be wrong; "+
 			"wipe its data directory to let it rejoin",

@@ -122,6 +122,7 @@ func (r *raftInstance) confirmOriginal(voter raft.ServerID) error {
 	if _, isConfirmed := r.confirmedBy.Load(voter); isConfirmed || isExempt {
 		return nil
 	}
+
 	id := string(voter)
 	hint := addressbook.Hint{ID: id, Address: r.addresses.Address(id)}
 	peer, hasResponded := r.peers.query([]addressbook.Hint{hint}, r.peers.localInfo(), peerTimeout)[id]
@@ -129,10 +130,12 @@ func (r *raftInstance) confirmOriginal(voter raft.ServerID) error {
 		r.search.request(id)
 		return fmt.Errorf("node %s does not respond at %q", id, hint.Address)
 	}
+
 	isOlderRelease := peer.Level < verifyingLevel // it does not look for the original
 	if isOlderRelease && peer.YourAddress != r.self.RaftLoc && r.peers.isRunningAt(peer.YourAddress, r.identity.Get()) {
 		peer.OriginalAt = peer.YourAddress
 	}
+
 	if err := r.validator.checkOriginal(peer); err != nil {
 		r.state.requestHalt(err)
 		return err
@@ -154,6 +157,7 @@ func (d *duplicateFinder) reportSelf() {
 func (d *duplicateFinder) describe() (texts []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	for _, report := range d.reports {
 		if time.Since(report.at) < duplicateReportTime {
 			texts = append(texts, report.text)

@@ -55,6 +55,7 @@ func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, err
 		level = n.settings.waitFirstLevel(ctx)
 		adapted, required = c.AtLevel(level)
 	}
+
 	if required <= max(level, 1) {
 		return adapted.AppendProposal(make([]byte, 0, 16+len(c.By)+len(c.Reason)+c.Size()))
 	}
@@ -76,6 +77,7 @@ func (n *Node) nodesBelowLevel(ctx context.Context, required uint16) string {
 			older = append(older, "node "+st.ID)
 		}
 	}
+
 	out := ""
 	if len(older) > 0 {
 		out += ": an older release is running on " + strings.Join(older, ", ")
@@ -168,9 +170,11 @@ func (r *raftInstance) lastDisputedEntry() (index uint64) {
 	first, last, err := raftlog.Span(r.logs)
 	var l raft.Log
 	for i := max(first, 1); err == nil && i <= last && r.ctx.Err() == nil; i++ {
+
 		if r.logs.GetLog(i, &l) != nil || l.Type != raft.LogCommand {
 			continue
 		}
+
 		entry, err := record.DecodeEntry(l.Data)
 		if err == nil && entry.Level >= record.AttributionLevel {
 			break
@@ -188,6 +192,7 @@ func (r *raftInstance) dropDisputedEntries(index, durable uint64) bool {
 	if index > min(durable, r.raft.AppliedIndex()) || index >= r.raft.LastIndex() {
 		return false
 	}
+
 	if err := r.logs.DropPrefix(index); err != nil {
 		r.log.Warn("failed to trim the log", slog.Any("err", err))
 		return false

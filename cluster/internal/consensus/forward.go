@@ -182,12 +182,14 @@ func parseForward(b []byte) (time.Duration, batch.Age, [][]byte, error) {
 	if len(b) < 8 {
 		return 0, 0, nil, errTruncatedCall
 	}
+
 	age := batch.Age(binary.BigEndian.Uint16(b))
 	timeout := min(time.Duration(binary.BigEndian.Uint16(b[2:]))*time.Millisecond, maxForwardTime)
 	count := binary.BigEndian.Uint32(b[4:])
 	if count == 0 || count > maxForwardChanges {
 		return 0, 0, nil, fmt.Errorf("%w: %d changes; the limit is %d", errInvalidCall, count, maxForwardChanges)
 	}
+
 	b = b[8:]
 	changes := make([][]byte, count)
 	for i := range changes {
@@ -196,6 +198,7 @@ func parseForward(b []byte) (time.Duration, batch.Age, [][]byte, error) {
 			return 0, 0, nil, errTruncatedCall
 		}
 	}
+
 	if len(b) > 0 {
 		return 0, 0, nil, fmt.Errorf("%w: %d extra bytes", errInvalidCall, len(b))
 	}
@@ -214,12 +217,14 @@ func appendForwardResult(dst []byte, result proposeResult) []byte {
 			code = forwardUnknown
 		}
 	}
+
 	dst = append(dst, code)
 	dst = binary.BigEndian.AppendUint64(dst, result.Index)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(result.Unsure))
 	for _, s := range []string{result.leader.id, result.leader.address, reason} {
 		dst = appendBlob(dst, []byte(s[:min(len(s), record.MaxReason)]))
 	}
+
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(result.Results)))
 	for i := range result.Results {
 		b, _ := result.Results[i].AppendBinary(nil) // truncates long texts and never fails

@@ -46,8 +46,9 @@ type fsm struct {
 	// configEntry is the latest configuration applied from the log, or nil. A snapshot may be newer.
 	configEntry atomic.Pointer[raft.Log]
 
-	// votelessAt is configIndex+1 at the time when a leader reported that this node is a non-voter:
-	// the local configuration may be older. Otherwise, it is 0.
+	// votelessAt is configIndex+1 at the time when a leader reported that this node is a non-voter, and
+	// otherwise 0. The local configuration may be older, and still list the node as a voter. The report
+	// expires with the next configuration that is applied.
 	votelessAt atomic.Uint64
 }
 
@@ -73,15 +74,18 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	if m.onCommit != nil {
 		m.onCommit(last.Index, last.Term) // lets followers apply the entries at the same time as this node
 	}
+
 	_ = m.hint.Write(last.Index)     // diskErrors reports it
 	answers := m.sm.ApplyBatch(logs) //chaos:apply-before
 	applied := m.sm.Applied()
+
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
 			m.configIndex.Store(max(m.configIndex.Load(), l.Index))
 			m.configEntry.Store(&raft.Log{Index: l.Index, Data: bytes.Clone(l.Data)})
 		}
 	}
+
 	m.notifyApplied()
 	if applied < last.Index {
 		m.onApplyStop(fmt.Errorf("the state machine stopped at index %d, before entry %d", applied, last.Index))
@@ -113,6 +117,7 @@ func (m *fsm) Restore(r io.ReadCloser) error {
 	m.loadConfigIndex()
 	m.notifyApplied()
 	m.waiters.publish(m.sm.Applied())
+
 	if latest := newestSnapshot(m.snaps); err == nil && latest != nil && m.onInstall != nil {
 		err = m.onInstall(latest.Index)
 	}
@@ -177,6 +182,7 @@ func (w *indexWaiters) publish(index uint64) {
 	if index <= w.applied.Load() {
 		return
 	}
+
 	w.applied.Store(index)
 	for len(w.list) > 0 && w.list[0].index <= index {
 		next := heap.Pop(&w.list).(*waiter)
@@ -189,14 +195,17 @@ func (w *indexWaiters) wait(ctx context.Context, index uint64, stop <-chan struc
 	if w.applied.Load() >= index {
 		return nil
 	}
+
 	w.mu.Lock()
 	if w.applied.Load() >= index {
 		w.mu.Unlock()
 		return nil
 	}
+
 	self := &waiter{index: index, done: make(chan struct{})}
 	heap.Push(&w.list, self)
 	w.mu.Unlock()
+
 	var err error
 	select {
 	case <-self.done:
@@ -206,9 +215,10 @@ func (w *indexWaiters) wait(ctx context.Context, index uint64, stop <-chan struc
 	case <-stop:
 		err = ErrStopped
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if self.heapIndex < 0 {
+	if self.heapIndex < 0 { // publish has woken it in the meantime
 		return nil
 	}
 	heap.Remove(&w.list, self.heapIndex)

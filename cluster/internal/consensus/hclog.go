@@ -34,10 +34,12 @@ func (l *raftLog) Log(level hclog.Level, msg string, args ...any) {
 	case hclog.Trace, hclog.Off, hclog.NoLevel:
 		return
 	}
+
 	ctx := context.Background()
 	if !l.log.Enabled(ctx, to) {
 		return
 	}
+
 	args = append(l.args[:len(l.args):len(l.args)], args...)
 	attrs := make([]slog.Attr, 0, len(args)/2)
 	for i := 0; i+1 < len(args); i += 2 {
@@ -50,6 +52,7 @@ func (l *raftLog) Log(level hclog.Level, msg string, args ...any) {
 		}
 		attrs = append(attrs, attr(key, args[i+1]))
 	}
+
 	l.log.LogAttrs(ctx, to, msg, attrs...) //nolint:sloglint // the message is the library's
 }
 

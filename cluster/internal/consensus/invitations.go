@@ -92,6 +92,7 @@ func (n *Node) CancelInvitation(ctx context.Context, id string) (invitation.List
 	if err := config.CheckID(id); err != nil {
 		return invitation.List{}, err
 	}
+
 	list := n.invitations.callAll(ctx, id)
 	if len(list.Invitations) == 0 {
 		return list, nil
@@ -110,6 +111,7 @@ func (in *invitations) check(o *invitation.Offer, members []Member) (*x509.Certi
 	if err := checkTerms(o.Terms, members); err != nil {
 		return nil, err
 	}
+
 	switch cert, err := x509.ParseCertificate(o.Certificate); {
 	case err != nil:
 		return nil, fmt.Errorf("the certificate of the invited node: %w", err)
@@ -156,6 +158,7 @@ func checkTerms(t invitation.Terms, members []Member) error {
 				t.Address, m.ID, m.ID)
 		}
 	}
+
 	required := t.Replaces
 	if t.Role == invitation.Member {
 		required = t.ID
@@ -172,6 +175,7 @@ func (in *invitations) admit(ctx context.Context, t invitation.Terms, from strin
 	if err != nil {
 		return fmt.Errorf("the members have changed since the invitation: %w; get a new token with `eider cluster invite`", err)
 	}
+
 	if t.Role != invitation.Member {
 		op := memberRequest{MemberOp: MemberOp{Kind: MemberJoin, ID: t.ID, By: t.Replaces, Vote: t.Role != invitation.NonVoter}}
 		op.Invitation.NoCAKey = t.NoCAKey // record does nothing during an upgrade
@@ -180,10 +184,12 @@ func (in *invitations) admit(ctx context.Context, t invitation.Terms, from strin
 	if err == nil {
 		err = in.record(ctx, t, invitation.Used, from)
 	}
+
 	if err != nil {
 		return fmt.Errorf("the cluster cannot admit node %s now: %w; see `eider cluster health` on a member, and repeat the command",
 			t.ID, err)
 	}
+
 	in.node.log.Info("invitation used", slog.String("peer", t.ID), slog.String("from", from))
 	return nil
 }
@@ -193,10 +199,12 @@ func (in *invitations) callAll(ctx context.Context, cancelID string) (list invit
 	n := in.node
 	ctx, cancel := context.WithTimeout(ctx, n.Patience(invitationPatience))
 	defer cancel()
+
 	addresses := n.Addresses()
 	ids := slices.Sorted(maps.Keys(addresses))
 	found := make([][]invitation.Invitation, len(ids))
 	errs := make([]error, len(ids))
+
 	var calls sync.WaitGroup
 	for i, id := range ids {
 		if id == n.id {
@@ -212,6 +220,7 @@ func (in *invitations) callAll(ctx context.Context, cancelID string) (list invit
 		})
 	}
 	calls.Wait()
+
 	for i, id := range ids {
 		if errs[i] != nil && !port.IsRemote(errs[i], port.ErrUnknownCall) {
 			list.Unreachable = append(list.Unreachable, id)
@@ -256,6 +265,7 @@ func (in *invitations) record(ctx context.Context, t invitation.Terms, state inv
 	if n.ClusterLevel() < record.Level9 {
 		return nil
 	}
+
 	isOptional := t.Role == invitation.Member || state == invitation.Canceled
 	if isOptional {
 		var cancel context.CancelFunc
@@ -265,6 +275,7 @@ func (in *invitations) record(ctx context.Context, t invitation.Terms, state inv
 		return fmt.Errorf("a new node needs a quorum, and node %s knows no leader; bring the other voters back or, "+
 			"if most are permanently lost, first run `eider cluster recover`", n.id)
 	}
+
 	step := invitationStep{Event: invitationEvent{datadir.NewToken(), t.ID, t.RoleText(), state, from}, NoCAKey: t.NoCAKey}
 	_, err := n.requestMemberOp(ctx, memberRequest{MemberOp{Kind: memberInvitation, ID: t.ID}, step})
 	if err != nil && isOptional {
@@ -287,6 +298,7 @@ func (s invitationStep) applyTo(t *memberTable) error {
 	if s.Rekey != nil {
 		return t.setRekey(*s.Rekey)
 	}
+
 	t.Invitation = s.Event
 	if member, ok := t.Nodes[s.Event.ID]; ok && s.Event.State == invitation.Used {
 		member.NoCAKey = s.NoCAKey
@@ -302,6 +314,7 @@ func DescribeInvitation(before, after []byte) (id string, state invitation.State
 	if json.Unmarshal(before, &old) != nil || json.Unmarshal(after, &next) != nil || old.Invitation == next.Invitation {
 		return "", "", ""
 	}
+
 	e := next.Invitation
 	text = e.Role + ", " + string(e.State)
 	if e.From != "" {

@@ -36,6 +36,7 @@ func (v *invitedCertificates) path() string { return filepath.Join(v.node.dir, d
 func (v *invitedCertificates) resume() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	text, err := os.ReadFile(v.path())
 	if err == nil {
 		err = json.Unmarshal(text, &v.pending)
@@ -43,6 +44,7 @@ func (v *invitedCertificates) resume() {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		v.node.log.Warn("failed to record the certificates of nodes", slog.String("file", v.path()), slog.Any("err", err))
 	}
+
 	v.startRetrying()
 }
 
@@ -51,6 +53,7 @@ func (v *invitedCertificates) add(ctx context.Context, c nodecerts.NodeCertifica
 	if v.node.HasLeader() && v.record(ctx, []nodecerts.NodeCertificate{c}) {
 		return nil
 	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if err := v.store(append(slices.Clone(v.pending), c)); err != nil {
@@ -66,6 +69,7 @@ func (v *invitedCertificates) record(ctx context.Context, certs []nodecerts.Node
 	if n.ClusterLevel() < record.Level9 {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, n.Patience(invitationPatience))
 	defer cancel()
 	_, err := record.Edit(ctx, "node certificates", n.Propose, nil, func() (record.Change, error) {
@@ -80,6 +84,7 @@ func (v *invitedCertificates) store(pending []nodecerts.NodeCertificate) (err er
 		v.pending = nil
 		return os.Remove(v.path())
 	}
+
 	err = newfile.Replace(v.path(), 0o600, func(w io.Writer) error { return json.NewEncoder(w).Encode(pending) })
 	if err == nil {
 		v.pending = pending
@@ -92,6 +97,7 @@ func (v *invitedCertificates) startRetrying() {
 	if v.isRetrying || len(v.pending) == 0 {
 		return
 	}
+
 	v.isRetrying = true
 	go func() {
 		for n := v.node; ; {
@@ -110,9 +116,11 @@ func (v *invitedCertificates) retry() bool {
 	v.mu.Lock()
 	certs := v.pending
 	v.mu.Unlock()
+
 	if !v.record(v.node.ctx, certs) {
 		return false
 	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	_ = v.store(v.pending[len(certs):]) // it does no harm to record a certificate again

@@ -19,6 +19,15 @@ import (
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
+// A node that is no member repeats tryJoin until one of these applies, in this order:
+//
+//  1. A member of a running cluster responds: the node asks its leader for admission (admission.go).
+//  2. The node has state but no log: it waits for such a member. Only the sole node of a cluster continues
+//     from its checkpoint instead.
+//  3. The node is empty, and its configuration allows it: it founds a cluster (bootstrap.go).
+//
+// A node that is a member already only asks the others whether its disk still counts (checkMembership).
+
 const (
 	// joinInterval is the interval at which a node that is not a member queries the others.
 	joinInterval = 150 * time.Millisecond
@@ -116,11 +125,13 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 	if err := j.inspection.CheckDirectories(); err != nil { // after the queries, which may take seconds
 		return false, err
 	}
+
 	for _, peer := range answers {
 		if peer.reportsRemoval(local.Cluster, local.Epoch) {
 			return false, j.removedError(peer.ID)
 		}
 	}
+
 	for _, peer := range answers {
 		// A running cluster comes first: a bootstrap could create a second one.
 		if peer.State == helloRunning && peer.Name == local.Name {
@@ -129,10 +140,12 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 		}
 	}
 	j.state.foundMember.Store(nil)
+
 	if j.inspection.Held() != nil {
 		j.state.setJoining("until then, it keeps its files, and waits for a leader to readmit it")
 		return false, nil
 	}
+
 	if local.State != helloEmpty {
 		if j.addresses.isAlone() {
 			return true, j.resumeFromCheckpoint(r)
@@ -181,15 +194,18 @@ func (j *joiner) resumeFromCheckpoint(r *raftInstance) error {
 	if len(list) == 0 {
 		return errors.New("resume from the checkpoint: no checkpoint found")
 	}
+
 	latest := list[0]
 	if s := latest.Configuration.Servers; len(s) != 1 || string(s[0].ID) != j.id || s[0].Suffrage != raft.Voter {
 		return fmt.Errorf("the checkpoint belongs to a cluster of %d nodes, but the configuration lists only this one; "+
 			"add the others, so that they can readmit this node",
 			len(s))
 	}
+
 	if err := r.logs.SetUint64([]byte(raftlog.KeyCurrentTerm), latest.Term); err != nil {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
+
 	id := j.identity.Get()
 	if stateCluster := clusterOf(j.fsm.sm); stateCluster != (datadir.Token{}) {
 		id.Cluster = stateCluster // the configuration may have changed
@@ -241,11 +257,13 @@ func (j *joiner) requestAdmission(answers map[string]peerInfo) (bool, error) {
 			leaderAddress = peer.LeaderAddress
 		}
 	}
+
 	if leaderAddress == "" {
 		j.state.setJoining("the other nodes are running but have no leader to admit this node; " +
 			"if most voters are permanently lost, run `eider cluster recover` on a remaining one")
 		return false, nil
 	}
+
 	if err := j.requestAdmissionFrom(leaderAddress); err != nil {
 		j.state.setJoining(err.Error())
 		return false, nil
@@ -258,6 +276,7 @@ func (j *joiner) requestAdmission(answers map[string]peerInfo) (bool, error) {
 func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 	ctx, cancel := context.WithTimeout(j.ctx, admitTimeout)
 	defer cancel()
+
 	leader, err := j.peers.sendHello(ctx, leaderAddress, callAdmit, j.peers.localInfo())
 	if err != nil {
 		if port.IsRemote(err, errReplaced) {
@@ -266,11 +285,13 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 		return fmt.Errorf("not admitted yet: %w", err)
 	}
 	j.state.replaced.Store(nil)
+
 	if stateCluster := clusterOf(j.fsm.sm); stateCluster != (datadir.Token{}) && stateCluster != leader.Cluster {
 		return fmt.Errorf("the state in %s belongs to cluster %.8s, and this is cluster %.8s; "+
 			"move the data directory away to let this node join",
 			j.dir, stateCluster, leader.Cluster)
 	}
+
 	j.log.Info("admitted to the cluster", slog.String("leader", leader.ID))
 	// The local configuration may still list this node as a voter, from before its readmission.
 	j.fsm.setHasVote(false)
@@ -301,6 +322,7 @@ func (j *joiner) contactPeers(r *raftInstance) {
 		j.state.requestHalt(err)
 		return
 	}
+
 	j.followLeader(answers)
 	for _, peer := range answers {
 		if isLaterIncarnation(r, peer) {

@@ -28,10 +28,12 @@ func (s *nodeState) setLeader(l leader) {
 		s.mu.Unlock()
 		return
 	}
+
 	s.currentLeader = l
 	close(s.leaderChanged)
 	s.leaderChanged = make(chan struct{})
 	s.mu.Unlock()
+
 	s.activity.Record()
 	if l.id != "" {
 		s.log.Info("leader known", slog.String("leader", l.id), slog.String("address", l.address))
@@ -54,6 +56,7 @@ func (s *nodeState) findLeader() (r *raftInstance, l leader, changed <-chan stru
 	if r.raft.State() == raft.Leader {
 		return r, l, nil, nil
 	}
+
 	l, changed = s.knownLeader()
 	// currentLeader may still name this node after it has stepped down.
 	if l.id == "" || l.id == s.id {
@@ -69,6 +72,7 @@ func (n *Node) WaitLeader(ctx context.Context) (string, error) {
 		if l.id != "" {
 			return l.id, nil
 		}
+
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -104,8 +108,10 @@ func (r *raftInstance) trackLeader() {
 		}
 		return false
 	})
+
 	r.raft.RegisterObserver(observer)
 	defer r.raft.DeregisterObserver(observer)
+
 	for {
 		// An observation is only a signal to read the state, since Raft drops those that do not
 		// fit.
@@ -120,12 +126,13 @@ func (r *raftInstance) trackLeader() {
 	}
 }
 
-// waitForLeaderChange waits for a new leader or until the backoff ends, and increases the backoff.
+// waitForLeaderChange waits for a new leader or until the backoff *d ends, and doubles *d up to maxBackoff.
 func (s *nodeState) waitForLeaderChange(ctx context.Context, d *time.Duration) {
 	_, changed := s.knownLeader()
 	// The jitter keeps callers that failed together from retrying together.
 	elapsed := time.After(*d/2 + rand.N(*d))
 	*d = min(2**d, maxBackoff)
+
 	select {
 	case <-elapsed:
 	case <-changed:
@@ -139,6 +146,7 @@ func (s *nodeState) waitForLeaderChange(ctx context.Context, d *time.Duration) {
 func (s *nodeState) waitLeaderless(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*s.config.Timeouts.Heartbeat)
 	defer cancel()
+
 	for {
 		l, changed := s.knownLeader()
 		if l.id == "" {

@@ -92,6 +92,7 @@ func (r *raftInstance) touchContactFile(at time.Time) error {
 		return err
 	}
 	defer dir.Close()
+
 	if err = r.inspection.CheckDirectories(); err == nil {
 		err = dir.Chtimes(contactFile, at, at)
 	}

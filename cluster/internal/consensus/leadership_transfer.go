@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// transferTimeout and snapshotTimeout limit the steps of prepareShutdown. Their sum is below 5
-	// s.
+	// transferTimeout and snapshotTimeout limit the steps of prepareShutdown. Their sum is below 5 s.
 	transferTimeout = 1500 * time.Millisecond
 	snapshotTimeout = 2 * time.Second
 	// transferPollInterval is the interval at which a transfer checks its progress.
@@ -40,6 +39,7 @@ func (n *Node) TransferLeadership(ctx context.Context, id string) error {
 	case l.id == id:
 		return nil
 	}
+
 	_, err = n.calls.Call(ctx, l.id, callTransfer, []byte(id))
 	return err
 }
@@ -54,6 +54,7 @@ func (n *Node) TransferLeadership(ctx context.Context, id string) error {
 func (r *raftInstance) transferLeadership(ctx context.Context, to string) error {
 	ctx, cancel := withDefaultTimeout(ctx, admitTimeout)
 	defer cancel()
+
 	if err := r.pollUntil(ctx, r.members.mu.TryLock); err != nil {
 		return fmt.Errorf("another transfer or a membership change is in progress: %w", err)
 	}
@@ -100,12 +101,14 @@ func (r *raftInstance) eligibleSuccessors(to string) ([]raft.Server, error) {
 		}
 		return []raft.Server{*server}, nil
 	}
+
 	successors := slices.DeleteFunc(slices.Clone(c.Servers), func(s raft.Server) bool {
 		return s.Suffrage != raft.Voter || string(s.ID) == r.id || isFenced(s.ID)
 	})
 	if len(successors) == 0 {
 		return nil, errors.New("there is no other voter")
 	}
+
 	healthy := slices.DeleteFunc(slices.Clone(successors), func(s raft.Server) bool { return m.hasProblem(string(s.ID)) })
 	if len(healthy) > 0 {
 		successors = healthy
@@ -131,28 +134,34 @@ func (r *raftInstance) transferTo(ctx context.Context, successors []raft.Server)
 		return err
 	}
 	id := string(successor.ID)
+
 	drain, cancel := context.WithTimeout(ctx, r.transferStepTimeout())
 	defer cancel()
+
 	// While successor is set, mayAppend refuses changes. resume may run late, so it compares the
 	// pointer, and cannot unblock the changes during a later transfer.
 	resume := func() { r.successor.CompareAndSwap(&id, nil) }
 	r.successor.Store(&id)
 	defer resume()
 	context.AfterFunc(drain, resume)
+
 	if err := r.batcher.Drain(drain); err != nil {
 		return fmt.Errorf("earlier changes have not been committed yet: %w", err)
 	}
+
 	// The log may have grown since the first wait, and voters refuse a candidate with a shorter
 	// one.
 	if _, err := r.waitReady(drain, []raft.Server{successor}); err != nil {
 		return err
 	}
+
 	// The node responded recently. If it does not respond now, it is slow and will start the
 	// election later. Returning early would lead to another attempt, which would disturb the next
 	// leader.
 	if err := r.transport.TriggerElection(ctx, successor); err != nil {
 		return fmt.Errorf("node %s failed to take over: %w", id, err)
 	}
+
 	ctx, cancel = context.WithTimeout(ctx, r.transferStepTimeout())
 	defer cancel()
 	if err := r.pollUntil(ctx, func() bool { return r.raft.State() != raft.Leader }); err != nil {
@@ -171,12 +180,14 @@ func (r *raftInstance) transferStepTimeout() time.Duration {
 func (r *raftInstance) waitReady(ctx context.Context, successors []raft.Server) (raft.Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.transferStepTimeout())
 	defer cancel()
+
 	start := time.Now()
 	// This sends a heartbeat immediately. Everything passed to Raft's main loop before is then in
 	// the log.
 	if err := batch.Await(ctx, r.raft.VerifyLeader()); err != nil {
 		return raft.Server{}, fmt.Errorf("no majority confirms that node %s is the leader: %w", r.id, err)
 	}
+
 	term := r.raft.CurrentTerm()
 	last := r.raft.LastIndex()
 	hasAnswered := func(s raft.Server) bool { return r.transport.AnsweredSince(s.ID, start) }
@@ -187,6 +198,7 @@ func (r *raftInstance) waitReady(ctx context.Context, successors []raft.Server) 
 		})
 		return at >= 0
 	})
+
 	switch {
 	case err == nil:
 		return successors[at], nil
@@ -208,6 +220,7 @@ func (r *raftInstance) waitNewLeader(ctx context.Context, to string) error {
 		next = string(id)
 		return next != ""
 	})
+
 	switch {
 	case err != nil:
 		return fmt.Errorf("node %s gave up leadership, but no new leader has been elected: %w", r.id, err)
@@ -244,6 +257,7 @@ func (r *raftInstance) prepareShutdown(ctx context.Context) {
 		}
 		cancel()
 	}
+
 	last, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	if r.applied() > r.snapshotIndex() {

@@ -13,6 +13,16 @@ import (
 	"github.com/eider-dns/eider/store/sleep"
 )
 
+// Raft assumes that a disk never returns to an earlier state. If an operator reverts the disks of a majority
+// to older copies, they can elect a leader that lacks committed entries. That leader would overwrite them on
+// the remaining nodes, which have the only copies.
+//
+// A *history* (progress.History) lists the terms of the entries that a node has applied. Two histories
+// conflict if they have different terms at one index. For example, A has applied index 90 from term 3, and the
+// reverted B and C write their own index 90 in term 4. A refuses to delete its entry (DeleteRange) or to
+// install a snapshot without it (checkSnapshot). The nodes then compare their histories (compare), and the
+// side without a majority stops Raft until an operator decides.
+
 const (
 	// helloTerms is the number of terms in peerInfo, which should remain small.
 	helloTerms = 8
@@ -49,10 +59,12 @@ func (g *historyGuard) history() (h progress.History) {
 	if id := n.identity.Get(); logs == nil || !id.Admitted || id.LostFrom != 0 {
 		return h
 	}
+
 	r := n.state.running.Load()
 	if r == nil {
 		return progress.History{Applied: logs.Terms(n.Applied())}
 	}
+
 	term := r.raft.CurrentTerm()
 	if r.raft.State() == raft.Leader {
 		h.Led = r.logs.Terms(r.raft.LastIndex())
@@ -85,12 +97,14 @@ func (g *historyGuard) judge(answers map[string]peerInfo) error {
 			servers = append(servers, newServer(node.ID, node.RaftLoc, node.Voter))
 		}
 	}
+
 	members := []progress.Member{{History: g.history(), IsVoter: hasVoter(servers, n.id)}}
 	for id, peer := range answers {
 		if isComparable(local, peer) {
 			members = append(members, progress.Member{History: peer.History, IsVoter: hasVoter(servers, id)})
 		}
 	}
+
 	verdict, index := progress.Judge(members, countVoters(servers))
 	if verdict == progress.Undecided {
 		return fmt.Errorf("its changes from index %d on conflict with those of another node, probably because a disk was reverted to "+
@@ -135,6 +149,7 @@ func (g *historyGuard) run(r *raftInstance) {
 		case <-r.ctx.Done():
 			return
 		}
+
 		if err := g.compare(r); err != nil && r.ctx.Err() == nil {
 			g.node.state.requestHalt(err)
 			return
@@ -151,6 +166,7 @@ func (g *historyGuard) compare(r *raftInstance) error {
 	if err := g.judge(answers); err != nil || refused == nil {
 		return err
 	}
+
 	// A leader of an older release reports no history, and a summary may not reach the conflict.
 	_, id := r.raft.LeaderWithID()
 	leader := answers[string(id)]
@@ -178,12 +194,14 @@ func (l *observedLog) DeleteRange(from, to uint64) error {
 	if err != nil {
 		return err
 	}
+
 	request := progress.Truncation{From: from, To: to, First: first, Last: last, Applied: r.applied(), MayCompact: l.isInstalling.Load()}
 	if index, term := r.lastSnapshot(); index >= from {
 		var e raft.Log
 		request.MayCompact = true
 		request.Superseded = index > last || l.Store.GetLog(index, &e) != nil || e.Term != term
 	}
+
 	if request.DropsApplied() {
 		return r.guard.refuse(from)
 	}

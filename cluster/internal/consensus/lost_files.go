@@ -76,10 +76,12 @@ func (l *logFiles) disown(logs *raftlog.Store) error {
 	if err := l.inspection.CheckDirectories(); err != nil {
 		return err
 	}
+
 	_, err := os.Lstat(filepath.Join(l.raftDir, raftlog.File))
 	if errors.Is(err, fs.ErrNotExist) && logs.HasName() && !l.addresses.isAlone() {
 		return nil
 	}
+
 	return l.identity.Change(func(i *datadir.Identity) { i.StartMark = datadir.NewToken() })
 }
 
@@ -125,6 +127,7 @@ func (l *logFiles) discardLost() error {
 	if dir := l.missingDirectory(); dir != "" { // it may return with the log
 		return missingDirectoryError(dir)
 	}
+
 	facts, reason := raftlog.ReadFacts(l.raftDir)
 	isDamaged := errors.Is(reason, boltfile.ErrDamaged)
 	isDisowned := facts.Boot != (datadir.Token{}) && !facts.Follows(l.identity.Get().StartMark)
@@ -137,6 +140,7 @@ func (l *logFiles) discardLost() error {
 		return fmt.Errorf("the log in %s: %w; this is the only node of its cluster: move %s away to continue with the data that it serves",
 			l.raftDir, reason, raftlog.File)
 	}
+
 	if sm, ok := l.fsm.sm.(interface{ Checkpoint() error }); ok && l.addresses.isAlone() {
 		if err := sm.Checkpoint(); err != nil {
 			return fmt.Errorf("%w, and its changes are only in memory: %w", reason, err)

@@ -38,6 +38,7 @@ func (m *memberManager) recordAddresses(r *raftInstance, ids []string, found map
 		if member.ID != id || member.Address == stored || r.mayAppend() != nil {
 			continue
 		}
+
 		other, isInUse := found[member.Address]
 		switch {
 		case id == m.id && m.peers.isRunningAt(stored, m.identity.Get()):

@@ -18,11 +18,13 @@ func (m *memberManager) execute(ctx context.Context, r *raftInstance, op memberR
 			return 0, err
 		}
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := r.mayAppend(); err != nil {
 		return 0, fmt.Errorf("%w: %w", errRetry, err)
 	}
+
 	switch op.Kind {
 	case MemberJoin:
 		return m.expectMember(ctx, r, op)
@@ -63,6 +65,7 @@ func (m *memberManager) updateTable(ctx context.Context, r *raftInstance, f func
 				t.Nodes[id] = expectedMember{}
 			}
 		}
+
 		if len(formerIDs) > 0 { // reject checkpoints from before the recovery: they may contain changes that it lost
 			t.Founding = datadir.NewToken()
 			if id.RecoveryPoint != nil {
@@ -115,6 +118,7 @@ func (m *memberManager) expectMember(ctx context.Context, r *raftInstance, op me
 		return 0, fmt.Errorf("node %q cannot replace itself; if its disk was lost, start it with an empty one, which needs no approval",
 			op.ID)
 	case op.By != "" && findServer(c, op.By) == nil:
+
 		return 0, unknownMemberError(op.By)
 	case op.By != "" && m.witnesses.has(op.ID):
 		if err := m.checkFullNodeRemains(c, op.By); err != nil {
@@ -125,6 +129,7 @@ func (m *memberManager) expectMember(ctx context.Context, r *raftInstance, op me
 	if op.Vote {
 		vote = voteYes
 	}
+
 	return m.updateTable(ctx, r, func(t *memberTable) error {
 		if _, exists := t.Nodes[op.ID]; !exists && len(t.Nodes) >= config.MaxNodes {
 			return fmt.Errorf("the cluster already has %d nodes", config.MaxNodes)

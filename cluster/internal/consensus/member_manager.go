@@ -26,6 +26,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// The leader *polls* all members once per Tuning.Poll. The request (leaderUpdate) carries what the followers
+// must know outside the log, and the response is their status. After each poll, the leader decides from the
+// responses: how far logs may be trimmed, whether a node has diverged, whether the feature level can rise, and
+// which node to promote or remove. A step that fails is not remembered; the next poll finds it again.
+//
+// Requests of other nodes and of operators (admission.go, member_change.go) run on other goroutines.
+// memberManager.mu keeps them apart from the changes that follow a poll.
+
 const (
 	// pollTimeout limits the query to one node.
 	pollTimeout = time.Second
@@ -124,6 +132,7 @@ func (m *memberManager) run(r *raftInstance) {
 	defer tick.Stop()
 	job := m.jobs.Add("managing members")
 	defer job.End()
+
 	for {
 		job.Step()
 		select {
@@ -132,9 +141,11 @@ func (m *memberManager) run(r *raftInstance) {
 			return
 		}
 		tick.Reset(scheduling.UntilNextTick(m.pollInterval(r)))
+
 		if m.sawOlderRelease.Swap(false) && m.settings.upgradeMark() != nil && m.clearUpgrade(r.ctx) != nil {
 			m.sawOlderRelease.Store(true) // no leader yet: retry
 		}
+
 		switch {
 		case r.raft.State() == raft.Leader:
 			m.poll(r)
@@ -292,6 +303,7 @@ func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
 		diverged = maps.Clone(m.diverged)
 	}
 	m.stateMu.Unlock()
+
 	var voteless []string
 	witnesses := []string{}
 	for _, s := range r.servers() {
@@ -302,6 +314,7 @@ func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
 			witnesses = append(witnesses, string(s.ID))
 		}
 	}
+
 	return leaderUpdate{
 		leaderTarget: r.target(),
 		Safe:         m.safe.Load(),
@@ -332,11 +345,14 @@ func (m *memberManager) incarnations() map[string]datadir.Token {
 func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]pollAnswer) {
 	last := r.raft.LastIndex()
 	toApply := r.logs.ToApply()
+
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
+
 	previous := m.polled
 	m.polled = make(map[string]pollResult, len(answers))
 	m.recordUnreachable(r, answers)
+
 	for id, st := range answers {
 		if previous[id].status.Incarnation != st.Incarnation {
 			delete(previous, id) // it was about another disk
@@ -355,6 +371,7 @@ func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]pollAn
 		}
 		m.polled[id] = poll
 	}
+
 	m.previousIndex = last
 }
 
@@ -409,6 +426,7 @@ func (m *memberManager) pollMember(ctx context.Context, id string, update leader
 	if err != nil {
 		return pollAnswer{}, err
 	}
+
 	response, err := m.calls.Call(ctx, id, callStatus, request)
 	if err != nil {
 		return pollAnswer{}, err
@@ -416,6 +434,7 @@ func (m *memberManager) pollMember(ctx context.Context, id string, update leader
 	if len(response) == 0 && previous.checksum != 0 {
 		return previous, nil
 	}
+
 	answer := pollAnswer{checksum: answerChecksum(response)}
 	if err := json.Unmarshal(response, &answer.statusAnswer); err != nil {
 		return pollAnswer{}, fmt.Errorf("status of node %s: %w", id, err)
@@ -429,6 +448,7 @@ func (n *Node) onPoll(from port.Hello, payload []byte) ([]byte, error) {
 	if err := json.Unmarshal(payload, &update); err != nil {
 		return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
 	}
+
 	n.applyLeaderUpdate(from, update)
 	answer := statusAnswer{Chain: n.fsm.encodedChain(), IsComparisonDue: n.content.isDue(), Status: n.Status()}
 	if len(update.Nodes) > 0 {
@@ -437,11 +457,13 @@ func (n *Node) onPoll(from port.Hello, payload []byte) ([]byte, error) {
 	if answer.HoldsLostChanges {
 		answer.Chain = nil // the leader would advise wiping this node
 	}
+
 	if update.IsBrief {
 		answer.StalenessMS = -1 // it differs each time
 	} else {
 		answer.Report = n.currentReport()
 	}
+
 	response, err := json.Marshal(answer)
 	if err == nil && answerChecksum(response) == update.Known {
 		return []byte{}, nil
@@ -469,6 +491,7 @@ func describeFailure(err error) (Failure, string) {
 	if notSent, ok := err.(*port.NotSentError); ok { //nolint:errorlint // the text of a wrapper must stay
 		text = notSent.Cause.Error()
 	}
+
 	var validity *pki.ValidityError
 	var network net.Error
 	var op *net.OpError

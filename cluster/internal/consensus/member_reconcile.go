@@ -17,8 +17,10 @@ func (m *memberManager) reconcile(r *raftInstance) {
 		return
 	}
 	defer m.mu.Unlock()
+
 	ctx, cancel := context.WithTimeout(r.ctx, changeTimeout)
 	defer cancel()
+
 	if id, reason := m.nextReconciliation(r); reason != "" {
 		m.log.Info("cluster membership updated", slog.String("peer", id), slog.String("why", reason))
 		if err := m.reconcileNode(ctx, r, id); err != nil && !errors.Is(err, errNoTable) {
@@ -41,6 +43,7 @@ func (m *memberManager) reconcileNode(ctx context.Context, r *raftInstance, id s
 		})
 		return err
 	}
+
 	_, err = m.removeMember(ctx, r, id)
 	return err
 }
@@ -51,6 +54,7 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 	if _, ok := m.fsm.sm.(settingReader); !ok {
 		return "", ""
 	}
+
 	c := r.raft.GetConfiguration().Configuration()
 	t := m.settings.table()
 	if t == nil {
@@ -59,6 +63,7 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 	if len(m.identity.Get().PreRecoveryIDs) > 0 {
 		return "", "the nodes from before the recovery may rejoin"
 	}
+
 	known := m.incarnations()
 	for _, s := range c.Servers {
 		if t.table.fenced(known[string(s.ID)]) && string(s.ID) != m.id {
@@ -85,6 +90,7 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 			return "", "nodes are missing from the member list"
 		}
 	}
+
 	id, reason = m.expiredMember(c, t.table.Cleanup)
 	if reason == "" || m.checkFullNodeRemains(c, id) != nil {
 		return "", ""

@@ -46,10 +46,12 @@ func (s *memberSearch) run(r *raftInstance, onFound func(*raftInstance, []string
 		case <-r.ctx.Done():
 			return
 		}
+
 		s.mu.Lock()
 		ids := slices.Sorted(maps.Keys(s.wanted))
 		clear(s.wanted)
 		s.mu.Unlock()
+
 		if time.Since(idleSince) > maxSearchDelay {
 			delay = minSearchDelay
 		}
@@ -58,6 +60,7 @@ func (s *memberSearch) run(r *raftInstance, onFound func(*raftInstance, []string
 		if s.fsm.configIndex.Load() != index {
 			delay = minSearchDelay
 		}
+
 		select {
 		case <-time.After(delay):
 		case <-s.addresses.announced:

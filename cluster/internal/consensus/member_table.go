@@ -119,10 +119,12 @@ func (t *memberTable) encode(serial uint64) ([][]byte, error) {
 	if len(t.Nodes) > config.MaxNodes {
 		return nil, fmt.Errorf("the cluster has %d nodes; the limit is %d", len(t.Nodes), config.MaxNodes)
 	}
+
 	body, err := json.Marshal(t)
 	if err != nil {
 		return nil, err
 	}
+
 	b := binary.BigEndian.AppendUint64([]byte{tableVersion, 0}, serial)
 	b = append(b, body...)
 	parts := slices.Collect(slices.Chunk(b, record.MaxSetting))
@@ -130,6 +132,7 @@ func (t *memberTable) encode(serial uint64) ([][]byte, error) {
 		return nil, fmt.Errorf("the table of members has %d bytes; the limit is %d; use shorter node IDs",
 			len(b), record.MaxMemberParts*record.MaxSetting)
 	}
+
 	parts[0][tablePartsOffset] = byte(len(parts))
 	return parts, nil
 }
@@ -139,10 +142,12 @@ func decodeTable(first []byte, setting func(record.Setting) []byte) (*memberTabl
 	if len(first) < tableHeaderSize || first[0] != tableVersion {
 		return nil, 0, errors.New("the table of members was written by a newer release")
 	}
+
 	body := bytes.Clone(first[tableHeaderSize:])
 	for i := 1; i < int(first[tablePartsOffset]); i++ {
 		body = append(body, setting(record.SettingMembers+record.Setting(i))...)
 	}
+
 	t := &memberTable{}
 	if err := json.Unmarshal(body, t); err != nil {
 		return nil, 0, fmt.Errorf("the table of members: %w", err)
@@ -167,6 +172,7 @@ func MembersIn(setting func(record.Setting) []byte) StoredMembers {
 	if err != nil {
 		return StoredMembers{}
 	}
+
 	former := map[netip.Addr]string{}
 	for _, f := range t.Public.Former {
 		former[f.Addr] = f.Node
@@ -180,6 +186,7 @@ func (m *memberManager) changeTable(ctx context.Context, f func(*memberTable) er
 	if _, ok := m.fsm.sm.(settingReader); !ok {
 		return errNoTable
 	}
+
 	var planned error
 	_, err := record.Edit(ctx, "the table of members", m.propose, nil, func() (c record.Change, err error) {
 		c, planned = m.settings.planTable(f)
@@ -213,6 +220,7 @@ func DescribeMembers(value []byte) string {
 	if json.Unmarshal(value, &t) != nil {
 		return string(value)
 	}
+
 	var nodes []string
 	for _, id := range slices.Sorted(maps.Keys(t.Nodes)) {
 		member := t.Nodes[id]
@@ -224,6 +232,7 @@ func DescribeMembers(value []byte) string {
 		}
 		nodes = append(nodes, id)
 	}
+
 	text := strings.Join(nodes, ", ")
 	if t.Cleanup != 0 {
 		text += fmt.Sprintf("; cleanup after %v", t.Cleanup)

@@ -93,6 +93,7 @@ func (n *Node) ChangeMembers(ctx context.Context, op MemberOp) (uint64, error) {
 			return 0, fmt.Errorf("the upgrade can only be finished when every node runs its release%s", older)
 		}
 	}
+
 	result, err := n.requestMemberOp(ctx, memberRequest{MemberOp: op})
 	return result.Index, err
 }
@@ -102,9 +103,11 @@ func (n *Node) ChangeMembers(ctx context.Context, op MemberOp) (uint64, error) {
 func (n *Node) Members(ctx context.Context) Members {
 	ctx, cancel := context.WithTimeout(ctx, n.Patience(statusTimeout))
 	defer cancel()
+
 	if result, err := n.requestMemberOp(ctx, memberRequest{MemberOp: MemberOp{Kind: memberList}}); err == nil && result.Members != nil {
 		return *result.Members
 	}
+
 	list := n.members.list()
 	if peer := n.state.foundMember.Load(); peer != nil && list.Founding == "" && !n.identity.Get().Admitted {
 		list.Founding = peer.Founding.String()
@@ -120,8 +123,10 @@ func (n *Node) requestMemberOp(ctx context.Context, op memberRequest) (memberRes
 	ctx, cancel := withDefaultTimeout(ctx, memberTimeout)
 	defer cancel()
 	op.Author, op.Reason = memberAuthor(ctx)
+
 	pause := minBackoff
 	mayHaveRun := false
+
 	for {
 		result, err := n.requestMemberOpOnce(ctx, op)
 		switch {
@@ -137,6 +142,7 @@ func (n *Node) requestMemberOp(ctx context.Context, op memberRequest) (memberRes
 		case !errors.Is(err, port.ErrNotSent) && !errors.Is(err, errRetry) && !errors.As(err, new(port.RemoteError)):
 			mayHaveRun = true
 		}
+
 		if ctx.Err() == nil {
 			n.state.waitForLeaderChange(ctx, &pause)
 		}
@@ -157,6 +163,7 @@ func (n *Node) requestMemberOpOnce(ctx context.Context, op memberRequest) (membe
 	if r != nil {
 		return n.members.handle(ctx, r, op), nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, port.TimeLeft(ctx, memberTimeout))
 	defer cancel()
 	return callJSON[memberResult](ctx, n.calls, l.id, callMember, op)
@@ -168,14 +175,17 @@ func (n *Node) onMember(ctx context.Context, from port.Hello, payload []byte) ([
 	if err := json.Unmarshal(payload, &op); err != nil {
 		return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
 	}
+
 	r := n.state.running.Load()
 	if r == nil || r.raft.State() != raft.Leader {
 		return json.Marshal(memberResult{Retry: true, Error: fmt.Sprintf("node %s is not the leader", n.id)})
 	}
+
 	if op.Kind != memberList {
 		n.log.Info("received a membership change",
 			slog.String("by", from.ID), slog.String("kind", string(op.Kind)), slog.String("peer", op.ID))
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	return json.Marshal(n.members.handle(ctx, r, op))
@@ -201,10 +211,12 @@ func (m *memberManager) handle(ctx context.Context, r *raftInstance, op memberRe
 func (m *memberManager) list() Members {
 	id := m.identity.Get()
 	out := Members{Cluster: id.Name, ClusterID: id.Cluster.String(), Epoch: id.Epoch, Index: m.fsm.configIndex.Load()}
+
 	nodes := map[string]Member{}
 	for _, s := range m.addresses.servers() {
 		nodes[string(s.ID)] = Member{ID: string(s.ID), Address: addressOf(s), In: true, Voter: s.Suffrage == raft.Voter}
 	}
+
 	if t := m.settings.table(); t != nil {
 		for id, e := range t.table.Nodes {
 			n := nodes[id]
@@ -218,11 +230,13 @@ func (m *memberManager) list() Members {
 		out.Fenced = len(t.table.Fenced)
 		out.Cleanup = t.table.Cleanup
 	}
+
 	ids := slices.Collect(maps.Keys(nodes))
 	config.SortIDs(ids)
 	for _, id := range ids {
 		out.Nodes = append(out.Nodes, nodes[id])
 	}
+
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
 	out.Asking = slices.Clone(m.joinRequests)

@@ -79,15 +79,18 @@ func (n *Node) connectParts() {
 		haltRequests: make(chan error, 1), restartRequired: make(chan struct{}),
 		refusals: refusals{log: n.log, hosts: map[string]refusedHost{}},
 	}
+
 	n.addresses = newAddressBook(res, n.state)
 	n.settings = &appliedSettings{resources: res}
 	n.links.requests = make(chan struct{}, 1)
 	n.links.byPeer = map[string]linkState{}
 	n.disk = &diskMonitor{resources: res, state: n.state}
 	n.logFiles = &logFiles{resources: res, state: n.state, addresses: n.addresses, openLog: n.openLog, withoutLog: n.withoutLog}
+
 	n.proposer = &proposer{resources: res, settings: n.settings, state: n.state, progress: &n.progress, changes: &n.secondCluster.changes}
 	n.reader = &indexReader{resources: res, state: n.state}
 	n.catchUp = &catchUp{resources: res, reader: n.reader, done: make(chan struct{})}
+
 	n.peers = &peerFinder{
 		resources: res, state: n.state, addresses: n.addresses, settings: n.settings,
 		guard: &n.guard, process: datadir.NewToken(),
@@ -100,12 +103,14 @@ func (n *Node) connectParts() {
 		resources: res, addresses: n.addresses, peers: n.peers,
 		originals: map[string]datadir.Token{}, reports: map[string]timedReport{},
 	}
+
 	n.conflicts = &conflictResolver{resources: res, state: n.state, addresses: n.addresses}
 	n.validator = &diskValidator{
 		resources: res, state: n.state, addresses: n.addresses, peers: n.peers,
 		conflicts: n.conflicts, guard: &n.guard, removed: make(chan struct{}),
 	}
 	n.bootstrapper = &bootstrapper{resources: res, state: n.state}
+
 	parts := peerParts{
 		resources: res, state: n.state, addresses: n.addresses, peers: n.peers, conflicts: n.conflicts, validator: n.validator,
 	}

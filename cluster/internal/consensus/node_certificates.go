@@ -51,6 +51,7 @@ func (n *Node) startCertificateRegistry(keys *pki.Keeper) {
 		resources: &n.resources, settings: n.settings, propose: n.Propose, agreedTime: n.agreedTime,
 		unrecorded: map[string]nodecerts.NodeCertificate{},
 	}
+
 	describeOwn := func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -59,10 +60,12 @@ func (n *Node) startCertificateRegistry(keys *pki.Keeper) {
 	}
 	keys.OnChange(describeOwn)
 	describeOwn()
+
 	keys.CheckNodes(g.check)
 	n.certificates = g
 	n.fsm.onApplied = g.closeRevoked
 	keys.AllowTransitional(n.allowsTransitional)
+
 	g.invited.node = n
 	g.invited.resume()
 }
@@ -76,6 +79,7 @@ func (g *certificateRegistry) refresh() {
 	if bytes.Equal(version, g.version) {
 		return
 	}
+
 	g.version = version
 	g.recorded = map[string]nodecerts.NodeCertificate{}
 	for _, c := range nodecerts.All(g) {
@@ -94,6 +98,7 @@ func (g *certificateRegistry) remember(c nodecerts.NodeCertificate) {
 // check returns an error if the certificate of another node is revoked.
 func (g *certificateRegistry) check(node string, cert *x509.Certificate) error {
 	c := nodecerts.Describe(node, cert)
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.refresh()
@@ -137,9 +142,11 @@ func (g *certificateRegistry) addStatus(s *Status) {
 	if g == nil {
 		return
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.refresh()
+
 	s.Certificate = g.own
 	now := time.Now()
 	for _, c := range g.recorded {
@@ -158,16 +165,19 @@ func (g *certificateRegistry) recordPoll(ctx context.Context, servers []raft.Ser
 	if g == nil {
 		return
 	}
+
 	members, unrecorded, isOutdated := g.compare(servers, answers)
 	if !isOutdated || decodeLevel(g.Setting(record.SettingLevel)) < record.Level9 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	now, ok := g.agreedTime(ctx)
 	if !ok {
 		now = time.Time{} // no certificate counts as expired
 	}
+
 	change, err := nodecerts.Record(g, unrecorded, members, now)
 	if err != nil && g.warnings.Allow() {
 		g.log.Warn("failed to record the certificates of nodes", slog.Any("err", err))
@@ -184,6 +194,7 @@ func (g *certificateRegistry) compare(
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.refresh()
+
 	members = nodecerts.Members{}
 	for _, s := range servers {
 		id := string(s.ID)
@@ -196,6 +207,7 @@ func (g *certificateRegistry) compare(
 			g.remember(c)
 		}
 	}
+
 	for _, c := range g.recorded {
 		isOutdated = isOutdated || c.InUse != members.Use(c)
 	}

@@ -187,6 +187,7 @@ func (n *Node) listen(o Options) error {
 	if o.Listen == nil {
 		o.Listen = port.Listen
 	}
+
 	open := func(address string) error {
 		listener, err := o.Listen(address, n.config.Plaintext || o.Keys != nil)
 		if err != nil {
@@ -194,6 +195,7 @@ func (n *Node) listen(o Options) error {
 		}
 		return n.port.Serve(listener)
 	}
+
 	if o.Bind == nil {
 		return open(n.self.RaftBind())
 	}

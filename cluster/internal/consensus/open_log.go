@@ -16,6 +16,15 @@ import (
 	"github.com/eider-dns/eider/store/boltfile"
 )
 
+// Three things tie a log to the identity of its node, so that a lost or outdated log is noticed:
+//
+//   - The *log ID* is random, and stored in both. An empty log has none (adopt).
+//   - The *start mark* is drawn at each start, and stored in both. It differs if one is an older copy (markStart).
+//   - The log must continue the checkpoint without a gap (preflight).
+//
+// If a file is absent, foreign or outdated, a volume may only be mounted late. The node then *holds* its files:
+// it changes nothing until a leader has admitted it with a new incarnation (endHold).
+
 // errLogMismatch means that there is a gap or a damaged entry between the checkpoint and the log.
 // Raft would panic or silently skip entries.
 var errLogMismatch = errors.New("the log does not match the checkpoint")
@@ -48,11 +57,13 @@ func (l *logFiles) endHold(r *raftInstance) (*raftInstance, error) {
 	if r.logs != nil {
 		return r, nil
 	}
+
 	moved, err := l.inspection.LeaveBehind(l.log)
 	l.state.addQuarantined(moved...)
 	if err != nil {
 		return r, err
 	}
+
 	l.log.Warn("log lost: rejoining the cluster", slog.Uint64("index", l.fsm.sm.Applied()))
 	next, err := l.openLog()
 	if err == nil {
@@ -74,6 +85,7 @@ func (l *logFiles) ensureUsable(r *raftInstance) (*raftInstance, error) {
 	if r.logs == nil {
 		return r, nil
 	}
+
 	err := l.preflight(r.logs)
 	if err == nil || !errors.Is(err, errLogMismatch) {
 		return r, err
@@ -83,12 +95,14 @@ func (l *logFiles) ensureUsable(r *raftInstance) (*raftInstance, error) {
 			"stop it and move %s away to continue from the checkpoint; %s",
 			err, raftlog.File, datadir.RestoreAdvice)
 	}
+
 	if closeErr := r.close(); closeErr != nil {
 		l.log.Warn("failed to close the log", slog.Any("err", closeErr))
 	}
 	if err := l.giveUp(err); err != nil {
 		return nil, err
 	}
+
 	if r, err = l.reopen(); err != nil || r.logs == nil {
 		return r, err
 	}
@@ -106,6 +120,7 @@ func (l *logFiles) replaceDamaged(r *raftInstance, err error) (*raftInstance, er
 			"move %s away to continue from the checkpoint without later changes; %s",
 			ErrDamaged, err, raftlog.File, datadir.RestoreAdvice)
 	}
+
 	if err := l.quarantine(datadir.Quarantine, err); err != nil {
 		return nil, err
 	}
@@ -126,10 +141,12 @@ func (l *logFiles) reopen() (*raftInstance, error) {
 	if err := l.discardLost(); err != nil {
 		return nil, err
 	}
+
 	r, err := l.openUnlessHeld()
 	if err != nil || r.logs == nil {
 		return r, err
 	}
+
 	// Raft needs a writable log; otherwise it would fail again, possibly after a vote that it could
 	// not store.
 	if _, hasID := r.logs.ID(); hasID {
@@ -252,6 +269,7 @@ func (l *logFiles) preflight(logs *raftlog.Store) error {
 	if err := logs.Short(l.fsm.hint.Said(), last, l.snapshotIndex()); err != nil {
 		return fmt.Errorf("%w: %w", errLogMismatch, err)
 	}
+
 	if err := logs.DropStale(l.snapshotIndex()); err != nil {
 		return fmt.Errorf("remove a log that ends before the checkpoint: %w", err)
 	}
@@ -259,6 +277,7 @@ func (l *logFiles) preflight(logs *raftlog.Store) error {
 		l.log.Warn("failed to remove damaged entries that the checkpoint includes; they cannot be sent to other nodes",
 			slog.Any("err", err))
 	}
+
 	first, err := logs.FirstIndex()
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)
@@ -267,6 +286,7 @@ func (l *logFiles) preflight(logs *raftlog.Store) error {
 	if first > durable+1 {
 		return fmt.Errorf("%w: %s", errLogMismatch, datadir.MissingEntries(durable, first))
 	}
+
 	switch missing, err := logs.Gap(durable); {
 	case err != nil:
 		return fmt.Errorf("%w: read the log: %w", errLogMismatch, err)
@@ -292,6 +312,7 @@ func (l *logFiles) quarantine(quarantine datadir.QuarantineFunc, reason error) e
 	if err := l.inspection.CheckDirectories(); err != nil {
 		return err
 	}
+
 	list, err := datadir.QuarantineLog(quarantine, l.raftDir, reason, l.log)
 	l.state.addQuarantined(list...)
 	if err != nil {
@@ -342,10 +363,12 @@ func (l *observedLog) GetLog(index uint64, e *raft.Log) error {
 	if !errors.Is(err, raftlog.ErrEntryDamaged) {
 		return err
 	}
+
 	if !r.isRunning() || index > min(r.snapshotIndex(), r.raft.AppliedIndex()) {
 		r.failLog(err)
 		runtime.Goexit()
 	}
+
 	if l.lastSkipped.Swap(index) != index {
 		r.log.Error("damaged entry in the log; nodes that lack it receive a snapshot", slog.Any("err", err))
 	}

@@ -34,8 +34,9 @@ func (n *Node) checkPeer(h *port.Hello) error {
 	return n.peers.admitDisk(h)
 }
 
-// standing implements port.Options.Standing. A peer with a later epoch has been recovered since, so what this
-// node knows may not apply to it. Only a leader is sure of the incarnations.
+// standing reports whether the disk of a peer was permanently removed, and whether this leader counts another
+// disk with its ID, or none. It implements port.Options.Standing. A peer with a later epoch has been recovered
+// since, so what this node knows may not apply to it. Only a leader is sure of the incarnations.
 func (n *Node) standing(peer *port.Hello) (isRemoved, isOut bool) {
 	id := n.identity.Get()
 	if !id.Admitted || peer.Cluster != id.Cluster || datadir.EpochFromHandshake(peer.Epoch) > id.Epoch {
@@ -72,6 +73,7 @@ func (g *peerAdmission) Admit(peer *port.Hello) error {
 	case peer.Epoch != id.HandshakeEpoch():
 		return fmt.Errorf("%w: both nodes are at epoch %d, but of different recoveries", errConflictingRecovery, id.Epoch)
 	}
+
 	if g.isFenced(peer.Incarnation) {
 		return fmt.Errorf("the disk of node %q was permanently removed from the cluster", peer.ID)
 	}

@@ -19,6 +19,13 @@ import (
 	"github.com/eider-dns/eider/cluster/port"
 )
 
+// A *hello* is an exchange of peerInfo. Unlike other calls, it needs no membership, so nodes use it to find
+// their cluster, and to learn why it refuses them. Its fields identify ever smaller things:
+//
+//   - Name and Cluster identify a configuration, and Founding one bootstrap with it (second_cluster.go).
+//   - Epoch and Recovery identify the history since the last recovery (recover.go).
+//   - ID identifies a node, Incarnation one of its disks, and Process one start with that disk or a copy of it.
+
 // States of a node in peerInfo.
 const (
 	helloEmpty   = "empty"   // has neither a log nor state
@@ -136,12 +143,14 @@ func (f *peerFinder) localInfo() peerInfo {
 	if f.applied() >= id.AdmittedAt {
 		info.AdmittedAt = id.AdmittedAt
 	}
+
 	leader, _ := f.state.knownLeader()
 	info.Leader = leader.id
 	info.LeaderAddress = leader.address
 	if t := f.settings.table(); t != nil {
 		info.Founding = t.table.Founding
 	}
+
 	switch {
 	case id.Admitted:
 		info.State = helloRunning
@@ -168,6 +177,7 @@ func (f *peerFinder) query(hints []addressbook.Hint, local peerInfo, timeout tim
 	local.Patience = timeout / 4
 	answers := map[string]peerInfo{}
 	leads := func(peer peerInfo) bool { return peer.Leads && f.isOfCluster(peer) }
+
 	f.sendToAll(f.ctx, hints, local, timeout, func(h addressbook.Hint, peer peerInfo) {
 		previous, hasAnswered := answers[peer.ID]
 		isExpected := h.ID == "" || h.ID == peer.ID
@@ -219,6 +229,7 @@ func (f *peerFinder) sendToAll(
 			answers[address] = peer
 		}
 	}
+
 	for _, h := range hints {
 		calls.Go(func() {
 			for _, address := range f.addresses.expand(ctx, h) {
@@ -232,6 +243,7 @@ func (f *peerFinder) sendToAll(
 		})
 	}
 	calls.Wait()
+
 	for address, peer := range answers {
 		for _, id := range expected[address] {
 			use(addressbook.Hint{ID: id, Address: address}, peer)
@@ -249,6 +261,7 @@ func (f *peerFinder) isKnownMember(peer peerInfo) bool {
 	if !peer.isMember() || !sharesHistory || isFenced {
 		return false
 	}
+
 	if incarnation, ok := f.addresses.countedDisk(peer.ID); ok {
 		return incarnation == peer.Incarnation
 	}
@@ -276,6 +289,7 @@ func (f *peerFinder) observe(peer peerInfo) {
 	if peer.IsDuplicate || (!isKnown && !hasSameFounding) {
 		return
 	}
+
 	f.callers.observe(peer)
 	f.addresses.announce(peer.ID, peer.Address)
 	f.addresses.announce(peer.Leader, peer.LeaderAddress)
@@ -290,6 +304,7 @@ func (f *peerFinder) sendHello(ctx context.Context, address string, m port.Metho
 	if err != nil {
 		return peerInfo{}, err
 	}
+
 	answer, hello, err := f.calls.Join(ctx, address, m, request)
 	if errors.Is(err, clusterinfo.ErrOwnRemoved) {
 		f.state.requestHalt(f.removedError(hello.ID))
@@ -300,6 +315,7 @@ func (f *peerFinder) sendHello(ctx context.Context, address string, m port.Metho
 	if err != nil {
 		return peerInfo{}, err
 	}
+
 	var peer peerInfo
 	if err := json.Unmarshal(answer, &peer); err != nil {
 		return peer, fmt.Errorf("response of node %s: %w", hello.ID, err)

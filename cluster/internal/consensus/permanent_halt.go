@@ -140,6 +140,7 @@ func (res *resources) removedError(id string) error {
 // persistHalt saves the reason, so that it also applies after a restart.
 func (v *diskValidator) persistHalt(reason error) {
 	v.state.set(stateFailed, reason.Error())
+
 	if superseded, ok := errors.AsType[*supersededError](reason); ok {
 		if err := v.identity.Change(func(i *datadir.Identity) { i.SupersededBy = max(i.SupersededBy, superseded.epoch) }); err != nil {
 			v.log.Warn("failed to save that the cluster was recovered without this disk", slog.Any("err", err))
@@ -153,6 +154,7 @@ func (v *diskValidator) persistHalt(reason error) {
 	if conflict, ok := errors.AsType[*conflictingRecoveryError](reason); ok {
 		v.conflicts.saveYielded(conflict.winner)
 	}
+
 	if !errors.Is(reason, ErrRemoved) {
 		return
 	}
@@ -171,6 +173,7 @@ func (n *Node) Leave(ctx context.Context) (uint64, error) {
 	if n.Alone() {
 		return 0, errors.New("this node is the only one of its cluster, so it cannot leave")
 	}
+
 	index, err := n.ChangeMembers(ctx, MemberOp{Kind: MemberRemove, ID: n.id})
 	if err == nil {
 		n.log.Info("left the cluster", slog.Uint64("index", index))

@@ -49,9 +49,11 @@ const (
 func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
 	defer cancel()
+
 	if len(changes) == 0 {
 		return nil, nil
 	}
+
 	encoded := make([][]byte, len(changes))
 	for i := range changes {
 		c := changes[i]
@@ -64,6 +66,7 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
 		}
 	}
+
 	return n.secondCluster.changes.pass(ctx, changes, func() ([]record.Result, error) { return n.proposer.proposeEncoded(ctx, encoded) })
 }
 
@@ -215,6 +218,7 @@ func (p *proposer) proposeLocal(ctx context.Context, r *raftInstance, changes []
 		result.leader, _ = p.state.knownLeader()
 		return result
 	}
+
 	if since > 0 { // a new leader may not have applied its whole log, and its number of processed requests would be too low
 		if _, err := r.reads.confirm(ctx); err != nil {
 			return failedOutcome(err)
@@ -296,6 +300,7 @@ func (n *Node) LastEntryTime() time.Time {
 	if r == nil {
 		return time.Time{}
 	}
+
 	var l raft.Log
 	for index := r.raft.LastIndex(); index > 0 && r.logs.GetLog(index, &l) == nil; index-- {
 		if l.Type != raft.LogCommand {

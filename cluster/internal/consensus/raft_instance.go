@@ -269,6 +269,7 @@ func (r *raftInstance) followers() []raft.Server {
 func (r *raftInstance) close() error {
 	r.state.running.CompareAndSwap(r, nil)
 	r.cancel()
+
 	if r.raft != nil {
 		r.port.Detach(r.stream)
 		future := r.raft.Shutdown()
@@ -279,6 +280,7 @@ func (r *raftInstance) close() error {
 		r.transport.CloseStreams()
 		r.wg.Wait()
 	}
+
 	if err := r.logs.Close(); err != nil {
 		return fmt.Errorf("close the log: %w", err)
 	}
@@ -336,8 +338,10 @@ func (n *Node) openLog() (*raftInstance, error) {
 	if err := n.inspection.CheckDirectories(); err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithCancelCause(context.Background())
 	r := &raftInstance{raftDependencies: n.raftDependencies(), ctx: ctx, cancel: func() { cancel(ErrStopped) }}
+
 	var err error
 	if r.logs, err = raftlog.Open(r.ctx, raftlog.Options{
 		Dir:         n.raftDir,
@@ -355,6 +359,7 @@ func (n *Node) openLog() (*raftInstance, error) {
 		r.cancel()
 		return nil, err
 	}
+
 	n.guard.logs.Store(r.logs)
 	n.guard.offered.Store(nil) // it may belong to an earlier epoch
 	r.wg.Go(r.watchFiles)

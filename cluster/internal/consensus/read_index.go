@@ -25,6 +25,7 @@ var ErrUnconfirmed = errors.New("read not confirmed")
 func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
 	defer cancel()
+
 	index, err := n.reader.confirmIndex(ctx)
 	if err == nil {
 		err = n.WaitApplied(ctx, index)
@@ -46,6 +47,7 @@ type indexReader struct {
 func (ir *indexReader) confirmIndex(ctx context.Context) (uint64, error) {
 	pause := minBackoff
 	lastErr := errors.New("no response in time")
+
 	for {
 		index, err := ir.confirmIndexOnce(ctx)
 		switch {
@@ -56,6 +58,7 @@ func (ir *indexReader) confirmIndex(ctx context.Context) (uint64, error) {
 		case !isContextError(err):
 			lastErr = err
 		}
+
 		if ctx.Err() == nil {
 			ir.state.waitForLeaderChange(ctx, &pause)
 		}
@@ -73,9 +76,11 @@ func (ir *indexReader) confirmIndexOnce(ctx context.Context) (uint64, error) {
 	if r != nil {
 		return r.reads.confirm(ctx)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, port.TimeLeft(ctx, maxForwardTime))
 	defer cancel()
 	request := binary.BigEndian.AppendUint32(nil, uint32(port.TimeLeft(ctx, maxForwardTime).Milliseconds()))
+
 	answer, err := ir.calls.CallUntil(ctx, changed, leader.id, callRead, request)
 	if err == nil && len(answer) != 8 {
 		err = fmt.Errorf("%w: an index of %d bytes", errInvalidCall, len(answer))
@@ -83,6 +88,7 @@ func (ir *indexReader) confirmIndexOnce(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("query leader %s: %w", leader.id, err)
 	}
+
 	return binary.BigEndian.Uint64(answer), nil
 }
 
@@ -91,9 +97,11 @@ func (ir *indexReader) onRead(ctx context.Context, payload []byte) ([]byte, erro
 	if len(payload) != 4 {
 		return nil, fmt.Errorf("%w: a timeout of %d bytes", errInvalidCall, len(payload))
 	}
+
 	timeout := min(time.Duration(binary.BigEndian.Uint32(payload))*time.Millisecond, maxForwardTime)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	r := ir.state.running.Load()
 	if r == nil {
 		return nil, ir.state.notRunningError()
@@ -132,6 +140,7 @@ func (c *readConfirmer) confirm(ctx context.Context) (uint64, error) {
 	if err := c.mayAppend(); err != nil {
 		return 0, err
 	}
+
 	c.mu.Lock()
 	if c.next == nil {
 		c.next = &readRound{done: make(chan struct{})}
@@ -139,6 +148,7 @@ func (c *readConfirmer) confirm(ctx context.Context) (uint64, error) {
 	round := c.next
 	c.mu.Unlock()
 	signal(c.wake)
+
 	select {
 	case <-round.done:
 		return round.index, round.err
@@ -157,11 +167,13 @@ func (c *readConfirmer) run() {
 		case <-c.ctx.Done():
 			return
 		}
+
 		c.mu.Lock()
 		round := c.next
 		// A read must not join a round that has started: its heartbeats may precede the read.
 		c.next = nil
 		c.mu.Unlock()
+
 		if round != nil {
 			round.index, round.err = c.runRound()
 			close(round.done)
@@ -174,12 +186,14 @@ func (c *readConfirmer) runRound() (uint64, error) {
 	if err := c.waitForMajority(term); err != nil {
 		return 0, err
 	}
+
 	durable := c.snapshotIndex() // read first, so that the applied index includes it
 	index, err := c.position().ReadIndex(durable, func(index uint64) (bool, error) {
 		var e raft.Log
 		err := c.logs.GetLog(index, &e)
 		return raftlog.Applies(&e), err
 	})
+
 	for err == nil && c.applied() < index {
 		ctx, cancel := context.WithTimeout(c.ctx, readCheckInterval)
 		if c.waitApplied(ctx, index) != nil {
@@ -197,8 +211,10 @@ func (c *readConfirmer) waitForMajority(term uint64) error {
 	// This only makes Raft send heartbeats now. Its result proves nothing: it counts responses to
 	// earlier messages, and those of non-voters.
 	c.raft.VerifyLeader()
+
 	tick := time.NewTicker(readCheckInterval)
 	defer tick.Stop()
+
 	for {
 		// The channel is obtained before the check, so that no confirmation in between is missed.
 		confirmed := c.transport.NextConfirmation()
@@ -208,6 +224,7 @@ func (c *readConfirmer) waitForMajority(term uint64) error {
 		if c.hasCommitted(term) && c.transport.IsTermConfirmed(c.raft.GetConfiguration().Configuration(), term, start) {
 			return nil
 		}
+
 		select {
 		case <-confirmed:
 		case <-tick.C:

@@ -40,19 +40,23 @@ func RecoverDisk(dir string, checkpoint datadir.Checkpoint, log *slog.Logger) er
 	if err != nil {
 		return err
 	}
+
 	s := datadir.NewIdentityStore(dir, id)
 	defer preserveLogOwner(s.Path, id.LogDir(dir))()
+
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	logs, err := raftlog.Open(ctx, raftlog.Options{Dir: id.LogDir(dir), StallAfter: time.Hour, Log: log})
 	if err != nil {
 		return err
 	}
+
 	if lost && id.LogID != (datadir.Token{}) {
 		if err := replaceLostLog(dir, logs, id.StartMark); err != nil {
 			return errors.Join(err, logs.Close())
 		}
 	}
+
 	if err = writeRecovery(logs, s, checkpoint); err == nil {
 		err = logs.Mark(id.StartMark, id.StartMark) // one of the files may be an older copy, which no longer matters
 	}
@@ -65,6 +69,7 @@ func replaceLostLog(dir string, logs *raftlog.Store, mark datadir.Token) error {
 	if err := os.Remove(filepath.Join(dir, raftlog.HintFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove the commit hint: %w", err)
 	}
+
 	var err error
 	if _, hasID := logs.ID(); !hasID { // otherwise an earlier attempt was interrupted
 		err = logs.SetID(datadir.NewToken())
@@ -85,6 +90,7 @@ func preserveLogOwner(identity, dir string) func() {
 		_, err := os.Lstat(path)
 		existed[path] = err == nil
 	}
+
 	return func() {
 		for _, path := range files() {
 			if !existed[path] {
@@ -102,6 +108,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	if err != nil {
 		return err
 	}
+
 	id := s.Get()
 	self := findServer(c, id.ID)
 	if self == nil {
@@ -190,10 +197,12 @@ func beginEpoch(i *datadir.Identity, servers []raft.Server, point datadir.Recove
 func serialJumpEntry(id datadir.Identity) ([]byte, error) {
 	mark := datadir.NewToken()
 	c := record.Change{ID: record.RequestID(datadir.NewToken()), Ops: []record.Op{record.SetSettingOp(record.SettingLeap, mark[:])}}
+
 	encoded, err := c.AppendBinary(nil)
 	if err != nil {
 		return nil, err
 	}
+
 	e := record.Entry{Cluster: id.Cluster, Time: time.Now().UnixNano(), Level: record.Level(encoded), Changes: [][]byte{encoded}}
 	return e.AppendBinary(nil)
 }
@@ -209,6 +218,7 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 	if refusal := n.state.replaced.Load(); refusal != nil && !force { // possible before Raft runs
 		return 0, fmt.Errorf("a recovery would create a second cluster, since a leader has refused this node: %s", *refusal)
 	}
+
 	r := n.state.running.Load()
 	if r == nil {
 		return 0, fmt.Errorf("%w; stop it and name its data directory: %s",
@@ -226,6 +236,7 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 	case <-n.stopped:
 		return 0, ErrStopped
 	}
+
 	select {
 	case err = <-request.done:
 	case <-ctx.Done():
@@ -247,6 +258,7 @@ func (n *Node) checkRecoverable(ctx context.Context, r *raftInstance, force bool
 	if err := n.state.waitLeaderless(ctx); err != nil {
 		return err
 	}
+
 	disks := n.Disks(ctx)
 	reachable := 0
 	self := 0
@@ -261,6 +273,7 @@ func (n *Node) checkRecoverable(ctx context.Context, r *raftInstance, force bool
 	if voters := countVoters(r.servers()); reachable > voters/2 {
 		return fmt.Errorf("%d of %d voters are reachable, which is a majority; wait for their election", reachable, voters)
 	}
+
 	best, err := BestDisk(disks)
 	switch {
 	case err != nil:
@@ -279,15 +292,18 @@ func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftI
 		request.done <- err
 		return r, err
 	}
+
 	next, err := n.openLog()
 	if err != nil {
 		request.done <- err
 		return r, err
 	}
+
 	err = writeRecovery(next.logs, n.identity, n.currentCheckpoint())
 	// The epoch is only checked in the handshake. It may have changed even after an error.
 	n.port.CloseConns()
 	n.secondCluster.refuseFor(n.identity.Get().LargerCluster)
+
 	if err == nil {
 		n.log.Warn("cluster recovered: this node is its only voter",
 			slog.Uint64("epoch", n.identity.Get().Epoch), slog.Uint64("index", n.Applied()))

@@ -42,6 +42,7 @@ func (f *refusals) addHandshake(refusal port.Refusal) {
 		f.addHost(refusal.ID, refusal.Host, refusal.Err)
 		return
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if time.Since(f.handshake.at) > refusalGrace { // each new text is logged
@@ -65,6 +66,7 @@ func (f *refusals) addHost(id, host string, reason error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.removeExpired()
+
 	key := id + " " + host
 	now := time.Now()
 	refused, isKnown := f.hosts[key]
@@ -74,6 +76,7 @@ func (f *refusals) addHost(id, host string, reason error) {
 	if !isKnown {
 		refused.since = now
 	}
+
 	refused.timedReport = timedReport{fmt.Sprintf("it refuses host %s as node %q: %v", host, id, reason), now}
 	if !refused.isLogged && now.Sub(refused.since) >= refusalGrace {
 		refused.isLogged = true

@@ -15,6 +15,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A recovery continues the history of one disk (recover.go). A node that was left behind may have applied less
+// than that disk had, or something else. It therefore asks the new leader whether its state is a prefix of the
+// recovered history (checkHistory). If so, it keeps its checkpoint and replaces only its log. Otherwise it moves
+// everything to quarantine, and restarts empty. In both cases, the leader then admits it as a new disk.
+
 // rejoinInterval is the interval at which a node looks for the recovered cluster.
 const rejoinInterval = time.Second
 
@@ -32,6 +37,7 @@ func (n *Node) onCheckHistory(peer peerInfo) ([]byte, error) {
 	if local := n.identity.Get(); len(local.PreRecoveryIDs) > 0 || n.settings.table() == nil {
 		return nil, errMembersNotInitialized
 	}
+
 	var a historyAnswer
 	if err := n.members.checkHistory(peer); err != nil {
 		a.Reason = err.Error()
@@ -47,6 +53,7 @@ func (m *memberManager) checkHistory(peer peerInfo) error {
 	if peer.Applied == 0 {
 		return nil // an empty history is a prefix of any other
 	}
+
 	if t == nil || t.table.Recovered == nil {
 		return errors.New("no recovery is known")
 	}
@@ -59,6 +66,7 @@ func (m *memberManager) checkHistory(peer peerInfo) error {
 	case peer.Applied > point.Index:
 		return fmt.Errorf("it has applied entries up to index %d, but the recovered disk ended at %d", peer.Applied, point.Index)
 	}
+
 	if k, ok := m.fsm.sm.(chainedStateMachine); ok {
 		peerChain, err := record.DecodeChain(peer.Chain)
 		if err != nil {
@@ -69,9 +77,11 @@ func (m *memberManager) checkHistory(peer peerInfo) error {
 			return fmt.Errorf("its state differs at index %d", at)
 		}
 	}
+
 	if peer.Applied <= point.Committed {
 		return nil // both were committed in the same epoch, which has only one history
 	}
+
 	// Within an epoch, there is at most one entry with a given index and term, with one history
 	// before it (Raft section 5.3).
 	if !m.hasEntry(peer.Applied, peer.Term) {
@@ -247,6 +257,7 @@ func (j *rejoiner) discardState(leader peerInfo, text string) {
 		j.log.Warn("failed to rejoin the cluster", slog.Any("err", err))
 		return
 	}
+
 	j.log.Error("restarting with an empty disk to rejoin the cluster; acknowledged changes that it lacks are moved to quarantine",
 		slog.String("leader", leader.ID), slog.String("err", text))
 	j.state.set(stateFailed, text)
@@ -268,6 +279,7 @@ func (j *rejoiner) tryResume() *raftInstance {
 		if !j.conflicts.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
 			continue
 		}
+
 		r, err := j.reopenWith(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
 		if err != nil {
 			j.log.Warn("failed to resume after a conflicting recovery", slog.Any("err", err))

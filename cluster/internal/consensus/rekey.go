@@ -33,6 +33,7 @@ func (n *Node) SetRekey(ctx context.Context, r Rekey) error {
 	case (r.CA == "" || r.Secret == "") && !r.MustStartOver():
 		return errors.New("the rekey lacks its CA or its secret; start it with `eider cluster rekey`")
 	}
+
 	result, err := n.requestMemberOp(ctx, memberRequest{MemberOp{Kind: memberInvitation, ID: n.id}, invitationStep{Rekey: &r}})
 	if err != nil {
 		return err
@@ -62,6 +63,7 @@ func (t *memberTable) setRekey(next Rekey) error {
 		isCovered := func(id string) bool { return slices.Contains(next.Stolen, id) }
 		next.NewlyStolen = slices.DeleteFunc(slices.Clone(last.NewlyStolen), isCovered)
 	}
+
 	// A thief must not block the end of a rekey by listing the new secret.
 	superseded := slices.DeleteFunc(union(last.Superseded, next.Superseded), func(id string) bool { return id == next.Secret })
 	if last.IsUnfinished() && (next.CA != last.CA || next.MustStartOver()) {

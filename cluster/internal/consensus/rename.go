@@ -35,17 +35,21 @@ func RenameDisk(dir string, checkpoint datadir.Checkpoint, cluster, id, address 
 	if lost, _ := inspectLog(dir, identity, checkpoint.Index); lost { // CheckOnlyNode has reported errors
 		return errors.New("the node has no log; start and stop it once")
 	}
+
 	store := datadir.NewIdentityStore(dir, identity)
 	defer preserveLogOwner(store.Path, identity.LogDir(dir))()
+
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	logs, err := raftlog.Open(ctx, raftlog.Options{Dir: identity.LogDir(dir), StallAfter: time.Hour, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
+
 	if err := errors.Join(replaceOnlyServer(logs, checkpoint, newServer(id, address, true)), logs.Close()); err != nil {
 		return err
 	}
+
 	return store.Change(func(i *datadir.Identity) {
 		if i.ID != id {
 			i.FormerID = i.ID
@@ -65,6 +69,7 @@ func replaceOnlyServer(logs *raftlog.Store, checkpoint datadir.Checkpoint, serve
 	if len(c.Servers) != 1 {
 		return fmt.Errorf("its cluster has %d members; remove the others first", len(c.Servers))
 	}
+
 	c.Servers[0] = server
 	return logs.StoreLog(&raft.Log{
 		Index: last + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c), AppendedAt: time.Now(),

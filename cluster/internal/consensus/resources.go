@@ -98,8 +98,10 @@ func (res *resources) raftConfig() *raft.Config {
 
 	c.MaxAppendEntries = raftMaxAppend
 	c.TrailingLogs = res.tuning.TrailingEntries
+
 	c.SnapshotThreshold = neverSnapshot
 	c.SnapshotInterval = neverSnapshotTime
+
 	c.NoSnapshotRestoreOnStart = true // the state machine persists its own state
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false // a removed node keeps answering queries and reports its removal

@@ -52,6 +52,7 @@ func (n *Node) Patience(near time.Duration) time.Duration {
 	if r == nil {
 		return near
 	}
+
 	farthest := time.Duration(0)
 	for _, s := range r.servers() {
 		farthest = max(farthest, n.roundTrips.Shortest(s.ID))
@@ -64,6 +65,7 @@ func (n *Node) Patience(near time.Duration) time.Duration {
 func (r *raftInstance) measureRoundTrips() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	var last time.Time
 	for {
 		select {
@@ -77,6 +79,7 @@ func (r *raftInstance) measureRoundTrips() {
 		case <-r.ctx.Done():
 			return
 		}
+
 		last = time.Now()
 		for _, s := range r.servers() {
 			if string(s.ID) != r.id && (s.Suffrage == raft.Voter || r.raft.State() == raft.Leader) {
@@ -101,6 +104,7 @@ func (r *raftInstance) measurePeer(s raft.Server) {
 			calls.Go(func() { r.callPeer(s, r.probeCalls, probeSize, (*progress.Forwarding).RecordProbe) })
 		}
 	})
+
 	sendAppend()
 	calls.Wait()
 	if r.ctx.Err() == nil {
@@ -150,12 +154,14 @@ func (r *raftInstance) leaderSilence() leaderSilence {
 	if r.self.Witness {
 		s.Priority = priorityWitness
 	}
+
 	if r.raft.State() == raft.Leader || r.logs.IsWriting() { // see hasLostLeader
 		return s
 	}
 	if r.checkMayVote() != nil { // no node may start an election that counts on this vote
 		return s
 	}
+
 	if r.transport.CheckMayCampaign() == nil { // otherwise, other nodes must not wait for this node's election
 		_, last := r.logs.Ends()
 		s.Term = last.Term

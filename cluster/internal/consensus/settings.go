@@ -55,8 +55,10 @@ func (a *appliedSettings) waitFirstLevel(ctx context.Context) uint16 {
 	if level > 0 || a.levelTimedOut.Load() {
 		return level
 	}
+
 	tick := time.NewTicker(firstLevelPoll)
 	defer tick.Stop()
+
 	for deadline := time.Now().Add(firstLevelTimeout); ; level = a.level() {
 		if level > 0 {
 			return level
@@ -65,6 +67,7 @@ func (a *appliedSettings) waitFirstLevel(ctx context.Context) uint16 {
 			a.levelTimedOut.Store(true)
 			return level
 		}
+
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -88,6 +91,7 @@ func (a *appliedSettings) table() *appliedTable {
 	if !ok {
 		return nil
 	}
+
 	for range tableReadAttempts { // the parts are read separately and may change in between
 		first := sm.Setting(record.SettingMembers)
 		if first == nil {
@@ -96,10 +100,12 @@ func (a *appliedSettings) table() *appliedTable {
 		if cached := a.lastTable.Load(); cached != nil && bytes.Equal(cached.first, first) {
 			return cached
 		}
+
 		t, serial, err := decodeTable(first, sm.Setting)
 		if err != nil || !bytes.Equal(first, sm.Setting(record.SettingMembers)) {
 			continue
 		}
+
 		read := &appliedTable{first, serial, t}
 		a.lastTable.Store(read)
 		return read
@@ -169,10 +175,12 @@ func (a *appliedSettings) formerNodes(servers []raft.Server) map[string]string {
 	if t == nil || len(t.table.Left) == 0 {
 		return nil
 	}
+
 	out := map[string]string{}
 	for id, host := range t.table.Left {
 		out[host] = id
 	}
+
 	for _, s := range servers {
 		if host, _, err := net.SplitHostPort(addressOf(s)); err == nil {
 			delete(out, host)

@@ -77,6 +77,7 @@ func (r *raftInstance) trimLog(durable uint64) {
 	if last <= trailing {
 		return
 	}
+
 	to := min(durable, last-trailing, r.raft.AppliedIndex()) // after a start, Raft reads entries again that this node has already applied
 	if err := r.logs.Trim(to, trailing/2); err != nil {
 		r.log.Warn("failed to trim the log", slog.Any("err", err))
@@ -90,6 +91,7 @@ func (r *raftInstance) takeSnapshot(ctx context.Context) error {
 	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return err
 	}
+
 	r.logs.Bytes.Add(-bytes)
 	r.oldestEntry.Store(time.Now().UnixNano())
 	return nil

@@ -46,6 +46,7 @@ type observation struct {
 func (t *progressTracker) observe() observation {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	now := time.Now()
 	r := t.node.state.running.Load()
 	o := observation{stalenessMS: -1}
@@ -60,6 +61,7 @@ func (t *progressTracker) observe() observation {
 			CannotForward: t.calledLeader == string(leader) && t.forwarding.IsFailing(now),
 		}
 	}
+
 	o.asOf = t.staleness.AsOf
 	if !o.asOf.IsZero() {
 		o.stalenessMS = max(now.Sub(o.asOf).Milliseconds(), 0)
@@ -80,9 +82,11 @@ func (t *progressTracker) update(now time.Time, r *raftInstance) {
 	} else if r.raft.State() == raft.Leader {
 		contact = r.transport.QuorumContact(r.servers())
 	}
+
 	if r.raft.State() == raft.Leader {
 		term = r.raft.CurrentTerm()
 	}
+
 	t.staleness.TrustsContact = t.olderLeaderTerm == r.raft.CurrentTerm()
 	t.staleness.Observe(now, contact, position, t.node.state.applyStoppedAt.Load() == 0 && t.node.divergedAt() == 0)
 	t.leader.Observe(now, term, position)
@@ -96,6 +100,7 @@ func (t *progressTracker) expect(target leaderTarget) {
 	if target.IsWithheld {
 		return
 	}
+
 	t.staleness.Expect(time.Now(), target.Target)
 	if !target.IsSeparate {
 		t.olderLeaderTerm = target.Term

@@ -41,7 +41,8 @@ type nodeState struct {
 	leaderChanged chan struct{}   // closed and replaced whenever currentLeader changes
 
 	foundMember atomic.Pointer[peerInfo] // the running member that answered the last attempt to join, or nil
-	// replaced is the refusal of a leader that counts another host as this node, or none, or nil.
+	// replaced is the text with which a leader has refused this node, because it counts another host with this
+	// ID or has removed the ID. It is nil without such a refusal.
 	replaced atomic.Pointer[string]
 	refusals refusals
 }
@@ -65,6 +66,7 @@ func (s *nodeState) set(state, reason string) {
 	s.name = state
 	s.reason = reason
 	s.mu.Unlock()
+
 	if !changed {
 		return
 	}
@@ -83,6 +85,7 @@ func (s *nodeState) setApplyStopped(reason error) {
 	s.reason = reason.Error()
 	s.applyStoppedAt.CompareAndSwap(0, time.Now().UnixNano())
 	s.mu.Unlock()
+
 	if first {
 		s.log.Error("state machine stopped; the node keeps answering queries from its last state", slog.Any("err", reason))
 	}

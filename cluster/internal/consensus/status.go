@@ -273,6 +273,7 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 	if r == nil || !r.isCurrentLeader(from.ID, update.Term) || len(update.Nodes) > config.MaxNodes {
 		return
 	}
+
 	n.safe.Store(update.Safe)
 	n.fsm.setHasVote(!slices.Contains(update.Voteless, n.id))
 	if update.Witnesses != nil {
@@ -283,6 +284,7 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 	if update.Diverged != nil {
 		n.setDiverged(update.Diverged[n.id])
 	}
+
 	n.progress.expect(update.leaderTarget)
 	// diskErrors reports a failed write.
 	_ = errors.Join(n.identity.ConfirmPeers(update.Nodes, update.Target), n.identity.PrunePeers(r.servers()))

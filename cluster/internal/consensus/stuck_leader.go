@@ -32,12 +32,14 @@ func (r *raftInstance) watchCommits() {
 func (r *raftInstance) yieldIfStuck() {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*r.patience(pollTimeout))
 	defer cancel()
+
 	responses := queryVoters(r, "", func(s raft.Server) (v progress.Voter, ok bool) {
 		answer, err := r.smallCalls.Call(ctx, string(s.ID), callProbe, nil)
 		ok = err == nil && json.Unmarshal(answer, &v) == nil && v.ID == string(s.ID)
 		v.Acknowledged = r.transport.Notifier.HasEntries(s.ID, r.raft.CurrentTerm(), v.LastIndex)
 		return v, ok
 	})
+
 	if !r.leadsQuorum() { // the others may have a new leader, which must not be disturbed
 		return
 	}
@@ -45,6 +47,7 @@ func (r *raftInstance) yieldIfStuck() {
 	if successor == nil {
 		return
 	}
+
 	r.log.Warn("entries do not reach a majority: giving up leadership; check the network of this host, including its MTU",
 		slog.String("to", string(successor.ID)))
 	if err := r.transport.TriggerElection(r.ctx, *successor); err != nil {
@@ -55,6 +58,7 @@ func (r *raftInstance) yieldIfStuck() {
 // chooseSuccessor returns the ID of the voter that should take over, or "".
 func (t *progressTracker) chooseSuccessor(r *raftInstance, responses []progress.Voter) string {
 	timeout := max(yieldPolls*t.node.tuning.Poll, 3*t.node.config.Timeouts.Heartbeat)
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
@@ -66,10 +70,12 @@ func (t *progressTracker) chooseSuccessor(r *raftInstance, responses []progress.
 func (r *raftInstance) onProbe(ctx context.Context, leader string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.patience(pollTimeout))
 	defer cancel()
+
 	reaches := queryVoters(r, leader, func(s raft.Server) (string, bool) {
 		_, err := r.queryLeaderSilence(ctx, string(s.ID))
 		return string(s.ID), err == nil
 	})
+
 	last := r.lastEntry()
 	return json.Marshal(progress.Voter{
 		ID: r.id, Witness: r.self.Witness, CanWrite: r.transport.CheckMayCampaign() == nil && r.divergedAt() == 0,
@@ -106,6 +112,7 @@ func (r *raftInstance) yieldStalledLeadership() {
 	timeout := r.config.Timeouts.Heartbeat
 	ctx, cancel := context.WithTimeout(r.ctx, timeout/2)
 	defer cancel()
+
 	full, witnesses := r.witnesses.split(r.servers()) // a witness comes first only if its log is longer
 	for _, successor := range r.transport.Successors(append(full, witnesses...), raft.ServerID(r.id), timeout) {
 		if ctx.Err() != nil {

@@ -46,6 +46,7 @@ func (r *raftInstance) sendTargets() {
 		if len(followers) == 0 {
 			clear(latest)
 		}
+
 		for _, s := range followers {
 			answer := latest[s.ID]
 			if answer == nil {
@@ -53,6 +54,7 @@ func (r *raftInstance) sendTargets() {
 				answer <- targetAnswer{}
 				latest[s.ID] = answer
 			}
+
 			select {
 			case previous := <-answer:
 				r.wg.Go(func() { answer <- r.sendTarget(s, previous) })
@@ -66,12 +68,14 @@ func (r *raftInstance) sendTargets() {
 func (r *raftInstance) sendTarget(s raft.Server, previous targetAnswer) (answer targetAnswer) {
 	target := r.target()
 	target.IsWithheld = target.IsWithheld || r.members.hasDiverged(string(s.ID)) // only a poll informs the node
+
 	ctx, cancel := context.WithTimeout(r.ctx, targetTimeout)
 	defer cancel()
 	answer, err := callJSON[targetAnswer](ctx, r.smallCalls, string(s.ID), callTarget, target)
 	if err != nil || answer.ID != string(s.ID) {
 		return previous
 	}
+
 	r.members.postponeCleanup(answer.ID)
 	if answer.BulkBytes > previous.BulkBytes {
 		r.transport.RenewTimeouts(raft.ServerAddress(r.port.Target(answer.ID)))

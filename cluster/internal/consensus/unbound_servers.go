@@ -68,6 +68,7 @@ func isLaterIncarnation(r *raftInstance, peer peerInfo) bool {
 	if confirmedAt == 0 || peer.AdmittedAt <= confirmedAt || peer.AdmittedAt < r.fsm.configIndex.Load() {
 		return false
 	}
+
 	for index := max(peer.AdmittedAt, r.applied()) + 1; index <= r.raft.LastIndex(); index++ {
 		var entry raft.Log
 		if r.logs.GetLog(index, &entry) != nil || entry.Type == raft.LogConfiguration {
@@ -87,6 +88,7 @@ func (j *joiner) acceptDisk(peer peerInfo, confirmedAt uint64) {
 	if j.identity.Get().Nodes[peer.ID] == peer.Incarnation || !j.peers.isOfCluster(peer) || j.peers.settings.isFenced(peer.Incarnation) {
 		return
 	}
+
 	if err := j.identity.Change(func(i *datadir.Identity) { i.SetPeer(peer.ID, peer.Incarnation, confirmedAt) }); err != nil {
 		j.log.Warn("failed to save the new incarnation of a node", slog.String("peer", peer.ID), slog.Any("err", err))
 		return
@@ -103,6 +105,7 @@ func (m *memberManager) announceMembers(ctx context.Context, r *raftInstance) {
 	update := m.newLeaderUpdate(r)
 	ctx, cancel := context.WithTimeout(ctx, r.patience(pollTimeout))
 	defer cancel()
+
 	var calls sync.WaitGroup
 	for _, s := range r.servers() {
 		if string(s.ID) != m.id {
@@ -155,6 +158,7 @@ func (m *memberManager) checkListsAgree(ctx context.Context, r *raftInstance) er
 func (m *memberManager) compareLists(r *raftInstance) error {
 	want := listSum(m.incarnations())
 	term := r.raft.CurrentTerm()
+
 	for _, s := range r.servers() {
 		if string(s.ID) == m.id {
 			continue
@@ -204,6 +208,7 @@ func (u *unverifiedCallers) check(h *port.Hello) error {
 	if caller.level >= verifyingLevel {
 		return nil
 	}
+
 	for _, s := range u.addresses.servers() {
 		address := addressOf(s)
 		leadsHere := address == u.self.RaftLoc || slices.Contains(u.names.Known(address), h.Local)

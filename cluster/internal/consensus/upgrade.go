@@ -65,6 +65,7 @@ func FeatureLevelError(required uint16, setting func(record.Setting) []byte, old
 			"it is finished automatically at %s",
 			ErrLevel, required, level, u.Back(), u.Ends.Format(time.RFC3339))
 	}
+
 	nodes := ""
 	if olderNodes != nil {
 		nodes = olderNodes()

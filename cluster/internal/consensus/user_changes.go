@@ -35,11 +35,13 @@ func (u *userChanges) pass(ctx context.Context, changes []record.Change, propose
 	if !slices.ContainsFunc(changes, isUserChange) || ctx.Value(startupImportKey{}) != nil {
 		return propose()
 	}
+
 	u.accepted.Add(1) // first, so that hasAccepted sees every proposal that has missed the refusal
 	if err := u.checkRefusal(); err != nil {
 		u.accepted.Add(-1)
 		return nil, fmt.Errorf("%w: %w", ErrNoLeader, err)
 	}
+
 	results, err := propose()
 	hadEffect := func(r record.Result) bool { return r.Status == record.OK || len(r.Each) > 0 }
 	if !errors.Is(err, ErrUnknown) && !slices.ContainsFunc(results, hadEffect) {
@@ -62,6 +64,7 @@ func (u *userChanges) hasAccepted(r *raftInstance) bool {
 	if u.accepted.Load() > 0 {
 		return true
 	}
+
 	for index := uint64(bootstrapIndex); index <= u.startIndex.Load(); index++ {
 		var l raft.Log
 		if r.logs.GetLog(index, &l) != nil || (l.Type == raft.LogCommand && hasUserChange(l.Data)) {
@@ -86,9 +89,11 @@ func isUserChange(c record.Change) bool {
 	isFirstTable := slices.ContainsFunc(c.Pre, func(p record.Precondition) bool {
 		return p.Kind == record.PreSettingIs && p.Type == record.SettingMembers && len(p.Data) == 0
 	})
+
 	recordsCertificates := c.By == "" && slices.ContainsFunc(c.Pre, func(p record.Precondition) bool {
 		return p.Kind == record.PreSettingIs && p.Type == record.SettingNodeCertificates
 	})
+
 	isAutomatic := isFirstTable || recordsCertificates || storesPublicAddrs(c)
 	return !isAutomatic && slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		return op.Kind != record.OpSetting || op.Type >= record.SettingKeys

@@ -55,10 +55,12 @@ func (l *voterLinks) record(id string, start time.Time, works bool) {
 func (l *voterLinks) report(peers []raft.Server) map[string]Link {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if len(peers) > 0 && time.Since(l.requestedAt) >= minLinkInterval {
 		l.requestedAt = time.Now()
 		signal(l.requests)
 	}
+
 	links := map[string]Link{}
 	for _, peer := range peers {
 		var link Link

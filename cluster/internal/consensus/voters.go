@@ -81,6 +81,7 @@ func (m *memberManager) demote(ctx context.Context, r *raftInstance, id string) 
 	if err != nil || server == nil || server.Suffrage != raft.Voter {
 		return done, err
 	}
+
 	demoted := r.raft.DemoteVoter(server.ID, index, changeTimeout)
 	if err := r.await(demoted); err != nil {
 		return 0, fmt.Errorf("%w: make node %s a non-voter: %w", errRetry, id, err)
@@ -100,6 +101,7 @@ func (m *memberManager) checkRemovable(ctx context.Context, r *raftInstance, c r
 		if voters == 0 {
 			return fmt.Errorf("node %s is the only voter; make another node a voter first", server.ID)
 		}
+
 		self := raft.ServerID(m.id)
 		if server.ID == self {
 			self = "" // the vote of this node is not counted
@@ -110,6 +112,7 @@ func (m *memberManager) checkRemovable(ctx context.Context, r *raftInstance, c r
 				server.ID, voters)
 		}
 	}
+
 	if string(server.ID) != m.id {
 		return nil
 	}
@@ -126,8 +129,10 @@ func (r *raftInstance) waitQuorum(ctx context.Context, c raft.Configuration, sel
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, max(quorumTimeout, r.config.Timeouts.Heartbeat))
 	defer cancel()
+
 	tick := time.NewTicker(quorumPollInterval)
 	defer tick.Stop()
+
 	for !r.transport.HasQuorumSince(c, self, start) {
 		if r.raft.State() != raft.Leader {
 			return false

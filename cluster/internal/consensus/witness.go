@@ -72,6 +72,7 @@ func (m *memberManager) transferToFullNode(r *raftInstance, reports map[string][
 		return // a membership change may be waiting for the next poll
 	}
 	defer m.mu.Unlock()
+
 	successors, err := r.eligibleSuccessors("")
 	if err != nil || r.raft.State() != raft.Leader {
 		return
@@ -87,6 +88,7 @@ func (m *memberManager) transferToFullNode(r *raftInstance, reports map[string][
 	if len(successors) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(r.ctx, admitTimeout)
 	defer cancel()
 	if err := r.transferTo(ctx, successors); err == nil {
@@ -122,6 +124,7 @@ func (m *memberManager) checkFullNodeRemains(c raft.Configuration, id string) er
 	if len(others) == 0 {
 		return fmt.Errorf("node %s is the last full node, and witnesses answer no queries; add another full node first", id)
 	}
+
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
 	isReachable := func(s raft.Server) bool { return m.unreachableSince[string(s.ID)].IsZero() }
