@@ -184,7 +184,6 @@ func (in *invitations) admit(ctx context.Context, t invitation.Terms, from strin
 	if err == nil {
 		err = in.record(ctx, t, invitation.Used, from)
 	}
-
 	if err != nil {
 		return fmt.Errorf("the cluster cannot admit node %s now: %w; see `eider cluster health` on a member, and repeat the command",
 			t.ID, err)
