@@ -246,9 +246,11 @@ func isHostName(s string) bool {
 // overlaps reports whether two listeners conflict. Wildcard and loopback addresses only conflict on
 // the same host. Host names are compared as text.
 func (t listener) overlaps(other listener) bool {
-	isQUICAndTCP := (t.network == "quic" && other.network == "tcp") || (t.network == "tcp" && other.network == "quic")
+	// QUIC uses UDP, so it can share a port number with TCP.
+	isQUICAndTCP := t.network == "quic" && other.network == "tcp"
+	isTCPAndQUIC := t.network == "tcp" && other.network == "quic"
 	switch {
-	case t.port != other.port || isQUICAndTCP:
+	case t.port != other.port || isQUICAndTCP || isTCPAndQUIC:
 		return false
 	case t.host == "" || other.host == "":
 		return t.nodeHost == other.nodeHost
