@@ -68,7 +68,8 @@ func Judge(members []Member, voters int) (Verdict, uint64) {
 		bothHaveChanges := own.Applied.Conflict(m.Applied) != 0
 		isOtherAccepted, isOtherRefused := majorities(m.History)
 		isConflictingLeader := len(m.Led) > 0 && m.lacks(own) != 0
-		mustFollow := isConflictingLeader && !isOtherRefused && (isOtherAccepted || !bothHaveChanges)
+		mayPrevail := !isOtherRefused && (isOtherAccepted || !bothHaveChanges)
+		mustFollow := isConflictingLeader && mayPrevail
 		if isRefused || mustFollow {
 			return Lost, index
 		}
