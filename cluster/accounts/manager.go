@@ -56,7 +56,8 @@ func NewManager(ctx context.Context, o Options) *Manager {
 	m := &Manager{opts: o, ctx: ctx}
 	m.SetWebURL("")
 	if o.Tokens != nil {
-		m.users, m.sessionList = tokens.NewUserStore(o.Tokens), tokens.NewSessionList(o.Tokens)
+		m.users = tokens.NewUserStore(o.Tokens)
+		m.sessionList = tokens.NewSessionList(o.Tokens)
 	}
 	return m
 }
@@ -164,10 +165,12 @@ var (
 // removed while the connection was open.
 func (m *Manager) Operator(conn *tls.ConnectionState, from string) (operator.Caller, error) {
 	name, err := pki.NameOf(conn.PeerCertificates[0])
-	if err != nil || name.Role != pki.RoleOperator || m.opts.Keys == nil || !m.opts.Keys.Trusts(*conn, pki.RoleOperator) {
+	namesOperator := err == nil && name.Role == pki.RoleOperator
+	if !namesOperator || m.opts.Keys == nil || !m.opts.Keys.Trusts(*conn, pki.RoleOperator) {
 		m.CountRefusal()
 		return operator.Caller{}, ErrInvalidCertificate
 	}
+
 	caller, err := m.VerifyOperator(tokens.CertificateOf(name.ID, conn.PeerCertificates[0]), from)
 	if err != nil {
 		m.CountRefusal()
