@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
@@ -23,14 +24,16 @@ func formatOps(ops []record.Op) string {
 			return op.Kind == record.OpSetting && counterName(op.Type) != ""
 		})
 	}
+
 	var text strings.Builder
 	for i, op := range ops {
 		if i >= maxNamedOps && op.Kind != record.OpWriter { // the owner is always named
 			if i == maxNamedOps {
-				fmt.Fprintf(&text, "; and %d more", len(ops)-i)
+				text.WriteString(phrase.AndMore("; ", len(ops)-i))
 			}
 			continue
 		}
+
 		if i > 0 {
 			text.WriteString("; ")
 		}
@@ -154,6 +157,14 @@ func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
 	if r.Zone == access.EveryZone {
 		flags[0] = quotedFlag("--zone", "*")
 	}
+
+	flags = append(flags, clientFlags(r, nameFlag)...)
+	flags = append(flags, permissionFlags(r, nameFlag)...)
+	return strings.Join(flags, " ")
+}
+
+// clientFlags formats the parts of an access rule that select its clients.
+func clientFlags(r *access.Rule, nameFlag func(flag, name string) string) (flags []string) {
 	if r.Key != "" {
 		flags = append(flags, nameFlag("--key", r.Key.String()))
 	}
@@ -172,6 +183,7 @@ func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
 	if r.Realm != "" {
 		flags = append(flags, quotedFlag("--realm", r.Realm))
 	}
+
 	for _, p := range r.Prefixes {
 		flags = append(flags, "--prefix", p.String())
 	}
@@ -181,7 +193,12 @@ func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
 	if r.View != "" {
 		flags = append(flags, quotedFlag("--view", r.View))
 	}
-	flags = append(flags, "--allow", strings.Join(r.Allow.Names(), ","))
+	return flags
+}
+
+// permissionFlags formats the parts of an access rule that determine what its clients may do.
+func permissionFlags(r *access.Rule, nameFlag func(flag, name string) string) []string {
+	flags := []string{"--allow", strings.Join(r.Allow.Names(), ",")}
 	if r.Members {
 		flags = append(flags, "--members")
 	}
@@ -203,13 +220,14 @@ func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
 	if r.Expires != 0 {
 		flags = append(flags, "--expires", formatLease(r.Expires))
 	}
+
 	if r.Match != access.MatchAny {
 		flags = append(flags, nameFlag("--owner", r.OwnerText()))
 	}
 	for _, t := range r.Types {
 		flags = append(flags, "--type", zonefile.TypeString(t))
 	}
-	return strings.Join(flags, " ")
+	return flags
 }
 
 // formatLease returns a duration in the largest unit that divides it.

@@ -91,17 +91,21 @@ func (l *Log) PrepareSwitch(path string) (activate func(), err error) {
 		}
 		fileLog = slog.New(slog.NewJSONHandler(l, nil))
 	}
-	info, err := f.Stat()
+
+	info, err := f.Stat() // fails if f is nil
 	isRegular := err == nil && info.Mode().IsRegular()
+
 	return func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
+
 		if l.file != nil {
 			l.file.Close()
 		}
 		if !isRegular || !os.SameFile(l.info, info) || info.Size() == 0 {
 			l.backlog.written = 0 // the new file needs the whole line
 		}
+
 		l.path = path
 		l.file = f
 		l.info = info
