@@ -246,11 +246,13 @@ func (c *Checker) refreshState() *poolState {
 	if v == nil {
 		return nil
 	}
+
 	old := c.state.Load()
 	now := c.o.Now()
 	if old == nil {
 		old = &poolState{}
 	}
+
 	// View.Same ignores created and deleted zones, so every entry is followed by a read, even if it
 	// is the last one.
 	isReadDue := c.readIndex != v.Applied() && now.Sub(c.lastRead) > max(poolReadInterval, poolReadShare*c.readDuration)
@@ -265,10 +267,13 @@ func (c *Checker) refreshState() *poolState {
 		c.lastView.Close()
 	}
 	c.lastView = v
+
 	next := &poolState{v.Applied(), old.poolIndex, old.observed}
 	if !samePools || isReadDue {
 		next.poolIndex = c.cache.buildIndex(v)
-		c.lastRead, c.readIndex, c.readDuration = now, v.Applied(), c.o.Now().Sub(now)
+		c.lastRead = now
+		c.readIndex = v.Applied()
+		c.readDuration = c.o.Now().Sub(now)
 	}
 	if !sameObservations {
 		next.observed = readObservations(v)
@@ -278,6 +283,7 @@ func (c *Checker) refreshState() *poolState {
 	if next.poolIndex != old.poolIndex || !sameObservations {
 		c.local.setTargets(next)
 	}
+
 	c.state.Store(next)
 	return next
 }

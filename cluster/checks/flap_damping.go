@@ -85,4 +85,7 @@ func (b *changeBudget) ready(now time.Time) bool {
 }
 
 // use records a change.
-func (b *changeBudget) use(now time.Time) { b.tokens, b.lastUse = b.tokens-1, now }
+func (b *changeBudget) use(now time.Time) {
+	b.tokens--
+	b.lastUse = now
+}

@@ -96,6 +96,7 @@ func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error)
 	if target.Addr().Zone() != "" {
 		return false, fmt.Errorf("%v: %w: the address is only valid on one link", target.Addr(), ErrForbidden)
 	}
+
 	targets := embeddedAddresses(target.Addr())
 	for _, a := range targets {
 		if b := findRange(forbiddenRanges, a); b != nil {
@@ -107,6 +108,7 @@ func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error)
 			return false, nil
 		}
 	}
+
 	var own NodeAddresses
 	if g.Own != nil {
 		own = g.Own()
@@ -121,7 +123,7 @@ func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error)
 
 // checkAddress checks a, one of the addresses to which a connection to target may lead.
 func (g *Guard) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddresses) error {
-	isOwn, special := slices.Contains(own.Addresses, a), findRange(restrictedRanges, a)
+	isOwn := slices.Contains(own.Addresses, a)
 	if (isOwn || a.IsLoopback()) && slices.Contains(own.Ports, target.Port()) {
 		return fmt.Errorf("%s port %d: %w: a node of this cluster uses this port",
 			describeAddress(target.Addr(), a), target.Port(), ErrForbidden)
@@ -129,7 +131,9 @@ func (g *Guard) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddres
 	if g.isAllowed(a, target.Port()) {
 		return nil
 	}
+
 	description := ""
+	special := findRange(restrictedRanges, a)
 	switch {
 	case special != nil:
 		description = special.kind

@@ -25,6 +25,7 @@ func (p *Prober) probeHTTP(ctx context.Context, a netip.Addr, c *record.Check) O
 	if err != nil { // the path contains an invalid escape; it is sent unchanged
 		u = &url.URL{Scheme: c.Kind, Host: hostHeader(a, c), Path: "/"}
 	}
+
 	target := c.Path
 	addresses := map[string]netip.Addr{u.Hostname(): a}
 	for redirects := 0; ; redirects++ {
@@ -35,13 +36,12 @@ func (p *Prober) probeHTTP(ctx context.Context, a netip.Addr, c *record.Check) O
 		if location == "" || redirects == c.Redirects {
 			return out
 		}
-		next, err := u.Parse(location)
-		if err == nil {
-			next.Host = strings.ToLower(next.Host)
-		}
-		if err != nil || next.Scheme != record.CheckHTTP && next.Scheme != record.CheckHTTPS || next.Hostname() == "" || portOf(next) == 0 {
+
+		next, ok := parseRedirect(u, location)
+		if !ok {
 			return badRedirect
 		}
+
 		if _, known := addresses[next.Hostname()]; !known {
 			to, out := p.resolveRedirect(ctx, next)
 			if out != healthy {
@@ -49,8 +49,22 @@ func (p *Prober) probeHTTP(ctx context.Context, a netip.Addr, c *record.Check) O
 			}
 			addresses[next.Hostname()] = to
 		}
-		u, target = next, next.RequestURI()
+		u = next
+		target = next.RequestURI()
 	}
+}
+
+// parseRedirect returns the URL to which a response from current redirects. ok is false unless it
+// is an HTTP or HTTPS URL with a host and a valid port.
+func parseRedirect(current *url.URL, location string) (next *url.URL, ok bool) {
+	next, err := current.Parse(location)
+	if err != nil {
+		return nil, false
+	}
+	next.Host = strings.ToLower(next.Host)
+
+	isHTTP := next.Scheme == record.CheckHTTP || next.Scheme == record.CheckHTTPS
+	return next, isHTTP && next.Hostname() != "" && portOf(next) != 0
 }
 
 // resolveRedirect returns the first address of the host of a redirect that the guard allows.
@@ -173,7 +187,10 @@ func hostHeader(a netip.Addr, c *record.Check) string {
 			name = "[" + name + "]"
 		}
 	}
-	if (c.Kind == record.CheckHTTP && c.Port != 80) || (c.Kind == record.CheckHTTPS && c.Port != 443) {
+
+	isUnusualHTTPPort := c.Kind == record.CheckHTTP && c.Port != 80
+	isUnusualHTTPSPort := c.Kind == record.CheckHTTPS && c.Port != 443
+	if isUnusualHTTPPort || isUnusualHTTPSPort {
 		name += ":" + strconv.Itoa(int(c.Port))
 	}
 	return name

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -48,9 +49,11 @@ func (n *reportCollector) reset() {
 // requestReports requests the reports of all nodes and sends them the schedule. It does not wait
 // for responses.
 func (c *Checker) requestReports() {
-	n, now := &c.reports, c.o.Now()
+	n := &c.reports
+	now := c.o.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	var candidates []candidate
 	for id, received := range n.reports {
 		if now.Sub(received.received) > reportLifetime {
@@ -60,10 +63,12 @@ func (c *Checker) requestReports() {
 		candidates = append(candidates, candidate{id, received.report.Labels})
 	}
 	n.schedule = Schedule{Nodes: chooseProbers(candidates), Clock: now.UnixMilli()}
+
 	request, err := json.Marshal(reportRequest{Schedule: &n.schedule})
 	if err != nil {
 		return // cannot fail for this type
 	}
+
 	for _, id := range c.o.Nodes() {
 		if now.Sub(n.lastRequest[id]) < reportInterval {
 			continue
@@ -72,11 +77,13 @@ func (c *Checker) requestReports() {
 		n.requests.Go(func() {
 			ctx, cancel := context.WithTimeout(c.ctx, reportTimeout)
 			defer cancel()
+
 			b, err := c.o.Ask(ctx, id, request)
 			var r report
 			if err == nil {
 				err = json.Unmarshal(b, &r)
 			}
+
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			n.lastRequest[id] = now
@@ -166,22 +173,26 @@ func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 	if !hasEnoughProbers(probers, c.o.Voters()) {
 		return nil
 	}
+
 	now := c.o.Now()
-	down := func(k uint64) (next, known bool) {
+	decidedState := func(k uint64) (isDown, known bool) {
 		s := state.targets[k]
 		return s != nil && state.observed[s.subject].State == record.Down, s != nil
 	}
-	tallies := c.votes.count(probers, reports, down)
+	tallies := c.votes.count(probers, reports, decidedState)
+
 	disputed := []record.Subject(nil)
 	for k, t := range tallies {
 		if t.isDisputed() {
 			disputed = append(disputed, state.targets[k].subject)
 		}
+
 		s := state.targets[k]
 		previous := state.observed[s.subject]
 		if !t.isDecided() || previous.Until > now.Unix() {
 			continue
 		}
+
 		next := record.Observation{State: record.Down, Since: now.Unix(), By: fmt.Sprintf("%d of %d nodes", t.disagreeing, t.probers)}
 		if previous.State == record.Down {
 			next.State = record.Up
@@ -196,6 +207,7 @@ func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 		}
 		list = append(list, stateChange{s.subject, &previous, &next, t.outcome})
 	}
+
 	c.disputed.Store(&disputed)
 	return list
 }
@@ -247,11 +259,13 @@ func (c *Checker) updateNames(state *poolState) {
 		return
 	}
 	defer v.Close()
+
 	now := c.o.Now()
 	zones := map[record.Name][]poolName{}
 	for name := range c.staleNames {
 		zones[name.zone] = append(zones[name.zone], name)
 	}
+
 	for zone, names := range zones {
 		budget := c.budgets[zone]
 		if budget == nil {
@@ -261,6 +275,7 @@ func (c *Checker) updateNames(state *poolState) {
 		if !budget.ready(now) || c.updates.running(zone) {
 			continue // the names stay pending
 		}
+
 		names = slices.DeleteFunc(names, func(name poolName) bool {
 			upToDate := v.Made(name.zone, name.owner)
 			if upToDate {
@@ -269,6 +284,7 @@ func (c *Checker) updateNames(state *poolState) {
 			}
 			return upToDate || c.updates.isDelayed(name, now)
 		})
+
 		if len(names) > 0 {
 			budget.use(now)
 			c.startUpdate(state, zone, names)
@@ -308,7 +324,7 @@ func (state *poolState) batchReason(names []poolName) string {
 	if len(reasons) == 0 {
 		return first
 	}
-	return record.Author(fmt.Sprintf("%s, and %d more", first, len(reasons)))
+	return record.Author(first + phrase.AndMore(", ", len(reasons)))
 }
 
 // propose reports whether the changes were committed. It logs rejected changes, but not the same

@@ -75,6 +75,7 @@ func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolNam
 		}
 	}
 	slices.Sort(out.Names)
+
 	o := state.observed[s]
 	if override := state.observed[record.Subject(address)]; override.State != 0 {
 		o = override // an override takes precedence over health checks
@@ -87,13 +88,15 @@ func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolNam
 			out.Until = time.Unix(o.Until, 0).UTC()
 		}
 	}
-	var last time.Time
+
+	var lastFailure time.Time
 	for _, n := range results {
-		if !n.Up && n.At.After(last) {
-			last = n.At
+		if !n.Up && n.At.After(lastFailure) {
+			lastFailure = n.At
 			out.Error = n.Saw
 		}
 	}
+
 	if a, k, _, err := s.Split(); err == nil && k.Kind != "" {
 		if shouldProbe, err := c.o.Eyes.Guard.ShouldProbe(netip.AddrPortFrom(a, k.Port)); err != nil {
 			out.Note = err.Error()
@@ -112,6 +115,7 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 	if err != nil {
 		return nil // cannot fail for this type
 	}
+
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	out := map[string][]NodeResult{}
@@ -122,6 +126,7 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 			if err != nil || json.Unmarshal(b, &r) != nil {
 				return // unavailable, or running an earlier release
 			}
+
 			mu.Lock()
 			defer mu.Unlock()
 			for _, s := range r.AllResults {
@@ -132,6 +137,7 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 		})
 	}
 	requests.Wait()
+
 	for _, list := range out {
 		slices.SortFunc(list, func(a, b NodeResult) int { return compareIDs(a.Node, b.Node) })
 	}
@@ -205,6 +211,7 @@ func (c *Checker) Changes(override Override, by string) ([]record.Change, error)
 	if state == nil || len(state.namesByAddress[override.Address]) == 0 {
 		return nil, fmt.Errorf("%v: %w; `eider check` lists all addresses", override.Address, ErrNoPool)
 	}
+
 	s := record.SubjectOf(override.Address, nil)
 	now := c.o.Now()
 	previous := state.observed[s]
@@ -223,6 +230,7 @@ func (c *Checker) Changes(override Override, by string) ([]record.Change, error)
 	if next == nil && previous.State == 0 {
 		return nil, nil
 	}
+
 	out := []record.Change{{ID: newID(), By: reason, Ops: []record.Op{observeOp(s, &previous, next)}}}
 	zones := map[record.Name][]record.Op{}
 	for _, name := range state.namesByAddress[override.Address] {

@@ -108,6 +108,7 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 		namesByAliasTarget: map[record.Subject][]poolName{},
 		pools:              map[poolName][]*parsedPool{},
 	}
+
 	for _, pool := range p {
 		pool.used = false
 	}
@@ -121,6 +122,7 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 			}
 			return true
 		}
+
 		pool := p[string(m.RData)]
 		if pool == nil {
 			var err error
@@ -129,7 +131,9 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 			}
 			p[string(m.RData)] = pool
 		}
-		pool.used, out.pools[name] = true, append(out.pools[name], pool)
+
+		pool.used = true
+		out.pools[name] = append(out.pools[name], pool)
 		for i, a := range pool.addresses {
 			out.namesByAddress[a] = appendName(out.namesByAddress[a], name)
 			out.namesBySubject[pool.subjects[i]] = appendName(out.namesBySubject[pool.subjects[i]], name)
@@ -139,6 +143,7 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 		}
 		return true
 	})
+
 	maps.DeleteFunc(p, func(_ string, pool *parsedPool) bool { return !pool.used })
 	return out
 }
@@ -194,13 +199,15 @@ func (state *poolState) reason(name poolName) string {
 	if len(state.pools[name]) == 0 {
 		return "alias: new addresses of its target"
 	}
+
 	var last record.Observation
 	out := "check: updated addresses"
 	for _, p := range state.pools[name] {
 		for i, a := range p.addresses {
 			for _, s := range []record.Subject{record.SubjectOf(a, nil), p.subjects[i]} {
 				if o, ok := state.observed[s]; ok && o.Since >= last.Since {
-					last, out = o, fmt.Sprintf("check: %v %v, %s", a, o.State, o.By)
+					last = o
+					out = fmt.Sprintf("check: %v %v, %s", a, o.State, o.By)
 				}
 			}
 		}

@@ -108,9 +108,11 @@ func (c *Checker) updateZone(state *poolState, names []poolName) {
 
 // recordRefusal records that updates were refused.
 func (c *Checker) recordRefusal(reason string, names []poolName) {
-	u, now := &c.updates, c.o.Now()
+	u := &c.updates
+	now := c.o.Now()
 	u.mu.Lock()
 	defer u.mu.Unlock()
+
 	for i, name := range names {
 		r, known := u.refused[name]
 		if !known {

@@ -78,31 +78,43 @@ func (c voteCounter) count(probers int, reports []nodeReport, down func(key uint
 			if !known {
 				continue
 			}
+
 			t := out[r.key]
 			if t == nil {
 				t = &tally{probers: probers - len(isolated), streaks: map[string]uint8{}}
 				out[r.key] = t
 			}
+
 			up, usable := r.outcome.health()
 			switch {
 			case !usable:
 				t.probers--
 			case up == isDown:
-				t.disagreeing = t.disagreeing + 1
+				t.disagreeing++
 				t.outcome = r.outcome
 				t.streaks[received.node] = r.streak
 			}
 		}
 	}
+
+	c.countProbes(out)
+	return out
+}
+
+// countProbes sets the number of probes in each tally that has a majority. It remembers the streaks
+// from the time when that majority formed, and forgets them when it is lost.
+func (c voteCounter) countProbes(tallies map[uint64]*tally) {
 	for k := range c {
-		if t := out[k]; t == nil || !t.isMajority() {
+		if t := tallies[k]; t == nil || !t.isMajority() {
 			delete(c, k)
 		}
 	}
-	for k, t := range out {
+
+	for k, t := range tallies {
 		if !t.isMajority() {
 			continue
 		}
+
 		initial := c[k]
 		if initial == nil {
 			initial = t.streaks
@@ -116,5 +128,4 @@ func (c voteCounter) count(probers int, reports []nodeReport, down func(key uint
 			}
 		}
 	}
-	return out
 }
