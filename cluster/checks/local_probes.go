@@ -153,11 +153,13 @@ func (l *localProbes) hasTargets() bool {
 func (l *localProbes) report() report {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	now := l.now()
 	r := report{LastUp: -1, AllDown: -1}
 	if !l.lastHealthy.IsZero() {
 		r.LastUp = now.Sub(l.lastHealthy).Milliseconds()
 	}
+
 	var downSince time.Time
 	anyUp := false
 	for k, s := range l.subjects {
@@ -173,6 +175,7 @@ func (l *localProbes) report() report {
 			downSince = s.since
 		}
 	}
+
 	if !anyUp && !downSince.IsZero() {
 		r.AllDown = now.Sub(downSince).Milliseconds()
 	}
