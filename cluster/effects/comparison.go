@@ -46,24 +46,29 @@ func (c *comparison) findSideEffects() {
 	t := c.is.Type
 	removed := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.was.Data, c.is.Data), c.is.Note.Disabled)
 	added := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.is.Data, c.was.Data), c.was.Note.Disabled)
+
 	for _, data := range removed {
 		if c.request&removesRecords == 0 && t != record.TypeSOA {
 			c.addEffect("replaced", data, "is removed to make room for the new records")
 		}
 	}
+
 	hasOthers := len(c.was.Data) > len(removed) && len(added) > 0
 	if hasOthers && c.was.TTL != c.is.TTL && c.request&setsAllRecords == 0 {
 		c.addEffect("ttl", nil, "changes its TTL from %d to %d, also for the existing records", c.was.TTL, c.is.TTL)
 	}
+
 	dropsComments := len(c.is.Note.UserComments()) == 0 && c.request&(setsComments|setsOwnership) == 0
 	if dropsComments && slices.ContainsFunc(c.was.Note.UserComments(), c.isLost) {
 		c.addEffect("comments_lost", nil, "loses its comments")
 	}
+
 	for _, own := range c.is.Claims {
 		if own.Expires != 0 && own.Expires < c.was.Claims.Of(t, own.RData).Expires { // the differences omit renewals
 			c.addEffect("lease_shortened", own.RData, "expires earlier, at %s", time.Unix(own.Expires, 0).UTC().Format(time.RFC3339))
 		}
 	}
+
 	if c.request&setsOwnership != 0 {
 		return
 	}

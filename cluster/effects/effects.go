@@ -97,6 +97,7 @@ const maxRRsets = 10_000
 func (d *DryRun) Report() Report {
 	r := reporter{DryRun: d, described: map[rrsetID]bool{}, warned: map[string]bool{}}
 	r.out.Events = d.Events
+
 	for i := range d.Diffs {
 		r.describeDiff(&d.Diffs[i])
 	}
@@ -108,6 +109,7 @@ func (d *DryRun) Report() Report {
 	for i := range d.AutomaticPTRs[:min(len(d.AutomaticPTRs), maxRRsets)] {
 		r.describeAutomaticPTR(&d.AutomaticPTRs[i])
 	}
+
 	for i := range d.Entries {
 		for _, text := range d.Entries[i].Warnings {
 			if !slices.Contains(d.Entries[i].Repeated, text) {
@@ -118,6 +120,7 @@ func (d *DryRun) Report() Report {
 	for _, text := range d.Notes {
 		r.warn(Subject{}, r.withoutWarnings(text))
 	}
+
 	for _, v := range d.Violations {
 		override := Override{operator.OverrideName(v.Kind), subjectOf(v.Zone, v.Name, v.Type), v.Owner, v.Guard, v.Reason}
 		r.out.Overrides = append(r.out.Overrides, override)
