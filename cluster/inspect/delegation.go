@@ -71,6 +71,7 @@ type ChildZone struct {
 func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
 	c := &ChildZone{apex: z.Apex, servers: readNameServers(view, z, z.Apex)}
 	c.serverSet = ReadServers(view, z.Apex, draft.RRsetIn(view, z.ID, z.Apex, record.TypeNS).Data, nil)
+
 	keys := draft.RRsetIn(view, z.ID, z.Apex, record.TypeDNSKEY)
 	for _, key := range keys.Data {
 		if slices.ContainsFunc(keys.Sigs, func(sig []byte) bool { return isSignatureBy(sig, key) }) {
@@ -79,12 +80,14 @@ func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
 			c.otherKSKs = append(c.otherKSKs, bytes.Clone(key))
 		}
 	}
+
 	c.parentServers, _ = signer.ParseParent(string(view.ZoneSetting(z.Apex, record.ZoneParent))) // none for "off" and without the setting
 	if z.Apex == record.Root || len(c.parentServers) > 0 {
 		return c
 	}
 	if cut, ok := parent.LocalCut(view, z.Apex); ok && cut.IsDelegated() {
-		c.parentApex, c.local = cut.Parent.Apex, &parent.Delegation{NS: readNameServers(view, cut.Parent, z.Apex)}
+		c.parentApex = cut.Parent.Apex
+		c.local = &parent.Delegation{NS: readNameServers(view, cut.Parent, z.Apex)}
 		for _, ds := range draft.RRsetIn(view, cut.Parent.ID, z.Apex, record.TypeDS).Data {
 			c.local.DS = append(c.local.DS, bytes.Clone(ds))
 		}
@@ -115,43 +118,27 @@ func readNameServers(view operator.Reader, z record.Zone, cut record.Name) map[s
 func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (DelegationReport, error) {
 	out := DelegationReport{Servers: []ParentServer{}}
 	if c.local != nil {
-		out.Parent, out.Checks = c.parentApex.String(), c.compare(c.local)
+		out.Parent = c.parentApex.String()
+		out.Checks = c.compare(c.local)
 		in.checkDestination(ctx, c, out.Checks)
 		out.Status = worst(out.Checks).Status
 		in.record(ctx, c, out.Checks, []parent.Delegation{*c.local})
 		return out, nil
 	}
+
 	defer in.delegationChecks.Add(-1)
 	if in.delegationChecks.Add(1) > maxDelegationChecks {
 		return out, ErrTooManyChecks
 	}
+
 	querying, cancel := context.WithTimeout(ctx, delegationTimeout)
 	defer cancel()
 	apex, delegations, err := (&parent.Asker{Resolvers: in.Resolvers()}).Delegations(querying, c.apex, c.parentServers)
 	if apex != "" {
 		out.Parent = apex.String()
 	}
-	bySubject := map[string][]DelegationCheck{}
-	for i := range delegations {
-		d := &delegations[i]
-		out.Servers = append(out.Servers, ParentServer{Name: d.Server})
-		if d.Err != nil {
-			out.Servers[i].Error = d.Err.Error()
-			continue
-		}
-		for _, check := range c.compare(d) {
-			bySubject[check.Subject] = append(bySubject[check.Subject], check)
-		}
-	}
-	for _, subject := range []string{"ns", "glue", "ds"} {
-		if checks := bySubject[subject]; len(checks) > 0 {
-			check := worst(checks)
-			if len(slices.Compact(checks)) > 1 {
-				check.Text += "; the name servers of the parent zone differ, so a change may be in progress"
-			}
-			out.Checks = append(out.Checks, check)
-		}
-	}
+	c.addResponses(&out, delegations)
+
 	if len(out.Checks) == 0 {
 		text := "no name server of the parent zone sent a usable response"
 		if err != nil {
@@ -164,6 +151,36 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 	}
 	out.Status = worst(out.Checks).Status
 	return out, nil
+}
+
+// addResponses adds to r the name servers of the parent zone, and for each subject the worst result of
+// comparing their delegations with the child zone.
+func (c *ChildZone) addResponses(r *DelegationReport, delegations []parent.Delegation) {
+	bySubject := map[string][]DelegationCheck{}
+	for i := range delegations {
+		d := &delegations[i]
+		r.Servers = append(r.Servers, ParentServer{Name: d.Server})
+		if d.Err != nil {
+			r.Servers[i].Error = d.Err.Error()
+			continue
+		}
+		for _, check := range c.compare(d) {
+			bySubject[check.Subject] = append(bySubject[check.Subject], check)
+		}
+	}
+
+	for _, subject := range []string{"ns", "glue", "ds"} {
+		checks := bySubject[subject]
+		if len(checks) == 0 {
+			continue
+		}
+
+		check := worst(checks)
+		if len(slices.Compact(checks)) > 1 {
+			check.Text += "; the name servers of the parent zone differ, so a change may be in progress"
+		}
+		r.Checks = append(r.Checks, check)
+	}
 }
 
 // checkDestination turns the check of matching NS records into a warning if they lead to other servers.

@@ -75,6 +75,7 @@ func (in *Inspector) HandleRequest(b []byte) ([]byte, error) {
 	if err := json.Unmarshal(b, &req); err != nil {
 		return nil, fmt.Errorf("invalid request: %w", err)
 	}
+
 	if !in.ServesDNS {
 		return json.Marshal(response{NoDNS: true})
 	}
@@ -82,6 +83,7 @@ func (in *Inspector) HandleRequest(b []byte) ([]byte, error) {
 	if recorder == nil {
 		return nil, errors.New("the node is still starting")
 	}
+
 	var out response
 	if p, ok := statistics.PeriodNamed(req.Statistics); ok {
 		out.Intervals = recorder.Intervals(p)
@@ -104,32 +106,41 @@ func (in *Inspector) HandleRequest(b []byte) ([]byte, error) {
 func (in *Inspector) requestAll(ctx context.Context, ids []string, req request) (out []response) {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
+
 	responses := make([]response, len(ids))
 	var calls sync.WaitGroup
 	for i, id := range ids {
 		calls.Go(func() {
 			r := &responses[i]
-			b, err := json.Marshal(req)
-			if err == nil {
-				b, err = in.Request(ctx, id, b)
-			}
-			if err == nil {
-				err = json.Unmarshal(b, r)
-			}
-			if errors.Is(err, context.DeadlineExceeded) {
-				err = fmt.Errorf("no response within %v", nodeTimeout)
+			r.err = in.requestOne(ctx, id, req, r)
+			if errors.Is(r.err, context.DeadlineExceeded) {
+				r.err = fmt.Errorf("no response within %v", nodeTimeout)
 			}
 			r.node = id
-			r.err = err
 		})
 	}
 	calls.Wait()
+
 	for _, r := range responses {
 		if !r.NoDNS {
 			out = append(out, r)
 		}
 	}
 	return out
+}
+
+// requestOne sends a request to a node, and decodes its response into r.
+func (in *Inspector) requestOne(ctx context.Context, id string, req request, r *response) error {
+	encoded, err := json.Marshal(req)
+	if err != nil {
+		return err
+	}
+
+	reply, err := in.Request(ctx, id, encoded)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(reply, r)
 }
 
 // errorText returns the error of the request, or "".

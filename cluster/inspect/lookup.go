@@ -62,6 +62,7 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 	if q.Type == record.TypeAXFR || q.Type == record.TypeIXFR {
 		return out, fmt.Errorf("type: %s is a zone transfer, not a lookup; export the zone instead", out.Type)
 	}
+
 	ids := in.Members()
 	if q.Node != "" {
 		if !slices.Contains(ids, q.Node) {
@@ -70,12 +71,14 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 		}
 		ids = []string{q.Node}
 	}
+
 	m := new(dns.Msg).SetQuestion(out.Name, uint16(q.Type)).SetEdns0(dns.DefaultMsgSize, q.DNSSEC)
 	m.RecursionDesired = false
 	packet, err := m.Pack()
 	if err != nil {
 		return out, fmt.Errorf("name: %w", err)
 	}
+
 	for _, r := range in.requestAll(ctx, ids, request{Query: packet, From: q.From}) {
 		node := NodeResponse{Node: r.node, Records: []ResponseRecord{}}
 		if r.err == nil {
@@ -99,15 +102,18 @@ func (r *NodeResponse) parse(packet []byte, isVisible func(record.Name, record.T
 	}
 	r.Rcode = message.RcodeName(uint16(m.Rcode))
 	r.Authoritative = m.Authoritative
-	for _, section := range []struct {
+
+	sections := []struct {
 		name    string
 		records []dns.RR
-	}{{"answer", m.Answer}, {"authority", m.Ns}, {"additional", m.Extra}} {
+	}{{"answer", m.Answer}, {"authority", m.Ns}, {"additional", m.Extra}}
+	for _, section := range sections {
 		for _, rr := range section.records {
 			if opt, ok := rr.(*dns.OPT); ok {
 				r.ExtendedError = extendedError(opt)
 				continue
 			}
+
 			h := rr.Header()
 			t := record.Type(h.Rrtype)
 			if sig, ok := rr.(*dns.RRSIG); ok {
@@ -117,6 +123,7 @@ func (r *NodeResponse) parse(packet []byte, isVisible func(record.Name, record.T
 				r.Hidden++
 				continue
 			}
+
 			fields := strings.SplitN(rr.String(), "\t", 5) // owner, TTL, class, type, data
 			r.Records = append(r.Records,
 				ResponseRecord{section.name, h.Name, h.Ttl, zonefile.TypeString(record.Type(h.Rrtype)), fields[len(fields)-1]})

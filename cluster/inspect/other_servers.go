@@ -67,12 +67,14 @@ func (in *Inspector) LeadElsewhere(ctx context.Context, s ServerSet) string {
 	if in.Nodes == nil || len(s.addrs) == 0 {
 		return ""
 	}
+
 	own := nodeAddresses(in.Nodes(ctx))
 	isOwn := func(addr netip.Addr) bool { return slices.Contains(own, addr) || slices.Contains(s.secondaries, addr) }
 	names := slices.Sorted(maps.Keys(s.addrs))
 	if len(own) == 0 || slices.ContainsFunc(names, func(name string) bool { return slices.ContainsFunc(s.addrs[name], isOwn) }) {
 		return ""
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	found := make([][]netip.Addr, len(names))
@@ -84,7 +86,9 @@ func (in *Inspector) LeadElsewhere(ctx context.Context, s ServerSet) string {
 		}
 	}
 	all.Wait()
-	if slices.ContainsFunc(found, func(addrs []netip.Addr) bool { return len(addrs) == 0 || slices.ContainsFunc(addrs, isOwn) }) {
+
+	mayBeOwn := func(addrs []netip.Addr) bool { return len(addrs) == 0 || slices.ContainsFunc(addrs, isOwn) }
+	if slices.ContainsFunc(found, mayBeOwn) {
 		return ""
 	}
 	return fmt.Sprintf("no name server of %s (%s) has the address of a node, so resolvers do not query this cluster; "+
