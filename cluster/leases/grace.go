@@ -22,7 +22,7 @@ const (
 // GraceOp returns the op that suspends the end of all leases until the given agreed time.
 func GraceOp(end time.Time) record.Op {
 	seconds := end.Add(time.Second - 1).Unix()
-	return record.Op{Kind: record.OpSetting, Type: record.SettingGrace, Data: [][]byte{binary.BigEndian.AppendUint64(nil, uint64(seconds))}}
+	return record.SetSettingOp(record.SettingGrace, binary.BigEndian.AppendUint64(nil, uint64(seconds)))
 }
 
 // gracePeriod is the replicated grace period.
