@@ -110,12 +110,14 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 	if !leading && !e.options.HasLeader() {
 		return idle
 	}
+
 	e.outages.recordContact(time.Now())
 	if !leading {
 		e.knowsOutage = true
 		clear(e.refused)
 		return idle
 	}
+
 	clockCtx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
 	mayStartGrace := !e.knowsOutage || time.Now().Before(e.outages.graceEnd)
@@ -127,6 +129,7 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 		e.outages.graceEnd = time.Time{}
 		return idle
 	}
+
 	now, err := e.options.Clock.Now(clockCtx)
 	if err != nil {
 		return idle
@@ -137,6 +140,7 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 		e.outages.recordOutage(began, min(e.longestOverdue(now.Earliest), now.Earliest.Sub(grace.end)))
 		e.knowsOutage = true
 	}
+
 	if left := e.outages.graceEnd.Sub(began); left > 0 {
 		e.storeGrace(ctx, grace, now.Latest.Add(left))
 		return idle
@@ -145,6 +149,7 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 		e.logGrace(grace, now.Earliest)
 		return idle
 	}
+
 	if more := e.removeDue(ctx, now.Earliest, grace); more {
 		return 0
 	}
