@@ -109,18 +109,21 @@ func (c *Client) Host() string {
 func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.provider != nil {
 		return c.provider, nil
 	}
 	if time.Since(c.failedAt) < retryDelay {
 		return nil, c.lastErr
 	}
+
 	// The result is shared, so it does not depend on the first request.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
 	p, err := oidc.NewProvider(oidc.ClientContext(ctx, c.http), c.Issuer)
 	if err != nil {
-		c.failedAt, c.lastErr = time.Now(), fmt.Errorf("%w: %.300s", ErrUnavailable, err.Error()) // may contain the entire response
+		c.failedAt = time.Now()
+		c.lastErr = fmt.Errorf("%w: %.300s", ErrUnavailable, err.Error()) // may contain the entire response
 		return nil, c.lastErr
 	}
 	c.provider = p
@@ -151,7 +154,7 @@ func (p PendingSignIn) Text() string { return p.State + "." + p.Nonce + "." + p.
 // ParsePendingSignIn parses the result of Text.
 func ParsePendingSignIn(text string) (p PendingSignIn, ok bool) {
 	parts := strings.Split(text, ".")
-	if len(parts) != 3 || parts[0] == "" || parts[1] == "" || parts[2] == "" {
+	if len(parts) != 3 || slices.Contains(parts, "") {
 		return p, false
 	}
 	return PendingSignIn{parts[0], parts[1], parts[2]}, true
@@ -187,6 +190,7 @@ func (c *Client) End(ctx context.Context, callback string, pending PendingSignIn
 	if code := q.Get("error"); code != "" {
 		return identity, fmt.Errorf("%w: %.80q %.200q", ErrDenied, code, q.Get("error_description"))
 	}
+
 	provider, err := c.discover(ctx)
 	if err != nil {
 		return identity, err
@@ -195,6 +199,7 @@ func (c *Client) End(ctx context.Context, callback string, pending PendingSignIn
 	if err != nil {
 		return identity, err
 	}
+
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.http), requestTimeout)
 	defer cancel()
 	select {
@@ -203,6 +208,7 @@ func (c *Client) End(ctx context.Context, callback string, pending PendingSignIn
 	case <-ctx.Done():
 		return identity, fmt.Errorf("%w: %d other sign-ins are waiting for it", ErrUnavailable, maxExchanges)
 	}
+
 	token, err := config.Exchange(ctx, q.Get("code"), oauth2.VerifierOption(pending.Verifier))
 	var retrieveErr *oauth2.RetrieveError
 	switch {
@@ -212,6 +218,7 @@ func (c *Client) End(ctx context.Context, callback string, pending PendingSignIn
 	case err != nil:
 		return identity, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
+
 	raw, _ := token.Extra("id_token").(string)
 	id, err := provider.Verifier(&oidc.Config{ClientID: c.ClientID}).Verify(ctx, raw)
 	if err != nil {
@@ -220,26 +227,39 @@ func (c *Client) End(ctx context.Context, callback string, pending PendingSignIn
 	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(pending.Nonce)) != 1 {
 		return identity, fmt.Errorf("%w: wrong nonce", ErrInvalidResponse)
 	}
+
 	claims := map[string]any{}
 	if err := id.Claims(&claims); err != nil {
 		return identity, fmt.Errorf("%w: %w", ErrInvalidResponse, err)
 	}
-	if (findClaim(claims, c.Name) == nil || findClaim(claims, c.Groups) == nil) && provider.UserInfoEndpoint() != "" {
-		info, err := provider.UserInfo(ctx, config.TokenSource(ctx, token))
-		if err != nil {
-			return identity, fmt.Errorf("%w: user info: %w", ErrUnavailable, err)
-		}
-		userInfo := map[string]any{}
-		if err := info.Claims(&userInfo); err != nil || info.Subject != id.Subject { // OpenID Connect Core 1.0, section 5.3.2
-			return identity, fmt.Errorf("%w: the user info belongs to another user", ErrInvalidResponse)
-		}
-		for name, value := range userInfo {
-			if _, exists := claims[name]; !exists {
-				claims[name] = value
-			}
+	lacksClaim := findClaim(claims, c.Name) == nil || findClaim(claims, c.Groups) == nil
+	if lacksClaim && provider.UserInfoEndpoint() != "" {
+		if err := addUserInfo(ctx, provider, config.TokenSource(ctx, token), id.Subject, claims); err != nil {
+			return identity, err
 		}
 	}
 	return c.identity(claims)
+}
+
+// addUserInfo adds the claims of the provider's UserInfo endpoint to those of the ID token, which
+// take precedence. subject is the user of the ID token.
+func addUserInfo(ctx context.Context, provider *oidc.Provider, token oauth2.TokenSource, subject string, claims map[string]any) error {
+	info, err := provider.UserInfo(ctx, token)
+	if err != nil {
+		return fmt.Errorf("%w: user info: %w", ErrUnavailable, err)
+	}
+
+	userInfo := map[string]any{}
+	if err := info.Claims(&userInfo); err != nil || info.Subject != subject { // OpenID Connect Core 1.0, section 5.3.2
+		return fmt.Errorf("%w: the user info belongs to another user", ErrInvalidResponse)
+	}
+
+	for name, value := range userInfo {
+		if _, exists := claims[name]; !exists {
+			claims[name] = value
+		}
+	}
+	return nil
 }
 
 // identity returns the user name and groups from the claims.
@@ -251,9 +271,12 @@ func (c *Client) identity(claims map[string]any) (out Identity, err error) {
 		return out, fmt.Errorf("%w: the claim %s contains %.80q; a user name can have up to %d ASCII characters without spaces and colons",
 			ErrInvalidResponse, c.Name, name, maxName)
 	}
-	if verified, ok := claims["email_verified"]; (c.Name == "email" || c.Groups == "email") && ok && !isTrue(verified) {
+
+	usesEmail := c.Name == "email" || c.Groups == "email"
+	if verified, ok := claims["email_verified"]; usesEmail && ok && !isTrue(verified) {
 		return out, fmt.Errorf("%w: the provider has not verified the email address of %s", ErrInvalidResponse, name)
 	}
+
 	out.Name = name
 	switch groups := findClaim(claims, c.Groups).(type) {
 	case string:
