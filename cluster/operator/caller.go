@@ -58,8 +58,10 @@ func LookupCaller(ctx context.Context) (c Caller, ok bool) {
 // SetAuthor makes the caller of the request the author of a change. What the client provided as the
 // author, such as a file name, becomes the beginning of the reason.
 func SetAuthor(ctx context.Context, c *record.Change) {
-	c.By, c.Reason = record.Author(CallerOf(ctx).Who), record.JoinReasons(c.By, c.Reason)
-	c.Reason = record.Shorten(record.JoinReasons(c.Reason, CallerOf(ctx).Reason), record.MaxChangeReason)
+	caller := CallerOf(ctx)
+	reason := record.JoinReasons(c.By, c.Reason)
+	c.By = record.Author(caller.Who)
+	c.Reason = record.Shorten(record.JoinReasons(reason, caller.Reason), record.MaxChangeReason)
 }
 
 // WithDefaultAuthor returns the changes with the caller of ctx as the author of those that have

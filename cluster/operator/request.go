@@ -31,9 +31,11 @@ func (r Request) String() string { return hex.EncodeToString(r.ID[:]) + "/" + st
 // ParseRequest parses the result of Request.String.
 func ParseRequest(text string) (Request, error) {
 	idText, attemptText, _ := strings.Cut(text, "/")
-	id, idErr := hex.DecodeString(idText)
+	id, err := hex.DecodeString(idText)
+	isValidID := err == nil && len(id) == len(record.RequestID{})
 	attempt, err := strconv.ParseUint(attemptText, 10, 8)
-	if idErr != nil || err != nil || len(id) != len(record.RequestID{}) || attempt >= MaxAttempts {
+	isValidAttempt := err == nil && attempt < MaxAttempts
+	if !isValidID || !isValidAttempt {
 		return Request{}, fmt.Errorf("invalid request ID %q; expected 32 hexadecimal digits, a slash, and an attempt from 0 to %d",
 			Truncate(text), MaxAttempts-1)
 	}
@@ -109,15 +111,18 @@ type requestProposer struct{ AppliedProposer }
 func (p requestProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	ids, ok := ctx.Value(attemptKey{}).(*attemptIDs)
 	isLoad := func(op record.Op) bool { return op.Kind.IsLoad() }
-	if !ok || len(changes) != 1 || changes[0].By == "" || slices.ContainsFunc(changes[0].Ops, isLoad) {
+	isSingleAuthoredChange := len(changes) == 1 && changes[0].By != ""
+	if !ok || !isSingleAuthoredChange || slices.ContainsFunc(changes[0].Ops, isLoad) {
 		return p.AppliedProposer.Propose(ctx, changes)
 	}
+
 	ids.mu.Lock()
 	defer ids.mu.Unlock()
 	change := changes[0]
 	if ids.next != (record.RequestID{}) {
 		change.ID = ids.next
 	}
+
 	results, err := p.AppliedProposer.Propose(ctx, []record.Change{change})
 	switch {
 	case len(results) == 0:

@@ -134,11 +134,13 @@ func (s *StoredRRset) Format() RRset {
 func (s *StoredRRset) FormatWithDetails() RRset {
 	out := s.Format()
 	disabled := record.WithoutRDataFold(s.Type, s.Note.Disabled, s.Data) // releases kept a record there when it was added again
-	out.Version, out.Disabled = s.Version(), s.formatRecords(disabled, zonefile.FormatRData)
+	out.Version = s.Version()
+	out.Disabled = s.formatRecords(disabled, zonefile.FormatRData)
 	out.Claims = append(out.Claims, s.formatOwnerships(disabled)...)
 	if len(s.Data) == 0 {
 		out.TTL = s.Note.TTL
 	}
+
 	if readable := zonefile.ReadableName(s.Owner); readable != out.Name {
 		out.ReadableName = readable
 	}

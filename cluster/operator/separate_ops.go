@@ -32,9 +32,9 @@ func separateOps(changes []record.Change) ([]record.Change, error) {
 			switch {
 			case op.Kind == record.OpZoneImport && len(op.Data) > 0:
 				single.Ops = []record.Op{
-					{Kind: record.OpLoadBegin, Flags: record.OpIfAbsent, Owner: op.Owner, Load: single.ID},
-					{Kind: record.OpLoadSets, Owner: op.Owner, Load: single.ID, Data: op.Data[1:]},
-					{Kind: record.OpLoadCommit, Owner: op.Owner, Load: single.ID},
+					record.BeginLoadOp(single.ID, op.Owner).WithFlags(record.OpIfAbsent),
+					record.LoadSetsOp(single.ID, op.Owner, op.Data[1:]...),
+					record.CommitLoadOp(single.ID, op.Owner, 0),
 				}
 			case !op.Kind.ChangesRecords():
 				return nil, record.NewReason(record.ReasonNotIndependent, op.Kind, op.Owner)
@@ -71,15 +71,18 @@ func joinOps(ops []record.Op, results []record.Result) record.Result {
 	joined := record.Result{Status: record.Unchanged}
 	for i := range ops {
 		res := results[i]
-		if ops[i].Kind == record.OpZoneImport && ops[i].Flags&record.OpIfAbsent == 0 && res.Status == record.Unchanged {
-			res.Status, res.Cause = record.Refused, record.ReasonZoneExisted.Cause()
+		if ops[i].Kind == record.OpZoneImport && !ops[i].HasFlag(record.OpIfAbsent) && res.Status == record.Unchanged {
+			res.Status = record.Refused
+			res.Cause = record.ReasonZoneExisted.Cause()
 			res.Reason = record.NewReason(record.ReasonZoneExisted, ops[i].Owner).Error()
 		}
+
 		if res.Status == record.OK {
 			joined.Status = record.OK
 		}
 		joined.Index = max(joined.Index, res.Index)
 		joined.AddOutcome(i, record.OpOutcome{Status: res.Status, Cause: res.Cause, Reason: res.Reason})
+
 		for _, z := range res.Zones {
 			at := slices.IndexFunc(joined.Zones, func(listed record.ZoneSerial) bool { return listed.Zone == z.Zone })
 			if at >= 0 {

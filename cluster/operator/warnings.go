@@ -113,7 +113,10 @@ func (w *Warnings) add(list *[]string, text string) {
 
 // Texts returns the warnings and hints so far.
 func (w *Warnings) Texts() (warnings, hints []string) {
-	w.locked(func(w *Warnings) { warnings, hints = slices.Clone(w.warnings), slices.Clone(w.hints) })
+	w.locked(func(w *Warnings) {
+		warnings = slices.Clone(w.warnings)
+		hints = slices.Clone(w.hints)
+	})
 	return warnings, hints
 }
 
