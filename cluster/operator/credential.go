@@ -107,6 +107,7 @@ func (c *credentialProposal) attempt(ctx context.Context, p AppliedProposer, cha
 	for i := range conditional {
 		conditional[i].Pre = slices.Concat(c.pre, changes[i].Pre) // first, so that other refusals reveal nothing
 	}
+
 	applied := p.Applied()
 	results, err := p.Propose(ctx, conditional)
 	n := len(results) // once the preconditions fail, they fail for all later changes
@@ -117,6 +118,7 @@ func (c *credentialProposal) attempt(ctx context.Context, p AppliedProposer, cha
 	if n == len(results) {
 		return nil, err
 	}
+
 	current, invalid := c.credential() // this node has applied the refusals, and thus their cause
 	// The result of an earlier request with this ID may be due to other preconditions.
 	isStoredResult := results[n].Index != 0 && results[n].Index <= applied
@@ -127,6 +129,7 @@ func (c *credentialProposal) attempt(ctx context.Context, p AppliedProposer, cha
 	if err := cmp.Or(err, invalid); err != nil {
 		return nil, err
 	}
+
 	c.pre = current
 	lost = slices.Clone(changes[n:])
 	for i := range lost {
