@@ -86,7 +86,13 @@ func (r *Route) Roles() []tokens.Role {
 
 // Allows reports whether a role can use the route.
 func (r *Route) Allows(role tokens.Role) bool {
-	return role == tokens.Admin || r.Role == NoAuth || (r.Role == AnyRole && role != "") || slices.Contains(r.Roles(), role)
+	switch {
+	case role == tokens.Admin, r.Role == NoAuth:
+		return true
+	case r.Role == AnyRole && role != "":
+		return true
+	}
+	return slices.Contains(r.Roles(), role)
 }
 
 // BodyLimit returns the maximum length of the body in bytes, or defaultLimit if the route sets

@@ -154,11 +154,15 @@ func (s schemas) structure(t reflect.Type, direction Direction) Object {
 		name = title(path.Base(t.PkgPath())) + title(name)
 		name = cmp.Or(schemaNames[name], name)
 	}
+
 	if _, exists := s.byName[name]; !exists {
 		members := Object{}
 		required := []string{}
 		out := Object{"type": "object", "properties": members}
-		s.byName[name], s.goTypes[name] = out, t.String()
+
+		// The schema is registered before its fields, so that a recursive type ends at a reference.
+		s.byName[name] = out
+		s.goTypes[name] = t.String()
 		s.fields(t, direction, members, &required)
 		if direction == Responses {
 			out["required"] = required
