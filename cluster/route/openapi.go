@@ -35,12 +35,14 @@ func OpenAPI(info DocumentInfo, routes []*Route) []byte {
 		"description": "error; nothing was changed unless the text says otherwise",
 		"content":     s.content(info.Failure, Responses),
 	}
+
 	for _, r := range routes {
 		methods, _ := paths[r.Path].(Object)
 		if methods == nil {
 			methods = Object{}
 			paths[r.Path] = methods
 		}
+
 		op := s.operation(r)
 		if info.Headers != nil {
 			request, response := info.Headers(r)
@@ -52,6 +54,7 @@ func OpenAPI(info DocumentInfo, routes []*Route) []byte {
 		}
 		methods[strings.ToLower(r.Method)] = op
 	}
+
 	out := Object{
 		"openapi":    "3.1.0",
 		"info":       Object{"title": "Eider", "version": info.Version, "description": info.Text},
@@ -66,6 +69,7 @@ func OpenAPI(info DocumentInfo, routes []*Route) []byte {
 		}
 		out["security"] = options
 	}
+
 	b, err := json.Marshal(out)
 	if err != nil {
 		panic(err) // contains only strings, numbers and maps
