@@ -202,7 +202,7 @@ func (k *Keeper) propose(ctx context.Context, value []byte) (record.Result, erro
 	keys.Next = randomKey()
 	results, err := k.o.Proposer.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{pre},
-		Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingCookies, Data: [][]byte{keys.encode(k.o.Now())}}},
+		Ops: []record.Op{record.SetSettingOp(record.SettingCookies, keys.encode(k.o.Now()))},
 	}})
 	if err != nil || len(results) == 0 {
 		return record.Result{}, err
