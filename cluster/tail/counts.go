@@ -35,11 +35,13 @@ func (o *Observer) Count(ctx context.Context, apex record.Name, duration time.Du
 		return out, err
 	}
 	defer o.close(queries)
+
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, min(duration, MaxCountPeriod))
 	defer cancel()
 	tick := time.NewTicker(tap.PollInterval)
 	defer tick.Stop()
+
 	names := frequencyCounter{}
 	rcodes := frequencyCounter{}
 	for ctx.Err() == nil {
@@ -49,9 +51,12 @@ func (o *Observer) Count(ctx context.Context, apex record.Name, duration time.Du
 		case <-tick.C:
 		}
 	}
+
 	identity := func(key string) string { return key }
-	out.Seconds, out.Lost, out.Names, out.Rcodes = time.Since(start).Seconds(), queries.Lost(),
-		append([]TopEntry{}, names.top(identity)...), append([]TopEntry{}, rcodes.top(identity)...)
+	out.Seconds = time.Since(start).Seconds()
+	out.Lost = queries.Lost()
+	out.Names = append([]TopEntry{}, names.top(identity)...)
+	out.Rcodes = append([]TopEntry{}, rcodes.top(identity)...)
 	return out, nil
 }
 
@@ -165,6 +170,7 @@ func (t *topCounters) add(m *tap.Message, name record.Name, view operator.Reader
 }
 
 func (t *topCounters) writeTo(s *Summary) {
-	s.Names, s.Zones = t.names.top(formatName), t.zones.top(formatName)
+	s.Names = t.names.top(formatName)
+	s.Zones = t.zones.top(formatName)
 	s.Clients = t.clients.top(func(key string) string { return key })
 }

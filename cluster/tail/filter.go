@@ -84,6 +84,7 @@ func Parse(q url.Values) (f Filter, err error) {
 			return f, fmt.Errorf("zone: %w", err)
 		}
 	}
+
 	if s := strings.ToUpper(q.Get("type")); s != "" {
 		if kind, ok := zonefile.ParseType(s); ok {
 			s = zonefile.TypeString(kind)
@@ -93,6 +94,7 @@ func Parse(q url.Values) (f Filter, err error) {
 		}
 		f.Type = s
 	}
+
 	if s := strings.ToUpper(q.Get("rcode")); s != "" {
 		if code, ok := message.ParseRcode(s); ok {
 			s = message.RcodeName(code)
@@ -102,6 +104,7 @@ func Parse(q url.Values) (f Filter, err error) {
 		}
 		f.Rcode = s
 	}
+
 	if s := q.Get("from"); s != "" {
 		if addr, err := netip.ParseAddr(s); err == nil {
 			f.From = netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen())
@@ -110,18 +113,21 @@ func Parse(q url.Values) (f Filter, err error) {
 		}
 		f.From = f.From.Masked()
 	}
+
 	if s := q.Get("sample"); s != "" {
 		if f.Sample, err = strconv.Atoi(s); err != nil || f.Sample < 1 || f.Sample > maxSample {
 			return f, fmt.Errorf("sample: invalid number %q; it must be from 1 to %d, for example 100 to show one of 100 queries",
 				operator.Truncate(s), maxSample)
 		}
 	}
+
 	f.For = DefaultDuration
 	if s := q.Get("for"); s != "" {
 		if f.For, err = time.ParseDuration(s); err != nil || f.For <= 0 || f.For > MaxDuration {
 			return f, fmt.Errorf("for: invalid duration %q; the maximum is %v; for example \"30s\"", operator.Truncate(s), MaxDuration)
 		}
 	}
+
 	f.Top = q.Get("top") == "1"
 	return f, nil
 }
@@ -162,6 +168,7 @@ func (f *Filter) match(m *tap.Message) (q Query, name record.Name, ok bool) {
 	if f.Zone != "" && (!hasQuestion || !name.In(f.Zone)) {
 		return q, name, false
 	}
+
 	q.Rcode = Dropped
 	if len(m.Reply) > 0 {
 		code, _ := m.Rcode()
@@ -172,9 +179,13 @@ func (f *Filter) match(m *tap.Message) (q Query, name record.Name, ok bool) {
 	} else if hasQuestion {
 		q.Type = zonefile.TypeString(qtype)
 	}
-	if (f.Type != "" && q.Type != f.Type) || (f.Rcode != "" && q.Rcode != f.Rcode) {
+
+	matchesType := f.Type == "" || q.Type == f.Type
+	matchesRcode := f.Rcode == "" || q.Rcode == f.Rcode
+	if !matchesType || !matchesRcode {
 		return q, name, false
 	}
+
 	if hasQuestion {
 		switch qclass {
 		case message.ClassIN:

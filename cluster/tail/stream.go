@@ -109,11 +109,13 @@ func (stream *tailStream) sendQueries() (more bool) {
 			}
 			return false
 		}
+
 		q, name, ok := stream.filter.match(&m)
 		if !ok {
 			continue
 		}
 		stream.totals.Queries++
+
 		if stream.counters != nil {
 			if view == nil {
 				view = stream.reader()
@@ -124,25 +126,33 @@ func (stream *tailStream) sendQueries() (more bool) {
 			stream.counters.add(&m, name, view)
 			continue
 		}
+
 		if stream.quota == 0 {
 			stream.totals.NotShown++
 			continue
 		}
 		stream.quota--
-		q.Time, q.Client, q.Port, q.Transport, q.Size, q.Took = m.Time.UTC(), m.From.Addr(), m.From.Port(),
-			m.By.String(), m.Size, m.Took.Seconds()
+
+		q.Time = m.Time.UTC()
+		q.Client = m.From.Addr()
+		q.Port = m.From.Port()
+		q.Transport = m.By.String()
+		q.Size = m.Size
+		q.Took = m.Took.Seconds()
 		if name != "" {
 			q.Name = name.String()
 		}
 		_ = stream.json.Encode(q) // flush returns the error
 	}
+
 	_ = stream.flush()
 	return true
 }
 
 // sendSummary sends the numbers so far.
 func (stream *tailStream) sendSummary(end bool) error {
-	stream.totals.End, stream.totals.Lost = end, stream.queries.Lost()
+	stream.totals.End = end
+	stream.totals.Lost = stream.queries.Lost()
 	if stream.counters != nil {
 		stream.counters.writeTo(&stream.totals)
 	}

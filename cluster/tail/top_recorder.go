@@ -172,11 +172,15 @@ func (r *TopRecorder) run() {
 func (r *TopRecorder) countBatch(now time.Time) (more bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if now.Sub(r.start) >= shortWindow {
 		r.history.add(r.currentLists())
-		r.start, r.sampled, r.current = now, 0, newTopCounters()
+		r.start = now
+		r.sampled = 0
+		r.current = newTopCounters()
 	}
 	r.history.expire(now)
+
 	var m tap.Message
 	if !r.queries.Next(&m) {
 		return false
@@ -185,6 +189,7 @@ func (r *TopRecorder) countBatch(now time.Time) (more bool) {
 	if view != nil {
 		defer view.Close()
 	}
+
 	for i := 1; ; i++ {
 		if name, _, _, ok := m.Question(); ok && m.Opcode() == message.OpcodeQuery {
 			r.sampled++
