@@ -161,8 +161,10 @@ func (f secondFactor) verify(secret func() (string, error), code string, now tim
 		return nil, fmt.Errorf("%w: wait for %v, or ask an administrator to run `eider user remove-2fa`",
 			ErrTooManyCodes, wait.Round(time.Second))
 	}
+
 	code = strings.ToLower(strings.NewReplacer("-", "", " ", "").Replace(code))
-	if len(code) != codeDigits {
+	isRecoveryCode := len(code) != codeDigits
+	if isRecoveryCode {
 		hash := hashRecoveryCode(code)
 		remaining := slices.DeleteFunc(slices.Clone(f.RecoveryHashes), func(stored []byte) bool {
 			return subtle.ConstantTimeCompare(stored, hash) == 1
@@ -178,6 +180,7 @@ func (f secondFactor) verify(secret func() (string, error), code string, now tim
 		if err != nil {
 			return nil, fmt.Errorf("cannot decrypt the second factor: %w; use a recovery code instead", err)
 		}
+
 		step, ok := findStep(encoded, code, now)
 		if ok && step <= f.LastStep {
 			return nil, ErrUsedCode
@@ -189,7 +192,8 @@ func (f secondFactor) verify(secret func() (string, error), code string, now tim
 			return &f, nil
 		}
 	}
-	f.Failures = f.Failures + 1
+
+	f.Failures++
 	f.LastFailure = now.UTC().Truncate(time.Second)
 	return &f, ErrWrongCode
 }

@@ -181,9 +181,11 @@ func (l *SessionList) currentIndex() (*sessionIndex, error) {
 func (l *SessionList) indexOf(view slots.Reader) *sessionIndex {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	current := view.Setting(record.SettingSessions)
 	if l.index == nil || !bytes.Equal(current, l.lastCounter) {
-		l.lastCounter, l.index = bytes.Clone(current), readSessionIndex(view)
+		l.lastCounter = bytes.Clone(current)
+		l.index = readSessionIndex(view)
 		now := l.store.now()
 		maps.DeleteFunc(l.endedLocally, func(_ string, until time.Time) bool { return !now.Before(until) })
 	}
@@ -201,7 +203,11 @@ func (l *SessionList) Has(id string) bool {
 func (l *SessionList) Active() ([]ListedSession, error) {
 	index, err := l.currentIndex()
 	all := slices.DeleteFunc(slices.Clone(index.entries), func(s ListedSession) bool {
-		return s.Ended || s.Session == nil || !l.store.now().Before(s.Until) || l.HasEnded(s.ID)
+		if s.Ended || s.Session == nil {
+			return true
+		}
+		hasExpired := !l.store.now().Before(s.Until)
+		return hasExpired || l.HasEnded(s.ID)
 	})
 	slices.SortStableFunc(all, func(a, b ListedSession) int { return b.Begun.Compare(a.Begun) })
 	return all, err

@@ -43,7 +43,8 @@ const (
 
 // ParseRole parses a role that can be assigned to a token.
 func ParseRole(text string) (Role, error) {
-	if r := Role(text); r == Admin || r == Read || r == Metrics || r == Rules {
+	switch r := Role(text); r {
+	case Admin, Read, Metrics, Rules:
 		return r, nil
 	}
 	return "", fmt.Errorf("invalid role %q; valid roles: admin, read, metrics, rules", text)
@@ -287,14 +288,19 @@ func (s *Store) Remove(ctx context.Context, name string) (record.Result, error) 
 }
 
 func checkName(name string) error {
-	bad := func(r rune) bool {
-		return !((r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || r == '.' || r == '-' || r == '_')
-	}
-	if name == "" || len(name) > MaxName || strings.ContainsFunc(name, bad) {
+	if name == "" || len(name) > MaxName || strings.ContainsFunc(name, isInvalidTokenNameRune) {
 		return fmt.Errorf("invalid token name %.80q; use 1 to %d letters, digits, '.', '-' or '_'; for example \"external-dns\"",
 			name, MaxName)
 	}
 	return nil
+}
+
+func isInvalidTokenNameRune(r rune) bool {
+	switch {
+	case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9':
+		return false
+	}
+	return r != '.' && r != '-' && r != '_'
 }
 
 // confirmTimeout limits the time that an unknown credential waits for the leader. It covers an election.

@@ -95,7 +95,8 @@ func (u *storedUser) user() User {
 	out := User{Name: u.Name, Role: u.Role, Made: u.Made, Invited: u.InviteExpires, Password: u.PasswordHash != nil}
 	out.Mark = computeMark(u)
 	if u.Factor != nil {
-		out.Factor, out.Paper = true, len(u.Factor.RecoveryHashes)
+		out.Factor = true
+		out.Paper = len(u.Factor.RecoveryHashes)
 	}
 	return out
 }
