@@ -94,8 +94,7 @@ func viewOwners(view operator.Reader, z record.Zone, name string) iter.Seq[recor
 func RemoveViewRecords(view operator.Reader, z record.Zone, name string) (ops []record.Op) {
 	everyType := record.InView{View: name, Type: record.AllInView}
 	for owner := range viewOwners(view, z, name) {
-		ops = append(ops,
-			record.Op{Kind: record.OpRemove, Zone: z.Apex, Owner: owner, Type: record.TypeView, Data: [][]byte{everyType.RDataOf()}})
+		ops = append(ops, record.RemoveOp(z.Apex, owner, record.TypeView, everyType.RDataOf()))
 	}
 	return ops
 }

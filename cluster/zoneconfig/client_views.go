@@ -45,26 +45,36 @@ func setClientViews(view operator.Reader, list ...record.ClientView) (record.Cha
 		}
 		viewList.Put(edit, list[i])
 	}
+
 	for _, other := range viewList.All(edit) {
 		for _, v := range list {
 			if v.Name == other.Name {
 				continue
 			}
-			for _, p := range v.Prefixes {
-				if slices.Contains(other.Prefixes, p) {
-					err := fmt.Errorf("%v is already in view %s; a client can be in one view only", p, other.Name)
-					return record.Change{}, operator.InField("prefixes", err)
-				}
-			}
-			for _, location := range v.Locations() {
-				if slices.Contains(other.Locations(), location) {
-					err := fmt.Errorf("%s is already in view %s; a client can be in one view only", location, other.Name)
-					return record.Change{}, operator.InField(locationField(&v, location), err)
-				}
+			if err := checkNoCommonClients(&v, &other); err != nil {
+				return record.Change{}, err
 			}
 		}
 	}
 	return edit.Change()
+}
+
+// checkNoCommonClients returns an error if v lists a prefix or location that other lists, too.
+func checkNoCommonClients(v, other *record.ClientView) error {
+	for _, p := range v.Prefixes {
+		if slices.Contains(other.Prefixes, p) {
+			err := fmt.Errorf("%v is already in view %s; a client can be in one view only", p, other.Name)
+			return operator.InField("prefixes", err)
+		}
+	}
+
+	for _, location := range v.Locations() {
+		if slices.Contains(other.Locations(), location) {
+			err := fmt.Errorf("%s is already in view %s; a client can be in one view only", location, other.Name)
+			return operator.InField(locationField(v, location), err)
+		}
+	}
+	return nil
 }
 
 // locationField returns the member of a view that has one of its locations.
@@ -83,14 +93,17 @@ func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (cha
 	if onlyMissing {
 		preferred, others = others, preferred
 	}
+
 	wanted := slices.Clone(preferred)
 	for _, v := range others {
 		if slices.ContainsFunc(preferred, func(other record.ClientView) bool { return other.Name == v.Name }) {
 			continue
 		}
+
 		before := clientCount(&v)
 		for _, other := range preferred {
-			v.Prefixes, v.Countries = without(v.Prefixes, other.Prefixes), without(v.Countries, other.Countries)
+			v.Prefixes = without(v.Prefixes, other.Prefixes)
+			v.Countries = without(v.Countries, other.Countries)
 			v.Continents = without(v.Continents, other.Continents)
 		}
 		if clientCount(&v) < before {
@@ -99,11 +112,13 @@ func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (cha
 		}
 		wanted = append(wanted, v)
 	}
-	return slices.DeleteFunc(wanted, func(v record.ClientView) bool {
+
+	isUnchanged := func(v record.ClientView) bool {
 		return slices.ContainsFunc(current, func(other record.ClientView) bool {
 			return other.Name == v.Name && slices.Equal(other.Prefixes, v.Prefixes) && slices.Equal(other.Locations(), v.Locations())
 		})
-	}), warnings
+	}
+	return slices.DeleteFunc(wanted, isUnchanged), warnings
 }
 
 // FormatViewClients lists the prefixes, countries and continents of a view as in `eider view set`.
@@ -157,12 +172,14 @@ func normalizeLocations(view operator.Reader, v *record.ClientView) error {
 		slices.Sort(*list)
 		*list = slices.Compact(*list)
 	}
+
 	for _, s := range v.Continents {
 		if !slices.Contains(record.Continents, s) {
 			err := fmt.Errorf("unknown continent %q; valid continents: %s", operator.Truncate(s), strings.Join(record.Continents, ", "))
 			return operator.InField("continents", err)
 		}
 	}
+
 	if len(v.Countries) == 0 {
 		return nil
 	}
@@ -172,6 +189,7 @@ func normalizeLocations(view operator.Reader, v *record.ClientView) error {
 			return operator.InField("countries", err)
 		}
 	}
+
 	m, err := countries.Load(view)
 	if err != nil || m == nil {
 		return err

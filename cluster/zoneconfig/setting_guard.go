@@ -56,7 +56,8 @@ func parseRemovals(text string) (int, error) {
 	digits, hasPrefix := strings.CutPrefix(text, "<")
 	digits, hasSuffix := strings.CutSuffix(digits, "%")
 	n, err := strconv.Atoi(digits)
-	if !hasPrefix || !hasSuffix || err != nil || n < 1 || n > 100 {
+	isPercentage := err == nil && n >= 1 && n <= 100
+	if !hasPrefix || !hasSuffix || !isPercentage {
 		return 0, fmt.Errorf("invalid removal limit %q; for example removals<30%%, from 1 to 100", operator.Truncate("removals"+text))
 	}
 	return n, nil
@@ -68,6 +69,7 @@ func parseKeep(rule string) (k record.RequiredRRset, err error) {
 	if !ok || strings.Contains(types, " ") {
 		return k, fmt.Errorf("invalid guard condition %q; %w", operator.Truncate(rule), errGuardFormat)
 	}
+
 	k.Name = record.Root
 	if owner != "@" {
 		if strings.HasSuffix(owner, ".") {
@@ -78,13 +80,15 @@ func parseKeep(rule string) (k record.RequiredRRset, err error) {
 			return k, err
 		}
 	}
+
 	names := make([]string, 0, 2)
 	for _, typeName := range strings.Split(types, "|") {
 		t, ok := zonefile.ParseType(typeName)
 		if !ok || t.Meta() || record.MadeBySigning(t, true) {
 			return k, fmt.Errorf("%q: unsupported record type %q", operator.Truncate(rule), operator.Truncate(typeName))
 		}
-		k.Types, names = append(k.Types, t), append(names, zonefile.TypeString(t))
+		k.Types = append(k.Types, t)
+		names = append(names, zonefile.TypeString(t))
 	}
 	k.Text = owner + " " + strings.Join(names, "|")
 	return k, nil

@@ -118,24 +118,19 @@ func UnnotifiedSecondaries(view record.ZoneSettingReader, apex record.Name) (not
 func ConfirmRemovals(apex record.Name, serial uint32) record.Change {
 	return record.Change{
 		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: serial}},
-		Ops: []record.Op{{
-			Kind:  record.OpZoneSetting,
-			Owner: apex,
-			Type:  record.ZoneConfirmed,
-			Data:  [][]byte{strconv.AppendUint(nil, uint64(serial), 10)},
-		}},
+		Ops: []record.Op{record.SetZoneSettingOp(apex, record.ZoneConfirmed, strconv.AppendUint(nil, uint64(serial), 10))},
 	}
 }
 
 // HoldCatalog returns the ops that keep a catalog of the cluster from all secondaries.
 func HoldCatalog(apex record.Name) []record.Op {
 	return []record.Op{
-		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneHeld, Data: [][]byte{[]byte("restore")}},
-		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneConfirmed},
+		record.SetZoneSettingOp(apex, record.ZoneHeld, []byte("restore")),
+		record.DeleteZoneSettingOp(apex, record.ZoneConfirmed),
 	}
 }
 
 // ReleaseCatalog returns the ops that let a catalog of the cluster replace all copies before a serial.
 func ReleaseCatalog(apex record.Name, serial uint32) []record.Op {
-	return append(ConfirmRemovals(apex, serial).Ops, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneHeld})
+	return append(ConfirmRemovals(apex, serial).Ops, record.DeleteZoneSettingOp(apex, record.ZoneHeld))
 }

@@ -187,23 +187,36 @@ func ParseSettings(apex record.Name, args []string) ([]record.Op, error) {
 			return nil, fmt.Errorf("%s is given twice", setting.key)
 		}
 		used[setting.key] = true
-		op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: setting.number}
-		text = cmp.Or(text, setting.emptyValue)
-		if text != "" {
-			value, err := setting.parse(text)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", setting.key, err)
-			}
-			if len(value) > record.MaxSetting {
-				return nil, fmt.Errorf("%s: the value has %d bytes; the maximum is %d", setting.key, len(value), record.MaxSetting)
-			}
-			if value != nil {
-				op.Data = [][]byte{value}
-			}
+
+		value, err := setting.parseArgument(text)
+		if err != nil {
+			return nil, err
 		}
-		ops = append(ops, op)
+		if value == nil {
+			ops = append(ops, record.DeleteZoneSettingOp(apex, setting.number))
+		} else {
+			ops = append(ops, record.SetZoneSettingOp(apex, setting.number, value))
+		}
 	}
 	return ops, nil
+}
+
+// parseArgument returns the value to store for the text after "KEY=", or nil if the setting is to be
+// removed.
+func (s zoneSetting) parseArgument(text string) ([]byte, error) {
+	text = cmp.Or(text, s.emptyValue)
+	if text == "" {
+		return nil, nil
+	}
+
+	value, err := s.parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.key, err)
+	}
+	if len(value) > record.MaxSetting {
+		return nil, fmt.Errorf("%s: the value has %d bytes; the maximum is %d", s.key, len(value), record.MaxSetting)
+	}
+	return value, nil
 }
 
 func findZoneSetting(key string) (zoneSetting, error) {
@@ -267,16 +280,20 @@ func ExpectSettings(view operator.Reader, apex record.Name, seen map[string]stri
 		if err != nil {
 			return nil, err
 		}
+
 		p := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.number}
 		text := ""
 		if value := view.ZoneSetting(apex, s.number); value != nil {
-			p.Data, text = [][]byte{slices.Clone(value)}, s.format(value)
+			p.Data = [][]byte{slices.Clone(value)}
+			text = s.format(value)
 		}
+
 		if text != seen[key] {
 			// These contradict each other. The change is still proposed, since a repeated request
 			// gets its earlier result.
 			unset := p
-			unset.Data, p.Data = nil, [][]byte{[]byte(key)}
+			unset.Data = nil
+			p.Data = [][]byte{[]byte(key)}
 			return []record.Precondition{unset, p}, nil
 		}
 		pre = append(pre, p)

@@ -60,7 +60,9 @@ func isTemplateName(name string) bool {
 	n := 0
 	for _, c := range name {
 		n++
-		if n > maxTemplateName || (!unicode.IsLetter(c) && !unicode.IsNumber(c) && (n == 1 || !strings.ContainsRune(" ._-", c))) {
+		isAlphanumeric := unicode.IsLetter(c) || unicode.IsNumber(c)
+		isAllowed := isAlphanumeric || (n > 1 && strings.ContainsRune(" ._-", c))
+		if n > maxTemplateName || !isAllowed {
 			return false
 		}
 	}
@@ -116,16 +118,18 @@ func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Na
 			}
 			return nil
 		}
-		records = append(records, record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})
+		records = append(records, record.AddOp("", rr.Owner, rr.Type, rr.TTL, rr.Data))
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	data, err := ZoneData(apex, "", rname, servers)
 	if err != nil {
 		return nil, err
 	}
+
 	if len(t.Settings) > 0 {
 		templateSettings, err := SettingOps(apex, t.Settings)
 		if err != nil {
@@ -137,9 +141,11 @@ func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Na
 			}
 		}
 	}
-	create := record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: cmp.Or(sum.TTL, DefaultTTL), Data: data}
-	if hasServers && serverTTL != create.TTL { // adding a record that exists sets the TTL of its RRset
-		records = append(records, record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeNS, TTL: serverTTL, Data: data[1:2]})
+
+	ttl := cmp.Or(sum.TTL, DefaultTTL)
+	create := record.CreateZoneOp(apex, ttl, data)
+	if hasServers && serverTTL != ttl { // adding a record that exists sets the TTL of its RRset
+		records = append(records, record.AddOp("", apex, record.TypeNS, serverTTL, data[1]))
 	}
 	return append(CreateZone(create, settings), records...), nil
 }
