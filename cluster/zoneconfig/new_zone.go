@@ -46,10 +46,12 @@ func ZoneData(apex, mname, rname record.Name, ns []record.Name) ([][]byte, error
 	if len(ns) == 0 {
 		ns = []record.Name{mname}
 	}
+
 	soa := append([]byte(mname), rname...)
 	for _, n := range []uint32{soaSerial, soaRefresh, soaRetry, soaExpire, soaMinimum} {
 		soa = binary.BigEndian.AppendUint32(soa, n)
 	}
+
 	data := [][]byte{soa}
 	for _, n := range ns {
 		data = append(data, []byte(n))
