@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -39,10 +40,7 @@ func (e StaleError) Error() string {
 
 func formatList(items []string) string {
 	text := "\n  " + strings.Join(items[:min(len(items), maxListed)], "\n  ")
-	if len(items) > maxListed {
-		text += fmt.Sprintf("\n  and %d more", len(items)-maxListed)
-	}
-	return text
+	return text + phrase.AndMore("\n  ", len(items)-maxListed)
 }
 
 // syncBasis is the state that an update is verified against. The deletion of its zone is final.
@@ -168,6 +166,7 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 		}
 	}
 	err := proposeChanges(ctx, sender, changes, origins)
+
 	loader := draft.Loader{Sender: sender}
 	for _, u := range loads {
 		if err != nil {
@@ -176,13 +175,18 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 		z, content, invalid := u.load()
 		u.err = invalid
 		if invalid == nil {
-			z.Done = func(z *draft.Zone) error { u.result, u.err = z.Result, z.Err; return nil }
+			z.Done = func(z *draft.Zone) error {
+				u.result = z.Result
+				u.err = z.Err
+				return nil
+			}
 			err = loader.Load(ctx, z, content.RRsets())
 		}
 	}
 	if err == nil {
 		err = loader.Flush(ctx)
 	}
+
 	changes = nil
 	origins = nil
 	for i, u := range updates {

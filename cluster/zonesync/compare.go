@@ -56,14 +56,17 @@ func (c *comparison) compareFile(file *draft.Content) {
 		}
 		return
 	}
+
 	plan.Create = !c.zone.Exists
 	wanted := nameIndex{}
 	for set := range writtenSets(plan.Apex, draft.Generated{Digest: c.zone.Digest, Signatures: c.zone.Signed}, file.RRsets()) {
 		if set.Type == record.TypeView { // as the state machine stores them
-			set.TTL, set.Data = 0, record.SortRData(set.Type, record.MergeInViews(nil, set.Data, false, false))
+			set.TTL = 0
+			set.Data = record.SortRData(set.Type, record.MergeInViews(nil, set.Data, false, false))
 		}
 		wanted.add(ownedSet{RRset: c.withoutMarked(set)})
 	}
+
 	// Names and RRsets that the file lacks are wanted without data, so that one comparison finds
 	// additions and removals.
 	for name := range c.zone.names {
@@ -78,6 +81,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 				sets = append(sets, ownedSet{RRset: record.RRset{Owner: set.Owner, Type: set.Type}})
 			}
 		}
+
 		changes, conflict := c.compareName(name, sets)
 		if conflict != "" {
 			plan.Conflicts = append(plan.Conflicts, conflict)
@@ -91,6 +95,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 			}
 		}
 	}
+
 	// The names came in map order. verify needs the changes of each name next to each other.
 	sortChanges(plan.Changes)
 	slices.Sort(plan.Conflicts)
@@ -130,11 +135,16 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 	for i := range wanted {
 		wanted[i].Data = c.withoutDisabled(&wanted[i].RRset)
 	}
+
 	current, automatic := withoutReplacedPTRs(c.zone.names[name], wanted)
 	endsDelegation := c.endsDelegation(current, wanted)
 	isManaged := func(set *ownedSet, data []byte) bool {
-		return c.manages(set, data) || (endsDelegation && set.Type == record.TypeDS && set.isGenerated(data))
+		if c.manages(set, data) {
+			return true
+		}
+		return endsDelegation && set.Type == record.TypeDS && set.isGenerated(data)
 	}
+
 	for _, want := range wanted {
 		change := c.compareRRset(current.find(want.Type), want.RRset, isManaged)
 		if len(change.Add) > 0 && want.Type.ReplacesAutomaticPTR() {
@@ -142,6 +152,7 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 		}
 		changes = append(changes, change)
 	}
+
 	for i := range changes {
 		added := &changes[i]
 		for _, set := range current {
@@ -191,15 +202,19 @@ func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged
 		TTL:    want.TTL,
 		Add:    record.WithoutRDataFold(t, want.Data, current.Data),
 	}
+
 	// Another serial alone is no difference.
 	if t == record.TypeSOA && len(current.Data) == 1 {
 		current.Data = [][]byte{record.WithSerial(current.Data[0], c.plan.Serial)}
 		change.Add = record.WithoutRDataFold(t, want.Data, current.Data)
 	}
+
 	for _, data := range current.Data {
 		ownership := current.ownerships.Of(t, data)
 		_, isWanted := record.SearchRData(t, want.Data, data)
-		switch managed, generated := isManaged(&current, data), current.isGenerated(data); {
+		managed := isManaged(&current, data)
+		generated := current.isGenerated(data)
+		switch {
 		case isWanted && (managed || generated):
 			change.Keep = append(change.Keep, data)
 		case managed:
@@ -219,6 +234,7 @@ func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged
 			}
 		}
 	}
+
 	if len(current.Data) > 0 {
 		change.OldTTL = current.TTL
 	}
@@ -268,6 +284,7 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 	case !c.zone.Exists && !plan.Create:
 		return nil, []string{fmt.Sprintf("the zone %s does not exist", plan.Apex)}
 	}
+
 	// A name is compared as a whole, since its RRsets may exclude each other. compareName keeps their
 	// order, so changes[i] belongs to rest[i].
 	for rest := plan.Changes; len(rest) > 0; {
@@ -280,8 +297,11 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 		if conflict != "" {
 			stale = append(stale, conflict)
 		}
+
 		for i := range changes {
-			switch change, planned := &changes[i], &rest[i]; {
+			change := &changes[i]
+			planned := &rest[i]
+			switch {
 			case change.showsApplied(planned):
 			case change.equal(planned):
 				remaining = append(remaining, *change)
@@ -291,6 +311,7 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 		}
 		rest = rest[len(wanted):]
 	}
+
 	// If nothing remains, an earlier run of this plan may have created the zone.
 	if plan.Create && c.zone.Exists && len(remaining)+len(stale) > 0 {
 		return nil, []string{fmt.Sprintf("the zone %s was created in the meantime", plan.Apex)}
@@ -308,10 +329,12 @@ func (s *Syncer) Managed(ctx context.Context, apex record.Name) (*draft.Content,
 	if !zones[0].Exists {
 		return nil, fmt.Errorf("the zone %s does not exist", apex)
 	}
+
 	owner, err := resolveOwner(s.Options.Owner, caller)
 	if err != nil {
 		return nil, err
 	}
+
 	c := newComparison(zones[0], &ZonePlan{Apex: apex}, owner)
 	content := draft.New(apex, draft.Bounds{})
 	for _, sets := range zones[0].names {

@@ -33,14 +33,17 @@ func (z *ZonePlan) print(w io.Writer) {
 		title = "new zone"
 	}
 	fmt.Fprintf(w, "%s %s (%s)\n", title, z.Apex, cmp.Or(operator.Sanitize(z.File), "no file"))
+
 	nameWidth := 0
 	ttlWidth := 0
 	typeWidth := 0
 	for i := range z.Changes {
 		c := &z.Changes[i]
 		nameWidth = min(max(nameWidth, len(c.Name.String())), maxNameColumn)
-		ttlWidth, typeWidth = max(ttlWidth, len(fmt.Sprint(max(c.TTL, c.OldTTL)))), max(typeWidth, len(zonefile.TypeString(c.Type)))
+		ttlWidth = max(ttlWidth, len(fmt.Sprint(max(c.TTL, c.OldTTL))))
+		typeWidth = max(typeWidth, len(zonefile.TypeString(c.Type)))
 	}
+
 	for i := range z.Changes {
 		c := &z.Changes[i]
 		name := c.Name.String()
@@ -51,6 +54,7 @@ func (z *ZonePlan) print(w io.Writer) {
 					mark, nameWidth, name, ttlWidth, ttl, typeWidth, typeName, zonefile.FormatRData(c.Type, data), comment)
 			}
 		}
+
 		printRecords("-", c.OldTTL, c.Remove, "")
 		printRecords("+", c.TTL, c.Add, "")
 		if c.OldTTL != c.TTL {
@@ -63,6 +67,7 @@ func (z *ZonePlan) print(w io.Writer) {
 			printRecords(" ", c.TTL, [][]byte{other.RData}, "  ; stays: a record "+describeOwnership(other))
 		}
 	}
+
 	for _, conflict := range z.Conflicts {
 		fmt.Fprintf(w, "! conflict: %s\n", printable(conflict))
 	}
@@ -90,6 +95,7 @@ func (p *Plan) summary() string {
 			*list = append(*list, operator.Count(n, noun)+rest)
 		}
 	}
+
 	count(&zones, n.Created, "zone", " to create")
 	count(&zones, n.Changed, "zone", " to change")
 	if p.skipped+n.Conflicts == 0 {
@@ -99,10 +105,12 @@ func (p *Plan) summary() string {
 	}
 	count(&zones, p.skipped, "zone", " with skipped lines")
 	count(&zones, n.Conflicts, "conflict", "")
+
 	count(&records, n.Added, "record", " to add")
 	count(&records, n.Removed, "record", " to remove")
 	count(&records, n.Adopted, "record", " to adopt")
 	count(&records, n.TTLs, "TTL", " to change")
+
 	if len(records) == 0 {
 		return "No changes: " + strings.Join(zones, ", ") + "."
 	}

@@ -74,19 +74,32 @@ func (c *RRsetChange) equal(o *RRsetChange) bool {
 	same := func(a, b [][]byte) bool {
 		return slices.EqualFunc(a, b, func(x, y []byte) bool { return record.EqualRData(c.Type, x, y) })
 	}
-	return c.OldTTL == o.OldTTL && c.TTL == o.TTL && same(c.Remove, o.Remove) && same(c.Add, o.Add) &&
-		same(c.Adopt, o.Adopt) && same(c.Keep, o.Keep)
+
+	if c.OldTTL != o.OldTTL || c.TTL != o.TTL {
+		return false
+	}
+	if !same(c.Remove, o.Remove) || !same(c.Add, o.Add) {
+		return false
+	}
+	return same(c.Adopt, o.Adopt) && same(c.Keep, o.Keep)
 }
 
 // showsApplied reports whether the planned change done has already been applied. c compares the
 // current RRset with the records that done results in.
 func (c *RRsetChange) showsApplied(done *RRsetChange) bool {
 	wanted := len(done.Keep) + len(done.Adopt) + len(done.Add)
-	return c.isEmpty() && len(c.Keep) == wanted && (wanted == 0 || c.TTL == done.TTL) &&
-		!slices.ContainsFunc(c.Others, func(other record.Claim) bool {
-			_, found := record.SearchRData(c.Type, done.Remove, other.RData)
-			return found
-		})
+	if !c.isEmpty() || len(c.Keep) != wanted {
+		return false
+	}
+	if wanted > 0 && c.TTL != done.TTL {
+		return false
+	}
+
+	wasToBeRemoved := func(other record.Claim) bool {
+		_, found := record.SearchRData(c.Type, done.Remove, other.RData)
+		return found
+	}
+	return !slices.ContainsFunc(c.Others, wasToBeRemoved)
 }
 
 // Counts summarizes a plan or a part of it.

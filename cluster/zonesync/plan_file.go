@@ -148,10 +148,14 @@ func ReadPlan(r io.Reader) (*Plan, error) {
 	case in.Version != planVersion || dec.More():
 		return nil, errors.New("invalid plan; create one with --out")
 	}
-	plan := &Plan{Owner: in.Owner, InSync: in.Summary.InSync, skipped: in.Summary.Skipped}
-	if id, err := operator.ParseOwner(string(in.Owner)); in.Owner != "" && (err != nil || id != in.Owner || id == operator.OwnerSelf) {
+
+	id, err := operator.ParseOwner(string(in.Owner))
+	isValidOwner := err == nil && id == in.Owner && id != operator.OwnerSelf
+	if in.Owner != "" && !isValidOwner {
 		return nil, fmt.Errorf("invalid plan: invalid owner %.80q", in.Owner)
 	}
+
+	plan := &Plan{Owner: in.Owner, InSync: in.Summary.InSync, skipped: in.Summary.Skipped}
 	seen := map[record.Name]bool{}
 	for i := range in.Zones {
 		z, err := decodeZone(&in.Zones[i])
@@ -161,7 +165,8 @@ func ReadPlan(r io.Reader) (*Plan, error) {
 		if err != nil {
 			return nil, fmt.Errorf("invalid plan: zone %.80q: %w", in.Zones[i].Zone, err)
 		}
-		seen[z.Apex.Lower()], plan.Zones = true, append(plan.Zones, z)
+		seen[z.Apex.Lower()] = true
+		plan.Zones = append(plan.Zones, z)
 	}
 	return plan, nil
 }
@@ -171,6 +176,7 @@ func decodeZone(in *zoneJSON) (z *ZonePlan, err error) {
 	if z.Apex, err = record.ParseName(in.Zone); err != nil {
 		return nil, err
 	}
+
 	for i := range in.Changes {
 		c, err := decodeChange(z.Apex, &in.Changes[i])
 		if err != nil {
@@ -178,10 +184,12 @@ func decodeZone(in *zoneJSON) (z *ZonePlan, err error) {
 		}
 		z.Changes = append(z.Changes, c)
 	}
+
 	sortChanges(z.Changes)
 	for i := 1; i < len(z.Changes); i++ {
-		if a, b := &z.Changes[i-1], &z.Changes[i]; a.Type == b.Type && a.Name.Equal(b.Name) {
-			return nil, fmt.Errorf("%s %s is listed twice", a.Name, zonefile.TypeString(a.Type))
+		previous := &z.Changes[i-1]
+		if previous.Type == z.Changes[i].Type && previous.Name.Equal(z.Changes[i].Name) {
+			return nil, fmt.Errorf("%s %s is listed twice", previous.Name, zonefile.TypeString(previous.Type))
 		}
 	}
 	return z, nil
@@ -197,6 +205,8 @@ func decodeChange(apex record.Name, in *changeJSON) (c RRsetChange, err error) {
 	if !known {
 		return c, errors.New("unknown type")
 	}
+
+	// decode sets err if a record is invalid.
 	decode := func(texts ...string) (list [][]byte) {
 		for _, formatted := range texts {
 			data, invalid := decodeRData(c.Type, formatted)
@@ -211,7 +221,11 @@ func decodeChange(apex record.Name, in *changeJSON) (c RRsetChange, err error) {
 		}
 		return record.SortRData(c.Type, list)
 	}
-	c.Remove, c.Add, c.Adopt, c.Keep = decode(in.Remove...), decode(in.Add...), decode(in.Adopt...), decode(in.Keep...)
+
+	c.Remove = decode(in.Remove...)
+	c.Add = decode(in.Add...)
+	c.Adopt = decode(in.Adopt...)
+	c.Keep = decode(in.Keep...)
 	for _, other := range in.Others {
 		for _, data := range decode(other.Data) {
 			c.Others = append(c.Others, record.Claim{RData: data, Owner: other.Owner, Expires: other.Expires})

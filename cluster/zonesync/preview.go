@@ -128,6 +128,8 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 	var origins []*update
 	var refusals []string
 	var guarded []*update
+
+	// flush previews the batch, and adds each refused zone to refusals or guarded.
 	flush := func() error {
 		var results []record.Result
 		err := s.retry(ctx, func() (err error) {
@@ -136,6 +138,7 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 			results, err = s.Node.PreviewChanges(ctx, batch)
 			return err
 		})
+
 		var reported *update
 		for i, res := range results {
 			u := origins[i]
@@ -152,10 +155,12 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 				refusals = append(refusals, fmt.Sprintf("%s (%s): %s", u.plan.Apex, u.plan.File, res.Reason))
 			}
 		}
+
 		batch = nil
 		origins = nil
 		return err
 	}
+
 	run := func(updates []*update, options operator.ChangeOptions) error {
 		var size client.BatchSize
 		for _, u := range updates {
@@ -168,6 +173,7 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 			for i := range r.changes {
 				options.AddTo(&r.changes[i])
 			}
+
 			if !new(client.BatchSize).Add(r.changes) {
 				continue
 			}
@@ -178,10 +184,12 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 				size = client.BatchSize{}
 				size.Add(r.changes)
 			}
-			batch, origins = append(batch, r.changes...), append(origins, slices.Repeat([]*update{u}, len(r.changes))...)
+			batch = append(batch, r.changes...)
+			origins = append(origins, slices.Repeat([]*update{u}, len(r.changes))...)
 		}
 		return flush()
 	}
+
 	err := run(updates, operator.ChangeOptions{})
 	if err == nil {
 		err = run(guarded, operator.ChangeOptions{Force: true, ForceOnly: s.Options.ForceOnly}) // tokens may not override guards

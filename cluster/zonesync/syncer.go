@@ -41,12 +41,14 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 	var invalid []error
 	paths := map[record.Name]string{}
 	records := 0
+
 	loader := zoneload.Loader{Lenient: s.Lenient, Warn: s.Warn, Check: true, Marks: true}
 	err := loader.Read(ctx, sources, func(z zoneload.FileZone, err error) error {
 		if err != nil {
 			invalid = append(invalid, err)
 			return nil
 		}
+
 		apex := z.Content.Apex()
 		if earlier, ok := paths[apex]; ok {
 			invalid = append(invalid, fmt.Errorf("%s and %s both contain the zone %s; remove one of them", earlier, z.Path, apex))
@@ -55,7 +57,9 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 		if len(invalid) > 0 {
 			return nil
 		}
-		batch, records = append(batch, z), records+z.Content.Records()
+
+		batch = append(batch, z)
+		records += z.Content.Records()
 		if len(batch) < batchZones && records < batchRecords {
 			return nil
 		}
@@ -67,6 +71,7 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 	if err = errors.Join(append(invalid, err)...); err != nil {
 		return nil, err
 	}
+
 	err = s.addZones(ctx, plan, batch)
 	if err == nil && plan.Owner != "" && slices.ContainsFunc(sources, zoneload.Source.FromDirectory) {
 		err = s.addZonesWithoutFile(ctx, plan, paths)
@@ -87,11 +92,13 @@ func (s *Syncer) addZones(ctx context.Context, plan *Plan, files []zoneload.File
 	if plan.Owner, err = resolveOwner(plan.Owner, caller); err != nil {
 		return err
 	}
+
 	for i, f := range files {
 		z := &ZonePlan{Apex: f.Apex, File: f.Path, Lenient: f.Lenient, Serial: f.Content.Serial()}
 		c := newComparison(zones[i], z, plan.Owner)
 		c.skipMarked(f.Content, f.Marked())
 		c.compareFile(f.Content)
+
 		plan.Unresolved += c.unowned
 		if c.hasSkipped {
 			plan.skipped++

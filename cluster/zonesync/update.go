@@ -97,21 +97,14 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 	needsSerial := false
 	for i := range changes {
 		c := &changes[i]
-		op := record.Op{
-			Kind:  record.OpAdd,
-			Flags: u.flags(),
-			Zone:  u.plan.Apex,
-			Owner: c.Name,
-			Type:  c.Type,
-			TTL:   c.TTL,
-			Data:  c.wanted().Data,
-		}
+		op := record.AddOp(u.plan.Apex, c.Name, c.Type, c.TTL, c.wanted().Data...).WithFlags(u.flags())
 		if len(c.automatic) > 0 { // explicitly, for clusters below record.KeepGeneratedLevel
-			change.Ops = append(change.Ops,
-				record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: c.Name, Type: record.TypePTR, Data: c.automatic})
+			change.Ops = append(change.Ops, record.RemoveOp(op.Zone, c.Name, record.TypePTR, c.automatic...))
 		}
+
+		isReplacedAsWhole := c.Type == record.TypeSOA || c.Type.Local()
 		switch {
-		case len(op.Data) > 0 && len(c.Adopt) == 0 && (c.Type == record.TypeSOA || c.Type.Local()): // replacing would keep a lease
+		case len(op.Data) > 0 && len(c.Adopt) == 0 && isReplacedAsWhole: // replacing would keep a lease
 			op.Kind = record.OpReplaceRRset
 			switch c.Type {
 			case record.TypeSOA:
@@ -120,7 +113,7 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 				op.Flags |= record.OpWhole
 			}
 		case len(c.Remove) > 0:
-			change.Ops = append(change.Ops, record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: c.Name, Type: c.Type, Data: c.Remove})
+			change.Ops = append(change.Ops, record.RemoveOp(op.Zone, c.Name, c.Type, c.Remove...))
 			fallthrough
 		default:
 			if c.OldTTL == c.TTL {
@@ -133,6 +126,7 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 		if len(op.Data) > 0 {
 			additions = append(additions, op)
 		}
+
 		// Below feature level 6, preconditions on RRsets ignore the TTL, and include the serial of an SOA.
 		setsTTL := c.OldTTL != c.TTL || c.Type == record.TypeSOA
 		needsSerial = needsSerial || setsTTL
@@ -150,6 +144,7 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 			change.Pre = append(change.Pre, pre)
 		}
 	}
+
 	if needsSerial && !u.ignoreSerial {
 		change.Pre = append(change.Pre, u.serialPrecondition())
 	}
@@ -178,15 +173,7 @@ func recordsAfter(c *RRsetChange) [][]byte {
 }
 
 func (u *update) adoptionOp(c *RRsetChange) record.Op {
-	return record.Op{
-		Kind:  record.OpAdd,
-		Flags: u.flags() | record.OpKeepTTL,
-		Zone:  u.plan.Apex,
-		Owner: c.Name,
-		Type:  c.Type,
-		TTL:   c.TTL,
-		Data:  c.Adopt,
-	}
+	return record.AddOp(u.plan.Apex, c.Name, c.Type, c.TTL, c.Adopt...).WithFlags(u.flags() | record.OpKeepTTL)
 }
 
 // adoptionChanges returns changes that only give existing records the owner. They follow the
@@ -199,12 +186,15 @@ func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Chan
 		part := record.Change{Pre: []record.Precondition{u.precondition(c, recordsAfter(c))}, Ops: []record.Op{u.adoptionOp(c)}}
 		size += part.Size()
 		if size > record.MaxEntry-reservedBytes {
-			changes, size = append(changes, record.Change{ID: operator.NewRequestID(), By: u.author()}), part.Size()
+			changes = append(changes, record.Change{ID: operator.NewRequestID(), By: u.author()})
+			size = part.Size()
 		}
+
 		last := &changes[len(changes)-1]
 		last.Pre = append(last.Pre, part.Pre...)
 		last.Ops = append(last.Ops, part.Ops...)
 	}
+
 	for i := range changes {
 		changes[i].Ops = append(changes[i].Ops, u.markers()...)
 	}
@@ -227,10 +217,12 @@ func (u *update) load() (*draft.Zone, *draft.Content, error) {
 	if u.plan.Create {
 		z.Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Owner: apex}}
 	}
+
 	serial := u.zone.Serial
 	if u.plan.Create || u.needsFileSerial() {
 		serial = u.plan.Serial
 	}
+
 	names := maps.Clone(u.zone.names)
 	for i := range u.changes {
 		c := &u.changes[i]
@@ -240,6 +232,7 @@ func (u *update) load() (*draft.Zone, *draft.Content, error) {
 		others = slices.DeleteFunc(slices.Clone(others), func(s ownedSet) bool { return s.Type == c.Type })
 		names[name] = append(others, after)
 	}
+
 	content := draft.New(apex, draft.Bounds{})
 	for _, sets := range names {
 		for _, set := range sets {
