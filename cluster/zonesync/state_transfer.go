@@ -51,6 +51,7 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 		if !exists {
 			continue
 		}
+
 		for set := range writtenSets(apex, generated, view.RRsets(z.ID, "")) {
 			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
 			wire.Claims = operator.ClaimsOf(view, apex, set.Owner, set.Type).Append(nil)
@@ -61,6 +62,7 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 				return err
 			}
 		}
+
 		for set := range view.Notes(apex, "") {
 			if len(set.Note.Disabled) == 0 {
 				continue
