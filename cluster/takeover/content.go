@@ -122,10 +122,11 @@ func readContent(ctx context.Context, z *plan.Zone, lenient bool) (c Content) {
 }
 
 func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, lenient bool) error {
-	found := false
+	hasSOA := false
 	_, err := zonefile.ReadFile(path, readOptions(z, content, lenient), func(rr zonefile.RR) error {
 		c.Records++
 		c.hasLocal = c.hasLocal || rr.Type.Local()
+
 		isServer := rr.Type == record.TypeNS && rr.Owner.Equal(z.Apex)
 		if isServer {
 			c.servers = append(c.servers, record.Name(rr.Data).Lower())
@@ -133,13 +134,15 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 		if isServer || (rr.Type.Address() && slices.ContainsFunc(c.servers, rr.Owner.Equal)) {
 			c.serverText = append(zonefile.AppendRR(c.serverText, rr), '\n')
 		}
+
 		if rr.Owner.Equal(z.Apex) {
 			c.keyUse.add(rr.Type, rr.Data)
 		}
 		switch rr.Type {
 		case record.TypeSOA:
 			numbers, ok := record.ParseSOA(rr.Data)
-			c.Serial, found = numbers.Serial, found || (ok && rr.Owner.Equal(z.Apex))
+			c.Serial = numbers.Serial
+			hasSOA = hasSOA || (ok && rr.Owner.Equal(z.Apex))
 		case record.TypeNSEC3PARAM:
 			if rr.Owner.Equal(z.Apex) {
 				c.nsec3Params = append(c.nsec3Params, rr.Data)
@@ -157,7 +160,7 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 		}
 		return nil
 	})
-	if err == nil && !found {
+	if err == nil && !hasSOA {
 		return fmt.Errorf("%s has no SOA record for zone %s", z.Source(), z.Apex)
 	}
 	return err
@@ -172,6 +175,7 @@ func (t *Importer) validateZones(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot prepare the dry run: %w", err)
 	}
+
 	var next atomic.Int64
 	var failed atomic.Pointer[error]
 	var workers sync.WaitGroup
@@ -182,6 +186,7 @@ func (t *Importer) validateZones(ctx context.Context) error {
 				if from >= len(t.tasks) {
 					return
 				}
+
 				tasks := make([]*task, 0, dryRunZones)
 				for i := range t.tasks[from:min(from+dryRunZones, len(t.tasks))] {
 					if task := &t.tasks[from+i]; !task.exists {
@@ -197,6 +202,7 @@ func (t *Importer) validateZones(ctx context.Context) error {
 		})
 	}
 	workers.Wait()
+
 	if p := failed.Load(); p != nil {
 		err = *p
 	}

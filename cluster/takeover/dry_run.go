@@ -59,8 +59,7 @@ func defineViews(ctx context.Context, state *store.Preview, views []record.Clien
 		if err != nil {
 			return err
 		}
-		change.Ops = append(change.Ops,
-			record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{value}})
+		change.Ops = append(change.Ops, record.SetSettingOp(record.SettingView+record.Setting(i), value))
 	}
 
 	_, err := state.Propose(ctx, []record.Change{change})
@@ -81,6 +80,7 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 	if err != nil {
 		return err
 	}
+
 	var primaries, secondaries []*task
 	for _, task := range tasks {
 		switch {
@@ -99,16 +99,24 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 			primaries = append(primaries, task)
 		}
 	}
-	if err := t.load(ctx, cluster, primaries, func(task *task, l zoneload.Loaded) {
+
+	err = t.load(ctx, cluster, primaries, func(task *task, l zoneload.Loaded) {
 		task.Records = l.Records
 		task.err = l.Err
 		if l.Err != nil {
 			task.err = findError(l, t.Lenient)
 			t.skipInvalid(ctx, r, task)
 		}
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
+	return t.trySecondaries(ctx, cluster, secondaries)
+}
+
+// trySecondaries creates secondary zones in the dry run, and stores each refusal in its task. It
+// overwrites the slice secondaries.
+func (t *Importer) trySecondaries(ctx context.Context, cluster operator.Proposer, secondaries []*task) error {
 	changes := make([]record.Change, 0, len(secondaries))
 	proposed := secondaries[:0]
 	for _, task := range secondaries {
@@ -119,6 +127,7 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 			proposed = append(proposed, task)
 		}
 	}
+
 	results, err := cluster.Propose(ctx, changes)
 	for i, res := range results {
 		if res.Status == record.Refused {
@@ -165,8 +174,10 @@ func (t *Importer) checkNameServers(ctx context.Context) {
 			groups[key] = append(groups[key], task)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the node may have to resolve names
 	defer cancel()
+
 	count := 0
 	example := ""
 	for _, key := range slices.Sorted(maps.Keys(groups)) {
@@ -178,13 +189,15 @@ func (t *Importer) checkNameServers(ctx context.Context) {
 			_ = json.NewDecoder(resp.Body).Decode(&result) // the remark is only a notice
 			resp.Body.Close()
 		}
+
 		for _, w := range result.Warnings {
 			if w.Code == "name_servers_elsewhere" {
-				count = count + len(groups[key])
+				count += len(groups[key])
 				example = w.Text
 			}
 		}
 	}
+
 	if count > 0 {
 		t.Plan.Difference(plan.Location{File: "name_servers_elsewhere"}, "",
 			"%s; this applies to %s", example, operator.Count(count, "zone"))

@@ -17,7 +17,7 @@ func (t *task) settingOps() ([]record.Op, error) {
 		return ops, err
 	}
 
-	clientData := record.Op{Kind: record.OpZoneSetting, Owner: t.zone.Apex, Type: record.ZoneClient, Data: [][]byte{t.zone.ClientData}}
+	clientData := record.SetZoneSettingOp(t.zone.Apex, record.ZoneClient, t.zone.ClientData)
 	return append(ops, clientData), nil
 }
 
@@ -33,7 +33,8 @@ func (t *Importer) load(ctx context.Context, importer operator.Proposer, tasks [
 func (t *Importer) loadIntoCluster(ctx context.Context, tasks []*task, each func(*task, zoneload.Loaded)) error {
 	var refused []*task
 	err := t.load(ctx, t.Options.WrapProposer(t.Node), tasks, func(task *task, l zoneload.Loaded) {
-		if errors.Is(l.Err, zoneload.ErrRefused) && task.Signed && task.keys != nil && task.Records <= maxDryRunRecords {
+		canBeResigned := task.Signed && task.keys != nil && task.Records <= maxDryRunRecords
+		if errors.Is(l.Err, zoneload.ErrRefused) && canBeResigned {
 			refused = append(refused, task)
 			return
 		}
@@ -62,9 +63,12 @@ func (t *Importer) loadWith(
 			each(task, zoneload.Loaded{Source: src, Err: err})
 			continue
 		}
-		taskOf[apex], settings[apex] = task, append(ops, task.zone.Notes[:countFitting(task.zone.Notes)]...)
+
+		taskOf[apex] = task
+		settings[apex] = append(ops, task.zone.Notes[:countFitting(task.zone.Notes)]...)
 		sources = append(sources, src)
 	}
+
 	loader := zoneload.Loader{
 		Proposer: importer, Lenient: lenient, Patience: t.Patience,
 		// Keep a zone that was created in the meantime.

@@ -22,7 +22,7 @@ func neverFollowed(apex record.Name) record.Precondition {
 // MarkMigrated returns the op which records that a zone follows an old server, or has done so. It needs
 // record.MigratedLevel.
 func MarkMigrated(apex record.Name, old secondary.Primary) record.Op {
-	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneMigrated, Data: [][]byte{[]byte(old.Addr.String())}}
+	return record.SetZoneSettingOp(apex, record.ZoneMigrated, []byte(old.Addr.String()))
 }
 
 // findPromoted returns the existing primary zones that were promoted.
@@ -81,7 +81,8 @@ func (t *Importer) formerSecondaries(ctx context.Context) (map[record.Name]bool,
 	// One request serves all zones, since the node would read all settings again for each zone.
 	_, err := t.Node.Changes(ctx, history.Filter{All: true}, func(entry history.ChangeEntry) error {
 		event := entry.Event
-		isPromotion := event != nil && event.Kind == "setting" && event.Name == "primaries" && event.Action == "removed"
+		isAboutPrimaries := event != nil && event.Kind == "setting" && event.Name == "primaries"
+		isPromotion := isAboutPrimaries && event.Action == "removed"
 		if !isPromotion && !entry.Recreated {
 			return nil
 		}

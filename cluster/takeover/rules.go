@@ -27,6 +27,7 @@ const maxZonesPerRule = record.MaxSetting / len(`"a.",`)
 // that share them. Existing zones get no rules, since an operator may have removed them.
 func (t *Importer) planRules(existing []access.Rule) error {
 	t.checkExposure(existing)
+
 	consumer := slices.ContainsFunc(t.tasks, func(task task) bool {
 		return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer)
 	})
@@ -34,6 +35,7 @@ func (t *Importer) planRules(existing []access.Rule) error {
 	if t.isBelowLevel {
 		limit = record.MaxAccess
 	}
+
 	p, err := t.buildRules(existing, ruleOptions{room: min(manyRules, limit-len(existing))})
 	if errors.Is(err, errTooManyRules) {
 		p, err = t.buildRules(existing, ruleOptions{room: limit - len(existing), everyZone: !consumer, lists: !t.isBelowLevel})
@@ -43,6 +45,7 @@ func (t *Importer) planRules(existing []access.Rule) error {
 				"access rules for all zones also apply to skipped zones if you load them later")
 		}
 	}
+
 	if errors.Is(err, errTooManyRules) {
 		err = fmt.Errorf("%w: the import exceeds the limit of %d access rules; %s; "+
 			"to restrict queries to all zones, run `eider config set query_acl.allow=PREFIXES` and add --without query; "+
@@ -52,6 +55,7 @@ func (t *Importer) planRules(existing []access.Rule) error {
 		t.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones",
 			"after the import, %d of at most %d access rules are in use", n, limit)
 	}
+
 	t.rules = p.rules
 	t.existingRules = p.existing
 	for i := range t.keys {
@@ -81,37 +85,57 @@ type rulePlan struct {
 	skipped  map[record.Name][]string // by conflicting key
 }
 
-// buildRules returns the rules to add, or errTooManyRules.
-func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan, err error) {
-	type zoneRule struct {
-		zone record.Name
-		id   int // from t.ruleID
-	}
-	p.skipped = make(map[record.Name][]string)
-	inCluster := make(map[zoneRule]int, len(existing)) // the position in existing, or planned
-	const planned = -1
-	for i := range existing {
-		id := t.ruleID(&existing[i])
-		for _, zone := range existing[i].Apexes() {
-			inCluster[zoneRule{zone.Lower(), id}] = i
+// zoneRule is an access rule as it applies to one zone.
+type zoneRule struct {
+	zone record.Name
+	id   int // from Importer.ruleID
+}
+
+// indexRules returns the position of each rule in a list, for each of its zones.
+func (t *Importer) indexRules(rules []access.Rule) map[zoneRule]int {
+	positions := make(map[zoneRule]int, len(rules))
+	for i := range rules {
+		id := t.ruleID(&rules[i])
+		for _, zone := range rules[i].Apexes() {
+			positions[zoneRule{zone.Lower(), id}] = i
 		}
 	}
-	counted := make(map[int]bool)
-	shared := make(map[int]int) // number of zones that have a rule, by its ID
+	return positions
+}
+
+// countZonesByRule returns the number of zones that will have a rule after the import, by its ID.
+// Query rules of the plan are not counted.
+func (t *Importer) countZonesByRule(inCluster map[zoneRule]int) map[int]int {
+	zones := make(map[int]int)
 	for key := range inCluster {
 		if t.otherZones[key.zone] {
-			shared[key.id]++
+			zones[key.id]++
 		}
 	}
+
 	for i := range t.tasks {
-		rules, apex := t.tasks[i].zone.Rules, t.tasks[i].zone.Apex.Lower()
-		for j := range rules {
-			id := t.ruleID(&rules[j])
-			if _, has := inCluster[zoneRule{apex, id}]; rules[j].Allow&access.Query == 0 && (has || !t.tasks[i].exists) {
-				shared[id]++
+		task := &t.tasks[i]
+		apex := task.zone.Apex.Lower()
+		for j := range task.zone.Rules {
+			rule := &task.zone.Rules[j]
+			id := t.ruleID(rule)
+			_, isInCluster := inCluster[zoneRule{apex, id}]
+			if rule.Allow&access.Query == 0 && (isInCluster || !task.exists) {
+				zones[id]++
 			}
 		}
 	}
+	return zones
+}
+
+// buildRules returns the rules to add, or errTooManyRules.
+func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan, err error) {
+	const planned = -1
+	inCluster := t.indexRules(existing) // the position in existing, or planned
+	zoneCount := t.countZonesByRule(inCluster)
+	p.skipped = make(map[record.Name][]string)
+
+	counted := make(map[int]bool)         // the positions that p.existing includes
 	listed := make(map[int][]record.Name) // the zones of each planned rule, by its ID, if it can list them
 	listedCount := 0
 	add := func(r access.Rule, id int) {
@@ -123,6 +147,7 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 			}
 			return
 		}
+
 		inCluster[key] = planned
 		if o.lists && r.Zone != access.EveryZone {
 			listed[id] = append(listed[id], r.Zone)
@@ -132,6 +157,7 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 			p.rules = append(p.rules, r)
 		}
 	}
+
 	for i := range t.tasks {
 		if t.tasks[i].exists || t.tasks[i].err != nil {
 			continue
@@ -140,27 +166,32 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 			if r.Allow&t.Without != 0 {
 				continue
 			}
+
 			id := t.ruleID(&r)
 			r.Zone = t.tasks[i].zone.Apex.Lower()
-			_, every := inCluster[zoneRule{access.EveryZone, id}]
-			if every || (shared[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1 && o.everyZone) {
+			_, coversEveryZone := inCluster[zoneRule{access.EveryZone, id}]
+			isSharedByAll := zoneCount[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1
+			if coversEveryZone || (isSharedByAll && o.everyZone) {
 				r.Zone = access.EveryZone
 			}
+
 			if err := r.Check(); err != nil {
 				return p, fmt.Errorf("zone %s: invalid access rule: %w", t.tasks[i].zone.Apex, err)
 			}
 			if k := t.conflictingKey(r.Key); k != nil {
-				if add := suggest.Command("eider acl add %v", audit.RuleOptions(&r)); !slices.Contains(p.skipped[r.Key], add) {
-					p.skipped[r.Key] = append(p.skipped[r.Key], add)
+				if command := suggest.Command("eider acl add %v", audit.RuleOptions(&r)); !slices.Contains(p.skipped[r.Key], command) {
+					p.skipped[r.Key] = append(p.skipped[r.Key], command)
 				}
 				continue
 			}
+
 			add(r, id)
 			if len(p.rules) > max(o.room, 0) || listedCount > len(p.rules)+o.room*maxZonesPerRule {
 				return p, errTooManyRules
 			}
 		}
 	}
+
 	var rules []access.Rule
 	for _, r := range p.rules {
 		if zones := listed[t.ruleID(&r)]; len(zones) > 1 {
@@ -189,6 +220,7 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 			byZone[zone.Lower()] = append(byZone[zone.Lower()], r)
 		}
 	}
+
 	type pair struct{ a, b int }
 	covering := make(map[pair]bool) // results of covers, by the IDs of both rules
 	covered := func(rules []access.Rule, r *access.Rule) bool {
@@ -206,18 +238,22 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 		}
 		return false
 	}
+
 	for i := range t.tasks {
 		task := &t.tasks[i]
 		if task.exists || task.err != nil {
 			continue
 		}
+
 		for _, r := range slices.Concat(byZone[access.EveryZone], byZone[task.zone.Apex.Lower()]) {
 			if covered(task.zone.Rules, &r) {
 				continue
 			}
+
 			remove := suggest.Command("eider acl remove %v", r.ID)
 			if len(r.Zones) > 0 {
-				r, remove = r.WithZones(task.zone.Apex), suggest.Command("eider acl remove %v --zone=%v", r.ID, task.zone.Apex)
+				r = r.WithZones(task.zone.Apex)
+				remove = suggest.Command("eider acl remove %v --zone=%v", r.ID, task.zone.Apex)
 			}
 			if t.oldServerKnowsClients(&r) && !t.Open {
 				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; "+
@@ -228,6 +264,7 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 			t.Plan.NotImported(task.zone.At, "`"+remove+"`, if it should not apply",
 				"an existing access rule also applies to the imported zones: %s", audit.RuleText(&r))
 		}
+
 		if t.Without&access.Query != 0 &&
 			slices.ContainsFunc(task.zone.Rules, func(r access.Rule) bool { return r.Allow&access.Query != 0 }) {
 			t.Plan.NotImported(task.zone.At, "`eider config set query_acl.allow=PREFIXES`",
@@ -254,15 +291,23 @@ func coversPrincipals(a, b *access.Rule) bool {
 
 // covers reports whether rule a grants every permission that rule b grants.
 func covers(a, b *access.Rule) bool {
-	within := func(p netip.Prefix) bool {
-		return slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) })
-	}
-	coversCredentials := (a.Key == "" || a.Key == b.Key) && coversPrincipals(a, b) && (!a.TLS || b.TLS)
-	coversRecords := (!a.Own || b.Own) && a.Match == access.MatchAny && len(a.Types) == 0
+	coversKey := a.Key == "" || a.Key == b.Key
+	coversTransport := !a.TLS || b.TLS
+	coversCredentials := coversKey && coversPrincipals(a, b) && coversTransport
+	coversOwners := !a.Own || b.Own
+	coversRecords := coversOwners && a.Match == access.MatchAny && len(a.Types) == 0
 	if a.Allow&b.Allow != b.Allow || !coversCredentials || !coversRecords {
 		return false
 	}
-	return len(a.Prefixes) == 0 || len(b.Prefixes) > 0 && !slices.ContainsFunc(b.Prefixes, func(p netip.Prefix) bool { return !within(p) })
+
+	// A rule without prefixes applies to all addresses.
+	if len(a.Prefixes) == 0 {
+		return true
+	}
+	isOutside := func(p netip.Prefix) bool {
+		return !slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) })
+	}
+	return len(b.Prefixes) > 0 && !slices.ContainsFunc(b.Prefixes, isOutside)
 }
 
 // everyZoneText formats r as a rule for every zone.

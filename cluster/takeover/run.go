@@ -56,29 +56,16 @@ func (t *Importer) Run(ctx context.Context) (Result, error) {
 			t.result.Left++
 		}
 	}
-	err := t.addKeys(ctx)
-	if err == nil {
-		err = t.addKeytab(ctx)
+
+	steps := []func(context.Context) error{
+		t.addKeys, t.addKeytab, t.addRules, t.addViews, t.addSecondaries, t.addPrimaries, t.completeSigning, t.follow,
 	}
-	if err == nil {
-		err = t.addRules(ctx)
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return t.result, err
+		}
 	}
-	if err == nil {
-		err = t.addViews(ctx)
-	}
-	if err == nil {
-		err = t.addSecondaries(ctx)
-	}
-	if err == nil {
-		err = t.addPrimaries(ctx)
-	}
-	if err == nil {
-		err = t.completeSigning(ctx)
-	}
-	if err == nil {
-		err = t.follow(ctx)
-	}
-	return t.result, err
+	return t.result, nil
 }
 
 func (t *Importer) fail(what string, err error) {
@@ -166,7 +153,7 @@ func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
 	if err != nil {
 		return c, err
 	}
-	ops := zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: task.zone.Apex}, settings)
+	ops := zoneconfig.CreateZone(record.CreateZoneOp(task.zone.Apex, 0, nil), settings)
 	if task.Serial != 0 { // downstream secondaries have this serial
 		ops[0].Data[0] = record.WithSerial(ops[0].Data[0], task.Serial)
 		// Otherwise a transfer before signing is enabled would bring the primary's lower serial.
@@ -195,16 +182,19 @@ func (t *Importer) addSecondaries(ctx context.Context) error {
 				err = t.sign(ctx, created[i])
 			}
 		}
+
 		changes = changes[:0]
 		created = created[:0]
 		t.progress()
 		return err
 	}
+
 	for i := range t.tasks {
 		task := &t.tasks[i]
 		if task.exists || !task.zone.Secondary() {
 			continue
 		}
+
 		c, err := t.createSecondary(task)
 		if task.err != nil {
 			err = task.err
@@ -214,6 +204,7 @@ func (t *Importer) addSecondaries(ctx context.Context) error {
 			t.fail("zone "+task.zone.Apex.String(), err)
 			continue
 		}
+
 		created = append(created, task)
 		changes = append(changes, c)
 		if len(changes) == batchChanges {
@@ -222,6 +213,7 @@ func (t *Importer) addSecondaries(ctx context.Context) error {
 			}
 		}
 	}
+
 	if len(changes) == 0 {
 		return nil
 	}
@@ -253,6 +245,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 			task.loadedSerial = l.Serial
 			created = append(created, task)
 		})
+
 		for _, task := range created {
 			if err == nil {
 				err = t.addAnnotations(ctx, task.zone.Apex, task.zone.Notes[countFitting(task.zone.Notes):])
@@ -261,11 +254,13 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 				err = t.sign(ctx, task)
 			}
 		}
+
 		batch = batch[:0]
 		size = 0
 		t.progress()
 		return err
 	}
+
 	for i := range t.tasks {
 		task := &t.tasks[i]
 		switch {
@@ -276,6 +271,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 			t.fail("zone "+task.zone.Apex.String(), task.err)
 			continue
 		}
+
 		batch = append(batch, task)
 		if task.fromText || task.zone.Unsigned || task.dropsSignatures {
 			size += task.Records * recordSize

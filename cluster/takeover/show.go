@@ -30,6 +30,20 @@ func (t *Importer) InvalidZones() (n int) {
 
 // Show writes the plan as human-readable text.
 func (t *Importer) Show(w io.Writer) {
+	t.showZones(w)
+	t.showOldServer(w)
+	t.showKeys(w)
+	t.showKeytab(w)
+	t.showRules(w)
+	t.showViews(w)
+	t.showRemarks(w)
+
+	if t.blocker != nil {
+		fmt.Fprintf(w, "\nThe import cannot run yet: %v\n", t.blocker)
+	}
+}
+
+func (t *Importer) showZones(w io.Writer) {
 	var created, existing, signed, invalid, following, staying []string
 	records := 0
 	for i := range t.tasks {
@@ -39,6 +53,7 @@ func (t *Importer) Show(w io.Writer) {
 		} else if task.staysBecause != "" {
 			staying = append(staying, fmt.Sprintf("%s: %s", task.zone.Apex, task.staysBecause))
 		}
+
 		switch {
 		case task.completesSigning:
 			signed = append(signed, fmt.Sprintf("%s with %s%s",
@@ -53,6 +68,7 @@ func (t *Importer) Show(w io.Writer) {
 			created = append(created, task.describe(t.Without))
 		}
 	}
+
 	fmt.Fprintf(w, "From %s: %s, %s.\n", t.Plan.Server, operator.Count(len(created), "zone"), operator.Count(records, "record"))
 	showList(w, "Zones to create", created)
 	showList(w, "Existing zones (unchanged)", existing)
@@ -60,8 +76,10 @@ func (t *Importer) Show(w io.Writer) {
 	showList(w, "Zones that cannot be imported", invalid)
 	showList(w, "Zones that will follow "+t.Follow.String(), following)
 	showList(w, "Zones that --follow skips", staying)
-	t.showOldServer(w)
-	var keys, same, conflicting, rules []string
+}
+
+func (t *Importer) showKeys(w io.Writer) {
+	var keys, same, conflicting []string
 	for _, k := range t.keys {
 		text := k.key.Name.String()
 		switch {
@@ -73,16 +91,21 @@ func (t *Importer) Show(w io.Writer) {
 			keys = append(keys, text+" "+k.key.Algorithm)
 		}
 	}
+
 	showList(w, "TSIG keys to add", keys)
 	showList(w, "Existing TSIG keys (unchanged)", same)
 	showList(w, "Existing TSIG keys with a different secret (unchanged; their access rules are skipped)", conflicting)
-	t.showKeytab(w)
+}
+
+func (t *Importer) showRules(w io.Writer) {
+	var rules []string
 	for i := range t.rules {
 		r := t.rules[i]
 		others := len(r.Zones) - maxShownZones
 		if others > 0 {
 			r = r.WithZones(r.Zones[:maxShownZones]...)
 		}
+
 		text := audit.RuleText(&r)
 		if others > 0 {
 			text += " (and " + operator.Count(others, "other zone") + ")"
@@ -95,10 +118,14 @@ func (t *Importer) Show(w io.Writer) {
 		}
 		rules = append(rules, text)
 	}
+
 	showList(w, "Access rules to add (--zone '*' means all zones, including future ones)", rules)
 	if t.existingRules > 0 {
 		fmt.Fprintf(w, "Existing access rules (unchanged): %d\n", t.existingRules)
 	}
+}
+
+func (t *Importer) showViews(w io.Writer) {
 	var views, old []string
 	for i := range t.views {
 		if v := &t.views[i]; v.exists {
@@ -107,12 +134,9 @@ func (t *Importer) Show(w io.Writer) {
 			views = append(views, v.String())
 		}
 	}
+
 	showList(w, "Views to create, with their clients", views)
 	showList(w, "Existing views (unchanged)", old)
-	t.showRemarks(w)
-	if t.blocker != nil {
-		fmt.Fprintf(w, "\nThe import cannot run yet: %v\n", t.blocker)
-	}
 }
 
 // showOldServer writes what the old server contradicts or has not confirmed, and what prevents a promotion.
@@ -184,6 +208,7 @@ func (t *task) describe(without access.Operation) string {
 	if n := len(t.keys); n > 0 {
 		suffix = fmt.Sprintf(", signed with %s", operator.Count(n, "existing key")) + t.describeKeptKeys()
 	}
+
 	closed := t.zone.Closed
 	if slices.ContainsFunc(t.zone.Rules, deniesQueries) {
 		closed |= access.Query
@@ -192,9 +217,11 @@ func (t *task) describe(without access.Operation) string {
 	if closed != 0 { // queries are allowed by default
 		suffix += "; denied to all clients: " + strings.Join(closed.Names(), ", ")
 	}
+
 	if t.zone.Secondary() {
 		return fmt.Sprintf("%s secondary %s", t.zone.Apex, strings.Join(t.zone.Settings, " ")) + suffix
 	}
+
 	text := fmt.Sprintf("%s serial %d, %s from %s", t.zone.Apex, t.Serial, operator.Count(t.Records, "record"), t.zone.Source())
 	if t.merged != nil {
 		text += t.merged.summary()
@@ -227,29 +254,38 @@ func showList(w io.Writer, title string, lines []string) {
 	}
 }
 
-// showRemarks writes the remarks and groups those that differ only in their location.
-func (t *Importer) showRemarks(w io.Writer) {
-	type group struct {
-		plan.Remark
-		more int
-	}
-	var groups []*group
-	index := make(map[plan.Remark]*group)
-	for _, r := range t.Plan.Remarks {
+// remarkGroup stands for remarks that differ only in their location.
+type remarkGroup struct {
+	plan.Remark     // the first of them
+	more        int // number of the others
+}
+
+// groupRemarks returns the groups in the order of their first remarks.
+func groupRemarks(remarks []plan.Remark) []*remarkGroup {
+	var groups []*remarkGroup
+	index := make(map[plan.Remark]*remarkGroup)
+	for _, r := range remarks {
 		key := r
 		key.At = plan.Location{}
 		if g := index[key]; g != nil {
 			g.more++
 			continue
 		}
-		index[key] = &group{Remark: r}
+		index[key] = &remarkGroup{Remark: r}
 		groups = append(groups, index[key])
 	}
+	return groups
+}
+
+// showRemarks writes the remarks and groups those that differ only in their location.
+func (t *Importer) showRemarks(w io.Writer) {
+	groups := groupRemarks(t.Plan.Remarks)
 	for _, lost := range [2]bool{true, false} {
 		title := "Differences in behavior"
 		if lost {
 			title = "NOT imported"
 		}
+
 		var order []string // distinct values of Instead
 		lines := make(map[string][]string)
 		n := 0
@@ -267,6 +303,7 @@ func (t *Importer) showRemarks(w io.Writer) {
 			}
 			lines[g.Instead] = append(lines[g.Instead], text)
 		}
+
 		if n > 0 {
 			fmt.Fprintf(w, "\n%s: %d\n", title, n)
 		}
@@ -315,34 +352,13 @@ type zoneJSON struct {
 func (t *Importer) WriteJSON(w io.Writer) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	for i := range t.tasks {
-		task := &t.tasks[i]
-		j := zoneJSON{
-			Zone:     task.zone.Apex.String(),
-			At:       task.zone.At,
-			State:    "make",
-			Serial:   task.Serial,
-			Records:  task.Records,
-			Settings: task.zone.Settings,
-			Signed:   (task.Signed || task.dropsSignatures) && !task.zone.Unsigned,
-			Follows:  task.follows,
-			Stays:    task.staysBecause,
 
-			Differences:  task.differences,
-			Unconfirmed:  task.unconfirmedBecause(),
-			Unpromotable: task.zone.Unpromotable,
-			SignsNow:     task.completesSigning,
-		}
-		if task.exists {
-			j.State = "here"
-			j.Serial = task.serial
-		} else if task.err != nil {
-			j.State, j.Reason = "bad", task.err.Error()
-		}
-		if err := enc.Encode(j); err != nil {
+	for i := range t.tasks {
+		if err := enc.Encode(t.tasks[i].toJSON()); err != nil {
 			return err
 		}
 	}
+
 	for _, k := range t.keys {
 		err := enc.Encode(map[string]any{
 			"key":          k.key.Name.String(),
@@ -355,6 +371,7 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 			return err
 		}
 	}
+
 	for _, k := range t.keytab {
 		err := enc.Encode(map[string]any{
 			"keytab":           k.Principal,
@@ -367,26 +384,58 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 			return err
 		}
 	}
+
 	if t.blocker != nil {
 		if err := enc.Encode(map[string]any{"lacks": t.blocker.Error()}); err != nil {
 			return err
 		}
 	}
+
 	for i := range t.views {
 		err := enc.Encode(map[string]any{"view": t.views[i].Name, "prefixes": t.views[i].Prefixes, "here": t.views[i].exists})
 		if err != nil {
 			return err
 		}
 	}
+
 	for i := range t.rules {
 		if err := enc.Encode(map[string]any{"rule": &t.rules[i]}); err != nil {
 			return err
 		}
 	}
+
 	for _, r := range t.Plan.Remarks {
 		if err := enc.Encode(map[string]any{"remark": r}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (t *task) toJSON() zoneJSON {
+	j := zoneJSON{
+		Zone:     t.zone.Apex.String(),
+		At:       t.zone.At,
+		State:    "make",
+		Serial:   t.Serial,
+		Records:  t.Records,
+		Settings: t.zone.Settings,
+		Signed:   (t.Signed || t.dropsSignatures) && !t.zone.Unsigned,
+		Follows:  t.follows,
+		Stays:    t.staysBecause,
+
+		Differences:  t.differences,
+		Unconfirmed:  t.unconfirmedBecause(),
+		Unpromotable: t.zone.Unpromotable,
+		SignsNow:     t.completesSigning,
+	}
+
+	if t.exists {
+		j.State = "here"
+		j.Serial = t.serial
+	} else if t.err != nil {
+		j.State = "bad"
+		j.Reason = t.err.Error()
+	}
+	return j
 }

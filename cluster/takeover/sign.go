@@ -132,7 +132,7 @@ func (t *Importer) finishSignedZone(ctx context.Context, task *task) error {
 	if !task.hasSigningState {
 		return nil
 	}
-	return cmp.Or(t.propose(ctx, record.Op{Kind: record.OpRemoveRRset, Owner: task.zone.Apex, Type: record.TypeBINDSigning}))
+	return cmp.Or(t.propose(ctx, record.RemoveRRsetOp("", task.zone.Apex, record.TypeBINDSigning)))
 }
 
 // withdraw reports a zone that the cluster has refused to sign, and deletes it if this run has created
@@ -143,7 +143,7 @@ func (t *Importer) withdraw(ctx context.Context, task *task, cause error) {
 
 	if !task.exists {
 		// After a timeout, the zone may be signed nevertheless.
-		deletion := newChange(record.Op{Kind: record.OpZoneDelete, Owner: apex})
+		deletion := newChange(record.DeleteZoneOp(apex))
 		deletion.Pre = []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneDNSSEC}}
 		if task.isLoaded { // a client may have changed it since
 			deletion.Pre = append(deletion.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: task.loadedSerial})

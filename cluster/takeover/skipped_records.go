@@ -30,10 +30,12 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 			return
 		}
 	}
+
 	records, out, err := readRecords(ctx, item, t.Lenient)
 	if err != nil {
 		return // item.err is set already
 	}
+
 	at := func(file string, line int) plan.Location {
 		if item.fromText { // generated text has no line numbers that the operator could look up
 			return item.zone.At
@@ -48,6 +50,7 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 	for i := range out {
 		out[i].at = at(out[i].at.File, out[i].at.Line)
 	}
+
 	var text []byte
 	signed := false
 	altered := len(out) > 0 || slices.ContainsFunc(refused, func(why string) bool { return why != "" })
@@ -63,6 +66,7 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 		}
 		text = append(zonefile.AppendRR(text, *rr), '\n')
 	}
+
 	switch {
 	case len(out) == 0: // the zone is refused as a whole
 		return
@@ -71,15 +75,20 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 			out[0].at, out[0].record, out[0].reason)
 		return
 	}
+
 	content := Content{filtered: bytes.NewReader(text), skipped: out}
 	content.err = content.summarize(item.zone, item.zone.Source(), content.filtered, t.Lenient)
 	if content.err != nil {
 		return
 	}
 	item.Content = content
+
 	cluster, err := r.preview()
 	if err == nil {
-		err = t.load(ctx, cluster, []*task{item}, func(_ *task, l zoneload.Loaded) { item.Records, item.err = l.Records, l.Err })
+		err = t.load(ctx, cluster, []*task{item}, func(_ *task, l zoneload.Loaded) {
+			item.Records = l.Records
+			item.err = l.Err
+		})
 	}
 	if err != nil {
 		item.err = err
@@ -133,6 +142,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 			order[2] = append(order[2], i)
 		}
 	}
+
 	cluster, err := r.preview()
 	if err != nil {
 		return nil, err
@@ -144,6 +154,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 	if bad := t.load(ctx, cluster, []*task{zone}, func(_ *task, l zoneload.Loaded) { err = l.Err }); bad != nil || err != nil {
 		return nil, errors.Join(bad, err)
 	}
+
 	reasons := make([]string, len(records))
 	var add func(part []int) error
 	add = func(part []int) error {
@@ -151,8 +162,9 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 		c.Each = true
 		for _, i := range part {
 			rr := &records[i]
-			c.Ops = append(c.Ops, record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})
+			c.Ops = append(c.Ops, record.AddOp("", rr.Owner, rr.Type, rr.TTL, rr.Data))
 		}
+
 		results, err := cluster.Propose(ctx, []record.Change{c})
 		if err != nil {
 			return err
@@ -160,6 +172,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 		if half := len(part) / 2; half > 0 && results[0].Status == record.Refused { // all were refused, perhaps because of one
 			return errors.Join(add(part[:half]), add(part[half:]))
 		}
+
 		for n, i := range part {
 			if res := results[0].ForOp(n, &c.Ops[n]); res.Status == record.Refused {
 				reasons[i] = res.Reason
@@ -167,6 +180,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 		}
 		return nil
 	}
+
 	for _, part := range order {
 		for len(part) > 0 {
 			n := 0

@@ -96,54 +96,15 @@ type keyTask struct {
 // Prepare compares the plan with the cluster and validates all new zones, so that problems are
 // known before anything changes.
 func (t *Importer) Prepare(ctx context.Context) error {
-	existing := make(map[record.Name]client.ZoneInfo)
-	var rules []access.Rule
-	if t.Node != nil {
-		_, err := t.Node.Zones(ctx, func(z client.ZoneInfo) error {
-			apex, err := record.ParseName(z.Zone)
-			existing[apex.Lower()] = z
-			return err
-		})
-		if err == nil {
-			rules, err = t.Node.Rules(ctx)
-		}
-		if err == nil {
-			err = t.compareKeys(ctx)
-		}
-		if err == nil {
-			var level uint16
-			level, err = t.Node.FeatureLevel(ctx)
-			t.isBelowLevel = level < record.CredentialsLevel
-			t.marksZones = level >= record.MigratedLevel
-		}
-		if err != nil {
-			return err
-		}
-	} else {
-		for i := range t.Plan.Keys {
-			t.keys = append(t.keys, keyTask{key: &t.Plan.Keys[i]})
-		}
+	existing, rules, err := t.readCluster(ctx)
+	if err != nil {
+		return err
 	}
 	if err := t.compareKeytab(ctx); err != nil {
 		return err
 	}
-	t.tasks = make([]task, len(t.Plan.Zones))
-	for i := range t.tasks {
-		z := &t.Plan.Zones[i]
-		info, ok := existing[z.Apex.Lower()]
-		t.tasks[i] = task{zone: z, exists: ok, serial: info.Serial, isSecondary: info.Secondary}
-		if len(z.InViews) > 0 {
-			t.tasks[i].merged = mergeViews(z, t.Lenient)
-			t.tasks[i].zone = &t.tasks[i].merged.Zone
-		}
-	}
-	t.otherZones = make(map[record.Name]bool)
-	for apex := range existing {
-		t.otherZones[apex] = true
-	}
-	for i := range t.tasks {
-		delete(t.otherZones, t.tasks[i].zone.Apex.Lower())
-	}
+	t.createTasks(existing)
+
 	unsigned, err := t.findUnsigned(ctx)
 	if err != nil {
 		return err
@@ -155,28 +116,16 @@ func (t *Importer) Prepare(ctx context.Context) error {
 	for task := range unsigned {
 		t.planCompletion(ctx, task)
 	}
+
 	t.checkGuards(ctx, len(existing) > 0)
 	for i := range t.tasks {
 		t.reportSkipped(&t.tasks[i])
 		t.reportViews(&t.tasks[i])
-		if task := &t.tasks[i]; task.zone.Secondary() && !task.exists && task.err == nil {
-			t.Plan.Difference(task.zone.At, "add the nodes to `allow-transfer` and `also-notify`, or their equivalents, on the primaries",
-				"each node transfers secondary zones from its own address and serves them after the first transfer; "+
-					"the primaries must allow that")
-		}
-		if task := &t.tasks[i]; task.keys != nil && len(task.keyUse.published) == 0 && task.err == nil {
-			t.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one",
-				"zones without stored signatures are signed with their existing keys; "+
-					"the cluster does not know yet which DS records the parent zone has")
-		}
-		if task := &t.tasks[i]; task.Signed && task.keys == nil && !task.zone.Unsigned && task.err == nil {
-			t.Plan.Difference(task.zone.At,
-				"re-sign the file before they expire and run `eider zone replace ZONE FILE`; or make the zone a secondary of its signer",
-				"signatures in zone files are served unchanged and become invalid when the zone is modified")
-		}
+		t.reportDifferences(&t.tasks[i])
 	}
 	t.reportKeyConflicts()
 	t.checkNameServers(ctx)
+
 	if t.Follow.Addr.IsValid() {
 		t.planFollowing(ctx)
 	}
@@ -189,17 +138,103 @@ func (t *Importer) Prepare(ctx context.Context) error {
 	return t.checkSecret(ctx)
 }
 
+// readCluster returns the zones of the cluster, by their apex in lower case, and its access rules.
+// It also sets t.keys and the fields that depend on the feature level. Without a node, the cluster
+// counts as empty.
+func (t *Importer) readCluster(ctx context.Context) (map[record.Name]client.ZoneInfo, []access.Rule, error) {
+	zones := make(map[record.Name]client.ZoneInfo)
+	if t.Node == nil {
+		for i := range t.Plan.Keys {
+			t.keys = append(t.keys, keyTask{key: &t.Plan.Keys[i]})
+		}
+		return zones, nil, nil
+	}
+
+	_, err := t.Node.Zones(ctx, func(z client.ZoneInfo) error {
+		apex, err := record.ParseName(z.Zone)
+		zones[apex.Lower()] = z
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+
+	rules, err := t.Node.Rules(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := t.compareKeys(ctx); err != nil {
+		return nil, nil, err
+	}
+
+	level, err := t.Node.FeatureLevel(ctx)
+	t.isBelowLevel = level < record.CredentialsLevel
+	t.marksZones = level >= record.MigratedLevel
+	return zones, rules, err
+}
+
+// createTasks creates a task for each zone of the plan, and sets t.otherZones to the existing zones
+// that the plan lacks.
+func (t *Importer) createTasks(existing map[record.Name]client.ZoneInfo) {
+	t.tasks = make([]task, len(t.Plan.Zones))
+	for i := range t.tasks {
+		z := &t.Plan.Zones[i]
+		info, ok := existing[z.Apex.Lower()]
+		t.tasks[i] = task{zone: z, exists: ok, serial: info.Serial, isSecondary: info.Secondary}
+		if len(z.InViews) > 0 {
+			t.tasks[i].merged = mergeViews(z, t.Lenient)
+			t.tasks[i].zone = &t.tasks[i].merged.Zone
+		}
+	}
+
+	t.otherZones = make(map[record.Name]bool)
+	for apex := range existing {
+		t.otherZones[apex] = true
+	}
+	for i := range t.tasks {
+		delete(t.otherZones, t.tasks[i].zone.Apex.Lower())
+	}
+}
+
+// reportDifferences adds remarks about the transfers and signatures of a zone that can be imported.
+func (t *Importer) reportDifferences(task *task) {
+	if task.err != nil {
+		return
+	}
+
+	if task.zone.Secondary() && !task.exists {
+		t.Plan.Difference(task.zone.At, "add the nodes to `allow-transfer` and `also-notify`, or their equivalents, on the primaries",
+			"each node transfers secondary zones from its own address and serves them after the first transfer; "+
+				"the primaries must allow that")
+	}
+	if task.keys != nil && len(task.keyUse.published) == 0 {
+		t.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one",
+			"zones without stored signatures are signed with their existing keys; "+
+				"the cluster does not know yet which DS records the parent zone has")
+	}
+	if task.Signed && task.keys == nil && !task.zone.Unsigned {
+		t.Plan.Difference(task.zone.At,
+			"re-sign the file before they expire and run `eider zone replace ZONE FILE`; or make the zone a secondary of its signer",
+			"signatures in zone files are served unchanged and become invalid when the zone is modified")
+	}
+}
+
 // reportKeyConflicts adds a remark for each zone whose primaries or NOTIFY targets use a key that
 // has a different secret in the cluster.
 func (t *Importer) reportKeyConflicts() {
 	for _, k := range t.keys {
-		name := plan.KeySuffix(k.key.Name)
+		if !k.conflicts {
+			continue
+		}
+
+		suffix := plan.KeySuffix(k.key.Name)
+		usesKey := func(setting string) bool {
+			servers := strings.FieldsFunc(setting, func(r rune) bool { return r == ',' || r == '#' })
+			return slices.ContainsFunc(servers, func(server string) bool { return strings.HasSuffix(server, suffix) })
+		}
 		for i := range t.tasks {
 			task := &t.tasks[i]
-			if k.conflicts && !task.exists && task.err == nil && slices.ContainsFunc(task.zone.Settings, func(s string) bool {
-				return slices.ContainsFunc(strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == '#' }),
-					func(server string) bool { return strings.HasSuffix(server, name) })
-			}) {
+			if !task.exists && task.err == nil && slices.ContainsFunc(task.zone.Settings, usesKey) {
 				t.Plan.NotImported(task.zone.At, "run `eider key remove` first, or rename one of the keys",
 					"key %s has a different secret in the cluster, so primaries and NOTIFY targets will reject it", k.key.Name)
 			}
@@ -233,6 +268,7 @@ func (t *Importer) compareKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	names := make(map[record.Name]bool)
 	for _, k := range existing {
 		name, err := record.ParseName(k.Name)
@@ -241,6 +277,7 @@ func (t *Importer) compareKeys(ctx context.Context) error {
 		}
 		names[name.Lower()] = true
 	}
+
 	for _, key := range t.Plan.Refused {
 		if names[key] {
 			t.Plan.NotImported(plan.Location{File: "the cluster"}, "`eider key remove`, or import into another cluster",
@@ -248,6 +285,7 @@ func (t *Importer) compareKeys(ctx context.Context) error {
 				key)
 		}
 	}
+
 	for i := range t.Plan.Keys {
 		k := keyTask{key: &t.Plan.Keys[i], exists: names[t.Plan.Keys[i].Name]}
 		if k.exists {

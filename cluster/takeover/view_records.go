@@ -63,11 +63,11 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	signed := v.Keys != nil && !v.Unsigned
-	presigned := false
-	for _, rr := range base.records {
-		presigned = presigned || (rr.Type == record.TypeRRSIG && !v.Unsigned && !signed)
-	}
+	hasSignatures := slices.ContainsFunc(base.records, func(rr zonefile.RR) bool { return rr.Type == record.TypeRRSIG })
+	presigned := hasSignatures && !v.Unsigned && !signed
+
 	var viewText []byte
 	serial := base.serial
 	serials := map[uint32]bool{base.serial: true}
@@ -76,26 +76,30 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("in view %s: %w", in.View, err)
 		}
+
 		d := viewDiff{view: in.View, presigned: presigned, soaDiffers: !bytes.Equal(record.WithSerial(other.soa, base.serial), base.soa)}
 		serials[other.serial] = true
 		if int32(other.serial-serial) > 0 { // keep the highest (RFC 1982), so that the secondaries of all views follow
 			serial = other.serial
 		}
+
 		for _, rr := range base.viewRecords(other, &d, signed) {
 			d.records++
 			switch {
 			case signed:
-				v.deferred = append(v.deferred, record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, Data: [][]byte{rr.Data}})
+				v.deferred = append(v.deferred, record.AddOp("", rr.Owner, rr.Type, 0, rr.Data))
 			case !presigned:
 				viewText = append(zonefile.AppendRR(viewText, rr), '\n')
 			}
 		}
 		v.diffs = append(v.diffs, d)
 	}
+
 	v.serials = len(serials)
 	if presigned || signed { // the signature covers the serial
 		v.serials = 1
 	}
+
 	var b []byte
 	for _, rr := range base.records {
 		if rr.Type == record.TypeSOA && !presigned && !signed {
@@ -138,11 +142,14 @@ func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneD
 	_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
 		c.records = append(c.records, rr)
 		if soa, ok := record.ParseSOA(rr.Data); ok && rr.Type == record.TypeSOA {
-			c.soa, c.serial = rr.Data, soa.Serial
+			c.soa = rr.Data
+			c.serial = soa.Serial
 		}
+
 		if rr.Type == record.TypeSOA || rr.Type == record.TypeBINDSigning || record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) {
 			return nil
 		}
+
 		owner := rr.Owner.Lower()
 		sets := c.names[owner]
 		at, found := slices.BinarySearchFunc(sets, rr.Type, func(s record.RRset, t record.Type) int { return cmp.Compare(s.Type, t) })
@@ -171,6 +178,7 @@ func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out [
 		}
 	}
 	slices.Sort(owners)
+
 	for _, owner := range owners {
 		existing := c.names[owner]
 		want := other.names[owner]
@@ -178,6 +186,7 @@ func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out [
 			d.typesDiffer++
 			continue
 		}
+
 		own, lost := record.ViewOverrides(d.view, existing, want)
 		for _, set := range lost {
 			d.unsupported += len(set.Data)

@@ -132,7 +132,6 @@ func (r *reader) parse(path string, text []byte, depth int) ([]statement, error)
 func (r *reader) read(all []statement) error {
 	global := &scope{}
 	var views []*statement
-	var zones []scopedZone
 	for i := range all {
 		switch s := &all[i]; s.name() {
 		case "options":
@@ -146,6 +145,7 @@ func (r *reader) read(all []statement) error {
 			}
 		}
 	}
+
 	r.dir = cmp.Or(r.dir, r.Files.Path("", defaultDir))
 	if len(views) > 1 && r.View == "" {
 		return r.readAllViews(all, views, global)
@@ -154,6 +154,8 @@ func (r *reader) read(all []statement) error {
 	if err != nil {
 		return err
 	}
+
+	var zones []scopedZone
 	for i := range all {
 		if s := &all[i]; s.name() == "zone" {
 			zones = append(zones, scopedZone{s, global})
@@ -166,11 +168,13 @@ func (r *reader) read(all []statement) error {
 			r.define(&view.block()[i])
 		}
 	}
+
 	for i := range all {
 		if all[i].name() == "options" {
 			r.closed |= r.checkOptions(all[i].block(), "options")
 		}
 	}
+
 	r.viewClients = allClients
 	enclosing := global
 	if !r.ZonesOnly {
@@ -186,6 +190,7 @@ func (r *reader) read(all []statement) error {
 		r.closed |= r.checkOptions(view.block(), "view")
 		zones = append(zones, r.viewZones(views, view, global)...)
 	}
+
 	r.findCatalogs(enclosing)
 	added, err := r.addedZones(enclosing)
 	if err != nil {
@@ -196,6 +201,7 @@ func (r *reader) read(all []statement) error {
 			return err
 		}
 	}
+
 	r.dropControlKeys(all)
 	r.addListeners(all)
 	return nil

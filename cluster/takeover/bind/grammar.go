@@ -25,16 +25,21 @@ func (p *parser) checkSemicolon(s *statement, depth int) error {
 		}
 		names = nil
 	}
+
 	afterBlock := false // the previous word is a block, which ends most statements
 	for i := range s.words {
 		w := &s.words[i]
-		startsStatement := i > 1 && !w.quoted && !w.braces && !slices.Contains(inlineKeywords, strings.ToLower(w.text))
+		isBare := !w.quoted && !w.braces
+		startsStatement := i > 1 && isBare && !slices.Contains(inlineKeywords, strings.ToLower(w.text))
 		if startsStatement && names == nil {
 			_, startsStatement = blockOptions[strings.ToLower(w.text)]
 		} else if startsStatement {
 			startsStatement = slices.Contains(names, strings.ToLower(w.text))
 		}
-		if startsStatement || (afterBlock && depth == 0) || (s.name() == "include" && i > 1) {
+
+		followsTopLevelBlock := afterBlock && depth == 0
+		followsIncludedFile := s.name() == "include" && i > 1
+		if startsStatement || followsTopLevelBlock || followsIncludedFile {
 			return p.errorAt(int(w.line), int(w.column), "missing \";\" before %q", plan.Truncate(w.label()))
 		}
 		afterBlock = w.braces

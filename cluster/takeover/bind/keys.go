@@ -34,15 +34,18 @@ func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func(
 			n.scan(all[i:i+1], false)
 		}
 	}
+
 	remarks := len(r.plan.Remarks)
 	enter()
 	for _, k := range slices.Clone(r.plan.Keys) {
-		if n.outgoing[k.Name] || ((n.allowed[k.Name] || !n.denied[k.Name]) && plan.MayAllowKey(r.viewClients.list, k.Name)) {
+		isOnlyDenied := n.denied[k.Name] && !n.allowed[k.Name]
+		if n.outgoing[k.Name] || (!isOnlyDenied && plan.MayAllowKey(r.viewClients.list, k.Name)) {
 			continue
 		}
 		r.plan.RefuseKey(k.Name)
 		r.refusedKeys[k.Name] = true
 	}
+
 	r.plan.Remarks = r.plan.Remarks[:remarks]
 	for _, key := range slices.Sorted(maps.Keys(r.refusedKeys)) {
 		r.plan.Remarks = append(r.plan.Remarks, plan.RefusedKeyRemark(key))

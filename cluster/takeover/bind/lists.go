@@ -45,10 +45,12 @@ func (r *reader) allow(s *statement, op access.Operation, clients clientFilter) 
 			"`%s` is limited to port %s, which access rules cannot express", s.name(), port)
 		return nil
 	}
+
 	key := ruleKey{s, op, clients.text} // most zones share the statement
 	if rules, ok := r.rulesByKey[key]; ok {
 		return rules
 	}
+
 	var b strings.Builder
 	fmt.Fprintln(&b, op, secure, clients.text)
 	writeBlock(&b, s.block())
@@ -56,11 +58,13 @@ func (r *reader) allow(s *statement, op access.Operation, clients clientFilter) 
 		r.rulesByKey[key] = rules
 		return rules
 	}
+
 	rules := r.buildRules(s, plan.MatchBoth(clients.list, r.elements(s)), op)
 	for i := range rules {
 		rules[i].TLS = secure
 	}
-	r.rules[b.String()], r.rulesByKey[key] = rules, rules
+	r.rules[b.String()] = rules
+	r.rulesByKey[key] = rules
 	return rules
 }
 
@@ -101,16 +105,18 @@ func (r *reader) matches(block []statement, depth int) []plan.Match {
 		if r.budget < 0 {
 			return list
 		}
+
 		s := &block[i]
 		words := s.words
-		not := false
+		isNegated := false
 		for len(words) > 0 && words[0].text == "!" && !words[0].quoted {
-			not = !not
+			isNegated = !isNegated
 			words = words[1:]
 		}
 		if len(words) == 0 {
 			continue
 		}
+
 		m := r.match(s.at, words, depth)
 		if m.Unknown {
 			text := statementText(&statement{words: words})
@@ -118,13 +124,13 @@ func (r *reader) matches(block []statement, depth int) []plan.Match {
 			if r.merged && len(words) > 1 {
 				instead = "`--ignore " + strings.ToLower(words[0].text) + "`, if its clients may get the default view"
 			}
-			if not {
+			if isNegated {
 				r.plan.NotImported(s.at, instead, "%q is unsupported, so the elements after it allow no client", "! "+text)
 			} else {
 				r.plan.NotImported(s.at, instead, "%q is unsupported and allows no client", text)
 			}
 		}
-		m.Not = not != m.Not
+		m.Not = isNegated != m.Not
 		list = append(list, m)
 	}
 	return applyLaterNegations(list)
@@ -281,10 +287,14 @@ func (r *reader) expandRemote(at plan.Location, words []word, port string, depth
 	if len(words) == 0 || r.budget < 0 {
 		return nil
 	}
-	text, key, tls := words[0].text, argumentOf(words, "key"), argumentOf(words, "tls")
+
+	text := words[0].text
+	key := argumentOf(words, "key")
+	tls := argumentOf(words, "tls")
 	if own := argumentOf(words, "port"); own != "" {
 		port = own
 	}
+
 	addr, err := netip.ParseAddr(text)
 	if err != nil {
 		list := r.lists[strings.ToLower(text)]
@@ -303,6 +313,7 @@ func (r *reader) expandRemote(at plan.Location, words []word, port string, depth
 		}
 		return out
 	}
+
 	if key == "" {
 		key = r.peerKey(addr)
 	}
@@ -310,6 +321,7 @@ func (r *reader) expandRemote(at plan.Location, words []word, port string, depth
 		r.plan.NotImported(at, plan.HintServerKey, "server %s is skipped: its key %q is not imported", text, key)
 		return nil
 	}
+
 	m := remote{addr: addr.String(), key: key, tls: tls}
 	defaultPort := "53"
 	if tls != "" {

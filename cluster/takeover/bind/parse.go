@@ -95,6 +95,7 @@ func (p *parser) statements(depth int) ([]statement, error) {
 	if depth > maxNesting {
 		return nil, p.errorf("blocks are nested more than %d deep", maxNesting)
 	}
+
 	var all []statement
 	for {
 		s, end, err := p.statement(depth)
@@ -104,7 +105,9 @@ func (p *parser) statements(depth int) ([]statement, error) {
 		if end {
 			return all, nil
 		}
-		if p.include != nil && s.name() == "include" && len(s.words) == 2 && !s.words[1].braces {
+
+		isInclude := s.name() == "include" && len(s.words) == 2 && !s.words[1].braces
+		if p.include != nil && isInclude {
 			more, err := p.include(s.at, s.text(1))
 			if err != nil {
 				return nil, err
@@ -112,6 +115,7 @@ func (p *parser) statements(depth int) ([]statement, error) {
 			all = append(all, more...)
 			continue
 		}
+
 		if len(s.words) == 0 {
 			continue
 		}
@@ -144,6 +148,7 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			}
 			return s, true, nil
 		}
+
 		next := word{line: int32(p.line), column: int32(p.pos - p.lineStart + 1)}
 		switch c := p.text[p.pos]; c {
 		case ';':
@@ -152,7 +157,8 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 		case '{':
 			p.pos++
 			block, err := p.statements(depth + 1)
-			if err == nil && depth <= 1 && len(s.words) > 0 && slices.Contains([]string{"options", "view", "zone", "template"}, s.name()) {
+			hasOptions := len(s.words) > 0 && slices.Contains([]string{"options", "view", "zone", "template"}, s.name())
+			if err == nil && depth <= 1 && hasOptions {
 				err = p.checkDuplicates(block)
 			}
 			if err != nil {
@@ -264,7 +270,9 @@ func (p *parser) unquoted() string {
 		if c <= ' ' || strings.IndexByte("{};\"", c) >= 0 || c == '#' {
 			break
 		}
-		if c == '/' && p.pos+1 < len(p.text) && (p.text[p.pos+1] == '/' || p.text[p.pos+1] == '*') {
+		rest := p.text[p.pos+1:]
+		startsComment := c == '/' && len(rest) > 0 && strings.IndexByte("/*", rest[0]) >= 0
+		if startsComment {
 			break
 		}
 		p.pos++
@@ -293,10 +301,12 @@ func (w *includeRewriter) rewrite(path string) (string, error) {
 	if rewritten, ok := w.copies[path]; ok {
 		return rewritten, nil
 	}
+
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return "", err
 	}
+
 	var out []byte
 	for line := range bytes.Lines(content) {
 		if m := includeLine.FindSubmatch(line); m != nil {
@@ -312,6 +322,7 @@ func (w *includeRewriter) rewrite(path string) (string, error) {
 		}
 		out = append(out, line...)
 	}
+
 	if w.copies[path] == "" {
 		return path, nil
 	}

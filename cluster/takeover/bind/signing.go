@@ -19,7 +19,12 @@ func (r *reader) signs(in *scope) bool {
 	if policy == "insecure" { // the zone is unsigned or becoming so
 		return false
 	}
-	return policy != "" && policy != "none" || in.value("auto-dnssec") == "maintain" || policy == "" && isYes(in.value("inline-signing"))
+
+	hasPolicy := policy != "" && policy != "none"
+	if hasPolicy || in.value("auto-dnssec") == "maintain" {
+		return true
+	}
+	return policy == "" && isYes(in.value("inline-signing"))
 }
 
 // dnssecSetting returns the value for `eider zone set ZONE dnssec=`. It omits key lifetimes, since

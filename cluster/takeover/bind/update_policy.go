@@ -23,12 +23,14 @@ func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 		}
 		return nil
 	}
+
 	if !policy.hasBlock() {
 		r.plan.NotImported(policy.at,
 			"`eider key add`, `eider acl add --zone ZONE --key KEY --allow update`, and `nsupdate -k` with that key",
 			"`update-policy local` uses a session key that named generates at each start")
 		return nil
 	}
+
 	var rules, denied []access.Rule
 	for i := range policy.block() {
 		s := &policy.block()[i]
@@ -45,6 +47,7 @@ func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 			denied = append(denied, converted...)
 			continue
 		}
+
 		for _, rule := range converted {
 			if i := firstOverlap(denied, rule); i >= 0 {
 				r.plan.NotImported(s.at, "narrower rules, with --name and --type",
@@ -102,6 +105,7 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 	if !p.isDeny && s.name() != "grant" {
 		return nil, errors.New("expected grant or deny")
 	}
+
 	types := s.words[min(4, len(s.words)):]
 	if p.kind == "zonesub" {
 		p.name = ""
@@ -111,6 +115,7 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 	if p.types, implicit, err = parseTypes(types, p.isDeny); err != nil {
 		return nil, err
 	}
+
 	_, _, isMachineKind := splitMachineKind(p.kind)
 	switch {
 	case isMachineKind && p.isDeny:
@@ -122,7 +127,9 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 	default: // tcp-self, 6to4-self, external
 		err = fmt.Errorf("unsupported rule type %q", p.kind)
 	}
-	if err == nil && implicit && !p.isDeny && len(rules[0].Types) == len(commonTypes) {
+
+	grantsImplicitTypes := implicit && !p.isDeny
+	if err == nil && grantsImplicitTypes && len(rules[0].Types) == len(commonTypes) {
 		r.plan.Difference(s.at, plan.HintUpdates+" for other types",
 			"an update-policy rule without types is imported for the common types, not for all except NS and SOA")
 	}
@@ -199,8 +206,10 @@ func (r *reader) identities(text string) (keys []record.Name) {
 	if err != nil {
 		return nil
 	}
+
 	for _, k := range r.plan.Keys {
-		if k.Name.Equal(name) || (name.Wildcard() && k.Name.In(name.Parent()) && !k.Name.Equal(name.Parent())) {
+		matchesWildcard := name.Wildcard() && k.Name.In(name.Parent()) && !k.Name.Equal(name.Parent())
+		if k.Name.Equal(name) || matchesWildcard {
 			r.plan.HasKey(k.Name)
 			keys = append(keys, k.Name)
 		}
@@ -237,9 +246,11 @@ func firstOverlap(rules []access.Rule, rule access.Rule) int {
 		if !clientsOverlap(&d, &rule) || !typesOverlap(d.Types, rule.Types) {
 			continue
 		}
+
 		a := ownerRoot(&d)
 		b := ownerRoot(&rule)
-		if a == "" || b == "" || a.In(b) || b.In(a) {
+		coversAllNames := a == "" || b == ""
+		if coversAllNames || a.In(b) || b.In(a) {
 			return i
 		}
 	}

@@ -111,10 +111,17 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 	if s := global.find("blackhole"); s != nil {
 		r.viewClients = r.viewClients.and("not "+statementText(s), []plan.Match{{Not: true, List: r.elements(s)}, {}})
 	}
+
 	for _, v := range views {
 		in := newScope(v.block(), nil)
 		clients, _ := r.splitRegions(in.find("match-clients"))
-		fallsThrough := (!r.merged && r.ignored(in, "match-destinations", "match-recursive-only")) || (r.merged && r.matchesByRequest(v))
+		var fallsThrough bool
+		if r.merged {
+			fallsThrough = r.matchesByRequest(v)
+		} else {
+			fallsThrough = r.ignored(in, "match-destinations", "match-recursive-only")
+		}
+
 		switch {
 		case v != view && fallsThrough:
 		case v != view && clients != nil && !r.isAny(clients):

@@ -32,6 +32,7 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 		r.plan.SkipZone(s.at, apex.String(), "", "unknown template %q", newScope(s.block(), nil).value("template"))
 		return nil
 	}
+
 	in := newScope(block, parent)
 	z := plan.Zone{At: s.at, Apex: apex, Closed: r.closed}
 	kind := strings.ToLower(firstArgument(in.statements["type"]))
@@ -54,7 +55,8 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 		keys := r.keyDirectory(apex, in)
 		isSigned := r.signs(in) && (definesAny(in, "dnssec-policy", "inline-signing", "auto-dnssec") || len(keys.privateFiles()) > 0)
 		if isSigned && !r.Unsigned {
-			z.Keys, z.DNSSEC = keys.keys, r.dnssecSetting(in)
+			z.Keys = keys.keys
+			z.DNSSEC = r.dnssecSetting(in)
 			z.Serial = r.signedSerial(apex, in)
 		}
 	case "hint":
@@ -64,6 +66,7 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 		r.plan.SkipZone(s.at, apex.String(), zoneTypeHints[kind], "unsupported zone type %q", kind)
 		return nil
 	}
+
 	z.Closed |= r.checkOptions(block, "zone")
 	r.addSettings(&z, in)
 	if !r.ZonesOnly {
@@ -137,7 +140,8 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 	if r.signs(in) {
 		z.Unsigned = r.Unsigned
 		if !r.Unsigned {
-			z.Keys, z.DNSSEC = r.keyDirectory(z.Apex, in).keys, r.dnssecSetting(in)
+			z.Keys = r.keyDirectory(z.Apex, in).keys
+			z.DNSSEC = r.dnssecSetting(in)
 		}
 
 		// With inline signing, named serves this file. It remains if the zone is later signed in place.
@@ -152,7 +156,8 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 	}
 
 	c := jobs[0]
-	z.File, z.Text = c.plainFile(), c.text // with a file, Text is only the fallback
+	z.File = c.plainFile()
+	z.Text = c.text // with a file, Text is only the fallback
 	if z.File != "" {
 		return true
 	}
@@ -221,7 +226,8 @@ func (c compileJob) text(ctx context.Context) ([]byte, error) {
 			return nil, fmt.Errorf("create a working directory for %s: %w", compileProgram, err)
 		}
 		defer os.RemoveAll(empty)
-		c.dir, includes.dir = empty, empty
+		c.dir = empty
+		includes.dir = empty
 	}
 	if c.include != nil {
 		var err error
@@ -229,6 +235,7 @@ func (c compileJob) text(ctx context.Context) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	args := []string{
 		"-q", "-i", "none", "-k", "ignore", "-m", "ignore", "-M", "ignore", "-n", "ignore", "-r", "ignore",
 		"-S", "ignore", "-W", "ignore", "-f", c.format, "-F", "text", "-s", "full", "-o", "-", "-w", c.dir,
@@ -236,6 +243,7 @@ func (c compileJob) text(ctx context.Context) ([]byte, error) {
 	if c.journal != "" {
 		args = append(args, "-J", c.journal)
 	}
+
 	cmd := plan.Command(ctx, compileProgram, append(args, c.apex.String(), c.path)...)
 	out, err := cmd.Output()
 	var exit *exec.ExitError
@@ -377,11 +385,13 @@ func (r *reader) addedZones(in *scope) (zones []scopedZone, err error) {
 	if v := in.value("allow-new-zones"); v != "yes" && v != "true" && v != "1" {
 		return nil, nil
 	}
+
 	dir := r.dir
 	if other := in.find("new-zones-directory"); other != nil {
 		dir = r.Files.Path(r.dir, other.text(1))
 	}
 	base := r.Files.Path(dir, cmp.Or(r.View, "_default"))
+
 	path := base + ".nzf"
 	text, err := r.Files.Read(path)
 	if _, statErr := os.Stat(base + ".nzd"); statErr == nil {
@@ -400,6 +410,7 @@ func (r *reader) addedZones(in *scope) (zones []scopedZone, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	all, err := r.parse(path, text, 0)
 	for i := range all {
 		if all[i].name() == "zone" {

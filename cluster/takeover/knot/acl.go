@@ -31,6 +31,7 @@ func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) 
 			out = append(out, rules...)
 			continue
 		}
+
 		list := r.automaticEntries(op, in)
 		for _, id := range in.all("acl") {
 			it := r.named["acl"][id]
@@ -39,14 +40,17 @@ func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) 
 				list = append(list, entry{Match: plan.Match{Not: true, Unknown: true}})
 				continue
 			}
+
 			actions := it.all("action")
 			deny := isOn(it.last("deny"))
 			if len(actions) > 0 && !slices.Contains(actions, op.Names()[0]) {
 				continue
 			}
-			if deny && op == access.Update && it.isScoped() && len(actions) > 0 {
+			deniesPartOfUpdates := deny && op == access.Update && it.isScoped()
+			if deniesPartOfUpdates && len(actions) > 0 {
 				continue // handled by deniedClients
 			}
+
 			clients, complete := r.clientsOf(it)
 			if deny || len(actions) == 0 { // an ACL without an action denies everything
 				list = append(list, negate(clients, complete)...)
@@ -55,6 +59,7 @@ func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) 
 			if !r.isSupported(it) {
 				continue
 			}
+
 			if op == access.Update && len(in.all("master")) > 0 {
 				r.notImportedOnce(it.at, "send updates to the primary",
 					"acl %q: Knot DNS forwards updates of secondary zones to the primary; Eider refuses them", it.id)
@@ -64,6 +69,7 @@ func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) 
 				list = append(list, clients...)
 			}
 		}
+
 		if op != access.Update {
 			r.rulesByACL[key] = r.buildRules(list, op)
 			out = append(out, r.rulesByACL[key]...)
@@ -100,14 +106,17 @@ func (r *reader) isSupported(it *item) bool {
 		case slices.Contains(certificateKeys, l.key):
 			unsupported = l.key
 		default:
-			unsupported, instead = l.key, hintKey+"; or `--ignore "+plan.Truncate(l.key)+"`, if it does not restrict access"
+			unsupported = l.key
+			instead = hintKey + "; or `--ignore " + plan.Truncate(l.key) + "`, if it does not restrict access"
 		}
 	}
+
 	for _, p := range it.all("protocol") {
 		if !slices.Contains([]string{"udp", "tcp", "tls", "quic"}, p) {
 			unsupported = "protocol: " + p
 		}
 	}
+
 	if unsupported != "" {
 		r.notImportedOnce(it.at, instead, "acl %q requires `%s`, which access rules cannot express, so it allows no client",
 			it.id, plan.Truncate(unsupported))
@@ -140,6 +149,7 @@ func (r *reader) buildRules(list []entry, op access.Operation) []access.Rule {
 			plain = append(plain, m.Match)
 		}
 	}
+
 	rules, _, err := plan.Rules(plain, op)
 	if hasTLS {
 		more, _, tlsErr := plan.Rules(encrypted, op)
@@ -147,14 +157,16 @@ func (r *reader) buildRules(list []entry, op access.Operation) []access.Rule {
 			err = tlsErr
 		}
 		for _, rule := range more {
-			if !slices.ContainsFunc(rules, func(existing access.Rule) bool {
+			hasSameClients := func(existing access.Rule) bool {
 				return existing.Key == rule.Key && slices.Equal(existing.Prefixes, rule.Prefixes)
-			}) {
+			}
+			if !slices.ContainsFunc(rules, hasSameClients) {
 				rule.TLS = true
 				rules = append(rules, rule)
 			}
 		}
 	}
+
 	if err != nil {
 		r.notImportedOnce(plan.Location{File: "acl"}, "a separate rule for the key: `eider acl add`",
 			"%s: %v; signed and unsigned requests from these clients are denied", op.Names()[0], err)

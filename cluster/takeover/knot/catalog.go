@@ -47,29 +47,8 @@ func (r *reader) setConsumer(z *plan.Zone, in zoneItem) bool {
 
 // addMembers adds the member zones of a catalog that Knot reads from a file.
 func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
+	members, groups, err := readCatalog(z)
 	templates := in.all("catalog-template")
-	var content io.ReaderAt
-	var err error
-	if z.Text != nil {
-		var text []byte
-		text, err = z.Text(context.Background())
-		content = bytes.NewReader(text)
-	}
-	groups := map[string]string{}
-	found := []zonefile.RR{}
-	collect := func(rr zonefile.RR) error {
-		switch owner := strings.ToLower(rr.Owner.String()); {
-		case rr.Type == record.TypePTR && strings.HasSuffix(owner, ".zones."+strings.ToLower(z.Apex.String())):
-			found = append(found, rr)
-		case rr.Type == record.TypeTXT && strings.HasPrefix(owner, "group."):
-			groups[strings.TrimPrefix(owner, "group.")] = strings.Trim(zonefile.FormatRData(rr.Type, rr.Data), `"`)
-		}
-		return nil
-	}
-	if err == nil {
-		_, err = zonefile.ReadFile(z.File,
-			zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, Content: content}, collect)
-	}
 	if err == nil && len(templates) == 0 {
 		err = errors.New("catalog-template is missing")
 	}
@@ -77,7 +56,8 @@ func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 		r.plan.NotImported(z.At, "", "catalog %s: cannot list its member zones: %v", z.Apex, err)
 		return nil
 	}
-	for _, rr := range found {
+
+	for _, rr := range members {
 		member := zonefile.FormatRData(rr.Type, rr.Data)
 		template := templates[0]
 		if group := groups[strings.ToLower(rr.Owner.String())]; slices.Contains(templates, group) {
@@ -86,6 +66,7 @@ func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 		if name, err := record.ParseName(member); err != nil || r.configured[name.Lower()] {
 			continue
 		}
+
 		err := r.addZone(&item{
 			at:    plan.Location{File: z.Source()},
 			id:    member,
@@ -96,4 +77,32 @@ func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 		}
 	}
 	return nil
+}
+
+// readCatalog returns the PTR records that list the member zones of a catalog, and the groups of
+// the members by the names of these records in lower case.
+func readCatalog(z *plan.Zone) (members []zonefile.RR, groups map[string]string, err error) {
+	var content io.ReaderAt
+	if z.Text != nil {
+		text, err := z.Text(context.Background())
+		if err != nil {
+			return nil, nil, err
+		}
+		content = bytes.NewReader(text)
+	}
+
+	groups = map[string]string{}
+	collect := func(rr zonefile.RR) error {
+		switch owner := strings.ToLower(rr.Owner.String()); {
+		case rr.Type == record.TypePTR && strings.HasSuffix(owner, ".zones."+strings.ToLower(z.Apex.String())):
+			members = append(members, rr)
+		case rr.Type == record.TypeTXT && strings.HasPrefix(owner, "group."):
+			groups[strings.TrimPrefix(owner, "group.")] = strings.Trim(zonefile.FormatRData(rr.Type, rr.Data), `"`)
+		}
+		return nil
+	}
+
+	options := zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, Content: content}
+	_, err = zonefile.ReadFile(z.File, options, collect)
+	return members, groups, err
 }

@@ -35,6 +35,7 @@ func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
 			sync, journalProgram)
 		return true
 	}
+
 	if r.journaled == nil {
 		r.journaled, r.journalErr = journaledZones(dir)
 	}
@@ -46,6 +47,7 @@ func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
 	if !r.journaled[z.Apex.Lower()] && !journalOnly {
 		return true
 	}
+
 	j := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: dir}
 	if journalOnly {
 		j.file = ""
@@ -140,6 +142,7 @@ func (j *journal) add(rr zonefile.RR) error {
 func (j *journal) apply(printed []byte) error {
 	lines := bufio.NewScanner(bytes.NewReader(printed))
 	lines.Buffer(nil, zonefile.MaxLine+1024)
+
 	skip := true
 	removing := false
 	last := j.serial // final serial of the journal
@@ -171,6 +174,7 @@ func (j *journal) apply(printed []byte) error {
 			}
 			continue
 		}
+
 		if skip || strings.TrimSpace(line) == "" {
 			continue
 		}
@@ -178,6 +182,7 @@ func (j *journal) apply(printed []byte) error {
 		if err != nil {
 			return fmt.Errorf("%q: %w", plan.Truncate(line), err)
 		}
+
 		if removing {
 			if i, ok := j.index[recordKey(rr)]; ok {
 				j.records[i] = ""
@@ -192,7 +197,9 @@ func (j *journal) apply(printed []byte) error {
 	if lines.Err() != nil {
 		return lines.Err()
 	}
-	if newer := !j.hasFullZone && int32(j.serial-last) >= 0; len(j.records) == 0 || (last != j.serial && !newer) { // RFC 1982
+
+	isNewerThanJournal := !j.hasFullZone && int32(j.serial-last) >= 0 // RFC 1982
+	if len(j.records) == 0 || (last != j.serial && !isNewerThanJournal) {
 		return fmt.Errorf("no changeset starts at serial %d of the zone file", j.serial)
 	}
 	return nil

@@ -23,15 +23,18 @@ func parse(file string, text []byte) (all []line, err error) {
 	n := 0
 	for s := range strings.SplitSeq(string(text), "\n") {
 		n++
-		l := line{at: plan.Location{File: file, Line: n}, isSection: s != "" && s[0] != ' ' && s[0] != '\t' && s[0] != '-'}
 		rest := strings.TrimLeft(s, " \t\r")
-		if rest == "" || rest[0] == '#' || strings.TrimSpace(s) == "---" || strings.TrimSpace(s) == "..." {
+		isDocumentMarker := strings.TrimSpace(s) == "---" || strings.TrimSpace(s) == "..."
+		if rest == "" || rest[0] == '#' || isDocumentMarker {
 			continue
 		}
+
+		l := line{at: plan.Location{File: file, Line: n}, isSection: s[0] != ' ' && s[0] != '\t' && s[0] != '-'}
 		if after, ok := strings.CutPrefix(rest, "-"); ok {
 			l.isItem = true
 			rest = strings.TrimLeft(after, " \t")
 		}
+
 		key, value, ok := strings.Cut(rest, ":")
 		l.key = strings.TrimSpace(key)
 		if !ok || l.key == "" || strings.ContainsAny(l.key, " \"#[]") {
@@ -86,6 +89,12 @@ func parseValue(s string, list bool) (value string, n int, err error) {
 	if quoted {
 		n = 1
 	}
+
+	terminators := " \t\r#" // of a value without quotes
+	if list {
+		terminators = " \t\r#,]"
+	}
+
 	var b []byte
 	for ; n < len(s); n++ {
 		switch c := s[n]; {
@@ -94,7 +103,7 @@ func parseValue(s string, list bool) (value string, n int, err error) {
 			b = append(b, s[n])
 		case quoted && c == '"':
 			return string(b), n + 1, nil
-		case !quoted && (c == ' ' || c == '\t' || c == '\r' || c == '#' || (list && (c == ',' || c == ']'))):
+		case !quoted && strings.IndexByte(terminators, c) >= 0:
 			return string(b), n, nil
 		default:
 			b = append(b, c)

@@ -85,7 +85,8 @@ func (k *keyInfo) isPublished(published [][]byte) bool {
 	}
 
 	// Unlike a ZSK, a KSK leaves the DNSKEY RRset when it retires, unless it is revoked.
-	hasRetired := k.KSK && !k.ZSK && hasPassed(k.Retire) && k.Revoke == 0
+	isOnlyKSK := k.KSK && !k.ZSK
+	hasRetired := isOnlyKSK && hasPassed(k.Retire) && k.Revoke == 0
 	isRemoved := hasPassed(k.Remove) || hasPassed(k.PostActive) || hasRetired
 	return (hasPassed(k.Publish) || hasPassed(k.Active)) && !isRemoved
 }
@@ -107,11 +108,13 @@ func (r *reader) signingKeys(apex record.Name, policy *item, published [][]byte)
 	if _, err := os.Stat(dir); err != nil {
 		return nil, err
 	}
+
 	store := r.named["keystore"][policy.last("keystore")]
 	if kind := store.last("backend"); kind != "" && kind != "pem" {
 		return nil, fmt.Errorf("unsupported keystore backend %s", plan.Truncate(kind))
 	}
 	files := r.Files.Path(dir, cmp.Or(store.last("config"), "keys"))
+
 	cmd := plan.Command(context.Background(), keyProgram, "-D", dir, "-j", apex.String(), "list")
 	out, err := cmd.Output()
 	if err != nil {
@@ -121,6 +124,7 @@ func (r *reader) signingKeys(apex record.Name, policy *item, published [][]byte)
 	if err := json.Unmarshal(out, &list); err != nil {
 		return nil, fmt.Errorf("%s: %w", keyProgram, err)
 	}
+
 	for _, info := range list {
 		if !info.isPublished(published) {
 			continue
@@ -128,6 +132,7 @@ func (r *reader) signingKeys(apex record.Name, policy *item, published [][]byte)
 		if info.PublicOnly {
 			return nil, fmt.Errorf("key %d has no private key in the keystore", info.Tag)
 		}
+
 		text, err := os.ReadFile(filepath.Join(files, filepath.Base(info.ID)+".pem"))
 		if err != nil {
 			return nil, err

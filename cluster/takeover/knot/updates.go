@@ -27,12 +27,13 @@ func (r *reader) updateRules(apex record.Name, in zoneItem, it *item, before, cl
 	if len(rejected) == 0 {
 		it.updates = rules
 	}
+
 	for _, rule := range rules {
-		c, err := r.scopeOf(apex, it, rule.Key)
-		if err != "" {
-			r.notImportedOnce(it.at, plan.HintUpdates+", for each name", "acl %q in zone %s: %s",
-				it.id, apex, err)
+		c, problem := r.scopeOf(apex, it, rule.Key)
+		if problem != "" {
+			r.notImportedOnce(it.at, plan.HintUpdates+", for each name", "acl %q in zone %s: %s", it.id, apex, problem)
 		}
+
 		for _, owner := range c.owners {
 			scoped := rule
 			var err error
@@ -61,9 +62,14 @@ func (r *reader) deniedClients(apex record.Name, in zoneItem, allow *item, befor
 		if it == allow {
 			break
 		}
-		if it == nil || !it.isScoped() || !isOn(it.last("deny")) || !slices.Contains(it.all("action"), "update") {
+		if it == nil || !it.isScoped() {
 			continue
 		}
+		deniesUpdates := isOn(it.last("deny")) && slices.Contains(it.all("action"), "update")
+		if !deniesUpdates {
+			continue
+		}
+
 		denied, complete := r.clientsOf(it)
 		narrowed := slices.DeleteFunc(negate(denied, complete), func(m entry) bool {
 			return !m.Unknown && r.disjoint(apex, it, allow, m.Key)
@@ -71,6 +77,7 @@ func (r *reader) deniedClients(apex record.Name, in zoneItem, allow *item, befor
 		if len(narrowed) == 0 {
 			continue
 		}
+
 		open := r.buildRules(append(slices.Clone(out), clients...), access.Update)
 		closed := r.buildRules(append(append(slices.Clone(out), narrowed...), clients...), access.Update)
 		if !sameRules(open, closed) {
@@ -120,8 +127,12 @@ func (r *reader) disjoint(apex record.Name, a, b *item, key record.Name) bool {
 // ownersOverlap reports whether two owner patterns may match the same name.
 func ownersOverlap(m access.Match, name record.Name, n access.Match, other record.Name) bool {
 	matches := func(m access.Match, root, name record.Name) bool {
-		return (name.Equal(root) && m != access.MatchWildcard) || (name.In(root) && !name.Equal(root) && m != access.MatchExact)
+		if name.Equal(root) {
+			return m != access.MatchWildcard
+		}
+		return name.In(root) && m != access.MatchExact
 	}
+
 	switch {
 	case m == access.MatchAny || n == access.MatchAny:
 		return true
@@ -143,6 +154,7 @@ func (r *reader) scopeOf(apex record.Name, it *item, key record.Name) (c updateS
 		}
 		c.types = append(c.types, t)
 	}
+
 	match := it.last("update-owner-match")
 	var names []string
 	switch owner := it.last("update-owner"); owner {
@@ -165,6 +177,7 @@ func (r *reader) scopeOf(apex record.Name, it *item, key record.Name) (c updateS
 	default:
 		return c, "`update-owner: " + plan.Truncate(owner) + "` is unsupported"
 	}
+
 	for _, n := range names {
 		if !strings.HasSuffix(n, ".") {
 			n += "." + strings.TrimPrefix(apex.String(), ".")
@@ -173,12 +186,15 @@ func (r *reader) scopeOf(apex record.Name, it *item, key record.Name) (c updateS
 		if err != nil {
 			return c, err.Error()
 		}
-		switch below := match != "equal" && match != "pattern"; {
+
+		below := match != "equal" && match != "pattern"
+		excludesApex := match == "sub" && apex.Equal(name)
+		switch {
 		case match == "pattern" && (strings.HasPrefix(n, "*.") || strings.Contains(n, ".*.")):
 			problem = "the owner pattern " + plan.Truncate(n) + " has no equivalent access rule"
 		case !slices.Contains([]string{"", "sub-or-equal", "equal", "sub", "pattern"}, match):
 			return c, "`update-owner-match: " + plan.Truncate(match) + "` is unsupported"
-		case below && apex.In(name) && (match != "sub" || !apex.Equal(name)):
+		case below && apex.In(name) && !excludesApex:
 			c.owners = append(c.owners, "any")
 		case !name.In(apex): // for another zone that shares the ACL
 		case match == "sub":

@@ -109,6 +109,7 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 		r.plan.SkipZone(z.At, z.Apex.String(), plan.HintTransfer, "the zone is stored in a database (`zone-db-input`)")
 		return false
 	}
+
 	for key, what := range map[string]string{
 		"include-from":     "records included from other zones",
 		"reverse-generate": "PTR records generated from other zones",
@@ -118,6 +119,7 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 				z.Apex, what, key)
 		}
 	}
+
 	z.File = r.Files.Path(r.Files.Path("", cmp.Or(in.last("storage"), defaultStorage)),
 		expandFileName(cmp.Or(in.last("file"), "%s.zone"), z.Apex))
 	z.Include = func(name string) string {
@@ -126,6 +128,7 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 		}
 		return name // relative to the file that includes it
 	}
+
 	if sync := in.last("zonefile-sync"); strings.Trim(sync, "0smhd") != "" || in.last("zonefile-load") == "none" {
 		if !r.useJournal(z, sync, in.last("zonefile-load") == "none") {
 			return false
@@ -134,6 +137,7 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 		changes := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: r.databasePath("journal-db", "journal")}
 		z.Alternatives = append(z.Alternatives, plan.Version{Text: changes.text})
 	}
+
 	if skip := in.all("zonefile-skip"); len(skip) > 0 && z.File != "" {
 		r.plan.NotImported(z.At, "`eider record remove`",
 			"zone %s: Eider serves the records in the zone file that Knot DNS skips (`zonefile-skip: %s`)",
@@ -146,6 +150,7 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 func expandFileName(pattern string, apex record.Name) string {
 	// Knot converts the zone name to lower case and replaces the "/" of RFC 2317 zones by "_".
 	name := strings.ReplaceAll(strings.TrimSuffix(apex.Lower().String(), "."), "/", "_")
+
 	var b strings.Builder
 	for {
 		before, after, found := strings.Cut(pattern, "%")
@@ -153,6 +158,7 @@ func expandFileName(pattern string, apex record.Name) string {
 		if !found || after == "" {
 			return b.String()
 		}
+
 		kind := after[0]
 		rest := after[1:]
 		switch kind {
@@ -163,29 +169,38 @@ func expandFileName(pattern string, apex record.Name) string {
 		case 'c', 'l':
 			text, tail, _ := strings.Cut(strings.TrimPrefix(rest, "["), "]")
 			rest = tail
-			from, to, ranged := strings.Cut(text, "-")
-			i, err := strconv.Atoi(from)
-			last := i
-			if ranged && err == nil {
-				last, err = strconv.Atoi(to)
-			}
-			if err != nil || i < 0 {
-				break
-			}
-			if kind == 'l' {
-				labels := strings.Split(name, ".")
-				slices.Reverse(labels)
-				if i < len(labels) {
-					b.WriteString(labels[i])
-				}
-				break
-			}
-			if complete := name + "."; i < len(complete) && last >= i {
-				b.WriteString(complete[i:min(last+1, len(complete))])
-			}
+			b.WriteString(selectFromName(name, kind, text))
 		}
 		pattern = rest
 	}
+}
+
+// selectFromName returns the part of a zone name for which %c[indexes] or %l[indexes] stands: one
+// or a range of characters, or one label, counted from the right. It returns "" for invalid indexes.
+func selectFromName(name string, kind byte, indexes string) string {
+	from, to, isRange := strings.Cut(indexes, "-")
+	first, err := strconv.Atoi(from)
+	last := first
+	if isRange && err == nil {
+		last, err = strconv.Atoi(to)
+	}
+	if err != nil || first < 0 {
+		return ""
+	}
+
+	if kind == 'l' {
+		labels := strings.Split(name, ".")
+		if first >= len(labels) {
+			return ""
+		}
+		return labels[len(labels)-1-first]
+	}
+
+	complete := name + "."
+	if first >= len(complete) || last < first {
+		return ""
+	}
+	return complete[first:min(last+1, len(complete))]
 }
 
 // addSettings converts the NOTIFY targets, the serial policy and ZONEMD generation.
@@ -258,6 +273,7 @@ func (r *reader) remote(at plan.Location, id string) (out []remote, complete boo
 		r.notImportedOnce(at, "", "unknown remote %q", id)
 		return nil, false
 	}
+
 	m := remote{at: it.at, id: id, tls: isOn(it.last("tls")) || isOn(it.last("quic")), name: it.last("cert-hostname")}
 	m.certificate = m.name != "" || it.last("cert-key") != "" || isOn(it.last("cert-validate"))
 	for _, l := range it.lines {
@@ -266,6 +282,7 @@ func (r *reader) remote(at plan.Location, id string) (out []remote, complete boo
 	if pin := it.last("cert-key"); pin != "" {
 		m.name = "pin-sha256=" + pin
 	}
+
 	if key := it.last("key"); key != "" {
 		name, ok := r.plan.UseKey(key)
 		if !ok {
@@ -274,6 +291,7 @@ func (r *reader) remote(at plan.Location, id string) (out []remote, complete boo
 		}
 		m.key = name
 	}
+
 	complete = true
 	for _, addr := range it.all("address") {
 		if strings.HasPrefix(addr, "/") {

@@ -53,14 +53,16 @@ func parse(file string, text []byte) (all []attribute, err error) {
 			i = end + 1
 		default:
 			from := i
-			for i < len(text) && text[i] > ' ' && text[i] != '#' && text[i] != '"' {
+			for i < len(text) && !endsWord(text[i]) {
 				i++
 			}
+
 			word := string(text[from:i])
 			if isAttribute(word) {
 				all = append(all, attribute{at: at, name: strings.TrimSuffix(word, ":")})
 				continue
 			}
+
 			if len(all) == 0 {
 				return nil, fmt.Errorf("%s: unexpected %q; expected a section such as \"server:\" or \"zone:\"", at, plan.Truncate(word))
 			}
@@ -71,8 +73,13 @@ func parse(file string, text []byte) (all []attribute, err error) {
 	return all, nil
 }
 
+func endsWord(c byte) bool { return c <= ' ' || c == '#' || c == '"' }
+
 // isAttribute distinguishes an attribute from a value that ends with a colon, such as 2001:db8::.
 func isAttribute(word string) bool {
 	name, ok := strings.CutSuffix(word, ":")
-	return ok && name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == "" && name[0] >= 'a'
+	if !ok || name == "" {
+		return false
+	}
+	return name[0] >= 'a' && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
 }

@@ -71,7 +71,8 @@ func ParsePrefix(text string) (netip.Prefix, bool) {
 // reports whether it did. NSD 4.6 and Knot DNS 3.2 compare addresses in host byte order, so on
 // little-endian hosts their 127.0.0.2-127.0.1.9 excludes 127.0.1.1.
 func (p *Plan) ReportRange(at Location, span netipx.IPRange) bool {
-	from, to := span.From().AsSlice(), span.To().AsSlice()
+	from := span.From().AsSlice()
+	to := span.To().AsSlice()
 	for len(from) > 0 && from[0] == to[0] {
 		from = from[1:]
 		to = to[1:]
@@ -79,6 +80,7 @@ func (p *Plan) ReportRange(at Location, span netipx.IPRange) bool {
 	if len(from) == 0 || (bytes.Count(from[1:], []byte{0}) == len(from)-1 && bytes.Count(to[1:], []byte{255}) == len(to)-1) {
 		return false // the old server matches the whole range
 	}
+
 	p.Difference(at, "check the allowed clients with `eider acl list`",
 		"`%s` is imported as the whole range; some versions of %s compare addresses differently and deny part of it", span, p.Server)
 	return true
@@ -119,12 +121,14 @@ func allowedFrom(list []Match, key record.Name, depth int) addrBounds {
 			certain.AddSet(matched.certain)
 			possible.AddSet(matched.possible)
 		}
+
 		matched := addrBounds{buildSet(&certain), buildSet(&possible)}
 		if !list[0].Not {
 			allowed.certain = union(allowed.certain, Intersect(unmatched.certain, matched.certain))
 			allowed.possible = union(allowed.possible, Intersect(unmatched.possible, matched.possible))
 		}
-		unmatched.certain, unmatched.possible = subtract(unmatched.certain, matched.possible), subtract(unmatched.possible, matched.certain)
+		unmatched.certain = subtract(unmatched.certain, matched.possible)
+		unmatched.possible = subtract(unmatched.possible, matched.certain)
 		list = list[n:]
 	}
 	return allowed
@@ -187,6 +191,7 @@ func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone boo
 			err = ErrKeyDenied
 		}
 	}
+
 	for _, set := range signed {
 		unsigned = Intersect(unsigned, set)
 	}
@@ -194,6 +199,7 @@ func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone boo
 	if everyone && op == access.Query {
 		return nil, true, err
 	}
+
 	rules = rulesForSet(unsigned, "", op)
 	for i, key := range keys {
 		if !contains(unsigned, signed[i]) {

@@ -53,15 +53,20 @@ func (f *Files) isInRoot(path string) bool {
 // followLinks resolves up to limit absolute symbolic links in path whose targets exist below Root.
 // The system would follow them to the files of this host.
 func (f *Files) followLinks(path string, limit int) string {
-	parent := filepath.Dir(path)
-	if f.Root == "" || limit == 0 || parent == path || !f.isInRoot(parent) {
+	if f.Root == "" || limit == 0 {
 		return path
 	}
+	parent := filepath.Dir(path)
+	if parent == path || !f.isInRoot(parent) {
+		return path
+	}
+
 	path = filepath.Join(f.followLinks(parent, limit), filepath.Base(path))
 	target, err := os.Readlink(path)
 	if err != nil || !filepath.IsAbs(target) {
 		return path
 	}
+
 	target = f.followLinks(filepath.Join(f.Root, target), limit-1)
 	if _, err := os.Stat(target); err != nil {
 		return path
@@ -110,6 +115,7 @@ func (f *Files) Include(at Location, dir, pattern string, depth int, read func(p
 	if depth >= MaxInclude {
 		return fmt.Errorf("%s: includes are nested more than %d deep", at, MaxInclude)
 	}
+
 	path := f.Path(dir, pattern)
 	paths := []string{path}
 	if strings.ContainsAny(pattern, "*?[") {
@@ -119,6 +125,7 @@ func (f *Files) Include(at Location, dir, pattern string, depth int, read func(p
 		}
 		slices.Sort(paths)
 	}
+
 	for _, path := range paths {
 		content, err := f.Read(f.followLinks(path, maxLinks))
 		if errors.Is(err, os.ErrNotExist) {
@@ -128,10 +135,11 @@ func (f *Files) Include(at Location, dir, pattern string, depth int, read func(p
 		if errors.Is(err, os.ErrPermission) {
 			return fmt.Errorf("%s: cannot read an included file; run the command as root or as the user of the old server: %w", at, err)
 		}
-		if err == nil {
-			err = read(path, content, depth+1)
-		}
 		if err != nil {
+			return err
+		}
+
+		if err := read(path, content, depth+1); err != nil {
 			return err
 		}
 	}

@@ -68,10 +68,12 @@ func (p *Plan) Merge(views []View) error {
 			m.defaultView = i
 		}
 	}
+
 	if err := m.assignClients(); err != nil {
 		return err
 	}
 	m.mergeKeys()
+
 	for i := range views {
 		p.RequireLevel(views[i].Level, views[i].LevelFor)
 		for _, r := range views[i].Remarks {
@@ -80,8 +82,10 @@ func (p *Plan) Merge(views []View) error {
 			}
 		}
 	}
+
 	p.Listens = views[0].Listens
-	p.AcceptsKerberos, p.Keytab = views[0].AcceptsKerberos, views[0].Keytab // global, so equal in all views
+	p.AcceptsKerberos = views[0].AcceptsKerberos // global, so equal in all views
+	p.Keytab = views[0].Keytab
 	return m.mergeZones()
 }
 
@@ -162,11 +166,14 @@ func (m *merger) assignClients() error {
 // viewName converts text to a valid view name that is not in taken.
 func viewName(text string, taken []string) string {
 	name := strings.Trim(strings.Map(func(r rune) rune {
-		if (r >= 'a' && r <= 'z') || (r >= '0' && r <= '9') || r == '_' || r == '-' {
+		isLetter := r >= 'a' && r <= 'z'
+		isDigit := r >= '0' && r <= '9'
+		if isLetter || isDigit || r == '_' {
 			return r
 		}
 		return '-'
 	}, strings.ToLower(text)), "-_")
+
 	name = cmp.Or(strings.TrimRight(name[:min(len(name), record.MaxViewName-3)], "-_"), "view")
 	for candidate, i := name, 2; ; i++ {
 		if !slices.Contains(taken, candidate) {
@@ -280,8 +287,10 @@ func (m *merger) reportMissing(list []viewZone) {
 		m.p.NotImported(list[0].At, "to serve it to all clients, find its query rule with `eider acl list` and run `eider acl remove`",
 			"a zone that was visible only in some countries is denied to all clients")
 	}
+
 	for i := range m.views {
-		if v := &m.views[i]; !m.reported[i] && has(m.defaultView) && !has(i) && v.isRegional() {
+		lacksZoneOfDefault := has(m.defaultView) && !has(i)
+		if v := &m.views[i]; !m.reported[i] && lacksZoneOfDefault && v.isRegional() {
 			m.reported[i] = true
 			m.p.Difference(v.At, "", "clients of view %q also see zones of the default view that their view did not have", v.Name)
 		}
@@ -302,15 +311,18 @@ func mergeNotify(settings, other []string) []string {
 	if k < 0 || other[k] == prefix+"off" {
 		return settings
 	}
+
 	settings = slices.Clone(settings)
 	if i < 0 {
 		return append(settings, prefix+strings.TrimPrefix(other[k][len(prefix):], "only:"))
 	}
+
 	list, only := strings.CutPrefix(settings[i][len(prefix):], "only:")
 	if list == "off" {
 		list = ""
 		only = true
 	}
+
 	all := strings.Split(list, ",")
 	for _, server := range strings.Split(strings.TrimPrefix(other[k][len(prefix):], "only:"), ",") {
 		if !slices.Contains(all, server) {
@@ -318,6 +330,7 @@ func mergeNotify(settings, other []string) []string {
 		}
 	}
 	all = slices.DeleteFunc(all, func(s string) bool { return s == "" })
+
 	text := strings.Join(all[:min(len(all), notify.MaxTargets)], ",")
 	if only {
 		text = "only:" + text
@@ -376,15 +389,18 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 			return nil
 		}
 	}
+
 	for i := range m.views {
 		if !has[i] && has[m.defaultView] && m.views[i].Resolves { // they resolved the zone by recursion
 			all = append(all, rulesForSet(m.views[i].Clients, "", access.Query)...)
 		}
 	}
+
 	id := fmt.Sprint(all, slices.Contains(has, false))
 	if rules, ok := m.queryRuleCache[id]; ok {
 		return rules
 	}
+
 	var b netipx.IPSetBuilder
 	var keys []record.Name
 	signed := make(map[record.Name]*netipx.IPSet)
@@ -403,11 +419,13 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 			}
 		}
 	}
+
 	unsigned := buildSet(&b)
 	if unsigned.Equal(AllAddresses) {
 		m.queryRuleCache[id] = nil
 		return nil
 	}
+
 	rules := rulesForSet(unsigned, "", access.Query)
 	for _, key := range keys {
 		if set := union(unsigned, signed[key]); !contains(unsigned, set) {
@@ -417,6 +435,7 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 	if len(rules) == 0 {
 		rules = []access.Rule{DenyQueries()}
 	}
+
 	if slices.Contains(has, false) { // clients of other views are answered from the parent zone
 		for i := range rules {
 			rules[i].Hidden = true

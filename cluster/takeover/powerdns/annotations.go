@@ -62,11 +62,13 @@ func (r *reader) setClientData(z *plan.Zone, d *domain) {
 func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 	for _, set := range d.annotations {
 		owner, err := record.ParseName(set.name)
+		isValidName := err == nil && owner.In(apex)
 		t, ok := zonefile.ParseType(set.kind)
-		if err != nil || !ok || t.Meta() || !owner.In(apex) {
+		if !isValidName || !ok || t.Meta() {
 			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: invalid name or type for this zone", set.name, set.kind)
 			continue
 		}
+
 		annotation := record.Note{Comments: set.comments}
 		for _, line := range set.disabled {
 			_, err := zonefile.Read(strings.NewReader("$ORIGIN .\n"+line),
@@ -82,6 +84,7 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 		if annotation.Empty() {
 			continue
 		}
+
 		if size, err := annotation.Append(nil); err != nil || len(size) > record.MaxNote {
 			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: longer than %d bytes in total",
 				set.name, set.kind, record.MaxNote)
@@ -94,6 +97,7 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 		}
 		ops = append(ops, op)
 	}
+
 	slices.SortFunc(ops, func(a, b record.Op) int {
 		return cmp.Or(bytes.Compare(a.Owner.Key(), b.Owner.Key()), cmp.Compare(a.Type, b.Type))
 	})

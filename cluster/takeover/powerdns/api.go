@@ -108,15 +108,18 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 			return errors.New("redirect refused: it would disclose the API key")
 		},
 	}}
+
 	const server = "/api/v1/servers/localhost"
 	var settings []apiSetting
 	if err := a.get(ctx, server+"/config", &settings); err != nil {
 		return err
 	}
+
 	isEider := slices.ContainsFunc(settings, func(s apiSetting) bool { return strings.Contains(s.Name, ".") })
 	if isEider { // only Eider has settings with dots, and its settings do not restrict access
 		settings = slices.DeleteFunc(settings, func(s apiSetting) bool { return s.Name != "views" })
 	}
+
 	for _, s := range settings {
 		name := cmp.Or(renamedSettings[s.Name], s.Name) // the API reports both names
 		if existing, ok := r.settings[name]; !ok || (existing.fromAPI && name == s.Name) {
@@ -125,16 +128,11 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	}
 	r.knowsDefaults = !isEider
 	r.checkSettings(true)
-	var keys []apiKey
-	if err := a.get(ctx, server+"/tsigkeys", &keys); err != nil {
+
+	if err := r.readAPIKeys(ctx, a, server); err != nil {
 		return err
 	}
-	for _, k := range keys {
-		if err := a.get(ctx, server+"/tsigkeys/"+url.PathEscape(k.ID), &k); err != nil {
-			return err
-		}
-		r.plan.AddKey(plan.Location{File: a.base}, k.Name, k.Algorithm, k.Key)
-	}
+
 	var zones []apiZone
 	if err := a.get(ctx, server+"/zones", &zones); err != nil {
 		return err
@@ -144,6 +142,7 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 			return err
 		}
 	}
+
 	var all []domain
 	for _, z := range zones {
 		d, err := r.fetchZone(ctx, a, z.URL)
@@ -160,6 +159,7 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	if err := r.spool.flush(); err != nil {
 		return err
 	}
+
 	if r.isOn("views") && slices.ContainsFunc(all, func(d domain) bool { return strings.Contains(d.name, "..") }) {
 		return r.readViews(ctx, a, server, all)
 	}
@@ -171,11 +171,28 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	return nil
 }
 
+// readAPIKeys adds the TSIG keys to the plan. Each takes a request, since the list omits secrets.
+func (r *reader) readAPIKeys(ctx context.Context, a *apiClient, server string) error {
+	var keys []apiKey
+	if err := a.get(ctx, server+"/tsigkeys", &keys); err != nil {
+		return err
+	}
+
+	for _, k := range keys {
+		if err := a.get(ctx, server+"/tsigkeys/"+url.PathEscape(k.ID), &k); err != nil {
+			return err
+		}
+		r.plan.AddKey(plan.Location{File: a.base}, k.Name, k.Algorithm, k.Key)
+	}
+	return nil
+}
+
 // fetchZone reads a zone with its records, metadata and keys.
 func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d domain, err error) {
 	if !strings.HasPrefix(path, "/") {
 		path = "/" + path
 	}
+
 	var z apiZone
 	if err := a.get(ctx, path, &z); err != nil {
 		return d, err
@@ -184,6 +201,7 @@ func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d do
 	if err := a.get(ctx, path+"/metadata", &metas); err != nil {
 		return d, err
 	}
+
 	d = domain{at: plan.Location{File: a.base + path}, name: z.Name, kind: strings.ToUpper(z.Kind), masters: z.Masters, meta: metadata{}}
 	d.account = z.Account
 	for _, m := range metas {
@@ -195,12 +213,14 @@ func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d do
 	if z.Presigned {
 		d.meta["PRESIGNED"] = []string{"1"}
 	}
+
 	if z.DNSSEC {
 		if d.keys, err = fetchSigningKeys(ctx, a, path+"/cryptokeys"); err != nil {
 			return d, err
 		}
 	}
 	d.soaEdit = r.soaEdit(&d)
+
 	start := r.spool.size
 	r.beginZone()
 	for _, set := range z.RRsets {
@@ -212,6 +232,7 @@ func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d do
 			raw.comments = append(raw.comments, record.Comment{Time: c.ModifiedAt, Account: c.Account, Text: c.Content})
 		}
 	}
+
 	r.endZone(&d)
 	if len(z.RRsets) > 0 {
 		d.text = r.spool.from(start)

@@ -92,39 +92,49 @@ func (r *reader) readConfig(path string, text []byte, depth int) error {
 			pending = more
 			continue
 		}
+
 		at := plan.Location{File: path, Line: first}
 		first = n + 1
 		pending = ""
-		if i := commentStart(line); i >= 0 {
-			line = line[:i]
-		}
-		line = strings.TrimSpace(line)
-		if line == "" {
-			continue
-		}
-		name, value, ok := strings.Cut(line, "=")
-		more := strings.HasSuffix(name, "+")
-		name = strings.TrimSpace(strings.TrimSuffix(name, "+"))
-		value = strings.TrimSpace(value)
-		if !ok { // a flag without a value
-			value = "yes"
-		}
-		name = cmp.Or(renamedSettings[name], name)
-		if old := r.settings[name].value; more && old != "" {
-			value = old + "," + value
-		}
-		r.settings[name] = setting{at: at, value: value}
+		r.readSetting(at, line)
 	}
+
 	if dir := r.settings["include-dir"]; dir.value != "" && depth == 0 {
 		return r.Files.Include(dir.at, filepath.Dir(path), filepath.Join(dir.value, "*.conf"), depth, r.readConfig)
 	}
 	return nil
 }
 
+// readSetting stores the setting in a complete line, if there is one. NAME+=VALUE appends to a list.
+func (r *reader) readSetting(at plan.Location, line string) {
+	if i := commentStart(line); i >= 0 {
+		line = line[:i]
+	}
+	line = strings.TrimSpace(line)
+	if line == "" {
+		return
+	}
+
+	name, value, hasValue := strings.Cut(line, "=")
+	appends := strings.HasSuffix(name, "+")
+	name = strings.TrimSpace(strings.TrimSuffix(name, "+"))
+	value = strings.TrimSpace(value)
+	if !hasValue {
+		value = "yes"
+	}
+
+	name = cmp.Or(renamedSettings[name], name)
+	if old := r.settings[name].value; appends && old != "" {
+		value = old + "," + value
+	}
+	r.settings[name] = setting{at: at, value: value}
+}
+
 // commentStart returns the offset of the comment in a line, or -1. A # inside a word starts none.
 func commentStart(line string) int {
 	for i := range len(line) {
-		if line[i] == '#' && (i == 0 || line[i-1] == ' ' || line[i-1] == '\t') {
+		startsWord := i == 0 || line[i-1] == ' ' || line[i-1] == '\t'
+		if line[i] == '#' && startsWord {
 			return i
 		}
 	}
@@ -133,8 +143,11 @@ func commentStart(line string) int {
 
 // isOn reports whether a setting is meant to be on. PowerDNS itself treats `false` and `0` as on.
 func (r *reader) isOn(name string) bool {
-	v := strings.ToLower(r.settings[name].value)
-	return v != "" && v != "no" && v != "off" && v != "false" && v != "0"
+	switch strings.ToLower(r.settings[name].value) {
+	case "", "no", "off", "false", "0":
+		return false
+	}
+	return true
 }
 
 // mayServe reports whether PowerDNS may serve records that require one of the settings, which are
@@ -161,7 +174,7 @@ func (r *reader) listOr(name string, defaults ...string) []string {
 }
 
 func fields(s string) []string {
-	return strings.FieldsFunc(s, func(c rune) bool { return c == ',' || c == ' ' || c == ';' || c == '\t' })
+	return strings.FieldsFunc(s, func(c rune) bool { return strings.ContainsRune(", ;\t", c) })
 }
 
 // readBackends reads the backends listed in `launch`.
@@ -170,6 +183,7 @@ func (r *reader) readBackends(ctx context.Context, path string) error {
 	if len(launch) == 0 {
 		return fmt.Errorf("%s: `launch` lists no backend", path)
 	}
+
 	if r.isOn("chroot") { // databases and zone files are inside the chroot
 		r.Files.Root = r.Files.Path("", r.settings["chroot"].value)
 	}
@@ -177,6 +191,7 @@ func (r *reader) readBackends(ctx context.Context, path string) error {
 		r.reportGeoIP()
 		launch = others
 	}
+
 	for _, name := range launch {
 		why := r.needsAPI(name)
 		if why == "" {
@@ -187,11 +202,13 @@ func (r *reader) readBackends(ctx context.Context, path string) error {
 				"set `api=yes`, `webserver=yes` and `api-key`, then import again",
 				path, name, why)
 		}
+
 		host := cmp.Or(r.settings["webserver-address"].value, "127.0.0.1")
 		port := cmp.Or(r.settings["webserver-port"].value, "8081")
 		// The API covers all backends.
 		return r.readAPI(ctx, "http://"+net.JoinHostPort(host, port), cmp.Or(r.APIKey, r.settings["api-key"].value))
 	}
+
 	for _, name := range launch {
 		var err error
 		if prefix := settingPrefix(name); prefix == "bind-" {
@@ -242,6 +259,7 @@ func (r *reader) readBIND(ctx context.Context, path, db string) error {
 			return err
 		}
 	}
+
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return err
@@ -253,6 +271,7 @@ func (r *reader) readBIND(ctx context.Context, path, db string) error {
 		return err
 	}
 	r.plan.Remarks = append(r.plan.Remarks, p.Remarks...)
+
 	var all []error
 	for _, z := range p.Zones {
 		z.LastTTL = fileTTL

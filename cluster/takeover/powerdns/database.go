@@ -46,6 +46,7 @@ func query[T any](ctx context.Context, path, statement string, each func(T) erro
 			"or use the HTTP API: eider import http://127.0.0.1:8081 --api-key-file FILE",
 			path, sqlite)
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var stderr strings.Builder
@@ -58,6 +59,7 @@ func query[T any](ctx context.Context, path, statement string, each func(T) erro
 	if err != nil {
 		return err
 	}
+
 	rows := json.NewDecoder(out)
 	_, err = rows.Token()
 	if errors.Is(err, io.EOF) { // an empty result produces no output
@@ -138,37 +140,19 @@ func (r *reader) readDatabase(ctx context.Context, path string, bind, signs bool
 		r.plan.AddKey(at, k.Name, k.Algorithm, k.Secret)
 		return nil
 	})
+	if err != nil {
+		return err
+	}
+
 	column := "CAST(domain_id AS TEXT)"
 	if bind {
 		column = "domain"
 	}
-	all := map[string]*zoneExtras{}
-	extrasOf := func(domain string) *zoneExtras {
-		id := strings.ToLower(domain)
-		if all[id] == nil {
-			all[id] = &zoneExtras{meta: metadata{}}
-		}
-		return all[id]
-	}
-	if err == nil {
-		err = query(ctx, path,
-			"SELECT "+column+" AS domain, upper(kind) AS kind, coalesce(content, '') AS content FROM domainmetadata ORDER BY id",
-			func(m metaRow) error {
-				b := extrasOf(m.Domain)
-				b.meta[m.Kind] = append(b.meta[m.Kind], m.Content)
-				return nil
-			})
-	}
-	if err == nil && signs {
-		err = query(ctx, path, "SELECT *, "+column+" AS zone FROM cryptokeys", func(k signingKey) error {
-			b := extrasOf(k.Zone)
-			b.keys = append(b.keys, k)
-			return nil
-		})
-	}
+	all, err := readZoneExtras(ctx, path, column, signs)
 	if err != nil {
 		return err
 	}
+
 	if bind {
 		r.bindExtras = map[record.Name]*zoneExtras{}
 		for name, b := range all {
@@ -179,6 +163,37 @@ func (r *reader) readDatabase(ctx context.Context, path string, bind, signs bool
 		return nil
 	}
 	return r.readDomains(ctx, path, all)
+}
+
+// readZoneExtras reads the metadata of all zones, and their DNSSEC keys if withKeys is set. column is
+// the SQL expression that identifies a zone; its value in lower case is the key of the result.
+func readZoneExtras(ctx context.Context, path, column string, withKeys bool) (map[string]*zoneExtras, error) {
+	all := map[string]*zoneExtras{}
+	extrasOf := func(domain string) *zoneExtras {
+		id := strings.ToLower(domain)
+		if all[id] == nil {
+			all[id] = &zoneExtras{meta: metadata{}}
+		}
+		return all[id]
+	}
+
+	err := query(ctx, path,
+		"SELECT "+column+" AS domain, upper(kind) AS kind, coalesce(content, '') AS content FROM domainmetadata ORDER BY id",
+		func(m metaRow) error {
+			extras := extrasOf(m.Domain)
+			extras.meta[m.Kind] = append(extras.meta[m.Kind], m.Content)
+			return nil
+		})
+	if err != nil || !withKeys {
+		return all, err
+	}
+
+	err = query(ctx, path, "SELECT *, "+column+" AS zone FROM cryptokeys", func(k signingKey) error {
+		extras := extrasOf(k.Zone)
+		extras.keys = append(extras.keys, k)
+		return nil
+	})
+	return all, err
 }
 
 // readDomains reads all zones and their records in one pass.
@@ -207,7 +222,32 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 	if err != nil {
 		return err
 	}
-	last := -1
+
+	if err := r.readRecordRows(ctx, path, all, index); err != nil {
+		return err
+	}
+	if err := readCommentRows(ctx, path, all, index); err != nil {
+		return err
+	}
+	if err := r.reportAutoprimaries(ctx, path); err != nil {
+		return err
+	}
+	if err := r.spool.flush(); err != nil {
+		return err
+	}
+
+	for i := range all {
+		if err := r.addZone(&all[i], nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readRecordRows writes the records of all zones to the spool, zone by zone. index maps the ID of a
+// zone to its position in all.
+func (r *reader) readRecordRows(ctx context.Context, path string, all []domain, index map[int64]int) error {
+	last := -1 // position of the zone that is being written
 	start := r.spool.size
 	end := func() {
 		if last >= 0 {
@@ -215,11 +255,12 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 			all[last].text = r.spool.from(start)
 		}
 	}
+
 	ttl := "3600"
 	if n, err := strconv.ParseUint(r.settings["default-ttl"].value, 10, 31); err == nil {
 		ttl = fmt.Sprint(n)
 	}
-	err = query(ctx, path, "SELECT domain_id AS domain, name, type, coalesce(content, '') AS content, coalesce(ttl, "+ttl+
+	err := query(ctx, path, "SELECT domain_id AS domain, name, type, coalesce(content, '') AS content, coalesce(ttl, "+ttl+
 		") AS ttl, coalesce(prio, 0) AS prio, coalesce(disabled, "+
 		"0) AS disabled FROM records WHERE type IS NOT NULL AND type <> '' ORDER BY domain_id, id",
 		func(rr recordRow) error {
@@ -233,6 +274,7 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 				start = r.spool.size
 				r.beginZone()
 			}
+
 			if rr.Type == "MX" || rr.Type == "SRV" {
 				rr.Content = fmt.Sprint(rr.Prio, " ", rr.Content)
 			}
@@ -240,28 +282,30 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 			return nil
 		})
 	end()
-	if err == nil {
-		err = queryOptional(ctx, path, "comments", "SELECT domain_id AS domain, name, type, "+
-			"coalesce(account, '') AS account, comment, modified_at AS time FROM comments ORDER BY domain_id, id",
-			func(row commentRow) error {
-				if i, ok := index[row.Domain]; ok {
-					set := all[i].annotationsFor(row.Name, row.Type)
-					set.comments = append(set.comments, record.Comment{Time: row.Time, Account: row.Account, Text: row.Comment})
-				}
-				return nil
-			})
-	}
-	if err == nil && r.isOn("autosecondary") {
-		err = queryOptional(ctx, path, "supermasters", "SELECT ip FROM supermasters", func(row struct{ IP string }) error {
-			r.plan.NotImported(plan.Location{File: path}, hintCatalog, "autoprimary %s: its NOTIFY messages no longer create zones", row.IP)
+	return err
+}
+
+// readCommentRows adds the comments to their zones. index is as for readRecordRows.
+func readCommentRows(ctx context.Context, path string, all []domain, index map[int64]int) error {
+	return queryOptional(ctx, path, "comments", "SELECT domain_id AS domain, name, type, "+
+		"coalesce(account, '') AS account, comment, modified_at AS time FROM comments ORDER BY domain_id, id",
+		func(row commentRow) error {
+			if i, ok := index[row.Domain]; ok {
+				set := all[i].annotationsFor(row.Name, row.Type)
+				set.comments = append(set.comments, record.Comment{Time: row.Time, Account: row.Account, Text: row.Comment})
+			}
 			return nil
 		})
+}
+
+// reportAutoprimaries adds a remark for each server whose NOTIFY messages created zones.
+func (r *reader) reportAutoprimaries(ctx context.Context, path string) error {
+	if !r.isOn("autosecondary") {
+		return nil
 	}
-	if err == nil {
-		err = r.spool.flush()
-	}
-	for i := 0; err == nil && i < len(all); i++ {
-		err = r.addZone(&all[i], nil)
-	}
-	return err
+
+	return queryOptional(ctx, path, "supermasters", "SELECT ip FROM supermasters", func(row struct{ IP string }) error {
+		r.plan.NotImported(plan.Location{File: path}, hintCatalog, "autoprimary %s: its NOTIFY messages no longer create zones", row.IP)
+		return nil
+	})
 }

@@ -17,6 +17,7 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 		Include: z.Include,
 		Before:  zonefile.Before{TTL: z.FileTTL, Last: z.LastTTL},
 	}
+
 	special := false
 	o.Unread = func(u zonefile.Unread) error {
 		special = special || isPowerDNSOnly(u)
@@ -25,6 +26,7 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 	if _, err := zonefile.ReadFile(z.File, o, nil); err != nil || !special { // the import reports the error
 		return
 	}
+
 	start := r.beginZone()
 	o.Unread = func(u zonefile.Unread) error {
 		content := strings.Join(u.Words[min(1, len(u.Words)):], " ")
@@ -48,6 +50,7 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 		}
 		return nil
 	}
+
 	if _, err := zonefile.ReadFile(z.File, o, func(rr zonefile.RR) error {
 		if rr.Type == record.TypeNS {
 			d.addNameServer(record.Name(rr.Data).String())
@@ -57,12 +60,17 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 	}); err != nil {
 		return
 	}
+
 	r.endZone(d)
-	z.File, z.Include, z.Text = "", nil, r.spool.from(start)
+	z.File = ""
+	z.Include = nil
+	z.Text = r.spool.from(start)
 }
 
 // isPowerDNSOnly reports whether only PowerDNS supports a record.
 func isPowerDNSOnly(u zonefile.Unread) bool {
-	return u.Owner != "" && len(u.Words) > 1 &&
-		(strings.EqualFold(u.Words[0], "LUA") || hasAutoHint(u.Words[0], strings.Join(u.Words[1:], " ")))
+	if u.Owner == "" || len(u.Words) < 2 {
+		return false
+	}
+	return strings.EqualFold(u.Words[0], "LUA") || hasAutoHint(u.Words[0], strings.Join(u.Words[1:], " "))
 }

@@ -28,6 +28,7 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 	if len(d.autoHintRecords) == 0 {
 		return
 	}
+
 	addresses := map[record.Name][]netip.Addr{}
 	if r.isOn("svc-autohints") && r.spool.flush() == nil {
 		text, _ := r.spool.from(start)(context.Background()) //nolint:errcheck // the import reads the same text and reports the error
@@ -42,6 +43,7 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 			return nil
 		})
 	}
+
 	for _, h := range d.autoHintRecords {
 		words := strings.Fields(h.content)
 		target, err := zonefile.ParseName(h.name)
@@ -55,24 +57,9 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 			r.reportInvalid(d, h.name, err)
 			continue
 		}
-		params := words[:0]
-		for _, w := range words {
-			key, auto := strings.CutSuffix(w, "hint=auto")
-			if !auto {
-				params = append(params, w)
-				continue
-			}
-			var list []string
-			for _, a := range addresses[target.Lower()] {
-				if a.Is4() == (key == "ipv4") {
-					list = append(list, a.String())
-				}
-			}
-			if len(list) > 0 {
-				params = append(params, key+"hint="+strings.Join(list, ","))
-			}
-		}
-		h.content = strings.Join(params, " ")
+
+		h.content = replaceAutoHints(words, addresses[target.Lower()])
+
 		if r.isOn("svc-autohints") {
 			r.plan.Difference(d.at, "`eider record set`, when the addresses change",
 				"%s records with automatic hints: the hints become the current addresses and are not updated automatically", h.kind)
@@ -83,4 +70,28 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 		r.addRecord(d, h.row)
 	}
 	d.autoHintRecords = nil
+}
+
+// replaceAutoHints joins the words of a record, with the addresses of their family in place of
+// "ipv4hint=auto" and "ipv6hint=auto". A hint without addresses is omitted.
+func replaceAutoHints(words []string, addresses []netip.Addr) string {
+	var params []string
+	for _, w := range words {
+		family, isAuto := strings.CutSuffix(w, "hint=auto")
+		if !isAuto {
+			params = append(params, w)
+			continue
+		}
+
+		var list []string
+		for _, a := range addresses {
+			if a.Is4() == (family == "ipv4") {
+				list = append(list, a.String())
+			}
+		}
+		if len(list) > 0 {
+			params = append(params, family+"hint="+strings.Join(list, ","))
+		}
+	}
+	return strings.Join(params, " ")
 }

@@ -36,6 +36,7 @@ func (r *reader) convertLUA(d *domain, row row) bool {
 	if c.warnings != "" {
 		r.plan.Difference(d.at, "", "LUA record of %s for %s in zone %s: %s", row.name, kind, d.name, c.warnings)
 	}
+
 	if hasPrevious {
 		c.weights = mergeWeights(&previous.luaAnswer, &c)
 		for i, group := range c.groups {
@@ -47,6 +48,7 @@ func (r *reader) convertLUA(d *domain, row row) bool {
 		c.groups = previous.groups
 		c.emptyIfDown = c.emptyIfDown || previous.emptyIfDown
 	}
+
 	if d.luaRecords == nil {
 		d.luaRecords = make(map[string]luaRecord)
 	}
@@ -83,43 +85,58 @@ func (r *reader) endZone(d *domain) {
 				"LUA record of %s in zone %s: a name server needs fixed addresses, so all are imported as static records", name, d.name)
 			needsPool = false
 		}
+
 		if needsPool {
-			for _, other := range others[name] {
-				if slices.Contains(slices.Concat(c.groups...), other.Addr) {
-					continue
-				}
-				c.groups[0] = append(c.groups[0], other.Addr)
-				if c.weights != nil {
-					c.weights[other.Addr] = 1
-				}
-			}
-			pool := record.Pool{Groups: c.groups, Weights: c.weights, Nothing: c.emptyIfDown, Check: c.check}
-			if _, err := record.ParsePool(pool.String()); err != nil {
-				r.plan.NotImported(d.at, "`eider record set` with a POOL", "LUA record of %s in zone %s: %v", name, d.name, err)
-				continue
-			}
-			if c.check.Redirects > 0 {
-				r.plan.RequireLevel(record.RedirectsLevel, "health checks that follow redirects")
-			}
-			for _, other := range others[name] {
-				r.spool.commentOut(other.at)
-				r.plan.Difference(d.at, "", "address %v of %s becomes part of the POOL for its LUA record and is also health-checked",
-					other.Addr, name)
-			}
-			r.spool.add("%s. %d IN POOL %s", name, c.ttl, pool.String())
-			continue
-		}
-		for _, group := range c.groups {
-			for _, a := range group {
-				kind := record.TypeA
-				if a.Is6() {
-					kind = record.TypeAAAA
-				}
-				r.spool.add("%s. %d IN %v %v", name, c.ttl, kind, a)
-			}
+			r.writePool(d, name, c, others[name])
+		} else {
+			r.writeStaticAddresses(name, c)
 		}
 	}
+
 	r.addAutoHints(d, r.start)
+}
+
+// writePool writes the POOL record for the LUA records of a name. Its static addresses, others,
+// move into the pool.
+func (r *reader) writePool(d *domain, name string, c luaRecord, others []writtenAddress) {
+	for _, other := range others {
+		if slices.Contains(slices.Concat(c.groups...), other.Addr) {
+			continue
+		}
+		c.groups[0] = append(c.groups[0], other.Addr)
+		if c.weights != nil {
+			c.weights[other.Addr] = 1
+		}
+	}
+
+	pool := record.Pool{Groups: c.groups, Weights: c.weights, Nothing: c.emptyIfDown, Check: c.check}
+	if _, err := record.ParsePool(pool.String()); err != nil {
+		r.plan.NotImported(d.at, "`eider record set` with a POOL", "LUA record of %s in zone %s: %v", name, d.name, err)
+		return
+	}
+	if c.check.Redirects > 0 {
+		r.plan.RequireLevel(record.RedirectsLevel, "health checks that follow redirects")
+	}
+
+	for _, other := range others {
+		r.spool.commentOut(other.at)
+		r.plan.Difference(d.at, "", "address %v of %s becomes part of the POOL for its LUA record and is also health-checked",
+			other.Addr, name)
+	}
+	r.spool.add("%s. %d IN POOL %s", name, c.ttl, pool.String())
+}
+
+// writeStaticAddresses writes an A or AAAA record for each address in the LUA records of a name.
+func (r *reader) writeStaticAddresses(name string, c luaRecord) {
+	for _, group := range c.groups {
+		for _, a := range group {
+			kind := record.TypeA
+			if a.Is6() {
+				kind = record.TypeAAAA
+			}
+			r.spool.add("%s. %d IN %v %v", name, c.ttl, kind, a)
+		}
+	}
 }
 
 // writtenAddress is an A or AAAA record in the spool.

@@ -32,6 +32,7 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 	if err := a.get(ctx, server+"/networks", &networks); err != nil {
 		return err
 	}
+
 	at := plan.Location{File: a.base}
 	parts := []plan.View{{At: at, Name: "everybody"}}
 	variants := []map[string]bool{{}} // by view
@@ -41,6 +42,7 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 		if err := a.get(ctx, server+"/views/"+url.PathEscape(name), &in); err != nil {
 			return err
 		}
+
 		own := map[string]bool{}
 		for _, z := range in.Zones {
 			if _, variant := record.SplitVariant(z); variant != "" {
@@ -53,6 +55,7 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 			variants = append(variants, own)
 		}
 	}
+
 	clients := make([]netipx.IPSetBuilder, len(parts))
 	type network struct {
 		netip.Prefix
@@ -68,6 +71,7 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 		}
 		list = append(list, network{p, max(0, slices.IndexFunc(parts, func(v plan.View) bool { return v.Name == n.View }))})
 	}
+
 	slices.SortStableFunc(list, func(a, b network) int { return cmp.Compare(a.Bits(), b.Bits()) })
 	for _, n := range list { // longer prefixes override shorter ones
 		for i := range clients {
@@ -77,36 +81,24 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 			}
 		}
 	}
+
 	for i := range parts {
 		set, err := clients[i].IPSet()
 		if err != nil {
 			return err
 		}
+
 		sub := *r
 		sub.plan = plan.New(r.plan.Server, r.Options)
 		sub.plan.Keys = slices.Clone(r.plan.Keys)
-		varied := map[string]bool{} // zones with a variant in this view
-		for k := range all {
-			if variants[i][strings.ToLower(all[k].name)] {
-				zone, _ := record.SplitVariant(all[k].name)
-				varied[strings.ToLower(zone)] = true
-			}
-		}
-		for k := range all {
-			d := all[k]
-			zone, variant := record.SplitVariant(d.name)
-			if (variant == "" && varied[strings.ToLower(zone)]) || (variant != "" && !variants[i][strings.ToLower(d.name)]) {
-				continue
-			}
-			d.name = zone
-			if err := sub.addZone(&d, nil); err != nil {
-				return err
-			}
+		if err := sub.addZonesOfView(all, variants[i]); err != nil {
+			return err
 		}
 		parts[i].Plan = sub.plan
 		parts[i].Clients = set
 		parts[i].RestrictToClients()
 	}
+
 	for i := range all {
 		if _, variant := record.SplitVariant(all[i].name); variant != "" && !named[strings.ToLower(all[i].name)] {
 			r.plan.SkipZone(all[i].at, all[i].name, "", "the variant is not in any view")
@@ -114,6 +106,33 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 	}
 	r.plan.Difference(at, "", "views are selected by the source address, not by EDNS Client Subnet, which clients can forge")
 	return r.plan.Merge(parts)
+}
+
+// addZonesOfView adds the zones as the clients of a view see them: its variants, which are given in
+// lower case, replace the zones of the same name.
+func (r *reader) addZonesOfView(all []domain, variants map[string]bool) error {
+	hasVariant := map[string]bool{}
+	for i := range all {
+		if variants[strings.ToLower(all[i].name)] {
+			zone, _ := record.SplitVariant(all[i].name)
+			hasVariant[strings.ToLower(zone)] = true
+		}
+	}
+
+	for _, d := range all {
+		zone, variant := record.SplitVariant(d.name)
+		isReplaced := variant == "" && hasVariant[strings.ToLower(zone)]
+		isForOtherView := variant != "" && !variants[strings.ToLower(d.name)]
+		if isReplaced || isForOtherView {
+			continue
+		}
+
+		d.name = zone
+		if err := r.addZone(&d, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withVariants adds the variants to zones. An Eider node lists them only in its views.

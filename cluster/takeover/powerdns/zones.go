@@ -104,10 +104,13 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 		r.plan.SkipProducer(d.at, apex)
 		return nil
 	}
+
 	z := plan.Zone{At: d.at, Apex: apex, Text: d.text}
 	if file != nil {
 		z = *file
 	}
+
+	lacksNSEC := file == nil && !d.hasNSEC
 	switch {
 	case file != nil && file.Secondary():
 	case d.isSecondary():
@@ -121,7 +124,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 	case z.Secondary():
 		r.plan.SkipZone(d.at, apex.String(), "", "the zone has no records")
 		return nil
-	case d.presigned() && file == nil && !d.hasNSEC && !r.Unsigned:
+	case d.presigned() && lacksNSEC && !r.Unsigned:
 		r.plan.SkipZone(d.at, apex.String(), plan.HintTransfer,
 			"the zone is presigned, and PowerDNS does not store the NSEC records that its signatures cover")
 		return nil
@@ -129,6 +132,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 		z.Notes = r.annotationOps(d, apex)
 		z.Unsigned = d.presigned() && r.Unsigned
 	}
+
 	r.setSigning(&z, d)
 	r.setClientData(&z, d)
 	if len(d.luaRecords) > 0 {
@@ -137,6 +141,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 	if !z.Secondary() {
 		z.Unpromotable = d.unpromotable()
 	}
+
 	z.Closed |= r.closed | r.checkMetadata(d)
 	script := cmp.Or(d.meta.first("LUA-AXFR-SCRIPT"), r.settings["lua-axfr-script"].value)
 	if z.Secondary() && script != "" && !strings.EqualFold(script, "NONE") {
@@ -144,6 +149,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 			"filter the zone on the primary, then `eider acl add --zone ZONE --prefix PREFIX --allow query`",
 			"the script %s modifies incoming transfers, which Eider stores unmodified", script)
 	}
+
 	r.addRules(&z, d)
 	r.addSettings(&z, d)
 	return r.plan.Add(z)
@@ -226,22 +232,34 @@ var defaultClients = []string{"127.0.0.0/8", "::1"}
 // addRules adds the transfer and update rules of a zone.
 func (r *reader) addRules(z *plan.Zone, d *domain) {
 	if !r.isRestrictionOn("disable-axfr") {
-		z.Rules = append(z.Rules, r.sharedRules(access.Transfer, d.meta["ALLOW-AXFR-FROM"], d.meta["TSIG-ALLOW-AXFR"], func() []plan.Match {
-			from := []plan.Match{}
-			for _, list := range [2][]plan.Match{
-				r.matches(d, "allow-axfr-ips", access.Transfer, r.listOr("allow-axfr-ips", defaultClients...)),
-				r.matches(d, "zone "+d.name+": ALLOW-AXFR-FROM", access.Transfer, d.meta["ALLOW-AXFR-FROM"]),
-			} {
-				if len(list) > 0 { // each of the lists grants access
-					from = append(from, plan.Match{List: list})
-				}
-			}
-			for _, text := range d.meta["TSIG-ALLOW-AXFR"] {
-				from = append(from, r.withKey(d, text, []plan.Match{{}})...)
-			}
-			return from
-		})...)
+		r.addTransferRules(z, d)
 	}
+	r.addUpdateRules(z, d)
+}
+
+func (r *reader) addTransferRules(z *plan.Zone, d *domain) {
+	clients := func() []plan.Match {
+		from := []plan.Match{}
+		for _, list := range [2][]plan.Match{
+			r.matches(d, "allow-axfr-ips", access.Transfer, r.listOr("allow-axfr-ips", defaultClients...)),
+			r.matches(d, "zone "+d.name+": ALLOW-AXFR-FROM", access.Transfer, d.meta["ALLOW-AXFR-FROM"]),
+		} {
+			if len(list) > 0 { // each of the lists grants access
+				from = append(from, plan.Match{List: list})
+			}
+		}
+		for _, text := range d.meta["TSIG-ALLOW-AXFR"] {
+			from = append(from, r.withKey(d, text, []plan.Match{{}})...)
+		}
+		return from
+	}
+
+	z.Rules = append(z.Rules, r.sharedRules(access.Transfer, d.meta["ALLOW-AXFR-FROM"], d.meta["TSIG-ALLOW-AXFR"], clients)...)
+}
+
+// addUpdateRules adds the update rules of a zone, or a remark if updates remain denied although the
+// configuration suggests otherwise.
+func (r *reader) addUpdateRules(z *plan.Zone, d *domain) {
 	if z.Secondary() {
 		if s, present := r.settings["forward-dnsupdate"]; r.isOn("dnsupdate") && (!present || s.value != "no") {
 			r.plan.NotImported(d.at, "send updates to the primary",
@@ -249,6 +267,7 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 		}
 		return
 	}
+
 	if d.fromFile {
 		if r.isOn("dnsupdate") {
 			r.plan.Difference(d.at, "`eider acl add --zone ZONE --prefix PREFIX --allow update`",
@@ -256,6 +275,7 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 		}
 		return
 	}
+
 	keys := d.meta["TSIG-ALLOW-DNSUPDATE"]
 	own := d.meta["ALLOW-DNSUPDATE-FROM"]
 	if !r.isOn("dnsupdate") {
@@ -270,6 +290,7 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 			"updates remain denied: `dnsupdate-require-tsig` is on, and zones have no `TSIG-ALLOW-DNSUPDATE`")
 		return
 	}
+
 	z.Rules = append(z.Rules, r.sharedRules(access.Update, own, keys, func() []plan.Match {
 		from := r.matches(d, "zone "+d.name+": update ACL", access.Update,
 			append(r.listOr("allow-dnsupdate-from", defaultClients...), own...))
@@ -319,6 +340,13 @@ func (r *reader) withKey(d *domain, text string, from []plan.Match) []plan.Match
 
 // addSettings converts the NOTIFY targets and the serial policy.
 func (r *reader) addSettings(z *plan.Zone, d *domain) {
+	r.addNotifySetting(z, d)
+	if !z.Secondary() {
+		addSerialSetting(z, d)
+	}
+}
+
+func (r *reader) addNotifySetting(z *plan.Zone, d *domain) {
 	var targets []string
 	names := d.meta["ALSO-NOTIFY"]
 	if d.kind != "NATIVE" {
@@ -328,6 +356,7 @@ func (r *reader) addSettings(z *plan.Zone, d *domain) {
 	if s, present := r.settings["send-signed-notify"]; !present || s.value != "no" {
 		key = r.keySuffix(d.meta["TSIG-ALLOW-AXFR"])
 	}
+
 	for _, text := range names {
 		addr, ok := formatAddress(text)
 		if _, err := notify.Parse(addr + key); !ok || err != nil {
@@ -337,12 +366,14 @@ func (r *reader) addSettings(z *plan.Zone, d *domain) {
 			r.reportImplicitTransfer(z, d, addr, key)
 		}
 	}
+
 	only := r.listOr("only-notify", "0.0.0.0/0", "::/0")
 	if len(targets) > 0 || len(only) == 0 {
 		targets = append(targets, takeNotifyTargets(z)...)
 		slices.Sort(targets)
 		targets = slices.Compact(targets)
 	}
+
 	setting := r.plan.JoinTargets(d.at, targets)
 	switch {
 	case len(only) == 0 && len(targets) == 0:
@@ -356,13 +387,14 @@ func (r *reader) addSettings(z *plan.Zone, d *domain) {
 	if setting != "" {
 		z.Settings = append(z.Settings, "notify="+setting)
 	}
-	if z.Secondary() {
-		return
-	}
+}
+
+func addSerialSetting(z *plan.Zone, d *domain) {
 	rule := cmp.Or(d.meta.first("SOA-EDIT-DNSUPDATE"), d.meta.first("SOA-EDIT-API"))
 	if strings.EqualFold(d.soaEdit, "EPOCH") {
 		rule = d.soaEdit
 	}
+
 	switch strings.ToUpper(rule) {
 	case "EPOCH":
 		z.Settings = append(z.Settings, "serial=unixtime")
@@ -391,13 +423,18 @@ func takeNotifyTargets(z *plan.Zone) []string {
 func (r *reader) reportImplicitTransfer(z *plan.Zone, d *domain, addr, key string) {
 	host, _, _ := strings.Cut(addr, "@")
 	from, err := netip.ParseAddr(host)
-	if err != nil || key != "" || r.isRestrictionOn("disable-axfr") || !r.isOn("primary") || d.kind == "NATIVE" {
+	if err != nil || key != "" {
 		return
 	}
-	if !slices.ContainsFunc(z.Rules, func(rule access.Rule) bool {
+	if r.isRestrictionOn("disable-axfr") || !r.isOn("primary") || d.kind == "NATIVE" {
+		return
+	}
+
+	allowsTransfer := func(rule access.Rule) bool {
 		return rule.Allow&access.Transfer != 0 && rule.Key == "" &&
 			slices.ContainsFunc(rule.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) })
-	}) {
+	}
+	if !slices.ContainsFunc(z.Rules, allowsTransfer) {
 		r.plan.NotImported(d.at, "`"+suggest.Command("eider acl add --zone ZONE --prefix=%v --allow transfer", host)+"`",
 			"NOTIFY target %s is not in any transfer ACL; PowerDNS allows transfers for 15 minutes after a NOTIFY, but Eider does not",
 			host)
