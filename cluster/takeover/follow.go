@@ -91,6 +91,7 @@ func (t *Importer) follow(ctx context.Context) error {
 		if !task.follows || (!task.exists && !task.isLoaded) {
 			continue
 		}
+
 		ops, err := zoneconfig.ParseSettings(task.zone.Apex, []string{"primaries=" + t.Follow.String()})
 		if err != nil {
 			return err
@@ -105,6 +106,7 @@ func (t *Importer) follow(ctx context.Context) error {
 		}
 		changes = append(changes, change)
 	}
+
 	for batch := range slices.Chunk(changes, batchChanges) {
 		results, err := t.proposeAll(ctx, batch)
 		for i, res := range results {

@@ -147,6 +147,7 @@ func (r *reader) read() error {
 			r.plan.AddKey(k.at, k.id, cmp.Or(k.last("algorithm"), "hmac-sha256"), k.last("secret"))
 		}
 	}
+
 	r.checkGlobalOptions()
 	r.storage = defaultStorage
 	r.addListeners()
@@ -158,6 +159,8 @@ func (r *reader) read() error {
 	for _, it := range r.items["database"] {
 		r.storage = cmp.Or(it.last("storage"), r.storage)
 	}
+
+	// A catalog skips the members that are configured, including those that follow it in the file.
 	for _, z := range r.items["zone"] {
 		if apex, err := record.ParseName(z.id); err == nil {
 			r.configured[apex.Lower()] = true

@@ -26,6 +26,7 @@ func (r *reader) applyModules(z *plan.Zone, in zoneItem) {
 		name, id, _ := strings.Cut(ref, "/")
 		kind := strings.TrimPrefix(name, "mod-")
 		z.Closed |= r.checkOnce(ref, func() access.Operation { return r.plan.CheckOption(z.At, moduleOptions, kind, "modules") })
+
 		it := r.named[name][id]
 		if id == "" && len(r.items[name]) > 0 {
 			it = r.items[name][0]
@@ -33,6 +34,7 @@ func (r *reader) applyModules(z *plan.Zone, in zoneItem) {
 		if what := dynamicModules[kind]; what != "" {
 			r.plan.NotImported(z.At, hintRecords, "zone %s: %s (%s) have no equivalent records", z.Apex, what, plan.Truncate(ref))
 		}
+
 		if kind != "queryacl" {
 			continue
 		}
@@ -42,6 +44,7 @@ func (r *reader) applyModules(z *plan.Zone, in zoneItem) {
 			})
 			continue
 		}
+
 		if list := it.all("address"); len(list) > 0 {
 			set, _ := r.parseAddresses(it.at, list)
 			allowed = plan.Intersect(allowed, set)
@@ -55,6 +58,7 @@ func (r *reader) applyModules(z *plan.Zone, in zoneItem) {
 			}
 		}
 	}
+
 	if !allowed.Equal(plan.AllAddresses) {
 		rules, _, _ := plan.Rules([]plan.Match{{Set: allowed}}, access.Query) //nolint:errcheck // the list has no keys
 		z.Rules = append(z.Rules, rules...)

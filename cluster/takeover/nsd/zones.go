@@ -266,6 +266,7 @@ func (r *reader) setPrimaries(z *plan.Zone, from []attribute) bool {
 		if len(values) == 0 {
 			continue
 		}
+
 		text, ok := r.formatServer(a.at, values[0], strings.Join(values[1:min(2, len(values))], ""))
 		if !ok {
 			continue
@@ -281,6 +282,7 @@ func (r *reader) setPrimaries(z *plan.Zone, from []attribute) bool {
 				text += "#" + host
 			}
 		}
+
 		if p, err := secondary.ParsePrimary(text); err != nil {
 			r.plan.NotImported(a.at, "", "%v", err)
 		} else if len(texts) < secondary.MaxPrimaries {

@@ -46,6 +46,7 @@ func parseLUA(content string) (kind string, c luaAnswer, err error) {
 	if kind != "A" && kind != "AAAA" {
 		return kind, c, errUnsupportedCode
 	}
+
 	code, ok := joinStrings(quoted)
 	if !ok {
 		return kind, c, errUnsupportedCode
@@ -58,6 +59,7 @@ func parseLUA(content string) (kind string, c luaAnswer, err error) {
 	if !ok {
 		return kind, c, errUnsupportedCode
 	}
+
 	c, err = convertCall(strings.ToLower(name.Value), call.Args)
 	for _, group := range c.groups {
 		for _, a := range group {
@@ -81,6 +83,7 @@ func parseCall(code string) (*ast.FuncCallExpr, bool) {
 	if err != nil || len(chunk) == 0 {
 		return nil, false
 	}
+
 	values := make(map[string]ast.Expr)
 	for _, s := range chunk[:len(chunk)-1] {
 		local, ok := s.(*ast.LocalAssignStmt)
@@ -91,6 +94,7 @@ func parseCall(code string) (*ast.FuncCallExpr, bool) {
 			values[name] = local.Exprs[i]
 		}
 	}
+
 	ret, ok := chunk[len(chunk)-1].(*ast.ReturnStmt)
 	if !ok || len(ret.Exprs) != 1 {
 		return nil, false
@@ -99,6 +103,7 @@ func parseCall(code string) (*ast.FuncCallExpr, bool) {
 	if !ok {
 		return nil, false
 	}
+
 	for i, arg := range call.Args {
 		if name, ok := arg.(*ast.IdentExpr); ok && values[name.Value] != nil {
 			call.Args[i] = values[name.Value]
@@ -276,6 +281,7 @@ func (c *luaAnswer) parseWeights(e ast.Expr) error {
 	if !ok || len(table.Fields) == 0 {
 		return errUnsupportedCode
 	}
+
 	var group []netip.Addr
 	c.weights = make(map[netip.Addr]int)
 	maxWeight := 0
@@ -292,11 +298,13 @@ func (c *luaAnswer) parseWeights(e ast.Expr) error {
 		if err != nil {
 			return err
 		}
+
 		group = append(group, a)
 		c.weights[a] = weight
 		maxWeight = max(maxWeight, weight)
 	}
 	c.groups = [][]netip.Addr{group}
+
 	if maxWeight <= record.MaxWeight {
 		return nil
 	}

@@ -56,6 +56,7 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 	if powerdns.IsURL(path) {
 		return powerdns.Read(path, o)
 	}
+
 	// External programs run in other directories, so paths must be absolute.
 	if o.Files.Root != "" {
 		root, err := filepath.Abs(o.Files.Root)
@@ -65,6 +66,7 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 		o.Files.Root = root
 	}
 	path = o.Files.Path("", path)
+
 	if i := slices.IndexFunc(all, func(s server) bool { return s.name == path }); i >= 0 && from == "" {
 		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
 			s := all[i]
@@ -76,6 +78,7 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 			return nil, fmt.Errorf("no %s configuration found at %s; specify its path", s.name, strings.Join(s.paths, ", "))
 		}
 	}
+
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return nil, err
@@ -88,6 +91,7 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 	if from != "" {
 		return nil, fmt.Errorf("--from: unknown server %q; supported servers: %s", from, strings.Join(Names(), ", "))
 	}
+
 	switch {
 	case !exists(path):
 		return nil, fmt.Errorf("file %s does not exist", path)

@@ -41,12 +41,14 @@ func Text(p *plan.Plan, err error, dir string) string {
 		fmt.Fprintf(&b, "ERROR %v", err)
 		p = &plan.Plan{}
 	}
+
 	for _, z := range p.Zones {
 		words := append([]string{z.Apex.String(), filepath.Base(z.File)}, z.Settings...)
 		if z.Keys != nil {
 			words = append(words, "dnssec="+cmp.Or(z.DNSSEC, "on"))
 		}
 		fmt.Fprintln(&b, strings.Join(words, " "))
+
 		for _, op := range z.Notes {
 			fmt.Fprintf(&b, "  note %s %s", op.Owner, zonefile.TypeString(op.Type))
 			comments, _ := record.DecodeComments(op.Data[0])
@@ -58,6 +60,7 @@ func Text(p *plan.Plan, err error, dir string) string {
 			}
 			fmt.Fprintln(&b)
 		}
+
 		for _, in := range z.InViews {
 			fmt.Fprintf(&b, "  @%s %s\n", in.View, filepath.Base(in.Zone.File))
 		}
@@ -66,6 +69,7 @@ func Text(p *plan.Plan, err error, dir string) string {
 			fmt.Fprintf(&b, "  %s\n", strings.TrimPrefix(audit.RuleText(&r), "--zone "+z.Apex.String()+" "))
 		}
 	}
+
 	for _, v := range p.Views {
 		fmt.Fprintln(&b, strings.Join(append([]string{"view", v.Name, fmt.Sprint(v.Prefixes)}, v.Locations()...), " "))
 	}
