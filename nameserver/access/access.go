@@ -173,11 +173,16 @@ func (s *Snapshot) ViewFor(client Client, zone record.Name) string {
 // RulesAllowing returns the rules that allow op for the RRset owner/t in a zone.
 func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record.Type) (out []Rule) {
 	for _, r := range s.rulesOf(zone) {
+		if r.Allow&op == 0 {
+			continue
+		}
+
 		client := Client{Key: r.Key, Token: r.Token}
 		if r.Token == AnyToken {
 			client.Token = owner.String()
 		}
-		if r.Allow&op != 0 && (r.coversRRset(client, owner, t) || (r.isMachineSelf() && r.coversMachineAt(owner, t))) {
+
+		if r.coversRRset(client, owner, t) || (r.isMachineSelf() && r.coversMachineAt(owner, t)) {
 			out = append(out, *r)
 		}
 	}
@@ -300,6 +305,11 @@ func (r *Rule) Check() error {
 	if err := r.checkZones(); err != nil {
 		return inMember("zone", err)
 	}
+
+	isPlainTransfer := r.Allow == Transfer && !r.Own && r.View == ""
+	updatesOwnRecords := r.Own && r.Allow&Update != 0
+	hasNamedClient := r.Key != "" || r.Token != "" || r.UsesKerberos()
+
 	switch {
 	case r.Zone == EveryZone && r.Allow&Query != 0:
 		return fmt.Errorf("a rule for queries must name its zones; " +
@@ -313,7 +323,7 @@ func (r *Rule) Check() error {
 			"to allow all clients, use --prefix 0.0.0.0/0 and --prefix ::/0")
 	case r.View != "" && (r.Allow != Transfer || !record.ValidViewName(r.View)):
 		return fmt.Errorf("invalid view, or not a rule for transfers; for example --allow transfer --view office")
-	case r.Members && (r.Allow != Transfer || r.Own || r.View != "" || r.Zone == EveryZone):
+	case r.Members && (!isPlainTransfer || r.Zone == EveryZone):
 		return fmt.Errorf("a rule with --members names catalogs and only allows transfers, without --own and --view; " +
 			"for example --zone catalog.invalid --members --allow transfer")
 	case len(r.Allow.Names()) == 0:
@@ -328,7 +338,7 @@ func (r *Rule) Check() error {
 			"because an address cannot own records; for example --key dhcp")
 	case r.Own && (r.Allow&^(Update|Transfer) != 0 || r.View != ""):
 		return fmt.Errorf("a rule with --own can only allow update and transfer, without --view; for example --allow update,transfer --own")
-	case (r.Shared || r.Expires != 0) && (!r.Own || r.Allow&Update == 0):
+	case (r.Shared || r.Expires != 0) && !updatesOwnRecords:
 		return fmt.Errorf("--shared and --expires need a rule for updates of own records; add --allow update --own")
 	case r.Expires < 0 || r.Expires > record.MaxLease || r.Expires%time.Second != 0:
 		return inMember("expires",
@@ -338,7 +348,7 @@ func (r *Rule) Check() error {
 			MaxRuleList, MaxRuleList)
 	case len(r.Group) > MaxGroup || strings.ContainsFunc(r.Group, func(c rune) bool { return c < ' ' || c == 0x7f }):
 		return inMember("group", fmt.Errorf("invalid group name %.80q: at most %d bytes and no control characters", r.Group, MaxGroup))
-	case r.Match == MatchSelf && r.Key == "" && r.Token == "" && !r.UsesKerberos():
+	case r.Match == MatchSelf && !hasNamedClient:
 		return fmt.Errorf("owner self means the name of the key, token or machine; add --key, --token or --realm")
 	case r.Token == AnyToken && r.Match != MatchSelf:
 		return fmt.Errorf("--token '*' lets each token update only the name that it has itself; add --name self")
@@ -378,13 +388,21 @@ func (r *Rule) matchesPrincipal(client Client) bool {
 	if r.Token == AnyToken {
 		return r.hasZoneOf(TokenHost(client.Token))
 	}
-	return r.Token == client.Token && r.Person == client.Person && (r.Key == "" || r.Key == client.Key)
+
+	matchesKey := r.Key == "" || r.Key == client.Key
+	return r.Token == client.Token && r.Person == client.Person && matchesKey
 }
 
 func (r *Rule) allowsClient(client Client, op Operation) bool {
-	if r.Allow&op == 0 || (r.TLS && !client.TLS) || (r.principalCount() == 0 && len(r.Prefixes) == 0) || !r.matchesPrincipal(client) {
+	if r.Allow&op == 0 || (r.TLS && !client.TLS) {
 		return false
 	}
+
+	namesNoClient := r.principalCount() == 0 && len(r.Prefixes) == 0
+	if namesNoClient || !r.matchesPrincipal(client) {
+		return false
+	}
+
 	from := client.From.Unmap()
 	return len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) })
 }
@@ -392,7 +410,10 @@ func (r *Rule) allowsClient(client Client, op Operation) bool {
 // appliesToZone reports whether the rule can apply to names in a zone. This matters for EveryZone
 // with an owner.
 func (r *Rule) appliesToZone(zone record.Name) bool {
-	return r.Zone != EveryZone || r.Owner == "" || r.Owner.In(zone) || (r.Match != MatchExact && zone.In(r.Owner))
+	if r.Zone != EveryZone || r.Owner == "" {
+		return true
+	}
+	return r.Owner.In(zone) || (r.Match != MatchExact && zone.In(r.Owner))
 }
 
 // appliesTo is appliesToZone for one client. A rule for the name of a token or machine neither
@@ -402,15 +423,21 @@ func (r *Rule) appliesTo(client Client, zone record.Name) bool {
 		host := TokenHost(client.Token)
 		return host != "" && host.In(zone)
 	}
+
 	if r.isMachineSelf() {
 		host := client.Principal.Host()
-		return host != "" && (host.In(zone) || (zone.IsReverse() && r.isForOwnPTRs()))
+		if host == "" {
+			return false
+		}
+		return host.In(zone) || (zone.IsReverse() && r.isForOwnPTRs())
 	}
+
 	return r.appliesToZone(zone)
 }
 
 func (r *Rule) coversRRset(client Client, owner record.Name, t record.Type) bool {
-	return ((len(r.Types) == 0 && !t.Local()) || slices.Contains(r.Types, t)) && r.coversName(client, owner)
+	coversType := (len(r.Types) == 0 && !t.Local()) || slices.Contains(r.Types, t)
+	return coversType && r.coversName(client, owner)
 }
 
 func (r *Rule) coversName(client Client, owner record.Name) bool {

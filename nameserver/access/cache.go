@@ -62,8 +62,12 @@ func (c *Cache) At(view Reader) *Snapshot {
 
 // isValidFor reports whether s, which may be nil, has the keys and rules of a view.
 func (s *Snapshot) isValidFor(view Reader) bool {
-	return s != nil && bytes.Equal(view.Setting(record.SettingAccess), s.counter) &&
-		(len(s.undecryptableKeys) == 0 || time.Since(s.createdAt) < decryptRetryInterval)
+	if s == nil || !bytes.Equal(view.Setting(record.SettingAccess), s.counter) {
+		return false
+	}
+
+	// The secret that decrypts a key can appear without any change to the view.
+	return len(s.undecryptableKeys) == 0 || time.Since(s.createdAt) < decryptRetryInterval
 }
 
 // readKeys stores the keys of a view in s.

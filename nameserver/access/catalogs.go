@@ -104,7 +104,9 @@ func (g *Guards) IsPrimaryOf(client Client, apexKey []byte) bool {
 		return false
 	}
 	for _, p := range g.settings.primaries[string(apexKey)] {
-		if (p.Key != "" && p.Key == client.Key) || (p.Key == "" && p.From == client.From) {
+		matchesKey := p.Key != "" && p.Key == client.Key
+		matchesAddress := p.Key == "" && p.From == client.From
+		if matchesKey || matchesAddress {
 			return true
 		}
 	}

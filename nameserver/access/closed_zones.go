@@ -63,7 +63,12 @@ func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 		}
 		for _, r := range rules.list() {
 			writesAlias := r.OverHTTP() && slices.Contains(r.Types, record.TypeAlias)
-			if writesAlias && (zone == "" || r.appliesToZone(zone)) && !g.rules.principalMayRead(r, source) {
+			if !writesAlias {
+				continue
+			}
+
+			writesInZone := zone == "" || r.appliesToZone(zone)
+			if writesInZone && !g.rules.principalMayRead(r, source) {
 				return false
 			}
 		}
@@ -76,7 +81,8 @@ func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 func (s *Snapshot) principalMayRead(of *Rule, zone record.Name) bool {
 	client := Client{Token: of.Token, Person: of.Person, Groups: []string{of.Group}}
 	hasRule := s.anyRule(&client, zone, func(r *Rule) bool {
-		return r.OverHTTP() && !r.Narrow && r.matchesPrincipal(client) && r.appliesTo(client, zone)
+		grantsReading := r.OverHTTP() && !r.Narrow
+		return grantsReading && r.matchesPrincipal(client) && r.appliesTo(client, zone)
 	})
 	return hasRule && !s.Writer(client, zone).Limited
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
@@ -132,10 +133,8 @@ func (e *Editor) checkUnused(name record.Name) error {
 	if len(uses) == 0 {
 		return nil
 	}
-	text := strings.Join(uses[:min(len(uses), maxListedUses)], ", ")
-	if more := len(uses) - maxListedUses; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
+
+	text := phrase.ListFirst(uses, maxListedUses, ", ")
 	zone, setting, _ := strings.Cut(uses[0], " ") // the text of a name has no spaces
 	return fmt.Errorf("the key %v is used by zone settings: %s; `%s` shows the value; set it without the key first: %s",
 		name, text, suggest.Command("eider zone show %v", zone), suggest.Command("eider zone set %v %v=VALUE", zone, setting))

@@ -82,14 +82,24 @@ func (p Principal) Host() record.Name {
 		}
 		text = account + "." + realm
 	}
-	isSpecial := func(c rune) bool {
-		return c > unicode.MaxASCII || (!unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("-_.", c))
-	}
+
 	host := TokenHost(text)
-	if host == "" || strings.ContainsFunc(text, isSpecial) || strings.Contains("."+text, "._") || host.IsReverse() {
+	hasUnderscoreLabel := strings.Contains("."+text, "._")
+	if host == "" || hasUnderscoreLabel {
+		return ""
+	}
+	if strings.ContainsFunc(text, isInvalidInHostName) || host.IsReverse() {
 		return ""
 	}
 	return host.Lower()
+}
+
+// isInvalidInHostName reports whether c is anything but an ASCII letter or digit, '-', '_' or '.'.
+func isInvalidInHostName(c rune) bool {
+	if c > unicode.MaxASCII {
+		return true
+	}
+	return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("-_.", c)
 }
 
 // UsesKerberos reports whether the rule applies to messages with GSS-TSIG.
@@ -106,7 +116,13 @@ func (r *Rule) KerberosRealm() string {
 func (r *Rule) isMachineSelf() bool { return r.Match == MatchSelf && r.UsesKerberos() }
 
 func (r *Rule) matchesKerberos(p Principal) bool {
-	return p != "" && (r.Realm == p.Realm() || (r.Principal != "" && (r.Principal == p || r.Principal == p.pattern())))
+	if p == "" {
+		return false
+	}
+	if r.Realm == p.Realm() {
+		return true
+	}
+	return r.Principal != "" && (r.Principal == p || r.Principal == p.pattern())
 }
 
 // isForOwnPTRs reports whether the rule lets machines write PTR records that point to their own names.

@@ -159,45 +159,67 @@ func (p *RestorePlan) selectKeys(current, saved []*slotEntry, limit int, o Resto
 // selectRules returns the saved rules, followed by the current ones that remain. It decides for each
 // zone of a rule.
 func (p *RestorePlan) selectRules(current, saved []*slotEntry, o RestoreOptions) ([]*slotEntry, error) {
-	wanted, restricted := slices.Clone(saved), restrictedZones(saved)
+	wanted := slices.Clone(saved)
+	restricted := restrictedZones(saved)
+
 	for _, e := range current {
 		if slices.ContainsFunc(saved, e.hasValueOf) {
 			continue
 		}
-		var kept, removed, pending []record.Name
-		for _, zone := range e.zones {
-			if !o.Exact && zone != EveryZone && !o.InBackup(zone) {
-				kept = append(kept, zone)
-				continue
-			}
-			removed = append(removed, zone)
-			if e.restrictsQueries && o.IsPending(zone) && !restricted[zone] {
-				pending = append(pending, zone)
-			}
-		}
-		p.Deferred = p.Deferred || len(pending) > 0
-		if len(removed) == 0 || e.rule == nil { // a rule that cannot be parsed cannot be divided
-			if len(kept)+len(pending) > 0 {
+
+		zones := o.divideZones(e, restricted)
+		p.Deferred = p.Deferred || len(zones.pending) > 0
+		if len(zones.removed) == 0 || e.rule == nil { // a rule that cannot be parsed cannot be divided
+			if len(zones.kept)+len(zones.pending) > 0 {
 				wanted = append(wanted, e)
 			}
 			continue
 		}
+
 		r := e.rule
-		e.isDivided = len(kept) > 0
-		p.Removed = append(p.Removed, r.WithZones(removed...))
-		interim := Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: Query} // its other permissions end now
-		for _, part := range slices.Concat(r.SplitOver(kept), interim.SplitOver(pending)) {
+		e.isDivided = len(zones.kept) > 0
+		p.Removed = append(p.Removed, r.WithZones(zones.removed...))
+
+		// In pending zones, the rule goes on restricting queries. Its other permissions end now.
+		interim := Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: Query}
+		for _, part := range slices.Concat(r.SplitOver(zones.kept), interim.SplitOver(zones.pending)) {
 			value, err := json.Marshal(part)
 			if err != nil {
 				return nil, err
 			}
+
 			// An interrupted restore may have stored the part already.
-			if part := newRuleEntry(e.slot, value); part.hasValueOf(e) || !slices.ContainsFunc(current, part.hasValueOf) {
-				wanted = append(wanted, part)
+			entry := newRuleEntry(e.slot, value)
+			if entry.hasValueOf(e) || !slices.ContainsFunc(current, entry.hasValueOf) {
+				wanted = append(wanted, entry)
 			}
 		}
 	}
 	return wanted, nil
+}
+
+// dividedZones holds the zones of a rule that is not in the backup, by their outcome in a restore.
+type dividedZones struct {
+	kept    []record.Name // the restore does not affect these zones, so the rule remains
+	removed []record.Name // the rule ends for these zones
+	pending []record.Name // those of removed that are not restored yet, and must stay closed until then
+}
+
+// divideZones divides the zones of a rule that is not in the backup. restricted holds the zones
+// whose queries the saved rules restrict.
+func (o RestoreOptions) divideZones(e *slotEntry, restricted map[record.Name]bool) (zones dividedZones) {
+	for _, zone := range e.zones {
+		if !o.Exact && zone != EveryZone && !o.InBackup(zone) {
+			zones.kept = append(zones.kept, zone)
+			continue
+		}
+
+		zones.removed = append(zones.removed, zone)
+		if e.restrictsQueries && o.IsPending(zone) && !restricted[zone] {
+			zones.pending = append(zones.pending, zone)
+		}
+	}
+	return zones
 }
 
 func (e *slotEntry) hasValueOf(other *slotEntry) bool { return bytes.Equal(e.value, other.value) }

@@ -88,28 +88,27 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()
 	var j ruleJSON
-	err := dec.Decode(&j)
-	if err != nil {
+	if err := dec.Decode(&j); err != nil {
 		return err
 	}
 	*r = Rule{
-		ID:       j.ID,
-		Token:    j.Token,
-		Person:   j.Person,
-		Group:    j.Group,
-		Prefixes: j.Prefixes,
-		TLS:      j.TLS,
-		Hidden:   j.Hidden,
-		View:     j.View,
-		Own:      j.Own,
-		Members:  j.Members,
+		ID:         j.ID,
+		Token:      j.Token,
+		Person:     j.Person,
+		Group:      j.Group,
+		Prefixes:   j.Prefixes,
+		TLS:        j.TLS,
+		Hidden:     j.Hidden,
+		View:       j.View,
+		Own:        j.Own,
+		Members:    j.Members,
+		Shared:     j.Shared,
+		Expires:    time.Duration(j.Expires) * time.Second,
+		Narrow:     j.Narrow,
+		Principal:  Principal(j.Principal).Canonical(),
+		Realm:      j.Realm,
+		ReplacePTR: j.ReplacePTR,
 	}
-	r.Shared = j.Shared
-	r.Expires = time.Duration(j.Expires) * time.Second
-	r.Narrow = j.Narrow
-	r.Principal = Principal(j.Principal).Canonical()
-	r.Realm = j.Realm
-	r.ReplacePTR = j.ReplacePTR
 	if j.Zone != "" && len(j.Zones) > 0 {
 		return errors.New("a rule has either zone or zones; list all its zones in zones")
 	}

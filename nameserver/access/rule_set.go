@@ -213,12 +213,16 @@ func (s *Snapshot) NeedsMNAME(zone record.Name) bool {
 }
 
 func (s *Snapshot) hasUpdateRule(zone record.Name, counts func(*Rule) bool) bool {
-	allows := func(r *Rule) bool { return r.Allow&Update != 0 && !r.OverHTTP() && r.appliesToZone(zone) && counts(r) }
+	allows := func(r *Rule) bool {
+		allowsDNSUpdate := r.Allow&Update != 0 && !r.OverHTTP()
+		return allowsDNSUpdate && r.appliesToZone(zone) && counts(r)
+	}
 	return slices.ContainsFunc(s.rules[zone.Lower()].list(), allows) || slices.ContainsFunc(s.rules[EveryZone].list(), allows)
 }
 
 func (r *Rule) checkNarrow() error {
-	if r.Narrow && (r.Token == "" || (r.Match != MatchExact && r.Match != MatchSelf)) {
+	isForSingleName := r.Match == MatchExact || r.Match == MatchSelf
+	if r.Narrow && (r.Token == "" || !isForSingleName) {
 		return errors.New("--narrow needs a rule for a token and a single name; for example --token home --name home.example.com")
 	}
 	return nil

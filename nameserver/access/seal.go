@@ -86,7 +86,7 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 	if current == nil {
 		return nil, true
 	}
-	room := 0
+	room := 0 // bytes left in the last change
 	thefts := readThefts(view)
 	var exposed []fingerprintID
 	for v := range s.storedWithContexts(view) {

@@ -85,7 +85,10 @@ func opens(secret []byte, v slots.Sealed) bool {
 // match is enough, since a restore can add keys of another cluster. After an adoption it is not,
 // because the keys of the former secret remain.
 func (s *Secret) isOfCluster(view Reader, secret []byte) bool {
-	switch choice, id := SecretChoiceOf(view), fingerprintText(secret); {
+	choice := SecretChoiceOf(view)
+	id := fingerprintText(secret)
+
+	switch {
 	case choice.Current == "":
 		return s.opensAny(view, secret)
 	case choice.Current == id:
@@ -166,14 +169,14 @@ func (s *Secret) Check() (state SecretState) {
 	if choice.IsSwitched && set.inFiles.find(choice.Current) == nil {
 		state.Missing = choice.Current
 	}
-	isRight := slices.ContainsFunc(set.inFiles, func(secret []byte) bool { return s.isOfCluster(view, secret) })
+	hasClusterSecret := slices.ContainsFunc(set.inFiles, func(secret []byte) bool { return s.isOfCluster(view, secret) })
 	for v := range s.stored(view) {
 		switch at := set.known.indexFor(v); {
 		case at >= 0 && at < len(set.inFiles):
 			continue
 		case at >= 0:
 			state.Remembered++
-		case v.IsDeleted && isRight: // an operator could neither replace nor remove it
+		case v.IsDeleted && hasClusterSecret: // an operator could neither replace nor remove it
 			continue
 		}
 		state.Unusable++
@@ -187,7 +190,8 @@ func (s *Secret) Check() (state SecretState) {
 		state.FileError = err.Error()
 	default:
 		active := set.active(choice)
-		state.IsAdopted, state.IsPartial = choice.hasAdopted(active), state.Missing == "" && s.opensAny(view, active)
+		state.IsAdopted = choice.hasAdopted(active)
+		state.IsPartial = state.Missing == "" && s.opensAny(view, active)
 	}
 	return state
 }

@@ -63,7 +63,7 @@ func (e *Editor) editChoice(ctx context.Context, edit func(Reader, *SecretChoice
 			return c, err
 		}
 		value, err := json.Marshal(choice)
-		op := record.Op{Kind: record.OpSetting, Type: record.SettingSecret, Data: [][]byte{value}}
+		op := record.SetSettingOp(record.SettingSecret, value)
 		return record.Change{Level: record.AdoptSecretLevel, Pre: choiceUnchanged(view), Ops: []record.Op{op}}, err
 	})
 }
@@ -131,8 +131,8 @@ func (e *Editor) RetireSecrets(ctx context.Context, checkLost func(id string) er
 			return errors.New("the cluster has no previous secret; first run `eider key new-secret` and `eider key switch-secret`")
 		}
 		found := e.Secret.inventory(view)
-		own := e.Secret.FileIDs()
-		if !slices.Contains(own, c.Current) {
+		idsInFiles := e.Secret.FileIDs()
+		if !slices.Contains(idsInFiles, c.Current) {
 			return e.Secret.missingSecretError(c.Current)
 		}
 		if pending := found.Pending(); pending > 0 {
@@ -140,7 +140,7 @@ func (e *Editor) RetireSecrets(ctx context.Context, checkLost func(id string) er
 				"see `eider key list-secrets`", pending)
 		}
 		for _, id := range c.Previous {
-			if len(found.Undecryptable) == 0 || slices.Contains(own, id) {
+			if len(found.Undecryptable) == 0 || slices.Contains(idsInFiles, id) {
 				continue
 			}
 			if err := checkLost(id); err != nil {

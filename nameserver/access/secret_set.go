@@ -103,7 +103,8 @@ func (s *Secret) load(rereadsUnchanged bool) (set secretSet, firstErr error) {
 			firstErr = cmp.Or(firstErr, fmt.Errorf("%w: %w", ErrNoSecret, err))
 			continue
 		}
-		files[path], set.inFiles = file, set.inFiles.with(file.secret)
+		files[path] = file
+		set.inFiles = set.inFiles.with(file.secret)
 	}
 	if len(set.inFiles) > 1 {
 		set.inFiles = set.inFiles.startingWith(ReadSecretRecord(s.path).Current)
@@ -150,8 +151,12 @@ const secretIDLength = 16
 // IsSecretFile reports whether name is the secret_file at path, or a further secret next to it. Such
 // a file has the same name, followed by a dot and its Fingerprint.
 func IsSecretFile(path, name string) bool {
+	if name == path {
+		return true
+	}
+
 	id, ok := strings.CutPrefix(name, path+".")
-	return name == path || (ok && len(id) == secretIDLength && strings.Trim(id, "0123456789abcdef") == "")
+	return ok && len(id) == secretIDLength && strings.Trim(id, "0123456789abcdef") == ""
 }
 
 // SecretFiles returns the files with the secrets of a host: path, and the further ones in the order

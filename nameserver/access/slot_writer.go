@@ -94,13 +94,17 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 		w.set(e.slot, nil)
 		w.endStep()
 	}
-	if w.keepsSlots(list) {
-		return nil
+	if !w.keepsSlots(list) {
+		w.returnToOwnSlots(list, wanted)
 	}
-	// The slot of a rule is its ID, so entries return to their slots. The first one takes
-	// precedence.
+	return nil
+}
+
+// returnToOwnSlots moves the entries to the slots from which they were read, because the slot of a
+// rule is its ID. If several entries had the same slot, the first one takes precedence.
+func (w *slotWriter) returnToOwnSlots(list *slots.Kind, entries []*slotEntry) {
 	isFinal := map[record.Setting]bool{}
-	for _, e := range wanted {
+	for _, e := range entries {
 		if !isFinal[e.slot] && w.slots[e.slot] != e {
 			w.set(w.findSlot(list.First, e), w.slots[e.slot])
 			w.set(e.slot, e)
@@ -108,7 +112,6 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 		}
 		isFinal[e.slot] = true
 	}
-	return nil
 }
 
 // keepsSlots reports whether the entries of a list stay in their slots. The history would show a key

@@ -82,7 +82,7 @@ func KeyReplacements(current, saved Reader) map[record.Name]record.Op {
 	existing := readKeyEntries(current)
 	for _, e := range readKeyEntries(saved) {
 		if at := slices.IndexFunc(existing, e.isReplacedBy); at >= 0 && !bytes.Equal(existing[at].value, e.value) {
-			ops[e.name] = record.Op{Kind: record.OpSetting, Type: existing[at].slot, Data: [][]byte{e.value}}
+			ops[e.name] = record.SetSettingOp(existing[at].slot, e.value)
 		}
 	}
 	return ops

@@ -68,15 +68,21 @@ func ownerID(prefix, name string) record.OwnerID {
 // other rules. The exception is a principal with a rule of its own for the name, which gets no lease
 // from rules for its realm or pattern: a domain controller does not renew its records.
 func (s *Snapshot) Grant(client Client, zone, name record.Name, t record.Type) (g record.Grant) {
+	concernsName := func(r *Rule) bool { return r.coversName(client, name) || r.coversOwnPTRs(name) }
 	hasTerms := func(r *Rule) bool {
-		return (r.Shared || r.Expires != 0) && r.limitsIn(client, zone) && (r.coversName(client, name) || r.coversOwnPTRs(name))
+		setsTerms := r.Shared || r.Expires != 0
+		return setsTerms && r.limitsIn(client, zone) && concernsName(r)
 	}
 	hasOwnRule := client.Principal != "" && s.anyRule(&client, zone, func(r *Rule) bool {
-		return r.Principal == client.Principal && (r.coversName(client, name) || r.coversOwnPTRs(name))
+		return r.Principal == client.Principal && concernsName(r)
 	})
+
 	for _, apex := range [...]record.Name{zone.Lower(), EveryZone} {
 		for _, r := range s.rules[apex].matching(&client, hasTerms) {
-			g.Shared = g.Shared || (r.Shared && r.allowsClient(client, Update) && r.coversRRset(client, name, t))
+			if r.Shared && !g.Shared {
+				g.Shared = r.allowsClient(client, Update) && r.coversRRset(client, name, t)
+			}
+
 			if r.Expires == 0 || (hasOwnRule && r.Principal != client.Principal) {
 				continue
 			}
