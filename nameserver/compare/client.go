@@ -123,37 +123,57 @@ func (c *client) awaitReplies(n int) {
 		}
 		c.sendUnanswered(n) // in case the server does not support TCP
 	}
+
 	for try := 0; left > 0 && try < maxTries; try++ {
 		if try > 0 {
-			if left < n && left >= max(2, n/4) {
+			seemsRateLimited := left < n && left >= max(2, n/4)
+			if seemsRateLimited {
 				c.tcpBatchesLeft = tcpBatches
 				break
 			}
+
 			c.stats.repeated.Add(uint64(left))
 			c.sendUnanswered(n)
 		}
-		_ = c.udp.SetReadDeadline(time.Now().Add(c.timeout))
-		for left > 0 {
-			got, err := c.batch.ReadBatch(c.in, 0)
-			if errors.Is(err, net.ErrClosed) {
-				return // the comparison was canceled
-			}
-			if errors.Is(err, os.ErrDeadlineExceeded) {
-				break
-			}
-			for i := range max(0, got) { // other errors mean that the UDP port is closed; the attempt over TCP will confirm this
-				if c.storeReply(n, c.in[i].Buffers[0][:c.in[i].N]) {
-					left--
-				}
-			}
-			if err != nil {
-				break
-			}
+
+		received, isCanceled := c.receiveUDP(n, left)
+		if isCanceled {
+			return
 		}
+		left -= received
 	}
+
 	if left > 0 {
 		c.queryTCP(n, func(i int) bool { return c.replies[i] == nil })
 	}
+}
+
+// receiveUDP stores the replies to a batch of n questions until the missing number has arrived or
+// the timeout has passed. isCanceled reports that the comparison has closed the socket.
+func (c *client) receiveUDP(n, missing int) (received int, isCanceled bool) {
+	_ = c.udp.SetReadDeadline(time.Now().Add(c.timeout))
+
+	for received < missing {
+		packets, err := c.batch.ReadBatch(c.in, 0)
+		if errors.Is(err, net.ErrClosed) {
+			return received, true
+		}
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			break
+		}
+
+		for i := range max(0, packets) {
+			if c.storeReply(n, c.in[i].Buffers[0][:c.in[i].N]) {
+				received++
+			}
+		}
+
+		// Other errors mean that the UDP port is closed. The attempt over TCP will confirm this.
+		if err != nil {
+			break
+		}
+	}
+	return received, false
 }
 
 // storeReply stores a reply if it belongs to one of n questions and is the first one.

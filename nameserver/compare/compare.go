@@ -88,32 +88,39 @@ func (c *Comparison) Counts() (questions, differences uint64) {
 func (c *Comparison) Run(ctx context.Context, source Source) (Summary, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	all := make([]*worker, workers)
-	for i := range all {
-		l, err := c.newWorker()
+
+	pool := make([]*worker, workers)
+	for i := range pool {
+		w, err := c.newWorker()
 		if err != nil {
 			return Summary{}, err
 		}
-		defer l.close()
-		all[i] = l
+		defer w.close()
+		pool[i] = w
 	}
-	if err := all[0].probe(); err != nil {
+	if err := pool[0].probe(); err != nil {
 		return Summary{}, err
 	}
-	defer context.AfterFunc(ctx, func() { // stop waiting for replies immediately
-		for _, l := range all {
-			_, _ = l.old.udp.Close(), l.new.udp.Close()
+
+	// After a cancellation, the workers stop waiting for replies immediately.
+	stopWatching := context.AfterFunc(ctx, func() {
+		for _, w := range pool {
+			_ = w.old.udp.Close()
+			_ = w.new.udp.Close()
 		}
-	})()
+	})
+	defer stopWatching()
+
 	questions := make(chan Question, workers*batchSize)
 	var running sync.WaitGroup
-	for _, l := range all {
+	for _, w := range pool {
 		running.Go(func() {
-			if err := l.run(ctx, questions); err != nil {
+			if err := w.run(ctx, questions); err != nil {
 				cancel(err)
 			}
 		})
 	}
+
 	cache := newQuestionCache()
 	err := source(ctx, func(q Question) error {
 		if cache.contains(&q) {
@@ -133,7 +140,7 @@ func (c *Comparison) Run(ctx context.Context, source Source) (Summary, error) {
 		err = context.Cause(ctx)
 	}
 	if err == nil {
-		err = all[0].retryPostponed(ctx)
+		err = pool[0].retryPostponed(ctx)
 	}
 	for _, d := range c.postponed { // the comparison ended before they could be checked again
 		err = errors.Join(err, c.differences.add(d))

@@ -200,7 +200,7 @@ func (c *Comparison) postpone(d Difference) bool {
 func (w *worker) retryPostponed(ctx context.Context) error {
 	c := w.comparison
 	for end := time.Now().Add(c.options.Settle); len(c.postponed) > 0; {
-		last := !time.Now().Before(end)
+		isLastTry := !time.Now().Before(end)
 		list := c.postponed
 		c.postponed = nil
 		for len(list) > 0 {
@@ -214,7 +214,7 @@ func (w *worker) retryPostponed(ctx context.Context) error {
 				questions[i] = list[i].Question
 			}
 			for _, d := range w.requery(ctx, questions) {
-				if !last {
+				if !isLastTry {
 					c.postponed = append(c.postponed, d)
 				} else if err := c.differences.add(d); err != nil {
 					return err

@@ -47,18 +47,25 @@ func replyText(r *reply.Reply) (s ReplyText) {
 		}
 		return out
 	}
-	s.Answer, s.Authority, s.Additional = text(m.Answer), text(m.Ns), text(m.Extra)
+	s.Answer = text(m.Answer)
+	s.Authority = text(m.Ns)
+	s.Additional = text(m.Extra)
 	return s
 }
 
 // Lines returns the differing lines like diff: those of OLD start with -, those of NEW with +.
 func (d Difference) Lines() (out []string) {
 	old, new := d.ReplyTexts()
-	if a, b := old.header(), new.header(); a != b {
-		out = append(out, "- "+a, "+ "+b)
+	oldHeader := old.header()
+	newHeader := new.header()
+	if oldHeader != newHeader {
+		out = append(out, "- "+oldHeader, "+ "+newHeader)
 	}
+
 	sections := [][2][]string{{old.Answer, new.Answer}}
-	if d.Cause != Answer && d.Cause != TTL || len(old.Answer) == 0 || len(new.Answer) == 0 { // otherwise other sections are not relevant
+	bothAnswer := len(old.Answer) > 0 && len(new.Answer) > 0
+	onlyAnswersMatter := bothAnswer && (d.Cause == Answer || d.Cause == TTL)
+	if !onlyAnswersMatter {
 		sections = append(sections, [2][]string{old.Authority, new.Authority})
 	}
 	if d.Cause == Glue {

@@ -31,13 +31,21 @@ func (p *replyPair) onlyOneHasSignerRecords() bool {
 	if !isOptionalSignerType(p.q.Type) || len(answer) == 0 || len(without.Sections[reply.Answer]) > 0 {
 		return false
 	}
-	deletesDS := func(rr reply.Record) bool {
-		return (rr.Type == dns.TypeCDS && strings.HasPrefix(rr.Data, "\x00\x00\x00")) ||
-			(rr.Type == dns.TypeCDNSKEY && strings.HasPrefix(rr.Data, "\x00\x00\x03\x00"))
-	}
+
 	isApex := len(soa) > 0 && soa[0].Owner == answer[0].Owner
 	isUnsigned := p.q.DO && !without.Has(reply.Authority, dns.TypeRRSIG)
 	return isApex && !isUnsigned && !slices.ContainsFunc(answer, deletesDS)
+}
+
+// deletesDS reports whether rr is a CDS or CDNSKEY record with algorithm 0 (RFC 8078 section 4).
+func deletesDS(rr reply.Record) bool {
+	switch rr.Type {
+	case dns.TypeCDS:
+		return strings.HasPrefix(rr.Data, "\x00\x00\x00")
+	case dns.TypeCDNSKEY:
+		return strings.HasPrefix(rr.Data, "\x00\x00\x03\x00")
+	}
+	return false
 }
 
 // hasOwnDigests reports whether two signed ZONEMD RRsets have the same schemes and algorithms.
@@ -87,7 +95,8 @@ func hasKeysOf(answer, other []reply.Record) bool {
 func isSameKey(x, y reply.Record) bool {
 	const digestType = 3 // its offset (RFC 4034 section 5.1)
 	if x.Type == dns.TypeCDS && min(len(x.Data), len(y.Data)) > digestType && x.Data[digestType] != y.Data[digestType] {
-		x.Data, y.Data = x.Data[:digestType], y.Data[:digestType]
+		x.Data = x.Data[:digestType]
+		y.Data = y.Data[:digestType]
 	}
 	x.TTL = y.TTL
 	return x == y

@@ -34,25 +34,30 @@ const (
 
 // readPacket passes on the questions in a captured packet.
 func readPacket(link uint32, p []byte, skipped *Skipped, put Put) error {
-	kind, at := -1, 0 // -1: the IP version is only in the packet itself
+	const noEtherType = -1 // the IP version is only in the packet itself
+	etherType := noEtherType
+	at := 0
 	switch link {
 	case linkNull, linkLoop:
 		at = 4
 	case linkEthernet:
-		kind = be16(p, 12)
+		etherType = be16(p, 12)
 		at = 14
 	case linkCooked:
-		kind = be16(p, 14)
+		etherType = be16(p, 14)
 		at = 16
 	case linkCooked2:
-		kind = be16(p, 0)
+		etherType = be16(p, 0)
 		at = 20
 	}
-	for kind == etherVLAN || kind == etherQinQ {
-		kind = be16(p, at+2)
-		at = at + 4
+
+	for etherType == etherVLAN || etherType == etherQinQ {
+		etherType = be16(p, at+2)
+		at += 4
 	}
-	if len(p) <= at || (kind >= 0 && kind != etherIPv4 && kind != etherIPv6) {
+
+	mayBeIP := etherType < 0 || etherType == etherIPv4 || etherType == etherIPv6
+	if len(p) <= at || !mayBeIP {
 		return nil // ARP and other protocols
 	}
 	return readIP(p[at:], skipped, put)
@@ -77,36 +82,55 @@ const (
 
 // readIP passes on the questions in an IP packet.
 func readIP(p []byte, skipped *Skipped, put Put) error {
+	version := p[0] >> 4
 	switch {
-	case p[0]>>4 == 4 && len(p) >= 20:
-		head, size := int(p[0]&15)*4, be16(p, 2)
-		if head < 20 || size > len(p) || size < head {
-			if p[9] == protoUDP && len(p) > head+4 && isDNSPort(be16(p, head+2)) {
-				skipped.add(skipIncomplete)
-			}
-			return nil
-		}
-		if be16(p, 6)&0x3fff != 0 { // a fragment
-			skipped.add(skipIncomplete)
-			return nil
-		}
-		return readSegment(p[9], p[head:size], skipped, put)
-	case p[0]>>4 == 6 && len(p) >= 40:
-		next, rest := p[6], p[40:min(len(p), 40+be16(p, 4))]
-		for next == protoHop || next == protoRouting || next == protoOptions {
-			if len(rest) < 8 || len(rest) < 8+int(rest[1])*8 {
-				return nil
-			}
-			next = rest[0]
-			rest = rest[8+int(rest[1])*8:]
-		}
-		if next == protoFragment {
-			skipped.add(skipIncomplete)
-			return nil
-		}
-		return readSegment(next, rest, skipped, put)
+	case version == 4 && len(p) >= 20:
+		return readIPv4(p, skipped, put)
+	case version == 6 && len(p) >= 40:
+		return readIPv6(p, skipped, put)
 	}
 	return nil
+}
+
+// readIPv4 is readIP for a packet that has at least the fixed header of IPv4.
+func readIPv4(p []byte, skipped *Skipped, put Put) error {
+	headerSize := int(p[0]&15) * 4
+	size := be16(p, 2)
+	protocol := p[9]
+
+	if headerSize < 20 || size > len(p) || size < headerSize {
+		if protocol == protoUDP && len(p) > headerSize+4 && isDNSPort(be16(p, headerSize+2)) {
+			skipped.add(skipIncomplete)
+		}
+		return nil
+	}
+
+	isFragment := be16(p, 6)&0x3fff != 0
+	if isFragment {
+		skipped.add(skipIncomplete)
+		return nil
+	}
+	return readSegment(protocol, p[headerSize:size], skipped, put)
+}
+
+// readIPv6 is readIP for a packet that has at least the fixed header of IPv6.
+func readIPv6(p []byte, skipped *Skipped, put Put) error {
+	nextHeader := p[6]
+	rest := p[40:min(len(p), 40+be16(p, 4))]
+
+	for nextHeader == protoHop || nextHeader == protoRouting || nextHeader == protoOptions {
+		if len(rest) < 8 || len(rest) < 8+int(rest[1])*8 {
+			return nil
+		}
+		nextHeader = rest[0]
+		rest = rest[8+int(rest[1])*8:]
+	}
+
+	if nextHeader == protoFragment {
+		skipped.add(skipIncomplete)
+		return nil
+	}
+	return readSegment(nextHeader, rest, skipped, put)
 }
 
 // isDNSPort reports whether packets to a port may be DNS queries. Multicast DNS and LLMNR use the

@@ -24,39 +24,48 @@ const maxLine = 1 << 16
 func readText(r io.Reader, skipped *Skipped, put Put) error {
 	lines := bufio.NewScanner(text.NewReader(r))
 	lines.Buffer(nil, maxLine)
-	known, isLog := false, false // whether the format is known, from the first query, and is a log
-	var first error              // the error of the first line before that query
-	others := 0                  // the number of lines before that query
+
+	// The format is unknown until the first query. Only then does it turn out whether the invalid
+	// lines before it are errors in a list, or other messages in a log.
+	isFormatKnown := false
+	isLog := false
+	var firstErr error // of the lines before the first query
+	invalidLines := 0  // before the first query
+
 	for n := 1; lines.Scan(); n++ {
 		line := strings.TrimSpace(lines.Text())
 		if line == "" || line[0] == ';' || line[0] == '#' {
 			continue
 		}
+
 		q, reason, err := parseLine(line)
-		if logged := strings.Contains(line, " query: "); logged && !isLog {
-			known = true
+		if !isLog && strings.Contains(line, " query: ") {
+			isFormatKnown = true
 			isLog = true
-			for ; others > 0; others-- {
+			for ; invalidLines > 0; invalidLines-- {
 				skipped.add(skipNoQuestion)
 			}
 		}
+
 		if err != nil {
 			err = fmt.Errorf("line %d: %w", n, err)
 			switch {
 			case isLog:
 				skipped.add(skipNoQuestion)
-			case known:
+			case isFormatKnown:
 				return err
 			default:
-				first = cmp.Or(first, err)
-				others++
+				firstErr = cmp.Or(firstErr, err)
+				invalidLines++
 			}
 			continue
 		}
-		if others > 0 { // the file is a list of queries
-			return first
+
+		if invalidLines > 0 { // the file is a list of queries
+			return firstErr
 		}
-		known = true
+		isFormatKnown = true
+
 		if reason != "" {
 			skipped.add(reason)
 			continue
@@ -65,8 +74,9 @@ func readText(r io.Reader, skipped *Skipped, put Put) error {
 			return err
 		}
 	}
-	if others > 0 {
-		return first
+
+	if invalidLines > 0 {
+		return firstErr
 	}
 	return lines.Err()
 }
@@ -79,7 +89,7 @@ func parseLine(line string) (q compare.Question, reason string, err error) {
 		return parseJSON(line)
 	case strings.Contains(line, " query: "):
 		return parseQueryLog(line)
-	case len(fields) >= 7 && len(fields[0]) == len("15:04:05.000") && fields[0][2] == ':' && fields[0][8] == '.':
+	case len(fields) >= 7 && isTimeOfDay(fields[0]):
 		// The format of eider tail.
 		if len(fields) > 7 && isClass(fields[4]) {
 			return q, skipOtherClass, nil
@@ -93,8 +103,17 @@ func parseLine(line string) (q compare.Question, reason string, err error) {
 	return newQuestion(fields[0], fields[1])
 }
 
+// isTimeOfDay reports whether s looks like the first field in the output of `eider tail`.
+func isTimeOfDay(s string) bool {
+	return len(s) == len("15:04:05.000") && s[2] == ':' && s[8] == '.'
+}
+
 func isClass(s string) bool {
-	return s == "CH" || s == "HS" || s == "ANY" || strings.HasPrefix(s, "CLASS")
+	switch s {
+	case "CH", "HS", "ANY":
+		return true
+	}
+	return strings.HasPrefix(s, "CLASS")
 }
 
 // newQuestion returns the question for a name and a type.

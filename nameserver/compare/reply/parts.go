@@ -27,12 +27,15 @@ const (
 // multisets and names without regard to case. In the additional section, only required glue matters
 // (RFC 9471). If a reply is truncated, its sections are not compared.
 func DifferingParts(a, b *Reply) (parts []Part) {
+	isTruncated := a.Flags&TC != 0 || b.Flags&TC != 0
+
 	if a.Rcode != b.Rcode {
 		parts = append(parts, Rcode)
 	}
-	const flags = AA | RD | RA | Z | AD | QR | 15<<11
-	mask := uint16(flags)
-	if a.Flags&TC != 0 || b.Flags&TC != 0 {
+
+	const opcodeBits = 15 << 11
+	mask := uint16(AA | RD | RA | Z | AD | QR | opcodeBits)
+	if isTruncated {
 		mask &^= AA // AA describes the answer, which is incomplete
 	}
 	if (a.Flags^b.Flags)&mask != 0 {
@@ -47,7 +50,7 @@ func DifferingParts(a, b *Reply) (parts []Part) {
 	if (a.Flags^b.Flags)&TC != 0 {
 		parts = append(parts, Truncated)
 	}
-	if a.Flags&TC != 0 || b.Flags&TC != 0 {
+	if isTruncated {
 		return parts
 	}
 	if !slices.Equal(Multiset(a.Sections[Answer]), Multiset(b.Sections[Answer])) {
