@@ -43,8 +43,10 @@ type Location struct{ Country, Continent string }
 
 // ValidCode reports whether s consists of two capital letters.
 func ValidCode(s string) bool {
-	return len(s) == 2 && s[0] >= 'A' && s[0] <= 'Z' && s[1] >= 'A' && s[1] <= 'Z'
+	return len(s) == 2 && isCapital(s[0]) && isCapital(s[1])
 }
+
+func isCapital(c byte) bool { return c >= 'A' && c <= 'Z' }
 
 // leaf is a prefix without its address: it starts where the previous one ends.
 type leaf struct {
@@ -143,34 +145,49 @@ func (b *Builder) Add(p netip.Prefix, loc Location) error {
 	if loc == (Location{}) {
 		return nil
 	}
-	if b.byLocation == nil {
-		b.byLocation = map[Location]uint16{}
+
+	place, err := b.numberLocation(loc)
+	if err != nil {
+		return err
 	}
-	place, known := b.byLocation[loc]
-	if !known {
-		if len(b.locations) == maxLocations {
-			return fmt.Errorf("more than %d different places", maxLocations)
-		}
-		b.locations = append(b.locations, loc)
-		place = uint16(len(b.locations))
-		b.byLocation[loc] = place
-	}
+
 	width := 128
-	s := &b.families[1]
+	family := &b.families[1]
 	if p.Addr().Is4() {
 		width = 32
-		s = &b.families[0]
+		family = &b.families[0]
 	}
+
 	first := positionOf(p.Masked().Addr())
-	if s.full || first.less(s.at) {
+	if family.full || first.less(family.at) {
 		return fmt.Errorf("network %v is out of order or overlaps a previous one", p)
 	}
-	s.fillTo(width, first)
-	s.addLeaf(p.Bits(), place)
-	if len(s.leaves) > MaxLeaves {
+
+	family.fillTo(width, first)
+	family.addLeaf(p.Bits(), place)
+	if len(family.leaves) > MaxLeaves {
 		return fmt.Errorf("more than %d networks", MaxLeaves)
 	}
 	return nil
+}
+
+// numberLocation returns the number of a location, and assigns the next one if the location is new.
+// The numbers start at 1, because 0 stands for no location.
+func (b *Builder) numberLocation(loc Location) (uint16, error) {
+	if number, ok := b.byLocation[loc]; ok {
+		return number, nil
+	}
+	if len(b.locations) == maxLocations {
+		return 0, fmt.Errorf("more than %d different places", maxLocations)
+	}
+
+	if b.byLocation == nil {
+		b.byLocation = map[Location]uint16{}
+	}
+	b.locations = append(b.locations, loc)
+	number := uint16(len(b.locations))
+	b.byLocation[loc] = number
+	return number, nil
 }
 
 // fillTo adds leaves without a location up to a position.
@@ -200,8 +217,15 @@ func (b *familyBuilder) finish(width int) {
 func (b *familyBuilder) addLeaf(length int, place uint16) {
 	at := b.at
 	b.at, b.full = at.next(length)
-	for n := len(b.leaves); n > 0 && length > 0 && at.bit(length) && b.leaves[n-1] == (leaf{uint8(length), place}); n-- {
-		b.leaves = b.leaves[:n-1]
+
+	for len(b.leaves) > 0 && length > 0 {
+		last := len(b.leaves) - 1
+		isSecondHalf := at.bit(length)
+		if !isSecondHalf || b.leaves[last] != (leaf{uint8(length), place}) {
+			break
+		}
+
+		b.leaves = b.leaves[:last]
 		length--
 		at = at.masked(length)
 	}
@@ -328,9 +352,12 @@ func readFamily(r *bufio.Reader, width int, places uint64) (out []leaf, err erro
 		if err != nil {
 			return nil, err
 		}
-		if int(length) > width || place > places || len(out) == MaxLeaves || int(length) < width-at.trailingZeros(width) {
+
+		fitsPosition := int(length) <= width && int(length) >= width-at.trailingZeros(width)
+		if !fitsPosition || place > places || len(out) == MaxLeaves {
 			return nil, errors.New("invalid prefix")
 		}
+
 		out = append(out, leaf{length, uint16(place)})
 		at, full = at.next(int(length))
 	}

@@ -29,12 +29,17 @@ type StoredInfo struct {
 }
 
 // ReadStoredInfo returns the description of the stored database.
-func ReadStoredInfo(s Settings) (k StoredInfo) {
-	if json.Unmarshal(s.Setting(record.SettingMap), &k) != nil || k.Place < 0 || k.Place > 1 || k.Parts < 0 ||
-		k.Parts > record.MaxMapParts {
+func ReadStoredInfo(s Settings) (info StoredInfo) {
+	if json.Unmarshal(s.Setting(record.SettingMap), &info) != nil {
 		return StoredInfo{}
 	}
-	return k
+
+	hasValidSlot := info.Place == 0 || info.Place == 1
+	hasValidParts := info.Parts >= 0 && info.Parts <= record.MaxMapParts
+	if !hasValidSlot || !hasValidParts {
+		return StoredInfo{}
+	}
+	return info
 }
 
 // partSetting returns the setting that contains a part.
@@ -88,19 +93,23 @@ func Replace(
 		return fmt.Errorf("the database is too large: %d bytes, the limit is %d; use one that contains countries only",
 			len(packed), record.MaxMapParts*record.MaxSetting)
 	}
-	previous, k := slices.Clone(s.Setting(record.SettingMap)), ReadStoredInfo(s)
-	k.Coming = token
-	inProgress, err := json.Marshal(k)
+
+	// The token claims the free slot: the remaining changes of an earlier import now fail.
+	previous := slices.Clone(s.Setting(record.SettingMap))
+	current := ReadStoredInfo(s)
+	current.Coming = token
+	inProgress, err := json.Marshal(current)
 	if err != nil {
 		return err
 	}
 	if err := set(previous, inProgress); err != nil {
 		return err
 	}
-	next := StoredInfo{Place: 1 - k.Place, Sum: sum(packed)}
+
+	next := StoredInfo{Place: 1 - current.Place, Sum: sum(packed)}
 	var ops []record.Op
 	for b := range slices.Chunk(packed, record.MaxSetting) {
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: partSetting(next.Place, next.Parts), Data: [][]byte{b}})
+		ops = append(ops, record.SetSettingOp(partSetting(next.Place, next.Parts), b))
 		next.Parts++
 	}
 	for list := range slices.Chunk(ops, partsPerEntry) {
@@ -126,7 +135,7 @@ func UnusedParts(s Settings) (ops []record.Op) {
 	for i := range 2 * record.MaxMapParts {
 		at := partSetting(0, i)
 		if needed := i/record.MaxMapParts == k.Place && i%record.MaxMapParts < k.Parts; !needed && s.Setting(at) != nil {
-			ops = append(ops, record.Op{Kind: record.OpSetting, Type: at})
+			ops = append(ops, record.DeleteSettingOp(at))
 		}
 	}
 	return ops

@@ -27,44 +27,63 @@ func Pack(file []byte) ([]byte, error) {
 		return nil, fmt.Errorf("not a MaxMind DB file (.mmdb): %w", err)
 	}
 	defer r.Close()
-	b := countries.Builder{About: countries.About{Kind: r.Metadata.DatabaseType, Built: r.Metadata.BuildTime()}}
-	known := map[uintptr]countries.Location{} // by offset, since networks share their data
-	found := false
-	add := func(within netip.Prefix, skip netip.Prefix) error {
-		for result := range r.NetworksWithin(within) {
-			if err := result.Err(); err != nil {
-				return fmt.Errorf("invalid MaxMind DB file: %w", err)
-			}
-			p := result.Prefix()
-			if skip.IsValid() && (p.Addr().Is4() || p.Overlaps(skip)) {
-				continue
-			}
-			where, seen := known[result.Offset()]
-			if !seen {
-				where = countries.Location{Country: codeAt(result, countryAt), Continent: codeAt(result, continentAt)}
-				if where.Continent == "" {
-					where.Continent = countries.ContinentOf(where.Country)
-				}
-				known[result.Offset()] = where
-			}
-			found = found || where != countries.Location{}
-			if err := b.Add(p, where); err != nil {
-				return err
-			}
-		}
-		return nil
+
+	c := converter{
+		reader:   r,
+		builder:  countries.Builder{About: countries.About{Kind: r.Metadata.DatabaseType, Built: r.Metadata.BuildTime()}},
+		byOffset: map[uintptr]countries.Location{},
 	}
-	err = add(ipv4, netip.Prefix{})
-	if err == nil && r.Metadata.IPVersion == 6 {
-		err = add(netip.PrefixFrom(netip.IPv6Unspecified(), 0), ipv4InIPv6)
-	}
-	if err == nil && !found {
-		err = fmt.Errorf("the database %.40q contains no countries; use one like GeoLite2-Country", r.Metadata.DatabaseType)
-	}
-	if err != nil {
+	if err := c.addNetworks(ipv4, netip.Prefix{}); err != nil {
 		return nil, err
 	}
-	return b.Pack(), nil
+	if r.Metadata.IPVersion == 6 {
+		if err := c.addNetworks(netip.PrefixFrom(netip.IPv6Unspecified(), 0), ipv4InIPv6); err != nil {
+			return nil, err
+		}
+	}
+
+	if !c.hasLocations {
+		return nil, fmt.Errorf("the database %.40q contains no countries; use one like GeoLite2-Country", r.Metadata.DatabaseType)
+	}
+	return c.builder.Pack(), nil
+}
+
+// converter copies the networks of a MaxMind DB file to a builder.
+type converter struct {
+	reader       *maxminddb.Reader
+	builder      countries.Builder
+	byOffset     map[uintptr]countries.Location // decoded data by its offset, since networks share their data
+	hasLocations bool                           // at least one network had a location
+}
+
+// addNetworks adds the networks within a prefix. If skip is valid, it omits those that overlap skip,
+// and all IPv4 networks.
+func (c *converter) addNetworks(within, skip netip.Prefix) error {
+	for result := range c.reader.NetworksWithin(within) {
+		if err := result.Err(); err != nil {
+			return fmt.Errorf("invalid MaxMind DB file: %w", err)
+		}
+
+		network := result.Prefix()
+		if skip.IsValid() && (network.Addr().Is4() || network.Overlaps(skip)) {
+			continue
+		}
+
+		location, ok := c.byOffset[result.Offset()]
+		if !ok {
+			location = countries.Location{Country: codeAt(result, countryAt), Continent: codeAt(result, continentAt)}
+			if location.Continent == "" {
+				location.Continent = countries.ContinentOf(location.Country)
+			}
+			c.byOffset[result.Offset()] = location
+		}
+
+		c.hasLocations = c.hasLocations || location != countries.Location{}
+		if err := c.builder.Add(network, location); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // codeAt returns the first value that consists of two capital letters, or an empty string.
