@@ -67,25 +67,40 @@ func (e *encoder) encode(m *tap.Message) ([]byte, error) {
 		in.ResponseTimeSec = nil
 		in.ResponseTimeNsec = nil
 	}
-	in.SocketFamily = nil
-	in.QueryAddress = nil
-	in.QueryPort = nil
-	if a := m.From.Addr(); a.IsValid() {
-		e.family = dnstap.SocketFamily_INET6
-		e.address = append(e.address[:0], a.AsSlice()...)
-		if a.Is4() {
-			e.family = dnstap.SocketFamily_INET
-		}
-		in.SocketFamily = &e.family
-		in.QueryAddress = e.address
-		e.port = uint32(m.From.Port())
-		if e.port != 0 {
-			in.QueryPort = &e.port
-		}
-	}
+
+	e.setClient(m)
+
 	var err error
 	e.buf, err = proto.MarshalOptions{}.MarshalAppend(e.buf[:0], &e.outer)
 	return e.buf, err
+}
+
+// setClient sets the client's address and port. If m lacks them, it clears those of the previous
+// message.
+func (e *encoder) setClient(m *tap.Message) {
+	in := &e.inner
+	in.SocketFamily = nil
+	in.QueryAddress = nil
+	in.QueryPort = nil
+
+	addr := m.From.Addr()
+	if !addr.IsValid() {
+		return
+	}
+
+	e.family = dnstap.SocketFamily_INET6
+	if addr.Is4() {
+		e.family = dnstap.SocketFamily_INET
+	}
+	in.SocketFamily = &e.family
+
+	e.address = append(e.address[:0], addr.AsSlice()...)
+	in.QueryAddress = e.address
+
+	e.port = uint32(m.From.Port())
+	if e.port != 0 {
+		in.QueryPort = &e.port
+	}
 }
 
 func split(t time.Time) (sec uint64, nsec uint32) { return uint64(t.Unix()), uint32(t.Nanosecond()) }
