@@ -180,7 +180,8 @@ func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal)
 		return change, kerberos.Refuse(causeSecret, "cannot encrypt the context: %v", err)
 	}
 	n.expires = stored.Expires
-	change.By, change.Pre = principal.Author(), []record.Precondition{keytabsUnchanged(view)}
+	change.By = principal.Author()
+	change.Pre = []record.Precondition{keytabsUnchanged(view)}
 	change.Ops = []record.Op{stored.Op(n.query.name)}
 	return change, nil
 }

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/eider-dns/eider/nameserver/internal/kerberos"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -84,16 +84,12 @@ func selectKeys(file []byte) (groups [][]kerberos.ServiceKey, skipped []string, 
 }
 
 func isSameKey(a, b kerberos.ServiceKey) bool {
-	return a.Principal == b.Principal && a.Version == b.Version && a.Type == b.Type && bytes.Equal(a.Secret, b.Secret)
+	isSameEntry := a.Principal == b.Principal && a.Version == b.Version && a.Type == b.Type
+	return isSameEntry && bytes.Equal(a.Secret, b.Secret)
 }
 
 // listSome joins the first of the distinct names.
 func listSome(names []string) string {
 	slices.Sort(names)
-	names = slices.Compact(names)
-	text := strings.Join(names[:min(len(names), maxNamedPrincipals)], ", ")
-	if more := len(names) - maxNamedPrincipals; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return phrase.ListFirst(slices.Compact(names), maxNamedPrincipals, ", ")
 }

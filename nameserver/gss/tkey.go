@@ -50,7 +50,8 @@ func parseQuery(packet []byte) (q *tkeyQuery, code uint16, refusal *kerberos.Ref
 	}
 	name, _ := record.ParseName(q.record.Hdr.Name)
 	algorithm, _ := record.ParseName(q.record.Algorithm)
-	q.name, q.algorithm = name.Lower(), algorithm.Lower()
+	q.name = name.Lower()
+	q.algorithm = algorithm.Lower()
 	q.token, _ = hex.DecodeString(q.record.Key)
 	switch {
 	case q.record.Mode != modeGSS:
