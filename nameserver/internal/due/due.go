@@ -71,7 +71,8 @@ func (h items[T]) Less(i, k int) bool {
 
 func (h items[T]) Swap(i, k int) {
 	h[i], h[k] = h[k], h[i]
-	h[i].index, h[k].index = i, k
+	h[i].index = i
+	h[k].index = k
 }
 
 func (h *items[T]) Push(x any) {
@@ -83,6 +84,7 @@ func (h *items[T]) Push(x any) {
 func (h *items[T]) Pop() any {
 	last := len(*h) - 1
 	it := (*h)[last]
-	(*h)[last], *h = nil, (*h)[:last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
 	return it
 }

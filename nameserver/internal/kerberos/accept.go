@@ -45,7 +45,8 @@ type Accepted struct {
 func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) (a Accepted, refusal *Refusal) {
 	defer func() {
 		if recover() != nil { // the library does not check all lengths
-			a, refusal = Accepted{}, Refuse(InvalidToken, "the token is malformed")
+			a = Accepted{}
+			refusal = Refuse(InvalidToken, "the token is malformed")
 		}
 	}()
 	if len(token) > MaxToken {

@@ -41,8 +41,9 @@ func unwrapRequest(token []byte) (request []byte, offered asn1.ObjectIdentifier,
 	mechanism, rest := splitToken(token)
 	if mechanism.Equal(oidSPNEGO) {
 		var choice, fields, listField, list, tokenField, inner cryptobyte.String
-		hasMechanism := rest.ReadASN1(&choice, field(0)) && choice.ReadASN1(&fields, tags.SEQUENCE) &&
-			fields.ReadASN1(&listField, field(0)) && listField.ReadASN1(&list, tags.SEQUENCE) && list.ReadASN1ObjectIdentifier(&offered)
+		hasFields := rest.ReadASN1(&choice, field(0)) && choice.ReadASN1(&fields, tags.SEQUENCE)
+		hasList := hasFields && fields.ReadASN1(&listField, field(0)) && listField.ReadASN1(&list, tags.SEQUENCE)
+		hasMechanism := hasList && list.ReadASN1ObjectIdentifier(&offered)
 		hasToken := fields.SkipOptionalASN1(field(1)) && fields.ReadASN1(&tokenField, field(2)) &&
 			tokenField.ReadASN1(&inner, tags.OCTET_STRING)
 		if !hasMechanism || !hasToken || !isKerberos(offered) {
