@@ -139,6 +139,7 @@ func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 			owner.pointer = 0xc000 | uint16(start)
 		}
 	}
+	// Type, class, TTL and the length of the uncompressed RDATA.
 	m.Buf = append(m.Buf, byte(t>>8), byte(t), 0, ClassIN, byte(ttl>>24), byte(ttl>>16), byte(ttl>>8), byte(ttl),
 		byte(len(rdata)>>8), byte(len(rdata)))
 	offset, count := record.CompressibleNames(t)
@@ -149,7 +150,7 @@ func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 		m.Buf = append(m.Buf, rdata...)
 		return true
 	}
-	length := len(m.Buf) // the two bytes before it are set once the length is known
+	rdataStart := len(m.Buf)
 	m.Buf = append(m.Buf, rdata[:offset]...)
 	rdata = rdata[offset:]
 	for range count {
@@ -158,7 +159,9 @@ func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 		rdata = rdata[end:]
 	}
 	m.Buf = append(m.Buf, rdata...)
-	binary.BigEndian.PutUint16(m.Buf[length-2:], uint16(len(m.Buf)-length))
+
+	// Compression may have shortened the RDATA.
+	binary.BigEndian.PutUint16(m.Buf[rdataStart-2:], uint16(len(m.Buf)-rdataStart))
 	return len(m.Buf) <= m.limit
 }
 

@@ -52,7 +52,11 @@ func (t *nameTable) split(wire []byte) (labels int) {
 	return labels
 }
 
-func (t *nameTable) reset() { t.count, t.wholeCount, t.hasQuestion = 0, 0, false }
+func (t *nameTable) reset() {
+	t.count = 0
+	t.wholeCount = 0
+	t.hasQuestion = false
+}
 
 // truncate removes the names at or after offset at, where the message will be overwritten.
 func (t *nameTable) truncate(at int) {
@@ -77,6 +81,8 @@ func (t *nameTable) append(b, wire []byte) []byte {
 	if wire[0] == 0 {
 		return append(b, 0) // the root is shorter than a pointer
 	}
+
+	// A name that was written from the same memory before needs no hashing.
 	for i := range t.whole[:min(t.wholeCount, maxWhole)] {
 		if w := &t.whole[i]; w.wire == &wire[0] {
 			return append(b, 0xc0|byte(w.at>>8), byte(w.at))
@@ -97,8 +103,11 @@ func (t *nameTable) append(b, wire []byte) []byte {
 				return append(b, 0xc0|byte(t.offset[i]>>8), byte(t.offset[i]))
 			}
 		}
+
+		// This suffix is new. Later names can point to it.
 		if len(b) <= maxPointer && t.count < maxSuffixes {
-			t.hash[t.count], t.offset[t.count] = t.hashes[l], uint16(len(b))
+			t.hash[t.count] = t.hashes[l]
+			t.offset[t.count] = uint16(len(b))
 			t.count++
 			if l == 0 {
 				t.addWhole(wire, len(b))
@@ -114,7 +123,8 @@ func (t *nameTable) addQuestion(b []byte) {
 	labels := t.split(b[HeaderSize:])
 	keep := min(labels, maxSuffixes/2)
 	for l := range keep {
-		t.hash[keep-1-l], t.offset[keep-1-l] = t.hashes[l], HeaderSize+uint16(t.starts[l])
+		t.hash[keep-1-l] = t.hashes[l]
+		t.offset[keep-1-l] = HeaderSize + uint16(t.starts[l])
 	}
 	t.count = keep
 }

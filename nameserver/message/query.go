@@ -156,7 +156,7 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 		return m.parseOPTOnly(p, FormErr)
 	}
 	for i := range before + additional {
-		root := at < len(p) && p[at] == 0
+		hasRootName := at < len(p) && p[at] == 0
 		at = SkipName(p, at)
 		if at < 0 || at+10 > len(p) {
 			return FormErr
@@ -171,7 +171,8 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 		case record.TypeTSIG:
 			m.Signed = true // the slow path verifies it
 		case record.TypeOPT:
-			if m.EDNS || !root || i < before || !m.ParseOptions(p[at:at+length]) { // RFC 6891 section 6.1.1
+			isMisplaced := m.EDNS || !hasRootName || i < before // RFC 6891 section 6.1.1
+			if isMisplaced || !m.ParseOptions(p[at:at+length]) {
 				m.EDNS = true
 				return FormErr
 			}

@@ -95,9 +95,16 @@ func Truncate(p []byte) (size int, ok bool) {
 // section 5).
 func CacheLifetime(reply []byte) (seconds uint32) {
 	at := skipQuestions(reply)
-	if at < 0 || reply[2]&(FlagTC>>8) != 0 || (reply[3]&15 != NoError && reply[3]&15 != NXDomain) {
+	if at < 0 {
 		return 0
 	}
+
+	isTruncated := reply[2]&(FlagTC>>8) != 0
+	rcode := reply[3] & 15
+	if isTruncated || (rcode != NoError && rcode != NXDomain) {
+		return 0
+	}
+
 	answers := sectionCount(reply, 1)
 	lifetime := uint32(math.MaxUint32)
 	found := false
@@ -112,7 +119,9 @@ func CacheLifetime(reply []byte) (seconds uint32) {
 			lifetime = min(lifetime, ttl)
 			found = true
 		case t == record.TypeSOA && end-4 >= fixed+fixedSize:
-			lifetime, found = min(lifetime, ttl, binary.BigEndian.Uint32(reply[end-4:])), true // MINIMUM is the last field
+			minimum := binary.BigEndian.Uint32(reply[end-4:]) // the last field of the SOA
+			lifetime = min(lifetime, ttl, minimum)
+			found = true
 		}
 		at = end
 	}
