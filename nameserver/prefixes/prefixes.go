@@ -134,8 +134,9 @@ func buildRanges[V comparable](entries []Entry[V], otherwise V, lowest netip.Add
 	slices.SortStableFunc(entries, func(a, b Entry[V]) int {
 		return cmp.Or(a.Prefix.Addr().Compare(b.Prefix.Addr()), cmp.Compare(a.Prefix.Bits(), b.Prefix.Bits()))
 	})
+
 	out := []addrRange[V]{{value: otherwise}}
-	from := func(a netip.Addr, value V) {
+	startRange := func(a netip.Addr, value V) {
 		r := rangeAt[V](a)
 		r.value = value
 		if last := len(out) - 1; out[last].compare(r) == 0 {
@@ -145,28 +146,32 @@ func buildRanges[V comparable](entries []Entry[V], otherwise V, lowest netip.Add
 			out = append(out, r)
 		}
 	}
-	from(lowest, otherwise)
-	var open []Entry[V]
-	end := func() { // ends the innermost prefix
-		last := lastAddr(open[len(open)-1].Prefix)
-		open = open[:len(open)-1]
+
+	var enclosing []Entry[V]
+	endInnermost := func() {
+		last := lastAddr(enclosing[len(enclosing)-1].Prefix)
+		enclosing = enclosing[:len(enclosing)-1]
+
 		value := otherwise
-		if len(open) > 0 {
-			value = open[len(open)-1].Value
+		if len(enclosing) > 0 {
+			value = enclosing[len(enclosing)-1].Value
 		}
 		if next := last.Next(); next.IsValid() {
-			from(next, value)
+			startRange(next, value)
 		}
 	}
+
+	startRange(lowest, otherwise)
 	for _, e := range entries {
-		for len(open) > 0 && !open[len(open)-1].Prefix.Contains(e.Prefix.Addr()) {
-			end()
+		for len(enclosing) > 0 && !enclosing[len(enclosing)-1].Prefix.Contains(e.Prefix.Addr()) {
+			endInnermost()
 		}
-		open = append(open, e)
-		from(e.Prefix.Addr(), e.Value)
+		enclosing = append(enclosing, e)
+		startRange(e.Prefix.Addr(), e.Value)
 	}
-	for len(open) > 0 {
-		end()
+
+	for len(enclosing) > 0 {
+		endInnermost()
 	}
 	return out
 }
@@ -225,9 +230,12 @@ func (t *Table[V]) find(a netip.Addr) (ranges []addrRange[V], i int, r addrRange
 	s := &t.v6
 	first := first16Of6(r)
 	if a.Unmap().Is4() {
-		s, first = &t.v4, first16Of4(r)
+		s = &t.v4
+		first = first16Of4(r)
 	}
-	low, high := 0, len(s.ranges) // the first range starts at the lowest address
+
+	low := 0 // the first range starts at the lowest address
+	high := len(s.ranges)
 	if s.index != nil {
 		low = max(0, int(s.index[first])-1)
 		high = int(s.index[int(first)+1])
