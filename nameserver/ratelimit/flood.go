@@ -58,11 +58,16 @@ func (f *FloodSources) MoveTo(total map[uint64]uint64) {
 func NextFiltered(filtered []uint64, counts map[uint64]uint64, lost uint64, exempt func(uint64) bool) []uint64 {
 	var out []uint64
 	for prefix, n := range counts {
-		_, isFiltered := slices.BinarySearch(filtered, prefix)
-		if ((isFiltered && n*floodPassRate >= FloodMin/2) || (!isFiltered && lost >= FloodLost && n >= FloodMin)) && !exempt(prefix) {
+		isFlooding := lost >= FloodLost && n >= FloodMin
+		if _, isFiltered := slices.BinarySearch(filtered, prefix); isFiltered {
+			isFlooding = n*floodPassRate >= FloodMin/2
+		}
+		if isFlooding && !exempt(prefix) {
 			out = append(out, prefix)
 		}
 	}
+
+	// If there are too many, those with the most packets are filtered.
 	slices.SortFunc(out, func(a, b uint64) int { return int(min(counts[b], 1<<32)) - int(min(counts[a], 1<<32)) })
 	out = out[:min(len(out), maxFiltered)]
 	slices.Sort(out)

@@ -53,10 +53,12 @@ func (l *Limiter) allow(key, now uint64) bool {
 	const burst = int64(burstTime / time.Microsecond)
 	line := &l.lines[key%lineCount]
 	tag := key >> timeBits
+
 	for range maxTries {
+		// Find the key's bucket, or else the one with the earliest time, which is replaced.
 		at := 0
 		old := uint64(0)
-		ahead := int64(0)
+		ahead := int64(0) // microseconds until the key's admitted responses are paid off
 		earliest := int64(1) << 62
 		for i := range line {
 			word := line[i].Load()
