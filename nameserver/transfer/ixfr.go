@@ -99,7 +99,7 @@ func rrsetSize(owner int, t record.Type, set record.Set) (n int) {
 // maxBytes.
 func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody, ok bool) {
 	var all []resourceRecord
-	n := 0
+	diffCount := 0
 	size := 0
 	net := netDiff{removed: make(map[string]resourceRecord), added: make(map[string]resourceRecord)}
 	for d := range diffs {
@@ -113,7 +113,8 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody
 					all = append(all, r)
 					size += r.size()
 					if r.t == record.TypeSOA {
-						if n == 0 || side.soa == &net.to {
+						// The combined difference leads from the first old SOA to the last new one.
+						if diffCount == 0 || side.soa == &net.to {
 							*side.soa = r
 						}
 						continue
@@ -122,16 +123,19 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody
 				}
 			}
 		}
-		n++
+
+		diffCount++
 		if size > maxBytes {
 			return c, false
 		}
 	}
-	if n > 1 {
-		if one := net.records(); totalSize(one) < size {
-			all = one
+
+	if diffCount > 1 {
+		if combined := net.records(); totalSize(combined) < size {
+			all = combined
 		}
 	}
+
 	c.records = all
 	for i := range all {
 		c.addToTotals(apex, &all[i])

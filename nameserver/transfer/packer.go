@@ -72,7 +72,10 @@ func (p *packer) add(owner []byte, t record.Type, ttl uint32, rdata []byte, limi
 		}
 		p.setOwner(owner, shared, mark)
 	}
+
+	// Type, class, TTL, and room for the length of the RDATA.
 	p.b = append(p.b, byte(t>>8), byte(t), 0, classIN, byte(ttl>>24), byte(ttl>>16), byte(ttl>>8), byte(ttl), 0, 0)
+
 	start := len(p.b)
 	offset, count := record.CompressibleNames(t)
 	if count > 0 {
@@ -174,11 +177,13 @@ func (p *packer) writeName(wire []byte) {
 	for l := range labels {
 		at := int(p.labelStarts[l])
 		s := p.findSlot(p.labelHashes[l])
-		if s != nil && s.generation == p.generation && s.hash == p.labelHashes[l] && equalAt(p.b, int(s.offset), wire[at:]) {
+		isUsed := s != nil && s.generation == p.generation
+		if isUsed && s.hash == p.labelHashes[l] && equalAt(p.b, int(s.offset), wire[at:]) {
 			p.b = appendPointer(p.b, s.offset)
 			return
 		}
-		if s != nil && s.generation != p.generation && len(p.b) <= maxPointer {
+
+		if s != nil && !isUsed && len(p.b) <= maxPointer {
 			*s = slot{p.generation, uint16(len(p.b)), p.labelHashes[l]}
 		}
 		p.b = append(p.b, wire[at:at+1+int(wire[at])]...)

@@ -63,35 +63,37 @@ func (r *request) parse(msg []byte) (ok bool) {
 	r.class = binary.BigEndian.Uint16(msg[at+2:])
 	at += 4
 	r.questionLen = at - headerSize
-	counts := [3]int{}
-	for i := range counts {
-		counts[i] = int(binary.BigEndian.Uint16(msg[6+2*i:]))
-	}
-	soa := false
-	for section, count := range counts {
-		for range count {
+
+	const authority, additional = 1, 2 // indexes of sections, after the answer section
+	hasSerial := false
+	for section := range 3 {
+		for range binary.BigEndian.Uint16(msg[6+2*section:]) {
 			rr, next, ok := readRecord(msg, at)
 			if !ok {
 				return false
 			}
+
+			isAuthoritySOA := section == authority && rr.t == record.TypeSOA
 			switch {
-			case section == 1 && rr.t == record.TypeSOA && !soa && rr.owner.Equal(r.apex):
+			case isAuthoritySOA && !hasSerial && rr.owner.Equal(r.apex):
 				numbers, ok := record.ParseSOA(msg[rr.rdata:next])
 				if !ok {
 					return false
 				}
 				r.serial = numbers.Serial
-				soa = true
-			case section == 2 && rr.t == record.TypeOPT:
+				hasSerial = true
+			case section == additional && rr.t == record.TypeOPT:
 				r.edns = true
 				r.size = max(minUDP, int(rr.class))
 				options := msg[rr.rdata:next]
-				r.expire, r.padding = message.HasOption(options, message.OptionExpire), message.HasOption(options, message.OptionPadding)
+				r.expire = message.HasOption(options, message.OptionExpire)
+				r.padding = message.HasOption(options, message.OptionPadding)
 			}
 			at = next
 		}
 	}
-	return r.t != record.TypeIXFR || soa
+
+	return r.t != record.TypeIXFR || hasSerial
 }
 
 type rr struct {

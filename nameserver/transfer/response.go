@@ -17,14 +17,16 @@ func (a *session) sendAXFR(view store.Reader, zone uint32, apexKey []byte, soa r
 	if err := a.sendRRset(a.soa.owner, record.TypeSOA, soa); err != nil {
 		return err
 	}
-	var names record.KeyNames
-	var err error
+
 	each := view.EachSet
 	if a.viewName != "" {
 		each = func(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool) {
 			view.EachInView(zone, a.viewName, fn)
 		}
 	}
+
+	var names record.KeyNames
+	var err error
 	each(zone, func(name []byte, t record.Type, set record.Set) bool {
 		if t == record.TypeSOA && string(name) == string(apexKey) {
 			return true
@@ -147,7 +149,8 @@ func (a *session) startMessage() {
 		question = a.req.msg[headerSize : headerSize+a.req.questionLen]
 	}
 	a.packer.begin(header[:], question)
-	a.writing, a.maxSize = true, maxMessage-a.trailerSize()
+	a.writing = true
+	a.maxSize = maxMessage - a.trailerSize()
 }
 
 // sendMessage sends the current message and then yields the CPU. Otherwise a goroutine that answers
@@ -278,7 +281,8 @@ func (a *session) sendSOA() error {
 func (a *session) sendError(code rcode) error {
 	b := make([]byte, headerSize, minUDP)
 	copy(b, a.req.msg[:2])
-	b[2], b[3] = flagQR, byte(code)
+	b[2] = flagQR
+	b[3] = byte(code)
 	if a.req.questionLen > 0 {
 		b[5] = 1
 		b = append(b, a.req.msg[headerSize:headerSize+a.req.questionLen]...)

@@ -193,7 +193,11 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		}
 	}()
 	code, ok := a.authorize(view, from, wellFormed)
-	if ok && code != noError && a.sig != nil && a.sig.Good() && s.options.CatchUp != nil { // this node may lack a new zone or rule
+
+	// This node may still lack a new zone or rule.
+	isRefused := ok && code != noError
+	hasValidSignature := a.sig != nil && a.sig.Good()
+	if isRefused && hasValidSignature && s.options.CatchUp != nil {
 		view.Close()
 		s.options.CatchUp()
 		view = s.options.View()
@@ -222,7 +226,8 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 	}
 	zone, ok := view.FindZone(a.req.apex)
 	// A transfer from the file would block the reuse of its old pages.
-	if !ok || !view.Resident() || (s.options.Down != nil && s.options.Down(zone.ID)) {
+	isAvailable := ok && view.Resident()
+	if !isAvailable || (s.options.Down != nil && s.options.Down(zone.ID)) {
 		s.counters.failed.Add(1)
 		return a.sendError(servFail)
 	}
@@ -332,7 +337,7 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 	a.packer = a.server.pool.Get().(*packer)
 	defer a.server.pool.Put(a.packer)
 	counter := &a.server.counters.axfr
-	err := error(nil)
+	var err error
 	if c, ok := a.buildIXFR(view, diffs); ok {
 		counter = &a.server.counters.ixfr
 		err = a.sendIXFR(&c, diffs)
@@ -441,7 +446,12 @@ func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) 
 		return nil, false
 	}
 	s.active.Add(1)
-	return func() { s.active.Add(-1); <-all; <-c.slots; done() }, true
+	return func() {
+		s.active.Add(-1)
+		<-all
+		<-c.slots
+		done()
+	}, true
 }
 
 // acquire waits for a free slot until ctx ends.
