@@ -85,10 +85,12 @@ func ParseAlgorithm(s string) (a Algorithm, minMAC int, err error) {
 			return a, a.Size(), nil
 		case rest[0] == '-':
 			bits, err := strconv.Atoi(rest[1:])
-			if n := bits / 8; err != nil || bits%8 != 0 || n < max(minMACSize, a.Size()/2) || n > a.Size() {
+			minBits := 8 * max(minMACSize, a.Size()/2)
+			isInRange := bits >= minBits && bits <= 8*a.Size()
+			if err != nil || bits%8 != 0 || !isInRange {
 				return 0, 0,
 					fmt.Errorf("invalid algorithm %q: a MAC of %v must have at least %d bits, in multiples of 8 (RFC 8945 section 5.2.2.1)",
-						s, a, 8*max(minMACSize, a.Size()/2))
+						s, a, minBits)
 			}
 			return a, bits / 8, nil
 		}

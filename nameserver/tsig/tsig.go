@@ -172,15 +172,17 @@ func findRecord(msg []byte) (int, error) {
 		if at > len(msg) {
 			return 0, fmt.Errorf("%w: truncated record %d", ErrFormat, i+1)
 		}
-		if t == record.TypeTSIG {
-			if i != records-1 || additional == 0 {
-				return 0, errPosition
-			}
-			if at != len(msg) {
-				return 0, fmt.Errorf("%w: trailing data", ErrFormat)
-			}
-			return start, nil
+
+		if t != record.TypeTSIG {
+			continue
 		}
+		if i != records-1 || additional == 0 {
+			return 0, errPosition
+		}
+		if at != len(msg) {
+			return 0, fmt.Errorf("%w: trailing data", ErrFormat)
+		}
+		return start, nil
 	}
 	return 0, nil
 }
