@@ -39,14 +39,14 @@ func (s *Server) CatchUp(ctx context.Context) bool {
 		s.catchUpWaiters--
 	}()
 	c := s.pendingCatchUp
-	first := s.pendingCatchUp == nil
-	if first {
+	isFirst := c == nil
+	if isFirst {
 		c = &catchUpCall{done: make(chan struct{})}
 		s.pendingCatchUp = c
 	}
 	pause := time.Until(s.lastCatchUp.Add(minCatchUpInterval))
 	s.mu.Unlock()
-	if !first {
+	if !isFirst {
 		<-c.done // the first call has the earliest deadline
 		return c.ok
 	}

@@ -111,10 +111,12 @@ func (m *message) decodeZone(msg []byte) (c cursor, code rcode) {
 
 // decode parses the other sections, without the last `signed` records of the additional section.
 func (m *message) decode(c cursor, signed int) rcode {
+	const prerequisiteCount, updateCount, additionalCount = 6, 8, 10 // offsets in the header
 	count := func(at int) int { return int(binary.BigEndian.Uint16(c.msg[at:])) }
+
 	// The first error of a record decides, but parsing continues: a malformed message gets FORMERR.
 	code := noError
-	for range count(6) {
+	for range count(prerequisiteCount) {
 		r, ok := c.next()
 		if !ok {
 			return formErr
@@ -124,7 +126,8 @@ func (m *message) decode(c cursor, signed int) rcode {
 			code = rrCode
 		}
 	}
-	for range count(8) {
+
+	for range count(updateCount) {
 		r, ok := c.next()
 		if !ok {
 			return formErr
@@ -134,8 +137,9 @@ func (m *message) decode(c cursor, signed int) rcode {
 			code = rrCode
 		}
 	}
+
 	opts := 0
-	for range count(10) - signed {
+	for range count(additionalCount) - signed {
 		r, ok := c.next()
 		if ok && r.t == record.TypeOPT {
 			opts++
@@ -231,7 +235,8 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 			op.TTL = 0 // RFC 2181 section 8
 		}
 	case r.class == classANY:
-		if r.ttl != 0 || !r.empty() || (r.t.Meta() && r.t != record.TypeANY) {
+		isInvalidType := r.t.Meta() && r.t != record.TypeANY
+		if r.ttl != 0 || !r.empty() || isInvalidType {
 			return formErr
 		}
 		op.Kind = record.OpRemoveRRset
@@ -261,14 +266,16 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 		}
 	}
 	data, code := rdata(r, msg, valid)
-	if code == noError && wireErr != nil {
+	if code != noError {
+		return code
+	}
+	if wireErr != nil {
 		return refused // the message itself is well-formed
 	}
-	if code == noError {
-		op.Data = [][]byte{data}
-		m.ops = append(m.ops, op)
-	}
-	return code
+
+	op.Data = [][]byte{data}
+	m.ops = append(m.ops, op)
+	return noError
 }
 
 // rdata returns the uncompressed RDATA of a record without changing the case of names. If valid

@@ -12,7 +12,9 @@ func (a *request) logRefusal(code rcode) {
 	if code != refused && code != notAuth && a.message.invalidRecord == nil {
 		return
 	}
-	if a.sig == nil && code == refused && a.message.invalidRecord == nil && a.snapshot.ExpectsKerberos(a.message.zone) {
+
+	isDenied := code == refused && a.message.invalidRecord == nil
+	if isDenied && a.sig == nil && a.snapshot.ExpectsKerberos(a.message.zone) {
 		a.logger().Debug("update refused", slog.String("why", "not signed")) // Kerberos clients always try that first
 		return
 	}
@@ -31,7 +33,8 @@ func (a *request) logRefusal(code rcode) {
 	case a.client.Principal != "":
 		why = a.notAllowed(&record.Op{Owner: a.message.zone}).Error()
 	}
-	if code == refused && a.client.Principal != "" && a.message.invalidRecord == nil {
+
+	if isDenied && a.client.Principal != "" {
 		a.server.options.Kerberos.ReportNoRule(a.client, why)
 	}
 	if a.server.refusalLog.Allow(a.server.options.Now()) {

@@ -60,10 +60,15 @@ func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
 	namesHost := len(op.Data) > 0 && isHost(op.Data[0])
 	address, _ := op.Owner.ReverseAddress()
 	isFromAddress := a.transport != access.UDP && address == a.client.From.WithZone("")
+
+	// A replacement adds a record for this host, or removes others.
+	mayReplaceOthers := isOwnPTR && mayReplace && isFromAddress
+	isReplacement := namesHost == (op.Kind == record.OpAdd)
+
 	switch {
-	case isOwnPTR && mayReplace && isFromAddress && namesHost == (op.Kind == record.OpAdd):
+	case mayReplaceOthers && isReplacement:
 		if !a.message.replacesPTR {
-			removal := record.Op{Kind: record.OpRemoveRRset, Flags: record.OpUpdate, Zone: op.Zone, Owner: op.Owner, Type: op.Type}
+			removal := record.RemoveRRsetOp(op.Zone, op.Owner, op.Type).WithFlags(record.OpUpdate)
 			a.message.ops = slices.Insert(a.message.ops, 0, removal)
 			a.message.replacesPTR = true
 		}

@@ -66,7 +66,11 @@ func (a *request) replyTo(res *record.Result) []byte {
 
 // isPrerequisiteFailure reports whether a code is the answer to a prerequisite, which needs no reason.
 func isPrerequisiteFailure(code rcode) bool {
-	return code == yxDomain || code == yxRRset || code == nxDomain || code == nxRRset
+	switch code {
+	case yxDomain, yxRRset, nxDomain, nxRRset:
+		return true
+	}
+	return false
 }
 
 // refusalReply returns the response to a message that is not proposed. It names an invalid record.

@@ -245,9 +245,13 @@ func (a *request) check(view View) (code rcode, decided bool) {
 		}
 		return 0, true
 	}
-	a.sig, a.client = sig, access.Client{From: a.from.Addr().Unmap(), TLS: a.transport.Encrypted()}
+
+	a.sig = sig
+	a.client = access.Client{From: a.from.Addr().Unmap(), TLS: a.transport.Encrypted()}
 	version, options, edns := dns.FindOPT(a.msg)
-	a.message.edns, a.message.padded = edns, a.transport.Pads(dns.HasOption(options, dns.OptionPadding))
+	a.message.edns = edns
+	a.message.padded = a.transport.Pads(dns.HasOption(options, dns.OptionPadding))
+
 	signed := 0
 	if sig != nil {
 		signed = 1
@@ -294,20 +298,29 @@ func (a *request) check(view View) (code rcode, decided bool) {
 			return formErr, true
 		}
 	}
-	if !a.checkOps() {
+
+	if !a.checkOps() || !a.mayTestPrerequisites(key) {
 		a.mayBeOutdated = true
 		return refused, true
 	}
-	if a.snapshot.MayQuery(a.client, key) {
-		return 0, false
+	return 0, false
+}
+
+// mayTestPrerequisites reports whether the client may learn the outcome of all its prerequisites in
+// the zone with this apex key. A prerequisite reveals whether records exist, so the client must be
+// allowed to query the zone, or to update those records.
+func (a *request) mayTestPrerequisites(apexKey []byte) bool {
+	if a.snapshot.MayQuery(a.client, apexKey) {
+		return true
 	}
-	for i := range a.message.pre { // a prerequisite reveals whether records exist
-		if p := &a.message.pre[i]; !a.snapshot.Allows(a.client, access.Update, a.message.zone, p.Owner, p.Type) {
-			a.mayBeOutdated = true
-			return refused, true
+
+	for i := range a.message.pre {
+		p := &a.message.pre[i]
+		if !a.snapshot.Allows(a.client, access.Update, a.message.zone, p.Owner, p.Type) {
+			return false
 		}
 	}
-	return 0, false
+	return true
 }
 
 // checkOps reports whether the rules allow all updates. It may replace those of a principal.
