@@ -104,18 +104,24 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 	results, err := next(ctx, []record.Change{c})
 	if len(results) == 1 && results[0].Status == record.OK {
 		results = slices.Clone(results) // other goroutines may use them
-		var notes []string
-		for _, verdict := range j.verdicts {
-			storeVerdict(ctx, verdict, next)
-			if verdict.state.Problem != "" {
-				notes = append(notes, fmt.Sprintf("%v failed DNSSEC validation: %s", verdict.apex, verdict.state.Problem))
-			}
-		}
+		problems := storeVerdicts(ctx, j.verdicts, next)
 		if results[0].Reason == "" {
-			results[0].Reason = strings.Join(notes, "; ")
+			results[0].Reason = strings.Join(problems, "; ")
 		}
 	}
 	return results, err
+}
+
+// storeVerdicts stores the verdicts on an applied change. It returns a sentence for each zone that
+// failed validation.
+func storeVerdicts(ctx context.Context, verdicts []*Verdict, next ProposeFunc) (problems []string) {
+	for _, verdict := range verdicts {
+		storeVerdict(ctx, verdict, next)
+		if verdict.state.Problem != "" {
+			problems = append(problems, fmt.Sprintf("%v failed DNSSEC validation: %s", verdict.apex, verdict.state.Problem))
+		}
+	}
+	return problems
 }
 
 // hasVersion reports whether a change is the output of a signer instead of an edit.
@@ -234,7 +240,8 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 // the method Propose, does not affect the log and the statistics, and need not be closed.
 func (v *Validator) DryRun(ctx context.Context, state func() *store.View) *Validator {
 	out := &Validator{options: v.options, ctx: ctx, isDryRun: true}
-	out.options.View, out.options.Log = state, slog.New(slog.DiscardHandler)
+	out.options.View = state
+	out.options.Log = slog.New(slog.DiscardHandler)
 	out.options.CatchUp = func(context.Context) error { return nil }
 	out.noSearch.Store(true)
 	return out

@@ -47,7 +47,7 @@ func stateOf(view zoneSettings, zone record.Zone) state {
 // op returns the op that stores s.
 func (s *state) op(apex record.Name) record.Op {
 	value, _ := json.Marshal(s) // cannot fail
-	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneValidated, Data: [][]byte{value}}
+	return record.SetZoneSettingOp(apex, record.ZoneValidated, value)
 }
 
 // describeRefusal returns the reason for the refusal and its consequences.

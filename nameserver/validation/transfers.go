@@ -44,7 +44,8 @@ func (v *Validator) CheckContent(ctx context.Context, content *draft.Content, di
 	return v.withZone(content.Apex(), func(view *store.View, zone record.Zone) (*Verdict, error) {
 		next := version{serial: content.Serial(), content: content.Indexed(), settings: view, primary: primary}
 		if diff != nil {
-			next.incremental, next.touched = true, diff.Touched()
+			next.incremental = true
+			next.touched = diff.Touched()
 		}
 		return v.validate(ctx, view, zone, &next)
 	})
@@ -96,9 +97,14 @@ func (v *Validator) CheckServed(ctx context.Context, apex record.Name, primary s
 			s.withdraw(primary)
 			return &Verdict{apex: apex, state: s}, nil
 		}
-		if s.Refused != nil || (s.Validated && (s.Problem == "" || !v.hasOtherDS(ctx, view, apex, s))) {
+		if s.Refused != nil {
 			return nil, nil
 		}
+
+		if s.Validated && (s.Problem == "" || !v.hasOtherDS(ctx, view, apex, s)) {
+			return nil, nil
+		}
+
 		return v.validate(ctx, view, zone, &version{serial: zone.Serial, content: view.Content(zone.ID), settings: view, isServed: true})
 	})
 }
@@ -110,10 +116,15 @@ func (v *Validator) Refused(ctx context.Context, apex record.Name, serial uint32
 		s := stateOf(view, zone)
 		now := time.Now()
 		offer := s.Refused.offerOf(primary)
-		if offer == nil || offer.Serial != serial || (offer.Retry != 0 && offer.Retry <= now.Unix()) ||
-			!policyOf(view, apex).refuses(s.Expires, now) || v.hasOtherDS(ctx, view, apex, s) {
+		if offer == nil || offer.Serial != serial {
 			return nil, nil
 		}
+
+		isRetryDue := offer.Retry != 0 && offer.Retry <= now.Unix()
+		if isRetryDue || !policyOf(view, apex).refuses(s.Expires, now) || v.hasOtherDS(ctx, view, apex, s) {
+			return nil, nil
+		}
+
 		if serial != s.Refused.Serial { // only the problem of the last one is stored
 			return nil, fmt.Errorf("%w: serial %d of %v failed DNSSEC validation", ErrRefused, serial, zone.Apex)
 		}

@@ -126,8 +126,10 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	served := view.Content(zone.ID)
 	apexKey := zone.Apex.Key()
 	servedKeys := served.Get(apexKey, record.TypeDNSKEY)
+
 	stored := s
-	v.updateDS(ctx, view, next.settings, zone.Apex, &s, !bytes.Equal(servedKeys, next.content.Get(apexKey, record.TypeDNSKEY)))
+	keysChange := !bytes.Equal(servedKeys, next.content.Get(apexKey, record.TypeDNSKEY))
+	v.updateDS(ctx, view, next.settings, zone.Apex, &s, keysChange)
 	if s.Refused != nil && !s.hasSameDS(&stored) {
 		s.Refused.Offers = nil // they may be valid now
 	}
@@ -190,7 +192,8 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 		return verdict, nil
 	}
 	s.refuse(next, problem, report.ValidFrom, now)
-	verdict.state, verdict.Err = s, refusalError(&s, zone.Apex, now)
+	verdict.state = s
+	verdict.Err = refusalError(&s, zone.Apex, now)
 	return verdict, nil
 }
 

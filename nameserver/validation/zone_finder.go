@@ -40,11 +40,11 @@ func (f *zoneFinder) addChange(c *record.Change) {
 		switch op := &c.Ops[i]; {
 		case op.Kind == record.OpZoneUndelete: // it restores the policy, too
 			f.addApex(op.Owner)
-		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneValidation:
-			if len(op.Data) > 0 && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return changesContent(&op) }) {
+		case op.IsZoneSetting(record.ZoneValidation):
+			if !op.DeletesSetting() && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return changesContent(&op) }) {
 				f.addApex(op.Owner)
 			}
-		case f.noPolicies || op.Flags&record.OpPulled != 0 || !changesContent(op):
+		case f.noPolicies || op.HasFlag(record.OpPulled) || !changesContent(op):
 		case op.Kind == record.OpLoadCommit: // the load of a new zone does not change its parent zone
 			if _, exists := f.view.FindZone(op.Owner); exists {
 				f.addName(op.Owner)
@@ -62,7 +62,8 @@ func (f *zoneFinder) addChange(c *record.Change) {
 
 // belongsToParent reports whether an op concerns DS records or their signatures.
 func belongsToParent(op *record.Op) bool {
-	isDS := op.Type == record.TypeDS || (op.Type == record.TypeRRSIG && len(op.Data) > 0 && record.Covered(op.Data[0]) == record.TypeDS)
+	signsDS := op.Type == record.TypeRRSIG && len(op.Data) > 0 && record.Covered(op.Data[0]) == record.TypeDS
+	isDS := op.Type == record.TypeDS || signsDS
 	return isDS && op.Owner.Valid() && op.Owner != record.Root
 }
 
@@ -73,7 +74,7 @@ func changesContent(op *record.Op) bool {
 		record.OpLoadCommit, record.OpZoneReturn, record.OpTouch, record.OpExpire:
 		return true
 	}
-	return op.Kind == record.OpZoneSetting && op.Type == record.ZoneZONEMD
+	return op.IsZoneSetting(record.ZoneZONEMD)
 }
 
 // addName adds the zone that encloses a name if that has a policy.
