@@ -31,7 +31,8 @@ type PoolReader struct {
 // given type from the client at from. It returns false if weighted pools do not affect such
 // queries.
 func (r *PoolReader) Reset(all lookup.Reader, pools PoolSource, view string, from netip.Addr, qtype record.Type) bool {
-	if !from.IsValid() || (!qtype.IsGenerated() && qtype != record.TypeANY && qtype != record.TypeRRSIG) {
+	isAffectedType := qtype.IsGenerated() || qtype == record.TypeANY || qtype == record.TypeRRSIG
+	if !from.IsValid() || !isAffectedType {
 		return false
 	}
 	r.Reader = all
