@@ -69,43 +69,56 @@ func (i *Interface) findEndpoints() (map[endpoint]struct{}, error) {
 	if err != nil {
 		return nil, err
 	}
-	tags := vlansOf(i.options.Name)
-	stripped := len(tags) > 0 && stripsTags(i.options.Name)
-	out := make(map[endpoint]struct{})
 	i.removed.Store(!slices.ContainsFunc(all, func(ifi net.Interface) bool { return ifi.Index == i.index }))
+
+	tags := vlansOf(i.options.Name)
+	hidesVLANs := len(tags) > 0 && stripsTags(i.options.Name)
+
+	endpoints := make(map[endpoint]struct{})
 	for _, ifi := range all {
-		if ifi.Index == i.index {
+		isSelf := ifi.Index == i.index
+		if isSelf {
 			i.mtu.Store(int64(ifi.MTU))
 		}
-		tag, vlan := tags[ifi.Name]
-		service := !vlan && ifi.Index != i.index && isVirtual(ifi.Name)
-		if (!vlan && ifi.Index != i.index && !service) || (service && stripped) {
-			continue
+
+		tag, isVLAN := tags[ifi.Name]
+		if !isSelf && !isVLAN {
+			hasServiceAddresses := isVirtual(ifi.Name)
+			if !hasServiceAddresses || hidesVLANs {
+				continue
+			}
 		}
+
 		addrs, err := ifi.Addrs()
 		if err != nil {
 			continue // the interface was removed
 		}
 		for _, a := range addrs {
-			n, ok := a.(*net.IPNet)
-			if !ok {
-				continue
-			}
-			addr, _ := netip.AddrFromSlice(n.IP)
-			addr = addr.Unmap()
-			if addr.IsLoopback() || addr.IsLinkLocalUnicast() { // replies outside of the worker would need the interface
-				continue
-			}
-			for _, b := range i.options.Bound {
-				if b.Addr() == addr || (b.Addr().IsUnspecified() && b.Addr().Is4() == addr.Is4()) {
-					if len(out) < maxEndpoints {
-						out[newEndpoint(tag, netip.AddrPortFrom(addr, b.Port()))] = struct{}{}
-					}
-				}
-			}
+			i.addEndpoints(endpoints, tag, a)
 		}
 	}
-	return out, nil
+	return endpoints, nil
+}
+
+// addEndpoints adds an endpoint for each port on which the server listens at an interface's address.
+func (i *Interface) addEndpoints(endpoints map[endpoint]struct{}, tag uint16, a net.Addr) {
+	network, ok := a.(*net.IPNet)
+	if !ok {
+		return
+	}
+
+	addr, _ := netip.AddrFromSlice(network.IP)
+	addr = addr.Unmap()
+	if addr.IsLoopback() || addr.IsLinkLocalUnicast() { // replies outside of the worker would need the interface
+		return
+	}
+
+	for _, bound := range i.options.Bound {
+		isWildcardOfFamily := bound.Addr().IsUnspecified() && bound.Addr().Is4() == addr.Is4()
+		if (bound.Addr() == addr || isWildcardOfFamily) && len(endpoints) < maxEndpoints {
+			endpoints[newEndpoint(tag, netip.AddrPortFrom(addr, bound.Port()))] = struct{}{}
+		}
+	}
 }
 
 // isVirtual reports whether an interface has no link to other hosts: lo or a dummy.
@@ -129,7 +142,8 @@ func vlansOf(name string) map[string]uint16 {
 		fields := strings.Fields(string(text))
 		at := slices.Index(fields, "VID:")
 		device := slices.Index(fields, "Device:")
-		if at < 0 || device < 0 || device+1 >= len(fields) || fields[device+1] != name {
+		hasDevice := device >= 0 && device+1 < len(fields)
+		if at < 0 || !hasDevice || fields[device+1] != name {
 			continue
 		}
 		if tag, err := strconv.ParseUint(fields[at+1], 10, 12); err == nil {

@@ -103,6 +103,7 @@ func (h *Headers) addresses(f []byte) []byte {
 // the query in its frame f. It returns the size of the new frame. The reply is sent to the Ethernet
 // address from which the query came.
 func (h *Headers) Reply(out, f []byte, n int) int {
+	// Ethernet: the addresses are swapped; the VLAN tag and the type remain.
 	copy(out[0:6], f[6:12])
 	copy(out[6:12], f[0:6])
 	copy(out[12:h.ip], f[12:h.ip])
@@ -127,6 +128,8 @@ func (h *Headers) Reply(out, f []byte, n int) int {
 		copy(ip[8:24], old[24:40])
 		copy(ip[24:40], old[8:24])
 	}
+
+	// UDP: the ports are swapped. The checksum is 0 while it is computed.
 	copy(u[0:2], old[len(old)-6:])
 	copy(u[2:4], old[len(old)-8:])
 	binary.BigEndian.PutUint16(u[4:], uint16(len(u)))

@@ -195,6 +195,8 @@ func (i *Interface) FilterPrefixes(prefixes []netip.Prefix) error {
 			return err
 		}
 	}
+
+	// The program only contains the lookup of prefixes while there are any.
 	filtering := len(wanted) > 0
 	if filtering == i.filtering {
 		return nil

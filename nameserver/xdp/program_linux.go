@@ -101,6 +101,17 @@ const (
 // endpoints. The kernel handles all others, and those of queues without a socket. If filtering is
 // set, the program also drops most packets from filtered prefixes. Otherwise it omits this lookup.
 func newProgram(m tables, filtering bool) (*ebpf.Program, error) {
+	ins := append(parseHeaders(filtering), dispatchPacket(m, filtering)...)
+	return ebpf.NewProgram(&ebpf.ProgramSpec{Name: "eider_dns", Type: ebpf.XDP, Instructions: ins, License: "Apache-2.0"})
+}
+
+// parseHeaders returns the first half of the program. It jumps to "pass" for packets that are not
+// plain UDP queries. Others reach "take", with their destination at stackEndpoint and, if filtering
+// is set, the prefix of their source in R5.
+//
+// R6 holds the context, R7 the start of the IP header, R8 the end of the packet, and R9 the VLAN tag,
+// to which the destination port is added.
+func parseHeaders(filtering bool) asm.Instructions {
 	ins := asm.Instructions{
 		asm.Mov.Reg(asm.R6, asm.R1),
 		asm.LoadMem(asm.R2, asm.R6, 0, asm.Word), // start of the packet
@@ -177,6 +188,12 @@ func newProgram(m tables, filtering bool) (*ebpf.Program, error) {
 			asm.And.Reg(asm.R5, asm.R4),
 		)
 	}
+	return ins
+}
+
+// dispatchPacket returns the second half of the program, with the labels "take" and "pass". It looks
+// up the keys from parseHeaders, and redirects the packet, drops it or passes it to the kernel.
+func dispatchPacket(m tables, filtering bool) asm.Instructions {
 	lookup := func(table *ebpf.Map, at int32) asm.Instructions {
 		return asm.Instructions{
 			asm.LoadMapPtr(asm.R1, table.FD()), asm.Mov.Reg(asm.R2, asm.RFP), asm.Add.Imm(asm.R2, at), asm.FnMapLookupElem.Call(),
@@ -205,8 +222,8 @@ func newProgram(m tables, filtering bool) (*ebpf.Program, error) {
 		)
 	}
 	accept[0] = accept[0].WithSymbol("take")
-	ins = append(ins, accept...)
-	ins = append(ins,
+
+	return append(accept,
 		asm.LoadMem(asm.R2, asm.R6, 16, asm.Word).WithSymbol("queue"),
 		asm.LoadMapPtr(asm.R1, m.sockets.FD()),
 		asm.Mov.Imm(asm.R3, xdpPass),
@@ -215,5 +232,4 @@ func newProgram(m tables, filtering bool) (*ebpf.Program, error) {
 		asm.Mov.Imm(asm.R0, xdpPass).WithSymbol("pass"),
 		asm.Return(),
 	)
-	return ebpf.NewProgram(&ebpf.ProgramSpec{Name: "eider_dns", Type: ebpf.XDP, Instructions: ins, License: "Apache-2.0"})
 }

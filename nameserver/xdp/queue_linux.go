@@ -248,7 +248,9 @@ func (q *Queue) Flush(n int) {
 	}
 	for try := 0; q.send.needsWakeup() && atomic.LoadUint32(q.send.consumer) != q.send.local && try < wakeTries; try++ {
 		_, _, errno := unix.RawSyscall6(unix.SYS_SENDTO, uintptr(q.fd), 0, 0, unix.MSG_DONTWAIT, 0, 0)
-		if errno != 0 && errno != unix.EAGAIN && errno != unix.EBUSY && errno != unix.ENOBUFS && errno != unix.EINTR {
+		switch errno {
+		case 0, unix.EAGAIN, unix.EBUSY, unix.ENOBUFS, unix.EINTR:
+		default:
 			return // the interface is down; clients will retry
 		}
 	}

@@ -29,7 +29,9 @@ func newRing[T any](fd int, offset int64, o unix.XDPRingOffset) (r ring[T], err 
 		return r, err
 	}
 	index := func(at uint64) *uint32 { return (*uint32)(unsafe.Pointer(&r.memory[at])) }
-	r.producer, r.consumer, r.flags = index(o.Producer), index(o.Consumer), index(o.Flags)
+	r.producer = index(o.Producer)
+	r.consumer = index(o.Consumer)
+	r.flags = index(o.Flags)
 	r.entries = unsafe.Slice((*T)(unsafe.Pointer(&r.memory[o.Desc])), ringSize)
 	return r, nil
 }
