@@ -353,9 +353,11 @@ func (r *Rule) Check() error {
 	case r.Token == AnyToken && r.Match != MatchSelf:
 		return fmt.Errorf("--token '*' lets each token update only the name that it has itself; add --name self")
 	}
+
 	if err := cmp.Or(r.checkKerberos(), r.checkNarrow(), inMember("owner", r.checkName())); err != nil {
 		return err
 	}
+
 	for _, t := range r.Types {
 		if t.Meta() && !t.Local() {
 			return inMember("types", fmt.Errorf("%v is not a record type; omit the types to allow all", t))

@@ -103,6 +103,7 @@ func (g *Guards) IsPrimaryOf(client Client, apexKey []byte) bool {
 	if g.settings == nil {
 		return false
 	}
+
 	for _, p := range g.settings.primaries[string(apexKey)] {
 		matchesKey := p.Key != "" && p.Key == client.Key
 		matchesAddress := p.Key == "" && p.From == client.From

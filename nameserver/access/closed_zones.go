@@ -57,10 +57,12 @@ func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 	if g.OpenTo(nil, apexKey) || zone.Equal(source) {
 		return true
 	}
+
 	for apex, rules := range g.rules.rules {
 		if zone != "" && apex != EveryZone && !apex.Equal(zone) {
 			continue
 		}
+
 		for _, r := range rules.list() {
 			writesAlias := r.OverHTTP() && slices.Contains(r.Types, record.TypeAlias)
 			if !writesAlias {

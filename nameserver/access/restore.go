@@ -56,6 +56,7 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 	if err != nil {
 		return plan, err
 	}
+
 	if limit := ruleList.Capacity(current); len(wantedKeys) > limit || len(wantedRules) > limit {
 		advice := "remove some from the cluster"
 		if limit < ruleList.Limit {
@@ -64,20 +65,24 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 		return plan, fmt.Errorf("the backup and the cluster together have %d keys and %d access rules, but the limit is %d each; %s",
 			len(wantedKeys), len(wantedRules), limit, advice)
 	}
+
 	w := newSlotWriter(current, slices.Concat(keys, rules))
 	// New keys are accepted only if the secret has this fingerprint, so working keys determine it.
 	keepsWorkingKey := slices.ContainsFunc(wantedKeys, o.isWorkingKey)
 	if hasKeys(saved) && !keepsWorkingKey {
 		w.fingerprint = [8]byte(keysFingerprint(saved))
 	}
+
 	if err := cmp.Or(w.convert(&keyList.Kind, wantedKeys), w.convert(&ruleList.Kind, wantedRules)); err != nil {
 		return plan, err
 	}
 	w.endChange()
+
 	if slices.ContainsFunc(w.changes, func(c record.Change) bool { return slots.IsBelowLevel(current, c.Level) }) {
 		return plan, errors.New("the keys and access rules of the backup need a higher feature level than the cluster has; " +
 			"upgrade all nodes, and run `eider cluster upgrade finish`")
 	}
+
 	plan.Changes = w.changes
 	return plan, nil
 }

@@ -91,6 +91,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 	if err := dec.Decode(&j); err != nil {
 		return err
 	}
+
 	*r = Rule{
 		ID:         j.ID,
 		Token:      j.Token,
@@ -109,6 +110,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		Realm:      j.Realm,
 		ReplacePTR: j.ReplacePTR,
 	}
+
 	if j.Zone != "" && len(j.Zones) > 0 {
 		return errors.New("a rule has either zone or zones; list all its zones in zones")
 	}
@@ -117,12 +119,14 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		return inMember("zone", fmt.Errorf("zone: %w", err))
 	}
 	*r = r.WithZones(zones...)
+
 	if j.Key != "" {
 		if r.Key, err = record.ParseName(j.Key); err != nil {
 			return inMember("key", fmt.Errorf("key: %w", err))
 		}
 		r.Key = r.Key.Lower()
 	}
+
 	for _, s := range j.Allow {
 		op, err := ParseOperation(s)
 		if err != nil {
@@ -130,9 +134,11 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		}
 		r.Allow |= op
 	}
+
 	if r.Match, r.Owner, err = ParseOwner(j.Owner); err != nil {
 		return inMember("owner", err)
 	}
+
 	for _, s := range j.Types {
 		t, ok := record.ParseType(s)
 		if !ok {
@@ -140,6 +146,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		}
 		r.Types = append(r.Types, t)
 	}
+
 	for _, p := range r.Prefixes {
 		if !p.IsValid() {
 			return inMember("prefixes", fmt.Errorf("invalid prefix"))

@@ -100,17 +100,20 @@ func (s *ruleSet) any(client *Client, matches func(*Rule) bool) bool {
 	if s == nil || s.index == nil {
 		return slices.ContainsFunc(s.list(), matches)
 	}
+
 	x := s.index
 	for _, rules := range [...][]*Rule{x.byKey[client.Key], x.byToken[client.Token], x.byToken[AnyToken], x.byUser[client.Person]} {
 		if slices.ContainsFunc(rules, matches) {
 			return true
 		}
 	}
+
 	for _, group := range client.Groups {
 		if slices.ContainsFunc(x.byGroup[group], matches) {
 			return true
 		}
 	}
+
 	if p := client.Principal; p != "" {
 		for _, name := range [...]string{string(p), string(p.pattern()), p.Realm()} {
 			if slices.ContainsFunc(x.byKerberos[name], matches) {
@@ -118,6 +121,7 @@ func (s *ruleSet) any(client *Client, matches func(*Rule) bool) bool {
 			}
 		}
 	}
+
 	from := client.From.Unmap()
 	for _, bits := range *x.lengthsFor(from) {
 		if p, err := from.Prefix(bits); err == nil && slices.ContainsFunc(x.byPrefix[p], matches) {

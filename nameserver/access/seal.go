@@ -77,15 +77,18 @@ const (
 func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) {
 	view := s.view()
 	defer view.Close()
+
 	choice := SecretChoiceOf(view)
 	if !choice.IsSwitched {
 		return nil, false
 	}
+
 	set, _ := s.reload()
 	current := set.inFiles.find(choice.Current) // a secret that is only in memory would be lost with the process
 	if current == nil {
 		return nil, true
 	}
+
 	room := 0 // bytes left in the last change
 	thefts := readThefts(view)
 	var exposed []fingerprintID
@@ -93,11 +96,13 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 		if opens(current, v) {
 			continue
 		}
+
 		ciphertext := set.known.reencrypt(v, current)
 		if ciphertext == nil {
 			lacksSecret = lacksSecret || v.Context == ""
 			continue
 		}
+
 		if room <= 0 {
 			if len(changes) == maxReencryptions {
 				break
@@ -105,6 +110,7 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 			changes = append(changes, record.Change{Pre: choiceUnchanged(view)})
 			room = maxReencryptedBytes
 		}
+
 		last := &changes[len(changes)-1]
 		op := v.ReplaceOp(ciphertext)
 		last.Ops = append(last.Ops, op)

@@ -165,10 +165,12 @@ func (s *Secret) Check() (state SecretState) {
 	set, err := s.readAsAtStart()
 	view := s.view()
 	defer view.Close()
+
 	choice := SecretChoiceOf(view)
 	if choice.IsSwitched && set.inFiles.find(choice.Current) == nil {
 		state.Missing = choice.Current
 	}
+
 	hasClusterSecret := slices.ContainsFunc(set.inFiles, func(secret []byte) bool { return s.isOfCluster(view, secret) })
 	for v := range s.stored(view) {
 		switch at := set.known.indexFor(v); {
@@ -179,11 +181,13 @@ func (s *Secret) Check() (state SecretState) {
 		case v.IsDeleted && hasClusterSecret: // an operator could neither replace nor remove it
 			continue
 		}
+
 		state.Unusable++
 		if len(state.Labels) < maxLabels {
 			state.Labels = append(state.Labels, v.Label)
 		}
 	}
+
 	switch {
 	case state.Unusable == 0:
 	case err != nil:

@@ -126,10 +126,12 @@ func (e *Editor) RetireSecrets(ctx context.Context, checkLost func(id string) er
 	if e.CatchUp != nil { // no precondition covers the values
 		e.CatchUp(ctx)
 	}
+
 	return e.editChoice(ctx, func(view Reader, c *SecretChoice) error {
 		if len(c.Previous)+len(c.Retired) == 0 {
 			return errors.New("the cluster has no previous secret; first run `eider key new-secret` and `eider key switch-secret`")
 		}
+
 		found := e.Secret.inventory(view)
 		idsInFiles := e.Secret.FileIDs()
 		if !slices.Contains(idsInFiles, c.Current) {
@@ -139,6 +141,7 @@ func (e *Editor) RetireSecrets(ctx context.Context, checkLost func(id string) er
 			return fmt.Errorf("stored values still need a previous secret (%d); the leader re-encrypts them if it has both secrets: "+
 				"see `eider key list-secrets`", pending)
 		}
+
 		for _, id := range c.Previous {
 			if len(found.Undecryptable) == 0 || slices.Contains(idsInFiles, id) {
 				continue
@@ -147,6 +150,7 @@ func (e *Editor) RetireSecrets(ctx context.Context, checkLost func(id string) er
 				return err
 			}
 		}
+
 		retired := slices.Concat(c.Retired, c.Previous)
 		c.Previous = nil
 		c.Retired = retired[max(0, len(retired)-maxRetired):]

@@ -76,6 +76,7 @@ func (s *Secret) inventory(view Reader) SecretInventory {
 	inv := SecretInventory{Secrets: []SecretInfo{}, Undecryptable: []string{}}
 	set, err := s.reload()
 	choice := SecretChoiceOf(view)
+
 	for _, id := range choice.Retired {
 		inv.entry(id).State = SecretRetired
 	}
@@ -87,6 +88,7 @@ func (s *Secret) inventory(view Reader) SecretInventory {
 	} else if err == nil {
 		inv.entry(fingerprintText(set.active(choice))).State = SecretCurrent
 	}
+
 	counts := make([]int, len(set.known))
 	for v := range s.storedWithContexts(view) {
 		if at := set.known.indexFor(v); at >= 0 {
@@ -95,6 +97,7 @@ func (s *Secret) inventory(view Reader) SecretInventory {
 			inv.Undecryptable = append(inv.Undecryptable, v.Label)
 		}
 	}
+
 	for at, count := range counts {
 		if count > 0 {
 			inv.entry(fingerprintText(set.known[at])).Values = count

@@ -94,8 +94,10 @@ func (s *Secret) load(rereadsUnchanged bool) (set secretSet, firstErr error) {
 	if s.path == "" {
 		return set, fmt.Errorf("%w: \"secret_file\" is missing in the config; add it, for example \"secret.key\"", ErrNoSecret)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	files := map[string]secretFile{}
 	for _, path := range SecretFiles(s.path) {
 		file, err := s.files[path].refreshed(path, rereadsUnchanged)
@@ -106,13 +108,16 @@ func (s *Secret) load(rereadsUnchanged bool) (set secretSet, firstErr error) {
 		files[path] = file
 		set.inFiles = set.inFiles.with(file.secret)
 	}
+
 	if len(set.inFiles) > 1 {
 		set.inFiles = set.inFiles.startingWith(ReadSecretRecord(s.path).Current)
 	}
+
 	set.known = set.inFiles
 	for _, secret := range s.set.known {
 		set.known = set.known.with(secret)
 	}
+
 	s.set = set
 	s.files = files
 	return set, firstErr

@@ -53,6 +53,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 	for i := range obsolete {
 		obsolete[i] = w.slots[list.Setting(i)]
 	}
+
 	// replace gives entries the slots of matching obsolete ones, and returns the other entries.
 	replace := func(entries []*slotEntry, matches func(e, old *slotEntry) bool) (rest []*slotEntry) {
 		for _, e := range entries {
@@ -61,14 +62,17 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 				rest = append(rest, e)
 				continue
 			}
+
 			obsolete[i] = nil
 			w.set(list.Setting(i), e)
 			w.endStep()
 		}
 		return rest
 	}
+
 	missing := replace(wanted, (*slotEntry).hasValueOf)
 	missing = replace(missing, func(e, old *slotEntry) bool { return !old.isDivided && e.isReplacedBy(old) })
+
 	// A rule for several zones may have no single replacement. It remains until all are stored.
 	var deferred []*slotEntry
 	restricted := restrictedZones(missing)
@@ -82,10 +86,12 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 			w.endStep()
 		}
 	}
+
 	if excess := len(wanted) + len(deferred) - list.Capacity(w.edit); excess > 0 {
 		return fmt.Errorf("the %s of the backup cannot replace those of the cluster without a gap; "+
 			"remove %d from the cluster", list.Plural, excess)
 	}
+
 	for _, e := range missing {
 		w.set(w.freeSlot(list, e.slot), e)
 		w.endStep()
@@ -94,6 +100,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 		w.set(e.slot, nil)
 		w.endStep()
 	}
+
 	if !w.keepsSlots(list) {
 		w.returnToOwnSlots(list, wanted)
 	}

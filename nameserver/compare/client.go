@@ -234,6 +234,7 @@ func (c *client) exchangeTCP(unanswered []int) ([]int, error) {
 		}
 		c.tcp = conn
 	}
+
 	_ = c.tcp.SetDeadline(time.Now().Add(maxTries * c.timeout))
 	var out []byte
 	for _, i := range unanswered {
@@ -244,12 +245,14 @@ func (c *client) exchangeTCP(unanswered []int) ([]int, error) {
 		c.closeTCP()
 		return unanswered, err
 	}
+
 	for len(unanswered) > 0 {
 		p, err := readTCP(c.tcp)
 		if err != nil {
 			c.closeTCP()
 			return unanswered, err
 		}
+
 		for k, i := range unanswered {
 			if len(p) < 12 || binary.BigEndian.Uint16(p) != c.id+uint16(i) {
 				continue

@@ -136,6 +136,7 @@ func (c *Comparison) Run(ctx context.Context, source Source) (Summary, error) {
 	})
 	close(questions)
 	running.Wait()
+
 	if err == nil {
 		err = context.Cause(ctx)
 	}
@@ -145,6 +146,7 @@ func (c *Comparison) Run(ctx context.Context, source Source) (Summary, error) {
 	for _, d := range c.postponed { // the comparison ended before they could be checked again
 		err = errors.Join(err, c.differences.add(d))
 	}
+
 	if errors.Is(err, context.Canceled) {
 		err = nil // requested by the caller
 	}

@@ -124,6 +124,7 @@ func (w *worker) requery(ctx context.Context, list []Question) (differs []Differ
 	if ctx.Err() != nil {
 		return nil
 	}
+
 	var glue map[int]bool
 	for i := range list {
 		d := w.compareReplies(list, i)
@@ -136,9 +137,11 @@ func (w *worker) requery(ctx context.Context, list []Question) (differs []Differ
 		}
 		differs = w.collect(differs, d)
 	}
+
 	if len(glue) == 0 {
 		return differs
 	}
+
 	w.queryTCP(len(list), glue) // over TCP, no glue is omitted
 	for i := range glue {
 		d := w.compareReplies(list, i)
@@ -203,12 +206,14 @@ func (w *worker) retryPostponed(ctx context.Context) error {
 		isLastTry := !time.Now().Before(end)
 		list := c.postponed
 		c.postponed = nil
+
 		for len(list) > 0 {
 			n := min(len(list), w.maxBatch)
 			if err := c.limiter.wait(ctx, n); err != nil {
 				c.postponed = append(c.postponed, list...)
 				return err
 			}
+
 			questions := make([]Question, n)
 			for i := range questions {
 				questions[i] = list[i].Question
@@ -222,6 +227,7 @@ func (w *worker) retryPostponed(ctx context.Context) error {
 			}
 			list = list[n:]
 		}
+
 		if len(c.postponed) == 0 {
 			return nil
 		}

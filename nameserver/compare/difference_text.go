@@ -25,6 +25,7 @@ func replyText(r *reply.Reply) (s ReplyText) {
 	if r == nil {
 		return s
 	}
+
 	s.Rcode = reply.RcodeName(r.Rcode)
 	for _, f := range []struct {
 		flag uint16
@@ -34,11 +35,13 @@ func replyText(r *reply.Reply) (s ReplyText) {
 			s.Flags = append(s.Flags, f.name)
 		}
 	}
+
 	var m dns.Msg
 	if err := m.Unpack(r.Packet); err != nil {
 		s.Answer = []string{"unreadable: " + err.Error()}
 		return s
 	}
+
 	text := func(rrs []dns.RR) (out []string) {
 		for _, rr := range rrs {
 			if rr.Header().Rrtype != dns.TypeOPT {
@@ -68,9 +71,11 @@ func (d Difference) Lines() (out []string) {
 	if !onlyAnswersMatter {
 		sections = append(sections, [2][]string{old.Authority, new.Authority})
 	}
+
 	if d.Cause == Glue {
 		sections = append(sections, [2][]string{old.Additional, new.Additional})
 	}
+
 	for _, s := range sections {
 		out = append(out, linesOnlyIn("- ", s[0], s[1])...)
 		out = append(out, linesOnlyIn("+ ", s[1], s[0])...)

@@ -26,6 +26,7 @@ func (p *replyPair) onlyOneHasSignerRecords() bool {
 	if len(with.Sections[reply.Answer]) == 0 {
 		with, without = without, with
 	}
+
 	answer := with.Sections[reply.Answer]
 	soa := findSOA(without.Sections[reply.Authority])
 	if !isOptionalSignerType(p.q.Type) || len(answer) == 0 || len(without.Sections[reply.Answer]) > 0 {
@@ -98,6 +99,7 @@ func isSameKey(x, y reply.Record) bool {
 		x.Data = x.Data[:digestType]
 		y.Data = y.Data[:digestType]
 	}
+
 	x.TTL = y.TTL
 	return x == y
 }

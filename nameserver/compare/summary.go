@@ -56,8 +56,10 @@ func (c *differenceCounter) add(d Difference) error {
 	if d.Cause == "" {
 		return nil
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	key := result{d.Cause, d.Detail}
 	g := c.groups[key]
 	if g == nil {
@@ -67,10 +69,12 @@ func (c *differenceCounter) add(d Difference) error {
 		g = &Group{Meaning: d.Cause.Meaning(), Detail: d.Detail}
 		c.groups[key] = g
 	}
+
 	g.Count++
 	if len(g.Examples) < MaxExamples {
 		g.Examples = append(g.Examples, d.clone())
 	}
+
 	if !g.Counts {
 		return nil
 	}

@@ -229,6 +229,7 @@ func (b *familyBuilder) addLeaf(length int, place uint16) {
 		length--
 		at = at.masked(length)
 	}
+
 	b.leaves = append(b.leaves, leaf{uint8(length), place})
 }
 
@@ -243,19 +244,23 @@ func (p position) masked(length int) position {
 func (b *Builder) Pack() []byte {
 	b.families[0].finish(32)
 	b.families[1].finish(128)
+
 	out := bytes.NewBufferString(magic)
 	packed, err := flate.NewWriter(out, flate.BestCompression)
 	if err != nil {
 		panic(err) // impossible, since the level is a constant
 	}
 	w := bufio.NewWriter(packed)
+
 	kind := b.About.Kind[:min(len(b.About.Kind), maxNameLen)]
 	buf := append([]byte{byte(len(kind))}, kind...)
 	buf = binary.AppendVarint(buf, b.About.Built.Unix())
+
 	buf = binary.AppendUvarint(buf, uint64(len(b.locations)))
 	for _, p := range b.locations {
 		buf = append(append(buf, encodeCode(p.Country)...), encodeCode(p.Continent)...)
 	}
+
 	for i := range b.families {
 		for _, l := range b.families[i].leaves {
 			buf = binary.AppendUvarint(append(buf, l.bits), uint64(l.location))
@@ -265,6 +270,7 @@ func (b *Builder) Pack() []byte {
 			}
 		}
 	}
+
 	_, _ = w.Write(buf)
 	_ = w.Flush()
 	_ = packed.Close()
@@ -297,11 +303,13 @@ func Read(packed []byte) (*Map, error) {
 	if !IsPacked(packed) {
 		return nil, ErrInvalidMap
 	}
+
 	r := bufio.NewReaderSize(flate.NewReader(bytes.NewReader(packed[len(magic):])), 1<<16)
 	about, err := readAbout(r)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalidMap, err)
 	}
+
 	n, err := binary.ReadUvarint(r)
 	if err != nil || n > maxLocations {
 		return nil, fmt.Errorf("%w: %d places", ErrInvalidMap, n)
@@ -314,6 +322,7 @@ func Read(packed []byte) (*Map, error) {
 		}
 		m.locations = append(m.locations, Location{decodeCode(b[:2]), decodeCode(b[2:])})
 	}
+
 	for i, width := range [...]int{32, 128} {
 		if m.families[i], err = readFamily(r, width, n); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalidMap, err)

@@ -117,6 +117,7 @@ func Replace(
 			return err
 		}
 	}
+
 	var stored []byte
 	if next.Parts > 0 {
 		if stored, err = json.Marshal(next); err != nil {

@@ -48,6 +48,7 @@ func (e *encoder) encode(m *tap.Message) ([]byte, error) {
 	in := &e.inner
 	in.QueryMessage = m.Query
 	in.ResponseMessage = m.Reply
+
 	e.kind = dnstap.Message_AUTH_RESPONSE
 	e.protocol = protocols[m.By]
 	in.Type = &e.kind
@@ -55,12 +56,14 @@ func (e *encoder) encode(m *tap.Message) ([]byte, error) {
 	if len(m.Query) > 2 && m.Query[2]>>3&15 == message.OpcodeUpdate {
 		e.kind = dnstap.Message_UPDATE_RESPONSE
 	}
+
 	e.sec[0], e.nsec[0] = split(m.Time.Add(-m.Took))
 	e.sec[1], e.nsec[1] = split(m.Time)
 	in.QueryTimeSec = &e.sec[0]
 	in.QueryTimeNsec = &e.nsec[0]
 	in.ResponseTimeSec = &e.sec[1]
 	in.ResponseTimeNsec = &e.nsec[1]
+
 	if len(m.Reply) == 0 { // each RESPONSE type is preceded by the corresponding QUERY type
 		e.kind--
 		in.ResponseMessage = nil

@@ -150,6 +150,7 @@ func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal)
 	view := n.options.View()
 	now := n.options.Now()
 	defer view.Close()
+
 	var keys []kerberos.ServiceKey
 	var entrySlots []int // by key
 	var openErr error
@@ -166,19 +167,23 @@ func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal)
 	if len(keys) == 0 && openErr != nil {
 		return change, kerberos.Refuse(causeSecret, "cannot decrypt the keytab: %v", openErr)
 	}
+
 	n.accepted, refusal = kerberos.Accept(n.query.token, keys, now, record.MaxTokenSkew)
 	if refusal != nil {
 		return change, refusal
 	}
+
 	principal := access.Principal(n.accepted.Client).Canonical()
 	if !n.options.Access.At(view).KnowsPrincipal(principal) {
 		return change, kerberos.Refuse(causeNoRule, "no access rule names %s or its realm", principal)
 	}
 	n.accepted.Client = string(principal)
+
 	stored, err := n.sealContext(n.query.name, &n.accepted, refTo(view, entrySlots[n.accepted.Key]), now)
 	if err != nil {
 		return change, kerberos.Refuse(causeSecret, "cannot encrypt the context: %v", err)
 	}
+
 	n.expires = stored.Expires
 	change.By = principal.Author()
 	change.Pre = []record.Precondition{keytabsUnchanged(view)}

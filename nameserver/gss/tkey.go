@@ -38,6 +38,7 @@ func parseQuery(packet []byte) (q *tkeyQuery, code uint16, refusal *kerberos.Ref
 	if q.msg.Unpack(packet) != nil || len(q.msg.Question) != 1 {
 		return q, 0, kerberos.Refuse(kerberos.InvalidToken, "the TKEY query is malformed")
 	}
+
 	for _, rr := range slices.Concat(q.msg.Answer, q.msg.Extra) { // Windows 2000 and `nsupdate -o` use the answer section
 		tkey, ok := rr.(*dns.TKEY)
 		hasData := ok && tkey.Algorithm != ""
@@ -48,11 +49,13 @@ func parseQuery(packet []byte) (q *tkeyQuery, code uint16, refusal *kerberos.Ref
 	if q.record == nil {
 		return q, 0, kerberos.Refuse(kerberos.InvalidToken, "the query has no TKEY record for its name")
 	}
+
 	name, _ := record.ParseName(q.record.Hdr.Name)
 	algorithm, _ := record.ParseName(q.record.Algorithm)
 	q.name = name.Lower()
 	q.algorithm = algorithm.Lower()
 	q.token, _ = hex.DecodeString(q.record.Key)
+
 	switch {
 	case q.record.Mode != modeGSS:
 		return q, errorBadMode, kerberos.Refuse(kerberos.InvalidToken, "unsupported TKEY mode %d", q.record.Mode)

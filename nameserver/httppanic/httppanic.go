@@ -22,6 +22,7 @@ func Recover(log *slog.Logger, next http.Handler) http.Handler {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := &response{ResponseWriter: w}
 		defer func() {
@@ -32,18 +33,22 @@ func Recover(log *slog.Logger, next http.Handler) http.Handler {
 			if p == http.ErrAbortHandler { //nolint:errorlint // net/http compares it likewise
 				panic(p)
 			}
+
 			// Only the path: a query string may hold secrets.
 			log.LogAttrs(r.Context(), slog.LevelError, "HTTP handler panicked",
 				slog.String("route", r.Method+" "+r.URL.Path), slog.Any("err", p), slog.String("stack", string(debug.Stack())))
+
 			if out.started {
 				panic(http.ErrAbortHandler) // the client must notice that the response is incomplete
 			}
+
 			h := w.Header()
 			clear(h)
 			h.Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusInternalServerError)
 			_, _ = io.WriteString(w, errorBody) // the client may have disconnected
 		}()
+
 		next.ServeHTTP(out, r)
 	})
 }

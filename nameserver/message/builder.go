@@ -90,10 +90,12 @@ func (m *Builder) writeRecords(e *lookup.Entry, section int) bool {
 	if e.Tail >= 0 && len(e.Owner) > 1 {
 		owner.pointer = 0xc000 | uint16(HeaderSize+e.Tail)
 	}
+
 	if e.Set == nil {
 		m.count[section]++
 		return m.writeRecord(&owner, record.TypeCNAME, e.TTL, e.Target)
 	}
+
 	if !e.OnlySigs {
 		it := e.Set.Data()
 		for it.Next() {
@@ -103,6 +105,7 @@ func (m *Builder) writeRecords(e *lookup.Entry, section int) bool {
 			m.count[section]++
 		}
 	}
+
 	if e.Sigs {
 		it := e.Set.Sigs()
 		for it.Next() {
@@ -126,6 +129,7 @@ func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 	if start+2+10 > m.limit {
 		return false
 	}
+
 	switch {
 	case owner.pointer != 0:
 		m.Buf = append(m.Buf, byte(owner.pointer>>8), byte(owner.pointer))
@@ -139,9 +143,11 @@ func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 			owner.pointer = 0xc000 | uint16(start)
 		}
 	}
+
 	// Type, class, TTL and the length of the uncompressed RDATA.
 	m.Buf = append(m.Buf, byte(t>>8), byte(t), 0, ClassIN, byte(ttl>>24), byte(ttl>>16), byte(ttl>>8), byte(ttl),
 		byte(len(rdata)>>8), byte(len(rdata)))
+
 	offset, count := record.CompressibleNames(t)
 	if count == 0 {
 		if len(m.Buf)+len(rdata) > m.limit {
@@ -150,6 +156,7 @@ func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 		m.Buf = append(m.Buf, rdata...)
 		return true
 	}
+
 	rdataStart := len(m.Buf)
 	m.Buf = append(m.Buf, rdata[:offset]...)
 	rdata = rdata[offset:]

@@ -88,10 +88,12 @@ func (t *nameTable) append(b, wire []byte) []byte {
 			return append(b, 0xc0|byte(w.at>>8), byte(w.at))
 		}
 	}
+
 	if !t.hasQuestion {
 		t.hasQuestion = true
 		t.addQuestion(b)
 	}
+
 	labels := t.split(wire)
 	for l := range labels {
 		at := int(t.starts[l])

@@ -155,18 +155,21 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 	if before+additional > maxRecords {
 		return m.parseOPTOnly(p, FormErr)
 	}
+
 	for i := range before + additional {
 		hasRootName := at < len(p) && p[at] == 0
 		at = SkipName(p, at)
 		if at < 0 || at+10 > len(p) {
 			return FormErr
 		}
+
 		fixed := p[at : at+10]
 		length := int(binary.BigEndian.Uint16(p[at+8:]))
 		at += 10
 		if at+length > len(p) {
 			return FormErr
 		}
+
 		switch record.Type(binary.BigEndian.Uint16(fixed)) {
 		case record.TypeTSIG:
 			m.Signed = true // the slow path verifies it
@@ -176,6 +179,7 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 				m.EDNS = true
 				return FormErr
 			}
+
 			m.EDNS = true
 			m.PayloadSize = max(MinUDP, int(binary.BigEndian.Uint16(fixed[2:])))
 			m.version = fixed[5]
@@ -184,6 +188,7 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 		}
 		at += length
 	}
+
 	if m.version != 0 {
 		return BadVers // RFC 6891 section 6.1.3
 	}

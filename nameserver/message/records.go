@@ -113,6 +113,7 @@ func CacheLifetime(reply []byte) (seconds uint32) {
 		if fixed < 0 || end > len(reply) {
 			return 0
 		}
+
 		ttl := binary.BigEndian.Uint32(reply[fixed+4:])
 		switch {
 		case i < answers:
@@ -125,6 +126,7 @@ func CacheLifetime(reply []byte) (seconds uint32) {
 		}
 		at = end
 	}
+
 	if !found {
 		return 0
 	}

@@ -240,6 +240,7 @@ func (t *Table[V]) find(a netip.Addr) (ranges []addrRange[V], i int, r addrRange
 		low = max(0, int(s.index[first])-1)
 		high = int(s.index[int(first)+1])
 	}
+
 	for high-low > 1 {
 		middle := int(uint(low+high) / 2)
 		if m := &s.ranges[middle]; m.hi < r.hi || (m.hi == r.hi && m.lo <= r.lo) {

@@ -17,6 +17,7 @@ func floodProgram(prefixes []uint64, v4 bool) []bpf.Instruction {
 		if is4 := p>>56 == 0xff; is4 != v4 {
 			continue
 		}
+
 		if v4 {
 			checks = append(checks,
 				bpf.LoadAbsolute{Off: networkHeader + 12, Size: 4},
@@ -32,14 +33,17 @@ func floodProgram(prefixes []uint64, v4 bool) []bpf.Instruction {
 		}
 		checks = append(checks, bpf.Jump{}) // to the random decision; the distance is set below
 	}
+
 	if checks == nil {
 		return nil
 	}
+
 	for i := range checks {
 		if _, ok := checks[i].(bpf.Jump); ok {
 			checks[i] = bpf.Jump{Skip: uint32(len(checks) - i)}
 		}
 	}
+
 	return append(checks,
 		bpf.RetConstant{Val: wholePacket}, // no prefix matched
 		bpf.LoadExtension{Num: bpf.ExtRand},

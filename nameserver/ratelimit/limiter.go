@@ -66,6 +66,7 @@ func (l *Limiter) allow(key, now uint64) bool {
 			if spent > burst+int64(l.interval) || word == 0 {
 				spent = -1 << timeBits // never used, or so old that the time has wrapped around
 			}
+
 			if word>>timeBits == tag && word != 0 {
 				at = i
 				old = word
@@ -79,6 +80,7 @@ func (l *Limiter) allow(key, now uint64) bool {
 				earliest = spent
 			}
 		}
+
 		ahead = max(ahead, 0) + int64(l.interval)
 		if ahead > burst {
 			return false

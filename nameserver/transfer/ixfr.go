@@ -102,6 +102,7 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody
 	diffCount := 0
 	size := 0
 	net := netDiff{removed: make(map[string]resourceRecord), added: make(map[string]resourceRecord)}
+
 	for d := range diffs {
 		for _, side := range [...]struct {
 			sets      []record.RRset

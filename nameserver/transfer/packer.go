@@ -63,6 +63,7 @@ func (p *packer) add(owner []byte, t record.Type, ttl uint32, rdata []byte, limi
 	if mark+2+10+len(rdata)/8 > limit { // minimum size with compressed names
 		return false
 	}
+
 	if shared := p.sharedSuffix(owner); shared == len(owner) {
 		p.b = appendPointer(p.b, p.offsets[shared])
 	} else {
@@ -88,11 +89,13 @@ func (p *packer) add(owner []byte, t record.Type, ttl uint32, rdata []byte, limi
 		}
 	}
 	p.b = append(p.b, rdata...)
+
 	if len(p.b) > limit {
 		p.b = p.b[:mark]
 		p.reset() // the stored positions may be after mark
 		return false
 	}
+
 	binary.BigEndian.PutUint16(p.b[start-2:], uint16(len(p.b)-start))
 	p.count++
 	return true
@@ -168,12 +171,14 @@ func (p *packer) writeName(wire []byte) {
 		p.labelStarts[labels] = uint8(at)
 		labels++
 	}
+
 	sum := hashSeed ^ uint32(p.offsets[shared])
 	for l := labels - 1; l >= 0; l-- {
 		at := int(p.labelStarts[l])
 		sum = hashLabel(sum, wire[at:at+1+int(wire[at])])
 		p.labelHashes[l] = sum
 	}
+
 	for l := range labels {
 		at := int(p.labelStarts[l])
 		s := p.findSlot(p.labelHashes[l])
@@ -188,6 +193,7 @@ func (p *packer) writeName(wire []byte) {
 		}
 		p.b = append(p.b, wire[at:at+1+int(wire[at])]...)
 	}
+
 	if shared > 0 {
 		p.b = appendPointer(p.b, p.offsets[shared])
 	} else {

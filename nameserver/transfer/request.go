@@ -53,11 +53,13 @@ func (r *request) parse(msg []byte) (ok bool) {
 	if binary.BigEndian.Uint16(msg[4:]) != 1 {
 		return false
 	}
+
 	name, at, err := record.NameFromWire(msg[headerSize:])
 	at += headerSize
 	if err != nil || at+4 > len(msg) {
 		return false
 	}
+
 	r.apex = name
 	r.t = record.Type(binary.BigEndian.Uint16(msg[at:]))
 	r.class = binary.BigEndian.Uint16(msg[at+2:])

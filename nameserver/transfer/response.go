@@ -31,6 +31,7 @@ func (a *session) sendAXFR(view store.Reader, zone uint32, apexKey []byte, soa r
 		if t == record.TypeSOA && string(name) == string(apexKey) {
 			return true
 		}
+
 		var owner []byte
 		if owner, err = names.Name(name); err != nil {
 			return false
@@ -41,6 +42,7 @@ func (a *session) sendAXFR(view store.Reader, zone uint32, apexKey []byte, soa r
 	if err != nil {
 		return err
 	}
+
 	return a.sendRecord(a.soa)
 }
 
@@ -143,11 +145,13 @@ func (a *session) startMessage() {
 	var header [headerSize]byte
 	copy(header[:], a.req.msg[:2])
 	header[2] = flagQR | flagAA
+
 	var question []byte
 	if !a.hasSent {
 		header[5] = 1
 		question = a.req.msg[headerSize : headerSize+a.req.questionLen]
 	}
+
 	a.packer.begin(header[:], question)
 	a.writing = true
 	a.maxSize = maxMessage - a.trailerSize()
@@ -160,12 +164,14 @@ func (a *session) sendMessage() error {
 	if !a.hasSent || a.isPadded() {
 		a.packer.b = a.appendOPT(a.packer.b, a.soa.rdata)
 	}
+
 	if a.sig != nil {
 		if a.signer == nil {
 			a.signer = a.sig.Signer()
 		}
 		a.packer.b = a.signer.Sign(a.packer.b, a.server.options.Now())
 	}
+
 	if err := a.server.ctx.Err(); err != nil {
 		return err
 	}
@@ -175,11 +181,13 @@ func (a *session) sendMessage() error {
 	if err := a.send(a.packer.b); err != nil {
 		return err
 	}
+
 	a.bytesSent += len(a.packer.b)
 	a.server.counters.bytesSent.Add(uint64(len(a.packer.b)))
 	a.server.counters.records.Add(uint64(a.packer.count))
 	a.hasSent = true
 	a.writing = false
+
 	if !a.server.options.PlainThreads {
 		scheduling.Yield()
 	}
@@ -287,6 +295,7 @@ func (a *session) sendError(code rcode) error {
 		b[5] = 1
 		b = append(b, a.req.msg[headerSize:headerSize+a.req.questionLen]...)
 	}
+
 	b = a.appendOPT(b, nil)
 	if a.sig != nil {
 		b = a.sig.Sign(b, a.server.options.Now())

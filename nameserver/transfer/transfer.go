@@ -178,11 +178,14 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 			err = errAborted
 		}
 	}()
+
 	if len(msg) < headerSize || s.ctx.Err() != nil {
 		return errAborted
 	}
+
 	a := &session{server: s, transport: t, send: send}
 	wellFormed := a.req.parse(msg)
+
 	view := s.options.View()
 	if view == nil {
 		return a.sendError(servFail)
@@ -192,6 +195,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 			view.Close()
 		}
 	}()
+
 	code, ok := a.authorize(view, from, wellFormed)
 
 	// This node may still lack a new zone or rule.
@@ -206,6 +210,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		}
 		code, ok = a.authorize(view, from, wellFormed)
 	}
+
 	switch {
 	case !ok:
 		return errAborted
@@ -213,9 +218,11 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		s.counters.refused.Add(1)
 		return a.sendError(code)
 	}
+
 	if s.options.OnRequest != nil {
 		s.options.OnRequest(from.Addr())
 	}
+
 	if s.options.CatchUp != nil && (a.sig != nil || !view.Resident()) {
 		view.Close()
 		s.options.CatchUp()
@@ -224,6 +231,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 			return errAborted
 		}
 	}
+
 	zone, ok := view.FindZone(a.req.apex)
 	// A transfer from the file would block the reuse of its old pages.
 	isAvailable := ok && view.Resident()
@@ -231,6 +239,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		s.counters.failed.Add(1)
 		return a.sendError(servFail)
 	}
+
 	if s.options.Admit != nil && !s.options.Admit(a.client, zone) {
 		a.logRefusal(from, a.client.Key, "the catalog is held back")
 		s.counters.refused.Add(1)
@@ -303,13 +312,16 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 		a.server.counters.failed.Add(1)
 		return a.sendError(servFail)
 	}
+
 	it := soa.Data()
 	it.Next()
 	a.zone = zone.ID
 	a.soa = resourceRecord{owner: []byte(soa.Owner(zone.Apex)), t: record.TypeSOA, ttl: soa.TTL(), rdata: it.RData()}
+
 	rules := a.server.options.Access.At(view)
 	// view may be newer than the one that was authorized. A limit in either of them applies.
 	a.ownerID = cmp.Or(a.ownerID, rules.Writer(a.client, zone.Apex).ID)
+
 	var diffs iter.Seq[store.Diff]
 	if a.req.t == record.TypeIXFR && a.ownerID == "" {
 		if !record.SerialLess(a.req.serial, zone.Serial) {
@@ -317,6 +329,7 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 		}
 		diffs, _ = view.Journal(zone.Apex, a.req.serial)
 	}
+
 	a.viewName = rules.ViewFor(a.client, zone.Apex)
 	if a.viewName != "" {
 		diffs = nil // the journal contains the changes for default clients
@@ -324,15 +337,18 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 	if diffs != nil && (precedesRelease(view, zone.Apex, a.req.serial) || precedesDeletion(view, zone.Apex, a.req.serial)) {
 		diffs = nil
 	}
+
 	if a.transport == access.UDP {
 		return a.sendUDP(view, diffs)
 	}
+
 	release, ok := a.server.acquireSlot(a.client)
 	if !ok {
 		a.server.counters.busy.Add(1)
 		return a.sendError(servFail)
 	}
 	defer release()
+
 	a.started = a.server.options.Now()
 	a.packer = a.server.pool.Get().(*packer)
 	defer a.server.pool.Put(a.packer)
@@ -350,12 +366,14 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 	if err == nil {
 		err = a.sendMessage()
 	}
+
 	if err != nil {
 		a.server.counters.failed.Add(1)
 		a.server.options.Log.Info("transfer aborted",
 			slog.String("zone", zone.Apex.String()), slog.Int("records", a.records), slog.Any("err", err))
 		return err
 	}
+
 	counter.Add(1)
 	a.server.options.Log.Debug("transfer sent",
 		slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(zone.Serial)), slog.Bool("whole", diffs == nil),
@@ -412,6 +430,7 @@ func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) 
 	if name == "" {
 		name = "from " + requester.From.String()
 	}
+
 	s.mu.Lock()
 	all := s.slots
 	limit := max(1, cap(all)/slotsPerClientDivisor)
@@ -426,6 +445,7 @@ func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) 
 	}
 	c.requests++
 	s.mu.Unlock()
+
 	done := func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -434,6 +454,7 @@ func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) 
 			delete(s.clients, name)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(s.ctx, slotWait)
 	defer cancel()
 	if !acquire(ctx, c.slots) {
@@ -445,6 +466,7 @@ func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) 
 		done()
 		return nil, false
 	}
+
 	s.active.Add(1)
 	return func() {
 		s.active.Add(-1)

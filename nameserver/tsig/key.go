@@ -77,6 +77,7 @@ type Key struct {
 func ParseAlgorithm(s string) (a Algorithm, minMAC int, err error) {
 	text := strings.TrimSuffix(strings.ToLower(s), ".")
 	text = strings.Replace(text, "hmac-md5.sig-alg.reg.int", "hmac-md5", 1)
+
 	for a := MD5; a < algorithmCount; a++ {
 		rest, ok := strings.CutPrefix(text, algorithmTable[a].short)
 		switch {
@@ -95,6 +96,7 @@ func ParseAlgorithm(s string) (a Algorithm, minMAC int, err error) {
 			return a, bits / 8, nil
 		}
 	}
+
 	return 0, 0, fmt.Errorf("unknown algorithm %q; valid algorithms: "+
 		"hmac-sha256, hmac-sha224, hmac-sha384, hmac-sha512, hmac-sha1, and for clients without support for these, hmac-md5",
 		s)

@@ -148,6 +148,7 @@ func findRecord(msg []byte) (int, error) {
 	if len(msg) < headerSize {
 		return 0, fmt.Errorf("%w: message of %d bytes", ErrFormat, len(msg))
 	}
+
 	at := headerSize
 	for range binary.BigEndian.Uint16(msg[4:]) {
 		at = message.SkipName(msg, at)
@@ -156,11 +157,13 @@ func findRecord(msg []byte) (int, error) {
 		}
 		at += 4
 	}
+
 	records := 0
 	for i := 6; i < headerSize; i += 2 {
 		records += int(binary.BigEndian.Uint16(msg[i:]))
 	}
 	additional := int(binary.BigEndian.Uint16(msg[10:]))
+
 	for i := range records {
 		start := at
 		at = message.SkipName(msg, at)
@@ -196,22 +199,26 @@ func parseRecord(msg []byte, at int) (*Request, error) {
 	if binary.BigEndian.Uint16(msg[at+2:]) != classANY || binary.BigEndian.Uint32(msg[at+4:]) != 0 {
 		return nil, fmt.Errorf("%w: the class must be ANY and the TTL 0", ErrFormat)
 	}
+
 	rdata := msg[at+10:]
 	name, n, err := record.NameFromWire(rdata)
 	if err != nil || len(rdata) < n+10 {
 		return nil, fmt.Errorf("%w: invalid algorithm name", ErrFormat)
 	}
 	r := &Request{keyName: record.Name(owner).Lower(), algorithm: name.Lower()}
+
 	rdata = rdata[n:]
 	r.time = uint64(binary.BigEndian.Uint16(rdata))<<32 | uint64(binary.BigEndian.Uint32(rdata[2:]))
 	r.fudge = binary.BigEndian.Uint16(rdata[6:])
 	size := int(binary.BigEndian.Uint16(rdata[8:]))
 	rdata = rdata[10:]
+
 	if len(rdata) < size+6 {
 		return nil, fmt.Errorf("%w: truncated MAC field", ErrFormat)
 	}
 	r.mac = append([]byte(nil), rdata[:size]...)
 	rdata = rdata[size:]
+
 	r.id = binary.BigEndian.Uint16(rdata)
 	if other := int(binary.BigEndian.Uint16(rdata[4:])); len(rdata) != 6+other {
 		return nil, fmt.Errorf("%w: wrong length of the other data", ErrFormat)

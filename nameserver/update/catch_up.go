@@ -32,12 +32,14 @@ func (s *Server) CatchUp(ctx context.Context) bool {
 		s.mu.Unlock()
 		return false
 	}
+
 	s.catchUpWaiters++
 	defer func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.catchUpWaiters--
 	}()
+
 	c := s.pendingCatchUp
 	isFirst := c == nil
 	if isFirst {
@@ -46,19 +48,23 @@ func (s *Server) CatchUp(ctx context.Context) bool {
 	}
 	pause := time.Until(s.lastCatchUp.Add(minCatchUpInterval))
 	s.mu.Unlock()
+
 	if !isFirst {
 		<-c.done // the first call has the earliest deadline
 		return c.ok
 	}
+
 	defer close(c.done)
 	if pause > 0 {
 		sleep.For(ctx, pause)
 	}
+
 	s.mu.Lock()
 	// Later messages must not join this call: it may miss changes acknowledged before they arrived.
 	s.pendingCatchUp = nil
 	s.lastCatchUp = time.Now()
 	s.mu.Unlock()
+
 	c.ok = s.options.CatchUp(ctx) == nil
 	return c.ok
 }

@@ -151,6 +151,7 @@ func (m *message) decode(c cursor, signed int) rcode {
 	if c.offset != len(c.msg) {
 		return formErr
 	}
+
 	// RFC 2136 section 3.2.5: whole RRsets are compared after all other prerequisites.
 	slices.SortStableFunc(m.pre, func(a, b record.Precondition) int { return rank(&a) - rank(&b) })
 	return code
@@ -254,6 +255,7 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 	default:
 		return formErr
 	}
+
 	valid := zonefile.Readable // existing records can be removed even if they are no longer valid
 	var wireErr *wire.Error
 	if op.Kind == record.OpAdd {
@@ -265,6 +267,7 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 			return !errors.As(err, &wireErr) || !wireErr.Broken
 		}
 	}
+
 	data, code := rdata(r, msg, valid)
 	if code != noError {
 		return code

@@ -18,6 +18,7 @@ func (a *request) logRefusal(code rcode) {
 		a.logger().Debug("update refused", slog.String("why", "not signed")) // Kerberos clients always try that first
 		return
 	}
+
 	why := "no access rule allows it"
 	switch {
 	case a.refusal != nil:

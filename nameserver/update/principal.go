@@ -53,8 +53,10 @@ func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
 	if op.Kind == record.OpRemoveName && !a.allows(&op) {
 		return a.addNameRemoval(view, zone, op)
 	}
+
 	isOwnPTR, mayReplace := a.snapshot.AllowsOwnPTR(a.client, a.message.zone, op.Owner)
 	isOwnPTR = isOwnPTR && op.Type == record.TypePTR
+
 	host := a.client.Principal.Host()
 	isHost := func(target []byte) bool { return record.Name(target).Equal(host) }
 	namesHost := len(op.Data) > 0 && isHost(op.Data[0])
@@ -91,6 +93,7 @@ func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
 			op.Data = [][]byte{[]byte(host)}
 		}
 	}
+
 	a.message.ops = append(a.message.ops, op)
 	return nil
 }

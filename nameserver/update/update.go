@@ -146,6 +146,7 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 			replies = make([][]byte, len(msgs))
 		}
 	}()
+
 	replies = make([][]byte, len(msgs))
 	var pending []*request // without a decision
 	for i, msg := range msgs {
@@ -153,21 +154,25 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 			pending = append(pending, &request{server: s, msg: msg, index: i, from: from, transport: t})
 		}
 	}
+
 	ctx := s.sharedContext()
 	if s.options.WithClient != nil {
 		ctx = s.options.WithClient(ctx, from)
 	}
+
 	isCurrent := s.options.CatchUp == nil
 	// A message that loses every race gets no response.
 	record.RetryEach(pending, func(earlier int, pending []*request) []*request {
 		tries := uint8(earlier)
 		allowed, outdated := s.checkAll(pending, tries, isCurrent, replies)
+
 		// One catch-up is enough, since it includes everything acknowledged before the messages
 		// arrived. All of them are checked again, which keeps their order.
 		if outdated && s.CatchUp(ctx) {
 			isCurrent = true
 			allowed, _ = s.checkAll(pending, tries, isCurrent, replies)
 		}
+
 		return s.propose(ctx, allowed, replies)
 	})
 	return replies
@@ -267,6 +272,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 			a.client.Key = sig.Key.Name
 		}
 	}
+
 	c, code := a.message.decodeZone(a.msg[:end])
 	if version != 0 {
 		return badVers, true // RFC 6891 section 6.1.3
@@ -277,6 +283,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	if !new(dns.Query).ParseOptions(options) {
 		return formErr, true // RFC 6891 section 7
 	}
+
 	key := a.message.zone.Key()
 	ref, ok := view.Zone(key)
 	switch {
@@ -290,6 +297,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 		a.mayBeOutdated = true
 		return refused, true
 	}
+
 	if code := a.message.decode(c, signed); code != noError {
 		return code, true
 	}
@@ -350,10 +358,12 @@ func (a *request) warn() {
 		if op.Kind != record.OpAdd {
 			continue
 		}
+
 		if f := wire.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && a.server.warningLog.Allow(a.server.options.Now()) {
 			a.server.options.Log.Warn("secondaries may refuse the zone",
 				slog.String("zone", a.message.zone.String()), slog.String("why", f.Error()))
 		}
+
 		if view == nil {
 			view = a.server.options.View()
 			if view == nil {
@@ -361,6 +371,7 @@ func (a *request) warn() {
 			}
 			defer view.Close()
 		}
+
 		key := op.Owner.Key()
 		zone, ok := record.ZoneForKey(view, key, op.Type)
 		if !ok {
@@ -387,22 +398,26 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 		}
 		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: a.message.ops}
 		a.setWriter(&change)
+
 		if err := change.Fits(); err != nil { // one that is too large must not affect the others
 			replies[a.index] = a.replyTo(&record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()})
 			continue
 		}
+
 		release, ok := s.admit(pendingKey{change.ID, a.from}, a.client, a.transport != access.UDP)
 		if !ok {
 			break // later messages may depend on this one
 		}
 		// The message counts as waiting until Propose has returned.
 		defer release()
+
 		changes = append(changes, change)
 		proposed = append(proposed, a)
 	}
 	if len(changes) == 0 {
 		return nil
 	}
+
 	results, err := s.options.Propose(ctx, changes)
 	for i := range results {
 		if results[i].LostRace(record.BasisSettings) { // preconditions on records are those of the client
@@ -414,6 +429,7 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 			proposed[i].warn()
 		}
 	}
+
 	if len(results) < len(proposed) {
 		s.options.Log.Debug("failed to apply updates in time", slog.String("zone", proposed[len(results)].message.zone.String()),
 			slog.Int("messages", len(proposed)-len(results)), slog.Any("err", err))

@@ -68,6 +68,7 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 	if err := v.options.CatchUp(ctx); err != nil {
 		return nil, fmt.Errorf("%w: cannot validate the change: %w", record.ErrNotDone, err)
 	}
+
 	j := v.startJob(c)
 	var repeat <-chan time.Time
 	if c.ID != (record.RequestID{}) && hasVersion(&c) { // only these clients repeat a change
@@ -83,12 +84,14 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 	case <-j.done:
 	}
 	v.removeJob(c.ID, j)
+
 	if j.err != nil {
 		return nil, fmt.Errorf("%w: cannot validate the change: %w", record.ErrNotDone, j.err)
 	}
 	if j.refusal != nil {
 		return slices.Clone(j.refusal), nil
 	}
+
 	if at := slices.IndexFunc(j.verdicts, func(r *Verdict) bool { return r.Err != nil }); at >= 0 {
 		refused := j.verdicts[at]
 		if hasVersion(&c) { // a mistaken edit needs no alert
@@ -98,6 +101,7 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 			{Status: record.Refused, Cause: record.CauseRule, Reason: refused.state.describeRefusal(refused.apex, time.Now())},
 		}, nil
 	}
+
 	if !c.Each { // it cannot have these preconditions, so the state machine refuses it for a signed zone
 		c.Pre = append(slices.Clip(c.Pre), j.pre...)
 	}
@@ -149,19 +153,23 @@ func (v *Validator) startJob(c record.Change) *job {
 		close(j.done)
 		return j
 	}
+
 	encoded, _ := c.AppendProposal(nil) // runJob handles a malformed change
 	digest := sha256.Sum256(encoded)
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if j := v.jobs[c.ID]; j != nil && j.digest == digest {
 		return j
 	}
+
 	j := &job{digest: digest, done: make(chan struct{})}
 	j.err = v.ctx.Err()
 	if j.err != nil {
 		close(j.done)
 		return j
 	}
+
 	if c.ID != (record.RequestID{}) {
 		v.jobs[c.ID] = j
 	}
@@ -186,6 +194,7 @@ func (v *Validator) removeJob(id record.RequestID, j *job) {
 func (v *Validator) runJob(j *job, c record.Change) error {
 	view := v.options.View()
 	defer view.Close()
+
 	preview, err := view.Preview(time.Now().UnixNano())
 	if err != nil {
 		return err
@@ -199,6 +208,7 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 		j.refusal = []record.Result{res}
 		return nil
 	}
+
 	finder := zoneFinder{view: view}
 	finder.addChange(&c)
 	for _, apex := range finder.apexes {
@@ -206,6 +216,7 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 		if policy == Off || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil { // the signer validates the end of signing, too
 			continue
 		}
+
 		zone, exists := view.FindZone(apex)
 		if !exists {
 			zone = record.Zone{Apex: apex}
@@ -217,6 +228,7 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 		if verdict != nil {
 			j.verdicts = append(j.verdicts, verdict)
 		}
+
 		becomesSigned := verdict != nil && verdict.Err == nil && verdict.state.Expires != 0
 		declaration := record.ValidatedWith(apex, bytes.Clone(view.ZoneSetting(apex, record.ZoneValidation)))
 		switch {

@@ -54,6 +54,7 @@ func (v *Validator) Findings() (list []signer.Finding) {
 		add := func(format string, args ...any) {
 			list = append(list, signer.Finding{Zone: z.apex.String(), Text: fmt.Sprintf(format, args...)})
 		}
+
 		if z.Problem != "" {
 			add("serial %d of %v is served although it failed DNSSEC validation: %s; correct the zone at its signer",
 				z.Serial, z.apex, z.Problem)
@@ -64,12 +65,14 @@ func (v *Validator) Findings() (list []signer.Finding) {
 			list[len(list)-1].Refused = true
 		}
 	}
+
 	if more := len(zones) - maxFindings; more > 0 {
 		list = append(list, signer.Finding{
 			Zone: zones[maxFindings].apex.String(),
 			Text: fmt.Sprintf("%d more zones failed DNSSEC validation; the log names them", more),
 		})
 	}
+
 	if len(unverified) > 0 {
 		names := unverified[0].String()
 		if len(unverified) > 1 {

@@ -133,10 +133,12 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	if s.Refused != nil && !s.hasSameDS(&stored) {
 		s.Refused.Offers = nil // they may be valid now
 	}
+
 	now := time.Now()
 	if s.Expires != 0 && s.Expires < now.Unix() { // incremental validation never raises it
 		s.Expires = firstExpiration(view, zone, now)
 	}
+
 	check := validator.External{
 		Content: next.content, Apex: zone.Apex, Now: now, DS: s.DS, Previous: served, StopAtError: true,
 		Incremental: next.incremental && s.isValid(now), Touched: next.touched,
@@ -151,6 +153,7 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	if s.Expires > now.Add(longValidity).Unix() {
 		check.MinValidity = shortValidity
 	}
+
 	report, err := check.Validate(ctx)
 	if err != nil {
 		return nil, err
@@ -158,6 +161,7 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	took := time.Since(now)
 	v.nanoseconds.Add(int64(took))
 	v.signatures.Add(uint64(report.Signatures))
+
 	verdict := &Verdict{
 		apex:  zone.Apex,
 		state: state{Serial: next.serial, Validated: true, Unverified: report.Unverified, DS: s.DS, DSAt: s.DSAt},
@@ -169,21 +173,25 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 		} else {
 			v.valid.Add(1)
 		}
+
 		if !report.Expires.IsZero() {
 			verdict.state.Expires = report.Expires.Unix()
 		}
 		if report.Incremental {
 			verdict.state.Expires = earliest(verdict.state.Expires, previousExpires)
 		}
+
 		v.options.Log.Debug("zone validated", slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(next.serial)),
 			slog.Bool("incremental", report.Incremental), slog.Int("signatures", report.Signatures), slog.Duration("took", took))
 		return verdict, nil
 	}
+
 	v.invalid.Add(1)
 	policy := policyOf(next.settings, zone.Apex)
 	if s.Refused == nil && policy != Log {
 		s.Expires = max(s.Expires, firstExpiration(view, zone, now))
 	}
+
 	refuses := !next.isServed && policy.refuses(s.Expires, now)
 	v.options.Log.Warn("zone failed DNSSEC validation", slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(next.serial)),
 		slog.Bool("refused", refuses), slog.String("err", problem))
@@ -191,6 +199,7 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 		verdict.state.Problem = problem
 		return verdict, nil
 	}
+
 	s.refuse(next, problem, report.ValidFrom, now)
 	verdict.state = s
 	verdict.Err = refusalError(&s, zone.Apex, now)

@@ -38,9 +38,11 @@ func New(list []record.ClientView, geoIP *countries.Map) *Table {
 			t.geoViews = append(t.geoViews, v.Name)
 		}
 	}
+
 	if len(entries)+len(t.geoViews) == 0 {
 		return nil
 	}
+
 	t.byPrefix = prefixes.New(entries, 0)
 	if len(t.geoViews) > 0 {
 		viewIndex := map[countries.Location]uint8{}
@@ -48,6 +50,7 @@ func New(list []record.ClientView, geoIP *countries.Map) *Table {
 			name, _ := viewOfLocation(list, p)
 			viewIndex[p] = uint8(max(0, slices.Index(t.names, name)))
 		}
+
 		var b prefixes.Builder[uint8]
 		for first, p := range geoIP.Runs {
 			b.From(first, viewIndex[p])

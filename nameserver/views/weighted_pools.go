@@ -35,6 +35,7 @@ func (r *PoolReader) Reset(all lookup.Reader, pools PoolSource, view string, fro
 	if !from.IsValid() || !isAffectedType {
 		return false
 	}
+
 	r.Reader = all
 	r.pools = pools
 	r.view = view

@@ -139,6 +139,7 @@ func vlansOf(name string) map[string]uint16 {
 		if err != nil || filepath.Base(f) == "config" {
 			continue
 		}
+
 		fields := strings.Fields(string(text))
 		at := slices.Index(fields, "VID:")
 		device := slices.Index(fields, "Device:")
@@ -146,6 +147,7 @@ func vlansOf(name string) map[string]uint16 {
 		if at < 0 || !hasDevice || fields[device+1] != name {
 			continue
 		}
+
 		if tag, err := strconv.ParseUint(fields[at+1], 10, 12); err == nil {
 			out[filepath.Base(f)] = uint16(tag)
 		}

@@ -107,6 +107,7 @@ func (h *Headers) Reply(out, f []byte, n int) int {
 	copy(out[0:6], f[6:12])
 	copy(out[6:12], f[0:6])
 	copy(out[12:h.ip], f[12:h.ip])
+
 	ip := out[h.ip : h.Start+n]
 	old := f[h.ip:h.Start]
 	u := out[h.Start-udpSize : h.Start+n]
@@ -135,6 +136,7 @@ func (h *Headers) Reply(out, f []byte, n int) int {
 	binary.BigEndian.PutUint16(u[4:], uint16(len(u)))
 	u[6] = 0
 	u[7] = 0
+
 	c := ^fold(add(pseudoHeader(h.addresses(out), len(u)), sum(u)))
 	if c == 0 { // 0 stands for a missing checksum
 		c = 0xffff

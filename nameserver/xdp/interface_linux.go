@@ -79,9 +79,11 @@ func (i *Interface) open() error {
 	i.index = ifi.Index
 	i.mtu.Store(int64(ifi.MTU))
 	i.driver = driverOf(i.options.Name)
+
 	if i.stop, err = unix.Eventfd(0, unix.EFD_CLOEXEC); err != nil {
 		return err
 	}
+
 	queues, err := filepath.Glob(filepath.Join("/sys/class/net", i.options.Name, "queues", "rx-*"))
 	if err != nil || len(queues) == 0 {
 		return fmt.Errorf("no receive queues: %w", errors.Join(err, syscall.EOPNOTSUPP))
@@ -92,12 +94,14 @@ func (i *Interface) open() error {
 	if err := i.updateEndpoints(); err != nil {
 		return err
 	}
+
 	if i.program, err = newProgram(i.tables, false); err != nil {
 		return fmt.Errorf("program: %w", err)
 	}
 	if i.link, err = link.AttachXDP(link.XDPOptions{Program: i.program, Interface: i.index, Flags: link.XDPDriverMode}); err != nil {
 		return err
 	}
+
 	for n := range queues {
 		q, err := openQueue(i.index, n, i.stop)
 		if err != nil {
@@ -173,10 +177,12 @@ func (i *Interface) FilterPrefixes(prefixes []netip.Prefix) error {
 	if i.closed {
 		return nil
 	}
+
 	wanted := make(map[uint64]struct{})
 	for _, p := range prefixes[:min(len(prefixes), maxFiltered)] {
 		wanted[prefixKey(p)] = struct{}{}
 	}
+
 	var old uint64
 	var value uint8
 	var obsolete []uint64
@@ -190,6 +196,7 @@ func (i *Interface) FilterPrefixes(prefixes []netip.Prefix) error {
 			return err
 		}
 	}
+
 	for p := range wanted {
 		if err := i.tables.filtered.Put(p, uint8(1)); err != nil {
 			return err
@@ -201,6 +208,7 @@ func (i *Interface) FilterPrefixes(prefixes []netip.Prefix) error {
 	if filtering == i.filtering {
 		return nil
 	}
+
 	program, err := newProgram(i.tables, filtering)
 	if err != nil {
 		return err
@@ -209,6 +217,7 @@ func (i *Interface) FilterPrefixes(prefixes []netip.Prefix) error {
 		_ = program.Close()
 		return err
 	}
+
 	_ = i.program.Close()
 	i.program = program
 	i.filtering = filtering

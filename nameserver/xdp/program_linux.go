@@ -199,6 +199,7 @@ func dispatchPacket(m tables, filtering bool) asm.Instructions {
 			asm.LoadMapPtr(asm.R1, table.FD()), asm.Mov.Reg(asm.R2, asm.RFP), asm.Add.Imm(asm.R2, at), asm.FnMapLookupElem.Call(),
 		}
 	}
+
 	accept := lookup(m.endpoints, stackEndpoint)
 	accept = append(accept, asm.JEq.Imm(asm.R0, 0, "pass"))
 	if filtering {

@@ -70,21 +70,25 @@ func (q *Queue) open(iface, number int) (err error) {
 	if err != nil {
 		return fmt.Errorf("memory: %w", err)
 	}
+
 	region := unix.XDPUmemReg{Addr: uint64(uintptr(unsafe.Pointer(&q.memory[0]))), Len: uint64(len(q.memory)), Size: frameSize}
 	_, _, errno := unix.Syscall6(unix.SYS_SETSOCKOPT, uintptr(q.fd), unix.SOL_XDP, unix.XDP_UMEM_REG,
 		uintptr(unsafe.Pointer(&region)), unsafe.Sizeof(region), 0)
 	if errno != 0 {
 		return fmt.Errorf("memory for packets: %w", errno)
 	}
+
 	for _, option := range []int{unix.XDP_UMEM_FILL_RING, unix.XDP_UMEM_COMPLETION_RING, unix.XDP_RX_RING, unix.XDP_TX_RING} {
 		if err := unix.SetsockoptInt(q.fd, unix.SOL_XDP, option, ringSize); err != nil {
 			return fmt.Errorf("ring %d: %w", option, err)
 		}
 	}
+
 	var offsets unix.XDPMmapOffsets
 	if err := q.getsockopt(unix.XDP_MMAP_OFFSETS, unsafe.Pointer(&offsets), unsafe.Sizeof(offsets)); err != nil {
 		return fmt.Errorf("rings: %w", err)
 	}
+
 	if q.fill, err = newRing[uint64](q.fd, unix.XDP_UMEM_PGOFF_FILL_RING, offsets.Fr); err != nil {
 		return err
 	}
@@ -97,16 +101,19 @@ func (q *Queue) open(iface, number int) (err error) {
 	if q.send, err = newRing[unix.XDPDesc](q.fd, unix.XDP_PGOFF_TX_RING, offsets.Tx); err != nil {
 		return err
 	}
+
 	q.free = make([]uint64, 0, frames)
 	for i := range uint64(frames) {
 		q.free = append(q.free, i*frameSize)
 	}
 	q.refill()
+
 	// By default, the kernel uses zero-copy if the driver supports it.
 	if err := unix.Bind(q.fd,
 		&unix.SockaddrXDP{Flags: unix.XDP_USE_NEED_WAKEUP, Ifindex: uint32(iface), QueueID: uint32(number)}); err != nil {
 		return fmt.Errorf("queue %d: %w", number, err)
 	}
+
 	options, err := unix.GetsockoptInt(q.fd, unix.SOL_XDP, unix.XDP_OPTIONS)
 	q.zeroCopy = err == nil && options&unix.XDP_OPTIONS_ZEROCOPY != 0
 	return nil
@@ -242,10 +249,12 @@ func (q *Queue) Flush(n int) {
 	q.received.local += uint32(n)
 	q.inKernel -= n
 	atomic.StoreUint32(q.received.consumer, q.received.local)
+
 	if q.send.local != q.send.remote {
 		atomic.StoreUint32(q.send.producer, q.send.local)
 		q.send.remote = q.send.local
 	}
+
 	for try := 0; q.send.needsWakeup() && atomic.LoadUint32(q.send.consumer) != q.send.local && try < wakeTries; try++ {
 		_, _, errno := unix.RawSyscall6(unix.SYS_SENDTO, uintptr(q.fd), 0, 0, unix.MSG_DONTWAIT, 0, 0)
 		switch errno {

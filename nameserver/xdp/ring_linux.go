@@ -28,6 +28,7 @@ func newRing[T any](fd int, offset int64, o unix.XDPRingOffset) (r ring[T], err 
 	if err != nil {
 		return r, err
 	}
+
 	index := func(at uint64) *uint32 { return (*uint32)(unsafe.Pointer(&r.memory[at])) }
 	r.producer = index(o.Producer)
 	r.consumer = index(o.Consumer)

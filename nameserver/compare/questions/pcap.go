@@ -33,28 +33,34 @@ func readPcap(r *bufio.Reader, skipped *Skipped, put Put) error {
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return fmt.Errorf("read the header of the capture: %w", err)
 	}
+
 	var order binary.ByteOrder = binary.BigEndian
 	if m := order.Uint32(head[:]); m != magicMicro && m != magicNano {
 		order = binary.LittleEndian
 	}
+
 	link := order.Uint32(head[20:]) & 0xffff
 	if err := checkLinkType(link); err != nil {
 		return err
 	}
+
 	var packet []byte
 	for {
 		var h [16]byte
 		if _, err := io.ReadFull(r, h[:]); err != nil {
 			return endOfCapture(err, skipped)
 		}
+
 		size := order.Uint32(h[8:])
 		if size > maxPacket {
 			return fmt.Errorf("invalid capture: packet with %d bytes", size)
 		}
+
 		packet = resize(packet, size)
 		if _, err := io.ReadFull(r, packet); err != nil {
 			return endOfCapture(err, skipped)
 		}
+
 		if err := readPacket(link, packet, skipped, put); err != nil {
 			return err
 		}
@@ -95,6 +101,7 @@ func readPcapng(r *bufio.Reader, skipped *Skipped, put Put) error {
 	var order binary.ByteOrder = binary.LittleEndian
 	var links []uint32 // link types of the section, by interface
 	var body []byte
+
 	for {
 		head, err := r.Peek(12)
 		if len(head) < 12 {
@@ -103,6 +110,7 @@ func readPcapng(r *bufio.Reader, skipped *Skipped, put Put) error {
 			}
 			return endOfCapture(io.ErrUnexpectedEOF, skipped)
 		}
+
 		if binary.BigEndian.Uint32(head) == blockSection { // a palindrome in both byte orders
 			order = binary.LittleEndian
 			if order.Uint32(head[8:]) != byteOrderMagic {
@@ -110,15 +118,18 @@ func readPcapng(r *bufio.Reader, skipped *Skipped, put Put) error {
 			}
 			links = links[:0]
 		}
+
 		kind := order.Uint32(head)
 		size := order.Uint32(head[4:])
 		if size < 12 || size%4 != 0 || size > maxPacket {
 			return fmt.Errorf("invalid capture: block with %d bytes", size)
 		}
+
 		body = resize(body, size)
 		if _, err := io.ReadFull(r, body); err != nil {
 			return endOfCapture(err, skipped)
 		}
+
 		data := body[8 : size-4]
 		var link uint32
 		switch {
@@ -139,6 +150,7 @@ func readPcapng(r *bufio.Reader, skipped *Skipped, put Put) error {
 		default:
 			continue
 		}
+
 		if err := readPacket(link, data, skipped, put); err != nil {
 			return err
 		}

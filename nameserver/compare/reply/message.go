@@ -61,8 +61,10 @@ func Parse(p []byte) (*Reply, error) {
 	if len(p) < 12 {
 		return nil, errShort
 	}
+
 	flags := binary.BigEndian.Uint16(p[2:])
 	r := &Reply{Flags: flags &^ 15, Rcode: int(flags & 15), Size: len(p), Packet: p}
+
 	at := 12
 	for range binary.BigEndian.Uint16(p[4:]) {
 		_, end, err := ReadName(p, at)
@@ -72,6 +74,7 @@ func Parse(p []byte) (*Reply, error) {
 		at = end + 4
 	}
 	r.Question = string(p[12:at])
+
 	for s := range r.Sections {
 		for range binary.BigEndian.Uint16(p[6+2*s:]) {
 			rr, end, err := r.record(p, at)
@@ -84,6 +87,7 @@ func Parse(p []byte) (*Reply, error) {
 			}
 		}
 	}
+
 	if at != len(p) {
 		return nil, fmt.Errorf("%d bytes after the end of the message", len(p)-at)
 	}

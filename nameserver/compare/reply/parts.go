@@ -41,18 +41,21 @@ func DifferingParts(a, b *Reply) (parts []Part) {
 	if (a.Flags^b.Flags)&mask != 0 {
 		parts = append(parts, Flags)
 	}
+
 	if a.Question != b.Question {
 		parts = append(parts, InQuestion)
 	}
 	if a.EDNS != b.EDNS || a.DO != b.DO || a.Version != b.Version {
 		parts = append(parts, EDNS)
 	}
+
 	if (a.Flags^b.Flags)&TC != 0 {
 		parts = append(parts, Truncated)
 	}
 	if isTruncated {
 		return parts
 	}
+
 	if !slices.Equal(Multiset(a.Sections[Answer]), Multiset(b.Sections[Answer])) {
 		parts = append(parts, InAnswer)
 	}

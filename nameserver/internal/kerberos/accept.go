@@ -49,6 +49,7 @@ func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) 
 			refusal = Refuse(InvalidToken, "the token is malformed")
 		}
 	}()
+
 	if len(token) > MaxToken {
 		return a, Refuse(InvalidToken, "the token has %d bytes; the limit is %d", len(token), MaxToken)
 	}
@@ -56,6 +57,7 @@ func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) 
 	if refusal != nil {
 		return a, refusal
 	}
+
 	var request messages.APReq
 	switch {
 	case request.Unmarshal(encoded) != nil:
@@ -63,10 +65,12 @@ func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) 
 	case request.APOptions.At(flags.APOptionMutualRequired) == 0:
 		return a, Refuse(InvalidToken, "the client does not request mutual authentication (RFC 3645 section 3.1.1)")
 	}
+
 	a.Key, refusal = decryptTicket(&request.Ticket, keys)
 	if refusal != nil {
 		return a, refusal
 	}
+
 	ticket := &request.Ticket.DecryptedEncPart
 	a.Client, refusal = clientOf(ticket, request.Ticket.Realm)
 	if refusal != nil {
@@ -75,11 +79,13 @@ func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) 
 	if !isAES(ticket.Key.KeyType) && ticket.Key.KeyType != etypeID.RC4_HMAC {
 		return a, Refuse(EncryptionType, "the session key of %s has the type %s", a.Client, TypeName(ticket.Key.KeyType))
 	}
+
 	var authenticator types.Authenticator
 	plain, err := crypto.DecryptEncPart(request.EncryptedAuthenticator, ticket.Key, keyusage.AP_REQ_AUTHENTICATOR)
 	if err != nil || authenticator.Unmarshal(plain) != nil || !authenticator.CName.Equal(ticket.CName) {
 		return a, Refuse(InvalidToken, "the authenticator does not belong to the ticket of %s", a.Client)
 	}
+
 	hash := sha256.Sum256(slices.Concat(ticket.Key.KeyValue, plain))
 	a.TokenHash = [16]byte(hash[:])
 	a.TicketEnd = ticket.EndTime
@@ -88,6 +94,7 @@ func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) 
 	if refusal != nil {
 		return a, refusal
 	}
+
 	a.Context = newContext(cmp.Or(authenticator.SubKey.KeyType, ticket.Key.KeyType), uint32(authenticator.SeqNumber))
 	reply, err := buildReply(&authenticator, ticket.Key, &a.Context)
 	if err == nil {

@@ -49,8 +49,10 @@ func unwrapRequest(token []byte) (request []byte, offered asn1.ObjectIdentifier,
 		if !hasMechanism || !hasToken || !isKerberos(offered) {
 			return nil, nil, Refuse(InvalidToken, "the client does not start with Kerberos; it may have no ticket for the service")
 		}
+
 		mechanism, rest = splitToken(inner)
 	}
+
 	request, isRequest := bytes.CutPrefix(rest, requestID)
 	if !isKerberos(mechanism) || !isRequest {
 		return nil, nil, Refuse(InvalidToken, "the token is not a Kerberos request")
