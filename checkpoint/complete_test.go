@@ -126,13 +126,13 @@ func TestSignaturesAreAddedToEntries(t *testing.T) {
 			zone := []string{"signed.test.", "plain.test."}[caller/3%2]
 			for i := range each {
 				if r := propose(caller%3, add(fmt.Sprintf("n%d-%d.%s", caller, i, zone))); r.Status != record.OK {
-					t.Errorf("%v: %s", r.Status, r.Reason)
+					t.Errorf("the change has the status %v (%s), want OK", r.Status, r.Reason)
 				}
 			}
 		})
 	}
 	if r := propose(2, add("bad.signed.test.")); r.Status != record.Refused || !strings.Contains(r.Reason, "invalid name") {
-		t.Errorf("%v: %s", r.Status, r.Reason)
+		t.Errorf(`the change with an invalid name has the status %v (%s), want Refused with "invalid name"`, r.Status, r.Reason)
 	}
 	all.Wait()
 	leader := c.WaitLeader()

@@ -101,7 +101,7 @@ func TestJournalBounds(t *testing.T) {
 		}
 		for _, res := range s.Apply([]Entry{e})[0] {
 			if res.Status != record.OK {
-				t.Fatalf("%+v", res)
+				t.Fatalf("the change returned %+v, want OK", res)
 			}
 		}
 	}

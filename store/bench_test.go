@@ -24,7 +24,7 @@ func fill(tb testing.TB, s *Store, n int) {
 	apply := func(ops []record.Op) {
 		index++
 		if res := s.Apply([]Entry{{Index: index, Changes: [][]byte{encode(tb, record.Change{Ops: ops})}}})[0][0]; res.Status != record.OK {
-			tb.Fatalf("%+v", res)
+			tb.Fatalf("the change returned %+v, want OK", res)
 		}
 	}
 	zone := record.MustName("example.org.")
@@ -139,7 +139,7 @@ func benchApply(b *testing.B, n int) {
 				}
 				e.Index = index
 				if res := s.Apply([]Entry{*e})[0][batch-1]; res.Status != record.OK {
-					b.Fatalf("%+v", res)
+					b.Fatalf("the change returned %+v, want OK", res)
 				}
 				i++
 				changes += batch
@@ -170,7 +170,7 @@ func BenchmarkApplyUpdate(b *testing.B) {
 				}
 				res := s.Apply([]Entry{{Index: s.Applied() + 1, Level: record.OwnerLevel, Changes: [][]byte{encode(b, c)}}})[0][0]
 				if res.Status != record.OK {
-					b.Fatalf("%+v", res)
+					b.Fatalf("the change returned %+v, want OK", res)
 				}
 			}
 			index := s.Applied()
@@ -203,7 +203,7 @@ func BenchmarkApplyUpdate(b *testing.B) {
 				e := entry()
 				b.StartTimer()
 				if res := s.Apply([]Entry{e})[0][0]; res.Status != record.OK {
-					b.Fatalf("%+v", res)
+					b.Fatalf("the change returned %+v, want OK", res)
 				}
 				changes += size.changes
 			}

@@ -55,7 +55,7 @@ func TestApplyNeverWaitsForAnIndexThatHasNotStarted(t *testing.T) {
 			for batch := range slices.Chunk(entries, row.batch) {
 				for _, results := range s.Apply(batch) {
 					if results[0].Status != record.OK {
-						t.Fatal(results[0])
+						t.Fatalf("the change returned %+v, want OK", results[0])
 					}
 				}
 				if err := store.CheckIndex(s.View()); err != nil {

@@ -143,7 +143,7 @@ func TestCommentsStayWithTheZone(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
 		}
 		if err := store.CheckKept(v); err != nil {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: CheckKept: %v", tt.rule, err)
 		}
 		v.Close()
 	}

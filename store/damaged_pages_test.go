@@ -76,7 +76,7 @@ func changed(t *testing.T, s *store.Store) [32]byte {
 		t.Fatal(err)
 	}
 	if res := s.Apply([]store.Entry{{Index: s.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{b}}}); res[0][0].Status != record.OK {
-		t.Fatal(res)
+		t.Fatalf("the change returned %+v, want OK", res)
 	}
 	v := s.View()
 	defer v.Close()

@@ -95,7 +95,7 @@ func faultAt(t *testing.T, donor string, n int, forGood bool) (failed string) {
 		err := step.do(s)
 		if err != nil {
 			if !strings.Contains(err.Error(), disktest.ErrFault.Error()) { // bbolt does not wrap it
-				t.Errorf("%s: %v", step.name, err)
+				t.Errorf("%s: got %v, want the injected fault", step.name, err)
 			}
 			asAfterAKill(t, s, step.name)
 		}

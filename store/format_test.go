@@ -16,7 +16,7 @@ func TestFileHasOldestSufficientFormat(t *testing.T) {
 	step := func(rule string, want byte, c record.Change) {
 		t.Helper()
 		if res := s.Apply(c)[0]; res.Status != record.OK {
-			t.Fatalf("%s: %+v", rule, res)
+			t.Fatalf("%s: the change returned %+v, want OK", rule, res)
 		}
 		if err := s.Fold(store.LogPosition{}); err != nil {
 			t.Fatal(err)

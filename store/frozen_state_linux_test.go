@@ -35,7 +35,7 @@ func BenchmarkChecksum(b *testing.B) {
 		start := processCPUTime(b)
 		for b.Loop() {
 			if sum, isDamaged, err := state.Checksum(b.Context()); sum != s.Durable().Sum || isDamaged || err != nil {
-				b.Fatal(sum, isDamaged, err)
+				b.Fatalf("Checksum = %v, damaged: %t, error %v; want the stored checksum and no damage", sum, isDamaged, err)
 			}
 		}
 		b.ReportMetric((processCPUTime(b)-start).Seconds()/float64(b.N), "cpu-s/op")

@@ -29,7 +29,7 @@ func largestOps(op record.Op, owner string) (ops []record.Op) {
 func applyOne(t *testing.T, s *Store, c record.Change) {
 	t.Helper()
 	if res := s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, c)}}}); res[0][0].Status != record.OK {
-		t.Fatalf("%+v", res[0][0])
+		t.Fatalf("the change returned %+v, want OK", res[0][0])
 	}
 }
 

@@ -151,7 +151,7 @@ func TestFewZonesAndMany(t *testing.T) {
 	apply := func(c record.Change) {
 		t.Helper()
 		if res := s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, c)}}})[0][0]; res.Status != record.OK {
-			t.Fatalf("%+v", res)
+			t.Fatalf("the change returned %+v, want OK", res)
 		}
 		v := s.View()
 		if err := CheckIndex(v); err != nil {
@@ -196,7 +196,7 @@ func TestIndexOfManyZones(t *testing.T) {
 		}
 		res := s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, record.Change{Ops: ops})}}})[0][0]
 		if res.Status != record.OK {
-			t.Fatalf("%+v", res)
+			t.Fatalf("the change returned %+v, want OK", res)
 		}
 	}
 	v := s.View()
@@ -347,7 +347,7 @@ func TestNamesOfLoadAreIndexedAtCommit(t *testing.T) {
 			encode(t, record.Change{Ops: append(ops, address(id, "www.b.test."))}),
 		}}})[0]
 		if results[0].Status != record.Refused || results[1].Status != record.OK {
-			t.Fatalf("%+v", results)
+			t.Fatalf("the results are %+v, want Refused, then OK", results)
 		}
 		applyOne(t, s, end(record.OpLoadCommit, id))
 		whole(t, s, "www.b.test.")

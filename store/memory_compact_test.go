@@ -64,7 +64,7 @@ func TestCompactBesideApply(t *testing.T) {
 		for _, each := range []*Store{s, still} {
 			res := each.Apply([]Entry{{Index: each.Applied() + 1, Changes: [][]byte{encode(t, change)}}})[0][0]
 			if res.Status != record.OK {
-				t.Fatalf("%+v", res)
+				t.Fatalf("the change returned %+v, want OK", res)
 			}
 		}
 	}

@@ -44,7 +44,7 @@ func TestLargeStoreUsesHugePages(t *testing.T) {
 		cmd.Env = append(os.Environ(), aloneEnv+"=1")
 		out, err := cmd.CombinedOutput()
 		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("the test failed in its own process: %v\n%s", err, out)
 		}
 		if bytes.Contains(out, []byte("--- SKIP")) {
 			t.Skipf("%s", out)

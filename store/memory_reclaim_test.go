@@ -24,7 +24,7 @@ func TestReclaimDue(t *testing.T) {
 	}
 	for _, row := range rows {
 		if got := reclaimDue(row.keys, row.unsettled, row.settledAt, row.calm); got != row.want {
-			t.Errorf("%s: %v", row.rule, got)
+			t.Errorf("%s: reclaimDue = %v, want %v", row.rule, got, row.want)
 		}
 	}
 }

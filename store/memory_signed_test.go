@@ -47,7 +47,7 @@ func signSteps(tb testing.TB, s *Store, apex record.Name) {
 			{Index: index, Level: 4, Changes: [][]byte{encode(tb, record.Change{Ops: []record.Op{first}}), encode(tb, signing)}},
 		})[0] {
 			if res.Status != record.OK {
-				tb.Fatalf("%+v", res)
+				tb.Fatalf("the change returned %+v, want OK", res)
 			}
 		}
 	}
@@ -160,7 +160,7 @@ func plainZone(tb testing.TB, s *Store, hosts int) {
 		}
 		index++
 		if res := s.Apply([]Entry{{Index: index, Changes: [][]byte{encode(tb, record.Change{Ops: ops})}}})[0][0]; res.Status != record.OK {
-			tb.Fatalf("%+v", res)
+			tb.Fatalf("the change returned %+v, want OK", res)
 		}
 		ops = ops[:0]
 	}

@@ -33,7 +33,7 @@ func benchZone(tb testing.TB, s *Store, hosts int) {
 	apply := func() {
 		index++
 		if res := s.Apply([]Entry{{Index: index, Changes: [][]byte{encode(tb, record.Change{Ops: ops})}}})[0][0]; res.Status != record.OK {
-			tb.Fatalf("%+v", res)
+			tb.Fatalf("the change returned %+v, want OK", res)
 		}
 		ops = ops[:0]
 	}
@@ -98,7 +98,7 @@ func TestUnracedMemoryOfAName(t *testing.T) {
 			index++
 			c := addA(fmt.Sprintf("c%d.%s.bench.test.", i, benchHost(rnd.IntN(hosts))), i)
 			if res := s.Apply([]Entry{{Index: index, Changes: [][]byte{encode(t, c)}}})[0][0]; res.Status != record.OK {
-				t.Fatalf("%+v", res)
+				t.Fatalf("the change returned %+v, want OK", res)
 			}
 		}
 		look(fmt.Sprintf("changed up to index %d", index))

@@ -291,7 +291,7 @@ func TestStoreAgainstModel(t *testing.T) {
 				Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: [][]byte{soa, []byte(name("ns0.test."))}}},
 			})
 			if res[0][0].Status != record.OK {
-				t.Fatal(res)
+				t.Fatalf("creating the zone returned %+v, want OK", res)
 			}
 			m.serial[zone] = 10
 			m.patch(zone, record.RRset{Owner: name(zone), Type: record.TypeNS, TTL: 60, Data: [][]byte{[]byte(name("ns0.test."))}}, true)

@@ -172,7 +172,7 @@ func TestPreviewBesideApply(t *testing.T) {
 					Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}},
 				}, 1)
 				if err != nil || would.Result.Status != record.OK || len(would.Zones) != 1 || len(would.Zones[0].Added) != 2 {
-					t.Errorf("%+v, %v", would, err)
+					t.Errorf("the preview is %+v, %v; want OK with 2 added records in one zone", would, err)
 				}
 				v.Close()
 			}

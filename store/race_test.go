@@ -56,7 +56,7 @@ func TestReadersBesideApply(t *testing.T) {
 	for i := range 500 {
 		res := s.Apply([]Entry{{Index: uint64(i + 2), Changes: [][]byte{encode(t, addA("x.a.test.", i))}}})[0][0]
 		if res.Status != record.OK {
-			t.Fatal(fmt.Sprint(res))
+			t.Fatalf("the change returned %s, want OK", fmt.Sprint(res))
 		}
 	}
 }

@@ -171,7 +171,7 @@ func TestRetentionLimits(t *testing.T) {
 		}
 		v := s.View()
 		if err := store.CheckKept(v); err != nil {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: CheckKept: %v", tt.rule, err)
 		}
 		v.Close()
 	}

@@ -167,7 +167,7 @@ func TestCrashDuringRewrite(t *testing.T) {
 		kept, err = os.ReadFile(path)
 		half, halfErr = os.ReadFile(path + rewriteSuffix)
 		if err != nil || halfErr != nil {
-			t.Error(err, halfErr)
+			t.Errorf("reading the store file: %v, the half-written file: %v; want both to exist", err, halfErr)
 		}
 	})
 	if err != nil {

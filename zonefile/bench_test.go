@@ -49,7 +49,7 @@ func BenchmarkRead(b *testing.B) {
 			for b.Loop() {
 				sum, err := Read(bytes.NewReader(bb.text), Options{}, nil)
 				if err != nil || sum.Records < bb.records {
-					b.Fatal(sum.Records, err)
+					b.Fatalf("read %d records, error %v; want at least %d", sum.Records, err, bb.records)
 				}
 			}
 			b.ReportMetric(float64(bb.records)*float64(b.N)/b.Elapsed().Seconds(), "records/s")

@@ -263,7 +263,7 @@ func compileWithBIND(t *testing.T, format string, texts []string) map[int][]byte
 		rdata = rdata[2 : 2+int(binary.BigEndian.Uint16(rdata))]
 		if i, err := strconv.Atoi(string(name[2 : 1+name[0]])); err == nil && name[1] == 'c' {
 			if err := record.CheckRData(typ, rdata); err != nil {
-				t.Errorf("%s: %v", texts[i], err)
+				t.Errorf("%s: CheckRData rejects what BIND compiled: %v", texts[i], err)
 			}
 			got[i] = rdata
 		}

@@ -41,7 +41,7 @@ func TestEveryTypeRoundTrips(t *testing.T) {
 		}
 		rr, err := read("Owner.example. 60 IN " + TypeString(typ) + " " + text)
 		if err != nil {
-			t.Errorf("%s: %v", TypeString(typ), err)
+			t.Errorf("cannot read the %s record: %v", TypeString(typ), err)
 			continue
 		}
 		if v == dns.TypeNXT { // miekg/dns parses it as NSEC, which has a different bitmap
@@ -192,7 +192,7 @@ alone RRSIG A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==
 		var again []RR
 		sum, err := Read(bytes.NewReader(dump.Bytes()), Options{}, func(rr RR) error { again = append(again, rr); return nil })
 		if err != nil || sum.Form != RFC1035 {
-			t.Fatalf("%v %v\n%s", sum.Form, err, &dump)
+			t.Fatalf("the dump has the form %v, error %v; want RFC 1035:\n%s", sum.Form, err, &dump)
 		}
 		var second bytes.Buffer
 		if err := Format(&second, again[0].Owner, slices.Values(groupRRsets(again))); err != nil || second.String() != dump.String() {

@@ -55,7 +55,7 @@ func TestGenerateNamesMatchBIND(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command(checkzone, "-D", "-o", theirs, "t.example", ours).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("named-checkzone failed: %v: %s", err, out)
 	}
 	got := ownersOf(t, ours)
 	want := ownersOf(t, theirs)

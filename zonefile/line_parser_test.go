@@ -27,7 +27,7 @@ func TestParseRRWithOrigin(t *testing.T) {
 	target, err := o.ParseTarget("www CNAME host")
 	if err != nil || target.Owner != record.MustName("www.example.org.") ||
 		string(target.Data) != string(record.MustName("host.example.org.")) {
-		t.Errorf("%v, %v", target, err)
+		t.Errorf("ParseTarget = %v, %v; want both names below example.org.", target, err)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestTextCutOffByCommentWarns(t *testing.T) {
 	} {
 		got := ""
 		if _, err := zonefile.ParseRR(text, zonefile.LineOptions{Warn: func(what string) { got += what }}); err != nil || got != want {
-			t.Errorf("%s: %q, %v", text, got, err)
+			t.Errorf("%s: warned %q, error %v; want %q", text, got, err, want)
 		}
 	}
 }

@@ -433,7 +433,7 @@ func TestReadAllocatesPerOwner(t *testing.T) {
 		return nil
 	})
 	if err != nil || sum.Records != 20000 {
-		t.Fatal(sum.Records, err)
+		t.Fatalf("read %d records, error %v; want 20000", sum.Records, err)
 	}
 	if got := testing.AllocsPerRun(3, func() {
 		if _, err := Read(strings.NewReader(string(text)), Options{}, nil); err != nil {
@@ -479,7 +479,7 @@ func TestExamples(t *testing.T) {
 		s := report.Summary
 		if len(report.Findings) > 0 || s.Form != want.form || len(s.Apexes) != 1 ||
 			s.Apexes[0].String() != want.apex || s.Records != want.records {
-			t.Errorf("%s: %+v", file, report)
+			t.Errorf("%s: the report is %+v, want no findings and %+v", file, report, want)
 		}
 	}
 }

@@ -11,7 +11,7 @@ func TestAllWritten(t *testing.T) {
 			t.Errorf("%s: known type: %v; parts: %v", w.Type, ok, w.Parts)
 		}
 		if _, err := ParseRData(kind, w.Example); err != nil {
-			t.Errorf("%s %s: %v", w.Type, w.Example, err)
+			t.Errorf("the example of %s, %s, does not parse: %v", w.Type, w.Example, err)
 		}
 	}
 	if len(all) < 60 {

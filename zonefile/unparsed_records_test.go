@@ -50,7 +50,7 @@ func TestUnread(t *testing.T) {
 			return nil
 		})
 		if (err == nil) != (tt.err == "") || (err != nil && !strings.Contains(err.Error(), tt.err)) {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: got %v, want the error %q (empty: none)", tt.rule, err, tt.err)
 		}
 		if got := strings.Join(unread, "|"); got != tt.unread || (tt.err == "" && strings.Join(read, " ") != tt.read) {
 			t.Errorf("%s: unread %q, read %q", tt.rule, got, read)

@@ -220,7 +220,7 @@ func TestMemberMovesBetweenCatalogs(t *testing.T) {
 	refused := func(rule string, op record.Op) {
 		t.Helper()
 		if res := s.Apply(record.Change{Ops: []record.Op{op}})[0]; res.Status != record.Refused {
-			t.Errorf("%s: %v", rule, res.Status)
+			t.Errorf("%s: status %v, want Refused", rule, res.Status)
 		}
 	}
 	set := func(m record.Member) record.Op { return zoneSet("a.test.", record.ZoneMember, string(m.Encode())) }

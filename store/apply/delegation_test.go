@@ -35,7 +35,7 @@ func TestWarningAboutDSWithoutKey(t *testing.T) {
 		{"for a zone elsewhere", ds(record.OpAdd, "elsewhere.test.", coming), false},
 	} {
 		if res := s.Must(tt.op, record.Overrule()); strings.Contains(res.Reason, "eider record remove kid.test. DS") != tt.warns {
-			t.Errorf("%s: %+v", tt.rule, res)
+			t.Errorf("%s: got %+v, want a warning about the DS: %t", tt.rule, res, tt.warns)
 		}
 	}
 }
@@ -51,6 +51,6 @@ func TestUndeletedParentWarnsAboutDSWithoutKey(t *testing.T) {
 		res = s.Apply(record.Change{Level: record.AttributesLevel, Ops: []record.Op{{Kind: kind, Owner: name("test.")}}})[0]
 	}
 	if res.Status != record.OK || !strings.Contains(res.Reason, "eider record remove kid.test. DS") {
-		t.Errorf("%+v", res)
+		t.Errorf("got %+v, want OK with a warning about the DS", res)
 	}
 }

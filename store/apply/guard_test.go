@@ -159,7 +159,7 @@ func openGuarded(t *testing.T) *guarded {
 	}
 	s.LoadText(zone.String())
 	if res := s.do(false, guard("big.test.", 30)); res.Status != record.OK {
-		t.Fatal(res)
+		t.Fatalf("setting the guard returned %+v, want OK", res)
 	}
 	return s
 }
@@ -181,7 +181,7 @@ func TestRemovalsCountOverAnHour(t *testing.T) {
 		for range 20 { // added and removed again
 			s.do(false, storetest.Add(t, host(2000+n))...)
 			if res := s.do(false, storetest.Remove(t, host(2000+n))...); res.Status != record.OK {
-				t.Fatal(res)
+				t.Fatalf("the change returned %+v, want OK", res)
 			}
 		}
 	}

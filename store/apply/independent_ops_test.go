@@ -149,7 +149,7 @@ func TestIndependentOpsKeepHistory(t *testing.T) {
 		before := first.Zones[0].Serial
 		res := s.Apply(c)[0]
 		if res.Status != record.OK || len(res.Each) > 0 || res.Zones[0].Serial == before {
-			t.Fatalf("%+v", res)
+			t.Fatalf("the change returned %+v, want OK for all ops and a new serial", res)
 		}
 	}
 	v := s.View()

@@ -25,7 +25,7 @@ func TestResultsAreStoredAsInFirstRelease(t *testing.T) {
 			return s.Apply(record.Change{ID: record.SenderID(hash, sender), By: tt.by, Ops: addTo(t, 1)})[0]
 		}
 		if res := ask(7); res.Status != record.OK {
-			t.Fatalf("%s: %+v", tt.rule, res)
+			t.Fatalf("%s: the change returned %+v, want OK", tt.rule, res)
 		}
 		if res := ask(0); res.Status != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.rule, res.Status, tt.want)

@@ -85,7 +85,7 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 					record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
 				d, ok := record.AppendImportedSet(nil, name(apex), &set)
 				if !ok {
-					t.Fatalf("%v %v", set.Owner, set.Type)
+					t.Fatalf("cannot encode the RRset %v %v", set.Owner, set.Type)
 				}
 				load.Data = append(load.Data, d)
 			}

@@ -387,7 +387,7 @@ func TestAddingARecordOfAnotherOwnerWarns(t *testing.T) {
 		"replace g 60 A 192.0.2.1; add n 60 TXT x; force": false,
 	} {
 		if res := applyAs(s, record.Writer{}, ownerOps(t, steps)); strings.Contains(res.Reason, `belongs to "git"`) != warns {
-			t.Errorf("%s: %v %q", steps, res.Status, res.Reason)
+			t.Errorf("%s: got %v %q, want a warning about the owner git: %t", steps, res.Status, res.Reason, warns)
 		}
 	}
 }

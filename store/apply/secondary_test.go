@@ -122,7 +122,7 @@ func TestJournalOfTransferredContent(t *testing.T) {
 			storetest.Add(t, soa(tt.loaded+2), "y.z.test. 60 A 192.0.2.1"),
 		} {
 			if res := s.Apply(record.Change{By: "primary 192.0.2.1", Ops: pulled(change...)})[0]; res.Status != record.OK {
-				t.Fatalf("%+v", res)
+				t.Fatalf("the change returned %+v, want OK", res)
 			}
 		}
 		v := s.View()

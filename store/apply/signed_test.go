@@ -57,7 +57,7 @@ func TestHistoryOfSignedZone(t *testing.T) {
 	} {
 		last := history[len(history)-2:]
 		if last[0].By != "ann" || last[1].By != "bob" || last[1].To != z.Serial+2 {
-			t.Errorf("%s: %+v", rule, last)
+			t.Errorf("%s: the history ends with %+v, want ann, then bob with the serial %d", rule, last, z.Serial+2)
 		}
 		signatures := 0
 		for _, set := range last[1].Added {
@@ -187,7 +187,7 @@ func TestLoadSignedWhileOpen(t *testing.T) {
 		t.Fatalf("previewed is %+v, %v", p, err)
 	}
 	if res := s.Apply(commit)[0]; res.Status != record.OK {
-		t.Fatalf("%v: %q", res.Status, res.Reason)
+		t.Fatalf("the change has the status %v (%s), want OK", res.Status, res.Reason)
 	}
 	after := s.View()
 	defer after.Close()
@@ -230,7 +230,7 @@ func TestLoadOfSignedZone(t *testing.T) {
 		t.Fatalf("previewed is %+v, %v", p, err)
 	}
 	if res := s.Apply(commit)[0]; res.Status != record.OK || res.Reason == "" {
-		t.Errorf("%v: %q", res.Status, res.Reason)
+		t.Errorf("the commit has the status %v (%q), want OK with a note", res.Status, res.Reason)
 	}
 	v = s.View()
 	defer v.Close()
@@ -261,7 +261,7 @@ func TestSignedLoadAfterSigningEnded(t *testing.T) {
 	s.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC})
 	res := s.Apply(record.Change{Ops: []record.Op{{Kind: record.OpLoadCommit, Owner: apex, Load: load}}})[0]
 	if res.Status != record.Refused || !strings.Contains(res.Reason, "load it again") {
-		t.Errorf("%v: %q", res.Status, res.Reason)
+		t.Errorf(`the commit has the status %v (%q), want Refused with "load it again"`, res.Status, res.Reason)
 	}
 	after := s.View()
 	defer after.Close()

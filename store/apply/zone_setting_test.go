@@ -110,7 +110,7 @@ func TestAttachedValues(t *testing.T) {
 			t.Fatal(err)
 		}
 		if res := s.Apply([]store.Entry{{Index: index, Term: 1, Time: 1, Changes: [][]byte{b}}})[0][0]; res.Status != record.OK {
-			t.Fatalf("%s: %v %s", rule, res.Status, res.Reason)
+			t.Fatalf("%s: status %v (%s), want OK", rule, res.Status, res.Reason)
 		}
 		check(rule, moves)
 	}
@@ -250,7 +250,7 @@ func TestSerialPolicy(t *testing.T) {
 		}
 		res := s.Store.Apply([]store.Entry{{Index: index, Term: 1, Time: start.Add(after).UnixNano(), Changes: [][]byte{b}}})[0][0]
 		if res.Status != record.OK {
-			t.Fatalf("%v: %s", res.Status, res.Reason)
+			t.Fatalf("the change has the status %v (%s), want OK", res.Status, res.Reason)
 		}
 		z, _ := viewZone(s, "z.test.")
 		return z.Serial

@@ -84,7 +84,7 @@ func TestZONEMDIsGenerated(t *testing.T) {
 		},
 	} {
 		if res := s.Apply(record.Change{Ops: tt.ops})[0]; res.Status != tt.status {
-			t.Fatalf("%s: %v %s", tt.rule, res.Status, res.Reason)
+			t.Fatalf("%s: status %v (%s), want %v", tt.rule, res.Status, res.Reason, tt.status)
 		}
 		if got, serial := verify(t, s, apex); got != tt.want || serial != tt.serial {
 			t.Errorf("%s: outcome %v at serial %d, want %v at %d", tt.rule, got, serial, tt.want, tt.serial)

@@ -35,7 +35,7 @@ func TestValuesRoundTrip(t *testing.T) {
 			t.Errorf("got %+v, %v, want %+v", got, ok, tt.want)
 		}
 		if err := Check(tt.key, tt.val); err != nil {
-			t.Errorf("%T: %v", tt.want, err)
+			t.Errorf("%T: Check rejects the value: %v", tt.want, err)
 		}
 		for n := range len(tt.val) {
 			_ = Check(tt.key, tt.val[:n]) // must not panic

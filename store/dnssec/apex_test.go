@@ -38,7 +38,7 @@ func TestKeysOfOtherSignersArePreserved(t *testing.T) {
 	want("added", record.TypeDNSKEY, ours, theirs)
 	want("added", record.TypeCDS, cds(ours), cds(theirs))
 	if _, problems := validator.Verify(c, apex, testTime, 5); len(problems) > 0 {
-		t.Error(problems)
+		t.Errorf("want a valid zone, got the problems %v", problems)
 	}
 
 	z.Keys = []dnssec.Key{newKey}

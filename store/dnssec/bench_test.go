@@ -100,7 +100,7 @@ func BenchmarkDue(b *testing.B) {
 			var touched []dnssec.Touched
 			touched, next = z.Due(c, next, testTime, 100)
 			if len(touched) > 0 {
-				b.Fatal(touched)
+				b.Fatalf("want nothing to be due, got %v", touched)
 			}
 			if next == nil {
 				break
@@ -118,7 +118,7 @@ func BenchmarkVerify(b *testing.B) {
 		good, problems := validator.Verify(c, apex, testTime, 1)
 		signatures += good
 		if len(problems) > 0 {
-			b.Fatal(problems)
+			b.Fatalf("want a valid zone, got the problems %v", problems)
 		}
 	}
 	b.ReportMetric(float64(signatures)/b.Elapsed().Seconds(), "signatures/s")

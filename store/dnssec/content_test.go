@@ -105,7 +105,7 @@ func (c content) apply(t testing.TB, ops []record.Op) {
 			}
 			set.Sigs = op.Data
 		default:
-			t.Fatalf("%v", op.Kind)
+			t.Fatalf("unexpected kind of op: %v", op.Kind)
 		}
 		c.put(op.Owner, set)
 	}

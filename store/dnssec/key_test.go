@@ -77,7 +77,7 @@ func TestRFCExampleKeys(t *testing.T) {
 			}
 			for _, p := range problems {
 				if strings.HasPrefix(p, what+" "+set.Type.String()+" ") {
-					t.Error(p)
+					t.Errorf("want a valid signature, got the problem %s", p)
 				}
 			}
 		})
@@ -92,7 +92,7 @@ func TestAlgorithms(t *testing.T) {
 			dir := t.TempDir()
 			out, err := run(t, dir, strings.Fields("dnssec-keygen -q -f KSK -a "+algorithm+" example.")...)
 			if err != nil {
-				t.Fatalf("%v: %s", err, out)
+				t.Fatalf("dnssec-keygen failed: %v: %s", err, out)
 			}
 			read := func(suffix string) []byte {
 				b, err := os.ReadFile(filepath.Join(dir, strings.TrimSpace(out)+suffix))
@@ -193,7 +193,7 @@ func TestParsePEM(t *testing.T) {
 	other := testKey(t, "other").DNSKEY
 	for name, text := range map[string]string{"unchanged": knotPEM, "saved on Windows": strings.ReplaceAll(knotPEM, "\n", "\r\n")} {
 		if k, err := dnssec.ParsePEM([]byte(text), [][]byte{other, dnskey}); err != nil || !bytes.Equal(k.DNSKEY, dnskey) {
-			t.Errorf("%s: %x, %v", name, k.DNSKEY, err)
+			t.Errorf("%s: ParsePEM found the DNSKEY %x, %v; want %x", name, k.DNSKEY, err, dnskey)
 		}
 		if k, err := dnssec.ParsePEMAs([]byte(text), dnssec.ECDSAP256SHA256, 257); err != nil || !bytes.Equal(k.DNSKEY, dnskey) {
 			t.Errorf("%s, without the zone: %x, %v", name, k.DNSKEY, err)

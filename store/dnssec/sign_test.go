@@ -179,7 +179,7 @@ func TestSignDigest(t *testing.T) {
 		t.Errorf("%d RRsets are due at once", due)
 	}
 	if _, problems := validator.Verify(c, apex, testTime, 3); len(problems) > 0 {
-		t.Error(problems)
+		t.Errorf("want a valid zone, got the problems %v", problems)
 	}
 }
 

@@ -81,7 +81,7 @@ func (l *leader) verify(when string) {
 	}
 	c := v.Content(zone.ID)
 	if _, problems := validator.Verify(c, apex, testTime, 5); len(problems) > 0 {
-		l.t.Fatalf("%s: %s\n%s", when, strings.Join(problems, "\n"), storetest.Dump(v, "example."))
+		l.t.Fatalf("%s: want a valid zone, got the problems %s\n%s", when, strings.Join(problems, "\n"), storetest.Dump(v, "example."))
 	}
 	for owner := range v.InViews() { // all views share one denial chain
 		sets, _ := v.InView(zone.ID, owner.Key(), "office", nil)
@@ -108,7 +108,7 @@ func TestSignsStorePreview(t *testing.T) {
 		on := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}}
 		office := record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}}
 		if r := l.apply(record.Change{Ops: []record.Op{on}}, record.Change{Ops: []record.Op{office}})[0]; r.Status != record.OK {
-			t.Fatal(r.Reason)
+			t.Fatalf("enabling signing failed: %s", r.Reason)
 		}
 		l.verify("turned on")
 		for range rapid.IntRange(1, 6).Draw(rt, "entries") {
@@ -194,7 +194,7 @@ func TestSignsALoadInSteps(t *testing.T) {
 	must := func(ops ...record.Op) {
 		t.Helper()
 		if r := l.apply(record.Change{Ops: ops})[0]; r.Status != record.OK {
-			t.Fatal(r.Reason)
+			t.Fatalf("the change failed: %s", r.Reason)
 		}
 	}
 	must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}},

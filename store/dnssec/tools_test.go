@@ -48,7 +48,7 @@ func checkWithTools(t testing.TB, z *dnssec.Zone, c content) {
 		"kzonecheck -d on -o example. zone",
 	} {
 		if out, err := run(t, dir, strings.Fields(command)...); err != nil {
-			t.Errorf("%s: %v\n%s\n%s", command, err, out, text)
+			t.Errorf("%s rejects the zone: %v\n%s\n%s", command, err, out, text)
 		}
 	}
 }
@@ -157,7 +157,7 @@ func TestValidatorsAccept(t *testing.T) {
 		signAllDue(t, z, c, now)
 		checkWithTools(t, z, c)
 		if _, problems := validator.Verify(c, apex, now, 5); len(problems) > 0 {
-			t.Error(problems)
+			t.Errorf("want a valid zone, got the problems %v", problems)
 		}
 	}
 }
@@ -216,7 +216,7 @@ func TestMatchesKnotSigner(t *testing.T) {
 				"kzonesign -c knot.conf -t 1800000000 -o out example.",
 			} {
 				if out, err := run(t, dir, strings.Fields(command)...); err != nil {
-					t.Fatalf("%s: %v\n%s", command, err, out)
+					t.Fatalf("%s failed: %v\n%s", command, err, out)
 				}
 			}
 			compareWithFile(t, c, filepath.Join(dir, "out", "zone"))
@@ -268,7 +268,7 @@ func TestMatchesOtherSigners(t *testing.T) {
 				signAllDue(t, &z, c, testTime)
 				write(t, dir, "zone", []byte(signerInput(c).text(t, apex)))
 				if out, err := run(t, dir, strings.Fields(strings.ReplaceAll(tt.command, "KEY", key))...); err != nil {
-					t.Fatalf("%v\n%s", err, out)
+					t.Fatalf("the other signer failed: %v\n%s", err, out)
 				}
 				compareWithFile(t, c, filepath.Join(dir, "signed"))
 			}

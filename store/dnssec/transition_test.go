@@ -100,7 +100,7 @@ func TestChainsNext(t *testing.T) {
 	} {
 		found, step := tt.from.Next(tt.want, tt.complete)
 		if !reflect.DeepEqual(found, tt.to) || step == reflect.DeepEqual(tt.from, tt.to) {
-			t.Errorf("%s: %+v, %v", tt.rule, found, step)
+			t.Errorf("%s: Next = %+v, %v; want %+v, and a step only if that differs", tt.rule, found, step, tt.to)
 		}
 	}
 }

@@ -63,7 +63,7 @@ func TestUnresolvedAliasKeepsAddresses(t *testing.T) {
 	defer v.Close()
 	d, _ := draft.On(v, content(t, "$TTL 60\n"+fmt.Sprintf(head, 1)+"@ ALIAS lb.test.\n"), 0)
 	if res, _, err := d.Commit(t.Context(), proposer{s}); err != nil || res.Status != record.OK {
-		t.Fatalf("%+v, %v", res, err)
+		t.Fatalf("the change returned %+v, %v; want OK", res, err)
 	}
 	if got := addressesOf(s, "zone.test"); got != "192.0.2.9" {
 		t.Errorf("the apex has the addresses %q", got)

@@ -78,7 +78,7 @@ func TestLoadIsAtomicDespiteFailures(t *testing.T) {
 			next := content(t, hosts(tt.hosts))
 			res, err := draft.Load{}.Run(t.Context(), c, next)
 			if err != nil || res.Status != tt.want {
-				t.Fatalf("%+v, %v", res, err)
+				t.Fatalf("the load returned %+v, %v; want the status %v", res, err, tt.want)
 			}
 			if len(c.proposed) > tt.maxChanges {
 				t.Errorf("%d changes, want at most %d", len(c.proposed), tt.maxChanges)

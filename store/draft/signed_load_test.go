@@ -53,7 +53,7 @@ func contentOf(tb testing.TB, records []draft.Record) *draft.Content {
 func load(tb testing.TB, s *storetest.Store, c *draft.Content) {
 	tb.Helper()
 	if res, err := (draft.Load{}).Run(tb.Context(), proposer{s}, c); err != nil || res.Status != record.OK {
-		tb.Fatal(res, err)
+		tb.Fatalf("the change returned %+v, %v; want OK", res, err)
 	}
 }
 

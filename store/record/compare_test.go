@@ -54,7 +54,7 @@ func TestCompareRDataMatchesCanonicalForms(t *testing.T) {
 		for i := range list {
 			list[i] = drawRData(t, typ, "rdata")
 			if err := CheckRData(typ, list[i]); err != nil {
-				t.Fatalf("%v %q: %v", typ, list[i], err)
+				t.Fatalf("the generated %v record %q is invalid: %v", typ, list[i], err)
 			}
 		}
 		canonical := func(d []byte) []byte {

@@ -38,18 +38,18 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 		c := Change{Ops: []Op{{Kind: OpTouch, Owner: owner}, tt.op, last}}
 		encoded, err := c.AppendProposal(nil)
 		if err != nil {
-			t.Fatalf("%s: %v", tt.rule, err)
+			t.Fatalf("%s: AppendProposal: %v", tt.rule, err)
 		}
 		plain, err := c.AppendBinary(nil)
 		if err != nil {
-			t.Fatalf("%s: %v", tt.rule, err)
+			t.Fatalf("%s: AppendBinary: %v", tt.rule, err)
 		}
 		if (tt.want == "") != bytes.Equal(encoded, plain) {
 			t.Errorf("%s: changed: %t", tt.rule, !bytes.Equal(encoded, plain))
 		}
 		p, err := DecodeChange(encoded)
 		if err != nil {
-			t.Fatalf("%s: %v", tt.rule, err)
+			t.Fatalf("%s: DecodeChange: %v", tt.rule, err)
 		}
 		var kinds []string
 		for _, o := range p.Ops[1 : len(p.Ops)-1] {

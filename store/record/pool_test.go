@@ -33,7 +33,7 @@ func TestParsePool(t *testing.T) {
 			t.Errorf("%s: read back as %+v, %v, not %+v", tt.rule, again, err, p)
 		}
 		if err := CheckRData(TypePool, []byte(tt.want)); err != nil {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: CheckRData rejects the pool: %v", tt.rule, err)
 		}
 		if tt.text != tt.want && !errors.Is(CheckRData(TypePool, []byte(tt.text)), ErrRData) {
 			t.Errorf("%s: non-canonical rdata %q was accepted", tt.rule, tt.text)

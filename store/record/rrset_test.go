@@ -184,7 +184,7 @@ func TestSerialLess(t *testing.T) {
 		{"RFC 1982 3.2: exactly half is undefined, here not less", 0, 1 << 31, false},
 	} {
 		if got := SerialLess(tt.a, tt.b); got != tt.want {
-			t.Errorf("%s: %d < %d: %v", tt.rule, tt.a, tt.b, got)
+			t.Errorf("%s: SerialLess(%d, %d) = %v, want %v", tt.rule, tt.a, tt.b, got, tt.want)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestAtLevel(t *testing.T) {
 			t.Errorf("%s: requires %d, has version %d and author %q, %v", tt.rule, required, Level(encoded), adapted.By, err)
 		}
 		if _, err := DecodeChange(encoded); err != nil {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: DecodeChange: %v", tt.rule, err)
 		}
 	}
 }

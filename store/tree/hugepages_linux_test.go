@@ -19,7 +19,7 @@ func TestHugePageSettingIsRespected(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := hugePagesEnabled(file); got != want {
-			t.Errorf("%q: %v", text, got)
+			t.Errorf("hugePagesEnabled(%q) = %v, want %v", text, got, want)
 		}
 	}
 	if hugePagesEnabled(filepath.Join(t.TempDir(), "enabled")) {
@@ -38,7 +38,7 @@ func TestPermanentCollapseErrors(t *testing.T) {
 		syscall.EBUSY:  true,
 	} {
 		if got := isPermanentCollapseError(errno); got != want {
-			t.Errorf("%v: %v", errno, got)
+			t.Errorf("isPermanentCollapseError(%v) = %v, want %v", errno, got, want)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func TestHistoryNamesAuthors(t *testing.T) {
 		{"the longest author", strings.Repeat("x", record.MaxBy), addTo(t, 3), "!90>91 eve|91>92 " + strings.Repeat("x", record.MaxBy)},
 	} {
 		if res := s.Apply(record.Change{By: tt.by, Ops: tt.ops})[0]; res.Status == record.Refused {
-			t.Fatalf("%s: %s", tt.rule, res.Reason)
+			t.Fatalf("%s: the change was refused: %s", tt.rule, res.Reason)
 		}
 		var got []string
 		for _, d := range history(s, "z.test.") {
@@ -116,7 +116,7 @@ func TestJournalBounds(t *testing.T) {
 				}
 				res := s.Store.Apply([]store.Entry{{Index: index, Term: 1, Time: int64(at), Changes: [][]byte{b}}})[0][0]
 				if res.Status != record.OK {
-					t.Fatalf("%v: %s", res.Status, res.Reason)
+					t.Fatalf("the change has the status %v (%s), want OK", res.Status, res.Reason)
 				}
 			}
 			apply(1, newZone(t, record.OpZoneCreate, "z.test.", 5))
@@ -150,7 +150,7 @@ func TestJournalBounds(t *testing.T) {
 		{Bytes: record.MaxJournalBytes + 1},
 	} {
 		if res := s.Apply(record.Change{Ops: []record.Op{bound(bad)}})[0]; res.Status != record.Refused || res.Cause != record.CauseRule {
-			t.Errorf("%+v: %v", bad, res)
+			t.Errorf("the bounds %+v returned %v, want a refusal by a rule", bad, res)
 		}
 	}
 	if res := s.Apply(record.Change{Ops: []record.Op{zoneSet("z.test.", record.ZoneJournal, "short")}})[0]; res.Status != record.Refused {

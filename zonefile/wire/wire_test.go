@@ -102,7 +102,7 @@ func TestCheckPowerDNS(t *testing.T) {
 	} {
 		owner := record.MustName(tt.owner)
 		if err := Check(owner, tt.t, []byte(tt.data)); err != nil {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: Check rejects the record: %v", tt.rule, err)
 		}
 		got := ""
 		if f := CheckPowerDNS(owner, tt.t, []byte(tt.data)); f != nil {
@@ -132,7 +132,7 @@ func TestCheckOwner(t *testing.T) {
 		{".", record.TypeNS, true},
 	} {
 		if err := CheckOwner(record.MustName(tt.owner), tt.t); (err == nil) != tt.ok {
-			t.Errorf("%s %v: %v", tt.owner, tt.t, err)
+			t.Errorf("CheckOwner(%s, %v) = %v, want success: %t", tt.owner, tt.t, err, tt.ok)
 		}
 	}
 }

@@ -240,7 +240,7 @@ func TestStateAsJSON(t *testing.T) {
 	}
 	var again State
 	if err := json.Unmarshal(data, &again); err != nil || !reflect.DeepEqual(again, s) {
-		t.Errorf("%v: %+v", err, again)
+		t.Errorf("error %v, read back %+v; want %+v", err, again, s)
 	}
 	if len(data) > 2000 {
 		t.Errorf("%d bytes with %d keys and one version of each", len(data), MaxKeys)
