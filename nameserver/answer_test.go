@@ -173,7 +173,7 @@ func FuzzHandle(f *testing.F) {
 	f.Fuzz(func(t *testing.T, p []byte) {
 		if r := s.responder.answer(w, p, netip.AddrFrom4([4]byte{192, 0, 2, 1}), TCP); r != nil {
 			if err := new(dns.Msg).Unpack(r); err != nil {
-				t.Fatalf("% x: %v", r, err)
+				t.Fatalf("cannot unpack the reply % x: %v", r, err)
 			}
 		}
 		for _, transport := range []Transport{UDP, TCP} {
@@ -195,7 +195,7 @@ func FuzzHandle(f *testing.F) {
 			}
 			var m dns.Msg
 			if err := m.Unpack(reply); err != nil {
-				t.Fatalf("% x: %v", reply, err)
+				t.Fatalf("cannot unpack the reply % x: %v", reply, err)
 			}
 			if reply[0] != p[0] || reply[1] != p[1] {
 				t.Fatal("the reply has another ID")

@@ -112,7 +112,7 @@ func TestClientSubnet(t *testing.T) {
 	} {
 		reply := new(dns.Msg)
 		if err := reply.Unpack(s.responder.answer(w, subnetQuery(t, tt.qname, tt.client), netip.MustParseAddr(tt.from), UDP)); err != nil {
-			t.Fatalf("%s: %v", tt.rule, err)
+			t.Fatalf("%s: cannot unpack the reply: %v", tt.rule, err)
 		}
 		got := ""
 		scope := -1

@@ -25,7 +25,7 @@ func TestSipHash(t *testing.T) { // the test vector of the paper, appendix A
 func secret(t testing.TB, text string) (s CookieSecret) {
 	t.Helper()
 	if n, err := hex.Decode(s[:], []byte(text)); err != nil || n != len(s) {
-		t.Fatal(text, err)
+		t.Fatalf("%q is not a cookie secret in hexadecimal: %v", text, err)
 	}
 	return s
 }
@@ -174,7 +174,7 @@ func TestCookies(t *testing.T) {
 				before := s.Stats().Cookies
 				r := askFrom(t, s, cookieQuery(tt.cookies...), tt.from, transport)
 				if r.Rcode != dns.RcodeSuccess || len(r.Answer) != 1 {
-					t.Fatalf("%v", r)
+					t.Fatalf("got %v, want NOERROR with one record", r)
 				}
 				got := cookieOf(r)
 				if (tt.want != "" && got != tt.want) || len(got) != 48 || got[:16] != tt.cookies[0][:16] {

@@ -65,7 +65,7 @@ func compare(t *testing.T, s *Server, addr, other string, zones map[string]strin
 		}
 		var ours dns.Msg
 		if err := ours.Unpack(s.Handle(packet, nil, TCP)); err != nil {
-			t.Fatalf("%v: %v", m.Question[0], err)
+			t.Fatalf("%v: cannot unpack the reply: %v", m.Question[0], err)
 		}
 		_ = conn.SetDeadline(time.Now().Add(testTimeout))
 		if err := conn.WriteMsg(m); err != nil {

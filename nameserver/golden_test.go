@@ -126,7 +126,7 @@ func ask(t *testing.T, s *Server, question string) string {
 	m, transport := parseQuestion(t, question)
 	packet, err := m.Pack()
 	if err != nil {
-		t.Fatalf("%s: %v", question, err)
+		t.Fatalf("cannot pack %s: %v", question, err)
 	}
 	reply := s.Handle(packet, nil, transport)
 	var a dns.Msg
@@ -163,7 +163,7 @@ func parseQuestion(t testing.TB, question string) (*dns.Msg, Transport) {
 		case isSize:
 			v, err := strconv.ParseUint(n, 10, 16)
 			if err != nil {
-				t.Fatalf("%q: %v", question, err)
+				t.Fatalf("%q has an invalid size: %v", question, err)
 			}
 			size = uint16(v)
 		case f == "+do":

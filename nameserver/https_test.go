@@ -97,7 +97,7 @@ func TestHTTPS(t *testing.T) {
 			}
 			res, err := client.Do(r)
 			if err != nil {
-				t.Errorf("%s: %v", tt.rule, err)
+				t.Errorf("%s: the request failed: %v", tt.rule, err)
 				continue
 			}
 			b, err := io.ReadAll(res.Body)
@@ -114,7 +114,8 @@ func TestHTTPS(t *testing.T) {
 			}
 			m := new(dns.Msg)
 			if err := m.Unpack(b); err != nil || m.Rcode != tt.rcode || res.Header.Get("Content-Type") != "application/dns-message" {
-				t.Errorf("%s: %v, %v, %v", tt.rule, m, err, res.Header)
+				t.Errorf("%s: got %v, %v with the header %v; want the rcode %d as application/dns-message",
+					tt.rule, m, err, res.Header, tt.rcode)
 			}
 		}
 		res, err := client.Get(url + "/dns-query?dns=" + strings.Repeat("A", maxHTTPSHeaderBytes+8192))

@@ -136,7 +136,7 @@ func TestMessage(t *testing.T) {
 			}
 			var m dns.Msg
 			if err := m.Unpack(reply); err != nil {
-				t.Fatalf("% x: %v", reply, err)
+				t.Fatalf("cannot unpack the reply % x: %v", reply, err)
 			}
 			if got, _, _ := strings.Cut(render(&m), "\n"); got != tt.want {
 				t.Errorf("got %s, want %s", got, tt.want)
@@ -264,7 +264,7 @@ func TestCompression(t *testing.T) {
 	reply := s.Handle(p, nil, TCP)
 	var a dns.Msg
 	if err := a.Unpack(reply); err != nil || a.Truncated {
-		t.Fatal(a.MsgHdr, err)
+		t.Fatalf("got the header %v, error %v; want a complete reply", a.MsgHdr, err)
 	}
 	if len(reply) < 0x3fff {
 		t.Fatalf("%d bytes do not test the maximum pointer", len(reply))

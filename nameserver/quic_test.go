@@ -119,13 +119,13 @@ func TestQUICErrors(t *testing.T) {
 		b, err := overStream(t, c, tt.b)
 		if tt.want == nil {
 			if err != nil || !isComplete(b) || b[4]&0x80 == 0 {
-				t.Errorf("%s: %x, %v", tt.rule, b, err)
+				t.Errorf("%s: got %x, %v; want a complete reply", tt.rule, b, err)
 			}
 			continue
 		}
 		var closed *quic.ApplicationError
 		if !errors.As(err, &closed) || closed.ErrorCode != doqProtocolError || closed.ErrorMessage != tt.want.Error() {
-			t.Errorf("%s: %x, %v", tt.rule, b, err)
+			t.Errorf("%s: got %x, %v; want the protocol error %q", tt.rule, b, err, tt.want)
 		}
 	}
 	c := dialQUIC(t, at)
@@ -308,7 +308,7 @@ func TestQUICHandshakeLimit(t *testing.T) {
 		ok   bool
 	}{{"192.0.2.1:1001", true}, {"192.0.2.1:1002", false}, {"192.0.2.2:1001", true}, {"192.0.2.3:1001", false}} {
 		if _, ok := begin(tt.from, true); ok != tt.ok {
-			t.Errorf("%s: %v", tt.from, ok)
+			t.Errorf("%s: the handshake is admitted: %v, want %v", tt.from, ok, tt.ok)
 		}
 	}
 	end()

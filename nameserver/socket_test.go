@@ -82,7 +82,7 @@ func TestSockets(t *testing.T) {
 				c := dns.Client{Net: network, Timeout: testTimeout}
 				r, _, err := c.Exchange(addressQuery("www.example.org."), at.String())
 				if err != nil || len(r.Answer) != 1 || !r.Authoritative {
-					t.Errorf("%s %v: %v, %v", network, at, r, err)
+					t.Errorf("%s %v: got %v, %v; want an authoritative answer with one record", network, at, r, err)
 				}
 			}
 		}
@@ -101,7 +101,7 @@ func TestWildcardBindRepliesFromTheAddressAsked(t *testing.T) {
 		c := dns.Client{Timeout: testTimeout}
 		at := netip.AddrPortFrom(netip.MustParseAddr(host), addrs[0].Port())
 		if _, _, err := c.Exchange(addressQuery("www.example.org."), at.String()); err != nil {
-			t.Errorf("%v: %v", at, err)
+			t.Errorf("no reply from %v: %v", at, err)
 		}
 	}
 	if l, err := net.Listen("tcp", "[::1]:0"); err == nil {
@@ -110,7 +110,7 @@ func TestWildcardBindRepliesFromTheAddressAsked(t *testing.T) {
 		c := dns.Client{Timeout: testTimeout}
 		_, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.IPv6Loopback(), addrs[0].Port()).String())
 		if err != nil {
-			t.Error("[::1]:", err)
+			t.Errorf("no reply from [::1]: %v", err)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestEmptyHostIsBothFamilies(t *testing.T) {
 	for i, host := range []string{"127.0.0.1", "::1"} {
 		_, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.MustParseAddr(host), addrs[i].Port()).String())
 		if err != nil {
-			t.Errorf("%s: %v", host, err)
+			t.Errorf("no reply from %s: %v", host, err)
 		}
 	}
 }
@@ -250,7 +250,7 @@ func TestTCPLargeMessages(t *testing.T) {
 	}
 	r, err := readReply(c)
 	if err != nil || r.Truncated || len(r.Answer) != 240 {
-		t.Fatalf("%v", err)
+		t.Fatalf("got %v, %v; want a complete reply with 240 records", r, err)
 	}
 }
 

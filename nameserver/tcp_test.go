@@ -96,7 +96,7 @@ func TestTCPQuestionInPieces(t *testing.T) {
 		}
 	}
 	if r, err := readReply(c); err != nil || len(r.Answer) != 1 {
-		t.Fatalf("%v, %v", r, err)
+		t.Fatalf("got %v, %v; want a reply with one record", r, err)
 	}
 	_, addrs = serve(t, Options{Addrs: []string{"127.0.0.1:0"}, TCPIdle: 500 * time.Millisecond})
 	c = dial(t, addrs[0])

@@ -31,7 +31,7 @@ func TestIdleTCPConnectionsNeedNoGoroutine(t *testing.T) {
 				t.Fatal(err)
 			}
 			if r, err := readReply(c); err != nil || len(r.Answer) != 1 {
-				t.Fatalf("%v, %v", r, err)
+				t.Fatalf("got %v, %v; want a reply with one record", r, err)
 			}
 		}
 	}
@@ -112,7 +112,7 @@ func TestTCPWithoutDescriptors(t *testing.T) {
 			t.Fatal(err)
 		}
 		if r, err := readReply(c); err != nil || len(r.Answer) != 1 {
-			t.Fatalf("%v, %v", r, err)
+			t.Fatalf("got %v, %v; want a reply with one record", r, err)
 		}
 	}
 	old := dial(t, addrs[0])
@@ -139,7 +139,7 @@ func TestTCPWithoutDescriptors(t *testing.T) {
 		ask(old)
 		allow(limit.Cur)
 		if r, err := readReply(late); err != nil || len(r.Answer) != 1 {
-			t.Fatalf("%v, %v", r, err)
+			t.Fatalf("got %v, %v; want a reply with one record", r, err)
 		}
 	}
 }
@@ -280,6 +280,6 @@ func TestActiveTCPConnectionIsNotEvicted(t *testing.T) {
 	waitUntil(t, "one connection is evicted or rejected", func() bool { st := s.Stats().TCP; return st.Evicted+st.Refused > 0 })
 	close(finish)
 	if r, err := readReply(active); err != nil || len(r.Answer) != 1 {
-		t.Errorf("%v, %v", r, err)
+		t.Errorf("got %v, %v; want a reply with one record", r, err)
 	}
 }

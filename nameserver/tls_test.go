@@ -92,13 +92,13 @@ func TestHandshake(t *testing.T) {
 		tt.conf.InsecureSkipVerify = true
 		conn, err := tls.Dial("tcp", at.String(), tt.conf)
 		if (err == nil) != tt.ok {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: the handshake returned %v, want success: %t", tt.rule, err, tt.ok)
 		}
 		if err != nil {
 			continue
 		}
 		if r := exchange(t, &dns.Conn{Conn: conn}, addressQuery("www.example.org.")); len(r.Answer) != 1 {
-			t.Errorf("%s: %v", tt.rule, r)
+			t.Errorf("%s: got %v, want a reply with one record", tt.rule, r)
 		}
 		_ = conn.Close()
 	}

@@ -136,7 +136,7 @@ func TestUpdateOverAWildcardSocket(t *testing.T) {
 	at := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.7"), addrs[0].Port())
 	c := dns.Client{Timeout: testTimeout} // a connected socket, which ignores replies from other addresses
 	if r, _, err := c.Exchange(updateMessage(7), at.String()); err != nil || r.Id != 7 {
-		t.Errorf("%v, %v", r, err)
+		t.Errorf("got %v, %v; want a reply with the ID 7", r, err)
 	}
 }
 
@@ -145,7 +145,7 @@ func TestUpdateWithoutHandler(t *testing.T) {
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
 	c := dns.Client{Timeout: testTimeout}
 	if r, _, err := c.Exchange(updateMessage(7), addrs[0].String()); err != nil || r.Rcode != dns.RcodeNotImplemented {
-		t.Errorf("%v, %v", r, err)
+		t.Errorf("got %v, %v; want NOTIMP", r, err)
 	}
 }
 

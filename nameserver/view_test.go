@@ -33,7 +33,7 @@ func plainView(tb testing.TB, a *archive) func() View {
 	zones := lookuptest.New()
 	zoneFiles(tb, a, func(apex, text string) {
 		if err := zones.Add(apex, text); err != nil {
-			tb.Fatalf("%s: %v", apex, err)
+			tb.Fatalf("cannot add the zone %s: %v", apex, err)
 		}
 	})
 	return fixed(zones)

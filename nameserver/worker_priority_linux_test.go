@@ -30,7 +30,7 @@ func niceOf(t *testing.T, value int) (n int, main bool) {
 		_, rest, _ := strings.Cut(string(b), ") ") // the preceding name may contain spaces
 		nice, err := strconv.Atoi(strings.Fields(rest)[16])
 		if err != nil {
-			t.Fatalf("%s: %v", path, err)
+			t.Fatalf("%s has no valid nice value: %v", path, err)
 		}
 		if nice == value {
 			n++

@@ -39,7 +39,7 @@ func TestSessionsEndWithTheirToken(t *testing.T) {
 	}
 	caller, err := m.Redeem(token.Token, "192.0.2.1:5")
 	if err != nil || caller.Who != "token ci" || caller.Token != "ci" || caller.Role != tokens.Admin || caller.From != "192.0.2.1:5" {
-		t.Fatalf("%+v, %v", caller, err)
+		t.Fatalf("Redeem = %+v, %v; want the admin token ci from 192.0.2.1:5", caller, err)
 	}
 	link, err := m.NewLink(caller)
 	if err != nil {
@@ -49,7 +49,7 @@ func TestSessionsEndWithTheirToken(t *testing.T) {
 	for _, in := range []SignIn{{Token: token.Token}, {Link: strings.TrimPrefix(link.Link, m.WebURL()+signInPath)}} {
 		session, err := m.SignIn(t.Context(), in, "")
 		if err != nil || session.Token != "ci" {
-			t.Fatalf("%+v, %v", session.Caller, err)
+			t.Fatalf("signed in as %+v, %v; want the token ci", session.Caller, err)
 		}
 		sessions = append(sessions, session.Text)
 	}
@@ -81,7 +81,7 @@ func TestLinkIsBoundToTheTokenInWho(t *testing.T) {
 	}
 	session, err := m.SignIn(t.Context(), SignIn{Link: strings.TrimPrefix(link.Link, m.WebURL()+signInPath)}, "")
 	if err != nil || session.Token != "dash" || session.Role != tokens.Read {
-		t.Fatalf("%+v, %v", session.Caller, err)
+		t.Fatalf("signed in as %+v, %v; want the token dash with the role read", session.Caller, err)
 	}
 	if _, err := m.RemoveToken(t.Context(), "dash"); err != nil {
 		t.Fatal(err)

@@ -99,7 +99,7 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 	}
 	res, err := s.DoWhole(t.Context(), operator.Caller{}, undo, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
 	if err != nil || res.Status != record.OK {
-		t.Fatalf("%+v, %v", res, err)
+		t.Fatalf("DoWhole = %+v, %v; want OK", res, err)
 	}
 	v = d.store.View()
 	defer v.Close()

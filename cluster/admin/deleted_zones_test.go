@@ -19,7 +19,7 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 		t.Helper()
 		res, err := d.Propose(t.Context(), []record.Change{{By: "bob", Ops: []record.Op{op}}})
 		if err != nil || res[0].Status != record.OK {
-			t.Fatalf("%v %+v", err, res)
+			t.Fatalf("Propose: error %v, results %+v; want OK", err, res)
 		}
 	}
 	path := socketPath(t)

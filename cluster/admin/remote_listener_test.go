@@ -341,7 +341,7 @@ func TestRemoteRechecksOpenConnections(t *testing.T) {
 		in := bufio.NewReader(conn)
 		fmt.Fprintln(conn, "STATUS")
 		if line, err := in.ReadString('\n'); err != nil || !strings.HasPrefix(line, "OK node=") {
-			t.Fatalf("%q, %v", line, err)
+			t.Fatalf(`STATUS returned %q, %v; want "OK node="`, line, err)
 		}
 		return conn, in
 	}

@@ -387,7 +387,7 @@ func TestListenTCP(t *testing.T) {
 	c := client.New(addr)
 	defer c.Close()
 	if st, err := c.Status(t.Context()); err != nil || st.Zones != 1 {
-		t.Errorf("%+v, %v", st, err)
+		t.Errorf("Status = %+v, %v; want 1 zone", st, err)
 	}
 	for _, bad := range []string{"0.0.0.0:0", ":0", "192.0.2.1:0", "[::]:0"} {
 		if _, err := newServer(t, newFakeCluster()).Listen(bad); err == nil || !strings.Contains(err.Error(), "authenticated") {

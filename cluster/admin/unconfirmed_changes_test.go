@@ -42,7 +42,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	apply := func(ops ...record.Op) {
 		t.Helper()
 		if res, err := s.Do(t.Context(), operator.Caller{Who: "user ann"}, record.Change{Ops: ops}); err != nil || res.Status != record.OK {
-			t.Fatalf("%+v, %v", res, err)
+			t.Fatalf("Do = %+v, %v; want OK", res, err)
 		}
 	}
 	expire := func(want int) {

@@ -33,7 +33,7 @@ func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
 	unconfirmed := append(storetest.Remove(t, pool), storetest.Add(t, "new.a.test. 60 A 192.0.2.66")[0], record.Confirm(time.Hour))
 	for _, ops := range [][]record.Op{storetest.Add(t, pool), unconfirmed} {
 		if res, err := s.Do(t.Context(), operator.Caller{Who: "ann"}, record.Change{Ops: ops}); err != nil || res.Status != record.OK {
-			t.Fatalf("%+v, %v", res, err)
+			t.Fatalf("Do = %+v, %v; want OK", res, err)
 		}
 	}
 	v := d.store.View()
@@ -41,7 +41,7 @@ func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
 	v.Close()
 	res, err := s.UndoTrial(t.Context(), operator.Caller{Who: "ann"}, id)
 	if err != nil || res.Status != record.OK || !strings.Contains(res.Reason, "pool.a.test POOL; the pool is not allowed") {
-		t.Errorf("%+v, %v", res, err)
+		t.Errorf("UndoTrial = %+v, %v; want OK with a note that the pool is not allowed", res, err)
 	}
 	if content := zoneContent(d, record.MustName("a.test")); strings.Contains(content, "pool.") || strings.Contains(content, "new.") {
 		t.Errorf("after the undo:\n%s", content)

@@ -57,7 +57,7 @@ func TestUnknownCausesAreTranslated(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			got, err := translateCauses(tt.results, nil, tt.known)
 			if len(got) != len(tt.want) || errors.Is(err, operator.ErrNoLeader) != tt.retryable {
-				t.Fatalf("%+v %v", got, err)
+				t.Fatalf("translateCauses = %+v, %v; want %d results, retryable: %t", got, err, len(tt.want), tt.retryable)
 			}
 			for i := range got {
 				if got[i].Cause != tt.want[i] {

@@ -75,7 +75,8 @@ func TestSwitchNeedsEveryMemberWithASecret(t *testing.T) {
 		nodes := []monitor.NodeStatus{tt.node}
 		if all, none := checkMaySwitch(nodes, "new"), checkNoneHasSecret(nodes, "old"); (all == nil) != tt.maySwitch ||
 			(none == nil) != tt.isOldLost {
-			t.Errorf("%s: %v; %v", tt.rule, all, none)
+			t.Errorf("%s: checkMaySwitch = %v, checkNoneHasSecret = %v; want success: %t and %t",
+				tt.rule, all, none, tt.maySwitch, tt.isOldLost)
 		}
 	}
 }

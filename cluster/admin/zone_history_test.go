@@ -43,7 +43,7 @@ func newStoreClient(t *testing.T) (*storeProposer, *client.Client) {
 	}
 	must := applyOps(t, c, record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 300, Data: data})
 	if must.Status != record.OK {
-		t.Fatal(must.Reason)
+		t.Fatalf("creating the zone: %s; want OK", must.Reason)
 	}
 	return d, c
 }

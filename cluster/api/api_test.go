@@ -39,7 +39,7 @@ func TestLongListsAreRejected(t *testing.T) {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, newRequest(tt[0], tt[1], tt[2]))
 		if w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "more than 65535 elements") {
-			t.Errorf("%s %s %.40s: %d %s", tt[0], tt[1], tt[2], w.Code, w.Body)
+			t.Errorf(`%s %s %.40s: got %d %s, want 413 with "more than 65535 elements"`, tt[0], tt[1], tt[2], w.Code, w.Body)
 		}
 	}
 }
@@ -51,7 +51,7 @@ func TestResponsesAreNotCachedOrSniffed(t *testing.T) {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, newRequest("GET", path, ""))
 		if h := w.Header(); h.Get("X-Content-Type-Options") != "nosniff" || h.Get("Cache-Control") != "no-store" {
-			t.Errorf("%s: %d %v", path, w.Code, h)
+			t.Errorf("%s: status %d with the header %v, want nosniff and no-store", path, w.Code, h)
 		}
 	}
 }

@@ -182,7 +182,7 @@ func FuzzBodies(f *testing.F) {
 			status, text, _ = send("POST", "/eider/v1/changes", string(body))
 		}
 		if status >= http.StatusInternalServerError {
-			t.Fatalf("%d %s", status, text)
+			t.Fatalf("posting the changes: got %d %s, want no server error", status, text)
 		}
 		accepted := status < 300
 		status, text, _ = send("GET", path, "")
@@ -191,7 +191,7 @@ func FuzzBodies(f *testing.F) {
 		}
 		var read patchBody
 		if err := json.Unmarshal([]byte(text), &read); status != http.StatusOK || err != nil {
-			t.Fatalf("%d, %v: %s", status, err, text)
+			t.Fatalf("reading back: status %d, error %v; want 200 with JSON: %s", status, err, text)
 		}
 		if patch && accepted {
 			checkReplaced(t, body, read.RRsets)

@@ -27,7 +27,7 @@ func TestPowerDNSClientGetsTheWarningsOfACatalogMember(t *testing.T) {
 	r.Header.Set("X-API-Key", n.addToken())
 	New(Options{Door: warningBackend{n.admin}}).ServeHTTP(w, r)
 	if w.Code != http.StatusNoContent || w.Header().Get("Eider-Warning") != "exposed" {
-		t.Errorf("%d %v %s", w.Code, w.Header(), w.Body)
+		t.Errorf(`got %d %v %s, want 204 with the warning "exposed"`, w.Code, w.Header(), w.Body)
 	}
 }
 

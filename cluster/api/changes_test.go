@@ -126,7 +126,7 @@ func TestRemovalAcceptsTheTTLOfItsRRset(t *testing.T) {
 			w := httptest.NewRecorder()
 			s.ServeHTTP(w, newRequest("POST", "/eider/v1/changes", `{"ops":[`+tt.ops+`]}`))
 			if w.Code != 200 {
-				t.Errorf("%s: %d %s", tt.rule, w.Code, w.Body)
+				t.Errorf("%s: got %d %s, want 200", tt.rule, w.Code, w.Body)
 			}
 		}
 		w := httptest.NewRecorder()

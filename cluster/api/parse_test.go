@@ -17,7 +17,7 @@ func describeParsed(t *testing.T, s *Server, body parseBody) string {
 	s.ServeHTTP(w, newRequest("POST", "/eider/v1/parse", string(encoded)))
 	var got parseResult
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != 200 {
-		t.Fatalf("%d %s", w.Code, w.Body)
+		t.Fatalf("parsing: got %d %s, want 200 with JSON", w.Code, w.Body)
 	}
 	var out strings.Builder
 	for _, r := range got.Records {

@@ -95,7 +95,7 @@ func TestRepetitionFindsItsResultAfterALostRace(t *testing.T) {
 	n.fallBack(before)
 	for range 2 {
 		if got := n.sendLocal("key", "POST rules "+transferRule, 201); !strings.Contains(got, `"id":2`) {
-			t.Error(got)
+			t.Errorf("the repetition returned %s, want the rule with the ID 2", got)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func newLaggingNode(t *testing.T) *laggingNode {
 	r := newRequest("POST", "/eider/v1/changes", `{"ops":[{"do":"create-zone","name":"example.org."}]}`)
 	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Role: tokens.Admin})))
 	if w.Code != http.StatusOK {
-		t.Fatal(w.Code, w.Body)
+		t.Fatalf("creating the zone: got %d %s, want 200", w.Code, w.Body)
 	}
 	return n
 }
@@ -362,7 +362,7 @@ func TestHarmlessChangesOfCredential(t *testing.T) {
 	n.fallBack(before)
 	status, first := n.send(session.Text, "POST", "/eider/v1/changes", addRecordBody)
 	if status != http.StatusOK {
-		t.Fatal(status, first)
+		t.Fatalf("adding the record: got %d %s, want 200", status, first)
 	}
 	if status, repeated := n.send(session.Text, "POST", "/eider/v1/changes", addRecordBody); repeated != first {
 		t.Errorf("repeated request: %d %s, want %s", status, repeated, first)

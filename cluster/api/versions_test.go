@@ -284,7 +284,7 @@ func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
 			var result struct{ Diff []struct{ Change int } }
 			response := a.send("POST", "/changes", `{"ops":[`+tt.change+`]}`)
 			if err := json.Unmarshal([]byte(response[4:]), &result); err != nil || len(result.Diff) != 1 {
-				t.Fatal(response)
+				t.Fatalf("the change returned %s, want a diff with one entry", response)
 			}
 			for _, step := range tt.later {
 				a.change("", step)

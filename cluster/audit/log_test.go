@@ -71,7 +71,7 @@ func TestAuditFile(t *testing.T) {
 		}
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("%v, %v", info.Mode(), err)
+		t.Errorf("the audit file is %+v, %v; want the mode 0600", info, err)
 	}
 }
 

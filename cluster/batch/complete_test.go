@@ -38,18 +38,18 @@ func TestRequeue(t *testing.T) {
 	ok := []record.Result{{Status: record.OK}, {Status: record.OK}, {Status: record.OK}}
 	deliverResults(taken("abcdef", 3), ok, 5, nil)
 	if len(list[0].results) != 2 || len(list[1].results) != 1 || list[1].inFlight {
-		t.Fatalf("%+v, %+v", list[0], list[1])
+		t.Fatalf("the proposals are %+v and %+v, want 2 results and 1 result, and the second not in flight", list[0], list[1])
 	}
 	taken("def", 0)
 	b.refuseFirst(&record.Refusal{Cause: record.CauseRule, Reason: "too large"})
 	taken("ef", 0)
 	b.refuseFirst(errors.New("no key"))
 	if o := list[1].outcome(); len(o.Results) != 2 || o.Results[1].Reason != "too large" || o.Unsure != 0 || o.Err == nil || o.Index != 5 {
-		t.Errorf("%+v", o)
+		t.Errorf(`outcome = %+v, want 2 sure results, the second "too large", an error and the index 5`, o)
 	}
 	deliverResults(taken("f", 1), ok, 6, nil)
 	if o := list[2].outcome(); len(o.Results) != 1 || o.Err != nil {
-		t.Errorf("%+v", o)
+		t.Errorf("outcome = %+v, want 1 result and no error", o)
 	}
 	if b.queuedBytes != 0 || b.queuedChanges != 0 || len(b.queue) != 0 {
 		t.Errorf("the empty queue has %d bytes, %d changes, %d callers", b.queuedBytes, b.queuedChanges, len(b.queue))
@@ -74,7 +74,8 @@ func TestUnsignedChangesAreRetried(t *testing.T) {
 		o := p.outcome()
 		if len(o.Results) != tt.results0 || o.Unsure != tt.unsure || !errors.Is(o.Err, ErrUnsigned) ||
 			!strings.Contains(o.Err.Error(), "missing key") {
-			t.Errorf("%s: %+v", tt.rule, o)
+			t.Errorf(`%s: outcome = %+v, want %d results, %d unsure, and ErrUnsigned with "missing key"`,
+				tt.rule, o, tt.results0, tt.unsure)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestParseLevel(t *testing.T) {
 		case tt.errText != "" && (err == nil || !strings.Contains(err.Error(), tt.errText)):
 			t.Errorf("%s: %v, want %q", tt.rule, err, tt.errText)
 		case tt.errText == "" && (err != nil || l.Consistency != tt.want):
-			t.Errorf("%s: %v, %v", tt.rule, l, err)
+			t.Errorf("%s: parsed %v, %v; want %v", tt.rule, l, err, tt.want)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestNamesInTextFormSelectOnlyThemselves(t *testing.T) {
 	}
 	for _, rule := range []access.Rule{{Zone: name}, {Key: name}, {Owner: name}} {
 		if _, err := c.AddRule(ctx, rule); err == nil || !strings.Contains(err.Error(), "record.ParseName") {
-			t.Errorf("%+v: %v", rule, err)
+			t.Errorf("AddRule(%+v) = %v, want an error that names record.ParseName", rule, err)
 		}
 	}
 }
@@ -55,7 +55,7 @@ func TestTokenWithoutTLSStaysOnLoopback(t *testing.T) {
 		"192.0.2.1:1": true, "[2001:db8::1]:1": true, "[fe80::1%eth0]:1": true, "127.0.0.2:1": false, "[::1]:1": false, ":1": false,
 	} {
 		if err := NewRemote(address, nil, "token").dialer().Control("tcp", address, nil); errors.Is(err, errTokenNeedsTLS) != isRefused {
-			t.Errorf("%s: %v", address, err)
+			t.Errorf("%s: error %v, want a refusal for lack of TLS: %t", address, err, isRefused)
 		}
 	}
 	node := fakeNode(t, record.Level8, new(atomic.Bool), nil)

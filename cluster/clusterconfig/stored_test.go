@@ -50,7 +50,7 @@ func TestValuesHaveTheChecksOfTheFile(t *testing.T) {
 		err := s.apply(Change(s, map[string]string{tt.key: tt.text}, nil))
 		got, isStored := Read(s)[tt.key]
 		if got != tt.stored || isStored != (tt.refusal == "") || !strings.Contains(fmt.Sprint(err), tt.refusal) {
-			t.Errorf("%+v: %q, %v", tt, got, err)
+			t.Errorf("%+v: stored %q, error %v; want %q and the refusal %q", tt, got, err, tt.stored, tt.refusal)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func TestBackupWithDisabledHTTPSKeepsAnOpenListener(t *testing.T) {
 	current.apply(Change(current, map[string]string{"https.serve": "web", "https.allow": "10.0.0.0/8"}, nil))
 	saved.apply(Change(saved, map[string]string{"https.allow": "::/0"}, nil))
 	if change, err := Restore(current, saved, false); err != nil || len(change.Ops) > 0 || len(Read(current)) != 2 {
-		t.Errorf("%+v, %v", change, err)
+		t.Errorf("Restore = %+v, %v; want no ops, and both settings kept", change, err)
 	}
 }
 
@@ -75,7 +75,7 @@ func TestLongestListIsStoredAndRestored(t *testing.T) {
 	want := func(s state, err error, values map[string]string) {
 		t.Helper()
 		if got := Read(s); err != nil || !maps.Equal(got, values) {
-			t.Fatalf("%.80q, %v", got, err)
+			t.Fatalf("stored %.80q, error %v; want %.80q", got, err, values)
 		}
 	}
 	long := map[string]string{"proxy_from": strings.Join(prefixes, ","), "limits.rrl": "1"}

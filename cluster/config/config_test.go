@@ -459,7 +459,7 @@ func TestDefaultIsValid(t *testing.T) {
 	}
 	c, err := Parse(b, "default")
 	if err != nil || !reflect.DeepEqual(c, Default()) {
-		t.Errorf("%+v, %v", c, err)
+		t.Errorf("parsed %+v, %v; want the defaults", c, err)
 	}
 }
 
@@ -491,7 +491,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatal(err)
 		}
 		if again, err := Parse(b, "again"); err != nil || !reflect.DeepEqual(again, c) {
-			t.Fatalf("%s: %v", b, err)
+			t.Fatalf("parsing %s again: error %v, want the same configuration", b, err)
 		}
 	})
 }

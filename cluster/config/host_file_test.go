@@ -22,7 +22,7 @@ func TestHostFileInheritsOnlySharedSettings(t *testing.T) {
 		tt.file.BackupDir = "backups"
 		text, c, err := tt.file.Encode()
 		if err != nil || !c.NoBootstrap || c.Backup.Dir != "backups" {
-			t.Fatalf("%s: %v\n%s", tt.rule, err, text)
+			t.Fatalf("%s: Encode: error %v, want a file without bootstrap and with the backup directory:\n%s", tt.rule, err, text)
 		}
 		for key, want := range map[string]bool{"propose": tt.hasTimeouts, "rrl": tt.hasLimit, "keep": tt.hasLimit, "every": false} {
 			if strings.Contains(string(text), key) != want {

@@ -32,7 +32,7 @@ func TestWitnessKey(t *testing.T) {
 			continue
 		}
 		if err != nil {
-			t.Fatalf("%s: %v", keys, err)
+			t.Fatalf("%s: want no error, got %v", keys, err)
 		}
 		text, _ := json.Marshal(c)
 		if again, err := Parse(text, "test.json"); err != nil || !reflect.DeepEqual(c, again) || !again.Nodes[1].Witness {

@@ -49,7 +49,7 @@ func newBatchConsole(t *testing.T, level byte) (*Console, *countingProposer) {
 		Data:  [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)},
 	})
 	if res, err := p.Propose(t.Context(), []record.Change{{Ops: ops}}); err != nil || res[0].Status != record.OK {
-		t.Fatalf("%+v, %v", res, err)
+		t.Fatalf("the change returned %+v, %v; want OK", res, err)
 	}
 	s := newConsole(p, p.view)
 	p.changes = 0

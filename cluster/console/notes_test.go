@@ -141,7 +141,7 @@ func TestPoolWithoutAddressFamily(t *testing.T) {
 	} {
 		got := sendLines(t, s, tt.line+"\n")[0]
 		if !strings.HasPrefix(got, "OK ") || strings.Contains(got, "note=") != (tt.note != "") || !strings.Contains(got, tt.note) {
-			t.Errorf("%s: %s", tt.line, got)
+			t.Errorf("%s: got %s, want OK with the note %q", tt.line, got, tt.note)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func TestReplacedAddresses(t *testing.T) {
 	} {
 		got := sendLines(t, s, tt.line+"\n")[0]
 		if !strings.HasPrefix(got, "OK ") || strings.Contains(got, "note=") != (tt.note != "") || !strings.Contains(got, tt.note) {
-			t.Errorf("%s: %s", tt.rule, got)
+			t.Errorf("%s: got %s, want OK with the note %q", tt.rule, got, tt.note)
 		}
 	}
 	sendLines(t, s, "ADD: pool.example.org A 192.0.2.1\nADD: pool.example.org A 192.0.2.2\n")

@@ -126,7 +126,7 @@ func TestInvalidLineDoesNotAffectNextLine(t *testing.T) {
 		got := sendLines(t, s, line+"\nADD: www.example.org A 192.0.2.2\n")
 		if len(got) != 2 || !strings.HasPrefix(got[0], "ERROR: ") || !strings.HasPrefix(got[1], "OK index=") ||
 			!strings.HasSuffix(got[0], " (line 1)") {
-			t.Errorf("%q: %q", line, got)
+			t.Errorf("%q: got %q, want an ERROR for line 1, then OK", line, got)
 		}
 	}
 }

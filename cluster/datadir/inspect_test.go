@@ -240,7 +240,7 @@ func TestExplainReadError(t *testing.T) {
 		{"no error", nil, false},
 	} {
 		if got := ExplainReadError(tt.err); (got != nil) != tt.want || (tt.want && !errors.Is(got, tt.err)) {
-			t.Errorf("%s: %v", tt.rule, got)
+			t.Errorf("%s: ExplainReadError = %v, want an explanation that wraps the error: %t", tt.rule, got, tt.want)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func TestExplainNamesTheSourceOfRecords(t *testing.T) {
 func TestQualifyAddsOnlyMissingLabels(t *testing.T) {
 	for _, name := range []string{"www", "www.example", "www.example.org"} {
 		if got := Qualify(record.MustName(name), record.MustName("example.org")); got != "www.example.org" {
-			t.Errorf("%s: %q", name, got)
+			t.Errorf("Qualify(%s) = %q, want www.example.org", name, got)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func reportOf(t *testing.T, level uint16, records string, changes ...record.Chan
 		change, _ = change.AtLevel(level)
 		results, err := preview.Propose(t.Context(), []record.Change{change})
 		if err != nil || (results[0].Status == record.Refused && len(preview.Violations()) == 0) {
-			t.Fatal(results, err)
+			t.Fatalf("the preview returned %+v, %v; want no refusal without a violation", results, err)
 		}
 		if results[0].Status != record.Refused {
 			d.Request.Add(&change)

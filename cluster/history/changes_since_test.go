@@ -57,7 +57,7 @@ func TestRollbackKeepsLetterCase(t *testing.T) {
 	rollback, err := history.Rollback(v, after, before.Serial)
 	v.Close()
 	if err != nil || len(rollback.Ops) != 2 {
-		t.Fatalf("%+v, %v", rollback, err)
+		t.Fatalf("Rollback = %+v, %v; want 2 ops", rollback, err)
 	}
 	s.Must(rollback.Ops...)
 	v = s.View()

@@ -21,7 +21,7 @@ func TestRestoredGuardDoesNotDescribeItsUndo(t *testing.T) {
 		}
 		undo, _ = undo.AtLevel(level)
 		if res := z.Apply(undo)[0]; res.Status != record.OK {
-			t.Fatal(level, res.Reason)
+			t.Fatalf("level %d: the undo failed: %s", level, res.Reason)
 		}
 		for _, op := range append(z.ops("-www.z.test. 60 A 192.0.2.1"), record.Op{Kind: record.OpZoneDelete, Owner: z.apex}) {
 			res := z.apply(record.Change{Ops: []record.Op{op}})

@@ -81,7 +81,7 @@ func TestRemovalThatCannotBeReversedWarns(t *testing.T) {
 		res := z.apply(record.Change{Ops: append(z.addTexts(4), z.ops("+app.z.test. 3600 POOL 192.0.2.7 check=tcp:80")...)})
 		warns := strings.Contains(res.Reason, "cannot be undone")
 		if res.Change != 0 || warns != (tt.level == record.Level9) || !strings.Contains(res.Reason, "clients cache") {
-			t.Errorf("%s: %+v", tt.rule, res)
+			t.Errorf(`%s: got %+v, want no change number, a note about caches, and "cannot be undone" only at level 9`, tt.rule, res)
 		}
 		if entries := len(z.history()); warns != (entries > 0) {
 			t.Errorf("%s: the history has %d entries", tt.rule, entries)

@@ -16,7 +16,7 @@ func (z *sharedZone) mustApply(ops ...record.Op) {
 	z.t.Helper()
 	c := record.Change{By: "ann", ID: record.RequestID{byte(z.Current().Index)}, Ops: ops}
 	if res := z.apply(c); res.Status != record.OK {
-		z.t.Fatalf("%v: %v %s", ops, res.Status, res.Reason)
+		z.t.Fatalf("the change %v has the status %v (%s), want OK", ops, res.Status, res.Reason)
 	}
 }
 
@@ -191,7 +191,7 @@ func TestUndoKeepsTheLimitOfAnRRset(t *testing.T) {
 	z.mustApply(full)
 	plan, err := z.undo(change, "")
 	if note := plan.Annotate(record.Result{}).Reason; err != nil || !strings.Contains(note, "at most 1000") {
-		t.Errorf("%v: %s", err, note)
+		t.Errorf(`undo: error %v, note %q; want a note with "at most 1000"`, err, note)
 	}
 	if len(plan.Refused) != 1 || plan.Refused[0].Item != plan.NotUndone[0] || !strings.Contains(plan.Refused[0].Reason, "at most 1000") {
 		t.Errorf("refused: %q; left alone: %q", plan.Refused, plan.NotUndone)

@@ -108,7 +108,7 @@ func (z *sharedZone) run(changes ...string) {
 				z.apply(record.Change{})
 			}
 		} else if res := z.apply(z.change(text)); res.Status != record.OK {
-			z.t.Fatalf("%s: %v %s", text, res.Status, res.Reason)
+			z.t.Fatalf("%s: status %v (%s), want OK", text, res.Status, res.Reason)
 		}
 	}
 }
@@ -345,7 +345,7 @@ func TestUndoNeedsForceForOtherOwners(t *testing.T) {
 		z.run("add "+a1+"; owner=git", change)
 		number := z.history()[0].Change
 		if _, err := z.undo(number, ""); err == nil || !strings.Contains(err.Error(), `belongs to "git"`) {
-			t.Errorf("%s: %v", change, err)
+			t.Errorf("%s: undo returned %v, want an error that names the owner git", change, err)
 		}
 		if _, err := z.undo(number, "owner=git"); err != nil || z.content() != www1+" git" {
 			t.Errorf("%s, as the owner: %v, %s", change, err, z.content())
@@ -395,7 +395,7 @@ func (z *sharedZone) load(count int) {
 	}
 	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.Overrule())
 	if res := z.apply(c); res.Status != record.OK {
-		z.t.Fatal(res.Reason)
+		z.t.Fatalf("the load failed: %s", res.Reason)
 	}
 }
 
@@ -437,7 +437,7 @@ func TestUndoOfLargeLoadGeneratesCurrentAddresses(t *testing.T) {
 	load := z.history()[0].Change
 	z.Must(record.Observe("192.0.2.7", nil, &record.Observation{State: record.Down, By: "check"}))
 	if _, err := z.undo(load, "force"); err != nil || z.content() != "www 60 192.0.2.7 192.0.2.8, www 60 192.0.2.8" {
-		t.Errorf("%v: %s", err, z.content())
+		t.Errorf("undo: error %v, content %s; want both addresses in the pool, and only 192.0.2.8 served", err, z.content())
 	}
 }
 
@@ -628,7 +628,7 @@ func TestRestoreIsRefusedAfterConcurrentChangeOfItsNames(t *testing.T) {
 			return r.UndoChange(&c)
 		})
 		if (err != nil) != refused {
-			t.Errorf("%s: %v", concurrent, err)
+			t.Errorf("%s: the restore returned %v, want a refusal: %t", concurrent, err, refused)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func TestLimitedWriterIsToldThatItsTTLIsIgnored(t *testing.T) {
 		z := newSharedZone(t)
 		z.run("add "+a1+"; limited", other)
 		if res := z.apply(z.change("set " + short1 + "; limited")); !strings.Contains(res.Reason, "keeps its TTL of 60") {
-			t.Errorf("%s: %v %q", other, res.Status, res.Reason)
+			t.Errorf(`%s: got %v %q, want "keeps its TTL of 60"`, other, res.Status, res.Reason)
 		}
 	}
 }
@@ -164,7 +164,7 @@ func TestUndoRestoresCommentsThatWentWithALease(t *testing.T) {
 	z.apply(z.change("expire www"))
 	z.run("add " + a3)
 	if _, err := z.undo(change, ""); err != nil || z.content() != "#a, "+www1+", "+www3 {
-		t.Errorf("%v, %s", err, z.content())
+		t.Errorf("undo: error %v, content %s; want the comment and both records", err, z.content())
 	}
 }
 

@@ -46,7 +46,7 @@ func TestUndoRestoresComments(t *testing.T) {
 			Ops: []record.Op{disable, commentOp("on trial", 1), record.Confirm(time.Minute)},
 		})[0]
 		if res.Status != record.OK || state() == was {
-			t.Fatalf("%v, %s", res, state())
+			t.Fatalf("the change returned %v and left %s, want OK and a different state", res, state())
 		}
 		v := s.View()
 		c, stays, err := history.Undo(v, &history.OpenTrials(v)[0], func(record.ZoneSetting) string { return "" })

@@ -41,7 +41,7 @@ func TestSerialIsNoConflict(t *testing.T) {
 		tt.later(z)
 		_, err := z.undo(change, "")
 		if got := z.dump(); !strings.Contains(got, " "+tt.refresh+" 600 ") || (err == nil) != (tt.refresh == "3600") {
-			t.Errorf("%s: %v\n%s", tt.rule, err, got)
+			t.Errorf("%s: undo returned %v; want the refresh %s, and success only with 3600:\n%s", tt.rule, err, tt.refresh, got)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 		_, _, err := history.Undo(v, &open[0], func(record.ZoneSetting) string { return "serial" })
 		if errors.Is(err, history.ErrLaterTrial) != (tt.waits != "") ||
 			(err != nil && !strings.HasPrefix(err.Error(), tt.waits+" was changed again by change 02000000")) {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: Undo = %v, want it to wait for a later change of %q (empty: not to wait)", tt.rule, err, tt.waits)
 		}
 		due := time.Unix(0, open[0].Until)
 		if late := history.OverdueTrials(v, due.Add(time.Second)); len(late) > 0 {

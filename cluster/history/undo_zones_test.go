@@ -61,7 +61,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 		}
 		res := s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: append(tt.first, record.Confirm(time.Minute))})[0]
 		if res.Status != record.OK {
-			t.Fatalf("%s: %v", tt.rule, res)
+			t.Fatalf("%s: the first change returned %v, want OK", tt.rule, res)
 		}
 		for _, ops := range tt.then {
 			s.Must(ops...)
@@ -70,7 +70,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 		c, _, err := history.Undo(v, &history.OpenTrials(v)[0], func(record.ZoneSetting) string { return "" })
 		v.Close()
 		if errors.Is(err, history.ErrZoneDeleted) != tt.waits || (err != nil && !tt.waits) {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: Undo = %v, want no error other than ErrZoneDeleted, and that one: %t", tt.rule, err, tt.waits)
 		}
 		if !strings.Contains(c.Reason, tt.contains) ||
 			(tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op })) {

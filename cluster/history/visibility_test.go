@@ -19,7 +19,7 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 		submit := func(c record.Change) {
 			c, _ = c.AtLevel(level)
 			if res := z.Apply(c)[0]; res.Status != record.OK {
-				t.Fatal(level, res.Reason)
+				t.Fatalf("level %d: the change failed: %s", level, res.Reason)
 			}
 		}
 		set := func(by, reason, address string, names ...string) {
@@ -35,7 +35,7 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 			c, _ := history.FindChange(v, number)
 			plan, err := (&history.Restorer{View: v}).UndoChange(&c)
 			if err != nil {
-				t.Fatal(level, err)
+				t.Fatalf("level %d: UndoChange: %v", level, err)
 			}
 			plan.Change.By, plan.Change.Reason = "dan", record.JoinReasons(plan.Change.Reason, "oops")
 			submit(plan.Change)

@@ -63,7 +63,7 @@ func (f *fixture) lease(prefix string, n int, d time.Duration) record.Name {
 	}
 	c.SetWriter(record.Writer{Lease: 1, Start: time.Now().Add(d).Unix() - 1})
 	if res := f.store.Apply(c)[0]; res.Status != record.OK {
-		f.t.Fatalf("%+v", res)
+		f.t.Fatalf("adding the leased records returned %+v, want OK", res)
 	}
 	return c.Ops[0].Owner
 }

@@ -29,7 +29,7 @@ func TestCertificateWarningsFollowTheLifetime(t *testing.T) {
 			CAExpires: day(tt.caTo), CADue: pki.RenewalDue(day(-3000), day(tt.caTo)),
 		}
 		if got := CertificateWarning(&n); !strings.Contains(got, tt.want) || strings.Contains(got, "changes stop") != (tt.want != "") {
-			t.Errorf("%+v: %q", tt, got)
+			t.Errorf("%+v: the warning is %q, want %q", tt, got, tt.want)
 		}
 	}
 }

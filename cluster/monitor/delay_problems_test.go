@@ -46,7 +46,7 @@ func TestLeaderReportsAStalledFollowerThatCannotReportItself(t *testing.T) {
 		var l problemList
 		l.addStalledFollowers([]NodeStatus{StatusOf(cluster.Status{ID: "a", StalledSeconds: map[string]int{"b": tt.seconds}}), tt.follower})
 		if len(l) != tt.want || (len(l) > 0 && l[0].Node != "b") {
-			t.Errorf("%s: %q", tt.rule, Texts(l))
+			t.Errorf("%s: the problems are %q, want %d, about node b", tt.rule, Texts(l), tt.want)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestOnlyLastingCutsBetweenRunningVotersAreReported(t *testing.T) {
 			{ID: "a", Voter: true, Links: tt.a}, {ID: "b", Voter: true, Links: tt.b}, {ID: "c", Voter: true, Links: tt.c},
 		})
 		if len(l) != tt.want {
-			t.Errorf("%s: %q", tt.rule, Texts(l))
+			t.Errorf("%s: the problems are %q, want %d", tt.rule, Texts(l), tt.want)
 		}
 	}
 }
@@ -43,7 +43,7 @@ func TestSilentPortIsReportedOnceAndOnlyForRunningNodes(t *testing.T) {
 		{ID: "a", SilentPorts: silent}, {ID: "b", SilentPorts: silent}, {ID: "c"}, {ID: "d", Role: RoleUnreachable},
 	})
 	if len(l) != 1 || !strings.HasSuffix(l[0].Cause, "from a, b at 10.0.0.3:53") {
-		t.Errorf("%q", Texts(l))
+		t.Errorf("the problems are %q, want one about 10.0.0.3:53, seen from a and b", Texts(l))
 	}
 }
 
@@ -55,7 +55,7 @@ func TestMovedServersIncludeTheMNAME(t *testing.T) {
 	l.addMovedServers(moved,
 		[]NodeStatus{{ID: "n1", PublicAddrs: []string{"[fd00::9]:53", "10.0.0.9:53"}}})
 	if len(l) != 2 || !strings.Contains(l[1].Next, "add ns1.a.test. A 10.0.0.9`, then `eider record remove ns1.a.test. A 10.0.0.1") {
-		t.Errorf("%q", Texts(l))
+		t.Errorf("the problems are %q, want two, the second with the advice to replace the address of ns1.a.test.", Texts(l))
 	}
 }
 

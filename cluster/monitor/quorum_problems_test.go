@@ -26,7 +26,7 @@ func TestLostQuorumIsFirstWhileNodesStillNameALeader(t *testing.T) {
 		{"the leader gets a status too late", "0", []NodeStatus{up("0"), silent("1"), stopped("2")}, codeNodeUnreachable},
 	} {
 		if got := Problems(ClusterStatus{Asked: tt.asked, Nodes: tt.nodes}, time.Now()); got[0].Code != tt.want.name {
-			t.Errorf("%s: %q", tt.rule, Texts(got))
+			t.Errorf("%s: the problems are %q, want %s first", tt.rule, Texts(got), tt.want.name)
 		}
 	}
 }
@@ -36,6 +36,6 @@ func TestLostLogOfTheOnlyVoterDoesNotBlameRunningNodes(t *testing.T) {
 	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: "follower", Term: 2, Voters: 1, NonVoters: 1}}
 	got := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, time.Now())[0]
 	if got.Code != codeNoQuorum.name || !strings.HasPrefix(got.Next, "all nodes are running") {
-		t.Errorf("%+v", got)
+		t.Errorf(`the first problem is %+v, want a lost quorum with "all nodes are running"`, got)
 	}
 }

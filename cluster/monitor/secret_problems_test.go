@@ -36,7 +36,7 @@ func TestSecretIsCriticalIfKeysNeedIt(t *testing.T) {
 			t.Fatalf("%s: no problem", tt.rule)
 		}
 		if (code{l[0].Code, l[0].Severity}) != tt.want || !strings.Contains(l[0].Next, tt.next) || l[len(l)-1].Node == "right" {
-			t.Errorf("%s: %+v", tt.rule, l)
+			t.Errorf(`%s: the problems are %+v, want %v with the advice %q, and none about the node "right"`, tt.rule, l, tt.want, tt.next)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func TestOnlyUnintendedDifferencesOfSettingsAreReported(t *testing.T) {
 		var l problemList
 		l.addSettings(nodes)
 		if len(l) != tt.want {
-			t.Errorf("%+v: %v", tt, Texts(l))
+			t.Errorf("%+v: the problems are %v, want %d", tt, Texts(l), tt.want)
 		}
 	}
 }

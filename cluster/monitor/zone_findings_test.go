@@ -56,7 +56,7 @@ func (s *findingSite) change(ctx context.Context, c record.Change) (applied, dry
 	watch := diagnose.WatchChanges(ctx, store.ViewOfPreview(preview), changes)
 	results, err := preview.Propose(ctx, changes)
 	if err != nil || results[0].Status != record.OK {
-		s.t.Fatal(results, err)
+		s.t.Fatalf("the preview returned %+v, %v; want OK", results, err)
 	}
 	dry = watch.Report(ctx, store.ViewOfPreview(preview), results, ignore)[0]
 	watch = diagnose.WatchChanges(ctx, s.View(), changes)
@@ -170,7 +170,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 				"change": applied.Reason, "show": s.shown(diagnose.InZone), "health": s.health(), "file": s.shown(diagnose.InFile),
 			} {
 				if strings.Contains(got, tt.text) != strings.Contains(tt.places, place) {
-					t.Errorf("%s: %q", place, got)
+					t.Errorf("%s shows %q, want %q in exactly these places: %s", place, got, tt.text, tt.places)
 				}
 			}
 			next, _ := s.change(t.Context(), record.Change{Ops: add("next.z.test. 60 NS ns.example.net.")})
@@ -228,7 +228,7 @@ func TestWarningsAboutWholeZones(t *testing.T) {
 func TestNewGlueIsNotHidden(t *testing.T) {
 	for _, line := range []string{"ns.kid.z.test. 60 AAAA 2001:db8::1", "other.kid.z.test. 60 AAAA 2001:db8::1"} {
 		if res, _ := newFindingSite(t).change(t.Context(), record.Change{Ops: storetest.Add(t, line)}); res.Reason != "" {
-			t.Errorf("%s: %s", line, res.Reason)
+			t.Errorf("%s: got the warning %q, want none", line, res.Reason)
 		}
 	}
 }

@@ -61,7 +61,8 @@ func TestIdentity(t *testing.T) {
 		got, err := New(Options{Name: tt.name, Groups: tt.groups}).identity(claims)
 		if got.Name != tt.want || !slices.Equal(got.Groups, tt.in) || (err != nil) != (tt.want == "") ||
 			(err != nil && !errors.Is(err, ErrInvalidResponse)) {
-			t.Errorf("%s: %+v, %v", tt.rule, got, err)
+			t.Errorf("%s: identity = %+v, %v; want the name %q (empty: ErrInvalidResponse) and the groups %q",
+				tt.rule, got, err, tt.want, tt.in)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func TestParseName(t *testing.T) {
 	} {
 		n, err := ParseName(tt.text)
 		if (err == nil) != tt.ok || (tt.ok && n.String() != tt.text) {
-			t.Errorf("%s: %q: %v, %v", tt.rule, tt.text, n, err)
+			t.Errorf("%s: ParseName(%q) = %v, %v; want it accepted unchanged: %t", tt.rule, tt.text, n, err, tt.ok)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestNameOf(t *testing.T) {
 		{"with a fragment", []*url.URL{uri("eider://a/node/1#x")}, false},
 	} {
 		if n, err := NameOf(&x509.Certificate{URIs: tt.uris}); (err == nil) != tt.ok {
-			t.Errorf("%s: %v, %v", tt.rule, n, err)
+			t.Errorf("%s: NameOf = %v, %v; want success: %t", tt.rule, n, err, tt.ok)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func FuzzParseName(f *testing.F) {
 		}
 		again, err := NameOf(&x509.Certificate{URIs: []*url.URL{n.uri()}})
 		if err != nil || again != n {
-			t.Fatalf("%v, %v", again, err)
+			t.Fatalf("NameOf = %v, %v; want %v", again, err, n)
 		}
 	})
 }
@@ -104,7 +104,7 @@ func FuzzParseCertificates(f *testing.F) {
 		}
 		for _, c := range certs {
 			if n, err := NameOf(c); err == nil && n.Check() != nil {
-				t.Fatalf("%v", n)
+				t.Fatalf("NameOf accepted the invalid name %v", n)
 			}
 		}
 	})
@@ -341,7 +341,7 @@ func TestTransitionalCAIsTrustedOnlyOnRequestOrAsIssuer(t *testing.T) {
 	next := f.ca()
 	f.must(os.WriteFile(f.files.CA, Bundle{[]*x509.Certificate{next.Cert}, []*x509.Certificate{old.Cert}, "3fa1"}.Encode(), 0o600))
 	if b, err := ReadBundle(f.files.CA); err != nil || len(b.CAs) != 1 || len(b.Transitional) != 1 || b.NextSecret != "3fa1" {
-		t.Fatalf("%+v, %v", b, err)
+		t.Fatalf("ReadBundle = %+v, %v; want one CA, one transitional CA and the next secret 3fa1", b, err)
 	}
 	peer, _, err := old.Issue(Name{"eider", RoleOperator, "thief"}, nil, time.Now(), time.Hour)
 	f.must(err)

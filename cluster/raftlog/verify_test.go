@@ -93,7 +93,7 @@ func TestSizeAfterRestart(t *testing.T) {
 			l = openTestLogIn(t, dir, kind, 0, 0)
 			must(t, l.DropDamaged(durable))
 			if at, err := l.Gap(durable); at != 0 || err != nil {
-				t.Fatal(at, err)
+				t.Fatalf("Gap = %d, %v; want no gap", at, err)
 			}
 			if got := l.size.Load(); got < want || got > want+8*100 || want == 0 { // in segments, the size includes padding
 				t.Errorf("checkpoint at %d: size %d, want %d", durable, got, want)

@@ -27,7 +27,7 @@ func TestWritingFollowerAnswersHeartbeatsOfItsTerm(t *testing.T) {
 			var resp raft.AppendEntriesResponse
 			err := leader.AppendEntries("a", "a", &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("b")}, Term: 7}, &resp)
 			if (err == nil) != tt.answers || (tt.answers && (resp.Term != 7 || !resp.Success)) {
-				t.Errorf("%s: %+v, %v", tt.rule, resp, err)
+				t.Errorf("%s: the heartbeat returned %+v, %v; want success in term 7: %t", tt.rule, resp, err, tt.answers)
 			}
 		})
 	}

@@ -118,7 +118,7 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 						return
 					}
 					if time.Since(start) > patience {
-						t.Fatal(failure)
+						t.Fatalf("timed out: %s", failure)
 					}
 				}
 			}

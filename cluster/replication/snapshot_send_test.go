@@ -94,7 +94,7 @@ func TestSnapshotReceiverLimits(t *testing.T) {
 		{"outside the window", receiveWindow, 1, context.Canceled},
 	} {
 		if err := a.addPiece(ctx, tt.offset, make([]byte, tt.length)); !errors.Is(err, tt.want) {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: addPiece = %v, want %v", tt.rule, err, tt.want)
 		}
 	}
 	if received := a.received(); received != 10 {

@@ -30,7 +30,7 @@ func TestOnlyLaterMessagesToVotersConfirmATerm(t *testing.T) {
 		trans := &Transport{config: &raft.Config{LocalID: "self"}}
 		trans.confirmations.record(tt.from, tt.sentTerm, start.Add(tt.sentAfter), &raft.AppendEntriesResponse{Term: tt.answerTerm})
 		if got := trans.IsTermConfirmed(raft.Configuration{Servers: tt.servers}, term, start); got != tt.want {
-			t.Errorf("%s: %v", tt.name, got)
+			t.Errorf("%s: IsTermConfirmed = %v, want %v", tt.name, got, tt.want)
 		}
 	}
 }

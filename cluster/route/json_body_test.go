@@ -47,7 +47,7 @@ func TestMarshalText(t *testing.T) {
 	} {
 		b, err := MarshalValidUTF8(map[string]string{"a": text})
 		if (err == nil) != ok {
-			t.Errorf("%q: %s, %v", text, b, err)
+			t.Errorf("MarshalValidUTF8(%q) = %s, %v; want success: %t", text, b, err, ok)
 		}
 	}
 }

@@ -36,7 +36,8 @@ func TestEachPeriodCoversItsSpanInBoundedMemory(t *testing.T) {
 			t.Errorf("%s: %d intervals with %d queries from %v", p.Name, len(h[p.Name]), total(list), list[0].Start)
 		}
 		if first := list[0]; first.Seconds != p.Step.Seconds() || first.Latency[1] != first.Total() {
-			t.Errorf("%s: %+v", p.Name, first)
+			t.Errorf("%s: the first interval is %+v, want the length %v and all queries in the second latency bucket",
+				p.Name, first, p.Step)
 		}
 		if later := h.intervals(p, now.Add(p.Span)); len(later) != 0 {
 			t.Errorf("%s: %d intervals are older than the period", p.Name, len(later))

@@ -78,7 +78,7 @@ func TestTailMatch(t *testing.T) {
 		}
 		f, err := Parse(params)
 		if err != nil {
-			t.Fatalf("%s: %v", tt.rule, err)
+			t.Fatalf("%s: cannot parse the filter: %v", tt.rule, err)
 		}
 		reparsed, err := Parse(f.Params())
 		if err != nil || reparsed != f {

@@ -85,7 +85,7 @@ func newUserWithFactor(t *testing.T) (p *UserStore, s *testSettings, now *time.T
 	before, _ := p.Named("alice")
 	after, paper, err := p.SetFactor(t.Context(), "alice", longEnough, enrolment.Secret, code())
 	if err != nil || len(paper) != recoveryCodeCount || !after.Factor || after.Mark == before.Mark {
-		t.Fatalf("%+v, %q, %v", after, paper, err)
+		t.Fatalf("SetFactor = %+v, %q, %v; want a factor, a new mark and %d recovery codes", after, paper, err, recoveryCodeCount)
 	}
 	var listed []byte
 	view := k.View()

@@ -26,7 +26,7 @@ func TestSessionList(t *testing.T) {
 	open := func(rule string, want int) {
 		t.Helper()
 		if list, err := l.Active(); err != nil || len(list) != want {
-			t.Errorf("%s: %+v, %v", rule, list, err)
+			t.Errorf("%s: Active = %+v, %v; want %d sessions", rule, list, err, want)
 		}
 	}
 	must(l.Add(ctx, entry("a")))

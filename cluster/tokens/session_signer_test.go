@@ -52,7 +52,7 @@ func TestSignedSessions(t *testing.T) {
 	} {
 		got, err := tt.s.Verify(tt.use, tt.text, now.Add(tt.at))
 		if (err == nil) != tt.ok || (tt.ok && (got.Name != want.Name || got.Kind != want.Kind || !bytes.Equal(got.Mark, want.Mark))) {
-			t.Errorf("%s: %+v, %v", tt.rule, got, err)
+			t.Errorf("%s: Verify = %+v, %v; want the signed session: %t", tt.rule, got, err, tt.ok)
 		}
 	}
 }

@@ -110,7 +110,7 @@ func TestTokens(t *testing.T) {
 	}
 	list, err := k.List()
 	if err != nil || len(list) != 2 || list[0].Name != "again" || list[1].Name != "probe" {
-		t.Errorf("%+v, %v", list, err)
+		t.Errorf("List = %+v, %v; want the tokens again and probe", list, err)
 	}
 	if len(s.values) != 3 {
 		t.Errorf("%d settings", len(s.values))
@@ -128,7 +128,7 @@ func TestConcurrentChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	if list, _ := k.List(); len(list) != 2 {
-		t.Errorf("%+v", list)
+		t.Errorf("List = %+v, want 2 tokens", list)
 	}
 }
 

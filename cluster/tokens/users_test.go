@@ -16,7 +16,7 @@ func TestUserPasswords(t *testing.T) {
 	signsIn := func(rule, text string, want bool) {
 		t.Helper()
 		if got, err := p.CheckPassword(ctx, "alice", text); (err == nil) != want || (want && got.Name != "alice") {
-			t.Errorf("%s: %+v, %v", rule, got, err)
+			t.Errorf("%s: CheckPassword = %+v, %v; want alice to be signed in: %t", rule, got, err, want)
 		}
 	}
 	_, invite, _, err := p.Add(ctx, "alice", Admin)
@@ -32,7 +32,7 @@ func TestUserPasswords(t *testing.T) {
 	}
 	alice, err := p.SetPassword(ctx, invite, good)
 	if err != nil || !alice.Password {
-		t.Fatalf("%+v, %v", alice, err)
+		t.Fatalf("SetPassword = %+v, %v; want a user with a password", alice, err)
 	}
 	if _, err := p.SetPassword(ctx, invite, "another password"); err == nil {
 		t.Error("an invitation was used twice")

@@ -17,7 +17,7 @@ func TestDefaultZoneData(t *testing.T) {
 	}
 	for i, typ := range []record.Type{record.TypeSOA, record.TypeNS} {
 		if err := record.CheckRData(typ, data[i]); err != nil {
-			t.Errorf("%v %x: %v", typ, data[i], err)
+			t.Errorf("the default %v record %x is invalid: %v", typ, data[i], err)
 		}
 	}
 	soa, ok := record.ParseSOA(data[0])

@@ -89,7 +89,7 @@ func TestParseGuard(t *testing.T) {
 		}
 		decoded, decodeErr := record.DecodeGuard(g.Encode())
 		if err != nil || decodeErr != nil || g.String() != tt.want || decoded.String() != tt.want {
-			t.Errorf("%q: %v, %v, %q", tt.text, err, decodeErr, &decoded)
+			t.Errorf("%q: parsing: %v, decoding: %v, decoded %q; want %q both times", tt.text, err, decodeErr, &decoded, tt.want)
 		}
 		if reparsed, err := ParseGuard(g.String()); err != nil || reparsed.String() != g.String() {
 			t.Errorf("%q is shown as %q, which is read as %q, %v", tt.text, &g, &reparsed, err)

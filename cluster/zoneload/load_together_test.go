@@ -170,7 +170,7 @@ func TestLoadIsRetriedOnce(t *testing.T) {
 	}
 	for _, line := range got {
 		if !strings.HasPrefix(line, "loaded ") {
-			t.Error(line)
+			t.Errorf(`got %q, want a line that starts with "loaded"`, line)
 		}
 	}
 	if len(got) != 50 || strings.Count(storeContent(d), " by file ") != 50 {
@@ -200,7 +200,7 @@ func TestLoadWithOlderNodes(t *testing.T) {
 	d := newStoreProposer(t)
 	got, err := loadFiles(t, Loader{Proposer: olderCluster{d}}, dir)
 	if err != nil || len(got) != 201 || !strings.HasPrefix(got[200], "loaded ") || !slices.Contains(got, "loaded big.test. 3005") {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf(`the load printed %q, %v; want 201 lines, with "loaded big.test. 3005"`, got, err)
 	}
 }
 

@@ -254,10 +254,10 @@ func TestVersionReader(t *testing.T) {
 	r := VersionReader{Node: c}
 	for i, name := range names {
 		if got, err := r.Held(t.Context(), name); err != nil || got != (ZoneVersion{true, uint32(i)}) {
-			t.Errorf("%v: %+v, %v", name, got, err)
+			t.Errorf("Held(%v) = %+v, %v; want the serial %d", name, got, err, i)
 		}
 		if got, err := r.Held(t.Context(), record.MustName("a."+name.String())); err != nil || got.Exists {
-			t.Errorf("a.%v: %+v, %v", name, got, err)
+			t.Errorf("Held(a.%v) = %+v, %v; want no zone", name, got, err)
 		}
 	}
 	if r.versions == nil {
@@ -571,7 +571,7 @@ func TestLoadOverChanges(t *testing.T) {
 					{Ops: []record.Op{{Kind: record.OpAdd, Owner: edit, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}}},
 				})
 				if err != nil || res[0].Status != record.OK {
-					t.Fatal(res, err)
+					t.Fatalf("the change returned %+v, %v; want OK", res, err)
 				}
 			}}
 			l := Loader{Proposer: editing, Held: d.version}

@@ -41,7 +41,7 @@ func TestReadAheadEqualsSeparateReads(t *testing.T) {
 	for _, path := range paths {
 		separate, err := loadFiles(t, Loader{Proposer: newFakeCluster(), Check: true, Warn: warn(&want)}, path)
 		if err != nil || len(separate) != 1 {
-			t.Fatal(separate, err)
+			t.Fatalf("the separate load printed %q, %v; want one line", separate, err)
 		}
 		want = append(want, separate...)
 	}

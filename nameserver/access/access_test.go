@@ -155,7 +155,7 @@ func TestSecretFile(t *testing.T) {
 		"not hexadecimal": write("text", strings.Repeat("xy", secretSize), 0o600), "readable by others": write("open", digits, 0o644),
 	} {
 		if _, err := NewSecret(path).read(); !errors.Is(err, ErrNoSecret) || strings.Contains(err.Error(), "0f0f") {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: read returned %v, want ErrNoSecret without the content of the file", what, err)
 		}
 	}
 	good := write("good", digits+"\n", 0o600)
@@ -194,7 +194,7 @@ func TestReplacedSecretFileIsReloaded(t *testing.T) {
 		_, addErr := f.AddKey(t.Context(), testKey("j."))
 		for _, err := range []error{err, addErr} {
 			if err == nil || !strings.Contains(err.Error(), "copy the secret_file of the cluster that made its keys to "+path) {
-				t.Errorf("%s: %v", what, err)
+				t.Errorf("%s: got %v, want the advice to copy the secret_file", what, err)
 			}
 		}
 	}
@@ -282,7 +282,7 @@ func TestRules(t *testing.T) {
 			continue
 		}
 		if err != nil {
-			t.Errorf("%s: %v", tt.text, err)
+			t.Errorf("%s: want no error, got %v", tt.text, err)
 			continue
 		}
 		if again, err := json.Marshal(r); err != nil || string(again) != tt.text {
@@ -322,7 +322,7 @@ func TestMappedPrefixes(t *testing.T) {
 		rule := Rule{Zone: record.MustName("example.org."), Prefixes: []netip.Prefix{netip.MustParsePrefix(prefix)}, Allow: Transfer}
 		id, _, err := f.AddRule(t.Context(), rule)
 		if (err == nil) != in {
-			t.Errorf("%s: %v", prefix, err)
+			t.Errorf("%s: AddRule = %v, want success: %t", prefix, err, in)
 		}
 		client := Client{From: netip.MustParseAddr("192.0.2.1")}
 		if got := f.snapshot(NewCache(f.Secret)).Allows(client, Transfer, rule.Zone, "", 0); got != in {
@@ -537,7 +537,7 @@ func TestEveryZone(t *testing.T) {
 		{"address, in another zone", addr, Transfer, other, false},
 	} {
 		if got := s.Allows(tt.who, tt.op, tt.zone, "", 0); got != tt.want {
-			t.Errorf("%s: %v", tt.rule, got)
+			t.Errorf("%s: Allows = %v, want %v", tt.rule, got, tt.want)
 		}
 	}
 	if s.Guards(nil) != nil {
@@ -571,7 +571,7 @@ func TestTokenRules(t *testing.T) {
 		{"DNS message, rule of its address", Client{From: from}, record.TypeA, true},
 	} {
 		if got := s.Allows(tt.who, Update, zone, name, tt.t); got != tt.want {
-			t.Errorf("%s: %v", tt.rule, got)
+			t.Errorf("%s: Allows = %v, want %v", tt.rule, got, tt.want)
 		}
 	}
 	for _, r := range []Rule{

@@ -76,7 +76,7 @@ func TestRemoveZonesOfRule(t *testing.T) {
 		want    string
 	}{{b, false, "true false true"}, {record.MustName("A.test."), true, "false false true"}, {c, true, "false false false"}} {
 		if _, err := f.RemoveRuleZone(t.Context(), id, tt.zone); (err == nil) != tt.isFound {
-			t.Errorf("%v: %v", tt.zone, err)
+			t.Errorf("RemoveRuleZone(%v) = %v, want success: %t", tt.zone, err, tt.isFound)
 		}
 		wantClosed(tt.want)
 	}
@@ -136,7 +136,7 @@ func TestRestoreDividesRule(t *testing.T) {
 			InBackup: a.Equal, IsPending: func(record.Name) bool { return strings.Contains(want, "a.test.") },
 		})
 		if err != nil || len(plan.Removed) != 1 || plan.Removed[0].Zone != a {
-			t.Fatalf("%+v, %v", plan.Removed, err)
+			t.Fatalf("the plan removes %+v, error %v; want only the rule for %v", plan.Removed, err, a)
 		}
 		m.apply(t, plan.Changes[0])
 		got := ""

@@ -42,7 +42,7 @@ func TestCopiedDataReachesOnlyClientsOfItsZone(t *testing.T) {
 		for _, r := range append(tt.rules, Rule{Zone: source, Prefixes: office, Allow: Query},
 			Rule{Zone: copied, Prefixes: office, Allow: Query}) {
 			if _, _, err := f.AddRule(t.Context(), r); err != nil {
-				t.Fatal(name, err)
+				t.Fatalf("%v: cannot add the rule: %v", name, err)
 			}
 		}
 		g := f.snapshot(NewCache(f.Secret)).Guards(nil)

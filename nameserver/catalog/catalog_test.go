@@ -156,7 +156,7 @@ func TestFollowCatalog(t *testing.T) {
 	} {
 		step(tt.rule, "a.test.=cat.z mine.test.", "0/1 +0 ~0 !0 -0 held=false clash=0 invalid catalog: ", tt.lines...)
 		if s, _ := x.follower.Status(record.MustName("cat.")); !strings.Contains(s.Problem, tt.why) {
-			t.Errorf("%s: %q", tt.rule, s.Problem)
+			t.Errorf("%s: the problem is %q, want %q", tt.rule, s.Problem, tt.why)
 		}
 	}
 	step("many zones are created", "", "31/31 +0", append(many, version, "z.zones.cat. 0 PTR a.test.")...)
@@ -314,7 +314,7 @@ func TestNestedCatalogIsIgnored(t *testing.T) {
 	x.Must(setting(record.MustName("inner."), record.ZoneCatalog, []byte("consumer")))
 	s, ok := x.follower.Status(record.MustName("inner."))
 	if !ok || s.Problem != errNested.Error() {
-		t.Errorf("%v %+v", ok, s)
+		t.Errorf("found: %v, status %+v; want the problem %q", ok, s, errNested)
 	}
 }
 

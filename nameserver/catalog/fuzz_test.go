@@ -62,7 +62,7 @@ func FuzzCatalog(f *testing.F) {
 			}
 			entry := store.Entry{Index: x.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{b}}
 			if res := x.Store.Store.Apply([]store.Entry{entry})[0][0]; res.Status != record.OK {
-				t.Fatalf("%v: %v %s", c.Ops[0].Owner, res.Status, res.Reason)
+				t.Fatalf("the change %v has the status %v (%s), want OK", c.Ops[0].Owner, res.Status, res.Reason)
 			}
 		}
 		v = x.View()

@@ -85,7 +85,7 @@ func TestNetworksInOrder(t *testing.T) {
 		{"255.255.0.0/16", false},
 	} {
 		if err := b.Add(netip.MustParsePrefix(tt.prefix), Location{"DE", "EU"}); (err == nil) != tt.good {
-			t.Errorf("%s: %v", tt.prefix, err)
+			t.Errorf("Add(%s) = %v, want success: %t", tt.prefix, err, tt.good)
 		}
 	}
 	m, err := Read(b.Pack())

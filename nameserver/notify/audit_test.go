@@ -76,7 +76,7 @@ func TestNewLeaderContinuesTheAudit(t *testing.T) {
 		passed, err := json.Marshal(s.currentLag(s.now))
 		var received lag
 		if err != nil || json.Unmarshal(passed, &received) != nil {
-			t.Fatalf("%s: %v", passed, err)
+			t.Fatalf("the lag does not survive JSON: %s, error %v", passed, err)
 		}
 		s.audit = resumeAudit(&received, s.now)
 	}

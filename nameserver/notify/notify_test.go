@@ -264,7 +264,8 @@ func TestSetting(t *testing.T) {
 		value, encErr := s.Encode()
 		again, decErr := Decode(value)
 		if err != nil || encErr != nil || decErr != nil || again.String() != text {
-			t.Errorf("%q: %q, %v, %v, %v", text, again.String(), err, encErr, decErr)
+			t.Errorf("%q is read back as %q, want it unchanged (parsing: %v, encoding: %v, decoding: %v)",
+				text, again.String(), err, encErr, decErr)
 		}
 	}
 }

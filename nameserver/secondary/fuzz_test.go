@@ -113,7 +113,7 @@ func FuzzTransferIn(f *testing.F) {
 			index := s.Store.Applied() + 1
 			res := s.Store.Apply([]store.Entry{{Index: index, Term: 1, Time: int64(index), Changes: [][]byte{b}}})[0][0]
 			if strings.Contains(res.Reason, "cannot digest") {
-				t.Fatal(res.Reason)
+				t.Fatalf("the change made the store panic: %s", res.Reason)
 			}
 		}
 	})

@@ -88,7 +88,7 @@ func TestPrimaryOverTLS(t *testing.T) {
 		_, _, err := c.SOA(t.Context(), zoneName)
 		if (err == nil) != (tt.want == "") ||
 			(err != nil && (!strings.Contains(err.Error(), tt.want) || !errors.Is(err, errTLS) || !unreachable(err))) {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: SOA returned %v, want the TLS error %q (empty: none)", tt.rule, err, tt.want)
 		}
 	}
 	if len(good.queries) != 3 || len(old.queries) > 0 {

@@ -380,7 +380,7 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	propose := func(ops ...record.Op) {
 		t.Helper()
 		if res, _ := b.Propose(t.Context(), []record.Change{{Ops: ops}}); res[0].Status != record.OK {
-			t.Fatalf("%+v", res)
+			t.Fatalf("the change returned %+v, want OK", res)
 		}
 	}
 	propose(Create(silent, nobody)...)

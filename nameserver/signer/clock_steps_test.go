@@ -73,7 +73,7 @@ func TestImpossibleTimeReplacesNoSignature(t *testing.T) {
 	n := openStepped(t)
 	n.stepTo(time.Until(time.Unix(90000, 0)))
 	if res := n.tryChange(add("www", 1)); res.Status != record.Refused || !strings.Contains(res.Reason, "1970-01-02") {
-		t.Errorf("%v: %s", res.Status, res.Reason)
+		t.Errorf("got the status %v (%s), want a refusal that names the date 1970-01-02", res.Status, res.Reason)
 	}
 	n.stepTo(0)
 	n.verify("after the clock was set")

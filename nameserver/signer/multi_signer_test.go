@@ -62,7 +62,7 @@ func TestMultiSigner(t *testing.T) {
 	e := st.Elsewhere
 	if len(st.Keys) != 2 || !st.Keys[1].Other || st.Keys[0].Algorithm != dnssec.ECDSAP256SHA256 || e == nil ||
 		len(e.Missing) != 1 || e.Trusted {
-		t.Errorf("%+v", st)
+		t.Errorf("the status is %+v, want an ECDSA key, a key of the other signer, one missing key there, and no trust yet", st)
 	}
 	n.do(keysOp(record.OpAdd, secondKey))
 	n.verify("with another key")

@@ -136,7 +136,7 @@ func (z *replacedZone) flags() uint8 {
 func (z *replacedZone) wantApplied(res record.Result, err error) {
 	z.t.Helper()
 	if err != nil || res.Status == record.Refused {
-		z.t.Fatalf("%+v %v", record.FormatReasons([]record.Result{res}), err)
+		z.t.Fatalf("the change returned %+v, %v; want no refusal", record.FormatReasons([]record.Result{res}), err)
 	}
 }
 

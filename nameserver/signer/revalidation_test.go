@@ -46,7 +46,7 @@ func (n *node) applyTampered(op record.Op, edit func(ops []record.Op) []record.O
 		{Index: n.index, Term: 1, Time: now, Level: n.level, Changes: append([][]byte{encoded}, more...)},
 	})[0] {
 		if res.Status == record.Refused {
-			n.t.Fatal(res.Reason)
+			n.t.Fatalf("the tampered change was refused: %s", res.Reason)
 		}
 	}
 }

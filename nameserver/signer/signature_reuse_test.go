@@ -72,7 +72,7 @@ func TestExtendedLargeReloadKeepsSignatures(t *testing.T) {
 					}
 					report, err := n.signer.Check(apex)
 					if err != nil || len(report.Problems) > 0 {
-						t.Fatalf("%+v %v", report, err)
+						t.Fatalf("Check = %+v, %v; want no problems", report, err)
 					}
 					return int(n.signer.Stats().Signatures - before), report.Signatures
 				}

@@ -133,7 +133,7 @@ func (n *node) tryChange(ops ...record.Op) record.Result {
 func (n *node) do(ops ...record.Op) {
 	n.t.Helper()
 	if res := n.tryChange(ops...); res.Status != record.OK {
-		n.t.Fatalf("%v: %s", res.Status, res.Reason)
+		n.t.Fatalf("the change has the status %v (%s), want OK", res.Status, res.Reason)
 	}
 }
 
@@ -165,7 +165,7 @@ func (n *node) verify(when string) {
 	n.t.Helper()
 	r, err := n.signer.Check(apex)
 	if err != nil || len(r.Problems) > 0 || r.Signatures == 0 {
-		n.t.Fatalf("%s: %+v %v", when, r, err)
+		n.t.Fatalf("%s: Check = %+v, %v; want signatures and no problems", when, r, err)
 	}
 }
 
@@ -256,7 +256,7 @@ func TestSigningNeedsSecret(t *testing.T) {
 	t.Parallel()
 	n := open(t, false, 300)
 	if res := n.tryChange(n.policyOp("on")); res.Status != record.Refused || !strings.Contains(res.Reason, "eider key init-secret") {
-		t.Errorf("%+v", res)
+		t.Errorf("enabling signing returned %+v, want a refusal that suggests key init-secret", res)
 	}
 	n.do(add("www", 1))
 	if _, err := n.signer.Status(apex); !errors.Is(err, signer.ErrNotSigned) {
@@ -314,7 +314,7 @@ func TestDisableSigning(t *testing.T) {
 		n.do(n.policyOp("off,propagation=1s"))
 		n.verify("disabled while the parent zone may have a DS")
 		if st := n.status(); st.State != signer.StateLeaving || st.Waits != "parent" {
-			t.Errorf("%+v", st)
+			t.Errorf("the status is %+v, want a zone that is leaving and waits for the parent", st)
 		}
 		if err := n.signer.SawDS(t.Context(), apex, nil, time.Second); err != nil {
 			t.Fatal(err)
@@ -363,7 +363,7 @@ func TestKeyRollover(t *testing.T) {
 		n.waitFor("done", func() bool { st := n.status(); return st.Waits == "" && !st.Keys[0].Shown && !st.Keys[0].Signs })
 		n.verify("with the new key")
 		if st := n.status(); !st.Keys[1].Shown || st.Keys[1].Algorithm != dnssec.ED25519 {
-			t.Errorf("%+v", st)
+			t.Errorf("the status is %+v, want the second key published, with Ed25519", st)
 		}
 	})
 }
@@ -504,7 +504,7 @@ func TestZSKLifetime(t *testing.T) {
 		n.do(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{value}})
 		ksk, zsk := n.status().Keys[0], n.status().Keys[1]
 		if !ksk.KSK || ksk.ZSK || zsk.KSK || !zsk.Signs {
-			t.Fatalf("%+v %+v", ksk, zsk)
+			t.Fatalf("the keys are %+v and %+v, want a pure KSK and a ZSK that signs", ksk, zsk)
 		}
 		n.waitFor("another ZSK signs the zone", func() bool { // possibly already the next but one
 			keys := n.status().Keys
@@ -619,7 +619,7 @@ func TestNSEC3RejectsLongApex(t *testing.T) {
 		append([]byte("\x02ns\x00\x04host\x00"), make([]byte, 20)...), []byte("\x02ns\x00"),
 	}})
 	if res := n.tryChange(on); res.Status != record.Refused || !strings.Contains(res.Reason, "too long for NSEC3") {
-		t.Errorf("%v: %s", res.Status, res.Reason)
+		t.Errorf(`got the status %v (%s), want Refused with "too long for NSEC3"`, res.Status, res.Reason)
 	}
 }
 
@@ -645,7 +645,7 @@ func TestChildZoneNeedsDelegation(t *testing.T) {
 	}
 	r, err := n.signer.Check(apex)
 	if err != nil || len(r.Problems) != 1 || !strings.Contains(r.Problems[0], "kid.signed.test. is served as a separate zone") {
-		t.Errorf("%+v %v", r, err)
+		t.Errorf("Check = %+v, %v; want one problem, about the separate zone kid.signed.test.", r, err)
 	}
 	n.do(delegate("kid"))
 	n.verify("delegated")

@@ -23,7 +23,7 @@ func TestDSInLocalParentPreventsDeletionImmediately(t *testing.T) {
 			n.do(op)
 		}
 		if res := n.tryChange(record.Op{Kind: record.OpZoneDelete, Owner: apex}); !strings.Contains(res.Reason, "has a DS, so") {
-			t.Errorf("%v: %s", res.Status, res.Reason)
+			t.Errorf("deleting the zone has the status %v (%s), want a refusal because of the DS", res.Status, res.Reason)
 		}
 	})
 }

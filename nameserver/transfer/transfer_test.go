@@ -433,7 +433,7 @@ func TestRefusalsDoNotFillTheLog(t *testing.T) {
 	for range 3 {
 		for range 50 {
 			if _, code, _ := b.query(newQuery(dns.TypeIXFR, 100), remoteAddr, false); code != dns.RcodeRefused {
-				t.Fatal(dns.RcodeToString[code])
+				t.Fatalf("IXFR returned %s, want REFUSED", dns.RcodeToString[code])
 			}
 		}
 		now = now.Add(time.Second)

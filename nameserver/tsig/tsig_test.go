@@ -62,7 +62,7 @@ func TestInteroperability(t *testing.T) {
 			msg := signedUpdate(t, "K.Example.", wireName(a), secret, now)
 			r, end, err := Verify(msg, keyFinder(key(a)), now)
 			if err != nil || !r.Good() {
-				t.Fatalf("%v, %v", r, err)
+				t.Fatalf("Verify = %v, %v; want a good signature", r, err)
 			}
 			if plain := bytes.Clone(msg[:end]); end >= len(msg) || binary.BigEndian.Uint16(plain[10:]) != 1 {
 				t.Errorf("end %d of %d", end, len(msg))
@@ -225,7 +225,7 @@ func TestParseAlgorithm(t *testing.T) {
 	} {
 		a, least, err := ParseAlgorithm(tt.text)
 		if a != tt.a || least != tt.min || (err != nil) != (tt.a == 0) {
-			t.Errorf("%q: %v, %d, %v", tt.text, a, least, err)
+			t.Errorf("ParseAlgorithm(%q) = %v, %d, %v; want %v, %d", tt.text, a, least, err, tt.a, tt.min)
 		}
 		k := (Key{Algorithm: a, MinMAC: least})
 		if err == nil {
@@ -332,7 +332,7 @@ func TestReplyVerification(t *testing.T) {
 		_, err3 := a.Check(three, now)
 		_ = two
 		if err1 != nil || err3 == nil {
-			t.Errorf("%v, %v", err1, err3)
+			t.Errorf("checking the first message: %v, the third: %v; want only the third rejected", err1, err3)
 		}
 	})
 	t.Run("RFC 8945 5.3.1: a signature covers previous unsigned messages", func(t *testing.T) {

@@ -123,7 +123,7 @@ func TestAddedNSEC3HasAHash(t *testing.T) {
 	} {
 		msg := pack(t, updateMsg(t, 7, "", owner+" 60 IN NSEC3 1 0 0 - 2t7b4g4vsa5smi47k61mv5bv1a22bojr A"))
 		if got := rcodeOf(t, msg, b.Handle(msg, localAddr, true)); got != want {
-			t.Errorf("%s: %s", owner, dns.RcodeToString[got])
+			t.Errorf("%s: got %s, want %s", owner, dns.RcodeToString[got], dns.RcodeToString[want])
 		}
 	}
 }
@@ -145,12 +145,12 @@ func packed(t *testing.T, text string) (record.Type, []byte) {
 	}
 	rr, err := dns.NewRR("x.example.org. 60 IN " + text)
 	if err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("cannot parse %q: %v", text, err)
 	}
 	buf := make([]byte, 1000)
 	end, err := dns.PackRR(rr, buf, 0, nil, false)
 	if err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("cannot pack %s: %v", text, err)
 	}
 	return record.Type(rr.Header().Rrtype), buf[len(record.MustName("x.example.org."))+10 : end]
 }

@@ -37,7 +37,7 @@ func TestFailedUpdatesHaveAReason(t *testing.T) {
 			msg.Compress = true
 			var reply dns.Msg
 			if err := reply.Unpack(s.Handle(pack(t, msg), localAddr, false)); err != nil || reply.Rcode != tt.code {
-				t.Fatalf("%v: %v", err, &reply)
+				t.Fatalf("error %v, reply %v; want the rcode %d", err, &reply, tt.code)
 			}
 			options := strings.Trim(fmt.Sprint(reply.IsEdns0().Option), "[]")
 			for where, text := range map[string]string{"log": log.String(), "response": options} {

@@ -133,7 +133,7 @@ func rrOf(t testing.TB, text string) dns.RR {
 	}
 	r, err := dns.NewRR(text)
 	if err != nil {
-		t.Fatalf("%q: %v", text, err)
+		t.Fatalf("cannot parse %q: %v", text, err)
 	}
 	r.Header().Class = class
 	return r

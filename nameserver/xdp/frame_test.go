@@ -71,7 +71,7 @@ func TestReplies(t *testing.T) {
 		padded := append(bytes.Clone(f), 0xee, 0xee, 0xee)
 		h, ok := Read(padded)
 		if !ok || h.From.String() != x.from || h.To.String() != x.to || !bytes.Equal(padded[h.Start:h.End], x.payload) {
-			t.Errorf("%+v: %+v %v", x, h, ok)
+			t.Errorf("%+v: Read = %+v, %v; want the same addresses and payload", x, h, ok)
 			continue
 		}
 		out := make([]byte, 4096)
@@ -122,7 +122,7 @@ func TestDamagedFrames(t *testing.T) {
 		{"another protocol", make([]byte, 100), false},
 	} {
 		if _, ok := Read(tt.f); ok != tt.ok {
-			t.Errorf("%s: %v", tt.rule, ok)
+			t.Errorf("%s: Read accepts the frame: %v, want %v", tt.rule, ok, tt.ok)
 		}
 	}
 }

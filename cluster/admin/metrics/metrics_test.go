@@ -80,7 +80,7 @@ func get(t *testing.T, h http.Handler, path, from string) (int, string) {
 func TestMetrics(t *testing.T) {
 	code, body := get(t, Handler(sources(), nil), "/metrics", "192.0.2.1:1")
 	if code != http.StatusOK {
-		t.Fatalf("%d: %s", code, body)
+		t.Fatalf("GET /metrics: status %d, want 200: %s", code, body)
 	}
 	for _, want := range []string{
 		`eider_dns_replies_total{rcode="NOERROR",transport="udp",type="A"} 7`,
@@ -192,7 +192,7 @@ func TestListener(t *testing.T) {
 	body, err := io.ReadAll(resp.Body)
 	resp.Body.Close()
 	if err != nil || !strings.Contains(string(body), "eider_zones 3") {
-		t.Errorf("%v: %.200s", err, body)
+		t.Errorf("reading the metrics: error %v, want eider_zones 3 in: %.200s", err, body)
 	}
 	if _, err := Listen(l.Addr().String(), sources(), nil, nil); err == nil {
 		t.Error("two listeners use the same address")

@@ -13,6 +13,6 @@ func TestUnconfirmedTokenMayBeRepeated(t *testing.T) {
 	w := httptest.NewRecorder()
 	guard.Wrap(nil).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", http.NoBody))
 	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
-		t.Errorf("%d %v", w.Code, w.Header())
+		t.Errorf("status %d with the header %v, want 503 with Retry-After", w.Code, w.Header())
 	}
 }

@@ -19,7 +19,7 @@ func TestWildcardFilter(t *testing.T) {
 	} {
 		match, err := NewWildcardFilter(tt.pattern)
 		if err != nil || match(tt.text) != tt.match {
-			t.Errorf("%s: %s, %s: %v, %v", tt.rule, tt.pattern, tt.text, !tt.match, err)
+			t.Errorf("%s: pattern %s, text %s: error %v; want no error and a match: %t", tt.rule, tt.pattern, tt.text, err, tt.match)
 		}
 	}
 	if _, err := NewWildcardFilter(strings.Repeat("*a", maxPattern)); err == nil {

@@ -33,7 +33,7 @@ func TestFormatContent(t *testing.T) {
 		typ, _ := zonefile.ParseType(tt.typ)
 		data, err := zonefile.ParseRData(typ, tt.text)
 		if err != nil {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: cannot parse the record data: %v", tt.rule, err)
 			continue
 		}
 		got := formatContent(typ, data)

@@ -140,7 +140,7 @@ func TestManyEntriesForOneRRsetFitIntoAChange(t *testing.T) {
 	ops, err := rrsetOps(zonetest.Apex, sets, newAnnotationReader(st.State(), zonetest.Apex))
 	change := record.Change{Ops: ops}
 	if err != nil || change.Fits() != nil {
-		t.Fatal(err, change.Fits())
+		t.Fatalf("rrsetOps: %v, Fits: %v; want no errors", err, change.Fits())
 	}
 	st.Commit(change)
 }

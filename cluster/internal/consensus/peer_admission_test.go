@@ -88,7 +88,8 @@ func TestAdmittedPeersAreMeasured(t *testing.T) {
 	}{{"different cluster", datadir.NewToken(), 0}, {"same cluster", datadir.Token{}, 1}, {"again", datadir.Token{}, 1}} {
 		err := g.Admit(&port.Hello{ID: "b", Cluster: tt.cluster, Incarnation: datadir.Token{1}})
 		if (err == nil) != (tt.requests == 1) || len(n.measureRequests) != tt.requests {
-			t.Errorf("%s: %v, %d", tt.rule, err, len(n.measureRequests))
+			t.Errorf("%s: Admit = %v with %d requests to measure, want %d, and admission only with 1",
+				tt.rule, err, len(n.measureRequests), tt.requests)
 		}
 	}
 }

@@ -76,7 +76,7 @@ func testConcurrentCallersOnAllNodes(t *testing.T) {
 	for i := range 90 {
 		all.Go(func() {
 			if r, err := c.Node(i%3).Propose(context.Background(), []record.Change{newChange()}); err != nil || r[0].Status != record.OK {
-				t.Errorf("%v, %v", r, err)
+				t.Errorf("the change returned %+v, %v; want OK", r, err)
 			}
 		})
 	}

@@ -19,7 +19,7 @@ func TestOnlyLastingFailuresAreReported(t *testing.T) {
 			}
 		}
 		if got := s.IsLasting(at(5 * (len(history) - 1))); got != want {
-			t.Errorf("%s: %v", history, got)
+			t.Errorf("%s: IsLasting = %v, want %v", history, got, want)
 		}
 	}
 }

@@ -16,7 +16,7 @@ func TestOnlyConflictsWithAppliedEntriesAreALoss(t *testing.T) {
 	} {
 		request := Truncation{From: tt.from, To: tt.to, First: 1, Last: 9, Applied: 7, Superseded: tt.superseded, MayCompact: true}
 		if got := request.DropsApplied(); got != tt.want {
-			t.Errorf("%s: %v", tt.name, got)
+			t.Errorf("%s: DropsApplied = %v, want %v", tt.name, got, tt.want)
 		}
 	}
 	if !(Truncation{From: 5, To: 9, First: 5, Last: 9, Applied: 7}).DropsApplied() {

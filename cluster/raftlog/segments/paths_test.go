@@ -25,7 +25,7 @@ func TestSegmentThatIsOverwrittenInPlaceCountsAsReplaced(t *testing.T) {
 		check := func(errs ...error) {
 			t.Helper()
 			if err := errors.Join(errs...); err != nil {
-				t.Fatalf("%s: %v", tt.rule, err)
+				t.Fatalf("%s: a step failed: %v", tt.rule, err)
 			}
 		}
 		l, err := Create(filepath.Join(t.TempDir(), "log"), Options{})
@@ -45,7 +45,7 @@ func TestSegmentThatIsOverwrittenInPlaceCountsAsReplaced(t *testing.T) {
 			check(add(3))
 		}
 		if err := l.CheckPaths(); !errors.Is(err, disk.ErrReplaced) {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: CheckPaths = %v, want ErrReplaced", tt.rule, err)
 		}
 		check(l.Close())
 	}

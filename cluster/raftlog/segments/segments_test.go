@@ -298,7 +298,7 @@ func TestExtendedTornAppend(t *testing.T) {
 		after.withChange(name, func([]byte) []byte { return torn }).write(t, dir)
 		l, err := Open(dir, Options{ID: testID, Size: 16 << 10})
 		if err != nil {
-			t.Fatalf("%s: %v", description, err)
+			t.Fatalf("%s: cannot open the log: %v", description, err)
 		}
 		defer l.Close()
 		checkRange(t, l, 1, last)
@@ -367,7 +367,7 @@ func TestExtendedDamageIsDetected(t *testing.T) {
 			return
 		}
 		if err != nil {
-			t.Fatalf("%s: %v", description, err)
+			t.Fatalf("%s: unexpected error: %v", description, err)
 		}
 		defer l.Close()
 		first, _ := l.FirstIndex()

@@ -21,7 +21,7 @@ func TestZoneSourcesCloseNoZone(t *testing.T) {
 			p, text := readWithKeytab(t, "", rest, plan.Options{})
 			remark := "!1 the zones that `" + strings.Fields(source)[0] + "`"
 			if len(p.Zones) != 1 || p.Zones[0].Closed != 0 || len(p.Zones[0].Rules) != 0 || strings.Count(text, remark) != 1 {
-				t.Errorf("%s:\n%s", rest, text)
+				t.Errorf("%s: want one open zone without rules, and one remark about the source; got:\n%s", rest, text)
 			}
 		}
 	}
@@ -42,10 +42,10 @@ func TestCopyWithoutWorkingDirectory(t *testing.T) {
 	t.Chdir(root)
 	p, err := Read(filepath.Join(root, "etc/named.conf"), plan.Options{Files: plan.Files{Root: root}})
 	if err != nil || len(p.Zones) != 2 {
-		t.Fatal(plantest.Text(p, err, root))
+		t.Fatalf("want a plan with 2 zones, got:\n%s", plantest.Text(p, err, root))
 	}
 	if text, err := p.Zones[0].Text(t.Context()); err != nil || !strings.Contains(string(text), "192.0.2.1") {
-		t.Errorf("%v: %s", err, text)
+		t.Errorf("reading the zone: error %v, want 192.0.2.1 in: %s", err, text)
 	}
 	if text, err := p.Zones[1].Text(t.Context()); err == nil {
 		t.Errorf("a file of the current directory was included: %s", text)
@@ -74,7 +74,7 @@ func TestIncludesStayInTheCopy(t *testing.T) {
 		})
 		p, err := Read(filepath.Join(root, "etc/named.conf"), plan.Options{Files: plan.Files{Root: root}})
 		if err != nil || len(p.Zones) != 1 {
-			t.Fatal(plantest.Text(p, err, root))
+			t.Fatalf("want a plan with 1 zone, got:\n%s", plantest.Text(p, err, root))
 		}
 		text, err := p.Zones[0].Text(t.Context())
 		got := strings.Join(strings.Fields(string(text)), " ")
@@ -102,7 +102,7 @@ func TestSourceOptionsNameTheKey(t *testing.T) {
 			}
 		}
 		if hints != 1 {
-			t.Errorf("%s:\n%s", rest, text)
+			t.Errorf("%s: want exactly one hint, got:\n%s", rest, text)
 		}
 	}
 }

@@ -123,7 +123,7 @@ func TestDefaultDirectories(t *testing.T) {
 		dir := plantest.Write(t, map[string]string{conf: "zone: name: z zonefile: z"})
 		p, err := Read(dir+conf, plan.Options{Files: plan.Files{Root: dir}})
 		if err != nil || len(p.Zones) != 1 || p.Zones[0].File != dir+want {
-			t.Errorf("%s: %v, %v", conf, p, err)
+			t.Errorf("%s: Read = %v, %v; want one zone with the file %s", conf, p, err, dir+want)
 		}
 	}
 }

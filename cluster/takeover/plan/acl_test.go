@@ -108,7 +108,7 @@ func TestQueryRules(t *testing.T) {
 		},
 	} {
 		if got, _, err := Rules(tt.list, access.Query); err != nil || !reflect.DeepEqual(got, tt.want) {
-			t.Errorf("%s: %v, %v", tt.rule, got, err)
+			t.Errorf("%s: Rules = %v, %v; want %v", tt.rule, got, err, tt.want)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestCheckOption(t *testing.T) {
 			remarks = append(remarks, r.What)
 		}
 		if got := strings.Join(rules, " "); got != tt.rules || strings.Join(remarks, "\n") != tt.remark {
-			t.Errorf("%s: %s %q", tt.word, got, remarks)
+			t.Errorf("%s: got the rules %q and the remarks %q, want %q and %q", tt.word, got, remarks, tt.rules, tt.remark)
 		}
 		if shared[0].Allow != access.Update|access.Transfer {
 			t.Errorf("%s: rules shared with other zones were modified", tt.word)
@@ -159,7 +159,7 @@ func TestParsePrefix(t *testing.T) {
 	} {
 		p, ok := ParsePrefix(text)
 		if ok != (want != "") || (ok && p.String() != want) {
-			t.Errorf("%s: %v, %v", text, p, ok)
+			t.Errorf("ParsePrefix(%q) = %v, %v; want %q", text, p, ok, want)
 		}
 	}
 }
@@ -169,10 +169,10 @@ func TestFiles(t *testing.T) {
 	dir := t.TempDir()
 	f := Files{Root: dir}
 	if got := f.Path("/x", "/etc/named.conf"); got != dir+"/etc/named.conf" {
-		t.Error(got)
+		t.Errorf("Path of an absolute name = %s, want it below the root", got)
 	}
 	if got := f.Path("/x", dir+"/etc/named.conf"); got != dir+"/etc/named.conf" {
-		t.Error(got)
+		t.Errorf("Path of a name below the root = %s, want it unchanged", got)
 	}
 	f.Root = ""
 	n := 0

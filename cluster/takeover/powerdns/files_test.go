@@ -44,7 +44,7 @@ func TestBINDBackendFiles(t *testing.T) {
 			})
 			p, err := Read(dir+"/pdns.conf", plan.Options{})
 			if err != nil || len(p.Zones) != 1 || p.Zones[0].Text == nil {
-				t.Fatalf("%+v, %v", p, err)
+				t.Fatalf("Read = %+v, %v; want one zone with text", p, err)
 			}
 			text, err := p.Zones[0].Text(t.Context())
 			if err != nil || !strings.Contains("\n"+string(text), "\n"+tt.want+"\n") {
@@ -67,7 +67,7 @@ func TestBINDBackendNotifiesTheTargetsOfBothFiles(t *testing.T) {
 		})
 		p, err := Read(dir+"/pdns.conf", plan.Options{})
 		if err != nil || len(p.Zones) != 1 {
-			t.Fatalf("%q: %+v, %v", settings, p, err)
+			t.Fatalf("%q: Read = %+v, %v; want one zone", settings, p, err)
 		}
 		if got := strings.Join(p.Zones[0].Settings, " "); got != want {
 			t.Errorf("%q: the settings are %q, want %q", settings, got, want)

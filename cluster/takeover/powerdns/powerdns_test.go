@@ -34,7 +34,7 @@ func createDatabase(t *testing.T, path, sql string) {
 	cmd := exec.Command(sqlite, "-batch", path)
 	cmd.Stdin = strings.NewReader(sql)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("sqlite3 failed: %v: %s", err, out)
 	}
 }
 

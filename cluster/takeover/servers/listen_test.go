@@ -41,7 +41,7 @@ func TestListens(t *testing.T) {
 		}
 		p, err := Read(filepath.Join(dir, tt.file), "", plan.Options{})
 		if err != nil {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: cannot read the configuration: %v", tt.rule, err)
 			continue
 		}
 		if got := fmt.Sprint(p.Listens); got != tt.want {

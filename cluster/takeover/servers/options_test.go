@@ -59,7 +59,7 @@ func TestHarmlessOptions(t *testing.T) {
 			dir := plantest.Write(t, files)
 			p, err := Read(filepath.Join(dir, tt.file), "", plan.Options{})
 			if err != nil || len(p.Zones) != 1 {
-				t.Fatalf("%+v, %v", p, err)
+				t.Fatalf("Read = %+v, %v; want one zone", p, err)
 			}
 			z := p.Zones[0]
 			if z.Closed != 0 || len(z.Rules) != 1 || z.Rules[0].Allow != access.Transfer ||
@@ -67,7 +67,7 @@ func TestHarmlessOptions(t *testing.T) {
 				t.Errorf("closed to %v, rules %+v", z.Closed.Names(), z.Rules)
 			}
 			if text := plantest.Text(p, nil, dir); strings.Contains(text, "\n!") {
-				t.Error(text)
+				t.Errorf("want a plan without remarks, got:\n%s", text)
 			}
 		})
 	}

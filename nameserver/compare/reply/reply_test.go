@@ -100,7 +100,7 @@ func TestSound(t *testing.T) {
 		{"AD", reply(t, func(m *dns.Msg) { m.AuthenticatedData = true }), false},
 	} {
 		if problem := Validate(qname, dns.TypeA, tt.r); (problem == "") != tt.ok {
-			t.Errorf("%s: %q", tt.rule, problem)
+			t.Errorf("%s: Validate = %q, want no problem: %t", tt.rule, problem, tt.ok)
 		}
 	}
 }

@@ -73,11 +73,11 @@ func TestPublishers(t *testing.T) {
 			}
 			packed, err := Pack(file(t, version, data))
 			if err != nil {
-				t.Fatalf("%s: %v", tt.rule, err)
+				t.Fatalf("%s: cannot pack the file: %v", tt.rule, err)
 			}
 			m, err := countries.Read(packed)
 			if err != nil || m.About.Kind != "Test-Country" || m.About.Built.Year() != 2023 {
-				t.Fatalf("%s: %+v, %v", tt.rule, m, err)
+				t.Fatalf("%s: Read = %+v, %v; want a Test-Country database from 2023", tt.rule, m, err)
 			}
 			for address := range data {
 				if p := netip.MustParsePrefix(address); m.Of(p.Addr()) != tt.want || m.Of(p.Addr().Prev()) != (countries.Location{}) {
@@ -105,7 +105,7 @@ func TestInvalidFiles(t *testing.T) {
 		},
 	} {
 		if _, err := Pack(tt.file); err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: Pack = %v, want an error with %q", tt.rule, err, tt.want)
 		}
 	}
 }
