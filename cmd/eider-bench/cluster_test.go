@@ -14,13 +14,13 @@ func TestLongClusterBenchmarks(t *testing.T) {
 	got := runScaledDown(t, "commits,gap")
 	for _, key := range []string{"gap after kill -9", "gap after pause (SIGSTOP)", "gap after transfer"} {
 		if v, _ := got[key].(map[string]any); v == nil || v["median_ms"].(float64) <= 0 {
-			t.Errorf("%s: %v", key, got[key])
+			t.Errorf("%s: got %v, want a positive median_ms", key, got[key])
 		}
 	}
 	for _, key := range []string{"1 node, 1 clients", "3 nodes, 2 clients", "3 nodes, lines without waiting"} {
 		v, _ := got[key].(map[string]any)
 		if _, counted := v["not_ok"].(float64); !counted || v["changes_per_second"].(float64) <= 0 {
-			t.Errorf("%s: %v", key, got[key])
+			t.Errorf("%s: got %v, want not_ok and a positive changes_per_second", key, got[key])
 		}
 	}
 }

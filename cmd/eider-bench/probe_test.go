@@ -42,7 +42,7 @@ func TestProbe(t *testing.T) {
 		}
 	}
 	if p := r.summarize(); p.sent != 10 || p.lost != 1 || p.dropped != 0 || len(p.latency) != 9 || len(p.late) != 10 {
-		t.Errorf("%+v", p)
+		t.Errorf("the summary is %+v, want 10 sent, 1 lost, 0 dropped, 9 latencies and 10 delays", p)
 	}
 }
 

@@ -248,7 +248,7 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 		r := startFaultyCluster(t, bin, 1, "EIDER_UNPROVED=1")
 		for _, s := range spoiled {
 			if answer := r.change(s.zone, s.change); !strings.HasPrefix(answer, "OK") {
-				t.Errorf("%s: %s", s.zone, answer)
+				t.Errorf("%s: got %s, want OK", s.zone, answer)
 			}
 		}
 		if out, err := r.load(); err != nil {
@@ -277,7 +277,7 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 		for _, s := range spoiled {
 			answer := r.change(s.zone, s.change)
 			if !strings.Contains(answer, "resolvers would reject "+s.zone+".test. after this change, so it was not applied") {
-				t.Errorf("%s: %s", s.zone, answer)
+				t.Errorf("%s: got %s, want a refusal because resolvers would reject the zone", s.zone, answer)
 			}
 		}
 		if out, err := r.load(); err == nil || !strings.Contains(out, "resolvers would reject load.test.") {

@@ -148,14 +148,14 @@ func TestLongMutantsCompile(t *testing.T) {
 	for _, name := range mutantNames() {
 		flags, err := editedSource(t.TempDir(), mutants[name].edits)
 		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("%s: cannot edit the source: %v", name, err)
 		}
 		args := append([]string{"build"}, flags...)
 		for _, e := range mutants[name].edits {
 			args = append(args, path.Join(e.module, path.Dir(e.file)))
 		}
 		if _, err := goCommand(args...); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("the mutant %s does not compile: %v", name, err)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func TestEditsFitTheSource(t *testing.T) {
 			file := filepath.Join(dirs[e.module], e.file)
 			source, err := e.apply(files[file], file)
 			if err != nil {
-				t.Fatalf("%s: %v", name, err)
+				t.Fatalf("%s: cannot edit the source: %v", name, err)
 			}
 			files[file] = source
 		}
@@ -232,7 +232,7 @@ func TestScheduleOfLastingKinds(t *testing.T) {
 		s := &session{options: tt.options, disks: &disks{}}
 		plan := s.plan()
 		if got := slices.ContainsFunc(plan, func(f fault) bool { return f.kind.lasting }); got != tt.want {
-			t.Errorf("%s: %v", tt.rule, plan)
+			t.Errorf("%s: the plan is %v, want a lasting fault: %t", tt.rule, plan, tt.want)
 		}
 		if s.once && len(plan) != len(s.enabledKinds()) {
 			t.Errorf("%s: %d faults of %d kinds", tt.rule, len(plan), len(s.enabledKinds()))
@@ -298,7 +298,7 @@ func TestCheckRRsets(t *testing.T) {
 	} {
 		bad, _ := checkRRsets(tt.entries, map[string]mask{"r": tt.final}, realTimeOrder)
 		if (len(bad) == 0) != tt.good {
-			t.Errorf("%s: %q", tt.rule, bad)
+			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
 		}
 	}
 }
@@ -329,7 +329,7 @@ func TestCheckLogOrder(t *testing.T) {
 	} {
 		bad, _ := checkRRsets(tt.entries, map[string]mask{"r": 0b0010}, logOrder)
 		if (len(bad) == 0) != tt.good {
-			t.Errorf("%s: %q", tt.rule, bad)
+			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
 		}
 	}
 }
@@ -371,7 +371,7 @@ func TestCheckReads(t *testing.T) {
 		},
 	} {
 		if bad := tt.check(tt.entries); (len(bad) == 0) != tt.good {
-			t.Errorf("%s: %q", tt.rule, bad)
+			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
 		}
 	}
 }
@@ -395,7 +395,7 @@ func TestCheckSerials(t *testing.T) {
 		{"one serial for two changes", []entry{{out: ok, call: 1, ret: 4, serial: 1}, {out: ok, call: 2, ret: 3, serial: 1}}, false},
 	} {
 		if bad := checkSerials(tt.entries); (len(bad) == 0) != tt.good {
-			t.Errorf("%s: %q", tt.rule, bad)
+			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
 		}
 	}
 }
@@ -417,7 +417,7 @@ func TestCheckFinalSerial(t *testing.T) {
 		s := &session{initialSerial: 10, options: options{out: io.Discard}}
 		s.checkFinalSerial([]entry{ok, ok, unknown, rejected}, tt.serial)
 		if (len(s.failures) == 0) != tt.good {
-			t.Errorf("%s: %q", tt.rule, s.failures)
+			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, s.failures, tt.good)
 		}
 	}
 }
@@ -468,7 +468,7 @@ func TestCheckMarkers(t *testing.T) {
 		}
 		s.checkMarkers(records)
 		if (s.failed == 0) != tt.good {
-			t.Errorf("%s: %q", tt.rule, s.failures)
+			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, s.failures, tt.good)
 		}
 	}
 }

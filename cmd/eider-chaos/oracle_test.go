@@ -130,7 +130,7 @@ func TestProblemDescribesSymptomOfNode(t *testing.T) {
 		{"node_diverged", "b", holdsLost, false},
 	} {
 		if got := describes(monitor.Problem{Code: tt.code, Node: tt.node}, "b", tt.symptom); got != tt.want {
-			t.Errorf("%+v: %t", tt, got)
+			t.Errorf("%+v: describes = %t, want %t", tt, got, tt.want)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestCheckQuietAnswer(t *testing.T) {
 	} {
 		answer := []dns.RR{&dns.AAAA{AAAA: net.ParseIP(tt.address)}, &dns.RRSIG{Inception: 1000, Expiration: 2000}}
 		if got := checkQuietAnswer(answer, time.Unix(tt.now, 0)); !slices.Equal(got, tt.want) {
-			t.Errorf("%s: %q", tt.rule, got)
+			t.Errorf("%s: checkQuietAnswer = %q, want %q", tt.rule, got, tt.want)
 		}
 	}
 }

@@ -87,7 +87,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 		out, err = c.Run("cluster", "status", "-c", c.Config, "-n", "2") // an older node may not report this
 		return err == nil && strings.Contains(out, "node 0 runs an older release")
 	}); err != nil {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf(`%v; want "node 0 runs an older release" in: %s`, err, out)
 	}
 	u.restartWith(0, current)
 	if err := eidertest.Until("a guard is refused until the upgrade is finished", func() bool { // the cluster must first notice the upgrade

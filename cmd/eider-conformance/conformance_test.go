@@ -26,7 +26,7 @@ func TestLongConformance(t *testing.T) {
 	var log bytes.Buffer
 	s, err := run(o, &log)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, log.String())
+		t.Fatalf("the conformance run failed: %v\n%s", err, log.String())
 	}
 	for _, reason := range s.Missing {
 		t.Log(reason)

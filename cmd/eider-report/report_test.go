@@ -113,6 +113,6 @@ func TestLongReport(t *testing.T) {
 	text, err := os.ReadFile(o.page)
 	if err != nil || (!strings.Contains(string(text), "match all: ") && !strings.Contains(string(text), "not run: ")) ||
 		!strings.Contains(string(text), "rounds, slowest") {
-		t.Errorf("%v\n%s", err, text)
+		t.Errorf("reading the page: error %v; want the rounds, and \"match all\" or \"not run\", in:\n%s", err, text)
 	}
 }

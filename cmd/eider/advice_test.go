@@ -75,7 +75,7 @@ func (n adviceNode) must(lines ...string) (out string) {
 		var status int
 		out, status = n.paste(line)
 		if status != exit.OK {
-			n.t.Fatalf("%s: %s", line, out)
+			n.t.Fatalf("%s failed: %s", line, out)
 		}
 	}
 	return out
@@ -353,6 +353,6 @@ func TestDisablingSigningOfAnotherSignerIsNoFault(t *testing.T) {
 		t.Errorf("status %d: %s", status, out)
 	}
 	if out, _ := n.paste("eider cluster health"); strings.Contains(out, "dnssec_invalid") {
-		t.Error(out)
+		t.Errorf("want no dnssec_invalid in the health report:\n%s", out)
 	}
 }

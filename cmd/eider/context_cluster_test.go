@@ -44,7 +44,7 @@ func startRemoteCluster(t *testing.T) *remoteCluster {
 	}
 	for _, line := range []string{"key init-secret", "certificate init", "certificate operator alice", "certificate operator bob"} {
 		if out, err := c.Run(strings.Fields(line)...); err != nil {
-			t.Fatalf("%s: %v\n%s", line, err, out)
+			t.Fatalf("%s failed: %v\n%s", line, err, out)
 		}
 	}
 	t.Cleanup(c.StopAll)
@@ -92,7 +92,7 @@ func (r *remoteCluster) run(line string) string {
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		r.t.Fatalf("%s: %v\n%s%s", line, err, out, &stderr)
+		r.t.Fatalf("%s failed: %v\n%s%s", line, err, out, &stderr)
 	}
 	return strings.TrimSpace(string(out))
 }

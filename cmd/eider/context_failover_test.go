@@ -276,7 +276,7 @@ func TestExtendedCommandsSkipAPausedLeader(t *testing.T) {
 		if node == leader {
 			r.fails(line, "node "+node.ID+" does not respond")
 		} else if out := r.run(line); !strings.HasPrefix(out, `{"id":"`+node.ID+`"`) {
-			t.Errorf("%s: %s", line, out)
+			t.Errorf("%s: got %s, want the response of node %s", line, out, node.ID)
 		}
 	}
 }
@@ -304,7 +304,7 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 					line := fmt.Sprintf("eider record %s h%d.example.test A 192.0.2.1 --timeout 30s", verb, i)
 					start := time.Now()
 					if out, err := r.try(line + " --context all"); err != nil || !strings.HasPrefix(out, "OK ") {
-						t.Errorf("%s: %v\n%s", line, err, out)
+						t.Errorf("%s: error %v, want OK:\n%s", line, err, out)
 					}
 					if time.Since(start) > 500*time.Millisecond {
 						repeated.Add(1)

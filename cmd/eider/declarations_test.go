@@ -177,7 +177,7 @@ func startTestNodeWith(t *testing.T, keys map[string]any) testNode {
 func (n testNode) mustRun(args ...string) {
 	n.t.Helper()
 	if out, status := n.Run(append(args, "-c", n.config)...); status != exit.OK {
-		n.t.Fatalf("%v: %s", args, out)
+		n.t.Fatalf("%v failed: %s", args, out)
 	}
 }
 
@@ -185,7 +185,7 @@ func (n testNode) mustPropose(c record.Change) {
 	n.t.Helper()
 	results, err := n.client.Propose(n.t.Context(), []record.Change{c})
 	if err != nil || results[0].Status != record.OK {
-		n.t.Fatalf("%v: %v, %v", c.Ops, results, err)
+		n.t.Fatalf("proposing %v returned %v, %v; want OK", c.Ops, results, err)
 	}
 }
 

@@ -37,7 +37,7 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 	check(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
 		out, status := n.paste("eider zone replace signed.test " + n.file(zoneStart+"www A 192.0.2.1\n"))
 		if status != 0 && !strings.Contains(out, "in the meantime") {
-			t.Fatal(out)
+			t.Fatalf("zone replace failed for a reason other than a concurrent change: %s", out)
 		}
 		return status == 0
 	}))

@@ -24,7 +24,7 @@ func TestFormerNamesKeepWorking(t *testing.T) {
 		"eider check eider-data/0 --raft-dir log --json",
 	} {
 		if why := commandLineError(app, strings.Fields(line)); why != "" {
-			t.Errorf("%s: %s", line, why)
+			t.Errorf("%s is no longer accepted: %s", line, why)
 		}
 	}
 }

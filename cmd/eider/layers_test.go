@@ -657,7 +657,7 @@ func TestOnlyListedImportsAreAllowed(t *testing.T) {
 		{"a module not in the table", "github.com/hashicorp/raft", false},
 	} {
 		if why := importError([]string{"store", "go.etcd.io/bbolt"}, tt.path); (why == "") != tt.ok {
-			t.Errorf("%s: %s: %q", tt.rule, tt.path, why)
+			t.Errorf("%s: importing %s: got the error %q, want it allowed: %t", tt.rule, tt.path, why, tt.ok)
 		}
 	}
 }

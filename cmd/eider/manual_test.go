@@ -318,7 +318,7 @@ func TestNamedCommands(t *testing.T) {
 			for _, m := range code.FindAllStringSubmatch(strings.TrimSpace(line), -1) {
 				checked++
 				if why := commandLineError(app, strings.Fields(quoted.ReplaceAllString(m[1], "TEXT"))); why != "" {
-					t.Errorf("%s: `%s`: %s", page, m[1], why)
+					t.Errorf("%s: `%s` is not a valid command: %s", page, m[1], why)
 				}
 			}
 		}

@@ -77,7 +77,7 @@ func TestUnracedCommandsInMessages(t *testing.T) {
 			checked++
 			command := m[1] + m[2]
 			if why := commandLineError(app, strings.Fields(quoted.ReplaceAllString(strings.Split(command, "|")[0], "TEXT"))); why != "" {
-				t.Errorf("%s: `%s`: %s", at, command, why)
+				t.Errorf("%s: `%s` is not a valid command: %s", at, command, why)
 			}
 		}
 	})

@@ -151,7 +151,7 @@ func newPreviewTest(t *testing.T) *previewTest {
 	driver := &inProcess{t, c.Config, map[string]func(){}}
 	n := c.Nodes[0]
 	if out, status := driver.Run("key", "init-secret", "-c", c.Config); status != exit.OK {
-		t.Fatal(out)
+		t.Fatalf("key init-secret failed: %s", out)
 	}
 	p.must(driver.Start(n))
 	t.Cleanup(func() { driver.Stop(n) })
@@ -214,7 +214,7 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 	}
 	stdout, stderr, status := p.run(p.t.Context(), r.stdin, args...)
 	if status == exit.Usage {
-		p.t.Fatalf("%v: %s", r, stderr)
+		p.t.Fatalf("%v: unexpected usage error: %s", r, stderr)
 	}
 	out = outcome{status: status, text: stdout + stderr}
 	if isDryRun && (isSync || r.stdin != "") { // their output has no effect in JSON
@@ -249,7 +249,7 @@ func (p *previewTest) effectOf(r request, isSync bool) client.Effect {
 	}
 	_, stderr, _ := p.run(connect.WithSandbox(output.WithDryRun(p.t.Context()), sandbox), r.stdin, args...)
 	if sandbox.Opened == nil {
-		p.t.Fatalf("%v: %s", r, stderr)
+		p.t.Fatalf("%v: the dry run did not open the sandbox: %s", r, stderr)
 	}
 	defer sandbox.Opened.Close()
 	effect, err := sandbox.Opened.Effect(p.t.Context())

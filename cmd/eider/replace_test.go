@@ -44,7 +44,7 @@ func (n adviceNode) replace(args string) (out string) {
 		return !strings.Contains(out, "in the meantime")
 	}))
 	if status != exit.OK {
-		n.t.Fatalf("%s: %s", args, out)
+		n.t.Fatalf("%s failed: %s", args, out)
 	}
 	return out
 }
@@ -80,7 +80,7 @@ func TestOnlyCommandsThatAnUndoReversesPrintANumber(t *testing.T) {
 		before := n.records()
 		out := n.must("eider " + tt.command)
 		if number := printedChange(out); tt.hasNumber != (number != "") {
-			t.Errorf("%s: %s", tt.command, out)
+			t.Errorf("%s printed %s, want a change number: %t", tt.command, out, tt.hasNumber)
 		} else if tt.hasNumber {
 			n.must("eider undo " + number)
 			if left := difference(before, n.records()); left != "" {
@@ -129,7 +129,8 @@ func TestTransferNamesTheSignaturesThatItDrops(t *testing.T) {
 		dump := n.must("eider zone dump " + zone)
 		isUnsigned := !strings.Contains(dump, "RRSIG") && !strings.Contains(dump, "DNSKEY")
 		if !strings.Contains(out, tt.want) || !strings.Contains(dump, "192.0.2.9") || isUnsigned != (tt.want == "stays unsigned") {
-			t.Errorf("%+v: %s%s", tt, out, dump)
+			t.Errorf("%+v: want that note, and a zone with 192.0.2.9 that is signed unless the note says otherwise; got:\n%s%s",
+				tt, out, dump)
 		}
 	}
 }

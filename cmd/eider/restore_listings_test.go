@@ -126,7 +126,7 @@ func (n testNode) output(line string) string {
 	n.t.Helper()
 	out, status := n.Run(append(strings.Fields(line), "-c", n.config)...)
 	if status != exit.OK {
-		n.t.Fatalf("%s: %s", line, out)
+		n.t.Fatalf("%s failed: %s", line, out)
 	}
 	return out
 }

@@ -180,7 +180,7 @@ func checkRawNames(p *previewTest) {
 		{`POST rules {"zone":"köln.example","allow":["query"],"key":"k"}`, `no longer query k\195\182ln`},
 	} {
 		if got := p.checkRequest(tt[0], false); !strings.Contains(strings.Join(got.warnings, "\n"), tt[1]) {
-			p.t.Errorf("%s: %q", tt[0], got)
+			p.t.Errorf("%s: got %q, want the warning %q", tt[0], got, tt[1])
 		}
 	}
 	state := advice.OlderNode(p.t.Context(), p.node)

@@ -38,7 +38,7 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 			wantRefused := func(line, reason string) {
 				t.Helper()
 				if out, status := n.paste(line); status == exit.OK || !strings.Contains(out, reason) {
-					t.Fatalf("%s: %s", line, out)
+					t.Fatalf("%s: got %s, want a failure with %q", line, out, reason)
 				}
 			}
 			check(t, os.WriteFile(filepath.Join(n.dir, "keytab"), keytab, 0o600))

@@ -117,7 +117,7 @@ func TestUnracedOnlyPackageSuggestFillsCommands(t *testing.T) {
 			if _, isLiteral := e.Args[0].(*ast.BasicLit); !isLiteral {
 				t.Errorf("%s: the template must be one literal", at)
 			} else if why := templateError(app, template); why != "" {
-				t.Errorf("%s: `%s`: %s", at, template, why)
+				t.Errorf("%s: `%s` is not a valid command: %s", at, template, why)
 			} else if verbs := strings.Count(template, "%v"); verbs != len(e.Args)-1 {
 				t.Errorf("%s: `%s` has %d verbs for %d arguments", at, template, verbs, len(e.Args)-1)
 			}
@@ -133,7 +133,7 @@ func TestUnracedOnlyPackageSuggestFillsCommands(t *testing.T) {
 			case file == "store/apply/released_reasons.go": // nodes of earlier releases store these bytes
 			case strings.HasPrefix(file, "store/record/reason_texts"):
 				if why := reasonError(app, message); why != "" {
-					t.Errorf("%s: `%s`: %s", at, command, why)
+					t.Errorf("%s: `%s` is not a valid command: %s", at, command, why)
 				}
 			default:
 				t.Errorf("%s: `%s` has a variable part: build it with suggest.Command", at, command)

@@ -54,7 +54,7 @@ func TestZonesParseAndVerify(t *testing.T) {
 				sets[k] = append(sets[k], rr)
 			}
 			if err := p.Err(); err != nil {
-				t.Fatalf("%v\n%s", err, text)
+				t.Fatalf("cannot parse the generated zone: %v\n%s", err, text)
 			}
 			if (z.Sign != nil && !z.Sign.Live) != (len(sigs) > 0) {
 				t.Fatalf("%s: %d signatures", z.Apex, len(sigs))

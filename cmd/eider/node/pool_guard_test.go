@@ -69,7 +69,7 @@ func TestProposeChecked(t *testing.T) {
 			for i, r := range results {
 				good := slices.Contains(fine, changes[i].By)
 				if good != (r.Status == record.OK) || (!good && !strings.Contains(r.Reason, checks.ErrForbidden.Error())) {
-					t.Errorf("%s: %+v", changes[i].By, r)
+					t.Errorf("%s: got %+v, want OK (otherwise ErrForbidden): %t", changes[i].By, r, good)
 				}
 			}
 		})

@@ -81,6 +81,6 @@ func TestAPIDNSSEC(t *testing.T) {
 	want("PUT", zone, `{"nsec3param":"1 0 0 -"}`, 204, "")
 	want("GET", zone, "", 200, `"nsec3param":"1 0 0 -"`)
 	if policy := Run(t, c, "zone", "show", "zone.test"); !strings.Contains(policy, "on,nsec3") {
-		t.Error(policy)
+		t.Errorf("zone show printed %s, want the policy on,nsec3", policy)
 	}
 }

@@ -374,7 +374,7 @@ func TestAPIReadModifyWrite(t *testing.T) {
 				if _, rest, ok := strings.Cut(text, `"content":"\"`); ok {
 					_, err := fmt.Sscanf(rest, "%d", &count)
 					if err != nil {
-						t.Errorf("%s: %v", text, err)
+						t.Errorf("cannot read the counter in %s: %v", text, err)
 						return
 					}
 				}
@@ -388,7 +388,7 @@ func TestAPIReadModifyWrite(t *testing.T) {
 					done++
 				case http.StatusPreconditionFailed, http.StatusServiceUnavailable:
 				default:
-					t.Errorf("%d %s", status, text)
+					t.Errorf("got %d %s, want success, 412 or 503", status, text)
 				}
 			}
 		})

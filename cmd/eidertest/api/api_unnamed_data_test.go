@@ -37,7 +37,7 @@ func TestStepThatDependsOnAnEarlierOneIsRefused(t *testing.T) {
 		const step = `{"name": "w.zone.test.", "type": "A", "do": `
 		out, err := c.Run("api", "-c", c.Config, "POST", "/eider/v1/changes", `{"ops": [`+step+steps[0]+`}, `+step+steps[1]+`}]}`)
 		if err == nil || !strings.Contains(out, "an earlier step") {
-			t.Errorf("%s: %v, %s", steps, err, out)
+			t.Errorf("%s: got %v, %s; want an error about an earlier step", steps, err, out)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func TestPutKeepsCommentsAndGeneratedRecords(t *testing.T) {
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	for _, body := range []string{sets, sets + listed} {
 		if status, out, _ := a.Do("PUT", powerDNSZones+AutoZone, `{"rrsets": [`+body+`]}`); status != http.StatusNoContent {
-			t.Fatalf("%d: %s", status, out)
+			t.Fatalf("PUT returned %d %s, want 204", status, out)
 		}
 		if _, out, _ := a.Do("GET", powerDNSZones+AutoZone, ""); strings.Count(out, `"stays"`) != len(commented) {
 			t.Errorf("a comment was lost: %s", out)
@@ -78,7 +78,7 @@ func TestPatchOfAVariantKeepsOtherTypes(t *testing.T) {
 	patch := func(set string, want int) string {
 		status, out, header := a.Do("PATCH", powerDNSZones+"zone.test..office", `{"rrsets": [`+set+`]}`)
 		if status != want {
-			t.Fatalf("%s: %d: %s", set, status, out)
+			t.Fatalf("PATCH %s returned %d %s, want %d", set, status, out, want)
 		}
 		return out + header.Get("Eider-Warning")
 	}

@@ -185,7 +185,7 @@ func TestImportFromPowerDNSAPI(t *testing.T) {
 	Must(t, os.WriteFile(key, []byte(token+"\n"), 0o600))
 	out := RunEider(t, to, "import", "--yes", "-c", to.Config, "http://"+from.Nodes[0].HTTP, "--api-key-file", key)
 	if !strings.Contains(out, "60 RRsets with comments or disabled records") {
-		t.Error(out)
+		t.Errorf(`the import printed %s, want "60 RRsets with comments or disabled records"`, out)
 	}
 	other := APIToken(t, to, "robot", "admin")
 	_, want, _ := APIClient{T: t, Node: from.Nodes[0], Token: token}.Do("GET", path, "")

@@ -73,7 +73,7 @@ func TestTokenForReverseZoneSeesNoClosedNames(t *testing.T) {
 		t.Helper()
 		for _, r := range requests {
 			if status, body, _ := a.Do(r.method, r.path, r.body); r.status != 0 && status != r.status || strings.Contains(body, "payroll") {
-				t.Errorf("%s %s: %d %s", r.method, r.path, status, body)
+				t.Errorf("%s %s: got %d %s, want the status %d (0: any) and no closed name", r.method, r.path, status, body, r.status)
 			}
 		}
 	}
@@ -132,7 +132,7 @@ func TestIXFRListsNoClosedData(t *testing.T) {
 		r, _, err := client.Exchange(new(dns.Msg).SetIxfr(zone, serial, "ns.", "h."), node.Query)
 		Must(t, err)
 		if r.Rcode != dns.RcodeSuccess {
-			t.Fatal(r)
+			t.Fatalf("IXFR returned %v, want NOERROR", r)
 		}
 		return fmt.Sprint(r.Answer)
 	}

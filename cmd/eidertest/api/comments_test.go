@@ -48,7 +48,7 @@ func TestCommentsOnRecords(t *testing.T) {
 	for _, path := range []string{"rrsets?q=ask+bob", "zones/zone.test/rrsets?q=rack", "rrsets?name=WWW.zone.test.&type=A"} {
 		o.request(t, 200, "GET", path, "", &found)
 		if len(found.RRsets) != 1 || len(found.RRsets[0].Comments) != 2 || found.RRsets[0].Comments[0].By != "ann" {
-			t.Errorf("%s: %+v", path, found)
+			t.Errorf("%s: found %+v, want one RRset with two comments, the first by ann", path, found)
 		}
 	}
 

@@ -140,6 +140,6 @@ func TestReadRoleGetsNoQueryNames(t *testing.T) {
 		return strings.Contains(text, "NXDOMAIN")
 	}))
 	if !strings.Contains(text, `"names":[]`) {
-		t.Error(text)
+		t.Errorf("got %s, want an empty list of names", text)
 	}
 }

@@ -74,7 +74,7 @@ func (c *acmeCluster) shell(format string, a ...any) string {
 	script := fmt.Sprintf(format, a...)
 	out, err := RunProgram(c.t, []string{"HOME=" + c.Dir, "no_proxy=*"}, "", "sh", "-ec", "cd; "+script)
 	if err != nil {
-		c.t.Fatalf("%s: %v\n%s", script, err, out)
+		c.t.Fatalf("%s failed: %v\n%s", script, err, out)
 	}
 	return out
 }

@@ -232,7 +232,7 @@ func (d *zoneInterfaces) testCase(t *testing.T) {
 		WantLine(t, d.c.Nodes[0], "REMOVE: mixed.letters.test A", "OK")
 		tt.rollback()
 		if out := Run(t, d.c, "record", "list", "mixed.letters.test"); !strings.HasPrefix(out, "MiXed.") {
-			t.Errorf("%s: %s", tt.name, out)
+			t.Errorf("%s: listed %s, want the name MiXed in its original case", tt.name, out)
 		}
 	}
 	Run(t, d.c, "zone", "delete", "letters.test")

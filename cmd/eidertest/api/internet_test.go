@@ -122,7 +122,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 		status, text, header := router.Do(s.Method, s.Path, s.Body)
 		text += strings.Join(slices.Concat(slices.Collect(maps.Values(header))...), " ")
 		if status != cmp.Or(s.Status, status) || !strings.Contains(text, s.Want) || strings.Contains(text, secretWord) {
-			t.Errorf("%s %s: %d %s", s.Method, s.Path, status, text)
+			t.Errorf("%s %s: got %d %s, want the status %d (0: any), %q and no secret", s.Method, s.Path, status, text, s.Status, s.Want)
 		}
 	}
 	WaitData(t, n, "home.zone.test.", dns.TypeA, "192.0.2.9")

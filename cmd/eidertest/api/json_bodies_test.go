@@ -53,7 +53,7 @@ func TestJSONBodies(t *testing.T) {
 			}
 		}
 		if err := json.Unmarshal([]byte(text), &spec); err != nil {
-			t.Fatalf("%s: %v: %.200s", endpoint.spec, err, text)
+			t.Fatalf("%s is not valid JSON: %v: %.200s", endpoint.spec, err, text)
 		}
 		requests := 0
 		for path, methods := range spec.Paths {

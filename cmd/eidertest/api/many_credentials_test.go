@@ -124,7 +124,7 @@ func TestMeasureManyCredentials(t *testing.T) {
 			m := leaseUpdate("key.zone.test.", fmt.Sprint("192.0.2.", i%10), 3600).SetTsig("h0.zone.test.",
 				dns.HmacSHA256, 300, time.Now().Unix())
 			if r, _, err := signer.Exchange(m, n.node.Query); err != nil || r.Rcode != dns.RcodeSuccess {
-				t.Fatal(r, err)
+				t.Fatalf("the update returned %v, %v; want NOERROR", r, err)
 			}
 		}},
 		{"query", 10000, func(n *credentialNode, _ int) {

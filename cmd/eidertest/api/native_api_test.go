@@ -177,7 +177,7 @@ func (o *nativeAPI) pagination(t *testing.T) {
 	o.request(t, 200, "GET", "types", "", &types)
 	for _, kind := range types {
 		if kind.Type == "MX" && (len(kind.Parts) != 2 || kind.Parts[0].What != "a preference from 0 to 65535" || kind.Example == "") {
-			t.Errorf("%+v", kind)
+			t.Errorf("MX is described as %+v, want two parts, the preference first, and an example", kind)
 		}
 	}
 	if len(types) < 60 {
@@ -196,7 +196,7 @@ func (o *nativeAPI) pagination(t *testing.T) {
 		for _, z := range p.Zones {
 			zones = append(zones, z.Name)
 			if z.RRsets == 0 || z.By == "" {
-				t.Errorf("%+v", z)
+				t.Errorf("the zone is listed as %+v, want RRsets and an author", z)
 			}
 		}
 		after = p.Next
@@ -461,7 +461,7 @@ func (o *nativeAPI) exports(t *testing.T) {
 	files := func(method, path, body string) (names []string) {
 		status, text, _ := APIClient{T: t, Node: o.c.Nodes[0], Token: o.token}.Do(method, "/eider/v1/"+path, body)
 		if status != 200 {
-			t.Fatalf("%s %s: %d %s", method, path, status, text)
+			t.Fatalf("%s %s: got %d %s, want 200", method, path, status, text)
 		}
 		archive, err := zip.NewReader(strings.NewReader(text), int64(len(text)))
 		Must(t, err)

@@ -69,7 +69,7 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	_, text, _ := admin.DoWithRetry("GET", path, "")
 	var list []client.NodeCertificate
 	if err := json.Unmarshal([]byte(text), &list); err != nil || len(list) != 3 || !list[2].IsRevoked() {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("listed %s, error %v; want 3 certificates, the last one revoked", text, err)
 	}
 	_, text, _ = admin.DoWithRetry("POST", path+"/revoke", fmt.Sprintf(`{"node":"2","serial":%q}`, strings.ToUpper(list[2].Serial)))
 	wantInOutput(t, text, list[2].Serial)

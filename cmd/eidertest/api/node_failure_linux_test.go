@@ -265,6 +265,6 @@ func (c *acmeCluster) runClient(client realClient, survivor *eidertest.Node) {
 		err = eidertest.Until("its record", func() bool { return len(survivor.Data(client.record, client.recordType)) > 0 })
 	}
 	if err != nil {
-		c.t.Errorf("%s: %v\n%s\n%s", client.name, err, client.script, out)
+		c.t.Errorf("%s did not create its record: %v\n%s\n%s", client.name, err, client.script, out)
 	}
 }

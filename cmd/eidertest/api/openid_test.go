@@ -115,7 +115,7 @@ func TestOpenIDSignIn(t *testing.T) {
 		}
 		Must(t, json.Unmarshal([]byte(text), &session))
 		if session.Who != "person sso/alice" || session.Role != tt.role {
-			t.Errorf("%s: %+v", tt.name, session)
+			t.Errorf("%s: the session is %+v, want person sso/alice with the role %v", tt.name, session, tt.role)
 		}
 	}
 

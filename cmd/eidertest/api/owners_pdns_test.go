@@ -70,7 +70,7 @@ func TestLimitedClientsDeleteAtTheApex(t *testing.T) {
 	body := fmt.Sprintf(`{"rrsets":[`+deletion+","+deletion+","+deletion+"]}", "SOA", "NS", "TXT")
 	status, text, header := client.Do("PATCH", OwnersZonePath, body)
 	if status != http.StatusNoContent || header.Get("Eider-Warning") != "" {
-		t.Fatalf("%d %s %s", status, text, header.Get("Eider-Warning"))
+		t.Fatalf("PATCH returned %d %s with the warning %q, want 204 and no warning", status, text, header.Get("Eider-Warning"))
 	}
 	WaitData(t, c.Nodes[0], "zone.test.", dns.TypeTXT)
 	WaitData(t, c.Nodes[0], "zone.test.", dns.TypeNS, "ns1.zone.test.")
@@ -88,7 +88,7 @@ func TestLimitedClientListsPublicKeys(t *testing.T) {
 	Must(t, eidertest.Until("an active key is listed", func() bool {
 		status, text, _ := client.Do("GET", OwnersZonePath+"/cryptokeys", "")
 		if status != http.StatusOK {
-			t.Fatalf("%d %s", status, text)
+			t.Fatalf("listing the keys: got %d %s, want 200", status, text)
 		}
 		return strings.Contains(text, `"active":true,"published":true`)
 	}))

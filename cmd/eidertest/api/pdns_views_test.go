@@ -394,7 +394,7 @@ func TestVariantConcurrentChanges(t *testing.T) {
 	const zones = "/api/v1/servers/localhost/zones"
 	client := APIClient{T: t, Node: c.Nodes[0], Token: token}
 	if status, text, _ := client.Do("POST", zones, `{"name":"zone.test..office"}`); status != 201 {
-		t.Fatalf("%d %s", status, text)
+		t.Fatalf("creating the variant: got %d %s, want 201", status, text)
 	}
 	var wg sync.WaitGroup
 	want := 0
@@ -410,7 +410,7 @@ func TestVariantConcurrentChanges(t *testing.T) {
 			a := APIClient{T: t, Node: c.Nodes[i%3], Token: token}
 			status, text, _ := a.Do("PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON(name, rrtype, data)))
 			if status != 204 {
-				t.Errorf("%s %s: %d %s", name, rrtype, status, text)
+				t.Errorf("replacing %s %s: got %d %s, want 204", name, rrtype, status, text)
 			}
 		})
 	}

@@ -118,7 +118,7 @@ func TestRoutePermissions(t *testing.T) {
 			}{{"rules", asBrowser(restricted)}, {"token", asToken}} {
 				status, text := request(client.do, "zone.test")
 				if strings.Contains(text, secretWord) {
-					t.Errorf("%s %s, %s: %s", method, pattern, client.name, text)
+					t.Errorf("%s %s, %s: the response reveals the secret: %s", method, pattern, client.name, text)
 				}
 				if status == http.StatusForbidden && !strings.Contains(pattern, "/account/") &&
 					!strings.Contains(text, "alice or the operator of the nodes can grant the permission") {

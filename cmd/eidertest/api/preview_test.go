@@ -40,6 +40,6 @@ func TestPreviewOfLimitedToken(t *testing.T) {
 		"expect":[{"name":"www.a.test.","type":"TXT","version":"none"}]}`
 	status, got, _ := APIClient{T: t, Node: c.Nodes[0], Token: token}.Do("POST", "/eider/v1/changes?dry_run=1", body)
 	if !strings.Contains(got, `"records":["\"mine\""]`) || strings.Contains(got, secretWord) {
-		t.Errorf("%d %s", status, got)
+		t.Errorf("the preview returned %d %s, want the token's own record and no secret", status, got)
 	}
 }

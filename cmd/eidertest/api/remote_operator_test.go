@@ -107,7 +107,8 @@ func TestRacedRemoteOperators(t *testing.T) {
 		out, err := remote.Run(tt.args...)
 		if err == nil || strings.Contains(out, "zone.test") || !strings.Contains(out, tt.want) ||
 			strings.Contains(out, "no node responds") {
-			t.Errorf("%s: %v\n%s", tt.name, err, out)
+			t.Errorf("%s: error %v; want a failure with %q that lists no zone and does not blame silent nodes:\n%s",
+				tt.name, err, tt.want, out)
 		}
 	}
 
@@ -123,7 +124,7 @@ func TestRacedRemoteOperators(t *testing.T) {
 		return strings.Contains(out, "of "+foreign.Listener.Addr().String()+" is not trusted") && strings.Contains(out, "zone.test")
 	}
 	if err := eidertest.Until("a warning about the untrusted node", warns); err != nil {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("%v; the last output was:\n%s", err, out)
 	}
 
 	RunEider(t, c, "token", "remove", "ci", "-c", c.Config, "-n", "2")

@@ -51,7 +51,7 @@ func TestRevocationOnLaggingFollower(t *testing.T) {
 	Run(t, c, "user", "remove", "alice", "-n", at.ID)
 	status, text, _ := APIClient{T: t, Node: at, Token: remaining}.DoWithRetry("POST", "/eider/v1/people/bob/role", `{"role":"read"}`)
 	if status != http.StatusOK {
-		t.Fatal(status, text)
+		t.Fatalf("changing the role: got %d %s, want 200", status, text)
 	}
 
 	var sent, answered sync.WaitGroup

@@ -75,7 +75,7 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 	defer heal()
 	admin := APIClient{T: t, Node: c.Nodes[leader], Token: token}
 	if status, text, _ := admin.DoWithRetry("POST", "/eider/v1/revocations", `{"operator":"alice"}`); status != http.StatusOK {
-		t.Fatal(status, text)
+		t.Fatalf("revoking the certificate: got %d %s, want 200", status, text)
 	}
 	if _, text, _ := admin.Do("GET", "/eider/v1/revocations", ""); !strings.Contains(text, `"operator":"alice"`) {
 		t.Errorf("revocations: %s", text)
@@ -109,6 +109,6 @@ func TestRevocationNeedsAFinishedUpgrade(t *testing.T) {
 	c := StartUpgradingCluster(t, "ff0ed9c0")
 	out, err := c.Run("certificate", "revoke", "alice", "--socket", c.Nodes[0].Socket)
 	if err == nil || !strings.Contains(out, "feature level") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("certificate revoke: error %v, want a refusal that names the feature level: %s", err, out)
 	}
 }

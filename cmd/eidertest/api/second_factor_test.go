@@ -30,7 +30,7 @@ func TestSecondFactor(t *testing.T) {
 	status, text := b.do(c.Nodes[0], "GET", "/eider/v1/account/factor", "")
 	Must(t, json.Unmarshal([]byte(text), &offer))
 	if status != http.StatusOK || len(offer.QR) < 21 || len(offer.QR) != len(offer.QR[0]) {
-		t.Fatalf("%d %s", status, text)
+		t.Fatalf("the offer of a factor is %d %s, want 200 with a square QR code", status, text)
 	}
 	last := ""
 	code := func() string {
@@ -55,7 +55,7 @@ func TestSecondFactor(t *testing.T) {
 	var enrolled struct{ Paper []string }
 	Must(t, json.Unmarshal([]byte(text), &enrolled))
 	if status != http.StatusOK || len(enrolled.Paper) != 10 {
-		t.Fatalf("%d %s", status, text)
+		t.Fatalf("enrolling returned %d %s, want 200 with 10 recovery codes", status, text)
 	}
 	status, text = b.do(c.Nodes[1], "GET", "/eider/v1/session", "")
 	if status != http.StatusOK || !strings.Contains(text, `"factor":true`) {
@@ -172,7 +172,7 @@ func TestBackupVerifyDecryptsSecondFactors(t *testing.T) {
 	Must(t, err)
 	body := `{"password":"` + goodPassword + `","secret":"` + secret + `","code":"` + code + `"}`
 	if status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body); status != http.StatusOK {
-		t.Fatalf("%d %s", status, text)
+		t.Fatalf("enrolling returned %d %s, want 200", status, text)
 	}
 	Run(t, c, "backup", "-n", "0", "saved")
 	Must(t, os.WriteFile(filepath.Join(c.Dir, "other.key"), []byte(strings.Repeat("a", 64)), 0o600))
@@ -181,7 +181,7 @@ func TestBackupVerifyDecryptsSecondFactors(t *testing.T) {
 		cmd.Dir = c.Dir
 		out, _ := cmd.CombinedOutput()
 		if cmd.ProcessState.ExitCode() != want {
-			t.Errorf("%s: %v: %s", file, cmd.ProcessState, out)
+			t.Errorf("verifying %s ended with %v, want the exit status %d: %s", file, cmd.ProcessState, want, out)
 		}
 	}
 }

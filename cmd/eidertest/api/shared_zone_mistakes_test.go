@@ -168,7 +168,7 @@ func (z *administeredZone) pendingID() string {
 func (z *administeredZone) commit(options string, lines ...string) history.ChangeEntry {
 	responses, err := z.cluster.Nodes[0].Lines(slices.Concat([]string{"BEGIN " + options}, lines, []string{"COMMIT"})...)
 	if err != nil || !strings.HasPrefix(responses[len(responses)-1], "OK") {
-		z.t.Fatalf("%q: %q %v", lines, responses, err)
+		z.t.Fatalf("committing %q returned %q, %v; want OK", lines, responses, err)
 	}
 	return z.lastChange()
 }

@@ -264,6 +264,6 @@ func (s *sharedZone) requireFinalRecords(initial []string) {
 		}
 		return false
 	}); err != nil {
-		s.t.Errorf("%v: %s", err, problem)
+		s.t.Errorf("%v; the last difference was: %s", err, problem)
 	}
 }

@@ -34,7 +34,7 @@ func (o *nativeAPI) watch(t *testing.T, node *eidertest.Node, lastID string) (ev
 	res, err := http.DefaultClient.Do(req) //nolint:bodyclose // closed by stop
 	Must(t, err)
 	if got := res.Header.Get("Content-Type"); res.StatusCode != http.StatusOK || got != "text/event-stream" {
-		t.Fatalf("%d, %s", res.StatusCode, got)
+		t.Fatalf("got the status %d and the type %s, want 200 and text/event-stream", res.StatusCode, got)
 	}
 	events = make(chan serverSentEvent, 1000)
 	done := make(chan struct{})

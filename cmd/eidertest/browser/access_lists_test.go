@@ -38,7 +38,7 @@ func TestLongManyAccessEntries(t *testing.T) {
 		_, errKey := node.AddKey(t.Context(), client.Key{Name: name, Algorithm: "hmac-sha256", Secret: strings.Repeat("A", 44)})
 		_, errRule := node.AddRule(t.Context(), access.Rule{Zone: record.MustName("zone.test."), Token: name, Allow: access.Update})
 		if errToken != nil || errUser != nil || errKey != nil || errRule != nil {
-			t.Fatal(errToken, errUser, errKey, errRule)
+			t.Fatalf("adding the token: %v, the user: %v, the key: %v, the rule: %v; want no errors", errToken, errUser, errKey, errRule)
 		}
 	}
 	admin := openSignedIn(t, b, c.Nodes[0], token.Token)

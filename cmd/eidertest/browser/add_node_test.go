@@ -27,7 +27,7 @@ func TestLongAddNodeRecipe(t *testing.T) {
 	run := func(id, line string) string {
 		out, err := command(id, line).CombinedOutput()
 		if err != nil {
-			t.Fatalf("%s: %v\n%s", line, err, out)
+			t.Fatalf("%s failed: %v\n%s", line, err, out)
 		}
 		return string(out)
 	}

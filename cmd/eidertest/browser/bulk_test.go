@@ -31,7 +31,7 @@ func TestLongBulkChanges(t *testing.T) {
 		args = append(args, file)
 	}
 	if out, err := c.Run(args...); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("loading the zones failed: %v\n%s", err, out)
 	}
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	p.navigate("#/zones")

@@ -43,7 +43,7 @@ func TestLongRecordHistory(t *testing.T) {
 
 	// Granting access to one name takes three clicks from its record.
 	if out, err := c.Run("token", "add", "cert", "--role", "rules", "-c", c.Config); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("token add failed: %v\n%s", err, out)
 	}
 	p.click("Edit other A")
 	p.click("Grant access")

@@ -63,7 +63,7 @@ func TestMeasureManyRecordsAndZones(t *testing.T) {
 			0o644))
 	}
 	if out, err := c.Run("zone", "load", many, "-c", c.Config); err != nil {
-		t.Fatalf("%v\n%.1000s", err, out)
+		t.Fatalf("zone load failed: %v\n%.1000s", err, out)
 	}
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	_, err := chromedp.Call(p.ctx, performance.Enable, performance.EnableParams{TimeDomain: performance.EnableTimeDomainThreadTicks})

@@ -41,7 +41,7 @@ func TestLongManualIsReadable(t *testing.T) {
 		p.screenshot(fmt.Sprint("manual-", i))
 		eval[any](p, string(axe)+"; null")
 		if found := p.violations(); len(found) > 0 {
-			t.Errorf("%v: %q", tt, found)
+			t.Errorf("%v: want no accessibility violations, got %q", tt, found)
 		}
 		if eval[bool](p, `document.documentElement.scrollWidth > innerWidth`) {
 			t.Errorf("%s is wider than %d px", tt.page, tt.width)

@@ -84,6 +84,6 @@ func TestAlertsFollowHealth(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "tests.yml")
 	Must(t, os.WriteFile(path, text, 0o600))
 	if out, err := exec.Command(promtool, "test", "rules", path).CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("promtool test rules failed: %v\n%s", err, out)
 	}
 }

@@ -126,7 +126,7 @@ fullnameOverride: "no"
 			}
 			t.Run("kubecheck", func(t *testing.T) {
 				if problems := kubecheckErrors(t, objects); problems != "" {
-					t.Errorf("%s\n%s", problems, objects)
+					t.Errorf("kubecheck rejects the chart: %s\n%s", problems, objects)
 				}
 			})
 			for _, want := range tt.wants {
@@ -138,7 +138,7 @@ fullnameOverride: "no"
 				path := filepath.Join(t.TempDir(), pod+".json")
 				Must(t, os.WriteFile(path, []byte(config), 0o600))
 				if out, err := exec.Command(Binary, "config", "check", "-c", path).CombinedOutput(); err != nil {
-					t.Errorf("%v: %s\n%s", err, out, config)
+					t.Errorf("config check failed: %v: %s\n%s", err, out, config)
 				}
 			}
 		})
@@ -263,7 +263,7 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the script failed: %v\n%s", err, out)
 	}
 	served := "dns-https:443/TCP dns-quic:853/UDP dns-tcp:53/TCP dns-tls:853/TCP dns:53/UDP"
 	for _, want := range []string{
@@ -337,7 +337,7 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	cmd.Env = append(append(os.Environ(), "EIDER="+Binary), env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 	}
 	for _, want := range []string{
 		"OK /etc/eider/nodes/eider-0.json: 0 changes applied, 0 pending a restart", "five: 1", "eider-0 misses 0",

@@ -76,6 +76,6 @@ func TestLongAPIServerUpgradeKeepsQuorum(t *testing.T) {
 	cmd.Stdin = strings.NewReader(upgradeWithPodDown)
 	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath, "EIDER="+Binary, "CONTROLLER="+controller)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the script failed: %v\n%s", err, out)
 	}
 }

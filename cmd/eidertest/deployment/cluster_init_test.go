@@ -39,7 +39,7 @@ func TestManualInit(t *testing.T) {
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 	}
 	if !strings.Contains(string(out), "IN\tA\t192.0.2.10\n") {
 		t.Errorf("dig did not return 192.0.2.10:\n%s", out)

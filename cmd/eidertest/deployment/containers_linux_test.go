@@ -67,7 +67,7 @@ func TestLongManualContainers(t *testing.T) {
 	cmd.Stdin = strings.NewReader(script)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 	}
 	output := "\n" + string(out)
 	for _, want := range []string{"keys of the CA: ./eider-ca/_data/tls/ca.key", "untouched", "images 3"} {

@@ -154,7 +154,7 @@ scrape_configs: [{job_name: eider, static_configs: [{targets: [%q]}]}]
 		rules := httpBody("http://" + addr + "/api/v1/rules")
 		return strings.Contains(rules, `"health":"ok"`) && !strings.Contains(rules, `"health":"unknown"`)
 	}); err != nil {
-		t.Fatalf("%v\n%s", err, server.LogTail())
+		t.Fatalf("Prometheus does not report healthy rules: %v\n%s", err, server.LogTail())
 	}
 	return "http://" + addr + "/api/v1"
 }

@@ -54,12 +54,12 @@ func TestFirstStartShowsNextSteps(t *testing.T) {
 	Must(t, err)
 	response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		t.Errorf("%s: %s", page[1], response.Status)
+		t.Errorf("%s: got %s, want 200", page[1], response.Status)
 	}
 	shell := exec.Command("sh", "-ec", commands)
 	shell.Dir = node.Dir
 	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), "192.0.2.1\n") {
-		t.Errorf("%s%v\n%s", commands, err, out)
+		t.Errorf("the suggested commands\n%sreturned %v, want 192.0.2.1 in:\n%s", commands, err, out)
 	}
 	// The node has created its secret, and scripts that create one still work.
 	shell = exec.Command("sh", "-ec", `"$0" zone create signed.test dnssec=on; cp eider-data/secret.key first

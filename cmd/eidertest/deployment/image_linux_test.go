@@ -71,7 +71,7 @@ func readImage(t *testing.T, archive string) (conf imageConfig, layer string) {
 	t.Helper()
 	dir := t.TempDir()
 	if out, err := exec.Command("tar", "-C", dir, "-xf", archive).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("cannot unpack the image: %v: %s", err, out)
 	}
 	blob := func(d ociDescriptor) string {
 		return filepath.Join(dir, "blobs", strings.ReplaceAll(d.Digest, ":", "/"))
@@ -105,7 +105,7 @@ func unpackImage(t *testing.T, archive, root string) imageConfig {
 	conf, layer := readImage(t, archive)
 	Must(t, os.Mkdir(root, 0o755))
 	if out, err := exec.Command("tar", "-C", root, "-xzpf", layer).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("cannot unpack the layer: %v: %s", err, out)
 	}
 	return conf
 }

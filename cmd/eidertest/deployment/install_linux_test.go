@@ -56,7 +56,7 @@ func TestManualInstall(t *testing.T) {
 			"EIDER_CONTEXTS_FILE="+filepath.Join(dist, "contexts.json"))
 		out, err := cmd.CombinedOutput()
 		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("the script failed: %v\n%s", err, out)
 		}
 		return "\n" + string(out)
 	}

@@ -72,7 +72,7 @@ func (h *installedHosts) run(lines ...string) string {
 		"EIDER_CONTEXTS_FILE="+filepath.Join(h.dist, "contexts.json"))
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		h.t.Fatalf("%v\n%s", err, out)
+		h.t.Fatalf("the script failed: %v\n%s", err, out)
 	}
 	return string(out)
 }

@@ -190,7 +190,7 @@ func TestManualWalkthrough(t *testing.T) {
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 	}
 	t.Logf("%s", out)
 	CheckShownOutput(t, "runs", string(out))

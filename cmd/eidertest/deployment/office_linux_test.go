@@ -40,7 +40,7 @@ func (o office) run(script string) string {
 	o.t.Helper()
 	out, err := o.try(script)
 	if err != nil {
-		o.t.Fatalf("%s: %v\n%s", script, err, out)
+		o.t.Fatalf("%s failed: %v\n%s", script, err, out)
 	}
 	return out
 }
@@ -116,7 +116,7 @@ func TestManualOffice(t *testing.T) {
 		"HOSTS=" + strings.Join([]string{officeServers[0].host, officeServers[1].host, officeWitness, officeLaptop, officeDesktop}, " "),
 	}
 	if out, err := RunProgram(t, env, "cd "+o.dir+"; . ./page", "bash", testdata+"/machines.sh"); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("machines.sh failed: %v\n%s", err, out)
 	}
 
 	allResolvers := []string{officeServers[0].resolver, officeServers[1].resolver, officeWitness}

@@ -39,7 +39,7 @@ func makePackages(t *testing.T) (dist string) {
 	}
 	dist = t.TempDir()
 	if out, err := exec.Command("cp", "-a", packageCache.dist+"/.", dist).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("cannot copy the packages: %v: %s", err, out)
 	}
 	return dist
 }
@@ -128,7 +128,7 @@ func TestLongPackagesPassLinters(t *testing.T) {
 	}
 	rpms, err := filepath.Glob(filepath.Join(dist, "*.rpm"))
 	if err != nil || len(rpms) != 1 {
-		t.Fatalf("%v, %v", rpms, err)
+		t.Fatalf("found %v, %v; want one RPM package", rpms, err)
 	}
 	if out, err := exec.Command("rpm", "-K", rpms[0]).CombinedOutput(); err != nil || !strings.Contains(string(out), "digests OK") {
 		t.Errorf("rpm -K: %v\n%s", err, out)

@@ -76,7 +76,7 @@ func (p *pods) run(name string, args ...string) string {
 	p.t.Helper()
 	out, err := exec.Command(name, args...).CombinedOutput()
 	if err != nil {
-		p.t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+		p.t.Fatalf("%s %s failed: %v\n%s", name, strings.Join(args, " "), err, out)
 	}
 	return string(out)
 }
@@ -202,7 +202,7 @@ func (p *pods) waitExited(n *eidertest.Node) {
 		out, err := exec.Command("runc", "--root", "/run/runc", "state", n.ID).Output()
 		return err == nil && strings.Contains(string(out), `"status": "stopped"`)
 	}); err != nil {
-		p.t.Fatalf("%v\n%s", err, p.log(n))
+		p.t.Fatalf("the pod did not stop: %v\n%s", err, p.log(n))
 	}
 	p.run("runc", "--root", "/run/runc", "delete", n.ID)
 }
@@ -214,6 +214,6 @@ func (p *pods) waitReady(n *eidertest.Node) {
 		code, _ := Readiness(n)
 		return code == http.StatusOK
 	}); err != nil {
-		p.t.Fatalf("%v\n%s", err, p.log(n))
+		p.t.Fatalf("the pod did not become ready: %v\n%s", err, p.log(n))
 	}
 }

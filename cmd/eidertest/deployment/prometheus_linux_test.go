@@ -44,7 +44,8 @@ func (h *installedHosts) monitorWithPrometheus() {
 		series := httpBody("http://" + addr + "/api/v1/query?query=eider_raft_leader_known")
 		return strings.Count(series, `"job":"eider"`) == 2 && strings.Count(series, `"job":"protected"`) == 1
 	}); err != nil {
-		t.Fatalf("%v\n%s\n%s", err, httpBody("http://"+addr+"/api/v1/targets"), server.LogTail())
+		t.Fatalf("Prometheus does not scrape all three targets: %v\n%s\n%s",
+			err, httpBody("http://"+addr+"/api/v1/targets"), server.LogTail())
 	}
 	if got := httpBody("http://192.0.2.1:8080/eider/v1/zones"); !strings.Contains(got, "plain HTTP only from this host") {
 		t.Errorf("the API at the open port: %s", got)

@@ -36,7 +36,7 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 			"VERSION=v1.2.3", "SYSTEMS=linux-"+runtime.GOARCH, "LINUX="+runtime.GOARCH)
 		cmd.Dir, cmd.Env = tree, append(os.Environ(), "GOPROXY=off")
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("building the release failed: %v\n%s", err, out)
 		}
 		sums, err := os.ReadFile(filepath.Join(tree, "dist", "SHA256SUMS"))
 		Must(t, err)

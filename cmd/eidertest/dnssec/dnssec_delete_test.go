@@ -59,7 +59,7 @@ func TestDeleteWithDSInParent(t *testing.T) {
 	for _, args := range [][]string{{"--dry-run"}, {"--dry-run", "--json"}, nil} { // the dry runs predict the real deletion
 		out := Run(t, c, append([]string{"zone", "delete", "example.org"}, args...)...)
 		if (args != nil && !strings.Contains(out, "DRY-RUN")) || (args == nil && !strings.HasPrefix(out, "OK ")) {
-			t.Errorf("%v: %s", args, out)
+			t.Errorf("zone delete %v printed %s, want DRY-RUN for a dry run, otherwise OK", args, out)
 		}
 	}
 	out, err := c.Run("zone", "delete", "--dry-run", "example.org", "-c", c.Config)

@@ -57,6 +57,6 @@ func TestAPIChangeWithManySignatures(t *testing.T) {
 		t.Errorf("after the rollback: %q", got)
 	}
 	if out, err := c.Run("dnssec", "check", "example.org", "-c", c.Config); err != nil || !strings.HasPrefix(out, "OK ") {
-		t.Errorf("%v %s", err, out)
+		t.Errorf("dnssec check returned %v, %s; want OK", err, out)
 	}
 }

@@ -53,7 +53,7 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 	at := s.Durable()
 	for _, res := range s.Apply([]store.Entry{{Index: at.Index + 1, Term: at.Term, Cluster: s.Cluster(), Changes: changes}})[0] {
 		if res.Status != record.OK {
-			t.Fatalf("%+v", res)
+			t.Fatalf("corrupting the signatures returned %+v, want OK", res)
 		}
 	}
 	Must(t, s.Fold(store.LogPosition{}))
@@ -161,7 +161,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	fix := CommandsIn(ManualRow(t, "dnssec", "`cluster status` reports that responses"))
 	out, err = TryShell(t, c, strings.NewReplacer("ZONE", "top.test", "NODE", "0").Replace(fix[0]))
 	if err == nil || !strings.Contains(out, "ns.top.test. A has an invalid signature") {
-		t.Errorf("%s: %v %s", fix[0], err, out)
+		t.Errorf("%s returned %v, %s; want a failure that names the invalid signature of ns.top.test. A", fix[0], err, out)
 	}
 	RunShell(t, c, strings.ReplaceAll(fix[len(fix)-1], "ZONE", "top.test"))
 

@@ -56,7 +56,7 @@ func TestStatusOfBogusZone(t *testing.T) {
 			return err == nil && (r.Rcode == rcode || rcode < 0) && strings.Contains(out, want) &&
 				MetricValue(t, c.Nodes[0], "eider_dnssec_zones_wrong_ds") == wrongDSCount
 		}); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("%v; the last output was:\n%s", err, out)
 		}
 	}
 	old := waitNewDS("")

@@ -14,7 +14,7 @@ import (
 func requireValidationFailure(t *testing.T, c *eidertest.Cluster, args ...string) {
 	t.Helper()
 	if out, err := c.Run(append(args, "-c", c.Config)...); err == nil || !strings.Contains(out, "failed DNSSEC validation") {
-		t.Errorf("%v: %v\n%s", args, err, out)
+		t.Errorf("%v returned %v, want \"failed DNSSEC validation\":\n%s", args, err, out)
 	}
 }
 

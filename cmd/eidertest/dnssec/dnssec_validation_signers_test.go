@@ -113,7 +113,7 @@ func runSigner(t *testing.T, dir, format string, args ...any) string {
 	line := fmt.Sprintf(format, args...)
 	out, err := RunProgram(t, nil, "", "sh", "-c", `cd "$0" && `+line, dir)
 	if err != nil {
-		t.Fatalf("%s: %v\n%s", line, err, out)
+		t.Fatalf("%s failed: %v\n%s", line, err, out)
 	}
 	return strings.TrimSpace(out)
 }
@@ -164,7 +164,7 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 					return len(c.Nodes[0].Data(z.apex, dns.TypeDNSKEY)) > 0 || strings.Contains(c.Nodes[0].Log(), "zone="+z.apex+" serial")
 				}))
 				if out, err := c.Run(check...); err != nil {
-					t.Errorf("%s: %v\n%s", z.apex, err, out)
+					t.Errorf("checking %s failed: %v\n%s", z.apex, err, out)
 				}
 			}
 			valid := MetricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`)

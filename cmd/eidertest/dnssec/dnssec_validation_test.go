@@ -314,7 +314,7 @@ func TestEnforceProtectsPrimaryZone(t *testing.T) {
 		WriteFile(t, path, step.file.text())
 		out, err := c.Run(append(step.args, "-c", c.Config, "-n", follower.ID)...)
 		if err == nil || !strings.Contains(out, "failed DNSSEC validation") {
-			t.Errorf("%v: %v\n%s", step.args, err, out)
+			t.Errorf("%v returned %v, want \"failed DNSSEC validation\":\n%s", step.args, err, out)
 		}
 	}
 	out, err := c.Run("zone", "replace", s.apex, WriteFile(t, path, s.sign(11).text()), "--confirm", "1h", "-c", c.Config)
@@ -342,7 +342,7 @@ func TestValidationNeedsFeatureLevel(t *testing.T) {
 	Run(t, c, "zone", "create", "signed.test", "notify=off", "-n", c.Nodes[1].ID)
 	out, err := c.Run("zone", "set", "signed.test", "dnssec-validation=enforce", "-c", c.Config, "-n", c.Nodes[1].ID)
 	if err == nil || !strings.Contains(out, "feature level 6") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("zone set returned %v, want a refusal that names feature level 6:\n%s", err, out)
 	}
 	Run(t, c, "zone", "set", "signed.test", "dnssec-validation=off", "-n", c.Nodes[1].ID)
 }

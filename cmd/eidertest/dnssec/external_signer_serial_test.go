@@ -78,7 +78,7 @@ func TestServedDigestIsChecked(t *testing.T) {
 	version := s.sign(10, "@ ZONEMD 10 1 1 "+strings.Repeat("00", 48))
 	RunEider(t, c, "zone", "load", "--lenient", WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), version.text()))
 	if out, err := c.Run("dnssec", "check", s.apex, "-c", c.Config); err == nil || !strings.Contains(out, "does not match its ZONEMD") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("dnssec check returned %v, want \"does not match its ZONEMD\":\n%s", err, out)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestReverseAutoExcludesExternalSigner(t *testing.T) {
 	wantRefusal := func(args ...string) {
 		t.Helper()
 		if out, err := c.Run(append(args, "-c", c.Config)...); err == nil || !strings.Contains(out, "another server signs") {
-			t.Errorf("%v: %v\n%s", args, err, out)
+			t.Errorf("%v returned %v, want \"another server signs\":\n%s", args, err, out)
 		}
 	}
 	RunEider(t, c, "zone", "create", AutoZone, "reverse=auto")

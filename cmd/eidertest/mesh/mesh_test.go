@@ -180,7 +180,7 @@ func TestUnknownPeersAreRejected(t *testing.T) {
 		send(t, c, first)
 		_ = c.SetReadDeadline(time.Now().Add(eidertest.Patience))
 		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%q: %v", first, err)
+			t.Errorf("after sending %q, Read returned %v; want the connection closed", first, err)
 		}
 		c.Close()
 	}
@@ -224,7 +224,7 @@ func TestArrivalTime(t *testing.T) {
 	} {
 		l := &link{conditions: tt.conditions}
 		if took := time.Until(l.arrivalTime(tt.size, 0)); took < tt.earliest-time.Second/2 || took > tt.latest {
-			t.Errorf("%s: %v", tt.name, took)
+			t.Errorf("%s: arrives after %v, want %v to %v", tt.name, took, tt.earliest, tt.latest)
 		}
 	}
 	l := &link{conditions: Conditions{Loss: 0.5, Delay: time.Minute}}

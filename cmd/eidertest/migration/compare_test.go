@@ -138,6 +138,6 @@ func TestCompareShadow(t *testing.T) {
 	Must(t, cmd.Process.Signal(syscall.SIGINT))
 	err := cmd.Wait()
 	if err != nil || !strings.Contains(out.String(), " queries, 0 differences") || strings.HasPrefix(out.String(), "0 ") {
-		t.Errorf("%v\n%s", err, out.String())
+		t.Errorf("compare returned %v, want some queries and 0 differences:\n%s", err, out.String())
 	}
 }

@@ -186,7 +186,7 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 		}
 		allowedBefore, want, err := a.send(old.Addr, timeout)
 		if err != nil && allowedNow {
-			t.Errorf("%v: %v", a, err)
+			t.Errorf("%v is allowed now, but asking the old server failed: %v", a, err)
 		}
 		// NOKEY matches unsigned requests, and any client can omit its key.
 		if allowedNow && !allowedBefore && a.key != "" && o.make == others.NSD {

@@ -153,7 +153,7 @@ INSERT INTO records (domain_id, name, type, content, ttl)
 			}
 			if tt.sql != "" {
 				if out, err := RunProgram(t, nil, tt.sql, RequireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil {
-					t.Fatalf("%v: %s", err, out)
+					t.Fatalf("sqlite3 failed: %v: %s", err, out)
 				}
 			}
 			planned := readImportReport(t, Run(t, c, "import", "--json", "--dry-run", dir+"/"+tt.config))

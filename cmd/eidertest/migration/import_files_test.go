@@ -40,7 +40,7 @@ func TestImportBINDZoneFiles(t *testing.T) {
 	dir := t.TempDir()
 	WriteFile(t, dir+"/z", oldZone(7))
 	if out, err := exec.Command(compiler, "-i", "none", "-F", "raw", "-o", dir+"/raw", "raw.test", dir+"/z").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("compiling the raw zone file failed: %v: %s", err, out)
 	}
 	WriteFile(t, dir+"/sub/including", oldZone(8)+"$INCLUDE more/part\n")
 	WriteFile(t, dir+"/more/part", "part 60 A 192.0.2.3\n")

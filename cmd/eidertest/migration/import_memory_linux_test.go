@@ -30,7 +30,7 @@ func TestImportMemory(t *testing.T) {
 			out, err := RunProgram(t, nil, text.String(), c.Bin, "api", "POST",
 				"/eider/v1/zones/large.test/import?dry_run=1&mode="+mode, "-", "-c", c.Config, "--timeout=5m")
 			if err != nil || !strings.Contains(out, `"dry_run":true`) {
-				t.Fatalf("%v: %.300s", err, out)
+				t.Fatalf("the import returned %v, want a dry run: %.300s", err, out)
 			}
 			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.Nodes[0].Pid()))
 			Must(t, err)

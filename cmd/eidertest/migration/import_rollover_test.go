@@ -115,7 +115,7 @@ func runTool(t *testing.T, stdin, program string, args ...string) {
 	t.Helper()
 
 	if out, err := RunProgram(t, nil, stdin, RequireProgram(t, program, "see .ci/run"), args...); err != nil {
-		t.Fatalf("%s %v: %v\n%s", program, args, err, out)
+		t.Fatalf("%s %v failed: %v\n%s", program, args, err, out)
 	}
 }
 
@@ -339,7 +339,7 @@ func TestImportInEachPhaseOfRollover(t *testing.T) {
 				out, err = c.Run("zone", "promote", "--from", old.Addr, "--old-config", old.Config, "--yes", "-c", c.Config)
 				return err == nil
 			}); err != nil {
-				t.Fatalf("%v\n%s", err, out)
+				t.Fatalf("%v; the last output was:\n%s", err, out)
 			}
 			WantTexts(t, out, fmt.Sprintf("In %d zones, no later change", len(zones)))
 			check(c)

@@ -368,7 +368,7 @@ INSERT INTO comments (domain_id, name, type, modified_at, account, comment) VALU
 			db := dir + "/pdns.sqlite3"
 			out, err := RunProgram(t, nil, string(schema)+sql+"COMMIT;\n", RequireProgram(t, "sqlite3", "Debian: sqlite3"), "-batch", db)
 			if err != nil {
-				t.Fatalf("%v: %s", err, out)
+				t.Fatalf("sqlite3 failed: %v: %s", err, out)
 			}
 			web, err := eidertest.FreePorts(1)
 			Must(t, err)

@@ -27,7 +27,7 @@ func TestManualHostedDNS(t *testing.T) {
 	out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket},
 		"", "sh", "-euc", script)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 	}
 	for _, want := range []string{
 		`www\S*\s+300\s.*192\.0\.2\.10`, `mail\S*\s+120\s`, `NS\s+ns2`, `MX\s+10 mail\.example\.com\.\n`, `app\.example\.net\. A blue`,

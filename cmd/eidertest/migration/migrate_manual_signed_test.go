@@ -43,7 +43,7 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 			return strings.Contains(out, " queries, 0 differences")
 		})
 		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("want a comparison with 0 differences: %v\n%s", err, out)
 		}
 		for _, addr := range []string{m.old.Addr, node.Query} {
 			servers.setServers(addr)

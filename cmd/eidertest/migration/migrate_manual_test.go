@@ -109,7 +109,7 @@ func (m *manualMigration) runScript(script string) string {
 	env := []string{"PATH=" + m.dir + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(m.dir, "contexts.json")}
 	out, err := RunProgram(m.t, env, "", "sh", "-euxc", "cd "+m.dir+"\n"+script)
 	if err != nil {
-		m.t.Fatalf("%v\n%s", err, out)
+		m.t.Fatalf("the script failed: %v\n%s", err, out)
 	}
 	return out
 }

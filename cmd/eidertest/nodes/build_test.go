@@ -32,6 +32,6 @@ func TestBuildIsShared(t *testing.T) {
 		t.Errorf("the binaries differ: %v, %v", one, other)
 	}
 	if out, err := exec.Command(last, "version").CombinedOutput(); err != nil {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("the shared binary does not run: %v: %s", err, out)
 	}
 }

@@ -146,7 +146,7 @@ func (w *changePath) readCounters(t *testing.T) blockCounts {
 	Must(t, eidertest.Until("the counters are written", func() bool { _, err := os.Stat(dir); return err == nil }))
 	profile := dir + ".txt"
 	if out, err := exec.Command("go", "tool", "covdata", "textfmt", "-i", dir, "-o", profile).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("go tool covdata failed: %v: %s", err, out)
 	}
 	f, err := os.Open(profile)
 	Must(t, err)

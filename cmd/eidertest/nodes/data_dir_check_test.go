@@ -78,7 +78,7 @@ func TestCheckDataDir(t *testing.T) {
 			damaged := fileDigests(t, node.DataDir)
 			out, err := c.Run("check", node.DataDir)
 			if (err != nil) != (tt.want != "") || !strings.Contains(out, tt.want) || strings.Contains(out, "goroutine ") {
-				t.Errorf("%v\n%s", err, out)
+				t.Errorf("check returned %v, want the failure %q (empty: none) and no stack trace:\n%s", err, tt.want, out)
 			}
 			if fileDigests(t, node.DataDir) != damaged {
 				t.Error("the check changed the data directory")

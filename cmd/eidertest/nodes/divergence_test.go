@@ -30,7 +30,7 @@ func makeStoreDiverge(t *testing.T, path string) {
 	durable := s.Durable()
 	res := s.Apply([]store.Entry{{Index: durable.Index + 1, Term: durable.Term, Cluster: s.Cluster(), Changes: [][]byte{b}}})[0][0]
 	if res.Status != record.OK {
-		t.Fatalf("%+v", res)
+		t.Fatalf("the diverging change returned %+v, want OK", res)
 	}
 	Must(t, s.Fold(store.LogPosition{}))
 }

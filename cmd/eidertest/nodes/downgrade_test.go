@@ -129,7 +129,7 @@ func useSharedFeatures(t *testing.T, c *eidertest.Cluster, commit string) (backu
 		out, err := c.Run(append([]string{args[0], args[1], "-c", c.Config}, args[2:]...)...)
 		if commit != "f154247" { // the next release supports POOL, ALIAS and guards
 			if err != nil {
-				t.Errorf("%v: %v: %s", args, err, out)
+				t.Errorf("%v failed: %v: %s", args, err, out)
 			}
 			continue
 		}
@@ -163,7 +163,7 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 					break
 				}
 				if err == nil && !strings.HasPrefix(got, "UNAVAILABLE") {
-					t.Errorf("%s: %s", name, got)
+					t.Errorf("%s: got %s, want success or UNAVAILABLE", name, got)
 					return
 				}
 			}

@@ -42,7 +42,7 @@ func waitComparison(t *testing.T, n *eidertest.Node, what string, isWanted func(
 		return n.Get("/v1/status", &st) == nil && isWanted(st)
 	})
 	if err != nil {
-		t.Fatalf("%v: %+v\n%s", err, st.Content, Tail(n.Log(), 3000))
+		t.Fatalf("%v; the last comparison was %+v\n%s", err, st.Content, Tail(n.Log(), 3000))
 	}
 }
 
@@ -59,7 +59,7 @@ func waitHealthReports(t *testing.T, c *eidertest.Cluster, at *eidertest.Node, p
 		return true
 	})
 	if err != nil {
-		t.Fatalf("%v:\n%s", err, out)
+		t.Fatalf("%v; the last health report was:\n%s", err, out)
 	}
 }
 

@@ -61,7 +61,7 @@ func TestConcurrentAddsToOneRRset(t *testing.T) {
 				return true
 			})
 			if err != nil || (!strings.HasPrefix(got, "OK") && !(retried && strings.HasPrefix(got, "UNCHANGED"))) {
-				t.Errorf("%s: %s (%v)", line, got, err)
+				t.Errorf("%s: got %s (%v), want OK, or UNCHANGED after a retry", line, got, err)
 			}
 		})
 	}

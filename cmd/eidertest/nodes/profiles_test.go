@@ -50,7 +50,7 @@ func TestProfiles(t *testing.T) {
 	} {
 		out, err := c.Run(append([]string{"api", heap}, tt.args...)...)
 		if served := strings.Contains(out, "heap profile:"); served != tt.ok || (err == nil) != tt.ok {
-			t.Errorf("%s: %v %.300s", tt.name, err, out)
+			t.Errorf("%s: got %v %.300s, want a profile: %t", tt.name, err, out, tt.ok)
 		}
 	}
 	for _, path := range []string{heap, "/debug/pprof/", "/debug/pprof/cmdline"} {

@@ -106,7 +106,7 @@ func TestBackupOfReadOnlyDisk(t *testing.T) {
 				return strings.Contains(out, " zones=1 ") && strings.Contains(out, "reading its checkpoint") != hasSocket
 			})
 			if err != nil || strings.Contains(out, "warning") {
-				t.Errorf("%v\n%s", err, out)
+				t.Errorf("the backup returned %v, want success without a warning:\n%s", err, out)
 			}
 		})
 	}

@@ -433,6 +433,6 @@ func TestLoadWithoutQuorum(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	if err == nil || len(lines) != 2 || lines[0] != "eider: no leader; retrying for 200ms (--retry-for)" ||
 		!strings.HasPrefix(lines[1], "eider: zone load: "+ZoneFile(c)+": zone zone.test.: ") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("zone load returned %v, want one line about retrying and one error for the zone:\n%s", err, out)
 	}
 }

@@ -154,7 +154,7 @@ func TestLastFullNodeCannotLeave(t *testing.T) {
 	refused := func(want string, args ...string) {
 		t.Helper()
 		if out, err := c.Run(args...); err == nil || !strings.Contains(out, want) {
-			t.Fatalf("%v: %v: %s", args, err, out)
+			t.Fatalf("%v returned %v, %s; want a refusal with %q", args, err, out, want)
 		}
 	}
 	RunEider(t, c, "cluster", "leave", SocketOption(other))

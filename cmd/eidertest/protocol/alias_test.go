@@ -107,7 +107,7 @@ func TestTakeOverAliasAndLUA(t *testing.T) {
 	}})(t, dir)
 	// TSIG keys need a secret_file.
 	if out, err := RunProgram(t, nil, "DELETE FROM tsigkeys;", RequireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("sqlite3 failed: %v: %s", err, out)
 	}
 	config := filepath.Join(dir, "pdns.conf")
 	Must(t,

@@ -116,7 +116,7 @@ func TestCaseIsPreservedInSecondaryZones(t *testing.T) {
 	waitRData("AXFR", "_ipp._tcp.zone.test.", dns.TypePTR, `Front\ Desk._ipp._tcp.zone.test.`)
 	Run(t, primary, "zone", "set", "zone.test", "notify="+strings.Replace(to.Query, ":", "@", 1))
 	if got, err := from.Line("SET: zone.test 300 MX 10 MAIL.zone.test"); err != nil || !strings.HasPrefix(got, "OK") {
-		t.Fatalf("%q, %v", got, err)
+		t.Fatalf("SET returned %q, %v; want OK", got, err)
 	}
 	waitRData("IXFR", "zone.test.", dns.TypeMX, "10 MAIL.zone.test.")
 }
@@ -166,7 +166,7 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 	}
 	for _, text := range changes {
 		if got, err := node.Line(text); err != nil || !strings.HasPrefix(got, "OK") {
-			t.Fatalf("%s: %q, %v", text, got, err)
+			t.Fatalf("%s returned %q, %v; want OK", text, got, err)
 		}
 		waitInSync()
 		_, want, err := listZone(node.Query, xfrKey)

@@ -274,10 +274,11 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 		if err := eidertest.Until("the transfer error is reported", func() bool {
 			return strings.Contains(ZoneDetails(t, c, c.Nodes[LeaderIndex(t, c)], "zone.test").Secondary.Error, tt.want)
 		}); err != nil {
-			t.Errorf("%s: %v: %+v", tt.rule, err, ZoneDetails(t, c, c.Nodes[LeaderIndex(t, c)], "zone.test").Secondary)
+			t.Errorf("%s: %v: the state is %+v, want the error %q",
+				tt.rule, err, ZoneDetails(t, c, c.Nodes[LeaderIndex(t, c)], "zone.test").Secondary, tt.want)
 		}
 		if r, err := c.Nodes[0].Ask("udp", "www.zone.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeServerFailure {
-			t.Errorf("%s: %v, %v", tt.rule, err, r)
+			t.Errorf("%s: error %v, reply %v; want SERVFAIL", tt.rule, err, r)
 		}
 	}
 	Run(t, source, "zone", "set", "zone.test", "notify="+strings.Replace(FollowerOf(t, c).Query, ":", "@", 1)+"%"+xfrKey)

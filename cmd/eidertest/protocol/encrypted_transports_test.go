@@ -311,7 +311,7 @@ func TestCurlOverHTTPS(t *testing.T) {
 	out, err := RunProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--doh-insecure",
 		"--doh-url", fmt.Sprintf("https://127.0.0.1:%d/dns-query", ports[1]), "http://here.zone.test:"+port+"/health")
 	if err != nil || !strings.Contains(out, "alive") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf(`curl returned %v, %s; want "alive"`, err, out)
 	}
 	const soa = "AAABAAABAAAAAAAABHpvbmUEdGVzdAAABgAB" // zone.test
 	out, err = RunProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--insecure",

@@ -178,7 +178,7 @@ func (f *featureFixture) applyLine(line string) bool {
 	f.outcomes[word]++
 	f.Logf("%s: %s", line, got)
 	if word == "ERROR" {
-		f.Errorf("%s: %s", line, got)
+		f.Errorf("%s: unexpected error: %s", line, got)
 	}
 	return word != "REFUSED" && word != "ERROR"
 }
@@ -351,7 +351,7 @@ func (f *featureFixture) waitConverged() {
 	if err != nil {
 		dump, _ := f.c.Run("zone", "dump", "zone.test", "-c", f.c.Config)
 		status, _ := f.c.Run("cluster", "status", "-c", f.c.Config)
-		f.Fatalf("%v: %s\n%s\n%s", err, last, status, dump)
+		f.Fatalf("the nodes did not converge: %v: %s\n%s\n%s", err, last, status, dump)
 	}
 	if f.signed {
 		Run(f.T, f.c, "dnssec", "check", "zone.test")

@@ -59,7 +59,7 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 		t.Helper()
 		out, err := c.Run("cluster", "rotate-cookies", "-c", c.Config, "-n", id)
 		if err != nil || !strings.HasPrefix(out, "OK index=") {
-			t.Fatalf("%v: %s", err, out)
+			t.Fatalf("cluster rotate-cookies returned %v, %s; want OK", err, out)
 		}
 	}
 	rotate("1") // leader or follower
@@ -128,7 +128,7 @@ func sendQueryBurst(t *testing.T, node *eidertest.Node, c net.Conn, m *dns.Msg, 
 			}
 		}
 	}); err != nil {
-		t.Fatalf("%v: %+v", err, got)
+		t.Fatalf("%v; the replies so far: %+v", err, got)
 	}
 	return got
 }

@@ -41,7 +41,7 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 		t.Errorf("the status does not name the record:\n%s", out)
 	}
 	if response, err := node.Line("REMOVE: *.sub.odd.test NS"); err != nil || !strings.HasPrefix(response, "OK") {
-		t.Fatal(response, err)
+		t.Fatalf("REMOVE returned %q, %v; want OK", response, err)
 	}
 	waitIncompatible(0)
 
@@ -64,7 +64,7 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 	m.Insert([]dns.RR{rr})
 	client := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
 	if r, _, err := client.Exchange(m, node.Query); err != nil || r.Rcode != dns.RcodeSuccess {
-		t.Fatal(r, err)
+		t.Fatalf("the update returned %v, %v; want NOERROR", r, err)
 	}
 	Must(t, eidertest.Until("the log warns about the RRset size", func() bool {
 		return strings.Contains(node.Log(), "many.zone.test. has more than 100 A records")

@@ -77,7 +77,7 @@ func (k *mitKDC) command(program string, args ...string) *exec.Cmd {
 func (k *mitKDC) run(program string, args ...string) {
 	k.t.Helper()
 	if out, err := k.command(program, args...).CombinedOutput(); err != nil {
-		k.t.Fatalf("%s %v: %v\n%s", program, args, err, out)
+		k.t.Fatalf("%s %v failed: %v\n%s", program, args, err, out)
 	}
 }
 

@@ -144,7 +144,7 @@ func TestKerberosRefusals(t *testing.T) {
 		{"no_rule", gsstest.Ticket{Service: third, Client: "alice@THIRD.TEST"}},
 	} {
 		if _, err := negotiateTicket(t, node, tt.ticket); !errors.Is(err, gsstest.ErrRefused) {
-			t.Errorf("%s: %v", tt.cause, err)
+			t.Errorf("%s: the negotiation returned %v, want ErrRefused", tt.cause, err)
 		}
 		WaitOutput(t, "cause="+tt.cause, node.Log)
 	}

@@ -190,7 +190,7 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 			db := filepath.Join(s.Dir, "dnssec.db")
 			out, err := RunProgram(t, nil, "", RequireProgram(t, "pdnsutil", m.Debian), "--config-dir="+s.Dir, "create-bind-db", db)
 			if err != nil {
-				t.Fatalf("%v: %s", err, out)
+				t.Fatalf("pdnsutil create-bind-db failed: %v: %s", err, out)
 			}
 			s.Options += "bind-dnssec-db=" + db + "\n"
 		}

@@ -49,7 +49,7 @@ func TestTransferEndsPauseOfSilentSecondary(t *testing.T) {
 	}
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	if status, body, _ := a.Do("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`); status != http.StatusOK {
-		t.Fatal(status, body)
+		t.Fatalf("posting the changes: got %d %s, want 200", status, body)
 	}
 	Must(t, eidertest.Until("a pause of 4 s has ended", func() bool { return time.Duration(gap.Load()) > longPause }))
 

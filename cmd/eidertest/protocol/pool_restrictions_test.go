@@ -42,7 +42,7 @@ func TestForbiddenPoolInUndeleteAndDryRun(t *testing.T) {
 		"/eider/v1/zones/zone.test/import?dry_run=1&mode=merge": "q.zone.test. 60 POOL " + pool + "\n",
 	} {
 		if status, text, _ := a.Do("POST", path, body); status != http.StatusUnprocessableEntity || !strings.Contains(text, "check_allow") {
-			t.Errorf("%s: %d %s", path, status, text)
+			t.Errorf("%s: got %d %s, want 422 that names check_allow", path, status, text)
 		}
 	}
 }

@@ -28,12 +28,12 @@ func TestManualPublicSecondary(t *testing.T) {
 	env := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}
 	out, err := RunProgram(t, env, "", "sh", "-eu", "-c", change)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 	}
 	Must(t, eidertest.Until("NSD has the changes", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
 	out, err = RunProgram(t, env, "", "sh", "-eu", "-c", "eider compare"+compare)
 	if err != nil || !strings.Contains(out, ", 0 differences") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("compare returned %v, want 0 differences:\n%s", err, out)
 	}
 	c.StopAll()
 	r, _, err := (&dns.Client{Timeout: 5 * time.Second}).Exchange(new(dns.Msg).SetQuestion("ns4.zone.test.", dns.TypeA), nsd.query)

@@ -123,7 +123,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 			for i, response := range responses {
 				if !strings.HasPrefix(response, "OK") && !strings.HasPrefix(response, "UNCHANGED") &&
 					!strings.HasPrefix(response, "NOT-FOUND") {
-					t.Fatalf("%s: %s", part[i], response)
+					t.Fatalf("%s: got %s, want OK, UNCHANGED or NOT-FOUND", part[i], response)
 				}
 			}
 		}

@@ -130,7 +130,7 @@ func changeLagTestZones(t *testing.T, a APIClient, zones []int, steps func(zone 
 		status, body, _ := a.DoWithRetry("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`,
 			"Idempotency-Key", rand.Text())
 		if status != http.StatusOK {
-			t.Fatalf("%d %s", status, body)
+			t.Fatalf("posting the changes: got %d %s, want 200", status, body)
 		}
 	}
 }

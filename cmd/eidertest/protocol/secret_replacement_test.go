@@ -39,7 +39,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 		WaitOutput(t, reason, func() string { // on a busy host, a slow node may be the reason at first
 			out, err := c.Run(append(strings.Fields(line), "-c", c.Config)...)
 			if err == nil {
-				t.Fatalf("%s: %s", line, out)
+				t.Fatalf("%s succeeded, want a refusal: %s", line, out)
 			}
 			return out
 		})

@@ -168,7 +168,7 @@ func TestLoadFromPrimary(t *testing.T) {
 			} {
 				out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
 				if err == nil || !strings.Contains(out, tt.want) {
-					t.Errorf("%s: %v, %q", tt.name, err, out)
+					t.Errorf("%s: got %v, %q; want a failure with %q", tt.name, err, out, tt.want)
 				}
 			}
 		})
@@ -195,7 +195,7 @@ func TestLoadFromPrimaryOverChanges(t *testing.T) {
 	load := []string{"zone", "load", "-c", c.Config, "moved.test", "--from-primary", resolvertest.Start(t, primary)}
 	out, err := c.Run(load...)
 	if err == nil || !strings.Contains(out, "it was changed in the meantime; nothing was done: load it again, or use --force") {
-		t.Errorf("%v, %q", err, out)
+		t.Errorf("zone load returned %v, %q; want a refusal because the zone was changed in the meantime", err, out)
 	}
 	WaitData(t, c.Nodes[0], "edit1.moved.test.", dns.TypeA, "192.0.2.9")
 	if out, err := c.Run(append(load, "--force")...); err != nil || !strings.Contains(out, "serial=100") {

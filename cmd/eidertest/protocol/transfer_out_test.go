@@ -347,7 +347,7 @@ func TestLongSecondaries(t *testing.T) {
 			return err == nil
 		}))
 		if s.conflict != "" {
-			t.Errorf("%s: %s", s.name, s.conflict)
+			t.Errorf("%s: want no conflict, got %s", s.name, s.conflict)
 		}
 		for serial, content := range s.seen {
 			if want, ok := w.contentBySerial[serial]; ok && content != want {

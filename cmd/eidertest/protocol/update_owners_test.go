@@ -56,7 +56,7 @@ func TestLimitedKeyChangesOnlyItsOwnRecords(t *testing.T) {
 				nsupdate, "-y", "hmac-sha256:dhcp:"+UpdateSecret)
 		}
 		if out, err := send("del www.zone.test\nadd n.zone.test 60 A 192.0.2.4"); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("nsupdate failed: %v\n%s", err, out)
 		}
 		if out, err := send("del www.zone.test"); err == nil || !strings.Contains(out, "REFUSED") {
 			t.Errorf("got %v, want REFUSED\n%s", err, out)

@@ -187,7 +187,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	a := APIClient{T: t, Node: FollowerOf(t, c), Token: APIToken(t, c, "watcher", "read")}
 	status, body, _ := a.Do("GET", "/eider/v1/zones/zone.test./where", "")
 	if status != http.StatusOK || strings.Count(body, `"has":false`) != 5 {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("got %d %s, want 200 with 5 servers that lack the version", status, body)
 	}
 	status, body, _ = a.Do("GET", "/eider/v1/behind?limit=2", "")
 	var advice struct {
@@ -196,7 +196,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}
 	Must(t, json.Unmarshal([]byte(body), &advice))
 	if status != http.StatusOK || len(advice.Behind) != 2 || advice.Next == "" {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("got %d %s, want 200 with 2 secondaries that are behind, and advice", status, body)
 	}
 
 	// A --wait timeout reports that the change succeeded, and lists the lagging secondaries.
@@ -204,18 +204,18 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	if err == nil || !strings.Contains(out, "OK index=") ||
 		!strings.Contains(out, "the change succeeded, but some secondaries are still behind after 1s: ") ||
 		!strings.Contains(out, "zone.test. at "+unreachable+" (no response)") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("got %v, %s; want OK, then a failure that names the unreachable secondary", err, out)
 	}
 	a.Token = APIToken(t, c, "writer", "admin")
 	change := `{"ops":[{"do":"replace","name":"api.zone.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}]}`
 	status, body, header := a.Do("POST", "/eider/v1/changes?wait=secondaries&within=1s", fmt.Sprintf(change, 1))
 	if status != http.StatusOK || !strings.Contains(body, `"secondaries":{"arrived":false,"lacking":[{"zone":"zone.test."`) ||
 		header.Get("Eider-Arrived") != "false" {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("got %d %s, want 200 with the lacking secondaries and Eider-Arrived: false", status, body)
 	}
 	for _, invalid := range []string{"wait=some", "wait=secondaries&within=1", "wait=secondaries&within=11m"} {
 		if status, body, _ := a.Do("POST", "/eider/v1/changes?"+invalid, fmt.Sprintf(change, 2)); status != http.StatusUnprocessableEntity {
-			t.Errorf("%s: %d %s", invalid, status, body)
+			t.Errorf("%s: got %d %s, want 422", invalid, status, body)
 		}
 	}
 
@@ -232,7 +232,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	Run(t, c, "record", "add", "last.zone.test", "A", "192.0.2.9", "--wait", "2m")
 	status, body, _ = a.Do("GET", "/eider/v1/zones/zone.test./arrived?within=0s", "")
 	if status != http.StatusOK || body != `{"arrived":true}` {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("got %d %s, want 200 and that the zone has arrived", status, body)
 	}
 	Must(t, eidertest.Until("no secondary is behind", func() bool {
 		out, err := c.Run("zone", "where", SocketOption(leader))
@@ -260,7 +260,7 @@ func TestManualSecondaryIsBehind(t *testing.T) {
 			out, err = c.Run("zone", "where", "zone.test", SocketOption(node))
 			return err == nil && strings.Contains(strings.Join(strings.Fields(out), " "), want)
 		}); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("%v; the last output was:\n%s", err, out)
 		}
 	}
 	advice := func(symptom string) string {

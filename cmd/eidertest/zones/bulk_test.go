@@ -65,12 +65,12 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 		case strings.Contains(lines[i], "CNAME"):
 			if !strings.HasPrefix(a, "REFUSED: cannot add a CNAME record to before.zone.test.: the name has other records") &&
 				!strings.HasPrefix(a, "UNAVAILABLE") {
-				t.Fatalf("%s: %s", lines[i], a)
+				t.Fatalf("%s: got %s, want a refusal of the CNAME, or UNAVAILABLE", lines[i], a)
 			}
 		case strings.HasPrefix(a, "UNAVAILABLE"):
 			unknown[name] = true
 		case !strings.HasPrefix(a, "OK") && !unknown[name]:
-			t.Fatalf("%s: %s", lines[i], a)
+			t.Fatalf("%s: got %s, want OK", lines[i], a)
 		default:
 			exists[name] = strings.HasPrefix(lines[i], "ADD")
 		}
@@ -115,7 +115,7 @@ func TestPipelinedLinesAreSigned(t *testing.T) {
 			want = "REFUSED: "
 		}
 		if !strings.HasPrefix(a, want) && !strings.HasPrefix(lines[i], "REMOVE") {
-			t.Fatalf("%s: %s", lines[i], a)
+			t.Fatalf("%s: got %s, want the prefix %q", lines[i], a, want)
 		}
 	}
 	VerifyZone(t, c, "after many lines")

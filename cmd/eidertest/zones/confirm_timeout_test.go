@@ -119,7 +119,7 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 			status, response, _ := api.DoWithRetry("POST", "/eider/v1/changes?confirm=1h",
 				`{"ops":[{"do":"delete","name":"www.zone.test.","type":"A"}]}`)
 			if status != 200 {
-				t.Fatal(response)
+				t.Fatalf("the unconfirmed change returned %d %s, want 200", status, response)
 			}
 			return TrialID(t, response)
 		}},

@@ -23,7 +23,7 @@ func TestManualDelegation(t *testing.T) {
 		Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
 		out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH")}, "", "sh", "-eu", "-c", lines)
 		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 		}
 		return out
 	}

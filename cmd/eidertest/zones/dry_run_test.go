@@ -60,7 +60,7 @@ func TestDryRun(t *testing.T) {
 		status, body, _ := a.Do(tt.method, tt.path+"?dry_run=1", tt.body)
 		var dryRun result
 		if status != http.StatusOK || json.Unmarshal([]byte(body), &dryRun) != nil || !dryRun.DryRun {
-			t.Fatalf("%s: %d %s", tt.rule, status, body)
+			t.Fatalf("%s: the dry run returned %d %s, want 200 and dry_run", tt.rule, status, body)
 		}
 		summary := ""
 		if len(dryRun.Diff) > 0 {
@@ -80,7 +80,7 @@ func TestDryRun(t *testing.T) {
 			t.Errorf("%s: the dry run changed the zones: %s, before %s", tt.rule, now, before)
 		}
 		if status, body, _ := a.Do(tt.method, tt.path, tt.body); status >= 300 {
-			t.Fatalf("%s: %d %s", tt.rule, status, body)
+			t.Fatalf("%s: the real request returned %d %s, want success", tt.rule, status, body)
 		}
 		for _, z := range dryRun.Zones {
 			if now := listZones(); tt.method != "DELETE" && !strings.Contains(now, strconv.Itoa(int(z.Serial))) {

@@ -58,7 +58,7 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 			case strings.HasPrefix(response, "OK"):
 				removed++
 			case !strings.HasPrefix(response, "REFUSED") || !strings.Contains(response, removalGuard):
-				t.Fatal(response)
+				t.Fatalf("got %s, want OK or a refusal by the guard", response)
 			}
 		}
 		if removed != 29 {

@@ -183,7 +183,7 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 		Must(t, err)
 		results, err := node.Propose(t.Context(), []record.Change{{Ops: []record.Op{op}}})
 		if err != nil || results[0].Status != record.OK {
-			t.Fatal(results, err)
+			t.Fatalf("Propose = %+v, %v; want OK", results, err)
 		}
 	}
 	const names = 100
@@ -305,7 +305,7 @@ func TestRestoreNearTheLimitOfRules(t *testing.T) {
 				Must(t, err)
 				results, err := node.Propose(t.Context(), []record.Change{change})
 				if err != nil || results[0].Status != record.OK {
-					t.Fatal(results, err)
+					t.Fatalf("Propose = %+v, %v; want OK", results, err)
 				}
 			}
 			_, err := node.FeatureLevel(t.Context())

@@ -169,7 +169,8 @@ func TestDeepVerification(t *testing.T) {
 		out, _ := cmd.CombinedOutput()
 		isOneLine := strings.Count(string(out), "\n") == 1
 		if cmd.ProcessState.ExitCode() != tt.status || !strings.Contains(string(out), tt.want) || (tt.status == 0 && !isOneLine) {
-			t.Errorf("%s: %v: %s", tt.rule, cmd.ProcessState, out)
+			t.Errorf("%s: got %v, %s; want the exit status %d and %q, in one line on success",
+				tt.rule, cmd.ProcessState, out, tt.status, tt.want)
 		}
 		if err := os.Remove(dir); err != nil {
 			t.Errorf("%s: temporary files remain: %v", tt.rule, err)

@@ -98,7 +98,7 @@ func TestSecondariesFollowRestore(t *testing.T) {
 			out, err := c.Run("restore", backup, "-c", c.Config)
 			if err == nil || !strings.Contains(out, "nothing was changed") ||
 				!strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "secret.key") {
-				t.Errorf("%s: %v %s", when, err, out)
+				t.Errorf("%s: restore returned %v, %s; want no change, and the advice to copy the secret_file", when, err, out)
 			}
 			if out := Run(t, c, "zone", "list") + Run(t, c, "acl", "list"); strings.Contains(out, "test") ||
 				strings.Contains(out, "transfer") {

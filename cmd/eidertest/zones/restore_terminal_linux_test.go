@@ -93,7 +93,7 @@ func TestDeepVerificationDoesNotBlameTheBackupForAFullDisk(t *testing.T) {
 		var exit *exec.ExitError
 		isUntested := errors.As(err, &exit) && exit.ExitCode() == 3 && strings.Contains(out, "TMPDIR")
 		if (err != nil && !isUntested) || strings.Contains(out, "damaged") {
-			t.Errorf("%s: %v: %s", size, err, out)
+			t.Errorf("%s: got %v, %s; want success or the exit status 3 with TMPDIR, and no mention of damage", size, err, out)
 		}
 	}
 }

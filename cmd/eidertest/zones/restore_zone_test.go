@@ -41,12 +41,12 @@ func TestRestoreOneZone(t *testing.T) {
 	} {
 		out, err := c.Run("restore", "-c", c.Config, "--zone", tt.zone, file)
 		if err == nil || !strings.Contains(out, "the backup has no zone "+tt.zone) || !strings.Contains(out, tt.want) {
-			t.Errorf("%s: %s", tt.zone, out)
+			t.Errorf("restoring %s printed %s, want a failure for the missing zone with %q", tt.zone, out, tt.want)
 		}
 	}
 	for _, bad := range [][]string{{"--zone", "zone.test", "--exact"}, {"--as", "x.test"}, {"--zone", "zone.test", "--as", "other.test"}} {
 		if out, err := c.Run(append(append([]string{"restore", "-c", c.Config}, bad...), file)...); err == nil {
-			t.Errorf("%v: %s", bad, out)
+			t.Errorf("restore %v succeeded, want a refusal: %s", bad, out)
 		}
 	}
 	RunEider(t, c, "restore", "-c", c.Config, "--zone", "zone.test", "--zone", "gone.test", file)

@@ -169,7 +169,7 @@ func TestReverseAutoNeedsFeatureLevel(t *testing.T) {
 	RunEider(t, c, "cluster", "wait", "--all", node)
 	RunEider(t, c, "zone", "create", AutoZone, "notify=off", "reverse=off", node)
 	if out, err := c.Run("zone", "set", AutoZone, "reverse=auto", node); err == nil || !strings.Contains(out, "feature level 6") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("zone set returned %v, want a refusal that names feature level 6:\n%s", err, out)
 	}
 }
 

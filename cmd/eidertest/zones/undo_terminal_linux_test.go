@@ -50,7 +50,7 @@ func TestUndoTakesThePrintedNumberAndAsksBeforeItDeletesAZone(t *testing.T) {
 		asked := strings.Contains(shown, "[y]es")
 		undone := strings.Contains(shown, "reversed change "+found[1]+": ")
 		if asked != tt.asks || undone != tt.undoes || (err == nil) != tt.undoes {
-			t.Errorf("%s: %v\n%s", tt.rule, err, shown)
+			t.Errorf("%s: undo returned %v; want a question: %t, and the change undone: %t\n%s", tt.rule, err, tt.asks, tt.undoes, shown)
 		}
 	}
 	for _, command := range []string{"record add --dry-run y.a.test A 192.0.2.1", "zone set a.test serial=unixtime"} {

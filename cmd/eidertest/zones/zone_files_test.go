@@ -108,7 +108,7 @@ func TestZoneFiles(t *testing.T) {
 	} {
 		out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
 		if (err == nil) != tt.ok {
-			t.Errorf("%s: %v\n%s", tt.rule, err, out)
+			t.Errorf("%s: zone load returned %v, want success: %t\n%s", tt.rule, err, tt.ok, out)
 		}
 		for _, want := range tt.want {
 			if !matchesPattern(want, out) {

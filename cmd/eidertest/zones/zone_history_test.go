@@ -167,7 +167,7 @@ func TestRacedRollbackOfManyChanges(t *testing.T) {
 		{"rollback", "zone.test", "x"},
 	} {
 		if out, err := c.Run(append(append([]string{"zone"}, args...), "-c", c.Config)...); err == nil {
-			t.Errorf("%q: %s", args, out)
+			t.Errorf("zone %q succeeded, want a refusal: %s", args, out)
 		}
 	}
 	var entries []struct {

@@ -76,7 +76,7 @@ func TestZoneReplace(t *testing.T) {
 		write(tt.text)
 		out, err := c.Run("zone", "replace", "-n", id, "-c", c.Config, "zone.test", path)
 		if err == nil || !strings.Contains(out, tt.want) {
-			t.Errorf("%s: %v, %q", tt.name, err, out)
+			t.Errorf("%s: got %v, %q; want a failure with %q", tt.name, err, out, tt.want)
 		}
 	}
 	if got := node.Data("h19999.large.zone.test.", dns.TypeA); len(got) != 1 {

@@ -60,7 +60,7 @@ func TestZoneSyncDetectsLateChanges(t *testing.T) {
 	}
 	direct := func(command string) {
 		if out, err := c.Run(append(strings.Fields(command), "-n", "0")...); err != nil {
-			t.Errorf("%s: %v\n%s", command, err, out)
+			t.Errorf("%s failed: %v\n%s", command, err, out)
 		}
 	}
 	once := func(command string) func() { return sync.OnceFunc(func() { direct(command) }) }

@@ -86,7 +86,7 @@ func TestZonesInGit(t *testing.T) {
 			RunEider(t, c, append(strings.Split(tt.direct, " "), "-c", c.Config)...)
 		}
 		if out, status := sh(tt.edit, ""); status != 0 {
-			t.Fatalf("%s: %s", tt.name, out)
+			t.Fatalf("%s: the edit failed: %s", tt.name, out)
 		}
 		var out string
 		var status int

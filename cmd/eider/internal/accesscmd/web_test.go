@@ -23,7 +23,7 @@ func TestWarnBlockedPort(t *testing.T) {
 		var stderr bytes.Buffer
 		warnBlockedPort(cli.NewContext(&cli.App{ErrWriter: &stderr}, nil, nil), tt.link)
 		if (stderr.Len() > 0) != tt.warns {
-			t.Errorf("%s: %q", tt.name, stderr.String())
+			t.Errorf("%s: printed %q, want a warning: %t", tt.name, stderr.String(), tt.warns)
 		}
 	}
 }

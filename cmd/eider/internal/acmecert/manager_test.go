@@ -274,7 +274,7 @@ func TestOnlyALostAccountIsReplaced(t *testing.T) {
 			got += " " + <-paths
 		}
 		if got != tt.want {
-			t.Errorf("%+v: %s (%v)", tt, got, err)
+			t.Errorf("%+v: requested %s (error %v), want %s", tt, got, err, tt.want)
 		}
 	}
 }
@@ -303,7 +303,7 @@ func TestSilentCADoesNotBlockAnother(t *testing.T) {
 func TestEnvironmentExcludesOtherHosts(t *testing.T) {
 	for url, isValid := range map[string]bool{"https://ca.invalid/": false, "http://127.0.0.1/": false, "https://127.0.0.1:1/dir": true} {
 		if err := CheckURL(url); (err == nil) != isValid {
-			t.Errorf("%s: %v", url, err)
+			t.Errorf("CheckURL(%s) = %v, want success: %t", url, err, isValid)
 		}
 	}
 }

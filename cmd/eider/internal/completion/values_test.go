@@ -11,7 +11,7 @@ func TestCompletedSettingsAreValid(t *testing.T) {
 	for key := range settingValues {
 		for _, word := range settingWords(nil, key+"=") {
 			if _, err := zoneconfig.ParseSettings(record.Root, []string{word}); err != nil {
-				t.Errorf("%s: %v", word, err)
+				t.Errorf("the completion %s is not a valid setting: %v", word, err)
 			}
 		}
 	}

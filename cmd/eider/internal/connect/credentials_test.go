@@ -50,7 +50,7 @@ func TestFlagsSelectTheCredential(t *testing.T) {
 					t.Errorf("error %v, want %q", err, tt.err)
 				}
 			case err != nil || got.Cert != tt.cert || got.Key != tt.key || (got.Token != "") != tt.hasToken:
-				t.Errorf("%+v, %v", got, err)
+				t.Errorf("got %+v, %v; want the certificate %q, the key %q and a token: %t", got, err, tt.cert, tt.key, tt.hasToken)
 			}
 		})
 	}

@@ -71,7 +71,7 @@ func TestACLThatRefusesUnlistedClientsCausesAWarning(t *testing.T) {
 	} {
 		for _, acl := range acls {
 			if got := withACLWarning("", acl); strings.HasPrefix(got, "query_acl") != want {
-				t.Errorf("%+v: %q", acl, got)
+				t.Errorf("%+v: got %q, want a warning about query_acl: %t", acl, got, want)
 			}
 		}
 	}
@@ -108,7 +108,7 @@ func TestNodeNamesAreValidAndDistinct(t *testing.T) {
 	for _, id := range []string{"0", "ns1", "NS1", "ns_1", "ns.1", "ns-1", "ns1-", "xn--1"} {
 		name := nodeName(id, "dns.test")
 		if parsed, _ := parseHostName(name); parsed != name || seen[name] {
-			t.Errorf("%s: %s", id, name)
+			t.Errorf("node %s has the name %s, want a valid host name that no other node has", id, name)
 		}
 		seen[name] = true
 	}
@@ -190,7 +190,7 @@ func TestAllowWorksInAnyStateAndSurvivesDisable(t *testing.T) {
 	err := errors.Join(apply(&client.HTTPSRequest{Allow: []string{"10.0.0.0/8"}}), apply(nil))
 	s.IsClosed = func(record.Name) bool { return false }
 	if err = errors.Join(err, apply(enable)); err != nil || settingsOf(clusterconfig.Read(st.View())).allow != "10.0.0.0/8" {
-		t.Errorf("%v, %v", err, clusterconfig.Read(st.View()))
+		t.Errorf("error %v, settings %v; want 10.0.0.0/8 to stay allowed", err, clusterconfig.Read(st.View()))
 	}
 }
 
@@ -219,7 +219,7 @@ func TestAnotherKeyForTheSameBindingCausesAWarning(t *testing.T) {
 	for _, tt := range []struct{ id, key, want string }{{"k1", "a2V5\n", ""}, {"k1", "b3RoZXI", untestedKey}, {"k2", "b3RoZXI", ""}} {
 		plan, err := s.Plan(t.Context(), st.View(), &client.HTTPSRequest{EABID: tt.id, EABKey: tt.key})
 		if err != nil || plan.Result.Warning != tt.want {
-			t.Errorf("%+v: %q, %v", tt, plan.Result.Warning, err)
+			t.Errorf("%+v: Plan warns %q, error %v; want the warning %q", tt, plan.Result.Warning, err, tt.want)
 		}
 	}
 }

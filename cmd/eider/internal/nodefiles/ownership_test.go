@@ -39,7 +39,7 @@ func TestRootPassesOnOnlyWhatTheOwnerOfALinkCanRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, _, err := readConfigured(dir, link); (err == nil) != tt.isRead {
-			t.Errorf("%s: %v", tt.rule, err)
+			t.Errorf("%s: readConfigured = %v, want success: %t", tt.rule, err, tt.isRead)
 		}
 		if err := CheckLinks(link); (err == nil) != (tt.linkOwner == 0) {
 			t.Errorf("%s, to write in a directory of root: %v", tt.rule, err)

@@ -20,7 +20,7 @@ func TestOutputIsEscaped(t *testing.T) {
 			w := &EscapingWriter{Out: &out}
 			for part := range slices.Chunk([]byte(text), size) {
 				if n, err := w.Write(part); n != len(part) || err != nil {
-					t.Fatal(n, err)
+					t.Fatalf("Write = %d, %v; want %d", n, err, len(part))
 				}
 			}
 			w.Flush()

@@ -44,7 +44,7 @@ func TestOwnershipIsRestoredWithoutShorteningLeases(t *testing.T) {
 			}
 			add.SetWriter(writer)
 			if results, _ := propose([]record.Change{add}); results[0].Status != record.OK {
-				t.Fatal(results[0].Reason)
+				t.Fatalf("adding the owned records failed: %s", results[0].Reason)
 			}
 
 			tt.current.RData, tt.saved.RData = op.Data[0], op.Data[0]

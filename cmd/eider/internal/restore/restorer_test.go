@@ -32,7 +32,7 @@ func openBackup(t *testing.T, ops ...record.Op) *Restorer {
 	if len(ops) > 0 {
 		change, _ := (&record.Change{Ops: ops}).AtLevel(record.Level8)
 		if res := st.Apply(change)[0]; res.Status != record.OK {
-			t.Fatal(res.Reason)
+			t.Fatalf("filling the backup failed: %s", res.Reason)
 		}
 	}
 	r := newRestorer(&backup.File{Store: st.Store})

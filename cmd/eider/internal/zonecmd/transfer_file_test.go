@@ -31,7 +31,7 @@ func TestOnlyTransfersThatBrokeOffAreRefused(t *testing.T) {
 			got = "complete"
 		}
 		if got != tt.want {
-			t.Errorf("%q: %s", tt, got)
+			t.Errorf("%q: the transfer counts as %q, want %q", tt, got, tt.want)
 		}
 	}
 }
