@@ -5,7 +5,7 @@ import "github.com/eider-dns/eider/store/record"
 // ConnectRequest is the request to give a program or a colleague access to names.
 type ConnectRequest struct {
 	Client     string   `json:"client"`               // such as certbot
-	Names      []string `json:"names"`                // only ACME clients take several
+	Names      []string `json:"names"`                // only ACME clients and colleagues take several
 	Address    string   `json:"address,omitempty"`    // of a secondary: ADDRESS[@PORT]
 	Credential string   `json:"credential,omitempty"` // name of the key, token or user; a program has a default
 	Life       string   `json:"life,omitempty"`       // of a token, for example "90d"; empty: it does not expire
@@ -26,7 +26,7 @@ type Connection struct {
 	Usage      string `json:"usage"`      // what to do with Text
 	Kind       string `json:"kind"`       // key, token or user
 	Credential string `json:"credential"` // its name
-	Existed    bool   `json:"existed"`    // the key is that of an earlier request
+	Existed    bool   `json:"existed"`    // the key is that of an earlier request, or the user exists and gets no Text
 	Rules      []int  `json:"rules"`      // numbers of its access rules
 	Index      uint64 `json:"index"`
 

@@ -48,7 +48,11 @@ func TestConnectMakesAllChangesOrNone(t *testing.T) {
 		{"certbot renews only with an absolute path", "POST", path, certbot, 200, "$PWD/rfc2136.ini"},
 		{"a secondary", "POST", path, `{"client":"nsd","names":["zone.test"],"address":"127.0.0.1@9"}`, 200, "request-xfr"},
 		{"a colleague", "POST", path, `{"client":"colleague","names":["zone.test"],"credential":"bob"}`, 200, "/ui/"},
-		{"an existing user", "POST", path, `{"client":"colleague","names":["zone.test"],"credential":"bob"}`, 422, "already exists"},
+		{
+			"a colleague gets further zones, and no new link", "POST", path,
+			`{"client":"colleague","names":["zone.test","full.test"],"credential":"bob"}`, 200, `{"text":"","usage":"the user signs in`,
+		},
+		{"the further rule", "GET", rules, "", 200, `"zone":"full.test."`},
 		{"an edit of another rule", "PUT", rules + "/2?expect=" + url.QueryEscape(rule), rule, 412, "differs"},
 		{"an edit of no rule", "PUT", rules + "/9", rule, 404, "rule 9"},
 		{"an edit has warnings", "PUT", rules + "/2?dry_run=1", strings.Replace(rule, "update", "query", 1), 200, "queries_closed"},
@@ -65,6 +69,9 @@ func TestConnectMakesAllChangesOrNone(t *testing.T) {
 		t.Errorf("a new user with a new rule caused a warning:\n%s", invitation)
 	}
 	WantTexts(t, invitation, "to open it on another computer, first run there")
+	WantTexts(t, Run(t, c, "connect", "colleague", "full.test", "--credential", "carol"), "kept the existing user carol")
+	Run(t, c, "user", "add", "dave", "--role", "read")
+	MustFail(t, c, "with the role read", "connect", "colleague", "zone.test", "--credential", "dave")
 	RunLines(t, c, "record add *.w.zone.test A 192.0.2.1", "record add a.b.w.zone.test A 192.0.2.1")
 	for name, want := range map[string]bool{"x.w": true, "x.y.w": true, "*.w": false, "b.w": false, "a.b.w": false, "x.b.w": false} {
 		if out := Run(t, c, "connect", "lego", name+".zone.test", "--dry-run"); strings.Contains(out, "through a wildcard") != want {

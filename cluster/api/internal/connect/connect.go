@@ -52,6 +52,11 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	}
 	text.Secret, text.Name, text.Zone = a.secret, escape(r.names[0]), escape(a.rules[0].Zone)
 	text.IsPrimary = a.isPrimary
+	if a.isKnownUser {
+		out.Usage = fmt.Sprintf("the user signs in as before; if the link or the password is lost, run `%s`",
+			suggest.Command("eider user reset %v", r.credential))
+		return out, nil
+	}
 	template := r.ID
 	if r.sendsUpdates() {
 		template, out.Usage = text.completeForUpdates(a.request, a.rules, a.nodesName)
@@ -102,11 +107,15 @@ func (a *attempt) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := a.findUser(); err != nil {
+		return err
+	}
 	existing, err := a.matchRules(view, a.rules, a.isConnectedTo(a.rules[0].Zone))
 	if err != nil {
 		return err
 	}
-	a.existed = a.kind == kindKey && (existing > 0 || a.isRepair(view))
+	hasKey := a.kind == kindKey && (existing > 0 || a.isRepair(view))
+	a.existed = hasKey || a.isKnownUser
 	if a.secret, err = a.obtainSecret(ctx); err != nil {
 		return err
 	}
@@ -132,7 +141,9 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 	a.warnClosedZone(view)
 	a.warnWildcards(view)
-	a.warnUsedName(view)
+	for _, name := range a.names {
+		a.warnUsedName(view, name)
+	}
 	if a.Purpose != forSecondary {
 		return nil
 	}
@@ -145,6 +156,31 @@ func (a *attempt) run(ctx context.Context) error {
 	return a.storeConnection(ctx)
 }
 
+// findUser sets isKnownUser. It returns an error if access rules do not apply to that user.
+func (a *attempt) findUser() error {
+	a.isKnownUser = false
+	if a.kind != kindUser {
+		return nil
+	}
+
+	users, err := a.sandbox.People()
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(users, func(u tokens.User) bool { return u.Name == a.credential })
+	if i < 0 {
+		return nil
+	}
+
+	if role := users[i].Role; role != tokens.Rules {
+		return invalid("credential", "the user %s already exists with the role %s, to which access rules do not apply; "+
+			"choose another name (--credential), or first run `%s`",
+			a.credential, role, suggest.Command("eider user set-role %v rules", a.credential))
+	}
+	a.isKnownUser = true
+	return nil
+}
+
 // algorithm is the TSIG algorithm that the templates name.
 const algorithm = "hmac-sha256"
 
@@ -152,6 +188,8 @@ const algorithm = "hmac-sha256"
 func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 	caller := operator.CallerOf(ctx)
 	switch {
+	case a.isKnownUser:
+		return "", nil
 	case a.existed:
 		key, err := a.cluster.Key(ctx, caller, a.key) // a sandbox has no audit log
 		if err == nil && key.Algorithm != algorithm {
@@ -202,8 +240,7 @@ func (a *attempt) warnWildcards(view operator.Reader) {
 }
 
 // warnUsedName reports the records at the name of a client that keep it from writing there, or below.
-func (a *attempt) warnUsedName(view operator.Reader) {
-	name := a.names[0]
+func (a *attempt) warnUsedName(view operator.Reader, name record.Name) {
 	zone, _ := view.ZoneOf(name)
 	if grants[a.Purpose].rule.Match == access.MatchSubtree && view.Get(zone.ID, name.Key(), record.TypeDNAME) != nil {
 		a.warnings = append(a.warnings, fmt.Sprintf("%v has a DNAME record, so the client can add no names below it", name))

@@ -25,13 +25,14 @@ const maxNames = 100
 // request is a valid client.ConnectRequest.
 type request struct {
 	Client
-	names      []record.Name
-	secondary  netip.AddrPort
-	kind       string
-	credential string
-	key        record.Name // the credential, if it is a key
-	life       string
-	wideRules  []int // IDs of the rules that narrow ones replace; set by matchRules
+	names       []record.Name
+	secondary   netip.AddrPort
+	kind        string
+	credential  string
+	key         record.Name // the credential, if it is a key
+	life        string
+	wideRules   []int // IDs of the rules that narrow ones replace; set by matchRules
+	isKnownUser bool  // the colleague has an account already; set by findUser
 
 	server   endpoint // given by the user; its host is empty otherwise
 	hasHooks bool
@@ -90,7 +91,7 @@ func (r *request) parseScope(in client.ConnectRequest) error {
 
 func (r *request) parseNames(texts []string) error {
 	limit := 1
-	if r.Purpose == forCertificates {
+	if r.Purpose == forCertificates || r.Purpose == forColleague {
 		limit = maxNames
 	}
 	switch {

@@ -127,6 +127,9 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConne
 		if i < 0 && isConnected && stored.Allow == access.Query {
 			continue
 		}
+		if i < 0 && r.isKnownUser { // there is no text
+			continue
+		}
 		if i < 0 {
 			return 0, invalid("credential",
 				"rule %d gives the %s %s other permissions; "+

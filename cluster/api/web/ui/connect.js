@@ -62,7 +62,8 @@ async function addAllZones(got, body) {
 
 /** @param {{text: string, usage: string, kind: string, credential: string, existed: boolean, catalog?: string}} got @param {object} body */
 async function showText(got, body) {
-  const title = got.kind === 'user' ? t.inviteLink(got.credential) : t.textFor(clients.find((c) => c.id === form.client)?.title ?? '');
+  const userTitle = got.existed ? t.connectClient : t.inviteLink(got.credential);
+  const title = got.kind === 'user' ? userTitle : t.textFor(clients.find((c) => c.id === form.client)?.title ?? '');
   const notes = got.catalog ? await addAllZones(got, body) : [];
   dispatchEvent(new Event('reloadpage'));
   showSecret(title, `${t.connected(got.kind, got.credential, got.existed)} ${sentence(got.usage)}`, reachable(got.text), notes);

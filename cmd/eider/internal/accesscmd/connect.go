@@ -26,8 +26,10 @@ func Connect() *cli.Command {
 	return command.Client(command.ChangesAccess, "connect", "give a program access, and print its configuration", "CLIENT [NAME...]",
 		command.Help("Creates a credential, the narrowest access rule and, for a secondary, the NOTIFY target: all or nothing.\n"+
 			"Only the text for the client goes to standard output. A repetition prints the same key, and replaces no secret.\n"+
-			"CLIENT is certbot, lego or cert-manager, with the names of a certificate; external-dns or colleague, with the name\n"+
-			"at and below which it may write; router, with its host name; or bind, knot or nsd as a secondary, with a zone.\n"+
+			"CLIENT is certbot, lego or cert-manager, with the names of a certificate; external-dns, with the name\n"+
+			"at and below which it may write; colleague, with such names; router, with its host name; "+
+			"or bind, knot or nsd as a secondary, with a zone.\n"+
+			"If a colleague is already a user with the role rules, the command only adds the access rules.\n"+
 			"lego, cert-manager and external-dns get the name of the working nodes, if `eider zone mname --follow-nodes` or\n"+
 			"`eider https enable` has created one. certbot's plug-in takes only one address; with --hooks, certbot tries all nodes.\n"+
 			"With --all-zones, a secondary follows a catalog of all current and future zones. Zones with rules for queries or views,\n"+
@@ -35,6 +37,7 @@ func Connect() *cli.Command {
 			"eider connect certbot example.org www.example.org > rfc2136.ini",
 			"eider connect certbot example.org --hooks > eider-hook.sh",
 			"eider connect external-dns example.org --server eider.dns.svc",
+			"eider connect colleague example.org example.net --credential bob@example.org",
 			"eider connect router home.example.org",
 			"eider connect knot example.org --address 192.0.2.53",
 			"eider connect knot --all-zones --address 192.0.2.53"),
@@ -97,7 +100,7 @@ func connectClient(ctx context.Context, c *cli.Context, node *client.Client, in 
 	}
 	output.Notice(c, "%s %s %s; its access rules: %s", verb, out.Kind, out.Credential, strings.Trim(fmt.Sprint(out.Rules), "[]"))
 	output.Notice(c, "%s", out.Usage)
-	if out.Kind == "user" {
+	if out.Kind == "user" && !out.Existed {
 		explainTunnel(c, node, strings.TrimSpace(out.Text))
 	}
 	return nil
