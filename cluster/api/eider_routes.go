@@ -52,6 +52,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			parameters.RRsets, nil, rrsetsPage{}, 200, getRRsets).AllowRules(),
 
 		endpoint.Handle(client.RouteRRsets.Route, getAllRRsets).AllowRules(),
+		endpoint.Handle(client.RouteReplacements.Route, getReplacements).AllowRules(),
 
 		endpoint.Handle(client.RouteOwners.Route, endpoint.OnView(getOwners)).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/owners", readRole, "count the records of each owner in a zone", nil,
@@ -77,6 +78,8 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(post, endpoint.EiderPath+"/changes/{change}/undo", adminRole,
 			"reverse a change of the history, and keep later changes",
 			endpoint.ChangeParameters, nil, endpoint.ChangeResult{}, 200, postUndoChange).WithAdmin().AllowRules(),
+		endpoint.Handle(client.RouteUndoable.Route, getUndoable).AllowRules(),
+		endpoint.Handle(client.RouteUndoChanges.Route, postUndoChanges).WithAdmin().AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/trials", readRole,
 			"list changes that are undone unless they are confirmed, earliest deadline first",
 			nil, nil, []client.Trial{}, 200, endpoint.OnView(getUnconfirmed)).AllowRules(),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -26,6 +27,16 @@ type parseBody struct {
 	Records endpoint.BoundedList[fieldsBody] `json:"records"`
 	Text    string                           `json:"text"` // lines in zone file syntax
 	File    *fileBody                        `json:"file"` // instead of all other members
+
+	Replace *replaceBody `json:"replace"` // applied to the data of the records before they are parsed
+
+	isReplaced []bool // for each record, with Replace
+}
+
+// replaceBody is an address or a word, and its replacement.
+type replaceBody struct {
+	Old string `json:"old"`
+	New string `json:"new"`
 }
 
 // fileBody is a zone file whose zone is unknown.
@@ -80,6 +91,7 @@ type parsedRecord struct {
 	Line         int      `json:"line,omitempty"`
 	Explicit     bool     `json:"explicit,omitempty"`  // the line has a TTL or a class
 	ReadOnly     bool     `json:"read_only,omitempty"` // for role rules: no access rule lets the caller change its RRset
+	Replaced     bool     `json:"replaced,omitempty"`  // its data contained replace.old
 }
 
 // inputProblem is an error or a warning about typed input.
@@ -116,6 +128,9 @@ func postParse(c *endpoint.Call) error {
 	case len(zones) > maxParsedZones || len(zones)*body.size() > maxParsedBytes:
 		return endpoint.Errorf(http.StatusRequestEntityTooLarge, "too many records or zones; send fewer at a time")
 	}
+	if err := body.prepareReplacement(len(zones)); err != nil {
+		return err
+	}
 	out := parseResult{Zones: []parsedZone{}, Records: []parsedRecord{}, Errors: []inputProblem{}, Warnings: []inputProblem{}}
 	if view := c.Backend.Here(); view != nil {
 		defer view.Close()
@@ -126,6 +141,35 @@ func postParse(c *endpoint.Call) error {
 		out.addZone(zone, &body)
 	}
 	return c.WriteJSON(http.StatusOK, out)
+}
+
+// prepareReplacement applies b.Replace to the data of the records, which are parsed for a number of zones.
+func (b *parseBody) prepareReplacement(zones int) error {
+	if b.Replace == nil {
+		return nil
+	}
+
+	hasParts := slices.ContainsFunc(b.Records, func(r fieldsBody) bool { return r.Parts != nil })
+	if b.Text != "" || b.File != nil || hasParts {
+		return endpoint.InvalidField("replace", "only the member data of records can be replaced")
+	}
+	r, err := newReplacement(b.Replace.Old, b.Replace.New)
+	if err != nil {
+		return err
+	}
+
+	b.isReplaced = make([]bool, len(b.Records))
+	size := b.size()
+	for i := range b.Records {
+		data := &b.Records[i].Data
+		size -= len(*data)
+		*data, b.isReplaced[i] = r.apply(*data)
+		size += len(*data)
+		if zones*size > maxParsedBytes {
+			return endpoint.Errorf(http.StatusRequestEntityTooLarge, "the replacement makes the records too long; send fewer at a time")
+		}
+	}
+	return nil
 }
 
 // zones returns the zone of an SOA record at the start of the file, or else the zone after which
@@ -175,6 +219,7 @@ func (out *parseResult) addZone(zone string, body *parseBody) {
 			parsed = newParsedRecord(out.view, parser.Zone, &rr)
 			out.addProblems(&parser, &i)
 		}
+		parsed.Replaced = body.isReplaced != nil && body.isReplaced[i]
 		out.Records = append(out.Records, parsed)
 	}
 }

@@ -23,6 +23,7 @@ type rrsetSearch struct {
 	match func(string) bool
 	types []record.Type  // empty: all types except generated records
 	name  record.Name    // only this owner name; empty: all names
+	zone  record.Name    // for searchZones: only this existing zone; empty: all zones
 	owner record.OwnerID // only RRsets with a record of this owner; empty: all
 	limit int
 
@@ -203,51 +204,67 @@ func getAllRRsets(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	text, rest, _ := strings.Cut(c.R.URL.Query().Get("after"), " ")
-	cursor, err := parseCursor(rest)
-	if err != nil {
-		return err
-	}
-	var from record.Name
-	if text != "" {
-		if from, err = endpoint.ParseZoneID(text); err != nil {
-			return err
-		}
-	}
 	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
+
 	out := client.SearchPage{RRsets: []client.ZoneRRset{}}
-	searchZone := func(z record.Zone) bool {
+	out.Next, err = search.searchZones(c, view, func(z record.Zone, row endpoint.RRset) {
 		secondary := view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil
-		end, more := search.searchZone(view, z, cursor, func(row endpoint.RRset) {
-			out.RRsets = append(out.RRsets, client.ZoneRRset{Zone: z.Apex.String(), Secondary: secondary, RRset: row})
-		})
+		out.RRsets = append(out.RRsets, client.ZoneRRset{Zone: z.Apex.String(), Secondary: secondary, RRset: row})
+	})
+	if err != nil {
+		return err
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+// searchZones calls add for each match on the page that a request selects, and returns the start of the
+// next page, or "".
+func (search *rrsetSearch) searchZones(
+	c *endpoint.Call, view operator.Reader, add func(record.Zone, endpoint.RRset),
+) (next string, err error) {
+	text, rest, _ := strings.Cut(c.R.URL.Query().Get("after"), " ")
+	cursor, err := parseCursor(rest)
+	if err != nil {
+		return "", err
+	}
+	var from record.Name
+	if text != "" {
+		if from, err = endpoint.ParseZoneID(text); err != nil {
+			return "", err
+		}
+	}
+
+	searchZone := func(z record.Zone) bool {
+		end, more := search.searchZone(view, z, cursor, func(row endpoint.RRset) { add(z, row) })
 		cursor = (rrsetCursor{})
 		if more {
-			out.Next = z.Apex.String()
+			next = z.Apex.String()
 			if end.owner != "" {
-				out.Next += " " + end.String()
+				next += " " + end.String()
 			}
 		}
 		return !more && c.R.Context().Err() == nil
 	}
-	if search.name != "" {
-		if z, ok := view.ZoneOf(search.name); ok {
+
+	if only := cmp.Or(search.zone, search.name); only != "" {
+		if z, ok := view.ZoneOf(only); ok {
 			searchZone(z)
 		}
-		return c.WriteJSON(http.StatusOK, out)
+		return next, nil
 	}
 	if z, ok := view.ZoneOf(from); ok && from != "" && z.Apex.Equal(from) && !searchZone(z) {
-		return c.WriteJSON(http.StatusOK, out)
+		return next, nil
 	}
+
 	cursor = rrsetCursor{} // the zone of the cursor may have been deleted
 	for z := range operator.ZonesAfter(view, from) {
 		if !searchZone(z) {
 			break
 		}
 	}
-	return c.WriteJSON(http.StatusOK, out)
+	return next, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -33,27 +34,15 @@ func postUndoChange(c *endpoint.Call) error {
 	defer view.Close()
 	all := endpoint.Unrestricted(view)
 	change, err := history.FindChange(all, number)
-	visible := slices.DeleteFunc(slices.Clone(change.Parts), func(part store.JournalEntry) bool {
-		return !endpoint.IsChangeVisible(view, part.Zone, change.Attribution.Owner) || endpoint.IsOfFormerZone(view, part.Zone, part.Index)
-	})
+	visible := slices.DeleteFunc(slices.Clone(change.Parts), func(part store.JournalEntry) bool { return !isPartVisible(view, &part) })
 	if len(visible) == 0 && c.IsRestricted() {
 		err = history.UnknownChangeError(number)
 	}
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)
 	}
-	if t, pending := change.Trial(all); pending && c.IsRestricted() {
-		if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(own client.Trial) bool { return own.ID == t.ID }) {
-			return endpoint.Errorf(http.StatusConflict,
-				"change %d is waiting for confirmation, so only its author or an administrator can undo it; %s", number, c.AdminContacts())
-		}
-		return endpoint.Errorf(http.StatusConflict, "change %d is waiting for confirmation; use POST %s/trials/%s/undo",
-			number, endpoint.EiderPath, t.ID)
-	}
-	apex := visible[0].Zone
-	change.Limited = endpoint.IsLimited(view, apex)
-	if change.Limited && change.Attribution.Author != record.Author(c.Caller.Who) {
-		return c.CheckUnlimited(view, apex, "undo a change of "+change.Attribution.Author)
+	if err := authorizeUndo(c, view, &change, visible); err != nil {
+		return err
 	}
 	plan, err := c.Admin.PlanUndo(all, &change, options)
 	mayNameAnyZone := err != nil && !errors.Is(err, history.ErrConflict)
@@ -64,7 +53,37 @@ func postUndoChange(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.Errorf(http.StatusConflict, "%v", endpoint.VisibilityOf(view).Error(err))
 	}
-	return submitPlan(c, apex, &plan)
+	return submitPlan(c, visible[0].Zone, &plan)
+}
+
+// isPartVisible reports whether a view reveals the effect of a change on one zone.
+func isPartVisible(view operator.Reader, part *store.JournalEntry) bool {
+	return endpoint.IsChangeVisible(view, part.Zone, part.Attribution.Owner) && !endpoint.IsOfFormerZone(view, part.Zone, part.Index)
+}
+
+// authorizeUndo returns an error if a restricted caller may not undo a change, of which it sees at least
+// one part. It sets change.Limited. The permissions for the records are checked with the undo itself.
+func authorizeUndo(c *endpoint.Call, view operator.Reader, change *history.Change, visible []store.JournalEntry) error {
+	if !c.IsRestricted() {
+		return nil
+	}
+
+	if t, pending := change.Trial(endpoint.Unrestricted(view)); pending {
+		if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(own client.Trial) bool { return own.ID == t.ID }) {
+			return endpoint.Errorf(http.StatusConflict,
+				"change %d is waiting for confirmation, so only its author or an administrator can undo it; %s",
+				change.Number, c.AdminContacts())
+		}
+		return endpoint.Errorf(http.StatusConflict, "change %d is waiting for confirmation; use POST %s/trials/%s/undo",
+			change.Number, endpoint.EiderPath, t.ID)
+	}
+
+	apex := visible[0].Zone
+	change.Limited = endpoint.IsLimited(view, apex)
+	if change.Limited && change.Attribution.Author != record.Author(c.Caller.Who) {
+		return c.CheckUnlimited(view, apex, "undo a change of "+change.Attribution.Author)
+	}
+	return nil
 }
 
 // changesOtherZones reports whether an undo has ops outside of the zones of some parts of its change.

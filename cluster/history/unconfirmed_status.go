@@ -43,12 +43,21 @@ func (s undoStatus) addLater(zone record.Name, number uint64, a *record.Attribut
 	if a.Undoes == "" || s.undone(number, a) == statusUndone {
 		return
 	}
-	if s.partly[a.Undoes] == nil {
-		s.partly[a.Undoes] = map[record.Name]bool{}
+	for _, ref := range undoneRefs(a) {
+		if s.partly[ref] == nil {
+			s.partly[ref] = map[record.Name]bool{}
+		}
+		if _, known := s.partly[ref][zone]; !known {
+			s.partly[ref][zone] = a.Partly
+		}
 	}
-	if _, known := s.partly[a.Undoes][zone]; !known {
-		s.partly[a.Undoes][zone] = a.Partly
-	}
+}
+
+// isUndoneIn reports whether a change is undone completely, or has an undo in a zone.
+func (s undoStatus) isUndoneIn(zone record.Name, number uint64, a *record.Attribution) bool {
+	_, byNumber := s.partly[record.ChangeRef(number)][zone]
+	_, byID := s.partly[a.Trial][zone]
+	return byNumber || byID || s.undone(number, a) == statusUndone
 }
 
 // undone returns statusUndone, statusPartlyUndone or "" for a change.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // ErrNoChange is wrapped by errors about a change that is not in the history, or not completely.
@@ -21,6 +22,11 @@ type Change struct {
 	// Limited is set by the caller if the owner of the change undoes it, and is limited to its own
 	// records.
 	Limited bool
+
+	isPartial   bool      // Parts lacks zones in which the change stays in effect
+	members     []*Change // of a batch (undo_batch.go), newest first; the other fields are those of the first
+	names       nameSet   // of a member: the names that it has changed
+	isRemainder bool      // see Split
 }
 
 // FindChange returns the change with this number.
@@ -86,13 +92,20 @@ func (c *Change) effects(view View) (zones []record.TrialZone) {
 // caller adds the owner and the override to the change.
 func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 	if t, pending := c.Trial(r.View); pending {
+		if c.isPartial {
+			return Plan{}, fmt.Errorf("change %d is waiting for confirmation, and can only be undone in all its zones: `%s`",
+				c.Number, suggest.Command("eider undo %v", c.Number))
+		}
 		return r.UndoTrial(&t)
 	}
+
+	numbers := c.Numbers()
 	plan, err := planWithNameServers(func(nameServers nameSet) (Plan, error) {
 		plan := Plan{Omissions: Omissions{owner: c.Attribution.Owner}}
 		for _, effects := range c.effects(r.View) {
 			u := zoneUndo{Restorer: r, plan: &plan, effects: &effects, owner: plan.owner, limited: c.Limited, nameServers: nameServers}
-			u.isPart = func(d *store.Diff) bool { return d.Change == c.Number }
+			u.isPart = func(d *store.Diff) bool { return slices.Contains(numbers, d.Change) }
+			u.batchNames = c.batchNames()
 			if err := u.run(); err != nil {
 				return Plan{}, err
 			}
@@ -108,7 +121,8 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 				c.Number, left.explainNotUndone())
 		}}
 	}
-	r.attribute(&plan, record.ChangeRef(c.Number), c.Attribution.String())
+	r.attribute(&plan, record.ChangeRef(c.Number), c.Attribution.String(), numbers...)
+	plan.Change.Partly = plan.Change.Partly || c.isPartial
 	r.finish(&plan)
 	if err := plan.checkSize(); err != nil {
 		return Plan{}, fmt.Errorf("cannot undo change %d: %w; use `eider zone rollback --force`, or load a zone file", c.Number, err)

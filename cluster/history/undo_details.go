@@ -2,6 +2,8 @@ package history
 
 import (
 	"encoding/json"
+	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
@@ -16,6 +18,28 @@ type undoDetails struct {
 	Owner record.OwnerID `json:"owner,omitempty"` // as which that change was made
 	Left  []omission     `json:"left,omitempty"`
 	More  int            `json:"more,omitempty"` // number of further omissions
+
+	// Steps lists the further changes of a batch: each number is that much lower than the previous one.
+	Steps []uint64 `json:"steps,omitempty"`
+}
+
+// undoneRefs returns the changes that a change has undone, in the form of record.Attribution.Undoes.
+func undoneRefs(a *record.Attribution) []string {
+	if a.Undoes == "" {
+		return nil
+	}
+
+	refs := []string{a.Undoes}
+	number, err := strconv.ParseUint(strings.TrimPrefix(a.Undoes, "#"), 10, 64)
+	if err != nil || a.Details == "" { // the ID of an unconfirmed change, or an undo below record.UndoLevel
+		return refs
+	}
+
+	for _, step := range decodeDetails(a.Details).Steps {
+		number -= step
+		refs = append(refs, record.ChangeRef(number))
+	}
+	return refs
 }
 
 // encode omits the last omissions if they do not fit.
@@ -38,6 +62,12 @@ func (d undoDetails) String() string {
 	var left Omissions
 	left.add(d.Left...)
 	var parts []string
+	switch count := len(d.Steps); {
+	case count == 1:
+		parts = append(parts, "and 1 earlier change")
+	case count > 1:
+		parts = append(parts, fmt.Sprintf("and %d earlier changes", count))
+	}
 	if len(d.Left)+d.More > 0 {
 		parts = append(parts, "but for "+listItems(left.NotUndone, d.More))
 	}
@@ -48,10 +78,16 @@ func (d undoDetails) String() string {
 }
 
 // attribute marks the change of a plan as the undo of another one. id is the value for
-// record.Change.Undoes, and by the author and reason of that change.
-func (r *Restorer) attribute(p *Plan, id, by string) {
+// record.Change.Undoes, and by the author and reason of that change. For a batch, numbers has those of
+// all its changes, newest first.
+func (r *Restorer) attribute(p *Plan, id, by string, numbers ...uint64) {
 	details := undoDetails{Of: briefText(by), Owner: p.owner, Left: p.items}
 	c := &p.Change
+	for i := 1; i < len(numbers); i++ {
+		details.Steps = append(details.Steps, numbers[i-1]-numbers[i])
+		c.Level = record.BatchUndoLevel
+	}
+
 	c.Undoes = id
 	c.Partly = len(p.items) > 0
 	if featureLevel(r.View) >= record.UndoLevel {

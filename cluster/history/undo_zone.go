@@ -25,6 +25,7 @@ type zoneUndo struct {
 	contentDone      bool        // an earlier step has restored the records
 	laterUnconfirmed []OpenTrial // later unconfirmed changes
 	nameServers      nameSet     // see planWithNameServers
+	batchNames       nameSet     // the names of a batch; nil for a single change
 }
 
 // skip records a property of the whole zone that is not undone, since it was changed again.
@@ -168,6 +169,9 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 	if first, last := s.span(u.isPart); first > 0 {
 		return first - 1, last, nil
 	}
+	if u.batchNames != nil {
+		return 0, 0, errBrokenBatch
+	}
 	if u.effects.Attributes {
 		subject := "the owners, leases and comments of " + u.effects.Zone + ", which the history no longer has"
 		u.plan.add(omission{Zone: u.effects.Zone, Subject: subject})
@@ -191,7 +195,8 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	empty.Change.Pre, empty.Change.Ops = slices.Clip(empty.Change.Pre), slices.Clip(empty.Change.Ops)
 	s := versionsOf(u.View, zone)
 	err := u.planContent(s)
-	if err == nil && !u.fits(u.plan.Change.Ops) && (s.preferRetained() || u.direct) {
+	isTooLarge := err == nil && !u.fits(u.plan.Change.Ops)
+	if isTooLarge && u.batchNames == nil && (s.preferRetained() || u.direct) { // a batch is split instead
 		*u.plan = empty
 		u.direct = false
 		u.directTooLarge = true
@@ -234,6 +239,11 @@ func (u *zoneUndo) planContent(s *versions) error {
 	names := c.addReleasedComments()
 	c.restore = u.newZoneRestore(u.plan, s, first, c.before)
 	switch previous := s.reachable(first); {
+	case u.batchNames != nil:
+		if previous[last] < 0 {
+			return errBrokenBatch
+		}
+		maps.Copy(names, u.batchNames)
 	case previous[last] >= 0 && (c.before.base.ID == zone.ID || c.after.base.ID != zone.ID):
 		// Diffs lead through the change, so they contain every name that it affected.
 		for _, d := range s.path(previous, last) {
@@ -458,7 +468,7 @@ func (u *zoneUndo) undoDeletion(apex record.Name) error {
 // removedViews returns the ops that remove the records of unknown views from the deleted zone, and
 // the omissions that describe them.
 func (u *zoneUndo) removedViews(apex record.Name) (removals []record.Op, left []omission) {
-	state, hasViews := u.View.(interface{ ClientViews() []record.ClientView })
+	state, hasViews := withoutSecuredHistory(u.View).(interface{ ClientViews() []record.ClientView })
 	versions := u.View.KeptOf(apex)
 	at := slices.IndexFunc(versions, func(k store.ZoneVersion) bool { return k.Deleted && k.Serial == u.effects.From })
 	if !hasViews || at < 0 {

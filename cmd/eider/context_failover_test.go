@@ -43,6 +43,7 @@ var commandTour = []tourStep{
 	{line: "eider record ttl www.%.test A 60"},
 	{line: "eider record comment www.%.test A hello"},
 	{line: "eider record remove www.%.test A 192.0.2.3"},
+	{line: "eider record replace 192.0.2.2 192.0.2.4 --zone %.test --yes"},
 	{line: "eider record list www.%.test --consistency linearizable"},
 	{line: "eider record show www.%.test"},
 	{line: "eider record explain www.%.test --from 192.0.2.1"},

@@ -53,6 +53,7 @@ var features = []struct {
 	{Level11, "the daily verification of delegations, and that after dnssec ds-seen"},
 	{Level11, "a mark on promoted zones that outlasts the history (zone promote)"},
 	{Level11, "the list of connected secondaries, and catalogs that a restore holds back"},
+	{Level11, "one undo for many changes of a zone (undo --since)"},
 	{Level11, "alerts and heartbeats (alert add)"},
 	{Level11, "warnings about stolen keys after a rekey (key list-stolen, key accept-stolen)"},
 	{Level11, "a TTL of 20 seconds for the name of `eider https`"},

@@ -185,4 +185,6 @@ const (
 	// NodesTTLLevel is the feature level from which the addresses of the nodes keep NodesTTL if another
 	// writer states a longer TTL, and from which those of OwnerHTTPS get it.
 	NodesTTLLevel = Level11
+	// BatchUndoLevel is the feature level from which one undo can name several changes.
+	BatchUndoLevel = Level11
 )

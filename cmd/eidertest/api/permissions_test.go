@@ -75,6 +75,7 @@ func TestRoutePermissions(t *testing.T) {
 		"/eider/v1/zones/{zone}/diff":          "?from=1",
 		"/eider/v1/zones/{zone}/rollback":      "?serial=1",
 		"/eider/v1/lookup":                     "?name=www.{zone}.&type=TXT",
+		"/eider/v1/replacements":               "?old=" + secretWord + "&new=other",
 		"/eider/v1/may":                        "?name=www.{zone}.&type=A",
 		"/eider/v1/changes":                    "?diff=1&all=1",
 		"/eider/v1/zones/{zone}/history":       "?diff=1&all=1",

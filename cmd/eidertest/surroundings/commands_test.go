@@ -21,6 +21,7 @@ var excusedCommands = []struct {
 			"record add", "record remove", "record ttl", "console", "confirm", "zone edit", "zone replace", "zone rollback",
 		},
 	},
+	{"it sends ordinary transactions on records, which reach other servers like those of `record set`", []string{"record replace"}},
 	{"it changes records, and with --follow-nodes the leader does; TestLongClientsSurviveAnyNode judges that", []string{"zone mname"}},
 	{"it creates, changes and deletes zones with the same changes as `zone load` and `zone delete`", []string{"zone sync"}},
 	{"it only sends requests to the routes of the other commands", []string{"api"}},

@@ -14,12 +14,9 @@ export function canonicalAddress(text) {
   return /^[\da-f:.]+$/i.test(text) && URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : '';
 }
 
-/** @param {string} data @param {string} address canonical @param {string} replacement */
-export const replaceAddress = (data, address, replacement) =>
-  data.replace(address.includes(':') ? v6Words : v4Words, (word) => (canonicalAddress(word) === address ? replacement : word));
-
 /** @param {string} data @param {string} address canonical */
-export const hasAddress = (data, address) => replaceAddress(data, address, '') !== data;
+export const hasAddress = (data, address) =>
+  (data.match(address.includes(':') ? v6Words : v4Words) ?? []).some((word) => canonicalAddress(word) === address);
 
 /** Whether a name has whole labels that look like the address, as in ip6.arpa. @param {string} name @param {string} address */
 export const hasAddressLabels = (name, address) => `.${name}.`.includes(`.${address}.`);

@@ -1,5 +1,5 @@
 // The search for records in all zones, and bulk changes of its results.
-import { canonicalAddress, hasAddress, hasAddressLabels, replaceAddress } from './addresses.js';
+import { canonicalAddress, hasAddress, hasAddressLabels } from './addresses.js';
 import { get } from './api.js';
 import { displayName, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
@@ -111,15 +111,6 @@ function hitsOf(set) {
 /** Whether the user can change the record here. @param {Hit} hit */
 const isEditable = (hit) => mayChange(hit.set) && !hit.set.secondary && !hit.isDisabled && hit.set.type !== 'SOA';
 
-/** Replaces an address, or a text unless it is part of a longer word. @param {string} data */
-function replaceText(data) {
-  if (!edit.from) return data;
-  const address = canonicalAddress(edit.from.trim());
-  if (address) return replaceAddress(data, address, edit.to.trim());
-  const literal = edit.from.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
-  return data.replace(new RegExp(`(?<![\\w-])${literal}(?![\\w-])`, 'gi'), () => edit.to);
-}
-
 /** A record after the staged changes, with its data as a form shows it; null if it is removed. @param {Hit} hit */
 function stagedRecord({ set, i }) {
   const record = staged.stagedValue(set.zone, set, set.records[i]);
@@ -156,20 +147,48 @@ const showError = (at) => (/** @type {Error} */ e) => {
   redraw();
 };
 
-/** Stages the replacement, if the server accepts all new data. @param {Hit[]} hits */
-async function replaceInHits(hits) {
-  const typed = hits.map((hit) => {
+/** The records of hits after the staged changes, as the server parses them. @param {Hit[]} hits */
+const fieldsOf = (hits) =>
+  hits.map((hit) => {
     const { set, one } = hit;
-    return { zone: set.zone, name: set.name, view: one.view, type: one.type, data: replaceText(stagedRecord(hit)?.text ?? '') };
+    return { zone: set.zone, name: set.name, view: one.view, type: one.type, data: stagedRecord(hit)?.text ?? '' };
   });
+
+/** Stages the replacement in the records that match, if the server accepts all new data. @param {Hit[]} picked */
+async function replaceInHits(picked) {
   try {
-    const parsed = await parseFields(typed);
+    const all = await parseFields(fieldsOf(picked), { old: edit.from, new: edit.to });
+    const hits = picked.filter((_, at) => all[at].replaced);
+    const parsed = all.filter((one) => one.replaced);
+    if (!hits.length) throw new Error(t.nothingToReplace);
+
     const bad = parsed.findIndex((one) => one.error);
-    if (bad >= 0) throw new Error(`${displayName(typed[bad].name)} ${typed[bad].type}: ${parsed[bad].error?.text}`);
+    if (bad >= 0) throw new Error(`${displayName(hits[bad].set.name)} ${hits[bad].one.type}: ${parsed[bad].error?.text}`);
     stageHits(hits, (hit, at) => stageParsed(parsed[at], hit.set, keyOf(hit)));
   } catch (e) {
     showError('to')(/** @type {Error} */ (e));
   }
+}
+
+/** The records and zones that the replacement would change, for the text and the records in `key`. */
+const matches = { key: '', records: 0, zones: 0, isCounting: false };
+
+/** Returns the matches among the selected records, or null while the server counts them. @param {Hit[]} picked */
+function countMatches(picked) {
+  const fields = fieldsOf(picked);
+  const key = JSON.stringify([edit.from, fields]);
+  if (key === matches.key) return matches;
+  if (matches.isCounting) return null; // the redraw after that request starts the next one
+
+  matches.isCounting = true;
+  parseFields(fields, { old: edit.from, new: edit.from })
+    .catch(() => []) // submitting the form shows the error
+    .then((parsed) => {
+      const zones = parsed.filter((one) => one.replaced).map((one) => one.zone);
+      Object.assign(matches, { key, records: zones.length, zones: new Set(zones).size, isCounting: false });
+      redraw();
+    });
+  return null;
 }
 
 /**
@@ -196,28 +215,23 @@ const field = (name, label, props) =>
     }),
   );
 
-/** Whether the replacement changes a record. @param {Hit} hit */
-function isReplaced(hit) {
-  const data = stagedRecord(hit)?.text ?? '';
-  return replaceText(data) !== data;
-}
-
 /** @param {Hit[]} picked */
 function bulkForm(picked) {
-  const fits = edit.to.trim() && edit.to !== edit.from ? picked.filter(isReplaced) : [];
+  const isComplete = Boolean(edit.from.trim() && edit.to.trim()) && edit.to !== edit.from;
+  const counted = isComplete ? countMatches(picked) : null;
   return h(
     'form.everywhere',
     {
       key: 'bulk',
       onsubmit: (/** @type {Event} */ e) => {
         e.preventDefault();
-        if (fits.length) stageAndReview(() => replaceInHits(fits));
+        if (isComplete) stageAndReview(() => replaceInHits(picked));
       },
     },
     h('b', { key: 'n', role: 'status' }, t.selected(picked.length)),
     field('from', t.replaceFrom),
     field('to', t.replaceTo),
-    h('button.primary', { key: 'do', disabled: !fits.length }, t.replaceIn(fits.length, new Set(fits.map((hit) => hit.set.zone)).size)),
+    h('button.primary', { key: 'do', disabled: !isComplete }, t.replaceIn(counted?.records ?? 0, counted?.zones ?? 0)),
     field('ttl', t.colTTL, { placeholder: '5m' }),
     h('button', { key: 'set', type: 'button', disabled: !edit.ttl.trim(), onclick: () => setTTL(picked) }, t.setTTL),
     h('button.danger', { key: 'gone', type: 'button', onclick: () => stageAndReview(() => changeHits(picked, null)) }, t.removeButton),

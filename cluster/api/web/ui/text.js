@@ -755,7 +755,7 @@ export const t = {
     services: ['Kubernetes', 'Domain', 'The client manages its own addresses and aliases at and below this name', 'k8s.example.org'],
     address: ['Changing address', 'Host name', 'The client can only change the addresses of this name', 'home.example.org'],
     secondary: ['Secondary', 'Zone', 'The server can transfer this zone, and is notified of its changes', 'example.org'],
-    colleague: ['User', 'Zone or name', 'The user can change records at and below this name', 'example.org'],
+    colleague: ['User', 'Zones or names', 'The user can change records at and below these names', 'example.org'],
   },
   forceConnect: 'Connect anyway',
   addingZones: (/** @type {number} */ n) => `Adding zones to the catalog, ${number(n)} so far. Keep this page open.`,
@@ -770,7 +770,9 @@ export const t = {
   credentialNameHow: 'Optional',
   textFor: (/** @type {string} */ client) => `Configuration for ${client}`,
   connected: (/** @type {string} */ kind, /** @type {string} */ name, /** @type {boolean} */ existed) =>
-    existed ? `The ${kind} ${name} exists already, and keeps its secret.` : `The ${kind} ${name} is ready.`,
+    existed
+      ? `The ${kind} ${name} exists already, and keeps its ${kind === 'user' ? 'password' : 'secret'}.`
+      : `The ${kind} ${name} is ready.`,
   whoCanChange: 'Who can change this name?',
   show: 'Show',
   administrators: 'Administrators:',
@@ -1310,6 +1312,7 @@ export const t = {
     `${n} in ${countOf(zones, 'zone')}${more ? ' so far' : ''}`,
   replaceFrom: 'Replace',
   replaceTo: 'With',
+  nothingToReplace: 'None of the selected records contains the text to replace.',
   replaceIn: (/** @type {number} */ n, /** @type {number} */ zones) =>
     n ? `Stage ${countOf(n, 'record')} in ${countOf(zones, 'zone')}` : 'Stage',
   stagedIn: (/** @type {number} */ n, /** @type {number} */ zones) => `${countOf(n, 'record')} staged in ${countOf(zones, 'zone')}`,

@@ -8,18 +8,20 @@ import { parseRecord } from './view_records.js';
 /**
  * A record in a form. `parts` replaces `data`.
  * @typedef {{zone: string, name: string, view?: string, type?: string, ttl?: string, data?: string, parts?: string[]}} Fields
+ * An address or a word, and the text that takes its place.
+ * @typedef {{old: string, new: string}} Replacement
  * @typedef {{record?: number, field?: string, part?: number, line?: number, text: string}} Problem
  * A record in canonical form. `ttl` is missing if none was typed; `explicit` is set if its line has a TTL or a class.
  * @typedef {{zone: string, name: string, readable_name: string, view: string, type: string, ttl?: number, data: string,
  *   readable_data: string, parts?: string[], target?: string, meaning?: string, line?: number, explicit?: boolean,
- *   read_only?: boolean, error?: Problem, warnings: string[]}} Parsed
+ *   read_only?: boolean, replaced?: boolean, error?: Problem, warnings: string[]}} Parsed
  */
 
 const batchSize = 2000; // records in one request
 const maxFileHead = 16_000; // characters in which the SOA record is expected
 
 /**
- * @param {{records: Fields[]} | {zones: string[], text: string}} body
+ * @param {{records: Fields[], replace?: Replacement} | {zones: string[], text: string}} body
  * @returns {Promise<{records: Parsed[], errors: Problem[], warnings: Problem[]}>}
  */
 async function parse(body) {
@@ -27,11 +29,15 @@ async function parse(body) {
   return { ...got, records: got.records.map((/** @type {object} */ one) => ({ view: '', warnings: [], ...one })) };
 }
 
-/** Parses the records of forms. An invalid record has an `error`, and its valid members. @param {Fields[]} list */
-export async function parseFields(list) {
+/**
+ * Parses the records of forms. An invalid record has an `error`, and its valid members.
+ * @param {Fields[]} list
+ * @param {Replacement} [replace] what the server first replaces in their data
+ */
+export async function parseFields(list, replace) {
   const all = [];
   for (let i = 0; i < list.length; i += batchSize) {
-    const { records, errors, warnings } = await parse({ records: list.slice(i, i + batchSize) });
+    const { records, errors, warnings } = await parse({ records: list.slice(i, i + batchSize), replace });
     for (const p of errors) records[p.record ?? 0].error ??= p;
     for (const p of warnings) records[p.record ?? 0].warnings.push(p.text);
     all.push(...records);

@@ -69,7 +69,9 @@ func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f his
 			output.Notice(c, "these are only the newest entries; add --since 7d or --limit 0 for earlier ones")
 		}
 	case output.IsTerminal(output.Unescaped(c.App.Writer)) && !c.Bool("json"):
-		hintAtEvents(ctx, c, node, f)
+		if hasEvents(ctx, node, f) {
+			output.Notice(c, "settings, access or members also changed in this period; add --all to list these changes")
+		}
 	}
 	return err
 }
@@ -136,11 +138,11 @@ func FormatEvent(e *history.ChangeEntry) string {
 	return line
 }
 
-// errEventFound ends the search of hintAtEvents.
+// errEventFound ends the search of hasEvents.
 var errEventFound = errors.New("found an event")
 
-// hintAtEvents prints a hint if --all would add entries that match a filter.
-func hintAtEvents(ctx context.Context, c *cli.Context, node *client.Client, f history.Filter) {
+// hasEvents reports whether --all would add entries that match a filter.
+func hasEvents(ctx context.Context, node *client.Client, f history.Filter) bool {
 	f.All, f.Diff = true, false // with the same limit, the list covers at most the same period
 	_, err := node.Changes(ctx, f, func(e history.ChangeEntry) error {
 		if e.Event != nil {
@@ -148,9 +150,7 @@ func hintAtEvents(ctx context.Context, c *cli.Context, node *client.Client, f hi
 		}
 		return nil
 	})
-	if errors.Is(err, errEventFound) {
-		output.Notice(c, "settings, access or members also changed in this period; add --all to list these changes")
-	}
+	return errors.Is(err, errEventFound)
 }
 
 // warnNoEvents explains why --all adds nothing below record.EventLevel.

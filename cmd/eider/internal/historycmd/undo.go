@@ -20,21 +20,36 @@ import (
 )
 
 func Undo() *cli.Command {
-	return command.Local(command.ChangesZones, "undo", "reverse a change of the history", "CHANGE",
+	return command.Local(command.ChangesZones, "undo", "reverse a change, or all changes of a period", "[CHANGE]",
 		command.Help("CHANGE is the number after change= in the result of a change and in `eider changes`, not the index.\n"+
 			"The undo restores records with their owners, leases and comments.\n"+
 			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.\n"+
-			"On a terminal, it asks before it deletes a zone, or takes one from secondaries.",
+			"On a terminal, it asks before it deletes a zone, or takes one from secondaries.\n"+
+			"With --since, it lists the changes of the period, asks, and undoes them, newest first. Without a terminal, it needs --yes.\n"+
+			"It leaves out automatic changes, undos and undone changes, so you can repeat it.\n"+
+			"The exit status is also 3 if some changes remain, or if the history does not reach back far enough.",
 			"eider undo 812 --dry-run",
 			"eider undo 812",
-			"eider undo 813 --owner git"),
-		option.ConnectionFlags(option.RecordFlags(option.BoolFlag("yes", "delete zones without asking for confirmation", "y"),
+			"eider undo 813 --owner git",
+			`eider undo --since 30m --by "token deploy"`,
+			"eider undo --since 2026-12-20T03:00 --until 2026-12-20T04:00 --zone example.com"),
+		option.ConnectionFlags(option.RecordFlags(
+			option.StringFlag("since", "undo all changes from `TIME` on: an age (90m, 24h, 7d) or a date (2026-12-20T03:00:00Z)"),
+			option.StringFlag("until", "with --since: end `TIME`, in the same format"),
+			option.ZoneNameFlag("with --since: only the changes in `ZONE`"),
+			option.StringFlag("by", "with --since: only changes by exactly this `AUTHOR`, without the reason"),
+			option.BoolFlag("yes", "undo a period, or delete zones, without asking for confirmation", "y"),
 			option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 		runUndo)
 }
 
 func parseUndo(c *cli.Context) (uint64, error) {
-	if err := cmdline.CheckArgs(c, 1, 1, "CHANGE"); err != nil {
+	for _, flag := range []string{"until", "zone", "by"} {
+		if c.IsSet(flag) {
+			return 0, cmdline.Errorf(c, "--%s requires --since", flag)
+		}
+	}
+	if err := cmdline.CheckArgs(c, 1, 1, "CHANGE or --since"); err != nil {
 		return 0, err
 	}
 	number, err := admin.ParseChangeNumber(c.Args().First())
@@ -45,6 +60,10 @@ func parseUndo(c *cli.Context) (uint64, error) {
 }
 
 func runUndo(c *cli.Context) error {
+	if c.IsSet("since") {
+		return undoPeriod(c)
+	}
+
 	number, err := parseUndo(c)
 	if err != nil {
 		return err

@@ -70,6 +70,7 @@ func Record() *cli.Command {
 				"eider record ttl example.com MX 1h"),
 			option.ConnectionFlags(option.RecordFlags(option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			parseTTLChange, submitLines),
+		replaceCommand(),
 		command.Client(command.Reads, "show", "show the records of a name with their comments", "OWNER [TYPE]",
 			command.Help("Comments precede their records, as in a zone file. --json prints one object for each type.",
 				"eider record show www.example.com",

@@ -37,6 +37,7 @@ var limitingFlags = map[string][]string{
 	"https enable":  {"allow"},
 	"owner set":     {"type", "from"},
 	"owner release": {"type", "from"},
+	"undo":          {"since", "until", "by"},
 	"zone promote":  {"from"},
 
 	"setup":          {"dir", "from"},

@@ -1,0 +1,271 @@
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// replacementList collects the changes of RRsets that a replacement needs.
+type replacementList struct {
+	*replacement
+	view            operator.Reader
+	now             time.Time
+	owner           record.OwnerID // whose records are included
+	overridesOwners bool
+
+	rrsets []client.Replacement
+}
+
+// getReplacements lists the steps of a replacement, without changing anything.
+func getReplacements(c *endpoint.Call) error {
+	q := c.R.URL.Query()
+	r, err := newReplacement(q.Get("old"), q.Get("new"))
+	if err != nil {
+		return err
+	}
+	search := &rrsetSearch{match: r.matches, isFiltered: true, details: true}
+	if search.limit, err = rowLimit(c); err != nil {
+		return err
+	}
+
+	options, err := c.ChangeOptions()
+	if err != nil {
+		return err
+	}
+	list := replacementList{
+		replacement: r, now: c.AgreedTime(), overridesOwners: options.Overrides()&record.OverrideOwners != 0,
+		rrsets: []client.Replacement{},
+	}
+	if list.owner, err = c.Caller.ResolveOwner(options.Owner); err != nil {
+		return endpoint.Invalidf("%v", err)
+	}
+
+	if list.view, err = c.OpenView(); err != nil {
+		return err
+	}
+	defer list.view.Close()
+
+	if text := q.Get("zone"); text != "" {
+		if search.zone, err = zonefile.ParseName(text); err != nil {
+			return endpoint.InvalidField("zone", "%v", err)
+		}
+		if _, ok := record.ZoneAt(list.view, search.zone); !ok {
+			return endpoint.ZoneNotFound(search.zone)
+		}
+	}
+
+	var invalid error
+	next, err := search.searchZones(c, list.view, func(z record.Zone, row endpoint.RRset) {
+		invalid = cmp.Or(invalid, list.add(z, &row))
+	})
+	if err := cmp.Or(err, invalid); err != nil {
+		return err
+	}
+	return c.WriteJSON(http.StatusOK, client.ReplacementPage{RRsets: list.rrsets, Next: next})
+}
+
+// replacedRecord is the data of a record before and after a replacement.
+type replacedRecord struct {
+	old, new  []byte
+	ownership record.Claim // of old
+}
+
+// add adds the change of an RRset that the search has found, and the reason for records that stay.
+func (l *replacementList) add(z record.Zone, row *endpoint.RRset) error {
+	name, t, err := parseOwnerAndType(row.Name, row.Type)
+	if err != nil {
+		return err
+	}
+	set := operator.ReadRRset(l.view, z, name, t)
+	classes := record.NewClassifier(l.view, z.Apex)
+
+	var replaced []replacedRecord
+	var skipped string
+	for _, data := range set.Data {
+		ownership := set.Claims.Of(t, data)
+		ownership.RData = data
+		text, ok := l.replaceData(t, data)
+		if !ok || classes.ClassOf(name, t, ownership) == record.ClassGenerated {
+			continue
+		}
+		if reason := l.obstacle(z, &set, row, ownership); reason != "" {
+			skipped = reason
+			continue
+		}
+
+		next, err := parseReplaced(z.Apex, &set, data, text)
+		if err != nil {
+			return endpoint.Invalidf("%s %s: the new data %q is invalid: %v", row.Name, row.Type, operator.Truncate(text), err)
+		}
+		if !bytes.Equal(next, data) {
+			replaced = append(replaced, replacedRecord{data, next, ownership})
+		}
+	}
+
+	entry := client.Replacement{Zone: z.Apex.String(), Name: row.Name, Type: row.Type}
+	if len(replaced) > 0 {
+		l.rrsets = append(l.rrsets, l.withSteps(entry, &set, replaced))
+	}
+	if skipped != "" {
+		entry.Skipped = skipped
+		l.rrsets = append(l.rrsets, entry)
+	}
+	return nil
+}
+
+// replaceData returns the text of a record after the replacement, without its view, and whether it matches.
+func (l *replacementList) replaceData(t record.Type, data []byte) (string, bool) {
+	if v, ok := record.SplitInView(data); ok && t == record.TypeView {
+		if v.Type == record.Nothing {
+			return "", false
+		}
+		t = v.Type
+		data = v.RData
+	}
+
+	// Users may type an internationalized name in either form.
+	if text, ok := l.apply(zonefile.ReadableRData(t, data)); ok {
+		return text, true
+	}
+	return l.apply(zonefile.FormatRData(t, data))
+}
+
+// parseReplaced returns the new data of a record, as a form of the web interface would parse its text.
+func parseReplaced(apex record.Name, set *operator.StoredRRset, old []byte, text string) ([]byte, error) {
+	fields := zonefile.Fields{Name: set.Owner.String(), Type: zonefile.TypeString(set.Type), Data: text}
+	v, isInView := record.SplitInView(old)
+	isInView = isInView && set.Type == record.TypeView
+	if isInView {
+		fields.Type = zonefile.TypeString(v.Type)
+	}
+
+	parser := zonefile.TypedParser{Zone: apex.Lower()}
+	rr := parser.ParseFields(fields)
+	if !rr.HasData {
+		return nil, errors.New(parser.Errors[len(parser.Errors)-1].Text)
+	}
+	if !isInView {
+		return rr.Data, nil
+	}
+
+	v.RData = rr.Data
+	return v.AppendBinary(nil), nil
+}
+
+// obstacle returns the reason why a record stays as it is, or "".
+func (l *replacementList) obstacle(z record.Zone, set *operator.StoredRRset, row *endpoint.RRset, ownership record.Claim) string {
+	isLimited := endpoint.IsLimited(l.view, z.Apex) // the view then has no records of others
+	switch {
+	case l.view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil:
+		return "secondary zone"
+	case isSignedElsewhere(endpoint.Unrestricted(l.view), z):
+		return "signed by another server"
+	case set.Type == record.TypeSOA:
+		return "SOA record; `eider zone mname` changes its name server"
+	case row.ReadOnly:
+		return "no access rule allows the change"
+	case isLimited && ownership.Expires != 0:
+		return "leased record"
+	case !isLimited && !l.overridesOwners && ownership.Excludes(l.owner):
+		return fmt.Sprintf("owned by %s; use --owner or --force", ownership.Owner)
+	}
+	return ""
+}
+
+// isSignedElsewhere reports whether a zone has signatures that the cluster cannot renew.
+func isSignedElsewhere(view operator.Reader, z record.Zone) bool {
+	keys := view.Get(z.ID, z.Apex.Key(), record.TypeDNSKEY)
+	return keys != nil && keys.SigCount() > 0 && view.ZoneSetting(z.Apex, record.ZoneDNSSEC) == nil
+}
+
+// withSteps returns the entry of an RRset with its difference and the steps of a transaction. These keep
+// its TTL, comments and leases.
+func (l *replacementList) withSteps(entry client.Replacement, set *operator.StoredRRset, replaced []replacedRecord) client.Replacement {
+	var olds, news [][]byte
+	for _, r := range replaced {
+		olds = append(olds, r.old)
+		news = append(news, r.new)
+		if r.ownership.Owner == l.owner {
+			entry.Owner = cmp.Or(entry.Owner, l.owner)
+		}
+	}
+
+	// Two records may become equal, or equal to one that the RRset has already.
+	news = slices.CompactFunc(slices.SortedFunc(slices.Values(news), bytes.Compare), bytes.Equal)
+	removed := withoutData(olds, news)
+	added := withoutData(news, set.Data)
+
+	step := func(do string, records [][]byte) client.Step {
+		s := client.Step{Do: do, Zone: entry.Zone, Name: entry.Name, Type: entry.Type}
+		for _, data := range records {
+			s.Records = append(s.Records, zonefile.FormatRData(set.Type, data))
+		}
+		return s
+	}
+
+	// Removing the last record would also remove the TTL and the comments.
+	if len(replaced) == len(set.Data) {
+		entry.Ops = append(entry.Ops, step("replace", news))
+	} else {
+		for _, s := range []client.Step{step("remove", removed), step("add", added)} {
+			if len(s.Records) > 0 {
+				entry.Ops = append(entry.Ops, s)
+			}
+		}
+	}
+
+	for _, r := range replaced {
+		if lease := l.leaseOf(set, &r); lease != "" {
+			leased := step("add", [][]byte{r.new})
+			leased.Expires = lease
+			entry.Ops = append(entry.Ops, leased)
+		}
+	}
+
+	entry.Version = set.Version()
+	entry.Diff = slices.Concat(diffLinesOf("-", set.RRset, removed), diffLinesOf("+", set.RRset, added))
+	return entry
+}
+
+// leaseOf returns the lease that a step must give the new record, or "" if it needs none.
+func (l *replacementList) leaseOf(set *operator.StoredRRset, r *replacedRecord) string {
+	isLeased := r.ownership.Expires != 0
+	exists := record.HasRData(set.Type, set.Data, r.new)
+	switch {
+	case isLeased && !exists:
+		return fmt.Sprintf("%ds", max(r.ownership.Expires-l.now.Unix(), 1))
+	case !isLeased && set.Claims.Of(set.Type, r.new).Expires != 0: // otherwise a permanent record would end with the lease of another
+		return permanent
+	}
+	return ""
+}
+
+// withoutData returns the records of a list that others lacks.
+func withoutData(list, others [][]byte) [][]byte {
+	isOther := make(map[string]bool, len(others))
+	for _, data := range others {
+		isOther[string(data)] = true
+	}
+	return slices.DeleteFunc(slices.Clone(list), func(data []byte) bool { return isOther[string(data)] })
+}
+
+func diffLinesOf(sign string, set record.RRset, data [][]byte) (lines []history.DiffLine) {
+	set.Data = data
+	set.Sigs = nil
+	for r := range history.RecordsOf(set, func(record.Type) bool { return true }) {
+		lines = append(lines, history.DiffLine{Sign: sign, Record: r})
+	}
+	return lines
+}

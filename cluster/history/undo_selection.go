@@ -1,0 +1,268 @@
+package history
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Selection describes changes that are undone together. Empty fields match all changes.
+type Selection struct {
+	Since, Until time.Time
+	Zone         record.Name // of a change with several zones, only this part is selected
+	Author       string      // the whole author, without the reason
+	Numbers      []uint64
+
+	// MayUndo reports whether the caller may see and undo a part of a change.
+	MayUndo func(*store.JournalEntry) bool
+	// IsAutomatic reports whether an author is the cluster itself.
+	IsAutomatic func(author string) bool
+}
+
+// Selected is the result of Select. It shares memory with the view.
+type Selected struct {
+	Changes []*Change // newest first
+	LeftOut LeftOut
+	Authors []string // of the changes that only Selection.Author has excluded
+
+	journal   []scannedEntry  // newest first
+	status    undoStatus      // from all of these entries
+	omissions map[string]bool // by Attribution.Undoes: whether an undo had to leave records alone
+}
+
+// LeftOut counts the changes that match a Selection, but are not undone.
+type LeftOut struct {
+	Automatic int `json:"automatic"` // made by the cluster, or only of records that it generates
+	Undos     int `json:"undos"`
+	Undone    int `json:"undone"` // completely or partly
+}
+
+// scannedEntry is an entry of the journals, with its change if that is selected.
+type scannedEntry struct {
+	store.JournalEntry
+	selected *Change
+}
+
+// Select returns the changes of users that match a selection and are still in effect. It omits undos,
+// so that a repetition does not reverse the first run.
+func Select(view View, s *Selection) *Selected {
+	out := &Selected{status: newUndoStatus(view), omissions: map[string]bool{}}
+	numbers := map[uint64]bool{}
+	oldest := uint64(0)
+	if len(s.Numbers) > 0 {
+		oldest = slices.Min(s.Numbers)
+	}
+	for _, number := range s.Numbers {
+		numbers[number] = true
+	}
+
+	for entry := range complete(view).Recent("") {
+		if entry.Change() < oldest || time.Unix(0, entry.Time).Add(maxClockSkew).Before(s.Since) {
+			break
+		}
+		out.journal = append(out.journal, scannedEntry{JournalEntry: entry})
+	}
+
+	authors := map[string]bool{}
+	for rest := out.journal; len(rest) > 0; {
+		number := rest[0].Change()
+		count := 1
+		for count < len(rest) && rest[count].Change() == number {
+			count++
+		}
+		parts := rest[:count]
+		rest = rest[count:]
+
+		out.addUndos(parts)
+		if len(numbers) == 0 || numbers[number] {
+			out.consider(view, s, parts, authors)
+		}
+	}
+
+	out.Authors = slices.Sorted(maps.Keys(authors))
+	return out
+}
+
+// addUndos remembers what the parts of a change have undone.
+func (out *Selected) addUndos(parts []scannedEntry) {
+	for i := range parts {
+		out.status.addLater(parts[i].Zone, parts[i].Change(), &parts[i].Attribution)
+	}
+
+	a := &parts[0].Attribution
+	if !a.Partly {
+		return
+	}
+
+	// Partly is also set if the undo only covered some zones of its change.
+	details := decodeDetails(a.Details)
+	if a.Details == "" || len(details.Left)+details.More > 0 {
+		out.omissions[a.Undoes] = true
+	}
+}
+
+// consider selects the change with these parts, or counts why it is left out. It adds the author to
+// others if only that does not match.
+func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, others map[string]bool) {
+	number := parts[0].Change()
+	a := &parts[0].Attribution
+	isMatch := func(part scannedEntry) bool { return s.covers(&part.JournalEntry) }
+	if !slices.ContainsFunc(parts, isMatch) {
+		return
+	}
+
+	isAutomatic := s.IsAutomatic(a.Author)
+	switch {
+	case s.Author != "" && a.Author != s.Author && a.Author != record.EscapeAuthor(s.Author):
+		if !isAutomatic {
+			others[a.Author] = true
+		}
+		return
+	case a.Undoes != "":
+		out.LeftOut.Undos++
+		return
+	case isAutomatic:
+		out.LeftOut.Automatic++
+		return
+	}
+
+	_, isComplete := complete(view).ChangeParts(number)
+	change := &Change{Number: number, Attribution: *a, isPartial: !isComplete}
+	wasUndone := false
+	for i := range slices.Backward(parts) {
+		part := &parts[i]
+		switch {
+		case isOnlyGenerated(view, &part.JournalEntry):
+		case !isMatch(*part):
+			change.isPartial = true
+		case out.status.isUndoneIn(part.Zone, number, a):
+			change.isPartial = true
+			wasUndone = true
+		default:
+			change.Parts = append(change.Parts, part.JournalEntry)
+			part.selected = change
+		}
+	}
+
+	switch {
+	case len(change.Parts) > 0:
+		out.Changes = append(out.Changes, change)
+	case wasUndone:
+		out.LeftOut.Undone++
+	default:
+		out.LeftOut.Automatic++
+	}
+}
+
+// covers reports whether a part of a change is in the period and the zone, and open to the caller.
+func (s *Selection) covers(part *store.JournalEntry) bool {
+	at := time.Unix(0, part.Time)
+	if at.Before(s.Since) || (!s.Until.IsZero() && !at.Before(s.Until)) {
+		return false
+	}
+	return (s.Zone == "" || part.Zone.Equal(s.Zone)) && s.MayUndo(part)
+}
+
+// isOnlyGenerated reports whether a part of a change altered nothing but the serial and generated
+// records, such as the entry of a new zone in a catalog.
+func isOnlyGenerated(view View, part *store.JournalEntry) bool {
+	d, ok := part.Diff()
+	if !ok || isAboutWholeZone(part, &d) {
+		return false
+	}
+	if d.ChangesSOA() || len(d.Attributes) > 0 {
+		return false
+	}
+
+	classes := record.NewClassifier(view, part.Zone)
+	isWritten := func(set record.RRset) bool {
+		return set.Type != record.TypeSOA && !classes.GeneratesRRset(set.Owner, set.Type)
+	}
+	return !slices.ContainsFunc(d.Removed, isWritten) && !slices.ContainsFunc(d.Added, isWritten)
+}
+
+// isAboutWholeZone reports whether a diff has created, replaced, deleted or restored its zone.
+func isAboutWholeZone(entry *store.JournalEntry, d *store.Diff) bool {
+	return d.Start || d.Deleted || entry.Again
+}
+
+// EarlierUndo reports whether a change of Selection.Numbers has an undo in the history, and whether that
+// had to leave records alone. The change itself need not be in the history any more.
+func (out *Selected) EarlierUndo(number uint64) (exists, hasOmissions bool) {
+	ref := record.ChangeRef(number)
+	return out.status.partly[ref] != nil, out.omissions[ref]
+}
+
+// ZonesWithShortHistory returns the zones whose journals may have dropped changes of the period. It
+// omits secondary zones and catalogs, whose changes are automatic.
+func (s *Selection) ZonesWithShortHistory(view View) (zones []record.Name) {
+	v := complete(view)
+	gap, hasGap := s.oldestGap(v)
+	if !hasGap {
+		return nil
+	}
+
+	for zone := range v.Zones() {
+		if s.Zone != "" && !zone.Apex.Equal(s.Zone) {
+			continue
+		}
+		if v.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil || v.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil {
+			continue
+		}
+		lacksAttributes := v.AttributesCompleteFrom(zone) > gap.number
+		if lacksAttributes || startsAfter(v, zone, gap) {
+			zones = append(zones, zone.Apex)
+		}
+	}
+	return zones
+}
+
+// journalGap is a place in the sequence of all diffs at which some were dropped.
+type journalGap struct {
+	previous uint64 // log index of the diff before the gap; 0 if there is none
+	number   uint64 // that of a change which starts with the first missing diff
+}
+
+// oldestGap returns the first gap that may be in the period. The diffs of all zones are numbered
+// consecutively, so the neighbors of a missing one limit its time.
+func (s *Selection) oldestGap(v store.Reader) (gap journalGap, exists bool) {
+	next := uint64(math.MaxUint64)
+	for {
+		_, seq, index, when, ok := v.ChangeBefore(next)
+		if !ok {
+			if next > 0 {
+				return journalGap{number: 1}, true
+			}
+			return gap, exists
+		}
+
+		isFollowedByGap := seq != next-1
+		if next == math.MaxUint64 {
+			_, isComplete := v.Since(index)
+			isFollowedByGap = !isComplete
+		}
+
+		at := time.Unix(0, when)
+		if isFollowedByGap && (s.Until.IsZero() || at.Before(s.Until)) {
+			gap = journalGap{previous: index, number: seq + 2} // the number of a change is one above its position
+			exists = true
+		}
+		if at.Before(s.Since) {
+			return gap, exists
+		}
+		next = seq
+	}
+}
+
+// startsAfter reports whether the journal of a zone has neither its creation nor a diff before a gap.
+func startsAfter(v store.Reader, zone record.Zone, gap journalGap) bool {
+	for d := range v.History(zone.Apex) {
+		isCreation := d.Start && d.From == 0
+		return !isCreation && d.Index >= gap.previous
+	}
+	return true
+}
