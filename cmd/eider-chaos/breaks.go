@@ -45,13 +45,7 @@ func (s *session) breakDuringRun() {
 		n.Node.Kill()
 		time.Sleep(10 * probeInterval)
 	case "wrong":
-		s.proposeUnrecorded(record.Op{
-			Kind:  record.OpReplaceRRset,
-			Owner: record.MustName("fixed." + apex),
-			Type:  record.TypeA,
-			TTL:   ttl,
-			Data:  [][]byte{{192, 0, 2, 2}},
-		})
+		s.proposeUnrecorded(record.ReplaceOp("", record.MustName("fixed."+apex), record.TypeA, ttl, []byte{192, 0, 2, 2}))
 		time.Sleep(20 * probeInterval)
 	case "rollback":
 		if err := s.rollback(); err != nil {
@@ -98,30 +92,19 @@ func (s *session) breakAtEnd() {
 		c.entries = slices.Delete(c.entries, i, i+1)
 	case "lose":
 		_, name := s.findMarker(present)
-		s.proposeUnrecorded(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName(name), Type: record.TypeA})
+		s.proposeUnrecorded(record.RemoveRRsetOp("", record.MustName(name), record.TypeA))
 	case "double":
 		_, name := s.findMarker(absent)
 		if name == "" { // a short run on a busy host may not have removed any
 			c, name = s.findMarker(present)
-			s.proposeUnrecorded(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName(name), Type: record.TypeA})
+			s.proposeUnrecorded(record.RemoveRRsetOp("", record.MustName(name), record.TypeA))
 			c.expect[name] = absent
 		}
-		s.proposeUnrecorded(record.Op{
-			Kind:  record.OpAdd,
-			Owner: record.MustName(name),
-			Type:  record.TypeA,
-			TTL:   ttl,
-			Data:  [][]byte{valueData(99)},
-		})
+		s.proposeUnrecorded(record.AddOp("", record.MustName(name), record.TypeA, ttl, valueData(99)))
 	case "again":
 		// Overwrite an RRset of the first generation.
-		s.proposeUnrecorded(record.Op{
-			Kind:  record.OpReplaceRRset,
-			Owner: record.MustName("r0-0." + apex),
-			Type:  record.TypeA,
-			TTL:   ttl,
-			Data:  [][]byte{valueData(0), valueData(1), valueData(2), valueData(3)},
-		})
+		s.proposeUnrecorded(record.ReplaceOp("", record.MustName("r0-0."+apex), record.TypeA, ttl,
+			valueData(0), valueData(1), valueData(2), valueData(3)))
 	}
 }
 

@@ -113,7 +113,7 @@ func (c *loadClient) addMarker() entry {
 	name := fmt.Sprintf("m%d-%d.%s", c.id, c.next, apex)
 	c.next++
 	e := c.propose(record.Change{
-		Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName(name), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(99)}}},
+		Ops: []record.Op{record.AddOp("", record.MustName(name), record.TypeA, ttl, valueData(99))},
 	}, entry{description: "add " + name})
 	c.updateExpected(e, name, present)
 	if e.out.status == record.OK {
@@ -127,7 +127,7 @@ func (c *loadClient) removeMarker() entry {
 	name := c.markers[0]
 	c.markers = c.markers[1:]
 	e := c.propose(record.Change{
-		Ops: []record.Op{{Kind: record.OpRemove, Owner: record.MustName(name), Type: record.TypeA, Data: [][]byte{valueData(99)}}},
+		Ops: []record.Op{record.RemoveOp("", record.MustName(name), record.TypeA, valueData(99))},
 	}, entry{description: "remove " + name})
 	c.updateExpected(e, name, absent)
 	if c.expect[name] == present {
@@ -209,7 +209,7 @@ func (c *loadClient) changeContended() entry {
 	case remove:
 		ch.Ops[0].Kind = record.OpRemove
 	case clearAll:
-		ch.Ops[0] = record.Op{Kind: record.OpRemoveRRset, Owner: owner, Type: record.TypeA}
+		ch.Ops[0] = record.RemoveRRsetOp("", owner, record.TypeA)
 	case cas:
 		if r, err := c.home.query(o.rrset, dns.TypeA); err == nil {
 			o.old = answerMask(r)
@@ -256,8 +256,10 @@ func (c *loadClient) read() entry {
 		})
 	e.ret = c.s.now()
 	e.dataLosses = before.dataLosses
+
 	after := target.snapshot()
-	if err != nil || before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses || target.isReplaying(after) {
+	mayLackData := before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses
+	if err != nil || mayLackData || target.isReplaying(after) {
 		c.failedReads++
 		return e
 	}
@@ -273,7 +275,11 @@ func (c *loadClient) propose(ch record.Change, e entry) entry {
 	if _, err := crand.Read(ch.ID[:]); err != nil {
 		panic(err) // never
 	}
-	e.client, e.node, e.call = c.id, c.home.index, c.s.now()
+
+	e.client = c.id
+	e.node = c.home.index
+	e.call = c.s.now()
+
 	retry := c.rnd.IntN(2) == 0
 	target := c.home
 	maybeApplied := false // an earlier attempt may have been applied
@@ -314,11 +320,13 @@ func (c *loadClient) readBack(e entry, name string, want presence) {
 	before := c.home.snapshot()
 	r, err := c.home.query(name, dns.TypeA)
 	after := c.home.snapshot()
-	if err != nil || before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses {
+	mayLackData := before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses
+	if err != nil || mayLackData {
 		return
 	}
 	c.checked++
-	if got := slices.ContainsFunc(r.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeA }); got != (want == present) {
+	isServed := slices.ContainsFunc(r.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeA })
+	if isServed != (want == present) {
 		c.s.fail("node %s does not serve a change it acknowledged: %v; response:\n%v", c.home.ID, e, r)
 	}
 }

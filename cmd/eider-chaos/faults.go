@@ -196,6 +196,8 @@ func (s *session) plan() []fault {
 		first := draw(0, at)
 		out = append(out, first)
 		end := at + first.length
+
+		// A second fault may overlap the first, if exactly one of them affects the network.
 		second := slices.IndexFunc(deck, func(k faultKind) bool { return !k.exclusive && k.network != first.kind.network })
 		if !first.kind.exclusive && second >= 0 && rnd.IntN(3) > 0 {
 			f := draw(second, at+time.Duration(rnd.Int64N(int64(first.length)+1)))
@@ -211,9 +213,11 @@ func (s *session) plan() []fault {
 func (s *session) enabledKinds() []faultKind {
 	var out []faultKind
 	for _, k := range faultKinds {
-		selected := slices.Contains(s.only, k.name) || (len(s.only) == 0 && (!k.lasting || s.once || s.duration >= minLastingRun))
-		possible := (!k.disk || s.disks.mounted) && (!k.instrumented || s.instrumented != "")
-		if selected && possible {
+		fitsRun := !k.lasting || s.once || s.duration >= minLastingRun
+		isSelected := slices.Contains(s.only, k.name) || (len(s.only) == 0 && fitsRun)
+		lacksDisks := k.disk && !s.disks.mounted
+		lacksBinary := k.instrumented && s.instrumented == ""
+		if isSelected && !lacksDisks && !lacksBinary {
 			out = append(out, k)
 		}
 	}

@@ -22,44 +22,26 @@ func (s *session) checkFinalState() {
 		return
 	}
 	s.logf("all nodes have %s", digest)
-	final := map[string]mask{}
-	records := map[string]int{}
-	serial := uint32(0)
-	_, err := s.nodes[0].client.Records(context.Background(), client.Filter{Zone: record.MustName(apex)}, func(r history.Record) error {
-		if r.Type == "SOA" {
-			serial = soaSerial(r.RData)
-		}
-		name := r.Owner
-		if !strings.HasSuffix(name, ".") {
-			name += "."
-		}
-		v := 0
-		if r.Type == "A" && strings.HasPrefix(name, "r") {
-			if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &v); err != nil {
-				return fmt.Errorf("%s has unexpected data %s", name, r.RData)
-			}
-			final[name] |= 1 << v
-		} else if r.Type == "A" {
-			records[name]++
-		}
-		return nil
-	})
+
+	zone, err := s.readFinalZone()
 	if err != nil {
 		s.fail("reading the zone: %v", err)
 		return
 	}
-	s.checkMarkers(records)
+	s.checkMarkers(zone.markers)
+
 	all := s.entries()
-	s.checkFinalSerial(all, serial)
+	s.checkFinalSerial(all, zone.serial)
 	for _, bad := range checkSerials(all) {
 		s.count("out of order")
 		s.fail("%s", bad)
 	}
+
 	for _, order := range []struct {
 		when intervalFunc
 		what string
 	}{{realTimeOrder, "in real-time order"}, {logOrder, "in log order"}} {
-		bad, n := checkRRsets(all, final, order.when)
+		bad, n := checkRRsets(all, zone.rrsets, order.when)
 		s.add("RRsets checked", n)
 		for _, b := range bad {
 			s.count("anomalies")
@@ -75,6 +57,39 @@ func (s *session) checkFinalState() {
 			s.fail("node %s crashed or reported a bug:\n%.3000s", n.ID, crash)
 		}
 	}
+}
+
+// finalZone is the content of the clients' zone after the run.
+type finalZone struct {
+	serial  uint32
+	rrsets  map[string]mask // the values of each contended RRset
+	markers map[string]int  // the number of A records of each other name
+}
+
+// readFinalZone reads the clients' zone from the first node.
+func (s *session) readFinalZone() (finalZone, error) {
+	zone := finalZone{rrsets: map[string]mask{}, markers: map[string]int{}}
+	_, err := s.nodes[0].client.Records(context.Background(), client.Filter{Zone: record.MustName(apex)}, func(r history.Record) error {
+		name := r.Owner
+		if !strings.HasSuffix(name, ".") {
+			name += "."
+		}
+
+		switch {
+		case r.Type == "SOA":
+			zone.serial = soaSerial(r.RData)
+		case r.Type == "A" && strings.HasPrefix(name, "r"):
+			value := 0
+			if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &value); err != nil {
+				return fmt.Errorf("%s has unexpected data %s", name, r.RData)
+			}
+			zone.rrsets[name] |= 1 << value
+		case r.Type == "A":
+			zone.markers[name]++
+		}
+		return nil
+	})
+	return zone, err
 }
 
 // checkMarkers checks that each marker is in its last acknowledged state.
@@ -138,7 +153,7 @@ func soaSerial(data string) uint32 {
 func (s *session) compareDigests() (string, bool) {
 	for deadline := time.Now().Add(healTimeout); ; {
 		var infos []client.DigestInfo
-		same := true
+		atSameIndex := true
 		for _, n := range s.nodes {
 			d, err := n.client.Digest(context.Background())
 			if err != nil {
@@ -146,19 +161,21 @@ func (s *session) compareDigests() (string, bool) {
 				return "", false
 			}
 			infos = append(infos, d)
-			same = same && d.Index == infos[0].Index
+			atSameIndex = atSameIndex && d.Index == infos[0].Index
 		}
-		for i := range infos {
-			if same && infos[i].Digest != infos[0].Digest {
-				s.count("diverged")
-				s.fail("nodes diverged: at index %d node %s has %s and node %s has %s",
-					infos[0].Index, s.nodes[0].ID, infos[0].Digest, s.nodes[i].ID, infos[i].Digest)
-				return "", false
+
+		if atSameIndex {
+			for i := range infos {
+				if infos[i].Digest != infos[0].Digest {
+					s.count("diverged")
+					s.fail("nodes diverged: at index %d node %s has %s and node %s has %s",
+						infos[0].Index, s.nodes[0].ID, infos[0].Digest, s.nodes[i].ID, infos[i].Digest)
+					return "", false
+				}
 			}
-		}
-		if same {
 			return fmt.Sprintf("digest %.16s at index %d", infos[0].Digest, infos[0].Index), true
 		}
+
 		if time.Now().After(deadline) {
 			s.fail("nodes stay at different indexes: %+v", infos)
 			return "", false

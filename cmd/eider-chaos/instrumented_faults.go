@@ -49,11 +49,14 @@ func killAtPoint(f *injection) {
 	n := f.randomInstrumented()
 	var names []string
 	for _, p := range points {
-		if !p.install && !p.signed && (!p.wal || f.s.logStore == logWAL) {
+		isReachable := !p.wal || f.s.logStore == logWAL
+		if !p.install && !p.signed && isReachable {
 			names = append(names, p.name)
 		}
 	}
-	point, pass := names[f.rnd.IntN(len(names))], 1+f.rnd.IntN(3)
+	point := names[f.rnd.IntN(len(names))]
+	pass := 1 + f.rnd.IntN(3)
+
 	f.log("kills node %s at %s, pass %d", n.ID, point, pass)
 	n.setMayExit(true)
 	f.setFaults(n, fmt.Sprintf("kill %s %d", point, pass))

@@ -209,7 +209,13 @@ func flipMemory(f *injection) {
 		return len(r.samples) > 0 && strings.Contains(strings.Join(monitor.Texts(r.samples[n.index].problems), "\n"), text)
 	}
 	f.require("node "+n.ID+" is repaired", func() bool {
-		return serves(right) || n.wasFlipped && reports("already repaired") || f.s.instrumented != "" && reports("runs another release")
+		if serves(right) {
+			return true
+		}
+		if n.wasFlipped && reports("already repaired") {
+			return true
+		}
+		return f.s.instrumented != "" && reports("runs another release")
 	})
 	if f.ctx.Err() != nil {
 		return
@@ -254,5 +260,10 @@ func stepClocks(f *injection) {
 		})
 		f.s.observer.awaitReports(f.ctx)
 	}
-	restartAll(func(n *node) { n.controlFile, n.Bin, n.Env = "", "", nil })
+
+	restartAll(func(n *node) {
+		n.controlFile = ""
+		n.Bin = ""
+		n.Env = nil
+	})
 }

@@ -224,9 +224,9 @@ func (o *observer) change(n *node, label string, padding int) error {
 	data := append(append([]byte{byte(len(text))}, text...), make([]byte, padding)...)
 	ctx, cancel := context.WithTimeout(context.Background(), proposeTimeout)
 	defer cancel()
-	results, err := n.client.Propose(ctx, []record.Change{{Ops: []record.Op{{
-		Kind: record.OpReplaceRRset, Owner: record.MustName(label + "." + healthZone), Type: record.TypeTXT, TTL: ttl, Data: [][]byte{data},
-	}}}})
+
+	op := record.ReplaceOp("", record.MustName(label+"."+healthZone), record.TypeTXT, ttl, data)
+	results, err := n.client.Propose(ctx, []record.Change{{Ops: []record.Op{op}}})
 	if len(results) != 1 || results[0].Status != record.OK {
 		return errors.Join(fmt.Errorf("node %s returned %v", n.ID, results), err)
 	}

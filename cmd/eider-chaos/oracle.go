@@ -70,7 +70,9 @@ func describes(p monitor.Problem, node string, s symptom) bool {
 	case p.Node == "" && (p.Code == "no_quorum" || p.Code == "no_leader"):
 		return s == failsChanges || s == lacksChange
 	}
-	return slices.Contains(descriptions[s], p.Code) && (p.Node == node || (p.Node == "" && s == badSignature))
+
+	concernsNode := p.Node == node || (p.Node == "" && s == badSignature)
+	return concernsNode && slices.Contains(descriptions[s], p.Code)
 }
 
 // excuse allows problems while a fault lasts, and for reportTime after it.
@@ -172,7 +174,8 @@ func (o *oracle) findings(r round) (out []finding) {
 			serial = r.acknowledged
 			delete(o.courses, f)
 		}
-		missing[s.node], out = serial, append(out, f)
+		missing[s.node] = serial
+		out = append(out, f)
 	}
 	o.missing = missing
 	return out
@@ -189,13 +192,13 @@ func (o *oracle) judgeFindings(r round, v *verdict) {
 		}
 		courses[f] = c
 		age := r.at - c.since
-		byAll := true
+		isReportedByAll := true
 		for _, s := range r.samples {
 			if !s.asked || slices.ContainsFunc(s.problems, func(p monitor.Problem) bool { return describes(p, f.node, f.symptom) }) {
 				delete(c.silent, s.node)
 				continue
 			}
-			byAll = false
+			isReportedByAll = false
 			c.silent[s.node]++
 			if age >= reportTime && c.silent[s.node] > 1 {
 				v.violations = append(v.violations, fmt.Sprintf(
@@ -204,10 +207,11 @@ func (o *oracle) judgeFindings(r round, v *verdict) {
 			}
 		}
 		switch {
-		case !byAll:
+		case !isReportedByAll:
 			v.unreported++
 		case !c.reported && slices.ContainsFunc(r.samples, func(s sample) bool { return s.asked }):
-			c.reported, v.reported[f] = true, age
+			c.reported = true
+			v.reported[f] = age
 		}
 	}
 	o.courses = courses

@@ -31,10 +31,10 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	levels := map[client.Consistency]int{}
 	slowest := time.Duration(0)
 	for _, p := range s.probes {
-		sent = sent + p.sent
-		correct = correct + p.correct
-		excused = excused + p.excused
-		empty = empty + p.empty
+		sent += p.sent
+		correct += p.correct
+		excused += p.excused
+		empty += p.empty
 		slowest = max(slowest, p.slowest)
 	}
 	for _, c := range s.clients {

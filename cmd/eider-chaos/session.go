@@ -154,22 +154,12 @@ func tail(log string) string { return log[max(0, len(log)-logTailBytes):] }
 func (s *session) open() error {
 	s.started = time.Now()
 	s.counts = map[string]int{}
+
 	var err error
-	// Keep logs short, so that lagging nodes need snapshots.
-	limits := map[string]any{"trailing_entries": 300, "snapshot_entries": 700}
-	extra := map[string]any{"limits": limits}
-	if s.observer != nil {
-		limits["verify_every"] = verifyEvery.String()
-	}
-	if s.logStore != "" {
-		extra["log_store"] = s.logStore
-	}
-	if s.signed || s.observer != nil {
-		extra["secret_file"] = "secret.key"
-	}
-	if s.cluster, err = eidertest.New(s.bin, s.dir, s.options.nodes, extra); err != nil {
+	if s.cluster, err = eidertest.New(s.bin, s.dir, s.options.nodes, s.clusterConfig()); err != nil {
 		return err
 	}
+
 	var ids, addresses, listens []string
 	ports, err := eidertest.FreePorts(4 * s.options.nodes)
 	if err != nil {
@@ -219,6 +209,24 @@ func (s *session) open() error {
 		return s.waitHealthy(healTimeout)
 	}
 	return s.seedZone()
+}
+
+// clusterConfig returns the top-level configuration keys of the run's nodes.
+func (s *session) clusterConfig() map[string]any {
+	// Keep logs short, so that lagging nodes need snapshots.
+	limits := map[string]any{"trailing_entries": 300, "snapshot_entries": 700}
+	if s.observer != nil {
+		limits["verify_every"] = verifyEvery.String()
+	}
+
+	config := map[string]any{"limits": limits}
+	if s.logStore != "" {
+		config["log_store"] = s.logStore
+	}
+	if s.signed || s.observer != nil {
+		config["secret_file"] = "secret.key"
+	}
+	return config
 }
 
 // With -apart, links have up to 20% jitter and 1% packet loss.
@@ -340,7 +348,9 @@ func (s *session) checkHealth() error {
 	// Under continuous writes a follower always lags a little.
 	maxLag := 20 + uint64(s.maxRTT/(5*time.Millisecond))
 	for i, st := range states {
-		if (st.Role != "leader" && st.Role != "follower") || st.Applied+maxLag < commit || !st.Voter || st.Applied == 0 {
+		isActive := st.Role == "leader" || st.Role == "follower"
+		hasCaughtUp := st.Applied > 0 && st.Applied+maxLag >= commit
+		if !isActive || !hasCaughtUp || !st.Voter {
 			return fmt.Errorf("node %s is %s, voter %t, applied %d of %d %s",
 				s.nodes[i].ID, st.Role, st.Voter, st.Applied, commit, st.Error)
 		}

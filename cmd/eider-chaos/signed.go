@@ -164,7 +164,8 @@ func (s *session) runSigned(interrupt context.Context) (ok bool) {
 		steps = len(signedSteps) + 1 // finish with a signed zone
 	}
 	until := time.Now().Add(s.duration)
-	for i := 0; ctx.Err() == nil && (i < steps || (s.steps == 0 && time.Now().Before(until))); i++ {
+	hasMoreTime := func() bool { return s.steps == 0 && time.Now().Before(until) }
+	for i := 0; ctx.Err() == nil && (i < steps || hasMoreTime()); i++ {
 		r.step(ctx, i, &signedSteps[i%len(signedSteps)])
 	}
 	r.killer.stop(ctx)
@@ -203,7 +204,10 @@ func (r *signedRun) start() error {
 			return err
 		}
 	}
-	r.watch, r.updates, r.killer = newZoneWatch(r), &updater{r: r}, &leaderKiller{r: r, skewedNode: -1}
+
+	r.watch = newZoneWatch(r)
+	r.updates = &updater{r: r}
+	r.killer = &leaderKiller{r: r, skewedNode: -1}
 	if err := r.startSecondaries(); err != nil {
 		return err
 	}
@@ -280,8 +284,14 @@ func (r *signedRun) isStepDone(st *signedStep, before []uint16, now signingStatu
 			newKeys++
 		}
 	}
-	return now.State == "signed" && now.Secure && now.Next == "" && now.Waits == "" && len(tags) == st.keys && newKeys == st.newKeys &&
-		slices.Equal(r.parent.tags(), wantDS) && r.watch.allMatch(st.keys, st.algorithm, st.denial)
+
+	isSecure := now.State == "signed" && now.Secure
+	isSettled := now.Next == "" && now.Waits == ""
+	hasExpectedKeys := len(tags) == st.keys && newKeys == st.newKeys
+	if !isSecure || !isSettled || !hasExpectedKeys {
+		return false
+	}
+	return slices.Equal(r.parent.tags(), wantDS) && r.watch.allMatch(st.keys, st.algorithm, st.denial)
 }
 
 // stopOthers stops the third-party servers.

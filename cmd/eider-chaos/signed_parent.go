@@ -96,7 +96,8 @@ func startParent(r *signedRun) (*parent, error) {
 		}
 		ds := safe.ToDS(dns.SHA256)
 		ds.Hdr.Ttl = 1 // rollovers wait for the largest TTL in the zone
-		p.anchor, p.secureDS = strings.Join(strings.Fields(own.String()), " "), ds.String()+"\n"
+		p.anchor = strings.Join(strings.Fields(own.String()), " ")
+		p.secureDS = ds.String() + "\n"
 		return true
 	})
 }

@@ -69,7 +69,8 @@ func (r *signedRun) checkSecondaries() {
 		var theirs, ours string
 		if err := eidertest.Until(s.Name+" has the zone", func() bool {
 			time.Sleep(minTransferPause)
-			theirs, ours = zone(s.Addr), zone(r.nodes[0].Query)
+			theirs = zone(s.Addr)
+			ours = zone(r.nodes[0].Query)
 			return theirs == ours
 		}); err != nil {
 			r.fail("%v: it has\n%s\nand node 0\n%s", err, theirs, ours)

@@ -184,11 +184,13 @@ func (v *validator) run(ctx context.Context) {
 		r, err := v.query(name, q.qtype)
 		v.queries++
 		switch {
-		case (err == nil && r.Rcode == dns.RcodeSuccess) || (err == nil && r.Rcode == dns.RcodeNameError):
+		case err == nil && (r.Rcode == dns.RcodeSuccess || r.Rcode == dns.RcodeNameError):
 			if r.AuthenticatedData {
 				v.secure++
 			}
-			if (q.rcode >= 0 && r.Rcode != q.rcode) || (q.data && len(r.Answer) == 0) {
+			hasWrongRcode := q.rcode >= 0 && r.Rcode != q.rcode
+			lacksData := q.data && len(r.Answer) == 0
+			if hasWrongRcode || lacksData {
 				v.r.fail("%s: %s, %s: a wrong answer: %v", v.name, q.what, name, r)
 			}
 		case !alive || v.epochs() != before:

@@ -105,6 +105,12 @@ func (w *zoneWatch) transferFrom(n *node) error {
 		w.serial = c.serial
 		return nil
 	}
+	return w.transferChanges(n)
+}
+
+// transferChanges applies an IXFR from n to the records of the previous transfers, and checks the
+// result.
+func (w *zoneWatch) transferChanges(n *node) error {
 	list, err := transfer(n.Query, new(dns.Msg).SetIxfr(apex, w.serial, "ns1."+apex, "hostmaster."+apex))
 	if err != nil || len(list) < 2 { // the node has nothing newer
 		return err
@@ -256,11 +262,19 @@ func (w *zoneWatch) allMatch(keys int, algorithm uint8, denial uint16) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.latest {
-		if c == nil || len(c.tags) != keys || (keys == 0 && len(c.denials) > 0) {
+		if c == nil || len(c.tags) != keys {
 			return false
 		}
-		if keys > 0 &&
-			(!slices.Equal(c.denials, []uint16{denial}) || slices.ContainsFunc(c.algs, func(a uint8) bool { return a != algorithm })) {
+
+		if keys == 0 {
+			if len(c.denials) > 0 {
+				return false
+			}
+			continue
+		}
+
+		hasOtherAlgorithm := slices.ContainsFunc(c.algs, func(a uint8) bool { return a != algorithm })
+		if hasOtherAlgorithm || !slices.Equal(c.denials, []uint16{denial}) {
 			return false
 		}
 	}
