@@ -84,33 +84,32 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 		v.skipped = "signatures renewed during the queries"
 		return v
 	}
+
 	c := diff.Case{Type: a.q.Type, TCP: a.q.TCP, DO: a.q.DO, Size: maxUDPSize(a), Name: wireName(a.q.Name), Zones: a.zones}
 	if c.Name == "" {
 		v.invalid = "invalid query name"
 		return v
 	}
-	c.Ours, v.invalid = parseReply(a.replies[last])
+
+	c.Ours, c.OursWhole, v.invalid = a.parseReplies(last)
 	if v.invalid != "" {
 		return v
 	}
+	complete := c.Ours
 	if a.tcpReplies != nil {
-		c.OursWhole, v.invalid = parseReply(a.tcpReplies[last])
-		if v.invalid != "" {
-			return v
-		}
-		v.invalid = reply.Validate(c.Name, a.q.Type, c.OursWhole)
-		if v.invalid != "" {
-			return v
-		}
-	} else {
-		v.invalid = reply.Validate(c.Name, a.q.Type, c.Ours)
-		if v.invalid != "" {
-			return v
-		}
+		complete = c.OursWhole
 	}
-	if cd := c.Ours.Flags&reply.CD != 0; cd != a.q.CD && v.invalid == "" {
-		v.invalid = "CD is not copied from the query (RFC 4035 section 3.1.6)" // NSD and Knot clear it, so it is not compared
+	v.invalid = reply.Validate(c.Name, a.q.Type, complete)
+	if v.invalid != "" {
+		return v
 	}
+
+	// NSD and Knot clear CD, so it is not part of the comparison.
+	hasCD := c.Ours.Flags&reply.CD != 0
+	if hasCD != a.q.CD {
+		v.invalid = "CD is not copied from the query (RFC 4035 section 3.1.6)"
+	}
+
 	for i := range a.replies {
 		p := a.replies[i]
 		if a.tcpReplies != nil {
@@ -120,26 +119,21 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 			c.All = append(c.All, r.Sections[reply.Answer]...)
 		}
 	}
+
 	for i, p := range s.peers {
 		if !s.loaded[i][a.family.Number] {
 			continue
 		}
+
 		c.Peer = p.Name
-		var reason string
-		c.Theirs, reason = parseReply(a.replies[i])
-		if reason != "" {
-			v.differing[p.Name], v.explained[p.Name] = reason, true // the peer probably crashed
+		var problem string
+		c.Theirs, c.TheirsWhole, problem = a.parseReplies(i)
+		if problem != "" { // the peer probably crashed
+			v.differing[p.Name] = problem
+			v.explained[p.Name] = true
 			continue
 		}
-		c.TheirsWhole = nil
-		if a.tcpReplies != nil {
-			c.TheirsWhole, reason = parseReply(a.tcpReplies[i])
-			if reason != "" {
-				v.differing[p.Name] = reason
-				v.explained[p.Name] = true
-				continue
-			}
-		}
+
 		rule, parts := c.Compare()
 		switch {
 		case rule == "" && len(parts) == 0:
@@ -152,6 +146,18 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 		}
 	}
 	return v
+}
+
+// parseReplies parses the first response of a server and, if the query was repeated over TCP, the
+// response to that. problem describes why one of them is unusable.
+func (a *query) parseReplies(server int) (first, overTCP *reply.Reply, problem string) {
+	first, problem = parseReply(a.replies[server])
+	if problem != "" || a.tcpReplies == nil {
+		return first, nil, problem
+	}
+
+	overTCP, problem = parseReply(a.tcpReplies[server])
+	return first, overTCP, problem
 }
 
 func parseReply(p []byte) (*reply.Reply, string) {
@@ -177,7 +183,9 @@ func maxUDPSize(a *query) int {
 func describeZones(f *gen.Family) (zones []diff.Zone) {
 	for _, z := range f.Zones {
 		d := diff.Zone{Apex: wireName(z.Apex), Types: make(map[string][]uint16)}
-		d.OptOut = z.Sign != nil && z.Sign.NSEC3 && z.Sign.OptOut && !z.Sign.Live // Eider has an NSEC3 for each empty non-terminal
+		if z.Sign != nil && !z.Sign.Live { // Eider has an NSEC3 for each empty non-terminal
+			d.OptOut = z.Sign.NSEC3 && z.Sign.OptOut
+		}
 		for _, rr := range z.Plain {
 			owner := wireName(rr.Header().Name)
 			d.Types[owner] = append(d.Types[owner], rr.Header().Rrtype)

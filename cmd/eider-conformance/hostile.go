@@ -50,11 +50,11 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 		r.sum.Hostile++
 		votes := make(map[string]int)
 		ours := outcome(replies[last][k])
-		var all string
+		var peerOutcomes string
 		for i, srv := range s.peers {
 			o := outcome(replies[i][k])
 			votes[o]++
-			all += fmt.Sprintf(" %s %s,", srv.Name, o)
+			peerOutcomes += fmt.Sprintf(" %s %s,", srv.Name, o)
 		}
 		majority := ""
 		for o, n := range votes {
@@ -70,7 +70,7 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 			class = "hostile: no majority, one peer agrees with Eider"
 			if votes[ours] == 0 {
 				class = "hostile: no majority, no peer agrees with Eider"
-				r.logf("hostile packet, %s: eider %s,%s %x", p.Kind, ours, all, p.Packet)
+				r.logf("hostile packet, %s: eider %s,%s %x", p.Kind, ours, peerOutcomes, p.Packet)
 			}
 		default:
 			rule := diff.Explain(p.Packet, ours, majority)
@@ -84,7 +84,7 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 			r.sum.Unexplained++
 			class = fmt.Sprintf("UNEXPLAINED hostile, %s: ours %s, majority %s", p.Kind, ours, majority)
 			if r.sum.Classes[class] < r.o.failures {
-				fmt.Fprintf(r.log, "seed %d, hostile packet, %s: eider %s,%s %x\n", r.o.seed, p.Kind, ours, all, p.Packet)
+				fmt.Fprintf(r.log, "seed %d, hostile packet, %s: eider %s,%s %x\n", r.o.seed, p.Kind, ours, peerOutcomes, p.Packet)
 				for i := range replies {
 					if response, _ := parseReply(replies[i][k]); response != nil {
 						fmt.Fprintf(r.log, "--- %s\n%s", r.sum.name(i), response.Show())

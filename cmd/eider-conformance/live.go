@@ -199,9 +199,10 @@ var verifiers = []struct {
 	{[]string{"kzonecheck", "-d", "on", "-o"}, func(zone, out string) bool {
 		_, kinds, ok := strings.Cut(out, "Error summary:\n") // one line per kind of error
 		for line := range strings.Lines(kinds) {
-			ok = ok && (strings.TrimSpace(line) == "" || strings.Contains(line, "missing glue record") ||
-				// Knot misorders such names (see diff.Rules).
-				(strings.Contains(line, "inconsistent NSEC(3) chain") && strings.Contains(zone, `\000`)))
+			isUnrelated := strings.TrimSpace(line) == "" || strings.Contains(line, "missing glue record")
+			// Knot misorders names with zero bytes (see diff.Rules).
+			isMisordered := strings.Contains(line, "inconsistent NSEC(3) chain") && strings.Contains(zone, `\000`)
+			ok = ok && (isUnrelated || isMisordered)
 		}
 		return ok || strings.Contains(out, "failed to run semantic checks") // it cannot parse some names
 	}},

@@ -73,13 +73,13 @@ func (r *runner) serve(families []*gen.Family) (*serverSet, error) {
 	r.runs++
 	s := &serverSet{dir: filepath.Join(r.o.dir, fmt.Sprintf("run%d", r.runs)), peers: make([]*peer.Server, len(r.kinds))}
 	var zones []peer.Zone
-	var owner []int
+	var familyOf []int
 	var signs []*liveZone // by zone; nil unless Eider signs it
 	for _, f := range families {
 		for i, z := range f.Zones {
 			file := filepath.Join(s.dir, "zones", fmt.Sprintf("%d-%d.zone", f.Number, i))
 			zones = append(zones, peer.Zone{Apex: z.Apex, File: file})
-			owner = append(owner, f.Number)
+			familyOf = append(familyOf, f.Number)
 			signs = append(signs, nil)
 			if z.Sign != nil && z.Sign.Live {
 				signs[len(signs)-1] = &liveZone{family: f, zone: z, file: file}
@@ -102,32 +102,40 @@ func (r *runner) serve(families []*gen.Family) (*serverSet, error) {
 			dir := filepath.Join(s.dir, k.Name)
 			errs[i] = os.MkdirAll(dir, 0o755)
 			if errs[i] == nil {
-				s.peers[i], errs[i] = r.startPeer(k, dir, zones, owner)
+				s.peers[i], errs[i] = r.startPeer(k, dir, zones, familyOf)
 			}
 		})
 	}
 	wg.Wait()
-	err := errors.Join(errs...)
-	for _, p := range s.all() {
-		if err != nil {
-			break
-		}
-		var hosted []bool
-		if hosted, err = p.SOA(zones); err != nil {
-			break
-		}
-		loaded := make(map[int]bool)
-		for i, ok := range hosted {
-			previous, known := loaded[owner[i]]
-			loaded[owner[i]] = ok && (previous || !known)
-		}
-		s.loaded = append(s.loaded, loaded)
+
+	if err := errors.Join(errs...); err != nil {
+		s.stop()
+		return nil, err
 	}
-	if err != nil {
+	if err := s.findLoaded(zones, familyOf); err != nil {
 		s.stop()
 		return nil, err
 	}
 	return s, nil
+}
+
+// findLoaded records for each server the families of which it has loaded all zones. familyOf has
+// the family number of each zone.
+func (s *serverSet) findLoaded(zones []peer.Zone, familyOf []int) error {
+	for _, server := range s.all() {
+		hosted, err := server.SOA(zones)
+		if err != nil {
+			return err
+		}
+
+		loaded := make(map[int]bool)
+		for i, ok := range hosted {
+			previous, known := loaded[familyOf[i]]
+			loaded[familyOf[i]] = ok && (previous || !known)
+		}
+		s.loaded = append(s.loaded, loaded)
+	}
+	return nil
 }
 
 // startEider starts Eider and signs the live zones, which the peers load afterwards.
@@ -161,11 +169,11 @@ func (s *serverSet) all() []*peer.Server {
 
 // startPeer starts a peer. If it crashes while loading a zone, as NSD 4.6 can, startPeer finds the
 // family by bisection and starts the peer without it.
-func (r *runner) startPeer(k peer.Kind, dir string, zones []peer.Zone, owner []int) (*peer.Server, error) {
+func (r *runner) startPeer(k peer.Kind, dir string, zones []peer.Zone, familyOf []int) (*peer.Server, error) {
 	excluded := make(map[int]bool)
 	without := func(wanted func(number int) bool) (some []peer.Zone) {
 		for i, z := range zones {
-			if !excluded[owner[i]] && wanted(owner[i]) {
+			if !excluded[familyOf[i]] && wanted(familyOf[i]) {
 				some = append(some, z)
 			}
 		}
@@ -176,7 +184,10 @@ func (r *runner) startPeer(k peer.Kind, dir string, zones []peer.Zone, owner []i
 		if err == nil || len(excluded) == maxExcluded {
 			return srv, err
 		}
-		low, high := owner[0], owner[len(owner)-1]+1 // range of suspect family numbers
+
+		// The family that causes the crash has a number from low to high-1.
+		low := familyOf[0]
+		high := familyOf[len(familyOf)-1] + 1
 		for high-low > 1 {
 			mid := (low + high) / 2
 			some := without(func(n int) bool { return n >= low && n < mid })

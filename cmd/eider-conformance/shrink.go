@@ -46,7 +46,8 @@ func (r *runner) report(fs []failure) error {
 // shrink removes zones, signatures, records and query options as long as the difference remains
 // unexplained.
 func (r *runner) shrink(f failure) (failure, error) {
-	best, keep := f, f.a.family.All(f.a.q)
+	best := f
+	keep := f.a.family.All(f.a.q)
 	for round, chunks := 0, 4; round < maxRounds; round++ {
 		steps := reductions(keep, chunks)
 		found, results, err := r.tryReductions(f, keep, steps)
@@ -71,7 +72,12 @@ type reduction func(gen.Keep) gen.Keep
 
 // reductions returns the candidates: removing a zone, its signing, a query option, or one of the
 // given number of chunks of records.
-func reductions(k gen.Keep, chunks int) (steps []reduction) {
+func reductions(k gen.Keep, chunks int) []reduction {
+	return slices.Concat(zoneReductions(k), optionReductions(k), recordReductions(k, chunks))
+}
+
+// zoneReductions returns the candidates that remove a zone or simplify its signing.
+func zoneReductions(k gen.Keep) (steps []reduction) {
 	left := 0
 	for _, z := range k.Zones {
 		if !z.Gone {
@@ -92,10 +98,23 @@ func reductions(k gen.Keep, chunks int) (steps []reduction) {
 			}
 		}
 	}
+	return steps
+}
+
+// optionReductions returns the candidates that simplify the query.
+func optionReductions(k gen.Keep) (steps []reduction) {
 	for _, change := range []func(*gen.Question){
-		func(q *gen.Question) { q.RD, q.CD, q.AD = false, false, false },
+		func(q *gen.Question) {
+			q.RD = false
+			q.CD = false
+			q.AD = false
+		},
 		func(q *gen.Question) { q.DO = false },
-		func(q *gen.Question) { q.EDNS, q.DO, q.Size = false, false, 0 },
+		func(q *gen.Question) {
+			q.EDNS = false
+			q.DO = false
+			q.Size = 0
+		},
 		func(q *gen.Question) { q.TCP = true },
 	} {
 		q := k.Q
@@ -104,6 +123,12 @@ func reductions(k gen.Keep, chunks int) (steps []reduction) {
 			steps = append(steps, func(k gen.Keep) gen.Keep { change(&k.Q); return k })
 		}
 	}
+	return steps
+}
+
+// recordReductions divides the records of all zones into chunks, and returns the candidates that
+// remove one of them.
+func recordReductions(k gen.Keep, chunks int) (steps []reduction) {
 	all := 0
 	for _, z := range k.Zones {
 		if !z.Gone {

@@ -46,7 +46,10 @@ var HostileRules = []HostileRule{
 		Name: "unsupported opcode in a malformed packet",
 		Why:  "RFC 1035 section 4.1.1: both NOTIMP and FORMERR apply",
 		Match: func(p []byte, ours, majority string) bool {
-			return header(p, 2)>>11&15 != 0 && (ours == "NOTIMP" || (ours == "FORMERR" && majority == "NOTIMP"))
+			if opcode := header(p, 2) >> 11 & 15; opcode == 0 {
+				return false
+			}
+			return ours == "NOTIMP" || (ours == "FORMERR" && majority == "NOTIMP")
 		},
 	},
 	{

@@ -66,8 +66,10 @@ func (c *Case) mayMatch(owner string) bool {
 func (c *Case) hasWildcardOfType(t uint16) bool {
 	return c.anyOwner(func(z *Zone, owner string) bool {
 		parent, ok := strings.CutPrefix(owner, star)
-		return ok && owner != z.Apex && slices.Contains(z.Types[owner], t) &&
-			slices.ContainsFunc(c.names(), func(name string) bool { return Under(name, parent) })
+		if !ok || owner == z.Apex || !slices.Contains(z.Types[owner], t) {
+			return false
+		}
+		return slices.ContainsFunc(c.names(), func(name string) bool { return Under(name, parent) })
 	})
 }
 
@@ -287,7 +289,10 @@ func (c *Case) hasLabelBeforeStar() bool {
 // differsOnlyIn reports whether the responses differ only in part, apart from truncation and the
 // choice of RRsets for ANY.
 func (c *Case) differsOnlyIn(parts []Part, part Part) bool {
-	return only(parts, part, Truncated) || (c.isMetaQuery() && only(parts, part, InAnswer, Truncated) && c.hasCompleteRRsets())
+	if only(parts, part, Truncated) {
+		return true
+	}
+	return c.isMetaQuery() && only(parts, part, InAnswer, Truncated) && c.hasCompleteRRsets()
 }
 
 // hasSynthesizedGlue reports whether the peer's glue is Eider's plus addresses that exist in no

@@ -14,8 +14,11 @@ var Rules = []Rule{
 		Name: "ANY: different subset of RRsets",
 		Why:  "RFC 8482 section 4.1: ANY may be answered with one RRset or a subset of those at the name; likewise RRSIG",
 		Match: func(c *Case, parts []Part) bool {
-			return c.isMetaQuery() && only(parts, InAnswer, Truncated) && len(c.Ours.Sections[Answer]) > 0 &&
-				c.hasCompleteRRsets() && (c.Theirs.Flags&TC != 0 || len(c.Theirs.Sections[Answer]) > 0)
+			if !c.isMetaQuery() || !only(parts, InAnswer, Truncated) {
+				return false
+			}
+			peerAnswers := c.Theirs.Flags&TC != 0 || len(c.Theirs.Sections[Answer]) > 0
+			return len(c.Ours.Sections[Answer]) > 0 && peerAnswers && c.hasCompleteRRsets()
 		},
 	},
 	{
@@ -59,7 +62,8 @@ var Rules = []Rule{
 			"RFC 5155 sections 7.2.5 and 7.2.6); Knot and NSD omit some or all of it",
 		Match: func(c *Case, parts []Part) bool {
 			if slices.Contains(parts, InGlue) { // the wildcard's alias leads to a delegation
-				return only(parts, InAuth, InGlue) && c.hasSynthesizedGlue() && c.hasStarLabel() && c.isSectionSubset(Authority)
+				differsInSynthesizedGlue := only(parts, InAuth, InGlue) && c.hasSynthesizedGlue()
+				return differsInSynthesizedGlue && c.hasStarLabel() && c.isSectionSubset(Authority)
 			}
 			return c.differsOnlyIn(parts, InAuth) && c.hasStarLabel() && c.isSectionSubset(Authority)
 		},
@@ -75,14 +79,16 @@ var Rules = []Rule{
 		Why: "RFC 2181 section 11: labels may contain any byte; " +
 			"Knot uses zero as its label separator and confuses such names, NSD picks the wrong preceding NSEC",
 		Match: func(c *Case, parts []Part) bool {
-			return (c.Peer == "knot" || (c.Peer == "nsd" && only(parts, InAuth, Truncated))) && c.hasZeroBytes()
+			isAffected := c.Peer == "knot" || (c.Peer == "nsd" && only(parts, InAuth, Truncated))
+			return isAffected && c.hasZeroBytes()
 		},
 	},
 	{
 		Name: "denial for a DNAME target",
 		Why:  "RFC 4035 sections 3.1.3.2 and 3.1.3.3: the denial covers the last name in the chain; NSD omits it or covers another name",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "nsd" && c.DO && c.Ours.Has(Answer, dns.TypeDNAME) && c.differsOnlyIn(parts, InAuth)
+			hasSignedDNAME := c.DO && c.Ours.Has(Answer, dns.TypeDNAME)
+			return c.Peer == "nsd" && hasSignedDNAME && c.differsOnlyIn(parts, InAuth)
 		},
 	},
 	{
@@ -90,8 +96,8 @@ var Rules = []Rule{
 		Why: "RFC 1034 section 3.6.2: only an existing type takes precedence over the CNAME, which NSEC3 never is; " +
 			"RFC 4035 section 2.5: NSEC and RRSIG coexist with it; NSD follows the CNAME for these but not for NSEC3",
 		Match: func(c *Case, _ []Part) bool {
-			return c.Peer == "nsd" && (c.Type == dns.TypeNSEC || c.Type == dns.TypeNSEC3 || c.Type == dns.TypeRRSIG) &&
-				len(c.Ours.Aliases())+len(c.Theirs.Aliases()) > 0
+			isSigningType := c.Type == dns.TypeNSEC || c.Type == dns.TypeNSEC3 || c.Type == dns.TypeRRSIG
+			return c.Peer == "nsd" && isSigningType && len(c.Ours.Aliases())+len(c.Theirs.Aliases()) > 0
 		},
 	},
 	{
@@ -99,7 +105,8 @@ var Rules = []Rule{
 		Why:  "RFC 1034 section 4.3.2 step 3b requires a referral, and RFC 4035 section 3.1.4.1 exempts only DS; BIND also exempts NSEC",
 		Match: func(c *Case, _ []Part) bool {
 			_, referral := c.Ours.Referral()
-			return c.Peer == "bind" && c.Type == dns.TypeNSEC && referral && c.Theirs.Has(Answer, dns.TypeNSEC)
+			peerAnswersNSEC := c.Type == dns.TypeNSEC && c.Theirs.Has(Answer, dns.TypeNSEC)
+			return c.Peer == "bind" && referral && peerAnswersNSEC
 		},
 	},
 	{
@@ -129,14 +136,18 @@ var Rules = []Rule{
 		Name: "in-domain glue omitted",
 		Why:  "RFC 9471 section 3.1: a referral contains all in-domain glue or sets TC; NSD and BIND omit some without TC",
 		Match: func(c *Case, parts []Part) bool {
-			return (c.Peer == "nsd" || c.Peer == "bind") && only(parts, InGlue) && subset(c.Theirs.Glue(), c.Ours.Glue())
+			mayOmitGlue := c.Peer == "nsd" || c.Peer == "bind"
+			return mayOmitGlue && only(parts, InGlue) && subset(c.Theirs.Glue(), c.Ours.Glue())
 		},
 	},
 	{
 		Name: "NSEC query that matches a wildcard",
 		Why:  "RFC 4035 section 3.1.3.3: a wildcard answer includes the NSEC that denies the name; Knot omits it if it is also the answer",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "knot" && c.Type == dns.TypeNSEC && c.DO && only(parts, InAuth) &&
+			if c.Peer != "knot" || c.Type != dns.TypeNSEC || !c.DO {
+				return false
+			}
+			return only(parts, InAuth) &&
 				subset(reply.Multiset(c.Theirs.Sections[Authority]), reply.Multiset(c.Ours.Sections[Authority]))
 		},
 	},
@@ -144,16 +155,21 @@ var Rules = []Rule{
 		Name: "DNAME query below that DNAME",
 		Why:  "RFC 2181 section 5: an RRset contains no duplicates; Knot repeats the DNAME as the answer",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "knot" && c.Type == dns.TypeDNAME && only(parts, InAnswer) &&
-				slices.Equal(slices.Compact(reply.Multiset(c.Theirs.Sections[Answer])), reply.Multiset(c.Ours.Sections[Answer]))
+			if c.Peer != "knot" || c.Type != dns.TypeDNAME || !only(parts, InAnswer) {
+				return false
+			}
+			return slices.Equal(slices.Compact(reply.Multiset(c.Theirs.Sections[Answer])), reply.Multiset(c.Ours.Sections[Answer]))
 		},
 	},
 	{
 		Name: "name too long after DNAME substitution",
 		Why:  "RFC 6672 section 2.2: YXDOMAIN ends the lookup; Knot sometimes returns NXDOMAIN, or adds the target's records or an SOA",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "knot" && c.Ours.Rcode == dns.RcodeYXDomain && c.Ours.Has(Answer, dns.TypeDNAME) &&
-				(c.Theirs.Rcode == dns.RcodeNameError || only(parts, InAnswer, InAuth, InGlue))
+			isTooLong := c.Ours.Rcode == dns.RcodeYXDomain && c.Ours.Has(Answer, dns.TypeDNAME)
+			if c.Peer != "knot" || !isTooLong {
+				return false
+			}
+			return c.Theirs.Rcode == dns.RcodeNameError || only(parts, InAnswer, InAuth, InGlue)
 		},
 	},
 	{
@@ -161,8 +177,11 @@ var Rules = []Rule{
 		Why: "RFC 5155 section 7.2.5: wildcard NODATA needs the closest encloser, the next closer name and the wildcard; " +
 			"NSD sometimes omits the second",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC3) &&
-				c.Ours.OnlyAliases() && c.hasWildcard() &&
+			if c.Peer != "nsd" || !c.DO || !only(parts, InAuth) {
+				return false
+			}
+			isWildcardNoData := c.Ours.Has(Authority, dns.TypeNSEC3) && c.Ours.OnlyAliases() && c.hasWildcard()
+			return isWildcardNoData &&
 				subset(reply.Multiset(c.Theirs.Sections[Authority]), reply.Multiset(c.Ours.Sections[Authority]))
 		},
 	},
@@ -171,7 +190,10 @@ var Rules = []Rule{
 		Why: "RFC 4034 section 6.1: smaller bytes sort before *; " +
 			"NSD assumes that a wildcard is the first child and returns the wrong NSEC",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC) && c.hasLabelBeforeStar()
+			if c.Peer != "nsd" || !c.DO || !only(parts, InAuth) {
+				return false
+			}
+			return c.Ours.Has(Authority, dns.TypeNSEC) && c.hasLabelBeforeStar()
 		},
 	},
 }

@@ -136,10 +136,15 @@ func (a *queryBuilder) question() Question {
 		q.Name = swapCase(a.rng, q.Name)
 	}
 	if a.chance(75) {
-		q.EDNS, q.DO = true, a.chance(65)
+		q.EDNS = true
+		q.DO = a.chance(65)
 		q.Size = pick(a.rng, []uint16{1232, 1232, 1232, 4096, 512, 1400, 700, 0, 65535})
 	}
-	q.RD, q.CD, q.AD, q.TCP = a.chance(20), a.chance(10), a.chance(5), a.chance(10)
+
+	q.RD = a.chance(20)
+	q.CD = a.chance(10)
+	q.AD = a.chance(5)
+	q.TCP = a.chance(10)
 	return q
 }
 

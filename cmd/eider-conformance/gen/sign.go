@@ -27,7 +27,8 @@ type Signing struct {
 func (b *builder) signing() *Signing {
 	s := &Signing{}
 	if b.chance(55) {
-		s.NSEC3, s.OptOut = true, b.chance(45)
+		s.NSEC3 = true
+		s.OptOut = b.chance(45)
 		s.Iterations = uint16(max(0, b.rng.IntN(10)-4))
 		if b.chance(50) {
 			s.Salt = b.hex(1 + b.rng.IntN(8))
@@ -181,7 +182,8 @@ func (s *signer) nsec3() {
 	}
 	names := make(map[string]*signedName)
 	for _, n := range s.order {
-		if n.glue || (o.OptOut && n.cut && n.sets[dns.TypeDS] == nil) {
+		isInsecureCut := n.cut && n.sets[dns.TypeDS] == nil
+		if n.glue || (o.OptOut && isInsecureCut) {
 			continue
 		}
 		names[strings.ToLower(n.name)] = n

@@ -36,12 +36,15 @@ func (p *plan) node(name string) *node {
 // put adds an RRset unless it conflicts with the name's other RRsets.
 func (b *builder) put(p *plan, name string, t uint16, rdata ...string) {
 	n := p.node(name)
-	_, alias := n.sets[dns.TypeCNAME]
-	if len(n.sets[t]) > 0 || alias || (t == dns.TypeCNAME && len(n.sets) > 0) {
+	_, hasCNAME := n.sets[dns.TypeCNAME]
+	conflictsWithCNAME := hasCNAME || (t == dns.TypeCNAME && len(n.sets) > 0)
+	if len(n.sets[t]) > 0 || conflictsWithCNAME {
 		return
 	}
-	dnameWithNS := (t == dns.TypeDNAME && n.sets[dns.TypeNS] != nil) || (t == dns.TypeNS && n.sets[dns.TypeDNAME] != nil)
-	if dnameWithNS && name != p.apex {
+
+	addsDNAMEToNS := t == dns.TypeDNAME && n.sets[dns.TypeNS] != nil
+	addsNSToDNAME := t == dns.TypeNS && n.sets[dns.TypeDNAME] != nil
+	if (addsDNAMEToNS || addsNSToDNAME) && name != p.apex {
 		return
 	}
 	ttl := pick(b.rng, []uint32{0, 1, 60, 300, 3600, 86400, 1<<31 - 1})

@@ -48,8 +48,12 @@ func (s *Server) SOA(zones []Zone) ([]bool, error) {
 	loaded := make([]bool, len(zones))
 	for i, r := range replies {
 		var m dns.Msg
+		if m.Unpack(r) != nil || len(m.Answer) == 0 {
+			continue
+		}
+
 		// A DNAME in a parent zone may redirect the query.
-		loaded[i] = m.Unpack(r) == nil && m.Authoritative && len(m.Answer) > 0 && m.Answer[0].Header().Rrtype == dns.TypeSOA
+		loaded[i] = m.Authoritative && m.Answer[0].Header().Rrtype == dns.TypeSOA
 	}
 	return loaded, nil
 }
