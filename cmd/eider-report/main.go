@@ -73,7 +73,8 @@ func (o options) report() (failed int, err error) {
 		shares += s.share
 	}
 	for _, s := range chosen {
-		for _, r := range s.runs(ctx, request{bin: o.bin, seed: p.seed, time: o.time * time.Duration(s.share) / time.Duration(shares)}) {
+		stageTime := o.time * time.Duration(s.share) / time.Duration(shares)
+		for _, r := range s.runs(ctx, request{bin: o.bin, seed: p.seed, time: stageTime}) {
 			if r.outcome == failedRun {
 				failed++
 				if err := r.saveLog(o.logs); err != nil {

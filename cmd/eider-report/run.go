@@ -44,8 +44,13 @@ func (s *stage) runs(ctx context.Context, r request) (list []run) {
 		fmt.Printf("%s, %v\n", s.name, r)
 		done := s.run(ctx, r)
 		list = append(list, done)
+
+		if !s.repeat || done.outcome == notRun || ctx.Err() != nil {
+			return list
+		}
+
 		// Start another run only if there is time for at least half of it.
-		if !s.repeat || done.outcome == notRun || ctx.Err() != nil || time.Until(end) < done.took/2 {
+		if time.Until(end) < done.took/2 {
 			return list
 		}
 		r.seed++
@@ -66,19 +71,19 @@ func (s *stage) run(ctx context.Context, r request) run {
 	done.took = time.Since(start)
 	done.output = string(out)
 	done.stats = matching(s.statsLine, done.output)
-	missing := ""
-	if err != nil {
-		if s.missingProgram != nil {
-			missing = s.missingProgram.FindString(done.output)
-		}
-		done.outcome = failedRun
-		if missing != "" {
+	if err == nil {
+		return done
+	}
+
+	done.outcome = failedRun
+	if s.missingProgram != nil {
+		if missing := s.missingProgram.FindString(done.output); missing != "" {
 			done.outcome = notRun
 			done.stats = []string{missing}
 		}
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			done.output += fmt.Sprintf("\ntimed out after %v\n", done.took.Round(time.Second))
-		}
+	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		done.output += fmt.Sprintf("\ntimed out after %v\n", done.took.Round(time.Second))
 	}
 	return done
 }
