@@ -100,8 +100,13 @@ func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(c.Config, b, 0o644); err != nil || !Signed() || n == 0 || extra["secret_file"] != nil {
+	if err := os.WriteFile(c.Config, b, 0o644); err != nil {
 		return c, err
+	}
+
+	needsSecret := Signed() && n > 0 && extra["secret_file"] == nil
+	if !needsSecret {
+		return c, nil
 	}
 	return c, c.addSecret()
 }

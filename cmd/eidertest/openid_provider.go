@@ -144,7 +144,8 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 	redirect, err := url.Parse(q.Get("redirect_uri"))
 	isCodeFlow := q.Get("response_type") == "code" && q.Get("code_challenge_method") == "S256"
 	isBound := q.Get("state") != "" && q.Get("nonce") != ""
-	if err != nil || q.Get("client_id") != p.ClientID || !isCodeFlow || !isBound {
+	isKnownClient := err == nil && q.Get("client_id") == p.ClientID
+	if !isKnownClient || !isCodeFlow || !isBound {
 		http.Error(w, "not an authorization code request with PKCE", http.StatusBadRequest)
 		return
 	}

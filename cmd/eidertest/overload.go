@@ -97,10 +97,12 @@ func (c *Cluster) Overload(zone, name string, connections int, d time.Duration) 
 	err = c.sample(ctx, start.Add(d), &a, &o)
 	_ = probe.Stop() // losses are in the counters
 	cancel(nil)
-	o.UDP, o.TCP = Answers{probe.Sent, probe.Right}, <-tcp
+	o.UDP = Answers{probe.Sent, probe.Right}
+	o.TCP = <-tcp
 	o.Seconds = time.Since(start).Seconds()
 	a.running.Wait()
-	o.Packets, o.Connections = int(a.packets.Load()), int(a.opened.Load())
+	o.Packets = int(a.packets.Load())
+	o.Connections = int(a.opened.Load())
 	if err != nil {
 		return &o, err
 	}
@@ -119,7 +121,9 @@ func (c *Cluster) waitLeader(id *string, term *uint64) (found *Node, err error) 
 				Term uint64 `json:"term"`
 			}
 			if n.Get("/v1/status", &s) == nil && s.Role == "leader" {
-				found, *id, *term = n, n.ID, s.Term
+				found = n
+				*id = n.ID
+				*term = s.Term
 			}
 		}
 		return found != nil
@@ -146,11 +150,14 @@ func (c *Cluster) sample(ctx context.Context, deadline time.Time, a *attack, o *
 		}
 		for i, n := range c.Nodes {
 			if memory, files, err := n.resources(); err == nil {
-				o.Nodes[i].MemoryMost, o.Nodes[i].FilesMost = max(o.Nodes[i].MemoryMost, memory), max(o.Nodes[i].FilesMost, files)
+				o.Nodes[i].MemoryMost = max(o.Nodes[i].MemoryMost, memory)
+				o.Nodes[i].FilesMost = max(o.Nodes[i].FilesMost, files)
 			}
 		}
 	}
-	o.HalfOpen, o.AtNode = summarizeConnections(halfOpen), summarizeConnections(node)
+
+	o.HalfOpen = summarizeConnections(halfOpen)
+	o.AtNode = summarizeConnections(node)
 	return nil
 }
 

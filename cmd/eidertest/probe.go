@@ -98,6 +98,8 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrec
 			running = false
 		}
 	}
+
+	// The last queries get probeTimeout for their responses.
 	_ = conn.SetReadDeadline(time.Now().Add(probeTimeout))
 	answered := func() bool { mu.Lock(); defer mu.Unlock(); return len(pending) == 0 }
 	for !answered() {

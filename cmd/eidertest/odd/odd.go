@@ -96,7 +96,8 @@ func (l *layout) forms() []Form {
 	}
 	all = append(all, Form{Owner: Owner, Type: l.t, What: "no rdata"})
 	for end := 1; end < len(good.Data); end++ {
-		if len(good.Data) > 12 && end > 4 && end < len(good.Data)-2 && end%7 != 0 {
+		isInMiddle := end > 4 && end < len(good.Data)-2
+		if len(good.Data) > 12 && isInMiddle && end%7 != 0 {
 			continue // sample only some offsets in long RDATA
 		}
 		all = append(all, Form{

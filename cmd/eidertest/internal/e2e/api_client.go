@@ -143,7 +143,9 @@ func (a APIClient) SyncLikeOctoDNS(want map[string]string) (changed int, warning
 	}
 	missing := maps.Clone(want)
 	for _, set := range zone.RRsets {
-		switch key, content := set.Name+" "+set.Type, set.Records[0].Content; {
+		key := set.Name + " " + set.Type
+		content := set.Records[0].Content
+		switch {
 		case set.Type == "SOA", set.Type == "NS":
 		case want[key] == "":
 			change("DELETE", key, content)

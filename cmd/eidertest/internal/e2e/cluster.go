@@ -200,7 +200,8 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[3*3+i]))
 		addrs = append(addrs, addr)
 		keys := conf["nodes"].(map[string]any)[node.ID].(map[string]any)
-		keys["operator_loc"], keys["audit_file"] = addr, "audit-"+node.ID+".log"
+		keys["operator_loc"] = addr
+		keys["audit_file"] = "audit-" + node.ID + ".log"
 	}
 	b, err = json.MarshalIndent(conf, "", "  ")
 	Must(t, err)

@@ -130,7 +130,12 @@ func WaitOutput(t *testing.T, want string, output func() string) {
 func MustFail(t *testing.T, c *eidertest.Cluster, reason string, args ...string) {
 	t.Helper()
 	out, err := c.Run(args...)
-	for try := 1; err != nil && !strings.Contains(out, reason) && strings.Contains(out, "not done") && try < MaxElectionRetries; try++ {
+	for try := 1; err != nil && try < MaxElectionRetries; try++ {
+		isElection := !strings.Contains(out, reason) && strings.Contains(out, "not done")
+		if !isElection {
+			break
+		}
+
 		t.Logf("eider %s: %v\n%s", strings.Join(args, " "), err, out)
 		out, err = c.Run(args...)
 	}
@@ -149,7 +154,10 @@ func ProxySocket(t *testing.T, node *eidertest.Node, allow func(*http.Request) b
 	}}
 	proxy := &httputil.ReverseProxy{
 		Transport: transport,
-		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", r.In.Host },
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme = "http"
+			r.Out.URL.Host = r.In.Host
+		},
 	}
 	server := &http.Server{ReadHeaderTimeout: eidertest.Patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !allow(r) {

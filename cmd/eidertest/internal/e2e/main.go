@@ -31,36 +31,42 @@ const NamespaceBinaryEnv = "EIDER_TEST_INSIDE"
 func Main(m *testing.M, finalChecks ...func() error) {
 	eidertest.Alone()
 	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0))) // -parallel overrides this
-	os.Exit(func() int {
-		Binary = os.Getenv(NamespaceBinaryEnv)
-		if Binary != "" {
-			return m.Run()
-		}
-		dir, err := os.MkdirTemp("", "eider-bin")
-		if err != nil {
+	os.Exit(buildAndRun(m, finalChecks))
+}
+
+// buildAndRun returns the exit status. It is separate from Main, because os.Exit skips deferred calls.
+func buildAndRun(m *testing.M, finalChecks []func() error) int {
+	Binary = os.Getenv(NamespaceBinaryEnv)
+	if Binary != "" {
+		return m.Run()
+	}
+
+	dir, err := os.MkdirTemp("", "eider-bin")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(dir)
+
+	var flags []string
+	if RaceEnabled {
+		flags = []string{"-race"}
+	}
+	if Binary, err = eidertest.Build(dir, flags...); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+
+	if code := m.Run(); code != 0 {
+		return code
+	}
+	for _, check := range finalChecks {
+		if err := check(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
-		defer os.RemoveAll(dir)
-		var flags []string
-		if RaceEnabled {
-			flags = []string{"-race"}
-		}
-		if Binary, err = eidertest.Build(dir, flags...); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		if code := m.Run(); code != 0 {
-			return code
-		}
-		for _, check := range finalChecks {
-			if err := check(); err != nil {
-				fmt.Fprintln(os.Stderr, err)
-				return 1
-			}
-		}
-		return 0
-	}())
+	}
+	return 0
 }
 
 // SkipIfShort skips a test under -short. Call it in tests that are slow or run other programs and

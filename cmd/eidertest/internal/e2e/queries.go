@@ -53,10 +53,11 @@ func WaitRcode(t *testing.T, c *eidertest.Cluster, zone string, rcode int) {
 		got := -1
 		if err := eidertest.Until(zone+" at node "+n.ID, func() bool {
 			r, err := n.Ask("udp", zone+".", dns.TypeSOA)
-			if err == nil {
-				got = r.Rcode
+			if err != nil {
+				return false
 			}
-			return err == nil && r.Rcode == rcode && (rcode != dns.RcodeSuccess || len(r.Answer) == 1)
+			got = r.Rcode
+			return r.Rcode == rcode && (rcode != dns.RcodeSuccess || len(r.Answer) == 1)
 		}); err != nil {
 			t.Fatalf("%v: rcode %d, want %d", err, got, rcode)
 		}

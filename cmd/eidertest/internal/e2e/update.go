@@ -91,7 +91,9 @@ func (k KeyClient) Update(lease *dns.EDNS0_UL, rcode int, reason string, lines .
 			granted = o
 		}
 	}
-	if r.Rcode != rcode || !strings.Contains(text, reason) || (reason == "" && text != "") {
+
+	hasExpectedText := strings.Contains(text, reason) && (reason != "" || text == "")
+	if r.Rcode != rcode || !hasExpectedText {
 		k.T.Fatalf("key %s, %q: got %s %q, want %s %q", k.Key, lines, dns.RcodeToString[r.Rcode], text, dns.RcodeToString[rcode], reason)
 	}
 	return granted
