@@ -16,7 +16,8 @@ func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
 	next.remove(func(r Record, v Value) bool { return !v.Disabled && file.Records[r].TTL == 0 })
 	for r, line := range file.Records {
 		v := z.Records[r]
-		isWritten := v.TTL == 0 || v.Disabled || (asDifference && v.TTL != line.TTL)
+		isServed := v.TTL != 0 && !v.Disabled
+		isWritten := !isServed || (asDifference && v.TTL != line.TTL)
 		if isWritten && v.Owner == "" && r.View == "" {
 			v.Owner = w.Owner
 		}
@@ -48,9 +49,11 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 		}
 	}
 	next.remove(func(r Record, v Value) bool {
-		if file.Has(func(line Record, mark Value) bool {
-			return line == r || (line.Set == r.Set && marked[r.Set] && isSkipped(mark))
-		}) {
+		isKept := file.Has(func(line Record, mark Value) bool {
+			skipsRRset := line.Set == r.Set && marked[r.Set] && isSkipped(mark)
+			return line == r || skipsRRset
+		})
+		if isKept {
 			return false
 		}
 		if r.View != "" {
@@ -70,9 +73,11 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 		}
 	}
 	for r, v := range written.Records {
-		if next.Has(func(other Record, v Value) bool {
-			return other.Set == r.Set && !v.Disabled && !isManaged(v) && written.Records[other].TTL == 0
-		}) {
+		isShared := next.Has(func(other Record, v Value) bool {
+			isServedInSet := other.Set == r.Set && !v.Disabled
+			return isServedInSet && !isManaged(v) && written.Records[other].TTL == 0
+		})
+		if isShared {
 			v.TTL = z.ttl(r.Set)
 		}
 		next.Records[r] = v
@@ -96,7 +101,10 @@ func (z Zone) Restore(backup Zone) Zone {
 		if !exists || v.Lease == nil {
 			continue
 		}
-		if (current.Lease == nil && current.Owner == v.Owner) || (current.Lease != nil && current.Lease.End > v.Lease.End) {
+
+		isMadePermanent := current.Lease == nil && current.Owner == v.Owner
+		endsLater := current.Lease != nil && current.Lease.End > v.Lease.End
+		if isMadePermanent || endsLater {
 			v.Lease = current.Lease
 			next.Records[r] = v
 		}

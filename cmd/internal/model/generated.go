@@ -49,10 +49,13 @@ func Hosts(zones map[string]Zone, address string) (hosts []Host) {
 
 // rank returns 0 for a mail server, 1 for another valid host name, and 2 for the rest.
 func rank(zones map[string]Zone, name string) int {
+	isMXForName := func(r Record, v Value) bool {
+		isDefaultMX := r.Type == "MX" && r.View == ""
+		return isDefaultMX && !v.Disabled && strings.HasSuffix(r.Data, " "+name)
+	}
+
 	for _, z := range zones {
-		if z.Has(func(r Record, v Value) bool {
-			return r.Type == "MX" && r.View == "" && !v.Disabled && strings.HasSuffix(r.Data, " "+name)
-		}) {
+		if z.Has(isMXForName) {
 			return 0
 		}
 	}
@@ -66,7 +69,8 @@ func rank(zones map[string]Zone, name string) int {
 // Hosts and the current target. ok is false if the name has no automatic record.
 func (z Zone) AutomaticPTR(name string, hosts []Host, current string) (target Host, ok bool) {
 	isManual := z.Has(func(r Record, v Value) bool {
-		return r.Name == name && (r.Type == "PTR" || (r.Type == "CNAME" && !v.Disabled))
+		isServedCNAME := r.Type == "CNAME" && !v.Disabled
+		return r.Name == name && (r.Type == "PTR" || isServedCNAME)
 	})
 	if isManual || len(hosts) == 0 {
 		return Host{}, false

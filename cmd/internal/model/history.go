@@ -79,16 +79,22 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 			next.restore(c.Before, r, now)
 		}
 		next.setTTL(set, ttl)
-		switch before, after, current := c.Before.Comments[set], c.After.Comments[set], z.Comments[set]; {
+
+		before := c.Before.Comments[set]
+		after := c.After.Comments[set]
+		current := z.Comments[set]
+		switch {
 		case current == after || (before == after && !z.exists(set)), current == "" && c.Uncommented[set] && len(records) > 0:
 			next.Comments[set] = before
 		case before != after && current != before && next.exists(set):
 			out.Partial = true
 		}
 	}
+
 	out.Partial = out.Partial || z.Has(func(r Record, _ Value) bool { // a removed record is back with other attributes
 		before := c.Before.terms(r)
-		return before.exists && !c.After.terms(r).exists && z.terms(r) != before && !c.Before.Records[r].Lease.hasEnded(now)
+		wasRemoved := before.exists && !c.After.terms(r).exists
+		return wasRemoved && z.terms(r) != before && !c.Before.Records[r].Lease.hasEnded(now)
 	})
 	if w.Limited {
 		out.Partial = next.confine(w, z, c) || out.Partial
@@ -98,7 +104,10 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 		isNew := !z.terms(r).exists && w.Limited && z.conflicts(w, Op{Kind: Add, Set: r.Set, Data: []string{r.Data}})
 		return isNew || (w.isForeign(v) && differs(z, next, r))
 	})
-	if w.Violates(z, next) || (needsForce && !w.Force) || (out.Partial && next.tidy().Equal(z)) {
+	if w.Violates(z, next) || (needsForce && !w.Force) {
+		return z, refused
+	}
+	if out.Partial && next.tidy().Equal(z) {
 		return z, refused
 	}
 	return next.commitRestored(z), out
@@ -131,10 +140,15 @@ func (z Zone) confine(w Writer, current Zone, c Change) bool {
 func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, ok bool) {
 	isReverted := false
 	for _, r := range allRecords(c.Before, c.After) {
-		switch before, after, current := c.Before.terms(r), c.After.terms(r), z.terms(r); {
+		before := c.Before.terms(r)
+		after := c.After.terms(r)
+		current := z.terms(r)
+		isServedAfter := after.exists && !after.isDisabled
+
+		switch {
 		case r.Set != set || (before == after && !c.shortens(r)):
 		case !current.exists && !after.exists && c.Before.Records[r].Lease.hasEnded(now): // nothing to restore
-		case current == after && after.exists && !after.isDisabled && c.isAddedLater(r):
+		case current == after && isServedAfter && c.isAddedLater(r):
 			return nil, 0, false
 		case current == after:
 			records = append(records, r)
@@ -167,9 +181,11 @@ func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
 			return !slices.Contains(since.Served(set), data) && slices.Contains(until.Served(set), data)
 		})
 	}
-	wrote := after != 0 && ((before != 0 && before != after) || servesNew(c.Before, c.After))
+	changedTTL := before != 0 && before != after
+	wrote := after != 0 && (changedTTL || servesNew(c.Before, c.After))
 	hasLater := servesNew(c.After, z) || z.Has(func(r Record, _ Value) bool { return r.Set == set && !c.After.terms(r).exists })
-	return current, !wrote || current == after || current == before || current == c.earlierTTL(set) || hasLater
+	isKnownTTL := current == after || current == before || current == c.earlierTTL(set)
+	return current, !wrote || isKnownTTL || hasLater
 }
 
 // Rollback returns the records that w may change to an earlier version.
@@ -183,14 +199,17 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 	}
 	for _, set := range allSets(z, earlier) {
 		inSet := func(r Record, _ Value) bool { return r.Set == set }
-		if earlier.Has(inSet) && next.Has(inSet) || earlier.isGenerated(set) && next.isGenerated(set) { // comments go with their records
+		existsInBoth := earlier.Has(inSet) && next.Has(inSet)
+		if existsInBoth || (earlier.isGenerated(set) && next.isGenerated(set)) { // comments go with their records
 			next.Comments[set] = earlier.Comments[set]
 		}
 		ttl := cmp.Or(earlier.ttl(set), z.ttl(set))
 		onlyDisabled := !z.serves(set) && !next.serves(set)
-		if z.Has(func(r Record, v Value) bool {
-			return r.Set == set && stays(r) && w.isForeign(v) && (!v.Disabled || onlyDisabled)
-		}) {
+		keepsForeignTTL := z.Has(func(r Record, v Value) bool {
+			isForeignInSet := r.Set == set && w.isForeign(v)
+			return isForeignInSet && stays(r) && (!v.Disabled || onlyDisabled)
+		})
+		if keepsForeignTTL {
 			ttl = z.ttl(set)
 		}
 		next.setTTL(set, ttl)

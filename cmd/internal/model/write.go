@@ -99,7 +99,8 @@ func (z Zone) Write(w Writer, ops []Op) (Zone, Outcome) {
 	if w.Imposed {
 		for r, v := range next.Records {
 			isCovered := r.Type != "POOL" // only by a rule that names the type
-			if isCovered && !w.isForeign(v) && !skipped[r.Name] && slices.ContainsFunc(ops, func(op Op) bool { return op.Name == r.Name }) {
+			isWritten := !skipped[r.Name] && slices.ContainsFunc(ops, func(op Op) bool { return op.Name == r.Name })
+			if isCovered && !w.isForeign(v) && isWritten {
 				v.Lease = &Lease{w.LeaseEnd}
 				next.Records[r] = v
 			}
@@ -153,17 +154,23 @@ func (z Zone) conflicts(w Writer, op Op) bool {
 func (z Zone) apply(w Writer, op Op) bool {
 	removeIf := func(match func(Record) bool) {
 		z.remove(func(r Record, v Value) bool {
-			isVisible := (!v.Disabled || op.WithDisabled) && (!w.Limited || !w.isForeign(v))
+			hiddenAsDisabled := v.Disabled && !op.WithDisabled
+			hiddenAsForeign := w.Limited && w.isForeign(v)
+			isVisible := !hiddenAsDisabled && !hiddenAsForeign
 			return isVisible && match(r)
 		})
 	}
-	isExcluded := z.isGenerated(op.Set) || (op.Type == "CNAME" && len(op.Data) > 0 && z.serves(poolOf(op.Set)))
+	aliasMeetsPool := op.Type == "CNAME" && len(op.Data) > 0 && z.serves(poolOf(op.Set))
+	isExcluded := z.isGenerated(op.Set) || aliasMeetsPool
 	isHidden := w.Limited && z.Has(func(r Record, v Value) bool { // a limited writer does not see the POOL of others
 		return r.Set == poolOf(op.Set) && w.isForeign(v)
 	})
-	onlyDisabled := (op.Kind == Remove || op.Kind == Disable) && op.WithDisabled &&
+	mayTargetDisabled := (op.Kind == Remove || op.Kind == Disable) && op.WithDisabled
+	onlyDisabled := mayTargetDisabled &&
 		!slices.ContainsFunc(op.Data, func(data string) bool { return !z.Records[Record{op.Set, data}].Disabled })
-	if isExcluded && op.Kind != Comment && !onlyDisabled && !(isHidden && (op.Kind == Remove || op.Kind == Delete)) {
+	removesHidden := isHidden && (op.Kind == Remove || op.Kind == Delete)
+	isExempt := op.Kind == Comment || onlyDisabled || removesHidden
+	if isExcluded && !isExempt {
 		return isHidden
 	}
 	switch op.Kind {
@@ -194,7 +201,10 @@ func (z Zone) apply(w Writer, op Op) bool {
 // add writes the records of an operation.
 func (z Zone) add(w Writer, op Op) {
 	ttl := op.TTL
-	isShared := z.Has(func(r Record, v Value) bool { return r.Set == op.Set && w.isForeign(v) && (!v.Disabled || w.Limited) })
+	isShared := z.Has(func(r Record, v Value) bool {
+		isForeignInSet := r.Set == op.Set && w.isForeign(v)
+		return isForeignInSet && (!v.Disabled || w.Limited)
+	})
 	if isShared && (op.Kind == Add || w.Limited) {
 		ttl = z.ttl(op.Set)
 	}
@@ -221,7 +231,8 @@ func (z Zone) add(w Writer, op Op) {
 func (z Zone) SetOwner(name, from, to string, force bool) (Zone, Outcome) {
 	next := z.Clone()
 	for r, v := range z.Records {
-		if r.Name != name || r.View != "" || (from != "" && v.Owner != from) {
+		hasOtherOwner := from != "" && v.Owner != from
+		if r.Name != name || r.View != "" || hasOtherOwner {
 			continue
 		}
 		if v.Owner != from && v.Owner != to && !force {

@@ -158,8 +158,11 @@ func (z Zone) commitAs(before Zone, renews bool) Zone {
 		}
 		end := v.Lease.End
 		v.Lease = &Lease{}
-		if was := before.Records[r].Lease; z.terms(r) == before.terms(r) && (end == was.End || (renews && end > was.End)) {
-			v.Lease = was
+		if z.terms(r) == before.terms(r) {
+			previous := before.Records[r].Lease
+			if end == previous.End || (renews && end > previous.End) {
+				v.Lease = previous
+			}
 		}
 		v.Lease.End = end
 		z.Records[r] = v
@@ -169,10 +172,17 @@ func (z Zone) commitAs(before Zone, renews bool) Zone {
 
 // excludes reports whether two different records cannot both be served.
 func excludes(a, b Record) bool {
-	oneWay := func(a, b Record) bool {
-		return a.Type == "CNAME" || (a.Type == "POOL" && (b.Type == "A" || b.Type == "POOL"))
+	if a == b || a.Name != b.Name || a.View != b.View {
+		return false
 	}
-	return a != b && a.Name == b.Name && a.View == b.View && (oneWay(a, b) || oneWay(b, a))
+
+	oneWay := func(a, b Record) bool {
+		if a.Type == "POOL" {
+			return b.Type == "A" || b.Type == "POOL"
+		}
+		return a.Type == "CNAME"
+	}
+	return oneWay(a, b) || oneWay(b, a)
 }
 
 // invalidSets returns the RRsets with served records that exclude another one.

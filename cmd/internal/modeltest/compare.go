@@ -236,6 +236,7 @@ func (e *episode) compareZones(selected []string, isFinal func(difference string
 
 // compareOwners compares the numbers of records and leases of each owner, with disabled records.
 func (e *episode) compareOwners() {
+	const records, leased = 0, 1 // indexes in the counts
 	got := map[string][2]int{}
 	want := map[string][2]int{}
 	hasDisabled := false
@@ -243,9 +244,9 @@ func (e *episode) compareOwners() {
 		for _, v := range z.Records {
 			hasDisabled = hasDisabled || v.Disabled
 			count := want[apex+v.Owner]
-			count[0]++
+			count[records]++
 			if v.Lease != nil {
-				count[1]++
+				count[leased]++
 			}
 			want[apex+v.Owner] = count
 		}

@@ -69,12 +69,13 @@ func (e *episode) randomRecord(apex string) model.Record {
 		return pick(e, existing...)
 	}
 	set := model.Set{Name: pick(e, namesOf(apex)...), Type: pick(e, "A", "A", "A", "A", "TXT", "TXT", "MX", "CNAME", "POOL")}
+	mayHaveView := apex == viewZone && (set.Type == "A" || set.Type == "TXT")
 	switch {
 	case apex == reverseZone:
 		set.Type = pick(e, "PTR", "PTR", "PTR", "CNAME")
 	case set.Name == apex && set.Type == "CNAME":
 		set.Type = "MX"
-	case apex == viewZone && (set.Type == "A" || set.Type == "TXT") && e.oneIn(8):
+	case mayHaveView && e.oneIn(8):
 		set.View = "office"
 	}
 	return model.Record{Set: set, Data: e.randomData(apex, set.Type)}
@@ -122,11 +123,15 @@ func (e *episode) randomOp(w writer, apex string) model.Op {
 		op.WithDisabled = w.removesDisabled()
 		hasDisabled := e.zones[apex].Has(func(other model.Record, v model.Value) bool { return other.Name == r.Name && v.Disabled })
 		isSingle := r.Type == "CNAME" || r.Type == "POOL"
+		isUnsuitableForPool := w.Limited || w.IsUpdate || op.Kind == model.Disable
+		isUnsuitableForCNAME := w.IsUpdate || (w.Shared && hasDisabled)
+		takesSeveralRecords := w.via == viaAPI || w.IsUpdate || op.Kind == model.Replace
+
 		switch {
 		case r.View != "" && w.via != viaCommand,
-			r.Type == "POOL" && (w.Limited || w.IsUpdate || op.Kind == model.Disable),
+			r.Type == "POOL" && isUnsuitableForPool,
 			isSingle && op.Kind == model.Add && !slices.Equal(append(e.zones[apex].Served(r.Set), r.Data)[:1], op.Data),
-			r.Type == "CNAME" && (w.IsUpdate || (w.Shared && hasDisabled)),
+			r.Type == "CNAME" && isUnsuitableForCNAME,
 			op.Kind == model.Comment && (w.Limited || apex == reverseZone),
 			op.Kind == model.SetTTL && (apex == reverseZone || len(e.zones[apex].Served(r.Set)) == 0):
 			continue
@@ -134,7 +139,7 @@ func (e *episode) randomOp(w writer, apex string) model.Op {
 			op.Data = nil
 		case op.Kind == model.Comment:
 			op.Data[0] = pick(e, "", "first", "second")
-		case !isSingle && (w.via == viaAPI || w.IsUpdate || op.Kind == model.Replace) && e.oneIn(3):
+		case !isSingle && takesSeveralRecords && e.oneIn(3):
 			if second := e.randomData(apex, r.Type); second != r.Data {
 				op.Data = append(op.Data, second)
 			}
@@ -181,12 +186,15 @@ func writtenSet(op model.Op) model.Set {
 func (e *episode) addDeadline(w *writer, apex string, ops []model.Op) {
 	z := e.zones[apex]
 	first := ops[0]
-	canLease := !w.IsUpdate && first.View == "" && (first.Kind == model.Add || first.Kind == model.Replace)
+	writesRecords := first.Kind == model.Add || first.Kind == model.Replace
+	canLease := !w.IsUpdate && first.View == "" && writesRecords
 	isLeased := z.Has(func(r model.Record, v model.Value) bool {
 		return v.Lease != nil && slices.ContainsFunc(ops, func(op model.Op) bool { return op.Set == r.Set })
 	})
+	allowsShortLease := !isLeased && !e.restored && !e.endsPending
+
 	switch {
-	case canLease && !isLeased && !e.restored && !e.endsPending && e.oneIn(16):
+	case canLease && allowsShortLease && e.oneIn(16):
 		w.expires = shortTime
 		w.LeaseEnd = e.now + 1
 		e.startShortTime()
@@ -210,7 +218,8 @@ func (e *episode) addDeadline(w *writer, apex string, ops []model.Op) {
 // startShortTime is called before a request that starts a short deadline.
 func (e *episode) startShortTime() {
 	if !e.isRunning() {
-		e.first, e.endStep = time.Now().Add(shortTime), e.steps+1+e.random.IntN(stepsBeforeEnd+1)
+		e.first = time.Now().Add(shortTime)
+		e.endStep = e.steps + 1 + e.random.IntN(stepsBeforeEnd+1)
 	}
 }
 

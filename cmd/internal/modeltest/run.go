@@ -177,7 +177,8 @@ func (e *episode) run(o Options) (end *earlyEnd) {
 	defer e.close()
 	e.setUp()
 	for _, apex := range apexes {
-		e.zones[apex], e.versions[apex] = model.NewZone(), map[int]model.Zone{}
+		e.zones[apex] = model.NewZone()
+		e.versions[apex] = map[int]model.Zone{}
 	}
 	e.compare()
 	for e.steps < episodeSteps {

@@ -112,7 +112,9 @@ func (c *cluster) submit(w writer, method, path string, q url.Values, body any) 
 	status, text := c.request(w.credential, method, path+"?"+q.Encode(), body)
 	got := parseResult(text)
 	predicted := parseResult(preview)
-	if status == http.StatusNoContent && (previewStatus == http.StatusOK || (w.Limited && previewStatus == http.StatusConflict)) {
+
+	previewAllows := previewStatus == http.StatusOK || (w.Limited && previewStatus == http.StatusConflict)
+	if status == http.StatusNoContent && previewAllows {
 		return response{predicted.outcome(previewStatus), string(preview)} // the PowerDNS API hides conflicts
 	}
 	if status != previewStatus || !reflect.DeepEqual(got, predicted) {
@@ -161,7 +163,8 @@ func changesBody(ops []model.Op) object {
 		case model.Comment:
 			o["comments"] = strings.Fields(op.Data[0])
 		case model.Add, model.Replace:
-			o["records"], o["ttl"] = op.Data, op.TTL
+			o["records"] = op.Data
+			o["ttl"] = op.TTL
 		default:
 			o["records"] = op.Data
 		}

@@ -65,7 +65,9 @@ func (e *episode) randomStep() string {
 	for {
 		n := e.random.IntN(total)
 		for _, kind := range stepKinds {
-			if n >= 0 && n < kind.weight && (!kind.isSlow || !e.isRunning()) && kind.run(e) {
+			isDrawn := n >= 0 && n < kind.weight
+			isBlocked := kind.isSlow && e.isRunning()
+			if isDrawn && !isBlocked && kind.run(e) {
 				return kind.name
 			}
 			n -= kind.weight
@@ -218,7 +220,9 @@ func (e *episode) undo() bool {
 	if len(e.changes) == 0 {
 		return false
 	}
-	c, w := e.changes[e.recent(len(e.changes))], e.randomUser()
+
+	c := e.changes[e.recent(len(e.changes))]
+	w := e.randomUser()
 	if !e.canUndo(c) {
 		return false
 	}
@@ -300,7 +304,10 @@ func (e *episode) undoLast() bool {
 	}
 	c := e.changes[len(e.changes)-1]
 	isLast := len(e.withUndone(c).Undone) == 0 // the undo of a pending change may follow without altering anything
-	if !e.canUndo(c) || !isLast || !e.zones[c.apex].Equal(c.After) || !c.Before.Expire(e.now).Equal(c.Before) {
+	if !e.canUndo(c) || !isLast {
+		return false
+	}
+	if !e.zones[c.apex].Equal(c.After) || !c.Before.Expire(e.now).Equal(c.Before) {
 		return false
 	}
 	e.undoAs(overrider, c)
@@ -363,7 +370,10 @@ func (e *episode) finishPending() bool {
 	if c == nil {
 		return false
 	}
-	after, want, action := e.zones[c.apex], model.Outcome{}, pick(e, "confirm", "undo", "undo")
+
+	after := e.zones[c.apex]
+	var want model.Outcome
+	action := pick(e, "confirm", "undo", "undo")
 	if action == "undo" {
 		after, want = e.undoPending()
 	}
