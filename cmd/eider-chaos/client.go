@@ -239,11 +239,13 @@ func (c *loadClient) read() entry {
 			l.Consistency = client.Local
 		}
 	}
+
 	e := entry{client: c.id, node: target.index, op: op{rrset: c.s.rrset(c.rnd.IntN(rrsets)), action: read, level: l}, tries: 1}
 	before := target.snapshot()
 	e.call = c.s.now()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*proposeTimeout)
 	defer cancel()
+
 	var err error
 	e.index, err = target.client.WithLevel(l).
 		Records(ctx, client.Filter{Owner: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
@@ -263,6 +265,7 @@ func (c *loadClient) read() entry {
 		c.failedReads++
 		return e
 	}
+
 	e.out.status = record.OK
 	c.reads[l.Consistency]++
 	c.entries = append(c.entries, e)
@@ -283,10 +286,12 @@ func (c *loadClient) propose(ch record.Change, e entry) entry {
 	retry := c.rnd.IntN(2) == 0
 	target := c.home
 	maybeApplied := false // an earlier attempt may have been applied
+
 	for e.tries = 1; ; e.tries++ {
 		ctx, cancel := context.WithTimeout(context.Background(), proposeTimeout)
 		results, err := target.client.Propose(ctx, []record.Change{ch})
 		cancel()
+
 		if len(results) == 1 && results[0].Status != 0 {
 			e.out.status = results[0].Status
 			for _, z := range results[0].Zones {
@@ -296,6 +301,7 @@ func (c *loadClient) propose(ch record.Change, e entry) entry {
 			c.index = max(c.index, e.index)
 			break
 		}
+
 		if !errors.Is(err, operator.ErrNoLeader) {
 			maybeApplied = true
 		}
@@ -303,9 +309,11 @@ func (c *loadClient) propose(ch record.Change, e entry) entry {
 			e.out.known = !maybeApplied
 			break
 		}
+
 		target = c.s.nodes[c.rnd.IntN(len(c.s.nodes))]
 		time.Sleep(4 * meanPause)
 	}
+
 	e.ret = c.s.now()
 	c.entries = append(c.entries, e)
 	return e
@@ -317,6 +325,7 @@ func (c *loadClient) readBack(e entry, name string, want presence) {
 	if e.tries > 1 || c.rnd.IntN(3) > 0 {
 		return
 	}
+
 	before := c.home.snapshot()
 	r, err := c.home.query(name, dns.TypeA)
 	after := c.home.snapshot()
@@ -324,6 +333,7 @@ func (c *loadClient) readBack(e entry, name string, want presence) {
 	if err != nil || mayLackData {
 		return
 	}
+
 	c.checked++
 	isServed := slices.ContainsFunc(r.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeA })
 	if isServed != (want == present) {

@@ -176,6 +176,7 @@ func (s *session) plan() []fault {
 	var deck []faultKind
 	var out []fault
 	at := time.Second
+
 	for s.once || at < s.duration {
 		if len(deck) == 0 {
 			if s.once && len(out) > 0 {
@@ -184,6 +185,7 @@ func (s *session) plan() []fault {
 			deck = s.enabledKinds()
 			rnd.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		}
+
 		draw := func(i int, at time.Duration) fault {
 			k := deck[i]
 			deck = slices.Delete(deck, i, i+1)
@@ -193,6 +195,7 @@ func (s *session) plan() []fault {
 			}
 			return f
 		}
+
 		first := draw(0, at)
 		out = append(out, first)
 		end := at + first.length
@@ -204,6 +207,7 @@ func (s *session) plan() []fault {
 			out = append(out, f)
 			end = max(end, f.at+f.length)
 		}
+
 		at = end + time.Duration(rnd.Int64N(int64(maxFaultGap)))
 	}
 	return out
@@ -233,20 +237,24 @@ func (s *session) inject(run context.Context, schedule []fault) {
 		ctx, cancel = context.WithTimeout(run, s.duration)
 		defer cancel()
 	}
+
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	late := time.Duration(0) // delay relative to the schedule
 	started := time.Now()
 	busyUntil := time.Duration(0)
+
 	for _, f := range schedule {
 		if f.kind.exclusive || f.at >= busyUntil { // the preceding faults are scheduled to be over
 			wg.Wait()
 			late = max(late, time.Since(started)-f.at)
 		}
 		busyUntil = max(busyUntil, f.at+f.length)
+
 		if !sleep(ctx, time.Until(started.Add(f.at+late))) || ctx.Err() != nil {
 			return
 		}
+
 		in := &injection{s: s, fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.seed, 0))}
 		if f.kind.lasting {
 			in.ctx = run
@@ -257,6 +265,7 @@ func (s *session) inject(run context.Context, schedule []fault) {
 				return
 			}
 		}
+
 		s.count("faults")
 		s.count("fault " + f.kind.name)
 		wg.Go(in.perform)
@@ -264,6 +273,7 @@ func (s *session) inject(run context.Context, schedule []fault) {
 			wg.Wait()
 		}
 	}
+
 	if !s.once {
 		<-ctx.Done()
 	}

@@ -17,6 +17,7 @@ func (s *session) checkFinalState() {
 		s.fail("cluster is unhealthy after the run: %v", err)
 		return
 	}
+
 	digest, ok := s.compareDigests()
 	if !ok {
 		return
@@ -48,10 +49,12 @@ func (s *session) checkFinalState() {
 			s.fail("history is not linearizable %s: %s", order.what, b)
 		}
 	}
+
 	for _, bad := range checkReads(all) {
 		s.count("anomalies")
 		s.fail("%s", bad)
 	}
+
 	for _, n := range s.nodes {
 		if crash := n.Crash(); crash != "" {
 			s.fail("node %s crashed or reported a bug:\n%.3000s", n.ID, crash)

@@ -234,27 +234,33 @@ func checkReads(entries []entry) (bad []string) {
 		rrset string
 		index uint64
 	}
+
 	byVersion := map[version]entry{}
 	newest := map[incarnation]entry{} // completed read with the highest index
 	byEnd := slices.Clone(entries)
 	slices.SortFunc(byEnd, func(a, b entry) int { return cmp.Compare(a.ret, b.ret) })
 	next := 0
+
 	for _, e := range entries { // sorted by call time
 		if e.op.action != read || e.description != "" {
 			continue
 		}
+
 		for ; next < len(byEnd) && byEnd[next].ret < e.call; next++ {
 			if b := byEnd[next]; b.op.action == read && b.description == "" && b.index > newest[incarnation{b.node, b.dataLosses}].index {
 				newest[incarnation{b.node, b.dataLosses}] = b
 			}
 		}
+
 		if h, ok := byVersion[version{e.op.rrset, e.index}]; ok && h.out.state != e.out.state {
 			bad = append(bad, fmt.Sprintf("different states at the same index:\n    %v\n    %v", h, e))
 		}
 		byVersion[version{e.op.rrset, e.index}] = e
+
 		if e.index < e.op.level.Index {
 			bad = append(bad, fmt.Sprintf("a session read is below the requested index %d: %v", e.op.level.Index, e))
 		}
+
 		if b := newest[incarnation{e.node, e.dataLosses}]; e.index < b.index {
 			bad = append(bad, fmt.Sprintf("a node's index decreased:\n    %v\n    %v", b, e))
 		}

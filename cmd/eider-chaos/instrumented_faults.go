@@ -64,6 +64,7 @@ func killAtPoint(f *injection) {
 	f.setFaults(n)
 	n.kill()
 	f.log("reached: %t", reached)
+
 	f.hold()
 	f.start(n)
 	n.setMayExit(false)

@@ -186,15 +186,18 @@ func flipMemory(f *injection) {
 		f.log("skipped: it needs three nodes")
 		return
 	}
+
 	n := f.randomNode()
 	f.mayCause(n, "node_diverged", "file_quarantined")
 	f.mayCause(nil, "dnssec_invalid")
+
 	right := net.ParseIP(quietAddress)
 	wrong := slices.Clone(right)
 	wrong[f.rnd.IntN(len(wrong))] ^= 1 << f.rnd.IntN(8)
 	serves := func(address net.IP) bool {
 		return slices.Equal(n.Data(quietName, dns.TypeAAAA), []string{address.String()})
 	}
+
 	n.setState(paused)
 	err := n.ReplaceInMemory(right, wrong)
 	n.setState(up)
@@ -204,6 +207,7 @@ func flipMemory(f *injection) {
 	}
 	f.check(err)
 	f.log("flips a bit in the memory of %s, which serves it: %t", n.ID, serves(wrong))
+
 	reports := func(text string) bool {
 		r, _, _ := f.s.observer.latest(0)
 		return len(r.samples) > 0 && strings.Contains(strings.Join(monitor.Texts(r.samples[n.index].problems), "\n"), text)
@@ -220,11 +224,13 @@ func flipMemory(f *injection) {
 	if f.ctx.Err() != nil {
 		return
 	}
+
 	if !serves(right) {
 		f.holdUntilJudged()
 		f.repair(n, "its data still differs")
 		return
 	}
+
 	f.log("node %s is repaired", n.ID)
 	n.wasFlipped = true
 	n.kill() // the repair must last; this also drops the wrong copies in the cache of its log
@@ -244,6 +250,7 @@ func stepClocks(f *injection) {
 			f.check(f.s.waitHealthy(healTimeout))
 		}
 	}
+
 	restartAll(f.s.instrument)
 	for _, step := range []time.Duration{clockStep, 0} {
 		f.log("sets all clocks to %v after the real time", step)
@@ -252,6 +259,7 @@ func stepClocks(f *injection) {
 		}
 		f.s.observer.setClockStep(step)
 		f.wait(f.length / 2)
+
 		f.require("all nodes serve valid signatures", func() bool {
 			return !slices.ContainsFunc(f.s.nodes, func(n *node) bool {
 				answer := n.quietAnswer()

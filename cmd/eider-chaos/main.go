@@ -24,6 +24,7 @@ import (
 func main() {
 	eidertest.Alone()
 	o := options{out: os.Stdout}
+
 	nodes := flag.String("nodes", "3,5", "comma-separated cluster sizes, one run each")
 	duration := flag.Duration("duration", 3*time.Minute, "total duration of faults in all runs")
 	only := flag.String("only", "", "comma-separated kinds of faults (see -kinds), or dnssec for the signed-zone run")
@@ -43,10 +44,12 @@ func main() {
 	flag.BoolVar(&o.race, "race", false, "build the binary with the race detector")
 	flag.BoolVar(&o.verbose, "v", false, "log every action")
 	flag.Parse()
+
 	if *list {
 		printKinds()
 		return
 	}
+
 	if err := o.validate(*only); err != nil {
 		fmt.Fprintln(os.Stderr, "eider-chaos:", err)
 		os.Exit(2)
@@ -72,6 +75,7 @@ func (o *options) validate(only string) error {
 	if o.mutant != "" && !ok {
 		return fmt.Errorf("-mutant: unknown mutant %q; -kinds lists them", o.mutant)
 	}
+
 	if only == "" {
 		only = m.only
 	}
@@ -80,11 +84,13 @@ func (o *options) validate(only string) error {
 	if only != "" && !o.signed {
 		o.only = strings.Split(only, ",")
 	}
+
 	for _, name := range o.only {
 		if !slices.ContainsFunc(faultKinds, func(k faultKind) bool { return k.name == name }) {
 			return fmt.Errorf("-only: unknown kind %q; -kinds lists them", name)
 		}
 	}
+
 	if o.maxRTT < 0 {
 		return fmt.Errorf("-apart: %v is negative", o.maxRTT)
 	}
@@ -101,6 +107,7 @@ func (o *options) validate(only string) error {
 func (o options) runAll(sizes string, duration time.Duration, keep bool) int {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
+
 	root := o.dir
 	if root == "" {
 		var err error
@@ -110,6 +117,7 @@ func (o options) runAll(sizes string, duration time.Duration, keep bool) int {
 		}
 	}
 	signal.Ignore(syscall.SIGPIPE) // a closed pipe must not prevent unmounting
+
 	failed := false
 	list := strings.Split(sizes, ",")
 	if o.signed {
@@ -121,6 +129,7 @@ func (o options) runAll(sizes string, duration time.Duration, keep bool) int {
 			fmt.Fprintf(os.Stderr, "eider-chaos: -nodes: %q is not a number from 1 to 9\n", size)
 			return 2
 		}
+
 		if m := mutants[o.mutant]; m.test != [2]string{} {
 			fmt.Fprintf(o.out, "chaos: %s of %s, with %s\n", m.test[1], m.test[0], m.description)
 			testFailed, err := testMutant(root, o.mutant)
@@ -131,6 +140,7 @@ func (o options) runAll(sizes string, duration time.Duration, keep bool) int {
 			failed = testFailed
 			break
 		}
+
 		run := o
 		run.nodes = n
 		run.duration = duration / time.Duration(len(list))
@@ -138,6 +148,7 @@ func (o options) runAll(sizes string, duration time.Duration, keep bool) int {
 		if run.seed == 0 {
 			run.seed = uint64(time.Now().UnixNano()) % 1_000_000_000
 		}
+
 		ok, err := run.runOnce(ctx)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "eider-chaos:", err)
@@ -149,9 +160,11 @@ func (o options) runAll(sizes string, duration time.Duration, keep bool) int {
 			return 1
 		}
 	}
+
 	if !failed && !keep && o.dir == "" {
 		_ = os.RemoveAll(root)
 	}
+
 	if o.breaks != "" || o.mutant != "" {
 		fmt.Fprintf(o.out, "broken on purpose (%s%s: %s%s): red %t\n",
 			o.breaks, o.mutant, breaks[o.breaks], mutants[o.mutant].description, failed)

@@ -164,10 +164,12 @@ func (o *oracle) findings(r round) (out []finding) {
 		for _, symptom := range s.symptoms {
 			out = append(out, finding{s.node, symptom})
 		}
+
 		lacks := func(serial uint32) bool { return s.serial == 0 || record.SerialLess(s.serial, serial) }
 		if !s.answered || !lacks(r.acknowledged) {
 			continue
 		}
+
 		f := finding{s.node, lacksChange}
 		serial, ok := o.missing[s.node]
 		if !ok || !lacks(serial) {
@@ -191,6 +193,7 @@ func (o *oracle) judgeFindings(r round, v *verdict) {
 			c = &course{since: r.at, silent: map[string]int{}}
 		}
 		courses[f] = c
+
 		age := r.at - c.since
 		isReportedByAll := true
 		for _, s := range r.samples {
@@ -206,6 +209,7 @@ func (o *oracle) judgeFindings(r round, v *verdict) {
 					s.node, f.node, f.symptom, age.Seconds(), monitor.Texts(s.problems)))
 			}
 		}
+
 		switch {
 		case !isReportedByAll:
 			v.unreported++

@@ -72,6 +72,7 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 			return nil, err
 		}
 	}
+
 	replaced := map[string]string{} // for the overlay
 	copies := map[string]string{}   // copies of cached modules, which an overlay cannot replace
 	for at, source := range files {
@@ -85,6 +86,7 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 			replaced[filepath.Join(dirs[module], file)] = other
 			continue
 		}
+
 		if copies[module] == "" {
 			copies[module] = filepath.Join(dir, "edited", strings.ReplaceAll(module, "/", "_"))
 			if err := copyModule(copies[module], dirs[module]); err != nil {
@@ -95,15 +97,18 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 			return nil, err
 		}
 	}
+
 	b, err := json.Marshal(map[string]any{"Replace": replaced})
 	if err != nil {
 		return nil, err
 	}
+
 	list := filepath.Join(dir, "overlay.json")
 	flags = []string{"-overlay", list}
 	if len(copies) == 0 {
 		return flags, os.WriteFile(list, b, 0o644)
 	}
+
 	flags = append(flags, "-trimpath") // lets the build cache match copies in other directories
 	mod, err := replaceModules(dir, copies)
 	return append(flags, "-modfile", mod), errors.Join(err, os.WriteFile(list, b, 0o644))

@@ -27,6 +27,7 @@ func (s *session) report(healed time.Duration) (ok bool) {
 			changes++
 		}
 	}
+
 	var sent, correct, excused, empty, reads, failedReads int
 	levels := map[client.Consistency]int{}
 	slowest := time.Duration(0)
@@ -37,6 +38,7 @@ func (s *session) report(healed time.Duration) (ok bool) {
 		empty += p.empty
 		slowest = max(slowest, p.slowest)
 	}
+
 	for _, c := range s.clients {
 		reads += c.checked
 		failedReads += c.failedReads
@@ -44,10 +46,12 @@ func (s *session) report(healed time.Duration) (ok bool) {
 			levels[level] += n
 		}
 	}
+
 	s.mu.Lock()
 	failures := slices.Clone(s.failures)
 	counts := s.counts
 	s.mu.Unlock()
+
 	p := s.printLine
 	p("chaos: seed %d, %d nodes, %.0f s total, healthy %.1f s after the last fault",
 		s.seed, s.options.nodes, s.now().Seconds(), healed.Seconds())
@@ -61,6 +65,7 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	p("  probes   %d: %d correct, %d while down or paused, %d after data loss, slowest %v",
 		sent, correct, excused, empty, slowest.Round(time.Millisecond))
 	p("  health   %s", s.observer.summary())
+
 	if n := counts["stale responses"]; n > 0 {
 		p("  stale    %d responses from the checkpoint while a killed node was replaying its log", n)
 	}
@@ -71,9 +76,11 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	for _, r := range s.repairs {
 		p("  repaired %s", r)
 	}
+
 	if s.printVerdict(failures) {
 		return true
 	}
+
 	p("schedule of seed %d:", s.seed)
 	if s.disks != nil {
 		for _, f := range s.plan() {
@@ -116,6 +123,7 @@ func (s *session) printHistory(all []entry, failures []string) {
 	const maxLines = 200
 	text := strings.Join(failures, "\n")
 	printed := 0
+
 	path := filepath.Join(s.dir, historyFile)
 	file, err := os.Create(path)
 	if err != nil {
@@ -123,12 +131,14 @@ func (s *session) printHistory(all []entry, failures []string) {
 		return
 	}
 	defer file.Close()
+
 	w := bufio.NewWriter(file)
 	defer func() {
 		if err := w.Flush(); err != nil {
 			fmt.Fprintln(s.out, "failed to write the history:", err)
 		}
 	}()
+
 	fmt.Fprintln(s.out, "history of the names above:")
 	for _, e := range all {
 		fmt.Fprintln(w, e)
@@ -141,6 +151,7 @@ func (s *session) printHistory(all []entry, failures []string) {
 			printed++
 		}
 	}
+
 	s.saveLogs()
 	fmt.Fprintf(s.out, "full history: %s; node logs and thread dumps of slow nodes (%s) are in the same directory\n", path, threadDumpFile)
 }

@@ -43,18 +43,22 @@ func revertQuorum(f *injection) {
 		f.log("skipped: it needs an odd number of nodes from 3")
 		return
 	}
+
 	s.operating.Lock()
 	defer s.operating.Unlock()
+
 	order := f.randomNodes(len(s.nodes))
 	reverted := order[0]
 	holders := order[1 : 1+len(order)/2]
 	lagging := order[1+len(order)/2:]
+
 	files := f.copyDisk(reverted)
 	if err := f.makeLeader(holders[0]); err != nil { // the lagging nodes must know the term of the change
 		f.log("skipped: %v", err)
 		return
 	}
 	f.requireChanges(s.nodes) // all nodes have the changes of the clients
+
 	for _, n := range lagging {
 		n.kill()
 	}
@@ -66,22 +70,26 @@ func revertQuorum(f *injection) {
 	for _, n := range holders {
 		f.require("node "+n.ID+" applies the change", func() bool { return hasChange(n) })
 	}
+
 	f.log("stops %v, reverts the disk of %s, and starts it with %v", nodeIDs(holders), reverted.ID, nodeIDs(lagging))
 	for _, n := range holders {
 		f.mayCause(n, "changes_lost")
 		f.terminate(n)
 	}
+
 	f.revertDisk(reverted, files)
 	for _, n := range append([]*node{reverted}, lagging...) {
 		f.start(n)
 	}
 	f.holdUntilJudged()
+
 	var findings []finding
 	for _, n := range holders {
 		f.start(n)
 		findings = append(findings, finding{n.ID, holdsLost})
 	}
 	f.require("a change succeeds", func() bool { return s.observer.change(lagging[0], "later", 0) == nil })
+
 	if hasChange(lagging[0]) {
 		f.log("the change has survived")
 	} else {
@@ -96,6 +104,7 @@ func revertQuorum(f *injection) {
 			f.start(n)
 		}
 	}
+
 	if f.check(s.waitHealthy(healTimeout)) {
 		for _, n := range order {
 			n.markRecovered()

@@ -165,6 +165,7 @@ func (s *session) open() error {
 	if err != nil {
 		return err
 	}
+
 	host := randomLoopback()
 	for i, n := range s.cluster.Nodes {
 		for _, address := range []*string{&n.Raft, &n.Query, &n.HTTP} {
@@ -174,6 +175,7 @@ func (s *session) open() error {
 		ids = append(ids, n.ID)
 		addresses = append(addresses, n.Raft)
 		listens = append(listens, fmt.Sprintf("%s:%d", host, ports[3*s.options.nodes+i]))
+
 		// Peers connect to raft_loc, which belongs to the mesh.
 		err := n.Own(map[string]any{
 			"raft_loc":    n.Raft,
@@ -185,26 +187,31 @@ func (s *session) open() error {
 		if err != nil {
 			return err
 		}
+
 		member := &node{Node: n, index: i, client: client.New(n.Socket)}
 		if s.instrumented != "" && (i%2 == 1 || s.signed) {
 			s.instrument(member)
 		}
 		s.nodes = append(s.nodes, member)
 	}
+
 	if s.mesh, err = mesh.New(ids, addresses, listens); err != nil {
 		return err
 	}
 	s.setLatencies()
+
 	if !s.signed {
 		if s.disks, err = mountDisks(s); err != nil {
 			return err
 		}
 	}
+
 	for _, n := range s.nodes {
 		if err := n.start(); err != nil {
 			return err
 		}
 	}
+
 	if s.signed { // loads its own zone: rollovers would wait for the longer TTLs of this one
 		return s.waitHealthy(healTimeout)
 	}
@@ -345,6 +352,7 @@ func (s *session) checkHealth() error {
 	if leader == "" {
 		return fmt.Errorf("no leader")
 	}
+
 	// Under continuous writes a follower always lags a little.
 	maxLag := 20 + uint64(s.maxRTT/(5*time.Millisecond))
 	for i, st := range states {
@@ -392,6 +400,7 @@ func (s *session) close() {
 // run performs the run with the built binaries and reports whether it passed.
 func (s *session) run(interrupt context.Context) (ok bool) {
 	defer s.close()
+
 	s.observer = &observer{s: s}
 	err := s.open()
 	if err == nil {
@@ -401,11 +410,13 @@ func (s *session) run(interrupt context.Context) (ok bool) {
 		s.fail("failed to start the cluster: %v", err)
 		return s.report(0)
 	}
+
 	ctx, cancel := context.WithCancel(interrupt)
 	defer cancel()
 	s.mu.Lock()
 	s.stop = cancel
 	s.mu.Unlock()
+
 	probing, stopProbes := context.WithCancel(context.Background())
 	var clients, probes sync.WaitGroup
 	for _, n := range s.nodes {
@@ -419,12 +430,14 @@ func (s *session) run(interrupt context.Context) (ok bool) {
 		}
 	}
 	clients.Go(func() { s.observer.run(ctx) })
+
 	s.breakDuringRun()
 	s.inject(ctx, s.plan())
 	if interrupt.Err() != nil {
 		stopProbes()
 		return false // an incomplete run cannot be checked
 	}
+
 	ended := s.now()
 	s.logf("all faults finished")
 	s.startFinalChecks()
@@ -433,8 +446,10 @@ func (s *session) run(interrupt context.Context) (ok bool) {
 	}
 	healed := s.now() - ended
 	s.observer.awaitNoProblems(ctx) // meanwhile, the clients make changes without faults
+
 	cancel()
 	clients.Wait()
+
 	s.breakAtEnd()
 	s.checkFinalState()
 	stopProbes()

@@ -147,11 +147,13 @@ func (s *session) runSigned(interrupt context.Context) (ok bool) {
 		s.fail("failed to start: %v", err)
 		return r.report()
 	}
+
 	ctx, cancel := context.WithCancel(interrupt)
 	defer cancel()
 	s.mu.Lock()
 	s.stop = cancel
 	s.mu.Unlock()
+
 	var wg sync.WaitGroup
 	for _, v := range r.validators {
 		wg.Go(func() { v.run(ctx) })
@@ -159,6 +161,7 @@ func (s *session) runSigned(interrupt context.Context) (ok bool) {
 	for _, f := range []func(context.Context){r.parent.run, r.watch.run, r.updates.run, r.killer.run} {
 		wg.Go(func() { f(ctx) })
 	}
+
 	steps := s.steps
 	if steps == 0 {
 		steps = len(signedSteps) + 1 // finish with a signed zone
@@ -168,6 +171,7 @@ func (s *session) runSigned(interrupt context.Context) (ok bool) {
 	for i := 0; ctx.Err() == nil && (i < steps || hasMoreTime()); i++ {
 		r.step(ctx, i, &signedSteps[i%len(signedSteps)])
 	}
+
 	r.killer.stop(ctx)
 	s.startFinalChecks()
 	if err := s.recover(healTimeout); err != nil {
@@ -175,6 +179,7 @@ func (s *session) runSigned(interrupt context.Context) (ok bool) {
 	}
 	cancel()
 	wg.Wait()
+
 	if interrupt.Err() == nil {
 		r.checkFinalState()
 	}
@@ -186,11 +191,13 @@ func (r *signedRun) start() error {
 	if err := r.open(); err != nil {
 		return err
 	}
+
 	start := time.Now()
 	var err error
 	if r.parent, err = startParent(r); err != nil {
 		return err
 	}
+
 	file := filepath.Join(r.dir, "child.zone")
 	if err := os.WriteFile(file, []byte(childZone+r.parent.secureDS), 0o600); err != nil {
 		return err
@@ -214,6 +221,7 @@ func (r *signedRun) start() error {
 	if err := r.startValidators(); err != nil {
 		return err
 	}
+
 	r.validity = max(minValidity, validityFactor*time.Since(start)).Round(time.Second)
 	return nil
 }
@@ -224,10 +232,12 @@ func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 	z, _ := r.status()
 	before := z.tags()
 	r.logf("step %d, %v: from keys %v, load %s", number, st, before, loadAverage())
+
 	defer r.killer.setClock(-1, 0)
 	if number%2 == 0 { // alternately ahead and behind
 		r.killer.setClock(max(r.leader(), 0), clockSkew*int64(1-number%4))
 	}
+
 	if st.noQuorum {
 		r.loseQuorum(ctx)
 	} else if err := r.eider(st.command(r.validity)...); err != nil {
@@ -237,6 +247,7 @@ func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 	if number%2 == 1 && !st.noQuorum {
 		r.isolateFollower(ctx)
 	}
+
 	var now signingStatus
 	lastStatus := ""
 	for end := time.Now().Add(stepTimeout); ; time.Sleep(200 * time.Millisecond) {
@@ -245,6 +256,7 @@ func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 		if answered && r.isStepDone(st, before, now) {
 			break
 		}
+
 		if text := now.String(); answered && text != lastStatus {
 			r.logf("  %s until %s", text, now.Until)
 			lastStatus = text
@@ -260,6 +272,7 @@ func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 			return
 		}
 	}
+
 	r.count("steps")
 	r.logf("step %d, %v: done after %.1f s: keys %v", number, st, (r.now() - started).Seconds(), now.tags())
 	r.watch.checkNoTransientKeys(st.String(), before, now.tags())
@@ -270,6 +283,7 @@ func (r *signedRun) isStepDone(st *signedStep, before []uint16, now signingStatu
 	if st.keys == 0 {
 		return now.State == "" && r.parent.tags() == nil && r.watch.allMatch(0, 0, 0)
 	}
+
 	tags := now.tags()
 	newKeys := 0
 	var wantDS []uint16
@@ -279,6 +293,7 @@ func (r *signedRun) isStepDone(st *signedStep, before []uint16, now signingStatu
 		}
 	}
 	slices.Sort(wantDS)
+
 	for _, tag := range tags {
 		if !slices.Contains(before, tag) {
 			newKeys++

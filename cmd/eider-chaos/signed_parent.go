@@ -68,6 +68,7 @@ func startParent(r *signedRun) (*parent, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
+
 	p := &parent{r: r, dsset: filepath.Join(dir, "dsset"), reported: true}
 	signed := "dnssec-policy default; allow-update { 127.0.0.0/8; }; "
 	zones := []others.Zone{
@@ -84,16 +85,19 @@ func startParent(r *signedRun) (*parent, error) {
 			return nil, err
 		}
 	}
+
 	var err error
 	if p.server, err = others.BIND.Start(others.Setup{Dir: dir, Quiet: true, Zones: zones}); err != nil {
 		return nil, err
 	}
+
 	return p, eidertest.Until("the parent is signed", func() bool {
 		own := p.key(parentApex)
 		safe := p.key(secureChild)
 		if own == nil || safe == nil {
 			return false
 		}
+
 		ds := safe.ToDS(dns.SHA256)
 		ds.Hdr.Ttl = 1 // rollovers wait for the largest TTL in the zone
 		p.anchor = strings.Join(strings.Fields(own.String()), " ")
@@ -242,11 +246,13 @@ func (p *parent) update(script string) error {
 	if err != nil {
 		return err
 	}
+
 	cmd := exec.Command("nsupdate")
 	cmd.Stdin = strings.NewReader(fmt.Sprintf("server %s %s\nzone %s\n%s", host, port, parentApex, script))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("nsupdate: %w: %s\n%s", err, out, script)
 	}
+
 	r, err := exchange(p.server.Addr, apex, dns.TypeDS)
 	if err != nil {
 		return err
@@ -258,11 +264,13 @@ func (p *parent) update(script string) error {
 		}
 	}
 	slices.Sort(tags)
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if slices.Equal(tags, p.ds) { // dnssec-cds sometimes rewrites the same records
 		return nil
 	}
+
 	p.r.logf("the parent has DS %v", tags)
 	p.r.count("DS sets")
 	p.ds = tags

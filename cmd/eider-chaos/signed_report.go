@@ -65,6 +65,7 @@ func (r *signedRun) checkSecondaries() {
 		}
 		return zoneText(recordSet(list))
 	}
+
 	for _, s := range r.secondaries {
 		var theirs, ours string
 		if err := eidertest.Until(s.Name+" has the zone", func() bool {
@@ -83,10 +84,12 @@ func (r *signedRun) report() (ok bool) {
 	p := r.printLine
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	c := r.counts
 	p("signed zones: seed %d, %d nodes, %.0f s", r.seed, len(r.nodes), r.now().Seconds())
 	p("  steps            %d; %d DS sets at the parent; %d leaders killed at a transition, %d nodes isolated, %d clocks skewed; load %s",
 		c["steps"], c["DS sets"], c["leaders killed at a transition"], c["nodes isolated"], c["clocks skewed"], loadAverage())
+
 	queries := 0
 	for _, v := range r.validators {
 		queries += v.queries
@@ -94,6 +97,7 @@ func (r *signedRun) report() (ok bool) {
 			v.name, v.queries, v.secure, v.bogus, v.unanswered, v.excused)
 	}
 	p("  all resolvers    %d queries, %.0f per second", queries, float64(queries)/max(r.now().Seconds(), 1))
+
 	p("  transfers        %d zones, %d compared at a serial, %d incremental",
 		c["zones transferred"], c["zones compared"], c["incremental transfers"])
 	for _, v := range append(verifiers, []string{ownCheck}) {
@@ -102,10 +106,12 @@ func (r *signedRun) report() (ok bool) {
 	if r.updates != nil {
 		p("  UPDATEs          %d done, %d with an unknown outcome", r.updates.done, r.updates.unknown)
 	}
+
 	r.saveLogs()
 	if r.printVerdict(r.failures) {
 		return true
 	}
+
 	r.printEvents()
 	p("logs of all servers: %s", r.dir)
 	return false

@@ -103,6 +103,7 @@ func (v *validator) start() error {
 	if err != nil {
 		return err
 	}
+
 	stub := func(zone string, addrs ...string) string {
 		text := fmt.Sprintf("stub-zone:\n  name: %q\n", zone)
 		for _, a := range addrs {
@@ -114,6 +115,7 @@ func (v *validator) start() error {
 	for _, n := range v.nodes {
 		addrs = append(addrs, n.Query)
 	}
+
 	parentAddr := v.r.parent.server.Addr
 	config := filepath.Join(dir, "unbound.conf")
 	text := fmt.Sprintf(`server:
@@ -145,6 +147,7 @@ remote-control:
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		return err
 	}
+
 	path, err := findProgram("unbound")
 	if err != nil {
 		return err
@@ -155,6 +158,7 @@ remote-control:
 	if err := v.server.Await(); err != nil {
 		return err
 	}
+
 	return eidertest.Until(v.name+" resolves", func() bool {
 		r, err := v.query("www."+apex, dns.TypeA)
 		return err == nil && len(r.Answer) > 0
@@ -179,10 +183,12 @@ func (v *validator) run(ctx context.Context) {
 		if name[0] == '.' {
 			name = fmt.Sprintf("x%d%s", i, name)
 		}
+
 		before := v.epochs()
 		alive := v.hasStableNode()
 		r, err := v.query(name, q.qtype)
 		v.queries++
+
 		switch {
 		case err == nil && (r.Rcode == dns.RcodeSuccess || r.Rcode == dns.RcodeNameError):
 			if r.AuthenticatedData {

@@ -89,17 +89,20 @@ func (w *zoneWatch) transferFrom(n *node) error {
 	if err != nil {
 		return err
 	}
+
 	records := recordSet(axfr)
 	c := w.recordVersion("node "+n.ID+" by AXFR", records)
 	w.mu.Lock()
 	w.latest[n.index] = c
 	w.mu.Unlock()
+
 	switch {
 	case len(c.denials) > 1:
 		w.verifyOnNode(n)
 	case len(c.tags) > 0:
 		w.verify(n, axfr, c)
 	}
+
 	if w.records == nil {
 		w.records = records
 		w.serial = c.serial
@@ -119,12 +122,14 @@ func (w *zoneWatch) transferChanges(n *node) error {
 		w.r.count("IXFR fallbacks")
 		w.records = make(map[string]bool)
 	}
+
 	add := true
 	inconsistent := 0
 	for _, rr := range list[1 : len(list)-1] {
 		if rr.Header().Rrtype == dns.TypeSOA { // old and new SOA alternate (RFC 1995 section 4)
 			add = !add
 		}
+
 		text := rr.String()
 		if w.records[text] == add {
 			inconsistent++
@@ -138,6 +143,7 @@ func (w *zoneWatch) transferChanges(n *node) error {
 		w.r.fail("node %s, IXFR from %d to %d: %d removals of missing records or additions of existing ones",
 			n.ID, w.serial, list[0].(*dns.SOA).Serial, inconsistent)
 	}
+
 	w.records[list[0].String()] = true
 	w.serial = w.recordVersion("node "+n.ID+" by IXFR", w.records).serial
 	w.r.count("incremental transfers")

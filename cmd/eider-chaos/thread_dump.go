@@ -40,12 +40,14 @@ func (s *session) dumpThreads(title string, pid int) {
 	if overLimit {
 		return
 	}
+
 	var b strings.Builder
 	fmt.Fprintln(&b, title)
 	for _, file := range []string{"loadavg", "pressure/cpu", "pressure/io", "pressure/memory"} {
 		text, _ := os.ReadFile(filepath.Join("/proc", file))
 		fmt.Fprintf(&b, "%s: %s\n", file, strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", "; "))
 	}
+
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
 	for _, dir := range threads {
 		read := func(file string) string {
@@ -59,6 +61,7 @@ func (s *session) dumpThreads(title string, pid int) {
 		fmt.Fprintf(&b, "thread %s %s in %s, ran and waited ns %s, system call %s\n%s\n",
 			filepath.Base(dir), state, read("wchan"), read("schedstat"), read("syscall"), read("stack"))
 	}
+
 	f, err := os.OpenFile(filepath.Join(s.dir, threadDumpFile), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		s.logf("%v", err)

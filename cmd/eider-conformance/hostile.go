@@ -22,12 +22,14 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 				n = 0 // a server that lacks the zone would distort the vote
 			}
 		}
+
 		known := describeZones(f)
 		for _, p := range f.Hostile(r.o.seed, n*r.o.hostile/1000) {
 			packets = append(packets, p)
 			zones = append(zones, known)
 		}
 	}
+
 	servers := s.all()
 	replies := make([][][]byte, len(servers))
 	errs := make([]error, len(servers))
@@ -45,6 +47,7 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
+
 	last := len(s.peers)
 	for k, p := range packets {
 		r.sum.Hostile++
@@ -56,12 +59,14 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 			votes[o]++
 			peerOutcomes += fmt.Sprintf(" %s %s,", srv.Name, o)
 		}
+
 		majority := ""
 		for o, n := range votes {
 			if 2*n > len(s.peers) {
 				majority = o
 			}
 		}
+
 		var class string
 		switch majority {
 		case ours:
@@ -81,6 +86,7 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 				class = "hostile: " + rule
 				break
 			}
+
 			r.sum.Unexplained++
 			class = fmt.Sprintf("UNEXPLAINED hostile, %s: ours %s, majority %s", p.Kind, ours, majority)
 			if r.sum.Classes[class] < r.o.failures {
@@ -119,15 +125,18 @@ func (s *serverSet) explainAsQuery(packet []byte, zones []diff.Zone, replies [][
 	if c.Name == "" {
 		return ""
 	}
+
 	c.Ours, reason = parseReply(replies[last][k])
 	if reason != "" {
 		return ""
 	}
+
 	for i := range replies {
 		if r, _ := parseReply(replies[i][k]); r != nil {
 			c.All = append(c.All, r.Sections[reply.Answer]...)
 		}
 	}
+
 	for i, p := range s.peers {
 		c.Peer = p.Name
 		c.Theirs, reason = parseReply(replies[i][k])
@@ -138,6 +147,7 @@ func (s *serverSet) explainAsQuery(packet []byte, zones []diff.Zone, replies [][
 			rule = "truncated responses are ignored" // RFC 2181 section 9
 			continue
 		}
+
 		one, _ := c.Compare()
 		if one == "" {
 			return ""

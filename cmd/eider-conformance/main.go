@@ -42,6 +42,7 @@ type options struct {
 
 func main() {
 	eidertest.Alone()
+
 	var o options
 	asJSON := flag.Bool("json", false, "print the summary as one JSON object")
 	flag.Uint64Var(&o.seed, "seed", 1, "seed for zones and queries")
@@ -59,6 +60,7 @@ func main() {
 	flag.BoolVar(&o.keep, "keep", false, "keep the working directory")
 	flag.BoolVar(&o.verbose, "v", false, "log progress")
 	flag.Parse()
+
 	interrupted := make(chan os.Signal, 1)
 	signal.Notify(interrupted, os.Interrupt, syscall.SIGTERM)
 	go func() {
@@ -66,6 +68,7 @@ func main() {
 		peer.KillAll() // Eider's processes exit with this one
 		os.Exit(1)
 	}()
+
 	s, err := run(o, os.Stderr)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "eider-conformance:", err)
@@ -74,6 +77,7 @@ func main() {
 		}
 		os.Exit(1)
 	}
+
 	if *asJSON {
 		if err := json.NewEncoder(os.Stdout).Encode(s); err != nil {
 			os.Exit(1)
@@ -122,6 +126,7 @@ func run(o options, log io.Writer) (*summary, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if o.dir == "" {
 		if o.dir, err = os.MkdirTemp("", "eider-conformance"); err != nil {
 			return nil, err
@@ -133,6 +138,7 @@ func run(o options, log io.Writer) (*summary, error) {
 	if o.dir, err = filepath.Abs(o.dir); err != nil {
 		return nil, err
 	}
+
 	if o.bin == "" {
 		if o.bin, err = eidertest.Build(o.dir); err != nil {
 			return nil, err
@@ -141,6 +147,7 @@ func run(o options, log io.Writer) (*summary, error) {
 	if o.bin, err = filepath.Abs(o.bin); err != nil {
 		return nil, err
 	}
+
 	r := runner{o: o, kinds: kinds, log: log, sum: newSummary(o, kinds, missing)}
 	start := time.Now()
 	err = r.runAll()

@@ -72,6 +72,7 @@ type serverSet struct {
 func (r *runner) serve(families []*gen.Family) (*serverSet, error) {
 	r.runs++
 	s := &serverSet{dir: filepath.Join(r.o.dir, fmt.Sprintf("run%d", r.runs)), peers: make([]*peer.Server, len(r.kinds))}
+
 	var zones []peer.Zone
 	var familyOf []int
 	var signs []*liveZone // by zone; nil unless Eider signs it
@@ -84,6 +85,7 @@ func (r *runner) serve(families []*gen.Family) (*serverSet, error) {
 			if z.Sign != nil && z.Sign.Live {
 				signs[len(signs)-1] = &liveZone{family: f, zone: z, file: file}
 			}
+
 			if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 				return nil, err
 			}
@@ -92,9 +94,11 @@ func (r *runner) serve(families []*gen.Family) (*serverSet, error) {
 			}
 		}
 	}
+
 	if err := r.startEider(s, zones, signs); err != nil {
 		return nil, err
 	}
+
 	errs := make([]error, len(r.kinds))
 	var wg sync.WaitGroup
 	for i, k := range r.kinds {
@@ -179,6 +183,7 @@ func (r *runner) startPeer(k peer.Kind, dir string, zones []peer.Zone, familyOf 
 		}
 		return some
 	}
+
 	for {
 		srv, err := k.Start(dir, without(func(int) bool { return true }))
 		if err == nil || len(excluded) == maxExcluded {
@@ -202,6 +207,7 @@ func (r *runner) startPeer(k peer.Kind, dir string, zones []peer.Zone, familyOf 
 				low = mid
 			}
 		}
+
 		if excluded[low] {
 			return nil, err
 		}
@@ -264,6 +270,7 @@ func (s *serverSet) sendAll(queries []*query) error {
 		wg.Wait()
 		return errors.Join(errs...)
 	}
+
 	var udp, tcp, truncated []*query
 	for _, a := range queries {
 		if a.q.TCP {
@@ -272,6 +279,7 @@ func (s *serverSet) sendAll(queries []*query) error {
 			udp = append(udp, a)
 		}
 	}
+
 	first := func(a *query) *[][]byte { return &a.replies }
 	if err := round(udp, false, first); err != nil {
 		return err
@@ -279,6 +287,7 @@ func (s *serverSet) sendAll(queries []*query) error {
 	if err := round(tcp, true, first); err != nil {
 		return err
 	}
+
 	for _, a := range udp {
 		for _, p := range a.replies {
 			if len(p) > 2 && p[2]&(reply.TC>>8) != 0 {
@@ -297,6 +306,7 @@ func (r *runner) batch(families []*gen.Family) (failures []failure, err error) {
 		return nil, err
 	}
 	defer s.stop()
+
 	var queries []*query
 	zones := 0
 	for _, f := range families {
@@ -307,6 +317,7 @@ func (r *runner) batch(families []*gen.Family) (failures []failure, err error) {
 			queries = append(queries, &query{family: f, zones: known, q: q})
 		}
 	}
+
 	r.countUnloaded(s, families)
 	r.countSigned(s)
 	if err := s.sendAll(queries); err != nil {
@@ -315,6 +326,7 @@ func (r *runner) batch(families []*gen.Family) (failures []failure, err error) {
 	if err := s.findResigned(); err != nil {
 		return nil, err
 	}
+
 	for _, a := range queries {
 		v := r.compare(s, a)
 		r.sum.add(v)
@@ -327,15 +339,18 @@ func (r *runner) batch(families []*gen.Family) (failures []failure, err error) {
 			failures = append(failures, failure{a, v})
 		}
 	}
+
 	if err := r.compareHostile(s, families); err != nil {
 		return nil, err
 	}
+
 	r.sum.Zones += zones
 	for _, p := range s.peers {
 		if p.Deaths > 0 {
 			r.sum.Deaths[p.Name] += p.Deaths
 		}
 	}
+
 	s.stop()
 	if r.o.keep {
 		return failures, nil

@@ -54,6 +54,7 @@ func (r *runner) shrink(f failure) (failure, error) {
 		if err != nil {
 			return best, err
 		}
+
 		switch {
 		case len(found) > 0:
 			keep = found[len(found)-1]
@@ -84,6 +85,7 @@ func zoneReductions(k gen.Keep) (steps []reduction) {
 			left++
 		}
 	}
+
 	for i, z := range k.Zones {
 		if z.Gone {
 			continue
@@ -135,6 +137,7 @@ func recordReductions(k gen.Keep, chunks int) (steps []reduction) {
 			all += len(z.Records)
 		}
 	}
+
 	size := max(1, (all+chunks-1)/chunks)
 	for from := 0; from < all; from += size {
 		gone := make([][]int, len(k.Zones))
@@ -150,6 +153,7 @@ func recordReductions(k gen.Keep, chunks int) (steps []reduction) {
 				at++
 			}
 		}
+
 		steps = append(steps, func(k gen.Keep) gen.Keep {
 			for i := range k.Zones {
 				k.Zones[i].Records = slices.DeleteFunc(k.Zones[i].Records, func(n int) bool { return slices.Contains(gone[i], n) })
@@ -178,6 +182,7 @@ func (r *runner) tryReductions(f failure, k gen.Keep, steps []reduction) (found 
 	if len(steps) == 0 {
 		return nil, nil, nil
 	}
+
 	variants := make([]gen.Keep, len(steps))
 	for i, s := range steps {
 		variants[i] = s(cloneKeep(k))
@@ -186,6 +191,7 @@ func (r *runner) tryReductions(f failure, k gen.Keep, steps []reduction) (found 
 	if err != nil {
 		return nil, nil, err
 	}
+
 	var worked []reduction
 	for i, ok := range failed {
 		if ok {
@@ -197,6 +203,7 @@ func (r *runner) tryReductions(f failure, k gen.Keep, steps []reduction) (found 
 	if len(worked) < 2 {
 		return found, results, nil
 	}
+
 	var together []gen.Keep
 	sum := cloneKeep(k)
 	for _, s := range worked {
@@ -206,6 +213,7 @@ func (r *runner) tryReductions(f failure, k gen.Keep, steps []reduction) (found 
 	if failed, fails, err = r.serveVariants(f, together); err != nil {
 		return nil, nil, err
 	}
+
 	for i, ok := range failed {
 		if ok {
 			found = append(found, together[i])
@@ -246,6 +254,7 @@ func (r *runner) serveVariants(f failure, variants []gen.Keep) (failed []bool, f
 // print writes the zones, the query and all responses.
 func (f failure) print(r *runner) {
 	fmt.Fprintf(r.log, "--- query: %s\n--- %s\n", f.a.q, f.v.class())
+
 	for _, z := range f.a.family.Zones {
 		how := "unsigned"
 		if s := z.Sign; s != nil {
@@ -259,12 +268,14 @@ func (f failure) print(r *runner) {
 			fmt.Fprintln(r.log, "--- after it was signed:", c)
 		}
 	}
+
 	for i, p := range f.a.replies {
 		reply, text := parseReply(p)
 		if reply != nil {
 			text = reply.Show()
 		}
 		fmt.Fprintf(r.log, "--- %s\n%s", r.sum.name(i), text)
+
 		if f.a.tcpReplies == nil {
 			continue
 		}

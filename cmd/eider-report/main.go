@@ -59,6 +59,7 @@ func (o options) report() (failed int, err error) {
 	if o.time <= 0 || flag.NArg() > 0 {
 		return 0, errors.New("-for must be a positive duration such as 30m, and arguments are not accepted")
 	}
+
 	p := page{started: time.Now().UTC(), options: o}
 	if p.version, p.sum, err = identify(o.bin); err != nil {
 		return 0, err
@@ -66,8 +67,10 @@ func (o options) report() (failed int, err error) {
 	if o.seed == 0 {
 		p.seed = uint64(time.Now().UnixNano()) % 1_000_000
 	}
+
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
+
 	shares := 0
 	for _, s := range chosen {
 		shares += s.share
@@ -87,6 +90,7 @@ func (o options) report() (failed int, err error) {
 			return failed, errors.New("interrupted: no report was written")
 		}
 	}
+
 	p.took = time.Since(p.started)
 	if err := os.MkdirAll(filepath.Dir(o.page), 0o755); err != nil {
 		return failed, err

@@ -49,6 +49,7 @@ func (p *page) verdict() string {
 func (p *page) String() string {
 	var b strings.Builder
 	w := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+
 	w("# How this build was tested\n")
 	w("**Summary: %s.**\n", p.verdict())
 	w("| | |\n|---|---|")
@@ -59,6 +60,7 @@ func (p *page) String() string {
 	w("| duration | %v |", p.took.Round(time.Second))
 	w("| seed | %d |", p.seed)
 	w("| to reproduce | `make report REPORT=%v SEED=%d` |\n", p.time, p.seed)
+
 	w("| stage | runs | duration | failed | what a pass shows |\n|---|---|---|---|---|")
 	for _, runs := range p.byStage() {
 		var took time.Duration
@@ -69,12 +71,14 @@ func (p *page) String() string {
 				failed++
 			}
 		}
+
 		result := fmt.Sprint(failed)
 		if runs[0].outcome == notRun {
 			result = "not run: " + strings.Join(runs[0].stats, "; ")
 		}
 		w("| %s | %d | %v | %s | %s |", runs[0].stage.name, len(runs), took.Round(time.Second), result, runs[0].stage.shows)
 	}
+
 	for _, r := range p.runs {
 		if r.outcome == failedRun {
 			w("\n## Failed: %s, seed %d\n", r.stage.name, r.seed)
@@ -83,6 +87,7 @@ func (p *page) String() string {
 			w("```text\n%s\n```", excerpt(r.output))
 		}
 	}
+
 	w("\n## Results")
 	for _, runs := range p.byStage() {
 		w("\n### %s\n\n```sh\n%s\n```\n", runs[0].stage.name, runs[0].command)

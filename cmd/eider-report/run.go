@@ -61,11 +61,13 @@ func (s *stage) run(ctx context.Context, r request) run {
 	done := run{stage: s, seed: r.seed, command: strings.Join(s.command(r), " "), outcome: passed}
 	ctx, cancel := context.WithTimeout(ctx, r.time+gracePeriod)
 	defer cancel()
+
 	// Use a process group, since `go` does not forward signals to its children.
 	cmd := exec.CommandContext(ctx, "sh", "-c", done.command)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = time.Minute
+
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	done.took = time.Since(start)

@@ -72,6 +72,7 @@ func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for i := range n {
 		id := strconv.Itoa(i)
 		addr := func(k int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(freePorts[3*i+k])) }
@@ -89,6 +90,7 @@ func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
 		c.Nodes = append(c.Nodes, node)
 		nodes[id] = map[string]any{"raft_loc": node.Raft, "query_loc": node.Query, "http_loc": node.HTTP, "data_dir": data}
 	}
+
 	config := map[string]any{"nodes": nodes}
 	if Signed() {
 		config["secret_file"] = secretFile
@@ -96,6 +98,7 @@ func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
 	for k, v := range extra {
 		config[k] = v
 	}
+
 	b, err := json.MarshalIndent(config, "", "  ")
 	if err != nil {
 		return nil, err
@@ -147,6 +150,7 @@ func (c *Cluster) Add(id string, extra map[string]any) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	addr := func(k int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(freePorts[k])) }
 	data := filepath.Join(c.Dir, "data"+id)
 	if other, ok := extra["data_dir"].(string); ok {
@@ -156,6 +160,7 @@ func (c *Cluster) Add(id string, extra map[string]any) (*Node, error) {
 		ID: id, Raft: addr(0), Query: addr(1), HTTP: addr(2), DataDir: data, Socket: filepath.Join(data, "admin.sock"),
 		cluster: c, config: filepath.Join(c.Dir, "node"+id+".json"),
 	}
+
 	nodeConfig := map[string]any{"raft_loc": node.Raft, "query_loc": node.Query, "http_loc": node.HTTP, "data_dir": data}
 	for k, v := range extra {
 		nodeConfig[k] = v
@@ -163,6 +168,7 @@ func (c *Cluster) Add(id string, extra map[string]any) (*Node, error) {
 			delete(nodeConfig, k)
 		}
 	}
+
 	config := map[string]any{"nodes": map[string]any{id: nodeConfig}}
 	if Signed() {
 		config["secret_file"] = secretFile
@@ -171,6 +177,7 @@ func (c *Cluster) Add(id string, extra map[string]any) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c.Nodes = append(c.Nodes, node)
 	return node, os.WriteFile(node.config, b, 0o644)
 }

@@ -23,6 +23,7 @@ func (n *Node) ReplaceInMemory(right, wrong []byte) error {
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	}
 	defer memory.Close()
+
 	n.Signal(syscall.SIGSTOP) // otherwise it could reuse the memory of a copy in between
 	defer n.Signal(syscall.SIGCONT)
 	err = Until("all threads have stopped", func() bool {
@@ -35,10 +36,12 @@ func (n *Node) ReplaceInMemory(right, wrong []byte) error {
 	if err != nil {
 		return err
 	}
+
 	regions, err := os.ReadFile(proc + "maps")
 	if err != nil {
 		return err
 	}
+
 	copies := 0
 	for line := range strings.Lines(string(regions)) {
 		var start, end int64
@@ -46,6 +49,7 @@ func (n *Node) ReplaceInMemory(right, wrong []byte) error {
 		if _, err := fmt.Sscanf(line, "%x-%x %s", &start, &end, &mode); err != nil || mode != "rw-p" || end-start > maxScannedRegion {
 			continue
 		}
+
 		data := make([]byte, end-start)
 		size, _ := memory.ReadAt(data, start) // the region may have shrunk
 		for at := 0; ; copies++ {
@@ -59,6 +63,7 @@ func (n *Node) ReplaceInMemory(right, wrong []byte) error {
 			at += i + len(right)
 		}
 	}
+
 	if copies == 0 {
 		return fmt.Errorf("%q is not in the memory of node %s", right, n.ID)
 	}

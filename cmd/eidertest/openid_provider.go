@@ -149,6 +149,7 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "not an authorization code request with PKCE", http.StatusBadRequest)
 		return
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	params := url.Values{"state": {q.Get("state")}}
@@ -159,6 +160,7 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 		p.codes[code] = authRequest{q.Get("code_challenge"), q.Get("redirect_uri"), q.Get("nonce"), maps.Clone(p.claims), p.userInfoClaims}
 		params.Set("code", code)
 	}
+
 	redirect.RawQuery = params.Encode()
 	http.Redirect(w, r, redirect.String(), http.StatusFound)
 }

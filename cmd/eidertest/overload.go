@@ -73,6 +73,7 @@ func (c *Cluster) Overload(zone, name string, connections int, d time.Duration) 
 	if err != nil {
 		return nil, err
 	}
+
 	for _, n := range c.Nodes {
 		r := Resources{ID: n.ID}
 		if r.Memory, r.Files, err = n.resources(); err != nil {
@@ -80,6 +81,7 @@ func (c *Cluster) Overload(zone, name string, connections int, d time.Duration) 
 		}
 		o.Nodes = append(o.Nodes, r)
 	}
+
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
 	start := time.Now()
@@ -87,6 +89,7 @@ func (c *Cluster) Overload(zone, name string, connections int, d time.Duration) 
 	if err := a.start(ctx, connections); err != nil {
 		return nil, err
 	}
+
 	tcp := make(chan Answers, 1)
 	go func() { tcp <- node.controlTCP(ctx, name) }()
 	isCorrect := func(m *dns.Msg) bool { return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 }
@@ -94,6 +97,7 @@ func (c *Cluster) Overload(zone, name string, connections int, d time.Duration) 
 	if err != nil {
 		return nil, err
 	}
+
 	err = c.sample(ctx, start.Add(d), &a, &o)
 	_ = probe.Stop() // losses are in the counters
 	cancel(nil)
@@ -106,6 +110,7 @@ func (c *Cluster) Overload(zone, name string, connections int, d time.Duration) 
 	if err != nil {
 		return &o, err
 	}
+
 	if _, err = c.waitLeader(&o.LeaderAfter, &o.TermAfter); err != nil {
 		return &o, err
 	}
@@ -142,12 +147,14 @@ func (c *Cluster) sample(ctx context.Context, deadline time.Time, a *attack, o *
 			return context.Cause(ctx)
 		case <-tick.C:
 		}
+
 		if i%countEvery == 0 {
 			halfOpen = append(halfOpen, a.halfOpen())
 			if n, err := a.node.Figure("eider_dns_tcp_connections"); err == nil { // an overloaded node may not respond
 				node = append(node, int(n))
 			}
 		}
+
 		for i, n := range c.Nodes {
 			if memory, files, err := n.resources(); err == nil {
 				o.Nodes[i].MemoryMost = max(o.Nodes[i].MemoryMost, memory)

@@ -44,6 +44,7 @@ func (n *Node) ProbeFrom(address string, rate int, name string, qtype uint16, is
 func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrect func(*dns.Msg) bool) {
 	defer p.done.Done()
 	defer conn.Close()
+
 	pending := map[uint16]time.Time{}
 	var mu sync.Mutex
 	received := make(chan struct{})
@@ -59,6 +60,7 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrec
 				}
 				continue // connection refused while the process is down
 			}
+
 			m := new(dns.Msg)
 			err = m.Unpack(buf[:n])
 			mu.Lock()
@@ -76,22 +78,26 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrec
 			mu.Unlock()
 		}
 	}()
+
 	m := new(dns.Msg)
 	m.SetQuestion(dns.Fqdn(name), qtype)
 	m.RecursionDesired = false
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
+
 	for running := true; running; { // sends at least one query, however soon it is stopped
 		m.Id++
 		packet, err := m.Pack()
 		if err != nil {
 			panic(err)
 		}
+
 		mu.Lock()
 		p.Sent++
 		pending[m.Id] = time.Now()
 		mu.Unlock()
 		_, _ = conn.Write(packet)
+
 		select {
 		case <-tick.C:
 		case <-p.stop:
@@ -110,6 +116,7 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrec
 		}
 		break
 	}
+
 	_ = conn.SetReadDeadline(time.Now())
 	<-received
 	p.Lost = len(pending)

@@ -24,6 +24,7 @@ func (n *Node) Start(args ...string) error {
 	if n.cmd != nil {
 		return fmt.Errorf("node %s is already running", n.ID)
 	}
+
 	bin := n.cluster.Bin
 	if n.Bin != "" {
 		bin = n.Bin
@@ -35,6 +36,7 @@ func (n *Node) Start(args ...string) error {
 	if err != nil {
 		return err
 	}
+
 	if n.out == nil {
 		n.out = newOutput()
 	}
@@ -43,6 +45,7 @@ func (n *Node) Start(args ...string) error {
 	if err := StartBound(cmd); err != nil {
 		return err
 	}
+
 	exited := make(chan struct{})
 	n.cmd = cmd
 	n.stdin = stdin

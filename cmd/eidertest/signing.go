@@ -32,6 +32,7 @@ func (c *Cluster) SignZones() error {
 	if !Signed() || len(c.Nodes) == 0 {
 		return nil
 	}
+
 	list, err := c.run("zone", "list", "-c", c.Config)
 	if err != nil {
 		if strings.Contains(list, "no node responds") {
@@ -39,11 +40,13 @@ func (c *Cluster) SignZones() error {
 		}
 		return fmt.Errorf("zone list: %w\n%s", err, list)
 	}
+
 	for line := range strings.Lines(list) {
 		apex, _, ok := strings.Cut(line, "\t")
 		if !ok || slices.Contains(c.signed, apex) {
 			continue
 		}
+
 		out, err := c.run("zone", "set", apex, "dnssec=on", "-c", c.Config)
 		for try := 1; err != nil && strings.Contains(out, "not done") && try < 5; try++ { // an election
 			out, err = c.run("zone", "set", apex, "dnssec=on", "-c", c.Config)

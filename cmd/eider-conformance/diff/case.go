@@ -29,6 +29,7 @@ func (c *Case) Compare() (rule string, parts []Part) {
 	ours := c.Ours
 	theirs := c.Theirs
 	parts = Parts(ours, theirs)
+
 	if c.isMetaQuery() && len(ours.Sections[Answer]) > 0 { // the choice of RRsets depends on the transport
 		if c.OursWhole != nil && ours.Flags&TC != 0 {
 			ours = c.OursWhole
@@ -43,9 +44,11 @@ func (c *Case) Compare() (rule string, parts []Part) {
 		ours = c.OursWhole
 		theirs = c.TheirsWhole
 	}
+
 	if len(parts) == 0 {
 		return "", nil
 	}
+
 	d := *c
 	d.Ours = ours
 	d.Theirs = theirs

@@ -94,11 +94,13 @@ func (b *builder) fillFirst(p *plan, z *Zone) {
 			}
 			omit = cuts[name]
 		}
+
 		if !omit {
 			z.First = append(z.First, rr)
 			types.add(rr)
 		}
 	}
+
 	for range b.rng.IntN(8) {
 		name := pick(b.rng, z.First).Header().Name
 		if below := b.label() + "." + name; b.chance(70) && fits(below) {
@@ -108,6 +110,7 @@ func (b *builder) fillFirst(p *plan, z *Zone) {
 		if !types.canAdd(name, t, z.Apex) {
 			continue
 		}
+
 		rdata := b.target(p)
 		if t != dns.TypeNS && t != dns.TypeCNAME && t != dns.TypeDNAME {
 			rdata = b.rdata(p, t)

@@ -41,6 +41,7 @@ func (q Question) String() string {
 // Packet returns the query in wire format, with ID 0.
 func (q Question) Packet() []byte {
 	p := make([]byte, 12, 12+255+4+11)
+
 	var flags uint16
 	if q.RD {
 		flags |= 1 << 8
@@ -53,6 +54,7 @@ func (q Question) Packet() []byte {
 	}
 	binary.BigEndian.PutUint16(p[2:], flags)
 	p[5] = 1
+
 	var name [256]byte
 	n, err := dns.PackDomainName(q.Name, name[:], 0, nil, false)
 	if err != nil {
@@ -61,6 +63,7 @@ func (q Question) Packet() []byte {
 	p = append(p, name[:n]...)
 	p = binary.BigEndian.AppendUint16(p, q.Type)
 	p = binary.BigEndian.AppendUint16(p, dns.ClassINET)
+
 	if q.EDNS {
 		p[11] = 1
 		var do byte
@@ -132,6 +135,7 @@ func (a *queryBuilder) question() Question {
 			q.Type = dns.TypeA
 		}
 	}
+
 	if a.chance(35) {
 		q.Name = swapCase(a.rng, q.Name)
 	}

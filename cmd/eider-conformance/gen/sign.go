@@ -176,16 +176,19 @@ func (s *signer) nsec3() {
 		SaltLength: salt,
 		Salt:       o.Salt,
 	})
+
 	var flags uint8
 	if o.OptOut {
 		flags = 1
 	}
+
 	names := make(map[string]*signedName)
 	for _, n := range s.order {
 		isInsecureCut := n.cut && n.sets[dns.TypeDS] == nil
 		if n.glue || (o.OptOut && isInsecureCut) {
 			continue
 		}
+
 		names[strings.ToLower(n.name)] = n
 		labels := split(n.name)
 		apex := dns.CountLabel(s.z.Apex)
@@ -195,6 +198,7 @@ func (s *signer) nsec3() {
 			}
 		}
 	}
+
 	type link struct {
 		hash string
 		n    *signedName
@@ -204,6 +208,7 @@ func (s *signer) nsec3() {
 		chain = append(chain, link{dns.HashName(n.name, dns.SHA1, o.Iterations, o.Salt), n})
 	}
 	slices.SortFunc(chain, func(a, b link) int { return strings.Compare(a.hash, b.hash) })
+
 	for i, l := range chain {
 		var types []uint16
 		switch {

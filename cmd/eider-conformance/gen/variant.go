@@ -44,14 +44,17 @@ func (f *Family) Variant(k Keep, number int) (*Family, Question, error) {
 		}
 		return rr, nil
 	}
+
 	for i, z := range f.Zones {
 		if k.Zones[i].Gone {
 			continue
 		}
+
 		w := &Zone{Apex: rename(z.Apex), Sign: z.Sign}
 		if k.Zones[i].Unsigned {
 			w.Sign = nil
 		}
+
 		for _, n := range append([]int{0}, k.Zones[i].Records...) {
 			rr, err := renamed(z.Plain[n])
 			if err != nil {
@@ -59,6 +62,7 @@ func (f *Family) Variant(k Keep, number int) (*Family, Question, error) {
 			}
 			w.Plain = append(w.Plain, rr)
 		}
+
 		for _, first := range z.First {
 			if k.Zones[i].Unsigned || k.Zones[i].Whole {
 				break
@@ -71,6 +75,7 @@ func (f *Family) Variant(k Keep, number int) (*Family, Question, error) {
 		}
 		v.Zones = append(v.Zones, w)
 	}
+
 	q := k.Q
 	if n := len(q.Name) - len(f.Base); n >= 0 && strings.EqualFold(q.Name[n:], f.Base) {
 		q.Name = q.Name[:n] + v.Base

@@ -47,6 +47,7 @@ func (b *builder) put(p *plan, name string, t uint16, rdata ...string) {
 	if (addsDNAMEToNS || addsNSToDNAME) && name != p.apex {
 		return
 	}
+
 	ttl := pick(b.rng, []uint32{0, 1, 60, 300, 3600, 86400, 1<<31 - 1})
 	seen := make(map[string]bool)
 	for _, text := range rdata {
@@ -154,6 +155,7 @@ func (b *builder) cut(p *plan, name string, child *plan) {
 		}
 	}
 	targets = append(targets, b.servers(p, name)...)
+
 	if b.chance(4) {
 		for i := range 25 { // more glue than fits
 			ns := fmt.Sprintf("ns%d.%s", i, name)
@@ -164,6 +166,7 @@ func (b *builder) cut(p *plan, name string, child *plan) {
 			b.addresses(p, ns)
 		}
 	}
+
 	if n := p.nodes[strings.ToLower(name)]; n != nil && len(n.sets) > 0 && !b.chance(30) {
 		return
 	}
@@ -171,6 +174,7 @@ func (b *builder) cut(p *plan, name string, child *plan) {
 	if b.chance(40) {
 		b.put(p, name, dns.TypeDS, b.rdata(p, dns.TypeDS), b.rdata(p, dns.TypeDS))
 	}
+
 	for b.chance(30) { // occluded
 		if below := b.label() + "." + name; fits(below) {
 			b.data(p, below)
@@ -272,10 +276,12 @@ func (b *builder) finish(p *plan) *Zone {
 		if len(n.sets) == 0 || (hidden != "" && under(n.name, hidden)) {
 			continue
 		}
+
 		hidden = ""
 		if n.sets[dns.TypeDNAME] != nil {
 			hidden = n.name
 		}
+
 		for _, t := range slices.Sorted(maps.Keys(n.sets)) {
 			if t == dns.TypeSOA {
 				z.Plain = slices.Insert(z.Plain, 0, n.sets[t]...)
@@ -284,6 +290,7 @@ func (b *builder) finish(p *plan) *Zone {
 			}
 		}
 	}
+
 	if b.chance(90) {
 		z.Plain = dropGluelessNS(z.Plain)
 	}

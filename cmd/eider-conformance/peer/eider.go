@@ -33,18 +33,21 @@ func StartEider(bin, dir string, zones []Zone) (*Eider, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if out, err := c.Run("key", "init-secret", "-c", c.Config); err != nil {
 		return nil, fmt.Errorf("eider key init-secret: %w\n%s", err, out)
 	}
 	if err := c.StartAll("-s"); err != nil {
 		return nil, err
 	}
+
 	n := c.Nodes[0]
 	e := &Eider{node: n, Server: &Server{Name: "eider", Addr: n.Query, Log: n.Log, stop: func() {
 		if _, err := n.Stop(); err != nil {
 			c.StopAll()
 		}
 	}}}
+
 	for _, args := range [][]string{
 		{"cluster", "wait", "--all", "--timeout", "30s"},
 		{"acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", "transfer,update"},
@@ -57,6 +60,7 @@ func StartEider(bin, dir string, zones []Zone) (*Eider, error) {
 		}
 		e.token, _, _ = strings.Cut(out, "\n")
 	}
+
 	args := []string{"zone", "load", "-c", c.Config, "-n", "0", "--quiet"}
 	for _, z := range zones {
 		args = append(args, z.Apex+"="+z.File)

@@ -72,6 +72,7 @@ func (p *Primary) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 		_ = w.WriteMsg(r.SetRcode(m, dns.RcodeRefused))
 		return
 	}
+
 	soa := Raw{q.Name, dns.TypeSOA, soaData()}
 	all := [][]Raw{{soa}}
 	if q.Qtype == dns.TypeAXFR {
@@ -81,6 +82,7 @@ func (p *Primary) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	if len(record.Data) > maxMessage/2 && len(all) > 1 {
 		all = append(all[:1], []Raw{record}, []Raw{soa})
 	}
+
 	for _, part := range all {
 		packet := message(m.Id, q, part)
 		if len(packet) > maxMessage {
@@ -90,6 +92,7 @@ func (p *Primary) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 			return
 		}
 	}
+
 	if q.Qtype == dns.TypeAXFR {
 		p.mu.Lock()
 		p.sent[q.Name]++

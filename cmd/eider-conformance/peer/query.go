@@ -45,6 +45,7 @@ func (s *Server) SOA(zones []Zone) ([]bool, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	loaded := make([]bool, len(zones))
 	for i, r := range replies {
 		var m dns.Msg
@@ -64,16 +65,19 @@ func (s *Server) Ask(packets [][]byte, tcp bool) ([][]byte, error) {
 	if tcp {
 		return s.askTCP(packets)
 	}
+
 	conn, err := net.Dial("udp", s.Addr)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
+
 	replies := make([][]byte, len(packets))
 	tried := make([]uint8, len(packets))
 	pending := make([]int, 0, window)
 	buf := make([]byte, 65536)
 	quiet := 0 // timeouts since the last response
+
 	for next := 0; next < len(packets) || len(pending) > 0; {
 		var err error
 		for len(pending) < window && next < len(packets) && err == nil {
@@ -81,6 +85,7 @@ func (s *Server) Ask(packets [][]byte, tcp bool) ([][]byte, error) {
 			err = s.send(conn, packets, next, tried)
 			next++
 		}
+
 		n := 0
 		if err == nil {
 			_ = conn.SetReadDeadline(time.Now().Add(retryTimeout))
@@ -90,6 +95,7 @@ func (s *Server) Ask(packets [][]byte, tcp bool) ([][]byte, error) {
 		if err == nil {
 			quiet = 0
 		}
+
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded) && quiet == hangTimeouts && s.revive != nil:
 			if err := s.retrySingly(conn, packets, pending, replies, buf, true); err != nil {
@@ -183,6 +189,7 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 			_ = conn.Close()
 		}
 	}()
+
 	fails := 0
 	step := window / 2
 	dials := 0
@@ -201,6 +208,7 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 			conn = c
 			dials = 0
 		}
+
 		to := min(from+step, len(packets))
 		if err := exchange(conn, packets[from:to], replies[from:to], from); err != nil {
 			_ = conn.Close()
@@ -216,6 +224,7 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 			}
 			continue
 		}
+
 		fails = 0
 		from = to
 		if from%(window/2) == 0 {
@@ -228,6 +237,7 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 // exchange pipelines packets over conn and reads as many responses, in any order.
 func exchange(conn net.Conn, packets, replies [][]byte, number int) error {
 	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+
 	var out []byte
 	for i, p := range packets {
 		binary.BigEndian.PutUint16(p, uint16(number+i))
@@ -237,6 +247,7 @@ func exchange(conn net.Conn, packets, replies [][]byte, number int) error {
 	if _, err := conn.Write(out); err != nil {
 		return err
 	}
+
 	for range packets {
 		var size [2]byte
 		if _, err := io.ReadFull(conn, size[:]); err != nil {

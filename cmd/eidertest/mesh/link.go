@@ -94,23 +94,27 @@ func pump(dst, src net.Conn, l, back *link) {
 			}
 		}
 	}()
+
 	closed := false
 	for c := range inFlight {
 		if closed {
 			continue // drain until the reader exits
 		}
+
 		time.Sleep(time.Until(c.due))
 		if len(c.data) > packetSize {
 			l.waitOpen(largePackets)
 		} else {
 			l.waitOpen(smallPackets)
 		}
+
 		if l.count(len(c.data)) {
 			src.Close()
 			dst.Close()
 			closed = true
 			continue
 		}
+
 		if len(c.data) > 0 {
 			if _, err := dst.Write(c.data); err != nil {
 				src.Close()

@@ -65,6 +65,7 @@ func Between(c *eidertest.Cluster) (*Mesh, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var config map[string]json.RawMessage
 	if err := json.Unmarshal(text, &config); err != nil {
 		return nil, err
@@ -73,6 +74,7 @@ func Between(c *eidertest.Cluster) (*Mesh, error) {
 	if err := json.Unmarshal(config["nodes"], &nodes); err != nil {
 		return nil, err
 	}
+
 	ports, err := eidertest.FreePorts(len(c.Nodes))
 	if err != nil {
 		return nil, err
@@ -85,6 +87,7 @@ func Between(c *eidertest.Cluster) (*Mesh, error) {
 		addresses = append(addresses, n.Raft)
 		targets = append(targets, target)
 	}
+
 	if config["nodes"], err = json.Marshal(nodes); err != nil {
 		return nil, err
 	}
@@ -117,12 +120,14 @@ func (m *Mesh) forward(client net.Conn, to int, target string) {
 	if err != nil || from == to {
 		return
 	}
+
 	out := m.links[from][to]
 	back := m.links[to][from]
 	out.addConn(client)
 	defer out.removeConn(client)
 	time.Sleep(2*out.minDelay() + back.minDelay()) // the TCP handshake and the first frame
 	out.waitOpen(dials)
+
 	server, err := net.DialTimeout("tcp", target, helloWait)
 	if err != nil {
 		return
@@ -130,6 +135,7 @@ func (m *Mesh) forward(client net.Conn, to int, target string) {
 	defer server.Close()
 	out.addConn(server)
 	defer out.removeConn(server)
+
 	if _, err := server.Write(hello); err != nil {
 		return
 	}

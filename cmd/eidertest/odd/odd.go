@@ -85,6 +85,7 @@ func (l *layout) forms() []Form {
 			all = append(all, l.form(p.name+" "+o.desc, map[int][]byte{i: o.data}))
 		}
 	}
+
 	for _, w := range l.whole {
 		all = append(all, Form{Owner: Owner, Type: l.t, Data: w.data, What: w.desc})
 	}
@@ -94,6 +95,7 @@ func (l *layout) forms() []Form {
 		f.What = "good, at " + owner
 		all = append(all, f)
 	}
+
 	all = append(all, Form{Owner: Owner, Type: l.t, What: "no rdata"})
 	for end := 1; end < len(good.Data); end++ {
 		isInMiddle := end > 4 && end < len(good.Data)-2
@@ -107,6 +109,7 @@ func (l *layout) forms() []Form {
 			What:  fmt.Sprintf("truncated to %d of %d octets", end, len(good.Data)),
 		})
 	}
+
 	for _, more := range [][]byte{{0}, {0xff}, {3, 'a', 'b', 'c'}} {
 		all = append(all, Form{
 			Owner: Owner,

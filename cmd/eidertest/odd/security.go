@@ -197,6 +197,7 @@ func gateways(algorithm bool) (all []piece) {
 		}
 		all = append(all, piece{what, append(head, gateway...)})
 	}
+
 	add("none", 0)
 	add("IPv4", 1, 192, 0, 2, 1)
 	add("IPv6", 2, fill(16)...)
@@ -209,6 +210,7 @@ func gateways(algorithm bool) (all []piece) {
 	add("with the high bit, named", 0x83, []byte("\x02gw\x07example\x00")...)
 	add("with the high bit, none", 0x80)
 	add("of type 255", 255, 1)
+
 	if algorithm {
 		for _, a := range []byte{0, 1, 3, 4, 255} {
 			all = append(all, piece{"algorithm " + string('0'+rune(a%10)), []byte{1, a, 192, 0, 2, 1}},

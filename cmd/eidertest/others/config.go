@@ -74,11 +74,13 @@ func writeKnot(s *Setup) (string, error) {
 	if s.Quiet {
 		level = "warning"
 	}
+
 	fmt.Fprintf(b, "server:\n  listen: %s@%d\n  rundir: %q\n", s.Addr, s.Port, s.Dir)
 	if !s.AllCores {
 		b.WriteString("  udp-workers: 1\n  tcp-workers: 1\n  background-workers: 2\n")
 	}
 	fmt.Fprintf(b, "%slog:\n  - target: stderr\n    any: %s\ndatabase:\n  storage: %q\n", s.Options, level, s.Dir)
+
 	for i, k := range s.Keys {
 		if i == 0 {
 			b.WriteString("key:\n")
@@ -86,6 +88,7 @@ func writeKnot(s *Setup) (string, error) {
 		fmt.Fprintf(b, "  - id: %s\n    algorithm: hmac-sha256\n    secret: %s\n", k.Name, k.Secret)
 	}
 	b.WriteString(s.Config)
+
 	var remotes, acls, zones strings.Builder
 	remoteIDs := map[[2]string]string{} // remote IDs by address and key
 	aclIDs := map[string]string{}       // IDs of the ACLs for NOTIFY and transfers, by key
@@ -95,6 +98,7 @@ func writeKnot(s *Setup) (string, error) {
 		if z.Key != "" {
 			keyLine = "    key: " + z.Key + "\n"
 		}
+
 		var ids []string
 		for _, p := range z.Primaries {
 			remote := [2]string{p, z.Key}
@@ -104,6 +108,7 @@ func writeKnot(s *Setup) (string, error) {
 			}
 			ids = append(ids, remoteIDs[remote])
 		}
+
 		if ids != nil {
 			if aclIDs[z.Key] == "" {
 				aclIDs[z.Key] = fmt.Sprintf("notify%d", len(aclIDs))
@@ -114,6 +119,7 @@ func writeKnot(s *Setup) (string, error) {
 		}
 		zones.WriteString(z.More)
 	}
+
 	for _, part := range [][2]string{{"remote", remotes.String()}, {"acl", acls.String()}, {"zone", zones.String()}} {
 		if part[1] != "" {
 			fmt.Fprintf(b, "%s:\n%s", part[0], part[1])
@@ -132,6 +138,7 @@ func writeBIND(s *Setup) (string, error) {
 	if s.Quiet {
 		level = "warning"
 	}
+
 	fmt.Fprintf(b, `options {
   directory %q;
   pid-file none;
@@ -146,15 +153,18 @@ func writeBIND(s *Setup) (string, error) {
 controls { };
 logging { channel all { stderr; severity %s; }; category default { all; }; };
 `, s.Dir, s.Port, s.Addr, s.Options, level)
+
 	for _, k := range s.Keys {
 		fmt.Fprintf(b, "key %q { algorithm hmac-sha256; secret %q; };\n", k.Name, k.Secret)
 	}
 	b.WriteString(s.Config)
+
 	for _, z := range s.Zones {
 		if len(z.Primaries) == 0 {
 			fmt.Fprintf(b, "zone \"%s\" { type primary; file %q; %s};\n", z.Apex, z.File, z.More)
 			continue
 		}
+
 		fmt.Fprintf(b, "zone \"%s\" { type secondary; file %q; min-retry-time 1; max-retry-time 1; primaries {", z.Apex, z.File)
 		for _, p := range z.Primaries {
 			host, port, err := net.SplitHostPort(p)
@@ -167,6 +177,7 @@ logging { channel all { stderr; severity %s; }; category default { all; }; };
 			}
 			b.WriteString(";")
 		}
+
 		b.WriteString(" }; ")
 		if z.Key != "" {
 			fmt.Fprintf(b, "allow-notify { key %q; }; ", z.Key)
@@ -195,6 +206,7 @@ func writePowerDNS(s *Setup) (string, error) {
 			fmt.Fprintf(zones, "zone %q { type master; file %q; %s};\n", apex, z.File, z.More)
 			continue
 		}
+
 		fmt.Fprintf(zones, "zone %q { type slave; file %q; masters { %s; }; %s};\n", apex, z.File, strings.Join(z.Primaries, "; "), z.More)
 		path := z.File
 		if !filepath.IsAbs(path) {
@@ -204,6 +216,7 @@ func writePowerDNS(s *Setup) (string, error) {
 			return "", err
 		}
 	}
+
 	b := new(strings.Builder)
 	if zones.Len() > 0 {
 		path, err := s.writeFile("zones.conf", zones)
@@ -212,6 +225,7 @@ func writePowerDNS(s *Setup) (string, error) {
 		}
 		fmt.Fprintf(b, "launch=bind\nbind-config=%s\n", path)
 	}
+
 	fmt.Fprintf(b, `local-address=%s
 local-port=%d
 socket-dir=%s

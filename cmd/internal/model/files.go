@@ -14,6 +14,7 @@ func (z Zone) File() Zone {
 func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
 	next := z.Clone()
 	next.remove(func(r Record, v Value) bool { return !v.Disabled && file.Records[r].TTL == 0 })
+
 	for r, line := range file.Records {
 		v := z.Records[r]
 		isServed := v.TTL != 0 && !v.Disabled
@@ -25,6 +26,7 @@ func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
 		next.Records[r] = v
 		next.setPartTTL(r.Set, line.TTL, false)
 	}
+
 	if w.Violates(z, next) {
 		return z, refused
 	}
@@ -39,6 +41,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 	file = file.Clone()
 	isSkipped := func(line Value) bool { return w.isForeign(line) || line.Lease != nil }
 	isManaged := func(v Value) bool { return v.Owner == owner && v.Lease == nil && !v.Disabled }
+
 	for r, line := range file.Records { // the mark of an RRset that replaces managed records is a comment
 		isReplaced := func(other Record, v Value) bool { return !v.Disabled && (other.Set == r.Set || excludes(r, other)) }
 		hasOthers := z.Has(func(other Record, v Value) bool { return isReplaced(other, v) && !isManaged(v) })
@@ -48,6 +51,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 			file.Records[r] = line
 		}
 	}
+
 	next.remove(func(r Record, v Value) bool {
 		isKept := file.Has(func(line Record, mark Value) bool {
 			skipsRRset := line.Set == r.Set && marked[r.Set] && isSkipped(mark)
@@ -61,6 +65,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 		}
 		return isManaged(v)
 	})
+
 	written := NewZone()
 	for r, line := range file.Records {
 		v := next.Records[r]
@@ -72,6 +77,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 			written.Records[r] = Value{TTL: line.TTL, Owner: owner}
 		}
 	}
+
 	for r, v := range written.Records {
 		isShared := next.Has(func(other Record, v Value) bool {
 			isServedInSet := other.Set == r.Set && !v.Disabled
@@ -83,6 +89,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 		next.Records[r] = v
 		next.setPartTTL(r.Set, v.TTL, false) // also of managed records whose lines are skipped
 	}
+
 	conflicts := next.invalidSets()
 	for _, set := range allSets(z, next) { // a conflict skips the name in all views
 		if slices.ContainsFunc(conflicts, func(c Set) bool { return c.Name == set.Name }) {

@@ -75,6 +75,7 @@ func (z Zone) AutomaticPTR(name string, hosts []Host, current string) (target Ho
 	if isManual || len(hosts) == 0 {
 		return Host{}, false
 	}
+
 	i := slices.IndexFunc(hosts, func(h Host) bool { return h.Name == current })
 	if i < 0 {
 		return hosts[0], true

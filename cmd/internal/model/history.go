@@ -75,6 +75,7 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 			out.Partial = true
 			continue
 		}
+
 		for _, r := range records {
 			next.restore(c.Before, r, now)
 		}
@@ -96,10 +97,12 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 		wasRemoved := before.exists && !c.After.terms(r).exists
 		return wasRemoved && z.terms(r) != before && !c.Before.Records[r].Lease.hasEnded(now)
 	})
+
 	if w.Limited {
 		out.Partial = next.confine(w, z, c) || out.Partial
 	}
 	out.Partial = next.keepValid(z) || out.Partial
+
 	needsForce := next.Has(func(r Record, v Value) bool {
 		isNew := !z.terms(r).exists && w.Limited && z.conflicts(w, Op{Kind: Add, Set: r.Set, Data: []string{r.Data}})
 		return isNew || (w.isForeign(v) && differs(z, next, r))
@@ -163,6 +166,7 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 			return nil, 0, false
 		}
 	}
+
 	ttl, ok = z.undoTTL(c, set)
 	return records, ttl, ok && (!isReverted || len(records) == 0)
 }
@@ -173,9 +177,11 @@ func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
 	before := c.Before.ttl(set)
 	after := c.After.ttl(set)
 	current := z.ttl(set)
+
 	if current == 0 || (current == after && before != after) {
 		return cmp.Or(c.earlierTTL(set), current), true
 	}
+
 	servesNew := func(since, until Zone) bool {
 		return slices.ContainsFunc(z.Served(set), func(data string) bool {
 			return !slices.Contains(since.Served(set), data) && slices.Contains(until.Served(set), data)
@@ -192,17 +198,20 @@ func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
 func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 	next := z.Clone()
 	stays := func(r Record) bool { return !w.Force && (w.isForeign(z.Records[r]) || w.isForeign(earlier.Records[r])) }
+
 	for _, r := range allRecords(z, earlier) {
 		if !stays(r) {
 			next.restore(earlier, r, now)
 		}
 	}
+
 	for _, set := range allSets(z, earlier) {
 		inSet := func(r Record, _ Value) bool { return r.Set == set }
 		existsInBoth := earlier.Has(inSet) && next.Has(inSet)
 		if existsInBoth || (earlier.isGenerated(set) && next.isGenerated(set)) { // comments go with their records
 			next.Comments[set] = earlier.Comments[set]
 		}
+
 		ttl := cmp.Or(earlier.ttl(set), z.ttl(set))
 		onlyDisabled := !z.serves(set) && !next.serves(set)
 		keepsForeignTTL := z.Has(func(r Record, v Value) bool {
@@ -214,6 +223,7 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 		}
 		next.setTTL(set, ttl)
 	}
+
 	isPartial := next.keepValid(z)
 	return next.commitRestored(z), Outcome{Partial: isPartial}
 }

@@ -92,10 +92,12 @@ func (z Zone) Write(w Writer, ops []Op) (Zone, Outcome) {
 			return z, refused
 		}
 	}
+
 	next.keepAttributes(z)
 	if w.Violates(z, next) {
 		return z, refused
 	}
+
 	if w.Imposed {
 		for r, v := range next.Records {
 			isCovered := r.Type != "POOL" // only by a rule that names the type
@@ -106,6 +108,7 @@ func (z Zone) Write(w Writer, ops []Op) (Zone, Outcome) {
 			}
 		}
 	}
+
 	removesAutomatic := slices.ContainsFunc(ops, func(op Op) bool { return op.RemovesAutomatic && !skipped[op.Name] })
 	if out.Partial && next.tidy().Equal(z) && !removesAutomatic {
 		return z, refused
@@ -160,6 +163,7 @@ func (z Zone) apply(w Writer, op Op) bool {
 			return isVisible && match(r)
 		})
 	}
+
 	aliasMeetsPool := op.Type == "CNAME" && len(op.Data) > 0 && z.serves(poolOf(op.Set))
 	isExcluded := z.isGenerated(op.Set) || aliasMeetsPool
 	isHidden := w.Limited && z.Has(func(r Record, v Value) bool { // a limited writer does not see the POOL of others
@@ -173,6 +177,7 @@ func (z Zone) apply(w Writer, op Op) bool {
 	if isExcluded && !isExempt {
 		return isHidden
 	}
+
 	switch op.Kind {
 	case Remove:
 		removeIf(func(r Record) bool { return r.Set == op.Set && slices.Contains(op.Data, r.Data) })
@@ -208,6 +213,7 @@ func (z Zone) add(w Writer, op Op) {
 	if isShared && (op.Kind == Add || w.Limited) {
 		ttl = z.ttl(op.Set)
 	}
+
 	for _, data := range op.Data {
 		r := Record{op.Set, data}
 		v, exists := z.Records[r]

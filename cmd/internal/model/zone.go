@@ -156,6 +156,7 @@ func (z Zone) commitAs(before Zone, renews bool) Zone {
 		if v.Lease == nil {
 			continue
 		}
+
 		end := v.Lease.End
 		v.Lease = &Lease{}
 		if z.terms(r) == before.terms(r) {

@@ -147,27 +147,32 @@ func (c *cluster) request(token, method, path string, body any) (status int, res
 	if token != "" {
 		host = c.Nodes[c.node].HTTP
 	}
+
 	var content []byte
 	if text, ok := body.(string); ok {
 		content = []byte(text)
 	} else if body != nil {
 		content, _ = json.Marshal(body)
 	}
+
 	must(eidertest.Until("the cluster accepts "+path, func() bool {
 		r, err := http.NewRequestWithContext(context.Background(), method, "http://"+host+path, bytes.NewReader(content))
 		must(err)
 		if token != "" {
 			r.Header.Set("X-Api-Key", c.secrets[token])
 		}
+
 		res, err := c.client.Do(r)
 		must(err)
 		defer res.Body.Close()
 		response, err = io.ReadAll(res.Body)
 		must(err)
+
 		status = res.StatusCode
 		isStale := res.Header.Get("Eider-Stale") != "" && (method == http.MethodGet || r.URL.Query().Has("dry_run"))
 		return status != http.StatusTooManyRequests && status != http.StatusServiceUnavailable && !isStale
 	}))
+
 	switch status {
 	case http.StatusGatewayTimeout:
 		panic(&earlyEnd{string(response), true})

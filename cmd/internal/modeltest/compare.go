@@ -67,18 +67,21 @@ func (e *episode) readZone(apex string) (z model.Zone, serial int) {
 			}
 		}
 	}
+
 	path := "/eider/v1/zones/" + apex + "/rrsets?limit=1000&type=SOA,VIEW," + strings.Join(types, ",")
 	status, body := e.request("", http.MethodGet, path, nil)
 	if status == http.StatusNotFound {
 		return z, 0
 	}
 	must(json.Unmarshal(body, &page))
+
 	z = model.NewZone()
 	for _, s := range page.RRsets {
 		if s.Type == "SOA" {
 			serial, _ = strconv.Atoi(strings.Fields(s.Records[0])[2])
 			continue
 		}
+
 		set := model.Set{Name: s.Name, Type: s.Type}
 		for _, data := range s.Records {
 			r := model.Record{Set: set, Data: data}
@@ -102,6 +105,7 @@ func (e *episode) readZone(apex string) (z model.Zone, serial int) {
 			z.Comments[set] += comment.Text
 		}
 	}
+
 	e.readDisabled(apex, z)
 	return z, serial
 }
@@ -120,6 +124,7 @@ func (e *episode) readDisabled(apex string, z model.Zone) {
 		}
 	}
 	e.get(&zone, "%s%s", powerDNSZones, apex)
+
 	for _, s := range zone.RRsets {
 		set := model.Set{Name: s.Name, Type: s.Type}
 		showsAutomaticTTL := z.Has(func(r model.Record, v model.Value) bool { return r.Set == set && v.Owner == automaticOwner })
@@ -133,6 +138,7 @@ func (e *episode) readDisabled(apex string, z model.Zone) {
 				z.Records[key] = model.Value{TTL: ttl, Disabled: true}
 			}
 		}
+
 		if len(s.Comments) > 0 && z.Comments[set] == "" {
 			z.Comments[set] = s.Comments[0].Content
 		}
@@ -255,6 +261,7 @@ func (e *episode) compareOwners() {
 	if !hasDisabled {
 		return
 	}
+
 	var counts []struct {
 		Zone, Owner     string
 		Records, Leased int
@@ -265,6 +272,7 @@ func (e *episode) compareOwners() {
 			got[c.Zone+c.Owner] = [2]int{c.Records, c.Leased}
 		}
 	}
+
 	if !maps.Equal(got, want) {
 		failf("the records and leases of owners differ:\ncluster: %v\nmodel:   %v", got, want)
 	}

@@ -68,6 +68,7 @@ func (e *episode) randomRecord(apex string) model.Record {
 	if existing := sortedRecords(e.zones[apex]); len(existing) > 0 && e.oneIn(3) {
 		return pick(e, existing...)
 	}
+
 	set := model.Set{Name: pick(e, namesOf(apex)...), Type: pick(e, "A", "A", "A", "A", "TXT", "TXT", "MX", "CNAME", "POOL")}
 	mayHaveView := apex == viewZone && (set.Type == "A" || set.Type == "TXT")
 	switch {
@@ -121,6 +122,7 @@ func (e *episode) randomOp(w writer, apex string) model.Op {
 		r := e.randomRecord(apex)
 		op := model.Op{Kind: pick(e, kinds[w.via]...), Set: r.Set, TTL: pick(e, 60, 60, 300), Data: []string{r.Data}}
 		op.WithDisabled = w.removesDisabled()
+
 		hasDisabled := e.zones[apex].Has(func(other model.Record, v model.Value) bool { return other.Name == r.Name && v.Disabled })
 		isSingle := r.Type == "CNAME" || r.Type == "POOL"
 		isUnsuitableForPool := w.Limited || w.IsUpdate || op.Kind == model.Disable
@@ -144,6 +146,7 @@ func (e *episode) randomOp(w writer, apex string) model.Op {
 				op.Data = append(op.Data, second)
 			}
 		}
+
 		if host, ok := e.targets[op.Name]; ok && op.Type == "PTR" {
 			op.RemovesAutomatic = op.Kind == model.Delete || (op.Kind == model.Remove && slices.Contains(op.Data, host.Name))
 		}

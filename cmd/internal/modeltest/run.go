@@ -54,6 +54,7 @@ func Run(t *testing.T, o Options) {
 		counts  = map[string]int{}
 		workers sync.WaitGroup
 	)
+
 	// next accounts for the previous episode of a worker, and returns the next one or nil.
 	next := func(previous *episode) *episode {
 		mu.Lock()
@@ -71,6 +72,7 @@ func Run(t *testing.T, o Options) {
 		seed++
 		return newEpisode(seed - 1)
 	}
+
 	for range *parallelFlag {
 		workers.Go(func() {
 			for e := next(nil); e != nil; e = next(e) {
@@ -85,6 +87,7 @@ func Run(t *testing.T, o Options) {
 		})
 	}
 	workers.Wait()
+
 	var summary []string
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
 		summary = append(summary, fmt.Sprintf("%s %d", kind, counts[kind]))
@@ -170,20 +173,24 @@ func (e *episode) run(o Options) (end *earlyEnd) {
 			panic(v)
 		}
 	}()
+
 	dir, err := os.MkdirTemp(o.Dir, "model")
 	must(err)
 	defer os.RemoveAll(dir)
 	e.cluster = newCluster(o, dir)
 	defer e.close()
+
 	e.setUp()
 	for _, apex := range apexes {
 		e.zones[apex] = model.NewZone()
 		e.versions[apex] = map[int]model.Zone{}
 	}
+
 	e.compare()
 	for e.steps < episodeSteps {
 		e.step()
 	}
+
 	e.verifySignatures()
 	for e.node = range e.Nodes {
 		e.compare()

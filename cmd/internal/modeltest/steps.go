@@ -62,6 +62,7 @@ func (e *episode) randomStep() string {
 	for _, kind := range stepKinds {
 		total += kind.weight
 	}
+
 	for {
 		n := e.random.IntN(total)
 		for _, kind := range stepKinds {
@@ -226,6 +227,7 @@ func (e *episode) undo() bool {
 	if !e.canUndo(c) {
 		return false
 	}
+
 	if e.oneIn(2) && c.writer.undoesOwnChanges() {
 		w = writer{via: viaAPI, credential: c.writer.credential, Writer: c.writer.Writer}
 	}
@@ -302,6 +304,7 @@ func (e *episode) undoLast() bool {
 	if len(e.changes) == 0 {
 		return false
 	}
+
 	c := e.changes[len(e.changes)-1]
 	isLast := len(e.withUndone(c).Undone) == 0 // the undo of a pending change may follow without altering anything
 	if !e.canUndo(c) || !isLast {
@@ -310,6 +313,7 @@ func (e *episode) undoLast() bool {
 	if !e.zones[c.apex].Equal(c.After) || !c.Before.Expire(e.now).Equal(c.Before) {
 		return false
 	}
+
 	e.undoAs(overrider, c)
 	got := describe(withoutLeaseEnds(e.zones[c.apex]), true)
 	want := describe(withoutLeaseEnds(c.Before), true)
@@ -377,6 +381,7 @@ func (e *episode) finishPending() bool {
 	if action == "undo" {
 		after, want = e.undoPending()
 	}
+
 	e.logf("%s pending change %d", action, c.number)
 	e.pending = nil
 	e.endsPending = false
@@ -389,6 +394,7 @@ func (e *episode) finishPending() bool {
 		status, text := e.request("", http.MethodPost, path, nil)
 		return response{result{}.outcome(status), string(text)}
 	})
+
 	if action == "undo" {
 		e.noteUndo(*c, want, count, true)
 	}

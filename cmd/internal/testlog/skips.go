@@ -51,6 +51,7 @@ func reportSkips(results io.Reader, accepted []acceptedSkip, out io.Writer) (unl
 			outcomes[e.name()] = e
 		}
 	}
+
 	counts := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(outcomes)) {
 		e := outcomes[name]
@@ -58,6 +59,7 @@ func reportSkips(results io.Reader, accepted []acceptedSkip, out io.Writer) (unl
 		if e.Action != "skip" {
 			continue
 		}
+
 		if at := slices.IndexFunc(accepted, func(a acceptedSkip) bool { return a.tests.MatchString(e.Test) }); at >= 0 {
 			fmt.Fprintf(out, "skipped %s: %s\n", name, accepted[at].reason)
 		} else {
@@ -65,6 +67,7 @@ func reportSkips(results io.Reader, accepted []acceptedSkip, out io.Writer) (unl
 			unlisted++
 		}
 	}
+
 	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", counts["pass"], counts["fail"], counts["skip"])
 	return unlisted, nil
 }

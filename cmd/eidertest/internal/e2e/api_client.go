@@ -134,6 +134,7 @@ func (a APIClient) SyncLikeOctoDNS(want map[string]string) (changed int, warning
 	}
 	_, text, _ := a.Do("GET", OwnersZonePath, "")
 	Must(a.T, json.Unmarshal([]byte(text), &zone))
+
 	var sets []string
 	change := func(changeType, key, content string) {
 		name, typ, _ := strings.Cut(key, " ")
@@ -141,6 +142,7 @@ func (a APIClient) SyncLikeOctoDNS(want map[string]string) (changed int, warning
 			fmt.Sprintf(`{"name":%q,"type":%q,"ttl":300,"changetype":%q,"records":[{"content":%q,"disabled":false}]}`,
 				name, typ, changeType, content))
 	}
+
 	missing := maps.Clone(want)
 	for _, set := range zone.RRsets {
 		key := set.Name + " " + set.Type
@@ -156,6 +158,7 @@ func (a APIClient) SyncLikeOctoDNS(want map[string]string) (changed int, warning
 	for key, content := range missing {
 		change("REPLACE", key, content)
 	}
+
 	if len(sets) == 0 {
 		return 0, ""
 	}

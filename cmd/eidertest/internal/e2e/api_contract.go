@@ -125,17 +125,20 @@ func (c *apiContract) check(method string, u *url.URL, body string, res *http.Re
 	case !ok:
 		return nil
 	}
+
 	if res.StatusCode != http.StatusUnauthorized && res.StatusCode != http.StatusForbidden {
 		c.mu.Lock()
 		c.requested[method+" "+pattern] = true
 		c.mu.Unlock()
 	}
+
 	location := "/paths/" + strings.NewReplacer("~", "~0", "/", "~1", "{", "%7B", "}", "%7D").Replace(pattern) +
 		"/" + strings.ToLower(method)
 	const media = "/content/application~1json/schema"
 	if res.StatusCode >= 300 {
 		return c.validate(strictSpecURL+"#"+location+"/responses/default"+media, response)
 	}
+
 	for name := range u.Query() {
 		if !slices.ContainsFunc(op.Parameters, func(p struct{ Name, In string }) bool { return p.In == "query" && p.Name == name }) {
 			return fmt.Errorf("parameter %s was accepted, but is not described", name)
@@ -146,6 +149,7 @@ func (c *apiContract) check(method string, u *url.URL, body string, res *http.Re
 			return fmt.Errorf("the request succeeded, but does not match the description: %w", err)
 		}
 	}
+
 	code := strconv.Itoa(res.StatusCode)
 	described, ok := op.Responses[code]
 	if !ok {
@@ -154,6 +158,7 @@ func (c *apiContract) check(method string, u *url.URL, body string, res *http.Re
 	if _, isJSON := described.Content["application/json"]; !isJSON {
 		return nil
 	}
+
 	if got := res.Header.Get("Content-Type"); got != "application/json" {
 		if _, isAlternative := described.Content[got]; isAlternative {
 			return nil

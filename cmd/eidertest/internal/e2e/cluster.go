@@ -60,8 +60,10 @@ func NewCluster(t *testing.T, n int, extra map[string]any) *eidertest.Cluster {
 		}
 		extra["log_store"] = kind
 	}
+
 	c, err := eidertest.New(Binary, t.TempDir(), n, extra)
 	Must(t, err)
+
 	t.Cleanup(func() {
 		if !t.Failed() {
 			RequireSameStores(t, c)
@@ -103,6 +105,7 @@ func RequireSameStores(t *testing.T, c *eidertest.Cluster) {
 			}
 			digests = append(digests, d)
 		}
+
 		for _, d := range digests {
 			if d.Index != digests[0].Index {
 				return false
@@ -114,6 +117,7 @@ func RequireSameStores(t *testing.T, c *eidertest.Cluster) {
 		t.Errorf("%v: %+v", err, digests)
 		return
 	}
+
 	for _, d := range digests {
 		if d != digests[0] {
 			t.Errorf("the stores differ: %+v", digests)
@@ -191,10 +195,12 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 	c := NewCluster(t, 3, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "http_auth": true})
 	ports, err := eidertest.FreePorts(3 * 4)
 	Must(t, err)
+
 	b, err := os.ReadFile(c.Config)
 	Must(t, err)
 	var conf map[string]any
 	Must(t, json.Unmarshal(b, &conf))
+
 	var addrs []string
 	for i, node := range c.Nodes {
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[3*3+i]))
@@ -206,6 +212,7 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 	b, err = json.MarshalIndent(conf, "", "  ")
 	Must(t, err)
 	Must(t, os.WriteFile(c.Config, b, 0o644))
+
 	RunEider(t, c, "certificate", "init", "-c", c.Config)
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))

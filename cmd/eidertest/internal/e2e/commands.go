@@ -139,6 +139,7 @@ func MustFail(t *testing.T, c *eidertest.Cluster, reason string, args ...string)
 		t.Logf("eider %s: %v\n%s", strings.Join(args, " "), err, out)
 		out, err = c.Run(args...)
 	}
+
 	if err == nil || !strings.Contains(out, reason) {
 		t.Fatalf("eider %s: %v, want an error containing %q\n%s", strings.Join(args, " "), err, reason, out)
 	}
@@ -159,6 +160,7 @@ func ProxySocket(t *testing.T, node *eidertest.Node, allow func(*http.Request) b
 			r.Out.URL.Host = r.In.Host
 		},
 	}
+
 	server := &http.Server{ReadHeaderTimeout: eidertest.Patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !allow(r) {
 			http.Error(w, "interrupted", http.StatusBadRequest)
@@ -166,6 +168,7 @@ func ProxySocket(t *testing.T, node *eidertest.Node, allow func(*http.Request) b
 		}
 		proxy.ServeHTTP(w, r)
 	})}
+
 	socket = node.Socket + "2"
 	listener, err := net.Listen("unix", socket)
 	Must(t, err)

@@ -271,6 +271,7 @@ stub-zone:
 `, ports[0], from, dir, dnskey, strings.Replace(node, ":", "@", 1)))
 		StartDaemon(t, nil, dir, RequireProgram(t, "unbound", ""), "-d", "-c", config)
 	}
+
 	t.Run("named", func(t *testing.T) { RequireProgram(t, "named", "Debian: bind9"); at["named"] = "" })
 	if _, ok := at["named"]; ok {
 		at["named"] = fmt.Sprintf("127.0.0.1:%d", ports[1])

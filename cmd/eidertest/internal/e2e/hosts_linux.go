@@ -55,6 +55,7 @@ func newHost(t *testing.T, id string) *Host {
 	t.Helper()
 	dir, err := os.MkdirTemp("", id) // t.TempDir may be too long for a socket
 	Must(t, err)
+
 	keeper := exec.Command("unshare", "--net", "--mount", "sh", "-ec", `
 		echo 127.0.0.1 localhost >hosts; echo nameserver 127.0.0.1 >resolv.conf
 		mount --bind hosts /etc/hosts; mount --bind resolv.conf /etc/resolv.conf
@@ -66,8 +67,10 @@ func newHost(t *testing.T, id string) *Host {
 	Must(t, eidertest.StartBound(keeper))
 	_, err = ready.Read(make([]byte, 1))
 	Must(t, err)
+
 	pid := keeper.Process.Pid
 	OnRouter(t, fmt.Sprintf("ip link add %[1]s type veth peer name eth0 netns %[2]d; ip link set %[1]s master switch up", id, pid))
+
 	c, err := eidertest.New(filepath.Join(dir, "eider"), dir, 1, nil)
 	Must(t, err)
 	h := &Host{Node: c.Nodes[0], Local: c, t: t, enter: fmt.Sprintf("nsenter --target %d --net --mount --wd", pid)}
@@ -76,6 +79,7 @@ func newHost(t *testing.T, id string) *Host {
 	h.Socket = filepath.Join(h.DataDir, "admin.sock")
 	c.Env = []string{"HOME=" + dir}
 	h.Install(Binary)
+
 	t.Cleanup(func() {
 		h.Kill()
 		if h.Crash() != "" || t.Failed() {

@@ -29,9 +29,11 @@ func RunInNamespaces(t *testing.T, env ...string) bool {
 	if os.Getenv(NamespaceBinaryEnv) != "" {
 		return true
 	}
+
 	RequireNamespaces(t)
 	self, err := os.Executable()
 	Must(t, err)
+
 	// The shell is PID 1 in the namespace and reaps orphaned processes.
 	cmd := exec.Command("unshare",
 		append(UnshareFlags, "sh", "-c", `"$@"; exit $?`, "sh", self, "-test.v", "-test.run", "^"+t.Name()+"$")...)
@@ -41,10 +43,12 @@ func RunInNamespaces(t *testing.T, env ...string) bool {
 	defer output.Close()
 	cmd.Stdout = output
 	cmd.Stderr = output
+
 	Must(t, eidertest.StartBound(cmd))
 	err = cmd.Wait()
 	text, readErr := os.ReadFile(output.Name())
 	Must(t, readErr)
+
 	if err != nil {
 		t.Fatalf("in separate namespaces: %v\n%s", err, text)
 	}

@@ -140,6 +140,7 @@ func TransferOf(addr, zone, key string) (lines []string, serial uint32) {
 		tr.TsigSecret = map[string]string{key: UpdateSecret}
 		m.SetTsig(key, dns.HmacSHA256, 300, time.Now().Unix())
 	}
+
 	c, err := tr.In(m, addr)
 	if err != nil {
 		return nil, 0
@@ -157,6 +158,7 @@ func TransferOf(addr, zone, key string) (lines []string, serial uint32) {
 			lines = append(lines, strings.ToLower(r.String()))
 		}
 	}
+
 	slices.Sort(lines)
 	return slices.Compact(lines), serial
 }

@@ -119,6 +119,7 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 	dir := t.TempDir()
 	ports, err := eidertest.FreePorts(2)
 	Must(t, err)
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
 	Must(t, err)
 	template := &x509.Certificate{
@@ -137,9 +138,11 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 	Must(t, err)
 	keyDER, err := x509.MarshalECPrivateKey(key)
 	Must(t, err)
+
 	ca := filepath.Join(dir, "ca.pem")
 	Must(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644))
 	Must(t, os.WriteFile(filepath.Join(dir, "key.pem"), pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: keyDER}), 0o600))
+
 	config := map[string]any{"pebble": map[string]any{
 		"listenAddress": fmt.Sprintf("127.0.0.1:%d", ports[0]), "managementListenAddress": fmt.Sprintf("127.0.0.1:%d", ports[1]),
 		"certificate": ca, "privateKey": filepath.Join(dir, "key.pem"), "httpPort": 5002, "tlsPort": 5001,
@@ -151,6 +154,7 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 	Must(t, os.WriteFile(filepath.Join(dir, "config.json"), b, 0o644))
 	StartDaemon(t, []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"}, dir, pebble,
 		"-config", filepath.Join(dir, "config.json"), "-dnsserver", nameServer, "-strict=false")
+
 	directory := fmt.Sprintf("https://127.0.0.1:%d/dir", ports[0])
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
@@ -169,6 +173,7 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 		}))
 		return body
 	}
+
 	get(directory)
 	root := get(fmt.Sprintf("https://127.0.0.1:%d/roots/0", ports[1]))
 	return Pebble{Directory: directory, ServerCA: ca, Root: WriteFile(t, filepath.Join(dir, "root.pem"), string(root))}
@@ -204,6 +209,7 @@ func CreatePDNSDatabase(zones ...SqliteZone) func(t *testing.T, dir string) {
 		if err != nil {
 			t.Skipf("%v (Debian: pdns-backend-sqlite3)", err)
 		}
+
 		sql := "BEGIN;\n"
 		for _, key := range []string{"k1", "k2"} {
 			sql += fmt.Sprintf("INSERT INTO tsigkeys (name, algorithm, secret) VALUES ('%s', 'hmac-sha256', '%s');\n", key, UpdateSecret)
@@ -221,6 +227,7 @@ func CreatePDNSDatabase(zones ...SqliteZone) func(t *testing.T, dir string) {
 					i+1, z.Apex, strings.ReplaceAll(rr, "APEX", z.Apex))
 			}
 		}
+
 		out, err := RunProgram(t, nil, string(schema)+sql+"COMMIT;\n", RequireProgram(t, "sqlite3", "Debian: sqlite3"), "-batch", dir+"/db")
 		if err != nil {
 			t.Fatalf("%v: %s", err, out)

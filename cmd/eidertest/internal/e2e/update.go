@@ -81,6 +81,7 @@ func (k KeyClient) Update(lease *dns.EDNS0_UL, rcode int, reason string, lines .
 			m.Remove([]dns.RR{rr})
 		}
 	}
+
 	r := k.Exchange(m)
 	text := ""
 	for _, option := range r.IsEdns0().Option {
