@@ -215,8 +215,8 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 		ttl := cmp.Or(earlier.ttl(set), z.ttl(set))
 		onlyDisabled := !z.serves(set) && !next.serves(set)
 		keepsForeignTTL := z.Has(func(r Record, v Value) bool {
-			isForeignInSet := r.Set == set && w.isForeign(v)
-			return isForeignInSet && stays(r) && (!v.Disabled || onlyDisabled)
+			hasRelevantTTL := r.Set == set && (!v.Disabled || onlyDisabled)
+			return hasRelevantTTL && stays(r) && w.isForeign(v)
 		})
 		if keepsForeignTTL {
 			ttl = z.ttl(set)
