@@ -251,6 +251,7 @@ func (s *serverSet) sendAll(queries []*query) error {
 		for _, a := range some {
 			*keep(a) = make([][]byte, len(servers))
 		}
+
 		for i, srv := range servers {
 			wg.Go(func() {
 				packets := make([][]byte, len(some))
