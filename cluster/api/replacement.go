@@ -40,7 +40,8 @@ func newReplacement(oldText, newText string) (*replacement, error) {
 	switch {
 	case err != nil || address.Zone() != "":
 		pattern := regexp.MustCompile("(?i)" + regexp.QuoteMeta(oldText))
-		return &replacement{pattern: pattern, new: newText, dropDot: strings.HasSuffix(newText, ".") && !strings.HasSuffix(oldText, ".")}, nil
+		dropDot := strings.HasSuffix(newText, ".") && !strings.HasSuffix(oldText, ".")
+		return &replacement{pattern: pattern, new: newText, dropDot: dropDot}, nil
 	case address.Is4():
 		pattern := regexp.MustCompile(regexp.QuoteMeta(address.String()))
 		return &replacement{address: address, pattern: pattern, new: strings.TrimSpace(newText)}, nil

@@ -129,7 +129,8 @@ func runReplace(c *cli.Context) error {
 
 	for _, transaction := range splitIntoTransactions(planned) {
 		if err := run.apply(transaction); err != nil {
-			return fmt.Errorf("stopped after replacing %s: %w; the next change may have been applied", describeReplacements(run.replaced), err)
+			return fmt.Errorf("stopped after replacing %s: %w; the next change may have been applied",
+				describeReplacements(run.replaced), err)
 		}
 	}
 	return run.finish()
