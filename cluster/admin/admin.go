@@ -41,8 +41,12 @@ type Options struct {
 	Local     func() monitor.NodeStatus                      // returns the status of this node, except for what the Server adds
 	Leading   func() bool                                    // a cheaper way to learn whether the role in Local is leader; may be nil
 	Nodes     func(ctx context.Context) []monitor.NodeStatus // returns the status of all nodes, including this one
-	Queries   func() uint64                                  // number of queries answered since the start
-	Traffic   func() monitor.Traffic                         // response counters since the start; nil if unavailable
+
+	// ZonesWithProblem returns all zones that have the problem with a code, in any order. It may be nil.
+	ZonesWithProblem func(ctx context.Context, code string) ([]record.Name, error)
+
+	Queries func() uint64          // number of queries answered since the start
+	Traffic func() monitor.Traffic // response counters since the start; nil if unavailable
 
 	Tap func(tap.Options) *tap.Tap // observes answered queries; nil if this node answers none
 

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/console"
+	"github.com/eider-dns/eider/cluster/internal/zonefilter"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tail"
@@ -97,6 +98,7 @@ type zoneOps struct {
 	transfers Puller
 	catalogs  Catalogs
 	collector *monitor.Collector
+	problems  zonefilter.ProblemSource // may be nil
 }
 
 // memberOps lists and changes the members of the cluster.
@@ -193,7 +195,7 @@ func (s *Server) connect(o *Options, cancel context.CancelFunc) {
 	s.accessOps = accessOps{backend: b, accounts: s.Manager, status: status, access: o.Access, audit: o.Audit}
 	s.signingOps = signingOps{backend: b, signer: o.Signer, audit: o.Audit}
 	s.poolOps = poolOps{backend: b, checks: o.Checks}
-	s.zoneOps = zoneOps{transfers: o.Puller, catalogs: o.Catalogs, collector: &status.collector}
+	s.zoneOps = zoneOps{transfers: o.Puller, catalogs: o.Catalogs, collector: &status.collector, problems: o.ZonesWithProblem}
 	s.memberOps = memberOps{backend: b, status: status, members: o.Members, leaveInProgress: make(chan struct{}, 1)}
 	s.nodeOps = nodeOps{
 		auth: auth, audit: o.Audit, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload,

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"math"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -13,7 +14,17 @@ import (
 const maxListed = 5
 
 // Status returns the status of this node.
-func (s *statusReporter) Status() monitor.NodeStatus {
+func (s *statusReporter) Status() monitor.NodeStatus { return s.statusWithin(maxListed) }
+
+// CompleteStatus is like Status, but the lists that the Server adds have all zones with one problem.
+func (s *statusReporter) CompleteStatus(code string) (monitor.NodeStatus, error) {
+	st := s.statusWithin(math.MaxInt)
+	err := s.collector.Complete(&st, code)
+	return st, err
+}
+
+// statusWithin returns the status of this node, with up to limit failures of each component.
+func (s *statusReporter) statusWithin(limit int) monitor.NodeStatus {
 	var st monitor.NodeStatus
 	if s.localStatus != nil {
 		st = s.localStatus()
@@ -23,22 +34,22 @@ func (s *statusReporter) Status() monitor.NodeStatus {
 		st.Lag = st.Commit - st.Applied
 	}
 	if s.transfers != nil {
-		st.PullErrors, st.NotPulled = s.transfers.Failing(maxListed)
+		st.PullErrors, st.NotPulled = s.transfers.Failing(limit)
 	}
 	if keys, ok := s.transfers.(keyComparer); ok {
-		st.KeyDifferences, st.OtherKeys = keys.KeyDifferences(maxListed)
+		st.KeyDifferences, st.OtherKeys = keys.KeyDifferences(limit)
 	}
 	if s.checks != nil {
 		if since, paused := s.checks.Paused(); paused {
 			st.ChecksPaused = since.UTC()
 		}
 		if details, ok := s.checks.(poolDetails); ok {
-			st.Outdated, st.OutdatedNames = details.Outdated(maxListed)
-			st.UnhealthyPools, st.UnhealthyPoolCount = details.UnhealthyPools(maxListed)
+			st.Outdated, st.OutdatedNames = details.Outdated(limit)
+			st.UnhealthyPools, st.UnhealthyPoolCount = details.UnhealthyPools(limit)
 		}
 	}
 	if s.aliases != nil {
-		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(maxListed)
+		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(limit)
 	}
 	if s.secondaries != nil {
 		tally := s.secondaries.Tally()

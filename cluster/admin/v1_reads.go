@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/timeline"
+	"github.com/eider-dns/eider/cluster/internal/zonefilter"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/draft"
@@ -26,7 +27,7 @@ func (s *zoneOps) getDigest(_ *request, view operator.Reader) (any, error) {
 	return client.DigestInfo{Index: view.Index(), Digest: hex.EncodeToString(sum[:])}, nil
 }
 
-// getZones lists the zones, optionally after a name in canonical order.
+// getZones lists the zones that pass a filter, optionally after a name in canonical order.
 func (s *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) {
 	var after record.Name
 	if text := r.query.Get("after"); text != "" {
@@ -34,9 +35,19 @@ func (s *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) 
 			return nil, fmt.Errorf("after: %w", err)
 		}
 	}
+
+	filter, err := zonefilter.Parse(r.query)
+	if err != nil {
+		return nil, err
+	}
+	matches, err := zonefilter.Matcher(r.Context(), view, filter, s.problems)
+	if err != nil {
+		return nil, withStatus(http.StatusServiceUnavailable, err)
+	}
+
 	return writeItems(r, view, func(yield func(client.ZoneInfo) bool) {
 		for z := range operator.ZonesAfter(view, after) {
-			if !yield(s.zoneInfo(z)) {
+			if matches(z) && !yield(s.zoneInfo(z)) {
 				return
 			}
 		}

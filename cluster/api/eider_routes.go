@@ -43,7 +43,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			nil, parseBody{}, parseResult{}, 200, postParse).AllowRules(),
 		transaction.AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/zones", readRole, "list zones in canonical order, in pages",
-			append([]endpoint.Parameter{parameters.Search, statesParameter}, parameters.Page...), nil,
+			slices.Concat([]endpoint.Parameter{parameters.Search, statesParameter}, parameters.ZoneFilter, parameters.Page), nil,
 			zonesPage{}, 200, s.getEiderZones).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath, readRole, "show a summary of a zone",
 			[]endpoint.Parameter{statesParameter}, nil, admin.ZoneLine{},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/internal/zonefilter"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -61,6 +62,10 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+	passesFilter, err := zoneMatcher(c, view)
+	if err != nil {
+		return err
+	}
 	out := zonesPage{}
 	scanned := 0
 	var zones []record.Zone
@@ -71,12 +76,30 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 			break
 		}
 		after = z.Apex
-		if match(z.Apex.String()) {
+		if match(z.Apex.String()) && passesFilter(z) {
 			zones = append(zones, z)
 		}
 	}
 	out.Zones = s.zoneLines(c, view, zones, true)
 	return c.WriteJSON(http.StatusOK, out)
+}
+
+// zoneMatcher returns the filter of a request, for the zones that the caller sees in a view.
+func zoneMatcher(c *endpoint.Call, view operator.Reader) (func(record.Zone) bool, error) {
+	filter, err := zonefilter.Parse(c.R.URL.Query())
+	if err != nil {
+		return nil, endpoint.Invalidf("%v", err)
+	}
+	if filter.Problem != "" && c.IsRestricted() {
+		return nil, endpoint.Errorf(http.StatusForbidden, "problem: the health of the cluster needs the role read or admin")
+	}
+
+	// A rule may hide the DNSKEY records, which would make a signed zone appear unsigned.
+	matches, err := zonefilter.Matcher(c.R.Context(), endpoint.Unrestricted(view), filter, c.ZonesWithProblem)
+	if err != nil {
+		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
+	}
+	return matches, nil
 }
 
 func (s *Server) getEiderZone(c *endpoint.Call, view operator.Reader, z record.Zone) error {

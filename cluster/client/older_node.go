@@ -56,6 +56,8 @@ func requestRequirement(method, path string) requirement {
 	case !isRead(method):
 		options, _ := operator.ParseChangeOptions(q)
 		return optionsRequirement(options)
+	case strings.HasSuffix(u.Path, "/v1/zones") && q.Get("role")+q.Get("signing")+q.Get("problem") != "":
+		return requirement{"filters for zones", record.Level11}
 	case q.Get("owned_by") != "":
 		return requirement{"owners", record.OwnerLevel}
 	}

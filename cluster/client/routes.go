@@ -56,7 +56,7 @@ var (
 		"digest of all data of this node; equal at the same index on all nodes", consistencyParams)
 
 	v1Zones = getStream[ZoneInfo]("/v1/zones", readRole, "zones with their serials",
-		withConsistencyParams(parameter{"after", "only zones after this one, in canonical order"}))
+		withConsistencyParams(append(query{{"after", "only zones after this one, in canonical order"}}, parameters.ZoneFilter...)...))
 	v1Deleted = getStream[history.DeletedZone]("/v1/zones/deleted", readRole, "deleted zones that can be restored", consistencyParams)
 	v1Records = getStream[history.Record]("/v1/records", readRole, "records",
 		withConsistencyParams(zoneParam, parameter{"owner", "only records of this name"}, parameter{"below", "1: include names below it"},

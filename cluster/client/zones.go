@@ -52,6 +52,54 @@ func (c *Client) ZonesAfter(ctx context.Context, after record.Name, each func(Zo
 	})
 }
 
+// ZoneFilter selects the zones that meet all of its conditions. An empty field is no condition.
+type ZoneFilter struct {
+	Role    ZoneRole
+	Signing ZoneSigning
+	Problem string // a code of `eider cluster health`; needs a leader
+}
+
+// ZoneRole selects zones by the source of their records.
+type ZoneRole string
+
+// The values of ZoneFilter.Role.
+const (
+	PrimaryZones   ZoneRole = "primary" // without catalogs
+	SecondaryZones ZoneRole = "secondary"
+)
+
+// ZoneSigning selects zones by their signer.
+type ZoneSigning string
+
+// The values of ZoneFilter.Signing.
+const (
+	SignedZones           ZoneSigning = "signed" // by the cluster or by another server
+	UnsignedZones         ZoneSigning = "unsigned"
+	ExternallySignedZones ZoneSigning = "external" // only by another server
+)
+
+// FilterZones is like ZonesAfter, for the zones that pass a filter. after may be empty. Nodes of
+// releases before 1.3.0 accept only the zero filter.
+func (c *Client) FilterZones(ctx context.Context, f ZoneFilter, after record.Name, each func(ZoneInfo) error) (index uint64, err error) {
+	switch {
+	case f == ZoneFilter{} && after == "":
+		return c.Zones(ctx, each)
+	case f == ZoneFilter{}:
+		return c.ZonesAfter(ctx, after, each)
+	}
+
+	q := url.Values{}
+	for name, value := range map[string]string{"role": string(f.Role), "signing": string(f.Signing), "problem": f.Problem} {
+		if value != "" {
+			q.Set(name, value)
+		}
+	}
+	if after != "" {
+		q.Set("after", nameText(after))
+	}
+	return v1Zones.call(ctx, c, q, each)
+}
+
 // ZoneDetail is the response of `zone show`.
 type ZoneDetail struct {
 	Zone     string                       `json:"zone"`

@@ -38,6 +38,10 @@ func FormerServers(view operator.Reader, formerHosts map[string]string) []Former
 
 // CountFormerServers is like FormerServers, and also returns the number of further ones.
 func CountFormerServers(view operator.Reader, formerHosts map[string]string) (out []FormerServer, more int) {
+	return findFormerServers(view, formerHosts, maxFormerServers)
+}
+
+func findFormerServers(view operator.Reader, formerHosts map[string]string, limit int) (out []FormerServer, more int) {
 	if len(formerHosts) == 0 {
 		return nil, 0
 	}
@@ -55,7 +59,7 @@ func CountFormerServers(view operator.Reader, formerHosts map[string]string) (ou
 			}
 			switch {
 			case node == "":
-			case len(out) == maxFormerServers:
+			case len(out) == limit:
 				more++
 			default:
 				out = append(out, FormerServer{Node: node, Zone: zone.Apex.String(), Server: name.String()})
@@ -93,6 +97,10 @@ func (c *formerCache[T]) servers(
 
 // movedServers returns up to maxFormerServers of a view, and the number of further ones. moved is NodeStatus.Moved.
 func movedServers(view operator.Reader, moved map[string]string) (out []nodestatus.MovedServer, more int) {
+	return findMovedServers(view, moved, maxFormerServers)
+}
+
+func findMovedServers(view operator.Reader, moved map[string]string, limit int) (out []nodestatus.MovedServer, more int) {
 	seen := map[nodestatus.MovedServer]bool{}
 	for zone := range view.Zones() {
 		names := []record.Name{mnameOf(view, zone)}
@@ -110,7 +118,7 @@ func movedServers(view operator.Reader, moved map[string]string) (out []nodestat
 					continue
 				}
 				m := nodestatus.MovedServer{Node: node, Zone: home.Apex.String(), Server: name.Lower().String(), Address: addr.String()}
-				if !seen[m] && len(out) < maxFormerServers {
+				if !seen[m] && len(out) < limit {
 					out = append(out, m)
 				}
 				seen[m] = true

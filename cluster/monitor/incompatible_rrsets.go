@@ -43,8 +43,7 @@ const (
 // first all zones in steps, then the changed ones.
 type compatibilityScanner struct {
 	mu        sync.Mutex
-	first     []IncompatibleRRset // of the first affected zones
-	zones     int                 // number of affected zones
+	published []IncompatibleRRset // one for each affected zone, in canonical order
 	coversAll bool                // the published results cover all zones
 
 	findings findingList
@@ -56,11 +55,17 @@ type compatibilityScanner struct {
 	scanned  int                               // total number of scanned zones, for tests
 }
 
-// results returns the findings so far.
+// results returns the first findings so far, and the number of affected zones.
 func (s *compatibilityScanner) results() ([]IncompatibleRRset, int) {
+	all := s.allResults()
+	return slices.Clip(all[:min(len(all), maxIncompatibleZones)]), len(all)
+}
+
+// allResults returns all findings so far.
+func (s *compatibilityScanner) allResults() []IncompatibleRRset {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.first, s.zones
+	return s.published
 }
 
 // hasCompleteResults reports whether the published results cover all zones.
@@ -109,13 +114,13 @@ func (s *compatibilityScanner) reset() {
 // publish updates the data returned by results.
 func (s *compatibilityScanner) publish() {
 	s.findings.publish()
-	first := slices.SortedFunc(maps.Keys(s.byZone), func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) })
+	apexes := slices.SortedFunc(maps.Keys(s.byZone), func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.first, s.zones = nil, len(first)
+	s.published = nil
 	s.coversAll = s.complete
-	for _, apex := range first[:min(len(first), maxIncompatibleZones)] {
-		s.first = append(s.first, s.byZone[apex])
+	for _, apex := range apexes {
+		s.published = append(s.published, s.byZone[apex])
 	}
 }
 

@@ -3,6 +3,7 @@ package monitor
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -58,10 +59,18 @@ func (c *MNAMEChecker) Check(
 	defer c.mu.Unlock()
 	if now := time.Now(); !now.Before(c.nextSearch) {
 		watch := scheduling.StartStopwatch()
-		c.list, c.more = outdatedMNAMEs(view, updateTargets(nodes), left, acceptsUpdates)
+		c.list, c.more = outdatedMNAMEs(view, updateTargets(nodes), left, acceptsUpdates, maxOutdatedMNAMEs)
 		c.nextSearch = now.Add(formerCostFactor * watch.Cost())
 	}
 	return c.list
+}
+
+// AllOutdatedMNAMEs is like MNAMEChecker.Check, without its limit and its cache.
+func AllOutdatedMNAMEs(
+	view operator.Reader, nodes []NodeStatus, left map[string]string, acceptsUpdates func(record.Name) bool,
+) []OutdatedMNAME {
+	all, _ := outdatedMNAMEs(view, updateTargets(nodes), left, acceptsUpdates, math.MaxInt)
+	return all
 }
 
 // Omitted returns the number of outdated MNAMEs that the last result of Check lacks.
@@ -98,7 +107,7 @@ func updateTargets(nodes []NodeStatus) (out []updateTarget) {
 }
 
 func outdatedMNAMEs(
-	view operator.Reader, targets []updateTarget, left map[string]string, acceptsUpdates func(record.Name) bool,
+	view operator.Reader, targets []updateTarget, left map[string]string, acceptsUpdates func(record.Name) bool, limit int,
 ) (out []OutdatedMNAME, more int) {
 	if len(targets) == 0 || (len(targets) == 1 && len(left) == 0) {
 		return nil, 0
@@ -119,7 +128,7 @@ func outdatedMNAMEs(
 		if node == "" {
 			continue
 		}
-		if len(out) == maxOutdatedMNAMEs {
+		if len(out) == limit {
 			more++
 			continue
 		}

@@ -19,7 +19,7 @@ import (
 const maxFindings = 5
 
 // findingList contains the findings of package diagnose about the zones that the leader has scanned.
-// Only current and surveys are safe for concurrent use.
+// Only current, allWithCode and surveys are safe for concurrent use.
 type findingList struct {
 	surveys diagnose.Surveys
 
@@ -29,6 +29,7 @@ type findingList struct {
 	nextDue int64                              // at most the earliest of these; 0: there is none
 
 	mu     sync.Mutex
+	all    []diagnose.Finding
 	first  []diagnose.Finding
 	totals map[string]int // by code
 }
@@ -105,7 +106,9 @@ func (l *findingList) examineDue(view *store.View, now time.Time, pause func() b
 func (l *findingList) publish() {
 	byCode := map[string][]diagnose.Finding{}
 	totals := map[string]int{}
+	var all []diagnose.Finding
 	for _, found := range slices.AppendSeq(slices.Collect(maps.Values(l.byZone)), maps.Values(l.byCut)) {
+		all = append(all, found...)
 		for _, f := range found {
 			totals[f.Code]++
 			list := byCode[f.Code]
@@ -119,6 +122,7 @@ func (l *findingList) publish() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.all = all
 	l.first = nil
 	l.totals = totals
 	for _, code := range slices.Sorted(maps.Keys(byCode)) {
@@ -142,6 +146,30 @@ func (l *findingList) current(view operator.Reader, now time.Time) nodestatus.Zo
 	return out
 }
 
+// allWithCode is like current, but returns all findings with one code.
+func (l *findingList) allWithCode(view operator.Reader, code string, now time.Time) (found []diagnose.Finding) {
+	l.mu.Lock()
+	all := l.all
+	l.mu.Unlock()
+
+	for _, f := range all {
+		if f.Code == code && f.StillHolds(view, now) {
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// findingCodes are the codes in ZoneFindings.More.
+var findingCodes = []code{
+	codeSignaturesExpiring, codeFormerNameServer, codeMovedNameServer, codeZoneIncomplete, codeRecordsHidden, codeGuardHidden,
+	codeWeakAlgorithm, codeChildZoneBogus,
+}
+
+func isFindingCode(name string) bool {
+	return slices.ContainsFunc(findingCodes, func(c code) bool { return c.name == name })
+}
+
 // addFindings adds the findings about zones that the leader reports.
 func (l *problemList) addFindings(n *NodeStatus) {
 	l.addIncompleteExamination(n)
@@ -156,10 +184,7 @@ func (l *problemList) addFindings(n *NodeStatus) {
 		}
 		l.add(c, Problem{Kind: textIf(c == codeSignaturesExpiring, kindDNSSEC), Zone: f.Zone, Cause: f.Cause, Next: next})
 	}
-	for _, c := range []code{
-		codeSignaturesExpiring, codeFormerNameServer, codeMovedNameServer, codeZoneIncomplete, codeRecordsHidden, codeGuardHidden,
-		codeWeakAlgorithm, codeChildZoneBogus,
-	} {
+	for _, c := range findingCodes {
 		l.addOmitted(c, n.Findings.More[c.name], "%d more zones or names have the problem "+c.name)
 	}
 }

@@ -162,7 +162,10 @@ var allowedImports = map[string][]string{
 	"cluster/internal/parameters":  {"cluster/route"},
 	"cluster/internal/progress":    {},
 	"cluster/internal/raftconfig":  {"github.com/hashicorp/raft"},
-	"cluster/internal/zonetest":    {"store", "store/record", "store/storetest", "zonefile"},
+	"cluster/internal/zonefilter": {
+		"cluster/client", "cluster/monitor", "cluster/operator", "cluster/zoneconfig", "store/draft", "store/record",
+	},
+	"cluster/internal/zonetest": {"store", "store/record", "store/storetest", "zonefile"},
 	"cluster/internal/nodestatus": {
 		"cluster/diagnose",
 		"cluster/checks", "cluster/config", "cluster/internal/addressbook", "cluster/internal/clusterinfo", "cluster/tokens",
@@ -179,6 +182,7 @@ var allowedImports = map[string][]string{
 		"zonefile/text",
 	},
 	"cluster/admin": {
+		"cluster/internal/zonefilter",
 		"cluster/internal/fairshare", "nameserver",
 		"zonefile/text",
 		"cluster/internal/invitation",
@@ -210,6 +214,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/powerdns": {"cluster/takeover/plan", "cluster/takeover/powerdns"},
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 	"cluster/api": {
+		"cluster/internal/zonefilter",
 		"cluster/internal/fairshare",
 		"zonefile/text",
 		"cluster", "cluster/internal/nodecerts", "cluster/pki", "store/slots",
@@ -380,7 +385,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/command": {
 		"cluster/client", "cluster/history", "cluster/operator", "cmd/eider/internal/advice", "cmd/eider/internal/cmdline",
 		"cmd/eider/internal/connect", "cmd/eider/internal/exit", "cmd/eider/internal/option", "cmd/eider/internal/output",
-		"cmd/eider/internal/syntax", "github.com/urfave/cli", "store/record",
+		"cmd/eider/internal/syntax", "github.com/urfave/cli", "store/record", "store/sleep", "zonefile/text",
 	},
 	"cmd/eider/internal/connect": {
 		"cluster", "cluster/client", "cluster/config", "cluster/monitor", "cluster/pki", "cluster/tokens", "cmd/eider/internal/cmdline",

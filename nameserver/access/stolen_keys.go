@@ -242,7 +242,8 @@ type StolenKeys struct {
 type StolenKey struct {
 	ID          string `json:"id"`
 	Label       string `json:"label"`
-	Replacement string `json:"replacement"` // a command, which may end with a comment
+	Replacement string `json:"replacement"`    // a command, which may end with a comment
+	Zone        string `json:"zone,omitempty"` // of a DNSSEC key
 }
 
 // stolenValues iterates over the stolen keys that are in use and not accepted.
@@ -296,7 +297,11 @@ func (s *Secret) StolenKeys() (StolenKeys, error) {
 	replaced := slices.Concat(choice.Retired, choice.Previous)
 	out := StolenKeys{IsRecorded: len(replaced) > 0 && t.secrets[replaced[len(replaced)-1]], Keys: []StolenKey{}}
 	for id, v := range s.stolenValues(view, t) {
-		out.Keys = append(out.Keys, StolenKey{ID: id.String(), Label: v.Label, Replacement: replacementOf(v)})
+		key := StolenKey{ID: id.String(), Label: v.Label, Replacement: replacementOf(v)}
+		if v.Replacement == nil {
+			key.Zone = v.Zone.String()
+		}
+		out.Keys = append(out.Keys, key)
 	}
 	return out, nil
 }

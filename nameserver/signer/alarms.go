@@ -117,3 +117,9 @@ func (s *Signer) Findings() []Finding {
 	list[maxFindings-1].Text += fmt.Sprintf("; %d zones in total are affected", zones)
 	return list
 }
+
+// AllFindings is like Findings, without its limit.
+func (s *Signer) AllFindings() []Finding {
+	list, _ := s.alarms.findings()
+	return list
+}

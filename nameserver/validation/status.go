@@ -50,7 +50,35 @@ const maxFindings = 10
 // Findings describes the first zones that failed validation. Only the leader reports them.
 func (v *Validator) Findings() (list []signer.Finding) {
 	zones, unverified := v.failedZones()
-	for _, z := range zones[:min(len(zones), maxFindings)] {
+	list = describeFailures(zones[:min(len(zones), maxFindings)])
+	if more := len(zones) - maxFindings; more > 0 {
+		list = append(list, signer.Finding{
+			Zone: zones[maxFindings].apex.String(),
+			Text: fmt.Sprintf("%d more zones failed DNSSEC validation; the log names them", more),
+		})
+	}
+	if len(unverified) > 0 {
+		names := unverified[0].String()
+		if len(unverified) > 1 {
+			names = fmt.Sprintf("%s and %d more zones", names, len(unverified)-1)
+		}
+		list = append(list, describeUnverified(unverified[0], names))
+	}
+	return list
+}
+
+// AllFindings is like Findings, but describes every zone.
+func (v *Validator) AllFindings() []signer.Finding {
+	zones, unverified := v.failedZones()
+	list := describeFailures(zones)
+	for _, apex := range unverified {
+		list = append(list, describeUnverified(apex, apex.String()))
+	}
+	return list
+}
+
+func describeFailures(zones []failedZone) (list []signer.Finding) {
+	for _, z := range zones {
 		add := func(format string, args ...any) {
 			list = append(list, signer.Finding{Zone: z.apex.String(), Text: fmt.Sprintf(format, args...)})
 		}
@@ -65,27 +93,17 @@ func (v *Validator) Findings() (list []signer.Finding) {
 			list[len(list)-1].Refused = true
 		}
 	}
-
-	if more := len(zones) - maxFindings; more > 0 {
-		list = append(list, signer.Finding{
-			Zone: zones[maxFindings].apex.String(),
-			Text: fmt.Sprintf("%d more zones failed DNSSEC validation; the log names them", more),
-		})
-	}
-
-	if len(unverified) > 0 {
-		names := unverified[0].String()
-		if len(unverified) > 1 {
-			names = fmt.Sprintf("%s and %d more zones", names, len(unverified)-1)
-		}
-		list = append(list, signer.Finding{
-			Zone: unverified[0].String(), Unverified: true,
-			Text: "DNSSEC validation cannot detect wrong signatures in " + names +
-				": a key has an unsupported algorithm or size, such as DSA or GOST; " +
-				"change the algorithm at the signer, or set dnssec-validation=off",
-		})
-	}
 	return list
+}
+
+// describeUnverified returns the finding about a zone that cannot be validated. names may include further ones.
+func describeUnverified(apex record.Name, names string) signer.Finding {
+	return signer.Finding{
+		Zone: apex.String(), Unverified: true,
+		Text: "DNSSEC validation cannot detect wrong signatures in " + names +
+			": a key has an unsupported algorithm or size, such as DSA or GOST; " +
+			"change the algorithm at the signer, or set dnssec-validation=off",
+	}
 }
 
 // Stats are statistics of a Validator. The numbers of zones and Expires are only set on the leader.

@@ -103,6 +103,8 @@ type Options struct {
 	IsZoneExpired func(zone uint32) bool // reports whether queries for a zone get SERVFAIL; may be nil
 	// ZoneStates returns the observed states of zones; it may be nil.
 	ZoneStates func(ctx context.Context, view operator.Reader, zones []record.Zone) []monitor.ZoneStates
+	// ZonesWithProblem returns all zones that have the problem with a code; it may be nil.
+	ZonesWithProblem func(ctx context.Context, code string) ([]record.Name, error)
 
 	External    func() string         // URL of the node behind a reverse proxy; nil or empty: browsers connect directly
 	Proxies     func() []netip.Prefix // returns proxy_from; may be nil

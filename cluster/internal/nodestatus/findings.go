@@ -36,6 +36,8 @@ type AffectedZones struct {
 type AffectedList struct {
 	First []Affected `json:"first"`
 	Total int        `json:"total"`
+
+	Omitted []Affected `json:"-"` // those after First; they stay on the node
 }
 
 // Affected is a zone, or a pool in it.
@@ -109,6 +111,8 @@ type SecondaryFinding struct {
 	Cause   string `json:"cause"`
 	Next    string `json:"next"`
 	More    int    `json:"more,omitempty"` // number of further findings with this code that are omitted
+
+	OmittedZones []record.Name `json:"-"` // the zones of these; they stay on the node
 }
 
 // AlertStatus contains the numbers of the targets of alerts, and the deliveries that fail at one node.
@@ -235,6 +239,8 @@ func (l *AffectedList) AddIf(hasCondition bool, a Affected) {
 	l.Total++
 	if len(l.First) < MaxAffected {
 		l.First = append(l.First, a)
+	} else {
+		l.Omitted = append(l.Omitted, a)
 	}
 }
 

@@ -39,6 +39,13 @@ var Search = route.Parameter{
 	"q", "only entries that contain this text, in any case; with the wildcards * and ?, the whole text must match",
 }
 
+// ZoneFilter selects the zones of a list.
+var ZoneFilter = []route.Parameter{
+	{"role", "only primary zones, without catalogs, or only secondary zones: primary or secondary"},
+	{"signing", "only signed zones, only unsigned ones, or only those that another server signs: signed, unsigned or external"},
+	{"problem", "only zones that have the problem with this code, for example zone_expired; needs a leader, and the role read"},
+}
+
 // RRsets contains the parameters of lists of RRsets.
 var RRsets = slices.Concat([]route.Parameter{
 	Search,

@@ -29,6 +29,8 @@ func (n *Node) newAPI() *api.Server {
 		KeyUses:       n.countKeyUses,
 		IsZoneExpired: func(zone uint32) bool { return n.dns.IsZoneExpired(zone) },
 		ZoneStates:    n.reporter.zoneStates,
+
+		ZonesWithProblem: n.reporter.zonesWithProblem,
 	})
 }
 

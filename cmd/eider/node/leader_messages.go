@@ -23,8 +23,9 @@ const secondariesRequest = 's'
 // before listen has created all components.
 type messageRouter struct {
 	*resources
-	servers *servers
-	workers *workers
+	servers  *servers
+	workers  *workers
+	reporter *statusReporter
 }
 
 // answerNode answers a request of another node.
@@ -40,6 +41,9 @@ func (m *messageRouter) answerNode(question []byte) ([]byte, error) {
 	}
 	if len(question) > 0 && question[0] == inspectionRequest {
 		return m.servers.inspector.HandleRequest(question[1:])
+	}
+	if len(question) > 0 && question[0] == problemZonesRequest {
+		return m.reporter.answerProblemZones(string(question[1:]))
 	}
 	if len(question) > 0 && question[0] == addressesRequest {
 		return m.directory.HandleRequest(question[1:])

@@ -113,13 +113,16 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.alerts = n.newAlerts()
 	n.reverse = n.newReverseMaintainer()
 	if n.admin, err = admin.New(admin.Options{
-		Proposer:      n.proposer,
-		Reader:        n.adminView,
-		Wait:          n.proposer.WaitApplied,
-		ReadIndex:     n.proposer.ReadIndex,
-		Local:         n.reporter.status,
-		Leading:       n.isLeader,
-		Nodes:         n.reporter.nodes,
+		Proposer:  n.proposer,
+		Reader:    n.adminView,
+		Wait:      n.proposer.WaitApplied,
+		ReadIndex: n.proposer.ReadIndex,
+		Local:     n.reporter.status,
+		Leading:   n.isLeader,
+		Nodes:     n.reporter.nodes,
+
+		ZonesWithProblem: n.reporter.zonesWithProblem,
+
 		Queries:       func() uint64 { s := n.dns.Stats(); return s.Total() },
 		Traffic:       n.reporter.queryStats,
 		RotateCookies: n.secrets.Rotate,

@@ -107,7 +107,7 @@ func (n *Node) connectParts() {
 	n.taps = dnstapOutput{resources: res, servers: &n.servers}
 	n.recorders = queryRecorders{resources: res, servers: &n.servers}
 	n.input = localInput{resources: res, servers: &n.servers}
-	n.messages = messageRouter{resources: res, servers: &n.servers, workers: &n.workers}
+	n.messages = messageRouter{resources: res, servers: &n.servers, workers: &n.workers, reporter: &n.reporter}
 	n.pools = poolGuard{resources: res, workers: &n.workers}
 	n.adviser = adviser{resources: res}
 	n.writes = writePath{resources: res, pools: &n.pools, adviser: &n.adviser}

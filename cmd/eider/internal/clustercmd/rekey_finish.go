@@ -316,10 +316,27 @@ func (r *rekey) keyReplacements(ctx context.Context) (lines []string, _ error) {
 		return r.allKeyReplacements(ctx)
 	}
 
+	var rollovers []string
 	for _, key := range stolen.Keys {
-		lines = append(lines, key.Replacement)
+		if key.Zone != "" {
+			rollovers = append(rollovers, key.Replacement)
+		} else {
+			lines = append(lines, key.Replacement)
+		}
 	}
-	return slices.Compact(lines), nil // one rollover replaces all keys of a zone
+
+	rollovers = slices.Compact(rollovers) // one rollover replaces all keys of a zone
+	return append(combineRollovers(rollovers, "--problem keys_stolen"), slices.Compact(lines)...), nil
+}
+
+// combineRollovers replaces the commands for several zones by one. filter selects these zones in `eider zone list`.
+func combineRollovers(commands []string, filter string) []string {
+	if len(commands) <= 1 {
+		return commands
+	}
+
+	return []string{fmt.Sprintf("eider zone list %s | eider dnssec roll -  # %d zones; a key counts until its rollover has ended",
+		filter, len(commands))}
 }
 
 // allKeyReplacements is keyReplacements for a cluster that has not recorded which keys are stolen.
@@ -330,6 +347,8 @@ func (r *rekey) allKeyReplacements(ctx context.Context) (lines []string, _ error
 			lines = append(lines, suggest.Command("eider dnssec roll %v", z.Zone))
 		}
 	}
+	lines = combineRollovers(lines, "--signed")
+
 	keys, keysErr := r.node.Keys(ctx)
 	for _, k := range keys {
 		lines = append(lines, suggest.Command("eider key rotate %v", k.Name)+"  # then update its clients and secondaries")

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -37,10 +38,12 @@ func dnssecCheckCommand() *cli.Command {
 	return command.Local(command.Reads, "check", "verify all signatures and denials of a zone", "[ZONE]",
 		command.Help("It verifies the zone as the connected node serves it. "+
 			"With --file or --from-primary it verifies any signed zone, and needs no node.\n"+
+			command.ZonesFromInputHelp+"\n"+
 			"Errors make validating resolvers reject responses; warnings do not. "+
 			"The exit status is 1 if there are errors or the zone cannot be read or verified.",
 			"eider dnssec check example.com",
 			"eider dnssec check example.com --ds auto",
+			"eider zone list --signed | eider dnssec check -",
 			"eider dnssec check --file example.com.signed --ds dsset-example.com. --min-validity 72h",
 			"eider dnssec check example.com --file - --json",
 			"eider dnssec check example.com --from-primary 192.0.2.1 --key-file transfer.key"),
@@ -102,6 +105,10 @@ func checkDNSSEC(c *cli.Context) error {
 		return cmdline.Errorf(c, "--key and --key-file exclude each other")
 	case !fromFile && !fromPrimary && (c.IsSet("min-validity") || c.IsSet("strict")):
 		return cmdline.Errorf(c, "--min-validity and --strict require --file or --from-primary")
+	case command.ReadsZones(c) && (fromFile || fromPrimary):
+		return cmdline.Errorf(c, "- as ZONE verifies zones of the cluster, and excludes --file and --from-primary")
+	case command.ReadsZones(c):
+		return checkListedZones(c)
 	}
 	parseZoneArg := cmdline.ZoneArg
 	read := transferSignedZone
@@ -115,7 +122,7 @@ func checkDNSSEC(c *cli.Context) error {
 	}
 	if !fromFile && !fromPrimary {
 		err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return checkServedZone(ctx, c, node, apex) })
-		if path := c.Args().First(); err != nil && !errors.Is(err, errDNSSEC) && (path == "-" || cmdline.IsFile(path)) {
+		if path := c.Args().First(); err != nil && !errors.Is(err, errDNSSEC) && cmdline.IsFile(path) {
 			return fmt.Errorf("%w; to check a file: %s", err, suggest.Command("eider dnssec check --file=%v", path))
 		}
 		return err
@@ -140,6 +147,31 @@ func checkDNSSEC(c *cli.Context) error {
 	}
 	r.addDigest(content)
 	return printDNSSECReport(c, &r)
+}
+
+// checkListedZones verifies the zones that standard input names.
+func checkListedZones(c *cli.Context) error {
+	const fileHint = "%w; to check a zone file on standard input: eider dnssec check --file=-"
+
+	zones, err := command.ParseZones(c, 1, 1, "ZONE")
+	if err != nil {
+		return fmt.Errorf(fileHint, err)
+	}
+
+	hasFoundZone := false
+	check := func(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+		err := checkServedZone(ctx, c, node, apex)
+		hasFoundZone = hasFoundZone || err == nil || errors.Is(err, errDNSSEC)
+		return err
+	}
+
+	err = connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
+		return command.ForEachZone{Request: check}.Run(ctx, c, node, zones)
+	})
+	if err != nil && !hasFoundZone {
+		return fmt.Errorf(fileHint, err)
+	}
+	return err
 }
 
 // addDigest verifies the ZONEMD record of a zone, if it has one.
@@ -214,6 +246,9 @@ func checkServedZone(ctx context.Context, c *cli.Context, node *client.Client, a
 	}
 	r.Errors = len(r.Problems)
 	r.Warnings = len(r.Findings) - (len(r.Problems) - len(served.Problems))
+	if r.Warnings > 0 && command.ReadsZones(c) {
+		operator.Warn(ctx, "the check has warnings")
+	}
 	if !c.Bool("json") && len(served.Problems) > 0 {
 		output.Line(c, "%s", strings.Join(served.Problems, "\n"))
 	}

@@ -26,11 +26,16 @@ func DNSSEC() *cli.Command {
 				"eider dnssec status", "eider dnssec status example.com", "eider dnssec status --json"),
 			option.ConnectionFlags(option.JSONFlag()),
 			cmdline.OptionalZoneArg, showSigning),
-		command.Client(command.Reads, "ds", "show the DS records for the parent zone", "ZONE",
-			command.Help("Some registrars ask for the DS records, others for the DNSKEY records; both are printed in zone file format.",
-				"eider dnssec ds example.com"),
-			option.ConnectionFlags(option.JSONFlag()),
-			cmdline.ZoneArg, showDS),
+		command.Client(command.Reads, "ds", "show the DS records for the parent zone", "[ZONE]",
+			command.Help("Some registrars ask for the DS records, others for the DNSKEY records; both are printed in zone file format.\n"+
+				command.ZonesFromInputHelp+"\n"+
+				"--pending prints the records of the zones whose parent lacks one; without ZONE, it considers all zones.\n"+
+				"With - or --pending, only records that are safe to publish now are printed, and --json prints one object for each zone.",
+				"eider dnssec ds example.com",
+				"eider dnssec ds --pending",
+				"eider zone list --signed | eider dnssec ds -"),
+			option.ConnectionFlags(option.BoolFlag("pending", "omit zones whose parent already has their DS records"), option.JSONFlag()),
+			parseDSZones, showDSOfZones),
 		command.Client(command.ChangesZones, "ds-seen", "report the DS records of the parent zone", "ZONE TAG...|none",
 			command.Help("TAG is the first field of a DS record. "+
 				"Report what `dig DS ZONE` returns from the parent zone, not what you requested:\nkey rollovers depend on it.",
@@ -46,10 +51,12 @@ func DNSSEC() *cli.Command {
 		command.Client(command.ChangesZones, "roll", "start a key rollover", "ZONE",
 			command.Help("Each step waits until it is safe for all resolvers. "+
 				"`eider dnssec status` shows what the rollover waits for, and\n"+
-				"when the parent zone needs another DS record. Without --ksk and --zsk all keys are replaced.",
+				"when the parent zone needs another DS record. Without --ksk and --zsk all keys are replaced.\n"+
+				command.ZonesFromInputHelp+" It then skips zones that another server signs, or whose rollover is in progress.",
 				"eider dnssec roll example.com",
 				"eider dnssec roll --zsk example.com",
-				"eider dnssec roll --algorithm ed25519 example.com"),
+				"eider dnssec roll --algorithm ed25519 example.com",
+				"eider zone list --signed | eider dnssec roll -"),
 			option.ConnectionFlags(option.BoolFlag("ksk", "replace the key-signing key"),
 				option.BoolFlag("zsk", "replace the zone-signing key"),
 				option.StringFlag("algorithm", "`ALGORITHM` of the new keys: ecdsa or ed25519; replaces all keys"),

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,7 +14,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -37,11 +41,90 @@ func printDS(c *cli.Context, z *signer.Status) error {
 	if c.Bool("json") {
 		return output.JSON(c, keys)
 	}
-	for _, k := range keys {
-		output.Line(c, "%s IN DS %s", z.Zone, zonefile.FormatRData(record.TypeDS, k.DS))
-		output.Line(c, "%s IN DNSKEY %s", z.Zone, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY))
-	}
+	printParentRecords(c, z.Zone, keys)
 	return nil
+}
+
+func printParentRecords(c *cli.Context, zone string, keys []signer.Key) {
+	for _, k := range keys {
+		output.Line(c, "%s IN DS %s", zone, zonefile.FormatRData(record.TypeDS, k.DS))
+		output.Line(c, "%s IN DNSKEY %s", zone, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY))
+	}
+}
+
+// parseDSZones returns no zones for --pending without an argument.
+func parseDSZones(c *cli.Context) ([]record.Name, error) {
+	if c.Bool("pending") && c.NArg() == 0 {
+		return nil, nil
+	}
+	return command.ParseZones(c, 1, 1, "ZONE")
+}
+
+func showDSOfZones(ctx context.Context, c *cli.Context, node *client.Client, zones []record.Name) error {
+	switch {
+	case command.ReadsZones(c):
+		return command.ForEachZone{Request: showSafeDS, SkipsExternallySigned: true}.Run(ctx, c, node, zones)
+	case !c.Bool("pending"):
+		return showDS(ctx, c, node, zones[0])
+	}
+
+	var apex record.Name // empty: all signed zones
+	if len(zones) > 0 {
+		apex = zones[0]
+	}
+	list, err := node.DNSSEC(ctx, apex)
+	if err != nil {
+		return err
+	}
+
+	return command.ReportZones(c, list, func(z *signer.Status) (string, error) { return z.Zone, printSafeDS(c, z) })
+}
+
+func showSafeDS(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+	list, err := node.DNSSEC(ctx, apex)
+	if err != nil {
+		return err
+	}
+	return printSafeDS(c, &list[0])
+}
+
+// zoneDS is the output with --json for one of several zones.
+type zoneDS struct {
+	Zone string       `json:"zone"`
+	Keys []signer.Key `json:"keys"`
+}
+
+// printSafeDS prints the DS records of a zone if the parent zone may publish them now. The output is
+// meant for a program, which would ignore a comment.
+func printSafeDS(c *cli.Context, z *signer.Status) error {
+	keys, isEarly := z.KeysForParent()
+	switch {
+	case z.State == signer.StateFailed:
+		return errors.New(z.Error)
+	case z.State == signer.StateLeaving, z.State == signer.StateEnding:
+		return command.Skipped("signing is being disabled, so the parent zone should have no DS record")
+	case z.State == signer.StateSigning, isEarly:
+		return command.Skipped("a DS record is not safe yet; `eider dnssec status` shows when it is")
+	case z.HasExpiredSignature(time.Now()):
+		return errors.New("signatures have expired; with a DS record, resolvers would reject the zone")
+	case c.Bool("pending") && !parentLacksDS(z):
+		return nil
+	case c.Bool("json"):
+		return output.JSON(c, zoneDS{z.Zone, keys})
+	}
+
+	printParentRecords(c, z.Zone, keys)
+	return nil
+}
+
+// parentLacksDS reports whether the operator still has to hand over the requested DS records of a zone.
+func parentLacksDS(z *signer.Status) bool {
+	if z.Above != nil { // the cluster updates the parent zone
+		return false
+	}
+
+	isRefuted := z.ParentDS == parent.DSMissing || z.ParentDS == parent.DSWrong
+	return z.Waits == "parent" || !z.Secure || isRefuted
 }
 
 func showDS(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
@@ -92,14 +175,14 @@ func reportDS(ctx context.Context, c *cli.Context, node *client.Client, p parent
 	return printSigningStatus(c, list, err)
 }
 
-// keyRollover selects the keys of a zone to replace.
+// keyRollover selects the keys of zones to replace.
 type keyRollover struct {
-	apex record.Name
+	zones []record.Name
 	client.KeyRoll
 }
 
 func parseKeyRoll(c *cli.Context) (k keyRollover, err error) {
-	if k.apex, err = cmdline.ZoneArg(c); err != nil {
+	if k.zones, err = command.ParseZones(c, 1, 1, "ZONE"); err != nil {
 		return k, err
 	}
 	k.KeyRoll = client.KeyRoll{KSK: c.Bool("ksk"), ZSK: c.Bool("zsk"), Algorithm: c.String("algorithm")}
@@ -116,8 +199,34 @@ func parseKeyRoll(c *cli.Context) (k keyRollover, err error) {
 }
 
 func rollKeys(ctx context.Context, c *cli.Context, node *client.Client, k keyRollover) error {
-	list, err := node.RollKeys(ctx, k.apex, k.KeyRoll)
-	return printSigningStatus(c, list, err)
+	roll := func(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+		list, err := node.RollKeys(ctx, apex, k.KeyRoll)
+
+		// This lets a repeated command continue where an interrupted one has stopped.
+		response, isResponse := errors.AsType[*client.RequestError](err)
+		isRefused := isResponse && response.Status == http.StatusConflict
+		if isRefused && command.ReadsZones(c) && isRolling(ctx, node, apex) {
+			return command.Skipped("a key rollover is in progress")
+		}
+		return printSigningStatus(c, list, err)
+	}
+
+	each := command.ForEachZone{Request: roll, Changes: true, IsRepeatable: true, SkipsExternallySigned: true}
+	return each.Run(ctx, c, node, k.zones)
+}
+
+// isRolling reports whether a zone is known to be replacing a key.
+func isRolling(ctx context.Context, node *client.Client, apex record.Name) bool {
+	list, err := node.DNSSEC(ctx, apex)
+	if err != nil || list[0].State != signer.StateSigned {
+		return false
+	}
+
+	return slices.ContainsFunc(list[0].Keys, func(k signer.Key) bool {
+		isArriving := !k.Shown && !k.Leaves
+		isLeaving := k.Shown && k.Leaves
+		return isArriving || isLeaving
+	})
 }
 
 // printKeysForOtherSigners prints the keys that the other providers of a multi-signer zone must

@@ -54,30 +54,37 @@ func (c *cached[T]) get(view *store.View, compute func() T) T {
 	return c.value
 }
 
-// findingList collects the first findings of each code.
+// findingList collects the first findings of each code, and the zones of the others.
 type findingList struct {
-	first  []monitor.SecondaryFinding
-	totals map[string]int
+	first   []monitor.SecondaryFinding
+	totals  map[string]int
+	omitted map[string][]record.Name
 }
 
-// add counts a finding. It calls describe only for those that are listed.
-func (l *findingList) add(code string, describe func() monitor.SecondaryFinding) {
+// add counts a finding about a zone. It calls describe only for those that are listed.
+func (l *findingList) add(code string, apex record.Name, describe func() monitor.SecondaryFinding) {
 	if l.totals == nil {
 		l.totals = map[string]int{}
+		l.omitted = map[string][]record.Name{}
 	}
+
 	l.totals[code]++
-	if l.totals[code] <= maxListed {
-		f := describe()
-		f.Code = code
-		l.first = append(l.first, f)
+	if l.totals[code] > maxListed {
+		l.omitted[code] = append(l.omitted[code], apex)
+		return
 	}
+
+	f := describe()
+	f.Code = code
+	l.first = append(l.first, f)
 }
 
-// finish returns the findings. The last one of each code has the number of omitted ones.
+// finish returns the findings. The last one of each code has the omitted ones.
 func (l *findingList) finish() []monitor.SecondaryFinding {
 	for i, f := range slices.Backward(l.first) {
-		l.first[i].More = max(0, l.totals[f.Code]-maxListed)
-		l.totals[f.Code] = 0
+		l.first[i].OmittedZones = l.omitted[f.Code]
+		l.first[i].More = len(l.omitted[f.Code])
+		delete(l.omitted, f.Code)
 	}
 	return l.first
 }
@@ -93,7 +100,7 @@ func (s *Survey) Warnings(view *store.View, rules *access.Snapshot, copies *Copi
 		if len(c.Lacks) == 0 {
 			continue
 		}
-		list.add("secondary_incomplete", func() monitor.SecondaryFinding {
+		list.add("secondary_incomplete", c.Zone, func() monitor.SecondaryFinding {
 			disconnect := suggest.Command("eider disconnect %v", c.Credential())
 			return monitor.SecondaryFinding{
 				Zone: c.Zone.String(), Subject: "secondary " + c.Credential(), Cause: c.Problem(),
@@ -103,7 +110,7 @@ func (s *Survey) Warnings(view *store.View, rules *access.Snapshot, copies *Copi
 	}
 
 	for _, catalog := range copies.held(view) {
-		list.add("catalog_held", catalog.describe)
+		list.add("catalog_held", catalog.apex, catalog.describe)
 	}
 	return list.finish()
 }
@@ -167,7 +174,7 @@ func addLoops(list *findingList, view *store.View, connections []notify.Connecti
 		if !isLoop {
 			continue
 		}
-		list.add("zone_follows_secondary", func() monitor.SecondaryFinding {
+		list.add("zone_follows_secondary", zone.Apex, func() monitor.SecondaryFinding {
 			return monitor.SecondaryFinding{
 				Zone:  zone.Apex.String(),
 				Cause: fmt.Sprintf("zone %v follows its own secondary, so it may have no server that accepts changes", zone.Apex),
@@ -239,7 +246,7 @@ func addLeftOut(list *findingList, view *store.View, rules *access.Snapshot, cat
 		if isExempt || slices.ContainsFunc(record.CatalogsOf(view, zone.Apex), isReaching) {
 			continue
 		}
-		list.add("zone_left_out", func() monitor.SecondaryFinding {
+		list.add("zone_left_out", zone.Apex, func() monitor.SecondaryFinding {
 			closed.Closed[zone.Apex.Lower()] = len(rules.RulesNaming(zone.Apex, access.Query)) > 0
 			return describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, hasViews(view, zone)))
 		})

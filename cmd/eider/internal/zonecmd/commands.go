@@ -88,18 +88,25 @@ func Zone() *cli.Command {
 			command.Help("At consistency level local it does not need a quorum. --json prints one object a line. "+
 				"--deleted shows when and by whom a zone was deleted, and until when `eider zone undelete` can restore it.\n"+
 				"Secondary zones that have expired or were never transferred are listed as expired; queries for them return SERVFAIL.\n"+
-				"`eider cluster status` lists zones whose transfers fail.\n"+
+				"Filters can be combined. --problem lists all zones of which `eider cluster health` names the first, "+
+				"and needs a leader. Commands that take - as ZONE read the list.\n"+
 				"--format prints the configuration with which a resolver sends the zones to all nodes that answer queries, "+
 				"without DNSSEC validation. These nodes must be running.",
 				"eider zone list", "eider zone list --json", "eider zone list --limit 100 --after example.com",
+				"eider zone list --primary --unsigned", "eider zone list --problem transfer_failed",
 				"eider zone list --deleted", "eider zone list --format unbound"),
 			option.ReadFlags(option.BoolFlag("deleted", "list deleted zones that can be restored"),
+				option.BoolFlag("primary", "list only primary zones, without catalogs"),
+				option.BoolFlag("secondary", "list only secondary zones"),
+				option.BoolFlag("signed", "list only zones that the cluster or another server signs"),
+				option.BoolFlag("unsigned", "list only unsigned zones"),
+				option.StringFlag("problem", "list only zones that have the problem `CODE`, such as zone_expired"),
 				option.CheckedFlag("format",
 					"print the configuration for `RESOLVER`: unbound, dnsmasq, bind, knot-resolver or pdns-recursor",
 					parseResolverFormat),
 				&cli.IntFlag{Name: "limit", Usage: "list at most `N` zones"},
 				option.StringFlag("after", "start after `ZONE`, in canonical order (sorted by the last label first)"), option.JSONFlag()),
-			parseZoneListStart, listZones),
+			parseZoneSelection, listZones),
 		command.Client(command.ChangesZones, "create", "create a zone", "ZONE|NETWORK [KEY=VALUE...]",
 			command.Help("It creates the SOA record, NS records, and the addresses of name servers in the zone. "+
 				"Name servers in other zones have their addresses there.\n"+
@@ -158,12 +165,12 @@ func Zone() *cli.Command {
 		command.Local(command.ChangesZones, "set", "change the settings of a zone", "ZONE KEY=VALUE...",
 			command.Help("All settings are changed at once. KEY= removes a setting. Settings are kept when the content of the zone is\n"+
 				"replaced, and deleted with the zone. On a terminal, it asks before member= takes the zone from secondaries.\n"+
-				zonesFromInputHelp+"\n\n"+
+				command.ZonesFromInputHelp+"\n\n"+
 				strings.TrimSuffix(zoneconfig.SettingsHelp(), "\n"),
 				"eider zone set example.com serial=unixtime journal=count:5000,age:90d",
 				`eider zone set example.com guard="@ MX, www A|AAAA, removals<30%"`,
 				"eider zone set example.com serial=",
-				"eider zone list | eider zone set - notify=192.0.2.2"),
+				"eider zone list --primary | eider zone set - notify=192.0.2.2"),
 			option.ConnectionFlags(option.ChangeFlags(option.BoolFlag("yes", "take the zone from secondaries without asking", "y"),
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			runZoneSet),
@@ -173,14 +180,17 @@ func Zone() *cli.Command {
 				"Repeat the command after you add or remove a node.\n"+
 				"With --follow-nodes, the cluster maintains them instead: a failed node leaves the name within 30 seconds, and\n"+
 				"`eider connect` gives the name to clients. Zone files must then be applied with `eider zone sync`.\n"+
-				"A NAME in another zone has its addresses there.",
+				"A NAME in another zone has its addresses there.\n"+
+				command.ZonesFromInputHelp+" Addresses and --follow-nodes then apply to the zone that contains NAME, "+
+				"and zones that another server signs are skipped.",
 				"eider zone mname example.com update.example.com --follow-nodes",
+				"eider zone list --primary | eider zone mname - update.example.com",
 				"eider zone mname 2.0.192.in-addr.arpa update.example.com",
 				"eider zone mname example.com update.example.com=192.0.2.1,198.51.100.2"),
 			option.ConnectionFlags(option.RecordFlags(
 				option.BoolFlag("follow-nodes", "let the cluster keep the addresses of the working nodes at NAME"),
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
-			parseMNAMEChange, changeMNAME),
+			parseMNAMEChange, changeMNAMEs),
 		command.Read("show", "show a zone and its settings", "ZONE",
 			command.Help("At consistency level local it does not need a quorum. An asterisk marks settings that differ from the default.",
 				"eider zone show example.com", "eider zone show --json example.com"),
@@ -244,13 +254,13 @@ func Zone() *cli.Command {
 				"If a catalog would remove many zones at once, the removals wait for --confirm-removals, which applies to\n"+
 				"the current version of the catalog; `eider zone show` lists them.\n"+
 				"For a catalog of this cluster that is held back, --confirm-removals releases it: its secondaries then delete the zones\n"+
-				"that it lacks, which `eider zone propagation` lists.\n"+zonesFromInputHelp,
+				"that it lacks, which `eider zone propagation` lists.\n"+command.ZonesFromInputHelp,
 				"eider zone refresh example.com",
-				"eider zone list | grep -v primary$ | eider zone refresh -",
+				"eider zone list --secondary | eider zone refresh -",
 				"eider zone refresh --force example.com",
 				"eider zone refresh --confirm-removals catalog.example"),
 			option.RequestFlags(option.BoolFlag("force", "transfer the whole zone, ignoring its serial and guards"),
 				option.BoolFlag("confirm-removals", "apply the pending removals and resets of a catalog, or release it")),
-			parseRefresh, forEachZone(refreshZone)),
+			parseRefresh, command.ForEachZone{Request: refreshZone, Changes: true}.Run),
 		migratecmd.Promote())
 }

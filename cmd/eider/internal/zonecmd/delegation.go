@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/inspect"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
@@ -30,8 +31,10 @@ func zoneDelegationCommand() *cli.Command {
 		command.Help("The node compares the NS, glue and DS records at the name servers of the parent zone with each zone.\n"+
 			"Once a delegation was right, the leader verifies it daily, unless the zone has parent=off; "+
 			"`eider cluster health` warns if it becomes wrong.\n"+
+			command.ZonesFromInputHelp+"\n"+
 			"Status 0: all match, or there are only warnings. Status 1: an error. Status 3: a parent zone could not be reached.",
 			"eider zone delegation example.com",
+			"eider zone list --primary | eider zone delegation -",
 			"eider zone delegation --json example.com example.org | jq -r .status"),
 		option.ConnectionFlags(
 			&cli.DurationFlag{Name: "timeout", Usage: "time limit `DURATION` for all zones", DefaultText: "40s for each"},
@@ -40,6 +43,9 @@ func zoneDelegationCommand() *cli.Command {
 }
 
 func parseZoneNames(c *cli.Context) (zones []record.Name, err error) {
+	if command.ReadsZones(c) {
+		return command.ParseZones(c, 1, 1, "either - or names of zones")
+	}
 	if err := cmdline.CheckArgs(c, 1, -1, "ZONE"); err != nil {
 		return nil, err
 	}
@@ -61,6 +67,10 @@ type zoneDelegation struct {
 }
 
 func verifyDelegations(ctx context.Context, c *cli.Context, node *client.Client, zones []record.Name) error {
+	if command.ReadsZones(c) {
+		return verifyListedDelegations(ctx, c, node, zones)
+	}
+
 	hasStatus := map[string]bool{}
 	for _, apex := range zones {
 		report, err := verifyDelegation(ctx, node, apex)
@@ -89,6 +99,37 @@ func verifyDelegations(ctx context.Context, c *cli.Context, node *client.Client,
 		return exit.StatusError(exitUnknown)
 	}
 	return nil
+}
+
+// verifyListedDelegations is verifyDelegations for the zones from standard input.
+func verifyListedDelegations(ctx context.Context, c *cli.Context, node *client.Client, zones []record.Name) error {
+	isUnknown := false
+	verify := func(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+		report, err := verifyDelegation(ctx, node, apex)
+		if err != nil {
+			return err
+		}
+		if err := printDelegation(c, zoneDelegation{apex.String(), report}); err != nil {
+			return err
+		}
+
+		switch report.Status {
+		case inspect.StatusError:
+			return errors.New("the delegation is wrong")
+		case inspect.StatusUnknown:
+			isUnknown = true
+			operator.Warn(ctx, "the parent zone could not be reached")
+		case inspect.StatusWarning:
+			operator.Warn(ctx, "the delegation has warnings")
+		}
+		return nil
+	}
+
+	err := command.ForEachZone{Request: verify}.Run(ctx, c, node, zones)
+	if err == nil && isUnknown {
+		return exit.StatusError(exitUnknown)
+	}
+	return err
 }
 
 func verifyDelegation(ctx context.Context, node *client.Client, apex record.Name) (inspect.DelegationReport, error) {

@@ -22,26 +22,27 @@ import (
 // errLimitReached stops a list at --limit.
 var errLimitReached = errors.New("limit reached")
 
-// zonesAfter lists up to limit zones; 0 means no limit.
-func zonesAfter(
-	ctx context.Context, node *client.Client, after record.Name, limit int, each func(client.ZoneInfo) error,
-) (index uint64, err error) {
+// zoneSelection selects the zones to list.
+type zoneSelection struct {
+	filter client.ZoneFilter
+	after  record.Name // precedes the first zone; may be empty
+	limit  int         // 0: none
+}
+
+// list passes the selected zones to each.
+func (s zoneSelection) list(ctx context.Context, node *client.Client, each func(client.ZoneInfo) error) (index uint64, err error) {
 	n := 0
 	some := func(z client.ZoneInfo) error {
 		if err := each(z); err != nil {
 			return err
 		}
 		n++
-		if n == limit {
+		if n == s.limit {
 			return errLimitReached
 		}
 		return nil
 	}
-	if after == "" {
-		index, err = node.Zones(ctx, some)
-	} else {
-		index, err = node.ZonesAfter(ctx, after, some)
-	}
+	index, err = node.FilterZones(ctx, s.filter, s.after, some)
 	if errors.Is(err, errLimitReached) {
 		err = nil
 	}
@@ -76,26 +77,57 @@ func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	return dump(output.Unescaped(c.App.Writer))
 }
 
-// parseZoneListStart returns --after, the zone that precedes the first one to list.
-func parseZoneListStart(c *cli.Context) (record.Name, error) {
+func parseZoneSelection(c *cli.Context) (s zoneSelection, err error) {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
-		return "", err
+		return s, err
 	}
 	if (c.Bool("deleted") && (c.IsSet("limit") || c.IsSet("after"))) || (c.IsSet("limit") && c.Int("limit") < 1) {
-		return "", cmdline.Errorf(c, "--limit must be at least 1; --limit and --after do not apply to deleted zones")
+		return s, cmdline.Errorf(c, "--limit must be at least 1; --limit and --after do not apply to deleted zones")
 	}
 	if c.IsSet("format") && (c.Bool("deleted") || c.Bool("json") || c.Bool("show-index")) {
-		return "", cmdline.Errorf(c, "--format cannot be combined with --deleted, --json or --show-index")
+		return s, cmdline.Errorf(c, "--format cannot be combined with --deleted, --json or --show-index")
 	}
-	if !c.IsSet("after") {
-		return "", nil
+
+	if s.filter, err = parseZoneFilter(c); err != nil {
+		return s, err
 	}
-	return cmdline.ParseName(c, "--after", c.String("after"))
+	s.limit = c.Int("limit")
+	if c.IsSet("after") {
+		s.after, err = cmdline.ParseName(c, "--after", c.String("after"))
+	}
+	return s, err
 }
 
-func listZones(ctx context.Context, c *cli.Context, node *client.Client, after record.Name) error {
+func parseZoneFilter(c *cli.Context) (client.ZoneFilter, error) {
+	f := client.ZoneFilter{Problem: c.String("problem")}
+
+	switch {
+	case c.Bool("primary") && c.Bool("secondary"):
+		return f, cmdline.Errorf(c, "--primary and --secondary exclude each other")
+	case c.Bool("primary"):
+		f.Role = client.PrimaryZones
+	case c.Bool("secondary"):
+		f.Role = client.SecondaryZones
+	}
+
+	switch {
+	case c.Bool("signed") && c.Bool("unsigned"):
+		return f, cmdline.Errorf(c, "--signed and --unsigned exclude each other")
+	case c.Bool("signed"):
+		f.Signing = client.SignedZones
+	case c.Bool("unsigned"):
+		f.Signing = client.UnsignedZones
+	}
+
+	if c.Bool("deleted") && f != (client.ZoneFilter{}) {
+		return f, cmdline.Errorf(c, "--primary, --secondary, --signed, --unsigned and --problem do not apply to deleted zones")
+	}
+	return f, nil
+}
+
+func listZones(ctx context.Context, c *cli.Context, node *client.Client, selection zoneSelection) error {
 	if c.IsSet("format") {
-		return printResolverConfig(ctx, c, node, after)
+		return printResolverConfig(ctx, c, node, selection)
 	}
 	if c.Bool("deleted") {
 		return output.Stream(c, func(each func(history.DeletedZone) error) (uint64, error) {
@@ -106,7 +138,7 @@ func listZones(ctx context.Context, c *cli.Context, node *client.Client, after r
 		})
 	}
 	return output.Stream(c, func(each func(client.ZoneInfo) error) (uint64, error) {
-		return zonesAfter(ctx, node, after, c.Int("limit"), each)
+		return selection.list(ctx, node, each)
 	}, func(w io.Writer, z client.ZoneInfo) error {
 		role := "primary"
 		switch {

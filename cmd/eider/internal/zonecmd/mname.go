@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -41,23 +43,61 @@ func parseMNAME(apex record.Name, text string) (soaPrimary, error) {
 	return soaPrimary{apex: apex, name: names[0], addresses: addresses}, nil
 }
 
-func parseMNAMEChange(c *cli.Context) (p soaPrimary, err error) {
-	apex, err := cmdline.FirstNameArg(c, "ZONE", 2, 2, "ZONE and NAME")
-	if err != nil {
-		return p, err
-	}
-	if p, err = parseMNAME(apex, c.Args().Get(1)); err != nil {
-		return p, cmdline.Errorf(c, "NAME: %w", err)
+// mnameChange is the command line of `eider zone mname`.
+type mnameChange struct {
+	zones []record.Name
+	home  soaPrimary // for the zone that contains the name, if zones has it
+}
+
+func parseMNAMEChange(c *cli.Context) (m mnameChange, err error) {
+	if m.zones, err = command.ParseZones(c, 2, 2, "ZONE and NAME"); err != nil || len(m.zones) == 0 {
+		return m, err
 	}
 
-	p.followsNodes = c.Bool("follow-nodes")
-	switch {
-	case p.followsNodes && len(p.addresses) > 0:
-		return p, cmdline.Errorf(c, "--follow-nodes uses the addresses of the nodes; omit =ADDRESS, and add others with `eider record add`")
-	case p.followsNodes && c.IsSet("owner"):
-		return p, cmdline.Errorf(c, "--follow-nodes gives the addresses the owner %s; omit --owner", record.OwnerNodes)
+	// The name must have its addresses before other zones refer to it.
+	argument := c.Args().Get(1)
+	first := positionOfHome(m.zones, argument)
+	m.zones[0], m.zones[first] = m.zones[first], m.zones[0]
+	if m.home, err = parseMNAME(m.zones[0], argument); err != nil {
+		return m, cmdline.Errorf(c, "NAME: %w", err)
 	}
-	return p, nil
+
+	m.home.followsNodes = c.Bool("follow-nodes")
+	switch {
+	case m.home.followsNodes && len(m.home.addresses) > 0:
+		return m, cmdline.Errorf(c, "--follow-nodes uses the addresses of the nodes; omit =ADDRESS, and add others with `eider record add`")
+	case m.home.followsNodes && c.IsSet("owner"):
+		return m, cmdline.Errorf(c, "--follow-nodes gives the addresses the owner %s; omit --owner", record.OwnerNodes)
+	}
+	return m, nil
+}
+
+// positionOfHome returns the position of the closest zone that contains the name in NAME[=ADDRESS,...], or else 0.
+func positionOfHome(zones []record.Name, argument string) int {
+	text, _, _ := strings.Cut(argument, "=")
+	name, err := zonefile.ParseName(text)
+	if err != nil { // parseMNAME reports it
+		return 0
+	}
+
+	for ; name != record.Root; name = name.Parent() {
+		if i := slices.IndexFunc(zones, name.Equal); i >= 0 {
+			return i
+		}
+	}
+	return 0
+}
+
+func changeMNAMEs(ctx context.Context, c *cli.Context, node *client.Client, m mnameChange) error {
+	change := func(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+		if apex == m.home.apex {
+			return changeMNAME(ctx, c, node, m.home)
+		}
+		return changeMNAME(ctx, c, node, soaPrimary{apex: apex, name: m.home.name, followsNodes: m.home.followsNodes})
+	}
+
+	each := command.ForEachZone{Request: change, Changes: true, IsRepeatable: isRepeatable(c), SkipsExternallySigned: true}
+	return each.Run(ctx, c, node, m.zones)
 }
 
 // inSOA returns a copy of SOA rdata with this MNAME, and the previous MNAME.

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/catalog"
@@ -127,7 +128,7 @@ func parseRefresh(c *cli.Context) ([]record.Name, error) {
 	if c.Bool(option.DryRun) && !c.Bool("confirm-removals") {
 		return nil, cmdline.Errorf(c, "--dry-run requires --confirm-removals; to preview a transfer, use `eider compare`")
 	}
-	return parseZones(c, 1, 1, "ZONE")
+	return command.ParseZones(c, 1, 1, "ZONE")
 }
 
 func refreshZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {

@@ -39,7 +39,7 @@ func parseResolverFormat(name string) (resolverFormat, error) {
 
 // printResolverConfig prints the configuration in the format of --format. After an error it prints
 // nothing.
-func printResolverConfig(ctx context.Context, c *cli.Context, node *client.Client, after record.Name) error {
+func printResolverConfig(ctx context.Context, c *cli.Context, node *client.Client, selection zoneSelection) error {
 	format, err := parseResolverFormat(c.String("format"))
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func printResolverConfig(ctx context.Context, c *cli.Context, node *client.Clien
 		return err
 	}
 	var zones []string
-	_, err = zonesAfter(ctx, node, after, c.Int("limit"), func(z client.ZoneInfo) error {
+	_, err = selection.list(ctx, node, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		if apex == record.Root {
 			return errors.New("the root zone would replace all resolution; to omit it, add --after '.'")

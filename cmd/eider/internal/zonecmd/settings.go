@@ -1,12 +1,10 @@
 package zonecmd
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -19,64 +17,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile/text"
 )
 
-const zonesFromInputHelp = "With - as ZONE, it reads the first word of each line of standard input, and treats each zone on its own."
-
-// parseZones parses the first argument: a zone, or - for those on standard input. The other parameters
-// are those of cmdline.CheckArgs.
-func parseZones(c *cli.Context, low, high int, what string) (zones []record.Name, err error) {
-	if c.Args().First() != "-" || cmdline.CheckArgs(c, low, high, what) != nil {
-		apex, err := cmdline.FirstNameArg(c, "ZONE", low, high, what)
-		return []record.Name{apex}, err
-	}
-	lines := bufio.NewScanner(text.NewReader(c.App.Reader))
-	for number := 1; lines.Scan(); number++ {
-		words := strings.Fields(lines.Text())
-		if len(words) == 0 || words[0][0] == '#' || words[0][0] == ';' {
-			continue
-		}
-		apex, err := cmdline.ParseName(c, fmt.Sprintf("line %d of standard input", number), words[0])
-		if err != nil {
-			return nil, err
-		}
-		zones = append(zones, apex)
-	}
-	return zones, lines.Err()
-}
-
-// forEachZone repeats a request for the zones of parseZones, each with its own --timeout. It continues after a refusal.
-func forEachZone(request command.RequestFunc[record.Name]) command.RequestFunc[[]record.Name] {
-	return func(ctx context.Context, c *cli.Context, node *client.Client, zones []record.Name) error {
-		if c.Args().First() != "-" {
-			return request(ctx, c, node, zones[0])
-		}
-		if len(zones) == 0 {
-			output.Notice(c, "standard input names no zone")
-		}
-		failed := 0
-		for i, apex := range zones {
-			one, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(c.Duration("timeout"), option.DefaultTimeout))
-			err := request(one, c, node, apex)
-			cancel()
-			if err := cmp.Or(c.Context.Err(), err); operator.OutcomeOf(err) != operator.Failed {
-				return fmt.Errorf("zone %v: %w; %s not attempted", apex, err, operator.Count(len(zones)-i-1, "further zone"))
-			}
-			if err != nil {
-				failed++
-				output.Notice(c, "zone %v: %s", apex, cmp.Or(err.Error(), "refused"))
-			}
-		}
-		if failed > 0 {
-			return fmt.Errorf("%d of %s failed", failed, operator.Count(len(zones), "zone"))
-		}
-		return nil
-	}
-}
-
 func parseZoneSettings(c *cli.Context) ([]record.Name, error) {
-	zones, err := parseZones(c, 2, -1, "ZONE or KEY=VALUE")
+	zones, err := command.ParseZones(c, 2, -1, "ZONE or KEY=VALUE")
 	if err != nil {
 		return nil, err
 	}
@@ -92,15 +36,19 @@ func runZoneSet(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if output.MayAsk(c) && c.Args().First() != "-" {
+	if output.MayAsk(c) && !command.ReadsZones(c) {
 		if err := confirmMemberChange(c, zones[0]); err != nil {
 			return err
 		}
 	}
 	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
-		return forEachZone(setZone)(ctx, c, node, zones)
+		return command.ForEachZone{Request: setZone, Changes: true, IsRepeatable: isRepeatable(c)}.Run(ctx, c, node, zones)
 	})
 }
+
+// isRepeatable reports whether a change that sets fixed values may be sent twice. With --confirm, only
+// the first response has the ID to confirm.
+func isRepeatable(c *cli.Context) bool { return !c.IsSet("confirm") }
 
 // confirmMemberChange asks the user if the settings take a zone from secondaries.
 func confirmMemberChange(c *cli.Context, apex record.Name) error {

@@ -1,0 +1,173 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
+)
+
+// problemZonesRequest starts a request for the zones in which a node sees a problem; its code follows.
+// The response has one name a line.
+const problemZonesRequest = 'z'
+
+const (
+	// problemZonesRetryTime is the time for which a failed request to the leader is repeated. It covers an election.
+	problemZonesRetryTime = 5 * time.Second
+	// leaderZonesTimeout limits a request to the leader, which may have to examine all zones.
+	leaderZonesTimeout = 30 * time.Second
+	// followerZonesTimeout limits a request to another node, which only reads its status.
+	followerZonesTimeout = 2 * time.Second
+)
+
+// zonesWithProblem returns all zones that have the problem with a code, of which health names only
+// the first. A name may occur several times.
+func (sr *statusReporter) zonesWithProblem(ctx context.Context, code string) ([]record.Name, error) {
+	c := sr.proposer.get()
+	if c == nil {
+		return nil, errStarting
+	}
+
+	end := time.Now().Add(problemZonesRetryTime)
+	for {
+		zones, err := sr.collectProblemZones(ctx, c, code)
+		if err == nil || time.Now().After(end) || !sleep.For(ctx, conditionsRetry) {
+			return zones, err
+		}
+	}
+}
+
+// collectProblemZones queries all members. Only the leader must respond: health does not have the
+// problems of an unreachable node either.
+func (sr *statusReporter) collectProblemZones(ctx context.Context, c *cluster.Node, code string) ([]record.Name, error) {
+	leader := c.Status().Leader
+	if leader == "" {
+		return nil, cluster.ErrNoLeader
+	}
+
+	zones, err := requestProblemZones(ctx, c, leader, code, leaderZonesTimeout)
+	if isUnknownRequest(err) {
+		return nil, fmt.Errorf("the leader %s runs a release without this feature; upgrade it first", leader)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("node %s: %w", leader, err)
+	}
+	if c.Status().Leader != leader { // a node that has stepped down responds without the findings of a leader
+		return nil, cluster.ErrNoLeader
+	}
+
+	followers := slices.DeleteFunc(sr.memberIDs(), func(id string) bool { return id == leader })
+	found := make([][]record.Name, len(followers))
+	var requests sync.WaitGroup
+	for i, id := range followers {
+		requests.Go(func() { found[i], _ = requestProblemZones(ctx, c, id, code, followerZonesTimeout) })
+	}
+	requests.Wait()
+	return append(zones, slices.Concat(found...)...), nil
+}
+
+func requestProblemZones(ctx context.Context, c *cluster.Node, id, code string, timeout time.Duration) (zones []record.Name, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	response, err := c.Ask(ctx, id, append([]byte{problemZonesRequest}, code...))
+	if err != nil {
+		return nil, err
+	}
+
+	for line := range strings.Lines(string(response)) {
+		apex, err := record.ParseName(strings.TrimSuffix(line, "\n"))
+		if err != nil {
+			return nil, err
+		}
+		zones = append(zones, apex)
+	}
+	return zones, nil
+}
+
+// answerProblemZones answers a problemZonesRequest.
+func (sr *statusReporter) answerProblemZones(code string) ([]byte, error) {
+	zones, err := sr.localZonesWithProblem(code)
+	return []byte(strings.Join(zones, "\n")), err
+}
+
+// localZonesWithProblem returns the zones in which this node sees the problem with a code.
+func (sr *statusReporter) localZonesWithProblem(code string) ([]string, error) {
+	st, err := sr.servers.admin.CompleteStatus(code)
+	if err != nil {
+		return nil, err
+	}
+
+	// The problems with these codes are about a secondary or the cluster, and name at most one of their zones.
+	switch code {
+	case "secondary_behind":
+		return sr.zonesWithLaggingSecondaries(&st), nil
+	case "keys_stolen":
+		return sr.zonesWithStolenKeys(&st)
+	}
+
+	st.Conditions = sr.conditions.current()
+	if st.Conditions.FailedJobs[conditionsJob] != "" {
+		return nil, errors.New("it has not finished checking its zones")
+	}
+	if sr.workers.signer != nil {
+		st.ZoneFaults = append(sr.workers.signer.AllFindings(), sr.proposer.validator.AllFindings()...)
+	}
+	if sr.workers.reverse != nil {
+		st.ReverseErrors = sr.workers.reverse.Stats().Failures
+	}
+	if code == "mname_outdated" && st.Role == "leader" {
+		st.OutdatedMNAMEs = sr.allOutdatedMNAMEs(&st)
+	}
+	return monitor.ZonesWithProblem(&st, code), nil
+}
+
+func (sr *statusReporter) zonesWithLaggingSecondaries(st *monitor.NodeStatus) (zones []string) {
+	if len(st.Behind) == 0 {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), leaderZonesTimeout)
+	defer cancel()
+	view := sr.store.View()
+	defer view.Close()
+
+	for zone, summary := range sr.workers.notifies.Summarize(ctx, slices.Collect(view.Zones())) {
+		if summary.State == "behind" {
+			zones = append(zones, zone)
+		}
+	}
+	return zones
+}
+
+func (sr *statusReporter) zonesWithStolenKeys(st *monitor.NodeStatus) (zones []string, _ error) {
+	if st.Role != "leader" {
+		return nil, nil
+	}
+
+	stolen, err := sr.secret.StolenKeys()
+	for _, key := range stolen.Keys {
+		if key.Zone != "" {
+			zones = append(zones, key.Zone)
+		}
+	}
+	return slices.Compact(zones), err
+}
+
+func (sr *statusReporter) allOutdatedMNAMEs(st *monitor.NodeStatus) []monitor.OutdatedMNAME {
+	ctx, cancel := context.WithTimeout(context.Background(), problemsMaxWait)
+	defer cancel()
+	nodes := sr.nodes(ctx)
+
+	view := sr.store.View()
+	defer view.Close()
+	return monitor.AllOutdatedMNAMEs(view, nodes, st.Left, sr.currentAccess().NeedsMNAME)
+}
