@@ -7,7 +7,7 @@
 //     secrets, leases; its parts addressbook, clusterinfo, comparison, invitation, nodecerts, progress and raftconfig; and for tests,
 //     clustertest, simulation, memnet and virtual.
 //   - Interfaces: console (input lines), admin (the socket), api (HTTP), client, operator, route, parameters, fairshare.
-//   - Zones: zoneconfig, zoneload, zonesync, takeover, history, timeline, effects, diagnose, checks, zonetest.
+//   - Zones: zoneconfig, zoneload, zonesync, takeover, history, timeline, effects, diagnose, checks, zonefilter, zonetest.
 //   - Accounts: accounts, tokens, oidc, audit.
 //   - Monitoring: monitor, nodestatus, statistics, inspect, tail.
 package cluster

@@ -68,5 +68,20 @@ func TestLongBulkChanges(t *testing.T) {
 		out, _ := c.Run("dnssec", "status", "-c", c.Config)
 		return strings.Count(out, "  signed") == 5
 	}))
+
+	p.typeInto(".search input", "z2")
+	p.selectOption("[name=signing]", "signed")
+	p.waitForTexts(".zones tbody th", "z21.test", "z210.test", "z211.test", "z212.test", "z213.test")
+	p.selectOption("[name=signing]", "unsigned")
+	p.waitForText("20 zones") // z2, z20, z22 to z29, and z200 to z209
+	p.inspect("zone-filters")
+	p.selectOption("[name=signing]", "")
+
+	runEider(t, c, "zone", "delete", "z77.test")
+	p.typeInto(".search input", "z77")
+	p.waitForText("restorable until")
+	p.typeInto(".search input", "z")
+	p.selectOption("[name=role]", "deleted")
+	p.waitForTexts("tbody th", "z77.test")
 	p.wantNoErrors()
 }

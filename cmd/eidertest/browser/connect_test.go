@@ -59,11 +59,15 @@ func TestLongConnectAndEditRules(t *testing.T) {
 		}
 	})
 	p.step("a client is disconnected", "#/access", func() {
-		p.clickSelector(`[aria-label^="Disconnect lego-home-zone-test"]`)
+		p.wait(`[...document.querySelectorAll('.credentials tbody tr')].every((row) =>
+			[...row.querySelectorAll('button')].filter((b) => b.checkVisibility()).length === 1)`)
+		p.clickSelector(`[aria-label^="Actions for lego-home-zone-test"]`)
+		p.inspect("access-menu")
+		p.clickSelector(`:popover-open [title^="Disconnect lego-home-zone-test"]`)
 		p.waitForText("The records of the client remain")
 		p.inspect("disconnect")
 		p.clickSelector("dialog button.danger:enabled")
-		p.wait(`!document.querySelector('[aria-label^="Disconnect lego-home-zone-test"]')`)
+		p.wait(`!document.querySelector('[title^="Disconnect lego-home-zone-test"]')`)
 		p.wantOutput(c, "acl list", "lego-home-zone-test", false)
 	})
 	p.step("a secondary gets all zones, in several batches", "#/access", func() {

@@ -66,6 +66,10 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	if !strings.Contains(out, "eider dnssec roll example.org") || strings.Contains(out, " rotate ") {
 		t.Errorf("a repeated finish must list only the zone:\n%s", out)
 	}
+	h.wantOutput("ssh ns2 eider zone list --problem keys_stolen", "example.org.")
+	if out := h.runConsole(ManualBlock(t, "stolen zone keys:")); !strings.Contains(out, "example.org.  signed") {
+		t.Errorf("the commands of the manual must start a rollover of example.org:\n%s", out)
+	}
 	h.run("ssh ns1 eider key accept-stolen --all --timeout 1m")
 	h.waitOutput("ssh ns2 eider cluster health && echo healthy", "healthy\n")
 	h.run("ssh ns1 'eider backup verify --deep --secret-file /etc/eider/secret.key.* /var/backups/eider/rekey-*.backup'",

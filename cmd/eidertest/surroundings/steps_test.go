@@ -238,8 +238,14 @@ func planSign(w *world) action {
 }
 
 func planRoll(w *world) action {
-	options := pick(w, "", " --algorithm ed25519")
-	return w.withZone(zone.isSigned, func(apex string) { w.try("eider dnssec roll %s%s", apex, options) })
+	options := pick(w, "", " --algorithm ed25519", " -")
+	return w.withZone(zone.isSigned, func(apex string) {
+		if options == " -" {
+			w.try("eider zone list --signed | eider dnssec roll -")
+			return
+		}
+		w.try("eider dnssec roll %s%s", apex, options)
+	})
 }
 
 func planSet(w *world) action {

@@ -2,9 +2,12 @@ package zones_test
 
 import (
 	"fmt"
+	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -37,4 +40,71 @@ func TestZoneListPagination(t *testing.T) {
 	if out, err := c.Run("zone", "list", "--limit", "0"); err == nil || !strings.Contains(out, "at least 1") {
 		t.Errorf("--limit 0: %v, %s", err, out)
 	}
+}
+
+// manyZones exceeds the number of zones that health names for any problem.
+const manyZones = 25
+
+// A follower lists all zones with a problem, although health names only the first.
+func TestZoneListHasAllZonesWithProblem(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	for i := range manyZones {
+		RunEider(t, c, "zone", "create", fmt.Sprintf("secondary%d.test", i), "primaries=127.0.0.1@1")
+		RunEider(t, c, "zone", "create", fmt.Sprintf("incomplete%d.test", i))
+	}
+
+	follower := SocketOption(FollowerOf(t, c))
+	for code, prefix := range map[string]string{"transfer_failed": "secondary", "zone_expired": "secondary", "zone_incomplete": "incomplete"} {
+		var out string
+		err := eidertest.Until("all zones with "+code, func() bool {
+			out, _ = c.Run("zone", "list", "--problem", code, follower)
+			return strings.Count("\n"+out, "\n"+prefix) == manyZones && strings.Count(out, "\n") == manyZones
+		})
+		if err != nil {
+			t.Errorf("%v; want the %d zones %s*, got\n%s", err, manyZones, prefix, out)
+		}
+	}
+}
+
+// The parent lacks a DS record until it is confirmed.
+func TestPendingDSEndsWithConfirmation(t *testing.T) {
+	t.Parallel()
+	c := StartOwnKeysCluster(t, 1)
+	for _, zone := range []string{"a.example", "b.example"} {
+		file := WriteFile(t, filepath.Join(c.Dir, zone+".zone"), "$TTL 1\n@ SOA ns.example.net. h 1 3600 900 604800 1\n@ NS ns.example.net.\n")
+		Run(t, c, "zone", "load", file)
+		Run(t, c, "zone", "set", zone, "parent=off", "dnssec=on,propagation=1s")
+	}
+
+	pending := func() string { return Run(t, c, "dnssec", "ds", "--pending") }
+	WaitOutput(t, "a.example. IN DS", pending)
+	WaitOutput(t, "b.example. IN DS", pending)
+
+	tag := strings.Fields(Run(t, c, "dnssec", "ds", "--pending", "a.example"))[3]
+	Run(t, c, "dnssec", "ds-seen", "a.example", tag)
+	if out := pending(); strings.Contains(out, "a.example. IN") || !strings.Contains(out, "b.example. IN DS") {
+		t.Errorf("want only the records of b.example, got\n%s", out)
+	}
+	WantTexts(t, RunShell(t, c, "eider zone list --signed | grep example | eider dnssec ds -"), "a.example. IN DS "+tag, "b.example. IN DS")
+}
+
+// A filter shows a restricted caller no further zones, and nothing about their health.
+func TestZoneFiltersOfRestrictedCaller(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	Run(t, c, "zone", "create", "other.test")
+	token := APIToken(t, c, "customer", "rules")
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--allow", "update", "--token", "customer")
+
+	api := APIClient{T: t, Node: c.Nodes[0], Token: token}
+	status, body, _ := api.Do("GET", "/eider/v1/zones?role=primary", "")
+	if status != http.StatusOK || !strings.Contains(body, "zone.test") || strings.Contains(body, "other.test") {
+		t.Errorf("want only zone.test, got %d %s", status, body)
+	}
+
+	RunAPISteps(t, c, token, []APIStep{
+		{"no zone passes", "GET", "/eider/v1/zones?role=secondary", "", http.StatusOK, `"zones":[]`},
+		{"problems are hidden", "GET", "/eider/v1/zones?problem=zone_incomplete", "", http.StatusForbidden, "role read"},
+	})
 }

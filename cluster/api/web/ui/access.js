@@ -7,9 +7,10 @@ import { h } from './dom.js';
 import { confirmDisconnect, openConnect } from './connect.js';
 import { openCreate, openEditRule, openForm, showKey } from './create_access.js';
 import { icon } from './icons.js';
+import { menu } from './menu.js';
 import { searchable } from './search_text.js';
 import { VIEW, typeName } from './view_records.js';
-import { emptyState, row, table, iconButton, pageHeader, loadError, searchField } from './components.js';
+import { emptyState, row, table, pageHeader, loadError, searchField } from './components.js';
 import { describeRule, zonesOf } from './rights.js';
 import { sessions } from './sessions.js';
 import { redraw, announce, state } from './state.js';
@@ -98,12 +99,11 @@ const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < ne
 const previousSecret = ({ previous_expires: end }) =>
   end && new Date(end) > new Date() && h('small.said', null, t.previousSecret(formatTime(end)));
 
-/** @param {string} text @param {string} title @param {() => void} onclick */
-const labeledButton = (text, title, onclick) =>
-  h('button.quiet.enable', { key: text, type: 'button', title, 'aria-label': title, onclick }, text);
+/** An item of the menu of a row. @param {string} text @param {string} title also names the row @param {() => void} onclick */
+const menuItem = (text, title, onclick) => h('button', { key: text, type: 'button', title, onclick }, text);
 
 /**
- * The columns of each list between the permissions and the actions, with their cells and the buttons that only this list has.
+ * The columns of each list between the permissions and the actions, with their cells and the actions that only this list has.
  * @type {Record<Kind, {columns: string[], row: (x: any) => {cells: (Kid | Kid[])[], more?: Kid | Kid[]}}>}
  */
 const listColumns = {
@@ -111,7 +111,7 @@ const listColumns = {
     columns: [t.valid],
     row: (x) => ({
       cells: [[tokenValidity(x), previousSecret(x)]],
-      more: labeledButton(t.rotate, t.rotateToken(x.name), () => openCreate('rotate', x.name)),
+      more: menuItem(t.addKind.rotate, t.rotateToken(x.name), () => openCreate('rotate', x.name)),
     }),
   },
   people: {
@@ -119,13 +119,16 @@ const listColumns = {
     row: (x) => ({
       cells: [[x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet, x.factor && t.withFactor]],
       more: [
-        labeledButton(t.addKind.reset, t.reset(x.name), () => openCreate('reset', x.name)),
-        iconButton('edit', t.changeRoleOf(x.name), () => openRoleForm(x, load), { key: 'role' }),
-        x.factor && iconButton('close', t.forgetFactor(x.name), () => removeFactor(x.name), { key: 'factor' }),
+        menuItem(t.addKind.reset, t.reset(x.name), () => openCreate('reset', x.name)),
+        menuItem(t.changeRole, t.changeRoleOf(x.name), () => openRoleForm(x, load)),
+        x.factor && menuItem(t.menuItems.forgetFactor, t.forgetFactor(x.name), () => removeFactor(x.name)),
       ],
     }),
   },
-  keys: { columns: [], row: (x) => ({ cells: [], more: iconButton('copy', t.showSecret(withoutDot(x.name)), () => showKey(x.name)) }) },
+  keys: {
+    columns: [],
+    row: (x) => ({ cells: [], more: menuItem(t.menuItems.showSecret, t.showSecret(withoutDot(x.name)), () => showKey(x.name)) }),
+  },
   rules: { columns: [], row: () => ({ cells: [] }) },
 };
 
@@ -144,18 +147,31 @@ function groupRules() {
 /** @param {{role?: string}} x a credential */
 const dependsOnRules = (x) => !x.role || x.role === 'rules';
 
-/** A rule in the row of its client. @param {Rule} r @param {string} client @param {(string | false | undefined)[]} conditions */
-function ruleLine(r, client, conditions) {
-  const name = t.ruleOf(r.id ?? 0, client);
+/** A rule in the row of its client, with the number by which the menu names it. @param {Rule} r @param {Kid[]} conditions */
+function ruleLine(r, conditions) {
   const details = [...conditions, r.view && t.inView(r.view), r.hidden && t.hidesZone].filter(Boolean).join(', ');
   return h(
     'div.rule',
     { key: r.id },
     h('div', null, t.mayIn(rulePermission(r)), ruleZone(r), details && h('span.muted', null, ` (${details})`)),
-    iconButton('edit', t.editRule(r.id ?? 0), () => openEditRule(r), { key: 'edit' }),
-    iconButton('close', t.remove(name), () => remove('rules', '', name, r), { key: 'remove' }),
+    h('small.muted', null, t.ruleNumber(r.id ?? 0)),
   );
 }
+
+/** The menu items for the rules of a row. @param {Rule[]} rules @param {string} client */
+const ruleItems = (rules, client) =>
+  rules.flatMap((r) => {
+    const id = r.id ?? 0;
+    const name = t.ruleOf(id, client);
+    return [
+      menuItem(t.editRule(id), t.editRule(id), () => openEditRule(r)),
+      menuItem(t.removeRuleNumber(id), t.remove(name), () => remove('rules', '', name, r)),
+    ];
+  });
+
+/** The only control of a row. @param {Kind} kind @param {string} name @param {...(Kid | Kid[])} items */
+const rowMenu = (kind, name, ...items) =>
+  h('div.row-menu', null, menu(`menu-${kind}-${encodeURIComponent(name)}`, { class: 'quiet', 'aria-label': t.actionsFor(name) }, ...items));
 
 /** @param {Kind} kind @param {any} x a credential @param {Rule[]} rules those to show @param {boolean} isUseless */
 function credentialRow(kind, x, rules, isUseless) {
@@ -164,16 +180,17 @@ function credentialRow(kind, x, rules, isUseless) {
   const canDisconnect = kind !== 'rules' && dependsOnRules(x) && rules.length > 0;
   const permissions = [
     isUseless ? h('span.badge.off', null, t.noPermissions) : !dependsOnRules(x) && capitalize(t.roles[x.role] ?? x.role),
-    ...rules.map((r) => ruleLine(r, name, [r.prefixes?.join(', '), r.tls && t.overTLS, !dependsOnRules(x) && t.ruleHasNoEffect])),
+    ...rules.map((r) => ruleLine(r, [r.prefixes?.join(', '), r.tls && t.overTLS, !dependsOnRules(x) && t.ruleHasNoEffect])),
     x.settings > 0 && h('div', null, t.usedBySettings(x.settings)),
   ];
-  const actions = h(
-    'div.do',
-    null,
-    canDisconnect && labeledButton(t.disconnect, t.disconnectOne(name), () => confirmDisconnect(kind, name, load)),
+  const actions = rowMenu(
+    kind,
+    name,
     more,
-    dependsOnRules(x) && iconButton('add', t.addRuleFor(name), () => openForm('rules', { who: subjectFor(kind, x) }), { key: 'add' }),
-    iconButton('remove', t.remove(name), () => remove(kind, x.name, name, x), { key: 'remove' }),
+    dependsOnRules(x) && menuItem(t.menuItems.addRule, t.addRuleFor(name), () => openForm('rules', { who: subjectFor(kind, x) })),
+    ruleItems(rules, name),
+    canDisconnect && menuItem(t.disconnect, t.disconnectOne(name), () => confirmDisconnect(kind, name, load)),
+    menuItem(t.removeButton, t.remove(name), () => remove(kind, x.name, name, x)),
   );
   return row({ key: x.name }, name, permissions, ...cells, actions);
 }
@@ -193,13 +210,14 @@ function section(kind, groups) {
     dependsOnRules(x) && !x.settings && groups.get(subjectFor(kind, x))?.length === 0 && !(hasRuleForHosts && x.name.includes('.'));
   const found = text ? all.filter((x) => searchable(x.name).includes(text) || rulesOf(x).length) : all;
   const shown = found.slice(0, maxRows);
-  const columns = kind === 'rules' ? [t.appliesTo, t.may] : [t.colName, t.may, ...listColumns[kind].columns, t.colActions];
+  const columns = kind === 'rules' ? [t.appliesTo, t.may, t.colActions] : [t.colName, t.may, ...listColumns[kind].columns, t.colActions];
   const rowOf = (/** @type {any} */ x) =>
     kind === 'rules'
       ? row(
           { key: x.name },
           x.name,
-          rulesOf(x).map((r) => ruleLine(r, x.name, [r.token && r.token !== '*' && t.tokenMissing])),
+          rulesOf(x).map((r) => ruleLine(r, [r.token && r.token !== '*' && t.tokenMissing])),
+          rowMenu(kind, x.name, ruleItems(rulesOf(x), x.name)),
         )
       : credentialRow(kind, x, rulesOf(x), isUseless(x));
   return h(

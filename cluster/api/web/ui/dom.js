@@ -24,6 +24,24 @@ export function h(tag, props, ...kids) {
   return { tag: name, props: all, kids: /** @type {Kid[]} */ (kids.flat()) };
 }
 
+/** @type {WeakMap<object, {inputs: unknown[], node: Node}>} */
+const memos = new WeakMap();
+
+/**
+ * Returns the previous description of an object while its inputs are the same, which paint then skips.
+ * @param {object} subject
+ * @param {unknown[]} inputs all that the description depends on, besides the subject
+ * @param {() => Node} describe
+ */
+export function memo(subject, inputs, describe) {
+  const previous = memos.get(subject);
+  if (previous?.inputs.every((input, i) => input === inputs[i])) return previous.node;
+
+  const node = describe();
+  memos.set(subject, { inputs, node });
+  return node;
+}
+
 /** The description each element was last painted from. @type {WeakMap<globalThis.Node, Node>} */
 const paintedFrom = new WeakMap();
 /** @type {(() => void)[]} */
@@ -84,6 +102,8 @@ function removeNode(el) {
  * @returns {Element}
  */
 function updateElement(node, old, parent) {
+  if (old && paintedFrom.get(old) === node) return old; // see memo
+
   const { tag, props, kids } = node;
   const ns = tag === 'svg' ? 'http://www.w3.org/2000/svg' : parent.namespaceURI;
   const el = old ?? document.createElementNS(ns, tag);

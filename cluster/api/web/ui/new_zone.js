@@ -1,21 +1,19 @@
-// The form for new zones, and the list of deleted zones.
+// The form for new zones.
 import { loadKeys } from './access_lists.js';
 import { keyChoices } from './choices.js';
-import { confirmAction, submitAction } from './confirm_action.js';
-import { zonePath } from './api.js';
-import { displayName, splitList } from './dns.js';
+import { submitAction } from './confirm_action.js';
+import { splitList } from './dns.js';
 import { h } from './dom.js';
-import { timeAgo, formField, formFooter, row, dialog, table, formSelect } from './components.js';
+import { formField, formFooter, dialog, formSelect } from './components.js';
 import { radioControl } from './controls.js';
 import { keepInput } from './drafts.js';
 import { openImport } from './import.js';
 import { zoneLink } from './links.js';
 import { loadServersInUse, serversField, splitServers } from './name_servers.js';
 import { formatServers, parseServer } from './setting_forms.js';
-import { redraw, announce, showDialog } from './state.js';
+import { redraw, showDialog } from './state.js';
 import * as templates from './templates.js';
-import { formatDate, t } from './text.js';
-import { list, loadZones } from './zone_list.js';
+import { t } from './text.js';
 
 const emptyForm = { source: 'empty', name: '', servers: '', proposed: '', primaries: '', key: '', at: '', why: '', busy: false };
 const form = { ...emptyForm, template: '' };
@@ -115,47 +113,5 @@ const newZoneDialog = () =>
         formSelect(form, 'key', t.tsigKey, keyChoices(form.key)),
       ],
       formFooter(form, form.source === 'import' ? t.next : t.createZone),
-    ),
-  );
-
-/** The deleted zones that can be restored. */
-export const deletedZones = () =>
-  list.deleted.length > 0 &&
-  h(
-    'details.deleted',
-    { key: 'deleted' },
-    h('summary', null, t.deletedZones(list.deleted.length)),
-    table(
-      '',
-      t.deletedZones(list.deleted.length),
-      [t.colName, t.deletedWhen, t.colActions],
-      list.deleted.map((z) =>
-        row(
-          { key: `${z.zone} ${z.serial}` },
-          displayName(z.zone),
-          [timeAgo(z.deleted), `, ${t.keptUntil(formatDate(z.until))}`],
-          h(
-            'button',
-            {
-              type: 'button',
-              onclick: () =>
-                confirmAction({
-                  title: t.undeleteTitle(displayName(z.zone)),
-                  text: t.undeleteText,
-                  button: t.undelete,
-                  method: 'POST',
-                  path: `${zonePath(z.zone)}/undelete?serial=${z.serial}`,
-                  preview: true,
-                  brief: true,
-                  done: () => {
-                    announce(t.undeleted(displayName(z.zone)));
-                    loadZones();
-                  },
-                }),
-            },
-            t.undelete,
-          ),
-        ),
-      ),
     ),
   );

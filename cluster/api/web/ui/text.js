@@ -27,11 +27,16 @@ export function relativeTime(time) {
   return t.justNow;
 }
 
+// Creating a format costs far more than using it.
+const fullTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+const date = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' });
+const minute = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit' });
+
 /** The full date and time. @param {string | number | Date} time */
-export const formatTime = (time) => new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' }).format(new Date(time));
+export const formatTime = (time) => fullTime.format(new Date(time));
 
 /** @param {string | number | Date} time */
-export const formatDate = (time) => new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' }).format(new Date(time));
+export const formatDate = (time) => date.format(new Date(time));
 
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' });
 
@@ -51,8 +56,7 @@ export const withLocalTimes = (text) =>
   text.replace(/\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (time) => (Number.isNaN(Date.parse(time)) ? time : formatTime(time)));
 
 /** A short date with hours and minutes. @param {number} time */
-export const formatMinute = (time) =>
-  new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit' }).format(time);
+export const formatMinute = (time) => minute.format(time);
 
 /** The display name of a node: "node 0" for numeric IDs. @param {string} id */
 export const nodeName = (id) => (/^\d+$/.test(id) ? `node ${id}` : id);
@@ -153,6 +157,10 @@ export const t = {
     'It lists the zones, keys and permissions that Eider can import, and changes nothing.',
   migrateNext: 'Then run it without --dry-run. For a hosted DNS service, export a zone file and import that.',
   migrateGuide: 'Migration guide',
+  zoneFilters: { role: 'Kind of zone', signing: 'DNSSEC', problem: 'Problem' },
+  zoneRoles: { '': 'All kinds', primary: 'Primary zones', secondary: 'Secondary zones', deleted: 'Deleted zones' },
+  zoneSignings: { '': 'Signed or not', signed: 'Signed', unsigned: 'Unsigned' },
+  anyHealth: 'Any status',
   noZoneFound: 'No matching zones or records',
   recordsFound: 'Records',
 
@@ -732,6 +740,9 @@ export const t = {
   previousSecret: (/** @type {string} */ until) => `The old secret is valid until ${until}.`,
   ruleNumber: (/** @type {number} */ id) => `Rule ${id}`,
   editRule: (/** @type {number} */ id) => `Edit rule ${id}`,
+  removeRuleNumber: (/** @type {number} */ id) => `Remove rule ${id}`,
+  actionsFor: (/** @type {string} */ name) => `Actions for ${name}`,
+  menuItems: { addRule: 'Add a rule', showSecret: 'Show the secret', forgetFactor: 'Remove the second factor' },
   saveRule: 'Save rule',
   ruleOf: (/** @type {number} */ id, /** @type {string} */ name) => `rule ${id} of ${name}`,
   addRuleFor: (/** @type {string} */ name) => `Add a rule for ${name}`,
@@ -741,7 +752,6 @@ export const t = {
   hidesZone: 'hidden from other clients',
   noPermissions: 'no permissions',
   usedBySettings: (/** @type {number} */ n) => `Used by ${n} ${n === 1 ? 'zone setting' : 'zone settings'}, for transfers or NOTIFY`,
-  rotate: 'Rotate',
   connect: 'Connect',
   connectClient: 'Connect a client',
   disconnect: 'Disconnect',

@@ -7,10 +7,11 @@ import { redraw } from './state.js';
 /**
  * @typedef {{name: string, serial: number, secondary?: boolean, expired?: boolean,
  * signed?: boolean, records?: number, parent?: string, states?: import('./zone_states.js').States, changed?: string}} Zone
+ * @typedef {{zone: string, serial: number, deleted: string, until: string}} DeletedZone
  */
 
 export const list = {
-  /** @type {{zone: string, serial: number, deleted: string, until: string}[]} */
+  /** @type {DeletedZone[]} */
   deleted: [],
   zones: /** @type {Zone[]} */ ([]),
   done: false,

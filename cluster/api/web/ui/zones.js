@@ -5,9 +5,10 @@ import { addRecordToZones } from './add_to_zones.js';
 import { rightsSection } from './account.js';
 import { get, download, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
-import { h } from './dom.js';
+import { deletedZones } from './deleted_zones.js';
+import { h, memo } from './dom.js';
 import { zoneLink } from './links.js';
-import { problemsLine } from './problems.js';
+import { problemsLine, problemsOf } from './problems.js';
 import * as everywhere from './record_search.js';
 import { firstSteps } from './first_steps.js';
 import { icon } from './icons.js';
@@ -15,13 +16,14 @@ import { asciiIfDifferent } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError, wrapName } from './components.js';
 import { selectControl, switchControl } from './controls.js';
-import { openNewZone, deletedZones } from './new_zone.js';
+import { openNewZone } from './new_zone.js';
 import { afterProgress } from './progress.js';
 import { isRestricted } from './rights.js';
 import { searchable } from './search_text.js';
 import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
-import { number, t } from './text.js';
+import { number, relativeTime, t } from './text.js';
+import { filterControls, filtered, loadFiltered, wantsDeleted } from './zone_filter.js';
 import { list, loadZones } from './zone_list.js';
 import { zoneStatus } from './zone_states.js';
 
@@ -34,6 +36,7 @@ addEventListener('scroll', () => longTable.onScroll(), { passive: true });
 export function load() {
   everywhere.refreshResults();
   loadZones();
+  loadFiltered();
 }
 
 let timer = 0;
@@ -237,6 +240,13 @@ const row = (z, i) =>
     h('td', { role: 'cell' }, z.changed && timeAgo(z.changed)),
   );
 
+/** A row is only described again if it has changed: the page is rendered every second. @param {Zone} z @param {number} i */
+function cachedRow(z, i) {
+  const problems = problemsOf(z.name).map((p) => p.severity + p.cause);
+  const inputs = [i, picked.has(z.name), state.session?.role, z.changed && relativeTime(z.changed), problems.join()];
+  return memo(z, inputs, () => row(z, i));
+}
+
 /** @param {Zone[]} zones */
 function table(zones) {
   const { from, to, above, below } = longTable.visibleRange(zones.length);
@@ -266,7 +276,7 @@ function table(zones) {
     h(
       'tbody',
       { key: 'rows', role: 'rowgroup' },
-      zones.slice(from, to).map((z, i) => row(z, from + i)),
+      zones.slice(from, to).map((z, i) => cachedRow(z, from + i)),
     ),
     spacer('below', below),
   );
@@ -285,36 +295,48 @@ let knownProblems = /** @type {string | null} */ (null);
 function reloadIfProblemsDiffer() {
   if (!state.cluster) return;
   const current = String((state.cluster.problems ?? []).filter((p) => p.zone).map((p) => p.code + p.zone));
-  if (knownProblems !== null && knownProblems !== current) loadZones();
+  if (knownProblems !== null && knownProblems !== current) {
+    loadZones();
+    loadFiltered();
+  }
   knownProblems = current;
 }
 
 export function zonesPage() {
   reloadIfProblemsDiffer();
   const q = list.find.trim().toLowerCase().replace(/\.$/, '');
-  const some = q ? list.zones.filter((z) => searchable(z.name).includes(q)) : list.zones;
-  const nothing = list.done && !some.length && !everywhere.results.hits.length && !(q && everywhere.results.why);
+  const { names } = filtered;
+  const hasText = (/** @type {string} */ name) => !q || searchable(name).includes(q);
+  const some = q || names ? list.zones.filter((z) => (!names || names.has(z.name)) && hasText(z.name)) : list.zones;
+  const deleted = !names || wantsDeleted() ? list.deleted.filter((z) => hasText(z.zone)) : [];
+  const isComplete = list.done && !filtered.isLoading;
+  const hasOtherResults = everywhere.results.hits.length > 0 || Boolean(q && everywhere.results.why);
+  const nothing = isComplete && !some.length && !hasOtherResults && !filtered.why;
+  const isNarrowed = Boolean(q || names);
+  const hasNoMatch = nothing && isNarrowed && !deleted.length;
   const chosen = picked.size ? some.filter((z) => picked.has(z.name)) : [];
   return h(
     'div',
     { key: 'zones' },
     pageHeader('', t.zones),
-    loadError(list.why),
+    loadError(list.why || filtered.why),
     problemsLine(),
-    (list.zones.length > 0 || !list.done) &&
+    (list.zones.length > 0 || list.deleted.length > 0 || isNarrowed || !list.done) &&
       h(
-        'div.tools',
+        'div.tools.zone-tools',
         null,
         searchField(t.zonesFind, list.find, searchZones),
-        h('p.count', { role: 'status' }, t.zonesCount(some.length, !list.done)),
-        state.session?.role === 'admin' && newZone,
+        filterControls(),
+        h('p.count', { role: 'status' }, t.zonesCount(wantsDeleted() ? deleted.length : some.length, !isComplete)),
+        state.session?.role === 'admin' && (list.zones.length > 0 || !list.done) && newZone,
       ),
     chosen.length > 0 && bulkActions(chosen),
     some.length > 0 && table(some),
+    isNarrowed && deletedZones(deleted, true),
     q && everywhere.resultsSection(),
-    nothing && !list.zones.length && isRestricted() && rightsSection(),
-    nothing && !list.zones.length && !isRestricted() && firstSteps(),
-    nothing && list.zones.length > 0 && (everywhere.results.done || q.length < 2) && emptyState(t.noZoneFound, ''),
-    !q && deletedZones(),
+    nothing && !isNarrowed && isRestricted() && rightsSection(),
+    nothing && !isNarrowed && !isRestricted() && firstSteps(),
+    hasNoMatch && (everywhere.results.done || q.length < 2) && emptyState(t.noZoneFound, ''),
+    !isNarrowed && deletedZones(deleted, false),
   );
 }
