@@ -326,17 +326,17 @@ func (r *rekey) keyReplacements(ctx context.Context) (lines []string, _ error) {
 	}
 
 	rollovers = slices.Compact(rollovers) // one rollover replaces all keys of a zone
-	return append(combineRollovers(rollovers, "--problem keys_stolen"), slices.Compact(lines)...), nil
+	rollovers = combineRollovers(rollovers, "eider zone list --problem keys_stolen | eider dnssec roll -")
+	return append(rollovers, slices.Compact(lines)...), nil
 }
 
-// combineRollovers replaces the commands for several zones by one. filter selects these zones in `eider zone list`.
-func combineRollovers(commands []string, filter string) []string {
+// combineRollovers replaces the commands for several zones by one that covers them all.
+func combineRollovers(commands []string, forAll string) []string {
 	if len(commands) <= 1 {
 		return commands
 	}
 
-	return []string{fmt.Sprintf("eider zone list %s | eider dnssec roll -  # %d zones; a key counts until its rollover has ended",
-		filter, len(commands))}
+	return []string{fmt.Sprintf("%s  # %d zones; a key counts until its rollover has ended", forAll, len(commands))}
 }
 
 // allKeyReplacements is keyReplacements for a cluster that has not recorded which keys are stolen.
@@ -347,7 +347,7 @@ func (r *rekey) allKeyReplacements(ctx context.Context) (lines []string, _ error
 			lines = append(lines, suggest.Command("eider dnssec roll %v", z.Zone))
 		}
 	}
-	lines = combineRollovers(lines, "--signed")
+	lines = combineRollovers(lines, "eider zone list --signed | eider dnssec roll -")
 
 	keys, keysErr := r.node.Keys(ctx)
 	for _, k := range keys {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -198,15 +197,20 @@ func parseKeyRoll(c *cli.Context) (k keyRollover, err error) {
 	return k, nil
 }
 
+const errRolling = command.Skipped("a key rollover is in progress")
+
 func rollKeys(ctx context.Context, c *cli.Context, node *client.Client, k keyRollover) error {
 	roll := func(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+		// This lets a repeated command continue where an interrupted one has stopped.
+		if command.ReadsZones(c) && isRolling(ctx, node, apex) {
+			return errRolling
+		}
+
 		list, err := node.RollKeys(ctx, apex, k.KeyRoll)
 
-		// This lets a repeated command continue where an interrupted one has stopped.
-		response, isResponse := errors.AsType[*client.RequestError](err)
-		isRefused := isResponse && response.Status == http.StatusConflict
-		if isRefused && command.ReadsZones(c) && isRolling(ctx, node, apex) {
-			return command.Skipped("a key rollover is in progress")
+		// An attempt whose response was lost in an election may have been applied in the meantime.
+		if err != nil && command.ReadsZones(c) && isRolling(ctx, node, apex) {
+			return errRolling
 		}
 		return printSigningStatus(c, list, err)
 	}
