@@ -7,9 +7,9 @@ import { t } from './text.js';
 
 /**
  * Aligns the menu with the right edge of its button: below it, or above it if there is much more room.
- * @param {any} event
+ * @param {any} button
  */
-function placeMenu({ currentTarget: button }) {
+function placeMenu(button) {
   const { top, bottom, right } = button.getBoundingClientRect();
   const menu = button.popoverTargetElement;
   const opensUpward = top > 2 * (innerHeight - bottom);
@@ -19,6 +19,11 @@ function placeMenu({ currentTarget: button }) {
     translate: opensUpward ? '-100% calc(-100% - 0.25rem)' : '',
   });
 }
+
+addEventListener('resize', () => {
+  const button = document.querySelector('button:has(+ .menu:popover-open)');
+  if (button) placeMenu(button);
+});
 
 addEventListener('focusin', (/** @type {any} */ e) => {
   const open = /** @type {HTMLElement | null} */ (document.querySelector('.menu:popover-open'));
@@ -31,6 +36,11 @@ addEventListener('focusin', (/** @type {any} */ e) => {
  * @param {...(Kid | Kid[])} items buttons and links
  */
 export const menu = (id, props, ...items) => [
-  h('button', { key: 'menu', type: 'button', popovertarget: id, onclick: placeMenu, ...props }, t.colActions, icon('down')),
+  h(
+    'button',
+    { key: 'menu', type: 'button', popovertarget: id, onclick: (/** @type {Event} */ e) => placeMenu(e.currentTarget), ...props },
+    t.colActions,
+    icon('down'),
+  ),
   h('div.menu', { id, popover: true, onclick: (/** @type {any} */ e) => e.currentTarget.hidePopover() }, ...items),
 ];
