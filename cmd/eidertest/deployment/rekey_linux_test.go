@@ -67,7 +67,12 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 		t.Errorf("a repeated finish must list only the zone:\n%s", out)
 	}
 	h.wantOutput("ssh ns2 eider zone list --problem keys_stolen", "example.org.")
-	if out := h.runConsole(ManualBlock(t, "stolen zone keys:")); !strings.Contains(out, "example.org.  signed") {
+	out = ""
+	for line := range strings.Lines(ManualBlock(t, "stolen zone keys:")) {
+		host, command, _ := strings.Cut(strings.TrimSpace(line), "$ ")
+		out += h.run("ssh " + host + " '" + command + "'") // both ends of the pipe run on the host
+	}
+	if !strings.Contains(out, "example.org.  signed") {
 		t.Errorf("the commands of the manual must start a rollover of example.org:\n%s", out)
 	}
 	h.run("ssh ns1 eider key accept-stolen --all --timeout 1m")

@@ -207,7 +207,7 @@ func addWaitingMoves(list *findingList, view *store.View) {
 			continue
 		}
 		if withoutTargets[member.From] && hasTargets(member.Catalog) {
-			list.add("zone_left_out", func() monitor.SecondaryFinding { return describeWaitingMove(zone.Apex, member) })
+			list.add("zone_left_out", zone.Apex, func() monitor.SecondaryFinding { return describeWaitingMove(zone.Apex, member) })
 		}
 	}
 }
