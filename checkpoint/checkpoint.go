@@ -90,12 +90,12 @@ type FSM struct {
 	options Options
 	log     *slog.Logger
 
-	wake    chan struct{} // signaled after entries were applied
-	urgent  chan struct{} // signaled when more than FoldChanges changes are waiting
-	damaged chan struct{} // signaled when the store's file was found to be damaged
-	done    chan struct{} // closed by Close
-	stopped sync.WaitGroup
-	closing sync.Once
+	wake       chan struct{} // signaled after entries were applied
+	urgent     chan struct{} // signaled when more than FoldChanges changes are waiting
+	damaged    chan struct{} // signaled when the store's file was found to be damaged
+	done       chan struct{} // closed by Close
+	goroutines sync.WaitGroup
+	closing    sync.Once
 
 	applying  applyLock // held while the state changes; store/DESIGN.md has the order of the locks
 	recording atomic.Pointer[recording]
@@ -181,7 +181,7 @@ func New(st *store.Store, o Options) (*FSM, error) {
 	f.haltIfLevelUnsupported()
 	f.loadDoubt()
 
-	f.stopped.Add(2)
+	f.goroutines.Add(2)
 	go f.runWriter()
 	go f.runVerifier()
 	return f, nil

@@ -17,7 +17,7 @@ const rewriteRetryDelay = 30 * time.Second
 // only be found at the next start, when the data is no longer in memory. Rotten reports damage
 // found elsewhere.
 func (f *FSM) runVerifier() {
-	defer f.stopped.Done()
+	defer f.goroutines.Done()
 
 	// Close interrupts a running scan.
 	ctx, cancel := context.WithCancel(context.Background())

@@ -74,7 +74,7 @@ func (f *FSM) Repair(ctx context.Context, from io.Reader, sum uint64, logs raft.
 
 // receiveVerified writes an exported state to path, and checks that it is intact and has this checksum.
 func (f *FSM) receiveVerified(path string, from io.Reader, sum uint64) error {
-	if err := f.receive(path, from); err != nil {
+	if err := f.writeFile(path, from); err != nil {
 		return fmt.Errorf("receive the data of the leader: %w", err)
 	}
 
@@ -97,8 +97,8 @@ func (f *FSM) hasSameResults(other *store.Store) bool {
 	return agreement == record.Agree && own.Index == replayed.Index
 }
 
-// receive writes a file.
-func (f *FSM) receive(path string, from io.Reader) error {
+// writeFile writes a file.
+func (f *FSM) writeFile(path string, from io.Reader) error {
 	file, err := f.options.Disk.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return err

@@ -56,7 +56,7 @@ func signal(c chan struct{}) {
 
 // runWriter writes checkpoints after enough changes or enough time, until Close is called.
 func (f *FSM) runWriter() {
-	defer f.stopped.Done()
+	defer f.goroutines.Done()
 
 	for {
 		select {
@@ -173,7 +173,7 @@ func (f *FSM) Checkpoint() error {
 // Close writes a last checkpoint and stops all goroutines. The store remains open.
 func (f *FSM) Close() error {
 	f.closing.Do(func() { close(f.done) })
-	f.stopped.Wait()
+	f.goroutines.Wait()
 
 	if err := f.Checkpoint(); err != nil {
 		return err
