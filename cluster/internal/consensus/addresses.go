@@ -34,7 +34,7 @@ type addressBook struct {
 
 func newAddressBook(res *resources, state *nodeState) *addressBook {
 	b := &addressBook{resources: res, state: state, announced: make(chan struct{}, 1)}
-	b.Book = addressbook.New(addressbook.Sources{Stored: b.stored, Hints: b.listed})
+	b.Book = addressbook.New(addressbook.Sources{Stored: b.stored, Hints: b.possibleAddresses})
 	return b
 }
 
@@ -117,9 +117,9 @@ func (b *addressBook) members() map[string]string {
 	return out
 }
 
-// listed returns every address at which another node may be, from the configuration file, from Raft and from
+// possibleAddresses returns every address at which another node may be, from the configuration file, from Raft and from
 // earlier contacts. It implements addressbook.Sources.Hints.
-func (b *addressBook) listed() (hints []addressbook.Hint) {
+func (b *addressBook) possibleAddresses() (hints []addressbook.Hint) {
 	add := func(id, address string) {
 		if id != b.id && address != b.self.RaftLoc {
 			hints = append(hints, addressbook.Hint{ID: id, Address: address})

@@ -47,8 +47,8 @@ func (c *catchUp) isActive() bool {
 	return id.Admitted && id.CatchUpTo > 0
 }
 
-// check ends the wait if the index is reached. It is called after entries were applied.
-func (c *catchUp) check() {
+// finishIfReached ends the wait if the index is reached. It is called after entries were applied.
+func (c *catchUp) finishIfReached() {
 	if !c.isDone() && c.fsm.sm.Applied() >= max(c.identity.Get().CatchUpTo, bootstrapIndex) {
 		c.finish()
 	}
@@ -74,7 +74,7 @@ func (c *catchUp) findIndex(r *raftInstance) {
 	for c.identity.Get().CatchUpTo == unknownIndex {
 		if index, err := c.reader.confirmIndex(r.ctx); err == nil {
 			c.setIndex(index)
-			c.check()
+			c.finishIfReached()
 		}
 		if !sleep.For(r.ctx, retryInterval) {
 			return

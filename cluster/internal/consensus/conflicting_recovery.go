@@ -110,8 +110,8 @@ func (c *conflictResolver) saveYielded(winner datadir.Token) {
 	}
 }
 
-// checkCaller checks whether a node that sent callHello belongs to a conflicting recovery.
-func (c *conflictResolver) checkCaller(peer peerInfo) {
+// resolveWithCaller checks whether a node that sent callHello belongs to a conflicting recovery.
+func (c *conflictResolver) resolveWithCaller(peer peerInfo) {
 	if !c.isConflicting(peer) || c.state.running.Load() == nil {
 		return
 	}

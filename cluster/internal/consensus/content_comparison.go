@@ -185,7 +185,7 @@ func (c *comparisonRound) chooseIndex(ctx context.Context, reachable map[string]
 
 // collectSums has all members compute their checksums, and returns the state and the sum of this node.
 func (c *comparisonRound) collectSums(ctx context.Context) (state record.FrozenState, sum uint64, err error) {
-	if state, err = c.content.stateAt(ctx, c.index); err != nil {
+	if state, err = c.content.takeState(ctx, c.index); err != nil {
 		return nil, 0, err
 	}
 

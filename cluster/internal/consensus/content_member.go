@@ -215,7 +215,7 @@ func (m *contentMember) handle(ctx context.Context, request contentRequest) (res
 	case stepRecord:
 		return m.recordStates(ctx, sm, request.Index)
 	case stepChecksum:
-		state, err := m.stateAt(ctx, request.Index)
+		state, err := m.takeState(ctx, request.Index)
 		if err != nil {
 			return response, err
 		}
@@ -251,8 +251,8 @@ func (m *contentMember) recordStates(ctx context.Context, sm comparableStateMach
 	return response, err
 }
 
-// stateAt returns the recorded state at an index, once the node has applied it.
-func (m *contentMember) stateAt(ctx context.Context, index uint64) (record.FrozenState, error) {
+// takeState returns the recorded state at an index, once the node has applied it.
+func (m *contentMember) takeState(ctx context.Context, index uint64) (record.FrozenState, error) {
 	sm, ok := m.node.fsm.sm.(comparableStateMachine)
 	if !ok {
 		return nil, errors.ErrUnsupported

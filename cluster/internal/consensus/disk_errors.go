@@ -86,7 +86,7 @@ func (n *Node) prepareReadOnly(o *Options) (*raftInstance, error) {
 	n.state.set(stateFailed, fmt.Sprintf("%s is on a read-only file system, so this node answers from its checkpoint, "+
 		"and neither votes nor accepts changes; check the disk, and mount it writable; "+
 		"if the problem remains, as in a container, restart the node", o.Found.ReadOnly))
-	n.retrying.Go(n.disk.restartWhenWritable)
+	n.diskLoops.Go(n.disk.restartWhenWritable)
 	return n.withoutLog(), nil
 }
 

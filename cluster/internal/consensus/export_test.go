@@ -107,7 +107,7 @@ func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 
 // RecordInvitation adds the invitation of a new voter to the history.
 func (n *Node) RecordInvitation(ctx context.Context) error {
-	return n.invitations.record(ctx, invitation.Terms{ID: "new", Role: invitation.Voter}, invitation.Open, "")
+	return n.invitations.recordStep(ctx, invitation.Terms{ID: "new", Role: invitation.Voter}, invitation.Open, "")
 }
 
 // SetLevel sets the feature level, as the first leader of an older release would.

@@ -48,7 +48,7 @@ func (n *Node) Invite(ctx context.Context, o invitation.Offer, verify func() err
 	checkTrust := in.watchTrust(cert, o.CAs)
 	o.Verify = func() error { return cmp.Or(verify(), checkTrust()) }
 
-	if err := in.record(ctx, o.Terms, invitation.Open, ""); err != nil {
+	if err := in.recordStep(ctx, o.Terms, invitation.Open, ""); err != nil {
 		return invitation.Receipt{}, err
 	}
 	if err := n.certificates.invited.add(ctx, nodecerts.Describe(o.ID, cert)); err != nil {
@@ -97,7 +97,7 @@ func (n *Node) CancelInvitation(ctx context.Context, id string) (invitation.List
 	if len(list.Invitations) == 0 {
 		return list, nil
 	}
-	return list, n.invitations.record(ctx, list.Invitations[0].Terms, invitation.Canceled, "")
+	return list, n.invitations.recordStep(ctx, list.Invitations[0].Terms, invitation.Canceled, "")
 }
 
 // check returns the certificate of the invited node, or an error if it could not join.
@@ -178,11 +178,11 @@ func (in *invitations) admit(ctx context.Context, t invitation.Terms, from strin
 
 	if t.Role != invitation.Member {
 		op := memberRequest{MemberOp: MemberOp{Kind: MemberJoin, ID: t.ID, By: t.Replaces, Vote: t.Role != invitation.NonVoter}}
-		op.Invitation.NoCAKey = t.NoCAKey // record does nothing during an upgrade
+		op.Invitation.NoCAKey = t.NoCAKey // recordStep does nothing during an upgrade
 		_, err = in.node.requestMemberOp(ctx, op)
 	}
 	if err == nil {
-		err = in.record(ctx, t, invitation.Used, from)
+		err = in.recordStep(ctx, t, invitation.Used, from)
 	}
 	if err != nil {
 		return fmt.Errorf("the cluster cannot admit node %s now: %w; see `eider cluster health` on a member, and repeat the command",
@@ -257,9 +257,9 @@ type invitationStep struct {
 	Rekey   *Rekey          `json:"rekey,omitempty"`
 }
 
-// record adds a step to the history. Only the invitation of a new node fails without a quorum: members
+// recordStep adds a step to the history. Only the invitation of a new node fails without a quorum: members
 // may need their files to regain one.
-func (in *invitations) record(ctx context.Context, t invitation.Terms, state invitation.State, from string) error {
+func (in *invitations) recordStep(ctx context.Context, t invitation.Terms, state invitation.State, from string) error {
 	n := in.node
 	if n.ClusterLevel() < record.Level9 {
 		return nil

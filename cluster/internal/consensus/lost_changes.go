@@ -43,14 +43,14 @@ func (e lostChangesError) Error() string {
 // continues without them. It outlives Raft instances, and is safe for concurrent use.
 type historyGuard struct {
 	node    *Node
-	logs    atomic.Pointer[raftlog.Store]  // opened last; it may be closed
-	refused atomic.Pointer[refusal]        // not examined yet
-	offered atomic.Pointer[progress.Terms] // of the last snapshot that was accepted
-	wake    chan struct{}                  // requests a comparison; has room for one
+	logs    atomic.Pointer[raftlog.Store]    // opened last; it may be closed
+	refused atomic.Pointer[refusedOverwrite] // not examined yet
+	offered atomic.Pointer[progress.Terms]   // of the last snapshot that was accepted
+	wake    chan struct{}                    // requests a comparison; has room for one
 }
 
-// refusal is a message of a leader that would have replaced applied entries.
-type refusal struct{ index, term uint64 }
+// refusedOverwrite is a message of a leader that would have replaced applied entries.
+type refusedOverwrite struct{ index, term uint64 }
 
 // history returns the history of this node, which is empty if it takes no part in the cluster.
 func (g *historyGuard) history() (h progress.History) {
@@ -135,7 +135,7 @@ func (g *historyGuard) requestComparison() { signal(g.wake) }
 // refuse returns the error for a leader that would replace the applied entries from index on.
 func (g *historyGuard) refuse(index uint64) error {
 	if r := g.node.state.running.Load(); r != nil { // otherwise the leader tries again
-		g.refused.Store(&refusal{index, r.raft.CurrentTerm()})
+		g.refused.Store(&refusedOverwrite{index, r.raft.CurrentTerm()})
 		g.requestComparison()
 	}
 	return lostChangesError(index)

@@ -97,7 +97,7 @@ type pollResult struct {
 	stalledSince time.Time // start of the period for which it has lacked entries and received none; zero: it does not
 }
 
-func newMembers(n *Node, mayLead func(report []byte) bool) *memberManager {
+func newMemberManager(n *Node, mayLead func(report []byte) bool) *memberManager {
 	return &memberManager{
 		peerParts: n.joiner.peerParts, settings: n.settings, proposer: n.proposer, search: n.search, joiner: n.joiner,
 		content: n.content, secondCluster: &n.secondCluster, witnesses: &n.witnesses, safe: &n.safe, propose: n.Propose, mayLead: mayLead,
@@ -261,7 +261,7 @@ func (m *memberManager) queryMembers(r *raftInstance, servers []raft.Server) *po
 			answer, err := m.pollMember(ctx, id, update, m.lastAnswers[id])
 			if err != nil {
 				if failure, _ := describeFailure(err); failure == FailureHandshake {
-					m.secondCluster.invite(ctx, m.addresses.Address(id))
+					m.secondCluster.introduceLeader(ctx, m.addresses.Address(id))
 				}
 				return
 			}

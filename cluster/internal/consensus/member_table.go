@@ -187,18 +187,18 @@ func (m *memberManager) changeTable(ctx context.Context, f func(*memberTable) er
 		return errNoTable
 	}
 
-	var planned error
+	var planErr error
 	_, err := record.Edit(ctx, "the table of members", m.propose, nil, func() (c record.Change, err error) {
-		c, planned = m.settings.planTable(f)
+		c, planErr = m.settings.planTable(f)
 		if m.settings.level() >= record.EventLevel {
 			c.By, c.Reason = memberAuthor(ctx)
 		}
-		return c, planned
+		return c, planErr
 	})
-	if err != nil && planned == nil {
+	if err != nil && planErr == nil {
 		return fmt.Errorf("change the table of members: %w", err)
 	}
-	return planned
+	return planErr
 }
 
 type memberAuthorKey struct{}

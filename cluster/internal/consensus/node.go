@@ -63,10 +63,10 @@ type Node struct {
 	measureRequests  chan struct{}        // requests a measurement of the round trips; has room for one
 	recoveryRequests chan recoveryRequest // the supervisor receives from it only while Raft runs
 
-	cancel   context.CancelFunc // ends ctx
-	done     chan struct{}      // closed when supervise returns
-	stopOnce sync.Once
-	retrying sync.WaitGroup // runs the loops of disk
+	cancel    context.CancelFunc // ends ctx
+	done      chan struct{}      // closed when supervise returns
+	stopOnce  sync.Once
+	diskLoops sync.WaitGroup // runs the loops of disk
 }
 
 // connectParts creates the parts of the node. Each comes after those that it uses.

@@ -35,8 +35,8 @@ type certificateRegistry struct {
 	invited invitedCertificates
 
 	// The version of the list and the rekey at the last closeRevoked; only the state machine uses them.
-	closedAt    []byte
-	closedRekey *Rekey
+	checkedVersion []byte
+	checkedRekey   *Rekey
 
 	mu         sync.Mutex
 	own        nodecerts.NodeCertificate
@@ -114,9 +114,9 @@ func (g *certificateRegistry) check(node string, cert *x509.Certificate) error {
 func (g *certificateRegistry) closeRevoked() {
 	version := g.Setting(record.SettingNodeCertificates)
 	rekey := g.settings.rekey()
-	if !bytes.Equal(version, g.closedAt) || rekey != g.closedRekey {
-		g.closedAt = version
-		g.closedRekey = rekey
+	if !bytes.Equal(version, g.checkedVersion) || rekey != g.checkedRekey {
+		g.checkedVersion = version
+		g.checkedRekey = rekey
 		g.port.CloseUntrusted()
 	}
 }

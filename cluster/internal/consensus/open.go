@@ -29,7 +29,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	}
 
 	n.content = newContentMember(n, o.Release)
-	n.members = newMembers(n, o.MayLead) // before prepare, which passes the parts to the first instance
+	n.members = newMemberManager(n, o.MayLead) // before prepare, which passes the parts to the first instance
 	n.SetAutoJoin(o.Config.AutoJoin)
 
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -38,7 +38,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		n.cancel()
 		return nil, err
 	}
-	n.catchUp.check()
+	n.catchUp.finishIfReached()
 
 	n.createPort(&o)
 	if err := n.listen(o); err != nil {
@@ -47,8 +47,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		return nil, errors.Join(err, r.close(), n.fsm.hint.Close())
 	}
 
-	n.retrying.Go(n.disk.retryWrites)
-	go n.supervise(r) // closes r and the port, and waits for n.retrying
+	n.diskLoops.Go(n.disk.retryWrites)
+	go n.supervise(r) // closes r and the port, and waits for n.diskLoops
 	return n, nil
 }
 
@@ -330,6 +330,6 @@ func (n *Node) replayUpToGap(r *raftInstance) {
 func (n *Node) setStateMachine(sm StateMachine, hint *raftlog.Hint) {
 	n.fsm = &fsm{
 		sm: sm, hint: hint, snaps: n.snaps, log: n.log, activity: n.activity,
-		onApplyStop: n.state.setApplyStopped, onProgress: n.catchUp.check,
+		onApplyStop: n.state.setApplyStopped, onProgress: n.catchUp.finishIfReached,
 	}
 }

@@ -330,7 +330,7 @@ func (f *peerFinder) sendHello(ctx context.Context, address string, m port.Metho
 
 // onHello answers callHello, by which a node looks for its cluster or announces its address.
 func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo {
-	n.conflicts.checkCaller(peer) // first, since the response includes whether this node yielded
+	n.conflicts.resolveWithCaller(peer) // first, since the response includes whether this node yielded
 	n.members.observeOlderRelease(peer)
 	n.guard.observeHello(peer)
 	n.peers.boundPeers.observe(peer)

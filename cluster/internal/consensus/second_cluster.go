@@ -32,7 +32,7 @@ import (
 // For example, A bootstraps a cluster, and B and C join it. Then A loses its disk:
 //
 //  1. A's configuration lists only A, so it bootstraps again and leads an empty cluster.
-//  2. B, now the leader of B and C, fails in the handshake with A, and sends it a hello (invite).
+//  2. B, now the leader of B and C, fails in the handshake with A, and sends it a hello (introduceLeader).
 //  3. A sees another founding, and notes B as a suspect (observeHello).
 //  4. A queries B, and learns that B leads three voters, including A (querySuspects).
 //  5. A yields: it refuses changes (only_voter.go). If it has accepted none (user_changes.go), it also
@@ -58,9 +58,9 @@ type secondClusterResolver struct {
 	rejectedAt time.Time
 }
 
-// invite gives the leader's address to a member whose handshake has failed. After the loss of its
+// introduceLeader gives the leader's address to a member whose handshake has failed. After the loss of its
 // disk, the member may know no other node.
-func (sc *secondClusterResolver) invite(ctx context.Context, address string) {
+func (sc *secondClusterResolver) introduceLeader(ctx context.Context, address string) {
 	local := sc.node.peers.localInfo()
 	local.History = progress.History{}
 
@@ -196,7 +196,7 @@ func (sc *secondClusterResolver) screenHandshake(id, host string) error {
 	sc.rejectedID = id
 	sc.rejectedAt = time.Now()
 
-	// Leaders up to release 1.0.0 do not call invite, so their handshakes are the only sign of them. These
+	// Leaders up to release 1.0.0 do not call introduceLeader, so their handshakes are the only sign of them. These
 	// lack the port, but the nodes of most clusters use the same one.
 	ownAddress := sc.node.self.RaftLoc
 	_, ownPort, _ := net.SplitHostPort(ownAddress) // the configuration was validated

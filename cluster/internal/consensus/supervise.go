@@ -45,7 +45,7 @@ func (n *Node) supervise(r *raftInstance) {
 	n.port.Close()
 
 	// retryWrites uses the commit hint, so it must end first.
-	n.retrying.Wait()
+	n.diskLoops.Wait()
 	err = errors.Join(err, n.fsm.hint.Close())
 
 	n.state.set(stateStopped, "")

@@ -95,13 +95,13 @@ func (m *memberManager) transferToFullNode(r *raftInstance, reports map[string][
 		m.log.Info("witness transferred leadership to a full node")
 	} else if r.ctx.Err() == nil && r.raft.State() == raft.Leader {
 		m.log.Warn("failed to transfer leadership", slog.Any("err", err))
-		m.restartCatchUp(successors) // an attempt delays changes, so do not repeat it with each poll
+		m.resetKeptUp(successors) // an attempt delays changes, so do not repeat it with each poll
 	}
 }
 
-// restartCatchUp makes nodes count as caught up only after they have kept up for another
+// resetKeptUp makes nodes count as caught up only after they have kept up for another
 // Tuning.Stable.
-func (m *memberManager) restartCatchUp(servers []raft.Server) {
+func (m *memberManager) resetKeptUp(servers []raft.Server) {
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
 	for _, s := range servers {
