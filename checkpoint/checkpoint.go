@@ -22,6 +22,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// The store and some released names have other words for the terms of this package. To *fold* is to write a
+// checkpoint. *Dirty* or *unfolded* changes are those since the last one, and the *durable* state is the one
+// in it. A *rotten* file is a damaged one.
+
 // Level is the highest feature level of log entries that this release can apply. An entry with a
 // higher level stops this node's state machine, since skipping it would make the node diverge.
 const Level = record.Level11 //chaos:level
@@ -40,7 +44,8 @@ type Options struct {
 	// FoldChanges is the number of changes since the last checkpoint that triggers the next one
 	// immediately.
 	FoldChanges int
-	// FoldAge is the maximum time between a change and the next checkpoint.
+	// FoldAge is the time between a change and the next checkpoint. It is extended if checkpoints take long
+	// (writeDelay).
 	FoldAge time.Duration
 	// Observe is called after a batch of entries is visible in views, on the goroutine that applies
 	// entries. zones contains the changed zones; consecutive changes of a zone are combined, with
@@ -90,29 +95,29 @@ type FSM struct {
 	options Options
 	log     *slog.Logger
 
-	wake       chan struct{} // signaled after entries were applied
-	urgent     chan struct{} // signaled when more than FoldChanges changes are waiting
-	damaged    chan struct{} // signaled when the store's file was found to be damaged
-	done       chan struct{} // closed by Close
-	goroutines sync.WaitGroup
+	wake       chan struct{}  // signaled after entries were applied
+	urgent     chan struct{}  // signaled when at least FoldChanges changes are waiting
+	damaged    chan struct{}  // signaled when the store's file was found to be damaged
+	done       chan struct{}  // closed by Close
+	goroutines sync.WaitGroup // runWriter and runVerifier
 	closing    sync.Once
 
-	applying  applyLock // held while the state changes; store/DESIGN.md has the order of the locks
-	recording atomic.Pointer[recording]
+	applying  applyLock                 // held while the state changes; taken before writeMu (store/DESIGN.md, Locks)
+	recording atomic.Pointer[recording] // nil unless the nodes are comparing their data (recorded_states.go)
 
 	writeMu   sync.Mutex    // held while writing a checkpoint
 	written   chan struct{} // closed and replaced after each attempt to write a checkpoint
 	writtenMu sync.Mutex    // protects written
 
-	complete      atomic.Pointer[CompleteFunc]
+	complete      atomic.Pointer[CompleteFunc]         // set by CompleteBy
 	configuration atomic.Pointer[decodedConfiguration] // of the latest checkpoint for which metadata was requested
 
 	isFileInDoubt atomic.Bool // see doubtFile
 
-	halted       atomic.Pointer[haltError]
+	halted       atomic.Pointer[haltError] // why entries are no longer applied, or nil; never reset
 	stats        counters
-	writeErr     atomic.Pointer[error]
-	lastDuration atomic.Int64 // duration of the last checkpoint in nanoseconds
+	writeErr     atomic.Pointer[error] // result of the last attempt to write the store's file
+	lastDuration atomic.Int64          // duration of the last checkpoint in nanoseconds
 }
 
 type haltError struct{ err error }
@@ -216,7 +221,9 @@ func (f *FSM) Stats() Stats {
 // Applied returns the index of the last entry in the store's current view.
 func (f *FSM) Applied() uint64 { return f.store.Applied() }
 
-// CompleteFunc adds changes to an entry before a leader proposes it (batch.Completer).
+// CompleteFunc adds changes, such as signatures, to an entry before a leader proposes it. The entry consists
+// of the first n of changes, followed by more. time is that of the entry in Unix nanoseconds. batch.Completer
+// has the full contract.
 type CompleteFunc func(changes [][]byte, time int64) (n int, more [][]byte, err error)
 
 // CompleteBy sets the function that completes entries of this leader.
@@ -231,7 +238,8 @@ func (f *FSM) Complete(changes [][]byte, time int64) (n int, more [][]byte, err 
 	return (*fn)(changes, time)
 }
 
-// Requests implements cluster.StateMachine.
+// Requests returns the number of changes with an ID ever processed, and how many of the latest results are
+// remembered for retries. It implements batch.StateMachine.
 func (f *FSM) Requests() (decided uint64, remembered int) { return f.store.Requests() }
 
 // CheckpointSum returns the index of the latest checkpoint and the checksum of its content.

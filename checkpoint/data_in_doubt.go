@@ -9,6 +9,10 @@ import (
 	"github.com/eider-dns/eider/store/disk"
 )
 
+// The data of a node is *in doubt* once the state in memory has contradicted the store's file or its index of
+// names. The node keeps answering queries, but sends no snapshots. A repair or a received snapshot ends that.
+// So does a restart, unless doubtFile exists.
+
 // doubtFile exists while the store's file is one that was written from damaged memory. Such a file
 // passes all checks, so a restart would otherwise hide the damage.
 const doubtFile = "store-in-doubt"
@@ -30,7 +34,8 @@ func (f *FSM) doubtPath() string {
 	return path
 }
 
-// loadDoubt restores the doubt of an earlier process, unless its file is gone.
+// loadDoubt restores the doubt of an earlier process, unless the store's file has been removed since, so that
+// the store is empty.
 func (f *FSM) loadDoubt() {
 	if _, err := os.Lstat(f.doubtPath()); err != nil {
 		return

@@ -47,6 +47,7 @@ func (f *FSM) runVerifier() {
 		}
 
 		job.StepIO(f.store.Durable().Entries)
+		// Scrub reads the file in place. After a report, the stricter check of a whole copy decides.
 		var err error
 		if wasReported {
 			err = f.verifyFile()

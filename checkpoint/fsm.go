@@ -284,9 +284,9 @@ func (s fsmSnapshot) Persist(to raft.SnapshotSink) error {
 
 func (fsmSnapshot) Release() {}
 
-// Apart implements batch.Separator. It reports whether two lists of signing changes have no zone in
-// common, since signatures of different zones are independent. A change whose zone is unknown may
-// concern any zone.
+// Apart reports whether two lists of signing changes have no zone in common, since signatures of different
+// zones are independent. A change whose zone is unknown may concern any zone. It implements
+// batch.IndependenceChecker: more was added to the next entry, and others to entries that are still pending.
 func (f *FSM) Apart(more, others [][]byte) bool {
 	const unknownZone record.Name = ""
 

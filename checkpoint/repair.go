@@ -97,7 +97,7 @@ func (f *FSM) hasSameResults(other *store.Store) bool {
 	return agreement == record.Agree && own.Index == replayed.Index
 }
 
-// writeFile writes a file.
+// writeFile creates or overwrites the file at path with everything in from. It does not sync it.
 func (f *FSM) writeFile(path string, from io.Reader) error {
 	file, err := f.options.Disk.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {

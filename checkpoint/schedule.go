@@ -113,12 +113,14 @@ func (f *FSM) writeDelay() time.Duration {
 	return max(f.options.FoldAge, min(maxWriteDelay, writeDelayFactor*time.Duration(f.lastDuration.Load())))
 }
 
-// writeCheckpoint durably writes all applied changes to the store's file.
+// writeCheckpoint durably writes all applied changes to the store's file. reached is the position of a Raft
+// snapshot, which may be after the last applied entry. If it is zero, the checkpoint ends at that entry.
 func (f *FSM) writeCheckpoint(reached store.LogPosition) error {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
 
 	job := f.options.Jobs.Add("writing a checkpoint")
+	// StepIO marks the job as busy, with a time limit that grows with the number of keys.
 	job.StepIO(max(f.store.KeyCount(), f.store.Durable().Entries))
 	defer job.End() // Stats reports errors
 
@@ -190,6 +192,7 @@ func (f *FSM) Close() error {
 	return nil
 }
 
+// reportFailure passes an error to Options.Failed. It ignores nil.
 func (f *FSM) reportFailure(err error) {
 	if err != nil && f.options.Failed != nil {
 		f.options.Failed(err)

@@ -226,7 +226,8 @@ func (s *Snapshots) openReceived(id string) (*raft.SnapshotMeta, io.ReadCloser, 
 	return meta, &receivedSnapshot{File: file, meta: m}, nil
 }
 
-// install replaces the store's file by a verified snapshot, unless the store has newer data.
+// install replaces the store's file by a verified snapshot, unless the store has at least as much. The caller
+// holds f.applying.
 func (f *FSM) install(r *receivedSnapshot) (err error) {
 	path := r.Name()
 	defer func() {
@@ -278,6 +279,7 @@ func (f *FSM) replaceStore(path string) error {
 
 func (f *FSM) receivedPath(id string) string { return filepath.Join(f.options.Dir, id+receivedSuffix) }
 
+// removeLeftovers removes the files of snapshots and repairs that an earlier process did not install.
 func (f *FSM) removeLeftovers() error {
 	entries, err := os.ReadDir(f.options.Dir) // filepath.Glob would interpret "[" in the path as a pattern
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
