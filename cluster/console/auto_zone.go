@@ -52,6 +52,7 @@ func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool
 // mistake, it mentions auto_zone.
 func (c *Console) explainNoZone(res record.Result, ops []record.Op) record.Result {
 	explained := diagnose.ExplainNoZone(c.Reader, res, ops)
+	// If ExplainNoZone has extended the reason, it has found a probable mistake.
 	if res.Cause != record.CauseNoZone || explained.Reason != res.Reason || c.AutoZone.Load() {
 		return explained
 	}
@@ -79,7 +80,7 @@ func registrableDomain(name record.Name) record.Name {
 	}
 
 	text := strings.TrimSuffix(name.Lower().String(), ".")
-	if strings.Contains(text, `\`) {
+	if strings.Contains(text, `\`) { // publicsuffix would split a label at an escaped dot
 		return name.Lower()
 	}
 

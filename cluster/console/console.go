@@ -94,8 +94,8 @@ type Line struct {
 	TooLong bool
 }
 
-// readBatch waits for a line and returns it with up to maxBatch complete lines that are already
-// buffered. If reading fails, it discards the incomplete line, which could have a wider effect than
+// readBatch waits for a line and returns it with the complete lines that are already buffered, at most
+// maxBatch in total. If reading fails, it discards the incomplete line, which could have a wider effect than
 // the complete one.
 func readBatch(in *bufio.Reader) ([]Line, error) {
 	var batch []Line

@@ -70,6 +70,7 @@ func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 		}
 
 		size += estimatedSize(&change.ops[0])
+		// Most lines have the zone of the previous one, which is in the map already.
 		if id != b.lastZone || n == 0 {
 			zones[id] = true
 		}
@@ -99,7 +100,7 @@ func estimatedSize(op *record.Op) int {
 }
 
 // classify returns the zone ID of a change and its kind, unbatchedZone if the change cannot be
-// combined with others.
+// combined with others. The ID is 0 if no zone was found, or none was looked up.
 func (b *lineBatcher) classify(change *pendingChange) (id uint32, kind zoneKind) {
 	op := &change.ops[0]
 	isSingleRecordOp := len(change.ops) == 1 && !change.setsTTL && op.Kind.ChangesRecords()
@@ -133,6 +134,7 @@ func needsOwnChange(t record.Type) bool {
 	return t == record.TypeSOA || isForSigning || t.Local()
 }
 
+// zoneKindOf returns the kind of a zone. apexKey is the store key of its apex.
 func zoneKindOf(view operator.Reader, zone record.ZoneRef, apexKey []byte) zoneKind {
 	apex, err := record.NameFromKey(apexKey)
 	if err != nil {

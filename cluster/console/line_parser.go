@@ -211,8 +211,11 @@ func parseTTL(s string, note func(string)) (record.Op, error) {
 		return record.Op{}, cmp.Or(err, fmt.Errorf("invalid TTL %q; %w", operator.Truncate(ttl), errNoTTL))
 	}
 
-	op := record.AddOp("", rr.Owner, t, rr.TTL)                                         // without records, which setTTL adds
-	if v, inView := record.SplitInView(rr.Data); inView && rr.Type == record.TypeView { // records of a view contain their own TTL
+	op := record.AddOp("", rr.Owner, t, rr.TTL) // without records, which setTTL adds
+
+	// The records of a view are stored inside VIEW records, each with its own TTL. One without data sets only
+	// the TTL (record.MergeInViews), so this op is complete.
+	if v, inView := record.SplitInView(rr.Data); inView && rr.Type == record.TypeView {
 		v.Type = t
 		v.RData = nil
 		op.Type = record.TypeView
@@ -238,9 +241,9 @@ func withoutComment(s string) string {
 // maxVerbDistance is the maximum edit distance at which a misspelled verb is recognized.
 const maxVerbDistance = 2
 
-// suggestVerb returns the verb that an unknown first word probably means, and the end of the error
-// message. Recognizing BEGIN matters most, since the following lines must be applied together or
-// not at all.
+// suggestVerb returns the end of the error message for an unknown first word. v is verbBegin if the word
+// probably means BEGIN, and otherwise verbNone. Only BEGIN is treated as if it were recognized, since the
+// following lines must be applied together or not at all.
 func suggestVerb(line, word string) (v verb, suggestion string) {
 	letters := strings.ToUpper(strings.Map(func(r rune) rune {
 		if isASCIILetter(r) {
@@ -249,9 +252,11 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 		return -1
 	}, word))
 
+	// The whole line may be a record without a verb.
 	if _, err := zonefile.ParseRR(line, zonefile.LineOptions{}); err == nil {
 		return verbNone, `; did you mean "ADD: ` + operator.Truncate(line) + `"?`
 	}
+
 	switch {
 	case strings.ContainsRune(word, '.'):
 		return verbNone, ""

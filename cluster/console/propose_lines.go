@@ -53,6 +53,7 @@ func (c *Console) proposePending(ctx context.Context, pending []*pendingChange) 
 			changeGroup(pending).respond(formatError(err))
 			return
 		case operator.Unknown:
+			// The remaining lines were never sent, so they are certainly not done, which ErrNoLeader says.
 			changeGroup(pending).respond(formatError(fmt.Errorf("%w: the outcome of the preceding lines is unknown", operator.ErrNoLeader)))
 			return
 		}
@@ -95,7 +96,7 @@ func (g changeGroup) change() *record.Change {
 		ops[i] = pending.ops[0]
 	}
 	c := newChange(g[0].author, ops)
-	c.Each = true
+	c.Each = true // each op succeeds or fails on its own
 	return c
 }
 
@@ -132,7 +133,7 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 	created := createdZones{console: c}
 	defer created.close()
 	for i, group := range proposed {
-		if i >= len(results) || results[i].Status == 0 {
+		if i >= len(results) || results[i].Status == 0 { // it has no result
 			group.respond(formatError(cmp.Or(err, operator.ErrNoResult)))
 			continue
 		}
@@ -270,6 +271,7 @@ func (c *createdZones) notes(res record.Result, ops []record.Op) (notes []string
 			c.reported = make(map[record.Name]bool)
 		}
 
+		// Only the oldest element of the history is needed.
 		for d := range c.view.History(apex) {
 			if d.Start && d.Index == res.Index {
 				c.reported[apex] = true

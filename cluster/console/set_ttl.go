@@ -66,7 +66,7 @@ func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, vi
 		pre.Kind = record.PreRRsetAbsent
 	}
 	c.Pre = append(c.Pre, pre)
-	op.Data = data[:1]
+	op.Data = data[:1] // any one record sets the TTL of the whole RRset
 
 	if !record.Claimable(op.Type, atApex) {
 		return true
@@ -86,7 +86,7 @@ func keepAttributes(op *record.Op, data [][]byte, view operator.Reader, apex rec
 		op.Data = data
 		return
 	}
-	op.Flags |= record.OpIfAbsent
+	op.Flags |= record.OpIfAbsent // on an OpAdd, it means that existing records keep their owners and leases
 }
 
 // applyToRRset returns the records of an RRset of type t after an op on the same name.
