@@ -18,6 +18,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Other nodes have three kinds of addresses:
+//
+//   - The *stored* address is the one in Raft's configuration. It is a placeholder if another member has
+//     taken it (moveMember).
+//   - An *announced* address was reported in a hello or a poll, and is only a hint.
+//   - The address that this node dials (Book.Address) is the stored one, unless a search has found the
+//     member elsewhere (member_search.go).
+//
+// A *hint* is any address that is worth trying, with the ID of the node that is expected there, if known.
+
 // maxAddress is the maximum length of an address that another node sends, in bytes.
 const maxAddress = 300
 
@@ -87,7 +97,8 @@ func (n *Node) Alone() bool { return n.addresses.isAlone() }
 func (b *addressBook) isAlone() bool {
 	id := b.identity.Get()
 
-	// Only a leader certainly has the latest configuration.
+	// id.Nodes shows that this node has had peers. Only a leader can rule out that they are still members,
+	// since only it certainly has the latest configuration.
 	if r := b.state.running.Load(); len(id.Nodes) > 0 && (r == nil || r.raft.State() != raft.Leader) {
 		return false
 	}
@@ -96,6 +107,7 @@ func (b *addressBook) isAlone() bool {
 		return len(s) == 1 && string(s[0].ID) == b.id
 	}
 
+	// There is no configuration of Raft yet, so the configuration file decides.
 	return len(b.config.Nodes) == 1 && len(b.config.Join) == 0 && len(id.PreRecoveryPeers) == 0
 }
 
@@ -117,8 +129,8 @@ func (b *addressBook) members() map[string]string {
 	return out
 }
 
-// possibleAddresses returns every address at which another node may be, from the configuration file, from Raft and from
-// earlier contacts. It implements addressbook.Sources.Hints.
+// possibleAddresses returns every address at which another node may be, from the configuration file, from
+// Raft and from earlier contacts. It implements addressbook.Sources.Hints.
 func (b *addressBook) possibleAddresses() (hints []addressbook.Hint) {
 	add := func(id, address string) {
 		if id != b.id && address != b.self.RaftLoc {
@@ -133,7 +145,8 @@ func (b *addressBook) possibleAddresses() (hints []addressbook.Hint) {
 		add(node.ID, node.RaftLoc)
 	}
 
-	// If the configuration names other nodes, the operator may have replaced the inviting cluster.
+	// The inviter is a member that has called this node (secondClusterResolver.observeHello). If the configuration
+	// file names other nodes, the operator may have replaced the inviter's cluster.
 	followsCaller := len(hints) == 0 || b.config.NoBootstrap
 	if leader := b.inviter.Load(); leader != nil && followsCaller && !b.identity.Get().Admitted {
 		add(leader.ID, leader.Address)

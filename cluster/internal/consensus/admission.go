@@ -137,6 +137,7 @@ func (m *memberManager) checkExpected(ctx context.Context, r *raftInstance, loca
 		return errMembersNotInitialized
 	}
 
+	// A node that has lost its log reports the founding of the state that it still has.
 	if peer.State == helloWaiting {
 		if m.checkHistory(peer) == nil {
 			peer.Founding = t.table.Founding // the founding before the recovery was a different one
@@ -191,6 +192,8 @@ func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) erro
 		return nil
 	}
 
+	// The caller precedes the counted disk if it is still a member with its own log, if it holds the files of yet
+	// another disk, or if it calls from another address with a certificate that is older than the member's.
 	isFormerMember := isCounted && peer.isMember() && !m.hasMissedAdmission(peer)
 	holdsSupersededFiles := isCounted && peer.Former != (datadir.Token{}) && peer.Former != counted
 	hasOlderCertificate := !peer.isMember() && peer.Address != stored && peer.connection.Issued.Before(m.certificates.issuedAt(peer.ID))

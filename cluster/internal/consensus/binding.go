@@ -15,8 +15,9 @@ import (
 )
 
 // From record.BoundDiskLevel on, the leader binds each server to its disk (bound_disks.go). It takes the
-// disks from its list. That is right at every possible leader, because the level only rises while all
-// members have stored the same list, and no member changes until all servers are bound.
+// disks from the list in its identity (unbound_servers.go). That is right at every possible leader, because
+// the level only rises while all members have stored the same list, and no member changes until all servers
+// are bound.
 
 // bindsServers reports whether the applied feature level has bound servers.
 func (m *memberManager) bindsServers() bool {

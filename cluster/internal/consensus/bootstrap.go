@@ -71,10 +71,11 @@ func (b *bootstrapper) tryConfigured(r *raftInstance, local peerInfo, answers ma
 		}
 		peer, ok := answers[node.ID]
 		switch {
-		case !ok:
+		case !ok: // it has not responded
 		case peer.Cluster != local.Cluster:
 			foreign = node.ID
 		case peer.State == helloEmpty || peer.State == helloFresh:
+			// A fresh node has only the first entry, which this node is about to write, too.
 			ready++
 		}
 	}
@@ -233,7 +234,7 @@ func (b *bootstrapper) chooseList(local peerInfo, answers map[string]peerInfo) (
 			mismatch = fmt.Sprintf("; node %s belongs to cluster %q", id, peer.Name)
 		case peer.BootstrapList.Valid(local.Name) && peer.BootstrapList.Has(local.ID, local.Incarnation):
 			return peer.BootstrapList, ""
-		case peer.State != helloEmpty || peer.BootstrapList != nil:
+		case peer.State != helloEmpty || peer.BootstrapList != nil: // it has data, or has agreed to another list
 		case peer.Expect != local.Expect:
 			mismatch = fmt.Sprintf("; node %s expects %d nodes, this one %d", id, peer.Expect, local.Expect)
 		default:

@@ -78,7 +78,8 @@ func (b *addressBook) isSelfBound(own datadir.Token) bool {
 	return ok && disk == own
 }
 
-// countsDisk implements replication.Options.CountsDisk.
+// countsDisk reports whether a response from a disk counts for a server. disk is "" if it was unknown when
+// the message was sent. It implements replication.Options.CountsDisk.
 func (r *raftInstance) countsDisk(id raft.ServerID, disk string) bool {
 	if !r.isRunning() {
 		return false
@@ -124,7 +125,7 @@ func (f *peerFinder) admitDisk(h *port.Hello) error {
 
 	// This node may have missed the admission of the caller, which may need its vote or be its leader.
 	// That is safe, since the caller counts the responses by its own configuration.
-	isIncoming := h.Local != ""
+	isIncoming := h.Local != "" // only accepted connections have it
 	if shown, ok := f.boundPeers.find(h); ok && isIncoming && f.isOfCluster(shown) {
 		return nil
 	}
@@ -182,8 +183,8 @@ func (b *boundPeers) hasNode(id string) bool {
 	return false
 }
 
-// checkCaller returns an error if a call is reserved for disks that this node counts. A connection may
-// be from an unexpected disk, or may have outlived its disk's membership.
+// checkCaller returns an error if a call is reserved for the disks that this node counts, and comes from
+// another one. A connection may be from an unexpected disk, or may have outlived its disk's membership.
 func (n *Node) checkCaller(from port.Hello, m port.Method) error {
 	switch m {
 	case callHello, callAdmit, callCheckHistory: // for any node

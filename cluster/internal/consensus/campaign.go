@@ -143,22 +143,23 @@ func (r *raftInstance) querySilentVoter(ctx context.Context, id raft.ServerID) *
 }
 
 // canWin reports whether a majority of the voters has lost contact with the leader and would vote
-// for a node with the local log. yields reports whether another voter should start the election
-// instead.
+// for node id, whose log local describes. yields reports whether another voter should start the election
+// instead: the longer log decides, then the higher priority, then the lower ID. list contains the responses
+// of the other voters, and now is the time at which the heartbeat timeout of this node expires.
 func canWin(
 	id string, local leaderSilence, voters int, list []silentVoter, now time.Time, timeout, roundTrip time.Duration,
 ) (hasMajority, yields bool) {
 	votes := 1
 	for _, voter := range list {
 		if now.Sub(voter.since) < time.Duration(silentFraction*float64(timeout)) {
-			continue
+			continue // it may still have a leader
 		}
 
 		switch {
 		case voter.isBehind(local):
 			votes++
 		case local.isBehind(voter.leaderSilence):
-			yields = true
+			yields = true // it would not vote for a shorter log
 		case voter.Priority != 0 && voter.Priority != local.Priority:
 			votes++
 			yields = yields || voter.Priority > local.Priority

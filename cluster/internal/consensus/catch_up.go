@@ -57,6 +57,9 @@ func (c *catchUp) finishIfReached() {
 func (c *catchUp) finish() { c.once.Do(func() { close(c.done) }) }
 
 // beginAfterLostStore sets the index for a member that has only its log. Call it before the replay.
+//
+// The index is the one that the node had applied, according to the commit hint. Without a hint, a leader
+// must supply it (findIndex). A higher index from an interrupted catch-up stays.
 func (c *catchUp) beginAfterLostStore() {
 	if id := c.identity.Get(); id.Admitted && c.fsm.sm.Applied() == 0 {
 		c.setIndex(max(id.CatchUpTo, cmp.Or(c.fsm.hint.Read(), unknownIndex)))

@@ -30,8 +30,28 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// The package uses these terms throughout:
+//
+//   - A *disk* is the data directory of a node together with its log. Its random ID is the *incarnation*.
+//     A node that loses its log keeps its node ID, but gets a new incarnation.
+//   - A node *counts* a disk if it takes that disk for the member with its ID (bound_disks.go). A disk that
+//     was permanently removed is *fenced*.
+//   - The *identity* is the file in which a node keeps what it knows outside the log (datadir.Identity).
+//   - A *server* is an element of Raft's *configuration*. The field config is the configuration file instead.
+//   - The *table of members* is replicated state with the nodes that may join or vote (member_table.go).
+//   - A *checkpoint* is the state that the state machine has written to disk. Raft calls it a snapshot.
+//   - A *hello* is an exchange of peerInfo, which also works between non-members (peer_info.go). A *poll* is
+//     the leader's periodic query of all members (member_manager.go).
+//   - The *epoch* increases whenever an operator recovers a cluster that has lost its majority (recover.go).
+//
+// Start with open.go and supervise.go for the life of a node, and with propose.go for that of a change.
+// node.go lists the parts, and DESIGN.md has the states of a node and the files by topic.
+
 // StateMachine applies committed entries. Raft calls it from one goroutine. For a command,
 // ApplyBatch returns a []record.Result with one result for each change of the entry, or an error.
+//
+// Type assertions find its optional abilities, such as settingReader and chainedStateMachine.
+// checkpoint.FSM has all of them.
 type StateMachine interface {
 	raft.BatchingFSM
 	// Applied returns the index of the last command or configuration applied, even if a snapshot
@@ -63,7 +83,8 @@ var (
 	ErrDamaged = datadir.ErrDamaged
 )
 
-// Options configures a node. ID, Config, StateMachine and Snapshots are required.
+// Options configures a node. ID and Config are required, and so are StateMachine and Snapshots unless Load
+// sets them.
 type Options struct {
 	ID           string
 	Config       *config.Config

@@ -43,8 +43,8 @@ type conflictResolver struct {
 	latest atomic.Pointer[timedReport] // of a recovery that yields to this one, or nil
 }
 
-// isConflicting reports whether a node belongs to another recovery with the same epoch and
-// has not yielded.
+// isConflicting reports whether a node belongs to another recovery with the same epoch, and neither it nor
+// this node has yielded.
 func (c *conflictResolver) isConflicting(peer peerInfo) bool {
 	local := c.identity.Get()
 	otherRecovery := peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery != local.Recovery
@@ -110,7 +110,8 @@ func (c *conflictResolver) saveYielded(winner datadir.Token) {
 	}
 }
 
-// resolveWithCaller checks whether a node that sent callHello belongs to a conflicting recovery.
+// resolveWithCaller resolves a conflict with the recovery of a node that has sent callHello, if there is one.
+// If this node yields, it stops Raft.
 func (c *conflictResolver) resolveWithCaller(peer peerInfo) {
 	if !c.isConflicting(peer) || c.state.running.Load() == nil {
 		return

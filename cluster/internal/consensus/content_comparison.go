@@ -47,7 +47,7 @@ type contentComparer struct {
 
 	// Owned by the goroutine that has set isRunning.
 	notBefore    time.Time
-	previous     comparison.Result
+	previous     comparison.Result // a member is only repaired if it has also differed in this comparison
 	previousTerm uint64
 }
 
@@ -75,7 +75,7 @@ func (c *contentComparer) start(reachable map[string]Status) {
 	})
 }
 
-// comparisonRound is one comparison. Element i of servers and members belongs to the same node.
+// comparisonRound is one comparison. Its steps fill in members, which has one element for each server.
 type comparisonRound struct {
 	*resources
 	content  *contentMember

@@ -233,6 +233,7 @@ func (m *contentMember) handle(ctx context.Context, request contentRequest) (res
 	return response, fmt.Errorf("%w: unknown step %q", errInvalidCall, request.Step)
 }
 
+// recordStates performs stepRecord.
 func (m *contentMember) recordStates(ctx context.Context, sm comparableStateMachine, first uint64) (contentResponse, error) {
 	// This comes first: a repair that ends in between must not leave the replaced state in the recording.
 	m.mu.Lock()
@@ -243,7 +244,7 @@ func (m *contentMember) recordStates(ctx context.Context, sm comparableStateMach
 	ctx, cancel := context.WithTimeout(ctx, contentCallTimeout)
 	defer cancel()
 	from, to, err := sm.RecordStates(ctx, first)
-	if from <= to {
+	if from <= to { // otherwise this node is too far ahead
 		response.Index = from
 	}
 
@@ -251,7 +252,8 @@ func (m *contentMember) recordStates(ctx context.Context, sm comparableStateMach
 	return response, err
 }
 
-// takeState returns the recorded state at an index, once the node has applied it.
+// takeState waits until the node has applied an index, and returns the recorded state at that index. This
+// ends the recording, so it succeeds only once per comparison.
 func (m *contentMember) takeState(ctx context.Context, index uint64) (record.FrozenState, error) {
 	sm, ok := m.node.fsm.sm.(comparableStateMachine)
 	if !ok {

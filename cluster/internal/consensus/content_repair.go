@@ -18,6 +18,15 @@ import (
 	"github.com/eider-dns/eider/store/sleep"
 )
 
+// A repair replaces the store of a member whose data differs from that of the majority:
+//
+//  1. The leader writes the state of the comparison to a file (stateExport), and orders the repair in stepOutcome.
+//  2. The member reads that file in pieces, with callExport (exportReader).
+//  3. Its state machine verifies the copy, applies the later entries of the local log, and swaps the stores.
+//
+// The old store is kept in quarantine. The name of that file records the time, which enforces
+// minRepairInterval across restarts.
+
 const (
 	// minRepairInterval keeps repairs from hiding a fault that persists.
 	minRepairInterval = 24 * time.Hour

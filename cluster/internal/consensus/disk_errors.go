@@ -45,7 +45,7 @@ func (d *diskMonitor) diskErrors() []string {
 }
 
 // retryInterval is the interval at which failed writes are retried and changes of diskErrors are
-// logged.
+// logged. Other loops that wait for a disk or a leader use it, too.
 const retryInterval = time.Second
 
 // retryWrites retries failed writes that nothing else would retry soon, and logs when disk errors
@@ -67,7 +67,7 @@ func (d *diskMonitor) retryWrites() {
 		hadErrors = len(diskErrs) > 0
 		if hadErrors {
 			d.identity.RetryWrite()
-			d.fsm.hint.Again()
+			d.fsm.hint.Again() // repeats a failed write of the commit hint
 		}
 	}
 }

@@ -210,8 +210,8 @@ func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err
 	return false, nil
 }
 
-// logEnd returns the position of the last entry in the log or checkpoint, and the newest
-// configuration.
+// logEnd returns the position of the last entry in the log or checkpoint, and the newest configuration of
+// Raft, encoded. It fails if an entry after the checkpoint is missing or damaged.
 func logEnd(logs raft.LogStore, checkpoint datadir.Checkpoint) (index, term uint64, config []byte, err error) {
 	index = checkpoint.Index
 	term = checkpoint.Term

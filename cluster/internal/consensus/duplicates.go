@@ -15,6 +15,16 @@ import (
 	"github.com/eider-dns/eider/store/sleep"
 )
 
+// A copy of a data directory has the same node ID and incarnation, so Raft would take both for one server.
+// This file detects two cases:
+//
+//   - Both run at once. The *original* is the process that answers at the stored address, and the other is
+//     the *duplicate*. Members tell them apart by peerInfo.Process (findOriginal).
+//   - The node has moved to another host with a copy, and the old host returns (findLaterCopy).
+//
+// Either way, the response to a hello informs the wrong process, which stops Raft (checkOriginal). It keeps
+// sending hellos, so that the status of the members shows it (reportSelf).
+
 const (
 	// duplicateInterval is the interval at which a duplicate reports itself to the members.
 	duplicateInterval = 5 * time.Second
@@ -78,7 +88,7 @@ func (d *duplicateFinder) addReportLocked(caller peerInfo, host, stored string) 
 	d.reports[caller.ID] = timedReport{text, time.Now()}
 }
 
-// withAddress returns Identity.Addresses after a start at an address.
+// withAddress returns Identity.Addresses after a start at an address: the latest maxPastAddresses, oldest first.
 func withAddress(addresses []string, address string) []string {
 	others := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return a == address })
 	return append(others[max(0, len(others)+1-maxPastAddresses):], address)

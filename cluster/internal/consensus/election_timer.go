@@ -22,7 +22,8 @@ import (
 //     disturbing a leader.
 //
 // For example, with a timeout of 750 ms and a round trip of 10 ms, the campaign begins 740 ms after the last
-// contact. The fallback follows after 750 + 320 ms, plus a jitter of up to a quarter of the timeout.
+// contact. The fallback follows after 750 ms, plus 320 ms for the campaign (two round trips and three times
+// campaignSpacing), plus a jitter of up to a quarter of the timeout.
 
 const (
 	// electionCheckInterval is the interval at which a candidate or the only voter checks its
@@ -30,7 +31,7 @@ const (
 	electionCheckInterval = 20 * time.Millisecond
 	// idleCheckInterval applies to a leader that is writing, and to a voter that has lost its leader.
 	idleCheckInterval = 100 * time.Millisecond
-	// electionSpread is the fraction of the heartbeat timeout over which nodes randomly spread
+	// electionSpread divides the heartbeat timeout. The result is the period over which nodes randomly spread
 	// their elections after losing a leader.
 	electionSpread = 4
 	// timeoutStep is the granularity at which timeouts follow the round trip. maxElectionTimeout is

@@ -66,7 +66,7 @@ func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, err
 }
 
 // nodesBelowLevel describes the nodes that do not support a feature level or did not respond in
-// time.
+// time, as the end of an error message. It returns "" if there are none.
 func (n *Node) nodesBelowLevel(ctx context.Context, required uint16) string {
 	var older, unreachable []string
 	for _, st := range n.ClusterStatus(ctx) {
@@ -170,7 +170,6 @@ func (r *raftInstance) lastDisputedEntry() (index uint64) {
 	first, last, err := raftlog.Span(r.logs)
 	var l raft.Log
 	for i := max(first, 1); err == nil && i <= last && r.ctx.Err() == nil; i++ {
-
 		if r.logs.GetLog(i, &l) != nil || l.Type != raft.LogCommand {
 			continue
 		}

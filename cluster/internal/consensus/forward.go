@@ -34,15 +34,16 @@ const (
 	forwardNotDone             // changes without a result were not appended
 	forwardUnknown             // changes without a result may have been appended
 	forwardTooLate             // batch.ErrRetryTooLate; from record.Level9, since older nodes reject it
-	forwardCodes
+	forwardCodes               // number of valid codes
 )
 
 // forward sends changes to the leader, which proposes them but never forwards them again. If the
 // connection is lost after sending, the outcome is uncertain. This also applies if the leader
-// changes, since the call is then canceled.
+// changes, since that closes canceled. proposer.attempt explains since.
 func (p *proposer) forward(ctx context.Context, target leader, changes [][]byte, since uint64, canceled <-chan struct{}) proposeResult {
 	count, size := forwardedPrefix(changes) // proposeAll continues with the rest
 	timeout := port.TimeLeft(ctx, maxForwardTime)
+	// The capacity includes the length of each change, and the header.
 	request := appendForward(make([]byte, 0, size+4*count+8), timeout, since, changes[:count])
 
 	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > timeout {
@@ -164,8 +165,9 @@ var errSendAgain = errors.New("the changes after a refused one were not proposed
 
 var errInvalidCall = errors.New("invalid call")
 
-// appendForward encodes a request: age[2] timeout[2] (ms), count[4] changes (blobs). Older releases
-// interpret the age as part of the timeout, and limit it to one minute.
+// appendForward encodes a request: age[2] timeout[2] (ms), count[4] changes (blobs). Sizes are in bytes, and
+// the age is since in 16 bits. Older releases interpret the age as part of the timeout, and limit it to one
+// minute.
 func appendForward(dst []byte, timeout time.Duration, since uint64, changes [][]byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(batch.AgeOf(since)))
 	dst = binary.BigEndian.AppendUint16(dst, uint16(max(timeout.Milliseconds(), 1)))
@@ -304,10 +306,12 @@ func parseResults(b []byte, count int) ([]record.Result, error) {
 	return results, nil
 }
 
+// appendBlob appends a *blob*: the length of b in four bytes, followed by b.
 func appendBlob(dst, b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(dst, uint32(len(b))), b...)
 }
 
+// cutBlob removes a blob from the beginning of b. ok is false if b is too short.
 func cutBlob(b []byte) (blob, rest []byte, ok bool) {
 	if len(b) < 4 {
 		return nil, nil, false

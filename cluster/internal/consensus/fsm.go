@@ -19,6 +19,9 @@ import (
 
 // fsm connects Raft with the state machine. It writes the commit hint and wakes goroutines that
 // wait for an index. Raft calls it from one goroutine.
+//
+// The *commit hint* is a small file with the index up to which this node has applied entries. Raft does not
+// store its commit index. With the hint, a node restores its state at a start without a leader (replay).
 type fsm struct {
 	sm          StateMachine
 	hint        *raftlog.Hint
@@ -34,9 +37,10 @@ type fsm struct {
 	// onCommit is called with the last entry of each batch before it is applied. It must be set
 	// before Raft starts.
 	onCommit func(index, term uint64)
-	// onApplied is called after each batch and snapshot. It may be nil, and is set before Raft starts.
+	// onApplied is called after each batch and snapshot, to notice revoked certificates. It may be nil, and is
+	// set before Raft starts.
 	onApplied func()
-	// onProgress is called at the same times. It may be nil, and is set before the replay.
+	// onProgress is called at the same times, to end a catch-up. It may be nil, and is set before the replay.
 	onProgress func()
 
 	// configIndex is the index of the latest configuration applied. Raft's
@@ -176,6 +180,7 @@ type waiter struct {
 	done      chan struct{}
 }
 
+// publish records that all entries up to index are applied, and wakes their waiters. The index never decreases.
 func (w *indexWaiters) publish(index uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -24,6 +24,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// An invitation lets a host fetch the files of a node from a member, with a token (package invitation).
+// It exists only at the node that has opened it, so listing and canceling ask all members (callAll).
+//
+// The log gets only its steps, for the history (recordStep), and the permission to join once a host has
+// used it (admit). With the role invitation.Member, it brings new files to an existing member instead.
+
 // invitationPatience limits the wait for a node or a leader without which an invitation can continue.
 const invitationPatience = 3 * time.Second
 

@@ -37,7 +37,8 @@ const (
 	// startupCheckTimeout is the time for which a member that starts waits for other nodes to
 	// report whether its disk is still valid. Nodes that are down fail immediately or not at all.
 	startupCheckTimeout = 400 * time.Millisecond
-	admitTimeout        = 10 * time.Second
+	// admitTimeout limits a request for admission, and also a leadership transfer.
+	admitTimeout = 10 * time.Second
 )
 
 // joiner makes this node a member. Raft does not start until the identity records the admission,
@@ -142,6 +143,7 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 	j.state.foundMember.Store(nil)
 
 	if j.inspection.Held() != nil {
+		// setJoining puts the reason for the hold in front, which says what "then" refers to.
 		j.state.setJoining("until then, it keeps its files, and waits for a leader to readmit it")
 		return false, nil
 	}

@@ -78,7 +78,8 @@ func (s *contactSaver) save() {
 	s.savedAt = time.Now()
 	s.index = r.applied()
 
-	err := r.touchContactFile(s.savedAt.Add(asOf.Sub(s.savedAt))) // the clock may have stepped since asOf
+	// The clock may have stepped since asOf. Sub uses the monotonic clock, so this is asOf by the current wall clock.
+	err := r.touchContactFile(s.savedAt.Add(asOf.Sub(s.savedAt)))
 	if err != nil && !s.hasFailed {
 		r.log.Warn("failed to save the time of the last contact; after a restart, this node may appear staler than it is",
 			slog.Any("err", err))

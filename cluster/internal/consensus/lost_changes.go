@@ -187,7 +187,8 @@ func (g *historyGuard) checkSnapshot(terms progress.Terms) error {
 	return nil
 }
 
-// DeleteRange refuses to replace entries that this node has applied.
+// DeleteRange refuses to replace entries that this node has applied. Raft calls it both to remove entries that
+// conflict with those of a leader, and to compact the log after a snapshot. progress.Truncation tells them apart.
 func (l *observedLog) DeleteRange(from, to uint64) error {
 	r := l.instance
 	first, last, err := raftlog.Span(l.Store)

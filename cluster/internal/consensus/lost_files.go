@@ -14,6 +14,14 @@ import (
 	"github.com/eider-dns/eider/store/boltfile"
 )
 
+// Files can vanish under a running node, which keeps writing to them without an error. watchFiles finds:
+//
+//   - A lost identity or commit hint. It is written again from memory.
+//   - A deleted or replaced file of the log. The node *disowns* the log: it makes sure that no later start
+//     trusts it, and continues with a new one (discardLost).
+//   - A missing or foreign directory. It may return with all its files, so the node stops Raft and waits.
+//
+
 // fileCheckInterval is the longest interval between checks for deleted or replaced files.
 const fileCheckInterval = 5 * time.Second
 

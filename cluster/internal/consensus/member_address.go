@@ -39,6 +39,7 @@ func (m *memberManager) recordAddresses(r *raftInstance, ids []string, found map
 			continue
 		}
 
+		// isInUse means that some member answers at the new address. That may be the moving member itself.
 		other, isInUse := found[member.Address]
 		switch {
 		case id == m.id && m.peers.isRunningAt(stored, m.identity.Get()):

@@ -53,6 +53,9 @@ func (m *memberManager) execute(ctx context.Context, r *raftInstance, op memberR
 
 // updateTable changes the table of members after adding all nodes of Raft's configuration. It
 // returns the index at which the change was applied.
+//
+// A recovery and a renaming change Raft's configuration without a leader, so they cannot change the table.
+// They leave their changes in the identity, and the first call afterwards moves these to the table.
 func (m *memberManager) updateTable(ctx context.Context, r *raftInstance, f func(*memberTable) error) (uint64, error) {
 	id := m.identity.Get()
 	formerIDs := id.PreRecoveryIDs
@@ -107,7 +110,7 @@ func (id unknownMemberError) Error() string {
 	return fmt.Sprintf("there is no node %q in the cluster", string(id))
 }
 
-// expectMember allows a node to join.
+// expectMember allows node op.ID to join. op.By is the member that it replaces, or "".
 func (m *memberManager) expectMember(ctx context.Context, r *raftInstance, op memberRequest) (uint64, error) {
 	c := r.raft.GetConfiguration().Configuration()
 	switch {
@@ -118,13 +121,13 @@ func (m *memberManager) expectMember(ctx context.Context, r *raftInstance, op me
 		return 0, fmt.Errorf("node %q cannot replace itself; if its disk was lost, start it with an empty one, which needs no approval",
 			op.ID)
 	case op.By != "" && findServer(c, op.By) == nil:
-
 		return 0, unknownMemberError(op.By)
 	case op.By != "" && m.witnesses.has(op.ID):
 		if err := m.checkFullNodeRemains(c, op.By); err != nil {
 			return 0, err
 		}
 	}
+
 	vote := voteNo
 	if op.Vote {
 		vote = voteYes

@@ -52,7 +52,7 @@ type memberManager struct {
 	settings      *appliedSettings
 	proposer      *proposer
 	search        *memberSearch
-	joiner        *joiner
+	joiner        *joiner // contacts the other nodes while there is no leader
 	content       *contentMember
 	secondCluster *secondClusterResolver
 	witnesses     *witnessSet
@@ -109,7 +109,7 @@ func newMemberManager(n *Node, mayLead func(report []byte) bool) *memberManager 
 // leaderUpdate is sent by the leader when it queries the status of a node.
 type leaderUpdate struct {
 	leaderTarget
-	Safe  uint64                   `json:"safe"`
+	Safe  uint64                   `json:"safe"`  // see Node.safe
 	Nodes map[string]datadir.Token `json:"nodes"` // the leader's list; nil from record.BoundDiskLevel on
 	// Diverged contains the nodes with a different state. It is nil before the first comparison.
 	Diverged map[string]uint64 `json:"diverged"`
@@ -119,8 +119,8 @@ type leaderUpdate struct {
 	// Witnesses contains the witnesses. It is nil if the leader runs a release without them.
 	Witnesses []string `json:"witnesses"`
 
-	// IsBrief asks for a response without the report and the staleness, and for an empty one if its
-	// checksum would be Known. Releases up to 1.0 ignore both.
+	// IsBrief asks for a response without the report and the staleness. Known is the checksum of the previous
+	// response; if the new one is the same, it is sent empty. Releases up to 1.0 ignore both.
 	IsBrief bool   `json:"brief,omitempty"`
 	Known   uint64 `json:"known,omitempty"`
 }

@@ -48,8 +48,8 @@ func (m *memberManager) reconcileNode(ctx context.Context, r *raftInstance, id s
 	return err
 }
 
-// nextReconciliation returns the next node to remove and the reason. An empty ID means that the
-// table of members needs an update.
+// nextReconciliation returns the next step and the reason for it. With an ID, the step is the removal of that
+// node, and without one, an update of the table of members. An empty reason means that nothing is to do.
 func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) {
 	if _, ok := m.fsm.sm.(settingReader); !ok {
 		return "", ""
@@ -116,6 +116,7 @@ func (m *memberManager) expiredMember(c raft.Configuration, limit time.Duration)
 	if limit == 0 {
 		return "", ""
 	}
+
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
 	for _, s := range c.Servers {

@@ -76,9 +76,9 @@ func (t *memberTable) addLeft(id, address string) {
 
 // expectedMember is a node that may be a member of the cluster.
 type expectedMember struct {
-	Vote     string `json:"vote,omitempty"`     // voteYes, voteNo, or "": according to the node's configuration
-	Replaces string `json:"replaces,omitempty"` // node to remove when this one is a voter
-	NoCAKey  bool   `json:"no_ca_key,omitempty"`
+	Vote     string `json:"vote,omitempty"`      // voteYes, voteNo, or "": according to the node's configuration
+	Replaces string `json:"replaces,omitempty"`  // node to remove when this one is a voter
+	NoCAKey  bool   `json:"no_ca_key,omitempty"` // invitations for it omit the key of the CA
 }
 
 const (
@@ -86,10 +86,12 @@ const (
 	voteNo  = "no"
 )
 
+// fenced reports whether a disk was permanently removed, and must not join again.
 func (t *memberTable) fenced(incarnation datadir.Token) bool {
 	return slices.Contains(t.Fenced, incarnation)
 }
 
+// fence adds a disk to Fenced, unless it is unknown (zero).
 func (t *memberTable) fence(incarnation datadir.Token) {
 	if incarnation == (datadir.Token{}) || t.fenced(incarnation) {
 		return
@@ -100,6 +102,7 @@ func (t *memberTable) fence(incarnation datadir.Token) {
 	t.Fenced = append(t.Fenced, incarnation)
 }
 
+// clone returns a copy whose Nodes, Fenced and Left can be changed. Its maps are never nil.
 func (t *memberTable) clone() *memberTable {
 	c := *t
 	c.Nodes = maps.Clone(t.Nodes)
@@ -137,7 +140,7 @@ func (t *memberTable) encode(serial uint64) ([][]byte, error) {
 	return parts, nil
 }
 
-// decodeTable decodes a table. setting returns the value of a setting.
+// decodeTable decodes a table from its first part, and returns it with its serial. setting reads the other parts.
 func decodeTable(first []byte, setting func(record.Setting) []byte) (*memberTable, uint64, error) {
 	if len(first) < tableHeaderSize || first[0] != tableVersion {
 		return nil, 0, errors.New("the table of members was written by a newer release")

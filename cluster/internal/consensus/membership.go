@@ -34,7 +34,7 @@ const (
 	MemberMoved              = clusterinfo.MemberMoved
 	memberList    MemberKind = "list" // return the members that the leader knows
 
-	memberInvitation MemberKind = "invitation" // record a step of the invitation of node ID
+	memberInvitation MemberKind = "invitation" // record a step of the invitation of node ID, or of a rekey (invitationStep)
 )
 
 const (
@@ -125,7 +125,7 @@ func (n *Node) requestMemberOp(ctx context.Context, op memberRequest) (memberRes
 	op.Author, op.Reason = memberAuthor(ctx)
 
 	pause := minBackoff
-	mayHaveRun := false
+	mayHaveRun := false // an attempt was sent, but its response was lost
 
 	for {
 		result, err := n.requestMemberOpOnce(ctx, op)

@@ -16,33 +16,33 @@ type Node struct {
 	resources
 
 	// These parts use only the resources and what is passed to them, mostly by connectParts.
-	state        *nodeState
-	addresses    *addressBook
-	settings     *appliedSettings
-	disk         *diskMonitor
-	logFiles     *logFiles
-	proposer     *proposer
-	reader       *indexReader
-	catchUp      *catchUp
-	peers        *peerFinder
-	search       *memberSearch
-	duplicates   *duplicateFinder
-	conflicts    *conflictResolver
-	validator    *diskValidator
-	bootstrapper *bootstrapper
-	joiner       *joiner
-	rejoiner     *rejoiner
-	certificates *certificateRegistry
-	members      *memberManager
+	state        *nodeState           // the running Raft instance, and the known leader
+	addresses    *addressBook         // the members, and where to dial them
+	settings     *appliedSettings     // the feature level and the table of members
+	disk         *diskMonitor         // reports and retries failed writes
+	logFiles     *logFiles            // checks and replaces the log
+	proposer     *proposer            // takes changes to the leader
+	reader       *indexReader         // gets the index for a linearizable read
+	catchUp      *catchUp             // decides when an empty store has become complete
+	peers        *peerFinder          // sends hellos
+	search       *memberSearch        // looks for members at other addresses
+	duplicates   *duplicateFinder     // detects copies of a data directory
+	conflicts    *conflictResolver    // decides between two recoveries
+	validator    *diskValidator       // decides whether this disk may run Raft
+	bootstrapper *bootstrapper        // founds a cluster
+	joiner       *joiner              // makes this node a member
+	rejoiner     *rejoiner            // returns to a cluster that was recovered without this node
+	certificates *certificateRegistry // nil without TLS
+	members      *memberManager       // the leader's polls and changes of members
 	witnesses    witnessSet
-	links        voterLinks
+	links        voterLinks // which voters this node reaches
 	latencies    latencyRecorder
 	roundTrips   replication.RoundTrips
 
 	// These parts coordinate the others, and refer to the node.
-	content       *contentMember
-	progress      progressTracker
-	guard         historyGuard
+	content       *contentMember  // compares the data with that of the other nodes
+	progress      progressTracker // measures staleness and delays
+	guard         historyGuard    // protects applied entries from a leader that has lost them
 	secondCluster secondClusterResolver
 
 	invitations invitations
@@ -53,8 +53,9 @@ type Node struct {
 	onMessage    func(message []byte) error
 	onAppRequest func(question []byte) ([]byte, error)
 
-	// safe is the index that the checkpoints of all nodes in the leader's last poll include. It
-	// decreases when a lagging node responds again.
+	// safe is the index up to which the log can be trimmed without making a live node need a snapshot: the
+	// checkpoints of all nodes in the leader's last poll include it. It decreases when a lagging node
+	// responds again.
 	safe atomic.Uint64
 	// diverged is the first index at which the hash chain differs from that of the other nodes, or 0.
 	// Only a comparison by a leader sets or clears it.
@@ -66,7 +67,7 @@ type Node struct {
 	cancel    context.CancelFunc // ends ctx
 	done      chan struct{}      // closed when supervise returns
 	stopOnce  sync.Once
-	diskLoops sync.WaitGroup // runs the loops of disk
+	diskLoops sync.WaitGroup // waits for retryWrites and restartWhenWritable
 }
 
 // connectParts creates the parts of the node. Each comes after those that it uses.
@@ -163,5 +164,5 @@ func (n *Node) Shutdown(ctx context.Context) error {
 }
 
 // Strangers returns the number of connections that the cluster port has rejected since the start,
-// by reason: crowd, tls, certificate, hello, cluster.
+// by reason: crowd (too many connections), tls, certificate, hello (invalid handshake), cluster (not a member).
 func (n *Node) Strangers() map[string]uint64 { return n.port.Rejections() }

@@ -25,6 +25,9 @@ const maxUnrecorded = 256
 
 // certificateRegistry rejects revoked certificates of nodes. On the leader, it also records those that
 // nodes use. It is nil without TLS, and safe for concurrent use.
+//
+// The *list* is the replicated list of node certificates (package nodecerts). Its *version* is the value of
+// record.SettingNodeCertificates. A certificate is *unrecorded* if this node has seen it, but the list lacks it.
 type certificateRegistry struct {
 	*resources
 	settings   *appliedSettings

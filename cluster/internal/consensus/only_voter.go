@@ -40,7 +40,7 @@ func (w *refusalWatch) update(r *raftInstance, found sighting) {
 	}
 
 	n := w.resolver.node
-	if !n.IsLeader() { // Alone is not reliable yet
+	if !n.IsLeader() { // mustYieldTo calls Alone, which is only certain at a leader
 		return
 	}
 
@@ -113,6 +113,7 @@ func newLargerCluster(id string, leader peerInfo) *datadir.LargerCluster {
 		others--
 	}
 
+	// This node does not vote in that cluster, so the others must form its quorum. Spare is their surplus.
 	quorum := leader.Voters/2 + 1
 	larger := &datadir.LargerCluster{Spare: max(others-quorum, 0)}
 	for _, voter := range slices.Sorted(maps.Keys(voters)) {

@@ -230,6 +230,7 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 		return nil, errors.Join(err, r.close())
 	}
 
+	// While the node holds its files, it has no log, and LostLogID is the ID of its last one.
 	logID := n.identity.Get().LostLogID
 	if r.logs != nil {
 		if logID, err = n.logFiles.adopt(r.logs, sm); err != nil {

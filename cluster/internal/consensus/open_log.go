@@ -260,12 +260,14 @@ func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, e
 }
 
 // preflight returns an error if entries are missing between the applied state and the log. Raft
-// would panic or silently skip them.
+// would panic or silently skip them. It also removes a log that ends before the checkpoint, and damaged
+// entries that the checkpoint includes.
 func (l *logFiles) preflight(logs *raftlog.Store) error {
 	last, err := logs.LastIndex()
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
+	// The log must not have lost its end: it has to reach the index in the commit hint.
 	if err := logs.Short(l.fsm.hint.Said(), last, l.snapshotIndex()); err != nil {
 		return fmt.Errorf("%w: %w", errLogMismatch, err)
 	}
@@ -347,6 +349,8 @@ func (l *observedLog) onInstall(index uint64) error {
 	return l.DropStale(index)
 }
 
+// StoreLogs appends entries and measures the duration. The message that carried them is complete, so the
+// progress of the next one counts from its beginning (progress.Furthest).
 func (l *observedLog) StoreLogs(entries []*raft.Log) error {
 	defer l.instance.latencies.recordSync(time.Now())
 	l.isInstalling.Store(false)

@@ -34,9 +34,12 @@ func (n *Node) checkPeer(h *port.Hello) error {
 	return n.peers.admitDisk(h)
 }
 
-// standing reports whether the disk of a peer was permanently removed, and whether this leader counts another
-// disk with its ID, or none. It implements port.Options.Standing. A peer with a later epoch has been recovered
-// since, so what this node knows may not apply to it. Only a leader is sure of the incarnations.
+// standing returns what a peer with a revoked certificate is told. isRemoved means that its disk was
+// permanently removed, and isOut that this leader counts another disk with its ID, or none. It implements
+// port.Options.Standing.
+//
+// A peer with a later epoch has been recovered since, so what this node knows may not apply to it. Only a
+// leader is sure of the incarnations.
 func (n *Node) standing(peer *port.Hello) (isRemoved, isOut bool) {
 	id := n.identity.Get()
 	if !id.Admitted || peer.Cluster != id.Cluster || datadir.EpochFromHandshake(peer.Epoch) > id.Epoch {

@@ -34,7 +34,7 @@ const (
 	helloWaiting = "waiting" // has lost its log, or has state without one: must be readmitted
 )
 
-// peerInfo is the request and response of callHello, and the request of callAdmit.
+// peerInfo is the request and response of callHello and callAdmit, and the request of callCheckHistory.
 type peerInfo struct {
 	ID        string        `json:"id"`
 	Name      string        `json:"name"` // name of the cluster
@@ -174,7 +174,7 @@ func (f *peerFinder) queryAll(local peerInfo, timeout time.Duration) map[string]
 
 // query is queryAll for the given addresses.
 func (f *peerFinder) query(hints []addressbook.Hint, local peerInfo, timeout time.Duration) map[string]peerInfo {
-	local.Patience = timeout / 4
+	local.Patience = timeout / 4 // the responder may make a call of its own (findOriginal), and must still respond in time
 	answers := map[string]peerInfo{}
 	leads := func(peer peerInfo) bool { return peer.Leads && f.isOfCluster(peer) }
 
@@ -198,7 +198,8 @@ func (f *peerFinder) probeRequest() peerInfo {
 	return peerInfo{ID: f.id, Incarnation: f.identity.Get().Incarnation, State: helloWaiting}
 }
 
-// probe returns the members that answer at some addresses, by address.
+// probe returns the members that answer at some addresses, by address. Unlike query, it does not announce
+// this node, and omits strangers and copies of a member's disk.
 func (f *peerFinder) probe(ctx context.Context, hints []addressbook.Hint, timeout time.Duration) map[string]peerInfo {
 	found := map[string]peerInfo{}
 	f.sendToAll(ctx, hints, f.probeRequest(), timeout, func(h addressbook.Hint, peer peerInfo) {

@@ -51,7 +51,8 @@ type diskValidator struct {
 	removed chan struct{} // closed by persistHalt, which only the supervisor calls
 }
 
-// supersededError returns the error for a disk without which the cluster was recovered.
+// supersededError returns the error for a disk without which the cluster was recovered. id follows the word
+// "node" in the message, and is a description if the node that has reported the epoch is no longer known.
 func (v *diskValidator) supersededError(id string, epoch uint64) error {
 	return &supersededError{
 		epoch,
@@ -74,7 +75,7 @@ func (e *supersededError) Unwrap() error { return e.error }
 // it, or because its entries conflict with theirs. Only nodes of the same cluster are considered.
 func (v *diskValidator) checkDiskValid(answers map[string]peerInfo) error {
 	local := v.identity.Get()
-	isChecked := map[string]bool{v.self.RaftLoc: true}
+	isChecked := map[string]bool{v.self.RaftLoc: true} // addresses at which no other process has this identity
 
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]

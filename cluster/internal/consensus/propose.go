@@ -194,7 +194,9 @@ type proposeResult struct {
 func failedOutcome(err error) proposeResult { return proposeResult{Outcome: batch.Outcome{Err: err}} }
 
 // attempt proposes changes at the current leader. since is 0 for the first attempt. If the changes
-// may have been appended earlier, it is the result of batch.FirstTry.
+// may have been appended earlier, it is the result of batch.FirstTry: not a time, but the number of requests
+// that the state machine had processed by then. The leader refuses the retry if so many have followed that it
+// may have forgotten the IDs.
 func (p *proposer) attempt(ctx context.Context, changes [][]byte, since uint64, leaderHint leader) proposeResult {
 	r, target, changed, err := p.state.findLeader()
 	switch {

@@ -111,7 +111,7 @@ func (r *raftInstance) start() error {
 
 	r.started = time.Now()
 	r.oldestEntry.Store(r.started.UnixNano())
-	r.secondCluster.changes.startIndex.CompareAndSwap(0, r.raft.LastIndex())
+	r.secondCluster.changes.startIndex.CompareAndSwap(0, r.raft.LastIndex()) // later instances keep the first value
 	r.port.Attach(r.stream)
 
 	// This publishes r to other goroutines, so all its fields must be assigned by now.
@@ -124,7 +124,7 @@ func (r *raftInstance) start() error {
 // startLibrary creates the transport, and starts the Raft library with it.
 func (r *raftInstance) startLibrary() (err error) {
 	r.logs.Hint = r.fsm.hint
-	if err := r.logs.LookAtEnds(); err != nil {
+	if err := r.logs.LookAtEnds(); err != nil { // initializes Ends and ToApply
 		return err
 	}
 
@@ -135,7 +135,7 @@ func (r *raftInstance) startLibrary() (err error) {
 	logs := &observedLog{Store: r.logs, instance: r}
 	r.fsm.onInstall = logs.onInstall
 	r.fsm.onCommit = r.transport.Notifier.OnCommit
-	r.logs.Early = r.transport.Notifier.AppendParallel
+	r.logs.Early = r.transport.Notifier.AppendParallel // followers get entries while the leader writes them
 
 	snapshots := replication.RejectOlderSnapshots(withheldSnapshots{r.snaps, r}, r.libraryApplied)
 	if r.raft, err = logs.newRaft(c, snapshots); err != nil {

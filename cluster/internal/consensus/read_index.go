@@ -92,7 +92,7 @@ func (ir *indexReader) confirmIndexOnce(ctx context.Context) (uint64, error) {
 	return binary.BigEndian.Uint64(answer), nil
 }
 
-// onRead answers callRead.
+// onRead answers callRead. The request is timeout[4] in milliseconds, and the response index[8].
 func (ir *indexReader) onRead(ctx context.Context, payload []byte) ([]byte, error) {
 	if len(payload) != 4 {
 		return nil, fmt.Errorf("%w: a timeout of %d bytes", errInvalidCall, len(payload))
@@ -181,6 +181,9 @@ func (c *readConfirmer) run() {
 	}
 }
 
+// runRound confirms the leadership, and returns the index for the reads of one round once it is applied.
+// That is the last committed command or configuration: other entries never reach the state machine, so no
+// node would apply their index.
 func (c *readConfirmer) runRound() (uint64, error) {
 	term := c.raft.CurrentTerm()
 	if err := c.waitForMajority(term); err != nil {

@@ -44,22 +44,24 @@ func (n *Node) SetRekey(ctx context.Context, r Rekey) error {
 // maxSuperseded is the number of superseded secrets that a cluster remembers.
 const maxSuperseded = 100
 
-// setRekey never restores the trust that a rekey has ended, even if a request arrives late.
+// setRekey merges the progress of a rekey into the table. It never restores the trust that a rekey has ended,
+// even if a request arrives late.
 func (t *memberTable) setRekey(next Rekey) error {
 	last := cmp.Or(t.Rekey, &Rekey{TrustEnded: true, Finished: true})
 	switch isEnding := next.TrustEnded || next.Finished; {
-	case next.MustStartOver(): // the trust stays as it is: the quorum may need the old CAs
+	case next.MustStartOver():
+		// A theft is reported. The trust stays as it is: the quorum may need the old CAs.
 		stolen := union(last.NewlyStolen, next.NewlyStolen)
 		next = *last
 		next.NewlyStolen = stolen
 	case isEnding && last.MustStartOver():
 		return errors.New("a stolen node may have the CA of this rekey; start over with `eider cluster rekey`")
-	case last.CA == next.CA:
+	case last.CA == next.CA: // the same rekey continues
 		next.TrustEnded = next.TrustEnded || last.TrustEnded
 		next.NewlyStolen = last.NewlyStolen
 	case isEnding:
 		return errors.New("another rekey has started in the meantime; see `eider cluster health`")
-	default:
+	default: // a new rekey starts
 		isCovered := func(id string) bool { return slices.Contains(next.Stolen, id) }
 		next.NewlyStolen = slices.DeleteFunc(slices.Clone(last.NewlyStolen), isCovered)
 	}

@@ -26,7 +26,7 @@ type resources struct {
 	log     *slog.Logger
 	jobs    *scheduling.Jobs
 
-	activity *scheduling.Activity // the source of all tickers
+	activity *scheduling.Activity // provides tickers that slow down while the node is idle
 
 	inspection *datadir.Inspection // of the start; guards both directories
 
@@ -49,8 +49,8 @@ type resources struct {
 	ctx      context.Context // ends the supervisor and the background work
 }
 
-// isStopping reports whether this node is shutting down. ErrStopped may also refer to a Raft
-// instance that is being restarted.
+// isStopping reports whether the shutdown has closed stopped, which is later than setting stopping. ErrStopped
+// does not show that, since it may also refer to a Raft instance that is being restarted.
 func (res *resources) isStopping() bool {
 	select {
 	case <-res.stopped:

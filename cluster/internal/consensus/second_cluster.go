@@ -62,7 +62,7 @@ type secondClusterResolver struct {
 // disk, the member may know no other node.
 func (sc *secondClusterResolver) introduceLeader(ctx context.Context, address string) {
 	local := sc.node.peers.localInfo()
-	local.History = progress.History{}
+	local.History = progress.History{} // so that the receiver starts no comparison (historyGuard.observeHello)
 
 	peer, err := sc.node.peers.sendHello(ctx, address, callHello, local)
 	if err != nil {
@@ -196,8 +196,8 @@ func (sc *secondClusterResolver) screenHandshake(id, host string) error {
 	sc.rejectedID = id
 	sc.rejectedAt = time.Now()
 
-	// Leaders up to release 1.0.0 do not call introduceLeader, so their handshakes are the only sign of them. These
-	// lack the port, but the nodes of most clusters use the same one.
+	// Leaders up to release 1.0.0 do not introduce themselves, so their handshakes are the only sign of them.
+	// These lack the port, but the nodes of most clusters use the same one.
 	ownAddress := sc.node.self.RaftLoc
 	_, ownPort, _ := net.SplitHostPort(ownAddress) // the configuration was validated
 	guess := net.JoinHostPort(host, ownPort)

@@ -47,6 +47,7 @@ func (r *raftInstance) runSnapshots() {
 			disputed = 0
 		}
 
+		// Without new entries, the age for SnapshotAge starts again.
 		if last <= durable {
 			r.oldestEntry.Store(time.Now().UnixNano())
 			continue
@@ -79,6 +80,7 @@ func (r *raftInstance) trimLog(durable uint64) {
 	}
 
 	to := min(durable, last-trailing, r.raft.AppliedIndex()) // after a start, Raft reads entries again that this node has already applied
+	// Trim does nothing until enough entries can be removed at once.
 	if err := r.logs.Trim(to, trailing/2); err != nil {
 		r.log.Warn("failed to trim the log", slog.Any("err", err))
 	}

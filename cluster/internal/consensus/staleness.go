@@ -73,7 +73,8 @@ func (t *progressTracker) observe() observation {
 func (t *progressTracker) update(now time.Time, r *raftInstance) {
 	position := r.position()
 	contact := r.raft.LastContact()
-	term := uint64(0)
+	term := uint64(0) // stays 0 unless this node leads
+
 	// No node polls the leader, so it sets its own target. Without a quorum, it sets none and
 	// becomes stale like a follower: another leader may be committing changes.
 	if r.leadsQuorum() {
@@ -88,6 +89,7 @@ func (t *progressTracker) update(now time.Time, r *raftInstance) {
 	}
 
 	t.staleness.TrustsContact = t.olderLeaderTerm == r.raft.CurrentTerm()
+	// A node that has stopped applying entries or has diverged does not become current.
 	t.staleness.Observe(now, contact, position, t.node.state.applyStoppedAt.Load() == 0 && t.node.divergedAt() == 0)
 	t.leader.Observe(now, term, position)
 }

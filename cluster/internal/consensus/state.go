@@ -34,7 +34,7 @@ type nodeState struct {
 	restartRequired chan struct{} // closed when the node must be opened again
 
 	mu            sync.Mutex      // not held while logging or waiting, since Status needs it
-	name          string          // stateJoining, stateFailed, ...; "" once Raft has started
+	name          string          // of the state: stateJoining, stateFailed, ...; "" once Raft has started
 	reason        string          // explains name, or why the state machine stopped
 	quarantined   []datadir.Aside // files moved to quarantine since the start
 	currentLeader leader          // follows Raft with a delay (trackLeader)

@@ -13,6 +13,13 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/progress"
 )
 
+// Heartbeats can keep a leader in office although it commits nothing. It then makes another voter start an
+// election, in two cases:
+//
+//   - It is *stuck*: its entries do not reach a majority, as on a path that drops large packets (watchCommits).
+//   - It is *stalled*: a write to its own disk hangs (yieldStalledLeadership).
+//
+
 // yieldPolls is the time without progress after which a leader yields, in units of Tuning.Poll.
 const yieldPolls = 10 //chaos:yield
 

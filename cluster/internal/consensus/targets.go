@@ -11,6 +11,10 @@ import (
 	"github.com/eider-dns/eider/cluster/port"
 )
 
+// A heartbeat does not prove that a follower has current data, since small packets may pass where entries do
+// not. So once per Tuning.Poll, the leader sends each follower a *target*: an index that includes every
+// acknowledged change. A follower that does not apply its target becomes stale (staleness.go).
+
 // targetTimeout is long since a timeout closes the connection, and a new one needs large packets
 // for its TLS handshake.
 const targetTimeout = 10 * time.Second
@@ -29,7 +33,7 @@ type leaderTarget struct {
 // targetAnswer is the response of callTarget. It must fit into a small packet.
 type targetAnswer struct {
 	ID        string `json:"id"`
-	BulkBytes uint64 `json:"bulk_bytes"` // of its port.Stream
+	BulkBytes uint64 `json:"bulk_bytes"` // grows while a large message or a snapshot arrives (port.Stream)
 }
 
 // target returns the current target. A leader without a quorum withholds it.
@@ -40,7 +44,8 @@ func (r *raftInstance) target() leaderTarget {
 // sendTargets sends the target to all followers while this node is the leader, until r is closed.
 // No follower waits for another.
 func (r *raftInstance) sendTargets() {
-	latest := map[raft.ServerID]chan targetAnswer{} // empty during a call
+	// Each channel holds the last response of a follower. It is empty during a call, so calls never pile up.
+	latest := map[raft.ServerID]chan targetAnswer{}
 	for range r.activity.Ticks(r.ctx, r.tuning.Poll) {
 		followers := r.followers()
 		if len(followers) == 0 {
@@ -77,6 +82,7 @@ func (r *raftInstance) sendTarget(s raft.Server, previous targetAnswer) (answer 
 	}
 
 	r.members.postponeCleanup(answer.ID)
+	// A large message is still arriving, so it must not time out and start again.
 	if answer.BulkBytes > previous.BulkBytes {
 		r.transport.RenewTimeouts(raft.ServerAddress(r.port.Target(answer.ID)))
 	}

@@ -130,7 +130,8 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 		return
 	}
 
-	// A new cluster has no previous release to return to, so it does not wait.
+	// An estimated time must neither start nor end the waiting period. A new cluster has no previous release to
+	// return to, so it does not wait.
 	isNewCluster := level == 0
 	agreed, isAgreed := r.agreedTime(r.ctx)
 	if !isAgreed && !isNewCluster && m.config.UpgradeAfter > 0 {

@@ -30,7 +30,8 @@ func AsStartupImport(ctx context.Context) context.Context {
 	return context.WithValue(ctx, startupImportKey{}, true)
 }
 
-// pass calls propose unless the changes are refused.
+// pass calls propose for changes, and counts the proposal if it may have changed data for a user. While changes
+// of users are refused, it returns an error for these instead.
 func (u *userChanges) pass(ctx context.Context, changes []record.Change, propose func() ([]record.Result, error)) ([]record.Result, error) {
 	if !slices.ContainsFunc(changes, isUserChange) || ctx.Value(startupImportKey{}) != nil {
 		return propose()
@@ -84,7 +85,7 @@ func hasUserChange(encodedEntry []byte) bool {
 
 // isUserChange reports whether c is more than what every leader writes: the first table of members,
 // their certificates, and single settings such as the feature level.
-// Users change zones and the lists from SettingKeys on.
+// Users change zones, and the lists whose settings start at SettingKeys, such as TSIG keys and access rules.
 func isUserChange(c record.Change) bool {
 	isFirstTable := slices.ContainsFunc(c.Pre, func(p record.Precondition) bool {
 		return p.Kind == record.PreSettingIs && p.Type == record.SettingMembers && len(p.Data) == 0

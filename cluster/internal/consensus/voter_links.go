@@ -14,7 +14,8 @@ import (
 const (
 	// minLinkInterval is the minimum time between the checks that requests for the status cause.
 	minLinkInterval = 400 * time.Millisecond
-	// lastingLink is the time after which the state of a link is lasting: three periodic checks.
+	// lastingLink is the time for which checks must have had the same result before it is lasting. The third
+	// periodic check exceeds it.
 	lastingLink = measureInterval * 3 / 2
 	// maxLinkGap is the longest time between two checks of a node that has not been paused.
 	maxLinkGap = measureInterval * 9 / 5

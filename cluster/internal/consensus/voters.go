@@ -38,6 +38,7 @@ func (m *memberManager) shouldVote(id string) bool {
 func (m *memberManager) promote(r *raftInstance, s raft.Server) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	c, index := r.configuration()
 	server := findServer(c, string(s.ID))
 	if server == nil || server.Suffrage != raft.Nonvoter {
@@ -91,7 +92,8 @@ func (m *memberManager) demote(ctx context.Context, r *raftInstance, id string) 
 }
 
 // checkRemovable returns nil if the cluster can lose the vote of a node: there are other voters,
-// and a majority of them is reachable. If the node is the leader, it first transfers leadership.
+// and a majority of them is reachable. If the node is this leader, it transfers leadership and returns
+// errRetry, so that the next leader performs the operation.
 func (m *memberManager) checkRemovable(ctx context.Context, r *raftInstance, c raft.Configuration, server *raft.Server) error {
 	if server.Suffrage == raft.Voter {
 		rest := raft.Configuration{Servers: slices.DeleteFunc(slices.Clone(c.Servers), func(s raft.Server) bool {

@@ -13,6 +13,9 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 )
 
+// A *witness* is a voter that answers no queries, so that a small host can complete a quorum. All other nodes
+// are *full nodes*. A witness has the whole state and can lead, but only does so until a full node is ready.
+
 // witnessSet contains the IDs of the nodes that are known to be witnesses. It is not replicated:
 // it starts with the configuration, and follows the leader's polls. If it is outdated, a witness may
 // become the leader, and then transfers leadership. It is safe for concurrent use.
