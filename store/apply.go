@@ -99,6 +99,7 @@ func (s *Store) PreviewEntry(changes [][]byte, time int64) (*PreviewedEntry, err
 	if s.signedZones.Load() == 0 && !slices.ContainsFunc(changes, apply.MayStartSigning) {
 		return &PreviewedEntry{Changes: len(changes)}, nil
 	}
+
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
 	at, loaded := s.position()

@@ -103,6 +103,8 @@ func (s *Store) Rewrite(keep func(path string)) error {
 	}
 
 	state, changes := s.currentState()
+
+	// Verify memory against the old file while that is still possible.
 	neverPause := func() bool { return true }
 	actualSum := file.Sum(state.Root, neverPause)
 	expectedSumOf := s.file.ExpectedSum()

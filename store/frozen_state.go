@@ -53,6 +53,7 @@ func (f *frozenState) Chain() record.Chain { return f.at.Chain }
 
 func (f *frozenState) Checksum(ctx context.Context) (sum uint64, isDamaged bool, err error) {
 	// Damaged memory can make the scan panic or fault. That is a finding, and must not end the process.
+	// The inner call takes effect now, and the deferred one restores the previous setting.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if recover() != nil { // a wrong length or offset in a page

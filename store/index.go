@@ -5,6 +5,10 @@ import (
 	"github.com/eider-dns/eider/store/names"
 )
 
+// Queries find names through a hash index (package names). Two builds of it may take too long for
+// Apply to wait, and run in the background: that of all zones after a file was read (names.Whole),
+// and that of one large zone (names.Large). Sweeping frees the entries of zones that are gone.
+
 // backgroundIndexMinKeys is the number of keys from which on the hash index of names is built in
 // the background after a start, so that changes do not wait. Indexing fewer takes at most 50 ms.
 const backgroundIndexMinKeys = 100_000
@@ -72,7 +76,7 @@ func (s *Store) sweepWholeIndex() {
 func (s *Store) sweepIndex() (more bool) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
-	more = s.indexer.Sweep(threshold.Select(sweepBuckets, 8))
+	more = s.indexer.Sweep(threshold.Select(sweepBuckets, 8)) // 8 is for tests with few names
 	s.republish()
 	return more
 }

@@ -72,6 +72,8 @@ func (s *Store) compactPages(key []byte, to allocator) (next []byte, more bool) 
 	defer s.machineMu.Unlock()
 	before := s.machine.Tree().Root
 	next, more = s.machine.Tree().MovePages(key, to.move)
+
+	// If the file has this state, it adopts the moved root, which has the same keys and values.
 	s.file.Moved(before, s.machine.Tree().Freeze())
 	return next, more
 }
@@ -108,7 +110,7 @@ func (k *largeBlocks) prepare() {
 }
 
 func (k *largeBlocks) move(b []byte) []byte {
-	room := tree.Lined(len(b))
+	room := tree.Lined(len(b)) // whole cache lines
 	if len(k.rest) < room {
 		return separateBlocks{}.move(b)
 	}

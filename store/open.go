@@ -99,6 +99,8 @@ func (s *Store) Replace(path string) error {
 	s.applied.Config = nil
 	s.mu.Unlock()
 	s.install(t, at)
+
+	// Until the rename is synced, a crash may bring the old file back.
 	return s.file.SyncName()
 }
 

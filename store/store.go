@@ -77,12 +77,12 @@ type Store struct {
 	path         string
 	options      Options
 	views        view.Publisher // holds the current View; publishing requires mu
-	requestCount atomic.Uint64  // total number of applied changes with a request ID
+	requestCount atomic.Uint64  // see Requests
 	signedZones  atomic.Uint32  // number of signed zones in the current View
 	panics       atomic.Uint64
 
-	// State of the state machine, used only by its goroutine.
-	machineMu sync.Mutex // held by Apply, and by others that move its memory
+	// The state machine and the index of names.
+	machineMu sync.Mutex // guards both; held by Apply, PreviewEntry, and those that move or index their memory
 	machine   apply.Machine
 	indexer   *names.Indexer
 
@@ -136,8 +136,9 @@ func (s *Store) SetWithheld(isWithheld bool) {
 // state returns the data of the current view. The store must be loaded.
 func (s *Store) state() view.State { return view.StateOf(s.LatestView()) }
 
-// Requests returns the total number of applied changes with an id, and the number of stored results
-// (MaxRequests). It matches the current view.
+// Requests returns the number of results that were ever stored for requests, and the number that the
+// store keeps (MaxRequests). One change may count as several (record.Result.Slots). The first number
+// matches the current view.
 func (s *Store) Requests() (applied uint64, stored int) {
 	return s.requestCount.Load(), MaxRequests
 }
@@ -149,8 +150,8 @@ func (s *Store) Applied() uint64 {
 	return s.applied.Applied()
 }
 
-// Current returns the position of the current view: index, term and configuration. Its counts are
-// zero.
+// Current returns the position of the current view: index, term and configuration. Unlike Applied,
+// its index includes entries that only concern Raft (Advance). After Load, Entries and Sum are zero.
 func (s *Store) Current() Meta {
 	s.mu.Lock()
 	defer s.mu.Unlock()

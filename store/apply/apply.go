@@ -166,6 +166,8 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 // must roll back.
 func (b *batchState) applyAndCheck(c *record.Change) error {
 	ch := &b.ch
+
+	// The ops may end the signing of the last signed zone, which still needs a signing change.
 	hadSignedZones := b.counters.Signed > 0
 
 	// Such a change may be refused after finish, whose writes only a savepoint can revert.
@@ -362,8 +364,8 @@ func (b *batchState) changeResult() record.Result {
 			continue
 		}
 
-		// A change with an effect lists the zones with a new version, any other all that it has
-		// used.
+		// A change with an effect lists only the zones with a new version. A change without one
+		// lists every zone that it has used.
 		isListed := z.effect.newVersion || !ch.changed
 		if isListed && len(res.Zones) < record.MaxResultZones {
 			res.Zones = append(res.Zones, record.ZoneSerial{Zone: z.apex, Serial: z.serial})

@@ -49,6 +49,7 @@ func (js *journalStore) appendAttributeDiff(z *zoneState, d *journal.Writer) {
 	}
 }
 
+// attributeHead returns the number and total size of the attribute diffs of a zone.
 func (js *journalStore) attributeHead(zone uint32) journal.AttributeHead {
 	val, _ := js.tree.Get(layout.AppendID(nil, layout.AttributeJournal, zone))
 	h, _ := journal.DecodeAttributeHead(val)
@@ -75,7 +76,8 @@ func (js *journalStore) oldestAttributeDiff(zone uint32) (seq, size uint64, ok b
 }
 
 // dropOldestAttributeDiff removes the oldest attribute diff of a zone, and returns the new head.
-// leavesGap is set if older diffs of the zone may remain.
+// leavesGap means that the zone's main journal may still have older diffs. The head then records
+// from which sequence number on the history is complete.
 func (js *journalStore) dropOldestAttributeDiff(zone uint32, leavesGap bool) journal.AttributeHead {
 	h := js.attributeHead(zone)
 	seq, size, ok := js.oldestAttributeDiff(zone)
@@ -132,7 +134,8 @@ func (js *journalStore) isAttributeDiff(zone uint32, seq uint64) bool {
 }
 
 // numberPart links d, which gets the sequence number seq, to the previous diffs of the same change.
-// An undo finds all of them by these links, or notices that one was dropped.
+// An undo finds all of them by these links, or notices that one was dropped. journal.Writer.Part is
+// the position of a diff in its change; it is unrelated to the parts of independent_ops.go.
 func (js *journalStore) numberPart(d *journal.Writer, zone uint32, seq uint64) *journal.Writer {
 	if js.level < linkedDiffsLevel || js.ch.independent {
 		return d

@@ -40,8 +40,8 @@ func (as *attributeStore) ensureID(z *zoneState) (id uint32, err error) {
 	return id, err
 }
 
-// anyOwnership reports whether any zone has owners or leases, so that other clusters need no
-// lookups. The result must not depend on the previous changes of the batch, which differs between
+// anyOwnership reports whether any zone has owners or leases, so that a cluster without them needs
+// no lookups. The result must not depend on the previous changes of the batch, which differs between
 // nodes. Only their absence is therefore cached, until a write or its reversal may add one.
 func (as *attributeStore) anyOwnership() bool {
 	if !as.noOwnership {
@@ -187,7 +187,7 @@ func (as *attributeStore) ttlOfDisabled(tg *target) uint32 {
 }
 
 // writtenRRsets returns the previous state of the RRsets whose records or attributes the change has
-// written, or the op if the ops are independent.
+// written, in key order. In a change of independent ops, only the writes of the current op count.
 func (as *attributeStore) writtenRRsets(z *zoneState) []*storedRRset {
 	attributesID := as.idOf(z)
 	sets := map[string]*storedRRset{}

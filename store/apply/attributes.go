@@ -45,7 +45,8 @@ func (s *decodedRRset) has(rdata []byte) bool {
 	return s.serves(rdata) || record.HasRData(s.t, s.Note.Disabled, rdata)
 }
 
-// servesWritten reports whether the RRset serves records of users.
+// servesWritten reports whether the RRset serves records of users: neither generated addresses nor
+// only automatic PTR records.
 func (s *decodedRRset) servesWritten() bool {
 	return !s.generated && slices.ContainsFunc(s.served, func(d []byte) bool { return s.Claims.Of(s.t, d).Owner != record.OwnerReverse })
 }
@@ -122,6 +123,7 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 		return err
 	}
 
+	// alignAttributes only removes ownerships, so an equal count means an equal list.
 	if len(is.Claims) != len(stored.Claims) {
 		if err := ar.attributes.writeOwnership(s, stored.Claims, is.Claims); err != nil {
 			return err

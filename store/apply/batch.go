@@ -63,6 +63,7 @@ type batchState struct {
 
 // reset prepares b for a new batch after the position at, and keeps its buffers.
 func (b *batchState) reset(state *machineState, at *file.Meta, excluded exclusions) *batchState {
+	// The components point into b. They are connected on its first use.
 	if b.ch.transaction != &b.transaction {
 		b.connect()
 	}

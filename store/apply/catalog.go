@@ -62,6 +62,7 @@ func (cp *catalogProducer) setCatalog(apexKey []byte, value []byte) error {
 		return refuse(record.ReasonCatalogSigned, z.apex)
 	}
 
+	// A nil value removes the setting. Any other must name a role.
 	if value != nil && string(value) == record.CatalogConsumer {
 		if produces {
 			return refuse(record.ReasonZoneIsProducer, z.apex)
@@ -287,6 +288,7 @@ func (cp *catalogProducer) addToCatalog(apex record.Name, apexKey []byte, next r
 	return next.Encode(), cp.addMember(apex, next)
 }
 
+// hasMembers reports whether z has names at or below "zones", where a catalog lists its members.
 func (cp *catalogProducer) hasMembers(z *zoneState) bool {
 	return cp.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key())
 }

@@ -12,8 +12,10 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// New zones join the catalog that has record.FeedAllZones. The state machine decides this, since only
-// it sees every new zone together with the current access rules.
+// New zones join the catalog of all zones: the one that has record.FeedAllZones. The state machine
+// decides this, since only it sees every new zone together with the current access rules. To "offer"
+// a zone means to add it unless record.FeedFilter excludes it, for example because an access rule
+// restricts its queries.
 
 // treeSettings reads the settings of zones from a tree. Its results are valid until the next write.
 type treeSettings struct{ tree *trackedTree }

@@ -146,6 +146,7 @@ func (ch *changeState) zoneAt(apexKey []byte) *zoneState {
 	if z := ch.zoneByID(layout.ZoneID(val)); z != nil {
 		return z
 	}
+
 	v, _ := codec.DecodeZone(val)
 	ch.zones = append(ch.zones, zoneState{
 		id: v.ID, apex: v.Apex, apexKey: ch.undo.save(apexKey), serial: v.Serial, origin: contentExisting,
@@ -242,7 +243,7 @@ func (ch *changeState) collectTouched() {
 }
 
 // isNewContent reports whether this change or a load creates the content, so that previous values
-// do not matter.
+// do not matter. Restored content does not count: diffSinceRollback needs the writes to it.
 func (ch *changeState) isNewContent(id uint32) bool {
 	z := ch.zoneByID(id)
 	if z == nil {
@@ -325,7 +326,8 @@ func (ch *changeState) setOrDelete(key, value []byte) (changed bool) {
 	return changed
 }
 
-// leaseStart returns the start of the leases of the change in Unix seconds.
+// leaseStart returns the start of the leases of the change in Unix seconds: the one that the writer
+// states, or else the first full second after the time of the entry.
 func (ch *changeState) leaseStart() int64 {
 	if ch.writer.Start != 0 {
 		return ch.writer.Start

@@ -262,6 +262,7 @@ func (vr *viewRules) adaptName(z *zoneState, name []byte, checks viewChecks) err
 		return nil
 	}
 
+	// Each RRset that views still serve at the name needs one of the same type outside of views.
 	prefix := layout.AppendInView(nil, z.id, name, "")
 	var c tree.Cursor
 	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
@@ -306,8 +307,9 @@ func (vr *viewRules) checkWithheld(z *zoneState, owner record.Name, name []byte,
 	for _, d := range views {
 		v, _ := record.SplitInView(d)
 		switch {
-		case v.Type == record.Nothing, v.Type.IsAddressSource():
+		case v.Type == record.Nothing, v.Type.IsAddressSource(): // adaptName and checkViewSourceServed check these
 		case names.SetIn(vr.tree.Root, z.id, name, v.Type) != nil, vr.generator.awaitsGeneratedAddress(z, name, v.Type):
+			// It is served, or will be once the address is generated.
 		case z.signing.started || !vr.dependedOnLeases(z, name, v.Type, d):
 			return refuse(record.ReasonSignedViewType, z.apex, owner, v.Type, v.View)
 		}
@@ -322,9 +324,11 @@ func (vr *viewRules) dependedOnLeases(z *zoneState, name []byte, t record.Type, 
 	if z.isNew() {
 		id = z.previous.id
 	}
+
 	views, _ := recordsOf(vr.valueBefore(layout.AppendSet(nil, layout.Maker, id, name, record.TypeView)))
 	common, _ := recordsOf(vr.valueBefore(layout.AppendSet(nil, layout.Of(t), id, name, t)))
 	ownerships, _ := record.DecodeClaims(vr.valueBefore(layout.AppendSet(nil, layout.Claim, vr.attributes.idOf(z), name, t)))
+
 	isPermanent := func(rdata []byte) bool { return ownerships.Of(t, rdata).Expires == 0 }
 	return !lacksAll(views, [][]byte{viewRecord}) && !slices.ContainsFunc(common, isPermanent)
 }

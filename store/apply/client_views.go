@@ -241,9 +241,13 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 // therefore only generates addresses of types that exist outside of views. From level 6 on, this
 // also applies to addresses written by users if the addresses outside of views are generated.
 func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name []byte) (changed bool) {
+	// generated collects the RRsets that the name should have, by their keys.
 	prefix := layout.AppendInView(nil, z.id, name, "")
 	generated := map[string]record.Set{}
+
+	// sameTypes means that views may only serve the types that exist outside of views.
 	sameTypes := !z.isLoad() && rg.clusterSigns(z.apexKey)
+
 	put := func(v *record.InView, t record.Type, data [][]byte) {
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
 		generated[string(record.AppendTypeKey(append(bytes.Clone(prefix), v.View...), t))] = set.Append(nil)
@@ -262,6 +266,7 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 				data = append(data, next.RData)
 				list = list[1:]
 			}
+
 			switch {
 			case v.Type.IsAddressSource():
 				rg.generateForView(z, name, &v, func(v *record.InView, t record.Type, data [][]byte) {
@@ -279,6 +284,8 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 		}
 	}
 
+	// The weighted addresses for clients outside of views have the same prefix. generateShares
+	// maintains them.
 	common := layout.AppendShares(nil, z.id, name, "")
 	return rg.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, common) }, generated)
 }
@@ -299,6 +306,7 @@ func (rg *rrsetGenerator) replaceViewRRsets(prefix []byte, accepts func(key []by
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(generated)) {
+		// The generated RRsets have no signatures, so the stored one is compared without its own.
 		old, had := rg.tree.Get([]byte(key))
 		if had && bytes.Equal(appendUnsigned(nil, old, record.Root, record.TypeView), generated[key]) {
 			continue
@@ -315,6 +323,8 @@ func (rg *rrsetGenerator) markViewsChanged(z *zoneState, name []byte) {
 		return
 	}
 	z.pending |= raiseSerial
+
+	// In the preview of an entry, the signatures of the views count towards its limit.
 	if rg.signed.scope != nil && rg.clusterSigns(z.apexKey) {
 		rg.signed.scope.zone(z.apexKey).count(rg.signed.scope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
 	}

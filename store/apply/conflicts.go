@@ -66,7 +66,8 @@ func (lw *limitedWriter) reportSkipped(res *record.Result) {
 }
 
 // storeConflicts stores the conflicts of a change, and drops those of the RRsets that it has
-// written. err is its outcome. These writes are final and do not count as an effect of the change.
+// written. err is its outcome; after a refusal for another cause than a conflict, nothing is stored.
+// These writes are final and do not count as an effect of the change.
 func (lw *limitedWriter) storeConflicts(err error) {
 	plan := lw.ch.limited
 	if plan == nil {

@@ -98,7 +98,7 @@ func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
 
 		for key := range (scan.Reader{Root: dk.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {
 			hasDS := !z.isApex(key[1:]) && names.SetIn(dk.tree.Root, z.id, key[1:], record.TypeDS) != nil
-			if hasDS && !dk.ch.hasWarning(record.ReasonNoteDNSSECRecords) { // that one matters less
+			if hasDS && !dk.ch.hasWarning(record.ReasonNoteDNSSECRecords) { // the only warning that may be replaced
 				child, _ := record.NameFromKey(key[1:])
 				dk.warnAboutDSOf(child)
 			}
@@ -106,6 +106,8 @@ func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
 	}
 }
 
+// warnAboutDSOf is warnAboutDS for one name. It does nothing unless the name is the apex of a zone
+// whose parent is in this cluster.
 func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 	key := apex.AppendKey(nil)
 	child, found := names.ZoneIn(dk.tree.Root, key)

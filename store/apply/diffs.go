@@ -103,7 +103,8 @@ func (db *diffBuilder) startDiff(z *zoneState, serial uint32) *journal.Writer {
 	d.Signed = db.expectsSigningChange(z)
 	db.ch.stamp(d)
 
-	// Most RRsets have lost their signatures, so secondaries should transfer the whole zone.
+	// Most RRsets have lost their signatures, so secondaries should transfer the whole zone. The diff
+	// becomes a start. Its field Like names the version that it restores.
 	if z.signing.signedRoot != nil {
 		d.Start = true
 		d.Like = z.serial

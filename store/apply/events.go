@@ -41,6 +41,8 @@ func (el *eventLog) record(c *record.Change, watched []watchedSetting) {
 			continue
 		}
 
+		// Two kinds of writes are left out: the first table of members, and the settings in a change
+		// that sets the consumed catalog of a zone.
 		isFounding := w.form == &membersForm && w.before == nil
 		if isFounding || (isFromCatalog && w.form == &zoneForm) {
 			continue
@@ -114,6 +116,7 @@ func (el *eventLog) watchedValue(op *record.Op) []byte {
 
 // addEvent stores an event, and removes the oldest ones of its class beyond maxEventBytes.
 func (el *eventLog) addEvent(class byte, e *journal.Event) {
+	// The key layout.Event alone holds the last sequence number, and prefix the size of the class.
 	val := e.Append(nil)
 	prefix := []byte{layout.Event, class}
 	el.tree.Put(layout.EventKey(class, el.addToNumber([]byte{layout.Event}, 1)), val)

@@ -12,7 +12,7 @@ import (
 // externalVersion records what a change does that may conflict with the signatures of another
 // server.
 type externalVersion struct {
-	arrived        bool // it adds signatures or loads the zone, and is neither lenient nor a transfer
+	arrived        bool // a client delivers a version: it adds signatures or loads the zone, and not leniently
 	serialReplaced bool // the load did not keep its serial
 	reverseSet     bool // it sets record.ZoneReverse
 }
@@ -38,7 +38,7 @@ func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
 	switch {
 	case string(zr.zoneSettingValue(z.apexKey, record.ZoneReverse)) == record.ReverseAuto:
 		return refuse(record.ReasonSignedReverse, z.apex)
-	case !version.arrived:
+	case !version.arrived: // only record.ZoneReverse was set
 	case zr.enforcesValidation(z): // the validation refuses it, and raises an alert
 	case version.serialReplaced:
 		return refuse(record.ReasonSignedSerial, z.apex, z.previous.serial)

@@ -49,6 +49,7 @@ func (rg *rrsetGenerator) checkGenerated(tg *target, op *record.Op) error {
 		}
 	}
 
+	// Ops that get past this switch are refused if the name has a POOL or an ALIAS.
 	switch {
 	case op.Kind == record.OpRemoveName:
 		if !tg.update {
@@ -351,8 +352,9 @@ func (rg *rrsetGenerator) regenerate(op *record.Op) error {
 	return rg.generateAddresses(z, set.Owner(op.Owner.Lower()), rg.name)
 }
 
-// generateShares generates the per-address RRsets of a weighted pool, for clients that are in no
-// view or whose view has no records of its own at the name.
+// generateShares generates the shares of a weighted pool: one RRset for each address, among which a
+// query chooses by weight. They are for clients that are in no view or whose view has no records of
+// its own at the name.
 func (rg *rrsetGenerator) generateShares(z *zoneState, owner record.Name, name []byte, ttl uint32, shares []addresses.Share) {
 	prefix := layout.AppendShares(nil, z.id, name, "")
 	generated := map[string]record.Set{}

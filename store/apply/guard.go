@@ -13,7 +13,12 @@ import (
 
 // A zone with the setting record.ZoneGuard has guards: conditions that no change may break. They
 // are checked here for all interfaces, after all effects of a change are known. A change that
-// breaks one is refused as a whole.
+// breaks one is refused as a whole. There are two kinds:
+//
+//   - A required RRset (record.Guard.Keeps), such as "www A|AAAA", must not be removed or hidden
+//     (guard_cuts.go).
+//   - A limit on removals, such as "removals<20%", applies to the sum of the recent changes
+//     (removal_window.go).
 
 // cachedGuard is the guard that was decoded last.
 type cachedGuard struct {
@@ -109,11 +114,12 @@ func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []
 		k := &g.Keeps[i]
 		name := k.Under(z.apex)
 		v := guardViolation(z, k.Text, name)
+
 		var err error
 		switch {
 		case name == "":
 			err = gr.ch.violate(v, record.ReasonGuardName, k.Text, z.apex)
-		case gr.hasAny(z.id, name.Key(), k.Types):
+		case gr.hasAny(z.id, name.Key(), k.Types): // the condition holds
 		case z.pending.has(checkNewGuard):
 			err = gr.ch.violate(v, record.ReasonGuardUnmet, k.Text, name)
 		case gr.hadAny(z, name.Key(), k.Types, writes):

@@ -55,6 +55,7 @@ func (v zoneVersion) viewCuts(name []byte) (cuts []record.InView) {
 // hides more. A DNAME record counts as deeper than a delegation at the same name, since it does not
 // hide its own name.
 func (v zoneVersion) highestCut(apexKey, name []byte) (cut []byte, depth int) {
+	// The depth is twice the length of the key, which leaves the odd numbers for DNAME records.
 	depth = noCut
 	for at := name; len(at) > len(apexKey); at = record.ParentKey(at) {
 		if v.set(at, record.TypeNS) != nil || v.isZone(at) {

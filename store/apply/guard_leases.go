@@ -142,6 +142,7 @@ func (l *zoneLeases) compare(changes *rrsetChanges, key []byte, old, current rec
 		return is
 	}
 
+	// The RRset has lost its permanent records, or its last leased one.
 	sum := rrsetHash(key)
 	switch {
 	case was == rrsetPermanent:
@@ -150,6 +151,8 @@ func (l *zoneLeases) compare(changes *rrsetChanges, key []byte, old, current rec
 		changes.addRemoval(leasedHash(sum))
 	}
 
+	// An addition cancels an earlier removal with the same hash. A leased RRset that becomes permanent
+	// only cancels one: it is not remembered as an addition.
 	switch {
 	case is == rrsetLeased:
 		changes.addedHashes = appendTracked(changes.addedHashes, leasedHash(sum))

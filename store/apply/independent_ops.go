@@ -167,7 +167,7 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 	return nil
 }
 
-// changesRRsets reports whether the writes changed any RRset or its ownerships.
+// changesRRsets reports whether the writes changed any RRset or its attributes.
 func (b *batchState) changesRRsets(undos []undoEntry) bool {
 	for i := range undos {
 		u := &undos[i]
@@ -179,6 +179,7 @@ func (b *batchState) changesRRsets(undos []undoEntry) bool {
 			continue
 		}
 
+		// The only write has created the RRset, so no lookup is needed.
 		if !u.had && len(undos) == 1 {
 			return true
 		}
@@ -200,6 +201,8 @@ func (b *batchState) diffIsFull(size *partSize, op *record.Op) bool {
 		size.maxDiffBytes = min(size.maxDiffBytes, int(bounds.Bytes)/independentDiffDivisor)
 	}
 
+	// Previous values count twice: after a change of the TTL, a diff has their records as removed and
+	// as added.
 	for _, u := range b.undo.current() {
 		size.writtenBytes += len(u.key) + 2*len(u.old)
 	}

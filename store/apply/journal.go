@@ -36,6 +36,8 @@ type journalStore struct {
 	ch *changeState
 }
 
+// head returns the number and total size of the diffs of a zone. In this file, a zone of type uint32
+// is its content ID.
 func (js *journalStore) head(zone uint32) journal.Head {
 	js.key = layout.AppendID(js.key[:0], layout.Journal, zone)
 	val, _ := js.tree.Get(js.key)
@@ -71,7 +73,7 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d
 		js.drop(zone) // older diffs are useless without it
 		js.setHead(zone, journal.Head{})
 		if js.level >= continuedJournalLevel {
-			js.counters.NextDiff++ // the missing sequence number tells Since that a diff was dropped
+			js.counters.NextDiff++ // the missing sequence number tells View.Since that a diff was dropped
 		}
 		return
 	}
@@ -219,6 +221,7 @@ func (js *journalStore) moveDiffs(space byte, from, to uint32) {
 		entries = append(entries, entry{c.AppendKey(nil), bytes.Clone(c.Val())})
 	}
 
+	// Store each diff under the new content ID, and make its key in layout.Order refer to that ID.
 	js.deleteSpace(space, from)
 	id := layout.AppendID(nil, space, to)
 	for _, e := range entries {
@@ -274,7 +277,7 @@ func (js *journalStore) changeNumber(first uint64) uint64 {
 			return 0
 		}
 	}
-	return first + 1
+	return first + 1 // the numbers of changes start at 1
 }
 
 // exceedsUndo reports whether the change has effects that an undo leaves alone: on generated addresses,
@@ -288,6 +291,7 @@ func (ch *changeState) exceedsUndo() bool {
 		if op.Kind != record.OpZoneSetting {
 			continue
 		}
+
 		zone := op.Owner.AppendKey([]byte{layout.Zone})
 		setting := codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)
 		_, exists := ch.tree.Get(zone)

@@ -14,7 +14,7 @@ import (
 var maxCompared = 10_000
 
 // continueJournal continues the journal of a zone in the content that this change has created. It
-// adds a diff from the previous content, or a new start if there is no such diff (Journal).
+// adds a diff from the previous content, or a new start if there is no such diff.
 func (db *diffBuilder) continueJournal(z *zoneState) {
 	if db.level < continuedJournalLevel {
 		db.appendStart(z)
@@ -93,6 +93,7 @@ func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 		return
 	}
 
+	// The diff leads from the restored version, so its old SOA has the serial of that version.
 	soaKey := db.undo.save(layout.AppendSet(db.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
 	soa, _ := db.tree.Get(soaKey)
 	before := bytes.Clone(soa)

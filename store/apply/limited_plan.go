@@ -223,7 +223,9 @@ func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSe
 	}
 }
 
-// obstacleTo returns an RRset whose records of others conflict with an op, or nil.
+// obstacleTo returns an RRset whose records of others conflict with an op, or nil. Adding needs a
+// right to the name (obstacleToAdding). A removal conflicts only if it names a served record of
+// others, or if it addresses RRsets of others at a name where the writer has nothing.
 func (lw *limitedWriter) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 	n := p.name
 	same := n.find(func(f foreignSet) bool { return f.t == s.t })
@@ -280,11 +282,14 @@ func (lw *limitedWriter) obstacleToAdding(s rrsetRef, p *limitedOp, same *foreig
 		}
 	}
 
+	// The remaining cases matter only if others have records at the name. The apex's own records count
+	// only against keys.
 	other := same
 	if other == nil {
 		other = n.find(func(f foreignSet) bool { return !f.isZoneData || s.t.IsKey() })
 	}
 	isShareable := s.t != record.TypeDS && s.t != record.TypeCNAME && !s.t.IsAddressSource()
+
 	switch {
 	case other == nil:
 		return nil

@@ -304,8 +304,9 @@ func addedData(op *record.Op) [][]byte {
 	return nil
 }
 
-// markerLink is a name with a marker of external-dns, and the name that it marks. A marker is a TXT
-// record in which external-dns notes that it manages the records of another name.
+// markerLink is a name with a marker of external-dns, and the name that it marks. Here, a marker is
+// not an op, but a TXT record in which external-dns notes that it manages the records of another
+// name: a-www marks www.
 type markerLink struct {
 	marker, marked *limitedName
 }

@@ -102,7 +102,7 @@ func (lo *loadOps) limitLoads() {
 	}
 }
 
-// closeLoad removes a load, and its content if zone is not 0.
+// closeLoad removes a load. It also drops the content with the given ID, unless that is 0.
 func (lo *loadOps) closeLoad(id record.LoadID, zone uint32) {
 	if zone != 0 {
 		lo.savepoint()

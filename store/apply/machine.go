@@ -23,6 +23,20 @@
 //     and the history. A start takes the place of a diff if none leads to new content.
 //   - A lenient op (record.OpLenient) may write data that is normally refused, such as a CNAME
 //     record next to other records.
+//   - The net effect of a change is the difference between the states before and after it. finish,
+//     the step after the last op, checks it and assigns the serials.
+//   - A limited writer may only touch its own records, for example a DHCP server (limited_writer.go).
+//   - A marker is an op that sets an option of its whole change (record.OpKind.Marker).
+//   - A tombstone is the last serial of a deleted zone, which a new zone of that name continues.
+//   - The signer is the part of the leader that signs zones. Its signatures are those "of the
+//     cluster"; a zone with other signatures is externally signed.
+//   - The chain of a zone is its NSEC or NSEC3 records. The hash chain (chain.go) is unrelated.
+//
+// The key of an RRset is: key space, content ID, key of the name, 0, type. A prefix that ends with
+// the 0 therefore selects the RRsets of one name. Without the 0, it also selects all names below,
+// which are the keys from the byte 1 on (record.Name.AppendKey).
+//
+// Package record translates the exported names that differ from the manual, such as Trial and Claim.
 package apply
 
 import (
@@ -148,9 +162,8 @@ type SettingsVersion struct {
 	Reverses    uint64 // of record.ZoneReverse
 }
 
-// formatOf returns the file version that is needed after an entry with an encoded change: 2 has
-// settings of zones and authors in the journal, 3 has retained versions, 4 has POOL and ALIAS,
-// 6 has attributions in fields, 7 has events.
+// formatOf returns the version of the store's file that is needed after an entry with an encoded
+// change. Package file describes the versions.
 func formatOf(change []byte) byte { return formatAt(record.Level(change)) }
 
 // formatAt is formatOf for a feature level.
@@ -190,6 +203,7 @@ func (t *trackedTree) Delete(key []byte) bool {
 	return had
 }
 
+// Drop is like Delete, but faster for a key that exists.
 func (t *trackedTree) Drop(key []byte) bool {
 	had := t.Tree.Drop(key)
 	if had {

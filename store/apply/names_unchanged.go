@@ -59,12 +59,14 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 // changeScope is the part of a zone that a change affects.
 type changeScope struct {
 	names map[record.Name]bool // in lower case
-	soa   bool
-	all   bool
+	soa   bool                 // it writes the SOA record
+	all   bool                 // it deletes the zone or returns it to a retained version
 
 	ignoresSerial bool // a new serial alone does not affect the SOA record
 }
 
+// scopeOf returns the part of the zone apex that ops affect. Ops on records count only if they name
+// their zone.
 func scopeOf(ops []record.Op, apex record.Name) changeScope {
 	s := changeScope{names: map[record.Name]bool{}}
 	for i := range ops {

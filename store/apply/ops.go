@@ -336,6 +336,8 @@ func (ro *recordOps) resolveTarget(op *record.Op) (target, error) {
 			return tg, err
 		}
 	}
+
+	// The signer writes RRsets that clients may not, and its writes do not count as theirs (writeKinds).
 	if bySigner {
 		return tg, nil
 	}

@@ -26,7 +26,7 @@ const maxViolations = 500
 // violationList collects distinct violations.
 type violationList struct {
 	list   []Violation
-	counts [record.OverrideAll]int // by kind
+	counts [record.OverrideAll]int // by Violation.Kind, which is a single bit of OverrideAll
 }
 
 func (l *violationList) add(v Violation) {
@@ -39,7 +39,8 @@ func (l *violationList) add(v Violation) {
 // overrides reports whether the current change overrides a protection.
 func (ch *changeState) overrides(kind record.Override) bool { return ch.overridden&kind != 0 }
 
-// enforces reports whether the checks of a protection must run.
+// enforces reports whether the checks of a protection must run. In a preview, they also run if the
+// change overrides it, so that violate can list what they find.
 func (ch *changeState) enforces(kind record.Override) bool {
 	return !ch.overrides(kind) || (ch.violations != nil && !ch.maintenance)
 }

@@ -133,7 +133,8 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 	written := ar.recordsWrittenBy(op, s, disabled)
 	ar.warnIfAllForeign(s, op, old, written)
 
-	// Input lines replace an RRset by a SET for its first record and an ADD for each other one.
+	// Input lines replace an RRset by an OpReplaceRRset for its first record and an OpAdd for each
+	// other one. Like the first, these do not make leased records permanent.
 	continuesReplacement := op.Type == ar.ch.replacedType && op.Owner.Equal(ar.ch.replacedName)
 	keepsLeases := writer.Reassign || op.Kind != record.OpAdd || continuesReplacement
 	addsToEnable := scope == servedAndDisabled && op.Kind == record.OpAdd
@@ -154,6 +155,7 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 			}
 		}
 
+		// Enabling a disabled automatic PTR record does not take it over.
 		wasDisabled := record.HasRData(s.t, disabled, rdata)
 		staysAutomatic := wasDisabled && addsToEnable && c.Owner == record.OwnerReverse
 		if (!isForeign && !staysAutomatic) || writer.Reassign {

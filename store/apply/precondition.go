@@ -206,7 +206,7 @@ func (pr *preconditionRules) unchangedSince(z *zoneState, serial uint32) bool {
 	var c tree.Cursor
 	c.Seek(pr.tree.Root, layout.AppendJournal(nil, z.id, math.MaxUint64))
 	for range maxUnchangedDiffs {
-		if !c.Prev() || !c.HasPrefix(prefix) || c.KeyLen() == len(prefix) {
+		if !c.Prev() || !c.HasPrefix(prefix) || c.KeyLen() == len(prefix) { // the prefix alone is the key of the head
 			return false
 		}
 

@@ -94,6 +94,8 @@ func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, inde
 		return &PreviewedEntry{Changes: len(changes)}
 	}
 
+	// A run stops after the change that exceeds maxEntrySignatures, and has then already applied it.
+	// The preview is repeated without that change, unless it is the only one.
 	for {
 		p, after := m.applyOnFork(at, changes, time)
 		if p.changeCount <= 1 || p.signatures-p.previousSignatures <= maxEntrySignatures {
@@ -231,7 +233,7 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
 	}
 
 	zoneOf := index.Zone
-	if index.None() {
+	if index.None() { // the index of names is still being built
 		zoneOf = zonesIn{m.tree.Root}.Zone
 	}
 

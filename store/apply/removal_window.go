@@ -42,12 +42,18 @@ type recentRRset struct {
 	added  bool
 }
 
+// An encoded removalWindow has these parts, with their sizes in bytes:
+//
+//	header:         minRRsets (4), length of perMinute (2)
+//	minuteRemovals: minute (4), count (4)
+//	recentRRset:    hash (8), twice the minute plus 1 if it was added (4)
 const (
 	removalWindowHeader = 4 + 2
 	minuteRemovalsSize  = 4 + 4
 	recentRRsetSize     = 8 + 4
 )
 
+// minuteOf converts Unix nanoseconds to minutes.
 func minuteOf(t int64) uint32 { return uint32(t / int64(time.Minute)) }
 
 // rrsetHash returns a hash of the key of an RRset.
@@ -185,6 +191,7 @@ func (w *removalWindow) track(event recentRRset, remember bool) {
 // maxMinutes bounds the number of entries in perMinute, even if clocks are wrong.
 const maxMinutes = 2 * int(record.GuardWindow/time.Minute)
 
+// add counts removals that are not tracked individually.
 func (w *removalWindow) add(minute uint32, count int) {
 	i := slices.IndexFunc(w.perMinute, func(m minuteRemovals) bool { return m.minute == minute })
 	if i < 0 && len(w.perMinute) == maxMinutes {

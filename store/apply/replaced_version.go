@@ -33,6 +33,8 @@ func (db *diffBuilder) roomIn(bounds record.JournalBounds) int {
 	if db.level < record.RetainReplacedLevel {
 		return int(bounds.Bytes)
 	}
+
+	// Measure an empty diff with the attribution of this change and all optional fields.
 	db.val = db.ch.stamp(&journal.Writer{Like: 1, Part: math.MaxUint32}).Append(db.val[:0])
 	return int(bounds.Bytes) - len(db.val) - binary.MaxVarintLen32
 }

@@ -101,9 +101,9 @@ func (rs *resultStore) storeUnder(id record.RequestID, res *record.Result) {
 // requestIndex finds the stored result of a request id. Changes by a batch are kept separately
 // until it ends.
 type requestIndex struct {
-	seq     map[record.RequestID]uint64
-	added   map[record.RequestID]uint64
-	dropped []record.RequestID
+	seq     map[record.RequestID]uint64 // sequence numbers in layout.Request, as of the last batch
+	added   map[record.RequestID]uint64 // by the current batch
+	dropped []record.RequestID          // by the current batch; they stay in seq until commit
 }
 
 func (r *requestIndex) load(id record.RequestID, seq uint64) {

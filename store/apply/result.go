@@ -35,11 +35,13 @@ func (e *entryInfo) result(err error) record.Result {
 	if !errors.As(err, &r) {
 		r = &refusal{cause: record.CauseFormat, status: record.Refused, reason: err}
 	}
+
 	res := record.Result{Status: r.status, Cause: r.cause, Index: e.index}
 	res.Reason, res.Coded = e.reason(r.reason)
 	if len(res.Reason) > record.MaxReason {
 		res.Reason = res.Reason[:record.MaxReason]
 	}
+
 	if r.zone != "" {
 		res.Zones = []record.ZoneSerial{{Zone: r.zone, Serial: r.serial}}
 	}

@@ -34,6 +34,7 @@ type retainedVersions struct {
 	journals *journalStore
 }
 
+// total returns the number and size of all retained versions.
 func (rv *retainedVersions) total() codec.RetainedTotal {
 	val, _ := rv.tree.Get([]byte{layout.KeptAge})
 	total, _ := codec.DecodeRetainedTotal(val)
@@ -182,6 +183,7 @@ func (rv *retainedVersions) oldest() (apexKey []byte, version codec.Retained, ok
 		return nil, version, false
 	}
 
+	// The key ends with the content ID of the version, and its value is the key of the apex.
 	key := c.AppendKey(nil)
 	apexKey = bytes.Clone(c.Val())
 	val, _ := rv.tree.Get(codec.AppendRetainedKey(nil, apexKey, binary.BigEndian.Uint32(key[len(key)-4:])))
@@ -213,8 +215,8 @@ func (rv *retainedVersions) expire() {
 	}
 }
 
-// dropContent removes all keys with a content id from the tree at once. Fold removes them from the
-// file in limited steps. Call savepoint before.
+// dropContent removes all keys with a content id from the tree at once. Checkpoints remove them from
+// the file in limited steps. Call savepoint before.
 func (rv *retainedVersions) dropContent(id uint32) {
 	rv.journals.drop(id)
 	rv.tree.written.Drop(id)

@@ -130,6 +130,7 @@ func (ss *signatureStore) reuseDenials(before *tree.Node, previousID uint32, z *
 	}
 	copyRRset(name, record.TypeNSEC)
 
+	// With NSEC3, empty non-terminals have records, too. Those above the previous name are done.
 	isPending := func(at []byte) bool { return len(at) == len(name) || !bytes.HasPrefix(last, at) }
 	for at := name; param != nil && len(at) >= len(z.apexKey) && isPending(at); at = record.ParentKey(at) {
 		if key := dnssec.NSEC3Key(z.apexKey, at, param); key != nil {

@@ -75,7 +75,7 @@ func (rs *rrsetStore) hasOrphanSignatures(z *zoneState) bool {
 	return !z.known.noOrphans
 }
 
-// unpack copies a set to setData and setSigs.
+// unpack lists the records of a set in setData, and its signatures in setSigs. It copies no rdata.
 func (rs *rrsetStore) unpack(set record.Set) {
 	rs.setData = rs.setData[:0]
 	rs.setSigs = rs.setSigs[:0]
@@ -91,8 +91,8 @@ func (rs *rrsetStore) unpack(set record.Set) {
 	}
 }
 
-// keysAt returns the keys of all RRsets of a name, in all key spaces. They are valid until the
-// next change.
+// keysAt returns the keys of the served RRsets and the orphans of a name. It omits POOL, ALIAS and
+// VIEW records, and the RRsets of views. The keys are valid until the next change.
 func (rs *rrsetStore) keysAt(z *zoneState, name []byte) (keys [][]byte) {
 	for _, space := range [...]byte{layout.RRset, layout.NSEC, layout.NSEC3, layout.Orphan} {
 		prefix := append(append(layout.AppendID(nil, space, z.id), name...), 0)

@@ -20,7 +20,8 @@ const (
 )
 
 // signaturePlaceholder has the size of the signatures of an RRset that the cluster signs: two by
-// the largest supported keys.
+// the largest supported keys. Each has 18 bytes of fixed fields (RFC 4034, section 3.1), the name of
+// the signer, and 512 bytes for RSA with 4096 bits.
 var signaturePlaceholder = make([]byte, 2*(messageRecord+18+record.MaxName+512))
 
 // checkSize refuses an RRset that exceeds the limits.
@@ -29,7 +30,7 @@ func checkSize(owner record.Name, t record.Type, data, sigs [][]byte, lenient bo
 		return refuse(record.ReasonSetRecords, owner, t, n, MaxSetRecords)
 	}
 
-	size := len(owner) + 16
+	size := len(owner) + 16 // as it is stored; 16 exceeds the header of a record.Set
 	message := messageBase
 	for _, list := range [2][][]byte{data, sigs} {
 		for _, d := range list {
@@ -61,7 +62,7 @@ func checkType(tg *target) error {
 // neighbors describes the other RRsets of a name.
 type neighbors struct {
 	set          record.Set // the RRset itself, nil if it does not exist; valid until the next write
-	types        int        // number of types in layout.RRset
+	types        int        // number of other types in layout.RRset
 	cname, dname bool
 	ns           bool
 	other        bool // has a type that cannot exist next to a CNAME
@@ -96,6 +97,7 @@ func (rs *rrsetStore) findNeighbors(z *zoneState, name []byte, t record.Type) *n
 		n.other = n.other || other != record.TypeCNAME
 	}
 
+	// The cursor is after the RRsets of the name, where those of the names below begin.
 	n.below = ok && c.HasPrefix(prefix[:len(prefix)-1])
 	return n
 }
@@ -132,6 +134,7 @@ func (rs *rrsetStore) checkNeighbors(tg *target) error {
 		return nil
 	}
 
+	// No name above may have a DNAME record. The result is remembered for further names with this parent.
 	parent := record.ParentKey(name)
 	if z.known.withoutDNAME != nil && bytes.Equal(parent, z.known.withoutDNAME) {
 		return nil

@@ -36,6 +36,8 @@ func (sa *serialAssigner) next(apexKey []byte, last, given uint32, signed bool) 
 	if sa.level >= jumpPastDateLevel {
 		last = policy.Next(last, sa.time) // lost changes may have used serials of the current day
 	}
+
+	// The given serial stays if it is beyond the jump, or if it is signed and at least later.
 	jumped := policy.Leap(last, sa.time)
 	mustKeepGiven := signed && later
 	if !record.SerialLess(jumped, given) && !mustKeepGiven {
@@ -65,7 +67,7 @@ func (sa *serialAssigner) jumpAll() {
 		val, _ := sa.tree.Get(key)
 		val = bytes.Clone(val)
 		serial, _ := codec.DecodeTombstone(val)
-		binary.BigEndian.PutUint32(val, record.SerialIncrement.Leap(serial, sa.time))
+		binary.BigEndian.PutUint32(val, record.SerialIncrement.Leap(serial, sa.time)) // a tombstone begins with its serial
 		sa.put(key, val)
 	}
 
@@ -82,6 +84,8 @@ func (sa *serialAssigner) assignsSerials(apexKey []byte) bool {
 	return !sa.isSecondary(apexKey) || sa.hasOwnSerials(apexKey)
 }
 
+// hasOwnSerials reports whether a secondary zone counts its serials apart from those of its primary
+// (startOwnSerials).
 func (sa *serialAssigner) hasOwnSerials(apexKey []byte) bool {
 	return sa.zoneSettingValue(apexKey, record.ZonePrimarySerial) != nil
 }

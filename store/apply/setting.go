@@ -6,8 +6,8 @@ import (
 )
 
 // Settings are values that all nodes share and that belong to no zone. Each has a number and up to
-// record.MaxSetting bytes, which the state machine does not interpret. They are replicated state
-// like all other data.
+// record.MaxSetting bytes. They are replicated state like all other data. The state machine stores
+// them without checking their content, although it reads a few, such as views and access rules.
 
 // settingOps applies the ops on the settings of the cluster and of zones.
 type settingOps struct {

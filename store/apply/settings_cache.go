@@ -99,12 +99,13 @@ func (tx *transaction) externallySigned(apexKey []byte, soa record.Set) bool {
 	return soa.SigCount() > 0 && !tx.clusterSigns(apexKey)
 }
 
-// isExternallySigned reports whether a zone has signatures that the cluster cannot generate.
+// isExternallySigned is externallySigned for the current SOA of a zone.
 func (tx *transaction) isExternallySigned(z *zoneState) bool {
 	soa := names.SetIn(tx.tree.Root, z.id, z.apexKey, record.TypeSOA)
 	return soa != nil && tx.externallySigned(z.apexKey, soa)
 }
 
+// ownKeys returns the keys of a zone whose private part the cluster has.
 func (tx *transaction) ownKeys(apexKey []byte) (keys ownKeys) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		if dnskey, private, ok := record.SplitZoneKey(tx.zoneSettingValue(apexKey, n)); ok && len(private) > 0 {

@@ -124,7 +124,7 @@ func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *t
 	return signed
 }
 
-// restoreSignatures reverts removeSignatures.
+// restoreSignatures reverts removeSignatures, except for the RRsets of views.
 func (ss *signatureStore) restoreSignatures(z *zoneState) {
 	for _, space := range layout.OfContent {
 		if !layout.HoldsSet(space) {

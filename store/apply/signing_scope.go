@@ -30,6 +30,8 @@ type signingScope struct {
 	deleted            []DeletedZone
 }
 
+// delete records the deletion of a signed zone, with its settings record.ZoneDNSSEC and
+// record.ZoneSigning.
 func (p *signingScope) delete(apex record.Name, dnssec, signing []byte) {
 	p.deleted = append(p.deleted, DeletedZone{apex, bytes.Clone(dnssec), bytes.Clone(signing)})
 }
@@ -53,6 +55,7 @@ func (p *signingScope) startChange() bool {
 	return true
 }
 
+// zone returns the part of p for a zone, and adds it if the current change is the first to affect it.
 func (p *signingScope) zone(apexKey []byte) *touchedZone {
 	z := p.zones[string(apexKey)]
 	if z == nil {

@@ -145,6 +145,7 @@ func (cs *confirmationStore) unconfirmedZone(
 		is = slices.DeleteFunc(is, isListing)
 	}
 
+	// Only a zone that exists before and after stores its settings. A new or deleted one is only checked.
 	switch {
 	case had && has:
 		out.Settings, err = changedSettings(z, was, is)

@@ -76,7 +76,7 @@ func (l *undoLog) save(b []byte) []byte {
 	return l.arena[start:len(l.arena):len(l.arena)]
 }
 
-// maxLinearSearch is the number of writes up to which a linear search is used.
+// maxLinearSearch is the length up to which lists of writes or records are searched linearly.
 const maxLinearSearch = 16
 
 // recordPrevious stores the value that a key had before the change. Only the first value is stored:

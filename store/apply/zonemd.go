@@ -33,7 +33,7 @@ type digestWriter struct {
 // algorithm returns the algorithm for the ZONEMD record of a zone, according to its setting.
 // generated is false if an existing record is regular data. The signer generates the digest of a
 // signed zone, since it must be signed, too (RFC 8976, section 2.1), and the primary that of a
-// secondary zone.
+// secondary zone. If this change has removed the setting, the result is noDigest and true.
 func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated bool) {
 	setting := dw.zoneSettingValue(z.apexKey, record.ZoneZONEMD)
 	if setting == nil && !z.pending.has(updateDigest) {

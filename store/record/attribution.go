@@ -14,7 +14,8 @@ const MaxBy = 255
 // of the change in front of the user's text.
 const MaxChangeReason = 2048
 
-// maxAttribution is the maximum size of an encoded Attribution in bytes.
+// maxAttribution is the maximum size of an encoded Attribution in bytes: the byte of bits, and the
+// length and text of its six fields.
 const maxAttribution = 1 + 6*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + MaxOwnerID + unconfirmedIDLen + maxChangeRef + MaxDetails
 
 // Attribution is what the history knows about a change, apart from its effect.

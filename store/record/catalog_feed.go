@@ -11,7 +11,9 @@ import (
 	"strings"
 )
 
-// The state machine uses this file, so a change of its results needs a new feature level.
+// A catalog "feeds" secondaries: they create and transfer the zones that it lists. This file decides
+// which zones join the catalog of all zones automatically. The state machine uses it, so a change of
+// its results needs a new feature level.
 
 // Feed is the value of ZoneFeed.
 type Feed string

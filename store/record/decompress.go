@@ -70,7 +70,7 @@ func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error
 			}
 			dst = append(dst, msg[at:at+1+n]...)
 			at += 1 + n
-		case n >= 0xc0 && at+1 < len(msg):
+		case n >= 0xc0 && at+1 < len(msg): // a pointer: two set bits, and an offset of 14 bits
 			to := (n&0x3f)<<8 | int(msg[at+1])
 			if end == 0 {
 				end = at + 2

@@ -15,9 +15,9 @@ const MaxGuard = 32
 
 // Guard holds the conditions that a zone enforces for all changes. It is the value of ZoneGuard.
 type Guard struct {
-	Keeps    []RequiredRRset
-	Removals int    // removing this percentage of RRsets, or more, within GuardWindow is refused; 0: no limit
-	By       string // the author of the guard, set by the state machine
+	Keeps    []RequiredRRset // no change may remove or hide them
+	Removals int             // removing this percentage of RRsets, or more, within GuardWindow is refused; 0: no limit
+	By       string          // the author of the guard, set by the state machine
 }
 
 // RequiredRRset is the condition that a name always has an RRset of one of the given types.

@@ -39,7 +39,7 @@ type Check struct {
 	From, To   int           // inclusive range of accepted status codes; 0: 200 to 299
 	Word       string        // text that must occur near the start of the body; may be empty
 	Redirects  int           // the maximum number of redirects to follow
-	EveryOther time.Duration // interval between probes; 0: DefaultEvery
+	EveryOther time.Duration // interval between probes if it is other than DefaultEvery, else 0; read it with Every
 }
 
 // Every returns the interval between probes.

@@ -65,7 +65,7 @@ func KeyOctet(c byte) byte { return keyOctets[c] }
 
 // appendEscapedKey is the slow path of AppendWireKey.
 func appendEscapedKey(dst, wire []byte) []byte {
-	var starts [128]uint8
+	var starts [128]uint8 // offsets of the labels; a name has at most 127
 	labels := 0
 	for i := 0; i < len(wire) && wire[i] != 0 && labels < len(starts); i += int(wire[i]) + 1 {
 		starts[labels] = uint8(i)

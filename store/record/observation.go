@@ -85,7 +85,7 @@ const MaxObserved = MaxPoolAddresses
 // observationHeader is the size in bytes of State, Since, Until and the length of By.
 const observationHeader = 1 + 8 + 8 + 1
 
-// Encode is the inverse of DecodeObservation.
+// Encode is the inverse of DecodeObservation. Each address takes up to 17 bytes with its length.
 func (o *Observation) Encode() []byte {
 	b := append(make([]byte, 0, observationHeader+len(o.By)+17*len(o.Addresses)), byte(o.State))
 	b = binary.BigEndian.AppendUint64(b, uint64(o.Since))
@@ -149,7 +149,7 @@ func decodeAddresses(b []byte) (list []netip.Addr, err error) {
 }
 
 // Observe returns an op that changes the observation of s from prev to next (compare-and-set). nil
-// means no observation.
+// means no observation. It sorts the addresses of both in place.
 func Observe(s Subject, prev, next *Observation) Op {
 	encode := func(o *Observation) []byte {
 		if o == nil {

@@ -21,7 +21,7 @@ type Op struct {
 	Owner Name
 	Type  Type
 	TTL   uint32   // seconds; some kinds store Serial, Count, Override, SealedPlace or Change.ConfirmWithin here
-	Data  [][]byte // canonical rdata
+	Data  [][]byte // uncompressed rdata in its original case; some kinds store other values here
 	Load  LoadID   // for the OpLoad kinds
 }
 

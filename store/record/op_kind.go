@@ -45,8 +45,8 @@ const (
 	// OpSetting sets the setting Type to the single value in Data, or deletes it if Data is empty.
 	// The op has no zone and no owner.
 	OpSetting
-	// OpZoneSetting is like OpSetting for a setting of the zone with apex Owner. It does not change
-	// the serial.
+	// OpZoneSetting is like OpSetting for a setting of the zone with apex Owner. Most settings do not
+	// change the serial; ZoneDNSSEC and ZoneZONEMD may.
 	OpZoneSetting
 	// OpZoneUndelete restores the deleted zone with apex Owner and its settings. A nonzero Serial
 	// selects the version by its last serial; the default is the one deleted last. The zone must

@@ -69,10 +69,12 @@ func CheckRData(t Type, rdata []byte) error { return walkRData(t, rdata, false) 
 // section 6.2).
 func CanonicalRData(t Type, rdata []byte) error { return walkRData(t, rdata, true) }
 
+// walkRData checks rdata field by field. With fold, it also converts it to canonical form in place.
 func walkRData(t Type, rdata []byte, fold bool) error {
 	if len(rdata) > MaxRData {
 		return NewReason(ReasonRDataLong, t, len(rdata), MaxRData)
 	}
+
 	if int(t) >= len(layouts) {
 		switch {
 		case t.IsAddressSource():
@@ -82,16 +84,19 @@ func walkRData(t Type, rdata []byte, fold bool) error {
 		}
 		return nil
 	}
+
 	if n := fixedSizes[t]; n != 0 && len(rdata) != n {
 		return NewReason(ReasonRDataSize, t, n, len(rdata))
 	}
 	if n := minSizes[t]; len(rdata) < n {
 		return NewReason(ReasonRDataShort, t, n, len(rdata))
 	}
+
 	layout := layouts[t]
 	if layout == nil {
 		return nil
 	}
+
 	rest := rdata
 	for _, f := range layout {
 		n := 0
@@ -120,6 +125,7 @@ func walkRData(t Type, rdata []byte, fold bool) error {
 		}
 		rest = rest[n:]
 	}
+
 	if len(rest) > 0 {
 		return NewReason(ReasonRDataTrailing, t, len(rest))
 	}
@@ -144,9 +150,9 @@ func TargetOffset(t Type) int {
 // may be compressed. Only the types of RFC 1035 have any (RFC 3597 section 4).
 func CompressibleNames(t Type) (offset, count int) {
 	switch t {
-	case TypeNS, TypeCNAME, TypePTR, 3, 4, 7, 8, 9:
+	case TypeNS, TypeCNAME, TypePTR, 3, 4, 7, 8, 9: // MD, MF, MB, MG, MR
 		return 0, 1
-	case TypeSOA, 14:
+	case TypeSOA, 14: // MINFO
 		return 0, 2
 	case TypeMX:
 		return 2, 1

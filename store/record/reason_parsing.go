@@ -42,7 +42,7 @@ func WithoutCommands(text string) string {
 		switch {
 		case found && clause > 0:
 			text = before[:clause]
-		case found && hint[0] == ':':
+		case found && hint[0] == ':': // the command follows a colon in the first clause
 			text = before
 		}
 	}

@@ -4,7 +4,26 @@
 // Each has one canonical encoding: a decoded value encodes to the same bytes, so nodes never store
 // different forms of the same data.
 //
-// The package uses no files, sockets, clocks or other packages of Eider.
+// The package uses no files, sockets or clocks, and of Eider only package suggest.
+//
+// # Terms
+//
+// Start with change.go and op.go for writes, and with name.go, key.go and rrset.go for data. Exported
+// names cannot change, so some differ from the terms of the manual:
+//
+//	Claim     the owner and the lease of a record (its ownership)
+//	Note      the comments and disabled records of an RRset; in the name of a reason, a warning
+//	Each      independent ops
+//	Trial     an unconfirmed change
+//	Overrule  an override of owners and guards
+//	Pulled    transferred from a primary
+//	Kept      a retained version of a zone
+//	Leap      a serial jump
+//	Maker     a POOL or an ALIAS record
+//	Sealed    encrypted
+//
+// A field Owner of type Name is the domain name of a record. One of type OwnerID is the writer that
+// the record belongs to.
 package record
 
 // Zone holds the metadata of a stored zone.

@@ -10,9 +10,12 @@ type RequestID [16]byte
 // content, a tag, and the sender, or 0 if the sender is irrelevant. A request from sender 0 is a
 // duplicate of any earlier one with that hash, and any request is a duplicate of an earlier one
 // from sender 0. Requests of two different senders are distinct (RequestID.Equivalents).
+//
+// For example, the senders 7 and 8 send the same request, and both are applied. The result of the
+// first is also stored under firstSender, where a later copy from sender 0 finds it.
 const (
-	senderOffset = 12
-	senderTag    = 0x53
+	senderOffset = 12   // of the sender, after 11 bytes of the hash and the tag
+	senderTag    = 0x53 // tells a SenderID from most random IDs
 	anySender    = 0
 	firstSender  = 1<<32 - 1 // in the ID that stores the result for the first sender
 )

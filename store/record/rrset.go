@@ -228,6 +228,7 @@ func RRsetDigest(t Type, ttl uint32, data [][]byte, a *Attributes) []byte {
 			}
 			addText(string(rdata))
 			addText(string(ownership.Owner))
+			// The last byte is 1 for a leased record, and 0 for a permanent one.
 			b = append(binary.BigEndian.AppendUint32(b, ttl), byte(min(uint64(ownership.Expires), 1)))
 		}
 	}

@@ -5,6 +5,9 @@ package record
 type Setting = Type
 
 // The settings.
+//
+// A list, such as that of tokens, is a range of settings with one element each (its slots). Its
+// version counter is one more setting, which each edit of the list changes.
 const (
 	// SettingCluster is the ID of the cluster that owns the state. The first entry sets it, and no
 	// op may change it.
@@ -139,7 +142,8 @@ const MaxKeytabEntries = 64
 // MaxAlertTargets is the maximum number of targets of alerts, including heartbeats.
 const MaxAlertTargets = 16
 
-// MaxTheftParts is the maximum number of settings that identify stolen keys. Each has up to 360.
+// MaxTheftParts is the maximum number of settings that identify stolen keys. Each has up to 360
+// fingerprints.
 const MaxTheftParts = 960
 
 // MaxTemplates is the maximum number of templates. Users choose one from a list.

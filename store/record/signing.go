@@ -121,8 +121,9 @@ func KeyTag(dnskey []byte) uint16 {
 func DSOf(apex Name, dnskey []byte, digest uint8) []byte {
 	var algorithm uint8
 	if len(dnskey) > 3 {
-		algorithm = dnskey[3]
+		algorithm = dnskey[3] // after the flags and the protocol (RFC 4034 section 2.1)
 	}
+
 	text := append([]byte(apex.Lower()), dnskey...)
 	ds := append(binary.BigEndian.AppendUint16(nil, KeyTag(dnskey)), algorithm, digest)
 	switch digest {

@@ -15,7 +15,7 @@ func Level(encoded []byte) uint16 {
 }
 
 // AtLevel returns c as a cluster with this feature level proposes it, and the level that the result
-// requires. If that is higher than level and than 1, the change must be refused.
+// requires. If the required level exceeds both level and Level1, the change must be refused.
 func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 	adapted = *c
 	if level >= Level7 {

@@ -61,6 +61,7 @@ func minusLog2(x uint64) uint64 {
 	zeros := bits.LeadingZeros64(x)
 	x = x << zeros << 1 // the bits after the leading 1
 
+	// The first bits select an interval of the table, and the others interpolate within it.
 	at := x >> (64 - logSteps)
 	fraction := x << logSteps >> (64 - logBits)
 	low := log2s[at]
@@ -68,7 +69,8 @@ func minusLog2(x uint64) uint64 {
 	return uint64(zeros+1)<<logBits - (low + (high-low)*fraction>>logBits)
 }
 
-// log2s holds log2(1 + i / (len-1)).
+// log2s holds log2(1 + i / (len-1)), with logBits fractional bits. Squaring a number doubles its
+// logarithm, so each squaring yields one bit: it is 1 if the square reaches 2, which is then halved.
 var log2s = func() (table [1<<logSteps + 1]uint64) {
 	for i := range 1 << logSteps {
 		x := uint64(1<<logSteps+i) << (63 - logSteps) // from 1 to 2, with 63 fractional bits

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// ZoneSetting identifies a value of up to MaxSetting bytes that belongs to a zone. It remains when
-// the content is replaced, and is deleted with the zone. Ops and preconditions carry it in Type.
-// The numbers must never change.
+// ZoneSetting identifies a value that belongs to a zone. It has up to MaxSetting bytes, except for
+// ZoneSigning from Level9 on. It remains when the content is replaced, and is deleted with the zone.
+// Ops and preconditions carry it in Type. The numbers must never change.
 type ZoneSetting = Type
 
 // The settings of a zone.
@@ -61,7 +61,8 @@ const (
 	// ZoneRemovals counts recent removals for Guard.Removals. Only the state machine sets it.
 	ZoneRemovals ZoneSetting = 22
 	// ZoneValidation is the policy for new versions of a zone that another server signs
-	// (nameserver/validation). The state machine does not interpret it.
+	// (nameserver/validation). With any value but ValidationLog, the state machine requires that the
+	// proposer has validated them (ValidatedWith).
 	ZoneValidation ZoneSetting = 23
 	// ZoneValidated holds the results of that validation.
 	ZoneValidated ZoneSetting = 24
@@ -120,6 +121,7 @@ const lastDateSerial = 42949672
 func (p SerialPolicy) Next(last uint32, now int64) uint32 {
 	at := time.Unix(0, now).UTC()
 	var want int64
+
 	switch p {
 	case SerialUnixTime:
 		want = at.Unix()
@@ -129,6 +131,7 @@ func (p SerialPolicy) Next(last uint32, now int64) uint32 {
 			want = day * 100
 		}
 	}
+
 	if s := uint32(want); want > 0 && s != 0 && SerialLess(last, s) {
 		return s
 	}
@@ -158,6 +161,7 @@ const (
 // yields a later serial.
 func (p SerialPolicy) Restored(last uint32, created, now time.Time) uint32 {
 	age := uint32(min(max(0, now.Sub(created)/time.Second), maxRestoredChanges/4))
+
 	switch p {
 	case SerialUnixTime: // the clock covers most changes, unless last is ahead of it
 		last = p.Next(last+age, now.UnixNano()) + 8*age + 1<<16
@@ -166,7 +170,7 @@ func (p SerialPolicy) Restored(last uint32, created, now time.Time) uint32 {
 	default:
 		last += min(age, maxRestoredChanges/restoredRate)*restoredRate + age + 1<<16
 	}
-	return nextSerial(last - 1)
+	return nextSerial(last - 1) // last, unless that is 0
 }
 
 // nextSerial increments a serial (RFC 1982 section 3.1). It skips 0, which some secondaries treat
