@@ -21,7 +21,7 @@ func (js *journalStore) appendAttributeDiff(z *zoneState, d *journal.Writer) {
 	seq := js.counters.NextDiff
 	js.counters.NextDiff++
 
-	val := js.numberPart(js.ch.stamp(d), z.id, seq).Append(nil)
+	val := js.linkDiff(js.ch.stamp(d), z.id, seq).Append(nil)
 	js.tree.Put(layout.AppendDiff(nil, layout.AttributeJournal, z.id, seq), val)
 	js.tree.Put(layout.AppendSeq(nil, layout.Order, seq), binary.BigEndian.AppendUint32(nil, z.id))
 
@@ -133,10 +133,10 @@ func (js *journalStore) isAttributeDiff(zone uint32, seq uint64) bool {
 	return is
 }
 
-// numberPart links d, which gets the sequence number seq, to the previous diffs of the same change.
+// linkDiff links d, which gets the sequence number seq, to the previous diffs of the same change.
 // An undo finds all of them by these links, or notices that one was dropped. journal.Writer.Part is
 // the position of a diff in its change; it is unrelated to the parts of independent_ops.go.
-func (js *journalStore) numberPart(d *journal.Writer, zone uint32, seq uint64) *journal.Writer {
+func (js *journalStore) linkDiff(d *journal.Writer, zone uint32, seq uint64) *journal.Writer {
 	if js.level < linkedDiffsLevel || js.ch.independent {
 		return d
 	}

@@ -45,9 +45,9 @@ func (s *decodedRRset) has(rdata []byte) bool {
 	return s.serves(rdata) || record.HasRData(s.t, s.Note.Disabled, rdata)
 }
 
-// servesWritten reports whether the RRset serves records of users: neither generated addresses nor
+// servesUserData reports whether the RRset serves records of users: neither generated addresses nor
 // only automatic PTR records.
-func (s *decodedRRset) servesWritten() bool {
+func (s *decodedRRset) servesUserData() bool {
 	return !s.generated && slices.ContainsFunc(s.served, func(d []byte) bool { return s.Claims.Of(s.t, d).Owner != record.OwnerReverse })
 }
 
@@ -142,7 +142,7 @@ func (s *decodedRRset) alignAttributes(z *zoneState) {
 
 	// An RRset has one TTL.
 	mayChangeTTL := z.writes.has(clientRecords|clientAttributes) || z.isNew()
-	if len(s.Note.Disabled) > 0 && s.servesWritten() && mayChangeTTL {
+	if len(s.Note.Disabled) > 0 && s.servesUserData() && mayChangeTTL {
 		s.Note.TTL = s.ttl
 	}
 
@@ -182,7 +182,9 @@ func leasesDisabledRecord(was, is *decodedRRset) bool {
 // or restored by an undo or a rollback.
 func (ar *attributeRules) otherOwnersAffected(was, is *decodedRRset) (owners []record.OwnerID) {
 	writer := ar.ch.writer.ID
-	changesDisabledTTL := was.Note.TTL != is.Note.TTL && !was.servesWritten() && !is.servesWritten() // otherwise it follows the served ones
+
+	// Next to served records of users, the TTL of the disabled ones follows theirs.
+	changesDisabledTTL := was.Note.TTL != is.Note.TTL && !was.servesUserData() && !is.servesUserData()
 
 	for _, c := range was.Claims {
 		if !c.Excludes(writer) || !was.has(c.RData) {

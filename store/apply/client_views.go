@@ -286,8 +286,8 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 
 	// The weighted addresses for clients outside of views have the same prefix. generateShares
 	// maintains them.
-	common := layout.AppendShares(nil, z.id, name, "")
-	return rg.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, common) }, generated)
+	defaultShares := layout.AppendShares(nil, z.id, name, "")
+	return rg.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, defaultShares) }, generated)
 }
 
 // replaceViewRRsets replaces the RRsets whose keys have the prefix and that accepts selects. It

@@ -83,7 +83,7 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	z.effect.newVersion = true
 	db.ch.changed = true
 	db.serials.writeZone(z)
-	db.journals.appendDiff(z, db.journals.numberPart(d, z.id, db.counters.NextDiff))
+	db.journals.appendDiff(z, db.journals.linkDiff(d, z.id, db.counters.NextDiff))
 
 	if d.Signed && db.signed.scope != nil {
 		touched := db.signed.scope.zone(z.apexKey)

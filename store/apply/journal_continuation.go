@@ -49,7 +49,7 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 	d.From = z.previous.serial
 	d.To = z.serial
 	d.Signed = signed
-	db.journals.appendDiff(z, db.journals.numberPart(db.ch.stamp(d), z.id, db.counters.NextDiff))
+	db.journals.appendDiff(z, db.journals.linkDiff(db.ch.stamp(d), z.id, db.counters.NextDiff))
 
 	if z.previous.wasCurrent {
 		db.retainOrDropPrevious(z, previousAttributes, hasDiff)

@@ -47,7 +47,7 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 
 	k.root = ar.tree.Freeze()
 	switch {
-	case ar.isSealed(z):
+	case ar.hasExternalSignaturesOrDigest(z):
 		k.room = 0 // any further record would invalidate the zone
 	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC3, z.id):
 		k.room = maxKeptWithNSEC3
@@ -72,8 +72,9 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 	return nil
 }
 
-// isSealed reports whether a zone has a digest or signatures that the cluster cannot generate.
-func (ar *automaticRecords) isSealed(z *zoneState) bool {
+// hasExternalSignaturesOrDigest reports whether a zone has signatures or a ZONEMD record that the
+// cluster cannot generate.
+func (ar *automaticRecords) hasExternalSignaturesOrDigest(z *zoneState) bool {
 	classifier := ar.classifier(z)
 	hasOwnDigest := !classifier.GeneratesRRset(z.apex, record.TypeZONEMD) &&
 		names.SetIn(ar.tree.Root, z.id, z.apexKey, record.TypeZONEMD) != nil

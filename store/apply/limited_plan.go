@@ -59,7 +59,7 @@ type limitedName struct {
 	scannedBelow bool
 
 	conflict *record.Conflict // of its first conflicting op
-	partner  *limitedName     // with a conflict that also skips this name (linkMarkers)
+	partner  *limitedName     // with a conflict that also skips this name (linkExternalDNSMarkers)
 }
 
 func (n *limitedName) isSkipped() bool { return n.conflict != nil || n.partner != nil }
@@ -108,7 +108,7 @@ func (lw *limitedWriter) planLimited(ops []record.Op) (*limitedPlan, error) {
 		}
 	}
 
-	lw.linkMarkers(plan)
+	lw.linkExternalDNSMarkers(plan)
 	return plan, nil
 }
 

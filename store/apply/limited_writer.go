@@ -311,9 +311,9 @@ type markerLink struct {
 	marker, marked *limitedName
 }
 
-// linkMarkers extends the conflicts of a plan from names to their markers, and the reverse, since
+// linkExternalDNSMarkers extends the conflicts of a plan from names to their markers, and the reverse, since
 // external-dns needs both or neither (record.MarkedRRset).
-func (lw *limitedWriter) linkMarkers(plan *limitedPlan) {
+func (lw *limitedWriter) linkExternalDNSMarkers(plan *limitedPlan) {
 	hasOtherTypes := map[*limitedName]bool{} // a host may have such a name, and its marker at the same name
 	for i := range plan.ops {
 		if p := &plan.ops[i]; p.Type != record.TypeTXT {

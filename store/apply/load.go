@@ -103,10 +103,10 @@ func (lo *loadOps) limitLoads() {
 }
 
 // closeLoad removes a load. It also drops the content with the given ID, unless that is 0.
-func (lo *loadOps) closeLoad(id record.LoadID, zone uint32) {
-	if zone != 0 {
+func (lo *loadOps) closeLoad(id record.LoadID, contentID uint32) {
+	if contentID != 0 {
 		lo.savepoint()
-		lo.retained.dropContent(zone)
+		lo.retained.dropContent(contentID)
 	}
 
 	lo.delete(codec.AppendLoadKey(lo.key[:0], id))

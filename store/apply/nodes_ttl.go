@@ -32,7 +32,7 @@ func (ar *automaticRecords) keepNodesTTL(z *zoneState) error {
 		s := rrsetRef{z, previous.name, previous.t}
 		kept := previous.set.TTL()
 		data, ttl := recordsOf(slices.Clone(names.SetIn(ar.tree.Root, z.id, s.name, s.t)))
-		if ttl <= kept || ar.isSealed(z) { // another TTL would invalidate a sealed zone
+		if ttl <= kept || ar.hasExternalSignaturesOrDigest(z) { // another TTL would invalidate them
 			continue
 		}
 

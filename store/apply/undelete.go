@@ -41,7 +41,7 @@ func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
 
 	zo.restoreContent(version.ID)
 	deletion := zo.ch.stamp(&journal.Writer{From: version.Serial, To: version.Serial, Deleted: true})
-	zo.journals.appendDiffTo(version.ID, bounds, zo.journals.numberPart(deletion, version.ID, zo.counters.NextDiff))
+	zo.journals.appendDiffTo(version.ID, bounds, zo.journals.linkDiff(deletion, version.ID, zo.counters.NextDiff))
 	if !zo.retained.retain(z.apexKey, version) {
 		zo.retained.reportLoss()
 	}

@@ -13,7 +13,7 @@ import (
 func (ro *recordOps) addByUpdate(tg target) error {
 	switch tg.t {
 	case record.TypeSOA:
-		if !tg.z.isApex(tg.name) || !ro.laterSOA(tg) {
+		if !tg.z.isApex(tg.name) || !ro.isLaterSOA(tg) {
 			return nil
 		}
 		return ro.addTo(tg)
@@ -46,9 +46,9 @@ func (ro *recordOps) addByUpdate(tg target) error {
 	return ro.addTo(tg)
 }
 
-// laterSOA reports whether the SOA of tg is later than that of the zone (RFC 1982). A change has a
+// isLaterSOA reports whether the SOA of tg is later than that of the zone (RFC 1982). A change has a
 // single new serial. A second SOA in it is compared with the first.
-func (ro *recordOps) laterSOA(tg target) bool {
+func (ro *recordOps) isLaterSOA(tg target) bool {
 	set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, record.TypeSOA)
 	if set == nil || len(tg.data) != 1 {
 		return true // setSOA returns the error
