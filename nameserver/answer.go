@@ -24,7 +24,7 @@ const (
 	QUIC  = access.QUIC
 	HTTPS = access.HTTPS
 
-	transports = HTTPS + 1
+	transports = HTTPS + 1 // the number of transports, for arrays indexed by them
 )
 
 // scratch is the reusable working memory for answering queries, usually called w. One goroutine uses it
@@ -88,11 +88,17 @@ func (w *scratch) random() uint32 {
 	return w.randomState
 }
 
-// answer handles a query from packet to reply. It returns nil if the message gets no reply, or if
-// its w.kind is handled elsewhere (see isSlow). The reply is stored in w. One store snapshot serves
+// answer handles a query from packet to reply. The reply is stored in w. One store snapshot serves
 // the whole query, so no answer mixes two versions of the data. from is the client; checks that
 // need the address are skipped if it is the zero Addr: access, rate limit, cookies.
+//
+// If the reply is nil, w.kind tells the transport what to do:
+//
+//   - msgUpdate: pass the packet to the updateLimiter.
+//   - a kind for which isSlow is true: pass it to slowPath.answer.
+//   - any other: nothing. The message is unusable, or its reply is over the rate limit.
 func (r *responder) answer(w *scratch, packet []byte, from netip.Addr, t Transport) (reply []byte) {
+	// The scratch still has the state of the previous message.
 	w.from = from
 	w.kind = msgNone
 	w.signature = verifiedTSIG{}
@@ -154,9 +160,9 @@ func (r *responder) respond(w *scratch, packet []byte, t Transport) []byte {
 	case w.query.CookieOnly: // RFC 7873 section 5.4
 		switch {
 		case w.cookieState == cookieNone:
-			code = message.FormErr
+			code = message.FormErr // cookies are disabled, or the client is unknown
 		case w.cookieState == cookieClient && len(w.query.Cookie) > clientCookieSize:
-			code = message.BadCookie
+			code = message.BadCookie // the client sent a server cookie, but an invalid one
 		}
 		return r.emptyReply(w, packet, t, code, edeNone)
 	}
@@ -174,6 +180,8 @@ func (r *responder) replyAfterPanic(w *scratch, packet []byte, t Transport, p an
 	w.counts.panics.Add(1)
 	r.log.LogAttrs(context.Background(), slog.LevelError, "query handler panicked", slog.Any("err", p))
 
+	// The panic may have occurred while the query was parsed, so the reply does not repeat its
+	// question, or rely on these options.
 	w.query.QuestionSize = 0
 	w.query.NSID = false
 	w.query.Keepalive = false

@@ -19,7 +19,7 @@ func newChaos(identity, version string) chaos {
 	for i, name := range [4]string{"id.server", "hostname.bind", "version.server", "version.bind"} {
 		c.names[i] = []byte(record.MustName(name))
 		text := identity
-		if i >= 2 {
+		if i >= 2 { // version.server and version.bind
 			text = version
 		}
 		if text != "" {

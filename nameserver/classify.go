@@ -10,14 +10,17 @@ import (
 type messageKind uint8
 
 const (
-	msgNone     messageKind = iota // no answer: too short, or a reply
-	msgQuery                       // answered by the receiving worker from a view
-	msgOther                       // answered by the receiving worker with an rcode: malformed or unsupported
-	msgSigned                      // has a TSIG record, or possibly has one: slow path, since verification takes long
-	msgNotify                      // slow path: Options.Notify
-	msgTransfer                    // slow path: Options.Transfer
-	msgTKEY                        // slow path: Options.Negotiator
-	msgUpdate                      // Options.Update, together with others of the same connection
+	msgNone  messageKind = iota // no answer: too short, or a reply
+	msgQuery                    // answered by the receiving worker from a view
+	msgOther                    // answered by the receiving worker with an rcode: malformed or unsupported
+
+	// isSlow relies on the next four kinds being adjacent.
+	msgSigned   // has a TSIG record, or possibly has one: slow path, since verification takes long
+	msgNotify   // slow path: Options.Notify
+	msgTransfer // slow path: Options.Transfer
+	msgTKEY     // slow path: Options.Negotiator
+
+	msgUpdate // Options.Update, together with others of the same connection
 )
 
 // isSlow reports whether slowPath.answer handles the message.

@@ -30,11 +30,11 @@ type clientView struct {
 	records       views.Reader     // adds the records of the client's DNS view (split horizon)
 	pools         views.PoolReader // selects one address from each weighted pool
 
-	expired zoneset.Set
-	rules   *access.Guards
+	expired zoneset.Set    // IDs of expired secondary zones
+	rules   *access.Guards // nil: the client may query all zones
 	client  access.Client
-	isSOA   bool // the query is for an SOA record
-	hidden  bool // a zone was hidden
+	isSOA   bool // the query is for an SOA record, which the primaries of a catalog may read despite the rules
+	hidden  bool // a zone was hidden; answerQuery then explains a REFUSED with edeProhibited
 }
 
 // Zone returns the zone of a name that is visible to the client.
@@ -132,7 +132,7 @@ func (r *responder) clientViewName(w *scratch, v View) (name string, alternative
 	if !ok {
 		return "", nil, false
 	}
-	if !known {
+	if !known { // an unsupported address family
 		return table.Of(w.from), nil, true
 	}
 

@@ -14,10 +14,10 @@ const clockTick = 50 * time.Millisecond
 const (
 	// floodInterval is the interval at which the flood filter is updated.
 	floodInterval = 5 * clockTick
-	// quietTicks is the number of clock ticks without a packet after which the clock slows down to
+	// quietTicks is the number of clock ticks without a query after which the clock slows down to
 	// floodInterval.
 	quietTicks = 20
-	// quietInterval is the update interval after the same number of further ticks without a packet.
+	// quietInterval is the interval of the clock after 2*quietTicks ticks without a query.
 	quietInterval = time.Second
 )
 
@@ -44,8 +44,8 @@ func (s *Server) runClock() {
 	defer t.Stop()
 
 	nextFloodUpdate := s.responder.clock.start.Add(floodInterval)
-	quiet := 0            // number of ticks since the last packet
-	received := uint64(0) // number of packets at the last tick
+	quiet := 0            // number of ticks since the last query
+	received := uint64(0) // number of queries at the last tick
 	for {
 		select {
 		case <-t.C:

@@ -10,6 +10,15 @@ import (
 	"github.com/eider-dns/eider/nameserver/ratelimit"
 )
 
+// A connLimiter follows each connection through these states:
+//
+//  1. admit counts it and appends it to the idle list. An idle connection may be evicted.
+//  2. gotQuery takes it off the list while a query is answered, and waitQuery appends it again.
+//  3. drop or close forgets it. The goroutine or worker that serves the connection calls them.
+//
+// Eviction only closes the connection and stops counting it (remove). The goroutine or worker
+// notices this at its next read or write, and then continues with step 3.
+
 // clientConn is a connection over TCP, TLS, QUIC or HTTPS.
 type clientConn struct {
 	net.Conn
@@ -17,7 +26,7 @@ type clientConn struct {
 	oldTLS            bool // uses TLS 1.2
 	proxied           bool // a proxy opened the connection on behalf of a client
 	awaitsProxyHeader bool // the PROXY header is expected inside TLS
-	sentUpdate        bool // has sent an UPDATE
+	sentUpdate        bool // has sent an UPDATE, and so gets a larger read buffer
 
 	limiter *connLimiter   // set by admit
 	from    netip.AddrPort // the client: the remote address, or the one in the PROXY header
@@ -29,7 +38,7 @@ type clientConn struct {
 	// Guarded by limiter.mu.
 	idle       bool        // in the idle list: it waits for a complete query, or for its goroutine to start
 	removed    bool        // evicted or closed, and no longer counted
-	hasQueried bool        // has sent a complete query
+	hasQueried bool        // has sent a complete query; see httpsServer.drain
 	pending    int         // bytes held by queries that wait for an answer slot (multiplex.go)
 	prev, next *clientConn // neighbors in the idle list
 
@@ -157,7 +166,8 @@ func (l *connLimiter) hasFairShare(c *clientConn) bool {
 	return l.groups[c.group]*len(l.groups) >= l.count
 }
 
-// evictIdle closes the matching connection that has been idle the longest.
+// evictIdle closes the matching connection that has been idle the longest, and reports whether there
+// was one. The caller holds l.mu.
 func (l *connLimiter) evictIdle(match func(*clientConn) bool) bool {
 	for c := l.idle.next; c != nil && c != &l.idle; c = c.next {
 		if match(c) {
@@ -168,7 +178,8 @@ func (l *connLimiter) evictIdle(match func(*clientConn) bool) bool {
 	return false
 }
 
-// evictStuck closes the matching connection whose client has blocked a write for the longest time.
+// evictStuck closes the matching connection whose client has blocked a write for the longest time,
+// and for more than stuckAfter. It reports whether there was one. The caller holds l.mu.
 func (l *connLimiter) evictStuck(match func(*clientConn) bool) bool {
 	var stuck *clientConn
 	earliest := time.Now().Add(-stuckAfter).UnixNano()
@@ -188,13 +199,15 @@ func (l *connLimiter) evictStuck(match func(*clientConn) bool) bool {
 	return true
 }
 
+// evictConn closes a connection to make room. The caller holds l.mu.
 func (l *connLimiter) evictConn(c *clientConn) {
 	l.remove(c)
 	l.counts.Evicted++
 	_ = c.Close()
 }
 
-// remove removes a connection from the counts and the idle list. It may be called repeatedly.
+// remove removes a connection from the counts and the idle list. It may be called repeatedly. The
+// caller holds l.mu.
 func (l *connLimiter) remove(c *clientConn) {
 	l.unlink(c)
 	if c.removed {
@@ -265,7 +278,7 @@ func (l *connLimiter) gotQuery(c *clientConn) {
 	c.hasQueried = true
 }
 
-// link appends a connection to the idle list.
+// link appends a connection to the idle list. The caller holds l.mu.
 func (l *connLimiter) link(c *clientConn) {
 	if l.idle.next == nil { // the first use: the ring cannot be set up before the limiter has its final address
 		l.idle.next = &l.idle
@@ -279,7 +292,7 @@ func (l *connLimiter) link(c *clientConn) {
 	c.idle = true
 }
 
-// unlink removes a connection from the idle list, if it is in it.
+// unlink removes a connection from the idle list, if it is in it. The caller holds l.mu.
 func (l *connLimiter) unlink(c *clientConn) {
 	if !c.idle {
 		return
@@ -353,6 +366,7 @@ func (l *LimitedListener) WasFull(within time.Duration) bool {
 	return at != nil && time.Since(*at) < within
 }
 
+// limitedConn is a connection of a LimitedListener.
 type limitedConn struct{ *clientConn }
 
 // SetBusy marks the connection as busy, or as idle from now on.

@@ -77,6 +77,7 @@ func (r *responder) checkCookie(w *scratch) {
 			w.cookieState = cookieValid
 			w.counts.cookies.Add(1)
 
+			// A cookie made with Next is kept: that key is about to become Current on this node, too.
 			needsRenewal := age > cookieRenewAge || secret == &secrets.Previous
 			if !needsRenewal {
 				copy(w.cookie[:], received)
@@ -85,6 +86,7 @@ func (r *responder) checkCookie(w *scratch) {
 		}
 	}
 
+	// Issue a new server cookie. The hash comes last, since it covers the bytes before it.
 	issued := w.cookie[:]
 	binary.BigEndian.PutUint32(issued[cookieVersionAt:], cookieVersion<<24) // with the reserved bytes
 	binary.BigEndian.PutUint32(issued[cookieTimeAt:], now)

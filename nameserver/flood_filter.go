@@ -21,7 +21,7 @@ type floodFilter struct {
 	responder *responder
 	log       *slog.Logger
 
-	lost       uint64       // total packets lost at the sockets, as of the last update
+	lost       uint64       // result of udpServer.kernelDrops at the last update
 	filtered   []uint64     // filtered prefixes in the form of ratelimit.ClientPrefix, sorted
 	incomplete bool         // some sockets or interfaces could not be updated
 	active     atomic.Int64 // len(filtered)

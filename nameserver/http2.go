@@ -25,6 +25,14 @@ import (
 // writer and the request, which takes five times as long as the answer itself. Here the goroutine
 // that reads a query also answers it, as over TCP. Frames and headers are handled by
 // golang.org/x/net/http2.
+//
+// Only a query that finds no free answer slot (multiplex.go), or a message with another opcode, gets
+// a goroutine of its own (answerLater).
+//
+// Frames are not written to the client directly, but to http2Conn.output, which flush sends. Writing
+// to that buffer cannot fail, so most errors of the Framer are ignored. The part of a response that
+// exceeds the client's flow-control window stays in http2Stream.unsent until a WINDOW_UPDATE or a
+// SETTINGS frame enlarges the window.
 
 const (
 	// protocolH2 is the ALPN protocol ID.
@@ -46,7 +54,7 @@ const (
 // http2Conn is an HTTP/2 connection.
 type http2Conn struct {
 	server       *httpsServer
-	conn         *multiplexedConn
+	conn         *multiplexedConn // conn.conn is the clientConn
 	reader       *bufio.Reader
 	write        func([]byte) error // writes to the client; only flush calls it
 	frames       *http2.Framer      // reads from reader, and writes to output; writing requires mu
@@ -62,9 +70,9 @@ type http2Conn struct {
 	initialWindow  int64        // initial window of new streams
 	unacknowledged int          // bytes received but not yet acknowledged by a window update
 	streams        map[uint32]*http2Stream
-	slowAnswers    int // number of answers in progress on other goroutines
-	date           string
-	dateSeconds    int64 // date in Unix seconds
+	slowAnswers    int    // number of answers in progress on other goroutines
+	date           string // value of the Date field, which is formatted at most once per second
+	dateSeconds    int64  // date in Unix seconds
 }
 
 // http2Stream is a request, and the unsent part of its response.
@@ -74,7 +82,7 @@ type http2Stream struct {
 	pending       pendingQuery // accounts for body, and later for unsent
 	contentLength string       // value of the Content-Length field, if any
 	body          []byte       // of the request
-	complete      bool         // no more of the request is read
+	complete      bool         // the request has ended or was answered early, so no more of it is read
 	window        int64        // bytes that the client accepts on this stream
 	unsent        []byte       // unsent part of the response body, which exceeds the client's window
 }
@@ -441,6 +449,8 @@ func (h *http2Conn) removeStream(id uint32) {
 // endStream removes a stream and releases its memory. The caller holds mu.
 func (h *http2Conn) endStream(st *http2Stream) {
 	delete(h.streams, st.id)
+	// The bytes of a complete request are released by the goroutine that answers it, which may still
+	// be waiting for a slot.
 	if !st.complete || len(st.unsent) > 0 {
 		st.pending.release()
 	}
@@ -545,7 +555,8 @@ func (h *http2Conn) writeError(st *http2Stream, status int, text string) error {
 	return nil
 }
 
-// writeResponse writes a response as far as the client's window allows. The caller holds mu.
+// writeResponse writes a response as far as the client's window allows. fields are header fields as
+// alternating names and values. The caller holds mu.
 func (h *http2Conn) writeResponse(st *http2Stream, status string, body []byte, fields ...string) {
 	if h.streams[st.id] != st {
 		return // the client has canceled the request
@@ -572,7 +583,8 @@ func (h *http2Conn) writeResponse(st *http2Stream, status string, body []byte, f
 	}
 }
 
-// writeHeader writes the header of a response. The caller holds mu.
+// writeHeader writes the header of a response, with fields as in writeResponse. If end is set, no
+// body follows. The caller holds mu.
 func (h *http2Conn) writeHeader(id uint32, end bool, status string, fields ...string) {
 	h.headerBlock.Reset()
 	_ = h.headers.WriteField(hpack.HeaderField{Name: ":status", Value: status})
@@ -595,7 +607,7 @@ func (h *http2Conn) writeBody(st *http2Stream) {
 		h.window -= int64(n)
 		st.window -= int64(n)
 		if end {
-			h.endStream(st)
+			h.endStream(st) // while unsent is still set, so that its bytes are released
 			st.unsent = nil
 			return
 		}

@@ -94,11 +94,11 @@ type multiplexedConn struct {
 	slots chan struct{} // answer slots, for replies that are computed and written
 
 	mu         sync.Mutex
-	unanswered int
+	unanswered int            // number of queries between beginAnswer and endAnswer
 	lastAnswer time.Time      // end of the last answer
 	writes     []int64        // start times of the current writes in Unix nanoseconds, oldest first
 	closed     bool           // no more queries are answered
-	inProgress sync.WaitGroup // unanswered queries
+	inProgress sync.WaitGroup // the same queries, for close
 }
 
 func newMultiplexedConn(base *transportBase, c *clientConn) *multiplexedConn {
@@ -230,7 +230,7 @@ func (q *multiplexedConn) answerInSlot(packet []byte, from netip.AddrPort, send 
 		err = sendReply(sendMessage, updates.answer([][]byte{packet}, from, transport)[0])
 	case w.kind.isSlow():
 		if w.kind == msgTransfer || w.kind == msgTKEY {
-			releaseSlot()
+			releaseSlot() // these do not count toward maxAnswersPerConn
 		}
 		err = q.base.slowPath.answer(w, packet, from, transport, sendMessage)
 	case reply == nil:

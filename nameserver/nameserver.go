@@ -290,9 +290,9 @@ func setDefault[T int | time.Duration](v *T, d T) {
 	}
 }
 
-// Handle answers one message without a socket, for tests and future transports. It appends the
-// reply to dst[:0], and returns nil if the message gets none. The client is unknown, so access,
-// rate limit and cookies are skipped (see answer).
+// Handle answers one message without a socket. It appends the reply to dst[:0], and returns nil if
+// the message gets none. Of a transfer, it returns the last message. The client is unknown, so
+// access, rate limit and cookies are skipped (see answer).
 func (s *Server) Handle(packet, dst []byte, t Transport) []byte {
 	w := s.responder.pool.Get().(*scratch)
 	defer s.responder.pool.Put(w)

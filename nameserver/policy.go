@@ -139,7 +139,7 @@ func (r *responder) isStale(w *scratch, view View) bool {
 	case !ok:
 		return false // in no local zone
 	case w.policy.stale.Limit > 0:
-		return true
+		return true // SetStale has applied the limit
 	}
 	return w.policy.stale.Expire && seconds >= expire
 }

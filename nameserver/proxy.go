@@ -115,8 +115,8 @@ type proxyResult struct {
 	err       error
 }
 
-// stripProxyHeader removes the header from a packet if its sender is a proxy. It returns the new
-// length of the packet.
+// stripProxyHeader removes the header from a packet if its sender is a proxy, by moving the message
+// to the start of packet. It returns the new length of the packet.
 func (p *policy) stripProxyHeader(packet []byte, from netip.AddrPort) (out proxyResult, length int) {
 	if !p.proxies.Of(from.Addr()) {
 		return out, len(packet)
@@ -126,7 +126,7 @@ func (p *policy) stripProxyHeader(packet []byte, from netip.AddrPort) (out proxy
 	var size int
 	out.client, size, out.err = parseProxy(packet)
 	if out.err == nil && !out.client.IsValid() {
-		out.client = from
+		out.client = from // command LOCAL: the proxy is the client
 	}
 	return out, copy(packet, packet[size:])
 }

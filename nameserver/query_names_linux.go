@@ -5,16 +5,17 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// prefetchBatch is the number of packets from which prefetching the data of their names pays off.
+// prefetchBatch is the minimum number of packets for which prefetching the data of their names pays
+// off.
 const prefetchBatch = 4
 
 // queryNames contains the store keys of the names in a batch of queries.
 type queryNames struct {
-	byPacket [batchSize][]byte // by packet; nil if not computed
-	keys     [batchSize][]byte // the first known keys are valid
-	known    int
-	buf      [batchSize * record.MaxKey]byte
-	used     int
+	byPacket [batchSize][]byte               // by packet; nil if not computed
+	keys     [batchSize][]byte               // the same keys without gaps, for View.Warm
+	known    int                             // number of valid entries in keys
+	buf      [batchSize * record.MaxKey]byte // memory of all keys
+	used     int                             // number of used bytes in buf
 }
 
 // reset clears the keys of the previous batch. It reports whether n packets are worth prefetching:

@@ -43,8 +43,8 @@ const (
 type quicServer struct {
 	*transportBase
 	listeners  []*quicListener  // guarded by socketsMu
-	handshakes handshakeLimiter // of connections before the end of their handshake
-	limiter    connLimiter      // of connections after it, when their address cannot be forged
+	handshakes handshakeLimiter // limits connections during their handshake
+	limiter    connLimiter      // limits them afterwards, when their address cannot be forged
 }
 
 func newQUICServer(base *transportBase) *quicServer {
@@ -223,14 +223,15 @@ func (q *quicConn) fail(code quic.ApplicationErrorCode, message string) {
 	q.cancel(&quic.ApplicationError{ErrorCode: code, ErrorMessage: message})
 }
 
+// expire closes the connection if it is idle. Otherwise endAnswer starts the timer again.
 func (q *quicConn) expire() {
 	if _, ok := q.idle(); ok {
 		q.cancel(nil)
 	}
 }
 
-// linger waits until the last reply is probably delivered: closing a QUIC connection discards data
-// that was not sent yet.
+// linger waits until the last reply is probably delivered, which is about three round trips after it
+// was written: closing a QUIC connection discards data that was not sent yet.
 func (q *quicConn) linger() {
 	last, _ := q.idle()
 	left := min(3*q.quic.ConnectionStats().SmoothedRTT+10*time.Millisecond, maxLinger) - time.Since(last)

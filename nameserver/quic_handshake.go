@@ -24,20 +24,21 @@ const quicRetryThreshold = 256
 // count towards total, since an attacker could otherwise use up the handshakes of a forged address.
 type handshakeLimiter struct {
 	mu           sync.Mutex
-	maxValidated int // maximum number of validated handshakes
-	maxPerClient int // the same per client
-	total        int
-	validated    int
-	clients      map[netip.Prefix]int
-	failed       uint64
+	maxValidated int                  // maximum number of validated handshakes
+	maxPerClient int                  // the same per client
+	total        int                  // number of handshakes in progress
+	validated    int                  // number of those with a validated address
+	clients      map[netip.Prefix]int // the same by client
+	failed       uint64               // number of handshakes that were rejected or have failed
 }
 
 // handshake is a QUIC handshake in progress.
 type handshake struct {
-	client netip.Prefix // the zero Prefix if the address is not validated
-	done   func(failed bool)
+	client netip.Prefix      // the zero Prefix if the address is not validated
+	done   func(failed bool) // ends the handshake; only the first call has an effect
 }
 
+// handshakeKey is the key of the handshake in the context of its connection.
 type handshakeKey struct{}
 
 var errManyHandshakes = errors.New("too many concurrent handshakes")
@@ -122,6 +123,7 @@ func limitSigning(ctx context.Context, cert *tls.Certificate, slots chan struct{
 	return &out, nil
 }
 
+// limitedSigner is a private key that holds one of transportBase.handshakeSlots while it signs.
 type limitedSigner struct {
 	crypto.Signer
 	ctx   context.Context // of the handshake

@@ -15,7 +15,8 @@ import (
 // /56 (response rate limiting), so that queries with a forged source address cannot use this server
 // for attacks. Similar are: answers for one name, or from one wildcard or DNAME; NODATA and
 // NXDOMAIN of one zone; referrals to one delegation; errors. Clients with a valid cookie are not
-// limited (RFC 7873 section 5.2.4), since they own their address.
+// limited (RFC 7873 section 5.2.4), since they own their address. Neither are queries that are
+// signed with a valid TSIG key.
 type RateLimit struct {
 	Rate int // similar responses per second; 0: no limit
 	// Slip sends every Slip-th response over the limit on average as an empty one with TC set, so
@@ -54,9 +55,9 @@ const (
 type limitAction uint8
 
 const (
-	actionSend limitAction = iota
-	actionSlip
-	actionDrop
+	actionSend limitAction = iota // within the limit
+	actionSlip                    // over the limit: send an empty reply instead (RateLimit.Slip)
+	actionDrop                    // over the limit: send nothing
 )
 
 // limitAnswer applies the rate limit to w.answer.
@@ -125,7 +126,7 @@ func (r *responder) limit(w *scratch, kind answerKind, key []byte) limitAction {
 // appendFolded appends a name in a form that ignores case. Some different names become equal, too,
 // which is acceptable for counting.
 func appendFolded(dst, wire []byte) []byte {
-	const fold = 0x2020202020202020
+	const fold = 0x2020202020202020 // the bit that makes an ASCII letter lower case, for eight bytes
 	for len(wire) >= 8 {
 		dst = binary.NativeEndian.AppendUint64(dst, binary.NativeEndian.Uint64(wire)|fold)
 		wire = wire[8:]

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxSlowQueries is the maximum number of signed queries, transfers and NOTIFYs over UDP that are
-// processed concurrently. Each uses the memory of one reply and may wait for the leader.
+// maxSlowQueries is the maximum number of messages over UDP that the slow path processes
+// concurrently. Each uses the memory of one reply and may wait for the leader.
 const maxSlowQueries = 256
 
 // slowPath answers the messages that take long or may have to wait: signed queries, transfers, NOTIFY

@@ -65,7 +65,7 @@ func rcodeIndex(c message.Rcode) int {
 	return int(c)
 }
 
-// typeClass maps types below 256 to their index in typeClasses.
+// typeClass maps types below 256 to their index in typeClasses, or to its length for "other".
 var typeClass = func() (index [256]uint8) {
 	for i := range index {
 		index[i] = uint8(len(typeClasses))
@@ -80,13 +80,13 @@ var typeClass = func() (index [256]uint8) {
 // read them.
 type counters struct {
 	_            [64]byte
-	received     atomic.Uint64
+	received     atomic.Uint64 // queries; see sample
 	truncated    atomic.Uint64
 	panics       atomic.Uint64
 	slipped      atomic.Uint64
 	cookies      atomic.Uint64
 	dropped      [dropReasons]atomic.Uint64
-	replies      [transports][len(typeClasses) + 1][len(countedRcodes)]atomic.Uint64 // the last class is "other"
+	replies      [transports][len(typeClasses) + 1][len(countedRcodes)]atomic.Uint64 // the last type is "other"
 	latency      [latencyBuckets]atomic.Uint64
 	floodSources ratelimit.FloodSources
 	_            [64]byte
@@ -126,7 +126,8 @@ func (s *stats) addWorker() *counters {
 	return c
 }
 
-// received returns the total number of received packets and queries.
+// received returns the total number of queries, which does not include UPDATE messages, probes and
+// packets that are dropped before they are parsed.
 func (s *stats) received() (n uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -54,10 +54,10 @@ type tcpListener struct {
 }
 
 func listenTCP(ctx context.Context, addr netip.AddrPort, transport Transport, handler connHandler) (*tcpListener, error) {
-	// TCPIdle closes idle connections much earlier, and setting up keepalive takes four system
-	// calls per connection.
+	// Keepalive is off: TCPIdle closes idle connections much earlier, and setting it up takes four
+	// system calls per connection.
 	lc := net.ListenConfig{Control: setListenOptions, KeepAlive: -1}
-	// Go's default; it has no advantage for DNS and costs time for each connection.
+	// Go enables Multipath TCP by default. It has no advantage for DNS, and costs time for each connection.
 	lc.SetMultipathTCP(false)
 
 	l, err := lc.Listen(ctx, family("tcp", addr.Addr()), addr.String())
@@ -166,7 +166,8 @@ func (s *tcpServer) answerConn(c *clientConn, in []byte, received int) {
 // must be closed.
 func (s *tcpServer) readMessage(c *clientConn, in []byte, received int) (_ []byte, _ int, ok bool) {
 	for !isComplete(in[:received]) {
-		if hasProxyHeader(in[:received]) { // otherwise it would wait for the 3338 bytes that the header seems to announce
+		// Read as a length prefix, the "\r\n" of a PROXY header would make the loop wait for 3338 bytes.
+		if hasProxyHeader(in[:received]) {
 			s.responder.dropProxyError(s.responder.sharedCounts, c.from.Addr(), unexpectedHeader(c.proxied))
 			return nil, 0, false
 		}

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// workerConn is a connection that a worker serves itself.
+// workerConn is a connection that a worker serves itself. It is also the net.Conn of its own
+// clientConn until detach, and implements only the two methods that the limiter calls.
 type workerConn struct {
 	net.Conn   // nil: the worker uses fd
 	conn       clientConn

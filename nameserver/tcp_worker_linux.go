@@ -41,6 +41,7 @@ type tcpWorker struct {
 	nextExpiry time.Time             // next check for idle connections
 	resumeAt   time.Time             // accepting is paused until then, for example because there are no free descriptors; zero: not paused
 
+	// Memory for the arguments and results of system calls.
 	events [tcpEvents]unix.EpollEvent
 	in     [tcpReadBuffer]byte
 	from   unix.RawSockaddrInet6 // large enough for any address

@@ -14,6 +14,14 @@ import (
 	"time"
 )
 
+// A connection over TLS or HTTPS has these layers, from the top:
+//
+//	clientConn  the state of the connection limiter
+//	tlsConn     adapts tls.Conn to the limiter and to DNS messages
+//	tls.Conn    encrypts
+//	rawConn     limits the bytes and the CPU time of the handshake
+//	net.Conn    the TCP connection
+
 const (
 	// handshakeTimeout is the time limit for a TLS handshake: several round trips on a slow
 	// connection.
@@ -177,14 +185,14 @@ func (c *tlsConn) Read(p []byte) (int, error) {
 type rawConn struct {
 	net.Conn
 	remaining int    // remaining bytes of the handshake, or unlimited
-	buffered  []byte // data that was already read
+	buffered  []byte // the first byte of the handshake, if acceptProxyHeader has read it
 
 	slots     chan struct{} // slots for handshakes that compute
 	hasSlot   bool          // this connection holds a slot
 	closeOnce sync.Once
 	closed    chan struct{}
 
-	queries *multiplexedConn // queries of an HTTPS connection
+	queries *multiplexedConn // of an HTTP/1.1 connection; the handler of net/http gets it from here
 }
 
 // acquireSlot waits for a slot, which is held until the first write. A signature takes 0.1 ms, with

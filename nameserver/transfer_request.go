@@ -107,5 +107,7 @@ func (r *responder) acceptsTransfer(w *scratch, t Transport) bool {
 	if !suitableTransport || !w.admitted() {
 		return false
 	}
+
+	// An unsigned request for another class is left to answerQuery, like any query for that class.
 	return m.Signed || m.Class == message.ClassIN || m.Class == message.ClassANY
 }

@@ -21,7 +21,7 @@ const (
 	// receiveTimeout is the interval in seconds at which a waiting TCP worker checks whether it must
 	// stop. UDP workers are interrupted, so their check is only a fallback, and costs fewer wake-ups.
 	receiveTimeout, udpReceiveTimeout = 1, 3
-	// shortWait is the time in nanoseconds for which a busy worker waits for packets without
+	// shortWait is the time in nanoseconds for which a busy AF_XDP worker waits for packets without
 	// informing the Go scheduler. A longer wait gains nothing and delays garbage collection.
 	shortWait = 50_000
 	// fullBatch is the number of packets from which more are probably waiting already.
@@ -113,10 +113,15 @@ func (s *udpServer) serveUDP(u udpSocket, w *scratch) {
 // receive waits for packets and returns their number; last is the number in the previous batch.
 // wantsDestination requests the destination address of each packet.
 //
-// System calls bypass the Go scheduler (RawSyscall6) if they do not block. Otherwise the runtime's
-// monitor would take the processor away whenever it sees the worker in one, and then poll 10,000
-// times per second for another. So does the wait of a busy worker that has its own processor.
-// The signal with which the runtime preempts a goroutine ends that wait, since the socket has a timeout.
+// If the runtime's monitor sees a worker in an ordinary system call, it takes the processor away,
+// and then polls 10,000 times per second for another. So receive bypasses the Go scheduler
+// (receiveRaw) where it can:
+//
+//   - A busy worker that gets a processor of its own (scheduling.HoldProc) blocks on that processor.
+//     The signal with which the runtime preempts a goroutine ends the wait, since the socket has a
+//     timeout.
+//   - After a batch of at least fullBatch packets, it first tries a call that does not block.
+//   - Otherwise, or if no packet has arrived, it blocks in an ordinary system call.
 func (b *batch) receive(fd int, wantsDestination bool, last int) int {
 	// The kernel has replaced the sizes of the buffers by the lengths of their contents.
 	for i := range b.used {
@@ -183,8 +188,8 @@ func (b *batch) stripProxyHeaders(p *policy, n int) {
 	}
 }
 
-// answer answers packet i and stores the reply as number k of those to send. It returns false if
-// there is no reply.
+// answer answers packet i and stores the reply as number k of those to send. k is less than i after
+// a packet without a reply. It returns false if there is no reply to send with this batch.
 func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, k int) bool {
 	from := b.sender(i)
 	if drop := u.checkSource(from); drop != dropNone {
@@ -246,8 +251,8 @@ func (b *batch) send(fd, n int) {
 		}
 
 		switch {
-		case errno == syscall.EINTR:
-		case errno == syscall.EMSGSIZE && truncateReply(&b.outVec[at]):
+		case errno == syscall.EINTR: // try again
+		case errno == syscall.EMSGSIZE && truncateReply(&b.outVec[at]): // try again with the shorter reply
 		case errno != 0 || sent == 0:
 			at++
 		default:

@@ -160,7 +160,8 @@ func replySource(control []byte) []byte {
 		return nil
 	}
 
-	// The kernel uses native byte order and word size.
+	// The header is a length of one machine word, followed by the level and the type in native byte
+	// order. So it has 16 bytes on 64-bit systems, and 12 otherwise.
 	var level, kind int32
 	if unix.SizeofCmsghdr == 16 {
 		level = int32(binary.NativeEndian.Uint32(control[8:]))

@@ -6,8 +6,9 @@ import (
 	"sync/atomic"
 )
 
-// maxUpdates is the maximum number of clients whose UPDATE messages are processed concurrently.
-// Each may wait for the cluster for seconds, so this bounds the backlog during an election.
+// maxUpdates is the maximum number of concurrent calls of Options.Update, each for one UPDATE
+// message or for several of one TCP connection. A call may wait for the cluster for seconds, so
+// this bounds the backlog during an election.
 const maxUpdates = 512
 
 const (

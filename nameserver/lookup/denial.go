@@ -6,6 +6,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// The prove methods add the records of a denial of existence to the authority section. They add
+// nothing without Question.DNSSEC or in an unsigned zone. Their parameter encloser is the label
+// count of the closest encloser of the current name.
+
 // denial describes how a zone denies the existence of names and types.
 type denial struct {
 	known bool // the other fields are set for Answer.zone
@@ -125,6 +129,7 @@ func (a *Answer) addDenial(t record.Type, owner []byte, set record.Set) {
 		return
 	}
 
+	// The Reader returns the same memory for the same RRset, so comparing addresses is enough.
 	for i := range a.Authority {
 		if e := &a.Authority[i]; e.Type == t && len(e.Set) == len(set) && &e.Set[0] == &set[0] {
 			return

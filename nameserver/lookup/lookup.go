@@ -38,7 +38,7 @@ type Reader interface {
 type Question struct {
 	Name   []byte      // valid uncompressed wire form, in any case; must not change while the Answer is in use
 	Key    []byte      // store key of Name (record.AppendWireKey), if already known; must not change, either
-	Type   record.Type // no meta-type except ANY and RRSIG; the caller handles transfers and the like
+	Type   record.Type // the caller handles transfers; other meta-types except ANY are types without records
 	DNSSEC bool        // DO: include signatures and denial of existence (RFC 3225)
 	// Answer ANY and RRSIG with all RRsets instead of one (RFC 8482 section 4.1); for transports
 	// with a verified client address.
@@ -75,7 +75,7 @@ func (o Outcome) String() string {
 // Entry is one RRset of a section.
 type Entry struct {
 	Owner    []byte // uncompressed wire form, in the case of the question or of the rdata that led to it
-	Tail     int    // offset if Owner is a suffix of Question.Name; otherwise -1
+	Tail     int    // if Owner is Question.Name[Tail:], that offset, for name compression; otherwise -1
 	Type     record.Type
 	TTL      uint32     // in seconds, for the records and their signatures
 	Set      record.Set // nil for a synthesized CNAME, whose rdata is Target
@@ -133,7 +133,7 @@ type Answer struct {
 
 	version                  uint64      // Question.Version
 	apexNSEC3, wildcardNSEC3 cachedNSEC3 // kept from one query to the next (findCachedNSEC3)
-	nextCloser               cachedNSEC3 // see proveEncloser
+	nextCloser               cachedNSEC3 // only a buffer for proveEncloser, which is not reused by the next query
 
 	denial denial // of zone
 

@@ -115,7 +115,8 @@ func (n *name) ancestorWire(labels int) []byte { return n.wire[n.ancestorOffset(
 // ancestorKey returns the key of the ancestor with the given label count.
 func (n *name) ancestorKey(labels int) []byte { return n.key[:n.ends[n.labels-labels]] }
 
-// labelsOfKey returns the label count of the ancestor whose key has the given length.
+// labelsOfKey returns the label count of the ancestor whose key has the given length. If there is no
+// such ancestor, it returns the label count of the name itself.
 func (n *name) labelsOfKey(keyLen int) int {
 	for i := n.labels; i > 0; i-- {
 		if int(n.ends[i]) == keyLen {

@@ -150,7 +150,8 @@ func (a *Answer) addWildcardNSEC3(r Reader, encloser int) {
 }
 
 // findNSEC3 returns the NSEC3 RRset that matches the hash of a name or covers it, or nil if it finds
-// none. owner is a key, which is valid until the next search.
+// none. match is true in the first case, which proves that the name exists. owner is a key, which is
+// valid until the next search.
 //
 // While the parameters of a zone change, it has two chains whose records are interleaved. The search
 // then steps back over those of the other chain.
@@ -172,7 +173,8 @@ func (a *Answer) findNSEC3(r Reader, wire []byte) (owner []byte, set record.Set,
 			return nil, nil, false
 		}
 
-		// Continue with the last possible key before this owner.
+		// Before includes its key, so continue with the last possible key before this owner: for a hash
+		// that ends in "ab7", one that ends in "ab6\xff".
 		lastDigit := ownerLen - 2
 		copy(key, owner)
 		key = append(key[:lastDigit], owner[lastDigit]-1, 0xff, 0)

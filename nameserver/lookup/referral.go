@@ -4,7 +4,7 @@ import "github.com/eider-dns/eider/store/record"
 
 // addReferral answers a query for a name at or below a zone cut: the NS records, the DS records or
 // a proof that there are none, and the addresses of the name servers. cut is the label count of the
-// zone cut.
+// zone cut. a.sets must hold the RRsets of the zone cut; adding the glue overwrites them.
 func (a *Answer) addReferral(r Reader, q *Question, ns record.Set, cut, hops int) {
 	a.Outcome = Referral
 	a.Authoritative = hops > 0 // AA refers to the first owner in the answer section, which is then an alias

@@ -158,6 +158,7 @@ func (a *Answer) answerMissing(r Reader, q *Question, encloser int) (target []by
 		a.setSynthesis(encloser)
 		return a.answerFromNode(r, q, encloser, true)
 	}
+
 	a.Outcome = NXDomain
 	if q.Type == record.TypeDS {
 		// A local zone without a delegation in its parent, which is also local: its existence must
@@ -166,6 +167,7 @@ func (a *Answer) answerMissing(r Reader, q *Question, encloser int) (target []by
 			a.Outcome = NoData
 		}
 	}
+
 	a.addSOA(r, q)
 	a.proveNXDomain(r, q, encloser)
 	return nil
@@ -177,9 +179,12 @@ func (a *Answer) wildcardKey(encloser int) []byte {
 	return append(k, '*', 0)
 }
 
-// answerFromNode answers from a.sets, the RRsets of the name itself or, if wildcard is set, of the
-// wildcard below the ancestor with depth labels. If a name owns a CNAME and other data (possible in
-// lenient zones), existing types are answered normally, and the CNAME applies to the others.
+// answerFromNode answers from a.sets. Without wildcard, these are the RRsets of the current name, and
+// depth is its label count. With wildcard, they are those of the wildcard below the closest
+// encloser, and depth is the label count of the encloser.
+//
+// If a name owns a CNAME and other data (possible in lenient zones), existing types are answered
+// normally, and the CNAME applies to the others.
 func (a *Answer) answerFromNode(r Reader, q *Question, depth int, wildcard bool) (target []byte) {
 	if q.Type == record.TypeANY || q.Type == record.TypeRRSIG || q.Type == record.TypeNSEC {
 		a.answerWithoutAlias(r, q, depth, wildcard)
@@ -272,9 +277,12 @@ func (a *Answer) answerRRSIG(r Reader, q *Question, sets []record.TypeSet, wildc
 			return
 		}
 	}
+
 	if wildcard {
-		return // the NSEC record of a wildcard is omitted, since all RRsets are not required
+		return // the signature of a wildcard's NSEC record is omitted, since the answer need not be complete
 	}
+
+	// Reader.Node does not return the NSEC RRset, so it is not among sets.
 	if set := r.Get(a.zone, a.name.key, record.TypeNSEC); set != nil && set.SigCount() > 0 {
 		e := a.newEntry(a.name.labels, record.TypeNSEC, set, true)
 		e.OnlySigs = true
