@@ -9,9 +9,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A POOL or an ALIAS generates all addresses of its name. Other addresses at the name would be lost
-// when a file is loaded. In files written by Eider, the POOL or ALIAS follows ;$ and the generated
-// addresses are next to it.
+// A POOL or an ALIAS is an address source: it generates all addresses of its name. Other addresses at
+// the name would be lost when a file is loaded. In files written by Eider, the source is in a comment
+// that starts with ;$ (localPrefix), and the generated addresses are ordinary records before it:
+//
+//	www.example.org.    300 IN A     192.0.2.1
+//	;$ www.example.org. 300 IN ALIAS lb.example.net.
 
 // addressSources maps lower-case owners to the POOL and ALIAS records of a file.
 type addressSources map[record.Name]*addressSource
@@ -48,6 +51,7 @@ func (s addressSources) check(path string, o Options) error {
 		}
 	}
 
+	// The first pass has already reported all other warnings and errors.
 	warn := o.Warn
 	onError := o.onError
 	o.Warn = nil

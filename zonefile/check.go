@@ -78,8 +78,8 @@ func (r *Report) Errors() (n int) {
 // a lenient load accepts are warnings.
 func Check(path string, o Options) (Report, error) { return CheckEach(path, o, nil) }
 
-// CheckEach is like Check, but also calls emit for each record. After fatal findings, the records
-// may differ from those of ReadFile. An error from emit stops the check.
+// CheckEach is like Check, but also calls emit for each record, except for those of views. After
+// fatal findings, the records may differ from those of ReadFile. An error from emit stops the check.
 func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 	c := checker{lenient: o.Lenient, emit: emit, nodes: map[record.Name]*node{}}
 	o.skipCNAMECheck = true
@@ -116,7 +116,7 @@ type checker struct {
 	emit    func(RR) error // may be nil
 	report  Report
 	nodes   map[record.Name]*node // by lower-case name
-	order   []*node
+	order   []*node               // the same nodes, in the order of their first records
 }
 
 // node holds the records of one owner.
@@ -156,6 +156,7 @@ func (c *checker) addFinding(f Finding) {
 	c.report.Findings = append(c.report.Findings, f)
 }
 
+// reportf adds a finding at the position of rr: an error if fatal is set, and otherwise a warning.
 func (c *checker) reportf(fatal bool, rr *RR, format string, args ...any) {
 	c.reportAs(Finding{Fatal: fatal}, rr, format, args...)
 }
@@ -184,6 +185,7 @@ func (c *checker) addRecord(rr RR) error {
 	if rr.Type == record.TypeView { // it replaces the other records for its view, so it cannot conflict
 		return nil
 	}
+
 	key := rr.Owner.Lower()
 	n := c.nodes[key]
 	if n == nil {
@@ -192,6 +194,7 @@ func (c *checker) addRecord(rr RR) error {
 		c.order = append(c.order, n)
 	}
 	n.rrs = append(n.rrs, rr)
+
 	if c.emit == nil {
 		return nil
 	}
@@ -241,8 +244,8 @@ func (c *checker) checkSOA(n *node, soa *RR) {
 func (c *checker) checkRRsets(n *node) {
 	type set struct{ t, covered record.Type }
 	firsts := map[set]*RR{}
-	reported := map[set]bool{}
-	seen := map[string]int{}
+	reported := map[set]bool{} // RRsets whose differing TTLs were reported
+	seen := map[string]int{}   // line of each record, by its type and canonical rdata
 	counts := map[set]int{}
 
 	for i := range n.rrs {

@@ -92,6 +92,7 @@ func (c formatClues) isUndottedAbsolute(origin record.Name) bool {
 	return err == nil && name.In(origin)
 }
 
+// cluesOf returns the features of a line, which must not be blank.
 func cluesOf(line []byte) (c formatClues) {
 	words := bytes.Fields(line)
 	if line[0] != ' ' && line[0] != '\t' {
@@ -103,7 +104,7 @@ func cluesOf(line []byte) (c formatClues) {
 	}
 
 	for i, w := range words {
-		if i > 2 { // owner, TTL, class, type
+		if i > 2 { // only a TTL and a class may precede the type
 			return c
 		}
 		if class, ok := parseClass(w); ok && class != 0 {
@@ -127,7 +128,7 @@ func cluesOf(line []byte) (c formatClues) {
 		switch {
 		case value[0][0] == '[':
 			c.legacy = true
-		case t == record.TypeSOA && (len(value) >= 7 || bytes.ContainsRune(line, '(')):
+		case t == record.TypeSOA && (len(value) >= 7 || bytes.ContainsRune(line, '(')): // two names and five numbers
 			c.master = true
 		case t != record.TypeTXT && bytes.ContainsAny(line, "(\""), value[0][0] == '"':
 			c.hint = true

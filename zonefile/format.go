@@ -80,6 +80,11 @@ func AppendComment(dst []byte, text string) []byte {
 	return dst
 }
 
+// localPrefix starts a comment that only Eider parses. In zone files written by Eider, POOL, ALIAS and
+// view records follow it, whereas the generated addresses of a POOL or an ALIAS are ordinary records.
+// Syntax errors after it are reported as in any other line.
+var localPrefix = []byte(";$ ")
+
 // appendLocal appends Eider-specific records as comments that other servers ignore.
 func appendLocal(dst []byte, set record.RRset) []byte {
 	rr := RR{Owner: set.Owner, TTL: set.TTL, Type: set.Type}
@@ -170,6 +175,7 @@ func appendFields(dst []byte, layout []field, data []byte) ([]byte, bool) {
 			dst = append(dst, ' ')
 		}
 
+		// The length comes first, so that it can be checked before an address or a number is read.
 		n := 0 // length of the field in data
 		switch f.kind {
 		case kindName:

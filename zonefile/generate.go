@@ -63,7 +63,7 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 			record = append(expanded[:len(expanded)-1:len(expanded)-1], inner.tokens...)
 		}
 
-		r.ownerText = r.ownerText[:0]
+		r.ownerText = r.ownerText[:0] // disables the fast path of readOwner
 		if err := r.parseRR(src, record, false); err != nil {
 			return err
 		}

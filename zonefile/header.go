@@ -16,7 +16,7 @@ type header struct {
 	hasClass  bool
 	typ       record.Type
 	typeToken token
-	inView    bool // the record belongs to a view
+	inView    bool // set by the caller: the record belongs to a view, so its type may be record.NothingText
 }
 
 func (h *header) ttlOr(otherwise uint32) uint32 {

@@ -51,7 +51,7 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 	r.origin = savedOrigin
 	r.owner = savedOwner
 	r.view = savedView
-	r.ownerText = r.ownerText[:0]
+	r.ownerText = r.ownerText[:0] // it is the text of the included file's last owner, not of the restored one
 	return err
 }
 

@@ -178,7 +178,8 @@ func (r *legacyReader) parseRecord(text []byte, start int) error {
 	return r.emit(rr)
 }
 
-// completeSOA appends default values to an SOA that has both names and at most four numbers.
+// completeSOA appends default values to an SOA that has both names and at most four of its five
+// numbers.
 func completeSOA(tokens []token) []token {
 	if len(tokens) < 2 || len(tokens) > 6 || string(tokens[0].text) == `\#` {
 		return tokens
@@ -336,7 +337,7 @@ func (r *legacyReader) warn(line int, what string) {
 // registrableDomain returns the name at or above n that is one label below a public suffix. If n is
 // a public suffix, it returns n.
 func registrableDomain(n record.Name) record.Name {
-	var labels []string
+	var labels []string // those after the last label that contains a dot
 	for m := n; m != record.Root; m = m.Parent() {
 		label := string(m[1 : 1+m[0]])
 		if strings.Contains(label, ".") { // not a host name, so not in the list
@@ -346,11 +347,11 @@ func registrableDomain(n record.Name) record.Name {
 		}
 	}
 
-	want := 2
+	want := 2 // label count of the result
 	if registered, err := publicsuffix.EffectiveTLDPlusOne(strings.Join(labels, ".")); err == nil {
 		want = strings.Count(registered, ".") + 1
 	} else if len(labels) == n.Labels() {
-		return n
+		return n // it is a public suffix
 	}
 	for n.Labels() > want {
 		n = n.Parent()

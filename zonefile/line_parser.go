@@ -89,8 +89,9 @@ func (o LineOptions) ParseTarget(s string) (Target, error) {
 	return t, nil
 }
 
-// lineParser parses a line token by token, since tokenization depends on the type: an unquoted TXT
-// extends to the end of the line.
+// lineParser parses a record on a single line, or one of the legacy format. Unlike masterReader, it
+// uses no tokenizer but reads token by token, since tokenization depends on the type: an unquoted
+// TXT extends to the end of the line.
 type lineParser struct {
 	s              []byte       // the line
 	i              int          // index of the next byte to read
@@ -100,7 +101,7 @@ type lineParser struct {
 	ownerHasAt     bool         // the owner contains an @, which may be a misplaced view
 	onInteropError func(*Error) // if set, records that secondaries reject are passed to it instead of failing
 	legacy         bool         // legacy format: an unquoted TXT has no comment, and any SOA may be incomplete
-	isSuggestion   bool         // the line was made by explainMissingType
+	isSuggestion   bool         // the line was made by explainMissingType, which must not recurse
 	rdata          rdataParser
 }
 
@@ -348,6 +349,8 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 			tokens = append(tokens, next)
 			continue
 		}
+
+		// The line has ended. Warn if it did so at a semicolon that was meant as part of a text.
 		endsAtSemicolon := p.commentAt > 0 && p.s[p.commentAt] == ';'
 		if n := len(tokens); endsAtSemicolon && n > 0 && isTextType(t) {
 			if c := newComment(p.s, p.commentAt, p.line, tokens[n-1], n-1); c.cutsText() {

@@ -21,10 +21,15 @@ import (
 const maxSPFLookups = 10
 
 var (
-	spfVersion   = regexp.MustCompile(`(?i)^v=spf1( |$)`)
-	spfTerm      = regexp.MustCompile(`^(all|(include|exists):\S+|(a|mx)(:[^/\s]+)?(/\d+)?(//\d+)?|ptr(:\S+)?|[a-z][\w.-]*=\S*)$`)
-	spfTypo      = regexp.MustCompile(`^(include|ip[46]|v)=`)
-	spfLookup    = regexp.MustCompile(`^(include|a|mx|ptr|exists|redirect)([:/=]|$)`)
+	spfVersion = regexp.MustCompile(`(?i)^v=spf1( |$)`)
+
+	// The next three match one term in lower case, without its qualifier: a mechanism other than ip4
+	// and ip6, or a modifier; a mistyped mechanism or second version tag that would pass as a
+	// modifier; and a term that counts toward maxSPFLookups.
+	spfTerm   = regexp.MustCompile(`^(all|(include|exists):\S+|(a|mx)(:[^/\s]+)?(/\d+)?(//\d+)?|ptr(:\S+)?|[a-z][\w.-]*=\S*)$`)
+	spfTypo   = regexp.MustCompile(`^(include|ip[46]|v)=`)
+	spfLookup = regexp.MustCompile(`^(include|a|mx|ptr|exists|redirect)([:/=]|$)`)
+
 	dmarcVersion = regexp.MustCompile(`^v\s*=\s*DMARC1\s*(;|$)`)
 	dmarcAddress = regexp.MustCompile(`(?i)^\s*mailto:[^\s@]+@\S+\s*$`)
 	dkimKey      = regexp.MustCompile(`(^|;)\s*[pk]\s*=|^v=DKIM1`)
@@ -72,6 +77,8 @@ func joinStrings(data []byte) string {
 	return string(text)
 }
 
+// checkMail returns the effect of a valid record for email, or a warning about an invalid one. Both
+// are empty for other records.
 func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning string) {
 	if t != record.TypeTXT {
 		return "", ""

@@ -8,6 +8,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// In this file, an owner is the writer that a record belongs to (record.OwnerID), not its domain name.
+
 // Mark is the owner and the lease of a record, as a dump states them in a comment before its RRset:
 //
 //	; owner=NAME expires=TIME shared for DATA
@@ -87,10 +89,10 @@ func EscapeMarks(comment string) string {
 
 // rrsetMarks assigns the marks of a file to its records.
 type rrsetMarks struct {
-	pending []markLine // since the previous record
-	current []markLine // of the RRset of the previous record
-	name    record.Name
-	t       record.Type
+	pending []markLine  // since the previous record
+	current []markLine  // of the RRset of the previous record
+	name    record.Name // of the RRset that current belongs to
+	t       record.Type // of that RRset
 }
 
 // addComment is called with each line that has only a comment.

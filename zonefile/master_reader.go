@@ -34,7 +34,7 @@ import (
 type masterReader struct {
 	opts  Options
 	emit  func(RR) error
-	sum   Summary
+	sum   Summary // the result of Read
 	rdata rdataParser
 	zone  zoneBounds
 
@@ -50,7 +50,7 @@ type masterReader struct {
 	lastTTL    uint32 // the last explicit TTL
 	hasLastTTL bool
 
-	cloudflare cloudflareExport
+	cloudflare cloudflareExport // for warnAboutCloudflare
 
 	ttls     rrsetTTLs
 	roots    map[string]*os.Root // directories for $INCLUDE, opened on demand
@@ -61,10 +61,10 @@ type masterReader struct {
 
 // source is a file being read.
 type source struct {
-	name    string // for messages
-	dir     string // base of relative paths in $INCLUDE
-	depth   int    // number of $INCLUDE directives that lead to this file
-	scanner tokenizer
+	name    string    // for messages
+	dir     string    // base of relative paths in $INCLUDE
+	depth   int       // number of $INCLUDE directives that lead to this file
+	scanner tokenizer // holds the current entry
 }
 
 // addCommand returns the command that adds the records of a file, with the same origin.
@@ -361,7 +361,7 @@ func (r *masterReader) undottedApex(t token, err *Error) bool {
 	if err != nil {
 		return errors.Is(err, errNoOrigin) && bytes.IndexByte(t.text, '.') > 0
 	}
-	return r.origin.Labels() > 1 && r.owner.Equal(r.origin[:len(r.origin)-1]+r.origin)
+	return r.origin.Labels() > 1 && r.owner.Equal(r.origin[:len(r.origin)-1]+r.origin) // as in example.org.example.org.
 }
 
 // isSOA reports whether the tokens after an owner are an SOA record.
@@ -463,7 +463,9 @@ func (r *masterReader) parseOrigin(src *source, t token) (record.Name, *Error) {
 		return "", err
 	}
 
-	written, _ := appendName(nil, t, record.Root, false, what) // valid, since it is no longer
+	// For $ORIGIN example.org after the origin example.org., name is example.org.example.org., as
+	// RFC 1035 requires, and absolute is example.org.
+	written, _ := appendName(nil, t, record.Root, false, what) // cannot fail: it is not longer than completed
 	name := record.Name(completed)
 	absolute := record.Name(written)
 	given := r.opts.Origin
@@ -471,7 +473,7 @@ func (r *masterReader) parseOrigin(src *source, t token) (record.Name, *Error) {
 
 	beforeSOAInGivenOrigin := beforeSOA && r.origin == given
 	switch {
-	case name == absolute, name == r.origin, given == "", given == record.Root:
+	case name == absolute, name == r.origin, given == "", given == record.Root: // no sign of a missing dot
 	case absolute.In(given) && (beforeSOA || r.omitsDots):
 		r.omitsDots = true
 		r.warn(src, t, "the origin %s has no final dot; it is read as %s instead of %s", t, absolute, name)

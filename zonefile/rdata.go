@@ -26,10 +26,10 @@ import (
 // A parser is reused for all records of a file. Each record overwrites wire and generic, whereas
 // converted and warnings accumulate until the caller reports them.
 type rdataParser struct {
-	origin    record.Name // for relative names; may be empty
-	absolute  bool        // names are absolute even without a final dot
-	wire      []byte      // rdata of the last record
-	scratch   []byte
+	origin    record.Name    // for relative names; may be empty
+	absolute  bool           // names are absolute even without a final dot
+	wire      []byte         // rdata of the last record
+	scratch   []byte         // result of concat
 	converted convertedNames // names that were converted to their xn-- form
 	warnings  textWarnings
 	generic   bool // the last record was in the generic form of RFC 3597
@@ -108,7 +108,8 @@ func fieldsOf(t record.Type) []field {
 	return nil
 }
 
-// parse parses rdata of type t. head is the type token. The result is valid until the next call.
+// parse parses rdata of type t. head is the type token, which gives errors a position if there are no
+// other tokens. The result is valid until the next call.
 func (r *rdataParser) parse(t record.Type, head token, tokens []token) ([]byte, *Error) {
 	r.wire = r.wire[:0]
 	r.generic = len(tokens) > 0 && !tokens[0].quoted && string(tokens[0].text) == `\#`

@@ -46,7 +46,8 @@ func readRelay(r *rdataParser, what string, tokens []token) (int, *Error) {
 	return 3, r.gateway(byte(kind), tokens[2])
 }
 
-// gateway appends an address, a name or nothing, depending on the gateway type.
+// gateway appends the gateway for a gateway type: nothing for 0, an IPv4 address for 1, an IPv6
+// address for 2, and a name for 3.
 func (r *rdataParser) gateway(kind byte, at token) (err *Error) {
 	switch kind {
 	case 0:
@@ -110,6 +111,7 @@ func readPrefixes(r *rdataParser, what string, tokens []token) (int, *Error) {
 			return 0, at.expected(what)
 		}
 
+		// The wire form omits trailing zero bytes (RFC 3123 section 4).
 		address := p.Addr().AsSlice()
 		for len(address) > 0 && address[len(address)-1] == 0 {
 			address = address[:len(address)-1]

@@ -73,7 +73,7 @@ func readNSAP(r *rdataParser, what string, tokens []token) (int, *Error) {
 }
 
 // readATMA reads an E.164 number (+ and digits) or an AESA (hexadecimal digits), with optional
-// dots.
+// dots. The wire form starts with the format: 1 for E.164, and 0 for an AESA.
 func readATMA(r *rdataParser, what string, tokens []token) (int, *Error) {
 	text := bytes.ReplaceAll(tokens[0].text, []byte("."), nil)
 	if digits, ok := bytes.CutPrefix(text, []byte("+")); ok {
@@ -83,6 +83,7 @@ func readATMA(r *rdataParser, what string, tokens []token) (int, *Error) {
 		r.wire = append(append(r.wire, 1), digits...)
 		return 1, nil
 	}
+
 	wire, err := hex.AppendDecode(append(r.wire, 0), text)
 	if err != nil || len(text) == 0 {
 		return 0, tokens[0].expected(what)

@@ -189,12 +189,6 @@ var layouts = map[uint16][]part{
 	dns.TypeAMTRELAY: {{what: "a precedence from 0 to 255", read: readU8}, {what: "0 or 1 for discovery", read: readRelay}},
 }
 
-// In zone files written by Eider, the generated addresses of a POOL or an ALIAS are ordinary
-// records. The POOL or ALIAS itself is in a comment that only Eider parses.
-
-// localPrefix starts such a comment. Syntax errors after it are reported as in any other line.
-var localPrefix = []byte(";$ ")
-
 // parsePool parses the rdata of a POOL.
 func (r *rdataParser) parsePool(head token, tokens []token) *Error {
 	if len(tokens) == 0 {

@@ -57,7 +57,7 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 	}
 	n++
 
-	sizes := [3]byte{0x12, 0x16, 0x13} // 1 m, 10 km and 10 m
+	sizes := [3]byte{0x12, 0x16, 0x13} // the defaults as parsePrecision encodes them: 1 m, 10 km and 10 m
 	for i := range sizes {
 		if n == len(tokens) {
 			break
@@ -68,7 +68,7 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 		n++
 	}
 
-	r.wire = append(append(r.wire, 0), sizes[:]...)
+	r.wire = append(append(r.wire, 0), sizes[:]...) // after the version, which is 0
 	r.wire = binary.BigEndian.AppendUint32(r.wire, latitude)
 	r.wire = binary.BigEndian.AppendUint32(r.wire, longitude)
 	r.wire = binary.BigEndian.AppendUint32(r.wire, uint32(height+zeroAltitude))
@@ -83,10 +83,11 @@ func trimMeters(t token) string {
 	return s
 }
 
-// parseAngle parses degrees, minutes, seconds and a direction into thousandths of an arc second.
+// parseAngle parses degrees, optional minutes and seconds, and a direction, as in 52 22 23.000 N. It
+// returns the wire value: zeroAngle plus or minus the angle in thousandths of an arc second.
 func parseAngle(tokens []token, maxDegrees int64, positive, negative, what string) (v uint32, consumed int, err *Error) {
 	sum := int64(0)
-	unit := int64(60 * 60 * 1000)
+	unit := int64(60 * 60 * 1000) // value of 1 in the current token, in thousandths of an arc second
 	for i, at := range tokens {
 		if i > 0 && (at.is(positive) || at.is(negative)) {
 			if sum > maxDegrees*60*60*1000 {
@@ -99,11 +100,11 @@ func parseAngle(tokens []token, maxDegrees int64, positive, negative, what strin
 		}
 
 		places := 0
-		limit := int64(60)
+		limit := int64(60) // exclusive; for minutes
 		switch i {
-		case 0:
+		case 0: // degrees
 			limit = maxDegrees + 1
-		case 2:
+		case 2: // seconds, which parseDecimal returns in thousandths
 			places = 3
 			limit = 60 * 1000
 		case 3:

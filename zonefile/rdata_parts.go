@@ -16,7 +16,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The functions in this file implement part.read.
+// Most functions in this file implement part.read: they get the remaining tokens of the record, which
+// are at least one, append to r.wire, and return the number of tokens that they have consumed. what
+// describes the part for error messages.
 
 func readName(r *rdataParser, what string, tokens []token) (_ int, err *Error) {
 	r.wire, err = appendName(r.wire, tokens[0], r.origin, r.isAbsolute(tokens[0]), what)

@@ -203,6 +203,8 @@ func splitValueList(value []byte) (out [][]byte, ok bool) {
 	return append(out, item), len(item) > 0
 }
 
+// The following functions implement svcParam.read.
+
 func paramText(dst, value []byte) ([]byte, string) { return append(dst, value...), "" }
 
 func paramProtocols(dst, value []byte) ([]byte, string) {

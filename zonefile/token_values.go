@@ -172,14 +172,17 @@ func appendString(dst []byte, t token) ([]byte, *Error) {
 	return dst, nil
 }
 
-// parseNumber parses a decimal number of at most limit.
+// parseNumber parses a decimal number of at most limit, which must fit in 32 bits.
 func parseNumber(text []byte, limit uint64) (uint64, bool) {
+	// 32 bits are at most ten digits, so a longer text is valid only with leading zeros. One of them
+	// stays, in case there is no other digit. The limit on the length keeps v from overflowing.
 	if len(text) > 10 {
 		text = append([]byte("0"), bytes.TrimLeft(text, "0")...)
 	}
 	if len(text) == 0 || len(text) > 11 {
 		return 0, false
 	}
+
 	v := uint64(0)
 	for _, c := range text {
 		if c < '0' || c > '9' {

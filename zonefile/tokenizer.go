@@ -172,7 +172,7 @@ type tokenizer struct {
 	hasLocalPrefix bool          // the record starts with localPrefix, which hides it from other servers
 	skip           int           // length of the localPrefix that split skips in the next line
 	indented       bool          // the record is indented and inherits the previous owner
-	singleLine     bool          // the error of next affects only a record on a single line
+	singleLine     bool          // after an error, reading can continue with the next entry, since the end of this one is known
 	text           []byte        // backing array of the tokens
 }
 

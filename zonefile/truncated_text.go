@@ -49,12 +49,12 @@ func (c *lineComment) cutsText() bool {
 	switch {
 	case len(rest) == 0 || bytes.HasPrefix(rest, []byte(cloudflareTags)): // metadata in exports of Cloudflare
 		return false
-	case !c.before.quoted:
+	case !c.before.quoted: // v=DMARC1; p=reject
 		return c.adjacent || startsWithTag(rest)
-	case c.adjacent:
+	case c.adjacent: // "v=DMARC1";"p=reject"
 		return rest[0] == '"' || startsWithTag(rest)
 	}
-	return startsWithTag(rest) && isOnlyVersion(c.before.text)
+	return startsWithTag(rest) && isOnlyVersion(c.before.text) // "v=DMARC1" ; p=reject
 }
 
 // warning returns a warning that quotes the dropped text.

@@ -12,9 +12,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Forms accept records as users type them for one zone. An owner is relative unless it ends with
-// a dot or with the name of the zone. A name in rdata is relative only if it has a single label.
-// No text is ever cut at a semicolon.
+// This file parses records as users type them into the forms of the web interface, for one zone.
+// "Typed" refers to that, not to the type of a record. The syntax differs from that of zone files:
+//
+//   - An owner is relative unless it ends with a dot or with the name of the zone.
+//   - A name in rdata is relative only if it has a single label.
+//   - A semicolon that would cut off a text is part of the text, or an error.
 
 // Fields is a record as it is typed into a form.
 type Fields struct {

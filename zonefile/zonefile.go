@@ -23,6 +23,13 @@ import (
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
+// There are four parsers for records. All of them leave the rdata to an rdataParser:
+//
+//	masterReader  master files, with a tokenizer
+//	lineParser    a single line
+//	legacyReader  legacy files; it joins the lines of a record and passes them to a lineParser
+//	TypedParser   the forms of the web interface
+
 // Input limits. The number of records is unlimited.
 const (
 	// MaxRecordText is the maximum text size of a record in bytes, over all its lines: 1.5 times
@@ -57,7 +64,7 @@ func (f Form) String() string {
 	case RFC1035:
 		return "RFC 1035"
 	case Legacy:
-		return "ancestor"
+		return "ancestor" // distributed-dns is the predecessor of Eider
 	}
 	return "auto"
 }
@@ -243,6 +250,7 @@ func ReadFile(path string, o Options, emit func(RR) error) (Summary, error) {
 	return sum, err
 }
 
+// readFile is ReadFile without the second pass, which finds addresses next to a POOL or an ALIAS.
 func readFile(path string, o Options, emit func(RR) error) (Summary, error) {
 	if o.Name == "" {
 		o.Name = path
