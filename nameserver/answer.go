@@ -24,7 +24,7 @@ const (
 	QUIC  = access.QUIC
 	HTTPS = access.HTTPS
 
-	transports = HTTPS + 1 // the number of transports, for arrays indexed by them
+	transportCount = HTTPS + 1 // for arrays that are indexed by Transport
 )
 
 // scratch is the reusable working memory for answering queries, usually called w. One goroutine uses it

@@ -275,7 +275,7 @@ func BenchmarkAnswerDefended(b *testing.B) {
 						i++
 						from = netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 1})
 						if i&0xffff == 0 {
-							s.responder.clock.ticks.Add(second)
+							s.responder.clock.microseconds.Add(second)
 						}
 					}
 					s.responder.answer(w, p, from, transport)

@@ -145,10 +145,10 @@ func (l *connLimiter) makeRoom() bool {
 	}
 
 	anyClient := func(*clientConn) bool { return true }
-	if l.evictIdle(l.hasFairShare) || l.evictIdle(anyClient) {
+	if l.evictIdle(l.holdsAverageShare) || l.evictIdle(anyClient) {
 		return true
 	}
-	return l.evictStuck(l.hasFairShare) || l.evictStuck(anyClient)
+	return l.evictStuck(l.holdsAverageShare) || l.evictStuck(anyClient)
 }
 
 // peerOf returns the address of a client in the form used by access rules and limits, or the zero
@@ -160,9 +160,9 @@ func peerOf(a net.Addr) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// hasFairShare reports whether the group of a connection holds at least an average share of all
+// holdsAverageShare reports whether the group of a connection holds at least an average share of all
 // connections.
-func (l *connLimiter) hasFairShare(c *clientConn) bool {
+func (l *connLimiter) holdsAverageShare(c *clientConn) bool {
 	return l.groups[c.group]*len(l.groups) >= l.count
 }
 

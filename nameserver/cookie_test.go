@@ -257,8 +257,8 @@ func TestCookiesAcrossNodes(t *testing.T) {
 
 func TestClock(t *testing.T) {
 	s, _ := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
-	before := s.responder.clock.ticks.Load()
-	waitUntil(t, "the clock advances", func() bool { return s.responder.clock.ticks.Load() != before })
+	before := s.responder.clock.microseconds.Load()
+	waitUntil(t, "the clock advances", func() bool { return s.responder.clock.microseconds.Load() != before })
 	if d := time.Now().Unix() - int64(s.responder.clock.unix.Load()); d < 0 || d > 10 {
 		t.Errorf("the clock is %d s off", d)
 	}

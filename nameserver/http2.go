@@ -309,7 +309,7 @@ func (st *http2Stream) readHeader(f *http2.MetaHeadersFrame) (expectsContinue, o
 		case ":path":
 			target = field.Value
 		case "content-type":
-			st.media = field.Value
+			st.contentType = field.Value
 		case "content-length":
 			st.contentLength = field.Value
 		case "expect":

@@ -204,7 +204,7 @@ func answerError(err error) (status int, text string) {
 // invalid.
 func (p *pendingQuery) readRequest(rw http.ResponseWriter, r *http.Request) (packet []byte, status int, text string) {
 	p.reserve(streamCost)
-	req := httpsRequest{method: r.Method, path: r.URL.Path, query: r.URL.RawQuery, media: r.Header.Get("Content-Type")}
+	req := httpsRequest{method: r.Method, path: r.URL.Path, query: r.URL.RawQuery, contentType: r.Header.Get("Content-Type")}
 	status, text = req.check()
 	if status != 0 {
 		return nil, status, text
@@ -238,7 +238,7 @@ const (
 const httpsMethods = "GET, HEAD, POST"
 
 // httpsRequest contains the relevant header fields of a request (RFC 8484 section 4.1).
-type httpsRequest struct{ method, path, query, media string }
+type httpsRequest struct{ method, path, query, contentType string }
 
 // check validates the header. status is 0 if the request may contain a query.
 func (a *httpsRequest) check() (status int, text string) {
@@ -249,10 +249,10 @@ func (a *httpsRequest) check() (status int, text string) {
 		return 0, ""
 	case a.method != http.MethodPost:
 		return http.StatusMethodNotAllowed, "method not allowed; use GET, HEAD or POST"
-	case a.media == mediaDNS:
+	case a.contentType == mediaDNS:
 		return 0, ""
 	}
-	if media, _, err := mime.ParseMediaType(a.media); err != nil || media != mediaDNS {
+	if media, _, err := mime.ParseMediaType(a.contentType); err != nil || media != mediaDNS {
 		return http.StatusUnsupportedMediaType, "POST requires Content-Type: " + mediaDNS
 	}
 	return 0, ""

@@ -83,7 +83,7 @@ func (s *Server) closeSockets() {
 // eachAddr calls open for all addresses until the first error.
 func eachAddr(ctx context.Context, list []string, open openFunc) error {
 	for _, hostport := range list {
-		addrs, err := resolve(ctx, hostport)
+		addrs, err := resolveHostPort(ctx, hostport)
 		if err != nil {
 			return err
 		}
@@ -99,8 +99,8 @@ func eachAddr(ctx context.Context, list []string, open openFunc) error {
 	return nil
 }
 
-// resolve returns the addresses of host:port.
-func resolve(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
+// resolveHostPort returns the addresses of host:port.
+func resolveHostPort(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
 	host, service, err := net.SplitHostPort(hostport)
 	if err != nil {
 		return nil, fmt.Errorf(`invalid address %q: must be host:port, for example "127.0.0.1:10053"`, hostport)

@@ -107,7 +107,7 @@ func (r *responder) limit(w *scratch, kind answerKind, key []byte) limitAction {
 	binary.BigEndian.PutUint64(key, ratelimit.ClientPrefix(w.from))
 	key[rateKeyKindAt] = byte(kind)
 	p := w.policy
-	if p.rate.Allow(key, r.clock.ticks.Load()) || p.exempt.Of(w.from) {
+	if p.rate.Allow(key, r.clock.microseconds.Load()) || p.exempt.Of(w.from) {
 		return actionSend
 	}
 

@@ -85,7 +85,7 @@ func TestRateLimitKinds(t *testing.T) {
 			if st := s.Stats(); st.Dropped["rate"] != want || st.Slipped != 0 {
 				t.Errorf("counted %v, slipped %d", st.Dropped, st.Slipped)
 			}
-			s.responder.clock.ticks.Add(second)
+			s.responder.clock.microseconds.Add(second)
 			if askFrom(t, s, addressQuery(tt.first), tt.from, UDP) == nil {
 				t.Error("still limited after a second")
 			}
@@ -181,7 +181,7 @@ func TestFloodIsFair(t *testing.T) {
 				flooded++
 			}
 			if i%1000 == 0 { // ten per second, during a flood a thousand times larger
-				s.responder.clock.ticks.Add(second / 10)
+				s.responder.clock.microseconds.Add(second / 10)
 				if r := askFrom(t, s, addressQuery("www.example.org."), "192.0.2.1", UDP); r != nil && len(r.Answer) == 1 {
 					answered++
 				}

@@ -39,8 +39,8 @@ const (
 
 var dropNames = [dropReasons]string{"", "short", "reply", "port", "source", "rate", "proxy", "damaged", "room"}
 
-// typeClasses are the query types with separate counters; others count as "other".
-var typeClasses = [...]record.Type{
+// countedTypes are the query types with separate counters; others count as "other".
+var countedTypes = [...]record.Type{
 	record.TypeA, record.TypeAAAA, record.TypeNS, record.TypeSOA, record.TypeMX, record.TypeTXT,
 	record.TypeCNAME, record.TypePTR, record.TypeSRV, record.TypeDS, record.TypeDNSKEY,
 	record.TypeHTTPS, record.TypeSVCB, record.TypeNAPTR, record.TypeANY,
@@ -65,12 +65,12 @@ func rcodeIndex(c message.Rcode) int {
 	return int(c)
 }
 
-// typeClass maps types below 256 to their index in typeClasses, or to its length for "other".
-var typeClass = func() (index [256]uint8) {
+// countedTypeIndex maps types below 256 to their index in countedTypes, or to its length for "other".
+var countedTypeIndex = func() (index [256]uint8) {
 	for i := range index {
-		index[i] = uint8(len(typeClasses))
+		index[i] = uint8(len(countedTypes))
 	}
-	for i, t := range typeClasses {
+	for i, t := range countedTypes {
 		index[t] = uint8(i)
 	}
 	return index
@@ -86,7 +86,7 @@ type counters struct {
 	slipped      atomic.Uint64
 	cookies      atomic.Uint64
 	dropped      [dropReasons]atomic.Uint64
-	replies      [transports][len(typeClasses) + 1][len(countedRcodes)]atomic.Uint64 // the last type is "other"
+	replies      [transportCount][len(countedTypes) + 1][len(countedRcodes)]atomic.Uint64 // the last type is "other"
 	latency      [latencyBuckets]atomic.Uint64
 	floodSources ratelimit.FloodSources
 	_            [64]byte
@@ -98,11 +98,11 @@ func (c *counters) sample() bool { return c.received.Add(1)%latencySample == 1 }
 func (c *counters) countDrop(r dropReason) { c.dropped[r].Add(1) }
 
 func (c *counters) countReply(t Transport, m *message.Query, code message.Rcode, truncated bool) {
-	class := uint8(len(typeClasses))
+	typeIndex := uint8(len(countedTypes))
 	if m.Question.Type < 256 && m.QuestionSize > 0 {
-		class = typeClass[m.Question.Type]
+		typeIndex = countedTypeIndex[m.Question.Type]
 	}
-	c.replies[t][class][rcodeIndex(code)].Add(1)
+	c.replies[t][typeIndex][rcodeIndex(code)].Add(1)
 	if truncated {
 		c.truncated.Add(1)
 	}
@@ -264,13 +264,13 @@ func (s *stats) addTo(out *Stats) {
 }
 
 // replyTotals is a sum of counters.replies, with the same indexes.
-type replyTotals [transports][len(typeClasses) + 1][len(countedRcodes)]uint64
+type replyTotals [transportCount][len(countedTypes) + 1][len(countedRcodes)]uint64
 
 func (r *replyTotals) add(c *counters) {
 	for t := range r {
-		for class := range r[t] {
-			for code := range r[t][class] {
-				r[t][class][code] += c.replies[t][class][code].Load()
+		for typeIndex := range r[t] {
+			for code := range r[t][typeIndex] {
+				r[t][typeIndex][code] += c.replies[t][typeIndex][code].Load()
 			}
 		}
 	}
@@ -279,13 +279,13 @@ func (r *replyTotals) add(c *counters) {
 // list returns the counts that are not 0.
 func (r *replyTotals) list() (counts []ReplyCount) {
 	for t := range r {
-		for class := range r[t] {
+		for typeIndex := range r[t] {
 			typeName := "other"
-			if class < len(typeClasses) {
-				typeName = typeClasses[class].String()
+			if typeIndex < len(countedTypes) {
+				typeName = countedTypes[typeIndex].String()
 			}
 
-			for code, n := range r[t][class] {
+			for code, n := range r[t][typeIndex] {
 				if n > 0 {
 					rcodeName := message.RcodeName(uint16(countedRcodes[code]))
 					counts = append(counts, ReplyCount{Transport(t), typeName, rcodeName, n})

@@ -188,9 +188,9 @@ func (b *batch) stripProxyHeaders(p *policy, n int) {
 	}
 }
 
-// answer answers packet i and stores the reply as number k of those to send. k is less than i after
-// a packet without a reply. It returns false if there is no reply to send with this batch.
-func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, k int) bool {
+// answer answers packet i and stores the reply at replyIndex among those to send, which is less than i
+// after a packet without a reply. It returns false if there is no reply to send with this batch.
+func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, replyIndex int) bool {
 	from := b.sender(i)
 	if drop := u.checkSource(from); drop != dropNone {
 		w.counts.countDrop(drop)
@@ -208,7 +208,7 @@ func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, k int) bool {
 	packet := b.packets[i][:b.in[i].Len]
 	w.key = b.names.byPacket[i]
 	w.port = from.Port()
-	at := k * b.replySize
+	at := replyIndex * b.replySize
 	w.message.Buf = b.replies[at : at : at+b.replySize]
 
 	reply := s.responder.answer(w, packet, from.Addr(), UDP)
@@ -222,10 +222,10 @@ func (b *batch) answer(s *udpServer, u *udpSocket, w *scratch, i, k int) bool {
 		return false
 	}
 
-	b.outVec[k].Base = &reply[0]
-	b.outVec[k].SetLen(len(reply))
+	b.outVec[replyIndex].Base = &reply[0]
+	b.outVec[replyIndex].SetLen(len(reply))
 	in := &b.in[i].Hdr
-	out := &b.out[k].Hdr
+	out := &b.out[replyIndex].Hdr
 	out.Name = in.Name
 	out.Namelen = in.Namelen
 	out.Control = nil

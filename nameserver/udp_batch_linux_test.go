@@ -267,22 +267,22 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 	packet := append(proxyHeader(1, 0x12, "203.0.113.7:4711", 8), question...)
 	answers := 0
 	if n := testing.AllocsPerRun(20, func() {
-		for i := range prefetchBatch {
+		for i := range minPrefetchBatch {
 			*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{
 				Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1},
 			}
 			b.in[i].Len = uint32(copy(b.packets[i][:], packet))
 		}
-		b.stripProxyHeaders(w.policy, prefetchBatch)
-		b.prefetch(s.options, prefetchBatch)
-		for i := range prefetchBatch {
+		b.stripProxyHeaders(w.policy, minPrefetchBatch)
+		b.prefetch(s.options, minPrefetchBatch)
+		for i := range minPrefetchBatch {
 			if b.answer(s.udp, u, w, i, i) && b.names.byPacket[i] != nil &&
 				bytes.Equal(want, unsafe.Slice(b.outVec[i].Base, int(b.outVec[i].Len))) {
 				answers++
 			}
 		}
-	}); n != 0 || answers != 21*prefetchBatch {
-		t.Errorf("%v allocations and %d correct answers, want none and %d", n, answers, 21*prefetchBatch)
+	}); n != 0 || answers != 21*minPrefetchBatch {
+		t.Errorf("%v allocations and %d correct answers, want none and %d", n, answers, 21*minPrefetchBatch)
 	}
 }
 

@@ -130,18 +130,18 @@ func (x *xdpWorker) answerFrame(k int) {
 	}
 
 	// The reply is built in the frame that will be sent, after the space for its headers.
-	at, out := x.queue.AllocFrame()
-	if out == nil {
+	replyAddr, replyFrame := x.queue.AllocFrame()
+	if replyFrame == nil {
 		w.counts.countDrop(dropNoBuffer)
 		return
 	}
 	w.key = x.names.byPacket[k]
 	w.port = h.From.Port()
-	w.message.Buf = out[h.Start:h.Start:len(out)]
+	w.message.Buf = replyFrame[h.Start:h.Start:len(replyFrame)]
 
 	reply := s.responder.answer(w, packet, h.From.Addr(), UDP)
 	if reply == nil {
-		x.queue.ReleaseFrame(at)
+		x.queue.ReleaseFrame(replyAddr)
 		switch {
 		case w.kind == msgUpdate:
 			s.answerUpdateUDP(packet, h.From, u.sendFrom(h.To.Addr(), h.From))
@@ -151,13 +151,13 @@ func (x *xdpWorker) answerFrame(k int) {
 		return
 	}
 
-	outgrewFrame := &reply[0] != &out[h.Start] // append has moved it
+	outgrewFrame := &reply[0] != &replyFrame[h.Start] // append has moved it
 	if outgrewFrame || h.Start+len(reply) > x.iface.MTU() {
-		x.queue.ReleaseFrame(at)
+		x.queue.ReleaseFrame(replyAddr)
 		u.sendFrom(h.To.Addr(), h.From)(reply) // truncates or fragments it, depending on the options
 		return
 	}
-	x.queue.Send(at, h.Reply(out, frame, len(reply)))
+	x.queue.Send(replyAddr, h.Reply(replyFrame, frame, len(reply)))
 }
 
 // socketOf returns the socket that would have received a packet to this address, or nil.

@@ -142,7 +142,7 @@ func (a *Answer) addDenial(t record.Type, owner []byte, set record.Set) {
 		return
 	}
 
-	wire := a.allocName(wireKeyLen(owner))
+	wire := a.allocName(wireLenOfKey(owner))
 	if wire == nil {
 		return
 	}

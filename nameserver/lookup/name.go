@@ -151,8 +151,8 @@ func wireFromKey(dst, key []byte) []byte {
 	return append(dst, 0)
 }
 
-// wireKeyLen returns the length of the wire form of a key.
-func wireKeyLen(key []byte) int {
+// wireLenOfKey returns the length of the wire form of a key.
+func wireLenOfKey(key []byte) int {
 	n := len(key) + 1
 	for _, c := range key {
 		if c == keyEscape {

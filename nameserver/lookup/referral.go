@@ -10,7 +10,7 @@ func (a *Answer) addReferral(r Reader, q *Question, ns record.Set, cut, hops int
 	a.Authoritative = hops > 0 // AA refers to the first owner in the answer section, which is then an alias
 	a.Authority = append(a.Authority, a.newEntry(cut, record.TypeNS, ns, false))
 	if q.DNSSEC {
-		if ds := find(a.sets, record.TypeDS); ds != nil && ds.SigCount() > 0 { // an unsigned DS proves nothing
+		if ds := findSet(a.sets, record.TypeDS); ds != nil && ds.SigCount() > 0 { // an unsigned DS proves nothing
 			a.Authority = append(a.Authority, a.newEntry(cut, record.TypeDS, ds, true))
 		} else if ds == nil {
 			a.proveNoData(r, q, cut)
@@ -28,11 +28,11 @@ func (a *Answer) addReferral(r Reader, q *Question, ns record.Set, cut, hops int
 func (a *Answer) addGlue(r Reader, q *Question, target []byte, cut int) {
 	server := &a.nsName
 	server.set(target, false)
-	if !hasPrefix(server.key, a.name.ancestorKey(a.apexLabels)) {
+	if !isAtOrBelow(server.key, a.name.ancestorKey(a.apexLabels)) {
 		return
 	}
 
-	if hasPrefix(server.key, a.name.ancestorKey(cut)) {
+	if isAtOrBelow(server.key, a.name.ancestorKey(cut)) {
 		a.addAddresses(r, q, a.zone, true)
 		return
 	}
@@ -66,7 +66,7 @@ func (a *Answer) addOptionalGlue(r Reader, q *Question) {
 func (a *Answer) addAddresses(r Reader, q *Question, zone uint32, required bool) (found bool) {
 	a.sets, _ = r.Node(zone, a.nsName.key, a.sets[:0])
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-		set := find(a.sets, t)
+		set := findSet(a.sets, t)
 		if set == nil {
 			continue
 		}
@@ -83,7 +83,7 @@ func (a *Answer) addAddresses(r Reader, q *Question, zone uint32, required bool)
 	return found
 }
 
-// hasPrefix reports whether the name of key is at or below that of the key ancestor.
-func hasPrefix(key, ancestor []byte) bool {
+// isAtOrBelow reports whether the name of key is at or below that of the key ancestor.
+func isAtOrBelow(key, ancestor []byte) bool {
 	return len(key) >= len(ancestor) && string(key[:len(ancestor)]) == string(ancestor)
 }

@@ -96,11 +96,11 @@ func (a *Answer) resolveName(r Reader, q *Question, hops int) (target []byte) {
 		}
 
 		encloser = depth
-		if ns := find(a.sets, record.TypeNS); ns != nil {
+		if ns := findSet(a.sets, record.TypeNS); ns != nil {
 			a.addReferral(r, q, ns, depth, hops)
 			return nil
 		}
-		if set := find(a.sets, record.TypeDNAME); set != nil {
+		if set := findSet(a.sets, record.TypeDNAME); set != nil {
 			return a.applyDNAME(q, set, depth)
 		}
 	}
@@ -114,7 +114,7 @@ func (a *Answer) resolveName(r Reader, q *Question, hops int) (target []byte) {
 	}
 
 	// The DS RRset at a zone cut belongs to the parent zone (RFC 4035 section 3.1.4.1).
-	if ns := find(a.sets, record.TypeNS); ns != nil && q.Type != record.TypeDS {
+	if ns := findSet(a.sets, record.TypeNS); ns != nil && q.Type != record.TypeDS {
 		a.addReferral(r, q, ns, n.labels, hops)
 		return nil
 	}
@@ -192,14 +192,14 @@ func (a *Answer) answerFromNode(r Reader, q *Question, depth int, wildcard bool)
 	}
 
 	labels := a.name.labels // the owner is the current name, even if the records are those of a wildcard
-	if set := find(a.sets, q.Type); set != nil {
+	if set := findSet(a.sets, q.Type); set != nil {
 		if !a.hasDNAME(set) { // a requested DNAME may already be in the answer, because it led here
 			a.Answer = append(a.Answer, a.newEntry(labels, q.Type, set, q.DNSSEC))
 		}
 		if q.Type == record.TypeNS && labels == 0 {
 			a.addRootAddresses(r, q, set)
 		}
-	} else if cname := find(a.sets, record.TypeCNAME); cname != nil {
+	} else if cname := findSet(a.sets, record.TypeCNAME); cname != nil {
 		a.Answer = append(a.Answer, a.newEntry(labels, record.TypeCNAME, cname, q.DNSSEC))
 		target = cname.First()
 	} else {
@@ -323,8 +323,8 @@ func (a *Answer) get(r Reader, key []byte, t record.Type) record.Set {
 	return nil
 }
 
-// find returns the RRset of a type, or nil if there is none or it contains only signatures.
-func find(sets []record.TypeSet, t record.Type) record.Set {
+// findSet returns the RRset of a type, or nil if there is none or it contains only signatures.
+func findSet(sets []record.TypeSet, t record.Type) record.Set {
 	for i := range sets {
 		if sets[i].Type == t && sets[i].Set.Count() > 0 {
 			return sets[i].Set
