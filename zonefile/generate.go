@@ -54,17 +54,17 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 			expanded[i] = t
 		}
 
-		record := expanded
+		tokens := expanded
 		if isQuoted {
 			last := expanded[len(expanded)-1]
 			if parseErr := inner.unquote(last); parseErr != nil {
 				return parseErr
 			}
-			record = append(expanded[:len(expanded)-1:len(expanded)-1], inner.tokens...)
+			tokens = append(expanded[:len(expanded)-1:len(expanded)-1], inner.tokens...)
 		}
 
 		r.ownerText = r.ownerText[:0] // disables the fast path of readOwner
-		if err := r.parseRR(src, record, false); err != nil {
+		if err := r.parseRR(src, tokens, false); err != nil {
 			return err
 		}
 	}

@@ -148,8 +148,8 @@ func (r *legacyReader) tolerate(err error) error {
 
 // parseRecord parses the joined lines of a record that begins in the line start, and emits it.
 func (r *legacyReader) parseRecord(text []byte, start int) error {
-	r.parser.s = text
-	r.parser.i = 0
+	r.parser.text = text
+	r.parser.pos = 0
 	r.parser.line = start
 	if text[0] == '$' {
 		return &Error{

@@ -45,7 +45,7 @@ const (
 // Outside quotes and JSON lists, a ; or a # at the start of a word starts a comment; in an unquoted
 // TXT, only after white space. Errors are of type *Error, without file and line.
 func ParseRR(s string, o LineOptions) (RR, error) {
-	p := lineParser{s: []byte(s)}
+	p := lineParser{text: []byte(s)}
 	p.rdata.origin = o.Origin
 	p.rdata.absolute = o.Origin == ""
 	rr, err := p.parseRR(o)
@@ -78,7 +78,7 @@ func ParseTarget(s string) (Target, error) { return LineOptions{}.ParseTarget(s)
 
 // ParseTarget is like the function ParseTarget, but uses the options.
 func (o LineOptions) ParseTarget(s string) (Target, error) {
-	p := lineParser{s: []byte(s)}
+	p := lineParser{text: []byte(s)}
 	p.rdata.origin = o.Origin
 	p.rdata.absolute = o.Origin == ""
 	t, err := p.parseTarget()
@@ -93,8 +93,8 @@ func (o LineOptions) ParseTarget(s string) (Target, error) {
 // uses no tokenizer but reads token by token, since tokenization depends on the type: an unquoted
 // TXT extends to the end of the line.
 type lineParser struct {
-	s              []byte       // the line
-	i              int          // index of the next byte to read
+	text           []byte       // the line
+	pos            int          // index of the next byte to read
 	commentAt      int          // index of the comment that ended the line, or 0
 	line           int          // for messages
 	view           string       // empty for all clients
@@ -153,7 +153,7 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 	}
 
 	p.skipSpace()
-	if p.i == len(p.s) {
+	if p.pos == len(p.text) {
 		return t.inView(p.view, 0), nil
 	}
 
@@ -162,8 +162,8 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 		t.HasType = false
 		t = t.inView(p.view, 0)
 		p.skipSpace()
-		if p.i < len(p.s) {
-			at := token{text: p.s[p.i:], line: p.line, column: p.i + 1}
+		if p.pos < len(p.text) {
+			at := token{text: p.text[p.pos:], line: p.line, column: p.pos + 1}
 			return t, at.errorf("expected the end of the line after ANY, got %s", at)
 		}
 		return t, nil
@@ -175,15 +175,15 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 	}
 	t.Type = h.typ
 
-	rest := bytes.TrimLeft(p.s[p.i:], " \t")
+	rest := bytes.TrimLeft(p.text[p.pos:], " \t")
 	looksLikeComment := len(rest) > 0 && (rest[0] == '#' || rest[0] == ';')
 	if h.typ == record.TypeTXT && looksLikeComment {
-		at := token{text: rest, line: p.line, column: len(p.s) - len(rest) + 1}
+		at := token{text: rest, line: p.line, column: len(p.text) - len(rest) + 1}
 		return t,
 			at.errorf("expected a text in quotes, or nothing for all TXT records of the name, got %s, which may be a text or a comment", at)
 	}
 	p.skipSpace()
-	if p.i == len(p.s) {
+	if p.pos == len(p.text) {
 		return t.inView(p.view, h.ttlOr(DefaultTTL)), nil
 	}
 
@@ -219,18 +219,18 @@ func (t Target) inView(view string, ttl uint32) Target {
 
 // consumeAny skips the next word if it is ANY, and reports whether it was.
 func (p *lineParser) consumeAny() bool {
-	if n, problem := scanWord(p.s[p.i:]); problem == "" && equalFold(p.s[p.i:p.i+n], "ANY") {
-		p.i += n
+	if n, problem := scanWord(p.text[p.pos:]); problem == "" && equalFold(p.text[p.pos:p.pos+n], "ANY") {
+		p.pos += n
 		return true
 	}
 	return false
 }
 
 func (p *lineParser) parseOwner(example string) (record.Name, *Error) {
-	if len(p.s) > MaxLine {
+	if len(p.text) > MaxLine {
 		return "", &Error{Line: p.line, Column: MaxLine, What: fmt.Sprintf("expected a line of at most %d bytes", MaxLine)}
 	}
-	if i := bytes.IndexAny(p.s, "\n\x00"); i >= 0 && !p.legacy {
+	if i := bytes.IndexAny(p.text, "\n\x00"); i >= 0 && !p.legacy {
 		return "", &Error{Line: p.line, Column: i + 1, What: "expected one line of text"}
 	}
 
@@ -280,14 +280,14 @@ func (p *lineParser) parseHeader(example string) (h header, err *Error) {
 
 // skipSpace advances to the next word, or to the end of the line if a comment follows.
 func (p *lineParser) skipSpace() {
-	for p.i < len(p.s) {
-		switch p.s[p.i] {
+	for p.pos < len(p.text) {
+		switch p.text[p.pos] {
 		case ' ', '\t', '\r':
-			p.i++
+			p.pos++
 			continue
 		case ';', '#':
-			p.commentAt = p.i
-			p.i = len(p.s)
+			p.commentAt = p.pos
+			p.pos = len(p.text)
 		}
 		return
 	}
@@ -296,12 +296,12 @@ func (p *lineParser) skipSpace() {
 // next returns the next token. At the end of the line, t has only a position and ok is false.
 func (p *lineParser) next() (t token, ok bool, err *Error) {
 	p.skipSpace()
-	t = token{line: p.line, column: p.i + 1}
-	if p.i == len(p.s) {
+	t = token{line: p.line, column: p.pos + 1}
+	if p.pos == len(p.text) {
 		return t, false, nil
 	}
 
-	switch rest := p.s[p.i:]; rest[0] {
+	switch rest := p.text[p.pos:]; rest[0] {
 	case '(', ')':
 		return t, false, t.errorf("expected a record on one line without parentheses, got %q", rest[0])
 	case '"':
@@ -311,24 +311,24 @@ func (p *lineParser) next() (t token, ok bool, err *Error) {
 		}
 		t.text = rest[1 : 1+n]
 		t.quoted = true
-		p.i += n + 2
+		p.pos += n + 2
 	default:
 		n, problem := scanWord(rest)
 		if problem != "" {
 			return t, false, t.errorf("%s", problem)
 		}
 		t.text = rest[:n]
-		p.i += n
+		p.pos += n
 	}
 	return t, true, nil
 }
 
 // rdataTokens tokenizes the rdata, which is a JSON list, an unquoted TXT or a sequence of words.
 func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
-	for p.i < len(p.s) && (isBlank(p.s[p.i]) || p.s[p.i] == '\r') {
-		p.i++
+	for p.pos < len(p.text) && (isBlank(p.text[p.pos]) || p.text[p.pos] == '\r') {
+		p.pos++
 	}
-	rest := p.s[p.i:]
+	rest := p.text[p.pos:]
 	if len(rest) > 0 && rest[0] == '[' {
 		return p.jsonListTokens(t)
 	}
@@ -336,7 +336,7 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 	isUnquoted := len(rest) > 0 && rest[0] != '"' && !isGeneric(rest)
 	if t == record.TypeTXT && isUnquoted {
 		if text := p.restOfLine(rest); len(text) > 0 {
-			return []token{{text: text, raw: true, line: p.line, column: p.i + 1}}, nil
+			return []token{{text: text, raw: true, line: p.line, column: p.pos + 1}}, nil
 		}
 		return nil, nil
 	}
@@ -351,9 +351,9 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 		}
 
 		// The line has ended. Warn if it did so at a semicolon that was meant as part of a text.
-		endsAtSemicolon := p.commentAt > 0 && p.s[p.commentAt] == ';'
+		endsAtSemicolon := p.commentAt > 0 && p.text[p.commentAt] == ';'
 		if n := len(tokens); endsAtSemicolon && n > 0 && isTextType(t) {
-			if c := newComment(p.s, p.commentAt, p.line, tokens[n-1], n-1); c.cutsText() {
+			if c := newComment(p.text, p.commentAt, p.line, tokens[n-1], n-1); c.cutsText() {
 				p.rdata.warnings.add("comment", c.warning(), c.at)
 			}
 		}
@@ -363,11 +363,11 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 
 // jsonListTokens tokenizes rdata that is a JSON list, which must end the line.
 func (p *lineParser) jsonListTokens(t record.Type) ([]token, *Error) {
-	tokens, n, err := parseJSONList(p.s[p.i:], t, token{line: p.line, column: p.i + 1})
+	tokens, n, err := parseJSONList(p.text[p.pos:], t, token{line: p.line, column: p.pos + 1})
 	if err != nil {
 		return nil, err
 	}
-	p.i += n
+	p.pos += n
 
 	extra, ok, err := p.next()
 	if err != nil {
@@ -398,7 +398,7 @@ func (p *lineParser) restOfLine(rest []byte) []byte {
 				if i > 0 {
 					p.rdata.warnings.add("comment",
 						fmt.Sprintf("the text ends before the %c, which starts a comment; in quotes it is part of the text", c),
-						token{line: p.line, column: p.i + i + 1})
+						token{line: p.line, column: p.pos + i + 1})
 				}
 				rest = rest[:i]
 				break

@@ -139,9 +139,9 @@ func (r *masterReader) read(src *source) error {
 
 		if err == nil {
 			err = r.parseEntry(src, src.scanner.tokens, src.scanner.indented)
-			src.scanner.singleLine = true // the entry was read completely, so it can be skipped as well
+			src.scanner.canSkipEntry = true // the entry was read completely, so it can be skipped as well
 		}
-		if err != nil && r.opts.Unread != nil && src.scanner.singleLine {
+		if err != nil && r.opts.Unread != nil && src.scanner.canSkipEntry {
 			err = r.reportUnread(src, err)
 		}
 
@@ -190,7 +190,7 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 	h := header{inView: r.view != ""}
 	rest, hasType, err := h.parse(afterOwner)
 	switch {
-	case err != nil && pseudoTSIG(rest):
+	case err != nil && isTSIG(rest):
 		return nil
 	case err != nil && bytes.HasPrefix(first.text, []byte("#")):
 		return first.errorf("expected a record or a comment, which starts with ; in this format, got %s", first)
@@ -235,7 +235,7 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 // that the owner of an SOA record may lack.
 func (r *masterReader) readRecordOwner(owner token, afterOwner []token) *Error {
 	err := r.readOwner(owner)
-	if !r.opts.Part && isSOA(afterOwner) && r.undottedApex(owner, err) {
+	if !r.opts.Part && isSOA(afterOwner) && r.isUndottedApex(owner, err) {
 		return r.readOwner(token{text: append(slices.Clone(owner.text), '.'), line: owner.line, column: owner.column})
 	}
 	return err
@@ -309,9 +309,9 @@ func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, 
 	return r.emit(*rr)
 }
 
-// pseudoTSIG reports whether a record is a TSIG, which dig -y prints after a zone transfer: KEY 0
+// isTSIG reports whether a record is a TSIG, which dig -y prints after a zone transfer: KEY 0
 // ANY TSIG ... (RFC 8945 section 4.2).
-func pseudoTSIG(rest []token) bool { return len(rest) > 1 && rest[0].is("ANY") && rest[1].is("TSIG") }
+func isTSIG(rest []token) bool { return len(rest) > 1 && rest[0].is("ANY") && rest[1].is("TSIG") }
 
 // parseAt is like parse, with names relative to origin.
 func (r *rdataParser) parseAt(t record.Type, head token, tokens []token, origin record.Name) ([]byte, *Error) {
@@ -350,11 +350,11 @@ func (r *masterReader) forgetOwner() {
 	r.ownerText = r.ownerText[:0]
 }
 
-// undottedApex reports whether the owner of an SOA record is a fully qualified name without its
+// isUndottedApex reports whether the owner of an SOA record is a fully qualified name without its
 // final dot, as in all exports of Cloudflare. This is the case if there is no origin, or if the
 // origin would occur twice. A name with a single label may be relative to an origin. err is the
 // error of readOwner.
-func (r *masterReader) undottedApex(t token, err *Error) bool {
+func (r *masterReader) isUndottedApex(t token, err *Error) bool {
 	if t.quoted || len(t.text) == 0 || t.text[len(t.text)-1] == '.' {
 		return false
 	}

@@ -57,7 +57,7 @@ func miekgText(t record.Type, data []byte) (text string, ok bool) {
 		return "", false
 	}
 
-	p := lineParser{s: []byte(text)}
+	p := lineParser{text: []byte(text)}
 	p.rdata.absolute = true
 	tokens, parseErr := p.rdataTokens(t)
 	if parseErr != nil {

@@ -16,8 +16,8 @@ func (p *lineParser) explainMissingType(t token) *Error {
 	}
 
 	start := t.column - 1
-	before := strings.Fields(string(p.s[:start]))
-	data := strings.TrimSpace(string(p.s[start:]))
+	before := strings.Fields(string(p.text[:start]))
+	data := strings.TrimSpace(string(p.text[start:]))
 	if len(before) == 0 { // the owner is a white space character outside ASCII
 		return nil
 	}
@@ -35,7 +35,7 @@ func (p *lineParser) explainMissingType(t token) *Error {
 	var suggestions []string
 	for _, words := range candidates {
 		line := strings.Join(words, " ")
-		trial := lineParser{s: []byte(line), isSuggestion: true}
+		trial := lineParser{text: []byte(line), isSuggestion: true}
 		trial.rdata.origin = p.rdata.origin
 		trial.rdata.absolute = p.rdata.absolute
 

@@ -74,6 +74,6 @@ func quote(w string) string {
 
 // isTextField reports whether field i of type t is free text.
 func isTextField(t record.Type, i int) bool {
-	layout := layouts[uint16(t)]
+	layout := partsByType[uint16(t)]
 	return i < len(layout) && layout[i].text
 }

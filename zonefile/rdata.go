@@ -19,7 +19,7 @@ import (
 //
 //   - The most common types are lists of *fields* (fieldsOf). A field has one of a few kinds, so
 //     the same list serves for parsing and for formatting.
-//   - The others are lists of *parts* (layouts). A part has its own function, which only parses.
+//   - The others are lists of *parts* (partsByType). A part has its own function, which only parses.
 //
 // Any type may also be written in the generic form, as in A \# 4 c0000201.
 //
@@ -62,19 +62,19 @@ type field struct {
 
 // Fields of the most common types.
 var (
-	layoutA     = []field{{kindIPv4, "an IPv4 address"}}
-	layoutAAAA  = []field{{kindIPv6, "an IPv6 address"}}
-	layoutNS    = []field{{kindName, "the name of a nameserver"}}
-	layoutName  = []field{{kindName, "a name"}}
-	layoutMX    = []field{{kindU16, "a preference from 0 to 65535"}, {kindName, "the name of a mail server"}}
-	layoutTexts = []field{{kindStrings, "a text"}}
-	layoutSRV   = []field{
+	fieldsA     = []field{{kindIPv4, "an IPv4 address"}}
+	fieldsAAAA  = []field{{kindIPv6, "an IPv6 address"}}
+	fieldsNS    = []field{{kindName, "the name of a nameserver"}}
+	fieldsName  = []field{{kindName, "a name"}}
+	fieldsMX    = []field{{kindU16, "a preference from 0 to 65535"}, {kindName, "the name of a mail server"}}
+	fieldsTexts = []field{{kindStrings, "a text"}}
+	fieldsSRV   = []field{
 		{kindU16, "a priority from 0 to 65535"},
 		{kindU16, "a weight from 0 to 65535"},
 		{kindU16, "a port from 0 to 65535"},
 		{kindName, "the name of a server"},
 	}
-	layoutSOA = []field{
+	fieldsSOA = []field{
 		{kindName, "the name of the primary nameserver"},
 		{kindName, "the mailbox as a name"},
 		{kindU32, "a serial from 0 to 4294967295"},
@@ -89,21 +89,21 @@ var (
 func fieldsOf(t record.Type) []field {
 	switch t {
 	case record.TypeA:
-		return layoutA
+		return fieldsA
 	case record.TypeAAAA:
-		return layoutAAAA
+		return fieldsAAAA
 	case record.TypeNS:
-		return layoutNS
+		return fieldsNS
 	case record.TypeCNAME, record.TypePTR, record.TypeDNAME, record.TypeAlias:
-		return layoutName
+		return fieldsName
 	case record.TypeMX:
-		return layoutMX
+		return fieldsMX
 	case record.TypeTXT, typeSPF:
-		return layoutTexts
+		return fieldsTexts
 	case record.TypeSRV:
-		return layoutSRV
+		return fieldsSRV
 	case record.TypeSOA:
-		return layoutSOA
+		return fieldsSOA
 	}
 	return nil
 }
@@ -164,9 +164,9 @@ func extraToken(t record.Type, at token) *Error {
 	return at.errorf("expected the end of the record, got %s; for example: %s", at, example(t))
 }
 
-// parseParts parses the types in layouts.
+// parseParts parses the types in partsByType.
 func (r *rdataParser) parseParts(t record.Type, head token, tokens []token) *Error {
-	layout, ok := layouts[uint16(t)]
+	layout, ok := partsByType[uint16(t)]
 	if !ok {
 		at := endOf(head, tokens)
 		if len(tokens) > 0 {
@@ -336,31 +336,31 @@ func (r *rdataParser) parseGeneric(t record.Type, tokens []token) *Error {
 // canonical. Errors are of type *Error, with a column in text. Use wire.Check to find out whether
 // secondaries accept the record.
 func ParseRData(t record.Type, text string) ([]byte, error) {
-	p := lineParser{s: []byte(text)}
+	p := lineParser{text: []byte(text)}
 	head := token{column: 1}
-	if len(p.s) > MaxLine {
+	if len(p.text) > MaxLine {
 		return nil, head.errorf("expected at most %d bytes of rdata text", MaxLine)
 	}
-	if i := bytes.IndexAny(p.s, "\r\n\x00"); i >= 0 {
+	if i := bytes.IndexAny(p.text, "\r\n\x00"); i >= 0 {
 		return nil, &Error{Column: i + 1, What: "expected one line of text"}
 	}
 
 	var tokens []token
 	for {
-		for p.i < len(p.s) && isBlank(p.s[p.i]) {
-			p.i++
+		for p.pos < len(p.text) && isBlank(p.text[p.pos]) {
+			p.pos++
 		}
-		if p.i < len(p.s) && p.s[p.i] == ';' {
-			return nil, token{column: p.i + 1}.errorf("expected a value, got a comment; put a text that contains a semicolon in quotes")
+		if p.pos < len(p.text) && p.text[p.pos] == ';' {
+			return nil, token{column: p.pos + 1}.errorf("expected a value, got a comment; put a text that contains a semicolon in quotes")
 		}
 
-		if p.i < len(p.s) && p.s[p.i] == '#' { // not a comment here
-			n, problem := scanWord(p.s[p.i:])
+		if p.pos < len(p.text) && p.text[p.pos] == '#' { // not a comment here
+			n, problem := scanWord(p.text[p.pos:])
 			if problem != "" {
-				return nil, token{column: p.i + 1}.errorf("%s", problem)
+				return nil, token{column: p.pos + 1}.errorf("%s", problem)
 			}
-			tokens = append(tokens, token{text: p.s[p.i : p.i+n], column: p.i + 1})
-			p.i += n
+			tokens = append(tokens, token{text: p.text[p.pos : p.pos+n], column: p.pos + 1})
+			p.pos += n
 			continue
 		}
 
@@ -372,7 +372,7 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 			break
 		}
 		isText := t == record.TypeTXT || t == typeSPF
-		if isText && !tok.quoted && !isGeneric(p.s) {
+		if isText && !tok.quoted && !isGeneric(p.text) {
 			return nil, tok.errorf(`expected a quoted text, for example "v=spf1 -all", got %s`, tok)
 		}
 		tokens = append(tokens, tok)

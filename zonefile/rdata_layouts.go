@@ -88,8 +88,8 @@ var (
 	}
 )
 
-// layouts has the parts of all types with a presentation format, except those of fieldsOf.
-var layouts = map[uint16][]part{
+// partsByType has the parts of all types with a presentation format, except those of fieldsOf.
+var partsByType = map[uint16][]part{
 	dns.TypeMD: oneName, dns.TypeMF: oneName, dns.TypeMB: oneName, dns.TypeMG: oneName, dns.TypeMR: oneName, dns.TypeNSAPPTR: oneName,
 	typeWKS:       {{what: "an IPv4 address", read: readIPv4}, {what: "tcp, udp or the number of a protocol", read: readServices}},
 	dns.TypeHINFO: {textPart("the hardware"), textPart("the operating system")},

@@ -172,7 +172,7 @@ type tokenizer struct {
 	hasLocalPrefix bool          // the record starts with localPrefix, which hides it from other servers
 	skip           int           // length of the localPrefix that split skips in the next line
 	indented       bool          // the record is indented and inherits the previous owner
-	singleLine     bool          // after an error, reading can continue with the next entry, since the end of this one is known
+	canSkipEntry   bool          // after an error, reading can continue with the next entry, since the end of this one is known
 	text           []byte        // backing array of the tokens
 }
 
@@ -225,11 +225,11 @@ func (r *tokenizer) readEntry() error {
 			r.indented = len(line) > r.skip && isBlank(line[r.skip])
 		}
 
-		r.singleLine = depth == 0 // stays set if split fails
+		r.canSkipEntry = depth == 0 // stays set if split fails
 		if depth, err = r.split(line, depth, &open); err != nil {
 			return err
 		}
-		r.singleLine = false
+		r.canSkipEntry = false
 	}
 	return nil
 }

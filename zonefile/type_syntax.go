@@ -38,7 +38,7 @@ func partsOf(t record.Type) (parts []Part) {
 	for _, f := range fieldsOf(t) {
 		parts = append(parts, Part{What: f.what})
 	}
-	for _, p := range layouts[uint16(t)] {
+	for _, p := range partsByType[uint16(t)] {
 		parts = append(parts, Part{What: p.what, Optional: p.optional})
 	}
 	return parts

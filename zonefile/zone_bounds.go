@@ -19,17 +19,17 @@ type zoneBounds struct {
 
 // check checks a record, whose rdata is in data instead of rr.Data. skip is true for a repeated
 // SOA, as at the end of a zone transfer.
-func (e *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
-	if e.apex != "" {
-		return e.checkAfterSOA(rr, data)
+func (z *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
+	if z.apex != "" {
+		return z.checkAfterSOA(rr, data)
 	}
 	if rr.Type != record.TypeSOA {
-		e.narrow(rr)
+		z.narrow(rr)
 		return false, nil
 	}
 
 	// This is the SOA, so the records before it can now be checked.
-	for _, other := range e.seen {
+	for _, other := range z.seen {
 		if !other.Owner.In(rr.Owner) {
 			at := token{line: other.Line, column: other.Column}
 			parseErr := at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s",
@@ -39,41 +39,41 @@ func (e *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
 		}
 	}
 
-	e.apex = rr.Owner
-	e.soa = bytes.Clone(data)
-	e.soaLine = rr.Line
-	e.seen = nil
+	z.apex = rr.Owner
+	z.soa = bytes.Clone(data)
+	z.soaLine = rr.Line
+	z.seen = nil
 	return false, nil
 }
 
 // checkAfterSOA is check once the apex is known.
-func (e *zoneBounds) checkAfterSOA(rr *RR, data []byte) (skip bool, parseErr *Error) {
+func (z *zoneBounds) checkAfterSOA(rr *RR, data []byte) (skip bool, parseErr *Error) {
 	at := token{line: rr.Line, column: rr.Column}
-	if !rr.Owner.In(e.apex) {
-		return false, at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", e.apex, e.soaLine, rr.Owner)
+	if !rr.Owner.In(z.apex) {
+		return false, at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", z.apex, z.soaLine, rr.Owner)
 	}
 	if rr.Type != record.TypeSOA {
 		return false, nil
 	}
 
-	if rr.Owner.Equal(e.apex) && record.EqualRData(rr.Type, data, e.soa) {
+	if rr.Owner.Equal(z.apex) && record.EqualRData(rr.Type, data, z.soa) {
 		return true, nil
 	}
-	return false, at.errorf("expected one SOA, got a second one that differs from line %d", e.soaLine)
+	return false, at.errorf("expected one SOA, got a second one that differs from line %d", z.soaLine)
 }
 
 // narrow shortens the common suffix to include the owner of rr.
-func (e *zoneBounds) narrow(rr *RR) {
-	if e.suffix == "" {
-		e.suffix = rr.Owner
-		e.seen = append(e.seen, *rr)
+func (z *zoneBounds) narrow(rr *RR) {
+	if z.suffix == "" {
+		z.suffix = rr.Owner
+		z.seen = append(z.seen, *rr)
 		return
 	}
-	if rr.Owner.In(e.suffix) {
+	if rr.Owner.In(z.suffix) {
 		return
 	}
-	for !rr.Owner.In(e.suffix) {
-		e.suffix = e.suffix.Parent()
+	for !rr.Owner.In(z.suffix) {
+		z.suffix = z.suffix.Parent()
 	}
-	e.seen = append(e.seen, *rr)
+	z.seen = append(z.seen, *rr)
 }
