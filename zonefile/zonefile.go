@@ -64,7 +64,7 @@ func (f Form) String() string {
 	case RFC1035:
 		return "RFC 1035"
 	case Legacy:
-		return "ancestor" // distributed-dns is the predecessor of Eider
+		return "ancestor"
 	}
 	return "auto"
 }
