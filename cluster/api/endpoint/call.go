@@ -162,6 +162,7 @@ func (r *Route) Headers() (request, response []Parameter) {
 	if isZoneChange || (r.Method == http.MethodGet && strings.Contains(r.Path, "{zone}")) {
 		response = append(response, Parameter{"ETag", "serial of the zone, if the response shows or previews its content"})
 	}
+
 	switch {
 	case r.Role == route.NoAuth:
 	case r.Method == http.MethodGet:
@@ -170,9 +171,15 @@ func (r *Route) Headers() (request, response []Parameter) {
 		request = append(request, Parameter{client.ReasonHeader, "one line of UTF-8 for the history"})
 		response = append(response, Parameter{"Eider-Warning", "notes and likely mistakes"})
 	}
-	if isEider := strings.HasPrefix(r.Path, EiderPath); (isEider && r.isOnce) || (!isEider && isZoneChange) {
+
+	listsWarnings := isZoneChange
+	if strings.HasPrefix(r.Path, EiderPath) {
+		listsWarnings = r.isOnce
+	}
+	if listsWarnings {
 		response = append(response, Parameter{operator.WarningsHeader, "warnings as a JSON array of strings"})
 	}
+
 	if isZoneChange || r.isOnce {
 		request = append(request, IdempotencyKey)
 	}

@@ -70,14 +70,17 @@ func HideClosedNames(view operator.Reader, e *history.ChangeEntry, isSummary boo
 	if !restricted {
 		return
 	}
+
 	hide := func(t string, owner record.OwnerID, mayBeAutomatic bool, rdata *string) {
-		if t != "PTR" || (owner != record.OwnerReverse && (owner != "" || !mayBeAutomatic)) {
+		isAutomatic := owner == record.OwnerReverse || (owner == "" && mayBeAutomatic)
+		if t != "PTR" || !isAutomatic {
 			return
 		}
 		if name, err := record.ParseName(*rdata); err == nil && v.isClosedName(name) {
 			*rdata = closedNameText
 		}
 	}
+
 	allMayBeAutomatic := isSummary || e.Start || e.OwnerID == record.OwnerReverse
 	removed := map[[2]string]bool{} // a new TTL adds them again, without their owners
 	for i := range e.Changes {
@@ -88,6 +91,7 @@ func HideClosedNames(view operator.Reader, e *history.ChangeEntry, isSummary boo
 		}
 		hide(l.Type, l.OwnerID, allMayBeAutomatic || removed[key], &l.RData)
 	}
+
 	for i := range e.Attributes {
 		l := &e.Attributes[i]
 		hide(l.Type, l.OwnerID, false, &l.RData)

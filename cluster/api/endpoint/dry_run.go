@@ -52,13 +52,19 @@ func (c *Call) attemptOn(view operator.Reader, options operator.ChangeOptions, a
 	if err != nil {
 		return res, ChangeResult{}, err
 	}
+
 	run := p.DryRun()
 	out := c.NewChangeResult(res, run.Entries)
-	run.Before, run.After, run.Entries = view, restrictLike(view, run.After), out.Diff
+	run.Before = view
+	run.After = restrictLike(view, run.After)
+	run.Entries = out.Diff
 	if res.Status != record.Refused {
 		run.Notes = append(run.Notes, out.Note)
 	}
-	out.DryRun, out.Index, out.Report = true, view.Index(), run.Report()
+
+	out.DryRun = true
+	out.Index = view.Index()
+	out.Report = run.Report()
 	out.Warnings = appendNewWarnings(out.Warnings, c.Warnings())
 	out.Overrides = withoutCommands(out.Overrides)
 	return res, out, nil

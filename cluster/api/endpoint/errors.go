@@ -76,7 +76,8 @@ func inputError(status int, err error) *Error {
 	var inField *operator.FieldError
 	var inRule interface{ Member() string }
 	if errors.As(err, &inField) {
-		e.field, e.Detail = inField.Field, inField.Detail()
+		e.field = inField.Field
+		e.Detail = inField.Detail()
 	} else if errors.As(err, &inRule) {
 		e.field = inRule.Member()
 	}

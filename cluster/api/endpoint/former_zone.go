@@ -52,9 +52,11 @@ func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
 		if !entry.Again {
 			continue
 		}
+
 		diff, ok := entry.Diff()
 		followsRetained := former.exists && diff.From == former.serial
-		if !ok || followsRetained || slices.ContainsFunc(diff.Removed, isData) || (diff.Start && diff.Like == 0) {
+		isOtherZone := !ok || followsRetained || slices.ContainsFunc(diff.Removed, isData)
+		if isOtherZone || (diff.Start && diff.Like == 0) {
 			return formerZone{exists: true, index: entry.Index, serial: diff.From}
 		}
 	}

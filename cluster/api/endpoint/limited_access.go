@@ -207,9 +207,11 @@ func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID
 	if !restricted {
 		return true
 	}
+
 	w := v.writerIn(apex)
 	_, truncated := record.CutOwner(record.OwnerBy("", w.ID)) // as stored below record.AttributionLevel
-	return v.isVisible(apex) && (!w.Limited || owner == w.ID || owner == truncated)
+	isOwn := owner == w.ID || owner == truncated
+	return v.isVisible(apex) && (!w.Limited || isOwn)
 }
 
 // ZoneLine returns the list entry of a zone. It counts only the visible RRsets.
@@ -223,7 +225,8 @@ func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 			line.RRsets++
 		}
 	} else if IsLimited(view, z.Apex) {
-		line.By, line.RRsets = "", 2 // SOA and NS
+		line.By = ""
+		line.RRsets = 2 // SOA and NS
 		for range operator.Claims(view, z.Apex, "") {
 			line.RRsets++
 		}
@@ -256,9 +259,11 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 			grants = append(grants, grant)
 		}
 	}
+
 	for i := range change.Pre {
 		view.widenPrecondition(&change.Pre[i])
 	}
+
 	requested, _ := change.Writer()
 	switch {
 	case limited == "":
@@ -269,7 +274,9 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	case requested.ID != "" && requested.ID != operator.OwnerSelf && requested.ID != limit.ID:
 		return c.CheckUnlimited(view, limited, "choose an owner")
 	}
-	limit.Lease, limit.Grants = requested.Lease, record.EncodeGrants(grants)
+
+	limit.Lease = requested.Lease
+	limit.Grants = record.EncodeGrants(grants)
 	change.SetWriter(limit)
 	return nil
 }
@@ -277,8 +284,12 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 // isConflict reports whether an op that no rule allows is a conflict of its name instead of an error
 // (Call.SkipsAliases).
 func (c *Call) isConflict(view *restrictedView, op *record.Op) bool {
-	return c.SkipsAliases && op.Type == record.TypeAlias && view.writerIn(op.Zone).Limited &&
-		operator.FeatureLevel(view) >= record.GrantLevel && view.rules.AllowsName(c.AccessIdentity(), op.Zone, op.Owner)
+	if !c.SkipsAliases || op.Type != record.TypeAlias {
+		return false
+	}
+
+	hasGrants := view.writerIn(op.Zone).Limited && operator.FeatureLevel(view) >= record.GrantLevel
+	return hasGrants && view.rules.AllowsName(c.AccessIdentity(), op.Zone, op.Owner)
 }
 
 // widenPrecondition replaces a precondition that holds for the visible records of an RRset with one

@@ -40,7 +40,10 @@ func isNameReadable(view operator.Reader, apex, name record.Name) bool {
 // IsRRsetReadable reports whether narrow rules let the caller read an RRset of a visible zone. They hide
 // NSEC records, which name their neighbors.
 func IsRRsetReadable(view operator.Reader, apex, name record.Name, t record.Type) bool {
-	return isZoneData(apex, name, t) || (isNameReadable(view, apex, name) && (t != record.TypeNSEC || !IsNarrow(view, apex)))
+	if isZoneData(apex, name, t) {
+		return true
+	}
+	return isNameReadable(view, apex, name) && (t != record.TypeNSEC || !IsNarrow(view, apex))
 }
 
 // hiddenOwner replaces the owners that narrow rules hide. operator.ParseOwner refuses it.

@@ -92,7 +92,8 @@ var errResponseSent = errors.New("answered")
 func (c *Call) PreviewResult(view operator.Reader, res record.Result, diff []history.ChangeEntry) ChangeResult {
 	c.setPreviewETag(diff)
 	out := c.NewChangeResult(res, diff)
-	out.DryRun, out.Index = true, view.Index()
+	out.DryRun = true
+	out.Index = view.Index()
 	return out
 }
 

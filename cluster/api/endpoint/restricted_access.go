@@ -175,17 +175,21 @@ func (c *Call) checkPermission(change *record.Change) error {
 	if !c.IsRestricted() {
 		return nil
 	}
+
 	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	rules := view.(*restrictedView).rules
+	restricted := view.(*restrictedView)
+	rules := restricted.rules
+
 	for i := range change.Pre {
 		if err := checkPrecondition(view, &change.Pre[i]); err != nil {
 			return err
 		}
 	}
+
 	for i := range change.Ops {
 		op := &change.Ops[i]
 		if op.Kind.Marker() && op.Kind != record.OpOverrule { // any change may be pending; operator.Authorize checks the owner
@@ -194,6 +198,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 		if !isRecordOp(op) {
 			return Errorf(http.StatusForbidden, "%s can only change records that access rules allow; %s", c.Caller.Who, c.AdminContacts())
 		}
+
 		if op.Zone == "" {
 			if op.Zone, err = ZoneContaining(view, op.Owner, op.Type); err != nil {
 				return err
@@ -202,17 +207,19 @@ func (c *Call) checkPermission(change *record.Change) error {
 			return ZoneNotFound(op.Zone)
 		}
 		err := c.checkRRsets(rules, rrsetsToAuthorize(Unrestricted(view), op))
-		if err != nil && !c.isConflict(view.(*restrictedView), op) {
+		if err != nil && !c.isConflict(restricted, op) {
 			return err
 		}
 	}
+
 	for i := range change.Pre {
 		if err := c.checkConditionReadable(view, &change.Pre[i]); err != nil {
 			return err
 		}
 	}
+
 	change.Pre = append(change.Pre, rules.Precondition())
-	return c.limitChange(view.(*restrictedView), change)
+	return c.limitChange(restricted, change)
 }
 
 // checkPrecondition returns an error if a precondition refers to an invisible zone. It sets the

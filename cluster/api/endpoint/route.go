@@ -87,10 +87,12 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 	if r.needsAdmin && env.Admin == nil {
 		return errUnsupported
 	}
+
 	isStrict := isEiderAPI(req) && !r.anyQuery
 	if r.Method == http.MethodGet && !isStrict {
 		return nil
 	}
+
 	query, err := url.ParseQuery(req.URL.RawQuery)
 	if err != nil && isStrict {
 		return Invalidf("invalid query: %v; nothing was changed", err)
@@ -111,11 +113,19 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 				r.Method, r.Path, name, r.parameterNames())
 		}
 	}
+	return r.checkWait(query, isStrict)
+}
+
+// checkWait validates the parameters wait and within, if the route has them.
+func (r *Route) checkWait(query url.Values, isStrict bool) error {
 	wait := query.Get("wait")
-	if r.HasParameter("wait") && wait != "" && wait != "all" && wait != "secondaries" {
+	isKnown := wait == "" || wait == "all" || wait == "secondaries"
+	if r.HasParameter("wait") && !isKnown {
 		return Invalidf("wait: invalid value %.40q, expected all or secondaries; nothing was changed", wait)
 	}
-	if isStrict && r.HasParameter("wait") && query.Get("within") != "" && wait == "" {
+
+	hasOnlyWithin := query.Get("within") != "" && wait == ""
+	if isStrict && r.HasParameter("wait") && hasOnlyWithin {
 		return Invalidf("within: only possible with wait=secondaries; nothing was changed")
 	}
 	if r.HasParameter("within") {
@@ -134,8 +144,11 @@ func (r *Route) checkNoBody(w http.ResponseWriter, req *http.Request) error {
 	if r.In != nil || req.ContentLength == 0 || !isEiderAPI(req) {
 		return nil
 	}
+
 	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxEmptyBody))
-	if text := strings.Join(strings.Fields(string(body)), ""); err == nil && (text == "" || text == "{}" || text == "null") {
+	text := strings.Join(strings.Fields(string(body)), "")
+	isEmpty := text == "" || text == "{}" || text == "null"
+	if err == nil && isEmpty {
 		return nil
 	}
 	return Invalidf("%s %s takes no body; valid query parameters: %s; nothing was changed", r.Method, r.Path, r.parameterNames())

@@ -54,13 +54,15 @@ func findCurrentState(view operator.Reader, pre []record.Precondition) *currentS
 				out.Zones = append(out.Zones, client.ZoneSerial{Zone: z.Apex.String(), Serial: z.Serial})
 			}
 		case record.PreRRsetEquals, record.PreRRsetAndTTL, record.PreRRsetAbsent:
-			set, zone := record.RRset{Owner: p.Owner, Type: p.Type}, operator.ZoneOfRRset(view, p.Zone, p.Owner, p.Type)
+			set := record.RRset{Owner: p.Owner, Type: p.Type}
+			zone := operator.ZoneOfRRset(view, p.Zone, p.Owner, p.Type)
 			if zone.Apex != "" {
 				set = draft.RRsetIn(view, zone.ID, p.Owner, p.Type)
 			}
 			if sameRecords(p.Type, set.Data, p.Data) && (p.Kind != record.PreRRsetAndTTL || set.TTL == p.Serial) {
 				continue
 			}
+
 			current := currentRRset{RRset: NewRRset(set)}
 			if p.Zone != "" {
 				current.Zone = p.Zone.String()
@@ -71,6 +73,7 @@ func findCurrentState(view operator.Reader, pre []record.Precondition) *currentS
 			out.RRsets = append(out.RRsets, current)
 		}
 	}
+
 	if len(out.Zones)+len(out.RRsets) == 0 {
 		return nil
 	}

@@ -36,7 +36,7 @@ func rrsetsToAuthorize(view operator.Reader, op *record.Op) []rrsetRef {
 		return sets
 	}
 	zone, _ := record.ZoneAt(view, op.Zone)
-	current := record.Op{Kind: record.OpAdd, Type: op.Type, Data: draft.RRsetIn(view, zone.ID, op.Owner, op.Type).Data}
+	current := record.AddOp("", "", op.Type, 0, draft.RRsetIn(view, zone.ID, op.Owner, op.Type).Data...)
 	for t, data := range op.AddressSources() {
 		if !hasAddressSource(&current, t, data) { // an op may repeat the records of other views
 			sets = append(sets, rrsetRef{op.Zone, op.Owner, t})
@@ -73,5 +73,9 @@ func IsReadOnly(view operator.Reader, apex, name record.Name, t record.Type) boo
 	if !restricted {
 		return false
 	}
-	return !v.rules.Allows(v.identity, access.Update, apex, name, t) || v.writerIn(apex).Limited && !record.Claimable(t, name.Equal(apex))
+
+	if !v.rules.Allows(v.identity, access.Update, apex, name, t) {
+		return true
+	}
+	return v.writerIn(apex).Limited && !record.Claimable(t, name.Equal(apex))
 }

@@ -247,7 +247,7 @@ const ForceParam = "force"
 
 // DeleteZoneOp returns the op that deletes a zone. force ignores a DS record in the parent zone.
 func DeleteZoneOp(apex record.Name, force bool) record.Op {
-	op := record.Op{Kind: record.OpZoneDelete, Owner: apex}
+	op := record.DeleteZoneOp(apex)
 	if force {
 		op.Flags = record.OpLenient
 	}

@@ -81,11 +81,14 @@ func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.OpenTrial, isU
 		}
 		reverse = record.Change{} // a change that cannot be undone yet can still be confirmed
 	}
+
 	hasSource := map[record.Name]bool{}
 	for i := range reverse.Ops {
-		switch op := &reverse.Ops[i]; {
+		op := &reverse.Ops[i]
+		affectsWholeZone := op.Kind == record.OpZoneReturn || (op.Kind == record.OpAttributes && op.Type == 0)
+		switch {
 		case op.Kind.Marker(), op.Kind == record.OpTouch, history.EndsTrial(op):
-		case (op.Kind == record.OpZoneReturn || (op.Kind == record.OpAttributes && op.Type == 0)) && !isUndo:
+		case affectsWholeZone && !isUndo:
 			// A large change of a signed zone was applied as a load.
 		case isRecordOp(op):
 			sets = append(sets, rrsetsToAuthorize(view, op)...)
@@ -98,6 +101,7 @@ func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.OpenTrial, isU
 					c.Caller.Who, t.ID, c.AdminContacts())
 		}
 	}
+
 	// A POOL or ALIAS replaces the addresses of its name without a rule for their types.
 	return slices.DeleteFunc(sets, func(set rrsetRef) bool { return set.t.Address() && hasSource[set.name.Lower()] }), nil
 }

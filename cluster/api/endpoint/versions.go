@@ -22,6 +22,7 @@ func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t re
 	c.expected = append(c.expected, expectedVersion{rrsetRef{apex, owner, t}, version})
 	zone := operator.ZoneOfRRset(view, apex, owner, t)
 	seen := operator.ReadRRset(view, zone, owner, t)
+
 	pre := record.Precondition{Zone: apex, Owner: owner, Type: t}
 	level := operator.FeatureLevel(view)
 	switch {
@@ -29,11 +30,13 @@ func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t re
 		// These contradict each other. The change is still proposed: it may be a repeated request,
 		// which has changed the version itself and gets its earlier result.
 		absent := pre
-		pre.Kind, absent.Kind = record.PreNameExists, record.PreNameAbsent
+		pre.Kind = record.PreNameExists
+		absent.Kind = record.PreNameAbsent
 		return []record.Precondition{pre, absent}
 	case level >= record.RRsetDigestLevel:
 		stored := operator.ReadRRset(Unrestricted(view), zone, owner, t)
-		pre.Kind, pre.Data = record.PreRRsetDigest, [][]byte{stored.Digest()}
+		pre.Kind = record.PreRRsetDigest
+		pre.Data = [][]byte{stored.Digest()}
 		return []record.Precondition{pre}
 	case len(seen.Data) == 0 && t.Address() && operator.HasAddressSource(view, zone, owner):
 		return nil
@@ -45,6 +48,7 @@ func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t re
 	default:
 		pre.Kind = record.PreRRsetEquals
 	}
+
 	for _, data := range seen.Data {
 		pre.Data = append(pre.Data, bytes.Clone(data)) // the change outlives the view
 	}

@@ -30,7 +30,7 @@ func callContext(req *http.Request, caller operator.Caller) context.Context {
 // zone. That API collects no warnings for other changes.
 func (c *Call) changesAudience(ops []record.Op) bool {
 	return !isEiderAPI(c.R) && c.Caller.Role == tokens.Admin && slices.ContainsFunc(ops, func(op record.Op) bool {
-		isAboutSecondaries := op.Kind == record.OpZoneSetting && (op.Type == record.ZoneMember || op.Type == record.ZoneNotify)
+		isAboutSecondaries := op.IsZoneSetting(record.ZoneMember) || op.IsZoneSetting(record.ZoneNotify)
 		return isAboutSecondaries || op.Kind == record.OpZoneCreate || op.Kind == record.OpZoneDelete
 	})
 }
@@ -89,11 +89,13 @@ func (c *Call) PreviewInSandbox(action func(*Call) error) error {
 	if c.Admin == nil {
 		return errUnsupported
 	}
+
 	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
+
 	server, err := c.Admin.InSandbox(view, c.Caller)
 	if err != nil {
 		return ChangeError(err)
@@ -103,8 +105,10 @@ func (c *Call) PreviewInSandbox(action func(*Call) error) error {
 	if err := action(&inside); err != nil {
 		return err
 	}
+
 	out := c.PreviewResult(view, record.Result{Status: record.OK}, []history.ChangeEntry{})
-	out.Warnings, out.Events = c.Warnings(), timeline.Previewed(server.Here(), view.Index(), c.Caller.Role)
+	out.Warnings = c.Warnings()
+	out.Events = timeline.Previewed(server.Here(), view.Index(), c.Caller.Role)
 	return c.WriteJSON(http.StatusOK, out)
 }
 

@@ -43,7 +43,8 @@ func formatContent(t record.Type, data []byte) string {
 // formatLOC formats LOC data of version 0 (RFC 1876 section 2) with all fields.
 func formatLOC(data []byte) string {
 	angle := func(b []byte, positive, negative string) string {
-		v, side := int64(binary.BigEndian.Uint32(b))-1<<31, positive // thousandths of a second of arc
+		v := int64(binary.BigEndian.Uint32(b)) - 1<<31 // thousandths of a second of arc
+		side := positive
 		if v < 0 {
 			v = -v
 			side = negative
@@ -52,6 +53,7 @@ func formatLOC(data []byte) string {
 	}
 	meters := func(b byte) string { return fmt.Sprintf("%.2fm", float64(b>>4)*math.Pow10(int(b&15))/100) }
 	height := float64(int64(binary.BigEndian.Uint32(data[12:]))-100000_00) / 100
+
 	return fmt.Sprintf("%s %s %.2fm %s %s %s",
 		angle(data[4:], "N", "S"), angle(data[8:], "E", "W"), height, meters(data[1]), meters(data[2]), meters(data[3]))
 }
@@ -63,9 +65,11 @@ func unquoteSvcParams(text string) string {
 	words := strings.Split(text, " ")
 	for i, word := range words {
 		key, value, _ := strings.Cut(word, "=")
-		if len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"' || strings.Contains(value, `\`) {
+		isQuoted := len(value) >= 2 && value[0] == '"' && value[len(value)-1] == '"'
+		if !isQuoted || strings.Contains(value, `\`) {
 			continue
 		}
+
 		switch key {
 		case "no-default-alpn":
 			words[i] = key

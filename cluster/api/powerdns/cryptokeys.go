@@ -256,12 +256,14 @@ func (b *zoneBody) signingSettings(state operator.Reader, apex record.Name) (set
 	if b.Presigned {
 		return nil, endpoint.Invalidf("presigned is not supported: zones that contain signatures are served unchanged")
 	}
+
 	policy, signed := zoneconfig.PolicyOf(state, apex)
 	isOn := signed && !policy.Off
 	shouldSign := isOn
 	if b.DNSSEC != nil {
 		shouldSign = *b.DNSSEC
 	}
+
 	if b.NSEC3Param == nil {
 		switch {
 		case shouldSign && !isOn:
@@ -271,8 +273,10 @@ func (b *zoneBody) signingSettings(state operator.Reader, apex record.Name) (set
 		}
 		return nil, nil
 	}
+
 	param := strings.Join(strings.Fields(*b.NSEC3Param), " ")
 	denial, ok := denialByParam[param]
+	keepsDenial := denial == policy.Denial || (param == "" && policy.Denial == "")
 	switch {
 	case !ok:
 		return nil, endpoint.Invalidf("nsec3param %.80q is not supported; "+
@@ -282,11 +286,12 @@ func (b *zoneBody) signingSettings(state operator.Reader, apex record.Name) (set
 		return nil, endpoint.Invalidf("nsec3param: %s is not signed; also send \"dnssec\": true", apex)
 	case !shouldSign && isOn:
 		return []string{"dnssec=off"}, nil
-	case !shouldSign || (isOn && (denial == policy.Denial || (param == "" && policy.Denial == ""))):
+	case !shouldSign || (isOn && keepsDenial):
 		return nil, nil
 	case !isOn && param == "":
 		return []string{"dnssec=on"}, nil
 	}
+
 	policy.Off = false
 	policy.Force = false
 	policy.Denial = denial

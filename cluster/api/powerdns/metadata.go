@@ -136,16 +136,19 @@ func deleteMetadata(c *endpoint.Call) error {
 // setMetadata replaces the values of a kind by the result of update, and returns the stored values.
 func setMetadata(c *endpoint.Call, kind string, update func(existing []string) []string) (values []string, err error) {
 	isCustom := strings.HasPrefix(kind, customPrefix) && len(kind) > len(customPrefix)
-	if kind != kindAllowAXFRFrom && kind != kindTSIGAllowAXFR && kind != kindAlsoNotify && !isCustom {
+	isBuiltIn := kind == kindAllowAXFRFrom || kind == kindTSIGAllowAXFR || kind == kindAlsoNotify
+	if !isBuiltIn && !isCustom {
 		return nil, endpoint.Invalidf("Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s",
 			kind, kindAllowAXFRFrom, kindTSIGAllowAXFR, kindAlsoNotify, customPrefix)
 	}
+
 	err = editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
 		values := update(metadataOf(c, state, z.Apex, kind))
 		saved, err := apiClientDataOf(state, z.Apex).withMetadata(kind, values).saveChange(state, z.Apex)
 		if err != nil {
 			return saved, err
 		}
+
 		var change record.Change
 		switch kind {
 		case kindAllowAXFRFrom, kindTSIGAllowAXFR:
@@ -153,6 +156,7 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 		case kindAlsoNotify:
 			change, err = setAlsoNotify(state, z.Apex, values)
 		}
+
 		change.Pre = append(change.Pre, saved.Pre...)
 		change.Ops = append(change.Ops, saved.Ops...)
 		return change, err
@@ -160,6 +164,7 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 	if err != nil {
 		return nil, err
 	}
+
 	state, z, err := c.OpenZone()
 	if err != nil {
 		return nil, err

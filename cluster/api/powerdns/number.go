@@ -28,17 +28,21 @@ func (v *number) UnmarshalJSON(b []byte) error {
 		*v = number{}
 		return nil
 	}
+
 	if inner, err := strconv.Unquote(text); err == nil {
 		text = strings.TrimSpace(inner)
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
 		f, floatErr := strconv.ParseFloat(text, 64)
-		if floatErr != nil || f != math.Trunc(f) || f < 0 || f >= 1<<53 || strings.ContainsAny(text, "xXpP_nN") {
+		isExactInteger := f == math.Trunc(f) && f >= 0 && f < 1<<53 // a float64 has 53 significant bits
+		isDecimal := !strings.ContainsAny(text, "xXpP_nN")          // not hexadecimal, Inf or NaN, and without underscores
+		if floatErr != nil || !isExactInteger || !isDecimal {
 			return endpoint.Invalidf("invalid number %.40s; expected a non-negative integer", b)
 		}
 		n = uint64(f)
 	}
+
 	*v = number{n, true}
 	return nil
 }

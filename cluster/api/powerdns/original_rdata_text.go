@@ -21,7 +21,8 @@ const originalTextAccount = "\x00as sent"
 // formatContent returns an equivalent text, so that it need not be stored.
 func originalText(t record.Type, data []byte, text string) (c record.Comment, differs bool) {
 	c = record.Comment{Time: 1, Account: originalTextAccount, Text: formatContent(t, data)}
-	if t == record.TypeA || t == record.TypeAAAA || t == record.TypeSOA || strings.EqualFold(text, c.Text) {
+	isAlwaysReformatted := t == record.TypeA || t == record.TypeAAAA || t == record.TypeSOA
+	if isAlwaysReformatted || strings.EqualFold(text, c.Text) {
 		return c, false
 	}
 	c.Text = text
@@ -91,8 +92,9 @@ func escapeLineEnds(text string) string {
 	var b strings.Builder
 	quoted := false
 	for i := 0; i < len(text); i++ {
+		isEscapable := i+1 < len(text) && text[i+1] != '\n' && text[i+1] != '\r'
 		switch c := text[i]; {
-		case c == '\\' && i+1 < len(text) && text[i+1] != '\n' && text[i+1] != '\r':
+		case c == '\\' && isEscapable:
 			b.WriteByte(c)
 			i++
 			b.WriteByte(text[i])
@@ -166,25 +168,31 @@ func (z *annotationReader) track(key rrsetKey, ops []record.Op) {
 func (z *annotationReader) commentsAfter(
 	op *record.Op, changeType string, set *rrset, comments, originals []record.Comment, disabled [][]byte,
 ) []record.Comment {
-	if z == nil || changeType == "PRUNE" || (set.Records != nil && len(set.Records) == 0) {
+	deletesRRset := set.Records != nil && len(set.Records) == 0
+	if z == nil || changeType == "PRUNE" || deletesRRset {
 		return comments
 	}
+
 	annotation := z.state.NoteOf(z.apex, op.Owner, op.Type)
 	if planned, ok := z.planned[rrsetKey{op.Owner.Lower(), op.Type}]; ok {
 		annotation.Comments = planned.list
 	}
+
 	existing, oldOriginals := SplitComments(annotation.Comments)
-	if changeType == "EXTEND" || set.Records == nil {
+	keepsRecords := changeType == "EXTEND" || set.Records == nil
+	if keepsRecords {
 		originals = append(oldOriginals, originals...)
 	}
 	if len(oldOriginals) == 0 && len(originals) == 0 {
 		return comments
 	}
+
 	result := comments
 	if comments == nil {
 		result = append([]record.Comment{}, existing...)
 	}
-	z.copiedExisting = z.copiedExisting || comments == nil || set.Records == nil || changeType == "EXTEND"
+	z.copiedExisting = z.copiedExisting || comments == nil || keepsRecords
+
 	updated := record.Note{
 		Comments: append(slices.Clone(result), originals...),
 		Disabled: append(slices.Clone(annotation.Disabled), disabled...),

@@ -107,9 +107,18 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 		next, stop := iter.Pull(state.Notes(z.Apex, from))
 		defer stop()
 		annotation, hasAnnotation := next()
+
+		// The RRsets and the annotations are merged by their order. An annotation may have no RRset.
 		isSOA := func(s *record.RRset) bool {
 			return from == "" && s.Type == record.TypeSOA && s.Owner.Equal(z.Apex)
 		}
+		yieldAnnotationAlone := func() (shouldContinue bool) {
+			if isSOA(&annotation.RRset) || hasNoVisibleAnnotation(&annotation.Note) {
+				return true
+			}
+			return yield(annotatedRRset{RRset: annotation.RRset, annotation: annotation.Note})
+		}
+
 		for set, addresses := range draft.Written(draft.GeneratedIn(state, z.Apex).Without(z.Apex, state.RRsets(z.ID, from))) {
 			if len(set.Data) == 0 {
 				continue // only signatures
@@ -120,6 +129,7 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 				}
 				continue
 			}
+
 			current := annotatedRRset{RRset: set, generated: endpoint.GeneratedAddresses(state, &set, addresses)}
 			for hasAnnotation {
 				order := compareRRsets(&annotation.RRset, &set)
@@ -128,12 +138,12 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 				}
 				if order == 0 {
 					current.annotation = annotation.Note
-				} else if !isSOA(&annotation.RRset) && !hasNoVisibleAnnotation(&annotation.Note) &&
-					!yield(annotatedRRset{RRset: annotation.RRset, annotation: annotation.Note}) {
+				} else if !yieldAnnotationAlone() {
 					return
 				}
 				annotation, hasAnnotation = next()
 			}
+
 			if current.isPlaceholderNS(z.Apex) {
 				current.Data = nil
 				if hasNoVisibleAnnotation(&current.annotation) {
@@ -144,9 +154,9 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 				return
 			}
 		}
+
 		for ; hasAnnotation; annotation, hasAnnotation = next() {
-			isListed := !isSOA(&annotation.RRset) && !hasNoVisibleAnnotation(&annotation.Note)
-			if isListed && !yield(annotatedRRset{RRset: annotation.RRset, annotation: annotation.Note}) {
+			if !yieldAnnotationAlone() {
 				return
 			}
 		}

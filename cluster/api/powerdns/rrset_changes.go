@@ -2,6 +2,7 @@ package powerdns
 
 import (
 	"encoding/binary"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -66,6 +67,7 @@ func patchOps(c *endpoint.Call, body *patchBody) (z record.Zone, ops []record.Op
 		if err != nil {
 			return z, nil, err
 		}
+
 		annotations := newAnnotationReader(state, z.Apex)
 		if body.RRsets == nil {
 			err = errNoRRsets
@@ -73,8 +75,10 @@ func patchOps(c *endpoint.Call, body *patchBody) (z record.Zone, ops []record.Op
 			ops, err = rrsetOps(z.Apex, body.RRsets, annotations)
 		}
 		state.Close()
+
 		// Comments that are written back must be up to date, so the second attempt asks the leader.
-		if err != nil || confirmed || annotations == nil || !annotations.copiedExisting {
+		mayBeStale := !confirmed && annotations != nil && annotations.copiedExisting
+		if err != nil || !mayBeStale {
 			return z, ops, err
 		}
 	}
@@ -106,6 +110,7 @@ func rrsetOps(apex record.Name, sets []rrset, annotations *annotationReader) ([]
 		if err != nil {
 			return nil, err
 		}
+
 		k := rrsetKey{target.Owner.Lower(), target.Type}
 		if changeType == "DELETE" || changeType == "REPLACE" {
 			if strings.Contains(changeTypes[k], changeType) {
@@ -113,6 +118,7 @@ func rrsetOps(apex record.Name, sets []rrset, annotations *annotationReader) ([]
 			}
 			changeTypes[k] += changeType
 		}
+
 		ops, err := opsForRRset(target, changeType, set, annotations)
 		if err != nil {
 			return nil, err
@@ -120,11 +126,14 @@ func rrsetOps(apex record.Name, sets []rrset, annotations *annotationReader) ([]
 		if len(ops) == 0 {
 			continue
 		}
+
 		annotations.track(k, ops)
 		stepCount[k]++
 		isDeletion := len(ops[0].Data) == 0 && (ops[0].Kind == record.OpRemoveRRset || ops[0].Kind == record.OpReplaceRRset)
 		steps = append(steps, step{k, ops, isDeletion})
 	}
+
+	// A deletion moves to the front only if it is the sole step for its RRset.
 	ops := make([]record.Op, 0, len(steps))
 	for _, deletions := range []bool{true, false} {
 		for _, st := range steps {
@@ -133,6 +142,7 @@ func rrsetOps(apex record.Name, sets []rrset, annotations *annotationReader) ([]
 			}
 		}
 	}
+
 	return keepNameServer(apex, ops, annotations)
 }
 
@@ -145,15 +155,18 @@ func parseTarget(apex record.Name, set *rrset) (op record.Op, changeType string,
 	if !owner.In(apex) {
 		return op, "", endpoint.Invalidf("RRset %s IN %s: Name is out of zone %s", set.Name, set.Type, apex)
 	}
+
 	t, ok := zonefile.ParseType(set.Type)
 	if !ok || (t.Meta() && !t.Local()) {
 		return op, "", endpoint.Invalidf("RRset %s IN %.40s: unknown type given", set.Name, set.Type)
 	}
+
 	changeType = strings.ToUpper(set.ChangeType)
-	if changeType != "DELETE" && changeType != "REPLACE" && changeType != "EXTEND" && changeType != "PRUNE" {
+	if !slices.Contains([]string{"DELETE", "REPLACE", "EXTEND", "PRUNE"}, changeType) {
 		return op, changeType,
 			endpoint.Invalidf("Changetype %.40q not understood; valid types: REPLACE, DELETE, EXTEND, PRUNE", set.ChangeType)
 	}
+
 	if set.TTL.n > maxTTL {
 		return op, changeType, endpoint.Invalidf("RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)",
 			set.Name, set.Type, set.TTL.n, maxTTL)
@@ -192,6 +205,7 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 		}
 		return []record.Op{op}, nil
 	}
+
 	if err := set.checkComplete(&op, changeType); err != nil {
 		return nil, err
 	}
@@ -199,6 +213,7 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 	if err != nil {
 		return nil, err
 	}
+
 	var ops []record.Op
 	op.Data = served
 	switch {
@@ -226,17 +241,21 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 			op.Flags |= record.OpWhole
 		}
 	}
+
 	if op.Kind != 0 {
 		ops = append(ops, op)
 	}
+
 	comments, err := parseComments(set)
 	if err != nil {
 		return nil, err
 	}
 	comments = annotations.commentsAfter(&op, changeType, set, comments, originals, disabled)
-	if len(disabled) == 0 && len(comments) == 0 && (comments == nil || annotations == nil) {
+	clearsComments := comments != nil && annotations != nil
+	if len(disabled) == 0 && len(comments) == 0 && !clearsComments {
 		return ops, nil
 	}
+
 	if !set.TTL.present {
 		op.TTL = annotations.ttlOf(&op)
 	}
@@ -251,12 +270,14 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 // records, and the texts that the client sent for them.
 func parseRecordData(op *record.Op, changeType string, set *rrset) (served, disabled [][]byte, originals []record.Comment, err error) {
 	seen := make(map[string]bool, len(set.Records))
+	needsOrder := len(set.Comments) > 1 && len(set.Records) > 1 // for sortAsSent
 	for _, rec := range set.Records {
 		if rec.SetPTR {
 			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': set-ptr is not supported; "+
 				"send the PTR record as a separate RRset, or set reverse=auto on the reverse zone",
 				set.Name, set.Type, rec.Content)
 		}
+
 		data, err := parseContent(op.Type, rec.Content)
 		if err == nil && changeType != "PRUNE" { // invalid records can still be removed
 			data = record.WithServerName(op.Owner, op.Type, data)
@@ -265,13 +286,16 @@ func parseRecordData(op *record.Op, changeType string, set *rrset) (served, disa
 		if err != nil {
 			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': %v", set.Name, set.Type, rec.Content, err)
 		}
+
 		if seen[string(data)] {
 			return nil, nil, nil, endpoint.Invalidf("Duplicate record in RRset %s IN %s with content %q", set.Name, set.Type, rec.Content)
 		}
 		seen[string(data)] = true
-		if c, ok := originalText(op.Type, data, rec.Content); ok || (len(set.Comments) > 1 && len(set.Records) > 1) { // for sortAsSent
-			originals = append(originals, c)
+
+		if original, differs := originalText(op.Type, data, rec.Content); differs || needsOrder {
+			originals = append(originals, original)
 		}
+
 		if rec.Disabled {
 			disabled = append(disabled, data)
 		} else {

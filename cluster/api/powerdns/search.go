@@ -3,6 +3,7 @@ package powerdns
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -40,10 +41,12 @@ func (s *server) getSearch(c *endpoint.Call) error {
 		}
 		limit = min(n, maxSearchResults)
 	}
+
 	kind := q.Get("object_type")
-	if kind != "" && kind != "all" && kind != "zone" && kind != "record" && kind != "comment" {
+	if !slices.Contains([]string{"", "all", "zone", "record", "comment"}, kind) {
 		return endpoint.Invalidf("object_type: invalid value %.40q; expected all, zone, record or comment", kind)
 	}
+
 	if q.Get("q") == "" {
 		return endpoint.Invalidf("q: missing search text; * matches any text, ? one character")
 	}
@@ -51,6 +54,7 @@ func (s *server) getSearch(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	waiting, cancel := context.WithTimeout(c.R.Context(), searchTimeout)
 	defer cancel()
 	release, err := s.searchSlot.Acquire(waiting, fairshare.Client{Credential: c.Caller.Who})
@@ -58,16 +62,19 @@ func (s *server) getSearch(c *endpoint.Call) error {
 		return endpoint.Errorf(http.StatusTooManyRequests, "another search is running; a node runs one search at a time")
 	}
 	defer release()
+
 	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer state.Close()
+
 	f := search{c: c, state: state, match: match, limit: limit, deadline: time.Now().Add(searchTimeout), results: []searchResult{}}
 	all := kind == "" || kind == "all"
 	f.zones = all || kind == "zone"
 	f.records = all || kind == "record"
 	f.comments = all || kind == "comment"
+
 	for z := range state.Zones() {
 		if !f.searchZone(z) {
 			break
@@ -94,7 +101,15 @@ type search struct {
 // of results is reached.
 func (s *search) hasBudget() bool {
 	s.scanned++
-	return len(s.results) < s.limit && (s.scanned%16 != 0 || (time.Now().Before(s.deadline) && s.c.R.Context().Err() == nil))
+	if len(s.results) >= s.limit {
+		return false
+	}
+
+	const clockInterval = 16 // calls between two checks of the time
+	if s.scanned%clockInterval != 0 {
+		return true
+	}
+	return time.Now().Before(s.deadline) && s.c.R.Context().Err() == nil
 }
 
 func (s *search) add(r searchResult) {

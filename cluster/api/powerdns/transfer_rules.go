@@ -17,7 +17,8 @@ import (
 // isTransferRule reports whether a rule corresponds to an entry in the list of keys (byKey) or
 // networks.
 func isTransferRule(r *access.Rule, apex record.Name, byKey bool) bool {
-	if r.Allow&access.Transfer == 0 || r.TLS || r.Own || !r.NamesZone(apex) {
+	allowsPlainTransfer := r.Allow&access.Transfer != 0 && !r.TLS && !r.Own
+	if !allowsPlainTransfer || !r.NamesZone(apex) {
 		return false
 	}
 	if byKey {
@@ -64,6 +65,7 @@ func setTransferList(state operator.Reader, apex record.Name, byKey bool, values
 		}
 		missing[entry] = true
 	}
+
 	for _, r := range access.RulesIn(state) {
 		if !isTransferRule(&r, apex, byKey) || r.Allow == access.Transfer {
 			continue
@@ -77,32 +79,42 @@ func setTransferList(state operator.Reader, apex record.Name, byKey bool, values
 			missing[entry] = false // an existing rule covers it
 		}
 	}
-	var newRules []access.Rule
+
+	entries = slices.DeleteFunc(entries, func(entry string) bool { return !missing[entry] })
+	newRules, err := newTransferRules(apex, byKey, entries)
+	if err != nil {
+		return record.Change{}, err
+	}
+
+	isReplaced := func(r *access.Rule) bool { return isTransferRule(r, apex, byKey) && r.Allow == access.Transfer }
+	change, err := access.Replace(state, isReplaced, newRules)
+	if err != nil {
+		return change, endpoint.Invalidf("%v", err)
+	}
+	return change, nil
+}
+
+// newTransferRules returns the rules for results of parseTransferEntry: one rule for each key
+// (byKey), or as few rules as can hold the networks.
+func newTransferRules(apex record.Name, byKey bool, entries []string) ([]access.Rule, error) {
+	var rules []access.Rule
 	for _, entry := range entries {
-		if !missing[entry] {
-			continue
-		}
 		if byKey {
 			name, err := record.ParseName(entry)
 			if err != nil {
-				return record.Change{}, endpoint.Invalidf("key %q: %v", entry, err)
+				return nil, endpoint.Invalidf("key %q: %v", entry, err)
 			}
-			newRules = append(newRules, access.Rule{Zone: apex, Allow: access.Transfer, Key: name.Lower()})
+			rules = append(rules, access.Rule{Zone: apex, Allow: access.Transfer, Key: name.Lower()})
 			continue
 		}
-		if len(newRules) == 0 || len(newRules[len(newRules)-1].Prefixes) == access.MaxRuleList {
-			newRules = append(newRules, access.Rule{Zone: apex, Allow: access.Transfer})
+
+		if len(rules) == 0 || len(rules[len(rules)-1].Prefixes) == access.MaxRuleList {
+			rules = append(rules, access.Rule{Zone: apex, Allow: access.Transfer})
 		}
-		r := &newRules[len(newRules)-1]
-		r.Prefixes = append(r.Prefixes, netip.MustParsePrefix(entry)) // was formatted by parseTransferEntry
+		last := &rules[len(rules)-1]
+		last.Prefixes = append(last.Prefixes, netip.MustParsePrefix(entry))
 	}
-	change, err := access.Replace(state, func(r *access.Rule) bool {
-		return isTransferRule(r, apex, byKey) && r.Allow == access.Transfer
-	}, newRules)
-	if err != nil {
-		err = endpoint.Invalidf("%v", err)
-	}
-	return change, err
+	return rules, nil
 }
 
 // parseTransferEntry validates and normalizes a list entry.

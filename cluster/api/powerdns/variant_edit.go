@@ -113,7 +113,8 @@ func (e *variantEdit) replace(sets []rrset) (ops []record.Op, err error) {
 	if err != nil {
 		return nil, err
 	}
-	next := func(n *nameData) error {
+
+	replaceName := func(n *nameData) error {
 		var wanted []record.RRset
 		key := n.owner.Lower()
 		for i := range requested[key] {
@@ -123,13 +124,16 @@ func (e *variantEdit) replace(sets []rrset) (ops []record.Op, err error) {
 		ops, err = e.appendOps(ops, n, wanted)
 		return err
 	}
+
 	for n := range eachName(e.state, e.zone, "") {
-		if err := next(n); err != nil {
+		if err := replaceName(n); err != nil {
 			return nil, err
 		}
 	}
+
+	// The remaining names are new to the zone.
 	for _, key := range slices.Sorted(maps.Keys(requested)) {
-		if err := next(&nameData{owner: requested[key][0].Owner}); err != nil {
+		if err := replaceName(&nameData{owner: requested[key][0].Owner}); err != nil {
 			return nil, err
 		}
 	}
@@ -165,8 +169,10 @@ func (e *variantEdit) opsByOwner(sets []rrset) (map[record.Name][]record.Op, err
 // sameSOA reports whether the op contains the current SOA, ignoring the serial.
 func (e *variantEdit) sameSOA(op *record.Op) bool {
 	soa := e.state.Get(e.zone.ID, e.zone.Apex.Key(), record.TypeSOA)
-	return len(op.Data) == 1 && soa != nil && op.TTL == soa.TTL() &&
-		record.EqualRData(record.TypeSOA, record.WithSerial(op.Data[0], 0), record.WithSerial(soa.First(), 0))
+	if len(op.Data) != 1 || soa == nil || op.TTL != soa.TTL() {
+		return false
+	}
+	return record.EqualRData(record.TypeSOA, record.WithSerial(op.Data[0], 0), record.WithSerial(soa.First(), 0))
 }
 
 // applyOp applies an op to the RRsets of its owner.
@@ -184,7 +190,7 @@ func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 		set.Data = record.PatchRData(op.Type, set.Data, op.Data, nil)
 	case record.OpAdd:
 		set.Data = record.PatchRData(op.Type, set.Data, op.Data, op.Data)
-		if op.Flags&record.OpKeepTTL == 0 {
+		if !op.HasFlag(record.OpKeepTTL) {
 			set.TTL = op.TTL
 		}
 	default:
@@ -206,10 +212,12 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 			wanted = append(wanted, set)
 		}
 	}
+
 	next, unsupported := record.ViewOverridesKeeping(e.viewName, n.sets, wanted, e.unchangedTypes(n, wanted))
 	if len(unsupported) > 0 {
 		return nil, endpoint.Invalidf("%s: %v", n.owner, record.CheckViewType(unsupported[0].Type))
 	}
+
 	var current, others [][]byte
 	for _, d := range n.viewData {
 		if v, _ := record.SplitInView(d); v.View == e.viewName {
@@ -224,23 +232,17 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 	if len(ops) == record.MaxOps {
 		return nil, endpoint.Invalidf("too many names for one change; send some of them first")
 	}
+
 	pre := record.Precondition{Kind: record.PreRRsetAbsent, Zone: e.zone.Apex, Owner: n.owner, Type: record.TypeView}
 	for _, d := range n.viewData {
 		pre.Kind = record.PreRRsetEquals
 		pre.Data = append(pre.Data, bytes.Clone(d))
 	}
 	e.pre = append(e.pre, pre)
-	op := record.Op{
-		Kind:  record.OpReplaceRRset,
-		Flags: record.OpWhole,
-		Zone:  e.zone.Apex,
-		Owner: n.owner,
-		Type:  record.TypeView,
-		Data:  append(others, next...),
+
+	viewData := append(others, next...)
+	if len(viewData) == 0 {
+		return append(ops, record.RemoveRRsetOp(e.zone.Apex, n.owner, record.TypeView)), nil
 	}
-	if len(op.Data) == 0 {
-		op.Kind = record.OpRemoveRRset
-		op.Flags = 0
-	}
-	return append(ops, op), nil
+	return append(ops, record.ReplaceOp(e.zone.Apex, n.owner, record.TypeView, 0, viewData...).WithFlags(record.OpWhole)), nil
 }

@@ -131,22 +131,25 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 		return err
 	}
 	c.R.SetPathValue("zone", formatVariantID(apex, viewName))
+
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (record.Change, error) {
 		exists := hasVariant(state, z, viewName)
 		if exists && c.R.Header.Get("Idempotency-Key") == "" {
 			return record.Change{}, endpoint.LabeledErrorf(http.StatusConflict, "the zone %s already exists",
 				variantName(apex, viewName))
 		}
+
 		change, err := b.createVariant(state, z, viewName)
 		if exists { // either this request created it earlier and gets the stored result, or the precondition fails
 			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
-			change.Ops = append(change.Ops, record.Op{Kind: record.OpTouch, Owner: apex})
+			change.Ops = append(change.Ops, record.TouchOp(apex))
 		}
 		return change, err
 	})
 	if err != nil {
 		return err
 	}
+
 	state, z, err := c.OpenZone()
 	if err != nil {
 		return err
@@ -163,8 +166,9 @@ func (b *zoneBody) createVariant(state operator.Reader, z record.Zone, viewName 
 	if change, err = b.saveVariant(state, z.Apex, viewName, true); err != nil {
 		return change, err
 	}
+
 	edit := variantEdit{state: state, zone: z, viewName: viewName}
-	replaceAll := len(sets) > 0
+	replaceAll := len(sets) > 0 // name servers alone leave the other records as they are
 	if len(servers) > 0 {
 		ns := rrset{Name: formatName(z.Apex), Type: "NS", TTL: numberOf(uint32(zoneconfig.DefaultTTL)), ChangeType: "REPLACE"}
 		if set := state.Get(z.ID, z.Apex.Key(), record.TypeNS); set != nil {
@@ -175,6 +179,7 @@ func (b *zoneBody) createVariant(state operator.Reader, z record.Zone, viewName 
 		}
 		sets = append(sets, ns)
 	}
+
 	var ops []record.Op
 	if replaceAll {
 		ops, err = edit.replace(sets)
@@ -184,6 +189,7 @@ func (b *zoneBody) createVariant(state operator.Reader, z record.Zone, viewName 
 	if err != nil || hasView(state, viewName) {
 		return addContentOps(change, z, ops), err
 	}
+
 	created, err := zoneconfig.SetClientView(state, record.ClientView{Name: viewName})
 	if err != nil {
 		return change, endpoint.Invalidf("%v", err)

@@ -84,7 +84,8 @@ func variantInfo(state operator.Reader, z record.Zone, viewName string) zoneInfo
 // setVariant replaces the members that are different in a variant.
 func (info *zoneInfo) setVariant(data *apiClientData, apex record.Name, viewName string) {
 	v := data.Variants[viewName]
-	info.ID, info.Name = formatVariantID(apex, viewName), variantName(apex, viewName)
+	info.ID = formatVariantID(apex, viewName)
+	info.Name = variantName(apex, viewName)
 	info.URL = zonesURL + info.ID
 	info.Kind = v.Kind
 	info.Account = v.Account

@@ -62,33 +62,41 @@ type zoneExport struct {
 
 // getExport responds with a zone file, either as text or in a JSON object.
 func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
-	var err error
-	out := io.Writer(c)
+	isJSON := wantsJSON(c.R)
 	contentType := "text/plain"
-	suffix := ""
-	if wantsJSON(c.R) {
+	if isJSON {
 		contentType = "application/json"
-		suffix = `"}`
 	}
 	c.W.Header().Set("Content-Type", contentType)
-	if suffix != "" {
-		_, err = io.WriteString(out, `{"zone":"`)
-		out = jsonStringWriter{out}
+
+	if err := writeExport(c, state, z, isJSON); err != nil {
+		panic(http.ErrAbortHandler) // the client sees an incomplete body instead of a short zone
 	}
+	return nil
+}
+
+// writeExport writes the body of the response of getExport.
+func writeExport(c *endpoint.Call, state operator.Reader, z record.Zone, isJSON bool) error {
+	out := io.Writer(c)
+	suffix := ""
+	if isJSON {
+		if _, err := io.WriteString(out, `{"zone":"`); err != nil {
+			return err
+		}
+		out = jsonStringWriter{out}
+		suffix = `"}`
+	}
+
 	sets := state.RRsets(z.ID, "")
 	if viewName := pathViewName(c); viewName != "" && !endpoint.IsPartial(state, z.Apex) {
 		sets = endpoint.WithoutClosedNames(state, z.Apex, servedRRsets(endpoint.Unrestricted(state), z, viewName))
 	}
-	if err == nil {
-		err = zonefile.Format(out, z.Apex, sets) // without comments, as PowerDNS does
+	if err := zonefile.Format(out, z.Apex, sets); err != nil { // without comments, as PowerDNS does
+		return err
 	}
-	if err == nil {
-		_, err = io.WriteString(c, suffix)
-	}
-	if err != nil {
-		panic(http.ErrAbortHandler) // the client sees an incomplete body instead of a short zone
-	}
-	return nil
+
+	_, err := io.WriteString(c, suffix)
+	return err
 }
 
 // wantsJSON reports whether the client prefers JSON to text.

@@ -45,6 +45,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 	if err != nil {
 		return c, err
 	}
+
 	next := apiClientDataOf(state, apex)
 	if b.SOAEditAPI != nil {
 		policy, err := parseSOAEdit(*b.SOAEditAPI)
@@ -57,6 +58,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 			next.SOAEditAPI = b.SOAEditAPI
 		}
 	}
+
 	if b.Kind != nil {
 		catalog, err := next.setKind(*b.Kind, string(state.ZoneSetting(apex, record.ZoneCatalog)))
 		if err != nil {
@@ -67,6 +69,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 			return c, err
 		}
 	}
+
 	if b.Masters != nil || b.SecondaryKeys != nil {
 		list, err := b.primaries(state, apex)
 		if err != nil {
@@ -78,26 +81,22 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 			settings = append(settings, "primaries=")
 		}
 	}
-	if b.Catalog != nil && (*b.Catalog != "" || (!isNew && !isInCatalogOfAllZones(state, apex))) {
-		settings = append(settings, "member="+strings.TrimSuffix(*b.Catalog, "."))
+
+	if b.Catalog != nil {
+		setsMembership := *b.Catalog != "" || (!isNew && !isInCatalogOfAllZones(state, apex))
+		if setsMembership {
+			settings = append(settings, "member="+strings.TrimSuffix(*b.Catalog, "."))
+		}
 	}
+
 	if c.Ops, err = zoneconfig.ParseSettings(apex, settings); err != nil {
 		return c, endpoint.Invalidf("%v", err)
 	}
-	if b.Account != nil {
-		next.Account = *b.Account
+
+	if err := b.copyClientData(&next); err != nil {
+		return c, err
 	}
-	if b.APIRectify != nil {
-		next.APIRectify = *b.APIRectify
-	}
-	if b.SOAEdit != nil {
-		if !slices.Contains(knownSOAEdits, strings.ToUpper(*b.SOAEdit)) {
-			return c, endpoint.Invalidf("invalid soa_edit %.40q; "+
-				"valid values: INCREMENT-WEEKS, INCEPTION-EPOCH, INCEPTION-INCREMENT, EPOCH, NONE",
-				*b.SOAEdit)
-		}
-		next.SOAEdit = *b.SOAEdit
-	}
+
 	saved, err := next.saveChange(state, apex)
 	if err != nil {
 		return c, err
@@ -106,6 +105,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 	if !isNew && len(saved.Ops) > 0 {
 		c.Pre = append(c.Pre, saved.Pre...)
 	}
+
 	if b.PrimaryKeys == nil {
 		return c, nil
 	}
@@ -115,6 +115,27 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 		c.Pre = append(c.Pre, rules.Pre...)
 	}
 	return c, err
+}
+
+// copyClientData copies the members of the request that are only stored for clients.
+func (b *zoneBody) copyClientData(data *apiClientData) error {
+	if b.Account != nil {
+		data.Account = *b.Account
+	}
+	if b.APIRectify != nil {
+		data.APIRectify = *b.APIRectify
+	}
+	if b.SOAEdit == nil {
+		return nil
+	}
+
+	if !slices.Contains(knownSOAEdits, strings.ToUpper(*b.SOAEdit)) {
+		return endpoint.Invalidf("invalid soa_edit %.40q; "+
+			"valid values: INCREMENT-WEEKS, INCEPTION-EPOCH, INCEPTION-INCREMENT, EPOCH, NONE",
+			*b.SOAEdit)
+	}
+	data.SOAEdit = *b.SOAEdit
+	return nil
 }
 
 // isInCatalogOfAllZones reports whether the catalog of all zones lists a zone. Clients that do not
@@ -225,25 +246,31 @@ func postZone(c *endpoint.Call) error {
 	if zone, viewName := record.SplitVariant(body.Name); viewName != "" {
 		return postVariant(c, &body, zone, viewName)
 	}
+
 	apex, err := endpoint.ParseAbsoluteName("zone", body.Name)
 	if err != nil {
 		return err
 	}
+
 	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	change, err := body.createChange(state, apex)
-	if z, ok := state.ZoneOf(apex); err == nil && c.R.Header.Get("If-Match") != "" && !(ok && z.Apex.Equal(apex)) {
+	enclosing, ok := state.ZoneOf(apex)
+	exists := ok && enclosing.Apex.Equal(apex)
+	if err == nil && c.R.Header.Get("If-Match") != "" && !exists {
 		err = endpoint.Errorf(http.StatusPreconditionFailed, "If-Match: zone %s does not exist", apex)
 	}
 	state.Close()
 	if err != nil {
 		return err
 	}
+
 	if _, err := c.Submit(change); err != nil {
 		return err
 	}
+
 	if state, err = c.OpenView(); err != nil {
 		return err
 	}
@@ -263,6 +290,7 @@ func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change
 	if change, err = b.settingsChange(state, apex, true); err != nil {
 		return change, err
 	}
+
 	sets, servers, err := b.initialContent(apex)
 	if err != nil {
 		return change, err
@@ -272,16 +300,19 @@ func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change
 	if err != nil {
 		return change, err
 	}
+
 	data, err := zoneconfig.ZoneData(apex, "", "", servers)
 	if err != nil {
 		return change, endpoint.Invalidf("%v", err)
 	}
 	data[0] = record.WithSerial(data[0], b.firstSerial())
-	created := zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: zoneconfig.DefaultTTL, Data: data}, change.Ops)
+	created := zoneconfig.CreateZone(record.CreateZoneOp(apex, zoneconfig.DefaultTTL, data), change.Ops)
 	change.Ops = append(created, ops...)
+
 	hasServers := len(servers) > 0 ||
 		slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Owner.Equal(apex) })
-	if isSecondary := b.Masters != nil && len(*b.Masters) > 0; hasServers || isSecondary || annotations == nil {
+	isSecondary := b.Masters != nil && len(*b.Masters) > 0
+	if hasServers || isSecondary || annotations == nil {
 		return change, nil
 	}
 	commentOp, err := markPlaceholder(apex)
@@ -298,14 +329,17 @@ func (b *zoneBody) initialContent(apex record.Name) (sets []rrset, servers []rec
 		}
 		servers = append(servers, name)
 	}
+
 	sets = mergeRRsets(b.RRsets)
 	for i := range sets {
 		sets[i].ChangeType = "REPLACE"
 		name, err := record.ParseName(sets[i].Name)
-		if len(servers) > 0 && err == nil && name.Equal(apex) && strings.EqualFold(sets[i].Type, "NS") {
+		isApexNS := err == nil && name.Equal(apex) && strings.EqualFold(sets[i].Type, "NS")
+		if len(servers) > 0 && isApexNS {
 			return nil, nil, endpoint.Invalidf("nameservers and rrsets both contain the name servers; send one of them")
 		}
 	}
+
 	if b.Zone != "" {
 		if len(sets) > 0 {
 			return nil, nil, endpoint.Invalidf("zone and rrsets both contain the records; send one of them")
@@ -357,7 +391,8 @@ var placeholderMark = record.Comment{Time: 1, Account: originalTextAccount}
 
 // isPlaceholderNS reports whether the RRset is the placeholder.
 func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
-	if n.Type != record.TypeNS || len(n.Data) != 1 || !n.Owner.Equal(apex) || !slices.Contains(n.annotation.Comments, placeholderMark) {
+	isSingleApexNS := n.Type == record.TypeNS && len(n.Data) == 1 && n.Owner.Equal(apex)
+	if !isSingleApexNS || !slices.Contains(n.annotation.Comments, placeholderMark) {
 		return false
 	}
 	defaults, err := zoneconfig.DefaultZoneData(apex)
@@ -385,7 +420,7 @@ func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationRe
 		return nil, err
 	}
 	commentOp, err := markPlaceholder(apex)
-	add := record.Op{Kind: record.OpReplaceRRset, Zone: apex, Owner: apex, Type: record.TypeNS, TTL: zoneconfig.DefaultTTL, Data: data[1:]}
+	add := record.ReplaceOp(apex, apex, record.TypeNS, zoneconfig.DefaultTTL, data[1:]...)
 	return append(ops, add, commentOp), err
 }
 

@@ -169,6 +169,7 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		PrimaryKeys:   transferList(c.Rules(state), z.Apex, true),
 		SecondaryKeys: primaryKeyIDs(state, z.Apex),
 	}
+
 	for i := range full.PrimaryKeys {
 		full.PrimaryKeys[i] += "." // the ID of a key ends in a dot
 	}
@@ -176,6 +177,7 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		full.PrimaryKeys = []string{}
 		full.SecondaryKeys = []string{}
 	}
+
 	viewName := pathViewName(c)
 	if viewName != "" {
 		full.setVariant(&data, z.Apex, viewName)
@@ -184,6 +186,7 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 			full.SOAEditAPI = *original
 		}
 	}
+
 	switch include := q.Get("rrsets"); include {
 	case "false":
 		return c.WriteJSON(status, full)
@@ -191,16 +194,19 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 	default:
 		return endpoint.Invalidf("rrsets: invalid value %.40q; expected true or false", include)
 	}
+
 	from, onlyName, t, err := parseRRsetFilter(q.Get("rrset_name"), q.Get("rrset_type"))
 	if err != nil {
 		return err
 	}
+
 	head, err := json.Marshal(full)
 	if err != nil {
 		return err
 	}
 	out := endpoint.JSONArray{Call: c, Status: status, Prefix: string(head[:len(head)-1]) + `,"rrsets":`}
 	includeDisabled := q.Get("include_disabled") != "false"
+
 	if onlyName {
 		state = endpoint.AtName(state, from)
 	}
@@ -208,15 +214,20 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 	if viewName != "" {
 		sets = rrsetsInView(state, z, from, viewName)
 	}
+
 	for set := range sets {
 		if onlyName && !set.Owner.Equal(from) {
 			break
 		}
-		otherType := (t != 0 && set.Type != t) || (t == 0 && set.Type == record.TypeView)
+		wrongType := set.Type != t
+		if t == 0 {
+			wrongType = set.Type == record.TypeView
+		}
 		onlyDisabled := len(set.Data) == 0 && len(set.annotation.Comments) == 0
-		if otherType || (onlyDisabled && !includeDisabled) {
+		if wrongType || (onlyDisabled && !includeDisabled) {
 			continue
 		}
+
 		row := formatRRset(&set.RRset, &set.annotation, includeDisabled)
 		row.Answered = set.generated
 		if !out.Add(row) {
@@ -326,8 +337,11 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 		if err != nil {
 			return nil, err
 		}
-		targets[i], sent[op.Owner.Lower()] = op, append(sent[op.Owner.Lower()], op.Type)
+		targets[i] = op
+		name := op.Owner.Lower()
+		sent[name] = append(sent[name], op.Type)
 	}
+
 	for i := range b.RRsets {
 		set := &b.RRsets[i]
 		isEmpty := len(set.Records) == 0
@@ -338,28 +352,35 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 			set.Records = nil
 		}
 	}
+
 	replacements, err := rrsetOps(z.Apex, b.RRsets, annotations)
 	if err != nil {
 		return nil, err
 	}
+
 	var ops []record.Op
 	classes := record.NewClassifier(state, z.Apex)
 	for set := range annotatedRRsets(state, z, "") {
 		has := func(t record.Type) bool { return slices.Contains(sent[set.Owner.Lower()], t) }
-		hasOnlyComments := len(set.Data) == 0 && len(set.annotation.Disabled) == 0
-		if set.Type == record.TypeSOA || set.Type == record.TypeView || has(set.Type) ||
-			(hasOnlyComments && sent.keepsAddresses(set.Owner, set.Type)) {
+		if set.Type == record.TypeSOA || set.Type == record.TypeView || has(set.Type) {
 			continue
 		}
+		hasOnlyComments := len(set.Data) == 0 && len(set.annotation.Disabled) == 0
+		if hasOnlyComments && sent.keepsAddresses(set.Owner, set.Type) {
+			continue
+		}
+
 		if len(ops)+len(replacements) >= record.MaxOps {
 			return nil, endpoint.Invalidf("the zone has too many RRsets to replace them in one change; "+
 				"use `eider zone replace`, or POST the zone file to %s/%s/import",
 				endpoint.EiderPath+"/zones", formatZoneID(z.Apex))
 		}
-		op := record.Op{Kind: record.OpRemoveRRset, Zone: z.Apex, Owner: set.Owner, Type: set.Type}
+
+		op := record.RemoveRRsetOp(z.Apex, set.Owner, set.Type)
 		if annotations != nil {
 			op.Flags = record.OpNoted
 		}
+
 		ownerships := operator.ClaimsOf(state, z.Apex, set.Owner, set.Type)
 		written := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
 			return classes.ClassOf(set.Owner, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated

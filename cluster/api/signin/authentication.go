@@ -51,14 +51,25 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operato
 // authenticate returns the caller of a request at http_loc. On an open route, the caller has no
 // name. A token in the header takes precedence over a browser session.
 func authenticate(env *endpoint.Env, r *http.Request, noAuth bool) (operator.Caller, error) {
-	if r.TLS == nil && !env.Plaintext && !(isFromThisHost(r) && isLoopback(r.Host)) && !isProxied(env, r) {
+	if r.TLS == nil && !acceptsPlainHTTP(env, r) {
 		return operator.Caller{}, endpoint.Errorf(http.StatusForbidden, "this interface accepts plain HTTP only from this host; "+
 			"set http_auth with tls, or behind a proxy that terminates TLS, set http_plaintext and run `eider config set external_url=URL`")
 	}
+
 	if noAuth {
 		return operator.Caller{From: r.RemoteAddr}, nil
 	}
 	return checkCredentials(env, r)
+}
+
+// acceptsPlainHTTP reports whether a request without TLS is served.
+func acceptsPlainHTTP(env *endpoint.Env, r *http.Request) bool {
+	if env.Plaintext {
+		return true
+	}
+
+	isLocal := isFromThisHost(r) && isLoopback(r.Host)
+	return isLocal || isProxied(env, r)
 }
 
 // checkCredentials returns the caller by the token, session cookie or client certificate of the

@@ -101,26 +101,30 @@ func finishOpenID(c *endpoint.Call) error {
 	if provider == nil {
 		return errNoOpenID
 	}
+
 	cookie := pendingCookie(c.Env, c.R)
 	pending, err := c.R.Cookie(cookie.Name)
 	cookie.MaxAge = -1 // the state is valid only once
 	http.SetCookie(c.W, cookie)
-	signIn := oidc.PendingSignIn{}
-	ok := false
-	if err == nil {
-		signIn, ok = oidc.ParsePendingSignIn(pending.Value)
+	if err != nil {
+		return redirectOpenIDError(c, oidc.ErrExpired)
 	}
+
+	signIn, ok := oidc.ParsePendingSignIn(pending.Value)
 	if !ok {
 		return redirectOpenIDError(c, oidc.ErrExpired)
 	}
+
 	identity, err := provider.End(c.R.Context(), callbackURL(c.Env, c.R), signIn, c.R.URL.Query())
 	if err != nil {
 		return redirectOpenIDError(c, err, claimAttrs(&identity)...)
 	}
+
 	session, err := c.Admin.SignInWithSSO(identity.Name, identity.Groups, c.R.RemoteAddr)
 	if err != nil {
 		return redirectOpenIDError(c, err, claimAttrs(&identity)...)
 	}
+
 	setSessionCookie(c, session)
 	http.Redirect(c.W, c.R, "/ui/", http.StatusFound)
 	return nil

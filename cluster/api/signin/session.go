@@ -51,7 +51,8 @@ func externalURL(env *endpoint.Env) *url.URL {
 // and preserves the Host header.
 func isProxied(env *endpoint.Env, r *http.Request) bool {
 	u := externalURL(env)
-	return u != nil && u.Scheme == "https" && env.IsExternalHost(r.Host) && isFromThisHost(r)
+	hasHTTPSURL := u != nil && u.Scheme == "https"
+	return hasHTTPSURL && env.IsExternalHost(r.Host) && isFromThisHost(r)
 }
 
 // browserSession returns the session from the cookie of a request.

@@ -126,7 +126,7 @@ func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error
 	return commit(ctx, a.sandbox, record.Change{
 		Pre: []record.Precondition{slots.SettingIs(record.SettingAllZones, slices.Clone(view.Setting(record.SettingAllZones)))},
 		Ops: []record.Op{
-			{Kind: record.OpZoneCreate, Owner: catalog, TTL: zoneconfig.DefaultTTL, Data: data},
+			record.CreateZoneOp(catalog, zoneconfig.DefaultTTL, data),
 			settingOp(catalog, record.ZoneCatalog, []byte(record.CatalogProducer)),
 			settingOp(catalog, record.ZoneFeed, []byte(record.FeedAllZones)),
 		},
@@ -310,13 +310,16 @@ func planBatch(view operator.Reader, after record.Name, out *client.Connection) 
 	if catalog == "" {
 		return c, errors.New("no catalog has feed=all-zones")
 	}
+
 	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return rules }}
 	c.Pre = append(c.Pre, slots.SettingIs(record.SettingAccess, slices.Clone(view.Setting(record.SettingAccess))))
 	replaceSetting(&c, view, catalog, record.ZoneFeed, []byte(record.FeedAllZones)) // marks the change as a batch
+
 	out.Catalog = catalog.String()
 	out.Added = 0
 	out.LeftOut = nil
 	out.Next = ""
+
 	scanned := 0
 	member := record.Member{Catalog: catalog}.Encode()
 	for zone := range operator.Complete(view).ZonesAfter(after) {
@@ -324,8 +327,9 @@ func planBatch(view operator.Reader, after record.Name, out *client.Connection) 
 			out.Next = after.String()
 			break
 		}
-		scanned = scanned + 1
+		scanned++
 		after = zone.Apex
+
 		if zone.Apex.Equal(catalog) || staysIn(view, zone.Apex, catalog) {
 			continue
 		}
@@ -333,9 +337,11 @@ func planBatch(view operator.Reader, after record.Name, out *client.Connection) 
 			out.LeftOut = append(out.LeftOut, client.LeftOut{Zone: zone.Apex.String(), Reason: string(why)})
 			continue
 		}
+
 		replaceSetting(&c, view, zone.Apex, record.ZoneMember, member)
 		out.Added++
 	}
+
 	if out.Added == 0 {
 		return c, errNothingToAdd
 	}

@@ -39,23 +39,28 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 		return out, err
 	}
 	defer view.Close()
+
 	name := in.Credential
 	key, _ := record.ParseName(name) // empty if only a token or user can have the name
 	key = key.Lower()
 	out.Rules = []int{}
+
 	forget, err := notify.ForgetConnection(view, key)
 	if err != nil {
 		return out, err
 	}
-	hasKey, isStored := key != "" && access.HasKey(view, key), len(forget.Ops) > 0 // a secondary may have lost its key
+	hasKey := key != "" && access.HasKey(view, key)
+	isStored := len(forget.Ops) > 0 // a secondary may have lost its key
 	if out.Kind, err = findCredential(s, in, hasKey || isStored); err != nil {
 		return out, err
 	}
+
 	if out.Kind == kindKey && isStored {
 		if err := commit(ctx, s, forget); err != nil {
 			return out, err
 		}
 	}
+
 	for _, r := range access.RulesIn(view) {
 		if !map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.Person == name}[out.Kind] {
 			continue
@@ -69,6 +74,7 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 		}
 		out.Rules = append(out.Rules, r.ID)
 	}
+
 	switch out.Kind {
 	case kindToken:
 		_, err = s.RemoveToken(ctx, name)
