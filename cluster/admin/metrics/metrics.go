@@ -210,6 +210,7 @@ func (c *collector) Describe(ch chan<- *prometheus.Desc) {
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	metrics := sink{ch}
 	metrics.gauge(buildDesc, 1, c.sources.Version, c.sources.Commit, c.sources.Go)
+
 	if c.sources.Queries != nil {
 		metrics.queries(c.sources.Queries())
 	}
@@ -222,6 +223,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if c.sources.Kerberos != nil {
 		metrics.negotiations(c.sources.Kerberos())
 	}
+
 	if c.sources.Pulls != nil {
 		metrics.secondaries(c.sources.Pulls())
 	}
@@ -234,6 +236,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if c.sources.Aliases != nil {
 		metrics.aliases(c.sources.Aliases())
 	}
+
 	if c.sources.Validation != nil {
 		metrics.validation(c.sources.Validation())
 	}
@@ -246,12 +249,14 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if c.sources.Checks != nil {
 		metrics.checks(c.sources.Checks())
 	}
+
 	if c.sources.Notifies != nil {
 		metrics.notifies(c.sources.Notifies())
 	}
 	if c.sources.Behind != nil {
 		metrics.outdatedZones(c.sources.Behind())
 	}
+
 	if c.sources.Status != nil {
 		metrics.status(c.sources.Status())
 	}
@@ -268,6 +273,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			metrics.stateMachine(st)
 		}
 	}
+
 	if c.sources.Taps != nil {
 		if st, ok := c.sources.Taps(); ok {
 			metrics.gauge(dnstapUpDesc, boolValue(st.Connected))
@@ -283,6 +289,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			metrics.counter(backupFailsDesc, float64(failed))
 		}
 	}
+
 	if c.sources.Port != nil {
 		if st, ok := c.sources.Port(); ok {
 			for reason, n := range st.Strangers {
@@ -313,6 +320,7 @@ func (s sink) queries(q nameserver.Stats) {
 	for reason, n := range q.Dropped {
 		s.counter(droppedDesc, float64(n), reason)
 	}
+
 	s.counter(truncatedDesc, float64(q.Truncated))
 	s.counter(panicsDesc, float64(q.Panics))
 	s.counter(rateLimitedDesc, float64(q.Slipped))
@@ -321,6 +329,7 @@ func (s sink) queries(q nameserver.Stats) {
 		s.counter(kernelDesc, float64(q.KernelDropped))
 		s.gauge(blockedPrefixesDesc, float64(q.HeldOff))
 	}
+
 	for _, x := range q.XDP {
 		s.gauge(xdpQueuesDesc, float64(x.Queues), x.Interface, x.Driver, x.Mode)
 		s.counter(xdpDesc, float64(x.Taken), x.Interface, "taken")
@@ -330,10 +339,12 @@ func (s sink) queries(q nameserver.Stats) {
 	for by, n := range q.Workers {
 		s.gauge(workersDesc, float64(n), by)
 	}
+
 	s.counter(updatesDesc, float64(q.Updates), "taken")
 	s.counter(updatesDesc, float64(q.UpdatesDropped), "dropped")
 	s.slowQueries(&q)
 	s.taps(&q)
+
 	s.connections(&q.TCP, tcpOpenDesc, tcpDesc)
 	if q.HasTLS {
 		s.connections(&q.TLS, tlsOpenDesc, tlsDesc)
@@ -347,6 +358,7 @@ func (s sink) queries(q nameserver.Stats) {
 		s.connections(&q.HTTPS, httpsOpenDesc, httpsDesc)
 		s.counter(httpsDesc, float64(q.HTTPSFailed), "failed")
 	}
+
 	s.ch <- latency(q.Latency[:])
 }
 
@@ -380,16 +392,19 @@ func (s sink) status(st monitor.NodeStatus) {
 	for _, role := range raftRoles {
 		s.gauge(roleDesc, boolValue(st.Role == role), role)
 	}
+
 	s.gauge(voterDesc, boolValue(st.Voter))
 	s.gauge(membersDesc, float64(st.Voters), "yes")
 	s.gauge(membersDesc, float64(st.NonVoters), "no")
 	s.gauge(epochDesc, float64(st.Epoch))
+
 	if u := st.Upgrade; u != nil {
 		s.gauge(upgradeDesc, float64(u.Ends.Unix()), u.BackTo)
 		for _, feature := range u.Waits {
 			s.gauge(delayedFeaturesDesc, 1, feature)
 		}
 	}
+
 	s.gauge(termDesc, float64(st.Term))
 	s.gauge(commitDesc, float64(st.Commit))
 	s.gauge(divergedDesc, boolValue(st.Diverged > 0))
@@ -401,6 +416,7 @@ func (s sink) status(st monitor.NodeStatus) {
 		s.gauge(conflictsDesc, float64(count), string(writer))
 	}
 	s.gauge(renamedFilesDesc, float64(len(st.SetAside)))
+
 	s.gauge(appliedDesc, float64(st.Applied))
 	s.gauge(checkpointedDesc, float64(st.Checkpointed))
 	s.gauge(logFirstDesc, float64(st.LogFirst))
@@ -410,6 +426,7 @@ func (s sink) status(st monitor.NodeStatus) {
 	s.gauge(zonesDesc, float64(st.Zones))
 	s.gauge(deletedDesc, float64(st.DeletedZones))
 	s.gauge(retainedBytesDesc, float64(st.KeptBytes))
+
 	if !st.CertificateExpires.IsZero() {
 		s.gauge(certExpiryDesc, float64(st.CertificateExpires.Unix()), "node")
 		s.gauge(certExpiryDesc, float64(st.CAExpires.Unix()), "ca")
@@ -423,6 +440,7 @@ func (s sink) status(st monitor.NodeStatus) {
 	if !st.HTTPCertExpires.IsZero() {
 		s.gauge(certExpiryDesc, float64(st.HTTPCertExpires.Unix()), "http")
 	}
+
 	since := 0.0
 	if !st.AnsweringSince.IsZero() {
 		since = float64(st.AnsweringSince.UnixMilli()) / 1000

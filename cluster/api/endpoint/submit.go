@@ -50,6 +50,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if change.ID, err = c.changeID(change.ID); err != nil {
 		return record.Result{}, err
 	}
+
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return record.Result{}, err
@@ -58,6 +59,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if change.Reason, err = c.Reason(change); err != nil {
 		return record.Result{}, err
 	}
+
 	if c.changesAudience(change.Ops) {
 		c.R = c.R.WithContext(operator.WithWarnings(c.R.Context()))
 		defer c.writeAudienceWarnings()
@@ -65,6 +67,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if IsPreview(c.R) {
 		return record.Result{}, c.preview(change)
 	}
+
 	res, err := c.propose(change, options, c.commit)
 	if err != nil {
 		return res, err
@@ -75,6 +78,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if !res.HasConflict() {
 		c.warnAboutRecords(change.Ops)
 	}
+
 	err = c.CheckResult(change.Pre, res, nil)
 	change.ID = record.RequestID{} // its result is stored
 	c.ListOverrides(err, c.attemptChange(change), options)
@@ -141,6 +145,7 @@ func (c *Call) CheckResult(pre []record.Precondition, res record.Result, err err
 		defer view.Close()
 		return c.refusal(view, pre, res)
 	}
+
 	if c.Caller.WaitAll || c.R.URL.Query().Get("wait") == "all" {
 		ctx, cancel := context.WithTimeout(c.R.Context(), MaxServedWait)
 		defer cancel()
@@ -150,6 +155,7 @@ func (c *Call) CheckResult(pre []record.Precondition, res record.Result, err err
 			c.W.Header().Set("Eider-Behind", strings.Join(c.laggingNodes, ","))
 		}
 	}
+
 	if c.R.URL.Query().Get("wait") == "secondaries" {
 		if c.secondaries == nil {
 			c.secondaries = new(SecondaryStatus)

@@ -22,6 +22,7 @@ func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operat
 	if i < 0 {
 		return caller, NotFoundf("%.20q: %v", id, admin.ErrNoTrial)
 	}
+
 	sets, err := c.unconfirmedRRsets(view, &unconfirmed[i], isUndo)
 	if err != nil {
 		return caller, err
@@ -32,6 +33,7 @@ func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operat
 		}
 		return c.checkRRsets(rules, sets)
 	}
+
 	authenticate := caller.Credential
 	caller.Credential = func() (pre []record.Precondition, err error) {
 		if authenticate != nil {
@@ -39,6 +41,7 @@ func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operat
 				return nil, err
 			}
 		}
+
 		current := c.Backend.Here()
 		if current == nil {
 			return nil, operator.ErrNoData

@@ -65,6 +65,7 @@ func (c *Call) addChangedVersions(view operator.Reader, e *Error) {
 		if stored.Version() == expected.version {
 			continue
 		}
+
 		current := currentRRset{Zone: zone.Apex.String(), RRset: stored.FormatWithDetails()}
 		if len(changed) < maxErrors { // each lookup reads the journal
 			current.By, current.Time = history.LastChangeIn(view, zone.Apex, expected.name, expected.t)
@@ -74,10 +75,12 @@ func (c *Call) addChangedVersions(view operator.Reader, e *Error) {
 	if len(changed) == 0 {
 		return
 	}
+
 	e.Text = fmt.Sprintf("%s %s has changed since it was read; check the current records, and try again", changed[0].Name, changed[0].Type)
 	if e.current == nil {
 		e.current = new(currentState)
 	}
+
 	isListed := map[[2]string]bool{}
 	for i := range changed {
 		isListed[[2]string{changed[i].Name, changed[i].Type}] = true

@@ -92,6 +92,7 @@ func cryptoKeys(state operator.Reader, z record.Zone) []cryptoKey {
 	if !isSigned(state, z.Apex) {
 		return list
 	}
+
 	keys, _, _ := operator.LookupRRset(state, z.Apex, record.TypeDNSKEY)
 	publishedKeys := keys.Data
 	hasZSK := false // with separate KSK and ZSK
@@ -100,6 +101,7 @@ func cryptoKeys(state operator.Reader, z record.Zone) []cryptoKey {
 		if !ok {
 			continue
 		}
+
 		published := slices.ContainsFunc(publishedKeys, func(data []byte) bool { return string(data) == string(dnskey) })
 		k := cryptoKey{
 			Type: "Cryptokey", ID: int(dnssec.KeyTag(dnskey)), KeyType: "zsk", Active: published, Published: published,
@@ -112,9 +114,11 @@ func cryptoKeys(state operator.Reader, z record.Zone) []cryptoKey {
 				k.DS = append(k.DS, zonefile.FormatRData(record.TypeDS, dnssec.DS(z.Apex, dnskey, digest)))
 			}
 		}
+
 		hasZSK = hasZSK || k.KeyType == "zsk"
 		list = append(list, k)
 	}
+
 	for i := range list {
 		if hasZSK && list[i].KeyType == "csk" {
 			list[i].KeyType = "ksk"
@@ -153,10 +157,12 @@ func postCryptoKey(c *endpoint.Call) error {
 	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
+
 	policy, err := body.dnssecSetting()
 	if err != nil {
 		return err
 	}
+
 	err = editZone(c, func(state operator.Reader, z record.Zone) (change record.Change, err error) {
 		if isSigned(state, z.Apex) {
 			return change,
@@ -168,11 +174,13 @@ func postCryptoKey(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	state, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
 	defer state.Close()
+
 	keys := cryptoKeys(state, z)
 	if len(keys) == 0 {
 		return endpoint.Errorf(http.StatusNotFound, "DNSSEC of %s was disabled again by another client", z.Apex)

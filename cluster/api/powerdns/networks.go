@@ -83,6 +83,7 @@ func putNetwork(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	var body networkBody
 	if err := c.ReadJSON(&body); err != nil {
 		return err
@@ -90,6 +91,7 @@ func putNetwork(c *endpoint.Call) error {
 	if body.View == nil {
 		return endpoint.Invalidf(`Key 'view' is missing; for example {"view": "office"}, or "" for none`)
 	}
+
 	oldView := ""
 	ctx, cancel := c.WriteContext()
 	defer cancel()
@@ -105,6 +107,7 @@ func putNetwork(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.AccessError(err)
 	}
+
 	if oldView != "" && oldView != *body.View {
 		removeUnusedView(c, oldView)
 	}

@@ -67,22 +67,26 @@ func formatRRset(set *record.RRset, annotation *record.Note, includeDisabled boo
 		Name: formatName(set.Owner), Type: zonefile.TypeString(set.Type), TTL: numberOf(set.TTL),
 		Records: make([]recordContent, 0, len(set.Data)+len(annotation.Disabled)), Comments: make([]comment, 0, len(visible)),
 	}
+
 	for _, data := range set.Data {
 		out.Records = append(out.Records, recordContent{Content: format(data)})
 	}
 	if len(set.Data) == 0 {
 		out.TTL = numberOf(annotation.TTL)
 	}
+
 	for _, data := range annotation.Disabled {
 		served := slices.ContainsFunc(set.Data, func(d []byte) bool { return record.EqualRData(set.Type, d, data) })
 		if includeDisabled && !served {
 			out.Records = append(out.Records, recordContent{Content: format(data), Disabled: true})
 		}
 	}
+
 	hasOwnFormat := func(r recordContent) bool { return !strings.HasPrefix(r.Content, `\#`) }
 	if slices.ContainsFunc(out.Records, hasOwnFormat) { // TYPEnnn needs the generic form
 		out.Type = zonefile.InputMnemonic(set.Type)
 	}
+
 	if len(visible) > 1 {
 		sortAsSent(out.Records, originals)
 	}

@@ -92,6 +92,7 @@ func putKey(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	var body tsigKeyBody
 	if err := c.ReadJSON(&body); err != nil {
 		return err
@@ -101,18 +102,21 @@ func putKey(c *endpoint.Call) error {
 			return endpoint.Invalidf("a TSIG key cannot be renamed, since access rules and zones refer to its name; add a new one")
 		}
 	}
+
 	ctx, cancel := c.WriteContext()
 	defer cancel()
 	existing, err := c.Backend.Key(ctx, c.Caller, name)
 	if err != nil {
 		return endpoint.KeyError(err)
 	}
+
 	if body.Algorithm != "" {
 		existing.Algorithm = body.Algorithm
 	}
 	if body.Key != "" {
 		existing.Secret = body.Key
 	}
+
 	key, err := c.Backend.ReplaceKey(ctx, c.Caller, existing)
 	if err != nil {
 		return endpoint.KeyError(err)

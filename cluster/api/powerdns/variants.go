@@ -164,12 +164,14 @@ func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewNa
 					_, annotated.annotation.Comments = SplitComments(annotation.Comments)
 					annotated.annotation.Disabled = nil
 				}
+
 				if set.Type.IsAddressSource() && set.Owner != "" {
 					annotated.generated = endpoint.GeneratedAddresses(state, &set,
 						slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool {
 							return s.Owner == ""
 						}))
 				}
+
 				if !yield(annotated) {
 					return
 				}

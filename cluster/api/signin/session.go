@@ -113,6 +113,7 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 	if !session.Until.IsZero() {
 		out.Until = session.Until.Format(time.RFC3339)
 	}
+
 	if c.Admin != nil {
 		if user, ok := c.Admin.UserOf(session.Caller); ok {
 			out.Password = true
@@ -123,6 +124,7 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 	if session.Role == tokens.Admin && c.Groups != nil {
 		out.Groups = c.Groups()
 	}
+
 	c.Caller = session.Caller
 	if c.IsRestricted() {
 		view, err := c.OpenView()
@@ -130,6 +132,7 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 			return err
 		}
 		defer view.Close()
+
 		out.AdminContacts = c.AdminContacts()
 		for _, r := range c.Rules(view).RulesFor(c.AccessIdentity(), access.Update) {
 			out.Rules = append(out.Rules, audit.RuleText(&r))
@@ -141,6 +144,7 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 			}
 		}
 	}
+
 	return c.WriteJSON(http.StatusOK, out)
 }
 

@@ -63,10 +63,12 @@ func (a *attempt) prepareCatalog(ctx context.Context) error {
 		return err
 	}
 	defer view.Close()
+
 	if operator.FeatureLevel(view) < record.CatalogFeedLevel {
 		return fmt.Errorf("a secondary for all zones or a catalog needs feature level %d; "+
 			"upgrade all nodes, and run `eider cluster upgrade finish`", record.CatalogFeedLevel)
 	}
+
 	if a.allZones {
 		catalog := allZonesCatalog(view)
 		if catalog == "" && a.hasFormerCatalog(view) {
@@ -78,6 +80,7 @@ func (a *attempt) prepareCatalog(ctx context.Context) error {
 		}
 		a.names = []record.Name{catalog}
 	}
+
 	catalog := a.names[0]
 	if view.ZoneSetting(catalog, record.ZoneCatalog) == nil {
 		return invalid("catalog", "%v is not a catalog; to create one, run `%s`, or use --all-zones",
@@ -155,6 +158,7 @@ func (a *attempt) checkMembers(view operator.Reader) error {
 		return invalid("force", "the secondary would answer all clients for members with rules for queries: %s; "+
 			"remove these with `eider zone set ZONE member=`, or restrict the secondary, too, and use --force", nameSome(closed))
 	}
+
 	for zone := range view.Zones() {
 		if hasViews(view, zone) && isMember(zone.Apex) {
 			withViews = append(withViews, zone.Apex)
@@ -163,6 +167,7 @@ func (a *attempt) checkMembers(view operator.Reader) error {
 			followers = append(followers, zone.Apex)
 		}
 	}
+
 	if len(withViews) > 0 {
 		a.warnings = append(a.warnings, "the secondary gives all clients the same records for members with views: "+nameSome(withViews))
 	}
