@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -114,11 +115,8 @@ func (f ErrorList) Err() error {
 }
 
 func (f ErrorList) toError() *Error {
-	e := &Error{Status: http.StatusUnprocessableEntity, Text: f[0], details: f}
-	if len(f) > 1 {
-		e.Text += fmt.Sprintf("; and %d more", len(f)-1)
-	}
-	return e
+	text := f[0] + phrase.AndMore("; ", len(f)-1)
+	return &Error{Status: http.StatusUnprocessableEntity, Text: text, details: f}
 }
 
 // ErrorBody is the JSON of all error responses, in the format of PowerDNS.

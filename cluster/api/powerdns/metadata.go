@@ -188,7 +188,7 @@ func (data apiClientData) withMetadata(kind string, values []string) apiClientDa
 // saveChange returns the change that stores the data with a zone.
 func (data apiClientData) saveChange(state operator.Reader, apex record.Name) (record.Change, error) {
 	c := record.Change{Pre: []record.Precondition{settingUnchanged(state, apex, record.ZoneClient)}}
-	op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneClient}
+	op := record.DeleteZoneSettingOp(apex, record.ZoneClient)
 	value, err := json.Marshal(data)
 	switch {
 	case err != nil:
@@ -199,7 +199,7 @@ func (data apiClientData) saveChange(state operator.Reader, apex record.Name) (r
 	case string(value) == string(state.ZoneSetting(apex, record.ZoneClient)):
 		return c, nil
 	case string(value) != "{}":
-		op.Data = [][]byte{value}
+		op = record.SetZoneSettingOp(apex, record.ZoneClient, value)
 	}
 	c.Ops = []record.Op{op}
 	return c, nil

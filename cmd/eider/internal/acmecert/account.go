@@ -29,7 +29,8 @@ func (k *accountKeys) all() []accountKey { return append([]accountKey{k.Account}
 
 // use makes a key the only one for its CA and binding.
 func (k *accountKeys) use(key accountKey, ca CA) {
-	k.Account, k.Others = key, slices.DeleteFunc(k.all(), func(other accountKey) bool { return other.Key == nil || other.isFor(ca) })
+	k.Others = slices.DeleteFunc(k.all(), func(other accountKey) bool { return other.Key == nil || other.isFor(ca) })
+	k.Account = key
 }
 
 func (ca CA) contact() []string {
@@ -76,22 +77,19 @@ func (c *client) register(ctx context.Context, keys *accountKeys, save func() er
 	if err != nil {
 		return acme.Account{}, err
 	}
+
 	account := acme.Account{PrivateKey: key, TermsOfServiceAgreed: true, Contact: c.ca.contact()}
-	if c.ca.EABID != "" {
-		macKey, err := c.ca.EABKey()
-		if err == nil {
-			err = account.SetExternalAccountBinding(ctx, c.acme, acme.EAB{KeyID: c.ca.EABID, MACKey: macKey})
-		}
-		if err != nil {
-			return account, fmt.Errorf("external account binding: %w", err)
-		}
+	if err := c.bindExternalAccount(ctx, &account); err != nil {
+		return account, fmt.Errorf("external account binding: %w", err)
 	}
+
 	created := accountKey{For: [3]string{c.ca.Directory, c.ca.Email, c.ca.EABID}, Key: der}
 	others := keys.Others
 	keys.Others = append(others, created)
 	if err := save(); err != nil {
 		return account, err
 	}
+
 	account, err = c.acme.NewAccount(ctx, account)
 	if problem, ok := errors.AsType[acme.Problem](err); ok && problem.Status < 500 {
 		keys.Others = others
@@ -99,4 +97,17 @@ func (c *client) register(ctx context.Context, keys *accountKeys, save func() er
 		keys.use(created, c.ca)
 	}
 	return account, err
+}
+
+// bindExternalAccount adds the external account binding to a new account, if the CA has one.
+func (c *client) bindExternalAccount(ctx context.Context, account *acme.Account) error {
+	if c.ca.EABID == "" {
+		return nil
+	}
+
+	macKey, err := c.ca.EABKey()
+	if err != nil {
+		return err
+	}
+	return account.SetExternalAccountBinding(ctx, c.acme, acme.EAB{KeyID: c.ca.EABID, MACKey: macKey})
 }

@@ -197,6 +197,7 @@ func (m *Manager) order(ctx context.Context, ca authority, zone Zone) {
 	limited, cancel := context.WithTimeout(ctx, OrderTimeout)
 	defer cancel()
 	err := m.obtain(limited, ca, &solver{zone: zone, report: m.publish})
+
 	pause := &m.state.Pause
 	switch {
 	case err == nil:
@@ -204,9 +205,12 @@ func (m *Manager) order(ctx context.Context, ca authority, zone Zone) {
 	case ctx.Err() != nil:
 		pause.Error = interrupted
 	default:
-		pause.Since, pause.Error, pause.Requested = m.now(), describe(err), ca.retryAfter()
+		pause.Since = m.now()
+		pause.Error = describe(err)
+		pause.Requested = ca.retryAfter()
 		m.log.Warn("failed to obtain the public certificate", slog.String("err", pause.Error), slog.Time("next_attempt", pause.end()))
 	}
+
 	_ = m.save() // Run repeats it, and reports the error
 }
 
@@ -216,10 +220,13 @@ func (m *Manager) obtain(ctx context.Context, ca authority, s *solver) error {
 	if err != nil {
 		return err
 	}
-	m.state.Verified, m.state.Issuers = m.request.CA.fingerprint(), ca.issuers(ctx)
+
+	m.state.Verified = m.request.CA.fingerprint()
+	m.state.Issuers = ca.issuers(ctx)
 	if m.isRequested() && m.now().Before(m.state.Renewal.At) {
 		return nil
 	}
+
 	var replaces *x509.Certificate
 	if m.isRequested() && m.state.OrderedBy == account.Location && m.now().Before(m.pair.Leaf.NotAfter) {
 		replaces = m.pair.Leaf
@@ -231,19 +238,17 @@ func (m *Manager) obtain(ctx context.Context, ca authority, s *solver) error {
 	if err != nil {
 		return s.explain(err)
 	}
-	pair, err := tls.X509KeyPair(issued.pem, issued.pem)
-	for _, name := range m.request.Names {
-		if err == nil {
-			err = pair.Leaf.VerifyHostname(name)
-		}
-	}
+
+	pair, err := parseIssuedPair(issued.pem, m.request.Names)
 	if err != nil {
 		return fmt.Errorf("the CA has sent an unusable certificate: %w", err)
 	}
+
 	if m.pair != nil && m.pair.Leaf.VerifyHostname(m.request.Names[0]) != nil {
 		m.previous = m.pair
 		m.state.PreviousPEM = m.state.PEM
 	}
+
 	m.pair = &pair
 	m.state.PEM = string(issued.pem)
 	m.state.Renewal = renewal{}
@@ -252,6 +257,21 @@ func (m *Manager) obtain(ctx context.Context, ca authority, s *solver) error {
 	m.planRenewal(issued.window)
 	m.log.Info("obtained a public certificate", slog.Any("names", m.request.Names), slog.Time("expires", m.pair.Leaf.NotAfter))
 	return nil
+}
+
+// parseIssuedPair parses a certificate chain with its key, and checks that it covers all names.
+func parseIssuedPair(chainAndKey []byte, names []string) (tls.Certificate, error) {
+	pair, err := tls.X509KeyPair(chainAndKey, chainAndKey)
+	if err != nil {
+		return pair, err
+	}
+
+	for _, name := range names {
+		if err := pair.Leaf.VerifyHostname(name); err != nil {
+			return pair, err
+		}
+	}
+	return pair, nil
 }
 
 // planRenewal follows a window, and passes its explanation to the operator (RFC 9773, section 4.2).

@@ -105,10 +105,13 @@ func (r *renewal) update(leaf *x509.Certificate, w window, now time.Time) {
 	if w.retryAfter != 0 {
 		r.NextCheck = now.Add(min(max(w.retryAfter, minCheckInterval), maxCheckInterval))
 	}
+
 	isNew := !w.start.Equal(r.Start) || !w.end.Equal(r.End)
 	switch {
 	case w.end.After(w.start) && isNew:
-		r.Start, r.End, r.At = w.start, w.end, w.start.Add(rand.N(w.end.Sub(w.start)))
+		r.Start = w.start
+		r.End = w.end
+		r.At = w.start.Add(rand.N(w.end.Sub(w.start)))
 		if latest := leaf.NotAfter.Add(-lifetime(leaf) / 6); r.At.After(latest) {
 			r.At = latest
 		}

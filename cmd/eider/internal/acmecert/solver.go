@@ -27,7 +27,8 @@ func (s *solver) Present(ctx context.Context, c acme.Challenge) error {
 func (s *solver) Wait(ctx context.Context, _ acme.Challenge) error {
 	if !s.hasWaited {
 		s.report("waiting for nodes and secondaries to serve the challenge")
-		s.hasWaited, s.lacking = true, s.zone.Wait(ctx)
+		s.lacking = s.zone.Wait(ctx)
+		s.hasWaited = true
 		s.report("waiting for the CA to validate the challenge")
 	}
 	return ctx.Err()

@@ -74,20 +74,24 @@ func (t *transport) fetchDirectory(ctx context.Context, c *acme.Client) error {
 	if t.directoryURL != "" {
 		return nil
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Directory, http.NoBody)
 	if err != nil {
 		return err
 	}
 	req.Header.Set("User-Agent", cmp.Or(c.UserAgent, "eider"))
+
 	resp, err := c.HTTPClient.Do(req)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+
 	if t.directoryBody, err = io.ReadAll(resp.Body); err != nil {
 		return fmt.Errorf("cannot read the directory at %s: %w", c.Directory, err)
 	}
-	t.directoryURL, t.directory = req.URL.String(), *resp
+	t.directoryURL = req.URL.String()
+	t.directory = *resp
 	return nil
 }
 
@@ -96,15 +100,19 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err := CheckURL(req.URL.String()); err != nil {
 		return nil, err
 	}
+
 	if req.Method == http.MethodGet && req.URL.String() == t.directoryURL {
 		resp := t.directory
-		resp.Request, resp.Body = req, io.NopCloser(bytes.NewReader(t.directoryBody))
+		resp.Request = req
+		resp.Body = io.NopCloser(bytes.NewReader(t.directoryBody))
 		return &resp, nil
 	}
+
 	resp, err := t.next.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
+
 	resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponse)
 	if resp.StatusCode >= http.StatusBadRequest {
 		t.requested = max(t.requested, min(parseRetryAfter(resp.Header.Get("Retry-After")), maxRetryAfter))

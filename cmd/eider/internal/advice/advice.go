@@ -8,12 +8,12 @@ package advice
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -57,8 +57,5 @@ func (t topic) hintf(ctx context.Context, format string, a ...any) {
 const maxListed = 10
 
 func listSome(items []string) string {
-	if len(items) > maxListed {
-		return fmt.Sprintf("%s and %d more", strings.Join(items[:maxListed], " "), len(items)-maxListed)
-	}
-	return strings.Join(items, " ")
+	return phrase.ListFirst(items, maxListed, " ")
 }

@@ -22,7 +22,7 @@ func (c *Change) warnCatalogMembers(ctx context.Context, s Stored) {
 	queryRules := func(apex record.Name) int { return len(s.Access.At(s.View).RulesNaming(apex, access.Query)) }
 	var closed []record.Name
 	for i := range c.ops {
-		if op := &c.ops[i]; op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember && queryRules(op.Owner) > 0 {
+		if op := &c.ops[i]; op.IsZoneSetting(record.ZoneMember) && queryRules(op.Owner) > 0 {
 			closed = append(closed, op.Owner)
 		}
 	}

@@ -51,9 +51,9 @@ func Before(view *store.View, rules *access.Cache, c *record.Change) *Change {
 			out.identities = append(out.identities, newIdentityChange(view, op))
 		case isRuleOp(op):
 			out.rules = append(out.rules, ruleChange{ruleIn(op.Type, view.Setting(op.Type)), ruleIn(op.Type, slices.Concat(op.Data...))})
-		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify:
+		case op.IsZoneSetting(record.ZoneNotify):
 			out.notified = append(out.notified, notifyList{op.Owner, Stored{View: view}.NotifyTargets(op.Owner)})
-		case op.Kind == record.OpZoneDelete, op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember:
+		case op.Kind == record.OpZoneDelete, op.IsZoneSetting(record.ZoneMember):
 			if member, err := record.DecodeMember(view.ZoneSetting(op.Owner, record.ZoneMember)); err == nil {
 				out.members = append(out.members, membership{op.Owner, member.Catalog})
 			}

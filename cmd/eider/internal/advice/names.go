@@ -1,7 +1,6 @@
 package advice
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -13,7 +12,7 @@ import (
 
 // zoneMistake describes why a name is probably not meant as that of a zone, or returns "".
 func zoneMistake(apex record.Name) string {
-	if _, err := zoneload.ParseNewZone(cmp.Or(withoutDot(apex), ".")); err != nil {
+	if _, err := zoneload.ParseNewZone(apex.WithoutDot()); err != nil {
 		return err.Error()
 	}
 	return unconverted(apex)
@@ -36,5 +35,3 @@ func unconverted(name record.Name) string {
 }
 
 func firstLabel(name record.Name) string { return string(name[1 : 1+name[0]]) }
-
-func withoutDot(name record.Name) string { return strings.TrimSuffix(name.String(), ".") }

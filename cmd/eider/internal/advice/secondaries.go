@@ -20,7 +20,7 @@ func (c *Change) mayRemoveParts(before *store.View) bool {
 	}
 	allowedTransfers := func(r ruleChange) bool { return r.was != nil && r.was.Allow&access.Transfer != 0 }
 	changesFeed := func(op record.Op) bool {
-		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneFeed &&
+		return op.IsZoneSetting(record.ZoneFeed) &&
 			record.Feed(before.ZoneSetting(op.Owner, record.ZoneFeed)).Notifies()
 	}
 	return slices.ContainsFunc(c.notified, hadKey) ||

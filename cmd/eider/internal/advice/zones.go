@@ -49,7 +49,7 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 			warnNotRestorable(ctx, s, op.Owner)
 		case op.Kind == record.OpZoneUndelete:
 			warnZoneRules(ctx, s.Rules(), op.Owner, "will apply to it again")
-		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify:
+		case op.IsZoneSetting(record.ZoneNotify):
 			warnLimitedTargets(ctx, s, op.Owner)
 		}
 	}
@@ -61,7 +61,7 @@ func warnNewZone(ctx context.Context, s State, create *record.Op) {
 		code("zone_name").in(apex).warnf(ctx, "check the name of the new zone: %s", mistake)
 	}
 	for _, data := range create.Data[min(1, len(create.Data)):] { // the first is the SOA record
-		if addr, err := netip.ParseAddr(withoutDot(record.Name(data))); err == nil {
+		if addr, err := netip.ParseAddr(record.Name(data).WithoutDot()); err == nil {
 			code("zone_incomplete").in(apex).warnf(ctx, "the name server %s is an address, but NS records need a name: %s",
 				addr, suggest.Command("eider record set %v NS NAME NAME", apex))
 		}
@@ -98,11 +98,11 @@ func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name, 
 // warnNotRestorable warns if the cluster is being upgraded from a release that does not retain
 // deleted zones.
 func warnNotRestorable(ctx context.Context, s State, apex record.Name) {
-	undelete := record.Change{Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex}}}
+	undelete := record.Change{Ops: []record.Op{record.UndeleteZoneOp(apex, 0)}}
 	encoded, err := undelete.AppendBinary(nil)
 	if level := s.Level(); err == nil && level > 0 && level < record.Level(encoded) {
 		code("not_restorable").in(apex).hintf(ctx, "%s cannot be restored, because deleted zones are not kept during an upgrade; "+
-			"to save a zone before you delete it: eider zone dump ZONE", withoutDot(apex))
+			"to save a zone before you delete it: eider zone dump ZONE", apex.WithoutDot())
 	}
 }
 

@@ -158,8 +158,9 @@ func parseURL(text string) (*url.URL, error) {
 }
 
 func isForeignToHosts(r rune) bool {
-	isLetter := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z')
-	return !isLetter && !strings.ContainsRune("0123456789.-_:[]", r)
+	isLower := r >= 'a' && r <= 'z'
+	isUpper := r >= 'A' && r <= 'Z'
+	return !isLower && !isUpper && !strings.ContainsRune("0123456789.-_:[]", r)
 }
 
 // hasURL reports whether a target has a URL. It does not if this node cannot decrypt it.

@@ -50,23 +50,11 @@ func initCA(c *cli.Context, s *Store, validity time.Duration) error {
 }
 
 func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) error {
-	nodes := s.Config.Nodes
-	if !c.Bool("all") {
-		if c.NArg() == 0 {
-			return cmdline.Errorf(c, "node ID is missing; use --all for all nodes")
-		}
-		nodes = nil
-		for _, id := range c.Args().Slice() {
-			n, err := s.Config.Node(id)
-			if err != nil && s.isSetupHost {
-				return fmt.Errorf("%w; for another member, run `%s`", err, suggest.Command("eider cluster invite %v", id))
-			}
-			if err != nil {
-				return err
-			}
-			nodes = append(nodes, n)
-		}
+	nodes, err := selectNodes(c, s)
+	if err != nil {
+		return err
 	}
+
 	ca, err := s.loadCA()
 	if err != nil {
 		return err
@@ -78,7 +66,31 @@ func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) err
 	} else if warning := s.deliveryWarning(c, LacksCA); warning != "" {
 		output.Warning(c, "%s", warning)
 	}
+
 	return s.issueNodes(c, ca, nodes, validity, c.Bool("force"))
+}
+
+// selectNodes returns the nodes that the arguments name, or all nodes with --all.
+func selectNodes(c *cli.Context, s *Store) ([]config.Node, error) {
+	if c.Bool("all") {
+		return s.Config.Nodes, nil
+	}
+	if c.NArg() == 0 {
+		return nil, cmdline.Errorf(c, "node ID is missing; use --all for all nodes")
+	}
+
+	var nodes []config.Node
+	for _, id := range c.Args().Slice() {
+		n, err := s.Config.Node(id)
+		if err != nil && s.isSetupHost {
+			return nil, fmt.Errorf("%w; for another member, run `%s`", err, suggest.Command("eider cluster invite %v", id))
+		}
+		if err != nil {
+			return nil, err
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes, nil
 }
 
 func (f *Store) issueNodes(c *cli.Context, ca *pki.CA, nodes []config.Node, validity time.Duration, force bool) error {
@@ -205,23 +217,27 @@ func (f *Store) checkReissued(ca *x509.Certificate) error {
 		}
 		return certs[0].NotAfter, true
 	}
-	var who, then []string
+
+	var holders, commands []string
 	for _, n := range f.Config.Nodes {
 		if _, old := outdated(f.nodeCertFile(n)); old {
-			who = append(who, "node "+n.ID)
-			then = []string{"eider certificate node --all --force"}
+			holders = append(holders, "node "+n.ID)
+			commands = []string{"eider certificate node --all --force"}
 		}
 	}
+
 	dir := filepath.Dir(f.CAFile)
 	for _, name := range config.Operators(dir) {
 		file, _ := config.OperatorFiles(dir, name)
 		if until, old := outdated(file); old && time.Now().Before(until) { // an expired certificate probably belongs to a former operator
-			who, then = append(who, "operator "+name), append(then, suggest.Command("eider certificate operator %v --force", name))
+			holders = append(holders, "operator "+name)
+			commands = append(commands, suggest.Command("eider certificate operator %v --force", name))
 		}
 	}
-	if len(who) == 0 {
+
+	if len(holders) == 0 {
 		return nil
 	}
 	return fmt.Errorf("certificates of an old CA, which nodes would no longer accept: %s; issue new ones first:\n%s",
-		strings.Join(who, ", "), strings.Join(then, "\n"))
+		strings.Join(holders, ", "), strings.Join(commands, "\n"))
 }

@@ -46,14 +46,23 @@ func (f *Store) locateHostFiles() {
 	dir := filepath.Dir(f.ConfigPath)
 	key, ofSetup := nodefiles.CAKeyFile(dir, f.CAFile)
 	caFile := nodefiles.Resolve(dir, f.CAFile)
-	isInstalled := f.Config.TLS() && cmdline.FileExists(caFile) && (ofSetup || nodefiles.SameFile(dir, nodefiles.ServiceDir))
-	if !isInstalled || (cmdline.FileExists(f.CAFile) && !nodefiles.SameFile(f.CAFile, caFile)) {
+	if !f.Config.TLS() || !cmdline.FileExists(caFile) {
 		return
 	}
+
+	isInstalled := ofSetup || nodefiles.SameFile(dir, nodefiles.ServiceDir)
+	if !isInstalled {
+		return
+	}
+	if cmdline.FileExists(f.CAFile) && !nodefiles.SameFile(f.CAFile, caFile) { // the working directory has another CA file
+		return
+	}
+
 	f.CAFile = caFile
 	for i := range f.Config.Nodes {
 		n := &f.Config.Nodes[i]
-		n.CertFile, n.KeyFile = nodefiles.Resolve(dir, n.CertFile), nodefiles.Resolve(dir, n.KeyFile)
+		n.CertFile = nodefiles.Resolve(dir, n.CertFile)
+		n.KeyFile = nodefiles.Resolve(dir, n.KeyFile)
 	}
 	if f.CAKey == "" {
 		f.CAKey = key

@@ -40,10 +40,12 @@ func describeCertificate(file string, cert *x509.Certificate) certificateInfo {
 		info.For = fmt.Sprintf("CA %q", cert.Subject.CommonName)
 		return info
 	}
+
 	name, err := pki.NameOf(cert)
 	info.For = name.String()
 	if err != nil {
-		info.For, info.Error = fmt.Sprintf("%q", cert.Subject.CommonName), err.Error()
+		info.For = fmt.Sprintf("%q", cert.Subject.CommonName)
+		info.Error = err.Error()
 	}
 	return info
 }
@@ -55,20 +57,9 @@ func showCertificates(c *cli.Context) error {
 		if err != nil {
 			return err
 		}
-		files = []string{s.CAFile}
-		own := nodefiles.NodeID(s.Config, cmdline.FileExists)
-		isHost := own != "" && !cmdline.FileExists(filepath.Join(filepath.Dir(s.CAFile), config.CAKeyName))
-		for _, n := range s.Config.Nodes {
-			if file := s.nodeCertFile(n); !isHost || n.ID == own || cmdline.FileExists(file) { // a host has only its own
-				files = append(files, file)
-			}
-		}
-		dir := filepath.Dir(s.CAFile)
-		for _, name := range config.Operators(dir) {
-			file, _ := config.OperatorFiles(dir, name)
-			files = append(files, file)
-		}
+		files = s.certificateFiles()
 	}
+
 	failed := false
 	for _, file := range files {
 		certs, err := pki.ReadCertificates(file)
@@ -77,6 +68,7 @@ func showCertificates(c *cli.Context) error {
 			output.Notice(c, "certificate show: %v", err)
 			continue
 		}
+
 		infos := make([]certificateInfo, len(certs))
 		for i, cert := range certs {
 			infos[i] = describeCertificate(file, cert)
@@ -86,10 +78,32 @@ func showCertificates(c *cli.Context) error {
 			return err
 		}
 	}
+
 	if failed {
 		return exit.QuietError{}
 	}
 	return nil
+}
+
+// certificateFiles returns the files of the CA, the nodes and the operators that this directory
+// should have.
+func (f *Store) certificateFiles() []string {
+	dir := filepath.Dir(f.CAFile)
+	files := []string{f.CAFile}
+
+	own := nodefiles.NodeID(f.Config, cmdline.FileExists)
+	isHost := own != "" && !cmdline.FileExists(filepath.Join(dir, config.CAKeyName))
+	for _, n := range f.Config.Nodes {
+		if file := f.nodeCertFile(n); !isHost || n.ID == own || cmdline.FileExists(file) { // a host has only its own
+			files = append(files, file)
+		}
+	}
+
+	for _, name := range config.Operators(dir) {
+		file, _ := config.OperatorFiles(dir, name)
+		files = append(files, file)
+	}
+	return files
 }
 
 func (i *certificateInfo) String() string {

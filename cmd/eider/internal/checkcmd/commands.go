@@ -55,29 +55,32 @@ func checkDataDir(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 1, 1, "DATA_DIR"); err != nil {
 		return err
 	}
+
 	dir := c.Args().First()
-	if info, err := os.Stat(dir); err != nil {
+	info, err := os.Stat(dir)
+	if err != nil {
 		return err
-	} else if !info.IsDir() {
+	}
+	if !info.IsDir() {
 		return cmdline.Errorf(c, "%s is a file; name the directory of data_dir in the configuration", dir)
 	}
-	v := dataDirReport{Dir: dir, OK: true}
-	var err error
-	if v.Files, err = node.CheckFolder(dir, c.String(option.RaftDir)); err != nil {
+
+	files, err := node.CheckFolder(dir, c.String(option.RaftDir))
+	if err != nil {
 		return err
 	}
-	bad := 0
-	for _, f := range v.Files {
+	damaged := 0
+	for _, f := range files {
 		if !f.OK {
-			bad++
+			damaged++
 		}
 	}
-	v.OK = bad == 0
-	if err := printDataDirReport(c, v); err != nil {
+
+	if err := printDataDirReport(c, dataDirReport{Dir: dir, OK: damaged == 0, Files: files}); err != nil {
 		return err
 	}
-	if bad > 0 {
-		return fmt.Errorf("%s: %s", dir, operator.Count(bad, "damaged or unusable file"))
+	if damaged > 0 {
+		return fmt.Errorf("%s: %s", dir, operator.Count(damaged, "damaged or unusable file"))
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/phrase"
 )
 
 // Commands for the health checks of POOL addresses. `eider check` lists them, too, unless it has a
@@ -111,10 +112,7 @@ func namesWithWeight(a *checks.Address) []string {
 // firstNames formats up to three names and the number of others.
 func firstNames(names []string) string {
 	const most = 3
-	if len(names) <= most {
-		return strings.Join(names, " ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], " "), len(names)-most)
+	return phrase.ListFirst(names, most, " ")
 }
 
 func poolCheckCommands() []*cli.Command {

@@ -68,16 +68,19 @@ func checkStoppable(status monitor.ClusterStatus, commit uint64, linkAge time.Du
 	if at < 0 || !status.Nodes[at].Voter || len(status.Nodes) == 1 {
 		return nil
 	}
-	self, leader := status.Nodes[at], status.Leader()
+
+	self := status.Nodes[at]
+	leader := status.Leader()
 	reachable := 1
 	var current []monitor.NodeStatus
 	var missing []string
 	for _, n := range status.Nodes {
 		isVoting := n.Voter && n.Role != monitor.RoleUnreachable
+		followsLeader := leader != "" && n.Leader == leader
 		switch {
 		case n.ID == self.ID:
 			continue
-		case isVoting && leader != "" && n.Leader == leader && n.Commit >= commit:
+		case isVoting && followsLeader && n.Commit >= commit:
 			current = append(current, n)
 		default:
 			missing = append(missing, n.ID)
@@ -86,6 +89,7 @@ func checkStoppable(status monitor.ClusterStatus, commit uint64, linkAge time.Du
 			reachable++
 		}
 	}
+
 	quorum := self.Voters/2 + 1
 	isQuorumLost := leader == "" && reachable < quorum
 	switch {

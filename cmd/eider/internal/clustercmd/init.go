@@ -74,38 +74,15 @@ func initCluster(c *cli.Context) error {
 
 // planCluster parses the command line. It writes nothing, so a usage error has no effect.
 func planCluster(c *cli.Context) (*newCluster, error) {
-	if len(c.StringSlice(option.Node)) == 0 {
-		return nil, cmdline.Errorf(c, "--node is missing; for example --node ns1=192.0.2.1")
-	}
-	var nodes []config.Node
-	for _, text := range c.StringSlice(option.Node) {
-		node, err := config.ParseInitialNode(text)
-		if err != nil {
-			return nil, cmdline.Errorf(c, "--node: %w", err)
-		}
-		nodes = append(nodes, node)
-	}
-	for _, text := range c.StringSlice(option.Witness) {
-		node, err := config.ParseInitialWitness(text)
-		if err != nil {
-			return nil, cmdline.Errorf(c, "--witness: %w", err)
-		}
-		nodes = append(nodes, node)
-	}
-	for _, text := range c.StringSlice("listen") {
-		id, address, _ := strings.Cut(text, "=")
-		i := slices.IndexFunc(nodes, func(n config.Node) bool { return n.ID == id })
-		if i < 0 {
-			return nil, cmdline.Errorf(c, "--listen: %q is not ID=ADDRESS of one of the nodes; for example ns1=10.0.0.5", text)
-		}
-		if err := nodes[i].ListenOn(address); err != nil {
-			return nil, cmdline.Errorf(c, "--listen: %w", err)
-		}
+	nodes, err := parseInitialNodes(c)
+	if err != nil {
+		return nil, err
 	}
 	text, conf, err := config.InitialConfig(c.String("cluster"), nodes)
 	if err != nil {
 		return nil, cmdline.Errorf(c, "%w", err)
 	}
+
 	n := &newCluster{
 		dir:           c.Args().First(),
 		configText:    text,
@@ -120,6 +97,7 @@ func planCluster(c *cli.Context) (*newCluster, error) {
 	if err := n.operator.Check(); err != nil {
 		return nil, cmdline.Errorf(c, "%w", err)
 	}
+
 	if n.dir == "" {
 		n.dir = "."
 	}
@@ -131,6 +109,42 @@ func planCluster(c *cli.Context) (*newCluster, error) {
 		conf.Nodes[i].CertFile, conf.Nodes[i].KeyFile = config.NodeFiles(filepath.Dir(n.CAFile), conf.Nodes[i].ID)
 	}
 	return n, nil
+}
+
+// parseInitialNodes returns the nodes that --node, --witness and --listen describe.
+func parseInitialNodes(c *cli.Context) ([]config.Node, error) {
+	if len(c.StringSlice(option.Node)) == 0 {
+		return nil, cmdline.Errorf(c, "--node is missing; for example --node ns1=192.0.2.1")
+	}
+
+	var nodes []config.Node
+	for _, text := range c.StringSlice(option.Node) {
+		node, err := config.ParseInitialNode(text)
+		if err != nil {
+			return nil, cmdline.Errorf(c, "--node: %w", err)
+		}
+		nodes = append(nodes, node)
+	}
+
+	for _, text := range c.StringSlice(option.Witness) {
+		node, err := config.ParseInitialWitness(text)
+		if err != nil {
+			return nil, cmdline.Errorf(c, "--witness: %w", err)
+		}
+		nodes = append(nodes, node)
+	}
+
+	for _, text := range c.StringSlice("listen") {
+		id, address, _ := strings.Cut(text, "=")
+		i := slices.IndexFunc(nodes, func(n config.Node) bool { return n.ID == id })
+		if i < 0 {
+			return nil, cmdline.Errorf(c, "--listen: %q is not ID=ADDRESS of one of the nodes; for example ns1=10.0.0.5", text)
+		}
+		if err := nodes[i].ListenOn(address); err != nil {
+			return nil, cmdline.Errorf(c, "--listen: %w", err)
+		}
+	}
+	return nodes, nil
 }
 
 func (n *newCluster) secretFile() string { return filepath.Join(n.dir, config.SecretFileName) }
@@ -185,6 +199,7 @@ func (n *newCluster) writeFiles(c *cli.Context) error {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return err
 	}
+
 	if n.hasNewCA {
 		if err := n.ca.WriteKey(n.CAKey); err != nil {
 			return err
@@ -196,6 +211,7 @@ func (n *newCluster) writeFiles(c *cli.Context) error {
 		return err
 	}
 	output.Written(c, n.CAFile, "ca", "", "created %s: the CA certificate, for every node", n.CAFile)
+
 	for _, node := range n.Config.Nodes {
 		file, err := n.IssueNode(n.ca, node, time.Until(n.ca.Cert.NotAfter), false)
 		if err != nil {
@@ -203,23 +219,26 @@ func (n *newCluster) writeFiles(c *cli.Context) error {
 		}
 		output.Written(c, file, "node", node.ID, "created %s and its key: node %s", file, node.ID)
 	}
+
 	cert, key := config.OperatorFiles(filepath.Dir(n.CAFile), n.operator.ID)
 	if err := certcmd.Issue(n.ca, n.operator, nil, cert, key, pki.DefaultOperatorLife, false); err != nil {
 		return err
 	}
 	output.Written(c, cert, "operator", n.operator.ID, "created %s and its key: operator %s, valid for %d days",
 		cert, n.operator.ID, int(pki.DefaultOperatorLife/(24*time.Hour)))
-	seal := access.Init
+
+	createSecret := access.Init
 	from := ""
 	if n.oldSecretFile != "" {
-		seal = func(path string) error { return access.InitFrom(path, n.oldSecretFile) }
+		createSecret = func(path string) error { return access.InitFrom(path, n.oldSecretFile) }
 		from = ", copied from " + n.oldSecretFile
 	}
-	if err := seal(n.secretFile()); err != nil {
+	if err := createSecret(n.secretFile()); err != nil {
 		return err
 	}
 	output.Written(c, n.secretFile(), "secret", "", "created %s: the secret that encrypts TSIG and DNSSEC keys%s; every node needs it",
 		n.secretFile(), from)
+
 	if err := newfile.Create(n.ConfigPath, n.configText, 0o644); err != nil {
 		return err
 	}
@@ -233,6 +252,7 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 	if n.dir != "." {
 		fmt.Fprintf(&next, "  %s\n", suggest.Command("cd %v", n.dir))
 	}
+
 	first := n.Config.Nodes[slices.IndexFunc(n.Config.Nodes, func(node config.Node) bool { return !node.Witness })]
 	for _, node := range n.Config.Nodes {
 		host, _, _ := net.SplitHostPort(node.RaftLoc)
@@ -244,6 +264,7 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 		fmt.Fprintf(&next, "  %s | ssh %s sudo eider setup --files -\n",
 			suggest.Command("eider cluster files %v", node.ID), suggest.Word(host))
 	}
+
 	n.printContextSteps(&next)
 	fmt.Fprintf(&next, "  eider cluster wait --all --timeout 60s\n")
 	if n.oldSecretFile != "" {
@@ -252,17 +273,20 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 			"only if all nodes have lost their data and the list is empty, continue with `eider restore FILE`", next.String())
 		return
 	}
+
 	fmt.Fprintf(&next, "  %s\n  eider record add www.example.org A 192.0.2.10\n",
 		suggest.Command("eider zone create example.org %v", nameServerFlags(n.Config.Nodes)))
 	host, port := publicQueryAddress(first)
 	fmt.Fprintf(&next, "  dig @%s -p %s www.example.org A\n", host, port)
 	output.Message(c, "\nnext:\n%s", strings.TrimSuffix(next.String(), "\n"))
+
 	if len(n.Config.Nodes)%2 == 0 {
 		output.Line(c, "\n%s", n.Config.Warnings()[0])
 	}
 	if len(n.Config.Nodes) == 2 {
 		output.Line(c, "if either of two voters fails, changes stop; the third voter can be a witness on a small host: --witness ID=HOST")
 	}
+
 	var keyFlag suggest.Options
 	if !n.hasNewCA {
 		keyFlag = suggest.Options(suggest.Command("--ca-key=%v", n.CAKey))
@@ -273,10 +297,11 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 // printContextSteps prints the commands that create and select a context for the cluster. They replace
 // an existing context only if it has the same addresses.
 func (n *newCluster) printContextSteps(w io.Writer) {
-	var addresses, variables []string
+	var addresses []string
 	for _, node := range n.Config.Nodes {
 		addresses = append(addresses, node.OperatorLoc)
 	}
+
 	name := n.Config.Cluster
 	force := suggest.Options("")
 	if f, err := contexts.Load(); err == nil {
@@ -287,6 +312,8 @@ func (n *newCluster) printContextSteps(w io.Writer) {
 			force = "--force"
 		}
 	}
+
+	var variables []string
 	for _, variable := range []string{
 		option.ContextVariable, option.SocketVariable, option.CAVariable, option.CertVariable,
 		option.TokenFileVariable, option.TokenVariable,
@@ -298,6 +325,7 @@ func (n *newCluster) printContextSteps(w io.Writer) {
 	if len(variables) > 0 { // they would take precedence
 		fmt.Fprintf(w, "  unset %s\n", strings.Join(variables, " "))
 	}
+
 	cert, _ := config.OperatorFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), n.operator.ID)
 	fmt.Fprintf(w, "  %s\n",
 		suggest.Command("eider context add %v %v --ca=%v --cert=%v %v", name, addresses, config.InitialCAFile, cert, force))

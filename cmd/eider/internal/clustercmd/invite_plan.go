@@ -53,20 +53,25 @@ func planInvitations(
 	if members.Cluster != issuer.Config.Cluster {
 		return nil, fmt.Errorf("connected to cluster %q, but the configuration belongs to %q", members.Cluster, issuer.Config.Cluster)
 	}
+
 	p := &invitationPlan{c: c, issuer: issuer, expected: members.Nodes}
 	p.members = slices.DeleteFunc(slices.Clone(members.Nodes), func(m cluster.Member) bool { return !m.In })
 	if p.status, err = node.Cluster(ctx); err != nil {
 		return nil, err
 	}
+
 	self, status := p.find(p.status.Asked)
-	if secret := status.Conditions.Secret; issuer.Config.NoBootstrap && secret.Remembered > 0 {
+	secret := status.Conditions.Secret
+	if issuer.Config.NoBootstrap && secret.Remembered > 0 {
 		return nil, fmt.Errorf("the secret_file of node %s is wrong, and must not spread; see `eider cluster health`", self.ID)
-	} else if secret.Unusable > 0 {
+	}
+	if secret.Unusable > 0 {
 		output.Warning(c, "the secret_file of node %s does not decrypt all keys; see `eider cluster health`", self.ID)
 	}
 	if !status.Rekey.TrustsOldCAs() {
 		issuer.Bundle.Transitional = nil
 	}
+
 	for _, arg := range args {
 		next, err := p.parseInvitee(arg)
 		if err != nil {
@@ -79,6 +84,7 @@ func planInvitations(
 			return nil, fmt.Errorf("other hosts cannot reach node %s at %s; first give it another address: %s",
 				self.ID, self.Address, suggest.Command("eider setup %v=ADDRESS --replace-config", self.ID))
 		}
+
 		p.invitees = append(p.invitees, next)
 		if _, err := p.configure(next); err != nil {
 			return nil, cmdline.Errorf(c, "%w", err)
@@ -270,12 +276,16 @@ func (p *invitationPlan) offer(in invitee, token invitation.Token) (invitation.O
 	if err := p.issuer.Complete(files, in.votes && !in.NoCAKey); err != nil {
 		return invitation.Offer{}, err
 	}
+
 	var archive bytes.Buffer
 	if err := files.WriteArchive(&archive); err != nil {
 		return invitation.Offer{}, err
 	}
+
 	offer := token.Offer(in.Terms, archive.Bytes())
-	offer.Lifetime, offer.Config, offer.Certificate = p.lifetime(), files.ConfigText, files.Certificate().Raw
+	offer.Lifetime = p.lifetime()
+	offer.Config = files.ConfigText
+	offer.Certificate = files.Certificate().Raw
 	_, inviter := p.find(p.status.Asked)
 	offer.Secrets = append(files.FurtherSecrets(), inviter.SecretID)
 	for _, ca := range p.issuer.Bundle.All() {

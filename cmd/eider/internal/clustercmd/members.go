@@ -118,7 +118,11 @@ var nodeIDArg = cmdline.OneArg("the ID of a node")
 
 func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: id, Vote: !c.Bool("non-voter")}
-	isMember := func(m cluster.Member) bool { return m.ID == id && m.In && (op.Vote || !m.Voter) }
+	isMember := func(m cluster.Member) bool {
+		needsNoDemotion := op.Vote || !m.Voter
+		return m.ID == id && m.In && needsNoDemotion
+	}
+
 	before, err := node.Members(ctx)
 	var missing memberCondition
 	switch {
@@ -127,6 +131,7 @@ func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id strin
 	case err == nil && slices.ContainsFunc(before.Nodes, isMember):
 		return output.Unchanged(c, "node "+id+" is already a member; if its disk was lost, restart it with an empty data directory")
 	}
+
 	if err := changeMembers(ctx, c, node, op, missing); err != nil {
 		return err
 	}
@@ -235,7 +240,9 @@ func parseLeavingNode(c *cli.Context) (id string, err error) {
 	if err := cmdline.CheckArgs(c, 0, 1, "at most the ID of the connected node, which leaves"); err != nil {
 		return "", err
 	}
-	if c.NArg() == 0 && !c.IsSet("node") && !c.IsSet("socket") && !c.IsSet("data-dir") {
+
+	selectsNode := c.IsSet("node") || c.IsSet("socket") || c.IsSet("data-dir")
+	if c.NArg() == 0 && !selectsNode {
 		return "", cmdline.Errorf(c, "select the node that leaves by its ID, or with -n, -d or --socket")
 	}
 	return c.Args().First(), nil

@@ -178,7 +178,10 @@ func (r *rekey) say(format string, a ...any) {
 func (r *rekey) hasFilesOf(state *client.Rekey) bool {
 	isConfirmed := r.bundle.NextSecret == state.Secret || (r.bundle.Transitional == nil && state.TrustEnded)
 	_, err := pki.LoadCA(r.files.CAFile, r.files.CAKey)
-	return isConfirmed && err == nil && pki.CAID(r.bundle.CAs[0]) == state.CA && cmdline.FileExists(r.secretFile+"."+state.Secret)
+	if !isConfirmed || err != nil {
+		return false
+	}
+	return pki.CAID(r.bundle.CAs[0]) == state.CA && cmdline.FileExists(r.secretFile+"."+state.Secret)
 }
 
 // lacking returns the other members that do not respond with the files of a rekey.
@@ -195,32 +198,38 @@ func (r *rekey) start() error {
 	stolen := cmdline.SplitLists(r.c.StringSlice("stolen"))
 	state := r.self.Rekey
 	mayHaveNewFiles := func(id string) bool { return !slices.Contains(state.Stolen, id) || r.isMember(id) }
-	isResumed := state.IsUnfinished() && !state.MustStartOver() && r.hasFilesOf(state) && !slices.ContainsFunc(stolen, mayHaveNewFiles)
+	isResumable := state.IsUnfinished() && !state.MustStartOver() && r.hasFilesOf(state)
+	isResumed := isResumable && !slices.ContainsFunc(stolen, mayHaveNewFiles)
+
 	var inherited []string
 	if state.MustStartOver() { // a thief can name any node there, and must not block all hosts that way
 		inherited = slices.Clone(state.NewlyStolen)
 		stolen = append(stolen, slices.DeleteFunc(slices.Clone(inherited), func(id string) bool { return id == r.self.ID })...)
 	}
 	stolen = slices.Compact(slices.Sorted(slices.Values(stolen)))
+
 	if err := r.lockOut(stolen, isResumed); err != nil {
 		return err
 	}
 	r.warnOperators()
-	if !isResumed {
-		if state.IsUnfinished() {
-			output.Warning(r.c, "the unfinished rekey of node %s starts over; all hosts need the new commands", state.Host)
-			inherited = append(inherited, state.Stolen...)
-		}
-		all := slices.Compact(slices.Sorted(slices.Values(append(inherited, stolen...))))
-		state = &client.Rekey{Host: r.self.ID, Started: time.Now().UTC(), Stolen: all}
-		if err := r.do("cancel all invitations", r.cancelInvitations); err != nil {
-			return err
-		}
-		if err := r.do("create a CA and a secret", func(ctx context.Context) error { return r.create(ctx, state) }); err != nil {
-			return err
-		}
+	if isResumed {
+		return r.inviteMembers(state, stolen)
 	}
-	return r.inviteMembers(state, stolen)
+
+	if state.IsUnfinished() {
+		output.Warning(r.c, "the unfinished rekey of node %s starts over; all hosts need the new commands", state.Host)
+		inherited = append(inherited, state.Stolen...)
+	}
+	allStolen := slices.Compact(slices.Sorted(slices.Values(append(inherited, stolen...))))
+	next := &client.Rekey{Host: r.self.ID, Started: time.Now().UTC(), Stolen: allStolen}
+
+	if err := r.do("cancel all invitations", r.cancelInvitations); err != nil {
+		return err
+	}
+	if err := r.do("create a CA and a secret", func(ctx context.Context) error { return r.create(ctx, next) }); err != nil {
+		return err
+	}
+	return r.inviteMembers(next, stolen)
 }
 
 func (r *rekey) isMember(id string) bool {
@@ -317,7 +326,13 @@ func (r *rekey) revoke(ctx context.Context, id string) error {
 func (r *rekey) takeLeadership(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, connect.ProbeTimeout)
 	defer cancel()
-	if own, err := r.node.Status(ctx); err == nil && own.Voter && own.Leader != "" && own.Leader != own.ID {
+
+	own, err := r.node.Status(ctx)
+	if err != nil {
+		return
+	}
+	otherNodeLeads := own.Leader != "" && own.Leader != own.ID
+	if own.Voter && otherNodeLeads {
 		_ = r.node.TransferLeadership(ctx, own.ID)
 	}
 }

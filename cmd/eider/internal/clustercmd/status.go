@@ -60,9 +60,11 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 	for _, n := range r.Nodes {
 		row := []string{n.ID, "not responding", "-", "-", cmp.Or(strings.Join(n.PublicAddrs, ","), strings.Join(n.QueryAddrs, ","), "-")}
 		if n.Role != monitor.RoleUnreachable {
-			up = up + 1
-			queries = queries + n.QueriesPerSecond
-			row[1], row[2], row[3] = describeNode(&n), fmt.Sprint(n.Zones), fmt.Sprintf("%.0f", n.QueriesPerSecond)
+			up++
+			queries += n.QueriesPerSecond
+			row[1] = describeNode(&n)
+			row[2] = fmt.Sprint(n.Zones)
+			row[3] = fmt.Sprintf("%.0f", n.QueriesPerSecond)
 		}
 		if n.ID == r.Asked {
 			zones = n.Zones
@@ -74,6 +76,17 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 		}
 		rows = append(rows, row)
 	}
+
+	const layout = "nodes        %d of %d up, %s\nzones        %d\nqueries      %.0f per second\n" +
+		"last backup  %s\nalerts       %s\n\n%s\n\n%s"
+	problems := output.WithTarget(c, r.describeCauses())
+	text := fmt.Sprintf(layout, up, len(r.Nodes), describeLeader(r.Leader()), zones, queries, backup, describeAlerts(alerts),
+		output.Table(rows, width), problems)
+	return output.Wrap(text, width)
+}
+
+// describeCauses returns a line for the first problem of each group, and counts the others.
+func (r statusReport) describeCauses() string {
 	var causes []string
 	isShown := map[string]bool{}
 	for _, p := range r.Problems {
@@ -82,13 +95,11 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 			isShown[p.Group] = p.Group != ""
 		}
 	}
+
 	if effects := len(r.Problems) - len(causes); effects > 0 {
 		causes = append(causes, "`eider cluster health` also lists "+operator.Count(effects, "related problem"))
 	}
-	const layout = "nodes        %d of %d up, %s\nzones        %d\nqueries      %.0f per second\n" +
-		"last backup  %s\nalerts       %s\n\n%s\n\n%s"
-	return output.Wrap(fmt.Sprintf(layout, up, len(r.Nodes), describeLeader(r.Leader()), zones, queries, backup, describeAlerts(alerts),
-		output.Table(rows, width), output.WithTarget(c, cmp.Or(strings.Join(causes, "\n"), "OK: no problems"))), width)
+	return cmp.Or(strings.Join(causes, "\n"), "OK: no problems")
 }
 
 // describeAlerts returns whether alerts are set up, in a few words.

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -49,13 +50,11 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	if lacking == nil {
 		return nil
 	}
-	more := ""
-	if n := len(lacking) - maxListedSecondaries; n > 0 {
-		lacking = lacking[:maxListedSecondaries]
-		more = fmt.Sprintf(", and %d more", n)
-	}
+
+	listed := lacking[:min(len(lacking), maxListedSecondaries)]
+	more := phrase.AndMore(", ", len(lacking)-len(listed))
 	return errors.New("the change succeeded, but some secondaries are still behind after " + c.Duration("wait").String() +
-		": " + strings.Join(lacking, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")
+		": " + strings.Join(listed, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")
 }
 
 // maxListedSecondaries is the maximum number of secondaries in an error.

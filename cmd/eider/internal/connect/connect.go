@@ -75,6 +75,7 @@ func ParseTarget(c *cli.Context) (*Target, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t := &Target{credentials: given, NodeID: c.String(option.Node)}
 	chosen, err := chooseContext(c, given)
 	switch {
@@ -84,18 +85,23 @@ func ParseTarget(c *cli.Context) (*Target, error) {
 		if err := chosen.checkOneNode(c); err != nil {
 			return nil, err
 		}
-		t.context, t.Addresses, t.credentials = chosen, chosen.addresses(c), chosen.complete(given)
+		t.context = chosen
+		t.Addresses = chosen.addresses(c)
+		t.credentials = chosen.complete(given)
 	default:
 		if t.Addresses, err = NodeAddresses(c, given.isRemote()); err != nil {
 			return nil, err
 		}
-		if c.IsSet("socket") || c.IsSet(option.DataDir) || c.IsSet(option.Config) || cmdline.FileExists(option.DefaultConfig) {
+
+		isSelectedByFlag := c.IsSet("socket") || c.IsSet(option.DataDir) || c.IsSet(option.Config)
+		if isSelectedByFlag || cmdline.FileExists(option.DefaultConfig) {
 			t.NodeID = "" // these have selected the node
 		}
-		if !c.IsSet("socket") && !c.IsSet(option.DataDir) && !c.IsSet(option.Config) && os.Getenv(option.SocketVariable) == "" {
+		if !isSelectedByFlag && os.Getenv(option.SocketVariable) == "" {
 			t.moreHint = overriddenContextHint()
 		}
 	}
+
 	t.open, err = t.credentials.clientFactory(c)
 	return t, err
 }
@@ -125,6 +131,7 @@ func (t *Target) Connect(c *cli.Context) (*client.Client, error) {
 			return nil, err
 		}
 	}
+
 	start := time.Now()
 	found := t.selectNode(c.Context, nodes)
 	for i, err := range found.Errors {
@@ -132,12 +139,15 @@ func (t *Target) Connect(c *cli.Context) (*client.Client, error) {
 			t.distrusted = t.Addresses[i].Addr
 		}
 	}
-	if found.Node != nil && t.NodeID == "" && len(nodes) > 1 && t.isRemoteCluster() {
+
+	hasAlternatives := t.NodeID == "" && len(nodes) > 1
+	if found.Node != nil && hasAlternatives && t.isRemoteCluster() {
 		if time.Since(start) >= slowSelection {
 			defer t.context.startWith(c, slices.Index(nodes, found.Node)) // once the node has caught up
 		}
 		return found.WithFailover(c.Context, nodes), nil
 	}
+
 	for _, node := range nodes {
 		if node != found.Node {
 			node.Close()

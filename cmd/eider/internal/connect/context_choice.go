@@ -64,14 +64,24 @@ func loadContexts(name string) (*contexts.File, error) {
 	if err != nil || os.Getenv(contexts.FileVariable) != "" || !cmdline.IsFile(sudoContextsPath()) {
 		return own, err
 	}
-	data, _ := os.ReadDir(ServiceDir) // the package leaves it empty
-	if _, ok := own.Contexts[cmp.Or(name, own.Current)]; ok || (name == "" && (len(data) > 0 || len(serviceAddresses()) > 0)) {
+
+	if _, ok := own.Contexts[cmp.Or(name, own.Current)]; ok {
 		return own, nil
 	}
+	if name == "" && hasLocalService() {
+		return own, nil
+	}
+
 	if err := os.Setenv(contexts.FileVariable, sudoContextsPath()); err != nil { // it also selects the caller's revocations
 		return nil, err
 	}
 	return contexts.Load()
+}
+
+// hasLocalService reports whether the service of this host has data or an admin socket.
+func hasLocalService() bool {
+	data, _ := os.ReadDir(ServiceDir) // the package leaves it empty
+	return len(data) > 0 || len(serviceAddresses()) > 0
 }
 
 // sudoContextsPath returns the default file with the contexts of the user who ran sudo, or "".

@@ -55,10 +55,16 @@ func flagOrVariable(c *cli.Context, flag, variable string, useVariable bool) str
 func credentialFiles(c *cli.Context) (cert, key, token string) {
 	cert = flagOrVariable(c, "cert", option.CertVariable, c.String("token-file") == "")
 	token = flagOrVariable(c, "token-file", option.TokenFileVariable, c.String("cert") == "")
-	otherCert := os.Getenv(option.CertVariable) // the key in the environment belongs to it
-	key = flagOrVariable(c, "cert-key", option.CertKeyVariable,
-		cert != "" && (otherCert == "" || otherCert == cert || sameFile(otherCert, cert)))
+
+	key = flagOrVariable(c, "cert-key", option.CertKeyVariable, cert != "" && mayUseKeyVariable(cert))
 	return cert, key, token
+}
+
+// mayUseKeyVariable reports whether the key in the environment can belong to cert. If the
+// environment also names a certificate, the key belongs to that one.
+func mayUseKeyVariable(cert string) bool {
+	other := os.Getenv(option.CertVariable)
+	return other == "" || other == cert || sameFile(other, cert)
 }
 
 // ParseCredentials reads the credentials that the flags or the environment refer to.
@@ -149,7 +155,8 @@ func (p Credentials) checkValidity() error {
 
 // isRemote reports whether to connect to nodes over the network.
 func (p Credentials) isRemote() bool {
-	return p.CA != "" || p.Cert != "" || (p.Token != "" && !p.isTokenOfVariable)
+	hasExplicitToken := p.Token != "" && !p.isTokenOfVariable
+	return p.CA != "" || p.Cert != "" || hasExplicitToken
 }
 
 // clientFactory returns a function that creates a client for an address.
@@ -189,21 +196,25 @@ func (p Credentials) trustedCA(c *cli.Context) (ca, cluster string, err error) {
 	if p.ofContext {
 		return p.CA, "", nil
 	}
+
 	path := c.String(option.Config)
 	if path == "" {
 		path = option.DefaultConfig
 	}
 	conf, err := config.Load(path)
+	isImplicit := !c.IsSet(option.Config)
+	isDispensable := p.CA != "" || errors.Is(err, fs.ErrNotExist)
 	switch {
 	case err == nil && p.CA == "":
 		p.CA = conf.CAFile
-	case err == nil && !c.IsSet(option.Config) && !sameFile(conf.CAFile, p.CA):
+	case err == nil && isImplicit && !sameFile(conf.CAFile, p.CA):
 		conf = nil
-	case err != nil && !c.IsSet(option.Config) && (p.CA != "" || errors.Is(err, fs.ErrNotExist)):
+	case err != nil && isImplicit && isDispensable:
 		conf = nil
 	case err != nil:
 		return "", "", err
 	}
+
 	if p.CA == "" {
 		return "", "", ErrNoCA
 	}

@@ -25,9 +25,12 @@ func WithoutContextNotice(ctx context.Context) context.Context {
 func printTargetNotices(c *cli.Context, t *Target, node *client.Client) {
 	warnIgnoredReason(c, node)
 	warnExpiringCertificate(c, node)
-	if node != nil && t.context != nil && t.context.isImplicit && c.Context.Value(noContextNoticeKey{}) == nil {
+
+	usesImplicitContext := t.context != nil && t.context.isImplicit
+	if node != nil && usesImplicitContext && c.Context.Value(noContextNoticeKey{}) == nil {
 		output.NoticeOnce(c, "using context "+t.context.name)
 	}
+
 	if !hasTokenVariable(c) {
 		return
 	}

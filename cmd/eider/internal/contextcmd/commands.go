@@ -131,8 +131,11 @@ func parseOperatorAddress(text string) (addr string, ok bool) {
 		host = strings.Trim(text, "[]")
 		port = defaultOperatorPort
 	}
+
 	number, err := strconv.ParseUint(port, 10, 16)
-	return net.JoinHostPort(host, port), err == nil && number > 0 && host != "" && !strings.ContainsAny(host, "/,= ")
+	isValidPort := err == nil && number > 0
+	isValidHost := host != "" && !strings.ContainsAny(host, "/,= ")
+	return net.JoinHostPort(host, port), isValidPort && isValidHost
 }
 
 func useContext(c *cli.Context, f *contexts.File) error {

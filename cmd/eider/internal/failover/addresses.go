@@ -125,12 +125,14 @@ func without(addrs, omitted []netip.Addr) []netip.Addr {
 func (at *Addresses) ChangeTo(wanted []netip.Addr) (c record.Change) {
 	wanted = at.withoutOthers(wanted)
 	for _, set := range at.rrsets {
-		add := record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL, Owner: at.Name, Type: set.t, TTL: at.maxTTL}
-		add.Data = rdataOf(set.t, wanted, without(at.Owned, at.adopted))
+		add := record.AddOp("", at.Name, set.t, at.maxTTL)
 		if set.ttl > at.maxTTL && !set.isTTLFixed {
-			add.Flags, add.Data = 0, rdataOf(set.t, wanted, nil)
+			add.Data = rdataOf(set.t, wanted, nil)
+		} else {
+			add.Flags = record.OpKeepTTL
+			add.Data = rdataOf(set.t, wanted, without(at.Owned, at.adopted))
 		}
-		remove := record.Op{Kind: record.OpRemove, Owner: at.Name, Type: set.t, Data: rdataOf(set.t, at.Owned, wanted)}
+		remove := record.RemoveOp("", at.Name, set.t, rdataOf(set.t, at.Owned, wanted)...)
 
 		for _, op := range [...]record.Op{add, remove} {
 			if len(op.Data) > 0 {

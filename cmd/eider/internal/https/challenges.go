@@ -57,10 +57,10 @@ func (c *challenges) Add(ctx context.Context, name, value string) error {
 	if err != nil || !slices.Contains(c.names, name) {
 		return fmt.Errorf("the CA has sent a challenge for %q, which was not ordered", name)
 	}
-	change := record.Change{Reason: "ACME challenge of node " + c.ID, Ops: []record.Op{{
-		Kind: record.OpAdd, Flags: record.OpKeepTTL, Owner: at, Type: record.TypeTXT,
-		Data: [][]byte{append([]byte{byte(len(value))}, value...)},
-	}}}
+
+	rdata := append([]byte{byte(len(value))}, value...)
+	add := record.AddOp("", at, record.TypeTXT, 0, rdata).WithFlags(record.OpKeepTTL)
+	change := record.Change{Reason: "ACME challenge of node " + c.ID, Ops: []record.Op{add}}
 	change.SetWriter(record.Writer{ID: c.owner(), Lease: uint32(challengeLease / time.Second)})
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -111,7 +111,7 @@ func (c *challenges) removals() (ops []record.Op) {
 		}
 		if zone, ok := v.ZoneOf(at); ok {
 			for _, data := range v.ClaimsOf(zone.Apex, at, record.TypeTXT).OwnedBy(c.owner()) {
-				ops = append(ops, record.Op{Kind: record.OpRemove, Owner: at, Type: record.TypeTXT, Data: [][]byte{bytes.Clone(data)}})
+				ops = append(ops, record.RemoveOp("", at, record.TypeTXT, bytes.Clone(data)))
 			}
 		}
 	}

@@ -37,6 +37,7 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 		}
 		next.revision = strconv.FormatUint(max(v.Index(), old.revisionNumber()+1), 10)
 	}
+
 	set := map[string]string{}
 	unset := []string{}
 	for key, field := range next.fields() {
@@ -54,6 +55,7 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 			return plan, err
 		}
 	}
+
 	previous := namesExcept(stored[previousKey]+","+old.name, next.name)
 	if len(previous) > 0 && old.directory != "" && next.directory != "" {
 		set[previousKey] = strings.Join(previous, ",")
@@ -63,6 +65,7 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 			unset = append(unset, previousKey)
 		}
 	}
+
 	slices.Sort(unset)
 	if plan.Change, err = clusterconfig.Change(v, set, unset); err != nil {
 		return plan, err
@@ -70,12 +73,15 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 	if in == nil {
 		return plan, nil
 	}
+
 	plan.Result.Revision = next.revisionNumber()
 	plan.Result.Name = next.name
-	if next.eabID == old.eabID && next.directory == old.directory && in.EABKey != "" && !s.isStoredKey(v, in.EABKey) {
+	hasSameBinding := next.eabID == old.eabID && next.directory == old.directory
+	if hasSameBinding && in.EABKey != "" && !s.isStoredKey(v, in.EABKey) {
 		// A CA checks the key only when it creates an account, which may use up the binding.
 		defer func() { plan.Result.Warning = strings.TrimSuffix(untestedKey+"; "+plan.Result.Warning, "; ") }()
 	}
+
 	unchanged := old
 	unchanged.revision = next.revision
 	unchanged.allow = next.allow
@@ -83,8 +89,10 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 	if onlyAllow && in.Name == "" {
 		return plan, nil
 	}
+
 	unchanged.serve = next.serve
-	onlyReduces := next == unchanged && (in.Serve == serveNone || (in.Serve == serveDynDNS && old.serve != serveNone))
+	servesLess := in.Serve == serveNone || (in.Serve == serveDynDNS && old.serve != serveNone)
+	onlyReduces := next == unchanged && servesLess
 	if err := s.checkCertificates(ctx, v, &next); err != nil {
 		if onlyReduces || (onlyAllow && next.allow != old.allow) {
 			plan.Result.Warning = err.Error()
@@ -92,6 +100,7 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 		}
 		return plan, err
 	}
+
 	s.planAddresses(v, &plan)
 	if next.directory != "" {
 		plan.Result.Warning = withACLWarning(plan.Result.Warning, s.QueryACL())
@@ -152,7 +161,8 @@ func (s *Service) planAddresses(v view.Reader, plan *endpoint.HTTPSPlan) {
 			suggest.Command("eider record add %v A ADDRESS", name+"."))
 	default:
 		change := at.ChangeTo(public)
-		plan.Change.Pre, plan.Change.Ops = append(plan.Change.Pre, change.Pre...), append(plan.Change.Ops, change.Ops...)
+		plan.Change.Pre = append(plan.Change.Pre, change.Pre...)
+		plan.Change.Ops = append(plan.Change.Ops, change.Ops...)
 		for _, addr := range public {
 			plan.Result.Addresses = append(plan.Result.Addresses, addr.String())
 		}

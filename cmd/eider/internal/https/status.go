@@ -57,11 +57,13 @@ func (s *Service) Status() (st monitor.HTTPSStatus) {
 		st.DNSLacksCertificate = s.IsNeededForDNS && !s.wanted.Load().isEnabled()
 		return st
 	}
+
 	st = monitor.HTTPSStatus{
 		Revision: state.revisionNumber(), Name: state.name, Serve: state.serve, Port: state.port, Allow: state.allow,
 		Directory: state.directory, ClusterCA: state.directory == "", ListenError: state.listenError,
 		UsesFile: s.FileCertificate != nil && state.serve != serveNone, NameLacksAddress: state.lacksAddress, FullListeners: full,
 	}
+
 	isRequested := true
 	name := state.name
 	if state.manager != nil {
@@ -79,6 +81,7 @@ func (s *Service) Status() (st monitor.HTTPSStatus) {
 			isRequested = false
 			st.OrderError = state.nameError
 		}
+
 		isCertified := func(name string) bool {
 			return order.Certificate != nil && order.Certificate.Leaf.VerifyHostname(name) == nil
 		}
@@ -91,6 +94,7 @@ func (s *Service) Status() (st monitor.HTTPSStatus) {
 			isRequested = isRequested && s.Now().Before(st.Expires)
 		}
 	}
+
 	pair, err := s.listenerCertificate(nil)
 	if err != nil {
 		if state.manager == nil || st.UsesFile {
@@ -104,7 +108,9 @@ func (s *Service) Status() (st monitor.HTTPSStatus) {
 		}
 		st.FileLacksName = st.UsesFile
 	}
-	st.Ready = isRequested && st.ListenError == "" && (state.isListening || state.serve == serveNone)
+
+	isServing := state.isListening || state.serve == serveNone
+	st.Ready = isRequested && st.ListenError == "" && isServing
 	if host := certifiedHost(pair.Leaf, name); host != "" && state.isListening && s.Now().Before(pair.Leaf.NotAfter) {
 		st.URL = "https://" + strings.TrimSuffix(net.JoinHostPort(host, state.port), ":"+defaultPort)
 	}

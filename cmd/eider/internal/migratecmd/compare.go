@@ -90,17 +90,20 @@ func compareOptions(c *cli.Context) (o compare.Options, err error) {
 	o = compare.Options{Rate: c.Int("rate"), Timeout: c.Duration("timeout"), Settle: c.Duration("settle")}
 	for i, to := range []*string{&o.Old, &o.New} {
 		text, marked := strings.CutPrefix(c.Args().Get(i), "@")
-		_, noFile := os.Stat(text)
-		if text == "" || strings.ContainsAny(text, "/ ") || (!marked && noFile == nil) {
+		_, statErr := os.Stat(text)
+		isFile := !marked && statErr == nil
+		if text == "" || strings.ContainsAny(text, "/ ") || isFile {
 			return o, cmdline.Errorf(c, "invalid nameserver %q; expected @HOST or @HOST:PORT twice, then files", c.Args().Get(i))
 		}
 		*to = cmdline.ServerAddress(text)
 	}
+
 	if text := c.String("from"); text != "" {
 		if o.From, err = netip.ParseAddr(text); err != nil {
 			return o, cmdline.Errorf(c, "--from: invalid address %q; for example 10.0.0.5", text)
 		}
 	}
+
 	switch {
 	case o.Old == o.New:
 		return o, cmdline.Errorf(c, "both nameservers are %s", o.Old)

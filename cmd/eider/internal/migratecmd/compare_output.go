@@ -48,25 +48,27 @@ func printComparison(w io.Writer, s compare.Summary, left *questions.Skipped, al
 	if _, err := fmt.Fprintln(w, text); err != nil {
 		return err
 	}
-	own := false
+
+	hasIgnoredHeading := false
 	for _, g := range s.Groups {
 		if !g.Counts {
-			if !own {
+			if !hasIgnoredHeading {
 				fmt.Fprintln(w, "\nIgnored, because servers may legitimately differ:")
 			}
-			own = true
+			hasIgnoredHeading = true
 			fmt.Fprintf(w, "  %s  %s: %s\n", formatCount(g.Count), g.Cause.Label(), g.Text)
 			continue
 		}
+
 		detail := ""
 		if g.Detail != "" {
 			detail = " (" + g.Detail + ")"
 		}
 		fmt.Fprintf(w, "\n%s  %s%s: %s\n", formatCount(g.Count), g.Cause.Label(), detail, g.Text)
+		if all {
+			continue // all differences were already printed
+		}
 		for _, d := range g.Examples {
-			if all {
-				break // all differences were already printed
-			}
 			if err := printDifference(w, d, "  "); err != nil {
 				return err
 			}

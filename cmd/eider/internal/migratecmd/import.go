@@ -194,6 +194,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		}
 		without |= op
 	}
+
 	t := takeover.Importer{
 		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(option.RetryFor),
 		Options: option.OfChange(c), Follow: follow, Progress: progressNotices(c, ""),
@@ -202,6 +203,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	if err := t.Prepare(ctx); err != nil {
 		return err
 	}
+
 	if c.Bool("json") {
 		if err := t.WriteJSON(output.Unescaped(c.App.Writer)); err != nil {
 			return err
@@ -211,6 +213,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		t.Show(&shown)
 		fmt.Fprint(c.App.Writer, output.WithTarget(c, shown.String()))
 	}
+
 	isConnected := node != nil // otherwise the plan of a dry run assumes an empty cluster
 	switch {
 	case isConnected && t.CheckPrerequisites() != nil:
@@ -227,6 +230,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		printText(c, "\nNothing to import.")
 		return nil
 	}
+
 	if err := confirm(c, "import", "nothing was imported"); err != nil {
 		return err
 	}
@@ -239,17 +243,9 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 			return err
 		}
 	} else {
-		existing := ""
-		if done.Here > 0 {
-			existing = "; skipped " + operator.Count(done.Here, "existing zone")
-		}
-		keys := operator.Count(done.Keys, "key")
-		if done.Keytab > 0 {
-			keys += ", 1 keytab"
-		}
-		output.Line(c, "\nImported %s, %s and %s with %s%s.", keys, operator.Count(done.Rules, "access rule"),
-			operator.Count(done.Zones, "zone"), operator.Count(done.Records, "record"), existing)
+		printImportResult(c, &done)
 	}
+
 	if err == nil {
 		compareImported(ctx, c, node, p, follow)
 	}
@@ -261,6 +257,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 			"Until then, make all changes on the old server, and you can simply stay with it.",
 			follow, done.Following, promoteCommand(c, follow)))
 	}
+
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w\n%s remaining; repeat the command to continue", err, operator.Count(done.Left, "zone"))
@@ -268,6 +265,21 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		return exit.QuietError{}
 	}
 	return nil
+}
+
+// printImportResult prints the numbers of imported keys, access rules, zones and records.
+func printImportResult(c *cli.Context, done *takeover.Result) {
+	existing := ""
+	if done.Here > 0 {
+		existing = "; skipped " + operator.Count(done.Here, "existing zone")
+	}
+	keys := operator.Count(done.Keys, "key")
+	if done.Keytab > 0 {
+		keys += ", 1 keytab"
+	}
+
+	output.Line(c, "\nImported %s, %s and %s with %s%s.", keys, operator.Count(done.Rules, "access rule"),
+		operator.Count(done.Zones, "zone"), operator.Count(done.Records, "record"), existing)
 }
 
 // promoteCommand returns the command that ends the migration, with the options that read the same

@@ -62,6 +62,7 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	if c.Bool("no-compare") {
 		return
 	}
+
 	say := func(format string, a ...any) { output.Notice(c, "import: "+format, a...) }
 	zones, err := importedZones(ctx, node, p, follow.Addr.IsValid())
 	if err != nil || len(zones) == 0 {
@@ -72,6 +73,7 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 		say("no comparison with the old server: %v", err)
 		return
 	}
+
 	later := func(old string) string {
 		return fmt.Sprintf("to compare later: %s", suggest.Command("eider compare @%v @%v", old, to))
 	}
@@ -85,20 +87,21 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 		say("no comparison with the old server: %s; %s", why, later(old[0]))
 		return
 	}
-	var conn netip.Addr
-	who := ""
+
+	var source netip.Addr
+	asClient := ""
 	if len(p.Views) > 0 {
-		conn = commonSourceAddress(from, to)
-		if conn.IsValid() {
-			who = fmt.Sprintf(", as a client at %v; to test other views: `%s`",
-				conn, suggest.Command("eider compare @%v @%v --from ADDR", from, to))
+		source = commonSourceAddress(from, to)
+		if source.IsValid() {
+			asClient = fmt.Sprintf(", as a client at %v; to test other views: `%s`",
+				source, suggest.Command("eider compare @%v @%v --from ADDR", from, to))
 		}
 	}
-	printText(c, fmt.Sprintf("\nComparing the responses of %s and %s for these zones%s:", from, to, who))
-	left := new(questions.Skipped)
-	err = runCompare(ctx, c,
-		compare.Options{From: conn, Old: from, New: to, Rate: defaultRate, Timeout: time.Second, Settle: importSettleTime},
-		clusterQuestions(node, zones), left)
+	printText(c, fmt.Sprintf("\nComparing the responses of %s and %s for these zones%s:", from, to, asClient))
+
+	skipped := new(questions.Skipped)
+	options := compare.Options{From: source, Old: from, New: to, Rate: defaultRate, Timeout: time.Second, Settle: importSettleTime}
+	err = runCompare(ctx, c, options, clusterQuestions(node, zones), skipped)
 	var quiet exit.QuietError
 	if err != nil && !errors.As(err, &quiet) {
 		say("comparison with the old server: %v; %s", err, later(from))

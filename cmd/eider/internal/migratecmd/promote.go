@@ -98,7 +98,8 @@ const (
 )
 
 func (z *movingZone) set(status, format string, a ...any) {
-	z.Status, z.Reason = status, fmt.Sprintf(format, a...)
+	z.Status = status
+	z.Reason = fmt.Sprintf(format, a...)
 }
 
 func (p *promotion) with(statuses ...string) []*movingZone {
@@ -150,6 +151,7 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *p
 			return err
 		}
 	}
+
 	for _, step := range []func(context.Context) error{p.refresh, p.promote, p.comparePrimaries} {
 		err := cmp.Or(step(ctx), ctx.Err())
 		if err != nil && p.silence != nil && ctx.Err() == nil {
@@ -159,16 +161,33 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *p
 			return fmt.Errorf("%w\nsome zones may have been promoted; repeat the command, which also looks for late changes", err)
 		}
 	}
+
+	p.printOutcome(c)
+	if c.Bool("json") {
+		if err := output.Each(c, p.zones, nil); err != nil {
+			return err
+		}
+	}
+	if len(p.with(failed, differs, missing)) > 0 {
+		return exit.QuietError{}
+	}
+	return nil
+}
+
+// printOutcome lists the zones by their status, and the steps that remain.
+func (p *promotion) printOutcome(c *cli.Context) {
 	p.print(ready, "Zones that would be promoted; nothing was changed")
 	p.print(skipped, "Skipped")
 	p.print(unverified, "Primary zones that may hide changes of the old server")
 	p.print(failed, "NOT promoted; remove the cause, and repeat the command")
 	p.print(differs, "Primary zones that DIFFER; unless you made the change here, copy it from the old server")
 	p.print(missing, "MISSING in the cluster; repeat `eider import` with --follow, and then this command")
+
 	if n := len(p.with(promoted, primary)); n > 0 {
 		printText(c, fmt.Sprintf("\nPromoted: %d; primary before: %d.\nIn %s, no later change has arrived at the old server.",
 			len(p.with(promoted)), len(p.with(primary)), operator.Count(n, "zone")))
 	}
+
 	if p.old == nil {
 		printText(c, "\nThis command cannot know whether the old server has got new zones since the import.\n"+
 			"To list them, repeat it with --old-config CONFIG.")
@@ -182,15 +201,6 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, p *p
 			suggest.Command("eider connect bind --all-zones --address=%v", p.from.Addr.Addr()),
 			suggest.Command("eider zone set ZONE primaries=%v", p.primaryOf(p.with(promoted)[0]))))
 	}
-	if c.Bool("json") {
-		if err := output.Each(c, p.zones, nil); err != nil {
-			return err
-		}
-	}
-	if len(p.with(failed, differs, missing)) > 0 {
-		return exit.QuietError{}
-	}
-	return nil
 }
 
 // print lists the zones with a status.
@@ -213,7 +223,9 @@ func (p *promotion) primaryOf(z *movingZone) secondary.Primary {
 // read updates a zone from the node.
 func (p *promotion) read(ctx context.Context, z *movingZone) error {
 	detail, err := p.node.Zone(ctx, z.apex)
-	z.serial, z.settings, z.transfers = detail.Serial, map[string]string{}, *cmp.Or(detail.Secondary, &secondary.Status{})
+	z.serial = detail.Serial
+	z.settings = map[string]string{}
+	z.transfers = *cmp.Or(detail.Secondary, &secondary.Status{})
 	z.transferred = *cmp.Or(z.transfers.Serial, &z.serial)
 	for _, s := range detail.Settings {
 		if s.Set {
@@ -251,6 +263,7 @@ func (p *promotion) selectZones(ctx context.Context) error {
 		p.apexes[apex.Lower()] = true
 		return err
 	})
+
 	candidates := p.named
 	if len(candidates) == 0 {
 		candidates = p.apexes
@@ -260,13 +273,15 @@ func (p *promotion) selectZones(ctx context.Context) error {
 		if err = cmp.Or(err, p.read(ctx, z)); err != nil {
 			return err
 		}
+
 		primaries, _ := secondary.ParsePrimaries(z.settings["primaries"]) // none for a primary zone
 		if len(primaries) > 0 && !p.from.Addr.IsValid() {
 			p.from = primaries[0]
 		}
 		switch at := slices.IndexFunc(primaries, func(m secondary.Primary) bool { return m.Addr == p.from.Addr }); {
 		case at >= 0:
-			z.key, err = primaries[at].Key, p.skipUnlessNamed(ctx, z)
+			z.key = primaries[at].Key
+			err = p.skipUnlessNamed(ctx, z)
 		case len(primaries) > 0:
 			z.set(failed, "it follows %s, not %v", z.settings["primaries"], p.from)
 		case !p.c.IsSet("from"):
@@ -275,10 +290,12 @@ func (p *promotion) selectZones(ctx context.Context) error {
 			z.Status = primary
 			_, _, _ = p.oldSerial(ctx, z, failed) // checkOldServer reports a silence, once all zones are known
 		}
+
 		if z.Status != failed || p.named[apex] {
 			p.zones = append(p.zones, z)
 		}
 	}
+
 	if err == nil && len(p.zones) == 0 && p.old == nil {
 		return fmt.Errorf("no zone follows %v; `eider zone show ZONE` shows the primaries of a zone", p.from)
 	}
@@ -350,15 +367,18 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 					return err
 				}
 			}
+
 			err := p.read(ctx, r.movingZone)
-			now := &r.transfers
+			current := &r.transfers
+			hasWantedSerial := current.Checked > 0 && !record.SerialLess(r.transferred, r.wanted)
+			awaitsForcedTransfer := r.isForced && current.Checked == r.before.Checked
 			hasEnded := true
 			switch {
 			case err != nil:
-			case now.Checked > 0 && !record.SerialLess(r.transferred, r.wanted) && (!r.isForced || now.Checked != r.before.Checked):
+			case hasWantedSerial && !awaitsForcedTransfer:
 				err = p.skipUnlessNamed(ctx, r.movingZone) // the transfer may have brought signatures
-			case now.Error != "" && now.Failures != r.before.Failures:
-				r.set(failed, "the refresh failed: %s", now.Error)
+			case current.Error != "" && current.Failures != r.before.Failures:
+				r.set(failed, "the refresh failed: %s", current.Error)
 			default:
 				waiting = append(waiting, r)
 				hasEnded = false
@@ -366,8 +386,11 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 			if err != nil {
 				return err
 			}
-			hasProgress = hasProgress || hasEnded || (now.Pulling && now.Error == "")
+
+			isTransferring := current.Pulling && current.Error == ""
+			hasProgress = hasProgress || hasEnded || isTransferring
 		}
+
 		if isDue || hasProgress {
 			next = time.Now().Add(repeat)
 		}
@@ -377,9 +400,11 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 		pending = waiting
 		progress(total-len(pending), total)
 	}
+
 	if len(pending) == 0 {
 		return nil
 	}
+
 	status, _ := p.node.Cluster(ctx) // it only adds details
 	for _, r := range pending {
 		r.set(failed, "the refresh has not succeeded in time; see `eider cluster health`, or raise --retry-for")
@@ -405,6 +430,7 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 	if old == to {
 		return nil, fmt.Errorf("%v is the node itself; specify the old server with --from", old)
 	}
+
 	o := compare.Options{Old: old, New: to, From: commonSourceAddress(old, to), Rate: defaultRate, Timeout: time.Second}
 	var otherKeys []record.Name // zones with different DNSKEY records
 	o.Each = func(d compare.Difference) error {
@@ -420,6 +446,7 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 			d.Question, d.Cause.Label(), suggest.Command("eider compare @%v @%v --zone=%v", old, to, apex)))
 		return nil
 	}
+
 	_, err = compare.New(o).Run(ctx, func(ctx context.Context, put func(compare.Question) error) error {
 		for i, z := range zones {
 			source := secondary.Client{Primary: p.primaryOf(z)}
@@ -434,6 +461,7 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 		}
 		return nil
 	})
+
 	for _, apex := range otherKeys {
 		differences[apex] = cmp.Or(p.compareKeys(ctx, apex), differences[apex])
 	}
@@ -473,9 +501,9 @@ func (p *promotion) promote(ctx context.Context) error {
 func (p *promotion) makePrimary(ctx context.Context, z *movingZone) error {
 	primaries, _ := secondary.ParsePrimaries(z.settings["primaries"]) // the node has formatted them
 	value, _ := secondary.EncodePrimaries(primaries)
-	ops := []record.Op{{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneSecondary}}
+	ops := []record.Op{record.DeleteZoneSettingOp(z.apex, record.ZoneSecondary)}
 	if z.settings["catalog"] != "" { // only a secondary zone can be a consumer; its members stay
-		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneCatalog})
+		ops = append(ops, record.DeleteZoneSettingOp(z.apex, record.ZoneCatalog))
 	}
 	if p.marksZones {
 		ops = append(ops, takeover.MarkMigrated(z.apex, p.from))

@@ -92,20 +92,22 @@ func checkConfig(c *cli.Context) error {
 	if path == "" {
 		return err
 	}
+
 	if err == nil {
 		if err = conf.CheckPlainText(); err != nil {
 			err = fmt.Errorf("%s: %w", path, err)
 		}
 	}
-	if err != nil {
-		if c.Bool("json") {
-			if err := output.JSON(c, configReport{File: path, Error: err.Error()}); err != nil {
-				return err
-			}
-			return exit.QuietError{}
-		}
+	if err != nil && !c.Bool("json") {
 		return err
 	}
+	if err != nil {
+		if err := output.JSON(c, configReport{File: path, Error: err.Error()}); err != nil {
+			return err
+		}
+		return exit.QuietError{}
+	}
+
 	if c.Bool("json") {
 		return output.JSON(c, configReport{File: path, OK: true, Nodes: conf.IDs(), Voters: conf.Voters(), Warnings: conf.Warnings()})
 	}

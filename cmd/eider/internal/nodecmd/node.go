@@ -177,33 +177,24 @@ func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, 
 	if err != nil {
 		return s, cmdline.NewError("node", err)
 	}
+
 	jobs := new(scheduling.Jobs)
 	queue.Job = jobs.Add("writing to standard error")
 	queue.Resumed = func(dropped uint64) {
 		log.Error("log lines dropped: standard error was not read", slog.Uint64("lines", dropped))
 	}
+
 	b := buildinfo.Current()
 	s = node.Settings{
 		Config: config.Default(), Zones: c.StringSlice(option.Zone), Include: c.StringSlice(option.Include), Silent: c.Bool(option.Silent),
 		Strict: c.Bool(option.Strict), Lenient: c.Bool(option.Lenient), Version: b.Version, Commit: b.Commit, Log: log,
 		DroppedLogLines: queue.DroppedLines, Jobs: jobs,
 	}
-	if path := c.String(option.Config); path != "" {
-		if s.Config, err = config.Load(path); errors.Is(err, fs.ErrNotExist) {
-			return s, &cmdline.Error{
-				Err: cmdline.PrefixError("node",
-					fmt.Errorf("%w; run the command in the directory of the configuration, or create a cluster: eider cluster init", err)),
-			}
-		} else if err != nil {
-			return s, nodeError(datadir.ExplainPermission(err))
-		}
-		s.File = path
-	} else {
-		s.Config.Nodes[0].HTTPLoc = freeWebLoc()
+
+	if err := loadNodeConfig(c, &s); err != nil {
+		return s, err
 	}
-	if err := addJoinAddresses(c, s.Config); err != nil {
-		return s, cmdline.NewError("node", err)
-	}
+
 	id := cmp.Or(c.String(option.Node), localNodeID(s.Config))
 	if id == "" {
 		return s, cmdline.NewError("node", fmt.Errorf("several nodes %v in %s; select one, for example with -n %s",
@@ -215,18 +206,21 @@ func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, 
 		}
 		return s, &cmdline.Error{Err: cmdline.PrefixError("node", fmt.Errorf("%s: %w", c.String(option.Config), err))}
 	}
+
 	if c.Bool(option.Witness) {
 		if err := s.Config.MakeWitness(id); err != nil {
 			return s, cmdline.NewError("node", fmt.Errorf("--witness: %w", err))
 		}
 		s.Node, _ = s.Config.Node(id) // found above
 	}
+
 	if dir := c.String(option.DataDir); dir != "" {
 		connect.SetDataDir(&s.Node, dir)
 		if c.String(option.Config) == "" {
 			s.Config.SecretFile = filepath.Join(dir, config.SecretFileName)
 		}
 	}
+
 	// Elsewhere, the file is the operator's: it may be copied or mounted later.
 	s.CreateSecret = filepath.Clean(s.Config.SecretFile) == filepath.Join(s.Node.DataDir, config.SecretFileName)
 	if s.Node.Witness && len(s.Config.Nodes) == 1 && len(s.Config.Join) == 0 {
@@ -236,10 +230,33 @@ func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, 
 				errors.New("a witness cannot be the only node of a cluster; use --join, or a configuration that lists the full nodes"))
 		}
 	}
+
 	if s.File != "" {
 		s.Again = func() (*config.Config, error) { return reloadConfig(c, s.File, id) }
 	}
 	return s, nil
+}
+
+// loadNodeConfig sets s.Config and s.File from the flags. Without a file, s.Config keeps its default.
+func loadNodeConfig(c *cli.Context, s *node.Settings) (err error) {
+	if path := c.String(option.Config); path != "" {
+		s.Config, err = config.Load(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = fmt.Errorf("%w; run the command in the directory of the configuration, or create a cluster: eider cluster init", err)
+			return &cmdline.Error{Err: cmdline.PrefixError("node", err)}
+		}
+		if err != nil {
+			return nodeError(datadir.ExplainPermission(err))
+		}
+		s.File = path
+	} else {
+		s.Config.Nodes[0].HTTPLoc = freeWebLoc()
+	}
+
+	if err := addJoinAddresses(c, s.Config); err != nil {
+		return cmdline.NewError("node", err)
+	}
+	return nil
 }
 
 // addJoinAddresses adds the addresses of --join to the configuration.

@@ -89,8 +89,12 @@ func (f *Files) references() []reference {
 
 // covers reports whether a file belongs to the reference.
 func (r reference) covers(f file) bool {
+	if r.path == "" {
+		return false
+	}
+
 	path := filepath.Clean(r.path)
-	return r.path != "" && (f.path == path || (r.key == "secret_file" && access.IsSecretFile(path, f.path)))
+	return f.path == path || (r.key == "secret_file" && access.IsSecretFile(path, f.path))
 }
 
 func (f *Files) isSecret(other file) bool {

@@ -78,8 +78,10 @@ func stepsTo(dir, path string) []string {
 		if path == filepath.Dir(path) {
 			return nil
 		}
-		path, rest = filepath.Dir(path), filepath.Join(filepath.Base(path), rest)
+		rest = filepath.Join(filepath.Base(path), rest)
+		path = filepath.Dir(path)
 	}
+
 	steps := []string{"."}
 	for name := range strings.SplitSeq(rest, string(filepath.Separator)) {
 		steps = append(steps, filepath.Join(steps[len(steps)-1], name))
@@ -171,13 +173,18 @@ func readConfigured(dir, path string) ([]byte, fs.FileMode, error) {
 func (a account) canRead(path string, opened fs.FileInfo) bool {
 	const read, search = 0o4, 0o1
 	path, err := filepath.Abs(path)
-	if err == nil {
-		path, err = filepath.EvalSymlinks(path)
-	}
-	found, statErr := os.Lstat(path)
-	if err != nil || statErr != nil || !os.SameFile(found, opened) || !a.has(read, opened) {
+	if err != nil {
 		return false
 	}
+	if path, err = filepath.EvalSymlinks(path); err != nil {
+		return false
+	}
+
+	found, err := os.Lstat(path)
+	if err != nil || !os.SameFile(found, opened) || !a.has(read, opened) {
+		return false
+	}
+
 	for ownerOf(opened).uid != a.uid && path != filepath.Dir(path) {
 		path = filepath.Dir(path)
 		if info, err := os.Stat(path); err != nil || !a.has(search, info) {
@@ -188,6 +195,9 @@ func (a account) canRead(path string, opened fs.FileInfo) bool {
 }
 
 func (a account) has(permission fs.FileMode, info fs.FileInfo) bool {
-	owner, isInGroup := ownerOf(info), a.gid != 0 && ownerOf(info).gid == a.gid // chown often leaves the group of root
-	return owner.uid == a.uid || info.Mode()&permission != 0 || (isInGroup && info.Mode()&(permission<<3) != 0)
+	owner := ownerOf(info)
+	isInGroup := a.gid != 0 && owner.gid == a.gid // chown often leaves the group of root
+	othersMay := info.Mode()&permission != 0
+	groupMay := info.Mode()&(permission<<3) != 0
+	return owner.uid == a.uid || othersMay || (isInGroup && groupMay)
 }

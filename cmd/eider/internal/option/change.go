@@ -23,7 +23,8 @@ func RecordFlags(more ...cli.Flag) []cli.Flag { return ChangeFlags(append(more, 
 // OfChange returns the options set by ChangeFlags, OwnerFlag and ExpiresFlag.
 func OfChange(c *cli.Context) operator.ChangeOptions {
 	o, _ := c.Value("force").(operator.ChangeOptions) // set by OverrideFlag
-	o.Force, o.Confirm = o.Force || c.Bool("force"), c.Duration("confirm")
+	o.Force = o.Force || c.Bool("force")
+	o.Confirm = c.Duration("confirm")
 	o.Owner, _ = operator.ParseOwner(c.String("owner")) // the flags have checked their values
 	o.Expires, _ = operator.ParseExpires(c.String("expires"))
 	return o

@@ -8,9 +8,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/store/phrase"
 )
 
 // Stream prints the items that list returns, as they arrive: with --json one object a line,
@@ -148,8 +149,5 @@ func YesNo(b bool) string {
 // ListSome lists the first names, and the number of others.
 func ListSome(names []string) string {
 	const most = 10
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return phrase.ListFirst(names, most, ", ")
 }

@@ -80,7 +80,10 @@ const maxAnswerLine = 256
 
 // MayAsk reports whether a user at a terminal can confirm a change, and has not done so with --yes.
 func MayAsk(c *cli.Context) bool {
-	return !c.Bool("yes") && DryRunOf(c) == nil && isInteractive(c.App.Reader) && isInteractive(Unescaped(c.App.Writer))
+	if c.Bool("yes") || DryRunOf(c) != nil {
+		return false
+	}
+	return isInteractive(c.App.Reader) && isInteractive(Unescaped(c.App.Writer))
 }
 
 // isInteractive is like IsTerminal, but false for the null device, which cron and systemd provide.

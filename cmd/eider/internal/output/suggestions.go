@@ -53,22 +53,27 @@ func targetOptions(c *cli.Context, suggested *cli.Command, rest []string) sugges
 			return "" // the message only names an option, which would take the next word as its value
 		}
 	}
+
 	accepts := func(cmd *cli.Command, name string) bool { return cmdline.FindFlag(cmd.Flags, "--"+name) != nil }
 	has := func(name string) bool {
 		flag := cmdline.FindFlag(suggested.Flags, "--"+name)
 		return slices.ContainsFunc(rest, func(word string) bool { return cmdline.FindFlag(suggested.Flags, word) == flag })
 	}
+
 	flags := option.ConnectionFlags()
 	if !accepts(c.Command, "socket") || !accepts(suggested, "socket") { // --node and --ca have other meanings there
 		flags = []cli.Flag{option.ConfigFlag()}
 	}
+
 	var options []string
 	for _, flag := range flags {
 		names := flag.Names() // the last one is the short form, if there is one
 		name := names[0]
-		if !accepts(c.Command, name) || c.String(name) == "" || !accepts(suggested, name) || has(name) {
+		isGiven := accepts(c.Command, name) && c.String(name) != ""
+		if !isGiven || !accepts(suggested, name) || has(name) {
 			continue
 		}
+
 		value := c.String(name)
 		if (name == "socket" || name == option.DataDir) && has(option.Node) { // they would take precedence over the node that it names
 			value = strings.ToUpper(name) + "-OF-THAT-NODE"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/phrase"
 )
 
 // ZoneChange prints a change of a zone, and with --diff its records. If withZone is set, the
@@ -73,8 +74,8 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 		if withZone && len(e.RRsets) > 0 {
 			what += " " + strings.Join(e.RRsets, ", ")
 		}
-		if withZone && e.More > 0 {
-			what += fmt.Sprintf(" and %d more", e.More)
+		if withZone {
+			what += phrase.AndMore(" ", e.More)
 		}
 	}
 	if withZone {

@@ -54,11 +54,13 @@ func Loaded(c *cli.Context, o zoneload.Loaded) {
 	}
 	switch {
 	case o.Err != nil:
-		r.Status, r.Reason = "ERROR", o.Err.Error()
+		r.Status = "ERROR"
+		r.Reason = o.Err.Error()
 	case o.Unchanged:
 		r.Status = "UNCHANGED"
 		r.Reason = "the zone already exists"
 	}
+
 	switch {
 	case c.Bool("json"):
 		JSON(c, r) //nolint:errcheck // a closed stdout is seen by the next write

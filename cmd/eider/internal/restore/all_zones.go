@@ -41,14 +41,17 @@ func (r *zoneSteps) checkMemberships(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	isClosed := map[record.Name]bool{}
 	isFed := map[record.Name]bool{r.allZones: r.allZones != ""}
 	for _, rule := range access.RulesIn(current) {
 		for _, apex := range rule.Apexes() {
 			apex = apex.Lower()
-			isClosed[apex], isFed[apex] = isClosed[apex] || rule.Allow&access.Query != 0, isFed[apex] || rule.Members
+			isClosed[apex] = isClosed[apex] || rule.Allow&access.Query != 0
+			isFed[apex] = isFed[apex] || rule.Members
 		}
 	}
+
 	for _, zone := range r.zones {
 		apex := zone.Apex.Lower()
 		now, _ := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember)) // without the setting, Catalog is empty
@@ -113,5 +116,5 @@ func (r *zoneSteps) stayOutOps(zone *savedZone) []record.Op {
 	if apex := zone.Apex.Lower(); r.allZones == "" || r.currentZones[apex] != nil || r.keptMembers[apex] {
 		return nil
 	}
-	return []record.Op{{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneMember}}
+	return []record.Op{record.DeleteZoneSettingOp(zone.Apex, record.ZoneMember)}
 }

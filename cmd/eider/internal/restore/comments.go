@@ -71,14 +71,16 @@ func (r *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 // automaticPTRRemovals returns the op that removes the served copies of the disabled PTR records of
 // a saved RRset, if any. reverse=auto may have added them, and they would displace the disabled ones.
 func (r *attributeSteps) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
-	if r.level < record.AttributesLevel || set.Type != record.TypePTR || !zonefile.IsReverse(zone.Apex) || !r.restoresOwnership(zone) {
+	isReversePTR := set.Type == record.TypePTR && zonefile.IsReverse(zone.Apex)
+	if r.level < record.AttributesLevel || !isReversePTR || !r.restoresOwnership(zone) {
 		return nil
 	}
+
 	data := record.WithoutRDataFold(set.Type, set.Note.Disabled, draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type).Data)
 	if len(data) == 0 {
 		return nil
 	}
-	return []record.Op{{Kind: record.OpRemove, Zone: zone.Apex, Owner: set.Owner, Type: set.Type, Data: data}}
+	return []record.Op{record.RemoveOp(zone.Apex, set.Owner, set.Type, data...)}
 }
 
 // rrsetID identifies an RRset by its name in lower case and its type.
@@ -99,7 +101,7 @@ func (r *attributeSteps) savedAnnotations(zone *savedZone) map[rrsetID]record.No
 // removeDisabledOp returns the op that removes a disabled record of an RRset, and leaves the
 // restored records as they are.
 func (r *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, data []byte) record.Op {
-	op := record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: zone.Apex, Owner: set.Owner, Type: set.Type, Data: [][]byte{data}}
+	op := record.RemoveOp(zone.Apex, set.Owner, set.Type, data).WithFlags(record.OpNoted)
 	restored := draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type) // a renamed zone is new, so it has nothing to remove
 	if record.HasRData(set.Type, restored.Data, data) {
 		op.Kind = record.OpAdd

@@ -76,7 +76,8 @@ func (r *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []acc
 func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []access.Rule) {
 	for _, r := range rules {
 		coversZone := r.NamesZone(apex) || (r.Zone == access.EveryZone && r.Owner == "")
-		if coversZone && (r.Allow&access.Query != 0 || (isCatalog && r.Allow&access.Transfer != 0 && !r.Own)) {
+		transfersCatalog := isCatalog && r.Allow&access.Transfer != 0 && !r.Own
+		if coversZone && (r.Allow&access.Query != 0 || transfersCatalog) {
 			out = append(out, access.Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: access.Query})
 		}
 	}

@@ -36,30 +36,31 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if r.level, err = r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
 		return err
 	}
 	if _, err := r.currentState(ctx); err != nil {
 		return err
 	}
+
 	r.inspectSecondaries(r.currentView) // first, since it decides which zones of the backup count as secondary
 	for _, apex := range here {
-		if err != nil {
-			return err
-		}
-		if zone := r.savedZones[apex.Lower()]; !apex.Equal(zone.originalName) {
+		zone := r.savedZones[apex.Lower()]
+		if !apex.Equal(zone.originalName) {
 			return fmt.Errorf("--as: zone %s already exists; nothing was changed. If it is the copy from an interrupted restore, "+
 				"delete it with `%s` and repeat the command", apex, suggest.Command("eider zone delete %v", apex))
 		}
-		var now client.ZoneDetail
-		now, err = r.node.Zone(ctx, apex)
-		r.currentZones[apex.Lower()] = r.compareZone(&now, r.savedZones[apex.Lower()])
-	}
-	if err != nil {
-		return err
+
+		detail, err := r.node.Zone(ctx, apex)
+		if err != nil {
+			return err
+		}
+		r.currentZones[apex.Lower()] = r.compareZone(&detail, zone)
 	}
 	r.inspectAllZones(r.currentView)
 	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID
+
 	if err := r.readClocks(ctx); err != nil {
 		return err
 	}
@@ -69,6 +70,7 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	if err := r.checkLimits(ctx); err != nil {
 		return err
 	}
+
 	if !r.isWhole {
 		return r.inspectRestrictions(ctx)
 	}
@@ -104,13 +106,20 @@ func (r *Restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 			set[s.Key] = s.Value
 		}
 	}
+
 	isSecondary := set["primaries"] != ""
 	wasSecondary := r.setting(zone, record.ZoneSecondary) != nil
-	// A new secondary zone has serial 0 even before the node has marked it as expired.
-	isEmpty := now.Secondary != nil && now.Secondary.Expires == 0 && (now.Secondary.Expired || now.Serial == 0)
 	isProducer := !isSecondary && set["catalog"] == record.CatalogProducer
-	here := &currentZone{serial: now.Serial, isSigned: set["dnssec"] != "", guard: set["guard"]}
-	here.isSecondary, here.becameSecondary = isSecondary, isSecondary && !wasSecondary
+	isEmpty := false
+	if status := now.Secondary; status != nil && status.Expires == 0 {
+		// A new secondary zone has serial 0 even before the node has marked it as expired.
+		isEmpty = status.Expired || now.Serial == 0
+	}
+
+	here := &currentZone{
+		serial: now.Serial, isSigned: set["dnssec"] != "", guard: set["guard"],
+		isSecondary: isSecondary, becameSecondary: isSecondary && !wasSecondary,
+	}
 	if isSecondary && wasSecondary {
 		here.awaitsTransfer = isEmpty && !r.neverTransferred(zone)
 		here.keepsContent = !here.awaitsTransfer

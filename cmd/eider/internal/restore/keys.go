@@ -57,44 +57,59 @@ func (r *keyChecks) checkKeys(ctx context.Context) error {
 // the first one. It previews many zones at once.
 func (r *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {
 	for len(zones) > 0 {
-		var ops []record.Op
-		n := 0
-		size := 0
-		for ; n < len(zones) && size < maxSettingsData; n++ {
-			more := r.keyTestOps(zones[n])
-			for i := range more {
-				for _, d := range more[i].Data {
-					size += len(d) + len(more[i].Owner)
-				}
-			}
-			ops = append(ops, more...)
-		}
-		reason, err := r.previewKeyError(ctx, ops)
+		ops, count := r.batchKeyTestOps(zones)
+		batch := zones[:count]
+		zones = zones[count:]
+
+		batchReason, err := r.previewKeyError(ctx, ops)
 		if err != nil {
 			return "", err
 		}
-		for i := 0; reason != "" && i < n; i++ {
-			if reason, err := r.previewKeyError(ctx, r.keyTestOps(zones[i])); err != nil {
+		if batchReason == "" {
+			continue
+		}
+
+		for _, zone := range batch {
+			reason, err := r.previewKeyError(ctx, r.keyTestOps(zone))
+			if err != nil {
 				return "", err
-			} else if reason != "" {
-				r.keysUnreadable[zones[i].Apex.Lower()] = true
-				if why == "" {
-					why = zones[i].Apex.String() + " was signed, but cannot be signed here: " + reason
-				}
-				if !r.opts.WithoutKeys {
-					return why, nil
-				}
+			}
+			if reason == "" {
+				continue
+			}
+
+			r.keysUnreadable[zone.Apex.Lower()] = true
+			if why == "" {
+				why = zone.Apex.String() + " was signed, but cannot be signed here: " + reason
+			}
+			if !r.opts.WithoutKeys {
+				return why, nil
 			}
 		}
-		zones = zones[n:]
 	}
 	return why, nil
+}
+
+// batchKeyTestOps returns the keyTestOps of the first zones, until they reach maxSettingsData, and
+// the number of these zones.
+func (r *keyChecks) batchKeyTestOps(zones []*savedZone) (ops []record.Op, count int) {
+	size := 0
+	for ; count < len(zones) && size < maxSettingsData; count++ {
+		zoneOps := r.keyTestOps(zones[count])
+		for i := range zoneOps {
+			for _, data := range zoneOps[i].Data {
+				size += len(data) + len(zoneOps[i].Owner)
+			}
+		}
+		ops = append(ops, zoneOps...)
+	}
+	return ops, count
 }
 
 // keyTestOps returns operations that create a zone with only its keys.
 func (r *keyChecks) keyTestOps(zone *savedZone) (ops []record.Op) {
 	if r.currentZones[zone.Apex.Lower()] != nil {
-		ops = append(ops, record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex})
+		ops = append(ops, record.DeleteZoneOp(zone.Apex))
 	}
 	ops = append(ops, secondary.Create(zone.Apex, nil)[0])
 	return append(ops, r.signingOps(zone.Apex)...)

@@ -144,9 +144,13 @@ func servedRecordID(zone *savedZone, set *record.RRset, data []byte) recordID {
 // the same change. Otherwise, a repeated restore could not tell them from records that a user has
 // made permanent. If the ops do not fit, it leaves the further records to addDeferredLeases.
 func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
-	if r.level < record.AttributesLevel || !r.hasLeases(zone) || (r.currentGuard(zone) != "" && !r.maySetGuards()) {
+	if r.level < record.AttributesLevel || !r.hasLeases(zone) {
 		return nil
 	}
+	if r.currentGuard(zone) != "" && !r.maySetGuards() {
+		return nil
+	}
+
 	size := 0
 	mayDefer := r.mayOmitRecords(zone)
 	for set := range r.ownableRRsets(zone) {
@@ -157,6 +161,7 @@ func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
 			if saved.Owner != "" || saved.Expires == 0 || exists {
 				continue
 			}
+
 			op := record.SetClaim(zone.Apex, set.Owner, set.Type, saved)
 			size += opSize(&op)
 			if size <= maxLoadedLeaseData {
@@ -206,10 +211,7 @@ func (r *attributeSteps) addDeferredLeases(ctx context.Context) error {
 				if !r.deferredLeases[servedRecordID(zone, &set, data)] {
 					continue
 				}
-				add := record.Op{
-					Kind: record.OpAdd, Flags: record.OpLenient, Zone: zone.Apex,
-					Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: [][]byte{data},
-				}
+				add := record.AddOp(zone.Apex, set.Owner, set.Type, set.TTL, data).WithFlags(record.OpLenient)
 				ownership := r.savedOwnerships(zone, set.Owner, set.Type).Of(set.Type, data)
 				ops = append(ops, add, record.SetClaim(zone.Apex, set.Owner, set.Type, ownership))
 			}

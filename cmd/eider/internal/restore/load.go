@@ -134,15 +134,17 @@ func (r *zoneSteps) removeExtraZones(ctx context.Context, early bool) error {
 	if err != nil {
 		return err
 	}
+
 	if err := r.announceDeletions(ctx, extra); err != nil {
 		return err
 	}
+
 	// Members must leave a catalog before it can be deleted.
-	for _, op := range [2]record.Op{{Kind: record.OpZoneSetting, Type: record.ZoneMember}, {Kind: record.OpZoneDelete}} {
+	leaveCatalogOp := func(apex record.Name) record.Op { return record.DeleteZoneSettingOp(apex, record.ZoneMember) }
+	for _, newOp := range []func(record.Name) record.Op{leaveCatalogOp, record.DeleteZoneOp} {
 		for _, apex := range extra {
-			op.Owner = apex
 			before := r.failures
-			if err := r.propose(ctx, "removal of zone "+apex.String(), []record.Op{op}); err != nil {
+			if err := r.propose(ctx, "removal of zone "+apex.String(), []record.Op{newOp(apex)}); err != nil {
 				return err
 			}
 			if r.failures > before {

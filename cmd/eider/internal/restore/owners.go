@@ -24,6 +24,7 @@ func (r *attributeSteps) restoreOwners(ctx context.Context) (err error) {
 	if _, err := r.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
 		return err
 	}
+
 	var counts []client.OwnerCount
 	if r.level >= record.OwnerLevel {
 		if counts, err = r.node.Owners(ctx, ""); err != nil {
@@ -35,13 +36,19 @@ func (r *attributeSteps) restoreOwners(ctx context.Context) (err error) {
 		apex, _ := record.ParseName(count.Zone) // was formatted from a name
 		hasOwnerships[apex.Lower()] = true
 	}
+
 	for _, zone := range r.zones {
 		if zone.isCopy() && r.view.HasClaims(zone.originalName) {
 			r.out.Noticef("the copy %s has no owners or leases: all its records are permanent", zone.Apex)
 		}
-		if !r.restoresOwnership(zone) || !hasOwnerships[zone.Apex.Lower()] && !r.view.HasClaims(zone.Apex) && zone.deletedVersion == nil {
+		if !r.restoresOwnership(zone) {
 			continue
 		}
+		mayHaveOwners := hasOwnerships[zone.Apex.Lower()] || r.view.HasClaims(zone.Apex) || zone.deletedVersion != nil
+		if !mayHaveOwners {
+			continue
+		}
+
 		if err := r.restoreZoneOwners(ctx, zone); err != nil { // a token may not restore owners, but everything else
 			r.failures++
 			r.out.Noticef("restore: owners and leases of zone %s: %v", zone.Apex, err)

@@ -63,10 +63,7 @@ func (p *OwnershipChanges) Add(rec *OwnedRecord, wanted record.Claim) {
 
 // addAgain is Add for clusters without record.SetClaim: the owner adds the record again.
 func (p *OwnershipChanges) addAgain(rec *OwnedRecord, wanted record.Claim) {
-	op := record.Op{
-		Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: rec.Zone,
-		Owner: rec.Name, Type: rec.Type, TTL: rec.TTL, Data: [][]byte{rec.RData},
-	}
+	op := record.AddOp(rec.Zone, rec.Name, rec.Type, rec.TTL, rec.RData).WithFlags(record.OpKeepTTL | record.OpLenient)
 	if wanted.Expires == 0 && rec.Expires != 0 {
 		p.permanent.add(record.Writer{ID: rec.Owner}, op)
 	}

@@ -157,7 +157,8 @@ func (r *target) discardCurrent() {
 	if r.currentView != nil {
 		r.currentView.Close()
 		r.currentFile.Close() //nolint:errcheck // only removes a temporary copy
-		r.currentView, r.currentFile = nil, nil
+		r.currentView = nil
+		r.currentFile = nil
 	}
 }
 

@@ -174,16 +174,19 @@ func (r *inspection) reasonInZone(d statediff.Difference) string {
 	here := r.currentZones[apex.Lower()]
 	key, _, _ := strings.Cut(d.Name, "=")
 	isSigning := d.Kind == statediff.SigningKeys || (d.Kind == statediff.Settings && key == "dnssec")
+	isPrimariesSetting := d.Kind == statediff.Settings && (key == "primaries" || key == "from")
+	keepsContent := here != nil && here.keepsContent
+
 	switch {
 	case isSigning && r.keysUnreadable[apex.Lower()]:
 		return "the keys need the secret_file of the backup"
 	case d.Kind == statediff.SigningKeys && here != nil && here.isSigned:
 		return "the zone was already signed, and keeps its keys"
-	case d.Kind == statediff.Settings && r.staysPrimary[apex.Lower()] && (key == "primaries" || key == "from"):
+	case isPrimariesSetting && r.staysPrimary[apex.Lower()]:
 		return "that server is now a secondary of the zone, which stays primary"
 	case d.Kind == statediff.Settings && key == "member" && r.keptMembers[apex.Lower()]:
 		return "the zone has rules for queries"
-	case d.Kind == statediff.Records && here != nil && here.keepsContent && r.view.ZoneSetting(apex, record.ZoneSecondary) != nil:
+	case d.Kind == statediff.Records && keepsContent && r.view.ZoneSetting(apex, record.ZoneSecondary) != nil:
 		return secondaryIsKept
 	}
 	return ""

@@ -164,7 +164,8 @@ func (r *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogC
 	}
 
 	check.isCompared = true
-	here, wasPublished := r.currentZones[zone.Apex.Lower()], r.wasPublished(zone)
+	here := r.currentZones[zone.Apex.Lower()]
+	wasPublished := r.wasPublished(zone)
 	for _, copied := range copiesIn(found) {
 		isLater := copied.Serial == nil || record.SerialLess(zone.Serial, *copied.Serial)
 		isOurs := copied.Serial != nil && wasPublished && *copied.Serial == here.serial

@@ -22,15 +22,19 @@ func (r *keyChecks) checkSecrets(ctx context.Context) error {
 	if len(needed) == 0 || (r.isTest && r.opts.WithoutKeys) {
 		return nil
 	}
+
 	st, err := r.node.Cluster(ctx)
 	at := slices.IndexFunc(st.Nodes, func(n monitor.NodeStatus) bool { return n.ID == st.Asked })
 	if err != nil || at < 0 || st.Nodes[at].Level < record.ReencryptLevel {
 		return err
 	}
+
 	own := &st.Nodes[at]
 	for _, id := range needed {
 		lacks := func(n monitor.NodeStatus) bool { return len(n.SecretFiles) > 0 && !slices.Contains(n.SecretFiles, id) }
-		switch other, isMissing := slices.IndexFunc(st.Nodes, lacks), !slices.Contains(own.SecretFiles, id); {
+		other := slices.IndexFunc(st.Nodes, lacks)
+		isMissing := !slices.Contains(own.SecretFiles, id)
+		switch {
 		case id == own.SecretID, r.opts.WithoutKeys && isMissing:
 		case isMissing && r.isTest:
 			r.out.Noticef("backup verify: the keys in this backup need the secret %s", id)
@@ -42,6 +46,7 @@ func (r *keyChecks) checkSecrets(ctx context.Context) error {
 				"run `eider key new-secret --from FILE` on its host", st.Nodes[other].ID, id)
 		}
 	}
+
 	if saved := access.SecretChoiceOf(r.view); saved.HasReplaced(own.SecretID) && !r.isTest {
 		r.out.Noticef("restore: warning: the cluster uses the secret %s, which was replaced before this backup; afterwards, run `%s`",
 			own.SecretID, suggest.Command("eider key switch-secret %v", saved.Current))

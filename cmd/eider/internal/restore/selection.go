@@ -85,31 +85,34 @@ const maxSuggestions = 5
 // suggestZones returns the end of an error message with the zones of the backup that the user may
 // have meant.
 func suggestZones(view *store.View, apex record.Name) string {
-	type near struct {
-		name  string
-		steps int
+	type candidate struct {
+		name     string
+		distance int
 	}
-	var all []near
+	var similar []candidate
 	want := apex.Lower().String()
-	n := 0
+	zoneCount := 0
 	for zone := range view.Zones() {
-		n++
+		zoneCount++
 		name := zone.Apex.Lower().String()
-		steps := operator.EditDistance(want, name)
+		distance := operator.EditDistance(want, name)
 		if zone.Apex.In(apex) || (apex.In(zone.Apex) && zone.Apex != record.Root) {
-			steps = 0
+			distance = 0
 		}
-		if steps <= max(2, len(want)/4) {
-			all = append(all, near{name, steps})
+		if distance <= max(2, len(want)/4) {
+			similar = append(similar, candidate{name, distance})
 		}
 	}
-	if len(all) == 0 {
-		return fmt.Sprintf(", and no similar name among its %s", operator.Count(n, "zone"))
+	if len(similar) == 0 {
+		return fmt.Sprintf(", and no similar name among its %s", operator.Count(zoneCount, "zone"))
 	}
-	slices.SortFunc(all, func(a, b near) int { return cmp.Or(cmp.Compare(a.steps, b.steps), strings.Compare(a.name, b.name)) })
+
+	slices.SortFunc(similar, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.distance, b.distance), strings.Compare(a.name, b.name))
+	})
 	var names []string
-	for _, a := range all[:min(len(all), maxSuggestions)] {
-		names = append(names, a.name)
+	for _, zone := range similar[:min(len(similar), maxSuggestions)] {
+		names = append(names, zone.name)
 	}
 	return "; similar names: " + strings.Join(names, ", ")
 }

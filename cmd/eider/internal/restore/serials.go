@@ -58,9 +58,11 @@ func (r *zoneSteps) becomesSecondary(zone *savedZone) bool {
 // would increase the serial.
 func (r *zoneSteps) hasSavedVersion(ctx context.Context, zone *savedZone) (bool, error) {
 	here := r.currentZones[zone.Apex.Lower()]
-	if here == nil || here.becameSecondary || here.serial != zone.Serial || r.hasOwnSerials(zone) {
+	hasSavedSerial := here != nil && here.serial == zone.Serial
+	if !hasSavedSerial || here.becameSecondary || r.hasOwnSerials(zone) {
 		return false, nil
 	}
+
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return false, err
@@ -71,8 +73,10 @@ func (r *zoneSteps) hasSavedVersion(ctx context.Context, zone *savedZone) (bool,
 
 // isSignedHere reports whether the cluster signs a zone after the restore.
 func (r *inspection) isSignedHere(zone *savedZone) bool {
-	here := r.currentZones[zone.Apex.Lower()]
-	return (here != nil && here.isSigned) || (r.setting(zone, record.ZoneDNSSEC) != nil && !r.keysUnreadable[zone.Apex.Lower()])
+	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.isSigned {
+		return true
+	}
+	return r.setting(zone, record.ZoneDNSSEC) != nil && !r.keysUnreadable[zone.Apex.Lower()]
 }
 
 // wasSigned reports whether the SOA record of a zone is signed in the backup.
@@ -145,21 +149,12 @@ func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		policy := record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSerialPolicy}
-		if v := r.setting(zone, record.ZoneSerialPolicy); v != nil {
-			policy.Data = [][]byte{v}
-		}
+
+		policy := restoreSettingOp(zone.Apex, record.ZoneSerialPolicy, r.setting(zone, record.ZoneSerialPolicy))
 		ops := append(r.holdOps(zone.Apex, check, now.Serial), policy)
 		if serial := check.serial; record.SerialLess(now.Serial, serial) {
 			soa := r.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
-			ops = append(ops, record.Op{
-				Kind:  record.OpReplaceRRset,
-				Zone:  zone.Apex,
-				Owner: zone.Apex,
-				Type:  record.TypeSOA,
-				TTL:   soa.TTL(),
-				Data:  [][]byte{record.WithSerial(soa.First(), serial)},
-			})
+			ops = append(ops, record.ReplaceOp(zone.Apex, zone.Apex, record.TypeSOA, soa.TTL(), record.WithSerial(soa.First(), serial)))
 		}
 		if err := r.propose(ctx, "serial of catalog "+zone.Apex.String(), ops); err != nil {
 			return err

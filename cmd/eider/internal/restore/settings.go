@@ -20,6 +20,7 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 	if len(r.zones) == 1 && r.currentZones[r.zones[0].Apex.Lower()] == nil { // an undo of its load deletes the settings, too
 		defer func(before bool) { r.changedMore = before }(r.changedMore)
 	}
+
 	for _, members := range [2]bool{false, true} {
 		for _, zone := range r.zones {
 			var ops []record.Op
@@ -27,27 +28,9 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 				if (n == record.ZoneMember) != members || (members && r.keptMembers[zone.Apex.Lower()]) {
 					continue
 				}
-				if n == record.ZoneSerialPolicy && r.isCatalogProducer(zone) {
-					continue // publishCatalogs restores it
+				if value, ok := r.settingToRestore(zone, n); ok {
+					ops = append(ops, restoreSettingOp(zone.Apex, n, value))
 				}
-				v := r.setting(zone, n)
-				if n == record.ZonePrimarySerial && (v == nil || r.keepsContent(zone)) {
-					continue
-				}
-				if n == record.ZoneGuard && ((v == nil && r.currentGuard(zone) == "") || !r.maySetGuards()) {
-					continue // older clusters do not support guards; for tokens, see reportGuards
-				}
-				if n == record.ZoneRefresh {
-					v = secondary.Restored(v)
-					if v == nil || r.keepsContent(zone) {
-						continue
-					}
-				}
-				op := record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: n}
-				if v != nil {
-					op.Data = [][]byte{v}
-				}
-				ops = append(ops, op)
 			}
 			if err := r.propose(ctx, "settings of zone "+zone.Apex.String(), ops); err != nil {
 				return err
@@ -55,6 +38,35 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// settingToRestore returns the value that a zone setting gets from the backup, or nil if it is to be
+// removed. ok is false if restoreZoneSettings must leave the setting as it is.
+func (r *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting) (value []byte, ok bool) {
+	if setting == record.ZoneSerialPolicy && r.isCatalogProducer(zone) {
+		return nil, false // publishCatalogs restores it
+	}
+
+	value = r.setting(zone, setting)
+	switch setting {
+	case record.ZonePrimarySerial:
+		return value, value != nil && !r.keepsContent(zone)
+	case record.ZoneRefresh:
+		value = secondary.Restored(value)
+		return value, value != nil && !r.keepsContent(zone)
+	case record.ZoneGuard: // older clusters do not support guards; for tokens, see reportGuards
+		hasGuard := value != nil || r.currentGuard(zone) != ""
+		return value, hasGuard && r.maySetGuards()
+	}
+	return value, true
+}
+
+// restoreSettingOp returns the op that sets a zone setting, or deletes it if value is nil.
+func restoreSettingOp(apex record.Name, setting record.ZoneSetting, value []byte) record.Op {
+	if value == nil {
+		return record.DeleteZoneSettingOp(apex, setting)
+	}
+	return record.SetZoneSettingOp(apex, setting, value)
 }
 
 // maySetGuards reports whether the credentials allow to change guards.
@@ -85,20 +97,22 @@ func (r *zoneSteps) settingsForContent(apex record.Name) []record.Op {
 	var ops []record.Op
 	if here := r.currentZones[apex.Lower()]; here != nil && here.becameSecondary {
 		ops = []record.Op{
-			{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneCatalog},
-			{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSecondary},
+			record.DeleteZoneSettingOp(zone.Apex, record.ZoneCatalog),
+			record.DeleteZoneSettingOp(zone.Apex, record.ZoneSecondary),
 		}
 	}
+
 	if r.becomesSecondary(zone) {
 		primaries := r.setting(zone, record.ZoneSecondary)
-		ops = []record.Op{{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSecondary, Data: [][]byte{primaries}}}
+		ops = []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneSecondary, primaries)}
 		if v := secondary.Restored(r.setting(zone, record.ZoneRefresh)); v != nil {
-			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneRefresh, Data: [][]byte{v}})
+			ops = append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneRefresh, v))
 		}
 		if r.currentZones[apex.Lower()] != nil { // it may have reverse=auto, which a secondary zone cannot have
-			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneReverse})
+			ops = append(ops, record.DeleteZoneSettingOp(zone.Apex, record.ZoneReverse))
 		}
 	}
+
 	settings := []record.ZoneSetting{record.ZoneNotify}
 	if string(r.setting(zone, record.ZoneReverse)) == reverse.Exclude {
 		settings = append(settings, record.ZoneReverse)
@@ -112,9 +126,10 @@ func (r *zoneSteps) settingsForContent(apex record.Name) []record.Op {
 	if r.maySetGuards() {
 		settings = append(settings, record.ZoneGuard)
 	}
+
 	for _, n := range settings {
 		if v := r.setting(zone, n); v != nil {
-			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: n, Data: [][]byte{v}})
+			ops = append(ops, record.SetZoneSettingOp(zone.Apex, n, v))
 		}
 	}
 	return slices.Concat(ops, r.holdDuringRestore(zone), r.stayOutOps(zone), r.signingOps(apex))

@@ -21,24 +21,22 @@ import (
 func (r *inspection) signingOps(apex record.Name) (ops []record.Op) {
 	zone := r.savedZones[apex.Lower()]
 	policy := r.setting(zone, record.ZoneDNSSEC)
-	if here := r.currentZones[apex.Lower()]; policy == nil || (here != nil && here.isSigned) || r.keysUnreadable[apex.Lower()] {
+	here := r.currentZones[apex.Lower()]
+	isAlreadySigned := here != nil && here.isSigned
+	if policy == nil || isAlreadySigned || r.keysUnreadable[apex.Lower()] {
 		return nil
 	}
+
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		if v := r.setting(zone, n); v != nil {
-			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: zone.Apex, Type: n, Data: [][]byte{v}})
+			ops = append(ops, record.SetZoneSettingOp(zone.Apex, n, v).WithFlags(record.OpSigner))
 		}
 	}
 	if v := r.setting(zone, record.ZoneSigning); v != nil {
-		ops = append(ops, record.Op{
-			Kind:  record.OpZoneSetting,
-			Flags: record.OpSigner,
-			Owner: zone.Apex,
-			Type:  record.ZoneSigning,
-			Data:  [][]byte{signer.RestoredState(v, r.clocks.Now().Latest.Unix())},
-		})
+		state := signer.RestoredState(v, r.clocks.Now().Latest.Unix())
+		ops = append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneSigning, state).WithFlags(record.OpSigner))
 	}
-	return append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneDNSSEC, Data: [][]byte{policy}})
+	return append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, policy))
 }
 
 // warnOtherZoneKeys warns of signed zones that lack a key of the backup to which the DS record in
@@ -108,7 +106,7 @@ func (r *zoneSteps) restoreSigning(ctx context.Context) error {
 		}
 		ops := r.signingOps(zone.Apex)
 		if made.Signatures {
-			ops = []record.Op{{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneDNSSEC, Data: [][]byte{policy}}}
+			ops = []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, policy)}
 		}
 		if len(ops) == 0 { // signing was disabled during the restore
 			continue

@@ -383,14 +383,16 @@ func (c *Copies) compare(ctx context.Context, zone record.Zone, to notify.Target
 		return copied
 	}
 	if err != nil {
-		copied.Error, copied.IsForeign = err.Error(), record.SerialLess(zone.Serial, *copied.Serial)
+		copied.Error = err.Error()
+		copied.IsForeign = record.SerialLess(zone.Serial, *copied.Serial)
 		return copied
 	}
 
 	theirs := readVersion(zone.Apex, sets)
 	ours := readVersion(zone.Apex, view.RRsets(zone.ID, ""))
 	extra := theirs.zonesNotIn(ours)
-	copied.Serial, copied.IsForeign = &theirs.serial, isForeign(view, zone, theirs, ours)
+	copied.Serial = &theirs.serial
+	copied.IsForeign = isForeign(view, zone, theirs, ours)
 	for _, apex := range extra {
 		copied.Extra = append(copied.Extra, apex.String())
 	}

@@ -47,18 +47,23 @@ func openHost(c *cli.Context) (_ *host, err error) {
 			return nil, err
 		}
 	}
+
 	text, err := os.ReadFile(h.configPath())
 	if errors.Is(err, fs.ErrNotExist) {
 		return h, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
+
 	conf, err := config.Parse(text, h.configPath())
 	if err != nil && c.Bool("replace-config") {
 		return h, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w\ncorrect the file, or add --replace-config", err)
 	}
+
 	id := nodefiles.NodeID(conf, func(path string) bool { return cmdline.FileExists(h.resolve(path)) })
 	if id == "" && h.service != nil { // its key is lost
 		identity, _ := readIdentity(connect.ServiceDir)
@@ -68,6 +73,7 @@ func openHost(c *cli.Context) (_ *host, err error) {
 		return nil, fmt.Errorf("%s lists several nodes, and does not belong to one of them; choose another --dir, or move it away",
 			h.configPath())
 	}
+
 	h.current, err = nodefiles.Parse(text, h.configPath(), id)
 	return h, err
 }

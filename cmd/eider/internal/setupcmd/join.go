@@ -120,10 +120,12 @@ func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 	if err != nil {
 		return err
 	}
+
 	p.MustJoin = !hasData(h.dataDir(adapted))
 	if err := h.saveProgress(*p); err != nil {
 		return err
 	}
+
 	archive, err := inviter.Fetch(h.c.Context)
 	if err != nil {
 		return err
@@ -135,13 +137,18 @@ func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 	if !bytes.Equal(f.ConfigText, preview.Config) {
 		return errors.New("the inviting node has altered the configuration of the invitation; nothing was installed")
 	}
+
 	f.ConfigText = adapted.ConfigText
 	f.Config = adapted.Config
 	f.Node = adapted.Node
 	if err := h.installAsMember(f); err != nil {
 		return err
 	}
-	p.Installed, p.Replaced, p.Node, p.Config = true, h.c.Bool("replace-config"), preview.ID, preview.Config
+
+	p.Installed = true
+	p.Replaced = h.c.Bool("replace-config")
+	p.Node = preview.ID
+	p.Config = preview.Config
 	p.Role = preview.Role
 	return h.saveProgress(*p)
 }
@@ -177,6 +184,7 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 	if err != nil {
 		return nil, fmt.Errorf("%w\ninstall the release of the inviting node", err)
 	}
+
 	if err := h.checkOwner(f); err != nil {
 		return nil, err
 	}
@@ -188,6 +196,7 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 	if err := h.checkSameCluster(f, preview.Cluster); err != nil {
 		return nil, err
 	}
+
 	moved := h.checkSamePlace(f)
 	if isNew && moved != nil {
 		return nil, moved
@@ -195,17 +204,19 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 	if err := h.checkFindsCluster(f, preview.Role); isNew && err != nil {
 		return nil, err
 	}
+
+	hasOptions := h.c.IsSet("listen") || h.c.IsSet("http-port")
 	if !f.Config.NoBootstrap { // the shared file of `eider cluster init`
-		if h.c.IsSet("listen") || h.c.IsSet("http-port") {
+		if hasOptions {
 			return nil, cmdline.Errorf(h.c, "--listen and --http-port require an invitation with ID=ADDRESS")
 		}
 		h.reportDifferences(f)
 		return f, h.checkPorts(f)
 	}
+
 	if err := h.adapt(f); err != nil {
 		return nil, err
 	}
-	hasOptions := h.c.IsSet("listen") || h.c.IsSet("http-port")
 	if isNew || moved != nil || hasOptions { // otherwise the inviting host has only guessed the configuration
 		h.reportDifferences(f)
 	}
@@ -216,7 +227,8 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 // inviting node may not know the role of a member that it cannot reach.
 func (h *host) keepRole(f *nodefiles.Files, role invitation.Role) {
 	isSameNode := h.current != nil && h.current.Node.ID == f.Node.ID && h.current.Config.Cluster == f.Config.Cluster
-	if role == invitation.Member && f.Config.NoBootstrap && isSameNode && h.current.Node.Witness {
+	wasWitness := isSameNode && h.current.Node.Witness
+	if role == invitation.Member && f.Config.NoBootstrap && wasWitness {
 		f.Node.Witness = true
 		f.Node.QueryLoc = nil
 	}

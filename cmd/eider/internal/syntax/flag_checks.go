@@ -52,11 +52,12 @@ func checkFlags(stderr io.Writer, known []cli.Flag, given []givenFlag) error {
 		name := g.flag.Names()[0]
 		previous, isRepeated := values[name]
 		values[name] = g.value
+		isReplaced := isRepeated && previous != g.value && !cmdline.IsRepeatable(g.flag)
+
 		switch {
 		case len(g.words) > 1 && cmdline.FindFlag(known, g.value) != nil:
 			return fmt.Errorf("%s needs a value, but %s is an option; if it is the value, write %[1]s=%[2]s", g.word, g.value)
-		case isRepeated && previous != g.value && !cmdline.IsRepeatable(g.flag) &&
-			!cmdline.HasFlag(option.RequestFlags(), name): // those override shell aliases
+		case isReplaced && !cmdline.HasFlag(option.RequestFlags(), name): // those override shell aliases
 			fmt.Fprintf(stderr, "eider: warning: %s takes one value; %q replaces %q\n", g.word, g.value, previous)
 		}
 	}

@@ -54,8 +54,10 @@ func commandHint(c *cli.Context) string {
 // similarCommands returns the quoted commands that the first argument may mean: those with that verb,
 // as for "health", "list zones" or "zone-check", or else those with a similar name.
 func similarCommands(c *cli.Context) (meant []string) {
-	parent, word := c.Command, c.Args().First()
+	parent := c.Command
+	word := c.Args().First()
 	quote := func(name string) string { return "`" + cmdline.CommandPath(c) + " " + name + "`" }
+
 	before, after, _ := strings.Cut(word, "-")
 	var withVerb, spellings []string
 	for _, name := range cmdline.SubcommandNames(parent) {
@@ -70,6 +72,7 @@ func similarCommands(c *cli.Context) (meant []string) {
 			withVerb = append(withVerb, name)
 		}
 	}
+
 	if nouns := nearest(c.Args().Get(1), withVerb); len(nouns) > 0 {
 		withVerb = nouns
 	}
@@ -79,6 +82,7 @@ func similarCommands(c *cli.Context) (meant []string) {
 	if len(meant) > 0 {
 		return meant
 	}
+
 	for _, spelling := range nearest(word, spellings) {
 		meant = append(meant, quote(parent.Command(spelling).Name))
 	}
