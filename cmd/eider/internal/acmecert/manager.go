@@ -158,6 +158,7 @@ func (m *Manager) advance(ctx context.Context, zone Zone, isClear *bool) (wait t
 	now := m.now()
 	renewal := &m.state.Renewal
 	pause := &m.state.Pause
+
 	if m.isRequested() && m.isVerified() && now.Before(renewal.At) {
 		if pause.Attempts > 0 { // not after each order: a certificate that is due at once must not cause a loop
 			pause.reset()
@@ -166,6 +167,7 @@ func (m *Manager) advance(ctx context.Context, zone Zone, isClear *bool) (wait t
 		if !renewal.needsCheck(now) {
 			return min(renewal.At.Sub(now), renewal.NextCheck.Sub(now)), nil
 		}
+
 		w := m.connect(m.request.CA).window(ctx, m.pair.Leaf)
 		if ctx.Err() == nil {
 			m.planRenewal(w)
@@ -173,19 +175,23 @@ func (m *Manager) advance(ctx context.Context, zone Zone, isClear *bool) (wait t
 		}
 		return 0, nil
 	}
+
 	if wait := pause.remaining(now); wait > 0 {
 		return wait, nil
 	}
+
 	ca := m.connect(m.request.CA)
 	if err := zone.Check(ctx, func() []string { return ca.issuers(ctx) }); err != nil {
 		return 0, err
 	}
+
 	before := *pause
 	pause.begin(m.now(), m.pair) // on disk before the order, in case the process crashes
 	if err := m.save(); err != nil {
 		*pause = before
 		return 0, err
 	}
+
 	m.localErr = before.Error // the status shows it until the order ends
 	m.order(ctx, ca, zone)
 	*isClear = zone.Clear(context.WithoutCancel(ctx)) == nil

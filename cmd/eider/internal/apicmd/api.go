@@ -56,6 +56,7 @@ func callAPI(c *cli.Context) error {
 	if len(words) < 2 && (len(words) == 0 || !strings.HasPrefix(words[0], "/")) {
 		return listRoutes(c, strings.Join(words, ""))
 	}
+
 	req, err := parseAPIRequest(c, words)
 	if err != nil {
 		return err
@@ -65,12 +66,14 @@ func callAPI(c *cli.Context) error {
 			return err
 		}
 	}
+
 	return connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
 		resp, err := node.Request(ctx, req.method, req.path, req.body)
 		if err != nil {
 			return err
 		}
 		defer resp.Body.Close()
+
 		out := &lastByteWriter{w: output.Unescaped(c.App.Writer)}
 		if _, err := io.Copy(out, resp.Body); err != nil {
 			return fmt.Errorf("connection lost while reading the response: %w", err)
@@ -156,16 +159,19 @@ func listRoutes(c *cli.Context, word string) error {
 			return fmt.Errorf("no API route matches %q; `eider api` lists all routes", word)
 		}
 	}
+
 	slices.SortStableFunc(rows, func(a, b *route.Route) int { return strings.Compare(a.Path, b.Path) })
 	if c.Bool("json") {
 		return output.JSON(c, describeRoutes(rows))
 	}
+
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	for _, r := range rows {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", r.Method, r.Path, r.Sum)
 		if word == "" {
 			continue
 		}
+
 		for _, p := range r.Query {
 			fmt.Fprintf(w, "\t  ?%s=\t%s\n", p[0], p[1])
 		}

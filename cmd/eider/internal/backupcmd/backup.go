@@ -100,6 +100,7 @@ func createBackup(c *cli.Context) error {
 	if err := confirmFileName(c); err != nil {
 		return err
 	}
+
 	isConnected := false
 	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
 		isConnected = true
@@ -108,10 +109,12 @@ func createBackup(c *cli.Context) error {
 	if isConnected {
 		return err
 	}
+
 	dir := readOnlyDataDir(c)
 	if dir == "" {
 		return err
 	}
+
 	output.Notice(c, "%s is read-only, and no node responds; reading its checkpoint", dir)
 	return saveBackup(c, func(w io.Writer) error {
 		isComplete, err := node.BackUpReadOnlyDir(dir, buildinfo.Current().Version, w)

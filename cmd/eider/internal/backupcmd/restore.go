@@ -72,6 +72,7 @@ func restoreBackup(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 1, 1, "FILE"); err != nil {
 		return err
 	}
+
 	dry := output.DryRunOf(c)
 	if dry != nil {
 		dry.ListsDifferences = true
@@ -80,6 +81,7 @@ func restoreBackup(c *cli.Context) error {
 		Exact: c.Bool("exact"), WithCredentials: c.Bool(flagWithCredentials), WithoutKeys: c.Bool(withoutKeys),
 		WithSettings: c.Bool(flagWithSettings), DryRun: dry != nil, Patience: c.Duration(option.RetryFor),
 	}
+
 	withNode := connect.WithNode
 	if c.IsSet("zone") { // a whole backup would warn of the states between its steps
 		withNode = command.WithNodeAndWarnings
@@ -89,6 +91,7 @@ func restoreBackup(c *cli.Context) error {
 			if err := confirmRestore(ctx, c, r, node); err != nil {
 				return err
 			}
+
 			report, err := r.Run(ctx, node)
 			if err != nil || report == nil {
 				return err
@@ -175,10 +178,12 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 	if !output.MayAsk(c) {
 		return nil
 	}
+
 	replaced, deleted, err := r.AffectedZones(ctx, node)
 	if err != nil {
 		return err
 	}
+
 	var actions []string
 	if len(replaced) > 0 {
 		actions = append(actions, "replace "+operator.Count(len(replaced), "existing zone")+" ("+output.ListSome(replaced)+")")
@@ -189,6 +194,7 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 	if len(actions) == 0 {
 		return nil
 	}
+
 	withdrawn, err := r.Withdrawals(ctx, node)
 	if err != nil {
 		return err
@@ -196,6 +202,7 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 	if len(withdrawn) > 0 {
 		actions = append(actions, "take "+operator.Count(len(withdrawn), "zone")+" from secondaries ("+output.ListSome(withdrawn)+")")
 	}
+
 	fmt.Fprintf(output.PromptWriter(c), "eider: the backup of %s will %s; --dry-run shows the differences\n",
 		r.File().Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "))
 	if output.PromptChoice(ctx, c, "Restore it? [y]es or [n]o?", "yn") != 'y' {

@@ -76,6 +76,7 @@ func testBackup(c *cli.Context, r *restore.Restorer) error {
 		return cmdline.Errorf(c, "the backup has encrypted keys; to test them, give a copy of the cluster's secret_file with --%s, "+
 			"or use --%s", flagSecretFile, withoutKeys)
 	}
+
 	temporary, err := node.StartTemporary(c.Context, secretFile, buildinfo.Current().Version)
 	if err != nil && lacksSpace(r.File()) {
 		return syscall.ENOSPC
@@ -83,6 +84,7 @@ func testBackup(c *cli.Context, r *restore.Restorer) error {
 	if err != nil {
 		return untested(c, "cannot start a temporary node: %v", err)
 	}
+
 	target := client.New(temporary.Socket)
 	report, err := r.Verify(c.Context, target, secretFile)
 	isDiskFull := (err != nil || report.Failed()) && lacksSpace(r.File())
@@ -90,6 +92,7 @@ func testBackup(c *cli.Context, r *restore.Restorer) error {
 	if err := temporary.Close(); err != nil {
 		output.Warning(c, "cannot remove the data of the temporary node: %v", err)
 	}
+
 	if err != nil && c.Context.Err() != nil {
 		output.Notice(c, "backup verify: the test was interrupted")
 		return exit.StatusError(exitUntested)

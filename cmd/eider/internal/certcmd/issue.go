@@ -129,6 +129,7 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 	if err := s.checkNoRekey(c); err != nil {
 		return err
 	}
+
 	_, err = s.loadCA()
 	switch isLost := c.Bool("lost-key"); {
 	case err != nil && (!isLost || errors.Is(err, fs.ErrPermission)):
@@ -138,6 +139,7 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 	case len(old) == pki.MaxBundle:
 		return fmt.Errorf("%s already has %d certificates; remove those that are no longer needed", s.CAFile, len(old))
 	}
+
 	ca, err := pki.NewCA(s.Config.Cluster, time.Now(), validity)
 	if err != nil {
 		return err
@@ -151,6 +153,7 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 	if err := ca.WriteKey(s.CAKey); err != nil {
 		return err
 	}
+
 	if s.isSetupHost {
 		output.Written(c, s.CAFile, "ca", "", "created a new CA; %s contains it and %s", s.CAFile, operator.Count(len(old), "older CA"))
 		output.Advice(c, s.printRotationSteps)

@@ -241,6 +241,7 @@ func (f *Store) retireOnHost(c *cli.Context) error {
 	if err := f.checkNoRekey(c); err != nil {
 		return err
 	}
+
 	cas, err := f.readCAs()
 	if err != nil {
 		return err
@@ -251,6 +252,7 @@ func (f *Store) retireOnHost(c *cli.Context) error {
 			suggest.Command("eider cluster invite %v", nodefiles.NodeID(f.Config, cmdline.FileExists)))
 		return f.removeOldKey()
 	}
+
 	remaining, err := f.checkMembers(c, cas[0])
 	if err != nil && !c.Bool("force") {
 		return err
@@ -258,6 +260,7 @@ func (f *Store) retireOnHost(c *cli.Context) error {
 	if err := f.trustOnly(cas[0], c.Bool("force")); err != nil {
 		return err
 	}
+
 	output.Written(c, f.CAFile, "ca", "", "%s contains only the newest CA: copy it to all operators and programs", f.CAFile)
 	if len(remaining) > 0 {
 		output.Notice(c, "an old CA is still trusted by %s; unless you just did, run this command there, too",

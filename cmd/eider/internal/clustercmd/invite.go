@@ -106,6 +106,7 @@ func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *no
 	if err != nil {
 		return err
 	}
+
 	for _, guest := range plan.invitees {
 		token := invitation.NewToken()
 		offer, err := plan.offer(guest, token)
@@ -117,6 +118,7 @@ func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *no
 			return err
 		}
 		token.Bind(receipt)
+
 		line := "sudo " + suggest.Command("eider setup --join=%v", token.Encode())
 		host := hostOf(guest.Address)
 		if isLoopback(host) {
@@ -128,6 +130,7 @@ func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *no
 			return err
 		}
 	}
+
 	output.Notice(c, "each token works once, until %s; keep it as secret as the keys of the cluster",
 		time.Now().Add(plan.lifetime()).Format("15:04 MST"))
 	if plan.countVoters(ctx, node) == 2 {

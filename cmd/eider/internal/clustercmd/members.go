@@ -33,6 +33,7 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 	if c.Bool("json") {
 		return output.JSON(c, m)
 	}
+
 	output.Line(c, "cluster %s id %s epoch %d configuration %d", m.Cluster, m.ClusterID, m.Epoch, m.Index)
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tADDRESS\tJOINED\tVOTE\tINTENDED\tREPLACES")
@@ -44,6 +45,7 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 	if err := w.Flush(); err != nil {
 		return err
 	}
+
 	for _, a := range m.Asking {
 		output.Message(c, "node %s at %s requests to join (%v ago); to admit it: %s",
 			a.ID, a.Address, time.Since(a.At).Round(time.Second), suggest.Command("eider cluster admit %v", a.ID))

@@ -153,6 +153,7 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 	if c.Bool("json") {
 		return best, errors.Join(err, output.JSON(c, disks))
 	}
+
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tEPOCH\tTERM\tINDEX\tAPPLIED\tCHECKPOINT\tSTATE\tVOTER\tLOCATION\t")
 	for i, d := range disks {
@@ -164,6 +165,7 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 			fmt.Fprintf(w, "%s\t-\t-\t-\t-\t-\t-\t-\t%s\t%s\n", output.OrDash(d.ID), d.Where, d.Error)
 			continue
 		}
+
 		sum := "-"
 		if d.StateSum != 0 {
 			sum = fmt.Sprintf("%016x", d.StateSum)
@@ -174,6 +176,7 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 	if err := errors.Join(w.Flush(), err); err != nil {
 		return best, err
 	}
+
 	if best >= 0 && disks[best].IsIncomplete {
 		warnIncomplete(c, disks[best].ID)
 	}

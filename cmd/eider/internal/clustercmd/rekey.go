@@ -253,6 +253,7 @@ func (r *rekey) lockOut(stolen []string, isCovered bool) error {
 	hasCertificate := func(id string) bool {
 		return slices.ContainsFunc(recorded, func(c client.NodeCertificate) bool { return c.Node == id })
 	}
+
 	last := cmp.Or(r.self.Rekey, &client.Rekey{})
 	for _, id := range stolen {
 		switch wasNamed := slices.Contains(last.Stolen, id) || slices.Contains(last.NewlyStolen, id); {
@@ -262,6 +263,7 @@ func (r *rekey) lockOut(stolen []string, isCovered bool) error {
 			return fmt.Errorf("--stolen: unknown node %q; see `eider cluster members`, or omit the option for a node that is gone", id)
 		}
 	}
+
 	if len(stolen) > 0 {
 		r.say("first close the cluster port and the operator port (by default 4321 and 8053) of all hosts to %s:\n"+
 			"until `eider cluster rekey finish`, the thief can act as any node or operator; remove the host from all contexts, too",
@@ -270,6 +272,7 @@ func (r *rekey) lockOut(stolen []string, isCovered bool) error {
 	if !r.hasQuorum(responds) || !r.hasQuorum(responds, stolen...) {
 		output.Warning(r.c, "too few voters respond for these steps; %s", noQuorumAdvice)
 	}
+
 	if len(stolen) > 0 && !isCovered {
 		err := r.do("record the theft", func(ctx context.Context) error {
 			r.takeLeadership(ctx)
@@ -279,6 +282,7 @@ func (r *rekey) lockOut(stolen []string, isCovered bool) error {
 			return fmt.Errorf("%w; %s", err, noQuorumAdvice)
 		}
 	}
+
 	for _, id := range stolen {
 		if r.isMember(id) {
 			if err := r.do("remove node "+id, func(ctx context.Context) error { return r.remove(ctx, id) }); err != nil {
@@ -370,12 +374,14 @@ func (r *rekey) create(ctx context.Context, state *client.Rekey) error {
 	if err != nil {
 		return err
 	}
+
 	staging := filepath.Join(filepath.Dir(r.files.CAKey), "rekey")
 	defer os.RemoveAll(staging)
 	staged, secret, err := access.AddSecretFile(filepath.Join(staging, config.SecretFileName), "")
 	if err != nil {
 		return err
 	}
+
 	next := pki.Bundle{CAs: append(r.bundle.CAs[:0:0], ca.Cert), Transitional: r.bundle.CAs, NextSecret: secret}
 	for _, old := range r.bundle.Transitional {
 		isTrusted := r.self.Rekey.TrustsOldCAs() && slices.Contains(r.self.Rekey.OldCAs, pki.CAID(old))
@@ -383,6 +389,7 @@ func (r *rekey) create(ctx context.Context, state *client.Rekey) error {
 			next.Transitional = append(next.Transitional, old)
 		}
 	}
+
 	state.CA = pki.CAID(ca.Cert)
 	state.Secret = secret
 	for _, old := range next.Transitional {
@@ -393,6 +400,7 @@ func (r *rekey) create(ctx context.Context, state *client.Rekey) error {
 			state.Superseded = append(state.Superseded, r.status.Nodes[i].NewSecrets...)
 		}
 	}
+
 	r.takeLeadership(ctx)
 	if err := r.node.SetRekey(ctx, *state); err != nil {
 		return err

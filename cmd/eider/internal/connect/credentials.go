@@ -164,6 +164,7 @@ func (p Credentials) clientFactory(c *cli.Context) (func(addr string) (*client.C
 	if !p.isRemote() {
 		return func(addr string) (*client.Client, error) { return client.New(addr), nil }, nil
 	}
+
 	var conf *tls.Config
 	return func(addr string) (*client.Client, error) {
 		if network, _ := client.SplitAddr(addr); network == "unix" {
@@ -173,6 +174,7 @@ func (p Credentials) clientFactory(c *cli.Context) (func(addr string) (*client.C
 			}
 			return client.New(addr), nil // file permissions protect unix sockets
 		}
+
 		if conf == nil {
 			if err := p.CheckTokenVariable(); err != nil {
 				return nil, err

@@ -177,11 +177,13 @@ func serviceAddresses() []nodeAddress {
 	if cmdline.FileExists(socket.Addr) {
 		return []nodeAddress{socket}
 	}
+
 	for _, dir := range []string{ServiceConfigDir, ServiceDir} {
 		path := filepath.Join(dir, config.FileName)
 		if _, err := os.Stat(path); err != nil {
 			continue
 		}
+
 		data := ServiceDir
 		if dir == ServiceDir { // the first unit file did not set a data directory
 			data = ""
@@ -190,6 +192,7 @@ func serviceAddresses() []nodeAddress {
 		if err != nil {
 			return []nodeAddress{socket}
 		}
+
 		for i, p := range places {
 			if config.IsSocketPath(p.Addr) && !filepath.IsAbs(p.Addr) {
 				places[i].Addr = filepath.Join(dir, p.Addr)
@@ -210,6 +213,7 @@ func configAddresses(path, id, dir string, remote bool) ([]nodeAddress, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	nodes := conf.Nodes
 	if id != "" {
 		n, err := conf.Node(id)
@@ -218,6 +222,7 @@ func configAddresses(path, id, dir string, remote bool) ([]nodeAddress, error) {
 		}
 		nodes = []config.Node{n}
 	}
+
 	var places []nodeAddress
 	for _, n := range nodes {
 		if remote {
@@ -231,6 +236,7 @@ func configAddresses(path, id, dir string, remote bool) ([]nodeAddress, error) {
 			places = append(places, nodeAddress{n.AdminLoc, fmt.Sprintf("node %s in %s", n.ID, path)})
 		}
 	}
+
 	if len(places) == 0 {
 		return nil, fmt.Errorf("%s: no node has an \"operator_loc\" for remote connections; "+
 			"add one, for example \"192.0.2.1:8053\", or omit --ca, --cert and --token-file and unset their EIDER_ variables",

@@ -204,6 +204,7 @@ func listContexts(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	all := []contextInfo{}
 	for _, name := range f.Names() {
 		all = append(all, describeContext(f, name))
@@ -211,6 +212,7 @@ func listContexts(c *cli.Context) error {
 	if c.Bool("json") {
 		return output.JSON(c, all)
 	}
+
 	if f.Current != "" {
 		defer noteContextOverride(c, f)
 	}

@@ -62,10 +62,12 @@ func removeAddresses(v view.Reader, names []string) (c record.Change) {
 func (s *Service) finishRename(ctx context.Context, conf *settings) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
+
 	isPending := func(st monitor.HTTPSStatus) bool { return !st.Ready || st.Revision != conf.revisionNumber() }
 	if isPending(s.Status()) || slices.ContainsFunc(s.ReachableNodes(ctx), isPending) {
 		return
 	}
+
 	v := s.View()
 	stored := clusterconfig.Read(v)
 	removal := removeAddresses(v, namesExcept(stored[previousKey], conf.name)) // an earlier release can return to a previous name
@@ -74,6 +76,7 @@ func (s *Service) finishRename(ctx context.Context, conf *settings) {
 	if err != nil || len(forget.Ops) == 0 || settingsOf(stored) != *conf {
 		return
 	}
+
 	forget.Reason = "the nodes have certificates for " + conf.name
 	if len(removal.Ops) > 0 {
 		removal.Reason = forget.Reason

@@ -53,12 +53,14 @@ func (s *settings) setListener(in *client.HTTPSRequest) error {
 	if s.serve == serveNone && (in.Port != nil || len(in.Allow) > 0) {
 		return errors.New("--port and --allow have no effect without a listener; use --serve web or --serve dyndns")
 	}
+
 	if in.Port != nil {
 		if *in.Port < 1 || *in.Port > 65535 {
 			return fmt.Errorf("--port: invalid port %d; expected 1 to 65535", *in.Port)
 		}
 		s.port = strconv.Itoa(*in.Port)
 	}
+
 	if slices.Equal(in.Allow, []string{"any"}) {
 		s.allow = ""
 		return nil

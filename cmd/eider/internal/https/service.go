@@ -134,19 +134,23 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 	defer ordering.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	open := listeners{}
 	state := activeState{settings: conf}
 	defer open.close()
+
 	hasListener := conf.serve == serveWeb || conf.serve == serveDynDNS
 	hasAllFiles := hasListener && s.FileCertificate != nil && !s.IsNeededForDNS
 	if conf.isEnabled() && conf.directory != "" && !hasAllFiles {
 		state.manager = manager()
 		ordering.Go(func() { s.keepCertificate(ctx, manager(), conf) })
 	}
+
 	for *s.wanted.Load() == conf {
 		if conf.isEnabled() {
 			s.inspectNames(&state)
 		}
+
 		// Clients try the next address of the name if the port is closed, but not after a failed handshake.
 		awaitsCertificate := hasListener && s.FileCertificate == nil && state.lacksCertificate()
 		if awaitsCertificate {
@@ -163,8 +167,10 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 			state.isListening = len(open) > 0
 			state.listeners = slices.Collect(maps.Values(open))
 		}
+
 		state.lacksAddress = hasListener && s.lacksAddress(conf.name)
 		s.active.Store(new(state))
+
 		var next <-chan time.Time
 		if state.listenError != "" || awaitsCertificate || len(state.previous) > 0 {
 			next = time.After(listenRetry)

@@ -106,6 +106,7 @@ func enable(ctx context.Context, c *cli.Context, node *client.Client, in client.
 	if err != nil {
 		return err
 	}
+
 	if done.Warning != "" {
 		output.Warning(c, "%s", done.Warning)
 	}
@@ -115,6 +116,7 @@ func enable(ctx context.Context, c *cli.Context, node *client.Client, in client.
 	if len(done.Addresses) > 0 {
 		output.Notice(c, "%s has the addresses of the nodes: %s", done.Name, strings.Join(done.Addresses, ", "))
 	}
+
 	onlyAllow := len(in.Allow) > 0 && reflect.DeepEqual(in, client.HTTPSRequest{Allow: in.Allow})
 	onlyReduces := in.Serve != "" && in.Serve != "web" && reflect.DeepEqual(in, client.HTTPSRequest{Serve: in.Serve, Allow: in.Allow})
 	nodes, err := await(ctx, c, node, func(n *nodeStatus) (bool, string) {

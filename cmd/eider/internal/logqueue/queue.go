@@ -61,20 +61,24 @@ func (q *Queue) Write(line []byte) (int, error) {
 func (q *Queue) enqueue(line []byte) time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	if q.size >= queueSize {
 		q.dropped++
 		return 0
 	}
+
 	q.size += len(line)
 	if last := len(q.chunks) - 1; last >= 0 && len(q.chunks[last])+len(line) <= chunkSize {
 		q.chunks[last] = append(q.chunks[last], line...)
 	} else {
 		q.chunks = append(q.chunks, bytes.Clone(line))
 	}
+
 	if q.drained != nil {
 		return 0
 	}
 	q.drained = make(chan struct{})
+
 	if time.Since(q.period) > time.Second {
 		q.period = time.Now()
 		q.waited = 0

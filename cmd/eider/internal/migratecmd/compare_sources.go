@@ -31,6 +31,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 	for _, path := range c.Args().Slice()[2:] {
 		all = append(all, fileQuestions(c, path, left))
 	}
+
 	if files := c.StringSlice("zone-file"); len(files) > 0 {
 		found, err := zoneload.FindSources(files)
 		if err != nil {
@@ -41,6 +42,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 			all = append(all, zoneFileQuestions(src))
 		}
 	}
+
 	for _, text := range c.StringSlice("transfer") {
 		apex, err := zonefile.ParseName(text)
 		if err != nil {
@@ -52,9 +54,11 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 		}
 		all = append(all, transferQuestions(&secondary.Client{Primary: primary}, apex))
 	}
+
 	if path := c.String("dnstap"); path != "" {
 		all = append(all, questions.Listen(path, left))
 	}
+
 	var zones []record.Name
 	for _, text := range c.StringSlice("zone") {
 		apex, err := zonefile.ParseName(text)
@@ -71,6 +75,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 		done = node.Close
 		all = append(all, clusterQuestions(node, zones))
 	}
+
 	return func(ctx context.Context, put func(compare.Question) error) error {
 		for _, s := range all {
 			if err := s(ctx, put); err != nil {
@@ -138,6 +143,7 @@ func clusterQuestions(node *client.Client, zones []record.Name) compare.Source {
 				return err
 			}
 		}
+
 		zone := questions.Zone{Put: put}
 		for _, apex := range zones {
 			_, err := node.Records(ctx, client.Filter{Zone: apex}, func(r history.Record) error {

@@ -123,6 +123,7 @@ func showConfig(c *cli.Context) error {
 	if showsOrigins(c) {
 		return showOrigins(c)
 	}
+
 	conf, path, err := loadConfig(c)
 	switch {
 	case path == "":
@@ -132,6 +133,7 @@ func showConfig(c *cli.Context) error {
 	case err != nil:
 		return err
 	}
+
 	if !c.Args().Present() {
 		conf = withStoredSettings(c, conf, path)
 	}
@@ -144,6 +146,7 @@ func showConfig(c *cli.Context) error {
 		one.Nodes = []config.Node{n}
 		conf = &one
 	}
+
 	b, err := json.Marshal(conf)
 	if err != nil {
 		return err

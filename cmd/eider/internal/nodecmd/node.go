@@ -94,14 +94,17 @@ func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 	if c.Args().Present() {
 		return cmdline.NewError("node", fmt.Errorf("unexpected arguments %q; the command takes only flags", c.Args().Slice()))
 	}
+
 	ignoreTerminalSignals()
 	hangUp := make(chan os.Signal, 1) // a signal during the start is handled afterwards
 	signal.Notify(hangUp, syscall.SIGHUP)
 	defer signal.Stop(hangUp)
+
 	settings, err := settingsFromFlags(c, queue)
 	if err != nil {
 		return err
 	}
+
 	ctx := c.Context // canceled by SIGINT or SIGTERM
 	n, err := node.Start(ctx, settings)
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil { // stopped during the start
@@ -114,6 +117,7 @@ func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 	if wantsWelcome(c) {
 		printWelcome(ctx, c.App.ErrWriter, settings.Node)
 	}
+
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx, c.App.Reader, c.App.Writer) }()
 	for running := true; running; {
@@ -124,6 +128,7 @@ func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 			running = false
 		}
 	}
+
 	restart := errors.Is(err, node.ErrAnew)
 	if restart {
 		err = nil

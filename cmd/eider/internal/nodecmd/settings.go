@@ -115,6 +115,7 @@ func withStoredSettings(c *cli.Context, conf *config.Config, path string) *confi
 		if err != nil {
 			continue
 		}
+
 		stored := map[string]string{}
 		for _, s := range all.Settings {
 			if s.Origin == client.OriginCluster {
@@ -124,11 +125,13 @@ func withStoredSettings(c *cli.Context, conf *config.Config, path string) *confi
 		for _, id := range conf.IDs() {
 			conf, _ = conf.WithSettings(id, stored)
 		}
+
 		if len(stored) > 0 && !c.Bool("json") {
 			_ = printOrigins(c.App.ErrWriter, all.Settings) // like any notice
 		}
 		return conf
 	}
+
 	if output.IsTerminal(output.Unescaped(c.App.ErrWriter)) {
 		output.Notice(c, "this omits the settings that the cluster stores; to list them: eider config show --origin")
 	}

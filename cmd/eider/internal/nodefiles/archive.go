@@ -54,6 +54,7 @@ func ReadArchive(r io.Reader) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if f.ConfigText == nil {
 		return nil, errors.New("it has no " + config.FileName)
 	}
@@ -63,12 +64,14 @@ func ReadArchive(r io.Reader) (*Files, error) {
 	if f.Node, err = f.Config.Node(NodeID(f.Config, func(path string) bool { return f.text(path) != nil })); err != nil {
 		return nil, errors.New("it must have the key of exactly one node or, without \"tls\", a node with the name of this host")
 	}
+
 	references := f.references()
 	for _, r := range references {
 		if r.isRequired && r.path != "" && !slices.ContainsFunc(f.others, r.covers) {
 			return nil, fmt.Errorf("it lacks %q (%s)", r.path, r.key)
 		}
 	}
+
 	for _, e := range f.others {
 		if !slices.ContainsFunc(references, func(r reference) bool { return r.covers(e) }) {
 			return nil, fmt.Errorf("node %s does not use %q", f.Node.ID, e.path)

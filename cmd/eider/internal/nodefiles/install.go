@@ -65,6 +65,7 @@ func (f *Files) Install(dir string) error {
 	if err := f.Check(dir); err != nil {
 		return err
 	}
+
 	if f.Node.Witness { // the inviting node may have taken it for a full node
 		f.caKey = nil
 	}
@@ -76,6 +77,7 @@ func (f *Files) Install(dir string) error {
 			return err
 		}
 	}
+
 	for _, e := range f.inOrder() {
 		if f.isSecret(e) || e.path == filepath.Clean(f.Node.KeyFile) {
 			e.mode = privateMode

@@ -133,6 +133,7 @@ func printDifferences(c *cli.Context, effect *client.Effect) {
 			Line(c, "... and further differences in %s", e.Zone)
 		}
 	}
+
 	for _, e := range effect.Events {
 		subject := strings.TrimSpace(e.Kind + " " + e.Name)
 		if e.Action != "added" {
@@ -142,6 +143,7 @@ func printDifferences(c *cli.Context, effect *client.Effect) {
 			Line(c, "+ %s", strings.TrimSpace(subject+" "+e.After))
 		}
 	}
+
 	for _, s := range effect.Settings {
 		for _, side := range [][2]string{{"-", s.From}, {"+", s.To}} {
 			if side[1] != "" {

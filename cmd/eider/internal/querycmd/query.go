@@ -55,10 +55,12 @@ func query(c *cli.Context) error {
 	if c.Bool("dnssec") {
 		m.SetEdns0(1232, true)
 	}
+
 	conn := dns.Client{Net: "udp", Timeout: c.Duration("timeout")}
 	if c.Bool("tcp") {
 		conn.Net = "tcp"
 	}
+
 	server := cmp.Or(named, "127.0.0.1:10053") // a node without a configuration
 	r, took, err := conn.Exchange(m, server)
 	if named == "" && errors.Is(err, syscall.ECONNREFUSED) {
@@ -69,6 +71,7 @@ func query(c *cli.Context) error {
 		server = cmp.Or(local, server)
 		r, took, err = conn.Exchange(m, server)
 	}
+
 	if err == nil && r.Truncated && conn.Net == "udp" {
 		conn.Net = "tcp"
 		r, took, err = conn.Exchange(m, server)
@@ -76,10 +79,12 @@ func query(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("no response from %s: %s; to select a server, add @HOST[:PORT]", server, connect.DescribeDialError(err))
 	}
+
 	if !c.Bool("short") {
 		return output.Outcome(c, describeResponse(r, server, conn.Net, took),
 			"%v\n;; %s, %s, %v, %d bytes", r, server, conn.Net, took.Round(time.Microsecond), r.Len())
 	}
+
 	var data []string
 	for _, rr := range describeRecords(r.Answer) {
 		data = append(data, rr.RData)
@@ -127,6 +132,7 @@ func parseQuery(args []string, class string) (server string, m *dns.Msg, err err
 		return "", nil, cmdline.NewError("query",
 			fmt.Errorf("expected a name and a type; for example: eider query @127.0.0.1:10053 www.example.org A"))
 	}
+
 	qtype := dns.TypeA
 	if len(rest) == 2 {
 		if t, ok := dns.StringToType[strings.ToUpper(rest[1])]; ok {
@@ -135,6 +141,7 @@ func parseQuery(args []string, class string) (server string, m *dns.Msg, err err
 			return "", nil, cmdline.NewError("query", fmt.Errorf("unknown record type %q; for example A, MX or TYPE65534", rest[1]))
 		}
 	}
+
 	if _, ok := dns.IsDomainName(rest[0]); !ok {
 		return "", nil, cmdline.NewError("query", fmt.Errorf("invalid domain name %q", rest[0]))
 	}

@@ -124,6 +124,7 @@ func printTailSummary(out io.Writer, t tail.Filter, sum *tail.Summary) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
+
 	text := "; " + operator.Count(sum.Queries, "query")
 	if t.Sample > 1 {
 		text += fmt.Sprintf(", sampled 1 in %d", t.Sample)

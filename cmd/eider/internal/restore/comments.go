@@ -45,10 +45,12 @@ func (r *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 	if !replace {
 		return ops, nil
 	}
+
 	// Removing all is safe only if the same change adds those of the backup.
 	if all := slices.Concat([]record.Op{{Kind: record.OpNote, Owner: zone.Apex}}, ops); chunkLen(all) == len(all) {
 		return all, nil
 	}
+
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return nil, err

@@ -38,6 +38,7 @@ func (r *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []acc
 			"to prevent this, finish the upgrade and run: %s",
 			zone.Apex, suggest.Command("eider zone set %v reverse=%v", zone.Apex, reverse.Exclude))
 	}
+
 	original := *zone
 	original.Apex = zone.originalName
 	isCatalog := r.setting(&original, record.ZoneCatalog) != nil
@@ -48,11 +49,13 @@ func (r *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []acc
 	if len(wanted) == 0 && !isCatalog {
 		return nil
 	}
+
 	if restrictsQueries(rules, zone.Apex) {
 		r.out.Noticef("restore: zone %s gets no access rules of %s, since it already has rules for queries",
 			zone.Apex, zone.originalName)
 		return nil
 	}
+
 	keys, err := r.node.Keys(ctx)
 	if err != nil {
 		return err

@@ -161,6 +161,7 @@ func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 	if theirs == "" {
 		return nil
 	}
+
 	st, err := r.node.Status(ctx)
 	if err != nil {
 		return err
@@ -173,10 +174,12 @@ func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 	if ours == "" || ours == theirs || slices.Contains(st.SecretFiles, theirs) {
 		return r.findForeignKeys(ctx, current)
 	}
+
 	keys, err := r.node.Keys(ctx)
 	if err != nil {
 		return err
 	}
+
 	remedy := "copy the secret_file of the original cluster to every node"
 	isSwitched := access.SecretChoiceOf(current).IsSwitched
 	if isSwitched { // see checkSecrets
@@ -184,6 +187,7 @@ func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 	}
 	r.out.Noticef("restore: warning: the node cannot decrypt the TSIG keys of the backup, so transfers and updates that use them "+
 		"will fail: %s. No restart is needed", remedy)
+
 	for _, key := range keys {
 		name, err := record.ParseName(key.Name)
 		if err != nil || !key.Usable {

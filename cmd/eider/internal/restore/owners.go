@@ -97,6 +97,7 @@ func (r *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, f
 	if r.level < record.AttributesLevel {
 		return r.eachSavedServedRecord(ctx, zone, fn)
 	}
+
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return err
@@ -108,6 +109,7 @@ func (r *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, f
 		if len(saved)+len(ownerships) == 0 {
 			continue
 		}
+
 		served := draft.RRsetIn(current, existing.ID, set.Owner, set.Type).Data
 		if len(served) > 0 && set.Type.Address() && operator.HasAddressSource(current, existing, set.Owner) {
 			served = nil // equal addresses that a POOL or an ALIAS generates are other records

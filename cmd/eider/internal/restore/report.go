@@ -82,6 +82,7 @@ func (r *reporter) report(after statediff.State) Report {
 	if r.failures > 0 {
 		report.Status = "ERROR"
 	}
+
 	var differences []statediff.Difference
 	saved := statediff.StateOf(r.view)
 	if r.isWhole {
@@ -96,6 +97,7 @@ func (r *reporter) report(after statediff.State) Report {
 		}
 		differences = statediff.CompareZones(saved, after, zones)
 	}
+
 	for _, d := range differences {
 		if r.isOnlyReencrypted(d, after) {
 			continue

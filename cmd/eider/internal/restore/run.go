@@ -18,6 +18,7 @@ func (r *Restorer) Run(ctx context.Context, node *client.Client) (*Report, error
 	if err := r.inspectCluster(ctx); err != nil {
 		return nil, err
 	}
+
 	var before statediff.State
 	if r.opts.DryRun { // keeps the copy that inspectCluster has made
 		file := r.currentFile
@@ -28,9 +29,11 @@ func (r *Restorer) Run(ctx context.Context, node *client.Client) (*Report, error
 		r.currentFile = nil
 		r.currentView = nil
 	}
+
 	if err := r.runSteps(ctx); err != nil {
 		return nil, err
 	}
+
 	after, err := r.finalState(ctx)
 	if err != nil {
 		err = fmt.Errorf("the restore has ended, but its result cannot be compared with the backup: %w", err)
@@ -40,6 +43,7 @@ func (r *Restorer) Run(ctx context.Context, node *client.Client) (*Report, error
 		r.out.Noticef("warning: %v", err)
 		return nil, nil
 	}
+
 	report := r.report(after)
 	if r.opts.DryRun {
 		report.Changes = r.dryRunChanges(before, after)

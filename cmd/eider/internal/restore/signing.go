@@ -47,10 +47,12 @@ func (r *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
 		if here == nil || !here.isSigned || r.setting(zone, record.ZoneDNSSEC) == nil {
 			continue
 		}
+
 		statuses, err := r.node.DNSSEC(ctx, zone.Apex)
 		if err != nil {
 			return err
 		}
+
 		var kept [][]byte
 		missing := r.savedKSKs(zone)
 		for _, status := range statuses {
@@ -61,6 +63,7 @@ func (r *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
 				}
 			}
 		}
+
 		if len(missing) > 0 {
 			r.out.Noticef("restore: warning: zone %s is already signed and keeps its keys (key tags: %s), so those of the backup "+
 				"(key tags: %s) are not restored. If the parent zone has DS records only for those of the backup, "+

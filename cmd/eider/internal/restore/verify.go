@@ -31,6 +31,7 @@ func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile s
 	if err := r.runSteps(ctx); err != nil {
 		return report, err
 	}
+
 	keys, err := r.node.Keys(ctx)
 	if err != nil {
 		return report, err
@@ -41,6 +42,7 @@ func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile s
 			r.out.Noticef("backup verify: %s does not decrypt the TSIG key %s", secretFile, key.Name)
 		}
 	}
+
 	unusable, err := r.findUnusableKeytabs(ctx)
 	if err != nil {
 		return report, err
@@ -49,8 +51,10 @@ func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile s
 		r.failures++
 		r.out.Noticef("backup verify: %s does not decrypt the keytab of %s", secretFile, unusable[0].Principal)
 	}
+
 	r.verifySealed(secretFile, tokens.EachSealed, "the second factor of a user")
 	r.verifySealed(secretFile, alerts.EachSealed, "the URL of an alert target")
+
 	after, err := r.finalState(ctx)
 	if err != nil {
 		return report, err

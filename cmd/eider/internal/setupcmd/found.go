@@ -30,6 +30,7 @@ func found(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	wanted := config.HostFile{Node: node, Cluster: config.DefaultCluster}
 	var source *takeover
 	if c.IsSet("from") {
@@ -44,10 +45,12 @@ func found(c *cli.Context) error {
 		wanted.Join = old.Config.Join
 	}
 	wanted.Cluster = cmp.Or(c.String("cluster"), wanted.Cluster)
+
 	f, err := nodefiles.Configured(wanted)
 	if err != nil {
 		return cmdline.Errorf(c, "%w", err)
 	}
+
 	if err := checkOwnClock(c); err != nil {
 		return err
 	}
@@ -57,6 +60,7 @@ func found(c *cli.Context) error {
 	if err := h.adapt(f); err != nil {
 		return err
 	}
+
 	if h.current != nil && h.current.Config.TLS() {
 		err = h.checkRepetition(f, source)
 	} else {
@@ -65,6 +69,7 @@ func found(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if err := h.install(f); err != nil {
 		return err
 	}

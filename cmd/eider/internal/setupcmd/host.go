@@ -218,6 +218,7 @@ func (h *host) install(f *nodefiles.Files) error {
 	if err := f.Check(h.dir); err != nil {
 		return err
 	}
+
 	if err := h.makeDir(h.dir); err != nil {
 		return err
 	}
@@ -226,6 +227,7 @@ func (h *host) install(f *nodefiles.Files) error {
 			return err
 		}
 	}
+
 	if old, err := os.ReadFile(h.configPath()); err == nil && !bytes.Equal(old, f.ConfigText) {
 		if err := replaceFile(h.configPath()+".old", old); err != nil {
 			return err
@@ -236,6 +238,7 @@ func (h *host) install(f *nodefiles.Files) error {
 		output.Warning(h.c, "the new configuration turns backups off; to keep them, copy \"backup\" from the previous one, "+
 			"and run `%s`", h.command("eider config reload"))
 	}
+
 	h.current = next
 	return f.Install(h.dir)
 }

@@ -73,6 +73,7 @@ func (h *host) start(mustJoin bool) (voters int, err error) {
 	written := fmt.Sprintf("the files of node %s are in %s", id, h.dir)
 	needsRestart := c.Bool("replace-config")
 	wasRunning := h.isRunning()
+
 	switch {
 	case h.service == nil && !wasRunning:
 		defer h.advise("start the node:\n  %s", h.startCommand())
@@ -80,6 +81,7 @@ func (h *host) start(mustJoin bool) (voters int, err error) {
 	case h.service == nil && needsRestart:
 		return 0, output.Outcome(c, done, "%s; restart the node to use its configuration", written)
 	}
+
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration("timeout"))
 	defer cancel()
 	if h.service != nil {
@@ -91,6 +93,7 @@ func (h *host) start(mustJoin bool) (voters int, err error) {
 			return 0, fmt.Errorf("%s, but it does not start: %w\nsee `journalctl -u eider`, and repeat this command", written, err)
 		}
 	}
+
 	node := h.connect()
 	defer node.Close()
 	if wasRunning && !needsRestart {
@@ -98,6 +101,7 @@ func (h *host) start(mustJoin bool) (voters int, err error) {
 			return 0, fmt.Errorf("%s, but it has not loaded them: %w", written, err)
 		}
 	}
+
 	if !mustJoin {
 		ctx, cancel = context.WithTimeout(ctx, peerPatience)
 		defer cancel()

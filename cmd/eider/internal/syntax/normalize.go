@@ -20,6 +20,7 @@ func Normalize(app *cli.App, args []string) ([]string, error) {
 	if len(args) < 2 {
 		return args, nil
 	}
+
 	found, names, words := cmdline.FindCommand(app, withImpliedCommand(args[1:]))
 	command := slices.Concat(args[:1], names)
 	if cmdline.IsGroup(found) { // it shows its help, or reports the first word that it does not know
@@ -29,14 +30,17 @@ func Normalize(app *cli.App, args []string) ([]string, error) {
 		}
 		return slices.Concat(command, words[i:]), nil
 	}
+
 	flags, rest, isPlainData := splitSoleData(app, found, words)
 	if !isPlainData {
 		flags, rest = cmdline.SplitFlags(found.Flags, words)
 	}
+
 	// cli would take an argument for a help topic
 	if slices.ContainsFunc(flags, cmdline.IsHelpFlag) || slices.Equal(rest, []string{"help"}) {
 		return append(command, "--help"), nil
 	}
+
 	given := parseFlags(found.Flags, flags)
 	flags, err := withoutEmptyValues(fullName(app, names), given)
 	if err == nil {

@@ -110,6 +110,7 @@ func listViews(ctx context.Context, c *cli.Context, node *client.Client, name st
 		}
 		return output.Each(c, views, func(v *record.ClientView) string { return v.Name + "\t" + zoneconfig.FormatViewClients(v) })
 	}
+
 	v, err := client.RouteView.Call(ctx, node, url.Values{"name": {name}}, client.NoBody{})
 	if err != nil {
 		return err
@@ -117,6 +118,7 @@ func listViews(ctx context.Context, c *cli.Context, node *client.Client, name st
 	if c.Bool("json") {
 		return output.JSON(c, v)
 	}
+
 	output.Line(c, "; %s: %s", v.Name, zoneconfig.FormatViewClients(&v.ClientView))
 	for _, r := range v.Records {
 		output.Line(c, "%s", r)
