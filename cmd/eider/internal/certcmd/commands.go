@@ -21,71 +21,98 @@ import (
 
 func Certificate() *cli.Command {
 	return command.Group("certificate", "manage the certificates of nodes and operators",
-		command.Local(command.Other, "init", "create a CA and a certificate for each node", "",
-			command.Help("It writes ca.pem, ca.key, node-ID.pem and node-ID.key to the directory of tls.ca_file (default: tls/ca.pem).\n"+
-				"Copy ca.pem and its own two files to each node. "+
-				"Keep ca.key away from the nodes: it can issue certificates for nodes and operators.\n"+
-				"To use your own CA, put its certificate into tls.ca_file and issue certificates with the URI\n"+
-				"eider://CLUSTER/node/ID for nodes and eider://CLUSTER/operator/NAME for operators.",
-				"eider certificate init -c cluster-config.json",
-				"eider certificate init --days 3650"),
-			[]cli.Flag{option.ConfigFlag(), daysFlag(pki.CALife), caKeyFlag(), option.JSONFlag()},
-			withCertificates(0, 0, "no argument", initCA)),
-		command.Local(command.Other, "node", "issue certificates for nodes", "ID...",
-			command.Help("It writes the cert_file and key_file of the node. "+
-				"A running node loads a new certificate automatically within seconds.\n"+
-				"By default, a certificate expires with its CA. The previous one stays valid until you revoke it.",
-				"eider certificate node 3",
-				"eider certificate node 0 1 2 --force",
-				"eider certificate node --all --force --days 90"),
-			[]cli.Flag{
-				option.ConfigFlag(), option.BoolFlag("all", "issue certificates for all nodes of this directory"),
-				&cli.IntFlag{Name: "days", Value: maxDays, DefaultText: "as long as the CA", Usage: "validity in `DAYS`"},
-				forceFlag(), caKeyFlag(), option.JSONFlag(),
-			},
-			withCertificates(0, -1, "", issueNodeCertificates)),
-		command.Local(command.Other, "operator", "issue a certificate for remote administration", "NAME",
-			command.Help("It writes operator-NAME.pem and operator-NAME.key to the directory of tls.ca_file. "+
-				"The certificate is valid for 90 days. NAME appears in the audit log.\n"+
-				"Only the admin port accepts it, not the cluster port.",
-				"eider certificate operator alice",
-				"eider record add www.example.org A 192.0.2.1 --socket ns1.example.org:8053 --ca tls/ca.pem --cert tls/operator-alice.pem"),
-			[]cli.Flag{option.ConfigFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag(), option.JSONFlag()},
-			withCertificates(1, 1, "the NAME of an operator", issueOperatorCertificate)),
-		listCommand(), revokeCommand(), revokedCommand(),
-		command.Local(command.Other, "rotate-ca", "create a new CA next to the current one", "",
-			command.Help("On a voter of `eider setup`, use `eider cluster rekey`. Otherwise replace a CA in three steps.\n"+
-				"First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\n"+
-				"Then issue new certificates for all nodes and operators. "+
-				"Finally run retire-ca and copy tls.ca_file to every node again.\nUntil then the old key remains as ca.key.old. "+
-				"On a host of `eider setup`, the command prints the steps.",
-				"eider certificate rotate-ca",
-				"eider certificate node --all --force",
-				"eider certificate operator alice --force",
-				"eider certificate retire-ca"),
-			[]cli.Flag{
-				option.ConfigFlag(), daysFlag(pki.CALife), caKeyFlag(),
-				option.BoolFlag("lost-key", "continue without the key of the current CA"), option.JSONFlag(),
-			},
-			withCertificates(0, 0, "no argument", rotateCA)),
-		command.Local(command.Other, "retire-ca", "trust only the newest CA", "",
-			command.Help("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. "+
-				"Nodes that receive the file close all connections\n"+
-				"that use certificates of removed CAs. "+
-				"The command refuses if local certificates of nodes or operators still depend on an old CA, unless --force is set.\n"+
-				"In a cluster of `eider setup`, run it on every host. There it needs no key, and checks the certificates of all members.",
-				"eider certificate retire-ca"),
-			[]cli.Flag{
-				option.ConfigFlag(), option.BoolFlag("force", "continue even if nodes or operators still use the old CA"), caKeyFlag(),
-				option.JSONFlag(),
-			},
-			withCertificates(0, 0, "no argument", retireCA)),
-		command.Local(command.Reads, "show", "show the owner and expiration of certificates", "[FILE...]",
-			command.Help("Without FILE it shows the CA, and the certificates of nodes and operators that this directory has.",
-				"eider certificate show",
-				"eider certificate show tls/node-0.pem --json"),
-			[]cli.Flag{option.ConfigFlag(), option.JSONFlag()},
-			showCertificates))
+		initCommand(),
+		nodeCommand(),
+		operatorCommand(),
+		listCommand(),
+		revokeCommand(),
+		revokedCommand(),
+		rotateCACommand(),
+		retireCACommand(),
+		showCommand(),
+	)
+}
+
+func initCommand() *cli.Command {
+	return command.Local(command.Other, "init", "create a CA and a certificate for each node", "",
+		command.Help("It writes ca.pem, ca.key, node-ID.pem and node-ID.key to the directory of tls.ca_file (default: tls/ca.pem).\n"+
+			"Copy ca.pem and its own two files to each node. "+
+			"Keep ca.key away from the nodes: it can issue certificates for nodes and operators.\n"+
+			"To use your own CA, put its certificate into tls.ca_file and issue certificates with the URI\n"+
+			"eider://CLUSTER/node/ID for nodes and eider://CLUSTER/operator/NAME for operators.",
+			"eider certificate init -c cluster-config.json",
+			"eider certificate init --days 3650"),
+		[]cli.Flag{option.ConfigFlag(), daysFlag(pki.CALife), caKeyFlag(), option.JSONFlag()},
+		withCertificates(0, 0, "no argument", initCA))
+}
+
+func nodeCommand() *cli.Command {
+	return command.Local(command.Other, "node", "issue certificates for nodes", "ID...",
+		command.Help("It writes the cert_file and key_file of the node. "+
+			"A running node loads a new certificate automatically within seconds.\n"+
+			"By default, a certificate expires with its CA. The previous one stays valid until you revoke it.",
+			"eider certificate node 3",
+			"eider certificate node 0 1 2 --force",
+			"eider certificate node --all --force --days 90"),
+		[]cli.Flag{
+			option.ConfigFlag(), option.BoolFlag("all", "issue certificates for all nodes of this directory"),
+			&cli.IntFlag{Name: "days", Value: maxDays, DefaultText: "as long as the CA", Usage: "validity in `DAYS`"},
+			forceFlag(), caKeyFlag(), option.JSONFlag(),
+		},
+		withCertificates(0, -1, "", issueNodeCertificates))
+}
+
+func operatorCommand() *cli.Command {
+	return command.Local(command.Other, "operator", "issue a certificate for remote administration", "NAME",
+		command.Help("It writes operator-NAME.pem and operator-NAME.key to the directory of tls.ca_file. "+
+			"The certificate is valid for 90 days. NAME appears in the audit log.\n"+
+			"Only the admin port accepts it, not the cluster port.",
+			"eider certificate operator alice",
+			"eider record add www.example.org A 192.0.2.1 --socket ns1.example.org:8053 --ca tls/ca.pem --cert tls/operator-alice.pem"),
+		[]cli.Flag{option.ConfigFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag(), option.JSONFlag()},
+		withCertificates(1, 1, "the NAME of an operator", issueOperatorCertificate))
+}
+
+func rotateCACommand() *cli.Command {
+	return command.Local(command.Other, "rotate-ca", "create a new CA next to the current one", "",
+		command.Help("On a voter of `eider setup`, use `eider cluster rekey`. Otherwise replace a CA in three steps.\n"+
+			"First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\n"+
+			"Then issue new certificates for all nodes and operators. "+
+			"Finally run retire-ca and copy tls.ca_file to every node again.\nUntil then the old key remains as ca.key.old. "+
+			"On a host of `eider setup`, the command prints the steps.",
+			"eider certificate rotate-ca",
+			"eider certificate node --all --force",
+			"eider certificate operator alice --force",
+			"eider certificate retire-ca"),
+		[]cli.Flag{
+			option.ConfigFlag(), daysFlag(pki.CALife), caKeyFlag(),
+			option.BoolFlag("lost-key", "continue without the key of the current CA"), option.JSONFlag(),
+		},
+		withCertificates(0, 0, "no argument", rotateCA))
+}
+
+func retireCACommand() *cli.Command {
+	return command.Local(command.Other, "retire-ca", "trust only the newest CA", "",
+		command.Help("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. "+
+			"Nodes that receive the file close all connections\n"+
+			"that use certificates of removed CAs. "+
+			"The command refuses if local certificates of nodes or operators still depend on an old CA, unless --force is set.\n"+
+			"In a cluster of `eider setup`, run it on every host. There it needs no key, and checks the certificates of all members.",
+			"eider certificate retire-ca"),
+		[]cli.Flag{
+			option.ConfigFlag(), option.BoolFlag("force", "continue even if nodes or operators still use the old CA"), caKeyFlag(),
+			option.JSONFlag(),
+		},
+		withCertificates(0, 0, "no argument", retireCA))
+}
+
+func showCommand() *cli.Command {
+	return command.Local(command.Reads, "show", "show the owner and expiration of certificates", "[FILE...]",
+		command.Help("Without FILE it shows the CA, and the certificates of nodes and operators that this directory has.",
+			"eider certificate show",
+			"eider certificate show tls/node-0.pem --json"),
+		[]cli.Flag{option.ConfigFlag(), option.JSONFlag()},
+		showCertificates)
 }
 
 // defaultCAFile is the path of the CA certificate unless the configuration sets another one.
