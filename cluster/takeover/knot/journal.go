@@ -159,8 +159,11 @@ func (j *journal) apply(printed []byte) error {
 				removing = false
 			case strings.HasPrefix(comment, "Changes between zone versions: "):
 				words := strings.Fields(strings.TrimPrefix(comment, "Changes between zone versions: "))
+				if len(words) < 3 {
+					return fmt.Errorf("invalid changeset header %q", comment)
+				}
 				from, err := strconv.ParseUint(words[0], 10, 32)
-				if err != nil || len(words) < 3 {
+				if err != nil {
 					return fmt.Errorf("invalid changeset header %q", comment)
 				}
 				to, err := strconv.ParseUint(strings.TrimSuffix(words[2], ","), 10, 32)

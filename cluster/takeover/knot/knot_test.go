@@ -222,6 +222,22 @@ b.z. 60 A 192.0.2.2
 	}
 }
 
+// A changeset header without both serials is an error.
+func TestInvalidChangesetHeader(t *testing.T) {
+	for _, tt := range []struct{ rule, serials string }{
+		{"no serials", ""},
+		{"only the first serial", "1 ->"},
+		{"an invalid first serial", "x -> 2, changeset: 2"},
+		{"an invalid second serial", "1 -> x, changeset: 2"},
+	} {
+		j := journal{apex: "\x01z\x00", index: map[string]int{}}
+		err := j.apply([]byte(";; Changes between zone versions: " + tt.serials + "\n"))
+		if err == nil || !strings.Contains(err.Error(), "invalid changeset header") {
+			t.Errorf("%s: got %v, expected an error about the changeset header", tt.rule, err)
+		}
+	}
+}
+
 // No input causes a panic or an invalid plan.
 func FuzzRead(f *testing.F) {
 	f.Add(preamble +
