@@ -1,7 +1,9 @@
 package knot
 
 import (
+	"math"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
@@ -15,6 +17,7 @@ func TestFileNames(t *testing.T) {
 		{"0/25.2.0.192.in-addr.arpa", "%l[5].zone", "0_25.zone"},
 		{"0/25.2.0.192.in-addr.arpa", "%c[0-3].zone", "0_25.zone"},
 		{"Example.ORG", "%s", "example.org"},
+		{"example.org", "%c[0-" + strconv.Itoa(math.MaxInt) + "]zone", "example.org.zone"},
 	} {
 		dir := plantest.Write(t, map[string]string{
 			"knot.conf": "template:\n  - id: default\n    file: \"" + tt.pattern + "\"\nzone:\n  - domain: " + tt.zone + "\n",

@@ -200,7 +200,8 @@ func selectFromName(name string, kind byte, indexes string) string {
 	if first >= len(complete) || last < first {
 		return ""
 	}
-	return complete[first:min(last+1, len(complete))]
+	last = min(last, len(complete)-1) // before the addition, which could overflow
+	return complete[first : last+1]
 }
 
 // addSettings converts the NOTIFY targets, the serial policy and ZONEMD generation.
