@@ -26,6 +26,10 @@ func TestUnread(t *testing.T) {
 		},
 		{"a record outside the zone", "x.example. A 192.0.2.1\n", "x.example. 60 z. A 192.0.2.1", "", ""},
 		{"an unclosed parenthesis", "x A ( 192.0.2.1\ny A 192.0.2.2\n", "", "", "expected a ) to close"},
+		{
+			"the rest of an overlong line is not read as a record",
+			"x TXT" + strings.Repeat(" ", 2*MaxRecordText) + "A 192.0.2.1\n", "", "", "expected the end of the line",
+		},
 		{"a missing file", "$INCLUDE gone\n", "", "", "not allowed here"},
 		{"a second SOA", "@ SOA ns. h. x 2 3 4 5\ny A 192.0.2.2\n", "z. 60 z. SOA ns. h. x 2 3 4 5", "y.z.", ""},
 		{"an unterminated text", "x TXT \"a\n  A 192.0.2.1\ny A 192.0.2.2\n", "x.z. 60 z. TXT", "x.z. y.z.", ""},
