@@ -55,8 +55,8 @@ func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
 
 		diff, ok := entry.Diff()
 		followsRetained := former.exists && diff.From == former.serial
-		isOtherZone := !ok || followsRetained || slices.ContainsFunc(diff.Removed, isData)
-		if isOtherZone || (diff.Start && diff.Like == 0) {
+		looksLikeNewZone := slices.ContainsFunc(diff.Removed, isData) || (diff.Start && diff.Like == 0)
+		if !ok || followsRetained || looksLikeNewZone {
 			return formerZone{exists: true, index: entry.Index, serial: diff.From}
 		}
 	}
