@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
@@ -268,10 +269,7 @@ func nameSome(zones []record.Name) string {
 	for _, apex := range zones[:min(len(zones), maxNamedZones)] {
 		names = append(names, apex.String())
 	}
-	if more := len(zones) - len(names); more > 0 {
-		names = append(names, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(names, ", ") + phrase.AndMore(", ", len(zones)-len(names))
 }
 
 // errNothingToAdd ends a batch without a change.

@@ -31,10 +31,12 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 		err = addZones(ctx, s, in.After, &out)
 		return out, err
 	}
+
 	text := configuration{Credential: r.credential}
 	if err := text.locate(ctx, s, r); err != nil {
 		return out, err
 	}
+
 	var a attempt
 	res, err := admin.InOneChange(ctx, s, func(ctx context.Context, sandbox *admin.Server) error {
 		a = attempt{request: r, cluster: s, sandbox: sandbox}
@@ -46,24 +48,32 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	for _, warning := range a.warnings {
 		operator.Warn(ctx, warning)
 	}
+
 	out = client.Connection{Usage: r.usage, Kind: r.kind, Credential: r.credential, Existed: a.existed, Index: res.Index}
 	for _, rule := range a.rules {
 		out.Rules = append(out.Rules, rule.ID)
 	}
-	text.Secret, text.Name, text.Zone = a.secret, escape(r.names[0]), escape(a.rules[0].Zone)
+
+	text.Secret = a.secret
+	text.Name = escape(r.names[0])
+	text.Zone = escape(a.rules[0].Zone)
 	text.IsPrimary = a.isPrimary
 	if a.isKnownUser {
 		out.Usage = fmt.Sprintf("the user signs in as before; if the link or the password is lost, run `%s`",
 			suggest.Command("eider user reset %v", r.credential))
 		return out, nil
 	}
+
 	template := r.ID
 	if r.sendsUpdates() {
 		template, out.Usage = text.completeForUpdates(a.request, a.rules, a.nodesName)
 	}
 	if r.isCatalog {
-		template, out.Usage, out.Catalog = r.ID+" catalog", cmp.Or(catalogUsage[r.ID], r.usage), r.names[0].String()
+		template = r.ID + " catalog"
+		out.Usage = cmp.Or(catalogUsage[r.ID], r.usage)
+		out.Catalog = r.names[0].String()
 	}
+
 	if out.Text, err = text.format(template); err != nil || !r.allZones {
 		return out, err
 	}
@@ -96,6 +106,7 @@ func (a *attempt) run(ctx context.Context) error {
 			return err
 		}
 	}
+
 	view, err := a.sandbox.Now()
 	if err != nil {
 		return err
@@ -107,6 +118,7 @@ func (a *attempt) run(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if err := a.findUser(); err != nil {
 		return err
 	}
@@ -116,6 +128,7 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 	hasKey := a.kind == kindKey && (existing > 0 || a.isRepair(view))
 	a.existed = hasKey || a.isKnownUser
+
 	if a.secret, err = a.obtainSecret(ctx); err != nil {
 		return err
 	}
@@ -124,6 +137,7 @@ func (a *attempt) run(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if a.kind == kindToken && !a.rules[0].Narrow {
 		a.warnings = append(a.warnings, fmt.Sprintf("the token can read the whole zone %v, since the upgrade is not finished; "+
 			"after `eider cluster upgrade finish`, replace its rule by one with --narrow", a.rules[0].Zone))
@@ -136,6 +150,7 @@ func (a *attempt) run(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if a.sendsUpdates() {
 		a.nodesName = findNodesName(view, a.rules[0].Zone)
 	}
@@ -144,6 +159,7 @@ func (a *attempt) run(ctx context.Context) error {
 	for _, name := range a.names {
 		a.warnUsedName(view, name)
 	}
+
 	if a.Purpose != forSecondary {
 		return nil
 	}
@@ -246,15 +262,18 @@ func (a *attempt) warnUsedName(view operator.Reader, name record.Name) {
 		a.warnings = append(a.warnings, fmt.Sprintf("%v has a DNAME record, so the client can add no names below it", name))
 		return
 	}
+
 	for set := range view.RRsets(zone.ID, name) {
 		if a.Purpose != forServices || !set.Owner.Equal(name) {
 			return
 		}
+
 		ownerships := operator.ClaimsOf(view, zone.Apex, name, set.Type)
 		owner := access.Client{Key: a.key}.OwnerID()
 		isForeign := func(data []byte) bool { return ownerships.Of(set.Type, data).Owner != owner }
 		isApex := name.Equal(zone.Apex)
-		isRequired := record.MadeBySigning(set.Type, isApex) || (isApex && (set.Type == record.TypeSOA || set.Type == record.TypeNS))
+		isSOAOrNS := set.Type == record.TypeSOA || set.Type == record.TypeNS
+		isRequired := record.MadeBySigning(set.Type, isApex) || (isApex && isSOAOrNS)
 		if !isRequired && slices.ContainsFunc(set.Data, isForeign) {
 			a.warnings = append(a.warnings, fmt.Sprintf("%v has %v records of others, so external-dns can only write below that name; "+
 				"to let it add addresses there, run `%s`", name, set.Type, suggest.Command(
@@ -306,8 +325,12 @@ func replaceSetting(c *record.Change, view operator.Reader, apex record.Name, n 
 	c.Ops = append(c.Ops, settingOp(apex, n, value))
 }
 
+// settingOp returns the op that sets a zone setting, or deletes it if value is nil.
 func settingOp(apex record.Name, n record.ZoneSetting, value []byte) record.Op {
-	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: settingData(value)}
+	if value == nil {
+		return record.DeleteZoneSettingOp(apex, n)
+	}
+	return record.SetZoneSettingOp(apex, n, value)
 }
 
 func settingData(value []byte) [][]byte {

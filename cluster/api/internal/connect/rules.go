@@ -17,10 +17,12 @@ func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule
 	rule.Members = r.isCatalog
 	switch r.kind {
 	case kindToken:
-		rule.Token, rule.Narrow = r.credential, operator.FeatureLevel(view) >= record.NarrowReadLevel
+		rule.Token = r.credential
+		rule.Narrow = operator.FeatureLevel(view) >= record.NarrowReadLevel
 	case kindUser:
 		rule.Person = r.credential
 	}
+
 	owner := name
 	if r.Purpose == forCertificates {
 		if owner, err = record.ParseName("_acme-challenge." + name.String()); err != nil {
@@ -31,6 +33,7 @@ func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule
 	if !ok {
 		return rule, invalid("names", "no zone contains %v; create its zone first: `eider zone create ZONE`", name)
 	}
+
 	rule.Zone = zone.Apex.Lower()
 	switch {
 	case r.Purpose == forSecondary && rule.Zone != name:
@@ -42,6 +45,7 @@ func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule
 	default:
 		rule.Owner = owner
 	}
+
 	if err := checkWritable(view, zone, &rule); err != nil || r.Purpose != forAddress {
 		return rule, err
 	}

@@ -198,6 +198,6 @@ func (a account) has(permission fs.FileMode, info fs.FileInfo) bool {
 	owner := ownerOf(info)
 	isInGroup := a.gid != 0 && owner.gid == a.gid // chown often leaves the group of root
 	othersMay := info.Mode()&permission != 0
-	groupMay := info.Mode()&(permission<<3) != 0
-	return owner.uid == a.uid || othersMay || (isInGroup && groupMay)
+	groupMay := isInGroup && info.Mode()&(permission<<3) != 0
+	return owner.uid == a.uid || groupMay || othersMay
 }
