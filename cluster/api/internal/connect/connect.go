@@ -291,6 +291,7 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) err
 	if err != nil || slices.Contains(setting.Targets, target) {
 		return err
 	}
+
 	next := notify.Setting{Only: setting.Only || setting.Off}
 	for _, t := range setting.Targets {
 		if t.Addr == target.Addr {
@@ -301,6 +302,7 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) err
 		}
 	}
 	next.Targets = append(next.Targets, target)
+
 	if _, err := notify.Parse(next.String()); err != nil {
 		return fmt.Errorf("cannot add the secondary to the setting notify: %w", err)
 	}
@@ -308,6 +310,7 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) err
 	if err != nil {
 		return err
 	}
+
 	var c record.Change
 	replaceSetting(&c, view, apex, record.ZoneNotify, value)
 	if a.isCatalog && view.ZoneSetting(apex, record.ZoneConfirmed) != nil {

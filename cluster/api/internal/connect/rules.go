@@ -121,6 +121,7 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConne
 		if stored.Key != wanted[0].Key || stored.Token != wanted[0].Token || stored.Person != wanted[0].Person {
 			continue
 		}
+
 		isWide := wanted[0].Narrow && !stored.Narrow
 		stored.Narrow = stored.Narrow || isWide
 		i := slices.IndexFunc(wanted, func(w access.Rule) bool { return audit.RuleText(&w) == audit.RuleText(&stored) })
@@ -128,6 +129,7 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConne
 			r.wideRules = append(r.wideRules, stored.ID)
 			continue
 		}
+
 		if i < 0 && isConnected && stored.Allow == access.Query {
 			continue
 		}
@@ -140,6 +142,7 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConne
 					"choose another name (--credential) or add a rule to this %[2]s; see `eider acl add --help`",
 				stored.ID, r.kind, r.credential)
 		}
+
 		wanted[i].ID = stored.ID
 		existing++
 	}

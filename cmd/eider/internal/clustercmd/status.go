@@ -57,6 +57,7 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 	latest := time.Time{}
 	backup := "none known; see `eider backup --help`"
 	rows := [][]string{{"NODE", "STATUS", "ZONES", "QPS", "ADDRESS"}}
+
 	for _, n := range r.Nodes {
 		row := []string{n.ID, "not responding", "-", "-", cmp.Or(strings.Join(n.PublicAddrs, ","), strings.Join(n.QueryAddrs, ","), "-")}
 		if n.Role != monitor.RoleUnreachable {
@@ -64,6 +65,7 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 			queries += n.QueriesPerSecond
 			row[1] = describeNode(&n)
 			row[2] = fmt.Sprint(n.Zones)
+
 			row[3] = fmt.Sprintf("%.0f", n.QueriesPerSecond)
 		}
 		if n.ID == r.Asked {
