@@ -1,6 +1,7 @@
 package scheduling
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
@@ -40,21 +41,49 @@ func TestMonitorThread(t *testing.T) {
 	}
 }
 
+// maySetSlackOfOthers reports whether the calling thread has CAP_SYS_NICE.
+func maySetSlackOfOthers(t *testing.T) bool {
+	t.Helper()
+	var sets [2]unix.CapUserData
+	if err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]); err != nil {
+		t.Fatal(err)
+	}
+	return sets[0].Effective&(1<<unix.CAP_SYS_NICE) != 0
+}
+
 // Only the monitor keeps its slack.
 func TestInheritedSlackIsReset(t *testing.T) {
 	runtime.LockOSThread() // never unlocked, so that the thread ends
-	if err := RelaxMonitor(); err != nil {
-		t.Log("without CAP_SYS_NICE, no thread has a slack to inherit:", err)
-		return
-	}
+	defer relaxedMonitor.Store(0)
+	wantSlack := map[int]int{unix.Gettid(): defaultSlack}
+
+	err := RelaxMonitor()
 	monitor := int(relaxedMonitor.Load())
-	defer func() { _ = setSlack(monitor, defaultSlack) }()
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		t.Skip("the kernel lacks a file:", err)
+	case maySetSlackOfOthers(t):
+		if err != nil {
+			t.Fatalf("RelaxMonitor = %v, want success with CAP_SYS_NICE", err)
+		}
+		defer func() { _ = setSlack(monitor, defaultSlack) }()
+		wantSlack[monitor] = monitorSlack
+	default:
+		if !errors.Is(err, os.ErrPermission) || monitor != 0 {
+			t.Fatalf("RelaxMonitor = %v and recorded thread %d, want a permission error and no thread", err, monitor)
+		}
+		// A thread needs no capability for its own slack, so the reset can still be checked.
+		const noSuchThread = -1
+		relaxedMonitor.Store(noSuchThread)
+	}
+
 	if err := setSlack(unix.Gettid(), monitorSlack); err != nil { // as if the monitor had started this thread
 		t.Fatal(err)
 	}
 	knownThreads.Store(0)
 	ResetInheritedSlack()
-	for id, want := range map[int]int{unix.Gettid(): defaultSlack, monitor: monitorSlack} {
+
+	for id, want := range wantSlack {
 		if got, err := os.ReadFile(fmt.Sprintf("/proc/%d/timerslack_ns", id)); string(got) != fmt.Sprintln(want) {
 			t.Errorf("thread %d has the slack %q (%v), want %d", id, got, err, want)
 		}
