@@ -3,6 +3,7 @@ package apply
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/tree"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // testMachine is a Machine with its position and index.
@@ -122,6 +124,72 @@ func TestPanicRefusesOneOp(t *testing.T) {
 	}
 }
 
+// A panic in the middle of an op with OpNoted does not pass that flag on to later ops. One without
+// the flag that adds a disabled record with a lease is not taken as enabling it, and gets a warning.
+func TestPanicInNotedOpDoesNotAffectLaterChanges(t *testing.T) {
+	const level = record.AttributesLevel
+	entry := func(index uint64, writer record.Writer, ops ...record.Op) Entry {
+		c := record.Change{Level: level, Ops: ops}
+		c.SetWriter(writer)
+		return Entry{Index: index, Level: level, Changes: [][]byte{encode(t, c)}}
+	}
+
+	add := addA("www.a.test.", 1).Ops[0]
+	disable, err := record.NoteOp("", add.Owner, add.Type, add.TTL, nil, add.Data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	setUp := []Entry{
+		entry(1, record.Writer{}, createZone("a.test.").Ops...),
+		entry(2, record.Writer{Lease: 3600}, add),
+		entry(3, record.Writer{}, disable, record.RemoveOp("", add.Owner, add.Type, add.Data...)),
+	}
+	bomb := entry(4, record.Writer{}, add.WithFlags(record.OpNoted))
+	later := entry(5, record.Writer{}, add)
+
+	withoutPanic := newTestMachine()
+	withoutPanic.apply(setUp)
+	withoutPanic.apply([]Entry{later})
+
+	for rule, batches := range map[string][][]Entry{
+		"in the same batch": {{bomb, later}},
+		"in the next batch": {{bomb}, {later}},
+	} {
+		t.Run(rule, func(t *testing.T) {
+			m := newTestMachine()
+			m.apply(setUp)
+
+			// A panic in BeforeOp itself would come before the op has begun. A nil pointer causes one inside.
+			change := m.scratch.owners.ch
+			m.BeforeOp = func(op *record.Op) {
+				if op.HasFlag(record.OpNoted) {
+					m.scratch.owners.ch = nil
+				}
+			}
+			var stack string
+			m.Panicked = func(_ string, at []byte) {
+				stack = string(at)
+				m.scratch.owners.ch = change
+			}
+
+			var results []record.Result
+			for _, batch := range batches {
+				results = append(results, slices.Concat(m.apply(batch)...)...)
+			}
+
+			if results[0].Status != record.Refused || !strings.Contains(stack, "dispatchOp") {
+				t.Fatalf("the op with OpNoted returned %+v, want a refusal after a panic in dispatchOp:\n%s", results[0], stack)
+			}
+			if got := record.FormatReasons(results)[1]; got.Status != record.OK || !strings.Contains(got.Reason, "keeps its lease") {
+				t.Errorf("the later change returned %+v, want OK with a warning about the lease", got)
+			}
+			if !maps.Equal(m.state(), withoutPanic.state()) {
+				t.Error("the state differs from that of a machine without the panic")
+			}
+		})
+	}
+}
+
 // For any input, nothing panics, and two machines end in the same state.
 func FuzzApply(f *testing.F) {
 	f.Add(encode(f, addA("x.a.test.", 1)))
@@ -224,8 +292,11 @@ func createZone(apex string) record.Change {
 }
 
 func soaOf(apex string, serial uint32) []byte {
-	soa := append([]byte(record.MustName("ns."+apex)), []byte(record.MustName("admin."+apex))...)
-	return append(soa, byte(serial>>24), byte(serial>>16), byte(serial>>8), byte(serial), 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1)
+	soa, err := zonefile.ParseRData(record.TypeSOA, fmt.Sprintf("ns.%[1]v admin.%[1]v %[2]d 1 1 1 1", record.MustName(apex), serial))
+	if err != nil {
+		panic(err)
+	}
+	return soa
 }
 
 func addA(owner string, n int) record.Change {
