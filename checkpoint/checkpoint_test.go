@@ -86,10 +86,10 @@ func zoneOps(t *testing.T) []record.Op {
 
 // createZone returns the operations that create zone.test.
 func createZone() []record.Op {
-	soa := append([]byte("\x02ns\x04zone\x04test\x00\x01h\x04zone\x04test\x00"), make([]byte, 20)...)
-	soa[len(soa)-17] = 1
+	soa := storetest.RData(record.TypeSOA, "ns.zone.test. h.zone.test. 1 0 0 0 0")
+	ns := storetest.RData(record.TypeNS, "ns.zone.test.")
 	return []record.Op{{
-		Kind: record.OpZoneCreate, Owner: record.MustName("zone.test."), TTL: 60, Data: [][]byte{soa, []byte("\x02ns\x04zone\x04test\x00")},
+		Kind: record.OpZoneCreate, Owner: record.MustName("zone.test."), TTL: 60, Data: [][]byte{soa, ns},
 	}}
 }
 

@@ -102,7 +102,7 @@ func TestSignaturesAreAddedToEntries(t *testing.T) {
 		return nil
 	})
 	for _, zone := range []string{"signed.test.", "plain.test."} {
-		soa := slices.Concat([]byte(record.MustName("ns."+zone)), []byte(record.MustName("admin."+zone)), make([]byte, 20))
+		soa := storetest.RData(record.TypeSOA, "ns.%[1]s admin.%[1]s 0 0 0 0 0", zone)
 		propose(0, record.Op{
 			Kind:  record.OpZoneCreate,
 			Owner: record.MustName(zone),

@@ -2,7 +2,6 @@ package nameserver
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
@@ -39,9 +38,7 @@ func loadBig(tb testing.TB, s *storetest.Store, n int) {
 	}
 	wire := func(name string) []byte { return []byte(record.MustName(name + "bench.test.")) }
 	addr := func(i int) []byte { return []byte{10, byte(i >> 16), byte(i >> 8), byte(i)} }
-	soa := append(append(wire("ns1."), wire("hostmaster.")...), make([]byte, 20)...)
-	binary.BigEndian.PutUint32(soa[len(soa)-4:], 300)
-	add("", record.TypeSOA, soa)
+	add("", record.TypeSOA, storetest.RData(record.TypeSOA, "ns1.bench.test. hostmaster.bench.test. 0 0 0 0 300"))
 	add("", record.TypeNS, wire("ns1."), wire("ns2."))
 	add("ns1.", record.TypeA, addr(1))
 	add("ns2.", record.TypeA, addr(2))

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 func open(tb testing.TB) *Store {
@@ -34,8 +35,11 @@ func encode(tb testing.TB, c record.Change) []byte {
 }
 
 func soaOf(apex string, serial uint32) []byte {
-	soa := append([]byte(record.MustName("ns."+apex)), []byte(record.MustName("admin."+apex))...)
-	return append(soa, byte(serial>>24), byte(serial>>16), byte(serial>>8), byte(serial), 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1)
+	soa, err := zonefile.ParseRData(record.TypeSOA, fmt.Sprintf("ns.%[1]v admin.%[1]v %[2]d 1 1 1 1", record.MustName(apex), serial))
+	if err != nil {
+		panic(err)
+	}
+	return soa
 }
 
 func createZone(apex string) record.Change {

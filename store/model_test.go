@@ -285,10 +285,8 @@ func TestStoreAgainstModel(t *testing.T) {
 			return out
 		}
 		for _, zone := range []string{"a.test.", "b.test."} {
-			soa := append([]byte(name("ns."+zone)), []byte(name("admin."+zone))...)
-			soa = append(soa, 0, 0, 0, 10, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1)
 			res := push(record.Change{
-				Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: [][]byte{soa, []byte(name("ns0.test."))}}},
+				Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 10)}},
 			})
 			if res[0][0].Status != record.OK {
 				t.Fatalf("creating the zone returned %+v, want OK", res)

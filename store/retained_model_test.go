@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 // retainedModel records the content of each zone at each of its serials.
@@ -76,8 +77,7 @@ func (m *retainedModel) content(zone string, n int) (sets []record.RRset) {
 }
 
 func apexData(zone string, serial byte) [][]byte {
-	soa := append([]byte(name("ns."+zone)), []byte(name("admin."+zone))...)
-	soa = append(soa, 0, 0, 0, serial, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1)
+	soa := storetest.RData(record.TypeSOA, "ns.%[1]v admin.%[1]v %[2]d 1 1 1 1", name(zone), serial)
 	return [][]byte{soa, []byte(name("ns0.test."))}
 }
 

@@ -304,7 +304,7 @@ func TestOperatorRoutesRefuseRemovedToken(t *testing.T) {
 	before := n.snapshot()
 	_, err := n.admin.RemoveToken(t.Context(), "robot")
 	noError(t, err)
-	changes := []record.Change{{Ops: []record.Op{{Kind: record.OpRemoveName, Owner: record.Name("\x03www\x07example\x03org\x00")}}}}
+	changes := []record.Change{{Ops: []record.Op{{Kind: record.OpRemoveName, Owner: record.MustName("www.example.org.")}}}}
 	for _, r := range client.Routes() {
 		if !isProtected(r) {
 			continue

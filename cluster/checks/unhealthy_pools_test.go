@@ -27,7 +27,7 @@ func TestPoolIsUnhealthyWithoutAnyHealthyAddress(t *testing.T) {
 		{"the pools of two views count once", []string{"192.0.2.3", "192.0.2.1", "192.0.2.1 192.0.2.2"}, unhealthy(false)},
 		{"an ALIAS has no pool", nil, nil},
 	} {
-		name := poolName{"\x01z\x00", "\x03www\x01z\x00"}
+		name := poolName{record.MustName("z."), record.MustName("www.z.")}
 		state := &poolState{poolIndex: &poolIndex{pools: map[poolName][]*parsedPool{name: {}}}, observed: observed}
 		for _, text := range tt.pools {
 			p, err := parsePool([]byte(text))

@@ -25,7 +25,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 	for _, set := range made {
 		create.Data = append(create.Data, set.Data...)
 	}
-	observe := record.Observe(record.SubjectOfTarget("\x02lb\x07example\x00"), nil,
+	observe := record.Observe(record.SubjectOfTarget(record.MustName("lb.example.")), nil,
 		&record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.7")}})
 	for _, tt := range []struct {
 		rule     string

@@ -58,7 +58,7 @@ func (f *fixture) snapshot(c *Cache) *Snapshot {
 func TestKeys(t *testing.T) {
 	f := newFixture(t)
 	cache := NewCache(f.Secret)
-	if k, _ := f.snapshot(cache).Key("\x01k\x00"); k != nil {
+	if k, _ := f.snapshot(cache).Key(record.MustName("k.")); k != nil {
 		t.Error("the key exists before it is added")
 	}
 	if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {

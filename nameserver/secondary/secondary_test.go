@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/store/zonemd"
 )
 
@@ -150,7 +151,7 @@ func answer(t testing.TB, q *dns.Msg, lines ...string) *dns.Msg {
 
 var (
 	zoneName = record.MustName("z.test")
-	soa5     = append([]byte("\x02ns\x01z\x04test\x00\x01h\x01z\x04test\x00"), 0, 0, 0, 5, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 60, 0, 0, 0, 1)
+	soa5     = storetest.RData(record.TypeSOA, "ns.z.test. h.z.test. 5 1 1 60 1")
 )
 
 const ns = "z.test. 60 NS ns.z.test."

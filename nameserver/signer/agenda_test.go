@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 // reactionTime is the time within which the jobs react to a change, and restTime that after which they
@@ -17,8 +18,7 @@ const reactionTime, restTime = 3 * time.Second, 3 * time.Minute
 var nameServer = []byte(record.MustName("ns.signed.test."))
 
 func createZone(name record.Name) record.Op {
-	numbers := []byte{0, 0, 0, 1, 0, 0, 14, 16, 0, 0, 3, 132, 0, 9, 58, 128, 0, 0, 0, 60}
-	soa := slices.Concat(nameServer, nameServer, numbers)
+	soa := storetest.RData(record.TypeSOA, "ns.signed.test. ns.signed.test. 1 3600 900 604800 60")
 	return record.Op{Kind: record.OpZoneCreate, Owner: name, TTL: 60, Data: [][]byte{soa, nameServer}}
 }
 

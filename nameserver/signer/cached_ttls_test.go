@@ -1,25 +1,24 @@
 package signer_test
 
 import (
-	"encoding/binary"
 	"testing"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 // soaOp replaces the SOA record with one that has other TTLs, in seconds.
 func soaOp(ttl, minimum uint32) record.Op {
-	data := append([]byte("\x02ns\x06signed\x04test\x00\x04host\x06signed\x04test\x00"), 0, 0, 0, 1, 0, 0, 14, 16,
-		0, 0, 3, 132, 0, 9, 58, 128)
+	soa := storetest.RData(record.TypeSOA, "ns.signed.test. host.signed.test. 1 3600 900 604800 %d", minimum)
 	return record.Op{
 		Kind:  record.OpReplaceRRset,
 		Owner: apex,
 		Type:  record.TypeSOA,
 		TTL:   ttl,
-		Data:  [][]byte{binary.BigEndian.AppendUint32(data, minimum)},
+		Data:  [][]byte{soa},
 	}
 }
 
@@ -89,7 +88,7 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 				Owner: apex,
 				Type:  record.TypeNS,
 				TTL:   7200,
-				Data:  [][]byte{[]byte("\x02ns\x06signed\x04test\x00")},
+				Data:  [][]byte{nameServer},
 			})
 			n.importSignedZone(3600)
 			n.roll(signer.RolloverRequest{ZSK: true})

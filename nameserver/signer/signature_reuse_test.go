@@ -35,7 +35,7 @@ func (n *node) zoneOfHosts(list map[string]testHost, cuts map[int]bool) *draft.C
 		}
 	}
 	for group := range cuts {
-		put(fmt.Sprintf("g%d.signed.test.", group), record.TypeNS, 60, []byte("\x02ns\x06signed\x04test\x00"))
+		put(fmt.Sprintf("g%d.signed.test.", group), record.TypeNS, 60, nameServer)
 	}
 	return c
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/store/zonemd"
 )
 
@@ -71,9 +72,8 @@ func openWith(t testing.TB, secret bool, ttl uint32, change func(*signer.Options
 	n.signer = signer.Open(n.options)
 	t.Cleanup(n.signer.Close)
 	n.do(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: ttl, Data: [][]byte{
-		append([]byte("\x02ns\x06signed\x04test\x00\x04host\x06signed\x04test\x00"), 0, 0, 0, 1, 0, 0, 14, 16, 0,
-			0, 3, 132, 0, 9, 58, 128, 0, 0, 0, 60),
-		[]byte("\x02ns\x06signed\x04test\x00"),
+		storetest.RData(record.TypeSOA, "ns.signed.test. host.signed.test. 1 3600 900 604800 60"),
+		nameServer,
 	}})
 	return n
 }
@@ -616,7 +616,7 @@ func TestNSEC3RejectsLongApex(t *testing.T) {
 	on := n.policyOp("on,nsec3")
 	on.Owner = long
 	n.do(record.Op{Kind: record.OpZoneCreate, Owner: long, TTL: 60, Data: [][]byte{
-		append([]byte("\x02ns\x00\x04host\x00"), make([]byte, 20)...), []byte("\x02ns\x00"),
+		storetest.RData(record.TypeSOA, "ns. host. 0 0 0 0 0"), storetest.RData(record.TypeNS, "ns."),
 	}})
 	if res := n.tryChange(on); res.Status != record.Refused || !strings.Contains(res.Reason, "too long for NSEC3") {
 		t.Errorf(`got the status %v (%s), want Refused with "too long for NSEC3"`, res.Status, res.Reason)
@@ -629,7 +629,7 @@ func TestChildZoneNeedsDelegation(t *testing.T) {
 	n := open(t, true, 60)
 	v := n.store.View()
 	z, _ := v.FindZone(apex)
-	soa := [][]byte{bytes.Clone(v.Get(z.ID, apex.Key(), record.TypeSOA).First()), []byte("\x02ns\x06signed\x04test\x00")}
+	soa := [][]byte{bytes.Clone(v.Get(z.ID, apex.Key(), record.TypeSOA).First()), nameServer}
 	v.Close()
 	for _, name := range []string{"kid.signed.test.", "grand.kid.signed.test.", "a.cut.signed.test.", "unsigned.test."} {
 		n.do(record.Op{Kind: record.OpZoneCreate, Owner: record.MustName(name), TTL: 60, Data: soa})

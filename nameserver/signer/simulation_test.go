@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 // simulation is a zone with randomly acting users, a registry that follows its CDS records, and a
@@ -233,7 +234,7 @@ func simulate(t *testing.T, seed uint64) {
 	w.localParent = seed%3 == 0
 	w.do(hostWithTTL("www", 5))
 	if w.localParent {
-		ns := []byte("\x02ns\x06signed\x04test\x00")
+		ns := storetest.RData(record.TypeNS, "ns.signed.test.")
 		view := w.store.View()
 		zone, _ := view.FindZone(apex)
 		data := slices.Clone(view.Get(zone.ID, apex.Key(), record.TypeSOA).First())

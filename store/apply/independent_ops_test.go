@@ -18,9 +18,7 @@ var independentZones = []string{"a.test.", "sub.a.test.", "b.test.", "pulled.tes
 func openEach(t *testing.T) *storetest.Store {
 	s := storetest.Open(t)
 	for _, zone := range independentZones {
-		soa := append([]byte(name("ns."+zone)), []byte(name("admin."+zone))...)
-		soa = append(soa, 0, 0, 0, 10, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1)
-		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: [][]byte{soa, []byte(name("ns0.test."))}})
+		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 10)})
 	}
 	s.Must(zoneSet("pulled.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`))
 	s.Must(zoneSet("signed.test.", record.ZoneDNSSEC, "on"))

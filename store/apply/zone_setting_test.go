@@ -120,9 +120,9 @@ func TestAttachedValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("in memory", true)
-	soa := append([]byte("\x00\x00"), make([]byte, 20)...)
+	soa := storetest.RData(record.TypeSOA, ". . 0 0 0 0 0")
 	apply("a zone without settings", false,
-		record.Op{Kind: record.OpZoneCreate, Owner: name("example.org."), Data: [][]byte{soa, []byte("\x00")}})
+		record.Op{Kind: record.OpZoneCreate, Owner: name("example.org."), Data: [][]byte{soa, []byte(record.Root)}})
 	apply("a setting", true, zoneSet("example.org.", record.ZoneNotify, "a"))
 	apply("a record", false, storetest.Add(t, "www.example.org. 60 A 192.0.2.1")...)
 	apply("another value", true, zoneSet("example.org.", record.ZoneNotify, "b"))

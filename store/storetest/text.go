@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -75,6 +76,17 @@ func Op(tb testing.TB, kind record.OpKind, line string) record.Op {
 		tb.Fatal(err)
 	}
 	return record.Op{Kind: kind, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
+}
+
+// RData returns the data of a record in wire format. Its text is format with args, as for
+// fmt.Sprintf. It panics if the text is invalid, like record.MustName.
+func RData(t record.Type, format string, args ...any) []byte {
+	text := fmt.Sprintf(format, args...)
+	data, err := zonefile.ParseRData(t, text)
+	if err != nil {
+		panic(fmt.Sprintf("%v %s: %v", t, text, err))
+	}
+	return data
 }
 
 // Add returns an OpAdd for each line.

@@ -56,8 +56,7 @@ func snapshotTo(t *testing.T, s *store.Store, path string) store.Meta {
 }
 
 func apexData(zone string, serial byte) [][]byte {
-	soa := append([]byte(name("ns."+zone)), []byte(name("admin."+zone))...)
-	soa = append(soa, 0, 0, 0, serial, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1)
+	soa := storetest.RData(record.TypeSOA, "ns.%[1]v admin.%[1]v %[2]d 1 1 1 1", name(zone), serial)
 	return [][]byte{soa, []byte(name("ns0.test."))}
 }
 

@@ -21,7 +21,7 @@ func TestInvisibleCatalogIsOmitted(t *testing.T) {
 	for _, set := range []struct {
 		apex    record.Name
 		setting string
-	}{{"\x07catalog\x04test\x00", "catalog=producer"}, {"\x07example\x03org\x00", "member=catalog.test"}} {
+	}{{record.MustName("catalog.test."), "catalog=producer"}, {record.MustName("example.org."), "member=catalog.test"}} {
 		ops, err := zoneconfig.ParseSettings(set.apex, []string{set.setting})
 		if err != nil {
 			t.Fatal(err)
@@ -30,7 +30,7 @@ func TestInvisibleCatalogIsOmitted(t *testing.T) {
 	}
 	state := st.View()
 	defer state.Close()
-	z, _ := state.ZoneOf("\x07example\x03org\x00")
+	z, _ := state.ZoneOf(record.MustName("example.org."))
 	env := endpoint.NewEnv(&endpoint.Options{Rules: access.NewCache(access.NewSecret("")).At})
 	c := endpoint.Call{Env: env, R: httptest.NewRequest("GET", "/", nil), Caller: operator.Caller{Role: tokens.Rules}}
 	part := c.Restrict(state)

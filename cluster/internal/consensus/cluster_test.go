@@ -17,7 +17,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // newChange returns a change that adds a record, with a random ID.
 func newChange() record.Change {
 	c := record.Change{
-		Ops: []record.Op{{Kind: record.OpAdd, Owner: record.Name("\x01a\x04test\x00"), Type: 1, TTL: 60, Data: [][]byte{{127, 0, 0, 1}}}},
+		Ops: []record.Op{record.AddOp("", record.MustName("a.test."), record.TypeA, 60, []byte{127, 0, 0, 1})},
 	}
 	rand.Read(c.ID[:])
 	return c

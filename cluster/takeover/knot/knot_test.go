@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
+	"github.com/eider-dns/eider/store/record"
 )
 
 const preamble = `key:
@@ -208,7 +209,7 @@ b.z. 60 A 192.0.2.2
 		{"file with the last serial", "@ 300 SOA ns h 3 1 1 1 1\n@ 300 NS ns\nb 60 A 192.0.2.2\n", 3},
 		{"a whole zone in the journal overrides the file", "@ 300 SOA ns h 9 1 1 1 1\n@ 300 NS ns\n", 3},
 	} {
-		j := journal{apex: "\x01z\x00", index: map[string]int{}}
+		j := journal{apex: record.MustName("z."), index: map[string]int{}}
 		if tt.file != "" {
 			j.file = filepath.Join(plantest.Write(t, map[string]string{"z": tt.file}), "z")
 			if err := j.read(); err != nil {

@@ -38,7 +38,7 @@ func referenceAllows(list []Match, from netip.Addr, key record.Name, unknown fun
 // they may allow fewer, but never more.
 func TestRulesAllowSameClientsAsList(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	keys := []record.Name{"", "\x01a\x00", "\x01b\x00"}
+	keys := []record.Name{"", record.MustName("a."), record.MustName("b.")}
 	hasUnknown := false
 	var build func(depth int) []Match
 	build = func(depth int) []Match {
@@ -128,7 +128,7 @@ func TestCheckOption(t *testing.T) {
 		{"known-to-the-user", "[update transfer]", "`known-to-the-user` in zone is ignored because of --ignore"},
 	} {
 		p := New("x", Options{Ignore: []string{"known-to-the-user"}})
-		shared := []access.Rule{{Key: "\x01a\x00", Allow: access.Update | access.Transfer}}
+		shared := []access.Rule{{Key: record.MustName("a."), Allow: access.Update | access.Transfer}}
 		z := Zone{Apex: record.MustName("z."), Rules: shared, Closed: p.CheckOption(Location{}, table, tt.word, "zone")}
 		if err := p.Add(z); err != nil {
 			t.Fatal(err)

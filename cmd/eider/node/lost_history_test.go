@@ -16,7 +16,7 @@ func TestErasedHistoryIsNotedDuringAnUpgrade(t *testing.T) {
 		return record.Change{Ops: []record.Op{{Kind: record.OpRemoveRRset, Owner: apex.Below(label), Type: record.TypeTXT}}}
 	}
 	server := record.MustName("ns.test")
-	soa := append([]byte(server+server), make([]byte, 20)...)
+	soa := storetest.RData(record.TypeSOA, "ns.test. ns.test. 0 0 0 0 0")
 	create := []record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName("new.test"), Data: [][]byte{soa, []byte(server)}}}
 	for _, tt := range []struct {
 		rule    string

@@ -18,7 +18,7 @@ func TestLeastExpire(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name, TTL: 60, Data: [][]byte{
-			append([]byte(name+name), 0, 0, 0, 1, 0, 0, 14, 16, 0, 0, 3, 132, 0, 0, 0, expire, 0, 0, 0, 60),
+			storetest.RData(record.TypeSOA, "%[1]v %[1]v 1 3600 900 %[2]d 60", name, expire),
 			[]byte(name),
 		}})
 	}

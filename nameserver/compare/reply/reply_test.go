@@ -3,6 +3,7 @@ package reply
 import (
 	"testing"
 
+	"github.com/eider-dns/eider/store/record"
 	"github.com/miekg/dns"
 )
 
@@ -82,7 +83,7 @@ func TestGlueOfReferrals(t *testing.T) {
 }
 
 func TestSound(t *testing.T) {
-	const qname = "\x03www\x07example\x00"
+	qname := string(record.MustName("www.example."))
 	for _, tt := range []struct {
 		rule string
 		r    *Reply

@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-const apex record.Name = "\x07example\x03org\x00"
+var apex = record.MustName("example.org.")
 
 const zoneText = `$ORIGIN example.org.
 @ 300 SOA ns.test. admin.test. 100 1 1 1 1
