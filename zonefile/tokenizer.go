@@ -198,7 +198,7 @@ func (r *tokenizer) readEntry() error {
 	r.tokens = r.tokens[:0]
 	r.comments = r.comments[:0]
 	r.text = r.text[:0]
-	r.singleLine = false // an overlong line cannot be skipped: its rest would be read as a record
+	r.canSkipEntry = false // an overlong line cannot be skipped: its rest would be read as a record
 
 	depth := 0     // number of open parentheses
 	var open token // the outermost of them
