@@ -21,7 +21,7 @@ func TestReplacementMatchesWholeAddressesAndWords(t *testing.T) {
 	} {
 		r, err := newReplacement(tt.old, tt.new)
 		if err != nil {
-			t.Fatalf("%s: %v", tt.rule, err)
+			t.Fatalf("%s: want no error, got %v", tt.rule, err)
 		}
 		if got, hasMatch := r.apply(tt.text); got != tt.want || hasMatch != (tt.text != tt.want) {
 			t.Errorf("%s: got %q with match=%t, want %q", tt.rule, got, hasMatch, tt.want)
