@@ -88,6 +88,39 @@ type Client struct {
 
 	sources outgoing.Sources
 	memory  *reservation // nil disables the shared memory limit
+	spare   *spareConn   // nil: each query has its own connection
+}
+
+// spareConn keeps the connection of an SOA query for the transfer that follows (RFC 5936 section
+// 4.1.1). A Client with one belongs to a single refresh, and is not safe for concurrent use.
+type spareConn struct{ conn net.Conn }
+
+// keep stores a connection whose response was read completely. A nil spareConn closes it.
+func (s *spareConn) keep(conn net.Conn) {
+	if s == nil {
+		conn.Close()
+		return
+	}
+
+	s.close()
+	s.conn = conn
+}
+
+// take removes and returns the connection, or nil.
+func (s *spareConn) take() net.Conn {
+	if s == nil {
+		return nil
+	}
+
+	conn := s.conn
+	s.conn = nil
+	return conn
+}
+
+func (s *spareConn) close() {
+	if conn := s.take(); conn != nil {
+		conn.Close()
+	}
 }
 
 func (c *Client) now() time.Time {
@@ -97,7 +130,7 @@ func (c *Client) now() time.Time {
 	return time.Now()
 }
 
-// exchange is a query and its response messages on a separate connection.
+// exchange is a query and its response messages. It has the connection to itself.
 type exchange struct {
 	client   *Client
 	conn     net.Conn
@@ -115,11 +148,28 @@ type exchange struct {
 	buf      []byte        // for one message
 }
 
-// query sends a query over TCP or TLS, with an EXPIRE option if expire is set. The caller closes
-// the exchange.
+// query sends a query on a new TCP or TLS connection, with an EXPIRE option if expire is set. The
+// caller closes the exchange.
 func (c *Client) query(
 	ctx context.Context, apex record.Name, t record.Type, soa []byte, expire bool, limit time.Duration,
 ) (*exchange, error) {
+	conn, err := c.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.send(conn, apex, t, soa, expire, limit)
+}
+
+func (c *Client) connect(ctx context.Context) (net.Conn, error) {
+	conn, err := c.sources.Dial(ctx, "tcp", c.Primary.Addr, dialTimeout)
+	if err != nil {
+		return nil, explainNetworkError(err)
+	}
+	return c.startTLS(ctx, conn)
+}
+
+// send is query for an open connection, which it closes after an error.
+func (c *Client) send(conn net.Conn, apex record.Name, t record.Type, soa []byte, expire bool, limit time.Duration) (*exchange, error) {
 	var id [2]byte
 	_, _ = rand.Read(id[:]) // never fails
 	x := &exchange{
@@ -133,20 +183,13 @@ func (c *Client) query(
 	if x.stall <= 0 {
 		x.stall = DefaultStall
 	}
-	conn, err := c.sources.Dial(ctx, "tcp", c.Primary.Addr, dialTimeout)
-	if err != nil {
-		return nil, explainNetworkError(err)
-	}
-	if conn, err = c.startTLS(ctx, conn); err != nil {
-		return nil, err
-	}
 	x.conn, x.r = conn, bufio.NewReader(conn)
 	msg := newQuery(x.id, apex, t, soa, expire)
 	if c.Key != nil {
 		msg, x.signed = tsig.SignRequest(msg, c.Key, c.now())
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(x.stall))
-	if _, err = conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...)); err != nil {
+	if _, err := conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...)); err != nil {
 		conn.Close()
 		return nil, explainNetworkError(err)
 	}
@@ -306,8 +349,23 @@ func (c *Client) soa(
 	if err != nil {
 		return nil, 0, err
 	}
-	defer x.close()
-	defer context.AfterFunc(ctx, x.close)()
+
+	stop := context.AfterFunc(ctx, x.close)
+	soa, expire, err = x.readSOA()
+	isOpen := stop()
+
+	// Of a transfer, only the first message was read.
+	isComplete := err == nil && t == record.TypeSOA && x.r.Buffered() == 0
+	if isOpen && isComplete {
+		c.spare.keep(x.conn)
+	} else {
+		x.close()
+	}
+	return soa, expire, err
+}
+
+// readSOA returns the results of Client.SOA from the first message of the response.
+func (x *exchange) readSOA() (soa []byte, expire uint32, err error) {
 	if err := x.readMessage(); err != nil {
 		return nil, 0, err
 	}
@@ -321,8 +379,8 @@ func (c *Client) soa(
 			return nil, 0, err
 		case !ok:
 			return nil, 0, fmt.Errorf("%w: no SOA; the primary does not have the zone", errMessage)
-		case r.t == record.TypeSOA && r.owner.Equal(apex):
-			if !x.reply.aa && t == record.TypeSOA {
+		case r.t == record.TypeSOA && r.owner.Equal(x.apex):
+			if !x.reply.aa && x.qtype == record.TypeSOA {
 				return nil, 0, fmt.Errorf("%w: not authoritative; the zone may have expired on the primary", errMessage)
 			}
 			numbers, _ := record.ParseSOA(r.data)
@@ -394,12 +452,33 @@ func unreachable(err error) bool {
 	return errors.Is(err, errTLS) || (errors.As(err, &op) && op.Op == "dial")
 }
 
+// receive requests a transfer, and passes its records to reader.
 func (c *Client) receive(ctx context.Context, apex record.Name, t record.Type, soa []byte, reader *transferReader) error {
+	if conn := c.spare.take(); conn != nil {
+		err := c.receiveOn(ctx, conn, apex, t, soa, reader)
+
+		// Some primaries answer only one query on each connection.
+		var rcode rcodeError
+		hasResponded := reader.count > 0 || errors.As(err, &rcode)
+		if hasResponded || ctx.Err() != nil {
+			return err
+		}
+	}
+
+	conn, err := c.connect(ctx)
+	if err != nil {
+		return err
+	}
+	return c.receiveOn(ctx, conn, apex, t, soa, reader)
+}
+
+// receiveOn is receive for an open connection, which it closes.
+func (c *Client) receiveOn(ctx context.Context, conn net.Conn, apex record.Name, t record.Type, soa []byte, reader *transferReader) error {
 	limit := c.Limits.Time
 	if limit <= 0 {
 		limit = DefaultTime
 	}
-	x, err := c.query(ctx, apex, t, soa, false, limit)
+	x, err := c.send(conn, apex, t, soa, false, limit)
 	if err != nil {
 		return err
 	}

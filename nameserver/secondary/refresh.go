@@ -222,6 +222,10 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	if !ok {
 		return numbers, false, errChanged
 	}
+
+	c.spare = new(spareConn)
+	defer c.spare.close()
+
 	// The lifetime starts before the query, so that a slow response or transfer does not extend it.
 	queriedAt := p.options.AgreedTime()
 	soa, expire, err := c.latestSOA(ctx, z.apex, p.currentSOA(h))

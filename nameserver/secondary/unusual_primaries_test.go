@@ -1,8 +1,10 @@
 package secondary
 
 import (
+	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/miekg/dns"
@@ -69,5 +71,71 @@ func TestPrimaryThatRefusesQueriesIsFollowed(t *testing.T) {
 			before := b.secondary.stats.current.Load()
 			b.waitFor("a refresh finds the zone current", func() bool { return b.secondary.stats.current.Load() > before })
 		})
+	}
+}
+
+// countingListener counts its connections. With isSingleUse, it closes each after its first response.
+type countingListener struct {
+	net.Listener
+	isSingleUse bool
+	accepted    atomic.Int32
+}
+
+func (l *countingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+
+	l.accepted.Add(1)
+	if l.isSingleUse {
+		return singleUseConn{conn}, nil
+	}
+	return conn, nil
+}
+
+type singleUseConn struct{ net.Conn }
+
+func (c singleUseConn) Write(message []byte) (int, error) {
+	defer c.Close()
+	return c.Conn.Write(message)
+}
+
+func TestTransferUsesTheConnectionOfTheSOAQuery(t *testing.T) {
+	for _, tt := range []struct {
+		rule        string
+		isSingleUse bool
+		rcode       int
+		connections int32
+	}{
+		{"the primary keeps the connection", false, dns.RcodeSuccess, 1},
+		{"the primary closes it", true, dns.RcodeSuccess, 2},
+		{"a refusal is not repeated", false, dns.RcodeRefused, 1},
+	} {
+		tcp, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+
+		l := &countingListener{Listener: tcp, isSingleUse: tt.isSingleUse}
+		p := servePrimary(t, l, func(q *dns.Msg) []*dns.Msg {
+			if q.Question[0].Qtype == dns.TypeSOA {
+				return []*dns.Msg{answer(t, q, "SOA 6")}
+			}
+
+			m := answer(t, q, "SOA 6", ns, "SOA 6")
+			m.Rcode = tt.rcode
+			return []*dns.Msg{m}
+		})
+
+		c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}, spare: new(spareConn)}
+		_, _, err = c.SOA(t.Context(), zoneName)
+		must(t, err)
+
+		_, err = c.AXFR(t.Context(), zoneName)
+		if wantError := tt.rcode != dns.RcodeSuccess; (err != nil) != wantError {
+			t.Errorf("%s: the transfer returned %v, want an error: %v", tt.rule, err, wantError)
+		}
+		if got := l.accepted.Load(); got != tt.connections {
+			t.Errorf("%s: %d connections, want %d", tt.rule, got, tt.connections)
+		}
 	}
 }
