@@ -157,7 +157,16 @@ func (s *session) startReplicated(name string) (*replicatedTarget, error) {
 		conn, _, err := t.dialPrimary()
 		return changeClient{conn, func() error { return t.update(conn, 1) }}, err
 	}
-	return &replicatedTarget{name: name, pids: t.pids(), connect: connect, verify: t.verify, stop: t.stop}, nil
+
+	stopProfiles := func() {}
+	if at := t.leader(); at >= 0 {
+		stopProfiles = s.profileContinuously(t.nodes[at], "leader-"+name)
+	}
+	stop := func() {
+		stopProfiles()
+		t.stop()
+	}
+	return &replicatedTarget{name: name, pids: t.pids(), connect: connect, verify: t.verify, stop: stop}, nil
 }
 
 // etcdCluster is three nodes of etcd with its default settings.

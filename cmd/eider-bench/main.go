@@ -99,7 +99,8 @@ func main() {
 	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a round in whole seconds (idle, updates, members and queries)")
 	flag.BoolVar(&s.signed, "signed", false, "sign the zone in updates (DNSSEC, one key of algorithm 13)")
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
-	flag.StringVar(&s.profiles, "profiles", "", "directory for CPU profiles (queries, feed, signing, rollover) and heap profiles (memory)")
+	flag.StringVar(&s.profiles, "profiles", "",
+		"directory for CPU profiles (queries, input, updates with etcd, feed, signing, rollover) and heap profiles (memory)")
 	flag.Parse()
 	exitOnError(s.run(*only))
 }

@@ -50,7 +50,7 @@ func signingBench(s *session) error {
 	if err != nil {
 		return err
 	}
-	if !s.hasSigningPrograms("signing") {
+	if !s.hasSigningPrograms("signing", wanted...) {
 		return nil
 	}
 	s.note("delegations", "%d", s.scaled(s.delegations))
@@ -61,10 +61,15 @@ func signingBench(s *session) error {
 	return err
 }
 
-// hasSigningPrograms reports whether compareSigning can run. If not, it notes that the benchmark is
-// skipped.
-func (s *session) hasSigningPrograms(benchmark string) bool {
-	for _, needed := range [][2]string{{"knotd", "knot"}, {"dnsperf", "dnsperf"}, {"taskset", "util-linux"}} {
+// hasSigningPrograms reports whether compareSigning can run the workloads. If not, it notes that the
+// benchmark is skipped.
+func (s *session) hasSigningPrograms(benchmark string, workloads ...string) bool {
+	programs := [][2]string{{"knotd", "knot"}, {"taskset", "util-linux"}}
+	if slices.Contains(workloads, "queries") {
+		programs = append(programs, [2]string{"dnsperf", "dnsperf"})
+	}
+
+	for _, needed := range programs {
 		if _, err := exec.LookPath(needed[0]); err != nil {
 			s.note(benchmark, "skipped: %s is not installed (Debian: %s)", needed[0], needed[1])
 			return false

@@ -42,9 +42,10 @@ func updateCaseNames() []string {
 // updateTarget is a server or cluster that receives UPDATEs.
 type updateTarget struct {
 	name   string
-	ports  []int        // clients are spread over them
-	leader func() int   // index of the leader; nil for a single server
-	pids   func() []int // of all nodes
+	ports  []int             // clients are spread over them
+	leader func() int        // index of the leader; nil for a single server
+	pids   func() []int      // of all nodes
+	nodes  []*eidertest.Node // only for Eider
 	stop   func()
 	next   atomic.Uint64 // number of the last name sent
 	first  uint64        // first name to verify; earlier ones were sent during startup
@@ -209,6 +210,7 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 			}
 			return pids
 		}}
+		t.nodes = c.Nodes
 		err = runEider(c, "acl", "add", "--zone", "bench.test", "--prefix", "127.0.0.0/8", "--allow", "update")
 		if err == nil && s.signed {
 			err = errors.Join(runEider(c, "key", "init-secret"), runEider(c, "zone", "set", "bench.test", "dnssec=on"))
