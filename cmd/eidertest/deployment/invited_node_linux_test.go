@@ -21,7 +21,7 @@ func TestManualNewCAReachesInvitedNode(t *testing.T) {
 		"eider certificate node ns1 ns2 ns3 --force")
 	h.wantRefusal("eider certificate retire-ca", "node ns4")
 
-	blocks := strings.Replace(strings.Join(ManualBlocks(t, "certificates:"), "\n"), "ns1 ns2 ns3", "ns1 ns2 ns3 ns4", 1)
+	blocks := strings.ReplaceAll(strings.Join(ManualBlocks(t, "certificates:"), "\n"), "ns1 ns2 ns3", "ns1 ns2 ns3 ns4")
 	if out := h.run("cd ../prod", blocks); !strings.Contains(out, "among ns1, ns2, ns3, ns4") {
 		t.Errorf("the invited node is not named:\n%s", out)
 	}
