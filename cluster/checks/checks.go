@@ -253,9 +253,12 @@ func (c *Checker) refreshState() *poolState {
 		old = &poolState{}
 	}
 
-	// View.Same ignores created and deleted zones, so every entry is followed by a read, even if it
+	// If View.Same ignores created and deleted zones, every entry is followed by a read, even if it
 	// is the last one.
 	isReadDue := c.readIndex != v.Applied() && now.Sub(c.lastRead) > max(poolReadInterval, poolReadShare*c.readDuration)
+	if z, ok := v.(zoneComparer); ok && z.ComparesZones() {
+		isReadDue = false
+	}
 	samePools := false
 	sameObservations := false
 	if c.lastView != nil {

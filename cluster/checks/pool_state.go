@@ -30,6 +30,11 @@ type View interface {
 	Close()
 }
 
+// zoneComparer is a View whose Same may also take created and deleted zones into account.
+type zoneComparer interface {
+	ComparesZones() bool
+}
+
 // AddressSource is a POOL or ALIAS record.
 type AddressSource struct {
 	Zone, Owner record.Name

@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	// pollInterval is the interval in which the leader reads the targets and resolves those in
-	// zones of this cluster.
+	// pollInterval is the interval in which the leader starts due queries. If the state has changed, it
+	// also reads the targets and resolves those in zones of this cluster.
 	pollInterval = 250 * time.Millisecond
 	// minQueryInterval and maxQueryInterval limit the time between two queries for a target, which
 	// depends on its TTL. After a failure it is minQueryInterval.
@@ -127,8 +127,9 @@ type Follower struct {
 	targets map[record.Subject]*target
 
 	// The following fields belong to the goroutine of run.
-	answer    lookup.Answer
-	nextSweep time.Time // time of the next check for unused targets; zero: this node was not the leader
+	answer     lookup.Answer
+	resolvedIn uint64    // versioned.StateVersion of the last lookup of all targets; zero: it has to be repeated
+	nextSweep  time.Time // time of the next check for unused targets; zero: this node was not the leader
 }
 
 // Open starts a Follower. It runs until Close.
@@ -180,9 +181,16 @@ func (f *Follower) run(term context.Context) {
 		}
 	}
 	f.nextSweep = time.Time{}
+	f.resolvedIn = 0
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.targets)
+}
+
+// versioned is a View that shows whether the state has changed.
+type versioned interface {
+	// StateVersion is equal only for views with the same content. It is not zero.
+	StateVersion() uint64
 }
 
 // updateTargets resolves the targets in zones of this cluster, starts due queries for others, and
@@ -192,6 +200,43 @@ func (f *Follower) updateTargets(term context.Context, now time.Time) (changes [
 	defer view.Close()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	version := uint64(0)
+	if v, ok := view.(versioned); ok {
+		version = v.StateVersion()
+	}
+	if version != 0 && version == f.resolvedIn && !now.After(f.nextSweep) {
+		changes = f.updateQueried(term, now, view)
+	} else {
+		changes = f.updateAll(term, now, view)
+	}
+
+	f.resolvedIn = version
+	if len(changes) > 0 { // they may fail, and must then be proposed again
+		f.resolvedIn = 0
+	}
+	return changes
+}
+
+// updateQueried is updateAll for an unchanged state. It visits only the targets outside of this cluster
+// whose query has ended or is due.
+func (f *Follower) updateQueried(term context.Context, now time.Time, view View) (changes []record.Change) {
+	for subject, t := range f.targets {
+		isDue := !t.querying && !now.Before(t.nextQuery)
+		if t.externalName == "" || (!t.hasNewResult && !isDue) {
+			continue
+		}
+
+		unchanged := lookupResult{externalName: t.externalName}
+		if change, differs := f.updateTarget(term, now, view, subject, t.name, t.audience, unchanged); differs {
+			changes = append(changes, change)
+		}
+	}
+	return changes
+}
+
+// updateAll looks up all targets, and deletes the unused ones. The caller holds mu.
+func (f *Follower) updateAll(term context.Context, now time.Time, view View) (changes []record.Change) {
 	used := map[record.Subject]bool{}
 	propose := func(name record.Name, a record.Audience, l lookupResult) {
 		subject := record.SubjectOfAlias(name, a)
@@ -244,6 +289,7 @@ func (f *Follower) updateTarget(
 		t = &target{name: name, audience: a, addressHistory: addressHistory{addresses: previous.Addresses}}
 		f.targets[subject] = t
 	}
+	t.hasNewResult = false
 	switch {
 	case l.deniedZone != "":
 		t.externalName = ""

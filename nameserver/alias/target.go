@@ -22,6 +22,7 @@ type target struct {
 	denied       bool            // the audience may not query the zone of the target
 	externalName record.Name     // the name that is sent to resolvers; empty for a target in a zone of this cluster
 	querying     bool            // a query is running
+	hasNewResult bool            // a query has ended since the last updateTarget
 	nextQuery    time.Time       // time of the next query
 	err          error           // error of the last query
 	failingSince time.Time       // time of the first failure; zero without one
@@ -138,6 +139,7 @@ func (f *Follower) query(term context.Context, t *target, name, externalName rec
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t.querying = false
+	t.hasNewResult = true
 	if t.externalName != externalName {
 		return // zones of this cluster have changed in the meantime
 	}

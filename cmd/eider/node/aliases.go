@@ -77,6 +77,9 @@ func (v aliasView) refreshTargets() *targets {
 	return v.known
 }
 
+// StateVersion saves package alias from resolving the targets in an unchanged state.
+func (v aliasView) StateVersion() uint64 { return v.Version() }
+
 func (v aliasView) Targets() []record.Name { return v.refreshTargets().names }
 
 func (v aliasView) Aliases() []alias.Alias { return v.refreshTargets().aliases }

@@ -78,6 +78,10 @@ func (p checksView) Same(before checks.View) (makers, observations bool) {
 	return false, false
 }
 
+// ComparesZones saves package checks from reading all pools after other changes: SameAddressSources
+// notices zones that are created, replaced or deleted.
+func (p checksView) ComparesZones() bool { return true }
+
 func (p checksView) Made(zone, owner record.Name) bool {
 	z, ok := p.FindZone(zone)
 	if !ok {

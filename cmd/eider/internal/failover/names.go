@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/netip"
@@ -50,9 +51,11 @@ type keeperState struct {
 	members     availability
 	pausedUntil map[followingName]time.Time // after a refusal
 
-	names         []followingName
-	searchedIndex uint64
-	nextSearch    time.Time
+	names      []followingName
+	isCurrent  bool        // no change since the last search may have affected names
+	compared   *view.View  // the last view that was examined for such changes, if it is in memory
+	httpsName  record.Name // at the last search
+	nextSearch time.Time
 }
 
 // Lead runs for one term of the leader.
@@ -109,32 +112,93 @@ func (s *keeperState) update(ctx context.Context, now time.Time) (refusal error)
 	return refusal
 }
 
-// searchNames updates s.names if the state has changed. Owners change without a new serial, so it
-// reads those of all zones.
+// searchNames updates s.names if a change may have affected them. It then reads the owners of all zones.
 func (s *keeperState) searchNames(now time.Time) {
 	v := s.View()
 	defer v.Close()
-	if v.Index() == s.searchedIndex || now.Before(s.nextSearch) {
+
+	before := s.compared
+	s.compared = nil
+	if current, ok := v.(*view.View); ok && current.Resident() {
+		s.compared = current
+	}
+	isComparable := before != nil && s.compared != nil
+	s.isCurrent = s.isCurrent && isComparable && (before == s.compared || !s.mayAffectNames(before, s.compared))
+	if s.isCurrent || now.Before(s.nextSearch) {
 		return
 	}
 
 	watch := scheduling.StartStopwatch()
 	s.names = nil
-	if name := monitor.HTTPSName(v); name != "" {
-		s.names = append(s.names, followingName{name, record.OwnerHTTPS})
+	s.httpsName = monitor.HTTPSName(v)
+	if s.httpsName != "" {
+		s.names = append(s.names, followingName{s.httpsName, record.OwnerHTTPS})
 	}
 	for zone := range v.Zones() {
 		for set := range v.Claims(zone.Apex, "") {
-			isAddress := set.Type == record.TypeA || set.Type == record.TypeAAAA
-			if isAddress && len(set.Claims.OwnedBy(record.OwnerNodes)) > 0 {
+			if hasNodeAddresses(set) {
 				s.names = append(s.names, followingName{set.Name, record.OwnerNodes})
 			}
 		}
 	}
 	s.names = slices.Compact(s.names) // of both types
 
-	s.searchedIndex = v.Index()
+	s.isCurrent = true
 	s.nextSearch = now.Add(searchPauseFactor * watch.Cost())
+}
+
+func hasNodeAddresses(set view.ClaimedSet) bool {
+	return set.Type.Address() && len(set.Claims.OwnedBy(record.OwnerNodes)) > 0
+}
+
+// mayAffectNames reports whether a search may find other names in one view than in the other. Its cost
+// depends on their difference.
+func (s *keeperState) mayAffectNames(before, after *view.View) bool {
+	if monitor.HTTPSName(after) != s.httpsName {
+		return true
+	}
+
+	// Owners change without a new serial.
+	for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
+		for key := range after.ChangedAnnotations(before, t) {
+			name, err := record.NameFromKey(key)
+			if err != nil || isOwnedByNodes(before, name, t) != isOwnedByNodes(after, name, t) {
+				return true
+			}
+		}
+	}
+
+	// A zone that is replaced, deleted or undeleted gets other owners through this setting alone.
+	isAffected := false
+	var settings view.ZoneWatcher
+	settings.Changed(before, nil) // the first call reports no zones
+	settings.Changed(after, func(apex record.Name) {
+		if !isAffected && !bytes.Equal(before.ZoneSetting(apex, record.ZoneNotes), after.ZoneSetting(apex, record.ZoneNotes)) {
+			isAffected = hasNodeNames(before, apex) || hasNodeNames(after, apex)
+		}
+	})
+	return isAffected
+}
+
+// isOwnedByNodes reports whether any zone at or above a name has records of the nodes in that RRset.
+func isOwnedByNodes(v *view.View, name record.Name, t record.Type) bool {
+	for apex := name; ; apex = apex.Parent() {
+		if len(v.ClaimsOf(apex, name, t).OwnedBy(record.OwnerNodes)) > 0 {
+			return true
+		}
+		if apex == record.Root {
+			return false
+		}
+	}
+}
+
+func hasNodeNames(v *view.View, apex record.Name) bool {
+	for set := range v.Claims(apex, "") {
+		if hasNodeAddresses(set) {
+			return true
+		}
+	}
+	return false
 }
 
 // poll queries the members concurrently, and returns whether each works.
