@@ -60,6 +60,8 @@ var allowedImports = map[string][]string{
 	"store/zonediff": {"store/draft", "store/record"},
 	"store/zonemd":   {"store/record"},
 
+	"store/zoneindex": {"store", "store/record"},
+
 	"zonefile":        {"store/record", "zonefile/text", "zonefile/wire", "github.com/miekg/dns", "golang.org/x/net"},
 	"zonefile/sorted": {"store/record", "zonefile"},
 	"zonefile/text":   {"golang.org/x/text"},
@@ -136,7 +138,7 @@ var allowedImports = map[string][]string{
 	},
 	"nameserver/validation": {
 		"nameserver/parent", "nameserver/resolver", "nameserver/signer", "store", "store/dnssec", "store/dnssec/validator", "store/draft",
-		"store/record",
+		"store/record", "store/zoneindex",
 	},
 	"nameserver/views": {"nameserver/countries", "nameserver/lookup", "nameserver/prefixes", "store/record"},
 	"nameserver/xdp":   {"github.com/cilium/ebpf", "golang.org/x/sys"},
@@ -492,7 +494,7 @@ var allowedImports = map[string][]string{
 	},
 	"cmd/eider/internal/secondaries": {
 		"cluster/client", "cluster/monitor", "cluster/operator", "nameserver/access", "nameserver/notify", "nameserver/scheduling",
-		"store", "store/record",
+		"store", "store/record", "store/zoneindex",
 	},
 	"cmd/eider/internal/restore": {
 		"nameserver/notify",

@@ -92,7 +92,7 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 	room := 0 // bytes left in the last change
 	thefts := readThefts(view)
 	var exposed []fingerprintID
-	for v := range s.storedWithContexts(view) {
+	for v := range s.unsettled(view, set, thefts) {
 		if opens(current, v) {
 			continue
 		}

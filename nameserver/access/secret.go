@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,6 +40,8 @@ const secretSize = 32
 type Secret struct {
 	path    string
 	cluster *SecretCluster // nil: the file is not compared with stored keys
+
+	listUnsettled func(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed] // see SkipSettled; may be nil
 
 	mu    sync.Mutex
 	set   secretSet

@@ -27,6 +27,13 @@ func NewClusterSecret(path string, cluster SecretCluster) *Secret {
 	return s
 }
 
+// SkipSettled makes the checks that run regularly use list in place of SecretCluster.Sealed. list may omit
+// the values for which isSettled is true, and may remember that result for as long as the value and basis
+// stay the same. Call SkipSettled before any other method.
+func (s *Secret) SkipSettled(list func(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed]) {
+	s.listUnsettled = list
+}
+
 func (s *Secret) view() View {
 	if s.cluster == nil {
 		empty, _ := slots.OrEmpty(nil)
@@ -37,6 +44,33 @@ func (s *Secret) view() View {
 
 // storedWithContexts iterates over everything that is encrypted.
 func (s *Secret) storedWithContexts(view Reader) iter.Seq[slots.Sealed] {
+	if s.cluster == nil {
+		return keysAnd(view, nil)
+	}
+	return keysAnd(view, s.cluster.Sealed)
+}
+
+// unsettled is storedWithContexts for the checks that run regularly. It may omit the values that need no
+// attention: the active secret is in a file and decrypts them, and they are not stolen.
+func (s *Secret) unsettled(view Reader, set secretSet, t thefts) iter.Seq[slots.Sealed] {
+	if s.listUnsettled == nil || len(set.inFiles) == 0 {
+		return s.storedWithContexts(view)
+	}
+	active := set.inFiles.find(fingerprintText(set.active(SecretChoiceOf(view))))
+	if active == nil {
+		return s.storedWithContexts(view)
+	}
+
+	isSettled := func(v slots.Sealed) bool {
+		_, isStolen := t.identify(set.known, v)
+		return !isStolen && opens(active, v)
+	}
+	basis := fmt.Sprint(fingerprintText(active), t.secrets, t.keys)
+	return keysAnd(view, s.listUnsettled(basis, isSettled))
+}
+
+// keysAnd iterates over the TSIG keys, and then over the others, which may be nil.
+func keysAnd(view Reader, others iter.Seq[slots.Sealed]) iter.Seq[slots.Sealed] {
 	return func(yield func(slots.Sealed) bool) {
 		for slot, k := range keyList.All(view) {
 			v := k.value()
@@ -45,8 +79,8 @@ func (s *Secret) storedWithContexts(view Reader) iter.Seq[slots.Sealed] {
 				return
 			}
 		}
-		if s.cluster != nil {
-			s.cluster.Sealed(yield)
+		if others != nil {
+			others(yield)
 		}
 	}
 }
@@ -172,7 +206,10 @@ func (s *Secret) Check() (state SecretState) {
 	}
 
 	hasClusterSecret := slices.ContainsFunc(set.inFiles, func(secret []byte) bool { return s.isOfCluster(view, secret) })
-	for v := range s.stored(view) {
+	for v := range s.unsettled(view, set, readThefts(view)) {
+		if v.Context != "" { // see stored
+			continue
+		}
 		switch at := set.known.indexFor(v); {
 		case at >= 0 && at < len(set.inFiles):
 			continue

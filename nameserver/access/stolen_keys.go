@@ -254,7 +254,7 @@ func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, sl
 		}
 
 		set, _ := s.reload()
-		for v := range s.stored(view) {
+		for v := range s.unsettled(view, set, t) {
 			id, isStolen := t.identify(set.known, v)
 			if !isStolen || t.accepted[id] {
 				continue

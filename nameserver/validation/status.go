@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/zoneindex"
 )
 
 // failedZone is a zone whose served or latest version is invalid.
@@ -15,34 +17,35 @@ type failedZone struct {
 }
 
 // failedZones returns the failed zones, and those with unverified signatures, if this node is the
-// leader. Do not modify the results.
+// leader.
 func (v *Validator) failedZones() (failed []failedZone, unverified []record.Name) {
 	if !v.options.Leading() {
 		return nil, nil
 	}
-	v.failedMu.Lock()
-	defer v.failedMu.Unlock()
 	view := v.options.View()
 	defer view.Close()
 	if v.isUnused(view) {
 		return nil, nil
 	}
-	if number := view.Settings(); number != v.failedSettings || number == 0 {
-		v.failed = nil
-		v.unverified = nil
-		v.failedSettings = number
-		for zone := range view.ZoneSettings(record.ZoneValidated) {
-			switch s := stateOf(view, zone); {
-			case policyOf(view, zone.Apex) == Off:
-			case s.Refused != nil || s.Problem != "":
-				v.failed = append(v.failed, failedZone{zone.Apex, s})
-			case s.Unverified:
-				v.unverified = append(v.unverified, zone.Apex)
-			}
+
+	examine := func(zone record.Zone) (failedZone, bool) {
+		z := failedZone{zone.Apex, stateOf(view, zone)}
+		return z, policyOf(view, zone.Apex) != Off && (z.hasFailed() || z.Unverified)
+	}
+	for _, z := range v.reported.Search(view, zoneindex.Query[failedZone]{Setting: record.ZoneValidated, Examine: examine}) {
+		if z.hasFailed() {
+			failed = append(failed, z)
+		} else {
+			unverified = append(unverified, z.apex)
 		}
 	}
-	return v.failed, v.unverified
+	return failed, unverified
 }
+
+func (s *state) hasFailed() bool { return s.Refused != nil || s.Problem != "" }
+
+// Follow releases the view that Findings and Stats have last read. Call it every few seconds.
+func (v *Validator) Follow(view *store.View) { v.reported.Follow(view) }
 
 // maxFindings limits the zones that Findings lists.
 const maxFindings = 10

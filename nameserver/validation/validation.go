@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/zoneindex"
 )
 
 // Options are the dependencies of a Validator. All are required.
@@ -47,10 +48,7 @@ type Validator struct {
 	jobs    map[record.RequestID]*job
 	running sync.WaitGroup
 
-	failedMu       sync.Mutex // guards the fields below
-	failed         []failedZone
-	unverified     []record.Name
-	failedSettings uint64 // View.Settings when failed was read
+	reported zoneindex.Index[failedZone] // the failed zones, and those with unverified signatures
 }
 
 // New returns a Validator. The caller must close it.

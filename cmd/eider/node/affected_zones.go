@@ -44,7 +44,7 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 	if !c.LastValidExpires.IsZero() {
 		named.LastValid = cc.proposer.validator.Stats().ExpiringZone.String()
 	}
-	wrong := findWrongDelegations(view)
+	wrong := cc.workers.delegations.findWrong(view)
 	for _, zone := range wrong.servers {
 		named.WrongDelegation.AddIf(true, affectedZone(zone.Apex))
 	}

@@ -88,7 +88,7 @@ func (z *watchedZone) expect(rule string, d time.Duration, checks, writes int, i
 
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	gotProblem := len(findWrongDelegations(z.view()).servers) > 0
+	gotProblem := len(z.findWrong(z.view()).servers) > 0
 	if z.checks != checks || z.writes != writes || gotProblem != isProblem {
 		z.t.Errorf("%s: %d verifications, %d writes, problem %v; want %d, %d, %v",
 			rule, z.checks, z.writes, gotProblem, checks, writes, isProblem)

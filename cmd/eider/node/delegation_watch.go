@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/zoneindex"
 )
 
 // wrongDSMessage makes the leader look for zones with a wrong DS record or a wrong delegation.
@@ -44,6 +45,8 @@ type delegationWatch struct {
 	wakeups      chan struct{} // for run; with a buffer of one
 	replans      chan struct{} // the same for repeatDaily
 	confirmed    *zoneQueue
+
+	wrong zoneindex.Index[wrongZone] // see findWrong
 }
 
 // storing decides whether save stores a result that equals the stored one.
@@ -213,7 +216,7 @@ func (w *delegationWatch) run(term context.Context) {
 func (w *delegationWatch) verifyAll(term context.Context) int {
 	var children []*inspect.ChildZone
 	view := w.view()
-	for _, zone := range findWrongDelegations(view).ds {
+	for _, zone := range w.findWrong(view).ds {
 		children = append(children, inspect.ReadChildZone(view, zone))
 	}
 	view.Close()
@@ -231,14 +234,26 @@ type wrongDelegations struct {
 	servers []record.Zone // the NS records and the glue were right, and are wrong
 }
 
-func findWrongDelegations(view *store.View) (wrong wrongDelegations) {
-	for zone, value := range view.ZoneSettings(record.ZoneDelegation) {
-		stored := parent.DecodeObservation(value)
-		if stored.DS == parent.DSWrong {
-			wrong.ds = append(wrong.ds, zone)
+// wrongZone is a zone of wrongDelegations.
+type wrongZone struct {
+	zone                        record.Zone
+	hasWrongDS, hasWrongServers bool
+}
+
+func (w *delegationWatch) findWrong(view *store.View) (wrong wrongDelegations) {
+	examine := func(zone record.Zone) (wrongZone, bool) {
+		stored := parent.DecodeObservation(view.ZoneSetting(zone.Apex, record.ZoneDelegation))
+		d := wrongZone{zone: zone, hasWrongDS: stored.DS == parent.DSWrong}
+		d.hasWrongServers = stored.IsWrong && stored.WasRight && !isParentOff(view, zone.Apex)
+		return d, d.hasWrongDS || d.hasWrongServers
+	}
+
+	for _, d := range w.wrong.Search(view, zoneindex.Query[wrongZone]{Setting: record.ZoneDelegation, Examine: examine}) {
+		if d.hasWrongDS {
+			wrong.ds = append(wrong.ds, d.zone)
 		}
-		if stored.IsWrong && stored.WasRight && !isParentOff(view, zone.Apex) {
-			wrong.servers = append(wrong.servers, zone)
+		if d.hasWrongServers {
+			wrong.servers = append(wrong.servers, d.zone)
 		}
 	}
 	return wrong

@@ -45,6 +45,7 @@ func (j *leaderJobs) start() (stop func()) {
 	}
 	running.Go(func() { j.clock.Run(ctx) })
 	running.Go(func() { j.conditions.sample(ctx) })
+	running.Go(func() { j.followZones(ctx) })
 	running.Go(func() { tendRuntime(ctx, j.store.ReleaseMemory) })
 	running.Go(func() { j.followClockSteps(ctx) })
 	running.Go(func() { j.workers.appliedSurvey.run(ctx) })
@@ -64,6 +65,24 @@ func (j *leaderJobs) start() (stop func()) {
 		cancel()
 		running.Wait()
 		j.workers.copies.Close()
+	}
+}
+
+// followZonesInterval limits the time for which an index of zones keeps an outdated view in memory.
+const followZonesInterval = 2 * time.Second
+
+// followZones passes the current view to the indexes of zones, which may be searched only rarely.
+func (j *leaderJobs) followZones(ctx context.Context) {
+	ticker := scheduling.NewTicker(followZonesInterval)
+	defer ticker.Stop()
+
+	for ticker.Wait(ctx) {
+		view := j.store.View()
+		j.workers.delegations.wrong.Follow(view)
+		j.conditions.secondaries.Follow(view)
+		j.proposer.validator.Follow(view)
+		j.unsettledKeys.Follow(view)
+		view.Close()
 	}
 }
 

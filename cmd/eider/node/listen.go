@@ -104,7 +104,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Log:         n.log,
 		Jobs:        n.settings.Jobs,
 	})
-	n.appliedSurvey = newAppliedSurvey(n.reporter.nodes)
+	n.appliedSurvey = newAppliedSurvey(n.reporter.members)
 	n.signer = n.newSigner()
 	n.expirer = n.newExpirer()
 	n.checks = n.newChecker()

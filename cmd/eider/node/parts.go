@@ -31,6 +31,8 @@ import (
 	"github.com/eider-dns/eider/nameserver/transfer"
 	"github.com/eider-dns/eider/nameserver/update"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/zoneindex"
 )
 
 // resources contains the configuration, the storage and the access to the cluster that all parts share.
@@ -50,6 +52,8 @@ type resources struct {
 	store          *store.Store
 	fsm            atomic.Pointer[checkpoint.FSM]
 	answeringSince atomic.Pointer[time.Time] // time of the first answer; nil before
+
+	unsettledKeys zoneindex.Index[record.Name] // see secretSetup.unsettledValues
 }
 
 // servers are the components that answer clients. Each is nil until listen has created it, and is never

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"iter"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -19,7 +20,10 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/zoneindex"
 )
 
 // secretSetup connects the cluster secret to the store and the members. prepare runs before this node
@@ -30,9 +34,11 @@ type secretSetup struct {
 
 func (p *secretSetup) newSecret() *access.Secret {
 	majority := secretMajority(p.reportedSecrets, func() string { return p.secret.Fingerprint() })
-	return access.NewClusterSecret(p.settings.Config.SecretFile, access.SecretCluster{
+	secret := access.NewClusterSecret(p.settings.Config.SecretFile, access.SecretCluster{
 		View: func() access.View { return p.store.View() }, Sealed: p.sealedValues, Majority: majority,
 	})
+	secret.SkipSettled(p.unsettledValues)
+	return secret
 }
 
 // sealedValues iterates over everything that the secret encrypts, except for TSIG keys, which package
@@ -40,7 +46,34 @@ func (p *secretSetup) newSecret() *access.Secret {
 func (p *secretSetup) sealedValues(yield func(slots.Sealed) bool) {
 	view := p.store.View()
 	defer view.Close()
-	_ = gss.EachSealed(view, yield) && signer.EachSealed(view, yield) && tokens.EachSealed(view, yield) &&
+	eachSealed(view, func() bool { return signer.EachSealed(view, yield) }, yield)
+}
+
+// unsettledValues is sealedValues without the keys of the zones in which all are settled.
+func (p *secretSetup) unsettledValues(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed] {
+	return func(yield func(slots.Sealed) bool) {
+		view := p.store.View()
+		defer view.Close()
+
+		examine := func(zone record.Zone) (record.Name, bool) {
+			return zone.Apex, !signer.EachSealedOfZone(view, zone.Apex, isSettled)
+		}
+		eachSigningKey := func() bool {
+			query := zoneindex.Query[record.Name]{Setting: record.ZoneSigning, Examine: examine, Basis: basis}
+			for _, apex := range p.unsettledKeys.Search(view, query) {
+				if !signer.EachSealedOfZone(view, apex, yield) {
+					return false
+				}
+			}
+			return signer.EachSealedOfDeletedZones(view, yield)
+		}
+		eachSealed(view, eachSigningKey, yield)
+	}
+}
+
+// eachSealed passes the encrypted values to yield, and leaves the keys of zones to eachSigningKey.
+func eachSealed(view *store.View, eachSigningKey func() bool, yield func(slots.Sealed) bool) {
+	_ = gss.EachSealed(view, yield) && eachSigningKey() && tokens.EachSealed(view, yield) &&
 		https.EachSealed(view, yield) && alerts.EachSealed(view, yield) && gss.EachSealedContext(view.SecurityContexts(), yield)
 }
 

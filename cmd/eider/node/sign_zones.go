@@ -66,7 +66,7 @@ func (m *memberSurvey) clockOffset(ctx context.Context) (time.Duration, bool) {
 		return 0, false
 	}
 	begin := time.Now()
-	nodes := m.reporter.nodes(ctx)
+	nodes := m.reporter.members(ctx)
 	m.observeClocks(nodes, begin)
 	ahead, ok := medianClockOffset(nodes, m.settings.Node.ID, begin.Add(time.Since(begin)/2))
 	if ok && len(nodes) == 2 { // a step of one clock must not replace all signatures
@@ -112,7 +112,7 @@ func medianClockOffset(nodes []monitor.NodeStatus, own string, asked time.Time) 
 // transferToSigner transfers leadership to a node that can decrypt the keys of all signed zones,
 // preferably a full node.
 func (m *memberSurvey) transferToSigner(ctx context.Context) error {
-	nodes := m.reporter.nodes(ctx)
+	nodes := m.reporter.members(ctx)
 	for _, witness := range []bool{false, true} {
 		for _, st := range nodes {
 			if st.ID != m.settings.Node.ID && st.Witness == witness && st.Voter && st.Role == "follower" && st.KeysClosed == 0 {

@@ -115,8 +115,8 @@ func (sr *statusReporter) encodeStatus() []byte {
 	return b
 }
 
-// nodes returns the status of all nodes of the cluster.
-func (sr *statusReporter) nodes(ctx context.Context) []monitor.NodeStatus {
+// members returns the status of all nodes of the cluster, without what nodes finds in the zones.
+func (sr *statusReporter) members(ctx context.Context) []monitor.NodeStatus {
 	c := sr.proposer.get()
 	if c == nil {
 		return []monitor.NodeStatus{sr.servers.admin.Status()}
@@ -132,6 +132,16 @@ func (sr *statusReporter) nodes(ctx context.Context) []monitor.NodeStatus {
 		nodes = next
 	}
 	sr.directory.Complete(nodes)
+	return nodes
+}
+
+// nodes returns the status of all nodes of the cluster, with the MNAMEs that do not lead to them.
+func (sr *statusReporter) nodes(ctx context.Context) []monitor.NodeStatus {
+	nodes := sr.members(ctx)
+	if sr.proposer.get() == nil {
+		return nodes
+	}
+
 	if view := sr.adminView(); view != nil {
 		defer view.Close()
 		for i := range nodes {

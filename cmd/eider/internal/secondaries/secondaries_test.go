@@ -153,7 +153,7 @@ func TestMoveFromACatalogWithoutTargetsHasANoticeWhoseAdviceEndsIt(t *testing.T)
 		defer view.Close()
 
 		var list findingList
-		addWaitingMoves(&list, view)
+		new(Survey).addWaitingMoves(&list, view)
 		for _, f := range list.finish() {
 			texts = append(texts, f.Next)
 		}

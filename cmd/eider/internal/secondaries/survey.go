@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/zoneindex"
 )
 
 // maxListed is the maximum number of problems with one code.
@@ -23,6 +24,17 @@ const maxListed = 20
 type Survey struct {
 	connections cached[[]notify.Connection]
 	zones       cached[[]monitor.SecondaryFinding]
+
+	loops   zoneindex.Index[record.Zone]   // see addLoops
+	outside zoneindex.Index[record.Zone]   // see zonesOutside
+	moves   zoneindex.Index[announcedMove] // see addWaitingMoves
+}
+
+// Follow releases the view that Notices has last read. Call it every few seconds.
+func (s *Survey) Follow(view *store.View) {
+	s.loops.Follow(view)
+	s.outside.Follow(view)
+	s.moves.Follow(view)
 }
 
 // stateVersion differs if zones, their settings, access rules or the list of secondaries have changed.
@@ -141,39 +153,41 @@ func describeCopy(copied client.CatalogCopy) string {
 	return text
 }
 
-// Notices returns the zones that connected secondaries lack, or that follow them. If there are such
-// secondaries and a setting has changed, it reads the settings of all zones.
+// Notices returns the zones that connected secondaries lack, or that follow them.
+// It reads the settings of all zones only after those secondaries have changed.
 func (s *Survey) Notices(view *store.View, rules *access.Snapshot) []monitor.SecondaryFinding {
 	connections := s.connectionsIn(view, rules)
 	return s.zones.get(view, func() []monitor.SecondaryFinding {
 		var list findingList
 		if len(connections) > 0 {
-			addLoops(&list, view, connections)
-			addWaitingMoves(&list, view)
+			s.addLoops(&list, view, connections)
+			s.addWaitingMoves(&list, view)
 		}
 
 		catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
 		if slices.ContainsFunc(connections, func(c notify.Connection) bool { return c.Members && c.Zone == catalog }) {
-			addLeftOut(&list, view, rules, catalog)
+			s.addLeftOut(&list, view, rules, catalog)
 		}
 		return list.finish()
 	})
 }
 
 // addLoops adds the secondary zones whose primary gets them from this cluster.
-func addLoops(list *findingList, view *store.View, connections []notify.Connection) {
-	isConnected := map[record.Name]bool{}
+func (s *Survey) addLoops(list *findingList, view *store.View, connections []notify.Connection) {
+	targets := map[record.Name][]byte{} // by connected zone
 	for _, c := range connections {
-		isConnected[c.Zone] = true
+		targets[c.Zone] = view.ZoneSetting(c.Zone, record.ZoneNotify)
 	}
 
-	for zone, primaries := range view.ZoneSettings(record.ZoneSecondary) {
-		isLoop := slices.ContainsFunc(append(record.CatalogsOf(view, zone.Apex), zone.Apex.Lower()), func(apex record.Name) bool {
-			return isConnected[apex] && record.FollowsTarget(primaries, view.ZoneSetting(apex, record.ZoneNotify))
+	isLoop := func(zone record.Zone) (record.Zone, bool) {
+		primaries := view.ZoneSetting(zone.Apex, record.ZoneSecondary)
+		return zone, slices.ContainsFunc(append(record.CatalogsOf(view, zone.Apex), zone.Apex.Lower()), func(apex record.Name) bool {
+			setting, isConnected := targets[apex]
+			return isConnected && record.FollowsTarget(primaries, setting)
 		})
-		if !isLoop {
-			continue
-		}
+	}
+	query := zoneindex.Query[record.Zone]{Setting: record.ZoneSecondary, Examine: isLoop, Basis: fmt.Sprintf("%q", targets)}
+	for _, zone := range s.loops.Search(view, query) {
 		list.add("zone_follows_secondary", zone.Apex, func() monitor.SecondaryFinding {
 			return monitor.SecondaryFinding{
 				Zone:  zone.Apex.String(),
@@ -188,28 +202,25 @@ func addLoops(list *findingList, view *store.View, connections []notify.Connecti
 // addWaitingMoves adds the zones whose move from a catalog without NOTIFY targets keeps them from the
 // secondaries of their new catalog. The cluster cannot tell whether a server follows the old catalog,
 // so the move waits until such a server would have polled it.
-func addWaitingMoves(list *findingList, view *store.View) {
+func (s *Survey) addWaitingMoves(list *findingList, view *store.View) {
 	hasTargets := func(catalog record.Name) bool { return len(notify.Configured(view, catalog).Targets) > 0 }
 
-	withoutTargets := map[record.Name]bool{}
-	for catalog, role := range view.ZoneSettings(record.ZoneCatalog) {
-		if string(role) == record.CatalogProducer && !hasTargets(catalog.Apex) {
-			withoutTargets[catalog.Apex.Lower()] = true
+	isAnnounced := func(zone record.Zone) (announcedMove, bool) {
+		member, err := record.DecodeMember(view.ZoneSetting(zone.Apex, record.ZoneMember))
+		return announcedMove{zone.Apex, member}, err == nil && member.Step == record.MoveAnnounced
+	}
+	for _, move := range s.moves.Search(view, zoneindex.Query[announcedMove]{Setting: record.ZoneMember, Examine: isAnnounced}) {
+		from := move.member.From
+		if isProducer(view, from) && !hasTargets(from) && hasTargets(move.member.Catalog) {
+			list.add("zone_left_out", move.apex, func() monitor.SecondaryFinding { return describeWaitingMove(move.apex, move.member) })
 		}
 	}
-	if len(withoutTargets) == 0 {
-		return
-	}
+}
 
-	for zone, value := range view.ZoneSettings(record.ZoneMember) {
-		member, err := record.DecodeMember(value)
-		if err != nil || member.Step != record.MoveAnnounced {
-			continue
-		}
-		if withoutTargets[member.From] && hasTargets(member.Catalog) {
-			list.add("zone_left_out", zone.Apex, func() monitor.SecondaryFinding { return describeWaitingMove(zone.Apex, member) })
-		}
-	}
+// announcedMove is a zone whose move to another catalog is at the step record.MoveAnnounced.
+type announcedMove struct {
+	apex   record.Name
+	member record.Member
 }
 
 func describeWaitingMove(apex record.Name, member record.Member) monitor.SecondaryFinding {
@@ -228,7 +239,7 @@ func describeWaitingMove(apex record.Name, member record.Member) monitor.Seconda
 }
 
 // addLeftOut adds the zones that the secondaries of the catalog of all zones do not get.
-func addLeftOut(list *findingList, view *store.View, rules *access.Snapshot, catalog record.Name) {
+func (s *Survey) addLeftOut(list *findingList, view *store.View, rules *access.Snapshot, catalog record.Name) {
 	targets := notify.Configured(view, catalog).Targets
 	reachesAll := map[record.Name]bool{catalog: true} // by catalog: it has all of these targets, too
 	isReaching := func(other record.Name) bool {
@@ -240,10 +251,8 @@ func addLeftOut(list *findingList, view *store.View, rules *access.Snapshot, cat
 
 	closed := record.FeedRules{Closed: map[record.Name]bool{}}
 	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return closed }}
-	for zone := range view.Zones() {
-		isExempt := record.Feed(view.ZoneSetting(zone.Apex, record.ZoneFeed)) == record.FeedOff ||
-			view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil
-		if isExempt || slices.ContainsFunc(record.CatalogsOf(view, zone.Apex), isReaching) {
+	for _, zone := range s.zonesOutside(view, catalog) {
+		if slices.ContainsFunc(record.CatalogsOf(view, zone.Apex), isReaching) {
 			continue
 		}
 		list.add("zone_left_out", zone.Apex, func() monitor.SecondaryFinding {
@@ -251,6 +260,16 @@ func addLeftOut(list *findingList, view *store.View, rules *access.Snapshot, cat
 			return describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, hasViews(view, zone)))
 		})
 	}
+}
+
+// zonesOutside returns the zones that are no members of a catalog, except for catalogs and those with feed=off.
+func (s *Survey) zonesOutside(view *store.View, catalog record.Name) []record.Zone {
+	isOutside := func(zone record.Zone) (record.Zone, bool) {
+		isExempt := record.Feed(view.ZoneSetting(zone.Apex, record.ZoneFeed)) == record.FeedOff ||
+			view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil
+		return zone, !isExempt && !slices.Contains(record.CatalogsOf(view, zone.Apex), catalog)
+	}
+	return s.outside.Search(view, zoneindex.Query[record.Zone]{AllZones: true, Examine: isOutside, Basis: string(catalog)})
 }
 
 func describeLeftOut(apex, catalog record.Name, why record.Exclusion) monitor.SecondaryFinding {
