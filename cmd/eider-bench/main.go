@@ -39,6 +39,7 @@ var benches = []bench{
 		zones,
 	},
 	{"feed", "N and 10 N zones: CPU time to follow their catalog, and one change behind many with ten secondaries", feedBench},
+	{"jobs", "background work: N and 100 N signed zones while another zone changes; restart with 200,000 zones", jobsBench},
 	{"signing", "the signed zone of a registry, compared with Knot: signing, queries, transfers", signingBench},
 	{"growth", "signing and transfer of that zone and of one with ten times the size, compared with Knot", growthBench},
 	{"rollover", "load, signing, restart and key rollover of that zone, with changes and a validating client", rolloverBench},
@@ -91,7 +92,8 @@ func main() {
 		"comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+
 			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
 			"; for input: "+strings.Join(inputWorkloads, ", ")+
-			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", "))
+			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", ")+
+			"; for jobs: "+strings.Join(jobsWorkloads, ", "))
 	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing, growth and rollover)")
 	flag.BoolVar(&s.ed25519, "ed25519", false, "use Ed25519 instead of ECDSA P-256 (signing and growth)")
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers for updates and queries: "+strings.Join(serverNames, ", "))
