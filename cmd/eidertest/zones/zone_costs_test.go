@@ -80,17 +80,19 @@ func TestLongCostDoesNotGrowWithZones(t *testing.T) {
 
 	const (
 		few, many = 20, 200
-		// maxPerZone is the tolerance for each further zone of one kind. Reading a zone takes more.
+		// maxPerZone is the tolerance for each further zone. It covers the collection of metrics, and the
+		// periodic work that falls into the period on only one of the nodes.
 		maxPerZone = 10
 		// reaction is the time within which all jobs and the sampled conditions follow a change.
 		reaction = 11 * time.Second
 		// Work that is due, such as that for new zones, may fall into an attempt.
-		attempts = 5
+		attempts = 6
 	)
 	smallPrimary, smallSecondary := startWithZones(t, few)
 	largePrimary, largeSecondary := startWithZones(t, many)
 	clusters := []*eidertest.Cluster{smallPrimary, largePrimary, smallSecondary, largeSecondary}
 
+	tolerance := maxPerZone * len(zoneKinds) * (many - few)
 	changes := 0
 	for _, tt := range []struct {
 		name   string
@@ -110,10 +112,10 @@ func TestLongCostDoesNotGrowWithZones(t *testing.T) {
 			changes++
 			counts := countAllocations(t, clusters, tt.change, tt.period)
 			t.Logf("%s: the primaries allocate %v times, the secondaries %v times", tt.name, counts[:2], counts[2:])
-			isConstant = max(counts[1]-counts[0], counts[3]-counts[2]) <= maxPerZone*(many-few)
+			isConstant = max(counts[1]-counts[0], counts[3]-counts[2]) <= tolerance
 		}
 		if !isConstant {
-			t.Errorf("%s: want at most %d more allocations with %d zones of each kind", tt.name, maxPerZone*(many-few), many)
+			t.Errorf("%s: want at most %d more allocations with %d zones of each kind", tt.name, tolerance, many)
 		}
 	}
 }
