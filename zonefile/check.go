@@ -78,8 +78,8 @@ func (r *Report) Errors() (n int) {
 // a lenient load accepts are warnings.
 func Check(path string, o Options) (Report, error) { return CheckEach(path, o, nil) }
 
-// CheckEach is like Check, but also calls emit for each record, except for those of views. After
-// fatal findings, the records may differ from those of ReadFile. An error from emit stops the check.
+// CheckEach is like Check, but also calls emit for each record. After fatal findings, the records
+// may differ from those of ReadFile. An error from emit stops the check.
 func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 	c := checker{lenient: o.Lenient, emit: emit, nodes: map[record.Name]*node{}}
 	o.skipCNAMECheck = true
@@ -182,18 +182,17 @@ func inLine(line int) string {
 }
 
 func (c *checker) addRecord(rr RR) error {
-	if rr.Type == record.TypeView { // it replaces the other records for its view, so it cannot conflict
-		return nil
+	// A record of a view replaces the other records for that view, so it cannot conflict with them.
+	if rr.Type != record.TypeView {
+		key := rr.Owner.Lower()
+		n := c.nodes[key]
+		if n == nil {
+			n = &node{owner: key}
+			c.nodes[key] = n
+			c.order = append(c.order, n)
+		}
+		n.rrs = append(n.rrs, rr)
 	}
-
-	key := rr.Owner.Lower()
-	n := c.nodes[key]
-	if n == nil {
-		n = &node{owner: key}
-		c.nodes[key] = n
-		c.order = append(c.order, n)
-	}
-	n.rrs = append(n.rrs, rr)
 
 	if c.emit == nil {
 		return nil

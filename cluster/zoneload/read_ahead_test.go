@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -55,5 +56,39 @@ func TestReadAheadEqualsSeparateReads(t *testing.T) {
 	_, err = loadFiles(t, Loader{Proposer: newFakeCluster(), Strict: true}, paths...)
 	if err == nil || !strings.Contains(err.Error(), filepath.Base(paths[3])) {
 		t.Errorf("a strict load returned %v", err)
+	}
+}
+
+func TestReadAheadKeepsTheRecordsOfViews(t *testing.T) {
+	dir := t.TempDir()
+	var paths []string
+	for i := range 2 * readBatchSize {
+		apex := fmt.Sprintf("z%03d.test.", i)
+		paths = append(paths, writeFile(t, dir, apex+"zone", zoneFileText(apex)+"www@office 60 A 10.0.0.2\n"))
+	}
+
+	cluster := newStoreProposer(t)
+	createView := record.Change{By: "test", Ops: []record.Op{record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`))}}
+	if results, err := cluster.Propose(t.Context(), []record.Change{createView}); err != nil || results[0].Status != record.OK {
+		t.Fatalf("creating the view returned %+v, %v; want OK", results, err)
+	}
+
+	lines, err := loadFiles(t, Loader{Proposer: cluster, Check: true, Warn: func(zonefile.Warning) {}}, paths...)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	view := cluster.store.View()
+	defer view.Close()
+
+	zonesWithViews := 0
+	for zone := range view.Zones() {
+		for range view.InViewsOf(zone) {
+			zonesWithViews++
+			break
+		}
+	}
+	if zonesWithViews != len(paths) {
+		t.Errorf("%d zones have their record for a view, want %d; the load began with %q", zonesWithViews, len(paths), lines[0])
 	}
 }
