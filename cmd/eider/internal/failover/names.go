@@ -122,8 +122,13 @@ func (s *keeperState) searchNames(now time.Time) {
 	if current, ok := v.(*view.View); ok && current.Resident() {
 		s.compared = current
 	}
-	isComparable := before != nil && s.compared != nil
-	s.isCurrent = s.isCurrent && isComparable && (before == s.compared || !s.mayAffectNames(before, s.compared))
+
+	if before == nil || s.compared == nil {
+		s.isCurrent = false
+	}
+	if s.isCurrent && before != s.compared {
+		s.isCurrent = !s.mayAffectNames(before, s.compared)
+	}
 	if s.isCurrent || now.Before(s.nextSearch) {
 		return
 	}
@@ -244,7 +249,9 @@ func (s *keeperState) plan(
 			continue
 		}
 
-		c.By, c.Reason, c.Pre = string(n.owner), s.reason(), at.unchanged()
+		c.By = string(n.owner)
+		c.Reason = s.reason()
+		c.Pre = at.unchanged()
 		outdated = append(outdated, n)
 		changes = append(changes, c)
 	}

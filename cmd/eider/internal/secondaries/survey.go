@@ -61,7 +61,8 @@ func (c *cached[T]) get(view *store.View, compute func() T) T {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.version == nil || *c.version != version {
-		c.version, c.value = &version, compute()
+		c.value = compute()
+		c.version = &version
 	}
 	return c.value
 }
