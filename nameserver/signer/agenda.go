@@ -78,8 +78,8 @@ func (a *agenda[T]) update(view *store.View) (removed []record.Name) {
 		return nil
 	}
 
-	hasNoWork := len(a.zones) == 0 && a.countSigned != nil && view.Resident() && a.countSigned() == 0
-	if hasNoWork {
+	canUseCount := len(a.zones) == 0 && a.countSigned != nil && view.Resident()
+	if canUseCount && a.countSigned() == 0 {
 		a.settings = store.ZoneWatcher{}
 		a.last = nil
 		return nil

@@ -48,11 +48,13 @@ func (s *clusterClock) follow(r, previous *clockReading) {
 	if r.cluster.Sub(expected).Abs() <= minClockStep+(r.took+previous.took)/2 {
 		return
 	}
+
 	gaps := append(slices.Clone(s.gapsAt(expected.Unix()).List()), rollover.Gap{From: expected.Unix(), To: r.cluster.Unix()})
 	for i := range gaps {
 		gaps[i].To = min(gaps[i].To, r.cluster.Unix()) // after a step back, the rest will elapse after all
 	}
-	r.lastStep, r.gaps = r.local, rollover.NewGaps(gaps).List()
+	r.lastStep = r.local
+	r.gaps = rollover.NewGaps(gaps).List()
 }
 
 // lastClockStep returns the local time of the latest step, or the zero time. Earlier plans are void.
@@ -93,16 +95,16 @@ func storedGaps(view *store.View) (list []rollover.Gap) {
 }
 
 // storeGaps replicates the gaps that this leader has noticed, so that they outlast restarts.
-func (s *clusterClock) storeGaps(term context.Context) {
+func (s *clusterClock) storeGaps(ctx context.Context) {
 	job := s.options.Jobs.Add("recording clock steps")
 	defer job.End()
-	for range scheduling.Ticks(term, time.Second) {
+	for range scheduling.Ticks(ctx, time.Second) {
 		job.Step()
 		change, isDue := s.gapsChange()
 		if !isDue {
 			continue
 		}
-		if err := s.propose(term, change); err != nil && term.Err() == nil {
+		if err := s.propose(ctx, change); err != nil && ctx.Err() == nil {
 			s.options.Log.Warn("failed to store a step of the agreed time; will retry", slog.Any("err", err))
 		}
 	}
@@ -126,7 +128,7 @@ func (s *clusterClock) gapsChange() (c record.Change, isDue bool) {
 		value = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(value, uint64(g.From)), uint64(g.To))
 	}
 	unchanged := slots.SettingIs(record.SettingClockGaps, view.Setting(record.SettingClockGaps))
-	op := record.Op{Kind: record.OpSetting, Type: record.SettingClockGaps, Data: [][]byte{value}}
+	op := record.SetSettingOp(record.SettingClockGaps, value)
 	return record.Change{By: stepAuthor, Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}}, true
 }
 

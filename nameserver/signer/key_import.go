@@ -19,6 +19,7 @@ import (
 func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.Key) error {
 	view := s.options.View()
 	defer view.Close()
+
 	zone, exists := view.FindZone(apex)
 	before := view.ZoneSetting(apex, record.ZoneSigning)
 	state, err := decodeState(before)
@@ -37,18 +38,22 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 		}
 		return refusalf("the cluster already signs %v with its own keys", apex)
 	}
+
 	now := s.clock.now()
 	state = State{Imported: true, Roll: rollover.New(now.Unix())}
 	published := dnskeys(view.Content(zone.ID), apex)
-	var ops []record.Op
 	list = slices.Clone(list)
 	dnssec.CompleteRoles(list)
+
+	var ops []record.Op
 	for i := range list {
 		key := &list[i]
-		if len(published) > 0 && !slices.ContainsFunc(published, func(d []byte) bool { return string(d) == string(key.DNSKEY) }) {
+		isPublished := slices.ContainsFunc(published, func(d []byte) bool { return string(d) == string(key.DNSKEY) })
+		if len(published) > 0 && !isPublished {
 			return refusalf("%v does not publish key %d, so no resolver knows it; import only keys that are in its DNSKEY records",
 				apex, key.Tag())
 		}
+
 		stored := rollover.Key{
 			Algorithm: key.Algorithm(), KSK: key.Signs&dnssec.SignsKeys != 0, ZSK: key.Signs&dnssec.SignsZone != 0, Made: now.Unix(),
 		}
@@ -58,11 +63,13 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 		}
 		ops = append(ops, op)
 	}
-	for id := len(ops); id < record.MaxZoneKeys; id++ { // of an earlier import
+	// Remove the remaining keys of an earlier import.
+	for id := len(ops); id < record.MaxZoneKeys; id++ {
 		if n := record.ZoneKey + record.ZoneSetting(id); view.ZoneSetting(apex, n) != nil {
 			ops = append(ops, settingOp(apex, n, nil))
 		}
 	}
+
 	pre := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneSigning}
 	if before != nil {
 		pre.Data = [][]byte{before}
@@ -77,6 +84,7 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 func (s *keyEditor) Export(apex record.Name) (list []dnssec.Key, err error) {
 	view := s.options.View()
 	defer view.Close()
+
 	setting := func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
 	state, err := decodeState(setting(record.ZoneSigning))
 	if errors.Is(err, errNoKeys) {
@@ -85,6 +93,7 @@ func (s *keyEditor) Export(apex record.Name) (list []dnssec.Key, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	all, err := s.keyring.decryptAll(apex, &state, setting)
 	for _, k := range all {
 		if k != nil && k.Private != nil {
@@ -113,6 +122,7 @@ func adoptKeys(z *store.PreviewedZone, imported *State, published [][]byte, now 
 		return State{}, refusalf("%v publishes keys that were not imported: %v; pass all keys to one `eider dnssec import`",
 			z.Apex, missing)
 	}
+
 	var all, activeZSKs rollover.Set
 	signers := signersOf(z.Get(z.Apex.Key(), record.TypeSOA))
 	for _, k := range imported.Roll.Keys {
@@ -121,6 +131,7 @@ func adoptKeys(z *store.PreviewedZone, imported *State, published [][]byte, now 
 			activeZSKs |= 1 << k.ID
 		}
 	}
+
 	roll := rollover.Adopt(now/1e9, imported.Roll.Keys, imported.Roll.KSKs(all))
 	return State{Roll: roll.KeepUnused(now/1e9, activeZSKs)}, nil
 }
@@ -134,8 +145,11 @@ func (cfg *signingConfig) keptKeys(which RolloverRequest) (keys rollover.Set) {
 	}
 
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
-		isKSK := dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0
-		if (isKSK && which.KSK) || (!isKSK && which.ZSK) {
+		isSelected := which.ZSK
+		if dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0 {
+			isSelected = which.KSK
+		}
+		if isSelected {
 			keys |= 1 << id
 		}
 	}
@@ -160,8 +174,9 @@ func parallelKeys(roll *rollover.State) (keys rollover.Set) {
 
 // sharesRole reports whether two keys sign some of the same RRsets with the same algorithm.
 func sharesRole(a, b rollover.Key) bool {
-	overlap := (a.KSK && b.KSK) || (a.ZSK && b.ZSK)
-	return overlap && a.Algorithm == b.Algorithm
+	bothSignKeys := a.KSK && b.KSK
+	bothSignZone := a.ZSK && b.ZSK
+	return (bothSignKeys || bothSignZone) && a.Algorithm == b.Algorithm
 }
 
 // keyID identifies the key of a signature (RFC 4034 section 3.1).
@@ -176,8 +191,8 @@ func signersOf(set record.Set) (list []keyID) {
 		return nil
 	}
 	for it := set.Sigs(); it.Next(); {
-		if sig := it.RData(); len(sig) > 18 {
-			list = append(list, keyID{binary.BigEndian.Uint16(sig[16:]), sig[2]})
+		if sig := it.RData(); len(sig) > signerNameOffset {
+			list = append(list, keyID{tag: binary.BigEndian.Uint16(sig[keyTagOffset:]), algorithm: sig[algorithmOffset]})
 		}
 	}
 	return list

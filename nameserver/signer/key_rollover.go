@@ -17,11 +17,29 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// Package rollover decides when the keys of a zone may change. This file supplies it with facts, and
+// proposes its moves. The terms of rollover.State that the whole package uses are:
+//
+//	Want     the keys that the zone is to end up with; none once signing is disabled
+//	Ask      the keys for which the zone requests a DS, by publishing CDS records (RFC 7344)
+//	AskedAt  since when all nodes serve that request; 0 until then
+//	Asked    earlier requests, on which the parent zone may still act
+//	DS       the versions of the DS RRset in the parent zone, the latest one last
+//
+// Users only set the goal. For example, Roll generates the key K2 and changes Want from K1 to K2.
+// advanceRollover then takes one move at a time, until K2 has replaced K1.
+//
+// Each change that is computed from the signing state has that state as a precondition
+// (stateUnchanged), since users and several jobs of the leader write it.
+
 const (
 	// stepAuthor is the author of the changes that the signer proposes itself.
 	stepAuthor = record.SignerAuthor
 	// proposeTimeout is the timeout of a proposal, long enough for an election.
 	proposeTimeout = 30 * time.Second
+	// rolloverChecksPerPropagation scales the interval between checks for a rollover step to the
+	// propagation time of a zone. The default of an hour gives a minute.
+	rolloverChecksPerPropagation = 60
 	// unusedKeyRetention is how long the signer keeps a key after resolvers stopped needing it.
 	unusedKeyRetention = 30 * day
 	// spareKeys is the number of new keys for which unused ones are removed early.
@@ -51,19 +69,24 @@ func (s *clusterClock) timeFacts(p Policy, now int64) rollover.Facts {
 // nextState returns the state after the next rollover step, if one is possible.
 func nextState(st State, f rollover.Facts) (State, rollover.Move) {
 	st = st.rewound(f.Now).withParentDS(f)
-	if st.Roll.Want == 0 && (st.Parent == nil || st.Parent.Keys != 0 || st.Parent.Strange) {
-		// The parent zone may still have a DS: request its removal first.
+
+	// A zone must not become unsigned while its parent zone may have a DS, so the only move allowed
+	// is the request to remove it.
+	mayHaveDS := st.Parent == nil || !st.Parent.isEmpty()
+	if st.Roll.Want == 0 && mayHaveDS {
 		if moved, move := st.Roll.Next(f); move == rollover.Ask || move == rollover.None {
 			st.Roll = moved
 			return st, move
 		}
 		return st, rollover.None
 	}
+
 	var move rollover.Move
 	st.Roll, move = st.Roll.Next(f)
 	if move == rollover.Ask && st.Parent != nil {
+		// An early report counts for the new request only if both are about the removal of the DS.
 		parentDS := *st.Parent
-		parentDS.Early = parentDS.Early && parentDS.isEmpty() && st.Roll.Ask == 0 // otherwise it was about an earlier DS RRset
+		parentDS.Early = parentDS.Early && parentDS.isEmpty() && st.Roll.Ask == 0
 		st.Parent = &parentDS
 	}
 	return st, move
@@ -75,35 +98,36 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 	if err := s.clock.checkTime(now); err != nil {
 		return false, err
 	}
+
 	f := s.scanner.rolloverFacts(cfg, view, now)
-	checkInterval := min(max(cfg.policy.propagation()/60, pollInterval), time.Minute)
 	st, move := s.nextSignedState(cfg, f, p.appliedIndex)
-	if string(st.encode()) != string(cfg.state.encode()) {
+	if !st.equals(cfg.state) {
+		// The TTLs in f may be too small, but finding the true ones takes a scan of the zone.
 		st, move = s.nextSignedState(cfg, withCachedTTLs(f, cfg, view), p.appliedIndex)
 	}
-	newChain := false
-	if want, configured := denialsByOption[cfg.policy.Denial]; configured && move == rollover.None && !st.Roll.Resigning() {
+
+	isBetweenMoves := move == rollover.None && !st.Roll.Resigning()
+	newChain := false // the zone takes a step toward another type of denial of existence
+	if want, configured := denialsByOption[cfg.policy.Denial]; configured && isBetweenMoves {
 		st.Chain, newChain = st.Chain.Next(want, true)
 	}
-	change := record.Change{Pre: cfg.stateUnchanged()}
-	st.removeUnusedKeys(now, func(id uint8) {
-		change.Ops = append(change.Ops, settingOp(cfg.zone.Apex, record.ZoneKey+record.ZoneSetting(id), nil))
-	})
-	if roll := &st.Roll; move == rollover.None && roll.Published() == roll.Want && !roll.Resigning() {
-		newKeys, err := s.replaceZSKs(cfg, &st, now)
-		if err != nil {
-			return false, err
-		}
-		change.Ops = append(change.Ops, newKeys...)
+
+	keyOps, err := s.renewKeys(cfg, &st, move, now)
+	if err != nil {
+		return false, err
 	}
-	if string(st.encode()) == string(cfg.state.encode()) {
+
+	if st.equals(cfg.state) {
+		checkInterval := min(max(cfg.policy.propagation()/rolloverChecksPerPropagation, tickInterval), time.Minute)
 		p.nextRolloverCheck = time.Now().Add(checkInterval)
 		p.settledUntil = time.Now().Add(s.settledFor(cfg, f, checkInterval))
 		return false, nil
 	}
-	if move != rollover.None || newChain {
-		err := s.validateRollover(view, cfg, &st, change.Ops)
-		if b := (*bogusError)(nil); errors.As(err, &b) {
+
+	changesServedData := move != rollover.None || newChain
+	if changesServedData {
+		err := s.validateRollover(view, cfg, &st, keyOps)
+		if _, isBogus := errors.AsType[*bogusError](err); isBogus {
 			p.nextRolloverCheck = time.Now().Add(revalidationInterval) // the operator has been alerted
 			return false, nil
 		}
@@ -111,11 +135,14 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 			return false, err
 		}
 	}
-	change.Ops = append(change.Ops, settingOp(cfg.zone.Apex, record.ZoneSigning, st.encode()))
+
+	change := record.Change{Pre: cfg.stateUnchanged()}
+	change.Ops = append(keyOps, settingOp(cfg.zone.Apex, record.ZoneSigning, st.encode()))
 	if move != rollover.None {
 		s.options.Log.Info("key rollover advanced", slog.String("zone", cfg.zone.Apex.String()), slog.String("move", move.String()))
 	}
-	if move == rollover.None && !newChain { // no served data changes, so the serial stays and secondaries transfer nothing
+
+	if !changesServedData { // the serial stays, so secondaries transfer nothing
 		change.By = stepAuthor
 		err = s.propose(s.ctx, change)
 	} else {
@@ -125,6 +152,25 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 		err = nil
 	}
 	return true, err
+}
+
+// renewKeys removes unused keys from st and, unless a rollover is in progress, adds successors for
+// ZSKs whose lifetime has ended. It returns the ops that delete and store these keys.
+func (s *maintainer) renewKeys(cfg *signingConfig, st *State, move rollover.Move, now time.Time) (ops []record.Op, err error) {
+	st.removeUnusedKeys(now, func(id uint8) {
+		ops = append(ops, settingOp(cfg.zone.Apex, record.ZoneKey+record.ZoneSetting(id), nil))
+	})
+
+	isRolling := move != rollover.None || st.Roll.Published() != st.Roll.Want || st.Roll.Resigning()
+	if isRolling {
+		return ops, nil
+	}
+
+	newKeyOps, err := s.replaceZSKs(cfg, st, now)
+	if err != nil {
+		return nil, err
+	}
+	return append(ops, newKeyOps...), nil
 }
 
 // maxSkippedChecks limits the checks for a rollover step that settledFor saves. A scan may find a
@@ -161,7 +207,8 @@ func (s *maintainer) settledFor(cfg *signingConfig, f rollover.Facts, interval t
 
 // hasZSKEnded reports whether a key is a ZSK whose lifetime has ended at a time in Unix seconds.
 func (p Policy) hasZSKEnded(k rollover.Key, now int64) bool {
-	return p.ZSK != 0 && k.ZSK && !k.KSK && now >= k.Made+p.ZSK
+	isOnlyZSK := k.ZSK && !k.KSK
+	return p.ZSK != 0 && isOnlyZSK && now >= k.Made+p.ZSK
 }
 
 // stateUnchanged returns the precondition that the stored signing state is still the one that was
@@ -180,11 +227,13 @@ func (cfg *signingConfig) stateChange(next State) record.Change {
 // nextSignedState returns the next state of a zone whose signatures all match its current state. It
 // checks whether all nodes have applied the log index since, but only if the result depends on it.
 func (s *maintainer) nextSignedState(cfg *signingConfig, f rollover.Facts, since uint64) (State, rollover.Move) {
-	f.Swept = true
+	f.Swept = true // no signature of an earlier state is left
 	st, move := nextState(cfg.state, f)
+
 	f.Applied = true
-	if applied, moved := nextState(cfg.state, f); string(applied.encode()) != string(st.encode()) && s.options.Applied(s.ctx, since) {
-		return applied, moved
+	stateIfApplied, moveIfApplied := nextState(cfg.state, f)
+	if !stateIfApplied.equals(st) && s.options.Applied(s.ctx, since) {
+		return stateIfApplied, moveIfApplied
 	}
 	return st, move
 }
@@ -274,16 +323,16 @@ func (s *environment) proposeChanges(ctx context.Context, changes []record.Chang
 	return nil
 }
 
-// editState changes the signing state of a zone for a user's request. It calls fn again if another
-// change came first.
-func (s *environment) editState(ctx context.Context, apex record.Name, fn func(cfg *signingConfig) ([]record.Op, error)) error {
+// editState changes the signing state of a zone, and increments its serial. edit modifies cfg.state,
+// and returns further ops or errUnchanged. It is called again if another change came first.
+func (s *environment) editState(ctx context.Context, apex record.Name, edit func(cfg *signingConfig) ([]record.Op, error)) error {
 	for {
 		view := s.options.View()
 		cfg, err := readSigningConfig(view, apex)
-		var c record.Change
+		var change record.Change
 		if err == nil {
-			c.Pre = cfg.stateUnchanged()
-			c.Ops, err = fn(&cfg)
+			change.Pre = cfg.stateUnchanged()
+			change.Ops, err = edit(&cfg)
 		}
 		view.Close()
 		if errors.Is(err, errUnchanged) {
@@ -292,9 +341,10 @@ func (s *environment) editState(ctx context.Context, apex record.Name, fn func(c
 		if err != nil {
 			return err
 		}
-		c.Ops = append([]record.Op{{Kind: record.OpTouch, Owner: apex}},
-			append(c.Ops, settingOp(apex, record.ZoneSigning, cfg.state.encode()))...)
-		if err := s.propose(ctx, c); !errors.Is(err, errConcurrentChange) || ctx.Err() != nil {
+
+		change.Ops = append([]record.Op{record.TouchOp(apex)}, change.Ops...)
+		change.Ops = append(change.Ops, settingOp(apex, record.ZoneSigning, cfg.state.encode()))
+		if err := s.propose(ctx, change); !errors.Is(err, errConcurrentChange) || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -304,6 +354,13 @@ func (s *environment) editState(ctx context.Context, apex record.Name, fn func(c
 type RolloverRequest struct {
 	KSK, ZSK  bool
 	Algorithm uint8 // of the new keys; 0 keeps the algorithm of each key
+}
+
+// selects reports whether a key is to be replaced. A change of the algorithm replaces all keys.
+func (r RolloverRequest) selects(k rollover.Key) bool {
+	isSelectedKSK := r.KSK && k.KSK
+	isSelectedZSK := r.ZSK && k.ZSK
+	return r.Algorithm != 0 || isSelectedKSK || isSelectedZSK
 }
 
 // Roll starts a key rollover. The steps follow as soon as the rollover rules allow them.
@@ -321,8 +378,7 @@ func (s *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRe
 		now := s.clock.now()
 		*roll = roll.Release(now.Unix(), cfg.keptKeys(which))
 
-		isSelected := func(k rollover.Key) bool { return which.Algorithm != 0 || (which.KSK && k.KSK) || (which.ZSK && k.ZSK) }
-		if ops, err = s.keyring.replaceKeys(cfg, &cfg.state, isSelected, which.Algorithm, now); err != nil {
+		if ops, err = s.keyring.replaceKeys(cfg, &cfg.state, which.selects, which.Algorithm, now); err != nil {
 			return nil, err
 		}
 		if len(ops) == 0 {
@@ -338,27 +394,37 @@ func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, 
 	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		roll := &cfg.state.Roll
 		seen := ObservedDS{TTL: uint32(ttl / time.Second), At: s.clock.now().Unix()}
-		seen.Early = roll.AskedAt == 0 || (roll.Want == 0 && roll.Ask != 0)
-		public := publicKeys(&cfg.state, cfg.setting)
+		removalIsNotRequested := roll.Want == 0 && roll.Ask != 0
+		seen.Early = roll.AskedAt == 0 || removalIsNotRequested
+
 		for _, tag := range tags {
-			var known []string
-			for _, k := range roll.Keys {
-				if !k.KSK || public[k.ID] == nil {
-					continue
-				}
-				keyTag := dnssec.KeyTag(public[k.ID])
-				known = append(known, fmt.Sprint(keyTag))
-				if keyTag == tag {
-					seen.Keys |= 1 << k.ID
-				}
-			}
-			if !slices.Contains(known, fmt.Sprint(tag)) {
+			keys, validTags := cfg.findKSKs(tag)
+			if keys == 0 {
 				return nil,
 					refusalf("no KSK of %v has the key tag %d; valid tags: %s. If the parent zone has that DS anyway, remove it there",
-						apex, tag, strings.Join(known, ", "))
+						apex, tag, strings.Join(validTags, ", "))
 			}
+			seen.Keys |= keys
 		}
+
 		s.clock.recordParentDS(cfg, seen)
 		return nil, nil
 	})
+}
+
+// findKSKs returns the KSKs with a key tag, and the tags of all KSKs.
+func (cfg *signingConfig) findKSKs(tag uint16) (keys rollover.Set, allTags []string) {
+	public := publicKeys(&cfg.state, cfg.setting)
+	for _, k := range cfg.state.Roll.Keys {
+		if !k.KSK || public[k.ID] == nil {
+			continue
+		}
+
+		keyTag := dnssec.KeyTag(public[k.ID])
+		allTags = append(allTags, fmt.Sprint(keyTag))
+		if keyTag == tag {
+			keys |= 1 << k.ID
+		}
+	}
+	return keys, allTags
 }

@@ -47,11 +47,13 @@ func (r *keyring) verifier(dnskey []byte) *validator.Key {
 	if v != nil {
 		return v
 	}
+
 	dnskey = bytes.Clone(dnskey)
 	v = validator.NewKey(dnskey)
 	if pair != nil {
 		v = validator.NewKeyPair(dnskey, pair.Private)
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.verifiers == nil || len(r.verifiers) >= maxCachedKeys {
@@ -77,13 +79,14 @@ func (r *keyring) encrypt(apex record.Name, k *dnssec.Key) ([]byte, error) {
 
 // decrypt decrypts a key from the value of its setting.
 func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
-	name := string(apex.Lower()) + "\x00" + string(value)
+	cacheKey := string(apex.Lower()) + "\x00" + string(value)
 	r.mu.Lock()
-	k := r.bySetting[name]
+	k := r.bySetting[cacheKey]
 	r.mu.Unlock()
 	if k != nil {
 		return k, nil
 	}
+
 	dnskey, sealed, ok := record.SplitZoneKey(value)
 	if !ok {
 		return nil, fmt.Errorf("cannot read a key of %v", apex)
@@ -96,12 +99,15 @@ func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
 	if err != nil {
 		return nil, fmt.Errorf("key %d of %v: %w", dnssec.KeyTag(dnskey), apex, err)
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.bySetting == nil || len(r.bySetting) >= maxCachedKeys {
-		r.bySetting, r.byDNSKEY = make(map[string]*dnssec.Key), make(map[string]*dnssec.Key)
+		r.bySetting = make(map[string]*dnssec.Key)
+		r.byDNSKEY = make(map[string]*dnssec.Key)
 	}
-	r.bySetting[name], r.byDNSKEY[string(dnskey)] = &parsed, &parsed
+	r.bySetting[cacheKey] = &parsed
+	r.byDNSKEY[string(dnskey)] = &parsed
 	delete(r.verifiers, string(dnskey)) // it does not use the private key yet
 	return &parsed, nil
 }
@@ -143,6 +149,7 @@ func (r *keyring) generate(apex record.Name, s *State, k rollover.Key, setting s
 	for _, dnskey := range storedDNSKEYs(s, setting) {
 		tags = append(tags, dnssec.KeyTag(dnskey))
 	}
+
 	flags := uint16(dnssec.FlagZone)
 	if k.KSK {
 		flags |= dnssec.FlagSEP

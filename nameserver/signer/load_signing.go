@@ -19,6 +19,14 @@ import (
 // open. Until then its commit is refused with record.CauseSigning, and the client retries. The
 // progress is not stored: the next leader receives the retries, too, and finds the signatures that
 // exist.
+//
+// Each call of signLoad takes one step of the first phase that is not finished:
+//
+//  1. Copy the signatures of unchanged RRsets from the served zone, if it is signed (reused).
+//  2. Sign in passes, until one finds nothing (fullySigned).
+//  3. Validate the whole load (done). The next attempt to commit it is then accepted.
+//
+// If the records or the signing parameters change in the meantime, all phases start again.
 
 // loadProgress is this leader's progress in signing an open load. loadSigner.mu guards all fields.
 type loadProgress struct {
@@ -67,11 +75,16 @@ func isLoadCommit(encoded []byte, id record.LoadID) bool {
 	if !bytes.Contains(encoded, id[:]) {
 		return false
 	}
+
 	c, err := record.DecodeChange(encoded)
+	if err != nil {
+		return false
+	}
+
 	hasOp := func(kind record.OpKind) bool {
 		return slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == kind && op.Load == id })
 	}
-	return err == nil && hasOp(record.OpLoadCommit) && !hasOp(record.OpLoadBegin) && !hasOp(record.OpLoadAdd)
+	return hasOp(record.OpLoadCommit) && !hasOp(record.OpLoadBegin) && !hasOp(record.OpLoadAdd)
 }
 
 // findUnsignedCommit returns the index of the first change that commits a load which is still being
@@ -81,7 +94,9 @@ func (s *loadSigner) findUnsignedCommit(changes [][]byte) (at int, reason error)
 	defer view.Close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	maps.DeleteFunc(s.loads, func(id record.LoadID, _ *loadProgress) bool { return !view.LoadIsOpen(id) })
+
 	at = len(changes)
 	for open := range view.OpenLoads() {
 		l := s.loads[open.Load]
@@ -92,24 +107,41 @@ func (s *loadSigner) findUnsignedCommit(changes [][]byte) (at int, reason error)
 		if i < 0 {
 			continue
 		}
-		if l == nil && hasDenial(view.Content(open.ID), open.Apex) { // by the previous leader
+
+		// A previous leader has begun to sign the load in steps.
+		if l == nil && hasDenial(view.Content(open.ID), open.Apex) {
 			l = s.trackLoad(&open)
 		}
 		if l == nil {
 			continue
 		}
-		if l.done && l.records != open.Records { // more records were added
-			l.restart(l.paramsID, open.Records)
-		}
-		l.requestedAt = time.Now()
-		if !l.done && l.requestedAt.Sub(l.previewedAt) < loadPreviewInterval {
+
+		if mayPreview := l.recordCommitAttempt(open.Records); !mayPreview {
 			at = i
 			reason = l.progressError(open.Apex)
-		} else if !l.done {
-			l.previewedAt = l.requestedAt
 		}
 	}
 	return at, reason
+}
+
+// recordCommitAttempt keeps the signing of a load going for another loadTimeout. It reports whether
+// the commit is to be previewed: always if the load is done, otherwise once per loadPreviewInterval.
+// The caller holds loadSigner.mu.
+func (l *loadProgress) recordCommitAttempt(records int) (mayPreview bool) {
+	if l.done && l.records != records { // more records were added
+		l.restart(l.paramsID, records)
+	}
+
+	l.requestedAt = time.Now()
+	if l.done {
+		return true
+	}
+	if l.requestedAt.Sub(l.previewedAt) < loadPreviewInterval {
+		return false
+	}
+
+	l.previewedAt = l.requestedAt
+	return true
 }
 
 // hasDenial reports whether a load has NSEC or NSEC3 records, which only the signer adds.
@@ -241,52 +273,70 @@ func (s *loadSigner) clearLoads() {
 // signLoads takes one step for each load with a recent attempt to commit. It reports whether the
 // next step is due immediately.
 func (s *loadSigner) signLoads() (more bool) {
-	now := time.Now()
-	s.mu.Lock()
-	wanted := make(map[record.LoadID]*loadProgress, len(s.loads))
-	for id, l := range s.loads {
-		if now.Sub(l.requestedAt) > loadTimeout {
-			delete(s.loads, id)
-		} else if now.After(l.retryAt) {
-			wanted[id] = l
-		}
-	}
-	s.mu.Unlock()
-	if len(wanted) == 0 {
+	dueLoads := s.findDueLoads(time.Now())
+	if len(dueLoads) == 0 {
 		return false
 	}
+
 	view := s.options.View()
 	defer view.Close()
+
 	for open := range view.OpenLoads() {
-		l := wanted[open.Load]
+		l := dueLoads[open.Load]
 		if l == nil {
 			continue
 		}
+
 		start := time.Now()
-		found, err := s.signLoad(view, &open, l)
+		hasMore, err := s.signLoad(view, &open, l)
 		if s.ctx.Err() != nil {
 			return false
 		}
-		s.mu.Lock()
-		l.err = err
-		if err == nil {
-			l.retryDelay = 0
-		} else {
-			l.pass = nil
-			l.retryDelay = min(max(2*l.retryDelay, minRetryDelay), maxRetryDelay)
-			l.retryAt = time.Now().Add(l.retryDelay)
-		}
-		s.mu.Unlock()
+		s.recordStepResult(l, err)
 		if err != nil {
 			s.options.Log.Warn("failed to sign a load; will retry", slog.String("zone", open.Apex.String()), slog.Any("err", err))
 			continue
 		}
-		more = more || found
-		if found {
+
+		if hasMore {
+			more = true
 			s.pacer.yield(start)
 		}
 	}
 	return more
+}
+
+// findDueLoads returns the loads that are not waiting for a retry. It forgets those whose client has
+// stopped trying to commit.
+func (s *loadSigner) findDueLoads(now time.Time) map[record.LoadID]*loadProgress {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	due := make(map[record.LoadID]*loadProgress, len(s.loads))
+	for id, l := range s.loads {
+		if now.Sub(l.requestedAt) > loadTimeout {
+			delete(s.loads, id)
+		} else if now.After(l.retryAt) {
+			due[id] = l
+		}
+	}
+	return due
+}
+
+// recordStepResult stores the error of a step, or nil. After an error, the pass starts again later.
+func (s *loadSigner) recordStepResult(l *loadProgress, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	l.err = err
+	if err == nil {
+		l.retryDelay = 0
+		return
+	}
+
+	l.pass = nil
+	l.retryDelay = min(max(2*l.retryDelay, minRetryDelay), maxRetryDelay)
+	l.retryAt = time.Now().Add(l.retryDelay)
 }
 
 // signLoad takes one step for a load. more reports whether the next step is due immediately.
@@ -301,6 +351,9 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 	}
 	content := view.Content(open.ID)
 	params := signingParams(content, open.Apex, cfg.policy, &cfg.state, &keys)
+
+	// The step works on a copy. It must not hold the lock while it proposes, since Complete takes
+	// that lock for each entry.
 	s.mu.Lock()
 	if id := paramsID(&params); l.paramsID != id || l.records != open.Records {
 		l.restart(id, open.Records)
@@ -308,29 +361,36 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 	if l.pass == nil {
 		l.pass = &dnssec.Pass{Hidden: true}
 	}
-	progress := *l // for use without the lock
+	progress := *l
 	s.mu.Unlock()
-	switch {
-	case progress.done:
+
+	if progress.done {
 		return false, nil
-	case !progress.reused && open.Signed:
-		next, err := s.reuseSignatures(content, open, progress.reusePosition)
-		if err == nil {
-			s.mu.Lock()
-			l.reusePosition = next
-			l.reused = next == nil
-			s.mu.Unlock()
-		}
-		return err == nil, err
 	}
+
+	if !progress.reused && open.Signed {
+		next, err := s.reuseSignatures(content, open, progress.reusePosition)
+		if err != nil {
+			return false, err
+		}
+
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		l.reusePosition = next
+		l.reused = next == nil
+		return true, nil
+	}
+
 	if progress.fullySigned {
 		done, err := progress.validation.step(content, &params, s.keyring.verifier, open.Records)
+
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		l.validation = progress.validation
 		l.done = done && err == nil
 		return !l.done, s.bogus.alertIfBogus(err)
 	}
+
 	now := s.clock.now().UnixNano()
 	start := time.Now()
 	params.Workers = s.pacer.currentPace().workers
@@ -343,12 +403,14 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 		if err := s.validateLoadStep(content, &params, ops, now); err != nil { //chaos:validate-load
 			return false, s.bogus.alertIfBogus(err)
 		}
+
 		s.counters.signatureCount.Add(uint64(countSignatures(ops)))
 		s.counters.signingTime.Add(int64(time.Since(start)))
 		if err := s.proposeLoadOps(toLoadOps(ops, open.Load)); err != nil {
 			return false, err
 		}
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.recordsDone = max(l.recordsDone, progress.pass.Progress())
@@ -368,9 +430,11 @@ func (s *loadSigner) reuseSignatures(content dnssec.Content, open *store.OpenLoa
 	if from == nil {
 		from = open.Apex.Key()
 	}
+
 	owner, _ := record.NameFromKey(from)
-	reuse := record.Op{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: owner, Type: record.TypeRRSIG, Load: open.Load}
+	reuse := record.LoadAddOp(open.Load, owner, record.TypeRRSIG, 0).WithFlags(record.OpSigner)
 	err = s.proposeLoadOps([]record.Op{reuse.WithCount(uint32(namesPerReuseStep))})
+
 	next = from
 	for n := 0; n < namesPerReuseStep && next != nil; n++ {
 		next = content.After(dnssec.OfData, next, nil)
@@ -401,8 +465,7 @@ func toLoadOps(ops []record.Op, id record.LoadID) []record.Op {
 		if op.Kind == record.OpSign && len(op.Data) > 0 && t != record.TypeView {
 			t = record.TypeRRSIG
 		}
-		out = append(out,
-			record.Op{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: op.Owner, Type: t, TTL: op.TTL, Data: op.Data, Load: id})
+		out = append(out, record.LoadAddOp(id, op.Owner, t, op.TTL, op.Data...).WithFlags(record.OpSigner))
 	}
 	return out
 }

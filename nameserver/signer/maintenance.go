@@ -7,13 +7,27 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file contains the leader's work on signed zones that no change of a user causes.
+//
+// A pass walks over a zone and finds the RRsets that are due: their signatures are missing, expire
+// soon, or do not match the keys. A step is one change that signs some of them. With the default
+// validity, a zone goes through this cycle once a day:
+//
+//  1. A pass finds due RRsets, and signs them in steps.
+//  2. Further passes follow until one finds nothing. The zone is then fully signed.
+//  3. Until the next pass, the leader checks for rollover steps (advanceRollover).
+//
+// A rollover advances only while its zone is fully signed. The validity of signatures follows the
+// cluster time (clusterClock); the times at which work is scheduled follow the local clock.
+
 const (
-	// pollInterval is the interval at which the leader checks for zones that need work.
-	pollInterval = 250 * time.Millisecond
+	// tickInterval is the interval at which the leader checks for zones that need work.
+	tickInterval = 250 * time.Millisecond
 	// scansPerValidity is the number of times a zone is searched for expiring signatures during
 	// their validity: once a day for 31 days.
 	scansPerValidity = 31
@@ -30,18 +44,24 @@ const (
 // for RRsets that need new signatures. The progress is not stored: the next leader determines what
 // is due from the signatures.
 type zoneProgress struct {
-	policy, state     string        // the stored values of ZoneDNSSEC and ZoneSigning
-	signedWith        string        // signaturesID of the last pass with this policy that found nothing to sign, unless another has begun
-	signedUntil       time.Time     // when that pass has to be repeated
-	appliedIndex      uint64        // a log index at which they applied already
-	zoneID            uint32        // record.Zone.ID; changes when the whole zone is replaced
-	pass              dnssec.Pass   // the current one
-	foundExpired      bool          // it found expired signatures, so resolvers reject the zone until it is done
-	foundDue          bool          // the current pass found RRsets to sign
-	invalid           invalidSets   // confirmed RRsets to sign again, until a pass finds nothing; steps share the map
-	repaired          int           // number of errors that the passes have repaired since the last report
-	fullySigned       bool          // a complete pass with these settings found nothing to sign
-	dueAt             time.Time     // reference time for expiration; constant until a pass finds nothing due
+	policy, state string // the stored values of ZoneDNSSEC and ZoneSigning
+	appliedIndex  uint64 // a log index at which these values were stored already
+	zoneID        uint32 // record.Zone.ID; changes when the whole zone is replaced
+
+	// The result of the last pass with this policy that found nothing to sign. It outlasts a change
+	// of the signing state, and saves a pass if that change affects only the apex.
+	signedWith  string    // its signaturesID; empty once another pass has begun
+	signedUntil time.Time // when it has to be repeated
+
+	pass         dnssec.Pass // the position of the current pass
+	foundDue     bool        // the current pass found RRsets to sign
+	foundExpired bool        // it found expired signatures, so resolvers reject the zone until it is done
+	dueAt        time.Time   // reference time for expiration; constant until a pass finds nothing due
+	fullySigned  bool        // a complete pass with this policy and state found nothing to sign
+
+	invalid  invalidSets // confirmed RRsets to sign again, until a pass finds nothing; steps share the map
+	repaired int         // number of errors that the passes have repaired since the last report
+
 	nextPass          time.Time     // when to start the next pass
 	retryDelay        time.Duration // after the last failed step
 	nextRolloverCheck time.Time     // when to check for the next rollover step
@@ -72,7 +92,7 @@ func (p *zoneProgress) nextVisit() time.Time {
 func (s *maintainer) maintainZones() {
 	var zones *agenda[zoneProgress] // nil unless this node is the leader
 	var nextHandOver, lastStep time.Time
-	ticker := scheduling.NewTicker(pollInterval)
+	ticker := scheduling.NewTicker(tickInterval)
 	defer ticker.Stop()
 	job := s.options.Jobs.Add("signing zones")
 	defer job.End()
@@ -93,7 +113,9 @@ func (s *maintainer) maintainZones() {
 			lastStep = step
 			zones = newAgenda[zoneProgress](&s.options)
 		}
-		if now := time.Now(); s.scanner.undecryptableZones.Load() > 0 && s.options.HandOver != nil && now.After(nextHandOver) {
+
+		mustHandOver := s.scanner.undecryptableZones.Load() > 0 && s.options.HandOver != nil
+		if now := time.Now(); mustHandOver && now.After(nextHandOver) {
 			nextHandOver = now.Add(leaderTransferInterval)
 			if err := s.options.HandOver(s.ctx); err != nil {
 				s.options.Log.Warn("failed to transfer leadership to a node that can decrypt all zone keys", slog.Any("err", err))
@@ -139,9 +161,44 @@ func (s *maintainer) visitZone(apex record.Name, p *zoneProgress) (more bool) {
 func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err error) {
 	view := s.options.View()
 	defer view.Close()
-	now, localNow := s.clock.now(), time.Now() // pauses use the local monotonic clock
+
+	at := visitTime{cluster: s.clock.now(), local: time.Now()}
 	cfg, err := readSigningConfig(view, apex)
-	policy, state := string(cfg.setting(record.ZoneDNSSEC)), string(cfg.setting(record.ZoneSigning))
+	p.resetIfChanged(&cfg, view)
+	if at.local.Before(p.nextVisit()) {
+		return false, nil
+	}
+
+	switch {
+	case errors.Is(err, errNoKeys) && cfg.policy.Off:
+		return false, s.removePolicy(apex, &cfg, view)
+	case errors.Is(err, errNoKeys), errors.Is(err, ErrNotSigned):
+		return false, nil
+	case err != nil:
+		return false, err
+	case cfg.state.Ending || cfg.state.isFinished():
+		p.signedWith = ""
+		return true, s.proposeEnding(apex)
+	}
+
+	// An overdue pass takes precedence, since rollover checks may always be due.
+	if p.fullySigned && at.local.Before(p.nextPass) {
+		return s.advanceRollover(&cfg, view, p)
+	}
+	return s.advancePass(apex, &cfg, view, p, at)
+}
+
+// visitTime is the start of a visit to a zone, by both clocks.
+type visitTime struct {
+	cluster time.Time // for signatures
+	local   time.Time // monotonic, for pauses and schedules
+}
+
+// resetIfChanged starts over if the policy or the signing state of the zone has changed.
+func (p *zoneProgress) resetIfChanged(cfg *signingConfig, view *store.View) {
+	policy := string(cfg.setting(record.ZoneDNSSEC))
+	state := string(cfg.setting(record.ZoneSigning))
+
 	switch {
 	case policy != p.policy:
 		*p = zoneProgress{policy: policy, state: state, appliedIndex: view.Index()}
@@ -151,29 +208,28 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil, repaired: p.repaired, invalid: p.invalid,
 		}
 	}
-	switch {
-	case localNow.Before(p.nextVisit()):
-		return false, nil
-	case errors.Is(err, errNoKeys) && cfg.policy.Off: // signatures and keys are removed already
-		ops := append(cfg.removeDSOps(view), record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC})
-		if options := cfg.policy.options(); options != (Policy{Needs: options.Needs}) {
-			ops = append(ops, settingOp(apex, record.ZoneSigning, State{Words: &options}.encode()))
-		}
-		return false, s.propose(s.ctx, record.Change{By: stepAuthor, Ops: ops})
-	case errors.Is(err, errNoKeys), errors.Is(err, ErrNotSigned):
-		return false, nil
-	case err != nil:
-		return false, err
-	case cfg.state.Ending || cfg.state.isFinished():
-		p.signedWith = ""
-		return true, s.proposeEnding(apex)
-	case p.fullySigned && localNow.Before(p.nextPass): // an overdue pass takes precedence, since rollover checks may always be due
-		return s.advanceRollover(&cfg, view, p)
+}
+
+// removePolicy is the last step of disabling signing, after the signatures and keys are removed. It
+// stores the options of the policy for a later dnssec=on (MergePolicy).
+func (s *maintainer) removePolicy(apex record.Name, cfg *signingConfig, view *store.View) error {
+	ops := append(cfg.removeDSOps(view), record.DeleteZoneSettingOp(apex, record.ZoneDNSSEC))
+	if options := cfg.policy.options(); options != (Policy{Needs: options.Needs}) {
+		ops = append(ops, settingOp(apex, record.ZoneSigning, State{Words: &options}.encode()))
 	}
+	return s.propose(s.ctx, record.Change{By: stepAuthor, Ops: ops})
+}
+
+// advancePass searches the next part of a zone for due RRsets, and signs them. It reports whether
+// another step is due immediately.
+func (s *maintainer) advancePass(
+	apex record.Name, cfg *signingConfig, view *store.View, p *zoneProgress, at visitTime,
+) (more bool, err error) {
 	keys, err := s.keyring.decryptAll(apex, &cfg.state, cfg.setting)
 	if err != nil {
 		return false, err
 	}
+
 	if cfg.zone.ID != p.zoneID {
 		p.zoneID = cfg.zone.ID
 		p.pass = dnssec.Pass{}
@@ -181,49 +237,64 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 		p.fullySigned = false
 		p.signedWith = ""
 	}
+
+	// Most rollover steps affect only the apex, so the result of the last pass still holds.
 	content := view.Content(cfg.zone.ID)
 	params := signingParams(content, apex, cfg.policy, &cfg.state, &keys)
-	if p.signedWith == signaturesID(&params) && localNow.Before(p.signedUntil) { // most rollover steps affect only the apex
+	if p.signedWith == signaturesID(&params) && at.local.Before(p.signedUntil) {
 		p.fullySigned = true
 		p.nextPass = p.signedUntil
 		return false, nil
 	}
 	p.signedWith = ""
+
 	// During each pass over a large zone some signatures become due: with the current time, no pass
 	// would ever find nothing.
-	if age := now.Sub(p.dueAt); age < 0 || age > maxDueAge {
-		p.dueAt = now
+	if age := at.cluster.Sub(p.dueAt); age < 0 || age > maxDueAge {
+		p.dueAt = at.cluster
 	}
+
 	params.IsInvalid = p.findInvalid
 	pace := s.pacer.currentPace()
 	due, done := p.pass.Step(&params, content, p.dueAt.UnixNano(), pace.rrsets)
 	if len(due) > 0 {
-		p.foundDue, p.foundExpired = true, p.foundExpired || hasExpired(content, due, now)
+		p.foundDue = true
+		p.foundExpired = p.foundExpired || hasExpired(content, due, at.cluster)
 		if err := s.signDue(&step{apex: apex, due: due, invalid: p.invalid, workers: pace.workers}, content, p); err != nil {
 			p.pass = dnssec.Pass{}
 			return false, err
 		}
 	}
-	if !p.foundExpired && p.repaired == 0 {
-		s.pacer.yield(localNow)
+
+	mayBeBogus := p.foundExpired || p.repaired != 0
+	if !mayBeBogus {
+		s.pacer.yield(at.local)
 	}
 	if !done {
 		return true, nil
 	}
-	p.fullySigned = !p.foundDue
-	if p.fullySigned {
-		p.nextPass = localNow.Add(cfg.policy.validity() / scansPerValidity)
-		p.dueAt = time.Time{}
-		p.signedWith = signaturesID(&params)
-		p.signedUntil = p.nextPass
-		p.invalid = nil
-	}
-	p.foundDue = false
-	p.foundExpired = false
+
+	p.finishPass(&params, at.local.Add(cfg.policy.validity()/scansPerValidity))
 	if p.fullySigned && p.repaired > 0 {
-		return true, s.finishRepair(&cfg, p)
+		return true, s.finishRepair(cfg, p)
 	}
 	return !p.fullySigned, nil
+}
+
+// finishPass records the end of a pass. nextPass applies only if it has found nothing to sign.
+func (p *zoneProgress) finishPass(params *dnssec.Zone, nextPass time.Time) {
+	p.fullySigned = !p.foundDue
+	p.foundDue = false
+	p.foundExpired = false
+	if !p.fullySigned {
+		return
+	}
+
+	p.nextPass = nextPass
+	p.dueAt = time.Time{}
+	p.signedWith = signaturesID(params)
+	p.signedUntil = nextPass
+	p.invalid = nil
 }
 
 // signaturesID identifies the parameters that determine the signatures and denials below the apex.
@@ -247,7 +318,8 @@ func (s *pacer) proposeStep(st *step, change record.Change) error {
 	st.id = s.newStepID()
 	change.ID = st.id
 	change.By = stepAuthor
-	change.Ops = append([]record.Op{{Kind: record.OpTouch, Owner: st.apex}}, change.Ops...)
+	change.Ops = append([]record.Op{record.TouchOp(st.apex)}, change.Ops...)
+
 	s.currentStep.Store(st)
 	defer s.currentStep.Store(nil)
 	return s.propose(s.ctx, change)

@@ -37,21 +37,26 @@ func (s *entrySigner) joinOtherSigners(
 			"ask them to switch to 13 (ecdsa), or ask the parent zone to remove the DS first",
 			z.Apex, algorithm)
 	}
+
 	p.Algorithm = algorithm
 	if state, ops, err = s.initialState(z, p, &State{}, now); err != nil {
 		return state, nil, err
 	}
+
 	more, _, err := state.addOtherKeys(z.Apex, published, now)
 	state.Roll = state.Roll.Join(now/1e9, true)
 	return state, append(ops, more...), err
 }
 
-// addOtherKeys adds keys of other signers to the state.
+// addOtherKeys adds keys of other signers to the state. now is in Unix nanoseconds.
 func (s *State) addOtherKeys(apex record.Name, dnskeys [][]byte, now int64) (ops []record.Op, added rollover.Set, err error) {
-	split := slices.ContainsFunc(dnskeys, func(d []byte) bool { return dnssec.KeyFlags(d)&dnssec.FlagSEP == 0 })
+	// Without a separate ZSK, the keys with the SEP flag sign the whole zone.
+	hasSeparateZSK := slices.ContainsFunc(dnskeys, func(d []byte) bool { return dnssec.KeyFlags(d)&dnssec.FlagSEP == 0 })
+
 	for _, d := range dnskeys {
-		sep := dnssec.KeyFlags(d)&dnssec.FlagSEP != 0
-		id, err := s.Roll.Add(rollover.Key{Algorithm: dnssec.KeyAlgorithm(d), KSK: sep, ZSK: !sep || !split, Made: now / 1e9, Other: true})
+		isKSK := dnssec.KeyFlags(d)&dnssec.FlagSEP != 0
+		key := rollover.Key{Algorithm: dnssec.KeyAlgorithm(d), KSK: isKSK, ZSK: !isKSK || !hasSeparateZSK, Made: now / 1e9, Other: true}
+		id, err := s.Roll.Add(key)
 		if err != nil {
 			return nil, 0, refusalf("%v", err)
 		}
@@ -66,6 +71,7 @@ func (s *State) addOtherKeys(apex record.Name, dnskeys [][]byte, now int64) (ops
 func (s *entrySigner) updateOtherSigners(z *store.PreviewedZone, p Policy, state *State, now int64) (ops []record.Op, err error) {
 	f := s.clock.timeFacts(p, now/1e9)
 	f.KeyTTL = dnskeyTTL(z, z.Apex)
+
 	isMultiSigner := state.Roll.IsMultiSigner()
 	changed := false
 	switch {
@@ -78,22 +84,25 @@ func (s *entrySigner) updateOtherSigners(z *store.PreviewedZone, p Policy, state
 				"`%s` shows what is missing, and dnssec=off,force disables signing anyway",
 				z.Apex, suggest.Command("eider dnssec status %v", z.Apex))
 		}
+
 		view := s.options.View()
 		nsTTL := nsCacheTTL(z, view, z.Apex, removedTTLs(view, z.Apex, f.Now, f.Gaps))
 		view.Close()
 		state.Roll = state.Roll.LeaveAfter(f.Now, int64(nsTTL))
 		changed = true
 	}
-	isKeys := func(t dnssec.Touched) bool {
+
+	isApexDNSKEY := func(t dnssec.Touched) bool {
 		return t.Type == record.TypeDNSKEY && string(t.Key) == string(z.Apex.Key())
 	}
-	if !z.Whole && state.publishesKeys() && slices.ContainsFunc(z.Touched, isKeys) {
-		var more bool
-		if ops, more, err = state.syncOtherSignersKeys(z, p, f); err != nil {
+	if !z.Whole && state.publishesKeys() && slices.ContainsFunc(z.Touched, isApexDNSKEY) {
+		var keysChanged bool
+		if ops, keysChanged, err = state.syncOtherSignersKeys(z, p, f); err != nil {
 			return nil, err
 		}
-		changed = changed || more
+		changed = changed || keysChanged
 	}
+
 	if changed {
 		ops = append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode()))
 	}
@@ -106,11 +115,13 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 	published, newKeys := s.identifyKeys(dnskeys(z, z.Apex), z.ZoneSetting)
 	before := s.Roll.Published()
 	after := before&^s.Roll.ExternalKeys() | published
+
 	if len(newKeys) > 0 && p.Others == "" {
 		return nil, false, refusalf("the keys of %v are managed by the cluster; "+
 			"if another provider signs the zone, too, specify its name server first: %s",
 			z.Apex, suggest.Command("eider zone set %v dnssec=%v,%v=ADDR", z.Apex, p, multiSignerOption))
 	}
+
 	for _, d := range newKeys {
 		sameAlgorithm := func(k rollover.Key) bool { return !k.Other && k.Algorithm == dnssec.KeyAlgorithm(d) }
 		if !slices.ContainsFunc(s.Roll.Keys, sameAlgorithm) {
@@ -119,11 +130,13 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 				dnssec.KeyTag(d), dnssec.KeyAlgorithm(d), z.Apex)
 		}
 	}
+
 	ops, added, err := s.addOtherKeys(z.Apex, newKeys, f.Now*1e9)
 	after |= added
 	if err != nil || after == before {
 		return nil, false, err
 	}
+
 	var ok bool
 	if s.Roll, ok = s.withParentDS(f).Roll.PublishExternal(after, f); !ok {
 		return nil, false, refusalf("resolvers still need one of the DNSKEY records removed from %v; "+
@@ -135,7 +148,7 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 
 // pollOtherSigners queries the name servers of the other signers for their DNSKEY RRset and records
 // changes.
-func (s *delegationKeeper) pollOtherSigners(term context.Context, apex record.Name) error {
+func (s *delegationKeeper) pollOtherSigners(ctx context.Context, apex record.Name) error {
 	view := s.options.View()
 	cfg, err := readSigningConfig(view, apex)
 	view.Close()
@@ -146,17 +159,20 @@ func (s *delegationKeeper) pollOtherSigners(term context.Context, apex record.Na
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(term, queryTimeout)
+
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	at := s.clock.now().Unix()
 	published, ttl, err := parent.Keys(ctx, apex, servers)
 	if err != nil {
 		return err
 	}
+
 	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		if !cfg.state.Roll.IsMultiSigner() {
 			return nil, errUnchanged
 		}
+
 		keys, unknown := cfg.state.identifyKeys(published, cfg.setting)
 		before := string(cfg.state.encode())
 		cfg.state.Roll = cfg.state.Roll.ObserveOthers(at, keys, len(unknown) > 0, ttl)
@@ -167,9 +183,9 @@ func (s *delegationKeeper) pollOtherSigners(term context.Context, apex record.Na
 	})
 }
 
-// hasUnknownKeys reports whether the cluster and the other signers do not publish all of each
+// awaitsOtherSigners reports whether the cluster and the other signers do not publish all of each
 // other's keys yet.
-func (cfg *signingConfig) hasUnknownKeys() bool {
+func (cfg *signingConfig) awaitsOtherSigners() bool {
 	missing, hasUnknown := cfg.state.Roll.MissingKeys()
 	return missing != 0 || hasUnknown
 }

@@ -57,6 +57,7 @@ func (l *stepList) add(who, what, format string, a ...any) {
 func (l *stepList) addOperatorStep(what, format string, a ...any) {
 	l.add(ByOperator, what, format, a...)
 }
+
 func (l *stepList) addWait(what, format string, a ...any) { l.add("waiting", what, format, a...) }
 
 // Steps returns what remains to be done for the zone, in order.
@@ -74,6 +75,7 @@ func (z *Status) Steps(now time.Time) []Step {
 		l.addWait(StepSigning, "for the signatures to be removed")
 		return l.steps
 	}
+
 	l.addRolloverWait()
 	if text := z.describeNextStep(); text != "" {
 		l.add("then", StepKeys, "%s", text)
@@ -111,24 +113,13 @@ func (l *stepList) addProblems(now time.Time) {
 		l.addOperatorStep(StepKeyless, "remove the DS of %s (%s): that zone is unsigned, so validating resolvers reject it",
 			child, suggest.Command("eider record remove %v DS", child))
 	}
+
 	if l.HasExpiredSignature(now) {
 		l.addOperatorStep(StepExpired, "find out why the signatures were not renewed: see `eider cluster status` and the log of the leader")
 	}
-	if a := l.Above; a != nil && len(a.Others) > 0 {
-		reason := "they match no key of the zone"
-		if l.State == StateLeaving {
-			reason += ", and without other DS records resolvers would reject it"
-		}
-		l.addOperatorStep(StepRemoveDS, "remove the DS records %s from %s (%s): %s",
-			strings.Trim(fmt.Sprint(a.Others), "[]"), a.Zone, suggest.Command("eider zone edit %v", a.Zone), reason)
-	} else if l.ParentDS == parent.DSWrong && a == nil && l.Waits == "" {
-		l.addOperatorStep(StepRemoveDS, "ask the parent zone to replace its DS by the one that `%s` lists: it matches no key of the zone%s",
-			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
-	} else if l.WrongDS && a == nil && l.Waits != "parent" {
-		l.addOperatorStep(StepRemoveDS,
-			"ask the parent zone to remove each DS that `%s` does not list: it matches no key of the zone%s",
-			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
-	}
+
+	l.addWrongDSStep()
+
 	if l.SOAExpire != 0 {
 		l.addOperatorStep(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (%s): "+
 			"secondaries that cannot reach any node answer for that long, even with expired signatures",
@@ -138,6 +129,34 @@ func (l *stepList) addProblems(now time.Time) {
 		l.addOperatorStep(StepIterations, "use NSEC3 without iterations (%s; "+
 			"or nsec3-optout): the zone uses %d, and with more than %d some resolvers treat it as unsigned",
 			suggest.Command("eider zone set %v dnssec=%v,nsec3", l.Zone, l.Policy), l.Iterations, dnssec.MaxSafeIterations)
+	}
+}
+
+// addWrongDSStep adds the step that removes DS records which match no key of the zone.
+func (l *stepList) addWrongDSStep() {
+	if local := l.Above; local != nil {
+		if len(local.Others) == 0 {
+			return
+		}
+
+		reason := "they match no key of the zone"
+		if l.State == StateLeaving {
+			reason += ", and without other DS records resolvers would reject it"
+		}
+		l.addOperatorStep(StepRemoveDS, "remove the DS records %s from %s (%s): %s",
+			strings.Trim(fmt.Sprint(local.Others), "[]"), local.Zone, suggest.Command("eider zone edit %v", local.Zone), reason)
+		return
+	}
+
+	// If the rollover waits for the parent zone, addParentDSSteps asks for the correct DS RRset.
+	switch {
+	case l.ParentDS == parent.DSWrong && l.Waits == "":
+		l.addOperatorStep(StepRemoveDS, "ask the parent zone to replace its DS by the one that `%s` lists: it matches no key of the zone%s",
+			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
+	case l.WrongDS && l.Waits != "parent":
+		l.addOperatorStep(StepRemoveDS,
+			"ask the parent zone to remove each DS that `%s` does not list: it matches no key of the zone%s",
+			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
 	}
 }
 
@@ -197,6 +216,7 @@ func (l *stepList) addMultiSignerSteps() {
 			"add the DNSKEY records that only the other signers publish: dig +noall +answer DNSKEY %s @ADDR | eider record add -f -",
 			suggest.Word(l.Zone))
 	}
+
 	switch {
 	case e.Trusted:
 		l.addOperatorStep(StepOthers, "you can now add this cluster to the NS records of %s, there and in the parent zone", l.Zone)
@@ -255,8 +275,12 @@ func withoutMultiSigner(policy string) string {
 func (z *Status) KeysForParent() (keys []Key, early bool) {
 	early = !z.requestsOwnDS()
 	for _, k := range z.Keys {
-		isCandidate := k.KSK && k.Shown && !k.Leaves && !k.Other
-		if (early && isCandidate) || (!early && k.Asked) {
+		isNeeded := k.Asked
+		if early {
+			isOwnKSK := k.KSK && !k.Other
+			isNeeded = isOwnKSK && k.Shown && !k.Leaves
+		}
+		if isNeeded {
 			keys = append(keys, k)
 		}
 	}

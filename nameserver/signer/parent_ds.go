@@ -10,9 +10,16 @@ import (
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
-	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
 )
+
+// If the cluster is the primary of both a signed zone and its parent zone, the leader maintains the
+// DS RRset itself, in two changes:
+//
+//  1. It writes the DS records that the signed zone requests into the parent zone (dsOps).
+//  2. Once all nodes serve them, it records them in the signing state, so that the rollover proceeds.
+//
+// Other parent zones are polled (parent_poll.go), or a user reports their DS RRset (SawDS).
 
 // LocalParent is the parent zone of a signed zone, if the cluster has both. The cluster updates the
 // DS there automatically.
@@ -70,18 +77,28 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 	roll := &cfg.state.Roll
 	keys, hasUnknown := cfg.keysOfDS(d.ds)
-	if !d.hasNS || roll.AskedAt == 0 || keys == roll.Ask || (roll.Ask == 0 && (hasUnknown || roll.Want != 0)) {
+	isRequested := roll.AskedAt != 0
+	if !d.hasNS || !isRequested || keys == roll.Ask {
 		return nil
 	}
+
+	// The last matching record is removed only because signing is being disabled.
+	if roll.Ask == 0 && (hasUnknown || roll.Want != 0) {
+		return nil
+	}
+
 	op := func(kind record.OpKind, ds []byte) {
 		o := record.Op{Kind: kind, Zone: d.zone.Apex, Owner: cfg.zone.Apex, Type: record.TypeDS, Data: [][]byte{ds}}
 		if kind == record.OpAdd {
-			o.TTL, o.Flags = d.nsTTL, record.OpKeepTTL // RFC 4034 section 5: the DS has the TTL of the NS records
+			o.TTL = d.nsTTL // RFC 4034 section 5: the DS has the TTL of the NS records
+			o.Flags = record.OpKeepTTL
 		}
 		ops = append(ops, o)
 	}
+
+	missing := roll.Ask &^ keys
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
-		if bit := rollover.Set(1) << id; roll.Ask&^keys&bit != 0 {
+		if missing&(1<<id) != 0 {
 			op(record.OpAdd, dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)) //chaos:make-ds
 		}
 	}
@@ -96,18 +113,19 @@ func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 // dsAuditInterval is the interval at which syncParentDS compares a DS RRset although nothing has changed.
 const dsAuditInterval = day
 
-// syncParentDS updates the DS RRsets in the parent zones of this cluster for one term.
-func (s *delegationKeeper) syncParentDS(term context.Context) {
+// syncParentDS updates the DS RRsets in the parent zones of this cluster, until ctx is cancelled at
+// the end of this node's leadership.
+func (s *delegationKeeper) syncParentDS(ctx context.Context) {
 	zones := newAgenda[string](&s.options) // with the last error that was logged
 	job := s.options.Jobs.Add("updating DS records")
 	defer job.End()
 
-	for now := range scheduling.Ticks(term, pollInterval) {
+	for now := range scheduling.Ticks(ctx, tickInterval) {
 		job.Step()
 		for _, z := range s.takeOutdatedDS(zones, now) {
 			job.Step()
-			err := s.updateParentDS(term, z.apex)
-			if term.Err() != nil {
+			err := s.updateParentDS(ctx, z.apex)
+			if ctx.Err() != nil {
 				return
 			}
 			if err == nil {
@@ -156,15 +174,18 @@ func readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d de
 		return cfg, d, true
 	}
 
+	recorded := cfg.state.Parent
+	if recorded == nil || recorded.Early || recorded.At < cfg.state.Roll.AskedAt {
+		return cfg, d, true
+	}
+
 	keys, hasUnknown := cfg.keysOfDS(d.ds)
-	p := cfg.state.Parent
-	isUnchanged := p != nil && p.Keys == keys && p.Strange == hasUnknown && p.TTL == d.dsTTL
-	return cfg, d, !isUnchanged || p.Early || p.At < cfg.state.Roll.AskedAt
+	return cfg, d, recorded.Keys != keys || recorded.Strange != hasUnknown || recorded.TTL != d.dsTTL
 }
 
 // updateParentDS takes one step: it updates the DS of a signed zone in its parent zone, or records that DS
 // in the zone's state once all nodes serve it.
-func (s *delegationKeeper) updateParentDS(term context.Context, apex record.Name) error {
+func (s *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name) error {
 	view := s.options.View()
 	defer view.Close()
 	cfg, d, isOutdated := readOutdatedDS(view, apex)
@@ -178,7 +199,7 @@ func (s *delegationKeeper) updateParentDS(term context.Context, apex record.Name
 		}
 		delegated := record.Precondition{Kind: record.PreRRsetExists, Zone: d.zone.Apex, Owner: apex, Type: record.TypeNS}
 		change := record.Change{By: record.Author("DS of " + apex.String()), Ops: ops, Pre: append(cfg.stateUnchanged(), delegated)}
-		err := s.propose(term, change)
+		err := s.propose(ctx, change)
 		if errors.Is(err, errConcurrentChange) {
 			return nil
 		}
@@ -189,7 +210,7 @@ func (s *delegationKeeper) updateParentDS(term context.Context, apex record.Name
 		return err
 	}
 
-	if !s.options.Applied(term, view.Index()) {
+	if !s.options.Applied(ctx, view.Index()) {
 		return nil
 	}
 	seen := ObservedDS{TTL: d.dsTTL, At: max(s.clock.now().Unix(), cfg.state.Roll.AskedAt)}
@@ -197,7 +218,7 @@ func (s *delegationKeeper) updateParentDS(term context.Context, apex record.Name
 	s.clock.recordParentDS(&cfg, seen)
 
 	// No served data changes, so the serial stays.
-	err := s.propose(term, cfg.stateChange(cfg.state))
+	err := s.propose(ctx, cfg.stateChange(cfg.state))
 	if errors.Is(err, errConcurrentChange) {
 		return nil
 	}
@@ -208,10 +229,15 @@ func (s *delegationKeeper) updateParentDS(term context.Context, apex record.Name
 // disabled by force: resolvers would reject the unsigned zone.
 func (cfg *signingConfig) removeDSOps(view *store.View) []record.Op {
 	d, isLocal := localDelegation(view, cfg.zone.Apex)
-	if !isLocal || len(d.ds) == 0 || !cfg.policy.Force || len(dnskeys(view.Content(cfg.zone.ID), cfg.zone.Apex)) > 0 {
+	if !isLocal || len(d.ds) == 0 || !cfg.policy.Force {
 		return nil
 	}
-	return []record.Op{{Kind: record.OpRemoveRRset, Zone: d.zone.Apex, Owner: cfg.zone.Apex, Type: record.TypeDS}}
+
+	hasKeys := len(dnskeys(view.Content(cfg.zone.ID), cfg.zone.Apex)) > 0
+	if hasKeys {
+		return nil
+	}
+	return []record.Op{record.RemoveRRsetOp(d.zone.Apex, cfg.zone.Apex, record.TypeDS)}
 }
 
 // parentStatus returns the parent zone as Status reports it.

@@ -20,6 +20,18 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Resolvers trust a signed zone because its parent zone has a DS record for one of its keys. A key
+// rollover must therefore wait for the parent zone, which usually belongs to someone else. This file
+// lets the leader find out when that zone has changed. To replace the key K1 by K2:
+//
+//  1. The zone requests a DS for K2, by publishing CDS and CDNSKEY records (RFC 7344).
+//  2. The leader polls the parent zone at growing intervals (poll.advanceIfDue).
+//  3. When the DS for K2 appears, it stores that in the replicated signing state (pollParent).
+//  4. Package rollover retires K1 once the old DS RRset has expired from caches.
+//
+// If other providers sign the zone, too (RFC 8901), their DNSKEY records are polled in the same way.
+// The schedule is not replicated, so a new leader starts by polling everything.
+
 // ParentHelp describes the text of the setting ZoneParent.
 const ParentHelp = "name servers to query for the DS in the parent zone, so that key rollovers proceed automatically: " +
 	"ADDR[@PORT],...; auto: look them up with the system's resolver; off: none, see `eider dnssec ds-seen`. " +
@@ -34,23 +46,39 @@ func ParseParent(text string) (servers []netip.AddrPort, err error) {
 	if text == "auto" {
 		return nil, nil
 	}
+
 	for word := range strings.SplitSeq(text, ",") {
-		host, port, hasPort := strings.Cut(strings.TrimSpace(word), "@")
-		addr, err := netip.ParseAddr(host)
-		number := uint64(53)
-		if err == nil && hasPort {
-			number, err = strconv.ParseUint(port, 10, 16)
-		}
-		if err != nil || number == 0 || addr.IsUnspecified() || addr.IsMulticast() {
+		server, ok := parseParentServer(strings.TrimSpace(word))
+		if !ok {
 			return nil,
 				fmt.Errorf("invalid address %.60q: expected ADDR[@PORT], for example 192.0.2.53,2001:db8::53, or auto, or off", word)
 		}
-		servers = append(servers, netip.AddrPortFrom(addr.Unmap(), uint16(number)))
+		servers = append(servers, server)
 	}
+
 	if len(servers) > maxParentServers {
 		return nil, fmt.Errorf("too many addresses: %d; the limit is %d", len(servers), maxParentServers)
 	}
 	return servers, nil
+}
+
+// parseParentServer parses ADDR[@PORT], and reports whether a server can have that address.
+func parseParentServer(text string) (netip.AddrPort, bool) {
+	host, portText, hasPort := strings.Cut(text, "@")
+	if !hasPort {
+		portText = "53"
+	}
+
+	addr, err := netip.ParseAddr(host)
+	if err != nil || addr.IsUnspecified() || addr.IsMulticast() {
+		return netip.AddrPort{}, false
+	}
+
+	port, err := strconv.ParseUint(portText, 10, 16)
+	if err != nil || port == 0 {
+		return netip.AddrPort{}, false
+	}
+	return netip.AddrPortFrom(addr.Unmap(), uint16(port)), true
 }
 
 // DSTTL is the longest time for which resolvers cache a DS RRset of nearly all parent zones.
@@ -65,19 +93,22 @@ const (
 	// idlePollInterval the interval otherwise.
 	maxPollInterval  = time.Hour
 	idlePollInterval = day
+	// firstPollDivisor scales the first interval to the propagation time of the zone. The default of
+	// an hour gives 1, 2, 4, ... minutes.
+	firstPollDivisor = 60
 )
 
 // poll is the schedule for querying the parent zone or the other signers of one zone.
 type poll struct {
 	basis    pollBasis
-	interval time.Duration
+	interval time.Duration // the next one while a change is expected
 	next     time.Time
 }
 
 // pollBasis is the state for which a poll was scheduled. If it changes, the schedule starts again.
 type pollBasis struct {
 	requestedAt  int64  // rollover.State.AskedAt
-	verification string // value of record.ZoneDelegation
+	verification string // result of the last verification of the delegation (record.ZoneDelegation)
 	hasWrongDS   bool
 }
 
@@ -97,14 +128,14 @@ type zonePolls struct {
 func (q *poll) advanceIfDue(cfg *signingConfig, waiting bool, idleInterval time.Duration, now time.Time) bool {
 	basis := pollBasis{cfg.state.Roll.AskedAt, string(cfg.setting(record.ZoneDelegation)), cfg.hasWrongDS()}
 	if q.next.IsZero() || q.basis != basis {
-		*q = poll{basis: basis, interval: cfg.policy.propagation() / 60}
+		*q = poll{basis: basis, interval: cfg.policy.propagation() / firstPollDivisor}
 	}
 
 	switch {
 	case now.Before(q.next):
 		return false
 	case waiting, basis.hasWrongDS:
-		q.next = now.Add(max(q.interval, pollInterval))
+		q.next = now.Add(max(q.interval, tickInterval))
 		q.interval = min(2*q.interval, maxPollInterval)
 	default:
 		q.next = now.Add(idleInterval)
@@ -128,7 +159,7 @@ func needsParentPoll(view *store.View, apex record.Name) bool {
 func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (due []pollTarget, next time.Time) {
 	next = now.Add(idlePollInterval)
 	pollsParent := needsParentPoll(view, apex)
-	hasOthers := bytes.Contains(view.ZoneSetting(apex, record.ZoneDNSSEC), []byte(`"others"`))
+	hasOthers := bytes.Contains(view.ZoneSetting(apex, record.ZoneDNSSEC), []byte(`"others"`)) // Policy.Others in JSON
 	if !pollsParent && !hasOthers {
 		return nil, next
 	}
@@ -146,7 +177,7 @@ func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (
 
 	if hasOthers {
 		// The cluster has to publish a new key of theirs before they sign with it.
-		if p.otherSigners.advanceIfDue(&cfg, cfg.hasUnknownKeys(), maxPollInterval, now) {
+		if p.otherSigners.advanceIfDue(&cfg, cfg.awaitsOtherSigners(), maxPollInterval, now) {
 			due = append(due, pollTarget{apex: apex, otherSigners: true})
 		}
 		if p.otherSigners.next.Before(next) {
@@ -157,22 +188,15 @@ func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (
 }
 
 // pollServers queries the parent zones of signed zones for their DS RRset, and other signers for
-// their DNSKEY RRset, for one term.
-func (s *delegationKeeper) pollServers(term context.Context) {
+// their DNSKEY RRset, until ctx is cancelled at the end of this node's leadership.
+func (s *delegationKeeper) pollServers(ctx context.Context) {
 	zones := newAgenda[zonePolls](&s.options)
 	job := s.options.Jobs.Add("querying parent zones")
 	defer job.End()
-	for now := range scheduling.Ticks(term, pollInterval) {
+
+	for now := range scheduling.Ticks(ctx, tickInterval) {
 		job.Step()
-		view := s.options.View()
-		zones.update(view)
-		var due []pollTarget
-		for _, z := range zones.takeDue(now) {
-			targets, next := z.state.advance(view, z.apex, now)
-			zones.schedule(z, next)
-			due = append(due, targets...)
-		}
-		view.Close()
+		due := s.takeDueTargets(zones, now)
 		if len(due) == 0 {
 			continue
 		}
@@ -181,29 +205,62 @@ func (s *delegationKeeper) pollServers(term context.Context) {
 		slots := make(chan struct{}, maxParallelPolls)
 		for _, target := range due {
 			slots <- struct{}{}
-			job.Step()
+			job.Step() // a round with many slow servers must not count as a stalled job
 			running.Go(func() {
 				defer func() { <-slots }()
-				if target.otherSigners {
-					if err := s.pollOtherSigners(term, target.apex); err != nil && term.Err() == nil {
-						s.options.Log.Info("failed to query the DNSKEY records of other signers",
-							slog.String("zone", target.apex.String()), slog.Any("err", err))
-					}
-				} else if err := s.pollParent(term, target.apex); err != nil && term.Err() == nil {
-					s.options.Log.Info("failed to query the DS in the parent zone",
-						slog.String("zone", target.apex.String()), slog.Any("err", err))
-				}
+				s.pollAndLog(ctx, target)
 			})
 		}
 		running.Wait()
 	}
 }
 
+// takeDueTargets returns the targets to poll now, and schedules their next polls.
+func (s *delegationKeeper) takeDueTargets(zones *agenda[zonePolls], now time.Time) (due []pollTarget) {
+	view := s.options.View()
+	defer view.Close()
+
+	zones.update(view)
+	for _, z := range zones.takeDue(now) {
+		targets, next := z.state.advance(view, z.apex, now)
+		zones.schedule(z, next)
+		due = append(due, targets...)
+	}
+	return due
+}
+
+// pollAndLog polls one target. It only logs a failure, since the next poll is already scheduled.
+func (s *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) {
+	var err error
+	if target.otherSigners {
+		err = s.pollOtherSigners(ctx, target.apex)
+	} else {
+		err = s.pollParent(ctx, target.apex)
+	}
+
+	// The loss of leadership cancels all polls, which says nothing about the servers.
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+
+	zone := slog.String("zone", target.apex.String())
+	if target.otherSigners {
+		s.options.Log.Info("failed to query the DNSKEY records of other signers", zone, slog.Any("err", err))
+	} else {
+		s.options.Log.Info("failed to query the DS in the parent zone", zone, slog.Any("err", err))
+	}
+}
+
 // awaitsParent reports whether the zone waits for a change in its parent zone.
 func (cfg *signingConfig) awaitsParent() bool {
 	roll := &cfg.state.Roll
-	return roll.Want == 0 || len(roll.Asked) > 0 || roll.DS[len(roll.DS)-1].Keys != roll.Ask
+	becomesUnsigned := roll.Want == 0
+	hasEarlierRequests := len(roll.Asked) > 0
+	return becomesUnsigned || hasEarlierRequests || cfg.state.latestDS().Keys != roll.Ask
 }
+
+// latestDS returns the last DS RRset of the parent zone that the key rollover has processed.
+func (s *State) latestDS() rollover.Version { return s.Roll.DS[len(s.Roll.DS)-1] }
 
 // hasWrongDS reports whether the last poll has found DS records of which none matches a published key.
 func (cfg *signingConfig) hasWrongDS() bool {
@@ -211,18 +268,20 @@ func (cfg *signingConfig) hasWrongDS() bool {
 	return p != nil && cfg.compareDS(p.Keys, p.Strange) == parent.DSWrong
 }
 
-// pollParent queries the parent zone of one zone and records changes.
-func (s *delegationKeeper) pollParent(term context.Context, apex record.Name) error {
+// pollParent queries the DS RRset of a zone, and stores what is new about it in the signing state.
+func (s *delegationKeeper) pollParent(ctx context.Context, apex record.Name) error {
 	view := s.options.View()
-	text := string(view.ZoneSetting(apex, record.ZoneParent))
+	setting := string(view.ZoneSetting(apex, record.ZoneParent))
 	view.Close()
-	servers, err := ParseParent(text)
+	servers, err := ParseParent(setting)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(term, queryTimeout)
+
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	at := s.clock.now()
+
+	queriedAt := s.clock.now()
 	var client parent.Asker
 	if s.options.Resolvers != nil {
 		client.Resolvers = s.options.Resolvers()
@@ -231,48 +290,85 @@ func (s *delegationKeeper) pollParent(term context.Context, apex record.Name) er
 	if err != nil {
 		return err
 	}
-	var marking record.Change // of a DS RRset that is not new; it needs no new serial
+
+	// editState increments the serial. A confirmation needs no new one, so it is proposed separately.
+	var confirmation record.Change
 	err = s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
-		seen := ObservedDS{TTL: answer.TTL, At: at.Unix(), Queried: true}
+		seen := ObservedDS{TTL: answer.TTL, At: queriedAt.Unix(), Queried: true}
 		seen.Keys, seen.Strange = cfg.keysOfDS(answer.DS)
-		before := cfg.state.Roll.DS[len(cfg.state.Roll.DS)-1]
-		p := cfg.state.Parent
-		sameKeys := p != nil && p.Keys == seen.Keys && p.Strange == seen.Strange
-		if sameKeys && seen.TTL <= before.TTL && !cfg.awaitsParent() {
-			if !p.Queried {
-				s.clock.recordParentDS(cfg, seen)
-				marking = cfg.stateChange(cfg.state)
-			}
-			return nil, errUnchanged
+
+		outcome := s.mergeDS(cfg, seen)
+		if outcome == dsChanged {
+			return nil, nil
 		}
-		if before.Keys != 0 && before.Keys != seen.Keys && before.TTL == 0 {
-			seen.TTL = max(seen.TTL, uint32(DSTTL/time.Second)) // the TTL of the previous DS RRset is unknown
+		if outcome == dsConfirmed {
+			confirmation = cfg.stateChange(cfg.state)
 		}
-		s.clock.recordParentDS(cfg, seen)
-		if sameKeys || (p == nil && seen.isEmpty() && !cfg.state.Roll.HasDS()) {
-			marking = cfg.stateChange(cfg.state)
-			return nil, errUnchanged
-		}
-		return nil, nil
+		return nil, errUnchanged
 	})
-	if err != nil || marking.Ops == nil {
+	if err != nil || confirmation.Ops == nil {
 		return err
 	}
-	if err := s.propose(ctx, marking); !errors.Is(err, errConcurrentChange) {
+
+	if err := s.propose(ctx, confirmation); !errors.Is(err, errConcurrentChange) {
 		return err
 	}
-	return s.pollParent(ctx, apex)
+	return s.pollParent(ctx, apex) // within the same deadline
+}
+
+// dsOutcome is the effect of an observed DS RRset on the signing state.
+type dsOutcome int
+
+const (
+	dsKnown     dsOutcome = iota // there is nothing to store
+	dsConfirmed                  // the RRset is not new, but the observation must be stored
+	dsChanged                    // the RRset is new
+)
+
+// mergeDS writes seen to cfg.state, the caller's copy of the signing state, unless it adds nothing
+// to the previous observation.
+func (s *delegationKeeper) mergeDS(cfg *signingConfig, seen ObservedDS) dsOutcome {
+	previous := cfg.state.Parent // the last observation, or nil
+	latest := cfg.state.latestDS()
+	sameKeys := previous != nil && previous.Keys == seen.Keys && previous.Strange == seen.Strange
+
+	if sameKeys && seen.TTL <= latest.TTL && !cfg.awaitsParent() {
+		if previous.Queried {
+			return dsKnown
+		}
+
+		// The previous observation was not a query: `eider dnssec ds-seen`, for example, supplies
+		// only key tags. Store that the complete records have now been compared.
+		s.clock.recordParentDS(cfg, seen)
+		return dsConfirmed
+	}
+
+	// Resolvers may still have the replaced RRset in their caches. If its TTL is unknown, assume
+	// the longest usual one.
+	replacesDS := latest.Keys != 0 && latest.Keys != seen.Keys
+	if replacesDS && latest.TTL == 0 {
+		seen.TTL = max(seen.TTL, uint32(DSTTL/time.Second))
+	}
+	s.clock.recordParentDS(cfg, seen)
+
+	stillWithoutDS := previous == nil && seen.isEmpty() && !cfg.state.Roll.HasDS()
+	if sameKeys || stillWithoutDS {
+		return dsConfirmed
+	}
+	return dsChanged
 }
 
 // keysOfDS returns the keys that match DS records, and whether there are records that match none.
 // Records that resolvers ignore do not count.
 func (cfg *signingConfig) keysOfDS(ds [][]byte) (keys rollover.Set, hasUnknown bool) {
 	public := publicKeys(&cfg.state, cfg.setting)
-	for _, d := range dnssec.UsableDS(ds) {
+	for _, rdata := range dnssec.UsableDS(ds) {
+		digestType := rdata[3] // RFC 4034 section 5.1
+
 		found := false
 		for _, k := range cfg.state.Roll.Keys {
-			if k.KSK && public[k.ID] != nil && string(dnssec.DS(cfg.zone.Apex, public[k.ID], d[3])) == string(d) {
-				keys = keys | 1<<k.ID
+			if k.KSK && public[k.ID] != nil && bytes.Equal(dnssec.DS(cfg.zone.Apex, public[k.ID], digestType), rdata) {
+				keys |= 1 << k.ID
 				found = true
 			}
 		}

@@ -27,7 +27,7 @@ type Policy struct {
 	Split bool `json:"split,omitempty"`
 	// Algorithm is the algorithm of new keys (RFC 8624); 0 means defaultAlgorithm.
 	Algorithm uint8 `json:"algorithm,omitempty"`
-	// Denial is the type of denial of existence: a key of denials. If empty, the zone keeps the
+	// Denial is the type of denial of existence: a key of denialsByOption. If empty, the zone keeps the
 	// type it was imported with, or uses NSEC.
 	Denial string `json:"denial,omitempty"`
 	// Validity is the validity of signatures in seconds; 0 means defaultValidity. Without a
@@ -149,6 +149,7 @@ func ParsePolicy(text string) (Policy, error) {
 					option)
 		}
 	}
+
 	switch {
 	case p.Off && (on || p.Others != ""):
 		return Policy{}, errors.New("off cannot be combined with on or " + multiSignerOption)
@@ -185,6 +186,7 @@ func (p Policy) String() string {
 	if p.Force {
 		options = append(options, "force")
 	}
+
 	for _, a := range algorithms {
 		if a.number == p.Algorithm {
 			options = append(options, a.name)
@@ -196,12 +198,14 @@ func (p Policy) String() string {
 	if p.Denial != "" {
 		options = append(options, p.Denial)
 	}
+
 	if p.ZSK != 0 {
 		options = append(options, "zsk="+formatDuration(time.Duration(p.ZSK)*time.Second))
 	}
 	if p.Validity != 0 {
 		options = append(options, "validity="+formatDuration(p.validity()))
 	}
+
 	for _, server := range strings.FieldsFunc(p.Others, func(r rune) bool { return r == ',' }) {
 		options = append(options, multiSignerOption+"="+server)
 	}
@@ -251,19 +255,25 @@ func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
 	if err != nil {
 		return next
 	}
+
 	var previous Policy
 	if value := setting(record.ZoneDNSSEC); value != nil {
 		previous, err = DecodePolicy(value)
 	} else if state, _ := decodeState(setting(record.ZoneSigning)); state.Words != nil {
+		// Signing has ended, and removePolicy has stored the options.
 		previous = *state.Words
 		previous.Off = true
 	}
-	noOptions := Policy{Needs: p.Needs}
-	if err != nil || previous == (Policy{}) || (!p.Off && !previous.Off) {
+	if err != nil || previous == (Policy{}) {
 		return next
 	}
+	if staysOn := !p.Off && !previous.Off; staysOn {
+		return next
+	}
+
 	merged := previous.options()
 	merged.Needs = p.Needs
+	noOptions := Policy{Needs: p.Needs}
 	if p.Off {
 		merged.Off = true
 		merged.Force = p.Force
@@ -275,6 +285,7 @@ func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
 	if p.options() != noOptions {
 		return next
 	}
+
 	value, err := merged.Encode()
 	if err != nil {
 		return next
@@ -289,6 +300,7 @@ type zoneKeys [rollover.MaxKeys]*dnssec.Key
 func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *zoneKeys) dnssec.Zone {
 	z := dnssec.Zone{Apex: apex.Lower(), Validity: p.validity(), KeyTTL: dnskeyTTL(c, apex)}
 	s.Chain.Use(&z)
+
 	published := s.Roll.Published()
 	signers := s.Roll.Signers()
 	for _, k := range s.Roll.Keys {
@@ -297,6 +309,7 @@ func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *
 		if key == nil {
 			continue
 		}
+
 		signingKey := *key
 		signingKey.Signs = 0
 		if k.KSK && !k.Other && published&bit != 0 {
@@ -308,6 +321,7 @@ func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *
 		if signingKey.Signs != 0 {
 			z.Keys = append(z.Keys, signingKey)
 		}
+
 		if published&bit == 0 {
 			z.Withdrawn = append(z.Withdrawn, key.DNSKEY)
 			continue
@@ -318,6 +332,7 @@ func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *
 			z.CDNSKEY = append(z.CDNSKEY, key.DNSKEY)
 		}
 	}
+
 	if s.publishesKeys() && s.Roll.Want == 0 && s.Roll.Ask == 0 { // RFC 8078 section 4: tells the parent zone to remove the DS
 		z.CDS = [][]byte{dnssec.DeleteCDS}
 		z.CDNSKEY = [][]byte{dnssec.DeleteCDNSKEY}

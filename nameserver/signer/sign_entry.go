@@ -14,6 +14,18 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// The leader signs a change in the log entry of that change, so no node ever serves it unsigned. For
+// example, if a client adds an A record:
+//
+//  1. Complete previews the entry, which yields the zone as it would be, and its changed RRsets.
+//  2. signZone signs these RRsets, and updates the NSEC chain.
+//  3. validate checks the result as a resolver would.
+//  4. The signatures follow the change in the same entry, as signing changes.
+//
+// The functions that sign an entry share three parameters: now is the cluster time in Unix
+// nanoseconds, limit is the number of signatures that the entry can still take, and single reports
+// whether the entry has only one change, and thus the higher limit.
+
 // Limits for the signatures in one log entry, since all other changes wait for it.
 const (
 	// maxGroupSignatures is the limit for an entry of several changes: 10 ms of CPU time.
@@ -37,6 +49,7 @@ func (s *entrySigner) Complete(changes [][]byte, now int64) (n int, more [][]byt
 	if at == 0 {
 		return 0, nil, reason
 	}
+
 	for {
 		entry, err := s.options.Preview(changes, now)
 		if err != nil {
@@ -47,6 +60,7 @@ func (s *entrySigner) Complete(changes [][]byte, now int64) (n int, more [][]byt
 			continue
 		}
 		changes = changes[:entry.Changes]
+
 		more, err := s.signEntry(entry, len(changes) == 1, s.pacer.findStep(changes))
 		switch {
 		case err == nil:
@@ -110,24 +124,29 @@ func (s *entrySigner) signZones(entry *store.PreviewedEntry, single bool, st *st
 	if len(entry.Zones)+len(entry.Deleted) == 0 {
 		return nil, 0, nil
 	}
+
 	now := s.clock.now().UnixNano()
 	limit := maxGroupSignatures
 	if single {
 		limit = maxSignatures
 	}
+
 	if err := s.checkDeletions(entry.Deleted, now); err != nil {
 		return nil, 0, err
 	}
+
 	for i := range entry.Zones {
 		z := &entry.Zones[i]
 		ops, err := s.signZone(z, now, limit-count, single, st)
 		if err != nil {
 			return nil, 0, fmt.Errorf("sign %v: %w", z.Apex, err)
 		}
+
 		_, workers := st.of(z.Apex)
 		if err := s.validate(z, ops, now, workers); err != nil { //chaos:validate
 			return nil, 0, err
 		}
+
 		count += countSignatures(ops)
 		if more, err = appendChanges(more, z, ops); err != nil {
 			return nil, 0, err
@@ -168,6 +187,7 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 				break
 			}
 		}
+
 		c := record.Change{
 			By:  record.SignedBy,
 			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
@@ -186,36 +206,48 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 // signZone returns the ops that complete the signatures of a zone and update its signing state.
 func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, single bool, st *step) (ops []record.Op, err error) {
 	state, err := s.states.read(z.ZoneSetting(record.ZoneSigning), decodeSharedState)
-	hasKeys := !errors.Is(err, errNoKeys) && !state.Imported
-	if err != nil && !errors.Is(err, errNoKeys) {
+	hasNoState := errors.Is(err, errNoKeys)
+	if err != nil && !hasNoState {
 		return nil, err
 	}
-	hasOnlyOtherKeys := errors.Is(err, errNoKeys) && z.Was == nil && len(dnskeys(z, z.Apex)) > 0
+	hasKeys := !hasNoState && !state.Imported // imported keys are not in use yet
+	hadPolicy := z.Was != nil
+	hasPolicy := z.Setting != nil
+	hasOnlyOtherKeys := hasNoState && !hadPolicy && len(dnskeys(z, z.Apex)) > 0
+
 	policy := Policy{Off: true}
 	switch {
-	case z.Setting != nil:
+	case hasPolicy:
 		if policy, err = s.policies.read(z.Setting, DecodePolicy); err != nil {
 			return nil, err
 		}
 	case hasKeys && !state.isFinished():
 		return nil, refusalf("%v is signed; disable signing with `%s`", z.Apex, suggest.Command("eider zone set %v dnssec=off", z.Apex))
 	}
-	isStarting := !hasKeys && !policy.Off
-	switch {
-	case isStarting:
-	case hasOnlyOtherKeys && z.Setting != nil:
+
+	if isStarting := !hasKeys && !policy.Off; isStarting {
+		if err := s.clock.checkTime(time.Unix(0, now)); err != nil {
+			return nil, err
+		}
+		return s.startSigning(z, policy, &state, now, limit, single)
+	}
+
+	if hasOnlyOtherKeys && hasPolicy {
 		return nil, refusalf("cannot stop signing %v: the cluster does not sign it, and its DNSKEY records are those of another signer; "+
 			"to serve it unsigned, remove its DS record from the parent zone, then load or transfer an unsigned version", z.Apex)
-	case !hasKeys, state.Ending, state.isFinished(), policy.Off && (policy.Force || !state.publishesKeys()):
+	}
+
+	needsNoKeys := !hasKeys || state.Ending || state.isFinished()
+	stopsAtOnce := policy.Off && (policy.Force || !state.publishesKeys())
+	if needsNoKeys || stopsAtOnce {
 		return s.unsignZone(z, &state, limit)
 	}
+
 	if err := s.clock.checkTime(time.Unix(0, now)); err != nil {
 		return nil, err
 	}
-	if isStarting {
-		return s.startSigning(z, policy, &state, now, limit, single)
-	}
-	if policy.Off != (state.Roll.Want == 0) {
+
+	if wasOff := state.Roll.Want == 0; policy.Off != wasOff {
 		parentSetting := z.ZoneSetting(record.ZoneParent)
 		state.setEnabled(policy.Off, parentSetting == nil || string(parentSetting) == parentOff, now/1e9)
 		ops = append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode()))
@@ -225,34 +257,37 @@ func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, sin
 		return nil, err
 	}
 	ops = append(ops, otherOps...)
+
 	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
-	if err != nil && z.Was == nil { // the keys are part of this change
-		err = unusableKeysError{err}
+	if err != nil && !hadPolicy { // the keys are part of this change
+		return nil, unusableKeysError{err}
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	params := signingParams(z, z.Apex, policy, &state, &keys)
 	var due []dnssec.Touched
 	due, params.Workers = st.of(z.Apex)
 	if len(due) > 0 {
 		params.IsInvalid = st.invalid.contains
 	}
-	isLoad, signed := s.loads.loadState(z.ID, &params)
-	var more []record.Op
+
+	isLoad, isSignedLoad := s.loads.loadState(z.ID, &params)
+	var signingOps []record.Op
 	switch {
-	case isLoad && !signed:
-		return nil, dnssec.ErrTooMany
-	case z.Whole && !signed && state.publishesKeys():
-		more, err = signWhole(params, z, now, limit)
+	case isLoad && !isSignedLoad:
+		return nil, dnssec.ErrTooMany // Complete then reports the progress of the load
+	case z.Whole && !isSignedLoad && state.publishesKeys():
+		signingOps, err = signWhole(params, z, now, limit)
 		if errors.Is(err, dnssec.ErrTooMany) && single && s.mayRenewLater(z, now) {
 			params.Late = true
-			more, err = signWhole(params, z, now, limit)
+			signingOps, err = signWhole(params, z, now, limit)
 		}
 	default:
-		more, err = signWithDigest(params, z, z.Touched, due, now, limit)
+		signingOps, err = signWithDigest(params, z, z.Touched, due, now, limit)
 	}
-	return append(ops, more...), err
+	return append(ops, signingOps...), err
 }
 
 // mayRenewLater reports whether a zone may return with old signatures, which the leader then renews
@@ -289,12 +324,14 @@ func (s *entrySigner) unsignZone(z *store.PreviewedZone, state *State, limit int
 	ops, next := params.Unsign(z, nil, limit)
 	if !slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpSign }) {
 		// A signing change must contain at least one OpSign.
-		ops = append(ops, record.Op{Kind: record.OpSign, Zone: z.Apex, Owner: z.Apex, Type: record.TypeSOA})
+		ops = append(ops, record.SignOp(z.Apex, z.Apex, record.TypeSOA))
 	}
+
 	if next != nil {
 		state.Ending = true
 		return append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode())), nil
 	}
+
 	if z.ZoneSetting(record.ZoneSigning) != nil && state.Words == nil {
 		ops = append(ops, settingOp(z.Apex, record.ZoneSigning, nil))
 	}
@@ -309,11 +346,10 @@ func (s *entrySigner) unsignZone(z *store.PreviewedZone, state *State, limit int
 // settingOp returns the op with which the signer sets a setting of a zone, or removes it if value
 // is nil.
 func settingOp(apex record.Name, n record.ZoneSetting, value []byte) record.Op {
-	op := record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: n}
-	if value != nil {
-		op.Data = [][]byte{value}
+	if value == nil {
+		return record.DeleteZoneSettingOp(apex, n).WithFlags(record.OpSigner)
 	}
-	return op
+	return record.SetZoneSettingOp(apex, n, value).WithFlags(record.OpSigner)
 }
 
 // Preview returns the refusal that the only change of an entry would receive, or nil if there is
@@ -338,6 +374,7 @@ func (s *Signer) InSandbox(view func() *store.View, propose func(context.Context
 	out.clocksCompared = s.clocksCompared
 	out.markClocksCompared = s.markClocksCompared
 	out.reading.Store(s.reading.Load())
+
 	s.zoneScanner.mu.Lock()
 	defer s.zoneScanner.mu.Unlock()
 	out.zoneScans = maps.Clone(s.zoneScans)

@@ -101,14 +101,17 @@ func Open(o Options) *Signer {
 	if o.Preview == nil {
 		o.Preview = o.Plan
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	s := connect(ctx, o)
 	s.cancel = cancel
 	s.clocksCompared = make(chan struct{})
 	_, _ = rand.Read(s.pacer.stepPrefix[:]) // never fails
 	s.markClocksCompared = sync.OnceFunc(func() { close(s.clocksCompared) })
+
 	s.running.Go(s.maintainer.maintainZones)
 	s.running.Go(s.scanZones)
+
 	if o.Ahead != nil {
 		start := time.Now()
 		s.running.Go(func() { s.compareClocks(start) })
@@ -116,6 +119,7 @@ func Open(o Options) *Signer {
 	} else {
 		s.markClocksCompared()
 	}
+
 	if !o.Offline {
 		s.running.Go(func() { scheduling.Lead(ctx, o.Leading, s.pollServers) })
 	}
@@ -137,6 +141,7 @@ func (s *signedZoneList) listSignedZones(view *store.View) []record.Zone {
 	if s.count != nil && view.Resident() && s.count() == 0 {
 		return nil
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if number := view.Settings(); !s.signedZonesRead || s.signedZonesVersion != number {

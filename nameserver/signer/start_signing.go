@@ -20,68 +20,98 @@ func (s *entrySigner) startSigning(
 	z *store.PreviewedZone, policy Policy, imported *State, now int64, limit int, single bool,
 ) (ops []record.Op, err error) {
 	published := dnskeys(z, z.Apex)
+	if err := checkCanStart(z, policy, imported, published); err != nil {
+		return nil, err
+	}
+
+	cached := s.previousTTLs(z, len(published) > 0, now/1e9)
+	adoptsKeys := policy.Others == "" && len(published) > 0 // the zone publishes its imported keys already
+
+	var state State
+	switch {
+	case policy.Others != "":
+		state, ops, err = s.joinOtherSigners(z, policy, published, now)
+	case adoptsKeys:
+		state, err = adoptZone(z, imported, published, now)
+	default:
+		state, ops, err = s.initialState(z, policy, imported, now)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
+	if err != nil {
+		return nil, err
+	}
+
+	// The first move publishes the keys. The state before it is needed if the zone is too large.
+	unpublished := state
+	if !adoptsKeys {
+		state.Roll, _ = state.Roll.Next(rollover.Facts{Now: now / 1e9, KeyTTL: cached.keys, ZoneTTL: cached.zone})
+	}
+	if imported.Imported {
+		unpublished.Roll = cached.addPreviousServers(unpublished.Roll, now/1e9)
+		state.Roll = cached.addPreviousServers(state.Roll, now/1e9)
+	}
+
+	params := signingParams(z, z.Apex, policy, &state, &keys)
+	signingOps, err := signWhole(params, z, now, limit)
+	if errors.Is(err, dnssec.ErrTooMany) {
+		if !single {
+			return nil, err // retried as the only change of an entry, which may have more signatures
+		}
+
+		// The leader signs the rest in steps. Until then, an imported zone has its valid signatures.
+		if !adoptsKeys {
+			state = unpublished
+			params = signingParams(z, z.Apex, policy, &state, &keys)
+		}
+		signingOps, err = signWithDigest(params, z, z.Touched, nil, now, limit)
+	}
+
+	ops = append(ops, signingOps...)
+	return append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode())), err
+}
+
+// checkCanStart returns a refusal if the cluster must not start to sign a zone. published is the
+// DNSKEY RRset that the zone has already.
+func checkCanStart(z *store.PreviewedZone, policy Policy, imported *State, published [][]byte) error {
 	switch {
 	case len(published) > 0 && z.ZoneSetting(record.ZoneSecondary) != nil:
-		return nil, refusalf("%v is served as its primary signed it; to sign it here, configure the primary to send it unsigned", z.Apex)
+		return refusalf("%v is served as its primary signed it; to sign it here, configure the primary to send it unsigned", z.Apex)
 	case z.ZoneSetting(record.ZoneCatalog) != nil:
-		return nil, refusalf("%v is a catalog zone; catalog zones are not signed", z.Apex)
+		return refusalf("%v is a catalog zone; catalog zones are not signed", z.Apex)
 	case policy.Others != "" && imported.Imported:
-		return nil,
-			refusalf("the keys of %v were imported, so it needs no other signer: run `%s` to continue with them",
-				z.Apex, suggest.Command("eider zone set %v dnssec=%v", z.Apex, withoutMultiSigner(policy.String())))
+		return refusalf("the keys of %v were imported, so it needs no other signer: run `%s` to continue with them",
+			z.Apex, suggest.Command("eider zone set %v dnssec=%v", z.Apex, withoutMultiSigner(policy.String())))
 	case policy.Others != "" && len(published) == 0:
-		return nil, refusalf("%v has no DNSKEY records of its other signers; "+
+		return refusalf("%v has no DNSKEY records of its other signers; "+
 			"add them first: dig +noall +answer DNSKEY %v @ADDR | eider record add -f -",
 			z.Apex, suggest.Word(z.Apex.String()))
 	case len(published) > 0 && !imported.Imported && policy.Others == "":
-		return nil, refusalf("%v is signed with keys that this cluster does not have, "+
+		return refusalf("%v is signed with keys that this cluster does not have, "+
 			"and resolvers with a cached DS would reject it with other keys: import them (`eider dnssec import`); "+
 			"or, if you cannot get them, sign the zone together with the name server that has them (dnssec=on,%s=ADDR); "+
 			"or ask the parent zone to remove the DS, wait a day, remove the DNSKEY records, and enable signing then",
 			z.Apex, multiSignerOption)
 	}
-	var state State
-	cached := s.previousTTLs(z, len(published) > 0, now/1e9)
-	if policy.Others != "" {
-		if state, ops, err = s.joinOtherSigners(z, policy, published, now); err != nil {
-			return nil, err
-		}
-		published = nil // none are keys of this cluster
-	} else if len(published) > 0 {
-		if state, err = adoptKeys(z, imported, published, now); err != nil {
-			return nil, err
-		}
-		if state.Chain.Shown, state.Chain.Param, err = dnssec.DenialOf(z, z.Apex); err != nil {
-			return nil, refusalf("%v", err)
-		}
-	} else if state, ops, err = s.initialState(z, policy, imported, now); err != nil {
-		return nil, err
-	}
-	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
+	return nil
+}
+
+// adoptZone returns the state that continues with the imported keys of a zone, and with its type of
+// denial of existence.
+func adoptZone(z *store.PreviewedZone, imported *State, published [][]byte, now int64) (State, error) {
+	state, err := adoptKeys(z, imported, published, now)
 	if err != nil {
-		return nil, err
+		return State{}, err
 	}
-	unpublished := state
-	if len(published) == 0 {
-		state.Roll, _ = state.Roll.Next(rollover.Facts{Now: now / 1e9, KeyTTL: cached.keys, ZoneTTL: cached.zone})
+
+	state.Chain.Shown, state.Chain.Param, err = dnssec.DenialOf(z, z.Apex)
+	if err != nil {
+		return State{}, refusalf("%v", err)
 	}
-	if imported.Imported {
-		unpublished.Roll, state.Roll = cached.addPreviousServers(unpublished.Roll, now/1e9), cached.addPreviousServers(state.Roll, now/1e9)
-	}
-	params := signingParams(z, z.Apex, policy, &state, &keys)
-	more, err := signWhole(params, z, now, limit)
-	if errors.Is(err, dnssec.ErrTooMany) {
-		if !single {
-			return nil, err // retried as the only change of an entry, which may have more signatures
-		}
-		// The leader signs the rest in steps. Until then, an imported zone has its valid signatures.
-		if len(published) == 0 {
-			state = unpublished
-			params = signingParams(z, z.Apex, policy, &state, &keys)
-		}
-		more, err = signWithDigest(params, z, z.Touched, nil, now, limit)
-	}
-	return append(append(ops, more...), settingOp(z.Apex, record.ZoneSigning, state.encode())), err
+	return state, nil
 }
 
 // initialState returns the state of a zone that publishes no keys yet: with the imported keys, or
@@ -96,10 +126,12 @@ func (s *entrySigner) initialState(z *store.PreviewedZone, policy Policy, import
 			state.Roll.Want |= 1 << k.ID
 		}
 	}
+
 	for _, k := range newKeys(policy, now) {
 		if state.Roll.Want != 0 && imported.Imported {
 			break
 		}
+
 		bit, op, err := s.keyring.generate(z.Apex, &state, k, settingsAfter(z.ZoneSetting, ops))
 		if errors.Is(err, access.ErrNoSecret) {
 			return state, nil, refusalf("%v", err)
@@ -107,19 +139,21 @@ func (s *entrySigner) initialState(z *store.PreviewedZone, policy Policy, import
 		if err != nil {
 			return state, nil, err
 		}
+
 		state.Roll.Want |= bit
 		ops = append(ops, op)
 	}
+
 	state.Roll.Signing = append(state.Roll.Signing, rollover.Version{Keys: state.Roll.ZSKs(state.Roll.Want), Since: now / 1e9})
 	return state, ops, nil
 }
 
-// settingsAfter returns the settings as they will be after ops.
+// settingsAfter returns the settings with the values that ops store. It ignores deletions.
 func settingsAfter(setting settingReader, ops []record.Op) settingReader {
 	return func(n record.ZoneSetting) []byte {
 		for i := range ops {
-			if ops[i].Type == n && len(ops[i].Data) > 0 {
-				return ops[i].Data[0]
+			if ops[i].Type == n && !ops[i].DeletesSetting() {
+				return ops[i].SettingValue()
 			}
 		}
 		return setting(n)
@@ -132,6 +166,7 @@ func newKeys(p Policy, now int64) []rollover.Key {
 	if !p.Split {
 		return []rollover.Key{key}
 	}
+
 	ksk := key
 	zsk := key
 	ksk.ZSK = false

@@ -75,6 +75,9 @@ func (s State) encode() []byte {
 	return b
 }
 
+// equals reports whether two states are stored as the same bytes.
+func (s State) equals(other State) bool { return string(s.encode()) == string(other.encode()) }
+
 // errNoKeys is returned for a zone that is to be signed but has no keys yet.
 var errNoKeys = errors.New("the zone has no keys yet")
 
@@ -118,13 +121,16 @@ func (s *State) setEnabled(off, manual bool, now int64) {
 		r.Want = r.Published() &^ r.ExternalKeys() // updateOtherSigners handles keys of others
 		return
 	}
+
 	if ksks := r.KSKs(r.Want); r.Ask == 0 && !slices.Contains(r.Asked, ksks) {
 		r.Asked = append(slices.Clone(r.Asked), ksks)
 		r.AskedAt = 0
 	}
 	r.Want = 0
-	if p := s.Parent; manual && p != nil && p.isEmpty() && now-p.At < maxNoDSAge {
-		seen := *p
+
+	recentlyHadNoDS := s.Parent != nil && s.Parent.isEmpty() && now-s.Parent.At < maxNoDSAge
+	if manual && recentlyHadNoDS {
+		seen := *s.Parent
 		seen.Early = true
 		s.Parent = &seen
 		return

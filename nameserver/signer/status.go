@@ -111,6 +111,7 @@ func (s *zoneScanner) Status(apex record.Name) (list []Status, err error) {
 		}
 		return []Status{s.status(view, &cfg, err)}, nil
 	}
+
 	for _, zone := range s.zones.listSignedZones(view) {
 		cfg, err := readSigningConfig(view, zone.Apex)
 		if !errors.Is(err, ErrNotSigned) {
@@ -135,12 +136,16 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	if err != nil {
 		out.Error = err.Error()
 	}
-	out.Undelegated, out.Keyless = undelegatedChildren(view, cfg.zone), unsignedChildrenWithDS(view, cfg.zone)
-	roll := &cfg.state.Roll
-	if len(roll.DS) == 0 {
+	out.Undelegated = undelegatedChildren(view, cfg.zone)
+	out.Keyless = unsignedChildrenWithDS(view, cfg.zone)
+
+	hasState := len(cfg.state.Roll.DS) > 0 // decodeState requires at least one version
+	if !hasState {
 		return out
 	}
-	out.Keys, out.Above = keyStatus(cfg), parentStatus(view, cfg)
+
+	out.Keys = keyStatus(cfg)
+	out.Above = parentStatus(view, cfg)
 	if at := cfg.state.Repaired; at != 0 {
 		out.Repaired = time.Unix(at, 0).UTC()
 	}
@@ -148,13 +153,16 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	out.Looks = out.Above == nil && parentSetting != nil && string(parentSetting) != parentOff
 	out.addWarnings(view.Content(cfg.zone.ID), cfg)
 	out.Expires = scan.expires
+
 	now := s.clock.nowOrLocal()
 	f := s.rolloverFacts(cfg, view, now)
 	f.ZoneTTL = scan.maxTTL
 	state := cfg.stateWithParent(view, f)
-	out.WrongDS, out.Elsewhere = state.wrongDS(), cfg.multiSignerStatus(f)
+	out.WrongDS = state.wrongDS()
+	out.Elsewhere = cfg.multiSignerStatus(f)
 	out.Secure, out.Bogus = state.securityStatus(now, out.Expires)
 	out.addObservedDS(view, cfg)
+
 	step, reason, until := cfg.state.nextRolloverStep(f)
 	if step != rollover.None {
 		out.Next = step.String()
@@ -195,10 +203,12 @@ func (s State) nextRolloverStep(f rollover.Facts) (next rollover.Move, reason ro
 	f.Applied = !s.Roll.Stuck(f.Now, int64(stallTimeout/time.Second))
 	f.Swept = f.Applied
 	next, reason, until = s.nextRolloverStepAt(f)
+
 	done := f.Gaps.After(s.Roll.AskedAt, f.Propagation)
 	if reason != rollover.Parent || s.Roll.AskedAt == 0 || f.Now >= done {
 		return next, reason, until
 	}
+
 	f.Now = done
 	switch move, nextReason, at := s.nextRolloverStepAt(f); nextReason {
 	case rollover.Parent:
@@ -251,6 +261,7 @@ func keyStatus(cfg *signingConfig) (list []Key) {
 		if dnskey == nil {
 			continue
 		}
+
 		bit := rollover.Set(1) << id
 		k := Key{
 			Tag: dnssec.KeyTag(dnskey), Algorithm: dnssec.KeyAlgorithm(dnskey), DNSKEY: bytes.Clone(dnskey),
@@ -313,8 +324,10 @@ func (s *Signer) Stats() Stats {
 		Zones:      make(map[string]int),
 		Waits:      make(map[string]time.Duration),
 	}
-	out.Refused, out.Reviewed = s.bogus.bogusChanges.Load(), s.revalidator.revalidated.Load()
+	out.Refused = s.bogus.bogusChanges.Load()
+	out.Reviewed = s.revalidator.revalidated.Load()
 	_, out.Faulty = s.alarms.findings()
+
 	now := s.nowOrLocal().Unix()
 	s.zoneScanner.mu.Lock()
 	defer s.zoneScanner.mu.Unlock()
@@ -361,6 +374,7 @@ func DescribeState(value []byte) string {
 	if err != nil {
 		return err.Error()
 	}
+
 	var parts []string
 	for _, k := range st.Roll.Keys {
 		if k.Unused == 0 {
@@ -382,6 +396,7 @@ func (s *State) describeKey(k rollover.Key) string {
 	case k.KSK:
 		role = "KSK"
 	}
+
 	text := fmt.Sprintf("%s %s", role, dnssec.AlgorithmName(k.Algorithm))
 	switch {
 	case s.Imported:
@@ -403,6 +418,7 @@ func (z *Status) addObservedDS(view *store.View, cfg *signingConfig) {
 		z.ParentDS = cfg.compareDS(cfg.keysOfDS(d.ds))
 		return
 	}
+
 	var recorded ObservedDS
 	if cfg.state.Parent != nil {
 		recorded = *cfg.state.Parent
@@ -411,22 +427,28 @@ func (z *Status) addObservedDS(view *store.View, cfg *signingConfig) {
 		z.ParentDS = cfg.compareDS(recorded.Keys, recorded.Strange)
 		z.Checked = time.Unix(recorded.At, 0).UTC()
 	}
-	seen := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
-	isLatest := seen.Checked.Unix() >= recorded.At
-	isPublished := slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Shown && k.Tag == seen.KeyTag })
+
+	verified := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
+	isLatest := verified.Checked.Unix() >= recorded.At
+	isPublished := slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Shown && k.Tag == verified.KeyTag })
+	isSecureWithoutQuery := !recorded.Queried && z.Secure
+	confirmsDS := isPublished && (isLatest || isSecureWithoutQuery)
+
 	switch {
-	case seen.DS == parent.DSWrong && (isLatest || !recorded.Queried): // confirming a key tag does not correct a digest
+	case verified.DS == parent.DSWrong && (isLatest || !recorded.Queried): // confirming a key tag does not correct a digest
 		z.Secure = false
 		z.Bogus = true
 		z.WrongDS = true
-	case seen.DS == parent.DSMissing && isLatest:
+	case verified.DS == parent.DSMissing && isLatest:
 		z.Secure = z.Secure && z.Elsewhere != nil
-	case seen.DS == parent.DSMatches && isPublished && (isLatest || (!recorded.Queried && z.Secure)):
+	case verified.DS == parent.DSMatches && confirmsDS:
+	// Only the observation itself is reported.
 	default:
 		return
 	}
-	z.ParentDS = seen.DS
-	z.Checked = seen.Checked
+
+	z.ParentDS = verified.DS
+	z.Checked = verified.Checked
 }
 
 // compareDS returns the value of Status.ParentDS for a result of keysOfDS.

@@ -60,6 +60,7 @@ func (s *entrySigner) validate(z *store.PreviewedZone, ops []record.Op, now int6
 	if p, err := s.policies.read(z.Setting, DecodePolicy); err == nil {
 		check.Least = dnssec.MinRemainingValidity(p.validity())
 	}
+
 	changesKeys := func(op record.Op) bool { return op.Type == record.TypeDNSKEY && op.Kind != record.OpZoneSetting }
 	if slices.ContainsFunc(ops, changesKeys) {
 		view := s.options.View()
@@ -73,11 +74,13 @@ func (s *entrySigner) validate(z *store.PreviewedZone, ops []record.Op, now int6
 			}
 		}
 	}
+
 	signing := validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: maxValidatedNames}
-	if s.loads.isValidatedLoad(z.ID) {
+	if s.loads.isValidatedLoad(z.ID) { // signLoad has validated all names in steps
 		signing.Whole = false
 		signing.Most = 1
 	}
+
 	problems := check.Check(&signing)
 	if len(problems) > 0 {
 		return &bogusError{z.Apex, problems}
@@ -112,13 +115,19 @@ func (s *delegationKeeper) validateDS(view *store.View, apex record.Name, d *del
 			set = slices.DeleteFunc(set, func(ds []byte) bool { return string(ds) == string(op.Data[0]) })
 		}
 	}
+
 	zone, _ := view.FindZone(apex)
 	keys := view.Content(zone.ID).Get(apex.Key(), record.TypeDNSKEY)
 	next := dnssec.UsableDS(set)
-	if len(next) == 0 || validator.MatchesDS(apex, next, keys) || (!adds && !validator.MatchesDS(apex, dnssec.UsableDS(d.ds), keys)) {
+	isAllowed := len(next) == 0 || validator.MatchesDS(apex, next, keys)
+	if !isAllowed && !adds {
+		isAllowed = !validator.MatchesDS(apex, dnssec.UsableDS(d.ds), keys)
+	}
+	if isAllowed {
 		s.alarms.clear(alarmWrongDS, apex)
 		return nil
 	}
+
 	err := fmt.Errorf("the new DS for %v matches none of its keys, so it was not added to %v: resolvers would reject the zone",
 		apex, d.zone.Apex)
 	s.alarms.raise(alarmWrongDS, apex, err.Error()+". "+bogusAdvice)
@@ -154,9 +163,11 @@ func (s *bogusReporter) alertIfBogus(err error) error {
 	if !ok {
 		return err
 	}
+
 	s.bogusChanges.Add(1)
 	text := fmt.Sprintf("%s. Changes to the zone are refused, and the previous version is served. %s", b, bogusAdvice)
 	s.alarms.raise(alarmRefusal, b.apex, text)
+
 	all := make([]string, 0, len(b.problems))
 	for _, f := range b.problems[:min(len(b.problems), maxListed)] {
 		all = append(all, f.String())

@@ -64,7 +64,10 @@ func (s *entrySigner) hasLocalDS(apex record.Name) bool {
 // the DS set of the parent has not been checked since.
 func (s *State) awaitsParentCheck() bool {
 	r := &s.Roll
-	return r.Ask != 0 && r.AskedAt != 0 && len(r.DS) > 0 && r.DS[len(r.DS)-1].Keys == 0 && (s.Parent == nil || s.Parent.At < r.AskedAt)
+	isRequested := r.Ask != 0 && r.AskedAt != 0
+	hadNoDS := len(r.DS) > 0 && s.latestDS().Keys == 0
+	isUnchecked := s.Parent == nil || s.Parent.At < r.AskedAt
+	return isRequested && hadNoDS && isUnchecked
 }
 
 // dsLifetime reports whether the parent zone has a DS, as far as is known. If not, until is the

@@ -226,8 +226,11 @@ func (z *zoneScan) maxAge(p Policy) time.Duration {
 
 // Offsets in RRSIG rdata (RFC 4034 section 3.1).
 const (
+	algorithmOffset  = 2
 	expirationOffset = 8
 	inceptionOffset  = 12
+	keyTagOffset     = 16
+	signerNameOffset = 18
 )
 
 // signatureTime returns the time at an offset of an RRSIG. It uses serial number arithmetic relative
