@@ -188,6 +188,7 @@ func (st *senderState) auditStep(now time.Time) {
 // secondary that is silent or has too many of them already report it.
 func (st *senderState) auditSecondary(view View, zone record.Zone, to Target, now time.Time) bool {
 	st.audit.set(to.Addr, st.audit.Secondaries[to.Addr])
+
 	k := jobKey{zone.Apex.Lower(), to}
 	_, soa := soaOf(view, zone)
 	numbers, ok := record.ParseSOA(soa)
@@ -197,13 +198,16 @@ func (st *senderState) auditSecondary(view View, zone record.Zone, to Target, no
 	if !st.hasRoom(to.Addr) || (st.isSilent(to.Addr) && len(st.jobsAt(to.Addr)) > 0) {
 		return false
 	}
+
 	j := st.addJob(k, now)
 	j.isAudit = true
 	j.speculative = true
 	j.changeIndex = noIndex
 	j.notifiedSerial = zone.Serial
 	j.isMember = len(record.CatalogsOf(view, zone.Apex)) > 0
-	j.behindSince, j.createdAt, j.notifyUntil = now, now, now.Add(notifyDuration(numbers.Refresh))
+	j.behindSince = now
+	j.createdAt = now
+	j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
 	st.schedule(j, actionQuery, now)
 	return true
 }

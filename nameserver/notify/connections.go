@@ -145,7 +145,11 @@ func recognizeConnections(
 		c.readDefaultKey()
 		feeds := record.Feed(state.ZoneSetting(c.Zone, record.ZoneFeed)).Notifies()
 		hasTarget := len(addressesWithKey(ownSetting(state, c.Zone), key)) > 0
-		if c.Client != "" || (c.Members && feeds) || (!c.Members && hasTarget) {
+		isNotified := hasTarget
+		if c.Members {
+			isNotified = feeds
+		}
+		if c.Client != "" || isNotified {
 			byKey[key] = c
 		}
 	}

@@ -120,16 +120,19 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 	if !ok {
 		return
 	}
+
 	apex := zone.Apex.Lower()
 	targets := st.sender.targets(view, zone, soa)
 	st.removeOtherJobs(apex, targets)
 	if len(targets) == 0 {
 		return
 	}
+
 	bulk := isBulk()
 	isMember := len(record.CatalogsOf(view, apex)) > 0
 	// Changes that are reported together keep the order of the log.
 	changedAt := now.Add(time.Duration(lastChange(view, zone)) - time.Duration(viewIndex(view)))
+
 	for _, to := range targets {
 		k := jobKey{apex, to}
 		j := st.findJob(k)
@@ -140,11 +143,13 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 				st.deferCheck(k, min(st.recordedIndex+1, lastChange(view, zone)))
 				continue
 			}
+
 			j = st.addJob(k, now)
 			j.behindSince = now
 			j.createdAt = now
 			j.changeIndex = noIndex
 		}
+
 		j.changeIndex = min(j.changeIndex, st.recordedIndex+1)
 		j.isBulk = bulk && (j.isBulk || j.pendingFrom == 0) // a waiting single change stays urgent
 		j.speculative = false
@@ -155,27 +160,39 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 			j.pendingFrom = viewIndex(view)
 		}
 		j.pendingTo = viewIndex(view)
+
 		j.failedRounds = 0
 		j.inconclusiveRounds = 0
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
-		soon := latest(now, j.notifiedAt.Add(minNotifyInterval))
-		if j.tries > 0 { // no response yet
-			soon = latest(now, j.notifiedAt.Add(minRetryInterval))
-		}
-		switch {
-		case j.held:
-		case j.action != actionNotify || soon.Before(j.due):
-			st.schedule(j, actionNotify, soon)
-		default:
-			st.reschedule(j, j.due) // for its new urgency
-		}
+		st.scheduleEarliestNotify(j, now)
 	}
+}
+
+// scheduleEarliestNotify schedules a NOTIFY as soon as the interval since the last one allows. A
+// job that is held keeps waiting.
+func (st *senderState) scheduleEarliestNotify(j *job, now time.Time) {
+	if j.held {
+		return
+	}
+
+	earliest := latest(now, j.notifiedAt.Add(minNotifyInterval))
+	if j.tries > 0 { // no response yet
+		earliest = latest(now, j.notifiedAt.Add(minRetryInterval))
+	}
+
+	if j.action != actionNotify || earliest.Before(j.due) {
+		st.schedule(j, actionNotify, earliest)
+		return
+	}
+	st.reschedule(j, j.due) // for its new urgency
 }
 
 // addJob adds a job that sends a NOTIFY.
 func (st *senderState) addJob(k jobKey, at time.Time) *job {
 	j := &job{jobKey: k, due: at}
-	j.timer.Value, j.rank.Value = j, j
+	j.timer.Value = j
+	j.rank.Value = j
+
 	st.jobs[k.apex] = append(st.jobs[k.apex], j)
 	if st.addresses[k.to.Addr] == nil {
 		st.addresses[k.to.Addr] = &addressJobs{jobs: make(map[*job]struct{})}
@@ -226,14 +243,18 @@ func (st *senderState) removeJob(j *job) {
 func (st *senderState) runJob(j *job, now time.Time) {
 	health := st.failing[j.to.Addr]
 	blocked := health != nil && health.nextAttempt.After(now)
+	isUnanswered := blocked || j.action == actionTimeout
+	isPastRefresh := j.isNotify() && !j.held && now.After(j.notifyUntil)
+	repeatsNotify := j.action == actionNotify && j.pendingFrom == 0 && !j.notifiedAt.IsZero()
+
 	switch {
-	case j.isAudit && (blocked || j.action == actionTimeout):
+	case j.isAudit && isUnanswered:
 		st.endAuditQuery(j, now)
-	case j.speculative && (blocked || j.action == actionTimeout) && len(st.jobsAt(j.to.Addr)) > 1:
+	case j.speculative && isUnanswered && len(st.jobsAt(j.to.Addr)) > 1:
 		// The address's only remaining job detects when it responds again.
 		st.deferCheck(j.jobKey, j.changeIndex)
 		st.removeJob(j)
-	case j.isNotify() && !j.held && now.After(j.notifyUntil) && (j.pendingFrom == 0 || health != nil):
+	case isPastRefresh && (j.pendingFrom == 0 || health != nil):
 		// The secondary has refreshed the zone itself by now.
 		j.pendingFrom = 0
 		st.schedule(j, actionQuery, now)
@@ -246,9 +267,9 @@ func (st *senderState) runJob(j *job, now time.Time) {
 			j.status.cause = CauseNoResponse
 		}
 		st.reschedule(j, health.nextAttempt)
-	case j.action == actionNotify && j.pendingFrom == 0 && !j.notifiedAt.IsZero() && st.hasRoomForRepeat(j):
+	case repeatsNotify && st.hasRoomForRepeat(j):
 		st.schedule(j, actionRepeat, now)
-	case j.action == actionNotify && j.pendingFrom == 0 && !j.notifiedAt.IsZero(): // the zone may arrive in the meantime
+	case repeatsNotify: // the zone may arrive in the meantime
 		st.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), maxProbeDelay)))
 	case j.isNotify():
 		st.sendNotify(j, now)
@@ -305,6 +326,7 @@ func (st *senderState) sendNotify(j *job, now time.Time) {
 		st.sender.counters.failed.Add(1)
 		st.logFailure(j, soaStatus{cause: CauseNoResponse}.text(j))
 	}
+
 	zone, ttl, soa, ok := st.currentZone(j)
 	if !ok {
 		return
@@ -313,18 +335,22 @@ func (st *senderState) sendNotify(j *job, now time.Time) {
 	if !ok {
 		return
 	}
+
 	st.sendMessage(j, notifyMessage(st.newID(j), j.apex, ttl, soa), key, now)
 	st.sender.counters.sent.Add(1)
 	if j.tries > 0 {
 		j.status = soaStatus{cause: CauseNoResponse}
 	}
+
 	j.notifiedSerial = zone.Serial
 	j.notifiedAt = now
 	j.pendingFrom = 0
 	if j.pendingTo > st.servedIndex && st.sender.options.Served != nil { // not all nodes serve the latest change yet
 		j.pendingFrom = j.pendingTo
 	}
-	st.schedule(j, actionNotify, now.Add(min(firstRetry<<min(j.tries, 16), max(j.queryDelay(now), firstRetry))))
+
+	backoff := firstRetry << min(j.tries, 16)
+	st.schedule(j, actionNotify, now.Add(min(backoff, max(j.queryDelay(now), firstRetry))))
 	j.tries++
 }
 

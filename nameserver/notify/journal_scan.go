@@ -72,11 +72,13 @@ func (st *senderState) scanStep(now time.Time) {
 		return
 	}
 	scan.next = now.Add(scanInterval)
+
 	view := complete(st.sender.options.View())
 	defer view.Close()
 	if scan.lastJob.Before(now) {
 		clear(scan.nextJob)
 	}
+
 	for range scanStepSize {
 		if st.isFull(now) {
 			return
@@ -93,15 +95,24 @@ func (st *senderState) scanStep(now time.Time) {
 		}
 		break
 	}
+
 	if !scan.journalsDone {
 		return
 	}
+	st.scanZonesWithoutHistory(view, now)
+}
+
+// scanZonesWithoutHistory checks the next zones whose last change is unknown. It ends the scan after
+// the last zone.
+func (st *senderState) scanZonesWithoutHistory(view store.Reader, now time.Time) {
+	scan := st.scan
 	checked := 0
 	for zone := range view.ZonesAfter(scan.after) {
 		checked++
 		if checked > scanStepSize || st.isFull(now) {
 			return
 		}
+
 		scan.after = zone.Apex
 		if _, _, known := view.LastChange(zone); !known {
 			st.checkSecondaries(view, zone, scan.lowestIndex(), time.Time{}, now)
@@ -148,17 +159,21 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 	if !ok {
 		return
 	}
+
 	for _, to := range st.sender.targets(view, zone, soa) {
 		k := jobKey{zone.Apex.Lower(), to}
 		if index < scan.indexFor(to.Addr) || st.findJob(k) != nil {
 			continue
 		}
+
 		health := st.failing[to.Addr]
 		speculative := scan.Speculative && now.Sub(when) > maxNotifyTime // the secondary has refreshed the zone itself since
-		if !st.hasRoom(to.Addr) || (speculative && health != nil && health.nextAttempt.After(now)) {
+		blocked := health != nil && health.nextAttempt.After(now)
+		if !st.hasRoom(to.Addr) || (speculative && blocked) {
 			st.deferCheck(k, index)
 			continue
 		}
+
 		j := st.addJob(k, latest(now, scan.nextJob[to.Addr]))
 		j.behindSince = when
 		j.createdAt = now
@@ -169,11 +184,14 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 			j.behindSince = now
 		}
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
+
 		if index >= scan.Unsent || (scan.Speculative && now.Sub(when) < recentTime) {
-			j.pendingFrom, j.pendingTo = viewIndex(view), viewIndex(view)
+			j.pendingFrom = viewIndex(view)
+			j.pendingTo = viewIndex(view)
 		} else {
 			st.schedule(j, actionQuery, j.due)
 		}
+
 		scan.nextJob[to.Addr] = j.due.Add(st.interval(j.action.messageType()))
 		scan.lastJob = latest(scan.lastJob, scan.nextJob[to.Addr])
 	}

@@ -86,13 +86,16 @@ func (st *senderState) currentLag(now time.Time) *lag {
 
 // fetchLag fetches the lag from the leader in the background, and reports recent transfer requests.
 func (st *senderState) fetchLag(ctx context.Context, now time.Time) {
-	if st.leading || st.fetchingLag || st.sender.options.Leader == nil || now.Sub(st.lagFetchedAt) < requestersInterval {
+	followsLeader := !st.leading && st.sender.options.Leader != nil
+	if !followsLeader || st.fetchingLag || now.Sub(st.lagFetchedAt) < requestersInterval {
 		return
 	}
+
 	requesters := st.sender.takeRequesters()
 	if len(requesters) == 0 && now.Sub(st.lagFetchedAt) < lagInterval {
 		return
 	}
+
 	st.fetchingLag = true
 	st.lagFetchedAt = now
 	st.background.Go(func() {

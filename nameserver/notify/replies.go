@@ -92,10 +92,12 @@ func (st *senderState) markReachable(addr netip.AddrPort, now time.Time) {
 func (st *senderState) resumeJobs(addr netip.AddrPort, now time.Time) {
 	var jobs []*job
 	for j := range st.jobsAt(addr) {
-		if j.action != actionTimeout && !j.held && (j.due.After(now) || j.action == actionRepeat) {
+		isWaiting := j.due.After(now) || j.action == actionRepeat
+		if j.action != actionTimeout && !j.held && isWaiting {
 			jobs = append(jobs, j)
 		}
 	}
+
 	for _, j := range jobs {
 		next := j.action
 		if j.pendingFrom == 0 {
@@ -116,6 +118,7 @@ func (st *senderState) handleReply(r reply, now time.Time) {
 	if j == nil || a.isNotify != j.isNotify() {
 		return
 	}
+
 	if j.signed != nil {
 		if _, err := j.signed.Check(r.msg, now); err != nil {
 			j.badReply = err // anyone can spoof a UDP response; the valid one may still arrive
@@ -126,6 +129,7 @@ func (st *senderState) handleReply(r reply, now time.Time) {
 			return
 		}
 	}
+
 	j.badReply = nil
 	delete(st.pendingReplies, replyKey{r.from, a.id})
 	if a.rcode == 0 {
@@ -133,6 +137,7 @@ func (st *senderState) handleReply(r reply, now time.Time) {
 	} else {
 		st.markReachable(r.from, now)
 	}
+
 	if a.isNotify {
 		st.handleNotifyReply(j, a.rcode, now)
 		return

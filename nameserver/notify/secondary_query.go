@@ -39,6 +39,7 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	view := s.options.View()
 	zone, ok := view.FindZone(apex)
 	var targets []Target
@@ -47,6 +48,7 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 		targets = s.targets(view, zone, soa)
 	}
 	view.Close()
+
 	known := map[string]SecondaryStatus{}
 	list, err := queryLeader[[]SecondaryStatus](ctx, s, leaderQuery{Zone: apex.String()})
 	if err != nil {
@@ -55,15 +57,18 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 	for _, p := range list {
 		known[p.Secondary] = p
 	}
+
 	out := make([]SecondaryStatus, len(targets))
 	var running sync.WaitGroup
 	for i, t := range targets {
 		running.Go(func() { out[i] = s.queryStatus(ctx, zone, t, known[t.String()]) })
 	}
 	running.Wait()
-	if err == nil && slices.ContainsFunc(out, func(p SecondaryStatus) bool {
+
+	differsFromLeader := func(p SecondaryStatus) bool {
 		return p.Has != known[p.Secondary].Has && p.Cause != CauseNoResponse.String()
-	}) {
+	}
+	if err == nil && slices.ContainsFunc(out, differsFromLeader) {
 		// Makes the leader query them, too.
 		_, _ = queryLeader[[]SecondaryStatus](ctx, s, leaderQuery{Want: []wantedZone{{zone.Apex.String(), zone.Serial}}})
 	}
@@ -88,9 +93,12 @@ func (s *Sender) queryStatus(ctx context.Context, zone record.Zone, to Target, k
 	if p.Has {
 		return p
 	}
-	p.Cause, p.Why = status.cause.String(), s.describe(to, status, nil)
+
+	p.Cause = status.cause.String()
+	p.Why = s.describe(to, status, nil)
 	if status.cause == CauseNoResponse && known.Serial != nil {
-		p.Serial, p.Why = known.Serial, fmt.Sprintf("%s; it had serial %d", p.Why, *known.Serial)
+		p.Serial = known.Serial
+		p.Why = fmt.Sprintf("%s; it had serial %d", p.Why, *known.Serial)
 	}
 	if status.cause == CauseOldSerial && known.Why != "" && known.Cause == CauseOldSerial.String() {
 		p.Why = known.Why // includes the response to NOTIFYs
@@ -140,6 +148,7 @@ func (s *Sender) exchange(ctx context.Context, network string, zone record.Zone,
 	end := time.Now().Add(statusTimeout)
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
+
 	conn, err := outgoing.Sources(s.options.Sources).Dial(ctx, network, to.Addr, statusTimeout)
 	if err != nil {
 		return silent
@@ -148,9 +157,10 @@ func (s *Sender) exchange(ctx context.Context, network string, zone record.Zone,
 	if d, ok := ctx.Deadline(); ok {
 		_ = conn.SetDeadline(d)
 	}
+
 	id := uint16(rand.Uint32())
 	msg := soaQuery(id, zone.Apex)
-	signed := (*tsig.ResponseVerifier)(nil)
+	var signed *tsig.ResponseVerifier
 	if key != nil {
 		msg, signed = tsig.SignRequest(msg, key, time.Now())
 	}
@@ -160,6 +170,7 @@ func (s *Sender) exchange(ctx context.Context, network string, zone record.Zone,
 	if _, err := conn.Write(msg); err != nil {
 		return silent
 	}
+
 	buf := make([]byte, 4096)
 	for {
 		reply, err := readMessage(conn, network, buf)
@@ -171,6 +182,7 @@ func (s *Sender) exchange(ctx context.Context, network string, zone record.Zone,
 		if !ok || a.isNotify || a.id != id {
 			continue
 		}
+
 		if signed != nil {
 			if _, err := signed.Check(reply, time.Now()); err != nil {
 				silent.badReply = err // anyone can spoof a UDP response; the valid one may still arrive
@@ -243,17 +255,20 @@ func (s *Sender) awaitTargets(ctx context.Context, zones []record.ZoneSerial) (l
 	if len(zones) > 0 && q.Want == nil {
 		return nil, errZoneDeleted
 	}
+
 	begin := time.Now()
 	err = ErrNotLeading
 	for pause := minArrivalPoll; ; pause = min(2*pause, maxArrivalPoll) {
-		each, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout) // query at least once
+		// The leader is queried at least once, even if ctx has ended.
+		queryCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
 		q.Waited = time.Since(begin)
-		list, queryErr := queryLeader[[]SecondaryStatus](each, s, q)
+		list, queryErr := queryLeader[[]SecondaryStatus](queryCtx, s, q)
 		cancel()
 		if queryErr == nil {
 			lacking = list
 			err = nil
 		}
+
 		if err == nil && len(lacking) == 0 {
 			return nil, nil
 		}

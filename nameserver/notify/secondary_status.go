@@ -248,7 +248,10 @@ func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, n
 
 // canQueryEarly reports whether an SOA query may replace the next action of the job.
 func (j *job) canQueryEarly() bool {
-	return j.action == actionQuery || j.action == actionRepeat || (j.action == actionNotify && j.pendingFrom == 0)
+	if j.action == actionNotify {
+		return j.pendingFrom == 0
+	}
+	return j.action == actionQuery || j.action == actionRepeat
 }
 
 // isBehind reports whether the secondary is reported as behind.
@@ -316,6 +319,27 @@ func (s *Sender) Tally() LagSummary {
 	}
 }
 
+// zonesBehind collects the zones that one secondary lacks.
+type zonesBehind struct {
+	zones int
+	first []record.Name // sorted; at most maxLateZones
+	worst *job          // the one that has been behind for the longest time
+}
+
+func (b *zonesBehind) add(j *job) {
+	b.zones++
+	if j.behindSince.Before(b.worst.behindSince) {
+		b.worst = j
+	}
+
+	if at, _ := slices.BinarySearch(b.first, j.apex); at < maxLateZones {
+		b.first = slices.Insert(b.first, at, j.apex)
+		b.first = b.first[:min(len(b.first), maxLateZones)]
+	}
+}
+
+// summarizeLag returns the secondaries that lack the most zones, and counts the causes. Only the
+// leader has this information.
 func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 	t.until = now.Add(summaryAge)
 	if st.jobCount() > fewJobs {
@@ -324,48 +348,42 @@ func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 	if !st.leading {
 		return t
 	}
-	t.Causes, t.Unaudited = map[string]int{}, st.unaudited()
+
+	t.Causes = map[string]int{}
+	t.Unaudited = st.unaudited()
 	for _, text := range causeTexts {
 		t.Causes[text] = 0
 	}
-	type zonesBehind struct {
-		zones int
-		first []record.Name
-		worst *job
-	}
-	all := map[Target]*zonesBehind{}
+
+	bySecondary := map[Target]*zonesBehind{}
 	for j := range st.allJobs() {
 		if !j.isBehind(now) {
 			continue
 		}
 		t.Causes[j.status.cause.String()]++
-		l := all[j.to]
-		if l == nil {
-			l = &zonesBehind{worst: j}
-			all[j.to] = l
+
+		behind := bySecondary[j.to]
+		if behind == nil {
+			behind = &zonesBehind{worst: j}
+			bySecondary[j.to] = behind
 		}
-		l.zones++
-		if j.behindSince.Before(l.worst.behindSince) {
-			l.worst = j
-		}
-		if at, _ := slices.BinarySearch(l.first, j.apex); at < maxLateZones {
-			l.first = slices.Insert(l.first, at, j.apex)
-			l.first = l.first[:min(len(l.first), maxLateZones)]
-		}
+		behind.add(j)
 	}
-	for to, l := range all {
+
+	for to, behind := range bySecondary {
 		late := LaggingSecondary{
 			Secondary: to.String(),
-			Zones:     l.zones,
-			Since:     l.worst.behindSince.UTC(),
-			Why:       st.sender.describe(to, l.worst.status, l.worst),
+			Zones:     behind.zones,
+			Since:     behind.worst.behindSince.UTC(),
+			Why:       st.sender.describe(to, behind.worst.status, behind.worst),
 		}
 		_, late.More = st.deferred.ByAddress[to.Addr]
-		for _, apex := range l.first {
+		for _, apex := range behind.first {
 			late.First = append(late.First, apex.String())
 		}
 		t.Late = append(t.Late, late)
 	}
+
 	slices.SortFunc(t.Late, func(a, b LaggingSecondary) int {
 		return cmp.Or(cmp.Compare(b.Zones, a.Zones), cmp.Compare(a.Secondary, b.Secondary))
 	})

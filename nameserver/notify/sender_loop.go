@@ -206,48 +206,75 @@ func (st *senderState) idleTime() time.Duration {
 // poll records new changes, detects changes of the leadership, and discards old entries.
 func (st *senderState) poll(now time.Time) {
 	st.takeChanges(now)
+	st.followLeadership(now)
+	st.resumeDeferred(now)
+	if now.Sub(st.polledAt) < pollInterval {
+		return
+	}
+
+	maps.DeleteFunc(st.recentChanges, func(_ record.Name, at recentChange) bool { return now.Sub(at.time) > recentTime })
+	st.dropIdleAddresses()
+
+	view := st.sender.options.View()
+	defer view.Close()
+
+	// Changes are reported slightly later than a view shows them.
+	index := viewIndex(view)
+	st.recordedIndex = min(st.lastIndex, index)
+	st.lastIndex = index
+	st.polledAt = now
+}
+
+// followLeadership takes over the NOTIFYs when this node is elected, and drops them when it steps down.
+func (st *senderState) followLeadership(now time.Time) {
 	leading := st.sender.options.Leading()
 	if leading != st.leading {
 		st.sender.mu.Lock()
 		st.sender.leading = leading
 		st.sender.mu.Unlock()
 	}
+
 	if !leading {
 		st.electedAt = time.Time{}
-	} else if st.electedAt.IsZero() {
-		st.electedAt = now
-	}
-	switch {
-	case leading && !st.leading && now.Sub(st.electedAt) < lagInterval && st.previousLag != nil && !st.hasApplied(st.previousLag.Unsent):
-		// This node is about to apply changes that the previous leader has already notified.
-	case leading && !st.leading:
-		st.leading = true
-		st.takeOver(now)
-	case !leading && st.leading:
-		st.previousLag = st.currentLag(now)
-		st.leading = false
-		clear(st.jobs)
-		clear(st.pendingReplies)
-		clear(st.failing)
-		clear(st.addresses)
-		st.timers = due.Queue[*job]{}
-		st.lanes = [messageTypes]lane{}
-		st.held = nil
-		st.confirmed = confirmations{}
-		st.deferred = lag{All: noIndex}
-		st.scan = nil
-		st.watcher = targetWatcher{}
-	}
-	st.resumeDeferred(now)
-	if now.Sub(st.polledAt) < pollInterval {
+		if st.leading {
+			st.stepDown(now)
+		}
 		return
 	}
-	maps.DeleteFunc(st.recentChanges, func(_ record.Name, at recentChange) bool { return now.Sub(at.time) > recentTime })
-	st.dropIdleAddresses()
-	view := st.sender.options.View()
-	defer view.Close()
-	// Changes are reported slightly later than a view shows them.
-	st.recordedIndex, st.lastIndex, st.polledAt = min(st.lastIndex, viewIndex(view)), viewIndex(view), now
+
+	if st.electedAt.IsZero() {
+		st.electedAt = now
+	}
+	if st.leading {
+		return
+	}
+
+	// Wait while this node is about to apply changes that the previous leader has already notified.
+	isRecentlyElected := now.Sub(st.electedAt) < lagInterval
+	if isRecentlyElected && st.previousLag != nil && !st.hasApplied(st.previousLag.Unsent) {
+		return
+	}
+
+	st.leading = true
+	st.takeOver(now)
+}
+
+// stepDown discards the state of a leader, and keeps only the lag.
+func (st *senderState) stepDown(now time.Time) {
+	st.previousLag = st.currentLag(now)
+	st.leading = false
+
+	clear(st.jobs)
+	clear(st.pendingReplies)
+	clear(st.failing)
+	clear(st.addresses)
+	st.timers = due.Queue[*job]{}
+	st.lanes = [messageTypes]lane{}
+	st.held = nil
+	st.confirmed = confirmations{}
+	st.deferred = lag{All: noIndex}
+	st.scan = nil
+	st.watcher = targetWatcher{}
 }
 
 // hasApplied reports whether this node has applied all log entries before an index.
@@ -324,12 +351,15 @@ func (st *senderState) scheduleZones(zones iter.Seq[record.Name], now time.Time)
 func (st *senderState) checkServed(ctx context.Context) {
 	now := time.Now()
 	pause := time.NewTimer(st.servedCheckedAt.Add(servedCheckInterval).Sub(now))
-	st.checkingServed, st.servedCheckedAt = true, latest(now, st.servedCheckedAt.Add(servedCheckInterval))
+	st.checkingServed = true
+	st.servedCheckedAt = latest(now, st.servedCheckedAt.Add(servedCheckInterval))
+
 	st.background.Go(func() {
 		select {
 		case <-ctx.Done():
 		case <-pause.C:
 		}
+
 		ctx, cancel := context.WithTimeout(ctx, maxServedWait)
 		defer cancel()
 		view := st.sender.options.View()

@@ -78,17 +78,20 @@ func parseTarget(word string) (t Target, err error) {
 		port = strconv.Itoa(int(at.Port()))
 		hasPort = true
 	}
+
 	addr, err := netip.ParseAddr(host)
 	number := uint64(dnsPort)
 	if err == nil && hasPort {
 		number, err = strconv.ParseUint(port, 10, 16)
 	}
-	if err != nil || number == 0 || addr.IsUnspecified() || addr.IsMulticast() {
+	isUsable := number != 0 && !addr.IsUnspecified() && !addr.IsMulticast()
+	if err != nil || !isUsable {
 		return t,
 			fmt.Errorf("invalid target %q: expected ADDR[@PORT][%%KEY], for example 192.0.2.53@5353%%xfr-key, only:192.0.2.53, or off",
 				word)
 	}
 	t.Addr = netip.AddrPortFrom(addr.Unmap(), uint16(number))
+
 	if signed {
 		if t.Key, err = record.ParseName(key); err != nil {
 			return t, fmt.Errorf("invalid key of target %q: %w", word, err)
@@ -218,11 +221,13 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte) []Target {
 	if setting.Off || setting.Only {
 		return out
 	}
+
 	primary, _, err := record.NameFromWire(soa)
 	ns := view.Get(zone.ID, zone.Apex.Key(), record.TypeNS)
 	if ns == nil || err != nil {
 		return out
 	}
+
 	it := ns.Data()
 	for it.Next() {
 		name, _, err := record.NameFromWire(it.RData())
@@ -234,6 +239,7 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte) []Target {
 		if !ok {
 			continue // its addresses are not in a zone of this cluster
 		}
+
 		for _, to := range s.usableAddresses(view, ref.ID, key) {
 			if len(out) < MaxTargets && !slices.ContainsFunc(out, func(t Target) bool { return t.Addr == to }) {
 				out = append(out, Target{Addr: to})
@@ -250,7 +256,9 @@ func (s *Sender) usableAddresses(view View, zone uint32, key []byte) []netip.Add
 	v6 := addressesIn(view.Get(zone, key, record.TypeAAAA))
 	if len(v4) > 0 && len(v6) > 0 {
 		isCovered := func(a netip.AddrPort) bool { return s.isOwn(a) || (!s.isExcluded(a) && s.routes.to(a).err == nil) }
-		switch has4, has6 := slices.ContainsFunc(v4, isCovered), slices.ContainsFunc(v6, isCovered); {
+		has4 := slices.ContainsFunc(v4, isCovered)
+		has6 := slices.ContainsFunc(v6, isCovered)
+		switch {
 		case has4 && !has6:
 			v6 = nil
 		case has6 && !has4:
@@ -280,8 +288,13 @@ func (s *Sender) isOwn(a netip.AddrPort) bool {
 // isExcluded reports whether an address from an NS record gets no NOTIFYs: those of the cluster's
 // nodes, and those that cannot belong to a name server.
 func (s *Sender) isExcluded(a netip.AddrPort) bool {
-	return s.isOwn(a) || (!a.Addr().IsGlobalUnicast() && !a.Addr().IsLoopback()) ||
-		slices.ContainsFunc(documentationPrefixes, func(p netip.Prefix) bool { return p.Contains(a.Addr()) })
+	if s.isOwn(a) {
+		return true
+	}
+
+	addr := a.Addr()
+	isUnicast := addr.IsGlobalUnicast() || addr.IsLoopback()
+	return !isUnicast || slices.ContainsFunc(documentationPrefixes, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
 // documentationPrefixes are reserved for examples (RFC 5737, RFC 3849, RFC 9637), so that example
