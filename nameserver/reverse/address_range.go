@@ -41,27 +41,34 @@ func firstLabel(name record.Name) string { return string(name[1 : 1+name[0]]) }
 
 // prefixOf returns the network of a name in lower case (RFC 1035 section 3.5, RFC 3596 section 2.5).
 func prefixOf(name record.Name) (netip.Prefix, bool) {
-	size, base, step := 4, 10, 8 // step is the number of bits per label
+	addrBytes := 4
+	base := 10
+	labelBits := 8
 	if name.In(record.ReverseIPv6) {
-		size = 16
+		addrBytes = 16
 		base = 16
-		step = 4
+		labelBits = 4
 	} else if !name.In(record.ReverseIPv4) {
 		return netip.Prefix{}, false
 	}
-	bits := (name.Labels() - record.ReverseIPv4.Labels()) * step
-	if bits > 8*size {
+
+	// Both in-addr.arpa and ip6.arpa have two labels.
+	bits := (name.Labels() - record.ReverseIPv4.Labels()) * labelBits
+	if bits > 8*addrBytes {
 		return netip.Prefix{}, false
 	}
+
+	// The first label contains the last bits of the prefix.
 	var raw [16]byte
-	for bit := bits - step; bit >= 0; bit, name = bit-step, name.Parent() {
-		value, ok := parseNumber(firstLabel(name), base, step)
+	for bit := bits - labelBits; bit >= 0; bit, name = bit-labelBits, name.Parent() {
+		value, ok := parseNumber(firstLabel(name), base, labelBits)
 		if !ok {
 			return netip.Prefix{}, false
 		}
-		raw[bit/8] |= value << (8 - step - bit%8)
+		raw[bit/8] |= value << (8 - labelBits - bit%8)
 	}
-	addr, _ := netip.AddrFromSlice(raw[:size])
+
+	addr, _ := netip.AddrFromSlice(raw[:addrBytes])
 	return netip.PrefixFrom(addr, bits), true
 }
 
@@ -83,8 +90,10 @@ func parseClassless(label string) (first, last byte, ok bool) {
 	if !firstOK || !secondOK {
 		return 0, 0, false
 	}
+
 	isRange := label[at] == '-' && first <= second
-	if second >= 25 && second <= 32 && (!isRange || second <= 30) {
+	isLength := second >= 25 && second <= 32
+	if isLength && (!isRange || second <= 30) {
 		if hosts := byte(1)<<(32-second) - 1; first&hosts == 0 {
 			return first, first | hosts, true
 		}
@@ -93,7 +102,15 @@ func parseClassless(label string) (first, last byte, ok bool) {
 }
 
 func (r *addressRange) contains(addr netip.Addr) bool {
-	return r.prefix.Contains(addr) && (!r.classless || (addr.As4()[3] >= r.first && addr.As4()[3] <= r.last))
+	if !r.prefix.Contains(addr) {
+		return false
+	}
+	if !r.classless {
+		return true
+	}
+
+	lastByte := addr.As4()[3]
+	return lastByte >= r.first && lastByte <= r.last
 }
 
 // nameOf returns the name of the PTR record of an address in the range.

@@ -23,6 +23,7 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 	if !exists || t.zones.byApex[z.apex] != z || v.ZoneSetting(z.apex, record.ZoneSecondary) != nil {
 		return edit{}, false
 	}
+
 	name := z.nameOf(addr)
 	key := name.Key()
 	current := v.Get(stored.ID, key, record.TypePTR)
@@ -33,28 +34,27 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 			return current == nil || !record.HasRData(record.TypePTR, current.RRset(name, record.TypePTR).Data, d)
 		})
 	}
-	isManual := (current != nil && current.Count() > len(own)) ||
-		v.Get(stored.ID, key, record.TypeCNAME) != nil || len(disabled) > 0
+
+	hasOtherRecords := current != nil && current.Count() > len(own)
+	isManual := hasOtherRecords || v.Get(stored.ID, key, record.TypeCNAME) != nil || len(disabled) > 0
 	var target record.Name
 	var ttl uint32
 	if !isManual && isAuthoritative(v, stored, key) {
 		target, ttl = t.chooseHost(z, addr, own)
 	}
-	op := record.Op{Zone: z.apex, Owner: name, Type: record.TypePTR, TTL: ttl, Data: [][]byte{[]byte(target)}}
+
 	switch {
 	case target == "" && len(own) == 0:
 		return edit{}, false
 	case target == "":
-		op.Kind = record.OpRemove
-		op.Data = own
+		return edit{addr, record.RemoveOp(z.apex, name, record.TypePTR, own...)}, true
 	case current == nil:
-		op.Kind = record.OpAdd
+		return edit{addr, record.AddOp(z.apex, name, record.TypePTR, ttl, []byte(target))}, true
 	case len(own) == 1 && target.Equal(record.Name(own[0])) && current.TTL() == ttl:
 		return edit{}, false
 	default:
-		op.Kind = record.OpReplaceRRset
+		return edit{addr, record.ReplaceOp(z.apex, name, record.TypePTR, ttl, []byte(target))}, true
 	}
-	return edit{addr, op}, true
 }
 
 // chooseHost returns the target and the TTL for the PTR record of an address. The target is empty

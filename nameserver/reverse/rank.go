@@ -29,12 +29,16 @@ func (t *tracker) rankOf(h host) rank {
 // precedes reports whether h is a better target than other. Within a rank, names below an apex come
 // before apexes, which usually share the address of a server, and then the canonical order decides.
 func (t *tracker) precedes(h, other host) bool {
-	if a, b := t.rankOf(h), t.rankOf(other); a != b {
-		return a > b
+	rank := t.rankOf(h)
+	otherRank := t.rankOf(other)
+	if rank != otherRank {
+		return rank > otherRank
 	}
+
 	if isApex := h.name == h.zone; isApex != (other.name == other.zone) {
 		return !isApex
 	}
+
 	var a, b [record.MaxKey]byte
 	return bytes.Compare(h.name.AppendKey(a[:0]), other.name.AppendKey(b[:0])) < 0
 }
@@ -45,8 +49,10 @@ func isHostName(name record.Name) bool {
 	for ; name != record.Root; name = name.Parent() {
 		label := name[1 : 1+name[0]]
 		for i, c := range []byte(label) {
+			isLetter := c >= 'a' && c <= 'z'
+			isDigit := c >= '0' && c <= '9'
 			isInnerHyphen := c == '-' && i > 0 && i < len(label)-1
-			if !isInnerHyphen && (c < 'a' || c > 'z') && (c < '0' || c > '9') {
+			if !isLetter && !isDigit && !isInnerHyphen {
 				return false
 			}
 		}

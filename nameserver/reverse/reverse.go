@@ -141,8 +141,39 @@ func (m *Maintainer) nextTasks(yield func(task) bool) {
 
 // update plans tasks until it has editsPerRound edits, and proposes these. It reports whether all
 // of them succeeded.
-func (m *Maintainer) update(term context.Context, tasks iter.Seq[task], now time.Time) (ok bool) {
-	var batches []*batch
+func (m *Maintainer) update(ctx context.Context, tasks iter.Seq[task], now time.Time) (ok bool) {
+	batches := m.planBatches(tasks)
+
+	var running sync.WaitGroup
+	for _, b := range batches {
+		running.Go(func() { // concurrent changes share log entries
+			for edits := range slices.Chunk(b.edits, editsPerChange) {
+				m.propose(ctx, b, edits)
+			}
+		})
+	}
+	running.Wait()
+
+	ok = true
+	for _, b := range batches {
+		if len(b.failed) > 0 {
+			b.zone.retry.add(b.failed, b.err, m.tracker.view.ZoneSetting(b.zone.apex, record.ZoneGuard), now)
+			m.failing[b.zone] = true
+			ok = false
+		}
+
+		for i := range b.applied {
+			b.zone.retry.resolve(b.applied[i].addr)
+			m.tracker.written = append(m.tracker.written, task{b.zone, b.applied[i].addr})
+		}
+		m.updates.Add(uint64(len(b.applied)))
+	}
+	return ok
+}
+
+// planBatches returns up to editsPerRound edits for tasks, grouped by zone and kind of op. A task
+// that needs no edit is no longer retried.
+func (m *Maintainer) planBatches(tasks iter.Seq[task]) (batches []*batch) {
 	planned := map[task]bool{}
 	for next := range tasks {
 		if planned[next] {
@@ -153,40 +184,20 @@ func (m *Maintainer) update(term context.Context, tasks iter.Seq[task], now time
 			next.zone.retry.resolve(next.addr)
 			continue
 		}
+
 		at := slices.IndexFunc(batches, func(b *batch) bool { return b.zone == next.zone && b.edits[0].op.Kind == e.op.Kind })
 		if at < 0 {
 			at = len(batches)
 			batches = append(batches, &batch{zone: next.zone})
 		}
 		batches[at].edits = append(batches[at].edits, e)
+
 		planned[next] = true
 		if len(planned) == editsPerRound {
 			break
 		}
 	}
-	var running sync.WaitGroup
-	for _, b := range batches {
-		running.Go(func() { // concurrent changes share log entries
-			for edits := range slices.Chunk(b.edits, editsPerChange) {
-				m.propose(term, b, edits)
-			}
-		})
-	}
-	running.Wait()
-	ok = true
-	for _, b := range batches {
-		if len(b.failed) > 0 {
-			b.zone.retry.add(b.failed, b.err, m.tracker.view.ZoneSetting(b.zone.apex, record.ZoneGuard), now)
-			m.failing[b.zone] = true
-			ok = false
-		}
-		for i := range b.applied {
-			b.zone.retry.resolve(b.applied[i].addr)
-			m.tracker.written = append(m.tracker.written, task{b.zone, b.applied[i].addr})
-		}
-		m.updates.Add(uint64(len(b.applied)))
-	}
-	return ok
+	return batches
 }
 
 // retry tries the failed edits of zones again whose delay has passed.

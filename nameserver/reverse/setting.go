@@ -35,10 +35,10 @@ func CheckChange(view func() *store.View, c *record.Change) error {
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		isRelevant := op.Kind == record.OpZoneSetting && (op.Type == record.ZoneReverse || op.Type == record.ZoneSecondary)
-		if !isRelevant || len(op.Data) == 0 || !op.Owner.Valid() {
+		if !isRelevant || op.DeletesSetting() || !op.Owner.Valid() {
 			continue
 		}
-		if op.Type == record.ZoneReverse && string(op.Data[0]) == Exclude {
+		if op.Type == record.ZoneReverse && string(op.SettingValue()) == Exclude {
 			if op.Owner.IsReverse() {
 				return fmt.Errorf("cannot set reverse=exclude: %s is a reverse zone; set it on a forward zone, or use reverse=off",
 					op.Owner)
@@ -77,7 +77,7 @@ func hasSettingAfter(view func() *store.View, c *record.Change, apex record.Name
 		case op.Kind == record.OpZoneDelete:
 			has = false
 		case op.Kind == record.OpZoneSetting && op.Type == n:
-			has = len(op.Data) > 0
+			has = !op.DeletesSetting()
 		}
 	}
 	return has

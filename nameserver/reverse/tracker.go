@@ -42,10 +42,12 @@ type tracker struct {
 // advance moves to a later view, which must be resident. guards are its access rules for queries.
 func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	before := t.view
-	backlog := len(t.tasks)
+	backlog := len(t.tasks) // the tasks from earlier views, which keep their order
+
 	settingsChanged := !t.started || v.Reverses() != t.version
 	if settingsChanged {
-		t.started, t.version = true, v.Reverses()
+		t.started = true
+		t.version = v.Reverses()
 		t.zones = readZones(v, t.zones)
 	}
 	if len(t.zones.byApex) == 0 {
@@ -55,11 +57,13 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	if v == before {
 		return
 	}
+
 	checkAll := settingsChanged || guards != t.guards || v.Catalogs() != before.Catalogs()
 	t.view = v
 	t.guards = guards
 	t.tasks = append(t.tasks, t.written...)
 	t.written = nil
+
 	whole := map[*zone]bool{} // zones to check completely
 	if settingsChanged {      // other addresses or MX records may count now
 		t.rebuildIndex()
@@ -73,6 +77,7 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 		t.tasks = nil
 		backlog = 0
 	}
+
 	t.queueZones(whole)
 	slices.SortFunc(t.tasks[backlog:], func(a, b task) int { // the lowest address is taken first
 		return cmp.Or(cmp.Compare(b.zone.apex, a.zone.apex), b.addr.Compare(a.addr))
@@ -100,6 +105,7 @@ func (t *tracker) compare(before *store.View, whole map[*zone]bool) {
 		if !exists {
 			z.ID = 0
 		}
+
 		if !apex.IsReverse() {
 			t.compareForward(before, apex, old.ID, z.ID)
 			if exists != existed {
@@ -107,6 +113,7 @@ func (t *tracker) compare(before *store.View, whole map[*zone]bool) {
 			}
 			return
 		}
+
 		for parent := range t.zones.enclosing(apex) {
 			if exists != existed {
 				whole[parent] = true
@@ -116,6 +123,7 @@ func (t *tracker) compare(before *store.View, whole map[*zone]bool) {
 			whole[managed] = true
 		}
 	})
+
 	for key := range t.view.ChangedAnnotations(before, record.TypePTR) {
 		name := nameOfKey(key)
 		for z := range t.zones.enclosing(name) {

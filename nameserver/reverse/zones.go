@@ -31,11 +31,13 @@ func readZones(v *store.View, previous zoneSet) zoneSet {
 		if !ok || string(value) != Auto {
 			continue
 		}
+
 		z := previous.byApex[r.apex]
 		if z == nil {
 			z = &zone{addressRange: r}
 		}
-		s.byApex[r.apex], s.byPrefix[r.prefix] = z, append(s.byPrefix[r.prefix], z)
+		s.byApex[r.apex] = z
+		s.byPrefix[r.prefix] = append(s.byPrefix[r.prefix], z)
 		if !slices.Contains(s.lengths, r.prefix.Bits()) {
 			s.lengths = append(s.lengths, r.prefix.Bits())
 		}
