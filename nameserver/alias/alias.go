@@ -245,24 +245,28 @@ func (f *Follower) updateAll(term context.Context, now time.Time, view View) (ch
 			changes = append(changes, change)
 		}
 	}
+
 	for _, a := range aliases(view) {
 		allClients := record.Audience{View: a.View}
 		found := f.resolveLocal(view, a.Target, allClients)
-		restricted := 0
-		for _, zone := range a.Zones {
-			if found.deniedZone == "" {
-				break
-			}
-			own := record.Audience{View: a.View, Zone: zone}
-			if result := f.resolveLocal(view, a.Target, own); result.deniedZone == "" {
-				propose(a.Target, own, result)
-				restricted++
+
+		// A target in a restricted zone may still be visible to the clients of the ALIAS record's zone.
+		zonesWithAccess := 0
+		if found.deniedZone != "" {
+			for _, zone := range a.Zones {
+				zoneClients := record.Audience{View: a.View, Zone: zone}
+				if result := f.resolveLocal(view, a.Target, zoneClients); result.deniedZone == "" {
+					propose(a.Target, zoneClients, result)
+					zonesWithAccess++
+				}
 			}
 		}
-		if found.deniedZone == "" || restricted < len(a.Zones) {
+
+		if found.deniedZone == "" || zonesWithAccess < len(a.Zones) {
 			propose(a.Target, allClients, found)
 		}
 	}
+
 	// Addresses for the clients of a restricted zone take precedence over those for all clients, so
 	// they are deleted as soon as they are unused. A new leader does not know the targets of the
 	// previous one and always checks for unused addresses.
@@ -289,6 +293,7 @@ func (f *Follower) updateTarget(
 		t = &target{name: name, audience: a, addressHistory: addressHistory{addresses: previous.Addresses}}
 		f.targets[subject] = t
 	}
+
 	t.hasNewResult = false
 	switch {
 	case l.deniedZone != "":
@@ -302,13 +307,19 @@ func (f *Follower) updateTarget(
 		t.querying = true
 		f.running.Go(func() { f.query(term, t, name, l.externalName) })
 	}
+
 	next := record.Observation{Since: now.Unix(), By: record.Author("alias: " + name.String()), Addresses: slices.Clone(t.addresses)}
 	if t.denied {
 		next.State = record.Down
 	}
-	if (len(t.addresses) == 0 && !t.denied) || (slices.Equal(t.addresses, previous.Addresses) && next.State == previous.State) {
+	hasNoResult := len(t.addresses) == 0 && !t.denied
+	if hasNoResult {
 		return c, false
 	}
+	if slices.Equal(t.addresses, previous.Addresses) && next.State == previous.State {
+		return c, false
+	}
+
 	before := &previous
 	if !known {
 		before = nil

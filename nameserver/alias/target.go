@@ -104,70 +104,98 @@ func (f *Follower) resolveLocal(view View, name record.Name, a record.Audience) 
 	return l
 }
 
+// addressReplies is the combined result of the queries for all address types of a name.
+type addressReplies struct {
+	addresses   []netip.Addr
+	ttl         uint32      // the lowest of all answers, in seconds; at most maxQueryInterval
+	deniedZone  record.Name // the first result of deniedZoneIn, or ""
+	failedTypes []record.Type
+	err         error // of the last query that failed
+}
+
+// queryAddresses queries the resolvers for each address type of externalName.
+func (f *Follower) queryAddresses(ctx context.Context, t *target, externalName record.Name) addressReplies {
+	servers := f.options.Resolvers()
+	replies := addressReplies{ttl: uint32(maxQueryInterval / time.Second)}
+
+	for _, kind := range addressTypes {
+		reply, err := servers.Ask(ctx, externalName.String(), uint16(kind))
+		if err != nil {
+			replies.err = fmt.Errorf("%v %v: %w", externalName, kind, err)
+			replies.failedTypes = append(replies.failedTypes, kind)
+			continue
+		}
+
+		replies.addresses = append(replies.addresses, resolver.Addresses(reply)...)
+		replies.deniedZone = cmp.Or(replies.deniedZone, f.deniedZoneIn(resolver.Owners(reply), t.audience))
+		for _, rr := range reply.Answer {
+			replies.ttl = min(replies.ttl, rr.Header().Ttl)
+		}
+	}
+	return replies
+}
+
+// failedForTypeOf reports whether the query for the type of an address has failed.
+func (r *addressReplies) failedForTypeOf(addr netip.Addr) bool {
+	if addr.Is4() {
+		return slices.Contains(r.failedTypes, record.TypeA)
+	}
+	return addr.Is6() && slices.Contains(r.failedTypes, record.TypeAAAA)
+}
+
 // query queries resolvers for the addresses of a target. If the query for one type fails, the
 // addresses of that type are kept.
-func (f *Follower) query(term context.Context, t *target, name, externalName record.Name) {
+func (f *Follower) query(ctx context.Context, t *target, name, externalName record.Name) {
 	select {
 	case f.querySlots <- struct{}{}:
 		defer func() { <-f.querySlots }()
-	case <-term.Done():
+	case <-ctx.Done():
 		return
 	}
-	var found []netip.Addr
-	var failed error
-	var failedTypes []record.Type
-	deniedZone := record.Name("")
-	servers := f.options.Resolvers()
-	ttl := uint32(maxQueryInterval / time.Second)
-	for _, kind := range addressTypes {
-		reply, err := servers.Ask(term, externalName.String(), uint16(kind))
-		if err != nil {
-			failed = fmt.Errorf("%v %v: %w", externalName, kind, err)
-			failedTypes = append(failedTypes, kind)
-			continue
-		}
-		found, deniedZone = append(found, resolver.Addresses(reply)...),
-			cmp.Or(deniedZone, f.deniedZoneIn(resolver.Owners(reply), t.audience))
-		for _, rr := range reply.Answer {
-			ttl = min(ttl, rr.Header().Ttl)
-		}
-	}
-	if term.Err() != nil {
+
+	replies := f.queryAddresses(ctx, t, externalName)
+	if ctx.Err() != nil {
 		return
 	}
+
 	now := time.Now()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	t.querying = false
 	t.hasNewResult = true
 	if t.externalName != externalName {
 		return // zones of this cluster have changed in the meantime
 	}
+
 	wait := minQueryInterval
-	if deniedZone != "" {
-		t.revoke(now, deniedZone)
+	if replies.deniedZone != "" {
+		t.revoke(now, replies.deniedZone)
 		t.nextQuery = now.Add(wait)
 		return
 	}
 	t.denied = false
-	if len(found) > 0 {
+
+	var err error
+	if found := replies.addresses; len(found) > 0 {
 		for _, a := range t.addresses {
-			if (a.Is4() && slices.Contains(failedTypes, record.TypeA)) || (a.Is6() && slices.Contains(failedTypes, record.TypeAAAA)) {
+			if replies.failedForTypeOf(a) {
 				found = append(found, a)
 			}
 		}
 		t.update(now, found[:min(len(found), record.MaxObserved)])
-		failed = nil
-		if len(failedTypes) == 0 {
-			wait = max(wait, time.Duration(ttl)*time.Second)
+
+		if len(replies.failedTypes) == 0 {
+			wait = max(wait, time.Duration(replies.ttl)*time.Second)
 		}
-	} else if failed == nil {
-		failed = ErrNoAddress
+	} else {
+		err = cmp.Or(replies.err, ErrNoAddress)
 	}
-	if failed != nil && t.err == nil {
+
+	if err != nil && t.err == nil {
 		f.options.Log.Warn("failed to resolve an ALIAS target; its names keep their addresses",
-			slog.String("target", name.String()), slog.Any("err", failed))
+			slog.String("target", name.String()), slog.Any("err", err))
 	}
-	t.setError(now, failed)
+	t.setError(now, err)
 	t.nextQuery = now.Add(wait)
 }
