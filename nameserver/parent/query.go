@@ -43,11 +43,13 @@ func parseDS(reply *dns.Msg, zone record.Name) (ds [][]byte, ttl uint32, err err
 	case !reply.Authoritative:
 		return nil, 0, errors.New("the server does not have the parent zone")
 	}
+
 	for _, rr := range reply.Answer {
 		d, ok := rr.(*dns.DS)
 		if !ok || dns.CanonicalName(d.Hdr.Name) != dns.CanonicalName(zone.String()) {
 			continue
 		}
+
 		digest, err := hex.DecodeString(d.Digest)
 		if err != nil {
 			return nil, 0, fmt.Errorf("invalid DS record: %w", err)
@@ -55,11 +57,13 @@ func parseDS(reply *dns.Msg, zone record.Name) (ds [][]byte, ttl uint32, err err
 		ttl = max(ttl, d.Hdr.Ttl)
 		ds = append(ds, append([]byte{byte(d.KeyTag >> 8), byte(d.KeyTag), d.Algorithm, d.DigestType}, digest...))
 	}
+
 	if len(ds) > 0 {
 		slices.SortFunc(ds, slices.Compare[[]byte])
 		return ds, ttl, nil
 	}
-	for _, rr := range reply.Ns { // RFC 2308 section 5
+	// Without DS records, the SOA record determines for how long that is cached (RFC 2308 section 5).
+	for _, rr := range reply.Ns {
 		if soa, ok := rr.(*dns.SOA); ok {
 			if dns.CanonicalName(soa.Hdr.Name) == dns.CanonicalName(zone.String()) {
 				return nil, 0, errors.New("the server has only the zone itself, not the parent zone")
