@@ -34,24 +34,30 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 	if operator.WarningsOf(ctx) == nil {
 		return func([]record.Result) {}
 	}
+
 	rules := a.access
 	if to.isDryRun {
 		rules = access.NewCache(a.secret)
 	}
-	watched := make([]*advice.Change, len(changes))
+
+	watched := make([]*advice.Change, len(changes)) // nil for a change that needs no advice
 	for i := range changes {
-		if advice.Concerns(&changes[i]) {
-			view := to.view()
-			watched[i] = advice.Before(view, rules, &changes[i])
-			watched[i].Proxies = a.proxiesIn(view)
-			view.Close()
+		if !advice.Concerns(&changes[i]) {
+			continue
 		}
+
+		view := to.view()
+		watched[i] = advice.Before(view, rules, &changes[i])
+		watched[i].Proxies = a.proxiesIn(view)
+		view.Close()
 	}
+
 	return func(results []record.Result) {
 		for i := range results {
 			if watched[i] == nil {
 				continue
 			}
+
 			state := a.adviceState(to.view())
 			state.Access = rules
 			watched[i].Warn(ctx, state, results[i].Status)

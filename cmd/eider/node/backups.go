@@ -112,29 +112,27 @@ type backupSchedule struct {
 }
 
 // replan makes the schedule determine the time of the next backup again. It does not block.
-func (b *backupSchedule) replan() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
+func (b *backupSchedule) replan() { signalOnce(b.wake) }
 
 // scheduleBackups replaces the current backup schedule.
 func (bw *backupWriter) scheduleBackups(to config.Backup) {
-	before := bw.schedule.Load()
-	if before != nil {
-		before.cancel()
-	} else if to.Dir == "" {
+	previous := bw.schedule.Load()
+	if previous == nil && to.Dir == "" {
 		return
 	}
+	if previous != nil {
+		previous.cancel()
+	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &backupSchedule{writer: bw, config: to, stopped: make(chan struct{}), wake: make(chan struct{}, 1), cancel: cancel}
 	b.pruning = bw.settings.Jobs.Add("deleting old backups")
-	if before != nil {
-		b.failed = before.failures()
+	if previous != nil {
+		b.failed = previous.failures()
 	}
+
 	bw.schedule.Store(b)
-	go b.run(ctx, before)
+	go b.run(ctx, previous)
 }
 
 func (b *backupSchedule) failures() uint64 { return b.failed + b.job.FailureCount() }
@@ -193,22 +191,24 @@ func (b *backupSchedule) names() ([]string, error) {
 }
 
 // run creates a backup whenever the latest one is older than the interval, also after a restart.
-func (b *backupSchedule) run(ctx context.Context, before *backupSchedule) {
+func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 	c := b.config
 	defer close(b.stopped)
-	if before != nil {
-		defer func() { <-before.stopped }()
+	if previous != nil {
+		defer func() { <-previous.stopped }()
 	}
-	// The previous schedule may still write to this directory; do not wait for another one, which
-	// may hang.
-	if before != nil && before.config.Dir == c.Dir && c.Dir != "" {
+
+	// The previous schedule may still write to this directory. If it has another directory, which
+	// may hang, this one does not wait for it.
+	if previous != nil && previous.config.Dir == c.Dir && c.Dir != "" {
 		b.job.StepIO(0)
 		select {
-		case <-before.stopped:
+		case <-previous.stopped:
 		case <-ctx.Done():
 			return
 		}
 	}
+
 	for c.Dir != "" {
 		b.job.StepIO(0)
 		wait := b.untilNext(c.Every)
@@ -242,48 +242,61 @@ func (b *backupSchedule) untilNext(every time.Duration) time.Duration {
 	return min(time.Until(at.Add(every)), every)
 }
 
-// create writes a backup and deletes the oldest ones, so that keep remain. The file appears after
-// it is complete.
+// create writes a backup and deletes the oldest ones, so that keep remain. It reports whether the
+// backup was written.
 func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool {
 	if !b.writer.proposer.isServing() {
 		return false // no data yet
 	}
-	b.job.End() // a large store takes long to start
+
+	b.job.End() // a large store takes long to start, which must not count as a hang
 	if _, err := b.writer.proposer.wait(ctx); err != nil {
 		return false
 	}
+
 	b.job.StepIO(0)
 	start := time.Now()
 	path := filepath.Join(dir, b.prefix()+start.UTC().Format(backupTime)+backupSuffix)
-	err := b.writer.inspection.DataDir.Check() // dir may be within it
-	if err == nil {
-		err = os.MkdirAll(dir, 0o700)
-	}
-	if err == nil {
-		err = b.removeIncomplete(dir)
-	}
-	if err == nil {
-		keys := b.writer.store.KeyCount()
-		step := func() { b.job.StepIO(keys) } // the store is verified before the first write, and the file synced after the last
-		err = newfile.Replace(path, 0o600, func(w io.Writer) error {
-			step()
-			return b.writer.writeBackup(cancelableWriter{ctx, w, step})
-		})
-	}
+	err := b.writeFile(ctx, dir, path)
 	if err != nil && ctx.Err() != nil {
 		return false // the node is stopping; the next start creates the backup
 	}
+
 	b.job.Finish(err)
 	if err != nil {
 		b.writer.log.Error("backup failed", slog.String("file", path), slog.Any("err", err))
 		return false
 	}
+
 	b.lastBackup.Store(start.Unix())
 	b.writer.log.Info("backup created", slog.String("file", path), slog.Duration("took", time.Since(start)))
+
 	if err := b.prune(dir, keep); err != nil {
 		b.writer.log.Warn("failed to delete old backups", slog.Any("err", err))
 	}
 	return true
+}
+
+// writeFile writes a backup to path, which is in dir. The file appears after it is complete.
+func (b *backupSchedule) writeFile(ctx context.Context, dir, path string) error {
+	if err := b.writer.inspection.DataDir.Check(); err != nil { // dir may be within it
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	if err := b.removeIncomplete(dir); err != nil {
+		return err
+	}
+
+	// The limit of each step grows with the store, which is verified before the first write. The
+	// file is synced after the last one.
+	keyCount := b.writer.store.KeyCount()
+	step := func() { b.job.StepIO(keyCount) }
+	return newfile.Replace(path, 0o600, func(w io.Writer) error {
+		step()
+		return b.writer.writeBackup(cancelableWriter{ctx, w, step})
+	})
 }
 
 // removeIncomplete deletes partial backups left by a crash; each may be as large as the store.
@@ -293,12 +306,14 @@ func (b *backupSchedule) removeIncomplete(dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		name, ok := strings.CutPrefix(e.Name(), "."+b.prefix())
-		stamp, _, half := strings.Cut(name, backupSuffix+"-")
-		isTemporary := ok && half && e.Type().IsRegular()
+		// While it is written, a backup has the name ".<prefix><time>.backup-<anything>".
+		name, hasPrefix := strings.CutPrefix(e.Name(), "."+b.prefix())
+		stamp, _, hasTemporarySuffix := strings.Cut(name, backupSuffix+"-")
+		isTemporary := hasPrefix && hasTemporarySuffix && e.Type().IsRegular()
 		if _, err := time.Parse(backupTime, stamp); err != nil || !isTemporary {
 			continue
 		}
+
 		if err := os.Remove(filepath.Join(dir, e.Name())); err != nil {
 			return fmt.Errorf("remove incomplete backup %s: %w", e.Name(), err)
 		}

@@ -89,12 +89,17 @@ func (n *Node) metricsGuard() *metrics.Guard {
 	if n.settings.Config.HTTPAuth {
 		guard = &metrics.Guard{TLS: n.certs.keys.AdminServer(), Allow: n.admin.AuthorizeMetrics}
 	}
+
 	if n.certs.httpCert != nil {
 		if guard == nil {
 			guard = &metrics.Guard{TLS: &tls.Config{NextProtos: []string{"http/1.1"}}}
 		}
-		guard.TLS.MinVersion, guard.TLS.GetCertificate = tls.VersionTLS12, n.certs.httpCert.Get // for browsers and HTTP libraries
+
+		// For browsers and HTTP libraries.
+		guard.TLS.MinVersion = tls.VersionTLS12
+		guard.TLS.GetCertificate = n.certs.httpCert.Get
 	}
+
 	if guard != nil {
 		guard.TLS.NextProtos = append(guard.TLS.NextProtos, "http/1.0") // the handshake fails if a client offers only unknown protocols
 	}

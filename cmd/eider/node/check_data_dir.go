@@ -24,26 +24,32 @@ import (
 // whether the file is usable and what the next start would do. raftDir is the directory of the log;
 // if it is empty, the data directory determines it. Nothing is changed.
 func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
-	stored, found, err := checkStore(dir)
+	stored, storeFinding, err := checkStore(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
+
 	if raftDir == "" {
 		raftDir = datadir.LogDir(dir)
 	}
 	if err := checkIsDataDir(dir, raftDir); err != nil {
 		return nil, err
 	}
+
 	stored.MayLackChanges = !isFinalCheckpoint(dir)
-	verdict, rest, err := datadir.CheckDiskWith(dir, raftDir, stored)
+	storeVerdict, otherFindings, err := datadir.CheckDiskWith(dir, raftDir, stored)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	if !verdict.OK {
-		found = verdict
+
+	// checkStore has seen only the store. The verdict also takes the other files into account.
+	if !storeVerdict.OK {
+		storeFinding = storeVerdict
 	}
-	found.Then = cmp.Or(found.Then, verdict.Then)
-	return append(append([]datadir.Finding{found}, rest...), checkCleanStop(dir, raftDir)), nil
+	storeFinding.Then = cmp.Or(storeFinding.Then, storeVerdict.Then)
+
+	findings := append([]datadir.Finding{storeFinding}, otherFindings...)
+	return append(findings, checkCleanStop(dir, raftDir)), nil
 }
 
 // neutralFiles may exist in a data directory before the first start of a node, or after all other
@@ -79,7 +85,8 @@ func checkIsDataDir(dir, raftDir string) error {
 		dir)
 }
 
-// checkStore verifies the checkpoint.
+// checkStore verifies the checkpoint. It returns the facts for package datadir, and the finding for
+// the operator. Damage is one of the facts, not an error.
 func checkStore(dir string) (found datadir.StoreCheck, f datadir.Finding, err error) {
 	f.File = storeFile
 	facts, err := store.Inspect(filepath.Join(dir, storeFile))
@@ -101,7 +108,8 @@ func checkStore(dir string) (found datadir.StoreCheck, f datadir.Finding, err er
 		f.OK = true
 		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x",
 			facts.Index, facts.Term, operator.Count(facts.Zones, "zone"), operator.Count(facts.Entries, "entry"), facts.Sum)
-		found.Cluster, found.Checkpoint = facts.Cluster, datadir.Checkpoint{
+		found.Cluster = facts.Cluster
+		found.Checkpoint = datadir.Checkpoint{
 			Index: facts.Index, Applied: facts.Applied(), Term: facts.Term, Configuration: facts.Config, Sum: facts.Sum,
 		}
 	}
@@ -112,12 +120,12 @@ func checkStore(dir string) (found datadir.StoreCheck, f datadir.Finding, err er
 func checkCleanStop(dir, raftDir string) datadir.Finding {
 	f := datadir.Finding{File: cleanFile, OK: true}
 	b, err := os.ReadFile(filepath.Join(dir, cleanFile))
-	var then map[string]fileState
+	var atStop map[string]fileState
 	switch {
 	case err != nil:
 		f.Says = "missing: the node was killed, or never ran here"
 		f.Then = "the next start verifies all files first"
-	case json.Unmarshal(b, &then) != nil || !maps.EqualFunc(then, fileStates(dir, raftDir), fileState.matches):
+	case json.Unmarshal(b, &atStop) != nil || !maps.EqualFunc(atStop, fileStates(dir, raftDir), fileState.matches):
 		f.Says = "the files have changed since the node stopped"
 		f.Then = "the next start verifies all files first"
 	default:

@@ -47,13 +47,13 @@ func identityChecksum(path string) uint32 {
 
 // fileStates returns the states of the store, the log and the identity file.
 func fileStates(dir, raftDir string) map[string]fileState {
-	looks := map[string]fileState{}
+	states := map[string]fileState{}
 	for _, path := range append([]string{filepath.Join(dir, storeFile), filepath.Join(dir, "identity.json")}, raftlog.Files(raftDir)...) {
 		if info, err := os.Stat(path); err == nil {
-			looks[filepath.Base(path)] = fileState{info.Size(), info.ModTime().UTC(), identityChecksum(path)}
+			states[filepath.Base(path)] = fileState{info.Size(), info.ModTime().UTC(), identityChecksum(path)}
 		}
 	}
-	return looks
+	return states
 }
 
 // recordCleanStop calls writeCleanStop, unless the node has not inspected the files.
@@ -79,9 +79,9 @@ func writeCleanStop(dir, raftDir string) {
 
 // takeCleanStop reports whether the files are unchanged since a clean stop, and removes the record.
 func takeCleanStop(dir, raftDir string) bool {
-	then := readCleanStop(dir)
+	atStop := readCleanStop(dir)
 	isRemoved := os.Remove(filepath.Join(dir, cleanFile)) == nil
-	return isRemoved && then != nil && maps.EqualFunc(then, fileStates(dir, raftDir), fileState.matches)
+	return isRemoved && atStop != nil && maps.EqualFunc(atStop, fileStates(dir, raftDir), fileState.matches)
 }
 
 // isFinalCheckpoint reports whether the store is unchanged since a clean stop, and thus has all changes.
@@ -98,6 +98,8 @@ func readCleanStop(dir string) (states map[string]fileState) {
 	return states
 }
 
+// matches reports whether a file that had the state s is unchanged.
 func (s fileState) matches(now fileState) bool {
-	return (s.Checksum == 0 || s.Checksum == now.Checksum) && s.Size == now.Size && s.Modified.Equal(now.Modified)
+	checksumMatches := s.Checksum == 0 || s.Checksum == now.Checksum
+	return checksumMatches && s.Size == now.Size && s.Modified.Equal(now.Modified)
 }

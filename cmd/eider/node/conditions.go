@@ -56,40 +56,23 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 	job := cc.settings.Jobs.Add(conditionsJob)
 	job.StepIO(0)
 	defer job.End()
+
 	cc.probeDescriptors()
 	c := monitor.Conditions{
-		FullDisks: cc.fullDisks(), CertificateErrors: cc.certs.certificateErrors(), EmptyPrimaries: cc.workers.transfersIn.EmptyPrimaries(),
-		QueryPanics: cc.servers.dns.Stats().Panics, ExpiredZones: cc.workers.transfersIn.Stats().Expired,
-		LastValidExpires: cc.proposer.validator.Stats().Expires,
+		FullDisks:         cc.fullDisks(),
+		CertificateErrors: cc.certs.certificateErrors(),
+		EmptyPrimaries:    cc.workers.transfersIn.EmptyPrimaries(),
+		QueryPanics:       cc.servers.dns.Stats().Panics,
+		ExpiredZones:      cc.workers.transfersIn.Stats().Expired,
+		LastValidExpires:  cc.proposer.validator.Stats().Expires,
 	}
 	if stats, isEnabled := cc.taps.stats(); isEnabled {
 		c.DnstapDisconnected = !stats.Connected
 	}
-	if cc.certs.keys != nil {
-		c.Operators = map[string]time.Time{}
-		c.OperatorsDue = map[string]time.Time{}
-		for name, cert := range cc.certs.keys.Operators() {
-			if !cc.adviser.credentials.IsRevoked(tokens.CertificateOf(name, cert)) {
-				c.Operators[name], c.OperatorsDue[name] = cert.NotAfter, pki.RenewalDue(cert.NotBefore, cert.NotAfter)
-			}
-		}
-	}
-	if all, err := cc.adviser.credentials.List(); err == nil {
-		c.Tokens = monitor.ExpiringTokens(all, cc.clock.Time())
-	}
-	catalogs := cc.workers.catalogs.Stats()
-	pools := cc.workers.checks.Stats()
-	signing := cc.workers.signer.Stats()
-	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes
-	c.PoolsInLastGroup = pools.Pools["last"]
-	c.DisputedChecks = pools.Disputed
-	c.SignaturesExpire = signing.Overdue
-	c.WrongDS = signing.WrongDS
-	for reason, wait := range signing.Waits {
-		if reason != "caches" { // that wait ends automatically
-			c.RolloverWait = max(c.RolloverWait, wait.Seconds())
-		}
-	}
+
+	cc.addExpiringCredentials(&c)
+	cc.addWorkerConditions(&c)
+
 	c.UnmatchableRules, c.MoreUnmatchableRules = cc.adviser.unmatchableRules()
 	c.ProxyRules = cc.adviser.proxyRules()
 	cc.addKerberosConditions(&c)
@@ -98,9 +81,49 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 	if cc.isLeader() {
 		c.OverdueLeases = cc.workers.expirer.Stats().Overdue
 	}
+
+	// This must follow the counts above: it searches only for problems whose count is not zero.
 	cc.nameAffectedZones(&c)
 	c.Secondaries = cc.secondaryNotices()
 	return c
+}
+
+// addExpiringCredentials adds the expiration of the operators' certificates, and the expiring tokens.
+func (cc *conditionCollector) addExpiringCredentials(c *monitor.Conditions) {
+	if cc.certs.keys != nil {
+		c.Operators = map[string]time.Time{}
+		c.OperatorsDue = map[string]time.Time{}
+		for name, cert := range cc.certs.keys.Operators() {
+			if cc.adviser.credentials.IsRevoked(tokens.CertificateOf(name, cert)) {
+				continue
+			}
+			c.Operators[name] = cert.NotAfter
+			c.OperatorsDue[name] = pki.RenewalDue(cert.NotBefore, cert.NotAfter)
+		}
+	}
+
+	if all, err := cc.adviser.credentials.List(); err == nil {
+		c.Tokens = monitor.ExpiringTokens(all, cc.clock.Time())
+	}
+}
+
+// addWorkerConditions adds the problems of catalogs, pools and signed zones.
+func (cc *conditionCollector) addWorkerConditions(c *monitor.Conditions) {
+	catalogs := cc.workers.catalogs.Stats()
+	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes
+
+	pools := cc.workers.checks.Stats()
+	c.PoolsInLastGroup = pools.Pools["last"]
+	c.DisputedChecks = pools.Disputed
+
+	signing := cc.workers.signer.Stats()
+	c.SignaturesExpire = signing.Overdue
+	c.WrongDS = signing.WrongDS
+	for reason, wait := range signing.Waits {
+		if reason != "caches" { // that wait ends automatically
+			c.RolloverWait = max(c.RolloverWait, wait.Seconds())
+		}
+	}
 }
 
 // fullDisks returns the directories of the store and the log that lack space.
@@ -144,7 +167,11 @@ func (cc *conditionCollector) current() monitor.Conditions {
 	c, pending := cc.sampler.Sample()
 	c.Settings = cc.reloader.follower.report()
 	cc.addSecondaryWarnings(&c)
-	c.FailedJobs, c.DescriptorError = cc.settings.Jobs.Failures(), cc.descriptors.Failure()
+
+	c.FailedJobs = cc.settings.Jobs.Failures()
+	c.DescriptorError = cc.descriptors.Failure()
+
+	// pending is the time for which the collection has been running without a result.
 	if pending > 0 && c.FailedJobs[conditionsJob] == "" {
 		if c.FailedJobs == nil {
 			c.FailedJobs = map[string]string{}
@@ -152,6 +179,7 @@ func (cc *conditionCollector) current() monitor.Conditions {
 		c.Pending = pending < conditionsMaxWait
 		c.FailedJobs[conditionsJob] = "it has not finished in time, so other problems of this node may be missing"
 	}
+
 	if b := cc.backups.schedule.Load(); b != nil {
 		c.BackupError = b.job.Failure()
 	}

@@ -50,38 +50,39 @@ const (
 // could delay.
 const witnessGCPercent = 10
 
-// nextMinPercent returns the minimum percentage after a collection; after is the time since the
-// previous one.
-func nextMinPercent(least int, after time.Duration, forced bool) int {
+// nextMinPercent returns the minimum percentage after a collection.
+func nextMinPercent(minPercent int, sinceLastGC time.Duration, wasForced bool) int {
 	switch {
-	case forced, after > rareGC:
+	case wasForced, sinceLastGC > rareGC:
 		return minGCPercent
-	case after < veryFrequentGC:
-		return min(maxMinGCPercent, 2*least)
+	case sinceLastGC < veryFrequentGC:
+		return min(maxMinGCPercent, 2*minPercent)
 	}
-	return least
+	return minPercent
 }
 
-// nextHeadroom returns the headroom after a collection; after is the time since the previous one,
-// and active reports whether there are queries.
-func nextHeadroom(room uint64, after time.Duration, asked bool) uint64 {
+// nextHeadroom returns the headroom after a collection, in bytes.
+func nextHeadroom(headroom uint64, sinceLastGC time.Duration, hasQueries bool) uint64 {
 	switch {
-	case !asked, after > rareGC:
+	case !hasQueries, sinceLastGC > rareGC:
 		return gcHeadroom
-	case after < frequentGC:
-		return min(maxGCHeadroom, 2*room)
+	case sinceLastGC < frequentGC:
+		return min(maxGCHeadroom, 2*headroom)
 	}
-	return room
+	return headroom
 }
 
-// gcPercent returns the value of GOGC for a headroom and a live heap, both in bytes.
-func gcPercent(room, inUse uint64, least int) int {
-	most := maxGCPercent * room / gcHeadroom
-	if inUse+room > maxExtraHeap {
-		room = max(gcHeadroom, maxExtraHeap-min(maxExtraHeap, inUse))
+// gcPercent returns the value of GOGC for a headroom and a live heap, both in bytes. For example,
+// a headroom of 32 MiB yields 50 for a live heap of 64 MiB.
+func gcPercent(headroom, liveHeap uint64, minPercent int) int {
+	maxPercent := maxGCPercent * headroom / gcHeadroom
+	if liveHeap+headroom > maxExtraHeap {
+		headroom = max(gcHeadroom, maxExtraHeap-min(maxExtraHeap, liveHeap))
 	}
-	least = max(minGCPercent, min(least, int(maxBurstGarbage*100/max(inUse, 1))))
-	return max(least, int(min(most, room*100/max(inUse, 1))))
+
+	percentOfHeap := func(bytes uint64) uint64 { return bytes * 100 / max(liveHeap, 1) }
+	minPercent = max(minGCPercent, min(minPercent, int(percentOfHeap(maxBurstGarbage))))
+	return max(minPercent, int(min(maxPercent, percentOfHeap(headroom))))
 }
 
 // tuneGC adjusts GOGC after each collection, for the lifetime of the process, unless the
@@ -115,18 +116,23 @@ type gcTuner struct {
 // afterGC is called once after each collection.
 func (g *gcTuner) afterGC() {
 	metrics.Read(g.sample)
+	liveHeap := g.sample[0].Value.Uint64()
+	forcedCount := g.sample[1].Value.Uint64()
+
 	now := time.Now()
-	forced := g.sample[1].Value.Uint64()
-	after := now.Sub(g.lastGC)
-	g.headroom, g.minPercent = nextHeadroom(g.headroom, after, hasUDPQueries.Load()),
-		nextMinPercent(g.minPercent, after, forced != g.forced)
+	sinceLastGC := now.Sub(g.lastGC)
+	g.headroom = nextHeadroom(g.headroom, sinceLastGC, hasUDPQueries.Load())
+	g.minPercent = nextMinPercent(g.minPercent, sinceLastGC, forcedCount != g.forced)
 	g.lastGC = now
-	g.forced = forced
-	// SetGCPercent stops all threads for some microseconds, so small changes are skipped.
-	if p := gcPercent(g.headroom, g.sample[0].Value.Uint64(), g.minPercent); 8*abs(p-g.percent) > g.percent {
-		g.percent = p
-		debug.SetGCPercent(p)
+	g.forced = forcedCount
+
+	// SetGCPercent stops all threads for some microseconds, so changes up to an eighth are skipped.
+	percent := gcPercent(g.headroom, liveHeap, g.minPercent)
+	if 8*abs(percent-g.percent) > g.percent {
+		g.percent = percent
+		debug.SetGCPercent(percent)
 	}
+
 	g.observeNextGC()
 }
 

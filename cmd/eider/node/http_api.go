@@ -110,12 +110,13 @@ func (sr *statusReporter) powerDNSStats() map[string]uint64 {
 			out["servfail-packets"] += r.Count
 		}
 	}
-	out["udp-answers"], out["tcp-answers"] = out["udp-queries"], out["tcp-queries"]
-	sampled := uint64(0)
-	sum := uint64(0)
+	out["udp-answers"] = out["udp-queries"]
+	out["tcp-answers"] = out["tcp-queries"]
+
+	var sampled, sum uint64
 	for i, count := range st.Latency {
 		sampled += count
-		sum += count << i * 3 / 4 // middle of the interval from half of that value to the value
+		sum += count << i * 3 / 4 // bucket i ends at 2^i microseconds and starts at half of that; this is its middle
 	}
 	if sampled > 0 {
 		out["latency"] = sum / sampled

@@ -29,56 +29,80 @@ type localInput struct {
 // importZones loads the zone files of -z. It skips zones that exist or have existed. It waits for
 // the cluster without a time limit.
 func (l *localInput) importZones(ctx context.Context) error {
-	s := l.settings
-	if len(s.Zones) == 0 {
+	if len(l.settings.Zones) == 0 {
 		return nil
 	}
-	found, err := zoneload.FindSources(s.Zones)
-	if err = zoneload.WithoutExisting(err, l.hasZone); err != nil {
-		l.log.Error("zone files skipped", slog.Any("err", err))
-		if s.Strict {
-			return err
-		}
+
+	sources, err := l.findZoneFiles()
+	if err != nil {
+		return err
 	}
-	for _, left := range found.LeftOut {
-		l.log.Warn("skipped files in a directory that are not zone files", slog.String("what", left.String()))
-	}
-	sources := found.Sources
-	for i := range sources {
-		sources[i].IncludeDirs = s.Include
-	}
-	if s.Strict { // before the cluster is available: a node with an invalid file should not run until then
-		for _, src := range sources {
-			if err := zoneload.ReadSource(src, s.Lenient); err != nil {
+
+	// A node with an invalid file should exit at once, not after the cluster has become available.
+	if l.settings.Strict {
+		for _, source := range sources {
+			if err := zoneload.ReadSource(source, l.settings.Lenient); err != nil {
 				return err
 			}
 		}
 	}
-	var said time.Time
-	loader := zoneload.Loader{
-		Proposer: l.proposer, IfAbsent: true, Lenient: s.Lenient, Strict: s.Strict, Check: true,
-		Ready: l.waitReady, Known: l.hasZone,
-		Warn: func(w zonefile.Warning) { l.log.Warn("zone file", slog.String("what", w.String())) },
-		Progress: func(p zoneload.Progress) {
-			if time.Since(said) > progressInterval {
-				said = time.Now()
-				l.log.Info("zone loading", slog.String("file", p.Source.Path), slog.Int("records", p.Sent), slog.Int("of", p.Total))
-			}
-		},
-		Signing: func(how string) {
-			if time.Since(said) > progressInterval {
-				said = time.Now()
-				l.log.Info("zone loading", slog.String("signatures", how))
-			}
-		},
-	}
-	told := importLog{log: l.log}
-	err = loader.Load(cluster.AsStartupImport(ctx), sources, told.record)
-	told.finish()
+
+	loader := l.newLoader()
+	results := importLog{log: l.log}
+	err = loader.Load(cluster.AsStartupImport(ctx), sources, results.record)
+	results.finish()
 	if ctx.Err() != nil {
 		return nil
 	}
 	return err
+}
+
+// findZoneFiles returns the zone files of the settings, and logs those that it skips. It fails only
+// if Settings.Strict is set.
+func (l *localInput) findZoneFiles() ([]zoneload.Source, error) {
+	found, err := zoneload.FindSources(l.settings.Zones)
+	if err = zoneload.WithoutExisting(err, l.hasZone); err != nil {
+		l.log.Error("zone files skipped", slog.Any("err", err))
+		if l.settings.Strict {
+			return nil, err
+		}
+	}
+	for _, skipped := range found.LeftOut {
+		l.log.Warn("skipped files in a directory that are not zone files", slog.String("what", skipped.String()))
+	}
+
+	for i := range found.Sources {
+		found.Sources[i].IncludeDirs = l.settings.Include
+	}
+	return found.Sources, nil
+}
+
+// newLoader returns a loader that logs warnings, and its progress at most once per progressInterval.
+func (l *localInput) newLoader() zoneload.Loader {
+	var lastProgress time.Time
+	return zoneload.Loader{
+		Proposer: l.proposer,
+		IfAbsent: true,
+		Lenient:  l.settings.Lenient,
+		Strict:   l.settings.Strict,
+		Check:    true,
+		Ready:    l.waitReady,
+		Known:    l.hasZone,
+
+		Warn: func(w zonefile.Warning) { l.log.Warn("zone file", slog.String("what", w.String())) },
+		Progress: func(p zoneload.Progress) {
+			if time.Since(lastProgress) > progressInterval {
+				lastProgress = time.Now()
+				l.log.Info("zone loading", slog.String("file", p.Source.Path), slog.Int("records", p.Sent), slog.Int("of", p.Total))
+			}
+		},
+		Signing: func(progress string) {
+			if time.Since(lastProgress) > progressInterval {
+				lastProgress = time.Now()
+				l.log.Info("zone loading", slog.String("signatures", progress))
+			}
+		},
+	}
 }
 
 // maxLoggedZones is the number of loaded zones that are logged individually; the rest is only

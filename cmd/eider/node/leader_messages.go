@@ -29,30 +29,32 @@ type messageRouter struct {
 }
 
 // answerNode answers a request of another node.
-func (m *messageRouter) answerNode(question []byte) ([]byte, error) {
-	if len(question) > 0 && question[0] == secondariesRequest {
-		return m.workers.notifies.HandleLeaderQuery(question[1:])
+func (m *messageRouter) answerNode(request []byte) ([]byte, error) {
+	if len(request) == 0 {
+		return m.workers.checks.HandleRequest(request)
 	}
-	if len(question) > 0 && question[0] == worksRequest {
+
+	body := request[1:]
+	switch request[0] {
+	case secondariesRequest:
+		return m.workers.notifies.HandleLeaderQuery(body)
+	case worksRequest:
 		return m.answerWorks(), nil
+	case probeRequest:
+		return m.workers.handOver.HandleRequest(body)
+	case inspectionRequest:
+		return m.servers.inspector.HandleRequest(body)
+	case problemZonesRequest:
+		return m.reporter.answerProblemZones(string(body))
+	case addressesRequest:
+		return m.directory.HandleRequest(body)
+	default:
+		return m.workers.checks.HandleRequest(request)
 	}
-	if len(question) > 0 && question[0] == probeRequest {
-		return m.workers.handOver.HandleRequest(question[1:])
-	}
-	if len(question) > 0 && question[0] == inspectionRequest {
-		return m.servers.inspector.HandleRequest(question[1:])
-	}
-	if len(question) > 0 && question[0] == problemZonesRequest {
-		return m.reporter.answerProblemZones(string(question[1:]))
-	}
-	if len(question) > 0 && question[0] == addressesRequest {
-		return m.directory.HandleRequest(question[1:])
-	}
-	return m.workers.checks.HandleRequest(question)
 }
 
 // requestFromLeader sends a request about secondaries to the leader.
-func (res *resources) requestFromLeader(ctx context.Context, question []byte) ([]byte, error) {
+func (res *resources) requestFromLeader(ctx context.Context, request []byte) ([]byte, error) {
 	c := res.proposer.get()
 	if c == nil {
 		return nil, errors.New("this node is still starting")
@@ -61,7 +63,7 @@ func (res *resources) requestFromLeader(ctx context.Context, question []byte) ([
 	if id == "" {
 		return nil, cluster.ErrNoLeader
 	}
-	return c.Ask(ctx, id, append([]byte{secondariesRequest}, question...))
+	return c.Ask(ctx, id, append([]byte{secondariesRequest}, request...))
 }
 
 // sendToLeader sends a message to the leader.

@@ -35,36 +35,33 @@ type dataFiles struct {
 
 // openFiles inspects the data directory, quarantines unusable files, and opens the store. If the
 // store is missing, it creates an empty one. An incomplete store is withheld (serveOnceCaughtUp).
-func (d *dataFiles) openFiles() (err error) {
+func (d *dataFiles) openFiles() error {
 	dir := d.settings.Node.DataDir
+
+	// isFinalCheckpoint reads the record of the clean stop, so it must precede takeCleanStop, which
+	// removes it.
 	stored := datadir.StoreFacts{MayLackChanges: !isFinalCheckpoint(dir)}
-	clean := takeCleanStop(dir, d.settings.Node.LogDir(dir))
-	before := d.inspection
+	isCleanStop := takeCleanStop(dir, d.settings.Node.LogDir(dir))
 	stored.Membership = func() (datadir.Token, []byte) {
 		found, _, _ := checkStore(dir) // store.Open reports errors
 		return found.Cluster, found.Checkpoint.Configuration
 	}
-	if d.inspection, err = datadir.InspectWith(dir, d.settings.Node.ID, d.settings.Config, clean, d.log, stored); err != nil {
+
+	// If Start makes a second attempt, the files that the first one quarantined must stay listed.
+	firstAttempt := d.inspection
+	var err error
+	if d.inspection, err = datadir.InspectWith(dir, d.settings.Node.ID, d.settings.Config, isCleanStop, d.log, stored); err != nil {
 		return err
 	}
-	if before != nil {
-		d.inspection.Aside = append(before.Aside, d.inspection.Aside...)
+	if firstAttempt != nil {
+		d.inspection.Aside = append(firstAttempt.Aside, d.inspection.Aside...)
 	}
-	path := filepath.Join(dir, storeFile)
-	if _, err := d.judgeStore(d.findStoreDamage(path, clean)); err != nil {
+
+	if err := d.openStore(filepath.Join(dir, storeFile), isCleanStop); err != nil {
 		return err
 	}
-	d.store, err = store.Open(path, d.storeOptions())
-	if err == nil || errors.Is(err, store.ErrDamaged) {
-		var isMoved bool
-		isMoved, err = d.judgeStore(err)
-		if isMoved {
-			d.store, err = store.Open(path, d.storeOptions())
-		}
-	}
-	if err != nil {
-		return cmp.Or(datadir.ExplainReadError(err), err)
-	}
+
+	// An empty store is never complete, even if CatchUpTo is 0.
 	if d.store.Applied() < max(d.inspection.CatchUpTo, 1) {
 		d.store.SetWithheld(true)
 	} else {
@@ -73,38 +70,71 @@ func (d *dataFiles) openFiles() (err error) {
 	return nil
 }
 
-// judgeStore passes the damage of the store, or the cluster of the open store, to the decision of the
-// start. If the store cannot be used, judgeStore closes it, and moves it to quarantine or returns an error.
+// openStore opens the store at path. It replaces an unusable one by an empty one.
+func (d *dataFiles) openStore(path string, isCleanStop bool) (err error) {
+	// The store is judged twice: before it is opened, since bbolt may crash on a damaged file, and
+	// afterwards, when its cluster is known.
+	if _, err := d.judgeStore(d.findStoreDamage(path, isCleanStop)); err != nil {
+		return err
+	}
+
+	d.store, err = store.Open(path, d.storeOptions())
+	if err == nil || errors.Is(err, store.ErrDamaged) {
+		var isMoved bool
+		isMoved, err = d.judgeStore(err)
+		if isMoved {
+			d.store, err = store.Open(path, d.storeOptions())
+		}
+	}
+
+	if err != nil {
+		return cmp.Or(datadir.ExplainReadError(err), err)
+	}
+	return nil
+}
+
+// judgeStore lets the inspection decide whether the store is usable. damage is the error of reading
+// it, or nil; an open, undamaged store is judged by the cluster to which it belongs. If the store is
+// unusable, judgeStore closes it, and either moves it to quarantine or returns an error.
 func (d *dataFiles) judgeStore(damage error) (isMoved bool, err error) {
-	var cluster [16]byte
+	var clusterID [16]byte // zero if unknown
 	if d.store != nil && damage == nil {
 		if d.store.Applied() == 0 {
 			return false, nil
 		}
-		cluster = d.store.Cluster()
+		clusterID = d.store.Cluster()
 	}
-	reason, refusal := d.inspection.JudgeStore(damage, cluster)
+
+	reason, refusal := d.inspection.JudgeStore(damage, clusterID)
 	if reason == nil {
 		return false, nil
 	}
+
 	if d.store != nil {
 		refusal = errors.Join(refusal, d.store.Close())
 	}
-	dir := d.settings.Node.DataDir
 	if err := cmp.Or(refusal, d.inspection.CheckDirectories()); err != nil {
 		return false, err
 	}
+	return d.quarantineStore(reason)
+}
+
+// quarantineStore moves the file of the closed store to quarantine, if it exists.
+func (d *dataFiles) quarantineStore(reason error) (isMoved bool, err error) {
+	dir := d.settings.Node.DataDir
 	if _, err := os.Lstat(filepath.Join(dir, storeFile)); errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	a, err := storeQuarantineFor(reason)(dir, storeFile, reason, d.log)
+
+	quarantined, err := storeQuarantineFor(reason)(dir, storeFile, reason, d.log)
 	if err != nil {
 		return false, fmt.Errorf("%w; quarantine failed: %w", reason, err)
 	}
+
 	if d.inspection.Discard != "" {
-		a.Backup = d.backUpDiscarded(a)
+		quarantined.Backup = d.backUpDiscarded(quarantined)
 	}
-	d.inspection.Aside = append(d.inspection.Aside, a)
+	d.inspection.Aside = append(d.inspection.Aside, quarantined)
 	return true, nil
 }
 
@@ -173,47 +203,80 @@ func storeQuarantineFor(reason error) datadir.QuarantineFunc {
 	return datadir.QuarantineLeftBehind
 }
 
-// storeOptions attaches the access rules and client views to each state of the store, so that a
-// query never combines the data of one state with the rules of another.
+// storeOptions returns the options for store.Open.
 func (d *dataFiles) storeOptions() store.Options {
-	var mu sync.Mutex // needed for the last view of a closed store
-	var last *viewAttachment
-	var lastRules *access.Snapshot
-	var lastCatalogs, lastSettings uint64
-	var catalogs []record.Name
-	var lastViewsVersion []byte
-	attach := func(v *store.View) any {
-		mu.Lock()
-		defer mu.Unlock()
-		next := viewAttachment{}
-		if last != nil {
-			next = *last
-		}
-		rules := d.access.At(v)
-		viewsVersion := v.Setting(record.SettingViews)
-		hasGuards := last != nil && rules == lastRules && v.Catalogs() == lastCatalogs
-		hasGuards = hasGuards && (v.Settings() == lastSettings || last.guards.MatchesSettings(v))
-		lastSettings = v.Settings()
-		if hasGuards && bytes.Equal(viewsVersion, lastViewsVersion) {
-			return last
-		}
-		if !hasGuards {
-			if last == nil || v.Catalogs() != lastCatalogs {
-				catalogs = catalogsIn(v)
-			}
-			lastRules, lastCatalogs = rules, v.Catalogs()
-			next.guards = rules.GuardsIn(v, catalogs, sendersOf)
-		}
-		if !bytes.Equal(viewsVersion, lastViewsVersion) || last == nil {
-			lastViewsVersion = bytes.Clone(viewsVersion)
-			next.views = d.viewTable(v)
-		}
-		last = &next
-		return last
-	}
+	attacher := &viewAttacher{files: d}
 	return store.Options{
-		Disk: d.inspection.DataDir, LowMemory: d.settings.Node.Witness, ReadOnly: d.isReadOnly(), Panicked: d.reportPanic, Attach: attach,
+		Disk:      d.inspection.DataDir,
+		LowMemory: d.settings.Node.Witness,
+		ReadOnly:  d.isReadOnly(),
+		Panicked:  d.reportPanic,
+		Attach:    attacher.attach,
 	}
+}
+
+// viewAttacher attaches the access rules and client views to each state of the store, so that a
+// query never combines the data of one state with the rules of another. Most changes affect neither,
+// so it remembers from what it has built the last attachment, and reuses that.
+type viewAttacher struct {
+	files *dataFiles
+
+	mu   sync.Mutex      // needed for the last view of a closed store
+	last *viewAttachment // nil before the first state
+
+	// The sources of last.guards.
+	rules           *access.Snapshot
+	catalogs        []record.Name
+	catalogsVersion uint64 // of catalogs
+	settingsVersion uint64
+
+	viewsVersion []byte // of last.views
+}
+
+// attach implements store.Options.Attach. It returns a *viewAttachment.
+func (a *viewAttacher) attach(v *store.View) any {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	isFirst := a.last == nil
+	var next viewAttachment
+	if !isFirst {
+		next = *a.last
+	}
+
+	rules := a.files.access.At(v)
+	viewsVersion := v.Setting(record.SettingViews)
+	keepsGuards := !isFirst && a.areGuardsCurrent(v, rules)
+	keepsViews := !isFirst && bytes.Equal(viewsVersion, a.viewsVersion)
+	a.settingsVersion = v.Settings()
+	if keepsGuards && keepsViews {
+		return a.last
+	}
+
+	if !keepsGuards {
+		if isFirst || v.Catalogs() != a.catalogsVersion {
+			a.catalogs = catalogsIn(v)
+		}
+		a.rules = rules
+		a.catalogsVersion = v.Catalogs()
+		next.guards = rules.GuardsIn(v, a.catalogs, sendersOf)
+	}
+
+	if !keepsViews {
+		a.viewsVersion = bytes.Clone(viewsVersion)
+		next.views = a.files.viewTable(v)
+	}
+
+	a.last = &next
+	return a.last
+}
+
+// areGuardsCurrent reports whether the guards of the last attachment are also those of v.
+func (a *viewAttacher) areGuardsCurrent(v *store.View, rules *access.Snapshot) bool {
+	if rules != a.rules || v.Catalogs() != a.catalogsVersion {
+		return false
+	}
+	return v.Settings() == a.settingsVersion || a.last.guards.MatchesSettings(v)
 }
 
 // reportPanic logs that a change was refused because of a bug.

@@ -93,33 +93,47 @@ func parseOwnAddresses(locs []string, lookup func(host string) []netip.Addr) *ch
 			own.Addresses = append(own.Addresses, a)
 		}
 	}
-	hosts := map[string]bool{}
+
+	isLookedUp := map[string]bool{}
 	for _, loc := range locs {
 		host, port, err := net.SplitHostPort(loc)
 		if err != nil {
 			continue // path of a unix socket
 		}
+
 		if p, err := strconv.ParseUint(port, 10, 16); err == nil && !slices.Contains(own.Ports, uint16(p)) {
 			own.Ports = append(own.Ports, uint16(p))
 		}
+
 		if a, err := netip.ParseAddr(host); err == nil {
 			add(a)
-		} else if host != "" && !hosts[host] {
-			hosts[host] = true
+		} else if host != "" && !isLookedUp[host] {
+			isLookedUp[host] = true
 			for _, a := range lookup(host) {
 				add(a)
 			}
 		}
 	}
-	here, _ := net.InterfaceAddrs() // on failure, the configured addresses are still known
-	for _, a := range here {
-		if p, ok := a.(*net.IPNet); ok {
-			if a, ok := netip.AddrFromSlice(p.IP); ok {
-				add(a)
-			}
-		}
+
+	for _, a := range interfaceAddresses() {
+		add(a)
 	}
 	return own
+}
+
+// interfaceAddresses returns the addresses of the network interfaces of this host.
+func interfaceAddresses() (addresses []netip.Addr) {
+	networks, _ := net.InterfaceAddrs() // on failure, the configured addresses are still known
+	for _, network := range networks {
+		ipNet, ok := network.(*net.IPNet)
+		if !ok {
+			continue
+		}
+		if a, ok := netip.AddrFromSlice(ipNet.IP); ok {
+			addresses = append(addresses, a)
+		}
+	}
+	return addresses
 }
 
 // clusterAddresses returns all known host:port pairs at which nodes of the cluster listen.
@@ -136,14 +150,14 @@ func (g *poolGuard) clusterAddresses() []string {
 }
 
 // checkChangedPools returns an error if a change contains a pool that is not allowed.
-func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
+func checkChangedPools(checkPool func(*record.Pool) error, c *record.Change) error {
 	for i := range c.Ops {
 		for t, d := range c.Ops[i].AddressSources() {
 			if t != record.TypePool {
 				continue
 			}
 			if p, err := record.ParsePool(string(d)); err == nil { // the state machine reports invalid pools
-				if err := may(&p); err != nil {
+				if err := checkPool(&p); err != nil {
 					return err
 				}
 			}

@@ -37,9 +37,9 @@ var errCatchingUp = errors.New("this node has no complete data yet; use another 
 // servingTimeout limits the wait for the release of the store after the node has applied a current index.
 const servingTimeout = 10 * time.Second
 
-func (l *deferredProposer) isServing() bool {
+func (p *deferredProposer) isServing() bool {
 	select {
-	case <-l.serving:
+	case <-p.serving:
 		return true
 	default:
 		return false
@@ -47,12 +47,12 @@ func (l *deferredProposer) isServing() bool {
 }
 
 // waitServing waits until the applied entries are visible.
-func (l *deferredProposer) waitServing(ctx context.Context) error {
-	if l.isServing() {
+func (p *deferredProposer) waitServing(ctx context.Context) error {
+	if p.isServing() {
 		return nil
 	}
 	select {
-	case <-l.serving:
+	case <-p.serving:
 		return nil
 	case <-ctx.Done():
 	case <-time.After(servingTimeout):
@@ -61,16 +61,16 @@ func (l *deferredProposer) waitServing(ctx context.Context) error {
 }
 
 // set sets the node. It is called once.
-func (l *deferredProposer) set(n *cluster.Node) {
-	l.node = n
-	close(l.ready)
+func (p *deferredProposer) set(n *cluster.Node) {
+	p.node = n
+	close(p.ready)
 }
 
 // get returns nil before set was called.
-func (l *deferredProposer) get() *cluster.Node {
+func (p *deferredProposer) get() *cluster.Node {
 	select {
-	case <-l.ready:
-		return l.node
+	case <-p.ready:
+		return p.node
 	default:
 		return nil
 	}
@@ -78,42 +78,51 @@ func (l *deferredProposer) get() *cluster.Node {
 
 // Patience implements cluster.Node.Patience. Before the node has started, the state of the others
 // is unknown.
-func (l *deferredProposer) Patience(near time.Duration) time.Duration {
-	if n := l.get(); n != nil {
+func (p *deferredProposer) Patience(near time.Duration) time.Duration {
+	if n := p.get(); n != nil {
 		return n.Patience(near)
 	}
 	return near
 }
 
 // wait waits until the node has started.
-func (l *deferredProposer) wait(ctx context.Context) (*cluster.Node, error) {
+func (p *deferredProposer) wait(ctx context.Context) (*cluster.Node, error) {
 	select {
-	case <-l.ready:
-		return l.node, nil
+	case <-p.ready:
+		return p.node, nil
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%w: this node is still starting; nothing was changed", cluster.ErrNoLeader)
 	}
 }
 
 // Propose passes changes to the write path (write_path.go) once the node has started.
-func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if l.isServing() {
-		return l.writes.commit(ctx, changes)
+
+	if p.isServing() {
+		return p.writes.commit(ctx, changes)
 	}
-	if n.Status().IsCatchingUp { // the checks of the write path need the data
-		if _, err := l.ReadIndex(ctx); err != nil {
+
+	// The store is withheld. If the cluster has data, the checks of the write path need it first.
+	if n.Status().IsCatchingUp {
+		if _, err := p.ReadIndex(ctx); err != nil {
 			return nil, fmt.Errorf("%w: %w", cluster.ErrNoLeader, errCatchingUp)
 		}
 	}
-	results, err := l.writes.commit(ctx, changes)
-	if err == nil && len(changes) > 0 && n.Applied() > 0 && l.waitServing(ctx) != nil {
+
+	results, err := p.writes.commit(ctx, changes)
+	if err != nil || len(changes) == 0 {
+		return results, err
+	}
+
+	// The caller must be able to read its change, which is invisible until the store is released.
+	if n.Applied() > 0 && p.waitServing(ctx) != nil {
 		return nil, fmt.Errorf("%w: %w", cluster.ErrUnknown, errCatchingUp)
 	}
-	return results, err
+	return results, nil
 }
 
 // withClientAddress adds the address of a DNS client to the caller of ctx, for the audit log.
@@ -124,33 +133,33 @@ func withClientAddress(ctx context.Context, from netip.AddrPort) context.Context
 }
 
 // ReadIndex waits until a leader confirms a read.
-func (l *deferredProposer) ReadIndex(ctx context.Context) (uint64, error) {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) ReadIndex(ctx context.Context) (uint64, error) {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return 0, err
 	}
 	index, err := n.ReadIndex(ctx)
-	if err == nil && l.waitServing(ctx) != nil {
+	if err == nil && p.waitServing(ctx) != nil {
 		return 0, fmt.Errorf("%w: %w", cluster.ErrUnconfirmed, errCatchingUp)
 	}
 	return index, err
 }
 
 // WaitApplied waits until this node has applied index.
-func (l *deferredProposer) WaitApplied(ctx context.Context, index uint64) error {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) WaitApplied(ctx context.Context, index uint64) error {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return err
 	}
 	if err := n.WaitApplied(ctx, index); err != nil || index == 0 {
 		return err
 	}
-	return l.waitServing(ctx)
+	return p.waitServing(ctx)
 }
 
 // Members lists the members of the cluster.
-func (l *deferredProposer) Members(ctx context.Context) cluster.Members {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) Members(ctx context.Context) cluster.Members {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return cluster.Members{}
 	}
@@ -158,41 +167,41 @@ func (l *deferredProposer) Members(ctx context.Context) cluster.Members {
 }
 
 // ChangeMembers changes the members of the cluster.
-func (l *deferredProposer) ChangeMembers(ctx context.Context, op cluster.MemberOp) (uint64, error) {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) ChangeMembers(ctx context.Context, op cluster.MemberOp) (uint64, error) {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return 0, err
 	}
 	index, err := n.ChangeMembers(ctx, op)
-	l.audit.LogAction(ctx, strings.TrimSpace(fmt.Sprintf("member %s %s %s", op.Kind, op.ID, op.By)), index, err)
+	p.audit.LogAction(ctx, strings.TrimSpace(fmt.Sprintf("member %s %s %s", op.Kind, op.ID, op.By)), index, err)
 	return index, err
 }
 
 // TransferLeadership transfers leadership to another node.
-func (l *deferredProposer) TransferLeadership(ctx context.Context, id string) error {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) TransferLeadership(ctx context.Context, id string) error {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return err
 	}
 	err = n.TransferLeadership(ctx, id)
-	l.audit.LogAction(ctx, strings.TrimSpace("leadership transfer "+id), 0, err)
+	p.audit.LogAction(ctx, strings.TrimSpace("leadership transfer "+id), 0, err)
 	return err
 }
 
 // Leave removes this node from the cluster.
-func (l *deferredProposer) Leave(ctx context.Context) (uint64, error) {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) Leave(ctx context.Context) (uint64, error) {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return 0, err
 	}
 	index, err := n.Leave(ctx)
-	l.audit.LogAction(ctx, "member leave", index, err)
+	p.audit.LogAction(ctx, "member leave", index, err)
 	return index, err
 }
 
 // Disks returns the state of all reachable disks.
-func (l *deferredProposer) Disks(ctx context.Context) []cluster.Disk {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) Disks(ctx context.Context) []cluster.Disk {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return nil
 	}
@@ -200,12 +209,12 @@ func (l *deferredProposer) Disks(ctx context.Context) []cluster.Disk {
 }
 
 // Recover makes this node the only voter of its cluster.
-func (l *deferredProposer) Recover(ctx context.Context, anyway bool) (uint64, error) {
-	n, err := l.wait(ctx)
+func (p *deferredProposer) Recover(ctx context.Context, anyway bool) (uint64, error) {
+	n, err := p.wait(ctx)
 	if err != nil {
 		return 0, err
 	}
 	index, err := n.Recover(ctx, anyway)
-	l.audit.LogAction(ctx, fmt.Sprintf("recover anyway=%t", anyway), index, err)
+	p.audit.LogAction(ctx, fmt.Sprintf("recover anyway=%t", anyway), index, err)
 	return index, err
 }

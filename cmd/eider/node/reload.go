@@ -47,24 +47,29 @@ func (r *reloader) reload() (done client.Reloaded, err error) {
 	r.reloading.Lock()
 	defer r.reloading.Unlock()
 	defer r.configWatch.check()
+
 	done = client.Reloaded{File: r.settings.File, Changed: []client.KeyChange{}, Waits: []client.KeyChange{}}
 	if r.settings.Again == nil {
 		r.reloadFiles()
 		return done, errNoConfig
 	}
-	var use []func()
-	next, err := r.nextConfig(&done)
+
+	next, needRestart, err := r.nextConfig()
+	for _, d := range needRestart {
+		done.Waits = append(done.Waits, client.KeyChange(d))
+	}
 	if err == nil {
-		use, err = r.openChangedFiles(next)
+		err = r.switchFiles(next)
 	}
-	for _, f := range use {
-		f()
-	}
-	r.reloadFiles() // the files in use: if the paths have changed, the old files may be gone
+
+	// This follows the switch, since the files at the old paths may be gone. It also follows an
+	// error, so that an invalid configuration does not prevent the rotation of the audit log.
+	r.reloadFiles()
 	if err != nil {
 		r.log.Error("failed to reload the configuration, the old one stays in use", slog.Any("err", err))
 		return done, err
 	}
+
 	for _, d := range r.follower.useFile(next.file) {
 		done.Changed = append(done.Changed, client.KeyChange(d))
 	}
@@ -81,64 +86,86 @@ func (r *reloader) readConfigFile() (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if c := r.proposer.get(); c != nil && c.Applied() > 0 {
-		begun := *file
-		begun.Expect = r.activeConfig().config.Expect
-		return &begun, nil
+		adjusted := *file
+		adjusted.Expect = r.activeConfig().config.Expect
+		return &adjusted, nil
 	}
 	return file, nil
 }
 
-// nextConfig reads the file and returns the configuration to activate.
-func (r *reloader) nextConfig(done *client.Reloaded) (*activeConfig, error) {
+// nextConfig reads the file. It returns the configuration to activate, and the changes in the file
+// that only take effect after a restart.
+func (r *reloader) nextConfig() (next *activeConfig, needRestart []config.Difference, err error) {
 	if r.proposer.get() == nil {
-		return nil, errStarting
+		return nil, nil, errStarting
 	}
+
 	file, err := r.readConfigFile()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+
 	old := r.activeConfig()
 	id := r.settings.Node.ID
-	next := newActiveConfig(old.file.Reloaded(file, id), old.node, old.stored)
-	for _, d := range config.Differences(next.file, file, id) {
-		done.Waits = append(done.Waits, client.KeyChange(d))
+	next = newActiveConfig(old.file.Reloaded(file, id), old.node, old.stored)
+	return next, config.Differences(next.file, file, id), nil
+}
+
+// switchFiles switches to the files whose paths have changed: to all of them, or to none.
+func (r *reloader) switchFiles(next *activeConfig) error {
+	switches, err := r.openChangedFiles(next)
+	if err != nil {
+		return err
 	}
-	return next, nil
+
+	for _, activate := range switches {
+		activate()
+	}
+	return nil
 }
 
 // openChangedFiles opens files whose paths have changed, and returns functions that activate them.
 // On an error nothing has changed.
-func (r *reloader) openChangedFiles(next *activeConfig) (use []func(), err error) {
-	c, from, to := r.certs, &r.activeConfig().node, &next.node
-	for _, pair := range []struct {
-		there           bool
-		key             string
+func (r *reloader) openChangedFiles(next *activeConfig) (switches []func(), err error) {
+	c := r.certs
+	from := &r.activeConfig().node
+	to := &next.node
+	certificates := []struct {
+		isInUse         bool
+		configKey       string
 		oldCert, oldKey string
 		newCert, newKey string
-		next            func(cert, key string) (func(), error)
+		prepareSwitch   func(cert, key string) (func(), error)
 	}{
 		{c.keys != nil, "cert_file", from.CertFile, from.KeyFile, to.CertFile, to.KeyFile, c.keys.PrepareSwitch},
 		{c.queryCert != nil, "query_cert_file", from.QueryCert, from.QueryKey, to.QueryCert, to.QueryKey, c.queryCert.PrepareSwitch},
 		{c.httpCert != nil, "http_cert_file", from.HTTPCert, from.HTTPKey, to.HTTPCert, to.HTTPKey, c.httpCert.PrepareSwitch},
-	} {
-		if !pair.there || (pair.oldCert == pair.newCert && pair.oldKey == pair.newKey) {
+	}
+
+	for _, pair := range certificates {
+		hasSamePaths := pair.oldCert == pair.newCert && pair.oldKey == pair.newKey
+		if !pair.isInUse || hasSamePaths {
 			continue
 		}
-		f, err := pair.next(pair.newCert, pair.newKey)
+
+		activate, err := pair.prepareSwitch(pair.newCert, pair.newKey)
 		if err != nil {
-			return nil, fmt.Errorf("nodes.%s.%s: %w", to.ID, pair.key, err)
+			return nil, fmt.Errorf("nodes.%s.%s: %w", to.ID, pair.configKey, err)
 		}
-		use = append(use, f)
+		switches = append(switches, activate)
 	}
-	if from.AuditFile != to.AuditFile { // last, since it stays open
-		f, err := r.audit.PrepareSwitch(to.AuditFile)
+
+	// The audit file comes last, since a later error would leave it open.
+	if from.AuditFile != to.AuditFile {
+		activate, err := r.audit.PrepareSwitch(to.AuditFile)
 		if err != nil {
 			return nil, fmt.Errorf("nodes.%s.%w", to.ID, err)
 		}
-		use = append(use, f)
+		switches = append(switches, activate)
 	}
-	return use, nil
+	return switches, nil
 }
 
 // reloadFiles reloads files whose content may have changed, or that were moved (log rotation).

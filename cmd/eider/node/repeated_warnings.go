@@ -73,13 +73,15 @@ func (q *repeatFilter) Handle(ctx context.Context, r slog.Record) error {
 		addKey(&key, a)
 		return true
 	})
-	count, say := q.seen.shouldLog(key.String(), errText, r.Time)
-	if !say {
+
+	suppressed, isDue := q.seen.shouldLog(key.String(), errText, r.Time)
+	if !isDue {
 		return nil
 	}
-	if count > 0 {
+
+	if suppressed > 0 {
 		r = r.Clone()
-		r.AddAttrs(slog.Int("repeated", count))
+		r.AddAttrs(slog.Int("repeated", suppressed))
 	}
 	return q.next.Handle(ctx, r)
 }
@@ -91,27 +93,32 @@ func addKey(key *strings.Builder, a slog.Attr) {
 }
 
 // shouldLog reports whether to log a record now, and the number of suppressed repetitions.
-func (s *warningCounts) shouldLog(key, errText string, now time.Time) (count int, say bool) {
+func (s *warningCounts) shouldLog(key, errText string, now time.Time) (suppressed int, isDue bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at, ok := s.last[key]
-	if ok && now.Sub(at.lastLogged) < repeatInterval {
-		if len(at.errors) < maxErrorsPerWarning && !slices.Contains(at.errors, errText) {
-			s.last[key] = warningCount{lastLogged: at.lastLogged, errors: append(at.errors, errText)}
-			return at.suppressed, true
+
+	warning, isTracked := s.last[key]
+	if isTracked && now.Sub(warning.lastLogged) < repeatInterval {
+		// A new error is logged at once, but does not start a new interval.
+		if len(warning.errors) < maxErrorsPerWarning && !slices.Contains(warning.errors, errText) {
+			s.last[key] = warningCount{lastLogged: warning.lastLogged, errors: append(warning.errors, errText)}
+			return warning.suppressed, true
 		}
-		at.suppressed++
-		s.last[key] = at
+
+		warning.suppressed++
+		s.last[key] = warning
 		return 0, false
 	}
-	if !ok && len(s.last) >= maxTrackedWarnings {
+
+	if !isTracked && len(s.last) >= maxTrackedWarnings {
 		maps.DeleteFunc(s.last, func(_ string, v warningCount) bool { return now.Sub(v.lastLogged) >= repeatInterval })
 		if len(s.last) >= maxTrackedWarnings {
 			return 0, true
 		}
 	}
+
 	s.last[key] = warningCount{lastLogged: now, errors: []string{errText}}
-	return at.suppressed, true
+	return warning.suppressed, true
 }
 
 func (q *repeatFilter) WithAttrs(attrs []slog.Attr) slog.Handler {

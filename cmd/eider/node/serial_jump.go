@@ -23,9 +23,9 @@ type serialJump struct {
 // run increases serials while this node is the leader and zones remain.
 func (l *serialJump) run(term context.Context) {
 	for term.Err() == nil {
-		changes, mark := l.nextChanges()
+		changes, value := l.nextChanges()
 		if len(changes) == 0 {
-			l.done = mark
+			l.done = value
 			return
 		}
 		results, err := l.proposer.Propose(term, changes)
@@ -46,15 +46,15 @@ func (l *serialJump) run(term context.Context) {
 // nextChanges returns changes for the next zones, and the value of the setting that requires them.
 // Zones signed elsewhere keep their serial, since a new one would invalidate the signature of the
 // SOA record.
-func (l *serialJump) nextChanges() (changes []record.Change, mark string) {
+func (l *serialJump) nextChanges() (changes []record.Change, value string) {
 	view := l.store.View()
 	defer view.Close()
-	mark = string(view.Setting(record.SettingLeap))
-	if mark == l.done {
-		return nil, mark
+	value = string(view.Setting(record.SettingLeap))
+	if value == l.done {
+		return nil, value
 	}
-	if mark != l.current {
-		l.current = mark
+	if value != l.current {
+		l.current = value
 		l.lastZone = ""
 	}
 	for zone := range view.ZonesAfter(l.lastZone) {
@@ -65,10 +65,10 @@ func (l *serialJump) nextChanges() (changes []record.Change, mark string) {
 		if soa == nil || (soa.SigCount() > 0 && view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil) {
 			continue
 		}
-		changes = append(changes, record.Change{Ops: []record.Op{{Kind: record.OpTouch, Owner: zone.Apex}}})
+		changes = append(changes, record.Change{Ops: []record.Op{record.TouchOp(zone.Apex)}})
 		if len(changes) == maxSerialJumps {
 			break
 		}
 	}
-	return changes, mark
+	return changes, value
 }

@@ -54,13 +54,17 @@ func (n *Node) monitorStaleness() *stalenessMonitor {
 func (w *stalenessMonitor) update() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	age := w.age()
 	w.dns.SetStale(age)
+
 	s := w.activeConfig().node.Stale
 	if c := w.proposer.get(); c != nil {
 		c.SetStaleLimit(s.Limit)
 	}
-	w.exceeded.Store((s.Limit > 0 && age >= s.Limit) || (s.Expire && w.hasExpiredZone(age)))
+
+	exceedsLimit := s.Limit > 0 && age >= s.Limit
+	w.exceeded.Store(exceedsLimit || (s.Expire && w.hasExpiredZone(age)))
 }
 
 // age returns the time since this node was last up to date, or 0 if it has no data.
@@ -101,6 +105,7 @@ type minExpireCache struct {
 	notBefore time.Time // earliest time of the next scan
 }
 
+// minExpirePause keeps the scans of a changing store at about a hundredth of the time.
 const minExpirePause = 100
 
 func (l *minExpireCache) get(view *store.View) time.Duration {
@@ -108,13 +113,17 @@ func (l *minExpireCache) get(view *store.View) time.Duration {
 	if l.known && (l.index == view.Index() || begin.Before(l.notBefore)) {
 		return l.expire
 	}
-	l.known, l.index, l.expire = true, view.Index(), math.MaxInt64
+
+	l.known = true
+	l.index = view.Index()
+	l.expire = math.MaxInt64
 	for z := range view.Zones() {
 		if set := view.Get(z.ID, z.Apex.Key(), record.TypeSOA); set != nil {
 			soa, _ := record.ParseSOA(set.First())
 			l.expire = min(l.expire, time.Duration(soa.Expire)*time.Second)
 		}
 	}
+
 	l.notBefore = begin.Add(minExpirePause * time.Since(begin))
 	return l.expire
 }

@@ -17,8 +17,11 @@ import (
 func newActiveConfig(file *config.Config, previous config.Node, stored map[string]string) *activeConfig {
 	next := &activeConfig{file: file, stored: stored}
 	next.config, next.report = file.WithSettings(previous.ID, stored)
-	next.node, _ = next.config.Node(previous.ID)                                // a reload removes no node
-	next.node.DataDir, next.node.AdminLoc = previous.DataDir, previous.AdminLoc // flags may have overridden them
+	next.node, _ = next.config.Node(previous.ID) // a reload removes no node
+
+	// Flags may have overridden these two values of the file.
+	next.node.DataDir = previous.DataDir
+	next.node.AdminLoc = previous.AdminLoc
 	return next
 }
 

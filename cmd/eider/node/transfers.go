@@ -66,8 +66,8 @@ type readBarrier struct {
 
 // catchUp waits until this node has applied all changes committed before the call, or until the
 // timeout.
-func (b *readBarrier) catchUp(ctx context.Context, most time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, most)
+func (b *readBarrier) catchUp(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	_, err := b.proposer.ReadIndex(ctx)
 	if err != nil {
@@ -79,7 +79,15 @@ func (b *readBarrier) catchUp(ctx context.Context, most time.Duration) error {
 // catchUpForQuery is called for signed transfers and SOA queries. After a timeout, which usually
 // means that there is no quorum, further queries do not wait until a leader confirms reads again.
 func (b *readBarrier) catchUpForQuery() {
-	if b.isCutOff.Load() || b.catchUp(context.Background(), catchUpTimeout) == nil || !b.isCutOff.CompareAndSwap(false, true) {
+	if b.isCutOff.Load() {
+		return
+	}
+	if err := b.catchUp(context.Background(), catchUpTimeout); err == nil {
+		return
+	}
+
+	// Of the queries that time out together, only one starts the goroutine.
+	if !b.isCutOff.CompareAndSwap(false, true) {
 		return
 	}
 	go func() {
@@ -119,11 +127,11 @@ func (res *resources) currentAccess() *access.Snapshot {
 }
 
 // applied is called with changed zones after a change was applied, before its proposer receives the
-// result.
-func (n *Node) applied(zones []record.ZoneSerial, more bool) {
-	n.reloader.follower.stateChanged(more)
-	n.transfersIn.Changed(zones, more)
-	n.notifies.Changed(zones, more)
+// result. mayBeIncomplete means that any other zone may have changed, for example after a snapshot.
+func (n *Node) applied(zones []record.ZoneSerial, mayBeIncomplete bool) {
+	n.reloader.follower.stateChanged(mayBeIncomplete)
+	n.transfersIn.Changed(zones, mayBeIncomplete)
+	n.notifies.Changed(zones, mayBeIncomplete)
 }
 
 // newNotifies returns the component that notifies secondaries while this node is the leader.

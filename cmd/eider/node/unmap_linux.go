@@ -21,8 +21,11 @@ func unmapStartupPages() {
 	if err != nil {
 		return
 	}
-	for _, m := range unmodifiedMappings(string(smaps), executable, readOnlySize("/proc/self/exe")) {
-		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, m[0], m[1]-m[0], syscall.MADV_DONTNEED)
+
+	for _, addresses := range unmodifiedMappings(string(smaps), executable, readOnlySize("/proc/self/exe")) {
+		start := addresses[0]
+		length := addresses[1] - start
+		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, start, length, syscall.MADV_DONTNEED)
 	}
 }
 
@@ -50,9 +53,10 @@ func readOnlySize(path string) uint64 {
 // bytes of a file, are read-only, and have no private copies of pages, which must not be discarded.
 // The limit is necessary because emulations of Linux may not report these copies.
 func unmodifiedMappings(smaps, file string, size uint64) (ranges [][2]uintptr) {
+	// These describe the current mapping, which takes several lines.
 	var from, to, offset uint64
-	matches := false
-	modified := false
+	var isCandidate, isModified bool
+
 	for line := range strings.Lines(smaps) {
 		switch f := strings.Fields(line); {
 		case len(f) < 2:
@@ -60,12 +64,15 @@ func unmodifiedMappings(smaps, file string, size uint64) (ranges [][2]uintptr) {
 			var permissions string
 			_, err := fmt.Sscanf(line, "%x-%x %s %x", &from, &to, &permissions, &offset)
 			mapsFile := err == nil && offset < size && strings.HasSuffix(line, " "+file+"\n")
-			matches = mapsFile && !strings.Contains(permissions, "w")
-			modified = true
+			isCandidate = mapsFile && !strings.Contains(permissions, "w")
+			isModified = true // until its line "Anonymous:" shows otherwise
 		case f[0] == "Anonymous:":
-			modified = f[1] != "0"
-		case f[0] == "Swap:" && matches && !modified && f[1] == "0": // follows Anonymous
-			ranges = append(ranges, [2]uintptr{uintptr(from), uintptr(min(to, from+size-offset))})
+			isModified = f[1] != "0"
+		case f[0] == "Swap:": // follows "Anonymous:"
+			isSwapped := f[1] != "0"
+			if isCandidate && !isModified && !isSwapped {
+				ranges = append(ranges, [2]uintptr{uintptr(from), uintptr(min(to, from+size-offset))})
+			}
 		}
 	}
 	return ranges

@@ -30,10 +30,10 @@ func (n *Node) requiresFactor(role tokens.Role) bool {
 
 // openIDRole returns the role, the access rule groups and the session duration for the groups that
 // the identity provider reports.
-func (n *Node) openIDRole(groups []string) (role tokens.Role, count []string, life time.Duration) {
+func (n *Node) openIDRole(groups []string) (role tokens.Role, ruleGroups []string, session time.Duration) {
 	o := &n.activeConfig().config.OpenID
-	name, count := o.RoleOf(groups)
-	return tokens.Role(name), count, o.Session
+	roleName, ruleGroups := o.RoleOf(groups)
+	return tokens.Role(roleName), ruleGroups, o.Session
 }
 
 // openIDRuleGroups returns the groups of the identity provider that access rules may name.
