@@ -27,7 +27,7 @@ type appliedSurvey struct {
 	mu            sync.Mutex
 	lowest        uint64    // the lowest applied index in the last survey
 	validUntil    time.Time // of lowest
-	pausedUntil   time.Time // no caller starts a survey before
+	pausedUntil   time.Time // before this time, hasApplied starts no survey
 	isUnreachable bool      // the last survey has missed a member
 }
 

@@ -50,10 +50,12 @@ func (bw *backupWriter) writeBackup(w io.Writer) error {
 	if !bw.proposer.isServing() {
 		return errCatchingUp
 	}
+
 	header := bw.header()
 	header.SecretIDs = bw.secret.NeededIDs() // first, since a later state may no longer need a secret of the checkpoint
 
-	if fsm.Checkpoint() != nil { // the status reports it
+	// If the checkpoint fails, the backup is taken from memory. The status reports the failure.
+	if fsm.Checkpoint() != nil {
 		file, err := bw.store.SnapshotOfMemory()
 		if err != nil {
 			return err
@@ -62,8 +64,9 @@ func (bw *backupWriter) writeBackup(w io.Writer) error {
 		_, err = backup.WriteCopy(file, header, w)
 		return err
 	}
+
 	_, err := backup.Write(bw.store, header, w)
-	fsm.Rotten(err)
+	fsm.Rotten(err) // if the file is damaged, this has it rewritten
 	return err
 }
 
@@ -97,17 +100,18 @@ func (bw *backupWriter) header() backup.Header {
 	}
 }
 
-// backupSchedule creates backups at regular intervals.
+// backupSchedule creates backups at regular intervals. Its configuration never changes: scheduleBackups
+// replaces the whole schedule. If config.Dir is empty, it only waits for the previous one to stop.
 type backupSchedule struct {
 	writer     *backupWriter
 	config     config.Backup
-	lastBackup atomic.Int64   // time of the latest complete backup, in Unix seconds; 0 if there is none
-	failed     uint64         // number of failures of the previous schedules
-	job        scheduling.Job // not in Settings.Jobs, since it has a problem code of its own
-	pruning    *scheduling.Job
-	warned     bool          // a warning about backups with a future time was logged
-	stopped    chan struct{} // closed after this schedule and all previous ones have finished writing
-	wake       chan struct{} // see replan
+	lastBackup atomic.Int64    // time of the latest complete backup, in Unix seconds; 0 if there is none
+	failed     uint64          // number of failures of the previous schedules
+	job        scheduling.Job  // not in Settings.Jobs, since it has a problem code of its own
+	pruning    *scheduling.Job // records the deletion of old backups
+	warned     bool            // a warning about backups with a future time was logged
+	stopped    chan struct{}   // closed after this schedule and all previous ones have finished writing
+	wake       chan struct{}   // see replan
 	cancel     context.CancelFunc
 }
 
@@ -163,6 +167,7 @@ func (u cancelableWriter) Write(p []byte) (int, error) {
 	return u.w.Write(p)
 }
 
+// prefix returns the start of the file names of this node's backups.
 func (b *backupSchedule) prefix() string {
 	return b.writer.settings.Config.Cluster + "-" + b.writer.settings.Node.ID + "-"
 }
@@ -175,6 +180,7 @@ func (b *backupSchedule) names() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var names []string
 	for _, e := range entries {
 		switch at, ok := b.timeOf(e.Name()); {
@@ -186,6 +192,7 @@ func (b *backupSchedule) names() ([]string, error) {
 			b.writer.log.Warn("ignored backup with a time in the future; it is not deleted", slog.String("file", e.Name()))
 		}
 	}
+
 	slices.Sort(names)
 	return names, nil
 }
@@ -219,9 +226,11 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 			}
 		}
 		b.job.End()
+
 		if b.pruning.Failure() != "" && b.prune(c.Dir, c.Keep) != nil {
 			wait = min(wait, pruneRetry)
 		}
+
 		select {
 		case <-time.After(wait):
 		case <-b.wake:
@@ -237,6 +246,7 @@ func (b *backupSchedule) untilNext(every time.Duration) time.Duration {
 	if err != nil || len(names) == 0 {
 		return 0
 	}
+
 	at, _ := b.timeOf(names[len(names)-1]) // names has checked it
 	b.lastBackup.Store(at.Unix())
 	return min(time.Until(at.Add(every)), every)
@@ -321,6 +331,7 @@ func (b *backupSchedule) removeIncomplete(dir string) error {
 	return nil
 }
 
+// prune deletes the oldest backups of this node, so that keep remain.
 func (b *backupSchedule) prune(dir string, keep int) (err error) {
 	b.pruning.StepIO(0)
 	defer func() { b.pruning.Finish(err) }()
@@ -331,10 +342,12 @@ func (b *backupSchedule) prune(dir string, keep int) (err error) {
 	if err := b.writer.inspection.DataDir.Check(); err != nil { // dir may be within it
 		return err
 	}
+
 	// A node with an empty data directory, as before a restore, does not know the stored value yet.
 	if !b.writer.activeConfig().isSet("backup.keep") {
 		keep = max(keep, len(names)-maxDefaultDeletions)
 	}
+
 	var errs []error
 	for _, name := range names[:max(len(names)-keep, 0)] {
 		if err := os.Remove(filepath.Join(dir, name)); err != nil {
@@ -344,7 +357,8 @@ func (b *backupSchedule) prune(dir string, keep int) (err error) {
 	return errors.Join(errs...)
 }
 
-// stats returns the statistics of the schedule, or false if there is none.
+// stats returns the time of the latest scheduled backup in Unix seconds, and the number of failures.
+// ok is false if there is no schedule.
 func (bw *backupWriter) stats() (last int64, failed uint64, ok bool) {
 	b := bw.schedule.Load()
 	if b == nil || b.config.Dir == "" {

@@ -31,12 +31,14 @@ func (c *certificateFiles) open() (err error) {
 			log.Error("DNS over TLS, QUIC and HTTPS is disabled until the certificate and its key are valid", slog.Any("err", err))
 		}
 	}
+
 	if s.Node.HTTPCert != "" {
 		log := c.log.With(slog.String("of", "http_loc"))
 		if c.httpCert, err = pki.OpenPublic(s.Node.HTTPCert, s.Node.HTTPKey, log); err != nil {
 			log.Error("http_loc is disabled until the certificate and its key are valid", slog.Any("err", err))
 		}
 	}
+
 	if !s.Config.TLS() {
 		return nil
 	}
@@ -122,10 +124,12 @@ func (c *certificateFiles) certifiedURL(loc string) string {
 	if c.httpCert == nil || err != nil {
 		return ""
 	}
+
 	pair, err := c.httpCert.Get(nil)
 	if err != nil || len(pair.Leaf.DNSNames) == 0 || strings.HasPrefix(pair.Leaf.DNSNames[0], "*") {
 		return ""
 	}
+
 	name := pair.Leaf.DNSNames[0]
 	if isLoopbackHost(host) && !isLoopbackHost(name) {
 		return ""
@@ -145,6 +149,7 @@ func (sr *statusReporter) connectionStats() (metrics.PortStats, bool) {
 	if c == nil {
 		return metrics.PortStats{}, false
 	}
+
 	server := sr.servers.admin
 	st := metrics.PortStats{Strangers: c.Strangers(), Operators: server.Refused(), FailedSignIns: server.FailedSignIns()}
 	if sr.certs.keys != nil {

@@ -64,6 +64,7 @@ func checkIsDataDir(dir, raftDir string) error {
 	if len(fileStates(dir, raftDir)) > 0 {
 		return nil
 	}
+
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -74,6 +75,7 @@ func checkIsDataDir(dir, raftDir string) error {
 	if !slices.ContainsFunc(files, isForeign) {
 		return nil
 	}
+
 	below := os.DirFS(dir)
 	for _, pattern := range []string{"*/" + storeFile, "*/*/" + storeFile} { // the default of data_dir is eider-data/ID
 		if found, _ := fs.Glob(below, pattern); len(found) > 0 {

@@ -35,11 +35,13 @@ func identityChecksum(path string) uint32 {
 	if name := filepath.Base(path); name != datadir.IdentityFile && name != raftlog.File {
 		return 0
 	}
+
 	f, err := os.Open(path)
 	if err != nil {
 		return 0
 	}
 	defer f.Close()
+
 	sum := crc32.NewIEEE()
 	_, _ = io.CopyN(sum, f, checksumBytes) // a failed read changes the sum, so the files are verified
 	return sum.Sum32()
@@ -56,7 +58,7 @@ func fileStates(dir, raftDir string) map[string]fileState {
 	return states
 }
 
-// recordCleanStop calls writeCleanStop, unless the node has not inspected the files.
+// recordCleanStop records the state of the files, as far as the next start may rely on it.
 func (d *dataFiles) recordCleanStop() {
 	own := &d.settings.Node
 	switch {

@@ -21,7 +21,7 @@ type configWatch struct {
 	reloader   *reloader
 	mu         sync.Mutex             // held during a check, so that the latest result is stored last
 	difference atomic.Pointer[string] // nil or empty if there is none
-	close      func()
+	close      func()                 // stops the watch and waits for it; never nil
 }
 
 // watchConfig starts a configWatch. Without a configuration file it does nothing.
@@ -33,12 +33,14 @@ func (r *reloader) watchConfig() *configWatch {
 	return w
 }
 
+// run calls check whenever the file or the active configuration has changed, until ctx ends.
 func (w *configWatch) run(ctx context.Context) {
 	type stamp struct {
 		size     int64
 		modified time.Time
 		active   *activeConfig // stored settings decide whether a change of the file has an effect
 	}
+
 	job := w.reloader.settings.Jobs.Add("reading the configuration file")
 	var seen stamp
 	for range scheduling.Ticks(ctx, configCheckInterval) {
@@ -47,6 +49,8 @@ func (w *configWatch) run(ctx context.Context) {
 		if info, err := os.Stat(w.reloader.settings.File); err == nil {
 			now = stamp{info.Size(), info.ModTime(), w.reloader.activeConfig()}
 		}
+
+		// Without a stamp, the file is unreadable, and the reason may have changed.
 		if now != seen || now == (stamp{}) {
 			seen = now
 			w.check()
@@ -60,17 +64,21 @@ func (w *configWatch) check() {
 	if w.reloader.settings.Again == nil {
 		return
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	file, err := w.reloader.readConfigFile()
 	if err != nil {
 		text := "is invalid, so the node could not restart: " + strings.Join(strings.Fields(err.Error()), " ")
 		w.difference.Store(&text)
 		return
 	}
+
 	active := w.reloader.activeConfig()
 	id := w.reloader.settings.Node.ID
 	next := newActiveConfig(active.file.Reloaded(file, id), active.node, active.stored)
+
 	var text []string
 	if keys := differenceKeys(config.Differences(active.config, next.config, id)); len(keys) > 0 {
 		text = append(text, "has changes of "+strings.Join(keys, ", ")+", which apply after `eider config reload`")

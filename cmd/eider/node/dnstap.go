@@ -23,17 +23,21 @@ type dnstapOutput struct {
 func (t *dnstapOutput) configure(to config.Dnstap) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if to == t.config {
 		return
 	}
+
 	if t.sender != nil {
 		t.sender.Close()
 		t.sender = nil
 	}
+
 	t.config = to
 	if to.To == "" {
 		return
 	}
+
 	network, address := to.Address()
 	t.sender = dnstap.Start(dnstap.Options{
 		Network: network, Address: address, Sample: to.Sample,

@@ -95,6 +95,7 @@ func tuneGC(witness bool) {
 		debug.SetGCPercent(witnessGCPercent)
 		return
 	}
+
 	debug.SetGCPercent(maxGCPercent)
 	g := &gcTuner{
 		headroom: gcHeadroom, minPercent: minGCPercent, percent: maxGCPercent, lastGC: time.Now(),
@@ -105,12 +106,12 @@ func tuneGC(witness bool) {
 
 // gcTuner adjusts GOGC after each collection.
 type gcTuner struct {
-	headroom   uint64 // in bytes
-	minPercent int    // minimum of GOGC
-	percent    int
-	forced     uint64    // number of forced collections
-	lastGC     time.Time // time of the previous collection
-	sample     []metrics.Sample
+	headroom   uint64           // in bytes
+	minPercent int              // minimum of GOGC
+	percent    int              // current value of GOGC
+	forced     uint64           // number of forced collections
+	lastGC     time.Time        // time of the previous collection
+	sample     []metrics.Sample // the live heap, and the number of forced collections
 }
 
 // afterGC is called once after each collection.

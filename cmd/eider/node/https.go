@@ -29,6 +29,7 @@ func (n *Node) newHTTPS() *https.Service {
 		CatchUp:     func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
 		PublicAddrs: n.publicAddrsByMember, OtherListeners: n.http.list, ReachableNodes: n.httpsOfReachableNodes,
 	}
+
 	if n.certs.keys != nil {
 		o.NodeCertificate = n.certs.keys.AdminServer().GetCertificate
 	}
@@ -45,6 +46,7 @@ func (n *Node) startHTTPS() {
 	}
 }
 
+// setHTTPSHandlers gives the component for `eider https` its handlers, which do not exist yet when it is created.
 func (n *Node) setHTTPSHandlers(s *api.Server, sources metrics.Sources) {
 	monitoring := n.publicMonitoring(sources)
 	n.https.DynDNS = s.DynDNS()
@@ -66,6 +68,7 @@ func (n *Node) httpsAddrs(ctx context.Context) (addrs []netip.Addr) {
 	if len(n.settings.Node.QueryLoc) > 0 {
 		return addrs
 	}
+
 	host, _, _ := net.SplitHostPort(n.settings.Node.RaftBind())
 	if addr, err := netip.ParseAddr(cmp.Or(host, "0.0.0.0")); err == nil {
 		return []netip.Addr{addr}
@@ -112,6 +115,7 @@ func (n *Node) waitServed(ctx context.Context, index uint64, zones []record.Zone
 	for _, id := range behind {
 		lacking = append(lacking, "node "+id)
 	}
+
 	secondaries, err := n.notifies.Arrived(ctx, zones)
 	if err != nil {
 		return append(lacking, "the secondaries")

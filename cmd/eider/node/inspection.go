@@ -56,10 +56,12 @@ func (m *messageRouter) requestInspection(ctx context.Context, id string, reques
 	if id == m.settings.Node.ID {
 		return m.servers.inspector.HandleRequest(request)
 	}
+
 	c := m.proposer.get()
 	if c == nil {
 		return nil, errStarting
 	}
+
 	response, err := c.Ask(ctx, id, append([]byte{inspectionRequest}, request...))
 	switch {
 	case errors.Is(err, port.ErrNotSent):
@@ -81,6 +83,7 @@ func (q *queryRecorders) start() {
 	if q.tap() == nil {
 		return
 	}
+
 	path := filepath.Join(q.settings.Node.DataDir, statistics.FileName)
 	recorder := statistics.StartAsJob(path, q.responseCounts, q.log, q.settings.Jobs)
 	recorder.CheckBeforeSaving(q.inspection.DataDir.Check)
@@ -101,9 +104,11 @@ func (q *queryRecorders) stop(ctx context.Context) {
 func (q *queryRecorders) setTopQueries(to config.TopQueries) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	if to == q.topConfig || q.tap() == nil {
 		return
 	}
+
 	if old := q.top.Swap(nil); old != nil {
 		old.Close()
 	}

@@ -50,6 +50,7 @@ func (p *deferredProposer) SetRekey(ctx context.Context, r cluster.Rekey) error 
 	if err != nil {
 		return err
 	}
+
 	action := "rekey to CA " + operator.Truncate(r.CA)
 	switch {
 	case r.MustStartOver():
@@ -61,6 +62,7 @@ func (p *deferredProposer) SetRekey(ctx context.Context, r cluster.Rekey) error 
 	default:
 		action += ": start"
 	}
+
 	err = n.SetRekey(ctx, r)
 	p.audit.LogAction(ctx, action, n.Applied(), err)
 	return err
@@ -72,11 +74,13 @@ func FoundingIn(dir string) string {
 	if _, err := store.Verify(path); err != nil { // Open may exit on a damaged file
 		return ""
 	}
+
 	st, err := store.Open(path, store.Options{ReadOnly: true})
 	if err != nil {
 		return ""
 	}
 	defer st.Close()
+
 	view := st.View()
 	defer view.Close()
 	if members := cluster.MembersIn(view.Setting); len(members.IDs) > 0 {

@@ -11,6 +11,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Nodes exchange two kinds of data outside the Raft log. The first byte selects the receiver.
+//
+//   - A request goes to any member, and has a response (answerNode).
+//   - A message goes to the leader, which only returns an error (receiveMessage).
+//
+// Most prefixes are declared next to their senders. A node of an earlier release may not know one.
+
 // notifyMessage starts a message that makes the leader notify the secondaries of a zone; the apex
 // follows. Other messages concern incoming transfers.
 const notifyMessage = 'n'
@@ -59,6 +66,7 @@ func (res *resources) requestFromLeader(ctx context.Context, request []byte) ([]
 	if c == nil {
 		return nil, errors.New("this node is still starting")
 	}
+
 	id := c.Status().Leader
 	if id == "" {
 		return nil, cluster.ErrNoLeader
@@ -82,13 +90,16 @@ func (m *messageRouter) receiveMessage(message []byte) error {
 		m.workers.delegations.replan()
 		return nil
 	}
+
 	if len(message) > 1 && message[0] == confirmedDSMessage && record.Name(message[1:]).Valid() {
 		m.workers.delegations.confirmed.add(record.Name(message[1:]))
 		return nil
 	}
+
 	if len(message) < 2 || message[0] != notifyMessage {
 		return m.workers.transfersIn.Told(message)
 	}
+
 	apex := record.Name(message[1:])
 	if !apex.Valid() {
 		return errors.New("message without a zone")

@@ -57,17 +57,22 @@ func Start(ctx context.Context, s Settings) (*Node, error) {
 			s.Log.Debug("failed to slow down the runtime monitor", slog.Any("err", err))
 		}
 	}
+
 	n := newNode(&s)
 	err := n.start(ctx)
 	if err == nil {
 		return n, nil
 	}
+
 	if !errors.Is(err, store.ErrDamaged) {
 		return nil, err
 	}
-	if _, err := n.files.judgeStore(err); err != nil { // in a single-node cluster, the error explains how to recover
+	// Quarantine the damaged store. In a single-node cluster that fails, and the error explains how
+	// to recover.
+	if _, err := n.files.judgeStore(err); err != nil {
 		return nil, err
 	}
+
 	again := newNode(&s)
 	again.inspection = n.inspection
 	if err := again.start(ctx); err != nil {
@@ -91,6 +96,7 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 		n.input.waitForImport(ctx, importEnded)
 		n.input.serveInput(ctx, in, out)
 	}()
+
 	outdatedMount := n.files.watchReadOnlyMount(ctx)
 	for {
 		select {
@@ -107,7 +113,7 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 			if err != nil && n.settings.Strict {
 				return err
 			}
-			imported = nil
+			imported = nil // a nil channel is never selected
 		}
 	}
 }
@@ -116,12 +122,14 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 func (n *Node) Stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
+
 	select {
 	case <-n.proposer.get().Anew(): // the process continues; systemd would kill it after a STOPPING message
 	default:
 		n.systemd.stopStatus()
 		n.systemd.notify("STOPPING=1\nSTATUS=stopping")
 	}
+
 	if err := n.stop(ctx); err != nil {
 		return err
 	}

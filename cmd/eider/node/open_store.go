@@ -160,6 +160,7 @@ func (d *dataFiles) findStoreDamage(path string, clean bool) error {
 	if clean && !errors.Is(boltfile.CheckBranches(path), boltfile.ErrDamaged) {
 		return nil
 	}
+
 	start := time.Now()
 	_, err := store.Verify(path)
 	if errors.Is(err, store.ErrDamaged) {
@@ -177,6 +178,7 @@ func (d *dataFiles) quarantineDamaged(path string, why error) {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return
 	}
+
 	quarantine := datadir.QuarantineLink
 	if errors.Is(why, disk.ErrReplaced) {
 		_, damage := store.Verify(path)
@@ -185,11 +187,13 @@ func (d *dataFiles) quarantineDamaged(path string, why error) {
 	if d.inspection.DataDir.Check() != nil { // the rewrite fails as well
 		return
 	}
+
 	a, err := quarantine(filepath.Dir(path), filepath.Base(path), why, d.log)
 	if err != nil {
 		d.log.Warn("failed to keep a copy of the damaged file", slog.Any("err", err))
 		return
 	}
+
 	if c := d.proposer.get(); c != nil {
 		c.NoteAside(a)
 	}
@@ -290,6 +294,7 @@ func (d *dataFiles) viewTable(v *store.View) *views.Table {
 	if !slices.ContainsFunc(list, func(v record.ClientView) bool { return v.HasLocations() }) {
 		return views.New(list, nil)
 	}
+
 	places, err := countries.Load(v)
 	if err != nil {
 		d.log.Warn("failed to read the GeoIP database; views by country have no clients", slog.Any("err", err))

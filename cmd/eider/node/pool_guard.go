@@ -22,8 +22,8 @@ import (
 // ownAddressInterval is the interval between lookups of the nodes' own addresses, which may change.
 const ownAddressInterval = 30 * time.Second
 
-// poolGuard decides which targets health checks may contact. Changes and probes are checked by the same
-// checkGuard.
+// poolGuard decides which targets health checks may contact. Changes and probes are both checked by a
+// checks.Guard, so they follow the same rules.
 type poolGuard struct {
 	*resources
 	workers *workers
@@ -39,10 +39,12 @@ func (g *poolGuard) poolCheck(state func() *store.View) func(*record.Pool) error
 		if g.settings.offline { // it probes nothing, and does not know the check_allow of the cluster
 			return nil
 		}
+
 		if guard == nil {
 			allowed := g.activeConfig().at(state).config.CheckAllow
 			guard = &checks.Guard{Allow: func() []config.CheckTarget { return allowed }, Own: g.ownAddresses.get}
 		}
+
 		if err := guard.CheckPool(p); err != nil || g.workers.checks == nil {
 			return err
 		}

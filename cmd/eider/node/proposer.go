@@ -19,7 +19,7 @@ import (
 // admin socket can respond while a large store is still being loaded.
 type deferredProposer struct {
 	node       *cluster.Node // set before ready is closed
-	ready      chan struct{}
+	ready      chan struct{} // closed once Raft has started
 	serving    chan struct{} // closed once the store is not withheld
 	audit      *audit.Log    // audit log of all calls; this field and the next ones are set before the first proposal
 	signatures *soaSignatureCheck
@@ -37,6 +37,7 @@ var errCatchingUp = errors.New("this node has no complete data yet; use another 
 // servingTimeout limits the wait for the release of the store after the node has applied a current index.
 const servingTimeout = 10 * time.Second
 
+// isServing reports whether the store is complete, and therefore no longer withheld.
 func (p *deferredProposer) isServing() bool {
 	select {
 	case <-p.serving:
@@ -51,6 +52,7 @@ func (p *deferredProposer) waitServing(ctx context.Context) error {
 	if p.isServing() {
 		return nil
 	}
+
 	select {
 	case <-p.serving:
 		return nil
@@ -138,6 +140,7 @@ func (p *deferredProposer) ReadIndex(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	index, err := n.ReadIndex(ctx)
 	if err == nil && p.waitServing(ctx) != nil {
 		return 0, fmt.Errorf("%w: %w", cluster.ErrUnconfirmed, errCatchingUp)

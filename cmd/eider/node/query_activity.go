@@ -28,6 +28,7 @@ var hasUDPQueries atomic.Bool
 // udpRate is the number of UDP responses in the last second.
 var udpRate atomic.Uint64
 
+// queryLoad classifies the current rate of queries for the signer.
 func queryLoad() signer.QueryLoad {
 	switch {
 	case udpRate.Load() >= minHighRate:
@@ -41,14 +42,15 @@ func queryLoad() signer.QueryLoad {
 // queryActivity derives hasUDPQueries from the number of responses, once a second.
 type queryActivity struct {
 	active bool
-	quiet  int // consecutive seconds below minActiveRate
-	last   uint64
+	quiet  int    // consecutive seconds below minActiveRate
+	last   uint64 // total number of responses at the previous update
 }
 
 // update receives the total number of responses, and reports whether active has changed.
 func (w *queryActivity) update(answers uint64) (changed bool) {
 	few := answers-w.last < minActiveRate
 	w.last = answers
+
 	switch {
 	case !few:
 		w.quiet = 0
@@ -68,6 +70,7 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 	tune = tune && os.Getenv("GOMAXPROCS") == ""
 	tick := scheduling.NewTicker(time.Second)
 	defer tick.Stop()
+
 	var w queryActivity
 	cpus := cpuWatcher{root: os.DirFS("/")}
 	for tick.Wait(ctx) {
@@ -77,6 +80,7 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 				answers += r.Count
 			}
 		}
+
 		udpRate.Store(answers - w.last)
 		changed := w.update(answers)
 		hasUDPQueries.Store(w.active)

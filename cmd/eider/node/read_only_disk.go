@@ -56,6 +56,7 @@ func BackUpReadOnlyDir(dir, version string, w io.Writer) (isComplete bool, err e
 	if err != nil {
 		return false, err
 	}
+
 	header, err := backUpStoreFile(filepath.Join(dir, storeFile), backup.Header{Cluster: id.Name, Node: id.ID, Version: version}, w)
 	if err == nil && header.Index < id.CatchUpTo {
 		err = errCatchingUp
@@ -69,6 +70,7 @@ func backUpStoreFile(path string, header backup.Header, w io.Writer) (backup.Hea
 	if err != nil {
 		return header, err
 	}
+
 	header.ClusterID = datadir.Token(st.Cluster()).String()
 	header.Made = time.Now().UTC()
 	header, err = backup.Write(st, header, w)
@@ -83,6 +85,7 @@ func (d *dataFiles) watchReadOnlyMount(ctx context.Context) <-chan error {
 	if !d.isReadOnly() || os.Getenv(systemdSocket) == "" {
 		return nil
 	}
+
 	own := &d.settings.Node
 	outdated := make(chan error, 1)
 	// A mount that is read-only on purpose must not cause an exit after each start.
@@ -90,6 +93,7 @@ func (d *dataFiles) watchReadOnlyMount(ctx context.Context) <-chan error {
 	if !slices.Contains(fileSystemOptions(dir), "ro") {
 		return nil
 	}
+
 	d.log.Info("waiting for the disk to become writable")
 	go func() {
 		for range scheduling.Ticks(ctx, systemdInterval) {
@@ -111,6 +115,7 @@ func fileSystemOptions(dir string) []string {
 		return nil
 	}
 	defer f.Close()
+
 	mount := lastField(fmt.Sprintf("/proc/self/fdinfo/%d", f.Fd()), "mnt_id:")
 	return strings.FieldsFunc(lastField("/proc/self/mountinfo", mount), func(r rune) bool { return r == ',' })
 }

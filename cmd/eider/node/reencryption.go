@@ -40,10 +40,12 @@ func (r reencryption) lead(term context.Context) {
 		job.Step()
 		applied := r.proposer.get().Applied()
 		r.followRecord(term)
+
 		current := r.secret.Choice().Current
 		start := time.Now()
 		changes, lacksSecret := r.secret.PlanReencryption()
 		rest := min(time.Since(start)*reencryptionRest, maxReencryptionRest)
+
 		if len(changes) > 0 {
 			if err := r.propose(term, job, changes); err != nil && term.Err() == nil {
 				r.log.Warn("failed to re-encrypt keys", slog.Any("err", err))
@@ -51,6 +53,7 @@ func (r reencryption) lead(term context.Context) {
 			rest = 0
 		}
 		job.End()
+
 		r.pause(term, rest, current)
 		if len(changes) == 0 {
 			r.waitForChange(term, applied, lacksSecret)
@@ -74,6 +77,7 @@ func (r reencryption) followRecord(term context.Context) {
 	}
 }
 
+// propose commits changes one at a time, and stops at the first failure.
 func (r reencryption) propose(term context.Context, job *scheduling.Job, changes []record.Change) error {
 	values := 0
 	for _, c := range changes {

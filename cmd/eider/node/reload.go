@@ -11,13 +11,14 @@ import (
 	"github.com/eider-dns/eider/nameserver"
 )
 
-// activeConfig is the configuration in use. It is immutable and replaced as a whole.
+// activeConfig is the configuration in use. It is immutable and replaced as a whole. It has two
+// sources: the configuration file of this node, and the settings that the cluster stores.
 type activeConfig struct {
-	file   *config.Config // that of the start with all reloaded changes (config.Reloaded)
-	stored map[string]string
-	config *config.Config // the combination of both
-	node   config.Node
-	report *config.SettingsReport
+	file   *config.Config         // the file at the start, with those later changes that a reload can apply (config.Reloaded)
+	stored map[string]string      // the settings of `eider config set`, by key
+	config *config.Config         // the combination of both, which the components use
+	node   config.Node            // this node's entry in config
+	report *config.SettingsReport // the settings that the file has, and the stored ones that this node ignores
 }
 
 // activeConfig returns the configuration in use.
@@ -179,6 +180,7 @@ func (r *reloader) reloadFiles() {
 	if r.certs.queryCert != nil {
 		_ = r.certs.queryCert.Reload()
 	}
+
 	if err := r.audit.Reopen(); err != nil {
 		r.log.Error("failed to reopen the audit file, the old one stays in use", slog.Any("err", err))
 	}
@@ -192,6 +194,7 @@ func (n *Node) apply(next *activeConfig) {
 		// Cannot happen: the configuration was validated.
 		n.log.Error("failed to apply the limits of the configuration", slog.Any("err", err))
 	}
+
 	n.stale.update()
 	n.directory.Refresh()
 	n.transfers.SetLimits(limits.Transfers, transferRate(limits))
@@ -200,12 +203,14 @@ func (n *Node) apply(next *activeConfig) {
 	n.admin.SetAutoZone(n.input.autoZone(next.config))
 	n.admin.SetWebURL(n.certs.webURL())
 	n.https.Configure(next.stored)
+
 	if !old.config.OpenID.Equal(&next.config.OpenID) {
 		n.openID.Store(newOpenIDClient(&next.config.OpenID))
 	}
 	if c := n.proposer.get(); c != nil {
 		c.SetAutoJoin(next.config.AutoJoin)
 	}
+
 	if old.config.Backup != next.config.Backup {
 		n.backups.scheduleBackups(next.config.Backup)
 	}
@@ -220,6 +225,7 @@ func nameserverOptions(c *activeConfig) nameserver.Options {
 	if c.node.Witness {
 		limits = &config.Limits{TCPConnections: 1, TCPPerClient: 1} // saves the table of the rate limiter
 	}
+
 	return nameserver.Options{
 		MaxTCP: limits.TCPConnections, MaxTCPPerPrefix: limits.TCPPerClient,
 		RateLimit: nameserver.RateLimit{Rate: limits.RRL, Slip: limits.RRLSlip, Exempt: limits.RRLExempt},

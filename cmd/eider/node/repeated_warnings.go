@@ -42,6 +42,7 @@ type repeatFilter struct {
 	seen   *warningCounts
 }
 
+// warningCounts tracks recent warnings, by their level, message and relevant attributes.
 type warningCounts struct {
 	mu   sync.Mutex
 	last map[string]warningCount
@@ -63,6 +64,7 @@ func (q *repeatFilter) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelWarn {
 		return q.next.Handle(ctx, r)
 	}
+
 	var key strings.Builder
 	key.WriteString(q.prefix + r.Level.String() + "\x00" + r.Message)
 	var errText string

@@ -21,6 +21,7 @@ func (n *Node) newSandboxServer(b *admin.Sandbox, o admin.Options) (*admin.Serve
 	}
 	o.Tokens = &tokens.Store{View: func() tokens.Reader { return b.View() }, Propose: b.Propose, Secret: n.secret, Now: n.clock.Time}
 	o.WebURL = n.admin.WebURL()
+
 	o.Backup = func(w io.Writer) error {
 		file, err := b.Snapshot(n.store)
 		if err != nil {
@@ -30,10 +31,12 @@ func (n *Node) newSandboxServer(b *admin.Sandbox, o admin.Options) (*admin.Serve
 		_, err = backup.WriteCopy(file, n.backups.header(), w)
 		return err
 	}
+
 	server, err := admin.New(o)
 	if err != nil {
 		return nil, err
 	}
+
 	server.Mount(api.EiderPrefix, api.New(api.Options{
 		Door: server, Version: o.Version, Rules: access.NewCache(n.secret).At, PlanHTTPS: n.https.Plan,
 	}))

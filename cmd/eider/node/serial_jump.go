@@ -28,10 +28,12 @@ func (l *serialJump) run(term context.Context) {
 			l.done = value
 			return
 		}
+
 		results, err := l.proposer.Propose(term, changes)
 		if err != nil {
 			return // continued at the next tick
 		}
+
 		l.lastZone = changes[len(changes)-1].Ops[0].Owner
 		for i := range results {
 			if results[i].Status != record.OK {
@@ -49,18 +51,22 @@ func (l *serialJump) run(term context.Context) {
 func (l *serialJump) nextChanges() (changes []record.Change, value string) {
 	view := l.store.View()
 	defer view.Close()
+
 	value = string(view.Setting(record.SettingLeap))
 	if value == l.done {
 		return nil, value
 	}
+
 	if value != l.current {
 		l.current = value
 		l.lastZone = ""
 	}
+
 	for zone := range view.ZonesAfter(l.lastZone) {
 		if view.ZoneSetting(zone.Apex, record.ZoneLeap) == nil {
 			continue
 		}
+
 		soa := view.Get(zone.ID, zone.Apex.Key(), record.TypeSOA)
 		if soa == nil || (soa.SigCount() > 0 && view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil) {
 			continue

@@ -76,6 +76,7 @@ func (w *stalenessMonitor) age() time.Duration {
 	} else if at := cluster.LastContact(w.settings.Node.DataDir); !at.IsZero() {
 		return max(time.Since(at), 0)
 	}
+
 	if w.proposer.isServing() {
 		return time.Since(w.startTime) // the age of the data is unknown
 	}
@@ -87,6 +88,7 @@ func (w *stalenessMonitor) hasExpiredZone(age time.Duration) bool {
 	if age < time.Second {
 		return false
 	}
+
 	view := w.store.View()
 	if view == nil {
 		return false

@@ -54,8 +54,8 @@ type settingsFollower struct {
 	apply  func(*activeConfig)
 	log    *slog.Logger
 
-	mu        sync.Mutex // held while a configuration is derived from the active one and applied
-	isRunning bool
+	mu        sync.Mutex             // held while a configuration is derived from the active one and applied
+	isRunning bool                   // false before start, and after the node has begun to stop
 	version   atomic.Pointer[string] // of the stored settings in effect; nil before start
 }
 
@@ -77,6 +77,7 @@ func (f *settingsFollower) isBehind() bool {
 	if version == nil {
 		return false
 	}
+
 	view := f.view()
 	defer view.Close()
 	return *version != string(view.Setting(record.SettingConfigs))
@@ -93,11 +94,13 @@ func (f *settingsFollower) stateChanged(mayBeReplaced bool) {
 func (f *settingsFollower) refresh() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	for again := f.isRunning; again; again = f.isBehind() {
 		view := f.view()
 		old := f.active()
 		version := string(view.Setting(record.SettingConfigs))
 		view.Close()
+
 		if next := old.at(f.view); next != old {
 			f.apply(next)
 			f.log.Info("cluster settings applied",
@@ -108,10 +111,12 @@ func (f *settingsFollower) refresh() {
 }
 
 // activateWith puts the settings of a withheld state into effect, and then calls release, so that no
-// client sees its data under other settings. Before start, that does so.
+// client sees its data under other settings. If the follower is not running yet, it only calls
+// release, and start applies the settings.
 func (f *settingsFollower) activateWith(state func() *store.View, release func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if f.isRunning {
 		old := f.active()
 		if next := old.at(state); next != old {

@@ -34,9 +34,11 @@ func (s *systemdNotifier) startStatus() (ended func()) {
 	if os.Getenv(systemdSocket) == "" {
 		return func() {}
 	}
+
 	return runInBackground(func(ctx context.Context) {
 		tick := scheduling.NewTicker(systemdInterval)
 		defer tick.Stop()
+
 		ready := "READY=1\n"
 		for last := ""; ; {
 			if now := s.readinessText(); now != last {
@@ -57,6 +59,7 @@ func (s *systemdNotifier) notify(lines string) {
 	if socket == "" || s.settings.offline {
 		return
 	}
+
 	conn, err := net.Dial("unixgram", socket)
 	if err == nil {
 		_ = conn.SetWriteDeadline(time.Now().Add(systemdInterval))

@@ -28,15 +28,18 @@ func StartTemporary(ctx context.Context, secretFile, version string) (*Temporary
 	if err != nil {
 		return nil, err
 	}
+
 	conf := config.Default()
 	conf.Cluster = "temporary-" + strings.ToLower(rand.Text()) // other users cannot guess its ID, which the Raft port requires
 	conf.SecretFile = secretFile
 	conf.Limits.TuneThreads = false
+
 	self := &conf.Nodes[0]
 	self.RaftLoc = "127.0.0.1:0"
 	self.QueryLoc = nil
 	self.DataDir = dir
 	self.AdminLoc = filepath.Join(dir, config.AdminSocketName)
+
 	n := newNode(&Settings{Config: conf, Node: *self, Version: version, Log: slog.New(slog.DiscardHandler), offline: true})
 	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))

@@ -69,6 +69,7 @@ type readBarrier struct {
 func (b *readBarrier) catchUp(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	_, err := b.proposer.ReadIndex(ctx)
 	if err != nil {
 		b.log.Debug("answering with the current state of this node", slog.Any("err", err))

@@ -37,12 +37,14 @@ func readOnlySize(path string) uint64 {
 		return 0
 	}
 	defer f.Close()
+
 	var offsets []uint64
 	for _, p := range f.Progs {
 		if p.Type == elf.PT_LOAD && p.Flags&elf.PF_W != 0 {
 			offsets = append(offsets, p.Off)
 		}
 	}
+
 	if len(offsets) == 0 {
 		return 0
 	}

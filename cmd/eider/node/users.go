@@ -16,9 +16,11 @@ import (
 func (n *Node) requiresFactor(role tokens.Role) bool {
 	view := n.store.View()
 	defer view.Close()
+
 	if level := view.Setting(record.SettingLevel); len(level) != 2 || binary.BigEndian.Uint16(level) < record.FactorLevel {
 		return false
 	}
+
 	switch n.activeConfig().config.SecondFactor {
 	case config.FactorAdmins:
 		return role == tokens.Admin

@@ -196,6 +196,7 @@ func (w *writePath) checkUndoLevel(state func() *store.View, c *record.Change) e
 	if c.ConfirmWithin() == 0 {
 		return nil
 	}
+
 	view := state()
 	defer view.Close()
 	level := operator.FeatureLevel(view)
@@ -203,6 +204,7 @@ func (w *writePath) checkUndoLevel(state func() *store.View, c *record.Change) e
 	if level >= record.CorrectedLevel || required > level {
 		return nil
 	}
+
 	previewed, _ := view.PreviewChange(adapted, w.clock.Time().UnixNano()) // without a preview, there is nothing to check
 	var undo record.Change
 	for _, zone := range previewed.Zones {
@@ -210,6 +212,7 @@ func (w *writePath) checkUndoLevel(state func() *store.View, c *record.Change) e
 			undo.Ops = append(undo.Ops, record.AddOp("", "", set.Type, 0, set.Data...))
 		}
 	}
+
 	if _, required := undo.AtLevel(level); required > level {
 		return errUndoNeedsLevel
 	}

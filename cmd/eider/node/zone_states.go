@@ -22,6 +22,8 @@ func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, 
 	ctx, cancel := context.WithTimeout(ctx, secondariesTimeout)
 	defer cancel()
 	secondaries := sr.workers.notifies.Summarize(ctx, zones)
+
+	// A zone has the worst state of its pools.
 	pools := map[record.Name]string{}
 	for _, p := range sr.workers.checks.PoolStates() {
 		switch apex := p.Zone.Lower(); {
@@ -33,6 +35,7 @@ func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, 
 			pools[apex] = cmp.Or(pools[apex], "preferred")
 		}
 	}
+
 	out := make([]monitor.ZoneStates, len(zones))
 	for i, z := range zones {
 		seen := inspect.LastObservation(view, z)
@@ -46,16 +49,19 @@ func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, 
 	return out
 }
 
+// dnssecState returns the state of DNSSEC for a zone. It is empty if the zone is unsigned and has no wrong DS record.
 func (sr *statusReporter) dnssecState(view operator.Reader, z record.Zone, seen parent.Observation) monitor.ObservedState {
 	if seen.DS == parent.DSWrong {
 		return observedState(seen.DS, seen.Checked)
 	}
+
 	if view.ZoneSetting(z.Apex, record.ZoneDNSSEC) == nil {
 		if len(draft.RRsetIn(view, z.ID, z.Apex, record.TypeDNSKEY).Sigs) == 0 {
 			return monitor.ObservedState{}
 		}
 		return observedState(seen.DS, seen.Checked) // another server signs it
 	}
+
 	switch s := sr.workers.signer.Summary(z.Apex); {
 	case s.IsInvalid:
 		return monitor.ObservedState{State: "invalid"}
