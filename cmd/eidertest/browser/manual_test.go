@@ -53,5 +53,10 @@ func TestLongManualIsReadable(t *testing.T) {
 	p.waitForText("No section contains all of these words")
 	p.typeInto("[name=q]", "Secret_Missing\n")
 	p.waitAfterRedirects(`document.querySelector('main a')?.getAttribute('href') === 'problems.md#secret_missing'`)
+
+	// A word that the manual lacks does not hide the sections with the other words.
+	p.run(chromedp.Navigate(manual + "/search.md?q=forgot+password+nomatch"))
+	p.waitForText("No section contains all of these words")
+	p.wait(`document.querySelector('main a')?.getAttribute('href') === 'access.md#forgotten-password'`)
 	p.wantNoErrors()
 }

@@ -90,6 +90,31 @@ func TestSearchIndexHasHeadingsAndAnchoredRows(t *testing.T) {
 	}
 }
 
+func TestSearchIndexHasTheWordsOfReaders(t *testing.T) {
+	var index []section
+	if err := json.Unmarshal(served()["search.json"], &index); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, tt := range []struct{ query, link string }{
+		{"nginx", "proxies.md#the-web-interface-behind-a-reverse-proxy"},
+		{"nginx", "office.md#behind-a-reverse-proxy"}, // only as the language of a block
+		{"forgot password", "access.md#forgotten-password"},
+	} {
+		i := slices.IndexFunc(index, func(s section) bool { return s.Link == tt.link })
+		if i < 0 {
+			t.Fatalf("the index has no section %s", tt.link)
+		}
+
+		text := strings.ToLower(index[i].Title + " " + index[i].Text)
+		for word := range strings.FieldsSeq(tt.query) {
+			if !strings.Contains(text, word) {
+				t.Errorf("a search for %q must find %s, which lacks %q", tt.query, tt.link, word)
+			}
+		}
+	}
+}
+
 func TestLinksWorkInArchives(t *testing.T) {
 	const makefile = "cmd/eider/package/package.mk"
 	var roots []string

@@ -175,6 +175,17 @@ type section struct{ Link, Page, Title, Text string }
 func (p *page) split(rendered string) (out []section) {
 	start := regexp.MustCompile(`^<(?:h\d|td)\b.* id="([^"]+)"`)
 	markup := regexp.MustCompile(`<[^>]*>`)
+
+	// Some examples name their program only as the language of the block. Shell commands and their output name no program.
+	language := regexp.MustCompile(`<code class="language-(\w+)">`)
+	rendered = language.ReplaceAllStringFunc(rendered, func(tag string) string {
+		name := language.FindStringSubmatch(tag)[1]
+		if name == "sh" || name == "console" || name == "text" {
+			return tag
+		}
+		return tag + name + ": "
+	})
+
 	for line := range strings.Lines(rendered) {
 		plain := strings.TrimSpace(stdhtml.UnescapeString(markup.ReplaceAllString(line, "")))
 		if m := start.FindStringSubmatch(line); m != nil {

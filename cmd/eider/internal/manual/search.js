@@ -1,4 +1,4 @@
-// Lists the sections of the manual that contain all words of the query in the URL.
+// Lists the sections of the manual that contain all words of the query in the URL, or else the most words.
 
 /** @typedef {{Link: string, Page: string, Title: string, Text: string}} Section */
 
@@ -9,11 +9,12 @@ const query = new URLSearchParams(location.search).get('q')?.trim() ?? '';
 const words = query.toLowerCase().split(/\s+/);
 const phrase = words.join(' ');
 
-/** Titles count most. The score is 0 if a word is missing. @param {Section} section */
-function score({ Page, Title, Text }) {
-  const [page, title, text] = [Page, Title, Text].map((part) => part.toLowerCase());
-  const points = words.map((word) => 10 * +title.includes(word) + 3 * +page.includes(word) + Math.min(text.split(word).length - 1, 4));
-  return points.includes(0) ? 0 : points.reduce((a, b) => a + b) + 20 * +(title === phrase) + 5 * +text.includes(phrase);
+/** Titles count most. @param {Section} section */
+function rate(section) {
+  const [page, title, text] = [section.Page, section.Title, section.Text].map((part) => part.toLowerCase());
+  const perWord = words.map((word) => 10 * +title.includes(word) + 3 * +page.includes(word) + Math.min(text.split(word).length - 1, 4));
+  const points = perWord.reduce((a, b) => a + b) + 20 * +(title === phrase) + 5 * +text.includes(phrase);
+  return { section, points, matchedWords: perWord.filter((n) => n > 0).length };
 }
 
 /** @param {string} tag @param {object} props @param {...(Node | string)} kids */
@@ -34,10 +35,15 @@ function result({ Link, Page, Title, Text }) {
 async function search() {
   /** @type {Section[]} */
   const index = await (await fetch('search.json')).json();
-  const found = index.map((section) => ({ section, points: score(section) })).filter(({ points }) => points > 0);
+  const rated = index.map(rate);
+
+  // Readers use other words than the manual, so one unknown word must not hide all results.
+  const mostWords = Math.max(1, ...rated.map(({ matchedWords }) => matchedWords));
+  const found = rated.filter(({ matchedWords }) => matchedWords === mostWords);
   const best = found.sort((a, b) => b.points - a.points).slice(0, maxResults);
   const summary = best.length < found.length ? `The best ${best.length} of ${found.length} results` : `Results: ${found.length}`;
-  return [found.length ? summary : 'No section contains all of these words.', ...best.map(({ section }) => result(section))];
+  const notice = mostWords === words.length && found.length ? '' : 'No section contains all of these words. ';
+  return [notice + summary, ...best.map(({ section }) => result(section))];
 }
 
 Object.assign(document.querySelector('[name=q]') ?? {}, { value: query });
