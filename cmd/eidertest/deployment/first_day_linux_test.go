@@ -12,30 +12,31 @@ import (
 )
 
 // Each block of docs/first-day.md prints the output below it. Its comment says where it runs, and
-// whether it waits for something. The fourth host serves the parent zone.
+// whether it waits for something. The fourth host serves the parent zone. Afterwards, the hook of
+// certbot and the script for backups work without the host on which the page has set them up.
 func TestManualFirstDay(t *testing.T) {
 	t.Parallel()
-	certbot := RequireProgram(t, "certbot", "Debian: certbot, python3-certbot-dns-rfc2136")
+	certbot := RequireProgram(t, "certbot", "Debian: certbot")
+	RequireTools(t, "nsupdate")
 	RequireProgram(t, "pebble", "make clients")
 	h := emptyHosts(t)
 	if h == nil {
 		return
 	}
 	h.run(installPackage(t, "ns4"), "ssh ns4 'ip addr add 192.0.2.53/24 dev eth0 && eider setup parent=192.0.2.53'",
-		"ssh ns4 eider zone create com --ns a.example.net --timeout 1m",
-		`for n in 1 2 3; do echo "example.com. 3600 NS ns$n.example.com."; done | ssh ns4 eider record add -f - --timeout 1m`)
+		"ssh ns4 eider zone create com --ns a.nic.com=192.0.2.53 --timeout 1m",
+		`for n in 1 2 3; do echo "example.com. 3600 NS ns$n.example.com."; done | ssh ns4 eider record add -f - --timeout 1m`,
+		`for n in 1 2 3; do echo "ns$n.example.com. 3600 A 192.0.2.$n"; done | ssh ns4 eider record add -f - --timeout 1m`)
 	dirs := " --config-dir certbot --work-dir certbot --logs-dir certbot"
-	if !strings.Contains(h.run(certbot+" plugins"+dirs), "dns-rfc2136") {
-		t.Skip("certbot has no dns-rfc2136 (Debian: python3-certbot-dns-rfc2136)")
-	}
 	directory, _ := StartPebble(t, h.node("192.0.2.1"))
 	certonly := certbot + " certonly --non-interactive --agree-tos --register-unsafely-without-email --no-verify-ssl --server " +
-		directory + " --dns-rfc2136-propagation-seconds 0" + dirs
+		directory + dirs
 
 	receiver, err := net.Listen("tcp", "192.0.2.254:0") // the address of this test among its hosts
 	Must(t, err)
 	defer receiver.Close()
 	go func() { _ = http.Serve(receiver, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})) }() // until Close
+	dsRecord := regexp.MustCompile(`example\.com\.\s+IN DS (\d+).*`)
 	alertTargets := regexp.MustCompile(`https://\w+\.example\.net`)
 
 	const commands, outputs = "first day:", "output of first day:"
@@ -49,8 +50,12 @@ func TestManualFirstDay(t *testing.T) {
 	for i, mark := range MarkedBlocks(t, commands) {
 		script := strings.Replace(blocks[i], "certbot certonly", certonly, 1)
 		script = alertTargets.ReplaceAllString(script, "http://"+receiver.Addr().String())
-		if tag := regexp.MustCompile(`IN DS (\d+)`).FindStringSubmatch(all); tag != nil {
-			script = strings.Replace(script, "26996", tag[1], 1)
+		if ds := dsRecord.FindStringSubmatch(all); ds != nil && strings.Contains(script, "ds-seen") {
+			h.run("echo '" + ds[0] + "' | ssh ns4 eider record add -f - --timeout 1m") // the registrar
+			script = strings.Replace(script, "26996", ds[1], 1)
+		}
+		if strings.Contains(script, "zone delegation") {
+			h.run("ssh ns1 eider config set resolvers=192.0.2.53") // these hosts have no resolver
 		}
 		switch {
 		case strings.Contains(mark.Comment, "ns1"):
@@ -76,4 +81,9 @@ func TestManualFirstDay(t *testing.T) {
 		all += out
 	}
 	CheckShownOutput(t, "first day", all)
+
+	h.destroy("ns1")
+	const hook = "CERTBOT_DOMAIN=www.example.com CERTBOT_VALIDATION=x ./eider-hook.sh delete"
+	h.waitOutput(hook+" && echo accepted by a node", "accepted by a node")
+	h.wantOutput("rm eider-*.backup && sh -e fetch-backup.sh", "OK cluster=eider")
 }
