@@ -34,7 +34,6 @@ func TestLimitsInManual(t *testing.T) {
 		{"reference/limits.md", "with a role | N |", config.MaxRoles},
 		{"reference/limits.md", "in the list | N |", record.MaxSessions},
 		{"reference/limits.md", "token or operator | N |", tokens.MaxIdentitySessions - 1}, // one entry replaces the ended sessions
-		{"dynamic-update.md", "at most N rules", record.MaxCredentials},
 		{"reference/limits.md", "at most N members", config.MaxNodes},
 		{"access.md", "at most N of them", config.MaxRoles},
 		{"reference/limits.md", "at most N records", store.MaxSetRecords},

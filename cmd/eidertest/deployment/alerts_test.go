@@ -76,7 +76,7 @@ func TestManualAlerts(t *testing.T) {
 	a.waitAlert("EiderNoBackup", false)
 
 	advice := ManualRow(t, "alerts", "`EiderCertificateEnds`")
-	if !strings.Contains(advice, "new certificate](access.md#certificates)") {
+	if !strings.Contains(advice, "(problems.md#certificate_expiring)") {
 		t.Errorf("the manual advises %q", advice)
 	}
 	file := func(name string) string { return filepath.Join(c.Dir, "tls", name) }
