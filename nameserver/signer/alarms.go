@@ -82,8 +82,10 @@ func (a *alarms) findings() (list []Finding, zones int) {
 	if a.count.Load() == 0 {
 		return nil, 0
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	named := make(map[record.Name]bool)
 	for kind, item := range a.byKind {
 		for apex, found := range item {
@@ -98,6 +100,7 @@ func (a *alarms) findings() (list []Finding, zones int) {
 			named[apex] = true
 		}
 	}
+
 	a.updateCount()
 	slices.SortFunc(list, func(a, b Finding) int { return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Text, b.Text)) })
 	return list, len(named)

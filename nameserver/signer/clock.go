@@ -74,11 +74,13 @@ func (s *clusterClock) compareClocks(start time.Time) {
 			if jump := time.Since(local.Round(0)) - r.took; jump.Abs() > time.Second {
 				continue // the offset may refer to the wall clock before or after its jump
 			}
+
 			s.follow(r, previous)
 			previous = r
 			s.reading.Store(r)
 			s.markClocksCompared()
 			wait = clockInterval
+
 			isOff := ahead.Abs() > clockWarnOffset
 			if isOff && !warned {
 				s.options.Log.Warn("local clock differs from the majority; signatures use the time of the majority",
@@ -86,6 +88,7 @@ func (s *clusterClock) compareClocks(start time.Time) {
 			}
 			warned = isOff
 		}
+
 		select {
 		case <-time.After(wait):
 		case <-s.compareNow:

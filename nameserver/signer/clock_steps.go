@@ -116,6 +116,7 @@ func (s *clusterClock) gapsChange() (c record.Change, isDue bool) {
 	if r == nil || len(r.gaps) == 0 {
 		return c, false
 	}
+
 	view := s.options.View()
 	defer view.Close()
 	now := s.now().Unix()
@@ -123,6 +124,7 @@ func (s *clusterClock) gapsChange() (c record.Change, isDue bool) {
 	if view.Level() < record.ClockGapsLevel || slices.Equal(all, pastGaps(storedGaps(view), now).List()) {
 		return c, false
 	}
+
 	var value []byte
 	for _, g := range all {
 		value = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(value, uint64(g.From)), uint64(g.To))

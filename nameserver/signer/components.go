@@ -161,9 +161,11 @@ func connect(ctx context.Context, o Options) *Signer {
 	s.clusterClock = clusterClock{environment: env, compareNow: make(chan struct{}, 1)}
 	s.pacer = pacer{environment: env}
 	s.bogus = bogusReporter{environment: env, alarms: &s.alarms}
+
 	tools := signingTools{environment: env, keyring: keys, counters: &s.counters, clock: clock, pacer: &s.pacer, bogus: &s.bogus}
 	s.loads = loadSigner{signingTools: tools, loads: make(map[record.LoadID]*loadProgress)}
 	s.entrySigner = entrySigner{signingTools: tools, loads: &s.loads}
+
 	watching := watchingTools{environment: env, alarms: &s.alarms, zones: &signedZoneList{count: o.SignedZones}, clock: clock}
 	s.zoneScanner = zoneScanner{watchingTools: watching, keyring: keys, zoneScans: make(map[record.Name]zoneScan)}
 	s.repairs = repairQueue{
@@ -173,6 +175,7 @@ func connect(ctx context.Context, o Options) *Signer {
 	s.revalidator = revalidator{watchingTools: watching, repairs: &s.repairs}
 	s.keyEditor = keyEditor{environment: env, keyring: keys, clock: clock}
 	s.delegationKeeper = delegationKeeper{watchingTools: watching}
+
 	s.maintainer = maintainer{signingTools: tools, loads: &s.loads, scanner: &s.zoneScanner, repairs: &s.repairs}
 	return s
 }

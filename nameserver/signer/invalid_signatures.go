@@ -60,6 +60,7 @@ func (s *repairQueue) confirmInvalidSets() {
 		case <-s.ctx.Done():
 			return
 		}
+
 		s.mu.Lock()
 		found := s.unconfirmed
 		s.unconfirmed = make(map[record.Name]invalidSets)
@@ -67,6 +68,7 @@ func (s *repairQueue) confirmInvalidSets() {
 		if len(found) == 0 || !s.options.ConfirmData(s.ctx) {
 			continue
 		}
+
 		for apex, sets := range found {
 			s.options.Log.Info("majority confirmed the data of RRsets with invalid signatures",
 				slog.String("zone", apex.String()), slog.Int("rrsets", len(sets)))

@@ -185,10 +185,12 @@ func (l *loadProgress) progressError(apex record.Name) error {
 func (s *loadSigner) signLoadFirst(change []byte, entry *store.PreviewedEntry) error {
 	view := s.options.View()
 	defer view.Close()
+
 	for open := range view.OpenLoads() {
 		if !isLoadCommit(change, open.Load) {
 			continue
 		}
+
 		var restored *signingConfig
 		if !open.Signed {
 			restored = restoredConfig(entry, open.ID)
@@ -196,6 +198,7 @@ func (s *loadSigner) signLoadFirst(change []byte, entry *store.PreviewedEntry) e
 				continue
 			}
 		}
+
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		l := s.loads[open.Load]

@@ -55,6 +55,7 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 	if !ok || view.ZoneSetting(cut.Parent.Apex, record.ZoneSecondary) != nil {
 		return d, false
 	}
+
 	d.zone = cut.Parent
 	content := view.Content(d.zone.ID)
 	key := apex.Key()
@@ -62,6 +63,7 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 		d.nsTTL = set.TTL()
 		d.hasNS = true
 	}
+
 	if set := content.Get(key, record.TypeDS); set != nil {
 		d.dsTTL = set.TTL()
 		d.ds = rdataOf(set)

@@ -72,6 +72,7 @@ func (s *revalidator) revalidateZones() {
 func (s *revalidator) revalidateStep(r *revalidation) bool {
 	view := s.options.View()
 	defer view.Close()
+
 	if len(r.zones) == 0 {
 		before := r.differences
 		if s.options.Differences != nil {
@@ -85,6 +86,7 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 			return false
 		}
 	}
+
 	apex := r.zones[0].Apex
 	cfg, err := readSigningConfig(view, apex)
 	if err != nil || !cfg.state.publishesKeys() || cfg.state.Ending { // served unsigned, or scanZones reports the error
@@ -92,6 +94,7 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 		r.nextZone()
 		return true
 	}
+
 	type version struct{ content, serial uint32 }
 	check := validator.Zone{
 		Content:   view.Content(cfg.zone.ID),
@@ -103,6 +106,7 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 	}
 	good, problems, done := r.walk.Step(&check, version{cfg.zone.ID, cfg.zone.Serial}, revalidationBatchSize)
 	s.revalidated.Add(uint64(good))
+
 	if len(problems) > 0 {
 		if r.problemCount == 0 {
 			r.firstProblem = problems[0]
@@ -110,10 +114,12 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 		r.problemCount += len(problems)
 		s.reportProblems(apex, r)
 	}
+
 	if !r.requested && s.options.Leading() && slices.ContainsFunc(problems, isDamage) {
 		r.requested = true
 		s.repairs.requestPass(apex, nil)
 	}
+
 	if done {
 		if r.problemCount == 0 && s.alarms.clear(alarmInvalid, apex) {
 			s.options.Log.Info("signed zone validates again", slog.String("zone", apex.String()))
@@ -135,11 +141,13 @@ func (r *revalidation) start(s *revalidator, view *store.View) {
 		r.next = time.Now().Add(interval)
 		return
 	}
+
 	r.next = time.Now().Add(invalidZoneInterval)
 	found := s.alarms.zones(alarmInvalid)
 	if len(found) == 0 {
 		return
 	}
+
 	for _, zone := range s.zones.listSignedZones(view) {
 		if apex := zone.Apex.Lower(); found[apex] {
 			r.zones = append(r.zones, zone)
@@ -173,6 +181,7 @@ func (s *revalidator) reportProblems(apex record.Name, r *revalidation) {
 			"repeat its setting dnssec, which `%s` shows, with another validity such as validity=62d",
 			suggest.Command("eider zone show %v", apex))
 	}
+
 	if s.alarms.raise(alarmInvalid, apex, text) {
 		s.options.Log.Error("signed zone failed validation", slog.String("zone", apex.String()), slog.String("err", summary))
 	}

@@ -82,6 +82,7 @@ func (r *keyring) replaceLostKeys(view *store.View, apex record.Name, list []dns
 		if _, err := r.decrypt(apex, stored); err == nil {
 			continue
 		}
+
 		value, err := r.encrypt(apex, &list[at])
 		if err != nil {
 			return c, err

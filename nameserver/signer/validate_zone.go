@@ -50,6 +50,7 @@ func (s *maintainer) validateRollover(view *store.View, cfg *signingConfig, st *
 	if err != nil {
 		return err
 	}
+
 	var p zoneValidation
 	content := view.Content(cfg.zone.ID)
 	params := signingParams(content, cfg.zone.Apex, cfg.policy, st, &keys)
@@ -117,15 +118,18 @@ const maxReportedProblems = 100
 func (s *delegationKeeper) Check(apex record.Name) (Report, error) {
 	view := s.options.View()
 	defer view.Close()
+
 	zone, ok := view.FindZone(apex)
 	if !ok {
 		return Report{}, ErrNotSigned
 	}
+
 	out := Report{Zone: zone.Apex.String(), Serial: zone.Serial}
 	out.Signatures, out.Problems = validator.Verify(view.Content(zone.ID), zone.Apex, s.clock.now().UnixNano(), maxReportedProblems)
 	if _, err := zonemd.Verify(zone.Apex, view.RRsets(zone.ID, "")); err != nil {
 		out.Problems = append(out.Problems, out.Zone+": "+err.Error())
 	}
+
 	if out.Signatures > 0 {
 		for _, child := range undelegatedChildren(view, zone) {
 			out.Problems = append(out.Problems,

@@ -28,6 +28,7 @@ func (s *entrySigner) checkDeletions(deleted []store.DeletedZone, now int64) err
 			return refusalf("cannot determine whether the parent zone of %v has a DS for it: %v; use `%s` to delete it anyway",
 				z.Apex, err, suggest.Command("eider zone delete --force %v", z.Apex))
 		}
+
 		if state.awaitsParentCheck() {
 			return refusalf("the parent of %v may have a DS by now, since the zone requests one with CDS records, "+
 				"and resolvers would reject unsigned responses for its names: run `%s` first, then follow `%s`; "+
@@ -35,6 +36,7 @@ func (s *entrySigner) checkDeletions(deleted []store.DeletedZone, now int64) err
 				z.Apex, suggest.Command("eider zone set %v dnssec=off", z.Apex), suggest.Command("eider dnssec status %v", z.Apex),
 				suggest.Command("eider zone delete --force %v", z.Apex))
 		}
+
 		hasDS, until := state.dsLifetime(s.clock.timeFacts(policy, now/1e9))
 		switch {
 		case hasDS || s.hasLocalDS(z.Apex):
