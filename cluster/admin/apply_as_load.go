@@ -42,18 +42,24 @@ func (s *changeOps) DoWhole(ctx context.Context, caller operator.Caller, c recor
 // it, now or in an earlier attempt. In this case of record.Result.LostRace, the change need not be
 // built again: it may be proposed as it is, with another ID.
 func LostRace(c *record.Change, res record.Result) bool {
-	return res.Cause == record.CauseSerial && changesOnlyContent(c) &&
-		// The caller requires a serial.
-		!slices.ContainsFunc(c.Pre, func(p record.Precondition) bool { return p.Kind == record.PreSerialIs }) &&
-		!slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpZoneReturn }) // its serial may no longer exist
+	if res.Cause != record.CauseSerial || !changesOnlyContent(c) {
+		return false
+	}
+
+	// A change that refers to a serial depends on the version of the zone: its caller requires that
+	// serial, or it returns to one that may no longer exist.
+	requiresSerial := slices.ContainsFunc(c.Pre, func(p record.Precondition) bool { return p.Kind == record.PreSerialIs })
+	returnsToSerial := slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpZoneReturn })
+	return !requiresSerial && !returnsToSerial
 }
 
 // changesOnlyContent reports whether a change affects only the content of zones.
 func changesOnlyContent(c *record.Change) bool {
 	for i := range c.Ops {
-		k := c.Ops[i].Kind
-		isContent := k.ChangesRecords() || k == record.OpZoneReturn || k == record.OpNote || k == record.OpAttributes
-		if !isContent && !k.Marker() && !history.EndsTrial(&c.Ops[i]) {
+		kind := c.Ops[i].Kind
+		isAnnotation := kind == record.OpNote || kind == record.OpAttributes
+		isContent := kind.ChangesRecords() || kind == record.OpZoneReturn || isAnnotation
+		if !isContent && !kind.Marker() && !history.EndsTrial(&c.Ops[i]) {
 			return false
 		}
 	}
@@ -63,10 +69,14 @@ func changesOnlyContent(c *record.Change) bool {
 // canApplyAsLoad reports whether a change can be applied by loading the resulting content, based on
 // its preview. A load can give records an owner, but cannot start leases or be limited to an owner.
 func canApplyAsLoad(c *record.Change, previewed record.Result) bool {
-	w, _ := c.Writer()
-	return w == record.Writer{ID: w.ID} && changesOnlyContent(c) && previewed.Status == record.OK && len(previewed.Zones) == 1
+	writer, _ := c.Writer()
+	setsOnlyOwner := writer == record.Writer{ID: writer.ID}
+	changesOneZone := previewed.Status == record.OK && len(previewed.Zones) == 1
+	return setsOnlyOwner && changesOnlyContent(c) && changesOneZone
 }
 
+// applyAsLoad previews a change, and loads the resulting content into its zone. If that is not
+// possible (canApplyAsLoad), it returns res, the result of the ordinary attempt.
 func (s *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
 	viewCtx, cancel := context.WithTimeout(ctx, s.changeTimeout())
 	view, err := s.confirmedView(viewCtx) // this node may lag behind the one for which the change was created
@@ -75,11 +85,13 @@ func (s *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c r
 		return res, err
 	}
 	defer view.Close()
+
 	authorized, err := operator.Authorize(operator.WithCaller(s.ctx, caller), []record.Change{c})
 	if err != nil {
 		return res, err
 	}
 	c = authorized[0]
+
 	preview, err := s.previews.Preview(view, caller)
 	if err != nil {
 		return res, err
@@ -91,6 +103,7 @@ func (s *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c r
 	if !canApplyAsLoad(&c, previewed[0]) {
 		return res, nil
 	}
+
 	apex := previewed[0].Zones[0].Zone
 	zone, _ := record.ZoneAt(view, apex)
 	content := draft.New(apex, draft.Bounds{})
@@ -99,6 +112,7 @@ func (s *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c r
 	if operator.FeatureLevel(view) >= record.KeepGeneratedLevel {
 		sets = generated.WithoutAutomaticPTRs(sets)
 	}
+
 	for set := range sets {
 		for _, data := range set.Data {
 			if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
@@ -106,6 +120,7 @@ func (s *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c r
 			}
 		}
 	}
+
 	pre := append(c.Pre[:len(c.Pre):len(c.Pre)], record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial})
 	load := draft.Load{Flags: record.OpLenient, By: c.By, Pre: pre, ID: c.ID, Steps: true, More: annotationOps(view, apex, c.Ops)}
 	return load.Run(ctx, &attributingProposer{s.As(caller), &c}, content)
@@ -135,7 +150,7 @@ func (p *attributingProposer) Propose(ctx context.Context, steps []record.Change
 func annotationOps(view operator.Reader, apex record.Name, ops []record.Op) (out []record.Op) {
 	annotated := make(map[record.Name]bool)
 	for _, op := range ops {
-		if op.Kind == record.OpNote || op.Flags&record.OpNoted != 0 {
+		if op.Kind == record.OpNote || op.HasFlag(record.OpNoted) {
 			if comments := view.NoteOf(apex, op.Owner, op.Type); op.Kind == record.OpNote || !comments.Empty() {
 				annotated[op.Owner.Lower()] = true
 			}

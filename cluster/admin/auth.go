@@ -45,8 +45,12 @@ func (s *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
 // checkRole reports whether the caller's role allows a request. The role "read" also allows GET
 // requests to unknown paths, which return 404.
 func checkRole(c operator.Caller, r *http.Request) error {
+	if c.Role == tokens.Admin {
+		return nil
+	}
+
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if c.Role == tokens.Admin || (c.Role == tokens.Read && isRead && !isAdminOnly(r.URL.Path)) {
+	if c.Role == tokens.Read && isRead && !isAdminOnly(r.URL.Path) {
 		return nil
 	}
 	return fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)
@@ -183,28 +187,46 @@ func (s *authenticator) ConfirmCaller(r *http.Request, target *route.Route, call
 	if check == route.CheckSkipped || caller.Credential == nil || s.readIndex == nil {
 		return nil
 	}
+
 	if r.PathValue("act") == "recover" { // the only membership operation for a cluster without a quorum
 		check = route.CheckAttempted
 	}
 	if caller.Certificate != nil && r.Method == http.MethodGet { // operators can export keys without a quorum
 		check = route.CheckAttempted
 	}
+
+	var catchUpErr error
 	if check == route.CheckAttempted {
-		wait = s.changeTimeout()
+		catchUpErr = s.catchUpUnlessLeaderless(r.Context())
+	} else {
+		catchUpErr = s.catchUp(r.Context(), wait)
 	}
-	err := s.catchUp(r.Context(), wait)
-	if err != nil && check == route.CheckAttempted {
-		if s.status.Status().Leader != "" { // this node is far behind, or has not noticed the loss of the leader yet
-			err = s.catchUp(r.Context(), wait)
-		}
-		if s.status.Status().Leader == "" {
-			err = nil
-		}
+
+	// A credential that is invalid on this node is reported as such, even without a leader.
+	if err := caller.Verify(); err != nil {
+		return err
 	}
-	if invalid := caller.Verify(); invalid != nil || err == nil {
-		return invalid
+	if catchUpErr != nil {
+		return fmt.Errorf("%w: no leader confirms that %s still has access; this requires a quorum", operator.ErrNoLeader, caller.Who)
 	}
-	return fmt.Errorf("%w: no leader confirms that %s still has access; this requires a quorum", operator.ErrNoLeader, caller.Who)
+	return nil
+}
+
+// catchUpUnlessLeaderless is catchUp for route.CheckAttempted: it succeeds if this node knows no leader.
+func (s *authenticator) catchUpUnlessLeaderless(ctx context.Context) error {
+	wait := s.changeTimeout()
+	err := s.catchUp(ctx, wait)
+	if err == nil {
+		return nil
+	}
+
+	if s.status.Status().Leader != "" { // this node is far behind, or has not noticed the loss of the leader yet
+		err = s.catchUp(ctx, wait)
+	}
+	if s.status.Status().Leader == "" {
+		return nil
+	}
+	return err
 }
 
 // catchUp waits until this node has applied all acknowledged changes.

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -86,13 +86,10 @@ func (s *poolOps) drainedAddressNote(address netip.Addr) string {
 	if len(names) == 0 {
 		return ""
 	}
+
 	const maxNames = 3
-	omitted := ""
-	if n := len(names) - maxNames; n > 0 {
-		names = names[:maxNames]
-		omitted = fmt.Sprintf(" and %d more", n)
-	}
-	return fmt.Sprintf("%v remains in the responses for %s%s until another address is healthy", address, strings.Join(names, ", "), omitted)
+	listed := phrase.ListFirst(names, maxNames, ", ")
+	return fmt.Sprintf("%v remains in the responses for %s until another address is healthy", address, listed)
 }
 
 // Pool is a POOL record.

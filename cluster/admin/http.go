@@ -70,38 +70,53 @@ type connKey struct{}
 // pages, which send another Host (DNS rebinding), Origin or Sec-Fetch-Site.
 func (s *socketServer) admitRequest(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn, remote := r.Context().Value(connKey{}).(*adminConn)
-		if (!remote && !isLoopback(r.Host)) || r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+		conn, isRemote := r.Context().Value(connKey{}).(*adminConn)
+		hasForeignHost := !isRemote && !isLoopback(r.Host)
+		hasBrowserHeader := r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != ""
+		if hasForeignHost || hasBrowserHeader {
 			reject(w, http.StatusForbidden, errors.New("requests from browsers are not allowed; send the Host localhost, and no Origin"))
 			return
 		}
-		if remote {
-			var ok bool
+
+		if isRemote {
 			if err := s.auth.recheckConn(conn); err != nil {
 				s.accounts.CountRefusal()
 				reject(w, http.StatusUnauthorized, err)
 				return
 			}
+
+			var ok bool
 			if r, ok = s.auth.authorize(w, r); !ok {
 				return
 			}
 			conn.markAuthenticated()
 		}
-		s.mu.Lock()
-		if s.closed {
-			s.mu.Unlock()
+
+		if !s.addRunningRequest() {
 			writeError(w, http.StatusServiceUnavailable, errors.New("the node is stopping"))
 			return
 		}
-		s.running.Add(1)
-		s.mu.Unlock()
 		defer s.running.Done()
+
 		ctx, cancel := context.WithCancel(withReason(r.Context(), r.Header.Get(client.ReasonHeader)))
 		defer cancel()
 		defer context.AfterFunc(s.ctx, cancel)()
+
 		setDeadline(http.NewResponseController(w).SetWriteDeadline, writeTimeout)
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
+}
+
+// addRunningRequest adds a request to s.running. It returns false if the server is closed.
+func (s *socketServer) addRunningRequest() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.closed {
+		return false
+	}
+	s.running.Add(1)
+	return true
 }
 
 // apiError is the JSON body of responses with a status other than 2xx.

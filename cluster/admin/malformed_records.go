@@ -35,7 +35,7 @@ func noteMalformedRecords(changes []record.Change, results []record.Result) []re
 func firstMalformed(ops []record.Op) (err error) {
 	for i := 0; i < len(ops) && err == nil; i++ {
 		op := &ops[i]
-		if op.Flags&record.OpLenient != 0 || len(op.Data) == 0 {
+		if op.HasFlag(record.OpLenient) || len(op.Data) == 0 {
 			continue
 		}
 		switch op.Kind {

@@ -47,32 +47,47 @@ func InOneChange(ctx context.Context, s *Server, steps func(context.Context, *Se
 // joinSettingChanges returns a change with the effect of successive ones. It omits the preconditions on
 // zones and values that an earlier change has written, and the writes that a later one replaces.
 func joinSettingChanges(changes []record.Change) (joined record.Change, err error) {
-	writeOf := func(zone record.Name, setting record.Setting) int {
-		return slices.IndexFunc(joined.Ops, func(op record.Op) bool { return op.Owner == zone && op.Type == setting })
-	}
 	for _, c := range changes {
 		joined.Level = max(joined.Level, c.Level)
+
 		for _, pre := range c.Pre {
-			isOnSetting := pre.Kind == record.PreSettingIs || pre.Kind == record.PreZoneSettingIs
-			isOnNewZone := slices.ContainsFunc(joined.Ops, func(op record.Op) bool {
-				return op.Kind == record.OpZoneCreate && op.Owner.Equal(pre.Owner)
-			})
-			if !isOnNewZone && (!isOnSetting || writeOf(pre.Owner, pre.Type) < 0) {
+			if !affectsPrecondition(joined.Ops, &pre) {
 				joined.Pre = append(joined.Pre, pre)
 			}
 		}
+
 		for _, op := range c.Ops {
 			if op.Kind != record.OpSetting && op.Kind != record.OpZoneSetting && op.Kind != record.OpZoneCreate {
 				return joined, fmt.Errorf("cannot join an operation of kind %v", op.Kind)
 			}
-			if i := writeOf(op.Owner, op.Type); i >= 0 {
+
+			if i := indexOfWrite(joined.Ops, op.Owner, op.Type); i >= 0 {
 				joined.Ops = slices.Delete(joined.Ops, i, i+1)
 			}
 			joined.Ops = append(joined.Ops, op)
 		}
 	}
+
 	if len(joined.Ops) == 0 {
 		return joined, errNoChange
 	}
 	return joined, nil
+}
+
+// affectsPrecondition reports whether ops create the zone of a precondition, or write its setting.
+func affectsPrecondition(ops []record.Op, pre *record.Precondition) bool {
+	createsZone := slices.ContainsFunc(ops, func(op record.Op) bool {
+		return op.Kind == record.OpZoneCreate && op.Owner.Equal(pre.Owner)
+	})
+	if createsZone {
+		return true
+	}
+
+	isOnSetting := pre.Kind == record.PreSettingIs || pre.Kind == record.PreZoneSettingIs
+	return isOnSetting && indexOfWrite(ops, pre.Owner, pre.Type) >= 0
+}
+
+// indexOfWrite returns the index of the op that writes a setting, or -1.
+func indexOfWrite(ops []record.Op, zone record.Name, setting record.Setting) int {
+	return slices.IndexFunc(ops, func(op record.Op) bool { return op.Owner == zone && op.Type == setting })
 }

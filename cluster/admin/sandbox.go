@@ -121,10 +121,13 @@ func changedSettings(before, after operator.Reader, apex record.Name) (changes [
 		}
 		return ""
 	}
+
 	zone := record.Zone{Apex: apex}
 	previous := zoneconfig.Settings(before, zone)
 	for i, setting := range zoneconfig.Settings(after, zone) {
-		if from, to := value(previous[i]), value(setting); from != to {
+		from := value(previous[i])
+		to := value(setting)
+		if from != to {
 			changes = append(changes, client.SettingChange{Zone: apex.String(), Key: setting.Key, From: from, To: to})
 		}
 	}

@@ -29,16 +29,21 @@ func (s *statusReporter) statusWithin(limit int) monitor.NodeStatus {
 	if s.localStatus != nil {
 		st = s.localStatus()
 	}
-	st.Version, st.Release, st.Web = s.version, s.version, s.accounts.WebURL()
+
+	st.Version = s.version
+	st.Release = s.version
+	st.Web = s.accounts.WebURL()
 	if st.Commit > st.Applied {
 		st.Lag = st.Commit - st.Applied
 	}
+
 	if s.transfers != nil {
 		st.PullErrors, st.NotPulled = s.transfers.Failing(limit)
 	}
 	if keys, ok := s.transfers.(keyComparer); ok {
 		st.KeyDifferences, st.OtherKeys = keys.KeyDifferences(limit)
 	}
+
 	if s.checks != nil {
 		if since, paused := s.checks.Paused(); paused {
 			st.ChecksPaused = since.UTC()
@@ -48,6 +53,7 @@ func (s *statusReporter) statusWithin(limit int) monitor.NodeStatus {
 			st.UnhealthyPools, st.UnhealthyPoolCount = details.UnhealthyPools(limit)
 		}
 	}
+
 	if s.aliases != nil {
 		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(limit)
 	}
@@ -56,6 +62,7 @@ func (s *statusReporter) statusWithin(limit int) monitor.NodeStatus {
 		st.Behind = tally.Late
 		st.Unaudited = tally.Unaudited
 	}
+
 	s.collector.Fill(&st)
 	return st
 }

@@ -108,8 +108,10 @@ func (s *undoOps) RevertExpiredTrials(ctx context.Context, now time.Time) (undon
 	}
 	expired := slices.DeleteFunc(history.OpenTrials(view), func(t history.OpenTrial) bool { return t.Until > now.UnixNano() })
 	view.Close()
+
 	// Newest first, since they may depend on older ones.
 	slices.SortFunc(expired, func(a, b history.OpenTrial) int { return cmp.Compare(b.Index, a.Index) })
+
 	var failures []error
 	for i := range expired {
 		t := &expired[i]
@@ -120,11 +122,14 @@ func (s *undoOps) RevertExpiredTrials(ctx context.Context, now time.Time) (undon
 			}
 			continue
 		}
+
 		res, _, err := s.undo(ctx, caller, t)
 		if errors.Is(err, history.ErrZoneDeleted) { // since the check above
 			continue
 		}
-		if err == nil && res.Status == record.Refused && res.Cause != record.CauseSetting { // otherwise, another caller was faster
+
+		// CauseSetting means that another caller has ended the unconfirmed change first.
+		if err == nil && res.Status == record.Refused && res.Cause != record.CauseSetting {
 			err = errors.New(res.Reason)
 		}
 		if err != nil {
@@ -145,6 +150,7 @@ func (s *undoOps) stepsBeforeUndelete(caller operator.Caller, t *history.OpenTri
 		return nil, false
 	}
 	defer view.Close()
+
 	isMissing := func(z record.TrialZone) bool {
 		apex, err := record.ParseName(z.Zone)
 		if err != nil {
@@ -156,10 +162,12 @@ func (s *undoOps) stepsBeforeUndelete(caller operator.Caller, t *history.OpenTri
 	if !slices.ContainsFunc(t.Zones, isMissing) { // avoids planning an ordinary undo twice
 		return nil, false
 	}
+
 	whole, err := s.previews.unconfirmedPlanner(caller, t, nil)(view)
 	if !errors.Is(err, history.ErrZoneDeleted) && (err != nil || endsUnconfirmed(&whole)) {
 		return nil, false
 	}
+
 	for i := range t.Zones {
 		step := s.previews.unconfirmedPlanner(caller, t, &t.Zones[i])
 		if plan, err := step(view); err == nil && plan.HasEffect() {
@@ -186,10 +194,12 @@ func (s *undoOps) undo(ctx context.Context, caller operator.Caller, t *history.O
 	if len(t.Zones) > 1 {
 		maxOps = maxCombinedUndoOps
 	}
+
 	res, plan, err := s.applyPlan(ctx, caller, maxOps, s.previews.unconfirmedPlanner(caller, t, nil))
 	if err != nil || !res.TooLarge() {
 		return res, plan.Omissions, err
 	}
+
 	ctx = operator.WithoutRequest(ctx)
 	if !endsUnconfirmed(&plan) {
 		steps, _ := s.stepsBeforeUndelete(caller, t)
@@ -200,6 +210,7 @@ func (s *undoOps) undo(ctx context.Context, caller operator.Caller, t *history.O
 		}
 		return res, plan.Omissions, err
 	}
+
 	var steps history.Plan
 	for i := range t.Zones {
 		res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.previews.unconfirmedPlanner(caller, t, &t.Zones[i]))
@@ -208,6 +219,7 @@ func (s *undoOps) undo(ctx context.Context, caller operator.Caller, t *history.O
 		}
 		steps.Include(&plan)
 	}
+
 	res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.previews.unconfirmedPlanner(caller, t.WithoutContent(), nil))
 	steps.Include(&plan)
 	return res, steps.Omissions, err

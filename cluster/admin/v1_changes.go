@@ -48,35 +48,24 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 	if t := r.Header.Get("Content-Type"); t != client.ChangesType {
 		return nil, withStatus(http.StatusUnsupportedMediaType, fmt.Errorf("invalid Content-Type %q; expected %s", t, client.ChangesType))
 	}
+
 	timeout, timeoutErr := r.timeout(s.changeTimeout())
 	knownCauses, causesErr := r.number("causes", uint32(defaultKnownCauses))
 	if err := cmp.Or(timeoutErr, causesErr); err != nil {
 		return nil, err
 	}
-	var body bytes.Buffer
-	body.Grow(int(max(0, min(r.ContentLength, client.MaxProposeBody))) + bytes.MinRead)
-	if _, err := body.ReadFrom(r.Body); err != nil {
-		return nil, withStatus(http.StatusRequestEntityTooLarge, fmt.Errorf("reading the changes: %w", err))
-	}
-	setDeadline(http.NewResponseController(r.w).SetReadDeadline, 0)
-	changes, err := client.DecodeChanges(body.Bytes())
+
+	changes, err := readChanges(r)
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	for i := range changes {
-		if err := checkReservedSettings(&changes[i]); err != nil {
-			return nil, fmt.Errorf("change %d: %w", i, err)
-		}
-		if err := s.access.CheckWorkingKeys(&changes[i]); err != nil {
-			return nil, withStatus(http.StatusConflict, err)
-		}
-		s.access.KeepReencryptedKeys(&changes[i])
-		changes[i].Undoes, changes[i].Partly, changes[i].Details = "", false, "" // only this node states that a change is an undo
-		operator.SetAuthor(r.Context(), &changes[i])
+	if err := s.prepareClientChanges(r.Context(), changes); err != nil {
+		return nil, err
 	}
-	s.retainSigningSettings(changes...)
+
 	var results []record.Result
 	if len(changes) > 0 {
 		results, err = propose(ctx, changes)
@@ -84,6 +73,8 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 	if len(results) == 0 && LostAccessStatus(err) != 0 {
 		return nil, err
 	}
+
+	// Any other error is sent in the frames, after the results of the changes that precede it.
 	results = slices.Clone(noteMalformedRecords(changes, results))
 	for i := range results {
 		results[i] = console.OmitAutomaticCatalog(results[i], changes[i].Ops, s.reader)
@@ -94,9 +85,46 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 			results[i].Change = 0
 		}
 	}
+
 	// Errors mean that the client has disconnected.
 	_, _ = r.stream(client.ChangesType).Write(client.AppendResultFrames(nil, len(changes), results, err))
 	return nil, nil
+}
+
+// readChanges reads and decodes the body of a request.
+func readChanges(r *request) ([]record.Change, error) {
+	var body bytes.Buffer
+	body.Grow(int(max(0, min(r.ContentLength, client.MaxProposeBody))) + bytes.MinRead)
+	if _, err := body.ReadFrom(r.Body); err != nil {
+		return nil, withStatus(http.StatusRequestEntityTooLarge, fmt.Errorf("reading the changes: %w", err))
+	}
+
+	setDeadline(http.NewResponseController(r.w).SetReadDeadline, 0)
+	return client.DecodeChanges(body.Bytes())
+}
+
+// prepareClientChanges checks changes that a client has encoded, and overwrites in place what
+// only the node may decide.
+func (s *changeOps) prepareClientChanges(ctx context.Context, changes []record.Change) error {
+	for i := range changes {
+		change := &changes[i]
+		if err := checkReservedSettings(change); err != nil {
+			return fmt.Errorf("change %d: %w", i, err)
+		}
+		if err := s.access.CheckWorkingKeys(change); err != nil {
+			return withStatus(http.StatusConflict, err)
+		}
+		s.access.KeepReencryptedKeys(change)
+
+		// Only this node states that a change is an undo.
+		change.Undoes = ""
+		change.Partly = false
+		change.Details = ""
+		operator.SetAuthor(ctx, change)
+	}
+
+	s.retainSigningSettings(changes...)
+	return nil
 }
 
 // postZone changes the settings of a zone. The body is a JSON object of keys and values; "" removes

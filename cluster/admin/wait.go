@@ -74,6 +74,7 @@ func (s *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, i
 		}
 		return status, nil
 	}
+
 	statusCtx, cancel := context.WithTimeout(ctx, s.changeTimeout())
 	defer cancel()
 	status := s.status.Cluster(statusCtx)
@@ -81,6 +82,7 @@ func (s *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, i
 	if leader == "" {
 		return status, errors.New("no node knows a leader")
 	}
+
 	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n monitor.NodeStatus) bool { return !f.All && n.ID != status.Asked })
 	for _, n := range nodes {
 		switch {
@@ -90,13 +92,16 @@ func (s *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, i
 			return status, fmt.Errorf("node %s does not follow %s yet", n.ID, leader)
 		}
 	}
+
 	if !*indexSet {
 		index, err := s.acknowledgedIndex(statusCtx, status)
 		if err != nil {
 			return status, err
 		}
-		*indexSet, f.Index = true, max(f.Index, index)
+		f.Index = max(f.Index, index)
+		*indexSet = true
 	}
+
 	for _, n := range nodes {
 		switch {
 		case n.Applied < f.Index:
