@@ -98,9 +98,10 @@ func (c *Client) run(ctx context.Context, how repetition, isChange bool, send fu
 	if how == byRequest && (f == nil || !f.hasRequestIDs) {
 		how = ifNotSent
 	}
+
 	request := operator.Request{ID: operator.NewRequestID()}
-	sentEarlier := false
-	unavailable := 0
+	sentEarlier := false // an earlier attempt may have reached a node
+	errorResponses := 0
 	for attempts := 1; ; attempts++ {
 		a := &attempt{node: c.node()}
 		if how == byRequest {
@@ -110,24 +111,24 @@ func (c *Client) run(ctx context.Context, how repetition, isChange bool, send fu
 		if err == nil {
 			return nil
 		}
-		repeat := f != nil && ctx.Err() == nil && attempts < operator.MaxAttempts && how.allowsRepeat(a)
+
+		hasAttemptsLeft := ctx.Err() == nil && attempts < operator.MaxAttempts
+		repeat := f != nil && hasAttemptsLeft && how.allowsRepeat(a)
 		if a.responded {
-			unavailable++
-			repeat = repeat && a.unavailable && unavailable <= maxUnavailable && time.Since(start) < electionWindow && hasTimeLeft(ctx)
+			errorResponses++
+			repeat = repeat && a.unavailable && mayAwaitElection(ctx, start, errorResponses)
 		}
-		switch {
-		case !repeat || next.Node != nil:
-		case a.responded && isChange: // without a leader, a repetition would only make the outcome unknown
-			next = awaitLeader(ctx, append(f.others(a.node), a.node))
-		default:
-			next = selectWithin(ctx, append(f.others(a.node), a.node))
+		if repeat && next.Node == nil {
+			next = f.selectAfter(ctx, a, isChange)
 		}
+
 		if !repeat || next.Node == nil {
-			if isChange && ((sentEarlier && !a.settled) || (a.sent.Load() && !a.responded)) {
+			if isChange && a.leavesOutcomeUnknown(sentEarlier) {
 				return unknownOutcome(err)
 			}
 			return err
 		}
+
 		if a.sent.Load() { // the next node has to settle only such attempts
 			sentEarlier = true
 			request.Attempt++
@@ -137,6 +138,29 @@ func (c *Client) run(ctx context.Context, how repetition, isChange bool, send fu
 			next.catchUp(ctx)
 		}
 	}
+}
+
+// mayAwaitElection reports whether a request that began at start may be repeated after another
+// response that says that its node is unavailable.
+func mayAwaitElection(ctx context.Context, start time.Time, errorResponses int) bool {
+	return errorResponses <= maxUnavailable && time.Since(start) < electionWindow && hasTimeLeft(ctx)
+}
+
+// selectAfter returns the node for the repetition of a failed attempt, which may be the same one.
+func (f *failover) selectAfter(ctx context.Context, failed *attempt, isChange bool) Selection {
+	candidates := append(f.others(failed.node), failed.node)
+	if failed.responded && isChange { // without a leader, a repetition would only make the outcome unknown
+		return awaitLeader(ctx, candidates)
+	}
+	return selectWithin(ctx, candidates)
+}
+
+// leavesOutcomeUnknown reports whether this last attempt or an earlier one may have applied a change.
+func (a *attempt) leavesOutcomeUnknown(sentEarlier bool) bool {
+	if sentEarlier && !a.settled {
+		return true
+	}
+	return a.sent.Load() && !a.responded
 }
 
 // OnOneNode calls do with a client that stays on one node, as a sandbox requires. If that node fails or
@@ -177,6 +201,7 @@ func (f *failover) sendWatched(
 	if f == nil {
 		return next, send(ctx, a)
 	}
+
 	sending, interrupt := context.WithCancel(ctx)
 	watching, stopWatching := context.WithCancel(ctx)
 	found := make(chan Selection, 1)
@@ -187,10 +212,14 @@ func (f *failover) sendWatched(
 		}
 		found <- next
 	}()
+
 	err = send(sending, a)
 	stopWatching()
 	next = <-found
-	if next.Node != nil && (!a.responded || (how == harmless && err == nil)) { // the rest of the response is cut off
+
+	// If watch has found another node, it has interrupted send, which cuts off the rest of a response.
+	isCutOff := how == harmless && err == nil
+	if next.Node != nil && (!a.responded || isCutOff) {
 		a.responded = false
 		return next, fmt.Errorf("%s: %w", a.node.address, errNodeHangs)
 	}
@@ -204,21 +233,27 @@ func (f *failover) watch(ctx context.Context, node *Client, canRepeat bool) Sele
 	if canRepeat {
 		silence = shortSilence
 	}
-	for {
-		if !sleep.For(ctx, probeInterval) {
-			return Selection{}
-		}
+
+	for sleep.For(ctx, probeInterval) {
 		probing, cancel := context.WithTimeout(ctx, silence)
 		status, err := node.Status(probing)
 		cancel()
-		if ctx.Err() != nil || (err == nil && (!canRepeat || KnowsLeader(&status))) {
+
+		responds := err == nil
+		isGoodEnough := responds && (!canRepeat || KnowsLeader(&status))
+		if ctx.Err() != nil || isGoodEnough {
 			continue
 		}
+
 		other := selectWithin(ctx, f.others(node))
-		if ctx.Err() == nil && other.Node != nil && (err != nil || KnowsLeader(&other.Status)) {
+		if ctx.Err() != nil || other.Node == nil {
+			continue
+		}
+		if !responds || KnowsLeader(&other.Status) {
 			return other
 		}
 	}
+	return Selection{}
 }
 
 // onHang calls interrupt if a node hangs before ctx is done. It is for work that cannot move to

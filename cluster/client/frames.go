@@ -100,31 +100,43 @@ func readResultFrames(r io.Reader, n int) ([]record.Result, error) {
 	results := make([]record.Result, 0, n)
 	var failure error
 	for range n {
-		var head [1 + frameLengthSize]byte
-		if _, err := io.ReadFull(r, head[:]); err != nil {
-			return results, fmt.Errorf("%w: the node's response was interrupted: %w", operator.ErrUnknown, err)
+		kind, body, err := readResultFrame(r)
+		if err != nil {
+			return results, err
 		}
-		size := binary.BigEndian.Uint32(head[1:])
-		if size > MaxProposeBody {
-			return results, fmt.Errorf("%w: the node's response contains a frame of %d bytes", operator.ErrUnknown, size)
-		}
-		body := make([]byte, size)
-		if _, err := io.ReadFull(r, body); err != nil {
-			return results, fmt.Errorf("%w: the node's response was interrupted: %w", operator.ErrUnknown, err)
-		}
-		if head[0] == frameResult && failure == nil {
+
+		switch {
+		case failure != nil: // only the first failure is reported, and no later result
+		case kind == frameResult:
 			res, err := record.DecodeResult(body)
 			if err != nil {
 				return results, fmt.Errorf("%w: the node's response: %w", operator.ErrUnknown, err)
 			}
 			results = append(results, res)
-			continue
-		}
-		if failure == nil {
-			failure = frameError(head[0], string(body))
+		default:
+			failure = frameError(kind, string(body))
 		}
 	}
 	return results, failure
+}
+
+// readResultFrame reads one frame. Its errors wrap operator.ErrUnknown.
+func readResultFrame(r io.Reader) (kind byte, body []byte, err error) {
+	var head [1 + frameLengthSize]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return 0, nil, fmt.Errorf("%w: the node's response was interrupted: %w", operator.ErrUnknown, err)
+	}
+
+	size := binary.BigEndian.Uint32(head[1:])
+	if size > MaxProposeBody {
+		return 0, nil, fmt.Errorf("%w: the node's response contains a frame of %d bytes", operator.ErrUnknown, size)
+	}
+
+	body = make([]byte, size)
+	if _, err := io.ReadFull(r, body); err != nil {
+		return 0, nil, fmt.Errorf("%w: the node's response was interrupted: %w", operator.ErrUnknown, err)
+	}
+	return head[0], body, nil
 }
 
 func frameError(kind byte, text string) error {

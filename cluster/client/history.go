@@ -23,6 +23,7 @@ func filterQuery(f history.Filter) url.Values {
 	if !f.Until.IsZero() {
 		q.Set("until", f.Until.UTC().Format(time.RFC3339Nano))
 	}
+
 	if f.Zone != "" {
 		q.Set("zone", nameText(f.Zone))
 	}
@@ -35,6 +36,7 @@ func filterQuery(f history.Filter) url.Values {
 	if f.By != "" {
 		q.Set("by", f.By)
 	}
+
 	if f.Limit > 0 {
 		q.Set("limit", strconv.FormatUint(uint64(f.Limit), 10))
 	}
@@ -56,6 +58,7 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 			}
 		}
 	}
+
 	for name, dst := range map[string]*record.Name{"zone": &f.Zone, "name": &f.Name} {
 		if text := q.Get(name); text != "" {
 			if *dst, err = zonefile.ParseName(text); err != nil {
@@ -63,14 +66,17 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 			}
 		}
 	}
+
 	if text := q.Get("type"); text != "" {
 		ok := false
 		if f.Type, ok = zonefile.ParseType(text); !ok {
 			return f, fmt.Errorf("type: unknown record type %q; for example MX", operator.Truncate(text))
 		}
 	}
+
+	f.By = q.Get("by")
 	f.All = q.Get("all") == "1" || q.Get("all") == "true"
-	f.By, f.Diff = q.Get("by"), q.Get("diff") == "1" || q.Get("diff") == "true"
+	f.Diff = q.Get("diff") == "1" || q.Get("diff") == "true"
 	return f, nil
 }
 

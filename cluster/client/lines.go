@@ -37,22 +37,28 @@ func (c *Client) SubmitLines(ctx context.Context, lines []string) (replies []str
 	return replies, err
 }
 
+// exchangeLines sends lines to the node of the attempt, and returns a reply for each.
 func (a *attempt) exchangeLines(ctx context.Context, lines []string) ([]string, error) {
 	if err := a.checkRelease(ctx, linesRequirement(lines)); err != nil {
 		return nil, err
 	}
+
 	conn, err := a.node.DialLines(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
+	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })() // a past deadline interrupts reads and writes
 	in := bufio.NewReader(conn)
+
+	// The request ID goes first. If an earlier attempt was applied, the node replies with its result,
+	// and the lines are not sent again.
 	if a.request != "" {
 		replies, err := exchange(conn, in, []string{RequestLine + a.request})
 		if err != nil {
 			return nil, err
 		}
+
 		if result, ok := strings.CutPrefix(replies[0], AppliedLine); ok {
 			a.responded = true
 			return slices.Repeat([]string{result}, len(lines)), nil
@@ -64,6 +70,7 @@ func (a *attempt) exchangeLines(ctx context.Context, lines []string) ([]string, 
 		}
 		a.settled = true
 	}
+
 	a.sent.Store(true)
 	replies, err := exchange(conn, in, lines)
 	a.responded = err == nil

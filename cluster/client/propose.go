@@ -68,6 +68,7 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 	path := r.URL(c.queryParams(ctx, r, url.Values{"causes": {strconv.Itoa(int(record.KnownCauses))}, "numbers": {"1"}}))
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
+
 	var results []record.Result
 	var last *attempt
 	err := c.run(ctx, byOwnIDs, true, func(ctx context.Context, a *attempt) error {
@@ -75,6 +76,7 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 		if err := a.checkRelease(ctx, changesRequirement(changes)); err != nil {
 			return err
 		}
+
 		resp, err := a.do(ctx, r.Method, path, ChangesType, body)
 		if refused := new(RequestError); errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable {
 			return fmt.Errorf("%w: %w", operator.ErrNoLeader, err)
@@ -83,6 +85,7 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 			return err
 		}
 		defer resp.Body.Close()
+
 		partial, err := readResultFrames(bufio.NewReader(resp.Body), len(changes))
 		if len(partial) > len(results) {
 			results = partial
@@ -91,8 +94,12 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 		a.unavailable = operator.OutcomeOf(err) != operator.Failed
 		return err
 	})
-	if err != nil && !last.sent.Load() && !last.responded && !errors.Is(err, operator.ErrUnknown) {
-		err = fmt.Errorf("%w: cannot connect: %w", operator.ErrNoLeader, err)
+	if err == nil || errors.Is(err, operator.ErrUnknown) {
+		return results, err
+	}
+
+	if !last.sent.Load() && !last.responded {
+		return results, fmt.Errorf("%w: cannot connect: %w", operator.ErrNoLeader, err)
 	}
 	return results, err
 }

@@ -65,6 +65,7 @@ func (c *Client) OpenSandbox(ctx context.Context) (*Sandbox, error) {
 	path := v1OpenSandbox.URL(c.queryParams(ctx, v1OpenSandbox, nil))
 	opening, cancelOpening := withGrace(ctx)
 	defer cancelOpening()
+
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(opening, cancel)()
 	resp, err := c.Request(lifetime, v1OpenSandbox.Method, path, nil) //nolint:bodyclose // Sandbox.Close closes it
@@ -72,6 +73,7 @@ func (c *Client) OpenSandbox(ctx context.Context) (*Sandbox, error) {
 		cancel()
 		return nil, sandboxError(err)
 	}
+
 	node := c.node() // only this one has the sandbox
 	s := &Sandbox{node: node, close: func() { cancel(); resp.Body.Close(); c.Close() }}
 	var info SandboxInfo
@@ -79,8 +81,10 @@ func (c *Client) OpenSandbox(ctx context.Context) (*Sandbox, error) {
 		s.Close()
 		return nil, fmt.Errorf("%w: reading the node's response: %w", operator.ErrNoLeader, err)
 	}
+
 	inside := *node.WithLevel(c.level)
-	inside.sandbox, inside.base = info.ID, c.base+SandboxPath+"/"+url.PathEscape(info.ID)
+	inside.sandbox = info.ID
+	inside.base = c.base + SandboxPath + "/" + url.PathEscape(info.ID)
 	s.Client = &inside
 	return s, nil
 }
