@@ -96,24 +96,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		web.ServeHTTP(w, r)
 		return
 	}
+
 	w.Header().Set("X-Content-Type-Options", "nosniff") // the response contains text of users
 	w.Header().Set("Cache-Control", "no-store")         // the response is only for this caller: caches ignore X-API-Key
-	path := strings.NewReplacer("%2F", "=2F", "%2f", "=2F").Replace(r.URL.EscapedPath())
-	for strings.Contains(path, "//") {
-		path = strings.ReplaceAll(path, "//", "/")
-	}
-	path = escapeDotSegments(path)
-	path = strings.TrimSuffix(path, "/")
-	if path == "" {
-		path = "/"
-	}
+
 	u := *r.URL
-	u.RawPath = path
+	u.RawPath = normalizePath(r.URL.EscapedPath())
 	var err error
-	if u.Path, err = url.PathUnescape(path); err != nil {
-		endpoint.WriteError(w, endpoint.Errorf(http.StatusBadRequest, "invalid path %.80q: %v", path, err))
+	if u.Path, err = url.PathUnescape(u.RawPath); err != nil {
+		endpoint.WriteError(w, endpoint.Errorf(http.StatusBadRequest, "invalid path %.80q: %v", u.RawPath, err))
 		return
 	}
+
 	normalized := *r
 	normalized.URL = &u
 	if _, pattern := s.mux.Handler(&normalized); pattern == "" {
@@ -121,6 +115,21 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.mux.ServeHTTP(w, &normalized)
+}
+
+// normalizePath returns an escaped path in the form that the routes expect.
+func normalizePath(path string) string {
+	path = strings.NewReplacer("%2F", "=2F", "%2f", "=2F").Replace(path)
+	for strings.Contains(path, "//") {
+		path = strings.ReplaceAll(path, "//", "/")
+	}
+
+	path = escapeDotSegments(path)
+	path = strings.TrimSuffix(path, "/")
+	if path == "" {
+		return "/"
+	}
+	return path
 }
 
 // escapeDotSegments escapes the path segments . and .., which are names here, such as that of the

@@ -95,9 +95,12 @@ func (b *opBody) checkRemovedTTL(view operator.Reader, op *record.Op) error {
 // addsRecordsTo reports whether the transaction adds records to the RRset of a step.
 func (b *changesBody) addsRecordsTo(op *opBody) bool {
 	return slices.ContainsFunc(b.Ops, func(s opBody) bool {
-		return (s.Do == "add" || s.Do == "replace") && strings.EqualFold(s.Name, op.Name) && strings.EqualFold(s.Type, op.Type)
+		return s.writesRecords() && strings.EqualFold(s.Name, op.Name) && strings.EqualFold(s.Type, op.Type)
 	})
 }
+
+// writesRecords reports whether a step adds or replaces records.
+func (b *opBody) writesRecords() bool { return b.Do == "add" || b.Do == "replace" }
 
 func postChanges(c *endpoint.Call) error {
 	var body changesBody
@@ -115,9 +118,7 @@ func postChanges(c *endpoint.Call) error {
 
 // submitTransaction builds the change of a transaction from the current state, and submits it.
 func submitTransaction(c *endpoint.Call, body *changesBody) error {
-	change := record.Change{Reason: body.Reason}
-	var view operator.Reader
-	var level uint16
+	var view operator.Reader // may stay nil if the transaction does not read the state
 	if body.readsState() {
 		var err error
 		if view, err = c.OpenView(); err != nil {
@@ -126,16 +127,22 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 	} else {
 		view = c.Backend.Here()
 	}
+
+	var level uint16
 	if view != nil {
 		defer view.Close()
 		level = operator.FeatureLevel(view)
 	}
+
+	// The errors of all conditions and steps are reported together.
+	change := record.Change{Reason: body.Reason}
 	var errs endpoint.Problems
 	for i := range body.Expect {
 		pre, err := body.Expect[i].preconditions(c, view, level)
 		errs.Add(endpoint.Problem{Expect: &i}, err)
 		change.Pre = append(change.Pre, pre...)
 	}
+
 	earlier := earlierOps{}
 	for i := range body.Ops {
 		step := &body.Ops[i]
@@ -151,6 +158,7 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 	if err := errs.Err(); err != nil {
 		return err
 	}
+
 	change.Ops = deletionsFirst(change.Ops)
 	apex, err := zoneForIfMatch(c, change.Ops)
 	if err != nil {
@@ -161,10 +169,14 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 
 // readsState reports whether the change of a transaction depends on the current state.
 func (b *changesBody) readsState() bool {
-	return slices.ContainsFunc(b.Expect, func(p preconditionBody) bool { return p.Version != "" || len(p.Settings) > 0 }) ||
-		slices.ContainsFunc(b.Ops, func(s opBody) bool {
-			return s.Do == "comment" || s.isDisabling() || s.Template != "" || s.Expires != "" || s.removesWithTTL()
-		})
+	expectsState := slices.ContainsFunc(b.Expect, func(p preconditionBody) bool { return p.Version != "" || len(p.Settings) > 0 })
+	return expectsState || slices.ContainsFunc(b.Ops, func(s opBody) bool { return s.readsState() })
+}
+
+// readsState reports whether the ops of a step depend on the current state.
+func (b *opBody) readsState() bool {
+	setsAttributes := b.Do == "comment" || b.isDisabling() || b.Expires != ""
+	return setsAttributes || b.Template != "" || b.removesWithTTL()
 }
 
 func (b *opBody) isDisabling() bool {
@@ -242,21 +254,25 @@ func deletionsFirst(ops []record.Op) []record.Op {
 	for i := range ops {
 		opCount[idOf(&ops[i])]++
 	}
+	movesToFront := func(op *record.Op) bool { return op.Kind == record.OpRemoveRRset && opCount[idOf(op)] == 1 }
+
 	out := make([]record.Op, 0, len(ops))
 	for len(ops) > 0 {
-		next := 0
-		for next < len(ops) && ops[next].Kind != record.OpZoneCreate && ops[next].Kind != record.OpZoneDelete {
-			next++
+		end := 0
+		for end < len(ops) && ops[end].Kind != record.OpZoneCreate && ops[end].Kind != record.OpZoneDelete {
+			end++
 		}
-		for _, deletions := range []bool{true, false} {
-			for i := range ops[:next] {
-				if (ops[i].Kind == record.OpRemoveRRset && opCount[idOf(&ops[i])] == 1) == deletions {
+
+		for _, isFront := range []bool{true, false} {
+			for i := range ops[:end] {
+				if movesToFront(&ops[i]) == isFront {
 					out = append(out, ops[i])
 				}
 			}
 		}
-		ops = ops[next:]
-		if len(ops) > 0 {
+
+		ops = ops[end:]
+		if len(ops) > 0 { // the creation or deletion of a zone
 			out = append(out, ops[0])
 			ops = ops[1:]
 		}
@@ -339,6 +355,7 @@ func (b *opBody) op() (op record.Op, err error) {
 		apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 		return endpoint.DeleteZoneOp(apex, b.Force), err
 	}
+
 	if op, err = b.target(); err != nil {
 		return op, err
 	}
@@ -348,14 +365,18 @@ func (b *opBody) op() (op record.Op, err error) {
 	if b.TTL != nil {
 		op.TTL = *b.TTL
 	}
+
+	hasUnescapedAt := strings.Count(b.Name, "@") > strings.Count(b.Name, `\@`)
 	isServiceName := strings.Contains(b.Name, "._tcp.") || strings.Contains(b.Name, "._udp.") // RFC 6763 section 4.1.1
-	if (b.Do == "add" || b.Do == "replace") && strings.Count(b.Name, "@") > strings.Count(b.Name, `\@`) && !isServiceName {
+	if b.writesRecords() && hasUnescapedAt && !isServiceName {
 		return op, endpoint.Invalidf(`%s: an @ selects no view here; use the type VIEW, or write \@ for an @ in a name`, b.Name)
 	}
+
 	if b.Do == "delete" {
 		op.Kind = record.OpRemoveRRset
 		return op, nil
 	}
+
 	if op.Data, err = parseRecords(owner, t, b.Records, b.Do != "remove"); err != nil {
 		return op, err
 	}
@@ -375,7 +396,8 @@ func (b *opBody) op() (op record.Op, err error) {
 	default:
 		op.Kind = record.OpAdd
 	}
-	if b.TTL == nil && op.Kind != record.OpRemove && op.Flags&record.OpWhole == 0 { // records of views contain their TTLs
+
+	if b.TTL == nil && op.Kind != record.OpRemove && !op.HasFlag(record.OpWhole) { // records of views contain their TTLs
 		op.Flags |= record.OpKeepTTL
 	}
 	return op, nil
@@ -413,7 +435,8 @@ func (preconditionBody) RejectUnknownMembers() {}
 
 func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader, level uint16) ([]record.Precondition, error) {
 	hasRecords := b.Records != nil && len(*b.Records) > 0
-	hasRRset := b.Name != "" || b.Type != "" || b.Version != "" || hasRecords
+	namesRRset := b.Name != "" || b.Type != ""
+	hasRRset := namesRRset || b.Version != "" || hasRecords
 	hasSerial := b.Serial != nil
 	switch {
 	case len(b.Settings) > 0 && (hasSerial || hasRRset):
@@ -427,6 +450,7 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader,
 		return nil, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`,
 			cmp.Or(b.Zone, b.Name))
 	}
+
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {
 		return nil, err
@@ -435,15 +459,20 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader,
 	if p.Zone, err = parseZoneOf(owner, b.Zone); err != nil {
 		return nil, err
 	}
+
 	if b.Version != "" {
 		return c.ExpectVersion(view, p.Zone, owner, t, b.Version), nil
 	}
-	if hasRecords {
-		p.Kind = record.PreRRsetEquals
-		p.Data, err = parseRecords(owner, t, *b.Records, false)
-		if b.TTL != nil && *b.TTL != 0 && t != record.TypeView && level >= record.CorrectedLevel { // generated clients send 0
-			p.Kind, p.Serial = record.PreRRsetAndTTL, *b.TTL
-		}
+	if !hasRecords {
+		return []record.Precondition{p}, nil
+	}
+
+	p.Kind = record.PreRRsetEquals
+	p.Data, err = parseRecords(owner, t, *b.Records, false)
+	hasTTL := b.TTL != nil && *b.TTL != 0 // generated clients send 0
+	if hasTTL && t != record.TypeView && level >= record.CorrectedLevel {
+		p.Kind = record.PreRRsetAndTTL
+		p.Serial = *b.TTL // with this kind, the field holds the TTL
 	}
 	return []record.Precondition{p}, err
 }

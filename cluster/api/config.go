@@ -39,6 +39,7 @@ func describeConfig(stored map[string]string, st monitor.ClusterStatus) client.C
 			reports[n.ID] = n.Conditions.Settings.With(stored) // in a dry run, the nodes do not have these values
 		}
 	}
+
 	values := config.SettingValues(nil)
 	maps.Copy(values, stored)
 	for _, key := range slices.Sorted(maps.Keys(values)) {
@@ -49,6 +50,7 @@ func describeConfig(stored map[string]string, st monitor.ClusterStatus) client.C
 		if strings.HasSuffix(key, clusterconfig.SealedSuffix) {
 			s.Value = "(encrypted)"
 		}
+
 		s.Files = map[string]string{}
 		s.Ignored = map[string]string{}
 		for id, report := range reports {
@@ -62,6 +64,7 @@ func describeConfig(stored map[string]string, st monitor.ClusterStatus) client.C
 		addOlderNodes(&s, st.Nodes)
 		out.Settings = append(out.Settings, s)
 	}
+
 	return out
 }
 
@@ -83,20 +86,10 @@ func addOlderNodes(s *client.ConfigSetting, nodes []monitor.NodeStatus) {
 
 func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange) (done client.Changed, err error) {
 	keys := slices.Concat(slices.Collect(maps.Keys(in.Set)), in.Unset)
-	if err := c.Caller.CheckSettingsPermission(); err != nil {
+	if err := checkConfigChange(ctx, c, keys, in.Set); err != nil {
 		return done, err
 	}
-	if len(keys) == 0 {
-		return done, endpoint.Invalidf(`no settings given; for example {"set": {"limits.rrl": "500"}}`)
-	}
-	for _, key := range keys {
-		if strings.HasPrefix(key, clusterconfig.HTTPSPrefix) {
-			return done, endpoint.Invalidf("cannot change %.80q alone; use `eider https enable` or `eider https disable`", key)
-		}
-	}
-	if err := checkFactorSetting(ctx, c, in.Set); err != nil {
-		return done, err
-	}
+
 	var before map[string]string
 	err = c.EditVersioned(ctx, clusterconfig.Plural, func(view operator.Reader) (record.Change, error) {
 		before = clusterconfig.Read(view)
@@ -110,21 +103,25 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 	if err != nil {
 		return done, err
 	}
+
 	view := c.Backend.Here()
 	done.Index = view.Index()
 	stored := clusterconfig.Read(view)
 	feedsSecondaries := slices.ContainsFunc(access.RulesIn(view), func(r access.Rule) bool { return r.Members })
 	view.Close()
+
 	if !c.Admin.IsSandbox() {
 		wait, cancel := context.WithTimeout(ctx, configNodeWait)
 		defer cancel()
 		c.Admin.Served(wait, done.Index)
 	}
+
 	for _, key := range []string{"query_acl.allow", "query_acl.deny", "proxy_from", "http_proxy_from"} {
 		if text := sweepingEffect(key, stored[key]); text != "" && text != sweepingEffect(key, before[key]) {
 			operator.Topic{Code: "setting_sweeping"}.Warn(ctx, text)
 		}
 	}
+
 	limitsQueries := in.Set["query_acl.allow"] != "" || in.Set["query_acl.deny"] != ""
 	if limitsQueries && stored[clusterconfig.HTTPSPrefix+"directory"] != "" {
 		operator.Warn(ctx, "the certificates of `eider https` are only renewed if query_acl allows the queries of the CA")
@@ -133,8 +130,27 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 		operator.Warn(ctx, "query_acl does not reach the secondaries for all zones or for a catalog: "+
 			"they answer all clients unless you restrict queries there")
 	}
+
 	warnOfOverrides(ctx, describeConfig(stored, quickStatus(ctx, c)), keys)
 	return done, nil
+}
+
+// checkConfigChange returns an error if the caller may not make a change. keys are those that it
+// sets or unsets, and values are the new values.
+func checkConfigChange(ctx context.Context, c *endpoint.Call, keys []string, values map[string]string) error {
+	if err := c.Caller.CheckSettingsPermission(); err != nil {
+		return err
+	}
+
+	if len(keys) == 0 {
+		return endpoint.Invalidf(`no settings given; for example {"set": {"limits.rrl": "500"}}`)
+	}
+	for _, key := range keys {
+		if strings.HasPrefix(key, clusterconfig.HTTPSPrefix) {
+			return endpoint.Invalidf("cannot change %.80q alone; use `eider https enable` or `eider https disable`", key)
+		}
+	}
+	return checkFactorSetting(ctx, c, values)
 }
 
 // maxSweepingBits is the length up to which a prefix contains nearly all clients, as 2000::/3 does.

@@ -223,6 +223,7 @@ func planAddresses(c *endpoint.Call, name record.Name, addresses []netip.Addr) (
 		return plan, err
 	}
 	defer all.Close()
+
 	// In a parent zone, which the caller might be allowed to change, the records would not be served.
 	view := c.Restrict(all)
 	zone, ok := all.ZoneOf(name)
@@ -232,33 +233,43 @@ func planAddresses(c *endpoint.Call, name record.Name, addresses []netip.Addr) (
 	if cut := hidingAncestor(all, zone, name); cut != "" {
 		return plan, dynDNSErrorf(replyRefused, "%s would not be served, because %s is delegated or has a DNAME", name, cut)
 	}
-	var ops []record.Op
-	for _, a := range addresses {
-		t := record.TypeAAAA
-		if a.Is4() {
-			t = record.TypeA
-		}
-		if len(ops) == 0 || ops[len(ops)-1].Type != t {
-			ops = append(ops, record.Op{Kind: record.OpReplaceRRset, Zone: zone.Apex, Owner: name, Type: t, TTL: dynDNSTTL})
-		}
-		op := &ops[len(ops)-1]
-		op.Data = append(op.Data, a.AsSlice())
-	}
+
 	plan.isUnchanged = true
-	for _, replace := range ops {
+	for _, replace := range addressReplacements(zone.Apex, name, addresses) {
+		// An existing RRset keeps its TTL, even if all its records are disabled.
 		switch stored := operator.ReadRRset(all, zone, name, replace.Type); {
 		case len(stored.Data) > 0:
-			replace.TTL, plan.isLeased = stored.TTL, plan.isLeased || stored.Claims.FirstExpiry() != 0
+			replace.TTL = stored.TTL
+			plan.isLeased = plan.isLeased || stored.Claims.FirstExpiry() != 0
 		case len(stored.Note.Disabled) > 0:
 			replace.TTL = stored.Note.TTL
 		}
+
 		current := draft.RRsetIn(view, zone.ID, name, replace.Type)
 		plan.isUnchanged = plan.isUnchanged && slices.EqualFunc(current.Data, replace.Data, slices.Equal)
+
 		add := replace // as in a DNS UPDATE, it renews or ends a lease, which a replacement would keep
 		add.Kind = record.OpAdd
 		plan.ops = append(plan.ops, add, replace)
 	}
 	return plan, nil
+}
+
+// addressReplacements returns an op for each family of the sorted addresses, which replaces its RRset.
+func addressReplacements(apex, name record.Name, addresses []netip.Addr) (ops []record.Op) {
+	for _, a := range addresses {
+		t := record.TypeAAAA
+		if a.Is4() {
+			t = record.TypeA
+		}
+
+		if len(ops) == 0 || ops[len(ops)-1].Type != t {
+			ops = append(ops, record.ReplaceOp(apex, name, t, dynDNSTTL))
+		}
+		op := &ops[len(ops)-1]
+		op.Data = append(op.Data, a.AsSlice())
+	}
+	return ops
 }
 
 // hidingAncestor returns the zone cut or the DNAME that hides the addresses of a name, or "". Glue is

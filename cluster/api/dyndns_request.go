@@ -88,10 +88,12 @@ func parseDynDNSAddresses(query url.Values) (addresses []netip.Addr, err error) 
 			if allowsWords && !strings.ContainsAny(text, ".:") {
 				continue
 			}
+
 			a, err := netip.ParseAddr(text)
 			a = a.Unmap()
 			isGroup := a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255})
-			if err != nil || isGroup || (a.Zone() != "" && !a.IsLinkLocalUnicast()) {
+			hasMisplacedZone := a.Zone() != "" && !a.IsLinkLocalUnicast() // an IPv6 zone, as in fe80::1%eth0
+			if err != nil || isGroup || hasMisplacedZone {
 				return nil, dynDNSErrorf(replyBadAgent, "%s: invalid address of a host; for example myip=192.0.2.1,2001:db8::1", name)
 			}
 			addresses = append(addresses, a)

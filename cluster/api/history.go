@@ -63,6 +63,7 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 	if err != nil {
 		return err
 	}
+
 	f, err := client.ParseChangesFilter(c.R.URL.Query())
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
@@ -70,29 +71,35 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 	if f.Before, err = uintParam(c, "before", 63); err != nil {
 		return err
 	}
+
 	if apex != "" {
 		f.Zone = apex
 	}
 	isBrief := !f.Diff && endpoint.IsSet(c.R, "brief")
 	f.Diff = f.Diff || isBrief
+
 	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
+
 	all, err := timeline.List(view, f, c.Caller.Role)
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)
 	}
+
 	out := changesPage{Changes: []history.ChangeEntry{}}
 	lines := 0
-	last := uint64(0)
+	last := uint64(0) // index of the last change on the page
 	for e := range all {
-		if e.Index != last && (len(out.Changes) >= limit || lines > maxPageScan) { // do not split the changes of a log entry
+		isFull := len(out.Changes) >= limit || lines > maxPageScan
+		if isFull && e.Index != last { // do not split the changes of a log entry
 			out.Next = last
 			break
 		}
 		last = e.Index
+
 		e.Automatic = timeline.IsAutomatic(&e)
 		if isBrief && e.Added+e.Removed+len(e.Attributes) > maxBriefRecords {
 			e.Changes = nil
@@ -115,6 +122,7 @@ func getDiff(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
@@ -123,6 +131,7 @@ func getDiff(c *endpoint.Call) error {
 	if err := c.CheckUnlimited(view, z.Apex, "compare serials"); err != nil {
 		return err
 	}
+
 	q := c.R.URL.Query()
 	if q.Get("from") == "" {
 		return endpoint.Invalidf("from: missing serial; the current serial is %d", z.Serial)
@@ -133,10 +142,12 @@ func getDiff(c *endpoint.Call) error {
 	if err := endpoint.CheckOwnSerials(view, z.Apex, uint32(from), uint32(to)); err != nil {
 		return err
 	}
+
 	diff, err := history.Between(endpoint.Unrestricted(view), z, uint32(from), uint32(to))
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}
+
 	endpoint.HideClosedNames(view, &diff, true)
 	endpoint.VisibilityOf(view).Entry(&diff)
 	return c.WriteJSON(http.StatusOK, diff)
@@ -161,6 +172,6 @@ func postUndelete(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	undelete := record.Op{Kind: record.OpZoneUndelete, Owner: apex}.WithSerial(uint32(serial))
+	undelete := record.UndeleteZoneOp(apex, uint32(serial))
 	return submitAndRespond(c, apex, record.Change{Ops: []record.Op{undelete}})
 }

@@ -78,16 +78,18 @@ const importAuthor = "import"
 func (s *Server) postImport(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	mode := q.Get("mode")
-	if mode != "" && mode != "replace" && mode != "merge" && mode != "create" {
+	if !slices.Contains([]string{"", "replace", "merge", "create"}, mode) {
 		return endpoint.Invalidf("mode: invalid value %.40q; valid values: replace, merge, create", mode)
 	}
+
 	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
-	if err == nil {
-		err = checkImportedName(c, apex)
-	}
 	if err != nil {
 		return err
 	}
+	if err := checkImportedName(c, apex); err != nil {
+		return err
+	}
+
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return err
@@ -96,11 +98,13 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	release, err := s.acquireImportSlot(c.R.Context())
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	file := importFile{apex: apex, merge: mode == "merge", create: mode == "create", lenient: q.Get("lenient") == "1"}
 	file.cloudflare = endpoint.IsSet(c.R, "cloudflare")
 	defer file.close()
@@ -113,10 +117,12 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	if err := file.checkConversion(); err != nil {
 		return err
 	}
+
 	if options.Expires != 0 && !file.merge {
 		file.addWarning(zonefile.Warning{What: "expires applies only to new records and to RRsets whose TTL changes; " +
 			"to renew leases, use mode=merge"})
 	}
+
 	serial, hasSerial, err := endpoint.ParseIfMatch(c.R.Header.Get("If-Match"))
 	if err != nil {
 		return err
@@ -174,12 +180,15 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
 	defer cancel()
 	response := importResult{Warnings: slices.Clip(warnings)}
+
+	// attempt commits the import to a preview: for a dry run, and to find the overrides of a refused one.
 	attempt := func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
 		if res, response.Whole, err = change.Commit(ctx, o.WrapProposer(p)); err != nil {
 			err = endpoint.ChangeError(err)
 		}
 		return res, err
 	}
+
 	if endpoint.IsPreview(c.R) {
 		var err error
 		if response.ChangeResult, err = c.DryRun(view, change.Pre, attempt); err != nil {
@@ -188,6 +197,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 		response.addReportWarnings()
 		return c.WriteJSON(http.StatusOK, response)
 	}
+
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return err
@@ -197,6 +207,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 		c.ListOverrides(err, attempt, options)
 		return err
 	}
+
 	response.ChangeResult = c.NewChangeResult(res, c.Backend.Different(res))
 	response.Whole = whole
 	response.Report.Warnings = c.Warnings()

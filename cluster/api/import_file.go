@@ -58,6 +58,7 @@ func (f *importFile) options() zonefile.Options {
 func (f *importFile) read() error {
 	f.content = draft.New(f.apex, draft.Bounds{})
 	f.warnings = []importWarning{}
+
 	o := f.options()
 	o.Warn = f.addWarning
 	err := f.readRecords(bytes.NewReader(f.text), o, func(rr zonefile.RR) error {
@@ -73,6 +74,9 @@ func (f *importFile) read() error {
 	if err == nil {
 		err = f.content.Check()
 	}
+
+	// The errors are reported from a check of the whole file. Its other findings replace the warnings
+	// from above.
 	var problems endpoint.Problems
 	o = f.options()
 	o.Content = bytes.NewReader(f.text)
@@ -86,6 +90,7 @@ func (f *importFile) read() error {
 			}
 		}
 	}
+
 	if err != nil && len(problems) == 0 {
 		return endpoint.Invalidf("%v", err)
 	}
@@ -100,6 +105,7 @@ func (f *importFile) readSorted(body io.Reader) error {
 	f.text = nil
 	o := f.options()
 	o.Warn = f.addWarning
+
 	hasSOA := false
 	count := 0
 	size := 0
@@ -113,10 +119,12 @@ func (f *importFile) readSorted(body io.Reader) error {
 			}
 			hasSOA = hasSOA || rr.Type == record.TypeSOA
 		}
+
 		if rr.IsAutomatic() {
 			f.automatic.Add(rr.Owner, rr.Type, rr.Data)
 			f.firstAutomatic = cmp.Or(f.firstAutomatic, rr.Line)
 		}
+
 		count++
 		size += len(rr.Owner) + len(rr.Data)
 		if count > draft.MaxRecords || size > draft.MaxOctets {
@@ -124,6 +132,7 @@ func (f *importFile) readSorted(body io.Reader) error {
 		}
 		return f.records.Add(rr)
 	})
+
 	var syntaxError *zonefile.Error
 	switch {
 	case errors.As(err, &syntaxError):
@@ -165,32 +174,40 @@ func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 	if _, exists := record.ZoneAt(view, f.apex); exists && f.create { // the draft of a new zone requires that it is still absent
 		return nil, endpoint.Existsf("zone %s already exists", f.apex)
 	}
+
 	var flags uint8
 	if f.lenient {
 		flags = record.OpLenient
 	}
+
 	if f.firstAutomatic != 0 && !f.skipsAutomatic && draft.GeneratedIn(view, f.apex).Reverse {
 		f.skipsAutomatic = true
 		f.warnings = append(f.warnings, fileWarning(f.firstAutomatic, 1, zonefile.AutomaticSkipped))
 	}
+
 	if f.records != nil {
-		content := f.source
-		if f.merge {
-			z, ok := record.ZoneAt(view, f.apex)
-			if !ok {
-				return nil, endpoint.NotFoundf("zone %s does not exist; use mode=replace to create it", f.apex)
-			}
-			if err := f.warnAboutReplacements(view, z); err != nil {
-				return nil, err
-			}
-			content = f.merged(view, z)
-		}
-		return draft.OnSource(view, f.apex, content, flags)
+		return f.changeFromSorted(view, flags)
 	}
 	if d, ok := draft.On(view, f.content, flags); ok {
 		return d, nil
 	}
 	return &draft.Draft{Whole: f.content, Flags: flags, Pre: []record.Precondition{{Kind: record.PreZoneAbsent, Owner: f.apex}}}, nil
+}
+
+// changeFromSorted is change for a file that readSorted has read.
+func (f *importFile) changeFromSorted(view operator.Reader, flags uint8) (*draft.Draft, error) {
+	if !f.merge {
+		return draft.OnSource(view, f.apex, f.source, flags)
+	}
+
+	z, ok := record.ZoneAt(view, f.apex)
+	if !ok {
+		return nil, endpoint.NotFoundf("zone %s does not exist; use mode=replace to create it", f.apex)
+	}
+	if err := f.warnAboutReplacements(view, z); err != nil {
+		return nil, err
+	}
+	return draft.OnSource(view, f.apex, f.merged(view, z), flags)
 }
 
 // source calls fn with each record of the file, in canonical order.

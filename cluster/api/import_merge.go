@@ -18,49 +18,34 @@ func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 	return func(fn func(draft.Record) error) error {
 		next, stop := iter.Pull(draft.GeneratedIn(view, z.Apex).WithoutAutomaticPTRs(view.RRsets(z.ID, z.Apex)))
 		defer stop()
-		set, more := next()
-		var key []byte // sort key of the owner of set
-		advance := func() {
-			set, more = next()
-			if more {
-				key = set.Owner.AppendKey(key[:0])
-			}
-		}
-		if more {
-			key = set.Owner.AppendKey(key)
-		}
-		copyUntil := func(until []byte) error { // nil copies all remaining RRsets
-			for more && (until == nil || bytes.Compare(key, until) < 0) {
-				if err := draft.EachRecord(slices.Values([]record.RRset{set}), fn); err != nil {
-					return err
-				}
-				advance()
-			}
-			return nil
-		}
+		stored := rrsetQueue{next: next}
+		stored.advance()
 
+		// The file and the zone are both sorted by owner. flush writes the zone up to and including
+		// the owner of added.
 		var added []zonefile.RR // records of the current owner in the file
 		var ownerKey []byte
 		flush := func() error {
 			if len(added) == 0 {
 				return nil
 			}
+
 			ownerKey = added[0].Owner.AppendKey(ownerKey[:0])
-			if err := copyUntil(ownerKey); err != nil {
+			if err := stored.copyBefore(ownerKey, fn); err != nil {
 				return err
 			}
-			var existing []record.RRset
-			for ; more && bytes.Equal(key, ownerKey); advance() {
-				existing = append(existing, set)
-			}
+
+			existing := stored.removeOwner(ownerKey)
 			useTTLsOfDisabled(view, z, added)
 			sets, err := mergeOwner(f.apex, existing, added)
 			if err != nil {
 				return err
 			}
+
 			added = added[:0]
 			return draft.EachRecord(sets, fn)
 		}
+
 		err := f.eachRecord(func(rr zonefile.RR) error {
 			if len(added) > 0 && !added[0].Owner.Equal(rr.Owner) {
 				if err := flush(); err != nil {
@@ -70,14 +55,53 @@ func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 			added = append(added, rr)
 			return nil
 		})
-		if err == nil {
-			err = flush()
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			err = copyUntil(nil)
+
+		if err := flush(); err != nil {
+			return err
 		}
-		return err
+		return stored.copyBefore(nil, fn)
 	}
+}
+
+// rrsetQueue contains the RRsets of a zone that a merge has not reached yet, in canonical order.
+type rrsetQueue struct {
+	next func() (record.RRset, bool)
+
+	hasFirst bool
+	first    record.RRset
+	key      []byte // sort key of the owner of first
+}
+
+// advance reads the next RRset into first.
+func (q *rrsetQueue) advance() {
+	q.first, q.hasFirst = q.next()
+	if q.hasFirst {
+		q.key = q.first.Owner.AppendKey(q.key[:0])
+	}
+}
+
+// copyBefore removes the RRsets whose owners sort before a key, and passes their records to fn. With
+// nil, it does so for all.
+func (q *rrsetQueue) copyBefore(key []byte, fn func(draft.Record) error) error {
+	for q.hasFirst && (key == nil || bytes.Compare(q.key, key) < 0) {
+		if err := draft.EachRecord(slices.Values([]record.RRset{q.first}), fn); err != nil {
+			return err
+		}
+		q.advance()
+	}
+	return nil
+}
+
+// removeOwner removes and returns the leading RRsets whose owner has a sort key.
+func (q *rrsetQueue) removeOwner(key []byte) (sets []record.RRset) {
+	for q.hasFirst && bytes.Equal(q.key, key) {
+		sets = append(sets, q.first)
+		q.advance()
+	}
+	return sets
 }
 
 // addOnlyItsRecords makes a merge add the records of the file, instead of applying the difference. An
@@ -96,7 +120,7 @@ func (f *importFile) addOnlyItsRecords(d *draft.Draft, options operator.ChangeOp
 			ops[n].Data = append(ops[n].Data, data)
 			return nil
 		}
-		op := record.Op{Kind: record.OpAdd, Flags: d.Flags, Zone: f.apex, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{data}}
+		op := record.AddOp(f.apex, rr.Owner, rr.Type, rr.TTL, data).WithFlags(d.Flags)
 		if isSingleton(rr.Type) {
 			op.Kind = record.OpReplaceRRset
 		}
@@ -150,7 +174,8 @@ func mergeOwner(apex record.Name, existing []record.RRset, added []zonefile.RR) 
 	out := draft.New(apex, draft.Bounds{})
 	ttls := map[record.Type]uint32{} // in seconds, for RRsets that exist in both
 	for _, set := range existing {
-		if i := slices.IndexFunc(added, func(rr zonefile.RR) bool { return rr.Type == set.Type }); i >= 0 && set.Type != record.TypeSOA {
+		i := slices.IndexFunc(added, func(rr zonefile.RR) bool { return rr.Type == set.Type })
+		if i >= 0 && set.Type != record.TypeSOA {
 			if added[i].HasTTL {
 				set.TTL = added[i].TTL
 			}
@@ -159,6 +184,7 @@ func mergeOwner(apex record.Name, existing []record.RRset, added []zonefile.RR) 
 				continue
 			}
 		}
+
 		err := draft.EachRecord(slices.Values([]record.RRset{set}), func(r draft.Record) error {
 			return out.Add(r.Owner, r.Type, r.TTL, r.Data)
 		})
@@ -166,11 +192,13 @@ func mergeOwner(apex record.Name, existing []record.RRset, added []zonefile.RR) 
 			return nil, err
 		}
 	}
+
 	for i := range added {
 		rr := draftRecord(&added[i])
 		if rr.Type == record.TypeSOA {
 			continue
 		}
+
 		if ttl, both := ttls[rr.Type]; both {
 			rr.TTL = ttl
 		}

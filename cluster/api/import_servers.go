@@ -107,14 +107,17 @@ func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func
 		if rr.Type == record.TypeNS && rr.Owner.Equal(f.apex) {
 			f.servers = append(f.servers, bytes.Clone(rr.Data))
 		}
+
 		isServer := slices.ContainsFunc(f.servers[:min(len(f.servers), maxComparedServers)], func(name []byte) bool {
 			return rr.Owner.Equal(record.Name(name))
 		})
-		if addr, ok := netip.AddrFromSlice(rr.Data); ok && isServer && (rr.Type == record.TypeA || rr.Type == record.TypeAAAA) {
+		isAddress := rr.Type == record.TypeA || rr.Type == record.TypeAAAA
+		if addr, ok := netip.AddrFromSlice(rr.Data); ok && isServer && isAddress {
 			f.serverAddrs[rr.Owner.Lower()] = append(f.serverAddrs[rr.Owner.Lower()], addr)
 		}
 		return add(rr)
 	}
+
 	_, err := zonefile.Read(r, options, func(rr zonefile.RR) error {
 		switch {
 		case f.own == nil:
@@ -130,10 +133,16 @@ func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func
 		}
 		return accept(rr)
 	})
-	for i := 0; f.own != nil && err == nil && i < len(f.own.records); i++ {
-		err = accept(f.own.records[i])
+	if err != nil || f.own == nil {
+		return err
 	}
-	return err
+
+	for _, rr := range f.own.records {
+		if err := accept(rr); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // serverWarnings returns a warning if the file replaces all name servers of the zone, or creates one
@@ -142,10 +151,13 @@ func (f *importFile) serverWarnings(c *endpoint.Call, view operator.Reader) []im
 	current := diagnose.NameServers(view, f.apex)
 	code := "name_servers_replaced"
 	text := diagnose.ReplacedNameServers(current, f.servers)
-	if len(current.Data) == 0 && f.own == nil && c.Inspector != nil && !c.IsRestricted() {
+
+	mayInspect := c.Inspector != nil && !c.IsRestricted()
+	if len(current.Data) == 0 && f.own == nil && mayInspect {
 		code = "name_servers_elsewhere"
 		text = c.Inspector.LeadElsewhere(c.R.Context(), inspect.ReadServers(view, f.apex, f.servers, f.serverAddrs))
 	}
+
 	if text == "" || f.merge {
 		return []importWarning{}
 	}

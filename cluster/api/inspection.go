@@ -84,7 +84,9 @@ func getTopQueries(c *endpoint.Call) error {
 
 func parseLookup(c *endpoint.Call) (q inspect.Query, err error) {
 	params := c.R.URL.Query()
-	q.Node, q.DNSSEC = params.Get("node"), endpoint.IsSet(c.R, "dnssec")
+	q.Node = params.Get("node")
+	q.DNSSEC = endpoint.IsSet(c.R, "dnssec")
+
 	name := params.Get("name")
 	typeName := cmp.Or(params.Get("type"), "A")
 	if address, err := netip.ParseAddr(name); err == nil {
@@ -92,6 +94,7 @@ func parseLookup(c *endpoint.Call) (q inspect.Query, err error) {
 		name = diagnose.ReverseName(netip.PrefixFrom(address, address.BitLen()))
 		typeName = cmp.Or(params.Get("type"), "PTR")
 	}
+
 	if q.Name, err = zonefile.ParseName(name); err != nil {
 		return q, endpoint.InvalidField("name", "%v", err)
 	}
@@ -99,6 +102,7 @@ func parseLookup(c *endpoint.Call) (q inspect.Query, err error) {
 	if q.Type, ok = zonefile.ParseType(typeName); !ok {
 		return q, endpoint.InvalidField("type", "unknown record type %.40q; for example AAAA", params.Get("type"))
 	}
+
 	if text := params.Get("from"); text != "" {
 		if q.From, err = netip.ParseAddr(text); err != nil {
 			return q, endpoint.InvalidField("from", "invalid address %.40q; for example 192.0.2.1", text)
@@ -121,16 +125,9 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 	if err != nil {
 		return err
 	}
+
 	if c.IsRestricted() {
-		if q.From.IsValid() { // the responses would reveal views and access rules
-			return endpoint.FieldErrorf(http.StatusForbidden, "from", "%s cannot choose a client address; %s",
-				c.Caller.Who, c.AdminContacts())
-		}
-		z, ok := view.ZoneOf(q.Name)
-		if !ok {
-			return endpoint.FieldErrorf(http.StatusNotFound, "name", "no zone contains %s", q.Name)
-		}
-		if err := c.CheckReadable(view, z.Apex, q.Name); err != nil {
+		if err := checkRestrictedLookup(c, view, &q); err != nil {
 			return err
 		}
 	}
@@ -139,6 +136,7 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 		isReadable := ok && endpoint.IsZoneVisible(view, z.Apex) && endpoint.IsRRsetReadable(view, z.Apex, owner, t)
 		return !c.IsRestricted() || (isReadable && !endpoint.HasClosedNames(view, z.Apex, owner, t))
 	}
+
 	var out lookupResult
 	if out.LookupResult, err = c.Inspector.Lookup(c.R.Context(), q); err != nil {
 		return endpoint.InvalidInput(err)
@@ -147,6 +145,19 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 		out.Refusal = diagnose.ExplainRefusal(view, q.Name, q.Type, q.From)
 	}
 	return c.WriteJSON(http.StatusOK, out)
+}
+
+// checkRestrictedLookup returns an error if a caller of role rules may not send a query.
+func checkRestrictedLookup(c *endpoint.Call, view operator.Reader, q *inspect.Query) error {
+	if q.From.IsValid() { // the responses would reveal views and access rules
+		return endpoint.FieldErrorf(http.StatusForbidden, "from", "%s cannot choose a client address; %s", c.Caller.Who, c.AdminContacts())
+	}
+
+	z, ok := view.ZoneOf(q.Name)
+	if !ok {
+		return endpoint.FieldErrorf(http.StatusNotFound, "name", "no zone contains %s", q.Name)
+	}
+	return c.CheckReadable(view, z.Apex, q.Name)
 }
 
 // getDelegation verifies the delegation of a zone. It releases the slot of the request while it

@@ -83,6 +83,7 @@ func parseReassignment(c *endpoint.Call, body *client.OwnerChange) (r reassignme
 	if body.Zone == "" && body.Name == "" && body.From == "" {
 		return r, endpoint.Invalidf("no records are selected; give a zone, a name or a former owner")
 	}
+
 	if body.Zone != "" {
 		if r.zone, err = endpoint.ParseAbsoluteName("zone", body.Zone); err != nil {
 			return r, err
@@ -93,6 +94,7 @@ func parseReassignment(c *endpoint.Call, body *client.OwnerChange) (r reassignme
 			return r, err
 		}
 	}
+
 	if body.Start != (client.OwnerPosition{}) {
 		if r.startZone, err = endpoint.ParseAbsoluteName("start.zone", body.Start.Zone); err != nil {
 			return r, err
@@ -101,15 +103,18 @@ func parseReassignment(c *endpoint.Call, body *client.OwnerChange) (r reassignme
 			return r, err
 		}
 	}
+
 	if body.Type != "" {
 		var ok bool
 		if r.t, ok = zonefile.ParseType(body.Type); !ok {
 			return r, endpoint.Invalidf("type: unknown record type %.40q", body.Type)
 		}
 	}
-	if r.from, err = parseOptionalOwner(c, body.From); err == nil {
-		r.to, err = parseOptionalOwner(c, body.To)
+
+	if r.from, err = parseOptionalOwner(c, body.From); err != nil {
+		return r, err
 	}
+	r.to, err = parseOptionalOwner(c, body.To)
 	return r, err
 }
 
@@ -191,7 +196,10 @@ func (r *reassignment) disabledOps(view operator.Reader, z record.Zone) iter.Seq
 }
 
 func (r *reassignment) coversName(name record.Name) bool {
-	return r.name == "" || name.Equal(r.name) || (r.below && name.In(r.name))
+	if r.name == "" || name.Equal(r.name) {
+		return true
+	}
+	return r.below && name.In(r.name)
 }
 
 // selectRecords returns the selected records in data, which belongs to set, that do not have the new
@@ -200,58 +208,60 @@ func (r *reassignment) selectRecords(view operator.Reader, z record.Zone, set *r
 	if (r.t != 0 && set.Type != r.t) || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
 		return nil
 	}
+
 	ownerships := operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
 	return slices.DeleteFunc(slices.Clone(data), func(d []byte) bool {
 		owner := ownerships.Of(set.Type, d).Owner
-		return owner == r.to || owner == record.OwnerReverse || (r.from != "" && owner != r.from)
+		isUnselected := r.from != "" && owner != r.from
+		return owner == r.to || owner == record.OwnerReverse || isUnselected
 	})
 }
 
 // change returns the change for as many records as fit, and their number. The preconditions keep it
 // from adding a record again that was removed in the meantime.
 func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone]) (change record.Change, out client.OwnerChangeResult) {
-	size := 0
+	size := 0 // estimated bytes of the change
 	zoneCount := 0
+	isFull := func() bool { return size > maxReassignedBytes || zoneCount == record.MaxResultZones }
+
 	for z := range zones {
 		isDone := r.startZone != "" && bytes.Compare(z.Apex.Key(), r.startZone.Key()) < 0
 		if isDone || (r.from != "" && !operator.HasClaims(view, z.Apex)) {
 			continue
 		}
+
 		before := len(change.Ops)
-		isFull := func() bool { return size > maxReassignedBytes || zoneCount == record.MaxResultZones }
 		for op := range r.disabledOps(view, z) {
 			out.More = isFull()
 			if out.More {
 				return change, out
 			}
+
 			change.Ops = append(change.Ops, op)
 			out.Records = out.Records + len(op.Data) - 1
 			for _, data := range op.Data {
 				size += recordOverhead + len(z.Apex) + len(op.Owner) + len(data)
 			}
 		}
+
 		for set, selected := range r.rrsets(view, z) {
 			out.More = isFull()
 			if out.More {
 				out.Next = client.OwnerPosition{Zone: z.Apex.String(), Name: set.Owner.String()}
 				return change, out
 			}
+
 			change.Pre = append(change.Pre,
 				record.Precondition{Kind: record.PreRRsetEquals, Zone: z.Apex, Owner: set.Owner, Type: set.Type, Data: set.Data})
-			change.Ops = append(change.Ops, record.Op{
-				Kind:  record.OpAdd,
-				Flags: record.OpKeepTTL | record.OpLenient,
-				Zone:  z.Apex,
-				Owner: set.Owner,
-				Type:  set.Type,
-				TTL:   set.TTL,
-				Data:  selected,
-			})
+			add := record.AddOp(z.Apex, set.Owner, set.Type, set.TTL, selected...)
+			change.Ops = append(change.Ops, add.WithFlags(record.OpKeepTTL|record.OpLenient))
+
 			out.Records += len(selected)
 			for _, data := range set.Data {
 				size += recordOverhead + len(z.Apex) + len(set.Owner) + len(data)
 			}
 		}
+
 		if len(change.Ops) > before {
 			zoneCount++
 		}
@@ -278,10 +288,12 @@ func (r *reassignment) apply(c *endpoint.Call) error {
 		return err
 	}
 	defer view.Close()
+
 	zones, err := r.zones(view)
 	if err != nil {
 		return err
 	}
+
 	change, out := r.change(view, zones)
 	res := record.Result{Status: record.Unchanged, Index: view.Index()}
 	if len(change.Ops) > 0 {
@@ -290,7 +302,10 @@ func (r *reassignment) apply(c *endpoint.Call) error {
 			return err
 		}
 	}
-	out.Status, out.Index, out.More = res.Status.String(), res.Index, out.More && res.Status == record.OK
+
+	out.Status = res.Status.String()
+	out.Index = res.Index
+	out.More = out.More && res.Status == record.OK
 	out.Change = res.Change
 	return c.WriteJSON(http.StatusOK, out)
 }

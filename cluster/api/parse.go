@@ -239,7 +239,8 @@ func (out *parseResult) newParser(zone string, index *int) (parser zonefile.Type
 }
 
 func (out *parseResult) addProblems(parser *zonefile.TypedParser, index *int) {
-	out.Errors, out.Warnings = appendProblems(out.Errors, parser.Errors, index), appendProblems(out.Warnings, parser.Warnings, index)
+	out.Errors = appendProblems(out.Errors, parser.Errors, index)
+	out.Warnings = appendProblems(out.Warnings, parser.Warnings, index)
 }
 
 func appendProblems(list []inputProblem, problems []zonefile.Problem, index *int) []inputProblem {
@@ -256,23 +257,29 @@ func appendProblems(list []inputProblem, problems []zonefile.Problem, index *int
 func newParsedRecord(view operator.Reader, zone record.Name, rr *zonefile.Typed) parsedRecord {
 	out := parsedRecord{Zone: zone.String(), View: rr.View, Line: rr.Line, Explicit: rr.Explicit}
 	if rr.Owner != "" {
-		out.Name, out.ReadableName = rr.Owner.String(), zonefile.ReadableName(rr.Owner)
+		out.Name = rr.Owner.String()
+		out.ReadableName = zonefile.ReadableName(rr.Owner)
+
 		storedType := rr.Type
 		if rr.View != "" {
 			storedType = record.TypeView
 		}
 		out.ReadOnly = endpoint.IsReadOnly(view, zone, rr.Owner, storedType)
 	}
+
 	if rr.HasTTL {
 		out.TTL = &rr.TTL
 	}
+
 	switch {
 	case !rr.HasData:
 	case rr.Type == record.Nothing:
 		out.Type = record.NothingText
 	default:
-		out.Type, out.Meaning = zonefile.TypeString(rr.Type), zonefile.MailMeaning(rr.Owner, rr.Type, rr.Data)
-		out.Data, out.ReadableData = zonefile.FormatRData(rr.Type, rr.Data), zonefile.ReadableRData(rr.Type, rr.Data)
+		out.Type = zonefile.TypeString(rr.Type)
+		out.Meaning = zonefile.MailMeaning(rr.Owner, rr.Type, rr.Data)
+		out.Data = zonefile.FormatRData(rr.Type, rr.Data)
+		out.ReadableData = zonefile.ReadableRData(rr.Type, rr.Data)
 		out.Parts = zonefile.SplitParts(rr.Type, out.ReadableData)
 		if targets := zonefile.Targets(rr.Type, rr.Data); len(targets) > 0 {
 			out.Target = targets[0].String()

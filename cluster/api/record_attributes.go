@@ -159,14 +159,17 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 	if op, err = b.target(); err != nil {
 		return op, err
 	}
+
 	owner := op.Owner
 	t := op.Type
 	z := operator.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
 	set := operator.ReadRRset(endpoint.WithWriters(view), z, owner, t)
 	comments := set.Note
 	visible, originals := powerdns.SplitComments(comments.Comments)
+
 	isGenerated := t.Address() && operator.HasAddressSource(view, z, owner)
-	if !isGenerated && len(set.Data) == 0 && len(comments.Disabled) == 0 && len(b.Comments) > 0 && !isCreated {
+	exists := isGenerated || len(set.Data) > 0 || len(comments.Disabled) > 0
+	if !exists && !isCreated && len(b.Comments) > 0 {
 		inViews := ""
 		if set, _, _ := operator.LookupRRset(view, owner, record.TypeView); len(set.Data) > 0 {
 			inViews = fmt.Sprintf("; records of a view have the type VIEW, and the name %s@VIEW in commands",
@@ -174,6 +177,7 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 		}
 		return op, endpoint.Invalidf("%s %s: cannot comment on an RRset that does not exist%s", owner, b.Type, inViews)
 	}
+
 	updated := make([]record.Comment, 0, len(b.Comments)+len(originals))
 	for _, text := range b.Comments {
 		if i := slices.IndexFunc(visible, func(old record.Comment) bool { return old.Text == text }); i >= 0 {
@@ -182,6 +186,7 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 			updated = append(updated, record.Comment{Account: c.Caller.Who, Text: text})
 		}
 	}
+
 	op, err = record.NoteOp(cmp.Or(op.Zone, z.Apex), owner, t, set.TTL, append(updated, originals...), nil)
 	if err != nil {
 		return op, endpoint.Invalidf("%s %s: %v", owner, b.Type, err)

@@ -44,6 +44,7 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	match, err := newTextFilter(q.Get("q"))
 	if err != nil {
 		return nil, err
@@ -52,17 +53,20 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 		containsText := match
 		match = func(text string) bool { return containsText(text) || containsIPv6(text, address) }
 	}
+
 	search := &rrsetSearch{match: match, types: types, limit: limit, details: endpoint.IsSet(c.R, "details"), isFiltered: q.Get("q") != ""}
 	if text := q.Get("name"); text != "" {
 		if search.name, err = endpoint.ParseAbsoluteName("name", text); err != nil {
 			return nil, err
 		}
 	}
+
 	if text := q.Get("owned_by"); text != "" {
-		if search.owner, err = operator.ParseOwnerFilter(text); err == nil {
-			search.owner, err = c.Caller.ResolveOwner(search.owner)
-		}
+		owner, err := operator.ParseOwnerFilter(text)
 		if err != nil {
+			return nil, endpoint.Invalidf("%v", err)
+		}
+		if search.owner, err = c.Caller.ResolveOwner(owner); err != nil {
 			return nil, endpoint.Invalidf("%v", err)
 		}
 	}
@@ -92,6 +96,7 @@ func (search *rrsetSearch) searchZone(
 	if from == "" && !search.name.Equal(z.Apex) { // at the apex, the SOA must come first
 		from = search.name
 	}
+
 	hasComments := view.ZoneSetting(z.Apex, record.ZoneNotes) != nil
 	sets := endpoint.AtName(view, search.name).RRsets(z.ID, from)
 	if len(search.types) == 0 { // an explicit type also selects generated records
@@ -101,10 +106,12 @@ func (search *rrsetSearch) searchZone(
 	if search.details && hasComments {
 		written = withCommentedRRsets(written, endpoint.AtName(view, search.name).Notes(z.Apex, from))
 	}
+
 	for set, addresses := range written {
 		if search.name != "" && !set.Owner.Equal(search.name) {
 			break
 		}
+
 		stored := operator.StoredRRset{RRset: set}
 		if hasComments { // owners are stored with the comments
 			stored = operator.WithAttributes(view, z.Apex, set)
@@ -113,17 +120,21 @@ func (search *rrsetSearch) searchZone(
 		if !isListed || cursor.includes(&set) {
 			continue
 		}
+
 		search.scanned++
 		if search.found == search.limit || search.scanned > maxPageScan || search.size > maxPageBytes {
 			return cursor, true
 		}
-		cursor = (rrsetCursor{set.Owner, set.Type})
+
+		// The cursor also passes the RRsets that the filters reject, so the next page does not scan them again.
+		cursor = rrsetCursor{set.Owner, set.Type}
 		if len(search.types) > 0 && !slices.Contains(search.types, set.Type) {
 			continue
 		}
 		if search.owner != "" && len(stored.Claims.OwnedBy(search.owner)) == 0 {
 			continue
 		}
+
 		row := stored.Format()
 		if search.isFiltered && !search.matches(&stored, &row) {
 			continue
@@ -136,6 +147,7 @@ func (search *rrsetSearch) searchZone(
 		for _, data := range row.Records {
 			search.size += len(data)
 		}
+
 		search.found++
 		add(row)
 	}
@@ -173,11 +185,13 @@ func withCommentedRRsets(sets iter.Seq2[record.RRset, []record.RRset], commented
 	return func(yield func(record.RRset, []record.RRset) bool) {
 		next, stop := iter.Pull(commentedSets)
 		defer stop()
+
 		commented, more := next()
 		yieldCommented := func() bool {
 			return !isListedWithoutRecords(commented.Type, &commented.Note) ||
 				yield(record.RRset{Owner: commented.Owner, Type: commented.Type}, nil)
 		}
+
 		for set, addresses := range sets {
 			for ; more && set.Type != record.TypeSOA; commented, more = next() { // the SOA comes first, out of order
 				order := cmp.Or(bytes.Compare(commented.Owner.Key(), set.Owner.Key()), cmp.Compare(commented.Type, set.Type))
@@ -192,6 +206,7 @@ func withCommentedRRsets(sets iter.Seq2[record.RRset, []record.RRset], commented
 				return
 			}
 		}
+
 		for more && yieldCommented() {
 			commented, more = next()
 		}
@@ -256,7 +271,11 @@ func (search *rrsetSearch) searchZones(
 		}
 		return next, nil
 	}
-	if z, ok := view.ZoneOf(from); ok && from != "" && z.Apex.Equal(from) && !searchZone(z) {
+
+	// The zone at which the previous page ended is continued first.
+	z, ok := view.ZoneOf(from)
+	continuesZone := ok && from != "" && z.Apex.Equal(from)
+	if continuesZone && !searchZone(z) {
 		return next, nil
 	}
 

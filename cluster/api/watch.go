@@ -204,49 +204,43 @@ func changeEvents(changes []history.ChangeEntry, complete bool, after, index uin
 
 // getWatch sends events until the client disconnects.
 func (s *Server) getWatch(c *endpoint.Call) error {
-	after, err := uintParam(c, "after", 63)
+	after, err := parseWatchStart(c)
 	if err != nil {
 		return err
 	}
-	if text := c.R.Header.Get("Last-Event-ID"); text != "" {
-		if after, err = strconv.ParseUint(text, 10, 63); err != nil {
-			return endpoint.Invalidf("Last-Event-ID: invalid log index %.40q", text)
-		}
-	}
+
 	release, err := acquireSlot(c.R.Context(), s.capacityFor(c.Caller).watchers, c.Caller)
 	if err != nil {
 		return err
 	}
 	defer release()
+
+	// The subscription precedes the view, so that no change falls between them.
 	events, err := s.events.subscribe()
 	if err != nil {
 		return err
 	}
 	defer s.events.unsubscribe(events)
+
 	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	index := view.Index()
-	var initial []event
-	if after > 0 && after != index {
-		changes, complete := history.After(endpoint.Unrestricted(view), after)
-		initial = slices.DeleteFunc(changeEvents(changes, complete, after, index), func(e event) bool {
-			return e.change != nil && endpoint.IsOfFormerZone(view, e.zone, e.change.Index)
-		})
-	}
+	initial := initialEvents(view, after)
 	view.Close()
+
 	c.ReleaseSlot() // the request only waits from now on
 	fairshare.SetBusy(c.R.Context(), true)
+
 	h := c.W.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("X-Accel-Buffering", "no") // disables buffering in proxies
 	c.W.WriteHeader(http.StatusOK)
-	initial = append([]event{{text: []byte("retry: 1000\n\n")}},
-		append(initial, event{text: []byte("id: " + strconv.FormatUint(index, 10) + "\n\n")})...)
 	if !sendEvents(c, initial, 0) {
 		return nil
 	}
+
 	ticker := time.NewTicker(accessCheckInterval)
 	defer ticker.Stop()
 	for {
@@ -264,6 +258,39 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 			return nil
 		}
 	}
+}
+
+// parseWatchStart returns the log index after which a client wants events, or 0 for only new ones.
+// The header of a client that reconnects overrides the parameter.
+func parseWatchStart(c *endpoint.Call) (uint64, error) {
+	after, err := uintParam(c, "after", 63)
+	if err != nil {
+		return 0, err
+	}
+
+	if text := c.R.Header.Get("Last-Event-ID"); text != "" {
+		if after, err = strconv.ParseUint(text, 10, 63); err != nil {
+			return 0, endpoint.Invalidf("Last-Event-ID: invalid log index %.40q", text)
+		}
+	}
+	return after, nil
+}
+
+// initialEvents returns the start of a stream: the delay before a reconnection, the changes after an
+// index, and the index of the view.
+func initialEvents(view operator.Reader, after uint64) []event {
+	index := view.Index()
+	events := []event{{text: []byte("retry: 1000\n\n")}}
+
+	if after > 0 && after != index {
+		changes, complete := history.After(endpoint.Unrestricted(view), after)
+		missed := slices.DeleteFunc(changeEvents(changes, complete, after, index), func(e event) bool {
+			return e.change != nil && endpoint.IsOfFormerZone(view, e.zone, e.change.Index)
+		})
+		events = append(events, missed...)
+	}
+
+	return append(events, event{text: []byte("id: " + strconv.FormatUint(index, 10) + "\n\n")})
 }
 
 // sendEvents sends events, except changes up to the log index after and invisible changes.

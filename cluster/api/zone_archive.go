@@ -94,7 +94,9 @@ func writeArchive(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.
 // yet in names.
 func archiveFileName(apex record.Name, names map[string]bool) string {
 	name := strings.Map(func(r rune) rune {
-		if (r >= 'a' && r <= 'z') || (r >= '0' && r <= '9') || r == '-' || r == '.' || r == '_' {
+		isLetter := r >= 'a' && r <= 'z'
+		isDigit := r >= '0' && r <= '9'
+		if isLetter || isDigit || strings.ContainsRune("-._", r) {
 			return r
 		}
 		return '_'
@@ -103,6 +105,7 @@ func archiveFileName(apex record.Name, names map[string]bool) string {
 	if name == "" {
 		name = "root"
 	}
+
 	unique := name + ".zone"
 	for i := 2; names[unique]; i++ {
 		unique = name + "-" + strconv.Itoa(i) + ".zone"

@@ -32,9 +32,11 @@ func (s *Server) zoneLines(c *endpoint.Call, view operator.Reader, zones []recor
 			lines[i].Records = s.recordCounts.get(endpoint.Unrestricted(view), z)
 		}
 	}
+
 	if wantsStates && c.ZoneStates != nil && !c.IsRestricted() {
 		for i, states := range c.ZoneStates(c.R.Context(), view, zones) {
-			lines[i].States, lines[i].Parent = states, string(view.ZoneSetting(zones[i].Apex, record.ZoneParent))
+			lines[i].States = states
+			lines[i].Parent = string(view.ZoneSetting(zones[i].Apex, record.ZoneParent))
 		}
 	}
 	return lines
