@@ -76,6 +76,7 @@ func handleAction[In, Out any](r route.Route, action func(context.Context, *endp
 	if r.Status != http.StatusNoContent {
 		r.Out = *new(Out)
 	}
+
 	handled := endpoint.Handle(&r, func(c *endpoint.Call) error {
 		var in In
 		if r.In != nil && c.R.ContentLength != 0 {
@@ -83,8 +84,11 @@ func handleAction[In, Out any](r route.Route, action func(context.Context, *endp
 				return err
 			}
 		}
+
 		ctx, cancel := c.WriteContext()
 		defer cancel()
+
+		// In a dry run, run gets another Call: that of a sandbox.
 		var out Out
 		run := func(c *endpoint.Call) (err error) {
 			if out, err = action(ctx, c, in); err != nil {
@@ -98,12 +102,14 @@ func handleAction[In, Out any](r route.Route, action func(context.Context, *endp
 		if err := run(c); err != nil {
 			return err
 		}
+
 		c.WriteWarnings()
 		if r.Status == http.StatusNoContent {
 			return c.NoContent()
 		}
 		return c.WriteJSON(r.Status, out)
 	})
+
 	if r.Method == http.MethodGet {
 		return handled
 	}
@@ -267,6 +273,7 @@ func getRRsetPermissions(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	view, err := c.OpenView()
 	if err != nil {
 		return err
@@ -276,10 +283,12 @@ func getRRsetPermissions(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	out := rrsetPermissions{Zone: zone.String(), Rules: []permissionRule{}, Tokens: []tokens.Token{}, Users: []tokens.User{}}
 	for _, r := range c.Rules(view).RulesAllowing(access.Update, zone, owner, t) {
 		out.Rules = append(out.Rules, permissionRule{r, audit.RuleText(&r)})
 	}
+
 	list, err := c.Backend.Tokens()
 	if err != nil {
 		return endpoint.AccessError(err)
@@ -289,6 +298,7 @@ func getRRsetPermissions(c *endpoint.Call) error {
 			out.Tokens = append(out.Tokens, t)
 		}
 	}
+
 	users, err := c.Backend.People()
 	if err != nil {
 		return endpoint.AccessError(err)
@@ -298,6 +308,7 @@ func getRRsetPermissions(c *endpoint.Call) error {
 			out.Users = append(out.Users, p)
 		}
 	}
+
 	return c.WriteJSON(http.StatusOK, out)
 }
 

@@ -38,16 +38,19 @@ func (s *Server) putGeoIP(c *endpoint.Call) error {
 		return err
 	}
 	defer release()
+
 	packed, err := c.ReadBody("a GeoIP database (.mmdb)", "use a database that only contains countries")
 	if err != nil {
 		return err
 	}
+
 	isPacked := countries.IsPacked(packed) // as in a backup
 	if !isPacked {
 		if packed, err = mmdb.Pack(packed); err != nil {
 			return endpoint.Invalidf("%v", err)
 		}
 	}
+
 	database, err := countries.Read(packed)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
@@ -57,6 +60,7 @@ func (s *Server) putGeoIP(c *endpoint.Call) error {
 			return err
 		}
 	}
+
 	if err := storeGeoIP(c, packed); err != nil {
 		return err
 	}
@@ -93,11 +97,13 @@ func deleteGeoIP(c *endpoint.Call) error {
 func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), geoIPTimeout)
 	defer cancel()
+
 	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer state.Close()
+
 	setCurrent := func(old, next []byte) error {
 		return c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
 			return zoneconfig.SetGeoIP(state, old, next)
@@ -111,6 +117,7 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 		}
 		return c.CheckResult(change.Pre, res, err)
 	}
+
 	err = countries.Replace(packed, rand.Text(), state, setCurrent, proposeParts)
 	if errors.Is(err, countries.ErrSuperseded) {
 		return endpoint.Errorf(http.StatusConflict, "%v by another client, and this one was canceled", err)
@@ -118,6 +125,8 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	if err != nil {
 		return endpoint.AccessError(err)
 	}
+
+	// Remove the parts that the current database does not use.
 	current, err := c.OpenView()
 	if err != nil {
 		return err

@@ -31,11 +31,13 @@ func revokeNodeCertificates(
 	if err := c.CatchUp(); err != nil { // with a removal at another node
 		return out, err
 	}
+
 	status := c.Backend.Cluster(ctx)
 	members := nodecerts.Members{} // the leader may not have recorded a removal or a renewal yet
 	for _, n := range status.Nodes {
 		members[n.ID] = n.CertificateID
 	}
+
 	ctx, cancel := c.WriteContext() // an unreachable node has used up some of the time
 	defer cancel()
 	err = c.EditVersioned(ctx, "node certificates", func(view operator.Reader) (record.Change, error) {
@@ -44,6 +46,7 @@ func revokeNodeCertificates(
 			return record.Change{}, endpoint.Errorf(http.StatusServiceUnavailable,
 				"not done, may be repeated: node %s was removed; connect to a member", status.Asked)
 		}
+
 		selected, err := selectNodeCertificates(view, in)
 		if err != nil {
 			return record.Change{}, err
@@ -52,6 +55,7 @@ func revokeNodeCertificates(
 		for _, cert := range selected {
 			out.Serials = append(out.Serials, cert.Serial)
 		}
+
 		change, err := nodecerts.Revoke(view, selected, members, time.Now(), c.Caller.Who)
 		if err != nil {
 			return change, endpoint.Errorf(http.StatusConflict, "%v", err)

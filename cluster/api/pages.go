@@ -46,6 +46,7 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	q := c.R.URL.Query()
 	var after record.Name
 	if text := q.Get("after"); text != "" {
@@ -53,11 +54,13 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 			return err
 		}
 	}
+
 	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
+
 	match, err := newTextFilter(q.Get("q"))
 	if err != nil {
 		return err
@@ -66,6 +69,8 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
+	// The variable after advances with the scan, so the next page skips the zones that did not match.
 	out := zonesPage{}
 	scanned := 0
 	var zones []record.Zone
@@ -80,6 +85,7 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 			zones = append(zones, z)
 		}
 	}
+
 	out.Zones = s.zoneLines(c, view, zones, true)
 	return c.WriteJSON(http.StatusOK, out)
 }

@@ -20,6 +20,7 @@ func postUndoChange(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}
+
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return err
@@ -27,11 +28,14 @@ func postUndoChange(c *endpoint.Call) error {
 	if options.Expires != 0 {
 		return endpoint.Invalidf("expires: an undo restores the leases that records had; omit the parameter")
 	}
+
 	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
+
+	// To a restricted caller, a change without a visible part looks like one that does not exist.
 	all := endpoint.Unrestricted(view)
 	change, err := history.FindChange(all, number)
 	visible := slices.DeleteFunc(slices.Clone(change.Parts), func(part store.JournalEntry) bool { return !isPartVisible(view, &part) })
@@ -41,9 +45,11 @@ func postUndoChange(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)
 	}
+
 	if err := authorizeUndo(c, view, &change, visible); err != nil {
 		return err
 	}
+
 	plan, err := c.Admin.PlanUndo(all, &change, options)
 	mayNameAnyZone := err != nil && !errors.Is(err, history.ErrConflict)
 	if len(visible) < len(change.Parts) && (mayNameAnyZone || changesOtherZones(&plan.Change, visible)) {
@@ -104,6 +110,7 @@ func postRollback(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+
 	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
@@ -112,12 +119,14 @@ func postRollback(c *endpoint.Call) error {
 	if err := c.CheckUnlimited(view, z.Apex, "roll back the zone"); err != nil {
 		return err
 	}
+
 	if c.R.URL.Query().Get("serial") == "" {
 		return endpoint.Invalidf("serial: missing serial to roll back to; the current serial is %d", z.Serial)
 	}
 	if err := endpoint.CheckOwnSerials(view, z.Apex, uint32(serial)); err != nil {
 		return err
 	}
+
 	restorer := &history.Restorer{View: endpoint.Unrestricted(view), Now: c.AgreedTime()}
 	if c.Admin != nil {
 		restorer = c.Admin.Restorer(endpoint.Unrestricted(view))
@@ -126,6 +135,7 @@ func postRollback(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}
+
 	if !plan.HasEffect() { // the response names the zone
 		plan.Change.Pre = []record.Precondition{{Kind: record.PreZoneExists, Owner: z.Apex}}
 	}

@@ -54,10 +54,12 @@ func getExplanation(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.InvalidField("name", "%v", err)
 	}
+
 	from, err := netip.ParseAddr(q.Get("from"))
 	if err != nil {
 		return endpoint.InvalidField("from", "invalid address %.40q; for example 192.0.2.1", q.Get("from"))
 	}
+
 	var types []record.Type
 	if text := q.Get("type"); text != "" {
 		t, ok := zonefile.ParseType(text)
@@ -66,11 +68,13 @@ func getExplanation(c *endpoint.Call) error {
 		}
 		types = []record.Type{t}
 	}
+
 	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer state.Close()
+
 	out, err := diagnose.ExplainWithExpired(state, c.IsZoneExpired, name, from, types)
 	var notFound *access.NotFoundError
 	if errors.As(err, &notFound) {

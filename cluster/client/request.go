@@ -57,12 +57,14 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	if err := a.checkRelease(ctx, requestRequirement(method, path)); err != nil {
 		return nil, err
 	}
+
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { a.sent.Store(true) }})
 	req, err := http.NewRequestWithContext(ctx, method, a.node.base+path, bytes.NewReader(body))
 	if err != nil {
 		a.responded = true // no other node would accept it
 		return nil, err
 	}
+
 	if contentType != "" {
 		req.Header.Set("Content-Type", contentType)
 	}
@@ -73,6 +75,7 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	if warnings != nil && !isRead(method) {
 		req.Header.Set(operator.WarningsHeader, "1")
 	}
+
 	resp, err := a.node.http.Do(req)
 	if withURL := (*url.Error)(nil); errors.As(err, &withURL) && !isRead(method) {
 		err = withURL.Err
@@ -80,10 +83,12 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	if err != nil {
 		return nil, err
 	}
+
 	isUnknown := resp.StatusCode == http.StatusGatewayTimeout && !isRead(method)
 	a.responded = true
 	a.unavailable = resp.StatusCode == http.StatusServiceUnavailable || isUnknown
 	a.settled = a.request != "" && resp.Header.Get(RequestHeader) == a.request
+
 	if resp.StatusCode/100 != 2 {
 		defer resp.Body.Close()
 		return nil, readError(resp)

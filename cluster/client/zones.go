@@ -145,12 +145,15 @@ func (c *Client) GeneratedContent(ctx context.Context, current *draft.Content) (
 	if err != nil {
 		return generated, err
 	}
+
+	// Only the types that the zone has and that can be generated need a request.
 	types := map[record.Type]bool{}
 	for set := range current.RRsets() {
 		if set.Type == record.TypeDS || (set.Type == record.TypePTR && generated.Reverse) {
 			types[set.Type] = true
 		}
 	}
+
 	records := new(draft.RecordSet)
 	generated.Records = records
 	for t := range types {
@@ -158,6 +161,7 @@ func (c *Client) GeneratedContent(ctx context.Context, current *draft.Content) (
 			if !rec.Generated && rec.OwnerID != record.OwnerReverse { // earlier releases send only the owner
 				return nil
 			}
+
 			name, nameErr := record.ParseName(rec.Owner)
 			data, dataErr := zonefile.ParseRData(t, rec.RData)
 			records.Add(name, t, data)
