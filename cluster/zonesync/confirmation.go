@@ -29,12 +29,12 @@ func (s *Syncer) checkUndoable(ctx context.Context, updates []*update) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("reading the pending changes: %w", err)
+		return fmt.Errorf("reading the unconfirmed changes: %w", err)
 	}
 	return undoable(updates, level, waiting)
 }
 
-// undoable is checkUndoable for a cluster with this feature level and number of pending changes.
+// undoable is checkUndoable for a cluster with this feature level and number of unconfirmed changes.
 func undoable(updates []*update, level uint16, waiting int) error {
 	needed := 0
 	for _, u := range updates {
@@ -51,7 +51,7 @@ func undoable(updates []*update, level uint16, waiting int) error {
 	if waiting+needed > record.MaxTrials {
 		return fmt.Errorf("the plan needs %s, and the cluster has room for %d of at most %d; "+
 			"sync fewer zones or adopt fewer records at a time, confirm other changes (eider confirm --list), or omit --confirm",
-			operator.Count(needed, "pending change"), record.MaxTrials-waiting, record.MaxTrials)
+			operator.Count(needed, "unconfirmed change"), record.MaxTrials-waiting, record.MaxTrials)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (t *unconfirmedTracker) Propose(ctx context.Context, changes []record.Chang
 	return results, err
 }
 
-// withUnconfirmed returns the outcome of u with the IDs of all its pending changes.
+// withUnconfirmed returns the outcome of u with the IDs of all its unconfirmed changes.
 func (t *unconfirmedTracker) withUnconfirmed(u *update, out Result) Result {
 	ids := t.ids[u.plan.Apex.Lower()]
 	note := fmt.Sprintf("%s will be undone after %s without a confirmation: %s",

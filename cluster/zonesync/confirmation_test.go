@@ -21,7 +21,7 @@ func TestPlanThatCannotBeUndoneIsRefused(t *testing.T) {
 		{"an adoption at level 6", 1, 1, 6, 0, "feature level 7"},
 		{"the last slot for a change", 1, 1, 7, 63, ""},
 		{"the last slot for a load", 9000, 1, 7, 63, ""},
-		{"no slot for an adoption", 0, 1, 7, 64, "needs 1 pending change"},
+		{"no slot for an adoption", 0, 1, 7, 64, "needs 1 unconfirmed change"},
 		{"no slots for following adoptions", 1, 9000, 7, 60, "room for 4 "},
 	} {
 		u := &update{plan: &ZonePlan{Apex: record.MustName("example.org.")}, zone: &zoneState{names: nameIndex{}}}

@@ -127,7 +127,7 @@ func (j *leaderJobs) deletedZonesOp(now time.Time) (op record.Op, due bool) {
 	return op, have != want || (kept && !now.Before(at))
 }
 
-// undoCheckInterval is the interval at which the leader checks for expired pending changes.
+// undoCheckInterval is the interval at which the leader checks for expired unconfirmed changes.
 const undoCheckInterval = 250 * time.Millisecond
 
 // undoRetryDelay is the delay after a failed attempt to undo a change.

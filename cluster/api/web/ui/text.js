@@ -406,7 +406,7 @@ export const t = {
   partlyUndone: 'The change was only partly undone',
   confirmRemains: 'Confirm what remains',
   undoTitle: (/** @type {number} */ change) => `Undo change ${change}`,
-  undoPendingTitle: 'Undo the pending change',
+  undoPendingTitle: 'Undo the unconfirmed change',
   undoText: 'The change is reversed, and later changes are kept. These records will change:',
   leftAlone: 'Left unchanged',
   changedAgain: 'Changed again later:',

@@ -20,20 +20,20 @@ import (
 )
 
 func Confirm() *cli.Command {
-	return command.Client(command.ChangesZones, "confirm", "confirm pending changes", "[ID...]",
+	return command.Client(command.ChangesZones, "confirm", "keep unconfirmed changes", "[ID...]",
 		command.Help("Changes made with --confirm are undone after that time unless you confirm them. "+
-			"Without an ID all your pending changes are confirmed.\nUndoing a change keeps what others have changed in the meantime.",
+			"Without an ID all your unconfirmed changes are confirmed.\nUndoing a change keeps what others have changed in the meantime.",
 			"eider record set www.example.com A 192.0.2.9 --confirm 10m",
 			"eider confirm --list",
 			"eider confirm",
 			"eider confirm --undo 7f3a9c21"),
-		option.ConnectionFlags(option.BoolFlag("list", "list the pending changes of all users"),
+		option.ConnectionFlags(option.BoolFlag("list", "list the unconfirmed changes of all users"),
 			option.BoolFlag("undo", "undo the changes now"),
 			option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
 		parseConfirmation, confirmChanges)
 }
 
-// confirmChanges confirms or undoes pending changes; without IDs all those of the user.
+// confirmChanges confirms or undoes unconfirmed changes; without IDs all those of the user.
 func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, ids []string) error {
 	pending, err := node.Trials(ctx)
 	switch {
@@ -54,9 +54,9 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	if len(ids) == 0 {
 		others := ""
 		if len(pending) > 0 {
-			others = fmt.Sprintf("; other users have %s, see `eider confirm --list`", operator.Count(len(pending), "pending change"))
+			others = fmt.Sprintf("; other users have %s, see `eider confirm --list`", operator.Count(len(pending), "unconfirmed change"))
 		}
-		return fmt.Errorf("you have no pending changes%s", others)
+		return fmt.Errorf("you have no unconfirmed changes%s", others)
 	}
 	outcome := "confirmed"
 	if c.Bool("undo") {
@@ -78,7 +78,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	return status
 }
 
-// formatUnconfirmedChange formats a pending change.
+// formatUnconfirmedChange formats an unconfirmed change.
 func formatUnconfirmedChange(t *client.Trial) string {
 	mine := ""
 	if t.Mine {
@@ -88,7 +88,7 @@ func formatUnconfirmedChange(t *client.Trial) string {
 		t.ID, t.Until.Format(time.RFC3339), time.Until(t.Until).Round(time.Second), t.Index, t.By, mine, strings.Join(t.Zones, ","))
 }
 
-// parseConfirmation parses the IDs of pending changes.
+// parseConfirmation parses the IDs of unconfirmed changes.
 func parseConfirmation(c *cli.Context) ([]string, error) {
 	if c.Bool("list") && (c.NArg() > 0 || c.Bool("undo") || c.Bool(option.DryRun)) {
 		return nil, cmdline.Errorf(c, "--list takes neither IDs nor --undo nor --dry-run")

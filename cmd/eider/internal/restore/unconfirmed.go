@@ -18,7 +18,7 @@ import (
 func (r *clusterSteps) warnPendingChanges(ctx context.Context) error {
 	pending, err := r.node.Trials(ctx)
 	var refused *client.RequestError
-	if errors.As(err, &refused) && refused.Status == http.StatusNotFound { // older nodes have no pending changes
+	if errors.As(err, &refused) && refused.Status == http.StatusNotFound { // older nodes have no unconfirmed changes
 		return nil
 	}
 	for _, change := range pending {
@@ -27,7 +27,7 @@ func (r *clusterSteps) warnPendingChanges(ctx context.Context) error {
 			return r.savedZones[apex.Lower()] == nil
 		})
 		if len(zones) > 0 {
-			r.out.Noticef("restore: warning: the pending change %s will be undone at %s, which can revert restored data in %s; "+
+			r.out.Noticef("restore: warning: the unconfirmed change %s will be undone at %s, which can revert restored data in %s; "+
 				"to prevent this: %s",
 				change.ID, change.Until.Format(time.RFC3339), strings.Join(zones, ", "), suggest.Command("eider confirm %v", change.ID))
 		}
