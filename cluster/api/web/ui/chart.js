@@ -28,9 +28,11 @@ export function chart(title, lines, format, { every = 1, least = 1, start = 0 } 
   const top = Math.max(0, ...lines.flatMap((l) => l.values.map((v) => v ?? 0)));
   const most = axisMaximum(Math.max(top, least));
   const steps = Math.max(1, ...lines.map((l) => l.values.length)) - 1;
+
   const at = start && pointed.title === title ? pointed.index : -1;
-  const last = lines.map((l) => ({ name: l.name, value: start && at < 0 ? peak(l.values) : (l.values.at(at) ?? null) }));
+  const legend = lines.map((l) => ({ name: l.name, value: start && at < 0 ? peak(l.values) : (l.values.at(at) ?? null) }));
   const heading = start > 0 && `${at < 0 ? t.peak : formatMinute(start + at * every * 1000)}:`;
+
   /** @param {any} e */
   const point = (e) => {
     const box = e.currentTarget.getBoundingClientRect();
@@ -38,7 +40,7 @@ export function chart(title, lines, format, { every = 1, least = 1, start = 0 } 
     Object.assign(pointed, { title: e.type === 'pointerleave' ? '' : title, index: Math.round(share * steps) });
     redraw();
   };
-  const said = last.map((l) => `${l.name} ${l.value === null ? '-' : format(l.value)}`).join(', ');
+
   return h(
     'figure.chart',
     { key: title },
@@ -57,22 +59,24 @@ export function chart(title, lines, format, { every = 1, least = 1, start = 0 } 
       h('span', null, start ? formatMinute(start) : t.ago(steps * every)),
       h('span', null, t.chartNow),
     ),
-    h('p.sr', null, heading, ' ', said),
-    h(
-      'ul',
-      { 'aria-hidden': 'true' },
-      heading && h('li.muted', null, heading),
-      last.map((l, i) =>
-        h(
-          'li',
-          { key: l.name },
-          h('i', { class: `n${i % 6}` }),
-          h('span', null, l.name),
-          h('b.mono', null, l.value === null ? '-' : format(l.value)),
-        ),
-      ),
-    ),
+    chartLegend(heading, legend, format),
   );
+}
+
+/**
+ * The legend, as a sentence for screen readers and as a list with the colours of the lines.
+ * @param {string | false} heading
+ * @param {{name: string, value: number | null}[]} entries
+ * @param {(n: number) => string} format
+ */
+function chartLegend(heading, entries, format) {
+  const valueText = (/** @type {number | null} */ value) => (value === null ? '-' : format(value));
+  const sentence = entries.map((l) => `${l.name} ${valueText(l.value)}`).join(', ');
+  const items = entries.map((l, i) =>
+    h('li', { key: l.name }, h('i', { class: `n${i % 6}` }), h('span', null, l.name), h('b.mono', null, valueText(l.value))),
+  );
+
+  return [h('p.sr', null, heading, ' ', sentence), h('ul', { 'aria-hidden': 'true' }, heading && h('li.muted', null, heading), items)];
 }
 
 /** @param {(number | null)[]} values */

@@ -75,8 +75,10 @@ export function subscribe() {
   const wanted = Boolean(state.session) && state.session?.role !== 'unready' && document.visibilityState === 'visible';
   wasUnsubscribed ||= !wanted && Boolean(state.session);
   if (wanted === Boolean(source)) return;
+
   unsubscribe();
   if (!wanted) return;
+
   source = new EventSource(`/eider/v1/watch?after=${lastIndex || 0}`); // the node first sends the missed changes
   /** @param {string} name @param {(data: any) => void} handle */
   const on = (name, handle) =>
@@ -88,12 +90,14 @@ export function subscribe() {
       expectHeartbeat();
       handle(JSON.parse(e.data));
     });
+
   on('nodes', (cluster) => {
     state.nodeDown = false;
     addStatus(cluster);
   });
   on('change', (change) => listeners.forEach((call) => call(change)));
   on('gap', () => listeners.forEach((call) => call()));
+
   source.onopen = reloadRole; // it may have changed while the page was hidden
   source.onerror = reconnect;
   expectHeartbeat();

@@ -229,33 +229,23 @@ const describeDiff = (d) =>
 
 function actionDialog() {
   if (!current) return dialog('', {});
+
   const { act, busy, ready, why, diff, outcome, overrides, forced } = current;
   const includeOthers = mayOverride() && !forced.includes('owner') && (() => override([...forced, 'owner']));
   const needsOverride = overrides.some((rule) => !forced.includes(rule.kind));
+
   const counts = diff.map(describeDiff).filter(Boolean).join('; ');
   const hasNoEffect = Boolean(act.restores) && outcome.status !== 'OK';
   const hasNoLines = ready && !counts && !diff.some((d) => d.start || significantLines(d).length) && (hasNoEffect || !outcome.note);
   const listsRecords = act.preview && !act.brief;
-  const { back } = act;
+
   return dialog(
     act.title,
     { key: `act ${act.title}`, oncancel: askBeforeClosing(dialogHasInput) },
     !(listsRecords && why) && h('p', null, act.text),
     act.controls?.(),
-    act.about &&
-      h(
-        'p.muted',
-        { key: 'about' },
-        act.about.slice(0, maxListed).map(displayName).join(', '),
-        act.about.length > maxListed && ` ${t.andMore(act.about.length - maxListed)}`,
-      ),
-    current.warnings.length > 0 &&
-      h(
-        'details.notice',
-        { key: 'warnings', open: current.warnings.length <= maxOpen || current.warnings.some((w) => act.fixes?.[w.code ?? '']) },
-        h('summary', null, h('b', null, t.warnings(current.warnings.length))),
-        current.warnings.slice(0, maxListed).map((w) => warningLine(w, act.fixes)),
-      ),
+    act.about && affectedNames(act.about),
+    current.warnings.length > 0 && warningsNotice(current.warnings, act.fixes),
     act.preview && !ready && !why && h('p.checked', { role: 'status' }, t.checking),
     counts && h('p.muted', null, counts),
     h(
@@ -269,17 +259,37 @@ function actionDialog() {
     current.outdated && h('p.bad', { key: 'outdated', role: 'alert' }, t.previewOutdated),
     why && !needsOverride && refusal(why),
     act.command && equivalentCommand(act.command),
-    h(
-      'form.commit',
-      { id: 'commit', onsubmit: submit },
-      formFooter({ why: '', busy: busy || !ready || hasNoEffect }, act.button, {
-        danger: act.danger || diff.some((d) => d.deleted),
-        beside: h(
-          'button',
-          { type: 'button', onclick: () => (back ? keepInput(back) : showDialog(null)) },
-          back ? t.backToPassword : t.cancel,
-        ),
-      }),
-    ),
+    actionButtons(act, busy || !ready || hasNoEffect, diff),
   );
+}
+
+/** The first of the names that an action affects. @param {string[]} names */
+function affectedNames(names) {
+  return h(
+    'p.muted',
+    { key: 'about' },
+    names.slice(0, maxListed).map(displayName).join(', '),
+    names.length > maxListed && ` ${t.andMore(names.length - maxListed)}`,
+  );
+}
+
+/** @param {import('./warnings.js').Warning[]} warnings @param {Action['fixes']} fixes */
+function warningsNotice(warnings, fixes) {
+  const open = warnings.length <= maxOpen || warnings.some((w) => fixes?.[w.code ?? '']);
+  return h(
+    'details.notice',
+    { key: 'warnings', open },
+    h('summary', null, h('b', null, t.warnings(warnings.length))),
+    warnings.slice(0, maxListed).map((w) => warningLine(w, fixes)),
+  );
+}
+
+/** @param {Action} act @param {boolean} isDisabled @param {import('./change_lines.js').ZoneDiff[]} diff */
+function actionButtons(act, isDisabled, diff) {
+  const { back } = act;
+  const leave = () => (back ? keepInput(back) : showDialog(null));
+  const beside = h('button', { type: 'button', onclick: leave }, back ? t.backToPassword : t.cancel);
+  const danger = act.danger || diff.some((d) => d.deleted);
+
+  return h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ why: '', busy: isDisabled }, act.button, { danger, beside }));
 }

@@ -57,11 +57,13 @@ function canCoexist(entry, v) {
 export function conflictSection(c, choose) {
   const { entry, is } = c;
   const { theirs, mine, both } = versionsOf(c);
+
   const line = (/** @type {Version} */ v, /** @type {string} */ record) => {
     const owner = ownerName(ownershipOf(is, record));
     const text = entry.type === VIEW ? zoneFileLine('@', entry, record) : `${shortTTL(v.ttl)} ${record}`;
     return h('p.mono', null, unescapeBytes(text), owner && h('small.said', null, t.ownerMark(owner)));
   };
+
   const column = (/** @type {string} */ head, /** @type {Version} */ v) =>
     h(
       'div',
@@ -70,6 +72,7 @@ export function conflictSection(c, choose) {
       v.records.length ? v.records.map((record) => line(v, record)) : h('p', null, t.noRecords),
       v.records.length > 0 && v.comments.map((text) => h('p.said', null, text)),
     );
+
   const canKeepBoth = canCoexist(entry, both) && ![theirs, mine].map(recordsOf).includes(recordsOf(both));
   return h(
     'section.conflict',

@@ -236,7 +236,12 @@ const fields = {
     ),
     formField(form.fields, 'secret', t.secret, t.secretHow),
   ],
-  rules: () => [
+  rules: ruleFields,
+};
+
+/** The fields of an access rule. Which of them appear depends on the values of the earlier ones. */
+function ruleFields() {
+  return [
     formSelect(form.fields, 'who', t.appliesTo, subjectOptions(), { required: true }),
     formField(form.fields, 'prefixes', t.from, t.fromHow, { placeholder: '192.0.2.0/24', required: form.fields.who === anyClient }),
     selectField('allow', t.may, operationOptions()),
@@ -255,8 +260,8 @@ const fields = {
         pattern: '([1-9]\\d*[wdhms])+',
         title: t.maxLeaseFormat,
       }),
-  ],
-};
+  ];
+}
 
 const createDialog = () =>
   dialog(

@@ -114,9 +114,12 @@ function dsStep(z) {
 
 export function delegationPage() {
   if (view.zone && Date.now() - view.read > reloadInterval) load(view.zone);
+
   const why = loadError(zone.why || view.why);
-  if (why || !zone.done || !zone.sets.length)
+  if (why || !zone.done || !zone.sets.length) {
     return h('div', { key: 'delegation' }, why || (!zone.why && h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading)));
+  }
+
   const servers = recordsOf(zone.apex, 'NS');
   const inZone = servers
     .filter((name) => isInZone(name, zone.apex))
@@ -126,43 +129,54 @@ export function delegationPage() {
     ...inZone.filter((s) => !s.addresses.length).map((s) => t.serverWithoutAddress(s.name)),
     ...(servers.length < 2 ? [t.onlyOneServer] : []),
   ];
-  const name = withoutDot(zone.apex);
+
   return h(
     'div.signing',
     { key: 'delegation' },
     problems.length > 0 &&
       notice('', t.needsAttention, problems.join(' '), isAdmin() && h('a.button', { href: zoneLink(zone.apex) }, t.editRecords)),
-    step(
-      t.delegationServers,
-      h('p.muted', null, t.delegationServersHow),
-      h(
-        'dl.copies',
-        null,
-        servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), withoutDot(server))),
-      ),
-      glue.length > 0 && h('p.muted.forms', null, t.delegationGlue),
-      glue.length > 0 &&
-        h(
-          'dl.copies',
-          null,
-          glue.flatMap((s) => s.addresses.map((address) => copyLine(s.name, address))),
-        ),
-    ),
-    step(
-      t.delegationTest,
-      h('p.muted', null, t.verifyDelegationHow),
-      h('div.acts.forms', null, h('button.primary', { type: 'button', onclick: verify }, t.verifyDelegation)),
-      h('div', { role: 'status' }, verificationResult()),
-      h('p.muted.forms', null, t.delegationTestHow),
-      h(
-        'dl.copies',
-        null,
-        copyLine(t.parentZone, `dig +trace ${shellWord(name)} NS`),
-        servers.map((server, i) =>
-          copyLine(t.nameserverNumber(i + 1), `dig +norecurse ${shellWord(`@${withoutDot(server)}`)} ${shellWord(name)} SOA`),
-        ),
-      ),
-    ),
+    serversStep(servers, glue),
+    testStep(servers),
     view.signing && dsStep(view.signing),
+  );
+}
+
+/** What to enter at the registrar. @param {string[]} servers @param {{name: string, addresses: string[]}[]} glue */
+function serversStep(servers, glue) {
+  return step(
+    t.delegationServers,
+    h('p.muted', null, t.delegationServersHow),
+    h(
+      'dl.copies',
+      null,
+      servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), withoutDot(server))),
+    ),
+    glue.length > 0 && h('p.muted.forms', null, t.delegationGlue),
+    glue.length > 0 &&
+      h(
+        'dl.copies',
+        null,
+        glue.flatMap((s) => s.addresses.map((address) => copyLine(s.name, address))),
+      ),
+  );
+}
+
+/** The button and the commands that test the delegation. @param {string[]} servers */
+function testStep(servers) {
+  const name = withoutDot(zone.apex);
+  return step(
+    t.delegationTest,
+    h('p.muted', null, t.verifyDelegationHow),
+    h('div.acts.forms', null, h('button.primary', { type: 'button', onclick: verify }, t.verifyDelegation)),
+    h('div', { role: 'status' }, verificationResult()),
+    h('p.muted.forms', null, t.delegationTestHow),
+    h(
+      'dl.copies',
+      null,
+      copyLine(t.parentZone, `dig +trace ${shellWord(name)} NS`),
+      servers.map((server, i) =>
+        copyLine(t.nameserverNumber(i + 1), `dig +norecurse ${shellWord(`@${withoutDot(server)}`)} ${shellWord(name)} SOA`),
+      ),
+    ),
   );
 }

@@ -24,12 +24,19 @@ export const dialogHasInput = () => isAsking() || (state.dialog !== null && stat
  */
 export function askToDiscard(hasInput, discard, kept) {
   if (!hasInput) return discard();
+
   const form = isAsking() ? question.form : state.dialog;
   const keep = () => {
     kept?.();
     showDialog(form);
     redrawNow(); // after Esc, the browser closes the question, which must not close the form
   };
+  const closeAndDiscard = () => {
+    showDialog(null);
+    redrawNow(); // the page cannot take the focus while the question is open
+    discard();
+  };
+
   showDialog(() =>
     dialog(
       t.discardInput,
@@ -39,21 +46,11 @@ export function askToDiscard(hasInput, discard, kept) {
         'footer',
         null,
         h('button', { type: 'button', onclick: keep }, t.keepEditing),
-        h(
-          'button.danger',
-          {
-            type: 'button',
-            onclick: () => {
-              showDialog(null);
-              redrawNow(); // the page cannot take the focus while the question is open
-              discard();
-            },
-          },
-          t.discard,
-        ),
+        h('button.danger', { type: 'button', onclick: closeAndDiscard }, t.discard),
       ),
     ),
   );
+
   question = { dialog: state.dialog, form };
   redrawNow(); // an earlier question looks the same, but its button would discard something else
 }

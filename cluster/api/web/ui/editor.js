@@ -86,6 +86,7 @@ async function openForm(row) {
     busy: false,
     save: false,
   };
+
   fields.loadLayouts();
   if (prefersParts(mine.type)) {
     editing = null;
@@ -93,6 +94,7 @@ async function openForm(row) {
     mine.parts = (await staged.waitFor(parseInput(mine).catch(() => null)))?.parts ?? null;
     if (zone.apex !== apex) return;
   }
+
   editing = mine;
   initialInput = inputOf(mine);
   changeInput({});
@@ -237,6 +239,7 @@ function showError(at, why) {
 /** Stages the input, and reports whether it was valid. @param {Editing} mine */
 async function stageInput(mine) {
   if (/\s/.test(mine.name.trim())) await fillFromLine(mine, mine.name.trim(), true);
+
   const { row } = mine;
   const dataField = (part = 0) => (mine.parts ? `data${part}` : 'data');
   let one;
@@ -246,24 +249,33 @@ async function stageInput(mine) {
     return editing === mine && showError(dataField(), /** @type {Error} */ (e).message);
   }
   if (editing !== mine) return false;
-  if (one.error)
-    return showError(one.error.field === 'data' ? dataField(one.error.part) : (one.error.field ?? ''), sentence(one.error.text));
+
+  if (one.error) {
+    const field = one.error.field === 'data' ? dataField(one.error.part) : (one.error.field ?? '');
+    return showError(field, sentence(one.error.text));
+  }
+
   const set = rrsetOf(one.name, one.type, one.view);
-  if (!mayChange(one))
+  if (!mayChange(one)) {
     return showError('name', t.changeNotAllowed(`${relativeName(one.name, zone.apex)} ${typeName(set.type)}`, state.session?.ask ?? ''));
+  }
+
   const inSameRRset = row !== null && rowID(row.set, '') === rowID(set, '');
   const replaces = inSameRRset && row.view === one.view && row.type === one.type;
   const isDuplicate = siblingRecords(one).some((other) => other.data === one.data) && !(replaces && row.now === one.data);
   if (isDuplicate) return showError(dataField(), t.recordExists);
+
   const had = inSameRRset ? row.set : currentRRset(set, mine.says === null ? zone.sets : mine.seen);
   const ttl = one.ttl ?? (replaces || siblingRecords(one).length ? undefined : row?.ttl);
   const says = row && !inSameRRset ? shownComments(mine) : mine.says;
+
   if (row && !replaces) stageRemoval(row);
   const key = stageParsed({ ...one, ttl }, had, replaces ? row.key : null, mine.expires.trim());
   if (says !== null) {
     const comments = says.split('\n').map((text) => text.trim());
     staged.stageComments(zone.apex, set, had, comments.filter(Boolean));
   }
+
   finishEdit(rowID(set, replaces && row.was !== null ? row.key : key));
   return true;
 }

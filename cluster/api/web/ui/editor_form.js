@@ -148,8 +148,6 @@ export const viewNames = (current) =>
 
 /** @param {Editing} one @param {boolean} fixed the record cannot be renamed */
 function headFields(one, fixed) {
-  const some = one.view ? [...types.filter((type) => type !== 'DS'), NOTHING] : types; // DS records cannot depend on the view
-  const offered = some.includes(one.type) ? some : [one.type, ...some];
   const { parsed } = one;
   return [
     h(
@@ -165,63 +163,81 @@ function headFields(one, fixed) {
         mounted: focusIf(!one.row),
       }),
     ),
-    h(
-      'label',
-      null,
-      h('span', null, t.colType),
-      h(
-        'select.mono',
-        { ...fieldProps('type', changeType), value: one.type, disabled: fixed, readonly: null },
-        offered.map((type) => h('option', { value: type }, type)),
-      ),
-    ),
+    typeField(one, fixed),
     h('label', null, h('span', null, t.colTTL), h('input.mono', { ...fieldProps('ttl'), value: shownTTL(one) })),
     h('p.mono', { id: 'full-name', key: 'full name' }, parsed?.name && withoutDot(parsed.readable_name), viewLabel(parsed?.view ?? '')),
   ];
 }
 
+/** @param {Editing} one @param {boolean} fixed */
+function typeField(one, fixed) {
+  const some = one.view ? [...types.filter((type) => type !== 'DS'), NOTHING] : types; // DS records cannot depend on the view
+  const offered = some.includes(one.type) ? some : [one.type, ...some];
+
+  return h(
+    'label',
+    null,
+    h('span', null, t.colType),
+    h(
+      'select.mono',
+      { ...fieldProps('type', changeType), value: one.type, disabled: fixed, readonly: null },
+      offered.map((type) => h('option', { value: type }, type)),
+    ),
+  );
+}
+
 /** The view, the comments and the lease. @param {Editing} one @param {boolean} fixed */
 function attributeFields(one, fixed) {
-  const shownView = targetOf(one).view; // the name can select it
-  const whom = fixed || !(isAdmin() || state.session?.views) ? [] : viewNames(shownView);
   const says = shownComments(one);
-  const changeView = (/** @type {string} */ view) => {
-    if (!view && one.type === NOTHING) changeType('A');
-    changeInput({ view });
-  };
   return h(
     'div.parts.attributes',
     { key: 'attributes' },
-    whom.length > 0 &&
-      h(
-        'label.whom',
-        { key: 'whom' },
-        h('span', null, t.forWhom),
-        h(
-          'select',
-          { ...fieldProps('view', changeView), value: shownView, disabled: shownView !== one.view, readonly: null },
-          h('option', { value: '' }, t.everybody),
-          whom.map((view) => h('option', { value: view }, t.inView(view))),
-        ),
-      ),
+    viewField(one, fixed),
     h(
       'label.note',
       { key: 'note' },
       h('span', null, t.comment),
       h('textarea', { ...fieldProps('says'), value: says, rows: says.split('\n').length, onkeydown: submitOnEnter }),
     ),
-    !fixed &&
-      h(
-        'label.lease',
-        { key: 'lease' },
-        h('span', null, t.expiresAfter),
-        h('input.mono', {
-          ...fieldProps('expires'),
-          value: one.expires,
-          title: t.expiresAfterHow,
-          placeholder: one.row?.ownership?.expires ? t.leaseStays : 'never',
-        }),
-      ),
+    !fixed && leaseField(one),
+  );
+}
+
+/** @param {Editing} one */
+function leaseField(one) {
+  return h(
+    'label.lease',
+    { key: 'lease' },
+    h('span', null, t.expiresAfter),
+    h('input.mono', {
+      ...fieldProps('expires'),
+      value: one.expires,
+      title: t.expiresAfterHow,
+      placeholder: one.row?.ownership?.expires ? t.leaseStays : 'never',
+    }),
+  );
+}
+
+/** The choice of a view, if there is any. @param {Editing} one @param {boolean} fixed */
+function viewField(one, fixed) {
+  const shownView = targetOf(one).view; // the name can select it
+  const whom = fixed || !(isAdmin() || state.session?.views) ? [] : viewNames(shownView);
+  if (!whom.length) return false;
+
+  const changeView = (/** @type {string} */ view) => {
+    if (!view && one.type === NOTHING) changeType('A');
+    changeInput({ view });
+  };
+  return h(
+    'label.whom',
+    { key: 'whom' },
+    h('span', null, t.forWhom),
+    h(
+      'select',
+      { ...fieldProps('view', changeView), value: shownView, disabled: shownView !== one.view, readonly: null },
+      h('option', { value: '' }, t.everybody),
+      whom.map((view) => h('option', { value: view }, t.inView(view))),
+    ),
   );
 }
 

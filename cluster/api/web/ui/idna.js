@@ -32,6 +32,7 @@ function decodePunycode(label) {
   const text = label.slice(4);
   const cut = text.lastIndexOf('-');
   const out = [...text.slice(0, Math.max(cut, 0))].map((c) => c.charCodeAt(0));
+
   let [n, i, bias] = [start, 0, first];
   for (let at = cut + 1; at < text.length;) {
     const before = i;
@@ -44,20 +45,29 @@ function decodePunycode(label) {
       if (value < limit) break;
       weight *= base - limit;
     }
+
     const size = out.length + 1;
-    let delta = Math.floor((i - before) / (before === 0 ? damp : 2));
-    delta += Math.floor(delta / size);
-    let k = 0;
-    for (; delta > ((base - 1) * most) / 2; k += base) delta = Math.floor(delta / (base - 1));
-    bias = k + Math.floor((base * delta) / (delta + skew));
+    bias = adaptBias(i - before, size, before === 0);
+
     n += Math.floor(i / size);
     i %= size;
     if (n > 0x10ffff) return label;
     out.splice(i++, 0, n);
   }
-  const said = String.fromCodePoint(...out);
+
+  const decoded = String.fromCodePoint(...out);
   // Only decode labels that encode back to the same text.
-  return /[\p{C}\p{Z}]/u.test(said) || toASCII(said) !== label.toLowerCase() ? label : said;
+  return /[\p{C}\p{Z}]/u.test(decoded) || toASCII(decoded) !== label.toLowerCase() ? label : decoded;
+}
+
+/** The bias adaptation of RFC 3492 section 6.1. @param {number} distance @param {number} size @param {boolean} isFirst */
+function adaptBias(distance, size, isFirst) {
+  let delta = Math.floor(distance / (isFirst ? damp : 2));
+  delta += Math.floor(delta / size);
+
+  let k = 0;
+  for (; delta > ((base - 1) * most) / 2; k += base) delta = Math.floor(delta / (base - 1));
+  return k + Math.floor((base * delta) / (delta + skew));
 }
 
 /** Decodes escaped bytes that are valid UTF-8. @param {string} data */

@@ -60,6 +60,7 @@ function preview(name, servers, conversion = '') {
     body: form.file ?? form.text,
     preview: true,
     back: () => showDialog(importDialog),
+
     fixes: {
       name_servers_replaced: { label: t.keepServers, run: () => preview(name, '&keep_ns=1', conversion) },
       cloudflare_export: convert,
@@ -71,6 +72,7 @@ function preview(name, servers, conversion = '') {
       Object.assign(form, { at: 'servers', why: e.message });
       keepInput(() => showDialog(importDialog));
     },
+
     done: (_, stayed) => {
       announce(t.imported(displayName(name)));
       if (state.route.zone && zone.apex === name) openZone(name);

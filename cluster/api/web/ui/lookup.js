@@ -62,44 +62,44 @@ function meaning({ rcode = '', records, authoritative, hidden }) {
 function responseSection(group) {
   const [r] = group;
   const nodes = capitalizeNode(group.map((n) => nodeName(n.node)).join(', '));
-  return h(
-    'section',
-    { key: nodes },
-    h('h2', null, nodes),
-    h(
-      'p.forms',
-      null,
-      h('b', { class: r.rcode === 'NOERROR' ? '' : 'bad' }, r.rcode),
-      ' ',
-      h(
-        'span.muted',
-        null,
-        [
-          r.authoritative && t.authoritative,
-          meaning(r),
-          r.extended_error && t.extendedError(r.extended_error),
-          r.hidden && t.hiddenRecords(r.hidden),
-        ]
-          .filter(Boolean)
-          .join(' '),
+
+  return h('section', { key: nodes }, h('h2', null, nodes), responseStatus(r), r.records.length > 0 && responseTable(r, nodes));
+}
+
+/** @param {NodeResponse} r @param {string} nodes the names of the nodes that gave this response */
+function responseTable(r, nodes) {
+  return table(
+    'response',
+    nodes,
+    [t.colName, t.section, t.colType, t.colTTL, t.colData],
+    r.records.map((x, i) =>
+      row(
+        { key: `${i}` },
+        displayName(x.owner),
+        h('span.by', null, x.section),
+        h('span.mono', null, x.type),
+        h('span.mono', null, x.ttl),
+        h('span.mono', null, unescapeBytes(x.rdata)),
       ),
     ),
-    r.records.length > 0 &&
-      table(
-        'response',
-        nodes,
-        [t.colName, t.section, t.colType, t.colTTL, t.colData],
-        r.records.map((x, i) =>
-          row(
-            { key: `${i}` },
-            displayName(x.owner),
-            h('span.by', null, x.section),
-            h('span.mono', null, x.type),
-            h('span.mono', null, x.ttl),
-            h('span.mono', null, unescapeBytes(x.rdata)),
-          ),
-        ),
-      ),
+  );
+}
+
+/** The response code and what it means. @param {NodeResponse} r */
+function responseStatus(r) {
+  const remarks = [
+    r.authoritative && t.authoritative,
+    meaning(r),
+    r.extended_error && t.extendedError(r.extended_error),
+    r.hidden && t.hiddenRecords(r.hidden),
+  ];
+
+  return h(
+    'p.forms',
+    null,
+    h('b', { class: r.rcode === 'NOERROR' ? '' : 'bad' }, r.rcode),
+    ' ',
+    h('span.muted', null, remarks.filter(Boolean).join(' ')),
   );
 }
 
@@ -126,49 +126,52 @@ function resultSections({ name, type, nodes, refusal }) {
 
 export function lookupPage() {
   if (view.who !== state.session?.who) Object.assign(view, { at: '', why: '', result: null });
+
+  return h('div.signing', { key: 'lookup' }, pageHeader('', t.lookup), lookupForm(), h('div', { role: 'status' }, lookupOutcome()));
+}
+
+/** The choice of the node to query. */
+function nodeControl() {
+  return h(
+    'label.control',
+    null,
+    h('span', null, t.node),
+    h(
+      'select',
+      { name: 'node', value: query.node, onchange: (/** @type {any} */ e) => (query.node = e.target.value) },
+      h('option', { key: 'all nodes', value: '' }, t.allNodes),
+      (state.cluster?.nodes ?? []).map((n) => h('option', { key: n.id, value: n.id }, capitalizeNode(nodeName(n.id)))),
+    ),
+  );
+}
+
+function lookupForm() {
   const invalid = (/** @type {string} */ name) => ({
     'aria-invalid': view.at === name ? 'true' : null,
     'aria-describedby': view.at === name ? 'lookup-error' : null,
   });
+
   return h(
-    'div.signing',
-    { key: 'lookup' },
-    pageHeader('', t.lookup),
+    'form.controls.lookup',
+    { onsubmit: submit },
+    textControl(query, 'name', t.colName, { required: true, placeholder: t.lookupName, ...invalid('name') }),
+    textControl(query, 'type', t.colType, { list: 'lookup-types', placeholder: t.lookupType, ...invalid('type') }),
+    nodeControl(),
+    !isRestricted() && textControl(query, 'from', t.lookupClient, { placeholder: t.lookupClientOptional, ...invalid('from') }),
+    switchControl(query, 'dnssec', t.dnssec),
+    h('button.primary', null, t.lookUp),
     h(
-      'form.controls.lookup',
-      { onsubmit: submit },
-      textControl(query, 'name', t.colName, { required: true, placeholder: t.lookupName, ...invalid('name') }),
-      textControl(query, 'type', t.colType, { list: 'lookup-types', placeholder: t.lookupType, ...invalid('type') }),
-      h(
-        'label.control',
-        null,
-        h('span', null, t.node),
-        h(
-          'select',
-          { name: 'node', value: query.node, onchange: (/** @type {any} */ e) => (query.node = e.target.value) },
-          h('option', { key: 'all nodes', value: '' }, t.allNodes),
-          (state.cluster?.nodes ?? []).map((n) => h('option', { key: n.id, value: n.id }, capitalizeNode(nodeName(n.id)))),
-        ),
-      ),
-      !isRestricted() && textControl(query, 'from', t.lookupClient, { placeholder: t.lookupClientOptional, ...invalid('from') }),
-      switchControl(query, 'dnssec', t.dnssec),
-      h('button.primary', null, t.lookUp),
-      h(
-        'datalist',
-        { id: 'lookup-types' },
-        commonTypes.map((value) => h('option', { value })),
-      ),
-    ),
-    h(
-      'div',
-      { role: 'status' },
-      view.busy
-        ? h('p.muted', null, t.loading)
-        : view.result
-          ? resultSections(view.result)
-          : view.at
-            ? h('p.bad', { id: 'lookup-error' }, capitalize(view.why))
-            : loadError(view.why, submit) || emptyState(t.lookupEmpty, t.lookupHow),
+      'datalist',
+      { id: 'lookup-types' },
+      commonTypes.map((value) => h('option', { value })),
     ),
   );
+}
+
+/** The responses, or the reason why there are none. */
+function lookupOutcome() {
+  if (view.busy) return h('p.muted', null, t.loading);
+  if (view.result) return resultSections(view.result);
+  if (view.at) return h('p.bad', { id: 'lookup-error' }, capitalize(view.why));
+  return loadError(view.why, submit) || emptyState(t.lookupEmpty, t.lookupHow);
 }

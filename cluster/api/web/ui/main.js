@@ -150,49 +150,54 @@ function toggleMore() {
 }
 
 function zonePage() {
-  if (zone.missing)
+  if (zone.missing) {
     return h(
       'div',
       { key: 'missing' },
       pageHeader('', t.noZone(displayName(state.route.zone))),
       h('a.button', { href: '#/zones' }, t.allZones),
     );
+  }
+
   return h(
     'div.zone',
     { key: 'zone', class: showsMore ? '' : 'brief' },
-    pageHeader(
-      h(
-        'span',
-        null,
-        h('a', { href: '#/zones' }, t.zones),
-        asciiIfDifferent(zone.apex) && h('span.mono', null, ` ${withoutDot(zone.apex)}`),
-      ),
-      displayName(zone.apex),
-      h('button.more', { type: 'button', 'aria-expanded': String(showsMore), onclick: toggleMore }, t.more),
-      !zone.why &&
-        h(
-          'dl',
-          null,
-          zone.serial > 0 && h('div', null, h('dt', null, t.serial), h('dd.mono', null, zone.serial)),
-          h('div', null, h('dt', null, t.servedBy), h('dd', null, zone.serial || !zone.done ? nodeDots(zone.index) : t.notTransferred)),
-        ),
-      zoneActions(),
-    ),
-    h(
-      'nav.tabs',
-      { 'aria-label': t.tabs },
-      tabs
-        .filter(([tab]) => !isRestricted() || ['', 'history'].includes(tab))
-        .map(([tab, text]) =>
-          h(
-            'a',
-            { key: tab, href: `${zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null },
-            text,
-            !isRestricted() && tabState(tab, state.route.tab === 'secondaries' ? secondaries.observed() : {}),
-          ),
-        ),
-    ),
+    zoneHeader(),
+    zoneTabs(),
     (tabPages.get(state.route.tab) ?? records.recordsPage)(),
+  );
+}
+
+function zoneHeader() {
+  return pageHeader(
+    h('span', null, h('a', { href: '#/zones' }, t.zones), asciiIfDifferent(zone.apex) && h('span.mono', null, ` ${withoutDot(zone.apex)}`)),
+    displayName(zone.apex),
+    h('button.more', { type: 'button', 'aria-expanded': String(showsMore), onclick: toggleMore }, t.more),
+    !zone.why &&
+      h(
+        'dl',
+        null,
+        zone.serial > 0 && h('div', null, h('dt', null, t.serial), h('dd.mono', null, zone.serial)),
+        h('div', null, h('dt', null, t.servedBy), h('dd', null, zone.serial || !zone.done ? nodeDots(zone.index) : t.notTransferred)),
+      ),
+    zoneActions(),
+  );
+}
+
+function zoneTabs() {
+  return h(
+    'nav.tabs',
+    { 'aria-label': t.tabs },
+    tabs
+      .filter(([tab]) => !isRestricted() || ['', 'history'].includes(tab))
+      .map(([tab, text]) =>
+        h(
+          'a',
+          { key: tab, href: `${zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null },
+          text,
+          !isRestricted() && tabState(tab, state.route.tab === 'secondaries' ? secondaries.observed() : {}),
+        ),
+      ),
   );
 }
 
@@ -219,53 +224,12 @@ function mayUse(name) {
 }
 
 function renderFrame() {
-  if (state.session === undefined) {
-    const status = state.nodeDown ? notice('stop', t.nodeDown, t.nodeDownHelp) : h('p.sr', null, t.loading);
-    return [
-      h(
-        'main.signin',
-        { key: 'wait', id: 'page', 'aria-busy': String(!state.nodeDown) },
-        state.nodeDown && h('h1.sr', null, t.name),
-        status,
-      ),
-    ];
-  }
+  if (state.session === undefined) return [waitingPage()];
   if (state.session === null) return [signInPage()];
+
   return [
-    h(
-      'a.skip',
-      {
-        key: 'skip',
-        href: '#page',
-        onclick: (/** @type {Event} */ e) => {
-          e.preventDefault(); // the fragment holds the route
-          /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus();
-        },
-      },
-      t.skip,
-    ),
-    h(
-      'nav.rail',
-      { key: 'rail', 'aria-label': t.navigation },
-      h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), t.name),
-      pages
-        .filter(([name]) => mayUse(name))
-        .map(([name, text]) =>
-          h('a', { key: name, href: `#/${name}`, 'aria-current': state.route.page === name ? 'page' : null }, icon(name), text),
-        ),
-      h(
-        'div.who',
-        null,
-        h(
-          'span',
-          null,
-          userName(state.session.who),
-          h('small', null, t.at(state.session.node), state.session.role === 'read' && `, ${t.readOnly}`),
-        ),
-        h('a', { key: 'account', href: '#/account', 'aria-current': state.route.page === 'account' ? 'page' : null }, t.account),
-        h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut),
-      ),
-    ),
+    skipLink(),
+    navigationRail(state.session),
     h(
       'main',
       { key: 'main', id: 'page' },
@@ -278,6 +242,57 @@ function renderFrame() {
     state.dialog?.(),
     h('p.sr', { key: 'said', 'aria-live': 'polite' }, state.announcement),
   ];
+}
+
+/** The page until the node has said whether the user is signed in. */
+function waitingPage() {
+  const status = state.nodeDown ? notice('stop', t.nodeDown, t.nodeDownHelp) : h('p.sr', null, t.loading);
+  return h(
+    'main.signin',
+    { key: 'wait', id: 'page', 'aria-busy': String(!state.nodeDown) },
+    state.nodeDown && h('h1.sr', null, t.name),
+    status,
+  );
+}
+
+/** The link with which keyboard users skip the navigation. */
+function skipLink() {
+  return h(
+    'a.skip',
+    {
+      key: 'skip',
+      href: '#page',
+      onclick: (/** @type {Event} */ e) => {
+        e.preventDefault(); // the fragment holds the route
+        /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus();
+      },
+    },
+    t.skip,
+  );
+}
+
+/** @param {NonNullable<typeof state.session>} session */
+function navigationRail(session) {
+  const current = (/** @type {string} */ page) => (state.route.page === page ? 'page' : null);
+  const links = pages
+    .filter(([name]) => mayUse(name))
+    .map(([name, text]) => h('a', { key: name, href: `#/${name}`, 'aria-current': current(name) }, icon(name), text));
+
+  const user = h(
+    'div.who',
+    null,
+    h('span', null, userName(session.who), h('small', null, t.at(session.node), session.role === 'read' && `, ${t.readOnly}`)),
+    h('a', { key: 'account', href: '#/account', 'aria-current': current('account') }, t.account),
+    h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut),
+  );
+
+  return h(
+    'nav.rail',
+    { key: 'rail', 'aria-label': t.navigation },
+    h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), t.name),
+    links,
+    user,
+  );
 }
 
 let wasDown = false;

@@ -30,8 +30,10 @@ export function openNewZone() {
 async function createZone(event) {
   event.preventDefault();
   if (form.source === 'import') return openImport('', { name: form.name, servers: form.servers, proposed: form.proposed });
+
   Object.assign(form, { busy: true, why: '', at: '' });
   redraw();
+
   const name = form.name.trim();
   const primaries = formatServers(
     splitList(form.primaries)
@@ -40,6 +42,7 @@ async function createZone(event) {
   );
   const source =
     form.source === 'secondary' ? { settings: { primaries } } : { servers: splitServers(form.servers), template: form.template };
+
   try {
     await submitAction({
       title: t.cloneAs(name),
@@ -57,6 +60,7 @@ async function createZone(event) {
     const { message, field } = /** @type {import('./api.js').Failure} */ (e);
     Object.assign(form, { why: message, at: { name: 'name', servers: 'servers', settings: 'primaries' }[field] ?? '' });
   }
+
   form.busy = false;
   redraw();
 }
@@ -64,34 +68,22 @@ async function createZone(event) {
 /** The choice of a template, if there are any. */
 function templateField() {
   const one = templates.templates.find((some) => some.name === form.template);
-  return h(
-    'label',
-    { key: 'template' },
-    h('b', null, t.template),
-    h(
-      'span.acts',
-      null,
-      h(
-        'select',
-        {
-          name: 'template',
-          value: form.template,
-          onchange: (/** @type {any} */ e) => {
-            form.template = e.target.value;
-            redraw();
-          },
-        },
-        h('option', { value: '' }, t.templateNone),
-        templates.templates.map((some) => h('option', { value: some.name }, some.name)),
-      ),
-      one &&
-        h(
-          'button',
-          { key: 'edit', type: 'button', onclick: () => templates.openTemplate(one, () => showDialog(newZoneDialog)) },
-          t.edit(''),
-        ),
-    ),
+  const choose = (/** @type {any} */ e) => {
+    form.template = e.target.value;
+    redraw();
+  };
+
+  const select = h(
+    'select',
+    { name: 'template', value: form.template, onchange: choose },
+    h('option', { value: '' }, t.templateNone),
+    templates.templates.map((some) => h('option', { value: some.name }, some.name)),
   );
+  const editButton =
+    one &&
+    h('button', { key: 'edit', type: 'button', onclick: () => templates.openTemplate(one, () => showDialog(newZoneDialog)) }, t.edit(''));
+
+  return h('label', { key: 'template' }, h('b', null, t.template), h('span.acts', null, select, editButton));
 }
 
 const newZoneDialog = () =>

@@ -58,10 +58,14 @@ function memberActions(m) {
   const name = nodeName(m.id);
   const now = state.cluster?.nodes.find((n) => n.id === m.id);
   const dead = !now || now.role === 'unreachable';
+
   const button = (/** @type {string} */ text, /** @type {() => void} */ onclick, danger = false) =>
     h('button', { type: 'button', class: danger ? 'danger' : '', onclick, disabled: !canCommit() }, text);
-  if (!m.in)
+
+  if (!m.in) {
     return button(t.withdraw, () => changeMember('remove', m.id, { title: t.withdraw, text: t.withdrawText(name), button: t.withdraw }));
+  }
+
   if (dead) {
     return [
       button(t.replace, () => {
@@ -75,6 +79,7 @@ function memberActions(m) {
       ),
     ];
   }
+
   return [
     m.voter &&
       !now.witness &&
@@ -125,30 +130,12 @@ function joinProgress(id) {
 function newNodeDialog() {
   const { vote, replaces } = newMember;
   const id = newMember.id.trim() || 'ID';
-  const typed = newMember.address.trim() || 'ADDRESS';
-  const address = /^[\da-f:]+$/i.test(typed) && /::|(:.*){7}/.test(typed) ? `[${typed}]` : typed;
-  const role = vote || replaces ? [] : ['--non-voter'];
-  const command = (/** @type {string[]} */ ...words) => h('pre.mono', { tabindex: 0 }, words.map(shellWord).join(' '));
-  const steps = state.cluster?.nodes.some((n) => n.certificate_expires)
-    ? [
-        formField(newMember, 'address', t.address, t.nodeAddressHow),
-        h('p', null, t.nodeInvite),
-        command('sudo', 'eider', 'cluster', 'invite', `${id}=${address}`, ...role, ...(replaces ? ['--replace', replaces] : [])),
-        h('p', null, t.nodeJoin),
-        command('sudo', 'eider', 'setup', '--join', 'TOKEN'),
-      ]
-    : [
-        view.members?.nodes.length === 1 && [
-          h('p', null, t.nodeTakeOver),
-          command('sudo', 'eider', 'setup', 'ns1=ADDRESS', '--from', 'eider-data'),
-        ],
-        h('p', null, t.nodeWithoutTLS),
-        command('eider', 'cluster', ...(replaces ? ['replace', replaces] : ['admit']), id, ...role),
-      ].flat();
+
   const onchange = (/** @type {any} */ e) => {
     newMember.vote = e.target.checked;
     redraw();
   };
+
   return dialog(
     replaces ? t.replaceTitle(nodeName(replaces)) : t.addNode,
     { key: 'node', focus: 'input.mono' },
@@ -159,7 +146,7 @@ function newNodeDialog() {
         ? h('p', null, t.replaceText(nodeName(replaces)))
         : h('label.check', null, h('input', { type: 'checkbox', checked: vote, onchange }), t.nodeVotes),
       formField(newMember, 'id', t.nodeID, t.nodeIDHow),
-      steps,
+      joinSteps(id, vote, replaces),
       h(
         'footer',
         { key: 'foot' },
@@ -170,8 +157,43 @@ function newNodeDialog() {
   );
 }
 
+/**
+ * The commands that add a node, with their explanations. They depend on whether the nodes have certificates.
+ * @param {string} id of the new node
+ * @param {boolean} vote
+ * @param {string} replaces the ID of the node that it replaces, or ''
+ */
+function joinSteps(id, vote, replaces) {
+  const role = vote || replaces ? [] : ['--non-voter'];
+  const command = (/** @type {string[]} */ ...words) => h('pre.mono', { tabindex: 0 }, words.map(shellWord).join(' '));
+
+  const usesTLS = state.cluster?.nodes.some((n) => n.certificate_expires);
+  if (!usesTLS) {
+    return [
+      view.members?.nodes.length === 1 && [
+        h('p', null, t.nodeTakeOver),
+        command('sudo', 'eider', 'setup', 'ns1=ADDRESS', '--from', 'eider-data'),
+      ],
+      h('p', null, t.nodeWithoutTLS),
+      command('eider', 'cluster', ...(replaces ? ['replace', replaces] : ['admit']), id, ...role),
+    ].flat();
+  }
+
+  const typed = newMember.address.trim() || 'ADDRESS';
+  const isBareIPv6 = /^[\da-f:]+$/i.test(typed) && /::|(:.*){7}/.test(typed);
+  const address = isBareIPv6 ? `[${typed}]` : typed;
+  return [
+    formField(newMember, 'address', t.address, t.nodeAddressHow),
+    h('p', null, t.nodeInvite),
+    command('sudo', 'eider', 'cluster', 'invite', `${id}=${address}`, ...role, ...(replaces ? ['--replace', replaces] : [])),
+    h('p', null, t.nodeJoin),
+    command('sudo', 'eider', 'setup', '--join', 'TOKEN'),
+  ];
+}
+
 export function nodesPage() {
   if (Date.now() - view.read > reloadInterval) load();
+
   const m = view.members;
   return h(
     'div',
@@ -179,36 +201,22 @@ export function nodesPage() {
     pageHeader(
       '',
       t.nodes,
-      state.session?.role === 'admin' &&
-        h(
-          'button',
-          {
-            type: 'button',
-            onclick: () => {
-              Object.assign(newMember, { id: '', address: '', vote: true, replaces: '' });
-              showDialog(newNodeDialog);
-            },
-          },
-          icon('add'),
-          t.addNode,
-        ),
+      state.session?.role === 'admin' && h('button', { type: 'button', onclick: openNewNode }, icon('add'), t.addNode),
     ),
     loadError(view.why),
-    (m?.asking ?? []).map((a) =>
-      notice(
-        '',
-        t.asks(nodeName(a.id), a.address),
-        h(
-          'button',
-          {
-            type: 'button',
-            onclick: () => changeMember('join', a.id, { title: t.admitTitle(nodeName(a.id)), text: t.admitText, button: t.admit }),
-          },
-          t.admit,
-        ),
-      ),
-    ),
+    (m?.asking ?? []).map(admissionNotice),
     m && table('members', t.nodes, [t.node, t.status, t.address, t.colActions], m.nodes.map(memberRow)),
     m && clusterSettings(),
   );
+}
+
+function openNewNode() {
+  Object.assign(newMember, { id: '', address: '', vote: true, replaces: '' });
+  showDialog(newNodeDialog);
+}
+
+/** Offers to admit a node that asks to join. @param {{id: string, address: string}} asking */
+function admissionNotice({ id, address }) {
+  const admit = () => changeMember('join', id, { title: t.admitTitle(nodeName(id)), text: t.admitText, button: t.admit });
+  return notice('', t.asks(nodeName(id), address), h('button', { type: 'button', onclick: admit }, t.admit));
 }

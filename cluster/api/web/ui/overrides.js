@@ -43,11 +43,13 @@ const describe = ({ zone, name, type, owner, guard }) =>
 export function overridesNotice(rules, forced, override) {
   const kinds = [...new Set(rules.map((rule) => rule.kind))];
   const missing = kinds.filter((kind) => !forced.includes(kind));
+
   const section = (/** @type {string} */ kind) => {
     const isMissing = missing.includes(kind);
     const texts = [
       ...new Set(rules.filter((rule) => rule.kind === kind).map((rule) => (isMissing ? sentence(rule.text) : describe(rule)))),
     ];
+
     return h(
       'div.rules',
       { key: kind },
@@ -59,6 +61,7 @@ export function overridesNotice(rules, forced, override) {
         h('button.danger', { type: 'button', onclick: () => override([...forced, kind], missing.length === 1) }, t.override[kind]),
     );
   };
+
   return (
     kinds.length > 0 &&
     h(

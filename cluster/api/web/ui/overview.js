@@ -87,6 +87,7 @@ function charts() {
         return then && then.role !== 'unreachable' ? (of(then) ?? null) : null;
       }),
     }));
+
   return h(
     'div.charts',
     { key: 'charts' },

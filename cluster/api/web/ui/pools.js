@@ -61,6 +61,7 @@ function toggleDrain(m) {
 function memberRow(pool, m) {
   const { group = '0', weight = '' } = parsePool(pool.pool).members.find((one) => one.address === m.address) ?? {};
   const action = m.state === 'drained' ? t.undrain : t.drain;
+
   return row(
     { key: m.address, class: m.state === 'down' ? 'down' : '' },
     [h('span.mono', null, m.address), h('small', null, ` ${t.poolGroups[group]}${weight && `, ${t.weight.toLowerCase()} ${weight}`}`)],
@@ -90,6 +91,7 @@ function memberRow(pool, m) {
 function poolSection(pool) {
   const name = `${displayName(pool.name)}${pool.view ? `, ${t.inView(pool.view)}` : ''}`;
   const isStaged = Boolean(staged.entryOf(zone.apex, rrsetOf(pool.name, 'POOL', pool.view ?? '')));
+
   return h(
     'div.pool',
     { key: name },
@@ -119,9 +121,11 @@ const mayEdit = () => isAdmin() && !zone.secondary;
 export function poolsPage() {
   const { pools } = view;
   if (view.zone && (Date.now() - view.read > reloadInterval || view.version !== zone.version)) load(view.zone);
+
   const add =
     mayEdit() &&
     h('button', { key: 'add', type: 'button', id: 'add', class: 'primary', onclick: () => openPoolForm(null) }, icon('add'), t.addPool);
+
   return h(
     'section.pools',
     { key: `pools ${view.zone}` },
@@ -133,22 +137,14 @@ export function poolsPage() {
             ...pools.slice(0, view.shown).map(poolSection),
           ]
         : emptyState(t.noPools, t.noPoolsHow, add)),
-    pools &&
-      pools.length > view.shown &&
-      h(
-        'div.acts.end',
-        { key: 'more' },
-        h(
-          'button',
-          {
-            type: 'button',
-            onclick: () => {
-              view.shown += pageSize;
-              redraw();
-            },
-          },
-          t.morePools,
-        ),
-      ),
+    pools && pools.length > view.shown && morePoolsButton(),
   );
+}
+
+function morePoolsButton() {
+  const showMore = () => {
+    view.shown += pageSize;
+    redraw();
+  };
+  return h('div.acts.end', { key: 'more' }, h('button', { type: 'button', onclick: showMore }, t.morePools));
 }

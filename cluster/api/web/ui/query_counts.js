@@ -38,7 +38,6 @@ export async function load(apex) {
 }
 
 export function queriesPage() {
-  const names = [...counts.names].sort((a, b) => b[1] - a[1]).slice(0, 50);
   return h(
     'section',
     { key: 'asked' },
@@ -50,21 +49,21 @@ export function queriesPage() {
         every: interval,
       }),
     ),
-    names.length > 0
-      ? table(
-          'asked',
-          t.queriedNames,
-          [t.queriedNames, t.colType, t.queriesTab],
-          names.map(([of, n]) => {
-            const cut = of.lastIndexOf(' ');
-            return row({ key: of }, displayName(of.slice(0, cut)), h('span.mono', null, of.slice(cut + 1)), [
-              number(n),
-              h('span.by', null, ` ${Math.round((100 * n) / counts.sum)} %`),
-            ]);
-          }),
-        )
-      : isAdmin()
-        ? emptyState(t.noQueries, t.queriesHelp)
-        : h('p.muted', null, t.queryNamesHidden),
+    queriedNames(),
   );
+}
+
+/** The most frequent names and types, or the reason why there are none. */
+function queriedNames() {
+  const names = [...counts.names].sort((a, b) => b[1] - a[1]).slice(0, 50);
+  if (!names.length) return isAdmin() ? emptyState(t.noQueries, t.queriesHelp) : h('p.muted', null, t.queryNamesHidden);
+
+  const rows = names.map(([of, n]) => {
+    const cut = of.lastIndexOf(' ');
+    return row({ key: of }, displayName(of.slice(0, cut)), h('span.mono', null, of.slice(cut + 1)), [
+      number(n),
+      h('span.by', null, ` ${Math.round((100 * n) / counts.sum)} %`),
+    ]);
+  });
+  return table('asked', t.queriedNames, [t.queriedNames, t.colType, t.queriesTab], rows);
 }

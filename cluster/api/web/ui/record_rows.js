@@ -117,50 +117,84 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
   const wanted = JSON.stringify([versions, find, type, view, onlyOwn, sort, descending, isRestricted()]);
   if (wanted === cacheKey) return rows;
   cacheKey = wanted;
+
   const needle = find.trim().toLowerCase();
   const nameNeedle = relativeNeedle(needle);
   const address = canonicalAddress(needle);
+
   const mine = staged.all(zone.apex);
   const touched = new Set(mine.map((e) => `${e.name.toLowerCase()} ${e.type}`));
-  const [ofTypes, ofViews] = [new Set(), new Set()];
+
+  const ofTypes = new Set();
+  const ofViews = new Set();
   rows = [];
-  [total, zoneHasOwnership] = [0, false];
+  total = 0;
+  zoneHasOwnership = false;
   for (const set of listedSets(mine)) {
     zoneHasOwnership ||= Boolean(set.claims);
     total += set.records.length + (set.disabled?.length ?? 0);
+
     const forViews = set.type === VIEW;
     if (!forViews) ofTypes.add(set.type);
     if (!forViews && ((type && set.type !== type) || (view && view !== noView))) continue;
+
     const entry = touched.size > 0 && touched.has(keyOf(set)) ? staged.entryOf(zone.apex, set) : undefined;
-    const m = cachedRows(set);
-    const all = entry ? [...stagedRows(set, entry), ...m.rows.filter((one) => one.isDisabled)] : m.rows;
+    const cached = cachedRows(set);
+    const all = entry ? [...stagedRows(set, entry), ...cached.rows.filter((one) => one.isDisabled)] : cached.rows;
     if (forViews) {
       for (const one of all) {
         ofTypes.add(one.type);
         ofViews.add(one.view);
       }
     }
-    const named = address ? hasAddressLabels(m.name, address) : nameNeedle === '@' ? m.name === '@' : m.nameText.includes(nameNeedle);
-    if (!named && (needle === '@' || (!entry && !m.text.includes(address.includes(':') ? ':' : needle)))) continue;
+
+    const nameMatches = matchesName(cached, nameNeedle, address);
+    if (!nameMatches && needle === '@') continue;
+    // The cached text lacks staged records, and can spell an IPv6 address differently.
+    if (!nameMatches && !entry && !cached.text.includes(address.includes(':') ? ':' : needle)) continue;
+
     for (const one of all) {
       if (forViews && ((type && one.type !== type) || (view && one.view !== view))) continue;
-      if (named || one.how || (address ? hasAddress(one.now ?? '', address) : rowText(one).includes(needle))) rows.push(one);
+      if (nameMatches || one.how || matchesData(one, needle, address)) rows.push(one);
     }
   }
+
   sortRows(sort, descending);
   if (isRestricted()) {
     const own = new Set(rows.filter((one) => mayChange(one.set)));
     rows = [...own, ...(onlyOwn ? [] : rows.filter((one) => !own.has(one)))];
   }
+
   hasOwnership = zoneHasOwnership && rows.some((one) => one.ownership);
   longestName = rows.reduce((most, one) => Math.max(most, one.name.length), 0);
+  markNameGroups(rows);
+
+  types = /** @type {string[]} */ ([...ofTypes]).sort();
+  views = /** @type {string[]} */ ([...ofViews]).sort();
+  return rows;
+}
+
+/**
+ * @param {{name: string, nameText: string}} cached the name of an RRset, and its searchable text
+ * @param {string} needle
+ * @param {string} address the search text as an IP address, or ''
+ */
+function matchesName({ name, nameText }, needle, address) {
+  if (address) return hasAddressLabels(name, address);
+  return needle === '@' ? name === '@' : nameText.includes(needle);
+}
+
+/** @param {Row} row @param {string} needle @param {string} address the search text as an IP address, or '' */
+function matchesData(row, needle, address) {
+  return address ? hasAddress(row.now ?? '', address) : rowText(row).includes(needle);
+}
+
+/** Marks the first and the last of consecutive rows with the same name. @param {Row[]} rows */
+function markNameGroups(rows) {
   rows.forEach((one, i) => {
     one.first = rows[i - 1]?.name !== one.name;
     one.last = rows[i + 1]?.name !== one.name;
   });
-  types = /** @type {string[]} */ ([...ofTypes]).sort();
-  views = /** @type {string[]} */ ([...ofViews]).sort();
-  return rows;
 }
 
 /** The search text as a relative name, such as www for www.example.org. @param {string} needle */

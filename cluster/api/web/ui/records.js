@@ -142,6 +142,7 @@ function toolbar(rows) {
   const { picked } = selected(rows);
   const name = h('b.zone-name', { key: 'zone', 'aria-hidden': 'true' }, displayName(zone.apex));
   if (picked.length) return h('div.tools.sticky', { key: 'tools' }, name, bulkActions(picked));
+
   return h(
     'div.tools.sticky',
     { key: 'tools' },
@@ -154,37 +155,36 @@ function toolbar(rows) {
         [noView, t.forEverybody],
         ...views.map((name) => [name, capitalize(t.inView(name))]),
       ]),
-    isRestricted() &&
-      mayEdit() &&
-      h(
-        'label.check',
-        { key: 'own' },
-        h('input', {
-          type: 'checkbox',
-          name: 'own',
-          checked: view.onlyOwn,
-          onchange: (/** @type {any} */ e) => setFilter({ onlyOwn: e.target.checked }),
-        }),
-        t.onlyOwn,
-      ),
+    isRestricted() && mayEdit() && onlyOwnCheckbox(),
     h('p.count', { role: 'status' }, t.recordsCount(isFiltered() ? rows.length : total, !zone.done)),
-    mayEdit() &&
-      isAdmin() &&
-      h(
-        'button.quiet.text',
-        {
-          type: 'button',
-          onclick: () =>
-            openText(
-              rows.filter((row) => !row.isDisabled),
-              isFiltered(),
-            ),
-        },
-        t.asText,
-      ),
+    mayEdit() && isAdmin() && textEditorButton(rows),
     mayEdit() &&
       h('button', { type: 'button', id: 'add', class: editing ? '' : 'primary', onclick: () => startEdit(null) }, icon('add'), t.addRecord),
   );
+}
+
+function onlyOwnCheckbox() {
+  return h(
+    'label.check',
+    { key: 'own' },
+    h('input', {
+      type: 'checkbox',
+      name: 'own',
+      checked: view.onlyOwn,
+      onchange: (/** @type {any} */ e) => setFilter({ onlyOwn: e.target.checked }),
+    }),
+    t.onlyOwn,
+  );
+}
+
+/** @param {Row[]} rows */
+function textEditorButton(rows) {
+  const open = () =>
+    openText(
+      rows.filter((row) => !row.isDisabled),
+      isFiltered(),
+    );
+  return h('button.quiet.text', { type: 'button', onclick: open }, t.asText);
 }
 
 /**
@@ -210,65 +210,68 @@ async function stageAll(rows, ttl, shown) {
 
 /** @param {Row[]} picked */
 function bulkActions(picked) {
-  const done = () => {
-    view.picked.clear();
-    view.picks++;
-    view.ttl = view.ttlError = view.doing = '';
+  const setTTL = (/** @type {Event} */ e) => {
+    e.preventDefault();
+    if (view.ttl.trim()) stageBulkEdit(picked, view.ttl);
   };
-  /** @param {Row[]} rows @param {string | null} typedTTL null removes the records */
-  const stage = (rows, typedTTL) =>
-    view.doing ||
-    saving ||
-    stageAndReview(async () => {
-      const { apex } = zone;
-      const ttl = typedTTL === null ? null : await parseSeconds(typedTTL).catch((e) => void (view.ttlError = e.message));
-      if (ttl === undefined || zone.apex !== apex) return redraw();
-      await stageAll(rows, ttl, (n) => {
-        view.doing = t.doneOf(n, rows.length);
-        redraw();
-      });
-      done();
-      redraw();
-    });
+  const cancel = () => {
+    endBulkEdit();
+    redraw();
+  };
+
   return h(
     'form.bulk',
-    {
-      onsubmit: (/** @type {Event} */ e) => {
-        e.preventDefault();
-        if (view.ttl.trim()) stage(picked, view.ttl);
-      },
-    },
+    { onsubmit: setTTL },
     h('b', { role: 'status' }, view.doing || t.selected(picked.length)),
-    h(
-      'label',
-      null,
-      t.colTTL,
-      h('input.mono', {
-        value: view.ttl,
-        placeholder: '5m',
-        'aria-invalid': view.ttlError ? 'true' : null,
-        autocomplete: 'off',
-        oninput: (/** @type {any} */ e) => {
-          Object.assign(view, { ttl: e.target.value, ttlError: '' });
-          redraw();
-        },
-      }),
-    ),
+    bulkTTLField(),
     h('button', { disabled: !view.ttl.trim() }, t.setTTL),
-    h('button.danger', { type: 'button', onclick: () => stage(picked, null) }, t.removeButton),
-    h(
-      'button.quiet',
-      {
-        type: 'button',
-        onclick: () => {
-          done();
-          redraw();
-        },
-      },
-      t.clearPicked,
-    ),
+    h('button.danger', { type: 'button', onclick: () => stageBulkEdit(picked, null) }, t.removeButton),
+    h('button.quiet', { type: 'button', onclick: cancel }, t.clearPicked),
     view.ttlError && h('small.bad', { role: 'alert' }, view.ttlError),
   );
+}
+
+function bulkTTLField() {
+  return h(
+    'label',
+    null,
+    t.colTTL,
+    h('input.mono', {
+      value: view.ttl,
+      placeholder: '5m',
+      'aria-invalid': view.ttlError ? 'true' : null,
+      autocomplete: 'off',
+      oninput: (/** @type {any} */ e) => {
+        Object.assign(view, { ttl: e.target.value, ttlError: '' });
+        redraw();
+      },
+    }),
+  );
+}
+
+/** Stages a new TTL for the rows. @param {Row[]} rows @param {string | null} typedTTL null removes the records */
+function stageBulkEdit(rows, typedTTL) {
+  if (view.doing || saving) return;
+
+  stageAndReview(async () => {
+    const { apex } = zone;
+    const ttl = typedTTL === null ? null : await parseSeconds(typedTTL).catch((e) => void (view.ttlError = e.message));
+    if (ttl === undefined || zone.apex !== apex) return redraw();
+
+    await stageAll(rows, ttl, (n) => {
+      view.doing = t.doneOf(n, rows.length);
+      redraw();
+    });
+    endBulkEdit();
+    redraw();
+  });
+}
+
+/** Clears the selection and the form for it. */
+function endBulkEdit() {
+  view.picked.clear();
+  view.picks++;
+  view.ttl = view.ttlError = view.doing = '';
 }
 
 /** Selects or deselects a row; with Shift, all rows since the previous click. @param {number} at @param {MouseEvent} event */
@@ -288,9 +291,8 @@ function selectRow(at, event) {
 /** @param {Row} row @param {number} at */
 function recordRow(row, at) {
   const what = describeRow(row);
-  const entry = row.how && staged.entryOf(zone.apex, row.set);
-  const fixed = row.set.type === 'SOA';
   const { isDisabled } = row;
+
   return h(
     'tr',
     {
@@ -300,17 +302,7 @@ function recordRow(row, at) {
       'data-row': at,
       'aria-rowindex': at + 2,
     },
-    h(
-      'td.pick',
-      { role: 'cell' },
-      pickable(row) &&
-        h('input', {
-          type: 'checkbox',
-          'aria-label': t.select(what),
-          checked: view.picked.has(row.id),
-          onclick: (/** @type {MouseEvent} */ e) => selectRow(at, e),
-        }),
-    ),
+    selectionCell(row, at, what),
     h(
       'th',
       { role: 'rowheader', scope: 'row' },
@@ -318,51 +310,84 @@ function recordRow(row, at) {
       row.first && asciiIfDifferent(row.name) && h('small.mono', null, ' ', wrapName(row.name)),
     ),
     h('td.type.mono', { role: 'cell' }, row.type),
-    h(
-      'td.ttl.mono',
-      { role: 'cell' },
-      row.how === 'edited' && row.ttl !== row.hadTTL && h('del', null, shortTTL(row.hadTTL)),
-      shortTTL(row.how === 'removed' ? row.hadTTL : row.ttl),
-    ),
-    h(
-      'td.data.mono',
-      { role: 'cell' },
-      row.was !== null && row.was !== row.now && h('del', null, longText(unescapeBytes(row.was), `${row.id} was`)),
-      row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : longText(unescapeBytes(row.now ?? ''), row.id),
-      isDisabled && badge(t.disabledMark, 'off'),
-      viewLabel(row.view),
-      row.how && h('em', null, t[row.how]),
-      row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)),
-      row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered)),
-    ),
-    hasOwnership &&
-      h(
-        'td.owner',
-        { key: 'owner', role: 'cell' },
-        row.ownership?.owned_by && h('span.unit', null, `${t.colOwner} `),
-        ownershipCell(row.ownership),
-      ),
-    h(
-      'td.do',
-      { role: 'cell' },
-      row.how !== 'added' &&
-        !isDisabled &&
-        iconButton(
-          'history',
-          t.whoChangedRecord(what),
-          () =>
-            (location.hash = `${zoneLink(zone.apex)}/history?${encodeURIComponent(`${relativeName(row.set.name, zone.apex)} ${row.set.type}`)}`),
-          { key: 'history' },
-        ),
-      mayEdit(row.set) && isDisabled && disabledActions(row),
-      mayEdit(row.set) &&
-        !isDisabled && [
-          entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.key), { key: 'undo' }),
-          row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
-          !row.how && !fixed && iconButton('remove', t.remove(what), () => stageRemoval(row), { key: 'remove' }),
-        ],
-    ),
+    ttlCell(row),
+    dataCell(row),
+    hasOwnership && ownerCell(row),
+    h('td.do', { role: 'cell' }, historyButton(row, what), editButtons(row, what)),
   );
+}
+
+/** @param {Row} row @param {number} at @param {string} what describes the row */
+function selectionCell(row, at, what) {
+  return h(
+    'td.pick',
+    { role: 'cell' },
+    pickable(row) &&
+      h('input', {
+        type: 'checkbox',
+        'aria-label': t.select(what),
+        checked: view.picked.has(row.id),
+        onclick: (/** @type {MouseEvent} */ e) => selectRow(at, e),
+      }),
+  );
+}
+
+/** @param {Row} row */
+function ttlCell(row) {
+  return h(
+    'td.ttl.mono',
+    { role: 'cell' },
+    row.how === 'edited' && row.ttl !== row.hadTTL && h('del', null, shortTTL(row.hadTTL)),
+    shortTTL(row.how === 'removed' ? row.hadTTL : row.ttl),
+  );
+}
+
+/** @param {Row} row */
+function ownerCell(row) {
+  return h(
+    'td.owner',
+    { key: 'owner', role: 'cell' },
+    row.ownership?.owned_by && h('span.unit', null, `${t.colOwner} `),
+    ownershipCell(row.ownership),
+  );
+}
+
+/** @param {Row} row */
+function dataCell(row) {
+  return h(
+    'td.data.mono',
+    { role: 'cell' },
+    row.was !== null && row.was !== row.now && h('del', null, longText(unescapeBytes(row.was), `${row.id} was`)),
+    row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : longText(unescapeBytes(row.now ?? ''), row.id),
+    row.isDisabled && badge(t.disabledMark, 'off'),
+    viewLabel(row.view),
+    row.how && h('em', null, t[row.how]),
+    row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)),
+    row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered)),
+  );
+}
+
+/** @param {Row} row @param {string} what describes the row */
+function historyButton(row, what) {
+  if (row.how === 'added' || row.isDisabled) return false;
+
+  const showHistory = () =>
+    (location.hash = `${zoneLink(zone.apex)}/history?${encodeURIComponent(`${relativeName(row.set.name, zone.apex)} ${row.set.type}`)}`);
+  return iconButton('history', t.whoChangedRecord(what), showHistory, { key: 'history' });
+}
+
+/** @param {Row} row @param {string} what describes the row */
+function editButtons(row, what) {
+  if (!mayEdit(row.set)) return false;
+  if (row.isDisabled) return disabledActions(row);
+
+  const entry = row.how && staged.entryOf(zone.apex, row.set);
+  const fixed = row.set.type === 'SOA';
+  return [
+    entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.key), { key: 'undo' }),
+    row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
+    !row.how && !fixed && iconButton('remove', t.remove(what), () => stageRemoval(row), { key: 'remove' }),
+  ];
 }
 
 /** @param {import('./record_rows.js').Column} sort @param {string} title */
@@ -388,6 +413,7 @@ function table(rows) {
   for (let i = from; i < to; i++) shown.push(form.replaces === i ? editorRow(i) : recordRow(rows[i], i));
   if (form.before >= 0) shown.splice(Math.max(form.before - from, 0), 0, editorRow());
   if (hasOwnership) reloadIfExpired(rows.slice(from, to));
+
   return h(
     'table.records',
     {
@@ -398,43 +424,43 @@ function table(rows) {
       'aria-rowcount': rows.length + 1,
       mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el),
     },
-    h(
-      'thead',
-      { role: 'rowgroup' },
-      h(
-        'tr',
-        { role: 'row' },
-        h(
-          'th.pick',
-          { role: 'columnheader' },
-          mayEdit()
-            ? h('input', {
-                type: 'checkbox',
-                'aria-label': t.selectAll,
-                checked: selected(rows).all,
-                onchange: (/** @type {any} */ e) => {
-                  const chosen = e.target.checked ? rows : [];
-                  afterProgress(chosen.length, () => {
-                    view.picked = new Set(chosen.filter(pickable).map((r) => r.id));
-                    view.picks++;
-                    redraw();
-                  });
-                },
-              })
-            : h('span.sr', null, t.select('')),
-        ),
-        columnHeader('name', t.colName),
-        columnHeader('type', t.colType),
-        columnHeader('ttl', t.colTTL),
-        columnHeader('data', t.colData),
-        hasOwnership && h('th.owner', { key: 'owner', role: 'columnheader', scope: 'col' }, t.colOwner),
-        h('th.actions', { role: 'columnheader' }, h('span.sr', null, t.colActions)),
-      ),
-    ),
+    recordsHead(rows),
     spacer('above', above),
     h('tbody', { key: 'rows', role: 'rowgroup', onkeydown: moveBetweenRows }, shown),
     spacer('below', below),
   );
+}
+
+/** @param {Row[]} rows */
+function recordsHead(rows) {
+  return h(
+    'thead',
+    { role: 'rowgroup' },
+    h(
+      'tr',
+      { role: 'row' },
+      h('th.pick', { role: 'columnheader' }, mayEdit() ? selectAllCheckbox(rows) : h('span.sr', null, t.select(''))),
+      columnHeader('name', t.colName),
+      columnHeader('type', t.colType),
+      columnHeader('ttl', t.colTTL),
+      columnHeader('data', t.colData),
+      hasOwnership && h('th.owner', { key: 'owner', role: 'columnheader', scope: 'col' }, t.colOwner),
+      h('th.actions', { role: 'columnheader' }, h('span.sr', null, t.colActions)),
+    ),
+  );
+}
+
+/** @param {Row[]} rows */
+function selectAllCheckbox(rows) {
+  const onchange = (/** @type {any} */ e) => {
+    const chosen = e.target.checked ? rows : [];
+    afterProgress(chosen.length, () => {
+      view.picked = new Set(chosen.filter(pickable).map((r) => r.id));
+      view.picks++;
+      redraw();
+    });
+  };
+  return h('input', { type: 'checkbox', 'aria-label': t.selectAll, checked: selected(rows).all, onchange });
 }
 
 /** Measures the row heights after rendering. */
@@ -460,6 +486,7 @@ const list = (rows) =>
 export function recordsPage() {
   const rows = currentRows();
   if (zone.why && !zone.sets.length) return loadError(zone.why);
+
   const bareZone =
     zone.done &&
     !isFiltered() &&
@@ -467,36 +494,43 @@ export function recordsPage() {
     total > 0 &&
     zone.sets.every((s) => s.type === 'SOA' || s.type === 'NS') &&
     !staged.all(zone.apex).length;
+
   return h(
     'section',
     { key: `records ${zone.apex}` },
     loadError(zone.why),
-    zone.secondary &&
-      h(
-        'div.notice',
-        { key: 'refreshStatus' },
-        h('p', null, h('b', null, t.isSecondary), ' ', h('span.more-only', null, t.isSecondaryHelp)),
-        problemsOf(zone.apex)
-          .filter((p) => p.kind === 'transfer')
-          .map((p) => h('p', null, problemText(p))),
-        isAdmin() &&
-          h(
-            'div.acts',
-            null,
-            h('button', { type: 'button', onclick: refreshZone }, t.refreshNow),
-            h('span', { role: 'status' }, view.refreshStatus),
-          ),
-      ),
+    zone.secondary && secondaryNotice(),
     ...(zone.done && !zone.sets.length ? [] : [toolbar(rows), list(rows)]),
-    bareZone &&
-      isAdmin() &&
-      mayEdit() &&
-      emptyState(
-        t.onlyServers,
-        t.onlyServersHow,
-        h('button', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
-        h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste),
-        h('a.button', { href: `${zoneLink(zone.apex)}/delegation` }, t.setUpDelegation),
+    bareZone && isAdmin() && mayEdit() && bareZoneHint(),
+  );
+}
+
+/** Says that the zone is a secondary zone, and why its transfers fail. */
+function secondaryNotice() {
+  return h(
+    'div.notice',
+    { key: 'refreshStatus' },
+    h('p', null, h('b', null, t.isSecondary), ' ', h('span.more-only', null, t.isSecondaryHelp)),
+    problemsOf(zone.apex)
+      .filter((p) => p.kind === 'transfer')
+      .map((p) => h('p', null, problemText(p))),
+    isAdmin() &&
+      h(
+        'div.acts',
+        null,
+        h('button', { type: 'button', onclick: refreshZone }, t.refreshNow),
+        h('span', { role: 'status' }, view.refreshStatus),
       ),
+  );
+}
+
+/** The next steps for a zone that has only SOA and NS records. */
+function bareZoneHint() {
+  return emptyState(
+    t.onlyServers,
+    t.onlyServersHow,
+    h('button', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
+    h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste),
+    h('a.button', { href: `${zoneLink(zone.apex)}/delegation` }, t.setUpDelegation),
   );
 }

@@ -69,6 +69,7 @@ function summarize(got) {
 export function changeTray() {
   const n = staged.batching ? 0 : staged.total();
   if (saving) return h('div.tray', { key: 'saving', role: 'status' }, h('p', null, commit.step === 'retry' ? t.retrying : t.saving));
+
   if (n > 0) {
     return h(
       'div.tray',
@@ -78,11 +79,17 @@ export function changeTray() {
       h('button.primary', { type: 'button', onclick: openReview }, t.review, ' ', h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`)),
     );
   }
+
   const { done } = lastCommit;
-  if (!done) return null;
+  return done ? committedTray(done) : null;
+}
+
+/** The tray after a commit: which nodes serve it, and its undo. @param {NonNullable<typeof lastCommit.done>} done */
+function committedTray(done) {
   const nodes = servingNodes();
   const late = nodes.filter((node) => node.role === 'unreachable' || node.applied < done.index).map((node) => node.id);
   const waits = nodes.some((node) => node.role !== 'unreachable' && node.applied < done.index);
+
   return h(
     'div.tray',
     { key: 'done', role: 'region', 'aria-label': t.committed(done.n) },
@@ -127,6 +134,13 @@ async function followResult(done) {
 export function confirmDiscard(then) {
   const n = staged.total();
   if (!n) return then();
+
+  const discardAll = () => {
+    staged.discard(staged.all());
+    showDialog(null);
+    then();
+  };
+
   showDialog(() =>
     dialog(
       t.discardAsk(n),
@@ -136,18 +150,7 @@ export function confirmDiscard(then) {
         'footer',
         null,
         h('button', { type: 'button', onclick: () => showDialog(null) }, t.cancel),
-        h(
-          'button.danger',
-          {
-            type: 'button',
-            onclick: () => {
-              staged.discard(staged.all());
-              showDialog(null);
-              then();
-            },
-          },
-          t.discard,
-        ),
+        h('button.danger', { type: 'button', onclick: discardAll }, t.discard),
       ),
     ),
   );
@@ -233,32 +236,40 @@ let currentCheck = 0;
 async function checkChange() {
   const mine = ++currentCheck;
   const all = staged.all();
+
   commit.outdated = false;
   Object.assign(commit, { step: 'check', ok: false, why: '', overrides: [], rrsetErrors: [], preview: null, parts: [], progress: '' });
   redraw();
   if (all.length > maxRRsets) await sleep(100); // the dialog appears first
+
   /** @type {Preview} */
   const preview = { serials: [], rrsets: new Map(), effects: [], warnings: [], overrides: [] };
   const parts = staged.split(all, maxRRsets);
   let isRefused = false;
+
   for (let i = 0, checked = 0; i < parts.length;) {
     const got = await postChange(parts[i], { dry_run: '1' }).catch((e) => /** @type {Failure} */ (e));
     if (mine !== currentCheck) return;
+
     const isTooLarge = got instanceof Failure && got.body?.error_code === 'too_large';
     const halves = isTooLarge ? staged.split(parts[i], Math.ceil(parts[i].length / 2)) : [];
     if (halves.length > 1) {
       parts.splice(i, 1, ...halves);
       continue;
     }
+
     if (got instanceof Failure && !got.body?.preview) return showFailure(got, parts[i]);
     isRefused ||= got instanceof Failure;
+
     const result = got instanceof Failure ? got.body.preview : got;
     addToPreview(preview, result);
     reviewed.set(parts[i], summarize(result));
+
     checked += parts[i++].length;
     if (parts.length > 1) commit.progress = t.doneOf(checked, all.length);
     redraw();
   }
+
   Object.assign(commit, { ok: !isRefused, step: '', preview, overrides: preview.overrides, parts, progress: '' });
   redraw();
 }
@@ -336,13 +347,18 @@ async function sendPart(part) {
 
 async function commitChange() {
   if (commit.step || !commit.ok || !canCommit()) return;
+
   const { parts } = commit;
-  const [all, n, zones] = [staged.all(), staged.total(), staged.zones().map(displayName)];
+  const all = staged.all();
+  const n = staged.total();
+  const zones = staged.zones().map(displayName);
+
   let got;
   const changes = [];
   for (const [i, part] of parts.entries()) {
     Object.assign(commit, { step: 'send', why: '', outdated: false, progress: parts.length > 1 ? t.doneOf(i + 1, parts.length) : '' });
     redraw();
+
     try {
       got = await sendPart(part);
     } catch (e) {
@@ -352,10 +368,12 @@ async function commitChange() {
       if (!state.dialog) showDialog(reviewDialog);
       return;
     }
+
     if (!got) return reviewAgain(i > 0 ? t.partlyCommitted(i, parts.length) : '');
     if (got.status === 'OK') changes.push(got.diff[0]);
     if (i < parts.length - 1) staged.discard(part);
   }
+
   await showCommitted(
     {
       n,
@@ -442,15 +460,19 @@ function checkStatus() {
   if (commit.step === 'retry') return h('p.checked', { role: 'status' }, t.retrying);
   if (commit.step === 'check') return h('p.checked', { role: 'status' }, `${t.checking} ${commit.progress}`);
   if (commit.overrides.some((rule) => !commit.forced.includes(rule.kind))) return null;
-  if (commit.rrsetErrors.length)
+
+  if (commit.rrsetErrors.length) {
     return h(
       'div.notice.stop',
       { role: 'alert' },
       h('b', null, t.refused),
       commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)),
     );
+  }
+
   if (commit.why) return [refusal(commit.why), state.nodeDown && offlineNotice()];
   if (!canCommit()) return offlineNotice();
+
   return (
     commit.ok &&
     h(
@@ -489,26 +511,8 @@ function warningList() {
 const partialNotice = () => !commit.step && commit.progress && h('p.bad', { key: 'partial', role: 'alert' }, commit.progress);
 
 function reviewDialog() {
-  if (commit.conflicts.length) {
-    return dialog(
-      t.reviewTitle(staged.total()),
-      { key: 'review', class: 'review' },
-      h(
-        'p.notice',
-        { role: 'alert' },
-        h('b', null, t.conflict),
-        ' ',
-        commit.progress || t.nothingCommitted,
-        ' ',
-        commit.interrupted ? t.chooseToCommit : t.chooseRecords,
-      ),
-      h(
-        'div.diff',
-        { tabindex: 0, role: 'group', 'aria-label': t.conflict },
-        commit.conflicts.map((c) => conflictSection(c, (chosen) => resolveConflict(c, chosen))),
-      ),
-    );
-  }
+  if (commit.conflicts.length) return conflictsDialog();
+
   return dialog(
     t.reviewTitle(staged.total()),
     { key: 'review', class: 'review' },
@@ -522,48 +526,81 @@ function reviewDialog() {
     partialNotice(),
     commit.outdated && h('p.bad', { key: 'outdated', role: 'alert' }, commit.progress ? t.restOutdated : t.previewOutdated),
     checkStatus(),
+    commitForm(),
+  );
+}
+
+function reasonField() {
+  return h(
+    'label.reason',
+    null,
+    h('span', null, h('b', null, t.reason), ` ${t.reasonMore}`),
+    h('input', {
+      value: commit.reason,
+      placeholder: t.reasonHint,
+      autocomplete: 'off',
+      maxlength: 200,
+      oninput: (/** @type {any} */ e) => (commit.reason = e.target.value),
+    }),
+  );
+}
+
+/** The choice to undo the change unless it is confirmed. */
+function confirmationCheckbox() {
+  return h(
+    'label.check',
+    null,
+    h('input', {
+      type: 'checkbox',
+      checked: commit.needsConfirmation,
+      onchange: (/** @type {any} */ e) => (commit.needsConfirmation = e.target.checked),
+    }),
+    ' ',
+    t.undoUnlessConfirmed,
+  );
+}
+
+/** Replaces the review while others have changed the staged RRsets. */
+function conflictsDialog() {
+  return dialog(
+    t.reviewTitle(staged.total()),
+    { key: 'review', class: 'review' },
     h(
-      'form.commit',
-      {
-        id: 'commit',
-        onsubmit: (/** @type {Event} */ e) => {
-          e.preventDefault();
-          commitChange();
-        },
-      },
+      'p.notice',
+      { role: 'alert' },
+      h('b', null, t.conflict),
+      ' ',
+      commit.progress || t.nothingCommitted,
+      ' ',
+      commit.interrupted ? t.chooseToCommit : t.chooseRecords,
+    ),
+    h(
+      'div.diff',
+      { tabindex: 0, role: 'group', 'aria-label': t.conflict },
+      commit.conflicts.map((c) => conflictSection(c, (chosen) => resolveConflict(c, chosen))),
+    ),
+  );
+}
+
+function commitForm() {
+  const onsubmit = (/** @type {Event} */ e) => {
+    e.preventDefault();
+    commitChange();
+  };
+
+  return h(
+    'form.commit',
+    { id: 'commit', onsubmit },
+    reasonField(),
+    commit.parts.length < 2 && confirmationCheckbox(),
+    h(
+      'footer',
+      null,
+      h('p', null, commit.parts.length > 1 ? t.severalChanges(commit.parts.length) : t.oneChange),
       h(
-        'label.reason',
-        null,
-        h('span', null, h('b', null, t.reason), ` ${t.reasonMore}`),
-        h('input', {
-          value: commit.reason,
-          placeholder: t.reasonHint,
-          autocomplete: 'off',
-          maxlength: 200,
-          oninput: (/** @type {any} */ e) => (commit.reason = e.target.value),
-        }),
-      ),
-      commit.parts.length < 2 &&
-        h(
-          'label.check',
-          null,
-          h('input', {
-            type: 'checkbox',
-            checked: commit.needsConfirmation,
-            onchange: (/** @type {any} */ e) => (commit.needsConfirmation = e.target.checked),
-          }),
-          ' ',
-          t.undoUnlessConfirmed,
-        ),
-      h(
-        'footer',
-        null,
-        h('p', null, commit.parts.length > 1 ? t.severalChanges(commit.parts.length) : t.oneChange),
-        h(
-          'button.primary',
-          { disabled: Boolean(commit.step) || !commit.ok || !canCommit() },
-          isSending() ? `${t.committing} ${commit.progress}` : t.commitTo(staged.zones().map(displayName)),
-        ),
+        'button.primary',
+        { disabled: Boolean(commit.step) || !commit.ok || !canCommit() },
+        isSending() ? `${t.committing} ${commit.progress}` : t.commitTo(staged.zones().map(displayName)),
       ),
     ),
   );

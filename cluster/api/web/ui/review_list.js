@@ -32,19 +32,23 @@ function recordLines(e, after) {
     `${shortTTL(one.ttl)} ${e.type === VIEW ? `${one.type} ` : ''}${unescapeBytes(one.data)}`,
     ...(viewLabel(one.view) || []),
   ];
+
   let unchanged = 0;
   const resulting = after.records.map((record) => {
     const key = recordKey(e, record);
     const [was, one, ownership] = [old.get(key), parseRecord(after, record), ownershipOf(after, record)];
     old.delete(key);
+
     const lease = e.notes?.[key]?.expires;
     const isChanged = was?.ttl !== one.ttl || Boolean(lease);
     if (!isChanged && ++unchanged > maxUnchanged) return null;
+
     const expiry = ownership?.expires ? t.leaseEnds(formatTime(ownership.expires)) : lease && t.stagedLease(lease);
     const marks = [ownership?.owned_by && t.ownerMark(ownerName(ownership)), expiry].filter(Boolean).join(', ');
     const oldTTL = was && was.ttl !== one.ttl ? [h('del', null, shortTTL(was.ttl)), ' '] : [];
     return line(isChanged ? '+' : '', ...oldTTL, ...describe(one), marks && h('small', null, ` (${marks})`));
   });
+
   return [
     ...[...old.values()].map((one) => line('\u2212', ...describe(one))),
     ...resulting,
@@ -72,6 +76,7 @@ export function changeList(preview, isChecking, drop) {
   const some = all.slice(0, isChecking ? maxUnchecked : maxShown);
   const nameOf = (/** @type {{zone?: string, name?: string}} */ of) => `${of.zone} ${of.name?.toLowerCase()}`;
   const effects = Map.groupBy(preview?.effects ?? [], nameOf);
+
   const block = (/** @type {staged.Entry} */ e) => {
     const name = toUnicode(relativeName(e.name, e.zone));
     const own = effects.get(nameOf(e)) ?? [];
@@ -79,6 +84,7 @@ export function changeList(preview, isChecking, drop) {
     const stored = { ttl: e.had?.ttl ?? 0, records: e.had?.records ?? [] };
     const omitted = preview && preview.rrsets.size < maxReported ? stored : { ttl: e.ttl, records: staged.remainingRecords(e) };
     const after = preview?.rrsets.get(staged.keyOf(e.zone, e)) ?? { name: e.name, type: e.type, ...omitted };
+
     return h(
       'div.rrset',
       { key: staged.keyOf(e.zone, e) },
@@ -87,10 +93,12 @@ export function changeList(preview, isChecking, drop) {
       iconButton('undo', t.discardChange(`${name} ${typeName(e.type)}`), () => drop?.(e), { disabled: !drop }),
     );
   };
+
   const zones = [...Map.groupBy(some, (e) => e.zone)].flatMap(([apex, entries]) => [
     h('h3', { key: apex }, displayName(apex)),
     ...entries.map(block),
   ]);
+
   const unstaged = [...(preview?.rrsets.values() ?? [])].filter((set) => set.records.length && !staged.entryOf(set.zone, set));
   const others = [
     ...unstaged.map((set) => ({
@@ -99,6 +107,7 @@ export function changeList(preview, isChecking, drop) {
     })),
     ...[...effects.values()].flat(),
   ];
+
   return [
     ...zones,
     all.length > some.length && h('p.muted', { key: 'more' }, t.andMore(all.length - some.length)),

@@ -51,31 +51,25 @@ export const mayChange = (set) => isAdmin() || (isRestricted() && !set?.read_onl
 /** The names and types of a rule as text. @param {Rule} r */
 export function describeRule(r) {
   const [how, name] = ruleOwner(r);
-  return (
-    [
-      how === 'any'
-        ? t.everyName
-        : how === 'subtree'
-          ? t.andBelow(name)
-          : how === 'wildcard'
-            ? t.allBelow(name)
-            : how === 'self'
-              ? t.ownName
-              : name,
-      r.types?.length && `(${r.types.join(', ')})`,
-    ]
-      .filter(Boolean)
-      .join(' ') +
-    [
-      r.own && t.ownRecordsOnly,
-      r.shared && t.sharedNames,
-      r.narrow && t.readsNoOtherNames,
-      r.replace_ptr && t.replacesPTR,
-      r.expires && t.ruleLease(r.expires),
-    ]
-      .map((text) => (text ? `, ${text}` : ''))
-      .join('')
-  );
+  const namesAndTypes = [describeOwner(how, name), r.types?.length && `(${r.types.join(', ')})`].filter(Boolean).join(' ');
+
+  const options = [
+    r.own && t.ownRecordsOnly,
+    r.shared && t.sharedNames,
+    r.narrow && t.readsNoOtherNames,
+    r.replace_ptr && t.replacesPTR,
+    r.expires && t.ruleLease(r.expires),
+  ];
+  return namesAndTypes + options.map((text) => (text ? `, ${text}` : '')).join('');
+}
+
+/** The names that a rule covers. The parameters are the result of ruleOwner. @param {string} how @param {string} name */
+function describeOwner(how, name) {
+  if (how === 'any') return t.everyName;
+  if (how === 'subtree') return t.andBelow(name);
+  if (how === 'wildcard') return t.allBelow(name);
+  if (how === 'self') return t.ownName;
+  return name;
 }
 
 /** Whether a user signed in, not a token. */

@@ -56,8 +56,10 @@ function secondaryRow(s) {
 export function secondariesPage() {
   const { is, zone } = view;
   if (zone && !view.busy && Date.now() - view.read > reloadInterval) load(zone);
+
   const connect = () => openConnect({ client: 'bind', name: withoutDot(zone) });
   const add = isAdmin() && h('button.primary', { key: 'add', type: 'button', id: 'add', onclick: connect }, icon('add'), t.addSecondary);
+
   return h(
     'section.secondaries',
     { key: `secondaries ${zone}` },

@@ -76,96 +76,107 @@ const textForm = {
   controls: (draft) => [textControl(draft, 'value', t.settingValue)],
 };
 
+/** @type {SettingForm} */
+const guardForm = {
+  parse(text) {
+    const required = text
+      .split(',')
+      .map((word) => word.trim().split(/\s+/))
+      .filter((words) => words.length > 1);
+    return {
+      required: required.map(([name, types]) => ({ name, types: types.replaceAll('|', ' ') })),
+      removals: /removals<(\d+)%/.exec(text)?.[1] ?? '',
+    };
+  },
+
+  format: (draft) =>
+    [
+      ...draft.required.map(
+        (/** @type {{name: string, types: string}} */ one) =>
+          one.types.trim() && `${one.name.trim() || '@'} ${splitList(one.types.replaceAll('|', ' ')).join('|').toUpperCase()}`,
+      ),
+      draft.removals.trim() && `removals<${draft.removals.trim()}%`,
+    ]
+      .filter(Boolean)
+      .join(', '),
+
+  controls: (draft) => [
+    listControl(draft.required, t.requiredRecord, { name: '', types: '' }, (one) => [
+      textControl(one, 'name', t.colName, { placeholder: '@' }),
+      textControl(one, 'types', t.requiredTypes, { placeholder: 'A AAAA', required: true }),
+    ]),
+    textControl(draft, 'removals', t.removalLimit, { pattern: '\\d*', title: t.wholeNumber, placeholder: t.noLimit }),
+  ],
+};
+
+/** @type {SettingForm} */
+const journalForm = {
+  parse(text) {
+    const { count = '', age = '', bytes = '' } = Object.fromEntries(splitList(text).map((word) => word.split(':')));
+    return { count, age: parseDuration(age, 'd'), bytes: { n: bytes.replace(/[kM]$/, ''), unit: bytes ? bytes.replace(/^\d+/, '') : 'M' } };
+  },
+
+  format: (draft) =>
+    joinWords([prefixed('count:', draft.count), prefixed('age:', formatAmount(draft.age)), prefixed('bytes:', formatAmount(draft.bytes))]),
+
+  controls: (draft) => [
+    controlRow(
+      'limits',
+      numberControl(draft, 'count', t.journalCount),
+      amountControl(draft, 'age', t.journalAge, t.timeUnits),
+      amountControl(draft, 'bytes', t.journalSize, t.sizeUnits),
+    ),
+  ],
+};
+
+/** @type {SettingForm} */
+const notifyForm = {
+  parse: (text) => ({
+    mode: text === 'off' ? 'off' : text.startsWith('only:') ? 'only' : '',
+    servers: splitList(text.replace(/^(off$|only:)/, '')).map(parseServer),
+  }),
+  format: ({ mode, servers }) =>
+    mode === '' ? formatServers(servers) : (mode === 'only' && prefixed('only:', formatServers(servers))) || 'off',
+  controls: (draft, title) => [
+    selectControl(draft, 'mode', title, t.notifyOptions, true),
+    draft.mode !== 'off' && serverList(draft.servers, { key: true }),
+  ],
+};
+
+/** @type {SettingForm} */
+const parentForm = {
+  parse: (text) =>
+    text in t.parentOptions ? { mode: text, servers: [parseServer('')] } : { mode: 'servers', servers: splitList(text).map(parseServer) },
+  format: ({ mode, servers }) => (mode === 'servers' ? formatServers(servers) : mode),
+  controls: (draft, title) => [
+    selectControl(draft, 'mode', title, t.parentOptions, true),
+    draft.mode === 'servers' && serverList(draft.servers, {}),
+  ],
+};
+
+/** @type {SettingForm} */
+const memberForm = {
+  parse: (text) => ({ catalog: text.replace(/,.*/s, ''), group: text.replace(/^[^,]*,?/, '') }),
+  format: ({ catalog, group }) => catalog.trim() && joinWords([catalog.trim(), group.trim()]),
+  controls: (draft) => [
+    controlRow('member', textControl(draft, 'catalog', t.catalogZone, zoneField), textControl(draft, 'group', t.catalogGroup)),
+    zoneChoices(draft.catalog),
+  ],
+};
+
 /** In the order of the page. @type {Record<string, SettingForm>} */
 export const settingForms = {
   reverse: choiceForm(t.reverseOptions, 'off'),
-  guard: {
-    parse(text) {
-      const required = text
-        .split(',')
-        .map((word) => word.trim().split(/\s+/))
-        .filter((words) => words.length > 1);
-      return {
-        required: required.map(([name, types]) => ({ name, types: types.replaceAll('|', ' ') })),
-        removals: /removals<(\d+)%/.exec(text)?.[1] ?? '',
-      };
-    },
-    format: (draft) =>
-      [
-        ...draft.required.map(
-          (/** @type {{name: string, types: string}} */ one) =>
-            one.types.trim() && `${one.name.trim() || '@'} ${splitList(one.types.replaceAll('|', ' ')).join('|').toUpperCase()}`,
-        ),
-        draft.removals.trim() && `removals<${draft.removals.trim()}%`,
-      ]
-        .filter(Boolean)
-        .join(', '),
-    controls: (draft) => [
-      listControl(draft.required, t.requiredRecord, { name: '', types: '' }, (one) => [
-        textControl(one, 'name', t.colName, { placeholder: '@' }),
-        textControl(one, 'types', t.requiredTypes, { placeholder: 'A AAAA', required: true }),
-      ]),
-      textControl(draft, 'removals', t.removalLimit, { pattern: '\\d*', title: t.wholeNumber, placeholder: t.noLimit }),
-    ],
-  },
+  guard: guardForm,
   serial: choiceForm(t.serialOptions, 'increment'),
-  journal: {
-    parse(text) {
-      const { count = '', age = '', bytes = '' } = Object.fromEntries(splitList(text).map((word) => word.split(':')));
-      return {
-        count,
-        age: parseDuration(age, 'd'),
-        bytes: { n: bytes.replace(/[kM]$/, ''), unit: bytes ? bytes.replace(/^\d+/, '') : 'M' },
-      };
-    },
-    format: (draft) =>
-      joinWords([
-        prefixed('count:', draft.count),
-        prefixed('age:', formatAmount(draft.age)),
-        prefixed('bytes:', formatAmount(draft.bytes)),
-      ]),
-    controls: (draft) => [
-      controlRow(
-        'limits',
-        numberControl(draft, 'count', t.journalCount),
-        amountControl(draft, 'age', t.journalAge, t.timeUnits),
-        amountControl(draft, 'bytes', t.journalSize, t.sizeUnits),
-      ),
-    ],
-  },
-  notify: {
-    parse: (text) => ({
-      mode: text === 'off' ? 'off' : text.startsWith('only:') ? 'only' : '',
-      servers: splitList(text.replace(/^(off$|only:)/, '')).map(parseServer),
-    }),
-    format: ({ mode, servers }) =>
-      mode === '' ? formatServers(servers) : (mode === 'only' && prefixed('only:', formatServers(servers))) || 'off',
-    controls: (draft, title) => [
-      selectControl(draft, 'mode', title, t.notifyOptions, true),
-      draft.mode !== 'off' && serverList(draft.servers, { key: true }),
-    ],
-  },
+  journal: journalForm,
+  notify: notifyForm,
   primaries: primariesForm,
   'dnssec-validation': choiceForm(t.validationOptions, 'off'),
-  parent: {
-    parse: (text) =>
-      text in t.parentOptions ? { mode: text, servers: [parseServer('')] } : { mode: 'servers', servers: splitList(text).map(parseServer) },
-    format: ({ mode, servers }) => (mode === 'servers' ? formatServers(servers) : mode),
-    controls: (draft, title) => [
-      selectControl(draft, 'mode', title, t.parentOptions, true),
-      draft.mode === 'servers' && serverList(draft.servers, {}),
-    ],
-  },
+  parent: parentForm,
   zonemd: choiceForm(t.zonemdOptions, 'off'),
   catalog: choiceForm(t.catalogOptions),
-  member: {
-    parse: (text) => ({ catalog: text.replace(/,.*/s, ''), group: text.replace(/^[^,]*,?/, '') }),
-    format: ({ catalog, group }) => catalog.trim() && joinWords([catalog.trim(), group.trim()]),
-    controls: (draft) => [
-      controlRow('member', textControl(draft, 'catalog', t.catalogZone, zoneField), textControl(draft, 'group', t.catalogGroup)),
-      zoneChoices(draft.catalog),
-    ],
-  },
+  member: memberForm,
   feed: choiceForm(t.feedOptions),
   template: primariesForm,
   from: {

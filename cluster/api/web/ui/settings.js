@@ -80,9 +80,11 @@ async function save(event) {
   event.preventDefault();
   Object.assign(view, { busy: true, why: '' });
   redraw();
+
   const apex = view.zone;
   const settings = Object.fromEntries(edits());
   const seen = Object.fromEntries(view.fields.filter((f) => f.key in settings).map((f) => [f.key, storedText(f)]));
+
   try {
     await submitAction({
       title: t.settingsOf(displayName(apex)),
@@ -102,6 +104,7 @@ async function save(event) {
     if (isOutdated(e)) await load(view.zone);
     view.why = isOutdated(e) ? t.settingsOutdated : /** @type {Error} */ (e).message;
   }
+
   view.busy = false;
   redraw();
 }
@@ -159,6 +162,7 @@ function settingRow({ key, help, draft, set, value, isChangedByOther }) {
 /** The bar that saves the edits. It stays in the window once there are any. */
 function saveBar() {
   const changed = edits();
+
   return h(
     'div.save-bar',
     { key: 'save', class: changed.length || view.isSaved ? 'pending' : '' },
@@ -169,23 +173,16 @@ function saveBar() {
         'div.acts',
         null,
         h('button.primary', { disabled: view.busy || !changed.length || !canCommit() }, t.save),
-        changed.length > 0 &&
-          h(
-            'button',
-            {
-              key: 'reset',
-              type: 'button',
-              onclick: () => {
-                Object.assign(view, { fields: view.fields.map(newField), why: '' });
-                redraw();
-              },
-            },
-            t.cancel,
-          ),
+        changed.length > 0 && h('button', { key: 'reset', type: 'button', onclick: discardEdits }, t.cancel),
         h('span.muted', { role: 'status' }, changed.length ? t.unsavedSettings(changed.length) : view.isSaved && t.saved),
       ),
     changed.length > 0 && equivalentCommand(['zone', 'set', withoutDot(view.zone), ...changed.map((pair) => pair.join('='))]),
   );
+}
+
+function discardEdits() {
+  Object.assign(view, { fields: view.fields.map(newField), why: '' });
+  redraw();
 }
 
 export const settingsPage = () =>

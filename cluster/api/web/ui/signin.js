@@ -66,12 +66,15 @@ export async function loadSession() {
   const link = takeFromURL('link');
   const brought = takeFromURL('staged');
   const refused = takeFromURL('refused');
+
   if (refused) {
     localStorage.removeItem(signedInKey);
     form.why = t.openIDErrors[refused] ?? t.openIDErrors.wrong;
   }
+
   if (brought) arrive(brought);
   form.invite ||= takeFromURL('invite');
+
   if (form.invite) state.session = null;
   else if (link) await signIn({ link });
   else if (!brought && !localStorage.getItem(signedInKey)) state.session = null;
@@ -238,6 +241,7 @@ const signInReason = () =>
 export function signInPage() {
   const { invite } = form;
   loadProvider();
+
   return h(
     'main.signin',
     { key: 'signin', id: 'page' },
@@ -249,35 +253,33 @@ export function signInPage() {
       h('p.muted', null, t.signInTo(location.host)),
       !invite && signInReason(),
       !invite && !form.second && providerButton(),
-      form.second
-        ? codeStep()
-        : invite
-          ? [
-              signInField('password', t.newPassword, { autocomplete: 'new-password', required: true, minlength: 12, ...focus }),
-              signInField('again', t.passwordAgain, { autocomplete: 'new-password', required: true }),
-            ]
-          : [
-              signInField('name', t.colName, { type: 'text', autocomplete: 'username', autocapitalize: 'off', ...focus }),
-              signInField('password', t.password, { autocomplete: 'current-password' }),
-              signInField('token', t.orToken, { autocomplete: 'off', class: 'mono' }),
-            ],
+      form.second ? codeStep() : credentialFields(invite),
       h('p.bad', { key: 'why', id: 'signin-why', role: 'alert' }, form.why),
       h('button.primary', { disabled: form.busy }, invite ? t.setPassword : t.signIn),
-      form.second &&
-        h(
-          'button.quiet',
-          {
-            key: 'back',
-            type: 'button',
-            onclick: () => {
-              Object.assign(form, { second: false, code: '', why: '' });
-              redraw();
-            },
-          },
-          t.backToPassword,
-        ),
+      form.second && h('button.quiet', { key: 'back', type: 'button', onclick: leaveCodeStep }, t.backToPassword),
       !invite && !form.second && h('p.muted', { key: 'how' }, t.noAccount),
       !invite && !form.second && h('code', null, t.linkCommand),
     ),
   );
+}
+
+/** The fields to sign in, or with an invitation to set a password. @param {string} invite */
+function credentialFields(invite) {
+  if (invite) {
+    return [
+      signInField('password', t.newPassword, { autocomplete: 'new-password', required: true, minlength: 12, ...focus }),
+      signInField('again', t.passwordAgain, { autocomplete: 'new-password', required: true }),
+    ];
+  }
+
+  return [
+    signInField('name', t.colName, { type: 'text', autocomplete: 'username', autocapitalize: 'off', ...focus }),
+    signInField('password', t.password, { autocomplete: 'current-password' }),
+    signInField('token', t.orToken, { autocomplete: 'off', class: 'mono' }),
+  ];
+}
+
+function leaveCodeStep() {
+  Object.assign(form, { second: false, code: '', why: '' });
+  redraw();
 }

@@ -469,6 +469,7 @@ const signingActions = (z) =>
 export function signingPage() {
   const z = view.is;
   if (z && Date.now() - view.read > every) load(view.zone);
+
   const why = loadError(view.why);
   if (!z || z.state === 'unsigned') {
     return h(
@@ -486,6 +487,7 @@ export function signingPage() {
         ),
     );
   }
+
   const [kindOf, title, more] = signingSummary(z);
   return h(
     'div.signing',

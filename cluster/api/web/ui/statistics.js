@@ -70,6 +70,7 @@ const sorted = (counts) => Object.entries(counts ?? {}).sort((a, b) => b[1] - a[
 function charts(all) {
   const start = Date.parse(all.start);
   const step = all.step_seconds * 1000;
+
   /** The sum over nodes for each interval. @param {NodeStatistics[]} nodes @param {(i: Interval) => number | undefined} of */
   const values = (nodes, of) => {
     const sums = /** @type {(number | null)[]} */ (Array(all.steps).fill(null));
@@ -79,11 +80,13 @@ function charts(all) {
     }
     return sums;
   };
+
   const nodes = all.nodes.filter((n) => !n.error);
   const perNode = (/** @type {(i: Interval) => number | undefined} */ of) =>
     nodes.map((n) => ({ name: nodeName(n.node), values: values([n], of) }));
   const rate = (/** @type {Interval} */ i) => i.queries / i.seconds;
   const scale = { every: all.step_seconds, start, least: 0.01 };
+
   return h(
     'div.charts.wide',
     null,
@@ -121,6 +124,7 @@ const shareTable = (title, entries, total) =>
 /** @param {Top} top */
 function topSection(top) {
   const disabled = top.nodes.filter((n) => !n.enabled && !n.error).map((n) => n.node);
+
   /** @param {string} title @param {TopEntry[]} list @param {(of: string) => import('./dom.js').Kid} format */
   const topTable = (title, list, format) =>
     shareTable(
@@ -128,6 +132,7 @@ function topSection(top) {
       list.map((e) => [format(e.of), e.queries]),
       top.queries,
     );
+
   return h(
     'section.most',
     null,
@@ -161,6 +166,7 @@ function content(all) {
         .map(([name, n]) => [name === 'other' ? name : name.toUpperCase(), n]),
       all.queries,
     );
+
   return [
     ...all.nodes
       .filter((n) => n.error)

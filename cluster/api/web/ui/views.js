@@ -70,12 +70,16 @@ function showError(at, why) {
 async function save(event) {
   event.preventDefault();
   const name = form.name.trim();
+
   if (!/^[a-z0-9](?:[a-z0-9_-]{0,30}[a-z0-9])?$/.test(name)) return showError('name', t.viewNameWrong);
   if (!form.was && list.views.some((v) => v.name === name)) return showError('name', t.viewExists);
+
   const none = parsePrefixes(form.prefixes).find(isInvalidPrefix);
   if (none) return showError('prefixes', t.noPrefix(none));
+
   const countries = places.parseCountries(form.countries, form.was?.countries);
   if (countries.none) return showError('countries', t.noCountry(countries.none));
+
   Object.assign(form, { busy: true, at: '', why: '' });
   redraw();
   try {
@@ -93,6 +97,7 @@ async function save(event) {
     const { field, message } = /** @type {import('./api.js').Failure} */ (e);
     return showError(field, places.withPlaceNames(message));
   }
+
   form.busy = false;
   redraw();
 }
@@ -109,30 +114,35 @@ const placeFields = () => [
     'fieldset.continents',
     { key: 'continents' },
     h('legend', null, h('b', null, t.continents), h('small', null, t.continentsHow)),
-    Object.keys(t.continentNames).map((code) =>
-      h(
-        'label.check',
-        { key: code },
-        h('input', {
-          type: 'checkbox',
-          name: 'continents',
-          checked: form.continents.includes(code),
-          'aria-invalid': form.at === 'continents' ? 'true' : null,
-          onchange: (/** @type {any} */ e) => {
-            form.continents = e.target.checked ? [...form.continents, code] : form.continents.filter((one) => one !== code);
-            if (form.at === 'continents') Object.assign(form, { at: '', why: '' });
-            redraw();
-          },
-        }),
-        places.continentName(code),
-      ),
-    ),
+    Object.keys(t.continentNames).map(continentCheckbox),
     form.at === 'continents' && h('small.bad', { key: 'bad', role: 'alert' }, form.why),
   ),
   countrymap.geoip.now === null &&
     (form.countries.trim() || form.continents.length > 0) &&
     h('p.checked', { key: 'nomap', role: 'status' }, t.noGeoIPHelp),
 ];
+
+/** @param {string} code */
+function continentCheckbox(code) {
+  const onchange = (/** @type {any} */ e) => {
+    form.continents = e.target.checked ? [...form.continents, code] : form.continents.filter((one) => one !== code);
+    if (form.at === 'continents') Object.assign(form, { at: '', why: '' });
+    redraw();
+  };
+
+  return h(
+    'label.check',
+    { key: code },
+    h('input', {
+      type: 'checkbox',
+      name: 'continents',
+      checked: form.continents.includes(code),
+      'aria-invalid': form.at === 'continents' ? 'true' : null,
+      onchange,
+    }),
+    places.continentName(code),
+  );
+}
 
 const viewDialog = () =>
   dialog(

@@ -34,13 +34,12 @@ let loading = Promise.resolve();
 
 /** @param {string} apex */
 async function loadPages(apex) {
-  if (zone.apex !== apex)
+  if (zone.apex !== apex) {
     Object.assign(zone, { apex, serial: 0, index: 0, sets: [], missing: false, secondary: false, version: zone.version + 1 });
+  }
   Object.assign(zone, { done: false, why: '' });
   const mine = ++reading;
-  /** @type {RRset[]} */
-  let sets = [];
-  const whole = zone.sets.length > firstPage; // avoids a short flash of a shorter list
+
   get(zonePath(apex)).then(
     (line) => {
       if (mine === reading) zone.secondary = Boolean(line.secondary);
@@ -48,10 +47,16 @@ async function loadPages(apex) {
     },
     () => undefined,
   ); // the request for the records reports the error
+
+  /** @type {RRset[]} */
+  let sets = [];
+  const whole = zone.sets.length > firstPage; // avoids a short flash of a shorter list
+
   try {
     for (let after = '', limit = firstPage; ; limit = pageSize) {
       const got = await get(`${zonePath(apex)}/rrsets?details=1&limit=${limit}&after=${encodeURIComponent(after)}`);
       if (mine !== reading) return;
+
       if (!after) firstPageIndex = got.index ?? 0;
       if (got.serial || !got.rrsets.every(isPlaceholder)) sets = sets.concat(got.rrsets);
       after = got.next ?? '';
