@@ -147,13 +147,16 @@ func (s *zoneOps) getRecords(r *request, view operator.Reader) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	zones, err := matchingRRsets(view, f)
 	if err != nil {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
+
 	if f.OwnerID, err = r.caller().ResolveOwner(f.OwnerID); err != nil {
 		return nil, err
 	}
+
 	matchesType := func(t record.Type) bool { return f.Type == 0 || f.Type == t }
 	return writeItems(r, view, func(yield func(history.Record) bool) {
 		for apex, sets := range zones {
@@ -161,23 +164,29 @@ func (s *zoneOps) getRecords(r *request, view operator.Reader) (any, error) {
 			if !hasOwnership && f.OwnerID != "" {
 				continue
 			}
+
 			classes := draft.ClassesIn(view, apex)
 			for set := range sets {
 				var ownerships record.Claims
 				if hasOwnership && matchesType(set.Type) {
 					ownerships = operator.ClaimsOf(view, apex, set.Owner, set.Type)
 				}
+
 				i := 0 // signatures follow the records
 				for rec := range history.RecordsOf(set, matchesType) {
 					if matchesType(set.Type) && i < len(set.Data) {
 						ownership := ownerships.Of(set.Type, set.Data[i])
-						rec.OwnerID, rec.Expires, rec.Shared = ownership.Owner, operator.LeaseEnd(ownership), ownership.Shared
+						rec.OwnerID = ownership.Owner
+						rec.Expires = operator.LeaseEnd(ownership)
+						rec.Shared = ownership.Shared
 						rec.Generated = classes.ClassOf(set.Owner, set.Type, ownership) == record.ClassGenerated
 					} else {
 						rec.Generated = classes.GeneratesRRset(set.Owner, record.TypeRRSIG)
 					}
 					i++
-					if (f.OwnerID == "" || rec.OwnerID == f.OwnerID) && !yield(rec) {
+
+					matchesOwner := f.OwnerID == "" || rec.OwnerID == f.OwnerID
+					if matchesOwner && !yield(rec) {
 						return
 					}
 				}
@@ -198,32 +207,49 @@ func matchingRRsets(view operator.Reader, f client.Filter) (iter.Seq2[record.Nam
 			}
 		}, nil
 	}
-	var zone record.Zone
-	var ok bool
-	if f.Zone == "" {
-		if zone, ok = record.ZoneFor(view, f.Owner, f.Type); !ok {
-			if version, deleted := history.DeletedAncestor(view, f.Owner); deleted {
-				return nil, history.ZoneDeletedError(&version)
-			}
-			return nil, fmt.Errorf("no zone contains %s; `eider zone list` shows the zones", f.Owner)
-		}
-	} else {
-		if zone, ok = record.ZoneAt(view, f.Zone); !ok {
-			return nil, history.ZoneNotFoundError(view, f.Zone)
-		}
-		if f.Owner != "" && !f.Owner.In(zone.Apex) {
-			return nil, fmt.Errorf("%s is not in the zone %s", f.Owner, zone.Apex)
-		}
+
+	zone, err := zoneOfFilter(view, f)
+	if err != nil {
+		return nil, err
 	}
+
+	matchesName := func(name record.Name) bool {
+		if f.Owner == "" || name.Equal(f.Owner) {
+			return true
+		}
+		return f.Below && name.In(f.Owner)
+	}
+
+	// In canonical order, the names below f.Owner follow it directly, so the first other name is the end.
 	sets := func(yield func(record.RRset) bool) {
 		for set := range view.RRsets(zone.ID, f.Owner) {
-			if f.Owner != "" && !set.Owner.Equal(f.Owner) && (!f.Below || !set.Owner.In(f.Owner)) {
-				return
-			}
-			if !yield(set) {
+			if !matchesName(set.Owner) || !yield(set) {
 				return
 			}
 		}
 	}
 	return func(yield func(record.Name, iter.Seq[record.RRset]) bool) { yield(zone.Apex, sets) }, nil
+}
+
+// zoneOfFilter returns the zone that a filter names, or else the one that contains its name.
+func zoneOfFilter(view operator.Reader, f client.Filter) (record.Zone, error) {
+	if f.Zone != "" {
+		zone, ok := record.ZoneAt(view, f.Zone)
+		if !ok {
+			return zone, history.ZoneNotFoundError(view, f.Zone)
+		}
+		if f.Owner != "" && !f.Owner.In(zone.Apex) {
+			return zone, fmt.Errorf("%s is not in the zone %s", f.Owner, zone.Apex)
+		}
+		return zone, nil
+	}
+
+	zone, ok := record.ZoneFor(view, f.Owner, f.Type)
+	if ok {
+		return zone, nil
+	}
+	if version, deleted := history.DeletedAncestor(view, f.Owner); deleted {
+		return zone, history.ZoneDeletedError(&version)
+	}
+	return zone, fmt.Errorf("no zone contains %s; `eider zone list` shows the zones", f.Owner)
 }
