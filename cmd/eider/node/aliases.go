@@ -45,36 +45,56 @@ var _ alias.Audiences = aliasView{}
 func (v aliasView) refreshTargets() *targets {
 	before := v.known.view
 	v.known.view = v.View // even if nothing has changed: it releases the memory of the previous view
-	if before == v.View || (before != nil && before.Level() == v.Level() && v.SameAddressSources(before)) {
+	if v.hasSameAliases(before) {
 		return v.known
 	}
-	type use struct {
-		target record.Name
-		view   string
-	}
-	uses := map[use][]record.Name{}
-	for m := range v.AddressSources() {
-		if m.Type == record.TypeAlias {
-			u := use{record.Name(m.RData).Lower(), m.View}
-			if zones := uses[u]; len(zones) == 0 || zones[len(zones)-1] != m.Zone.Apex {
-				uses[u] = append(zones, m.Zone.Apex)
-			}
-		}
-	}
+
+	zonesByUse := v.zonesByAliasUse()
 	v.known.names = nil
-	v.known.aliases = nil
-	for u := range uses {
-		v.known.names = append(v.known.names, u.target)
+	for use := range zonesByUse {
+		v.known.names = append(v.known.names, use.target)
 	}
 	slices.Sort(v.known.names)
 	v.known.names = slices.Compact(v.known.names)
+
+	v.known.aliases = nil
 	if v.Level() >= record.AliasAudiencesLevel {
 		v.known.aliases = []alias.Alias{}
-		for u, zones := range uses {
-			v.known.aliases = append(v.known.aliases, alias.Alias{Target: u.target, View: u.view, Zones: zones})
+		for use, zones := range zonesByUse {
+			v.known.aliases = append(v.known.aliases, alias.Alias{Target: use.target, View: use.clientView, Zones: zones})
 		}
 	}
 	return v.known
+}
+
+// hasSameAliases reports whether the targets of an earlier view are still valid. before may be nil.
+func (v aliasView) hasSameAliases(before *store.View) bool {
+	if before == v.View {
+		return true
+	}
+	return before != nil && before.Level() == v.Level() && v.SameAddressSources(before)
+}
+
+// aliasUse is a target of ALIAS records in one client view.
+type aliasUse struct {
+	target     record.Name
+	clientView string
+}
+
+// zonesByAliasUse returns the zones that have ALIAS records, by the use of these records.
+func (v aliasView) zonesByAliasUse() map[aliasUse][]record.Name {
+	zonesByUse := map[aliasUse][]record.Name{}
+	for source := range v.AddressSources() {
+		if source.Type != record.TypeAlias {
+			continue
+		}
+
+		use := aliasUse{record.Name(source.RData).Lower(), source.View}
+		if zones := zonesByUse[use]; len(zones) == 0 || zones[len(zones)-1] != source.Zone.Apex {
+			zonesByUse[use] = append(zones, source.Zone.Apex)
+		}
+	}
+	return zonesByUse
 }
 
 // StateVersion saves package alias from resolving the targets in an unchanged state.

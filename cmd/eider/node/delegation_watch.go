@@ -33,8 +33,8 @@ const (
 )
 
 // delegationWatch stores the results of verifying delegations. On the leader, it repeats those that
-// have found a wrong DS record (run) or were once right (repeatDaily), and verifies confirmed DS records
-// (verifyConfirmed).
+// have found a wrong DS record (recheckWrongDS) or were once right (repeatDaily), and verifies
+// confirmed DS records (verifyConfirmed).
 type delegationWatch struct {
 	view         func() *store.View
 	propose      func(context.Context, []record.Change) ([]record.Result, error)
@@ -42,7 +42,7 @@ type delegationWatch struct {
 	sendToLeader func(context.Context, []byte) error
 	now          func() time.Time
 	log          *slog.Logger
-	wakeups      chan struct{} // for run; with a buffer of one
+	wakeups      chan struct{} // for recheckWrongDS; with a buffer of one
 	replans      chan struct{} // the same for repeatDaily
 	confirmed    *zoneQueue
 
@@ -53,9 +53,9 @@ type delegationWatch struct {
 type storing int
 
 const (
-	storeIfOld storing = iota // for verifications of users, and those of a wrong DS record
-	storeChanged
-	storeAlways
+	storeIfOld   storing = iota // for verifications of users, and those of a wrong DS record
+	storeChanged                // never stores an equal result; for the daily rounds
+	storeAlways                 // for the verification of a confirmed DS record
 )
 
 type storingKey struct{}
@@ -80,7 +80,7 @@ func (w *delegationWatch) lead(term context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { w.repeatDaily(term) })
 	running.Go(func() { w.verifyConfirmed(term) })
-	w.run(term)
+	w.recheckWrongDS(term)
 	running.Wait()
 }
 
@@ -110,7 +110,8 @@ func (w *delegationWatch) save(request context.Context, apex record.Name, seen p
 
 func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen parent.Observation, mode storing) error {
 	view := w.view()
-	previous, level := bytes.Clone(view.ZoneSetting(apex, record.ZoneDelegation)), view.Level()
+	previous := bytes.Clone(view.ZoneSetting(apex, record.ZoneDelegation))
+	level := view.Level()
 	view.Close()
 	if level < record.Level9 {
 		return nil
@@ -166,7 +167,7 @@ func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, p
 	if previous != nil {
 		unchanged.Data = [][]byte{previous}
 	}
-	op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDelegation, Data: [][]byte{value}}
+	op := record.SetZoneSettingOp(apex, record.ZoneDelegation, value)
 	change := record.Change{Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}, Level: record.Level9}
 	if seen.WasRight || seen.IsWrong {
 		change.Level = record.DelegationWatchLevel
@@ -182,7 +183,7 @@ func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, p
 	return nil
 }
 
-// wake makes run look for zones with a wrong DS record. It does not block.
+// wake makes recheckWrongDS look for zones with a wrong DS record. It does not block.
 func (w *delegationWatch) wake() { signalOnce(w.wakeups) }
 
 // signalOnce sends to a channel with a buffer of one, unless a signal is already waiting.
@@ -193,8 +194,8 @@ func signalOnce(signals chan<- struct{}) {
 	}
 }
 
-// run verifies the zones with a wrong DS record for one term. Without such zones, it has no timer.
-func (w *delegationWatch) run(term context.Context) {
+// recheckWrongDS verifies the zones with a wrong DS record for one term. Without such zones, it has no timer.
+func (w *delegationWatch) recheckWrongDS(term context.Context) {
 	for pause := minRecheckPause; ; {
 		if !sleep.For(term, pause) {
 			return

@@ -40,7 +40,7 @@ func TestWrongDSIsVerifiedUntilItEnds(t *testing.T) {
 			w.verify(t.Context(), nil)
 			if round == 1 {
 				<-w.wakeups // it went to the previous leader
-				go w.run(t.Context())
+				go w.recheckWrongDS(t.Context())
 			}
 			time.Sleep(24 * time.Hour)
 			synctest.Wait()

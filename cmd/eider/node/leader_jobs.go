@@ -2,12 +2,12 @@ package node
 
 import (
 	"context"
-	"encoding/binary"
 	"log/slog"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
@@ -23,7 +23,8 @@ func (res *resources) isLeader() bool {
 // leadsOnline is isLeader for the components that contact other servers.
 func (res *resources) leadsOnline() bool { return !res.settings.offline && res.isLeader() }
 
-// leaderJobs runs the jobs that belong to no component. They must be stopped before Raft and the store.
+// leaderJobs runs the jobs that belong to no component. Despite its name, some run on every node.
+// They must be stopped before Raft and the store.
 type leaderJobs struct {
 	*resources
 	servers    *servers
@@ -34,11 +35,12 @@ type leaderJobs struct {
 	stop func()
 }
 
-// start starts the jobs of the leader that belong to no component, the clock that they
-// depend on, the sampling of conditions, and tendRuntime. stop cancels their proposals and waits for them.
+// start starts all jobs. stop cancels their proposals and waits for them.
 func (j *leaderJobs) start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
+
+	// These run on every node.
 	if !j.settings.offline {
 		running.Go(j.directory.Start(ctx))
 		running.Go(func() { j.workers.alerts.Run(ctx) })
@@ -49,6 +51,8 @@ func (j *leaderJobs) start() (stop func()) {
 	running.Go(func() { tendRuntime(ctx, j.store.ReleaseMemory) })
 	running.Go(func() { j.followClockSteps(ctx) })
 	running.Go(func() { j.workers.appliedSurvey.run(ctx) })
+
+	// These run during each term in which this node is the leader.
 	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.nameKeeper.Lead) })
 	running.Go(func() {
 		scheduling.Lead(ctx, j.leadsOnline, func(term context.Context) { j.workers.handOver.Lead(ctx, term) })
@@ -61,6 +65,7 @@ func (j *leaderJobs) start() (stop func()) {
 	})
 	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.delegations.lead) })
 	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.copies.Run) })
+
 	return func() {
 		cancel()
 		running.Wait()
@@ -116,15 +121,17 @@ func (j *leaderJobs) keepDeletedZones(term context.Context) {
 func (j *leaderJobs) deletedZonesOp(now time.Time) (op record.Op, due bool) {
 	view := j.store.View()
 	defer view.Close()
-	if level := view.Setting(record.SettingLevel); len(level) != 2 || binary.BigEndian.Uint16(level) < record.UndeleteLevel {
+	if operator.FeatureLevel(view) < record.UndeleteLevel {
 		return op, false
 	}
+
 	limits := j.settings.Config.Limits
-	want := record.KeptBounds{Age: uint32(limits.DeletedFor / time.Second), Octets: uint64(limits.DeletedMemory)}
-	have, _ := record.DecodeKeptBounds(view.Setting(record.SettingKept))
-	op = record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{want.Append(nil)}}
-	at, kept := view.KeptDue()
-	return op, have != want || (kept && !now.Before(at))
+	configured := record.KeptBounds{Age: uint32(limits.DeletedFor / time.Second), Octets: uint64(limits.DeletedMemory)}
+	stored, _ := record.DecodeKeptBounds(view.Setting(record.SettingKept))
+
+	nextExpiry, hasRetainedVersions := view.KeptDue()
+	hasExpiredVersion := hasRetainedVersions && !now.Before(nextExpiry)
+	return record.SetSettingOp(record.SettingKept, configured.Append(nil)), stored != configured || hasExpiredVersion
 }
 
 // undoCheckInterval is the interval at which the leader checks for expired unconfirmed changes.
@@ -135,30 +142,33 @@ const undoRetryDelay = 5 * time.Second
 
 // undoUnconfirmedChanges undoes unconfirmed changes after their time has expired, for one term.
 func (j *leaderJobs) undoUnconfirmedChanges(term context.Context) {
-	var rest time.Time
-	said := ""
 	job := j.settings.Jobs.Add("undoing unconfirmed changes")
 	defer job.End()
+
+	var pausedUntil time.Time
+	loggedError := "" // a repeated error is logged only once
 	for now := range scheduling.Ticks(term, undoCheckInterval) {
 		job.Step()
-		if now.Before(rest) {
+		if now.Before(pausedUntil) {
 			continue
 		}
 		agreed, ok := j.clock.Agreed(term)
 		if !ok {
 			continue
 		}
+
 		undone, err := j.servers.admin.RevertExpiredTrials(term, agreed)
 		if len(undone) > 0 {
 			j.log.Info("undid unconfirmed changes", slog.String("ids", strings.Join(undone, " ")))
 		}
-		if err == nil || term.Err() != nil { // the next leader continues
-			said = ""
+		if err == nil || term.Err() != nil { // after the end of the term, the next leader continues
+			loggedError = ""
 			continue
 		}
-		rest = time.Now().Add(undoRetryDelay)
-		if text := err.Error(); text != said {
-			said = text
+
+		pausedUntil = time.Now().Add(undoRetryDelay)
+		if text := err.Error(); text != loggedError {
+			loggedError = text
 			j.log.Warn("failed to undo an unconfirmed change", slog.Any("err", err))
 		}
 	}

@@ -28,11 +28,70 @@ const storeFile = datadir.StoreFile
 
 // listen creates all components and opens all sockets, so that a port in use stops the start before
 // anything changes. Until serve is called, only the admin socket responds.
+//
+// The order matters: a method value such as n.transfers.Handle binds its component at once, which must
+// therefore exist. A component that is created later is reached through a function that reads its
+// field at the time of the call, as n.transfersIn is in newQueryServer.
 func (n *Node) listen(ctx context.Context) (err error) {
-	s := n.settings
-	n.kerberos, n.https = n.newKerberos(), n.newHTTPS()
-	n.transfers, n.notifies = n.newTransfers(), n.newNotifies()
-	n.updates = update.New(update.Options{
+	n.kerberos = n.newKerberos()
+	n.https = n.newHTTPS()
+	n.transfers = n.newTransfers()
+	n.notifies = n.newNotifies()
+	n.updates = n.newUpdateServer()
+	if n.dns, err = n.newQueryServer(); err != nil {
+		return err
+	}
+
+	n.stale = n.monitorStaleness()
+	n.reloader.configWatch = n.reloader.watchConfig()
+	if err := n.dns.Listen(ctx); err != nil {
+		return err
+	}
+	n.taps.configure(n.settings.Node.Dnstap)
+
+	n.inspector = n.newInspector()
+	n.createWorkers()
+
+	if n.admin, err = n.newAdminServer(); err != nil {
+		return err
+	}
+	n.openID.Store(newOpenIDClient(&n.settings.Config.OpenID))
+	apiServer := n.newAPI()
+	n.admin.Mount(api.EiderPrefix, apiServer)
+
+	n.backups.scheduleBackups(n.activeConfig().config.Backup)
+	n.jobs.stop = n.jobs.start()
+	return n.listenInterfaces(apiServer)
+}
+
+// listenInterfaces opens the sockets for operators, the HTTP API and the metrics.
+func (n *Node) listenInterfaces(apiServer *api.Server) error {
+	own := &n.settings.Node
+	if own.OperatorLoc != "" {
+		if err := n.listenOperators(); err != nil {
+			return err
+		}
+	}
+	if err := n.listenDynDNS(apiServer); err != nil {
+		return err
+	}
+	if err := n.listenAdmin(); err != nil {
+		return err
+	}
+
+	sources := n.metricsSources()
+	n.setHTTPSHandlers(apiServer, sources)
+	if own.HTTPLoc == "" {
+		return nil
+	}
+	return n.http.bind(n.names, "http_loc", own.HTTPLoc, func(address string) (*metrics.Listener, error) {
+		return metrics.ListenBeside(address, sources, n.reporter.readiness, n.metricsGuard(), n.httpHandlers(apiServer, sources))
+	})
+}
+
+// newUpdateServer returns the server for DNS UPDATE.
+func (n *Node) newUpdateServer() *update.Server {
+	return update.New(update.Options{
 		View: func() update.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose, Log: n.log,
 		CatchUp:    func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
 		WithClient: withClientAddress,
@@ -44,8 +103,13 @@ func (n *Node) listen(ctx context.Context) (err error) {
 			return update.LeaseLimits{Min: l.UpdateLeaseMin, Max: l.UpdateLeaseMax, MaxKey: l.UpdateKeyLeaseMax}
 		},
 	})
-	change := nameserverOptions(n.activeConfig())
-	if n.dns, err = nameserver.New(nameserver.Options{
+}
+
+// newQueryServer returns the server that receives all DNS messages. Its sockets are not open yet.
+func (n *Node) newQueryServer() (*nameserver.Server, error) {
+	s := n.settings
+	reloadable := nameserverOptions(n.activeConfig())
+	return nameserver.New(nameserver.Options{
 		Addrs:           s.Node.QueryLoc,
 		TLSAddrs:        s.Node.QueryTLSLoc,
 		QUICAddrs:       s.Node.QueryQUICLoc,
@@ -62,13 +126,13 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		WorkerNice:      s.Config.Limits.WorkerNice,
 		PlainThreads:    !s.Config.Limits.TuneThreads,
 		XDP:             s.Node.QueryXDP,
-		MaxTCP:          change.MaxTCP,
-		MaxTCPPerPrefix: change.MaxTCPPerPrefix,
-		RateLimit:       change.RateLimit,
-		Allow:           change.Allow,
-		Deny:            change.Deny,
-		ProxyFrom:       change.ProxyFrom,
-		Stale:           change.Stale,
+		MaxTCP:          reloadable.MaxTCP,
+		MaxTCPPerPrefix: reloadable.MaxTCPPerPrefix,
+		RateLimit:       reloadable.RateLimit,
+		Allow:           reloadable.Allow,
+		Deny:            reloadable.Deny,
+		ProxyFrom:       reloadable.ProxyFrom,
+		Stale:           reloadable.Stale,
 		Guards:          accessGuards,
 		Views:           clientViews,
 		Access:          n.currentAccess,
@@ -83,17 +147,14 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Left: n.remainingValidity,
 		Now:  n.clock.Time,
 		Log:  n.log,
-	}); err != nil {
-		return err
-	}
-	n.stale, n.reloader.configWatch = n.monitorStaleness(), n.reloader.watchConfig()
-	if err = n.dns.Listen(ctx); err != nil {
-		return err
-	}
-	n.taps.configure(s.Node.Dnstap)
-	n.inspector = n.newInspector()
+	})
+}
+
+// createWorkers creates the components that work in the background, except for n.notifies.
+func (n *Node) createWorkers() {
 	n.watchDelegations()
 	n.secrets = n.newCookieKeeper()
+
 	n.transfersIn = n.newTransfersIn()
 	n.copies = n.newCatalogCopies()
 	n.catalogs = catalog.Open(catalog.Options{
@@ -104,15 +165,23 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Log:         n.log,
 		Jobs:        n.settings.Jobs,
 	})
+
 	n.appliedSurvey = newAppliedSurvey(n.reporter.members)
 	n.signer = n.newSigner()
+
 	n.expirer = n.newExpirer()
 	n.checks = n.newChecker()
 	n.aliases = n.newAliasFollower()
-	n.nameKeeper, n.handOver = n.newNameKeeper(), n.newHandOver()
+	n.nameKeeper = n.newNameKeeper()
+	n.handOver = n.newHandOver()
 	n.alerts = n.newAlerts()
 	n.reverse = n.newReverseMaintainer()
-	if n.admin, err = admin.New(admin.Options{
+}
+
+// newAdminServer returns the server behind the admin socket, operator_loc and standard input.
+func (n *Node) newAdminServer() (*admin.Server, error) {
+	s := n.settings
+	return admin.New(admin.Options{
 		Proposer:  n.proposer,
 		Reader:    n.adminView,
 		Wait:      n.proposer.WaitApplied,
@@ -164,27 +233,13 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Timeout:       s.Config.Timeouts.Propose,
 		Patience:      n.proposer.Patience,
 		Log:           n.log,
-	}); err != nil {
-		return err
-	}
-	n.openID.Store(newOpenIDClient(&s.Config.OpenID))
-	more := n.newAPI()
-	n.admin.Mount(api.EiderPrefix, more)
-	n.backups.scheduleBackups(n.activeConfig().config.Backup)
-	n.jobs.stop = n.jobs.start()
-	if s.Node.OperatorLoc != "" {
-		if err = n.listenOperators(); err != nil {
-			return err
-		}
-	}
-	if err = n.listenDynDNS(more); err != nil {
-		return err
-	}
-	if err = n.listenAdmin(); err != nil {
-		return err
-	}
+	})
+}
+
+// metricsSources returns the functions that a scrape of the metrics calls.
+func (n *Node) metricsSources() metrics.Sources {
 	problems := &monitor.Sampler[[]monitor.Problem]{Compute: n.reporter.problems, MaxAge: problemsMaxAge, MaxWait: problemsMaxWait}
-	sources := metrics.Sources{
+	return metrics.Sources{
 		Queries:    n.dns.Stats,
 		Transfers:  n.transfers.Stats,
 		Updates:    n.updates.Stats,
@@ -206,19 +261,12 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Writes:     n.reporter.writeLatencies,
 		Backups:    n.backups.stats,
 		Taps:       n.taps.stats,
-		LogDropped: s.DroppedLogLines,
+		LogDropped: n.settings.DroppedLogLines,
 		Version:    n.settings.Version,
 		Commit:     n.settings.Commit,
 		Go:         runtime.Version(),
 		Log:        n.log,
 	}
-	n.setHTTPSHandlers(more, sources)
-	if s.Node.HTTPLoc == "" {
-		return nil
-	}
-	return n.http.bind(n.names, "http_loc", s.Node.HTTPLoc, func(address string) (*metrics.Listener, error) {
-		return metrics.ListenBeside(address, sources, n.reporter.readiness, n.metricsGuard(), n.httpHandlers(more, sources))
-	})
 }
 
 // newTransfersIn returns the component that transfers secondary zones while this node is the leader.

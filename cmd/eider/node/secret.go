@@ -73,8 +73,13 @@ func (p *secretSetup) unsettledValues(basis string, isSettled func(slots.Sealed)
 
 // eachSealed passes the encrypted values to yield, and leaves the keys of zones to eachSigningKey.
 func eachSealed(view *store.View, eachSigningKey func() bool, yield func(slots.Sealed) bool) {
-	_ = gss.EachSealed(view, yield) && eachSigningKey() && tokens.EachSealed(view, yield) &&
-		https.EachSealed(view, yield) && alerts.EachSealed(view, yield) && gss.EachSealedContext(view.SecurityContexts(), yield)
+	if !gss.EachSealed(view, yield) || !eachSigningKey() {
+		return
+	}
+	if !tokens.EachSealed(view, yield) || !https.EachSealed(view, yield) || !alerts.EachSealed(view, yield) {
+		return
+	}
+	gss.EachSealedContext(view.SecurityContexts(), yield)
 }
 
 // reportedSecrets returns the fingerprint that each member reports, if there are several members.
@@ -101,13 +106,16 @@ func (p *secretSetup) prepare(status cluster.Status) {
 		p.warnAboutUnusedSecret()
 		return
 	}
+
 	if !s.CreateSecret || !p.isOnlyNode() || status.Voters+status.NonVoters > 1 {
 		return
 	}
+
 	path := s.Config.SecretFile
 	if _, err := os.Lstat(access.SecretFiles(path)[0]); !errors.Is(err, fs.ErrNotExist) {
 		return
 	}
+
 	if err := access.Init(path); err != nil {
 		p.log.Warn("failed to create the secret file", slog.Any("err", err))
 		return
@@ -122,6 +130,7 @@ func (p *secretSetup) hasEncryptedKeys() bool {
 			return true
 		}
 	}
+
 	view := p.store.View()
 	defer view.Close()
 	return access.KeyCount(view) > 0

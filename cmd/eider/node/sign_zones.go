@@ -65,6 +65,7 @@ func (m *memberSurvey) clockOffset(ctx context.Context) (time.Duration, bool) {
 	if m.proposer.get() == nil {
 		return 0, false
 	}
+
 	begin := time.Now()
 	nodes := m.reporter.members(ctx)
 	m.observeClocks(nodes, begin)
@@ -79,34 +80,36 @@ func (m *memberSurvey) clockOffset(ctx context.Context) (time.Duration, bool) {
 const clockTolerance = 10 * time.Second
 
 // medianClockOffset returns how far the clocks of most nodes are ahead of that of node own, which
-// queried them at the local time asked. Two of three clocks are a majority only if they agree.
+// queried them at the local time queried. Two of three clocks are a majority only if they agree.
 // Otherwise, a restarted node uses the estimate of another one, and others keep their own.
-func medianClockOffset(nodes []monitor.NodeStatus, own string, asked time.Time) (ahead time.Duration, ok bool) {
-	var all []time.Duration
-	compared := false
+func medianClockOffset(nodes []monitor.NodeStatus, own string, queried time.Time) (ahead time.Duration, ok bool) {
+	var offsets []time.Duration // of the reachable nodes, including this one
+	var otherEstimate time.Duration
+	var hasOwnEstimate, hasOtherEstimate bool
 	for i := range nodes {
 		switch st := &nodes[i]; {
 		case st.ID == own:
-			all = append(all, 0)
-			compared = !st.ClusterClock.IsZero()
+			offsets = append(offsets, 0)
+			hasOwnEstimate = !st.ClusterClock.IsZero()
 		case st.Role != monitor.RoleUnreachable && !st.Clock.IsZero():
-			all = append(all, st.Clock.Sub(asked))
+			offsets = append(offsets, st.Clock.Sub(queried))
 			if !st.ClusterClock.IsZero() {
-				ahead = st.ClusterClock.Sub(asked)
-				ok = true
+				otherEstimate = st.ClusterClock.Sub(queried)
+				hasOtherEstimate = true
 			}
 		}
 	}
+
 	switch {
-	case len(all) >= 3:
-		slices.Sort(all)
-		return all[(len(all)-1)/2], true
-	case len(all) == len(nodes):
+	case len(offsets) >= 3:
+		slices.Sort(offsets)
+		return offsets[(len(offsets)-1)/2], true
+	case len(offsets) == len(nodes): // one or two nodes, so no majority can contradict this one
 		return 0, true
-	case len(all) == 2 && len(nodes) == 3 && (all[0]-all[1]).Abs() < clockTolerance:
+	case len(offsets) == 2 && len(nodes) == 3 && (offsets[0]-offsets[1]).Abs() < clockTolerance:
 		return 0, true
 	}
-	return ahead, ok && !compared
+	return otherEstimate, hasOtherEstimate && !hasOwnEstimate
 }
 
 // transferToSigner transfers leadership to a node that can decrypt the keys of all signed zones,
@@ -115,7 +118,9 @@ func (m *memberSurvey) transferToSigner(ctx context.Context) error {
 	nodes := m.reporter.members(ctx)
 	for _, witness := range []bool{false, true} {
 		for _, st := range nodes {
-			if st.ID != m.settings.Node.ID && st.Witness == witness && st.Voter && st.Role == "follower" && st.KeysClosed == 0 {
+			isOtherVoter := st.ID != m.settings.Node.ID && st.Voter && st.Role == "follower"
+			canDecryptAll := st.KeysClosed == 0
+			if isOtherVoter && canDecryptAll && st.Witness == witness {
 				return m.proposer.TransferLeadership(ctx, st.ID)
 			}
 		}

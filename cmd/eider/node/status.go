@@ -29,79 +29,134 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 		st = monitor.StatusOf(c.Status())
 		st.Rekey = c.Rekey()
 	}
+
 	st.Clock = time.Now()
+	st.ID = sr.settings.Node.ID
 	st.Witness = sr.settings.Node.Witness
 	st.OperatorAddr = sr.settings.Node.OperatorLoc
+	st.Labels = sr.activeConfig().node.Labels
+
+	sr.addSecrets(&st)
+	sr.addIndexes(&st)
+	sr.addListeners(&st)
+	sr.directory.Fill(&st)
+	sr.addWorkers(&st)
+
+	st.LastBackup = sr.backups.lastBackup()
+	st.Stale = sr.servers.stale != nil && sr.servers.stale.exceeded.Load()
+	st.ListenerErrors = sr.names.Problems(st.Leader == "") // in a working cluster, loopback is intended
+	st.ConfigDiffers = sr.reloader.configWatch.text()
+
+	sr.addCertificates(&st)
+	sr.addStorageProblems(&st)
+	return st
+}
+
+// addSecrets adds the fingerprints of the cluster secrets.
+func (sr *statusReporter) addSecrets(st *monitor.NodeStatus) {
 	choice := sr.secret.Choice()
-	st.SecretID, st.SecretFiles, st.PreviousSecrets = sr.secret.Fingerprint(), sr.secret.FileIDs(), choice.Previous
+	st.SecretID = sr.secret.Fingerprint()
+	st.SecretFiles = sr.secret.FileIDs()
+	st.PreviousSecrets = choice.Previous
 	st.NewSecrets = slices.DeleteFunc(slices.Clone(st.SecretFiles), func(id string) bool {
 		return id == st.SecretID || choice.HasReplaced(id)
 	})
-	st.ID, st.Labels = sr.settings.Node.ID, sr.activeConfig().node.Labels
+}
+
+// addIndexes adds the indexes of the store. They are 0 while it is withheld.
+func (sr *statusReporter) addIndexes(st *monitor.NodeStatus) {
 	durable := sr.store.Durable()
-	st.Applied, st.Checkpointed = sr.store.Applied(), durable.Applied()
+	st.Applied = sr.store.Applied()
+	st.Checkpointed = durable.Applied()
 	if !sr.proposer.isServing() {
 		st.Applied = 0
 		st.Checkpointed = 0
 	}
-	if since := sr.answeringSince.Load(); since != nil {
-		st.AnsweringSince, st.DynDNS = *since, sr.certs.certifiedURL(sr.settings.Node.DynDNSLoc)
-		st.QueryAddrs = addressTexts(sr.servers.dns.Addrs())
-		st.TLSAddrs = addressTexts(sr.servers.dns.TLSAddrs())
-		st.QUICAddrs = addressTexts(sr.servers.dns.QUICAddrs())
-		st.HTTPSAddrs = addressTexts(sr.servers.dns.HTTPSAddrs())
-		for _, x := range sr.servers.dns.Stats().XDP {
-			st.XDP = append(st.XDP, fmt.Sprintf("%s (%s, %s, queues: %d)", x.Interface, x.Driver, x.Mode, x.Queues))
-		}
+}
+
+// addListeners adds the addresses at which this node answers, once it does.
+func (sr *statusReporter) addListeners(st *monitor.NodeStatus) {
+	since := sr.answeringSince.Load()
+	if since == nil {
+		return
 	}
-	sr.directory.Fill(&st)
+
+	st.AnsweringSince = *since
+	st.DynDNS = sr.certs.certifiedURL(sr.settings.Node.DynDNSLoc)
+
+	dns := sr.servers.dns
+	st.QueryAddrs = addressTexts(dns.Addrs())
+	st.TLSAddrs = addressTexts(dns.TLSAddrs())
+	st.QUICAddrs = addressTexts(dns.QUICAddrs())
+	st.HTTPSAddrs = addressTexts(dns.HTTPSAddrs())
+	for _, x := range dns.Stats().XDP {
+		st.XDP = append(st.XDP, fmt.Sprintf("%s (%s, %s, queues: %d)", x.Interface, x.Driver, x.Mode, x.Queues))
+	}
+}
+
+// addWorkers adds the findings of the signer, and the state of PTR records and alerts.
+func (sr *statusReporter) addWorkers(st *monitor.NodeStatus) {
 	if sr.workers.signer != nil {
 		st.KeysClosed = sr.workers.signer.UndecryptableZones()
 		st.ZoneFaults = append(sr.workers.signer.Findings(), sr.proposer.validator.Findings()...)
 		st.ClusterClock, _ = sr.workers.signer.Time()
 	}
+
 	if sr.workers.reverse != nil {
 		failures := sr.workers.reverse.Stats().Failures
 		st.ReverseErrors = failures[:min(len(failures), maxReverseErrors)]
 		st.ReverseFailed = len(failures)
 	}
+
 	if sr.workers.alerts != nil {
 		st.Alerts = sr.workers.alerts.Status()
 	}
-	st.LastBackup = sr.backups.lastBackup()
-	st.Stale = sr.servers.stale != nil && sr.servers.stale.exceeded.Load()
-	st.ListenerErrors = sr.names.Problems(st.Leader == "") // in a working cluster, loopback is intended
-	st.ConfigDiffers = sr.reloader.configWatch.text()
-	if sr.certs.keys != nil {
-		st.CertificateExpires, st.CAExpires = sr.certs.keys.Expiry()
-		st.CertificateDue, st.CADue = sr.certs.keys.RenewalDue()
-		st.TrustedCAs, st.TrustsOldCA = sr.certs.keys.CACount(), sr.certs.keys.TrustsOldCA()
+}
+
+// addCertificates adds the state of all certificates of this node.
+func (sr *statusReporter) addCertificates(st *monitor.NodeStatus) {
+	if keys := sr.certs.keys; keys != nil {
+		st.CertificateExpires, st.CAExpires = keys.Expiry()
+		st.CertificateDue, st.CADue = keys.RenewalDue()
+		st.TrustedCAs = keys.CACount()
+		st.TrustsOldCA = keys.TrustsOldCA()
 	}
+
 	if sr.servers.https != nil {
 		st.HTTPS = sr.servers.https.Status()
 	}
-	if sr.certs.httpCert != nil {
-		st.HTTPCertExpires, st.HTTPCertDue = sr.certs.httpCert.Expiry(), sr.certs.httpCert.RenewalDue()
+
+	if cert := sr.certs.httpCert; cert != nil {
+		st.HTTPCertExpires = cert.Expiry()
+		st.HTTPCertDue = cert.RenewalDue()
 	}
-	if sr.certs.queryCert != nil {
-		st.QueryCertExpires, st.QueryCertDue = sr.certs.queryCert.Expiry(), sr.certs.queryCert.RenewalDue()
+	if cert := sr.certs.queryCert; cert != nil {
+		st.QueryCertExpires = cert.Expiry()
+		st.QueryCertDue = cert.RenewalDue()
 	}
+}
+
+// addStorageProblems adds the problems of the audit log and the state machine.
+func (sr *statusReporter) addStorageProblems(st *monitor.NodeStatus) {
 	if d, hangs := sr.audit.Hanging(); hangs {
 		st.Troubles = append(st.Troubles,
 			fmt.Sprintf("a write to audit_file has been blocked for %v; until it completes, changes through this node time out",
 				d.Round(time.Second)))
 	}
-	if fsm := sr.fsm.Load(); fsm != nil {
-		f := fsm.Stats()
-		if f.Halted != "" {
-			st.Error = f.Halted
-		} else if f.FoldError != "" {
-			st.Troubles = append(st.Troubles,
-				storeFile+" cannot be written: "+f.FoldError+"; changes are only stored in memory and in the log")
-		}
-		st.ApplyPanics = f.Panics
+
+	fsm := sr.fsm.Load()
+	if fsm == nil {
+		return
 	}
-	return st
+
+	stats := fsm.Stats()
+	if stats.Halted != "" {
+		st.Error = stats.Halted
+	} else if stats.FoldError != "" {
+		st.Troubles = append(st.Troubles,
+			storeFile+" cannot be written: "+stats.FoldError+"; changes are only stored in memory and in the log")
+	}
+	st.ApplyPanics = stats.Panics
 }
 
 // encodeStatus returns the status for other nodes.
@@ -121,6 +176,7 @@ func (sr *statusReporter) members(ctx context.Context) []monitor.NodeStatus {
 	if c == nil {
 		return []monitor.NodeStatus{sr.servers.admin.Status()}
 	}
+
 	nodes := monitor.NodesOf(c.ClusterStatus(ctx))
 	isPending := func(n monitor.NodeStatus) bool { return n.Conditions.Pending }
 	for end := time.Now().Add(conditionsMaxWait); slices.ContainsFunc(nodes, isPending) && time.Now().Before(end); {
@@ -131,6 +187,7 @@ func (sr *statusReporter) members(ctx context.Context) []monitor.NodeStatus {
 		}
 		nodes = next
 	}
+
 	sr.directory.Complete(nodes)
 	return nodes
 }
@@ -181,8 +238,8 @@ func (sr *statusReporter) writeLatencies() cluster.Latencies {
 
 // readiness returns an error if this node should not receive queries: it has not started, has no
 // data, or is known to have outdated data. It ignores the quorum and the state of the disk:
-// otherwise a single cause could take all nodes out of service. but contains warnings.
-func (sr *statusReporter) readiness() (but []string, err error) {
+// otherwise a single cause could take all nodes out of service. A ready node may have warnings.
+func (sr *statusReporter) readiness() (warnings []string, err error) {
 	switch {
 	case sr.answeringSince.Load() == nil:
 		return nil, errors.New("not answering queries yet")
@@ -191,30 +248,35 @@ func (sr *statusReporter) readiness() (but []string, err error) {
 	case !sr.proposer.isServing():
 		return nil, errors.New("no complete data yet: this node is catching up")
 	}
+
 	st := sr.status()
 	stale := sr.activeConfig().node.Stale
 	since := time.Duration(st.Staleness * float64(time.Second))
-	refuses := stale.Answer == config.StaleServfail && stale.Limit > 0 && since >= stale.Limit // otherwise it still answers for some zones
+	// If st.Stale is only due to the EXPIRE field of a zone, the node still answers for the others.
+	refuses := stale.Answer == config.StaleServfail && stale.Limit > 0 && since >= stale.Limit
 	since = since.Round(time.Second)
+
 	switch {
 	case st.LeftBehind > 0, st.IsReplaced:
 		return nil, errors.New(st.Error)
 	case st.Stale && refuses:
 		return nil, fmt.Errorf("stale: not known to be up to date for %v, which exceeds stale_limit; queries return SERVFAIL", since)
 	case st.Stale:
-		but = append(but, fmt.Sprintf("stale: not known to be up to date for %v, which exceeds stale_limit", since))
+		warnings = append(warnings, fmt.Sprintf("stale: not known to be up to date for %v, which exceeds stale_limit", since))
 	}
+
 	if st.Witness {
-		but = append(but, "this node is a witness and answers no queries")
+		warnings = append(warnings, "this node is a witness and answers no queries")
 	}
 	if st.Diverged > 0 {
-		but = append(but, fmt.Sprintf("diverged: its content differs from that of other nodes, first detected at index %d", st.Diverged))
+		warnings = append(warnings,
+			fmt.Sprintf("diverged: its content differs from that of other nodes, first detected at index %d", st.Diverged))
 	}
 	if st.Error != "" {
-		but = append(but, st.Error)
+		warnings = append(warnings, st.Error)
 	}
 	for _, f := range st.ZoneFaults {
-		but = append(but, f.Text)
+		warnings = append(warnings, f.Text)
 	}
-	return append(but, st.Troubles...), nil
+	return append(warnings, st.Troubles...), nil
 }

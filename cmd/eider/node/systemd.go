@@ -73,8 +73,8 @@ func (s *systemdNotifier) notify(lines string) {
 
 // readinessText returns the text of /ready on one line.
 func (s *systemdNotifier) readinessText() string {
-	but, err := s.reporter.readiness()
-	text := strings.Join(append([]string{"ready"}, but...), ", but ")
+	warnings, err := s.reporter.readiness()
+	text := strings.Join(append([]string{"ready"}, warnings...), ", but ")
 	if err != nil {
 		text = "not ready: " + err.Error()
 	}

@@ -1,12 +1,12 @@
 package node
 
 import (
-	"encoding/binary"
 	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/oidc"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -17,7 +17,7 @@ func (n *Node) requiresFactor(role tokens.Role) bool {
 	view := n.store.View()
 	defer view.Close()
 
-	if level := view.Setting(record.SettingLevel); len(level) != 2 || binary.BigEndian.Uint16(level) < record.FactorLevel {
+	if operator.FeatureLevel(view) < record.FactorLevel {
 		return false
 	}
 
