@@ -13,7 +13,9 @@ import (
 func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 	view := cc.store.View()
 	defer view.Close()
+
 	named := &c.Affected
+
 	if c.PoolsInLastGroup+c.DisputedChecks > 0 {
 		for _, p := range cc.workers.checks.PoolStates() {
 			pool := monitor.Affected{Zone: p.Zone.String(), Name: p.Name.String()}
@@ -21,6 +23,7 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 			named.Disputed.AddIf(p.IsDisputed, pool)
 		}
 	}
+
 	if c.ExpiredZones > 0 {
 		for zone := range view.Zones() {
 			if cc.servers.dns.IsZoneExpired(zone.ID) {
@@ -30,20 +33,24 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 			}
 		}
 	}
+
 	if c.BlockedCatalogs > 0 {
 		for zone := range view.ZoneSettings(record.ZoneCatalog) {
 			st, _ := cc.workers.catalogs.Status(zone.Apex)
 			named.Catalogs.AddIf(st.Problem != "" || st.Held || st.Clashes > 0, affectedZone(zone.Apex))
 		}
 	}
+
 	if c.OverdueLeases > 0 {
 		for _, apex := range cc.workers.expirer.OverdueZones() {
 			named.Leases.AddIf(true, affectedZone(apex))
 		}
 	}
+
 	if !c.LastValidExpires.IsZero() {
 		named.LastValid = cc.proposer.validator.Stats().ExpiringZone.String()
 	}
+
 	wrong := cc.workers.delegations.findWrong(view)
 	for _, zone := range wrong.servers {
 		named.WrongDelegation.AddIf(true, affectedZone(zone.Apex))
@@ -58,6 +65,7 @@ func (cc *conditionCollector) nameSignedZones(view *store.View, c *monitor.Condi
 		named.WrongDS.AddIf(true, affectedZone(zone.Apex))
 		cc.workers.delegations.wake() // the zone may have been restored
 	}
+
 	if c.WrongDS > 0 || !c.SignaturesExpire.IsZero() || c.RolloverWait > monitor.MaxRolloverWait.Seconds() {
 		now := cc.clock.Time()
 		for zone := range view.ZoneSettings(record.ZoneDNSSEC) {
