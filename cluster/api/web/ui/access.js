@@ -200,16 +200,20 @@ function section(kind, groups) {
   const text = search.trim().toLowerCase();
   const findsZone = text && zoneList.zones.some((z) => searchable(z.name).includes(text));
   const matches = (/** @type {Rule} */ r) => !text || searchText(r).includes(text) || (findsZone && (r.zone === '*.' || r.members));
+
   const others = groups.get('') ?? [];
   /** @type {any[]} */
   const all = kind === 'rules' ? [...Map.groupBy(others, ruleSubject)].map(([name, rules]) => ({ name, rules })) : lists[kind];
   /** @returns {Rule[]} */
   const rulesOf = (/** @type {any} */ x) => (x.rules ?? groups.get(subjectFor(kind, x)) ?? []).filter(matches);
+
   const hasRuleForHosts = kind === 'tokens' && others.some((r) => r.token === '*');
   const isUseless = (/** @type {any} */ x) =>
     dependsOnRules(x) && !x.settings && groups.get(subjectFor(kind, x))?.length === 0 && !(hasRuleForHosts && x.name.includes('.'));
+
   const found = text ? all.filter((x) => searchable(x.name).includes(text) || rulesOf(x).length) : all;
   const shown = found.slice(0, maxRows);
+
   const columns = kind === 'rules' ? [t.appliesTo, t.may, t.colActions] : [t.colName, t.may, ...listColumns[kind].columns, t.colActions];
   const rowOf = (/** @type {any} */ x) =>
     kind === 'rules'
@@ -220,6 +224,7 @@ function section(kind, groups) {
           rowMenu(kind, x.name, ruleItems(rulesOf(x), x.name)),
         )
       : credentialRow(kind, x, rulesOf(x), isUseless(x));
+
   return h(
     'section.access.credentials',
     { key: kind },
@@ -265,33 +270,12 @@ async function queryPermissions(event) {
 function permissionForm() {
   const { answer } = permissionQuery;
   const all = answer ? [...answer.people.map((p) => p.name), ...answer.tokens.map((x) => `${t.token} ${x.name}`)] : [];
+
   return h(
     'form.may',
     { key: 'may', onsubmit: queryPermissions },
-    h(
-      'label',
-      null,
-      h('span', null, t.whoCanChange),
-      h('input.mono', {
-        value: permissionQuery.name,
-        required: true,
-        placeholder: 'www.example.org',
-        autocomplete: 'off',
-        spellcheck: 'false',
-        autocapitalize: 'off',
-        oninput: (/** @type {any} */ e) => (permissionQuery.name = e.target.value),
-      }),
-    ),
-    h(
-      'label',
-      null,
-      h('span', null, t.colType),
-      h(
-        'select.mono',
-        { value: permissionQuery.type, onchange: (/** @type {any} */ e) => (permissionQuery.type = e.target.value) },
-        [...types, VIEW].map((type) => h('option', { value: type }, typeName(type))),
-      ),
-    ),
+    permissionNameField(),
+    permissionTypeField(),
     h('button', null, t.show),
     h(
       'div.answer',
@@ -299,6 +283,36 @@ function permissionForm() {
       permissionQuery.why && h('p.bad', null, permissionQuery.why),
       answer && h('p', null, t.administrators, ' ', h('b', null, all.join(', ') || t.nobody)),
       answer && h('p', null, t.byAccessRule, ' ', h('b', null, answer.rules.map(({ rule }) => ruleSubject(rule)).join('; ') || t.nobody)),
+    ),
+  );
+}
+
+function permissionNameField() {
+  return h(
+    'label',
+    null,
+    h('span', null, t.whoCanChange),
+    h('input.mono', {
+      value: permissionQuery.name,
+      required: true,
+      placeholder: 'www.example.org',
+      autocomplete: 'off',
+      spellcheck: 'false',
+      autocapitalize: 'off',
+      oninput: (/** @type {any} */ e) => (permissionQuery.name = e.target.value),
+    }),
+  );
+}
+
+function permissionTypeField() {
+  return h(
+    'label',
+    null,
+    h('span', null, t.colType),
+    h(
+      'select.mono',
+      { value: permissionQuery.type, onchange: (/** @type {any} */ e) => (permissionQuery.type = e.target.value) },
+      [...types, VIEW].map((type) => h('option', { value: type }, typeName(type))),
     ),
   );
 }

@@ -67,6 +67,7 @@ async function loadResults() {
   const mine = ++reading;
   const { q, view, done: isRefresh } = results;
   [loading, outdated] = [q.length >= 2, false];
+
   /** @type {Hit[]} */
   let hits = [];
   try {
@@ -75,6 +76,7 @@ async function loadResults() {
         `/eider/v1/rrsets?details=1&limit=2000&${new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q })}&after=${encodeURIComponent(after)}`,
       );
       if (mine !== reading) return;
+
       hits = hits.concat(got.rrsets.filter((/** @type {FoundRRset} */ set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
       after = got.next ?? '';
       loading = Boolean(after);
@@ -87,6 +89,7 @@ async function loadResults() {
     Object.assign(results, { done: true, why: /** @type {Error} */ (e).message });
     redraw();
   }
+
   if (outdated) await loadResults();
 }
 
@@ -243,24 +246,11 @@ function bulkForm(picked) {
 function hitRow(hit, at) {
   const { set, i, id, one } = hit;
   const name = displayName(set.name);
+
   return h(
     'tr.first',
     { key: id, role: 'row', 'data-row': at, 'aria-rowindex': at + 2 },
-    h(
-      'td.pick',
-      { role: 'cell' },
-      isEditable(hit) &&
-        h('input', {
-          type: 'checkbox',
-          'aria-label': t.select(`${name} ${one.type}${one.view && `, ${t.inView(one.view)}`}`),
-          checked: edit.picked.has(id),
-          onchange: (/** @type {any} */ e) => {
-            if (e.target.checked) edit.picked.add(id);
-            else edit.picked.delete(id);
-            redraw();
-          },
-        }),
-    ),
+    h('td.pick', { role: 'cell' }, isEditable(hit) && hitCheckbox(hit, name)),
     h(
       'th',
       { role: 'rowheader', scope: 'row' },
@@ -281,27 +271,29 @@ function hitRow(hit, at) {
   );
 }
 
+/** @param {Hit} hit @param {string} name as displayed */
+function hitCheckbox({ id, one }, name) {
+  return h('input', {
+    type: 'checkbox',
+    'aria-label': t.select(`${name} ${one.type}${one.view && `, ${t.inView(one.view)}`}`),
+    checked: edit.picked.has(id),
+    onchange: (/** @type {any} */ e) => {
+      if (e.target.checked) edit.picked.add(id);
+      else edit.picked.delete(id);
+      redraw();
+    },
+  });
+}
+
 /** The search results and the form for bulk changes. */
 export function resultsSection() {
   const { hits, done, why } = results;
   if (!hits.length && (done || results.q.length < 2) && !why) return null;
-  const can = hits.filter(isEditable);
-  const picked = can.filter((hit) => edit.picked.has(hit.id));
+
+  const editable = hits.filter(isEditable);
+  const picked = editable.filter((hit) => edit.picked.has(hit.id));
   const { from, to, above, below } = longTable.visibleRange(hits.length);
-  const all = h('input', {
-    type: 'checkbox',
-    'aria-label': t.selectAll,
-    checked: can.length > 0 && picked.length === can.length,
-    indeterminate: picked.length > 0 && picked.length < can.length,
-    disabled: !can.length,
-    onchange: (/** @type {any} */ e) => {
-      const chosen = e.target.checked ? can : [];
-      afterProgress(chosen.length, () => {
-        edit.picked = new Set(chosen.map((hit) => hit.id));
-        redraw();
-      });
-    },
-  });
+
   return h(
     'section',
     { key: 'found' },
@@ -318,7 +310,7 @@ export function resultsSection() {
           'aria-rowcount': hits.length + 1,
           mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el),
         },
-        tableHead([t.colName, t.colType, t.colTTL, t.colData], all),
+        tableHead([t.colName, t.colType, t.colTTL, t.colData], selectAllCheckbox(editable, picked)),
         spacer('above', above),
         h(
           'tbody',
@@ -328,4 +320,24 @@ export function resultsSection() {
         spacer('below', below),
       ),
   );
+}
+
+/** @param {Hit[]} editable @param {Hit[]} picked those of them that are selected */
+function selectAllCheckbox(editable, picked) {
+  const onchange = (/** @type {any} */ e) => {
+    const chosen = e.target.checked ? editable : [];
+    afterProgress(chosen.length, () => {
+      edit.picked = new Set(chosen.map((hit) => hit.id));
+      redraw();
+    });
+  };
+
+  return h('input', {
+    type: 'checkbox',
+    'aria-label': t.selectAll,
+    checked: editable.length > 0 && picked.length === editable.length,
+    indeterminate: picked.length > 0 && picked.length < editable.length,
+    disabled: !editable.length,
+    onchange,
+  });
 }

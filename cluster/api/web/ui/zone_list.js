@@ -25,7 +25,8 @@ export async function loadZones() {
   const zones = [];
   const mine = ++reading;
   list.why = '';
-  if (!isRestricted())
+
+  if (!isRestricted()) {
     get('/eider/v1/deleted').then(
       (deleted) => {
         list.deleted = deleted;
@@ -33,10 +34,13 @@ export async function loadZones() {
       },
       () => undefined,
     ); // the request for the zones reports the error
+  }
+
   try {
     for (let after = '', limit = 200; ; limit = 5000) {
       const got = await get(`/eider/v1/zones?states=1&limit=${limit}&after=${encodeURIComponent(after)}`);
       if (mine !== reading) return;
+
       zones.push(...got.zones);
       after = got.next ?? '';
       if (!after || zones.length > list.zones.length) Object.assign(list, { zones: sortedBy(zones, (z) => zoneKey(z.name)), done: !after });

@@ -99,96 +99,57 @@ function signZones(some) {
 
 /** @param {Zone[]} some */
 function bulkActions(some) {
+  const names = () => some.map((z) => z.name);
   const unsigned = some.filter((z) => !z.signed);
+  const primaries = () => some.filter((z) => !z.secondary).map((z) => z.name);
+
+  const addRecord = () => addRecordToZones(primaries(), () => picked.clear());
+  const exportZones = () => download('/eider/v1/export', { zones: names() }, 'zones.zip').catch((e) => announce(e.message));
+  const deleteZones = () =>
+    changeZones(some, { title: t.deleteZone(t.zonesCount(some.length)), text: t.deleteText, button: t.delete, danger: true }, (z) => ({
+      do: 'delete-zone',
+      name: z.name,
+    }));
+
   return h(
     'div.tools.chosen',
     { key: 'chosen' },
     h('b', { role: 'status' }, t.selected(some.length)),
     h('button', { type: 'button', disabled: !unsigned.length, onclick: () => signZones(unsigned) }, t.signZones),
-    h(
-      'button',
-      {
-        type: 'button',
-        onclick: () =>
-          addRecordToZones(
-            some.filter((z) => !z.secondary).map((z) => z.name),
-            () => picked.clear(),
-          ),
-        disabled: some.every((z) => z.secondary),
-      },
-      t.addRecord,
-    ),
+    h('button', { type: 'button', onclick: addRecord, disabled: some.every((z) => z.secondary) }, t.addRecord),
     h('button', { type: 'button', onclick: () => openSettingForm(some) }, t.settings),
-    h(
-      'button',
-      {
-        type: 'button',
-        onclick: () => download('/eider/v1/export', { zones: some.map((z) => z.name) }, 'zones.zip').catch((e) => announce(e.message)),
-      },
-      t.exportZones,
-    ),
-    h(
-      'button.danger',
-      {
-        type: 'button',
-        onclick: () =>
-          changeZones(
-            some,
-            { title: t.deleteZone(t.zonesCount(some.length)), text: t.deleteText, button: t.delete, danger: true },
-            (z) => ({ do: 'delete-zone', name: z.name }),
-          ),
-      },
-      t.delete,
-    ),
-    h(
-      'button.quiet',
-      {
-        type: 'button',
-        onclick: () =>
-          selectZones(
-            some.map((z) => z.name),
-            false,
-          ),
-      },
-      t.clearPicked,
-    ),
+    h('button', { type: 'button', onclick: exportZones }, t.exportZones),
+    h('button.danger', { type: 'button', onclick: deleteZones }, t.delete),
+    h('button.quiet', { type: 'button', onclick: () => selectZones(names(), false) }, t.clearPicked),
   );
 }
 
 /** Asks for a setting and changes it in all selected zones. @param {Zone[]} some */
 async function openSettingForm(some) {
   loadKeys();
-  const all = /** @type {import('./settings.js').Setting[]} */ (
-    (await get(`${zonePath(some[0].name)}/settings`).catch(() => ({ settings: [] }))).settings
-  );
-  const fields = all
-    .filter((s) => s.key !== 'from')
-    .map(({ key, help }) => ({
-      key,
-      draft: formOf(key).parse(''),
-      texts: (key in settingForms && t.settingTexts[key]) || [key, help ?? ''],
-    }));
+  const fields = await loadSettingFields(some[0].name);
   const chosen = { key: 'serial' };
   const title = t.setFor(t.zonesCount(some.length));
+
   const view = () => {
     const field = fields.find((f) => f.key === chosen.key);
+    const onsubmit = (/** @type {Event} */ e) => {
+      e.preventDefault();
+      const value = formOf(chosen.key).format(field?.draft);
+      changeZones(
+        some,
+        { title, text: value ? t.setSetting(chosen.key, value) : t.resetSetting(chosen.key), button: t.save },
+        (z) => ({ do: 'set-zone', name: z.name, settings: { [chosen.key]: value } }),
+        () => showDialog(view),
+      );
+    };
+
     return dialog(
       title,
       { key: 'setall', focus: 'select' },
       h(
         'form.form',
-        {
-          onsubmit: (/** @type {Event} */ e) => {
-            e.preventDefault();
-            const value = formOf(chosen.key).format(field?.draft);
-            changeZones(
-              some,
-              { title, text: value ? t.setSetting(chosen.key, value) : t.resetSetting(chosen.key), button: t.save },
-              (z) => ({ do: 'set-zone', name: z.name, settings: { [chosen.key]: value } }),
-              () => showDialog(view),
-            );
-          },
-        },
+        { onsubmit },
         selectControl(chosen, 'key', t.setting, Object.fromEntries(fields.map((f) => [f.key, f.texts[0]]))),
         field &&
           h(
@@ -202,7 +163,20 @@ async function openSettingForm(some) {
       ),
     );
   };
+
   showDialog(view);
+}
+
+/** An empty draft and the texts of each setting, or none if they cannot be loaded. @param {string} apex */
+async function loadSettingFields(apex) {
+  const got = await get(`${zonePath(apex)}/settings`).catch(() => ({ settings: [] }));
+  return /** @type {import('./settings.js').Setting[]} */ (got.settings)
+    .filter((s) => s.key !== 'from')
+    .map(({ key, help }) => ({
+      key,
+      draft: formOf(key).parse(''),
+      texts: (key in settingForms && t.settingTexts[key]) || [key, help ?? ''],
+    }));
 }
 
 /** @param {Zone} z */
@@ -250,6 +224,7 @@ function cachedRow(z, i) {
 /** @param {Zone[]} zones */
 function table(zones) {
   const { from, to, above, below } = longTable.visibleRange(zones.length);
+
   return h(
     'table.list.zones',
     {
@@ -304,16 +279,19 @@ function reloadIfProblemsDiffer() {
 
 export function zonesPage() {
   reloadIfProblemsDiffer();
+
   const q = list.find.trim().toLowerCase().replace(/\.$/, '');
   const { names } = filtered;
   const hasText = (/** @type {string} */ name) => !q || searchable(name).includes(q);
   const some = q || names ? list.zones.filter((z) => (!names || names.has(z.name)) && hasText(z.name)) : list.zones;
   const deleted = !names || wantsDeleted() ? list.deleted.filter((z) => hasText(z.zone)) : [];
+
   const isComplete = list.done && !filtered.isLoading;
   const hasOtherResults = everywhere.results.hits.length > 0 || Boolean(q && everywhere.results.why);
   const nothing = isComplete && !some.length && !hasOtherResults && !filtered.why;
   const isNarrowed = Boolean(q || names);
   const hasNoMatch = nothing && isNarrowed && !deleted.length;
+
   const chosen = picked.size ? some.filter((z) => picked.has(z.name)) : [];
   return h(
     'div',
