@@ -24,10 +24,14 @@ type replacement struct {
 	pattern *regexp.Regexp // finds the candidates
 	new     string
 	dropDot bool // new ends with a dot, but the old text does not
+	isHost  bool // the old text is a host name without its final dot
 }
 
 // ipv6Candidates matches the words that may be IPv6 addresses, also as a mechanism of SPF.
 var ipv6Candidates = regexp.MustCompile(`[\w:.]*:[\w:.]*[\w:]`)
+
+// hostName matches several labels of which the last starts with a letter, unlike the start of an address.
+var hostName = regexp.MustCompile(`^[\pL\pN_.-]+\.\pL[\pL\pN-]*$`)
 
 func newReplacement(oldText, newText string) (*replacement, error) {
 	for _, field := range []struct{ name, text string }{{"old", oldText}, {"new", newText}} {
@@ -41,7 +45,7 @@ func newReplacement(oldText, newText string) (*replacement, error) {
 	case err != nil || address.Zone() != "":
 		pattern := regexp.MustCompile("(?i)" + regexp.QuoteMeta(oldText))
 		dropDot := strings.HasSuffix(newText, ".") && !strings.HasSuffix(oldText, ".")
-		return &replacement{pattern: pattern, new: newText, dropDot: dropDot}, nil
+		return &replacement{pattern: pattern, new: newText, dropDot: dropDot, isHost: hostName.MatchString(oldText)}, nil
 	case address.Is4():
 		pattern := regexp.MustCompile(regexp.QuoteMeta(address.String()))
 		return &replacement{address: address, pattern: pattern, new: strings.TrimSpace(newText)}, nil
@@ -108,20 +112,24 @@ func (r *replacement) find(text string, from int) (start, end int, ok bool) {
 	return 0, 0, false
 }
 
-// isWhole reports whether a match between two texts is not part of a longer word, or for an IPv4 address,
-// of a name.
+// isWhole reports whether a match between two texts is not part of a longer word. An IPv4 address must not
+// be part of a name either, and a host name only its end: example.com.au is not related to example.com.
 func (r *replacement) isWhole(before, after string) bool {
 	previous, _ := utf8.DecodeLastRuneInString(before)
 	next, size := utf8.DecodeRuneInString(after)
 	if continuesWord(previous) || continuesWord(next) {
 		return false
 	}
-	if !r.address.IsValid() {
-		return true
-	}
 
 	second, _ := utf8.DecodeRuneInString(after[size:])
-	return previous != '.' && (next != '.' || !continuesWord(second))
+	hasFurtherLabel := next == '.' && continuesWord(second)
+	switch {
+	case r.address.IsValid():
+		return previous != '.' && !hasFurtherLabel
+	case r.isHost:
+		return !hasFurtherLabel
+	}
+	return true
 }
 
 func continuesWord(c rune) bool {

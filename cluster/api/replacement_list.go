@@ -52,7 +52,7 @@ func getReplacements(c *endpoint.Call) error {
 		return endpoint.Invalidf("%v", err)
 	}
 
-	if list.view, err = c.OpenView(); err != nil {
+	if list.view, err = openCurrentView(c); err != nil {
 		return err
 	}
 	defer list.view.Close()

@@ -13,6 +13,8 @@ func TestReplacementMatchesWholeAddressesAndWords(t *testing.T) {
 		{"no longer IPv6 address", "2001:db8::1", "X", "2001:db8::1:5 2001:db8::10", "2001:db8::1:5 2001:db8::10"},
 		{"an address that ends with colons", "2001:db8::", "X", "ip6:2001:db8::/32", "ip6:X/32"},
 		{"a name in any case", "Mail.example.net", "mx.test", "10 mail.EXAMPLE.net.", "10 mx.test."},
+		{"the end of a name, not its start", "example.com", "x.test", "example.com.au. a.example.com.", "example.com.au. a.x.test."},
+		{"the start of an address", "192.0.2", "198.51.100", "192.0.2.7", "198.51.100.7"},
 		{"a final dot is not doubled", "mail.example.net", "mx.test.", "10 mail.example.net.", "10 mx.test."},
 		{"no part of a word", "mail", "X", "gmail mail-2 mail_ mailü mail.", "gmail mail-2 mail_ mailü X."},
 		{"a match inside a rejected one", "a a", "X", "ba a a", "ba X"},
