@@ -109,12 +109,18 @@ func getUndoable(c *endpoint.Call) error {
 	if len(out.Changes) == 0 {
 		out.OtherAuthors = selected.Authors
 	}
-	for _, apex := range selection.ZonesWithShortHistory(all) {
+	out.ShortHistory = zonesWithVisibleHistory(view, selection.ZonesWithShortHistory(all))
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+// zonesWithVisibleHistory returns the names of those zones whose history the caller may read.
+func zonesWithVisibleHistory(view operator.Reader, zones []record.Name) (names []string) {
+	for _, apex := range zones {
 		if endpoint.IsZoneVisible(view, apex) && !endpoint.IsNarrow(view, apex) {
-			out.ShortHistory = append(out.ShortHistory, apex.String())
+			names = append(names, apex.String())
 		}
 	}
-	return c.WriteJSON(http.StatusOK, out)
+	return names
 }
 
 // postUndoChanges reverses many changes, each with an undo of its own or in a batch.
@@ -153,6 +159,12 @@ func postUndoChanges(c *endpoint.Call) error {
 	selected := history.Select(all, &selection)
 	u := bulkUndo{call: c, options: options, secured: history.Secure(all), zones: map[record.Name]bool{}}
 	u.addUnselected(selected, selection.Numbers)
+
+	// The journals may have dropped diffs since the list was made, above all if this request repeats one
+	// that another node had started.
+	if selection.Zone == "" {
+		u.report.ShortHistory = zonesWithVisibleHistory(view, selected.ZonesWithDroppedParts(all))
+	}
 
 	for _, batch := range selected.Batches(all) {
 		err := u.undo(batch)

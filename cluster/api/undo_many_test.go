@@ -125,6 +125,42 @@ func TestUndoOfManyChangesKeepsThoseOfOthers(t *testing.T) {
 	a.expect(a.recordsWithoutSOA(), records)
 }
 
+func TestListOfManyChangesCountsPartlyUndoneOnes(t *testing.T) {
+	s := loadTestZones(t, record.BatchUndoLevel)
+	a := newTestAPIOf(t, s, storeProposer{s, record.BatchUndoLevel})
+	a.change("", addressStep("add", "x", 1)+","+addressStep("replace", "www", 9)+","+addressStep("add", "x.sub", 1))
+	name, _ := record.ParseName("www.a.test.")
+	s.Apply(record.Change{By: "test 2", Ops: []record.Op{record.ReplaceOp("", name, record.TypeA, 60, []byte{10, 0, 0, 1})}})
+
+	a.expect(a.undoAll(""), `"partly":true`)
+	a.expect(a.send("GET", wholeHistory, ""), `"changes":[]`, `"undone":0,"partly_undone":1`)
+	a.expect(a.send("GET", wholeHistory+"&zone=sub.a.test", ""), `"changes":[]`, `"undone":1,"partly_undone":0`)
+}
+
+func TestUndoOfManyChangesReportsDroppedParts(t *testing.T) {
+	a := newTestAPI(t, record.BatchUndoLevel)
+	a.expect(a.send("PATCH", "/zones/a.test/settings", `{"journal":"count:1"}`), "200 {")
+	a.change("", addressStep("add", "x", 1)+","+addressStep("add", "x.sub", 1))
+	a.change("", addressStep("add", "y", 1))
+
+	a.expect(a.undoAll(""), `"short_history":["a.test."]`)
+	a.expect(a.recordsWithoutSOA(), "x.a.test.", "!x.sub.a.test.")
+}
+
+func TestUndoOfManyChangesRestoresASecondaryZoneOnce(t *testing.T) {
+	const deletion = `{"do":"delete-zone","name":"sub.a.test."}`
+	a := newTestAPIInTheTimeOfItsStore(t, record.BatchUndoLevel)
+	a.expect(a.send("PATCH", "/zones/sub.a.test/settings", `{"primaries":"192.0.2.53"}`), "200 {")
+	a.change("", deletion)
+
+	a.expect(a.undoAll(""), `"undone":1`, "!remaining")
+	a.expect(a.send("GET", wholeHistory, ""), `"changes":[]`, `"undone":1`)
+
+	// Only the second deletion is in effect.
+	a.change("", deletion)
+	a.expect(a.undoAll(""), `"undone":1`, "!remaining")
+}
+
 func TestUndoOfManyChangesInOneZoneNeedsFewUndos(t *testing.T) {
 	const count = 300
 	a := newTestAPI(t, record.BatchUndoLevel)

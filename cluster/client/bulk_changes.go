@@ -49,6 +49,8 @@ type UndoReport struct {
 	Remaining []RemainingChange `json:"remaining,omitempty"`
 	Zones     []ZoneSerial      `json:"zones,omitempty"` // changed by this request, unless it has deleted them
 
+	ShortHistory []string `json:"short_history,omitempty"` // zones whose history may have dropped their part of a change
+
 	EndedLeases int               `json:"ended_leases,omitempty"` // number of records that are not restored because their leases have ended
 	Warnings    []effects.Warning `json:"warnings,omitempty"`     // the first ones
 }

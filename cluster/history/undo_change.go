@@ -23,7 +23,9 @@ type Change struct {
 	// records.
 	Limited bool
 
-	isPartial   bool      // Parts lacks zones in which the change stays in effect
+	isPartial       bool // Parts lacks zones in which the change stays in effect
+	hasDroppedParts bool // the journals no longer have all its zones
+
 	members     []*Change // of a batch (undo_batch.go), newest first; the other fields are those of the first
 	names       nameSet   // of a member: the names that it has changed
 	isRemainder bool      // see Split

@@ -29,28 +29,33 @@ type Selected struct {
 	LeftOut LeftOut
 	Authors []string // of the changes that only Selection.Author has excluded
 
-	journal   []scannedEntry  // newest first
-	status    undoStatus      // from all of these entries
-	omissions map[string]bool // by Attribution.Undoes: whether an undo had to leave records alone
+	journal   []scannedEntry      // newest first
+	status    undoStatus          // from all of these entries
+	omissions map[string][]string // by Attribution.Undoes: the zones in which an undo had to leave records alone
 }
+
+// unknownZone stands for the zone of an omission that an undo does not list.
+const unknownZone = ""
 
 // LeftOut counts the changes that match a Selection, but are not undone.
 type LeftOut struct {
-	Automatic int `json:"automatic"` // made by the cluster, or only of records that it generates
-	Undos     int `json:"undos"`
-	Undone    int `json:"undone"` // completely or partly
+	Automatic    int `json:"automatic"` // made by the cluster, or only of records that it generates
+	Undos        int `json:"undos"`
+	Undone       int `json:"undone"`
+	PartlyUndone int `json:"partly_undone"` // their undos had to leave records alone
 }
 
 // scannedEntry is an entry of the journals, with its change if that is selected.
 type scannedEntry struct {
 	store.JournalEntry
+	next     *store.JournalEntry // the following entry of the same zone, or nil
 	selected *Change
 }
 
 // Select returns the changes of users that match a selection and are still in effect. It omits undos,
 // so that a repetition does not reverse the first run.
 func Select(view View, s *Selection) *Selected {
-	out := &Selected{status: newUndoStatus(view), omissions: map[string]bool{}}
+	out := &Selected{status: newUndoStatus(view), omissions: map[string][]string{}}
 	numbers := map[uint64]bool{}
 	oldest := uint64(0)
 	if len(s.Numbers) > 0 {
@@ -65,6 +70,14 @@ func Select(view View, s *Selection) *Selected {
 			break
 		}
 		out.journal = append(out.journal, scannedEntry{JournalEntry: entry})
+	}
+
+	following := map[record.Name]*store.JournalEntry{}
+	for i := range out.journal {
+		entry := &out.journal[i]
+		zone := entry.Zone.Lower()
+		entry.next = following[zone]
+		following[zone] = &entry.JournalEntry
 	}
 
 	authors := map[string]bool{}
@@ -94,15 +107,24 @@ func (out *Selected) addUndos(parts []scannedEntry) {
 	}
 
 	a := &parts[0].Attribution
-	if !a.Partly {
+	if !a.Partly || out.status.undone(parts[0].Change(), a) == statusUndone {
 		return
 	}
 
 	// Partly is also set if the undo only covered some zones of its change.
 	details := decodeDetails(a.Details)
-	if a.Details == "" || len(details.Left)+details.More > 0 {
-		out.omissions[a.Undoes] = true
+	for _, left := range details.Left {
+		out.omissions[a.Undoes] = append(out.omissions[a.Undoes], left.Zone)
 	}
+	if a.Details == "" || details.More > 0 {
+		out.omissions[a.Undoes] = append(out.omissions[a.Undoes], unknownZone)
+	}
+}
+
+// hasOmissionsIn reports whether the undo of a part of a change had to leave records of its zone alone.
+func (out *Selected) hasOmissionsIn(part *store.JournalEntry) bool {
+	zones := slices.Concat(out.omissions[record.ChangeRef(part.Change())], out.omissions[part.Attribution.Trial])
+	return slices.Contains(zones, part.Zone.String()) || slices.Contains(zones, unknownZone)
 }
 
 // consider selects the change with these parts, or counts why it is left out. It adds the author to
@@ -131,17 +153,19 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 	}
 
 	_, isComplete := complete(view).ChangeParts(number)
-	change := &Change{Number: number, Attribution: *a, isPartial: !isComplete}
+	change := &Change{Number: number, Attribution: *a, isPartial: !isComplete, hasDroppedParts: !isComplete}
 	wasUndone := false
+	hasOmissions := false
 	for i := range slices.Backward(parts) {
 		part := &parts[i]
 		switch {
 		case isOnlyGenerated(view, &part.JournalEntry):
 		case !isMatch(*part):
 			change.isPartial = true
-		case out.status.isUndoneIn(part.Zone, number, a):
+		case out.status.isUndoneIn(part.Zone, number, a) || s.isRestoredWithoutEntry(view, part):
 			change.isPartial = true
 			wasUndone = true
+			hasOmissions = hasOmissions || out.hasOmissionsIn(&part.JournalEntry)
 		default:
 			change.Parts = append(change.Parts, part.JournalEntry)
 			part.selected = change
@@ -151,6 +175,8 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 	switch {
 	case len(change.Parts) > 0:
 		out.Changes = append(out.Changes, change)
+	case hasOmissions:
+		out.LeftOut.PartlyUndone++
 	case wasUndone:
 		out.LeftOut.Undone++
 	default:
@@ -165,6 +191,30 @@ func (s *Selection) covers(part *store.JournalEntry) bool {
 		return false
 	}
 	return (s.Zone == "" || part.Zone.Equal(s.Zone)) && s.MayUndo(part)
+}
+
+// isRestoredWithoutEntry reports whether a part of a change deleted a zone that has returned without an
+// entry in the journal. A secondary zone does so, since it keeps its serial. Its undo is then not in the
+// history.
+func (s *Selection) isRestoredWithoutEntry(view View, part *scannedEntry) bool {
+	if d, ok := part.Diff(); !ok || !d.Deleted {
+		return false
+	}
+
+	isThisDeletion := func(version store.ZoneVersion) bool { return version.Deleted && version.Index == part.Index }
+	if slices.ContainsFunc(view.KeptOf(part.Zone), isThisDeletion) {
+		return false
+	}
+
+	// The retained version may also have expired.
+	if part.next == nil {
+		_, exists := record.ZoneAt(view, part.Zone)
+		return exists
+	}
+
+	// Any other entry is the return itself, which can be undone like any change.
+	isSecondDeletion := !part.next.Again
+	return isSecondDeletion || s.IsAutomatic(part.next.Attribution.Author)
 }
 
 // isOnlyGenerated reports whether a part of a change altered nothing but the serial and generated
@@ -194,7 +244,21 @@ func isAboutWholeZone(entry *store.JournalEntry, d *store.Diff) bool {
 // had to leave records alone. The change itself need not be in the history any more.
 func (out *Selected) EarlierUndo(number uint64) (exists, hasOmissions bool) {
 	ref := record.ChangeRef(number)
-	return out.status.partly[ref] != nil, out.omissions[ref]
+	return out.status.partly[ref] != nil, len(out.omissions[ref]) > 0
+}
+
+// ZonesWithDroppedParts returns the zones whose journals may have dropped a part of a selected change
+// that affected several zones. The undo of such a change only covers its other parts.
+func (out *Selected) ZonesWithDroppedParts(view View) []record.Name {
+	incomplete := slices.DeleteFunc(slices.Clone(out.Changes), func(c *Change) bool { return !c.hasDroppedParts })
+	if len(incomplete) == 0 {
+		return nil
+	}
+
+	newest := time.Unix(0, incomplete[0].Parts[0].Time)
+	oldest := time.Unix(0, incomplete[len(incomplete)-1].Parts[0].Time)
+	period := Selection{Since: oldest, Until: newest.Add(time.Nanosecond)}
+	return period.ZonesWithShortHistory(view)
 }
 
 // ZonesWithShortHistory returns the zones whose journals may have dropped changes of the period. It

@@ -27,9 +27,13 @@ import (
 // periodResult is the output of `eider undo --since --json`.
 type periodResult struct {
 	client.UndoReport
-	Changes      []history.ChangeEntry `json:"changes"`
-	LeftOut      history.LeftOut       `json:"left_out"`
-	ShortHistory []string              `json:"short_history,omitempty"`
+	Changes []history.ChangeEntry `json:"changes"`
+	LeftOut history.LeftOut       `json:"left_out"`
+}
+
+// isIncomplete reports whether the period may have effects that no repetition can undo.
+func (r *periodResult) isIncomplete() bool {
+	return len(r.ShortHistory) > 0 || r.LeftOut.PartlyUndone > 0
 }
 
 func parsePeriod(c *cli.Context) (history.Filter, error) {
@@ -69,10 +73,10 @@ func undoPeriod(c *cli.Context) error {
 		return err
 	}
 
-	result := periodResult{Changes: list.Changes, LeftOut: list.LeftOut, ShortHistory: list.ShortHistory}
+	result := periodResult{Changes: list.Changes, LeftOut: list.LeftOut}
 	if len(list.Changes) == 0 {
-		result.UndoReport = client.UndoReport{Status: record.Unchanged.String(), Index: list.Index}
-		return output.Outcome(c, result, "UNCHANGED index=%d%s", list.Index, output.FormatNote("no change to undo in this period"))
+		result.UndoReport = client.UndoReport{Status: record.Unchanged.String(), Index: list.Index, ShortHistory: list.ShortHistory}
+		return finishEmptyPeriod(c, &result)
 	}
 
 	request, question := describeUndo(list.Changes)
@@ -94,6 +98,10 @@ func undoPeriod(c *cli.Context) error {
 		return fmt.Errorf("%w; some changes may be undone: to undo the others, repeat the command with --since %s",
 			err, f.Since.UTC().Format(time.RFC3339Nano))
 	}
+
+	droppedSinceList := slices.DeleteFunc(result.ShortHistory, func(zone string) bool { return slices.Contains(list.ShortHistory, zone) })
+	warnShortHistory(c, droppedSinceList)
+	result.ShortHistory = slices.Concat(list.ShortHistory, droppedSinceList)
 	return finishPeriod(c, node, &result)
 }
 
@@ -132,11 +140,16 @@ func listPeriod(c *cli.Context, node *client.Client, f history.Filter) (list cli
 		output.Notice(c, "settings, access or members also changed in this period, and are not undone; `eider changes --all` lists them")
 	}
 
-	if zones := list.ShortHistory; len(zones) > 0 {
-		output.Warning(c, "the history does not reach back far enough in %s (%s): earlier changes of the period may be missing, "+
-			"and cannot be undone; if you need them, restore a backup", operator.Count(len(zones), "zone"), output.ListSome(zones))
-	}
+	warnShortHistory(c, list.ShortHistory)
 	return list, nil
+}
+
+func warnShortHistory(c *cli.Context, zones []string) {
+	if len(zones) == 0 {
+		return
+	}
+	output.Warning(c, "the history does not reach back far enough in %s (%s): earlier changes of the period may be missing, "+
+		"and cannot be undone; if you need them, restore a backup", operator.Count(len(zones), "zone"), output.ListSome(zones))
 }
 
 // listTimeout is the minimum time limit for the list. It covers the time that a node waits for a leader.
@@ -149,6 +162,9 @@ func describeLeftOut(left history.LeftOut) string {
 	}
 	if left.Undone > 0 {
 		parts = append(parts, operator.Count(left.Undone, "undone change"))
+	}
+	if left.PartlyUndone > 0 {
+		parts = append(parts, operator.Count(left.PartlyUndone, "partly undone change"))
 	}
 	if left.Undos > 0 {
 		parts = append(parts, operator.Count(left.Undos, "undo"))
@@ -183,6 +199,19 @@ func describeUndo(entries []history.ChangeEntry) (request client.UndoRequest, qu
 	return request, question + "?"
 }
 
+// finishEmptyPeriod is finishPeriod if there is no change to undo.
+func finishEmptyPeriod(c *cli.Context, result *periodResult) error {
+	note := output.FormatNote("no change to undo in this period")
+	if err := output.Outcome(c, result, "UNCHANGED index=%d%s", result.Index, note); err != nil {
+		return err
+	}
+
+	if result.isIncomplete() {
+		return exit.StatusError(exit.PartlyUndone)
+	}
+	return nil
+}
+
 // finishPeriod prints the outcome, and returns the exit status.
 func finishPeriod(c *cli.Context, node *client.Client, result *periodResult) error {
 	remaining := 0
@@ -207,7 +236,7 @@ func finishPeriod(c *cli.Context, node *client.Client, result *periodResult) err
 	switch {
 	case remaining > 0 && result.Status != record.OK.String():
 		return exit.QuietError{}
-	case remaining > 0 || len(result.ShortHistory) > 0:
+	case remaining > 0 || result.isIncomplete():
 		return exit.StatusError(exit.PartlyUndone)
 	}
 	return nil
