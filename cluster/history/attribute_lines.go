@@ -79,12 +79,14 @@ func attributeLines(d *store.Diff) (lines []AttributeLine) {
 func appendAttributeLines(lines []AttributeLine, sign string, a *store.AttributeDiff, shown, opposite [][]byte) []AttributeLine {
 	this := &a.Removed
 	other := &a.Added
-	onlyHere := record.WithoutRData(a.Type, this.Note.Disabled, other.Note.Disabled)
+
+	disabledHere := record.WithoutRData(a.Type, this.Note.Disabled, other.Note.Disabled)
 	changedTTL := this.Note.TTL != other.Note.TTL && len(other.Note.Disabled) > 0
 	if changedTTL {
-		onlyHere = this.Note.Disabled
+		disabledHere = this.Note.Disabled
 	}
-	data := slices.Clone(onlyHere)
+
+	data := slices.Clone(disabledHere)
 	for _, c := range this.Claims {
 		data = append(data, c.RData)
 	}
@@ -93,23 +95,19 @@ func appendAttributeLines(lines []AttributeLine, sign string, a *store.Attribute
 			data = append(data, c.RData)
 		}
 	}
+
 	for _, rdata := range record.WithoutRDataFold(a.Type, record.SortRData(a.Type, data), shown) {
 		r := recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, rdata)
 		r.setOwnership(this.Claims.Of(a.Type, rdata))
-		disabled := record.HasRData(a.Type, this.Note.Disabled, rdata)
-		lines = append(lines, AttributeLine{
-			Sign:     sign,
-			Owner:    r.Owner,
-			Type:     r.Type,
-			RData:    r.RData,
-			OwnerID:  r.OwnerID,
-			Expires:  r.Expires,
-			Disabled: disabled,
-		})
-		if disabled && changedTTL {
-			lines[len(lines)-1].TTL = &this.Note.TTL
+
+		line := AttributeLine{Sign: sign, Owner: r.Owner, Type: r.Type, RData: r.RData, OwnerID: r.OwnerID, Expires: r.Expires}
+		line.Disabled = record.HasRData(a.Type, this.Note.Disabled, rdata)
+		if line.Disabled && changedTTL {
+			line.TTL = &this.Note.TTL
 		}
+		lines = append(lines, line)
 	}
+
 	for _, c := range this.Note.UserComments() {
 		if !slices.Contains(other.Note.Comments, c) {
 			lines = append(lines, AttributeLine{Sign: sign, Owner: a.Owner.String(), Type: zonefile.TypeString(a.Type), Comment: c.Text})

@@ -62,7 +62,8 @@ func visibleChange(view View, apex record.Name, d *store.Diff, withRecords bool)
 // undelete and for a new zone with the same records, but only an undelete removes the retained version.
 func (e *ChangeEntry) setAgain(view View, apex record.Name, again bool) {
 	isDeleted := func(k store.ZoneVersion) bool { return k.Deleted && k.Serial == e.From }
-	e.Again, e.Recreated = again, again && slices.ContainsFunc(view.KeptOf(apex), isDeleted)
+	e.Again = again
+	e.Recreated = again && slices.ContainsFunc(view.KeptOf(apex), isDeleted)
 }
 
 // PreviewEntries describes the differences of a preview in the same form as AppliedEntries, without
@@ -71,7 +72,8 @@ func PreviewEntries(view View, zones []store.ZoneDiff) []ChangeEntry {
 	entries := make([]ChangeEntry, 0, len(zones))
 	for i := range zones {
 		e := visibleChange(view, zones[i].Zone, &zones[i].Diff, true)
-		e.Index, e.Partial = 0, zones[i].Cut // there is no log entry
+		e.Index = 0 // there is no log entry
+		e.Partial = zones[i].Cut
 		if !e.Partial {
 			e.Warnings, e.Repeated = newWarnings(view, zones[i].Zone, &zones[i].Diff)
 		}

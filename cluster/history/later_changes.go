@@ -22,37 +22,54 @@ func (s *versions) changesAfter(i int) laterChanges {
 		authors: map[string][]*record.Attribution{}, expired: map[string]bool{}, expiredComments: map[string]bool{},
 		added: map[recordID]bool{}, status: newUndoStatus(s.view),
 	}
+
 	// A separate pass, since addRecords must know whether an even later change has undone an entry.
 	for _, v := range slices.Backward(s.list[i+1:]) {
 		if v.entry != nil {
 			later.status.addLater(s.zone.Apex, v.entry.Change, &v.entry.Attribution)
 		}
 	}
+
 	for _, v := range s.list[i+1:] {
 		d := v.entry
 		if d == nil {
 			continue
 		}
+
 		later.addRecords(d, s.zone.Serial)
 		later.addComments(d)
-		for _, set := range slices.Concat(d.Removed, d.Added) {
-			if set.Type == record.TypeSOA && !d.ChangesSOA() {
-				continue
-			}
-			key := rrsetKey(set.Owner, set.Type)
-			later.authors[key] = append(later.authors[key], &d.Attribution)
+		later.addAuthorsOfRecords(d)
+		later.addAttributes(d)
+	}
+	return later
+}
+
+// addAuthorsOfRecords remembers a change as an author of the RRsets whose records it has altered.
+func (l *laterChanges) addAuthorsOfRecords(d *store.Diff) {
+	for _, set := range slices.Concat(d.Removed, d.Added) {
+		isOnlySerial := set.Type == record.TypeSOA && !d.ChangesSOA()
+		if isOnlySerial {
+			continue
 		}
-		for _, a := range d.Attributes {
-			key := rrsetKey(a.Owner, a.Type)
-			later.authors[key] = append(later.authors[key], &d.Attribution)
-			for _, c := range a.Removed.Claims {
-				if _, known := later.expired[key+string(c.RData)]; !known {
-					later.expired[key+string(c.RData)] = hasEnded(c, d)
-				}
+
+		key := rrsetKey(set.Owner, set.Type)
+		l.authors[key] = append(l.authors[key], &d.Attribution)
+	}
+}
+
+// addAttributes remembers a change as an author of the RRsets whose attributes it has altered, and
+// which of their leases had ended by then.
+func (l *laterChanges) addAttributes(d *store.Diff) {
+	for _, a := range d.Attributes {
+		key := rrsetKey(a.Owner, a.Type)
+		l.authors[key] = append(l.authors[key], &d.Attribution)
+
+		for _, c := range a.Removed.Claims {
+			if _, known := l.expired[key+string(c.RData)]; !known {
+				l.expired[key+string(c.RData)] = hasEnded(c, d)
 			}
 		}
 	}
-	return later
 }
 
 // recordID identifies a record regardless of its TTL.

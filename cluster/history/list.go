@@ -27,20 +27,31 @@ type Filter struct {
 
 // inZone reports whether a zone is f.Zone, and its changes may affect f.Name.
 func (f *Filter) inZone(apex record.Name) bool {
-	return (f.Zone == "" || apex.Equal(f.Zone)) && (f.Name == "" || f.Name.In(apex))
+	if f.Zone != "" && !apex.Equal(f.Zone) {
+		return false
+	}
+	return f.Name == "" || f.Name.In(apex)
 }
 
 // isTooLate reports whether f.Before or f.Until excludes a change.
 func (f *Filter) isTooLate(index uint64, at int64) bool {
-	return (f.Before > 0 && index >= f.Before) || (!f.Until.IsZero() && !time.Unix(0, at).Before(f.Until))
+	if f.Before > 0 && index >= f.Before {
+		return true
+	}
+	return !f.Until.IsZero() && !time.Unix(0, at).Before(f.Until)
 }
 
 // matchesAuthor reports whether the attribution of a change contains f.By.
 func (f *Filter) matchesAuthor(a *record.Attribution) bool {
-	contains := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(f.By)) }
-	if f.By == "" || contains(withDetails(*a).String()) || contains(string(a.Owner)) || contains(a.Trial) {
+	if f.By == "" {
 		return true
 	}
+
+	contains := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(f.By)) }
+	if contains(withDetails(*a).String()) || contains(string(a.Owner)) || contains(a.Trial) {
+		return true
+	}
+
 	// Authors are stored as escaped ASCII. An owner ID encodes a principal differently, so a filter for
 	// that owner is compared with the author.
 	escaped := record.EscapeAuthor(strings.Replace(f.By, record.OwnerPrincipal, "principal ", 1))
@@ -49,11 +60,19 @@ func (f *Filter) matchesAuthor(a *record.Attribution) bool {
 
 // matches reports whether a change affected records with f.Name and f.Type.
 func (f *Filter) matches(d *store.Diff) bool {
-	if (f.Name == "" && f.Type == 0) || (f.Name != "" && (d.Deleted || (d.Start && d.Like == 0))) {
+	if f.Name == "" && f.Type == 0 {
 		return true
 	}
+
+	affectsAllNames := d.Deleted || (d.Start && d.Like == 0)
+	if f.Name != "" && affectsAllNames {
+		return true
+	}
+
 	isMatch := func(set record.RRset) bool {
-		return (f.Name == "" || set.Owner.Equal(f.Name)) && (f.Type == 0 || set.Type == f.Type)
+		hasName := f.Name == "" || set.Owner.Equal(f.Name)
+		hasType := f.Type == 0 || set.Type == f.Type
+		return hasName && hasType
 	}
 	return slices.ContainsFunc(d.Removed, isMatch) || slices.ContainsFunc(d.Added, isMatch) ||
 		slices.ContainsFunc(d.Attributes, func(a store.AttributeDiff) bool { return isMatch(record.RRset{Owner: a.Owner, Type: a.Type}) })
@@ -75,11 +94,14 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			journalZone = "" // changes of deleted zones are only in the journal of all zones
 		}
 	}
+
 	return func(yield func(ChangeEntry) bool) {
-		n := uint32(0)
+		count := uint32(0)
 		status := newUndoStatus(view)
 		for entry := range complete(view).Recent(journalZone) {
+			// An undo that the filter excludes still determines the status of an earlier change.
 			status.addLater(entry.Zone, entry.Change(), &entry.Attribution)
+
 			if at := time.Unix(0, entry.Time); at.Before(f.Since) {
 				if at.Add(maxClockSkew).Before(f.Since) {
 					return
@@ -93,6 +115,7 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			if !ok || !f.matches(&d) {
 				continue
 			}
+
 			d.Attribution = entry.Attribution // the view may have filtered it
 			e := visibleChange(view, entry.Zone, &d, f.Diff)
 			e.setAgain(view, entry.Zone, entry.Again)
@@ -100,8 +123,9 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			if !yield(e) {
 				return
 			}
-			n++
-			if n == f.Limit {
+
+			count++
+			if count == f.Limit {
 				return
 			}
 		}
@@ -210,27 +234,31 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 	if signed {
 		all = complete(view).SignedHistory
 	}
-	var last []store.Diff                           // at most the journal of one zone
-	wasDeleted, deleted := map[uint64]bool{}, false // wasDeleted: log indexes of changes that follow a deletion
+
+	var latest []store.Diff              // at most the journal of one zone
+	followsDeletion := map[uint64]bool{} // by log index
+	isDeleted := false
 	for d := range all(apex) {
-		if deleted {
-			wasDeleted[d.Index] = true
+		if isDeleted {
+			followsDeletion[d.Index] = true
 		}
-		deleted = d.Deleted
-		last = append(last, d)
-		if limit > 0 && len(last) >= 2*limit {
-			last = append(last[:0], last[len(last)-limit:]...)
+		isDeleted = d.Deleted
+
+		latest = append(latest, d)
+		if limit > 0 && len(latest) >= 2*limit {
+			latest = append(latest[:0], latest[len(latest)-limit:]...)
 		}
 	}
-	if limit > 0 && len(last) > limit {
-		last = last[len(last)-limit:]
+	if limit > 0 && len(latest) > limit {
+		latest = latest[len(latest)-limit:]
 	}
+
 	return func(yield func(ChangeEntry) bool) {
 		status := newUndoStatus(view)
-		for i := len(last) - 1; i >= 0; i-- {
-			d := &last[i]
+		for i := len(latest) - 1; i >= 0; i-- {
+			d := &latest[i]
 			e := visibleChange(view, apex, d, true)
-			e.setAgain(view, apex, !d.Deleted && wasDeleted[d.Index])
+			e.setAgain(view, apex, !d.Deleted && followsDeletion[d.Index])
 			status.setStatus(&e, &d.Attribution)
 			status.addLater(apex, d.Change, &d.Attribution)
 			if !yield(e) {

@@ -40,7 +40,8 @@ type recordState struct {
 
 // same reports whether two states of a record are equal, apart from the renewal of a lease.
 func (r recordState) same(other recordState) bool {
-	return r.exists == other.exists && r.disabled == other.disabled && r.SameTerms(other.Claim) && bytes.Equal(r.RData, other.RData)
+	hasSameStatus := r.exists == other.exists && r.disabled == other.disabled
+	return hasSameStatus && r.SameTerms(other.Claim) && bytes.Equal(r.RData, other.RData)
 }
 
 func (r recordState) isServed() bool { return r.exists && !r.disabled }
@@ -113,7 +114,8 @@ func (s *rrsetState) attributes() record.Attributes {
 			a.Claims = append(a.Claims, r.Claim)
 		}
 		if r.disabled {
-			a.Note.TTL, a.Note.Disabled = s.ttl, append(a.Note.Disabled, r.RData)
+			a.Note.TTL = s.ttl
+			a.Note.Disabled = append(a.Note.Disabled, r.RData)
 		}
 	}
 	return a

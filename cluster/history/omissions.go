@@ -54,7 +54,8 @@ func (o omission) String() string {
 
 func (p *Omissions) add(items ...omission) {
 	for _, o := range items {
-		p.items, p.NotUndone = append(p.items, o), append(p.NotUndone, o.String())
+		p.items = append(p.items, o)
+		p.NotUndone = append(p.NotUndone, o.String())
 		if reason := record.ParseMessage(o.refusal).Detail; reason != "" { // the advice is for an ordinary change
 			p.Refused = append(p.Refused, refusedItem{o.String(), reason})
 		}

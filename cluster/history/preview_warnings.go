@@ -3,7 +3,6 @@ package history
 import (
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 
 	"github.com/eider-dns/eider/store"
@@ -19,52 +18,26 @@ const maxCheckedRRsets = 10_000
 // newWarnings returns the warnings of `eider zone check` that a difference would add, and those
 // of them whose cause is also a finding of the change. It skips larger zones.
 func newWarnings(view View, apex record.Name, d *store.Diff) (warnings, repeated []string) {
-	z, ok := view.ZoneOf(apex)
-	if !ok || !z.Apex.Equal(apex) || d.Start || d.Deleted {
+	if d.Start || d.Deleted {
 		return nil, nil
 	}
-	type rrsetID struct {
-		owner record.Name
-		t     record.Type
+	z, ok := view.ZoneOf(apex)
+	if !ok || !z.Apex.Equal(apex) {
+		return nil, nil
 	}
-	idOf := func(set *record.RRset) rrsetID { return rrsetID{set.Owner.Lower(), set.Type} }
-	sets := map[rrsetID]record.RRset{}
-	order := []rrsetID{}
+
+	content := zoneContent{sets: map[nameAndType]record.RRset{}}
 	for set := range draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, "")) {
-		if len(order) == maxCheckedRRsets {
+		if len(content.order) == maxCheckedRRsets {
 			return nil, nil
 		}
-		sets[idOf(&set)], order = set, append(order, idOf(&set))
+		content.sets[nameAndTypeOf(&set)] = set
+		content.order = append(content.order, nameAndTypeOf(&set))
 	}
-	content := func(sets map[rrsetID]record.RRset) iter.Seq[record.RRset] {
-		return func(yield func(record.RRset) bool) {
-			for _, p := range order {
-				if set := sets[p]; len(set.Data) > 0 && !yield(set) {
-					return
-				}
-			}
-		}
-	}
-	before := zonefile.CheckContent(z.Apex, content(sets))
-	next := maps.Clone(sets)
-	for _, removed := range d.Removed {
-		set := next[idOf(&removed)]
-		set.Data = slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
-			return slices.ContainsFunc(removed.Data, func(removedData []byte) bool {
-				return record.EqualRData(set.Type, data, removedData)
-			})
-		})
-		next[idOf(&removed)] = set
-	}
-	for _, added := range d.Added {
-		set, exists := next[idOf(&added)]
-		if !exists {
-			order = append(order, idOf(&added))
-		}
-		added.Data = append(slices.Clone(set.Data), added.Data...)
-		next[idOf(&added)] = added
-	}
-	for _, f := range zonefile.ContentFindings(z.Apex, content(next)) {
+
+	before := zonefile.CheckContent(z.Apex, content.all())
+	content.apply(d)
+	for _, f := range zonefile.ContentFindings(z.Apex, content.all()) {
 		if !slices.Contains(before, f.What) && !slices.Contains(warnings, f.What) {
 			warnings = append(warnings, f.What)
 		}
@@ -72,6 +45,7 @@ func newWarnings(view View, apex record.Name, d *store.Diff) (warnings, repeated
 			repeated = append(repeated, f.What)
 		}
 	}
+
 	if more := len(warnings) - maxWarnings; more > 0 {
 		return append(warnings[:maxWarnings], fmt.Sprintf("and %d more warnings", more)), repeated
 	}
@@ -80,3 +54,51 @@ func newWarnings(view View, apex record.Name, d *store.Diff) (warnings, repeated
 
 // maxWarnings is the maximum number of warnings per zone in a preview.
 const maxWarnings = 20
+
+// zoneContent is a copy of the RRsets of a zone, to which a diff can be applied.
+type zoneContent struct {
+	sets  map[nameAndType]record.RRset
+	order []nameAndType
+}
+
+// nameAndType identifies an RRset of a zoneContent.
+type nameAndType struct {
+	name record.Name // in lower case
+	t    record.Type
+}
+
+func nameAndTypeOf(set *record.RRset) nameAndType { return nameAndType{set.Owner.Lower(), set.Type} }
+
+// all iterates over the RRsets that have records.
+func (c *zoneContent) all() iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		for _, id := range c.order {
+			if set := c.sets[id]; len(set.Data) > 0 && !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// apply removes and adds the records of a diff.
+func (c *zoneContent) apply(d *store.Diff) {
+	for _, removed := range d.Removed {
+		id := nameAndTypeOf(&removed)
+		set := c.sets[id]
+		isRemoved := func(data []byte) bool {
+			return slices.ContainsFunc(removed.Data, func(other []byte) bool { return record.EqualRData(set.Type, data, other) })
+		}
+		set.Data = slices.DeleteFunc(slices.Clone(set.Data), isRemoved)
+		c.sets[id] = set
+	}
+
+	for _, added := range d.Added {
+		id := nameAndTypeOf(&added)
+		set, exists := c.sets[id]
+		if !exists {
+			c.order = append(c.order, id)
+		}
+		added.Data = append(slices.Clone(set.Data), added.Data...)
+		c.sets[id] = added
+	}
+}

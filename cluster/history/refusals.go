@@ -31,6 +31,7 @@ func (z *zoneRestore) restoreNames(names nameSet, restoreName func(record.Name) 
 	if z.returnsToVersion() {
 		z.addRelatedNames(names)
 	}
+
 	// Every round plans all names again, starting with the same omissions. The loop ends, since it
 	// continues only if z.refused has grown.
 	sorted := names.sorted()
@@ -44,11 +45,13 @@ func (z *zoneRestore) restoreNames(names nameSet, restoreName func(record.Name) 
 				return err
 			}
 		}
+
 		lenient := slices.Concat(z.returnOps(), z.written.list())
 		z.ops = strict(lenient)
 		if z.refusal(z.ops...) == "" {
 			return nil
 		}
+
 		known := len(z.refused)
 		if err := z.findRefusals(); err != nil {
 			return err
@@ -84,6 +87,7 @@ func (z *zoneRestore) addRelatedNames(names nameSet) {
 func (z *zoneRestore) keepRefused(name record.Name, wanted, current nameState) (kept []rrsetID) {
 	ids := rrsetsOf(wanted, current)
 	stays := map[rrsetID]bool{}
+
 	// The state machine does not refuse a POOL or an ALIAS next to addresses, but removes these.
 	losesAddresses := wanted.hasAddressSource() && (wanted.has(record.TypeA) || wanted.has(record.TypeAAAA))
 	for _, id := range ids {
@@ -91,14 +95,19 @@ func (z *zoneRestore) keepRefused(name record.Name, wanted, current nameState) (
 		is := current[id]
 		returns := want.servesOtherThan(id.t, &is)
 		stays[id] = stays[id] || (id == rrsetID{t: record.TypeDS} && z.addsStaleDS(name, &want, &is))
-		isDisplacing := losesAddresses && returns && id.view == "" && providesAddresses(id.t)
+
+		isDefaultAddress := id.view == "" && providesAddresses(id.t)
+		isDisplacing := losesAddresses && returns && isDefaultAddress
 		if z.refused[rrsetRef{name, id}] == "" && !isDisplacing {
 			continue
 		}
+
 		for _, other := range ids {
-			stays[other] = stays[other] || other == id || (returns && other.view == id.view && areAlternatives(id.t, other.t))
+			isReplacement := returns && other.view == id.view && areAlternatives(id.t, other.t)
+			stays[other] = stays[other] || other == id || isReplacement
 		}
 	}
+
 	for _, id := range ids {
 		if !stays[id] {
 			continue
@@ -118,7 +127,9 @@ func areAlternatives(a, b record.Type) bool {
 	if a == record.TypeCNAME || b == record.TypeCNAME {
 		return true
 	}
-	return providesAddresses(a) && providesAddresses(b) && (a.IsAddressSource() || b.IsAddressSource())
+
+	hasSource := a.IsAddressSource() || b.IsAddressSource()
+	return providesAddresses(a) && providesAddresses(b) && hasSource
 }
 
 // restoredName is a name with the states between which it is restored.
@@ -169,7 +180,7 @@ func (s *refusalSearch) prepare() error {
 		s.states[n.name] = n.current
 	}
 	if !s.returnsToVersion() {
-		return s.zoneError(s.probe.apply(record.Op{Kind: record.OpTouch, Owner: s.current.zone.Apex}))
+		return s.zoneError(s.probe.apply(record.TouchOp(s.current.zone.Apex)))
 	}
 	var later restoreOps
 	for _, n := range s.names {
@@ -201,11 +212,13 @@ func (s *refusalSearch) restore(n restoredName) (isDone bool, err error) {
 	if err != nil || len(ops) == 0 {
 		return true, err
 	}
+
 	if s.probe.apply(strict(ops)...) == "" {
 		s.states[n.name] = n.wanted
 		s.progress = true
 		return true, nil
 	}
+
 	for _, id := range rrsetsOf(n.wanted, n.current) {
 		next := maps.Clone(s.stateOf(n.name))
 		next[id] = n.wanted[id]
@@ -215,10 +228,12 @@ func (s *refusalSearch) restore(n restoredName) (isDone bool, err error) {
 		if len(ops) == 0 {
 			continue
 		}
+
 		if refusal := s.probe.apply(strict(ops)...); refusal != "" && !s.applyAsBefore(rrsetRef{n.name, id}, next[id], ops) {
 			s.refusals[rrsetRef{n.name, id}] = refusal
 			continue
 		}
+
 		s.states[n.name] = next
 		s.progress = true
 	}
@@ -236,22 +251,26 @@ func (s *refusalSearch) applyAsBefore(ref rrsetRef, wanted rrsetState, ops []rec
 	if hasGrown || len(is) == 0 || ref.view != "" { // removals and views have no lenient rules
 		return false
 	}
+
 	apex := s.current.zone.Apex
 	related := nameSet{ref.name: true}
 	related.addAbove(ref.name, apex)
 	related.addBelow(ref.name, s.current)
+
 	for _, name := range related.sorted() {
 		state := s.stateOf(name)
 		earlier := s.past.at(name)
 		for _, id := range rrsetsOf(state) {
-			if id.view == "" && state.has(id.t) && !earlier.has(id.t) {
-				if id.t == record.TypeNS && ref.t.IsAddressSource() && ref.name.In(name) {
-					return false // only the POOL or ALIAS is refused, never the delegation above it
-				}
-				set := state[id]
-				ops = append(ops, record.Op{Kind: record.OpRemoveRRset, Zone: apex, Owner: name, Type: id.t},
-					record.Op{Kind: record.OpAdd, Zone: apex, Owner: name, Type: id.t, TTL: set.ttl, Data: set.served()})
+			isLater := id.view == "" && state.has(id.t) && !earlier.has(id.t)
+			if !isLater {
+				continue
 			}
+			if id.t == record.TypeNS && ref.t.IsAddressSource() && ref.name.In(name) {
+				return false // only the POOL or ALIAS is refused, never the delegation above it
+			}
+
+			set := state[id]
+			ops = append(ops, record.RemoveRRsetOp(apex, name, id.t), record.AddOp(apex, name, id.t, set.ttl, set.served()...))
 		}
 	}
 	return s.probe.apply(ops...) == ""

@@ -145,7 +145,8 @@ func restoreCommentedPTR(wanted, past, current nameState, comments []record.Comm
 	wasAutomatic := len(was.records) == 1 && was.records[0].generated
 	isReplaced := len(current[id].records) > 0 || current.has(record.TypeCNAME)
 	isFree := len(wanted[id].records) == 0 && !wanted.has(record.TypeCNAME)
-	if wasAutomatic && isReplaced && isFree && len(comments) > 0 {
+	losesComments := wasAutomatic && isReplaced && len(comments) > 0
+	if losesComments && isFree {
 		was.comments = comments
 		wanted[id] = was
 	}
@@ -170,6 +171,7 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 			wanted[id] = set
 		}
 	}
+
 	apex := z.current.zone.Apex
 	ops := draft.Compare(apex, slices.Values(from.servedRRsets(name)), slices.Values(wanted.servedRRsets(name)),
 		record.OpLenient, false).Ops()
@@ -181,10 +183,12 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 			out.others = append(out.others, op)
 		}
 	}
+
 	for _, id := range rrsetsOf(wanted, from) {
 		if id.view != "" {
 			continue
 		}
+
 		want := wanted[id]
 		was := from[id]
 		is := replaced[id]
@@ -206,10 +210,13 @@ func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t recor
 		_, stays := wanted.search(t, c.RData)
 		return !stays
 	})
+
 	sameOwnership := len(want.Claims.Without(t, left.Claims))+len(left.Claims.Without(t, want.Claims)) == 0
 	extendsLease := slices.ContainsFunc(want.Claims, func(c record.Claim) bool { return c.Expires > left.Claims.Of(t, c.RData).Expires })
+	isDifferent := !sameOwnership || extendsLease || !want.Note.Equal(&left.Note)
+
 	apex := z.current.zone.Apex
-	if z.attributeLevel && (always || !sameOwnership || extendsLease || !want.Note.Equal(&left.Note)) {
+	if z.attributeLevel && (always || isDifferent) {
 		op, err := record.SetAttributes(apex, name, t, &want)
 		out.attributes = append(out.attributes, op)
 		return err
@@ -217,11 +224,11 @@ func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t recor
 	if want.Note.Equal(&left.Note) {
 		return nil
 	}
+
 	// Below record.AttributesLevel, only comments and disabled records can be restored.
 	enabled := record.WithoutRData(t, left.Note.Disabled, want.Note.Disabled)
 	if len(enabled) > 0 { // before they are added again
-		out.removals = append(out.removals,
-			record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: apex, Owner: name, Type: t, Data: enabled})
+		out.removals = append(out.removals, record.RemoveOp(apex, name, t, enabled...).WithFlags(record.OpNoted))
 	}
 	op, err := record.NoteOp(apex, name, t, want.Note.TTL, append([]record.Comment{}, want.Note.Comments...), want.Note.Disabled)
 	out.attributes = append(out.attributes, op)
@@ -231,7 +238,7 @@ func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t recor
 // rrsetPreconditions returns the preconditions that the written RRsets have their current records.
 func (z *zoneRestore) rrsetPreconditions() (list []record.Precondition) {
 	for _, op := range slices.Concat(z.written.removals, z.written.others) {
-		if op.Type == record.TypeRRSIG || op.Flags&record.OpNoted != 0 {
+		if op.Type == record.TypeRRSIG || op.HasFlag(record.OpNoted) {
 			continue
 		}
 		pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Owner: op.Owner, Type: op.Type}
@@ -254,7 +261,7 @@ func (z *zoneRestore) returnOps() (ops []record.Op) {
 	if z.start.ownAttributes {
 		ops = append(ops, record.ReturnAttributes(apex, serial))
 	}
-	return append(ops, record.Op{Kind: record.OpZoneReturn, Owner: apex}.WithSerial(serial))
+	return append(ops, record.ReturnZoneOp(apex, serial))
 }
 
 // addToPlan adds the operations and their preconditions to the plan. Below record.AttributesLevel,

@@ -30,14 +30,18 @@ func (r *Restorer) planRollback(s *versions, serial uint32, owner record.OwnerID
 	if err != nil {
 		return Plan{}, err
 	}
-	plan, err := r.rollbackTo(s, at, past, owner, force, past.base.ID != zone.ID)
+
+	viaBase := past.base.ID != zone.ID
+	plan, err := r.rollbackTo(s, at, past, owner, force, viaBase)
+
 	var refused *refusedZoneError
-	if (errors.Is(err, errTooLarge) || errors.As(err, &refused)) && past.base.ID != zone.ID { // few records may need to be restored
+	if viaBase && (errors.Is(err, errTooLarge) || errors.As(err, &refused)) { // few records may need to be restored
 		if direct, directErr := r.rollbackTo(s, at, past, owner, force, false); directErr == nil {
 			plan = direct
 			err = nil
 		}
 	}
+
 	if errors.Is(err, errTooLarge) {
 		advice := "restore it in steps, or load a zone file"
 		if plan.OtherOwners > 0 {
@@ -45,7 +49,9 @@ func (r *Restorer) planRollback(s *versions, serial uint32, owner record.OwnerID
 		}
 		return Plan{}, fmt.Errorf("cannot restore serial %d of %s: %w; %s", serial, zone.Apex, err, advice)
 	}
-	plan.Change.By, plan.Incomplete = fmt.Sprintf("rollback to %d", serial), s.lacksAttributesAfter(at)
+
+	plan.Change.By = fmt.Sprintf("rollback to %d", serial)
+	plan.Incomplete = s.lacksAttributesAfter(at)
 	return plan, err
 }
 
@@ -121,18 +127,20 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 	// The TTL, comments and signatures start as they were, but the records as they are: those of other
 	// owners and generated ones then stay without further work.
 	wanted.records = current.records
-	holdsTTL := func(r recordState) bool {
-		return r.isServed() || (r.exists && !current.servesWritten() && !past.servesWritten())
-	}
+
+	isNeverServed := !current.servesWritten() && !past.servesWritten()
+	holdsTTL := func(r recordState) bool { return r.isServed() || (r.exists && isNeverServed) }
 	for _, data := range rdataOf(t, past, current) {
 		was := past.written(t, data)
 		is := current.written(t, data)
 		restored, leaseEnded := z.restoredRecord(was, is)
 		foreign := z.isForeign(was.Claim) || z.isForeign(is.Claim)
+		wouldChange := !was.same(is) || (holdsTTL(is) && past.ttl != current.ttl)
+
 		switch {
 		case leaseEnded && !is.exists:
 			z.plan.EndedLeases++
-		case foreign && (!was.same(is) || (holdsTTL(is) && past.ttl != current.ttl)):
+		case foreign && wouldChange:
 			z.plan.OtherOwners++
 		case !foreign:
 			wanted.put(t, data, restored)
@@ -141,6 +149,7 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 			}
 		}
 	}
+
 	// All records of an RRset share the TTL, so restoring it would change those of other owners.
 	servesForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return r.isServed() && z.isForeign(r.Claim) })
 	if (!past.servesWritten() && len(past.sigs) == 0) || servesForeign {
@@ -150,11 +159,14 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 	if past.hasChosenTTL(t) && wanted.hasChosenTTL(t) {
 		wanted.servedTTL = past.servedTTL
 	}
+
 	staysDisabled := !current.servesWritten() && !wanted.servesWritten()
 	hasForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return z.isForeign(r.Claim) })
-	if !past.hasWritten() || servesForeign || (staysDisabled && hasForeign) {
+	disabledForeignHoldsTTL := staysDisabled && hasForeign
+	if !past.hasWritten() || servesForeign || disabledForeignHoldsTTL {
 		wanted.ttl = current.ttl
 	}
+
 	switch {
 	case len(past.records) > 0 && len(wanted.records) == 0:
 		wanted.comments = nil

@@ -21,14 +21,18 @@ func Timeline(view View, f Filter, describe func(*store.Event) *Event) (iter.Seq
 	if err != nil || !hasEvents || !wantsEvents {
 		return changes, err
 	}
+
 	return func(yield func(ChangeEntry) bool) {
 		count := uint32(0)
 		emit := func(e ChangeEntry) bool {
 			count++
 			return yield(e) && count != f.Limit
 		}
+
 		next, stop := iter.Pull(matchingEvents(source, &f, describe))
 		defer stop()
+
+		// Both lists are ordered newest first, and are merged by their log indexes.
 		event, ok := next()
 		for change := range changes {
 			for ; ok && event.Index >= change.Index; event, ok = next() {
@@ -40,6 +44,7 @@ func Timeline(view View, f Filter, describe func(*store.Event) *Event) (iter.Seq
 				return
 			}
 		}
+
 		for ok && emit(event) {
 			event, ok = next()
 		}

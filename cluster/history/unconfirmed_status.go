@@ -110,7 +110,12 @@ func undoSince(view View, apex record.Name, id string, index uint64) (undo recor
 // EndsTrial reports whether op is one with which an undo or a confirmation ends an unconfirmed
 // change.
 func EndsTrial(op *record.Op) bool {
-	return op.Kind == record.OpSetting && (record.IsTrialSetting(op.Type) && len(op.Data) == 0 || record.IsPartlyUndoneSetting(op.Type))
+	if op.Kind != record.OpSetting {
+		return false
+	}
+
+	removesEntry := record.IsTrialSetting(op.Type) && op.DeletesSetting()
+	return removesEntry || record.IsPartlyUndoneSetting(op.Type)
 }
 
 // OverdueTrials returns the IDs of unconfirmed changes that should have been undone some time ago.

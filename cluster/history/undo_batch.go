@@ -114,8 +114,9 @@ func namesOf(entry *store.JournalEntry) (names nameSet, isSimple bool) {
 			return nil, false
 		}
 
-		isOnlySerial := (set.Type == record.TypeSOA && !d.ChangesSOA()) || (set.Type == record.TypeZONEMD && set.Owner.Equal(entry.Zone))
-		if !isOnlySerial {
+		isNewSerial := set.Type == record.TypeSOA && !d.ChangesSOA()
+		isDigest := set.Type == record.TypeZONEMD && set.Owner.Equal(entry.Zone)
+		if !isNewSerial && !isDigest {
 			names[set.Owner.Lower()] = true
 		}
 	}

@@ -117,12 +117,14 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 	if err != nil {
 		return Plan{}, fmt.Errorf("cannot undo change %d: %w", c.Number, err)
 	}
+
 	if len(plan.Change.Ops) == 0 && len(plan.NotUndone) > 0 {
 		return Plan{}, &conflictError{plan.Omissions, func(left *Omissions) error {
 			return fmt.Errorf("cannot undo change %d, since all that it did %s; undo the later changes first",
 				c.Number, left.explainNotUndone())
 		}}
 	}
+
 	r.attribute(&plan, record.ChangeRef(c.Number), c.Attribution.String(), numbers...)
 	plan.Change.Partly = plan.Change.Partly || c.isPartial
 	r.finish(&plan)
@@ -141,9 +143,9 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 func (c *contentUndo) confine(name record.Name, wanted, after, current nameState) (kept []rrsetID) {
 	isOwn := func(r recordState) bool { return r.Owner == c.owner }
 	isForeign := func(r recordState) bool { return !r.generated && !isOwn(r) }
-	var holdsName, nameTaken, blocked bool
-	shared := map[rrsetID]bool{} // its TTL or comments stay
-	taken := map[rrsetID]bool{}  // others have added records since the change
+
+	var holdsName, nameTaken bool
+	taken := map[rrsetID]bool{} // others have added records since the change
 	for id, set := range current {
 		left := after[id]
 		taken[id] = slices.ContainsFunc(set.records, func(r recordState) bool {
@@ -152,6 +154,21 @@ func (c *contentUndo) confine(name record.Name, wanted, after, current nameState
 		holdsName = holdsName || slices.ContainsFunc(set.records, isOwn)
 		nameTaken = nameTaken || taken[id]
 	}
+
+	// isBlocked reports whether the records of others prevent the writer from adding to an RRset.
+	isBlocked := func(id rrsetID) bool {
+		hidesNames := id.t == record.TypeNS || id.t == record.TypeDNAME
+		if nameTaken && (!holdsName || hidesNames) {
+			return true
+		}
+		if taken[id] && !slices.ContainsFunc(current[id].records, isOwn) {
+			return true
+		}
+		return hidesNames && c.hasLaterRecordsBelow(name)
+	}
+
+	blocked := false
+	shared := map[rrsetID]bool{} // its TTL or comments stay
 	for id, want := range wanted {
 		is := current[id]
 		changesTTL := want.ttl != is.ttl
@@ -161,13 +178,13 @@ func (c *contentUndo) confine(name record.Name, wanted, after, current nameState
 			wanted[id] = want
 			shared[id] = true
 		}
-		if !slices.ContainsFunc(want.records, func(r recordState) bool { return !r.Shared && !is.written(id.t, r.RData).exists }) {
-			continue
+
+		isExclusiveAddition := func(r recordState) bool { return !r.Shared && !is.written(id.t, r.RData).exists }
+		if slices.ContainsFunc(want.records, isExclusiveAddition) {
+			blocked = blocked || isBlocked(id)
 		}
-		hidesNames := id.t == record.TypeNS || id.t == record.TypeDNAME
-		blocked = blocked || (nameTaken && (!holdsName || hidesNames)) || (taken[id] && !slices.ContainsFunc(is.records, isOwn)) ||
-			(hidesNames && c.hasLaterRecordsBelow(name))
 	}
+
 	for _, id := range rrsetsOf(wanted) {
 		if shared[id] || (blocked && !slices.EqualFunc(wanted[id].records, current[id].records, recordState.same)) {
 			kept = append(kept, id)

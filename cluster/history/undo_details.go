@@ -45,7 +45,9 @@ func undoneRefs(a *record.Attribution) []string {
 // encode omits the last omissions if they do not fit.
 func (d undoDetails) encode() string {
 	for listed := min(len(d.Left), maxNotUndone); ; listed-- {
-		d.Left, d.More = d.Left[:listed], d.More+len(d.Left)-listed
+		d.More += len(d.Left) - listed
+		d.Left = d.Left[:listed]
+
 		encoded, _ := json.Marshal(d) // cannot fail
 		if len(encoded) <= record.MaxDetails || listed == 0 {
 			return string(encoded)
@@ -91,7 +93,8 @@ func (r *Restorer) attribute(p *Plan, id, by string, numbers ...uint64) {
 	c.Undoes = id
 	c.Partly = len(p.items) > 0
 	if featureLevel(r.View) >= record.UndoLevel {
-		c.Reason, c.Details = "undo "+undoneName(id), details.encode()
+		c.Reason = "undo " + undoneName(id)
+		c.Details = details.encode()
 		return
 	}
 	if details.Of == "" { // releases recognize an undo by these words

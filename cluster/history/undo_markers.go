@@ -72,8 +72,13 @@ func (c *contentUndo) hasLostMarker(name record.Name, t record.Type, owner recor
 		}
 		return !c.undoOf(name, t).wanted.hasMarker(t)
 	}
+
+	if slices.Contains(dhcpTypes, t) && isLost(name, typeDHCID) {
+		return true
+	}
+
 	marker := record.MarkerName(name, t)
-	return (slices.Contains(dhcpTypes, t) && isLost(name, typeDHCID)) || (marker != "" && isLost(marker, record.TypeTXT))
+	return marker != "" && isLost(marker, record.TypeTXT)
 }
 
 // undoOf returns the undo of an RRset outside of views.

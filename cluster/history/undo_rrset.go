@@ -123,7 +123,11 @@ func (u *rrsetUndo) undoTTL() {
 
 // undoChosenTTL is undoTTL for generated records.
 func (u *rrsetUndo) undoChosenTTL() {
-	switch before, after, current := u.before.servedTTL, u.after.servedTTL, u.current.servedTTL; {
+	before := u.before.servedTTL
+	after := u.after.servedTTL
+	current := u.current.servedTTL
+
+	switch {
 	case !u.before.hasChosenTTL(u.t) || !u.wanted.hasChosenTTL(u.t):
 	case len(u.after.served()) == 0, current == after && before != after: // the signer adds a removed record again
 		u.wanted.servedTTL = before
@@ -229,7 +233,10 @@ func (u *undoneChanges) ttlWithout(name record.Name, id rrsetID, set rrsetState)
 		if before == nil || after == nil {
 			break
 		}
-		if was, is := before.at(name)[id], after.at(name)[id]; is.writtenTTL() == followed {
+
+		was := before.at(name)[id]
+		is := after.at(name)[id]
+		if is.writtenTTL() == followed {
 			followed = was.writtenTTL()
 		}
 		if followed.exists {

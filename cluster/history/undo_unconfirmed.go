@@ -51,7 +51,7 @@ func (t *OpenTrial) affects(zone string) bool {
 // still open.
 func (t *OpenTrial) EndOp() (record.Precondition, record.Op) {
 	return record.Precondition{Kind: record.PreSettingIs, Type: t.setting, Data: [][]byte{t.value}},
-		record.Op{Kind: record.OpSetting, Type: t.setting}
+		record.DeleteSettingOp(t.setting)
 }
 
 // ErrLaterTrial is wrapped by the error of an undo if a later unconfirmed change has modified the same
@@ -169,15 +169,19 @@ func (r *Restorer) undoUnconfirmedZone(plan *Plan, t *OpenTrial, effects *record
 	if step.Partly {
 		plan.add(omission{Zone: effects.Zone, Subject: "some records of " + effects.Zone})
 	}
+
 	ops := len(plan.Change.Ops)
 	left := len(plan.NotUndone)
 	if err := u.run(); err != nil {
 		return err
 	}
+
 	_, exists := record.ZoneAt(r.View, apex)
 	leavesNoTrace := len(plan.NotUndone) > left || (len(effects.Settings) == 0 && !u.contentDone)
-	touch := record.Op{Kind: record.OpTouch, Owner: apex} // records the outcome in the history
-	if exists && len(plan.Change.Ops) == ops && leavesNoTrace && r.refusal(touch) == "" {
+	isUnchanged := len(plan.Change.Ops) == ops
+	needsEntry := exists && isUnchanged && leavesNoTrace
+	touch := record.TouchOp(apex) // records the outcome in the history
+	if needsEntry && r.refusal(touch) == "" {
 		plan.Change.Ops = append(plan.Change.Ops, touch)
 	}
 	return nil
@@ -198,9 +202,9 @@ func (r *Restorer) reportPartlyUndone(plan *Plan, t *OpenTrial) {
 	if listed := PartlyUndoneTrials(r.View); !record.IsPartlyUndoneSetting(slot) && len(listed) > 0 {
 		unchanged, _ = listed[0].EndOp()
 	}
+
 	entry := record.Trial{ID: t.ID, By: t.By, Author: t.Author, Index: t.Index, Until: t.Until}
 	entry.Remains = record.Shorten(plan.listNotUndone(), maxRemains)
-	c := &plan.Change
-	c.Pre, c.Ops = append(c.Pre, unchanged),
-		append(c.Ops, record.Op{Kind: record.OpSetting, Type: unchanged.Type, Data: [][]byte{entry.Encode()}})
+	plan.Change.Pre = append(plan.Change.Pre, unchanged)
+	plan.Change.Ops = append(plan.Change.Ops, record.SetSettingOp(unchanged.Type, entry.Encode()))
 }

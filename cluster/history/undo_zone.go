@@ -108,7 +108,7 @@ func (u *zoneUndo) undoCreation(zone record.Zone) error {
 	if hasAttributeLevel(u.View) {
 		pre = record.NamesUnchanged(zone, u.View.Index())
 	}
-	return u.addZoneOp(pre, record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex})
+	return u.addZoneOp(pre, record.DeleteZoneOp(zone.Apex))
 }
 
 // isCurrentContent reports whether a version differs from the current one only in generated records.
@@ -142,11 +142,13 @@ func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 		}
 		return [][]byte{value}
 	}
+
 	c := &u.plan.Change
 	first := at
 	for _, s := range u.effects.Settings {
 		left := omission{Zone: u.effects.Zone, Subject: fmt.Sprintf("%s= of %s", u.SettingName(s.Number), apex)}
 		ops := slices.Insert(slices.Clone(c.Ops), at, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: s.Number, Data: data(s.Was)})
+
 		isUnchanged := string(u.View.ZoneSetting(apex, s.Number)) == string(s.Is)
 		if isUnchanged {
 			left.refusal = u.refusal(ops[first:]...)
@@ -157,9 +159,10 @@ func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 			}
 			continue
 		}
+
 		c.Pre = append(c.Pre, record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.Number, Data: data(s.Is)})
 		c.Ops = ops
-		at = at + 1
+		at++
 	}
 	return nil
 }
@@ -192,21 +195,28 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	// The plan may already cover other zones. Its slices are clipped, so that a second way of planning
 	// this zone does not overwrite what the first one has appended.
 	empty := Plan{u.plan.Change, u.plan.clipped()}
-	empty.Change.Pre, empty.Change.Ops = slices.Clip(empty.Change.Pre), slices.Clip(empty.Change.Ops)
+	empty.Change.Pre = slices.Clip(empty.Change.Pre)
+	empty.Change.Ops = slices.Clip(empty.Change.Ops)
+
 	s := versionsOf(u.View, zone)
 	err := u.planContent(s)
+
 	isTooLarge := err == nil && !u.fits(u.plan.Change.Ops)
-	if isTooLarge && u.batchNames == nil && (s.preferRetained() || u.direct) { // a batch is split instead
+	needsOtherWay := isTooLarge && u.batchNames == nil // a batch is split instead
+	if needsOtherWay && (s.preferRetained() || u.direct) {
 		*u.plan = empty
 		u.direct = false
 		u.directTooLarge = true
 		err = u.planContent(s)
 	}
+
 	var refused *refusedZoneError
 	isRefused := errors.As(err, &refused)
 	added := u.plan.Change.Ops[len(empty.Change.Ops):]
 	returns := slices.ContainsFunc(added, func(op record.Op) bool { return op.Kind == record.OpZoneReturn })
-	if (isRefused && refused.viaBase) || (returns && u.plan.Change.Size() > record.MaxChange) {
+	isReturnRefused := isRefused && refused.viaBase
+	isReturnTooLarge := returns && u.plan.Change.Size() > record.MaxChange
+	if isReturnRefused || isReturnTooLarge {
 		viaBase := *u.plan
 		*u.plan = empty
 		u.direct = true
@@ -215,6 +225,7 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 		}
 		*u.plan = viaBase
 	}
+
 	if !isRefused {
 		return err
 	}
@@ -277,10 +288,14 @@ const manyLaterNames = 1000
 // half of them, or else nil. A return to the version before would probably be planned in vain.
 func (c *contentUndo) namesIfMostlyChanged() nameSet {
 	later := nameSet{}
-	loaded := nameSet{}
 	later.addChanged(c.after)
 	c.restore.addRelatedNames(later)
-	if c.directTooLarge || len(later) < manyLaterNames || loaded.addDifference(c.before, c.after) != nil || len(loaded) > 2*len(later) {
+	if c.directTooLarge || len(later) < manyLaterNames {
+		return nil
+	}
+
+	loaded := nameSet{}
+	if loaded.addDifference(c.before, c.after) != nil || len(loaded) > 2*len(later) {
 		return nil
 	}
 	return loaded
@@ -336,6 +351,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 	before := c.before.at(name)
 	after := c.after.at(name)
 	current := c.restore.current.at(name)
+
 	// Each RRset is first undone separately. The rules that relate RRsets then put some of them back to
 	// their current state. Comments and generated records come last, since they depend on which records
 	// remain.
@@ -346,11 +362,13 @@ func (c *contentUndo) undoName(name record.Name) error {
 		u.conflict = u.conflict || c.keepMarked(name, u)
 		wanted[id] = u.wanted
 		c.plan.addEndedLeases(c.before.zone.Apex, u.endedLeases)
+
 		if u.changedAgain {
 			if err := c.checkLaterUnconfirmed(name, id); err != nil {
 				return err
 			}
 		}
+
 		if u.conflict {
 			left = append(left, id)
 			continue
@@ -362,11 +380,13 @@ func (c *contentUndo) undoName(name record.Name) error {
 			c.plan.add(c.describe("the owner, lease or disabled state of ", name, id))
 		}
 	}
+
 	for _, id := range c.keepNameServer(name, wanted, current) {
 		o := c.describe("", name, id)
 		o.refusal = fmt.Sprintf("the name server %s stays and needs its addresses", name)
 		c.plan.add(o)
 	}
+
 	var kept []rrsetID
 	if c.limited {
 		kept = c.confine(name, wanted, after, current)
@@ -380,30 +400,45 @@ func (c *contentUndo) undoName(name record.Name) error {
 			}
 		}
 	}
-	for id, set := range wanted {
-		if id.t.Address() && len(set.records) == 0 && before.hasAddressSource() && !wanted.hasAddressSource() {
-			set.comments = nil // they describe the addresses of a source that does not return
-			wanted[id] = set
-		}
-	}
-	views := (rrsetID{t: record.TypeView})
-	if wanted.hasViews() && !current.hasViews() && len(wanted[views].comments) == 0 { // they went with the last record of a view
-		wanted[views] = rrsetState{comments: before[views].comments}
-	}
-	ptr := (rrsetID{t: record.TypePTR})
+
+	c.restoreSharedComments(wanted, before, after, current)
 	if !c.limited {
-		comments := current[ptr].comments
-		if slices.Equal(comments, after[ptr].comments) {
-			comments = before[ptr].comments
-		}
-		restoreCommentedPTR(wanted, before, current, comments)
 		c.restore.restoreGeneratedDS(name, wanted, before, current)
 	}
+
 	for _, id := range left {
 		c.addNameServers(id.t, before[id], after[id], current[id])
 		c.plan.add(c.describe("", name, id, rrsetsOf(current)...))
 	}
 	return c.restore.write(name, wanted, current)
+}
+
+// restoreSharedComments sets the wanted comments that depend on other RRsets of the name: those of
+// generated addresses, of views, and of an automatic PTR record, which returns with them.
+func (c *contentUndo) restoreSharedComments(wanted, before, after, current nameState) {
+	for id, set := range wanted {
+		hasNoAddresses := id.t.Address() && len(set.records) == 0
+		if hasNoAddresses && before.hasAddressSource() && !wanted.hasAddressSource() {
+			set.comments = nil // they describe the addresses of a source that does not return
+			wanted[id] = set
+		}
+	}
+
+	views := (rrsetID{t: record.TypeView})
+	if wanted.hasViews() && !current.hasViews() && len(wanted[views].comments) == 0 { // they went with the last record of a view
+		wanted[views] = rrsetState{comments: before[views].comments}
+	}
+
+	if c.limited {
+		return
+	}
+
+	ptr := (rrsetID{t: record.TypePTR})
+	comments := current[ptr].comments
+	if slices.Equal(comments, after[ptr].comments) {
+		comments = before[ptr].comments
+	}
+	restoreCommentedPTR(wanted, before, current, comments)
 }
 
 // undoRRset returns the undo of one RRset, regardless of all others.
@@ -450,7 +485,7 @@ func rrsetKey(name record.Name, t record.Type) string {
 // change removes the records of views that were removed since. If that is not possible, the zone
 // returns with them, and the node names them in a note.
 func (u *zoneUndo) undoDeletion(apex record.Name) error {
-	undelete := record.Op{Kind: record.OpZoneUndelete, Owner: apex}.WithSerial(u.effects.From)
+	undelete := record.UndeleteZoneOp(apex, u.effects.From)
 	c := &u.plan.Change
 	first := len(c.Ops)
 	if err := u.addZoneOp(record.Precondition{Kind: record.PreZoneAbsent, Owner: apex}, undelete); err != nil || len(c.Ops) == first {
@@ -474,14 +509,17 @@ func (u *zoneUndo) removedViews(apex record.Name) (removals []record.Op, left []
 	if !hasViews || at < 0 {
 		return nil, nil
 	}
+
 	exists := map[string]bool{}
 	for _, v := range state.ClientViews() {
 		exists[v.Name] = true
 	}
+
 	for set := range u.View.RRsets(versions[at].ID, "") {
 		if set.Type != record.TypeView {
 			continue
 		}
+
 		name := nameState{}
 		name.addServed(&set)
 		for _, id := range rrsetsOf(name) {
@@ -492,8 +530,9 @@ func (u *zoneUndo) removedViews(apex record.Name) (removals []record.Op, left []
 			refusal := record.NewReason(record.ReasonNoView, id.view).Error()
 			left = append(left, omission{Zone: u.effects.Zone, Subject: id.describe(set.Owner), refusal: refusal})
 		}
+
 		for _, lost := range name.servedRRsets(set.Owner) {
-			removals = append(removals, record.Op{Kind: record.OpRemove, Zone: apex, Owner: lost.Owner, Type: lost.Type, Data: lost.Data})
+			removals = append(removals, record.RemoveOp(apex, lost.Owner, lost.Type, lost.Data...))
 		}
 	}
 	return removals, left
@@ -548,7 +587,8 @@ func (c *contentUndo) keepNameServer(name record.Name, wanted, current nameState
 	for _, t := range types {
 		if current.has(t) {
 			id := rrsetID{t: t}
-			wanted[id], kept = current[id], append(kept, id)
+			wanted[id] = current[id]
+			kept = append(kept, id)
 		}
 	}
 	return kept

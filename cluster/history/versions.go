@@ -30,17 +30,42 @@ type version struct {
 // diffPath is a sequence of diffs from one serial to another.
 type diffPath []store.Diff
 
+// versionsOf returns the versions of a zone that are in its journal, retained or current.
 func versionsOf(view View, zone record.Zone) *versions {
 	s := &versions{view: view, zone: zone}
-	add := func(v version) { s.list = append(s.list, v) }
-	for d := range view.History(zone.Apex) {
+	s.addJournal()
+
+	retained := view.KeptOf(zone.Apex)
+	s.prependOlder(retained)
+	if !s.endsWith(zone.Serial) {
+		s.list = append(s.list, version{serial: zone.Serial, restoredFrom: -1})
+	}
+
+	for _, retainedVersion := range retained {
+		s.list[s.indexOf(retainedVersion.Serial)].id = retainedVersion.ID
+	}
+	s.list[len(s.list)-1].id = zone.ID
+	return s
+}
+
+// endsWith reports whether the last version has a serial.
+func (s *versions) endsWith(serial uint32) bool {
+	return len(s.list) > 0 && s.list[len(s.list)-1].serial == serial
+}
+
+// addJournal adds the versions before and after each change in the journal of the zone.
+func (s *versions) addJournal() {
+	for d := range s.view.History(s.zone.Apex) {
 		if d.Deleted {
 			continue
 		}
+
 		// At the start of the journal and after a gap, no entry leads to the version before this one.
-		if n := len(s.list); (n == 0 || s.list[n-1].serial != d.From) && (!d.Start || d.From != 0) {
-			add(version{serial: d.From, restoredFrom: -1})
+		isCreation := d.Start && d.From == 0
+		if !s.endsWith(d.From) && !isCreation {
+			s.list = append(s.list, version{serial: d.From, restoredFrom: -1})
 		}
+
 		next := version{serial: d.To, entry: &d, restoredFrom: -1}
 		switch {
 		case !d.Start:
@@ -51,29 +76,25 @@ func versionsOf(view View, zone record.Zone) *versions {
 				next.changedSince = &d
 			}
 		}
-		add(next)
+		s.list = append(s.list, next)
 	}
-	retained := view.KeptOf(zone.Apex)
-	var older []version // versions before the start of the journal
+}
+
+// prependOlder adds the retained versions that precede the start of the journal.
+func (s *versions) prependOlder(retained []store.ZoneVersion) {
+	var older []version
 	for _, retainedVersion := range retained {
 		if s.indexOf(retainedVersion.Serial) < 0 {
 			older = append(older, version{serial: retainedVersion.Serial, restoredFrom: -1})
 		}
 	}
+
 	for i := range s.list {
 		if s.list[i].restoredFrom >= 0 {
 			s.list[i].restoredFrom += len(older)
 		}
 	}
 	s.list = slices.Concat(older, s.list)
-	if n := len(s.list); n == 0 || s.list[n-1].serial != zone.Serial {
-		add(version{serial: zone.Serial, restoredFrom: -1})
-	}
-	for _, retainedVersion := range retained {
-		s.list[s.indexOf(retainedVersion.Serial)].id = retainedVersion.ID
-	}
-	s.list[len(s.list)-1].id = zone.ID
-	return s
 }
 
 // preferRetained ignores the diffs that follow retained versions, so that earlier states are derived
@@ -142,6 +163,7 @@ func (s *versions) reachable(from int) []int {
 			restoredBy[v.restoredFrom] = append(restoredBy[v.restoredFrom], i)
 		}
 	}
+
 	// A breadth-first search. A diff connects two neighbors, and a restore connects a version with its
 	// source; both work in either direction. Only the start refers to itself, which ends a path.
 	previous[from] = from
@@ -157,6 +179,7 @@ func (s *versions) reachable(from int) []int {
 		if i+1 < len(s.list) && s.list[i+1].diff != nil {
 			next = append(slices.Clip(next), i+1)
 		}
+
 		for _, to := range next {
 			if previous[to] < 0 {
 				previous[to] = i
@@ -187,12 +210,15 @@ func (s *versions) path(previous []int, to int) (path diffPath) {
 // direction.
 func (s *versions) restoreDiff(from, to int) store.Diff {
 	var d store.Diff
-	switch a, b := &s.list[from], &s.list[to]; {
+	a := &s.list[from]
+	b := &s.list[to]
+	switch {
 	case b.restoredFrom == from && b.changedSince != nil:
 		d = *b.changedSince
 	case a.restoredFrom == to && a.changedSince != nil:
 		d = reversed(a.changedSince)
 	}
+
 	d.From = s.list[from].serial
 	d.To = s.list[to].serial
 	return d
@@ -200,7 +226,11 @@ func (s *versions) restoreDiff(from, to int) store.Diff {
 
 func reversed(d *store.Diff) store.Diff {
 	revert := *d
-	revert.From, revert.To, revert.Removed, revert.Added = d.To, d.From, d.Added, d.Removed
+	revert.From = d.To
+	revert.To = d.From
+	revert.Removed = d.Added
+	revert.Added = d.Removed
+
 	revert.Attributes = nil
 	for _, a := range d.Attributes {
 		revert.Attributes = append(revert.Attributes, a.Reversed())
@@ -243,6 +273,7 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 	if fromStart[to] >= 0 {
 		return s.path(fromStart, to).condense(), nil
 	}
+
 	// No diffs connect the two. The path leads from each of them to a retained version, and the
 	// comparison of these closes the gap.
 	fromEnd := s.reachable(to)
@@ -257,6 +288,7 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 			fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again, and no diff leads to it",
 				missing, s.zone.Apex, ErrSerialUnavailable)
 	}
+
 	d, ok := s.view.Difference(s.zone.Apex, s.list[a].id, s.list[b].id)
 	if !ok {
 		return d, fmt.Errorf("the versions of %s with serials %d and %d have too many differences",
@@ -264,6 +296,7 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 	}
 	d.From = s.list[a].serial
 	d.To = s.list[b].serial
+
 	all := append(s.path(fromStart, a), d)
 	for _, step := range slices.Backward(s.path(fromEnd, b)) {
 		all = append(all, reversed(&step))
