@@ -52,10 +52,12 @@ func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int
 	if !c.IsSet("zone") {
 		return sendRuleRemoval(ctx, c, node, id, "", expected)
 	}
+
 	rules, err := node.Rules(ctx) // a node of an earlier release would remove the rule of another zone
 	if err != nil {
 		return err
 	}
+
 	var zones []record.Name
 	for _, text := range cmdline.SplitLists(c.StringSlice("zone")) {
 		apex, err := zonefile.ParseName(text)
@@ -72,6 +74,7 @@ func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int
 	if len(zones) == 0 {
 		return cmdline.Errorf(c, "--zone is empty; to remove the whole rule, omit it")
 	}
+
 	i := slices.IndexFunc(rules, func(r access.Rule) bool { return r.ID == id })
 	for _, apex := range zones {
 		if err := sendRuleRemoval(ctx, c, node, id, apex, expected); err != nil {
@@ -124,14 +127,19 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		zones = append(zones, zone)
 	}
 	r = r.WithZones(zones...)
+
 	if text := c.String("key"); text != "" {
 		if r.Key, err = record.ParseName(text); err != nil {
 			return r, err
 		}
 		r.Key = r.Key.Lower()
 	}
-	r.Token, r.Person, r.Group = c.String("token"), c.String("user"), c.String("group")
-	r.Principal, r.Realm, r.ReplacePTR = access.Principal(c.String("principal")).Canonical(), c.String("realm"), c.Bool("replace-ptr")
+
+	r.Token = c.String("token")
+	r.Person = c.String("user")
+	r.Group = c.String("group")
+	r.Principal = access.Principal(c.String("principal")).Canonical()
+	r.Realm = c.String("realm")
 	for _, text := range cmdline.SplitLists(c.StringSlice("prefix")) {
 		p, err := zoneconfig.ParseRulePrefix(text)
 		if err != nil {
@@ -139,13 +147,21 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		}
 		r.Prefixes = append(r.Prefixes, p)
 	}
-	r.TLS, r.Hidden, r.View, r.Own = c.Bool("tls"), c.Bool("hidden"), c.String("view"), c.Bool("own")
-	r.Shared, r.Narrow, r.Members = c.Bool("shared"), c.Bool("narrow"), c.Bool("members")
+
+	r.ReplacePTR = c.Bool("replace-ptr")
+	r.TLS = c.Bool("tls")
+	r.Hidden = c.Bool("hidden")
+	r.View = c.String("view")
+	r.Own = c.Bool("own")
+	r.Shared = c.Bool("shared")
+	r.Narrow = c.Bool("narrow")
+	r.Members = c.Bool("members")
 	if c.IsSet("expires") {
 		if r.Expires, err = operator.ParseExpires(c.String("expires")); err != nil {
 			return r, fmt.Errorf("--%w", err)
 		}
 	}
+
 	for _, text := range cmdline.SplitLists(c.StringSlice("allow")) {
 		op, err := access.ParseOperation(text)
 		if err != nil {
@@ -153,6 +169,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		}
 		r.Allow |= op
 	}
+
 	if r.Match, r.Owner, err = zoneconfig.ParseRuleOwner(c.String("name")); err != nil {
 		return r, fmt.Errorf("--name: %w", err)
 	}

@@ -80,12 +80,14 @@ func newSecret(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	path := conf.SecretFile
 	from := c.String("from")
 	besideConfig := filepath.Join(filepath.Dir(c.String(option.Config)), path) // as for `eider cluster files`
 	if !filepath.IsAbs(path) && cmdline.FileExists(access.SecretFiles(besideConfig)[0]) {
 		path = besideConfig
 	}
+
 	if _, err := os.Stat(access.SecretFiles(path)[0]); err != nil && from == "" {
 		return fmt.Errorf("cannot find the secret to replace: %w; select its configuration with -c, "+
 			"or create the first one with `eider key init-secret`", err)
@@ -93,13 +95,15 @@ func newSecret(c *cli.Context) error {
 	if err := checkSecretPath(c, path); err != nil {
 		return err
 	}
+
 	file, id, err := access.AddSecretFile(path, from)
-	if err == nil {
-		err = nodefiles.Protect(file)
-	}
 	if err != nil {
 		return err
 	}
+	if err := nodefiles.Protect(file); err != nil {
+		return err
+	}
+
 	output.Written(c, file, "secret", id, "the secret %s is in %s", id, file)
 	if from == "" {
 		output.Advice(c, func(c *cli.Context) {

@@ -32,7 +32,8 @@ type sessionSelection struct {
 }
 
 func parseSessionSelection(c *cli.Context) (e sessionSelection, err error) {
-	e.ids, e.user = c.Args().Slice(), c.String("user")
+	e.ids = c.Args().Slice()
+	e.user = c.String("user")
 	if (len(e.ids) == 0) == (e.user == "") {
 		return e, cmdline.Errorf(c, "name the sessions to end by their IDs, or a user with --user; `eider session list` shows both")
 	}
@@ -51,6 +52,7 @@ func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e ses
 		if err != nil {
 			return err
 		}
+
 		open = slices.DeleteFunc(open, func(s accounts.BrowserSession) bool { return !belongsTo(&s, e.user) })
 		for i := range open {
 			e.ids = append(e.ids, open[i].ID)
@@ -59,6 +61,7 @@ func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e ses
 			return fmt.Errorf("%s has no open session; `eider session list` shows all open sessions", e.user)
 		}
 	}
+
 	var failed []error
 	for _, id := range e.ids {
 		if _, err := client.RouteEndSession.Call(ctx, node, url.Values{"id": {id}}, client.NoBody{}); err != nil {
@@ -72,6 +75,7 @@ func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e ses
 	if err := errors.Join(failed...); err != nil {
 		return err
 	}
+
 	if c.Bool("json") {
 		return output.JSON(c, map[string][]string{"ended": e.ids})
 	}

@@ -96,6 +96,7 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 	if err := cmdline.CheckArgs(c, 0, 0, "no arguments"); err != nil {
 		return f, err
 	}
+
 	f = history.Filter{By: c.String("by"), Limit: uint32(min(c.Uint("limit"), 1<<31)), Diff: c.Bool("diff") || c.Bool("json")}
 	f.All = c.Bool("all")
 	if f.Zone, err = cmdline.NameFlag(c, "zone"); err != nil {
@@ -109,6 +110,7 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 			return f, err
 		}
 	}
+
 	for flag, at := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
 		if text := c.String(flag); text != "" {
 			if *at, err = ParseTime(text, time.Now()); err != nil {
@@ -116,6 +118,7 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 			}
 		}
 	}
+
 	if !f.Since.IsZero() && !c.IsSet("limit") {
 		f.Limit = 0
 	}
@@ -143,7 +146,10 @@ var errEventFound = errors.New("found an event")
 
 // hasEvents reports whether --all would add entries that match a filter.
 func hasEvents(ctx context.Context, node *client.Client, f history.Filter) bool {
-	f.All, f.Diff = true, false // with the same limit, the list covers at most the same period
+	// With the same limit, the list covers at most the same period.
+	f.All = true
+	f.Diff = false
+
 	_, err := node.Changes(ctx, f, func(e history.ChangeEntry) error {
 		if e.Event != nil {
 			return errEventFound

@@ -44,6 +44,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	case c.Bool("list"):
 		return output.Each(c, pending, formatUnconfirmedChange)
 	}
+
 	// Undo later changes first: they may depend on earlier ones.
 	slices.SortFunc(pending, func(a, b client.Trial) int { return cmp.Compare(b.Index, a.Index) })
 	for _, t := range pending {
@@ -58,19 +59,23 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 		}
 		return fmt.Errorf("you have no unconfirmed changes%s", others)
 	}
+
 	outcome := "confirmed"
 	if c.Bool("undo") {
 		outcome = "undone"
 	}
+
 	var status error
 	for _, id := range ids {
 		done, err := node.EndTrial(ctx, id, c.Bool("undo"))
-		if err == nil {
-			err = output.ChangeResult(c, done, fmt.Sprintf("OK index=%d %s=%s", done.Index, outcome, id))
-		}
 		if err != nil {
 			return err
 		}
+		err = output.ChangeResult(c, done, fmt.Sprintf("OK index=%d %s=%s", done.Index, outcome, id))
+		if err != nil {
+			return err
+		}
+
 		if len(done.NotUndone) > 0 {
 			status = exit.StatusError(exit.PartlyUndone)
 		}
@@ -90,7 +95,8 @@ func formatUnconfirmedChange(t *client.Trial) string {
 
 // parseConfirmation parses the IDs of unconfirmed changes.
 func parseConfirmation(c *cli.Context) ([]string, error) {
-	if c.Bool("list") && (c.NArg() > 0 || c.Bool("undo") || c.Bool(option.DryRun)) {
+	hasAction := c.NArg() > 0 || c.Bool("undo") || c.Bool(option.DryRun)
+	if c.Bool("list") && hasAction {
 		return nil, cmdline.Errorf(c, "--list takes neither IDs nor --undo nor --dry-run")
 	}
 	return c.Args().Slice(), nil

@@ -94,42 +94,53 @@ func parseRecordSet(c *cli.Context) ([]string, error) {
 // the fields of one record, or by one argument for each record. If both are possible it returns an
 // error, because a TXT record with two strings differs from two TXT records.
 func parseRecords(words []string) ([]string, error) {
-	at := 1 + slices.IndexFunc(words[1:], func(w string) bool { _, is := zonefile.ParseType(w); return is })
-	if last := words[len(words)-1]; at == 0 && strings.EqualFold(last, record.NothingText) {
+	isType := func(word string) bool {
+		_, ok := zonefile.ParseType(word)
+		return ok
+	}
+	typeAt := 1 + slices.IndexFunc(words[1:], isType)
+	hasType := typeAt > 0
+
+	if !hasType && strings.EqualFold(words[len(words)-1], record.NothingText) {
 		line := strings.Join(words, " ")
 		_, err := zonefile.ParseRR(line, zonefile.LineOptions{})
 		return []string{line}, err
 	}
-	if at == 0 || at == len(words)-1 {
+	if !hasType || typeAt == len(words)-1 {
 		_, err := zonefile.ParseRR(strings.Join(words, " "), zonefile.LineOptions{})
 		if err == nil {
 			err = fmt.Errorf("TYPE is missing")
 		}
 		return nil, err
 	}
+
 	quoted := zonefile.QuoteArgs(words)
-	head := strings.Join(quoted[:at+1], " ")
-	data := quoted[at+1:]
+	head := strings.Join(quoted[:typeAt+1], " ")
+	data := quoted[typeAt+1:]
 	together := head + " " + strings.Join(data, " ")
 	_, errTogether := zonefile.ParseRR(together, zonefile.LineOptions{})
-	if t, _ := zonefile.ParseType(words[at]); len(data) == 1 || t.IsAddressSource() { // a name has only one such record
+	if t, _ := zonefile.ParseType(words[typeAt]); len(data) == 1 || t.IsAddressSource() { // a name has only one such record
 		return []string{together}, errTogether
 	}
+
 	each := make([]string, len(data))
-	own := true
-	for i, d := range data {
-		each[i] = head + " " + d
+	areWholeRecords := true
+	for i, argument := range data {
+		each[i] = head + " " + argument
 		if _, err := zonefile.ParseRR(each[i], zonefile.LineOptions{}); err != nil {
 			return []string{together}, errTogether
 		}
-		as := words[at+1+i] // as typed: quotes show that the argument is a whole record
-		own = own && (strings.HasPrefix(as, `"`) || (strings.ContainsAny(as, " \t") && quoted[at+1+i] == as))
+
+		// As it was typed, an argument shows by its quotes or spaces that it is a whole record.
+		typed := words[typeAt+1+i]
+		hasSeveralFields := strings.ContainsAny(typed, " \t") && argument == typed
+		areWholeRecords = areWholeRecords && (strings.HasPrefix(typed, `"`) || hasSeveralFields)
 	}
-	if errTogether == nil && !own {
-		kind := strings.ToUpper(words[at])
+
+	if errTogether == nil && !areWholeRecords {
 		return nil, fmt.Errorf(`%d arguments could be one %s record or %d; `+
 			`for one record use one argument, such as '"a" "b"', for several quote each, such as '"a"' '"b"'`,
-			len(data), kind, len(data))
+			len(data), strings.ToUpper(words[typeAt]), len(data))
 	}
 	return each, nil
 }

@@ -79,6 +79,7 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 	if err != nil {
 		return err
 	}
+
 	for _, set := range sets {
 		if c.Bool("json") {
 			if set.Comments == nil {
@@ -90,22 +91,26 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 			}
 			continue
 		}
+
 		for _, comment := range set.Comments {
 			_, _ = c.App.Writer.Write(zonefile.AppendComment(nil, comment.Text))
 		}
+
 		for _, data := range set.Records {
 			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
 			if err == nil && rr.Type == record.TypeView {
 				output.Line(c, "%s", zonefile.FormatRR(rr))
 				continue
 			}
-			owner := ""
-			if i := slices.IndexFunc(set.Claims, func(cl operator.Claim) bool { return cl.Record == data }); i >= 0 {
-				owner = ownershipComment(set.Claims[i].OwnerID, set.Claims[i].Expires)
+
+			ownership := ""
+			if i := slices.IndexFunc(set.Claims, func(claim operator.Claim) bool { return claim.Record == data }); i >= 0 {
+				ownership = ownershipComment(set.Claims[i].OwnerID, set.Claims[i].Expires)
 			}
-			output.Line(c, "%s\t%d\tIN\t%s\t%s%s", set.Name, set.TTL, set.Type, data, owner)
+			output.Line(c, "%s\t%d\tIN\t%s\t%s%s", set.Name, set.TTL, set.Type, data, ownership)
 		}
 	}
+
 	if len(sets) == 0 && !c.Bool("json") {
 		return errors.New("no such record")
 	}
@@ -119,17 +124,20 @@ func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments 
 	if err != nil {
 		return err
 	}
+
 	var exists, hasOthers, replaces bool
 	for _, set := range sets {
 		for _, data := range set.Records {
 			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
-			v, ok := record.SplitInView(rr.Data)
-			isNamed := err == nil && ok && v.View == a.view && zonefile.TypeString(v.Type) == a.rrtype
+			v, isInView := record.SplitInView(rr.Data)
+			isValid := err == nil && isInView
+			isNamed := isValid && v.View == a.view && zonefile.TypeString(v.Type) == a.rrtype
 			exists = exists || isNamed
 			hasOthers = hasOthers || !isNamed
 		}
 		replaces = slices.ContainsFunc(set.Comments, func(c operator.Comment) bool { return !slices.Contains(comments, c.Text) })
 	}
+
 	switch {
 	case !exists:
 		return fmt.Errorf("%s has no %s records for the view %s", a.name, a.rrtype, a.view)

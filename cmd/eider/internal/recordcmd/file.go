@@ -79,8 +79,6 @@ func fileName(c *cli.Context) string {
 
 // readAdditions reads the whole file and splits it into parts that fit into one change each.
 func readAdditions(c *cli.Context) (parts [][]addition, err error) {
-	path := c.String("file")
-	ttl := uint32(0)
 	// Relative to the root, names are absolute with or without a trailing dot.
 	o := zonefile.Options{Form: zonefile.RFC1035, Part: true, Origin: record.Root, Warn: output.WarningPrinter(c)}
 	if zone := c.String("zone"); zone != "" {
@@ -88,96 +86,110 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 			return nil, cmdline.Errorf(c, "--zone: %w", err)
 		}
 	}
+
+	list := additionList{hasDefaultTTL: c.IsSet("ttl"), seen: map[string]bool{}}
 	if text := c.String("ttl"); text != "" {
 		rr, err := zonefile.ParseRR(". "+text+" TXT x", zonefile.LineOptions{})
 		if err != nil || !rr.HasTTL {
 			return nil, cmdline.Errorf(c, "--ttl: invalid TTL %q; for example 300 or 1h", text)
 		}
-		ttl = rr.TTL
+		list.defaultTTL = rr.TTL
 	}
-	room := 0
-	records := 0
-	told := make(map[string]bool) // RRsets whose TTL is set: the first record determines it, as in a zone file
-	take := func(rr zonefile.RR) error {
-		at := fmt.Sprintf("%s:%d", rr.File, rr.Line)
-		twice, doubled := diagnose.RepeatedOrigin(rr.Owner, rr.Type, rr.Data)
-		records++
-		switch {
-		case rr.Type == record.TypeSOA:
-			return fmt.Errorf("%s: unexpected SOA record; to load a whole zone, use `eider zone load` or `eider zone replace`", at)
-		case doubled:
-			return fmt.Errorf("%s: %s contains the zone name twice; end absolute names with a dot", at, twice)
-		case records > maxFileRecords:
-			return fmt.Errorf("%s: more than %d records; load them as a zone with `eider zone load` or `eider zone replace`",
-				at, maxFileRecords)
-		}
-		if !rr.HasTTL && c.IsSet("ttl") {
-			rr.TTL = ttl
-			rr.HasTTL = true
-		}
-		text := zonefile.FormatRR(rr)
-		set := string(record.AppendTypeKey(rr.Owner.Key(), rr.Type))
-		if !rr.HasTTL || told[set] { // the RRset keeps its TTL
-			words := strings.SplitN(text, "\t", 3)
-			text = words[0] + "\t" + words[2]
-		}
-		if len(text) > console.MaxLine-len("ADD: ") {
-			return fmt.Errorf("%s: the record is longer than %d bytes", at, console.MaxLine)
-		}
-		told[set] = true
-		size := opOverhead + len(rr.Owner) + len(rr.Data)
-		// One operation is reserved for a zone that auto_zone creates.
-		if last := len(parts) - 1; last < 0 || room < size || len(parts[last]) == console.MaxTransaction-1 {
-			parts = append(parts, nil)
-			room = maxChangeData
-		}
-		room -= size
-		parts[len(parts)-1] = append(parts[len(parts)-1], addition{"ADD: " + text, rr.Line})
-		return nil
+
+	if path := c.String("file"); path != "-" {
+		_, err = zonefile.ReadFile(path, o, list.add)
+		return list.parts, err
 	}
-	if path != "-" {
-		_, err = zonefile.ReadFile(path, o, take)
-		return parts, err
-	}
+
 	o.Name = fileName(c)
-	_, err = zonefile.Read(c.App.Reader, o, take)
-	return parts, err
+	_, err = zonefile.Read(c.App.Reader, o, list.add)
+	return list.parts, err
+}
+
+// additionList collects the records of a file in parts that fit into one change each.
+type additionList struct {
+	defaultTTL    uint32 // of --ttl
+	hasDefaultTTL bool
+
+	parts   [][]addition
+	room    int // number of bytes that the last part can still take
+	records int
+	seen    map[string]bool // RRsets whose TTL is set: the first record determines it, as in a zone file
+}
+
+// add checks a record, and appends its input line.
+func (l *additionList) add(rr zonefile.RR) error {
+	at := fmt.Sprintf("%s:%d", rr.File, rr.Line)
+	repeated, hasOriginTwice := diagnose.RepeatedOrigin(rr.Owner, rr.Type, rr.Data)
+	l.records++
+	switch {
+	case rr.Type == record.TypeSOA:
+		return fmt.Errorf("%s: unexpected SOA record; to load a whole zone, use `eider zone load` or `eider zone replace`", at)
+	case hasOriginTwice:
+		return fmt.Errorf("%s: %s contains the zone name twice; end absolute names with a dot", at, repeated)
+	case l.records > maxFileRecords:
+		return fmt.Errorf("%s: more than %d records; load them as a zone with `eider zone load` or `eider zone replace`",
+			at, maxFileRecords)
+	}
+
+	if !rr.HasTTL && l.hasDefaultTTL {
+		rr.TTL = l.defaultTTL
+		rr.HasTTL = true
+	}
+
+	text := zonefile.FormatRR(rr)
+	set := string(record.AppendTypeKey(rr.Owner.Key(), rr.Type))
+	if !rr.HasTTL || l.seen[set] { // the RRset keeps its TTL
+		words := strings.SplitN(text, "\t", 3)
+		text = words[0] + "\t" + words[2]
+	}
+	if len(text) > console.MaxLine-len("ADD: ") {
+		return fmt.Errorf("%s: the record is longer than %d bytes", at, console.MaxLine)
+	}
+	l.seen[set] = true
+
+	// One operation is reserved for a zone that auto_zone creates.
+	size := opOverhead + len(rr.Owner) + len(rr.Data)
+	if last := len(l.parts) - 1; last < 0 || l.room < size || len(l.parts[last]) == console.MaxTransaction-1 {
+		l.parts = append(l.parts, nil)
+		l.room = maxChangeData
+	}
+
+	last := len(l.parts) - 1
+	l.parts[last] = append(l.parts[last], addition{"ADD: " + text, rr.Line})
+	l.room -= size
+	return nil
 }
 
 // addParts adds the parts in order and stops at the first error. With --split it splits parts
 // that would need too many signatures.
 func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts [][]addition) error {
-	done := 0
-	marks := option.OfChange(c)
-	var last []output.ZoneSerial
-	changed := false
+	options := option.OfChange(c)
 	if zone := c.String("zone"); zone != "" {
-		marks.Zone, _ = zonefile.ParseName(zone) // validated by readAdditions
+		options.Zone, _ = zonefile.ParseName(zone) // validated by readAdditions
 	}
+
+	done := 0
+	changed := false
+	var serials []output.ZoneSerial // the latest of each changed zone
 	for i := 0; i < len(parts); i++ {
 		part := parts[i]
 		lines := make([]string, len(part))
 		for i := range part {
 			lines[i] = part[i].text
 		}
-		replies, err := sendLines(ctx, node, inTransaction(marks, lines))
+		replies, err := sendLines(ctx, node, inTransaction(options, lines))
 		if err != nil {
 			return withPartialCount(err, done)
 		}
-		reply := replies[len(replies)-1]
-		for i, a := range replies[1 : len(replies)-1] {
-			what := output.ParseAnswer(a)
-			if isFailure(what.Status) {
-				reply = a
-			} else if what.Reason != "" {
-				output.Notice(c, "%s:%d: %s", fileName(c), part[i].line, what.Reason)
-			}
-		}
+
+		reply := reviewReplies(c, part, replies)
 		if len(part) > maxSignedRecords && c.Bool("split") && strings.Contains(reply, signer.TooManySignatures) {
 			parts = slices.Replace(parts, i, i+1, slices.Collect(slices.Chunk(part, maxSignedRecords))...)
 			i--
 			continue
 		}
+
 		answer := output.ParseAnswer(reply)
 		if isFailure(answer.Status) {
 			fmt.Fprintln(c.App.ErrWriter, formatFailure(done, changed, answer, parts[i:]))
@@ -186,14 +198,32 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 		if err := printAnswer(c, reply); err != nil {
 			return err
 		}
-		done = done + len(part)
+
+		done += len(part)
 		changed = changed || answer.Status == "OK"
-		last = slices.Concat(answer.Zones, slices.DeleteFunc(last, func(z output.ZoneSerial) bool {
+		isOutdated := func(z output.ZoneSerial) bool {
 			return slices.ContainsFunc(answer.Zones, func(newer output.ZoneSerial) bool { return newer.Zone == z.Zone })
-		}))
+		}
+		serials = slices.Concat(answer.Zones, slices.DeleteFunc(serials, isOutdated))
 	}
+
 	fmt.Fprintln(c.App.ErrWriter, formatAdded(done, changed))
-	return command.WaitForSecondaries(c, node, last...)
+	return command.WaitForSecondaries(c, node, serials...)
+}
+
+// reviewReplies prints the notes in the replies to a transaction: those to BEGIN, to the lines of a part,
+// and to COMMIT. It returns the last failure of a line, or else the reply to COMMIT.
+func reviewReplies(c *cli.Context, part []addition, replies []string) string {
+	outcome := replies[len(replies)-1]
+	for i, reply := range replies[1 : len(replies)-1] {
+		answer := output.ParseAnswer(reply)
+		if isFailure(answer.Status) {
+			outcome = reply
+		} else if answer.Reason != "" {
+			output.Notice(c, "%s:%d: %s", fileName(c), part[i].line, answer.Reason)
+		}
+	}
+	return outcome
 }
 
 // formatFailure returns the summary after a failure of the first of the remaining parts.

@@ -65,6 +65,7 @@ func (s *lineSender) send(in *bufio.Reader) (quit bool, err error) {
 			s.last.Store(int64(n))
 			s.tally.sent(n, verb)
 		}
+
 		for errors.Is(err, bufio.ErrBufferFull) { // the node rejects the line as too long
 			if _, err := s.out.Write(part); err != nil {
 				return quit, err
@@ -74,6 +75,7 @@ func (s *lineSender) send(in *bufio.Reader) (quit bool, err error) {
 		if _, err := s.out.Write(part); err != nil {
 			return quit, err
 		}
+
 		quit = quit || verb == "QUIT"
 		if errors.Is(err, io.EOF) {
 			return quit, nil
@@ -81,12 +83,15 @@ func (s *lineSender) send(in *bufio.Reader) (quit bool, err error) {
 		if err != nil {
 			return quit, err
 		}
+
 		if in.Buffered() == 0 || s.answers != nil {
 			if err := s.out.Flush(); err != nil {
 				return quit, err
 			}
 		}
-		if s.answers != nil && verb != "" && !quit && isFailure(<-s.answers) {
+
+		awaitsAnswer := s.answers != nil && verb != "" && !quit
+		if awaitsAnswer && isFailure(<-s.answers) {
 			s.stopped.Store(true)
 			return quit, nil
 		}

@@ -40,31 +40,44 @@ func (t *lineTally) answered(a output.Answer) {
 	if len(t.waiting) == 0 {
 		return // unexpected answer
 	}
-	l := t.waiting[0]
+
+	line := t.waiting[0]
 	t.waiting = t.waiting[1:]
-	status, bad, failed := a.Status, isFailure(a.Status), &t.failed
+
+	hasFailed := isFailure(a.Status)
+	failed := &t.failed
 	if isUnknown(a) {
 		failed = &t.unknown
 	}
+
 	switch {
-	case status == "QUEUED":
-		t.queued = append(t.queued, l.number)
-	case l.verb == "COMMIT" && len(t.queued) > 0:
-		if bad {
+	case a.Status == "QUEUED":
+		t.queued = append(t.queued, line.number)
+	case line.verb == "COMMIT" && len(t.queued) > 0:
+		if hasFailed {
 			*failed = append(*failed, t.queued...)
 		} else {
 			t.done += len(t.queued)
 		}
 		t.queued = nil
-	case bad:
-		*failed = append(*failed, l.number)
-	case status == "NOT-FOUND":
-		t.notFound = append(t.notFound, l.number)
-	case l.verb == "ABORT":
+	case hasFailed:
+		*failed = append(*failed, line.number)
+	case a.Status == "NOT-FOUND":
+		t.notFound = append(t.notFound, line.number)
+	case line.verb == "ABORT":
 		t.queued = nil
-	case l.verb != "BEGIN" && l.verb != "COMMIT" && l.verb != "STATUS" && l.verb != "HELP" && l.verb != "QUIT":
+	case !isControlVerb(line.verb):
 		t.done++
 	}
+}
+
+// isControlVerb reports whether a line controls the connection or a transaction, and is no change itself.
+func isControlVerb(verb string) bool {
+	switch verb {
+	case "BEGIN", "COMMIT", "ABORT", "STATUS", "HELP", "QUIT":
+		return true
+	}
+	return false
 }
 
 // String returns the summary: `499 done, 1 not found: line 7, 1 failed: line 250`.

@@ -142,6 +142,7 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 		if err != nil {
 			return err
 		}
+
 		change.Start = res.Next
 		total.Index = res.Index
 		total.More = res.More
@@ -151,12 +152,14 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 				total.Change = 0
 			}
 			total.Status = res.Status
-			total.Records = total.Records + res.Records
+			total.Records += res.Records
 		}
 	}
+
 	if total.Records == 0 {
 		output.Warning(c, "no record matches, or all already have this owner; check with `eider record list`")
 	}
+
 	if c.Bool("json") {
 		return output.JSON(c, total)
 	}

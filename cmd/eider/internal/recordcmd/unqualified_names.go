@@ -28,6 +28,7 @@ func checkShortNames(ctx context.Context, node *client.Client, lines []string) (
 		if target, err := zonefile.ParseTarget(text); err == nil {
 			owner = target.Owner
 		}
+
 		for _, name := range diagnose.UnqualifiedNames(text) {
 			if diagnose.LooksUnqualified(name) && !slices.Contains(short, name) {
 				short = append(short, name)
@@ -37,6 +38,7 @@ func checkShortNames(ctx context.Context, node *client.Client, lines []string) (
 	if len(short) == 0 {
 		return "", nil
 	}
+
 	var zones []record.Name
 	_, err := node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
@@ -50,6 +52,7 @@ func checkShortNames(ctx context.Context, node *client.Client, lines []string) (
 // in one of the zones. All lines of a change have the same owner.
 func suggestFullNames(short []record.Name, owner record.Name, zones []record.Name) string {
 	short = slices.DeleteFunc(short, func(name record.Name) bool { return slices.ContainsFunc(zones, name.In) })
+
 	zone := record.Name("")
 	for _, apex := range zones {
 		if owner.In(apex) && len(apex) > len(zone) {
@@ -59,10 +62,13 @@ func suggestFullNames(short []record.Name, owner record.Name, zones []record.Nam
 	if zone == "" {
 		zone = diagnose.IntendedZone(owner, slices.Values(zones))
 	}
+
 	var whole, meant []string
 	for _, name := range short {
-		whole, meant = append(whole, name.String()), append(meant, diagnose.Qualify(name, zone))
+		whole = append(whole, name.String())
+		meant = append(meant, diagnose.Qualify(name, zone))
 	}
+
 	switch {
 	case len(short) == 0 || zone == "" || slices.Contains(meant, ""):
 		return "" // the node reports the error
