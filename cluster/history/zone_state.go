@@ -41,8 +41,10 @@ func (s *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, err
 		return nil, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again",
 			s.list[i].serial, s.zone.Apex, ErrSerialUnavailable)
 	}
+
 	state := s.storedState(base)
 	state.releasedOwner = releasedOwner
+
 	path := s.path(previous, base)
 	net := path.condense()
 	for _, set := range net.Removed {
@@ -51,6 +53,7 @@ func (s *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, err
 	for _, set := range net.Added {
 		state.diffOf(set.Owner).added[set.Type] = set
 	}
+
 	for i := range path {
 		for _, a := range path[i].Attributes {
 			d := state.diffOf(a.Owner)
@@ -118,6 +121,7 @@ func (z *zoneState) at(name record.Name) nameState {
 		}
 		stored[set.Type] = set
 	}
+
 	sets := stored
 	attributes := z.baseAttributes.At(name)
 	if d := z.changed[name]; d != nil {
@@ -133,6 +137,7 @@ func (z *zoneState) at(name record.Name) nameState {
 			z.assumeOwner(attributes, d, stored)
 		}
 	}
+
 	state := nameState{}
 	for t, set := range sets {
 		if t == record.TypeSOA && len(set.Data) == 1 { // the serial is never restored

@@ -37,16 +37,20 @@ func Key() *cli.Command {
 				},
 				option.StringFlag("secret", "secret in `BASE64`; default: a random one")),
 			parseNewKey, command.RunChange((*client.Client).AddKey)),
+
 		command.Client(command.Reads, "list", "list the TSIG keys without their secrets", "",
 			command.Help("Keys that the connected node cannot decrypt are marked: it lacks the cluster's secret file.",
 				"eider key list", "eider key list --json"),
 			option.ConnectionFlags(option.JSONFlag()), cmdline.NoArgs, command.PrintList((*client.Client).Keys, "", formatKeyInfo)),
+
 		rotateKeyCommand(),
+
 		command.Client(command.ChangesAccess, "remove", "remove a TSIG key from the cluster", "NAME",
 			command.Help("First remove the access rules that name the key (`eider acl list`), "+
 				"and the zone settings that do (primaries, notify, template).",
 				"eider key remove ddns-key"),
 			option.RequestFlags(), keyNameArg, removeKey),
+
 		command.Client(command.Reads, "export", "print a TSIG key with its secret", "NAME",
 			command.Help("nsupdate is the format of `nsupdate -k FILE` and BIND, knot that of Knot's configuration, "+
 				"and knsupdate that of `knsupdate -y`.",
@@ -54,6 +58,7 @@ func Key() *cli.Command {
 				"eider key export ddns-key --format knot"),
 			option.RequestFlags(&cli.StringFlag{Name: "format", Value: "nsupdate", Usage: "output `FORMAT`: nsupdate, knot or knsupdate"}),
 			parseKeyExport, exportKey),
+
 		command.Local(command.Other, "init-secret", "create the file that encrypts TSIG keys", "",
 			command.Help("The file encrypts the TSIG keys in the log and in checkpoints. "+
 				"Create it once, at the path of \"secret_file\" in the configuration,\nand copy it to every node. "+
@@ -69,11 +74,13 @@ func Key() *cli.Command {
 				option.BoolFlag("force", "create the file although the cluster has keys, whose secret is lost; never overwrites a file"),
 			},
 			initSecret),
+
 		command.Client(command.Reads, "export-secret", "print the secret that a running node uses", "",
 			command.Help("Use it to repair a secret_file that was deleted or replaced, before the node restarts.\n"+
 				"It works only on the Unix socket of a node on Linux, for root and the user of the node. The audit log records it.",
 				"eider key export-secret", "eider key export-secret -c cluster-config.json -n 1"),
 			option.RequestFlags(), cmdline.NoArgs, exportSecret),
+
 		command.Client(command.Changes, "adopt-secret", "accept a new secret_file in place of a lost one", "",
 			command.Help("A node encrypts nothing while its secret_file does not decrypt the stored keys. "+
 				"If the right file is lost everywhere,\ncreate one with `eider key init-secret --force`, "+
@@ -81,6 +88,7 @@ func Key() *cli.Command {
 				"`eider cluster health` lists the keys that you must replace.",
 				"eider key adopt-secret", "eider key adopt-secret -c cluster-config.json"),
 			option.RequestFlags(), cmdline.NoArgs, adoptSecret),
+
 		newSecretCommand(), listSecretsCommand(), switchSecretCommand(), retireSecretCommand(),
 		listStolenCommand(), acceptStolenCommand())
 }
@@ -125,6 +133,7 @@ func ACL() *cli.Command {
 				"eider acl add --zone example.com,example.net --key secondary --allow transfer",
 				"eider acl add --zone '*' --key secondary --allow transfer                  # all current and future zones",
 				"eider acl add --zone dyn.example.com --prefix 192.0.2.0/24 --prefix 2001:db8::/32 --allow update --type A,AAAA"),
+
 			option.RequestFlags(
 				&cli.StringSliceFlag{Name: "zone", Usage: "`ZONE`s that the rule applies to, comma-separated; * for all (not for query)"},
 				option.StringFlag("key", "`NAME` of the TSIG key that must sign the message"),
@@ -156,9 +165,11 @@ func ACL() *cli.Command {
 					Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; default: all",
 				}),
 			ruleFromFlags, addRule),
+
 		command.Client(command.Reads, "list", "list the access rules and their numbers", "",
 			command.Help("Everything that no rule allows is denied.", "eider acl list", "eider acl list --json"),
 			option.ConnectionFlags(option.JSONFlag()), cmdline.NoArgs, command.PrintList((*client.Client).Rules, "", formatRule)),
+
 		command.Client(command.ChangesAccess, "remove", "remove an access rule", "NUMBER",
 			command.Help("`eider acl list` shows the numbers. The next new rule reuses the number, so scripts should add --expect.",
 				"eider acl remove 3", "eider acl remove 3 --zone example.net", `eider acl remove 3 --expect="$rule"`),
@@ -211,11 +222,13 @@ func User() *cli.Command {
 			option.RequestFlags(&cli.StringFlag{Name: "role", Value: string(tokens.Admin), Usage: "`ROLE`: admin, read or rules"},
 				webURLFlag()),
 			parseInvitation, inviteUser((*client.Client).AddUser)),
+
 		command.Client(command.Reads, "list", "list the users of the web interface", "",
 			command.Help("It shows who has set a password, when invitations expire, and who has a second factor.",
 				"eider user list", "eider user list --json"),
 			option.RequestFlags(), cmdline.NoArgs,
 			command.PrintList((*client.Client).Users, "NAME\tROLE\tCREATED\tPASSWORD\tSECOND FACTOR", formatUser)),
+
 		command.Client(command.ChangesAccess, "reset", "reset a user's password", "NAME",
 			command.Help("The old password and all sessions of the user become invalid at once. "+
 				"It prints a link to set a new password, as `eider user add` does.",
@@ -226,12 +239,15 @@ func User() *cli.Command {
 			) (accounts.NewUser, error) { //nolint:revive // as a method of Client
 				return node.ResetUser(ctx, name)
 			})),
+
 		setRoleCommand(),
+
 		command.Client(command.ChangesAccess, "remove-2fa", "remove a user's second factor", "NAME",
 			command.Help("For users who have lost their phone and their recovery codes. The password stays valid. "+
 				"Their sessions end, and they sign in with only the password\n"+
 				"until they set up a new second factor. `eider user list` shows who has one.", "eider user remove-2fa alice"),
 			option.RequestFlags(), cmdline.OneArg("the NAME of a user"), command.RunChange(removeSecondFactor)),
+
 		command.Client(command.ChangesAccess, "remove", "remove a user of the web interface", "NAME",
 			command.Help("Nodes end the user's sessions as soon as they have applied the change. "+
 				"Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.",

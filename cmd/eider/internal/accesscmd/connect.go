@@ -41,6 +41,7 @@ func Connect() *cli.Command {
 			"eider connect router home.example.org",
 			"eider connect knot example.org --address 192.0.2.53",
 			"eider connect knot --all-zones --address 192.0.2.53"),
+
 		option.RequestFlags(
 			option.StringFlag("address", "IP `ADDRESS` of a secondary, optionally with @PORT"),
 			option.BoolFlag("all-zones", "give a secondary all current and future zones"),

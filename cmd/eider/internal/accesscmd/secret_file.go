@@ -60,6 +60,7 @@ func initSecret(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	nodeCreatesIt := len(conf.Nodes) == 1 && cmdline.FileExists(filepath.Join(filepath.Dir(conf.SecretFile), datadir.IdentityFile))
 	if _, err := os.Lstat(conf.SecretFile); errors.Is(err, fs.ErrNotExist) {
 		if err := checkNoKeys(c, conf.SecretFile); err != nil {
@@ -69,6 +70,7 @@ func initSecret(c *cli.Context) error {
 		unchanged := output.FileOutcome{Status: "UNCHANGED", File: conf.SecretFile, Kind: "secret"}
 		return output.Outcome(c, unchanged, "%s already exists and stays as it is", conf.SecretFile)
 	}
+
 	if err := checkSecretPath(c, conf.SecretFile); err != nil {
 		return err
 	}
@@ -78,6 +80,7 @@ func initSecret(c *cli.Context) error {
 	if err := nodefiles.Protect(conf.SecretFile); err != nil {
 		return err
 	}
+
 	output.Written(c, conf.SecretFile, "secret", "", "created %s; copy it to every node, readable only by the user eider", conf.SecretFile)
 	return nil
 }

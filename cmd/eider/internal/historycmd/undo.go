@@ -91,12 +91,14 @@ func confirmUndo(c *cli.Context, number uint64) error {
 		if effect == nil {
 			return fmt.Errorf("cannot check whether the undo deletes a zone: %w; --yes skips the check", err)
 		}
+
 		warnings, _ = operator.WarningsOf(ctx).Texts()
 		return err
 	})
 	if err != nil {
 		return err
 	}
+
 	var deleted []string
 	for _, e := range effect.Diff {
 		if e.Deleted {
@@ -106,6 +108,7 @@ func confirmUndo(c *cli.Context, number uint64) error {
 	if len(deleted) == 0 {
 		return command.ConfirmWithdrawal(c.Context, c, effect, warnings)
 	}
+
 	printReversed(c, "this reverses", number, done.Reversed)
 	command.PrintBeforeQuestion(c, warnings)
 	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", operator.Count(len(deleted), "zone"), output.ListSome(deleted))

@@ -30,6 +30,7 @@ func Record() *cli.Command {
 				option.BoolFlag("split", "with --file: use several changes if there are too many records for one", "in-parts"),
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			addRecords),
+
 		command.Client(command.ChangesZones, "remove", "remove a record, an RRset, or all records of a name",
 			"OWNER [[TTL] [CLASS] TYPE [RDATA...]]",
 			command.Help("With RDATA it removes one record, with only a type the RRset, and with only a name all its RRsets\n"+
@@ -41,6 +42,7 @@ func Record() *cli.Command {
 				option.BoolFlag("name", "remove all RRsets of the name, also in views; required without a type"),
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			parseRemoval, submitLines),
+
 		command.Read("list", "list records", "[OWNER [TYPE]]",
 			command.Help("At consistency level local it does not need a quorum. --json prints one object a line.",
 				"eider record list www.example.com",
@@ -51,6 +53,7 @@ func Record() *cli.Command {
 			option.ReadFlags(option.ZoneNameFlag("only records in `ZONE`"), option.StringFlag("type", "only records of `TYPE`"),
 				option.BoolFlag("below", "include all names below OWNER"), option.JSONFlag()),
 			parseRecordFilter, listRecords),
+
 		command.Client(command.ChangesZones, "set", "replace an RRset in one change", "OWNER [TTL] [CLASS] TYPE DATA...",
 			command.Help("The new records replace all existing records of the type at once. "+
 				"Without a TTL the RRset keeps its current one.\n"+
@@ -63,6 +66,7 @@ func Record() *cli.Command {
 			option.ConnectionFlags(option.RecordFlags(option.StringFlag("ttl", "`TTL` of the RRset, for example 300 or 1h"),
 				option.ExpiresFlag(), option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			parseRecordSet, submitLines),
+
 		command.Client(command.ChangesZones, "ttl", "change the TTL of an RRset", "OWNER TYPE TTL",
 			command.Help("Concurrent changes to the records are preserved. "+
 				"If the RRset does not exist, the result is NOT-FOUND and the status 1.",
@@ -70,13 +74,16 @@ func Record() *cli.Command {
 				"eider record ttl example.com MX 1h"),
 			option.ConnectionFlags(option.RecordFlags(option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			parseTTLChange, submitLines),
+
 		replaceCommand(),
+
 		command.Client(command.Reads, "show", "show the records of a name with their comments", "OWNER [TYPE]",
 			command.Help("Comments precede their records, as in a zone file. --json prints one object for each type.",
 				"eider record show www.example.com",
 				"eider record show example.com MX --json"),
 			option.ConnectionFlags(option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
 			optionalTypeArg, showRecords),
+
 		command.Client(command.Reads, "explain", "show and explain the response for a client", "OWNER [TYPE]",
 			command.Help("The result takes into account the view of the client's address, health checks and access rules.",
 				"eider record explain www.example.com --from 10.1.2.3",
@@ -84,6 +91,7 @@ func Record() *cli.Command {
 			option.ConnectionFlags(&cli.StringFlag{Name: "from", Usage: "client `ADDRESS`", Value: "192.0.2.1"},
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
 			parseExplainQuery, explainRecords),
+
 		command.Client(command.ChangesZones, "comment", "set the comments of an RRset", "OWNER[@VIEW] TYPE [TEXT...]",
 			command.Help("Each TEXT is one comment. They replace all existing comments; without TEXT these are removed. "+
 				"Comments do not appear in DNS responses and do not change the serial.\n"+
