@@ -80,6 +80,7 @@ func (a *agenda[T]) update(view *store.View) (removed []record.Name) {
 
 	canUseCount := len(a.zones) == 0 && a.countSigned != nil && view.Resident()
 	if canUseCount && a.countSigned() == 0 {
+		// The next signed zone is found by readAll, so no view has to stay in memory until then.
 		a.settings = store.ZoneWatcher{}
 		a.last = nil
 		return nil
@@ -101,6 +102,7 @@ func (a *agenda[T]) update(view *store.View) (removed []record.Name) {
 		return a.readAll(view)
 	}
 
+	// The watcher knew the difference, so both views read from memory, and before is not nil.
 	view.EachZoneSince(before, func(zone record.Zone, exists bool) {
 		apex := zone.Apex.Lower()
 		old, existed := before.FindZone(apex)

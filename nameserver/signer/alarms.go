@@ -28,12 +28,15 @@ type alarms struct {
 	byKind [alarmKinds]map[record.Name]alarm
 }
 
+// raise sets the alarm of a kind for a zone. It reports whether the alarm is new or has another text.
 func (a *alarms) raise(kind int, apex record.Name, text string) (isNew bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	if a.byKind[kind] == nil {
 		a.byKind[kind] = make(map[record.Name]alarm)
 	}
+
 	apex = apex.Lower()
 	previous, known := a.byKind[kind][apex]
 	a.byKind[kind][apex] = alarm{text, time.Now()}
@@ -46,6 +49,7 @@ func (a *alarms) clear(kind int, apex record.Name) bool {
 	if a.count.Load() == 0 {
 		return false
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	apex = apex.Lower()
@@ -60,6 +64,7 @@ func (a *alarms) zones(kind int) map[record.Name]bool {
 	if a.count.Load() == 0 {
 		return nil
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	zones := make(map[record.Name]bool)
@@ -69,6 +74,7 @@ func (a *alarms) zones(kind int) map[record.Name]bool {
 	return zones
 }
 
+// updateCount sets a.count. The caller holds a.mu.
 func (a *alarms) updateCount() {
 	n := 0
 	for _, item := range a.byKind {
@@ -77,7 +83,8 @@ func (a *alarms) updateCount() {
 	a.count.Store(int64(n))
 }
 
-// findings returns the active alarms sorted by zone, and the number of zones they concern.
+// findings returns the active alarms sorted by zone, and the number of zones they concern. It deletes
+// the alarms about refusals that are older than refusalAlarmTime.
 func (a *alarms) findings() (list []Finding, zones int) {
 	if a.count.Load() == 0 {
 		return nil, 0

@@ -26,6 +26,8 @@ func withCachedTTLs(f rollover.Facts, cfg *signingConfig, view *store.View) roll
 // removedTTLs returns the TTLs of removed records that resolvers may still have cached. It subtracts
 // recent gaps from the age of all removals, including later ones.
 func removedTTLs(view *store.View, apex record.Name, now int64, gaps *rollover.Gaps) store.CachedTTLs {
+	// Nothing that was removed before since can still be cached. The time that is passed as the present
+	// is now without the gaps.
 	since := gaps.Before(now, rollover.LongestTTL)
 	return view.CachedTTLs(apex, since, since+rollover.LongestTTL)
 }
@@ -77,7 +79,8 @@ type previousTTLs struct {
 	ns            uint32
 }
 
-// previousTTLs scans the zone.
+// previousTTLs returns what resolvers may have cached of a zone. It scans the zone and its journal.
+// published reports whether the zone has a DNSKEY RRset, and now is in Unix seconds.
 func (s *entrySigner) previousTTLs(z *store.PreviewedZone, published bool, now int64) previousTTLs {
 	view := s.options.View()
 	defer view.Close()

@@ -70,6 +70,7 @@ func (s *clusterClock) compareClocks(start time.Time) {
 	for wait := clockRetryInterval; ; {
 		local := time.Now()
 		if ahead, ok := s.options.Ahead(s.ctx); ok {
+			// Round(0) removes the monotonic reading, so that a time is compared by the wall clock.
 			r := &clockReading{local: local, cluster: local.Round(0).Add(ahead), took: time.Since(local)}
 			if jump := time.Since(local.Round(0)) - r.took; jump.Abs() > time.Second {
 				continue // the offset may refer to the wall clock before or after its jump

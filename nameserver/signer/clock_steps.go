@@ -14,6 +14,11 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
+// A clock step is a jump of the cluster time. A gap is the period that a forward step skips. If the
+// time jumps from 10:00 to 12:00, the caches of resolvers have not aged by two hours, so a key
+// rollover must not count that gap toward any wait. Each node notices steps by comparing successive
+// readings, and the leader stores the gaps that it knows (storeGaps).
+
 const (
 	// minClockStep is the difference between two readings, beyond their uncertainty, that is a step.
 	minClockStep = 5 * time.Second
@@ -44,6 +49,8 @@ func (s *clusterClock) Replan() {
 func (s *clusterClock) follow(r, previous *clockReading) {
 	r.lastStep = previous.lastStep
 	r.gaps = previous.gaps
+
+	// A reading is uncertain by half of the time that it took.
 	expected := previous.cluster.Add(r.local.Sub(previous.local))
 	if r.cluster.Sub(expected).Abs() <= minClockStep+(r.took+previous.took)/2 {
 		return
@@ -77,7 +84,8 @@ func (s *clusterClock) gapsAt(now int64) *rollover.Gaps {
 	return pastGaps(gaps, now)
 }
 
-// pastGaps returns the newest gaps, except those that a step back has undone. It modifies list.
+// pastGaps returns the newest gaps, except those that a step back has undone. A gap may end up to
+// clockWarnOffset after now without counting as undone. It modifies list.
 func pastGaps(list []rollover.Gap, now int64) *rollover.Gaps {
 	list = slices.DeleteFunc(list, func(g rollover.Gap) bool { return g.To > now+int64(clockWarnOffset/time.Second) })
 	if len(list) == 0 {
@@ -87,6 +95,7 @@ func pastGaps(list []rollover.Gap, now int64) *rollover.Gaps {
 	return rollover.NewGaps(list[max(0, len(list)-maxGaps):])
 }
 
+// storedGaps decodes record.SettingClockGaps.
 func storedGaps(view *store.View) (list []rollover.Gap) {
 	for b := view.Setting(record.SettingClockGaps); len(b) >= gapSize; b = b[gapSize:] {
 		list = append(list, rollover.Gap{From: int64(binary.BigEndian.Uint64(b)), To: int64(binary.BigEndian.Uint64(b[8:]))})
@@ -98,6 +107,7 @@ func storedGaps(view *store.View) (list []rollover.Gap) {
 func (s *clusterClock) storeGaps(ctx context.Context) {
 	job := s.options.Jobs.Add("recording clock steps")
 	defer job.End()
+
 	for range scheduling.Ticks(ctx, time.Second) {
 		job.Step()
 		change, isDue := s.gapsChange()

@@ -37,6 +37,7 @@ func (s *repairQueue) queueInvalidSet(apex record.Name, set record.Set) {
 	if s.options.ConfirmData == nil {
 		return
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.unconfirmed[apex] == nil {
@@ -45,6 +46,7 @@ func (s *repairQueue) queueInvalidSet(apex record.Name, set record.Set) {
 	if len(s.unconfirmed[apex]) < maxUnconfirmedSets {
 		s.unconfirmed[apex][sha256.Sum256(set)] = true
 	}
+
 	select {
 	case s.foundInvalid <- struct{}{}:
 	default:

@@ -26,6 +26,8 @@ import (
 //	Asked    earlier requests, on which the parent zone may still act
 //	DS       the versions of the DS RRset in the parent zone, the latest one last
 //
+// Want and Ask are of type rollover.Set, a bit set: 1<<k.ID stands for the key k.
+//
 // Users only set the goal. For example, Roll generates the key K2 and changes Want from K1 to K2.
 // advanceRollover then takes one move at a time, until K2 has replaced K1.
 //
@@ -187,6 +189,9 @@ func (s *maintainer) settledFor(cfg *signingConfig, f rollover.Facts, interval t
 	}
 
 	current := string(cfg.state.encode())
+
+	// Assume the best: all signatures match, and all nodes have applied the state. Then only time is
+	// missing. Try 64, 16 and 4 intervals, and return the first wait after which nothing has changed.
 	later := f
 	later.Swept = true
 	later.Applied = true
@@ -224,8 +229,9 @@ func (cfg *signingConfig) stateChange(next State) record.Change {
 	return record.Change{By: stepAuthor, Pre: cfg.stateUnchanged(), Ops: []record.Op{op}}
 }
 
-// nextSignedState returns the next state of a zone whose signatures all match its current state. It
-// checks whether all nodes have applied the log index since, but only if the result depends on it.
+// nextSignedState returns the next state of a zone whose signatures all match its current state. since
+// is a log index at which that state was stored already. Asking all nodes whether they have applied it
+// is costly, so that is done only if the result depends on it.
 func (s *maintainer) nextSignedState(cfg *signingConfig, f rollover.Facts, since uint64) (State, rollover.Move) {
 	f.Swept = true // no signature of an earlier state is left
 	st, move := nextState(cfg.state, f)
@@ -286,7 +292,7 @@ func (r *keyring) replaceKeys(
 }
 
 // removeUnusedKeys removes keys that have been unused for unusedKeyRetention, and further unused
-// ones, oldest first, until there is room for spareKeys. It calls each for their IDs.
+// ones, oldest first, until there is room for spareKeys. It calls each with their IDs.
 func (s *State) removeUnusedKeys(now time.Time, each func(id uint8)) {
 	byAge := func(a, b rollover.Key) int { return cmp.Compare(a.Unused, b.Unused) }
 	for _, k := range slices.SortedStableFunc(slices.Values(s.Roll.Keys), byAge) {
@@ -303,7 +309,8 @@ func (s *environment) propose(ctx context.Context, c record.Change) error {
 	return s.proposeChanges(ctx, []record.Change{c})
 }
 
-// proposeChanges proposes changes and returns the first refusal.
+// proposeChanges proposes changes and returns the first refusal, as errConcurrentChange if a
+// precondition on a setting has failed.
 func (s *environment) proposeChanges(ctx context.Context, changes []record.Change) error {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
@@ -311,6 +318,7 @@ func (s *environment) proposeChanges(ctx context.Context, changes []record.Chang
 	if err != nil {
 		return err
 	}
+
 	for i := range results {
 		switch {
 		case results[i].Status != record.Refused:

@@ -142,7 +142,7 @@ func publicKeys(s *State, setting settingReader) (all [rollover.MaxKeys][]byte) 
 	return all
 }
 
-// generate creates a key for a zone, and returns its bit and the op that stores it. The
+// generate creates a key for a zone, adds it to s, and returns its bit and the op that stores it. The
 // caller adds the bit to Roll.Want.
 func (r *keyring) generate(apex record.Name, s *State, k rollover.Key, setting settingReader) (rollover.Set, record.Op, error) {
 	var tags []uint16 // with equal key tags, resolvers would have to try both keys

@@ -27,6 +27,8 @@ import (
 //  3. Validate the whole load (done). The next attempt to commit it is then accepted.
 //
 // If the records or the signing parameters change in the meantime, all phases start again.
+//
+// A store.OpenLoad has two IDs: Load identifies the upload, and ID the content that it builds.
 
 // loadProgress is this leader's progress in signing an open load. loadSigner.mu guards all fields.
 type loadProgress struct {
@@ -218,12 +220,14 @@ func restoredConfig(entry *store.PreviewedEntry, zoneID uint32) *signingConfig {
 	if at < 0 {
 		return nil
 	}
+
 	z := &entry.Zones[at]
 	policy, policyErr := DecodePolicy(z.Setting)
 	state, stateErr := decodeState(z.ZoneSetting(record.ZoneSigning))
 	if policyErr != nil || stateErr != nil || state.Imported {
 		return nil
 	}
+
 	keys := make(map[record.ZoneSetting][]byte) // the preview is not retained
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		keys[n] = bytes.Clone(z.ZoneSetting(n))
@@ -255,8 +259,8 @@ func (s *loadSigner) loadState(zoneID uint32, params *dnssec.Zone) (isLoad, done
 	return false, false
 }
 
-// paramsID identifies the parameters for signing the names of a zone. The apex is checked with each
-// change.
+// paramsID identifies the parameters for signing a load, including the roles of all keys. It omits the
+// records that the signer publishes at the apex, since these are checked with each change.
 func paramsID(z *dnssec.Zone) string {
 	id := fmt.Sprintf("%d %d %x %v", z.Denial, z.Besides, z.Param, z.Validity)
 	for i := range z.Keys {
@@ -434,6 +438,8 @@ func (s *loadSigner) reuseSignatures(content dnssec.Content, open *store.OpenLoa
 		from = open.Apex.Key()
 	}
 
+	// A load op of the signer with the type RRSIG and no data tells the store to copy the signatures of
+	// a number of names. The result does not say where that ended, so the same names are counted below.
 	owner, _ := record.NameFromKey(from)
 	reuse := record.LoadAddOp(open.Load, owner, record.TypeRRSIG, 0).WithFlags(record.OpSigner)
 	err = s.proposeLoadOps([]record.Op{reuse.WithCount(uint32(namesPerReuseStep))})

@@ -109,11 +109,13 @@ func (s *maintainer) maintainZones() {
 			continue
 		}
 
+		// After a clock step, other signatures are due, so the progress of all zones is discarded.
 		if step := s.clock.lastClockStep(); zones == nil || !step.Equal(lastStep) {
 			lastStep = step
 			zones = newAgenda[zoneProgress](&s.options)
 		}
 
+		// This leader cannot change a zone whose keys it cannot decrypt, but another node may be able to.
 		mustHandOver := s.scanner.undecryptableZones.Load() > 0 && s.options.HandOver != nil
 		if now := time.Now(); mustHandOver && now.After(nextHandOver) {
 			nextHandOver = now.Add(leaderTransferInterval)
@@ -163,7 +165,7 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 	defer view.Close()
 
 	at := visitTime{cluster: s.clock.now(), local: time.Now()}
-	cfg, err := readSigningConfig(view, apex)
+	cfg, err := readSigningConfig(view, apex) // an error is returned only when the zone is due, which spaces the retries
 	p.resetIfChanged(&cfg, view)
 	if at.local.Before(p.nextVisit()) {
 		return false, nil
@@ -266,6 +268,7 @@ func (s *maintainer) advancePass(
 		}
 	}
 
+	// While resolvers may reject the zone, signing takes precedence over queries and other changes.
 	mayBeBogus := p.foundExpired || p.repaired != 0
 	if !mayBeBogus {
 		s.pacer.yield(at.local)
@@ -298,6 +301,7 @@ func (p *zoneProgress) finishPass(params *dnssec.Zone, nextPass time.Time) {
 }
 
 // signaturesID identifies the parameters that determine the signatures and denials below the apex.
+// Unlike paramsID, it ignores which keys sign the DNSKEY RRset.
 func signaturesID(z *dnssec.Zone) string {
 	id := fmt.Sprintf("%d %d %x %v", z.Denial, z.Besides, z.Param, z.Validity)
 	for i := range z.Keys {

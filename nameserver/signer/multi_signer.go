@@ -44,7 +44,7 @@ func (s *entrySigner) joinOtherSigners(
 	}
 
 	more, _, err := state.addOtherKeys(z.Apex, published, now)
-	state.Roll = state.Roll.Join(now/1e9, true)
+	state.Roll = state.Roll.Join(now/1e9, true) // true: the parent zone has only the DS of the other signers
 	return state, append(ops, more...), err
 }
 
@@ -76,7 +76,7 @@ func (s *entrySigner) updateOtherSigners(z *store.PreviewedZone, p Policy, state
 	changed := false
 	switch {
 	case p.Others != "" && !isMultiSigner:
-		state.Roll = state.Roll.Join(f.Now, false)
+		state.Roll = state.Roll.Join(f.Now, false) // false: the zone is not moving here from the other signers
 		changed = true
 	case p.Others == "" && isMultiSigner:
 		if st := state.withParentDS(f); !p.Off && !st.Roll.Trusted(f) {
@@ -114,7 +114,7 @@ func (s *entrySigner) updateOtherSigners(z *store.PreviewedZone, p Policy, state
 func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollover.Facts) (ops []record.Op, changed bool, err error) {
 	published, newKeys := s.identifyKeys(dnskeys(z, z.Apex), z.ZoneSetting)
 	before := s.Roll.Published()
-	after := before&^s.Roll.ExternalKeys() | published
+	after := before&^s.Roll.ExternalKeys() | published // the cluster's own keys stay, even if the user has removed their records
 
 	if len(newKeys) > 0 && p.Others == "" {
 		return nil, false, refusalf("the keys of %v are managed by the cluster; "+
@@ -151,6 +151,7 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 func (s *delegationKeeper) pollOtherSigners(ctx context.Context, apex record.Name) error {
 	view := s.options.View()
 	cfg, err := readSigningConfig(view, apex)
+
 	view.Close()
 	if err != nil {
 		return err
@@ -199,12 +200,13 @@ type MultiSignerStatus struct {
 	From    time.Time `json:"from,omitzero"` // when Trusted will be true, if only time is missing
 }
 
-// multiSignerStatus returns nil if there are none.
+// multiSignerStatus returns the status of the other signers, or nil if there are none.
 func (cfg *signingConfig) multiSignerStatus(f rollover.Facts) *MultiSignerStatus {
 	roll := cfg.state.withParentDS(f).Roll
 	if !roll.IsMultiSigner() {
 		return nil
 	}
+
 	missing, hasUnknown := roll.MissingKeys()
 	out := &MultiSignerStatus{Strange: hasUnknown, Trusted: roll.Trusted(f)}
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {

@@ -35,7 +35,7 @@ const (
 	// during a garbage collection.
 	busyStepTime                 = 8 * time.Millisecond
 	minBusyRRsets, maxBusyRRsets = 8, 128
-	// rrsetsPerCPU applies to an idle leader: 30 ms.
+	// rrsetsPerCPU is the size of a step on an idle leader. Signing that many RRsets takes about 30 ms.
 	rrsetsPerCPU = 512
 	// maxSignaturesPerRRset leaves room for the signatures of several keys and of the predecessor.
 	maxSignaturesPerRRset = 8
@@ -48,16 +48,16 @@ const (
 // pace is the size of a step and the number of goroutines that create and verify its signatures.
 type pace struct {
 	rrsets  int
-	workers int // as in dnssec.Zone
+	workers int // 0 means half of the CPUs, as in dnssec.Zone
 }
 
 // step is a change with which the leader signs due RRsets.
 type step struct {
-	id      record.RequestID
+	id      record.RequestID // of its change; see findStep
 	apex    record.Name
-	due     []dnssec.Touched
-	invalid invalidSets
-	workers int
+	due     []dnssec.Touched // empty for a rollover step, and while signatures are being removed
+	invalid invalidSets      // RRsets to sign again although their signatures appear to be current
+	workers int              // see pace
 }
 
 // of returns the due RRsets and the number of workers for a zone. st may be nil.
@@ -81,6 +81,7 @@ func (s *pacer) queryLoad() QueryLoad {
 	return s.options.QueryLoad()
 }
 
+// currentPace returns the pace of the next step, according to whether the leader is busy or idle.
 func (s *pacer) currentPace() pace {
 	if s.changedWithin(quietTime) || s.queryLoad() != NoQueries {
 		return pace{rrsets: busyRRsets(time.Duration(s.timePerRRset.Load()))}
@@ -101,6 +102,7 @@ func (s *pacer) yield(start time.Time) bool {
 	if s.pendingPause < minPause {
 		return s.ctx.Err() == nil
 	}
+
 	end := time.Now().Add(min(s.pendingPause, maxPause))
 	s.pendingPause = 0
 	for time.Now().Before(end) && (s.changedWithin(changeGap) || s.queryLoad() == ManyQueries) {
@@ -111,7 +113,8 @@ func (s *pacer) yield(start time.Time) bool {
 	return s.ctx.Err() == nil
 }
 
-// newStepID returns an ID by which Complete recognizes the change of a step.
+// newStepID returns an ID by which Complete recognizes the change of a step: stepPrefix, followed by
+// random bytes.
 func (s *pacer) newStepID() (id record.RequestID) {
 	_, _ = rand.Read(id[copy(id[:], s.stepPrefix[:]):]) // never fails
 	return id
@@ -128,6 +131,7 @@ func (s *pacer) findStep(changes [][]byte) (found *step) {
 		if current != nil && id == current.id {
 			found = current
 		}
+
 	}
 	if hasOthers {
 		s.lastChange.Store(new(time.Now()))

@@ -118,7 +118,7 @@ const dsAuditInterval = day
 // syncParentDS updates the DS RRsets in the parent zones of this cluster, until ctx is cancelled at
 // the end of this node's leadership.
 func (s *delegationKeeper) syncParentDS(ctx context.Context) {
-	zones := newAgenda[string](&s.options) // with the last error that was logged
+	zones := newAgenda[string](&s.options) // the state of a zone is the last error that was logged for it
 	job := s.options.Jobs.Add("updating DS records")
 	defer job.End()
 
@@ -176,6 +176,7 @@ func readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d de
 		return cfg, d, true
 	}
 
+	// The RRset stays. Its record in the signing state has to be renewed if it predates the request, or differs.
 	recorded := cfg.state.Parent
 	if recorded == nil || recorded.Early || recorded.At < cfg.state.Roll.AskedAt {
 		return cfg, d, true
@@ -212,6 +213,7 @@ func (s *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name)
 		return err
 	}
 
+	// Until all nodes have the DS RRset, resolvers may still receive the previous one. The next round asks again.
 	if !s.options.Applied(ctx, view.Index()) {
 		return nil
 	}
@@ -248,10 +250,11 @@ func parentStatus(view *store.View, cfg *signingConfig) *LocalParent {
 	if !isLocal {
 		return nil
 	}
+
 	out := &LocalParent{Zone: d.zone.Apex.String(), Lacks: !d.hasNS}
 	for _, ds := range d.ds {
 		if _, hasUnknown := cfg.keysOfDS([][]byte{ds}); hasUnknown && len(ds) > 1 {
-			out.Others = append(out.Others, uint16(ds[0])<<8|uint16(ds[1]))
+			out.Others = append(out.Others, uint16(ds[0])<<8|uint16(ds[1])) // the key tag (RFC 4034 section 5.1)
 		}
 	}
 	return out

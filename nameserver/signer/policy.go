@@ -52,8 +52,8 @@ const (
 	// minValidity leaves 30 s to renew a signature after it is due. It is for test zones.
 	minValidity = time.Minute
 	maxValidity = 365 * day
-	// minZSKLifetime ensures that the keys of a month (unusedKeyRetention) fit into the 16 slots of
-	// a zone.
+	// minZSKLifetime ensures that the ZSKs which are replaced within unusedKeyRetention fit into the
+	// rollover.MaxKeys slots of a zone.
 	minZSKLifetime = 3 * day
 	day            = 24 * time.Hour
 )

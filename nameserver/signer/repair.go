@@ -27,6 +27,7 @@ func (s *repairQueue) requestPass(apex record.Name, confirmed invalidSets) {
 func (s *repairQueue) scheduleRequestedPasses(zones *agenda[zoneProgress]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for apex, confirmed := range s.requestedPasses {
 		z := zones.zones[apex.Lower()]
 		if z == nil {
@@ -37,7 +38,7 @@ func (s *repairQueue) scheduleRequestedPasses(zones *agenda[zoneProgress]) {
 		p := &z.state
 		if len(confirmed) > 0 {
 			p.invalid = p.invalid.union(confirmed)
-			p.foundDue = true
+			p.foundDue = true // the current pass may be beyond these RRsets, so another one must follow
 			p.signedWith = ""
 		}
 		if p.fullySigned {
@@ -76,6 +77,7 @@ func (s *maintainer) finishRepair(cfg *signingConfig, p *zoneProgress) error {
 		}
 		return err
 	}
+
 	s.options.Log.Info("signed zone repaired", slog.String("zone", cfg.zone.Apex.String()), slog.Int("errors", p.repaired))
 	p.repaired = 0
 	return nil

@@ -55,6 +55,7 @@ func (s *revalidator) revalidateZones() {
 	r := revalidation{}
 	faulty := revalidation{invalidOnly: true}
 	job := s.options.Jobs.Add("validating signatures")
+
 	for wait := time.Second; sleep.For(s.ctx, scheduling.UntilNextTick(wait)); {
 		job.Step()
 		start := time.Now()
@@ -95,6 +96,7 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 		return true
 	}
 
+	// version tells the walk whether the zone has changed between two steps.
 	type version struct{ content, serial uint32 }
 	check := validator.Zone{
 		Content:   view.Content(cfg.zone.ID),

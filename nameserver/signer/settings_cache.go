@@ -16,6 +16,7 @@ type settingCache[T any] struct {
 	values map[string]T
 }
 
+// read returns the decoded value of a setting. Errors are not cached.
 func (m *settingCache[T]) read(setting []byte, decode func([]byte) (T, error)) (T, error) {
 	m.mu.Lock()
 	value, known := m.values[string(setting)]
@@ -23,10 +24,12 @@ func (m *settingCache[T]) read(setting []byte, decode func([]byte) (T, error)) (
 	if known {
 		return value, nil
 	}
+
 	value, err := decode(setting)
 	if err != nil {
 		return value, err
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.values == nil || len(m.values) >= maxCachedSettings {

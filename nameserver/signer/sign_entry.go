@@ -55,6 +55,8 @@ func (s *entrySigner) Complete(changes [][]byte, now int64) (n int, more [][]byt
 		if err != nil {
 			return 0, nil, err
 		}
+
+		// The preview may leave changes for a later entry. After a split, it has to be repeated without them.
 		if entry.Split > 0 {
 			changes = changes[:entry.Split]
 			continue
@@ -172,7 +174,7 @@ func countSignatures(ops []record.Op) (n int) {
 const opOverhead = 2*record.MaxName + 32
 
 // appendChanges encodes ops as few changes as possible. Each requires the serial that it was made
-// for.
+// for. Sizes are estimates, with 32 bytes for the fixed fields of an op and 4 for the length of an item.
 func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]byte, error) {
 	for len(ops) > 0 {
 		n := 0
@@ -210,6 +212,7 @@ func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, sin
 	if err != nil && !hasNoState {
 		return nil, err
 	}
+
 	hasKeys := !hasNoState && !state.Imported // imported keys are not in use yet
 	hadPolicy := z.Was != nil
 	hasPolicy := z.Setting != nil
@@ -278,10 +281,10 @@ func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, sin
 	switch {
 	case isLoad && !isSignedLoad:
 		return nil, dnssec.ErrTooMany // Complete then reports the progress of the load
-	case z.Whole && !isSignedLoad && state.publishesKeys():
+	case z.Whole && !isSignedLoad && state.publishesKeys(): // any RRset may lack signatures, as after a rollback
 		signingOps, err = signWhole(params, z, now, limit)
 		if errors.Is(err, dnssec.ErrTooMany) && single && s.mayRenewLater(z, now) {
-			params.Late = true
+			params.Late = true // keep the signatures that are due
 			signingOps, err = signWhole(params, z, now, limit)
 		}
 	default:
@@ -327,7 +330,7 @@ func (s *entrySigner) unsignZone(z *store.PreviewedZone, state *State, limit int
 		ops = append(ops, record.SignOp(z.Apex, z.Apex, record.TypeSOA))
 	}
 
-	if next != nil {
+	if next != nil { // limit was reached; the leader continues in steps (proposeEnding)
 		state.Ending = true
 		return append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode())), nil
 	}

@@ -22,6 +22,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Where to start: sign_entry.go signs the changes of users, maintenance.go is the leader's own work,
+// key_rollover.go explains the state of the keys, and components.go lists the parts of a Signer.
+//
+// The word "step" has four meanings in this package:
+//
+//	step           one part of work that is too large to do at once, such as signing a zone (type step)
+//	rollover step  a rollover.Move, such as publishing a key
+//	clock step     a jump of the cluster time (clock_steps.go)
+//	next step      a line of the status that says what remains to be done (type Step)
+
 // Options are the dependencies of a Signer. HandOver, Ahead, QueryLoad, Resolvers and Log
 // are optional. The functions are called from several goroutines; View, Preview and Leading must
 // not wait for other nodes.
@@ -136,7 +146,7 @@ func (s *Signer) Close() {
 	s.running.Wait()
 }
 
-// listSignedZones returns the zones with a policy.
+// listSignedZones returns the zones with a policy. The caller must not modify the list.
 func (s *signedZoneList) listSignedZones(view *store.View) []record.Zone {
 	if s.count != nil && view.Resident() && s.count() == 0 {
 		return nil
@@ -160,11 +170,11 @@ type signingConfig struct {
 	zone    record.Zone
 	policy  Policy
 	state   State
-	setting settingReader
+	setting settingReader // reads from the view, so it must not be called after that is closed
 }
 
 // readSigningConfig returns errNoKeys if the zone has no keys yet, and ErrNotSigned if it has no
-// policy.
+// policy. After an error, cfg has the fields that were read until then, and always setting.
 func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, err error) {
 	cfg.setting = func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
 	zone, ok := view.FindZone(apex)

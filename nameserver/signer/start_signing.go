@@ -16,6 +16,8 @@ import (
 // leader signs it in steps and publishes the keys last, so that no resolver expects signatures
 // before. A zone that was signed elsewhere keeps its imported keys, and its signatures until they
 // are due.
+//
+// imported is the stored state of the zone. It has keys only if imported.Imported is set.
 func (s *entrySigner) startSigning(
 	z *store.PreviewedZone, policy Policy, imported *State, now int64, limit int, single bool,
 ) (ops []record.Op, err error) {
@@ -128,7 +130,7 @@ func (s *entrySigner) initialState(z *store.PreviewedZone, policy Policy, import
 	}
 
 	for _, k := range newKeys(policy, now) {
-		if state.Roll.Want != 0 && imported.Imported {
+		if state.Roll.Want != 0 && imported.Imported { // the imported keys take the place of new ones
 			break
 		}
 

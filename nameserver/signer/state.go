@@ -81,10 +81,13 @@ func (s State) equals(other State) bool { return string(s.encode()) == string(ot
 // errNoKeys is returned for a zone that is to be signed but has no keys yet.
 var errNoKeys = errors.New("the zone has no keys yet")
 
+// decodeState parses the value of ZoneSigning. It returns errNoKeys if there is none, or if it only
+// keeps the options of an earlier policy; in that case s.Words is set.
 func decodeState(b []byte) (s State, err error) {
 	if b == nil {
 		return s, errNoKeys
 	}
+
 	if err := json.Unmarshal(b, &s); err != nil {
 		return s, fmt.Errorf("cannot read the signing state: %w", err)
 	}
@@ -94,6 +97,7 @@ func decodeState(b []byte) (s State, err error) {
 	if s.Words != nil {
 		return s, errNoKeys
 	}
+
 	r := &s.Roll
 	if len(r.DNSKEY) == 0 || len(r.Signing) == 0 || len(r.DS) == 0 {
 		return s, errors.New("the signing state is incomplete")
@@ -122,6 +126,8 @@ func (s *State) setEnabled(off, manual bool, now int64) {
 		return
 	}
 
+	// Even if no DS has been requested, a user may have added one for the current KSKs. Treat that like
+	// an earlier request.
 	if ksks := r.KSKs(r.Want); r.Ask == 0 && !slices.Contains(r.Asked, ksks) {
 		r.Asked = append(slices.Clone(r.Asked), ksks)
 		r.AskedAt = 0

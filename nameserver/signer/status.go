@@ -121,12 +121,14 @@ func (s *zoneScanner) Status(apex record.Name) (list []Status, err error) {
 	return list, nil
 }
 
+// status is statusAfterScan with the latest scan of the zone.
 func (s *zoneScanner) status(view *store.View, cfg *signingConfig, err error) Status {
 	scan := s.lastScan(cfg.zone.Apex)
 	return s.statusAfterScan(view, cfg, err, &scan)
 }
 
 // statusAfterScan returns the status of a zone with the expiration and the TTL that a scan has found.
+// cfg and err are the results of readSigningConfig.
 func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err error, scan *zoneScan) Status {
 	out := Status{Zone: cfg.zone.Apex.String(), Serial: cfg.zone.Serial, Policy: cfg.policy.String()}
 	if err == nil {
@@ -302,7 +304,7 @@ func stateName(cfg *signingConfig, err error) string {
 // Stats are statistics of this node.
 type Stats struct {
 	Signatures uint64         // created since the start of the process
-	Signing    time.Duration  // CPU time for them
+	Signing    time.Duration  // elapsed time in which they were created and validated
 	Zones      map[string]int // number of zones by state
 	Closed     int            // number of zones whose keys this node cannot decrypt
 	Expires    time.Time      // first expiration of a signature in any zone; zero if unsigned
@@ -412,7 +414,9 @@ func (s *State) describeKey(k rollover.Key) string {
 	return text
 }
 
-// addObservedDS sets ParentDS to the latest observation, of the signer or of a verification.
+// addObservedDS sets ParentDS to the latest observation. There are three sources: a parent zone on this
+// cluster, which is always current; the signing state (recorded), from a poll or a user's report of key
+// tags; and the verification of the delegation (verified), which can also correct Secure and Bogus.
 func (z *Status) addObservedDS(view *store.View, cfg *signingConfig) {
 	if d, isLocal := localDelegation(view, cfg.zone.Apex); isLocal {
 		z.ParentDS = cfg.compareDS(cfg.keysOfDS(d.ds))
@@ -441,8 +445,7 @@ func (z *Status) addObservedDS(view *store.View, cfg *signingConfig) {
 		z.WrongDS = true
 	case verified.DS == parent.DSMissing && isLatest:
 		z.Secure = z.Secure && z.Elsewhere != nil
-	case verified.DS == parent.DSMatches && confirmsDS:
-	// Only the observation itself is reported.
+	case verified.DS == parent.DSMatches && confirmsDS: // sets only ParentDS and Checked
 	default:
 		return
 	}
@@ -487,7 +490,8 @@ func (s *zoneScanner) Summary(apex record.Name) Summary {
 	return out
 }
 
-// isOverdue reports whether signatures should have been renewed long before now, in Unix seconds.
+// isOverdue reports whether a signature has less than a third of its validity left at now, in Unix
+// seconds. It should have been renewed long before.
 func (z *zoneScan) isOverdue(now int64) bool {
 	return !z.expires.IsZero() && z.expires.Unix()-now < int64(z.validity.Seconds()/3)
 }

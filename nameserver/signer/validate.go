@@ -61,6 +61,8 @@ func (s *entrySigner) validate(z *store.PreviewedZone, ops []record.Op, now int6
 		check.Least = dnssec.MinRemainingValidity(p.validity())
 	}
 
+	// New keys must still match the DS in a local parent zone. Without published keys, the signatures
+	// are verified with the stored ones.
 	changesKeys := func(op record.Op) bool { return op.Type == record.TypeDNSKEY && op.Kind != record.OpZoneSetting }
 	if slices.ContainsFunc(ops, changesKeys) {
 		view := s.options.View()
@@ -76,7 +78,8 @@ func (s *entrySigner) validate(z *store.PreviewedZone, ops []record.Op, now int6
 	}
 
 	signing := validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: maxValidatedNames}
-	if s.loads.isValidatedLoad(z.ID) { // signLoad has validated all names in steps
+	// signLoad has validated all names in steps, so the check of the whole zone is limited to one name.
+	if s.loads.isValidatedLoad(z.ID) {
 		signing.Whole = false
 		signing.Most = 1
 	}

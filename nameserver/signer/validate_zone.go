@@ -22,7 +22,8 @@ type zoneValidation struct {
 }
 
 // step validates the next names of a zone that is signed with params, and reports whether all are
-// done. The error is a *bogusError.
+// done. version identifies the content, which may change between steps; it is nil if all steps use the
+// same view. The error is a *bogusError.
 func (p *zoneValidation) step(
 	c dnssec.Content, params *dnssec.Zone, keyring func([]byte) *validator.Key, version any,
 ) (done bool, err error) {
@@ -31,9 +32,12 @@ func (p *zoneValidation) step(
 	if apexVersion := fmt.Sprintf("%x %x", next.Keys, next.Param); apexVersion != p.version {
 		*p = zoneValidation{version: apexVersion}
 	}
+
 	if len(next.Keys) == 0 {
 		return true, nil
 	}
+
+	// Each signature was verified when it was created, so the walk does not repeat that.
 	z := validator.Zone{Content: c, Apex: params.Apex, Next: next, Ring: keyring, Verified: true}
 	_, problems, done := p.walk.Step(&z, version, maxValidatedNames)
 	if len(problems) > 0 {

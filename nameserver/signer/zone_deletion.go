@@ -79,8 +79,8 @@ func (s *State) dsLifetime(f rollover.Facts) (exists bool, until int64) {
 	for i := range sets {
 		v := &sets[i]
 		switch {
-		case v.Keys == 0 && !v.Strange:
-		case v.Ended == 0:
+		case v.Keys == 0 && !v.Strange: // a period without a DS
+		case v.Ended == 0: // this RRset has not been replaced
 			return true, 0
 		default:
 			until = max(until, v.CachedUntil(f))

@@ -29,16 +29,16 @@ const (
 
 // zoneScan is the result of scanning a signed zone as this node serves it.
 type zoneScan struct {
-	state          string
+	state          string        // see Status.State
 	expires        time.Time     // first expiration of a signature; zero if unsigned
 	begins         time.Time     // last inception of a signature; zero if unsigned
 	validity       time.Duration // of new signatures
 	maxTTL         uint32        // largest TTL of all RRsets in seconds
 	scannedAt      time.Time
-	clusterTime    time.Time // at scannedAt
-	lastStep       time.Time // clusterClock.lastClockStep at scannedAt
-	isServedSigned bool
-	zoneID         uint32
+	clusterTime    time.Time       // at scannedAt
+	lastStep       time.Time       // clusterClock.lastClockStep at scannedAt
+	isServedSigned bool            // the zone publishes keys, and its signatures are not being removed
+	zoneID         uint32          // record.Zone.ID of the scanned content
 	signingSetting string          // value of the setting ZoneSigning
 	validUntil     time.Time       // when to read the zone again if it does not change; zero: in the next round
 	waitReason     rollover.Reason // what the next rollover step waits for; Nothing if there is none
@@ -68,7 +68,8 @@ func (s *zoneScanner) scanZones() {
 			zones.makeAllDue()
 		}
 
-		// A zone with an error is due in each round, so the round counts all of them.
+		// A zone with an error is due in each round, so the round counts all of them. A policy or state
+		// that this release cannot read counts, too: this node cannot sign that zone either.
 		undecryptable := 0
 		lastErr := ""
 		for _, z := range zones.takeDue(start) {
@@ -88,7 +89,7 @@ func (s *zoneScanner) scanZones() {
 				slog.Int("zones", undecryptable), slog.String("err", lastErr))
 		}
 		loggedErr = lastErr
-		job.End()
+		job.End() // the pause does not count as a stalled job
 		elapsed = time.Since(start)
 	}
 }
@@ -206,14 +207,13 @@ func (z *zoneScan) invalidTime() string {
 }
 
 // scanPause returns the pause after a scan of this duration. Changes of many zones could otherwise keep
-// a node permanently busy.
-// Rollovers need the TTLs that are found, so the pause is at most a minute.
+// a node permanently busy. Rollovers need the TTLs that are found, so the pause is at most a minute.
 func scanPause(took time.Duration) time.Duration {
 	return max(scanInterval, min(scanPauseFactor*took, time.Minute))
 }
 
-// maxAge returns how long the result is used. Signatures that expire soon are about to be renewed,
-// so the zone is scanned again quickly to avoid a false alarm.
+// maxAge returns how long the result is used. Signatures with less than a third of their validity left
+// are overdue and about to be renewed, so the zone is scanned again quickly to avoid a false alarm.
 func (z *zoneScan) maxAge(p Policy) time.Duration {
 	if z.invalidTime() != "" {
 		return invalidScanInterval

@@ -14,6 +14,7 @@ func signWithDigest(params dnssec.Zone, z *store.PreviewedZone, touched, due []d
 	if err != nil || !params.Digested {
 		return ops, err
 	}
+
 	digest, err := z.Digest(ops)
 	if err != nil {
 		return nil, err
