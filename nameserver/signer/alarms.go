@@ -77,8 +77,8 @@ func (a *alarms) zones(kind int) map[record.Name]bool {
 // updateCount sets a.count. The caller holds a.mu.
 func (a *alarms) updateCount() {
 	n := 0
-	for _, item := range a.byKind {
-		n += len(item)
+	for _, byZone := range a.byKind {
+		n += len(byZone)
 	}
 	a.count.Store(int64(n))
 }
@@ -93,24 +93,24 @@ func (a *alarms) findings() (list []Finding, zones int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	named := make(map[record.Name]bool)
-	for kind, item := range a.byKind {
-		for apex, found := range item {
+	affected := make(map[record.Name]bool)
+	for kind, byZone := range a.byKind {
+		for apex, found := range byZone {
 			if kind == alarmRefusal && time.Since(found.at) > refusalAlarmTime {
-				delete(item, apex)
+				delete(byZone, apex)
 				continue
 			}
 			if _, isInvalid := a.byKind[alarmInvalid][apex]; kind == alarmTime && isInvalid {
 				continue // usually the same signatures
 			}
 			list = append(list, Finding{Zone: apex.String(), Text: found.text})
-			named[apex] = true
+			affected[apex] = true
 		}
 	}
 
 	a.updateCount()
 	slices.SortFunc(list, func(a, b Finding) int { return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Text, b.Text)) })
-	return list, len(named)
+	return list, len(affected)
 }
 
 // maxFindings limits the findings in a status: one cause usually affects all zones.

@@ -76,7 +76,7 @@ func (s *clusterClock) compareClocks(start time.Time) {
 				continue // the offset may refer to the wall clock before or after its jump
 			}
 
-			s.follow(r, previous)
+			s.trackSteps(r, previous)
 			previous = r
 			s.reading.Store(r)
 			s.markClocksCompared()

@@ -45,8 +45,8 @@ func (s *clusterClock) Replan() {
 	}
 }
 
-// follow copies the steps of the previous reading, and adds one if r does not continue it.
-func (s *clusterClock) follow(r, previous *clockReading) {
+// trackSteps copies the steps of the previous reading, and adds one if r does not continue it.
+func (s *clusterClock) trackSteps(r, previous *clockReading) {
 	r.lastStep = previous.lastStep
 	r.gaps = previous.gaps
 

@@ -292,13 +292,13 @@ func (r *keyring) replaceKeys(
 }
 
 // removeUnusedKeys removes keys that have been unused for unusedKeyRetention, and further unused
-// ones, oldest first, until there is room for spareKeys. It calls each with their IDs.
-func (s *State) removeUnusedKeys(now time.Time, each func(id uint8)) {
+// ones, oldest first, until there is room for spareKeys. It calls onRemove with their IDs.
+func (s *State) removeUnusedKeys(now time.Time, onRemove func(id uint8)) {
 	byAge := func(a, b rollover.Key) int { return cmp.Compare(a.Unused, b.Unused) }
 	for _, k := range slices.SortedStableFunc(slices.Values(s.Roll.Keys), byAge) {
 		needsRoom := len(s.Roll.Keys) > rollover.MaxKeys-spareKeys
 		if k.Unused != 0 && (needsRoom || now.Sub(time.Unix(k.Unused, 0)) > unusedKeyRetention) {
-			each(k.ID)
+			onRemove(k.ID)
 			s.Roll.Keys = slices.DeleteFunc(slices.Clone(s.Roll.Keys), func(other rollover.Key) bool { return other.ID == k.ID })
 		}
 	}

@@ -60,8 +60,8 @@ type step struct {
 	workers int              // see pace
 }
 
-// of returns the due RRsets and the number of workers for a zone. st may be nil.
-func (st *step) of(apex record.Name) (due []dnssec.Touched, workers int) {
+// workFor returns the due RRsets and the number of workers for a zone. st may be nil.
+func (st *step) workFor(apex record.Name) (due []dnssec.Touched, workers int) {
 	if st == nil || !st.apex.Equal(apex) {
 		return nil, 0
 	}

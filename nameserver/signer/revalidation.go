@@ -52,8 +52,8 @@ type revalidation struct {
 
 // revalidateZones validates the signed zones until the Signer is closed.
 func (s *revalidator) revalidateZones() {
-	r := revalidation{}
-	faulty := revalidation{invalidOnly: true}
+	allZones := revalidation{}
+	invalidZones := revalidation{invalidOnly: true}
 	job := s.options.Jobs.Add("validating signatures")
 
 	for wait := time.Second; sleep.For(s.ctx, scheduling.UntilNextTick(wait)); {
@@ -61,8 +61,8 @@ func (s *revalidator) revalidateZones() {
 		start := time.Now()
 		watch := scheduling.StartStopwatch()
 		for more := true; more && time.Since(start) < revalidationTime; {
-			more = s.revalidateStep(&faulty)
-			more = s.revalidateStep(&r) || more
+			more = s.revalidateStep(&invalidZones)
+			more = s.revalidateStep(&allZones) || more
 		}
 		job.End()
 		wait = max(time.Second, min(revalidationPauseFactor*watch.Cost(), maxRevalidationPause))
@@ -106,8 +106,8 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 		Lost:      hasBrokenDS(view),
 		OnInvalid: func(set record.Set) { s.repairs.queueInvalidSet(apex, set) },
 	}
-	good, problems, done := r.walk.Step(&check, version{cfg.zone.ID, cfg.zone.Serial}, revalidationBatchSize)
-	s.revalidated.Add(uint64(good))
+	validCount, problems, done := r.walk.Step(&check, version{cfg.zone.ID, cfg.zone.Serial}, revalidationBatchSize)
+	s.revalidated.Add(uint64(validCount))
 
 	if len(problems) > 0 {
 		if r.problemCount == 0 {

@@ -144,7 +144,7 @@ func (s *entrySigner) signZones(entry *store.PreviewedEntry, single bool, st *st
 			return nil, 0, fmt.Errorf("sign %v: %w", z.Apex, err)
 		}
 
-		_, workers := st.of(z.Apex)
+		_, workers := st.workFor(z.Apex)
 		if err := s.validate(z, ops, now, workers); err != nil { //chaos:validate
 			return nil, 0, err
 		}
@@ -180,11 +180,11 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 		n := 0
 		size := 0
 		for ; n < len(ops) && n < record.MaxOps; n++ {
-			more := len(ops[n].Owner) + len(ops[n].Zone) + 32
+			opSize := len(ops[n].Owner) + len(ops[n].Zone) + 32
 			for _, d := range ops[n].Data {
-				more += len(d) + 4
+				opSize += len(d) + 4
 			}
-			size += more
+			size += opSize
 			if n > 0 && size > record.MaxChange-opOverhead {
 				break
 			}
@@ -271,7 +271,7 @@ func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, sin
 
 	params := signingParams(z, z.Apex, policy, &state, &keys)
 	var due []dnssec.Touched
-	due, params.Workers = st.of(z.Apex)
+	due, params.Workers = st.workFor(z.Apex)
 	if len(due) > 0 {
 		params.IsInvalid = st.invalid.contains
 	}

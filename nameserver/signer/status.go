@@ -179,15 +179,15 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 // addWarnings sets the fields for settings that will cause some resolvers to reject the zone or to
 // treat it as unsigned.
 func (out *Status) addWarnings(c dnssec.Content, cfg *signingConfig) {
-	apex := cfg.zone.Apex.Key()
+	apexKey := cfg.zone.Apex.Key()
 	left := uint32(dnssec.MinRemainingValidity(cfg.policy.validity()) / time.Second)
-	if set := c.Get(apex, record.TypeSOA); set != nil {
+	if set := c.Get(apexKey, record.TypeSOA); set != nil {
 		if soa, _ := record.ParseSOA(set.First()); soa.Expire > left {
 			out.SOAExpire = soa.Expire
 			out.LeastLeft = left
 		}
 	}
-	if set := c.Get(apex, record.TypeNSEC3PARAM); set != nil && cfg.policy.Denial == "" { // otherwise the signer replaces the chain
+	if set := c.Get(apexKey, record.TypeNSEC3PARAM); set != nil && cfg.policy.Denial == "" { // otherwise the signer replaces the chain
 		if n := dnssec.Iterations(set.First()); n > dnssec.MaxSafeIterations {
 			out.Iterations = n
 		}
