@@ -241,8 +241,12 @@ func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, sin
 	}
 
 	needsNoKeys := !hasKeys || state.Ending || state.isFinished()
-	stopsAtOnce := policy.Off && (policy.Force || !state.publishesKeys())
-	if needsNoKeys || stopsAtOnce {
+	if needsNoKeys {
+		return s.unsignZone(z, &state, limit)
+	}
+
+	// This check must come second: publishesKeys panics for a zone without a state.
+	if stopsAtOnce := policy.Off && (policy.Force || !state.publishesKeys()); stopsAtOnce {
 		return s.unsignZone(z, &state, limit)
 	}
 
