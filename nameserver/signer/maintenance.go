@@ -196,7 +196,8 @@ type visitTime struct {
 	local   time.Time // monotonic, for pauses and schedules
 }
 
-// resetIfChanged starts over if the policy or the signing state of the zone has changed.
+// resetIfChanged starts over if the policy or the signing state of the zone has changed, or if the whole
+// zone was replaced.
 func (p *zoneProgress) resetIfChanged(cfg *signingConfig, view *store.View) {
 	policy := string(cfg.setting(record.ZoneDNSSEC))
 	state := string(cfg.setting(record.ZoneSigning))
@@ -209,6 +210,16 @@ func (p *zoneProgress) resetIfChanged(cfg *signingConfig, view *store.View) {
 			policy: policy, state: state, appliedIndex: view.Index(),
 			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil, repaired: p.repaired, invalid: p.invalid,
 		}
+	}
+
+	// A rollback may bring back signatures that expire before the next regular pass (mayRenewLater).
+	if cfg.zone.ID != p.zoneID {
+		p.zoneID = cfg.zone.ID
+		p.pass = dnssec.Pass{}
+		p.foundDue = false
+		p.fullySigned = false
+		p.signedWith = ""
+		p.nextPass = time.Time{}
 	}
 }
 
@@ -230,14 +241,6 @@ func (s *maintainer) advancePass(
 	keys, err := s.keyring.decryptAll(apex, &cfg.state, cfg.setting)
 	if err != nil {
 		return false, err
-	}
-
-	if cfg.zone.ID != p.zoneID {
-		p.zoneID = cfg.zone.ID
-		p.pass = dnssec.Pass{}
-		p.foundDue = false
-		p.fullySigned = false
-		p.signedWith = ""
 	}
 
 	// Most rollover steps affect only the apex, so the result of the last pass still holds.

@@ -370,6 +370,42 @@ func TestRollbackServesNoExpiredSignatures(t *testing.T) {
 	}
 }
 
+// signedRRset returns the stored A RRset of a name, including its signatures.
+func (z *replacedZone) signedRRset(label string) string {
+	view := z.store.View()
+	defer view.Close()
+	zone, _ := view.FindZone(apex)
+	return string(view.Get(zone.ID, record.MustName(label+".signed.test.").Key(), record.TypeA))
+}
+
+// A rollback that is too large for one entry keeps its old signatures, which may expire before the next
+// regular pass.
+func TestRollbackIsFollowedByAPass(t *testing.T) {
+	signer.Thresholds{Signatures: 16, RRsetsPerLoadStep: 5, ComparedRRsets: 5}.Apply(t)
+	synctest.Test(t, func(t *testing.T) {
+		z := &replacedZone{node: open(t, true, 60)}
+		z.do(z.policyOp("on,validity=31m")) // one pass per minute
+		lines := []string{"@ NS ns"}
+		for i := range 20 {
+			lines = append(lines, fmt.Sprintf("h%d A 192.0.2.1", i))
+		}
+		z.load(draft.Load{}, z.contentOf(z.parse(lines...)))
+		serial := z.tryChange(add("www", 1)).Zones[0].Serial
+		z.load(draft.Load{}, z.contentOf(z.parse("@ NS ns")))
+
+		// Between two passes, when most signatures are due and none has expired.
+		time.Sleep(14*time.Minute + 20*time.Second)
+		z.do(record.Op{Kind: record.OpZoneReturn, Owner: apex}.WithSerial(serial))
+		returned := z.signedRRset("h0")
+
+		time.Sleep(reactionTime)
+		if z.signedRRset("h0") == returned {
+			t.Errorf("the old signature is still served, want it to be renewed within %v", reactionTime)
+		}
+		z.verify("after the rollback")
+	})
+}
+
 // A new delegation occludes all names below it, even if more of them than the limit for signatures
 // need no update.
 func TestDelegationOccludesNamesAfterMuchGlue(t *testing.T) {
