@@ -42,9 +42,15 @@ type agenda[T any] struct {
 	signedBelow map[record.Name]int            // number of the zones below each name that has any
 	queue       due.Queue[*agendaZone[T]]
 
-	settings    store.ZoneWatcher
-	last        *store.View // of the previous update; nil unless it reads from memory
-	lastVersion uint64      // its store.View.Version
+	settings store.ZoneWatcher
+	last     *store.View // of the previous update; nil unless it reads from memory
+	lastID   viewID      // of that view; at first, that of an empty file
+}
+
+// viewID is equal only for views with the same content.
+type viewID struct {
+	version uint64 // store.View.Version; 0 for all views on the file, which differ by index
+	index   uint64
 }
 
 // agendaZone is a signed zone on an agenda.
@@ -74,7 +80,8 @@ func (a *agenda[T]) schedule(z *agendaZone[T], at time.Time) { a.queue.Set(&z.it
 // update follows the changes since the previous update. It returns the zones that are no longer
 // signed, in lower case. It keeps the view in memory until the next call.
 func (a *agenda[T]) update(view *store.View) (removed []record.Name) {
-	if view.Version() == a.lastVersion {
+	id := viewID{version: view.Version(), index: view.Index()}
+	if id == a.lastID {
 		return nil
 	}
 
@@ -87,7 +94,7 @@ func (a *agenda[T]) update(view *store.View) (removed []record.Name) {
 	}
 
 	before := a.last
-	a.lastVersion = view.Version()
+	a.lastID = id
 	a.last = nil
 	if view.Resident() {
 		a.last = view

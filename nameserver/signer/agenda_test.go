@@ -1,12 +1,15 @@
 package signer_test
 
 import (
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -171,6 +174,44 @@ func TestSkippedChecksDelayNoRolloverStep(t *testing.T) {
 			if next := n.status().Next; next == st.Next {
 				t.Fatalf("the step %q was due at %v, and has not been taken", next, st.Until)
 			}
+		}
+	})
+}
+
+// A node that starts answers queries from its file until the store is in memory.
+func TestZonesAreScannedBeforeTheStoreIsLoaded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := open(t, true, 60)
+		n.do(n.policyOp("on,validity=1m"))
+		n.signer.Close()
+		if err := n.store.Fold(store.LogPosition{}); err != nil {
+			t.Fatal(err)
+		}
+		if err := n.store.Close(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Minute)
+
+		unloaded, err := store.Open(n.path, store.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.store = unloaded
+
+		options := n.options
+		options.View = unloaded.View
+		options.Leading = func() bool { return false }
+		options.Secret = access.NewSecret(filepath.Join(t.TempDir(), "missing.key"))
+		restarted := signer.Open(options)
+		defer restarted.Close()
+		time.Sleep(reactionTime)
+
+		if got := restarted.UndecryptableZones(); got != 1 {
+			t.Errorf("%d zones with undecryptable keys, want 1", got)
+		}
+		if !restarted.Summary(apex).IsInvalid {
+			t.Error("the zone counts as valid, want its expired signatures to be found")
 		}
 	})
 }

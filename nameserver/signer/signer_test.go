@@ -27,6 +27,7 @@ import (
 type node struct {
 	t       testing.TB
 	store   *store.Store
+	path    string // of the store's file
 	signer  *signer.Signer
 	options signer.Options
 
@@ -46,8 +47,9 @@ func openWith(t testing.TB, secret bool, ttl uint32, change func(*signer.Options
 	t.Helper()
 	n := &node{t: t, level: 4}
 	dir := t.TempDir()
+	n.path = filepath.Join(dir, "store.db")
 	var err error
-	if n.store, err = store.Open(filepath.Join(dir, "store.db"), store.Options{}); err != nil {
+	if n.store, err = store.Open(n.path, store.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.store.Close() })
