@@ -57,7 +57,8 @@ func TestDailyPollIsRepeatedWhileDSIsWrong(t *testing.T) {
 		isDue bool
 	}{{ObservedDS{Keys: 1}, true}, {ObservedDS{Keys: 1}, false}, {ObservedDS{Strange: true}, true}, {ObservedDS{Strange: true}, true}} {
 		now = now.Add(time.Hour)
-		if got := schedule.advanceIfDue(configWithDS(tt.seen, parent.Observation{}), false, idlePollInterval, now); got != tt.isDue {
+		cfg := configWithDS(tt.seen, parent.Observation{})
+		if got := schedule.advanceIfDue(cfg, "auto", false, idlePollInterval, now); got != tt.isDue {
 			t.Errorf("hour %d: due: %v", hour, got)
 		}
 	}

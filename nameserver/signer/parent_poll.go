@@ -89,8 +89,8 @@ const (
 	queryTimeout = 20 * time.Second
 	// maxParallelPolls limits the zones that are polled at the same time.
 	maxParallelPolls = 8
-	// maxPollInterval is the longest interval between two polls while a change is expected, and
-	// idlePollInterval the interval otherwise.
+	// maxPollInterval is the longest interval between two polls while a change is expected or
+	// after a failure, and idlePollInterval the interval otherwise.
 	maxPollInterval  = time.Hour
 	idlePollInterval = day
 	// firstPollDivisor scales the first interval to the propagation time of the zone. The default of
@@ -107,6 +107,7 @@ type poll struct {
 
 // pollBasis is the state for which a poll was scheduled. If it changes, the schedule starts again.
 type pollBasis struct {
+	servers      string // the setting with the addresses to query
 	requestedAt  int64  // rollover.State.AskedAt
 	verification string // result of the last verification of the delegation (record.ZoneDelegation)
 	hasWrongDS   bool
@@ -124,9 +125,14 @@ type zonePolls struct {
 }
 
 // advanceIfDue reports whether to poll now, and then schedules the next poll: at increasing intervals
-// while a change is expected, otherwise after idleInterval.
-func (q *poll) advanceIfDue(cfg *signingConfig, waiting bool, idleInterval time.Duration, now time.Time) bool {
-	basis := pollBasis{cfg.state.Roll.AskedAt, string(cfg.setting(record.ZoneDelegation)), cfg.hasWrongDS()}
+// while a change is expected, otherwise after idleInterval. servers is the setting with the addresses.
+func (q *poll) advanceIfDue(cfg *signingConfig, servers string, waiting bool, idleInterval time.Duration, now time.Time) bool {
+	basis := pollBasis{
+		servers:      servers,
+		requestedAt:  cfg.state.Roll.AskedAt,
+		verification: string(cfg.setting(record.ZoneDelegation)),
+		hasWrongDS:   cfg.hasWrongDS(),
+	}
 	if q.next.IsZero() || q.basis != basis {
 		*q = poll{basis: basis, interval: cfg.policy.propagation() / firstPollDivisor}
 	}
@@ -169,7 +175,8 @@ func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (
 	}
 
 	if pollsParent {
-		if p.parent.advanceIfDue(&cfg, cfg.awaitsParent(), idlePollInterval, now) {
+		servers := string(cfg.setting(record.ZoneParent))
+		if p.parent.advanceIfDue(&cfg, servers, cfg.awaitsParent(), idlePollInterval, now) {
 			due = append(due, pollTarget{apex: apex})
 		}
 		next = p.parent.next
@@ -177,7 +184,7 @@ func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (
 
 	if hasOthers {
 		// The cluster has to publish a new key of theirs before they sign with it.
-		if p.otherSigners.advanceIfDue(&cfg, cfg.awaitsOtherSigners(), maxPollInterval, now) {
+		if p.otherSigners.advanceIfDue(&cfg, cfg.policy.Others, cfg.awaitsOtherSigners(), maxPollInterval, now) {
 			due = append(due, pollTarget{apex: apex, otherSigners: true})
 		}
 		if p.otherSigners.next.Before(next) {
@@ -203,15 +210,32 @@ func (s *delegationKeeper) pollServers(ctx context.Context) {
 
 		var running sync.WaitGroup
 		slots := make(chan struct{}, maxParallelPolls)
-		for _, target := range due {
+		hasFailed := make([]bool, len(due))
+		for i, target := range due {
 			slots <- struct{}{}
 			job.Step() // a round with many slow servers must not count as a stalled job
 			running.Go(func() {
 				defer func() { <-slots }()
-				s.pollAndLog(ctx, target)
+				hasFailed[i] = !s.pollAndLog(ctx, target)
 			})
 		}
 		running.Wait()
+
+		// Other signers are polled at least once per maxPollInterval anyway.
+		for i, target := range due {
+			if hasFailed[i] && !target.otherSigners {
+				retryParentPoll(zones, target.apex, now.Add(maxPollInterval))
+			}
+		}
+	}
+}
+
+// retryParentPoll moves the next poll of a parent zone to a time, unless it is earlier already.
+func retryParentPoll(zones *agenda[zonePolls], apex record.Name, at time.Time) {
+	apex = apex.Lower()
+	if q := &zones.zones[apex].state.parent; q.next.After(at) {
+		q.next = at
+		zones.makeDue(apex) // the next round schedules the visit for the new time
 	}
 }
 
@@ -229,8 +253,8 @@ func (s *delegationKeeper) takeDueTargets(zones *agenda[zonePolls], now time.Tim
 	return due
 }
 
-// pollAndLog polls one target. It only logs a failure, since the next poll is already scheduled.
-func (s *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) {
+// pollAndLog polls one target. It logs a failure, and reports whether the poll has succeeded.
+func (s *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) (ok bool) {
 	var err error
 	if target.otherSigners {
 		err = s.pollOtherSigners(ctx, target.apex)
@@ -240,7 +264,7 @@ func (s *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) {
 
 	// The loss of leadership cancels all polls, which says nothing about the servers.
 	if err == nil || ctx.Err() != nil {
-		return
+		return err == nil
 	}
 
 	zone := slog.String("zone", target.apex.String())
@@ -249,6 +273,7 @@ func (s *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) {
 	} else {
 		s.options.Log.Info("failed to query the DS in the parent zone", zone, slog.Any("err", err))
 	}
+	return false
 }
 
 // awaitsParent reports whether the zone waits for a change in its parent zone.

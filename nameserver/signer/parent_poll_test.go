@@ -3,7 +3,10 @@ package signer_test
 import (
 	"bytes"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -31,4 +34,67 @@ func TestPollWithoutNewsKeepsTheSerial(t *testing.T) {
 	if serial, _ := state(); serial != signed {
 		t.Errorf("the serial rose from %d to %d", signed, serial)
 	}
+}
+
+// serveFailures starts a server that responds with SERVFAIL. It returns its address in the format of the
+// settings, and the number of queries that it has received.
+func serveFailures(t *testing.T) (address string, queries *atomic.Int64) {
+	queries = new(atomic.Int64)
+	server := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) {
+		queries.Add(1)
+		m.Rcode = dns.RcodeServerFailure
+	})
+	return strings.Replace(server.String(), ":", "@", 1), queries
+}
+
+// idlePolicy delays the request for a DS, so that the zone expects no change in its parent zone.
+const idlePolicy = "on,propagation=30d"
+
+func setParent(address string) record.Op {
+	return record.SetZoneSettingOp(apex, record.ZoneParent, []byte(address))
+}
+
+func TestNewServersArePolledAtOnce(t *testing.T) {
+	t.Parallel()
+	for name, setServer := range map[string]func(n *node, address string){
+		"parent":       func(n *node, address string) { n.do(setParent(address)) },
+		"multi-signer": func(n *node, address string) { n.do(n.policyOp(idlePolicy + ",multi-signer=" + address)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			wrong, _ := serveFailures(t)
+			corrected, queries := serveFailures(t)
+
+			synctest.Test(t, func(t *testing.T) {
+				n := open(t, true, 60)
+				n.do(n.policyOp(idlePolicy))
+				setServer(n, wrong)
+				time.Sleep(reactionTime)
+
+				setServer(n, corrected)
+				time.Sleep(reactionTime)
+				if queries.Load() == 0 {
+					t.Errorf("the new server has received no query, want one within %v", reactionTime)
+				}
+			})
+		})
+	}
+}
+
+func TestFailedDailyPollIsRepeatedAfterAnHour(t *testing.T) {
+	t.Parallel()
+	address, queries := serveFailures(t)
+
+	synctest.Test(t, func(t *testing.T) {
+		n := open(t, true, 60)
+		n.do(n.policyOp(idlePolicy))
+		n.do(setParent(address))
+		time.Sleep(reactionTime)
+		before := queries.Load()
+
+		time.Sleep(time.Hour)
+		if got := queries.Load(); before == 0 || got != before+1 {
+			t.Errorf("%d queries at first and %d after an hour, want exactly one more", before, got)
+		}
+	})
 }
