@@ -69,14 +69,20 @@ func (e *examination) needsDelegation() bool {
 }
 
 func findEmptyZone(e *examination) {
-	if !e.hasPlaceholderSOA() || e.hasSetting(record.ZoneSecondary) || (e.result != nil && !e.editsOnlyThisZone()) {
+	if !e.hasPlaceholderSOA() || e.hasSetting(record.ZoneSecondary) {
 		return
 	}
-	apex, load := e.zone.Apex, suggest.Command("eider zone replace %v FILE", e.zone.Apex)
+	if e.result != nil && !e.editsOnlyThisZone() {
+		return
+	}
+
+	apex := e.zone.Apex
+	load := suggest.Command("eider zone replace %v FILE", apex)
 	if !draft.IsPlaceholder(e.view, e.zone) {
 		e.report(apex, "the zone was never transferred, and denies all names except those added since; load its records", load)
 		return
 	}
+
 	e.report(apex, fmt.Sprintf("%s was never transferred, and returns SERVFAIL until it has records; "+
 		"load them with `%s`, or make it a secondary zone again with `%s`",
 		apex, load, suggest.Command("eider zone set %v primaries=ADDR", apex)), "")
@@ -100,12 +106,14 @@ func findOtherServersWithoutAddress(e *examination) { e.findServersWithoutAddres
 func (e *examination) findServersWithoutAddress(own bool) {
 	for _, name := range e.servers(e.zone.Apex) {
 		home, ok := e.view.ZoneOf(name)
-		if !ok || (e.focus != "" && !e.focus.Equal(name)) || hasAddress(e.view, home, name) {
+		isInFocus := e.focus == "" || e.focus.Equal(name)
+		if !ok || !isInFocus || hasAddress(e.view, home, name) {
 			continue
 		}
 		if isOwn := home.ID == e.zone.ID && e.cutAbove(name) == ""; isOwn != own || !e.needsDelegation() {
 			continue
 		}
+
 		cause := fmt.Sprintf("the name server %s has no address", withoutDot(name))
 		if zonefile.IsReverse(name) {
 			e.report(name, cause+"; a reverse zone needs name servers outside the zone",

@@ -61,6 +61,7 @@ func ExplainWithExpired(
 	if !ok {
 		return Explained{}, operator.ErrNoData
 	}
+
 	out := Explained{Name: name.String(), From: from, Answers: []ExplainedAnswer{}}
 	visible := newClientAccess(state, from)
 	zone, ok := visible.zoneOf(name)
@@ -68,23 +69,25 @@ func ExplainWithExpired(
 		return out, &access.NotFoundError{What: "zone that contains " + name.String()}
 	}
 	out.Zone = zone.Apex.String()
+
 	geoIP, err := countries.Load(state)
 	if err != nil {
 		return out, err
 	}
 	out.View, out.Because = views.Explain(state.ClientViews(), geoIP, from)
+
 	var reader lookup.Reader = state
 	if out.View != "" {
 		r := new(views.Reader)
 		r.Reset(state, out.View)
 		reader = r
 	}
+
 	if len(types) == 0 {
 		types = typesOf(state, reader, zone, name)
 	}
+
 	for _, t := range types {
-		answer := ExplainedAnswer{Type: zonefile.TypeString(t), Records: []ExplainedRecord{}}
-		var a lookup.Answer
 		reader := reader
 		if shares := new(views.PoolReader); shares.Reset(reader, state, out.View, from, t) {
 			reader = shares
@@ -92,34 +95,49 @@ func ExplainWithExpired(
 		if visible.guards != nil { // also restricts the zones of ALIAS targets
 			reader = guardedReader{reader, visible.guards, visible.client}
 		}
+
+		var a lookup.Answer
 		lookup.Resolve(expiryReader{reader, isExpired}, &lookup.Question{Name: []byte(name), Type: t}, &a)
-		answer.Outcome = outcomeText(a.Outcome)
 		if a.Outcome == lookup.Refused && out.Refusal == nil {
 			out.Refusal = visible.refusal(name, t)
 		}
-		for i := range a.Answer {
-			e := &a.Answer[i]
-			owner := record.Name(e.Owner)
-			data := [][]byte{e.Target}
-			if e.Set != nil {
-				data = data[:0]
-				for it := e.Set.Data(); it.Next(); {
-					data = append(data, it.RData())
-				}
-			}
-			for _, d := range data {
-				answer.Records = append(answer.Records, ExplainedRecord{
-					Owner: owner.String(),
-					TTL:   e.TTL,
-					Type:  zonefile.TypeString(e.Type),
-					RData: zonefile.FormatRData(e.Type, d),
-					Why:   answerReason(visible, owner, e.Type, d, out.View, from),
-				})
-			}
-		}
-		out.Answers = append(out.Answers, answer)
+
+		out.Answers = append(out.Answers, ExplainedAnswer{
+			Type:    zonefile.TypeString(t),
+			Outcome: outcomeText(a.Outcome),
+			Records: explainRecords(visible, &a, out.View, from),
+		})
 	}
 	return out, nil
+}
+
+// explainRecords returns the records of the answer section, each with the reason why it is there.
+// The result is never nil.
+func explainRecords(visible clientAccess, answer *lookup.Answer, viewName string, from netip.Addr) []ExplainedRecord {
+	records := []ExplainedRecord{}
+	for i := range answer.Answer {
+		entry := &answer.Answer[i]
+		owner := record.Name(entry.Owner)
+
+		data := [][]byte{entry.Target}
+		if entry.Set != nil {
+			data = data[:0]
+			for it := entry.Set.Data(); it.Next(); {
+				data = append(data, it.RData())
+			}
+		}
+
+		for _, rdata := range data {
+			records = append(records, ExplainedRecord{
+				Owner: owner.String(),
+				TTL:   entry.TTL,
+				Type:  zonefile.TypeString(entry.Type),
+				RData: zonefile.FormatRData(entry.Type, rdata),
+				Why:   answerReason(visible, owner, entry.Type, rdata, viewName, from),
+			})
+		}
+	}
+	return records
 }
 
 // outcomeText returns the name under which operators know an outcome.
@@ -182,6 +200,7 @@ func answerReason(visible clientAccess, owner record.Name, t record.Type, data [
 	if !ok {
 		return ""
 	}
+
 	sourceName := owner
 	source := ""
 	for {
@@ -194,6 +213,8 @@ func answerReason(visible clientAccess, owner record.Name, t record.Type, data [
 			source = "all clients"
 			break
 		}
+
+		// Try the next wildcard towards the apex: a.b.example, *.b.example, *.example.
 		if strings.HasPrefix(string(sourceName), "\x01*") {
 			sourceName = sourceName.Parent()
 		}
@@ -202,9 +223,11 @@ func answerReason(visible clientAccess, owner record.Name, t record.Type, data [
 		}
 		sourceName = "\x01*" + sourceName.Parent()
 	}
+
 	if sourceName != owner {
 		source += ", by " + sourceName.String()
 	}
+
 	for generator := range state.AddressSourcesOf(zone) {
 		inView := generator.View != ""
 		otherView := inView != strings.HasPrefix(source, "view") || (inView && generator.View != viewName)

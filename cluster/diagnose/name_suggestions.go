@@ -47,16 +47,19 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 	if res.Status != record.Refused || res.Cause != record.CauseNoZone {
 		return res
 	}
+
 	view := reader()
 	if view == nil {
 		return res
 	}
 	defer view.Close()
+
 	for i := range ops {
 		owner := ops[i].Owner
 		if _, ok := view.ZoneOf(owner); ok || owner == record.Root {
 			continue
 		}
+
 		if version, deleted := history.DeletedAncestor(view, owner); deleted {
 			res.Reason = history.ZoneDeletedError(&version).Error()
 			return res
@@ -68,18 +71,27 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 		if owner.Labels() > 1 && !LacksKnownTLD(owner) {
 			return res // the reason already suggests creating the zone
 		}
-		res.Reason = fmt.Sprintf("no zone of the cluster holds %s; names are absolute", owner)
-		if suggestion := Qualify(owner, IntendedZone(owner, zoneApexes(view))); suggestion != "" {
-			res.Reason += fmt.Sprintf("; did you mean %s?", suggestion)
-		} else {
-			res.Reason += ", for example www.example.org"
-		}
-		if owner.Labels() > 1 {
-			res.Reason += fmt.Sprintf(" If not, create its zone first: %s", suggest.Command("eider zone create %v", owner))
-		}
+
+		res.Reason = explainRelativeName(view, owner)
 		return res
 	}
 	return res
+}
+
+// explainRelativeName returns the reason for refusing a name that was probably meant to be
+// relative to a zone.
+func explainRelativeName(view operator.Reader, name record.Name) string {
+	reason := fmt.Sprintf("no zone of the cluster holds %s; names are absolute", name)
+	if suggestion := Qualify(name, IntendedZone(name, zoneApexes(view))); suggestion != "" {
+		reason += fmt.Sprintf("; did you mean %s?", suggestion)
+	} else {
+		reason += ", for example www.example.org"
+	}
+
+	if name.Labels() > 1 {
+		reason += fmt.Sprintf(" If not, create its zone first: %s", suggest.Command("eider zone create %v", name))
+	}
+	return reason
 }
 
 // IntendedZone returns the zone that a relative name probably belongs to: the first one that

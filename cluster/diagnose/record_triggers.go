@@ -68,8 +68,9 @@ func isUnusualTarget(target []byte, t record.Type, apex record.Name) bool {
 		return true
 	}
 
-	beforeApex := countLabels(target) - cmp.Or(apex, record.Root).Labels()
-	return (beforeApex > 1 || t == record.TypePTR) && apex != record.Root && mayEndWith(target, apex)
+	labelsBeforeApex := countLabels(target) - cmp.Or(apex, record.Root).Labels()
+	mayBeFullName := labelsBeforeApex > 1 || t == record.TypePTR
+	return mayBeFullName && apex != record.Root && mayEndWith(target, apex)
 }
 
 // mayEndWith ignores the bit that distinguishes the case of letters, also in other characters.

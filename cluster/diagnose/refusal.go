@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -80,8 +81,5 @@ func listRules(ids []int) string {
 	for _, id := range ids[:min(len(ids), maxRulesNamed)] {
 		words = append(words, strconv.Itoa(id))
 	}
-	if more := len(ids) - len(words); more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(words, ", "), more)
-	}
-	return strings.Join(words, ", ")
+	return strings.Join(words, ", ") + phrase.AndMore(" ", len(ids)-len(words))
 }
