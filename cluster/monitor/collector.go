@@ -73,36 +73,48 @@ func (c *Collector) Fill(st *NodeStatus) {
 	}
 	c.fillRates(st)
 	st.Unfit, st.UnfitZones = c.incompatible.results()
+
 	view := c.Reader()
 	if view == nil {
 		st.Findings.IsIncomplete = st.Role == "leader"
 		return
 	}
 	defer view.Close()
+
 	if st.Applied == 0 {
 		st.Applied = view.Index()
 	}
-	t := c.zones.count(view)
-	st.Zones = t.Zones
-	st.DeletedZones = t.Deleted
-	st.KeptBytes = t.Kept
+
+	totals := c.zones.count(view)
+	st.Zones = totals.Zones
+	st.DeletedZones = totals.Deleted
+	st.KeptBytes = totals.Kept
+
 	if st.Role == "leader" {
-		st.NotUndone = history.OverdueTrials(view, cmp.Or(st.ClusterClock, time.Now()))
-		fillConflicts(st, view, cmp.Or(st.ClusterClock, time.Now()))
-		st.PartlyUndone = map[string]string{}
-		for _, t := range history.PartlyUndoneTrials(view) {
-			st.PartlyUndone[t.ID] = t.Remains
-		}
-		scanner, isComplete := c.latestScan(view)
-		st.Unfit, st.UnfitZones = scanner.results()
-		st.Findings = scanner.findings.current(view, time.Now())
-		st.Findings.IsIncomplete = !isComplete
-		st.FormerServers, st.Findings.More[codeFormerNameServer.name] = c.former.servers(CountFormerServers, view, st.Left, time.Now())
-		st.MovedServers, st.Findings.More[codeMovedNameServer.name] = c.moved.servers(movedServers, view, st.Moved, time.Now())
-		maps.DeleteFunc(st.Findings.More, func(_ string, n int) bool { return n == 0 })
-		if len(st.Findings.More) == 0 {
-			st.Findings.More = nil
-		}
+		c.fillLeaderFindings(st, view)
+	}
+}
+
+// fillLeaderFindings adds the findings that only the leader reports.
+func (c *Collector) fillLeaderFindings(st *NodeStatus, view operator.Reader) {
+	st.NotUndone = history.OverdueTrials(view, cmp.Or(st.ClusterClock, time.Now()))
+	fillConflicts(st, view, cmp.Or(st.ClusterClock, time.Now()))
+	st.PartlyUndone = map[string]string{}
+	for _, trial := range history.PartlyUndoneTrials(view) {
+		st.PartlyUndone[trial.ID] = trial.Remains
+	}
+
+	scanner, isComplete := c.latestScan(view)
+	st.Unfit, st.UnfitZones = scanner.results()
+	st.Findings = scanner.findings.current(view, time.Now())
+	st.Findings.IsIncomplete = !isComplete
+
+	st.FormerServers, st.Findings.More[codeFormerNameServer.name] = c.former.servers(CountFormerServers, view, st.Left, time.Now())
+	st.MovedServers, st.Findings.More[codeMovedNameServer.name] = c.moved.servers(movedServers, view, st.Moved, time.Now())
+
+	maps.DeleteFunc(st.Findings.More, func(_ string, n int) bool { return n == 0 })
+	if len(st.Findings.More) == 0 {
+		st.Findings.More = nil
 	}
 }
 
@@ -126,12 +138,14 @@ func (c *Collector) addSample(at time.Time) {
 func (c *Collector) fillRates(st *NodeStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	n := len(c.samples)
 	if n < 2 {
 		return
 	}
 	last := &c.samples[n-1]
 	first := &c.samples[max(0, n-1-rateWindow)]
+
 	if elapsed := last.at.Sub(first.at).Seconds(); elapsed > 0 {
 		if last.queries >= first.queries {
 			st.QueriesPerSecond = float64(last.queries-first.queries) / elapsed
@@ -143,14 +157,17 @@ func (c *Collector) fillRates(st *NodeStatus) {
 			}
 		}
 	}
+
 	if oldest := &c.samples[0]; last.Dropped > oldest.Dropped {
 		st.DroppedPerSecond = float64(last.Dropped-oldest.Dropped) / (latencyWindow * sampleInterval).Seconds()
 	}
+
 	counts := make([]uint64, len(last.Latency))
 	for i := range counts {
 		counts[i] = last.Latency[i] - c.samples[0].Latency[i]
 	}
-	st.LatencyP50, st.LatencyP99 = LatencyQuantile(counts, 0.5), LatencyQuantile(counts, 0.99)
+	st.LatencyP50 = LatencyQuantile(counts, 0.5)
+	st.LatencyP99 = LatencyQuantile(counts, 0.99)
 }
 
 // LatencyQuantile returns a quantile of Traffic.Latency in seconds, interpolated within its bucket,

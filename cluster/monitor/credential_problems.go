@@ -53,8 +53,10 @@ func clusterExpiration(n *NodeStatus) expiration {
 		"where the CA key is, replace the CA, starting with `eider certificate rotate-ca`",
 	}
 	if own.due.IsZero() { // an older release
-		own.due, ca.due = own.expires.Add(-pki.WarnBefore), ca.expires.Add(-pki.WarnBefore)
+		own.due = own.expires.Add(-pki.WarnBefore)
+		ca.due = ca.expires.Add(-pki.WarnBefore)
 	}
+
 	if !ca.expires.After(own.expires) || !own.isDue(n.Clock) {
 		return ca
 	}
@@ -144,10 +146,12 @@ func (l *problemList) addOperatorCertificates(st ClusterStatus, now time.Time) {
 	for i := range st.Nodes {
 		for name, expires := range st.Nodes[i].Conditions.Operators {
 			if expires.After(newest[name]) {
-				newest[name], due[name] = expires, st.Nodes[i].Conditions.OperatorsDue[name]
+				newest[name] = expires
+				due[name] = st.Nodes[i].Conditions.OperatorsDue[name]
 			}
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(newest)) {
 		if left := newest[name].Sub(now); left > 0 && left <= credentialWarnBefore && now.After(due[name]) {
 			l.add(codeOperatorExpiring, Problem{

@@ -97,7 +97,8 @@ func (o *DirectoryOptions) hostLookup(ctx context.Context) lookupFunc {
 func (o *DirectoryOptions) ownAnnouncement(lookup lookupFunc) addressbook.Announcement {
 	self := o.Self()
 	host := configuredHost(self)
-	host.Listeners, host.Interfaces = o.Listeners(), addressbook.InterfaceAddrs()
+	host.Listeners = o.Listeners()
+	host.Interfaces = addressbook.InterfaceAddrs()
 	if lookup != nil {
 		var peers []string
 		if c := o.Cluster(); c != nil {
@@ -105,6 +106,7 @@ func (o *DirectoryOptions) ownAnnouncement(lookup lookupFunc) addressbook.Announ
 		}
 		host.Resolve(lookup, peers)
 	}
+
 	a := host.Announcement(self.ID)
 	a.NoDNS = len(self.QueryLoc) == 0
 	a.Proxies = self.ProxyFrom
@@ -114,7 +116,9 @@ func (o *DirectoryOptions) ownAnnouncement(lookup lookupFunc) addressbook.Announ
 
 // Fill adds the findings of the directory to the status of this node.
 func (d *Directory) Fill(st *NodeStatus) {
-	st.PublicAddrs, st.SilentPorts = formatAddrs(d.Public(st.ID)), d.book.SilentPorts()
+	st.PublicAddrs = formatAddrs(d.Public(st.ID))
+	st.SilentPorts = d.book.SilentPorts()
+
 	st.Left, st.Moved = d.book.Former(st.Left)
 	if st.Role != "leader" {
 		st.Moved = nil

@@ -58,7 +58,15 @@ func (l *problemList) addNode(n *NodeStatus) {
 	if n.Role == RoleUnreachable {
 		return
 	}
+
 	l.addReplication(n)
+	l.addMembershipAndConfig(n)
+	l.addRuntimeFailures(n)
+}
+
+// addMembershipAndConfig adds the problems with a node's place in the cluster, its listeners and
+// its configuration file.
+func (l *problemList) addMembershipAndConfig(n *NodeStatus) {
 	if n.SecondCluster != "" {
 		l.addAtNode(codeSecondCluster, n, n.SecondCluster,
 			"decide which cluster to keep; on each host of the other one, run `sudo eider backup second.backup`, stop the node, "+
@@ -71,6 +79,7 @@ func (l *problemList) addNode(n *NodeStatus) {
 	for _, cause := range n.RefusedHosts {
 		l.addAtNode(codeHostRefused, n, cause, "that host may serve outdated data, so stop its node, unless the cause names a repair")
 	}
+
 	for _, cause := range n.ListenerErrors {
 		l.addAtNode(codeListenerClosed, n, cause,
 			"give the name an address of its host, in DNS or in /etc/hosts; if the problem remains, run `sudo systemctl restart eider`")
@@ -79,16 +88,22 @@ func (l *problemList) addNode(n *NodeStatus) {
 		l.addAtNode(codeJoinMissing, n, "its configuration names no other member, so it would create a second cluster if it lost its disk",
 			"on its host, add \"join\" with the raft_loc of other members to the configuration, and run `sudo systemctl restart eider`")
 	}
+
 	for _, a := range n.Asking {
 		l.add(codeJoinRequest, Problem{
 			Cause: fmt.Sprintf("node %s at %s waits for approval to join", a.ID, a.Address),
 			Next:  fmt.Sprintf("if it is yours, run `%s`; otherwise stop it", suggest.Command("eider cluster admit %v", a.ID)),
 		})
 	}
+
 	if n.ConfigDiffers != "" {
 		l.addAtNode(codeConfigDiffers, n, "configuration file "+n.ConfigDiffers,
 			"on its host, run `sudo eider config check`, then `sudo systemctl reload eider` or `sudo systemctl restart eider`")
 	}
+}
+
+// addRuntimeFailures adds the work that a node has failed to do: jobs, queries and changes.
+func (l *problemList) addRuntimeFailures(n *NodeStatus) {
 	if n.Conditions.BackupError != "" {
 		l.addAtNode(codeBackupFailed, n, "the last scheduled backup failed: "+n.Conditions.BackupError,
 			"check `df -h`, and the mount and permissions of the backup directory; the node tries again every minute")
@@ -97,6 +112,7 @@ func (l *problemList) addNode(n *NodeStatus) {
 		l.addAtNode(codeJobFailed, n, job+" failed: "+n.Conditions.FailedJobs[job],
 			"on its host, check the disk or the reader that the job uses; if the problem stays, run `sudo systemctl restart eider`")
 	}
+
 	if n.DroppedPerSecond > maxDroppedPerSecond {
 		l.addAtNode(codeQueriesDropped, n,
 			fmt.Sprintf("it is overloaded, and lost %.0f queries per second in the last minute", n.DroppedPerSecond),
@@ -105,6 +121,7 @@ func (l *problemList) addNode(n *NodeStatus) {
 	if n.Conditions.DnstapDisconnected {
 		l.addAtNode(codeDnstapDisconnected, n, "it is not connected to its dnstap receiver", "start the receiver; "+nextReadLog)
 	}
+
 	if n.ApplyPanics > 0 {
 		l.addAtNode(codeChangePanicked, n, operator.Count(n.ApplyPanics, "change")+" refused because of a bug in Eider", nextReportBug)
 	}

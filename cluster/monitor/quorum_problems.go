@@ -79,6 +79,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 		if n.Failure == cluster.FailureNotListening {
 			stopped++
 		}
+
 		if leader != "" && n.Leader == "" && n.Voters > 0 {
 			cause := "it has no contact with the leader " + leader
 			if leader == n.ID { // the others name it until their timeouts end
@@ -88,9 +89,11 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 				"on its host, `sudo eider cluster health` shows which nodes it cannot reach")
 		}
 	}
+
 	hasMajority := voters == 0 || 2*responding > voters
 	// Nodes name their leader until a timeout ends. A leader that merely gets no status may be fine.
 	isLeaderLost := isLeaderUnreachable || (leader == st.Asked && 2*(stopped-nonVoters) >= voters)
+
 	switch {
 	case leader != "" && (hasMajority || !isLeaderLost):
 	case slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.IsReplaced }): // the cluster has a leader without it
@@ -100,27 +103,37 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 			Next:  "run `eider cluster wait --leader`; if it times out, solve the other problems, or read `sudo journalctl -u eider`",
 		})
 	default:
-		next := "bring the other nodes back, and the cluster continues; " +
-			"only if their disks are permanently lost, run `eider cluster recover`, which can lose the last changes"
-		if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Role == RoleUnreachable }) {
-			next = "all nodes are running, so solve their other problems; if most voters have lost their logs and stay joining, " +
-				"run `eider cluster recover`, which can lose the last changes"
-		}
-		if areOthersRunning {
-			next = "other nodes are running, so do not recover the cluster; " +
-				"solve the other problems, then run `eider cluster wait --leader`"
-		}
-		if slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.HasMoved }) {
-			next = "if other nodes have new addresses, too, add these to \"join\" in the configuration of a running node, " +
-				"and restart it; otherwise " + next
-		}
-		cause := fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused",
-			st.Asked, responding, voters, voters/2+1)
-		if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Stale }) {
-			cause += "; queries are still answered"
-		}
-		l.add(codeNoQuorum, Problem{Cause: cause, Next: next})
+		l.add(codeNoQuorum, quorumProblem(st, responding, voters, areOthersRunning))
 	}
+}
+
+// quorumProblem describes a cluster in which only responding of the voters can be reached. It
+// advises against a recovery if areOthersRunning.
+func quorumProblem(st ClusterStatus, responding, voters int, areOthersRunning bool) Problem {
+	cause := fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused",
+		st.Asked, responding, voters, voters/2+1)
+	if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Stale }) {
+		cause += "; queries are still answered"
+	}
+
+	var next string
+	switch {
+	case areOthersRunning:
+		next = "other nodes are running, so do not recover the cluster; " +
+			"solve the other problems, then run `eider cluster wait --leader`"
+	case slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Role == RoleUnreachable }):
+		next = "bring the other nodes back, and the cluster continues; " +
+			"only if their disks are permanently lost, run `eider cluster recover`, which can lose the last changes"
+	default:
+		next = "all nodes are running, so solve their other problems; if most voters have lost their logs and stay joining, " +
+			"run `eider cluster recover`, which can lose the last changes"
+	}
+
+	if slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.HasMoved }) {
+		next = "if other nodes have new addresses, too, add these to \"join\" in the configuration of a running node, " +
+			"and restart it; otherwise " + next
+	}
+	return Problem{Cause: cause, Next: next}
 }
 
 func (l *problemList) addEvenVoters(nodes []NodeStatus) {

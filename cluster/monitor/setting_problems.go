@@ -14,13 +14,15 @@ import (
 // addSettings reports the keys in which the files of full nodes make them differ, and the stored values
 // that they ignore.
 func (l *problemList) addSettings(all []NodeStatus) {
-	reporting, departures := 0, map[string]map[string]string{} // values by key and node
+	reporting := 0
+	departures := map[string]map[string]string{} // values by key and node
 	for i := range all {
 		n := &all[i]
 		report := n.Conditions.Settings
 		if report == nil || n.Witness {
 			continue
 		}
+
 		reporting++
 		for key, own := range report.File {
 			if !own.Differs {
@@ -31,16 +33,20 @@ func (l *problemList) addSettings(all []NodeStatus) {
 			}
 			departures[key][n.ID] = own.Value
 		}
+
 		for _, key := range slices.Sorted(maps.Keys(report.Ignored)) {
 			l.addAtNode(codeSettingsDiffer, n, fmt.Sprintf("the setting %s has no effect: %s", key, report.Ignored[key]),
 				"edit the file of the node and run `eider config reload`, or run `"+suggest.Command("eider config unset %v", key)+"`")
 		}
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(departures)) {
 		values := departures[key]
-		if len(values) == reporting && len(slices.Compact(slices.Sorted(maps.Values(values)))) == 1 {
+		allAgree := len(values) == reporting && len(slices.Compact(slices.Sorted(maps.Values(values)))) == 1
+		if allAgree {
 			continue
 		}
+
 		next := fmt.Sprintf("compare them with `eider config show --origin`, store one value with `%s`, "+
 			"remove the key from the files, and run `eider config reload` there", suggest.Command("eider config set %v=VALUE", key))
 		if config.IsRaftTimeout(key) {
