@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/phrase"
 )
 
 // maxShown is the maximum length of a list in Show. WriteJSON has no limit.
@@ -250,7 +251,7 @@ func showList(w io.Writer, title string, lines []string) {
 		fmt.Fprintf(w, "   %s\n", sanitize(l))
 	}
 	if more := len(lines) - maxShown; more > 0 {
-		fmt.Fprintf(w, "   and %d more; --json lists all\n", more)
+		fmt.Fprintf(w, "%s; --json lists all\n", phrase.AndMore("   ", more))
 	}
 }
 
