@@ -76,20 +76,24 @@ func (f *finder) skipDuplicates() {
 	if len(f.Sources) < 2 {
 		return
 	}
-	named, found := map[record.Name]*Source{}, map[record.Name]*Source{} // by apex in lower case
+
 	apexes := mapSources(f.Sources, apexOf)
+	named := map[record.Name]*Source{} // by apex in lower case
 	for i, apex := range apexes {
 		if src := &f.Sources[i]; src.directory == "" {
 			named[apex.Lower()] = src
 		}
 	}
-	drop := map[string]bool{} // by path
+
+	found := map[record.Name]*Source{} // the first file in a directory, by apex in lower case
+	drop := map[string]bool{}          // by path
 	for i, apex := range apexes {
 		src := &f.Sources[i]
 		key := apex.Lower()
 		if apex == "" || src.directory == "" {
 			continue
 		}
+
 		earlier, duplicate := found[key]
 		switch explicit := named[key]; {
 		case explicit != nil:
@@ -106,6 +110,7 @@ func (f *finder) skipDuplicates() {
 			drop[earlier.Path] = true
 		}
 	}
+
 	f.Sources = slices.DeleteFunc(f.Sources, func(src Source) bool { return src.directory != "" && drop[src.Path] })
 }
 

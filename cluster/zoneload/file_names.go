@@ -114,6 +114,7 @@ func reverseZone(labels []string) record.Name {
 	if len(labels) > 3 {
 		return ""
 	}
+
 	octets := make([]int, len(labels))
 	for i, l := range labels {
 		v, err := strconv.Atoi(l)
@@ -122,16 +123,20 @@ func reverseZone(labels []string) record.Name {
 		}
 		octets[i] = v
 	}
+
 	reversed := slices.Clone(octets)
 	slices.Reverse(reversed)
 	if !network && !slices.Equal(octets, reversed) {
-		switch kind, reversedKind := addressKind(octets), addressKind(reversed); {
+		kind := addressKind(octets)
+		reversedKind := addressKind(reversed)
+		switch {
 		case kind == reversedKind:
 			return ""
 		case kind < reversedKind:
 			octets = reversed
 		}
 	}
+
 	text := "in-addr.arpa"
 	for _, v := range octets {
 		text = strconv.Itoa(v) + "." + text

@@ -81,5 +81,5 @@ func AddAddressOp(name record.Name, addr netip.Addr) record.Op {
 	if addr.Is4() {
 		t = record.TypeA
 	}
-	return record.Op{Kind: record.OpAdd, Owner: name, Type: t, TTL: zoneconfig.DefaultTTL, Data: [][]byte{addr.AsSlice()}}
+	return record.AddOp("", name, t, zoneconfig.DefaultTTL, addr.AsSlice())
 }

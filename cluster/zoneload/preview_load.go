@@ -28,7 +28,7 @@ func ExamineFile(ctx context.Context, src Source, lenient bool, g *record.Guard)
 	loader := Loader{Proposer: &emptyCluster{state: state}, Lenient: lenient, Strict: true}
 	if len(g.Keeps) > 0 { // GuardViolations reports missing records
 		loader.Settings = func(apex record.Name) []record.Op {
-			set := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard, Data: [][]byte{g.Encode()}}
+			set := record.SetZoneSettingOp(apex, record.ZoneGuard, g.Encode())
 			return []record.Op{set, record.Overrule()}
 		}
 	}
@@ -82,7 +82,7 @@ func (c *emptyCluster) defineViews(ctx context.Context, op *record.Op) error {
 		if err != nil {
 			return err
 		}
-		define := record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(len(c.views)), Data: [][]byte{value}}
+		define := record.SetSettingOp(record.SettingView+record.Setting(len(c.views)), value)
 		if _, err := c.state.Propose(ctx, []record.Change{{Ops: []record.Op{define}}}); err != nil {
 			return err
 		}

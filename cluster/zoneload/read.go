@@ -59,6 +59,7 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 			return nil, NoSOA(src.Path, rr.Owner)
 		}
 	}
+
 	lenient := r.Lenient || sum.Form == zonefile.Legacy
 	if err := errors.Join(r.checkDigests(src, &f.digests, sum), f.loadErrors(lenient)); err != nil {
 		return nil, err
@@ -66,12 +67,14 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 	if r.Warn != nil {
 		r.reportFindings(f)
 	}
+
 	zones := make([]FileZone, len(sum.Apexes))
 	contents := map[record.Name]*draft.Content{}
 	for i, apex := range sum.Apexes {
 		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient, &f.marked}
 		contents[apex.Lower()] = zones[i].Content
 	}
+
 	err := f.records.each(src.Path, src.options(r.Lenient), func(rr draft.Record) error {
 		for name := rr.Owner.Lower(); ; name = name.Parent() {
 			if content, ok := contents[name]; ok {
@@ -82,11 +85,14 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 			}
 		}
 	})
-	for i := 0; i < len(zones) && err == nil; i++ {
-		err = zones[i].Content.Check()
-	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", src.Path, err)
+	}
+
+	for i := range zones {
+		if err := zones[i].Content.Check(); err != nil {
+			return nil, fmt.Errorf("%s: %w", src.Path, err)
+		}
 	}
 	return zones, nil
 }

@@ -44,21 +44,27 @@ var errTooLarge = errors.New("too large to read ahead")
 // read reads a file. It is safe for concurrent use.
 func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 	f := &readFile{source: src}
-	f.exists = r.IfAbsent && src.Zone != "" && r.Known != nil && r.Known(src.Zone)
+	skipsExisting := r.IfAbsent && r.Known != nil
+	f.exists = skipsExisting && src.Zone != "" && r.Known(src.Zone)
 	if f.exists {
 		return f
 	}
+
 	start := time.Now()
 	defer func() { f.duration = time.Since(start) }()
+
 	checks := r.Warn != nil && r.Check && !r.IfAbsent // with IfAbsent, reportFindings checks only the files of new zones
 	if checks && ahead {                              // most files are valid, so the check replaces the normal read
 		report, err := zonefile.CheckEach(src.Path, src.options(r.Lenient), r.collect(ctx, f, true))
 		if err == nil && report.Errors() == 0 && report.Summary.Form == zonefile.RFC1035 {
-			f.summary, f.report, f.err = report.Summary, &report, checkApexes(src, report.Summary)
+			f.summary = report.Summary
+			f.report = &report
+			f.err = checkApexes(src, report.Summary)
 			return f
 		}
 		f.records.close()
 	}
+
 	o := src.options(r.Lenient)
 	o.Warn = func(w zonefile.Warning) {
 		if len(f.warnings) < zonefile.MaxFindings {
@@ -69,6 +75,7 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 	if f.err == nil {
 		f.err = checkApexes(src, f.summary)
 	}
+
 	if f.err == nil && checks && f.summary.Records <= maxChecked {
 		// If the file has been removed since, loading it reports the error.
 		if report, err := zonefile.Check(src.Path, src.options(r.Lenient)); err == nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/text"
@@ -80,13 +81,9 @@ func (l *LeftOut) add(name string) {
 func (l LeftOut) String() string {
 	var parts []string
 	if len(l.Files) > 0 {
-		omitted := ""
-		if l.More > 0 {
-			omitted = fmt.Sprintf(" and %d more", l.More)
-		}
 		parts = append(parts,
 			fmt.Sprintf("skipped, as these are not named like zone files, have no SOA record, are included or repeat a zone: %s%s",
-				strings.Join(l.Files, ", "), omitted))
+				strings.Join(l.Files, ", "), phrase.AndMore(" ", l.More)))
 	}
 	if len(l.Backups) > 0 {
 		parts = append(parts, "skipped backup files: "+strings.Join(l.Backups, ", "))
@@ -204,10 +201,12 @@ func isZoneFile(path string) bool {
 	if strings.EqualFold(filepath.Ext(path), zoneSuffixes[0]) {
 		return true
 	}
+
 	origin := OriginFromFileName(path)
 	if _, isZoneFileName := zoneTextOf(path); !isZoneFileName && origin == "" {
 		return false
 	}
+
 	head, err := readHead(path)
 	if err != nil {
 		return true // loading it reports the error
@@ -215,21 +214,33 @@ func isZoneFile(path string) bool {
 	if soaPattern.Match(head) || zonefile.IsRaw(head) {
 		return true
 	}
+
 	includes := includePattern.Match(head)
 	mayLackSOA := filepath.Ext(path) != partSuffix && nsPattern.Match(head)
 	hasNS := mayLackSOA && zonefile.Detect(head, origin) != zonefile.Legacy // a legacy file would get a generated SOA record
 	if !includes && !hasNS && len(head) < zonefile.DetectWindow {
 		return false
 	}
+
+	isApexRecord := func(rr zonefile.RR) bool {
+		if rr.Type == record.TypeNS && hasNS {
+			return origin != "" && rr.Owner.Equal(origin)
+		}
+		return rr.Type == record.TypeSOA
+	}
 	o := zonefile.Options{Form: zonefile.RFC1035, Origin: cmp.Or(origin, record.Root), Part: true, Lenient: true, IncludeAny: true}
 	_, err = zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-		if rr.Type == record.TypeSOA || (hasNS && rr.Type == record.TypeNS && origin != "" && rr.Owner.Equal(origin)) {
+		if isApexRecord(rr) {
 			return errFoundApex
 		}
 		return nil
 	})
+	if errors.Is(err, errFoundApex) {
+		return true
+	}
+
 	// An error may hide the SOA record. Loading the file reports it.
-	return errors.Is(err, errFoundApex) || (err != nil && (includes || hasNS))
+	return err != nil && (includes || hasNS)
 }
 
 // TextSource returns a source for zone file content that is not a file. Messages and the zone

@@ -3,6 +3,7 @@ package zoneload
 import (
 	"fmt"
 
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -34,7 +35,7 @@ func (r *loadRun) reportFindings(f *readFile) {
 		omitted = f.summary.Warnings - len(f.warnings)
 	}
 	if omitted > 0 {
-		r.Warn(zonefile.Warning{File: f.source.Path, What: fmt.Sprintf("and %d more", omitted)})
+		r.Warn(zonefile.Warning{File: f.source.Path, What: phrase.AndMore("", omitted)})
 	}
 	if f.report == nil {
 		f.names.report(r.Warn, r.Lenient && f.summary.Form != zonefile.Legacy)
@@ -106,6 +107,7 @@ func (w *nameChecker) add(rr zonefile.RR) error {
 		w.cnameReported = false
 		w.count = 0
 	}
+
 	if rr.Type != w.lastType {
 		w.lastType = rr.Type
 		w.count = 0
@@ -114,9 +116,11 @@ func (w *nameChecker) add(rr zonefile.RR) error {
 	if w.count == zonefile.MaxRecordsPerType+1 && rr.Type != record.TypeRRSIG {
 		w.warn(rr, zonefile.TooManyRecords(rr.Owner, rr.Type))
 	}
+
 	if f := wire.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
 		w.warn(rr, f.Error())
 	}
+
 	if rr.Type == record.TypeSOA {
 		w.apex = rr.Owner
 	}
@@ -125,6 +129,7 @@ func (w *nameChecker) add(rr zonefile.RR) error {
 			w.warn(rr, mistake)
 		}
 	}
+
 	switch rr.Type {
 	case record.TypeCNAME:
 		w.cname = true

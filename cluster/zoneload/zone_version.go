@@ -76,21 +76,17 @@ func (r *VersionReader) Held(ctx context.Context, apex record.Name) (ZoneVersion
 		}
 		r.zoneCount = st.Zones
 	}
-	if r.requests > maxZoneRequests && r.requests*zonesPerRequest >= r.zoneCount && r.versions == nil {
-		versions := make(map[record.Name]ZoneVersion)
-		_, err := r.Node.Zones(ctx, func(z client.ZoneInfo) error {
-			name, err := record.ParseName(z.Zone)
-			versions[name.Lower()] = ZoneVersion{true, z.Serial}
-			return err
-		})
-		if err != nil {
+
+	isListCheaper := r.requests > maxZoneRequests && r.requests*zonesPerRequest >= r.zoneCount
+	if isListCheaper && r.versions == nil {
+		if err := r.readAllVersions(ctx); err != nil {
 			return ZoneVersion{}, err
 		}
-		r.versions = versions
 	}
 	if r.versions != nil {
 		return r.versions[apex.Lower()], nil
 	}
+
 	var z client.ZoneDetail
 	err := errors.New("not requested")
 	if r.requests == 1 {
@@ -165,4 +161,20 @@ func (r *loadRun) recordResult(o *Loaded, res record.Result) {
 		defer r.versionsMu.Unlock()
 		r.versions[o.Zone.Lower()] = ZoneVersion{true, o.Serial}
 	}
+}
+
+// readAllVersions sets r.versions from the list of all zones.
+func (r *VersionReader) readAllVersions(ctx context.Context) error {
+	versions := make(map[record.Name]ZoneVersion)
+	_, err := r.Node.Zones(ctx, func(z client.ZoneInfo) error {
+		name, err := record.ParseName(z.Zone)
+		versions[name.Lower()] = ZoneVersion{true, z.Serial}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	r.versions = versions
+	return nil
 }
