@@ -66,6 +66,7 @@ func (q *querySession) busy() error {
 	if err != nil {
 		return err
 	}
+
 	c, err := q.newCluster(3, "busy", map[string]any{"limits": map[string]any{"workers": 1, "rrl": 0, "snapshot_entries": busySnapshots}})
 	if err != nil {
 		return err
@@ -80,10 +81,12 @@ func (q *querySession) busy() error {
 	if err := d.loadInto(c); err != nil {
 		return err
 	}
+
 	port := portOf(c.Nodes[0].Query)
 	list := generateQueries(d.count, mixed, d.query)
 	b := &busyRun{Rounds: q.rounds, apex: "bench.test"}
 	q.Busy = b
+
 	other, err := q.startControl(d)
 	if err != nil {
 		return err
@@ -91,12 +94,14 @@ func (q *querySession) busy() error {
 	if other != nil {
 		defer other.stop()
 	}
+
 	for range q.rounds {
 		quiet, err := sendPaced(port, list, false, busyRate, busyEach)
 		if err != nil {
 			return err
 		}
 		b.Quiet.add(quiet)
+
 		busy, err := b.duringWrites(c, func() (pacedResult, error) {
 			return sendPaced(port, list, false, busyRate, busyEach)
 		})
@@ -106,6 +111,7 @@ func (q *querySession) busy() error {
 		b.Busy.add(busy)
 		b.ratios = append(b.ratios, percentile(busy.latency, 0.999)/max(1, percentile(quiet.latency, 0.999)))
 		b.calm = append(b.calm, percentile(busy.calm, 0.999)/max(1, percentile(quiet.calm, 0.999)))
+
 		if other == nil {
 			continue
 		}
@@ -115,18 +121,30 @@ func (q *querySession) busy() error {
 		}
 		b.Other.add(control)
 	}
+
 	runs := q.rounds
 	if other != nil {
 		runs *= 2
 	}
-	b.Ratio, b.Calm = median(b.ratios), median(b.calm)
-	b.ChangesPerSecond = float64(b.Changes) / (float64(runs) * busyEach.Seconds())
-	for _, s := range []*latencyStats{&b.Quiet, &b.Busy, &b.Other} {
-		s.P50, s.P99, s.P999, s.Max = percentile(s.all, 0.5), percentile(s.all, 0.99), percentile(s.all, 0.999), percentile(s.all, 1)
-		s.Late = percentile(s.late, 0.999)
-		s.CalmShare, s.CalmP999 = float64(len(s.calm))/float64(max(1, len(s.all))), percentile(s.calm, 0.999)
-	}
+	b.finish(runs)
 	return nil
+}
+
+// finish computes the results. runs is the number of measurements that had concurrent writes.
+func (b *busyRun) finish(runs int) {
+	b.Ratio = median(b.ratios)
+	b.Calm = median(b.calm)
+	b.ChangesPerSecond = float64(b.Changes) / (float64(runs) * busyEach.Seconds())
+
+	for _, s := range []*latencyStats{&b.Quiet, &b.Busy, &b.Other} {
+		s.P50 = percentile(s.all, 0.5)
+		s.P99 = percentile(s.all, 0.99)
+		s.P999 = percentile(s.all, 0.999)
+		s.Max = percentile(s.all, 1)
+		s.Late = percentile(s.late, 0.999)
+		s.CalmShare = float64(len(s.calm)) / float64(max(1, len(s.all)))
+		s.CalmP999 = percentile(s.calm, 0.999)
+	}
 }
 
 // startControl starts an unpinned NSD as a control, if NSD is selected.

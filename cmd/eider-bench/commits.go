@@ -127,12 +127,14 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 		defer l.conn.Close()
 		list[i] = l
 	}
+
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	var r rate
 	var took []time.Duration
 	var sample []string
 	var errs []error
+
 	end := time.Now().Add(each)
 	for i, l := range list {
 		share := clients / conns
@@ -151,19 +153,27 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 			}
 		})
 	}
+
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return r, err
 	}
-	r.PerSecond, r.quantiles = float64(len(took))/each.Seconds(), quantilesOf(took)
+
+	r.PerSecond = float64(len(took)) / each.Seconds()
+	r.quantiles = quantilesOf(took)
+	return r, waitServedByAll(c, sample)
+}
+
+// waitServedByAll waits until every node serves one A record for each name.
+func waitServedByAll(c *eidertest.Cluster, names []string) error {
 	for _, n := range c.Nodes {
-		for _, name := range sample {
+		for _, name := range names {
 			if err := eidertest.Until(name+" at node "+n.ID, func() bool { return len(n.Data(name, dns.TypeA)) == 1 }); err != nil {
-				return r, err
+				return err
 			}
 		}
 	}
-	return r, nil
+	return nil
 }
 
 // runClients simulates several clients on one connection: each response triggers the next line. It
@@ -172,6 +182,7 @@ func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took 
 	if err := l.conn.SetDeadline(end.Add(eidertest.Patience)); err != nil {
 		return nil, "", 0, err
 	}
+
 	type line struct {
 		name string
 		sent time.Time
@@ -185,16 +196,19 @@ func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took 
 		_, err := fmt.Fprintf(l.conn, "ADD: %s A 192.0.2.1\n", name)
 		return err
 	}
+
 	for range clients {
 		if err := send(); err != nil {
 			return nil, "", 0, err
 		}
 	}
+
 	for len(waiting) > 0 {
 		answer, err := l.in.ReadString('\n')
 		if err != nil {
 			return nil, "", 0, err
 		}
+
 		first := waiting[0]
 		now := time.Now()
 		waiting = waiting[1:]
@@ -205,6 +219,7 @@ func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took 
 			took = append(took, now.Sub(first.sent))
 			acked = first.name
 		}
+
 		if now.Before(end) {
 			if err := send(); err != nil {
 				return nil, "", 0, err
@@ -223,6 +238,7 @@ func pipeline(n *eidertest.Node, count int, line func(int) string) (rate, error)
 		return r, err
 	}
 	defer conn.Close()
+
 	start := time.Now()
 	wrote := make(chan error, 1)
 	go func() {
@@ -235,6 +251,7 @@ func pipeline(n *eidertest.Node, count int, line func(int) string) (rate, error)
 		}
 		wrote <- w.Flush()
 	}()
+
 	in := bufio.NewScanner(conn)
 	done := 0
 	for ; done < count; done++ {
@@ -251,6 +268,7 @@ func pipeline(n *eidertest.Node, count int, line func(int) string) (rate, error)
 			r.Failed++
 		}
 	}
+
 	r.PerSecond = float64(done) / time.Since(start).Seconds()
 	return r, <-wrote
 }

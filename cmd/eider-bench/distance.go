@@ -62,6 +62,7 @@ func distance(s *session) error {
 		if s.workloads != "" && !slices.Contains(chosen, part.name) {
 			continue
 		}
+
 		if part.standalone != nil {
 			if f != nil {
 				f.stop()
@@ -72,6 +73,7 @@ func distance(s *session) error {
 			}
 			continue
 		}
+
 		if f == nil {
 			var err error
 			if f, err = s.startWAN("apart", mesh.Conditions{Delay: wanRTT / 2}, nil); err != nil {
@@ -83,6 +85,7 @@ func distance(s *session) error {
 				}
 			}()
 		}
+
 		if err := part.run(s, f); err != nil {
 			return fmt.Errorf("%s: %w", part.name, err)
 		}
@@ -193,6 +196,7 @@ func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 	var killed, done time.Time
 	var wg sync.WaitGroup
 	var errs []error
+
 	for i, n := range f.Nodes {
 		if i == at {
 			continue
@@ -206,9 +210,12 @@ func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 				for j := 0; err == nil; j++ {
 					answer := ""
 					answer, err = l.line(fmt.Sprintf("ADD: d%d-%d-%d-%d.bench.test A 192.0.2.1", round, i, k, j))
+
 					mu.Lock()
-					if ok := strings.HasPrefix(answer, "OK"); ok && done.IsZero() && !killed.IsZero() && time.Since(killed) > 2*wanRTT {
-						done = time.Now() // the old leader may have committed earlier ones
+					// The old leader may have committed the changes that are acknowledged earlier.
+					isFromNewLeader := !killed.IsZero() && time.Since(killed) > 2*wanRTT
+					if strings.HasPrefix(answer, "OK") && isFromNewLeader && done.IsZero() {
+						done = time.Now()
 					}
 					over := !done.IsZero()
 					mu.Unlock()
@@ -216,17 +223,20 @@ func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 						return
 					}
 				}
+
 				mu.Lock()
 				errs = append(errs, err)
 				mu.Unlock()
 			})
 		}
 	}
+
 	time.Sleep(5 * wanRTT)
 	mu.Lock()
 	killed = time.Now()
 	mu.Unlock()
 	f.Nodes[at].Kill()
+
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return 0, err
@@ -258,21 +268,25 @@ func (s *session) countElections(rtt, each time.Duration) (string, error) {
 		return "the cluster did not start", nil // a result, not an error
 	}
 	defer f.stop()
+
 	before, err := f.term()
 	if err != nil {
 		return "", err
 	}
+
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	done := 0
 	failed := 0
 	end := time.Now().Add(each)
+
 	for _, n := range f.Nodes {
 		l, err := dialAdmin(n)
 		if err != nil {
 			return "", err
 		}
 		defer l.conn.Close()
+
 		wg.Go(func() {
 			for i := 0; time.Now().Before(end); i++ {
 				answer, err := l.line(fmt.Sprintf("ADD: p%s-%d.bench.test A 192.0.2.1", n.ID, i))
@@ -290,6 +304,7 @@ func (s *session) countElections(rtt, each time.Duration) (string, error) {
 			}
 		})
 	}
+
 	wg.Wait()
 	after, err := f.term()
 	return fmt.Sprintf("%.0f; link %v; %d changes succeeded, %d failed", after-before, link, done, failed), err

@@ -55,27 +55,32 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	if resets {
 		label += ", breaks"
 	}
+
 	if err := eidertest.Until("the zone is on node "+n.ID, func() bool { return len(n.Data(last, dns.TypeA)) == 1 }); err != nil {
 		return err
 	}
-	left := 200 // more than the log retains
-	before, err := f.changesUntil(leaderIndex, func() bool { left--; return left == 0 })
+
+	changesLeft := 200 // more than the log retains
+	before, err := f.changesUntil(leaderIndex, func() bool { changesLeft--; return changesLeft == 0 })
 	if err != nil {
 		return err
 	}
 	if err := allCheckpointed(f.Cluster); err != nil {
 		return err
 	}
+
 	n.Kill()
 	if err := os.RemoveAll(n.DataDir); err != nil {
 		return err
 	}
+
 	f.mesh.Each(func(from, to int) {
 		if from == at || to == at {
 			f.mesh.Set(from, to, mesh.Conditions{Delay: wanRTT / 2, Rate: wanBandwidth})
 		}
 	})
 	defer f.mesh.Each(func(from, to int) { f.mesh.Set(from, to, mesh.Conditions{}) })
+
 	start := time.Now()
 	passed := f.mesh.Passed(leaderIndex, at)
 	if err := n.Start(); err != nil {
@@ -85,12 +90,13 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	go func() {
 		done <- eidertest.Until("the zone is on node "+n.ID+" again", func() bool { return len(n.Data(last, dns.TypeA)) == 1 })
 	}()
-	cut := time.Now()
+
+	lastCut := time.Now()
 	ended := false
 	var waitErr error
 	during, err := f.changesUntil(leaderIndex, func() bool {
-		if resets && time.Since(cut) > 4*time.Second {
-			cut = time.Now()
+		if resets && time.Since(lastCut) > 4*time.Second {
+			lastCut = time.Now()
 			f.mesh.Cut(leaderIndex, at)
 		}
 		select {
@@ -101,12 +107,14 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 		return ended
 	})
 	took := time.Since(start)
+
 	if err := errors.Join(err, waitErr); err != nil || !ended {
 		return errors.Join(fmt.Errorf("%s: not caught up after %v", label, took), err)
 	}
-	if taken, err := n.Figure(`eider_raft_snapshots_total{direction="in"}`); err != nil || taken == 0 {
+	if snapshots, err := n.Figure(`eider_raft_snapshots_total{direction="in"}`); err != nil || snapshots == 0 {
 		return errors.Join(fmt.Errorf("%s: the node caught up without a snapshot", label), err)
 	}
+
 	transferred := f.mesh.Passed(leaderIndex, at) - passed
 	size := int64(0)
 	if info, err := os.Stat(filepath.Join(n.DataDir, "store.db")); err == nil {

@@ -16,8 +16,10 @@ type dnsConn struct{ *dns.Conn }
 func dialDNS(network string, port int) (dnsConn, error) {
 	client := dns.Client{Net: network, DialTimeout: time.Second}
 	if network == overTLS {
-		client.Net, client.TLSConfig = "tcp-tls", &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the certificate is a throwaway
+		client.Net = "tcp-tls"
+		client.TLSConfig = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the certificate is a throwaway
 	}
+
 	conn, err := client.Dial(fmt.Sprintf("127.0.0.1:%d", port))
 	if err != nil {
 		return dnsConn{}, err
@@ -60,6 +62,7 @@ func (k *query) checkResponse(m *dns.Msg, do bool) error {
 	wrong := func(what string, got, want any) error {
 		return fmt.Errorf("%s %s: %s is %v, not %v", k.name, dns.TypeToString[k.qtype], what, got, want)
 	}
+
 	if m.Rcode != k.rcode {
 		return wrong("rcode", dns.RcodeToString[m.Rcode], dns.RcodeToString[k.rcode])
 	}
@@ -69,6 +72,7 @@ func (k *query) checkResponse(m *dns.Msg, do bool) error {
 	if aa := k.referral == nil; m.Authoritative != aa {
 		return wrong("AA", m.Authoritative, aa)
 	}
+
 	if got := recordTexts(m.Answer, 0); !slices.Equal(got, k.answer) {
 		return wrong("the answer", got, k.answer)
 	}
@@ -78,32 +82,48 @@ func (k *query) checkResponse(m *dns.Msg, do bool) error {
 			return wrong("the referral", got, k.referral)
 		}
 	case k.negative != "":
-		if !slices.ContainsFunc(m.Ns, func(rr dns.RR) bool {
+		isExpectedSOA := func(rr dns.RR) bool {
 			return rr.Header().Rrtype == dns.TypeSOA && strings.EqualFold(rr.Header().Name, k.negative)
-		}) {
+		}
+		if !slices.ContainsFunc(m.Ns, isExpectedSOA) {
 			return wrong("the authority section", m.Ns, "the SOA of "+k.negative)
 		}
 	}
+
 	if !do {
 		return nil
 	}
-	signed := m.Answer
+	return k.checkDNSSECRecords(m)
+}
+
+// checkDNSSECRecords checks that a response has signatures, and NSEC, NSEC3 or DS records if it has
+// no answer. It does not validate them.
+func (k *query) checkDNSSECRecords(m *dns.Msg) error {
+	section := m.Answer
 	if k.answer == nil {
-		signed = m.Ns
+		section = m.Ns
 	}
-	for _, rr := range signed {
-		if t := rr.Header().Rrtype; t == dns.TypeRRSIG || t == dns.TypeNS || slices.ContainsFunc(signed, func(s dns.RR) bool {
-			sig, ok := s.(*dns.RRSIG)
-			return ok && sig.TypeCovered == t && strings.EqualFold(sig.Hdr.Name, rr.Header().Name)
-		}) {
+
+	for _, rr := range section {
+		t := rr.Header().Rrtype
+		if t == dns.TypeRRSIG || t == dns.TypeNS {
 			continue
 		}
-		return fmt.Errorf("%s %s: no signature over %v", k.name, dns.TypeToString[k.qtype], rr)
+
+		isSigned := slices.ContainsFunc(section, func(other dns.RR) bool {
+			sig, ok := other.(*dns.RRSIG)
+			return ok && sig.TypeCovered == t && strings.EqualFold(sig.Hdr.Name, rr.Header().Name)
+		})
+		if !isSigned {
+			return fmt.Errorf("%s %s: no signature over %v", k.name, dns.TypeToString[k.qtype], rr)
+		}
 	}
-	if proof := slices.ContainsFunc(m.Ns, func(rr dns.RR) bool {
+
+	hasDenialOrDS := slices.ContainsFunc(m.Ns, func(rr dns.RR) bool {
 		t := rr.Header().Rrtype
 		return t == dns.TypeNSEC || t == dns.TypeNSEC3 || t == dns.TypeDS
-	}); k.answer == nil && !proof {
+	})
+	if k.answer == nil && !hasDenialOrDS {
 		return fmt.Errorf("%s %s: no NSEC, NSEC3 or DS", k.name, dns.TypeToString[k.qtype])
 	}
 	return nil

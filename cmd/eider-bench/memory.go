@@ -59,6 +59,7 @@ func memoryBench(s *session) error {
 	if err != nil {
 		return fmt.Errorf("generate the zone: %w", err)
 	}
+
 	dir := filepath.Join(s.dir, "memory")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -68,10 +69,12 @@ func memoryBench(s *session) error {
 		return err
 	}
 	defer c.StopAll()
+
 	m := &memoryRun{session: s, node: c.Nodes[0]}
 	stop := make(chan struct{})
 	watched := m.watch(stop)
 	defer func() { close(stop); <-watched }()
+
 	if err := m.run(c, q, d); err != nil {
 		return fmt.Errorf("%w\n%s", err, tail(m.node.Log()))
 	}
@@ -86,6 +89,7 @@ func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error
 	scale := min(1, m.scale)
 	pause := time.Duration(scale * float64(memoryPause))
 	changing := time.Duration(scale * float64(memoryTurns*m.each))
+
 	if err := m.node.Start(); err != nil {
 		return err
 	}
@@ -95,27 +99,57 @@ func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error
 	if err := m.sample("empty"); err != nil {
 		return err
 	}
+
 	if err := d.loadInto(c); err != nil {
 		return err
 	}
 	if err := m.sample("zone loaded"); err != nil {
 		return err
 	}
-	time.Sleep(pause)
-	if err := m.sample(fmt.Sprintf("%v later", pause)); err != nil {
+	if err := m.sampleAfter(pause); err != nil {
 		return err
 	}
+
+	if err := m.restart(c, d); err != nil {
+		return err
+	}
+	if err := m.sampleAfter(pause); err != nil {
+		return err
+	}
+
+	if err := m.sendQueries(q, d, portOf(m.node.Query)); err != nil {
+		return err
+	}
+	if err := m.changes(d, changing); err != nil {
+		return err
+	}
+
+	if err := m.sendBurst(c, d); err != nil {
+		return err
+	}
+	return m.sampleAfter(pause)
+}
+
+// sampleAfter records the node's memory use after a pause.
+func (m *memoryRun) sampleAfter(pause time.Duration) error {
+	time.Sleep(pause)
+	return m.sample(fmt.Sprintf("%v later", pause))
+}
+
+// restart restarts the node, reports the duration of its start, and takes a sample.
+func (m *memoryRun) restart(c *eidertest.Cluster, d *dataset) error {
 	if _, err := m.node.Stop(); err != nil {
 		return err
 	}
 	m.takePeak() // discard the old process's peak
+
 	begin := time.Now()
 	logged := len(m.node.Log())
 	if err := m.node.Start(); err != nil {
 		return err
 	}
-	port := portOf(m.node.Query)
-	first, err := firstAnswer(port, d, begin)
+
+	first, err := firstAnswer(portOf(m.node.Query), d, begin)
 	if err != nil {
 		return err
 	}
@@ -124,38 +158,29 @@ func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error
 		return err
 	}
 	m.note("restart", "first answer %v, all in memory %v", first.Round(time.Millisecond), inMemory.Round(time.Millisecond))
+
 	if err := eidertest.Until("eider is leader", func() bool { return leader(c) == 0 }); err != nil {
 		return err
 	}
-	if err := m.sample("restarted"); err != nil {
-		return err
-	}
-	time.Sleep(pause)
-	if err := m.sample(fmt.Sprintf("%v later", pause)); err != nil {
-		return err
-	}
-	if err := m.sendQueries(q, d, port); err != nil {
-		return err
-	}
-	if err := m.changes(d, changing); err != nil {
-		return err
-	}
-	at := rand.New(rand.NewPCG(21, 22))
-	got, err := pipeline(m.node, m.scaled(memoryBurst), func(i int) string { return memoryLine(at, "burst", i, d) })
+	return m.sample("restarted")
+}
+
+// sendBurst sends many changes at once, and takes a sample when they are checkpointed.
+func (m *memoryRun) sendBurst(c *eidertest.Cluster, d *dataset) error {
+	count := m.scaled(memoryBurst)
+	random := rand.New(rand.NewPCG(21, 22))
+	got, err := pipeline(m.node, count, func(i int) string { return memoryLine(random, "burst", i, d) })
 	if err != nil {
 		return err
 	}
 	if got.Failed > 0 {
-		return fmt.Errorf("%d of %d changes failed", got.Failed, m.scaled(memoryBurst))
+		return fmt.Errorf("%d of %d changes failed", got.Failed, count)
 	}
+
 	if err := allCheckpointed(c); err != nil {
 		return err
 	}
-	if err := m.sample(fmt.Sprintf("%d changes at once, checkpointed, log compacted", m.scaled(memoryBurst))); err != nil {
-		return err
-	}
-	time.Sleep(pause)
-	return m.sample(fmt.Sprintf("%v later", pause))
+	return m.sample(fmt.Sprintf("%d changes at once, checkpointed, log compacted", count))
 }
 
 // sendQueries sends the mixed workload with dnsperf, or at a steady rate if dnsperf is missing.
@@ -211,9 +236,11 @@ func (m *memoryRun) sample(moment string) error {
 	if err != nil {
 		return err
 	}
+
 	h.Anonymous = kb["Anonymous:"] >> 10
 	h.Huge = kb["AnonHugePages:"] >> 10
 	h.Peak = max(m.takePeak(), h.Anonymous)
+
 	heap, err := m.node.Fetch("/debug/pprof/heap?debug=1", eidertest.Patience)
 	if err != nil {
 		return err
@@ -226,6 +253,7 @@ func (m *memoryRun) sample(moment string) error {
 	h.Idle = (v["HeapIdle"] - v["HeapReleased"]) / mb
 	h.Other = (v["Sys"] - v["HeapSys"]) / mb
 	m.List = append(m.List, h)
+
 	if m.profiles == "" {
 		return nil
 	}

@@ -98,10 +98,12 @@ func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (r p
 		return r, err
 	}
 	defer unix.Close(fd)
+
 	sent := make([]int64, len(packets))
 	r.sentAt = sent
 	r.Latency = make([]time.Duration, len(packets))
 	r.Late = make([]time.Duration, len(packets))
+
 	left := len(packets)
 	start := monotonic() + int64(time.Millisecond)
 	for i, packet := range packets {
@@ -111,18 +113,22 @@ func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (r p
 				sleepUntil(due)
 			}
 		}
+
 		r.Late[i] = time.Duration(max(0, monotonic()-due))
 		sent[i] = time.Now().UnixNano()
 		if err := unix.Send(fd, packet, 0); err != nil {
 			return r, fmt.Errorf("send: %w", err)
 		}
-		if spin && i+1 < len(packets) && i%maxUnread != 0 && start+int64(schedule[i+1])-monotonic() < readTime {
+
+		mayDeferReading := spin && i+1 < len(packets) && i%maxUnread != 0
+		if mayDeferReading && start+int64(schedule[i+1])-monotonic() < readTime {
 			continue
 		}
 		if left, err = receiveAnswers(fd, sent[:i+1], r.Latency, left); err != nil {
 			return r, err
 		}
 	}
+
 	timeout := probeTimeout
 	if spin {
 		timeout = spinTimeout
@@ -132,14 +138,22 @@ func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (r p
 			return r, err
 		}
 	}
+
+	r.Dropped = droppedPackets(fd)
+	return r, nil
+}
+
+// droppedPackets returns the number of packets that the kernel has dropped at a socket, or 0 if it
+// is unknown.
+func droppedPackets(fd int) int {
 	var info [skMeminfoVars]uint32
 	size := uint32(unsafe.Sizeof(info))
 	_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
 		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
-	if errno == 0 {
-		r.Dropped = int(info[skMeminfoDrops])
+	if errno != 0 {
+		return 0
 	}
-	return r, nil
+	return int(info[skMeminfoDrops])
 }
 
 // watchCores records CPU stalls on all cores until end is called. end returns false if the process
@@ -152,6 +166,7 @@ func watchCores() (end func() ([]stall, bool)) {
 	if err := unix.SchedGetaffinity(0, &set); err != nil {
 		return func() ([]stall, bool) { return nil, false }
 	}
+
 	var done, failed atomic.Bool
 	var running sync.WaitGroup
 	var mu sync.Mutex
@@ -160,22 +175,24 @@ func watchCores() (end func() ([]stall, bool)) {
 		if !set.IsSet(cpu) {
 			continue
 		}
+
 		running.Go(func() {
 			runtime.LockOSThread() // never unlocked, so that the thread is not reused
 			var own unix.CPUSet
 			own.Set(cpu)
-			if unix.SchedSetaffinity(0, &own) != nil ||
-				unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: watchPriority},
-					0) != nil {
+			realTime := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: watchPriority}
+			if unix.SchedSetaffinity(0, &own) != nil || unix.SchedSetAttr(0, &realTime, 0) != nil {
 				failed.Store(true)
 				return
 			}
+
 			list := watchCore(&done)
 			mu.Lock()
 			defer mu.Unlock()
 			all = append(all, list...)
 		})
 	}
+
 	return func() ([]stall, bool) {
 		done.Store(true)
 		running.Wait()

@@ -254,6 +254,7 @@ func (q *querySession) selectAvailable() error {
 	if err != nil {
 		return err
 	}
+
 	missing := func(program, pkg, consequence string) {
 		q.Missing = append(q.Missing, fmt.Sprintf("%s (Debian: %s): %s", program, pkg, consequence))
 		fmt.Fprintf(os.Stderr, "eider-bench: %s is not installed (Debian: %s): %s\n", program, pkg, consequence)
@@ -262,6 +263,7 @@ func (q *querySession) selectAvailable() error {
 		missing("dnsperf", "dnsperf", "the only query workloads are "+ratesWorkload.name+" and "+busyWorkload)
 		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return w != ratesWorkload.name && w != busyWorkload })
 	}
+
 	if q.base != "" {
 		q.servers = []string{baseName}
 	}
@@ -272,6 +274,7 @@ func (q *querySession) selectAvailable() error {
 		}
 		q.servers = append(q.servers, name)
 	}
+
 	if _, err := exec.LookPath("dnssec-signzone"); err != nil {
 		missing("dnssec-signzone", "bind9-utils", "no signed zones")
 		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return strings.HasPrefix(w, "signed") })
@@ -290,6 +293,7 @@ func (q *querySession) measure(data string) error {
 	if err != nil {
 		return fmt.Errorf("generate the zones of %s: %w", data, err)
 	}
+
 	var running []*instance
 	defer func() {
 		for _, in := range running {
@@ -307,10 +311,12 @@ func (q *querySession) measure(data string) error {
 		running = append(running, in)
 		q.progress("%s: %s answered after %v", data, name, in.FirstAnswer.Round(time.Millisecond))
 	}
+
 	idle, err := idleCPU(running)
 	if err != nil {
 		return err
 	}
+
 	for i := range workloads {
 		if w := &workloads[i]; w.data == data && slices.Contains(q.workloads, w.name) {
 			if err := q.runWorkload(w, d, running); err != nil {
@@ -318,6 +324,7 @@ func (q *querySession) measure(data string) error {
 			}
 		}
 	}
+
 	for i, in := range running {
 		if in.name == "echo" {
 			continue
@@ -391,11 +398,13 @@ func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance)
 	if w.name == ratesWorkload.name {
 		return q.runRates(d, running)
 	}
+
 	list := generateQueries(d.count, w.mix, d.query)
 	file := filepath.Join(q.dir, w.name+".questions")
 	if err := writeQueries(file, list); err != nil {
 		return err
 	}
+
 	results := map[string]*result{}
 	var order []*instance
 	for _, in := range running {
@@ -408,6 +417,7 @@ func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance)
 		if in.name == "echo" {
 			continue
 		}
+
 		wrong, first, err := q.checkSample(in, w, list)
 		if err != nil {
 			return err
@@ -418,6 +428,7 @@ func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance)
 			r.FirstBad = first.Error()
 		}
 	}
+
 	for round := range q.rounds {
 		for _, in := range inTurn(order, round) {
 			if err := q.runRound(w, in, results[in.name], file, list); err != nil {
@@ -425,9 +436,11 @@ func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance)
 			}
 		}
 	}
+
 	if err := q.takeProfile(w, order, file); err != nil {
 		return err
 	}
+
 	for _, in := range order {
 		r := results[in.name]
 		r.finish(results["eider"])
@@ -483,11 +496,16 @@ func (q *querySession) measureLoad(w *workload, in *instance, file string) (l lo
 
 // finish computes the medians, and the ratios to Eider within each round.
 func (r *result) finish(eider *result) {
-	r.CPU, r.PerSecond, r.Average, r.PacedCPU = median(r.cpu), median(r.perSecond), median(r.average), median(r.pacedCPU)
-	r.P50, r.P99 = percentile(r.latency, 0.5), percentile(r.latency, 0.99)
+	r.CPU = median(r.cpu)
+	r.PerSecond = median(r.perSecond)
+	r.Average = median(r.average)
+	r.PacedCPU = median(r.pacedCPU)
+	r.P50 = percentile(r.latency, 0.5)
+	r.P99 = percentile(r.latency, 0.99)
 	if eider == nil {
 		return
 	}
+
 	var ratios []float64
 	for i := range r.cpu {
 		ratios = append(ratios, eider.cpu[i]/r.cpu[i])

@@ -77,28 +77,37 @@ func (q *querySession) runRate(rate int, running []*instance, list []query) erro
 			}
 		}
 	}
+
 	results := map[string]*rateResult{}
 	for _, in := range running {
 		results[in.name] = &rateResult{Rate: rate, Server: in.name}
 	}
+
 	for turn := range q.rounds * int(q.each/turnTime) {
 		for _, in := range inTurn(running, turn) {
 			p, err := q.takeTurn(in, list, rate, turn+1)
 			if err != nil {
 				return fmt.Errorf("%s: %w", in.name, err)
 			}
+
 			r := results[in.name]
 			r.cpu = append(r.cpu, float64(p.serverTime.Nanoseconds())/1000/float64(max(1, len(p.latency)+p.dropped)))
-			r.p50, r.p99 = append(r.p50, percentile(p.latency, 0.5)), append(r.p99, percentile(p.latency, 0.99))
+			r.p50 = append(r.p50, percentile(p.latency, 0.5))
+			r.p99 = append(r.p99, percentile(p.latency, 0.99))
 			r.late = append(r.late, percentile(p.late, 0.5))
 			r.Lost += p.lost
 		}
 	}
+
 	for _, in := range running {
 		r := results[in.name]
-		r.CPU, r.P50, r.P99, r.Late = median(r.cpu), median(r.p50), median(r.p99), median(r.late)
+		r.CPU = median(r.cpu)
+		r.P50 = median(r.p50)
+		r.P99 = median(r.p99)
+		r.Late = median(r.late)
 		if eider := results["eider"]; eider != nil {
-			r.CPURatio, r.P50Ratio = median(quotients(eider.cpu, r.cpu)), median(quotients(eider.p50, r.p50))
+			r.CPURatio = median(quotients(eider.cpu, r.cpu))
+			r.P50Ratio = median(quotients(eider.p50, r.p50))
 		}
 		q.Rates = append(q.Rates, *r)
 	}

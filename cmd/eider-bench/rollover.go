@@ -108,11 +108,13 @@ func (r *rolloverRun) sendChanges(stopped <-chan struct{}) (latencies []time.Dur
 		line string
 		due  time.Time
 	}
+
 	queue := make(chan change)
 	var mu sync.Mutex
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer close(queue)
+
 	for range changeClients {
 		conn, err := dialAdmin(r.node)
 		if err != nil {
@@ -125,6 +127,7 @@ func (r *rolloverRun) sendChanges(stopped <-chan struct{}) (latencies []time.Dur
 				if err == nil && !strings.HasPrefix(response, "OK") {
 					err = fmt.Errorf("%s: %s", c.line, response)
 				}
+
 				mu.Lock()
 				latencies = append(latencies, time.Since(c.due))
 				if firstErr == nil {
@@ -134,6 +137,7 @@ func (r *rolloverRun) sendChanges(stopped <-chan struct{}) (latencies []time.Dur
 			}
 		})
 	}
+
 	for due := time.Now(); !isClosed(stopped); due = due.Add(changeInterval) {
 		time.Sleep(time.Until(due))
 		queue <- change{r.nextChange(), due}
@@ -163,6 +167,7 @@ func (r *rolloverRun) awaitKeysAfter(group, command string, args ...string) erro
 	if err := runEider(r.in.nodes, group, command, append([]string{"--timeout", "60s"}, args...)...); err != nil {
 		return err
 	}
+
 	var err error
 	waitErr := waitLong("the new key is the only one", func() bool {
 		time.Sleep(200 * time.Millisecond) // each request costs the node CPU time
@@ -170,17 +175,21 @@ func (r *rolloverRun) awaitKeysAfter(group, command string, args ...string) erro
 		if err = r.node.Get("/v1/dnssec", &zones); err != nil || len(zones) == 0 {
 			return err != nil
 		}
+
 		keys := slices.DeleteFunc(zones[0].Keys, func(k keyStatus) bool { return !k.Shown })
 		at := slices.IndexFunc(keys, func(k keyStatus) bool { return k.Asked })
 		if at < 0 {
 			return false
 		}
+
 		tag := keys[at].Tag
 		if ds := r.resolver.parentDS.Load(); ds == nil || *ds != tag {
 			r.resolver.parentDS.Store(&tag)
 			err = runEider(r.in.nodes, "dnssec", "ds-seen", "--ttl", fmt.Sprintf("%ds", rolloverTTL), "bench.test", strconv.Itoa(int(tag)))
 		}
-		return err != nil || (len(keys) == 1 && (previous == nil || *previous != tag))
+
+		isNewKey := previous == nil || *previous != tag
+		return err != nil || (len(keys) == 1 && isNewKey)
 	})
 	return errors.Join(err, waitErr)
 }

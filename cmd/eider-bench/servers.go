@@ -133,6 +133,7 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	in.nodes = c
 	n := c.Nodes[0]
 	in.port = portOf(n.Query)
+
 	switch in.name {
 	case baseName:
 		if c.Bin, err = filepath.Abs(q.base); err != nil {
@@ -148,6 +149,7 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 			return err
 		}
 	}
+
 	if err := n.Start(); err != nil {
 		return err
 	}
@@ -157,14 +159,24 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	if err := d.loadInto(c); err != nil {
 		return err
 	}
+	return in.restartEider(d)
+}
+
+// restartEider restarts a single node that has loaded d, and measures FirstAnswer and FullSpeed.
+func (in *instance) restartEider(d *dataset) error {
+	c := in.nodes
+	n := c.Nodes[0]
 	if _, err := n.Stop(); err != nil {
 		return fmt.Errorf("stop after the load: %w\n%s", err, tail(n.Log()))
 	}
+
 	begin := time.Now()
 	logged := len(n.Log())
 	if err := n.Start(); err != nil {
 		return err
 	}
+
+	var err error
 	if in.FirstAnswer, err = firstAnswer(in.port, d, begin); err != nil {
 		return fmt.Errorf("%w\n%s", err, tail(n.Log()))
 	}

@@ -14,16 +14,18 @@ func (s *session) compareSingleUpdates(paced, first bool) error {
 	if !paced && !first {
 		return nil
 	}
+
 	names := []string{"eider"}
 	if s.base != "" {
 		names = append(names, baseName)
 	}
-	clusters := len(names)
+	clusterCount := len(names)
 	if program, debian := missingProgram("knot"); program != "" {
 		s.note("knot", "skipped: %s is not installed (Debian: %s)", program, debian)
 	} else if paced {
 		names = append(names, "knot")
 	}
+
 	own := *s // the benchmark "updates" uses the same names for its directories
 	own.dir += "/single"
 	var targets []*updateTarget
@@ -41,19 +43,21 @@ func (s *session) compareSingleUpdates(paced, first bool) error {
 			return err
 		}
 	}
-	for _, t := range targets[clusters:] {
+
+	for _, t := range targets[clusterCount:] {
 		costs, _, err := s.observeIdle(t.pids()...)
 		if err != nil {
 			return err
 		}
 		s.value("idle, "+t.name, costs[0])
 	}
+
 	if paced {
 		if err := s.comparePaced(targets); err != nil || !first {
 			return err
 		}
 	}
-	return s.compareFirstChanges(targets[:clusters])
+	return s.compareFirstChanges(targets[:clusterCount])
 }
 
 // comparePaced compares the CPU time of the first target with that of the others, in alternating rounds.

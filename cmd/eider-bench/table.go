@@ -15,11 +15,32 @@ func (q *querySession) print(out io.Writer) {
 		q.printRates(out)
 		fmt.Fprintln(out)
 	}
+
+	q.printResults(out)
+	for i := range q.Results {
+		if r := &q.Results[i]; r.FirstBad != "" {
+			fmt.Fprintf(out, "  wrong: %s, %s: %s\n", r.Workload, r.Server, r.FirstBad)
+		}
+	}
+	q.printBestPeers(out)
+
+	if len(q.Loads) > 0 {
+		fmt.Fprintln(out)
+		q.printStartups(out)
+	}
+	if q.Busy != nil {
+		q.Busy.print(out)
+	}
+}
+
+// printResults writes one row for each workload and server.
+func (q *querySession) printResults(out io.Writer) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	if len(q.Results) > 0 {
 		fmt.Fprintln(w,
 			"workload\tserver\tus/query\teider/it\t(min..max)\tqueries/s\tlost\tavg us\tpaced us/query\tp50 us\tp99 us\twrong\t")
 	}
+
 	last := ""
 	for i := range q.Results {
 		r := &q.Results[i]
@@ -28,6 +49,7 @@ func (q *querySession) print(out io.Writer) {
 			name = ""
 		}
 		last = r.Workload
+
 		ratio := ""
 		spread := ""
 		if r.Ratio > 0 && r.Server != "eider" {
@@ -38,31 +60,25 @@ func (q *querySession) print(out io.Writer) {
 		if r.Checked > 0 {
 			wrong = fmt.Sprintf("%d/%d", r.Wrong, r.Checked)
 		}
+
 		fmt.Fprintf(w, "%s\t%s\t%.2f\t%s\t%s\t%.0f\t%d\t%s\t%s\t%s\t%s\t%s\t\n", name, r.Server, r.CPU, ratio, spread, r.PerSecond,
 			r.Lost+r.PacedLost, formatOptional(r.Average), formatOptional(r.PacedCPU), formatOptional(r.P50), formatOptional(r.P99), wrong)
 	}
 	_ = w.Flush()
-	for i := range q.Results {
-		if r := &q.Results[i]; r.FirstBad != "" {
-			fmt.Fprintf(out, "  wrong: %s, %s: %s\n", r.Workload, r.Server, r.FirstBad)
+}
+
+// printStartups writes the duration of the start and the resource use for each data set and server.
+func (q *querySession) printStartups(out io.Writer) {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(w, "data\tserver\tfirst answer s\tall in memory s\tidle ms/s\tMB\tof it anonymous\t")
+	for _, l := range q.Loads {
+		full := ""
+		if l.FullSpeed > 0 {
+			full = fmt.Sprintf("%.2f", l.FullSpeed)
 		}
+		fmt.Fprintf(w, "%s\t%s\t%.3f\t%s\t%.1f\t%d\t%d\t\n", l.Data, l.Server, l.FirstAnswer, full, l.Idle, l.Memory, l.Anonymous)
 	}
-	q.printBestPeers(out)
-	if len(q.Loads) > 0 {
-		fmt.Fprintln(out)
-		fmt.Fprintln(w, "data\tserver\tfirst answer s\tall in memory s\tidle ms/s\tMB\tof it anonymous\t")
-		for _, l := range q.Loads {
-			full := ""
-			if l.FullSpeed > 0 {
-				full = fmt.Sprintf("%.2f", l.FullSpeed)
-			}
-			fmt.Fprintf(w, "%s\t%s\t%.3f\t%s\t%.1f\t%d\t%d\t\n", l.Data, l.Server, l.FirstAnswer, full, l.Idle, l.Memory, l.Anonymous)
-		}
-		_ = w.Flush()
-	}
-	if q.Busy != nil {
-		q.Busy.print(out)
-	}
+	_ = w.Flush()
 }
 
 // printBestPeers writes Eider's ratio to the name server with the least CPU time in each workload.
