@@ -55,16 +55,20 @@ func Read(apex record.Name, sets iter.Seq[record.RRset]) ([]Member, error) {
 		}
 		return e
 	}
-	version := false
+
+	hasVersion := false
 	for set := range sets {
 		labels, ok := labelsBelow(set.Owner, apex)
 		if !ok || len(set.Data) == 0 {
 			continue
 		}
-		switch n := len(labels); {
+
+		n := len(labels)
+		isMemberProperty := n == 3 && labels[2] == "zones" // PROPERTY.ID.zones
+		switch {
 		case n == 1 && labels[0] == "version" && set.Type == record.TypeTXT:
-			version = len(set.Data) == 1 && string(set.Data[0]) == "\x012"
-			if !version {
+			hasVersion = len(set.Data) == 1 && string(set.Data[0]) == "\x012"
+			if !hasVersion {
 				return nil, brokenf(`the version must be a single record TXT "2"`)
 			}
 		case n == 2 && labels[1] == "zones" && set.Type == record.TypePTR:
@@ -72,19 +76,20 @@ func Read(apex record.Name, sets iter.Seq[record.RRset]) ([]Member, error) {
 				return nil, brokenf("%v has %d PTR records, only one is allowed", set.Owner, len(set.Data))
 			}
 			at(labels[0]).zone = record.Name(set.Data[0])
-		case n == 3 && labels[2] == "zones" && labels[0] == "coo" && set.Type == record.TypePTR:
+		case isMemberProperty && labels[0] == "coo" && set.Type == record.TypePTR:
 			if len(set.Data) != 1 {
 				return nil, brokenf("%v has %d PTR records, only one is allowed", set.Owner, len(set.Data))
 			}
 			at(labels[1]).coo = record.Name(set.Data[0])
-		case n == 3 && labels[2] == "zones" && labels[0] == "group" && set.Type == record.TypeTXT:
+		case isMemberProperty && labels[0] == "group" && set.Type == record.TypeTXT:
 			at(labels[1]).group = firstString(set.Data[0])
 		}
 		if len(entries) > MaxMembers {
 			return nil, brokenf("more than %d members", MaxMembers)
 		}
 	}
-	if !version {
+
+	if !hasVersion {
 		return nil, brokenf(`no version; the record version.%v TXT "2" is required`, apex)
 	}
 	return members(entries)

@@ -37,7 +37,7 @@ func newFixture(t testing.TB, catalogs ...string) *fixture {
 	x := &fixture{Store: storetest.Open(t), t: t}
 	for _, c := range catalogs {
 		x.Must(secondary.Create(record.MustName(c), primaries)...)
-		x.Must(setting(record.MustName(c), record.ZoneCatalog, []byte("consumer")))
+		x.Must(record.SetZoneSettingOp(record.MustName(c), record.ZoneCatalog, []byte("consumer")))
 	}
 	x.follower = &Follower{
 		options: Options{
@@ -72,7 +72,8 @@ func (x *fixture) list(apex string, serial int, lines ...string) {
 	name := record.MustName(apex)
 	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: name, Type: record.ZoneSecondary})
 	x.LoadText(strings.ReplaceAll(fmt.Sprintf(head, serial)+strings.Join(lines, "\n")+"\n", "cat.", apex))
-	x.Must(setting(name, record.ZoneSecondary, primaries), setting(name, record.ZoneRefresh, []byte(`{"checked":1,"expires":9999999999}`)))
+	x.Must(record.SetZoneSettingOp(name, record.ZoneSecondary, primaries),
+		record.SetZoneSettingOp(name, record.ZoneRefresh, []byte(`{"checked":1,"expires":9999999999}`)))
 }
 
 // zones returns all zones with their catalogs.
@@ -175,7 +176,7 @@ func TestFollowCatalog(t *testing.T) {
 	}
 	x.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("new.test.")})
 	step("a manually deleted zone is created again", "mine.test. new.test.=cat.n", "1/1", version, "n.zones.cat. 0 PTR new.test.")
-	x.Must(setting(record.MustName("cat."), record.ZoneTemplate, []byte(`{"primaries":["192.0.2.9"]}`)))
+	x.Must(record.SetZoneSettingOp(record.MustName("cat."), record.ZoneTemplate, []byte(`{"primaries":["192.0.2.9"]}`)))
 	x.settle()
 	v := x.View()
 	if got := string(v.ZoneSetting(record.MustName("new.test."), record.ZoneSecondary)); got != `{"primaries":["192.0.2.9"]}` {
@@ -199,7 +200,7 @@ func TestFollowCatalog(t *testing.T) {
 // confirmFor returns the op that confirms removals for a serial.
 func confirmFor(t testing.TB, apex string, serial int) record.Op {
 	t.Helper()
-	return setting(record.MustName(apex), record.ZoneConfirmed, fmt.Append(nil, serial))
+	return record.SetZoneSettingOp(record.MustName(apex), record.ZoneConfirmed, fmt.Append(nil, serial))
 }
 
 // A zone changes its catalog only if both catalogs agree (RFC 9432 section 4.3.1).
@@ -311,7 +312,7 @@ func TestNestedCatalogIsIgnored(t *testing.T) {
 	x := newFixture(t, "cat.")
 	x.list("cat.", 1, version, "n.zones.cat. 0 PTR inner.")
 	x.settle()
-	x.Must(setting(record.MustName("inner."), record.ZoneCatalog, []byte("consumer")))
+	x.Must(record.SetZoneSettingOp(record.MustName("inner."), record.ZoneCatalog, []byte("consumer")))
 	s, ok := x.follower.Status(record.MustName("inner."))
 	if !ok || s.Problem != errNested.Error() {
 		t.Errorf("found: %v, status %+v; want the problem %q", ok, s, errNested)
@@ -352,7 +353,7 @@ func TestOnlyAMemberThatHidesAGuardedRecordIsSkipped(t *testing.T) {
 	x.LoadText("p.test. 60 SOA ns. h. 1 1 1 1 1\np.test. 60 NS ns.\nw.kid.p.test. 60 A 192.0.2.1\n")
 	parent := record.MustName("p.test.")
 	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "w.kid A", Name: record.MustName("w.kid."), Types: []record.Type{1}}}}
-	x.Must(setting(parent, record.ZoneGuard, guard.Encode()))
+	x.Must(record.SetZoneSettingOp(parent, record.ZoneGuard, guard.Encode()))
 	x.list("cat.", 1, version, "a.zones.cat. 0 PTR a.test.", "k.zones.cat. 0 PTR kid.p.test.", "z.zones.cat. 0 PTR zzzz.test.")
 	x.settle()
 	s, _ := x.follower.Status(record.MustName("cat."))

@@ -23,30 +23,27 @@ func (p *plan) changes() []record.Change {
 		return out
 	}
 	for i := range p.reset {
-		deleteOp := record.Op{Kind: record.OpZoneDelete, Owner: p.reset[i].apex}
+		deleteOp := record.DeleteZoneOp(p.reset[i].apex)
 		out = append(out, p.newChange(&p.reset[i], true, append([]record.Op{deleteOp}, p.createOps(&p.reset[i])...)...))
 	}
 	for i := range p.remove {
-		out = append(out, p.newChange(&p.remove[i], true, record.Op{Kind: record.OpZoneDelete, Owner: p.remove[i].apex}))
+		out = append(out, p.newChange(&p.remove[i], true, record.DeleteZoneOp(p.remove[i].apex)))
 	}
 	return out
 }
 
 // createOps returns the ops that create a zone.
 func (p *plan) createOps(s *zoneChange) []record.Op {
-	return append(secondary.Create(s.apex, p.memberPrimaries()), setting(s.apex, record.ZoneOrigin, p.origin(s.member)))
+	setOrigin := record.SetZoneSettingOp(s.apex, record.ZoneOrigin, p.origin(s.member))
+	return append(secondary.Create(s.apex, p.memberPrimaries()), setOrigin)
 }
 
 // settingOps returns the ops that update the settings of a zone.
 func (p *plan) settingOps(s *zoneChange) []record.Op {
 	return []record.Op{
-		setting(s.apex, record.ZoneSecondary, p.memberPrimaries()),
-		setting(s.apex, record.ZoneOrigin, p.origin(s.member)),
+		record.SetZoneSettingOp(s.apex, record.ZoneSecondary, p.memberPrimaries()),
+		record.SetZoneSettingOp(s.apex, record.ZoneOrigin, p.origin(s.member)),
 	}
-}
-
-func setting(apex record.Name, n record.ZoneSetting, value []byte) record.Op {
-	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{value}}
 }
 
 func (p *plan) newChange(s *zoneChange, exists bool, ops ...record.Op) record.Change {

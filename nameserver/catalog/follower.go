@@ -140,14 +140,17 @@ func (f *Follower) noteChangedZones() {
 		f.known = nil
 		return
 	}
+
 	view := f.options.View()
 	defer view.Close()
+
 	update := func(apex record.Name) {
 		origin := view.ZoneSetting(apex, record.ZoneOrigin)
 		sum := uint64(0)
 		if origin != nil {
 			sum = maphash.Bytes(hashSeed, slices.Concat(origin, view.ZoneSetting(apex, record.ZoneSecondary)))
 		}
+
 		_, exists := view.FindZone(apex) // a deleted zone may have had the name of a member
 		f.isUnsettled = f.isUnsettled || sum != f.known[apex] || !exists
 		f.known[apex] = sum
@@ -155,6 +158,7 @@ func (f *Follower) noteChangedZones() {
 			delete(f.known, apex)
 		}
 	}
+
 	f.watcher.Serials = true
 	if !f.watcher.Changed(view, update) {
 		f.isUnsettled = true
@@ -324,7 +328,9 @@ func (f *Follower) awaitTransfer(term context.Context, first, c *record.Change) 
 }
 
 func (f *Follower) countChange(c *record.Change) {
-	switch first, last := c.Ops[0].Kind, c.Ops[len(c.Ops)-1].Kind; {
+	first := c.Ops[0].Kind
+	last := c.Ops[len(c.Ops)-1].Kind
+	switch {
 	case first == record.OpZoneCreate:
 		f.created.Add(1)
 	case last == record.OpZoneDelete:

@@ -33,7 +33,7 @@ func FuzzCatalog(f *testing.F) {
 	cat := record.MustName("cat.")
 	x := newFixture(f, "cat.")
 	x.LoadText("mine.test. 60 SOA ns. h. 1 1 1 1 1\nmine.test. 60 NS ns.\n")
-	x.Must(setting(cat, record.ZoneRefresh, []byte(`{"checked":1,"expires":9999999999}`)))
+	x.Must(record.SetZoneSettingOp(cat, record.ZoneRefresh, []byte(`{"checked":1,"expires":9999999999}`)))
 	f.Fuzz(func(t *testing.T, octets []byte) {
 		members, err := Read(cat, slices.Values(setsOf(octets)))
 		if err != nil {

@@ -54,39 +54,57 @@ func (f *Follower) runMoves(term context.Context) {
 func (f *Follower) findMoves(watcher *store.ZoneWatcher, zones map[record.Name]*zoneMove, now time.Time) {
 	view := f.options.View()
 	defer view.Close()
-	update := func(apex record.Name) {
-		value := view.ZoneSetting(apex, record.ZoneMember)
-		before := zones[apex]
-		if before != nil && bytes.Equal(before.value, value) {
-			return
-		}
-		delete(zones, apex)
-		if !bytes.Contains(value, []byte(`"from"`)) {
-			return
-		}
-		m, err := record.DecodeMember(value)
-		if err != nil || m.From == "" {
-			return
-		}
-		move := &zoneMove{value: bytes.Clone(value), member: m, catalog: m.From, began: now}
-		if m.Step == record.MoveListed {
-			move.catalog = m.Catalog
-		}
-		if before != nil {
-			move.refused = before.refused
-		}
-		move.soa = soaOf(view, move.catalog)
-		zones[apex] = move
-	}
+
+	update := func(apex record.Name) { updateMove(view, zones, apex, now) }
 	if watcher.Changed(view, update) {
 		return
 	}
+
+	// The changed zones are unknown. The first loop finds moving zones that have lost the setting.
 	for apex := range zones {
 		update(apex)
 	}
 	for zone := range view.ZoneSettings(record.ZoneMember) {
 		update(zone.Apex.Lower())
 	}
+}
+
+// updateMove adds, replaces or deletes the entry of one zone in zones, according to its setting.
+func updateMove(view View, zones map[record.Name]*zoneMove, apex record.Name, now time.Time) {
+	value := view.ZoneSetting(apex, record.ZoneMember)
+	before := zones[apex]
+	if before != nil && bytes.Equal(before.value, value) {
+		return
+	}
+
+	delete(zones, apex)
+	member, isMoving := decodeMovingMember(value)
+	if !isMoving {
+		return
+	}
+
+	move := &zoneMove{value: bytes.Clone(value), member: member, catalog: member.From, began: now}
+	if member.Step == record.MoveListed {
+		move.catalog = member.Catalog
+	}
+	if before != nil {
+		move.refused = before.refused
+	}
+	move.soa = soaOf(view, move.catalog)
+	zones[apex] = move
+}
+
+// decodeMovingMember decodes a value of record.ZoneMember if it describes a zone that is moving.
+func decodeMovingMember(value []byte) (member record.Member, isMoving bool) {
+	// This is only a shortcut that saves decoding every member of a large catalog: Member.Encode
+	// writes the key "from" for each moving zone. A match proves nothing, since a group may be
+	// called "from", too.
+	if !bytes.Contains(value, []byte(`"from"`)) {
+		return record.Member{}, false
+	}
+
+	member, err := record.DecodeMember(value)
+	return member, err == nil && member.From != ""
 }
 
 func soaOf(view View, apex record.Name) (soa record.SOA) {
@@ -152,7 +170,7 @@ func (f *Follower) continueMove(term context.Context, apex record.Name, m *zoneM
 	c := record.Change{
 		By:  record.Author("catalog " + strings.TrimSuffix(next.Catalog.String(), ".")),
 		Pre: []record.Precondition{settingIs(apex, record.ZoneMember, m.value)},
-		Ops: []record.Op{setting(apex, record.ZoneMember, next.Encode())},
+		Ops: []record.Op{record.SetZoneSettingOp(apex, record.ZoneMember, next.Encode())},
 	}
 	_, _ = rand.Read(c.ID[:]) // never fails
 	ctx, cancel := context.WithTimeout(term, proposeTimeout)

@@ -119,6 +119,7 @@ func compare(v View, s *catalogState, others func(apex record.Name) *catalogStat
 	if s.err != nil {
 		return p
 	}
+
 	for _, m := range s.members {
 		p.addMember(v, m, others)
 		delete(existing, m.Zone)
@@ -126,20 +127,30 @@ func compare(v View, s *catalogState, others func(apex record.Name) *catalogStat
 	for _, apex := range slices.Sorted(maps.Keys(existing)) {
 		p.remove = append(p.remove, zoneChange{apex: apex, origin: existing[apex]})
 	}
-	if limit := removalLimit(v, s.apex, len(p.reset)+len(p.remove)); p.zones <= limit {
-		p.needsConfirmation = string(v.ZoneSetting(s.apex, record.ZoneConfirmed)) != strconv.FormatUint(uint64(s.serial), 10)
-		if p.needsConfirmation { // don't add so many zones that the removals no longer need confirmation
-			room := max(0, limit-p.zones)
-			p.update = slices.DeleteFunc(p.update, func(s zoneChange) bool {
-				if s.oldOwner != nil {
-					room--
-				}
-				return s.oldOwner != nil && room < 0
-			})
-			p.create = p.create[:min(len(p.create), max(0, room))]
-		}
+
+	limit := removalLimit(v, s.apex, len(p.reset)+len(p.remove))
+	if p.zones > limit {
+		return p
+	}
+
+	p.needsConfirmation = string(v.ZoneSetting(s.apex, record.ZoneConfirmed)) != strconv.FormatUint(uint64(s.serial), 10)
+	if p.needsConfirmation { // don't add so many zones that the removals no longer need confirmation
+		p.limitAdditions(limit - p.zones)
 	}
 	return p
+}
+
+// limitAdditions drops changes until the catalog gains at most room zones. Zones that it takes
+// over from another catalog have priority over new ones.
+func (p *plan) limitAdditions(room int) {
+	p.update = slices.DeleteFunc(p.update, func(change zoneChange) bool {
+		if change.oldOwner == nil {
+			return false
+		}
+		room--
+		return room < 0
+	})
+	p.create = p.create[:min(len(p.create), max(0, room))]
 }
 
 // addMember determines the change for a member of the catalog.
@@ -149,14 +160,17 @@ func (p *plan) addMember(v View, m Member, others func(apex record.Name) *catalo
 		p.clashes = append(p.clashes, m.Zone)
 		return
 	}
+
 	if _, exists := v.FindZone(m.Zone); !exists {
 		p.create = append(p.create, change)
 		return
 	}
-	change.origin, change.primaries = bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneOrigin)),
-		bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneSecondary))
+
+	change.origin = bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneOrigin))
+	change.primaries = bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneSecondary))
 	origin, err := record.DecodeOrigin(change.origin)
 	offeredAway := m.Coo != "" && m.Coo != p.apex
+
 	switch {
 	case err != nil || origin.Catalog == p.apex:
 	case m.Coo == origin.Catalog:
@@ -164,6 +178,7 @@ func (p *plan) addMember(v View, m Member, others func(apex record.Name) *catalo
 	case !offeredAway: // a catalog that offers the zone to another one must not take it over; otherwise it could move endlessly
 		change.oldOwner = releasingCatalog(others(origin.Catalog), m, origin.ID, p.apex)
 	}
+
 	switch {
 	case err != nil || (origin.Catalog != p.apex && change.oldOwner == nil):
 		p.clashes = append(p.clashes, m.Zone) // RFC 9432 section 5.2: keep existing zones

@@ -29,6 +29,7 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 	if p == nil {
 		return s, false
 	}
+
 	s = Status{
 		Serial:  p.serial,
 		Members: len(p.members),
@@ -43,6 +44,7 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 	if p.err != nil {
 		s.Problem = p.err.Error()
 	}
+
 	for _, list := range [][]zoneChange{p.remove, p.reset} {
 		for i := range list[:min(len(list), maxListedZones-len(s.Going))] {
 			s.Going = append(s.Going, list[i].apex.String())
@@ -51,9 +53,11 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 	for _, apex := range p.clashes[:min(len(p.clashes), maxListedZones)] {
 		s.Clash = append(s.Clash, apex.String())
 	}
+
 	for i := range p.create {
 		if _, ok := f.guarded.Load(p.create[i].apex); ok {
-			s.Create, s.Guarded = s.Create-1, append(s.Guarded, p.create[i].apex.String())
+			s.Create--
+			s.Guarded = append(s.Guarded, p.create[i].apex.String())
 		}
 	}
 	return s, true
@@ -88,6 +92,9 @@ func (s *Stats) add(p *plan) {
 // Stats returns the statistics.
 func (f *Follower) Stats() Stats {
 	s := *f.lastStats.Load()
-	s.Created, s.Reset, s.Removed, s.Failed = f.created.Load(), f.reset.Load(), f.removed.Load(), f.failed.Load()
+	s.Created = f.created.Load()
+	s.Reset = f.reset.Load()
+	s.Removed = f.removed.Load()
+	s.Failed = f.failed.Load()
 	return s
 }
