@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -256,11 +257,11 @@ func (st *senderState) retry(j *job, now time.Time) {
 }
 
 func rcodeText(code uint8) string {
-	names := [...]string{1: "FORMERR", 2: "SERVFAIL", 3: "NXDOMAIN", 4: "NOTIMP", 5: "REFUSED", 9: "NOTAUTH", 15: ""}
-	if names[code] == "" {
-		return "an error"
+	switch message.Rcode(code) {
+	case message.FormErr, message.ServFail, message.NXDomain, message.NotImp, message.Refused, message.NotAuth:
+		return message.RcodeName(uint16(code))
 	}
-	return names[code]
+	return "an error"
 }
 
 // logFailure logs the first of several consecutive failures of an address.
