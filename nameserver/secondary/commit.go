@@ -59,18 +59,25 @@ func (h *zoneState) preconditions(serial uint32) []record.Precondition {
 
 // refreshOps returns the ops that record a successful refresh up to this serial.
 func (h *zoneState) refreshOps(r Refreshed, serial uint32) []record.Op {
-	return append(h.serialOps(serial),
-		record.Op{Kind: record.OpZoneSetting, Owner: h.zone.Apex, Type: record.ZoneRefresh, Data: [][]byte{r.encode()}})
+	return append(h.serialOps(serial), record.SetZoneSettingOp(h.zone.Apex, record.ZoneRefresh, r.encode()))
 }
 
 // change converts an IXFR step to one change, so that the zone's own secondaries see the same
 // serials. Signatures are removed first and added last, since they belong to an RRset.
 func (s *Step) change(h *zoneState, by string, pre []record.Precondition, more ...record.Op) (record.Change, error) {
-	removed, soa, added := h.primaryRecords(s.Removed), []rr{h.primarySOA(s)}, h.primaryRecords(s.Added)
+	removed := h.primaryRecords(s.Removed)
+	soa := []rr{h.primarySOA(s)}
+	added := h.primaryRecords(s.Added)
+
+	const signatures, otherRecords = true, false
 	ops := slices.Concat(
-		s.ops(record.OpRemove, h.zone.Apex, removed, true), s.ops(record.OpRemove, h.zone.Apex, removed, false),
-		s.ops(record.OpAdd, h.zone.Apex, soa, false),
-		s.ops(record.OpAdd, h.zone.Apex, added, false), s.ops(record.OpAdd, h.zone.Apex, added, true), more)
+		s.ops(record.OpRemove, h.zone.Apex, removed, signatures),
+		s.ops(record.OpRemove, h.zone.Apex, removed, otherRecords),
+		s.ops(record.OpAdd, h.zone.Apex, soa, otherRecords),
+		s.ops(record.OpAdd, h.zone.Apex, added, otherRecords),
+		s.ops(record.OpAdd, h.zone.Apex, added, signatures),
+		more)
+
 	c := record.Change{ID: newID(), By: by, Pre: append(h.preconditions(s.From), pre...), Ops: ops}
 	if len(ops) > record.MaxOps {
 		return c, fmt.Errorf("%w: a step of %d ops exceeds the limit of a change", ErrIncrement, len(ops))
@@ -89,10 +96,16 @@ func (s *Step) ops(kind record.OpKind, apex record.Name, list []rr, sigs bool) (
 		if (r.t == record.TypeRRSIG) != sigs {
 			continue
 		}
-		if n := len(ops); n > 0 && ops[n-1].Type == r.t && ops[n-1].Owner == r.owner && (kind == record.OpRemove || ops[n-1].TTL == r.ttl) {
-			ops[n-1].Data = append(ops[n-1].Data, r.data)
-			continue
+
+		if len(ops) > 0 {
+			last := &ops[len(ops)-1]
+			isSameRRset := last.Type == r.t && last.Owner == r.owner
+			if isSameRRset && (kind == record.OpRemove || last.TTL == r.ttl) {
+				last.Data = append(last.Data, r.data)
+				continue
+			}
 		}
+
 		op := record.Op{Kind: kind, Flags: transferFlags, Zone: apex, Owner: r.owner, Type: r.t, Data: [][]byte{r.data}}
 		if kind == record.OpAdd {
 			op.TTL = r.ttl
@@ -113,17 +126,20 @@ func (p *Puller) commitSteps(ctx context.Context, h *zoneState, steps []Step, no
 	if pre, validated := p.options.Validator.Precondition(h.zone.Apex); validated && !h.ownSerials {
 		return p.commitValidatedSteps(ctx, h, steps, now, pre, true)
 	}
+
 	changes := make([]record.Change, len(steps))
 	for i := range steps {
 		more := h.serialOps(steps[i].To)
 		if i == len(steps)-1 {
 			more = h.refreshOps(now, steps[i].To)
 		}
+
 		var err error
 		if changes[i], err = steps[i].change(h, now.author(), nil, more...); err != nil {
 			return err
 		}
 	}
+
 	// Each step requires the serial of the previous one, so a refusal also stops the rest of its batch.
 	for batch := range slices.Chunk(changes, stepsPerProposal) {
 		results, err := p.propose(ctx, batch)
@@ -208,10 +224,15 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 func (p *Puller) diff(h *zoneState, content *draft.Content) (*draft.Diff, error) {
 	view := p.options.View()
 	defer view.Close()
+
 	z, ok := view.FindZone(h.zone.Apex)
-	if !ok || z.ID != h.zone.ID || z.Serial != h.zone.Serial && !h.ownSerials { // with own serials, new signatures may have increased it
+	if !ok || z.ID != h.zone.ID {
 		return nil, errChanged
 	}
+	if z.Serial != h.zone.Serial && !h.ownSerials { // with own serials, new signatures may have increased it
+		return nil, errChanged
+	}
+
 	h.zone.Serial = z.Serial
 	return draft.Compare(z.Apex, h.primaryRRsets(view.RRsets(z.ID, z.Apex)), h.primaryRRsets(content.RRsets()), transferFlags, true), nil
 }

@@ -17,12 +17,7 @@ func (p *Puller) commitValidatedSteps(
 	ctx context.Context, h *zoneState, steps []Step, now Refreshed, pre record.Precondition, isLast bool,
 ) error {
 	step := mergeSteps(steps)
-	largestVerdict := record.Op{
-		Kind:  record.OpZoneSetting,
-		Owner: h.zone.Apex,
-		Type:  record.ZoneValidated,
-		Data:  [][]byte{make([]byte, record.MaxSetting)},
-	}
+	largestVerdict := record.SetZoneSettingOp(h.zone.Apex, record.ZoneValidated, make([]byte, record.MaxSetting))
 	c, err := step.change(h, now.author(), []record.Precondition{pre}, append(h.refreshOps(now, step.To), largestVerdict)...)
 	if half := len(steps) / 2; err != nil && half > 0 {
 		if err := p.commitValidatedSteps(ctx, h, steps[:half], now, pre, false); err != nil {
@@ -57,6 +52,8 @@ func mergeSteps(steps []Step) Step {
 	if len(steps) == 1 {
 		return last
 	}
+
+	// An addition that a later step cancels is zeroed in place, so that the positions stay valid.
 	merged := Step{From: steps[0].From, To: last.To, SOA: last.SOA}
 	added := make(map[recordKey]int) // positions in merged.Added
 	for i := range steps {
@@ -69,14 +66,17 @@ func mergeSteps(steps []Step) Step {
 				merged.Removed = append(merged.Removed, r)
 			}
 		}
+
 		for _, r := range steps[i].Added {
 			key := keyOf(&r)
 			if at, ok := added[key]; ok {
 				merged.Added[at] = rr{}
 			}
-			added[key], merged.Added = len(merged.Added), append(merged.Added, r)
+			added[key] = len(merged.Added)
+			merged.Added = append(merged.Added, r)
 		}
 	}
+
 	merged.Added = slices.DeleteFunc(merged.Added, func(r rr) bool { return r.owner == "" })
 	return merged
 }

@@ -35,11 +35,10 @@ func hasRcode(err error, codes ...rcodeError) bool {
 	return errors.As(err, &code) && slices.Contains(codes, code)
 }
 
-var rcodeNames = map[rcodeError]string{1: "FORMERR", 2: "SERVFAIL", 3: "NXDOMAIN", 4: "NOTIMP", 5: "REFUSED", 9: "NOTAUTH"}
-
 func (e rcodeError) Error() string {
-	if name := rcodeNames[e]; name != "" {
-		return "the primary returned " + name
+	switch message.Rcode(e) {
+	case message.FormErr, message.ServFail, message.NXDomain, message.NotImp, message.Refused, message.NotAuth:
+		return "the primary returned " + message.RcodeName(uint16(e))
 	}
 	return fmt.Sprintf("the primary returned rcode %d", uint8(e))
 }
@@ -100,6 +99,7 @@ func (r *response) parseHeader(msg []byte, end int, id uint16, apex record.Name,
 	if len(msg) < headerSize {
 		return fmt.Errorf("%w: %d bytes", errMessage, len(msg))
 	}
+
 	flags := binary.BigEndian.Uint16(msg[2:])
 	switch {
 	case binary.BigEndian.Uint16(msg) != id:
@@ -111,6 +111,7 @@ func (r *response) parseHeader(msg []byte, end int, id uint16, apex record.Name,
 	case flags&flagTC != 0:
 		return fmt.Errorf("%w: truncated over TCP", errMessage)
 	}
+
 	r.msg = msg[:end]
 	r.offset = headerSize
 	r.aa = flags&flagAA != 0
@@ -120,48 +121,74 @@ func (r *response) parseHeader(msg []byte, end int, id uint16, apex record.Name,
 	if end < len(msg) {
 		r.additional--
 	}
+
 	questions := binary.BigEndian.Uint16(msg[4:])
-	if questions > 1 || (first && questions == 0 && t != record.TypeAXFR) {
+	needsQuestion := first && t != record.TypeAXFR
+	if questions > 1 || (questions == 0 && needsQuestion) {
 		return fmt.Errorf("%w: %d questions", errMessage, questions)
 	}
 	if questions == 0 {
 		return nil
 	}
+	return r.readQuestion(apex, t)
+}
+
+// readQuestion checks that the question is that of the query, and advances past it.
+func (r *response) readQuestion(apex record.Name, t record.Type) error {
 	name, at, err := record.AppendExpandedName(nil, r.msg, r.offset)
-	if err != nil || at+4 > end {
+	if err != nil || at+4 > len(r.msg) {
 		return fmt.Errorf("%w: incomplete question", errMessage)
 	}
-	if !record.Name(name).Equal(apex) || record.Type(binary.BigEndian.Uint16(msg[at:])) != t ||
-		binary.BigEndian.Uint16(msg[at+2:]) != classIN {
+
+	questionType := record.Type(binary.BigEndian.Uint16(r.msg[at:]))
+	class := binary.BigEndian.Uint16(r.msg[at+2:])
+	if !record.Name(name).Equal(apex) || questionType != t || class != classIN {
 		return fmt.Errorf("%w: wrong question", errMessage)
 	}
+
 	r.offset = at + 4
 	return nil
 }
 
-// nextHeader reads the header of the next record of any section.
-func (r *response) nextHeader() (owner record.Name, t record.Type, class uint16, ttl uint32, start, end int, err error) {
+// recordHeader is the part of a record before its RDATA (RFC 1035 section 4.1.3).
+type recordHeader struct {
+	owner      record.Name
+	t          record.Type
+	class      uint16
+	ttl        uint32
+	start, end int // the offsets of the RDATA in the message
+}
+
+// nextHeader reads the header of the next record of any section, and advances past the record.
+func (r *response) nextHeader() (recordHeader, error) {
 	var buf [record.MaxName]byte
 	name, at, err := record.AppendExpandedName(buf[:0], r.msg, r.offset)
 	if err != nil {
-		return "", 0, 0, 0, 0, 0, fmt.Errorf("%w: %w", errMessage, err)
+		return recordHeader{}, fmt.Errorf("%w: %w", errMessage, err)
 	}
-	if at+10 > len(r.msg) {
-		return "", 0, 0, 0, 0, 0, fmt.Errorf("%w: incomplete record", errMessage)
+
+	start := at + 10 // after TYPE, CLASS, TTL and RDLENGTH
+	if start > len(r.msg) {
+		return recordHeader{}, fmt.Errorf("%w: incomplete record", errMessage)
 	}
 	if string(name) != string(r.lastOwner) {
 		r.lastOwner = record.Name(name)
 	}
-	t = record.Type(binary.BigEndian.Uint16(r.msg[at:]))
-	class = binary.BigEndian.Uint16(r.msg[at+2:])
-	ttl = binary.BigEndian.Uint32(r.msg[at+4:])
-	start = at + 10
-	end = start + int(binary.BigEndian.Uint16(r.msg[at+8:]))
+
+	end := start + int(binary.BigEndian.Uint16(r.msg[at+8:]))
 	if end > len(r.msg) {
-		return "", 0, 0, 0, 0, 0, fmt.Errorf("%w: incomplete record", errMessage)
+		return recordHeader{}, fmt.Errorf("%w: incomplete record", errMessage)
 	}
+
 	r.offset = end
-	return r.lastOwner, t, class, ttl, start, end, nil
+	return recordHeader{
+		owner: r.lastOwner,
+		t:     record.Type(binary.BigEndian.Uint16(r.msg[at:])),
+		class: binary.BigEndian.Uint16(r.msg[at+2:]),
+		ttl:   binary.BigEndian.Uint32(r.msg[at+4:]),
+		start: start,
+		end:   end,
+	}, nil
 }
 
 // next reads the next record of the answer section; ok is false at its end.
@@ -170,14 +197,16 @@ func (r *response) next() (out rr, ok bool, err error) {
 		return rr{}, false, nil
 	}
 	r.answers--
-	owner, t, class, ttl, start, end, err := r.nextHeader()
+
+	h, err := r.nextHeader()
 	if err != nil {
 		return rr{}, false, err
 	}
-	if class != classIN {
-		return rr{}, false, fmt.Errorf("%w: %v %v has class %d", errMessage, owner, t, class)
+	if h.class != classIN {
+		return rr{}, false, fmt.Errorf("%w: %v %v has class %d", errMessage, h.owner, h.t, h.class)
 	}
-	room := end - start + 2*record.MaxName // no type has more compressible names
+
+	room := h.end - h.start + 2*record.MaxName // no type has more compressible names
 	block := r.arena
 	switch {
 	case room > arenaSize/arenaShare:
@@ -185,22 +214,24 @@ func (r *response) next() (out rr, ok bool, err error) {
 	case cap(block)-len(block) < room:
 		block = make([]byte, 0, min(2*max(cap(block), room), arenaSize))
 	}
+
 	from := len(block)
-	data, err := record.AppendExpanded(block, t, r.msg, start, end)
+	data, err := record.AppendExpanded(block, h.t, r.msg, h.start, h.end)
 	if err != nil {
-		return rr{}, false, fmt.Errorf("%w: %v: %w", errMessage, owner, err)
+		return rr{}, false, fmt.Errorf("%w: %v: %w", errMessage, h.owner, err)
 	}
 	if room <= arenaSize/arenaShare {
 		r.arena = data
 	}
 	data = data[from:len(data):len(data)]
-	if err := record.CheckRData(t, data); err != nil {
-		return rr{}, false, fmt.Errorf("%w: %v: %w", errMessage, owner, err)
+
+	if err := record.CheckRData(h.t, data); err != nil {
+		return rr{}, false, fmt.Errorf("%w: %v: %w", errMessage, h.owner, err)
 	}
-	if ttl > record.MaxTTL {
-		ttl = 0 // RFC 2181 section 8
+	if h.ttl > record.MaxTTL {
+		h.ttl = 0 // RFC 2181 section 8
 	}
-	return rr{owner, t, ttl, data}, true, nil
+	return rr{h.owner, h.t, h.ttl, data}, true, nil
 }
 
 // expireOption returns the value of the EXPIRE option, after the remaining records.
@@ -214,14 +245,16 @@ func (r *response) expireOption() (seconds uint32, ok bool) {
 		default:
 			r.additional--
 		}
-		_, t, _, _, start, end, err := r.nextHeader()
+
+		h, err := r.nextHeader()
 		if err != nil {
 			return 0, false
 		}
-		if t != record.TypeOPT {
+		if h.t != record.TypeOPT {
 			continue
 		}
-		for o := r.msg[start:end]; len(o) >= 4; {
+
+		for o := r.msg[h.start:h.end]; len(o) >= 4; {
 			n := 4 + int(binary.BigEndian.Uint16(o[2:]))
 			if n > len(o) {
 				return 0, false

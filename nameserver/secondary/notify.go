@@ -31,10 +31,12 @@ func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) 
 	if len(packet) < headerSize || packet[2]&0x80 != 0 || packet[2]>>3&15 != opcodeNotify {
 		return nil
 	}
+
 	apex, end, code := parseNotify(packet)
 	view := p.options.View()
 	defer view.Close()
 	snapshot := p.options.Access.At(view)
+
 	client := access.Client{From: from.Addr().Unmap(), TLS: t.Encrypted()}
 	keyUnavailable := false
 	signed, _, err := tsig.Verify(packet, func(name record.Name) (key *tsig.Key) {
@@ -51,6 +53,7 @@ func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) 
 	case signed != nil:
 		client.Key = signed.Key.Name
 	}
+
 	reason := ""
 	if code == rcodeNoError {
 		code, reason = p.authorize(view, snapshot, client, apex)
@@ -65,28 +68,40 @@ func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) 
 		p.count(&p.stats.refused)
 		p.logRefused(apex, from, signed, reason)
 	}
-	reply := append([]byte(nil), packet[:end]...)
-	reply[2] = reply[2]&^0x02 | 0x80 | 0x04 // QR and AA, not TC
-	reply[3] = byte(code)
-	clear(reply[6:headerSize])
-	if end == headerSize {
-		clear(reply[4:6])
-	}
-	if _, options, edns := message.FindOPT(packet); edns { // RFC 6891 section 6.1.1
-		reply[11] = 1
-		reply = append(reply, optNone...)
-		if t.Pads(message.HasOption(options, message.OptionPadding)) {
-			signature := 0
-			if signed != nil {
-				signature = signed.Size()
-			}
-			reply = message.Pad(reply, 0, signature)
-		}
-	}
+
+	reply := notifyReply(packet, end, code, signed, t)
 	if signed != nil {
 		return signed.Sign(reply, p.options.AgreedTime())
 	}
 	return reply
+}
+
+// notifyReply returns the unsigned response to a NOTIFY whose question section ends at end. Its
+// padding leaves room for a TSIG record if signed is not nil.
+func notifyReply(packet []byte, end, code int, signed *tsig.Request, t access.Transport) []byte {
+	reply := append([]byte(nil), packet[:end]...)
+	reply[2] = reply[2]&^0x02 | 0x80 | 0x04 // QR and AA, not TC
+	reply[3] = byte(code)
+	clear(reply[6:headerSize]) // ANCOUNT, NSCOUNT and ARCOUNT
+	if end == headerSize {
+		clear(reply[4:6]) // QDCOUNT
+	}
+
+	_, options, hasEDNS := message.FindOPT(packet)
+	if !hasEDNS { // RFC 6891 section 6.1.1
+		return reply
+	}
+	reply[11] = 1 // ARCOUNT
+	reply = append(reply, optNone...)
+
+	if !t.Pads(message.HasOption(options, message.OptionPadding)) {
+		return reply
+	}
+	signatureSize := 0
+	if signed != nil {
+		signatureSize = signed.Size()
+	}
+	return message.Pad(reply, 0, signatureSize)
 }
 
 // parseNotify parses the question section of a NOTIFY, which must be for an SOA. end is the offset

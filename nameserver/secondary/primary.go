@@ -57,12 +57,13 @@ func (p Primary) String() string {
 // ADDR:PORT.
 func ParsePrimary(s string) (p Primary, err error) {
 	text, isTLS := strings.CutPrefix(s, schemeTLS)
+	p.TLS = isTLS
 	server := ""
 	hasServer := false
-	p.TLS = isTLS
 	if isTLS {
 		text, server, hasServer = strings.Cut(text, "#")
 	}
+
 	text, key, signed := strings.Cut(text, "%")
 	addr, port, hasPort := strings.Cut(text, "@")
 	if at, err := netip.ParseAddrPort(text); err == nil {
@@ -70,11 +71,13 @@ func ParsePrimary(s string) (p Primary, err error) {
 		port = strconv.Itoa(int(at.Port()))
 		hasPort = true
 	}
+
 	invalid := func(what string) (Primary, error) {
 		return Primary{}, fmt.Errorf("invalid primary %.80q: %s; "+
 			"expected for example 192.0.2.1, 192.0.2.1@5353, 2001:db8::1%%transfer-key, tls://192.0.2.1#ns1.example.net",
 			s, what)
 	}
+
 	ip, err := netip.ParseAddr(addr)
 	if err != nil || ip.Zone() != "" {
 		return invalid("missing IP address")
@@ -83,12 +86,14 @@ func ParsePrimary(s string) (p Primary, err error) {
 	if ip.IsUnspecified() || ip.IsMulticast() {
 		return invalid("not the address of a server")
 	}
+
 	number := uint64(p.port())
 	if hasPort {
 		if number, err = strconv.ParseUint(port, 10, 16); err != nil || number == 0 {
 			return invalid("the port must be a number from 1 to 65535")
 		}
 	}
+
 	if signed {
 		if p.Key, err = record.ParseName(key); err != nil {
 			return invalid("invalid key name")
@@ -99,7 +104,9 @@ func ParsePrimary(s string) (p Primary, err error) {
 			return invalid(err.Error())
 		}
 	}
-	p.Addr, p.Key = netip.AddrPortFrom(ip, uint16(number)), p.Key.Lower()
+
+	p.Addr = netip.AddrPortFrom(ip, uint16(number))
+	p.Key = p.Key.Lower()
 	return p, nil
 }
 
@@ -206,8 +213,8 @@ func Restored(value []byte) []byte {
 // first transfer. setting is the value of record.ZoneSecondary.
 func Create(apex record.Name, setting []byte) []record.Op {
 	return []record.Op{
-		{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}},
-		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSecondary, Data: [][]byte{setting}},
-		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneRefresh, Data: [][]byte{(&Refreshed{}).encode()}},
+		record.CreateZoneOp(apex, 0, [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}),
+		record.SetZoneSettingOp(apex, record.ZoneSecondary, setting),
+		record.SetZoneSettingOp(apex, record.ZoneRefresh, (&Refreshed{}).encode()),
 	}
 }

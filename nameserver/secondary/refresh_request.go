@@ -82,12 +82,16 @@ func (p *Puller) Told(message []byte) error {
 	if len(message) < 2 {
 		return errors.New("invalid refresh request: no zone")
 	}
+
 	kind := message[0]
 	rest := message[1:]
 	from := netip.Addr{}
 	if kind == requestNotified && len(rest) > net.IPv6len {
-		kind, rest, from = requestRefresh, rest[net.IPv6len:], netip.AddrFrom16([net.IPv6len]byte(rest)).Unmap()
+		kind = requestRefresh
+		from = netip.AddrFrom16([net.IPv6len]byte(rest)).Unmap()
+		rest = rest[net.IPv6len:]
 	}
+
 	mode, known := map[byte]refreshMode{
 		requestRefresh:  refreshNormal,
 		requestForce:    refreshForced,
@@ -96,10 +100,12 @@ func (p *Puller) Told(message []byte) error {
 	if !known {
 		return errors.New("unknown type of refresh request; upgrade this node")
 	}
+
 	apex := record.Name(rest)
 	if !apex.Valid() {
 		return errors.New("invalid refresh request: no zone")
 	}
+
 	if !p.options.Leading() {
 		return errors.New("this node is not the leader")
 	}
@@ -242,19 +248,23 @@ func (p *Puller) Status(apex record.Name) (s Status, ok bool) {
 	apex = apex.Lower()
 	view := p.options.View()
 	defer view.Close()
+
 	zone, found := view.FindZone(apex)
 	setting := view.ZoneSetting(apex, record.ZoneSecondary)
 	if !found || setting == nil {
 		return Status{Expired: found && draft.IsPlaceholder(view, zone)}, false
 	}
+
 	primaries, _ := DecodePrimaries(setting) // unreadable entries are left out
 	for _, m := range primaries {
 		if m.TLS && m.Server == "" {
 			s.Unproved = append(s.Unproved, m.String())
 		}
 	}
+
 	s.Refreshed, _ = DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh))
 	s.Serial = primarySerial(view, apex)
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.Expired = p.expired.Has(zone.ID)
@@ -263,7 +273,8 @@ func (p *Puller) Status(apex record.Name) (s Status, ok bool) {
 		s.Next = z.next
 		s.Pulling = z.refreshing
 		if z.isFailing(view) {
-			s.Failures, s.Error = z.failures, z.lastErr.Error()
+			s.Failures = z.failures
+			s.Error = z.lastErr.Error()
 		}
 	}
 	return s, true

@@ -18,15 +18,20 @@ import (
 // checkSignatures refuses a signed zone if its signatures would have to be served, but cannot be.
 // Those of the cluster can replace them if it publishes the same keys, as after an import.
 func (p *Puller) checkSignatures(h *zoneState, content *draft.Content) error {
-	if !h.ownSerials || h.leavesSigning || (h.isSigned && h.transferred) {
+	if !h.ownSerials || h.leavesSigning {
 		return nil
 	}
+	if h.isSigned && h.transferred {
+		return nil
+	}
+
 	apex := h.zone.Apex
 	theirs := dnskeys(apex, content.RRsets())
 	if len(theirs) > 0 && !h.isSigned {
 		return fmt.Errorf("the primary sends %v signed with serial %d, which is lower than the local serial %d; increase it on the primary",
 			apex, content.Serial(), h.zone.Serial)
 	}
+
 	view := p.options.View()
 	defer view.Close()
 	ours := dnskeys(apex, view.RRsets(h.zone.ID, ""))
@@ -55,19 +60,18 @@ func encodeSerial(serial uint32) []byte { return binary.BigEndian.AppendUint32(n
 
 // OwnSerials returns the op with which a new secondary zone continues its own serials.
 func OwnSerials(apex record.Name) record.Op {
-	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZonePrimarySerial, Data: [][]byte{encodeSerial(0)}}
+	return record.SetZoneSettingOp(apex, record.ZonePrimarySerial, encodeSerial(0))
 }
 
 // serialOps returns the op that stores the primary's serial, if the zone has its own serials.
 func (h *zoneState) serialOps(serial uint32) []record.Op {
-	op := record.Op{Kind: record.OpZoneSetting, Owner: h.zone.Apex, Type: record.ZonePrimarySerial}
 	switch {
 	case !h.ownSerials:
 		return nil
-	case !h.leavesSigning:
-		op.Data = [][]byte{encodeSerial(serial)}
+	case h.leavesSigning:
+		return []record.Op{record.DeleteZoneSettingOp(h.zone.Apex, record.ZonePrimarySerial)}
 	}
-	return []record.Op{op}
+	return []record.Op{record.SetZoneSettingOp(h.zone.Apex, record.ZonePrimarySerial, encodeSerial(serial))}
 }
 
 // isGenerated reports whether a signer creates an RRset.

@@ -44,13 +44,14 @@ func parseServer(s string) (string, error) {
 		}
 		return s, nil
 	}
+
 	s = strings.ToLower(strings.TrimSuffix(s, "."))
 	if addr, err := netip.ParseAddr(s); err == nil && addr.Zone() == "" {
 		return addr.Unmap().String(), nil
 	}
-	if s == "" || len(s) > maxServerName || strings.ContainsFunc(s, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' && r != '.' && r != '_'
-	}) {
+
+	isInvalid := func(r rune) bool { return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789-._", r) }
+	if s == "" || len(s) > maxServerName || strings.ContainsFunc(s, isInvalid) {
 		return "", errors.New("invalid server name after #; a key must be specified before it")
 	}
 	return s, nil

@@ -87,10 +87,13 @@ func (t *transferReader) addFirst(r *rr) (done bool, err error) {
 	if r.t != record.TypeSOA || !ok {
 		return false, t.errorf("the first record is %v instead of the SOA", r.t)
 	}
-	t.soa, t.newSerial = *r, soa.Serial
+
+	t.soa = *r
+	t.newSerial = soa.Serial
 	if t.incremental {
 		return !record.SerialLess(t.currentSerial, t.newSerial), nil // there is no newer version, and no further record
 	}
+
 	t.isFull = true
 	t.content = draft.New(t.apex, t.bounds)
 	return false, t.content.Add(r.owner, r.t, r.ttl, r.data)
@@ -132,29 +135,40 @@ func (t *transferReader) addIncremental(r *rr) (done bool, err error) {
 	if r.t != record.TypeSOA {
 		return false, t.addChange(r)
 	}
+
 	soa, ok := record.ParseSOA(r.data)
 	if !ok {
 		return false, t.errorf("invalid SOA")
 	}
-	switch n := len(t.steps); {
+
+	n := len(t.steps)
+	reachedSerial := t.currentSerial
+	if n > 0 {
+		reachedSerial = t.steps[n-1].To
+	}
+
+	switch {
 	case n > 0 && !t.adding:
 		// This is the new SOA of the current step. In the other cases, no step is open.
 		step := &t.steps[n-1]
 		if !record.SerialLess(step.From, soa.Serial) || record.SerialLess(t.newSerial, soa.Serial) {
 			return false, t.errorf("step from serial %d to %d in a transfer to %d", step.From, soa.Serial, t.newSerial)
 		}
-		step.To, step.SOA, t.adding = soa.Serial, *r, true
+		step.To = soa.Serial
+		step.SOA = *r
+		t.adding = true
 		return false, nil
-	case n > 0 && t.steps[n-1].To == t.newSerial:
+	case n > 0 && reachedSerial == t.newSerial:
 		if !sameSOA(r.data, t.soa.data) || !sameSOA(t.steps[n-1].SOA.data, t.soa.data) {
 			return false, t.errorf("the last SOA differs from the first one")
 		}
 		return true, nil
-	case (n > 0 && t.steps[n-1].To != soa.Serial) || (n == 0 && soa.Serial != t.currentSerial):
+	case soa.Serial != reachedSerial:
 		return false, t.errorf("a step starts at serial %d, but the previous one ended at another", soa.Serial)
 	case n == maxSteps:
 		return false, t.errorf("more than %d steps", maxSteps)
 	}
+
 	t.steps = append(t.steps, Step{From: soa.Serial})
 	t.adding = false
 	return false, nil

@@ -24,6 +24,7 @@ func (p *Puller) verifySteps(ctx context.Context, memory *reservation, h *zoneSt
 	if h.ownSerials { // a local ZONEMD record covers other records
 		return rejectZONEMD(h, steps)
 	}
+
 	view := p.options.View()
 	defer view.Close()
 	if z, ok := view.FindZone(h.zone.Apex); !ok || z.ID != h.zone.ID || z.Serial != h.zone.Serial {
@@ -32,16 +33,8 @@ func (p *Puller) verifySteps(ctx context.Context, memory *reservation, h *zoneSt
 	if !hasZONEMD(view, h, steps) {
 		return nil
 	}
-	changed := make(map[recordKey]*rr) // nil if the record is removed
-	for i := range steps {
-		for j := range steps[i].Removed {
-			changed[keyOf(&steps[i].Removed[j])] = nil
-		}
-		for j := range steps[i].Added {
-			changed[keyOf(&steps[i].Added[j])] = &steps[i].Added[j]
-		}
-	}
-	content, err := p.contentAfter(ctx, memory, view, h, changed, steps[len(steps)-1].SOA)
+
+	content, err := p.contentAfter(ctx, memory, view, h, changedRecords(steps), steps[len(steps)-1].SOA)
 	if err == nil {
 		_, err = zonemd.Verify(content.Apex(), content.RRsets())
 	}
@@ -52,6 +45,20 @@ func (p *Puller) verifySteps(ctx context.Context, memory *reservation, h *zoneSt
 		return fmt.Errorf("%w: %w", ErrIncrement, err)
 	}
 	return nil
+}
+
+// changedRecords returns the final state of each record that the steps mention: nil if it is removed.
+func changedRecords(steps []Step) map[recordKey]*rr {
+	changed := make(map[recordKey]*rr)
+	for i := range steps {
+		for j := range steps[i].Removed {
+			changed[keyOf(&steps[i].Removed[j])] = nil
+		}
+		for j := range steps[i].Added {
+			changed[keyOf(&steps[i].Added[j])] = &steps[i].Added[j]
+		}
+	}
+	return changed
 }
 
 func keyOf(r *rr) recordKey {
@@ -85,19 +92,21 @@ func (p *Puller) contentAfter(
 	c := draft.New(h.zone.Apex, p.options.Limits.Bounds)
 	keep := func(set *record.RRset, t record.Type, data [][]byte) error {
 		for _, d := range data {
-			if _, is := changed[recordKey{set.Owner.Lower(), t, string(record.Canonical(t, d))}]; is || t == record.TypeSOA {
+			_, isChanged := changed[recordKey{set.Owner.Lower(), t, string(record.Canonical(t, d))}]
+			if isChanged || t == record.TypeSOA {
 				continue
 			}
-			err := c.Add(set.Owner, t, set.TTL, d)
-			if err == nil {
-				err = memory.acquire(ctx, memoryCost(set.Owner, d))
+
+			if err := c.Add(set.Owner, t, set.TTL, d); err != nil {
+				return err
 			}
-			if err != nil {
+			if err := memory.acquire(ctx, memoryCost(set.Owner, d)); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
+
 	for set := range view.RRsets(h.zone.ID, h.zone.Apex) {
 		if err := keep(&set, set.Type, set.Data); err != nil {
 			return nil, err
@@ -106,6 +115,7 @@ func (p *Puller) contentAfter(
 			return nil, err
 		}
 	}
+
 	for _, r := range changed {
 		if r == nil {
 			continue
