@@ -112,10 +112,12 @@ func outdatedMNAMEs(
 	if len(targets) == 0 || (len(targets) == 1 && len(left) == 0) {
 		return nil, 0
 	}
+
 	for zone := range view.Zones() {
 		if !acceptsUpdates(zone.Apex) || view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil {
 			continue
 		}
+
 		mname := mnameOf(view, zone)
 		home, ok := view.ZoneOf(mname)
 		if !ok || isAnsweredElsewhere(view, home, mname) { // its addresses are unknown
@@ -124,10 +126,12 @@ func outdatedMNAMEs(
 		if FollowsNodes(view, mname) { // it lacks failed nodes on purpose
 			continue
 		}
+
 		node, hasLeft := compareWithNodes(addressesOf(view, home, mname), targets, left)
 		if node == "" {
 			continue
 		}
+
 		if len(out) == limit {
 			more++
 			continue

@@ -42,6 +42,7 @@ const nextOmitted = "solve those above, and `eider cluster health` lists the nex
 func Problems(st ClusterStatus, now time.Time) []Problem {
 	now, isAgreed := clusterTime(st, now)
 	l := problemList{}
+
 	// Within a rank, causes precede their effects.
 	l.addClocks(st, now, isAgreed)
 	for i := range st.Nodes {
@@ -49,15 +50,18 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 		l.addCertificates(&st.Nodes[i])
 		l.addDisk(&st.Nodes[i])
 	}
+
 	l.addUnreachable(st)
 	l.addQuorum(st)
 	l.addDisconnectedVoters(st.Nodes)
 	l.addSilentPorts(st.Nodes)
 	l.addStalledFollowers(st.Nodes)
+
 	l.addSecretMismatches(st)
 	l.addRekey(st)
 	l.addStolenKeys(st)
 	l.addAlerts(st)
+
 	for i := range st.Nodes {
 		l.addNode(&st.Nodes[i])
 		l.addZones(&st.Nodes[i])
@@ -66,17 +70,20 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 		l.addHTTPS(&st.Nodes[i], now)
 		l.addKerberosFailures(&st.Nodes[i])
 	}
+
 	if n := mostCurrent(st); n != nil {
 		l.addZoneConditions(n, now)
 		l.addUnmatchableRules(n.Conditions.UnmatchableRules)
 		l.addOmitted(codeRuleUnmatchable, n.Conditions.MoreUnmatchableRules, "%d more rules cannot match")
 		l.addTokens(n.Conditions.Tokens, now)
 	}
+
 	l.addProxyRules(st.Nodes)
 	l.addOperatorCertificates(st, now)
 	l.addUpgrade(st)
 	l.addSettings(st.Nodes)
 	l.addEvenVoters(st.Nodes)
+
 	slices.SortStableFunc(l, func(a, b Problem) int { return cmp.Compare(b.rank(), a.rank()) })
 	l.groupByCause()
 	return l

@@ -112,13 +112,16 @@ func secretRemedy(st ClusterStatus, n, source *NodeStatus) string {
 				id, st.Nodes[at].ID)
 		}
 	}
+
 	if source != nil && (source.SecretID != n.SecretID || n.Conditions.Secret.FileError != "") {
 		return fmt.Sprintf("do not create a new secret; copy `/etc/eider/secret.key` (the secret_file) from node %s, "+
 			"with the command in problems.md#secret_missing", source.ID)
 	}
+
 	if state := &n.Conditions.Secret; state.IsPartial && (!state.IsAdopted || state.Remembered > 0) {
 		return "keep this file, which the other keys need; before you restart a node, see recovery.md#keys-with-different-secrets"
 	}
+
 	for i := range st.Nodes {
 		if other := &st.Nodes[i]; other.Conditions.Secret.Remembered > 0 {
 			return fmt.Sprintf("do not restart node %s, which still has the secret in memory; on its host, "+
@@ -126,6 +129,7 @@ func secretRemedy(st ClusterStatus, n, source *NodeStatus) string {
 				other.ID, suggest.Command("eider key export-secret -n=%v", other.ID))
 		}
 	}
+
 	if n.Conditions.Secret.IsAdopted {
 		return "replace or remove these keys: see recovery.md#the-secret-is-lost"
 	}

@@ -25,6 +25,7 @@ func (f *finder) skipIncluded(first int) {
 	if len(sources) < 2 {
 		return
 	}
+
 	includers := map[string]Source{} // by the location of the included file
 	for i, included := range mapSources(sources, includedFiles) {
 		// A cycle must not hide all of its files. Loading them reports it.
@@ -38,6 +39,7 @@ func (f *finder) skipIncluded(first int) {
 	if len(includers) == 0 {
 		return
 	}
+
 	dir := filepath.Dir(location(sources[0].Path))
 	sources = slices.DeleteFunc(sources, func(src Source) bool {
 		name := filepath.Base(src.Path)

@@ -71,11 +71,13 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	l, err := dialAdmin(c.Nodes[(at+1)%len(c.Nodes)])
 	if err != nil {
 		return 0, err
 	}
 	defer l.conn.Close()
+
 	i := 0
 	add := func() bool {
 		i++
@@ -85,6 +87,7 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 	for range 20 {
 		add()
 	}
+
 	last := time.Now()
 	begin := last
 	longest := time.Duration(0)
@@ -101,6 +104,7 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 		if time.Since(begin) > eidertest.Patience {
 			return 0, fmt.Errorf("no change succeeded for %v", time.Since(last))
 		}
+
 		select {
 		case err := <-done: // the next OK ends the gap
 			if err != nil {

@@ -81,12 +81,14 @@ func (s *session) measureIdleCluster(workload, name, binary string) ([]idleCost,
 	if isSecure {
 		config = map[string]any{"secret_file": "secret.key", "tls": map[string]any{"ca_file": "tls/ca.pem"}}
 	}
+
 	c, err := s.newCluster(voterCount, "idle-"+name, config)
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(c.Dir)
 	defer c.StopAll()
+
 	if c.Bin, err = filepath.Abs(binary); err != nil {
 		return nil, err
 	}
@@ -97,6 +99,7 @@ func (s *session) measureIdleCluster(workload, name, binary string) ([]idleCost,
 	if err != nil {
 		return nil, err
 	}
+
 	s.settle()
 	costs, traffic, err := s.observeIdle(c.Nodes[at].Pid(), c.Nodes[(at+1)%voterCount].Pid())
 	if err != nil {
@@ -105,6 +108,7 @@ func (s *session) measureIdleCluster(workload, name, binary string) ([]idleCost,
 	if leader(c) != at {
 		return nil, errors.New("the leader changed during the measurement")
 	}
+
 	label := workload + ", " + name
 	s.value(label+", leader", costs[0])
 	s.value(label+", follower", costs[1])

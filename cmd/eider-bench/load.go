@@ -45,6 +45,7 @@ func (s *session) loadInto(nodes int, z bigZone, file string) error {
 	}
 	defer os.RemoveAll(filepath.Join(s.dir, name))
 	defer c.StopAll()
+
 	var pids []int
 	for _, n := range c.Nodes {
 		pids = append(pids, n.Pid())
@@ -53,6 +54,7 @@ func (s *session) loadInto(nodes int, z bigZone, file string) error {
 	if err != nil {
 		return err
 	}
+
 	stop := make(chan struct{})
 	peak := peakMemory(pids, stop)
 	cmd := exec.Command(s.eider, "zone", "load", "-q", "-c", c.Config, "-n", "0", strings.TrimSuffix(z.apex, ".")+"="+file)
@@ -63,17 +65,20 @@ func (s *session) loadInto(nodes int, z bigZone, file string) error {
 		close(stop)
 		return fmt.Errorf("zone load: %w\n%s", err, tail(string(out)))
 	}
+
 	after, err := cpuTime(pids)
 	close(stop)
 	if err != nil {
 		return err
 	}
+
 	records := 2.15 * float64(z.hosts)
 	each := func(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1000 / records }
 	client := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	s.note(fmt.Sprintf("%d node(s), %d hosts", nodes, z.hosts),
 		"%.1f s; CPU time per record: nodes %.2f us, command %.2f us; peak %d MB per node",
 		took.Seconds(), each(after-before), each(client), <-peak)
+
 	if nodes > 1 {
 		return nil
 	}

@@ -77,18 +77,21 @@ func (s *session) zonesOnOther(name string, list []zone, zones smallZones) error
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	o := queryOptions[name]
 	o.Dir = dir
 	o.Quiet = true
 	for _, z := range list {
 		o.Zones = append(o.Zones, others.Zone{Apex: z.apex, File: z.file})
 	}
+
 	begin := time.Now()
 	server, err := others.Named(name).Launch(o)
 	if err != nil {
 		return err
 	}
 	defer server.Stop()
+
 	port := portOf(server.Addr)
 	if err := zones.waitServed(port, begin); err != nil {
 		return fmt.Errorf("%w\n%s", err, server.LogTail())
@@ -214,6 +217,7 @@ func (s *session) timeCommand(c *eidertest.Cluster, name string, times int, args
 	if err != nil {
 		return err
 	}
+
 	var took []time.Duration
 	var command time.Duration
 	for i := range times {
@@ -221,10 +225,12 @@ func (s *session) timeCommand(c *eidertest.Cluster, name string, times int, args
 		if len(a) > 1 {
 			a = append(a[:2:2], append([]string{"-c", c.Config}, a[2:]...)...)
 		}
+
 		run := exec.Command(s.eider, a...)
 		run.Stdout = io.Discard
 		var stderr strings.Builder
 		run.Stderr = &stderr
+
 		begin := time.Now()
 		if err := run.Run(); err != nil {
 			return fmt.Errorf("%v: %w\n%s", a, err, stderr.String())
@@ -232,6 +238,7 @@ func (s *session) timeCommand(c *eidertest.Cluster, name string, times int, args
 		took = append(took, time.Since(begin))
 		command += run.ProcessState.UserTime() + run.ProcessState.SystemTime()
 	}
+
 	after, err := cpuTime([]int{node})
 	each := func(d time.Duration) time.Duration { return (d / time.Duration(times)).Round(100 * time.Microsecond) }
 	s.note(name, "%v; CPU time: command %v, node %v", median(took).Round(100*time.Microsecond), each(command), each(after-before))

@@ -56,16 +56,19 @@ func (s *session) overload(name string, limits map[string]any) (*eidertest.Overl
 		return nil, err
 	}
 	defer c.StopAll()
+
 	if answer, err := c.Nodes[0].Line("ADD: www.bench.test A 192.0.2.80"); err != nil {
 		return nil, fmt.Errorf("%s: %w", answer, err)
 	}
 	if err := waitAll(c); err != nil {
 		return nil, err
 	}
+
 	o, err := c.Overload("bench.test", "www.bench.test", overloadConnections, time.Duration(float64(overloadFor)*min(1, s.scale)))
 	if err != nil {
 		return nil, err
 	}
+
 	report := func(what, format string, args ...any) { s.print(name+": "+what, fmt.Sprintf(format, args...)) }
 	report("attack from one /24", "%.0f s, %.0f random packets/s, %.0f connections/s",
 		o.Seconds, float64(o.Packets)/o.Seconds, float64(o.Connections)/o.Seconds)

@@ -81,6 +81,7 @@ func (run probeRun) send(list []query, do bool, count int) (pacedResult, error) 
 		in.Write(binary.BigEndian.AppendUint16(nil, uint16(len(packet))))
 		in.Write(packet)
 	}
+
 	self, err := os.Executable()
 	if err != nil {
 		return pacedResult{}, err
@@ -89,12 +90,14 @@ func (run probeRun) send(list []query, do bool, count int) (pacedResult, error) 
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdin = &in
 	cmd.Stderr = os.Stderr
+
 	before, errBefore := cpuTime(run.pids)
 	out, err := cmd.Output()
 	after, errAfter := cpuTime(run.pids)
 	if err := errors.Join(errBefore, err, errAfter); err != nil {
 		return pacedResult{}, fmt.Errorf("the probe: %w", err)
 	}
+
 	var r probeOutput
 	if err := json.Unmarshal(out, &r); err != nil {
 		return pacedResult{}, fmt.Errorf("the probe: %w", err)

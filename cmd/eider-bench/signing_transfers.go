@@ -59,10 +59,12 @@ func (b *signingSession) compareTransfersIn(name string, primary int, validate b
 		settings = append(settings, "dnssec-validation=enforce")
 		options += "    dnssec-validation: on\n"
 	}
+
 	eider := &instance{name: "eider"}
 	knot := &instance{name: "knot"}
 	defer eider.stop()
 	defer knot.stop()
+
 	if err := b.startNode(eider, name+"-eider"); err != nil {
 		return err
 	}
@@ -70,12 +72,14 @@ func (b *signingSession) compareTransfersIn(name string, primary int, validate b
 	if err != nil {
 		return err
 	}
+
 	eider.stop()
 	theirs, err := b.measureKnot(knot, name+"-knot", config, options, knotSecondaryWithJournal)
 	b.addCosts(what, ours, theirs)
 	if err != nil || validate {
 		return err
 	}
+
 	knot.stop()
 	theirs, err = b.measureKnot(knot, name+"-knot", config, options, knotSecondaryWithFile)
 	b.rows = append(b.rows, comparison{what + ", Knot with a zone file, CPU s", ours.cpu.Seconds(), theirs.cpu.Seconds()})

@@ -135,19 +135,23 @@ func (v *validatingClient) validate(q *query, m *dns.Msg, sent time.Time) error 
 	for _, sig := range valid {
 		v.signaturesExpire[sig.KeyTag] = sent.Add(time.Duration(sig.Hdr.Ttl) * time.Second)
 	}
+
 	for _, rr := range m.Ns {
 		t := rr.Header().Rrtype
 		if t != dns.TypeNS && t != dns.TypeRRSIG && !slices.ContainsFunc(valid, func(sig *dns.RRSIG) bool { return covers(sig, rr) }) {
 			return fmt.Errorf("no valid signature for %v", rr)
 		}
 	}
+
 	if len(recordsOf[*dns.DS](m.Ns)) > 0 {
 		return nil
 	}
+
 	chain := recordsOf[*dns.NSEC3](m.Ns)
 	if !slices.ContainsFunc(chain, func(n *dns.NSEC3) bool { return n.Match(registryApex) }) {
 		return errors.New("no NSEC3 matches the closest encloser")
 	}
+
 	denied := []string{q.name, "*." + registryApex}
 	if q.referral != nil {
 		denied = []string{strings.TrimPrefix(q.name, "www.")}

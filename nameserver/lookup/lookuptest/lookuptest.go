@@ -69,6 +69,7 @@ func (z *Zones) Add(origin, text string) error {
 	if err != nil {
 		return err
 	}
+
 	apex := record.MustName(origin).Lower()
 	n := &zone{nodes: make(map[string]*node)}
 	for i := range sets {
@@ -83,12 +84,14 @@ func (z *Zones) Add(origin, text string) error {
 		}
 		n.put(key, sets[i].Type, sets[i].Append(nil))
 	}
+
 	for _, nd := range n.nodes {
 		slices.SortFunc(nd.sets, func(a, b record.TypeSet) int { return int(a.Type) - int(b.Type) })
 	}
 	for _, o := range n.order {
 		slices.SortFunc(o, func(a, b owner) int { return bytes.Compare(a.key, b.key) })
 	}
+
 	z.zones = append(z.zones, n)
 	z.apexes[string(apex.Key())] = uint32(len(z.zones))
 	return nil
@@ -113,11 +116,13 @@ func add(sets map[record.Name]map[record.Type]*record.RRset, rr dns.RR) error {
 	if err != nil {
 		return err
 	}
+
 	t := record.Type(h.Rrtype)
 	covered := t
 	if t == record.TypeRRSIG {
 		covered = record.Covered(rdata)
 	}
+
 	types := sets[name.Lower()]
 	if types == nil {
 		types = make(map[record.Type]*record.RRset)
@@ -128,6 +133,7 @@ func add(sets map[record.Name]map[record.Type]*record.RRset, rr dns.RR) error {
 		s = &record.RRset{Owner: name, Type: covered, TTL: h.Ttl}
 		types[covered] = s
 	}
+
 	if t == record.TypeRRSIG {
 		s.Sigs = append(s.Sigs, rdata)
 	} else {
