@@ -14,11 +14,7 @@ import (
 
 // This file has the triggers of all checks, and the checks that mainly concern changes.
 
-func adds(op *record.Op) bool {
-	return (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-}
-
-func removes(op *record.Op) bool { return op.Kind.ChangesRecords() && !adds(op) }
+func removes(op *record.Op) bool { return op.Kind.ChangesRecords() && !op.WritesRecords() }
 
 func replacesZone(op *record.Op) bool {
 	return op.Kind == record.OpLoadCommit || op.Kind == record.OpZoneReturn
@@ -30,7 +26,7 @@ func ofKind(kinds ...record.OpKind) trigger {
 
 func sets(n record.ZoneSetting) trigger {
 	return func(_ *examination, op *record.Op) (record.Name, bool) {
-		return "", op.Kind == record.OpZoneSetting && op.Type == n
+		return "", op.IsZoneSetting(n)
 	}
 }
 
@@ -47,12 +43,12 @@ func changesKeys(_ *examination, op *record.Op) (record.Name, bool) {
 }
 
 func makesPrimary(_ *examination, op *record.Op) (record.Name, bool) {
-	endsTransfers := op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary && len(op.Data) == 0
+	endsTransfers := op.IsZoneSetting(record.ZoneSecondary) && op.DeletesSetting()
 	return "", endsTransfers || op.Kind == record.OpZoneUndelete
 }
 
 func addsLocalRecords(_ *examination, op *record.Op) (record.Name, bool) {
-	return "", op.Kind == record.OpLoadCommit || (adds(op) && op.Type.Local())
+	return "", op.Kind == record.OpLoadCommit || (op.WritesRecords() && op.Type.Local())
 }
 
 // minLostRRsets keeps findShrinking quiet about ordinary edits of a tiny zone.
@@ -65,9 +61,11 @@ func removesMany(e *examination, op *record.Op) (record.Name, bool) {
 
 // changesServers ignores new zones, whose next steps `zone create` and `zone show` list.
 func changesServers(e *examination, op *record.Op) (record.Name, bool) {
-	mayBeAddress := op.Kind == record.OpRemoveName || op.Type == record.TypeA || op.Type == record.TypeAAAA || op.Type.IsAddressSource()
+	isAddressType := op.Type == record.TypeA || op.Type == record.TypeAAAA || op.Type.IsAddressSource()
+	mayBeAddress := isAddressType || op.Kind == record.OpRemoveName
+
 	switch {
-	case replacesZone(op), adds(op) && op.Type == record.TypeNS:
+	case replacesZone(op), op.WritesRecords() && op.Type == record.TypeNS:
 		return "", op.Owner.Equal(e.opZone) && e.start(e.opZone, "")
 	case removes(op) && mayBeAddress && op.Owner.Wildcard():
 		return "", true
@@ -79,7 +77,7 @@ func changesServers(e *examination, op *record.Op) (record.Name, bool) {
 
 // addsCut ignores new names, which have nothing to hide.
 func addsCut(e *examination, op *record.Op) (record.Name, bool) {
-	if adds(op) && (op.Type == record.TypeNS || op.Type == record.TypeDNAME) {
+	if op.WritesRecords() && (op.Type == record.TypeNS || op.Type == record.TypeDNAME) {
 		if !e.start(e.opZone, "") {
 			return "", false
 		}
@@ -92,9 +90,9 @@ func addsCut(e *examination, op *record.Op) (record.Name, bool) {
 
 func hidesGuards(e *examination, op *record.Op) (record.Name, bool) {
 	switch {
-	case op.Kind == record.OpZoneSetting && op.Type == record.ZoneGuard:
+	case op.IsZoneSetting(record.ZoneGuard):
 		return op.Owner, true
-	case adds(op) && op.Type == record.TypeView, len(e.cutsOfDroppedGlue(op)) > 0:
+	case op.WritesRecords() && op.Type == record.TypeView, len(e.cutsOfDroppedGlue(op)) > 0:
 		return op.Owner, e.start(e.opZone, "") && e.hasSetting(record.ZoneGuard)
 	}
 	return addsCut(e, op)
@@ -133,7 +131,7 @@ func changesBehindCut(e *examination, op *record.Op) (record.Name, bool) {
 
 // cutAboveAddition returns the cut that may hide the RRset that an op creates, or "".
 func (e *examination) cutAboveAddition(op *record.Op) record.Name {
-	if !adds(op) || !e.start(e.opZone, "") {
+	if !op.WritesRecords() || !e.start(e.opZone, "") {
 		return ""
 	}
 
@@ -152,7 +150,8 @@ func (e *examination) cutAboveAddition(op *record.Op) record.Name {
 
 // cutsOfDroppedGlue returns the cuts above the name servers that an op removes from NS records.
 func (e *examination) cutsOfDroppedGlue(op *record.Op) (cuts []record.Name) {
-	editsNS := op.Type == record.TypeNS && len(op.Data) > 0 && (op.Kind == record.OpRemove || op.Kind == record.OpReplaceRRset)
+	mayDropRecords := op.Kind == record.OpRemove || op.Kind == record.OpReplaceRRset
+	editsNS := mayDropRecords && op.Type == record.TypeNS && len(op.Data) > 0
 	if !editsNS || !e.start(e.opZone, "") {
 		return nil
 	}
@@ -172,14 +171,14 @@ func (e *examination) cutsOfDroppedGlue(op *record.Op) (cuts []record.Name) {
 
 // addsSignatures ignores single signatures outside the apex: each version of a zone has a new one of its SOA record.
 func addsSignatures(e *examination, op *record.Op) (record.Name, bool) {
-	if adds(op) && op.Type == record.TypeRRSIG {
+	if op.WritesRecords() && op.Type == record.TypeRRSIG {
 		return op.Owner, e.start(op.Owner, "")
 	}
 	return "", replacesZone(op)
 }
 
 func addsDS(_ *examination, op *record.Op) (record.Name, bool) {
-	if adds(op) && op.Type == record.TypeDS {
+	if op.WritesRecords() && op.Type == record.TypeDS {
 		return op.Owner, slices.ContainsFunc(op.Data, isWeakDS)
 	}
 	return "", replacesZone(op)
@@ -234,12 +233,16 @@ func findLostKeys(e *examination) {
 }
 
 func findShrinking(e *examination) {
-	is := e.stored.CountDataRRsets(e.zone.ID)
-	if was := earlier(e, is); is > 0 && was-is >= minLostRRsets && 2*is < was && !e.isRestricted {
-		apex := e.zone.Apex
-		e.report(apex, fmt.Sprintf("the change removes more than half of zone %s, which keeps %d of %d RRsets", apex, is, was),
-			"if a file was truncated, find the change to undo with "+suggest.Command("eider zone history %v", apex))
+	after := e.stored.CountDataRRsets(e.zone.ID)
+	before := earlier(e, after)
+	losesMost := before-after >= minLostRRsets && 2*after < before
+	if after <= 0 || !losesMost || e.isRestricted {
+		return
 	}
+
+	apex := e.zone.Apex
+	e.report(apex, fmt.Sprintf("the change removes more than half of zone %s, which keeps %d of %d RRsets", apex, after, before),
+		"if a file was truncated, find the change to undo with "+suggest.Command("eider zone history %v", apex))
 }
 
 func findNewSecondary(e *examination) {
@@ -281,11 +284,14 @@ func findLostHistory(e *examination) {
 	if view.Level() >= record.RetainReplacedLevel || res.Status != record.OK || slices.ContainsFunc(e.change.Ops, creates) {
 		return
 	}
+
 	_, _, hasDiff := view.LastChange(e.zone)
 	// Later changes may have displaced a diff that did fit. Only the change number tells these cases apart.
-	if hasDiff && res.Change == 0 && !e.change.Each && view.Level() >= record.ChangeNumberLevel {
+	lacksChangeNumber := res.Change == 0 && !e.change.Each
+	if hasDiff && lacksChangeNumber && view.Level() >= record.ChangeNumberLevel {
 		_, hasDiff = view.DiffAt(e.zone.Apex, res.Index, e.serial)
 	}
+
 	if !hasDiff { // the text names no zone, since it may be hidden from the caller
 		e.report(e.zone.Apex, "the change cannot be undone, and erases the history of the zone",
 			"it is too large for the journal; such changes are reversible only if they are made after `eider cluster upgrade finish`")
@@ -298,8 +304,10 @@ func findCatalogEdit(e *examination) {
 	apex := e.zone.Apex
 	isEdit := func(op record.Op) bool {
 		isRequired := op.Owner.Equal(apex) && (op.Type == record.TypeSOA || op.Type == record.TypeNS)
-		return (op.Kind.ChangesRecords() || op.Kind == record.OpLoadCommit) && !isRequired && e.zoneOf(&op).Equal(apex)
+		changesRecords := op.Kind.ChangesRecords() || op.Kind == record.OpLoadCommit
+		return changesRecords && !isRequired && e.zoneOf(&op).Equal(apex)
 	}
+
 	if string(e.view.ZoneSetting(apex, record.ZoneCatalog)) == record.CatalogProducer && slices.ContainsFunc(e.change.Ops, isEdit) {
 		e.report(apex, fmt.Sprintf("%s is a catalog: its records are for secondaries, not for resolvers; to list a zone in it", apex),
 			suggest.Command("eider zone set ZONE member=%v", apex))

@@ -82,10 +82,14 @@ func WithLineNotes(ctx context.Context, notes map[string]bool) context.Context {
 // WatchChanges examines the state before changes are applied. It closes the view.
 func WatchChanges(ctx context.Context, view *store.View, changes []record.Change) *Watch {
 	defer view.Close()
+
 	w := &Watch{changes: changes}
 	e := &w.e
-	e.view, e.stored, e.isRestricted = view, view, operator.CallerOf(ctx).Role == tokens.Rules
+	e.view = view
+	e.stored = view
+	e.isRestricted = operator.CallerOf(ctx).Role == tokens.Rules
 	warns := operator.WarningsOf(ctx) != nil
+
 	var seen map[target]bool
 	for i := range changes {
 		e.change = &changes[i]
@@ -95,14 +99,19 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 			if removes(op) {
 				e.removals++
 			}
-			if op.Kind == record.OpLoadAdd || op.Kind == record.OpLoadSets || op.Flags&record.OpPulled != 0 || !op.Owner.Valid() {
+
+			isPartOfLoad := op.Kind == record.OpLoadAdd || op.Kind == record.OpLoadSets
+			if isPartOfLoad || op.HasFlag(record.OpPulled) || !op.Owner.Valid() {
 				continue
 			}
+
 			e.opZone = e.zoneOf(op)
+			skipsWarnings := !warns || op.Kind.ChangesRecords()
 			for k := range checks {
-				if checks[k].trigger == nil || (checks[k].places&asWarning != 0 && (!warns || op.Kind.ChangesRecords())) {
+				if checks[k].trigger == nil || (skipsWarnings && checks[k].places&asWarning != 0) {
 					continue
 				}
+
 				focus, ok := checks[k].trigger(e, op)
 				if !ok {
 					continue
@@ -111,6 +120,7 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 				if !ok || seen[t] {
 					continue
 				}
+
 				if seen == nil {
 					seen = map[target]bool{}
 					e.now = time.Now()
@@ -136,7 +146,8 @@ func (e *examination) targetOf(c *check, op *record.Op, focus record.Name) (t ta
 	}
 	if c.places&inParent != 0 {
 		parent, _ := e.view.ZoneOf(t.apex.Parent())
-		t.apex, t.focus = parent.Apex.Lower(), t.apex
+		t.focus = t.apex
+		t.apex = parent.Apex.Lower()
 	}
 	return t, t.apex != ""
 }
@@ -146,12 +157,13 @@ func (e *examination) zoneOf(op *record.Op) record.Name {
 	if !op.Kind.ChangesRecords() {
 		return op.Owner
 	}
+
 	// Most ops are in the zone of the previous one. This lookup does not allocate, unlike that of the apex.
 	if op.Zone == "" && e.lastZone.Apex != "" {
 		e.buf = op.Owner.AppendKey(e.buf[:0])
 		ref, ok := record.ZoneForKey(e.view, e.buf, op.Type)
-		isSameLength := ref.KeyLen == len(e.lastZone.Apex)-1
-		if ok && isSameLength && ref.ID == e.lastZone.ID && op.Owner.In(e.lastZone.Apex) {
+		isLastZone := ok && ref.ID == e.lastZone.ID && ref.KeyLen == len(e.lastZone.Apex)-1
+		if isLastZone && op.Owner.In(e.lastZone.Apex) {
 			return e.lastZone.Apex
 		}
 	}
@@ -238,23 +250,29 @@ func (e *examination) examine(p *probe) []Finding {
 // copies first. The view must include the changes. each is called with every finding.
 func (w *Watch) Report(ctx context.Context, view *store.View, results []record.Result, each func(Finding, uint32)) []record.Result {
 	e := &w.e
-	probes := w.probes
-	isShared := true
-	e.view, e.stored, e.zone, e.isApplied = view, view, record.Zone{}, true
+	e.view = view
+	e.stored = view
+	e.isApplied = true
+	e.zone = record.Zone{}
 	e.zoneServers = nil
 	e.surveyed = zoneSurvey{}
+
 	lineNotes, isFromLines := ctx.Value(lineNotesKey{}).(map[string]bool)
+	probes := w.probes
+	isShared := true
 	for i := range results {
 		var notes map[int]*itemList // by op, for a change with Each; wholeChange otherwise
 		add := func(op int, f *Finding) {
 			if isFromLines && (f.check.places&byParser != 0 || lineNotes[f.String()]) {
 				return
 			}
+
 			each(*f, e.serial)
 			if f.check.places&asNote == 0 && operator.WarningsOf(ctx) != nil {
 				operator.Topic{Code: f.Code, Zone: f.Zone}.Warn(ctx, f.String())
 				return
 			}
+
 			if notes == nil {
 				notes = map[int]*itemList{}
 			}
@@ -265,11 +283,13 @@ func (w *Watch) Report(ctx context.Context, view *store.View, results []record.R
 				notes[op].add(f.String())
 			}
 		}
+
 		e.change = &w.changes[i]
 		e.examineResult(&results[i], add)
 		for ; len(probes) > 0 && probes[0].change == i; probes = probes[1:] {
 			e.examineAgain(&probes[0], &results[i], add)
 		}
+
 		if notes == nil {
 			continue
 		}
@@ -310,7 +330,8 @@ func (e *examination) examineAgain(p *probe, res *record.Result, add func(op int
 	op := wholeChange
 	status := res.Status
 	if e.change.Each {
-		op, status = p.op, res.ForOp(p.op, &e.change.Ops[p.op]).Status
+		op = p.op
+		status = res.ForOp(p.op, &e.change.Ops[p.op]).Status
 	}
 	if status != record.OK {
 		return

@@ -44,7 +44,7 @@ func findBogusChildren(e *examination) {
 
 // changesCut reports whether an op on a parent zone can make its child zones bogus.
 func changesCut(e *examination, op *record.Op) (record.Name, bool) {
-	enablesSigning := op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC && len(op.Data) > 0
+	enablesSigning := op.IsZoneSetting(record.ZoneDNSSEC) && !op.DeletesSetting()
 	if enablesSigning || replacesZone(op) || op.Kind == record.OpZoneUndelete {
 		return "", true
 	}
@@ -81,7 +81,7 @@ func (e *examination) reportBogusCut(cut parent.Cut, child record.Name) {
 		fix = editFix("add its NS records", apex)
 	case cut.HasDSWithoutKeys():
 		reason = fmt.Sprintf("it is unsigned, and its parent zone %s has a DS record for it", apex)
-		fix = "sign it, or remove that record with " + suggest.Command("eider record remove %v DS", withoutDot(child))
+		fix = "sign it, or remove that record with " + suggest.Command("eider record remove %v DS", child.WithoutDot())
 	case cut.HasDSOfOtherKeys():
 		reason = fmt.Sprintf("no DS record in its parent zone %s matches one of its keys", apex)
 		fix = editFix("correct the DS records", apex)

@@ -44,7 +44,7 @@ func missingDelegationCause(parent record.Name) string {
 }
 
 func editFix(what string, apex record.Name) string {
-	return what + " with " + suggest.Command("eider zone edit %v", withoutDot(apex))
+	return what + " with " + suggest.Command("eider zone edit %v", apex.WithoutDot())
 }
 
 // HiddenRecords describes the records that a zone hides in its parent zone, or returns "".
@@ -114,13 +114,13 @@ func (e *examination) findServersWithoutAddress(own bool) {
 			continue
 		}
 
-		cause := fmt.Sprintf("the name server %s has no address", withoutDot(name))
+		cause := fmt.Sprintf("the name server %s has no address", name.WithoutDot())
 		if zonefile.IsReverse(name) {
 			e.report(name, cause+"; a reverse zone needs name servers outside the zone",
-				suggest.Command("eider record set %v NS NAME NAME", withoutDot(e.zone.Apex)))
+				suggest.Command("eider record set %v NS NAME NAME", e.zone.Apex.WithoutDot()))
 			return
 		}
-		e.report(name, cause, suggest.Command("eider record add %v A ADDRESS", withoutDot(name)))
+		e.report(name, cause, suggest.Command("eider record add %v A ADDRESS", name.WithoutDot()))
 	}
 }
 
@@ -155,7 +155,7 @@ func findSingleServer(e *examination) {
 	})
 	if len(servers) < minServers && !isReplaced && e.needsDelegation() {
 		e.report(e.zone.Apex, fmt.Sprintf("the zone has %d name server; at least two are recommended", len(servers)),
-			suggest.Command("eider record add %v NS NAME", withoutDot(e.zone.Apex)))
+			suggest.Command("eider record add %v NS NAME", e.zone.Apex.WithoutDot()))
 	}
 }
 

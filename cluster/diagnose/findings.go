@@ -2,12 +2,12 @@ package diagnose
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -282,11 +282,5 @@ func (l *itemList) addLazily(describe func() string) {
 }
 
 func (l *itemList) join(separator string) string {
-	text := strings.Join(l.first, separator)
-	if more := l.total - len(l.first); more > 0 {
-		text += fmt.Sprintf("%sand %d more", separator, more)
-	}
-	return text
+	return strings.Join(l.first, separator) + phrase.AndMore(separator, l.total-len(l.first))
 }
-
-func withoutDot(name record.Name) string { return cmp.Or(strings.TrimSuffix(name.String(), "."), ".") }

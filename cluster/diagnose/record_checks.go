@@ -94,7 +94,7 @@ func (e *examination) aliasesAmong(names []record.Name) (sets []record.RRset) {
 // addsAliasTarget ignores loads, which check their files. For a new CNAME record, it checks only the
 // apex: other records with that target could only be found by reading the zone.
 func addsAliasTarget(e *examination, op *record.Op) (record.Name, bool) {
-	if !adds(op) {
+	if !op.WritesRecords() {
 		return "", false
 	}
 	if op.Type == record.TypeCNAME {
@@ -129,7 +129,7 @@ func (e *examination) isTargetOfApex(name record.Name) bool {
 // addsText reports whether an op may add TXT records that mail servers use.
 func addsText(_ *examination, op *record.Op) (record.Name, bool) {
 	mayBeText := op.Type == record.TypeTXT || op.Type == record.TypeView
-	if !adds(op) || !mayBeText {
+	if !op.WritesRecords() || !mayBeText {
 		return "", replacesZone(op)
 	}
 
@@ -159,7 +159,7 @@ func findMailMistakes(e *examination) {
 	count := 0
 	for name := range e.namesWithText {
 		for _, text := range e.mailMistakesAt(name) {
-			e.report(name, withoutDot(name)+" TXT: "+text, "")
+			e.report(name, name.WithoutDot()+" TXT: "+text, "")
 			count++
 		}
 		if count >= maxRecordFindings {

@@ -23,12 +23,12 @@ func addsRecordWith(warning func(record.Name, record.Type, []byte) string) trigg
 }
 
 func addsAny(op *record.Op, matches func(record.Type, []byte) bool) bool {
-	return adds(op) && slices.ContainsFunc(op.Data, func(data []byte) bool { return matches(servedAs(op.Type, data)) })
+	return op.WritesRecords() && slices.ContainsFunc(op.Data, func(data []byte) bool { return matches(servedAs(op.Type, data)) })
 }
 
 // addsNumericName reports whether the owner may be an address: its last label starts with a digit, or has a colon.
 func addsNumericName(_ *examination, op *record.Op) (record.Name, bool) {
-	if !adds(op) || op.Owner.Labels() == 0 {
+	if !op.WritesRecords() || op.Owner.Labels() == 0 {
 		return "", false
 	}
 
@@ -43,7 +43,7 @@ func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 // addsUnusualName reports whether zonefile.LikelyMistake may object to the owner or to a target.
 func addsUnusualName(e *examination, op *record.Op) (record.Name, bool) {
-	if !adds(op) {
+	if !op.WritesRecords() {
 		return "", false
 	}
 	if zonefile.LikelyMistake(cmp.Or(e.opZone, record.Root), op.Owner, record.TypeA, nil, nil) != "" {
@@ -140,9 +140,9 @@ func (c *additionCounts) add(op *record.Op) int {
 
 // mayExceedRecordLimit includes the preceding ops, which the view lacks.
 func mayExceedRecordLimit(e *examination, op *record.Op) (record.Name, bool) {
-	return op.Owner, adds(op) && e.keptRecords(op)+e.additions.add(op) > zonefile.MaxRecordsPerType
+	return op.Owner, op.WritesRecords() && e.keptRecords(op)+e.additions.add(op) > zonefile.MaxRecordsPerType
 }
 
 func addsAddressSource(_ *examination, op *record.Op) (record.Name, bool) {
-	return op.Owner, adds(op) && op.Type.IsAddressSource()
+	return op.Owner, op.WritesRecords() && op.Type.IsAddressSource()
 }

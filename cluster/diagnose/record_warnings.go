@@ -48,7 +48,7 @@ func servedAs(t record.Type, data []byte) (record.Type, []byte) {
 // RecordWarnings returns warnings about the names and records that an op adds, as if all were new. The view
 // does not include the op. It omits the warnings about texts, which the parser of input lines has.
 func RecordWarnings(op *record.Op, view operator.Reader) (warnings []string) {
-	if !adds(op) || view == nil {
+	if !op.WritesRecords() || view == nil {
 		return nil
 	}
 
@@ -65,7 +65,7 @@ func RRsetWarnings(view operator.Reader, is record.RRset, was [][]byte) (warning
 		return nil
 	}
 
-	op := record.Op{Kind: record.OpReplaceRRset, Owner: is.Owner, Type: is.Type, Data: is.Data}
+	op := record.ReplaceOp("", is.Owner, is.Type, 0, is.Data...)
 	warnings = examineAddition(view, &op, beforeOp, func(*examination) addition { return added })
 
 	known := appendMailMistakes(nil, is.Owner, is.Type, was)

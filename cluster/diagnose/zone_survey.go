@@ -122,7 +122,7 @@ func (e *examination) viewCutAbove(name, defaultCut record.Name) string {
 		for _, cut := range []record.RRset{{Owner: at, Type: record.TypeNS}, {Owner: at.Parent(), Type: record.TypeDNAME}} {
 			for _, data := range draft.RRsetIn(e.view, e.zone.ID, cut.Owner, record.TypeView).Data {
 				if r, _ := record.SplitInView(data); r.Type == cut.Type && (defaultCut == "" || len(cut.Owner) < len(defaultCut)) {
-					return withoutDot(cut.Owner) + "@" + r.View
+					return cut.Owner.WithoutDot() + "@" + r.View
 				}
 			}
 		}
@@ -134,7 +134,7 @@ func (s *survey) addHidden(set hiddenSet) {
 	if s.hidden.total == 0 {
 		s.firstCut = set.cut
 	}
-	s.hidden.addLazily(func() string { return withoutDot(set.name) + " " + zonefile.TypeString(set.t) })
+	s.hidden.addLazily(func() string { return set.name.WithoutDot() + " " + zonefile.TypeString(set.t) })
 }
 
 func (s *survey) hiddenText() string {
@@ -157,9 +157,9 @@ func findHiddenRecords(e *examination) {
 	}
 	s := e.contents()
 	cause := fmt.Sprintf("%s %s hidden by a delegation, a child zone or a DNAME record, first at %s",
-		s.hiddenText(), s.hiddenVerb(), withoutDot(s.firstCut))
+		s.hiddenText(), s.hiddenVerb(), s.firstCut.WithoutDot())
 	if e.isRestricted {
-		e.report(s.firstCut, fmt.Sprintf("existing records at or below %s are hidden", withoutDot(s.firstCut)), "")
+		e.report(s.firstCut, fmt.Sprintf("existing records at or below %s are hidden", s.firstCut.WithoutDot()), "")
 		return
 	}
 	e.report(s.firstCut, cause, editFix("move or remove them", e.zone.Apex))
@@ -178,18 +178,24 @@ func findHiddenGuards(e *examination) {
 	if value == nil || e.isRestricted {
 		return
 	}
+
 	guard, _ := record.DecodeGuard(value) // it was checked when it was set
 	for _, k := range guard.Keeps {
 		name := k.Under(e.zone.Apex)
 		cut := e.cutAbove(name)
+
 		exists := func(t record.Type) bool { return e.get(name, t) != nil }
 		isInDelegation := func(t record.Type) bool {
 			isGlue := (t == record.TypeA || t == record.TypeAAAA) && slices.ContainsFunc(e.servers(cut), name.Equal)
-			return exists(t) && (isGlue || ((t == record.TypeNS || t == record.TypeDS) && cut.Equal(name)))
+			isAtCut := (t == record.TypeNS || t == record.TypeDS) && cut.Equal(name)
+			return exists(t) && (isGlue || isAtCut)
 		}
-		hider := withoutDot(cut)
+
+		var hider string
 		if cut == "" || slices.ContainsFunc(k.Types, isInDelegation) {
 			hider = e.viewCutAbove(name, cut)
+		} else {
+			hider = cut.WithoutDot()
 		}
 		if hider != "" && slices.ContainsFunc(k.Types, exists) {
 			e.report(name, fmt.Sprintf("the guard %q of %s has no effect, since %s hides the record", k.Text, e.zone.Apex, hider),
@@ -214,8 +220,9 @@ func (p *surveyPass) surveyDNSSEC(set *record.RRset) {
 		if s.weakDS.total == 0 {
 			s.firstWeakDS = set.Owner
 		}
-		s.weakDS.addLazily(func() string { return withoutDot(set.Owner) })
+		s.weakDS.addLazily(func() string { return set.Owner.WithoutDot() })
 	}
+
 	var expires time.Time // of the last signature, since resolvers need only one
 	var validity time.Duration
 	for _, sig := range set.Sigs {
@@ -226,6 +233,7 @@ func (p *surveyPass) surveyDNSSEC(set *record.RRset) {
 			s.weakSigned = set.Owner
 			s.weakName = weakAlgorithms[sig[2]]
 		}
+
 		end := binary.BigEndian.Uint32(sig[8:])
 		start := binary.BigEndian.Uint32(sig[12:])
 		if at := time.Unix(now.Unix()+int64(int32(end-uint32(now.Unix()))), 0); at.After(expires) { // RFC 1982
@@ -233,9 +241,18 @@ func (p *surveyPass) surveyDNSSEC(set *record.RRset) {
 			validity = time.Duration(end-start) * time.Second
 		}
 	}
-	if !p.isSignedElsewhere || expires.IsZero() {
-		return
+
+	if p.isSignedElsewhere && !expires.IsZero() {
+		p.noteExpiration(set, expires, validity)
 	}
+}
+
+// noteExpiration records an RRset if its signatures expire soon and before those of all others so
+// far. It also schedules the next check: for the start of the notice period, or for the expiration.
+func (p *surveyPass) noteExpiration(set *record.RRset, expires time.Time, validity time.Duration) {
+	s := p.survey
+	now := p.e.now
+
 	next := expires.Add(-min(max(validity/10, minExpiryNotice), maxExpiryNotice, validity/2))
 	if !next.After(now) {
 		next = expires
@@ -244,6 +261,7 @@ func (p *surveyPass) surveyDNSSEC(set *record.RRset) {
 			s.expires = expires
 		}
 	}
+
 	if next.After(now) && (s.recheck.IsZero() || next.Before(s.recheck)) {
 		s.recheck = next
 	}
@@ -263,7 +281,7 @@ func findExpiringSignatures(e *examination) {
 		fix = "check its signer and its primaries, and transfer it with " + suggest.Command("eider zone refresh %v", e.zone.Apex)
 	}
 	e.report(s.expiring.Owner, fmt.Sprintf("signatures of zone %s, which another server signs, %s %s, first that of %s %s",
-		e.zone.Apex, verb, s.expires.UTC().Format(time.RFC3339), withoutDot(s.expiring.Owner), zonefile.TypeString(s.expiring.Type)), fix)
+		e.zone.Apex, verb, s.expires.UTC().Format(time.RFC3339), s.expiring.Owner.WithoutDot(), zonefile.TypeString(s.expiring.Type)), fix)
 }
 
 func findWeakSignatures(e *examination) {
