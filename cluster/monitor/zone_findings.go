@@ -82,7 +82,8 @@ func (l *findingList) examineCutsAround(view *store.View, apex record.Name) {
 }
 
 func (l *findingList) schedule(apex record.Name, at int64) {
-	l.recheck[apex], l.nextDue = at, min(cmp.Or(l.nextDue, at), at)
+	l.recheck[apex] = at
+	l.nextDue = min(cmp.Or(l.nextDue, at), at)
 }
 
 // examineDue examines the zones whose time has come, until pause returns true. It reports whether there were any.
