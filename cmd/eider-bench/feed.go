@@ -172,6 +172,7 @@ func (z smallZones) costUntilServed(pid, port int, begin time.Time) (c cost, err
 func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) error {
 	urgent := zones.apex(int(zones) - 1)
 	bulk := int(zones) / 10
+
 	notified := make(chan time.Time, feedSecondaries)
 	var targets []string
 	for range feedSecondaries {
@@ -186,11 +187,13 @@ func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) err
 	if err := runEider(c, "zone", "set", feedCatalog, "notify="+strings.Join(targets, ",")); err != nil {
 		return err
 	}
+
 	admin, err := dialAdmin(c.Nodes[0])
 	if err != nil {
 		return err
 	}
 	defer admin.conn.Close()
+
 	var lines []string
 	for i := range bulk {
 		lines = append(lines, "ADD: new."+zones.apex(i)+" A 192.0.2.1")
@@ -198,6 +201,7 @@ func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) err
 	if err := admin.pipeline(lines); err != nil {
 		return err
 	}
+
 	begin := time.Now()
 	last := time.Time{}
 	if err := admin.pipeline([]string{"ADD: new." + urgent + " A 192.0.2.1"}); err != nil {
@@ -210,6 +214,7 @@ func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) err
 			return fmt.Errorf("no NOTIFY for %s within %v", urgent, manyZonesTimeout)
 		}
 	}
+
 	s.note(fmt.Sprintf("one change behind %d others", bulk), "notified to %d secondaries after %v",
 		feedSecondaries, last.Sub(begin).Round(time.Millisecond))
 	return nil
@@ -244,15 +249,19 @@ func acknowledge(conn net.PacketConn, zone string, onChange func()) {
 		if m.Unpack(buf[:n]) != nil || len(m.Question) != 1 {
 			continue
 		}
-		name, reply := m.Question[0].Name, new(dns.Msg).SetReply(&m)
+
+		name := m.Question[0].Name
+		reply := new(dns.Msg).SetReply(&m)
 		reply.Authoritative = true
 		reply.Answer = latest[name]
 		if m.Opcode == dns.OpcodeNotify {
-			reply.Answer, latest[name] = nil, m.Answer
+			reply.Answer = nil
+			latest[name] = m.Answer
 			if soa := recordsOf[*dns.SOA](m.Answer); name == zone && len(soa) == 1 && soa[0].Serial > 1 {
 				onChange()
 			}
 		}
+
 		if packet, err := reply.Pack(); err == nil {
 			_, _ = conn.WriteTo(packet, from) // the primary repeats its message
 		}

@@ -93,6 +93,7 @@ func (b *signingSession) measure(wanted []string) error {
 	knot := &instance{name: "knot"}
 	defer eider.stop()
 	defer knot.stop()
+
 	ours, err := b.signWithEider(eider)
 	if err != nil {
 		return fmt.Errorf("sign with Eider: %w", err)
@@ -102,6 +103,7 @@ func (b *signingSession) measure(wanted []string) error {
 		return fmt.Errorf("sign with Knot: %w", err)
 	}
 	b.addCosts("load and sign", ours, theirs)
+
 	if slices.Contains(wanted, "sign-validated") {
 		validation, err := b.validateWithKnot()
 		if err != nil {
@@ -109,6 +111,7 @@ func (b *signingSession) measure(wanted []string) error {
 		}
 		b.rows = append(b.rows, comparison{"load, sign and validate, CPU s", ours.cpu.Seconds(), (theirs.cpu + validation).Seconds()})
 	}
+
 	if slices.Contains(wanted, "queries") {
 		if err := b.compareQueries(eider, knot); err != nil {
 			return err
@@ -119,6 +122,7 @@ func (b *signingSession) measure(wanted []string) error {
 			return err
 		}
 	}
+
 	eider.stop()
 	if err := pinTo(loadCore, knot.pids); err != nil { // it is now the primary
 		return err
@@ -159,6 +163,7 @@ func (s *session) startNode(in *instance, name string) (err error) {
 	if err := os.RemoveAll(filepath.Join(s.dir, name)); err != nil {
 		return err
 	}
+
 	config := map[string]any{"secret_file": "secret.key", "limits": map[string]any{"workers": 1, "rrl": 0}}
 	if in.nodes, err = s.newCluster(1, name, config); err != nil {
 		return err
@@ -169,7 +174,9 @@ func (s *session) startNode(in *instance, name string) (err error) {
 	if err := in.nodes.StartAll(); err != nil {
 		return err
 	}
-	in.port, in.pids = portOf(in.nodes.Nodes[0].Query), []int{in.pid()}
+
+	in.port = portOf(in.nodes.Nodes[0].Query)
+	in.pids = []int{in.pid()}
 	return waitAll(in.nodes)
 }
 
@@ -192,6 +199,7 @@ func (b *signingSession) signWithEider(in *instance) (cost, error) {
 	if err := b.startNode(in, "signing-eider"); err != nil {
 		return cost{}, err
 	}
+
 	var commandCPU time.Duration
 	loadPeak := 0
 	c, err := b.measureEider(in, "signing", func() error {
@@ -201,6 +209,7 @@ func (b *signingSession) signWithEider(in *instance) (cost, error) {
 		}
 		commandCPU = load.UserTime() + load.SystemTime()
 		loadPeak = procMB(in.pid(), "VmHWM") + int(load.SysUsage().(*syscall.Rusage).Maxrss>>10)
+
 		policy := "dnssec=on,nsec3-optout"
 		if b.ed25519 {
 			policy += ",ed25519"
@@ -210,9 +219,11 @@ func (b *signingSession) signWithEider(in *instance) (cost, error) {
 	if err != nil {
 		return c, err
 	}
+
 	b.note("load with Eider", "CPU time of the command %.2f s; peak of command and node %d MB", commandCPU.Seconds(), loadPeak)
 	c.cpu = c.cpu + commandCPU
 	c.peakMB = max(c.peakMB, loadPeak)
+
 	signatures, err := in.nodes.Nodes[0].Figure("eider_dnssec_signatures_total")
 	b.note("signatures of Eider", "%.0f", signatures)
 	return c, err
@@ -383,6 +394,7 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return c, err
 	}
+
 	if role == knotSecondaryWithJournal {
 		options += knotJournalOnly
 	}
@@ -392,6 +404,7 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 			return c, err
 		}
 	}
+
 	in.other, err = others.Knot.Launch(others.Setup{
 		Dir: dir, Within: []string{"taskset", "-c", serverCore}, Config: config,
 		Options: "  tcp-io-timeout: 0\n", // a secondary that stalls would pay for a second transfer
@@ -400,7 +413,9 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 	if err != nil {
 		return c, err
 	}
-	in.port, in.pids = portOf(in.other.Addr), []int{in.pid()}
+	in.port = portOf(in.other.Addr)
+	in.pids = []int{in.pid()}
+
 	hasFailed := func() bool {
 		return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone event 'load' failed")
 	}
@@ -410,12 +425,14 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 	if hasFailed() {
 		return c, fmt.Errorf("the zone was not loaded\n%s", in.other.LogTail())
 	}
+
 	c.elapsed = time.Since(in.other.Began)
 	if role == knotPrimary || role == knotSecondaryWithFile {
 		err = waitLong("the zone file is written", func() bool {
 			return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone file updated")
 		})
 	}
+
 	if err == nil {
 		c.cpu, err = timeUntilIdle(in.pid())
 	}

@@ -83,6 +83,7 @@ func (s *session) compareUpdates(cases []string) error {
 			t.stop()
 		}
 	}()
+
 	wanted, err := parseSelection(s.servers, serverNames, "server")
 	if err != nil {
 		return err
@@ -91,6 +92,7 @@ func (s *session) compareUpdates(cases []string) error {
 	if s.base != "" {
 		names = append([]string{baseName}, names...)
 	}
+
 	for _, name := range names {
 		if program, debian := missingProgram(name); program != "" {
 			s.note(name, "skipped: %s is not installed (Debian: %s)", program, debian)
@@ -102,78 +104,127 @@ func (s *session) compareUpdates(cases []string) error {
 		}
 		targets = append(targets, t)
 	}
+
 	for _, c := range updateCases {
 		if !slices.Contains(cases, c.String()) {
 			continue
 		}
-		rates := map[string][]float64{}
-		took := map[string][]time.Duration{}
-		lags := map[string][]time.Duration{}
-		finalLags := map[string][]time.Duration{}
-		cpu := map[string][]float64{} // microseconds per message, all nodes together
-		for round := range max(1, s.rounds) {
-			order := slices.Clone(targets)
-			if round%2 == 1 {
-				slices.Reverse(order)
-			}
-			for _, t := range order {
-				for name, ports := range t.variants() {
-					watched := t.sampleLag()
-					used := t.cpuUsed()
-					done, times, err := t.send(ports, c.clients, c.records, s.each)
-					late := watched()
-					if took := t.cpuUsed() - used; took > 0 && done > 0 {
-						cpu[name] = append(cpu[name], float64(took.Microseconds())/float64(done))
-					}
-					if err != nil {
-						return fmt.Errorf("%s, %d clients, %d records: %w", name, c.clients, c.records, err)
-					}
-					if len(t.ports) > 1 { // keep the backlog out of the next round
-						left, err := t.waitCaughtUp()
-						if err != nil {
-							return fmt.Errorf("%s after %d clients, %d records: %w", name, c.clients, c.records, err)
-						}
-						finalLags[name] = append(finalLags[name], left)
-					}
-					rates[name] = append(rates[name], float64(done)/s.each.Seconds())
-					took[name], lags[name] = append(took[name], times...), append(lags[name], late...)
-				}
-			}
+
+		samples, err := s.measureUpdates(targets, c.clients, c.records)
+		if err != nil {
+			return err
 		}
-		best := 0.0
-		label := fmt.Sprintf("%d clients, %d a message", c.clients, c.records)
-		for _, t := range targets {
-			for name := range t.variants() {
-				s.note(label+", "+name, "%.0f messages/s, %s", median(rates[name]), formatQuantiles(took[name]))
-				if len(cpu[name]) > 0 {
-					s.note(label+", "+name, "%.0f us of CPU time per message, all nodes together", median(cpu[name]))
-				}
-				if late := lags[name]; len(late) > 0 {
-					s.note(label+", "+name, "the last of %d nodes serves a change after %s; lag at the end of a round: %s",
-						len(t.ports), formatQuantiles(late), formatQuantiles(finalLags[name]))
-				}
-			}
-			if t.leader == nil {
-				best = max(best, median(rates[t.name]))
-			}
-		}
-		if ours := rates["eider"]; best > 0 && ours != nil {
-			s.note(label, "eider reaches %.1f times the best other server, %.1f times with all clients at its leader",
-				median(ours)/best, median(rates[atLeader("eider")])/best)
-		}
-		if ours, base := rates["eider"], rates[baseName]; ours != nil && base != nil {
-			s.note(label+", beside base", "%.2f times as many messages, %.2f times with all clients at the leader; median of the rounds",
-				median(quotients(ours, base)), median(quotients(rates[atLeader("eider")], rates[atLeader(baseName)])))
-			s.note(label+", beside base", "%.2f times the CPU time per message, %.2f times with all clients at the leader",
-				median(quotients(cpu["eider"], cpu[baseName])), median(quotients(cpu[atLeader("eider")], cpu[atLeader(baseName)])))
-		}
+		s.reportUpdates(fmt.Sprintf("%d clients, %d a message", c.clients, c.records), targets, samples)
 	}
+
 	for _, t := range targets {
 		if err := t.verify(); err != nil {
 			return fmt.Errorf("%s: %w", t.name, err)
 		}
 	}
 	return nil
+}
+
+// updateSamples holds the measurements of one case, by the name of a target's variant.
+type updateSamples struct {
+	rates     map[string][]float64 // messages per second, for each round
+	cpu       map[string][]float64 // microseconds per message, all nodes together
+	latencies map[string][]time.Duration
+	lags      map[string][]time.Duration // until the last node serves a change
+	finalLags map[string][]time.Duration // at the end of each round
+}
+
+// measureUpdates runs all rounds of one case. Every other round reverses the order of the targets.
+func (s *session) measureUpdates(targets []*updateTarget, clients, records int) (*updateSamples, error) {
+	samples := &updateSamples{
+		rates:     map[string][]float64{},
+		cpu:       map[string][]float64{},
+		latencies: map[string][]time.Duration{},
+		lags:      map[string][]time.Duration{},
+		finalLags: map[string][]time.Duration{},
+	}
+
+	for round := range max(1, s.rounds) {
+		order := slices.Clone(targets)
+		if round%2 == 1 {
+			slices.Reverse(order)
+		}
+
+		for _, t := range order {
+			for name, ports := range t.variants() {
+				if err := samples.addRound(t, name, ports, clients, records, s.each); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	return samples, nil
+}
+
+// addRound sends updates to the ports of one variant of a target for the given duration.
+func (u *updateSamples) addRound(t *updateTarget, name string, ports []int, clients, records int, duration time.Duration) error {
+	stopSampling := t.sampleLag()
+	cpuBefore := t.cpuUsed()
+	done, latencies, err := t.send(ports, clients, records, duration)
+	lags := stopSampling()
+	if cpu := t.cpuUsed() - cpuBefore; cpu > 0 && done > 0 {
+		u.cpu[name] = append(u.cpu[name], float64(cpu.Microseconds())/float64(done))
+	}
+	if err != nil {
+		return fmt.Errorf("%s, %d clients, %d records: %w", name, clients, records, err)
+	}
+
+	if len(t.ports) > 1 { // keep the backlog out of the next round
+		finalLag, err := t.waitCaughtUp()
+		if err != nil {
+			return fmt.Errorf("%s after %d clients, %d records: %w", name, clients, records, err)
+		}
+		u.finalLags[name] = append(u.finalLags[name], finalLag)
+	}
+
+	u.rates[name] = append(u.rates[name], float64(done)/duration.Seconds())
+	u.latencies[name] = append(u.latencies[name], latencies...)
+	u.lags[name] = append(u.lags[name], lags...)
+	return nil
+}
+
+// reportUpdates reports one case for each target, and compares Eider with the others.
+func (s *session) reportUpdates(label string, targets []*updateTarget, samples *updateSamples) {
+	rates := samples.rates
+	cpu := samples.cpu
+
+	bestOther := 0.0
+	for _, t := range targets {
+		for name := range t.variants() {
+			s.note(label+", "+name, "%.0f messages/s, %s", median(rates[name]), formatQuantiles(samples.latencies[name]))
+			if len(cpu[name]) > 0 {
+				s.note(label+", "+name, "%.0f us of CPU time per message, all nodes together", median(cpu[name]))
+			}
+			if lags := samples.lags[name]; len(lags) > 0 {
+				s.note(label+", "+name, "the last of %d nodes serves a change after %s; lag at the end of a round: %s",
+					len(t.ports), formatQuantiles(lags), formatQuantiles(samples.finalLags[name]))
+			}
+		}
+		if t.leader == nil {
+			bestOther = max(bestOther, median(rates[t.name]))
+		}
+	}
+
+	ours := rates["eider"]
+	if ours == nil {
+		return
+	}
+
+	if bestOther > 0 {
+		s.note(label, "eider reaches %.1f times the best other server, %.1f times with all clients at its leader",
+			median(ours)/bestOther, median(rates[atLeader("eider")])/bestOther)
+	}
+	if base := rates[baseName]; base != nil {
+		s.note(label+", beside base", "%.2f times as many messages, %.2f times with all clients at the leader; median of the rounds",
+			median(quotients(ours, base)), median(quotients(rates[atLeader("eider")], rates[atLeader(baseName)])))
+		s.note(label+", beside base", "%.2f times the CPU time per message, %.2f times with all clients at the leader",
+			median(quotients(cpu["eider"], cpu[baseName])), median(quotients(cpu[atLeader("eider")], cpu[atLeader(baseName)])))
+	}
 }
 
 // quotients divides a by b round by round, since the host's load varies between rounds.
@@ -188,42 +239,56 @@ func quotients(a, b []float64) []float64 {
 // startUpdates starts a server with a zone bench.test that accepts updates from loopback.
 func (s *session) startUpdates(name string) (*updateTarget, error) {
 	if name == "eider" || name == baseName {
-		of := *s
-		if name == baseName {
-			path, err := filepath.Abs(s.base)
-			if err != nil {
-				return nil, err
-			}
-			of.eider = path
-		}
-		var extra map[string]any
-		if s.signed {
-			extra = map[string]any{"secret_file": "secret.key"}
-		}
-		c, err := of.startCluster(3, "updates-"+name, extra)
-		if err != nil {
-			return nil, err
-		}
-		t := &updateTarget{name: name, stop: c.StopAll, leader: func() int { return leader(c) }, pids: func() (pids []int) {
-			for _, n := range c.Nodes {
-				pids = append(pids, n.Pid())
-			}
-			return pids
-		}}
-		t.nodes = c.Nodes
-		err = runEider(c, "acl", "add", "--zone", "bench.test", "--prefix", "127.0.0.0/8", "--allow", "update")
-		if err == nil && s.signed {
-			err = errors.Join(runEider(c, "key", "init-secret"), runEider(c, "zone", "set", "bench.test", "dnssec=on"))
-		}
-		if err != nil {
-			c.StopAll()
-			return nil, err
-		}
-		for _, n := range c.Nodes {
-			t.ports = append(t.ports, portOf(n.Query))
-		}
-		return t, t.await()
+		return s.startEiderUpdates(name)
 	}
+	return s.startOtherUpdates(name)
+}
+
+// startEiderUpdates is startUpdates for three nodes of this binary or of the base binary.
+func (s *session) startEiderUpdates(name string) (*updateTarget, error) {
+	of := *s
+	if name == baseName {
+		path, err := filepath.Abs(s.base)
+		if err != nil {
+			return nil, err
+		}
+		of.eider = path
+	}
+
+	var extra map[string]any
+	if s.signed {
+		extra = map[string]any{"secret_file": "secret.key"}
+	}
+	c, err := of.startCluster(3, "updates-"+name, extra)
+	if err != nil {
+		return nil, err
+	}
+
+	t := &updateTarget{name: name, stop: c.StopAll, leader: func() int { return leader(c) }, pids: func() (pids []int) {
+		for _, n := range c.Nodes {
+			pids = append(pids, n.Pid())
+		}
+		return pids
+	}}
+	t.nodes = c.Nodes
+
+	err = runEider(c, "acl", "add", "--zone", "bench.test", "--prefix", "127.0.0.0/8", "--allow", "update")
+	if err == nil && s.signed {
+		err = errors.Join(runEider(c, "key", "init-secret"), runEider(c, "zone", "set", "bench.test", "dnssec=on"))
+	}
+	if err != nil {
+		c.StopAll()
+		return nil, err
+	}
+
+	for _, n := range c.Nodes {
+		t.ports = append(t.ports, portOf(n.Query))
+	}
+	return t, t.await()
+}
+
+// startOtherUpdates is startUpdates for Knot or BIND.
+func (s *session) startOtherUpdates(name string) (*updateTarget, error) {
 	dir := filepath.Join(s.dir, "updates-"+name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
@@ -233,6 +298,7 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Keep the default journal, and accept updates from loopback.
 	setup := others.Setup{Dir: dir, Quiet: true, AllCores: true, Zones: []others.Zone{{Apex: "bench.test", File: zone}}}
 	if name == "knot" {
@@ -250,6 +316,7 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 			setup.Zones[0].More += "dnssec-policy default; "
 		}
 	}
+
 	server, err := others.Named(name).Start(setup)
 	if err != nil {
 		return nil, err
