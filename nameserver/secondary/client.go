@@ -183,11 +183,14 @@ func (c *Client) send(conn net.Conn, apex record.Name, t record.Type, soa []byte
 	if x.stall <= 0 {
 		x.stall = DefaultStall
 	}
-	x.conn, x.r = conn, bufio.NewReader(conn)
+	x.conn = conn
+	x.r = bufio.NewReader(conn)
+
 	msg := newQuery(x.id, apex, t, soa, expire)
 	if c.Key != nil {
 		msg, x.signed = tsig.SignRequest(msg, c.Key, c.now())
 	}
+
 	_ = conn.SetWriteDeadline(time.Now().Add(x.stall))
 	if _, err := conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...)); err != nil {
 		conn.Close()
@@ -204,16 +207,19 @@ func (x *exchange) readMessage() error {
 	if x.count > maxMessages {
 		return fmt.Errorf("%w: too many messages", errMessage)
 	}
+
 	start := time.Now()
 	deadline := start.Add(x.stall)
 	if deadline.After(x.deadline) {
 		deadline = x.deadline
 	}
 	_ = x.conn.SetReadDeadline(deadline)
+
 	var length [2]byte
 	if _, err := io.ReadFull(x.r, length[:]); err != nil {
 		return wrapEOF(err)
 	}
+
 	n := int(binary.BigEndian.Uint16(length[:]))
 	if cap(x.buf) < n {
 		x.buf = make([]byte, max(n, 2*cap(x.buf)))
@@ -222,9 +228,11 @@ func (x *exchange) readMessage() error {
 	if _, err := io.ReadFull(x.r, msg); err != nil {
 		return wrapEOF(err)
 	}
+
 	if err := x.checkRate(n, time.Since(start)); err != nil {
 		return err
 	}
+
 	end := n
 	if x.signed != nil {
 		var err error
@@ -279,6 +287,7 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 		if err := x.readMessage(); err != nil {
 			return err
 		}
+
 		if x.reply.answers > 0 {
 			empty = 0
 		} else {
@@ -287,6 +296,7 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 				return fmt.Errorf("%w: %d consecutive messages without a record", errMessage, empty)
 			}
 		}
+
 		for {
 			r, ok, err := x.reply.next()
 			if err != nil {
@@ -295,6 +305,7 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 			if !ok {
 				break
 			}
+
 			*current = r
 			done, err := add(current)
 			if err != nil {
@@ -303,6 +314,7 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 			if !done {
 				continue
 			}
+
 			if x.reply.answers > 0 {
 				return fmt.Errorf("%w: records after the last SOA", errMessage)
 			}
@@ -427,6 +439,7 @@ func (c *Client) IXFR(ctx context.Context, apex record.Name, soa []byte) (steps 
 	if !ok {
 		return nil, nil, errors.New("cannot read the local SOA")
 	}
+
 	t := transferReader{
 		apex:          apex,
 		bounds:        c.Limits.Bounds,
@@ -435,11 +448,13 @@ func (c *Client) IXFR(ctx context.Context, apex record.Name, soa []byte) (steps 
 		currentSerial: numbers.Serial,
 	}
 	if err := c.receive(ctx, apex, record.TypeIXFR, soa, &t); err != nil {
-		if t.content == nil && ctx.Err() == nil && !errors.Is(err, errMemory) && !unreachable(err) && !errors.Is(err, ErrIncrement) {
+		mayAXFRSucceed := t.content == nil && ctx.Err() == nil && !errors.Is(err, errMemory)
+		if mayAXFRSucceed && !unreachable(err) && !errors.Is(err, ErrIncrement) {
 			err = fmt.Errorf("%w: %w", ErrIncrement, err)
 		}
 		return nil, nil, err
 	}
+
 	if t.content != nil {
 		return nil, t.content, checkContent(t.content)
 	}

@@ -33,25 +33,20 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 	defer end(nil)
 	memory := p.memory.newReservation(end)
 	defer memory.close()
+
 	var errs []error
 	var current record.SOA // of the first primary without a newer version
 	answered := -1         // index of that primary
 	lowerSerial := -1      // index of the first primary with a lower serial
 	for i, index := range p.primaryOrder(z) {
-		var client *Client
 		// Unreachable primaries are last in the order, so the rest would only add timeouts.
 		if answered >= 0 && p.isUnreachable(z.primaries[index]) && z.primaries[index].Addr.Addr() != z.notifier {
 			break
 		}
-		if i > 0 {
-			err = p.moveSlot(z, z.primaries[index])
-		}
+
+		var client *Client
+		client, err = p.switchPrimary(z, index, i > 0, memory)
 		if err == nil {
-			client, err = p.newClient(z.primaries[index])
-		}
-		if err == nil {
-			memory.release() // of the previous primary's response
-			client.memory = memory
 			var newer bool
 			soa, newer, err = p.refreshFrom(ctx, z, client, mode)
 			if err == nil && !newer {
@@ -66,6 +61,7 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 			z.lastGood = index
 			return soa, nil
 		}
+
 		if cause := context.Cause(ctx); cause != nil {
 			return soa, cause
 		}
@@ -73,12 +69,13 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 		if errors.Is(err, errChanged) || errors.Is(err, errMemory) || errors.Is(err, errGuard) {
 			return soa, err
 		}
+
 		if lowerSerial < 0 && errors.Is(err, errLowerSerial) {
 			lowerSerial = index
 		}
 		errs = append(errs, err)
-		err = nil
 	}
+
 	if answered >= 0 {
 		z.lastGood = answered
 		return current, nil
@@ -92,6 +89,25 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 	return soa, errors.Join(errs...)
 }
 
+// switchPrimary returns a client for the primary with this index, which takes over the memory of
+// the refresh. needsSlot is false if the task already has its transfer slot for that primary.
+func (p *Puller) switchPrimary(z *task, index int, needsSlot bool, memory *reservation) (*Client, error) {
+	if needsSlot {
+		if err := p.moveSlot(z, z.primaries[index]); err != nil {
+			return nil, err
+		}
+	}
+
+	client, err := p.newClient(z.primaries[index])
+	if err != nil {
+		return nil, err
+	}
+
+	memory.release() // of the previous primary's response
+	client.memory = memory
+	return client, nil
+}
+
 // errLowerSerial is wrapped by errors about a primary with a lower serial than the local zone.
 var errLowerSerial = errors.New("`eider zone refresh --force` accepts it")
 
@@ -99,18 +115,16 @@ var errLowerSerial = errors.New("`eider zone refresh --force` accepts it")
 // content is no longer served. errs are the errors of all primaries.
 func (p *Puller) acceptLowerSerial(ctx context.Context, z *task, index int, memory *reservation, errs []error) (soa record.SOA, err error) {
 	h, ok := p.readZone(z)
-	if !ok || (h.wasPrimary && !h.refreshed.Former) || p.options.AgreedTime().Unix() <= h.refreshed.Expires {
+	lacksExpiry := h.wasPrimary && !h.refreshed.Former // see setFormerExpiry
+	if !ok || lacksExpiry || p.options.AgreedTime().Unix() <= h.refreshed.Expires {
 		return soa, errors.Join(errs...)
 	}
-	if err = p.moveSlot(z, z.primaries[index]); err != nil {
-		return soa, err
-	}
-	client, err := p.newClient(z.primaries[index])
+
+	client, err := p.switchPrimary(z, index, true, memory)
 	if err != nil {
 		return soa, err
 	}
-	memory.release()
-	client.memory = memory
+
 	p.options.Log.LogAttrs(ctx, slog.LevelWarn, "secondary zone has expired; accepting a lower serial",
 		slog.String("zone", z.apex.String()), slog.String("primary", client.Primary.String()))
 	if soa, _, err = p.refreshFrom(ctx, z, client, refreshForced); err == nil {
@@ -166,7 +180,8 @@ func (p *Puller) removeOldUnreachable() {
 // recordReachability records whether a primary could be reached.
 func (p *Puller) recordReachability(primary Primary, err error) {
 	var netErr net.Error
-	if err != nil && (unreachable(err) || (errors.As(err, &netErr) && netErr.Timeout())) {
+	isTimeout := errors.As(err, &netErr) && netErr.Timeout()
+	if err != nil && (unreachable(err) || isTimeout) {
 		p.unreachableSince.Store(primary, time.Now())
 	} else {
 		p.unreachableSince.Delete(primary)
@@ -206,12 +221,15 @@ func (p *Puller) readZone(z *task) (*zoneState, bool) {
 	if !ok || string(view.ZoneSetting(z.apex, record.ZoneSecondary)) != string(z.setting) {
 		return h, false
 	}
+
 	var made bool
 	h.refreshed, made = DecodeRefreshed(view.ZoneSetting(z.apex, record.ZoneRefresh))
 	h.transferred = h.refreshed.Checked > 0
 	h.wasPrimary = !made || h.refreshed.Former
 	if serial := primarySerial(view, z.apex); serial != nil {
-		h.primarySerial, h.ownSerials, h.isSigned = *serial, true, view.ZoneSetting(z.apex, record.ZoneDNSSEC) != nil
+		h.primarySerial = *serial
+		h.ownSerials = true
+		h.isSigned = view.ZoneSetting(z.apex, record.ZoneDNSSEC) != nil
 	}
 	return h, true
 }
@@ -236,20 +254,26 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 		p.count(&p.stats.failed)
 		return numbers, false, err
 	}
+
 	numbers, _ = record.ParseSOA(soa)
 	now := Refreshed{Checked: queriedAt.Unix(), Expires: queriedAt.Unix() + int64(expire), Primary: c.Primary.String()}
 	h.leavesSigning = h.ownSerials && !h.isSigned && record.SerialLess(h.zone.Serial, numbers.Serial)
 	h.overrideGuard = mode == refreshOverride
+
 	// Local changes would be lost, and the zone's secondaries would not follow.
 	ahead := h.wasPrimary && !h.ownSerials && record.SerialLess(numbers.Serial, h.primarySerial)
-	whole := mode >= refreshForced || (!h.transferred && !ahead) || h.leavesSigning
+	needsFirstTransfer := !h.transferred && !ahead
+	whole := mode >= refreshForced || needsFirstTransfer || h.leavesSigning
+
 	// A primary that is about to expire does not revoke the lifetime granted by another one (RFC
 	// 7314 section 4).
 	if !whole && numbers.Serial == h.primarySerial {
 		now.Expires = max(now.Expires, min(h.refreshed.Expires, queriedAt.Unix()+int64(numbers.Expire)))
 	}
+
 	left := max(now.Expires-queriedAt.Unix(), 0)
 	numbers.Refresh = min(numbers.Refresh, uint32(left/2)) // so that the zone does not expire before the next refresh
+
 	switch {
 	case whole || record.SerialLess(h.primarySerial, numbers.Serial):
 	case numbers.Serial == h.primarySerial:
@@ -262,6 +286,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 		return numbers, false, fmt.Errorf("primary %v: serial %d is lower than the local serial %d; %w",
 			c.Primary, numbers.Serial, h.primarySerial, errLowerSerial)
 	}
+
 	start := time.Now()
 	if mode == refreshNormal {
 		err = p.options.Validator.Refused(ctx, z.apex, numbers.Serial, now.Primary)
@@ -270,6 +295,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	if err == nil {
 		kind, err = p.transferZone(ctx, c, h, whole || (h.ownSerials && !h.isSigned), now)
 	}
+
 	// The primary responded, so the zone does not expire while the user decides.
 	if (errors.Is(err, errGuard) || errors.Is(err, validation.ErrRefused)) && h.transferred {
 		// Earlier steps may have been committed.
@@ -281,6 +307,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 		p.count(&p.stats.failed)
 		return numbers, false, err
 	}
+
 	p.options.Log.LogAttrs(ctx, slog.LevelInfo, "secondary zone transferred",
 		slog.String("zone", z.apex.String()), slog.String("primary", c.Primary.String()),
 		slog.String("by", kind), slog.Uint64("serial", uint64(numbers.Serial)), slog.Duration("took", time.Since(start)))
@@ -321,6 +348,7 @@ func (p *Puller) transferZone(ctx context.Context, c *Client, h *zoneState, whol
 				}
 			}
 		}
+
 		if err == nil {
 			p.count(&p.stats.ixfr)
 			return "IXFR", nil
@@ -328,6 +356,7 @@ func (p *Puller) transferZone(ctx context.Context, c *Client, h *zoneState, whol
 		if !errors.Is(err, ErrIncrement) {
 			return "IXFR", err
 		}
+
 		p.count(&p.stats.fallback)
 		p.options.Log.LogAttrs(ctx, slog.LevelWarn, "incremental transfer failed; transferring the whole zone",
 			slog.String("zone", h.zone.Apex.String()), slog.Any("err", err))
@@ -337,6 +366,7 @@ func (p *Puller) transferZone(ctx context.Context, c *Client, h *zoneState, whol
 		}
 		h = again
 	}
+
 	c.memory.release() // of the failed IXFR
 	content, err := c.AXFR(ctx, h.zone.Apex)
 	if err == nil && !whole {
@@ -345,6 +375,7 @@ func (p *Puller) transferZone(ctx context.Context, c *Client, h *zoneState, whol
 	if err != nil {
 		return "AXFR", err
 	}
+
 	p.count(&p.stats.axfr)
 	p.warnUncomputed(h.zone.Apex, content.RRsets())
 	return "AXFR", p.commitContent(ctx, c.memory, h, content, now)
