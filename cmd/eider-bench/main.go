@@ -69,6 +69,7 @@ type session struct {
 
 func main() {
 	eidertest.Alone()
+
 	if len(os.Args) == 5 && os.Args[1] == connectionsCommand {
 		exitOnError(connectionsMain(os.Args[2], os.Args[3], os.Args[4]))
 		return
@@ -77,23 +78,27 @@ func main() {
 		probeMain(os.Args[2:])
 		return
 	}
+
 	var s session
 	var names []string
 	for _, b := range benches {
 		names = append(names, b.name)
 	}
+
 	only := flag.String("only", "", "comma-separated benchmarks to run: "+strings.Join(names, ", "))
 	flag.StringVar(&s.eider, "eider", "bin/eider", "eider binary")
 	flag.StringVar(&s.base, "base", "", "binary to compare with in idle, input, updates, members, feed and queries")
 	flag.StringVar(&s.dir, "dir", "", "directory for data (default: a temporary directory)")
 	flag.Float64Var(&s.scale, "scale", 1, "factor for the number of changes, kills and records")
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")
+
 	flag.StringVar(&s.workloads, "workloads", "",
 		"comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+
 			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
 			"; for input: "+strings.Join(inputWorkloads, ", ")+
 			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", ")+
 			"; for jobs: "+strings.Join(jobsWorkloads, ", "))
+
 	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing, growth and rollover)")
 	flag.BoolVar(&s.ed25519, "ed25519", false, "use Ed25519 instead of ECDSA P-256 (signing and growth)")
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers for updates and queries: "+strings.Join(serverNames, ", "))
@@ -103,6 +108,7 @@ func main() {
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
 	flag.StringVar(&s.profiles, "profiles", "",
 		"directory for CPU profiles (queries, input, updates with etcd, feed, signing, rollover) and heap profiles (memory)")
+
 	flag.Parse()
 	exitOnError(s.run(*only))
 }
@@ -120,6 +126,7 @@ func (s *session) run(only string) error {
 		return err
 	}
 	s.eider = path
+
 	if s.dir == "" {
 		if s.dir, err = os.MkdirTemp("", "eider-bench"); err != nil {
 			return err
@@ -131,6 +138,7 @@ func (s *session) run(only string) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
+
 	s.results = map[string]any{}
 	s.note("machine", "%d cores, %s/%s, load %s; nodes and clients share its cores and disk",
 		runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, loadAverage())
@@ -139,6 +147,7 @@ func (s *session) run(only string) error {
 		return err
 	}
 	s.note("sync of the disk", "%s", formatQuantiles(syncs))
+
 	for _, b := range benches {
 		if only != "" && !slices.Contains(strings.Split(only, ","), b.name) {
 			continue
@@ -150,6 +159,7 @@ func (s *session) run(only string) error {
 			return fmt.Errorf("%s: %w", b.name, err)
 		}
 	}
+
 	if s.json {
 		return json.NewEncoder(os.Stdout).Encode(s.results)
 	}
