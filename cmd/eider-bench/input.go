@@ -137,31 +137,17 @@ func (s *session) loadUntilIdle(name, file string) (time.Duration, error) {
 	return cpu, err
 }
 
-// compareLines sends the same lines to each binary in turns of a tenth of a round, because the speed
-// of a virtual machine changes within seconds.
+// compareLines measures pipelined lines on one connection.
 func (s *session) compareLines() error {
-	const turns = 10
-
-	nodes := map[string]*eidertest.Node{}
-	for _, name := range s.eiderNames() {
-		c, stop, err := s.startSingle(name, "lines")
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		defer stop()
-		defer s.profileContinuously(c.Nodes[0], "lines-"+name)()
-		nodes[name] = c.Nodes[0]
-	}
-
-	count := s.scaled(pipelinedLines / turns)
 	micros := map[string][]float64{}
-	for turn := range turns * max(1, s.rounds) {
-		for _, name := range s.inTurn(turn) {
-			cpu, err := pipelineCost(nodes[name], turn*count, count)
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			micros[name] = append(micros[name], float64(cpu.Microseconds())/float64(count))
+	for round := range max(1, s.rounds) {
+		perLine, err := s.measureLines(round)
+		if err != nil {
+			return err
+		}
+
+		for name, cpu := range perLine {
+			micros[name] = append(micros[name], float64(cpu)/float64(time.Microsecond))
 		}
 	}
 
@@ -169,16 +155,60 @@ func (s *session) compareLines() error {
 	return nil
 }
 
-// pipelineCost returns the CPU time of a node for lines that add the names with the numbers from first on.
-func pipelineCost(node *eidertest.Node, first, count int) (time.Duration, error) {
-	line := func(i int) string { return fmt.Sprintf("ADD: p%d.bench.test A 192.0.2.1", first+i) }
+// measureLines sends the same lines to a new node of each binary, and returns its CPU time per line
+// until they are in its checkpoint. The nodes take turns, because the speed of a virtual machine changes
+// within seconds. Single turns are not comparable, since only some include a garbage collection.
+func (s *session) measureLines(round int) (perLine map[string]time.Duration, err error) {
+	const turns = 10
 
-	cpu, _, err := cpuDuring(node.Pid(), func() error {
-		r, err := pipeline(node, count, line)
-		if err == nil && r.Failed > 0 {
-			return fmt.Errorf("%d of %d lines failed", r.Failed, count)
+	nodes := map[string]*eidertest.Node{}
+	before := map[string]time.Duration{}
+	for _, name := range s.inTurn(round) {
+		c, stop, err := s.startSingle(name, "lines")
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		return err
-	})
-	return cpu, err
+		defer stop()
+
+		nodes[name] = c.Nodes[0]
+		defer s.profileContinuously(nodes[name], fmt.Sprintf("lines-%s-%d", name, round))()
+	}
+
+	for name, node := range nodes {
+		if before[name], err = cpuTime([]int{node.Pid()}); err != nil {
+			return nil, err
+		}
+	}
+
+	count := s.scaled(pipelinedLines / turns)
+	for turn := range turns {
+		for _, name := range s.inTurn(round + turn) {
+			if err := addNames(nodes[name], turn*count, count); err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+		}
+	}
+
+	perLine = map[string]time.Duration{}
+	for _, name := range s.inTurn(round) {
+		if err := waitCheckpoint(nodes[name]); err != nil {
+			return nil, err
+		}
+
+		after, err := cpuTime([]int{nodes[name].Pid()})
+		if err != nil {
+			return nil, err
+		}
+		perLine[name] = (after - before[name]) / time.Duration(turns*count)
+	}
+	return perLine, nil
+}
+
+// addNames pipelines lines that add the names with the numbers from first on.
+func addNames(node *eidertest.Node, first, count int) error {
+	r, err := pipeline(node, count, func(i int) string { return fmt.Sprintf("ADD: p%d.bench.test A 192.0.2.1", first+i) })
+	if err == nil && r.Failed > 0 {
+		return fmt.Errorf("%d of %d lines failed", r.Failed, count)
+	}
+	return err
 }
