@@ -118,7 +118,7 @@ func IntendedZone(name record.Name, zones iter.Seq[record.Name]) (zone record.Na
 
 // reverseNameOf returns the reverse name of an address that was entered as an owner name.
 func reverseNameOf(name record.Name) (reverse string, ok bool) {
-	addr, err := netip.ParseAddr(strings.TrimSuffix(name.String(), "."))
+	addr, err := netip.ParseAddr(name.WithoutDot())
 	if err != nil {
 		return "", false
 	}

@@ -95,7 +95,7 @@ func reverseOf(text string) string {
 	}
 	labels := strings.Split(strings.TrimSuffix(text, "."), ".")
 	if zone := reverseZone(labels); zone != "" {
-		return strings.TrimSuffix(zone.String(), ".")
+		return zone.WithoutDot()
 	}
 	addr, err := netip.ParseAddr(strings.Join(append(labels, "0", "0", "0")[:4], "."))
 	if err != nil || len(labels) > 3 {

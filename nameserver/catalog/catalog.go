@@ -130,7 +130,7 @@ func members(entries map[string]*entry) ([]Member, error) {
 		if !m.Zone.Valid() {
 			return nil, brokenf("a PTR record has an invalid name")
 		}
-		m.ID = strings.TrimSuffix(record.Root.Below(label).String(), ".")
+		m.ID = record.Root.Below(label).WithoutDot()
 		out = append(out, m)
 	}
 	slices.SortFunc(out, func(a, b Member) int { return strings.Compare(string(a.Zone), string(b.Zone)) })
