@@ -36,7 +36,7 @@ type clientConn struct {
 	group  uint64       // the /24 or /56, for the choice of a connection to evict
 
 	// Guarded by limiter.mu.
-	idle       bool        // in the idle list: it waits for a complete query, or for its goroutine to start
+	idle       bool        // in the idle list: no query is being answered, so it may be evicted
 	removed    bool        // evicted or closed, and no longer counted
 	hasQueried bool        // has sent a complete query; see httpsServer.drain
 	pending    int         // bytes held by queries that wait for an answer slot (multiplex.go)

@@ -281,7 +281,7 @@ func (p *surveyPass) addBehindCut(name record.Name, t record.Type) {
 	}
 }
 
-// noteText lists the name if the RRset has TXT records, also in views.
+// noteText lists the name if the RRset has TXT records, also in views, up to maxTextNames names.
 func (p *surveyPass) noteText(set *record.RRset) {
 	if !hasText(set) || len(p.textNames) == maxTextNames {
 		return

@@ -161,7 +161,8 @@ func needsParentPoll(view *store.View, apex record.Name) bool {
 	return !isLocal
 }
 
-// advance returns the polls of a zone that are due now, and the time of its next one.
+// advance returns the polls of a zone that are due now, and schedules the following ones. next is
+// the time to call it again.
 func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (due []pollTarget, next time.Time) {
 	next = now.Add(idlePollInterval)
 	pollsParent := needsParentPoll(view, apex)

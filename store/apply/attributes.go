@@ -149,7 +149,8 @@ func (s *decodedRRset) alignAttributes(z *zoneState) {
 	s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(c record.Claim) bool { return !s.has(c.RData) })
 }
 
-// checkSettled checks the net effect on an RRset against its owners, and against the guard of its zone.
+// checkSettled checks the net effect on an RRset against its owners. Of the guard of its zone, it
+// only checks new leases of disabled records; guardRules.check does the rest.
 func (ar *attributeRules) checkSettled(s rrsetRef, was, is *decodedRRset) error {
 	// Owners are not protected against the signer and the primary.
 	byClient := s.z.writes.has(clientRecords | clientAttributes)

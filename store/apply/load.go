@@ -299,8 +299,10 @@ func (lo *loadOps) commit(op *record.Op) error {
 	return nil
 }
 
-// checkComplete refuses to commit a load that lacks records, or whose zone has started or ended
-// signing since it began. count is the number of records that the client has sent, or 0.
+// checkComplete refuses to commit a load that has another number of records than count, that lacks
+// a single SOA record or NS records, or whose zone has started or ended signing since it began.
+// count is the number that the client has sent; 0: unknown. It sets a warning if DNSSEC records
+// were skipped.
 func (lo *loadOps) checkComplete(load *zoneState, soa record.Set, count uint32) error {
 	if count != 0 && uint64(count) != load.loadInfo.Count {
 		return refuse(record.ReasonLoadCount, load.apex, load.loadInfo.Count, count)

@@ -7,8 +7,8 @@
 // Start with apply.go for the order of the steps, rollback.go for the ways to revert them, and
 // components.go for the parts that perform them. The code uses these terms:
 //
-//   - The tree is one sorted map with all replicated state. The first byte of a key is its key
-//     space (package layout).
+//   - The tree is one sorted map with the replicated state, except for what file.Meta holds, such as
+//     the feature level and the hash chain. The first byte of a key is its key space (package layout).
 //   - A content is a set of RRsets whose keys have the same content ID. A zone refers to one content.
 //     A load fills another, and its commit makes the zone refer to that. A retained version is a
 //     content that no zone refers to any more.
@@ -20,7 +20,8 @@
 //   - An address source is a POOL or an ALIAS record. These and VIEW records are in the key space
 //     layout.Maker, and the state machine generates served RRsets from them.
 //   - A diff is the effect of a change on one zone. The journal of the zone keeps the diffs for IXFR
-//     and the history. A start takes the place of a diff if none leads to new content.
+//     and the history. If a zone gets new content without a diff, as by a load, the journal gets a
+//     start instead.
 //   - A lenient op (record.OpLenient) may write data that is normally refused, such as a CNAME
 //     record next to other records.
 //   - The net effect of a change is the difference between the states before and after it. finish,

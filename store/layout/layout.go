@@ -1,4 +1,4 @@
-// Package layout defines the keys of the ordered map that holds all replicated state.
+// Package layout defines the keys of the ordered map that holds the replicated zones and settings.
 //
 // Names in keys sort in canonical order, so a zone, or a name with its descendants, is a range of
 // keys. The package does not depend on how the map is stored or changed.

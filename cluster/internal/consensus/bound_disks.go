@@ -183,8 +183,9 @@ func (b *boundPeers) hasNode(id string) bool {
 	return false
 }
 
-// checkCaller returns an error if a call is reserved for the disks that this node counts, and comes from
-// another one. A connection may be from an unexpected disk, or may have outlived its disk's membership.
+// checkCaller returns an error if a call is reserved for members, and this node counts another disk
+// as the caller. A caller that is no member is only refused by a leader with bound servers. A
+// connection may be from an unexpected disk, or may have outlived its disk's membership.
 func (n *Node) checkCaller(from port.Hello, m port.Method) error {
 	switch m {
 	case callHello, callAdmit, callCheckHistory: // for any node

@@ -41,12 +41,12 @@ func (r *raftInstance) checkVote(candidate []byte) error {
 	return r.checkMayVote()
 }
 
-// standInFor returns the ID under which the library gets the request of a candidate whose log ends at last: its
-// own, or that of a known voter. It implements replication.Options.StandInFor.
+// standInFor returns the ID under which the library gets the request of a candidate whose log ends
+// at last: the candidate's, or that of a known voter. It implements replication.Options.StandInFor.
 //
-// The library refuses a candidate that is no voter in the local configuration. A voter that has missed its
-// promotion could thus keep a majority from electing a leader. Raft's safety does not depend on that refusal,
-// since the candidate counts by its own configuration.
+// The library refuses a candidate that is no voter in the local configuration. A voter that has
+// missed the candidate's promotion could thus keep a majority from electing a leader. Raft's safety
+// does not depend on that refusal, since the candidate counts by its own configuration.
 func (r *raftInstance) standInFor(candidate raft.ServerID, last raftlog.End) raft.ServerID {
 	if !r.isRunning() {
 		return candidate

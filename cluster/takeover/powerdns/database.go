@@ -244,8 +244,8 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 	return nil
 }
 
-// readRecordRows writes the records of all zones to the spool, zone by zone. index maps the ID of a
-// zone to its position in all.
+// readRecordRows writes the records to the spool, zone by zone, except for those that addRecord
+// skips, such as all of a secondary zone. index maps the ID of a zone to its position in all.
 func (r *reader) readRecordRows(ctx context.Context, path string, all []domain, index map[int64]int) error {
 	last := -1 // position of the zone that is being written
 	start := r.spool.size

@@ -22,8 +22,8 @@ import (
 // ownAddressInterval is the interval between lookups of the nodes' own addresses, which may change.
 const ownAddressInterval = 30 * time.Second
 
-// poolGuard decides which targets health checks may contact. Changes and probes are both checked by a
-// checks.Guard, so they follow the same rules.
+// poolGuard checks the pools in changes against the targets that health checks may contact. Probes
+// have their own checks.Guard (newChecker), with the same rules and the same ownAddresses.
 type poolGuard struct {
 	*resources
 	workers *workers

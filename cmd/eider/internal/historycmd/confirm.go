@@ -93,7 +93,8 @@ func formatUnconfirmedChange(t *client.Trial) string {
 		t.ID, t.Until.Format(time.RFC3339), time.Until(t.Until).Round(time.Second), t.Index, t.By, mine, strings.Join(t.Zones, ","))
 }
 
-// parseConfirmation parses the IDs of unconfirmed changes.
+// parseConfirmation returns the arguments, which are IDs of unconfirmed changes. It refuses --list
+// together with IDs, --undo or --dry-run.
 func parseConfirmation(c *cli.Context) ([]string, error) {
 	hasAction := c.NArg() > 0 || c.Bool("undo") || c.Bool(option.DryRun)
 	if c.Bool("list") && hasAction {
