@@ -73,11 +73,13 @@ const maxListedRules = 20
 func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule, more int) {
 	state := a.adviceState(a.store.View())
 	defer state.View.Close()
+
 	for _, r := range state.Rules() {
 		if cause := advice.Unmatchable(state, r); cause != "" {
 			list = append(list, monitor.UnmatchableRule{ID: r.ID, Cause: cause})
 		}
 	}
+
 	more = max(0, len(list)-maxListedRules)
 	return list[:len(list)-more], more
 }

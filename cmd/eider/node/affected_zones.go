@@ -76,6 +76,8 @@ func (cc *conditionCollector) nameSignedZones(view *store.View, c *monitor.Condi
 			named.Waiting.AddIf(!s.WaitingSince.IsZero() && now.Sub(s.WaitingSince) > monitor.MaxRolloverWait, at(s.WaitingSince))
 		}
 	}
+
+	// Until here, the count had only the findings of the signer, without those of verifications.
 	c.WrongDS = named.WrongDS.Total
 }
 

@@ -115,6 +115,7 @@ func (v aliasView) MayQuery(a record.Audience, apexKey []byte) bool {
 	if rules.OpenTo(nil, apexKey) {
 		return true
 	}
+
 	var prefixes []netip.Prefix
 	for _, view := range v.ClientViews() {
 		if view.Name == a.View && !view.HasLocations() {

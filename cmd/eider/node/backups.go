@@ -23,7 +23,8 @@ import (
 const (
 	// backupSuffix is the extension of scheduled backups. Their names sort by time.
 	backupSuffix = ".backup"
-	backupTime   = "20060102T150405Z"
+	// backupTime is the layout of the time in the name of a backup, in UTC.
+	backupTime = "20060102T150405Z"
 	// backupRetry is the delay after a failure, or while there is no data yet.
 	backupRetry = time.Minute
 	// pruneRetry is the delay after a failure to delete old backups.
@@ -102,6 +103,9 @@ func (bw *backupWriter) header() backup.Header {
 
 // backupSchedule creates backups at regular intervals. Its configuration never changes: scheduleBackups
 // replaces the whole schedule. If config.Dir is empty, it only waits for the previous one to stop.
+//
+// job.StepIO precedes each access to the directory, and job.End each wait. The status reports a step
+// that takes too long, as on a network file system that hangs.
 type backupSchedule struct {
 	writer     *backupWriter
 	config     config.Backup
@@ -315,6 +319,7 @@ func (b *backupSchedule) removeIncomplete(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, e := range entries {
 		// While it is written, a backup has the name ".<prefix><time>.backup-<anything>".
 		name, hasPrefix := strings.CutPrefix(e.Name(), "."+b.prefix())
@@ -335,6 +340,7 @@ func (b *backupSchedule) removeIncomplete(dir string) error {
 func (b *backupSchedule) prune(dir string, keep int) (err error) {
 	b.pruning.StepIO(0)
 	defer func() { b.pruning.Finish(err) }()
+
 	names, err := b.names()
 	if err != nil {
 		return err

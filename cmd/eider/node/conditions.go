@@ -113,7 +113,7 @@ func (cc *conditionCollector) addWorkerConditions(c *monitor.Conditions) {
 	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes
 
 	pools := cc.workers.checks.Stats()
-	c.PoolsInLastGroup = pools.Pools["last"]
+	c.PoolsInLastGroup = pools.Pools["last"] // those that answer with the last of several groups
 	c.DisputedChecks = pools.Disputed
 
 	signing := cc.workers.signer.Stats()
@@ -198,7 +198,7 @@ func (cc *conditionCollector) sample(ctx context.Context) {
 		}
 		if time.Since(last) >= conditionsMaxAge/2 {
 			last = time.Now()
-			cc.sampler.Get()
+			cc.sampler.Get() // only to renew the sample
 		}
 	}
 }
@@ -214,6 +214,6 @@ func (cc *conditionCollector) probeDescriptors() {
 		if err != nil {
 			return
 		}
-		defer f.Close()
+		defer f.Close() // all must be open at the same time
 	}
 }

@@ -32,6 +32,17 @@ const (
 	maxSaveAttempts = 3
 )
 
+// A verification compares the NS records, glue and DS records in the parent zone with a zone. Its
+// result, a parent.Observation, is stored in the zone setting record.ZoneDelegation. It has two
+// independent findings:
+//
+//   - DS is parent.DSWrong if no DS record matches.
+//   - IsWrong concerns the NS records and the glue. It is a problem only together with WasRight,
+//     which stays set once any verification has found them right.
+//
+// Any node verifies on request, and stores the result itself. After a problem, it sends
+// wrongDSMessage, so that the leader repeats the verification.
+
 // delegationWatch stores the results of verifying delegations. On the leader, it repeats those that
 // have found a wrong DS record (recheckWrongDS) or were once right (repeatDaily), and verifies
 // confirmed DS records (verifyConfirmed).
@@ -108,6 +119,7 @@ func (w *delegationWatch) save(request context.Context, apex record.Name, seen p
 	}
 }
 
+// trySave makes one attempt to store a result. It returns errResultOvertaken if another one may succeed.
 func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen parent.Observation, mode storing) error {
 	view := w.view()
 	previous := bytes.Clone(view.ZoneSetting(apex, record.ZoneDelegation))
@@ -119,14 +131,14 @@ func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen pa
 
 	stored := parent.DecodeObservation(previous)
 	seen.WasRight = stored.WasRight || !seen.IsWrong
-	if level < record.DelegationWatchLevel {
+	if level < record.DelegationWatchLevel { // lower levels do not store these fields
 		seen.WasRight = false
 		seen.IsWrong = false
 		stored.WasRight = false
 	}
 
 	now := w.now().UTC().Truncate(time.Second)
-	seen.Checked = stored.Checked
+	seen.Checked = stored.Checked // so that the comparison ignores the time
 	if seen == stored && !mode.replacesEqual(stored, now) {
 		return nil
 	}
@@ -200,10 +212,12 @@ func (w *delegationWatch) recheckWrongDS(term context.Context) {
 		if !sleep.For(term, pause) {
 			return
 		}
+
 		if w.verifyAll(term) > 0 {
 			pause = min(2*pause, maxRecheckPause)
 			continue
 		}
+
 		select {
 		case <-w.wakeups:
 			pause = minRecheckPause
@@ -213,7 +227,7 @@ func (w *delegationWatch) recheckWrongDS(term context.Context) {
 	}
 }
 
-// verifyAll returns the number of zones that had a wrong DS record.
+// verifyAll verifies the zones whose stored result has a wrong DS record, and returns their number.
 func (w *delegationWatch) verifyAll(term context.Context) int {
 	var children []*inspect.ChildZone
 	view := w.view()
@@ -221,6 +235,7 @@ func (w *delegationWatch) verifyAll(term context.Context) int {
 		children = append(children, inspect.ReadChildZone(view, zone))
 	}
 	view.Close()
+
 	for _, child := range children {
 		if term.Err() == nil {
 			_, _ = w.verify(term, child) // if the node is busy, the next round repeats it
@@ -241,6 +256,7 @@ type wrongZone struct {
 	hasWrongDS, hasWrongServers bool
 }
 
+// findWrong returns the zones whose stored result is a problem. It sends no queries.
 func (w *delegationWatch) findWrong(view *store.View) (wrong wrongDelegations) {
 	examine := func(zone record.Zone) (wrongZone, bool) {
 		stored := parent.DecodeObservation(view.ZoneSetting(zone.Apex, record.ZoneDelegation))

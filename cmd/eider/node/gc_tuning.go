@@ -137,7 +137,8 @@ func (g *gcTuner) afterGC() {
 	g.observeNextGC()
 }
 
-// observeNextGC creates garbage with a cleanup function, which the next collection calls.
+// observeNextGC creates garbage with a cleanup function, which the next collection calls. The object
+// has a pointer, since the runtime may batch tiny objects without any, and then delays their cleanups.
 func (g *gcTuner) observeNextGC() {
 	runtime.AddCleanup(&struct{ _ *byte }{}, (*gcTuner).afterGC, g)
 }

@@ -71,6 +71,7 @@ type checksView struct{ *store.View }
 
 func (p checksView) Applied() uint64 { return p.Index() }
 
+// Same reports whether the POOL and ALIAS records (makers) and the observations are unchanged.
 func (p checksView) Same(before checks.View) (makers, observations bool) {
 	if last, ok := before.(checksView); ok {
 		return p.SameAddressSources(last.View), p.SameObservations(last.View)
@@ -82,6 +83,7 @@ func (p checksView) Same(before checks.View) (makers, observations bool) {
 // notices zones that are created, replaced or deleted.
 func (p checksView) ComparesZones() bool { return true }
 
+// Made reports whether the addresses of a name match its POOL or ALIAS record and the observations.
 func (p checksView) Made(zone, owner record.Name) bool {
 	z, ok := p.FindZone(zone)
 	if !ok {
@@ -95,6 +97,7 @@ func (p checksView) Made(zone, owner record.Name) bool {
 	return true
 }
 
+// Makers iterates over the POOL and ALIAS records.
 func (p checksView) Makers(yield func(checks.AddressSource) bool) {
 	for m := range p.View.AddressSources() {
 		if !yield(checks.AddressSource{Zone: m.Zone.Apex, Owner: m.Owner, Type: m.Type, RData: m.RData}) {

@@ -79,11 +79,13 @@ func (n *Node) publicMonitoring(sources metrics.Sources) http.Handler {
 // configValues returns the settings that do not refer to files or other nodes, as strings.
 func (n *Node) configValues() map[string]string {
 	out := map[string]string{"version-string": "eider " + n.settings.Version, "server-id": n.settings.Node.ID}
+
 	b, err := json.Marshal(n.activeConfig().config)
 	var groups struct{ Limits, Timeouts map[string]any }
 	if err != nil || json.Unmarshal(b, &groups) != nil {
 		return out
 	}
+
 	for name, group := range map[string]map[string]any{"limits.": groups.Limits, "timeouts.": groups.Timeouts} {
 		for key, value := range group {
 			text, err := json.Marshal(value)
@@ -110,6 +112,7 @@ func (sr *statusReporter) powerDNSStats() map[string]uint64 {
 			out["servfail-packets"] += r.Count
 		}
 	}
+
 	out["udp-answers"] = out["udp-queries"]
 	out["tcp-answers"] = out["tcp-queries"]
 

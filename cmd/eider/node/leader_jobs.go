@@ -23,8 +23,8 @@ func (res *resources) isLeader() bool {
 // leadsOnline is isLeader for the components that contact other servers.
 func (res *resources) leadsOnline() bool { return !res.settings.offline && res.isLeader() }
 
-// leaderJobs runs the jobs that belong to no component. Despite its name, some run on every node.
-// They must be stopped before Raft and the store.
+// leaderJobs runs the loops of this package, and of the components that start none themselves. Some
+// run on every node, others on the leader. They must be stopped before Raft and the store.
 type leaderJobs struct {
 	*resources
 	servers    *servers
@@ -32,7 +32,7 @@ type leaderJobs struct {
 	backups    *backupWriter
 	conditions *conditionCollector
 
-	stop func()
+	stop func() // the result of start; nil before
 }
 
 // start starts all jobs. stop cancels their proposals and waits for them.
@@ -42,7 +42,7 @@ func (j *leaderJobs) start() (stop func()) {
 
 	// These run on every node.
 	if !j.settings.offline {
-		running.Go(j.directory.Start(ctx))
+		running.Go(j.directory.Start(ctx)) // Start sets the addresses of this node at once, and returns the loop
 		running.Go(func() { j.workers.alerts.Run(ctx) })
 	}
 	running.Go(func() { j.clock.Run(ctx) })
@@ -98,17 +98,21 @@ const (
 )
 
 // keepDeletedZones applies the leader's configuration for deleted zones to the cluster, for one term.
-// Every log entry removes expired zones; if there are no other changes, it adds an entry.
+// Every log entry removes expired zones; if there are no other changes, it adds an entry. The same
+// loop continues pending serial jumps.
 func (j *leaderJobs) keepDeletedZones(term context.Context) {
 	jump := serialJump{resources: j.resources}
 	job := j.settings.Jobs.Add("expiring deleted zones")
 	defer job.End()
+
 	for {
 		job.Step()
 		if !sleep.For(term, deletedZonesInterval) { // first, since a new leader may not have applied all entries
 			return
 		}
+
 		jump.run(term)
+
 		if op, due := j.deletedZonesOp(j.clock.Time()); due && term.Err() == nil {
 			if _, err := j.proposer.Propose(term, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 				j.log.Debug("failed to set the limits for deleted zones", slog.Any("err", err)) // retried at the next tick

@@ -16,14 +16,19 @@ import (
 //   - A request goes to any member, and has a response (answerNode).
 //   - A message goes to the leader, which only returns an error (receiveMessage).
 //
-// Most prefixes are declared next to their senders. A node of an earlier release may not know one.
+// The prefixes are:
+//
+//	requests: secondariesRequest, worksRequest, probeRequest, inspectionRequest,
+//	          problemZonesRequest, addressesRequest; others go to the health checks, and start like JSON
+//	messages: notifyMessage, confirmedDSMessage, wrongDSMessage; others go to the incoming transfers
+//
+// Most are declared next to their senders. A node of an earlier release may not know one.
 
 // notifyMessage starts a message that makes the leader notify the secondaries of a zone; the apex
-// follows. Other messages concern incoming transfers.
+// follows.
 const notifyMessage = 'n'
 
-// secondariesRequest starts a request about secondaries. Requests without such a prefix are for the
-// health checks and start like JSON.
+// secondariesRequest starts a request about secondaries.
 const secondariesRequest = 's'
 
 // messageRouter passes requests and messages between the components of different nodes. It receives none

@@ -38,7 +38,7 @@ func (w *writePath) startLeases(ctx context.Context, changes []record.Change) ([
 	return changes, err
 }
 
-// observeClocks passes the clocks of the nodes, which were queried since begin, to n.clock.
+// observeClocks passes the clocks of the nodes, which were queried since begin, to the agreed clock.
 func (m *memberSurvey) observeClocks(nodes []monitor.NodeStatus, begin time.Time) {
 	c := leases.Comparison{Begin: begin, End: time.Now(), Nodes: len(nodes), LastEntry: m.proposer.get().LastEntryTime}
 	for i := range nodes {

@@ -27,7 +27,7 @@ import (
 const storeFile = datadir.StoreFile
 
 // listen creates all components and opens all sockets, so that a port in use stops the start before
-// anything changes. Until serve is called, only the admin socket responds.
+// anything changes. Queries are not answered until serve is called.
 //
 // The order matters: a method value such as n.transfers.Handle binds its component at once, which must
 // therefore exist. A component that is created later is reached through a function that reads its

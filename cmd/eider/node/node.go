@@ -24,13 +24,13 @@ type Settings struct {
 	// Again reads File again and returns an error if this node could not start with it. It is nil
 	// without a file.
 	Again   func() (*config.Config, error)
-	Zones   []string // zone files to load once: FILE, ZONE=FILE or a directory
-	Include []string // directories from which zone files may include others
-	Silent  bool     // do not answer successful lines
-	Strict  bool     // exit on an invalid zone file
-	Lenient bool     // accept zone files that violate some DNS rules
-	Version string   // of this program, with the commit it was built from
-	Commit  string
+	Zones   []string     // zone files to load once: FILE, ZONE=FILE or a directory
+	Include []string     // directories from which zone files may include others
+	Silent  bool         // do not answer successful lines
+	Strict  bool         // exit on an invalid zone file
+	Lenient bool         // accept zone files that violate some DNS rules
+	Version string       // of this program
+	Commit  string       // from which this program was built
 	Log     *slog.Logger // repeated warnings are logged once a minute
 
 	DroppedLogLines func() uint64    // returns the number of lines that Log has dropped; may be nil
@@ -38,7 +38,7 @@ type Settings struct {
 
 	CreateSecret bool // create Config.SecretFile if this is a single node without keys
 
-	offline bool // see StartTemporary
+	offline bool // the node contacts no other server, and does not follow stored settings; see StartTemporary
 }
 
 // ErrAnew is returned by Run if the process has to be restarted. The new process quarantines
@@ -118,7 +118,8 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 }
 
-// Stop stops the node within stopTimeout and records a clean stop in the data directory.
+// Stop stops the node and records a clean stop in the data directory. It takes at most stopTimeout,
+// unless the last checkpoint takes longer.
 func (n *Node) Stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()

@@ -28,7 +28,7 @@ import (
 )
 
 // dataFiles opens and quarantines the files of the data directory. It is the only part that assigns
-// resources: inspection and store.
+// fields of resources: inspection and store. It lists each quarantined file in inspection.Aside.
 type dataFiles struct {
 	*resources
 }

@@ -35,8 +35,17 @@ import (
 	"github.com/eider-dns/eider/store/zoneindex"
 )
 
+// A node consists of components and parts:
+//
+//   - A component comes from another package, such as the signer or the query server. listen creates
+//     it from options, many of which are functions of parts. It is in servers or in workers.
+//   - A part is a type of this package with one task, such as writePath or statusReporter.
+//
+// Since components call parts, the parts exist first. They hold pointers to servers and workers,
+// whose fields are still nil then, and read a field when they need it.
+
 // resources contains the configuration, the storage and the access to the cluster that all parts share.
-// Fields that are not atomic do not change after dataFiles.openFiles.
+// Fields that are not atomic are not assigned after dataFiles.openFiles.
 type resources struct {
 	settings       *Settings
 	log            *slog.Logger
@@ -100,14 +109,17 @@ type statusSources struct {
 	reloader *reloader
 }
 
-// connectParts gives each part its dependencies. A part uses only those before it.
+// connectParts gives each part its dependencies. These are pointers to fields of n, so the order does
+// not matter.
 func (n *Node) connectParts() {
 	res := &n.resources
+
 	n.files = dataFiles{resources: res}
 	n.secretSetup = secretSetup{resources: res}
 	n.certs = certificateFiles{resources: res}
 	n.barrier = readBarrier{resources: res}
 	n.backups = backupWriter{resources: res}
+
 	n.taps = dnstapOutput{resources: res, servers: &n.servers}
 	n.recorders = queryRecorders{resources: res, servers: &n.servers}
 	n.input = localInput{resources: res, servers: &n.servers}
@@ -116,6 +128,7 @@ func (n *Node) connectParts() {
 	n.adviser = adviser{resources: res}
 	n.writes = writePath{resources: res, pools: &n.pools, adviser: &n.adviser}
 	n.reloader = reloader{resources: res, certs: &n.certs}
+
 	sources := statusSources{
 		resources: res, servers: &n.servers, workers: &n.workers, certs: &n.certs, backups: &n.backups, reloader: &n.reloader,
 	}

@@ -94,6 +94,7 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 		if changed {
 			scheduling.SetExtraProcs(w.active)
 		} else if cpusChanged {
+			// Resetting and raising it again makes it follow the new number of CPUs.
 			scheduling.SetExtraProcs(false)
 			scheduling.SetExtraProcs(true)
 		}

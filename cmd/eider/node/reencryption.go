@@ -18,7 +18,7 @@ const (
 	// reencryptionRest is the pause after a search without results, as a multiple of its duration.
 	reencryptionRest    = 500
 	maxReencryptionRest = 15 * time.Second
-	// reencryptionRetry is the interval of searches while the leader lacks a file.
+	// reencryptionRetry is the interval of searches while the leader lacks the file of a secret.
 	reencryptionRetry = 10 * time.Second
 )
 
@@ -36,6 +36,7 @@ type reencryption struct {
 func (r reencryption) lead(term context.Context) {
 	job := r.jobs.Add("re-encrypting keys")
 	defer job.End()
+
 	for term.Err() == nil {
 		job.Step()
 		applied := r.proposer.get().Applied()

@@ -41,15 +41,16 @@ func (p *secretSetup) newSecret() *access.Secret {
 	return secret
 }
 
-// sealedValues iterates over everything that the secret encrypts, except for TSIG keys, which package
-// access knows.
+// sealedValues iterates over everything that the secret encrypts ("seals"), except for TSIG keys,
+// which package access knows.
 func (p *secretSetup) sealedValues(yield func(slots.Sealed) bool) {
 	view := p.store.View()
 	defer view.Close()
 	eachSealed(view, func() bool { return signer.EachSealed(view, yield) }, yield)
 }
 
-// unsettledValues is sealedValues without the keys of the zones in which all are settled.
+// unsettledValues is sealedValues without the keys of the zones in which isSettled is true for all.
+// It remembers those zones while they and basis stay the same (access.Secret.SkipSettled).
 func (p *secretSetup) unsettledValues(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed] {
 	return func(yield func(slots.Sealed) bool) {
 		view := p.store.View()
@@ -88,9 +89,11 @@ func (p *secretSetup) reportedSecrets(ctx context.Context) (ids []string) {
 	if c == nil {
 		return nil
 	}
+
 	if st := c.Status(); st.Voters+st.NonVoters <= 1 {
 		return nil
 	}
+
 	nodes := monitor.NodesOf(c.ClusterStatus(ctx))
 	for i := range nodes {
 		ids = append(ids, nodes[i].SecretID)
@@ -126,7 +129,7 @@ func (p *secretSetup) prepare(status cluster.Status) {
 // hasEncryptedKeys reports whether the store has anything that the secret encrypts.
 func (p *secretSetup) hasEncryptedKeys() bool {
 	for v := range p.sealedValues {
-		if v.Context == "" {
+		if v.Context == "" { // security contexts of GSS-TSIG do not count; they expire within an hour
 			return true
 		}
 	}
@@ -163,6 +166,7 @@ func secretMajority(reported func(context.Context) []string, own func() string) 
 			return commonSecret(reported(ctx))
 		}}
 	}
+
 	recent := newSampler()
 	return func() string {
 		if id := recent.Get(); id == "" || id == own() {

@@ -132,7 +132,7 @@ func (m *memberSurvey) transferToSigner(ctx context.Context) error {
 // zones as this one. Otherwise, it would return the leadership (transferToSigner).
 func (m *memberSurvey) canSignAsWell(report []byte) bool {
 	st, err := monitor.DecodeReport(report)
-	return err != nil || st.KeysClosed <= m.workers.signer.UndecryptableZones()
+	return err != nil || st.KeysClosed <= m.workers.signer.UndecryptableZones() // KeysClosed is the same count
 }
 
 var _ admin.Signer = (*signer.Signer)(nil)
@@ -189,11 +189,13 @@ func (w *soaSignatureCheck) logUnsigned(f diagnose.Finding, serial uint32) {
 	if f.Code != diagnose.CodeUnsignedSOA {
 		return
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if time.Since(w.lastLogged) < unsignedLogInterval {
 		return
 	}
+
 	w.lastLogged = time.Now()
 	w.log.Warn("signed zone changed without a new signature", slog.String("zone", f.Zone), slog.Uint64("serial", uint64(serial)))
 }

@@ -25,7 +25,7 @@ type stalenessMonitor struct {
 	dns       *nameserver.Server
 	startTime time.Time
 	close     func()
-	exceeded  atomic.Bool // some answers exceed their limit
+	exceeded  atomic.Bool // the age of the data exceeds stale_limit, or the EXPIRE field of a zone if that applies
 	mu        sync.Mutex  // held during update, which changes of the configuration also call
 	minExpire minExpireCache
 }

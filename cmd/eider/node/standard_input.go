@@ -71,6 +71,7 @@ func (q *quietWriter) Write(p []byte) (int, error) {
 		if i < 0 {
 			return len(p), nil
 		}
+
 		line := q.rest[:i+1]
 		if !slices.ContainsFunc(silencedAnswers, func(h []byte) bool { return bytes.HasPrefix(line, h) }) {
 			if _, err := q.w.Write(line); err != nil {

@@ -24,7 +24,7 @@ type statusReporter struct {
 
 // status returns the local status of this node.
 func (sr *statusReporter) status() monitor.NodeStatus {
-	st := monitor.NodeStatus{Role: "starting", Staleness: -1, RaftAddr: sr.settings.Node.RaftLoc}
+	st := monitor.NodeStatus{Role: "starting", Staleness: -1, RaftAddr: sr.settings.Node.RaftLoc} // -1: never up to date
 	if c := sr.proposer.get(); c != nil {
 		st = monitor.StatusOf(c.Status())
 		st.Rekey = c.Rekey()

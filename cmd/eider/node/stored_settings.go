@@ -25,7 +25,8 @@ func newActiveConfig(file *config.Config, previous config.Node, stored map[strin
 	return next
 }
 
-// at returns the configuration with the settings of another state, or c if they are the same.
+// at returns the configuration with the settings of another state, or c if they are the same. It opens
+// and closes a view of that state.
 func (c *activeConfig) at(state func() *store.View) *activeConfig {
 	view := state()
 	defer view.Close()

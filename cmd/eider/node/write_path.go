@@ -18,8 +18,8 @@ import (
 
 // destination is the state to which changes are applied: the cluster, or a preview.
 type destination struct {
-	view       func() *store.View
-	proposer   operator.Proposer // a raftProposer, or the preview of a dry run; checks owners, guards and limits
+	view       func() *store.View // opens a view, which the caller closes
+	proposer   operator.Proposer  // a raftProposer, or the preview of a dry run; checks owners, guards and limits
 	validator  *validation.Validator
 	signatures *soaSignatureCheck
 	isDryRun   bool
@@ -81,7 +81,7 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 
 // watchWarnings is called before changes are applied. The function that it returns reports what they have caused.
 func (w *writePath) watchWarnings(ctx context.Context, to destination, changes []record.Change) func([]record.Result) []record.Result {
-	watch := diagnose.WatchChanges(ctx, to.view(), changes)
+	watch := diagnose.WatchChanges(ctx, to.view(), changes) // closes the view
 	advise := w.adviser.watchWarnings(ctx, to, changes)
 	return func(results []record.Result) []record.Result {
 		view := to.view()
@@ -95,7 +95,7 @@ func (w *writePath) watchWarnings(ctx context.Context, to destination, changes [
 // commit writes changes to the cluster, which must have started.
 func (w *writePath) commit(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	to := destination{
-		view:       w.proposer.signatures.view,
+		view:       w.proposer.signatures.view, // the current state of the store
 		proposer:   raftProposer{w.proposer.get()},
 		validator:  w.proposer.validator,
 		signatures: w.proposer.signatures,
