@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// newAlerts returns the component that reports problems to webhooks. leaderJobs runs it.
+// newAlerts returns the component that reports problems to webhooks. backgroundJobs runs it.
 func (n *Node) newAlerts() *alerts.Service {
 	return alerts.New(alerts.Options{
 		ClusterName: n.settings.Config.Cluster,

@@ -23,8 +23,8 @@ import (
 const (
 	// backupSuffix is the extension of scheduled backups. Their names sort by time.
 	backupSuffix = ".backup"
-	// backupTime is the layout of the time in the name of a backup, in UTC.
-	backupTime = "20060102T150405Z"
+	// backupTimeLayout is the layout of the time in the name of a backup, in UTC.
+	backupTimeLayout = "20060102T150405Z"
 	// backupRetry is the delay after a failure, or while there is no data yet.
 	backupRetry = time.Minute
 	// pruneRetry is the delay after a failure to delete old backups.
@@ -107,16 +107,16 @@ func (bw *backupWriter) header() backup.Header {
 // job.StepIO precedes each access to the directory, and job.End each wait. The status reports a step
 // that takes too long, as on a network file system that hangs.
 type backupSchedule struct {
-	writer     *backupWriter
-	config     config.Backup
-	lastBackup atomic.Int64    // time of the latest complete backup, in Unix seconds; 0 if there is none
-	failed     uint64          // number of failures of the previous schedules
-	job        scheduling.Job  // not in Settings.Jobs, since it has a problem code of its own
-	pruning    *scheduling.Job // records the deletion of old backups
-	warned     bool            // a warning about backups with a future time was logged
-	stopped    chan struct{}   // closed after this schedule and all previous ones have finished writing
-	wake       chan struct{}   // see replan
-	cancel     context.CancelFunc
+	writer           *backupWriter
+	config           config.Backup
+	lastBackup       atomic.Int64    // time of the latest complete backup, in Unix seconds; 0 if there is none
+	previousFailures uint64          // number of failures of the previous schedules
+	job              scheduling.Job  // not in Settings.Jobs, since it has a problem code of its own
+	pruning          *scheduling.Job // records the deletion of old backups
+	warned           bool            // a warning about backups with a future time was logged
+	stopped          chan struct{}   // closed after this schedule and all previous ones have finished writing
+	wake             chan struct{}   // see replan
+	cancel           context.CancelFunc
 }
 
 // replan makes the schedule determine the time of the next backup again. It does not block.
@@ -136,14 +136,14 @@ func (bw *backupWriter) scheduleBackups(to config.Backup) {
 	b := &backupSchedule{writer: bw, config: to, stopped: make(chan struct{}), wake: make(chan struct{}, 1), cancel: cancel}
 	b.pruning = bw.settings.Jobs.Add("deleting old backups")
 	if previous != nil {
-		b.failed = previous.failures()
+		b.previousFailures = previous.failures()
 	}
 
 	bw.schedule.Store(b)
 	go b.run(ctx, previous)
 }
 
-func (b *backupSchedule) failures() uint64 { return b.failed + b.job.FailureCount() }
+func (b *backupSchedule) failures() uint64 { return b.previousFailures + b.job.FailureCount() }
 
 // close waits until a running backup is canceled, or until ctx ends, since the file system may
 // hang.
@@ -270,7 +270,7 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 
 	b.job.StepIO(0)
 	start := time.Now()
-	path := filepath.Join(dir, b.prefix()+start.UTC().Format(backupTime)+backupSuffix)
+	path := filepath.Join(dir, b.prefix()+start.UTC().Format(backupTimeLayout)+backupSuffix)
 	err := b.writeFile(ctx, dir, path)
 	if err != nil && ctx.Err() != nil {
 		return false // the node is stopping; the next start creates the backup
@@ -325,7 +325,7 @@ func (b *backupSchedule) removeIncomplete(dir string) error {
 		name, hasPrefix := strings.CutPrefix(e.Name(), "."+b.prefix())
 		stamp, _, hasTemporarySuffix := strings.Cut(name, backupSuffix+"-")
 		isTemporary := hasPrefix && hasTemporarySuffix && e.Type().IsRegular()
-		if _, err := time.Parse(backupTime, stamp); err != nil || !isTemporary {
+		if _, err := time.Parse(backupTimeLayout, stamp); err != nil || !isTemporary {
 			continue
 		}
 
@@ -377,6 +377,6 @@ func (bw *backupWriter) stats() (last int64, failed uint64, ok bool) {
 func (b *backupSchedule) timeOf(name string) (at time.Time, ok bool) {
 	stamp, hasPrefix := strings.CutPrefix(name, b.prefix())
 	stamp, hasSuffix := strings.CutSuffix(stamp, backupSuffix)
-	at, err := time.Parse(backupTime, stamp)
+	at, err := time.Parse(backupTimeLayout, stamp)
 	return at, hasPrefix && hasSuffix && err == nil
 }

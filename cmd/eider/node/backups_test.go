@@ -16,7 +16,7 @@ func TestBackupsLeaveADirectoryThatHangs(t *testing.T) {
 	hangs := &backupSchedule{writer: w, config: config.Backup{Dir: "hangs"}, stopped: make(chan struct{}), cancel: func() {}}
 	w.schedule.Store(hangs)
 	next := config.Backup{Dir: t.TempDir(), Every: time.Hour, Keep: 1}
-	name := hangs.prefix() + time.Now().UTC().Format(backupTime) + backupSuffix // so that no backup is due
+	name := hangs.prefix() + time.Now().UTC().Format(backupTimeLayout) + backupSuffix // so that no backup is due
 	if err := os.WriteFile(filepath.Join(next.Dir, name), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -105,7 +105,7 @@ func (w *delegationWatch) verifyConfirmed(term context.Context) {
 	for term.Err() == nil {
 		if apex, ok := w.confirmed.removeFirst(); ok {
 			// An equal result is stored, too: the signer believes whichever is later, the result or the confirmation.
-			w.verifyUnattended(withStoring(term, storeAlways), apex)
+			w.verifyUnattended(withStoreMode(term, storeAlways), apex)
 			sleep.For(term, maxZonePause)
 			continue
 		}

@@ -121,7 +121,7 @@ func (w *delegationWatch) runRound(term context.Context, zones []record.Name, at
 
 	pause := min(maxZonePause, roundInterval/2/time.Duration(len(zones)))
 	for _, apex := range zones {
-		w.verifyUnattended(withStoring(term, storeChanged), apex)
+		w.verifyUnattended(withStoreMode(term, storeChanged), apex)
 		attempts[apex] = w.now()
 
 		if !sleep.For(term, pause) {

@@ -60,20 +60,20 @@ type delegationWatch struct {
 	wrong zoneindex.Index[wrongZone] // see findWrong
 }
 
-// storing decides whether save stores a result that equals the stored one.
-type storing int
+// storeMode decides whether save stores a result that equals the stored one.
+type storeMode int
 
 const (
-	storeIfOld   storing = iota // for verifications of users, and those of a wrong DS record
-	storeChanged                // never stores an equal result; for the daily rounds
-	storeAlways                 // for the verification of a confirmed DS record
+	storeIfOld   storeMode = iota // for verifications of users, and those of a wrong DS record
+	storeChanged                  // never stores an equal result; for the daily rounds
+	storeAlways                   // for the verification of a confirmed DS record
 )
 
-type storingKey struct{}
+type storeModeKey struct{}
 
-// withStoring returns the context for a verification, which passes it on to save.
-func withStoring(ctx context.Context, s storing) context.Context {
-	return context.WithValue(ctx, storingKey{}, s)
+// withStoreMode returns the context for a verification, which passes it on to save.
+func withStoreMode(ctx context.Context, s storeMode) context.Context {
+	return context.WithValue(ctx, storeModeKey{}, s)
 }
 
 // watchDelegations connects a delegationWatch to the Inspector.
@@ -105,7 +105,7 @@ func (w *delegationWatch) save(request context.Context, apex record.Name, seen p
 	defer cancel()
 	defer context.AfterFunc(request, cancel)()
 
-	mode, _ := request.Value(storingKey{}).(storing)
+	mode, _ := request.Value(storeModeKey{}).(storeMode)
 	var err error
 	for range maxSaveAttempts {
 		err = w.trySave(ctx, apex, seen, mode)
@@ -120,7 +120,7 @@ func (w *delegationWatch) save(request context.Context, apex record.Name, seen p
 }
 
 // trySave makes one attempt to store a result. It returns errResultOvertaken if another one may succeed.
-func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen parent.Observation, mode storing) error {
+func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen parent.Observation, mode storeMode) error {
 	view := w.view()
 	previous := bytes.Clone(view.ZoneSetting(apex, record.ZoneDelegation))
 	level := view.Level()
@@ -155,7 +155,7 @@ func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen pa
 }
 
 // replacesEqual reports whether a stored result is replaced by an equal one, for the sake of its time.
-func (s storing) replacesEqual(stored parent.Observation, now time.Time) bool {
+func (s storeMode) replacesEqual(stored parent.Observation, now time.Time) bool {
 	if s != storeIfOld {
 		return s == storeAlways
 	}
@@ -213,7 +213,7 @@ func (w *delegationWatch) recheckWrongDS(term context.Context) {
 			return
 		}
 
-		if w.verifyAll(term) > 0 {
+		if w.verifyWrongDS(term) > 0 {
 			pause = min(2*pause, maxRecheckPause)
 			continue
 		}
@@ -227,8 +227,8 @@ func (w *delegationWatch) recheckWrongDS(term context.Context) {
 	}
 }
 
-// verifyAll verifies the zones whose stored result has a wrong DS record, and returns their number.
-func (w *delegationWatch) verifyAll(term context.Context) int {
+// verifyWrongDS verifies the zones whose stored result has a wrong DS record, and returns their number.
+func (w *delegationWatch) verifyWrongDS(term context.Context) int {
 	var children []*inspect.ChildZone
 	view := w.view()
 	for _, zone := range w.findWrong(view).ds {

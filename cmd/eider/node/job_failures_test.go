@@ -90,7 +90,7 @@ func TestFailedPruningIsRepeatedBeforeTheNextBackup(t *testing.T) {
 		dir := t.TempDir()
 		path := func(age time.Duration) string {
 			prefix := (&backupSchedule{writer: &n.backups}).prefix()
-			return filepath.Join(dir, prefix+time.Now().Add(-age).UTC().Format(backupTime)+backupSuffix)
+			return filepath.Join(dir, prefix+time.Now().Add(-age).UTC().Format(backupTimeLayout)+backupSuffix)
 		}
 		old := path(time.Hour)
 		if err := errors.Join(os.WriteFile(old, nil, 0o600), os.WriteFile(path(0), nil, 0o600)); err != nil {

@@ -23,9 +23,9 @@ func (res *resources) isLeader() bool {
 // leadsOnline is isLeader for the components that contact other servers.
 func (res *resources) leadsOnline() bool { return !res.settings.offline && res.isLeader() }
 
-// leaderJobs runs the loops of this package, and of the components that start none themselves. Some
+// backgroundJobs runs the loops of this package, and of the components that start none themselves. Some
 // run on every node, others on the leader. They must be stopped before Raft and the store.
-type leaderJobs struct {
+type backgroundJobs struct {
 	*resources
 	servers    *servers
 	workers    *workers
@@ -36,7 +36,7 @@ type leaderJobs struct {
 }
 
 // start starts all jobs. stop cancels their proposals and waits for them.
-func (j *leaderJobs) start() (stop func()) {
+func (j *backgroundJobs) start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 
@@ -77,7 +77,7 @@ func (j *leaderJobs) start() (stop func()) {
 const followZonesInterval = 2 * time.Second
 
 // followZones passes the current view to the indexes of zones, which may be searched only rarely.
-func (j *leaderJobs) followZones(ctx context.Context) {
+func (j *backgroundJobs) followZones(ctx context.Context) {
 	ticker := scheduling.NewTicker(followZonesInterval)
 	defer ticker.Stop()
 
@@ -100,7 +100,7 @@ const (
 // keepDeletedZones applies the leader's configuration for deleted zones to the cluster, for one term.
 // Every log entry removes expired zones; if there are no other changes, it adds an entry. The same
 // loop continues pending serial jumps.
-func (j *leaderJobs) keepDeletedZones(term context.Context) {
+func (j *backgroundJobs) keepDeletedZones(term context.Context) {
 	jump := serialJump{resources: j.resources}
 	job := j.settings.Jobs.Add("expiring deleted zones")
 	defer job.End()
@@ -122,7 +122,7 @@ func (j *leaderJobs) keepDeletedZones(term context.Context) {
 }
 
 // deletedZonesOp returns the operation to propose, and whether it is necessary now.
-func (j *leaderJobs) deletedZonesOp(now time.Time) (op record.Op, due bool) {
+func (j *backgroundJobs) deletedZonesOp(now time.Time) (op record.Op, due bool) {
 	view := j.store.View()
 	defer view.Close()
 	if operator.FeatureLevel(view) < record.UndeleteLevel {
@@ -145,7 +145,7 @@ const undoCheckInterval = 250 * time.Millisecond
 const undoRetryDelay = 5 * time.Second
 
 // undoUnconfirmedChanges undoes unconfirmed changes after their time has expired, for one term.
-func (j *leaderJobs) undoUnconfirmedChanges(term context.Context) {
+func (j *backgroundJobs) undoUnconfirmedChanges(term context.Context) {
 	job := j.settings.Jobs.Add("undoing unconfirmed changes")
 	defer job.End()
 

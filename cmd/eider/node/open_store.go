@@ -141,7 +141,7 @@ func (d *dataFiles) quarantineStore(reason error) (isMoved bool, err error) {
 // backUpDiscarded writes a backup next to a discarded store, so that `eider restore` can read the
 // changes that only this node had. It returns its path, or "".
 func (d *dataFiles) backUpDiscarded(a datadir.Aside) string {
-	path, _ := filepath.Abs(filepath.Join(filepath.Dir(a.To), "discarded-"+a.At.Format(backupTime)+backupSuffix))
+	path, _ := filepath.Abs(filepath.Join(filepath.Dir(a.To), "discarded-"+a.At.Format(backupTimeLayout)+backupSuffix))
 	header := backup.Header{Cluster: d.settings.Config.Cluster, Node: d.settings.Node.ID, Version: d.settings.Version}
 	err := newfile.Replace(path, 0o600, func(w io.Writer) error {
 		_, err := backUpStoreFile(a.To, header, w)

@@ -136,7 +136,7 @@ func (n *Node) connectParts() {
 	n.reporter = statusReporter{statusSources: sources, conditions: &n.conditions}
 	n.survey = memberSurvey{resources: res, workers: &n.workers, reporter: &n.reporter}
 	n.systemd = systemdNotifier{resources: res, reporter: &n.reporter}
-	n.jobs = leaderJobs{
+	n.jobs = backgroundJobs{
 		resources: res, servers: &n.servers, workers: &n.workers, backups: &n.backups, conditions: &n.conditions,
 	}
 }

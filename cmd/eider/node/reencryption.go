@@ -40,7 +40,7 @@ func (r reencryption) lead(term context.Context) {
 	for term.Err() == nil {
 		job.Step()
 		applied := r.proposer.get().Applied()
-		r.followRecord(term)
+		r.storeRecordedSecret(term)
 
 		current := r.secret.Choice().Current
 		start := time.Now()
@@ -62,9 +62,9 @@ func (r reencryption) lead(term context.Context) {
 	}
 }
 
-// followRecord gives a cluster that was created again the secret that `eider setup` has chosen. Other
+// storeRecordedSecret gives a cluster that was created again the secret that `eider setup` has chosen. Other
 // members may lack that secret, so it only acts before any has joined.
-func (r reencryption) followRecord(term context.Context) {
+func (r reencryption) storeRecordedSecret(term context.Context) {
 	if r.secret.Choice().Current != "" {
 		return
 	}

@@ -186,8 +186,8 @@ func (r *reloader) reloadFiles() {
 	}
 }
 
-// apply activates next in all components. Only the settingsFollower calls it.
-func (n *Node) apply(next *activeConfig) {
+// applyConfig activates next in all components. Only the settingsFollower calls it.
+func (n *Node) applyConfig(next *activeConfig) {
 	old := n.active.Swap(next)
 	limits := &next.config.Limits
 	if err := n.dns.Reconfigure(nameserverOptions(next)); err != nil {

@@ -152,7 +152,7 @@ func (n *Node) newValidator() *validation.Validator {
 // followClockSteps plans jobs again after each step of the agreed time, until ctx ends. These jobs
 // are due at a time of day, but wait by the monotonic clock. Jobs that poll the agreed time, such as
 // the ends of leases and of deleted zones, need no notice.
-func (j *leaderJobs) followClockSteps(ctx context.Context) {
+func (j *backgroundJobs) followClockSteps(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
