@@ -62,7 +62,7 @@ func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 		if err := flush(); err != nil {
 			return err
 		}
-		return stored.copyBefore(nil, fn)
+		return stored.copyRest(fn)
 	}
 }
 
@@ -83,15 +83,33 @@ func (q *rrsetQueue) advance() {
 	}
 }
 
-// copyBefore removes the RRsets whose owners sort before a key, and passes their records to fn. With
-// nil, it does so for all.
+// copyBefore removes the RRsets whose owners sort before a key, and passes their records to fn. The
+// key of the root is empty, and may be nil.
 func (q *rrsetQueue) copyBefore(key []byte, fn func(draft.Record) error) error {
-	for q.hasFirst && (key == nil || bytes.Compare(q.key, key) < 0) {
-		if err := draft.EachRecord(slices.Values([]record.RRset{q.first}), fn); err != nil {
+	for q.hasFirst && bytes.Compare(q.key, key) < 0 {
+		if err := q.copyFirst(fn); err != nil {
 			return err
 		}
-		q.advance()
 	}
+	return nil
+}
+
+// copyRest removes all RRsets, and passes their records to fn.
+func (q *rrsetQueue) copyRest(fn func(draft.Record) error) error {
+	for q.hasFirst {
+		if err := q.copyFirst(fn); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyFirst removes the first RRset, and passes its records to fn.
+func (q *rrsetQueue) copyFirst(fn func(draft.Record) error) error {
+	if err := draft.EachRecord(slices.Values([]record.RRset{q.first}), fn); err != nil {
+		return err
+	}
+	q.advance()
 	return nil
 }
 

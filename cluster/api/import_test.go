@@ -2,7 +2,10 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -61,5 +64,32 @@ func TestImportDuringConcurrentChanges(t *testing.T) {
 			t.Errorf("%s: the new record exists: %v", tt.name, exists)
 		}
 		view.Close()
+	}
+}
+
+// The apex of the root zone has an empty sort key.
+func TestMergeAtTheApexOfTheRootZone(t *testing.T) {
+	t.Parallel()
+	st := storetest.Open(t)
+	st.LoadText("$ORIGIN .\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\nns 60 A 192.0.2.1\nwww 60 CNAME ns.\n")
+	s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
+
+	const file = "$ORIGIN .\n@ 90 NS ns2.\nns 90 A 192.0.2.2\nns2 60 A 192.0.2.3\nwww 60 CNAME ns2.\n"
+	if got := responseTo(s, "POST", "zones/%2E/import?mode=merge", file); !strings.Contains(got, `"OK"`) {
+		t.Fatalf("the import returned %s, want OK", got)
+	}
+
+	view := st.View()
+	defer view.Close()
+	zone, _ := view.FindZone(record.Root)
+
+	var got []string
+	for set := range view.RRsets(zone.ID, zone.Apex) {
+		got = append(got, fmt.Sprintf("%s %d %s: %d", set.Owner, set.TTL, set.Type, len(set.Data)))
+	}
+	slices.Sort(got)
+	want := []string{". 60 SOA: 1", ". 90 NS: 2", "ns. 90 A: 2", "ns2. 60 A: 1", "www. 60 CNAME: 1"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the numbers of records are %q, want %q", got, want)
 	}
 }
