@@ -398,6 +398,39 @@ func TestRecordTextIsBounded(t *testing.T) {
 	}
 }
 
+// After text that is too long, the start of the next record is unknown.
+func TestCheckStopsAtOverlongText(t *testing.T) {
+	t.Parallel()
+	const head = "$ORIGIN a.\n" + soa + "@ NS ns.example.\n"
+	const hidden = "hidden A 192.0.2.1\n"
+	blanks := strings.Repeat(" ", MaxRecordText/4)
+
+	for rule, text := range map[string]string{
+		"one line":      "t TXT x" + strings.Repeat(blanks, 6) + "A 192.0.2.1\n",
+		"several lines": "t TXT (" + strings.Repeat("\nx"+blanks, 4) + "\n" + hidden + ")\n",
+	} {
+		path := filepath.Join(t.TempDir(), "a.zone")
+		if err := os.WriteFile(path, []byte(head+text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		report, err := CheckEach(path, Options{}, func(rr RR) error {
+			if rr.Type == record.TypeA {
+				t.Errorf("%s: got an A record of %s, want no record from the rest of the text", rule, rr.Owner)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		want := fmt.Sprintf("within %d bytes", MaxRecordText)
+		if report.Errors() != 1 || !strings.Contains(fmt.Sprint(report.Findings), want) {
+			t.Errorf("%s: got the findings %v, want only one error, with %q", rule, report.Findings, want)
+		}
+	}
+}
+
 // The largest rdata fits into MaxRecordText in any notation.
 func TestLargestRData(t *testing.T) {
 	data := make([]byte, record.MaxRData)

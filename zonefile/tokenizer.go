@@ -8,6 +8,10 @@ import (
 	"io"
 )
 
+// errTextTooLong is the underlying error of a line or record that exceeds MaxRecordText. It ends the
+// reading (Error.isRecoverable), since the rest of that text would be taken for further records.
+var errTextTooLong = errors.New("the text of a record is too long")
+
 // lineReader reads a file line by line.
 type lineReader struct {
 	br   *bufio.Reader
@@ -32,6 +36,7 @@ func (l *lineReader) next() ([]byte, error) {
 					Line:   l.line,
 					Column: len(l.long),
 					What:   fmt.Sprintf("expected the end of the line within %d bytes", MaxRecordText),
+					Err:    errTextTooLong,
 				}
 			}
 			part, err = l.br.ReadSlice('\n')
@@ -215,6 +220,7 @@ func (r *tokenizer) readEntry() error {
 				Line:   r.lines.line,
 				Column: 1,
 				What:   fmt.Sprintf("expected the end of the record within %d bytes", MaxRecordText),
+				Err:    errTextTooLong,
 			}
 		}
 
