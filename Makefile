@@ -61,7 +61,7 @@ tests         = -run '^Test($1)' $(call packages_with,Test($1))
 
 build: ## build bin/eider, a static binary
 	@test -e $(BIN)/eider || echo "Building $(BIN)/eider." \
-		"The first build downloads and compiles all dependencies, which takes one to four minutes."
+		"The first build downloads and compiles all dependencies, which takes one to five minutes."
 	@mkdir -p $(BIN)
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/eider ./cmd/eider
 
@@ -77,8 +77,8 @@ docs: ## regenerate the command and metric reference in docs/ from the program
 	$(GO) test -run TestCommandsPage ./cmd/eider -update
 	$(GO) test -run TestMetricsPage ./cluster/admin/metrics -update
 
-test: ## unit tests, golden zones and core end-to-end tests; three to four minutes
-	@echo "Running the unit tests and the core end-to-end tests: three to four minutes on two cores." \
+test: ## unit tests, golden zones and core end-to-end tests; four to ten minutes
+	@echo "Running the unit tests and the core end-to-end tests: four to ten minutes on two cores." \
 		"make test-all runs more."
 	@$(MAKE) --no-print-directory -j 2 test-units test-core
 
