@@ -238,7 +238,7 @@ func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 // and preconditions must have their zones.
 func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	var limit record.Writer
-	var limited, unlimited record.Name
+	var limitedZone, unlimitedZone record.Name
 	var grants []record.Grant
 	identity := c.AccessIdentity()
 	for i := range change.Ops {
@@ -248,12 +248,12 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 		}
 		switch w := view.writerIn(op.Zone); {
 		case !w.Limited:
-			unlimited = op.Zone
+			unlimitedZone = op.Zone
 		case op.Type == record.TypeView:
 			return c.CheckUnlimited(view, op.Zone, "change records of views")
 		default:
 			limit = w
-			limited = op.Zone
+			limitedZone = op.Zone
 			grant := view.rules.Grant(identity, op.Zone, op.Owner, op.Type)
 			grant.Denied = !view.rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type)
 			grants = append(grants, grant)
@@ -266,13 +266,13 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 
 	requested, _ := change.Writer()
 	switch {
-	case limited == "":
+	case limitedZone == "":
 		return nil
-	case unlimited != "":
+	case unlimitedZone != "":
 		return Invalidf("%s is limited to its own records in %s, but not in %s; change these zones in separate requests",
-			c.Caller.Who, limited, unlimited)
+			c.Caller.Who, limitedZone, unlimitedZone)
 	case requested.ID != "" && requested.ID != operator.OwnerSelf && requested.ID != limit.ID:
-		return c.CheckUnlimited(view, limited, "choose an owner")
+		return c.CheckUnlimited(view, limitedZone, "choose an owner")
 	}
 
 	limit.Lease = requested.Lease
@@ -281,9 +281,9 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	return nil
 }
 
-// isConflict reports whether an op that no rule allows is a conflict of its name instead of an error
+// isSkippedAlias reports whether an op that no rule allows is a conflict of its name instead of an error
 // (Call.SkipsAliases).
-func (c *Call) isConflict(view *restrictedView, op *record.Op) bool {
+func (c *Call) isSkippedAlias(view *restrictedView, op *record.Op) bool {
 	if !c.SkipsAliases || op.Type != record.TypeAlias {
 		return false
 	}
@@ -301,11 +301,11 @@ func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
 	}
 	zone, _ := record.ZoneAt(v, pre.Zone)
 	all := draft.RRsetIn(v.all, zone.ID, pre.Owner, pre.Type).Data
-	own := ownedBy(v.writerIn(zone.Apex).ID, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type), pre.Type, all)
+	visible := ownedBy(v.writerIn(zone.Apex).ID, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type), pre.Type, all)
 	if !v.writerIn(zone.Apex).Limited {
-		own = draft.RRsetIn(v, zone.ID, pre.Owner, pre.Type).Data
+		visible = draft.RRsetIn(v, zone.ID, pre.Owner, pre.Type).Data
 	}
-	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, own, pre.Data) {
+	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, visible, pre.Data) {
 		return
 	}
 	pre.Data = nil

@@ -207,7 +207,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 			return ZoneNotFound(op.Zone)
 		}
 		err := c.checkRRsets(rules, rrsetsToAuthorize(Unrestricted(view), op))
-		if err != nil && !c.isConflict(restricted, op) {
+		if err != nil && !c.isSkippedAlias(restricted, op) {
 			return err
 		}
 	}

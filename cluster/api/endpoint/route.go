@@ -98,7 +98,7 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 		return Invalidf("invalid query: %v; nothing was changed", err)
 	}
 	for name, values := range query {
-		isDryRun := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name)) == "dryrun"
+		resemblesDryRun := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name)) == "dryrun"
 		switch {
 		case name == cacheBusterParam && r.Method == http.MethodGet:
 		case isStrict && name != r.repeatable && slices.ContainsFunc(values, func(v string) bool { return v != values[0] }):
@@ -106,7 +106,7 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 		case r.HasParameter(name), name == dryRunParam && !IsPreview(req):
 		case name == dryRunParam:
 			return Invalidf("%s %s does not support dry runs; nothing was changed", r.Method, r.Path)
-		case isDryRun:
+		case resemblesDryRun:
 			return Invalidf("unknown parameter %.40q, use %s; nothing was changed", name, dryRunParam)
 		case isStrict:
 			return Invalidf("%s %s has no parameter %.40q; valid parameters: %s; nothing was changed",
