@@ -178,6 +178,7 @@ func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 	if err != nil {
 		return noBody{}, err
 	}
+
 	q := c.R.URL.Query()
 	if zone := c.R.PathValue("zone"); zone != "" {
 		apex, err := endpoint.ParseZoneID(zone)
@@ -186,6 +187,7 @@ func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 		}
 		q.Set("zone", apex.String())
 	}
+
 	switch {
 	case !q.Has("zone") && !q.Has("expect"):
 		_, err = c.Backend.RemoveRule(ctx, id)
@@ -326,7 +328,7 @@ func getStolenKeys(c *endpoint.Call, _ operator.Reader) error {
 }
 
 func acceptStolenKeys(ctx context.Context, c *endpoint.Call, in client.StolenKeySelection) (client.Changed, error) {
-	if in.All == (len(in.IDs) > 0) {
+	if in.All == (len(in.IDs) > 0) { // both or neither
 		return client.Changed{}, endpoint.Invalidf(`specify either "ids" or "all"`)
 	}
 
@@ -387,6 +389,7 @@ func awaitNewSecret(ctx context.Context, c *endpoint.Call, index uint64) {
 	if c.Admin.IsSandbox() {
 		return
 	}
+
 	waiting, cancel := context.WithTimeout(ctx, endpoint.MaxServedWait)
 	defer cancel()
 	if _, behind := c.Backend.Served(waiting, index); len(behind) > 0 {
@@ -429,6 +432,7 @@ func replayRule(c *endpoint.Call, res record.Result) error {
 		return err
 	}
 	defer view.Close()
+
 	if rule, ok := timeline.AddedRule(view, res.Index); ok {
 		return c.WriteJSON(http.StatusCreated, rule)
 	}

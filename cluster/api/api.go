@@ -38,7 +38,7 @@ type Server struct {
 	limiter      rateLimiter
 	openAPI      func() []byte
 
-	dynDNSLog, dynDNSWarningLog access.LogLimiter
+	dynDNSLog, dynDNSWarningLog access.LogLimiter // limit the log entries about refused updates and ignored addresses
 
 	recordCounts recordCounts
 }
@@ -67,8 +67,10 @@ func New(o Options) *Server {
 		Options: o, mux: http.NewServeMux(),
 		forOperators: newCapacity(), forOthers: newCapacity(), importSlot: make(chan struct{}, 1),
 	}
+
 	s.env = endpoint.NewEnv(&s.Options)
 	s.events.backend = o.Door
+
 	s.routes = s.allRoutes()
 	for _, r := range s.routes {
 		s.mux.HandleFunc(r.Pattern(), s.handler(r))
@@ -155,10 +157,12 @@ func (s *Server) routeNotFound(w http.ResponseWriter, r *http.Request) {
 			allow = append(allow, method)
 		}
 	}
+
 	if allow == nil {
 		endpoint.WriteError(w, endpoint.Errorf(http.StatusNotFound, "Not Found"))
 		return
 	}
+
 	w.Header().Set("Allow", strings.Join(allow, ", "))
 	endpoint.WriteError(w, endpoint.LabeledErrorf(http.StatusMethodNotAllowed, "%s supports %s",
 		r.URL.Path, strings.Join(allow, ", ")))
@@ -171,12 +175,14 @@ func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 		paceBody(w, req)
 		caller, err := signin.Authorize(s.env, req, &r.Route)
 		caller.Reason = operator.UserReason(req.Header.Get(client.ReasonHeader))
+
 		if err == nil {
 			err = powerdns.CheckServerID(req)
 		}
 		if err == nil {
 			err = r.Check(s.env, req)
 		}
+
 		release := func() {}
 		if err == nil && r.Role != route.NoAuth { // unauthenticated requests use no slot
 			release, err = s.admit(req, caller)
@@ -185,6 +191,7 @@ func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 			defer release()
 			err = r.Serve(s.env, w, req, caller, release)
 		}
+
 		if err != nil {
 			endpoint.WriteError(w, err)
 		}

@@ -14,12 +14,13 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
-// The sizes of the pools. One credential or network gets half of each.
+// A request needs a slot of a pool while it runs. These are the sizes of the pools. One credential or
+// network gets half of each.
 const (
-	maxActive   = 128 // requests whose body has arrived
-	maxUploads  = 64  // requests with a longer body than bodyStep
-	maxWatchers = 32  // event streams
-	maxWaiting  = 1024
+	maxActive   = 128  // requests whose body has arrived
+	maxUploads  = 64   // requests with a body of at least bodyStep bytes
+	maxWatchers = 32   // event streams
+	maxWaiting  = 1024 // requests that wait for a slot of one of the first two pools
 )
 
 // A client must send each bodyStep bytes of a body within bodyTimeout.
@@ -44,8 +45,9 @@ func (s *Server) capacityFor(caller operator.Caller) *capacity {
 	return &s.forOthers
 }
 
-// admit waits until the request of an authenticated caller may run. A short body arrives before that,
-// so that it occupies no slot while it stalls.
+// admit waits until the request of an authenticated caller may run, and returns the function that
+// frees its slot. It first reads up to bodyStep bytes of the body, which remain readable, so that a
+// short body occupies no slot while it stalls.
 func (s *Server) admit(req *http.Request, caller operator.Caller) (release func(), err error) {
 	pools := s.capacityFor(caller)
 	pool := pools.requests
@@ -59,6 +61,7 @@ func (s *Server) admit(req *http.Request, caller operator.Caller) (release func(
 		}
 		req.Body = io.NopCloser(io.MultiReader(bytes.NewReader(start), req.Body))
 	}
+
 	if req.Method != http.MethodGet {
 		if err := s.limiter.wait(req.Context(), caller.Who); err != nil {
 			return nil, err
@@ -67,8 +70,9 @@ func (s *Server) admit(req *http.Request, caller operator.Caller) (release func(
 	return acquireSlot(req.Context(), pool, caller)
 }
 
-// acquireSlot waits for a slot, and protects the connection of the request while it has one. That of an
-// administrator stays protected, since long waits release their slots.
+// acquireSlot waits for a slot, and protects the connection of the request from eviction
+// until release is called. The connection of an administrator stays protected, since requests
+// release their slots before long waits.
 func acquireSlot(ctx context.Context, pool *fairshare.Pool, caller operator.Caller) (release func(), err error) {
 	limited, cancel := context.WithTimeout(ctx, endpoint.WriteLeaderWait)
 	defer cancel()
@@ -80,6 +84,7 @@ func acquireSlot(ctx context.Context, pool *fairshare.Pool, caller operator.Call
 		return nil, endpoint.Errorf(http.StatusTooManyRequests,
 			"this node is handling too many such requests, or too many of this credential or network; try again later")
 	}
+
 	fairshare.SetBusy(ctx, true)
 	return func() {
 		free()
@@ -92,21 +97,24 @@ func acquireSlot(ctx context.Context, pool *fairshare.Pool, caller operator.Call
 type pacedBody struct {
 	io.ReadCloser
 	control  *http.ResponseController
-	received int // bytes of the current step
-	waited   time.Duration
-	hasEnded bool // net/http then watches the connection, and a deadline would cancel the request
+	received int           // bytes of the current step
+	waited   time.Duration // for the bytes of the current step
+	hasEnded bool          // net/http then watches the connection, and a deadline would cancel the request
 }
 
 func (b *pacedBody) Read(p []byte) (int, error) {
 	if b.hasEnded {
 		return 0, io.EOF
 	}
+
 	start := time.Now()
 	_ = b.control.SetReadDeadline(start.Add(bodyTimeout - b.waited)) // test recorders do not support it
 	n, err := b.ReadCloser.Read(p)
+
 	b.received = b.received + n
 	b.waited = b.waited + time.Since(start)
 	b.hasEnded = errors.Is(err, io.EOF)
+
 	if b.received >= bodyStep {
 		b.received = 0
 		b.waited = 0

@@ -16,6 +16,10 @@ import (
 	"github.com/eider-dns/eider/zonefile/wire"
 )
 
+// This file handles transactions of the Eider API. A transaction has steps (opBody) and conditions
+// (preconditionBody). Each step becomes one or more record.Op, each condition some
+// record.Precondition, and all of them are submitted as one record.Change.
+
 // changesBody is a transaction on any number of zones. It is applied completely or not at all.
 type changesBody struct {
 	Ops    endpoint.BoundedList[opBody]           `json:"ops"`
@@ -52,6 +56,7 @@ func (b *opBody) checkMembers() error {
 		return endpoint.Invalidf("do: unknown operation %.40q; valid operations: %s",
 			b.Do, strings.Join(slices.Sorted(maps.Keys(opMembers)), ", "))
 	}
+
 	for _, m := range []struct {
 		name, advice string
 		isSet        bool
@@ -102,6 +107,7 @@ func (b *changesBody) addsRecordsTo(op *opBody) bool {
 // writesRecords reports whether a step adds or replaces records.
 func (b *opBody) writesRecords() bool { return b.Do == "add" || b.Do == "replace" }
 
+// postChanges applies the transaction in the body of the request.
 func postChanges(c *endpoint.Call) error {
 	var body changesBody
 	if err := c.ReadJSON(&body); err != nil {
@@ -111,6 +117,7 @@ func postChanges(c *endpoint.Call) error {
 		return endpoint.Invalidf(`ops is empty; for example {"do": "replace", "name": "www.example.org.", ` +
 			`"type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
+
 	isConditional := len(body.Expect) > 0 || c.R.Header.Get("If-Match") != ""
 	// Some steps require that their RRset does not change until they are applied.
 	return c.Retry(isConditional, func() error { return submitTransaction(c, &body) })
@@ -179,11 +186,12 @@ func (b *opBody) readsState() bool {
 	return setsAttributes || b.Template != "" || b.removesWithTTL()
 }
 
+// isDisabling reports whether a step affects disabled records, which are stored but not served.
 func (b *opBody) isDisabling() bool {
 	return b.Do == "disable" || b.Do == "enable" || b.Do == "remove-disabled"
 }
 
-// stepOps returns the ops of a step.
+// stepOps returns the ops of a step. view may be nil unless the step reads the state (readsState).
 func (b *changesBody) stepOps(c *endpoint.Call, view operator.Reader, step *opBody) ([]record.Op, error) {
 	switch err := step.checkMembers(); {
 	case err != nil:
@@ -196,10 +204,12 @@ func (b *changesBody) stepOps(c *endpoint.Call, view operator.Reader, step *opBo
 	case step.isDisabling():
 		return step.disablingOps(c, view)
 	}
+
 	ops, err := step.ops()
 	if err == nil && step.removesWithTTL() && !b.addsRecordsTo(step) { // otherwise the transaction determines the TTL
 		err = step.checkRemovedTTL(view, &ops[0])
 	}
+
 	if err != nil || step.Expires == "" {
 		return ops, err
 	}
@@ -222,11 +232,13 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 	if c.R.Header.Get("If-Match") == "" || len(ops) == 0 {
 		return "", nil
 	}
+
 	view, err := c.OpenView()
 	if err != nil {
 		return "", err
 	}
 	defer view.Close()
+
 	for i := range ops {
 		zone := operator.ZoneOfRRset(view, ops[i].Zone, ops[i].Owner, ops[i].Type)
 		if i > 0 && zone.Apex != apex {
@@ -235,6 +247,7 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 		}
 		apex = zone.Apex
 	}
+
 	if apex == "" {
 		return "", endpoint.Errorf(http.StatusPreconditionFailed, "If-Match: no zone contains %s", ops[0].Owner)
 	}
@@ -250,6 +263,7 @@ func deletionsFirst(ops []record.Op) []record.Op {
 		t           record.Type
 	}
 	idOf := func(op *record.Op) rrsetID { return rrsetID{op.Zone, op.Owner.Lower(), op.Type} }
+
 	opCount := map[rrsetID]int{}
 	for i := range ops {
 		opCount[idOf(&ops[i])]++
@@ -321,9 +335,11 @@ func parseRecords(owner record.Name, t record.Type, records []string, isNew bool
 			d = record.WithServerName(owner, t, d)
 			err = wire.Check(owner, t, d)
 		}
+
 		if err != nil {
 			return nil, endpoint.Invalidf("%s %s %q: %v", owner, zonefile.TypeString(t), text, err)
 		}
+
 		if seen[string(d)] {
 			return nil, endpoint.Invalidf("%s %s: duplicate record %q", owner, zonefile.TypeString(t), text)
 		}
@@ -339,10 +355,12 @@ func (b *opBody) ops() ([]record.Op, error) {
 		op, err := b.op()
 		return []record.Op{op}, err
 	}
+
 	apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 	if err != nil {
 		return nil, err
 	}
+
 	ops, err := zoneconfig.SettingOps(apex, b.Settings)
 	if err != nil {
 		return nil, endpoint.Invalidf("%s: %v", b.Name, err)
@@ -350,6 +368,8 @@ func (b *opBody) ops() ([]record.Op, error) {
 	return ops, nil
 }
 
+// op returns the op of a step that deletes a zone, or adds, replaces or removes records. The step
+// must have passed checkMembers.
 func (b *opBody) op() (op record.Op, err error) {
 	if b.Do == "delete-zone" {
 		apex, err := endpoint.ParseAbsoluteName("name", b.Name)
@@ -393,7 +413,7 @@ func (b *opBody) op() (op record.Op, err error) {
 		if len(op.Data) == 1 {
 			op.Data = record.StoredForms(owner, t, op.Data[0])
 		}
-	default:
+	default: // add
 		op.Kind = record.OpAdd
 	}
 
@@ -433,6 +453,8 @@ type preconditionBody struct {
 // RejectUnknownMembers makes endpoint.BoundedList decode preconditions strictly.
 func (preconditionBody) RejectUnknownMembers() {}
 
+// preconditions returns the preconditions for a condition on settings, on a serial, or on an RRset.
+// level is the feature level of the cluster, or 0 if it is unknown.
 func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader, level uint16) ([]record.Precondition, error) {
 	hasRecords := b.Records != nil && len(*b.Records) > 0
 	namesRRset := b.Name != "" || b.Type != ""
@@ -492,6 +514,7 @@ func (b *preconditionBody) settingPreconditions(c *endpoint.Call, view operator.
 // The ops of some steps are built from the state before the transaction. Such a step is refused if an
 // earlier one has changed the records that it needs.
 
+// stepTarget identifies the RRset that a step changes.
 type stepTarget struct {
 	name record.Name // in lower case
 	t    record.Type
@@ -507,18 +530,24 @@ func (e earlierOps) add(ops []record.Op) {
 	}
 }
 
+// check returns an error if a step comments on an RRset that an earlier step has deleted, or affects
+// disabled records (isDisabling) that an earlier step has changed. Call it before adding the ops of
+// the step itself.
 func (e earlierOps) check(step *opBody) error {
 	if !step.isDisabling() && step.Do != "comment" {
 		return nil
 	}
+
 	target, _ := step.target() // stepOps reports the errors
 	ops := e[stepTarget{target.Owner.Lower(), target.Type}]
+
 	if step.Do == "comment" {
 		if len(ops) > 0 && ops[len(ops)-1].Kind == record.OpRemoveRRset && len(step.Comments) > 0 {
 			return endpoint.Invalidf("%s %s: an earlier step deletes the RRset; add records before the comment", step.Name, step.Type)
 		}
 		return nil
 	}
+
 	records, _ := parseRecords(target.Owner, target.Type, step.Records, false)
 	records = record.SortRData(target.Type, records)
 	isNamed := func(data []byte) bool { return record.HasRData(target.Type, records, data) }

@@ -20,25 +20,38 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file serves DynDNS2, the protocol with which routers and programs such as inadyn publish
+// their addresses. A request carries a token as the password of Basic authentication:
+//
+//	GET /nic/update?hostname=home.example.com,nas.example.com&myip=192.0.2.1
+//
+// The response is plain text, with one reply for each host name:
+//
+//	good 192.0.2.1
+//	nochg 192.0.2.1
+//
+// Each host name is a change of its own, so some may fail while others succeed. The changes pass
+// through endpoint.Call.Submit, which checks the access rules as for the other routes.
+
 // dynDNSPath is the path of the DynDNS2 protocol.
 const dynDNSPath = "/nic/update"
 
 // dynDNSTTL is the TTL of a new RRset in seconds. An existing one keeps its TTL.
 const dynDNSTTL = 60
 
-// The replies of the protocol. Clients search the whole body for these words, so it has no other text
-// than addresses. Some ignore the body unless the status is 200 or 401.
+// The replies of the protocol. Clients search the whole body for these words, so the body contains
+// only replies and addresses. Some clients ignore the body unless the status is 200 or 401.
 const (
-	replyGood        = "good"
-	replyNoChange    = "nochg"
-	replyBadAuth     = "badauth"
+	replyGood        = "good"     // the addresses were changed
+	replyNoChange    = "nochg"    // the name has these addresses already
+	replyBadAuth     = "badauth"  // the token is missing or invalid, or has the wrong role
 	replyBadAgent    = "badagent" // an invalid request
-	replyUnsupported = "!donator"
-	replyNotFQDN     = "notfqdn"
-	replyNumHost     = "numhost"
-	replyNoHost      = "nohost"
-	replyRefused     = "dnserr"
-	replyTryLater    = "911"
+	replyUnsupported = "!donator" // an unsupported option, such as offline
+	replyNotFQDN     = "notfqdn"  // the host name is missing or invalid
+	replyNumHost     = "numhost"  // too many host names
+	replyNoHost      = "nohost"   // the caller may not change the name
+	replyRefused     = "dnserr"   // the records are refused, or would not be served
+	replyTryLater    = "911"      // a failure of the server, such as a missing leader
 )
 
 // DynDNS returns a handler that serves only the DynDNS2 protocol.
@@ -63,13 +76,16 @@ func (s *Server) serveDynDNS(w http.ResponseWriter, received *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
 
+	// Access rules match RuleAddr. For DynDNS2, that is the forwarded address of the client even if
+	// only proxy_from lists the proxy. For the other routes, senderOf is stricter.
 	from := s.senderOf(received)
-	if from.origin.RuleAddr.IsValid() { // here, rules see the forwarded address with proxy_from alone, too
+	if from.origin.RuleAddr.IsValid() {
 		from.origin.RuleAddr = from.client.Addr()
 	}
 	received = from.attachTo(received)
 
 	// Options of the other routes, such as force or Idempotency-Key, must not reach the change.
+	// So the request is parsed from received, and the handlers get req, which has no options.
 	req := received.Clone(received.Context())
 	req.URL.RawQuery = ""
 	req.Header = http.Header{}
@@ -86,6 +102,8 @@ func (s *Server) serveDynDNS(w http.ResponseWriter, received *http.Request) {
 	if err != nil {
 		replies = []string{s.reportDynDNSError(w, req, caller, err)}
 	}
+
+	// The status is 200 unless a case applies. There is at least one reply.
 	switch {
 	case received.Method != http.MethodGet:
 		h.Set("Allow", http.MethodGet)
@@ -100,7 +118,8 @@ func (s *Server) serveDynDNS(w http.ResponseWriter, received *http.Request) {
 }
 
 // authenticateDynDNS returns the caller whose token is the password of a request. It accepts no other
-// credential: a link on any web page could make a browser send its cookie or certificate.
+// credential: a link on any web page could make a browser send its cookie or certificate. from is
+// the address of the client. A caller with the wrong role is returned with the error, for the log.
 func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator.Caller, err error) {
 	if r.Method != http.MethodGet {
 		return none, dynDNSErrorf(replyBadAgent, "unsupported method; use GET")
@@ -108,17 +127,22 @@ func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "none" { // browsers also store passwords
 		return none, dynDNSErrorf(replyBadAgent, "a web page has caused this request; enter the URL yourself")
 	}
-	if r.Host == "" { // optional in HTTP/1.0; browsers and proxies send it, so the connection decides whether the client is local
+
+	// Host is optional in HTTP/1.0. Browsers and proxies send it, so without it, only the connection
+	// decides whether the client is local.
+	if r.Host == "" {
 		r = r.Clone(r.Context())
 		r.Host = "localhost"
 	}
 	if _, err := signin.Authorize(s.env, r, &route.Route{Role: route.NoAuth}); err != nil { // requires TLS
 		return none, dynDNSErrorf(replyBadAgent, "%v", err)
 	}
+
 	_, password, ok := r.BasicAuth()
 	if !ok {
 		return none, errNoPassword
 	}
+
 	// Clients stop after badauth or nohost, so these must not result from replication lag.
 	caller, err := s.env.Backend.Redeem(password, from)
 	if err == nil {
@@ -127,6 +151,7 @@ func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator
 		}
 		err = caller.Verify()
 	}
+
 	switch {
 	case errors.Is(err, tokens.ErrUnconfirmed):
 		return none, err
@@ -138,30 +163,35 @@ func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator
 	return caller, nil
 }
 
+// errNoPassword is the error of a request without Basic authentication.
 var errNoPassword = dynDNSErrorf(replyBadAuth, "send a token as the password of Basic authentication")
 
 // catchUp waits until this node has all acknowledged changes.
 func (s *Server) catchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, endpoint.WriteLeaderWait)
 	defer cancel()
+
 	view, confirmed, err := s.env.Backend.View(ctx)
 	if err != nil {
 		return err
 	}
 	view.Close()
+
 	if !confirmed {
 		return errors.New("not done, may be repeated: this node has no leader")
 	}
 	return nil
 }
 
-// updateHosts makes one change for each host name, and returns the replies.
+// updateHosts makes one change for each host name, and returns the replies in the same order. After
+// the first replyTryLater, the remaining names get that reply without an attempt.
 func (s *Server) updateHosts(w http.ResponseWriter, req *http.Request, caller operator.Caller, update *dynDNSRequest) ([]string, error) {
 	release, err := acquireSlot(req.Context(), s.capacityFor(caller).requests, caller)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
+
 	var replies []string
 	for _, host := range update.hosts {
 		reply := replyTryLater
@@ -169,6 +199,9 @@ func (s *Server) updateHosts(w http.ResponseWriter, req *http.Request, caller op
 			replies = append(replies, reply)
 			continue
 		}
+
+		// A route that exists only for this name provides the Call that updateHost needs. The handler
+		// leaves its result in reply, and reportDynDNSError replaces that after a failure.
 		handle := func(c *endpoint.Call) (err error) {
 			if err = s.limiter.wait(req.Context(), caller.Who); err == nil {
 				reply, err = updateHost(c, host, update)
@@ -184,24 +217,29 @@ func (s *Server) updateHosts(w http.ResponseWriter, req *http.Request, caller op
 	return replies, nil
 }
 
-// updateHost replaces the addresses of a host in the families that the request has. It also submits
-// unchanged addresses, which checks the permission and renews their lease.
+// updateHost replaces the addresses of a host in the families (IPv4, IPv6) that the request has. It
+// also submits unchanged addresses, which checks the permission and renews their lease: the time
+// after which records are removed, if they have one.
 func updateHost(c *endpoint.Call, host string, update *dynDNSRequest) (reply string, err error) {
 	name, err := parseDynDNSHost(host)
 	if err != nil {
 		return "", err
 	}
+
 	plan, err := planAddresses(c, name, update.addresses)
 	if err != nil {
 		return "", err
 	}
+
 	res, err := c.Submit(record.Change{Ops: plan.ops})
 	switch {
-	case res.Cause == record.CauseGuard && plan.isUnchanged && !plan.isLeased: // it only refuses a lease for permanent records
+	case res.Cause == record.CauseGuard && plan.isUnchanged && !plan.isLeased:
+		// The addresses exist as permanent records, and only giving them a lease was refused. This
+		// case comes first, since Submit also returns an error for the refusal.
 		return replyNoChange + " " + update.addressText(), nil
 	case err != nil:
 		return "", err
-	case res.HasConflict():
+	case res.HasConflict(): // the name was skipped, for example because it has records of another owner
 		return "", dynDNSErrorf(replyNoHost, "%s", res.Reason)
 	case plan.isUnchanged:
 		return replyNoChange + " " + update.addressText(), nil
@@ -224,7 +262,8 @@ func planAddresses(c *endpoint.Call, name record.Name, addresses []netip.Addr) (
 	}
 	defer all.Close()
 
-	// In a parent zone, which the caller might be allowed to change, the records would not be served.
+	// The zone is looked up among all zones. The caller's view would yield a visible parent of an
+	// invisible zone, and records in that parent would not be served.
 	view := c.Restrict(all)
 	zone, ok := all.ZoneOf(name)
 	if !ok || !endpoint.IsZoneVisible(view, zone.Apex) {
@@ -248,7 +287,9 @@ func planAddresses(c *endpoint.Call, name record.Name, addresses []netip.Addr) (
 		current := draft.RRsetIn(view, zone.ID, name, replace.Type)
 		plan.isUnchanged = plan.isUnchanged && slices.EqualFunc(current.Data, replace.Data, slices.Equal)
 
-		add := replace // as in a DNS UPDATE, it renews or ends a lease, which a replacement would keep
+		// A replacement would keep the current lease. The addition before it renews or ends the lease,
+		// as in a DNS UPDATE.
+		add := replace
 		add.Kind = record.OpAdd
 		plan.ops = append(plan.ops, add, replace)
 	}
@@ -273,7 +314,7 @@ func addressReplacements(apex, name record.Name, addresses []netip.Addr) (ops []
 }
 
 // hidingAncestor returns the zone cut or the DNAME that hides the addresses of a name, or "". Glue is
-// not hidden.
+// not hidden: a zone cut does not count if name is one of its name servers.
 func hidingAncestor(view operator.Reader, zone record.Zone, name record.Name) record.Name {
 	isName := func(server []byte) bool { return name.Equal(record.Name(server)) }
 	for at := name; ; at = at.Parent() {
@@ -289,11 +330,12 @@ func hidingAncestor(view operator.Reader, zone record.Zone, name record.Name) re
 	}
 }
 
-// reportDynDNSError returns the reply for an error. The reason goes to a header and to the log, since
-// routers show at most the reply.
+// reportDynDNSError returns the reply for an error. It writes the reason to the header Eider-Warning
+// and to the log, since routers show at most the reply. Call it before the status is written.
 func (s *Server) reportDynDNSError(w http.ResponseWriter, req *http.Request, caller operator.Caller, err error) string {
 	reply := dynDNSReply(err)
 	(&endpoint.Call{W: w}).SetWarning(err.Error())
+
 	isChallenge := errors.Is(err, errNoPassword) // many clients send the password only after a 401
 	if s.Log != nil && !isChallenge && s.dynDNSLog.Allow(time.Now()) {
 		s.Log.Info("refused a DynDNS update", slog.String("who", caller.Who), slog.String("from", req.RemoteAddr),
@@ -307,6 +349,7 @@ func (s *Server) reportDynDNSWarnings(w http.ResponseWriter, req *http.Request, 
 	if len(warnings) == 0 {
 		return
 	}
+
 	text := strings.Join(warnings, "; ")
 	(&endpoint.Call{W: w}).SetWarning(text)
 	if s.Log != nil && s.dynDNSWarningLog.Allow(time.Now()) {
@@ -315,15 +358,18 @@ func (s *Server) reportDynDNSWarnings(w http.ResponseWriter, req *http.Request, 
 	}
 }
 
+// dynDNSReply returns the reply for an error, which is replyTryLater if no other one fits.
 func dynDNSReply(err error) string {
 	var known *dynDNSError
 	if errors.As(err, &known) {
 		return known.reply
 	}
+
 	var httpErr *endpoint.Error
 	if !errors.As(err, &httpErr) {
 		return replyTryLater
 	}
+
 	switch httpErr.Status {
 	case http.StatusUnauthorized:
 		return replyBadAuth

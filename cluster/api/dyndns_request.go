@@ -17,7 +17,7 @@ const maxDynDNSHosts = 20
 
 // dynDNSRequest is the content of a DynDNS2 request.
 type dynDNSRequest struct {
-	hosts     []string     // as sent
+	hosts     []string     // as sent; not yet validated, and never empty
 	addresses []netip.Addr // sorted, so IPv4 comes first
 	warnings  []string     // about addresses that are not published
 }
@@ -39,6 +39,7 @@ func parseDynDNSRequest(rawQuery string, from netip.Addr, errFrom error) (r dynD
 	if err != nil {
 		return r, dynDNSErrorf(replyBadAgent, "invalid query; separate parameters with & and escape %% and ; in values")
 	}
+
 	isOn := func(value string) bool {
 		return !slices.Contains([]string{"no", "off", "nochg", "false", "0"}, strings.ToLower(value))
 	}
@@ -47,6 +48,7 @@ func parseDynDNSRequest(rawQuery string, from netip.Addr, errFrom error) (r dynD
 			return r, dynDNSErrorf(replyUnsupported, "the option %s is not supported; switch it off", name)
 		}
 	}
+
 	r.hosts = splitValues(query["hostname"])
 	switch {
 	case len(r.hosts) == 0:
@@ -54,6 +56,7 @@ func parseDynDNSRequest(rawQuery string, from netip.Addr, errFrom error) (r dynD
 	case len(r.hosts) > maxDynDNSHosts:
 		return r, dynDNSErrorf(replyNumHost, "%d host names; send at most %d in a request", len(r.hosts), maxDynDNSHosts)
 	}
+
 	r.warnAboutIgnoredAddresses(query)
 	given, err := parseDynDNSAddresses(query)
 	switch {
@@ -64,16 +67,18 @@ func parseDynDNSRequest(rawQuery string, from netip.Addr, errFrom error) (r dynD
 	case len(given) == 0:
 		given = []netip.Addr{from}
 	}
+
 	for _, a := range given {
 		if a.IsLinkLocalUnicast() {
 			r.warn("link-local addresses are not published")
-		} else if !a.IsUnspecified() { // routers send it if they have no address of its family
+		} else if !a.IsUnspecified() { // routers send 0.0.0.0 or :: if they have no address of that family
 			r.addresses = append(r.addresses, a)
 		}
 	}
 	if len(r.addresses) == 0 {
 		return r, dynDNSErrorf(replyBadAgent, "all addresses are link-local, 0.0.0.0 or ::; send another one, for example myip=192.0.2.1")
 	}
+
 	slices.SortFunc(r.addresses, netip.Addr.Compare)
 	r.addresses = slices.Compact(r.addresses)
 	return r, nil
@@ -91,8 +96,8 @@ func parseDynDNSAddresses(query url.Values) (addresses []netip.Addr, err error) 
 
 			a, err := netip.ParseAddr(text)
 			a = a.Unmap()
-			isGroup := a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255})
-			hasMisplacedZone := a.Zone() != "" && !a.IsLinkLocalUnicast() // an IPv6 zone, as in fe80::1%eth0
+			isGroup := a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255}) // or broadcast
+			hasMisplacedZone := a.Zone() != "" && !a.IsLinkLocalUnicast()                   // an IPv6 zone, as in fe80::1%eth0
 			if err != nil || isGroup || hasMisplacedZone {
 				return nil, dynDNSErrorf(replyBadAgent, "%s: invalid address of a host; for example myip=192.0.2.1,2001:db8::1", name)
 			}
@@ -109,6 +114,7 @@ func (r *dynDNSRequest) warnAboutIgnoredAddresses(query url.Values) {
 		_, err := netip.ParseAddr(address)
 		return err == nil
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if name != "hostname" && !slices.Contains(addressParameters, name) && slices.ContainsFunc(splitValues(query[name]), isAddress) {
 			r.warn(fmt.Sprintf("the address in the unknown parameter %.20q is ignored; send it in myip", name))
@@ -116,6 +122,7 @@ func (r *dynDNSRequest) warnAboutIgnoredAddresses(query url.Values) {
 	}
 }
 
+// warn adds a warning, unless it is a duplicate or the request has maxDynDNSWarnings already.
 func (r *dynDNSRequest) warn(text string) {
 	if len(r.warnings) < maxDynDNSWarnings && !slices.Contains(r.warnings, text) {
 		r.warnings = append(r.warnings, text)

@@ -15,6 +15,10 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// In this file, an owner is the writer to which a record belongs (record.OwnerID), except that the
+// field Owner of an RRset, an op or a precondition is a domain name.
+
+// getOwners lists the owners of all zones, or of the one that the parameter zone names.
 func getOwners(c *endpoint.Call, view operator.Reader) error {
 	var apex record.Name
 	var err error
@@ -23,6 +27,7 @@ func getOwners(c *endpoint.Call, view operator.Reader) error {
 			return err
 		}
 	}
+
 	zones, err := selectZones(view, apex)
 	if err != nil {
 		return err
@@ -49,6 +54,7 @@ func writeOwners(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Z
 				counts[ownership.Owner] = count
 			}
 		}
+
 		for _, id := range slices.Sorted(maps.Keys(counts)) {
 			count := counts[id]
 			count.Zone = z.Apex.String()
@@ -68,12 +74,13 @@ const maxReassignedBytes = record.MaxChange / 4
 // recordOverhead is an upper bound for the size of an op without its names and records, in bytes.
 const recordOverhead = 16
 
-// reassignment selects the records that get a new owner.
+// reassignment selects the records that get a new owner. One request reassigns as many as fit into
+// a change, and tells the client where to continue.
 type reassignment struct {
-	zone, name record.Name // empty: all
-	below      bool
+	zone, name record.Name    // empty: all
+	below      bool           // also the names below name
 	t          record.Type    // 0: all
-	from, to   record.OwnerID // from is empty for any owner, to for none
+	from, to   record.OwnerID // an empty from selects any owner; an empty to removes the owner
 
 	startZone, startName record.Name // where the previous request ended; empty: at the beginning
 }
@@ -164,6 +171,7 @@ func (r *reassignment) rrsets(view operator.Reader, z record.Zone) iter.Seq2[rec
 		if z.Apex.Equal(r.startZone) {
 			start = r.startName
 		}
+
 		for set := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, start))) {
 			if !r.coversName(set.Owner) {
 				return
@@ -179,9 +187,12 @@ func (r *reassignment) rrsets(view operator.Reader, z record.Zone) iter.Seq2[rec
 // disabledOps iterates over the ops that give the selected disabled records of a zone the new owner.
 func (r *reassignment) disabledOps(view operator.Reader, z record.Zone) iter.Seq[record.Op] {
 	return func(yield func(record.Op) bool) {
-		if z.Apex.Equal(r.startZone) || operator.FeatureLevel(view) < record.GrantLevel { // they are done, or have no owners yet
+		// A request that continues in this zone follows one that has handled the disabled records. Below
+		// record.GrantLevel, they have no owners.
+		if z.Apex.Equal(r.startZone) || operator.FeatureLevel(view) < record.GrantLevel {
 			return
 		}
+
 		for set := range view.Notes(z.Apex, r.name) {
 			if !r.coversName(set.Owner) {
 				return
@@ -195,6 +206,7 @@ func (r *reassignment) disabledOps(view operator.Reader, z record.Zone) iter.Seq
 	}
 }
 
+// coversName reports whether a name is among the selected ones.
 func (r *reassignment) coversName(name record.Name) bool {
 	if r.name == "" || name.Equal(r.name) {
 		return true
@@ -238,7 +250,7 @@ func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone])
 			}
 
 			change.Ops = append(change.Ops, op)
-			out.Records = out.Records + len(op.Data) - 1
+			out.Records = out.Records + len(op.Data) - 1 // Data[0] is for comments, not a record
 			for _, data := range op.Data {
 				size += recordOverhead + len(z.Apex) + len(op.Owner) + len(data)
 			}
@@ -282,6 +294,7 @@ func postOwners(c *endpoint.Call) error {
 	return c.Retry(false, func() error { return r.apply(c) })
 }
 
+// apply builds the change from the current state, submits it, and responds with the result.
 func (r *reassignment) apply(c *endpoint.Call) error {
 	view, err := c.OpenView()
 	if err != nil {

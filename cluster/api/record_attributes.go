@@ -23,21 +23,25 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 	if op.Data, err = parseRecords(op.Owner, op.Type, b.Records, b.Do == "enable"); err != nil {
 		return nil, err
 	}
+
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return nil, err
 	}
+
 	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
 	stored := operator.ReadRRset(view, zone, op.Owner, op.Type)
 	if err := b.checkDisabling(view, &op, &stored, options); err != nil {
 		return nil, err
 	}
+
 	op.Kind = record.OpRemove
 	op.Flags = record.OpNoted
 	op.TTL = stored.TTL
 	if len(stored.Data) == 0 {
 		op.TTL = stored.Note.TTL
 	}
+
 	var ops []record.Op
 	switch b.Do {
 	case "remove-disabled":
@@ -49,18 +53,21 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 		if len(op.Data) > 0 {
 			ops = append(ops, op)
 		}
-	default:
+	default: // disable: remove the served records, and store them as disabled
 		commentOp, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, nil, op.Data)
 		if err != nil {
 			return nil, err
 		}
 		ops = append(ops, op, commentOp)
 	}
+
 	adopts := options.Owner != "" && !endpoint.IsLimited(view, zone.Apex) && operator.FeatureLevel(view) >= record.AttributesLevel
 	if !adopts || !record.Claimable(op.Type, op.Owner.Equal(zone.Apex)) {
 		return ops, nil
 	}
-	for _, data := range op.Data { // the ops give unowned records to the owner of the request
+
+	// The ops above would give records without an owner to the owner of the request. Restore their state.
+	for _, data := range op.Data {
 		if ownership := stored.Claims.Of(op.Type, data); ownership.Owner == "" {
 			ownership.RData = data
 			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
@@ -81,12 +88,14 @@ func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *ope
 		return endpoint.Invalidf(`%s %s: %s sets no lease; use "expires" in the steps that add records instead of the parameter`,
 			b.Name, b.Type, b.Do)
 	}
+
 	for _, data := range op.Data {
 		isServed := record.HasRData(op.Type, stored.Data, data)
 		isDisabled := record.HasRData(op.Type, stored.Note.Disabled, data)
 		ownership := stored.Claims.Of(op.Type, data)
 		losesOwnership := (ownership.Owner != "" || ownership.Expires != 0) && operator.FeatureLevel(view) < record.AttributesLevel
 		text := fmt.Sprintf("%s %s %s", op.Owner, b.Type, zonefile.FormatRData(op.Type, data))
+
 		switch {
 		case b.Do == "remove-disabled" && isServed:
 			return endpoint.Invalidf("%s: the record is not disabled; use remove", text)
@@ -99,7 +108,8 @@ func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *ope
 	return nil
 }
 
-// expectUnchanged returns the preconditions that the RRset of a step is as its ops were built from.
+// expectUnchanged returns the preconditions that the RRset of a step is still in the state from which
+// its ops were built.
 func (b *opBody) expectUnchanged(c *endpoint.Call, view operator.Reader) []record.Precondition {
 	op, _ := b.target() // stepOps has reported the error
 	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
@@ -112,7 +122,7 @@ const permanent = "never"
 // leaseOps returns the ops that give the records of an op the lease of their step. The records keep
 // their owners.
 func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op) (ops []record.Op, err error) {
-	var end int64
+	var end int64 // of the lease, in Unix seconds; 0: permanent
 	if b.Expires != permanent {
 		lease, err := operator.ParseExpires(b.Expires)
 		if err != nil {
@@ -120,6 +130,7 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 		}
 		end = c.AgreedTime().Add(lease).Unix() + 1
 	}
+
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return nil, err
@@ -128,6 +139,7 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 	if err != nil {
 		return nil, endpoint.Invalidf("%v", err)
 	}
+
 	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
 	switch {
 	case !record.Claimable(op.Type, op.Owner.Equal(zone.Apex)):
@@ -135,16 +147,18 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 	case endpoint.IsLimited(view, zone.Apex):
 		return nil, endpoint.Invalidf("expires: %s is limited to its own records; use the parameter expires instead", c.Caller.Who)
 	}
+
 	ownerships := operator.ClaimsOf(endpoint.WithWriters(view), zone.Apex, op.Owner, op.Type)
 	for _, data := range op.Data {
 		ownership := ownerships.Of(op.Type, data)
 		if !ownership.Excludes(writer) {
 			ownership.Owner = writer
 		}
+
 		isShorter := end != 0 && (end < ownership.Expires || options.Expires != 0)
 		ownership.RData = data
 		ownership.Expires = 0
-		if isShorter { // record.SetClaim keeps a later end
+		if isShorter { // record.SetClaim keeps a later end, so the current lease is removed first
 			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
 		}
 		ownership.Expires = end

@@ -20,6 +20,11 @@ import (
 	"github.com/eider-dns/eider/store/sleep"
 )
 
+// This file streams changes and the status of the nodes as server-sent events. One eventHub follows
+// the cluster for all clients, and encodes each event once. Each request first sends the changes
+// that its client has missed, and then the events of the hub that its caller may see. The ID of an
+// event is a log index, after which a client continues when it reconnects.
+
 const (
 	// maxQueuedBatches is the number of event batches that a client may lag behind. Slower clients
 	// are disconnected. They can reconnect and continue after their last event.
@@ -32,19 +37,19 @@ const (
 	accessCheckInterval = time.Second
 )
 
-// event is an encoded server-sent event.
+// event is an encoded server-sent event. All subscribers share it, and must not modify it.
 type event struct {
 	index          uint64 // log index of the change; 0: not a change
 	text           []byte
 	zone           record.Name    // zone of the change; empty: not a change
-	owner          record.OwnerID // as which the change was made
+	owner          record.OwnerID // the owner as which the change was made
 	restrictedText []byte         // text for callers of role rules; nil: the same text
 
 	change *history.ChangeEntry // encoded again for each caller of role rules; nil: not a change
-	id     uint64               // of the event in text
+	id     uint64               // the event ID in text; 0: none (see changeEvents)
 }
 
-// eventHub sends events to all subscribers. It only follows the cluster while there are any.
+// eventHub sends events to all subscribers. It follows the cluster only while there are subscribers.
 type eventHub struct {
 	backend endpoint.Backend
 
@@ -58,16 +63,19 @@ type eventHub struct {
 func (hub *eventHub) subscribe() (events chan []event, err error) {
 	hub.mu.Lock()
 	defer hub.mu.Unlock()
+
 	view, err := hub.backend.Now()
 	if err != nil {
 		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
+
 	if hub.subscribers == nil {
 		hub.subscribers = make(map[chan []event]struct{})
 	}
 	events = make(chan []event, maxQueuedBatches)
 	hub.subscribers[events] = struct{}{}
-	if len(hub.subscribers) == 1 {
+
+	if len(hub.subscribers) == 1 { // the first subscriber; followChanges closes the view
 		var ctx context.Context
 		ctx, hub.stop = context.WithCancel(context.Background())
 		go hub.followChanges(ctx, view)
@@ -94,13 +102,15 @@ func (hub *eventHub) stopIfUnused() {
 	}
 }
 
-// publish sends events to all subscribers. It ignores events of a goroutine whose ctx was canceled.
+// publish sends events to all subscribers, and drops those whose queue is full. It ignores events of
+// a goroutine whose ctx was canceled.
 func (hub *eventHub) publish(ctx context.Context, events []event) {
 	hub.mu.Lock()
 	defer hub.mu.Unlock()
 	if len(events) == 0 || ctx.Err() != nil {
 		return
 	}
+
 	for subscriber := range hub.subscribers {
 		select {
 		case subscriber <- events:
@@ -112,7 +122,8 @@ func (hub *eventHub) publish(ctx context.Context, events []event) {
 	hub.stopIfUnused()
 }
 
-// followChanges publishes the changes after a view as this node applies them.
+// followChanges publishes the changes after the view before, as this node applies them. It takes
+// ownership of that view, and runs until ctx is canceled.
 func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) {
 	before = markerOf(before)
 	defer func() { before.Close() }()
@@ -120,10 +131,12 @@ func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) 
 		if hub.backend.Applied(ctx, before.Index()+1) != nil {
 			continue
 		}
+
 		current, err := hub.backend.Now()
 		if err != nil {
 			continue
 		}
+
 		changes, complete := history.Since(current, before)
 		hub.publish(ctx, changeEvents(changes, complete, before.Index(), current.Index()))
 		before.Close()
@@ -131,7 +144,8 @@ func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) 
 	}
 }
 
-// markerOf releases all data of a view that history.Since does not need.
+// markerOf releases all data of a view that history.Since does not need. The caller uses and closes
+// the result in place of view.
 func markerOf(view operator.Reader) operator.Reader {
 	if v, ok := view.(*store.View); ok {
 		return v.ZonesOnly()
@@ -145,6 +159,7 @@ func (hub *eventHub) pollNodes(ctx context.Context) {
 		pollCtx, cancel := context.WithTimeout(ctx, nodeInterval)
 		status := hub.backend.Cluster(pollCtx)
 		cancel()
+
 		nodes := newEvent("nodes", 0, newClusterBody(status))
 		nodes.restrictedText = newEvent("nodes", 0, restrictedStatus(status)).text
 		hub.publish(ctx, []event{nodes})
@@ -160,6 +175,7 @@ func newEvent(name string, index uint64, v any) event {
 	if err != nil {
 		data = []byte("null") // all event types can be encoded
 	}
+
 	var b bytes.Buffer
 	b.WriteString("event: " + name + "\n")
 	if index > 0 {
@@ -180,10 +196,12 @@ type gapEvent struct {
 
 // changeEvents returns events for changes, oldest first. Only the last event of a log entry has an
 // ID, so that a client that was disconnected in between receives all events of the entry again.
+// If changes is not complete, the result is one gapEvent for the log indexes from after to index.
 func changeEvents(changes []history.ChangeEntry, complete bool, after, index uint64) []event {
 	if !complete {
 		return []event{newEvent("gap", index, gapEvent{after, index})}
 	}
+
 	out := make([]event, 0, len(changes))
 	for i := range changes {
 		e := &changes[i]
@@ -191,6 +209,7 @@ func changeEvents(changes []history.ChangeEntry, complete bool, after, index uin
 		if i+1 < len(changes) && changes[i+1].Index == id {
 			id = 0
 		}
+
 		event := newEvent("change", id, e)
 		event.index = e.Index
 		event.owner = e.OwnerID
@@ -263,7 +282,7 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 // parseWatchStart returns the log index after which a client wants events, or 0 for only new ones.
 // The header of a client that reconnects overrides the parameter.
 func parseWatchStart(c *endpoint.Call) (uint64, error) {
-	after, err := uintParam(c, "after", 63)
+	after, err := uintParam(c, "after", 63) // at most 63 bits
 	if err != nil {
 		return 0, err
 	}
@@ -280,7 +299,7 @@ func parseWatchStart(c *endpoint.Call) (uint64, error) {
 // index, and the index of the view.
 func initialEvents(view operator.Reader, after uint64) []event {
 	index := view.Index()
-	events := []event{{text: []byte("retry: 1000\n\n")}}
+	events := []event{{text: []byte("retry: 1000\n\n")}} // milliseconds
 
 	if after > 0 && after != index {
 		changes, complete := history.After(endpoint.Unrestricted(view), after)
@@ -297,7 +316,7 @@ func initialEvents(view operator.Reader, after uint64) []event {
 // It returns false if the client has disconnected.
 func sendEvents(c *endpoint.Call, events []event, after uint64) bool {
 	var b []byte
-	var sees history.Visibility
+	var sees history.Visibility // nil: the caller sees all changes
 	if c.IsRestricted() {
 		view, err := c.Backend.Now()
 		if err != nil {
@@ -306,9 +325,11 @@ func sendEvents(c *endpoint.Call, events []event, after uint64) bool {
 		defer view.Close()
 		sees = endpoint.VisibilityOf(c.Restrict(view))
 	}
+
 	for _, e := range events {
 		switch {
 		case e.index != 0 && e.index <= after, e.zone != "" && sees != nil && !sees(e.zone, e.owner):
+			// Skipped: the change precedes the start of the stream, or the caller may not see it.
 		case e.change != nil && sees != nil:
 			change := *e.change
 			sees.Entry(&change)
@@ -319,9 +340,11 @@ func sendEvents(c *endpoint.Call, events []event, after uint64) bool {
 			b = append(b, e.text...)
 		}
 	}
+
 	if len(b) == 0 {
 		return true
 	}
+
 	c.ExtendWriteDeadline()
 	_, err := c.W.Write(b)
 	return err == nil && http.NewResponseController(c.W).Flush() == nil

@@ -40,7 +40,7 @@ const (
 	sendTimeout = 30 * time.Second
 )
 
-// Call is the state of one request.
+// Call is the state of one request. It is not safe for concurrent use.
 type Call struct {
 	*Env
 	W        http.ResponseWriter
@@ -83,10 +83,12 @@ func (c *Call) WriteJSON(status int, v any) error {
 	if c.isRepeated {
 		return errRepeated
 	}
+
 	b, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
+
 	c.ExtendWriteDeadline()
 	c.W.Header().Set("Content-Type", "application/json")
 	c.W.WriteHeader(status)
@@ -114,6 +116,7 @@ func (c *Call) ReadJSON(v any) error {
 		dec.DisallowUnknownFields()
 	}
 	err := dec.Decode(v)
+
 	var tooLarge *http.MaxBytesError
 	var wrongType *json.UnmarshalTypeError
 	var syntax *json.SyntaxError
@@ -158,13 +161,13 @@ var IdempotencyKey = Parameter{idempotencyHeader, "any text of at most 255 bytes
 // Headers returns the optional headers of the request and the response, for the OpenAPI document.
 func (r *Route) Headers() (request, response []Parameter) {
 	request = append(request, r.headers...)
-	isZoneChange := r.HasParameter("wait")
+	isZoneChange := r.HasParameter("wait") // one of ChangeParameters
 	if isZoneChange || (r.Method == http.MethodGet && strings.Contains(r.Path, "{zone}")) {
 		response = append(response, Parameter{"ETag", "serial of the zone, if the response shows or previews its content"})
 	}
 
 	switch {
-	case r.Role == route.NoAuth:
+	case r.Role == route.NoAuth: // has none of these headers
 	case r.Method == http.MethodGet:
 		response = append(response, Parameter{"Eider-Stale", "age of the data in seconds, if no leader has confirmed it"})
 	case r.Role == tokens.Admin:
@@ -200,11 +203,13 @@ func (c *Call) Reason(change record.Change) (string, error) {
 	if !utf8.ValidString(header) {
 		return "", Errorf(http.StatusBadRequest, "Eider-Reason: the text is not valid UTF-8; convert it, or send only ASCII")
 	}
+
 	c.Caller.Reason = "" // the result includes the header
 	reason := record.JoinReasons(change.Reason, header)
 	if len(reason) > operator.MaxUserReason {
 		c.SetWarning(fmt.Sprintf("the reason has %d bytes; the history keeps only the first %d", len(reason), operator.MaxUserReason))
 	}
+
 	change.Reason = operator.UserReason(reason)
 	if reason != "" && !c.keepsReason(change) {
 		c.SetWarning("until the upgrade is finished, the history shortens long reasons, and escapes keywords and letters outside ASCII")
@@ -220,9 +225,11 @@ func (c *Call) keepsReason(change record.Change) bool {
 		return true
 	}
 	defer view.Close()
+
 	if operator.FeatureLevel(view) >= record.AttributionLevel {
 		return true
 	}
+
 	ctx := operator.WithCaller(c.R.Context(), c.Caller)
 	operator.SetAuthor(ctx, &change)
 	if c.Caller.Role == tokens.Rules { // an access rule may make the caller the owner, which takes room

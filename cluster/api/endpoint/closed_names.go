@@ -10,8 +10,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Automatic PTR records copy names from forward zones. A caller of role rules does not see those
-// from a closed zone that it may not read. The records are still served to DNS clients.
+// A zone is closed if access rules keep some DNS clients from querying it (access.Snapshot.IsClosed).
+//
+// Automatic PTR records, which have the owner record.OwnerReverse, copy names from forward zones. If
+// such a name is in a closed zone that a caller of role rules may not read, the record is hidden
+// from that caller. It is still served to DNS clients.
 
 // closedNameText replaces such a name in the history.
 const closedNameText = "(hidden)"
@@ -22,7 +25,8 @@ func (v *restrictedView) isClosedName(name record.Name) bool {
 	return v.rules.IsNameClosedTo(v.identity, name, zone.Apex)
 }
 
-// isClosedOwnership reports whether c belongs to an automatic PTR record with such a name.
+// isClosedOwnership reports whether c belongs to an automatic PTR record that points to a name in a
+// closed zone that the caller may not read.
 func (v *restrictedView) isClosedOwnership(t record.Type, c record.Claim) bool {
 	return t == record.TypePTR && c.Owner == record.OwnerReverse && v.isClosedName(record.Name(c.RData))
 }
@@ -41,11 +45,13 @@ func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[re
 	if !restricted {
 		return sets
 	}
+
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
 			if v.isPastEnd(set.Owner) {
 				return
 			}
+
 			if HasClosedNames(v, apex, set.Owner, set.Type) {
 				ownerships := v.all.ClaimsOf(apex, set.Owner, set.Type)
 				isClosed := func(d []byte) bool { return v.isClosedOwnership(set.Type, ownerships.Of(set.Type, d)) }
@@ -55,6 +61,7 @@ func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[re
 					continue
 				}
 			}
+
 			if !yield(set) {
 				return
 			}
@@ -82,7 +89,7 @@ func HideClosedNames(view operator.Reader, e *history.ChangeEntry, isSummary boo
 	}
 
 	allMayBeAutomatic := isSummary || e.Start || e.OwnerID == record.OwnerReverse
-	removed := map[[2]string]bool{} // a new TTL adds them again, without their owners
+	removed := map[[2]string]bool{} // by name and data; a change of the TTL adds them again, without their owners
 	for i := range e.Changes {
 		l := &e.Changes[i]
 		key := [2]string{strings.ToLower(l.Owner), l.RData}

@@ -20,17 +20,17 @@ import (
 type Error struct {
 	Status     int
 	Text       string
-	Detail     string        // Text without the status or the field that it starts with; empty: it has neither
-	details    []string      // all errors, if there are several
-	current    *currentState // with status 412
-	code       string        // empty: that of the status
-	field      string        // the parameter or member that is wrong; may be empty
-	cause      record.Cause  // of a refusal with status 412
-	problems   Problems
-	overrides  []effects.Override
-	preview    *ChangeResult
-	NeedsCode  bool // the sign-in requires a code of the second factor
-	RetryAfter int  // seconds, with status 429 or 503; 0: one second
+	Detail     string             // Text without its leading status or field name; empty: Text has no such label
+	details    []string           // all errors, if there are several
+	current    *currentState      // with status 412
+	code       string             // empty: that of the status
+	field      string             // the parameter or member that is wrong; may be empty
+	cause      record.Cause       // of a refusal with status 412
+	problems   Problems           // details, with their positions as members
+	overrides  []effects.Override // the owners and guards that refuse a change
+	preview    *ChangeResult      // in a dry run: the result if these are overridden
+	NeedsCode  bool               // the sign-in requires a code of the second factor
+	RetryAfter int                // seconds, with status 429 or 503; 0: one second
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -72,6 +72,7 @@ func InvalidField(field, format string, args ...any) error {
 // InvalidInput returns the Error for invalid content, with the field of an operator.FieldError.
 func InvalidInput(err error) error { return inputError(http.StatusUnprocessableEntity, err) }
 
+// inputError returns an Error that names the wrong field, if err is about a field or a member of a rule.
 func inputError(status int, err error) *Error {
 	e := &Error{Status: status, Text: err.Error()}
 	var inField *operator.FieldError
@@ -144,11 +145,13 @@ func WriteError(w http.ResponseWriter, err error) {
 	if !errors.As(err, &e) {
 		e = &Error{Status: http.StatusInternalServerError, Text: err.Error()}
 	}
+
 	b, _ := json.Marshal(ErrorBody{ // strings can always be encoded
 		Error: e.Text, Errors: e.details, Now: e.current, Rule: e.code == codeOverrideRequired, Code: e.NeedsCode,
 		ErrorCode: e.errorCode(), Message: e.message(), Field: e.field,
 		Problems: e.problems, Overrides: e.overrides, Preview: e.preview,
 	})
+
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	switch e.Status {
@@ -199,6 +202,7 @@ func (c *Call) refusal(view operator.Reader, pre []record.Precondition, res reco
 	if res.Cause == record.CauseGuard && c.hidesOverrides(view) {
 		res.Reason = "the records have another owner, or a guard of the zone refuses the change; ask an administrator"
 	}
+
 	err := RefusalWithState(view, pre, res)
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusPreconditionFailed {
@@ -212,6 +216,7 @@ func RefusalError(res record.Result) error {
 	if res.Status != record.Refused {
 		return nil
 	}
+
 	switch res.Cause {
 	case record.CauseNoZone:
 		return NotFoundf("%s", res.Reason)
@@ -222,7 +227,8 @@ func RefusalError(res record.Result) error {
 	case record.CauseGuard:
 		return &Error{Status: http.StatusConflict, Text: res.Reason, code: codeOverrideRequired}
 	}
-	if res.LostRace(handlerBasis) { // or a precondition of the client on the same state has failed
+
+	if res.LostRace(handlerBasis) { // a precondition has failed, whether the handler or the client has set it
 		return &Error{Status: http.StatusPreconditionFailed, Text: res.Reason, cause: res.Cause}
 	}
 	return Invalidf("%s", res.Reason)
@@ -234,6 +240,7 @@ func AccessError(err error) error {
 	if errors.As(err, &httpErr) {
 		return err
 	}
+
 	var noToken *tokens.NotFoundError
 	var noUser *tokens.NoUserError
 	if errors.As(err, &noToken) || errors.As(err, &noUser) {

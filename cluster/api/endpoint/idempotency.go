@@ -12,6 +12,11 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
+// A client may send a request again with the same Idempotency-Key. The key determines the ID of the
+// change (Call.RequestID), and the cluster applies an ID only once: a second change with that ID gets
+// the stored result of the first. The cluster stores no responses, so the response to a repeated
+// request is built from that result, by a function called the replay of the route.
+
 const (
 	idempotencyHeader = "Idempotency-Key"
 	// maxKeyLength is the maximum length of its value in bytes.
@@ -33,7 +38,8 @@ func (r *Route) Once(replay func(*Call, record.Result) error) *Route {
 	return r
 }
 
-// AlreadyApplied returns a replay for Once that reports what the response to the first request contained.
+// AlreadyApplied returns a replay for Once that responds with the status 409. lost ends the message:
+// it tells the client how to get what only the first response contained.
 func AlreadyApplied(lost string) func(*Call, record.Result) error {
 	return func(*Call, record.Result) error {
 		return &Error{
@@ -43,7 +49,7 @@ func AlreadyApplied(lost string) func(*Call, record.Result) error {
 	}
 }
 
-// changeID returns the ID that follows from Idempotency-Key, or otherwise if the request has no key.
+// changeID returns the ID that follows from Idempotency-Key. Without a key, it returns the argument.
 func (c *Call) changeID(otherwise record.RequestID) (record.RequestID, error) {
 	switch key := c.R.Header.Get(idempotencyHeader); {
 	case key == "":
@@ -61,6 +67,7 @@ func (r *Route) handleOnce(c *Call) error {
 	if !hasKey || c.Admin == nil || IsPreview(c.R) {
 		return r.handle(c)
 	}
+
 	body, err := io.ReadAll(c.NewBodyStream()) // the ID depends on it
 	if err != nil {
 		return c.BodyError(err, "JSON", "send less")
@@ -69,10 +76,14 @@ func (r *Route) handleOnce(c *Call) error {
 	if err != nil {
 		return err
 	}
+
 	id, earlier := c.storedResult(id)
 	if earlier != nil && r.replay != nil {
 		return r.replay(c, *earlier)
 	}
+
+	// Another request with this key may be applied first. The handler's response would then describe a
+	// change that was not stored, so isRepeated makes WriteJSON return errRepeated instead.
 	c.R = c.R.WithContext(operator.WithChangeID(c.R.Context(), id, func(change *record.Change) {
 		c.isRepeated = r.replay != nil && !c.hasEntriesOf(change)
 	}))
@@ -80,7 +91,9 @@ func (r *Route) handleOnce(c *Call) error {
 	if err = r.handle(c); err == nil {
 		return nil
 	}
-	// This node may have lagged, or the first request was still running.
+
+	// The handler may have failed because the request is a repeated one after all: this node may have
+	// lagged, or the first request was still running.
 	c.isRepeated = false
 	switch _, earlier := c.storedResult(id); {
 	case earlier == nil:
@@ -92,15 +105,19 @@ func (r *Route) handleOnce(c *Call) error {
 	}
 }
 
-// storedResult follows the refusals that this node has stored, starting at an ID. It returns the first
-// other ID, with its result if it has one. If it misses a result, a change with that ID still gets it.
+// storedResult returns the ID to use for a request, and the result that this node has stored for it,
+// or nil. It starts at id, and skips the IDs of refused changes (operator.NextRequestID). If this
+// node lags and misses a result, a change with that ID still gets that result.
 func (c *Call) storedResult(id record.RequestID) (record.RequestID, *record.Result) {
 	view := c.Backend.Here()
 	if view == nil {
 		return id, nil
 	}
 	defer view.Close()
+
 	for ; ; id = operator.NextRequestID(id) {
+		// The preview of an empty change yields the stored result of its ID, if there is one. Only a
+		// stored result has the log index of an entry that the view contains.
 		empty, err := operator.Complete(view).PreviewChange(record.Change{ID: id}, 0)
 		switch res := empty.Result; {
 		case err != nil || res.Index == 0 || res.Index > view.Index():
@@ -111,14 +128,16 @@ func (c *Call) storedResult(id record.RequestID) (record.RequestID, *record.Resu
 	}
 }
 
-// hasEntriesOf reports whether the lists contain what a change writes. They do not if it got the result
-// of another request, which has generated its own secret or chosen another slot.
+// hasEntriesOf reports whether the stored lists (package slots), such as that of the tokens, contain
+// the entries that a change writes. They do not if the change got the result of another request,
+// which has generated its own secret or chosen another slot.
 func (c *Call) hasEntriesOf(change *record.Change) bool {
 	view := c.Backend.Here()
 	if view == nil {
 		return false
 	}
 	defer view.Close()
+
 	return !slices.ContainsFunc(change.Ops, func(op record.Op) bool {
 		isEntry := op.Kind == record.OpSetting && slots.KindOf(op.Type) != nil
 		return isEntry && !bytes.Equal(view.Setting(op.Type), slices.Concat(op.Data...))

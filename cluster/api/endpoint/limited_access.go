@@ -14,9 +14,24 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// An access rule can limit a caller to its own records in a zone (record.Writer). Clients delete
-// the records that they do not know, so the caller's view of that zone has only its own records,
-// the SOA and the NS records of the apex.
+// This file handles limited callers. A caller is limited in a zone if an access rule confines it to
+// the records that it owns there (record.Writer.Limited). API clients delete the records that they
+// do not know, so the caller's view of that zone has only its own records, and the zone data: the
+// SOA and the NS records of the apex.
+//
+// For example, www has the addresses 192.0.2.1, which the caller owns, and 192.0.2.2, which it does
+// not. The caller reads only the first. Its precondition "www has 192.0.2.1" is rewritten to list
+// both (widenPrecondition). Its change is marked (limitChange), so that the state machine, which
+// enforces the limit, leaves the second address alone.
+//
+// The methods here also apply two other filters of a restrictedView:
+//   - Narrow rules hide all names except those of the rules (narrow_access.go).
+//   - Automatic PTR records are hidden if they point into a zone that is closed to the caller
+//     (closed_names.go).
+//
+// In the types of package record, a Claim or ownership is the owner and lease of one record, and a
+// Note holds the comments and disabled records of an RRset. The field Owner is the domain name in
+// an RRset, an op or a precondition, but the owning writer in a Claim.
 
 // IsLimited reports whether the view contains only the caller's own records of a zone.
 func IsLimited(view operator.Reader, apex record.Name) bool {
@@ -25,7 +40,7 @@ func IsLimited(view operator.Reader, apex record.Name) bool {
 }
 
 // CheckUnlimited returns an error if the view has only a part of a zone (IsPartial). action
-// names a request that needs all records.
+// describes the request that needs all records, and completes the message "cannot ...".
 func (c *Call) CheckUnlimited(view operator.Reader, apex record.Name, action string) error {
 	if IsLimited(view, apex) {
 		return Errorf(http.StatusForbidden, "cannot %s: %s is limited to its own records in %s", action, c.Caller.Who, apex)
@@ -42,18 +57,20 @@ func isZoneData(apex, name record.Name, t record.Type) bool {
 }
 
 // AtName returns a view for reading one name. Its iterators may end after that name: those of a
-// limited caller would otherwise skip the records of others up to the end of the zone.
+// limited caller would otherwise skip the records of others up to the end of the zone. The result
+// shares its data with view, so closing one closes both.
 func AtName(view operator.Reader, name record.Name) operator.Reader {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return view
 	}
+
 	bounded := *v
 	bounded.onlyName = name
 	return &bounded
 }
 
-// isPastEnd reports whether an iteration ends at a name (AtName).
+// isPastEnd reports whether an iteration has left the one name to which AtName has bounded the view.
 func (v *restrictedView) isPastEnd(name record.Name) bool {
 	return v.onlyName != "" && !name.Equal(v.onlyName)
 }
@@ -65,25 +82,28 @@ func (v *restrictedView) RRsetsAt(zone uint32, name record.Name) iter.Seq[record
 
 // apexOf returns the apex of a zone, or "" if it does not exist.
 func (v *restrictedView) apexOf(zone uint32) record.Name {
-	for soa := range v.all.RRsets(zone, "") {
+	for soa := range v.all.RRsets(zone, "") { // without a start name, the SOA comes first
 		return soa.Owner
 	}
 	return ""
 }
 
-// RRsets iterates over the visible RRsets of a zone.
+// RRsets iterates over the visible RRsets of a zone, starting at the name from, which may be empty.
+// A limited caller gets no signatures.
 func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
 	apex := v.apexOf(zone)
 	sets := v.readableRRsets(zone, apex, from)
 	if apex == "" || !v.writerIn(apex).Limited {
 		return WithoutClosedNames(v, apex, sets)
 	}
+
 	return func(yield func(record.RRset) bool) {
 		id := v.writerIn(apex).ID
 		for set := range sets {
 			if v.isPastEnd(set.Owner) {
 				return
 			}
+
 			set.Sigs = nil
 			if !isZoneData(apex, set.Owner, set.Type) && !v.isGeneratedFor(id, apex, &set) {
 				set.Data = ownedBy(id, v.all.ClaimsOf(apex, set.Owner, set.Type), set.Type, set.Data)
@@ -110,22 +130,25 @@ func (v *restrictedView) isGeneratedFor(id record.OwnerID, apex record.Name, set
 	return set.Type.Address() && (v.ownsAny(id, apex, set.Owner, record.TypePool) || v.ownsAny(id, apex, set.Owner, record.TypeAlias))
 }
 
+// ownsAny reports whether at least one record of an RRset belongs to the owner id.
 func (v *restrictedView) ownsAny(id record.OwnerID, apex, name record.Name, t record.Type) bool {
 	return len(v.all.ClaimsOf(apex, name, t).OwnedBy(id)) > 0
 }
 
 // visibleComments returns the comments and disabled records of an RRset that the caller sees. A
-// limited caller sees its own disabled records, and the comments if all records of the RRset are its
-// own.
+// limited caller sees its own disabled records. It sees the comments only if it owns all records of
+// the RRset, including the disabled ones.
 func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, comments record.Note) record.Note {
 	if !comments.Empty() && !isNameReadable(v, apex, name) {
 		return record.Note{}
 	}
 	comments.Comments = v.visibleAuthors(apex, comments.Comments)
+
 	w := v.writerIn(apex)
 	if !w.Limited || comments.Empty() {
 		return comments
 	}
+
 	if isZoneData(apex, name, t) {
 		return record.Note{}
 	}
@@ -136,6 +159,7 @@ func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, 
 	if operator.FeatureLevel(v) < record.GrantLevel { // disabled records have no owner yet
 		return comments
 	}
+
 	zone, _ := record.ZoneAt(v, apex)
 	all := slices.Concat(draft.RRsetIn(v.all, zone.ID, name, t).Data, comments.Disabled)
 	if len(ownedBy(w.ID, ownerships, t, all)) < len(all) {
@@ -145,10 +169,12 @@ func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, 
 	return comments
 }
 
+// NoteOf returns the visible comments and disabled records of an RRset.
 func (v *restrictedView) NoteOf(apex, name record.Name, t record.Type) record.Note {
 	return v.visibleComments(apex, name, t, v.all.NoteOf(apex, name, t))
 }
 
+// Notes iterates over the visible comments and disabled records of a zone.
 func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] {
 	return func(yield func(store.NotedSet) bool) {
 		read := func(from record.Name) iter.Seq[store.NotedSet] { return v.all.Notes(apex, from) }
@@ -156,6 +182,7 @@ func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] 
 			if v.isPastEnd(set.Owner) {
 				return
 			}
+
 			set.Note = v.visibleComments(apex, set.Owner, set.Type, set.Note)
 			if !set.Note.Empty() && !yield(set) {
 				return
@@ -187,6 +214,8 @@ func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSe
 	}
 }
 
+// visibleOwnerships removes the ownerships of hidden records from list, and replaces the owners that
+// narrow rules hide. It modifies list in place. w is the caller's writer in the zone.
 func (v *restrictedView) visibleOwnerships(apex record.Name, w record.Writer, t record.Type, list record.Claims) record.Claims {
 	list = slices.DeleteFunc(list, func(c record.Claim) bool { return (w.Limited && c.Owner != w.ID) || v.isClosedOwnership(t, c) })
 	for i := range list {
@@ -195,13 +224,14 @@ func (v *restrictedView) visibleOwnerships(apex record.Name, w record.Writer, t 
 	return list
 }
 
-// IsChangeVisible reports whether the view may reveal a change of a zone. owner is that of the
-// change, as in the journal. Limited callers see only their own changes, and narrow ones none.
+// IsChangeVisible reports whether the view may reveal a change of a zone. owner is the owner as which
+// the change was made, according to the journal. Limited callers see only their own changes. Callers
+// with only narrow rules for the zone see none.
 func IsChangeVisible(view operator.Reader, apex record.Name, owner record.OwnerID) bool {
 	return isOwnerVisible(view, apex, owner) && !IsNarrow(view, apex)
 }
 
-// isOwnerVisible is IsChangeVisible without narrow rules.
+// isOwnerVisible is like IsChangeVisible, but ignores narrow rules.
 func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID) bool {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
@@ -209,15 +239,20 @@ func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID
 	}
 
 	w := v.writerIn(apex)
-	_, truncated := record.CutOwner(record.OwnerBy("", w.ID)) // as stored below record.AttributionLevel
+
+	// Below record.AttributionLevel, the owner is stored inside the author text, which may shorten
+	// it. Encoding and decoding the caller's ID yields that form.
+	_, truncated := record.CutOwner(record.OwnerBy("", w.ID))
 	isOwn := owner == w.ID || owner == truncated
 	return v.isVisible(apex) && (!w.Limited || isOwn)
 }
 
-// ZoneLine returns the list entry of a zone. It counts only the visible RRsets.
+// ZoneLine returns the list entry of a zone. It counts only the visible RRsets, and names no author
+// if the view has only a part of the zone.
 func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 	line := c.Backend.ZoneLine(Unrestricted(view), z)
 	line.By = VisibilityOf(view).Text(line.By)
+
 	if IsNarrow(view, z.Apex) {
 		line.By = ""
 		line.RRsets = 0
@@ -234,23 +269,27 @@ func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 	return line
 }
 
-// limitChange limits a change to the caller's own records if the access rules require it. The ops
-// and preconditions must have their zones.
+// limitChange marks a change as that of a limited writer if the caller is limited in its zones, and
+// widens its preconditions. It modifies change in place. One mark applies to the whole change, so a
+// change is refused if the caller is limited in only some of its zones.
+//
+// The field Zone of the ops and preconditions must be set, as checkPermission does.
 func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	var limit record.Writer
-	var limitedZone, unlimitedZone record.Name
-	var grants []record.Grant
+	var limitedZone, unlimitedZone record.Name // one zone of each kind; empty: the change has none
+	var grants []record.Grant                  // the terms of the access rules for each op in a limited zone
 	identity := c.AccessIdentity()
 	for i := range change.Ops {
 		op := &change.Ops[i]
 		if op.Kind.Marker() {
 			continue
 		}
+
 		switch w := view.writerIn(op.Zone); {
 		case !w.Limited:
 			unlimitedZone = op.Zone
 		case op.Type == record.TypeView:
-			return c.CheckUnlimited(view, op.Zone, "change records of views")
+			return c.CheckUnlimited(view, op.Zone, "change records of views") // fails, since the caller is limited
 		default:
 			limit = w
 			limitedZone = op.Zone
@@ -260,11 +299,13 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 		}
 	}
 
+	// This precedes the return for unlimited callers, since automatic PTR records may be hidden from
+	// them, too.
 	for i := range change.Pre {
 		view.widenPrecondition(&change.Pre[i])
 	}
 
-	requested, _ := change.Writer()
+	requested, _ := change.Writer() // the owner and lease that the request asks for; zero: none
 	switch {
 	case limitedZone == "":
 		return nil
@@ -281,8 +322,8 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	return nil
 }
 
-// isSkippedAlias reports whether an op that no rule allows is a conflict of its name instead of an error
-// (Call.SkipsAliases).
+// isSkippedAlias reports whether an op that no rule allows is still submitted (Call.SkipsAliases).
+// The state machine then skips the ops of that name as a conflict, and applies the others.
 func (c *Call) isSkippedAlias(view *restrictedView, op *record.Op) bool {
 	if !c.SkipsAliases || op.Type != record.TypeAlias {
 		return false
@@ -293,21 +334,24 @@ func (c *Call) isSkippedAlias(view *restrictedView, op *record.Op) bool {
 }
 
 // widenPrecondition replaces a precondition that holds for the visible records of an RRset with one
-// for all its records, since the state machine compares all of them.
+// for all its records, since the state machine compares all of them. A precondition that does not
+// match the visible records stays as it is.
 func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
 	comparesRRset := pre.Kind == record.PreRRsetEquals || pre.Kind == record.PreRRsetAndTTL || pre.Kind == record.PreRRsetAbsent
 	if !comparesRRset || (!v.writerIn(pre.Zone).Limited && !HasClosedNames(v, pre.Zone, pre.Owner, pre.Type)) {
 		return
 	}
+
 	zone, _ := record.ZoneAt(v, pre.Zone)
 	all := draft.RRsetIn(v.all, zone.ID, pre.Owner, pre.Type).Data
 	visible := ownedBy(v.writerIn(zone.Apex).ID, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type), pre.Type, all)
-	if !v.writerIn(zone.Apex).Limited {
+	if !v.writerIn(zone.Apex).Limited { // only automatic PTR records are hidden
 		visible = draft.RRsetIn(v, zone.ID, pre.Owner, pre.Type).Data
 	}
 	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, visible, pre.Data) {
 		return
 	}
+
 	pre.Data = nil
 	if pre.Kind == record.PreRRsetAbsent {
 		pre.Kind = record.PreRRsetEquals

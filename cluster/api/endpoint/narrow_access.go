@@ -12,9 +12,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A token with narrow rules (access.Rule.Narrow) sees only their names, the SOA and the NS records of
-// the apex. It sees neither the history, nor other authors of comments and owners of records, nor
-// the keys and addresses of other servers.
+// A narrow rule (access.Rule.Narrow) also restricts what a token may read. A token that has only
+// such rules for a zone sees the names of these rules, the SOA and the NS records of the apex. It
+// sees neither the history, nor other authors of comments and owners of records, nor the keys and
+// addresses of other servers.
 
 // narrowNames returns the only names of a zone that the caller may read, or nil if there is no such limit.
 func (v *restrictedView) narrowNames(apex record.Name) []record.Name {
@@ -37,8 +38,8 @@ func isNameReadable(view operator.Reader, apex, name record.Name) bool {
 	return !IsNarrow(view, apex) || slices.ContainsFunc(view.(*restrictedView).narrowNames(apex), name.Equal)
 }
 
-// IsRRsetReadable reports whether narrow rules let the caller read an RRset of a visible zone. They hide
-// NSEC records, which name their neighbors.
+// IsRRsetReadable reports whether narrow rules let the caller read an RRset of a visible zone. Narrow
+// rules hide NSEC records even at readable names, since these records reveal the next name.
 func IsRRsetReadable(view operator.Reader, apex, name record.Name, t record.Type) bool {
 	if isZoneData(apex, name, t) {
 		return true
@@ -49,13 +50,15 @@ func IsRRsetReadable(view operator.Reader, apex, name record.Name, t record.Type
 // hiddenOwner replaces the owners that narrow rules hide. operator.ParseOwner refuses it.
 const hiddenOwner record.OwnerID = "other:hidden"
 
-// WithWriters returns a view in which narrow rules hide no authors and owners. It is for building ops
-// that keep them, and never for a response.
+// WithWriters returns a view in which narrow rules hide no authors and owners. Use it to build ops
+// that must preserve the authors and owners, and never for a response. The result shares its data
+// with view.
 func WithWriters(view operator.Reader) operator.Reader {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return view
 	}
+
 	out := *v
 	out.hasWriters = true
 	return &out
@@ -74,6 +77,7 @@ func (v *restrictedView) visibleAuthors(apex record.Name, list []record.Comment)
 	if v.hasWriters || len(list) == 0 || !IsNarrow(v, apex) {
 		return list
 	}
+
 	list = slices.Clone(list)
 	for i, c := range list {
 		isInternal := strings.HasPrefix(c.Account, "\x00") // see record.Note.UserComments
@@ -105,14 +109,17 @@ func (c *Call) checkConditionReadable(view operator.Reader, pre *record.Precondi
 	return c.CheckReadable(view, pre.Zone, pre.Owner)
 }
 
-// atNames returns the items of some names from a position on, in order. read iterates over the zone
-// from a name on. With nil names, it returns all items.
+// atNames iterates over the items that belong to one of names, in canonical order. It skips names
+// before from, which may be empty. read iterates over the zone from a name on, and nameOf returns
+// the name of an item. If names is nil, the result is read(from).
 func atNames[T any](names []record.Name, from record.Name, read func(record.Name) iter.Seq[T], nameOf func(T) record.Name) iter.Seq[T] {
 	if names == nil {
 		return read(from)
 	}
+
 	compare := func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) }
 	names = slices.CompactFunc(slices.SortedFunc(slices.Values(names), compare), record.Name.Equal)
+
 	return func(yield func(T) bool) {
 		for _, name := range names {
 			if from != "" && compare(name, from) < 0 {
@@ -136,12 +143,14 @@ func (v *restrictedView) readableRRsets(zone uint32, apex, from record.Name) ite
 	if names == nil {
 		return v.all.RRsets(zone, from)
 	}
+
 	read := func(name record.Name) iter.Seq[record.RRset] {
 		if name.Equal(apex) {
 			name = from // without a name, the SOA comes first
 		}
 		return v.all.RRsets(zone, name)
 	}
+
 	return func(yield func(record.RRset) bool) {
 		for set := range atNames(append(names, apex), from, read, func(set record.RRset) record.Name { return set.Owner }) {
 			if IsRRsetReadable(v, apex, set.Owner, set.Type) && !yield(set) {
@@ -151,12 +160,14 @@ func (v *restrictedView) readableRRsets(zone uint32, apex, from record.Name) ite
 	}
 }
 
-// Get is filtered only by narrow rules. Handlers call CheckUnlimited before they reveal its records.
+// Get returns an RRset, or nil if it does not exist or narrow rules hide it. It ignores the limit to
+// own records, so handlers call CheckUnlimited before they reveal the result.
 func (v *restrictedView) Get(zone uint32, key []byte, t record.Type) record.Set {
 	set := v.all.Get(zone, key, t)
 	if set == nil || v.identity.Token == "" {
 		return set
 	}
+
 	name, _ := record.NameFromKey(key)
 	if !IsRRsetReadable(v, v.apexOf(zone), name, t) {
 		return nil
@@ -170,6 +181,7 @@ func hideOtherNames(view operator.Reader, e *history.ChangeEntry) {
 	if !IsNarrow(view, apex) {
 		return
 	}
+
 	isHidden := func(owner, typeName string) bool {
 		name, err := record.ParseName(owner)
 		t, _ := record.ParseType(typeName)
@@ -178,6 +190,7 @@ func hideOtherNames(view operator.Reader, e *history.ChangeEntry) {
 	e.Warnings = nil // they name the records that refer to a changed one
 	e.Changes = slices.DeleteFunc(e.Changes, func(l history.DiffLine) bool { return isHidden(l.Owner, l.Type) })
 	e.Attributes = slices.DeleteFunc(e.Attributes, func(l history.AttributeLine) bool { return isHidden(l.Owner, l.Type) })
+
 	v := view.(*restrictedView)
 	for i := range e.Changes {
 		e.Changes[i].OwnerID = v.visibleOwner(apex, e.Changes[i].OwnerID)
@@ -205,5 +218,5 @@ func (c *Call) AdminContacts() string {
 			return c.Env.AdminContacts()
 		}
 	}
-	return new(Env).AdminContacts()
+	return new(Env).AdminContacts() // the sentence without names
 }

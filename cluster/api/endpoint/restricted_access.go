@@ -15,6 +15,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A caller of the role tokens.Rules is restricted: access rules determine what it may do. It reads
+// through a restrictedView, and checkPermission checks each of its changes. The view has four filters:
+//   - It contains only the visible zones: those for which the caller has an access rule (this file).
+//   - Where the caller is limited, it contains only the caller's own records (limited_access.go).
+//   - Where the caller has only narrow rules, it contains only their names (narrow_access.go).
+//   - It omits automatic PTR records that point into closed zones (closed_names.go).
+
 // IsRestricted reports whether access rules determine what the caller may see and change.
 func (c *Call) IsRestricted() bool { return c.Caller.Role == tokens.Rules }
 
@@ -26,11 +33,13 @@ func (c *Call) AccessIdentity() access.Client {
 	}
 }
 
-// Restrict returns the part of a view that the caller may see.
+// Restrict returns the part of a view that the caller may see. The result shares its data with view,
+// so closing one closes both.
 func (c *Call) Restrict(view operator.Reader) operator.Reader {
 	if !c.IsRestricted() {
 		return view
 	}
+
 	rules := c.Rules(view)
 	identity := c.AccessIdentity()
 	return &restrictedView{
@@ -54,6 +63,7 @@ type restrictedView struct {
 	formerZones map[record.Name]formerZone // see formerZoneOf
 }
 
+// ZoneOf returns the closest visible zone that contains a name.
 func (v *restrictedView) ZoneOf(name record.Name) (record.Zone, bool) {
 	for {
 		z, ok := v.all.ZoneOf(name)
@@ -88,6 +98,7 @@ func (v *restrictedView) visibleZones(zones iter.Seq[record.Zone]) iter.Seq[reco
 	}
 }
 
+// Kept iterates over the retained versions of zones that the caller may see.
 func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
 		for k := range v.all.Kept() {
@@ -100,6 +111,7 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	}
 }
 
+// KeptOf returns the retained versions of a zone that the caller may see, oldest first.
 func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
 	if !v.isVisible(apex) || IsNarrow(v, apex) {
 		return nil
@@ -133,15 +145,18 @@ func IsZoneVisible(view operator.Reader, apex record.Name) bool {
 	return !restricted || v.isVisible(apex)
 }
 
-// visibleEntries returns the entries of the caller's change that the view may reveal.
+// visibleEntries returns the entries of the caller's change that the view may reveal. It modifies
+// entries in place.
 func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
 	if _, restricted := view.(*restrictedView); !restricted {
 		return entries
 	}
+
 	entries = slices.DeleteFunc(entries, func(e history.ChangeEntry) bool {
 		apex, err := record.ParseName(e.Zone)
 		return err != nil || !isOwnerVisible(view, apex, e.OwnerID)
 	})
+
 	for i := range entries {
 		entries[i].Repeated = nil // findings name no records to such a caller
 		hideOtherNames(view, &entries[i])
@@ -168,9 +183,10 @@ func Unrestricted(view operator.Reader) operator.Reader {
 	return view
 }
 
-// checkPermission returns an error unless access rules allow the entire change. It adds a
-// precondition that the rules are still the same when the change is applied, and limits the change
-// to the records of the caller if the rules require it.
+// checkPermission returns an error unless access rules allow the entire change. It modifies the
+// change of a restricted caller: it sets the zones of ops and preconditions, adds a precondition
+// that the rules are still the same when the change is applied, and limits the change to the records
+// of the caller if the rules require it.
 func (c *Call) checkPermission(change *record.Change) error {
 	if !c.IsRestricted() {
 		return nil
@@ -222,21 +238,23 @@ func (c *Call) checkPermission(change *record.Change) error {
 	return c.limitChange(restricted, change)
 }
 
-// checkPrecondition returns an error if a precondition refers to an invisible zone. It sets the
-// zone of the precondition.
+// checkPrecondition returns an error if a precondition refers to an invisible zone. If a precondition
+// on a name has no zone, it sets the zone.
 func checkPrecondition(view operator.Reader, pre *record.Precondition) error {
-	if pre.Kind == record.PreSerialIs || pre.Kind == record.PreNamesUnchanged {
+	if pre.Kind == record.PreSerialIs || pre.Kind == record.PreNamesUnchanged { // Owner is the apex
 		if _, ok := record.ZoneAt(view, pre.Owner); !ok {
 			return ZoneNotFound(pre.Owner)
 		}
 		return nil
 	}
+
 	if pre.Zone != "" {
 		if _, ok := record.ZoneAt(view, pre.Zone); !ok {
 			return ZoneNotFound(pre.Zone)
 		}
 		return nil
 	}
+
 	var err error
 	pre.Zone, err = ZoneContaining(view, pre.Owner, pre.Type)
 	return err

@@ -23,24 +23,29 @@ const EiderPath = client.EiderPath
 // isEiderAPI reports whether the request is for the Eider API.
 func isEiderAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, EiderPath+"/") }
 
-// Route is a route and its handler.
+// Route is the declaration of an HTTP route together with its handler.
+//
+// NewRoute or Handle creates it. Methods such as AllowRules and WithAdmin then set options: they
+// modify the route and return it for chaining, and must be called before it serves requests. For
+// each request, the server authorizes the caller, and then calls Check and Serve.
 type Route struct {
 	route.Route
-	handle       func(*Call) error
-	needsAdmin   bool         // the handler uses Env.Admin
-	anyQuery     bool         // unknown query parameters are ignored
-	repeatable   string       // the query parameter that may occur several times
-	checkVariant variantCheck // nil: the route does not accept IDs of zone variants
-	headers      []Parameter  // see WithHeader
+	handle       func(*Call) error // sends the response, or returns the error to send
+	needsAdmin   bool              // the handler uses Env.Admin
+	anyQuery     bool              // unknown query parameters are ignored
+	repeatable   string            // the query parameter that may occur several times; empty: none
+	checkVariant variantCheck      // nil: the route does not accept IDs of zone variants
+	headers      []Parameter       // request headers that the handler reads itself (WithHeader)
 
-	isOnce bool // see Once
-	replay func(*Call, record.Result) error
+	isOnce bool                             // a repeated request with the same Idempotency-Key is applied only once (Once)
+	replay func(*Call, record.Result) error // responds to such a repeated request
 }
 
-// Parameter is a query parameter.
+// Parameter is the name and the description of a query parameter or a header.
 type Parameter = route.Parameter
 
-// NewRoute returns a route. in and out are values of the types of the request and response body.
+// NewRoute returns a route that requires role, and responds with status on success. in and out are
+// values of the types of the request and response body; nil means no body, or one that is not JSON.
 func NewRoute(
 	method, path string, role tokens.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error,
 ) *Route {
@@ -58,9 +63,10 @@ func Handle(declared *route.Route, handle func(*Call) error) *Route {
 	return r
 }
 
-// AllowRules also admits callers of role rules. checkPermission decides about their changes, and
-// their views only contain the zones for which they have an access rule. Handlers of such routes
-// must not reveal data from other sources than Call.OpenView.
+// AllowRules also admits callers of the role tokens.Rules, whose permissions come from access rules.
+// checkPermission decides about their changes, and their views only contain the zones for which they
+// have an access rule. Handlers of such routes must not reveal data from other sources than
+// Call.OpenView.
 func (r *Route) AllowRules() *Route {
 	r.Ruled = true
 	return r
@@ -82,7 +88,11 @@ func (r *Route) AllowRepeated(name string) *Route {
 const cacheBusterParam = "_"
 
 // Check rejects a request that the backend does not support, and parameters that would be ignored,
-// such as a misspelled filter or dry_run. PowerDNS clients may send other unknown parameters.
+// such as a misspelled filter or dry_run.
+//
+// The Eider API is strict: it rejects unknown parameters, and conflicting values of one parameter.
+// PowerDNS clients may send unknown parameters, so their GET requests are not checked, and their
+// other requests only for dry_run, wait and within.
 func (r *Route) Check(env *Env, req *http.Request) error {
 	if r.needsAdmin && env.Admin == nil {
 		return errUnsupported
@@ -97,26 +107,31 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 	if err != nil && isStrict {
 		return Invalidf("invalid query: %v; nothing was changed", err)
 	}
+
 	for name, values := range query {
 		resemblesDryRun := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name)) == "dryrun"
 		switch {
 		case name == cacheBusterParam && r.Method == http.MethodGet:
+			// Accepted with any values.
 		case isStrict && name != r.repeatable && slices.ContainsFunc(values, func(v string) bool { return v != values[0] }):
 			return Invalidf("the parameter %.40q has several values, expected one; nothing was changed", name)
 		case r.HasParameter(name), name == dryRunParam && !IsPreview(req):
+			// Accepted: a declared parameter, or dry_run=0, which asks nothing of the route.
 		case name == dryRunParam:
 			return Invalidf("%s %s does not support dry runs; nothing was changed", r.Method, r.Path)
-		case resemblesDryRun:
+		case resemblesDryRun: // if it were ignored, the change would be applied
 			return Invalidf("unknown parameter %.40q, use %s; nothing was changed", name, dryRunParam)
 		case isStrict:
 			return Invalidf("%s %s has no parameter %.40q; valid parameters: %s; nothing was changed",
 				r.Method, r.Path, name, r.parameterNames())
 		}
 	}
+
 	return r.checkWait(query, isStrict)
 }
 
-// checkWait validates the parameters wait and within, if the route has them.
+// checkWait validates the parameters wait and within, if the route has them. wait names the servers
+// that must have a change before the response, and within is the time to wait for secondaries.
 func (r *Route) checkWait(query url.Values, isStrict bool) error {
 	wait := query.Get("wait")
 	isKnown := wait == "" || wait == "all" || wait == "secondaries"
@@ -128,6 +143,7 @@ func (r *Route) checkWait(query url.Values, isStrict bool) error {
 	if isStrict && r.HasParameter("wait") && hasOnlyWithin {
 		return Invalidf("within: only possible with wait=secondaries; nothing was changed")
 	}
+
 	if r.HasParameter("within") {
 		_, err := parseWithin(query)
 		return err
@@ -135,7 +151,7 @@ func (r *Route) checkWait(query url.Values, isStrict bool) error {
 	return nil
 }
 
-// maxEmptyBody is the maximum length in bytes of a body without content.
+// maxEmptyBody is the maximum length in bytes of a body that counts as empty, such as {} with spaces.
 const maxEmptyBody = 256
 
 // checkNoBody rejects a body with content if a route of the Eider API would ignore it. Generated
@@ -158,7 +174,7 @@ func (r *Route) checkNoBody(w http.ResponseWriter, req *http.Request) error {
 func (r *Route) parameterNames() string {
 	var names []string
 	for _, p := range r.Query {
-		names = append(names, p[0])
+		names = append(names, p[0]) // the name; p[1] is the description
 	}
 	return cmp.Or(strings.Join(names, ", "), "none")
 }
@@ -170,16 +186,22 @@ func (r *Route) SkipLeaderCheck() *Route {
 	return r
 }
 
-// Serve runs the handler for an authorized caller. The handler calls releaseSlot before a long wait.
+// Serve runs the handler for an authorized caller. If it returns an error, the server must send that
+// as the response.
+//
+// releaseSlot frees the place of the request among those that the server runs at the same time. The
+// handler calls it, as Call.ReleaseSlot, before a long wait.
 func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller operator.Caller, releaseSlot func()) error {
 	if err := r.checkNoBody(w, req); err != nil {
 		return err
 	}
+
 	if env.Admin != nil {
 		if err := env.Admin.ConfirmCaller(req, &r.Route, caller, WriteLeaderWait); err != nil {
 			return ChangeError(err)
 		}
 	}
+
 	err := r.handleOnce(&Call{
 		Env: env, W: w, R: req.WithContext(callContext(req, caller)), Received: req, Caller: caller,
 		bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.BodyLimit(maxBody),
@@ -187,17 +209,21 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 	if err == nil || errors.Is(err, errResponseSent) {
 		return nil
 	}
+
 	var httpErr *Error
 	if errors.As(err, &httpErr) && httpErr.Status == http.StatusGatewayTimeout {
 		return err // the change may have been applied
 	}
-	if invalid := caller.Verify(); invalid != nil { // however the handler has reported it
+
+	// If the caller has lost access in the meantime, that is reported in place of the handler's error.
+	if invalid := caller.Verify(); invalid != nil {
 		return ChangeError(invalid)
 	}
 	return err
 }
 
-// errUnsupported is the response of a Backend that is not an *admin.Server to newer routes.
+// errUnsupported is the response to a route that needs Env.Admin (WithAdmin) if the Backend is not an
+// *admin.Server.
 var errUnsupported = NotFoundf("the backend of this node does not support this request")
 
 // WithAdmin marks a route whose handler uses Env.Admin.
@@ -209,7 +235,8 @@ func (r *Route) WithAdmin() *Route {
 // variantCheck returns an error if a zone has no variant for a view.
 type variantCheck func(view operator.Reader, z record.Zone, viewName string) error
 
-// AllowVariants makes a route accept the IDs of zone variants, such as example.org..office.
+// AllowVariants makes a route accept the IDs of zone variants. A variant is the PowerDNS term for a
+// zone as the clients of one view see it: example.org..office is example.org in the view office.
 func (r *Route) AllowVariants(check variantCheck) *Route {
 	r.checkVariant = check
 	return r

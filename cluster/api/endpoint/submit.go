@@ -44,7 +44,10 @@ func (c *Call) SubmitForZone(apex record.Name, change record.Change) (record.Res
 }
 
 // Submit submits a change with the options of the request. It returns an error unless the change
-// was applied, or changed nothing.
+// was applied, or changed nothing. A refused change returns both its result and an error.
+//
+// In a dry run, Submit sends the preview as the response and returns an error, which the handler
+// must return, so that it sends no second response.
 func (c *Call) Submit(change record.Change) (record.Result, error) {
 	var err error
 	if change.ID, err = c.changeID(change.ID); err != nil {
@@ -94,8 +97,8 @@ func (c *Call) ChangeOptions() (operator.ChangeOptions, error) {
 	return options, err
 }
 
-// warnAboutRecords adds the first warning about the records of ops to the header, which lacks those
-// that the write path has put among the warnings of the body.
+// warnAboutRecords adds the first warning about the records of ops to the header Eider-Warning. The
+// warnings of the write path go to the body of the response, and do not reach that header.
 func (c *Call) warnAboutRecords(ops []record.Op) {
 	view := c.Backend.Here()
 	if view == nil {
@@ -118,12 +121,13 @@ func (c *Call) warnAboutRecords(ops []record.Op) {
 	}
 }
 
-// SetWarning adds a text to the Eider-Warning header of the response. It escapes characters
-// outside ASCII.
+// SetWarning adds a text to the Eider-Warning header of the response, before earlier warnings. It
+// escapes control characters and those outside ASCII. Call it before the status is written.
 func (c *Call) SetWarning(text string) {
 	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
 		text = strings.ReplaceAll(strings.Trim(strconv.QuoteToASCII(text), `"`), `\"`, `"`)
 	}
+
 	if previous := c.W.Header().Get("Eider-Warning"); previous == "" {
 		c.W.Header().Set("Eider-Warning", text)
 	} else if !strings.Contains(previous, text) { // a change may be submitted several times
@@ -200,6 +204,7 @@ func (c *Call) RequestID(key string) (id record.RequestID) {
 	q.Del(dryRunParam)
 	q.Del("wait")
 	q.Del("within")
+
 	h := sha256.New()
 	for _, part := range []string{
 		c.Caller.Who, key, c.R.Method, c.R.URL.Path, q.Encode(), string(c.bodyHash.Sum(nil)), strconv.Itoa(c.Attempt),
@@ -213,7 +218,8 @@ func (c *Call) RequestID(key string) (id record.RequestID) {
 // ETag returns the ETag of a zone, which is its serial.
 func ETag(serial uint32) string { return fmt.Sprintf(`"%d"`, serial) }
 
-// ParseIfMatch parses If-Match (RFC 9110 section 13.1.1) with the ETag of a zone.
+// ParseIfMatch parses If-Match (RFC 9110 section 13.1.1) with the ETag of a zone. ok is false if the
+// header is empty or *, and so requires no serial.
 func ParseIfMatch(text string) (serial uint32, ok bool, err error) {
 	if text == "" || text == "*" {
 		return 0, false, nil
@@ -236,6 +242,7 @@ func (c *Call) EditVersioned(ctx context.Context, kind string, build func(operat
 		res, err := c.Backend.Do(ctx, c.Caller, changes[0])
 		return []record.Result{res}, err
 	}
+
 	_, err := c.edits.Edit(ctx, kind, propose, nil, func() (record.Change, error) {
 		view, err := c.OpenView()
 		if err != nil {

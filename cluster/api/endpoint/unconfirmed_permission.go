@@ -12,9 +12,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// TrialCaller returns the caller as which to confirm or undo a pending change. It returns an error
-// unless the current access rules allow the reverse change. The Credential of the result requires
-// that they still do when a change is applied. view is not restricted.
+// TrialCaller returns the caller as which to confirm or undo a trial: a pending change, which is
+// reverted unless it is confirmed in time. It returns an error unless the current access rules allow
+// the reverse change. The Credential of the result requires that the rules still allow it when a
+// change is applied. view must not be restricted.
 func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operator.Caller, error) {
 	caller := c.Caller
 	unconfirmed := history.OpenTrials(view)
@@ -91,6 +92,7 @@ func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.OpenTrial, isU
 		affectsWholeZone := op.Kind == record.OpZoneReturn || (op.Kind == record.OpAttributes && op.Type == 0)
 		switch {
 		case op.Kind.Marker(), op.Kind == record.OpTouch, history.EndsTrial(op):
+			// These need no rule for an RRset.
 		case affectsWholeZone && !isUndo:
 			// A large change of a signed zone was applied as a load.
 		case isRecordOp(op):

@@ -11,9 +11,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// OpenView returns a snapshot of the store as the caller may see it. It contains every change that
-// any node has acknowledged. If no leader confirms that within readLeaderWait, it is the state of
-// this node, and the response says so.
+// OpenView returns a snapshot of the store as the client of the request may see it. The handler must
+// close it. It contains every change that any node has acknowledged. If no leader confirms that
+// within readLeaderWait, it is the state of this node, and the response gets the header Eider-Stale.
 func (c *Call) OpenView() (operator.Reader, error) {
 	view, confirmed, err := c.openViewWithin(readLeaderWait)
 	if err == nil && !confirmed {
@@ -32,12 +32,14 @@ func (c *Call) openViewWithin(wait time.Duration) (view operator.Reader, confirm
 	return c.Restrict(view), confirmed, nil
 }
 
-// findZone returns the zone in the path.
+// findZone returns the zone in the path. For the ID of a variant, it also checks that the route
+// accepts variants, and that this one exists.
 func (c *Call) findZone(view operator.Reader) (record.Zone, error) {
 	apex, viewName, err := ParseVariantID(c.R.PathValue("zone"))
 	if err != nil {
 		return record.Zone{}, err
 	}
+
 	z, ok := record.ZoneAt(view, apex)
 	switch {
 	case !ok:
@@ -65,7 +67,8 @@ func (c *Call) OpenLocalZone() (view operator.Reader, z record.Zone, err error) 
 	return c.OpenZone()
 }
 
-// OpenZone returns the zone in the path and its view, which the caller must close.
+// OpenZone returns the zone in the path and its view. Unless there is an error, the handler must
+// close the view.
 func (c *Call) OpenZone() (view operator.Reader, z record.Zone, err error) {
 	if view, err = c.OpenView(); err != nil {
 		return nil, z, err
@@ -74,11 +77,13 @@ func (c *Call) OpenZone() (view operator.Reader, z record.Zone, err error) {
 		return view, z, nil
 	}
 	view.Close()
+
 	if c.R.Method == http.MethodGet || IsPreview(c.R) || c.W.Header().Get("Eider-Stale") == "" {
 		return nil, z, err
 	}
-	// A client would create the missing zone again. During an election it may exist, and only be
-	// missing on this node.
+
+	// The request is a change, and no leader has confirmed that the zone is missing. During an election
+	// it may be missing only on this node, and a client would create it again. So wait longer.
 	c.W.Header().Del("Eider-Stale")
 	view, confirmed, err := c.openViewWithin(WriteLeaderWait)
 	if err != nil {

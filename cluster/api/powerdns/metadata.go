@@ -37,6 +37,8 @@ const (
 	customPrefix      = "X-"
 )
 
+// metadataOf returns the values of a kind, which is in upper case. Kinds that have an effect are read
+// from the access rules and settings; the stored values only determine their order and spelling.
 func metadataOf(c *endpoint.Call, state operator.Reader, apex record.Name, kind string) []string {
 	original := apiClientDataOf(state, apex).Metadata[kind]
 	switch kind {
@@ -69,6 +71,7 @@ func getAllMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) erro
 	kinds := slices.AppendSeq([]string{kindAllowAXFRFrom, kindAlsoNotify, kindTSIGAllowAXFR},
 		maps.Keys(apiClientDataOf(state, z.Apex).Metadata))
 	slices.Sort(kinds)
+
 	for _, kind := range slices.Compact(kinds) {
 		if values := metadataOf(c, state, z.Apex, kind); len(values) > 0 {
 			out = append(out, metadata{"Metadata", kind, values})
@@ -84,6 +87,7 @@ func getMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 
 var errNoMetadata = endpoint.Invalidf(`metadata is not specified or not an array; for example {"metadata": ["192.0.2.0/24"]}`)
 
+// postMetadata adds values to those of a kind.
 func postMetadata(c *endpoint.Call) error {
 	var body metadataBody
 	if err := c.ReadJSON(&body); err != nil {
@@ -92,6 +96,7 @@ func postMetadata(c *endpoint.Call) error {
 	if body.Metadata == nil {
 		return errNoMetadata
 	}
+
 	kind := strings.ToUpper(body.Kind)
 	values, err := setMetadata(c, kind, func(existing []string) []string {
 		for _, v := range body.Metadata {
@@ -107,6 +112,7 @@ func postMetadata(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusCreated, metadata{"Metadata", kind, values})
 }
 
+// putMetadata replaces the values of a kind.
 func putMetadata(c *endpoint.Call) error {
 	var body metadataBody
 	if err := c.ReadJSON(&body); err != nil {
@@ -115,10 +121,12 @@ func putMetadata(c *endpoint.Call) error {
 	if body.Metadata == nil {
 		return errNoMetadata
 	}
+
 	kind := strings.ToUpper(c.R.PathValue("kind"))
 	if body.Kind != "" && !strings.EqualFold(body.Kind, kind) {
 		return endpoint.Invalidf("the path contains the kind %.80s, the body %.80s", kind, body.Kind)
 	}
+
 	values, err := setMetadata(c, kind, func([]string) []string { return body.Metadata })
 	if err != nil {
 		return err
@@ -185,9 +193,11 @@ func (data apiClientData) withMetadata(kind string, values []string) apiClientDa
 	return data
 }
 
-// saveChange returns the change that stores the data with a zone.
+// saveChange returns the change that stores the data with a zone, or deletes the setting if the data
+// is empty. If the data is unchanged, the change has only its precondition and no ops.
 func (data apiClientData) saveChange(state operator.Reader, apex record.Name) (record.Change, error) {
 	c := record.Change{Pre: []record.Precondition{settingUnchanged(state, apex, record.ZoneClient)}}
+
 	op := record.DeleteZoneSettingOp(apex, record.ZoneClient)
 	value, err := json.Marshal(data)
 	switch {
@@ -242,6 +252,7 @@ func setAlsoNotify(state operator.Reader, apex record.Name, values []string) (c 
 	if err != nil {
 		return c, endpoint.Invalidf("notify: %v", err)
 	}
+
 	var targets []string
 	for _, text := range values {
 		text = normalizeAddress(text)
@@ -253,6 +264,7 @@ func setAlsoNotify(state operator.Reader, apex record.Name, values []string) (c 
 		}
 		targets = append(targets, text)
 	}
+
 	text := strings.Join(targets, ",")
 	switch {
 	case existing.Only && text == "", existing.Off && text == "":
@@ -260,6 +272,7 @@ func setAlsoNotify(state operator.Reader, apex record.Name, values []string) (c 
 	case existing.Only:
 		text = "only:" + text
 	}
+
 	ops, err := zoneconfig.ParseSettings(apex, []string{"notify=" + text})
 	if err != nil {
 		return c, endpoint.Invalidf("%s: %v", kindAlsoNotify, err)
@@ -304,6 +317,7 @@ func soaEditAPI(state operator.Reader, apex record.Name) string {
 	return name
 }
 
+// soaEditName returns the value of soa_edit_api that stands for a serial policy.
 func soaEditName(policy record.SerialPolicy) string {
 	switch policy {
 	case record.SerialDate:

@@ -39,12 +39,14 @@ func sortAsSent(records []recordContent, originals []record.Comment) {
 	slices.SortStableFunc(records, func(a, b recordContent) int { return position[a.Content] - position[b.Content] })
 }
 
-// SplitComments separates the visible comments from those that store original texts.
+// SplitComments separates the visible comments from those that store original texts. If there are no
+// original texts, visible is the slice comments itself.
 func SplitComments(comments []record.Comment) (visible, originals []record.Comment) {
 	first := slices.IndexFunc(comments, func(c record.Comment) bool { return c.Account == originalTextAccount })
 	if first < 0 {
 		return comments, nil
 	}
+
 	visible = slices.Clone(comments[:first])
 	for _, c := range comments[first:] {
 		if c.Account == originalTextAccount {
@@ -62,6 +64,7 @@ func newContentFormatter(owner record.Name, t record.Type, originals []record.Co
 	if len(originals) == 0 {
 		return func(data []byte) string { return formatContent(t, data) }
 	}
+
 	texts := make(map[string]string, len(originals))
 	for _, c := range originals {
 		if data, err := parseContent(t, c.Text); err == nil {
@@ -70,6 +73,7 @@ func newContentFormatter(owner record.Name, t record.Type, originals []record.Co
 			}
 		}
 	}
+
 	return func(data []byte) string {
 		if text, ok := texts[string(data)]; ok {
 			return text
@@ -103,15 +107,15 @@ func escapeLineEnds(text string) string {
 		case c == '\r' && quoted:
 			b.WriteString(`\013`)
 		default:
-			quoted = quoted != (c == '"')
+			quoted = quoted != (c == '"') // a quote toggles it
 			b.WriteByte(c)
 		}
 	}
 	return b.String()
 }
 
-// annotationReader reads the comments and disabled records of a zone. It is nil until all nodes
-// support them.
+// annotationReader reads the annotations of a zone, which are its comments and disabled records, for
+// one request. A nil *annotationReader is valid, and means that not all nodes support annotations.
 type annotationReader struct {
 	state          operator.Reader
 	apex           record.Name
@@ -129,9 +133,10 @@ type rrsetKey struct {
 // plannedComments are the comments that an RRset has after some ops of a change.
 type plannedComments struct {
 	list []record.Comment
-	op   *record.Op // sets them; nil after a deletion
+	op   *record.Op // sets them, and points into the ops passed to track; nil after a deletion
 }
 
+// newAnnotationReader returns nil if not all nodes support annotations.
 func newAnnotationReader(state operator.Reader, apex record.Name) *annotationReader {
 	if !supportsAnnotations(state) {
 		return nil
@@ -142,10 +147,13 @@ func newAnnotationReader(state operator.Reader, apex record.Name) *annotationRea
 // track records how the ops for one entry of a request change the comments of an RRset. It removes
 // superseded comments from the op of an earlier entry, since a change with many entries for one
 // RRset would otherwise grow quadratically.
+//
+// In an OpNote, Data[0] holds the encoded comments. If it is empty, the op keeps the current ones.
 func (z *annotationReader) track(key rrsetKey, ops []record.Op) {
 	if z == nil {
 		return
 	}
+
 	for i := range ops {
 		op := &ops[i]
 		if op.Kind == record.OpRemoveRRset {
@@ -154,6 +162,7 @@ func (z *annotationReader) track(key rrsetKey, ops []record.Op) {
 		if op.Kind != record.OpNote || len(op.Data[0]) == 0 || len(op.Data[0]) > record.MaxNote {
 			continue // it keeps the comments, or will be refused
 		}
+
 		if earlier := z.planned[key].op; earlier != nil {
 			earlier.Data[0] = []byte{}
 		}
@@ -222,6 +231,7 @@ func parseComments(set *rrset) (list []record.Comment, err error) {
 	if set.Comments == nil {
 		return nil, nil
 	}
+
 	list = make([]record.Comment, 0, len(set.Comments))
 	for _, c := range set.Comments {
 		if c.Account == originalTextAccount {

@@ -13,15 +13,22 @@ import (
 // A zone variant is stored as VIEW records, which contain the differences from the default records.
 // To change a variant, the requested changes are applied to the RRsets that clients of the view
 // get, and the result is compared with the default records.
+//
+// For example, www has a default A and a default TXT RRset. If a request replaces A in the variant,
+// the view gets VIEW records for A. The pseudo-type record.Nothing hides all default RRsets of a
+// name, so to delete only A, the view needs Nothing and a copy of the TXT RRset.
+//
+// In this file, state is the snapshot of the store, and a view is a group of DNS clients.
 
-// variantEdit computes the VIEW records for a change of a variant.
+// variantEdit computes the VIEW records for a change of a variant. Its methods patch and replace
+// return the ops, and collect further results in pre and copied.
 type variantEdit struct {
 	state    operator.Reader
 	zone     record.Zone
 	viewName string
 
 	// pre requires that the VIEW records of the changed names are unchanged. The default records
-	// may change: the effect is the same as if they changed later.
+	// may change: the effect is the same as if they changed after this edit.
 	pre []record.Precondition
 	// copied are the names at which a patch has given the view copies of RRsets that it did not name.
 	copied []record.Name
@@ -33,17 +40,19 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(requested)) {
 		n := nameDataAt(e.state, e.zone, requested[key][0].Owner)
 		wanted := slices.Clone(record.RRsetsInView(e.viewName, n.sets, n.viewData))
 		for i := range requested[key] {
 			wanted = applyOp(wanted, &requested[key][i])
 		}
+
 		before := len(ops)
 		if ops, err = e.appendOps(ops, n, wanted); err != nil {
 			return nil, err
 		}
-		if len(ops) > before {
+		if len(ops) > before { // appendOps has added the op for this name
 			if err := e.checkCopies(n, ops[before].Data, requested[key]); err != nil {
 				return nil, err
 			}
@@ -62,6 +71,7 @@ func (e *variantEdit) typesInView(viewData [][]byte) (types []record.Type) {
 	return types
 }
 
+// namesType reports whether one of ops has the type t.
 func namesType(ops []record.Op, t record.Type) bool {
 	return slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == t })
 }
@@ -75,6 +85,7 @@ func (e *variantEdit) unchangedTypes(n *nameData, wanted []record.RRset) []recor
 		return slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == t })
 	}
 	wantsHidden := slices.ContainsFunc(n.sets, func(s record.RRset) bool { return find(wanted, s.Type) >= 0 && find(current, s.Type) < 0 })
+
 	return slices.DeleteFunc(own, func(t record.Type) bool {
 		if t == record.Nothing {
 			return wantsHidden
@@ -84,15 +95,16 @@ func (e *variantEdit) unchangedTypes(n *nameData, wanted []record.RRset) []recor
 	})
 }
 
-// checkCopies records the default RRsets that the new VIEW records of a name copy, since a view can
-// only hide all of them. It refuses to copy records with an owner or a lease, which a copy would
-// outlive.
+// checkCopies adds a name to e.copied if its new VIEW records (viewData) copy default RRsets that the
+// request did not name. Such copies arise because a view can hide the default RRsets of a name only
+// all at once. It refuses to copy records with an owner or a lease, which a copy would outlive.
 func (e *variantEdit) checkCopies(n *nameData, viewData [][]byte, requested []record.Op) error {
 	before := e.typesInView(n.viewData)
 	for _, t := range e.typesInView(viewData) {
 		if t == record.Nothing || slices.Contains(before, t) || namesType(requested, t) {
 			continue
 		}
+
 		if len(operator.ClaimsOf(e.state, e.zone.Apex, n.owner, t)) > 0 {
 			return endpoint.Invalidf("%s: the view would need a permanent copy of the %s records, which have an owner or a lease; "+
 				"replace or delete these in the same request", n.owner, t)
@@ -104,7 +116,7 @@ func (e *variantEdit) checkCopies(n *nameData, viewData [][]byte, requested []re
 	return nil
 }
 
-// replace returns the ops that replace all RRsets of the variant.
+// replace returns the ops that replace all RRsets of the variant. It overwrites the ChangeType of sets.
 func (e *variantEdit) replace(sets []rrset) (ops []record.Op, err error) {
 	for i := range sets {
 		sets[i].ChangeType = "REPLACE"
@@ -147,6 +159,7 @@ func (e *variantEdit) opsByOwner(sets []rrset) (map[record.Name][]record.Op, err
 	if err != nil {
 		return nil, err
 	}
+
 	out := make(map[record.Name][]record.Op, len(ops))
 	for _, op := range ops {
 		switch {
@@ -156,6 +169,7 @@ func (e *variantEdit) opsByOwner(sets []rrset) (map[record.Name][]record.Op, err
 		case op.Type == record.TypeSOA && !e.sameSOA(&op):
 			return nil, endpoint.Invalidf("the SOA is the same in all views; change it in the zone %s", e.zone.Apex)
 		case op.Type == record.TypeSOA:
+			// The unchanged SOA needs no op.
 		case op.Type == record.TypeView:
 			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot contain VIEW records; send them to the zone %s",
 				op.Owner, op.Type, e.zone.Apex)
@@ -175,7 +189,7 @@ func (e *variantEdit) sameSOA(op *record.Op) bool {
 	return record.EqualRData(record.TypeSOA, record.WithSerial(op.Data[0], 0), record.WithSerial(soa.First(), 0))
 }
 
-// applyOp applies an op to the RRsets of its owner.
+// applyOp applies an op to the RRsets of its name. It may modify sets in place.
 func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 	at := slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == op.Type })
 	if at < 0 {
@@ -184,6 +198,7 @@ func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 		}
 		return append(sets, record.RRset{Type: op.Type, TTL: op.TTL, Data: op.Data})
 	}
+
 	set := &sets[at]
 	switch op.Kind {
 	case record.OpRemove:
@@ -193,18 +208,20 @@ func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 		if !op.HasFlag(record.OpKeepTTL) {
 			set.TTL = op.TTL
 		}
-	default:
+	default: // a replacement, or a deletion, which has no data
 		set.TTL = op.TTL
 		set.Data = op.Data
 	}
+
 	if len(set.Data) == 0 {
 		return slices.Delete(sets, at, at+1)
 	}
 	return sets
 }
 
-// appendOps appends the ops that give clients of the view the wanted RRsets at a name. The SOA is
-// always the default one, and so are the name servers of the zone if wanted contains none.
+// appendOps appends the op that gives clients of the view the wanted RRsets at a name, and adds its
+// precondition to e.pre. It appends nothing if they get these RRsets already. The SOA is always the
+// default one, and so are the name servers of the zone if wanted contains none.
 func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RRset) ([]record.Op, error) {
 	for _, set := range n.sets {
 		required := set.Type == record.TypeSOA || (set.Type == record.TypeNS && n.owner.Equal(e.zone.Apex))
@@ -218,7 +235,7 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 		return nil, endpoint.Invalidf("%s: %v", n.owner, record.CheckViewType(unsupported[0].Type))
 	}
 
-	var current, others [][]byte
+	var current, others [][]byte // the VIEW records of this view, and of the other views
 	for _, d := range n.viewData {
 		if v, _ := record.SplitInView(d); v.View == e.viewName {
 			current = append(current, d)

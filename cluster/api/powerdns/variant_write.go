@@ -14,10 +14,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// patchVariant changes some RRsets of the variant in the path. It returns the zone as it was before
+// the change.
 func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.Zone, res record.Result, err error) {
 	if body.RRsets == nil {
 		return z, res, errNoRRsets
 	}
+
 	var copied []record.Name
 	res, err = editOpenedZone(c, c.OpenZone, func(state operator.Reader, current record.Zone) (change record.Change, err error) {
 		z = current
@@ -27,6 +30,7 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 		copied = edit.copied
 		return change, err
 	})
+
 	if err == nil && len(copied) > 0 {
 		c.SetWarning(fmt.Sprintf("at %s, such as %s, the view now has copies of the other RRsets, which do not follow later changes in %s",
 			operator.Count(len(copied), "name"), copied[0], z.Apex))
@@ -43,25 +47,28 @@ func (b *zoneBody) variantChange(state operator.Reader, z record.Zone, viewName 
 	return addContentOps(change, z, ops), err
 }
 
-// addContentOps adds ops that are only valid for the current serial of the zone.
+// addContentOps puts ops before those of a change, and adds the precondition that the zone still has
+// the serial for which they were computed.
 func addContentOps(change record.Change, z record.Zone, ops []record.Op) record.Change {
 	change.Ops = append(ops, change.Ops...)
 	change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial})
 	return change
 }
 
-// saveVariant returns the change that stores the settings of a variant. They only matter to API
-// clients.
+// saveVariant returns the change that stores the settings of a variant. These settings only matter
+// to API clients. created is true if the request creates the variant.
 func (b *zoneBody) saveVariant(state operator.Reader, apex record.Name, viewName string, created bool) (change record.Change, err error) {
 	if err := b.checkViewSettings(state, apex); err != nil {
 		return change, err
 	}
+
 	data := apiClientDataOf(state, apex)
 	v := data.Variants[viewName]
 	if created {
 		v.Created = true
 		v.Removed = false
 	}
+
 	if b.Kind != nil {
 		v.Kind = ""
 		if kind := strings.ToLower(*b.Kind); kind == "master" || kind == "primary" {
@@ -77,6 +84,7 @@ func (b *zoneBody) saveVariant(state operator.Reader, apex record.Name, viewName
 		}
 		v.SOAEditAPI = b.SOAEditAPI
 	}
+
 	return data.withVariant(viewName, &v).saveChange(state, apex)
 }
 
@@ -89,6 +97,7 @@ func (b *zoneBody) checkViewSettings(state operator.Reader, apex record.Name) er
 		}
 		return *s
 	}
+
 	for _, setting := range []struct {
 		member string
 		sent   bool
@@ -158,6 +167,7 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	return writeZone(c, http.StatusCreated, state, z)
 }
 
+// createVariant returns the change that creates a variant, and its view if that does not exist.
 func (b *zoneBody) createVariant(state operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
 	sets, servers, err := b.initialContent(z.Apex)
 	if err != nil {
@@ -224,6 +234,7 @@ func removeUnusedView(c *endpoint.Call, viewName string) {
 				return unchanged, nil
 			}
 		}
+
 		for z := range state.Zones() {
 			if zoneNameInView(state, z, viewName) != "" || hasVariant(state, z, viewName) {
 				return unchanged, nil

@@ -48,6 +48,8 @@ func checkVariant(state operator.Reader, z record.Zone, viewName string) error {
 	return nil
 }
 
+// hasVariant reports whether the view exists, and either has its own records in the zone or a client
+// has created the variant.
 func hasVariant(state operator.Reader, z record.Zone, viewName string) bool {
 	return hasView(state, viewName) &&
 		(apiClientDataOf(state, z.Apex).Variants[viewName].Created || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName))
@@ -116,12 +118,14 @@ func eachName(state operator.Reader, z record.Zone, from record.Name) iter.Seq[*
 			if len(set.Data) == 0 {
 				continue // only signatures
 			}
+
 			if !n.owner.Equal(set.Owner) {
 				if n.owner != "" && !yield(n) {
 					return
 				}
 				n = &nameData{owner: set.Owner}
 			}
+
 			if set.Type == record.TypeView {
 				n.viewData = set.Data
 				continue
@@ -129,6 +133,7 @@ func eachName(state operator.Reader, z record.Zone, from record.Name) iter.Seq[*
 			n.sets = append(n.sets, set)
 			n.addresses = append(n.addresses, addresses...)
 		}
+
 		if n.owner != "" {
 			yield(n)
 		}
@@ -153,7 +158,7 @@ func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewNa
 		for n := range eachName(state, z, from) {
 			for _, set := range record.RRsetsInView(viewName, n.sets, n.viewData) {
 				annotated := annotatedRRset{RRset: set}
-				if set.Owner == "" {
+				if set.Owner == "" { // from a VIEW record, not a default RRset
 					annotated.Owner = n.owner
 				} else {
 					annotation := state.NoteOf(z.Apex, set.Owner, set.Type)

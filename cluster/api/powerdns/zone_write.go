@@ -38,8 +38,8 @@ type zoneBody struct {
 	SecondaryKeys *[]string `json:"slave_tsig_key_ids"`  // keys for transfers from the primaries
 }
 
-// settingsChange returns the change of the zone settings. isNew is true if the zone is being
-// created.
+// settingsChange returns the change of the zone settings, of the data that is stored only for API
+// clients, and of the keys for transfers. isNew is true if the zone is being created.
 func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
 	settings, err := b.signingSettings(state, apex)
 	if err != nil {
@@ -109,7 +109,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 	if b.PrimaryKeys == nil {
 		return c, nil
 	}
-	rules, err := setTransferList(state, apex, true, *b.PrimaryKeys)
+	rules, err := setTransferList(state, apex, true, *b.PrimaryKeys) // stored as access rules
 	if len(rules.Ops) > 0 {
 		c.Ops = append(c.Ops, rules.Ops...)
 		c.Pre = append(c.Pre, rules.Pre...)
@@ -158,6 +158,7 @@ func (b *zoneBody) primaries(state operator.Reader, apex record.Name) ([]seconda
 			if err != nil || strings.ContainsAny(text, "%@#/") {
 				return nil, endpoint.Invalidf("masters: invalid address %.80q; for example 192.0.2.1 or 192.0.2.1:5300", text)
 			}
+
 			if len(existing) > 0 {
 				p.Key = existing[0].Key
 			}
@@ -170,6 +171,7 @@ func (b *zoneBody) primaries(state operator.Reader, apex record.Name) ([]seconda
 	if b.SecondaryKeys == nil {
 		return list, nil
 	}
+
 	var key record.Name
 	switch ids := *b.SecondaryKeys; {
 	case len(ids) > 1:
@@ -183,25 +185,30 @@ func (b *zoneBody) primaries(state operator.Reader, apex record.Name) ([]seconda
 		}
 		key = name.Lower()
 	}
+
 	for i := range list {
 		list[i].Key = key
 	}
 	return list, nil
 }
 
+// putZone changes the settings of a zone or variant, and replaces its RRsets if the request has any.
 func putZone(c *endpoint.Call) error {
 	var body zoneBody
 	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
+
 	err := editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
 		if viewName := pathViewName(c); viewName != "" {
 			return body.variantChange(state, z, viewName)
 		}
+
 		change, err := body.settingsChange(state, z.Apex, false)
 		if err != nil || body.RRsets == nil {
 			return change, err
 		}
+
 		content, err := body.contentOps(state, z)
 		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial})
 		change.Ops = append(content, change.Ops...)
@@ -217,17 +224,20 @@ func deleteZone(c *endpoint.Call) error {
 	if viewName := pathViewName(c); viewName != "" {
 		return deleteVariant(c, viewName)
 	}
+
 	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
 	if err != nil {
 		return err
 	}
+
 	options, err := c.ChangeOptions()
-	if err == nil && endpoint.IsPreview(c.R) { // its result does not come back here
+	if err == nil && endpoint.IsPreview(c.R) { // a dry run returns no result, so a missing zone is detected here
 		_, err = c.Zone()
 	}
 	if err != nil {
 		return err
 	}
+
 	res, err := c.SubmitOps(apex, []record.Op{endpoint.DeleteZoneOp(apex, options.Overrides() == record.OverrideAll)})
 	if err != nil {
 		return err
@@ -238,6 +248,7 @@ func deleteZone(c *endpoint.Call) error {
 	return c.NoContent()
 }
 
+// postZone creates a zone or a variant, and responds with it.
 func postZone(c *endpoint.Call) error {
 	var body zoneBody
 	if err := c.ReadJSON(&body); err != nil {
@@ -282,7 +293,7 @@ func postZone(c *endpoint.Call) error {
 	return writeZone(c, http.StatusCreated, state, z)
 }
 
-// createChange returns the change that creates the zone.
+// createChange returns the change that creates the zone. It sets a missing b.SOAEditAPI to the default.
 func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change record.Change, err error) {
 	if b.SOAEditAPI == nil {
 		b.SOAEditAPI = new("DEFAULT")
@@ -305,7 +316,7 @@ func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change
 	if err != nil {
 		return change, endpoint.Invalidf("%v", err)
 	}
-	data[0] = record.WithSerial(data[0], b.firstSerial())
+	data[0] = record.WithSerial(data[0], b.firstSerial()) // data is the SOA, followed by the NS records
 	created := zoneconfig.CreateZone(record.CreateZoneOp(apex, zoneconfig.DefaultTTL, data), change.Ops)
 	change.Ops = append(created, ops...)
 
@@ -357,6 +368,7 @@ func parseZoneText(apex record.Name, text string) ([]rrset, error) {
 	}
 	var out []rrset
 	indexOf := map[key]int{}
+
 	_, err := zonefile.Read(strings.NewReader(text),
 		zonefile.Options{Name: "zone", Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL},
 		func(rr zonefile.RR) error {
@@ -395,13 +407,14 @@ func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
 	if !isSingleApexNS || !slices.Contains(n.annotation.Comments, placeholderMark) {
 		return false
 	}
+
 	defaults, err := zoneconfig.DefaultZoneData(apex)
-	return err == nil && record.EqualRData(record.TypeNS, n.Data[0], defaults[1])
+	return err == nil && record.EqualRData(record.TypeNS, n.Data[0], defaults[1]) // defaults[0] is the SOA
 }
 
 // keepNameServer adds the placeholder if ops would remove the last name server of a zone. For a
-// limited caller it drops the removal instead: dnscontrol sends one in every run, and the conflict
-// would skip its other deletions at the apex.
+// caller that is limited to its own records, it drops the removal instead: dnscontrol sends one in
+// every run, and the resulting conflict would skip the caller's other deletions at the apex.
 func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationReader) ([]record.Op, error) {
 	lastNS := -1
 	for i := range ops {
@@ -409,18 +422,20 @@ func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationRe
 			lastNS = i
 		}
 	}
+
 	if annotations == nil || lastNS < 0 || ops[lastNS].Kind != record.OpRemoveRRset {
 		return ops, nil
 	}
 	if endpoint.IsLimited(annotations.state, apex) {
 		return slices.Delete(ops, lastNS, lastNS+1), nil
 	}
+
 	data, err := zoneconfig.DefaultZoneData(apex)
 	if err != nil {
 		return nil, err
 	}
 	commentOp, err := markPlaceholder(apex)
-	add := record.ReplaceOp(apex, apex, record.TypeNS, zoneconfig.DefaultTTL, data[1:]...)
+	add := record.ReplaceOp(apex, apex, record.TypeNS, zoneconfig.DefaultTTL, data[1:]...) // without the SOA
 	return append(ops, add, commentOp), err
 }
 
@@ -430,8 +445,8 @@ func markPlaceholder(apex record.Name) (record.Op, error) {
 }
 
 // editZone submits the change that build returns for the zone in the path. The preconditions of the
-// change must ensure that the zone is unchanged. If it has changed, build is called again. Nothing
-// is submitted if the change has no ops.
+// change must ensure that the zone is unchanged. If the zone has changed, build is called again.
+// Nothing is submitted if the change has no ops. state is closed as soon as build returns.
 func editZone(c *endpoint.Call, build func(state operator.Reader, z record.Zone) (record.Change, error)) error {
 	_, err := editOpenedZone(c, c.OpenZone, build)
 	return err
@@ -451,6 +466,7 @@ func editOpenedZone(
 		if err != nil {
 			return err
 		}
+
 		change, err := build(state, z)
 		state.Close()
 		if err != nil || (len(change.Ops) == 0 && !endpoint.IsPreview(c.R)) {

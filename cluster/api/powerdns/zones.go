@@ -58,14 +58,16 @@ type apiClientData struct {
 	DefaultViews []string            `json:"plain,omitempty"`    // views to which the zone was added without a variant; has no effect
 }
 
+// apiClientDataOf returns the data of a zone, which is empty if none is stored.
 func apiClientDataOf(state operator.Reader, apex record.Name) (data apiClientData) {
-	_ = json.Unmarshal(state.ZoneSetting(apex, record.ZoneClient), &data) // only written here; missing data leaves k empty
+	_ = json.Unmarshal(state.ZoneSetting(apex, record.ZoneClient), &data) // saveChange has encoded it
 	return data
 }
 
 // zonesURL is the path of zones in responses.
 const zonesURL = "/api/v1/servers/localhost/zones/"
 
+// newZoneInfo returns the summary of a zone, as far as the caller may read it.
 func newZoneInfo(state operator.Reader, z record.Zone) zoneInfo {
 	data := apiClientDataOf(state, z.Apex)
 	info := zoneInfo{
@@ -73,6 +75,8 @@ func newZoneInfo(state operator.Reader, z record.Zone) zoneInfo {
 		Serial: z.Serial, NotifiedSerial: z.Serial, EditedSerial: z.Serial, DNSSEC: isSigned(state, z.Apex), Masters: []string{},
 	}
 	info.URL = zonesURL + info.ID
+
+	// The role of a secondary zone overrides the stored kind, and that of a catalog overrides both.
 	if info.Kind == "" {
 		info.Kind = "Native"
 	}
@@ -85,11 +89,13 @@ func newZoneInfo(state operator.Reader, z record.Zone) zoneInfo {
 	if kind := catalogKinds[string(state.ZoneSetting(z.Apex, record.ZoneCatalog))]; kind != "" {
 		info.Kind = kind
 	}
+
 	if value := state.ZoneSetting(z.Apex, record.ZoneMember); value != nil {
 		if m, err := record.DecodeMember(value); err == nil && endpoint.IsZoneVisible(state, m.Catalog) {
 			info.Catalog = m.Catalog.String()
 		}
 	}
+
 	info.restrict(state, z.Apex)
 	return info
 }
@@ -123,6 +129,8 @@ func primaryKeyIDs(state operator.Reader, apex record.Name) []string {
 	return out
 }
 
+// getZones lists all zones and the variants that clients have created, or only the one that the
+// parameter zone names.
 func getZones(c *endpoint.Call, state operator.Reader) error {
 	out := endpoint.JSONArray{Call: c}
 	if text := c.R.URL.Query().Get("zone"); text != "" {
@@ -135,6 +143,7 @@ func getZones(c *endpoint.Call, state operator.Reader) error {
 		}
 		return out.Finish("")
 	}
+
 	for z := range state.Zones() {
 		if !out.Add(newZoneInfo(state, z)) {
 			return nil
@@ -191,6 +200,7 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 	case "false":
 		return c.WriteJSON(status, full)
 	case "", "true":
+		// The RRsets follow.
 	default:
 		return endpoint.Invalidf("rrsets: invalid value %.40q; expected true or false", include)
 	}
@@ -200,6 +210,8 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		return err
 	}
 
+	// The RRsets are streamed as the last member of the object: the prefix is the object without its
+	// closing brace, which Finish adds.
 	head, err := json.Marshal(full)
 	if err != nil {
 		return err
@@ -237,7 +249,8 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 	return out.Finish("}")
 }
 
-// parseRRsetFilter parses the name and type of the requested RRsets.
+// parseRRsetFilter parses the name and type of the requested RRsets. Without a name, from is empty
+// and onlyName is false. Without a type, t is 0.
 func parseRRsetFilter(name, typ string) (from record.Name, onlyName bool, t record.Type, err error) {
 	if typ != "" {
 		ok := false
@@ -245,6 +258,7 @@ func parseRRsetFilter(name, typ string) (from record.Name, onlyName bool, t reco
 			return "", false, 0, endpoint.Invalidf("rrset_type: unknown type %.40q", typ)
 		}
 	}
+
 	if name == "" {
 		return "", false, t, nil
 	}
@@ -259,7 +273,7 @@ func parseRRsetFilter(name, typ string) (from record.Name, onlyName bool, t reco
 var catalogKinds = map[string]string{record.CatalogProducer: "Producer", record.CatalogConsumer: "Consumer"}
 
 // setKind sets the kind of a zone and returns the required zone settings. current is the catalog
-// role of the zone. A client that does not know catalogs cannot remove it.
+// role of the zone, or empty. A kind cannot remove that role, since the client may not know catalogs.
 func (data *apiClientData) setKind(kind, current string) (settings []string, err error) {
 	role := ""
 	switch strings.ToLower(kind) {
@@ -268,6 +282,7 @@ func (data *apiClientData) setKind(kind, current string) (settings []string, err
 	case "master", "primary":
 		data.Kind = "Master"
 	case "slave", "secondary":
+		// Not stored: a zone has this kind if it has primaries (newZoneInfo).
 	case "producer":
 		data.Kind = ""
 		role = record.CatalogProducer
@@ -277,6 +292,7 @@ func (data *apiClientData) setKind(kind, current string) (settings []string, err
 	default:
 		return nil, endpoint.Invalidf("invalid kind %.40q; valid kinds: Native, Master, Slave, Producer, Consumer", kind)
 	}
+
 	switch role {
 	case current:
 		return nil, nil
@@ -287,14 +303,15 @@ func (data *apiClientData) setKind(kind, current string) (settings []string, err
 	return []string{"catalog=" + role}, nil
 }
 
-// checkMasters returns an error if the masters do not match the kind. A zone that is no longer of
-// kind Slave loses its masters.
+// checkMasters returns an error if the masters do not match the kind, which must be set. A zone that
+// is no longer of kind Slave loses its masters: checkMasters then sets b.Masters to an empty list.
 func (b *zoneBody) checkMasters(state operator.Reader, apex record.Name) error {
 	isSecondary := slices.Contains([]string{"slave", "secondary", "consumer"}, strings.ToLower(*b.Kind))
 	hasMasters := len(primariesOf(state, apex)) > 0
 	if b.Masters != nil {
 		hasMasters = len(*b.Masters) > 0
 	}
+
 	switch {
 	case isSecondary && !hasMasters:
 		return endpoint.Invalidf("kind %s requires masters: the addresses of the primaries", *b.Kind)
@@ -307,7 +324,7 @@ func (b *zoneBody) checkMasters(state operator.Reader, apex record.Name) error {
 }
 
 // firstSerial returns the serial of a new zone: that in the request, or the first one of its serial
-// policy.
+// policy. b.SOAEditAPI must be set.
 func (b *zoneBody) firstSerial() uint32 {
 	serial := uint32(b.Serial.n)
 	switch policy := soaEditPolicies[strings.ToUpper(*b.SOAEditAPI)]; policy {
@@ -327,6 +344,7 @@ func (s sentTypes) keepsAddresses(name record.Name, t record.Type) bool {
 
 // contentOps returns the ops that replace all RRsets of a zone. The SOA is only replaced if the
 // request contains one. VIEW records stay, and so do generated records whose source remains.
+// It modifies b.RRsets.
 func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op, error) {
 	annotations := newAnnotationReader(state, z.Apex)
 	sent := sentTypes{}
@@ -358,6 +376,7 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 		return nil, err
 	}
 
+	// Remove the RRsets that the request does not contain.
 	var ops []record.Op
 	classes := record.NewClassifier(state, z.Apex)
 	for set := range annotatedRRsets(state, z, "") {

@@ -62,9 +62,11 @@ func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, erro
 		return accounts.SignedIn{}, endpoint.LabeledErrorf(http.StatusUnauthorized,
 			"send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
 	}
+
 	if err := checkSameOrigin(env, r); err != nil {
 		return accounts.SignedIn{}, err
 	}
+
 	session, err := env.Backend.Resume(cookie.Value, r.RemoteAddr)
 	if err != nil {
 		return session, signInError(err)
@@ -108,6 +110,7 @@ type sessionBody struct {
 	AdminContacts string        `json:"ask,omitempty"`    // for role rules: who can grant more permissions
 }
 
+// writeSession responds with the description of a session. It makes the session's caller that of c.
 func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 	out := sessionBody{Who: session.Who, Role: session.Role, Node: c.Backend.Status().ID}
 	if !session.Until.IsZero() {
@@ -148,6 +151,7 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
+// getSession describes the caller, who may have a session or a token.
 func getSession(c *endpoint.Call) error {
 	session, err := browserSession(c.Env, c.R)
 	if err != nil || session.Who != c.Caller.Who { // the request was authenticated by a token
@@ -161,23 +165,27 @@ func getSession(c *endpoint.Call) error {
 	return writeSession(c, session)
 }
 
+// postSession signs a user in.
 func postSession(c *endpoint.Call) error {
 	if err := checkSameOrigin(c.Env, c.R); err != nil {
 		return err
 	}
+
 	var in signInBody
 	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}
+
 	session, err := c.Backend.SignIn(passwordContext(c, in.Name), in, c.R.RemoteAddr)
 	if err != nil {
 		return signInError(err)
 	}
+
 	setSessionCookie(c, session)
 	return writeSession(c, session)
 }
 
-// setSessionCookie sets the session cookie in the browser.
+// setSessionCookie sets the session cookie, remembers the browser, and registers the session.
 func setSessionCookie(c *endpoint.Call, session accounts.SignedIn) {
 	cookie := sessionCookie(c.Env, c.R)
 	cookie.Value = session.Text
@@ -210,15 +218,18 @@ func signInError(err error) error {
 	return endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
 }
 
+// deleteSession signs the caller out. It removes the cookie even if the session is no longer valid.
 func deleteSession(c *endpoint.Call) error {
 	if err := checkSameOrigin(c.Env, c.R); err != nil {
 		return err
 	}
+
 	if session, err := browserSession(c.Env, c.R); err == nil && c.Admin != nil {
 		c.Admin.SignOut(c.R.Context(), session)
 	}
+
 	cookie := sessionCookie(c.Env, c.R)
-	cookie.MaxAge = -1
+	cookie.MaxAge = -1 // deletes the cookie
 	http.SetCookie(c.W, cookie)
 	return c.NoContent()
 }
@@ -230,27 +241,33 @@ func registerSession(c *endpoint.Call, session accounts.SignedIn) {
 	}
 }
 
+// getSessions lists sessions, and marks the one of this request.
 func getSessions(c *endpoint.Call) error {
 	if err := c.CatchUp(); err != nil {
 		return err
 	}
+
 	out, err := c.Admin.Sessions(c.Caller)
 	if err != nil {
 		return endpoint.AccessError(err)
 	}
+
 	if cookie, err := c.R.Cookie(sessionCookie(c.Env, c.R).Name); err == nil {
 		id := tokens.SessionID(cookie.Value)
 		for i := range out {
 			out[i].Current = out[i].ID == id
 		}
 	}
+
 	return c.WriteJSON(http.StatusOK, out)
 }
 
+// endSession ends the session whose ID is in the path.
 func endSession(c *endpoint.Call) error {
 	ctx, cancel := c.WriteContext()
 	defer cancel()
 	err := c.Admin.EndSession(ctx, c.Caller, c.R.PathValue("id"))
+
 	var missing *accounts.NoSessionError
 	switch {
 	case errors.As(err, &missing):

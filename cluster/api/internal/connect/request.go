@@ -26,13 +26,13 @@ const maxNames = 100
 type request struct {
 	Client
 	names       []record.Name
-	secondary   netip.AddrPort
-	kind        string
-	credential  string
-	key         record.Name // the credential, if it is a key
-	life        string
-	wideRules   []int // IDs of the rules that narrow ones replace; set by matchRules
-	isKnownUser bool  // the colleague has an account already; set by findUser
+	secondary   netip.AddrPort // the address for NOTIFY; only set for a secondary
+	kind        string         // of the credential, such as kindToken, kindKey or kindUser
+	credential  string         // the name of the token, key or user
+	key         record.Name    // the credential, if it is a key
+	life        string         // lifetime of a token, for accounts.ParseLifetime
+	wideRules   []int          // IDs of the rules that narrow ones replace; set by matchRules
+	isKnownUser bool           // the colleague has an account already; set by findUser
 
 	server   endpoint // given by the user; its host is empty otherwise
 	hasHooks bool
@@ -42,10 +42,12 @@ type request struct {
 	force     bool
 }
 
+// invalid returns an error about a field of the request.
 func invalid(field, format string, a ...any) error {
 	return operator.InLabeledField(field, fmt.Errorf(format, a...))
 }
 
+// parseRequest validates a request, and fills in the defaults.
 func parseRequest(in client.ConnectRequest) (*request, error) {
 	i := slices.IndexFunc(Clients, func(c Client) bool { return strings.EqualFold(c.ID, in.Client) })
 	if i < 0 {
@@ -55,6 +57,7 @@ func parseRequest(in client.ConnectRequest) (*request, error) {
 		}
 		return nil, operator.InField("client", fmt.Errorf("unknown client %.40q; valid clients: %s", in.Client, strings.Join(ids, ", ")))
 	}
+
 	r := &request{Client: Clients[i], kind: grants[Clients[i].Purpose].kind, life: cmp.Or(in.Life, "never")}
 	lifetime, err := accounts.ParseLifetime(r.life)
 	switch {
@@ -63,17 +66,19 @@ func parseRequest(in client.ConnectRequest) (*request, error) {
 	case lifetime != 0 && r.kind != kindToken:
 		return nil, operator.InField("life", fmt.Errorf("%s gets a %s, and only tokens can expire; omit the duration", r.ID, r.kind))
 	}
+
 	if err := cmp.Or(r.parseScope(in), r.parseAddress(in.Address), r.parseServer(in)); err != nil {
 		return nil, err
 	}
 	return r, r.parseCredential(in.Credential)
 }
 
-// parseScope parses the names, or what a secondary has in their place.
+// parseScope parses what the client gets access to: names or, for a secondary, a catalog or all zones.
 func (r *request) parseScope(in client.ConnectRequest) error {
 	r.allZones = in.AllZones
 	r.isCatalog = in.AllZones || in.Catalog != ""
 	r.force = in.Force
+
 	switch {
 	case in.After != "" && !r.allZones:
 		return invalid("after", "only a request for all zones can be continued; omit it")
@@ -89,6 +94,7 @@ func (r *request) parseScope(in client.ConnectRequest) error {
 	return r.parseNames([]string{in.Catalog})
 }
 
+// parseNames adds the names to r.names, in lower case and without duplicates.
 func (r *request) parseNames(texts []string) error {
 	limit := 1
 	if r.Purpose == forCertificates || r.Purpose == forColleague {
@@ -100,6 +106,7 @@ func (r *request) parseNames(texts []string) error {
 	case len(texts) > limit:
 		return invalid("names", "%s takes at most %s; connect it again for the others", r.ID, operator.Count(limit, "name"))
 	}
+
 	for _, text := range texts {
 		if r.Purpose == forCertificates { // a wildcard has the challenge of its parent (RFC 8555 section 7.1.3)
 			text = strings.TrimPrefix(text, "*.")
@@ -108,6 +115,7 @@ func (r *request) parseNames(texts []string) error {
 		if err != nil {
 			return operator.InLabeledField("names", err)
 		}
+
 		name = name.Lower()
 		if err := r.checkName(name); err != nil {
 			return err
@@ -132,6 +140,7 @@ func (r *request) checkName(name record.Name) error {
 	return nil
 }
 
+// parseAddress sets r.secondary. Only a secondary has an address, and it must have one.
 func (r *request) parseAddress(text string) error {
 	if r.Purpose != forSecondary {
 		if text != "" {
@@ -139,9 +148,11 @@ func (r *request) parseAddress(text string) error {
 		}
 		return nil
 	}
+
 	if text == "" {
 		return invalid("address", "a secondary needs its IP address for NOTIFY; for example --address 192.0.2.53")
 	}
+
 	s, err := notify.Parse(text)
 	isOneAddress := len(s.Targets) == 1 && s.Targets[0].Key == "" && !s.Only
 	if err != nil || !isOneAddress {
@@ -154,10 +165,13 @@ func (r *request) parseAddress(text string) error {
 // plainName matches the names that need no quotes in any configuration, and are valid in Kubernetes.
 var plainName = regexp.MustCompile(`^[a-z][a-z0-9]*((\.|-+)[a-z0-9]+)*$`)
 
+// separators matches what defaultCredential replaces by a hyphen.
 var separators = regexp.MustCompile(`[^a-z0-9]+`)
 
 func isPlain(name string) bool { return len(name) <= tokens.MaxName && plainName.MatchString(name) }
 
+// parseCredential sets the name of the credential. parseScope and parseAddress must have run, since
+// the default name depends on their results.
 func (r *request) parseCredential(name string) (err error) {
 	if r.kind == kindUser {
 		r.credential = name
@@ -166,11 +180,13 @@ func (r *request) parseCredential(name string) (err error) {
 		}
 		return nil
 	}
+
 	r.credential = cmp.Or(name, r.defaultCredential())
 	if !isPlain(r.credential) {
 		return invalid("credential", "invalid name %.80q; start with a letter, and use up to %d lower-case letters, digits, '.' and '-'",
 			name, tokens.MaxName)
 	}
+
 	if r.kind == kindKey {
 		r.key, err = record.ParseName(r.credential)
 	}
@@ -188,11 +204,15 @@ func (r *request) defaultCredential() string {
 		full += notify.Target{Addr: r.secondary}.String()
 	}
 	full = strings.TrimSuffix(full, ".")
+
 	name := separators.ReplaceAllString(full, "-")
 	if isPlain(full) && !strings.Contains(full[len(r.ID):], "-") {
 		return name
 	}
-	const hashSize = 3 // tells apart the names that are simplified alike
+
+	// A hash tells apart the names that are simplified alike, such as a.b and a-b. The name is
+	// shortened to leave room for a hyphen and two hex digits for each byte of the hash.
+	const hashSize = 3 // bytes
 	sum := sha256.Sum256([]byte(full))
 	return fmt.Sprintf("%s-%x", strings.TrimRight(name[:min(len(name), tokens.MaxName-2*hashSize-1)], "-"), sum[:hashSize])
 }
