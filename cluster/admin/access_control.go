@@ -29,11 +29,12 @@ func (s *accessOps) Rules() ([]access.Rule, error) {
 	return s.access.Rules()
 }
 
-// narrowMark stands for Rule.Narrow in the types of a rule. It is reserved (RFC 6895, section 3.1).
+// narrowMark stands for Rule.Narrow in the types of a rule, for clients that do not know that field.
+// The type number is reserved (RFC 6895, section 3.1), so no record has it.
 const narrowMark record.Type = 65279
 
 // level9Rule returns a rule in a form that clients of 1.1.0 can decode; they refuse unknown members.
-// If they write it back, it grants no more than before (withNarrowRestored).
+// If such a client writes the rule back, it grants no more than before (withNarrowRestored).
 func level9Rule(r access.Rule) access.Rule {
 	if r.Narrow {
 		r.Types = append(slices.Clone(r.Types[:min(len(r.Types), access.MaxRuleList-1)]), narrowMark)
@@ -88,7 +89,8 @@ func (s *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (r
 	if s.access == nil {
 		return res, errNoKeys
 	}
-	var apex *record.Name
+
+	var apex *record.Name // nil: remove the whole rule
 	if q.Has("zone") {
 		zone, err := record.ParseName(q.Get("zone"))
 		if err != nil {
@@ -96,6 +98,7 @@ func (s *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (r
 		}
 		apex = &zone
 	}
+
 	isExpected, err := expectedRule(q)
 	if err != nil {
 		return res, err
@@ -108,6 +111,7 @@ func (s *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 	if s.access == nil {
 		return errNoKeys
 	}
+
 	isExpected, err := expectedRule(q)
 	if err != nil {
 		return err
@@ -118,14 +122,17 @@ func (s *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 	if ctx, err = WithRuleOptions(ctx, q); err != nil {
 		return err
 	}
+
 	return s.access.ReplaceRuleIf(ctx, id, withNarrowRestored(rule), isExpected)
 }
 
-// expectedRule returns the condition of the parameter expect, or nil.
+// expectedRule returns the condition of the parameter expect: that a rule is still the one that the
+// client has listed, in text or JSON. Without the parameter, it returns nil.
 func expectedRule(q url.Values) (func(*access.Rule) bool, error) {
 	if !q.Has("expect") {
 		return nil, nil
 	}
+
 	expected := strings.TrimSpace(q.Get("expect"))
 	if text := strings.TrimLeft(expected, "0123456789 \t"); strings.HasPrefix(text, "--") {
 		expected = text // without the number at the start of a listed line
@@ -136,6 +143,7 @@ func expectedRule(q url.Values) (func(*access.Rule) bool, error) {
 		}
 		expected = audit.RuleText(&rule)
 	}
+
 	return func(r *access.Rule) bool {
 		return audit.RuleText(r) == expected || audit.RuleText(new(level9Rule(*r))) == expected
 	}, nil
@@ -149,6 +157,7 @@ func parseKey(k client.Key) (*tsig.Key, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	key := tsig.Key{Name: name.Lower()}
 	if key.Algorithm, key.MinMAC, err = tsig.ParseAlgorithm(k.Algorithm); err != nil {
 		return nil, err
@@ -174,10 +183,12 @@ func (s *accessOps) Key(ctx context.Context, caller operator.Caller, name record
 	if s.access == nil {
 		return client.Key{}, errNoKeys
 	}
+
 	key, err := s.access.Key(name)
 	if err != nil {
 		return client.Key{}, err
 	}
+
 	if s.audit != nil {
 		s.audit.LogAction(operator.WithCaller(ctx, caller), "secret of key "+key.Name.String()+" read", s.appliedIndex(), nil)
 	}
@@ -210,6 +221,7 @@ func (s *accessOps) rotatedKey(in client.Key) (*tsig.Key, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	keys, err := s.Keys()
 	if err != nil {
 		return nil, err
@@ -218,17 +230,20 @@ func (s *accessOps) rotatedKey(in client.Key) (*tsig.Key, error) {
 	if at < 0 {
 		return nil, &access.NotFoundError{What: "key " + name.String()}
 	}
+
 	in.Algorithm = cmp.Or(in.Algorithm, keys[at].Algorithm)
 	key, err := completeKey(in)
 	if err != nil {
 		return nil, err
 	}
+
 	if old, err := s.access.Key(key.Name); err == nil && hmac.Equal(old.Secret, key.Secret) {
 		return nil, fmt.Errorf("key %v already has this secret; specify another one, or none for a random one", key.Name)
 	}
 	return key, nil
 }
 
+// storeKey completes a key (completeKey), passes it to store, and returns it with its secret.
 func (s *accessOps) storeKey(
 	ctx context.Context, caller operator.Caller, k client.Key,
 	store func(*access.Editor, context.Context, *tsig.Key) (record.Result, error),

@@ -20,7 +20,7 @@ import (
 )
 
 // RequestCaller returns the caller of a request at the admin socket or operator_loc. err is set if
-// its credentials are no longer valid. For other requests, known is false.
+// the caller's credentials are no longer valid. For other requests, known is false.
 func (s *authenticator) RequestCaller(r *http.Request) (caller operator.Caller, known bool, err error) {
 	caller, known = operator.LookupCaller(r.Context())
 	if known {
@@ -32,9 +32,10 @@ func (s *authenticator) RequestCaller(r *http.Request) (caller operator.Caller, 
 // authenticate returns the caller of a request.
 func (s *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
 	c := operator.CallerOf(r.Context())
-	if c.Role != "" {
+	if c.Role != "" { // the connection has identified the caller
 		return c, nil
 	}
+
 	text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ") // RFC 6750 section 2.1
 	if !ok {
 		return c, accounts.ErrNoCredentials
@@ -67,8 +68,8 @@ func isAdminOnly(path string) bool {
 // bearerChallenge is the WWW-Authenticate header of responses with status 401 (RFC 6750 section 3).
 const bearerChallenge = `Bearer realm="eider"`
 
-// authorize authenticates a request and checks the caller's role before the body is read. On
-// failure, it sends the response.
+// authorize authenticates a request and checks the caller's role before the body is read. It returns
+// the request with the caller in its context. On failure, it sends the response and returns false.
 func (s *authenticator) authorize(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
 	c, err := s.authenticate(r)
 	if errors.Is(err, tokens.ErrUnconfirmed) {
@@ -82,6 +83,7 @@ func (s *authenticator) authorize(w http.ResponseWriter, r *http.Request) (*http
 		reject(w, http.StatusUnauthorized, err)
 		return r, false
 	}
+
 	if err := checkRole(c, r); err != nil {
 		s.accounts.CountRefusal()
 		reject(w, http.StatusForbidden, err)
@@ -105,6 +107,7 @@ func (s *authenticator) AuthorizeMetrics(r *http.Request) error {
 		_, err := s.accounts.Operator(r.TLS, r.RemoteAddr)
 		return err
 	}
+
 	c, err := s.authenticate(r.WithContext(operator.WithCaller(r.Context(), operator.Caller{From: r.RemoteAddr})))
 	if err == nil && c.Role == tokens.Rules {
 		err = fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)
@@ -115,7 +118,8 @@ func (s *authenticator) AuthorizeMetrics(r *http.Request) error {
 	return err
 }
 
-// readAuthLine authenticates a line connection by its first line: AUTH: TOKEN.
+// readAuthLine authenticates a line connection by its first line: AUTH: TOKEN. It stores the token in
+// c for recheckConn, and on success removes the read deadline.
 func (s *authenticator) readAuthLine(c *adminConn) (operator.Caller, error) {
 	setDeadline(c.SetReadDeadline, authTimeout)
 	line, err := console.ReadLine(c.in)
@@ -128,10 +132,12 @@ func (s *authenticator) readAuthLine(c *adminConn) (operator.Caller, error) {
 	if err != nil {
 		return operator.Caller{}, err
 	}
+
 	verb, text, _ := strings.Cut(line.Text, " ")
 	if !strings.EqualFold(strings.TrimSuffix(verb, ":"), "AUTH") {
 		return operator.Caller{}, errors.New("expected the first line AUTH: TOKEN")
 	}
+
 	found, err := s.accounts.AuthenticateToken(text, c.caller.From)
 	if err != nil {
 		return operator.Caller{}, err
@@ -140,23 +146,26 @@ func (s *authenticator) readAuthLine(c *adminConn) (operator.Caller, error) {
 	if found.Role != tokens.Admin {
 		return operator.Caller{}, fmt.Errorf("%s has the role %s, which does not allow the line protocol", found.Who, found.Role)
 	}
+
 	setDeadline(c.SetReadDeadline, 0)
 	return found, nil
 }
 
-// recheckConn reports whether the credentials of an open connection are still valid: its token may
-// have been removed or expired, its certificate revoked, or its CA removed.
+// recheckConn returns an error if the credentials of an open connection are no longer valid: its
+// token may have been removed or expired, its certificate revoked, or its CA removed.
 func (s *authenticator) recheckConn(c *adminConn) error {
 	if conn, ok := c.Conn.(*tls.Conn); ok {
 		if state := conn.ConnectionState(); len(state.PeerCertificates) > 0 && !c.keys.Trusts(state, pki.RoleOperator) {
 			return accounts.ErrInvalidCertificate
 		}
 	}
+
 	if c.certificate != nil {
 		if _, err := s.accounts.VerifyOperator(*c.certificate, ""); err != nil {
 			return err
 		}
 	}
+
 	if c.token != "" {
 		_, err := s.accounts.VerifyToken(c.token, "")
 		return err
@@ -167,7 +176,7 @@ func (s *authenticator) recheckConn(c *adminConn) error {
 // authTimeout limits the time that an unauthenticated connection may be idle.
 const authTimeout = 10 * time.Second
 
-// recheckRequest reports whether the credentials of a long request are still valid.
+// recheckRequest returns an error if the credentials of a long request are no longer valid.
 func (s *authenticator) recheckRequest(r *http.Request) error {
 	conn, remote := r.Context().Value(connKey{}).(*adminConn)
 	if !remote {

@@ -28,16 +28,19 @@ func (s *socketServer) applyOnce(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
+
 		request, err := operator.ParseRequest(text)
 		if err != nil {
 			writeError(w, http.StatusBadRequest, fmt.Errorf("%s: %w", client.RequestHeader, err))
 			return
 		}
+
 		applied, err := s.settle(r.Context(), request)
 		if err != nil {
 			writeError(w, http.StatusServiceUnavailable, err)
 			return
 		}
+
 		w.Header().Set(client.RequestHeader, text)
 		if applied != nil {
 			result, _ := changeResponse(*applied, nil) // it was not refused
@@ -48,19 +51,22 @@ func (s *socketServer) applyOnce(next http.Handler) http.Handler {
 	})
 }
 
-// readRequestLine reads a client.RequestLine if the connection starts with one, and returns the
-// context for its lines. It reports false if they must not be served.
+// readRequestLine reads a client.RequestLine if the connection starts with one, responds to it, and
+// returns the context for the following lines. serve is false if these must not be served: after an
+// error, or if an earlier attempt of the request was applied.
 func (s *socketServer) readRequestLine(ctx context.Context, c *adminConn) (_ context.Context, serve bool, err error) {
 	setDeadline(c.SetReadDeadline, lineIdleTimeout)
 	if found, err := startsWith(c.in, client.RequestLine); err != nil || !found {
 		return ctx, err == nil, err
 	}
+
 	line, readErr := console.ReadLine(c.in)
 	request, err := operator.ParseRequest(strings.TrimPrefix(line.Text, client.RequestLine))
 	if err = cmp.Or(readErr, err); err != nil {
 		_, _ = fmt.Fprintf(&idleWriter{c}, "ERROR: %v\n", err) // the connection is closed next
 		return ctx, false, err
 	}
+
 	applied, err := s.settle(ctx, request)
 	switch {
 	case err != nil:
@@ -70,6 +76,7 @@ func (s *socketServer) readRequestLine(ctx context.Context, c *adminConn) (_ con
 		_, err = fmt.Fprintln(&idleWriter{c}, client.AppliedLine+console.ResponseLine(*applied))
 		return ctx, false, err
 	}
+
 	_, err = fmt.Fprintln(&idleWriter{c}, "OK")
 	return operator.WithRequest(ctx, request), err == nil, err
 }

@@ -26,6 +26,13 @@ import (
 	"github.com/eider-dns/eider/store/sleep"
 )
 
+// This file accepts the connections of the admin interface. A connection is local (the admin socket,
+// whose clients are administrators without authentication) or remote (operator_loc, with TLS and
+// authentication). Throughout the file, a nil *pki.Keeper means local.
+//
+// Both kinds carry either HTTP or the line protocol. The first bytes decide: an HTTP connection is
+// handed to the HTTP server through a connListener, and any other is served by serveConnLines.
+
 const (
 	// maxConns is the maximum number of connections to a node's admin sockets. Those to operator_loc
 	// do not count, so they cannot lock out the operator of the host.
@@ -59,6 +66,7 @@ func (s *socketServer) Listen(addr string) (string, error) {
 	if network == "unix" {
 		listen = listenUnix
 	}
+
 	l, err := listen(address)
 	if err != nil {
 		return "", fmt.Errorf("admin socket %s: %w", addr, err)
@@ -74,10 +82,12 @@ func (s *socketServer) serveListener(l net.Listener, keys *pki.Keeper) error {
 		l.Close()
 		return net.ErrClosed
 	}
-	if len(s.listeners) == 0 {
+
+	if len(s.listeners) == 0 { // the first listener starts what all of them share
 		s.running.Go(func() { _ = s.http.Serve(s.httpListener) }) // returns only after Close
 		s.running.Go(func() { s.status.collector.Run(s.ctx, s.status.isLeader) })
 	}
+
 	s.listeners = append(s.listeners, l)
 	s.running.Go(func() { s.accept(l, keys) })
 	return nil
@@ -91,11 +101,15 @@ func listenUnix(path string) (net.Listener, error) {
 			"the maximum for Unix sockets is %d: set admin_loc to a shorter one, for example \"/run/eider/admin.sock\"",
 			len(path), maxSocketPath)
 	}
+
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
 	}
+
+	// Remove the socket of a dead process, which refuses connections.
 	switch info, err := os.Lstat(path); {
 	case errors.Is(err, fs.ErrNotExist):
+		// The path is free.
 	case err != nil:
 		return nil, err
 	case info.Mode().Type() != fs.ModeSocket:
@@ -111,6 +125,7 @@ func listenUnix(path string) (net.Listener, error) {
 			return nil, err
 		}
 	}
+
 	l, err := net.Listen("unix", path)
 	if err != nil {
 		return nil, err
@@ -133,6 +148,7 @@ func listenLoopback(address string) (net.Listener, error) {
 			fmt.Errorf("without a host, the unauthenticated socket would be open to the network; use a Unix socket or \"127.0.0.1:%s\"",
 				port)
 	}
+
 	addrs, err := net.DefaultResolver.LookupNetIP(context.Background(), "ip", host)
 	if err != nil {
 		return nil, err
@@ -146,6 +162,7 @@ func listenLoopback(address string) (net.Listener, error) {
 	if len(addrs) == 0 {
 		return nil, fmt.Errorf("%s has no address", host)
 	}
+
 	return net.Listen("tcp", net.JoinHostPort(addrs[0].Unmap().String(), port))
 }
 
@@ -163,6 +180,7 @@ func isLoopback(hostport string) bool {
 	return err == nil && a.Unmap().IsLoopback()
 }
 
+// accept serves the connections of l until l or the server is closed.
 func (s *socketServer) accept(l net.Listener, keys *pki.Keeper) {
 	for {
 		conn, err := l.Accept()
@@ -177,6 +195,7 @@ func (s *socketServer) accept(l net.Listener, keys *pki.Keeper) {
 			sleep.For(s.ctx, acceptRetryDelay)
 			continue
 		}
+
 		if !s.admit(conn, keys) {
 			if keys != nil {
 				conn.Close() // no response to unauthenticated clients
@@ -189,7 +208,8 @@ func (s *socketServer) accept(l net.Listener, keys *pki.Keeper) {
 	}
 }
 
-// admit starts serving a connection, unless a limit is reached.
+// admit starts serving a connection. It returns false if the server is closed or has maxConns local
+// connections; the caller must then close conn.
 func (s *socketServer) admit(conn net.Conn, keys *pki.Keeper) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -212,7 +232,8 @@ func (s *socketServer) admit(conn net.Conn, keys *pki.Keeper) bool {
 	return true
 }
 
-// serveConn detects the protocol of a connection and serves it.
+// serveConn detects the protocol of a connection and serves it. It closes c, or hands it to the HTTP
+// server. A remote client that has no role after the handshake must still authenticate.
 func (s *socketServer) serveConn(c *adminConn) {
 	if c.keys != nil {
 		if err := s.handshake(c); err != nil {
@@ -221,19 +242,21 @@ func (s *socketServer) serveConn(c *adminConn) {
 			return
 		}
 	}
+
 	wait := protocolTimeout
 	if c.keys != nil && c.caller.Role == "" {
 		wait = authTimeout
 	}
 	setDeadline(c.SetReadDeadline, wait)
 	isHTTP, err := detectHTTP(c.in)
+
 	switch {
 	case err != nil:
 		_ = c.Close()
 	case isHTTP:
 		setDeadline(c.SetReadDeadline, 0)
 		s.httpListener.deliver(c) // the HTTP server closes it
-	case c.keys != nil && c.caller.Role == "":
+	case c.keys != nil && c.caller.Role == "": // the line protocol, whose first line must authenticate the client
 		caller, err := s.auth.readAuthLine(c)
 		if err != nil {
 			s.logRejected(c, err)
@@ -246,6 +269,7 @@ func (s *socketServer) serveConn(c *adminConn) {
 			_ = c.Close()
 			return
 		}
+
 		c.caller = caller
 		c.markAuthenticated()
 		if _, err := (&idleWriter{c}).Write([]byte("OK\n")); err == nil {
@@ -261,7 +285,7 @@ func (s *socketServer) serveConn(c *adminConn) {
 	}
 }
 
-// serveConnLines serves the line protocol on a connection.
+// serveConnLines serves the line protocol on a connection. It does not close c.
 func (s *socketServer) serveConnLines(c *adminConn) {
 	ctx := operator.WithCaller(s.ctx, c.caller)
 	serve := false
@@ -275,6 +299,7 @@ func (s *socketServer) serveConnLines(c *adminConn) {
 	if serve {
 		err = target.Serve(ctx, c.caller.Who, &idleReader{c}, &idleWriter{c})
 	}
+
 	for _, authErr := range []error{accounts.ErrInvalidToken, accounts.ErrInvalidCertificate, accounts.ErrRevokedCertificate} {
 		if errors.Is(err, authErr) {
 			s.accounts.CountRefusal()
@@ -282,18 +307,20 @@ func (s *socketServer) serveConnLines(c *adminConn) {
 			_, _ = fmt.Fprintf(c, "ERROR: %s\n", operator.Sanitize(authErr.Error()))
 		}
 	}
+
 	if err != nil && s.ctx.Err() == nil {
 		s.log.Debug("admin connection ended", slog.Any("err", err))
 	}
 }
 
+// httpMethods are the ways in which an HTTP request can start. PRI is the preface of HTTP/2.
 var httpMethods = []string{"GET /", "POST /", "HEAD /", "PUT /", "DELETE /", "PATCH /", "OPTIONS /", "OPTIONS *", "PRI * "}
 
 // detectHTTP reports whether the input starts with an HTTP request line.
 func detectHTTP(in *bufio.Reader) (isHTTP bool, err error) { return startsWith(in, httpMethods...) }
 
-// startsWith reports whether the input starts with one of the prefixes. It waits for no more bytes
-// than necessary: "A" is sufficient to detect a line.
+// startsWith reports whether the input starts with one of the prefixes, without consuming it. It
+// waits for no more bytes than necessary: after "A", no HTTP method can match.
 func startsWith(in *bufio.Reader, prefixes ...string) (bool, error) {
 	for n := 1; ; n++ {
 		b, err := in.Peek(n)
@@ -303,6 +330,7 @@ func startsWith(in *bufio.Reader, prefixes ...string) (bool, error) {
 			}
 			return false, err
 		}
+
 		possible := false
 		for _, m := range prefixes {
 			if len(b) >= len(m) && string(b[:len(m)]) == m {
@@ -331,7 +359,7 @@ type adminConn struct {
 
 func (c *adminConn) Read(p []byte) (int, error) { return c.in.Read(p) }
 
-// Close closes the connection and updates the counters.
+// Close closes the connection and updates the counters. It may be called more than once.
 func (c *adminConn) Close() error {
 	c.server.mu.Lock()
 	if _, open := c.server.conns[c.raw]; open {
@@ -354,6 +382,8 @@ func setDeadline(set func(time.Time) error, d time.Duration) {
 	_ = set(deadline)
 }
 
+// idleReader reads from a line connection, with lineIdleTimeout for each read. On a remote
+// connection, it discards the input and fails once the client's credential is no longer valid.
 type idleReader struct{ c *adminConn }
 
 func (r *idleReader) Read(p []byte) (int, error) {
@@ -367,6 +397,7 @@ func (r *idleReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// idleWriter writes to a line connection, with writeTimeout for each write.
 type idleWriter struct{ c *adminConn }
 
 func (w *idleWriter) Write(p []byte) (int, error) {

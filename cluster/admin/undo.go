@@ -27,7 +27,7 @@ func (s *previewer) Restorer(view operator.Reader) *history.Restorer {
 }
 
 // checkRestoring returns an error if the signer refuses to delete a zone, or the write path refuses a
-// pool. It does not pass other changes to them, since it would sign or validate each step of an undo.
+// pool. Other changes are not checked, since that would sign or validate each step of an undo.
 func (s *previewer) checkRestoring(state *store.Preview, c record.Change) error {
 	var deletesZone, hasSource bool
 	for i := range c.Ops {
@@ -36,11 +36,13 @@ func (s *previewer) checkRestoring(state *store.Preview, c record.Change) error 
 			hasSource = true
 		}
 	}
+
 	if deletesZone {
 		if res, _, err := s.previewSigning(state, c); err != nil || res.Cause == record.CauseRule {
 			return cmp.Or(err, errors.New(res.Reason))
 		}
 	}
+
 	if !hasSource || s.dryRun == nil {
 		return nil
 	}
@@ -61,8 +63,9 @@ func (noCommit) Propose(_ context.Context, changes []record.Change) ([]record.Re
 // planner builds an undo or a rollback, including its options.
 type planner func(view operator.Reader) (history.Plan, error)
 
-// undoBasis lacks the settings: if that of an unconfirmed change differs, another caller has confirmed
-// or undone the change.
+// undoBasis names the kinds of preconditions after whose failure an undo is built again. Settings are
+// not among them: if the setting of an unconfirmed change differs, another caller has confirmed or
+// undone that change.
 const undoBasis = record.BasisRecords | record.BasisZoneAbsent | record.BasisZonePresent
 
 // applyPlan proposes the change of a plan, unless it is empty. After a lost race, it builds the plan
@@ -76,23 +79,28 @@ func (s *undoOps) applyPlan(ctx context.Context, caller operator.Caller, maxOps 
 	return res, plan, err
 }
 
+// attemptPlan builds a plan from a view with all acknowledged changes, and proposes its change once.
 func (s *undoOps) attemptPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
 	view, err := s.confirmedView(ctx)
 	if err != nil {
 		return record.Result{}, history.Plan{}, err
 	}
 	defer view.Close()
+
 	plan, err := build(view)
 	if err != nil || !plan.HasEffect() {
 		return record.Result{Status: record.Unchanged, Index: view.Index()}, plan, err
 	}
+
 	tooLarge := plan.Change.Fits()
 	if tooLarge == nil && len(plan.Change.Ops) > maxOps {
 		tooLarge = errors.New("the change is too large")
 	}
 	if tooLarge != nil {
+		// CauseSignatures is the cause that record.Result.TooLarge recognizes.
 		return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: tooLarge.Error()}, plan, nil
 	}
+
 	res, err := s.changes.doOrLoad(ctx, caller, plan.Change)
 	return res, plan, err
 }
@@ -142,6 +150,7 @@ func (s *undoOps) postUndo(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var reversed []history.ChangeEntry
 	out, err := s.servePlan(r, s.applyPlan, func(view operator.Reader, options operator.ChangeOptions) (history.Plan, error) {
 		change, err := history.FindChange(view, number)
@@ -167,6 +176,7 @@ func (s *undoOps) postRollback(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var zone record.Zone
 	once := s.attemptPlan // another attempt would revert a change that the caller has not seen
 	out, err := s.servePlan(r, once, func(view operator.Reader, options operator.ChangeOptions) (plan history.Plan, err error) {
@@ -175,13 +185,15 @@ func (s *undoOps) postRollback(r *request) (any, error) {
 		}
 		return PlanRollback(s.previews.Restorer(view), r.caller(), zone, serial, options)
 	})
-	if err == nil && len(out.Zones) == 0 { // it keeps its serial
+
+	if err == nil && len(out.Zones) == 0 { // the zone keeps its serial
 		out.Zones = []client.ZoneInfo{{Zone: zone.Apex.String(), Serial: zone.Serial}}
 	}
 	return out, err
 }
 
-// servePlan applies a plan with the options of the request.
+// servePlan applies a plan with the options of the request. apply is applyPlan, or attemptPlan for
+// a single attempt.
 func (s *undoOps) servePlan(r *request, apply func(context.Context, operator.Caller, int, planner) (record.Result, history.Plan, error),
 	plan func(operator.Reader, operator.ChangeOptions) (history.Plan, error),
 ) (client.ChangeResult, error) {
@@ -190,11 +202,13 @@ func (s *undoOps) servePlan(r *request, apply func(context.Context, operator.Cal
 	if err := cmp.Or(timeoutErr, optionsErr); err != nil {
 		return client.ChangeResult{}, err
 	}
+
 	build := func(view operator.Reader) (history.Plan, error) {
 		p, err := plan(view, options)
 		options.AddTo(&p.Change)
 		return p, err
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	res, p, err := apply(ctx, r.caller(), record.MaxOps, build)

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// postPropose applies changes that the client has encoded.
 func (s *changeOps) postPropose(r *request) (any, error) {
 	return s.serveChanges(r, s.proposer.Propose)
 }
@@ -35,6 +36,7 @@ func (s *changeOps) postPreview(r *request) (any, error) {
 		if !confirmed {
 			return nil, operator.ErrNoLeader
 		}
+
 		preview, err := s.previews.Preview(view, r.caller())
 		if err != nil {
 			return nil, err
@@ -43,7 +45,8 @@ func (s *changeOps) postPreview(r *request) (any, error) {
 	})
 }
 
-// serveChanges decodes changes, passes them to propose and encodes the results.
+// serveChanges decodes changes, passes them to propose and encodes the results. It streams the
+// response itself, and then returns nil, nil.
 func (s *changeOps) serveChanges(r *request, propose func(context.Context, []record.Change) ([]record.Result, error)) (any, error) {
 	if t := r.Header.Get("Content-Type"); t != client.ChangesType {
 		return nil, withStatus(http.StatusUnsupportedMediaType, fmt.Errorf("invalid Content-Type %q; expected %s", t, client.ChangesType))
@@ -80,7 +83,7 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 		results[i] = console.OmitAutomaticCatalog(results[i], changes[i].Ops, s.reader)
 	}
 	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
-	if r.query.Get("numbers") != "1" {
+	if r.query.Get("numbers") != "1" { // a client gets the numbers of changes only on request
 		for i := range results {
 			results[i].Change = 0
 		}
@@ -91,7 +94,7 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 	return nil, nil
 }
 
-// readChanges reads and decodes the body of a request.
+// readChanges reads and decodes the body of a request, and removes the read deadline.
 func readChanges(r *request) ([]record.Change, error) {
 	var body bytes.Buffer
 	body.Grow(int(max(0, min(r.ContentLength, client.MaxProposeBody))) + bytes.MinRead)
@@ -135,14 +138,17 @@ func (s *changeOps) postZone(r *request) (any, error) {
 	if err := cmp.Or(timeoutErr, zoneErr); err != nil {
 		return nil, err
 	}
+
 	var in map[string]string
 	if err := r.decode(&in); err != nil {
 		return nil, fmt.Errorf(`invalid settings: expected a JSON object of strings, for example {"serial":"unixtime"}: %w`, err)
 	}
+
 	ops, err := zoneconfig.SettingOps(apex, in)
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	return changeResponse(s.Do(ctx, r.caller(), record.Change{Ops: ops}))
@@ -159,6 +165,7 @@ func (s *undoOps) postEndUnconfirmed(r *request) (any, error) {
 	} else {
 		res, err = s.ConfirmTrial(r.Context(), r.caller(), id)
 	}
+
 	if errors.Is(err, ErrNoTrial) {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
@@ -173,6 +180,7 @@ func changeResponse(res record.Result, err error) (client.ChangeResult, error) {
 	case res.Status == record.Refused:
 		return client.ChangeResult{}, &StatusError{http.StatusConflict, "refused: " + res.Reason}
 	}
+
 	out := client.ChangeResult{Status: res.Status.String(), Index: res.Index, Change: res.Change, Note: res.Reason}
 	for _, z := range res.Zones {
 		out.Zones = append(out.Zones, client.ZoneInfo{Zone: z.Zone.String(), Serial: z.Serial})
@@ -186,15 +194,18 @@ func (s *zoneOps) postRefresh(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if s.transfers == nil {
 		return nil, withStatus(http.StatusNotFound, errNoTransfers)
 	}
+
 	force := r.query.Get("force") == "1"
 	if overrider, ok := s.transfers.(guardOverrider); ok && force && r.caller().Token == "" {
 		err = overrider.Overrule(r.Context(), apex)
 	} else {
 		err = s.transfers.Refresh(r.Context(), apex, force)
 	}
+
 	if errors.Is(err, secondary.ErrNotSecondary) {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
@@ -211,6 +222,7 @@ func checkReservedSettings(c *record.Change) error {
 		if op.Kind == record.OpRestoring {
 			return fmt.Errorf("%v is reserved for undos and rollbacks; use `eider undo` or `eider zone rollback`", op.Kind)
 		}
+
 		isMembers := op.Type >= record.SettingMembers && op.Type < record.SettingMembers+record.MaxMemberParts
 		if op.Kind == record.OpSetting && (op.Type == record.SettingLevel || isMembers) {
 			return fmt.Errorf("setting %#x is managed by the nodes; to change members, use `eider cluster`", uint16(op.Type))
@@ -222,7 +234,9 @@ func checkReservedSettings(c *record.Change) error {
 // defaultKnownCauses is the number of refusal causes known to clients that do not report one.
 const defaultKnownCauses = record.CauseSetting + 1
 
-// translateCauses replaces refusal causes that the client does not know.
+// translateCauses replaces, in place, the refusal causes that the client does not know. Causes are
+// numbered, and the client knows those below knownCauses. An unknown cause becomes CauseRule, except
+// for CauseSigning: the results then end before that change, and err is replaced.
 func translateCauses(results []record.Result, err error, knownCauses record.Cause) ([]record.Result, error) {
 	for i := range results {
 		for j := range results[i].Each {
@@ -230,8 +244,10 @@ func translateCauses(results []record.Result, err error, knownCauses record.Caus
 				e.Cause = record.CauseRule
 			}
 		}
+
 		switch {
 		case results[i].Cause < knownCauses:
+			// The client knows it.
 		case results[i].Cause == record.CauseSigning: // not applied yet
 			return results[:i], &operator.OutcomeError{Text: results[i].Reason, Kind: operator.ErrNoLeader}
 		default:

@@ -18,6 +18,9 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// This file has the routes for the secret with which the cluster encrypts its stored keys. Each node
+// reads the secret from its secret_file, and may have further secrets in files next to it.
+
 // peerUIDKey is the context key of the user ID of a client of the Unix socket.
 type peerUIDKey struct{}
 
@@ -31,22 +34,27 @@ func (s *accessOps) getSecret(r *request) (any, error) {
 			"a node returns its secret only on its Unix socket on Linux, to root or its own user; run the command on its host with sudo",
 		}
 	}
+
 	secret, err := s.access.Secret.Export()
 	if err != nil {
 		return nil, withStatus(http.StatusConflict, err)
 	}
+
 	s.audit.LogAction(r.Context(), "secret of the cluster read", s.appliedIndex(), nil)
 	s.log.Warn("secret exported", slog.String("by", r.caller().Who)) // the log level may hide audit lines
 	return client.SecretFile{Secret: secret}, nil
 }
 
+// postAdoptSecret makes the secret of this node the one for new keys, in place of a lost one. It refuses
+// while any node may still have another secret.
 func (s *accessOps) postAdoptSecret(r *request) (any, error) {
 	st := s.status.Cluster(r.Context())
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		if n.ID == st.Asked {
+		if n.ID == st.Asked { // this node
 			n.Conditions.Secret = s.access.Secret.Check() // the status may be some seconds old
 		}
+
 		if err := checkSecretIsLost(n, s.access.Secret.Fingerprint()); err != nil {
 			return nil, withStatus(http.StatusConflict, err)
 		}
@@ -57,6 +65,7 @@ func (s *accessOps) postAdoptSecret(r *request) (any, error) {
 			}
 		}
 	}
+
 	return changedResponse(s.access.AdoptSecret(r.Context()))
 }
 
@@ -75,16 +84,19 @@ func checkSecretIsLost(n *monitor.NodeStatus, adopted string) error {
 	return nil
 }
 
+// listSecrets lists the secrets of the cluster, and the nodes that have each.
 func (s *accessOps) listSecrets(r *request) (any, error) {
 	nodes := s.status.Cluster(r.Context()).Nodes
 	found := s.access.Secret.Inventory()
+
 	for i := range nodes {
 		n := &nodes[i]
 		found.AddNode(n.ID, n.SecretFiles)
-		if n.Level < record.ReencryptLevel && n.SecretID != "" && n.SecretID != access.NoSecret { // it reports only one
+		if n.Level < record.ReencryptLevel && n.SecretID != "" && n.SecretID != access.NoSecret { // such a node reports only one secret
 			found.AddNode(n.ID, []string{n.SecretID})
 		}
 	}
+
 	for i := range found.Secrets {
 		if info := &found.Secrets[i]; info.State == access.SecretNew && monitor.IsSecretSuperseded(nodes, info.ID) {
 			info.State = "superseded"
@@ -93,12 +105,13 @@ func (s *accessOps) listSecrets(r *request) (any, error) {
 	return found, nil
 }
 
+// switchSecret re-encrypts the keys with the secret in the parameter id.
 func (s *accessOps) switchSecret(r *request) (any, error) {
 	id := r.query.Get("id")
 	nodes := s.status.Cluster(r.Context()).Nodes
 	checkMembers := func() error { return withStatus(http.StatusConflict, checkMaySwitch(nodes, id)) }
 
-	// The record precedes the switch, since the re-encryption hides which secret a key had.
+	// Stolen secrets are recorded before the switch, since the re-encryption hides which secret a key had.
 	if superseded, isAfterTheft := secretsOfTheft(nodes); isAfterTheft && checkMembers() == nil {
 		if err := s.access.RecordStolenSecrets(operator.WithoutRequest(r.Context()), id, superseded); err != nil {
 			return changedResponse(record.Result{}, err)
@@ -144,11 +157,13 @@ func (s *accessOps) retireSecrets(r *request) (any, error) {
 	}))
 }
 
-// checkMaySwitch returns an error if a secret is superseded, or if a member that has any secret lacks it.
+// checkMaySwitch returns an error if the secret id is superseded, or if a member is unreachable or
+// has only other secrets.
 func checkMaySwitch(nodes []monitor.NodeStatus, id string) error {
 	if monitor.IsSecretSuperseded(nodes, id) {
 		return fmt.Errorf("a rekey has superseded the secret %s, which may be stolen; move its files away on all hosts", id)
 	}
+
 	var lacking []string
 	for i := range nodes {
 		switch n := &nodes[i]; {
@@ -158,6 +173,7 @@ func checkMaySwitch(nodes []monitor.NodeStatus, id string) error {
 			lacking = append(lacking, n.ID)
 		}
 	}
+
 	if lacking == nil {
 		return nil
 	}
