@@ -54,6 +54,7 @@ func (o *ChangeOptions) SetForce(text string) error {
 	case "guard":
 		o.ForceOnly = record.OverrideGuards
 	case "", "1", "true", "yes", "on", "owner,guard", "guard,owner":
+		// Both are overridden.
 	default:
 		o.Force = false
 		return fmt.Errorf("%s: invalid value %q; use owner, guard, or 1 for both", forceKey, Truncate(text))
@@ -106,7 +107,7 @@ func invalidConfirm(text string) error {
 		confirmKey, Truncate(text), record.MaxTrial.Hours())
 }
 
-// Words returns the options as words after BEGIN.
+// Words returns the options as they follow BEGIN in the line protocol, such as "force confirm=10m0s".
 func (o ChangeOptions) Words() string {
 	var words []string
 	if o.Force {
@@ -162,7 +163,7 @@ func ParseOptionWords(text string) (o ChangeOptions, err error) {
 	return o, nil
 }
 
-// SetParams adds the options to the parameters of a request.
+// SetParams adds the options, except Zone, to the parameters of a request.
 func (o ChangeOptions) SetParams(q url.Values) {
 	if o.Force {
 		q.Set(forceKey, cmp.Or(OverrideName(o.ForceOnly), "1"))
@@ -178,7 +179,7 @@ func (o ChangeOptions) SetParams(q url.Values) {
 	}
 }
 
-// ParseChangeOptions parses the parameters of a request.
+// ParseChangeOptions is the inverse of SetParams. It stops at the first invalid parameter.
 func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
 	if q.Has(forceKey) {
 		err = o.SetForce(q.Get(forceKey))
@@ -202,7 +203,8 @@ func (o ChangeOptions) WithoutForce() ChangeOptions {
 	return o
 }
 
-// AddTo adds the options to a change.
+// AddTo appends the marker ops of the options to a change. It does not write to the array of c.Ops,
+// which copies of the change may share.
 func (o ChangeOptions) AddTo(c *record.Change) {
 	if ops := o.Ops(); len(ops) > 0 {
 		c.Ops = append(c.Ops[:len(c.Ops):len(c.Ops)], ops...)
@@ -219,11 +221,15 @@ func (o ChangeOptions) WrapProposer(p Proposer) Proposer {
 	return &optionsProposer{p, o}
 }
 
+// optionsProposer is the Proposer that WrapProposer returns.
 type optionsProposer struct {
 	Proposer
 	options ChangeOptions
 }
 
+// Propose proposes the changes with all options except Force. With Force, it then proposes each
+// change again that a guard or an owner has refused, so such a change is applied after the others.
+// It does not modify changes.
 func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	if options := p.options.WithoutForce(); len(options.Ops()) > 0 {
 		changes = slices.Clone(changes)
@@ -238,11 +244,13 @@ func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) 
 			}
 		}
 	}
+
 	results, err := p.Proposer.Propose(ctx, changes)
 	for i := 0; i < len(results) && p.options.Force; i++ {
 		if results[i].Status != record.Refused || results[i].Cause != record.CauseGuard {
 			continue
 		}
+
 		retry := changes[i]
 		retry.ID = NewRequestID() // the result of the original ID is final
 		ChangeOptions{Force: true, ForceOnly: p.options.ForceOnly}.AddTo(&retry)

@@ -35,7 +35,8 @@ func (c Caller) Verify() error {
 }
 
 // NextRequestID returns the ID under which a refused change is proposed again, since the result of
-// an ID is final. A repeated request goes through the same IDs until it finds its result.
+// an ID is final. A repeated request goes through the same IDs until it finds its result. The zero
+// ID stays zero.
 func NextRequestID(id record.RequestID) record.RequestID {
 	if id != (record.RequestID{}) {
 		sum := sha256.Sum256(id[:])
@@ -59,9 +60,11 @@ func ProposeAsCaller(ctx context.Context, p AppliedProposer, changes []record.Ch
 	if credential == nil {
 		return p.Propose(ctx, changes)
 	}
+
 	if p.ClusterLevel() >= record.ConditionalEachLevel {
 		return proposeIfValid(ctx, p, credential, changes)
 	}
+
 	separate, err := separateOps(changes)
 	if err != nil {
 		return nil, err
@@ -75,13 +78,14 @@ func ProposeAsCaller(ctx context.Context, p AppliedProposer, changes []record.Ch
 // not find the result of a later attempt, and report that the change was not applied.
 const maxCredentialAttempts = 16
 
-// proposeIfValid adds the preconditions of a credential to changes and proposes them. If these fail
-// although the credential is still valid, it proposes the refused changes again.
+// proposeIfValid adds the preconditions of a credential to changes and proposes them. If these
+// preconditions fail although the credential is still valid, it proposes the refused changes again.
 func proposeIfValid(ctx context.Context, p AppliedProposer, credential Credential, changes []record.Change) ([]record.Result, error) {
 	pre, err := credential()
 	if err != nil {
 		return nil, err
 	}
+
 	proposal := credentialProposal{credential: credential, pre: pre}
 	pending := changes
 	for n := 0; len(pending) > 0 && n < maxCredentialAttempts; n++ {
@@ -100,8 +104,9 @@ type credentialProposal struct {
 	results    []record.Result       // final results of the first changes
 }
 
-// attempt proposes changes once. Unless it fails, it returns those that lost a race against a harmless
-// change of the credential, with their next IDs.
+// attempt proposes changes once, and appends the final results to c.results. Unless it fails, it
+// returns the changes to propose again, with their next IDs: those that were refused because the
+// settings behind the credential have changed, although the credential is still valid.
 func (c *credentialProposal) attempt(ctx context.Context, p AppliedProposer, changes []record.Change) (lost []record.Change, err error) {
 	conditional := slices.Clone(changes)
 	for i := range conditional {

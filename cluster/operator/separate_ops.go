@@ -8,9 +8,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// separateOps replaces each change with Each, which cannot have preconditions below
-// record.ConditionalEachLevel, by one change per op. The IDs follow from the original one, so that a
-// repeated change is applied only once.
+// A change with the flag Each is a batch of independent ops, each of which has its own outcome. Below
+// record.ConditionalEachLevel, such a change cannot have preconditions. separateOps then splits it
+// into ordinary changes, and joinResults combines their results as if it had not been split.
+
+// separateOps replaces each change with Each by one change per op. The IDs follow from the original
+// one, so that a repeated change is applied only once.
 func separateOps(changes []record.Change) ([]record.Change, error) {
 	out := make([]record.Change, 0, len(changes))
 	for i := range changes {
@@ -19,18 +22,21 @@ func separateOps(changes []record.Change) ([]record.Change, error) {
 			out = append(out, c)
 			continue
 		}
+
 		if err := c.Fits(); err != nil {
 			return nil, err
 		}
 		if c.ID == (record.RequestID{}) {
 			c.ID = NewRequestID()
 		}
+
 		for j, op := range c.Ops {
 			sum := sha256.Sum256(fmt.Appendf(nil, "%x op %d", c.ID, j))
 			by := c.Attribution().OfImport(&op)
 			single := record.Change{ID: record.RequestID(sum[:len(c.ID)]), By: by.Author, Reason: by.Reason, Ops: []record.Op{op}}
+
 			switch {
-			case op.Kind == record.OpZoneImport && len(op.Data) > 0:
+			case op.Kind == record.OpZoneImport && len(op.Data) > 0: // becomes a load in one change
 				single.Ops = []record.Op{
 					record.BeginLoadOp(single.ID, op.Owner).WithFlags(record.OpIfAbsent),
 					record.LoadSetsOp(single.ID, op.Owner, op.Data[1:]...),
@@ -45,7 +51,8 @@ func separateOps(changes []record.Change) ([]record.Change, error) {
 	return out, nil
 }
 
-// joinResults returns the outcome of changes, given that of the result of separateOps.
+// joinResults returns one result for each of the original changes. results and err are the outcome
+// of proposing the changes that separateOps has made of them. After an error, results may end early.
 func joinResults(changes []record.Change, results []record.Result, err error) ([]record.Result, error) {
 	out := make([]record.Result, 0, len(changes))
 	for i := range changes {
