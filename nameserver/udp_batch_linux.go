@@ -49,7 +49,7 @@ type batch struct {
 
 	replies   []byte // batchSize buffers of replySize bytes
 	replySize int
-	used      int // number of entries of in that the kernel has modified
+	used      int // number of leading entries of in that receive must reset before its system call
 
 	// isBusy is measured again after every busyBatches batches.
 	isBusy     bool
@@ -73,7 +73,8 @@ func newBatch(maxUDP int) *batch {
 		b.out[i].Hdr.Iov = &b.outVec[i]
 		b.out[i].Hdr.SetIovlen(1)
 	}
-	b.used = batchSize
+
+	b.used = batchSize // so that the first receive initializes all headers
 	return b
 }
 
@@ -145,6 +146,7 @@ func (b *batch) receive(fd int, wantsDestination bool, last int) int {
 		n, _, errno = unix.Syscall6(unix.SYS_RECVMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.in[0])), batchSize, unix.MSG_WAITFORONE, 0, 0)
 	}
 	if errno != 0 {
+		// recvmmsg fails only if it has received no packet, so it got no further than the first header.
 		b.used = 1
 		return 0 // timeout, signal, or an error of a single packet
 	}
@@ -164,6 +166,7 @@ func (b *batch) countBatch() {
 	}
 }
 
+// receiveRaw calls recvmmsg without informing the Go scheduler, and returns the number of packets.
 func (b *batch) receiveRaw(fd int, flags uintptr) (uintptr, syscall.Errno) {
 	n, _, errno := unix.RawSyscall6(unix.SYS_RECVMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.in[0])), batchSize, flags, 0, 0)
 	return n, errno

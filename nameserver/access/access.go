@@ -113,8 +113,8 @@ type Snapshot struct {
 	all               ruleSet
 	rules             map[record.Name]*ruleSet // by apex in lower case
 	queryRules        map[string]*ruleSet      // rules for queries, by apex key
-	hasMemberRules    bool                     // any rule has Members
-	hasOwnRules       bool                     // any rule has Own
+	hasMemberRules    bool                     // at least one rule has Rule.Members
+	hasOwnRules       bool                     // at least one rule has Rule.Own
 }
 
 // Key returns the key with this name in lower case. If the key exists, but this node cannot decrypt
@@ -233,6 +233,7 @@ func (s *Snapshot) verifyWithContexts(msg []byte, from netip.Addr, findContext t
 		key, undecryptable = s.Key(name)
 		return key
 	}, findContext, now)
+
 	switch {
 	case err != nil || sig == nil:
 		return client, nil, len(msg), err
@@ -395,6 +396,8 @@ func (r *Rule) matchesPrincipal(client Client) bool {
 	return r.Token == client.Token && r.Person == client.Person && matchesKey
 }
 
+// allowsClient reports whether the rule allows op for the identity, address and transport of a client.
+// It does not look at zones, names or types.
 func (r *Rule) allowsClient(client Client, op Operation) bool {
 	if r.Allow&op == 0 || (r.TLS && !client.TLS) {
 		return false
@@ -437,11 +440,13 @@ func (r *Rule) appliesTo(client Client, zone record.Name) bool {
 	return r.appliesToZone(zone)
 }
 
+// coversRRset reports whether the name and the types of the rule include the RRset owner/t.
 func (r *Rule) coversRRset(client Client, owner record.Name, t record.Type) bool {
 	coversType := (len(r.Types) == 0 && !t.Local()) || slices.Contains(r.Types, t)
 	return coversType && r.coversName(client, owner)
 }
 
+// coversName reports whether the name of the rule includes owner. client matters for MatchSelf.
 func (r *Rule) coversName(client Client, owner record.Name) bool {
 	switch r.Match {
 	case MatchAny:
@@ -489,10 +494,12 @@ func ParseOwner(s string) (Match, record.Name, error) {
 		match = string(MatchExact)
 		text = s
 	}
+
 	name, err := record.ParseName(text)
 	if err != nil {
 		return "", "", fmt.Errorf("owner %q: %w", s, err)
 	}
+
 	switch m := Match(match); m {
 	case MatchExact, MatchSubtree:
 		return m, name, nil
@@ -516,6 +523,7 @@ func (s *Snapshot) VerifyQuery(msg []byte, from netip.Addr, find func(record.Nam
 		}
 		return found
 	}
+
 	client, sig, _, err := s.verifyWithContexts(msg, from, findContext, now)
 	return client, sig, cmp.Or(err, contextErr)
 }

@@ -20,10 +20,13 @@ func (s *Snapshot) isClosedTo(client Client, zone record.Name) bool {
 	if !s.IsClosed(zone) || s.MayQuery(client, zone.Key()) {
 		return false
 	}
+
 	op := Transfer
 	if client.Token != "" || client.Person != "" {
-		op = Update // a rule lets its token or user read the zone, unless it is narrow
+		op = Update // a rule lets its token or user read the zone, unless it has Rule.Narrow
 	}
+
+	// The client needs a rule for op, and must be limited neither to its own records nor to some names.
 	return !s.Allows(client, op, zone, "", 0) || s.Writer(client, zone).Limited || s.NarrowNames(client, zone) != nil
 }
 

@@ -21,11 +21,13 @@ func (s *Secret) Seal(additionalData, text []byte) ([]byte, error) {
 	return encrypt(secret, additionalData, text)
 }
 
+// encrypt returns a random nonce, followed by the ciphertext.
 func encrypt(secret, additionalData, text []byte) ([]byte, error) {
 	gcm, err := newGCM(secret)
 	if err != nil {
 		return nil, err
 	}
+
 	nonce := make([]byte, gcm.NonceSize())
 	rand.Read(nonce) //nolint:errcheck // never returns an error
 	return gcm.Seal(nonce, nonce, text, additionalData), nil
@@ -48,15 +50,19 @@ func (s *Secret) Open(additionalData, sealed []byte) ([]byte, error) {
 	return nil, fmt.Errorf("%w; %s", errOtherSecret, s.copyHint())
 }
 
+// unseal is the inverse of encrypt. It returns errOtherSecret if authentication fails, which altered
+// data also causes.
 func unseal(secret, additionalData, sealed []byte) ([]byte, error) {
 	gcm, err := newGCM(secret)
 	if err != nil {
 		return nil, err
 	}
+
 	n := gcm.NonceSize()
 	if len(sealed) < n {
 		return nil, errors.New("the ciphertext is damaged")
 	}
+
 	text, err := gcm.Open(nil, sealed[:n], sealed[n:], additionalData)
 	if err != nil {
 		return nil, errOtherSecret

@@ -10,7 +10,7 @@ import (
 )
 
 // Writer returns the writer that the rules impose on the client's changes in a zone. If any of the
-// client's rules for the zone has Own, the writer is limited to the records of Client.OwnerID;
+// client's rules for the zone has Rule.Own, the writer is limited to the records of Client.OwnerID;
 // otherwise it is zero. The address and transport of the client do not matter, so no other rule can
 // lift the limit.
 func (s *Snapshot) Writer(client Client, zone record.Name) record.Writer {
@@ -56,7 +56,9 @@ func ownerID(prefix, name string) record.OwnerID {
 			id = append(id, b)
 		}
 	}
+
 	if len(id) > record.MaxOwnerID {
+		// Two percent signs, which the encoding above never writes in a row, and 16 bytes of the hash in hex.
 		suffix := fmt.Sprintf("%%%%%.16x", sha256.Sum256(id))
 		id = append(id[:record.MaxOwnerID-len(suffix)], suffix...)
 	}

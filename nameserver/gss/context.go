@@ -51,6 +51,7 @@ func (s *Server) sealContext(name record.Name, a *kerberos.Accepted, entry entry
 		Principal: [16]byte(hash[:]), Token: a.TokenHash, TokenTime: a.TokenTime.UnixMicro(),
 		Expires: min(a.TicketEnd.Unix(), now.Add(record.MaxContextLifetime).Unix()),
 	}
+
 	text, err := binary.Append(nil, binary.BigEndian, sealedPart{a.Context, entry})
 	if err == nil {
 		c.Sealed, err = s.options.Secret.Seal(contextData(name, c.Expires), append(text, a.Client...))
@@ -73,6 +74,7 @@ func EachSealedContext(contexts iter.Seq2[record.Name, record.SecurityContext], 
 func (s *Server) FindContext(name record.Name) (*Context, error) {
 	view := s.options.View()
 	defer view.Close()
+
 	stored, exists := view.SecurityContext(name)
 	switch {
 	case !HasKeytab(view):
@@ -82,10 +84,12 @@ func (s *Server) FindContext(name record.Name) (*Context, error) {
 	case s.options.Now().Unix() >= stored.Expires:
 		return nil, errExpiredContext
 	}
+
 	text, err := s.options.Secret.Open(contextData(name, stored.Expires), stored.Sealed)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", access.ErrUndecryptableKey, err)
 	}
+
 	var part sealedPart
 	n, err := binary.Decode(text, binary.BigEndian, &part)
 	switch {

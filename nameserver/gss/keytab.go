@@ -16,6 +16,11 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// A keytab has the Kerberos keys of the DNS service. The cluster stores one entry for each principal
+// and key version (kvno), in a numbered slot of its settings, with the keys sealed: encrypted with the
+// cluster's secret. A security context refers to the slot and the generation of the entry with which
+// it was negotiated. Removing the entry increments the generation, which ends these contexts.
+
 // KeytabEntry is one key version of a service, without its keys.
 type KeytabEntry = access.KeytabEntry
 
@@ -69,6 +74,7 @@ type entryRef struct {
 	Generation uint16
 }
 
+// generationOf returns the bytes of edit that start with the generation of a slot. They are not a copy.
 func generationOf(edit *slots.Edit, slot int) []byte { return edit.Extra()[generationSize*slot:] }
 
 // refTo returns the reference to the current entry in a slot.
@@ -106,6 +112,7 @@ func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
 	return true
 }
 
+// replacement returns the advice to an operator on how to replace the entry.
 func (e storedEntry) replacement() string {
 	return suggest.Command("eider keytab remove %v --kvno=%v", e.Principal, e.Version) +
 		"  # after `eider keytab import FILE` with a new key"
@@ -116,6 +123,7 @@ func keytabsUnchanged(view slots.Reader) record.Precondition {
 	return slots.SettingIs(record.SettingKeytabs, view.Setting(record.SettingKeytabs))
 }
 
+// open decrypts the keys of the entry.
 func (e storedEntry) open(secret *access.Secret) (keys []kerberos.ServiceKey, err error) {
 	var secrets [][]byte
 	text, err := secret.Open(e.sealContext(), e.Sealed)
@@ -125,6 +133,7 @@ func (e storedEntry) open(secret *access.Secret) (keys []kerberos.ServiceKey, er
 	if json.Unmarshal(text, &secrets) != nil || len(secrets) != len(e.Types) {
 		return nil, errors.New("the keys are damaged")
 	}
+
 	for i, t := range e.Types {
 		keys = append(keys, kerberos.ServiceKey{Principal: e.Principal, Version: e.Version, Type: t, Secret: secrets[i]})
 	}
@@ -176,6 +185,7 @@ func (e *Editor) Import(ctx context.Context, file []byte) (out ImportResult, err
 	if err != nil {
 		return out, err
 	}
+
 	res, err := keytabList.Update(ctx, e.cluster, func(edit *slots.Edit) error {
 		out.Entries = nil
 		for _, keys := range groups {
@@ -187,6 +197,7 @@ func (e *Editor) Import(ctx context.Context, file []byte) (out ImportResult, err
 		}
 		return nil
 	})
+
 	out.Index = res.Index
 	out.Skipped = skipped
 	return out, err
@@ -200,6 +211,7 @@ func (e *Editor) seal(keys []kerberos.ServiceKey) (entry storedEntry, err error)
 		entry.Types = append(entry.Types, k.Type)
 		secrets = append(secrets, k.Secret)
 	}
+
 	text, _ := json.Marshal(secrets) // cannot fail
 	entry.Sealed, err = e.secret.Seal(entry.sealContext(), text)
 	return entry, err
@@ -215,6 +227,7 @@ func (e *Editor) put(edit *slots.Edit, entry storedEntry, keys []kerberos.Servic
 		removeEntry(edit, slot)
 		outcome = "replaced"
 	}
+
 	keytabList.Add(edit, entry)
 	return outcome
 }
@@ -226,6 +239,7 @@ func (e *Editor) Remove(ctx context.Context, principal string, version *int64) (
 		if version != nil {
 			what += fmt.Sprintf(" with key version %d", *version)
 		}
+
 		var err error = &access.NotFoundError{What: what + "; `eider keytab list` shows the entries"}
 		for slot, entry := range keytabList.All(edit) {
 			if entry.Principal == principal && (version == nil || int64(entry.Version) == *version) {

@@ -6,6 +6,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Compression replaces the end of a name by a pointer to an earlier copy (RFC 1035 section 4.1.4):
+// after www.example.com., mail.example.com. is written as the label mail and a pointer. A pointer has
+// two bytes: two set bits (0xc0 in the first byte) and an offset of 14 bits.
+
 const (
 	// maxSuffixes is the maximum number of names in a message that pointers can refer to. It bounds
 	// the work for large RRsets; further names are written uncompressed.
@@ -16,9 +20,9 @@ const (
 	maxWhole = 8
 )
 
-// nameTable contains the offsets of all names in a message, and of all suffixes of these names.
+// nameTable contains the offsets of up to maxSuffixes names in a message and suffixes of these names.
 type nameTable struct {
-	count       int
+	count       int  // used entries of hash and offset
 	hasQuestion bool // contains the name of the question
 	hash        [maxSuffixes]uint32
 	offset      [maxSuffixes]uint16
@@ -44,6 +48,7 @@ func (t *nameTable) split(wire []byte) (labels int) {
 		t.starts[labels] = uint8(i)
 		labels++
 	}
+
 	h := uint64(hashSeed)
 	for l := labels - 1; l >= 0; l-- {
 		h = hashLabel(h, wire[t.starts[l]:])
@@ -66,7 +71,7 @@ func (t *nameTable) truncate(at int) {
 	t.wholeCount = 0
 }
 
-// addWhole remembers the offset of a complete name and replaces the oldest one.
+// addWhole remembers the offset of a complete name. If whole is full, it replaces the oldest entry.
 func (t *nameTable) addWhole(wire []byte, at int) {
 	w := &t.whole[t.wholeCount%maxWhole]
 	w.wire = &wire[0]
@@ -120,7 +125,8 @@ func (t *nameTable) append(b, wire []byte) []byte {
 	return append(b, 0)
 }
 
-// addQuestion adds the suffixes of the question's name.
+// addQuestion fills the empty table with the suffixes of the question's name in the message b. They
+// take at most half of the table.
 func (t *nameTable) addQuestion(b []byte) {
 	labels := t.split(b[HeaderSize:])
 	keep := min(labels, maxSuffixes/2)
@@ -142,6 +148,7 @@ func hashLabel(h uint64, b []byte) uint64 {
 	for ; len(b) >= 8; b = b[8:] {
 		h = mix(h, binary.LittleEndian.Uint64(b))
 	}
+
 	switch n := len(b); {
 	case n >= 4:
 		return mix(h, uint64(binary.LittleEndian.Uint32(b))<<32|uint64(binary.LittleEndian.Uint32(b[n-4:])))
@@ -167,6 +174,7 @@ func equalAt(b []byte, at int, wire []byte) bool {
 		for b[at] >= 0xc0 {
 			at = int(b[at]&0x3f)<<8 | int(b[at+1])
 		}
+
 		n := int(wire[i])
 		if int(b[at]) != n {
 			return false

@@ -78,7 +78,7 @@ func SkipName(p []byte, at int) int {
 		switch {
 		case p[i] == 0:
 			return i + 1
-		case p[i] >= 0xc0:
+		case p[i] >= 0xc0: // a compression pointer of two bytes ends the name
 			return i + 2
 		case p[i] > record.MaxLabel:
 			return -1

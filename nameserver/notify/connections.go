@@ -46,6 +46,7 @@ const (
 	partFeed   = "the setting feed of its catalog"
 )
 
+// storedConnection is the format of a Connection in the stored list.
 type storedConnection struct {
 	Name     string           `json:"name"` // of the key
 	Zone     string           `json:"zone"`
@@ -153,10 +154,12 @@ func recognizeConnections(
 			byKey[key] = c
 		}
 	}
+
 	if allZones == "" {
 		return byKey
 	}
 
+	// A target of the catalog of all zones whose key has no rule for transfers counts, too.
 	for _, to := range ownSetting(state, allZones).Targets {
 		if to.Key != "" && len(transferRules[to.Key]) == 0 {
 			c := Connection{Key: to.Key, Zone: allZones, Members: true}
@@ -167,6 +170,8 @@ func recognizeConnections(
 	return byKey
 }
 
+// isRuleOfConnect reports whether a rule only allows transfers, names one zone, and has no prefix,
+// TLS or view as a condition.
 func isRuleOfConnect(r *access.Rule) bool {
 	hasOneZone := r.Zone != "" && r.Zone != access.EveryZone
 	hasConditions := len(r.Prefixes) > 0 || r.TLS || r.View != ""
@@ -219,6 +224,7 @@ func ownSetting(state record.ZoneSettingReader, apex record.Name) Setting {
 	return setting
 }
 
+// addressesWithKey returns the addresses of the targets that use a TSIG key.
 func addressesWithKey(setting Setting, key record.Name) (addrs []netip.AddrPort) {
 	for _, to := range setting.Targets {
 		if to.Key == key {

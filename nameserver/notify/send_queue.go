@@ -46,8 +46,8 @@ type sendQueue struct {
 	urgent   due.Queue[*job]      // those with a NOTIFY about a new change, in the order of job.urgency
 	turn     due.Item[*sendQueue] // in its lane while it has jobs
 	nextSend time.Time            // earliest time of the next message
-	sent     int
-	count    int // number of jobs of this type, including those that are not due
+	sent     int                  // number of messages so far; see oldestEvery
+	count    int                  // number of jobs of this type, including those that are not due
 }
 
 // lane contains the queues with due jobs for one type of message.
@@ -61,7 +61,7 @@ type lane struct {
 // new changes do not starve it.
 const oldestEvery = 4
 
-// next returns the job to run.
+// next returns the job to run, and leaves it in the queue, which must not be empty.
 func (q *sendQueue) next() *job {
 	if first := q.urgent.First(); first != nil && q.sent%oldestEvery != oldestEvery-1 {
 		return first.Value
@@ -75,6 +75,7 @@ const bulkDelay = 365 * 24 * time.Hour
 // urgency returns the position of a job in sendQueue.urgent: single changes come before bulk changes,
 // and among either, the latest one first. The end of a bulk change looks like a single change after it.
 func (st *senderState) urgency(j *job) time.Time {
+	// The queue takes the earliest time first, so mirror the time of the change at startedAt.
 	at := st.startedAt.Add(st.startedAt.Sub(j.changedAt))
 	if j.isBulk {
 		return at.Add(bulkDelay)
@@ -97,9 +98,11 @@ func (st *senderState) countMessage(j *job, now time.Time) {
 	t := j.action.messageType()
 	q := st.queueOf(j)
 	l := &st.lanes[t]
+
 	earliest := now.Add(-maxCatchUp)
 	q.nextSend = latest(q.nextSend, earliest).Add(st.interval(t))
 	l.nextSend = latest(l.nextSend, earliest).Add(st.interval(t) / totalFactor)
+
 	q.sent++
 	if q.oldest.First() != nil {
 		l.queues.Set(&q.turn, q.nextSend)
@@ -171,6 +174,7 @@ func (st *senderState) nextDue() (at time.Time, found bool) {
 		at = first.Time()
 		found = true
 	}
+
 	for i := range st.lanes {
 		l := &st.lanes[i]
 		if first := l.queues.First(); first != nil && (!found || latest(first.Time(), l.nextSend).Before(at)) {
@@ -181,7 +185,8 @@ func (st *senderState) nextDue() (at time.Time, found bool) {
 	return at, found
 }
 
-// dueJob returns a job that is due and within the rate limits, or nil.
+// dueJob moves the jobs that have become due from the timers to their queues. It returns a job that
+// is within the rate limits, or nil. The job stays in its queue.
 func (st *senderState) dueJob(now time.Time) *job {
 	for first := st.timers.Due(now); first != nil; first = st.timers.Due(now) {
 		j := first.Value
@@ -195,6 +200,7 @@ func (st *senderState) dueJob(now time.Time) *job {
 			q.urgent.Set(&j.rank, st.urgency(j))
 		}
 	}
+
 	for i := range st.lanes {
 		if first := st.lanes[i].queues.Due(now); first != nil && !st.lanes[i].nextSend.After(now) {
 			return first.Value.next()
@@ -241,6 +247,7 @@ func (d *bulkDetector) classifier(view View, zones []record.Name, now time.Time)
 			d.since = now
 			d.counts = map[string]int{}
 		}
+
 		state := complete(view)
 		byAuthor := map[string][]record.Name{}
 		for _, apex := range zones {
@@ -248,6 +255,7 @@ func (d *bulkDetector) classifier(view View, zones []record.Name, now time.Time)
 			last, _ := state.LastDiff(zone) // without a journal, the author is empty
 			byAuthor[last.Attribution.Author] = append(byAuthor[last.Attribution.Author], apex)
 		}
+
 		isBulk := map[record.Name]bool{}
 		for author, list := range byAuthor {
 			// Large batches are not counted, so that a single change of their author stands out.

@@ -23,6 +23,8 @@ func rangeOf(apex record.Name) (r addressRange, ok bool) {
 	if r.prefix, ok = prefixOf(r.apex); ok || !r.apex.In(record.ReverseIPv4) {
 		return r, ok
 	}
+
+	// The apex may be one label below that of a /24, such as 0/26.2.0.192.in-addr.arpa.
 	if r.prefix, ok = prefixOf(r.apex.Parent()); !ok || r.prefix.Bits() != 24 {
 		return r, false
 	}
@@ -94,7 +96,7 @@ func parseClassless(label string) (first, last byte, ok bool) {
 	isRange := label[at] == '-' && first <= second
 	isLength := second >= 25 && second <= 32
 	if isLength && (!isRange || second <= 30) {
-		if hosts := byte(1)<<(32-second) - 1; first&hosts == 0 {
+		if hosts := byte(1)<<(32-second) - 1; first&hosts == 0 { // hosts masks the bits after the prefix
 			return first, first | hosts, true
 		}
 	}
@@ -117,7 +119,7 @@ func (r *addressRange) contains(addr netip.Addr) bool {
 func (r *addressRange) nameOf(addr netip.Addr) record.Name {
 	name := record.ReverseName(addr)
 	if r.classless {
-		return name[:1+name[0]] + r.apex
+		return name[:1+name[0]] + r.apex // the first label, with its length byte
 	}
 	return name
 }
@@ -129,6 +131,7 @@ func (r *addressRange) addressOf(name record.Name) (netip.Addr, bool) {
 		p, ok := prefixOf(name)
 		return p.Addr(), ok && p.IsSingleIP()
 	}
+
 	raw := r.prefix.Addr().As4()
 	ok := false
 	raw[3], ok = parseNumber(firstLabel(name), 10, 8)

@@ -47,7 +47,7 @@ func (t *tracker) precedes(h, other host) bool {
 // hyphens (RFC 1123 section 2.1).
 func isHostName(name record.Name) bool {
 	for ; name != record.Root; name = name.Parent() {
-		label := name[1 : 1+name[0]]
+		label := name[1 : 1+name[0]] // the first byte is its length
 		for i, c := range []byte(label) {
 			isLetter := c >= 'a' && c <= 'z'
 			isDigit := c >= '0' && c <= '9'
@@ -76,6 +76,7 @@ func (t *tracker) countMailServers(set record.Set, delta int) {
 	if set == nil {
 		return
 	}
+
 	const preferenceLen = 2
 	for it := set.Data(); it.Next(); {
 		rdata := it.RData()
@@ -84,13 +85,15 @@ func (t *tracker) countMailServers(set record.Set, delta int) {
 			continue
 		}
 		name = name.Lower()
+
 		before := t.mailServers[name]
 		t.mailServers[name] = before + delta
 		if before+delta == 0 {
 			delete(t.mailServers, name)
 		} else if before != 0 {
-			continue
+			continue // the name was a mail server, and still is
 		}
+
 		key := name.Key()
 		if ref, ok := t.view.Zone(key); ok {
 			t.queueAddresses(t.view.Get(ref.ID, key, record.TypeA))

@@ -11,6 +11,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// The tracker finds out which automatic PTR records to check. A forward zone has A and AAAA records,
+// and a reverse zone has the PTR records for their addresses. If www.example.com. gets the address
+// 192.0.2.1, the tracker adds that host to the index, and queues the address for each reverse zone
+// with automatic PTR records that contains it. A task only says where to look, not what to change.
+
 // task is an address whose PTR record in a zone may be outdated.
 type task struct {
 	zone *zone
@@ -24,7 +29,7 @@ type tracker struct {
 	started bool
 	zones   zoneSet
 
-	// The following fields are zero unless a zone has the setting.
+	// The following fields are zero unless a zone has automatic PTR records.
 	view   *store.View
 	guards *access.Guards
 	index  addressIndex // only the addresses that zones covers
@@ -85,7 +90,7 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	t.tasks = t.tasks[:backlog+len(slices.Compact(t.tasks[backlog:]))]
 }
 
-// rebuildIndex reads the addresses of all forward zones.
+// rebuildIndex reads the addresses and MX records of all forward zones, and queues the addresses.
 func (t *tracker) rebuildIndex() {
 	t.index = addressIndex{}
 	t.mailServers = map[record.Name]int{}
@@ -132,7 +137,8 @@ func (t *tracker) compare(before *store.View, whole map[*zone]bool) {
 	}
 }
 
-// compareForward processes the differences between two versions of a forward zone.
+// compareForward updates the index and queues tasks for the differences between two versions of a
+// forward zone. An ID of 0 stands for a version without records.
 func (t *tracker) compareForward(before *store.View, apex record.Name, oldID, newID uint32) {
 	removed := removals{}
 	for c := range t.view.ChangedSets(before, oldID, newID) {
@@ -158,6 +164,7 @@ func (t *tracker) compareAddresses(apex record.Name, c *store.SetChange, removed
 	for addr := range addressesIn(c.Old) {
 		old[addr] = true
 	}
+
 	for addr := range addressesIn(c.New) {
 		if !old[addr] && t.zones.covers(addr) {
 			t.index[addr] = append(t.index[addr], host{nameOfKey(c.Key), apex})
@@ -167,6 +174,8 @@ func (t *tracker) compareAddresses(apex record.Name, c *store.SetChange, removed
 		}
 		delete(old, addr)
 	}
+
+	// The addresses that remain in old were removed.
 	for addr := range old {
 		if t.index[addr] != nil {
 			removed.add(addr, host{nameOfKey(c.Key), apex})
@@ -202,7 +211,7 @@ func (t *tracker) queueHiddenBy(apex record.Name) {
 	}
 }
 
-// queueBelow queues the addresses at and below a name in the content with that ID.
+// queueBelow queues the addresses at and below a name in the zone with that ID.
 func (t *tracker) queueBelow(id uint32, name record.Name) {
 	for set := range t.view.RRsets(id, name) {
 		if !set.Owner.In(name) {
@@ -219,6 +228,7 @@ func (t *tracker) queueZones(zones map[*zone]bool) {
 	if len(zones) == 0 {
 		return
 	}
+
 	for addr := range t.index {
 		for z := range t.zones.containing(addr) {
 			if zones[z] {
@@ -226,6 +236,7 @@ func (t *tracker) queueZones(zones map[*zone]bool) {
 			}
 		}
 	}
+
 	for z := range zones {
 		for set := range t.view.Claims(z.apex, "") {
 			if addr, ok := z.addressOf(set.Name); ok && t.index[addr] == nil {

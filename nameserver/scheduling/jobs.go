@@ -49,25 +49,37 @@ func (s *Jobs) Failures() map[string]string {
 
 // Job is the state of a background job. The zero value is idle, and nil records nothing. It is safe for
 // concurrent use.
+//
+// A Job runs nothing and interrupts nothing. The goroutine that does the work reports to it, so that
+// Failure can tell others that the work fails or hangs:
+//
+//	job.StepIO(0)   // a step starts, with a time limit
+//	err := write()
+//	job.Finish(err) // idle again, with a result; End if there is no new result
+//
+// Steps do not nest: each one replaces the previous one and its limit. An idle job has no limit, so
+// call End or Finish before a wait that may rightly take long.
 type Job struct {
 	mu       sync.Mutex
 	since    time.Time     // start of the current step
 	limit    time.Duration // of that step; 0: the job is idle
 	err      error
 	errUntil time.Time // zero: until the next result
-	failures uint64    // without the current step
+	failures uint64    // errors and missed limits, without those of the current step
 }
 
-// Step starts the next step of a loop. The job hangs unless another step or End follows in time.
+// Step starts the next step of a loop. The job counts as hanging unless another step, End or Finish
+// follows within stepLimit.
 func (j *Job) Step() { j.begin(stepLimit) }
 
-// StepIO is like Step, for an access to a file. keys is the size of the store if the duration depends on it.
+// StepIO is like Step, for an access to a file. keys is the number of keys in the store if the duration
+// depends on it, and extends the limit. Otherwise it is 0, and the limit is ioLimit.
 func (j *Job) StepIO(keys uint64) { j.begin(ioLimit + time.Duration(keys)*ioLimitPerKey) }
 
 // End marks the job as idle, and keeps its last result.
 func (j *Job) End() { j.begin(0) }
 
-// Finish is End with a result, which is reported until the next one.
+// Finish is End with a result, which is reported until the next one. nil clears the previous error.
 func (j *Job) Finish(err error) {
 	j.End()
 	j.setError(err, time.Time{})
@@ -76,6 +88,8 @@ func (j *Job) Finish(err error) {
 // RecordIncident reports an error for a limited time. It suits faults that let some attempts succeed.
 func (j *Job) RecordIncident(err error) { j.setError(err, time.Now().Add(incidentTime)) }
 
+// begin ends the current step, counts the limits that it has missed, and starts a step with the given
+// limit. A limit of 0 makes the job idle.
 func (j *Job) begin(limit time.Duration) {
 	if j == nil {
 		return
@@ -87,6 +101,7 @@ func (j *Job) begin(limit time.Duration) {
 	j.limit = limit
 }
 
+// setError records a result, and counts it if it is an error. until is as Job.errUntil.
 func (j *Job) setError(err error, until time.Time) {
 	if j == nil {
 		return

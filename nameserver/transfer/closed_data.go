@@ -8,8 +8,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Automatic PTR records and ALIAS copy data from other zones. If a secondary may not read such a
-// zone, the copies are removed, but an IXFR would still list them.
+// A closed zone is one whose queries are restricted by access rules. Automatic PTR records and ALIAS
+// copy data from other zones. If a secondary may not read such a zone, the copies are removed, but an
+// IXFR would still list them.
 
 // mayRevealClosedData reports whether a record that was removed since the client's serial may come
 // from a closed zone that the client may not read. The journal does not record the origin of
@@ -19,11 +20,13 @@ func (a *session) mayRevealClosedData(view store.Reader) bool {
 	if !rules.HasZonesClosedTo(a.client) {
 		return false
 	}
+
 	zone, _ := view.FindZone(a.req.apex)
 	isClosedName := func(rdata []byte) bool {
 		source, _ := view.ZoneOf(record.Name(rdata))
 		return rules.IsNameClosedTo(a.client, record.Name(rdata), source.Apex)
 	}
+
 	for entry := range view.Recent(zone.Apex) {
 		if entry.AttributesOnly() {
 			continue
@@ -31,6 +34,7 @@ func (a *session) mayRevealClosedData(view store.Reader) bool {
 		if !record.SerialLess(a.req.serial, entry.To) {
 			break
 		}
+
 		diff, _ := entry.Diff()
 		for _, set := range diff.Removed {
 			switch {

@@ -40,6 +40,7 @@ func (c *ixfrBody) addToTotals(apex []byte, r *resourceRecord) {
 	case r.t == record.TypeNSEC && bytes.EqualFold(r.owner, apex): // a changed record occurs twice
 		c.changesNSEC = !c.changesNSEC
 	case r.t == record.TypeNSEC3:
+		// Algorithm[1], flags[1], iterations[2], length of the salt[1], salt.
 		params := r.rdata[:min(len(r.rdata), 5+int(r.rdata[4]))] // including the flags (RFC 5155 section 3.2)
 		c.mixedNSEC3 = c.mixedNSEC3 || (c.nsec3Params != nil && !bytes.Equal(params, c.nsec3Params))
 		c.nsec3Params = params
@@ -72,6 +73,7 @@ func (c *ixfrBody) isBetterThanAXFR(view View, zone uint32) bool {
 	if c.changesNSEC3 || c.changesNSEC {
 		return false
 	}
+
 	remaining := c.size
 	if c.mixedNSEC3 { // a change of opt-out: in small steps for large zones, otherwise at once
 		remaining *= nsec3ChangeFactor
@@ -83,7 +85,8 @@ func (c *ixfrBody) isBetterThanAXFR(view View, zone uint32) bool {
 	return remaining < 0
 }
 
-// rrsetSize returns the maximum size in bytes of an RRset in a message.
+// rrsetSize returns the maximum size in bytes of an RRset with its signatures in a message. owner is
+// the length of its name. An SOA record does not count, but its signatures do.
 func rrsetSize(owner int, t record.Type, set record.Set) (n int) {
 	for i, it := range [...]record.RDatas{set.Data(), set.Sigs()} {
 		for it.Next() && (i == 1 || t != record.TypeSOA) { // IXFR and AXFR contain the SOA twice
@@ -106,7 +109,7 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody
 	for d := range diffs {
 		for _, side := range [...]struct {
 			sets      []record.RRset
-			into, out map[string]resourceRecord
+			into, out map[string]resourceRecord // this side of net, and the opposite one
 			soa       *resourceRecord
 		}{{d.Removed, net.removed, net.added, &net.from}, {d.Added, net.added, net.removed, &net.to}} {
 			for i := range side.sets {
@@ -168,7 +171,7 @@ type netDiff struct {
 	removed, added map[string]resourceRecord
 }
 
-// addRecord adds a record to one side, or removes it from the other.
+// addRecord adds a record to the side into, unless it cancels the same record on the opposite side, out.
 func (d *netDiff) addRecord(r resourceRecord, into, out map[string]resourceRecord) {
 	k := r.key()
 	if _, ok := out[k]; ok {

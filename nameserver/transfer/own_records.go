@@ -18,6 +18,7 @@ func (a *session) sendOwnRecords(view store.Reader, zone record.Zone) error {
 	if err := a.sendSelected(view, zone.Apex, record.TypeNS, func([]byte) bool { return true }); err != nil {
 		return err
 	}
+
 	for set := range view.Claims(zone.Apex, "") {
 		if set.Type.Local() { // POOL and ALIAS do not exist in DNS messages
 			continue
@@ -27,6 +28,7 @@ func (a *session) sendOwnRecords(view store.Reader, zone record.Zone) error {
 			return err
 		}
 	}
+
 	return a.sendRecord(a.soa)
 }
 
@@ -36,6 +38,7 @@ func (a *session) sendSelected(view View, name record.Name, t record.Type, selec
 	if set == nil {
 		return nil
 	}
+
 	owner := []byte(set.Owner(name))
 	for it := set.Data(); it.Next(); {
 		if !selected(it.RData()) {

@@ -169,7 +169,8 @@ func (s *Server) Close() { s.cancel() }
 var errAborted = errors.New("transfer ended")
 
 // Handle responds to a query with one or more messages. After an error, the connection must be
-// closed: that is how a started transfer fails (RFC 5936 section 2.2).
+// closed: that is how a started transfer fails (RFC 5936 section 2.2). Handle returns when the
+// response is complete. send must not retain message, whose memory is reused.
 func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, send func(message []byte) error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -248,14 +249,15 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 	return a.respond(complete(view), zone)
 }
 
-// authorize checks whether the client may transfer the zone. ok is false for a query without a
-// response.
+// authorize checks whether the client may transfer the zone, and logs refusals by signature or rule.
+// It sets a.sig and a.client, and on success a.ownerID. ok is false for a query without a response.
 func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (code rcode, ok bool) {
 	rules := a.server.options.Access.At(view)
 	requester, sig, err := rules.VerifyQuery(a.req.msg, from.Addr(), a.server.options.FindContext, a.server.options.Now())
 	requester.TLS = a.transport.Encrypted()
 	a.sig = sig
 	a.client = requester
+
 	_, zoneExists := view.FindZone(a.req.apex)
 	switch {
 	case err != nil && !errors.Is(err, tsig.ErrFormat): // another node can respond
@@ -285,6 +287,7 @@ func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 	case !zoneExists:
 		return notAuth, true
 	}
+
 	a.ownerID = rules.Writer(requester, a.req.apex).ID
 	return noError, true
 }
@@ -352,6 +355,7 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 	a.started = a.server.options.Now()
 	a.packer = a.server.pool.Get().(*packer)
 	defer a.server.pool.Put(a.packer)
+
 	counter := &a.server.counters.axfr
 	var err error
 	if c, ok := a.buildIXFR(view, diffs); ok {
@@ -424,7 +428,8 @@ func (a *session) buildIXFR(view store.Reader, diffs iter.Seq[store.Diff]) (c ix
 	return c, c.isBetterThanAXFR(view, a.zone) && !a.mayRevealClosedData(view)
 }
 
-// acquireSlot waits for a free slot of the client and of the Server, up to slotWait.
+// acquireSlot waits for a free slot of the client and of the Server, up to slotWait. If ok is true,
+// the caller must call release once.
 func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) {
 	name := string(requester.Key)
 	if name == "" {
@@ -439,7 +444,7 @@ func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) 
 		c = &client{slots: make(chan struct{}, limit)}
 		s.clients[name] = c
 	}
-	if c.requests == 2*limit {
+	if c.requests == 2*limit { // limit queries with a slot, and as many that wait
 		s.mu.Unlock()
 		return nil, false
 	}
@@ -517,7 +522,7 @@ func (s *Server) Stats() Stats {
 type pacer struct {
 	rate atomic.Int64 // bytes per second; negative: unlimited
 	mu   sync.Mutex
-	next time.Time
+	next time.Time // when the bytes sent so far have been paid for, at the rate
 }
 
 // pacerSlack is the minimum pause. Shorter ones are added up, so that not every message needs a
@@ -530,6 +535,7 @@ func (p *pacer) wait(ctx context.Context, n int) error {
 	if rate < 0 {
 		return ctx.Err()
 	}
+
 	p.mu.Lock()
 	now := time.Now()
 	if p.next.Before(now) {
@@ -538,6 +544,7 @@ func (p *pacer) wait(ctx context.Context, n int) error {
 	p.next = p.next.Add(time.Duration(n) * time.Second / rate)
 	ahead := p.next.Sub(now)
 	p.mu.Unlock()
+
 	if ahead < pacerSlack {
 		return ctx.Err()
 	}
@@ -560,17 +567,17 @@ type session struct {
 	viewName  string         // the DNS view (split horizon) whose records are sent; empty: default records
 	ownerID   record.OwnerID // only its records are sent; empty: all records
 	soa       resourceRecord
-	packer    *packer
+	packer    *packer      // borrowed from Server.pool; see response.go
 	signer    *tsig.Signer // for responses with several messages
 	hasSent   bool         // the first message was sent
-	writing   bool         // a message was started
+	writing   bool         // packer has a message that was started and not sent yet
 	maxSize   int          // maximum size of the message without its trailer
 	started   time.Time
 	records   int
 	bytesSent int
 }
 
-// resourceRecord is a resource record.
+// resourceRecord is a record of class IN. owner and rdata are in wire format, without compression.
 type resourceRecord struct {
 	owner []byte
 	t     record.Type

@@ -11,6 +11,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A limited key is one whose access rule lets it change only the records that it owns
+// (access.Rule.Own). An update of such a key conflicts if it would affect other records. It is then
+// skipped, and the other updates of the message still apply. If these have no effect, the store
+// refuses the change.
+
 // edeProhibited is the Extended DNS Error for updates that are not applied (RFC 8914 section 4.19).
 const edeProhibited = 18
 
@@ -32,8 +37,8 @@ func (s *Server) Stats() Stats {
 	return Stats{Partial: c.partial.Load(), Conflicts: c.conflicts.Load(), Protected: c.protected.Load(), Leases: c.leases.Load()}
 }
 
-// replyTo returns the response for the result of the message's change, counts conflicts, and logs
-// why updates were not applied.
+// replyTo returns the response for the result of the message's change. It also updates the counters
+// of Stats, and logs why updates were not applied.
 func (a *request) replyTo(res *record.Result) []byte {
 	code := resultCode(res)
 	counters := &a.server.counters
@@ -41,11 +46,13 @@ func (a *request) replyTo(res *record.Result) []byte {
 	if res.HasConflict() && !hasLease && a.transfersOwnRecords() {
 		code = noError
 	}
+
 	var options []byte
 	if code == noError && hasLease {
 		counters.leases.Add(1)
 		options = a.message.lease.appendOption(options)
 	}
+
 	switch {
 	case res.HasConflict() && code == noError:
 		counters.partial.Add(1)
@@ -54,9 +61,12 @@ func (a *request) replyTo(res *record.Result) []byte {
 	case code == refused && res.Cause == record.CauseGuard:
 		counters.protected.Add(1)
 	case code == noError || isPrerequisiteFailure(code):
-		return a.reply(code, options...)
+		return a.reply(code, options...) // needs no explanation
 	}
+
+	// Some or all updates were not applied. The log and the client get the reason.
 	a.logResult(code, res.Reason)
+
 	text := res.Reason
 	if res.Status == record.Refused {
 		text = record.ParseMessage(text).Detail // the advice is for users of the CLI
@@ -73,7 +83,8 @@ func isPrerequisiteFailure(code rcode) bool {
 	return false
 }
 
-// refusalReply returns the response to a message that is not proposed. It names an invalid record.
+// refusalReply returns the response to a message that is rejected before it becomes a change for the
+// cluster. If the message adds an invalid record, the response says what is wrong with that record.
 func (a *request) refusalReply(code rcode) []byte {
 	if a.message.invalidRecord == nil {
 		return a.reply(code)
@@ -81,9 +92,10 @@ func (a *request) refusalReply(code rcode) []byte {
 	return a.reply(code, a.appendError(nil, a.message.invalidRecord.Error())...)
 }
 
-// transfersOwnRecords reports whether the client's rule with Own also allows transfers. Such a
-// client sees the outcome in its next transfer, so a conflict is never an error for it: external-dns
-// would exit, and stop maintaining its other records.
+// transfersOwnRecords reports whether a rule that limits the client to its own records in the zone
+// also allows transfers. Such a client sees the outcome in its next transfer, so replyTo hides a
+// conflict from it, unless it asked for a lease: after an error, external-dns would exit, and stop
+// maintaining its other records.
 func (a *request) transfersOwnRecords() bool {
 	return slices.ContainsFunc(a.snapshot.RulesFor(a.client, access.Transfer), func(r access.Rule) bool {
 		return r.Limits(a.client, a.message.zone)
@@ -91,7 +103,7 @@ func (a *request) transfersOwnRecords() bool {
 }
 
 // appendError appends an Extended DNS Error to the options of a response. Over UDP, it shortens the
-// text to the message size that all clients support.
+// text to the message size that all clients support, and omits the option if not even its start fits.
 func (a *request) appendError(options []byte, text string) []byte {
 	if a.transport == access.UDP {
 		const errorSize = 6 // option code, length and INFO-CODE
@@ -101,6 +113,7 @@ func (a *request) appendError(options []byte, text string) []byte {
 		}
 		text = strings.ToValidUTF8(text[:min(len(text), room)], "")
 	}
+
 	return dns.AppendOption(options, dns.OptionEDE, append(binary.BigEndian.AppendUint16(nil, edeProhibited), text...))
 }
 

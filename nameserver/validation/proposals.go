@@ -29,6 +29,8 @@ func (v *Validator) Propose(ctx context.Context, changes []record.Change, next P
 		if at < 0 && len(results) == 0 {
 			return next(ctx, changes)
 		}
+
+		// Propose the changes before the first one that needs validation together, and that one alone.
 		var part []record.Result
 		switch {
 		case at < 0:
@@ -38,6 +40,7 @@ func (v *Validator) Propose(ctx context.Context, changes []record.Change, next P
 		default:
 			part, err = v.proposeValidated(ctx, rest[0], next)
 		}
+
 		results = append(results, part...)
 		if err != nil || len(part) == 0 || len(results) == len(changes) {
 			return results, err
@@ -128,7 +131,8 @@ func storeVerdicts(ctx context.Context, verdicts []*Verdict, next ProposeFunc) (
 	return problems
 }
 
-// hasVersion reports whether a change is the output of a signer instead of an edit.
+// hasVersion reports whether a change commits a load or adds a signature. Such a change counts as a
+// version of the zone from a signer, instead of an edit.
 func hasVersion(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		return op.Kind == record.OpLoadCommit || (op.Kind == record.OpAdd && op.Type == record.TypeRRSIG)
@@ -190,7 +194,8 @@ func (v *Validator) removeJob(id record.RequestID, j *job) {
 	}
 }
 
-// runJob applies a change to a copy of the state, and validates the resulting zones.
+// runJob applies a change to a copy of the state, and validates the resulting zones. It sets
+// j.verdicts, j.pre and j.refusal.
 func (v *Validator) runJob(j *job, c record.Change) error {
 	view := v.options.View()
 	defer view.Close()
@@ -232,7 +237,7 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 		becomesSigned := verdict != nil && verdict.Err == nil && verdict.state.Expires != 0
 		declaration := record.ValidatedWith(apex, bytes.Clone(view.ZoneSetting(apex, record.ZoneValidation)))
 		switch {
-		case policy == Log:
+		case policy == Log: // the change is not refused for its verdict, so it needs no precondition
 		case !exists: // reverting it deletes the zone
 			j.pre = append(j.pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
 		case becomesSigned && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpConfirm }):
@@ -295,17 +300,21 @@ func (r *refusal) removeOffer(primary string) {
 	r.Offers = slices.DeleteFunc(r.Offers, func(o refusedOffer) bool { return o.Primary == primaryID(primary) })
 }
 
-// refuse records the refusal of a version.
+// refuse records the refusal of a version. validFrom is the time at which its signatures become
+// valid, or zero if there is none to wait for.
 func (s *state) refuse(next *version, problem string, validFrom, now time.Time) {
 	if s.Refused == nil {
 		s.Refused = &refusal{Since: now.Unix()}
 	}
+
 	r := s.Refused
 	r.Serial = next.serial
 	r.Problem = problem
+
 	if next.primary == "" {
 		return
 	}
+
 	offer := refusedOffer{Primary: primaryID(next.primary), Serial: next.serial}
 	if !validFrom.IsZero() {
 		offer.Retry = validFrom.Unix()

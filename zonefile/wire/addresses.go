@@ -4,9 +4,15 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Each rule lists the fields of a type's rdata as steps. A step checks the field at the start of its
+// argument, and returns the bytes after that field. So nil, nil means that it has accepted all the
+// remaining bytes. The functions in this file are the steps for fields that need more than a length.
+
+// preference matches the first field of NID, L32 and L64.
 var preference = fixed(2, "a preference")
 
-// addressRules covers the types for addresses, locations and descriptions of hosts.
+// addressRules covers the types for addresses, locations and descriptions of hosts. The keys are the
+// type numbers of IANA. texts(0) allows any number of texts.
 var addressRules = map[record.Type]rule{
 	1:  {"A", "RFC 1035 section 3.4.1", []step{fixed(4, "an address")}},
 	28: {"AAAA", "RFC 3596 section 2.2", []step{fixed(16, "an address")}},
@@ -47,7 +53,8 @@ var addressRules = map[record.Type]rule{
 	262: {"WALLET", "RFC 1035 section 3.3.14", []step{texts(0)}},
 }
 
-// portBitmap matches the service bitmap of a WKS, without trailing zeros.
+// portBitmap matches the service bitmap of a WKS, without trailing zeros. It has one bit for each
+// port, so 65,536 ports take 8192 bytes.
 func portBitmap(b []byte) ([]byte, *Error) {
 	if len(b) > 8192 || (len(b) > 0 && b[len(b)-1] == 0) {
 		return nil, expected("a bitmap of at most 8192 bytes without trailing zeros")
@@ -55,7 +62,9 @@ func portBitmap(b []byte) ([]byte, *Error) {
 	return nil, nil
 }
 
-// location matches a LOC. Only the values of version 0 are checked.
+// location matches a LOC. Only the values of version 0 are checked. Its 16 bytes are:
+//
+//	version[1], size[1], horizontal precision[1], vertical precision[1], latitude[4], longitude[4], altitude[4]
 func location(b []byte) ([]byte, *Error) {
 	if len(b) < 16 {
 		return nil, malformed("16 bytes, got %d", len(b))
@@ -64,6 +73,7 @@ func location(b []byte) ([]byte, *Error) {
 		return b[16:], nil
 	}
 
+	// Each of these lengths is digit * 10^power centimeters, with four bits for each number.
 	for i, what := range [...]string{"size", "horizontal precision", "vertical precision"} {
 		n := b[1+i]
 		digit := n >> 4
@@ -74,7 +84,8 @@ func location(b []byte) ([]byte, *Error) {
 		}
 	}
 
-	for i, limit := range [...]int64{90, 180} { // in thousandths of an arc second, offset by 2^31
+	// Latitude and longitude are in thousandths of an arc second, 3,600,000 per degree, and offset by 2^31.
+	for i, limit := range [...]int64{90, 180} {
 		n := int64(u16(b[4+4*i:]))<<16 | int64(u16(b[6+4*i:]))
 		n -= 1 << 31
 		if n > limit*3600000 || -n > limit*3600000 {
@@ -95,7 +106,11 @@ func atmAddress(b []byte) ([]byte, *Error) {
 // maxPrefixes is the maximum number of APL items in NSD.
 const maxPrefixes = 64
 
-// prefixes matches the items of an APL.
+// prefixes matches the items of an APL. Each item is:
+//
+//	family[2], prefix length in bits[1], negation flag (0x80) and size of the address[1], address[size]
+//
+// The lengths are checked against the family only for IPv4 (1) and IPv6 (2).
 func prefixes(b []byte) ([]byte, *Error) {
 	for n := 0; len(b) > 0; n++ {
 		if n == maxPrefixes {
@@ -111,7 +126,7 @@ func prefixes(b []byte) ([]byte, *Error) {
 		switch {
 		case known && (int(b[2]) > 8*maxBytes || size > maxBytes):
 			return nil, expected("a prefix of at most %d bits, got /%d in %d bytes", 8*maxBytes, b[2], size)
-		case size > 0 && b[3+size] == 0:
+		case size > 0 && b[3+size] == 0: // the last byte of the address
 			return nil, expected("prefixes without trailing zeros")
 		}
 		b = b[4+size:]
@@ -125,6 +140,8 @@ func a6Address(b []byte) ([]byte, *Error) {
 	if len(b) == 0 || b[0] > 128 {
 		return nil, expected("a prefix of at most 128 bits")
 	}
+
+	// The suffix has the 128-b[0] bits after the prefix, rounded up to bytes: (128-b[0]+7)/8.
 	rest, f := fixed((135-int(b[0]))/8, "an address suffix")(b[1:])
 	if f != nil || b[0] == 0 {
 		return rest, f

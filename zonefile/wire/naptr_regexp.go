@@ -12,6 +12,7 @@ func naptrRegexp(b []byte) ([]byte, *Error) {
 	return text("an expression such as !^.*$!sip:info@example.org!", func(s []byte) bool { return len(s) == 0 || validSubstitution(s) })(b)
 }
 
+// validSubstitution reports whether s, which must not be empty, is a valid !regexp!replacement!flags.
 func validSubstitution(s []byte) bool {
 	delimiter := s[0]
 	switch delimiter {
@@ -66,16 +67,18 @@ func cutUnescaped(s []byte, delimiter byte) (before, after []byte, ok bool) {
 }
 
 // regexpParser validates an extended regular expression (POSIX.2 section 2.8). It rejects
-// constructs that POSIX leaves undefined, since other servers may do so.
+// constructs that POSIX leaves undefined, since other servers may do so. Each method consumes its
+// construct from the start of rest, and reports whether it is valid.
 type regexpParser struct {
-	rest   string
-	groups int // number of closed groups
-	depth  int
+	rest   string // the input that has not been parsed yet
+	groups int    // number of closed groups
+	depth  int    // number of open groups
 }
 
 // maxDepth limits the nesting of groups. A string of 255 bytes could have 127 levels.
 const maxDepth = 16
 
+// branches parses one or more branches, separated by |.
 func (p *regexpParser) branches() bool {
 	for {
 		if !p.branch() {
@@ -104,9 +107,11 @@ func (p *regexpParser) branch() bool {
 	return n > 0
 }
 
+// atom parses a character, a group, a bracket expression or an escape. rest must not be empty.
 func (p *regexpParser) atom() bool {
 	c := p.rest[0]
 	p.rest = p.rest[1:]
+
 	switch c {
 	case '*', '+', '?', '{':
 		return false
@@ -138,6 +143,7 @@ func (p *regexpParser) atom() bool {
 func (p *regexpParser) repetition() bool {
 	c := p.rest[0]
 	p.rest = p.rest[1:]
+
 	if c == '{' {
 		bounds, after, ok := strings.Cut(p.rest, "}")
 		from, to, two := strings.Cut(bounds, ",")
@@ -151,6 +157,7 @@ func (p *regexpParser) repetition() bool {
 		}
 		p.rest = after
 	}
+
 	return p.rest == "" || strings.IndexByte("*+?{", p.rest[0]) < 0
 }
 
@@ -174,7 +181,7 @@ func (p *regexpParser) bracket() bool {
 		switch {
 		case s == "":
 			return false
-		case s[0] == ']' && n > 0:
+		case s[0] == ']' && n > 0: // as the first item, ] stands for itself
 			p.rest = s[1:]
 			return true
 		case strings.HasPrefix(s, "[:"):
@@ -185,7 +192,7 @@ func (p *regexpParser) bracket() bool {
 			s = after
 		case strings.HasPrefix(s, "[.") || strings.HasPrefix(s, "[="): // locale-dependent
 			return false
-		case len(s) > 2 && s[1] == '-' && s[2] != ']':
+		case len(s) > 2 && s[1] == '-' && s[2] != ']': // a range such as a-z
 			if s[2] < s[0] || s[2] == '[' {
 				return false
 			}

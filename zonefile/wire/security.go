@@ -20,7 +20,7 @@ var (
 var securityRules = map[record.Type]rule{
 	24: {"SIG", "RFC 3755 section 3", []step{signature}},
 	25: {"KEY", "RFC 2535 section 3.1", []step{key(func(flags uint16) bool {
-		return flags&0xc000 != 0xc000
+		return flags&0xc000 != 0xc000 // both bits together mean NOKEY
 	}, "flags other than NOKEY, with which BIND forbids a key and PowerDNS requires one")}},
 	30:    {"NXT", "RFC 2535 section 5.2", []step{name("the next name"), nxtBitmap}},
 	37:    {"CERT", "RFC 4398 section 2", []step{certificateType, fixed(3, "a key tag and an algorithm"), remainder(1, "a certificate")}},
@@ -52,7 +52,8 @@ const (
 	privateOID = 254
 )
 
-// key matches flags, protocol, algorithm and public key.
+// key matches flags[2], protocol[1], algorithm[1] and a public key. Unless the function flags is nil,
+// it must accept the flags, and what describes the valid ones for the error.
 func key(flags func(uint16) bool, what string) step {
 	return func(b []byte) ([]byte, *Error) {
 		if len(b) < 5 {
@@ -61,6 +62,7 @@ func key(flags func(uint16) bool, what string) step {
 		if flags != nil && !flags(u16(b)) {
 			return nil, expected("%s, got %d", what, u16(b))
 		}
+
 		if b[3] == privateDNS {
 			if _, _, err := record.NameFromWire(b[4:]); err != nil {
 				return nil, expected("a key of algorithm 253 to start with a domain name")
@@ -78,12 +80,13 @@ func nxtBitmap(b []byte) ([]byte, *Error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
-	if len(b) > 16 || b[0]&0x80 != 0 || b[len(b)-1] == 0 {
+	if len(b) > 16 || b[0]&0x80 != 0 || b[len(b)-1] == 0 { // 0x80 is the bit of type 0
 		return nil, expected("a bitmap of types from 1 to 127 without trailing zeros")
 	}
 	return nil, nil
 }
 
+// certificateType matches the first field of a CERT.
 func certificateType(b []byte) ([]byte, *Error) {
 	if len(b) < 2 || u16(b) == 0 {
 		return nil, expected("a certificate type other than 0, which is reserved")
@@ -104,7 +107,7 @@ func gateway(b []byte) ([]byte, *Error) {
 }
 
 // relay matches the rdata of an AMTRELAY after the precedence. Unknown relay types may have any
-// data (RFC 8777 section 4.2.3).
+// data (RFC 8777 section 4.2.3). The type is in the low seven bits of the first byte.
 func relay(b []byte) ([]byte, *Error) {
 	switch {
 	case len(b) == 0:
@@ -115,7 +118,7 @@ func relay(b []byte) ([]byte, *Error) {
 	return address(b[0]&0x7f, b[1:])
 }
 
-// address matches nothing, an IPv4 address, an IPv6 address or a name, depending on kind.
+// address matches nothing, an IPv4 address, an IPv6 address or a name, for a kind of 0, 1, 2 or 3.
 func address(kind byte, b []byte) ([]byte, *Error) {
 	if kind == 3 {
 		return name("a gateway")(b)
@@ -124,11 +127,14 @@ func address(kind byte, b []byte) ([]byte, *Error) {
 }
 
 // signature matches an RRSIG. The signer is an ancestor of the owner, so it cannot have more labels
-// than the Labels field.
+// than the Labels field. The 18 bytes before the name of the signer are:
+//
+//	covered type[2], algorithm[1], labels[1], original TTL[4], expiration[4], inception[4], key tag[2]
 func signature(b []byte) ([]byte, *Error) {
 	if len(b) < 18 {
 		return nil, malformed("a signature, got a truncated one")
 	}
+
 	signer, n, err := record.NameFromWire(b[18:])
 	switch {
 	case err != nil:
@@ -143,7 +149,9 @@ func signature(b []byte) ([]byte, *Error) {
 	return nil, nil
 }
 
-// nextHash matches the fields of an NSEC3 before the type bitmap.
+// nextHash matches the fields of an NSEC3 before the type bitmap. Algorithm 1 is SHA-1, with 20 bytes.
+//
+//	algorithm[1], flags[1], iterations[2], length of the salt[1], salt, size of the hash[1], hash
 func nextHash(b []byte) ([]byte, *Error) {
 	salt := 0
 	size := 0
@@ -156,6 +164,7 @@ func nextHash(b []byte) ([]byte, *Error) {
 	if len(b) < 6+salt+size {
 		return nil, malformed("a salt and the next hash, got truncated rdata")
 	}
+
 	if size == 0 || (b[0] == 1 && size != 20) {
 		return nil, expected("a next hash of 20 bytes, got %d", size)
 	}
@@ -165,6 +174,7 @@ func nextHash(b []byte) ([]byte, *Error) {
 // maxIterations is the limit of PowerDNS.
 const maxIterations = 2500
 
+// nsec3Params matches an NSEC3PARAM: algorithm[1], flags[1], iterations[2], length of the salt[1], salt.
 func nsec3Params(b []byte) ([]byte, *Error) {
 	switch {
 	case len(b) < 5 || len(b) < 5+int(b[4]):
@@ -177,12 +187,15 @@ func nsec3Params(b []byte) ([]byte, *Error) {
 	return b[5+int(b[4]):], nil
 }
 
-// hostIdentity matches a HIP: a tag and a key with their lengths, and rendezvous servers.
+// hostIdentity matches a HIP:
+//
+//	length of the tag[1], algorithm[1], length of the key[2], tag, key, names of rendezvous servers
 func hostIdentity(b []byte) (_ []byte, f *Error) {
 	hasLengths := len(b) >= 4 && b[0] != 0 && u16(b[2:]) != 0
 	if !hasLengths || len(b) < 4+int(b[0])+int(u16(b[2:])) {
 		return nil, malformed("a tag and a key that match their length fields")
 	}
+
 	for b = b[4+int(b[0])+int(u16(b[2:])):]; len(b) > 0; {
 		b, f = name("a rendezvous server")(b)
 		if f != nil {

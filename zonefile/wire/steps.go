@@ -44,6 +44,7 @@ func text(what string, valid func(s []byte) bool) step {
 		if len(b) == 0 || len(b) < 1+int(b[0]) {
 			return nil, malformed("%s, got a truncated one", what)
 		}
+
 		s := b[1 : 1+int(b[0])]
 		if valid != nil && !valid(s) {
 			return nil, expected("%s, got %q", what, s)
@@ -64,6 +65,7 @@ func texts(limit int) step {
 				return nil, f
 			}
 		}
+
 		if limit > 0 && n > limit {
 			return nil, expected("at most %d texts, got %d", limit, n)
 		}
@@ -104,6 +106,8 @@ func typeBitmap(allowEmpty bool) step {
 		if len(b) == 0 && !allowEmpty {
 			return nil, malformed("a type bitmap, got none")
 		}
+
+		// A window is number[1], length[1], bitmap[length]. last is the number of the previous one.
 		for last := -1; len(b) > 0; {
 			hasValidLength := len(b) >= 2 && b[1] >= 1 && b[1] <= 32
 			if !hasValidLength || len(b) < 2+int(b[1]) {
@@ -128,7 +132,7 @@ func isDigits(s []byte) bool { return strings.Trim(string(s), "0123456789") == "
 func isAlphanumeric(s []byte) bool {
 	for _, c := range s {
 		isDigit := c >= '0' && c <= '9'
-		isLetter := c|0x20 >= 'a' && c|0x20 <= 'z'
+		isLetter := c|0x20 >= 'a' && c|0x20 <= 'z' // 0x20 converts a letter to lower case
 		if !isDigit && !isLetter {
 			return false
 		}

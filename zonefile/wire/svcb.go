@@ -15,7 +15,8 @@ const (
 	keyInvalid       = 65535
 )
 
-// paramRule describes the valid values of a SvcParam.
+// paramRule describes the valid values of a SvcParam. Its texts are for the error: the name of the
+// key, the expected value, and the section of the specification.
 type paramRule struct {
 	name, value, section string
 	valid                func(value []byte) bool
@@ -40,7 +41,7 @@ var paramRules = map[uint16]paramRule{
 // maxParams is the maximum number of SvcParams in NSD.
 const maxParams = 62
 
-// serviceBinding matches the rdata of SVCB and HTTPS.
+// serviceBinding matches the rdata of SVCB and HTTPS: priority[2], target name, SvcParams.
 func serviceBinding(b []byte) ([]byte, *Error) {
 	rest, f := name("the target")(b[min(2, len(b)):])
 	if len(b) < 2 || f != nil {
@@ -49,10 +50,11 @@ func serviceBinding(b []byte) ([]byte, *Error) {
 	return svcParams(rest)
 }
 
-// svcParams matches SvcParams, which must be sorted by key (RFC 9460 section 2.2).
+// svcParams matches SvcParams, which must be sorted by key (RFC 9460 section 2.2). Each one is
+// key[2], length[2], value.
 func svcParams(b []byte) ([]byte, *Error) {
 	var keys []uint16
-	var mandatory []byte
+	var mandatory []byte // the value of that parameter: keys of two bytes each
 	for len(b) > 0 {
 		if len(b) < 4 || len(b) < 4+int(u16(b[2:])) {
 			return nil, malformed("complete parameters, got a truncated one")

@@ -20,6 +20,14 @@ import (
 	"github.com/eider-dns/eider/store/newfile"
 )
 
+// A node writes backups on request of a client, and on a schedule into a directory. The schedule takes
+// the time of the latest backup from the file names there, so it continues after a restart.
+//
+// The directory may be on a file system that hangs. So the schedule reports its progress to a
+// scheduling.Job, from which the node learns of failures and hangs. StepIO starts a time limit: the
+// basic one with 0, a longer one with the number of keys in the store. End lifts the limit before a
+// wait, and Finish also records the result of an attempt. A missed limit cancels nothing.
+
 const (
 	// backupSuffix is the extension of scheduled backups. Their names sort by time.
 	backupSuffix = ".backup"
@@ -67,7 +75,7 @@ func (bw *backupWriter) writeBackup(w io.Writer) error {
 	}
 
 	_, err := backup.Write(bw.store, header, w)
-	fsm.Rotten(err) // if the file is damaged, this has it rewritten
+	fsm.Rotten(err) // if err shows that the store's file is damaged, this has the file rewritten
 	return err
 }
 
@@ -143,10 +151,11 @@ func (bw *backupWriter) scheduleBackups(to config.Backup) {
 	go b.run(ctx, previous)
 }
 
+// failures returns the number of failures of this schedule and the previous ones.
 func (b *backupSchedule) failures() uint64 { return b.previousFailures + b.job.FailureCount() }
 
-// close waits until a running backup is canceled, or until ctx ends, since the file system may
-// hang.
+// close cancels the schedule, and waits until a running backup has stopped, or until ctx ends, since
+// the file system may hang.
 func (b *backupSchedule) close(ctx context.Context) {
 	b.cancel()
 	select {
@@ -188,7 +197,7 @@ func (b *backupSchedule) names() ([]string, error) {
 	var names []string
 	for _, e := range entries {
 		switch at, ok := b.timeOf(e.Name()); {
-		case !ok || !e.Type().IsRegular():
+		case !ok || !e.Type().IsRegular(): // not a backup of this node
 		case time.Until(at) <= backupAhead:
 			names = append(names, e.Name())
 		case !b.warned:
@@ -212,7 +221,7 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 	// The previous schedule may still write to this directory. If it has another directory, which
 	// may hang, this one does not wait for it.
 	if previous != nil && previous.config.Dir == c.Dir && c.Dir != "" {
-		b.job.StepIO(0)
+		b.job.StepIO(0) // if the previous schedule hangs, this one is reported as hanging
 		select {
 		case <-previous.stopped:
 		case <-ctx.Done():
@@ -221,7 +230,7 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 	}
 
 	for c.Dir != "" {
-		b.job.StepIO(0)
+		b.job.StepIO(0) // untilNext reads the directory
 		wait := b.untilNext(c.Every)
 		if wait <= 0 {
 			wait = c.Every
@@ -229,8 +238,9 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 				wait = min(backupRetry, c.Every)
 			}
 		}
-		b.job.End()
+		b.job.End() // the wait for the next backup has no limit
 
+		// Retry a failed deletion of old backups.
 		if b.pruning.Failure() != "" && b.prune(c.Dir, c.Keep) != nil {
 			wait = min(wait, pruneRetry)
 		}
@@ -244,7 +254,8 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 	}
 }
 
-// untilNext returns the time until the next backup.
+// untilNext returns the time until the next backup, and updates lastBackup from the directory. The
+// result is 0 or less if a backup is due, also if the directory is unreadable or has no backup.
 func (b *backupSchedule) untilNext(every time.Duration) time.Duration {
 	names, err := b.names()
 	if err != nil || len(names) == 0 {
@@ -268,7 +279,7 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 		return false
 	}
 
-	b.job.StepIO(0)
+	b.job.StepIO(0) // for preparing the directory; writeFile starts the later steps
 	start := time.Now()
 	path := filepath.Join(dir, b.prefix()+start.UTC().Format(backupTimeLayout)+backupSuffix)
 	err := b.writeFile(ctx, dir, path)
@@ -336,7 +347,8 @@ func (b *backupSchedule) removeIncomplete(dir string) error {
 	return nil
 }
 
-// prune deletes the oldest backups of this node, so that keep remain.
+// prune deletes the oldest backups of this node, so that keep remain, and records the result in
+// b.pruning. Unless backup.keep is set, it deletes at most maxDefaultDeletions.
 func (b *backupSchedule) prune(dir string, keep int) (err error) {
 	b.pruning.StepIO(0)
 	defer func() { b.pruning.Finish(err) }()
