@@ -15,28 +15,47 @@ const (
 	Slack = 3*record.MaxName + 10 + 20
 )
 
-// Builder encodes a reply into reusable memory.
+// Indexes of the sections in Builder.count.
+const answerSection, additionalSection = 0, 2
+
+const (
+	// recordFixedSize is the size of what follows the owner of a record before its RDATA: type[2],
+	// class[2], TTL[4] and the length of the RDATA[2].
+	recordFixedSize = 10
+	// pointerSize is the size of a compression pointer: the two bits of pointerMark and an offset.
+	pointerSize = 2
+	pointerMark = 0xc000
+	// optionHeaderSize is the size of an EDNS option before its data: code[2] and length[2].
+	optionHeaderSize = 4
+	// flagDO is the bit DNSSEC OK in the first byte of the flags of an OPT record.
+	flagDO = 0x80
+)
+
+// Builder encodes a reply into reusable memory. Call Begin, then the Write methods in the order of
+// the sections, then End. The next Begin overwrites the reply, unless the caller has replaced Buf.
 type Builder struct {
-	Buf   []byte // capacity MaxSize+Slack; append must never grow it beyond that
-	limit int    // maximum size without the OPT record, in bytes
-	count [3]uint16
+	Buf   []byte    // capacity MaxSize+Slack; append must never grow it beyond that
+	limit int       // maximum size without the OPT record, in bytes
+	count [3]uint16 // records in the answer, authority and additional sections
 	names nameTable
 }
 
-// Begin writes the header and an exact copy of the question.
+// Begin writes the header and an exact copy of the question of the query in packet. limit is the
+// maximum size of the reply without its OPT record, in bytes.
 func (m *Builder) Begin(packet []byte, questionSize, limit int) {
 	m.Buf = append(m.Buf[:0], packet[:HeaderSize+questionSize]...)
-	binary.BigEndian.PutUint64(m.Buf[4:], 0)
+	binary.BigEndian.PutUint64(m.Buf[4:], 0) // the counts of all four sections
 	if questionSize > 0 {
-		m.Buf[5] = 1
+		m.Buf[5] = 1 // the low byte of the number of questions
 	}
+
 	m.limit = limit
 	m.count = [3]uint16{}
 	m.names.reset()
 }
 
-// WriteSections writes the RRsets of an answer until one does not fit. It returns false if a
-// required one is missing (RFC 2181 section 9): any in the answer or authority section, or
+// WriteSections writes the RRsets of an answer, and omits additional ones that do not fit. It returns
+// false if a required one is missing (RFC 2181 section 9): any in the answer or authority section, or
 // in-domain glue (RFC 9471 section 3).
 func (m *Builder) WriteSections(a *lookup.Answer) (whole bool) {
 	for i, entries := range [2][]lookup.Entry{a.Answer, a.Authority} {
@@ -46,9 +65,10 @@ func (m *Builder) WriteSections(a *lookup.Answer) (whole bool) {
 			}
 		}
 	}
+
 	mark := len(m.Buf)
 	for k := range a.Additional {
-		if e := &a.Additional[k]; !m.writeRRset(e, 2) && e.Required {
+		if e := &a.Additional[k]; !m.writeRRset(e, additionalSection) && e.Required {
 			return m.writeRequiredFirst(a, mark)
 		}
 	}
@@ -59,12 +79,13 @@ func (m *Builder) WriteSections(a *lookup.Answer) (whole bool) {
 // RRsets first. It is called if these did not fit after the others.
 func (m *Builder) writeRequiredFirst(a *lookup.Answer, mark int) (whole bool) {
 	m.Buf = m.Buf[:mark]
-	m.count[2] = 0
+	m.count[additionalSection] = 0
 	m.names.truncate(mark)
+
 	whole = true
 	for _, required := range [2]bool{true, false} {
 		for k := range a.Additional {
-			if e := &a.Additional[k]; e.Required == required && !m.writeRRset(e, 2) && required {
+			if e := &a.Additional[k]; e.Required == required && !m.writeRRset(e, additionalSection) && required {
 				whole = false
 			}
 		}
@@ -79,16 +100,18 @@ func (m *Builder) writeRRset(e *lookup.Entry, section int) bool {
 	if m.writeRecords(e, section) {
 		return true
 	}
+
 	m.Buf = m.Buf[:mark]
 	m.count[section] = count
 	m.names.truncate(mark)
 	return false
 }
 
+// writeRecords writes and counts the records of e. After false, the caller must undo both.
 func (m *Builder) writeRecords(e *lookup.Entry, section int) bool {
 	owner := ownerRef{entry: e}
 	if e.Tail >= 0 && len(e.Owner) > 1 {
-		owner.pointer = 0xc000 | uint16(HeaderSize+e.Tail)
+		owner.pointer = pointerMark | uint16(HeaderSize+e.Tail) // the owner is a suffix of the question's name
 	}
 
 	if e.Set == nil {
@@ -124,23 +147,25 @@ type ownerRef struct {
 	pointer uint16 // 0: not written yet
 }
 
+// writeRecord writes one record, and sets owner.pointer for the next one if it can. It returns false
+// if the record does not fit, and may then leave some or all of it in Buf.
 func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata []byte) bool {
 	start := len(m.Buf)
-	if start+2+10 > m.limit {
+	if start+pointerSize+recordFixedSize > m.limit {
 		return false
 	}
 
 	switch {
 	case owner.pointer != 0:
 		m.Buf = append(m.Buf, byte(owner.pointer>>8), byte(owner.pointer))
-	case len(owner.entry.Owner) == 1:
+	case len(owner.entry.Owner) == 1: // the root
 		m.Buf = append(m.Buf, 0)
 	default:
 		m.Buf = m.names.append(m.Buf, owner.entry.Owner)
-		if m.Buf[start] >= 0xc0 {
+		if m.Buf[start] >= pointerMark>>8 { // the whole name became a pointer
 			owner.pointer = binary.BigEndian.Uint16(m.Buf[start:])
 		} else if start <= maxPointer {
-			owner.pointer = 0xc000 | uint16(start)
+			owner.pointer = pointerMark | uint16(start)
 		}
 	}
 
@@ -172,36 +197,42 @@ func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 	return len(m.Buf) <= m.limit
 }
 
-// WriteOPT writes the OPT record of a reply; options are encoded options.
+// WriteOPT writes the OPT record of a reply, regardless of the limit. size is the UDP size that the
+// server accepts, do the flag DNSSEC OK, and options are encoded options.
 func (m *Builder) WriteOPT(size int, code Rcode, do bool, options []byte) {
 	var flags byte
 	if do {
-		flags = 0x80
+		flags = flagDO
 	}
+
+	// Owner (the root), type[2], size[2], the bits of code that the header lacks, version, flags[2], length[2].
 	m.Buf = append(m.Buf, 0, 0, byte(record.TypeOPT), byte(size>>8), byte(size), byte(code>>4), 0, flags, 0,
 		byte(len(options)>>8), byte(len(options)))
 	m.Buf = append(m.Buf, options...)
-	m.count[2]++
+	m.count[additionalSection]++
 }
 
 // WriteChaosTXT writes a TXT record of class CH for the name of the question to the answer section.
 // It returns false if the record does not fit.
 func (m *Builder) WriteChaosTXT(rdata []byte) bool {
-	if len(m.Buf)+12+len(rdata) > m.limit {
+	if len(m.Buf)+pointerSize+recordFixedSize+len(rdata) > m.limit {
 		return false
 	}
+
+	// The owner is a pointer to the question, and the TTL is 0.
 	m.Buf = append(m.Buf, 0xc0, HeaderSize, 0, byte(record.TypeTXT), 0, ClassCH, 0, 0, 0, 0, byte(len(rdata)>>8), byte(len(rdata)))
 	m.Buf = append(m.Buf, rdata...)
-	m.count[0]++
+	m.count[answerSection]++
 	return true
 }
 
-// End fills in the header and returns the message.
+// End fills in the header and returns the message, which is Buf itself. To flags it adds QR, the
+// opcode, RD and CD of the query, and the low four bits of code; WriteOPT takes the other bits.
 func (m *Builder) End(q *Query, flags uint16, code Rcode) []byte {
 	flags |= FlagQR | q.flags&(FlagRD|FlagCD) | uint16(q.Opcode)<<11 | uint16(code)&15
 	binary.BigEndian.PutUint16(m.Buf[2:], flags)
 	for i, n := range m.count {
-		binary.BigEndian.PutUint16(m.Buf[6+2*i:], n)
+		binary.BigEndian.PutUint16(m.Buf[6+2*i:], n) // after ID, flags and the number of questions
 	}
 	return m.Buf
 }
@@ -225,6 +256,8 @@ func Pad(b []byte, options, signature int) []byte {
 	if fill < 0 {
 		return b
 	}
+
+	// The length of the OPT record's RDATA precedes the options.
 	binary.BigEndian.PutUint16(b[len(b)-options-2:], uint16(options+PaddingHeader+fill))
 	b = append(b, 0, OptionPadding, byte(fill>>8), byte(fill))
 	return append(b, zeros[:fill]...)
@@ -239,13 +272,13 @@ func HasOption(b []byte, code uint16) bool {
 
 // FindOption is like HasOption, and also returns the data of the first such option.
 func FindOption(b []byte, code uint16) (data []byte, ok bool) {
-	for len(b) >= 4 {
-		n := 4 + int(binary.BigEndian.Uint16(b[2:]))
+	for len(b) >= optionHeaderSize {
+		n := optionHeaderSize + int(binary.BigEndian.Uint16(b[2:]))
 		if n > len(b) {
 			return nil, false
 		}
 		if binary.BigEndian.Uint16(b) == code {
-			return b[4:n], true
+			return b[optionHeaderSize:n], true
 		}
 		b = b[n:]
 	}

@@ -15,6 +15,9 @@ type Rcode uint16
 // and the SOA of an IXFR. Queries with more get FORMERR.
 const maxRecords = 8
 
+// Offsets in the header of the numbers of entries in each section (RFC 1035 section 4.1.1).
+const questionCountAt, answerCountAt, authorityCountAt, additionalCountAt = 4, 6, 8, 10
+
 // Sizes of cookies in bytes (RFC 7873 section 4).
 const (
 	ClientCookieSize = 8
@@ -55,22 +58,25 @@ func (m *Query) ParseHeader(p []byte) bool {
 		return false
 	}
 	m.flags = binary.BigEndian.Uint16(p[2:])
-	m.Opcode = int(m.flags >> 11 & 15)
+	m.Opcode = int(m.flags >> 11 & 15) // the four bits after QR
 	return m.flags&FlagQR == 0
 }
 
-// Parse parses everything after the header in one pass. It retains parts of p.
+// Parse parses everything after the header in one pass. ParseHeader must have accepted p. The name of
+// the question, Cookie and Subnet then point into p.
 func (m *Query) Parse(p []byte) Rcode {
 	if m.Opcode != OpcodeQuery {
 		return m.parseUnsupported(p)
 	}
-	switch binary.BigEndian.Uint16(p[4:]) { // RFC 9619
+
+	switch binary.BigEndian.Uint16(p[questionCountAt:]) { // RFC 9619
 	case 0:
 		return m.parseCookieOnly(p)
-	case 1:
+	case 1: // the usual query, which is parsed below
 	default:
 		return m.parseOPTOnly(p, FormErr)
 	}
+
 	at := m.parseQuestion(p)
 	if at < 0 {
 		return FormErr
@@ -81,9 +87,10 @@ func (m *Query) Parse(p []byte) Rcode {
 // parseQuestion parses the only question and returns its end, or -1 if it is malformed.
 func (m *Query) parseQuestion(p []byte) int {
 	at := NameEnd(p, HeaderSize)
-	if at < 0 || at+4 > len(p) {
+	if at < 0 || at+4 > len(p) { // type and class follow the name
 		return -1
 	}
+
 	m.Question.Name = p[HeaderSize:at]
 	m.Question.Type = record.Type(binary.BigEndian.Uint16(p[at:]))
 	m.Class = binary.BigEndian.Uint16(p[at+2:])
@@ -97,8 +104,8 @@ func (m *Query) parseQuestion(p []byte) int {
 // section 7).
 func (m *Query) parseUnsupported(p []byte) Rcode {
 	at := HeaderSize
-	switch binary.BigEndian.Uint16(p[4:]) {
-	case 0:
+	switch binary.BigEndian.Uint16(p[questionCountAt:]) {
+	case 0: // the records follow the header
 	case 1:
 		at = m.parseQuestion(p)
 		if at < 0 {
@@ -107,6 +114,7 @@ func (m *Query) parseUnsupported(p []byte) Rcode {
 	default:
 		return m.parseOPTOnly(p, NotImp)
 	}
+
 	if m.parseRecords(p, at) == BadVers {
 		return BadVers
 	}
@@ -150,8 +158,9 @@ func NameEnd(p []byte, at int) int {
 
 // parseRecords parses the sections after the question, at p[at:]. Only OPT and TSIG matter.
 func (m *Query) parseRecords(p []byte, at int) Rcode {
-	before := int(binary.BigEndian.Uint16(p[6:])) + int(binary.BigEndian.Uint16(p[8:])) // records in the answer and authority sections
-	additional := int(binary.BigEndian.Uint16(p[10:]))
+	// before is the number of records before the additional section.
+	before := int(binary.BigEndian.Uint16(p[answerCountAt:])) + int(binary.BigEndian.Uint16(p[authorityCountAt:]))
+	additional := int(binary.BigEndian.Uint16(p[additionalCountAt:]))
 	if before+additional > maxRecords {
 		return m.parseOPTOnly(p, FormErr)
 	}
@@ -159,13 +168,13 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 	for i := range before + additional {
 		hasRootName := at < len(p) && p[at] == 0
 		at = SkipName(p, at)
-		if at < 0 || at+10 > len(p) {
+		if at < 0 || at+recordFixedSize > len(p) {
 			return FormErr
 		}
 
-		fixed := p[at : at+10]
+		fixed := p[at : at+recordFixedSize]
 		length := int(binary.BigEndian.Uint16(p[at+8:]))
-		at += 10
+		at += recordFixedSize
 		if at+length > len(p) {
 			return FormErr
 		}
@@ -180,10 +189,11 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 				return FormErr
 			}
 
+			// In an OPT record, fixed is type[2], UDP size[2], extended rcode, version, flags[2], length[2].
 			m.EDNS = true
 			m.PayloadSize = max(MinUDP, int(binary.BigEndian.Uint16(fixed[2:])))
 			m.version = fixed[5]
-			m.DO = fixed[6]&0x80 != 0
+			m.DO = fixed[6]&flagDO != 0
 			m.Question.DNSSEC = m.DO
 		}
 		at += length
@@ -199,14 +209,15 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 // 6.1.2). It returns false if they are malformed.
 func (m *Query) ParseOptions(b []byte) bool {
 	for len(b) > 0 {
-		if len(b) < 4 {
+		if len(b) < optionHeaderSize {
 			return false
 		}
 		code := binary.BigEndian.Uint16(b)
-		n := 4 + int(binary.BigEndian.Uint16(b[2:]))
+		n := optionHeaderSize + int(binary.BigEndian.Uint16(b[2:]))
 		if len(b) < n {
 			return false
 		}
+
 		switch code {
 		case OptionNSID:
 			m.NSID = true
@@ -214,7 +225,7 @@ func (m *Query) ParseOptions(b []byte) bool {
 			m.ZoneVersion = true // regardless of its content (RFC 9660 section 3.2)
 		case OptionSubnet:
 			if m.Subnet == nil {
-				m.Subnet = b[4:n]
+				m.Subnet = b[optionHeaderSize:n]
 			}
 		case OptionExpire:
 			m.Expire = true
@@ -223,11 +234,11 @@ func (m *Query) ParseOptions(b []byte) bool {
 		case OptionPadding:
 			m.Padding = true
 		case OptionCookie:
-			if !validCookieLength(n - 4) {
+			if !validCookieLength(n - optionHeaderSize) {
 				return false // RFC 7873 section 5.2.2
 			}
 			if m.Cookie == nil { // only the first one is used (RFC 7873 section 5.2)
-				m.Cookie = b[4:n]
+				m.Cookie = b[optionHeaderSize:n]
 			}
 		}
 		b = b[n:]
@@ -255,9 +266,10 @@ func ParseSubnet(b []byte) (client netip.Addr, length int, known, ok bool) {
 	if len(b) < subnetFixed {
 		return client, 0, false, false
 	}
+
 	length = int(b[2])
 	var full [16]byte
-	width := 32
+	width := 32 // bits of an IPv4 address
 	switch binary.BigEndian.Uint16(b) {
 	case familyIPv4:
 	case familyIPv6:
@@ -265,15 +277,20 @@ func ParseSubnet(b []byte) (client netip.Addr, length int, known, ok bool) {
 	default:
 		return client, 0, false, true
 	}
+
 	given := b[subnetFixed:]
+	// The scope prefix length of a query must be 0, and the address must have no spare bytes.
 	if b[3] != 0 || length > width || len(given) != (length+7)/8 {
 		return client, 0, true, false
 	}
+
 	copy(full[:], given)
 	client = netip.AddrFrom16(full)
 	if width == 32 {
 		client = netip.AddrFrom4([4]byte(full[:4]))
 	}
+
+	// The bits of the last byte after the prefix must be 0.
 	if rest := length % 8; rest != 0 && given[len(given)-1]<<rest != 0 {
 		return client, 0, true, false
 	}

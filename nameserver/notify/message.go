@@ -15,15 +15,32 @@ const (
 	flagAA       = dns.FlagAA >> 8
 )
 
+// Offsets in the header of a message (RFC 1035 section 4.1.1). Each count has two bytes.
+const (
+	flagsAt         = 2 // QR, the opcode in the next four bits, AA, TC and RD
+	rcodeAt         = 3 // in the low four bits
+	questionCountAt = 4
+	answerCountAt   = 6
+)
+
+// Sizes of the fields after a name, in bytes.
+const (
+	questionFixedSize = 4  // type and class
+	recordFixedSize   = 10 // type, class, TTL and the length of the RDATA
+)
+
 // notifyMessage returns a NOTIFY with the current SOA of a zone (RFC 1996 section 3.7).
 func notifyMessage(id uint16, apex record.Name, ttl uint32, soa []byte) []byte {
 	b := make([]byte, headerSize, headerSize+len(apex)+len(soa)+64)
 	binary.BigEndian.PutUint16(b, id)
-	b[2] = opcodeNotify<<3 | flagAA
-	b[5] = 1
-	b[7] = 1
+	b[flagsAt] = opcodeNotify<<3 | flagAA
+	b[questionCountAt+1] = 1
+	b[answerCountAt+1] = 1
+
 	b = append(b, apex...)
 	b = append(b, 0, byte(record.TypeSOA), 0, classIN)
+
+	// The answer, whose owner is a compression pointer to the name of the question.
 	b = append(b, 0xc0, headerSize, 0, byte(record.TypeSOA), 0, classIN)
 	b = binary.BigEndian.AppendUint32(b, ttl)
 	b = binary.BigEndian.AppendUint16(b, uint16(len(soa)))
@@ -32,9 +49,9 @@ func notifyMessage(id uint16, apex record.Name, ttl uint32, soa []byte) []byte {
 
 // soaQuery returns a query for the SOA of a zone.
 func soaQuery(id uint16, apex record.Name) []byte {
-	b := make([]byte, headerSize, headerSize+len(apex)+4)
+	b := make([]byte, headerSize, headerSize+len(apex)+questionFixedSize)
 	binary.BigEndian.PutUint16(b, id)
-	b[5] = 1
+	b[questionCountAt+1] = 1
 	return append(append(b, apex...), 0, byte(record.TypeSOA), 0, classIN)
 }
 
@@ -50,12 +67,13 @@ type response struct {
 // parseResponse parses the header and, for a query, the SOA. Only the header of a response to a
 // NOTIFY matters (RFC 1996 section 3.12).
 func parseResponse(b []byte) (a response, ok bool) {
-	if len(b) < headerSize || b[2]&flagQR == 0 {
+	if len(b) < headerSize || b[flagsAt]&flagQR == 0 {
 		return a, false
 	}
+
 	a.id = binary.BigEndian.Uint16(b)
-	a.rcode = b[3] & 15
-	switch b[2] >> 3 & 15 {
+	a.rcode = b[rcodeAt] & 15
+	switch opcode := b[flagsAt] >> 3 & 15; opcode {
 	case opcodeNotify:
 		a.isNotify = true
 	case dns.OpcodeQuery:
@@ -68,24 +86,27 @@ func parseResponse(b []byte) (a response, ok bool) {
 
 // answerSerial returns the serial of the SOA at the start of the answer section.
 func answerSerial(b []byte) (serial uint32, ok bool) {
-	if binary.BigEndian.Uint16(b[4:]) != 1 || binary.BigEndian.Uint16(b[6:]) == 0 {
+	if binary.BigEndian.Uint16(b[questionCountAt:]) != 1 || binary.BigEndian.Uint16(b[answerCountAt:]) == 0 {
 		return 0, false
 	}
+
 	at := dns.SkipName(b, headerSize)
 	if at < 0 {
 		return 0, false
 	}
-	at = dns.SkipName(b, at+4)
-	if at < 0 || at+10 > len(b) || record.Type(binary.BigEndian.Uint16(b[at:])) != record.TypeSOA {
+	at = dns.SkipName(b, at+questionFixedSize)
+	if at < 0 || at+recordFixedSize > len(b) || record.Type(binary.BigEndian.Uint16(b[at:])) != record.TypeSOA {
 		return 0, false
 	}
-	at += 10
+	at += recordFixedSize
+
 	for range 2 { // MNAME and RNAME
 		at = dns.SkipName(b, at)
 		if at < 0 {
 			return 0, false
 		}
 	}
+
 	if at+4 > len(b) {
 		return 0, false
 	}

@@ -29,19 +29,23 @@ func (st *senderState) forgetMessage(j *job) {
 	}
 }
 
-// sendMessage sends a message, signed if there is a key.
+// sendMessage sends a message, signed if there is a key, and counts it for the rate limits. Unless the
+// job is an audit, it also counts as unanswered, which pauses the address from maxUnanswered on.
 func (st *senderState) sendMessage(j *job, msg []byte, key *tsig.Key, now time.Time) {
 	j.signed = nil
 	if key != nil {
 		msg, j.signed = tsig.SignRequest(msg, key, now)
 	}
+
 	if conn := st.socketFor(j.to.Addr.Addr()); conn != nil {
 		_, _ = conn.WriteToUDPAddrPort(msg, j.to.Addr) // lost messages are sent again
 	}
 	st.countMessage(j, now)
+
 	if j.isAudit {
 		return // a secondary that ignores queries still gets its NOTIFYs at the full rate
 	}
+
 	health := st.health(j.to.Addr)
 	health.unanswered++
 	if health.unanswered >= maxUnanswered {
@@ -51,7 +55,7 @@ func (st *senderState) sendMessage(j *job, msg []byte, key *tsig.Key, now time.T
 }
 
 // health returns the entry of an address that has not responded successfully since its last
-// message.
+// message, and creates it if necessary. At maxRecent entries, it first forgets the others.
 func (st *senderState) health(addr netip.AddrPort) *addressHealth {
 	health := st.failing[addr]
 	if health == nil {
@@ -80,6 +84,7 @@ func (st *senderState) markReachable(addr netip.AddrPort, now time.Time) {
 	if health == nil {
 		return
 	}
+
 	silent := health.isSilent()
 	*health = addressHealth{logged: health.logged}
 	if silent {
@@ -133,7 +138,7 @@ func (st *senderState) handleReply(r reply, now time.Time) {
 
 	j.badReply = nil
 	delete(st.pendingReplies, replyKey{r.from, a.id})
-	if a.rcode == 0 {
+	if a.rcode == message.NoError {
 		st.markResponsive(r.from, now)
 	} else {
 		st.markReachable(r.from, now)
@@ -152,11 +157,13 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 	if !ok {
 		return
 	}
+
 	before := j.status.cause
 	j.status = classify(a, zone.Serial)
 	if j.status.hasSerial {
 		st.audit.markAnswering(j.to.Addr)
 	}
+
 	switch {
 	case j.status.cause == 0, j.status.cause == CauseOldSerial && !record.SerialLess(a.serial, j.notifiedSerial):
 		// There is a separate NOTIFY for later changes.
@@ -169,10 +176,13 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 	case j.status.cause == CauseRefused:
 		st.queryFallback(j)
 	}
+
 	if j.isAudit && !j.status.hasSerial {
 		return // a fallback query may succeed before the timeout
 	}
+
 	st.markBehind(j)
+	// The time allowed for a transfer doubles with each round. Until it has passed, only query again.
 	if next := j.notifiedAt.Add(min(transferTime<<min(j.failedRounds+j.inconclusiveRounds, 16), maxRetryDelay)); now.Before(next) {
 		st.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), next.Sub(now))))
 		return
@@ -190,6 +200,7 @@ func (st *senderState) recheckAddress(addr netip.AddrPort, now time.Time) {
 		clear(st.recheckedAt)
 	}
 	st.recheckedAt[addr] = now
+
 	var jobs []*job
 	for j := range st.jobsAt(addr) { // including those whose NOTIFY is about to be repeated
 		retriesNotify := j.action == actionNotify && j.pendingFrom == 0 && j.status.cause != 0
@@ -198,6 +209,7 @@ func (st *senderState) recheckAddress(addr netip.AddrPort, now time.Time) {
 			jobs = append(jobs, j)
 		}
 	}
+
 	for _, j := range jobs {
 		st.schedule(j, actionQuery, now)
 	}
@@ -209,10 +221,11 @@ func (j *job) queryDelay(now time.Time) time.Duration {
 	return min(max(now.Sub(j.behindSince)/4, minQueryDelay), maxRetryDelay)
 }
 
-// handleNotifyReply processes a response to a NOTIFY. The rcode does not matter for what follows.
+// handleNotifyReply counts a response to a NOTIFY, and schedules the next NOTIFY or an SOA query. That
+// choice does not depend on the rcode, which retry reads later.
 func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 	j.notifyRcode = rcode
-	if rcode == 0 {
+	if rcode == message.NoError {
 		st.sender.counters.answered.Add(1)
 	} else {
 		st.sender.counters.refused.Add(1)
@@ -220,11 +233,13 @@ func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 			st.logFailure(j, rcodeText(rcode))
 		}
 	}
+
 	j.tries = 0
 	if j.pendingFrom != 0 {
 		st.schedule(j, actionNotify, latest(now, j.notifiedAt.Add(minNotifyInterval)))
 		return
 	}
+
 	first := transferTime << min(j.failedRounds+j.inconclusiveRounds, 16) // the first NOTIFY may be recent even if the change is old
 	pause := min(j.queryDelay(now), first)
 	if st.jobCount() > fewJobs {
@@ -245,10 +260,12 @@ func (st *senderState) retry(j *job, now time.Time) {
 	if j.inconclusiveRounds == maxInconclusiveRounds && j.status.cause != CauseNoResponse {
 		st.logFailure(j, j.status.text(j))
 	}
+
 	if j.inconclusiveRounds >= maxInconclusiveRounds || now.After(j.notifyUntil) {
 		st.schedule(j, actionQuery, now.Add(j.queryDelay(now)))
 		return
 	}
+
 	j.failedRounds++
 	if j.failedRounds == logAfterRounds && j.inconclusiveRounds == 0 {
 		st.logFailure(j, fmt.Sprintf("still outdated after repeated NOTIFYs for serial %d", j.notifiedSerial))
@@ -291,10 +308,12 @@ type confirmation struct {
 	time   time.Time
 }
 
+// add stores a confirmation. At maxConfirmations, a new key replaces the one that was added first.
 func (a *confirmations) add(k jobKey, serial uint32, now time.Time) {
 	if a.byJob == nil {
 		a.byJob = make(map[jobKey]confirmation)
 	}
+
 	if _, known := a.byJob[k]; !known {
 		if len(a.order) < maxConfirmations {
 			a.order = append(a.order, k)

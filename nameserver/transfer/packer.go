@@ -14,32 +14,33 @@ const (
 	// refer to names after that (RFC 1035 section 4.1.4), so longer messages would be compressed
 	// less. A record that doesn't fit gets a longer message of its own.
 	messageSize = 1 << 14
-	maxPointer  = 0x3fff
-	optSize     = 11
+	maxPointer  = 0x3fff // the highest offset that a pointer can encode
+	optSize     = 11     // size of an OPT record without options in bytes
 
 	tableBits = 12
 	tableSize = 1 << tableBits // some names of a full message may not be stored, and are not compressed
-	maxProbes = 4
+	maxProbes = 4              // slots that findSlot tries for one hash
 )
 
 // packer writes messages with records in the answer section. An owner is compressed with the
 // previous one, which is usually a sibling in zone order; names in RDATA are compressed with the
 // owner and all other names in RDATA.
 type packer struct {
-	b     []byte
-	count uint16
+	b     []byte // the current message; begin overwrites it
+	count uint16 // records in b
 	owner []byte // the previous owner
 	// offsets contains the positions of the suffixes of owner in the message, by their length; 0 if
 	// a pointer cannot refer to it, and for lengths that don't start at a label.
 	offsets [record.MaxName + 1]uint16
 
-	labelStarts [record.MaxName / 2]uint8 // offsets of the labels of the current name
-	labelHashes [record.MaxName / 2]uint32
+	labelStarts [record.MaxName / 2]uint8  // offsets of the labels of the current name
+	labelHashes [record.MaxName / 2]uint32 // hash of the suffix that starts at each of these labels
 
-	generation uint16
+	generation uint16          // a slot of another generation is free, so reset need not clear the table
 	table      [tableSize]slot // names in RDATA, by hash
 }
 
+// slot is the position in the message of a name in RDATA, or of a suffix of such a name.
 type slot struct {
 	generation, offset uint16
 	hash               uint32
@@ -60,7 +61,7 @@ func (p *packer) begin(header, question []byte) {
 // add writes a record. It returns false and writes nothing if the message would exceed limit.
 func (p *packer) add(owner []byte, t record.Type, ttl uint32, rdata []byte, limit int) bool {
 	mark := len(p.b)
-	if mark+2+10+len(rdata)/8 > limit { // minimum size with compressed names
+	if mark+2+recordHeaderSize+len(rdata)/8 > limit { // minimum size with compressed names; a pointer has 2 bytes
 		return false
 	}
 
@@ -136,6 +137,7 @@ func (p *packer) setOwner(owner []byte, shared, at int) {
 	p.owner = append(p.owner[:0], owner...)
 }
 
+// appendPointer appends a compression pointer: two set bits and an offset of 14 bits.
 func appendPointer(b []byte, to uint16) []byte { return append(b, 0xc0|byte(to>>8), byte(to)) }
 
 // nameLen returns the length of the valid uncompressed name at the start of b.
@@ -220,6 +222,7 @@ func equalAt(b []byte, at int, wire []byte) bool {
 		for at < len(b) && b[at] >= 0xc0 {
 			at = int(b[at]&0x3f)<<8 | int(b[at+1])
 		}
+
 		n := int(wire[i])
 		if at+1+n > len(b) || string(b[at:at+1+n]) != string(wire[i:i+1+n]) { // the hash may match an incomplete part of the current name
 			return false

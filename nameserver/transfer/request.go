@@ -23,6 +23,7 @@ const (
 
 	optionExpire = message.OptionExpire
 
+	// The flags within the byte at flagsAt.
 	flagQR = message.FlagQR >> 8
 	flagAA = message.FlagAA >> 8
 	flagTC = message.FlagTC >> 8
@@ -40,23 +41,23 @@ type request struct {
 	t           record.Type
 	class       uint16
 	serial      uint32 // serial of the client in an IXFR query
-	edns        bool
-	size        int // maximum UDP response size in bytes
-	expire      bool
-	padding     bool
+	edns        bool   // has an OPT record
+	size        int    // maximum UDP response size in bytes
+	expire      bool   // has the EXPIRE option (RFC 7314)
+	padding     bool   // has the Padding option (RFC 7830)
 }
 
 // parse parses a query; ok is false if it is invalid (RFC 5936 section 2.1, RFC 1995 section 3).
-// The valid part is kept for the response.
+// The valid part is kept for the response. msg must have a complete header, and r retains it.
 func (r *request) parse(msg []byte) (ok bool) {
 	*r = request{msg: msg, size: minUDP}
-	if binary.BigEndian.Uint16(msg[4:]) != 1 {
+	if binary.BigEndian.Uint16(msg[4:]) != 1 { // the number of questions
 		return false
 	}
 
 	name, at, err := record.NameFromWire(msg[headerSize:])
 	at += headerSize
-	if err != nil || at+4 > len(msg) {
+	if err != nil || at+4 > len(msg) { // type and class follow the name
 		return false
 	}
 
@@ -69,7 +70,7 @@ func (r *request) parse(msg []byte) (ok bool) {
 	const authority, additional = 1, 2 // indexes of sections, after the answer section
 	hasSerial := false
 	for section := range 3 {
-		for range binary.BigEndian.Uint16(msg[6+2*section:]) {
+		for range binary.BigEndian.Uint16(msg[answerCountAt+2*section:]) {
 			rr, next, ok := readRecord(msg, at)
 			if !ok {
 				return false
@@ -98,6 +99,7 @@ func (r *request) parse(msg []byte) (ok bool) {
 	return r.t != record.TypeIXFR || hasSerial
 }
 
+// rr is a record in a query.
 type rr struct {
 	owner record.Name
 	t     record.Type
@@ -105,12 +107,15 @@ type rr struct {
 	rdata int // start offset
 }
 
+// readRecord parses the record at msg[at:], and returns the offset after it as next.
 func readRecord(msg []byte, at int) (r rr, next int, ok bool) {
 	owner, at, err := record.AppendExpandedName(nil, msg, at)
-	if err != nil || at+10 > len(msg) {
+	if err != nil || at+recordHeaderSize > len(msg) {
 		return r, 0, false
 	}
-	r = rr{record.Name(owner), record.Type(binary.BigEndian.Uint16(msg[at:])), binary.BigEndian.Uint16(msg[at+2:]), at + 10}
+
+	// After the owner: type[2], class[2], TTL[4], length of the RDATA[2].
+	r = rr{record.Name(owner), record.Type(binary.BigEndian.Uint16(msg[at:])), binary.BigEndian.Uint16(msg[at+2:]), at + recordHeaderSize}
 	next = r.rdata + int(binary.BigEndian.Uint16(msg[at+8:]))
 	return r, next, next <= len(msg)
 }

@@ -75,10 +75,12 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 		v.mac.Write(msg)
 		return len(msg), nil
 	}
+
 	r, err := parseRecord(msg, at)
 	if err != nil {
 		return 0, err
 	}
+
 	otherStart := len(msg) - otherLen(msg, at)
 	code := errorAt(msg, otherStart)
 	switch {
@@ -90,13 +92,17 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 	if err := r.checkMACSize(); err != nil {
 		return 0, err
 	}
+
 	sum, err := v.mac.(hash.Cloner).Clone() // works for all algorithms
 	if err != nil {
 		return 0, err
 	}
+
+	// The MAC covers the message as it was signed: with the original ID, and without the TSIG record,
+	// also in the count of the additional section.
 	sum.Write(binary.BigEndian.AppendUint16(nil, r.id))
-	sum.Write(msg[2:10])
-	sum.Write(binary.BigEndian.AppendUint16(nil, binary.BigEndian.Uint16(msg[10:])-1))
+	sum.Write(msg[2:additionalCountAt]) // the header between the ID and that count
+	sum.Write(binary.BigEndian.AppendUint16(nil, binary.BigEndian.Uint16(msg[additionalCountAt:])-1))
 	sum.Write(msg[headerSize:at])
 	if v.first {
 		sum.Write(macVariables(r.keyName, r.algorithm, r.time, r.fudge, code, msg[otherStart:]))
@@ -104,6 +110,7 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 		sum.Write(appendTime(nil, r.time, r.fudge))
 	}
 	want := sum.Sum(nil)
+
 	nowAt := uint64(max(now.Unix(), 0))
 	allowed := uint64(min(r.fudge, maxFudge))
 	switch {
@@ -115,6 +122,7 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 		return 0, fmt.Errorf("the signing time of the response differs from the local clock by %d s; at most %d s are allowed",
 			int64(nowAt)-int64(r.time), allowed)
 	}
+
 	v.first = false
 	v.unsigned = 0
 	v.startMAC(r.mac)

@@ -65,6 +65,22 @@ const (
 	maxFudge = 3600
 )
 
+// A TSIG record has these fields, with their sizes in bytes (RFC 8945 section 4.2):
+//
+//	key name, type[2], class[2], TTL[4], length of the RDATA[2],
+//	algorithm name, time[6], fudge[2], MAC size[2], MAC,
+//	original ID[2], error[2], other length[2], other data
+const (
+	recordFixedSize = 10 // from the type to the length of the RDATA, as in any record
+	timeSize        = 6
+	timersSize      = timeSize + 2 // time and fudge
+	macLengthSize   = 2
+	afterMACSize    = 6 // original ID, error and other length
+)
+
+// Offsets in the header of the numbers of entries in sections (RFC 1035 section 4.1.1).
+const questionCountAt, answerCountAt, additionalCountAt = 4, 6, 10
+
 // Request contains the signature of a request, which is needed to sign the response.
 type Request struct {
 	Key   *Key // nil if the key is unknown, in which case Error is BadKey, and for GSS-TSIG
@@ -80,7 +96,7 @@ type Request struct {
 	id        uint16 // original message ID
 }
 
-// Good reports whether the message has a valid signature of Key.
+// Good reports whether the message has a valid signature, by Key or by GSS-TSIG. r may be nil.
 func (r *Request) Good() bool { return r != nil && r.Error == NoError }
 
 // Time returns the signing time of the message, with a precision of a second.
@@ -110,6 +126,7 @@ func VerifyWithContexts(msg []byte, find KeyFunc, findContext ContextFunc, now t
 	if err != nil || at == 0 {
 		return nil, len(msg), err
 	}
+
 	r, err := parseRecord(msg, at)
 	if err != nil {
 		return nil, len(msg), err
@@ -117,6 +134,7 @@ func VerifyWithContexts(msg []byte, find KeyFunc, findContext ContextFunc, now t
 	if err := r.checkMACSize(); err != nil {
 		return nil, len(msg), err
 	}
+
 	if findContext != nil && IsGSS(r.algorithm) {
 		r.verifyMIC(msg, at, findContext, now)
 	} else {
@@ -150,28 +168,28 @@ func findRecord(msg []byte) (int, error) {
 	}
 
 	at := headerSize
-	for range binary.BigEndian.Uint16(msg[4:]) {
+	for range binary.BigEndian.Uint16(msg[questionCountAt:]) {
 		at = message.SkipName(msg, at)
 		if at < 0 || at+4 > len(msg) {
 			return 0, fmt.Errorf("%w: truncated question", ErrFormat)
 		}
-		at += 4
+		at += 4 // type and class
 	}
 
 	records := 0
-	for i := 6; i < headerSize; i += 2 {
+	for i := answerCountAt; i < headerSize; i += 2 {
 		records += int(binary.BigEndian.Uint16(msg[i:]))
 	}
-	additional := int(binary.BigEndian.Uint16(msg[10:]))
+	additional := int(binary.BigEndian.Uint16(msg[additionalCountAt:]))
 
 	for i := range records {
 		start := at
 		at = message.SkipName(msg, at)
-		if at < 0 || at+10 > len(msg) {
+		if at < 0 || at+recordFixedSize > len(msg) {
 			return 0, fmt.Errorf("%w: truncated record %d", ErrFormat, i+1)
 		}
 		t := record.Type(binary.BigEndian.Uint16(msg[at:]))
-		at += 10 + int(binary.BigEndian.Uint16(msg[at+8:]))
+		at += recordFixedSize + int(binary.BigEndian.Uint16(msg[at+8:]))
 		if at > len(msg) {
 			return 0, fmt.Errorf("%w: truncated record %d", ErrFormat, i+1)
 		}
@@ -200,45 +218,48 @@ func parseRecord(msg []byte, at int) (*Request, error) {
 		return nil, fmt.Errorf("%w: the class must be ANY and the TTL 0", ErrFormat)
 	}
 
-	rdata := msg[at+10:]
+	rdata := msg[at+recordFixedSize:]
 	name, n, err := record.NameFromWire(rdata)
-	if err != nil || len(rdata) < n+10 {
+	if err != nil || len(rdata) < n+timersSize+macLengthSize {
 		return nil, fmt.Errorf("%w: invalid algorithm name", ErrFormat)
 	}
 	r := &Request{keyName: record.Name(owner).Lower(), algorithm: name.Lower()}
 
 	rdata = rdata[n:]
 	r.time = uint64(binary.BigEndian.Uint16(rdata))<<32 | uint64(binary.BigEndian.Uint32(rdata[2:]))
-	r.fudge = binary.BigEndian.Uint16(rdata[6:])
-	size := int(binary.BigEndian.Uint16(rdata[8:]))
-	rdata = rdata[10:]
+	r.fudge = binary.BigEndian.Uint16(rdata[timeSize:])
+	size := int(binary.BigEndian.Uint16(rdata[timersSize:]))
+	rdata = rdata[timersSize+macLengthSize:]
 
-	if len(rdata) < size+6 {
+	if len(rdata) < size+afterMACSize {
 		return nil, fmt.Errorf("%w: truncated MAC field", ErrFormat)
 	}
 	r.mac = append([]byte(nil), rdata[:size]...)
 	rdata = rdata[size:]
 
 	r.id = binary.BigEndian.Uint16(rdata)
-	if other := int(binary.BigEndian.Uint16(rdata[4:])); len(rdata) != 6+other {
+	if other := int(binary.BigEndian.Uint16(rdata[4:])); len(rdata) != afterMACSize+other {
 		return nil, fmt.Errorf("%w: wrong length of the other data", ErrFormat)
 	}
 	return r, nil
 }
 
-// verify performs the checks of RFC 8945 sections 5.2.1 to 5.2.4 in their order.
+// verify performs the checks of RFC 8945 sections 5.2.1 to 5.2.4 in their order, and sets r.Error if
+// one fails. If the MAC matches, it sets r.Key and r.sum. The TSIG record starts at msg[end].
 func (r *Request) verify(msg []byte, end int, find KeyFunc, now time.Time) {
 	key := find(r.keyName)
 	if key == nil || r.algorithm != algorithmTable[key.Algorithm].name { // each key has one algorithm
 		r.Error = BadKey
 		return
 	}
+
 	header, variables := r.signedParts(msg, end)
 	want := key.mac(header, msg[headerSize:end], variables)
 	if !hmac.Equal(want[:min(len(r.mac), len(want))], r.mac) {
 		r.Error = BadSig
 		return
 	}
+
 	r.Key = key
 	r.sum = want
 	switch {
@@ -251,9 +272,11 @@ func (r *Request) verify(msg []byte, end int, find KeyFunc, now time.Time) {
 
 // signedParts returns the data that the MAC of a request covers before and after msg[headerSize:end].
 func (r *Request) signedParts(msg []byte, end int) (header, variables []byte) {
+	// The header as it was signed: with the original ID, and without the TSIG record in its count.
 	header = append([]byte(nil), msg[:headerSize]...)
 	binary.BigEndian.PutUint16(header, r.id)
-	binary.BigEndian.PutUint16(header[10:], binary.BigEndian.Uint16(header[10:])-1)
+	binary.BigEndian.PutUint16(header[additionalCountAt:], binary.BigEndian.Uint16(header[additionalCountAt:])-1)
+
 	otherStart := len(msg) - otherLen(msg, end)
 	return header, macVariables(r.keyName, r.algorithm, r.time, r.fudge, errorAt(msg, otherStart), msg[otherStart:])
 }
@@ -264,21 +287,23 @@ func (r *Request) isInTime(now time.Time) bool {
 	return at <= r.time+allowed && r.time <= at+allowed
 }
 
-// otherLen returns the length of the other data at the end of the message.
+// otherLen returns the length of the other data of the TSIG record at msg[at:], which parseRecord
+// has accepted.
 func otherLen(msg []byte, at int) int {
-	at = message.SkipName(msg, at) + 10
-	at = message.SkipName(msg, at) + 8
-	at += 2 + int(binary.BigEndian.Uint16(msg[at:])) + 4
+	at = message.SkipName(msg, at) + recordFixedSize
+	at = message.SkipName(msg, at) + timersSize
+	at += macLengthSize + int(binary.BigEndian.Uint16(msg[at:])) + 4 // also skips original ID and error
 	return int(binary.BigEndian.Uint16(msg[at:]))
 }
 
+// errorAt returns the error field of the TSIG record whose other data starts at msg[otherStart].
 func errorAt(msg []byte, otherStart int) Error {
 	return Error(binary.BigEndian.Uint16(msg[otherStart-4:]))
 }
 
 // macVariables returns the TSIG variables that are part of a MAC (RFC 8945 section 4.3.3).
 func macVariables(name, algorithm record.Name, at uint64, fudge uint16, code Error, other []byte) []byte {
-	b := append([]byte(name), 0, classANY, 0, 0, 0, 0)
+	b := append([]byte(name), 0, classANY, 0, 0, 0, 0) // class and TTL
 	b = append(b, algorithm...)
 	b = appendTime(b, at, fudge)
 	b = binary.BigEndian.AppendUint16(b, uint16(code))
@@ -286,6 +311,7 @@ func macVariables(name, algorithm record.Name, at uint64, fudge uint16, code Err
 	return append(b, other...)
 }
 
+// appendTime appends the fields time and fudge. at is in Unix seconds.
 func appendTime(b []byte, at uint64, fudge uint16) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(at>>32))
 	b = binary.BigEndian.AppendUint32(b, uint32(at))
@@ -294,7 +320,7 @@ func appendTime(b []byte, at uint64, fudge uint16) []byte {
 
 // Sign appends the TSIG record to the complete response reply (RFC 8945 section 5.3). If the key is
 // unknown or the signature was wrong, the record only contains the error. Use a Signer for a
-// response with several messages.
+// response with several messages. Sign changes the header of reply in place, to count the record.
 func (r *Request) Sign(reply []byte, now time.Time) []byte {
 	reply, _ = r.sign(reply, r.mac, false, now)
 	return reply
@@ -304,9 +330,9 @@ func (r *Request) Sign(reply []byte, now time.Time) []byte {
 func (r *Request) Size() int {
 	other := 0
 	if r.Error == BadTime {
-		other = 6
+		other = timeSize // the server's time
 	}
-	return len(r.keyName) + 10 + len(r.algorithm) + 8 + 2 + r.macSize() + 6 + other
+	return len(r.keyName) + recordFixedSize + len(r.algorithm) + timersSize + macLengthSize + r.macSize() + afterMACSize + other
 }
 
 // macSize returns the length of the MAC of a response in bytes: that of the request, but at least
@@ -339,8 +365,9 @@ func (s *Signer) Sign(msg []byte, now time.Time) []byte {
 	return msg
 }
 
-// sign signs a message. prior is the MAC of the previous one. For the second and later messages of
-// a response, the MAC only includes the time instead of all TSIG variables.
+// sign signs a message. prior is the MAC of the previous message, or of the request for the first one.
+// later is true from the second message of a response, whose MAC includes only time and fudge instead
+// of all TSIG variables. mac is nil if r has neither a key nor a GSS context.
 func (r *Request) sign(reply, prior []byte, later bool, now time.Time) (signed, mac []byte) {
 	at := uint64(max(now.Unix(), 0))
 	window := uint16(fudge)
@@ -352,14 +379,16 @@ func (r *Request) sign(reply, prior []byte, later bool, now time.Time) (signed, 
 		at = r.time
 		window = r.fudge
 	case BadTime: // the client's time, and the server's time as other data (RFC 8945 section 5.2.3)
-		other = appendTime(nil, at, 0)[:6]
+		other = appendTime(nil, at, 0)[:timeSize]
 		at = r.time
 		window = r.fudge
 	}
+
 	if r.Key != nil {
 		name = r.Key.Name
 		algorithm = algorithmTable[r.Key.Algorithm].name
 	}
+
 	if r.Key != nil || r.context != nil {
 		before := binary.BigEndian.AppendUint16(nil, uint16(len(prior)))
 		last := appendTime(nil, at, window)
@@ -379,9 +408,10 @@ func (r *Request) sign(reply, prior []byte, later bool, now time.Time) (signed, 
 // 4.2).
 func appendRecord(msg []byte, name, algorithm record.Name, at uint64, window uint16, mac []byte, code Error, other []byte) []byte {
 	id := [2]byte(msg)
-	binary.BigEndian.PutUint16(msg[10:], binary.BigEndian.Uint16(msg[10:])+1)
+	binary.BigEndian.PutUint16(msg[additionalCountAt:], binary.BigEndian.Uint16(msg[additionalCountAt:])+1)
+
 	msg = append(append(msg, name...), 0, byte(record.TypeTSIG), 0, classANY, 0, 0, 0, 0)
-	msg = binary.BigEndian.AppendUint16(msg, uint16(len(algorithm)+8+2+len(mac)+6+len(other)))
+	msg = binary.BigEndian.AppendUint16(msg, uint16(len(algorithm)+timersSize+macLengthSize+len(mac)+afterMACSize+len(other)))
 	msg = appendTime(append(msg, algorithm...), at, window)
 	msg = binary.BigEndian.AppendUint16(msg, uint16(len(mac)))
 	msg = append(append(msg, mac...), id[:]...)

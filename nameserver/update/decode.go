@@ -41,13 +41,13 @@ type message struct {
 	class         uint16
 	questionLen   int // length of the zone section in bytes
 	edns          bool
-	padded        bool  // pad the response; only with edns
-	lease         lease // granted for the Update Lease option
-	pre           []record.Precondition
-	ops           []record.Op
-	replacesPTR   bool             // the first op has record.Grant.ReplacesPTR
-	rrsetIndex    map[rrsetKey]int // indexes in pre, until it is sorted
-	invalidRecord error            // reason why secondaries would refuse the zone with an added record
+	padded        bool                  // pad the response; only with edns
+	lease         lease                 // granted for the Update Lease option
+	pre           []record.Precondition // from the prerequisite section
+	ops           []record.Op           // from the update section
+	replacesPTR   bool                  // the first op has record.Grant.ReplacesPTR
+	rrsetIndex    map[rrsetKey]int      // indexes in pre, until it is sorted
+	invalidRecord error                 // reason why secondaries would refuse the zone with an added record
 }
 
 type rrsetKey struct {
@@ -70,39 +70,47 @@ type rr struct {
 	start, end int // offsets of its RDATA in the message
 }
 
+// empty reports whether the record has no RDATA.
 func (r *rr) empty() bool { return r.start == r.end }
 
+// next reads a record and moves the cursor past it. ok is false if the record is malformed.
 func (c *cursor) next() (r rr, ok bool) {
+	const fixedSize = 10 // after the owner: type[2], class[2], TTL[4], length of the RDATA[2]
+
 	var name [record.MaxName]byte
 	owner, at, err := record.AppendExpandedName(name[:0], c.msg, c.offset)
-	if err != nil || at+10 > len(c.msg) {
+	if err != nil || at+fixedSize > len(c.msg) {
 		return r, false
 	}
+
 	b := c.msg[at:]
 	r = rr{
 		owner: record.Name(owner), t: record.Type(binary.BigEndian.Uint16(b)), class: binary.BigEndian.Uint16(b[2:]),
-		ttl: binary.BigEndian.Uint32(b[4:]), start: at + 10,
+		ttl: binary.BigEndian.Uint32(b[4:]), start: at + fixedSize,
 	}
 	r.end = r.start + int(binary.BigEndian.Uint16(b[8:]))
 	c.offset = r.end
 	return r, r.end <= len(c.msg)
 }
 
-// decodeZone parses the zone section (RFC 2136 section 3.1.1).
+// decodeZone parses the zone section (RFC 2136 section 3.1.1), and returns a cursor after it.
 func (m *message) decodeZone(msg []byte) (c cursor, code rcode) {
 	c = cursor{msg: msg, offset: headerSize}
-	if binary.BigEndian.Uint16(msg[4:]) != 1 {
+	if binary.BigEndian.Uint16(msg[4:]) != 1 { // the number of zones
 		return c, formErr
 	}
+
 	name, at, err := record.AppendExpandedName(nil, msg, c.offset)
-	if err != nil || at+4 > len(msg) {
+	if err != nil || at+4 > len(msg) { // type and class follow the name
 		return c, formErr
 	}
+
 	t := record.Type(binary.BigEndian.Uint16(msg[at:]))
 	m.zone = record.Name(name)
 	m.class = binary.BigEndian.Uint16(msg[at+2:])
 	c.offset = at + 4
 	m.questionLen = c.offset - headerSize
+
 	if t != record.TypeSOA {
 		return c, formErr
 	}
@@ -157,6 +165,7 @@ func (m *message) decode(c cursor, signed int) rcode {
 	return code
 }
 
+// rank is the sort key that moves comparisons of whole RRsets to the end.
 func rank(p *record.Precondition) int {
 	if p.Kind == record.PreRRsetEquals {
 		return 1
@@ -176,6 +185,7 @@ func (m *message) addPrerequisite(r *rr, msg []byte) rcode {
 	case r.class != m.class && !r.empty():
 		return formErr
 	}
+
 	whole := r.t == record.TypeANY
 	switch {
 	case r.t.Local(): // no IANA type; clients must not find out what this number means here
@@ -195,6 +205,7 @@ func (m *message) addPrerequisite(r *rr, msg []byte) rcode {
 	default:
 		return formErr
 	}
+
 	m.pre = append(m.pre, p)
 	return noError
 }
@@ -206,11 +217,13 @@ func (m *message) addRRsetRecord(r *rr, msg []byte) rcode {
 	if code != noError {
 		return code
 	}
+
 	at := rrsetKey{r.t, r.owner.Lower()}
 	if i, is := m.rrsetIndex[at]; is {
 		m.pre[i].Data = append(m.pre[i].Data, data)
 		return noError
 	}
+
 	if m.rrsetIndex == nil {
 		m.rrsetIndex = make(map[rrsetKey]int)
 	}
@@ -256,6 +269,8 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 		return formErr
 	}
 
+	// An added record has three outcomes. Valid: wireErr stays nil. Malformed (Broken): valid returns
+	// false, which gives FORMERR. Well-formed but invalid: valid sets wireErr, which gives REFUSED.
 	valid := zonefile.Readable // existing records can be removed even if they are no longer valid
 	var wireErr *wire.Error
 	if op.Kind == record.OpAdd {

@@ -56,6 +56,14 @@ const (
 	opcodeUpdate = dns.OpcodeUpdate
 )
 
+// Offsets in the header of a message (RFC 2136 section 2.2). Each count has two bytes.
+const (
+	flagsAt              = 2 // QR, the opcode in the next four bits, and three unused bits
+	rcodeAt              = 3
+	zoneCountLowAt       = 5
+	additionalCountLowAt = 11
+)
+
 // View is a snapshot of the store.
 type View interface {
 	access.Reader
@@ -101,7 +109,7 @@ type Server struct {
 	counters counters
 
 	mu      sync.Mutex
-	pending map[pendingKey]struct{} // messages received over UDP
+	pending map[pendingKey]struct{} // waiting messages; see admit
 	waiting map[string]int          // by key name, principal or address
 
 	pendingCatchUp *catchUpCall // waiting to start; nil without one
@@ -150,7 +158,7 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 	replies = make([][]byte, len(msgs))
 	var pending []*request // without a decision
 	for i, msg := range msgs {
-		if len(msg) >= headerSize && msg[2]&flagQR == 0 && msg[2]>>3&15 == opcodeUpdate {
+		if len(msg) >= headerSize && msg[flagsAt]&flagQR == 0 && msg[flagsAt]>>3&15 == opcodeUpdate {
 			pending = append(pending, &request{server: s, msg: msg, index: i, from: from, transport: t})
 		}
 	}
@@ -161,7 +169,8 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 	}
 
 	isCurrent := s.options.CatchUp == nil
-	// A message that loses every race gets no response.
+	// A change loses a race if keys or rules change between its check and its application. It is then
+	// checked again. A message that loses every race gets no response.
 	record.RetryEach(pending, func(earlier int, pending []*request) []*request {
 		tries := uint8(earlier)
 		allowed, outdated := s.checkAll(pending, tries, isCurrent, replies)
@@ -187,6 +196,7 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 		return nil, false // another node can respond, or this one after a retry
 	}
 	defer view.Close()
+
 	snapshot := s.options.Access.At(view)
 	for _, a := range messages {
 		a.snapshot = snapshot
@@ -196,6 +206,7 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 		a.context = nil
 		a.refusal = nil
 		replies[a.index] = nil // remove the result of an earlier check
+
 		code, decided := a.check(view)
 		switch {
 		case !decided:
@@ -257,7 +268,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	a.message.edns = edns
 	a.message.padded = a.transport.Pads(dns.HasOption(options, dns.OptionPadding))
 
-	signed := 0
+	signed := 0 // the number of TSIG records
 	if sig != nil {
 		signed = 1
 		if a.context != nil && sig.Error != tsig.BadSig {
@@ -331,12 +342,14 @@ func (a *request) mayTestPrerequisites(apexKey []byte) bool {
 	return true
 }
 
-// checkOps reports whether the rules allow all updates. It may replace those of a principal.
+// checkOps reports whether the rules allow all updates. For a Kerberos principal, it may replace the
+// ops of the message, and sets a.refusal.
 func (a *request) checkOps() bool {
 	if a.client.Principal != "" {
 		a.refusal = a.narrowOps()
 		return a.refusal == nil
 	}
+
 	for i := range a.message.ops {
 		if !a.allows(&a.message.ops[i]) {
 			return false
@@ -490,6 +503,7 @@ func (a *request) requestID() record.RequestID {
 	from := a.from.String()
 	sender := uint32(0)
 	now := a.server.options.Now()
+
 	if a.sig != nil {
 		h.Write([]byte("signed\x00" + string(a.sig.KeyName())))
 		h.Write(a.sig.Sum())
@@ -505,6 +519,7 @@ func (a *request) requestID() record.RequestID {
 		h.Write(w[:])
 		h.Write(a.msg)
 	}
+
 	if a.tries > 0 { // the refusal is stored under the previous ID, also for other nodes
 		h.Write([]byte{a.tries})
 	}
@@ -524,18 +539,21 @@ func (a *request) author() string {
 	return record.Author("update from " + a.client.From.String())
 }
 
-// admit registers a waiting message. It fails if the same client already waits for the same
-// message, or if too many messages of its key or address wait.
+// admit registers a waiting message, until the caller calls release. It fails if too many messages
+// of its key, principal or address wait, or, unless tcp is true, if the same socket already waits for
+// the same message.
 func (s *Server) admit(k pendingKey, client access.Client, tcp bool) (release func(), ok bool) {
 	name := string(client.Key) + string(client.Principal)
 	if name == "" {
 		name = "from " + client.From.String()
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, again := s.pending[k]; (again && !tcp) || s.waiting[name] >= maxWaiting {
 		return nil, false
 	}
+
 	s.pending[k] = struct{}{}
 	s.waiting[name]++
 	return func() {
@@ -553,21 +571,24 @@ func (s *Server) admit(k pendingKey, client access.Client, tcp bool) (release fu
 // encoded EDNS options; they are omitted if the client does not use EDNS.
 func (a *request) reply(code rcode, options ...byte) []byte {
 	out := make([]byte, headerSize, 512)
-	copy(out, a.msg[:2])
-	out[2] = flagQR | opcodeUpdate<<3
-	out[3] = byte(code) & 15
+	copy(out, a.msg[:2]) // the ID
+	out[flagsAt] = flagQR | opcodeUpdate<<3
+	out[rcodeAt] = byte(code) & 15 // the other bits are in the OPT record
 	if a.message.questionLen > 0 {
-		out[5] = 1
+		out[zoneCountLowAt] = 1
 		out = append(out, a.msg[headerSize:headerSize+a.message.questionLen]...)
 	}
+
 	if a.message.edns {
-		out[11]++
+		out[additionalCountLowAt]++
+		// Owner (the root), type[2], UDP size[2], the high bits of code, version, flags[2].
 		out = append(out, 0, 0, byte(record.TypeOPT), replyUDP>>8, replyUDP&0xff, byte(code)>>4, 0, 0, 0)
 		out = append(binary.BigEndian.AppendUint16(out, uint16(len(options))), options...)
 		if a.message.padded {
 			out = dns.Pad(out, len(options), a.signatureSize())
 		}
 	}
+
 	if a.sig != nil {
 		out = a.sig.Sign(out, a.server.options.Now())
 	}
