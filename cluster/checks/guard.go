@@ -121,7 +121,8 @@ func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error)
 	return true, nil
 }
 
-// checkAddress checks a, one of the addresses to which a connection to target may lead.
+// checkAddress returns an error if a must not be probed at the port of target. a is one of the
+// addresses to which a connection to target may lead.
 func (g *Guard) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddresses) error {
 	isOwn := slices.Contains(own.Addresses, a)
 	if (isOwn || a.IsLoopback()) && slices.Contains(own.Ports, target.Port()) {
@@ -218,7 +219,7 @@ var (
 )
 
 // embeddedAddresses returns all addresses to which a connection to a may lead: a itself and the
-// IPv4 address that it contains. Like the kernel, it treats an IPv4-mapped address as an IPv4
+// IPv4 addresses that it may contain. Like the kernel, it treats an IPv4-mapped address as an IPv4
 // address.
 func embeddedAddresses(a netip.Addr) []netip.Addr {
 	a = a.Unmap()
@@ -226,6 +227,8 @@ func embeddedAddresses(a netip.Addr) []netip.Addr {
 	if a.Is4() || a.IsLoopback() || a.IsUnspecified() {
 		return out
 	}
+
+	// add appends the IPv4 address whose four bytes are at these positions of a.
 	b := a.As16()
 	add := func(positions ...int) {
 		var v4 [4]byte
@@ -236,10 +239,12 @@ func embeddedAddresses(a netip.Addr) []netip.Addr {
 			out = append(out, f)
 		}
 	}
+
 	switch {
 	case ipv4Compatible.Contains(a), ipv4Translated.Contains(a), nat64.Contains(a):
 		add(12, 13, 14, 15)
 	case localNAT64.Contains(a): // operators choose the position (RFC 6052 section 2.2)
+		// The positions for prefixes of 48, 56, 64 and 96 bits. Byte 8 is reserved.
 		add(6, 7, 9, 10)
 		add(7, 9, 10, 11)
 		add(9, 10, 11, 12)
@@ -249,10 +254,15 @@ func embeddedAddresses(a netip.Addr) []netip.Addr {
 		add(2, 3, 4, 5)
 	case teredo.Contains(a):
 		add(4, 5, 6, 7) // the Teredo server
+		// The last four bytes are the address of the client, with all bits inverted.
 		client := binary.BigEndian.AppendUint32(nil, ^binary.BigEndian.Uint32(b[12:]))
 		out = append(out, netip.AddrFrom4([4]byte(client)))
 	}
-	if binary.BigEndian.Uint32(b[8:])&^(1<<25) == 0x5efe { // ISATAP (RFC 5214 section 6.1)
+
+	// An ISATAP interface identifier is 0000:5efe, followed by the IPv4 address (RFC 5214 section 6.1).
+	const isatapMarker = 0x5efe
+	const universalBit = 1 << 25 // set if the IPv4 address is globally unique
+	if binary.BigEndian.Uint32(b[8:])&^universalBit == isatapMarker {
 		add(12, 13, 14, 15)
 	}
 	return out
