@@ -52,22 +52,25 @@ var (
 		`, {"token": ".."}, or {"name": "..", "password": ".."}`)
 )
 
-// SignIn starts a session. from is the client's address. It needs a quorum only to set a password.
+// SignIn starts a session. from is the client's address. It needs a quorum to set a password, and to
+// verify the code of a second factor.
 func (m *Manager) SignIn(ctx context.Context, in SignIn, from string) (SignedIn, error) {
 	if m.opts.Sessions == nil {
 		return SignedIn{}, errNoSessions
 	}
+
 	session, err := m.verifySignIn(ctx, in)
 	if err != nil {
 		m.CountRefusal()
 		m.reportFailure(ctx, in.Name, err)
 		return SignedIn{}, err
 	}
+
 	session.Until = time.Time{} // a link has a shorter lifetime
 	return m.startSession(session, from)
 }
 
-// startSession sets the expiration and nonce of a session and signs it.
+// startSession sets the nonce of a session, and its expiration unless it has one, and signs it.
 func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, error) {
 	if session.Until.IsZero() {
 		session.Until = m.now().Add(sessionLifetime)
@@ -75,11 +78,13 @@ func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, e
 	session.Until = session.Until.UTC().Truncate(time.Second)
 	session.Nonce = make([]byte, nonceSize)
 	_, _ = rand.Read(session.Nonce) // never fails
+
 	if m.sessionList != nil {
 		if err := m.sessionList.Start(&session); err != nil {
 			return SignedIn{}, err
 		}
 	}
+
 	text, err := m.opts.Sessions.Sign(tokens.ForSession, session)
 	if err != nil {
 		return SignedIn{}, err
@@ -87,7 +92,9 @@ func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, e
 	return m.Resume(text, from)
 }
 
-// verifySignIn verifies credentials and returns a session without an expiration time.
+// verifySignIn verifies the first kind of credentials that in has, and returns a session that is not
+// signed yet. The session of a link has the expiration of the link; the others have none. With an
+// invitation or a new password, it also stores the password.
 func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, error) {
 	switch {
 	case in.Link != "":
@@ -128,10 +135,12 @@ func (m *Manager) Resume(text, from string) (SignedIn, error) {
 	return withCurrentData(m, func() (SignedIn, error) { return m.resume(text, from) })
 }
 
+// resume is one attempt of Resume, with the data that this node has now.
 func (m *Manager) resume(text, from string) (SignedIn, error) {
 	if m.opts.Sessions == nil {
 		return SignedIn{}, errNoSessions
 	}
+
 	session, err := m.opts.Sessions.Verify(tokens.ForSession, text, m.now())
 	if err != nil {
 		return SignedIn{}, err
@@ -139,10 +148,12 @@ func (m *Manager) resume(text, from string) (SignedIn, error) {
 	if m.sessionList != nil && m.sessionList.IsEnded(tokens.SessionID(text), &session) {
 		return SignedIn{}, errSessionEnded
 	}
+
 	caller, err := m.ownerOf(&session)
 	if err != nil {
 		return SignedIn{}, err
 	}
+
 	caller.From = from
 	caller.Credential = m.credential(caller, tokens.SessionID(text), func() (operator.Caller, error) {
 		current, err := m.resume(text, from)
@@ -204,6 +215,7 @@ func (m *Manager) SignInWithSSO(name string, groups []string, from string) (Sign
 	if m.opts.Sessions == nil || m.opts.SSORole == nil {
 		return SignedIn{}, errNoSessions
 	}
+
 	role, validGroups, lifetime := m.opts.SSORole(groups)
 	if role == "" {
 		m.CountRefusal()
@@ -222,6 +234,7 @@ type WebLink struct {
 // NewLink creates a sign-in link for an administrator. It requires HasWeb.
 func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
 	session := tokens.Session{Kind: tokens.ByLink, Name: c.Who, Until: m.now().Add(linkLifetime).UTC().Truncate(time.Second)}
+
 	name := c.Token
 	if kind, author := operator.ParseAuthor(c.Who); kind == operator.TokenCaller { // a caller may set only Who
 		name = author
@@ -239,6 +252,7 @@ func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
 	if c.Certificate != nil { // the link becomes invalid with the certificate
 		session.Mark = c.Certificate.Mark()
 	}
+
 	text, err := m.opts.Sessions.Sign(tokens.ForLink, session)
 	return WebLink{Link: m.WebURL() + signInPath + text, Who: c.Who, Until: session.Until}, err
 }
@@ -250,7 +264,7 @@ func (m *Manager) FailedSignIns() uint64 { return m.failedSignIns.Load() }
 // request has one. examples/fail2ban.conf depends on the line.
 func (m *Manager) reportFailure(ctx context.Context, name string, err error) {
 	reason := "other"
-	wasHashed := false
+	wasHashed := false // the attempt has cost a password hash
 	switch {
 	case err == nil, errors.Is(err, tokens.ErrCodeRequired): // the first step of a sign-in with a second factor
 		return
@@ -263,11 +277,13 @@ func (m *Manager) reportFailure(ctx context.Context, name string, err error) {
 	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes):
 		reason = "limit"
 	}
+
 	m.failedSignIns.Add(1)
 	// Hashing limits the rate of guesses, so a flood of other failures cannot hide them.
 	if !wasHashed && !m.failureLog.Allow(time.Now()) {
 		return
 	}
+
 	origin := fairshare.OriginOf(ctx)
 	key := "client"
 	if origin.IsProxy {

@@ -28,6 +28,8 @@ func (s *flapHistory) recordChange(when time.Time) {
 	s.changes = append(s.recentChanges(when), when)
 }
 
+// recentChanges returns the changes within flapWindow. It filters s.changes in place, which leaves
+// zero times at its end; the next call drops these as too old.
 func (s *flapHistory) recentChanges(now time.Time) []time.Time {
 	return slices.DeleteFunc(s.changes, func(t time.Time) bool { return now.Sub(t) >= flapWindow })
 }
@@ -48,18 +50,19 @@ func (s *flapHistory) holdTime(now time.Time) time.Duration {
 	if len(s.recentChanges(now))+1 < flapChanges {
 		return 0
 	}
+
 	n := s.holds
 	if now.Sub(s.holdEnd) > maxHold {
 		n = 0 // it was stable since
 	}
-	return min(minHold<<min(n, 10), maxHold)
+	return min(minHold<<min(n, 10), maxHold) // the limit of the shift prevents an overflow
 }
 
 // changeBudget limits how often health checks change a zone: maxZoneChanges per minute. The first
 // changes are made immediately. Later ones are collected for coalesceTime, so that a site whose
 // addresses fail one after the other does not use up the budget. The zero value is a full budget.
 type changeBudget struct {
-	tokens   float64
+	tokens   float64   // changes that remain; grows by maxZoneChanges per minute
 	refilled time.Time // time of the last call of ready
 	lastUse  time.Time // time of the last change
 }
@@ -73,7 +76,7 @@ const (
 	coalesceTime = 600 * time.Millisecond
 )
 
-// ready reports whether the zone may be changed now.
+// ready refills the budget for the time that has passed, and reports whether the zone may be changed now.
 func (b *changeBudget) ready(now time.Time) bool {
 	if b.refilled.IsZero() {
 		b.tokens = maxZoneChanges
@@ -81,6 +84,7 @@ func (b *changeBudget) ready(now time.Time) bool {
 		b.tokens = min(maxZoneChanges, b.tokens+now.Sub(b.refilled).Minutes()*maxZoneChanges)
 	}
 	b.refilled = now
+
 	return b.tokens >= 1 && (b.tokens > maxZoneChanges-burstChanges || now.Sub(b.lastUse) >= coalesceTime)
 }
 

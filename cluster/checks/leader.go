@@ -15,6 +15,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file has the leader's part of health checks. The leader collects the reports of the probers,
+// the nodes in the schedule. It first replicates the new states of addresses as observations
+// (record.Observation), and then changes the addresses of the names whose pools depend on them.
+
 const (
 	// maxBatch is the maximum number of names in a change, and in changes that are proposed
 	// together. Other changes wait while these are applied and signed.
@@ -28,11 +32,11 @@ const (
 
 // reportCollector contains the reports that the leader has received.
 type reportCollector struct {
-	requests sync.WaitGroup
+	requests sync.WaitGroup // the goroutines of requestReports
 
 	mu          sync.Mutex
-	reports     map[string]nodeReport
-	lastRequest map[string]time.Time // time of the last request to each node; in the future while the request is pending
+	reports     map[string]nodeReport // the latest one, by node ID
+	lastRequest map[string]time.Time  // time of the last request to each node; in the future while the request is pending
 	schedule    Schedule
 }
 
@@ -46,8 +50,8 @@ func (n *reportCollector) reset() {
 	}
 }
 
-// requestReports requests the reports of all nodes and sends them the schedule. It does not wait
-// for responses.
+// requestReports drops outdated reports, makes a new schedule, and sends it to the nodes whose next
+// report is due. It does not wait for their reports.
 func (c *Checker) requestReports() {
 	n := &c.reports
 	now := c.o.Now()
@@ -90,7 +94,7 @@ func (c *Checker) requestReports() {
 			switch {
 			case err == nil:
 				n.reports[id] = nodeReport{id, c.o.Now(), r}
-			case ctx.Err() == nil: // the node refused the connection
+			case ctx.Err() == nil: // a failure other than a timeout or shutdown, such as a refused connection
 				delete(n.reports, id)
 			}
 		})
@@ -125,6 +129,7 @@ func (c *Checker) decide(state *poolState) {
 				return
 			}
 		}
+
 		state = c.refreshState()
 		if state == nil {
 			return
@@ -151,6 +156,7 @@ func (c *Checker) logChanges(batch []stateChange, results []record.Result) {
 				slog.String("by", change.next.By), slog.String("seen", change.outcome.String()))
 		}
 	}
+
 	if n > maxLoggedChanges {
 		c.o.Log.Info("more addresses changed their state", slog.Int("count", n-maxLoggedChanges))
 	}
@@ -167,7 +173,8 @@ type stateChange struct {
 // or three. There may be fewer shortly after an election, or while nodes are too busy to respond.
 func hasEnoughProbers(probers, voters int) bool { return probers >= min(3, voters/2+1) }
 
-// stateChanges returns the changes that follow from the reports.
+// stateChanges returns the changes that follow from the reports. Unless there are too few probers,
+// it also updates c.disputed.
 func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 	probers, reports := c.reports.proberReports()
 	if !hasEnoughProbers(probers, c.o.Voters()) {
@@ -193,6 +200,7 @@ func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 			continue
 		}
 
+		// The vote reverses the state. A flapping address is held down instead, whatever the vote says.
 		next := record.Observation{State: record.Down, Since: now.Unix(), By: fmt.Sprintf("%d of %d nodes", t.disagreeing, t.probers)}
 		if previous.State == record.Down {
 			next.State = record.Up
@@ -221,23 +229,28 @@ func observeOp(s record.Subject, previous, next *record.Observation) record.Op {
 }
 
 // expiredObservations returns the removal of expired overrides, and of observations that no pool
-// uses any more.
+// has used for unusedLifetime. It maintains c.unusedSince for that purpose.
 func (c *Checker) expiredObservations(state *poolState) (list []stateChange) {
 	now := c.o.Now()
 	for s, o := range state.observed {
 		if _, _, ofAlias := s.Alias(); ofAlias {
 			continue
 		}
+
+		// A subject with a space is an address with a check, such as "192.0.2.10 https:/health". One
+		// without is the subject of an override, which applies regardless of checks.
 		if checked := strings.Contains(string(s), " "); !checked {
 			if o.Until != 0 && o.Until <= now.Unix() {
 				list = append(list, stateChange{subject: s, previous: &o})
 			}
 			continue
 		}
+
 		if state.targets[subjectKey(s)] != nil {
 			delete(c.unusedSince, s)
 			continue
 		}
+
 		if since, known := c.unusedSince[s]; !known {
 			c.unusedSince[s] = now
 		} else if now.Sub(since) > unusedLifetime {
@@ -295,7 +308,7 @@ func (c *Checker) updateNames(state *poolState) {
 // splitBatches splits names into the batches of separate changes. In a pool with weights, each
 // address may need its own signature, so eight addresses count as one name.
 func (state *poolState) splitBatches(names []poolName) (list [][]poolName) {
-	size := maxBatch
+	size := maxBatch // as if a batch were full, so that the first name starts one
 	for _, name := range names {
 		n := 1
 		for _, p := range state.pools[name] {
@@ -327,10 +340,11 @@ func (state *poolState) batchReason(names []poolName) string {
 	return record.Author(first + phrase.AndMore(", ", len(reasons)))
 }
 
-// propose reports whether the changes were committed. It logs rejected changes, but not the same
-// reason twice in a row.
+// propose proposes changes. ok is false if the proposal failed; single changes may be refused even if
+// it is true. It logs a failure or refusal, but not the same reason twice in a row.
 func (c *Checker) propose(changes []record.Change) (results []record.Result, ok bool) {
 	results, err := c.proposeWithTimeout(changes)
+
 	failure := ""
 	if err != nil {
 		failure = err.Error()
@@ -340,6 +354,7 @@ func (c *Checker) propose(changes []record.Change) (results []record.Result, ok 
 			failure = r.Reason
 		}
 	}
+
 	if failure != "" && failure != c.lastFailure && c.ctx.Err() == nil {
 		c.o.Log.Warn("health checks failed to update addresses", slog.String("why", failure))
 	}

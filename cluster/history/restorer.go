@@ -57,7 +57,7 @@ func (p *Plan) checkSize() error {
 
 // featureLevel returns the feature level of the cluster, or 0 if it is unknown.
 func featureLevel(view View) uint16 {
-	if level := complete(view).Setting(record.SettingLevel); len(level) == 2 {
+	if level := complete(view).Setting(record.SettingLevel); len(level) == 2 { // a big-endian uint16
 		return binary.BigEndian.Uint16(level)
 	}
 	return 0
@@ -66,7 +66,7 @@ func featureLevel(view View) uint16 {
 // hasAttributeLevel reports whether the cluster accepts changes with record.OpRestoring.
 func hasAttributeLevel(view View) bool { return featureLevel(view) >= record.AttributesLevel }
 
-// finish adds the marker to the change of a plan.
+// finish appends the marker record.OpRestoring to a plan that has operations, if the cluster accepts it.
 func (r *Restorer) finish(p *Plan) {
 	if len(p.Change.Ops) > 0 && hasAttributeLevel(r.View) {
 		p.Change.Ops = append(p.Change.Ops, record.Restoring())
@@ -83,7 +83,8 @@ func (r *Restorer) restoredRecord(past, current recordState) (restored recordSta
 	return past, false
 }
 
-// zoneRestore collects the operations that restore the records of one zone.
+// zoneRestore collects the operations that restore the records of one zone. If returnTo is called, it
+// must precede write, which compares with start. addToPlan comes last.
 type zoneRestore struct {
 	*Restorer
 	plan    *Plan
@@ -93,7 +94,7 @@ type zoneRestore struct {
 
 	since uint64 // the log index after that of the restored version; 0 if it is unknown
 
-	attributeLevel bool
+	attributeLevel bool                // see hasAttributeLevel
 	refused        map[rrsetRef]string // the reasons for which RRsets cannot return
 
 	names   []restoredName
@@ -101,7 +102,8 @@ type zoneRestore struct {
 	ops     []record.Op // all operations, once the state machine has accepted them
 }
 
-// restoreOps contains operations by the order in which they are applied. They are lenient.
+// restoreOps contains operations by the order in which they are applied. Those that change served
+// records have the flag record.OpLenient.
 type restoreOps struct{ removals, others, attributes []record.Op }
 
 func (o *restoreOps) list() []record.Op { return slices.Concat(o.removals, o.others, o.attributes) }
@@ -202,10 +204,11 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 }
 
 // writeAttributes adds the operations that give an RRset the wanted attributes, unless the state
-// machine does so by dropping those of removed records.
+// machine does so by dropping those of removed records. always writes them even if they do not differ,
+// from record.AttributesLevel on.
 func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t record.Type, wanted, from *rrsetState, always bool) error {
 	want := wanted.attributes()
-	left := from.attributes()
+	left := from.attributes() // what would remain without an operation
 	left.Claims = slices.DeleteFunc(left.Claims, func(c record.Claim) bool {
 		_, stays := wanted.search(t, c.RData)
 		return !stays
@@ -273,6 +276,7 @@ func (z *zoneRestore) addToPlan(perRRset bool) {
 	if !z.attributeLevel {
 		pre = z.rrsetPreconditions()
 	}
+
 	switch {
 	case len(ops) == 0:
 		return
@@ -281,6 +285,7 @@ func (z *zoneRestore) addToPlan(perRRset bool) {
 	case !perRRset || z.returnsToVersion() || (&record.Change{Pre: pre, Ops: ops}).Size() > record.MaxChange/2:
 		pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}}
 	}
+
 	c := &z.plan.Change
 	c.Pre = append(c.Pre, pre...)
 	c.Ops = append(c.Ops, ops...)

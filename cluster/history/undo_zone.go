@@ -10,12 +10,20 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// An undo reverses one change, or a batch of them, and keeps what was changed later. It compares three
+// states of each name: before the change, after it, and the current one. What cannot be reversed is
+// "left" as it is, and becomes an omission of the plan.
+//
+// The records are restored in one of two ways. A direct plan writes the differences to the current
+// zone. A plan via a base first returns the zone to a retained version (record.OpZoneReturn), and then
+// writes the later changes again, which takes fewer ops after a large load.
+
 // zoneUndo adds the undo of a change in one zone to a plan.
 type zoneUndo struct {
 	*Restorer
 	plan    *Plan
-	effects *record.TrialZone
-	owner   record.OwnerID         // as which the change was made
+	effects *record.TrialZone      // what the change did to this zone
+	owner   record.OwnerID         // the owner on whose behalf the change was made
 	isPart  func(*store.Diff) bool // reports whether a diff belongs to the change
 
 	limited          bool        // the owner is limited to its own records
@@ -33,7 +41,8 @@ func (u *zoneUndo) skip(format string, args ...any) error {
 	return u.leave(omission{Zone: u.effects.Zone, Subject: fmt.Sprintf(format, args...)})
 }
 
-// leave records an omission that concerns the whole zone, unless an unconfirmed change may be its cause.
+// leave records an omission that concerns the whole zone. If a later unconfirmed change affects the
+// zone, and so may be the cause, it returns an error instead.
 func (u *zoneUndo) leave(o omission) error {
 	if i := slices.IndexFunc(u.laterUnconfirmed, func(t OpenTrial) bool { return t.affects(u.effects.Zone) }); i >= 0 {
 		return u.laterUnconfirmedError(o, u.laterUnconfirmed[i].ID)
@@ -50,7 +59,7 @@ func (u *zoneUndo) laterUnconfirmedError(o omission, id string) error {
 	}}
 }
 
-// addZoneOp adds the op that deletes or undeletes the zone, unless it would be refused.
+// addZoneOp adds the op that deletes or undeletes the zone. If the op would be refused, it calls leave instead.
 func (u *zoneUndo) addZoneOp(pre record.Precondition, op record.Op) error {
 	c := &u.plan.Change
 	refusal := u.refusal(op)
@@ -60,16 +69,20 @@ func (u *zoneUndo) addZoneOp(pre record.Precondition, op record.Op) error {
 	if refusal != "" {
 		return u.leave(omission{Zone: u.effects.Zone, Subject: "the zone " + u.effects.Zone, refusal: refusal})
 	}
+
 	c.Pre = append(c.Pre, pre)
 	c.Ops = append(c.Ops, op)
 	return nil
 }
 
+// run adds the undo to u.plan: that of the deletion or creation of the zone, or else that of its
+// content and settings.
 func (u *zoneUndo) run() error {
 	apex, err := record.ParseName(u.effects.Zone)
 	if err != nil {
 		return err
 	}
+
 	zone, exists := record.ZoneAt(u.View, apex)
 	switch {
 	case u.effects.Deleted && exists:
@@ -85,6 +98,7 @@ func (u *zoneUndo) run() error {
 	case u.effects.Made:
 		return u.undoCreation(zone)
 	}
+
 	first := len(u.plan.Change.Ops)
 	if !u.contentDone {
 		if err := u.undoContent(zone); err != nil {
@@ -94,7 +108,8 @@ func (u *zoneUndo) run() error {
 	return u.undoSettings(apex, first)
 }
 
-// undoCreation deletes a zone, unless a user has changed it since, or resolvers may have its DS.
+// undoCreation deletes a zone, unless a user has changed it since, or the deletion would be refused,
+// for example because resolvers may have its DS.
 func (u *zoneUndo) undoCreation(zone record.Zone) error {
 	s := versionsOf(u.View, zone)
 	_, last := s.span(u.isPart)
@@ -104,6 +119,7 @@ func (u *zoneUndo) undoCreation(zone record.Zone) error {
 	if last < 0 || !s.isCurrentContent(last) {
 		return u.skip("the zone %s", zone.Apex)
 	}
+
 	pre := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}
 	if hasAttributeLevel(u.View) {
 		pre = record.NamesUnchanged(zone, u.View.Index())
@@ -117,6 +133,7 @@ func (s *versions) isCurrentContent(i int) bool {
 	if err != nil || past.base.ID != s.zone.ID {
 		return false
 	}
+
 	for name := range past.changed {
 		was := past.at(name)
 		is := past.atBase().at(name)
@@ -167,7 +184,8 @@ func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 	return nil
 }
 
-// versionsAround returns the indexes of the versions before and after the change.
+// versionsAround returns the indexes of the versions before and after the change. If no diff of the
+// change is found, it goes by the serials, and adds an omission for the attributes that the change altered.
 func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 	if first, last := s.span(u.isPart); first > 0 {
 		return first - 1, last, nil
@@ -175,6 +193,7 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 	if u.batchNames != nil {
 		return 0, 0, errBrokenBatch
 	}
+
 	if u.effects.Attributes {
 		subject := "the owners, leases and comments of " + u.effects.Zone + ", which the history no longer has"
 		u.plan.add(omission{Zone: u.effects.Zone, Subject: subject})
@@ -201,6 +220,7 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	s := versionsOf(u.View, zone)
 	err := u.planContent(s)
 
+	// If the plan is too large for a change, try again with retained versions.
 	isTooLarge := err == nil && !u.fits(u.plan.Change.Ops)
 	needsOtherWay := isTooLarge && u.batchNames == nil // a batch is split instead
 	if needsOtherWay && (s.preferRetained() || u.direct) {
@@ -210,6 +230,8 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 		err = u.planContent(s)
 	}
 
+	// If a plan via a base is refused or too large, try a direct one. The direct plan is kept if it
+	// succeeds and, unless the other one was refused, is no larger.
 	var refused *refusedZoneError
 	isRefused := errors.As(err, &refused)
 	added := u.plan.Change.Ops[len(empty.Change.Ops):]
@@ -233,12 +255,15 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	return u.leave(omission{Zone: u.effects.Zone, Subject: "the records of " + u.effects.Zone, refusal: refused.reason})
 }
 
+// planContent makes one attempt to add the undo of the records to u.plan. It may set u.direct. Before
+// another attempt, the caller must reset the plan.
 func (u *zoneUndo) planContent(s *versions) error {
 	zone := s.zone
 	first, last, err := u.versionsAround(s)
 	if err != nil {
 		return err
 	}
+
 	later := s.changesAfter(last)
 	c := contentUndo{zoneUndo: u, later: later, undone: s.undoneBefore(first, later.status)}
 	if c.before, err = s.stateAt(first, u.owner); err != nil {
@@ -247,6 +272,8 @@ func (u *zoneUndo) planContent(s *versions) error {
 	if c.after, err = s.stateAt(last, u.owner); err != nil {
 		return err
 	}
+
+	// Collect the names that the change may have affected.
 	names := c.addReleasedComments()
 	c.restore = u.newZoneRestore(u.plan, s, first, c.before)
 	switch previous := s.reachable(first); {
@@ -274,6 +301,7 @@ func (u *zoneUndo) planContent(s *versions) error {
 			return err
 		}
 	}
+
 	if err := c.restore.restoreNames(names, c.undoName); err != nil {
 		return err
 	}
@@ -322,12 +350,12 @@ type contentUndo struct {
 	*zoneUndo
 	restore       *zoneRestore
 	before, after *zoneState
-	later         laterChanges
+	later         laterChanges // the changes after the one that is undone
 	undone        *undoneChanges
 }
 
-// addReleasedComments adds the comments that an unconfirmed change below record.AttributesLevel has
-// stored to the states, and returns their names.
+// addReleasedComments adds comments to c.before and c.after, and returns their names. Below
+// record.AttributesLevel, an unconfirmed change stores them itself, since the history lacks them.
 func (c *contentUndo) addReleasedComments() nameSet {
 	names := nameSet{}
 	for _, n := range c.effects.Notes {
@@ -336,6 +364,7 @@ func (c *contentUndo) addReleasedComments() nameSet {
 			continue
 		}
 		names[name.Lower()] = true
+
 		current := c.after.baseAttributes.At(name)[n.Type].Note
 		for state, stored := range map[*zoneState][]byte{c.before: n.Was, c.after: n.Is} {
 			past, _ := record.DecodeAttributes(nil, stored)
@@ -347,6 +376,8 @@ func (c *contentUndo) addReleasedComments() nameSet {
 	return names
 }
 
+// undoName computes the wanted state of a name and passes it to c.restore. It adds what stays to the
+// omissions of the plan.
 func (c *contentUndo) undoName(name record.Name) error {
 	before := c.before.at(name)
 	after := c.after.at(name)
@@ -356,7 +387,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 	// their current state. Comments and generated records come last, since they depend on which records
 	// remain.
 	wanted := maps.Clone(current)
-	var left []rrsetID
+	var left []rrsetID // RRsets that are not undone
 	for _, id := range rrsetsOf(before, after) {
 		u := c.undoRRset(name, id, before, after, current)
 		u.conflict = u.conflict || c.keepMarked(name, u)
@@ -482,8 +513,8 @@ func rrsetKey(name record.Name, t record.Type) string {
 }
 
 // undoDeletion restores a deleted zone. The state machine returns its content unchecked, so the same
-// change removes the records of views that were removed since. If that is not possible, the zone
-// returns with them, and the node names them in a note.
+// change removes its records in views that no longer exist. If that is not possible, the zone
+// returns with these records, and the node names them in a note.
 func (u *zoneUndo) undoDeletion(apex record.Name) error {
 	undelete := record.UndeleteZoneOp(apex, u.effects.From)
 	c := &u.plan.Change
@@ -491,6 +522,7 @@ func (u *zoneUndo) undoDeletion(apex record.Name) error {
 	if err := u.addZoneOp(record.Precondition{Kind: record.PreZoneAbsent, Owner: apex}, undelete); err != nil || len(c.Ops) == first {
 		return err
 	}
+
 	removals, left := u.removedViews(apex)
 	ops := slices.Concat(c.Ops, removals)
 	if len(removals) > 0 && u.fits(ops) && u.refusal(ops...) == "" {
@@ -557,6 +589,7 @@ func (c *contentUndo) addNameServers(t record.Type, before, after, current rrset
 	if t != record.TypeNS && t != record.TypeSOA {
 		return
 	}
+
 	earlier := before.hosts()
 	written := after.hosts()
 	for name := range current.hosts() {
@@ -584,6 +617,7 @@ func (c *contentUndo) keepNameServer(name record.Name, wanted, current nameState
 	if !c.nameServers[name] || slices.ContainsFunc(types, wanted.has) {
 		return nil
 	}
+
 	for _, t := range types {
 		if current.has(t) {
 			id := rrsetID{t: t}

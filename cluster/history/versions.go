@@ -10,7 +10,8 @@ import (
 
 // versions contains the versions of a zone, one for each change, and the diffs between consecutive
 // ones, which can be applied in both directions. After a load or a deletion there is no diff, but
-// two retained versions can be compared.
+// two retained versions can be compared. A retained version is one whose whole content the store
+// still has; the content of the others is derived from diffs.
 type versions struct {
 	view View
 	zone record.Zone
@@ -60,6 +61,9 @@ func (s *versions) addJournal() {
 			continue
 		}
 
+		// Start marks an entry that is no diff from the previous version, such as a load. If it has
+		// restored an earlier version, Like is the serial of that version.
+		//
 		// At the start of the journal and after a gap, no entry leads to the version before this one.
 		isCreation := d.Start && d.From == 0
 		if !s.endsWith(d.From) && !isCreation {
@@ -97,7 +101,7 @@ func (s *versions) prependOlder(retained []store.ZoneVersion) {
 	s.list = slices.Concat(older, s.list)
 }
 
-// preferRetained ignores the diffs that follow retained versions, so that earlier states are derived
+// preferRetained removes the diffs that follow retained versions from s, so that earlier states are derived
 // from these versions. It reports whether there were any. Such a diff may be too large to be reverted.
 func (s *versions) preferRetained() (found bool) {
 	for i := 1; i < len(s.list); i++ {
@@ -142,6 +146,7 @@ func (s *versions) find(serial uint32) (int, error) {
 		return i, fmt.Errorf("serial %d of %s: %w, which range from %d to %d; `eider zone history` lists them",
 			serial, s.zone.Apex, ErrSerialUnavailable, s.list[0].serial, s.zone.Serial)
 	}
+
 	first := i
 	for first > 0 && s.list[first].diff != nil && s.list[first].diff.AttributesOnly() {
 		first--
@@ -224,6 +229,7 @@ func (s *versions) restoreDiff(from, to int) store.Diff {
 	return d
 }
 
+// reversed returns the diff that undoes d. It shares the records with d.
 func reversed(d *store.Diff) store.Diff {
 	revert := *d
 	revert.From = d.To
@@ -241,7 +247,9 @@ func reversed(d *store.Diff) store.Diff {
 // condense combines the records of all diffs into one.
 func (path diffPath) condense() store.Diff {
 	path = slices.DeleteFunc(slices.Clone(path), func(d store.Diff) bool { return d.AttributesOnly() })
-	for i := range path { // a step between identical versions only changes the serial
+	// A step between identical versions has no records. It gets the SOA record of a neighbor, which
+	// is the first RRset of a diff, so that it changes the serial.
+	for i := range path {
 		if len(path[i].Removed)+len(path[i].Added) > 0 {
 			continue
 		}
@@ -254,10 +262,12 @@ func (path diffPath) condense() store.Diff {
 			path[i].Removed = withSerial(path[i].Added[0], path[i].From)
 		}
 	}
+
 	d, _ := store.Condense(slices.Values(path))
 	return d
 }
 
+// withSerial returns a list of one SOA RRset with another serial, or nil if soa is not a single SOA record.
 func withSerial(soa record.RRset, serial uint32) []record.RRset {
 	if soa.Type != record.TypeSOA || len(soa.Data) != 1 {
 		return nil

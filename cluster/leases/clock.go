@@ -12,6 +12,12 @@ import (
 	"github.com/eider-dns/eider/store/sleep"
 )
 
+// The agreed time is the median of the wall clocks of the nodes, so that a minority of wrong clocks
+// does not end leases early. A Comparison queries these clocks, and yields a reading, which the local
+// monotonic clock advances until the next one. A step is a jump of the agreed time between readings.
+//
+// Round(0) strips the monotonic part of a time.Time, so that comparisons with it use the wall clock.
+
 const (
 	// maxClockSpread is the difference up to which two clocks agree.
 	maxClockSpread = 2 * time.Second
@@ -63,9 +69,9 @@ type Bounds struct{ Earliest, Latest time.Time }
 // reading holds the bounds at one moment of the local clock.
 type reading struct {
 	Bounds
-	likely   Bounds // equal to Bounds, or the more plausible of two clocks that differ
-	local    time.Time
-	disputed bool // more nodes could narrow the bounds
+	likely   Bounds    // equal to Bounds, or the more plausible of two clocks that differ
+	local    time.Time // the local clock at that moment, with its monotonic part
+	disputed bool      // the middle clocks differ, or no other node responded; more nodes could narrow the bounds
 }
 
 // now advances the bounds with the monotonic clock, which setting the wall clock does not affect.
@@ -119,10 +125,10 @@ func (r *reading) expectsStep() bool {
 
 // Clock tracks the agreed time of the cluster. It is safe for concurrent use.
 type Clock struct {
-	compare   func(context.Context)
-	comparing chan struct{} // holds a value while compare runs
-	last      atomic.Pointer[reading]
-	timedOut  atomic.Bool // Agreed has waited in vain since the last reading
+	compare   func(context.Context)   // see NewClock
+	comparing chan struct{}           // holds a value while Now compares the clocks
+	last      atomic.Pointer[reading] // nil before the first reading
+	timedOut  atomic.Bool             // Agreed has waited in vain since the last reading
 	steps     chan time.Duration
 }
 
@@ -136,13 +142,14 @@ func NewClock(compare func(context.Context)) *Clock {
 // received, further ones are omitted.
 func (c *Clock) Steps() <-chan time.Duration { return c.steps }
 
-// Observe sets the bounds to the clocks in the middle. It ignores a comparison without other nodes,
-// unless changes need none either.
+// Observe sets the bounds to the clocks in the middle, and reports a step to Steps. It ignores a
+// comparison without other nodes, unless this node is a quorum by itself.
 func (c *Clock) Observe(cmp Comparison) {
 	n := len(cmp.Clocks)
 	if n == 0 || (n == 1 && !cmp.SoleVoter) {
 		return
 	}
+
 	low, high := cmp.middle()
 	took := cmp.End.Sub(cmp.Begin) // each clock was read between Begin and End
 	bounds := Bounds{low, high.Add(took)}
@@ -152,11 +159,13 @@ func (c *Clock) Observe(cmp Comparison) {
 		r.likely = Bounds{likely, likely.Add(took)}
 		r.disputed = true
 	}
+
 	previous := c.last.Swap(r)
 	c.timedOut.Store(false)
 	if previous == nil {
 		return
 	}
+
 	if step := r.stepFrom(previous); step.Abs() > minStep {
 		select {
 		case c.steps <- step:
@@ -220,12 +229,15 @@ func (c *Clock) Now(ctx context.Context) (Bounds, error) {
 	if r := c.last.Load(); r.isCurrent() {
 		return r.now(), nil
 	}
+
+	// Callers take turns, so that those who wait can use the comparison of the first one.
 	select {
 	case c.comparing <- struct{}{}:
 		defer func() { <-c.comparing }()
 	case <-ctx.Done():
 		return Bounds{}, ErrTimeUnknown
 	}
+
 	for delay := time.Duration(0); ; delay = compareRetryDelay {
 		if r := c.last.Load(); r.isCurrent() {
 			return r.now(), nil
@@ -243,12 +255,14 @@ func (c *Clock) Start(ctx context.Context, changes []record.Change, timeout time
 	if !slices.ContainsFunc(changes, func(c record.Change) bool { return c.HasLease() }) {
 		return changes, nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	now, err := c.Now(ctx)
 	if err != nil {
 		return changes, err
 	}
+
 	changes = slices.Clone(changes)
 	for i := range changes {
 		changes[i].StartLeases(now.Latest)

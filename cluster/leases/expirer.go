@@ -17,6 +17,10 @@ import (
 	"github.com/eider-dns/eider/store/view"
 )
 
+// Clients cannot renew their leases while the cluster has no leader. After such an outage, the leader
+// therefore stores a grace period, during which no lease ends (see grace.go). Leases and the stored
+// grace period use the agreed time (see Clock); outages and retries use the local clock.
+
 // Author is the author of removals in the history.
 const Author = "lease expired"
 
@@ -92,6 +96,7 @@ func (e *Expirer) run(ctx context.Context) {
 	defer timer.Stop()
 	job := e.options.Jobs.Add("ending leases")
 	defer job.End()
+
 	for {
 		job.Step()
 		select {
@@ -118,6 +123,8 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 		return idle
 	}
 
+	// Whether a grace period is needed depends on the leases and on the stored grace period, so the
+	// view must be current for that decision.
 	clockCtx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
 	mayStartGrace := !e.knowsOutage || time.Now().Before(e.outages.graceEnd)
@@ -134,6 +141,7 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 	if err != nil {
 		return idle
 	}
+
 	began := time.Now()
 	grace := e.readGrace(now)
 	if !e.knowsOutage { // no node may have been running, and the local clock may have been reset
@@ -141,6 +149,7 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 		e.knowsOutage = true
 	}
 
+	// No lease ends while a grace period has yet to be stored, or is running.
 	if left := e.outages.graceEnd.Sub(began); left > 0 {
 		e.storeGrace(ctx, grace, now.Latest.Add(left))
 		return idle
@@ -203,12 +212,14 @@ func (e *Expirer) longestOverdue(now time.Time) time.Duration {
 }
 
 // removeDue proposes the removal of records whose lease has ended at the time now, unless
-// another grace period has started. It reports whether others can be removed at once.
+// another grace period has started. It reports whether others can be removed at once. RRsets whose
+// removal has no effect or is refused are noted in e.refused.
 func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePeriod) (more bool) {
 	groups, more := e.dueGroups(now)
 	if len(groups) == 0 {
 		return false
 	}
+
 	changes := make([]record.Change, len(groups))
 	for i, group := range groups {
 		changes[i].By = Author
@@ -217,6 +228,7 @@ func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePerio
 			changes[i].Ops = append(changes[i].Ops, record.Expire(set.Zone, set.Name, set.Type, now))
 		}
 	}
+
 	results, err := e.options.Propose(ctx, changes)
 	for i := range results {
 		switch group := groups[i]; {
@@ -224,7 +236,7 @@ func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePerio
 			e.expired.Add(uint64(len(group)))
 		case results[i].Cause == record.CauseSetting: // the next step reads the new grace period
 			more = false
-		case len(group) > 1:
+		case len(group) > 1: // try again at once, with a change for each RRset
 			for _, set := range group {
 				e.refused[set] = time.Now()
 				more = true
@@ -238,6 +250,7 @@ func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePerio
 			}
 		}
 	}
+
 	if err != nil {
 		e.options.Log.Debug("failed to propose the end of leases", slog.Any("err", err))
 	}
@@ -245,10 +258,12 @@ func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePerio
 }
 
 // dueGroups returns the RRsets for the changes of one proposal, and whether others are due. A
-// change covers one zone.
+// change covers one zone. If no others are due, it also drops the entries of e.refused whose delay
+// has passed.
 func (e *Expirer) dueGroups(now time.Time) (groups [][]view.LeasedSet, more bool) {
 	v := e.options.View()
 	defer v.Close()
+
 	local := time.Now()
 	count := 0
 	open := -1 // index of the group that takes further RRsets
@@ -269,6 +284,7 @@ func (e *Expirer) dueGroups(now time.Time) (groups [][]view.LeasedSet, more bool
 		}
 		count++
 	}
+
 	maps.DeleteFunc(e.refused, func(_ view.LeasedSet, retry time.Time) bool { return !local.Before(retry) })
 	return groups, false
 }
@@ -285,6 +301,7 @@ func (e *Expirer) Stats() Stats {
 	stats := Stats{Expired: e.expired.Load()}
 	v := e.options.View()
 	defer v.Close()
+
 	limit := e.overdueLimit(v)
 	for set := range v.Leases(math.MaxInt64) {
 		stats.Leased++
@@ -308,6 +325,7 @@ func (e *Expirer) OverdueZones() (zones []record.Name) {
 }
 
 // overdueLimit returns the time, in Unix seconds, before which all leases should have been removed.
+// It returns 0 if the agreed time is unknown, or until overdueAfter has passed since the grace period.
 func (e *Expirer) overdueLimit(v *store.View) int64 {
 	if r := e.options.Clock.last.Load(); r != nil {
 		now := r.now()

@@ -20,15 +20,17 @@ type keytabTask struct {
 	exists bool // the cluster has the principal and key version, possibly with other keys
 }
 
-// compareKeytab compares the keytab entries of the plan with those of the cluster.
+// compareKeytab fills t.keytab with the keytab entries of the plan, and marks those that the cluster has.
 func (t *Importer) compareKeytab(ctx context.Context) error {
 	if t.Plan.Keytab == nil {
 		return nil
 	}
+
 	existing, err := t.existingKeytabEntries(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot list the keytab entries: %w", err)
 	}
+
 	for _, entry := range t.Plan.Keytab.Entries {
 		isSame := func(e client.KeytabEntry) bool { return e.Principal == entry.Principal && e.Version == entry.Version }
 		t.keytab = append(t.keytab, keytabTask{entry, slices.ContainsFunc(existing, isSame)})
@@ -66,6 +68,7 @@ func (t *Importer) showKeytab(w io.Writer) {
 			added = append(added, text+" "+strings.Join(k.Types, ", "))
 		}
 	}
+
 	showList(w, "Keytab entries to add", added)
 	showList(w, "Existing keytab entries (unchanged)", existing)
 }
@@ -75,10 +78,12 @@ func (t *Importer) addKeytab(ctx context.Context) error {
 	if t.countNewKeytabEntries() == 0 {
 		return nil
 	}
+
 	file, err := t.marshalNewKeytabEntries()
 	if err != nil {
 		return fmt.Errorf("keytab: %w", err)
 	}
+
 	err = t.retry(ctx, func(ctx context.Context) error {
 		imported, err := t.Node.ImportKeytab(ctx, file)
 		t.result.Keytab = len(imported.Entries)
@@ -97,6 +102,7 @@ func (t *Importer) marshalNewKeytabEntries() ([]byte, error) {
 	if all.Unmarshal(t.Plan.Keytab.File) != nil {
 		return nil, errors.New("the file is damaged") // the error of Unmarshal contains the keys
 	}
+
 	selected := keytab.New()
 	for _, e := range all.Entries {
 		principal := strings.Join(e.Principal.Components, "/") + "@" + e.Principal.Realm

@@ -32,9 +32,9 @@ const (
 	recoveryCodeSize  = 10 // bytes of a recovery code: with 80 random bits, a single hash is sufficient
 	recoveryGroupSize = 4  // letters between two dashes
 
-	// freeFailures is the number of consecutive wrong codes without a lockout. Each further one
-	// doubles the lockout, up to maxCodeWait. Someone who knows the password can then try 24 of a
-	// million codes per day.
+	// freeFailures is the number of consecutive wrong codes at which the first lockout starts. Each
+	// further one doubles the lockout, up to maxCodeWait. Someone who knows the password can then
+	// try 24 of a million codes per day.
 	freeFailures = 5
 	minCodeWait  = time.Minute
 	maxCodeWait  = time.Hour
@@ -109,7 +109,8 @@ func NewFactor(name, issuer string) Enrolment {
 	return e
 }
 
-// findStep returns the time step of a code. It accepts steps close to now.
+// findStep returns the time step of a code: the number of periods of codeStep since 1970. It tries
+// the steps within codeDrift of now. secret is in base32.
 func findStep(secret, code string, now time.Time) (step int64, ok bool) {
 	for i := now.Unix()/codeStep - codeDrift; i <= now.Unix()/codeStep+codeDrift; i++ {
 		expected, err := hotp.GenerateCode(secret, uint64(i))
@@ -133,6 +134,7 @@ func newRecoveryCodes() (codes []string, hashes [][]byte) {
 		_, _ = rand.Read(b) // never fails
 		text := strings.ToLower(secretEncoding.EncodeToString(b))
 		hashes = append(hashes, hashRecoveryCode(text))
+
 		var groups []string
 		for part := range slices.Chunk([]byte(text), recoveryGroupSize) {
 			groups = append(groups, string(part))
@@ -147,15 +149,16 @@ func (f *secondFactor) lockout(now time.Time) time.Duration {
 	if f.Failures < freeFailures {
 		return 0
 	}
+
 	wait := maxCodeWait
-	if doublings := f.Failures - freeFailures; doublings < 6 {
+	if doublings := f.Failures - freeFailures; doublings < 6 { // six doublings exceed maxCodeWait
 		wait = min(minCodeWait<<doublings, maxCodeWait)
 	}
 	return max(0, f.LastFailure.Add(wait).Sub(now))
 }
 
-// verify checks a code. It returns the data to store, or nil if nothing has changed. secret returns
-// the decrypted secret.
+// verify checks a code. It returns the data to store, or nil if nothing has changed. ErrWrongCode
+// comes with data to store, which counts the failure. secret returns the decrypted secret.
 func (f secondFactor) verify(secret func() (string, error), code string, now time.Time) (updated *secondFactor, err error) {
 	if wait := f.lockout(now); wait > 0 {
 		return nil, fmt.Errorf("%w: wait for %v, or ask an administrator to run `eider user remove-2fa`",
@@ -212,6 +215,7 @@ func (s *UserStore) verifyCode(ctx context.Context, matches userFilter, code str
 	if code == "" {
 		return ErrCodeRequired
 	}
+
 	var result error
 	hasFactor := userFilter{matches.name, func(u *storedUser) bool { return matches.condition(u) && u.Factor != nil }}
 	_, err := s.update(ctx, errCredentialsChanged, hasFactor, func(u *storedUser) error {
@@ -227,7 +231,7 @@ func (s *UserStore) verifyCode(ctx context.Context, matches userFilter, code str
 	return result
 }
 
-// verifyFactor verifies a code if the user that matches has a second factor.
+// verifyFactor is like verifyCode, but succeeds if no user matches, or the user has no second factor.
 func (s *UserStore) verifyFactor(ctx context.Context, matches userFilter, code string) error {
 	if u, ok := s.find(matches); !ok || u.Factor == nil {
 		return nil
@@ -262,10 +266,12 @@ func (s *UserStore) SetFactor(ctx context.Context, name, password, secret, code 
 	if err != nil || len(raw) != factorSecretSize {
 		return user, nil, errors.New("invalid secret of a second factor")
 	}
+
 	step, ok := findStep(secret, strings.ReplaceAll(code, " ", ""), s.store.now())
 	if !ok {
 		return user, nil, fmt.Errorf("%w; the clocks of the device and of this node may differ", ErrWrongCode)
 	}
+
 	if s.store.Secret == nil {
 		return user, nil, errNoSealer
 	}
@@ -273,6 +279,7 @@ func (s *UserStore) SetFactor(ctx context.Context, name, password, secret, code 
 	if err != nil {
 		return user, nil, err
 	}
+
 	codes, hashes := newRecoveryCodes()
 	if user, err = s.changeFactor(ctx, user, &secondFactor{Sealed: sealed, LastStep: step, RecoveryHashes: hashes}); err != nil {
 		return user, nil, err
@@ -319,7 +326,8 @@ func (s *UserStore) RemoveLostFactor(ctx context.Context, name string) (record.R
 	return res, err
 }
 
-// computeMark returns a value that changes with the password and second factor of a user.
+// computeMark returns a value that changes with the password and second factor of a user. A session
+// stores it, and is invalid once it differs. It is zero for a user without a password.
 func computeMark(u *storedUser) (m Mark) {
 	if u.PasswordHash == nil {
 		return m

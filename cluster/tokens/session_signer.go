@@ -70,6 +70,8 @@ func NewSigner(derive func(purpose string) ([]byte, error)) *Signer {
 	return s
 }
 
+// keys returns the keys that Verify accepts. Sign uses the first one: the key that all nodes derive,
+// or else that of this process.
 func (s *Signer) keys() [][]byte {
 	if key, err := s.derive("eider sessions"); err == nil {
 		return [][]byte{key, s.processKey[:]}
@@ -101,6 +103,7 @@ func (s *Signer) Sign(purpose Purpose, session Session) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	payload := sessionEncoding.EncodeToString(b)
 	text := payload + "." + sessionEncoding.EncodeToString(mac(s.keys()[0], purpose, payload))
 	if len(text) > maxSessionSize {
@@ -126,6 +129,7 @@ func (s *Signer) Verify(purpose Purpose, text string, now time.Time) (out Sessio
 	if err != nil {
 		return out, errInvalidSession
 	}
+
 	valid := false
 	for _, key := range s.keys() {
 		valid = valid || hmac.Equal(tagBytes, mac(key, purpose, payload))
@@ -133,6 +137,7 @@ func (s *Signer) Verify(purpose Purpose, text string, now time.Time) (out Sessio
 	if !valid {
 		return out, errInvalidSession
 	}
+
 	b, err := sessionEncoding.DecodeString(payload)
 	if err != nil || json.Unmarshal(b, &out) != nil {
 		return Session{}, errInvalidSession

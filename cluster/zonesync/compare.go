@@ -15,6 +15,11 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// A sync makes a zone match a file, but only removes the records that it manages: those of its owner
+// that have no lease and are not generated, and those that cannot have an owner, such as the SOA.
+// The records of the file are the wanted ones. A wanted record that exists without an owner, or with
+// that of the sync and a lease, is adopted, and is managed from then on.
+
 // comparison compares wanted records with one zone of the cluster.
 type comparison struct {
 	zone  *zoneState
@@ -106,11 +111,13 @@ func (c *comparison) compareFile(file *draft.Content) {
 	}
 }
 
-// describeOthers adds notes about the records that stay in an RRset of the file.
+// describeOthers adds notes about the records that stay in an RRset of the file, and counts those
+// without an owner in c.unowned.
 func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
 	if len(want.Data) == 0 {
 		return
 	}
+
 	if change.TTL != want.TTL {
 		holder := "that the cluster generates"
 		if len(change.Others) > 0 {
@@ -119,6 +126,7 @@ func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
 		c.skipf("%s %s keeps the TTL %d instead of %d, since it includes a record %s",
 			change.Name, zonefile.TypeString(change.Type), change.TTL, want.TTL, holder)
 	}
+
 	for _, other := range change.Others {
 		if other.Owner == "" && !c.skipped.Has(change.Name, change.Type, other.RData) {
 			c.notef("%s is not in the file, and stays: a record %s",
@@ -153,6 +161,7 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 		changes = append(changes, change)
 	}
 
+	// Look for conflicts between the added records and those that stay.
 	for i := range changes {
 		added := &changes[i]
 		for _, set := range current {
@@ -178,6 +187,7 @@ func withoutReplacedPTRs(current, wanted nameSets) (_ nameSets, automatic [][]by
 	if at < 0 || !slices.ContainsFunc(wanted, func(s ownedSet) bool { return len(s.Data) > 0 && s.Type.ReplacesAutomaticPTR() }) {
 		return current, nil
 	}
+
 	current = slices.Clone(current)
 	set := &current[at]
 	automatic = set.ownerships.OwnedBy(record.OwnerReverse)
@@ -192,7 +202,8 @@ func (c *comparison) endsDelegation(current, wanted nameSets) bool {
 		!slices.ContainsFunc(servers.Data, func(data []byte) bool { return !c.manages(&servers, data) })
 }
 
-// compareRRset returns the change that gives an RRset the wanted records.
+// compareRRset returns the change that gives an RRset the wanted records. It also updates c.notes
+// and c.heldByOthers.
 func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged func(*ownedSet, []byte) bool) RRsetChange {
 	t := want.Type
 	change := RRsetChange{
@@ -302,7 +313,7 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 			change := &changes[i]
 			planned := &rest[i]
 			switch {
-			case change.showsApplied(planned):
+			case change.showsApplied(planned): // nothing remains to be done
 			case change.equal(planned):
 				remaining = append(remaining, *change)
 			default:

@@ -13,6 +13,9 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
+// This file parses the syntax of named.conf. For example, `zone "example.org" { type primary; };` is
+// a statement of three words, the last of which is a block with one statement.
+
 // word is a token of a statement, or a block in braces.
 type word struct {
 	text   string
@@ -65,8 +68,8 @@ const maxNesting = 64
 type parser struct {
 	file      string
 	text      []byte
-	pos       int
-	line      int
+	pos       int // offset of the next byte in text
+	line      int // 1-based number of the line at pos
 	lineStart int // offset of the current line
 	// include returns the statements of included files. If it is nil, includes are not expanded.
 	include func(at plan.Location, pattern string) ([]statement, error)
@@ -202,7 +205,7 @@ func (p *parser) skipSpace() error {
 		switch c := rest[0]; {
 		case c == '\n':
 			p.newline()
-		case c <= ' ', c == 0x7f:
+		case c <= ' ', c == 0x7f: // spaces and control characters; 0x7f is DEL
 			p.pos++
 		case c == '#', len(rest) > 1 && c == '/' && rest[1] == '/':
 			for p.pos < len(p.text) && p.text[p.pos] != '\n' {
@@ -230,17 +233,19 @@ func (p *parser) skipSpace() error {
 	return nil
 }
 
+// newline consumes the line feed at p.pos.
 func (p *parser) newline() {
 	p.line++
 	p.pos++
 	p.lineStart = p.pos
 }
 
-// quoted parses a quoted string. A backslash escapes the next byte. As in named, it is only removed
-// before a quotation mark, so that names keep escapes such as \047.
+// quoted parses a quoted string. A backslash escapes the next byte. As in named, the backslash is only
+// removed before a quotation mark, so that names keep escapes such as \047.
 func (p *parser) quoted() (string, error) {
 	line := p.line
 	column := p.pos - p.lineStart + 1
+
 	var b []byte
 	for p.pos++; p.pos < len(p.text); p.pos++ {
 		switch c := p.text[p.pos]; {
@@ -277,6 +282,7 @@ func (p *parser) unquoted() string {
 		}
 		p.pos++
 	}
+
 	if p.pos == from { // always make progress
 		p.pos++
 	}
@@ -295,8 +301,8 @@ type includeRewriter struct {
 	copies  map[string]string        // temporary files, by the path of their original
 }
 
-// rewrite returns a file that equals the one at path, except that its $INCLUDE lines are resolved.
-// Line numbers stay the same.
+// rewrite returns the path of a file that equals the one at path, except that its $INCLUDE lines are
+// resolved: a copy in w.dir, or path itself if it has no such lines. Line numbers stay the same.
 func (w *includeRewriter) rewrite(path string) (string, error) {
 	if rewritten, ok := w.copies[path]; ok {
 		return rewritten, nil

@@ -83,22 +83,27 @@ type journal struct {
 	file, dir string // file is empty if the zone is only in the journal
 	ttl       uint32
 
-	serial      uint32
-	records     []string // in zone file format; empty if removed
-	index       map[string]int
-	hasFullZone bool // the journal contains the whole zone
+	serial      uint32         // of the SOA record that was added last
+	records     []string       // in zone file format; empty if removed
+	index       map[string]int // position in records, by recordKey
+	hasFullZone bool           // the journal contains the whole zone
 }
 
+// text returns the reconstructed zone in zone file format. It works on a copy of j, so each call
+// starts again from the file.
 func (j journal) text(ctx context.Context) ([]byte, error) {
 	j.index = map[string]int{}
 	j.records = nil
 	fileErr := j.read()
+
 	out, err := plan.Command(ctx, journalProgram, "-D", j.dir, "-x", j.apex.String()).Output()
 	if err == nil {
 		err = j.apply(out)
 	} else if len(j.records) > 0 {
 		err = nil // the zone has no journal
 	}
+
+	// The file may be missing, and does not matter if the journal has the whole zone.
 	if fileErr != nil && !j.hasFullZone && !errors.Is(fileErr, os.ErrNotExist) {
 		return nil, fileErr
 	}
@@ -108,6 +113,7 @@ func (j journal) text(ctx context.Context) ([]byte, error) {
 	return []byte(strings.Join(slices.DeleteFunc(j.records, func(s string) bool { return s == "" }), "\n") + "\n"), nil
 }
 
+// read adds the records of the zone file, if there is one.
 func (j *journal) read() error {
 	if j.file == "" {
 		return nil
@@ -122,11 +128,13 @@ func recordKey(rr zonefile.RR) string {
 	return string(rr.Owner.Lower()) + string(rune(rr.Type)) + string(rr.Data)
 }
 
+// add adds a record, or replaces the same record with another TTL. An SOA record also sets j.serial.
 func (j *journal) add(rr zonefile.RR) error {
 	if rr.Type == record.TypeSOA {
 		numbers, _ := record.ParseSOA(rr.Data)
 		j.serial = numbers.Serial
 	}
+
 	k := recordKey(rr)
 	if i, ok := j.index[k]; ok {
 		j.records[i] = ""
@@ -143,9 +151,11 @@ func (j *journal) apply(printed []byte) error {
 	lines := bufio.NewScanner(bytes.NewReader(printed))
 	lines.Buffer(nil, zonefile.MaxLine+1024)
 
-	skip := true
-	removing := false
-	last := j.serial // final serial of the journal
+	// Lines that start with ";; " are headings. A changeset has the heading "Changes between zone
+	// versions: FROM -> TO", followed by the sections "Removed" and "Added".
+	skip := true      // the current changeset does not start at j.serial
+	removing := false // the current section is "Removed"
+	last := j.serial  // final serial of the journal
 	for lines.Scan() {
 		line := lines.Text()
 		if comment, ok := strings.CutPrefix(line, ";; "); ok {
@@ -170,6 +180,7 @@ func (j *journal) apply(printed []byte) error {
 				if err != nil {
 					return fmt.Errorf("invalid changeset header %q", comment)
 				}
+
 				skip = uint32(from) != j.serial
 				last = uint32(to)
 			case comment == "Removed", comment == "Added":

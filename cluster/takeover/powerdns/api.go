@@ -17,6 +17,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file reads a server through the PowerDNS HTTP API. The server may also be an Eider node, which
+// offers the same API. Such a node differs in its settings, and in where it lists variants: the
+// versions of a zone for a view, with names such as example.org..office (see views.go).
+
 const (
 	// apiTimeout is the timeout of one API request.
 	apiTimeout = time.Minute
@@ -36,17 +40,20 @@ type apiClient struct {
 // errBadResponse marks an error status or an invalid body, as opposed to a connection failure.
 var errBadResponse = errors.New("invalid API response")
 
+// get requests a path and decodes the JSON response into out.
 func (a *apiClient) get(ctx context.Context, path string, out any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, a.base+path, nil)
 	if err != nil {
 		return err
 	}
 	req.Header.Set("X-API-Key", a.key)
+
 	resp, err := a.http.Do(req)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+
 	switch {
 	case resp.StatusCode == http.StatusUnauthorized:
 		return fmt.Errorf("%s: the API key was rejected; put the `api-key` of pdns.conf into a file and pass it with --api-key-file",
@@ -54,6 +61,7 @@ func (a *apiClient) get(ctx context.Context, path string, out any) error {
 	case resp.StatusCode != http.StatusOK:
 		return fmt.Errorf("%w for %s: %s", errBadResponse, path, resp.Status)
 	}
+
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(out); err != nil {
 		return fmt.Errorf("%w for %s: %w", errBadResponse, path, err)
 	}
@@ -97,7 +105,8 @@ type (
 	}
 )
 
-// readAPI reads settings, TSIG keys, zones and views from the API.
+// readAPI reads settings, TSIG keys, zones and views from the API at the URL at, whose path is ignored,
+// and adds them to the plan. key is the API key.
 func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	u, err := url.Parse(at)
 	if err != nil || u.Host == "" {
@@ -115,13 +124,17 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 		return err
 	}
 
+	// An Eider node is recognized by the dots in the names of its settings; those of PowerDNS have none.
+	// Its settings do not restrict access, so only "views" is kept.
 	isEider := slices.ContainsFunc(settings, func(s apiSetting) bool { return strings.Contains(s.Name, ".") })
-	if isEider { // only Eider has settings with dots, and its settings do not restrict access
+	if isEider {
 		settings = slices.DeleteFunc(settings, func(s apiSetting) bool { return s.Name != "views" })
 	}
 
+	// A setting from pdns.conf takes precedence. The API reports a renamed setting under both names, of
+	// which the one that renamedSettings maps to wins.
 	for _, s := range settings {
-		name := cmp.Or(renamedSettings[s.Name], s.Name) // the API reports both names
+		name := cmp.Or(renamedSettings[s.Name], s.Name)
 		if existing, ok := r.settings[name]; !ok || (existing.fromAPI && name == s.Name) {
 			r.settings[name] = setting{plan.Location{File: a.base}, s.Value, true}
 		}
@@ -160,6 +173,7 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 		return err
 	}
 
+	// The name of a variant contains "..". Without variants, all views see the same zones.
 	if r.isOn("views") && slices.ContainsFunc(all, func(d domain) bool { return strings.Contains(d.name, "..") }) {
 		return r.readViews(ctx, a, server, all)
 	}
@@ -187,7 +201,8 @@ func (r *reader) readAPIKeys(ctx context.Context, a *apiClient, server string) e
 	return nil
 }
 
-// fetchZone reads a zone with its records, metadata and keys.
+// fetchZone reads a zone with its records, metadata and keys. path is the "url" of the zone in the
+// API. The converted records are appended to r.spool, and remarks about them are added to the plan.
 func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d domain, err error) {
 	if !strings.HasPrefix(path, "/") {
 		path = "/" + path
@@ -251,12 +266,13 @@ func fetchSigningKeys(ctx context.Context, a *apiClient, path string) (keys []si
 			return nil, err
 		}
 
+		// signingKey follows the database, which stores booleans as 0 and 1.
 		row := signingKey{Flags: k.Flags, Content: k.PrivateKey}
 		if k.Active {
 			row.Active = 1
 		}
 		if k.Published != nil && !*k.Published {
-			row.Published = new(int)
+			row.Published = new(int) // points to 0: not published; nil counts as published
 		}
 		keys = append(keys, row)
 	}

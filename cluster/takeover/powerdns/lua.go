@@ -15,6 +15,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A LUA record of PowerDNS has code that computes its answer, for example
+//
+//	A "ifportup(443, {'192.0.2.1', '192.0.2.2'})"
+//
+// This file parses the code, and converts one call of a known function with literal arguments.
+
 // luaAnswer describes the answer of a LUA record of type A or AAAA that calls a known function.
 type luaAnswer struct {
 	groups      [][]netip.Addr     // the first group with a healthy address is served
@@ -112,13 +118,15 @@ func parseCall(code string) (*ast.FuncCallExpr, bool) {
 	return call, true
 }
 
-// joinStrings concatenates the quoted strings of a record.
+// joinStrings concatenates the quoted strings of a record, and removes the backslash before a
+// character. It returns false if the text is malformed, or the result is empty.
 func joinStrings(text string) (string, bool) {
 	var b strings.Builder
 	for text = strings.Trim(text, " \t()"); text != ""; text = strings.TrimLeft(text, " \t") {
 		if text[0] != '"' {
 			return "", false
 		}
+
 		i := 1
 		for ; i < len(text) && text[i] != '"'; i++ {
 			if text[i] == '\\' && i+1 < len(text) {
@@ -134,7 +142,7 @@ func joinStrings(text string) (string, bool) {
 	return b.String(), b.Len() > 0
 }
 
-// convertCall converts a call of a PowerDNS function.
+// convertCall converts a call of a PowerDNS function, whose name is in lower case.
 func convertCall(function string, args []ast.Expr) (c luaAnswer, err error) {
 	arg := func(i int) ast.Expr {
 		if i < len(args) {
@@ -142,6 +150,7 @@ func convertCall(function string, args []ast.Expr) (c luaAnswer, err error) {
 		}
 		return nil
 	}
+
 	switch function {
 	case "all", "pickrandom", "pickhashed":
 		c.groups, err = parseGroups(arg(0))
@@ -195,6 +204,7 @@ func (c *luaAnswer) applyOptions(e ast.Expr) {
 			n, _ := intLiteral(f.Value)
 			value = strconv.Itoa(n)
 		}
+
 		more := ""
 		switch key {
 		case "stringmatch":
@@ -217,9 +227,11 @@ func (c *luaAnswer) applyOptions(e ast.Expr) {
 			c.addWarning("option %.40s is ignored", key)
 			continue
 		}
+
+		// Append the option to the text of the check, and parse it again.
 		base := c.check
 		if key == "httpcode" {
-			base.From = 0
+			base.From = 0 // the range of accepted statuses, which the option replaces
 			base.To = 0
 		}
 		check, err := record.ParseCheck(base.String() + more)
@@ -241,6 +253,7 @@ func parseGroups(e ast.Expr) (groups [][]netip.Addr, err error) {
 		group, err := parseAddresses(table)
 		return [][]netip.Addr{group}, err
 	}
+
 	for _, f := range table.Fields {
 		inner, ok := f.Value.(*ast.TableExpr)
 		if !ok {
@@ -266,6 +279,7 @@ func parseAddresses(table *ast.TableExpr) (out []netip.Addr, err error) {
 	return out, nil
 }
 
+// parseAddress parses a table entry that is a string literal without a key.
 func parseAddress(f *ast.Field) (netip.Addr, error) {
 	value, ok := stringLiteral(f.Value)
 	if !ok || f.Key != nil {

@@ -109,7 +109,9 @@ func (r *reader) checkSettings(fromAPI bool) {
 		isOff := !r.isOn(name) && name != "no-shuffle" // neither of its values selects the order of Eider
 		switch {
 		case r.settings[name].fromAPI != fromAPI, (known || fromAPI) && isOff, fromAPI && known && !closes:
+		// No remark: the setting is from the other source, is off, or is from the API and restricts nothing.
 		case !known && (slices.Contains(ignored, name) || isBackendSetting(name)):
+			// No remark: pdns.conf says to ignore the setting, or it belongs to a backend.
 		default:
 			r.closed |= r.plan.CheckOption(r.settings[name].at, configOptions, name, "pdns.conf")
 		}

@@ -33,10 +33,11 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 		return err
 	}
 
+	// parts, variants and clients have one element per view. Index 0 is for the clients of the default zones.
 	at := plan.Location{File: a.base}
 	parts := []plan.View{{At: at, Name: "everybody"}}
 	variants := []map[string]bool{{}} // by view
-	named := map[string]bool{}
+	named := map[string]bool{}        // the variants that some view lists
 	for _, name := range names.Views {
 		var in struct{ Zones []string }
 		if err := a.get(ctx, server+"/views/"+url.PathEscape(name), &in); err != nil {
@@ -61,6 +62,8 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 		netip.Prefix
 		view int
 	}
+
+	// The default view starts with all addresses. It also gets the networks of views that are not in parts.
 	list := []network{{netip.PrefixFrom(netip.IPv4Unspecified(), 0), 0}, {netip.PrefixFrom(netip.IPv6Unspecified(), 0), 0}}
 	for _, n := range networks.Networks {
 		p, ok := plan.ParsePrefix(n.Network)
@@ -141,6 +144,7 @@ func (a *apiClient) withVariants(ctx context.Context, server string, zones []api
 	if err := a.get(ctx, server+"/views", &names); err != nil {
 		return nil, err
 	}
+
 	listed := make(map[string]bool, len(zones))
 	for i := range zones {
 		listed[zones[i].Name] = true

@@ -21,9 +21,11 @@ const (
 	maxCheckInterval     = 24 * time.Hour
 )
 
+// interrupted is the Error of a pause from the start of an order until its outcome is known.
 const interrupted = "the last order was interrupted"
 
-// pause is the time after an order in which no other one starts.
+// pause is the time after an order in which no other one starts. It is stored, so that it outlasts
+// a restart. Revision, Directory and Name (the first name) identify the Request that it belongs to.
 type pause struct {
 	Revision  uint64        `json:"revision"`
 	Directory string        `json:"directory"`
@@ -35,24 +37,28 @@ type pause struct {
 	Error     string        `json:"error"`
 }
 
+// reset ends the pause and forgets the attempts. The pause still belongs to the same Request.
 func (p *pause) reset() { *p = pause{Revision: p.Revision, Directory: p.Directory, Name: p.Name} }
 
-// adopt ends the pause of an earlier request, except for a rate limit that also applies to r.
+// adopt assigns the pause to r. It ends the pause of a different request, except for a rate limit
+// that also applies to r.
 func (p *pause) adopt(r Request, now time.Time) {
 	isSameOrder := p.Directory == r.CA.Directory && p.Name == r.Names[0]
 	switch {
-	case isSameOrder && p.Revision == r.Revision:
-	case isSameOrder && p.Requested > 0 && now.Sub(p.Since) < p.Requested:
+	case isSameOrder && p.Revision == r.Revision: // the same request: the pause continues
+	case isSameOrder && p.Requested > 0 && now.Sub(p.Since) < p.Requested: // the wait that the CA asked for remains
 		p.Length = 0
 	default:
 		p.reset()
 	}
+
 	p.Revision = r.Revision
 	p.Directory = r.CA.Directory
 	p.Name = r.Names[0]
 }
 
-// begin starts the pause for an attempt. Certificates that last less than a day get shorter pauses.
+// begin starts the pause for an attempt. current is the certificate in use, or nil. Certificates that
+// last less than a day get shorter pauses, so that several attempts fit into their lifetime.
 func (p *pause) begin(now time.Time, current *tls.Certificate) {
 	first := firstPause
 	limit := maxPause
@@ -61,6 +67,8 @@ func (p *pause) begin(now time.Time, current *tls.Certificate) {
 		first = min(first, life/30)
 		limit = min(limit, life/4)
 	}
+
+	// The limit of the shift prevents an overflow.
 	p.Length = max(time.Second, min(first<<min(p.Attempts, 16), limit))
 	p.Since = now
 	p.Requested = 0
@@ -89,17 +97,21 @@ type window struct {
 
 // renewal is the plan for replacing a certificate.
 type renewal struct {
-	At        time.Time `json:"at"`
-	NextCheck time.Time `json:"next_check"`
-	Start     time.Time `json:"window_start"`
+	At        time.Time `json:"at"`           // when to order the next certificate
+	NextCheck time.Time `json:"next_check"`   // when to ask the CA for renewal information
+	Start     time.Time `json:"window_start"` // of the window for which At was selected
 	End       time.Time `json:"window_end"`
 }
 
+// needsCheck reports whether NextCheck is due, or is further ahead than update would set it, as after
+// the clock was set back.
 func (r *renewal) needsCheck(now time.Time) bool {
 	return !now.Before(r.NextCheck) || r.NextCheck.Sub(now) > maxCheckInterval+time.Minute
 }
 
-// update selects a random time in a new window (RFC 9773, section 4.2), but leaves time for failures.
+// update schedules the next check, and selects a random time in a new window (RFC 9773, section 4.2).
+// At least a sixth of the lifetime remains for failed attempts. Until the CA suggests a window, the
+// renewal is planned for when a third remains.
 func (r *renewal) update(leaf *x509.Certificate, w window, now time.Time) {
 	r.NextCheck = now.Add(defaultCheckInterval)
 	if w.retryAfter != 0 {

@@ -23,12 +23,14 @@ const (
 )
 
 // waitUntilStoppable waits until the connected node can stop without costing the cluster its quorum or its secret.
+// If the wait ends early, the error is the last known reason for which the node is needed, if there is one.
 func waitUntilStoppable(ctx context.Context, node *client.Client) (monitor.ClusterStatus, error) {
 	self, err := node.Status(ctx)
 	if err != nil {
 		return monitor.ClusterStatus{}, err
 	}
-	var needed error
+
+	var needed error // why the node cannot stop, according to the last status
 	start := time.Now()
 	for pause := waitPollInterval; ; pause = min(2*pause, stoppablePollInterval) {
 		linkAge := min(minLinkAge+time.Since(start), maxLinkAge)
@@ -36,23 +38,28 @@ func waitUntilStoppable(ctx context.Context, node *client.Client) (monitor.Clust
 		if err != nil {
 			return status, cmp.Or(needed, err)
 		}
+
 		needed = cmp.Or(checkSecretSurvives(status), checkStoppable(status, self.Commit, linkAge))
 		if needed == nil {
 			return status, nil
 		}
+
 		if !sleep.For(ctx, pause) {
 			return status, needed
 		}
 	}
 }
 
-// checkSecretSurvives returns an error if the node that reported the status remembers a secret that
-// is in the file of no node.
+// checkSecretSurvives returns an error if stopping the node that reported the status may lose a secret
+// of the cluster: the node has keys that its secret_file does not decrypt but a secret in its memory
+// does, and no node reports that its own file decrypts all keys.
 func checkSecretSurvives(status monitor.ClusterStatus) error {
 	at := slices.IndexFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Asked })
 	if at < 0 || status.Nodes[at].Conditions.Secret.Remembered == 0 {
 		return nil
 	}
+
+	// A node with a SecretID has reported on its file. Unusable counts the keys that the file does not decrypt.
 	for i := range status.Nodes {
 		if n := &status.Nodes[i]; n.SecretID != "" && n.Conditions.Secret.Unusable == 0 {
 			return nil
@@ -62,7 +69,8 @@ func checkSecretSurvives(status monitor.ClusterStatus) error {
 }
 
 // checkStoppable returns an error if the quorum depends on the node that reported the status. Other
-// voters count if they follow the leader, have the entries up to commit, and reach each other.
+// voters count if they follow the leader, have the entries up to commit, and reach each other. A
+// non-voter and the only node of a cluster may stop, and so may a voter after the quorum is lost.
 func checkStoppable(status monitor.ClusterStatus, commit uint64, linkAge time.Duration) error {
 	at := slices.IndexFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Asked })
 	if at < 0 || !status.Nodes[at].Voter || len(status.Nodes) == 1 {
@@ -71,9 +79,9 @@ func checkStoppable(status monitor.ClusterStatus, commit uint64, linkAge time.Du
 
 	self := status.Nodes[at]
 	leader := status.Leader()
-	reachable := 1
-	var current []monitor.NodeStatus
-	var missing []string
+	reachable := 1                   // voters that respond, including this node
+	var current []monitor.NodeStatus // other voters that follow the leader and are up to date
+	var missing []string             // IDs of the remaining other nodes
 	for _, n := range status.Nodes {
 		isVoting := n.Voter && n.Role != monitor.RoleUnreachable
 		followsLeader := leader != "" && n.Leader == leader
@@ -96,14 +104,16 @@ func checkStoppable(status monitor.ClusterStatus, commit uint64, linkAge time.Du
 	case len(current) >= quorum:
 		return checkConnected(self.ID, current, quorum, linkAge)
 	case isQuorumLost:
-		return nil
+		return nil // the cluster has no quorum with this node either, so stopping it takes none away
 	case missing == nil:
 		return fmt.Errorf("the quorum needs node %s: the cluster has only %d voters", self.ID, self.Voters)
 	}
 	return fmt.Errorf("the quorum needs node %s: not up to date or not voting: %s", self.ID, strings.Join(missing, ", "))
 }
 
-// checkConnected returns an error unless one of the remaining voters is connected to a quorum of them.
+// checkConnected returns an error unless one of the remaining voters could win an election: it has
+// links in both directions to a quorum of them, itself included. A link whose check is older than
+// linkAge counts as broken.
 func checkConnected(stopping string, voters []monitor.NodeStatus, quorum int, linkAge time.Duration) error {
 	var broken []string
 	reaches := func(from, to *monitor.NodeStatus) bool {
@@ -114,6 +124,7 @@ func checkConnected(stopping string, voters []monitor.NodeStatus, quorum int, li
 		broken = append(broken, from.ID+" does not reach "+to.ID)
 		return false
 	}
+
 	for i := range voters {
 		votes := 0
 		for j := range voters {
@@ -125,6 +136,7 @@ func checkConnected(stopping string, voters []monitor.NodeStatus, quorum int, li
 			return nil
 		}
 	}
+
 	slices.Sort(broken)
 	return fmt.Errorf("the quorum needs node %s: %s; open the cluster port between these nodes",
 		stopping, strings.Join(slices.Compact(broken), ", "))

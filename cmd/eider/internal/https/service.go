@@ -67,10 +67,10 @@ type Options struct {
 // Service follows the stored settings. Until Start, it only plans changes. It is safe for concurrent use.
 type Service struct {
 	Options
-	wanted  atomic.Pointer[settings]
-	changed chan struct{}
-	active  atomic.Pointer[activeState]
-	stop    func()
+	wanted  atomic.Pointer[settings]    // the latest ones that Configure has received
+	changed chan struct{}               // wakes run after Configure
+	active  atomic.Pointer[activeState] // published by run; never nil
+	stop    func()                      // set by Start
 }
 
 // activeState is the immutable state that handshakes and the status read.
@@ -82,7 +82,7 @@ type activeState struct {
 	listenError  string
 	lacksAddress bool
 	nameError    string   // why the CA could not validate the names now
-	previous     []string // see previousKey
+	previous     []string // earlier names that are still in use after a rename; see previousKey
 }
 
 // lacksCertificate reports whether the node has yet to order a certificate for any name that is in use.
@@ -95,7 +95,7 @@ func (a *activeState) lacksCertificate() bool {
 	return !isCertified(a.name) && !slices.ContainsFunc(a.previous, isCertified)
 }
 
-// New returns a Service.
+// New returns a Service. stored contains the settings of the cluster, as for Configure.
 func New(o Options, stored map[string]string) *Service {
 	s := &Service{Options: o, changed: make(chan struct{}, 1), stop: func() {}}
 	s.Configure(stored)
@@ -117,6 +117,7 @@ func (s *Service) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	s.stop = func() { cancel(); running.Wait() }
+
 	manager := sync.OnceValue(func() *acmecert.Manager { return acmecert.Open(filepath.Join(s.DataDir, StateFile), s.Now, s.Log) })
 	running.Go(func() {
 		for ctx.Err() == nil {
@@ -128,7 +129,8 @@ func (s *Service) Start() {
 // Close closes the listeners, and cancels a running order.
 func (s *Service) Close() { s.stop() }
 
-// run acts on one version of the settings, until they change or ctx ends.
+// run acts on one version of the settings, until they change or ctx ends. It closes its listeners and
+// waits for the end of a running order before it returns. manager opens the StateFile at its first call.
 func (s *Service) run(ctx context.Context, conf settings, manager func() *acmecert.Manager) {
 	var ordering sync.WaitGroup
 	defer ordering.Wait()
@@ -140,6 +142,7 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 	defer open.close()
 
 	hasListener := conf.serve == serveWeb || conf.serve == serveDynDNS
+	// With a certificate file for each listener that needs one, there is nothing to order.
 	hasAllFiles := hasListener && s.FileCertificate != nil && !s.IsNeededForDNS
 	if conf.isEnabled() && conf.directory != "" && !hasAllFiles {
 		state.manager = manager()
@@ -171,7 +174,7 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 		state.lacksAddress = hasListener && s.lacksAddress(conf.name)
 		s.active.Store(new(state))
 
-		var next <-chan time.Time
+		var next <-chan time.Time // nil while there is nothing to check again
 		if state.listenError != "" || awaitsCertificate || len(state.previous) > 0 {
 			next = time.After(listenRetry)
 		} else if conf.isEnabled() {
@@ -194,6 +197,7 @@ func (s *Service) inspectNames(state *activeState) {
 	v := s.View()
 	defer v.Close()
 	state.previous = splitList(clusterconfig.Read(v)[previousKey])
+
 	state.nameError = ""
 	if state.manager == nil {
 		return
@@ -209,6 +213,8 @@ func (s *Service) inspectNames(state *activeState) {
 	}
 }
 
+// keepCertificate orders and renews the certificate for the names of the cluster and of this node,
+// until ctx ends.
 func (s *Service) keepCertificate(ctx context.Context, m *acmecert.Manager, conf settings) {
 	r := acmecert.Request{Names: []string{conf.name, nodeName(s.ID, conf.name)}, CA: conf.ca(), Revision: conf.revisionNumber()}
 	r.CA.UserAgent = "eider/" + s.Version

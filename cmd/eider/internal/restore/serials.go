@@ -17,19 +17,21 @@ import (
 // restoredSerial returns the serial for the content of a zone. The cluster increases it if it has
 // already used that serial.
 func (r *zoneSteps) restoredSerial(zone *savedZone) uint32 {
-	last := zone.Serial
+	last := zone.Serial // the latest serial that is known: of the backup, or of the deleted zone
 	if deleted, ok := r.view.Tombstone(zone.originalName); ok && record.SerialLess(last, deleted) {
 		last = deleted
 	}
+
 	here := r.currentZones[zone.Apex.Lower()]
 	switch {
 	case !zone.Apex.Equal(zone.originalName): // no secondary has a zone of the new name
 		return zone.Serial
 	case !r.hasOwnSerials(zone):
 		return zone.Serial
-	case r.isSameCluster && here != nil && !record.SerialLess(here.serial, last):
+	case r.isSameCluster && here != nil && !record.SerialLess(here.serial, last): // the cluster knows the latest serial
 		return zone.Serial
 	}
+
 	policy := record.SerialPolicy(r.setting(zone, record.ZoneSerialPolicy))
 	return policy.Restored(last, r.file.Made, r.startTime)
 }
@@ -85,7 +87,8 @@ func (r *source) wasSigned(zone *savedZone) bool {
 	return zone.Apex.Equal(zone.originalName) && set != nil && set.SigCount() > 0
 }
 
-// replaceSerial sets the serial of a zone and omits records that depend on the old one.
+// replaceSerial returns sets with the serial for the restore. If that is another one, or the cluster
+// signs the zone, it omits the ZONEMD record and the signatures of the SOA, which would be outdated.
 func (r *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	serial := r.restoredSerial(zone)
 	signs := r.isSignedHere(zone)
@@ -95,6 +98,7 @@ func (r *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) 
 	if serial == zone.Serial && !signs {
 		return sets
 	}
+
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
 			if set.Owner.Equal(zone.Apex) {
@@ -114,11 +118,12 @@ func (r *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) 
 }
 
 // staleSerial returns a serial that is earlier than those of all catalog consumers, even after many
-// changes. Otherwise they would delete the zones that the catalog does not list yet.
+// changes. Otherwise they would delete the zones that the catalog does not list yet. It goes back by
+// 2^30, half of the distance up to which a serial counts as earlier (RFC 1982), and avoids 0.
 func staleSerial(serial uint32) uint32 { return max(1, serial-1<<30) }
 
 // publishCatalogs gives catalogs a serial that consumers accept, after all their members are
-// restored.
+// restored. A catalog that lacks members keeps its staleSerial, and counts as a failure.
 func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
 	for _, zone := range r.zones {
 		if !r.isCatalogProducer(zone) {
@@ -133,6 +138,7 @@ func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
 			r.printCatalog(ctx, zone)
 			continue
 		}
+
 		check, err := r.checkCatalog(ctx, zone)
 		if err != nil {
 			return err
@@ -140,6 +146,7 @@ func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
 		if len(check.obstacles) > 0 {
 			r.warnHeld(zone.Apex, check)
 		}
+
 		if len(check.obstacles) > 0 && r.level < record.ConnectionLevel { // only its staleSerial can hold it back
 			r.printCatalog(ctx, zone)
 			continue
