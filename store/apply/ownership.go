@@ -10,10 +10,17 @@ import (
 	"github.com/eider-dns/eider/store/scan"
 )
 
-// An ownership (record.Claim) is the owner and the lease of one record. Ownerships are stored under
-// the content ID of the zone's attributes. Ops write the ownerships of the records that they add.
-// Ownerships of removed records are checked and dropped at the end of the change, when its net
-// effect is known.
+// An ownership is the owner and the lease of one record. Its type is record.Claim: "claim" and
+// "ownership" mean the same. The writer is the sender of the change (record.Writer). A record is
+// foreign if it has an owner other than the writer, except for automatic PTR records
+// (Claim.Excludes). A record without a lease is permanent.
+//
+// Ownerships are stored under the content ID of the zone's attributes. Ops write the ownerships of
+// the records that they add. Ownerships of removed records are checked and dropped at the end of the
+// change, when its net effect is known.
+//
+// Comparisons with ar.level keep the results of entries with an older feature level as they were.
+// To read the current rules, take ar.level to be at least each of the levels in levels.go.
 //
 // For example, the writer "dhcp" owns host A 192.0.2.1, and the writer "git" sends a change:
 //
@@ -36,10 +43,12 @@ type attributeRules struct {
 
 // writeWithOwnership applies OpAdd or OpReplaceRRset, and updates the ownerships of its records.
 func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error {
+	// assignOwnership reads this for the later ops of the change (continuesReplacement).
 	if op.Kind == record.OpReplaceRRset {
 		ar.ch.replacedName = op.Owner
 		ar.ch.replacedType = op.Type
 	}
+
 	if !ar.mayAssignOwnership(op) {
 		return ar.records.addOrReplace(op)
 	}
@@ -97,7 +106,7 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error
 func (ar *attributeRules) mayAssignOwnership(op *record.Op) bool {
 	writer := &ar.ch.writer
 
-	// An undo states the owners itself (OpAttributes), and a new TTL takes over no record.
+	// An undo or a rollback states the owners itself (OpAttributes), and a new TTL takes over no record.
 	statesOwners := ar.ch.restoring && writer.Lease == 0
 	setsTTL := ar.level >= ownedValueLevel && op.Kind == record.OpAdd && op.HasFlag(record.OpIfAbsent)
 	if (statesOwners || setsTTL) && !writer.Limited {
@@ -110,13 +119,14 @@ func (ar *attributeRules) mayAssignOwnership(op *record.Op) bool {
 	return !op.HasFlag(record.OpSigner|record.OpPulled) && len(op.Data) > 0
 }
 
-// checkNewLeases refuses a lease for a permanent record in a zone with a guard, since guards do not
-// apply when a lease ends. Below level 7, it does so in an unconfirmed change, whose undo would not
-// revert it.
+// checkNewLeases checks an op that would give a lease to a permanent record. In a zone with a guard,
+// that violates the guard, since guards do not apply when a lease ends. Below AttributesLevel, it is
+// also refused in an unconfirmed change, whose undo would not revert it. existing are the served
+// records of the RRset, and old are its ownerships, both before the op.
 func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.Claims, existing [][]byte) error {
 	isPermanent := func(d []byte) bool { return record.HasRData(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
 	switch {
-	case ar.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
+	case ar.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent): // no permanent record gets a lease
 	case ar.ch.unconfirmed && ar.level < record.AttributesLevel:
 		return refuse(record.ReasonLeaseTrial, op.Owner, s.t)
 	case ar.guards.guardOf(s.z.apexKey) != nil:
@@ -125,8 +135,21 @@ func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.C
 	return nil
 }
 
-// assignOwnership gives the records of an applied op the owner and the lease of the writer. old are
-// the ownerships of the RRset before the op.
+// assignOwnership gives the records of an applied op the owner and the lease of the writer, and
+// stores the result. old are the ownerships of the RRset before the op. op is an OpAdd, an
+// OpReplaceRRset, or an OpNote whose Data are records that it has disabled.
+//
+// Each record passes three steps:
+//
+//  1. Permission. A foreign record is skipped, unless the writer has a lease for it or reassigns
+//     records (Writer.Reassign). Either is a violation, which needs an override.
+//  2. Owner. The writer becomes the owner, except of a foreign record and of an automatic PTR record
+//     that the op enables. With Reassign, there is no exception.
+//  3. Lease. The writer's lease replaces that of the record. If the writer has none, a plain OpAdd
+//     makes the record permanent; disabled records and the cases of keepsLeases keep their lease.
+//
+// Of the state of the change, it reads the writer and the RRset of the last OpReplaceRRset. It may
+// set the warning and record violations.
 func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.Claims, scope opScope) error {
 	writer := &ar.ch.writer
 	disabled := ar.attributes.disabledRecords(s)
@@ -137,9 +160,10 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 	// other one. Like the first, these do not make leased records permanent.
 	continuesReplacement := op.Type == ar.ch.replacedType && op.Owner.Equal(ar.ch.replacedName)
 	keepsLeases := writer.Reassign || op.Kind != record.OpAdd || continuesReplacement
+
 	addsToEnable := scope == servedAndDisabled && op.Kind == record.OpAdd
-	lease := int64(writer.LeaseOf(s.t))
-	leaseStart := ar.ch.leaseStart()
+	lease := int64(writer.LeaseOf(s.t)) // seconds; 0: the writer gives no lease
+	leaseStart := ar.ch.leaseStart()    // Unix seconds
 
 	list := slices.Clone(old)
 	for _, rdata := range written {
@@ -166,19 +190,21 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 		switch {
 		case lease != 0:
 			c.Expires = leaseStart + lease
-		case keepsLeases:
+		case keepsLeases: // c.Expires stays
 		case !wasDisabled: // adding a record without a lease makes it permanent
 			c.Expires = 0
-		case c.Expires != 0 && scope == servedOnly && ar.ch.warning == nil:
+		case c.Expires != 0 && scope == servedOnly && ar.ch.warning == nil: // a disabled record keeps its lease
 			ar.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, s.t)
 		}
 		list = list.With(s.t, c)
 	}
+
 	return ar.attributes.writeOwnership(s, old, list)
 }
 
 // recordsWrittenBy returns the records of an applied op as they are stored. disabled are the disabled
-// records of its RRset. For an OpNote, the result shares their memory, and overwrites that list.
+// records of its RRset. For an OpNote, the result is filtered in place from disabled, which overwrites
+// the caller's slice.
 func (ar *attributeRules) recordsWrittenBy(op *record.Op, s rrsetRef, disabled [][]byte) [][]byte {
 	stored, _ := ar.rrsets.recordsIn(s.z.id, s)
 	if op.Kind == record.OpNote {
@@ -191,7 +217,8 @@ func (ar *attributeRules) recordsWrittenBy(op *record.Op, s rrsetRef, disabled [
 	return slices.DeleteFunc(stored, func(d []byte) bool { return !record.HasRData(s.t, given, d) })
 }
 
-// warnIfAllForeign adds a warning if all records that an op has written belong to other owners.
+// warnIfAllForeign sets the warning of the change if all records that an op has written are foreign.
+// An earlier warning stays, and there is none for an OpNote or a change that overrides owners.
 func (ar *attributeRules) warnIfAllForeign(s rrsetRef, op *record.Op, old record.Claims, written [][]byte) {
 	isAvailable := func(d []byte) bool { return !old.Of(s.t, d).Excludes(ar.ch.writer.ID) }
 	if len(written) == 0 || slices.ContainsFunc(written, isAvailable) {
@@ -237,7 +264,8 @@ func (ar *attributeRules) isMaintainedDS(s rrsetRef) bool {
 // changes for about two microseconds.
 const maxLoadedOwnerships = 100_000
 
-// ownLoaded gives the records that a load adds to the zone the owner of the writer.
+// ownLoaded makes the writer the owner of the records that a load adds to the zone. It refuses a
+// writer with a lease.
 func (ar *attributeRules) ownLoaded(z *zoneState) error {
 	w := &ar.ch.writer
 	if w.Lease|w.KeyLease != 0 {
@@ -287,14 +315,14 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 	return nil
 }
 
-// ownAdded gives served records of an RRset the owner of the writer, as an OpReplaceRRset would.
+// ownAdded makes the writer the owner of served records of an RRset, as an OpReplaceRRset would.
 func (ar *attributeRules) ownAdded(s rrsetRef, data [][]byte) error {
 	op := record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}
 	return ar.assignOwnership(s, &op, ar.attributes.readOwnership(s), servedOnly)
 }
 
-// ownFormerlyGenerated is ownLoaded for the addresses that replace a POOL or an ALIAS. They are
-// new even if it generated the same ones.
+// ownFormerlyGenerated is ownLoaded for the addresses that replace a POOL or an ALIAS. They count as
+// added even if the POOL or ALIAS generated the same ones.
 func (ar *attributeRules) ownFormerlyGenerated(s rrsetRef) error {
 	for _, s.t = range [...]record.Type{record.TypeA, record.TypeAAAA} {
 		data, _ := ar.rrsets.recordsIn(s.z.id, s)
@@ -308,7 +336,8 @@ func (ar *attributeRules) ownFormerlyGenerated(s rrsetRef) error {
 	return nil
 }
 
-// expireLeases applies OpExpire.
+// expireLeases applies OpExpire: it removes the records of an RRset whose leases have ended. The
+// data of the op is the time in Unix seconds, in 8 bytes.
 func (ar *attributeRules) expireLeases(op *record.Op) error {
 	if len(op.Data) != 1 || len(op.Data[0]) != 8 || op.Flags != 0 {
 		return refuse(record.ReasonBadMarker, op.Kind)

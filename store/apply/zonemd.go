@@ -20,20 +20,34 @@ const MaxZONEMDRecords = 2000
 // MaxZONEMDOctets is the maximum size of the rdata in such a zone, in bytes.
 const MaxZONEMDOctets = 1 << 20
 
-// noDigest is the algorithm with which the ZONEMD record is removed instead of generated.
+// noDigest is the algorithm with which the ZONEMD record is removed instead of generated. It is the
+// zero value, so every algorithm 0 in this file, also from a failed ParseAlgorithm, is noDigest.
 const noDigest zonemd.Algorithm = 0
 
-// digestWriter maintains ZONEMD records. A digest covers the SOA, so it is written after the
-// serial.
+// digestWriter maintains ZONEMD records, which hold a digest of the whole zone (RFC 8976).
+//
+// For a modified zone, diffBuilder.finishZone calls it in this order:
+//
+//  1. algorithm and becomesSigned decide whether the record must be written. If neither says so,
+//     hasOutdatedDigest decides, once the new serial is known. The last two lead to its removal.
+//  2. includeDigest saves the old record for the diff, since write bypasses the undo log.
+//  3. write generates or removes the record. The digest covers the SOA, so the serial is written
+//     first.
+//
+// For a zone with new content, finishNewContent uses only algorithm, hasOutdatedDigest and write.
 type digestWriter struct {
 	*transaction
 	ch *changeState
 }
 
-// algorithm returns the algorithm for the ZONEMD record of a zone, according to its setting.
-// generated is false if an existing record is regular data. The signer generates the digest of a
-// signed zone, since it must be signed, too (RFC 8976, section 2.1), and the primary that of a
-// secondary zone. If this change has removed the setting, the result is noDigest and true.
+// algorithm decides by the setting of a zone what happens to its ZONEMD record:
+//
+//   - an algorithm and true: write generates the record.
+//   - noDigest and true: write removes it, since this change has removed the setting.
+//   - noDigest and false: the setting has no effect here. The zone has none, or its digest comes from
+//     whoever signs it (RFC 8976, section 2.1) or from its primary.
+//
+// If the setting is ignored because of an external signer, algorithm sets the warning of the change.
 func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated bool) {
 	setting := dw.zoneSettingValue(z.apexKey, record.ZoneZONEMD)
 	if setting == nil && !z.pending.has(updateDigest) {
@@ -44,11 +58,14 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 		return 0, false // the signer generates it
 	}
 
+	// Without a setting, parsing fails and a is noDigest. If this change has removed the setting
+	// (updateDigest is pending), that is the wanted result.
 	a, err := zonemd.ParseAlgorithm(string(setting))
 	if (err != nil && !z.pending.has(updateDigest)) || dw.isSecondary(z.apexKey) {
 		return 0, false
 	}
 
+	// The cluster does not sign the zone, so these keys are those of an external signer.
 	if names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		if err == nil && dw.ch.warning == nil {
 			dw.ch.warning = record.NewReason(record.ReasonNoteSignedDigest)
@@ -58,9 +75,10 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 	return a, true
 }
 
-// hasOutdatedDigest reports whether a zone was loaded with a ZONEMD record for another serial.
-// Verifiers reject such a zone (RFC 8976, section 4). Externally signed zones are not changed,
-// since their NSEC records list the types at the apex.
+// hasOutdatedDigest reports whether the ZONEMD record of a zone must be removed: the cluster signs
+// the zone, or the record is for another serial, which also sets the warning of the change.
+// Verifiers reject a zone with such a record (RFC 8976, section 4). Secondary zones keep theirs,
+// and so do externally signed ones, since their NSEC records list the types at the apex.
 func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 	set := names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeZONEMD)
 	if set == nil {
@@ -89,8 +107,8 @@ func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 	return false
 }
 
-// becomesSigned reports whether a change adds signatures to a zone with a generated ZONEMD record,
-// and no new one.
+// becomesSigned reports whether a change gives a zone with a generated ZONEMD record its first
+// DNSKEY RRset, without writing a ZONEMD record itself. writes are those of the change in the zone.
 func (dw *digestWriter) becomesSigned(z *zoneState, writes []undoEntry) bool {
 	if dw.zoneSettingValue(z.apexKey, record.ZoneZONEMD) == nil || dw.isSecondary(z.apexKey) {
 		return false
@@ -107,7 +125,8 @@ func (dw *digestWriter) becomesSigned(z *zoneState, writes []undoEntry) bool {
 	return writesKeys && !hadKeys && !writesDigest
 }
 
-// write generates the ZONEMD record of a zone whose SOA has the final serial, or removes it.
+// write generates the ZONEMD record of a zone whose SOA has the final serial. It removes the record
+// if a is noDigest or the zone is too large.
 func (dw *digestWriter) write(z *zoneState, serial uint32, a zonemd.Algorithm) {
 	key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeZONEMD)
 	data := dw.compute(z, serial, a)
@@ -122,11 +141,11 @@ func (dw *digestWriter) write(z *zoneState, serial uint32, a zonemd.Algorithm) {
 	dw.tree.Put(key, dw.val)
 }
 
-// compute returns the rdata of the ZONEMD record of a zone, or nil with a warning if the zone is
-// too large.
+// compute returns the rdata of the ZONEMD record of a zone. It returns nil for noDigest, and also if
+// the zone is too large, in which case it sets the warning of the change.
 func (dw *digestWriter) compute(z *zoneState, serial uint32, a zonemd.Algorithm) []byte {
 	h := zonemd.NewHasher(a, z.apex)
-	if h == nil {
+	if h == nil { // noDigest
 		return nil
 	}
 
@@ -151,7 +170,9 @@ func (dw *digestWriter) compute(z *zoneState, serial uint32, a zonemd.Algorithm)
 	return zonemd.RData(serial, a, h.Sum())
 }
 
-// includeDigest adds the ZONEMD record to the modified RRsets, if it will be generated or removed.
+// includeDigest returns writes, which must be sorted by key, with an entry for the ZONEMD record
+// and its current value. It must therefore precede write. The result is nil if there are neither
+// writes nor a record to generate or remove.
 func (dw *digestWriter) includeDigest(z *zoneState, writes []undoEntry, a zonemd.Algorithm) []undoEntry {
 	key := dw.undo.save(layout.AppendSet(dw.key[:0], layout.RRset, z.id, z.apexKey, record.TypeZONEMD))
 	val, had := dw.tree.Get(key)

@@ -33,6 +33,17 @@ var (
 	ErrLocked = errors.New("it is in use by another process")
 )
 
+// All numbers in a file are little-endian. The byte offsets of the fields that this package uses:
+//
+//	page header:     0 ID, 8 flags, 10 number of elements, 12 number of overflow pages
+//	meta page body:  0 magic, 4 version, 8 page size, 16 root page, 32 page of the free list,
+//	                 40 number of pages, 48 transaction ID, 56 checksum
+//	branch element:  0 position of the key, 4 length of the key, 8 child page
+//	leaf element:    0 flags, 4 position of the key, 8 length of the key, 12 length of the value
+//
+// The body or the elements follow the page header. A position is relative to its element, and a value
+// follows its key. Pages 0 and 1 are the meta pages. Overflow pages continue a page without a header.
+
 // The file format, from internal/common of bbolt v1.5.0.
 const (
 	magic         = 0xED0CDAED
@@ -70,7 +81,7 @@ type Info struct {
 type walker struct {
 	Info
 	r       io.ReaderAt
-	size    uint64
+	size    uint64   // of the file in bytes
 	visited []uint64 // bitmap of pages
 	fn      Func
 	path    []byte // path of the current bucket, as passed to fn
@@ -98,6 +109,7 @@ func walkPath(d disk.Disk, path string, w *walker) (Info, error) {
 		return Info{}, err
 	}
 	defer f.Close()
+
 	info, err := f.Stat()
 	if err != nil {
 		return Info{}, err
@@ -135,6 +147,7 @@ func CheckMeta(f *os.File) error {
 	if statErr != nil {
 		return nil //nolint:nilerr // as above
 	}
+
 	if err == nil {
 		w.size = uint64(info.Size())
 		err = w.checkSize()
@@ -157,6 +170,7 @@ func (w *walker) walk() error {
 	if err != nil {
 		return err
 	}
+
 	w.visited = make([]uint64, w.Pages/64+1)
 	if err := w.walkTree(root, nil, nil, 0); err != nil {
 		return err
@@ -167,8 +181,9 @@ func (w *walker) walk() error {
 	return nil
 }
 
-// readMeta finds the newest valid meta page. The offset of the second one depends on the page size,
-// and the first may be damaged, so it tries all sizes.
+// readMeta finds the newest valid meta page, sets w.Info from it, and returns the IDs of the root page
+// and of the free list. The offset of the second meta page depends on the page size, and the first
+// may be damaged, so it tries all sizes.
 func (w *walker) readMeta() (root, freelist uint64, err error) {
 	offsets := []int64{0}
 	for size := int64(minPage); size <= maxPage; size *= 2 {
@@ -239,6 +254,7 @@ func (w *walker) readPage(id uint64) ([]byte, error) {
 	if id < firstDataPage || id >= w.Pages {
 		return nil, damaged(id, "is beyond the %d in use", w.Pages)
 	}
+
 	at := int64(id) * int64(w.PageSize)
 	p := make([]byte, w.PageSize)
 	if _, err := w.r.ReadAt(p, at); err != nil {
@@ -247,6 +263,7 @@ func (w *walker) readPage(id uint64) ([]byte, error) {
 	if storedID := binary.LittleEndian.Uint64(p); storedID != id {
 		return nil, damaged(id, "has the ID %d", storedID)
 	}
+
 	span := uint64(binary.LittleEndian.Uint32(p[12:])) + 1
 	if err := w.visit(id, span); err != nil {
 		return nil, err
@@ -283,6 +300,7 @@ func (w *walker) walkTree(id uint64, low, high []byte, depth int) error {
 	if w.leaves != wholeLeaves && len(w.path) > 0 && depth == w.leafDepth {
 		return w.skipLeaf(id)
 	}
+
 	p, err := w.readPage(id)
 	if err != nil {
 		return err
@@ -290,12 +308,14 @@ func (w *walker) walkTree(id uint64, low, high []byte, depth int) error {
 	return w.walkPage(id, p, low, high, depth)
 }
 
+// walkPage walks the branch or leaf page p. For an inline bucket, id is the page that contains p.
 func (w *walker) walkPage(id uint64, p, low, high []byte, depth int) error {
 	flags := binary.LittleEndian.Uint16(p[8:])
 	count := int(binary.LittleEndian.Uint16(p[10:]))
 	if (flags != flagBranch && flags != flagLeaf) || pageHeader+count*elementSize > len(p) {
 		return damaged(id, "has the kind %#x and %d elements", flags, count)
 	}
+
 	if flags == flagBranch {
 		if count == 0 {
 			return damaged(id, "is a branch without children")
@@ -319,6 +339,7 @@ func checkOrder(id uint64, i int, key, prev, high []byte) error {
 }
 
 func (w *walker) walkBranch(id uint64, p []byte, count int, low, high []byte, depth int) error {
+	// key returns the key of element i, or nil if it extends beyond the page.
 	key := func(i int) []byte {
 		at := pageHeader + i*elementSize
 		from := uint64(at) + uint64(binary.LittleEndian.Uint32(p[at:]))
@@ -364,14 +385,16 @@ func (w *walker) walkLeaf(id uint64, p []byte, count int, low, high []byte, dept
 		if to > uint64(len(p)) {
 			return damaged(id, "has values beyond its end")
 		}
+
 		key := p[from:mid:mid]
 		val := p[mid:to:to]
 		if err := checkOrder(id, i, key, prev, high); err != nil {
 			return err
 		}
 		prev = key
+
 		switch binary.LittleEndian.Uint32(e) {
-		case 0:
+		case 0: // an ordinary key
 			if err := w.fn(w.path, key, val); err != nil {
 				return err
 			}
@@ -386,18 +409,22 @@ func (w *walker) walkLeaf(id uint64, p []byte, count int, low, high []byte, dept
 	return nil
 }
 
+// walkBucket walks a nested bucket, given its element in the leaf page id.
 func (w *walker) walkBucket(id uint64, name, val []byte, depth int) error {
 	if len(val) < bucketHeader || depth > maxDepth {
 		return damaged(id, "has a bucket that is truncated or nested too deeply")
 	}
+
 	length := len(w.path)
 	w.leafDepth = 0
 	w.path = append(append(w.path, '/'), name...)
 	defer func() { w.path = w.path[:length] }()
+
 	root := binary.LittleEndian.Uint64(val)
 	if root != 0 {
 		return w.walkTree(root, nil, nil, depth)
 	}
+
 	inline := val[bucketHeader:]
 	if len(inline) < pageHeader || binary.LittleEndian.Uint16(inline[8:]) != flagLeaf {
 		return damaged(id, "has an inline bucket that is not a leaf")

@@ -36,13 +36,13 @@ type Writer struct {
 	f        File
 	size     int // page size in bytes
 	noSync   bool
-	next     uint64 // ID of the next page
-	buf      []byte // buffered pages, which end at next
-	unsynced int
+	next     uint64  // ID of the next page
+	buf      []byte  // buffered pages, which end at next
+	unsynced int     // bytes written since the last sync
 	levels   []level // of the current bucket, leaves first
 	buckets  level   // the leaf page of the root bucket
-	name     []byte
-	last     []byte // the previous key
+	name     []byte  // of the current bucket; nil before the first one
+	last     []byte  // the previous key
 }
 
 // level is the unfinished page at one level of a tree.
@@ -71,24 +71,27 @@ func (w *Writer) Bucket(name string) error {
 	if len(name) == 0 || (string(w.name) >= name && w.name != nil) {
 		return fmt.Errorf("bucket %q does not sort after %q", name, w.name)
 	}
+
 	w.name = []byte(name)
 	w.last = w.last[:0]
 	w.levels = []level{{flag: flagLeaf}}
 	return nil
 }
 
-// Put adds a key to the current bucket. Keys must be in ascending order. Both slices are copied.
+// Put adds a key to the current bucket, so Bucket must precede it. Keys must be in ascending order.
+// Both slices are copied.
 func (w *Writer) Put(key, value []byte) error {
 	if len(key) == 0 || string(key) <= string(w.last) {
 		return fmt.Errorf("key %x does not sort after %x", key, w.last)
 	}
 	w.last = append(w.last[:0], key...)
+
 	l := &w.levels[0]
 	if l.count > 0 && l.sizeWith(len(key)+len(value)) > w.size*writeFill/100 {
 		if err := w.flush(0); err != nil {
 			return err
 		}
-		l = &w.levels[0]
+		l = &w.levels[0] // flush may have reallocated w.levels
 	}
 	l.addLeaf(0, key, value)
 	return nil
@@ -99,6 +102,7 @@ func (w *Writer) Close() error {
 	if err := w.endBucket(); err != nil {
 		return err
 	}
+
 	root, err := w.writePage(&w.buckets)
 	if err != nil {
 		return err
@@ -110,6 +114,7 @@ func (w *Writer) Close() error {
 	if err := w.writeBuffered(); err != nil {
 		return err
 	}
+
 	metas := make([]byte, firstDataPage*w.size)
 	for tx := range uint64(firstDataPage) {
 		w.encodeMeta(metas[int(tx)*w.size:], tx, root, freelist)
@@ -121,11 +126,12 @@ func (w *Writer) Close() error {
 }
 
 // encodeMeta encodes the meta page of a transaction. Both meta pages of a new file describe the
-// same state.
+// same state. The offsets are listed in boltfile.go.
 func (w *Writer) encodeMeta(p []byte, tx, root, freelist uint64) {
 	le := binary.LittleEndian
 	le.PutUint64(p, tx)
 	le.PutUint16(p[8:], flagMeta)
+
 	b := p[pageHeader:]
 	le.PutUint32(b, magic)
 	le.PutUint32(b[4:], version)
@@ -134,6 +140,7 @@ func (w *Writer) encodeMeta(p []byte, tx, root, freelist uint64) {
 	le.PutUint64(b[32:], freelist)
 	le.PutUint64(b[40:], w.next)
 	le.PutUint64(b[48:], tx)
+
 	sum := fnv.New64a()
 	sum.Write(b[:56])
 	le.PutUint64(b[56:], sum.Sum64())
@@ -144,6 +151,7 @@ func (w *Writer) endBucket() error {
 	if w.name == nil {
 		return nil
 	}
+
 	for i := 0; i+1 < len(w.levels); i++ {
 		if err := w.flush(i); err != nil {
 			return err
@@ -153,6 +161,7 @@ func (w *Writer) endBucket() error {
 	if err != nil {
 		return err
 	}
+	// The value is the header of the bucket: its root page and a sequence of 0.
 	w.buckets.addLeaf(leafBucket, w.name, binary.LittleEndian.AppendUint64(nil, root), make([]byte, bucketHeader-8))
 	return nil
 }
@@ -162,6 +171,7 @@ func (w *Writer) flush(i int) error {
 	if i+1 == len(w.levels) {
 		w.levels = append(w.levels, level{flag: flagBranch})
 	}
+
 	l := &w.levels[i]
 	up := &w.levels[i+1]
 	first := l.firstKey()
@@ -170,10 +180,11 @@ func (w *Writer) flush(i int) error {
 		if err := w.flush(i + 1); err != nil {
 			return err
 		}
-		l = &w.levels[i]
+		l = &w.levels[i] // flush may have reallocated w.levels
 		up = &w.levels[i+1]
 		up.addBranch(spare.child, spare.key)
 	}
+
 	id, err := w.writePage(l)
 	if err != nil {
 		return err
@@ -243,6 +254,7 @@ func (l *level) sizeWith(more int) int {
 	return pageHeader + len(l.elements) + elementSize + len(l.data) + more
 }
 
+// addLeaf appends an element whose value is the concatenation of the given parts.
 func (l *level) addLeaf(flag uint32, key []byte, value ...[]byte) {
 	le := binary.LittleEndian
 	length := 0
@@ -252,6 +264,7 @@ func (l *level) addLeaf(flag uint32, key []byte, value ...[]byte) {
 		l.data = append(l.data, v...)
 		length = length + len(v)
 	}
+
 	l.elements = le.AppendUint32(l.elements, flag)
 	l.elements = le.AppendUint32(l.elements, uint32(l.lastOffset))
 	l.elements = le.AppendUint32(l.elements, uint32(len(key)))

@@ -15,7 +15,8 @@ import (
 var defaultNSEC3Param = []byte{1, 0, 0, 0, 0}
 
 // nsec3Header is the number of bytes before the salt in NSEC3 and NSEC3PARAM rdata (RFC 5155
-// sections 3.2 and 4.2).
+// sections 3.2 and 4.2): the hash algorithm (byte 0; 1 is SHA-1), the flags (1), the iterations (2
+// and 3) and the length of the salt (4).
 const nsec3Header = 5
 
 const flagOptOut = 1
@@ -62,7 +63,8 @@ func (s *signing) hashOf(key []byte) []byte {
 	return hash
 }
 
-// param returns the NSEC3PARAM rdata of the zone's NSEC3 chain.
+// param returns the NSEC3PARAM rdata of the zone's NSEC3 chain: z.Param, or the default if that is
+// missing, malformed or not for SHA-1.
 func (z *Zone) param() []byte {
 	if len(z.Param) < nsec3Header || len(z.Param) != nsec3Header+int(z.Param[4]) || z.Param[0] != 1 {
 		return defaultNSEC3Param
@@ -120,9 +122,10 @@ func (s *signing) hasOptOut() bool {
 	return set != nil && len(set.First()) > 1 && set.First()[1]&flagOptOut != 0
 }
 
-// splitNSEC3 returns the next hash and type bitmap of an NSEC3, or nil if it has other parameters.
+// splitNSEC3 returns the next hash and type bitmap of an NSEC3 as parts of rdata, or nil if it has
+// other iterations or another salt than the chain.
 func (s *signing) splitNSEC3(rdata []byte) (next, bitmap []byte) {
-	at := len(s.param) + 1
+	at := len(s.param) + 1 // offset of the next hash, which follows the parameters and its length byte
 	if len(rdata) < at+hashSize || !bytes.Equal(rdata[2:at-1], s.param[2:]) || rdata[at-1] != hashSize {
 		return nil, nil
 	}
@@ -140,7 +143,7 @@ type link struct {
 }
 
 // addLinks queues a name and the empty non-terminals above it for updateNSEC3Chain. s.nodes must
-// hold the RRsets of the name.
+// hold the RRsets of the name, and may be overwritten.
 func (s *signing) addLinks(key []byte, kind nameKind, scope linkScope) {
 	if scope != noLinks {
 		s.links = append(s.links, s.linkOf(key, kind, len(s.nodes) > 0))
@@ -151,6 +154,7 @@ func (s *signing) addLinks(key []byte, kind nameKind, scope linkScope) {
 	if scope != allLinks {
 		return
 	}
+
 	for at := record.ParentKey(key); len(at) > len(s.apex) && !bytes.HasPrefix(s.previous, at); at = record.ParentKey(at) {
 		s.nodes = s.c.Node(at, s.nodes[:0])
 		if len(s.nodes) == 0 {
@@ -160,19 +164,20 @@ func (s *signing) addLinks(key []byte, kind nameKind, scope linkScope) {
 	}
 }
 
-// linkOf returns the link of a name.
+// linkOf returns the link of a name. If hasData is true, s.nodes must hold its RRsets.
 func (s *signing) linkOf(key []byte, kind nameKind, hasData bool) link {
 	s.wire, _ = record.AppendKeyName(s.wire[:0], key)
 	l := link{name: key, key: s.hashKey(hashWire(s.param, s.wire))}
+
 	switch {
-	case kind == occluded:
+	case kind == occluded: // gets no NSEC3
 	case !hasData: // an empty non-terminal if it has descendants
 		s.key = s.c.After(OfData, key, s.key)
 		l.exists = bytes.HasPrefix(s.key, key) && len(s.key) > 0
 	case kind == authoritative || slices.ContainsFunc(s.nodes, func(ts record.TypeSet) bool { return ts.Type == record.TypeDS }):
 		l.exists = true
 		l.bitmap = appendBitmap(nil, append(s.bitmapTypes(key, kind), record.TypeRRSIG))
-	case !s.optOut:
+	case !s.optOut: // a delegation without a DS
 		l.exists = true
 		l.bitmap = appendBitmap(nil, s.bitmapTypes(key, kind))
 	}
@@ -220,7 +225,8 @@ func (s *signing) updateNSEC3Chain() {
 	}
 }
 
-// findGap returns the gap between two keys, wrapping around at the end of the chain.
+// findGap returns the gap between two keys, wrapping around at the end of the chain. It is the zero
+// gap if no NSEC3 lies between them.
 func (s *signing) findGap(from, to []byte) (g gap) {
 	between := func(key []byte) bool {
 		if bytes.Compare(from, to) < 0 {
@@ -228,6 +234,7 @@ func (s *signing) findGap(from, to []byte) (g gap) {
 		}
 		return bytes.Compare(from, key) < 0 || bytes.Compare(key, to) < 0
 	}
+
 	g.first = s.c.After(OfNSEC3, from, nil)
 	if g.first == nil {
 		g.first = s.c.After(OfNSEC3, s.apex, nil)
@@ -235,6 +242,7 @@ func (s *signing) findGap(from, to []byte) (g gap) {
 	if g.first == nil || !between(g.first) {
 		return gap{}
 	}
+
 	g.last = s.c.Before(OfNSEC3, to, nil)
 	if g.last == nil {
 		g.last = s.c.Before(OfNSEC3, pastSubtree, nil)
@@ -259,10 +267,11 @@ func (s *signing) setNSEC3(l link, next []byte) {
 func (s *signing) relink(key, next []byte) {
 	rdata := bytes.Clone(s.nsec3At(key).First())
 	existing, _ := s.splitNSEC3(rdata)
-	copy(existing, s.hashOf(next))
+	copy(existing, s.hashOf(next)) // existing is a part of rdata
 	s.putNSEC3(key, rdata)
 }
 
+// putNSEC3 replaces the NSEC3 at key if it differs, and otherwise renews its signatures if needed.
 func (s *signing) putNSEC3(key, rdata []byte) {
 	existing := s.nsec3At(key)
 	owner := s.owner(key)
@@ -318,6 +327,7 @@ func (c Chains) Next(want Denial, complete bool) (next Chains, changed bool) {
 		next.Coming = nil
 		return next, c.Coming != nil
 	}
+
 	if hashed(c.Shown) {
 		want = NSEC
 	}

@@ -24,6 +24,7 @@ func (z *Zone) SignDue(c Content, touched, due []Touched, now int64, limit int) 
 	if err != nil {
 		return nil, err
 	}
+
 	s.updateApex(touched)
 	for _, n := range s.affected(touched, due) {
 		s.updateName(n)
@@ -31,6 +32,7 @@ func (z *Zone) SignDue(c Content, touched, due []Touched, now int64, limit int) 
 			return nil, ErrTooMany
 		}
 	}
+
 	s.updateNSEC3Chain()
 	if s.count > limit {
 		return nil, ErrTooMany
@@ -43,6 +45,7 @@ func (s *signing) finish() ([]record.Op, error) {
 	if err := signAll(s.apexName, s.sets, s.zone.Workers); err != nil {
 		return nil, err
 	}
+
 	s.ops = slices.Grow(s.ops, len(s.sets))
 	for _, set := range s.sets {
 		t := set.t
@@ -57,24 +60,25 @@ func (s *signing) finish() ([]record.Op, error) {
 }
 
 // signing holds the state of one signing run, which compares the existing DNSSEC records of some
-// names with the required ones.
+// names with the required ones. In its methods, key is the lookup key of a name (record.Name.Key),
+// and keys are signing keys.
 type signing struct {
 	names
 	zone      *Zone
 	apexName  record.Name // lower case
 	schedule  schedule
 	denialTTL uint32 // TTL of NSEC and NSEC3
-	ksks      []*Key
-	zsks      []*Key
+	ksks      []*Key // the keys with SignsKeys
+	zsks      []*Key // the keys with SignsZone; a key may be in both lists
 	apexSets  []apexSet
 	nsec      bool   // the zone needs an NSEC chain
 	param     []byte // of the NSEC3 chain; nil if the zone needs none
 	optOut    bool
-	links     []link
+	links     []link // queued by addLinks for updateNSEC3Chain
 	previous  []byte // in a walk: the previous name, whose ancestors have been linked
 	visited   int    // number of records of the updated names
 
-	limit, count int // signatures created or removed
+	limit, count int // maximum and current number of signatures created or removed
 	ops          []record.Op
 	sets         []*pendingSet // to be signed
 	key, wire    []byte        // scratch space
@@ -154,8 +158,8 @@ type linkScope uint8
 
 const (
 	allLinks linkScope = iota // also those of the empty non-terminals above it
-	ownLink
-	noLinks
+	ownLink                   // only that of the name itself
+	noLinks                   // none
 )
 
 // affected returns the names whose DNSSEC records a change may invalidate: the touched names, their
@@ -203,12 +207,14 @@ func (s *signing) appendDescendants(list []candidate, key []byte) []candidate {
 	if kind, _ := s.kindOf(key); kind == occluded {
 		return list
 	}
+
 	if bitmap := s.existingBitmap(key); bitmap != nil {
 		occludedBefore := inBitmap(bitmap, record.TypeDNAME) || (len(key) > len(s.apex) && inBitmap(bitmap, record.TypeNS))
 		if s.occludes(key) == occludedBefore {
 			return list
 		}
 	}
+
 	// The limit does not bound the list: glue, and delegations with opt-out, need no update.
 	for at := s.c.After(OfData, key, nil); at != nil && bytes.HasPrefix(at, key); at = s.c.After(OfData, at, nil) {
 		list = append(list, candidate{key: at})
@@ -233,31 +239,34 @@ func (s *signing) updateName(n candidate) {
 	kind, _ := s.kindOf(n.key)
 	s.nodes = s.c.Node(n.key, s.nodes[:0])
 	owner := s.owner(n.key)
+
 	for _, ts := range s.nodes {
 		s.visited += ts.Set.Count()
 		switch {
-		case len(n.key) == len(s.apex) && isManaged(ts.Type):
+		case len(n.key) == len(s.apex) && isManaged(ts.Type): // left to updateApex
 		case !kind.signs(ts.Type):
 			s.strip(owner, ts)
 		case slices.Contains(n.types, ts.Type) || !s.isCurrent(ts.Set, s.zsks):
 			s.sign(n.key, owner, ts, s.zsks)
 		}
 	}
+
 	for _, v := range s.setsInViews(n.key) {
 		switch {
 		case !kind.signs(v.Type):
 			s.stripInView(owner, v.view, v.Type, v.Set)
 		case !s.isCurrent(v.Set, s.zsks): // changed RRsets of a view have no signatures
 			s.sign(n.key, owner, v.TypeSet, s.zsks)
-			if s.count <= s.limit {
+			if s.count <= s.limit { // otherwise sign has queued nothing
 				s.sets[len(s.sets)-1].view = v.view
 			}
 		}
 	}
+
 	existing := s.c.Get(n.key, record.TypeNSEC)
 	want := s.wantedNSEC(n.key, kind)
 	switch {
-	case want == nil && existing == nil:
+	case want == nil && existing == nil: // nothing to do
 	case want == nil:
 		s.remove(owner, record.TypeNSEC)
 	case existing == nil || existing.TTL() != s.denialTTL || !bytes.Equal(existing.First(), want):
@@ -265,6 +274,7 @@ func (s *signing) updateName(n candidate) {
 	case slices.Contains(n.types, record.TypeNSEC) || !s.isCurrent(existing, s.zsks):
 		s.sign(n.key, owner, record.TypeSet{Type: record.TypeNSEC, Set: existing}, s.zsks)
 	}
+
 	if s.param != nil {
 		s.addLinks(n.key, kind, n.links)
 	} else if s.c.Get(n.key, record.TypeNSEC3) != nil {
@@ -349,6 +359,8 @@ func (s *signing) replace(key []byte, owner record.Name, t record.Type, ttl uint
 	s.sign(key, owner, record.TypeSet{Type: t, Set: rdataSet(t, ttl, data...)}, keys)
 }
 
+// sign queues an RRset for finish, which creates the signatures. Beyond the limit, it only counts
+// them.
 func (s *signing) sign(key []byte, owner record.Name, ts record.TypeSet, keys []*Key) {
 	s.count += len(keys)
 	if s.count <= s.limit {
@@ -363,14 +375,14 @@ func (s *signing) sign(key []byte, owner record.Name, ts record.TypeSet, keys []
 	}
 }
 
-// isCurrent reports whether an RRset has a signature from each of keys, none that is due, and none
-// from an inactive key. It does not verify the signatures.
+// isCurrent reports whether an RRset has a signature from each of keys, none that is due (unless
+// Zone.Late is set), and none from a key outside Zone.Keys. It does not verify the signatures.
 func (s *signing) isCurrent(set record.Set, keys []*Key) bool {
 	if s.zone.IsInvalid != nil && s.zone.IsInvalid(set) {
 		return false
 	}
 
-	var signedBy uint64
+	var signedBy uint64 // bit i is set if keys[i] has signed
 	it := set.Sigs()
 	for it.Next() {
 		sig, ok := parseSig(it.RData())

@@ -12,6 +12,14 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
+// The Index is a hash table of the zones and names in the tree. It grows and shrinks by one bucket
+// at a time (linear hashing). Terms:
+//
+//   - A content is the set of RRsets under one ID. A zone refers to one content, and a load fills a
+//     new one. Parameters named zone hold this ID; 0 marks the entry of a zone itself.
+//   - A generation is the time between two calls of Freeze.
+//   - An entry is garbage if its content is in dead or deadNext.
+
 // Indexer keeps an Index consistent with the tree. Only the goroutine of the state machine may use
 // it.
 //
@@ -111,8 +119,8 @@ func (w *Written) Note(key []byte) {
 			w.loaded++
 			return // addContent indexes all its names once a zone refers to it
 		}
-		key = key[:len(key)-3]
-	case len(key) > 0 && key[0] == layout.Zone:
+		key = key[:len(key)-3] // without the suffix for the type
+	case len(key) > 0 && key[0] == layout.Zone: // recorded as it is
 	case len(key) > 0 && key[0] == layout.InView:
 		w.inViews = append(w.inViews, bytes.Clone(key))
 		return
@@ -251,6 +259,7 @@ func (x *Indexer) forget(id uint32) {
 	delete(x.contents, id)
 }
 
+// isReferenced reports whether the zone of m exists in root and has m as its content.
 func isReferenced(root *tree.Node, m movedContent) bool {
 	val, ok := root.Get(append([]byte{layout.Zone}, m.apex...))
 	return ok && layout.ZoneID(val) == m.id
@@ -267,6 +276,7 @@ func (x *Indexer) updateZone(root *tree.Node, key []byte) {
 		}
 		return
 	}
+
 	id := layout.ZoneID(val)
 	x.apexes.Add(record.KeyLabels(apex))
 	x.buf = appendZoneEntry(x.buf[:0], apex, id, x.contents[id].depths)
@@ -285,11 +295,13 @@ func (x *Indexer) putListed(apex []byte, id uint32) {
 		x.zoneList = nil
 		return
 	}
+
 	ref := record.ZoneRef{ID: id, KeyLen: len(apex), Depths: x.contents[id].depths}
 	i := x.indexInList(apex)
 	if i >= 0 && x.zoneList[i].ref == ref {
 		return // the common case: only the serial changed
 	}
+
 	list := slices.Clone(x.zoneList)
 	if i < 0 {
 		list = append(list, listedZone{key: bytes.Clone(apex)})
@@ -400,10 +412,12 @@ func (x *Indexer) put(zone uint32, key, e []byte) (existed bool) {
 			p = q
 		}
 	}
+
 	i, _ := p.find(h, zone, key)
 	if zone != 0 && e != nil && len(p)+len(e) > bucketFull {
 		e = appendEntryHeader(nil, zone, key, moreInTree)
 	}
+
 	switch {
 	case i >= 0 && e != nil && p.entryEquals(i, e): // usually a zone whose serial changed
 	case i >= 0:
@@ -411,6 +425,7 @@ func (x *Indexer) put(zone uint32, key, e []byte) (existed bool) {
 	case e != nil:
 		x.set(b, p.splice(p.count(), 0, h, e))
 	}
+
 	x.balance()
 	return i >= 0
 }
@@ -429,17 +444,20 @@ func (x *Indexer) balance() {
 	}
 }
 
-// split adds a bucket and moves about half of the entries of its sibling there.
+// split adds bucket n and moves about half of the entries of its sibling there. The sibling is the
+// bucket whose number is n without its highest bit: bucket 6 (110) is split from bucket 2 (010).
 func (x *Indexer) split() {
 	n := x.buckets
 	from := n - 1<<(bits.Len32(n)-1) // n without its highest bit
 	x.buckets++
+
 	p := x.bucket(from)
 	stay := p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == from && !x.dead[zone] })
 	if len(stay) == len(p) {
 		x.set(n, emptyBucket)
 		return
 	}
+
 	leave := p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == n && !x.dead[zone] })
 	if len(leave) == len(p) {
 		leave = p.concat(emptyBucket) // a copy, since p may be part of a block
@@ -457,6 +475,8 @@ func (x *Indexer) join() {
 	x.set(n, nil)
 	x.buckets--
 	x.set(from, p.concat(q))
+
+	// Release the directory or the chunk that bucket n was the first of.
 	if n%(dirSize*chunkSize) == 0 {
 		x.dirs = x.dirs[: len(x.dirs)-1 : len(x.dirs)-1]
 	} else if n%chunkSize == 0 {
@@ -476,7 +496,7 @@ func (x *Indexer) Sweep(buckets int) (more bool) {
 // collect removes garbage from the next buckets.
 func (x *Indexer) collect(steps int) {
 	for ; steps > 0 && len(x.dead)+len(x.deadNext) > 0; steps-- {
-		if x.sweep >= x.buckets || len(x.dead) == 0 {
+		if x.sweep >= x.buckets || len(x.dead) == 0 { // start a pass for the contents that have waited
 			x.dead, x.deadNext = x.deadNext, x.dead
 			x.sweep = 0
 			clear(x.deadNext)
@@ -514,27 +534,32 @@ func newBucket(count, size int) bucket {
 	return p
 }
 
+// setHeader writes the number of entries and the size of p in slotUnits, with two bytes each.
 func (p bucket) setHeader(count int) {
 	binary.LittleEndian.PutUint16(p, uint16(count))
 	binary.LittleEndian.PutUint16(p[2:], uint16(len(p)/slotUnit))
 }
 
+// setSlot writes the tag of entry i and its offset start, given in bytes. setHeader must precede it.
 func (p bucket) setSlot(i int, tag uint16, start int) {
 	binary.LittleEndian.PutUint16(p[tagsAt+2*i:], tag)
 	binary.LittleEndian.PutUint16(p[slotsAt(p.count())+2*i:], uint16(start/slotUnit))
 }
 
 // splice returns a copy of p in which replace entries (0 or 1) at i are replaced by e, which may be
-// nil.
+// nil. h is the hash of the key of e.
 func (p bucket) splice(i, replace int, h uint64, e []byte) bucket {
 	added := 0
 	if e != nil {
 		added = 1
 	}
+
 	head := p.start(0)
 	from := p.start(i)
 	to := p.start(i + replace)
 	q := newBucket(p.count()+added-replace, len(p)-head-(to-from)+padded(len(e)))
+
+	// The entries before i move only by the change in the size of the head.
 	shift := headSize(q.count()) - head
 	q.copySlots(0, p, 0, i, shift)
 	copy(q[head+shift:], p[head:from])
@@ -542,6 +567,8 @@ func (p bucket) splice(i, replace int, h uint64, e []byte) bucket {
 		q.setSlot(i, tagOf(h), from+shift)
 		copy(q[from+shift:], e)
 	}
+
+	// The later entries also move by the difference between the new and the replaced entry.
 	shift += padded(len(e)) - (to - from)
 	q.copySlots(i+added, p, i+replace, p.count(), shift)
 	copy(q[to+shift:], p[to:])
@@ -573,6 +600,7 @@ func (p bucket) filter(keep func(h uint64, zone uint32) bool) bucket {
 	if len(kept) == p.count() {
 		return p
 	}
+
 	q := newBucket(len(kept), size)
 	end := headSize(len(kept))
 	for k, i := range kept {

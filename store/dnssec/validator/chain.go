@@ -9,7 +9,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// chain describes the zone's denial chain.
+// chain describes the zone's denial chain: its NSEC or NSEC3 records, each of which is a link that
+// points to the next one.
 type chain struct {
 	param  []byte // NSEC3PARAM rdata; nil for NSEC
 	skip   bool   // the NSEC3 parameters are invalid or too expensive, so the chain is not checked
@@ -19,7 +20,9 @@ type chain struct {
 	matched int    // number of names with an NSEC3
 }
 
-// Offsets in the rdata of NSEC3PARAM and NSEC3 (RFC 5155 sections 3.2 and 4.2).
+// Offsets in the rdata of NSEC3PARAM and NSEC3 (RFC 5155 sections 3.2 and 4.2). Both begin with the
+// hash algorithm (byte 0; 1 is SHA-1), the flags (1), the iterations (2 and 3) and the length of the
+// salt (4).
 const (
 	flagsAt = 1
 	saltAt  = 5
@@ -38,6 +41,7 @@ func (c *checker) readChain(p []byte) {
 	if p == nil {
 		return
 	}
+
 	c.param = p
 	if len(p) < saltAt || len(p) != saltAt+int(p[4]) || p[0] != 1 {
 		c.skip = true
@@ -49,6 +53,7 @@ func (c *checker) readChain(p []byte) {
 		c.report(c.Apex, 0, " uses %d NSEC3 iterations, so resolvers treat it as insecure", n)
 		return
 	}
+
 	if apexNSEC3 := c.Get(c.nsec3Key(c.apexKey), record.TypeNSEC3); apexNSEC3 != nil {
 		c.optOut = hasOptOut(apexNSEC3)
 	}
@@ -82,6 +87,7 @@ func (c *checker) checkNSEC(key []byte, kind nameKind) {
 	if set == nil || !wanted {
 		return
 	}
+
 	next, n, err := record.NameFromWire(set.First())
 	if err != nil || set.Count() != 1 {
 		c.report(owner, record.TypeNSEC, " is malformed or has more than one record")
@@ -104,6 +110,7 @@ func (c *checker) nextLink(key []byte) []byte {
 	if c.external == nil {
 		return next
 	}
+
 	link := c.After(OfNSEC, key, nil)
 	if link == nil || (len(next) > len(c.apexKey) && bytes.Compare(link, next) >= 0) {
 		return next
@@ -121,6 +128,8 @@ func (c *checker) nsec3Key(key []byte) []byte {
 	for n := int(c.param[2])<<8 | int(c.param[3]); n > 0; n-- {
 		sum = sha1.Sum(append(sum[:], salt...))
 	}
+
+	// A hash has 32 characters in base32, and a zero byte ends each label of a key.
 	out := append(make([]byte, 0, len(c.apexKey)+33), c.apexKey...)
 	out = base32Hex.AppendEncode(out, sum[:])
 	record.LowerASCII(out[len(c.apexKey):])
@@ -128,7 +137,7 @@ func (c *checker) nsec3Key(key []byte) []byte {
 }
 
 // checkHashedName checks the NSEC3 records of a name and of the empty non-terminals above it that
-// the previous name did not cover. c.nodes must hold the RRsets of the name.
+// the previous name did not cover. c.nodes must hold the RRsets of the name, and is overwritten.
 func (c *checker) checkHashedName(key []byte, kind nameKind) {
 	c.matchNSEC3(key, kind, len(c.nodes) > 0)
 	for at := record.ParentKey(key); len(at) > len(c.apexKey) && !bytes.HasPrefix(c.last, at); at = record.ParentKey(at) {
@@ -175,7 +184,7 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 	c.matched++
 	if !exists {
 		switch {
-		case optional:
+		case optional: // opt-out, and the name has no data: not reported
 		case kind == occluded: // no query is answered at this name
 			c.warn(KindUnused, c.owner(key), 0, " has a superfluous NSEC3")
 		default:
@@ -191,7 +200,7 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 // splitNSEC3 returns the next hash and type bitmap of an NSEC3, or nil if it has other parameters
 // than the chain.
 func (c *checker) splitNSEC3(rdata []byte) (next, bitmap []byte) {
-	at := len(c.param) + 1
+	at := len(c.param) + 1 // offset of the next hash, which follows the parameters and its length byte
 	if len(rdata) < at+sha1.Size {
 		return nil, nil
 	}
@@ -211,10 +220,12 @@ func (c *checker) checkNSEC3Link(key []byte) {
 	if set == nil {
 		return
 	}
+
 	after := c.After(OfNSEC3, key, nil)
-	if after == nil {
+	if after == nil { // the last NSEC3 points to the first
 		after = c.After(OfNSEC3, c.apexKey, nil)
 	}
+
 	next, _ := c.splitNSEC3(set.First())
 	text := append(base32Hex.AppendEncode(nil, next), 0)
 	record.LowerASCII(text)

@@ -35,7 +35,7 @@ type signedSet struct {
 	set      record.Set
 	fresh    bool // newly signed, so it is verified even with Zone.Verified
 	failed   bool // a signature failed cryptographic verification
-	valid    int
+	valid    int  // number of signatures that passed cryptographic verification
 	problems []Problem
 
 	external externalResult
@@ -54,10 +54,10 @@ func (s *signedSet) reportTime(format string, args ...any) {
 // worker holds the state of one verifying goroutine.
 type worker struct {
 	apex record.Name
-	text []byte
+	text []byte // the signed data; reused for each signature
 }
 
-// verifies reports whether sig is k's signature of the RRset.
+// verifies reports whether sig, the Signature field of the rdata rrsig, is k's signature of the RRset.
 func (w *worker) verifies(k *Key, s *signedSet, rrsig, sig []byte) bool {
 	w.text = appendSignedData(w.text[:0], w.apex, s, rrsig)
 	return k.verifies(w.text, sig)
@@ -70,7 +70,8 @@ const msgInvalidSignature = " has an invalid signature from key %d"
 // another CPU takes about 20 µs.
 const maxSerialSets = 8
 
-// verifyQueued verifies the signatures of the queued RRsets.
+// verifyQueued verifies the signatures of the queued RRsets, adds the results to c in the order of
+// the queue, and empties the queue.
 func (c *checker) verifyQueued() {
 	var next atomic.Int64
 	work := func() {
@@ -89,6 +90,7 @@ func (c *checker) verifyQueued() {
 	if c.Verified {
 		toVerify = len(c.fresh)
 	}
+	// The calling goroutine is one of the n workers.
 	for n := cmp.Or(c.Workers, min(runtime.GOMAXPROCS(0), runtime.NumCPU())/2); n > 1 && toVerify > maxSerialSets; n-- {
 		wg.Go(work)
 	}
@@ -116,7 +118,7 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 	var validAlgorithms []uint8 // algorithms with a valid signature
 	for it := s.set.Sigs(); it.Next(); {
 		rrsig := it.RData()
-		at := signerAt + len(c.Apex)
+		at := signerAt + len(c.Apex) // offset of the Signature field
 		needsPeriodCheck := s.fresh || !c.Verified
 		switch {
 		case len(rrsig) <= at:
@@ -133,7 +135,7 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 
 		algorithm := rrsig[2]
 		tag := binary.BigEndian.Uint16(rrsig[tagAt:])
-		known := false
+		known := false // some key has this tag and algorithm; several may, since tags are not unique
 		valid := false
 		for _, k := range c.keys {
 			if k.tag != tag || k.algorithm != algorithm {
@@ -188,7 +190,7 @@ func (c *checker) checkFields(s *signedSet, rrsig []byte) bool {
 }
 
 // checkPeriod checks the validity period of a signature, and reports whether it includes the
-// current time.
+// current time. A signature that expires too soon (Zone.Least) gets a problem, but the result is true.
 func (c *checker) checkPeriod(s *signedSet, sig []byte) bool {
 	expiration := binary.BigEndian.Uint32(sig[expirationAt:])
 	inception := binary.BigEndian.Uint32(sig[inceptionAt:])
@@ -197,6 +199,7 @@ func (c *checker) checkPeriod(s *signedSet, sig []byte) bool {
 	if c.Least > 0 {
 		minLeft = int64(c.Least / time.Second)
 	}
+
 	switch {
 	case left < 0:
 		s.reportTime(" has a signature that expired %s", displayTime(c.unixTime(expiration)))
@@ -229,8 +232,9 @@ func labels(owner record.Name) (n int) {
 // appendSignedData appends the data that an RRSIG signs (RFC 4034 section 3.1.8.1).
 func appendSignedData(dst []byte, apex record.Name, s *signedSet, sig []byte) []byte {
 	dst = append(append(dst, sig[:signerAt]...), apex.Lower()...)
-	head := append([]byte(s.owner.Lower()), byte(s.t>>8), byte(s.t), 0, 1) // class IN
+	head := append([]byte(s.owner.Lower()), byte(s.t>>8), byte(s.t), 0, 1) // owner, type and class IN
 	head = append(head, sig[ttlAt:ttlAt+4]...)
+
 	var previous []byte
 	ordered := true
 	for it := s.set.Data(); it.Next(); {
@@ -239,6 +243,7 @@ func appendSignedData(dst []byte, apex record.Name, s *signedSet, sig []byte) []
 		previous = rdata
 		dst = append(binary.BigEndian.AppendUint16(append(dst, head...), uint16(len(rdata))), rdata...)
 	}
+
 	if !ordered { // not in canonical order (RFC 4034 section 6.3), so verification must fail
 		return dst[:0]
 	}
@@ -264,8 +269,8 @@ func namesIn(t record.Type, rdata []byte) (skip, count int) {
 	case 30: // NXT
 		return 0, 1
 	case record.TypeNAPTR:
-		skip = 4
-		for range 3 {
+		skip = 4      // order and preference
+		for range 3 { // flags, services and regexp, each after a length byte
 			if skip < len(rdata) {
 				skip += 1 + int(rdata[skip])
 			}
@@ -275,7 +280,8 @@ func namesIn(t record.Type, rdata []byte) (skip, count int) {
 	return 0, 0
 }
 
-// canonicalRData returns rdata in the form in which it is signed.
+// canonicalRData returns rdata in the form in which it is signed. It does not modify rdata, but may
+// return it.
 func canonicalRData(t record.Type, rdata []byte) []byte {
 	at, count := namesIn(t, rdata)
 	copied := false

@@ -14,32 +14,47 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Zone is a signed zone to validate.
+// Zone is a signed zone to validate, with the options of the validation. The fields after Now are
+// optional.
 type Zone struct {
 	Content
 	Apex record.Name
 	Now  int64 // Unix nanoseconds
-	// Coming are keys that sign the zone but are not published yet. They allow validating a zone
-	// during its initial signing.
+
+	// Coming are keys whose signatures are accepted even if the DNSKEY RRset does not have them yet,
+	// as during the initial signing of a zone. Unlike published keys, they do not require that
+	// their algorithm signs every RRset.
 	Coming []*Key
-	// Next, if set, is the future state of the apex with other keys or another chain. All other
-	// names are validated against it.
+
+	// Next, if set, takes the place of the DNSKEY and NSEC3PARAM records in Content. It shows
+	// whether the other names would be valid after the apex has switched to other keys or to
+	// another chain of NSEC or NSEC3 records.
 	Next *ApexState
-	// Ring, if set, returns a cached key for DNSKEY rdata. Otherwise, keys are parsed each time.
+
+	// Ring is the caller's key ring: a cache that returns what NewKey would for DNSKEY rdata. If it
+	// is nil, each validation parses the keys again.
 	Ring func(dnskey []byte) *Key
+
 	// DS is the usable DS rdata in the parent zone.
 	DS [][]byte
-	// Lost, if set, reports whether the DS RRset of a delegation matches no key of the child zone.
+
+	// Lost reports whether the chain of trust to a child zone is lost: ds, the DS RRset of the
+	// delegation at owner, matches no key of the child. The result is a Problem for which
+	// IsUnmatchedDS is true. If Lost is nil, child zones are not considered.
 	Lost func(owner record.Name, ds record.Set) bool
+
 	// OnInvalid, if set, is called for each RRset with a signature that fails cryptographic
 	// verification.
 	OnInvalid func(record.Set)
+
 	// Verified skips cryptographic verification and the validity period for existing signatures,
 	// which were verified when they were created.
 	Verified bool
-	// Least is the minimum remaining validity of a signature; 0 means a third of its validity
-	// period.
+
+	// Least is the time for which a signature must at least remain valid. One that expires sooner
+	// is a Problem. 0 means a third of its validity period.
 	Least time.Duration
+
 	// Workers is the number of goroutines that verify signatures; 0 leaves half of the CPUs to
 	// queries.
 	Workers int
@@ -55,7 +70,7 @@ type ApexState struct {
 type Problem struct {
 	Owner record.Name
 	Type  record.Type // 0 if it concerns the name
-	Text  string      // the message after owner and type
+	Text  string      // the message after owner and type, including the leading space or colon
 
 	// Only External sets the following fields.
 	Kind    Kind
@@ -88,29 +103,31 @@ func displayName(n record.Name) string {
 	return s
 }
 
-// checker holds the state of one validation run.
+// checker holds the state of one validation run. Checks of names add to problems at once, but only
+// queue their RRsets: the problems of signatures are missing until verifyQueued has run.
 type checker struct {
 	*Zone
-	apexKey    []byte
-	now        uint32 // Unix seconds, as in RRSIGs
-	keys       []*Key
+	apexKey    []byte  // the lookup key of the apex (record.Name.Key), not a DNSSEC key
+	now        uint32  // Unix seconds, as in RRSIGs
+	keys       []*Key  // the published keys, followed by those of Zone.Coming
 	algorithms []uint8 // of the DNSKEY RRset; each must sign every RRset (RFC 4035 section 2.2)
 	chain
 
-	fresh    map[string]struct{} // keys of newly signed RRsets
+	fresh    map[string]struct{} // the RRsets of the change that is validated, by lookup key and type
 	sets     []signedSet         // queued for verification
-	valid    int
+	valid    int                 // number of signatures that passed cryptographic verification
 	problems []Problem
-	nodes    []record.TypeSet
+	nodes    []record.TypeSet // the RRsets of the name that is being checked; reused for the next name
 
 	external *externalRun // nil if the cluster signs the zone
 }
 
-// newChecker reads the apex. It returns nil if the zone has no SOA, or neither published nor coming
-// keys.
+// newChecker reads the apex, and records a problem if its NSEC3 parameters are unusable. It returns
+// nil if the zone has no SOA, or no keys either in its DNSKEY RRset or in z.Coming.
 func (z *Zone) newChecker() *checker {
 	c := &checker{Zone: z, apexKey: z.Apex.Key(), now: uint32(z.Now / int64(time.Second)), sets: make([]signedSet, 0, 16)}
 	state := z.apexState(c.apexKey)
+
 	for _, dnskey := range state.Keys {
 		k := z.key(dnskey)
 		c.keys = append(c.keys, k)
@@ -123,9 +140,11 @@ func (z *Zone) newChecker() *checker {
 			c.keys = append(c.keys, k)
 		}
 	}
+
 	if len(c.keys) == 0 || z.Get(c.apexKey, record.TypeSOA) == nil {
 		return nil
 	}
+
 	c.readChain(state.Param)
 	return c
 }
@@ -135,6 +154,7 @@ func (z *Zone) apexState(apexKey []byte) (s ApexState) {
 	if z.Next != nil {
 		return *z.Next
 	}
+
 	if keys := z.Get(apexKey, record.TypeDNSKEY); keys != nil {
 		for it := keys.Data(); it.Next(); {
 			s.Keys = append(s.Keys, it.RData())
@@ -143,9 +163,11 @@ func (z *Zone) apexState(apexKey []byte) (s ApexState) {
 	if param := z.Get(apexKey, record.TypeNSEC3PARAM); param != nil {
 		s.Param = param.First()
 	}
+
 	return s
 }
 
+// key returns the parsed key for DNSKEY rdata.
 func (z *Zone) key(dnskey []byte) *Key {
 	if z.Ring != nil {
 		return z.Ring(dnskey)
@@ -153,6 +175,7 @@ func (z *Zone) key(dnskey []byte) *Key {
 	return NewKey(dnskey)
 }
 
+// report records a problem. format continues the owner and the type, as Problem.Text does.
 func (c *checker) report(owner record.Name, t record.Type, format string, args ...any) {
 	c.problems = append(c.problems, Problem{Owner: owner, Type: t, Text: fmt.Sprintf(format, args...)})
 }
@@ -168,6 +191,7 @@ func (c *checker) warn(kind Kind, owner record.Name, t record.Type, format strin
 	}
 }
 
+// owner returns the name for a lookup key, which must be at or below the apex.
 func (c *checker) owner(key []byte) record.Name {
 	if len(key) == len(c.apexKey) {
 		return c.Apex.Lower()
@@ -177,8 +201,9 @@ func (c *checker) owner(key []byte) record.Name {
 }
 
 // Damage returns the missing signatures and the errors of the chain at the names of RRsets that are
-// due for signing. It has no results for those that only need to be renewed, since it checks neither
-// the validity periods nor the signatures themselves.
+// due for signing. An RRset whose signatures only need to be renewed has no problem here, since
+// Damage checks neither validity periods nor cryptography. Elements of due with the same Key should
+// be adjacent, or their name is checked again.
 func (z *Zone) Damage(due []Touched) []Problem {
 	served := *z
 	served.Verified = true
@@ -186,21 +211,28 @@ func (z *Zone) Damage(due []Touched) []Problem {
 	if c == nil { // unsigned zone
 		return nil
 	}
+
 	for i, t := range due {
 		if i == 0 || !bytes.Equal(t.Key, due[i-1].Key) {
 			c.checkName(t.Key)
 		}
+
 		if t.Type != record.TypeNSEC3 || c.param == nil || c.skip {
 			continue
 		}
-		if c.Get(t.Key, record.TypeNSEC3) != nil { // the signer identifies all others by their name
+
+		// For a due NSEC3, t.Key is the name that it stands for, not its hashed owner. The signer
+		// gives the hashed owner only if it has found no such name.
+		if c.Get(t.Key, record.TypeNSEC3) != nil {
 			c.report(c.owner(t.Key), record.TypeNSEC3, " matches no name")
 			continue
 		}
+
 		hashed := c.nsec3Key(t.Key)
 		c.checkNSEC3Link(hashed)
 		c.queue(hashed, record.TypeNSEC3)
 	}
+
 	c.verifyQueued()
 	return c.problems
 }
