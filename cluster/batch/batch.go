@@ -22,6 +22,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A proposal holds the changes of one call of Propose. It waits in the queue until Run has taken its
+// changes into entries, of which it may need several. An entry is pending, or in flight, from when
+// it is passed to Raft until its callers have their results.
+//
+// Batcher.mu is locked before proposal.mu.
+
 // Limits of the queue.
 const (
 	maxQueueBytes   = 64 << 20
@@ -77,8 +83,10 @@ type Batcher struct {
 	requestsInFlight int // maximum number of requests in pending entries
 
 	mostCallersBackoff, lastCallersBackoff gatherBackoff
-	lastTime                               int64  // of the last entry, in Unix nanoseconds
-	confirmedTerm                          uint64 // latest term for which the state machine is known to have applied all earlier entries
+
+	// Only the goroutine of Run uses these fields, without mu.
+	lastTime      int64  // of the last entry, in Unix nanoseconds
+	confirmedTerm uint64 // latest term for which the state machine is known to have applied all earlier entries
 }
 
 // New returns a Batcher for one Raft instance. ctx ends with that instance, and its cause is
@@ -96,6 +104,7 @@ func (b *Batcher) Propose(ctx context.Context, changes [][]byte, firstTry uint64
 	if err := b.submit(p); err != nil {
 		return Outcome{Err: err}
 	}
+
 	select {
 	case <-p.done:
 		return p.outcome()
@@ -106,21 +115,25 @@ func (b *Batcher) Propose(ctx context.Context, changes [][]byte, firstTry uint64
 	}
 }
 
-// submit adds a proposal to the queue, or rejects it if the queue is full.
+// submit adds a proposal to the queue and may wake Run. It returns ErrBusy if the queue would exceed
+// its limits, but an empty queue accepts a proposal of any size.
 func (b *Batcher) submit(p *proposal) error {
 	size := 0
 	for _, c := range p.changes {
 		size += len(c)
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.queuedChanges > 0 && (b.queuedBytes+size > maxQueueBytes || b.queuedChanges+len(p.changes) > maxQueueChanges) {
 		return fmt.Errorf("%w: %d changes, %d bytes", ErrBusy, b.queuedChanges, b.queuedBytes)
 	}
+
 	b.queuedBytes += size
 	b.queuedChanges += len(p.changes)
 	b.queue = append(b.queue, p)
 	p.queued = true
+
 	if !b.isReady() {
 		return nil
 	}
@@ -146,7 +159,7 @@ type entryPart struct {
 
 // nextEntry takes changes from the queue, up to record.MaxEntry or a single larger change. It skips
 // proposals with pending changes, so that the order of their changes is preserved if an entry
-// fails.
+// fails. It also ends retries that come too late, and drops ended proposals from the queue.
 func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -154,7 +167,7 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 	size := 0
 	full := false
 	at := 0
-	remaining := b.queue[:0]
+	remaining := b.queue[:0] // the queue is filtered in place
 	for ; at < len(b.queue) && !full; at++ {
 		p := b.queue[at]
 		p.mu.Lock()
@@ -193,7 +206,7 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 		if full {
 			remaining = append(remaining, p)
 		} else {
-			for _, c := range p.changes[p.proposed:] { // abandoned: the remaining changes are never proposed
+			for _, c := range p.changes[p.proposed:] { // abandoned or failed: the remaining changes are never proposed
 				b.queuedBytes -= len(c)
 				b.queuedChanges--
 			}
@@ -216,9 +229,11 @@ func (b *Batcher) refuseAll(reason error, inFlight *pendingEntries) {
 	b.notifyDrained()
 }
 
+// refuseQueued fails and removes the queued proposals that have no pending changes.
 func (b *Batcher) refuseQueued(reason error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	remaining := b.queue[:0]
 	for _, p := range b.queue {
 		p.mu.Lock()
@@ -234,6 +249,7 @@ func (b *Batcher) refuseQueued(reason error) {
 		}
 		p.mu.Unlock()
 	}
+
 	clear(b.queue[len(remaining):])
 	b.queue = remaining
 }
@@ -266,11 +282,14 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 
 			b.lastTime = nextEntryTime(b.lastTime, now.UnixNano())
 			n, added, err := b.completeEntry(ctx, r, changes, &inFlight)
-			if errors.Is(err, errDependent) {
+			if errors.Is(err, errDependent) { // try again when no entry is pending
 				b.requeue(parts, 0)
 				inFlight.waitAll(b)
 				continue
 			}
+
+			// The entry takes only the first n changes. After an error, n is 0: all changes return to
+			// the queue, and the first one is refused. Only errNotReady fails all of them.
 			if n < len(changes) && !errors.Is(err, errNotReady) {
 				parts = b.requeue(parts, n)
 				if err != nil {
@@ -296,7 +315,8 @@ func nextEntryTime(last, now int64) int64 {
 	return max(last+1, now)
 }
 
-// deliverResults passes the results of an entry to its callers.
+// deliverResults passes the results of an entry to its proposals, and ends those that are complete.
+// If err is not nil, it fails all of them instead.
 func deliverResults(parts []entryPart, results []record.Result, index uint64, err error) {
 	for _, part := range parts {
 		p := part.proposal
@@ -330,6 +350,7 @@ func Await(ctx context.Context, f raft.Future) error {
 		}
 		return ctx.Err()
 	}
+
 	failed := make(chan error, 1)
 	go func() { failed <- f.Error() }()
 	select {

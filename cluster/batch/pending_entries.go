@@ -37,7 +37,7 @@ type pendingEntry struct {
 
 	done    chan struct{} // closed when the callers have their results
 	err     error         // valid when done is closed
-	callers int           // number of callers in the entry and in the queue at that time
+	callers int           // number of callers in the entry and in the queue when the results were delivered
 }
 
 // pendingEntries contains the pending entries, oldest first. Only Run uses it.
@@ -48,7 +48,7 @@ type pendingEntries struct {
 	lastSequential int    // latest initial value of sequential
 }
 
-// propose proposes an entry.
+// propose passes an entry to Raft without waiting for it. A goroutine delivers its results.
 func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, parts []entryPart, changes, added [][]byte) {
 	logEntry := record.Entry{Cluster: b.cluster, Time: b.lastTime, Level: record.Level1, Changes: slices.Concat(changes, added)}
 	for _, c := range logEntry.Changes { // the lowest level required, so that older releases can apply it
@@ -112,11 +112,12 @@ func (b *Batcher) wakeIfReady() {
 	}
 }
 
-// wait returns the results of the state machine for an entry, without those of the added changes.
+// wait returns the results of the state machine for an entry, without those of the added changes,
+// and the index of the entry. The error wraps ErrUnknown unless the entry was certainly not appended.
 func (e *pendingEntry) wait(ctx context.Context) ([]record.Result, uint64, error) {
 	err := Await(ctx, e.future)
 	switch {
-	case err == nil:
+	case err == nil: // committed; the response is examined below
 	case errors.Is(err, context.Canceled):
 		return nil, 0, fmt.Errorf("%w: %w", ErrUnknown, context.Cause(ctx))
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
@@ -124,6 +125,7 @@ func (e *pendingEntry) wait(ctx context.Context) ([]record.Result, uint64, error
 	default:
 		return nil, 0, fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
+
 	switch response := e.future.Response().(type) {
 	case []record.Result:
 		if len(response) == e.changes+len(e.added) {
@@ -138,7 +140,8 @@ func (e *pendingEntry) wait(ctx context.Context) ([]record.Result, uint64, error
 	return nil, 0, fmt.Errorf("%w: committed at index %d but not applied on this node: %w", ErrUnknown, e.future.Index(), err)
 }
 
-// removeCompleted removes committed and failed entries, and returns the number of pending ones.
+// removeCompleted removes committed and failed entries from the front of the list, and returns the
+// number of remaining ones. A committed entry advances b.confirmedTerm.
 func (f *pendingEntries) removeCompleted(b *Batcher) int {
 	for len(f.list) > 0 {
 		first := f.list[0]
@@ -152,7 +155,7 @@ func (f *pendingEntries) removeCompleted(b *Batcher) int {
 			continue
 		default:
 		}
-		break
+		break // the oldest entry is still pending
 	}
 	return len(f.list)
 }
@@ -171,11 +174,13 @@ func (f *pendingEntries) waitForNext(ctx context.Context, b *Batcher, r *raft.Ra
 	if f.removeCompleted(b) == 0 {
 		return
 	}
+
 	last := f.list[len(f.list)-1]
 	if f.sequential > 0 {
 		f.sequential--
 		<-last.done
 	}
+
 	check := time.NewTicker(sendCheckInterval)
 	defer check.Stop()
 	var written time.Duration // duration of the local write, rounded up
@@ -188,6 +193,8 @@ func (f *pendingEntries) waitForNext(ctx context.Context, b *Batcher, r *raft.Ra
 			return
 		case <-check.C:
 		}
+
+		// Raft's last index advances when the entry is in the local log.
 		if written == 0 && r.LastIndex() > f.previousIndex {
 			written = time.Since(last.sent)
 		}
@@ -223,10 +230,12 @@ func (b *Batcher) Drain(ctx context.Context) error {
 	b.mu.Lock()
 	b.drainWaiters = append(b.drainWaiters, drained)
 	b.mu.Unlock()
+
 	select {
 	case b.wake <- struct{}{}:
 	default:
 	}
+
 	select {
 	case <-drained:
 		return nil
@@ -281,7 +290,7 @@ func AgeOf(firstTry uint64) Age {
 	if firstTry == 0 {
 		return 0
 	}
-	return Age(1 + firstTry/ageUnit%ageSteps)
+	return Age(1 + firstTry/ageUnit%ageSteps) // 1 is added, since 0 is the first attempt
 }
 
 // Since returns the value that was passed to AgeOf, rounded down to a step. The sending node may be
@@ -290,10 +299,14 @@ func (a Age) Since(sm StateMachine) uint64 {
 	if a == 0 {
 		return 0
 	}
+
+	// steps is how far a lies behind this leader's count, modulo ageSteps.
 	processed, _ := sm.Requests()
 	steps := (processed/ageUnit%ageSteps + ageSteps - uint64(a-1)) % ageSteps
-	if steps > ageSteps/2 {
+	if steps > ageSteps/2 { // the sender is ahead
 		return max(processed, 1)
 	}
+
+	// Go back by that many steps, but not below 1, since 0 would mean the first attempt.
 	return max(processed/ageUnit*ageUnit-min(steps*ageUnit, processed/ageUnit*ageUnit), 1)
 }

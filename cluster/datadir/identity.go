@@ -27,6 +27,10 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// In this package, a disk is one data directory of a node, and its incarnation is the random ID that
+// tells it from earlier or later ones of the same node. A recovery restarts a cluster that has lost
+// its quorum, and begins a new epoch.
+
 // Identity identifies a node and its disk. It is stored in identity.json, which is created with the
 // data directory.
 type Identity struct {
@@ -80,7 +84,8 @@ type Identity struct {
 	Checksum string `json:"sum"`
 }
 
-// SetPeer stores the incarnation of another node with its ConfirmedAt, or 0.
+// SetPeer stores the incarnation of another node and its entry in ConfirmedAt. A confirmedAt of 0
+// means that no leader has confirmed the incarnation, and removes that entry.
 func (i *Identity) SetPeer(id string, incarnation Token, confirmedAt uint64) {
 	i.Nodes[id] = incarnation
 	delete(i.ConfirmedAt, id)
@@ -126,7 +131,7 @@ type LargerCluster struct {
 }
 
 // HandshakeEpoch returns the value that nodes of a cluster must have in common in the handshake:
-// the epoch and a part of the recovery ID.
+// the first four bytes of the recovery ID in the upper half, and the epoch in the lower half.
 func (i *Identity) HandshakeEpoch() uint64 {
 	return uint64(binary.BigEndian.Uint32(i.Recovery[:]))<<32 | uint64(uint32(i.Epoch))
 }
@@ -158,7 +163,9 @@ func newIdentity(id string, c *config.Config) Identity {
 	return Identity{ID: id, Incarnation: NewToken(), Name: c.Cluster, Cluster: ClusterToken(c), Nodes: map[string]Token{}}
 }
 
-// OpenIdentity reads the identity in dir. It creates one if the directory contains no log.
+// OpenIdentity reads the identity in dir. If there is none, it creates one, unless raftDir contains a
+// log. It also writes the file if DiscardReason is set, which gives the node a new incarnation, or if
+// the configured nodes have changed before the bootstrap.
 func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, error) {
 	s := &IdentityStore{Path: filepath.Join(dir, IdentityFile)}
 	var err error
@@ -209,7 +216,8 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 	return s, nil
 }
 
-// Get returns a copy of the identity.
+// Get returns a copy of the identity. Its maps are copies, too, but its slices and pointers are shared
+// with the store, and must not be written through.
 func (s *IdentityStore) Get() Identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -240,6 +248,7 @@ func (s *IdentityStore) changeLocked(f func(*Identity)) error {
 	id := s.Get()
 	f(&id)
 	err := s.write(&id)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastErr = err
@@ -276,6 +285,7 @@ func (s *IdentityStore) VerifyPeer(id string, incarnation Token) error {
 		return fmt.Errorf("node %q has a different data directory (incarnation %.8s, expected %.8s); a leader must readmit it first",
 			id, incarnation, known)
 	}
+
 	if !ok && s.guard.Check() == nil { // otherwise Raft stores nothing, and the peer must be able to learn why
 		return s.Change(func(i *Identity) { i.SetPeer(id, incarnation, 0) })
 	}

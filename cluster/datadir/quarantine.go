@@ -68,14 +68,20 @@ func isLogDamage(reason error) bool {
 	return errors.Is(reason, boltfile.ErrDamaged) || errors.Is(reason, segments.ErrDamaged) || errors.Is(reason, raftlog.ErrEntryDamaged)
 }
 
+// moveToQuarantine moves the file name of the data directory dir into its subdirectory to, and
+// trims the quarantine. If the move fails, the file stays in dir and gets damagedSuffix.
 func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Aside, error) {
 	a := newAside(dir, to, name, reason)
 	a.IsIntact = to != QuarantineDir
+
 	err := os.MkdirAll(filepath.Dir(a.To), 0o700)
 	if err == nil {
 		err = os.Rename(filepath.Join(dir, name), a.To)
 	}
+
 	if err != nil {
+		// An intact file has the time in its name, so it replaces no earlier one. A damaged file
+		// replaces its predecessor.
 		target := filepath.Join(dir, filepath.Base(a.To)+damagedSuffix) // only the operator removes it
 		a.To = target
 		if to == QuarantineDir {
@@ -86,6 +92,7 @@ func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Asi
 			return a, errors.Join(err, renameErr)
 		}
 	}
+
 	log.Error("file moved to quarantine", slog.String("file", name), slog.String("to", a.To), slog.Any("err", reason))
 	trimQuarantine(dir, log)
 	return a, nil
@@ -97,18 +104,20 @@ func newAside(dir, to, name string, reason error) Aside {
 	return Aside{File: name, To: filepath.Join(dir, to, name+"-"+at.Format(quarantineTimeFormat)), Why: reason.Error(), At: at}
 }
 
-// FreeQuarantineSpace removes the oldest quarantined file if err means that the disk is full: answering
+// FreeQuarantineSpace removes the oldest quarantined file if failed means that the disk is full: answering
 // queries and replicating changes is more important than keeping files for analysis. Since failed
 // writes are retried, each failure removes one file.
 func FreeQuarantineSpace(dir string, failed error, log *slog.Logger) {
 	if !errors.Is(failed, syscall.ENOSPC) && !errors.Is(failed, syscall.EDQUOT) {
 		return
 	}
+
 	quarantineDir := filepath.Join(dir, QuarantineDir)
 	all, err := listQuarantine(quarantineDir)
 	if err == nil && len(all) == 0 {
 		return
 	}
+
 	if err == nil {
 		oldest := all[len(all)-1]
 		if err = os.RemoveAll(filepath.Join(quarantineDir, oldest.name)); err == nil {
@@ -135,10 +144,13 @@ func listQuarantine(quarantineDir string) ([]quarantinedFile, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var files []quarantinedFile
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && e.Name() != LeftBehindDir {
 			files = append(files, quarantinedFile{e.Name(), info.ModTime(), sizeOf(filepath.Join(quarantineDir, e.Name()), info)})
+
+			// A rename keeps the modification time, so the time in the name takes precedence.
 			if i := strings.LastIndexByte(e.Name(), '-'); i >= 0 {
 				if at, err := time.Parse(quarantineTimeFormat, e.Name()[i+1:]); err == nil {
 					files[len(files)-1].at = at
@@ -146,6 +158,7 @@ func listQuarantine(quarantineDir string) ([]quarantinedFile, error) {
 			}
 		}
 	}
+
 	slices.SortFunc(files, func(a, b quarantinedFile) int { return cmp.Or(b.at.Compare(a.at), cmp.Compare(a.name, b.name)) })
 	return files, nil
 }
@@ -179,7 +192,7 @@ func trimQuarantine(dir string, log *slog.Logger) {
 	}
 }
 
-// sizeOf returns the size of a file, or of all files in a directory.
+// sizeOf returns the size of a file, or the total of the entries directly in a directory.
 func sizeOf(path string, info fs.FileInfo) int64 {
 	if !info.IsDir() {
 		return info.Size()
@@ -219,6 +232,7 @@ func SaveBeforeRepair(path string, reason error) (Aside, error) {
 	dir, name := filepath.Split(path)
 	at := time.Now().UTC()
 	to := filepath.Join(dir, QuarantineDir, LeftBehindDir, name+repairedMark+at.Format(quarantineTimeFormat))
+
 	err := os.MkdirAll(filepath.Dir(to), 0o700)
 	if err == nil && os.Link(path, to) != nil { // another file system, or one without links
 		err = copyFile(path, to)
@@ -236,10 +250,12 @@ func copyFile(from, to string) error {
 		return err
 	}
 	defer source.Close()
+
 	target, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
+
 	_, err = io.Copy(target, source)
 	if err = errors.Join(err, target.Sync(), target.Close()); err != nil {
 		return errors.Join(err, os.Remove(to))

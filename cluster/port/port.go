@@ -108,7 +108,8 @@ func New(o Options) *Port {
 	return p
 }
 
-// Start accepts connections until Close is called.
+// Start accepts connections of Options.Listener, which must be set, in the background until Close is
+// called.
 func (p *Port) Start() { p.wg.Go(func() { p.acceptConns(p.options.Listener) }) }
 
 // Serve is like Start for a further listener. After Close, it closes l and returns net.ErrClosed.
@@ -143,6 +144,7 @@ func Listen(address string, allowRemote bool) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen on the cluster port %s: %w", address, err)
 	}
+
 	if a, ok := l.Addr().(*net.TCPAddr); ok && !allowRemote && !a.IP.IsLoopback() {
 		l.Close()
 		return nil, config.PlaintextError("the cluster port " + address)
@@ -161,6 +163,7 @@ func (p *Port) acceptConns(l net.Listener) {
 			time.Sleep(acceptRetryDelay) // usually a lack of file descriptors
 			continue
 		}
+
 		host := hostOf(conn.RemoteAddr())
 		if !p.registerConn(conn, host) {
 			p.rejected[rejectedLimit].Add(1)
@@ -185,8 +188,9 @@ type handshake struct {
 	host string
 }
 
-// registerConn adds a connection that starts its handshake. It returns false if a limit is
-// exceeded.
+// registerConn adds a connection that starts its handshake, for which it may close an older one. It
+// returns false if the port is closed or has maxConns connections. Otherwise, the caller must run
+// handleConn, which ends the count in p.wg.
 func (p *Port) registerConn(conn net.Conn, host string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -220,6 +224,8 @@ func (p *Port) evictExcessHandshake() {
 	p.rejected[rejectedLimit].Add(1)
 }
 
+// finishHandshake stops counting a connection as a handshake, whether that has succeeded or not. conn
+// is the connection as it was accepted, without TLS.
 func (p *Port) finishHandshake(conn net.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -273,7 +279,7 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 	defer p.wg.Done()
 
 	raw.SetDeadline(time.Now().Add(handshakeTimeout)) // for the whole handshake
-	conn, err := p.startTLS(raw, false)
+	conn, err := p.startTLS(raw, false)               // false: accepted, not dialed
 	if err != nil {
 		p.finishHandshake(raw)
 		p.closeConn(raw)
@@ -287,7 +293,7 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		return
 	}
 
-	h, err := readHello(conn, false)
+	h, err := readHello(conn, false) // false: a request, not a response
 	if err == nil {
 		err = checkPeerID(conn, h.ID)
 	}
@@ -344,6 +350,7 @@ func (p *Port) dispatchConn(conn net.Conn, h Hello) {
 	p.closeConn(conn)
 }
 
+// newHello returns the handshake message of this node, which is a refusal if rejection is not nil.
 func (p *Port) newHello(s Service, rejection error) *Hello {
 	h := p.options.Gate.Self()
 	h.Service = s
@@ -354,7 +361,8 @@ func (p *Port) newHello(s Service, rejection error) *Hello {
 	return &h
 }
 
-// checkHello returns an error if a node must not use the requested service.
+// checkHello returns an error if a node must not use the requested service. It also counts the
+// connections for OwnIdentityConns.
 func (p *Port) checkHello(h *Hello) error {
 	self := p.options.Gate.Self()
 	if h.ID == self.ID {
@@ -363,9 +371,11 @@ func (p *Port) checkHello(h *Hello) error {
 		}
 		return fmt.Errorf("this node has the same ID, %q; two nodes must not share an ID", self.ID)
 	}
+
 	if h.Service == ServiceJoin {
 		return nil
 	}
+
 	if h.Service == ServiceRaft && p.stream.Load() == nil {
 		return errors.New("this node is not running Raft")
 	}
@@ -389,6 +399,7 @@ func (p *Port) Close() {
 		c.Close()
 	}
 	p.mu.Unlock()
+
 	for _, l := range p.listeners {
 		l.Close()
 	}

@@ -40,13 +40,15 @@ func NewStream(p *Port) *Stream {
 	return s
 }
 
-// track adds a connection. It returns false if the stream is closed.
+// track adds a connection, and makes it remove itself when it is closed. It returns false if the
+// stream is closed.
 func (s *Stream) track(c *trackedConn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
 		return false
 	}
+
 	onClose := c.onClose
 	c.onClose = func(conn net.Conn) {
 		onClose(conn)
@@ -54,6 +56,7 @@ func (s *Stream) track(c *trackedConn) bool {
 		delete(s.conns, c)
 		s.mu.Unlock()
 	}
+
 	s.conns[c] = struct{}{}
 	return true
 }
@@ -71,6 +74,7 @@ func (s *Stream) deliver(c *trackedConn) bool {
 	}
 }
 
+// Accept returns the next incoming connection for Raft.
 func (s *Stream) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.accept:
@@ -80,14 +84,17 @@ func (s *Stream) Accept() (net.Conn, error) {
 	}
 }
 
+// Dial opens a connection for Raft, including the handshake.
 func (s *Stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	if s.ctx.Err() != nil {
 		return nil, net.ErrClosed // Close waits for all dialing goroutines
 	}
+
 	conn, err := s.port.dialTarget(string(address), ServiceRaft, timeout)
 	if err != nil {
 		return nil, err
 	}
+
 	c := &trackedConn{Conn: conn, dialed: address, onClose: s.port.closeConn}
 	if !s.track(c) {
 		c.Close()
@@ -96,6 +103,7 @@ func (s *Stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 	return c, nil
 }
 
+// Close closes the connections of the stream, and makes Accept and Dial fail.
 func (s *Stream) Close() error {
 	s.mu.Lock()
 	s.cancel()
@@ -134,6 +142,7 @@ func (s *Stream) Loopback() raft.StreamLayer {
 	return &localStream{stream: s, closed: make(chan struct{})}
 }
 
+// localStream is the result of Loopback.
 type localStream struct {
 	stream *Stream
 	closed chan struct{}

@@ -76,9 +76,9 @@ type snapshotSender struct {
 	nextSize     int64 // size of the next piece, unless it is below minPieceSize
 	acknowledged int   // number of pieces
 
-	minLatency    time.Duration // minimum response time
-	recentLatency time.Duration // minimum response time of the current samples
-	samples       int
+	minLatency    time.Duration // minimum response time; time.Hour before the first response
+	recentLatency time.Duration // the same for the current samples
+	samples       int           // responses since adjustWindow last evaluated them
 }
 
 // errPiecesUnsupported means that the follower runs an older release.
@@ -113,6 +113,7 @@ func (t *Transport) sendSnapshot(
 	if targets := t.stream.Targets(); targets != nil {
 		destination, _ = targets.ServerAddr(to) // never fails
 	}
+
 	var snapshotID [16]byte
 	rand.Read(snapshotID[:]) // never fails
 	s := &snapshotSender{
@@ -122,13 +123,14 @@ func (t *Transport) sendSnapshot(
 		minLatency:    time.Hour,
 		recentLatency: time.Hour,
 		call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
-			request := append(append(make([]byte, 0, 17+len(payload)), op), snapshotID[:]...)
+			request := append(append(make([]byte, 0, 17+len(payload)), op), snapshotID[:]...) // op[1] id[16]
 			return t.CallSnapshot(ctx, destination, append(request, payload...))
 		},
 	}
 	if t.Terms != nil {
 		s.terms = t.Terms(args.LastLogIndex)
 	}
+
 	var remote port.RemoteError
 	for lastProgress := time.Now(); ; {
 		before := s.acknowledged
@@ -138,11 +140,12 @@ func (t *Transport) sendSnapshot(
 			return nil
 		case port.IsRemote(err, port.ErrUnknownCall):
 			return errPiecesUnsupported
-		case errors.As(err, &remote):
+		case errors.As(err, &remote): // the follower has responded with an error
 			return err
 		case s.acknowledged > before:
 			lastProgress = time.Now()
 		}
+
 		if time.Since(lastProgress) > snapshotIdleTimeout || !t.isReplicatingTo(id, target, args.Term) {
 			return err
 		}
@@ -160,6 +163,7 @@ func (t *Transport) sendSnapshot(
 func (s *snapshotSender) sendOnce(ctx context.Context, resp *raft.InstallSnapshotResponse) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	message, err := json.Marshal(snapshotOffer{*s.args, s.terms})
 	if err != nil {
 		return err
@@ -173,9 +177,12 @@ func (s *snapshotSender) sendOnce(ctx context.Context, resp *raft.InstallSnapsho
 	if len(answer) != 8 {
 		return fmt.Errorf("%w: %d bytes", errInvalidPiece, len(answer))
 	}
+
+	// Drop the pieces that the follower has received in an earlier attempt.
 	for received := int64(binary.BigEndian.Uint64(answer)); len(s.pieces) > 0 && s.pieces[0].offset < received; {
 		s.pieces = s.pieces[1:]
 	}
+
 	if err := s.sendPieces(ctx); err != nil {
 		return err
 	}
@@ -196,7 +203,7 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 	defer idle.Stop()
 
 	inFlight := 0
-	for next := 0; ; {
+	for next := 0; ; { // next is the index in s.pieces of the next piece to send
 		for inFlight < s.window {
 			if next < len(s.pieces) && s.pieces[next].data == nil { // acknowledged before the connection broke
 				next++
@@ -205,7 +212,7 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 
 			if next == len(s.pieces) {
 				data := make([]byte, min(max(s.nextSize, minPieceSize), s.args.Size-s.read))
-				if len(data) == 0 {
+				if len(data) == 0 { // the whole snapshot has been read
 					break
 				}
 				if _, err := io.ReadFull(s.data, data); err != nil {
@@ -265,18 +272,21 @@ func (s *snapshotSender) adjustWindow(latency time.Duration) {
 	if s.samples < s.window {
 		return
 	}
+
 	switch queueDelay := s.recentLatency - s.minLatency; {
 	case queueDelay < maxQueueDelay/2:
 		s.window = min(s.window*3/2+1, maxSendWindow)
 	case queueDelay > maxQueueDelay:
 		s.window = max(s.window*4/5, minSendWindow)
 	}
+
 	s.samples = 0
 	s.recentLatency = time.Hour
 }
 
 // adjustSize derives the size of the next piece from an acknowledged one. It at most doubles.
 func (s *snapshotSender) adjustSize(size int64, latency time.Duration) {
+	// With this lower bound of the delay, the factor below is at most 2.
 	queueDelay := max(latency-s.minLatency, slowQueueDelay/2)
 	s.nextSize = min(size*int64(slowQueueDelay)/int64(queueDelay), pieceSize)
 }

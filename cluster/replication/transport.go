@@ -123,7 +123,7 @@ type LogHealth interface {
 // exchange is the latest communication of a leader with a follower.
 type exchange struct {
 	sent, finished time.Time // start and end of the latest exchange
-	ok             bool
+	ok             bool      // the latest exchange got a response
 	answered       time.Time // when the latest answered message was sent
 	heard          time.Time // when the latest response arrived
 }
@@ -171,33 +171,40 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// AppendEntries fails while the local log is stalled. Otherwise, the messages sent after each
-// commit timeout would keep the followers attached to a leader that cannot commit anything.
+// AppendEntries sends entries or a heartbeat to a follower. It may shorten args.Entries and lower
+// args.LeaderCommitIndex, and it may fill in resp without sending the message (CommitNotifier).
+//
+// It fails while the local log is stalled. Otherwise, the messages sent after each commit timeout
+// would keep the followers attached to a leader that cannot commit anything.
 func (t *Transport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	target = t.withDisk(id, target)
 	args.Entries = fittingEntries(args.Entries) // the library sends the others next
+
 	// A follower commits up to the end of its log, which may have entries of an earlier leader after
 	// those of this message.
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, endIndex(args))
+
 	for _, e := range args.Entries {
 		if err := raftlog.CheckSendable(e); err != nil {
 			return err
 		}
 	}
+
 	if isHeartbeat(args) {
 		t.delayHeartbeat(id, target, args.Term)
 	} else if t.Notifier.skipRepetition(id, target, args) {
 		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
 		return nil
 	}
+
 	err := errStalled
 	sent := time.Now()
 	switch {
 	case t.isHalted():
 		err = errHalted
-	case t.Health.Stalled():
+	case t.Health.Stalled(): // nothing is sent, and err stays errStalled
 	case isHeartbeat(args) && t.isDistant(id):
 		return t.sendHeartbeats(id, target, args, resp)
 	case isHeartbeat(args):
@@ -207,10 +214,12 @@ func (t *Transport) AppendEntries(
 	default:
 		err = sendToDisk(t, t.NetworkTransport.AppendEntries, id, target, args, resp)
 	}
+
 	t.recordExchange(id, sent, err)
 	if err == nil {
 		t.confirmations.record(id, args.Term, sent, resp)
 	}
+
 	switch {
 	case err == nil && resp.Success:
 		t.Notifier.recordAppended(id, target, args, sent)
@@ -247,7 +256,7 @@ func (t *Transport) RenewTimeouts(follower raft.ServerAddress) {
 // recordExchange records whether a node responded to a message.
 func (t *Transport) recordExchange(id raft.ServerID, sent time.Time, err error) {
 	if errors.Is(err, errOtherDisk) {
-		return
+		return // it says nothing about the disk that counts
 	}
 	if err != nil {
 		t.Notifier.resumeRepetitions(id)
@@ -416,6 +425,7 @@ func (t *Transport) QuorumContact(servers []raft.Server) time.Time {
 			heard = append(heard, t.lastExchange[s.ID].heard)
 		}
 	}
+
 	slices.SortFunc(heard, time.Time.Compare)
 	// This element and the later ones are the smallest majority.
 	return heard[(len(heard)-1)/2]

@@ -8,6 +8,15 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// An encoded Diff consists of these parts, with sizes in bytes and numbers in big-endian order:
+//
+//	header       From[4] To[4] Index[8] Time[8] flags and length of the removed list[4]
+//	author       only with diffBy
+//	Like[4]      only with diffRestored
+//	extension    only with diffExtended: Part and the length of the attributes as varints, the attributes
+//	removed      RRsets, each as length of the owner[1] owner type[2] length of the Set[4] record.Set
+//	added        the same, up to the end
+
 // HeaderSize is the minimum size of an encoded Diff in bytes.
 const HeaderSize = 4 + 4 + 8 + 8 + 4
 
@@ -25,8 +34,8 @@ const (
 // diffContinued is the flag in the index for Diff.Continued.
 const diffContinued = 1 << 63
 
-// Writer encodes a Diff: a header with the length of the first of two lists, which contain
-// owner, type, length and Set of each RRset.
+// Writer encodes a Diff. Its fields mean what those of Diff do, but Removed, Added and Attributes are
+// already encoded.
 type Writer struct {
 	From, To       uint32
 	Index          uint64
@@ -49,7 +58,8 @@ func (d *Writer) Reset() {
 // Size returns the size of the records and attributes in bytes.
 func (d *Writer) Size() int { return len(d.Removed) + len(d.Added) + len(d.Attributes) }
 
-// AddRRset adds the change of the RRset at key from old (if had) to val (if has).
+// AddRRset adds the change of the RRset at key from old (if had) to val (if has). If the TTL stays,
+// it adds only the records and signatures that differ, and otherwise both RRsets as a whole.
 func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
 	_, name, t, _ := layout.SplitSet(key)
 	keepsTTL := had && has && record.Set(old).TTL() == record.Set(val).TTL()
@@ -85,6 +95,7 @@ func (d *Writer) Append(dst []byte) Encoded {
 	dst = binary.BigEndian.AppendUint32(dst, d.To)
 	dst = binary.BigEndian.AppendUint64(dst, d.Index)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(d.Time))
+
 	length := uint32(len(d.Removed))
 	if d.Start {
 		length |= diffStart
@@ -101,6 +112,7 @@ func (d *Writer) Append(dst []byte) Encoded {
 	if len(d.Attributes) > 0 || d.Part > 0 {
 		length |= diffExtended
 	}
+
 	switch {
 	case d.By != "":
 		dst = binary.BigEndian.AppendUint32(dst, length|diffBy)
@@ -111,6 +123,7 @@ func (d *Writer) Append(dst []byte) Encoded {
 	default:
 		dst = binary.BigEndian.AppendUint32(dst, length)
 	}
+
 	if d.Like != 0 {
 		dst = binary.BigEndian.AppendUint32(dst, d.Like)
 	}
@@ -118,6 +131,7 @@ func (d *Writer) Append(dst []byte) Encoded {
 		dst = binary.AppendUvarint(dst, d.Part)
 		dst = append(binary.AppendUvarint(dst, uint64(len(d.Attributes))), d.Attributes...)
 	}
+
 	return append(append(dst, d.Removed...), d.Added...)
 }
 
@@ -135,14 +149,16 @@ func appendDiffWhole(dst, name []byte, t record.Type, v record.Set) []byte {
 	if v.Count()+v.SigCount() == 0 {
 		return dst
 	}
+
 	at := len(dst)
-	dst = append(dst, 0)
+	dst = append(dst, 0) // the length of the owner, which is set below
 	if owner := v.Owner(""); owner != "" {
 		dst = append(dst, owner...)
 	} else {
 		dst, _ = record.AppendKeyName(dst, name)
 	}
 	dst[at] = byte(len(dst) - at - 1)
+
 	dst = binary.BigEndian.AppendUint16(dst, uint16(t))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(v)))
 	return append(dst, v...)
@@ -152,10 +168,11 @@ func appendDiffSet(dst []byte, s *record.RRset) []byte {
 	if len(s.Data)+len(s.Sigs) == 0 {
 		return dst
 	}
+
 	dst = append(append(dst, byte(len(s.Owner))), s.Owner...)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(s.Type))
 	at := len(dst)
-	dst = s.Append(append(dst, 0, 0, 0, 0))
+	dst = s.Append(append(dst, 0, 0, 0, 0)) // after room for the length of the Set
 	binary.BigEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	return dst
 }
@@ -188,7 +205,7 @@ func (v Encoded) IsAttributesOnly() bool {
 func (v Encoded) Part() uint64 {
 	_, _, rest, ok := v.cutAttribution()
 	if v.flags()&diffRestored != 0 {
-		rest = rest[min(len(rest), 4):]
+		rest = rest[min(len(rest), 4):] // skip Diff.Like
 	}
 	if !ok || v.flags()&diffExtended == 0 {
 		return 0
@@ -209,6 +226,7 @@ func (v Encoded) IsStart() bool { return v.flags()&diffStart != 0 }
 // IsDeleted returns Diff.Deleted.
 func (v Encoded) IsDeleted() bool { return v.flags()&diffDeleted != 0 }
 
+// flags returns the last field of the header, which also holds the length of the removed list.
 func (v Encoded) flags() uint32 { return binary.BigEndian.Uint32(v[24:]) }
 
 // IsSigning reports whether a diff belongs to a signing change. It is part of the previous diffs of
@@ -297,16 +315,19 @@ func (d *Diff) decodeExtension(v []byte) (rest []byte, ok bool) {
 	return rest, ok
 }
 
+// decodeDiffSets decodes the list of removed or of added RRsets.
 func decodeDiffSets(v []byte) (sets []record.RRset, ok bool) {
 	for len(v) > 0 {
-		n := int(v[0])
-		if len(v) < 1+n+6 {
+		n := int(v[0])      // length of the owner
+		if len(v) < 1+n+6 { // type[2] and length of the Set[4] follow the owner
 			return nil, false
 		}
+
 		owner := record.Name(v[1 : 1+n])
 		t := record.Type(binary.BigEndian.Uint16(v[1+n:]))
 		size := int(binary.BigEndian.Uint32(v[3+n:]))
 		v = v[7+n:]
+
 		if size > len(v) || record.Set(v[:size]).Check() != nil {
 			return nil, false
 		}

@@ -15,16 +15,19 @@ import (
 // damaged part is followed by valid records, it marks the entries in between as unreadable, unless
 // entries were deleted from the end of the log in that part. If the content cannot be determined,
 // it returns ErrDamaged.
+//
+// A record is what one write has added to a file: some entries, or a deletion (format.go). Each
+// record repeats the CRC and states the epoch that it follows, so the scanner notices missing ones.
 type scanner struct {
 	first      uint64 // index of locations[0]
 	locations  []location
 	nextIndex  uint64 // expected index of the next entry; 0: any
-	epoch      uint32
-	lastCRC    uint32
-	started    bool  // at least one file was read
-	end        int64 // end of the last record in the newest file
-	lastRecord int64 // start of that record; 0: the file has none
-	tornEnd    int64 // end of an incomplete append; 0: none
+	epoch      uint32 // number of deletions from the end of the log so far
+	lastCRC    uint32 // the CRC that the next record or file must have as previousCRC
+	started    bool   // at least one file was read
+	end        int64  // end of the last record in the newest file
+	lastRecord int64  // start of that record; 0: the file has none
+	tornEnd    int64  // end of an incomplete append; 0: none
 }
 
 // damaged returns an error with the position of the damage.
@@ -39,6 +42,9 @@ func (s *scanner) readSegments(segs []*segment) error {
 		if i+1 < len(segs) {
 			after = &segs[i+1].header
 		}
+
+		// Without the salt in its header, a file cannot be decoded. The header of the next file
+		// tells which entries it had.
 		if seg.header.size == 0 {
 			switch {
 			case after == nil:
@@ -56,6 +62,8 @@ func (s *scanner) readSegments(segs []*segment) error {
 	return nil
 }
 
+// readSegment reads the records of one file. after is the header of the next file, or nil for the
+// newest one.
 func (s *scanner) readSegment(seg *segment, after *header) error {
 	raw := make([]byte, seg.header.size)
 	end, err := readData(seg.file, raw)
@@ -78,13 +86,13 @@ func (s *scanner) readSegment(seg *segment, after *header) error {
 	s.lastCRC = seg.header.crc
 	s.lastRecord = 0
 	s.tornEnd = 0
-	at := sectorSize
+	at := sectorSize // the first sector holds the header
 	var body []byte
 	for {
 		var r record
 		var ok bool
 		r, body, ok = decodeRecord(body, raw, at, seg.header.salt)
-		if !ok {
+		if !ok { // the end of the records, or damage if a valid one follows
 			found, hasNext := nextRecord(raw, at, end, seg.header.salt)
 			if !hasNext {
 				break
@@ -128,6 +136,7 @@ func readData(f io.ReaderAt, raw []byte) (end int, err error) {
 		_, err := io.ReadFull(io.NewSectionReader(f, int64(at), int64(len(b))), b)
 		return err
 	}
+
 	block := make([]byte, min(len(raw), len(zeros)))
 	for end = len(raw); end > 0; end -= len(block) {
 		block = block[:min(len(block), end)]
@@ -152,7 +161,7 @@ func dataLength(raw []byte) int {
 	return len(bytes.TrimRight(raw[:end], "\x00"))
 }
 
-// apply processes a record.
+// apply adds the entries of a valid record, or performs its deletion. at is its offset in seg.
 func (s *scanner) apply(seg *segment, at int, r record, body []byte) error {
 	switch r.kind {
 	case kindEntries:
@@ -208,7 +217,8 @@ func (s *scanner) truncate(index uint64) {
 	s.nextIndex = index + 1
 }
 
-// skipDamaged skips a damaged part up to the next valid record.
+// skipDamaged accounts for the damaged part between the offset at and the valid record found. It
+// returns an error if the effect of that part cannot be derived from found.
 func (s *scanner) skipDamaged(seg *segment, at int, found record) error {
 	var ok bool
 	switch found.kind {
@@ -217,9 +227,10 @@ func (s *scanner) skipDamaged(seg *segment, at int, found record) error {
 	case kindTruncate: // the deleted entries need not be readable
 		hasKeptEntries := s.nextIndex == 0 || found.index < s.nextIndex
 		ok = found.epoch == s.epoch+1 && (hasKeptEntries || s.markUnreadable(found.index+1, s.epoch))
-	default:
+	default: // kindReset: the entries of the damaged part are deleted anyway
 		ok = found.epoch == s.epoch+1
 	}
+
 	if !ok {
 		return seg.damaged(at, "damaged record with unknown effect")
 	}
@@ -227,8 +238,9 @@ func (s *scanner) skipDamaged(seg *segment, at int, found record) error {
 	return nil
 }
 
-// markUnreadable marks the entries before index as unreadable. It returns false if entries were
-// deleted from the end of the log in the damaged part, since the earlier ones may be affected.
+// markUnreadable adds the entries from nextIndex up to, but excluding, index as unreadable. epoch is
+// that after the damaged part. It returns false if entries were deleted from the end of the log in
+// that part, since the earlier ones may be affected, or if index is implausible.
 func (s *scanner) markUnreadable(index uint64, epoch uint32) bool {
 	if epoch != s.epoch || index == 0 {
 		return false
@@ -237,6 +249,7 @@ func (s *scanner) markUnreadable(index uint64, epoch uint32) bool {
 		s.nextIndex = index // the log was empty, so it starts here
 		return true
 	}
+
 	if index <= s.nextIndex || index-s.nextIndex > maxSize/entryHeaderSize {
 		return false
 	}
@@ -246,7 +259,8 @@ func (s *scanner) markUnreadable(index uint64, epoch uint32) bool {
 	return true
 }
 
-// checkEnd compares the end of a file with the header of the next one.
+// checkEnd compares the end of a file with the header of the next one, and marks the entries that
+// are missing between them as unreadable.
 func (s *scanner) checkEnd(seg *segment, at int, after *header) error {
 	if after.size == 0 || after.previousCRC == s.lastCRC {
 		return nil
@@ -260,6 +274,7 @@ func (s *scanner) checkEnd(seg *segment, at int, after *header) error {
 
 // nextRecord returns the offset of the next valid record after at. The data ends at end.
 func nextRecord(raw []byte, at, end int, salt uint64) (int, bool) {
+	// Records start at multiples of 8, and have a mark at offset 40, which is not scrambled.
 	for p := at + 8; p < end && p+recordHeaderSize+recordMarkSize <= len(raw); p += 8 {
 		if binary.BigEndian.Uint64(raw[p+40:]) != mark {
 			continue
@@ -273,7 +288,8 @@ func nextRecord(raw []byte, at, end int, salt uint64) (int, bool) {
 
 // checkTail checks the data after the last record in the newest file. Zeros were never written. If
 // an append was interrupted by a crash or a full disk, it contains a sector of zeros or ends with
-// zeros; it was never acknowledged. Anything else was acknowledged and is damaged.
+// zeros; it was never acknowledged, and checkTail sets tornEnd. Anything else was acknowledged and is
+// damaged.
 func (s *scanner) checkTail(seg *segment, raw []byte, at, end int) error {
 	if end <= at {
 		return nil

@@ -58,8 +58,8 @@ type Log struct {
 
 	writeMu sync.Mutex // held while changing the log
 	// The following fields are protected by writeMu.
-	epoch      uint32
-	lastCRC    uint32
+	epoch      uint32 // number of deletions from the end of the log
+	lastCRC    uint32 // of the last record or file header; the next record repeats it
 	nextIndex  uint64 // expected index of the next entry; 0: any
 	nextOffset int64  // offset of the next record
 	writeErr   error  // error of a write; until the directory is reopened, all writes fail
@@ -123,16 +123,19 @@ func (l *Log) open() error {
 	if err := l.openFiles(); err != nil {
 		return err
 	}
+
 	var s scanner
 	if err := s.readSegments(l.segments); err != nil {
 		return err
 	}
+
 	l.first = s.first
 	l.locations = s.locations
 	l.nextIndex = s.nextIndex
 	l.epoch = s.epoch
 	l.lastCRC = s.lastCRC
 	l.nextOffset = s.end
+
 	newest := l.segments[len(l.segments)-1]
 	switch last := l.last(); {
 	case newest.header.seq < l.options.Newest:
@@ -140,6 +143,7 @@ func (l *Log) open() error {
 	case last < l.options.Last:
 		return fmt.Errorf("%w: the log ends with entry %d, but it contained entry %d", ErrDamaged, last, l.options.Last)
 	}
+
 	if l.options.ReadOnly {
 		return nil
 	}
@@ -190,8 +194,8 @@ func (l *Log) openFiles() error {
 	return nil
 }
 
-// readHeader reads and verifies the header of a file. If the header is unreadable, the size remains
-// 0.
+// readHeader reads and verifies the header of a file. An unreadable header is no error here:
+// s.header.size remains 0, and the scanner decides whether the log is usable.
 func (s *segment) readHeader(id [16]byte) error {
 	var b [headerSize]byte
 	if _, err := s.file.ReadAt(b[:], 0); isDataLost(err) {
@@ -199,10 +203,12 @@ func (s *segment) readHeader(id [16]byte) error {
 	} else if err != nil {
 		return fmt.Errorf("read the header of %s: %w", s.name, err)
 	}
+
 	h, ok := decodeHeader(b[:])
 	if !ok {
 		return nil
 	}
+
 	info, err := s.file.Stat()
 	switch {
 	case err != nil:
@@ -226,11 +232,13 @@ func (l *Log) repairTail(newest *segment, s scanner) error {
 	if err := disk.RemoveIfThere(l.options.Disk, filepath.Join(l.dir, spareName)); err != nil {
 		return err
 	}
-	if s.tornEnd > s.end {
+
+	if s.tornEnd > s.end { // an interrupted append follows the last record
 		if _, err := newest.file.WriteAt(make([]byte, s.tornEnd-s.end), s.end); err != nil {
 			return err
 		}
 	}
+
 	if s.lastRecord > 0 {
 		b := make([]byte, s.end-s.lastRecord)
 		if _, err := newest.file.ReadAt(b, s.lastRecord); err != nil {
@@ -253,6 +261,7 @@ func (l *Log) Close() error {
 	if l.closed {
 		return nil
 	}
+
 	l.closed = true
 	l.writeErr = errClosed
 	var errs []error
@@ -262,6 +271,7 @@ func (l *Log) Close() error {
 	return errors.Join(errs...)
 }
 
+// last returns the index of the newest entry, or 0 if the log is empty.
 func (l *Log) last() uint64 {
 	if len(l.locations) == 0 {
 		return 0
@@ -309,18 +319,21 @@ func (l *Log) GetLog(index uint64, e *raft.Log) error {
 	if l.closed {
 		return errClosed
 	}
+
 	if len(l.locations) == 0 || index < l.first || index > l.last() {
 		return raft.ErrLogNotFound
 	}
+
 	p := l.locations[index-l.first]
 	if p.seg == nil {
 		return fmt.Errorf("%w: entry %d", ErrDamaged, index)
 	}
+
 	b := make([]byte, p.length)
 	if _, err := p.seg.file.ReadAt(b, int64(p.offset)); err != nil {
 		return fmt.Errorf("read entry %d: %w", index, err)
 	}
-	scramble(b, p.seg.header.salt, int64(p.offset))
+	scramble(b, p.seg.header.salt, int64(p.offset)) // scrambling again restores the data
 	if _, err := decodeEntry(b, e); err != nil {
 		return fmt.Errorf("entry %d in %s: %w", index, p.seg.name, err)
 	}
@@ -331,7 +344,8 @@ func (l *Log) GetLog(index uint64, e *raft.Log) error {
 }
 
 // Lost returns the last unreadable entry up to an index, or 0 if there is none, and the size of the
-// data of the following entries up to that index. It uses the result of opening the log.
+// data of the following entries up to that index, including padding. It reads no file, so it knows
+// only the damage that was found when the log was opened.
 func (l *Log) Lost(index uint64) (last uint64, octets int64) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -367,10 +381,12 @@ func newSalt() uint64 {
 }
 
 // CheckPaths returns disk.ErrReplaced if another process has deleted, replaced or emptied a segment.
+// If not, it remembers the last entry, which the next call examines again.
 func (l *Log) CheckPaths() error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
-	var written []location
+
+	var written []location // places that must hold data: the header of each file, and two entries
 	for _, s := range l.segments {
 		if err := disk.CheckPath(s.file, filepath.Join(l.dir, s.name)); err != nil {
 			return err
@@ -379,6 +395,7 @@ func (l *Log) CheckPaths() error {
 			written = append(written, location{seg: s})
 		}
 	}
+
 	// cp keeps the inode. If it has put back an older copy, later appends leave a hole in the file, which
 	// includes the last entry of the previous check.
 	for _, index := range []uint64{l.checked, l.last()} {
@@ -386,11 +403,13 @@ func (l *Log) CheckPaths() error {
 			written = append(written, l.locations[index-l.first])
 		}
 	}
+
 	for _, p := range written {
 		if p.seg != nil && p.isBlank() {
 			return fmt.Errorf("%s was %w", filepath.Join(l.dir, p.seg.name), disk.ErrReplaced)
 		}
 	}
+
 	l.checked = l.last()
 	return nil
 }
