@@ -60,7 +60,8 @@ func (n *CommitNotifier) stopPipeline(f *follower, pipeline *appendPipeline) {
 	f.signalProgress()
 }
 
-// runPipeline sends the queued messages.
+// runPipeline connects and sends the queued messages, while a second goroutine records the responses.
+// When either ends, the pipeline stops.
 func (n *CommitNotifier) runPipeline(id raft.ServerID, f *follower, pipeline *appendPipeline) {
 	stop := func() {
 		n.mu.Lock()
@@ -68,14 +69,17 @@ func (n *CommitNotifier) runPipeline(id raft.ServerID, f *follower, pipeline *ap
 		n.mu.Unlock()
 	}
 	defer stop()
+
 	conn, err := n.trans.NetworkTransport.AppendEntriesPipeline(recipient(id, f.address))
 	if err != nil {
 		return
 	}
 	defer conn.Close()
+
 	n.mu.Lock()
 	pipeline.connected = true
 	n.mu.Unlock()
+
 	n.trans.Spawn(func() {
 		defer conn.Close() // unblocks a sender that waits for room
 		defer stop()
@@ -92,6 +96,7 @@ func (n *CommitNotifier) runPipeline(id raft.ServerID, f *follower, pipeline *ap
 			}
 		}
 	})
+
 	check := time.NewTicker(leadershipCheckInterval)
 	defer check.Stop()
 	for {
@@ -116,7 +121,8 @@ func (n *CommitNotifier) runPipeline(id raft.ServerID, f *follower, pipeline *ap
 }
 
 // setCommitIndex sets the commit index of a message, limited to the entries that the follower has
-// after it. It reports whether the message contains anything new for the follower.
+// after it, and remembers it in f.notifiedCommit. It reports whether the message contains anything
+// new for the follower.
 func (n *CommitNotifier) setCommitIndex(f *follower, m *raft.AppendEntriesRequest) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -184,16 +190,19 @@ func (n *CommitNotifier) AppendParallel(last raftlog.End, entries []*raft.Log) {
 	if entries[0].Index != last.Index+1 || n.trans.isHalted() {
 		return
 	}
+
 	for _, e := range entries {
 		if e.Term != term || e.Type == raft.LogConfiguration {
 			return // may change the recipients, so it is sent after it is on disk
 		}
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if entries[0].Type == raft.LogNoop && n.trans.Followers != nil {
 		n.startPipelines(term, last) // first entry of a new leader
 	}
+
 	for _, f := range n.followers {
 		if f.term != term || f.pipeline == nil || !n.sendMissing(f, last) {
 			continue
@@ -215,7 +224,7 @@ func (n *CommitNotifier) sendMissing(f *follower, last raftlog.End) bool {
 		return false
 	}
 
-	var before raft.Log
+	var before raft.Log // the entry before the next message, whose term that message needs
 	if f.sent > 0 && n.trans.Entries.GetLog(f.sent, &before) != nil {
 		return false
 	}
@@ -288,6 +297,7 @@ func (n *CommitNotifier) answerFromPipeline(
 		return false
 	}
 
+	// Wait until the follower has the first entry, or the pipeline stops.
 	for f.match < first && f.pipeline == pipeline {
 		progress := f.progress
 		n.mu.Unlock()

@@ -55,6 +55,7 @@ func parsePublic(text []byte) (record.Name, []byte, error) {
 		words = append(words, strings.Fields(strings.NewReplacer("(", " ", ")", " ").Replace(line))...)
 	}
 
+	// The owner comes before the type, and flags, protocol, algorithm and key after it.
 	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "DNSKEY") })
 	if at < 1 || len(words) < at+5 {
 		return "", nil,
@@ -106,6 +107,7 @@ func privateFields(text []byte) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	fields := make(map[string]string)
 	for _, line := range lines {
 		if name, value, ok := strings.Cut(line, ":"); ok {
@@ -126,9 +128,12 @@ func parsePrivate(fields map[string]string, algorithm uint8) (crypto.Signer, err
 		return nil, fmt.Errorf("%w: the .private file has algorithm %.20q and the .key file has %d; both must belong to the same key",
 			ErrKey, number, algorithm)
 	}
+
 	if _, ok := fields["engine"]; ok {
 		return nil, fmt.Errorf("%w: the private key is in a hardware module (Engine:), not in the file", ErrKey)
 	}
+
+	// get decodes a field. missing is the first field that it found absent or invalid.
 	missing := ""
 	get := func(name string) []byte {
 		b, err := base64.StdEncoding.DecodeString(fields[strings.ToLower(name)])
@@ -137,6 +142,7 @@ func parsePrivate(fields map[string]string, algorithm uint8) (crypto.Signer, err
 		}
 		return b
 	}
+
 	var signer crypto.Signer
 	var err error
 	switch algorithm {
@@ -153,6 +159,7 @@ func parsePrivate(fields map[string]string, algorithm uint8) (crypto.Signer, err
 	default:
 		return nil, fmt.Errorf("%w: unsupported algorithm %d; supported algorithms: 8, 10, 13, 14 and 15", ErrKey, algorithm)
 	}
+
 	if missing != "" {
 		return nil, fmt.Errorf("%w: the .private file has no %s in base64", ErrKey, missing)
 	}
@@ -168,10 +175,12 @@ func rawECDSA(algorithm uint8, number []byte) (crypto.Signer, error) {
 	if algorithm == ECDSAP384SHA384 {
 		curve = elliptic.P384()
 	}
+
 	size := curve.Params().BitSize / 8
 	if len(number) > size {
 		return nil, fmt.Errorf("the private key has %d bytes instead of %d", len(number), size)
 	}
+
 	k, err := ecdsa.ParseRawPrivateKey(curve, append(make([]byte, size-len(number)), number...))
 	if err != nil {
 		return nil, err
@@ -179,6 +188,7 @@ func rawECDSA(algorithm uint8, number []byte) (crypto.Signer, error) {
 	return k, nil
 }
 
+// rawRSA returns the key for big-endian numbers. public and private are the exponents.
 func rawRSA(modulus, public, private, prime1, prime2 []byte) (crypto.Signer, error) {
 	bits := len(modulus) * 8
 	exceedsModulus := len(private) > len(modulus) || len(prime1)+len(prime2) > len(modulus)+2
@@ -263,7 +273,7 @@ func BINDPrefix(apex record.Name) string {
 
 	prefix := []byte("K")
 	for name := apex.Lower(); name != record.Root; name = name.Parent() {
-		for _, c := range []byte(name[1 : 1+name[0]]) {
+		for _, c := range []byte(name[1 : 1+name[0]]) { // the first label, after its length byte
 			if strings.IndexByte("abcdefghijklmnopqrstuvwxyz0123456789-_", c) >= 0 {
 				prefix = append(prefix, c)
 			} else {
@@ -279,10 +289,12 @@ func BINDPrefix(apex record.Name) string {
 func (k *Key) FormatBIND(apex record.Name) (public, private []byte, err error) {
 	public = fmt.Appendf(nil, "%s IN DNSKEY %d %d %d %s\n",
 		apex, KeyFlags(k.DNSKEY), k.DNSKEY[2], k.Algorithm(), base64.StdEncoding.EncodeToString(k.DNSKEY[dnskeyHeader:]))
+
 	private = fmt.Appendf(nil, "Private-key-format: v1.3\nAlgorithm: %d (%s)\n", k.Algorithm(), algorithmNames[k.Algorithm()])
 	field := func(name string, value []byte) {
 		private = fmt.Appendf(private, "%s: %s\n", name, base64.StdEncoding.EncodeToString(value))
 	}
+
 	switch p := k.Private.(type) {
 	case *ecdsa.PrivateKey:
 		b, err := p.Bytes()

@@ -70,17 +70,20 @@ type Loader struct {
 	queued    map[record.Name]bool
 }
 
-// Add queues a zone whose records fit in one change.
+// Add queues a zone whose records fit in one change. It flushes the queue first if that has a zone
+// with the same apex, and afterwards if it is full, so it may call Done functions.
 func (l *Loader) Add(ctx context.Context, z *Zone) error {
 	if err := l.Settle(ctx, z.Apex); err != nil {
 		return err
 	}
+
 	if l.queued == nil {
 		l.queued = make(map[record.Name]bool)
 	}
 	l.queued[z.Apex.Lower()] = true
 	l.queue = append(l.queue, z)
 	l.queueSize += z.size
+
 	limit := queueZones
 	if l.legacy {
 		limit = queueZonesLegacy
@@ -105,15 +108,18 @@ func (l *Loader) Flush(ctx context.Context) error {
 	if len(l.queue) == 0 {
 		return nil
 	}
+
 	start := time.Now()
 	zones := l.queue
 	l.queue = nil
 	l.queueSize = 0
 	clear(l.queued)
+
 	err := l.importZones(ctx, zones)
 	if err == nil {
 		err = l.loadSeparately(ctx, zones)
 	}
+
 	for _, z := range zones {
 		if doneErr := z.finish(start, err); doneErr != nil {
 			return doneErr
@@ -133,7 +139,7 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 	var changes []record.Change
 	var zonesOf [][]*Zone // the zones of each change
 	by := commonAuthor(zones)
-	size := importSize
+	size := importSize // of the last change; full at first, so that the first op starts a change
 	for _, z := range zones {
 		op, ok := z.importOp(len(by))
 		if !ok {
@@ -169,6 +175,8 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 		}
 	}
 
+	// A permanent error is taken to mean that the cluster lacks OpZoneImport. loadSeparately then
+	// proposes the remaining zones.
 	if err != nil && !isRetryable(err) {
 		l.legacy = true
 		err = nil
@@ -205,7 +213,7 @@ func commonAuthor(zones []*Zone) string {
 	return common
 }
 
-// serial returns the SOA serial.
+// serial returns the SOA serial, or 0 if the zone has no SOA.
 func (z *Zone) serial() uint32 {
 	for i := range z.ops {
 		if z.ops[i].Type == record.TypeSOA {
@@ -227,13 +235,16 @@ func (l *Loader) loadSeparately(ctx context.Context, zones []*Zone) error {
 			pending = append(pending, z)
 		}
 	}
+
 	if len(changes) == 0 {
 		return nil
 	}
+
 	results, err := l.Propose(ctx, changes)
 	for i, res := range results {
 		pending[i].Result = res
 	}
+
 	for i := range results {
 		if err == nil && results[i].TooLarge() {
 			z := pending[i]

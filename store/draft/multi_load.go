@@ -23,26 +23,29 @@ const (
 // Adder adds a record to a zone that is loaded in parts. It retains r.Data.
 type Adder func(z *Zone, r Record) error
 
-// multiLoad is a set of zones that are loaded concurrently.
+// multiLoad is a set of zones that are loaded concurrently. begin opens a load for each, add packs
+// their records into changes, finish commits the loads, and abort discards the others.
+//
+// The changes are proposed in groups. One group is in flight while the next one is filled.
 type multiLoad struct {
 	l     *Loader
 	zones []*zoneLoad
 
 	groupRecords int // records in group
-	sent         int
+	sent         int // records in the groups proposed so far
 	group        []record.Change
 	owners       []*zoneLoad          // the zone of each change in group
 	reply        chan proposalOutcome // outcome of the group in flight; nil if there is none
-	inFlight     []*zoneLoad
-	cancel       context.CancelFunc
+	inFlight     []*zoneLoad          // owners of the group in flight
+	cancel       context.CancelFunc   // cancels the proposal of that group
 }
 
 // zoneLoad is the state of one zone in a multiLoad.
 type zoneLoad struct {
 	*Zone
-	pack      Pack
-	flushed   int // records that were moved into changes
-	opened    bool
+	pack      Pack // collects the records for the next change
+	flushed   int  // records that were moved into changes
+	opened    bool // the cluster has accepted the op that opens the load
 	committed bool // the final change was applied
 	finished  bool // committed or refused; further records are dropped
 }
@@ -62,6 +65,7 @@ func (l *Loader) InParts(ctx context.Context, zones []*Zone, records func(add Ad
 	if err := l.Flush(ctx); err != nil { // keep the order
 		return err
 	}
+
 	start := time.Now()
 	err := l.loadParts(ctx, zones, records)
 	for _, z := range zones {
@@ -69,6 +73,7 @@ func (l *Loader) InParts(ctx context.Context, zones []*Zone, records func(add Ad
 			return doneErr
 		}
 	}
+
 	if err != nil && isRetryable(err) {
 		return err // the next zone would also fail
 	}
@@ -79,11 +84,13 @@ func (l *Loader) InParts(ctx context.Context, zones []*Zone, records func(add Ad
 func (l *Loader) loadParts(ctx context.Context, zones []*Zone, records func(add Adder) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	p := &multiLoad{l: l, zones: make([]*zoneLoad, len(zones))}
 	for i, z := range zones {
 		p.zones[i] = &zoneLoad{Zone: z, pack: Pack{flags: z.recordFlags(), load: newID()}}
 		z.load = p.zones[i]
 	}
+
 	err := p.begin(ctx)
 	if err == nil && p.anyActive() {
 		err = records(func(z *Zone, r Record) error { return p.add(ctx, z.load, r) })
@@ -93,6 +100,7 @@ func (l *Loader) loadParts(ctx context.Context, zones []*Zone, records func(add 
 			err = nil
 		}
 	}
+
 	p.drain()
 	p.abort(ctx)
 	return err
@@ -132,6 +140,7 @@ func (p *multiLoad) anyActive() bool {
 	return slices.ContainsFunc(p.zones, func(z *zoneLoad) bool { return !z.finished })
 }
 
+// add collects a record, and drops it if its zone is finished. It returns errAllFinished if all are.
 func (p *multiLoad) add(ctx context.Context, z *zoneLoad, r Record) error {
 	if z.finished {
 		if !p.anyActive() {
@@ -139,6 +148,7 @@ func (p *multiLoad) add(ctx context.Context, z *zoneLoad, r Record) error {
 		}
 		return nil
 	}
+
 	if z.pack.isFull(r.Owner) {
 		if err := p.push(ctx, z); err != nil {
 			return err
@@ -153,6 +163,7 @@ func (p *multiLoad) push(ctx context.Context, z *zoneLoad) error {
 	if len(z.pack.ops) == 0 {
 		return nil
 	}
+
 	apex := z.Apex
 	if p.l.legacy {
 		apex = ""
@@ -161,6 +172,7 @@ func (p *multiLoad) push(ctx context.Context, z *zoneLoad) error {
 	p.owners = append(p.owners, z)
 	p.groupRecords += z.pack.records - z.flushed
 	z.flushed = z.pack.records
+
 	if len(p.group) < loadGroup {
 		return nil
 	}
@@ -175,6 +187,7 @@ func (p *multiLoad) send(ctx context.Context) error {
 	if len(p.group) == 0 {
 		return nil
 	}
+
 	group := p.group
 	p.inFlight = p.owners
 	p.group = nil
@@ -185,22 +198,26 @@ func (p *multiLoad) send(ctx context.Context) error {
 		results, err := p.l.Propose(ctx, group)
 		reply <- proposalOutcome{results, err}
 	}(p.reply)
+
 	p.sent += p.groupRecords
 	p.groupRecords = 0
 	return nil
 }
 
-// collect waits for the results of the group in flight.
+// collect waits for the results of the group in flight, calls Loader.Sent, and finishes the zones
+// with a refused change.
 func (p *multiLoad) collect() error {
 	if p.reply == nil {
 		return nil
 	}
+
 	got := <-p.reply
 	p.cancel()
 	p.reply = nil
 	if p.l.Sent != nil {
 		p.l.Sent(p.sent)
 	}
+
 	for i, res := range got.results {
 		if z := p.inFlight[i]; res.Status == record.Refused && !z.finished {
 			z.finished = true
@@ -271,6 +288,7 @@ func (p *multiLoad) abort(ctx context.Context) {
 	if len(aborts) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 	defer cancel()
 	p.l.Proposer.Propose(ctx, aborts) //nolint:errcheck // an unfinished load is invisible, and the store purges it

@@ -17,7 +17,8 @@ import (
 //
 // A slot holds the first four bytes of a key after the prefix, padded with zeros, and the offset of
 // its entry from the end of the page, so that growing a page does not change its slots. An entry is
-// the uvarint lengths of the key suffix and the value, followed by both.
+// the uvarint lengths of the key suffix and the value, followed by both. Read as one little-endian
+// number, a slot has the key bytes (its head) in the upper 32 bits and the offset in the lower ones.
 type page []byte
 
 const (
@@ -63,10 +64,11 @@ func (p page) at(i int) (suffix, val []byte) {
 	return p.entry(uint32(p.slot(i)))
 }
 
+// entry returns the key suffix and the value of the entry at an offset from the end of the page.
 func (p page) entry(fromEnd uint32) (suffix, val []byte) {
 	e := p[len(p)-int(fromEnd):]
 	var kl, vl, n int
-	if e[0] < 0x80 && e[1] < 0x80 {
+	if e[0] < 0x80 && e[1] < 0x80 { // both lengths fit in one byte
 		kl = int(e[0])
 		vl = int(e[1])
 		n = 2
@@ -123,6 +125,7 @@ func (p page) find(key []byte) (int, bool) {
 		}
 		key = key[pl:]
 	}
+
 	h := head4(key)
 	slots := p[pageHeader+pl : pageHeader+pl+count*slotSize]
 	lo := 0
@@ -162,7 +165,8 @@ func allocPage(size int) page {
 	return p[:cap(p)]
 }
 
-// resized returns a copy of p for generation gen with at least size bytes. Slots are unchanged.
+// resized returns a copy of p for generation gen with at least size bytes, and at least room for its
+// content. Slots are unchanged.
 func (p page) resized(size int, gen uint64) page {
 	q := allocPage(max(size, p.slotsEnd()+p.heap()))
 	copy(q, p[:p.slotsEnd()])
@@ -221,7 +225,7 @@ func (p page) replace(i int, val []byte) {
 	p.setSlot(i, head4(suffix), p.push(suffix, val))
 }
 
-// remove deletes slot i.
+// remove deletes slot i. Its entry stays in the heap as dead bytes.
 func (p page) remove(i int) {
 	p.setDead(p.dead() + p.size(i))
 	base := pageHeader + p.prefixLen()
@@ -236,7 +240,7 @@ func (it *Item) keyLen() int { return len(it.Prefix) + len(it.Suffix) }
 
 func (it *Item) appendKey(dst []byte) []byte { return append(append(dst, it.Prefix...), it.Suffix...) }
 
-// items appends the entries of p.
+// items appends the entries of p. They share memory with p.
 func (p page) items(dst []Item) []Item {
 	pre := p.prefix()
 	for i := range p.count() {
@@ -286,18 +290,22 @@ func newPage(items []Item, gen uint64) page {
 	p := allocPage(itemsSize(items, pl))
 	binary.LittleEndian.PutUint64(p, gen)
 	binary.LittleEndian.PutUint16(p[10:], uint16(pl))
+
 	for i := range items {
 		it := &items[i]
 		if i == 0 {
 			k := it.appendKey(scratch[:0])
 			copy(p[pageHeader:], k[:pl])
 		}
+
+		// The prefix of the page may be shorter or longer than that of the item.
 		var suffix []byte
 		if d := len(it.Prefix) - pl; d > 0 {
 			suffix = append(append(scratch[:0], it.Prefix[pl:]...), it.Suffix...)
 		} else {
 			suffix = it.Suffix[-d:]
 		}
+
 		n := p.push(suffix, it.Val)
 		p.setCount(i + 1)
 		p.setSlot(i, head4(suffix), n)

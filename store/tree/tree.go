@@ -54,6 +54,8 @@ type Node struct {
 	leaves     []page
 }
 
+// step is one level of the path of a write: a writable node, and the index of the child that was
+// taken. A parameter named depth is the number of steps in Tree.path.
 type step struct {
 	n *Node
 	i int
@@ -108,8 +110,10 @@ func (n *Node) From(key []byte) *Node {
 	return c
 }
 
+// len returns the number of children.
 func (n *Node) len() int { return len(n.seps) + 1 }
 
+// head8 returns the first eight bytes of b, padded with zeros, as a number with the same order.
 func head8(b []byte) uint64 {
 	if len(b) >= 8 {
 		return binary.BigEndian.Uint64(b)
@@ -132,6 +136,8 @@ func (n *Node) find(key []byte) int {
 		}
 		key = key[pl:]
 	}
+
+	// Search for the first separator that is greater than key. Heads decide unless they are equal.
 	h := head8(key)
 	lo := 0
 	hi := len(n.heads)
@@ -207,6 +213,7 @@ func (t *Tree) writable(n *Node) *Node {
 	if n.generation == t.generation {
 		return n
 	}
+
 	c := *n
 	c.generation = t.generation
 	c.kids = slices.Clone(n.kids)
@@ -254,7 +261,7 @@ func (t *Tree) Put(key, val []byte) {
 	}
 
 	suffix := key[p.prefixLen():]
-	need := entrySize(len(suffix), len(val))
+	need := entrySize(len(suffix), len(val)) // additional bytes in the page; 0: the value is overwritten
 	if !exact {
 		need += slotSize
 	} else if _, old := p.at(i); len(old) == len(val) {
@@ -286,7 +293,8 @@ func (t *Tree) Put(key, val []byte) {
 	}
 }
 
-// rebuild replaces the page at the end of the path with one or two new pages that include key.
+// rebuild replaces the page at the end of the path with one or two new pages that include key. i and
+// exact are the results of page.find for key.
 func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
 	n := t.path[depth-1].n
 	at := t.path[depth-1].i
@@ -379,6 +387,7 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 			return
 		}
 
+		// The node has too many children. It keeps the left half, and the middle separator moves up.
 		m := len(seps) / 2
 		right := &Node{generation: t.generation}
 		if n.kids != nil {
@@ -421,12 +430,15 @@ func (t *Tree) Drop(key []byte) bool {
 	if !ok {
 		return false
 	}
+
 	if p.generation() != t.generation {
 		p = p.resized(0, t.generation)
 		n.leaves[at] = p
 	}
+
 	p.remove(i)
 	t.Entries--
+
 	if p.count() == 0 {
 		t.dropChild(depth)
 	} else if p.used() < pageSparse {
@@ -444,6 +456,7 @@ func (t *Tree) dropChild(depth int) {
 			n.removeChild(i)
 			break
 		}
+
 		if depth == 0 {
 			t.Root = New().Root
 			return
@@ -466,7 +479,8 @@ func (n *Node) removeChild(i int) {
 	} else {
 		n.leaves = slices.Delete(n.leaves, i, i+1)
 	}
-	s := max(i-1, 0)
+
+	s := max(i-1, 0) // the separator before the child, or after the first child
 	n.setSeps(slices.Delete(slices.Clone(n.seps), s, s+1))
 }
 
@@ -498,6 +512,8 @@ func (t *Tree) MovePages(key []byte, move func(page []byte) []byte) (next []byte
 	for i, p := range n.leaves {
 		n.leaves[i] = move(p)
 	}
+
+	// The lowest ancestor with a further child has the nearest separator.
 	for _, up := range t.path[:depth-1] {
 		if up.i < len(up.n.seps) {
 			next = up.n.seps[up.i]

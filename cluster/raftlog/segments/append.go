@@ -55,7 +55,8 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// writeRecord writes a record. b contains room for the header, followed by the body.
+// writeRecord writes and syncs a record, and returns its offset and segment. b contains room for the
+// header, followed by the body; it is overwritten, and may become l.buffer. The caller holds writeMu.
 func (l *Log) writeRecord(r record, b []byte) (at int64, seg *segment, err error) {
 	if l.writeErr != nil {
 		return 0, nil, l.writeErr
@@ -96,7 +97,7 @@ func (l *Log) writeRecord(r record, b []byte) (at int64, seg *segment, err error
 
 // segmentSize returns the size of a segment in bytes, unless a single append is larger.
 func (l *Log) segmentSize(seq uint64) int {
-	return min(l.options.Size, firstSize<<min(seq-1, 10))
+	return min(l.options.Size, firstSize<<min(seq-1, 10)) // ten doublings reach maxSize
 }
 
 // startSegment starts a segment with room for a record of the given size. If it fails, usually
@@ -106,7 +107,7 @@ func (l *Log) startSegment(need int) error {
 	if n := len(l.segments); n > 0 {
 		seq = l.segments[n-1].header.seq + 1
 	}
-	size := max(l.segmentSize(seq), (sectorSize+need+sectorSize-1)/sectorSize*sectorSize)
+	size := max(l.segmentSize(seq), (sectorSize+need+sectorSize-1)/sectorSize*sectorSize) // header and record, in whole sectors
 	if size > maxSize {
 		return fmt.Errorf("append %d bytes: the limit is %d", need, maxSize-sectorSize)
 	}
@@ -185,6 +186,7 @@ func (l *Log) truncate(index uint64) error {
 	if err != nil {
 		return err
 	}
+
 	l.epoch = l.epoch + 1
 	l.nextIndex = index + 1
 	l.mu.Lock()
@@ -198,12 +200,14 @@ func (l *Log) reset() error {
 	if _, _, err := l.writeRecord(record{kind: kindReset, epoch: l.epoch + 1}, make([]byte, recordHeaderSize)); err != nil {
 		return err
 	}
+
 	l.epoch = l.epoch + 1
 	l.nextIndex = 0
 	l.mu.Lock()
 	l.first = 0
 	l.locations = nil
 	l.mu.Unlock()
+
 	// The entries are deleted even if a file remains; the next deletion removes it. An error would
 	// tell Raft otherwise.
 	_ = l.removeSegmentsBefore(l.segments[len(l.segments)-1])
@@ -215,6 +219,7 @@ func (l *Log) deletePrefix(index uint64) error {
 	l.mu.Lock()
 	l.locations = append([]location(nil), l.locations[index-l.first+1:]...)
 	l.first = index + 1
+
 	i := 0
 	for i < len(l.locations) && l.locations[i].seg == nil {
 		i++ // in an unknown file, which is not newer than that of the next entry
@@ -223,7 +228,7 @@ func (l *Log) deletePrefix(index uint64) error {
 	switch {
 	case i == 0:
 		keep = l.locations[0].seg
-	case i > 0:
+	case i > 0: // the first entry is unreadable, so no file is removed
 		keep = l.segments[0]
 	}
 	l.mu.Unlock()

@@ -23,7 +23,7 @@ type External struct {
 	Previous Content
 	// Incremental means that Previous had no errors and differs only in the RRsets Touched. Only
 	// these and their neighbors in the chain are validated then, unless the keys or the NSEC3
-	// parameters changed.
+	// parameters changed. It requires Previous.
 	Incremental bool
 	Touched     []Touched
 
@@ -63,12 +63,16 @@ func (e *External) Validate(ctx context.Context) (Report, error) {
 	if c == nil {
 		return Report{Errors: 1, Problems: []Problem{{Owner: e.Apex, Text: msgUnsigned, Kind: KindUnsigned}}}, nil
 	}
+
 	c.checkExternalKeys()
 	done := false
 	run.report.Incremental = e.Incremental && c.isUnchanged(record.TypeDNSKEY) && c.isUnchanged(record.TypeNSEC3PARAM)
 	if run.report.Incremental {
 		done = c.checkTouched()
 	}
+
+	// Unless checkTouched was enough, walk all names in steps. The loop runs even if it was, to verify
+	// the queued signatures.
 	for w := (Walk{from: c.apexKey}); ctx.Err() == nil; {
 		done = done || w.checkNames(c, namesPerStep)
 		c.verifyQueued()
@@ -77,6 +81,7 @@ func (e *External) Validate(ctx context.Context) (Report, error) {
 			break
 		}
 	}
+
 	run.report.Signatures = c.valid
 	run.report.Problems = append(run.report.Problems, run.warnings...)
 	return run.report, ctx.Err()
@@ -100,7 +105,8 @@ func (e *External) newChecker(run *externalRun) *checker {
 	return c
 }
 
-// takeProblems moves the problems of c to the report.
+// takeProblems counts the problems of c in the report, lists them up to the limit, and removes them
+// from c.
 func (run *externalRun) takeProblems(c *checker) {
 	for _, p := range c.problems {
 		count := &run.report.Errors
@@ -118,7 +124,7 @@ func (run *externalRun) takeProblems(c *checker) {
 	c.problems = c.problems[:0]
 }
 
-// fail reports an error of the given kind.
+// fail reports an error of the given kind at the apex.
 func (c *checker) fail(kind Kind, t record.Type, format string, args ...any) {
 	c.report(c.Apex, t, format, args...)
 	c.problems[len(c.problems)-1].Kind = kind
@@ -129,7 +135,9 @@ func (c *checker) isUnchanged(t record.Type) bool {
 	return sameData(c.Get(c.apexKey, t), c.external.Previous.Get(c.apexKey, t))
 }
 
-// checkExternalKeys checks the DNSKEY RRset and the DS, CDS and CDNSKEY records that refer to it.
+// checkExternalKeys checks the DNSKEY RRset and the DS, CDS and CDNSKEY records that refer to it. It
+// also prepares the checks of signatures: it removes unusable keys from c.keys, and sets
+// c.algorithms and the required algorithms.
 func (c *checker) checkExternalKeys() {
 	keys := c.Get(c.apexKey, record.TypeDNSKEY)
 	var previous record.Set
@@ -137,6 +145,8 @@ func (c *checker) checkExternalKeys() {
 		previous = c.external.Previous.Get(c.apexKey, record.TypeDNSKEY)
 	}
 	isNew := func(k *Key) bool { return previous == nil || !contains(previous, k.dnskey) }
+
+	// Resolvers use only zone keys with protocol 3 (RFC 4034 sections 2.1.1 and 2.1.2).
 	c.keys = slices.DeleteFunc(c.keys, func(k *Key) bool {
 		return len(k.dnskey) <= publicAt || !k.hasFlag(zoneFlag) || k.dnskey[protocolAt] != 3
 	})
@@ -160,7 +170,7 @@ func (c *checker) checkExternalKeys() {
 
 	for _, ds := range c.DS {
 		if dsMatchesKey(c.Apex, ds, keys, nil) {
-			c.external.required = append(c.external.required, ds[2])
+			c.external.required = append(c.external.required, ds[2]) // the algorithm follows the key tag
 		}
 	}
 	c.checkEntryPoint(keys)
@@ -220,6 +230,7 @@ func (c *checker) checkTouched() (done bool) {
 			}
 		}
 
+		// Only a delegation or DNAME that has appeared or disappeared affects the names below it.
 		isCut := t.Type == record.TypeNS || t.Type == record.TypeDNAME
 		if !isCut || (c.Get(t.Key, t.Type) == nil) == (c.external.Previous.Get(t.Key, t.Type) == nil) {
 			continue
@@ -300,8 +311,9 @@ func (c *checker) isOptedOut(key, hashed []byte) bool {
 		if len(at) == len(c.apexKey) || c.Get(at, record.TypeNS) == nil || c.Get(at, record.TypeDS) != nil {
 			return false
 		}
-		at = append(slices.Clip(at), pastSubtree...)
+		at = append(slices.Clip(at), pastSubtree...) // skip the names below the delegation
 	}
+
 	if c.Get(c.nsec3Key(record.ParentKey(key)), record.TypeNSEC3) == nil {
 		return true // resolvers need the cover of the highest omitted name, which is checked separately
 	}
@@ -318,7 +330,7 @@ func activeParam(set record.Set) []byte {
 		if !isWellFormed || p[0] != 1 || p[flagsAt] != 0 { // hash algorithm 1 is SHA-1
 			continue
 		}
-		if int(p[2])<<8|int(p[3]) <= maxIterations {
+		if int(p[2])<<8|int(p[3]) <= maxIterations { // the offsets are listed at flagsAt
 			return p
 		}
 		unusable = p
@@ -341,6 +353,7 @@ func (s singleChain) Get(key []byte, t record.Type) record.Set {
 	return set
 }
 
+// matches reports whether NSEC3 rdata has the parameters of the chain, apart from the flags.
 func (s singleChain) matches(rdata []byte) bool {
 	if len(s.param) < saltAt || len(rdata) < len(s.param) {
 		return false
@@ -356,6 +369,8 @@ func (s singleChain) Before(of Owners, key, buf []byte) []byte {
 	return s.skipOthers(s.Content.Before, of, key, buf)
 }
 
+// skipOthers calls step, which is After or Before, until it has passed the NSEC3 records of other
+// chains.
 func (s singleChain) skipOthers(step func(Owners, []byte, []byte) []byte, of Owners, key, buf []byte) []byte {
 	key = step(of, key, buf)
 	for of == OfNSEC3 && key != nil && s.Get(key, record.TypeNSEC3) == nil {
