@@ -94,47 +94,78 @@ func (r *dnssecReport) add(p validator.Problem) {
 }
 
 func checkDNSSEC(c *cli.Context) error {
-	fromFile := c.IsSet("file")
-	fromPrimary := c.IsSet("from-primary")
-	switch {
-	case fromFile && fromPrimary:
-		return cmdline.Errorf(c, "--file and --from-primary exclude each other")
-	case !fromPrimary && (c.IsSet("key") || c.IsSet("key-file") || c.IsSet("ca-file")):
-		return cmdline.Errorf(c, "--key, --key-file and --ca-file require --from-primary")
-	case c.IsSet("key") && c.IsSet("key-file"):
-		return cmdline.Errorf(c, "--key and --key-file exclude each other")
-	case !fromFile && !fromPrimary && (c.IsSet("min-validity") || c.IsSet("strict")):
-		return cmdline.Errorf(c, "--min-validity and --strict require --file or --from-primary")
-	case command.ReadsZones(c) && (fromFile || fromPrimary):
-		return cmdline.Errorf(c, "- as ZONE verifies zones of the cluster, and excludes --file and --from-primary")
-	case command.ReadsZones(c):
+	if err := checkSourceFlags(c); err != nil {
+		return err
+	}
+	if command.ReadsZones(c) {
 		return checkListedZones(c)
 	}
+
 	parseZoneArg := cmdline.ZoneArg
-	read := transferSignedZone
-	if fromFile {
+	if c.IsSet("file") {
 		parseZoneArg = cmdline.OptionalZoneArg
-		read = readSignedZone
 	}
 	apex, err := parseZoneArg(c)
 	if err != nil {
 		return err
 	}
-	if !fromFile && !fromPrimary {
-		err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return checkServedZone(ctx, c, node, apex) })
-		if path := c.Args().First(); err != nil && !errors.Is(err, errDNSSEC) && cmdline.IsFile(path) {
-			return fmt.Errorf("%w; to check a file: %s", err, suggest.Command("eider dnssec check --file=%v", path))
-		}
-		return err
+
+	var content *draft.Content
+	switch {
+	case c.IsSet("file"):
+		content, err = readSignedZone(c, apex)
+	case c.IsSet("from-primary"):
+		content, err = transferSignedZone(c, apex)
+	default:
+		return checkNamedZone(c, apex)
 	}
-	content, err := read(c, apex)
 	if err != nil {
 		return err
 	}
+	return checkContent(c, content)
+}
+
+// checkSourceFlags returns an error if the flags do not fit the source of the zone: the cluster, a
+// file or a primary.
+func checkSourceFlags(c *cli.Context) error {
+	fromFile := c.IsSet("file")
+	fromPrimary := c.IsSet("from-primary")
+	fromCluster := !fromFile && !fromPrimary
+	hasTransferFlag := c.IsSet("key") || c.IsSet("key-file") || c.IsSet("ca-file")
+
+	switch {
+	case fromFile && fromPrimary:
+		return cmdline.Errorf(c, "--file and --from-primary exclude each other")
+	case !fromPrimary && hasTransferFlag:
+		return cmdline.Errorf(c, "--key, --key-file and --ca-file require --from-primary")
+	case c.IsSet("key") && c.IsSet("key-file"):
+		return cmdline.Errorf(c, "--key and --key-file exclude each other")
+	case fromCluster && (c.IsSet("min-validity") || c.IsSet("strict")):
+		return cmdline.Errorf(c, "--min-validity and --strict require --file or --from-primary")
+	case command.ReadsZones(c) && !fromCluster:
+		return cmdline.Errorf(c, "- as ZONE verifies zones of the cluster, and excludes --file and --from-primary")
+	}
+	return nil
+}
+
+// checkNamedZone verifies the zone of the cluster that the command line names.
+func checkNamedZone(c *cli.Context, apex record.Name) error {
+	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return checkServedZone(ctx, c, node, apex) })
+
+	argument := c.Args().First()
+	if err != nil && !errors.Is(err, errDNSSEC) && cmdline.IsFile(argument) {
+		return fmt.Errorf("%w; to check a file: %s", err, suggest.Command("eider dnssec check --file=%v", argument))
+	}
+	return err
+}
+
+// checkContent verifies a zone from a file or a primary, and prints the report.
+func checkContent(c *cli.Context, content *draft.Content) error {
 	found, err := validateContent(c, content, false)
 	if err != nil {
 		return err
 	}
+
 	r := dnssecReport{
 		Report:     signer.Report{Zone: content.Apex().String(), Serial: content.Serial(), Signatures: found.Signatures},
 		Errors:     found.Errors,
@@ -228,6 +259,7 @@ func checkServedZone(ctx context.Context, c *cli.Context, node *client.Client, a
 	if err != nil {
 		return err
 	}
+
 	r := dnssecReport{Report: served}
 	if c.IsSet("ds") {
 		content, err := connect.FetchZone(ctx, node, apex)
@@ -238,17 +270,22 @@ func checkServedZone(ctx context.Context, c *cli.Context, node *client.Client, a
 		if err != nil {
 			return err
 		}
+
 		for _, p := range found.Problems {
 			if p.Kind == validator.KindDS || p.Kind == validator.KindInsecure {
 				r.add(p)
 			}
 		}
 	}
+
+	// The errors that the node has found are only in Problems. Those from --ds are also in Findings.
+	dsErrors := len(r.Problems) - len(served.Problems)
 	r.Errors = len(r.Problems)
-	r.Warnings = len(r.Findings) - (len(r.Problems) - len(served.Problems))
+	r.Warnings = len(r.Findings) - dsErrors
 	if r.Warnings > 0 && command.ReadsZones(c) {
 		operator.Warn(ctx, "the check has warnings")
 	}
+
 	if !c.Bool("json") && len(served.Problems) > 0 {
 		output.Line(c, "%s", strings.Join(served.Problems, "\n"))
 	}
@@ -269,6 +306,7 @@ func printDNSSECReport(c *cli.Context, r *dnssecReport) error {
 	case r.Warnings > 0 && c.Bool("strict"):
 		failure = fmt.Errorf("%s has DNSSEC warnings at serial %d", r.Zone, r.Serial)
 	}
+
 	if c.Bool("json") {
 		return cmp.Or(output.JSON(c, r), failure)
 	}
@@ -280,6 +318,7 @@ func printDNSSECReport(c *cli.Context, r *dnssecReport) error {
 			output.Line(c, "   %s", f.Explanation)
 		}
 	}
+
 	if len(r.Findings) >= maxDNSSECFindings && r.Errors+r.Warnings > len(r.Findings) {
 		output.Line(c, "%d errors and %d warnings in total", r.Errors, r.Warnings)
 	}
@@ -305,6 +344,7 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 		case isSOA && record.EqualRData(rr.Type, rr.Data, content.SOA()):
 			return nil
 		}
+
 		pending = append(pending, rr)
 		if content == nil {
 			return nil
@@ -317,19 +357,9 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 		pending = pending[:0]
 		return nil
 	}
-	path := c.String("file")
-	o := zonefile.Options{Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: true, IncludeAny: true}
-	var err error
-	if path == "-" {
-		path = "standard input"
-		o.Name = "standard input"
-		_, err = zonefile.Read(c.App.Reader, o, add)
-	} else {
-		if found, _ := zoneload.FindSources([]string{path}); apex == "" && len(found.Sources) == 1 {
-			o.Origin = found.Sources[0].Origin
-		}
-		_, err = zonefile.ReadFile(path, o, add)
-	}
+
+	path, err := readFileFlag(c, apex, add)
+
 	switch {
 	case err != nil:
 		return nil, err
@@ -337,6 +367,23 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 		return nil, fmt.Errorf("%s: no SOA record", path)
 	}
 	return content, content.Check()
+}
+
+// readFileFlag passes the records of --file to add. It returns the name of the file for messages.
+func readFileFlag(c *cli.Context, apex record.Name, add func(zonefile.RR) error) (name string, err error) {
+	path := c.String("file")
+	o := zonefile.Options{Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: true, IncludeAny: true}
+	if path == "-" {
+		o.Name = "standard input"
+		_, err = zonefile.Read(c.App.Reader, o, add)
+		return o.Name, err
+	}
+
+	if found, _ := zoneload.FindSources([]string{path}); apex == "" && len(found.Sources) == 1 {
+		o.Origin = found.Sources[0].Origin
+	}
+	_, err = zonefile.ReadFile(path, o, add)
+	return path, err
 }
 
 // transferSignedZone transfers the zone of --from-primary.
@@ -397,6 +444,7 @@ func readDS(c *cli.Context, apex record.Name) (ds [][]byte, err error) {
 	if !c.IsSet("ds") {
 		return nil, nil
 	}
+
 	if servers, err := signer.ParseParent(source); err == nil {
 		ctx, cancel := context.WithTimeout(c.Context, parentTimeout)
 		defer cancel()
@@ -406,6 +454,7 @@ func readDS(c *cli.Context, apex record.Name) (ds [][]byte, err error) {
 		}
 		return dnssec.UsableDS(answer.DS), nil
 	}
+
 	if !cmdline.FileExists(source) {
 		rdata, err := zonefile.ParseRData(record.TypeDS, source)
 		if err != nil {
@@ -413,6 +462,7 @@ func readDS(c *cli.Context, apex record.Name) (ds [][]byte, err error) {
 		}
 		return dnssec.UsableDS([][]byte{rdata}), nil
 	}
+
 	_, err = zonefile.ReadFile(source,
 		zonefile.Options{Form: zonefile.RFC1035, Origin: record.Root, Part: true, Lenient: true, IncludeAny: true},
 		func(rr zonefile.RR) error {

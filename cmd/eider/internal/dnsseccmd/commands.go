@@ -95,47 +95,59 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 	case len(list) == 0:
 		output.Message(c, "no signed zones; to sign one: eider zone set ZONE dnssec=on")
 	}
+
 	for i := range list {
-		z := &list[i]
-		text := z.Zone + "  " + z.State
-		switch {
-		case hasEarlyDS(z):
-			text += ", DS published early"
-		case z.Secure:
-			text += ", secure"
-		case z.Bogus:
-			text += ", BOGUS: validating resolvers reject it"
-		}
-		for _, k := range z.Keys {
-			if (k.Shown || !k.Leaves) && !k.Other {
-				text += fmt.Sprintf("  %s %d", keyRole(k), k.Tag)
-			}
-		}
-		until := "  signatures valid until "
-		if !z.Expires.IsZero() {
-			if z.HasExpiredSignature(time.Now()) {
-				until = "  signatures expired "
-			}
-			text += until + formatTime(z.Expires)
-		}
-		output.Line(c, "%s", text)
-		if hasEarlyDS(z) {
-			output.Line(c, "   until the wait ends, resolvers that have cached unsigned records may reject the zone")
-		}
-		if !z.Checked.IsZero() {
-			output.Message(c, "   DS in the parent zone: %s, seen %s", z.ParentDS, formatTime(z.Checked))
-		} else if z.Secure && z.Above == nil {
-			output.Message(c, "   DS in the parent zone: confirmed by a user or assumed by an import; not checked")
-		}
-		if time.Since(z.Repaired) < repairShownFor {
-			output.Line(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(z.Repaired))
-		}
-		printKeptKeys(c, z)
-		for _, step := range z.Steps(time.Now()) {
-			output.Message(c, "   %-8s %s", step.Who, step.Text)
-		}
+		printZoneSigning(c, &list[i])
 	}
 	return nil
+}
+
+func printZoneSigning(c *cli.Context, z *signer.Status) {
+	output.Line(c, "%s", formatSigningState(z))
+	if hasEarlyDS(z) {
+		output.Line(c, "   until the wait ends, resolvers that have cached unsigned records may reject the zone")
+	}
+
+	if !z.Checked.IsZero() {
+		output.Message(c, "   DS in the parent zone: %s, seen %s", z.ParentDS, formatTime(z.Checked))
+	} else if z.Secure && z.Above == nil {
+		output.Message(c, "   DS in the parent zone: confirmed by a user or assumed by an import; not checked")
+	}
+	if time.Since(z.Repaired) < repairShownFor {
+		output.Line(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(z.Repaired))
+	}
+	printKeptKeys(c, z)
+
+	for _, step := range z.Steps(time.Now()) {
+		output.Message(c, "   %-8s %s", step.Who, step.Text)
+	}
+}
+
+// formatSigningState returns the first line of a zone's status: its state, its keys and the expiration of its signatures.
+func formatSigningState(z *signer.Status) string {
+	text := z.Zone + "  " + z.State
+	switch {
+	case hasEarlyDS(z):
+		text += ", DS published early"
+	case z.Secure:
+		text += ", secure"
+	case z.Bogus:
+		text += ", BOGUS: validating resolvers reject it"
+	}
+
+	for _, k := range z.Keys {
+		if (k.Shown || !k.Leaves) && !k.Other {
+			text += fmt.Sprintf("  %s %d", keyRole(k), k.Tag)
+		}
+	}
+
+	switch {
+	case z.Expires.IsZero():
+		return text
+	case z.HasExpiredSignature(time.Now()):
+		return text + "  signatures expired " + formatTime(z.Expires)
+	}
+	return text + "  signatures valid until " + formatTime(z.Expires)
 }
 
 // printKeptKeys explains the keys that an import has found in the middle of a rollover.

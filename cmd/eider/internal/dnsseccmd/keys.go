@@ -40,25 +40,31 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 	if err != nil {
 		return err
 	}
+
 	var keys []client.ZoneKey
 	missing := slices.Clone(published)
 	for _, path := range c.Args().Tail() {
 		k, err := plan.ReadZoneKey(path, apex, published)
 		isKey := func(dnskey []byte) bool { return string(dnskey) == string(k.DNSKEY) }
-		if errors.Is(err, dnssec.ErrNoDNSKEY) || (err == nil && len(published) > 0 && !slices.ContainsFunc(published, isKey)) {
+
+		// A zone without DNSKEY records accepts any key.
+		isUnpublished := err == nil && len(published) > 0 && !slices.ContainsFunc(published, isKey)
+		if errors.Is(err, dnssec.ErrNoDNSKEY) || isUnpublished {
 			output.Notice(c, "skipped %s: %s has no DNSKEY record for its key", path, apex)
 			continue
 		}
-		var private []byte
-		if err == nil {
-			private, err = k.MarshalPrivate()
+		if err != nil {
+			return fmt.Errorf("%s: %w", path, err)
 		}
+
+		private, err := k.MarshalPrivate()
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
 		keys = append(keys, client.ZoneKey{DNSKEY: k.DNSKEY, Private: private})
 		missing = slices.DeleteFunc(missing, isKey)
 	}
+
 	if len(keys) == 0 {
 		return fmt.Errorf("no file contains a key that is in the DNSKEY RRset of %s; "+
 			"load the zone from the old server with its signatures first",
@@ -74,6 +80,7 @@ func storeZoneKeys(
 	if err := node.ImportZoneKeys(ctx, apex, keys); err != nil {
 		return err
 	}
+
 	outcome := map[string]any{"status": "OK", "zone": apex.String(), "keys": len(keys)}
 	if zones, err := node.DNSSEC(ctx, apex); err == nil && len(zones) == 1 { // the import has repaired keys
 		if zones[0].Error != "" {
@@ -81,6 +88,7 @@ func storeZoneKeys(
 		}
 		return output.Outcome(c, outcome, "OK zone=%s keys=%d", apex, len(keys))
 	}
+
 	err := output.Outcome(c, outcome, "OK zone=%s keys=%d; to sign the zone with them: `%s`", apex, len(keys),
 		output.WithTarget(c, suggest.Command("eider zone set %v dnssec=on", apex)))
 	for _, dnskey := range missing {
@@ -98,12 +106,14 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 	if err != nil {
 		return err
 	}
+
 	dir := c.Args().Get(1)
 	if dir != "" {
 		if err := newfile.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
 	}
+
 	for i := range keys {
 		k, err := dnssec.ParsePrivate(keys[i].DNSKEY, keys[i].Private)
 		if err != nil {
@@ -113,6 +123,7 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 		if err != nil {
 			return err
 		}
+
 		path := filepath.Join(dir, k.BINDName(apex))
 		if err := errors.Join(newfile.Create(path+".key", public, 0o644), newfile.Create(path+".private", private, 0o600)); err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -30,46 +31,58 @@ func checkZoneFiles(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var guard record.Guard
 	if text := c.String("guard"); text != "" {
 		if guard, err = zoneconfig.ParseGuard(text); err != nil {
 			return cmdline.Errorf(c, "--guard: %w", err)
 		}
 	}
-	bad := 0
+
+	hasInvalidFile := false
 	for _, src := range sources {
-		report, err := zoneload.CheckFile(src, c.Bool("lenient"))
-		if err = printFindings(c, src.Path, report, err); err == nil {
-			err = examineFile(c, src, &guard)
-		}
-		if err == nil {
-			err = checkGuard(src, &guard)
-		}
-		r := output.LoadResult{File: src.Path, Status: "OK", Records: report.Summary.Records}
-		var names []string
-		for _, apex := range report.Summary.Apexes {
-			names = append(names, apex.String())
-		}
-		r.Zone = strings.Join(names, " ")
+		result, err := checkZoneFile(c, src, &guard)
 		if err != nil {
-			bad++
-			r.Status, r.Reason = "ERROR", err.Error()
+			hasInvalidFile = true
+			result.Status = "ERROR"
+			result.Reason = err.Error()
 		}
+
 		switch {
 		case c.Bool("json"):
-			if err := output.JSON(c, r); err != nil {
+			if err := output.JSON(c, result); err != nil {
 				return err
 			}
 		case err != nil:
 			output.Notice(c, "zone check: %v", err)
 		default:
-			output.Line(c, "OK zone=%s records=%d file=%s", r.Zone, r.Records, r.File)
+			output.Line(c, "OK zone=%s records=%d file=%s", result.Zone, result.Records, result.File)
 		}
 	}
-	if bad > 0 {
+
+	if hasInvalidFile {
 		return exit.QuietError{}
 	}
 	return nil
+}
+
+// checkZoneFile prints the findings about a file. The result describes the file even if it is invalid.
+func checkZoneFile(c *cli.Context, src zoneload.Source, guard *record.Guard) (output.LoadResult, error) {
+	report, err := zoneload.CheckFile(src, c.Bool("lenient"))
+
+	var zones []string
+	for _, apex := range report.Summary.Apexes {
+		zones = append(zones, apex.String())
+	}
+	result := output.LoadResult{File: src.Path, Zone: strings.Join(zones, " "), Status: "OK", Records: report.Summary.Records}
+
+	if err := printFindings(c, src.Path, report, err); err != nil {
+		return result, err
+	}
+	if err := examineFile(c, src, guard); err != nil {
+		return result, err
+	}
+	return result, checkGuard(src, guard)
 }
 
 // examineFile loads a file into a private state, and prints the findings about its zones, without the commands for a node.
@@ -118,7 +131,7 @@ func printFindings(c *cli.Context, path string, report zonefile.Report, err erro
 		output.Notice(c, "%s", f)
 	}
 	if report.More > 0 {
-		output.Notice(c, "%s: and %d more", path, report.More)
+		output.Notice(c, "%s: %s", path, phrase.AndMore("", report.More))
 	}
 	switch odd := len(report.Findings) - bad; {
 	case only != nil:
@@ -137,33 +150,44 @@ func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) (war
 	if len(d.Added) == 0 {
 		return nil
 	}
-	names, apex := map[record.Name]bool{}, next.Apex() // lower-case names that have records; true: the name is delegated
-	for set := range next.RRsets() {
-		name := set.Owner.Lower()
-		names[name] = names[name] || (set.Type == record.TypeNS && !name.Equal(apex))
+
+	exists := existenceCheck(next)
+	for i := range d.Added {
+		set := &d.Added[i]
+		for _, data := range set.Data {
+			if mistake := zonefile.LikelyMistake(next.Apex(), set.Owner, set.Type, data, exists); mistake != "" {
+				output.Warning(c, "%s", mistake)
+				warnings = append(warnings, mistake)
+			}
+		}
 	}
-	exists := func(name record.Name) bool {
+	return warnings
+}
+
+// existenceCheck returns a function that reports whether a name has records in a zone, or may exist
+// because of a delegation or a wildcard below the apex.
+func existenceCheck(zone *draft.Content) func(record.Name) bool {
+	apex := zone.Apex()
+	isDelegated := map[record.Name]bool{} // has an entry for each name with records, in lower case
+	for set := range zone.RRsets() {
+		name := set.Owner.Lower()
+		isDelegated[name] = isDelegated[name] || (set.Type == record.TypeNS && !name.Equal(apex))
+	}
+
+	return func(name record.Name) bool {
 		name = name.Lower()
-		if _, ok := names[name]; ok {
+		if _, ok := isDelegated[name]; ok {
 			return true
 		}
-		for n := name; n != apex.Lower() && n != record.Root; n = n.Parent() {
-			if _, wildcard := names["\x01*"+n]; names[n] || (wildcard && n != name) {
+
+		for ancestor := name; ancestor != apex.Lower() && ancestor != record.Root; ancestor = ancestor.Parent() {
+			_, hasWildcard := isDelegated["\x01*"+ancestor]
+			if isDelegated[ancestor] || (hasWildcard && ancestor != name) {
 				return true
 			}
 		}
 		return false
 	}
-	for i := range d.Added {
-		set := &d.Added[i]
-		for _, data := range set.Data {
-			if what := zonefile.LikelyMistake(apex, set.Owner, set.Type, data, exists); what != "" {
-				output.Warning(c, "%s", what)
-				warnings = append(warnings, what)
-			}
-		}
-	}
-	return warnings
 }
 
 // omitWarnings returns a context that collects the node's warnings, and a function that passes those

@@ -58,6 +58,7 @@ func parseNewZone(c *cli.Context, apex record.Name) (z newZone, err error) {
 	if z.settings, err = zoneconfig.ParseSettings(z.apex, c.Args().Tail()); err != nil {
 		return z, cmdline.Errorf(c, "%w", err)
 	}
+
 	if z.servers, z.addresses, err = zoneload.ParseNameServers(z.apex, c.StringSlice("ns")); err != nil {
 		return z, cmdline.Errorf(c, "--ns: %w", err)
 	}
@@ -66,6 +67,7 @@ func parseNewZone(c *cli.Context, apex record.Name) (z newZone, err error) {
 			return z, cmdline.Errorf(c, "--mname: %w", err)
 		}
 	}
+
 	for _, text := range c.StringSlice("reverse") {
 		network, err := zoneload.ParseReverseNetwork(text)
 		if err != nil {
@@ -75,6 +77,8 @@ func parseNewZone(c *cli.Context, apex record.Name) (z newZone, err error) {
 			z.networks = append(z.networks, network)
 		}
 	}
+
+	// With --reverse, the setting reverse= is meant for the reverse zones.
 	at := slices.IndexFunc(z.settings, func(op record.Op) bool { return op.Type == record.ZoneReverse })
 	if at >= 0 && len(z.networks) > 0 {
 		z.reverse = []record.Op{z.settings[at]}
@@ -82,6 +86,7 @@ func parseNewZone(c *cli.Context, apex record.Name) (z newZone, err error) {
 			z.settings = slices.Delete(z.settings, at, at+1)
 		}
 	}
+
 	if text := c.String("rname"); text != "" {
 		z.rname, err = cmdline.ParseName(c, "--rname", mailboxName(text))
 	}
@@ -170,8 +175,7 @@ func reverseZoneOps(apex record.Name, create record.Op, addresses, settings []re
 	for _, op := range addresses {
 		addr, _ := netip.AddrFromSlice(op.Data[0])
 		if owner, ok := reverse.NameIn(apex, addr); ok {
-			ops = append(ops,
-				record.Op{Kind: record.OpAdd, Owner: owner, Type: record.TypePTR, TTL: op.TTL, Data: [][]byte{[]byte(op.Owner)}})
+			ops = append(ops, record.AddOp("", owner, record.TypePTR, op.TTL, []byte(op.Owner)))
 		}
 	}
 	return ops

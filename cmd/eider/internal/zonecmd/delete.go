@@ -21,7 +21,7 @@ func deleteZone(ctx context.Context, c *cli.Context, node *client.Client, apex r
 	if dry := output.DryRunOf(c); dry != nil {
 		dry.OmitsDifferences = true // scripts expect one line
 	}
-	op := record.Op{Kind: record.OpZoneDelete, Owner: apex}
+	op := record.DeleteZoneOp(apex)
 	if c.Bool("force") {
 		op.Flags = record.OpLenient
 	}

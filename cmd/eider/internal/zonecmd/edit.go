@@ -48,6 +48,7 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, ape
 	if _, err := node.Dump(ctx, apex, &dump); err != nil {
 		return nil, err
 	}
+
 	var err error
 	if e.current, err = connect.ParseZone(bytes.NewReader(dump.text), apex); err != nil {
 		return nil, err
@@ -55,12 +56,14 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, ape
 	if e.generated, err = node.GeneratedContent(ctx, e.current); err != nil {
 		return nil, err
 	}
-	if text, other := e.editableText(); other {
+
+	if text, differs := e.editableText(); differs {
 		dump.text = text
 	}
 	e.original = fmt.Appendf(nil, "; %s at serial %d. Save the file and close the editor to continue; without a change nothing happens.\n"+
 		"; Comments are ignored. The serial increases automatically.\n$TTL %d\n%s",
 		apex, e.current.Serial(), zoneconfig.DefaultTTL, dump.text)
+
 	dir, err := os.MkdirTemp("", "eider-edit-") // private, because editors may create other files next to it
 	if err != nil {
 		return nil, err
@@ -73,15 +76,15 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, ape
 }
 
 // editableText returns the zone without generated records, and with POOL and ALIAS as records:
-// nodes write them after ;$, which looks like a comment. changed is false if the text is the same
+// nodes write them after ;$, which looks like a comment. differs is false if the text is the same
 // as that of the node.
-func (e *zoneEditor) editableText() (text []byte, other bool) {
+func (e *zoneEditor) editableText() (text []byte, differs bool) {
 	var out editBuffer
-	var makers []byte
+	var localRecords []byte
 	others := func(yield func(record.RRset) bool) {
 		for set := range draft.Written(soaFirst(e.generated.Without(e.apex, e.generated.WithoutAutomaticPTRs(e.current.RRsets())))) {
 			if set.Type.Local() {
-				makers = zonefile.AppendRRset(makers, set)
+				localRecords = zonefile.AppendRRset(localRecords, set)
 			} else if !yield(set) {
 				return
 			}
@@ -90,7 +93,7 @@ func (e *zoneEditor) editableText() (text []byte, other bool) {
 	if err := zonefile.Format(&out, e.apex, others); err != nil {
 		return nil, false // the text of the node is too large, too
 	}
-	return append(out.text, makers...), e.generated.Signatures || e.generated.Reverse || len(makers) > 0
+	return append(out.text, localRecords...), e.generated.Signatures || e.generated.Reverse || len(localRecords) > 0
 }
 
 // soaFirst yields the SOA record before all other RRsets, as required in zone files.
@@ -109,12 +112,19 @@ func soaFirst(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 // fileNameFor returns a file name for a zone.
 func fileNameFor(apex record.Name) string {
 	text := strings.Map(func(r rune) rune {
-		if (r >= 'a' && r <= 'z') || (r >= '0' && r <= '9') || r == '-' || r == '.' || r == '_' {
+		if isLowerAlphanumeric(r) || strings.ContainsRune("-._", r) {
 			return r
 		}
 		return '_'
 	}, strings.TrimSuffix(apex.Lower().String(), "."))
 	return text[:min(len(text), 100)]
+}
+
+// isLowerAlphanumeric reports whether r is a lower-case ASCII letter or a digit.
+func isLowerAlphanumeric(r rune) bool {
+	isLetter := r >= 'a' && r <= 'z'
+	isDigit := r >= '0' && r <= '9'
+	return isLetter || isDigit
 }
 
 // run edits the text until it is committed or discarded. keep reports whether it contains
@@ -289,8 +299,12 @@ func openEditor(c *cli.Context, path string) error {
 	if err != nil {
 		return err
 	}
+
 	cmd := exec.Command("sh", "-c", editor+` "$@"`, editor, path)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.App.Reader, output.Unescaped(c.App.Writer), output.Unescaped(c.App.ErrWriter)
+	cmd.Stdin = c.App.Reader
+	cmd.Stdout = output.Unescaped(c.App.Writer)
+	cmd.Stderr = output.Unescaped(c.App.ErrWriter)
+
 	if err := cmd.Run(); err != nil {
 		if cmd.ProcessState != nil && cmd.ProcessState.ExitCode() == shellNotFound {
 			return fmt.Errorf("editor %s not found: set $EDITOR, for example to nano", editor)

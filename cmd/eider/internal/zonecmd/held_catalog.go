@@ -76,10 +76,8 @@ func releaseCatalog(ctx context.Context, c *cli.Context, node *client.Client, ap
 	if len(soa.Data) != 1 {
 		return fmt.Errorf("zone %s has no SOA record", apex)
 	}
-	raise := record.Op{
-		Kind: record.OpReplaceRRset, Zone: apex, Owner: apex, Type: record.TypeSOA, TTL: soa.TTL,
-		Data: [][]byte{record.WithSerial(soa.Data[0], serial)},
-	}
+
+	raise := record.ReplaceOp(apex, apex, record.TypeSOA, soa.TTL, record.WithSerial(soa.Data[0], serial))
 	results, err := node.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: found.Serial}},
 		Ops: append(zoneconfig.ReleaseCatalog(apex, serial), raise),

@@ -81,10 +81,15 @@ func parseZoneSelection(c *cli.Context) (s zoneSelection, err error) {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
 		return s, err
 	}
-	if (c.Bool("deleted") && (c.IsSet("limit") || c.IsSet("after"))) || (c.IsSet("limit") && c.Int("limit") < 1) {
+
+	isPaged := c.IsSet("limit") || c.IsSet("after")
+	hasInvalidLimit := c.IsSet("limit") && c.Int("limit") < 1
+	if hasInvalidLimit || (isPaged && c.Bool("deleted")) {
 		return s, cmdline.Errorf(c, "--limit must be at least 1; --limit and --after do not apply to deleted zones")
 	}
-	if c.IsSet("format") && (c.Bool("deleted") || c.Bool("json") || c.Bool("show-index")) {
+
+	hasOtherOutput := c.Bool("deleted") || c.Bool("json") || c.Bool("show-index")
+	if c.IsSet("format") && hasOtherOutput {
 		return s, cmdline.Errorf(c, "--format cannot be combined with --deleted, --json or --show-index")
 	}
 

@@ -25,88 +25,131 @@ import (
 )
 
 func loadZones(c *cli.Context) error {
+	excludesOwners := c.IsSet("from-primary") || c.IsSet("owner") || c.IsSet("confirm")
 	switch {
-	case c.Bool("with-owners") && (c.IsSet("from-primary") || c.IsSet("owner") || c.IsSet("confirm")):
+	case c.Bool("with-owners") && excludesOwners:
 		return cmdline.Errorf(c, "--with-owners cannot be combined with --from-primary, --owner or --confirm")
 	case c.IsSet("from-primary"):
 		return loadFromPrimary(c)
 	case c.IsSet("key"), c.IsSet("ca-file"):
 		return cmdline.Errorf(c, "--key and --ca-file require --from-primary")
 	}
+
 	if err := cmdline.CheckArgs(c, 1, -1, "FILE, ZONE=FILE or DIR"); err != nil {
 		return err
 	}
-	if zone, path := c.Args().First(), c.Args().Get(1); c.NArg() == 2 && !cmdline.FileExists(zone) && cmdline.IsFile(path) {
-		if _, err := zonefile.ParseName(zone); err == nil && !strings.Contains(zone, "=") {
-			return cmdline.Errorf(c, "no such file: %s; write the zone and its file as one argument: %s",
-				zone, suggest.Command("eider zone load %v", zone+"="+path))
-		}
+	if err := refuseSeparateZoneArgument(c); err != nil {
+		return err
 	}
 	sources, err := zoneSources(c)
 	if err != nil {
 		return err
 	}
+
 	if c.Bool("with-owners") && !c.Bool("quiet") {
 		output.Notice(c, "zone load: note: comments and disabled records are not loaded; "+
 			"to restore them, use a backup: eider restore --zone ZONE FILE")
 	}
 	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
-		defer reportNoLeader(ctx, c, node)()
-		var told error
-		var loaded []output.ZoneSerial
-		shown := time.Now()
-		loader := zoneload.Loader{
-			Proposer: option.OfChange(c).WrapProposer(node),
-			IfAbsent: c.Bool("if-absent"),
-			Lenient:  c.Bool("lenient"),
-			Strict:   c.Bool("strict"),
-			Patience: c.Duration(option.RetryFor),
-			Warn:     output.WarningPrinter(c),
-			Check:    true,
-			Progress: func(p zoneload.Progress) {
-				if c.Bool("quiet") || time.Since(shown) < time.Second {
-					return
-				}
-				shown = time.Now()
-				output.Notice(c, "%s: %d of %d records sent", p.Source.Path, p.Sent, p.Total)
-			},
-			Signing:        output.SigningProgress(c),
-			KeepsAutomatic: automaticPTRKeeper(ctx, node),
-			Marks:          true,
-		}
-		if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
-			loader.Held = (&zoneload.VersionReader{Node: node}).Held
-		}
-		if os.Getenv("GOGC") == "" && len(sources) > 1 && len(sources) <= maxFilesForGCPercent {
-			defer debug.SetGCPercent(debug.SetGCPercent(loadGCPercent))
-		}
-		err := loader.Load(ctx, sources, func(o zoneload.Loaded) {
-			switch {
-			case o.Err != nil || o.Unchanged || len(o.Marked) == 0:
-			case !c.Bool("with-owners"):
-				output.Warning(c, "%s: ignored the owners and leases with which the file marks %s; to restore them, use --with-owners",
-					o.Source.Path, operator.Count(len(o.Marked), "record"))
-			default:
-				if err := restoreMarks(ctx, c, node, &o); err != nil {
-					o.Err = fmt.Errorf("zone %s was loaded, but some records lack their owners and leases: %w", o.Zone, err)
-				}
-			}
-			if o.Err != nil {
-				told = o.Err
-			}
-			output.Loaded(c, o)
-			if o.Err == nil && !o.Unchanged && c.IsSet("wait") {
-				loaded = append(loaded, output.ZoneSerial{Zone: o.Zone.String(), Serial: o.Serial})
-			}
-		})
-		if told != nil && (err == nil || errors.Is(told, err)) {
-			return exit.QuietError{}
-		}
-		if err != nil {
-			return err
-		}
-		return command.WaitForSecondaries(c, node, loaded...)
+		return loadFiles(ctx, c, node, sources)
 	})
+}
+
+// refuseSeparateZoneArgument returns an error for `ZONE FILE` in place of `ZONE=FILE`.
+func refuseSeparateZoneArgument(c *cli.Context) error {
+	zone := c.Args().First()
+	path := c.Args().Get(1)
+	if c.NArg() != 2 || cmdline.FileExists(zone) || !cmdline.IsFile(path) {
+		return nil
+	}
+
+	if _, err := zonefile.ParseName(zone); err == nil && !strings.Contains(zone, "=") {
+		return cmdline.Errorf(c, "no such file: %s; write the zone and its file as one argument: %s",
+			zone, suggest.Command("eider zone load %v", zone+"="+path))
+	}
+	return nil
+}
+
+// loadFiles loads zone files, and prints the result of each zone.
+func loadFiles(ctx context.Context, c *cli.Context, node *client.Client, sources []zoneload.Source) error {
+	defer reportNoLeader(ctx, c, node)()
+
+	loader := newFileLoader(ctx, c, node)
+	if os.Getenv("GOGC") == "" && len(sources) > 1 && len(sources) <= maxFilesForGCPercent {
+		defer debug.SetGCPercent(debug.SetGCPercent(loadGCPercent))
+	}
+
+	var lastPrinted error
+	var awaited []output.ZoneSerial
+	err := loader.Load(ctx, sources, func(loaded zoneload.Loaded) {
+		if loaded.Err == nil && !loaded.Unchanged {
+			loaded.Err = restoreOrIgnoreMarks(ctx, c, node, &loaded)
+		}
+		if loaded.Err != nil {
+			lastPrinted = loaded.Err
+		}
+
+		output.Loaded(c, loaded)
+		if loaded.Err == nil && !loaded.Unchanged && c.IsSet("wait") {
+			awaited = append(awaited, output.ZoneSerial{Zone: loaded.Zone.String(), Serial: loaded.Serial})
+		}
+	})
+
+	if lastPrinted != nil && (err == nil || errors.Is(lastPrinted, err)) {
+		return exit.QuietError{}
+	}
+	if err != nil {
+		return err
+	}
+	return command.WaitForSecondaries(c, node, awaited...)
+}
+
+// newFileLoader returns a loader with the options of the command line.
+func newFileLoader(ctx context.Context, c *cli.Context, node *client.Client) *zoneload.Loader {
+	lastProgress := time.Now()
+	printProgress := func(p zoneload.Progress) {
+		if c.Bool("quiet") || time.Since(lastProgress) < time.Second {
+			return
+		}
+		lastProgress = time.Now()
+		output.Notice(c, "%s: %d of %d records sent", p.Source.Path, p.Sent, p.Total)
+	}
+
+	loader := &zoneload.Loader{
+		Proposer:       option.OfChange(c).WrapProposer(node),
+		IfAbsent:       c.Bool("if-absent"),
+		Lenient:        c.Bool("lenient"),
+		Strict:         c.Bool("strict"),
+		Patience:       c.Duration(option.RetryFor),
+		Warn:           output.WarningPrinter(c),
+		Check:          true,
+		Progress:       printProgress,
+		Signing:        output.SigningProgress(c),
+		KeepsAutomatic: automaticPTRKeeper(ctx, node),
+		Marks:          true,
+	}
+	if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
+		loader.Held = (&zoneload.VersionReader{Node: node}).Held
+	}
+	return loader
+}
+
+// restoreOrIgnoreMarks gives the records of a loaded zone the owners and leases with which its file
+// marks them. Without --with-owners, it only warns.
+func restoreOrIgnoreMarks(ctx context.Context, c *cli.Context, node *client.Client, loaded *zoneload.Loaded) error {
+	if len(loaded.Marked) == 0 {
+		return nil
+	}
+	if !c.Bool("with-owners") {
+		output.Warning(c, "%s: ignored the owners and leases with which the file marks %s; to restore them, use --with-owners",
+			loaded.Source.Path, operator.Count(len(loaded.Marked), "record"))
+		return nil
+	}
+
+	if err := restoreMarks(ctx, c, node, loaded); err != nil {
+		return fmt.Errorf("zone %s was loaded, but some records lack their owners and leases: %w", loaded.Zone, err)
+	}
+	return nil
 }
 
 // loadGCPercent reduces garbage collection (GOGC) while loading up to maxFilesForGCPercent files:
@@ -124,7 +167,7 @@ const leaderPollInterval = time.Second
 // there is none. The caller must call end.
 func reportNoLeader(ctx context.Context, c *cli.Context, node *client.Client) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	look := func() (told bool) {
+	reportIfLeaderless := func() (hasReported bool) {
 		st, err := node.Status(ctx)
 		if err != nil || st.Leader != "" {
 			return false
@@ -132,9 +175,10 @@ func reportNoLeader(ctx context.Context, c *cli.Context, node *client.Client) (e
 		output.Notice(c, "no leader; retrying for %s (--retry-for)", c.Duration(option.RetryFor))
 		return true
 	}
-	if look() {
+	if reportIfLeaderless() {
 		return cancel
 	}
+
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -145,7 +189,7 @@ func reportNoLeader(ctx context.Context, c *cli.Context, node *client.Client) (e
 			case <-ctx.Done():
 				return
 			case <-again.C:
-				if look() {
+				if reportIfLeaderless() {
 					return
 				}
 			}

@@ -27,6 +27,7 @@ func loadFromPrimary(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	primary, err := secondary.ParsePrimary(c.String("from-primary"))
 	if err != nil {
 		return cmdline.Errorf(c, "--from-primary: %w", err)
@@ -36,55 +37,68 @@ func loadFromPrimary(c *cli.Context) error {
 			return cmdline.Errorf(c, "--key: %w", err)
 		}
 	}
+
 	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
-		start := time.Now()
-		conn := secondary.Client{Primary: primary, Roots: secondary.RootsIn(c.String("ca-file"))}
-		conn.Warn = func(_ record.Name, text string) { output.Warning(c, "%s", text) }
-		if primary.Key != "" {
-			if conn.Key, err = connect.FetchKey(ctx, node, primary.Key); err != nil {
-				return err
-			}
+		return transferAndLoad(ctx, c, node, apex, primary)
+	})
+}
+
+func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, primary secondary.Primary) (err error) {
+	start := time.Now()
+	transfer := secondary.Client{Primary: primary, Roots: secondary.RootsIn(c.String("ca-file"))}
+	transfer.Warn = func(_ record.Name, text string) { output.Warning(c, "%s", text) }
+	if primary.Key != "" {
+		if transfer.Key, err = connect.FetchKey(ctx, node, primary.Key); err != nil {
+			return err
 		}
-		var pre []record.Precondition
-		if !c.Bool("force") && !c.Bool("if-absent") {
-			held, err := (&zoneload.VersionReader{Node: node}).Held(ctx, apex)
-			if err != nil {
-				return err
-			}
-			pre = held.Still(apex)
-		}
-		content, err := conn.AXFR(ctx, apex)
+	}
+
+	// The version is read before the transfer, so that a change during the transfer is not overwritten.
+	zone := &draft.Zone{Apex: apex, Flags: loadFlags(c)}
+	if !c.Bool("force") && !c.Bool("if-absent") {
+		version, err := (&zoneload.VersionReader{Node: node}).Held(ctx, apex)
 		if err != nil {
 			return err
 		}
-		warnTooMany(c, content)
-		var flags uint8
-		if c.Bool("if-absent") {
-			flags |= record.OpIfAbsent
-		}
-		if c.Bool("lenient") {
-			flags |= record.OpLenient
-		}
-		zone := &draft.Zone{Apex: apex, Flags: flags, Pre: pre}
-		loader := draft.Loader{Sender: draft.Sender{
-			Proposer: option.OfChange(c).WrapProposer(node),
-			Patience: c.Duration(option.RetryFor),
-			Signing:  output.SigningProgress(c),
-		}}
-		if err := loader.Load(ctx, zone, convertAliases(content, func(why string) { output.Warning(c, "%s", why) })); err != nil {
-			return err
-		}
-		if err := loader.Flush(ctx); err != nil {
-			return err
-		}
-		o := zoneload.LoadedZone(zoneload.Source{Path: "primary " + primary.String()}, zone)
-		o.Took = time.Since(start)
-		output.Loaded(c, o)
-		if o.Err != nil {
-			return exit.QuietError{}
-		}
-		return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: o.Zone.String(), Serial: o.Serial})
-	})
+		zone.Pre = version.Still(apex)
+	}
+
+	content, err := transfer.AXFR(ctx, apex)
+	if err != nil {
+		return err
+	}
+	warnTooMany(c, content)
+
+	loader := draft.Loader{Sender: draft.Sender{
+		Proposer: option.OfChange(c).WrapProposer(node),
+		Patience: c.Duration(option.RetryFor),
+		Signing:  output.SigningProgress(c),
+	}}
+	if err := loader.Load(ctx, zone, convertAliases(content, func(why string) { output.Warning(c, "%s", why) })); err != nil {
+		return err
+	}
+	if err := loader.Flush(ctx); err != nil {
+		return err
+	}
+
+	loaded := zoneload.LoadedZone(zoneload.Source{Path: "primary " + primary.String()}, zone)
+	loaded.Took = time.Since(start)
+	output.Loaded(c, loaded)
+	if loaded.Err != nil {
+		return exit.QuietError{}
+	}
+	return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: loaded.Zone.String(), Serial: loaded.Serial})
+}
+
+// loadFlags returns the flags of a load for --if-absent and --lenient.
+func loadFlags(c *cli.Context) (flags uint8) {
+	if c.Bool("if-absent") {
+		flags |= record.OpIfAbsent
+	}
+	if c.Bool("lenient") {
+		flags |= record.OpLenient
+	}
+	return flags
 }
 
 // convertAliases yields the RRsets of a zone transferred from a primary. It converts PowerDNS ALIAS
@@ -99,17 +113,16 @@ func convertAliases(content *draft.Content, warn func(why string)) iter.Seq[reco
 			addresses[set.Owner.Lower()] = true
 		}
 	}
+
 	return func(yield func(record.RRset) bool) {
 		for set := range content.RRsets() {
-			target := record.Name("")
-			ok := false
 			if len(set.Data) == 1 && !signed && !addresses[set.Owner.Lower()] {
-				target, ok = secondary.AliasOf(set.Type, set.Data[0])
+				if target, ok := secondary.AliasOf(set.Type, set.Data[0]); ok {
+					set.Type = record.TypeAlias
+					set.Data = [][]byte{[]byte(target)}
+				}
 			}
-			if ok {
-				set.Type = record.TypeAlias
-				set.Data = [][]byte{[]byte(target)}
-			}
+
 			for _, data := range set.Data {
 				if why := secondary.Uncomputed(set.Owner, set.Type, data); why != "" {
 					warn(why)

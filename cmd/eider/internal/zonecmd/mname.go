@@ -115,6 +115,7 @@ func (p soaPrimary) addressOps(ctx context.Context, node *client.Client, read rr
 	if err := p.checkName(ctx, node, read); err != nil {
 		return nil, err
 	}
+
 	adds := p.addresses
 	if len(adds) == 0 {
 		addrs, err := queryAddresses(ctx, node, (*monitor.NodeStatus).UpdateAddrs,
@@ -126,6 +127,7 @@ func (p soaPrimary) addressOps(ctx context.Context, node *client.Client, read rr
 			adds = append(adds, zoneload.AddAddressOp(p.name, addr))
 		}
 	}
+
 	existing, err := read.addresses(p.name)
 	if err != nil {
 		return nil, err
@@ -146,7 +148,7 @@ func withoutAdded(addresses []netip.Addr, adds []record.Op) []netip.Addr {
 
 // addToNewZone adds the MNAME and its addresses to the operations that create the zone.
 func (p soaPrimary) addToNewZone(ctx context.Context, node *client.Client, ops []record.Op) ([]record.Op, error) {
-	if slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary }) {
+	if slices.ContainsFunc(ops, func(op record.Op) bool { return op.IsZoneSetting(record.ZoneSecondary) }) {
 		return nil, errors.New("a secondary zone gets its SOA record from the primary")
 	}
 	addresses, err := p.addressOps(ctx, node, newZoneReader(ops), false)
@@ -158,6 +160,7 @@ func changeMNAME(ctx context.Context, c *cli.Context, node *client.Client, p soa
 	if _, err := node.Zone(ctx, p.apex); err != nil {
 		return err
 	}
+
 	read := zoneReader(ctx, node, p.apex)
 	soa, err := read(p.apex, record.TypeSOA)
 	if err != nil {
@@ -166,6 +169,7 @@ func changeMNAME(ctx context.Context, c *cli.Context, node *client.Client, p soa
 	if len(soa.Data) != 1 {
 		return fmt.Errorf("zone %s has no SOA record", p.apex)
 	}
+
 	changed, previous := p.inSOA(soa.Data[0])
 	numbers, _ := record.ParseSOA(changed)
 	if previous != p.name {
@@ -173,7 +177,7 @@ func changeMNAME(ctx context.Context, c *cli.Context, node *client.Client, p soa
 	}
 	change := record.Change{
 		Pre: []record.Precondition{{Kind: record.PreRRsetAndTTL, Owner: p.apex, Type: record.TypeSOA, Serial: soa.TTL, Data: soa.Data}},
-		Ops: []record.Op{{Kind: record.OpAdd, Owner: p.apex, Type: record.TypeSOA, TTL: soa.TTL, Data: [][]byte{changed}}},
+		Ops: []record.Op{record.AddOp("", p.apex, record.TypeSOA, soa.TTL, changed)},
 	}
 
 	owner, err := p.followingOwner(ctx, node)
@@ -219,7 +223,7 @@ func (p soaPrimary) setAddresses(ctx context.Context, c *cli.Context, node *clie
 // replaceOps returns the operations that replace the existing addresses of the name.
 func (p soaPrimary) replaceOps(existing []netip.Addr, adds []record.Op) (ops []record.Op) {
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-		replace := record.Op{Kind: record.OpReplaceRRset, Flags: record.OpKeepTTL, Owner: p.name, Type: t}
+		replace := record.ReplaceOp("", p.name, t, 0).WithFlags(record.OpKeepTTL)
 		for _, add := range adds {
 			if add.Type == t {
 				replace.TTL = add.TTL
@@ -229,7 +233,7 @@ func (p soaPrimary) replaceOps(existing []netip.Addr, adds []record.Op) (ops []r
 		if len(replace.Data) > 0 {
 			ops = append(ops, replace)
 		} else if slices.ContainsFunc(existing, func(addr netip.Addr) bool { return addr.Is4() == (t == record.TypeA) }) {
-			ops = append(ops, record.Op{Kind: record.OpRemoveRRset, Owner: p.name, Type: t})
+			ops = append(ops, record.RemoveRRsetOp("", p.name, t))
 		}
 	}
 	return ops

@@ -84,11 +84,13 @@ type laggingZone struct {
 
 func printLagging(ctx context.Context, c *cli.Context, node *client.Client) error {
 	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
-	for after, first := "", true; first || after != ""; first = false {
+	after := ""
+	for first := true; first || after != ""; first = false {
 		page, err := client.RouteLagging.Call(ctx, node, url.Values{"limit": {"1000"}, "after": {after}}, client.NoBody{})
 		if err != nil {
 			return err
 		}
+
 		if first && len(page.Behind) > 0 && !c.Bool("json") {
 			fmt.Fprintln(out, "ZONE\tSECONDARY\tSERIAL\tSINCE\tREASON")
 		}
@@ -105,6 +107,7 @@ func printLagging(ctx context.Context, c *cli.Context, node *client.Client) erro
 		if first && len(page.Behind) == 0 && !c.Bool("json") {
 			output.Line(c, "no secondary is known to be behind")
 		}
+
 		after = page.Next
 		if after == "" && !page.Complete {
 			output.Notice(c, "the list may be incomplete: some secondaries have not been checked yet, or more zones are behind")

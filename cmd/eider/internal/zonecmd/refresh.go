@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -80,11 +81,7 @@ func printCatalogStatus(c *cli.Context, s *catalog.Status) {
 
 // joinFirst formats the first of n names and the number of others.
 func joinFirst(names []string, n int) string {
-	text := strings.Join(names, " ")
-	if n > len(names) {
-		text += fmt.Sprintf(" and %d more", n-len(names))
-	}
-	return text
+	return strings.Join(names, " ") + phrase.AndMore(" ", n-len(names))
 }
 
 // printTransferStatus prints the state of a secondary zone.

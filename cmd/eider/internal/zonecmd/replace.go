@@ -53,6 +53,7 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 		Warn:       output.WarningPrinter(c),
 		IncludeAny: true,
 	}
+
 	var transfer []byte
 	if c.Bool(flagFromTransfer) { // read only once, since it may be a pipe
 		var err error
@@ -61,6 +62,7 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 		}
 		o.Content = bytes.NewReader(transfer)
 	}
+
 	lastRecord := 0
 	sum, err := zonefile.ReadFile(path, o, func(r zonefile.RR) error {
 		if r.File == path {
@@ -74,6 +76,7 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 		}
 		return nil
 	})
+
 	if err == nil && transfer != nil {
 		switch isCertain, err := checkTransferEnd(transfer, lastRecord); {
 		case err != nil:
@@ -82,6 +85,7 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 			output.Warning(c, "%s has no final SOA record; if its transfer was incomplete, the missing records are removed", path)
 		}
 	}
+
 	for _, r := range sum.Synthesized {
 		if r.Type == record.TypeSOA {
 			return nil, zoneload.NoSOA(path, r.Owner)
@@ -99,47 +103,44 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 	return out, err
 }
 
+// replaceZone gives a zone the content next, by committing the difference.
 func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next *draft.Content) error {
 	apex := next.Apex()
-	held, err := connect.FetchZone(ctx, node, apex)
-	var answer *client.RequestError
-	if errors.As(err, &answer) && answer.Status == http.StatusNotFound {
+	current, err := connect.FetchZone(ctx, node, apex)
+	var refusal *client.RequestError
+	if errors.As(err, &refusal) && refusal.Status == http.StatusNotFound {
 		return fmt.Errorf("%w; to create a zone from a file: `eider zone load`", err)
 	}
 	if err != nil {
 		return err
 	}
-	var flags uint8
-	if c.Bool("lenient") {
-		flags = record.OpLenient
-	}
-	generated, err := node.GeneratedContent(ctx, held)
+
+	generated, err := node.GeneratedContent(ctx, current)
 	if err != nil {
 		return err
 	}
 	if c.Bool(flagFromTransfer) {
-		if next, err = completeTransfer(c, held, next, generated); err != nil {
+		if next, err = completeTransfer(c, current, next, generated); err != nil {
 			return err
 		}
 	}
-	warnRemovedLocalRRsets(c, held, next)
-	records := next.Records()
-	d := draft.Of(held.RRsets(), held.Serial(), generated, next, flags)
-	if next.Records() < records {
-		output.Warning(c, "%s", zonefile.AutomaticSkipped)
-	}
+	warnRemovedLocalRRsets(c, current, next)
+
+	d := draftReplacement(c, current, next, generated)
 	if c.Bool(flagFromTransfer) {
 		if d.More, err = inheritOwnership(ctx, c, node, d.Diff); err != nil {
 			return err
 		}
 	}
-	out := replaceResult{Zone: apex.String(), Status: "OK", Serial: held.Serial()}
-	out.Removed, out.Added = d.Diff.Count()
+
 	ctx, passWarnings := omitWarnings(ctx, warnLikelyMistakes(c, d.Diff, next))
 	defer passWarnings()
 	if d.Diff.Empty() && !generated.Signatures {
-		warnInvalidSOASignature(c, held)
+		warnInvalidSOASignature(c, current)
 	}
+
+	out := replaceResult{Zone: apex.String(), Status: "OK", Serial: current.Serial()}
+	out.Removed, out.Added = d.Diff.Count()
 	switch {
 	case c.Bool(option.DryRun):
 		return previewReplacement(ctx, c, node, d, out)
@@ -147,7 +148,29 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 		out.Status = "UNCHANGED"
 		return printReplaced(c, out)
 	}
-	if exceedsChange(d.More) { // a refusal of the owners would come too late
+	return applyReplacement(ctx, c, node, apex, d, out)
+}
+
+// draftReplacement returns the difference between two versions of a zone. It warns if it omits
+// automatic records of next.
+func draftReplacement(c *cli.Context, current, next *draft.Content, generated draft.Generated) *draft.Draft {
+	var flags uint8
+	if c.Bool("lenient") {
+		flags = record.OpLenient
+	}
+
+	recordsInFile := next.Records()
+	d := draft.Of(current.RRsets(), current.Serial(), generated, next, flags)
+	if next.Records() < recordsInFile {
+		output.Warning(c, "%s", zonefile.AutomaticSkipped)
+	}
+	return d
+}
+
+// applyReplacement commits a difference, and prints the result. out has the serial before the change.
+func applyReplacement(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, d *draft.Draft, out replaceResult) error {
+	// So many owners are set after the records have changed, when their refusal would come too late.
+	if exceedsChange(d.More) {
 		_, err := connect.InSandbox(ctx, node, func(sandbox *client.Client) error {
 			_, _, err := commitReplacement(ctx, c, sandbox, d)
 			return err
@@ -156,14 +179,16 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 			return err
 		}
 	}
+
 	res, whole, err := commitReplacement(ctx, c, node, d)
 	if err != nil && res.Status == record.OK {
 		return fmt.Errorf("zone %s was replaced, but some records may lack their owners and leases: %w; run `%s`, and repeat the command",
-			apex, err, suggest.Command("eider zone rollback --force %v %v", apex, held.Serial()))
+			apex, err, suggest.Command("eider zone rollback --force %v %v", apex, out.Serial))
 	}
 	if err != nil {
 		return err
 	}
+
 	out.Status = res.Status.String()
 	out.Index = res.Index
 	out.Change = res.Change
@@ -172,6 +197,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	for _, z := range res.Zones {
 		out.Serial = z.Serial
 	}
+
 	if err := printReplaced(c, out); err != nil {
 		return err
 	}
@@ -275,9 +301,12 @@ func printDiff(c *cli.Context, d *draft.Diff, out replaceResult) error {
 }
 
 func parseZoneReplacement(c *cli.Context) (*draft.Content, error) {
-	if zone, path := c.Args().First(), c.Args().Get(1); c.NArg() == 2 && cmdline.IsFile(zone) && !cmdline.FileExists(path) {
+	zone := c.Args().First()
+	path := c.Args().Get(1)
+	if c.NArg() == 2 && cmdline.IsFile(zone) && !cmdline.FileExists(path) {
 		return nil, cmdline.Errorf(c, "wrong order of arguments; did you mean: %s", suggest.Command("eider zone replace %v %v", path, zone))
 	}
+
 	apex, err := cmdline.FirstNameArg(c, "ZONE", 2, 2, "ZONE FILE")
 	if err != nil {
 		return nil, err

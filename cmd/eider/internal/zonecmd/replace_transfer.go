@@ -32,10 +32,10 @@ const maxListedNames = 5
 // localRRsets are the POOL, ALIAS and VIEW RRsets of a zone, by their lower-case names.
 type localRRsets map[record.Name][]record.RRset
 
-// missingLocalRRsets returns the local RRsets of held that have no successor in next.
-func missingLocalRRsets(held, next *draft.Content) localRRsets {
+// missingLocalRRsets returns the local RRsets of current that have no successor in next.
+func missingLocalRRsets(current, next *draft.Content) localRRsets {
 	missing := localRRsets{}
-	for set := range held.RRsets() {
+	for set := range current.RRsets() {
 		if set.Type.IsAddressSource() || set.Type == record.TypeView {
 			missing[set.Owner.Lower()] = append(missing[set.Owner.Lower()], set)
 		}
@@ -70,9 +70,9 @@ func (l localRRsets) source(name record.Name) (record.RRset, bool) {
 }
 
 // warnRemovedLocalRRsets prints a warning for each kind of local RRset that a replacement removes.
-func warnRemovedLocalRRsets(c *cli.Context, held, next *draft.Content) {
+func warnRemovedLocalRRsets(c *cli.Context, current, next *draft.Content) {
 	names := map[record.Type][]string{}
-	for _, sets := range missingLocalRRsets(held, next) {
+	for _, sets := range missingLocalRRsets(current, next) {
 		for _, set := range sets {
 			names[set.Type] = append(names[set.Type], set.Owner.String())
 		}
@@ -94,23 +94,25 @@ func warnRemovedLocalRRsets(c *cli.Context, held, next *draft.Content) {
 
 // completeTransfer returns the content of a transfer with the local RRsets of the zone, and without
 // the records that the cluster generates from them.
-func completeTransfer(c *cli.Context, held, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
-	kept := missingLocalRRsets(held, transfer)
-	next := draft.New(transfer.Apex(), draft.Bounds{})
+func completeTransfer(c *cli.Context, current, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
+	kept := missingLocalRRsets(current, transfer)
 	for set := range transfer.RRsets() {
 		if set.Type == record.TypeCNAME && len(set.Data) > 0 { // it has replaced the addresses
 			kept.removeSource(set.Owner)
 		}
 	}
-	kept.removeDisplaced(c, held, transfer, generated.Signatures)
+	kept.removeDisplaced(c, current, transfer, generated.Signatures)
+
 	var served draft.RecordSet
-	for set := range held.RRsets() {
+	for set := range current.RRsets() {
 		if _, ok := kept.source(set.Owner); ok && set.Type.Address() {
 			for _, data := range set.Data {
 				served.Add(set.Owner, set.Type, data)
 			}
 		}
 	}
+
+	next := draft.New(transfer.Apex(), draft.Bounds{})
 	for set := range generated.WithoutAutomaticPTRs(transfer.RRsets()) {
 		if source, ok := kept.source(set.Owner); ok && set.Type.Address() {
 			warnOtherAddresses(c, source, set, &served)
@@ -118,6 +120,7 @@ func completeTransfer(c *cli.Context, held, transfer *draft.Content, generated d
 			return nil, err
 		}
 	}
+
 	for _, sets := range kept {
 		for _, set := range sets {
 			if err := addRRset(next, set); err != nil {
@@ -125,12 +128,12 @@ func completeTransfer(c *cli.Context, held, transfer *draft.Content, generated d
 			}
 		}
 	}
-	return adaptSignatures(c, held, next, generated)
+	return adaptSignatures(c, current, next, generated)
 }
 
 // removeDisplaced removes the local records that the lost version of the zone cannot have had: those
 // below a new DNAME and, in a signed zone, those of views whose default records are gone.
-func (l localRRsets) removeDisplaced(c *cli.Context, held, transfer *draft.Content, signed bool) {
+func (l localRRsets) removeDisplaced(c *cli.Context, current, transfer *draft.Content, signed bool) {
 	newDNAMEs := map[record.Name]bool{}
 	types := map[record.Name][]record.Type{}
 	for set := range transfer.RRsets() {
@@ -142,11 +145,12 @@ func (l localRRsets) removeDisplaced(c *cli.Context, held, transfer *draft.Conte
 			newDNAMEs[name] = true
 		}
 	}
-	for set := range held.RRsets() {
+	for set := range current.RRsets() {
 		if set.Type == record.TypeDNAME {
 			delete(newDNAMEs, set.Owner.Lower())
 		}
 	}
+
 	var changed []string
 	for name := range l {
 		hidden := hasAncestorIn(newDNAMEs, name)
@@ -154,6 +158,7 @@ func (l localRRsets) removeDisplaced(c *cli.Context, held, transfer *draft.Conte
 			l.removeSource(name)
 		}
 		_, hasSource := l.source(name)
+
 		displaced := func(data []byte) bool {
 			v, _ := record.SplitInView(data)
 			return hidden || (signed && !hasDefaultFor(v.Type, types[name], hasSource))
@@ -165,6 +170,7 @@ func (l localRRsets) removeDisplaced(c *cli.Context, held, transfer *draft.Conte
 			}
 		}
 	}
+
 	if len(changed) > 0 {
 		output.Warning(c, "the file removes records of views at %s, "+
 			"since the transfer lacks their default records or has a DNAME record above",
@@ -277,21 +283,21 @@ func isSigned(zone *draft.Content) bool { return len(apexRRset(zone, record.Type
 
 // adaptSignatures returns a completed transfer without its DNSSEC records if they would be invalid in a
 // zone that is unsigned so far. It warns whenever the zone and the transfer are signed differently.
-func adaptSignatures(c *cli.Context, held, next *draft.Content, generated draft.Generated) (*draft.Content, error) {
-	apex := held.Apex()
+func adaptSignatures(c *cli.Context, current, next *draft.Content, generated draft.Generated) (*draft.Content, error) {
+	apex := current.Apex()
 	advice := "remove its DS record from the parent zone, or sign it with `" +
 		suggest.Command("eider zone set %v dnssec=on", apex) + "` and replace the DS record"
 	switch {
 	case generated.Signatures:
-		warnDroppedKeys(c, held, next)
+		warnDroppedKeys(c, current, next)
 		return next, nil
-	case isSigned(held) == isSigned(next):
+	case isSigned(current) == isSigned(next):
 		return next, nil
-	case isSigned(held):
+	case isSigned(current):
 		output.Warning(c, "%s becomes unsigned, since the transfer has no signatures; %s", apex, advice)
 		return next, nil
 	}
-	obstacle := signatureObstacle(held, next, generated)
+	obstacle := signatureObstacle(current, next, generated)
 	if obstacle == "" {
 		output.Warning(c, "%s gets the signatures of the transfer, which the cluster does not renew; "+
 			"before they expire, load a new version from its signer, or remove its DS record from the parent zone", apex)
@@ -312,7 +318,7 @@ func adaptSignatures(c *cli.Context, held, next *draft.Content, generated draft.
 }
 
 // signatureObstacle returns the reason why the signatures of next would be invalid, or "".
-func signatureObstacle(held, next *draft.Content, generated draft.Generated) string {
+func signatureObstacle(current, next *draft.Content, generated draft.Generated) string {
 	for set := range next.RRsets() {
 		if set.Type.IsAddressSource() || set.Type == record.TypeView {
 			return "they do not cover the POOL, ALIAS or view records at " + set.Owner.String()
@@ -321,22 +327,22 @@ func signatureObstacle(held, next *draft.Content, generated draft.Generated) str
 	switch {
 	case generated.Reverse:
 		return "they would not cover automatic PTR records"
-	case !record.SerialLess(held.Serial(), next.Serial()):
+	case !record.SerialLess(current.Serial(), next.Serial()):
 		return "the zone needs a later serial than the signed one"
 	}
 	return ""
 }
 
 // warnDroppedKeys names the keys of a transfer that a zone which the cluster signs does not have.
-func warnDroppedKeys(c *cli.Context, held, transfer *draft.Content) {
+func warnDroppedKeys(c *cli.Context, current, transfer *draft.Content) {
 	const t = record.TypeDNSKEY
 	var tags []string
-	for _, key := range record.WithoutRData(t, apexRRset(transfer, t).Data, apexRRset(held, t).Data) {
+	for _, key := range record.WithoutRData(t, apexRRset(transfer, t).Data, apexRRset(current, t).Data) {
 		tags = append(tags, strconv.Itoa(int(dnssec.KeyTag(key))))
 	}
 	if len(tags) > 0 {
 		output.Warning(c, "the cluster signs %s with its own keys, and drops these DNSKEY records of the transfer: %s; "+
 			"compare the DS record in the parent zone with `%s`",
-			held.Apex(), joinNames(c, tags), suggest.Command("eider dnssec ds %v", held.Apex()))
+			current.Apex(), joinNames(c, tags), suggest.Command("eider dnssec ds %v", current.Apex()))
 	}
 }

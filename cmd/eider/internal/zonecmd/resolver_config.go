@@ -44,11 +44,13 @@ func printResolverConfig(ctx context.Context, c *cli.Context, node *client.Clien
 	if err != nil {
 		return err
 	}
+
 	nodes, err := queryAddresses(ctx, node, (*monitor.NodeStatus).ClientAddrs,
 		"an address that other hosts can reach; add one to its query_loc or public_addrs")
 	if err != nil {
 		return err
 	}
+
 	var zones []string
 	_, err = selection.list(ctx, node, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
@@ -61,6 +63,7 @@ func printResolverConfig(ctx context.Context, c *cli.Context, node *client.Clien
 	if err != nil {
 		return err
 	}
+
 	var text strings.Builder
 	if err := format(&text, zones, nodes); err != nil {
 		return err
@@ -76,7 +79,7 @@ func escapeZoneName(name record.Name) string {
 	for name = name.Lower(); name.Labels() > 0; name = name.Parent() {
 		var label []byte
 		for _, b := range []byte(name[1 : 1+name[0]]) {
-			if (b >= 'a' && b <= 'z') || (b >= '0' && b <= '9') || b == '-' || b == '_' {
+			if isLowerAlphanumeric(rune(b)) || b == '-' || b == '_' {
 				label = append(label, b)
 			} else {
 				label = fmt.Appendf(label, `\%03d`, b)

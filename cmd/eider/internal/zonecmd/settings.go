@@ -93,6 +93,7 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	if c.Bool("json") {
 		return output.JSON(c, z)
 	}
+
 	output.Line(c, "zone=%s serial=%d index=%d", z.Zone, z.Serial, z.Index)
 	width := 10 // as in earlier releases; a longer key is only listed if it is set
 	for _, s := range z.Settings {
@@ -100,6 +101,7 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 			width = max(width, len(s.Key))
 		}
 	}
+
 	for _, s := range z.Settings {
 		if s.Set {
 			output.Line(c, "* %-*s %s", width, s.Key, s.Value)
@@ -107,6 +109,7 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 			output.Line(c, "  %-*s %s", width, s.Key, s.Value)
 		}
 	}
+
 	for _, problem := range z.Lacks {
 		output.Message(c, "not ready yet: %s", problem)
 	}
@@ -118,6 +121,7 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	for _, note := range z.Notes {
 		output.Message(c, "note: %s", note)
 	}
+
 	if z.Secondary != nil {
 		printTransferStatus(c, z.Secondary)
 	}

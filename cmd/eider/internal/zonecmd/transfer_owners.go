@@ -69,44 +69,31 @@ func (r *replacedRecords) inheritedOwnership() (ownership record.Claim, ok bool)
 // inheritOwnership returns the ops that give new records the owner and the lease of the records
 // that they replace. Without them, the program that wrote a record could not change it again.
 func inheritOwnership(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Diff) (ops []record.Op, err error) {
-	replaced := replacementsIn(d)
-	if len(replaced) == 0 {
-		return nil, nil
-	}
-	var listed []*replacedRecords // in the order of the zone
-	_, err = node.Records(ctx, client.Filter{Zone: d.Apex}, func(rec history.Record) error {
-		name, _ := record.ParseName(rec.Owner) // was formatted from a name
-		r := replaced[rrsetKey{name.Lower(), rec.Type}]
-		isRecord := func(data []byte) bool { return zonefile.FormatRData(r.set.Type, data) == rec.RData }
-		if r == nil || !slices.ContainsFunc(r.removed, isRecord) {
-			return nil
-		}
-		if len(r.ownerships) == 0 {
-			listed = append(listed, r)
-		}
-		r.ownerships = append(r.ownerships, restore.ListedOwnership(&rec, nil))
-		return nil
-	})
+	replacements, err := replacementsWithOwners(ctx, node, d)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the owners of the replaced records: %w", err)
 	}
-	var unowned []string
-	for _, r := range listed {
+
+	var ambiguous []string
+	for _, r := range replacements {
 		if ownership, ok := r.inheritedOwnership(); ok {
-			for _, ownership.RData = range r.set.Data {
+			for _, data := range r.set.Data {
+				ownership.RData = data
 				ops = append(ops, record.SetClaim(d.Apex, r.set.Owner, r.set.Type, ownership))
 			}
 		} else if slices.ContainsFunc(r.ownerships, func(o record.Claim) bool { return !o.SameTerms(ownership) }) {
-			unowned = append(unowned, r.set.Owner.String()+" "+zonefile.TypeString(r.set.Type))
+			ambiguous = append(ambiguous, r.set.Owner.String()+" "+zonefile.TypeString(r.set.Type))
 		}
 	}
-	if len(unowned) > 0 {
+
+	if len(ambiguous) > 0 {
 		output.Warning(c, "the new records of %s inherit no owner or lease, since the replaced ones differ in these; see `eider owner set`",
-			strings.Join(unowned, ", "))
+			strings.Join(ambiguous, ", "))
 	}
 	if len(ops) == 0 {
 		return nil, nil
 	}
+
 	level, err := node.FeatureLevel(ctx)
 	if err == nil && level < record.AttributesLevel {
 		err = fmt.Errorf("cannot keep the owner or the lease of the changed record %s %s below feature level %d; "+
@@ -114,6 +101,31 @@ func inheritOwnership(ctx context.Context, c *cli.Context, node *client.Client, 
 			ops[0].Owner, zonefile.TypeString(ops[0].Type), record.AttributesLevel)
 	}
 	return ops, err
+}
+
+// replacementsWithOwners returns the RRsets of replacementsIn in the order of the zone, with the owners
+// and leases that the node lists for their removed records.
+func replacementsWithOwners(ctx context.Context, node *client.Client, d *draft.Diff) (listed []*replacedRecords, err error) {
+	replaced := replacementsIn(d)
+	if len(replaced) == 0 {
+		return nil, nil
+	}
+
+	_, err = node.Records(ctx, client.Filter{Zone: d.Apex}, func(rec history.Record) error {
+		name, _ := record.ParseName(rec.Owner) // was formatted from a name
+		r := replaced[rrsetKey{name.Lower(), rec.Type}]
+		isRecord := func(data []byte) bool { return zonefile.FormatRData(r.set.Type, data) == rec.RData }
+		if r == nil || !slices.ContainsFunc(r.removed, isRecord) {
+			return nil
+		}
+
+		if len(r.ownerships) == 0 {
+			listed = append(listed, r)
+		}
+		r.ownerships = append(r.ownerships, restore.ListedOwnership(&rec, nil))
+		return nil
+	})
+	return listed, err
 }
 
 // exceedsChange reports whether ops leave no room in a change for its options and the credential of
