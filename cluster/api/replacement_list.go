@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -170,7 +171,7 @@ func (l *replacementList) obstacle(z record.Zone, set *operator.StoredRRset, row
 	switch {
 	case l.view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil:
 		return "secondary zone"
-	case isSignedElsewhere(endpoint.Unrestricted(l.view), z):
+	case diagnose.IsSignedElsewhere(endpoint.Unrestricted(l.view), z):
 		return "signed by another server"
 	case set.Type == record.TypeSOA:
 		return "SOA record; `eider zone mname` changes its name server"
@@ -182,12 +183,6 @@ func (l *replacementList) obstacle(z record.Zone, set *operator.StoredRRset, row
 		return fmt.Sprintf("owned by %s; use --owner or --force", ownership.Owner)
 	}
 	return ""
-}
-
-// isSignedElsewhere reports whether a zone has signatures that the cluster cannot renew.
-func isSignedElsewhere(view operator.Reader, z record.Zone) bool {
-	keys := view.Get(z.ID, z.Apex.Key(), record.TypeDNSKEY)
-	return keys != nil && keys.SigCount() > 0 && view.ZoneSetting(z.Apex, record.ZoneDNSSEC) == nil
 }
 
 // withSteps returns the entry of an RRset with its difference and the steps of a transaction. These keep

@@ -191,7 +191,13 @@ func (e *examination) editsOnlyThisZone() bool {
 	return e.result.Status == record.OK && len(e.result.Zones) == 1 && slices.ContainsFunc(e.change.Ops, isEdit)
 }
 
-// isSignedElsewhere reports whether another server has signed the zone.
+// IsSignedElsewhere reports whether another server has signed a zone, so that the cluster cannot renew
+// its signatures. It reads only the apex.
+func IsSignedElsewhere(view operator.Reader, zone record.Zone) bool {
+	e := examination{view: view, zone: zone, key: zone.Apex.Key()}
+	return e.isSignedElsewhere()
+}
+
 func (e *examination) isSignedElsewhere() bool {
 	keys := e.atApex(record.TypeDNSKEY)
 	if keys == nil || e.hasSetting(record.ZoneDNSSEC) {

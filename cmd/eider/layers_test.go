@@ -165,7 +165,7 @@ var allowedImports = map[string][]string{
 	"cluster/internal/progress":    {},
 	"cluster/internal/raftconfig":  {"github.com/hashicorp/raft"},
 	"cluster/internal/zonefilter": {
-		"cluster/client", "cluster/monitor", "cluster/operator", "cluster/zoneconfig", "store/draft", "store/record",
+		"cluster/client", "cluster/diagnose", "cluster/monitor", "cluster/operator", "cluster/zoneconfig", "store/draft", "store/record",
 	},
 	"cluster/internal/zonetest": {"store", "store/record", "store/storetest", "zonefile"},
 	"cluster/internal/nodestatus": {

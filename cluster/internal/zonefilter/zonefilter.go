@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -92,12 +93,14 @@ func hasSigning(view operator.Reader, z record.Zone, signing client.ZoneSigning)
 		return true
 	}
 
-	policy, hasPolicy := zoneconfig.PolicyOf(view, z.Apex)
-	hasSignatures := len(draft.RRsetIn(view, z.ID, z.Apex, record.TypeDNSKEY).Sigs) > 0
+	isSignedElsewhere := diagnose.IsSignedElsewhere(view, z)
 	if signing == client.ExternallySignedZones {
-		return hasSignatures && !hasPolicy
+		return isSignedElsewhere
 	}
 
-	isSigned := hasSignatures || (hasPolicy && !policy.Off)
+	// A zone keeps its signatures for a while after dnssec=off.
+	policy, hasPolicy := zoneconfig.PolicyOf(view, z.Apex)
+	hasSignatures := len(draft.RRsetIn(view, z.ID, z.Apex, record.TypeDNSKEY).Sigs) > 0
+	isSigned := isSignedElsewhere || hasSignatures || (hasPolicy && !policy.Off)
 	return isSigned == (signing == client.SignedZones)
 }
