@@ -359,7 +359,6 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 	}
 
 	path, err := readFileFlag(c, apex, add)
-
 	switch {
 	case err != nil:
 		return nil, err
