@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/nameserver/alias"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
 )
@@ -106,8 +107,12 @@ func (sr *statusReporter) localZonesWithProblem(code string) ([]string, error) {
 		return nil, err
 	}
 
-	// The problems with these codes are about a secondary or the cluster, and name at most one of their zones.
+	// The problems with these codes are about a secondary, a name or the cluster, and name at most one of their zones.
 	switch code {
+	case "alias_unresolved":
+		return sr.zonesWithUnresolvedAliases(&st), nil
+	case "addresses_outdated":
+		return sr.zonesWithOutdatedAddresses(&st), nil
 	case "secondary_behind":
 		return sr.zonesWithLaggingSecondaries(&st), nil
 	case "keys_stolen":
@@ -128,6 +133,48 @@ func (sr *statusReporter) localZonesWithProblem(code string) ([]string, error) {
 		st.OutdatedMNAMEs = sr.allOutdatedMNAMEs(&st)
 	}
 	return monitor.ZonesWithProblem(&st, code), nil
+}
+
+func (sr *statusReporter) zonesWithUnresolvedAliases(st *monitor.NodeStatus) (zones []string) {
+	if len(st.AliasErrors) == 0 {
+		return nil
+	}
+
+	isUnresolved := map[string]bool{}
+	for _, failure := range st.AliasErrors {
+		isUnresolved[failure.Target] = true
+	}
+
+	view := sr.store.View()
+	defer view.Close()
+
+	for source := range view.AddressSources() {
+		if source.Type != record.TypeAlias {
+			continue
+		}
+		target := alias.Target{Name: record.Name(source.RData).Lower(), For: record.Audience{View: source.View}}
+		if isUnresolved[target.String()] {
+			zones = append(zones, source.Zone.Apex.String())
+		}
+	}
+	return slices.Compact(zones)
+}
+
+func (sr *statusReporter) zonesWithOutdatedAddresses(st *monitor.NodeStatus) (zones []string) {
+	if len(st.Outdated) == 0 {
+		return nil
+	}
+
+	view := sr.store.View()
+	defer view.Close()
+
+	for _, outdated := range st.Outdated {
+		name, _ := record.ParseName(outdated.Name) // was formatted from a name
+		if zone, ok := view.ZoneOf(name); ok {
+			zones = append(zones, zone.Apex.String())
+		}
+	}
+	return zones
 }
 
 func (sr *statusReporter) zonesWithLaggingSecondaries(st *monitor.NodeStatus) (zones []string) {
