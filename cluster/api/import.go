@@ -44,7 +44,8 @@ type importResult struct {
 	Warnings []importWarning `json:"warnings"`
 }
 
-// addReportWarnings adds the warnings about the change to those about the file, which hide them in JSON.
+// addReportWarnings appends the warnings about the change to r.Warnings, those about the file. In JSON,
+// that field hides the one of the embedded report.
 func (r *importResult) addReportWarnings() {
 	inFile := r.Warnings
 	for _, w := range r.Report.Warnings {
@@ -75,6 +76,8 @@ func (w importWarning) withCode(code string) importWarning {
 // importAuthor describes an import in the history.
 const importAuthor = "import"
 
+// postImport creates or changes a zone from the zone file in the body. It parses the file once; each
+// attempt then builds the change against the current zone.
 func (s *Server) postImport(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	mode := q.Get("mode")
@@ -155,6 +158,7 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 		return err
 	}
 	defer view.Close()
+
 	change, err := file.change(view)
 	if err != nil {
 		return err
@@ -165,6 +169,7 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 			return err
 		}
 	}
+
 	if hasSerial {
 		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: file.apex, Serial: serial})
 	}
@@ -215,7 +220,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	return c.WriteJSON(http.StatusOK, response)
 }
 
-// importBody reads the zone file. Only small files are held in memory.
+// importBody parses the zone file into file: with read if it is small and not merged, or else with readSorted.
 func importBody(c *endpoint.Call, file *importFile) error {
 	const expected, alternative = "a zone file", "load the zone with `eider zone load`"
 	body := c.NewBodyStream()
@@ -223,10 +228,12 @@ func importBody(c *endpoint.Call, file *importFile) error {
 	if err != nil || len(text) == 0 {
 		return c.BodyError(err, expected, alternative)
 	}
+
 	file.text = text
 	if !file.merge && len(text) <= maxCheckedImport {
 		return file.read()
 	}
+
 	err = file.readSorted(io.MultiReader(bytes.NewReader(text), body))
 	if body.Err != nil {
 		return c.BodyError(body.Err, expected, alternative)

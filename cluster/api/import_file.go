@@ -17,7 +17,8 @@ import (
 	"github.com/eider-dns/eider/zonefile/sorted"
 )
 
-// importFile is a zone file that is being imported.
+// importFile is a zone file that is being imported. Either read fills content, or readSorted fills records.
+// After that, change may be called once for each attempt. The caller must call close at the end.
 type importFile struct {
 	apex    record.Name
 	text    []byte
@@ -28,17 +29,18 @@ type importFile struct {
 	cloudflare   bool // convert an export of Cloudflare
 	hasApexCNAME bool
 
-	own     *ownServers // replace those of the file; may be nil
+	own     *ownServers // name servers in place of those in the file; nil: none
 	servers [][]byte    // data of the imported NS records at the apex
 
-	serverAddrs map[record.Name][]netip.Addr // of these servers, if they follow the NS records
+	serverAddrs map[record.Name][]netip.Addr // of these servers, if the file has them after the NS records
 
 	content  *draft.Content
 	records  *sorted.Records // used instead of content if merge is set or the file is too large
 	warnings []importWarning
 
-	automatic      draft.RecordSet // those of records that a dump marks as automatic PTR records
-	firstAutomatic int             // line of the first such record, also of content; 0: none
+	// A dump marks the PTR records that the cluster has generated as "automatic".
+	automatic      draft.RecordSet // the automatic ones among f.records; f.content marks its own
+	firstAutomatic int             // line of the first automatic record in the file; 0: none
 	skipsAutomatic bool            // the cluster maintains the PTR records of the zone
 }
 
@@ -54,7 +56,7 @@ func (f *importFile) options() zonefile.Options {
 	}
 }
 
-// read parses the file and reports all errors at once.
+// read parses f.text into f.content, and reports all errors at once.
 func (f *importFile) read() error {
 	f.content = draft.New(f.apex, draft.Bounds{})
 	f.warnings = []importWarning{}
@@ -145,6 +147,7 @@ func (f *importFile) readSorted(body io.Reader) error {
 	return f.records.Sort()
 }
 
+// addWarning adds a warning, unless it is known or there are already zonefile.MaxFindings.
 func (f *importFile) addWarning(w zonefile.Warning) {
 	warning := fileWarning(w.Line, w.Column, w.What).withCode(w.Code)
 	if len(f.warnings) < zonefile.MaxFindings && !slices.Contains(f.warnings, warning) { // a repeated attempt finds it again
@@ -169,7 +172,7 @@ func (f *importFile) close() {
 	}
 }
 
-// change returns the change that applies the file to the current zone.
+// change returns the change that applies the file to the current zone. It may add warnings.
 func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 	if _, exists := record.ZoneAt(view, f.apex); exists && f.create { // the draft of a new zone requires that it is still absent
 		return nil, endpoint.Existsf("zone %s already exists", f.apex)
@@ -215,8 +218,8 @@ func (f *importFile) source(fn func(draft.Record) error) error {
 	return f.eachRecord(func(rr zonefile.RR) error { return fn(draftRecord(&rr)) })
 }
 
-// eachRecord calls fn with the sorted records, except for automatic PTR records of a dump, which
-// would become manual records.
+// eachRecord calls fn with the sorted records. With skipsAutomatic, it omits the automatic PTR records of
+// a dump, which would become manual records.
 func (f *importFile) eachRecord(fn func(zonefile.RR) error) error {
 	return f.records.Each(func(rr zonefile.RR) error {
 		if f.skipsAutomatic && f.automatic.Has(rr.Owner, rr.Type, rr.Data) {

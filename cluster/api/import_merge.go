@@ -12,6 +12,9 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// In this file, the "owner" of a record is its domain name, except in addOnlyItsRecords, where it is the
+// writer to which the record belongs.
+
 // merged returns the content of a zone after the file is merged into it. Only the records of one
 // owner are in memory at a time.
 func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
@@ -128,16 +131,19 @@ func (f *importFile) addOnlyItsRecords(d *draft.Draft, options operator.ChangeOp
 	if options.Expires != 0 {
 		d.TooLarge = "the file is too large for one change, which a lease needs; split it"
 	}
+
 	var ops []record.Op
 	err := f.eachRecord(func(rr zonefile.RR) error {
-		if rr.Type == record.TypeSOA || len(ops) > record.MaxOps {
+		if rr.Type == record.TypeSOA || len(ops) > record.MaxOps { // one op too many already exceeds the limit
 			return nil
 		}
+
 		data := bytes.Clone(rr.Data)
 		if n := len(ops) - 1; n >= 0 && ops[n].Type == rr.Type && ops[n].Owner.Equal(rr.Owner) {
 			ops[n].Data = append(ops[n].Data, data)
 			return nil
 		}
+
 		op := record.AddOp(f.apex, rr.Owner, rr.Type, rr.TTL, data).WithFlags(d.Flags)
 		if isSingleton(rr.Type) {
 			op.Kind = record.OpReplaceRRset
@@ -148,6 +154,7 @@ func (f *importFile) addOnlyItsRecords(d *draft.Draft, options operator.ChangeOp
 		ops = append(ops, op)
 		return nil
 	})
+
 	d.Diff = draft.DiffOfOps(f.apex, ops)
 	return err
 }
@@ -155,7 +162,7 @@ func (f *importFile) addOnlyItsRecords(d *draft.Draft, options operator.ChangeOp
 // isSingleton reports whether a merge replaces the record of a type, since a name can have only one.
 func isSingleton(t record.Type) bool { return t == record.TypeCNAME || t == record.TypeDNAME }
 
-// warnAboutReplacements adds a warning for each record that a merge replaces.
+// warnAboutReplacements adds a warning for each CNAME or DNAME record that a merge replaces by another.
 func (f *importFile) warnAboutReplacements(view operator.Reader, z record.Zone) error {
 	return f.eachRecord(func(rr zonefile.RR) error {
 		if !isSingleton(rr.Type) {
@@ -169,11 +176,13 @@ func (f *importFile) warnAboutReplacements(view operator.Reader, z record.Zone) 
 	})
 }
 
-// useTTLsOfDisabled gives records without a TTL that of the disabled records of their RRset, if any.
+// useTTLsOfDisabled changes added: a record without a TTL gets that of its stored RRset, if the RRset has
+// only disabled records.
 func useTTLsOfDisabled(view operator.Reader, z record.Zone, added []zonefile.RR) {
 	if view.ZoneSetting(z.Apex, record.ZoneNotes) == nil {
 		return
 	}
+
 	for i := range added {
 		rr := &added[i]
 		if rr.HasTTL {

@@ -38,6 +38,7 @@ func readOwnServers(c *endpoint.Call, apex record.Name) (*ownServers, error) {
 	case keeps && len(listed) > 0:
 		return nil, endpoint.InvalidField("ns", "cannot be combined with keep_ns; omit one of them")
 	}
+
 	view, err := c.OpenView()
 	if err != nil {
 		return nil, err
@@ -47,6 +48,7 @@ func readOwnServers(c *endpoint.Call, apex record.Name) (*ownServers, error) {
 	if keeps {
 		return own, own.copyFrom(view, apex)
 	}
+
 	names, addresses, err := zoneload.ParseNameServers(apex, listed)
 	if err != nil {
 		return nil, endpoint.InvalidField("ns", "%v", err)
@@ -61,11 +63,13 @@ func readOwnServers(c *endpoint.Call, apex record.Name) (*ownServers, error) {
 	return own, nil
 }
 
+// copyFrom takes the name servers of an existing zone, their addresses in that zone, and its MNAME.
 func (o *ownServers) copyFrom(view operator.Reader, apex record.Name) (err error) {
 	servers := diagnose.NameServers(view, apex)
 	if len(servers.Data) == 0 {
 		return endpoint.InvalidField("keep_ns", "zone %s has no name servers yet; list them in the parameter ns", apex)
 	}
+
 	zone, _ := record.ZoneAt(view, apex)
 	o.add(servers)
 	for _, data := range servers.Data {
@@ -73,6 +77,7 @@ func (o *ownServers) copyFrom(view operator.Reader, apex record.Name) (err error
 			o.add(operator.ReadRRset(view, zone, record.Name(data), t).RRset)
 		}
 	}
+
 	o.primary, _, err = record.NameFromWire(slices.Concat(operator.ReadRRset(view, zone, apex, record.TypeSOA).Data...))
 	return err
 }
@@ -83,7 +88,8 @@ func (o *ownServers) add(set record.RRset) {
 	}
 }
 
-// replaces reports whether a record of the file is omitted.
+// replaces reports whether a record of the file gives way to o.records: an NS record if these have NS
+// records at its name, and an address or a CNAME record if these have addresses there.
 func (o *ownServers) replaces(rr *zonefile.RR) bool {
 	isNS := rr.Type == record.TypeNS
 	if !isNS && rr.Type != record.TypeCNAME && !slices.Contains(addressTypes, rr.Type) {
@@ -97,7 +103,8 @@ func (o *ownServers) replaces(rr *zonefile.RR) bool {
 // maxComparedServers is the maximum number of name servers whose addresses an import collects.
 const maxComparedServers = 13
 
-// readRecords calls add with the records to import.
+// readRecords calls add with the records to import: those of the file, and then those of f.own. It also
+// sets f.hasApexCNAME, f.servers and f.serverAddrs.
 func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func(zonefile.RR) error) error {
 	f.serverAddrs = map[record.Name][]netip.Addr{}
 	accept := func(rr zonefile.RR) error {
@@ -120,13 +127,13 @@ func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func
 
 	_, err := zonefile.Read(r, options, func(rr zonefile.RR) error {
 		switch {
-		case f.own == nil:
+		case f.own == nil: // the record stays as it is
 		case f.own.replaces(&rr):
 			return nil
 		case rr.Type == record.TypeRRSIG && !f.own.isSignedHere:
 			const what = "other name servers would invalidate the signatures of the file; remove its DNSSEC records"
 			return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: what}
-		case rr.Type == record.TypeSOA:
+		case rr.Type == record.TypeSOA: // replace the MNAME, its first field
 			if primary, _, err := record.NameFromWire(rr.Data); err == nil {
 				rr.Data = append([]byte(f.own.primary), rr.Data[len(primary):]...)
 			}
@@ -146,7 +153,7 @@ func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func
 }
 
 // serverWarnings returns a warning if the file replaces all name servers of the zone, or creates one
-// whose name servers are not nodes.
+// whose name servers are not nodes. A merge gets none.
 func (f *importFile) serverWarnings(c *endpoint.Call, view operator.Reader) []importWarning {
 	current := diagnose.NameServers(view, f.apex)
 	code := "name_servers_replaced"

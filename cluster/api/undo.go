@@ -15,6 +15,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// postUndoChange reverses one change of the history. A change has a "part", a journal entry, for each zone
+// that it has affected. A "restricted" caller has only what access rules allow, and is "limited" in a zone
+// of which it sees only its own records.
 func postUndoChange(c *endpoint.Call) error {
 	number, err := admin.ParseChangeNumber(c.R.PathValue("change"))
 	if err != nil {
@@ -101,8 +104,9 @@ func changesOtherZones(undo *record.Change, parts []store.JournalEntry) bool {
 	return slices.ContainsFunc(undo.Ops, func(op record.Op) bool { return !op.Kind.Marker() && !zones[cmp.Or(op.Zone, op.Owner).Lower()] })
 }
 
+// postRollback restores the content that a zone had at an earlier serial.
 func postRollback(c *endpoint.Call) error {
-	serial, err := uintParam(c, "serial", 32)
+	serial, err := uintParam(c, "serial", 32) // 32 bits
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,10 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// Undoing many changes takes two requests: getUndoable lists the changes of a period, and
+// postUndoChanges reverses those whose numbers it gets. The second is no transaction: it submits one undo
+// after another, and reports the changes that remain. A "batch" is several changes with a common undo.
+
 const (
 	// maxUndoEntries is the maximum number of changes that are undone together. In a list, each zone of a
 	// change counts.
@@ -34,7 +38,8 @@ const (
 	undoPause    = 100 * time.Millisecond
 )
 
-// newSelection returns the selection of all changes that the caller may undo.
+// newSelection returns the selection of all changes that the caller may undo. In a zone where access
+// rules limit the caller, these are only the caller's own changes.
 func newSelection(c *endpoint.Call, view operator.Reader) history.Selection {
 	mayUndo := func(part *store.JournalEntry) bool {
 		if !isPartVisible(view, part) {
@@ -182,7 +187,7 @@ func postUndoChanges(c *endpoint.Call) error {
 type bulkUndo struct {
 	call    *endpoint.Call
 	options operator.ChangeOptions
-	secured *history.SecuredHistory
+	secured *history.SecuredHistory // the history from before the first undo, which later ones may displace
 
 	report client.UndoReport
 	zones  map[record.Name]bool // that the request has changed
@@ -198,7 +203,7 @@ func (u *bulkUndo) addUnselected(selected *history.Selected, numbers []uint64) {
 	var partly, missing []uint64
 	for _, number := range slices.Backward(numbers) {
 		switch isUndone, hasOmissions := selected.EarlierUndo(number); {
-		case isSelected[number]:
+		case isSelected[number]: // undo reports it
 		case isUndone && hasOmissions:
 			partly = append(partly, number)
 		case isUndone:
@@ -212,6 +217,7 @@ func (u *bulkUndo) addUnselected(selected *history.Selected, numbers []uint64) {
 	u.addRemaining(missing, false, "no longer in the history, or an automatic change or an undo")
 }
 
+// addRemaining reports changes that are not undone or, with partly, not completely.
 func (u *bulkUndo) addRemaining(numbers []uint64, partly bool, reason string) {
 	if len(numbers) > 0 {
 		u.report.Remaining = append(u.report.Remaining, client.RemainingChange{Changes: numbers, Partly: partly, Reason: reason})
@@ -243,8 +249,8 @@ func (u *bulkUndo) undo(change *history.Change) error {
 	switch status := statusOf(err); {
 	case ctx.Err() != nil:
 		return endpoint.Errorf(http.StatusServiceUnavailable, "the request was interrupted; a repetition undoes the remaining changes")
-	case err == nil:
-	case status/100 == 4 && status != http.StatusUnauthorized:
+	case err == nil: // attempt has reported the outcome, or returned the parts
+	case status/100 == 4 && status != http.StatusUnauthorized: // a 4xx refusal of this undo; others may succeed
 		u.addRemaining(change.Numbers(), false, err.Error())
 	default:
 		return err

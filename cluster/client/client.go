@@ -58,7 +58,7 @@ type Client struct {
 	failover         *failover // nil: it uses only this node
 }
 
-// WithLevel returns a client that reads at another consistency level.
+// WithLevel returns a client that reads at another consistency level. It shares the connections of c.
 func (c *Client) WithLevel(l Level) *Client {
 	copied := *c
 	copied.level = l
@@ -108,6 +108,7 @@ func SplitAddr(addr string) (network, address string) {
 	return "tcp", addr
 }
 
+// dialer returns a dialer that does not let a token leave this host without TLS.
 func (c *Client) dialer() *net.Dialer {
 	d := &net.Dialer{Timeout: connectTimeout}
 	if c.tls == nil && c.token != "" && c.network == "tcp" {
@@ -116,11 +117,14 @@ func (c *Client) dialer() *net.Dialer {
 	return d
 }
 
+// dial connects to the node of c, without failover. With TLS, it also completes the handshake, and rejects
+// a certificate that is known to be revoked.
 func (c *Client) dial(ctx context.Context) (net.Conn, error) {
 	conn, err := c.dialer().DialContext(ctx, c.network, c.address)
 	if err != nil || c.tls == nil {
 		return conn, err
 	}
+
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	conn.SetDeadline(time.Now().Add(setupTimeout))
 	secured, err := pki.Handshake(conn, c.tls, true)
@@ -131,6 +135,7 @@ func (c *Client) dial(ctx context.Context) (net.Conn, error) {
 		conn.Close()
 		return nil, &net.OpError{Op: "dial", Net: c.network, Err: err}
 	}
+
 	conn.SetDeadline(time.Time{})
 	return secured, nil
 }
@@ -163,7 +168,7 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 // Addr returns the address of the node that is in use.
 func (c *Client) Addr() string { return c.node().address }
 
-// Close closes idle connections.
+// Close closes idle connections, with failover those to all nodes. The client remains usable.
 func (c *Client) Close() {
 	c.transport.CloseIdleConnections()
 	if c.failover != nil {
@@ -181,11 +186,13 @@ func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	if _, err := conn.Write([]byte("\n")); err != nil { // selects the line protocol
 		conn.Close()
 		return nil, err
 	}
+
 	if node.token != "" {
 		err = sendSetupLine(conn, "AUTH: "+node.token)
 	}
@@ -199,6 +206,7 @@ func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
+
 	c.failover.onHang(ctx, node, func() { conn.Close() })
 	return conn, nil
 }
@@ -210,6 +218,7 @@ func sendSetupLine(conn net.Conn, line string) error {
 	if _, err := fmt.Fprintln(conn, line); err != nil {
 		return err
 	}
+
 	var response []byte
 	for b := make([]byte, 1); len(response) < maxErrorText; response = append(response, b[0]) {
 		if _, err := conn.Read(b); err != nil {
@@ -219,6 +228,7 @@ func sendSetupLine(conn net.Conn, line string) error {
 			break
 		}
 	}
+
 	if string(response) != "OK" {
 		return errors.New(operator.Sanitize(string(response)))
 	}
@@ -237,13 +247,14 @@ func setTimeout(ctx context.Context, q url.Values) {
 // deadlineKey is the context key of the deadline that withGrace has extended.
 type deadlineKey struct{}
 
-// withGrace extends the deadline of ctx, so that the node can report a timeout before the client
-// gives up.
+// withGrace extends the deadline of ctx by responseGrace, so that the node can report a timeout before the
+// client gives up. A cancellation of ctx before its deadline still ends the new context.
 func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return context.WithCancel(ctx)
 	}
+
 	detached := context.WithValue(context.WithoutCancel(ctx), deadlineKey{}, deadline)
 	extended, cancel := context.WithDeadline(detached, deadline.Add(responseGrace))
 	stop := context.AfterFunc(ctx, func() {
@@ -266,6 +277,7 @@ type RequestError struct {
 
 func (e *RequestError) Error() string { return e.Text }
 
+// readError returns the *RequestError for a response. It reads the body, but does not close it.
 func readError(resp *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText))
 	var e struct {
@@ -278,10 +290,12 @@ func readError(resp *http.Response) error {
 		e.Error = fmt.Sprintf("unexpected response from the node: %s: %.200q", resp.Status, body)
 		noRoute = resp.StatusCode == http.StatusNotFound && isMuxNotFound(body)
 	}
+
 	if noRoute {
 		e.Error = fmt.Sprintf("unknown route %s; `eider api` lists the routes of the node, which depend on its release",
 			resp.Request.URL.Path)
 	}
+
 	detail := withoutFirstStep(e.Error)
 	if len(e.Problems) == 1 {
 		detail = e.Problems[0].Text
@@ -289,6 +303,7 @@ func readError(resp *http.Response) error {
 	return &RequestError{Status: resp.StatusCode, Text: e.Error, Detail: detail, code: e.ErrorCode, noRoute: noRoute}
 }
 
+// headerIndex returns the index in IndexHeader, or 0 if there is no valid one.
 func headerIndex(resp *http.Response) uint64 {
 	index, err := strconv.ParseUint(resp.Header.Get(IndexHeader), 10, 64)
 	if err != nil {

@@ -48,6 +48,7 @@ func LoadContexts() (*ContextFile, error) {
 	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
 		return nil, fmt.Errorf("other users have access to %s, which may contain tokens; run: chmod 600 %s", f.Path, suggest.Word(f.Path))
 	}
+
 	content, err := os.ReadFile(f.Path)
 	if errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("%w; set $%s to a file of your own", err, ContextsFileVariable)
@@ -55,6 +56,7 @@ func LoadContexts() (*ContextFile, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	decoder := json.NewDecoder(text.NewReader(bytes.NewReader(content)))
 	decoder.DisallowUnknownFields() // saving the file would drop them
 	if err := decoder.Decode(f); err != nil && !errors.Is(err, io.EOF) {

@@ -14,6 +14,14 @@ import (
 	"github.com/eider-dns/eider/store/sleep"
 )
 
+// A Client with failover sends each request to its current node. While a request waits, watch probes
+// that node. If the node fails or hangs, run sends the request to another one, which becomes current.
+//
+// The difficulty is that a change must not be applied twice, although a node may fail after it has
+// received one. The repetition of a route (repeatable.go) says when a request may be sent again. With
+// byRequest, all attempts have one request ID, by which the next node "settles" the earlier ones: it
+// finds out whether one of them was applied.
+
 const (
 	// probeInterval is the time that a request waits before its node is probed, and between probes.
 	probeInterval = 500 * time.Millisecond
@@ -51,11 +59,13 @@ func (s Selection) WithFailover(ctx context.Context, nodes []*Client) *Client {
 	case !slices.Contains(nodes, s.Node):
 		nodes = append(slices.Clip(nodes), s.Node)
 	}
+
 	f := &failover{nodes: nodes, hasRequestIDs: s.Status.ClusterLevel >= record.FirstStatedLevel}
 	f.current.Store(s.Node)
 	if s.Node != nodes[0] { // the previous command may have used the first one
 		s.catchUp(ctx)
 	}
+
 	c := *s.Node
 	c.failover = f
 	return &c
@@ -90,8 +100,9 @@ type attempt struct {
 	settled     bool        // the response accounts for the earlier attempts
 }
 
-// run calls send until a node responds, as far as how allows. If a change may have been applied, but
-// no response says so, the error wraps operator.ErrUnknown.
+// run calls send until it succeeds, or until a failure may not be repeated; how is the rule for that.
+// send must record what happened in the attempt. If a change may have been applied, but no response
+// says so, the error wraps operator.ErrUnknown.
 func (c *Client) run(ctx context.Context, how repetition, isChange bool, send func(context.Context, *attempt) error) error {
 	f := c.failover
 	start := time.Now()
@@ -181,6 +192,7 @@ func (c *Client) OnOneNode(ctx context.Context, do func(context.Context, *Client
 	})
 }
 
+// allowsRepeat reports whether the rule allows another attempt after a has failed.
 func (r repetition) allowsRepeat(a *attempt) bool {
 	return r != never && (r != ifNotSent || !a.sent.Load())
 }
@@ -193,8 +205,8 @@ func unknownOutcome(err error) error {
 	return fmt.Errorf("%w: %s; check the result before you repeat the command", operator.ErrUnknown, operator.Unknown.Detail(err))
 }
 
-// sendWatched calls send, and interrupts it if watch finds a better node. The context of send stays
-// valid after a success, for reading a long response.
+// sendWatched calls send, and interrupts it if watch finds a better node, which it returns as next. The
+// context of send stays valid after a success, for reading a long response. If f is nil, it only calls send.
 func (f *failover) sendWatched(
 	ctx context.Context, how repetition, a *attempt, send func(context.Context, *attempt) error,
 ) (next Selection, err error) {
@@ -275,6 +287,7 @@ func (f *failover) others(node *Client) []*Client {
 	return slices.Concat(f.nodes[i+1:], f.nodes[:i])
 }
 
+// selectWithin is Select for a node that knows a leader, limited to longSilence.
 func selectWithin(ctx context.Context, nodes []*Client) Selection {
 	ctx, cancel := context.WithTimeout(ctx, longSilence)
 	defer cancel()
@@ -332,8 +345,10 @@ func Select(ctx context.Context, nodes []*Client, preferred func(*NodeStatus) bo
 	defer cancel()
 	best := Selection{Errors: make([]error, len(nodes))}
 	probes := make(chan probe, len(nodes))
-	var settled <-chan time.Time
+	var settled <-chan time.Time // nil, and thus blocking, until a node that is not preferred responds
+
 	for started, ended := 0, 0; ended < len(nodes); {
+		// Each round starts one more probe. A round ends with the head start, or when any probe ends.
 		var next <-chan time.Time
 		if started < len(nodes) {
 			go func(position int) {
@@ -343,6 +358,7 @@ func Select(ctx context.Context, nodes []*Client, preferred func(*NodeStatus) bo
 			started++
 			next = time.After(headStart)
 		}
+
 		select {
 		case <-next:
 		case <-settled:
@@ -351,7 +367,7 @@ func Select(ctx context.Context, nodes []*Client, preferred func(*NodeStatus) bo
 			ended++
 			best.Errors[p.position] = p.err
 			switch {
-			case p.err != nil:
+			case p.err != nil: // wait for the other nodes
 			case preferred(&p.status):
 				best.Node = nodes[p.position]
 				best.Status = p.status

@@ -23,10 +23,10 @@ const (
 
 // Kinds of response frames.
 const (
-	frameResult byte = iota
-	frameNotDone
-	frameUnknown
-	frameFailed
+	frameResult  byte = iota // a record.Result
+	frameNotDone             // the change was not applied, and may succeed later
+	frameUnknown             // the change may have been applied
+	frameFailed              // any other error
 )
 
 // maxErrorText is the maximum length in bytes of an error message in a frame.
@@ -35,7 +35,7 @@ const maxErrorText = 4096
 // appendChange appends the frame of a change.
 func appendChange(dst []byte, c *record.Change) ([]byte, error) {
 	start := len(dst)
-	dst, err := c.AppendBinary(append(dst, 0, 0, 0, 0))
+	dst, err := c.AppendBinary(append(dst, 0, 0, 0, 0)) // the length is filled in below
 	if err != nil {
 		return dst[:start], err
 	}
@@ -56,6 +56,7 @@ func DecodeChanges(body []byte) ([]record.Change, error) {
 		if len(body) < frameLengthSize || uint64(len(body)-frameLengthSize) < uint64(binary.BigEndian.Uint32(body)) {
 			return nil, fmt.Errorf("%w: change %d is truncated", errFrame, len(changes))
 		}
+
 		n := frameLengthSize + int(binary.BigEndian.Uint32(body))
 		c, err := record.DecodeChange(body[frameLengthSize:n:n])
 		if err != nil {
@@ -71,7 +72,8 @@ func DecodeChanges(body []byte) ([]record.Change, error) {
 func AppendResultFrames(dst []byte, n int, results []record.Result, err error) []byte {
 	for i := range n {
 		start := len(dst)
-		dst = append(dst, frameResult, 0, 0, 0, 0)
+		dst = append(dst, frameResult, 0, 0, 0, 0) // the kind, and room for the length
+
 		if i < len(results) && results[i].Status != 0 {
 			dst, _ = results[i].AppendBinary(dst) // never fails
 		} else {
@@ -89,6 +91,8 @@ func AppendResultFrames(dst []byte, n int, results []record.Result, err error) [
 			text := err.Error()
 			dst = append(dst, text[:min(len(text), maxErrorText)]...)
 		}
+
+		// The length follows the byte of the kind, and counts neither that byte nor itself.
 		binary.BigEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-1-frameLengthSize))
 	}
 	return dst
@@ -139,6 +143,7 @@ func readResultFrame(r io.Reader) (kind byte, body []byte, err error) {
 	return head[0], body, nil
 }
 
+// frameError returns the error in a frame that has no result. An unknown kind counts as frameUnknown.
 func frameError(kind byte, text string) error {
 	switch kind {
 	case frameNotDone:

@@ -49,7 +49,7 @@ func filterQuery(f history.Filter) url.Values {
 	return q
 }
 
-// ParseChangesFilter parses query parameters, except for Limit and Before.
+// ParseChangesFilter parses the query parameters of a list of changes. It leaves Limit and Before zero.
 func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 	for name, dst := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
 		if text := q.Get(name); text != "" {

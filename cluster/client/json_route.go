@@ -36,7 +36,7 @@ func action[In, Out any](method, path, summary string, q ...parameter) JSONRoute
 	return JSONRoute[In, Out]{r}
 }
 
-// bodyOf returns the description of a body of type T in a route.Route.
+// bodyOf returns the description of a body of type T in a route.Route: its zero value, or nil for NoBody.
 func bodyOf[T any]() any {
 	if v := any(*new(T)); v != any(NoBody{}) {
 		return v
@@ -120,6 +120,7 @@ func callEncoded[Out any](ctx context.Context, c *Client, method, path string, b
 		return out, err
 	}
 	defer resp.Body.Close()
+
 	if resp.StatusCode == http.StatusNoContent {
 		return out, nil
 	}

@@ -26,6 +26,7 @@ var errLinesUnavailable = errors.New("the cluster is unavailable")
 
 // SubmitLines sends the lines of one change, a single line or a transaction, and returns the response
 // to each. If an earlier attempt turns out to be applied, all lines get the response to the change.
+// Refusals and UNAVAILABLE are among the replies, so check these even if there is no error.
 func (c *Client) SubmitLines(ctx context.Context, lines []string) (replies []string, err error) {
 	err = c.run(ctx, byRequest, true, func(ctx context.Context, a *attempt) (err error) {
 		replies, err = a.exchangeLines(ctx, lines)
@@ -88,6 +89,7 @@ func exchange(conn net.Conn, in *bufio.Reader, lines []string) ([]string, error)
 		_, err := io.WriteString(conn, strings.Join(lines, "\n")+"\n")
 		sent <- err
 	}()
+
 	replies := make([]string, 0, len(lines))
 	for len(replies) < len(lines) {
 		reply, err := in.ReadString('\n')
@@ -100,6 +102,7 @@ func exchange(conn net.Conn, in *bufio.Reader, lines []string) ([]string, error)
 		}
 		replies = append(replies, strings.TrimSuffix(reply, "\n"))
 	}
+
 	if err := <-sent; err != nil {
 		return nil, err
 	}

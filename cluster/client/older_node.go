@@ -17,7 +17,7 @@ import (
 // any value of reverse for auto, or apply the lines after a BEGIN that they have refused. A request
 // with such an option is therefore only sent to a node that knows it.
 
-// requirement is the newest option of a request. The zero value stands for none.
+// requirement is the option of a request that needs the newest release. The zero value stands for none.
 type requirement struct {
 	option string // for messages
 	level  uint16 // of the first release that knows it
@@ -49,6 +49,7 @@ func requestRequirement(method, path string) requirement {
 	if r, ok := routeRequirements.find(method, u); ok {
 		return r
 	}
+
 	q := u.Query() // the node reports invalid parameters
 	switch {
 	case q.Has("expect"):
@@ -73,6 +74,7 @@ func linesRequirement(lines []string) requirement {
 	if !hasOptions {
 		return requirement{}
 	}
+
 	options, _ := operator.ParseOptionWords(words)
 	if r := optionsRequirement(options); r.level > 0 {
 		return r
@@ -96,13 +98,15 @@ func changesRequirement(changes []record.Change) (r requirement) {
 	return r
 }
 
-// checkRelease returns an error if the node of an attempt is too old for a request.
+// checkRelease returns an error if the node of an attempt is too old for a request. It then marks the
+// attempt as responded, so that no other node is tried.
 func (a *attempt) checkRelease(ctx context.Context, r requirement) error {
 	// A sandbox changes nothing, so dry runs with the options of earlier releases stay accepted.
 	if r.level == 0 || (a.node.sandbox != "" && r.level < record.Level9) {
 		return nil
 	}
-	outside := *a.node
+
+	outside := *a.node // the same node, without the path of a sandbox
 	outside.base, _, _ = strings.Cut(outside.base, SandboxPath)
 	status, err := outside.Status(ctx)
 	switch {
@@ -113,6 +117,7 @@ func (a *attempt) checkRelease(ctx context.Context, r requirement) error {
 	case status.Level == 0 || status.Level >= r.level:
 		return nil
 	}
+
 	a.responded = true
 	return fmt.Errorf("node %s runs an older release that does not support %s; connect to an upgraded node. Nothing was changed",
 		status.ID, r.option)

@@ -31,10 +31,12 @@ func Connect(ctx context.Context, o Options) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect: %w", err)
 	}
+
 	selected := selectWithin(ctx, nodes)
 	if selected.Node != nil {
 		return selected.WithFailover(ctx, nodes), nil
 	}
+
 	for i, node := range nodes {
 		node.Close()
 		err = errors.Join(err, fmt.Errorf("cannot connect to %s: %w", node.address, asRefusal(selected.Errors[i])))
@@ -56,7 +58,7 @@ func ConnectNamed(ctx context.Context, name string) (*Client, error) {
 	return Connect(ctx, o)
 }
 
-// nodes returns a client for each address.
+// nodes checks the options, and returns a client for each address, without connecting.
 func (o Options) nodes() (nodes []*Client, err error) {
 	var conf *tls.Config
 	switch {
@@ -73,6 +75,7 @@ func (o Options) nodes() (nodes []*Client, err error) {
 	case o.Cert != "" || o.Token != "":
 		return nil, errors.New("credentials need Options.CA, the file of the cluster's CA")
 	}
+
 	for _, addr := range o.Addresses {
 		if network, _ := SplitAddr(addr); network == "unix" && conf != nil {
 			return nil, fmt.Errorf("%q is not host:port; add the port, or for an admin socket omit the CA and the credentials", addr)
@@ -108,6 +111,7 @@ func (c *Client) sendReason(ctx context.Context, conn net.Conn) error {
 	if reason == "" {
 		return nil
 	}
+
 	status, err := c.Status(ctx)
 	if err != nil || status.Level < record.EventLevel {
 		return err

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Propose implements Proposer. It sets missing RequestIDs and passes the deadline of ctx to the
-// node.
+// Propose implements Proposer. It sends a new RequestID for each change that has none, and passes the
+// deadline of ctx to the node. After an error, the results are those of the first changes.
 //
 // A refusal is not an error here: the result of that change has the status [record.Refused], so check
 // each result. [Client.AddRecord] and its relatives take text, and return a refusal as an error.
@@ -36,18 +36,21 @@ func (c *Client) Propose(ctx context.Context, changes []record.Change) ([]record
 	return results, nil
 }
 
-// frameChanges encodes as many changes as one request can hold, at least one.
+// frameChanges encodes as many changes as one request can hold, at least one, and returns their number n.
+// It does not modify changes, so the RequestIDs that it adds are only in body.
 func frameChanges(changes []record.Change) (body []byte, n int, err error) {
 	size := 0
 	for i := 0; i < min(len(changes), maxProposeChanges) && size < MaxProposeBody; i++ {
 		size += frameLengthSize + len(changes[i].By) + 1 + changes[i].Size()
 	}
 	body = make([]byte, 0, min(size, MaxProposeBody))
+
 	for n < len(changes) && n < maxProposeChanges {
 		change := changes[n]
 		if change.ID == (record.RequestID{}) {
 			change.ID = operator.NewRequestID()
 		}
+
 		before := len(body)
 		if body, err = appendChange(body, &change); err != nil {
 			if n > 0 {
@@ -63,7 +66,8 @@ func frameChanges(changes []record.Change) (body []byte, n int, err error) {
 	return body, n, nil
 }
 
-// proposeBody sends body, which is the encoding of changes.
+// proposeBody sends body, which is the encoding of changes. If it takes several attempts, it returns the
+// longest list of results that one of them has read.
 func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, changes []record.Change) ([]record.Result, error) {
 	path := r.URL(c.queryParams(ctx, r, url.Values{"causes": {strconv.Itoa(int(record.KnownCauses))}, "numbers": {"1"}}))
 	ctx, cancel := withGrace(ctx)
@@ -111,6 +115,7 @@ func (c *Client) Preview(ctx context.Context, change record.Change) (record.Resu
 	if err != nil {
 		return record.Result{}, err
 	}
+
 	results, err := c.proposeBody(ctx, v1Preview, body, changes)
 	if isUnknownRoute(err) {
 		return record.Result{}, errors.New("this node runs an older release that cannot preview changes; nothing was done")
@@ -146,6 +151,7 @@ func (c *Client) PreviewChanges(ctx context.Context, changes []record.Change) ([
 	if len(changes) == 0 {
 		return nil, nil
 	}
+
 	body, n, err := frameChanges(changes)
 	if err != nil {
 		return nil, err

@@ -31,6 +31,8 @@ func (c *Client) ListRecords(ctx context.Context, selector string) ([]string, er
 	return c.listSelected(ctx, set)
 }
 
+// listSelected reads all pages of the RRsets with the name and type of set. It then adds the records
+// that this route omits; see appendStored.
 func (c *Client) listSelected(ctx context.Context, set textRRset) ([]string, error) {
 	params := url.Values{"name": {set.Name}, "type": {set.Type}}
 	var records []string
@@ -51,6 +53,7 @@ func (c *Client) listSelected(ctx context.Context, set textRRset) ([]string, err
 		}
 		params.Set("after", page.Next)
 	}
+
 	switch {
 	case set.Type != "" && len(records) == 0:
 		return c.appendStored(ctx, nil, set.Name, set.Type)
@@ -113,13 +116,14 @@ func (c *Client) RemoveRecords(ctx context.Context, selector string, conditions 
 	return c.changeRRset(ctx, "remove", set, conditions)
 }
 
-// changeRRset sends a transaction of one step.
+// changeRRset sends a transaction of one step, whose operation is do.
 func (c *Client) changeRRset(ctx context.Context, do string, set textRRset, conditions []Precondition) (ChangeReport, error) {
 	var body struct {
 		Transaction
 		Expect []textRRset `json:"expect,omitempty"`
 	}
 	body.Ops = []Step{{Do: do, Name: set.Name, Type: set.Type, TTL: set.TTL, Records: set.Records}}
+
 	for _, p := range conditions {
 		expected, err := p.parse()
 		if err != nil {
@@ -127,6 +131,7 @@ func (c *Client) changeRRset(ctx context.Context, do string, set textRRset, cond
 		}
 		body.Expect = append(body.Expect, expected)
 	}
+
 	report, err := Call[ChangeReport](ctx, c, RouteTransaction.Method, RouteTransaction.Path, body)
 	return report, withOutcome(err)
 }
@@ -158,6 +163,7 @@ func (p Precondition) parse() (textRRset, error) {
 	case len(p.records) == 0:
 		return selected, nil
 	}
+
 	set, err := parseRRset(p.records)
 	if err == nil && !set.hasNameAndType(selected.Name, selected.Type) {
 		err = fmt.Errorf("%q is not a record of %q", p.records[0], p.selector)
@@ -240,6 +246,7 @@ func parseSelector(text string) (set textRRset, err error) {
 	if err != nil {
 		return set, fmt.Errorf("%q: %w", text, err)
 	}
+
 	set.Name = target.Owner.String()
 	if target.Type != 0 {
 		set.Type = zonefile.TypeString(target.Type)
@@ -260,6 +267,7 @@ func parseRRset(records []string) (set textRRset, err error) {
 		if err != nil {
 			return set, fmt.Errorf("%q: %w", text, err)
 		}
+
 		name := rr.Owner.String()
 		typ := zonefile.TypeString(rr.Type)
 		if i == 0 {
@@ -269,6 +277,7 @@ func parseRRset(records []string) (set textRRset, err error) {
 		if rr.HasTTL && set.TTL == nil {
 			set.TTL = &rr.TTL
 		}
+
 		if !set.hasNameAndType(name, typ) || (rr.HasTTL && rr.TTL != *set.TTL) {
 			return set, fmt.Errorf("%q: the records of an RRset must have the same name, type and TTL", text)
 		}

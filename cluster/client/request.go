@@ -24,6 +24,8 @@ func (c *Client) Request(ctx context.Context, method, path string, body []byte) 
 	return c.request(ctx, rule, method, path, body)
 }
 
+// request is Request with a given rule for repetitions. The body of a response to a change is already in
+// memory; others are streamed, and end with an error if the node hangs while another one responds.
 func (c *Client) request(ctx context.Context, rule repeatRule, method, path string, body []byte) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var resp *http.Response
@@ -38,6 +40,8 @@ func (c *Client) request(ctx context.Context, rule repeatRule, method, path stri
 		}
 		return err
 	})
+
+	// With this status, an earlier attempt was applied, and the body has only its ChangeResult.
 	if err == nil && resp.StatusCode == http.StatusAlreadyReported && rule.lost != "" {
 		var done ChangeResult
 		_ = json.NewDecoder(resp.Body).Decode(&done) // only for the message
@@ -47,12 +51,14 @@ func (c *Client) request(ctx context.Context, rule repeatRule, method, path stri
 		cancel(nil)
 		return nil, err
 	}
+
 	resp.Body = &cancelingBody{resp.Body, cancel}
 	c.failover.onHang(ctx, node, func() { cancel(errNodeHangs) })
 	return resp, nil
 }
 
-// do sends an HTTP request, and returns the response if its status is 2xx.
+// do sends an HTTP request, and returns the response if its status is 2xx. It records in a how far the
+// request got.
 func (a *attempt) do(ctx context.Context, method, path, contentType string, body []byte) (*http.Response, error) {
 	if err := a.checkRelease(ctx, requestRequirement(method, path)); err != nil {
 		return nil, err

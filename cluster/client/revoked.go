@@ -17,6 +17,8 @@ import (
 
 func revokedLine(c *NodeCertificate) string { return c.CA + ":" + c.Serial }
 
+// readRevoked returns the path of the list, or "" without a home directory, and its lines. An unreadable
+// list counts as empty.
 func readRevoked() (path string, lines []string) {
 	if contextsPath() == "" {
 		return "", nil
@@ -46,12 +48,14 @@ func SaveRevocations(certs []NodeCertificate) error {
 			added = append(added, line)
 		}
 	}
+
 	switch {
 	case len(added) == 0:
 		return nil
 	case path == "":
 		return fmt.Errorf("cannot store revocations without a home directory; set $HOME or $%s", ContextsFileVariable)
 	}
+
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}

@@ -226,6 +226,7 @@ type routeIndex[T any] struct {
 	byPattern map[string]T
 }
 
+// add records the property of a route. The mux serves nothing; find uses it to match URLs to patterns.
 func (x *routeIndex[T]) add(r *route.Route, property T) {
 	if x.byPattern == nil {
 		x.byPattern = map[string]T{}

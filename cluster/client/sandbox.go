@@ -107,5 +107,5 @@ func (s *Sandbox) Effect(ctx context.Context) (Effect, error) {
 	return v1SandboxEffect.call(ctx, s.node, url.Values{"id": {s.Client.sandbox}}, NoBody{})
 }
 
-// Close discards the sandbox, and closes idle connections.
+// Close discards the sandbox, and closes the idle connections of the client that has opened it.
 func (s *Sandbox) Close() { s.close() }

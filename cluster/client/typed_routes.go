@@ -16,9 +16,10 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
-// routeTable contains all routes of routes.go.
+// routeTable contains the routes below /v1. Their declarations fill it while the package is initialized.
 var routeTable []*route.Route
 
+// addRoute adds a route to routeTable, with the status 200.
 func addRoute(r route.Route) *route.Route {
 	r.Status = http.StatusOK
 	routeTable = append(routeTable, &r)
@@ -53,7 +54,8 @@ func (r JSONRoute[In, Out]) call(ctx context.Context, c *Client, q url.Values, i
 	return r.Call(ctx, c, params, in)
 }
 
-// queryParams adds the consistency level and the timeout to the parameters of a request.
+// queryParams returns a copy of q, which may be nil, with the consistency level if the route takes one,
+// or else with the deadline of ctx if it takes a timeout.
 func (c *Client) queryParams(ctx context.Context, r *route.Route, q url.Values) url.Values {
 	params := url.Values{}
 	maps.Copy(params, q)
@@ -98,16 +100,19 @@ func (a streamRoute[Item]) call(ctx context.Context, c *Client, q url.Values, em
 		return 0, err
 	}
 	defer resp.Body.Close()
+
 	dec := json.NewDecoder(resp.Body)
 	for {
 		var raw json.RawMessage
 		if err := dec.Decode(&raw); err != nil {
 			return 0, fmt.Errorf("the node's response was interrupted: %w", err)
 		}
+
 		var end StreamEnd
 		if err := json.Unmarshal(raw, &end); err == nil && end.End {
 			return headerIndex(resp), nil
 		}
+
 		var v Item
 		if err := json.Unmarshal(raw, &v); err != nil {
 			return 0, fmt.Errorf("reading the node's response: %w", err)
@@ -142,7 +147,7 @@ func (c *Client) openStream(ctx context.Context, r *route.Route, q url.Values) (
 	return c.Request(ctx, r.Method, r.URL(c.queryParams(ctx, r, q)), nil)
 }
 
-// copyBody writes the response of a route to w. Errors call it name.
+// copyBody writes the response of a route to w, and returns its index. name describes the content in errors.
 func (c *Client) copyBody(ctx context.Context, r *route.Route, q url.Values, name string, w io.Writer) (index uint64, err error) {
 	resp, err := c.openStream(ctx, r, q)
 	if err != nil {

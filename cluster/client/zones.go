@@ -43,6 +43,7 @@ func (c *Client) ZonesAfter(ctx context.Context, after record.Name, each func(Zo
 			return 0, err
 		}
 	}
+
 	from := after.Key()
 	return v1Zones.call(ctx, c, url.Values{"after": {nameText(after)}}, func(z ZoneInfo) error {
 		if apex, err := record.ParseName(z.Zone); err == nil && bytes.Compare(apex.Key(), from) <= 0 {
@@ -215,11 +216,11 @@ func zoneQuery(apex record.Name) url.Values {
 // Filter selects records. Empty fields match all records.
 type Filter struct {
 	Zone  record.Name // only this zone
-	Owner record.Name // only this owner, in its closest zone
+	Owner record.Name // only records of this name, in its closest zone
 	Below bool        // with Owner: include names below it in the zone
 	Type  record.Type
 
-	OwnerID record.OwnerID // only records of this owner
+	OwnerID record.OwnerID // only records that belong to this writer
 }
 
 func (f Filter) params() url.Values {

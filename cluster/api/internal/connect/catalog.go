@@ -22,6 +22,11 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// A secondary that needs many zones follows a catalog zone (RFC 9432), which lists them as its members.
+// The zone setting "feed" of the catalog says what the cluster does for such secondaries: with
+// record.FeedNotify, the members use the NOTIFY targets of the catalog, and with record.FeedAllZones,
+// new zones also become members. addZones adds the existing zones, one batch per request.
+
 const (
 	// A request adds at most batchZones zones, which fit into one change, and reads at most scannedZones.
 	batchZones   = 400
@@ -30,13 +35,15 @@ const (
 	maxNamedZones = 10
 )
 
-// checkQueryACL returns an error if a node refuses clients that the secondary would answer.
+// checkQueryACL returns an error if the cluster or the file of a node sets a query_acl that may refuse
+// clients, which the secondary would answer.
 func checkQueryACL(s *admin.Server, nodes []monitor.NodeStatus) error {
 	view, err := s.Now()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
+
 	stored := clusterconfig.Read(view)
 	for _, key := range []string{"query_acl.allow", "query_acl.deny"} {
 		values := []string{stored[key]}
@@ -45,6 +52,7 @@ func checkQueryACL(s *admin.Server, nodes []monitor.NodeStatus) error {
 				values = append(values, report.File[key].Value)
 			}
 		}
+
 		for _, value := range values {
 			prefixes := strings.Split(value, ",")
 			allowsAll := key == "query_acl.allow" && slices.Contains(prefixes, "0.0.0.0/0") && slices.Contains(prefixes, "::/0")
@@ -58,6 +66,7 @@ func checkQueryACL(s *admin.Server, nodes []monitor.NodeStatus) error {
 }
 
 // prepareCatalog finds or creates the catalog of a secondary, and makes its members use its NOTIFY targets.
+// Afterwards, a.names[0] is the catalog.
 func (a *attempt) prepareCatalog(ctx context.Context) error {
 	view, err := a.sandbox.Now()
 	if err != nil {
@@ -99,12 +108,14 @@ func (a *attempt) hasFormerCatalog(view operator.Reader) bool {
 		string(view.ZoneSetting(a.connection.Zone, record.ZoneCatalog)) == record.CatalogProducer
 }
 
+// setFeed changes the setting feed of the catalog, a.names[0], in the sandbox.
 func (a *attempt) setFeed(ctx context.Context, view operator.Reader, feed record.Feed) error {
 	var c record.Change
 	replaceSetting(&c, view, a.names[0], record.ZoneFeed, []byte(feed))
 	return commit(ctx, a.sandbox, c)
 }
 
+// allZonesCatalog returns the catalog with feed=all-zones, or "" if there is none.
 func allZonesCatalog(view operator.Reader) record.Name {
 	catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
 	return catalog
@@ -121,12 +132,14 @@ func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error
 		}
 		catalog = record.MustName(fmt.Sprintf("all-zones-%d.invalid.", n))
 	}
+
 	a.names = []record.Name{catalog}
 	invalidName := record.MustName("invalid.") // RFC 9432 section 4.1
 	data, err := zoneconfig.ZoneData(catalog, invalidName, invalidName, nil)
 	if err != nil {
 		return err
 	}
+
 	return commit(ctx, a.sandbox, record.Change{
 		Pre: []record.Precondition{slots.SettingIs(record.SettingAllZones, slices.Clone(view.Setting(record.SettingAllZones)))},
 		Ops: []record.Op{
@@ -137,6 +150,7 @@ func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error
 	})
 }
 
+// feedRules passes the settings that store the access rules to record.ReadFeedRules.
 func feedRules(view operator.Reader) record.FeedRules {
 	return record.ReadFeedRules(func(yield func([]byte) bool) {
 		for n := record.SettingRules; n < record.SettingRules+record.MaxCredentials && yield(view.Setting(n)); n++ {
@@ -232,10 +246,10 @@ func (a *attempt) warnAboutMembers(view operator.Reader) {
 var privateDomains = func() (domains []record.Name) {
 	texts := strings.Fields("home.arpa internal intranet private corp home lan local " +
 		"10.in-addr.arpa 168.192.in-addr.arpa 254.169.in-addr.arpa c.f.ip6.arpa d.f.ip6.arpa 8.e.f.ip6.arpa")
-	for n := 16; n <= 31; n++ {
+	for n := 16; n <= 31; n++ { // 172.16.0.0/12 (RFC 1918)
 		texts = append(texts, fmt.Sprintf("%d.172.in-addr.arpa", n))
 	}
-	for n := 64; n <= 127; n++ { // RFC 7793
+	for n := 64; n <= 127; n++ { // 100.64.0.0/10 (RFC 7793)
 		texts = append(texts, fmt.Sprintf("%d.100.in-addr.arpa", n))
 	}
 
@@ -264,6 +278,7 @@ func hasViews(view operator.Reader, zone record.Zone) bool {
 	return false
 }
 
+// nameSome lists up to maxNamedZones zones for a message, and counts the others.
 func nameSome(zones []record.Name) string {
 	var names []string
 	for _, apex := range zones[:min(len(zones), maxNamedZones)] {
@@ -284,6 +299,7 @@ func addZones(ctx context.Context, s *admin.Server, after string, out *client.Co
 			return operator.InLabeledField("after", err)
 		}
 	}
+
 	ctx = operator.WithoutRequest(ctx)
 	res, err := record.Edit(ctx, "the catalog", s.As(operator.CallerOf(ctx)).Propose, nil, func() (record.Change, error) {
 		view, _, err := s.View(ctx)
@@ -296,6 +312,7 @@ func addZones(ctx context.Context, s *admin.Server, after string, out *client.Co
 	if err != nil && !errors.Is(err, errNothingToAdd) {
 		return fmt.Errorf("the secondary is connected, but its catalog lacks zones; repeat the command: %w", err)
 	}
+
 	out.Index = max(out.Index, res.Index)
 	return nil
 }
@@ -307,6 +324,9 @@ func staysIn(view operator.Reader, apex, catalog record.Name) bool {
 	return member.From != catalog && slices.Contains(record.CatalogsOf(view, apex), catalog)
 }
 
+// planBatch returns the change that adds the next zones after an apex to the catalog of all zones, or
+// errNothingToAdd. It overwrites the fields of out that describe the batch, so it can be repeated after a
+// conflict. out.Next is where the next batch starts, and is empty after the last one.
 func planBatch(view operator.Reader, after record.Name, out *client.Connection) (c record.Change, err error) {
 	catalog := allZonesCatalog(view)
 	rules := feedRules(view)

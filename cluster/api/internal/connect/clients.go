@@ -11,16 +11,16 @@ type Client struct {
 	Title   string `json:"title"`
 	Purpose string `json:"purpose"`
 
-	usage string // what to do with the text
+	usage string // what to do with the "text", the configuration that Connect returns
 }
 
 // The values of Client.Purpose.
 const (
-	forCertificates = "certificates"
-	forServices     = "services"
-	forAddress      = "address"
-	forSecondary    = "secondary"
-	forColleague    = "colleague"
+	forCertificates = "certificates" // an ACME client, which writes challenge records
+	forServices     = "services"     // external-dns, which writes the records below a name
+	forAddress      = "address"      // a router, which updates the addresses of one name
+	forSecondary    = "secondary"    // a name server that transfers zones
+	forColleague    = "colleague"    // a user who changes the records below some names
 )
 
 // Clients lists all kinds of clients.

@@ -34,6 +34,7 @@ type configuration struct {
 	Challenges []challenge // for the hooks of certbot
 }
 
+// format returns the text of a client; client is the name of a template in configurations.tmpl.
 func (c *configuration) format(client string) (string, error) {
 	var text strings.Builder
 	t, err := template.New("").Parse(templates)
@@ -43,12 +44,13 @@ func (c *configuration) format(client string) (string, error) {
 	return text.String(), err
 }
 
-// escape returns a name without the final dot, with \DDD for all but letters, digits, '-', '_' and '*'.
+// escape returns a name without the final dot, with \DDD for all but lower-case letters, digits, '-', '_'
+// and '*'. The root is ".".
 func escape(name record.Name) string {
 	var labels []string
 	for ; name != record.Root; name = name.Parent() {
 		var label []byte
-		for _, b := range []byte(name[1 : 1+name[0]]) {
+		for _, b := range []byte(name[1 : 1+name[0]]) { // in wire format, the first byte is the length of the label
 			if strings.IndexByte("abcdefghijklmnopqrstuvwxyz0123456789-_*", b) >= 0 {
 				label = append(label, b)
 			} else {
@@ -60,7 +62,8 @@ func escape(name record.Name) string {
 	return cmp.Or(strings.Join(labels, "."), ".")
 }
 
-// locate sets the addresses at which the client reaches the cluster.
+// locate sets the addresses at which the client reaches the cluster: URL for a token, and Server or Servers
+// for a key. Unless the request is forced, it also calls checkQueryACL for the secondary of a catalog.
 func (c *configuration) locate(ctx context.Context, s *admin.Server, r *request) (err error) {
 	switch {
 	case r.server.Host != "" && r.kind == kindToken:
@@ -86,8 +89,8 @@ func servers(nodes []monitor.NodeStatus, secondary netip.Addr) ([]netip.AddrPort
 	for i := range nodes {
 		for _, at := range nodes[i].ClientAddrs() {
 			switch {
-			case slices.Contains(slices.Concat(ipv4, ipv6, unreachable), at):
-			case secondary.IsValid() && secondary.Is4() != at.Addr().Is4():
+			case slices.Contains(slices.Concat(ipv4, ipv6, unreachable), at): // skip a duplicate
+			case secondary.IsValid() && secondary.Is4() != at.Addr().Is4(): // skip the other family
 			case nodes[i].Role == monitor.RoleUnreachable:
 				unreachable = append(unreachable, at)
 			case at.Addr().Is4():
@@ -97,6 +100,7 @@ func servers(nodes []monitor.NodeStatus, secondary netip.Addr) ([]netip.AddrPort
 			}
 		}
 	}
+
 	const advice = `set "public_addrs" in the configuration of the nodes`
 	switch all := slices.Concat(ipv4, ipv6, unreachable); {
 	case len(all) > 0:
@@ -109,7 +113,8 @@ func servers(nodes []monitor.NodeStatus, secondary netip.Addr) ([]netip.AddrPort
 	}
 }
 
-// dynDNSURL returns the first address at which a node serves DynDNS2 with HTTPS.
+// dynDNSURL returns the first address other than loopback at which a node serves DynDNS2 with HTTPS. It
+// warns the caller of ctx if the certificate is from the CA of the cluster.
 func dynDNSURL(ctx context.Context, nodes []monitor.NodeStatus) (*url.URL, error) {
 	for i := range nodes {
 		n := &nodes[i]
@@ -120,6 +125,7 @@ func dynDNSURL(ctx context.Context, nodes []monitor.NodeStatus) (*url.URL, error
 		if addr, _ := netip.ParseAddr(u.Hostname()); addr.IsLoopback() || u.Hostname() == "localhost" {
 			continue
 		}
+
 		if n.HTTPS.ClusterCA {
 			operator.Warn(ctx, "the certificate of "+u.Host+" is from the CA of the cluster; the router must trust its ca.pem")
 		}

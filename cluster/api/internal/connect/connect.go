@@ -21,7 +21,9 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// Connect makes all changes for a client, or none, on behalf of the caller of ctx.
+// Connect makes all changes for a client, or none, on behalf of the caller of ctx. The exception is a
+// request for all zones: a further change adds the first batch of zones to the catalog, and requests
+// with After add only the next batch.
 func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (out client.Connection, err error) {
 	r, err := parseRequest(in)
 	if err != nil {
@@ -81,14 +83,15 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	return out, err
 }
 
-// attempt makes the changes of a request in a sandbox.
+// attempt makes the changes of a request in a sandbox, a private copy of the state whose changes
+// admin.InOneChange then commits together. Each run of the callback gets a new attempt.
 type attempt struct {
 	*request
 	cluster, sandbox *admin.Server
 
-	rules    []access.Rule
-	secret   string
-	existed  bool
+	rules    []access.Rule // one for each of request.names; the ID is 0 until the rule is stored
+	secret   string        // the TSIG secret, the token, or the invitation link of a user
+	existed  bool          // the key or user is that of an earlier request
 	warnings []string
 
 	nodesName record.Name // see findNodesName
@@ -97,6 +100,8 @@ type attempt struct {
 	isPrimary  bool               // a zone of the cluster follows the secondary
 }
 
+// run creates the credential and the access rules that are missing, and collects the warnings. For a
+// secondary, it also stores the NOTIFY target and the connection.
 func (a *attempt) run(ctx context.Context) error {
 	if err := a.findConnection(); err != nil {
 		return err
@@ -219,6 +224,7 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 		user, err := a.sandbox.AddPerson(ctx, a.credential, tokens.Rules)
 		return user.Link, err
 	}
+
 	list, err := a.sandbox.Tokens()
 	if err != nil {
 		return "", err
@@ -228,10 +234,12 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 			"choose another name (--credential) or rotate the token; `%s` prints a new password",
 			a.credential, suggest.Command("eider token rotate %v", a.credential))
 	}
+
 	token, err := a.sandbox.AddToken(ctx, accounts.NewToken{Name: a.credential, Role: tokens.Rules, Life: a.life})
 	return token.Token, err
 }
 
+// warnClosedZone warns if access rules restrict the queries for a zone of a secondary or an ACME client.
 func (a *attempt) warnClosedZone(view operator.Reader) {
 	consequence := map[string]string{
 		forSecondary:    "the secondary answers all clients unless you restrict it, too",

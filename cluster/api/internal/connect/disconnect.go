@@ -25,6 +25,7 @@ func Disconnect(ctx context.Context, s *admin.Server, in client.DisconnectReques
 	if !slices.Contains([]string{"", kindKey, kindToken, kindUser}, in.Kind) {
 		return out, invalid("kind", "unknown kind %.40q; valid kinds: %s, %s, %s", in.Kind, kindKey, kindToken, kindUser)
 	}
+
 	res, err := admin.InOneChange(ctx, s, func(ctx context.Context, sandbox *admin.Server) (err error) {
 		out, err = removeClient(ctx, sandbox, in)
 		return err
@@ -33,6 +34,7 @@ func Disconnect(ctx context.Context, s *admin.Server, in client.DisconnectReques
 	return out, err
 }
 
+// removeClient makes the changes of Disconnect, one by one; s is a sandbox.
 func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequest) (out client.Disconnection, err error) {
 	view, err := s.Now()
 	if err != nil {
@@ -62,7 +64,7 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	}
 
 	for _, r := range access.RulesIn(view) {
-		if !map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.Person == name}[out.Kind] {
+		if !map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.Person == name}[out.Kind] { // of another client
 			continue
 		}
 		if r.Allow&access.Query != 0 {
@@ -88,13 +90,15 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	return out, err
 }
 
-// findCredential returns the kind of the credential of a request.
+// findCredential returns the kind of the credential of a request. isKey says whether a key or a stored
+// secondary has its name. It returns an error unless exactly one credential matches, and has the role rules.
 func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (kind string, err error) {
 	allTokens, tokenErr := s.Tokens()
 	users, userErr := s.People()
 	if err := cmp.Or(tokenErr, userErr); err != nil {
 		return "", err
 	}
+
 	roles := map[string]tokens.Role{}
 	if isKey {
 		roles[kindKey] = tokens.Rules
@@ -105,6 +109,7 @@ func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (k
 	if i := slices.IndexFunc(users, func(u tokens.User) bool { return u.Name == in.Credential }); i >= 0 {
 		roles[kindUser] = users[i].Role
 	}
+
 	kinds := slices.DeleteFunc([]string{kindKey, kindToken, kindUser}, func(kind string) bool {
 		return roles[kind] == "" || (in.Kind != "" && kind != in.Kind)
 	})
@@ -135,10 +140,12 @@ func removeTargets(ctx context.Context, s *admin.Server, view operator.Reader, k
 		if len(setting.Targets) == before {
 			continue
 		}
+
 		if len(setting.Targets) == 0 && setting.Only { // the name servers still get no NOTIFY
 			setting = notify.Setting{Off: true}
 		}
-		var value []byte
+
+		var value []byte // nil removes the setting
 		if len(setting.Targets) > 0 || setting.Off {
 			if value, err = setting.Encode(); err != nil {
 				return 0, err
@@ -146,6 +153,7 @@ func removeTargets(ctx context.Context, s *admin.Server, view operator.Reader, k
 		}
 		replaceSetting(&c, view, zone.Apex, record.ZoneNotify, value)
 	}
+
 	if len(c.Ops) == 0 {
 		return 0, nil
 	}

@@ -29,6 +29,7 @@ func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule
 			return rule, operator.InLabeledField("names", err)
 		}
 	}
+
 	zone, ok := view.ZoneOf(owner)
 	if !ok {
 		return rule, invalid("names", "no zone contains %v; create its zone first: `eider zone create ZONE`", name)
@@ -60,6 +61,7 @@ func checkAddresses(view operator.Reader, zone record.Zone, rule *access.Rule) e
 				rule.Owner, t, suggest.Command("eider record remove %v %v", rule.Owner, t))
 		}
 	}
+
 	for _, t := range rule.Types {
 		for _, ownership := range operator.ClaimsOf(view, zone.Apex, rule.Owner, t) {
 			if ownership.Excludes(record.OwnerID(record.OwnerToken + rule.Token)) {
@@ -74,14 +76,18 @@ func checkAddresses(view operator.Reader, zone record.Zone, rule *access.Rule) e
 // isFromWildcard reports whether a wildcard answers for a name (RFC 4592 section 3.3.1).
 func isFromWildcard(view operator.Reader, name record.Name) bool {
 	zone, ok := view.ZoneOf(name)
+
+	// In canonical order, a name comes right before those below it. If the first RRset from n on is at or
+	// below n, then n exists, at least as an empty non-terminal.
 	exists := func(n record.Name) bool {
 		for set := range view.RRsets(zone.ID, n) {
 			return set.Owner.In(n)
 		}
 		return false
 	}
+
 	for ; ok && len(name) > len(zone.Apex) && !exists(name); name = name.Parent() {
-		if exists("\x01*" + name.Parent()) {
+		if exists("\x01*" + name.Parent()) { // the label "*" in wire format
 			return true
 		}
 	}
@@ -93,17 +99,20 @@ func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) er
 	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil {
 		return invalid("names", "%v is a secondary zone; connect the client to its primary", zone.Apex)
 	}
+
 	for name := rule.Owner; len(name) > len(zone.Apex); name = name.Parent() {
 		if view.Get(zone.ID, name.Key(), record.TypeNS) != nil {
 			return invalid("names", "%v is delegated to other servers; connect the client to those", name)
 		}
 	}
+
 	for name := rule.Owner; len(name) > len(zone.Apex); name = name.Parent() {
 		if above := name.Parent(); view.Get(zone.ID, above.Key(), record.TypeDNAME) != nil {
 			return invalid("names",
 				"the DNAME record of %v redirects all names below it; connect the client to a name at its target", above)
 		}
 	}
+
 	if rule.Match == access.MatchExact && view.Get(zone.ID, rule.Owner.Key(), record.TypeCNAME) != nil {
 		return invalid("names", "%v is an alias, and can have no other records; if no other client needs it, remove it: `%s`; "+
 			"otherwise configure the client by hand, with a rule for the target of the alias: see `eider acl add --help`",
@@ -113,8 +122,11 @@ func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) er
 }
 
 // matchRules gives the wanted rules that exist their IDs, and returns their number. A credential with
-// other rules is refused, since its text would pass on more than the request asks for. A secondary that is
-// connected already may have got rules for queries since.
+// other rules is refused, since its text, the configuration of the client, would pass on more than the
+// request asks for. The exceptions are an existing user, and the rules for queries of a connected secondary.
+//
+// A "narrow" rule does not let its token read the whole zone. If a stored rule is a wanted one except that
+// it is not narrow, matchRules puts it into r.wideRules for removal.
 func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConnected bool) (existing int, err error) {
 	r.wideRules = nil
 	for _, stored := range access.RulesIn(view) {
@@ -133,7 +145,7 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConne
 		if i < 0 && isConnected && stored.Allow == access.Query {
 			continue
 		}
-		if i < 0 && r.isKnownUser { // there is no text
+		if i < 0 && r.isKnownUser { // an existing user gets no text
 			continue
 		}
 		if i < 0 {

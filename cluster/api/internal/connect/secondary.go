@@ -28,6 +28,7 @@ func connectionOf(view operator.Reader, key record.Name) *notify.Connection {
 	return nil
 }
 
+// findConnection sets a.connection if the client is a secondary.
 func (a *attempt) findConnection() error {
 	if a.Purpose != forSecondary {
 		return nil
@@ -46,7 +47,8 @@ func (a *attempt) isConnectedTo(apex record.Name) bool {
 	return a.connection != nil && a.connection.Zone == apex
 }
 
-// isRepair reports whether the key of the request is that of this secondary, although it has no rule.
+// isRepair reports whether the key of the request exists and is that of this secondary, judging not by its
+// rules, but by the stored connection, the NOTIFY target or the default name.
 func (a *attempt) isRepair(view operator.Reader) bool {
 	if a.Purpose != forSecondary || !access.HasKey(view, a.key) {
 		return false

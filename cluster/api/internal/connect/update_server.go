@@ -86,7 +86,7 @@ func (r *request) parseServer(in client.ConnectRequest) error {
 
 // parse reads HOST, HOST:PORT or HOST@PORT, and reports whether it is valid. Without a port, e keeps its own.
 func (e *endpoint) parse(text string) bool {
-	const maxNameLength = 254
+	const maxNameLength = 254 // in text, with the final dot
 
 	host, port, hasPort := strings.Cut(strings.ToLower(text), "@")
 	if h, p, err := net.SplitHostPort(host); err == nil && !hasPort {
@@ -197,8 +197,8 @@ func (c *configuration) selectServer(r *request, zone, nodesName record.Name) (a
 		suggest.Command("eider zone mname %v %v --follow-nodes", apex, "update."+apex))
 }
 
-// HookServers returns the servers that the hooks of certbot try, in order. The addresses follow a name,
-// since it can have a failed node for a minute.
+// HookServers returns the servers that the hooks of certbot try, in order. The addresses of the nodes come
+// after their common name, since that name can point to a failed node for a minute.
 func (c *configuration) HookServers() (all []endpoint) {
 	if !c.IsOneNode {
 		all = append(all, c.Server)

@@ -129,7 +129,8 @@ type Store struct {
 	hasInvited  bool // Config has more nodes than its file
 }
 
-// OpenStore reads the configuration that a command selects.
+// OpenStore reads the configuration that a command selects. Without --config, a missing file means the
+// default configuration.
 func OpenStore(c *cli.Context) (*Store, error) {
 	out := &Store{ConfigPath: configPath(c), CAKey: c.String("ca-key")}
 	conf, err := config.Load(out.ConfigPath)
@@ -139,6 +140,7 @@ func OpenStore(c *cli.Context) (*Store, error) {
 	case err != nil:
 		return nil, err
 	}
+
 	out.Config = conf
 	out.CAFile = conf.CAFile
 	if out.CAFile == "" {
@@ -148,6 +150,7 @@ func OpenStore(c *cli.Context) (*Store, error) {
 	if out.CAKey == "" {
 		out.CAKey = filepath.Join(filepath.Dir(out.CAFile), config.CAKeyName)
 	}
+
 	if out.isSetupHost {
 		return out, nil
 	}
@@ -167,6 +170,7 @@ func (f *Store) loadCA() (*pki.CA, error) {
 	if _, err := f.readCAs(); err != nil {
 		return nil, err
 	}
+
 	ca, err := pki.LoadCA(f.CAFile, f.CAKey)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
@@ -195,10 +199,12 @@ func (f *Store) IssueNode(ca *pki.CA, n config.Node, life time.Duration, force b
 	if certFile == "" {
 		certFile, keyFile = config.NodeFiles(filepath.Dir(f.CAFile), n.ID)
 	}
+
 	name := pki.Name{Cluster: f.Config.Cluster, Role: pki.RoleNode, ID: n.ID}
 	if err := Issue(ca, name, nodefiles.CertificateHosts(n), certFile, keyFile, life, force); err != nil {
 		return certFile, err
 	}
+
 	if n.ID != nodefiles.NodeID(f.Config, cmdline.FileExists) { // the service needs no other key
 		return certFile, nil
 	}
@@ -238,10 +244,12 @@ func withCertificates(
 		if err := cmdline.CheckArgs(c, low, high, what); err != nil {
 			return err
 		}
+
 		validity := time.Duration(c.Int("days")) * 24 * time.Hour
 		if cmdline.HasFlag(c.Command.Flags, "days") && (validity <= 0 || c.Int("days") > maxDays) {
 			return cmdline.Errorf(c, "--days: %d is not between 1 and %d", c.Int("days"), maxDays)
 		}
+
 		s, err := OpenStore(c)
 		if err != nil {
 			return err

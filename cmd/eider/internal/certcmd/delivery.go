@@ -19,6 +19,7 @@ func (f *Store) remoteMembers(c *cli.Context) (monitor.ClusterStatus, error) {
 	if isOwn := err == nil && nodefiles.SameFile(target.ContextCA(), f.CAFile); !isOwn {
 		return monitor.ClusterStatus{}, nil
 	}
+
 	node, err := target.Connect(c)
 	if err != nil {
 		return monitor.ClusterStatus{}, err
@@ -36,6 +37,7 @@ func (f *Store) deliveryWarning(c *cli.Context, hasMissed func(*monitor.NodeStat
 	if err != nil || len(cas) == 1 {
 		return ""
 	}
+
 	_, missed, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool {
 		return n.Role == monitor.RoleUnreachable || hasMissed(n, cas[0])
 	})

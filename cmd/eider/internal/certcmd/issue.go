@@ -26,6 +26,7 @@ func initCA(c *cli.Context, s *Store, validity time.Duration) error {
 		return fmt.Errorf("%s already exists; to replace the CA of a running cluster, run `eider certificate rotate-ca`, "+
 			"with --lost-key if its key is lost", s.CAFile)
 	}
+
 	ca, err := pki.NewCA(s.Config.Cluster, time.Now(), validity)
 	if err != nil {
 		return err
@@ -38,6 +39,7 @@ func initCA(c *cli.Context, s *Store, validity time.Duration) error {
 	}
 	output.Written(c, s.CAFile, "ca", "", "created %s and %s: the CA of cluster %q; keep the key away from the nodes",
 		s.CAFile, s.CAKey, s.Config.Cluster)
+
 	if err := s.issueNodes(c, ca, s.Config.Nodes, validity, false); err != nil {
 		return err
 	}
@@ -109,10 +111,12 @@ func issueOperatorCertificate(c *cli.Context, s *Store, validity time.Duration) 
 	if err := name.Check(); err != nil {
 		return cmdline.Errorf(c, "%w", err)
 	}
+
 	ca, err := s.loadCA()
 	if err != nil {
 		return err
 	}
+
 	certFile, keyFile := config.OperatorFiles(filepath.Dir(s.CAFile), name.ID)
 	if err := Issue(ca, name, nil, certFile, keyFile, validity, c.Bool("force")); err != nil {
 		return err
@@ -121,6 +125,8 @@ func issueOperatorCertificate(c *cli.Context, s *Store, validity time.Duration) 
 	return nil
 }
 
+// rotateCA creates a CA, and puts it before the trusted ones in the CA file. The previous key gets the
+// suffix .old, which marks a rotation in progress until retireCA removes that file.
 func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 	old, err := s.readCAs()
 	if err != nil {
@@ -170,14 +176,17 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 	if s.isSetupHost {
 		return s.retireOnHost(c)
 	}
+
 	ca, err := s.loadCA()
 	if err != nil {
 		return err
 	}
+
 	warning := s.deliveryWarning(c, usesOtherCA) // while the context still trusts the old CA
 	if err := s.trustOnly(ca.Cert, c.Bool("force")); err != nil {
 		return err
 	}
+
 	if warning != "" {
 		output.Warning(c, "%s", warning)
 	}
@@ -186,11 +195,13 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 	return nil
 }
 
-// trustOnly removes the other CAs, and the key that rotateCA has kept.
+// trustOnly removes the other CAs, and the key that rotateCA has kept. Unless force is set, it refuses
+// while certificates in this directory depend on those CAs; see checkReissued.
 func (f *Store) trustOnly(ca *x509.Certificate, force bool) error {
 	if err := f.checkReissued(ca); err != nil && !force {
 		return err
 	}
+
 	next := pki.Bundle{CAs: []*x509.Certificate{ca}}
 	if f.isSetupHost {
 		if err := nodefiles.RemoveRetiredKeys(filepath.Dir(f.ConfigPath), f.CAFile, next); err != nil {

@@ -61,11 +61,13 @@ func revokeNodeCertificates(ctx context.Context, c *cli.Context, node *client.Cl
 	if err != nil {
 		return err
 	}
+
 	outcome := struct {
 		Status string `json:"status"`
 		client.RevokedNodeCertificates
 	}{"OK", done}
 	err = output.Outcome(c, outcome, "OK node=%s revoked=%s", done.Node, strings.Join(done.Serials, ","))
+
 	certs, listErr := nodeCertificates(node, ctx)
 	if listErr != nil {
 		output.Warning(c, "commands on this host may still accept the certificates: %v; run `eider certificate list`", listErr)
@@ -83,10 +85,12 @@ func (f *Store) addInvited() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	for _, entry := range entries {
 		if isConfig, _ := filepath.Match("node-*.json", entry.Name()); !isConfig {
 			continue
 		}
+
 		conf, err := config.Load(filepath.Join(dir, entry.Name()))
 		if err != nil {
 			return fmt.Errorf("%w; delete the file, and invite its node again if it is a member", err)

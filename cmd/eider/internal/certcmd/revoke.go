@@ -50,7 +50,7 @@ func revokedCommand() *cli.Command {
 // revocation selects the certificates of either an operator or a node.
 type revocation struct {
 	operator client.CertificateSelection
-	node     *client.NodeCertificateSelection
+	node     *client.NodeCertificateSelection // nil for an operator
 }
 
 func parseRevocation(c *cli.Context) (r revocation, err error) {
@@ -58,6 +58,7 @@ func parseRevocation(c *cli.Context) (r revocation, err error) {
 	file := c.String("file")
 	id := c.String("node-id")
 	name := c.Args().First()
+
 	switch {
 	case c.IsSet("serial") && id == "":
 		return r, cmdline.Errorf(c, "--serial requires --node-id")
@@ -74,6 +75,7 @@ func parseRevocation(c *cli.Context) (r revocation, err error) {
 	case looksLikeCertificateFile(name):
 		return r, cmdline.Errorf(c, "%q looks like a file, not the name of an operator; use --file", name)
 	}
+
 	r.operator.Operator = name
 	return r, cmdline.CheckArgs(c, 1, 1, "the NAME of an operator, --node-id or --file")
 }
@@ -104,11 +106,13 @@ func revokeCertificates(ctx context.Context, c *cli.Context, node *client.Client
 	if selected.node != nil {
 		return revokeNodeCertificates(ctx, c, node, *selected.node)
 	}
+
 	r := selected.operator
 	done, err := client.RouteRevoke.Call(ctx, node, nil, r)
 	if err := output.Changed(c, done, err); err != nil {
 		return err
 	}
+
 	if r.Serial == "" {
 		output.Notice(c, "the name %q was not checked against issued certificates; check its spelling and case", r.Operator)
 		output.Notice(c, "certificates that are issued for %s within the next hour are revoked, too; until then, use another name",

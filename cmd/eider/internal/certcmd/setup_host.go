@@ -97,6 +97,7 @@ func (f *Store) CheckWritable() error {
 	return nodefiles.CheckWritable(filepath.Dir(f.ConfigPath), paths...)
 }
 
+// own returns the node of this host in the configuration.
 func (f *Store) own() (config.Node, error) {
 	return f.Config.Node(nodefiles.NodeID(f.Config, cmdline.FileExists))
 }
@@ -114,13 +115,14 @@ func (f *Store) RenewOwn() error {
 	return err
 }
 
-// OwnNode returns a client of the node of this host.
+// OwnNode returns a client of the node of this host, without connecting. The caller closes it.
 func (f *Store) OwnNode() (*client.Client, error) {
 	dir := filepath.Dir(f.ConfigPath)
 	own, err := f.own()
 	if err != nil {
 		return nil, err
 	}
+
 	socket := own.AdminLoc
 	if config.IsSocketPath(socket) {
 		socket = nodefiles.Resolve(dir, socket)
@@ -137,6 +139,7 @@ func (f *Store) checkNoRekey(c *cli.Context) error {
 	if bundle, err := pki.ReadBundle(f.CAFile); err != nil || bundle.Transitional == nil {
 		return nil //nolint:nilerr // the caller reads the file, too
 	}
+
 	status, err := f.members(c)
 	if err != nil {
 		return fmt.Errorf("cannot check whether the rekey is finished: %w; start the node", err)
@@ -153,6 +156,7 @@ func (f *Store) printRotationSteps(c *cli.Context) {
 	own := nodefiles.NodeID(f.Config, cmdline.FileExists)
 	status, err := f.members(c)
 	others := memberIDs(status, func(n *monitor.NodeStatus) bool { return n.ID != own })
+
 	output.Line(c, "next:")
 	output.Line(c, "  copy %s to all operators and programs", f.CAFile)
 	if err != nil {
@@ -168,8 +172,8 @@ func (f *Store) printRotationSteps(c *cli.Context) {
 // reloadTimeout is the time for which waitForMembers waits for nodes to load new files.
 const reloadTimeout = 5 * time.Second
 
-// waitForMembers waits until no member is outdated. It returns the last status, and the IDs of the
-// members that still are.
+// waitForMembers waits up to reloadTimeout until no member is outdated. It returns the last status, and
+// the IDs of the members that still are; these cause no error.
 func (f *Store) waitForMembers(c *cli.Context, isOutdated func(*monitor.NodeStatus) bool) (monitor.ClusterStatus, []string, error) {
 	ctx, cancel := context.WithTimeout(c.Context, reloadTimeout)
 	defer cancel()
@@ -202,9 +206,11 @@ func usesCA(n *monitor.NodeStatus, ca *x509.Certificate) bool {
 // rotation. Unreachable nodes cause no error, since expired certificates must remain renewable.
 func (f *Store) checkTrusted(c *cli.Context, ca *x509.Certificate) error {
 	bundle, err := pki.ReadBundle(f.CAFile)
+	// With one CA, or if the previous one has expired, there is nothing to check.
 	if cas := bundle.All(); err != nil || len(cas) == 1 || time.Now().After(cas[1].NotAfter) {
 		return err
 	}
+
 	status, lacking, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return LacksCA(n, ca) })
 	if err != nil {
 		output.Warning(c, "cannot check whether the members have the new CA: %v", err)
@@ -213,6 +219,7 @@ func (f *Store) checkTrusted(c *cli.Context, ca *x509.Certificate) error {
 		return fmt.Errorf("members that lack the new CA, and would reject this node: %s; first run `%s`, and its commands on those hosts",
 			strings.Join(lacking, ", "), suggest.Command("eider cluster invite %v", lacking))
 	}
+
 	if down := memberIDs(status, func(n *monitor.NodeStatus) bool { return n.Role == monitor.RoleUnreachable }); len(down) > 0 {
 		output.Warning(c, "unreachable members reject this node unless they have the new CA; when they are back, run `%s`",
 			suggest.Command("eider cluster invite %v", down))

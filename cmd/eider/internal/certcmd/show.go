@@ -34,7 +34,7 @@ func describeCertificate(file string, cert *x509.Certificate) certificateInfo {
 		Serial: cert.SerialNumber.Text(16), Key: cert.PublicKeyAlgorithm.String(),
 	}
 	if sized, ok := cert.PublicKey.(interface{ Size() int }); ok {
-		info.Key += "-" + strconv.Itoa(8*sized.Size())
+		info.Key += "-" + strconv.Itoa(8*sized.Size()) // the size of an RSA key, in bits
 	}
 	if cert.IsCA {
 		info.For = fmt.Sprintf("CA %q", cert.Subject.CommonName)

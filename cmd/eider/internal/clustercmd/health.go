@@ -45,6 +45,7 @@ func checkClusterHealth(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
 		return err
 	}
+
 	st, err := fetchClusterStatus(c)
 	report := healthReport{Status: "ok", Asked: st.Asked}
 	var misuse *cmdline.Error
@@ -56,6 +57,8 @@ func checkClusterHealth(c *cli.Context) error {
 	default:
 		report.Problems = monitor.Problems(st, time.Now())
 	}
+
+	// The first problem is the most severe one.
 	status := exit.OK
 	if len(report.Problems) > 0 {
 		status = report.Problems[0].Severity.ExitStatus()
@@ -63,6 +66,7 @@ func checkClusterHealth(c *cli.Context) error {
 	if status != exit.OK {
 		report.Status = string(report.Problems[0].Severity)
 	}
+
 	if len(report.Problems) > 0 && !c.Bool("json") {
 		printProblems(c, report.Problems)
 	} else if err := report.print(c.App.Writer, c.Bool("json")); err != nil {
@@ -97,6 +101,7 @@ func ReportHealthMisuse(app *cli.App, words []string, misuse error) {
 	if !slices.Contains(names, "cluster") || !slices.Contains(names, "health") {
 		return
 	}
+
 	problem := monitor.NoConnection(oneLine(misuse.Error()), "correct the command; see `eider cluster health --help`")
 	report := healthReport{Status: string(problem.Severity), Problems: []monitor.Problem{problem}}
 	asJSON := slices.ContainsFunc(words, func(word string) bool { return word == "--json" || word == "-json" || word == "--json=true" })
@@ -104,13 +109,14 @@ func ReportHealthMisuse(app *cli.App, words []string, misuse error) {
 }
 
 // fetchClusterStatus connects and requests the status. Unlike for other commands, --timeout includes
-// the search for a node that responds.
+// the search for a node that responds. With a timeout, c.Context is canceled when it returns.
 func fetchClusterStatus(c *cli.Context) (monitor.ClusterStatus, error) {
 	if timeout := c.Duration("timeout"); timeout > 0 {
 		ctx, cancel := context.WithTimeout(c.Context, timeout)
 		defer cancel()
 		c.Context = ctx
 	}
+
 	node, err := connect.Node(c)
 	if err != nil {
 		return monitor.ClusterStatus{}, err

@@ -50,10 +50,12 @@ func initCluster(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 0, 1, "a DIR"); err != nil {
 		return err
 	}
+
 	n, err := planCluster(c)
 	if err != nil {
 		return err
 	}
+
 	if err := n.checkNoneExists(); err != nil {
 		return err
 	}
@@ -62,6 +64,7 @@ func initCluster(c *cli.Context) error {
 			return fmt.Errorf("--secret: %w", err)
 		}
 	}
+
 	if err := n.openCA(c.String("ca")); err != nil {
 		return err
 	}
@@ -156,6 +159,7 @@ func (n *newCluster) checkNoneExists() error {
 	for _, node := range n.Config.Nodes {
 		files = append(files, node.CertFile, node.KeyFile)
 	}
+
 	var there []string
 	for _, file := range files {
 		if _, err := os.Lstat(file); err == nil {
@@ -164,13 +168,15 @@ func (n *newCluster) checkNoneExists() error {
 			return err
 		}
 	}
+
 	if len(there) > 0 {
 		return fmt.Errorf("files already exist: %s; choose another DIR or move them", strings.Join(there, ", "))
 	}
 	return nil
 }
 
-// openCA creates a CA, or loads an existing one from CERT:KEY.
+// openCA sets n.ca and n.trustedCAs. If own is empty, it creates a CA in memory. Otherwise own is
+// CERT:KEY, and n.CAKey becomes the path of that key.
 func (n *newCluster) openCA(own string) (err error) {
 	if own == "" {
 		n.hasNewCA = true
@@ -179,6 +185,7 @@ func (n *newCluster) openCA(own string) (err error) {
 		}
 		return err
 	}
+
 	at := strings.LastIndexByte(own, ':')
 	if at <= 0 || at == len(own)-1 {
 		return fmt.Errorf("--ca: %q is not CERT:KEY; for example company-ca.pem:company-ca.key", own)
@@ -186,6 +193,7 @@ func (n *newCluster) openCA(own string) (err error) {
 	if n.ca, err = pki.LoadCA(own[:at], own[at+1:]); err != nil {
 		return fmt.Errorf("--ca: %w", err)
 	}
+
 	if n.CAKey, err = filepath.Abs(own[at+1:]); err != nil { // absolute, because the path is printed for use in other directories
 		return err
 	}
@@ -193,8 +201,7 @@ func (n *newCluster) openCA(own string) (err error) {
 	return err
 }
 
-// writeFiles writes the files. The configuration comes last, so that it exists only if all others
-// do.
+// writeFiles writes the files. The configuration comes last, so that it exists only if all others do.
 func (n *newCluster) writeFiles(c *cli.Context) error {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return err
@@ -360,10 +367,12 @@ func exportNodeFiles(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 1, 2, "ID and a DIR"); err != nil {
 		return err
 	}
+
 	files, err := nodefiles.Read(cmp.Or(c.String(option.Config), option.DefaultConfig), c.Args().First())
 	if err != nil {
 		return err
 	}
+
 	if dir := c.Args().Get(1); dir != "" {
 		return files.Export(dir)
 	}

@@ -56,7 +56,8 @@ func inviteCommand() *cli.Command {
 		})
 }
 
-// parseInvite checks the command line. It opens the CA only for new invitations.
+// parseInvite checks the command line. It opens the CA for new invitations; with --list and --cancel, the
+// issuer is nil.
 func parseInvite(c *cli.Context) (*nodefiles.Issuer, error) {
 	modes := []string{"non-voter", option.Witness, "replace", "list", "cancel"}
 	modes = slices.DeleteFunc(modes, func(flag string) bool { return !c.IsSet(flag) })
@@ -75,13 +76,15 @@ func parseInvite(c *cli.Context) (*nodefiles.Issuer, error) {
 	if err := cmdline.CheckArgs(c, 1, config.MaxNodes, "ID=ADDRESS of a new node, or the ID of a member"); err != nil {
 		return nil, err
 	}
+
+	// Find the configuration, and thus the CA. The default is that of the service.
 	path := filepath.Join(nodefiles.ServiceDir, config.FileName)
 	switch {
 	case c.IsSet(option.Config):
 		path = c.String(option.Config)
 	case cmdline.FileExists(option.DefaultConfig):
 		path = option.DefaultConfig
-	case !cmdline.FileExists(config.DefaultDataDir), c.IsSet("socket"), c.IsSet(option.DataDir):
+	case !cmdline.FileExists(config.DefaultDataDir), c.IsSet("socket"), c.IsSet(option.DataDir): // keep the default
 	case cmdline.FileExists(path):
 		return nil, fmt.Errorf("the node in %s hides the service; move it away, or run the command in another directory",
 			config.DefaultDataDir)
@@ -100,7 +103,7 @@ type invited struct {
 	Command string `json:"command"`
 }
 
-// invite prints the command for each of args, which have the form ID[=ADDRESS].
+// invite opens an invitation for each of args, which have the form ID[=ADDRESS], and prints its command.
 func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *nodefiles.Issuer, args []string) error {
 	plan, err := planInvitations(ctx, c, node, issuer, args)
 	if err != nil {
@@ -146,10 +149,12 @@ func listInvitations(ctx context.Context, c *cli.Context, node *client.Client) e
 	if err != nil {
 		return err
 	}
+
 	warnUnreachable(c, list)
 	if c.Bool("json") {
 		return output.JSON(c, append([]invitation.Invitation{}, list.Invitations...))
 	}
+
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tADDRESS\tROLE\tSTATE\tEXPIRES\tINVITER")
 	for _, s := range list.Invitations {
@@ -172,6 +177,7 @@ func cancelInvitations(ctx context.Context, c *cli.Context, node *client.Client)
 		if err != nil {
 			return err
 		}
+
 		warnUnreachable(c, list)
 		if len(list.Invitations) == 0 {
 			missing = append(missing, id)
@@ -183,6 +189,7 @@ func cancelInvitations(ctx context.Context, c *cli.Context, node *client.Client)
 			}
 		}
 	}
+
 	if missing != nil {
 		return fmt.Errorf("no open invitation for %s; `eider changes --all` shows whether one was used", strings.Join(missing, ", "))
 	}

@@ -36,13 +36,16 @@ type invitationPlan struct {
 	invitees []invitee
 }
 
+// invitee is a node that gets an invitation: a new node, or a member that needs new files.
 type invitee struct {
-	invitation.Terms
-	node     config.Node
-	votes    bool
-	isListed bool // it gets the configuration of `cluster init` unchanged
+	invitation.Terms // for a member, Role is invitation.Member, whether it votes or not
+	node             config.Node
+	votes            bool
+	isListed         bool // it gets the configuration of `cluster init` unchanged
 }
 
+// planInvitations checks the arguments, each ID or ID=ADDRESS, against the cluster. It invites nobody yet.
+// If the old CAs of a rekey are no longer trusted, it removes them from issuer.Bundle.
 func planInvitations(
 	ctx context.Context, c *cli.Context, node *client.Client, issuer *nodefiles.Issuer, args []string,
 ) (*invitationPlan, error) {
@@ -94,25 +97,28 @@ func planInvitations(
 }
 
 // checkAccepted returns an error if members lack the CA of a new voter, which would count for the
-// quorum without reaching them.
+// quorum without reaching them. It only warns of those that are unreachable or invited, too. It may
+// wait for some seconds, and update p.status.
 func (p *invitationPlan) checkAccepted(ctx context.Context, node *client.Client) (err error) {
 	isNewVoter := func(in invitee) bool { return in.Role != invitation.Member && in.votes }
 	if len(p.issuer.Bundle.CAs) == 1 || !slices.ContainsFunc(p.invitees, isNewVoter) {
 		return nil
 	}
+
 	for end := time.Now().Add(statusTimeout / 2); ; time.Sleep(statusPoll) { // a member may have just received its files
 		var lacking, uncertain []string
 		for i := range p.status.Nodes {
 			n := &p.status.Nodes[i]
 			isInvited := slices.ContainsFunc(p.invitees, func(in invitee) bool { return in.ID == n.ID })
 			switch lacksCA := certcmd.LacksCA(n, p.issuer.CA()); {
-			case n.ID == p.c.String("replace"):
+			case n.ID == p.c.String("replace"): // it will be removed
 			case lacksCA && !isInvited:
 				lacking = append(lacking, n.ID)
 			case lacksCA || n.Role == monitor.RoleUnreachable:
 				uncertain = append(uncertain, n.ID)
 			}
 		}
+
 		switch {
 		case lacking == nil && uncertain != nil:
 			output.Warning(p.c, "members reject a new voter until they have the new CA; first give it to %s", strings.Join(uncertain, ", "))
@@ -184,6 +190,7 @@ func (p *invitationPlan) chooseRole(id string) (invitation.Role, error) {
 	return invitation.Voter, nil
 }
 
+// parseInvitee parses ID=ADDRESS, or the ID of a member, which then keeps its addresses.
 func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	id, _, hasAddress := strings.Cut(arg, "=")
 	member, status := p.find(id)
@@ -191,11 +198,13 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	if err != nil {
 		return in, err
 	}
+
 	parse := config.ParseInitialNode
 	if role == invitation.Witness {
 		parse = config.ParseInitialWitness
 	}
-	listed, unlisted := p.issuer.Config.Node(id)
+
+	listed, unlisted := p.issuer.Config.Node(id) // unlisted is an error: nil if the configuration has the node
 	switch {
 	case hasAddress:
 		in.node, err = parse(arg)
@@ -210,6 +219,7 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	if err != nil {
 		return in, cmdline.Errorf(p.c, "%w", err)
 	}
+
 	in.votes = role != invitation.NonVoter
 	in.Terms = invitation.Terms{ID: id, Address: in.node.RaftLoc, Role: role, Replaces: p.c.String("replace")}
 	in.NoCAKey = slices.ContainsFunc(p.expected, func(m cluster.Member) bool { return m.ID == id && m.NoCAKey })
@@ -220,6 +230,7 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 		in.Role = invitation.Member
 		in.Replaces = ""
 	}
+
 	if isRunning := member.In && status.Role != monitor.RoleUnreachable; isRunning && hasAddress && in.Address != member.Address {
 		return in, fmt.Errorf("node %s is running at %s; choose another ID, or stop it first", id, member.Address)
 	}
@@ -239,6 +250,7 @@ func knownPorts(status *monitor.NodeStatus, role invitation.Role) (text string) 
 		}
 		locs = []string{status.QueryAddrs[0], status.OperatorAddr}
 	}
+
 	for _, loc := range locs {
 		if _, port, err := net.SplitHostPort(loc); err == nil {
 			text += ":" + port
@@ -253,6 +265,7 @@ func (p *invitationPlan) configure(in invitee) (*nodefiles.Files, error) {
 	if in.isListed {
 		return nodefiles.Parse(base.ConfigText, config.FileName, in.ID)
 	}
+
 	wanted := config.HostFile{Base: base.ConfigText, OnlyCommon: base.Config.NoBootstrap, Cluster: base.Config.Cluster, Node: in.node}
 	for _, m := range p.members {
 		if m.ID != in.ID && m.Voter {
@@ -294,7 +307,8 @@ func (p *invitationPlan) offer(in invitee, token invitation.Token) (invitation.O
 	return offer, nil
 }
 
-// countVoters returns the number of voters after all invited nodes have joined.
+// countVoters returns the number of voters after all invited nodes have joined. If there are already more
+// than two, it does not count the invitations.
 func (p *invitationPlan) countVoters(ctx context.Context, node *client.Client) int {
 	voters := countIntendedVoters(p.members)
 	if voters > 2 { // the exact number does not matter

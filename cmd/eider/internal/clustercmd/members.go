@@ -74,10 +74,12 @@ func formatIntendedRole(vote string) string {
 // memberPollInterval is the interval between requests while waiting for a membership change.
 const memberPollInterval = 200 * time.Millisecond
 
-// waitForMembers waits until cond returns "". cond returns what is missing.
+// waitForMembers polls the members until cond returns "", or ctx is done. cond gets the members by their
+// IDs, and returns what is missing.
 func waitForMembers(ctx context.Context, node *client.Client, cond func(members map[string]cluster.Member) (missing string)) error {
 	tick := time.NewTicker(memberPollInterval)
 	defer tick.Stop()
+
 	missing := ""
 	for {
 		m, err := node.Members(ctx)
@@ -91,6 +93,7 @@ func waitForMembers(ctx context.Context, node *client.Client, cond func(members 
 				return nil
 			}
 		}
+
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -118,6 +121,7 @@ const memberChangeTimeout = 20 * time.Second
 
 var nodeIDArg = cmdline.OneArg("the ID of a node")
 
+// joinNode implements `cluster admit`. With --wait, it waits until the node has joined in its role.
 func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: id, Vote: !c.Bool("non-voter")}
 	isMember := func(m cluster.Member) bool {
@@ -125,7 +129,7 @@ func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id strin
 		return m.ID == id && m.In && needsNoDemotion
 	}
 
-	before, err := node.Members(ctx)
+	before, err := node.Members(ctx) // only for the messages, so the admission continues after an error
 	var missing memberCondition
 	switch {
 	case c.Bool("wait"):
@@ -160,12 +164,14 @@ func printJoinHint(c *cli.Context, id string, m cluster.Members) {
 	if slices.ContainsFunc(m.Asking, func(a cluster.Asking) bool { return a.ID == id }) {
 		return
 	}
+
 	address := "HOST:PORT"
 	if i := slices.IndexFunc(m.Nodes, func(n cluster.Member) bool { return n.In }); i >= 0 {
 		address = m.Nodes[i].Address
 	}
 	output.Notice(c, "node %s has not requested to join yet; start it with --join %s. To undo the admission: %s",
 		id, address, suggest.Command("eider cluster remove %v", id))
+
 	for _, a := range m.Asking {
 		output.Notice(c, "node %s at %s requests to join; to admit it: %s",
 			a.ID, a.Address, suggest.Command("eider cluster admit %v", a.ID))
@@ -177,6 +183,7 @@ func removeNode(ctx context.Context, c *cli.Context, node *client.Client, id str
 		return fmt.Errorf("node %s is healthy; let it leave with `%s`, or remove it anyway: %s",
 			id, suggest.Command("eider cluster leave -n=%v", id), suggest.Command("eider cluster remove --force %v", id))
 	}
+
 	advice := revocationAdvice(ctx, node, id) // first, since the connected node may be the one to remove
 	err := changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberRemove, ID: id}, nil)
 	if err == nil && advice != "" {
@@ -221,6 +228,7 @@ func replaceNode(ctx context.Context, c *cli.Context, node *client.Client, ids [
 	if err != nil {
 		return err
 	}
+
 	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: newID, By: oldID}
 	op.Vote = slices.ContainsFunc(m.Nodes, func(n cluster.Member) bool { return n.ID == oldID && n.Voter })
 	err = changeMembers(ctx, c, node, op, func(m map[string]cluster.Member) string {
@@ -229,6 +237,7 @@ func replaceNode(ctx context.Context, c *cli.Context, node *client.Client, ids [
 		}
 		return cmp.Or(missingToJoin(m[newID], newID, op.Vote), fmt.Sprintf("node %s is not removed yet", oldID))
 	})
+
 	if err == nil {
 		if advice := revocationAdvice(ctx, node, oldID); advice != "" {
 			output.Notice(c, "%s", advice)
@@ -261,6 +270,7 @@ func leaveCluster(ctx context.Context, c *cli.Context, node *client.Client, id s
 				st.Asked, id)
 		}
 	}
+
 	self, _ := node.Status(ctx) // Leave reports a failure
 	advice := revocationAdvice(ctx, node, self.ID)
 	done, err := node.Leave(ctx)
@@ -344,7 +354,8 @@ func isHealthy(ctx context.Context, node *client.Client, id string) bool {
 	})
 }
 
-// changeMembers proposes a membership change, waits until nothing is missing, and prints the result.
+// changeMembers proposes a membership change, waits until nothing is missing, and prints the result. If
+// missing is nil, it waits only for the commit.
 func changeMembers(ctx context.Context, c *cli.Context, node *client.Client, op cluster.MemberOp, missing memberCondition) error {
 	commitCtx, cancel := context.WithTimeout(ctx, memberChangeTimeout)
 	defer cancel()
@@ -352,6 +363,7 @@ func changeMembers(ctx context.Context, c *cli.Context, node *client.Client, op 
 	if err == nil && missing != nil {
 		err = waitForMembers(ctx, node, missing)
 	}
+
 	if err == nil && op.Kind != cluster.MemberCleanup {
 		if m, err := node.Members(ctx); err == nil && countIntendedVoters(m.Nodes) == 2 {
 			defer output.Warning(c, twoVoters)

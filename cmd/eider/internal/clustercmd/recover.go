@@ -30,8 +30,8 @@ func recoverCluster(c *cli.Context) error {
 	return nil
 }
 
-// recoverFromNode recovers the cluster from the connected node, or shows the disks that it can
-// inspect.
+// recoverFromNode recovers the cluster from the connected node if --yes is set. Otherwise it shows the
+// disks that the node can inspect.
 func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) error {
 	if c.Bool("yes") {
 		if status, err := node.Status(ctx); err == nil && status.IsCatchingUp {
@@ -46,6 +46,7 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 			"OK epoch=%d; former members that restart keep data that matches this history, or quarantine their files and rejoin empty",
 			done.Epoch)
 	}
+
 	disks, err := node.Disks(ctx)
 	if err != nil {
 		return err
@@ -54,6 +55,7 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 	if err != nil || c.Bool("json") {
 		return err
 	}
+
 	leader, leads := reportedLeader(disks)
 	switch {
 	case leads:
@@ -99,7 +101,7 @@ func isKnownBest(disks []cluster.Disk, best int) bool {
 func reportedLeader(disks []cluster.Disk) (id string, leads bool) {
 	for _, d := range disks {
 		switch {
-		case d.Error != "" || d.Leader == "":
+		case d.Error != "" || d.Leader == "": // it reports no leader
 		case d.Leader == d.ID:
 			return d.ID, true
 		default:
@@ -124,6 +126,7 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 			disks[i].Error = err.Error()
 		}
 	}
+
 	best, err := printDisks(c, disks)
 	switch {
 	case err != nil:
@@ -137,6 +140,7 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		}
 		return nil
 	}
+
 	log := slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if err := cluster.RecoverDisk(disks[best].Where, points[best], log); err != nil {
 		return err
@@ -147,7 +151,8 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		disks[best].ID, disks[best].Epoch+1)
 }
 
-// printDisks prints the state of disks and returns the position of the most recent one.
+// printDisks prints the state of disks and returns the position of the most recent one, which is negative
+// if none is usable.
 func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 	best, err := cluster.BestDisk(disks)
 	if c.Bool("json") {

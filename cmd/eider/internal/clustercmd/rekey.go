@@ -31,6 +31,15 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// A rekey replaces the CA of the cluster, and the secret that encrypts its stored keys. It has two steps,
+// which the operator can repeat after an interruption:
+//
+//  1. start locks the stolen nodes out, creates a CA and a secret, and invites the other members to
+//     fetch their "files": the new CA, a certificate and the new secret. The old CA is still trusted.
+//  2. finish, in rekey_finish.go, ends that trust, and switches the secret.
+//
+// The "state" is the client.Rekey that the cluster replicates. It is nil before the first rekey.
+
 func rekeyCommand() *cli.Command {
 	flags := func(more ...cli.Flag) []cli.Flag {
 		return append(more, option.BoolFlag(option.DryRun, "show the steps without changing anything"),
@@ -69,9 +78,10 @@ type rekey struct {
 	secretFile string
 	node       *client.Client // of this host
 
-	bundle  pki.Bundle
+	// refresh replaces these fields, also during each call of await.
+	bundle  pki.Bundle // the CA file of this host
 	status  monitor.ClusterStatus
-	self    monitor.NodeStatus
+	self    monitor.NodeStatus // of the node of this host
 	members []cluster.Member
 }
 
@@ -81,16 +91,20 @@ func withRekey(step func(*rekey) error) cli.ActionFunc {
 		if err := cmdline.CheckArgs(c, 0, 0, "no argument except finish; name a stolen node with --stolen"); err != nil {
 			return err
 		}
+
 		files, err := certcmd.OpenStore(c)
 		if err != nil {
 			return fmt.Errorf("%w; run the command with sudo on the host of a voter", err)
 		}
+
 		r := &rekey{c: c, files: files, dir: filepath.Dir(files.ConfigPath)}
 		r.secretFile = nodefiles.Resolve(r.dir, files.Config.SecretFile)
 		if r.node, err = files.OwnNode(); err == nil {
 			defer r.node.Close()
 			err = r.refresh()
 		}
+
+		// The faults of the files come before err, which a missing file may have caused.
 		switch {
 		case !files.HasKeyOfSetup() && c.Command.Name == "finish" && r.self.Rekey.IsUnfinished():
 			return fmt.Errorf("this host does not have the CA key; run the command on the host of node %s, "+
@@ -102,6 +116,7 @@ func withRekey(step func(*rekey) error) cli.ActionFunc {
 		case err != nil:
 			return fmt.Errorf("%w; the node of this host must be running", err)
 		}
+
 		if err := errors.Join(files.CheckWritable(), nodefiles.CheckWritable(r.dir, r.secretFile)); err != nil {
 			return err
 		}
@@ -112,7 +127,7 @@ func withRekey(step func(*rekey) error) cli.ActionFunc {
 	}
 }
 
-// singleSteps prints the commands that replace a rekey where it is unavailable.
+// singleSteps returns an error that lists the commands which replace a rekey where it is unavailable.
 func singleSteps(c *cli.Context, why string) error {
 	var steps []string
 	for _, id := range cmdline.SplitLists(c.StringSlice("stolen")) {
@@ -194,6 +209,8 @@ func (r *rekey) lacking(state *client.Rekey) (ids []string) {
 	return ids
 }
 
+// start is the first step. It resumes an unfinished rekey if this host has its files and no stolen node
+// may have them. Otherwise it creates another CA and secret.
 func (r *rekey) start() error {
 	stolen := cmdline.SplitLists(r.c.StringSlice("stolen"))
 	state := r.self.Rekey
@@ -367,8 +384,9 @@ func (r *rekey) cancelInvitations(ctx context.Context) error {
 	return err
 }
 
-// create completes the state, and commits it before this host gets the files: they make the node
-// depend on it. The secret comes last, so that hasFilesOf notices any interruption.
+// create generates a CA and a secret, and adds their IDs to the state. It commits the state before this
+// host gets the files, since the files make the node depend on it. The secret comes last, so that
+// hasFilesOf notices an interruption.
 func (r *rekey) create(ctx context.Context, state *client.Rekey) error {
 	ca, err := pki.NewCA(r.files.Config.Cluster, time.Now(), pki.CALife)
 	if err != nil {
@@ -412,7 +430,8 @@ func (r *rekey) create(ctx context.Context, state *client.Rekey) error {
 	return err
 }
 
-// loadFiles makes the node of this host use its files now.
+// loadFiles sets the ownership of the secrets and the CA file, and waits until isLoaded reports that the
+// node of this host uses them.
 func (r *rekey) loadFiles(isLoaded func() bool) error {
 	if err := nodefiles.Protect(append(access.SecretFiles(r.secretFile), r.files.CAFile)...); err != nil {
 		return err
@@ -431,7 +450,7 @@ const (
 	statusPoll    = 250 * time.Millisecond
 )
 
-// await reports whether a condition holds for the current state, or starts to hold in time.
+// await refreshes r until holds returns true. It returns false after the limit or an interruption.
 func (r *rekey) await(limit time.Duration, holds func() bool) bool {
 	for end := time.Now().Add(limit); r.refresh() != nil || !holds(); time.Sleep(statusPoll) {
 		if time.Now().After(end) || r.c.Err() != nil {
@@ -455,18 +474,21 @@ func (r *rekey) getsCAKey(id string) bool {
 	return !isWitness && slices.ContainsFunc(r.members, func(m cluster.Member) bool { return m.ID == id && shouldVote(m) && !m.NoCAKey })
 }
 
-// inviteMembers prints the commands for the guests.
+// inviteMembers waits until the node of this host has loaded its files. It then creates an invitation
+// for each of the guests, and prints their commands.
 func (r *rekey) inviteMembers(state *client.Rekey, removed []string) error {
 	if r.c.Bool(option.DryRun) {
 		r.say("would print a command for each of: %s", output.OrDash(strings.Join(r.guests(state, removed), ", ")))
 		return r.endDryRun()
 	}
+
 	err := r.loadFiles(func() bool {
 		return (r.self.TrustedCAs > 1 || r.self.CertificateCA == state.CA) && slices.Contains(r.self.SecretFiles, state.Secret)
 	})
 	if err != nil {
 		return err
 	}
+
 	issuer, err := nodefiles.OpenIssuer(r.files.ConfigPath, "")
 	if ids := r.guests(state, removed); err == nil && len(ids) > 0 {
 		if r.getsCAKey(ids[0]) && !r.getsCAKey(ids[len(ids)-1]) {
@@ -477,6 +499,7 @@ func (r *rekey) inviteMembers(state *client.Rekey, removed []string) error {
 	if err != nil {
 		return fmt.Errorf("%w\nrepeat this command", err)
 	}
+
 	r.say("afterwards, run `eider cluster rekey finish` on this host")
 	return nil
 }

@@ -32,6 +32,8 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// finish is the second step of a rekey; see rekey.go. After a theft, it reports what the thief still has,
+// even if replacing the secrets has failed.
 func (r *rekey) finish() error {
 	since, err := historycmd.ParseTime(r.c.String("since"), time.Now())
 	switch {
@@ -43,9 +45,11 @@ func (r *rekey) finish() error {
 		return fmt.Errorf("no CA was created after the theft of %s; start over with `eider cluster rekey`",
 			strings.Join(r.self.Rekey.NewlyStolen, ", "))
 	}
+
 	state := *r.self.Rekey
 	hasFiles := r.hasFilesOf(&state)
 	wasFinished := state.Finished
+	// The state alone does not show that the rekey is finished: the secret must also have been used.
 	switch isConfirmed := !slices.Contains(r.self.NewSecrets, cmp.Or(r.bundle.NextSecret, state.Secret)); {
 	case state.Finished && isConfirmed:
 		r.say("the rekey of %s is already finished", state.Started.Format(time.RFC3339))
@@ -59,6 +63,7 @@ func (r *rekey) finish() error {
 		}
 		err = r.replaceSecrets(&state)
 	}
+
 	if len(state.Stolen) > 0 || r.c.IsSet("since") {
 		var replacedSince time.Time
 		if wasFinished {
@@ -66,6 +71,7 @@ func (r *rekey) finish() error {
 		}
 		err = errors.Join(r.request(func(ctx context.Context) error { return r.report(ctx, since, replacedSince) }), err)
 	}
+
 	switch {
 	case err != nil:
 		return err
@@ -109,7 +115,8 @@ func (r *rekey) checkFirstHost(state *client.Rekey) error {
 		"run the command on its host; if that is impossible, stop that node, and repeat the command here", state.Host)
 }
 
-// endTrust gives the node of this host its new certificate, and ends the trust in the old CAs.
+// endTrust gives the node of this host its new certificate, and ends the trust in the old CAs once a
+// quorum has new certificates. It updates the state, and commits it.
 func (r *rekey) endTrust(state *client.Rekey) error {
 	hasNewQuorum := func() bool {
 		return r.hasQuorum(func(n *monitor.NodeStatus) bool { return n.CertificateCA == state.CA })
@@ -169,6 +176,7 @@ func (r *rekey) replaceSecrets(state *client.Rekey) error {
 	if err := errors.Join(err, secretErr); err != nil {
 		return err
 	}
+
 	state.Finished = true
 	return r.do("finish the rekey", func(ctx context.Context) error {
 		if err := r.node.SetRekey(ctx, *state); err != nil {
@@ -189,6 +197,8 @@ func (r *rekey) absent(state *client.Rekey) []string {
 	return ids
 }
 
+// switchSecret makes the new secret the current one, and retires the old one. It returns an error instead
+// if members are absent, or if the user does not confirm that a copy exists.
 func (r *rekey) switchSecret(state *client.Rekey) error {
 	file := r.secretFile + "." + state.Secret
 	r.say("keep a copy of %s off-site: all later backups need it, and earlier ones the old secret", file)
@@ -199,10 +209,12 @@ func (r *rekey) switchSecret(state *client.Rekey) error {
 			"run `%s`, and its commands on those hosts, or remove lost nodes with `eider cluster remove`; then repeat this command",
 			strings.Join(ids, ", "), suggest.Command("eider cluster invite %v", ids))
 	}
+
 	mustAsk := r.self.SecretID != state.Secret && !r.c.Bool(option.DryRun) && output.MayAsk(r.c)
 	if mustAsk && output.PromptChoice(r.c.Context, r.c, "Does that copy exist? [y/n]", "yn") != 'y' {
 		return fmt.Errorf("the secret was not switched; copy %s off-site, and repeat this command", file)
 	}
+
 	for _, id := range slices.DeleteFunc(slices.Clone(r.self.NewSecrets), func(id string) bool { return id == state.Secret }) {
 		output.Warning(r.c, "the secret %s was never used, and may be stolen, too; move its files away on all hosts", id)
 	}
@@ -242,11 +254,13 @@ func (r *rekey) recordRetirement() error {
 	return nodefiles.Protect(path)
 }
 
+// backUp saves a backup in the backup directory or, if none exists, next to the CA key.
 func (r *rekey) backUp() error {
 	dir := filepath.Dir(r.files.CAKey)
 	if configured := r.files.Config.Backup.Dir; configured != "" && cmdline.FileExists(nodefiles.Resolve(r.dir, configured)) {
 		dir = nodefiles.Resolve(r.dir, configured)
 	}
+
 	// The service can write there, and must be unable to prepare a link with that name.
 	path := filepath.Join(dir, fmt.Sprintf("rekey-%s-%.10s.backup", time.Now().UTC().Format("20060102T150405Z"), rand.Text()))
 	return r.do("back up to "+path, func(context.Context) error {
@@ -353,11 +367,13 @@ func (r *rekey) allKeyReplacements(ctx context.Context) (lines []string, _ error
 	for _, k := range keys {
 		lines = append(lines, suggest.Command("eider key rotate %v", k.Name)+"  # then update its clients and secondaries")
 	}
+
 	keytabs, keytabsErr := r.node.Keytabs(ctx)
 	for _, k := range keytabs {
 		lines = append(lines, suggest.Command("eider keytab remove %v --kvno=%v", k.Principal, k.Version)+
 			"  # after `eider keytab import FILE` with a new key")
 	}
+
 	users, usersErr := r.node.Users(ctx)
 	for _, u := range users {
 		if u.Factor {

@@ -65,7 +65,6 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 			queries += n.QueriesPerSecond
 			row[1] = describeNode(&n)
 			row[2] = fmt.Sprint(n.Zones)
-
 			row[3] = fmt.Sprintf("%.0f", n.QueriesPerSecond)
 		}
 		if n.ID == r.Asked {
@@ -94,7 +93,7 @@ func (r statusReport) describeCauses() string {
 	for _, p := range r.Problems {
 		if !isShown[p.Group] {
 			causes = append(causes, formatProblem(p))
-			isShown[p.Group] = p.Group != ""
+			isShown[p.Group] = p.Group != "" // problems without a group are all shown
 		}
 	}
 
@@ -137,6 +136,7 @@ func describeLeader(id string) string {
 	return "leader " + id
 }
 
+// watchClusterStatus implements `cluster status`, with or without --watch.
 func watchClusterStatus(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
 		return err
@@ -147,13 +147,14 @@ func watchClusterStatus(c *cli.Context) error {
 	if !c.Bool("watch") {
 		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return printClusterStatus(ctx, c, node) })
 	}
+
 	tick := time.NewTicker(c.Duration("interval"))
 	defer tick.Stop()
 	for {
 		if !c.Bool("json") {
 			fmt.Fprint(output.Unescaped(c.App.Writer), clearScreen)
 		}
-		// The connected node may restart.
+		// Connect again in each round, since the node may restart.
 		err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return printClusterStatus(ctx, c, node) })
 		if err != nil {
 			output.Advice(c, func(c *cli.Context) { output.Line(c, "%v", err) })
@@ -179,6 +180,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	if err != nil {
 		return err
 	}
+
 	leader := st.Leader()
 	problems := monitor.Problems(st, time.Now())
 	switch {
@@ -189,6 +191,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	case c.Bool("json"):
 		return errors.Join(output.JSON(c, statusReport{st, problems}), checkDiverged(st.Nodes))
 	}
+
 	width := output.Width(c.App.Writer)
 	output.Line(c, "%s", output.Wrap(fmt.Sprintf("%s (connected to node %s)", describeLeader(leader), st.Asked), width))
 	rows := [][]string{strings.Fields("NODE ROLE VOTE TERM APPLIED CHECKPOINT LAG STALE QPS ZONES QUERY LABELS VERSION")}
@@ -202,6 +205,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 		}
 		rows = append(rows, strings.SplitN(row, "\t", len(rows[0])))
 	}
+
 	output.Line(c, "%s", output.Table(rows, width))
 	printProblems(c, problems)
 	return checkDiverged(st.Nodes)
@@ -227,7 +231,7 @@ func formatRole(n monitor.NodeStatus) string {
 	return role
 }
 
-// checkDiverged returns an error if the content of a node differs from that of the others.
+// checkDiverged returns an error if a node has diverged from the others, or has changes that the leader has lost.
 func checkDiverged(nodes []monitor.NodeStatus) error {
 	for _, n := range nodes {
 		if n.HoldsLostChanges {

@@ -35,6 +35,7 @@ func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, fi
 		state := upgradeState{InProgress: len(steps) > 0, Upgrade: st.Upgrade(), Notes: steps}
 		return output.Outcome(c, state, "%s", output.WithTarget(c, cmp.Or(strings.Join(steps, "\n"), noUpgrade)))
 	}
+
 	done, err := node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberUpgrade})
 	var answer *client.RequestError
 	switch {

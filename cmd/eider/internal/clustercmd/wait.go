@@ -24,6 +24,7 @@ func waitForCluster(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
 		return err
 	}
+
 	f := client.WaitFor{Index: c.Uint64("index"), Leader: c.Bool("leader"), All: c.Bool("all")}
 	if text := c.String("zone"); text != "" {
 		apex, err := zonefile.ParseName(text)
@@ -32,6 +33,8 @@ func waitForCluster(c *cli.Context) error {
 		}
 		f.Zone = apex
 	}
+
+	// check reads f when it runs, so it sees the default condition that is set below.
 	check := func(ctx context.Context, node *client.Client) (monitor.ClusterStatus, error) {
 		return node.Wait(ctx, f)
 	}
@@ -46,6 +49,7 @@ func waitForCluster(c *cli.Context) error {
 	if c.Duration("delay") < 0 {
 		return cmdline.Errorf(c, "--delay: %v is negative; for example 5s", c.Duration("delay"))
 	}
+
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration("timeout"))
 	defer cancel()
 	tick := time.NewTicker(waitPollInterval)
@@ -68,6 +72,7 @@ func waitForCluster(c *cli.Context) error {
 		case errors.As(err, &answered) || ctx.Err() != nil:
 			return fmt.Errorf("timeout after %v: %w", c.Duration("timeout"), err)
 		}
+
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("timeout after %v: %w", c.Duration("timeout"), err)
@@ -86,6 +91,7 @@ func waitOnce(ctx context.Context, c *cli.Context, check waitCheck) (monitor.Clu
 		return monitor.ClusterStatus{}, err
 	}
 	defer node.Close()
+
 	status, err := check(ctx, node)
 	if err != nil {
 		return status, err

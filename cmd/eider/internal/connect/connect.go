@@ -37,18 +37,22 @@ const (
 // Node connects to a node. The addresses come from the flags, else from the environment, else from
 // the defaults: the working directory, the current context or the local service. In a dry run, it
 // returns the client of a sandbox on that node. The caller closes the client.
+//
+// Node also stores the Target in c.Context, where functions such as RememberRevocations find it.
 func Node(c *cli.Context) (*client.Client, error) {
 	t, err := ParseTarget(c)
 	if err != nil {
 		return nil, err
 	}
 	c.Context = context.WithValue(c.Context, targetKey{}, t)
+
 	node, err := t.Connect(c)
 	printTargetNotices(c, t, node)
 	if err == nil && t.distrusted != "" {
 		output.Warning(c, "the certificate of %s is not trusted, so another node was used; "+
 			"if the CA was replaced, that node may be outdated or stolen: get the new ca.pem", t.distrusted)
 	}
+
 	if request, ok := c.Context.Value(sandboxKey{}).(*SandboxRequest); ok && err == nil {
 		return request.enter(c, node)
 	}
@@ -123,6 +127,7 @@ func (t *Target) isRemoteCluster() bool {
 }
 
 // Connect returns the client of one of the nodes. Unlike Node, it prints no notices and opens no sandbox.
+// The client fails over if there are several addresses of a remote cluster, and no NodeID.
 func (t *Target) Connect(c *cli.Context) (*client.Client, error) {
 	nodes := make([]*client.Client, len(t.Addresses))
 	for i, p := range t.Addresses {
@@ -170,14 +175,17 @@ func (t *Target) selectNode(ctx context.Context, nodes []*client.Client) client.
 	if t.NodeID != "" {
 		preferred = func(st *monitor.NodeStatus) bool { return st.ID == t.NodeID }
 	}
+
 	selectWithin := func(timeout time.Duration, nodes ...*client.Client) client.Selection {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		return client.Select(ctx, nodes, preferred)
 	}
+
 	if t.isRemoteCluster() {
 		return selectWithin(lastProbeTimeout, nodes...)
 	}
+
 	var failures []error
 	for i, node := range nodes { // one at a time, since they may belong to different clusters
 		timeout := ProbeTimeout
@@ -199,6 +207,7 @@ func (t *Target) connectThrough(c *cli.Context, other client.Selection) (*client
 		return nil, fmt.Errorf("-n %s: the node on this host is %s; to connect to other hosts, create a context: eider context add",
 			t.NodeID, other.Status.ID)
 	}
+
 	ctx, cancel := context.WithTimeout(c.Context, lastProbeTimeout)
 	defer cancel()
 	status, err := other.Node.Cluster(ctx)
@@ -209,6 +218,7 @@ func (t *Target) connectThrough(c *cli.Context, other client.Selection) (*client
 	if err != nil {
 		return nil, fmt.Errorf("-n: %w", err)
 	}
+
 	direct := &Target{
 		Addresses:   []nodeAddress{{addr, "operator_loc of node " + t.NodeID}},
 		credentials: t.credentials, open: t.open,
@@ -217,6 +227,7 @@ func (t *Target) connectThrough(c *cli.Context, other client.Selection) (*client
 	if err != nil {
 		return nil, err
 	}
+
 	if st, err := node.Status(ctx); err != nil || st.ID != t.NodeID {
 		node.Close()
 		return nil, fmt.Errorf("-n: node %s does not respond at its operator_loc %s; select its address with --socket", t.NodeID, addr)
@@ -249,7 +260,7 @@ func operatorAddress(nodes []monitor.NodeStatus, id string) (string, error) {
 	return "", fmt.Errorf("unknown node %q; valid nodes: %s", id, strings.Join(ids, ", "))
 }
 
-// explainFailure returns the error for the failures of all addresses.
+// explainFailure returns the error for the failures of all addresses, which are in the order of t.Addresses.
 func (t *Target) explainFailure(failures []error) error {
 	denied := false
 	hangs := false
@@ -262,6 +273,7 @@ func (t *Target) explainFailure(failures []error) error {
 		hangs = hangs || errors.Is(failures[i], context.DeadlineExceeded)
 		tried = append(tried, fmt.Sprintf("   %s (%s): %s", p.Addr, p.source, DescribeDialError(failures[i])))
 	}
+
 	if denied {
 		return DeniedError(strings.Join(tried, "\n"))
 	}
@@ -294,6 +306,7 @@ func (t *Target) startHint() string {
 	if t.isRemoteCluster() {
 		return "check that the nodes run (on their hosts: systemctl status eider), and that this host can reach their operator_loc"
 	}
+
 	hint := "start a node with `eider node`, run the command in the directory of a node, or select a socket with --socket"
 	service := serviceAddresses()
 	usesOtherNode := len(service) > 0 && !slices.ContainsFunc(t.Addresses, func(p nodeAddress) bool { return p.Addr == service[0].Addr })
@@ -305,6 +318,7 @@ func (t *Target) startHint() string {
 	case isServiceInstalled(): // `eider node` would start an empty node that is unrelated to it
 		hint = "start the service: sudo systemctl start eider; if it fails, see journalctl -u eider"
 	}
+
 	if slices.ContainsFunc(t.Addresses, isInDataDir) {
 		hint += "; if the node is running, restart it: a late mount may hide its socket"
 	}
@@ -328,14 +342,15 @@ func (e DeniedError) Error() string {
 	return "permission denied; tried\n" + string(e) + "\nrun the command as the user of the node, or as root with sudo"
 }
 
-// rejection returns the error of a node that responded but refused the client, or nil if there was
-// no response.
+// rejection explains a failure that shows that a node is there: it has refused the client, or the client
+// has refused its certificate. It returns nil for other failures.
 func rejection(p nodeAddress, err error, sent Credentials) error {
 	var said *client.RequestError
 	var foreign *pki.RefusedError
 	var validity *pki.ValidityError
 	isRejected := isTLSAlert(err) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) // a reset can overtake the alert
 	network, _ := client.SplitAddr(p.Addr)
+
 	switch {
 	case errors.As(err, &said):
 		return fmt.Errorf("%s (%s): %w", p.Addr, p.source, said)
@@ -404,6 +419,7 @@ func WithNode(c *cli.Context, do func(ctx context.Context, node *client.Client) 
 		return err
 	}
 	defer node.Close()
+
 	ctx := c.Context
 	if d := c.Duration("timeout"); d > 0 {
 		var cancel context.CancelFunc

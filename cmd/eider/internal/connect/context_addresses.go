@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
-// slowSelection is the duration of a selection from which an address must have been silent.
+// slowSelection is the duration of Target.selectNode from which a node is assumed to have been silent.
 const slowSelection = 500 * time.Millisecond
 
 // saveAddresses stores other addresses for the context. It leaves a read-only file or a link alone,
@@ -25,14 +25,17 @@ func (x *chosenContext) saveAddresses(c *cli.Context, addresses []string) error 
 	if err := checkOwnContexts(); err != nil {
 		return err
 	}
+
 	return contexts.Editing(func(_ *cli.Context, f *contexts.File) error {
 		if info, err := os.Lstat(f.Path); err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o200 == 0 {
 			return fmt.Errorf("%s is read-only or a link", f.Path)
 		}
+
 		stored := f.Contexts[x.name]
 		if !slices.Equal(stored.Addresses, x.Addresses) {
 			return fmt.Errorf("another command has changed %s", f.Path)
 		}
+
 		stored.Addresses = addresses
 		f.Contexts[x.name] = stored
 		if err := f.Save(); err != nil {
@@ -43,7 +46,8 @@ func (x *chosenContext) saveAddresses(c *cli.Context, addresses []string) error 
 	})(c)
 }
 
-// startWith moves the addresses before a position to the end, so that later commands do not wait for them.
+// startWith moves the addresses before a position to the end, and saves the context, so that later commands
+// do not wait for them. It does nothing if x is nil.
 func (x *chosenContext) startWith(c *cli.Context, position int) {
 	if x != nil && position > 0 {
 		_ = x.saveAddresses(c, slices.Concat(x.Addresses[position:], x.Addresses[:position])) // the order only saves time
@@ -69,6 +73,7 @@ func (t *Target) replaceAddress(ctx context.Context, c *cli.Context, node *clien
 	if err != nil {
 		return err
 	}
+
 	var kept, dead, reached []string
 	for _, addr := range t.context.Addresses {
 		id := t.nodeAt(ctx, addr)
@@ -79,6 +84,7 @@ func (t *Target) replaceAddress(ctx context.Context, c *cli.Context, node *clien
 			dead = append(dead, addr)
 		}
 	}
+
 	switch {
 	case len(dead) == 0:
 		return nil
@@ -91,6 +97,7 @@ func (t *Target) replaceAddress(ctx context.Context, c *cli.Context, node *clien
 		}
 		kept = append(kept, addr)
 	}
+
 	if err := t.context.saveAddresses(c, kept); err != nil {
 		return err
 	}

@@ -23,14 +23,14 @@ type chosenContext struct {
 
 // chooseContext returns the context of a command, or nil if it finds its node in another way. Flags
 // precede variables, and those precede the working directory and then the current context.
-// credentials are those of the flags and variables.
+// given has the credentials of the flags and variables.
 func chooseContext(c *cli.Context, given Credentials) (*chosenContext, error) {
 	name := c.String(option.Context)
 	isLocal := c.IsSet(option.Config) || c.IsSet(option.DataDir)
 	switch {
 	case name != "" && isLocal:
 		return nil, cmdline.Errorf(c, "--context cannot be combined with --config or --data-dir; to select a node of the context, use -n")
-	case name != "":
+	case name != "": // --context names it
 	case isLocal || c.IsSet("socket"):
 		return nil, nil
 	case os.Getenv(option.ContextVariable) != "" && os.Getenv(option.SocketVariable) != "":
@@ -41,15 +41,18 @@ func chooseContext(c *cli.Context, given Credentials) (*chosenContext, error) {
 	case CurrentContextOverride(given) != "":
 		return nil, nil
 	}
+
 	file, err := loadContexts(name)
 	if err != nil {
 		return nil, err
 	}
+
 	isImplicit := name == ""
 	name = cmp.Or(name, file.Current)
 	if name == "" || (isImplicit && contexts.ConflictsWithLocalConfig(file.Contexts[name])) {
 		return nil, nil
 	}
+
 	found, err := file.Find(name)
 	if err != nil {
 		return nil, cmdline.Errorf(c, "%w", err)
@@ -59,6 +62,7 @@ func chooseContext(c *cli.Context, given Credentials) (*chosenContext, error) {
 
 // loadContexts returns the contexts in which to look for a name, or for the current one if it is empty.
 // Under sudo these are the caller's, if the command would otherwise find neither a context nor a node.
+// It then sets contexts.FileVariable for the rest of the process.
 func loadContexts(name string) (*contexts.File, error) {
 	own, err := contexts.Load()
 	if err != nil || os.Getenv(contexts.FileVariable) != "" || !cmdline.IsFile(sudoContextsPath()) {

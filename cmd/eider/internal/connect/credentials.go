@@ -26,8 +26,8 @@ import (
 
 // Credentials authenticate the client to a node on another host.
 type Credentials struct {
-	CA        string
-	Cert, Key string
+	CA        string // path of a PEM file
+	Cert, Key string // paths of PEM files
 	Token     string
 	ofContext bool // the configuration in the working directory does not apply
 
@@ -41,8 +41,8 @@ const maxTokenFile = 1024
 
 var ErrNoCA = errors.New("--ca is missing: it names the file of the cluster's CA, which authenticates its nodes")
 
-// flagOrVariable returns the value of a flag. If it is not set, it returns that of a variable, unless
-// --context is set, which contains credentials itself.
+// flagOrVariable returns the value of a flag. If the flag is not set and useVariable is true, it returns
+// that of the variable, except with --context, since a context has its own credentials.
 func flagOrVariable(c *cli.Context, flag, variable string, useVariable bool) string {
 	if c.IsSet(flag) || !useVariable || c.IsSet(option.Context) {
 		return c.String(flag)
@@ -111,6 +111,7 @@ func (p Credentials) CheckTokenVariable() error {
 	return cmdline.PrefixError("$"+option.TokenVariable, err)
 }
 
+// readToken reads a token from a file, or from standard input for "-", and checks its syntax.
 func readToken(c *cli.Context, file string) (string, error) {
 	in := c.App.Reader
 	if file != "-" {
@@ -121,6 +122,7 @@ func readToken(c *cli.Context, file string) (string, error) {
 		defer f.Close()
 		in = f
 	}
+
 	b, err := io.ReadAll(text.NewReader(io.LimitReader(in, maxTokenFile)))
 	token := strings.TrimSpace(string(b))
 	if err == nil {
@@ -132,17 +134,18 @@ func readToken(c *cli.Context, file string) (string, error) {
 	return token, nil
 }
 
-// checkValidity returns an error if the certificate has expired or is not valid yet, which the alert of
-// a node does not show.
+// checkValidity returns an error if p.Cert is an operator certificate that has expired or is not valid
+// yet, which the TLS alert of a node does not show.
 func (p Credentials) checkValidity() error {
 	certs, _ := pki.ReadCertificates(p.Cert) // there may be none
 	if len(certs) == 0 {
 		return nil
 	}
+
 	cert := certs[0]
 	name, _ := pki.NameOf(cert)
 	switch now := time.Now(); {
-	case name.Role != pki.RoleOperator:
+	case name.Role != pki.RoleOperator: // the advice below would not apply
 	case now.After(cert.NotAfter):
 		return fmt.Errorf("%s expired %s; renew it where the CA key is: %s", p.Cert, cert.NotAfter.UTC().Format(time.RFC3339),
 			suggest.Command("eider certificate operator %v --force", name.ID))
@@ -159,7 +162,8 @@ func (p Credentials) isRemote() bool {
 	return p.CA != "" || p.Cert != "" || hasExplicitToken
 }
 
-// clientFactory returns a function that creates a client for an address.
+// clientFactory returns a function that creates a client for an address. That function reads the TLS
+// files for its first network address, and is not safe for concurrent use.
 func (p Credentials) clientFactory(c *cli.Context) (func(addr string) (*client.Client, error), error) {
 	if !p.isRemote() {
 		return func(addr string) (*client.Client, error) { return client.New(addr), nil }, nil
@@ -241,6 +245,7 @@ func RememberRevocations(c *cli.Context, certs []client.NodeCertificate) {
 	if t, _ := c.Context.Value(targetKey{}).(*Target); t == nil || !t.credentials.isRemote() || c.Context.Value(sandboxKey{}) != nil {
 		return
 	}
+
 	err := checkOwnContexts()
 	if err == nil {
 		err = client.SaveRevocations(certs)

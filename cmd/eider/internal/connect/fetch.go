@@ -19,6 +19,7 @@ func FetchKey(ctx context.Context, node *client.Client, name record.Name) (*tsig
 	if err != nil {
 		return nil, err
 	}
+
 	out := tsig.Key{Name: name.Lower()}
 	if out.Algorithm, out.MinMAC, err = tsig.ParseAlgorithm(k.Algorithm); err != nil {
 		return nil, err
@@ -38,6 +39,7 @@ func FetchZone(ctx context.Context, node *client.Client, apex record.Name) (*dra
 		w.CloseWithError(errors.Join(err, buffered.Flush()))
 	}()
 	defer r.Close()
+
 	held, err := ParseZone(r, apex)
 	var answer *client.RequestError
 	if errors.As(err, &answer) { // without the file name and line number of a parser error

@@ -29,7 +29,8 @@ type nodeAddress struct {
 	source string // describes the origin of the address
 }
 
-// NodeAddresses returns the addresses to try, the most likely first; see Node.
+// NodeAddresses returns the addresses to try, the most likely first; see Node. If remote is set, a
+// configuration contributes the operator_loc of its nodes in place of their admin sockets.
 func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 	dir := c.String(option.DataDir)
 	switch {
@@ -50,11 +51,15 @@ func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 	case os.Getenv(option.SocketVariable) != "":
 		return []nodeAddress{{os.Getenv(option.SocketVariable), "$" + option.SocketVariable}}, nil
 	}
+
+	// The command selects no node. The local service applies unless the working directory has its own node.
 	if !remote && !hasLocalNode() {
 		if service := serviceAddresses(); len(service) > 0 {
 			return service, nil
 		}
 	}
+
+	// Try the default socket, and then the nodes of the configuration in the working directory.
 	places := []nodeAddress{{config.Default().Nodes[0].AdminLoc, "a node without configuration"}}
 	if _, err := os.Stat(option.DefaultConfig); err == nil {
 		more, err := configAddresses(option.DefaultConfig, "", "", remote)
@@ -83,6 +88,7 @@ func LocalQueryAddress(c *cli.Context) (string, error) {
 		nodes = append(nodes, client.New(p.Addr))
 		defer nodes[len(nodes)-1].Close()
 	}
+
 	found := t.selectNode(c.Context, nodes)
 	switch {
 	case found.Node == nil && !hasServiceData():

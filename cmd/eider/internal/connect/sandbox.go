@@ -24,16 +24,19 @@ func WithSandbox(ctx context.Context, r *SandboxRequest) context.Context {
 	return context.WithValue(ctx, sandboxKey{}, r)
 }
 
-// enter opens the sandbox on a node, and returns its client.
+// enter opens the sandbox on a node, stores it in r.Opened, and returns its client. After an error, node
+// is closed.
 func (r *SandboxRequest) enter(c *cli.Context, node *client.Client) (_ *client.Client, err error) {
 	ctx, cancel := context.WithTimeout(c.Context, max(c.Duration("timeout"), option.DefaultTimeout))
 	defer cancel()
+
 	if r.MinLevel > 0 {
 		if status, err := node.Status(ctx); err == nil && status.Level < r.MinLevel {
 			node.Close()
 			return nil, errors.New("--dry-run: " + output.OldNodeMessage)
 		}
 	}
+
 	if r.Opened, err = node.OpenSandbox(ctx); err != nil {
 		node.Close()
 		return nil, err
@@ -41,14 +44,15 @@ func (r *SandboxRequest) enter(c *cli.Context, node *client.Client) (_ *client.C
 	return r.Opened.Client, nil
 }
 
-// InSandbox calls try with the client of a new sandbox, and returns its effect and its error. It is
-// for commands that list the differences themselves.
+// InSandbox calls try with the client of a new sandbox. It returns the effect on the sandbox, even together
+// with an error of try. It is for commands that list the differences themselves.
 func InSandbox(ctx context.Context, node *client.Client, try func(*client.Client) error) (*client.Effect, error) {
 	sandbox, err := node.OpenSandbox(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer sandbox.Close()
+
 	refusal := try(sandbox.Client)
 	effect, err := sandbox.Effect(ctx)
 	if err != nil {

@@ -70,12 +70,14 @@ func compareServers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	ctx := c.Context
 	if d := c.Duration("for"); d > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, d)
 		defer cancel()
 	}
+
 	left := new(questions.Skipped)
 	source, done, err := compareSources(c, o.Old, left)
 	if err != nil {
@@ -117,14 +119,15 @@ func compareOptions(c *cli.Context) (o compare.Options, err error) {
 	return o, nil
 }
 
-// runCompare compares the responses and prints the result. It returns an error if there are
-// differences.
+// runCompare compares the responses and prints the result. If there are differences, it returns an
+// exit.QuietError. left is where source counts the input that is no query.
 func runCompare(ctx context.Context, c *cli.Context, o compare.Options, source compare.Source, left *questions.Skipped) error {
 	if c.Bool("json") {
 		o.Each = func(d compare.Difference) error { return output.JSON(c, differenceJSON(d)) }
 	} else if c.Bool("all") {
 		o.Each = func(d compare.Difference) error { return printDifference(c.App.Writer, d, "") }
 	}
+
 	run := compare.New(o)
 	stop := compareProgress(c, run)
 	sum, err := run.Run(ctx, source)
@@ -135,6 +138,7 @@ func runCompare(ctx context.Context, c *cli.Context, o compare.Options, source c
 	if sum.Questions == 0 {
 		return errors.New("there are no queries to compare" + formatSkipped(left))
 	}
+
 	if c.Bool("json") {
 		err = errors.Join(err, output.JSON(c, map[string]any{"summary": summaryJSON(sum, left)}))
 	} else {
@@ -147,12 +151,14 @@ func runCompare(ctx context.Context, c *cli.Context, o compare.Options, source c
 	return err
 }
 
-// compareProgress shows the progress of a comparison on a terminal until stop is called.
+// compareProgress shows the progress of a comparison on a terminal until stop is called, which must
+// happen once. "\r" returns to the start of the line, and "\x1b[K" erases the rest of it.
 func compareProgress(c *cli.Context, run *compare.Comparison) (stop func()) {
 	terminal := output.Unescaped(c.App.ErrWriter)
 	if !output.IsTerminal(terminal) {
 		return func() {}
 	}
+
 	done := make(chan struct{})
 	ended := make(chan struct{})
 	go func() {
@@ -172,6 +178,7 @@ func compareProgress(c *cli.Context, run *compare.Comparison) (stop func()) {
 			}
 		}
 	}()
+
 	return func() {
 		close(done)
 		<-ended

@@ -77,12 +77,14 @@ func printComparison(w io.Writer, s compare.Summary, left *questions.Skipped, al
 	return nil
 }
 
-// printDifference prints a query and the parts of the responses that differ.
+// printDifference prints a query and the parts of the responses that differ. Without an indent, it stands
+// below no heading, and also names its cause.
 func printDifference(w io.Writer, d compare.Difference, indent string) error {
 	text := fmt.Sprintf("%s%s", indent, d.Question)
 	if indent == "" {
 		text += fmt.Sprintf("  ; %s", d.Cause)
 	}
+
 	lines := d.Lines()
 	for i, l := range lines {
 		if i == maxDifferenceLines {
@@ -129,6 +131,7 @@ func summaryJSON(s compare.Summary, left *questions.Skipped) any {
 		TCP      uint64 `json:"tcp"`
 		Silent   uint64 `json:"silent"`
 	}
+
 	groups := []group{}
 	for _, g := range s.Groups {
 		groups = append(groups, group{string(g.Cause), g.Detail, g.Counts, g.Count, g.Text})

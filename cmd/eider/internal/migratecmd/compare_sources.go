@@ -23,12 +23,12 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// compareSources returns the sources of queries, one after the other. done closes the connection to
-// the cluster.
+// compareSources returns one source with the queries of all files and flags, one after the other. old is
+// the address for --transfer. Call done after using the source, to close the connection to the cluster.
 func compareSources(c *cli.Context, old string, left *questions.Skipped) (source compare.Source, done func(), err error) {
 	var all []compare.Source
 	done = func() {}
-	for _, path := range c.Args().Slice()[2:] {
+	for _, path := range c.Args().Slice()[2:] { // after @OLD and @NEW
 		all = append(all, fileQuestions(c, path, left))
 	}
 
@@ -67,6 +67,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 		}
 		zones = append(zones, apex)
 	}
+
 	if len(all) == 0 || len(zones) > 0 {
 		node, err := connect.Node(c)
 		if err != nil {
@@ -92,6 +93,7 @@ func fileQuestions(c *cli.Context, path string, left *questions.Skipped) compare
 		if path == "-" {
 			return questions.Source(io.NopCloser(c.App.Reader), "standard input", left)(ctx, put)
 		}
+
 		f, err := os.Open(path)
 		if _, bad := zonefile.ParseName(path); errors.Is(err, fs.ErrNotExist) && bad == nil {
 			return fmt.Errorf("%w; to generate queries from a zone: %s", err, suggest.Command("--zone=%v", path))
@@ -120,6 +122,7 @@ func transferQuestions(old *secondary.Client, apex record.Name) compare.Source {
 		if err != nil {
 			return fmt.Errorf("zone transfer of %s: %w; use --zone or --zone-file instead", apex, err)
 		}
+
 		zone := questions.Zone{Put: put}
 		for set := range content.RRsets() {
 			if err := zone.Record(apex, set.Owner, uint16(set.Type)); err != nil {

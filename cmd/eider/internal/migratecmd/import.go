@@ -79,6 +79,7 @@ func importServer(c *cli.Context) error {
 	if err := checkImportCompare(c); err != nil {
 		return err
 	}
+
 	follow, err := primaryFlag(c, "follow")
 	if err != nil {
 		return err
@@ -86,15 +87,19 @@ func importServer(c *cli.Context) error {
 	if c.IsSet("follow") && c.IsSet("view") && follow.Key == "" {
 		return cmdline.Errorf(c, "--follow: the nodes might transfer another view; add %%KEY with a key that selects this one")
 	}
+
 	p, err := readOldConfig(c, c.Args().First(), c.String("from"))
 	if err != nil {
 		return err
 	}
+
 	if !c.Bool("dry-run") {
 		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
 			return runImport(ctx, c, node, p, follow)
 		})
 	}
+
+	// A dry run also works without a node; node is then nil.
 	node, err := connect.Node(c)
 	switch {
 	case errors.As(err, new(*cmdline.Error)): // such as an unknown context
@@ -142,7 +147,7 @@ func primaryFlag(c *cli.Context, name string) (secondary.Primary, error) {
 // progressInterval is the interval between progress messages.
 const progressInterval = 5 * time.Second
 
-// progressNotices returns a function that reports the progress of a step, once in progressInterval.
+// progressNotices returns a function that reports the progress of a step, at most once in progressInterval.
 func progressNotices(c *cli.Context, prefix string) func(done, of int) {
 	said := time.Now()
 	return func(done, of int) {
@@ -166,13 +171,15 @@ func confirm(c *cli.Context, action, refusal string) error {
 	case !output.IsTerminal(c.App.Reader):
 		return unasked
 	}
+
 	fmt.Fprintf(c.App.Writer, "\nProceed with the %s? [y/N] ", action)
-	answers := make(chan string, 2)
+	answers := make(chan string, 2)                                // room for both senders, so that neither blocks
 	defer context.AfterFunc(c.Context, func() { answers <- "" })() // Ctrl-C does not end the read
 	go func() {
 		line, _ := bufio.NewReader(c.App.Reader).ReadString('\n')
 		answers <- line
 	}()
+
 	answer := <-answers
 	if answer == "" { // /dev/null looks like a terminal
 		fmt.Fprintln(c.App.Writer)
@@ -184,7 +191,8 @@ func confirm(c *cli.Context, action, refusal string) error {
 	return nil
 }
 
-// runImport shows the plan, asks for confirmation, and carries it out.
+// runImport shows the plan, asks for confirmation, and carries it out. In a dry run, node may be nil.
+// follow is zero without --follow.
 func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan, follow secondary.Primary) error {
 	var without access.Operation
 	for _, text := range cmdline.SplitLists(c.StringSlice("without")) {
@@ -234,6 +242,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	if err := confirm(c, "import", "nothing was imported"); err != nil {
 		return err
 	}
+
 	done, err := t.Run(ctx)
 	for _, f := range done.Failures {
 		output.Notice(c, "import: %s", f)

@@ -166,6 +166,7 @@ func queryAddr(p secondary.Primary) string {
 // apply the same view. It returns the zero Addr if there is none.
 func commonSourceAddress(servers ...string) (from netip.Addr) {
 	for _, at := range servers {
+		// Dialing UDP sends nothing, but makes the system choose a source address.
 		conn, err := net.Dial("udp", at)
 		if err != nil {
 			return netip.Addr{}
@@ -182,7 +183,8 @@ func commonSourceAddress(servers ...string) (from netip.Addr) {
 	return from
 }
 
-// importedZones returns the primary zones of a plan that exist in the cluster, as primary zones unless they may follow.
+// importedZones returns the primary zones of a plan that exist in the cluster. Those that are secondary
+// zones in the cluster count only if mayFollow is set.
 func importedZones(ctx context.Context, node *client.Client, p *plan.Plan, mayFollow bool) (zones []record.Name, err error) {
 	planned := make(map[record.Name]bool, len(p.Zones))
 	for i := range p.Zones {
@@ -190,6 +192,7 @@ func importedZones(ctx context.Context, node *client.Client, p *plan.Plan, mayFo
 			planned[p.Zones[i].Apex.Lower()] = true
 		}
 	}
+
 	_, err = node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		if planned[apex.Lower()] && (mayFollow || !z.Secondary) {
@@ -206,6 +209,7 @@ func queryAddress(ctx context.Context, node *client.Client) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	for _, text := range st.QueryAddrs {
 		at, err := netip.ParseAddrPort(text)
 		if err != nil {
@@ -214,6 +218,8 @@ func queryAddress(ctx context.Context, node *client.Client) (string, error) {
 		if !at.Addr().IsUnspecified() {
 			return text, nil
 		}
+
+		// The node listens on all addresses. Use the host of the connection, or loopback for a Unix socket.
 		host := map[bool]string{true: "127.0.0.1", false: "::1"}[at.Addr().Is4()]
 		if network, addr := client.SplitAddr(node.Addr()); network != "unix" {
 			if h, _, err := net.SplitHostPort(addr); err == nil {
@@ -233,9 +239,11 @@ func findOldServer(ctx context.Context, old []string, node string, zones []recor
 	if len(old) == 0 {
 		return "", node + " is the node itself"
 	}
+
 	for _, addr := range old {
 		answers := false
 		for i := range min(maxProbedZones, len(zones)) {
+			// Spread the probes evenly over the zones.
 			m := new(dns.Msg).SetQuestion(zones[i*len(zones)/min(maxProbedZones, len(zones))].String(), dns.TypeSOA)
 			m.RecursionDesired = false
 			r, err := exchangeUDPThenTCP(ctx, m, addr, time.Second)

@@ -33,6 +33,13 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// A migration leaves the zones in the cluster as secondary zones of the "old server". To promote a zone
+// is to make it primary. A run selects the zones, transfers them once more, compares the responses of
+// both servers, promotes the zones without differences, and then compares the primary zones.
+//
+// Each step takes the zones with certain statuses. An obstacle of one zone becomes its status and
+// reason, and the run continues; an error that a step returns ends the run.
+
 // Promote returns the command `zone promote`.
 func Promote() *cli.Command {
 	return command.Client(command.Changes, "promote", "take over secondary zones from their primary", "[ZONE...]",
@@ -60,7 +67,7 @@ func Promote() *cli.Command {
 type promotion struct {
 	c      *cli.Context
 	node   *client.Client
-	from   secondary.Primary
+	from   secondary.Primary    // the old server; without --from, selectZones sets it
 	named  map[record.Name]bool // in lower case
 	apexes map[record.Name]bool // all zones of the cluster, in lower case
 	zones  []*movingZone
@@ -102,6 +109,7 @@ func (z *movingZone) set(status, format string, a ...any) {
 	z.Reason = fmt.Sprintf(format, a...)
 }
 
+// with returns the zones that have one of the statuses now. The slice is a copy, but the zones are shared.
 func (p *promotion) with(statuses ...string) []*movingZone {
 	return slices.DeleteFunc(slices.Clone(p.zones), func(z *movingZone) bool { return !slices.Contains(statuses, z.Status) })
 }
@@ -111,6 +119,7 @@ func parsePromotion(c *cli.Context) (p *promotion, err error) {
 	if c.NArg() == 0 && !c.IsSet("from") {
 		return nil, cmdline.Errorf(c, "ZONE or --from is missing")
 	}
+
 	for _, text := range c.Args().Slice() {
 		apex, err := cmdline.ParseName(c, "ZONE", text)
 		if err != nil {
@@ -118,6 +127,7 @@ func parsePromotion(c *cli.Context) (p *promotion, err error) {
 		}
 		p.named[apex.Lower()] = true
 	}
+
 	if p.from, err = primaryFlag(c, "from"); err != nil {
 		return nil, err
 	}
@@ -214,6 +224,7 @@ func (p *promotion) print(status, title string) {
 	}
 }
 
+// primaryOf returns the old server with the TSIG key for transfers of a zone.
 func (p *promotion) primaryOf(z *movingZone) secondary.Primary {
 	old := p.from
 	old.Key = cmp.Or(z.key, old.Key)
@@ -235,7 +246,8 @@ func (p *promotion) read(ctx context.Context, z *movingZone) error {
 	return err
 }
 
-// oldSerial queries the old server for the serial of a zone. If it has none, the zone gets the status.
+// oldSerial queries the old server for the serial of a zone. If the response has none, it gives the zone
+// the status, and ok is false. If there is no response, it sets p.silence, which later calls return at once.
 func (p *promotion) oldSerial(ctx context.Context, z *movingZone, status string) (serial uint32, ok bool, err error) {
 	if p.silence != nil {
 		return 0, false, p.silence
@@ -247,6 +259,7 @@ func (p *promotion) oldSerial(ctx context.Context, z *movingZone, status string)
 		p.silence = fmt.Errorf("the old server does not respond to this host: %w", err)
 		return 0, false, p.silence
 	}
+
 	if len(r.Answer) > 0 && r.Authoritative {
 		if soa, ok := r.Answer[0].(*dns.SOA); ok {
 			return soa.Serial, true, nil
@@ -256,7 +269,8 @@ func (p *promotion) oldSerial(ctx context.Context, z *movingZone, status string)
 	return 0, false, nil
 }
 
-// selectZones finds the zones to promote, and the primary zones to compare.
+// selectZones fills p.apexes, and adds the zones to promote and the primary zones to compare to p.zones.
+// Zones that fail here are added only if the command line names them.
 func (p *promotion) selectZones(ctx context.Context) error {
 	_, err := p.node.WithLevel(client.Level{Consistency: client.Linearizable}).Zones(ctx, func(info client.ZoneInfo) error {
 		apex, err := record.ParseName(info.Zone)
@@ -279,7 +293,7 @@ func (p *promotion) selectZones(ctx context.Context) error {
 			p.from = primaries[0]
 		}
 		switch at := slices.IndexFunc(primaries, func(m secondary.Primary) bool { return m.Addr == p.from.Addr }); {
-		case at >= 0:
+		case at >= 0: // it follows the old server
 			z.key = primaries[at].Key
 			err = p.skipUnlessNamed(ctx, z)
 		case len(primaries) > 0:
@@ -328,10 +342,11 @@ func (p *promotion) refresh(ctx context.Context) error {
 		switch err := cmp.Or(err, p.read(ctx, z)); { // the confirmation may have taken long
 		case err != nil:
 			return err
-		case !ok:
+		case !ok: // oldSerial has marked the zone as failed
 		case !p.c.Bool("dry-run"):
 			isForced := z.transfers.Checked > 0 && z.settings["guard"] == "" && !record.SerialLess(serial, z.transferred)
 			pending = append(pending, pendingRefresh{z, z.transfers, serial, isForced})
+			// The remaining cases are for a dry run, which transfers nothing.
 		case z.transfers.Checked == 0 || z.transfers.Error != "":
 			z.set(failed, "%s", cmp.Or(z.transfers.Error, "it has not been transferred; see `eider cluster health`"))
 		case record.SerialLess(z.transferred, serial):
@@ -344,8 +359,8 @@ func (p *promotion) refresh(ctx context.Context) error {
 // pendingRefresh is a refresh that a promotion needs.
 type pendingRefresh struct {
 	*movingZone
-	before   secondary.Status
-	wanted   uint32 // the serial at the old server
+	before   secondary.Status // of the transfers, before the first request
+	wanted   uint32           // the serial at the old server
 	isForced bool
 }
 
@@ -355,6 +370,9 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 	const poll, repeat = 100 * time.Millisecond, 2 * time.Second
 	total := len(pending)
 	progress := progressNotices(p.c, "transferred ")
+
+	// At next, the requests are repeated; at the deadline, which is zero before the first round, the
+	// remaining zones fail. Progress of any zone postpones both.
 	deadline := time.Time{}
 	for next := time.Now(); len(pending) > 0 && (deadline.IsZero() || time.Now().Before(deadline)); time.Sleep(poll) {
 		isDue := !time.Now().Before(next)
@@ -374,7 +392,7 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 			awaitsForcedTransfer := r.isForced && current.Checked == r.before.Checked
 			hasEnded := true
 			switch {
-			case err != nil:
+			case err != nil: // returned below
 			case hasWantedSerial && !awaitsForcedTransfer:
 				err = p.skipUnlessNamed(ctx, r.movingZone) // the transfer may have brought signatures
 			case current.Error != "" && current.Failures != r.before.Failures:
@@ -417,8 +435,9 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 	return nil
 }
 
-// compare returns a difference between the old server and a node for each zone that has one. The queries
-// come from the zones in the cluster, and from those at the old server if this host may transfer them.
+// compare returns a difference between the old server and a node for each zone that has one, and sets
+// isListed. The queries come from the zones in the cluster, and from those at the old server if this
+// host may transfer them.
 func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[record.Name]string, error) {
 	old := queryAddr(p.from)
 	differences := map[record.Name]string{}
@@ -434,10 +453,12 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 	o := compare.Options{Old: old, New: to, From: commonSourceAddress(old, to), Rate: defaultRate, Timeout: time.Second}
 	var otherKeys []record.Name // zones with different DNSKEY records
 	o.Each = func(d compare.Difference) error {
+		// Find the zone of the name. The DS records of an apex belong to the parent zone.
 		apex := d.Question.Name.Lower()
 		for isDS := d.Question.Type == dns.TypeDS; apex != record.Root && (isDS || !p.apexes[apex]); isDS = false {
 			apex = apex.Parent()
 		}
+
 		if d.Cause == compare.Keys && d.Question.Type == dns.TypeDNSKEY {
 			otherKeys = append(otherKeys, apex)
 			return nil
@@ -474,12 +495,13 @@ func (p *promotion) promote(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	progress := progressNotices(p.c, "promoted ")
 	zones := p.with(ready)
 	for i, z := range zones {
 		serial, ok, err := p.oldSerial(ctx, z, failed)
 		switch {
-		case !ok:
+		case !ok: // oldSerial has marked the zone as failed, or returned an error
 		case record.SerialLess(serial, z.transferred):
 			z.set(failed, "the old server has the earlier serial %d; to replace the zone with that version: `%s`",
 				serial, suggest.Command("eider zone refresh --force %v", z.apex))
@@ -498,6 +520,8 @@ func (p *promotion) promote(ctx context.Context) error {
 	return nil
 }
 
+// makePrimary removes the primaries of a zone, unless they or the serial have changed since the last
+// call of read. It sets the status of the zone, which is meaningless if it returns an error.
 func (p *promotion) makePrimary(ctx context.Context, z *movingZone) error {
 	primaries, _ := secondary.ParsePrimaries(z.settings["primaries"]) // the node has formatted them
 	value, _ := secondary.EncodePrimaries(primaries)
@@ -508,6 +532,7 @@ func (p *promotion) makePrimary(ctx context.Context, z *movingZone) error {
 	if p.marksZones {
 		ops = append(ops, takeover.MarkMigrated(z.apex, p.from))
 	}
+
 	results, err := p.node.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{
 			{Kind: record.PreSerialIs, Owner: z.apex, Serial: z.serial},
@@ -515,6 +540,7 @@ func (p *promotion) makePrimary(ctx context.Context, z *movingZone) error {
 		},
 		Ops: ops,
 	}})
+
 	z.Status = promoted
 	if err == nil && results[0].Status == record.Refused {
 		z.set(failed, "refused: %s", results[0].Reason)
@@ -529,17 +555,18 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, z := range p.with(promoted, primary) {
 		switch serial, ok, err := p.oldSerial(ctx, z, differs); {
 		case err != nil:
 			return err
-		case !ok:
+		case !ok: // oldSerial has set the status
 		case z.Status == promoted && serial != z.transferred:
 			z.set(differs, "it was promoted with serial %d, and then the old server got %d; %s",
 				z.transferred, serial, cmp.Or(differences[z.apex], "no query shows a difference"))
 		case differences[z.apex] != "":
 			z.set(differs, "%s", differences[z.apex])
-		case z.Status == promoted:
+		case z.Status == promoted: // it is unchanged since its last transfer
 		case !z.isListed:
 			z.set(unverified, "new names would be missed, since this host may not transfer it; allow that, or use --from ADDR%%KEY")
 		default:

@@ -25,6 +25,7 @@ func (f *Files) WriteArchive(w io.Writer) error {
 	if f.caKey != nil {
 		files = append(files, file{archivedCAKey, f.caKey, privateMode})
 	}
+
 	out := tar.NewWriter(w)
 	now := time.Now().Truncate(time.Second) // running nodes detect new files by their modification time
 	directories := map[string]bool{".": true}
@@ -36,6 +37,7 @@ func (f *Files) WriteArchive(w io.Writer) error {
 				return err
 			}
 		}
+
 		err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: name, Mode: int64(e.mode), Size: int64(len(e.text)), ModTime: now})
 		if err != nil {
 			return err
@@ -80,6 +82,7 @@ func ReadArchive(r io.Reader) (*Files, error) {
 	return f, nil
 }
 
+// readEntries adds the regular files of an archive to f. It does not parse the configuration.
 func (f *Files) readEntries(in *tar.Reader) error {
 	for range maxEntries {
 		header, err := in.Next()
@@ -93,6 +96,7 @@ func (f *Files) readEntries(in *tar.Reader) error {
 		case header.Typeflag != tar.TypeReg || !filepath.IsLocal(header.Name):
 			return fmt.Errorf("%q is not a regular file within the directory", header.Name)
 		}
+
 		text, err := readLimited(in, header.Name)
 		if err != nil {
 			return err

@@ -16,11 +16,13 @@ import (
 	"github.com/eider-dns/eider/store/newfile"
 )
 
-// installCAKey keeps a different key under another name, since it may be the last copy.
+// installCAKey creates dir, and writes the CA key to it, unless key is nil. If dir has a different key, it
+// keeps that under another name, since it may be the last copy.
 func installCAKey(dir string, key []byte) error {
 	if err := newfile.MkdirAll(dir, 0o700); err != nil || key == nil {
 		return err
 	}
+
 	if old, err := readFile(filepath.Join(dir, config.CAKeyName)); err == nil && !bytes.Equal(old, key) {
 		kept := file{fmt.Sprintf("replaced-%.4x.key", sha256.Sum256(old)), old, privateMode}
 		if err := kept.write(dir); err != nil {
@@ -78,10 +80,12 @@ func checkCAs(path string, bundle []byte) error {
 	if len(trusted) == 0 || len(offered) == 0 {
 		return nil
 	}
+
 	newest := slices.MaxFunc(trusted, compareAge)
 	isRetired := func(ca *x509.Certificate) bool {
 		return compareAge(ca, newest) < 0 && !slices.ContainsFunc(trusted, ca.Equal)
 	}
+
 	var problem string
 	switch {
 	case compareAge(slices.MaxFunc(offered, compareAge), newest) < 0:
@@ -94,6 +98,7 @@ func checkCAs(path string, bundle []byte) error {
 	return fmt.Errorf("nothing was installed: the new files %s; to install them anyway, move %s away", problem, path)
 }
 
+// compareAge orders CAs from the oldest to the newest.
 func compareAge(a, b *x509.Certificate) int { return a.NotBefore.Compare(b.NotBefore) }
 
 // generatedCAs returns the CAs of pki.NewCA in a bundle. The age of an external CA does not show when

@@ -20,13 +20,13 @@ const (
 	privateMode fs.FileMode = 0o600
 )
 
-// Files are the files of one node.
+// Files are the files of one node, in memory. Install and Export write them.
 type Files struct {
 	ConfigText []byte
 	Config     *config.Config
 	Node       config.Node
 
-	others []file // in the order in which they are installed
+	others []file // all except the configuration and the CA key, in the order in which they are installed
 	caKey  []byte // nil: the host does not get it
 }
 
@@ -72,6 +72,7 @@ type reference struct {
 	isRequired bool // the others may be created on the host, for example by an ACME client
 }
 
+// references returns the same keys in the same order for any configuration. An unset key has no path.
 func (f *Files) references() []reference {
 	return []reference{
 		{"tls.ca_file", f.Config.CAFile, true},

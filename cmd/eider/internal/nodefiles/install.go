@@ -96,16 +96,20 @@ func (f *Files) Install(dir string) error {
 	return nil
 }
 
+// isInstalled reports whether dir has a file with the same content. A secret only needs to be readable,
+// since checkSecrets compares it.
 func (f *Files) isInstalled(dir string, e file) bool {
 	old, err := readFile(Resolve(dir, e.path))
 	return err == nil && (f.isSecret(e) || bytes.Equal(old, e.text))
 }
 
-// giveToService also covers a file that root has put in place, such as the copy of a secret.
+// giveToService sets the owner and mode of a file in ServiceDir, so that the service can read it. This
+// also covers a file that root has put in place, such as the copy of a secret.
 func (e file) giveToService() error {
 	if _, isService := serviceOwner(ServiceDir); isService {
 		return Protect(Resolve(ServiceDir, e.path))
 	}
+
 	uid, gid, _ := newfile.Owner(ServiceDir) // that of a container; the directory exists
 	if !staysWithin(ServiceDir, e.path) {
 		return nil
@@ -147,29 +151,35 @@ func (f *Files) Check(dir string) error {
 			return fmt.Errorf("the new %s: %w", f.Node.CertFile, err)
 		}
 	}
+
 	for _, e := range f.inOrder() { // root must not follow a link that the user of the service may have made
 		if !staysWithin(dir, e.path) && !f.isInstalled(dir, e) {
 			return fmt.Errorf("%s is unreadable, or leads out of %s; move it away, and repeat the command", Resolve(dir, e.path), dir)
 		}
 	}
+
 	if err := f.checkSecrets(dir); err != nil {
 		return err
 	}
 	return checkCAs(Resolve(dir, f.Config.CAFile), f.text(f.Config.CAFile))
 }
 
+// checkSecrets returns an error if a new secret is invalid or differs from the file with its name in dir.
+// If dir has a secret, it must also share a secret or a CA with new files that contain secrets.
 func (f *Files) checkSecrets(dir string) error {
 	sharesSecret := false
 	for _, e := range f.others {
 		if !f.isSecret(e) {
 			continue
 		}
+
 		text := bytes.TrimSpace(e.text)
 		if secret, err := hex.AppendDecode(nil, text); err != nil || len(secret) != secretSize {
 			return fmt.Errorf("the new %s does not contain %d hexadecimal digits", e.path, 2*secretSize)
 		}
+
 		switch old, err := readFile(Resolve(dir, e.path)); {
-		case errors.Is(err, fs.ErrNotExist):
+		case errors.Is(err, fs.ErrNotExist): // it is new to this host
 		case err != nil:
 			return err
 		case !bytes.EqualFold(bytes.TrimSpace(old), text):
@@ -178,6 +188,7 @@ func (f *Files) checkSecrets(dir string) error {
 			sharesSecret = true
 		}
 	}
+
 	if sharesSecret || !slices.ContainsFunc(f.others, f.isSecret) || f.sharesCA(dir) {
 		return nil
 	}
@@ -187,6 +198,7 @@ func (f *Files) checkSecrets(dir string) error {
 	return nil
 }
 
+// sharesCA reports whether the new files contain a CA that dir already trusts.
 func (f *Files) sharesCA(dir string) bool {
 	trusted, _ := pki.ReadCertificates(Resolve(dir, f.Config.CAFile)) // a new host has none
 	offered, _ := pki.ParseBundle(f.text(f.Config.CAFile))

@@ -23,6 +23,7 @@ func (s *Issuer) remember(f *Files) error {
 	if isHost || slices.Contains(s.Config.IDs(), f.Node.ID) {
 		return nil
 	}
+
 	configFile, certFile, keyFile := invitedFiles(s.Config, f.Node.ID)
 	for _, e := range []file{
 		{keyFile, f.text(f.Node.KeyFile), privateMode},
@@ -45,12 +46,14 @@ func parseMember(text []byte, configPath, id string) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	dir := filepath.Dir(configPath)
 	configFile, certFile, keyFile := invitedFiles(shared, id)
 	configFile = Resolve(dir, configFile)
 	if slices.Contains(shared.IDs(), id) || !exists(configFile) {
 		return Parse(text, configPath, id)
 	}
+
 	if text, _, err = readConfigured(dir, configFile); err != nil {
 		return nil, err
 	}

@@ -51,6 +51,7 @@ func NodeID(conf *config.Config, isPresent func(path string) bool) string {
 	if len(conf.Nodes) == 1 {
 		return conf.Nodes[0].ID
 	}
+
 	var keys []string
 	for _, n := range conf.Nodes {
 		if n.KeyFile != "" && isPresent(n.KeyFile) {
@@ -60,6 +61,7 @@ func NodeID(conf *config.Config, isPresent func(path string) bool) string {
 	if len(keys) == 1 {
 		return keys[0]
 	}
+
 	host, err := os.Hostname()
 	host, _, _ = strings.Cut(host, ".")
 	if err != nil || len(keys) > 1 || !slices.Contains(conf.IDs(), host) {

@@ -31,6 +31,7 @@ func Read(configPath, id string) (*Files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster configuration: %w", err)
 	}
+
 	f, err := parseMember(text, configPath, id)
 	if err != nil {
 		return nil, err
@@ -43,11 +44,11 @@ func (f *Files) addMissing(dir string) error {
 	for _, r := range f.references() {
 		var err error
 		switch {
-		case r.path == "":
+		case r.path == "": // the key is not set
 		case !filepath.IsLocal(r.path) && r.isRequired:
 			return fmt.Errorf("%s is %s, which is outside the directory of the configuration: copy the files to the node yourself",
 				r.key, r.path)
-		case !filepath.IsLocal(r.path) || slices.ContainsFunc(f.others, r.covers):
+		case !filepath.IsLocal(r.path) || slices.ContainsFunc(f.others, r.covers): // outside dir, or already added
 		case r.key == "secret_file":
 			for _, path := range access.SecretFiles(filepath.Join(dir, r.path)) {
 				err = cmp.Or(err, f.addFrom(filepath.Join(filepath.Dir(r.path), filepath.Base(path)), dir, path))
@@ -55,8 +56,9 @@ func (f *Files) addMissing(dir string) error {
 		default:
 			err = f.addFrom(r.path, dir, filepath.Join(dir, r.path))
 		}
+
 		switch {
-		case errors.Is(err, fs.ErrNotExist) && !r.isRequired:
+		case errors.Is(err, fs.ErrNotExist) && !r.isRequired: // the host may create it
 		case errors.Is(err, fs.ErrNotExist) && r.path == f.Node.CertFile:
 			return fmt.Errorf("%w; issue it there: %s", err, suggest.Command("eider certificate node %v --force", f.Node.ID))
 		case err != nil:
@@ -86,8 +88,8 @@ type Issuer struct {
 
 	dir        string
 	ca         *pki.CA
-	keyText    []byte
-	mayPassKey bool
+	keyText    []byte // content of the file with the CA key
+	mayPassKey bool   // the key is that of `eider setup`, which invited voters may get
 }
 
 // OpenIssuer reads a configuration and its CA. If keyFile is empty, it uses CAKeyFile.
@@ -102,6 +104,7 @@ func OpenIssuer(configPath, keyFile string) (_ *Issuer, err error) {
 	if !s.Config.TLS() {
 		return nil, fmt.Errorf("%s has no \"tls\", which invitations require; use `eider cluster admit`", configPath)
 	}
+
 	if keyFile == "" {
 		keyFile, s.mayPassKey = CAKeyFile(s.dir, s.Config.CAFile)
 	}
@@ -110,6 +113,7 @@ func OpenIssuer(configPath, keyFile string) (_ *Issuer, err error) {
 		return nil, fmt.Errorf("read the CA key: %w; run the command with sudo on the host of a voter that has it, "+
 			"or in the directory of `eider cluster init`", err)
 	}
+
 	if s.Bundle, err = pki.ReadBundle(Resolve(s.dir, s.Config.CAFile)); err != nil {
 		return nil, err
 	}
@@ -120,8 +124,9 @@ func OpenIssuer(configPath, keyFile string) (_ *Issuer, err error) {
 // CA returns the CA that signs new certificates.
 func (s *Issuer) CA() *x509.Certificate { return s.ca.Cert }
 
-// Complete adds a new certificate and the shared files to a configuration. It adds the CA key only
-// if that is the key of `eider setup`. The directory of `eider cluster init` remembers a new node.
+// Complete adds a new certificate and the shared files to f, which has a configuration. With withCAKey, it
+// also adds the CA key, if that is the key of `eider setup`. In the directory of `eider cluster init`,
+// it writes a copy of the files of a new node; see remember.
 func (s *Issuer) Complete(f *Files, withCAKey bool) error {
 	if err := f.addFrom(f.Config.CAFile, s.dir, Resolve(s.dir, s.Config.CAFile)); err != nil {
 		return err
@@ -130,12 +135,14 @@ func (s *Issuer) Complete(f *Files, withCAKey bool) error {
 	if found, _ := pki.ParseBundle(cas.text); len(found.Transitional) > len(s.Bundle.Transitional) { // OpenIssuer has checked the file
 		cas.text = s.Bundle.Encode()
 	}
+
 	if err := f.addCertificate(s.ca, withCAKey && s.mayPassKey); err != nil {
 		return err
 	}
 	if err := f.addMissing(s.dir); err != nil {
 		return err
 	}
+
 	for _, e := range f.others {
 		if bytes.Contains(e.text, s.keyText) {
 			return fmt.Errorf("%s contains the CA key, which no node may read; correct the file", Resolve(s.dir, e.path))
@@ -155,6 +162,7 @@ func (f *Files) Found(dir, secretFile string) error {
 	} else if err := f.AddSecrets(cmp.Or(secretFile, own)); err != nil {
 		return fmt.Errorf("read the secret: %w", err)
 	}
+
 	ca, err := pki.LoadCA(Resolve(dir, f.Config.CAFile), filepath.Join(caKeyDir(dir), config.CAKeyName))
 	if err != nil {
 		if ca, err = pki.NewCA(f.Config.Cluster, time.Now(), pki.CALife); err != nil {
@@ -175,6 +183,7 @@ func Issue(ca *pki.CA, name pki.Name, hosts []string, life time.Duration) (*x509
 	return ca.Issue(name, hosts, now, min(life, end.Sub(now)))
 }
 
+// addCertificate adds a new certificate that expires with the CA, its key, and with withCAKey the CA key.
 func (f *Files) addCertificate(ca *pki.CA, withCAKey bool) error {
 	name := pki.Name{Cluster: f.Config.Cluster, Role: pki.RoleNode, ID: f.Node.ID}
 	cert, key, err := Issue(ca, name, CertificateHosts(f.Node), time.Until(ca.Cert.NotAfter))
@@ -185,6 +194,7 @@ func (f *Files) addCertificate(ca *pki.CA, withCAKey bool) error {
 	if err != nil {
 		return err
 	}
+
 	f.add(f.Node.KeyFile, keyText, privateMode)
 	f.add(f.Node.CertFile, encodeCertificate(cert), publicMode)
 	if withCAKey {

@@ -47,17 +47,20 @@ func Protect(paths ...string) error {
 	if !ok {
 		return nil
 	}
+
 	root, err := os.OpenRoot(ServiceDir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
+
 	for _, path := range paths {
 		for _, step := range stepsTo(ServiceDir, path) { // from the top, so that no later step can be replaced
 			info, err := root.Lstat(step)
 			if err != nil || (!info.IsDir() && !info.Mode().IsRegular()) {
 				break
 			}
+
 			mode := serviceFileMode
 			if info.IsDir() {
 				mode = serviceDirMode
@@ -70,7 +73,8 @@ func Protect(paths ...string) error {
 	return nil
 }
 
-// stepsTo returns ".", the directories on the way, and path, relative to dir. It returns nil for a path outside dir.
+// stepsTo returns ".", the directories on the way, and path, relative to dir: for dir/tls/ca.pem, these are
+// ".", "tls" and "tls/ca.pem". It returns nil for a path outside dir.
 func stepsTo(dir, path string) []string {
 	path, err := filepath.Abs(path)
 	rest := ""
@@ -137,6 +141,7 @@ func CheckLinks(path string) error {
 		owners = append(owners, ownerOf(info).uid)
 		target = next
 	}
+
 	dir, _ := filepath.Split(target)
 	dirOwner, _, _ := newfile.Owner(dir + ".")
 	if os.Geteuid() == 0 && slices.ContainsFunc(owners, func(uid int) bool { return uid != 0 && uid != dirOwner }) {
@@ -152,6 +157,7 @@ func readConfigured(dir, path string) ([]byte, fs.FileMode, error) {
 		return nil, 0, err
 	}
 	defer f.Close()
+
 	info, err := f.Stat()
 	if err != nil {
 		return nil, 0, err
@@ -159,17 +165,20 @@ func readConfigured(dir, path string) ([]byte, fs.FileMode, error) {
 	if !info.Mode().IsRegular() {
 		return nil, 0, fmt.Errorf("%s is not a regular file; correct it, or the configuration", path)
 	}
+
 	owner, isControlled := controller(dir, path)
 	isPrivateDir := !SameFile(dir, ServiceDir) && isWithin(dir, path) // root may have put its own files there
 	if isControlled && !isPrivateDir && !owner.canRead(path, info) {
 		return nil, 0, fmt.Errorf("the user %d can redirect %s, but cannot read the file to which it leads, so root does not pass it on; "+
 			"if it is the right file, put a copy in its place", owner.uid, path)
 	}
+
 	text, err := readLimited(f, path)
 	return text, info.Mode().Perm(), err
 }
 
-// canRead reports whether the permissions let a read the open file that was found at path.
+// canRead reports whether the permissions let the account read the open file that was found at path.
+// Unless the account owns the file, it must also be allowed to search the directories above.
 func (a account) canRead(path string, opened fs.FileInfo) bool {
 	const read, search = 0o4, 0o1
 	path, err := filepath.Abs(path)
@@ -194,6 +203,8 @@ func (a account) canRead(path string, opened fs.FileInfo) bool {
 	return true
 }
 
+// has reports whether the account owns a file or has a permission for it, which is given as the bit for
+// others. The same bit for the group is three places higher.
 func (a account) has(permission fs.FileMode, info fs.FileInfo) bool {
 	owner := ownerOf(info)
 	isInGroup := a.gid != 0 && owner.gid == a.gid // chown often leaves the group of root

@@ -38,12 +38,14 @@ func DryRunOf(c *cli.Context) *dryRun {
 	return d
 }
 
-// Finish prints the effect of the command on its sandbox.
+// Finish prints the JSON value that is still held and, unless ListsDifferences is set, the effect of the
+// command on its sandbox.
 func (d *dryRun) Finish(c *cli.Context, sandbox *client.Sandbox) error {
 	if d.ListsDifferences {
 		Notice(c, "dry run: nothing was changed")
 		return d.release(c)
 	}
+
 	effect, err := sandbox.Effect(c.Context)
 	if err != nil {
 		return errors.Join(err, d.release(c))
@@ -51,6 +53,7 @@ func (d *dryRun) Finish(c *cli.Context, sandbox *client.Sandbox) error {
 	if c.Bool("json") {
 		return d.writeEffect(c, &effect)
 	}
+
 	if !d.OmitsDifferences {
 		printDifferences(c, &effect)
 	}
@@ -69,7 +72,7 @@ func MarkLine(c *cli.Context, line string) string {
 	return line
 }
 
-// hold prints the previous JSON value of the command, and keeps v.
+// hold prints the previous JSON value of the command, and keeps v, which may turn out to be the last one.
 func (d *dryRun) hold(c *cli.Context, v any) error {
 	var encoded bytes.Buffer
 	if err := errors.Join(d.release(c), EncodeJSON(&encoded, v)); err != nil {
@@ -89,8 +92,8 @@ func (d *dryRun) release(c *cli.Context) error {
 	return err
 }
 
-// takeObject returns the JSON value that is held, if it is an object, with DryRunStatus in place of
-// the status OK.
+// takeObject removes and returns the JSON value that is held, if it is an object, with DryRunStatus in
+// place of the status OK.
 func (d *dryRun) takeObject() (object map[string]any, ok bool) {
 	decoder := json.NewDecoder(bytes.NewReader(d.held))
 	decoder.UseNumber()

@@ -24,12 +24,14 @@ type EscapingWriter struct {
 func (w *EscapingWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	text := p
 	if len(w.partial) > 0 {
 		text = slices.Concat(w.partial, p)
 	}
 	end := completeLength(text)
 	w.partial = append([]byte(nil), text[end:]...)
+
 	if err := w.write(text[:end]); err != nil {
 		return 0, err
 	}

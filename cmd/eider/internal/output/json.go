@@ -39,7 +39,7 @@ func withoutNilLists(v reflect.Value) reflect.Value {
 func replaceNilLists(v reflect.Value) {
 	t := v.Type()
 	switch {
-	case encodesItself(t):
+	case encodesItself(t): // its method decides about null
 	case t.Kind() == reflect.Struct:
 		for i := range t.NumField() {
 			field := t.Field(i)
@@ -48,10 +48,10 @@ func replaceNilLists(v reflect.Value) {
 				replaceNilLists(v.Field(i))
 			}
 		}
-	case !v.CanSet(): // embedded and not exported
+	case !v.CanSet(): // embedded and not exported, so it stays as it is
 	case t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8: // bytes are encoded as a string
 		v.Set(reflect.AppendSlice(reflect.MakeSlice(t, 0, v.Len()), v))
-		fallthrough
+		fallthrough // continue with the elements of the copy
 	case t.Kind() == reflect.Array:
 		for i := range v.Len() {
 			replaceNilLists(v.Index(i))

@@ -61,7 +61,9 @@ func Wrap(message string, width int) string {
 func Table(rows [][]string, width int) string {
 	isTooWide := func(line string) bool { return width > 0 && len(line) > width }
 	fits := func(table string) bool { return !slices.ContainsFunc(strings.Split(table, "\n"), isTooWide) }
+
 	var tables []string
+	// Each table takes as many of the remaining columns as fit, and at least one.
 	for start, end := 1, 0; start < len(rows[0]); start = end {
 		end = len(rows[0])
 		for end > start+1 && !fits(alignColumns(rows, start, end, false)) {

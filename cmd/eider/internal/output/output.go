@@ -23,6 +23,7 @@ func Stream[T any](
 	if c.Bool("json") {
 		w = Unescaped(w)
 	}
+
 	out := bufio.NewWriter(w)
 	index, err := list(func(item T) error {
 		if c.Bool("json") {
@@ -30,6 +31,7 @@ func Stream[T any](
 		}
 		return show(out, item)
 	})
+
 	Index(c, out, index, err)
 	flushErr := out.Flush()
 	if err == nil {
@@ -38,7 +40,7 @@ func Stream[T any](
 	return err
 }
 
-// Index prints the index of the read state if --show-index is set.
+// Index prints the index of the read state if --show-index is set, and err, that of the read, is nil.
 func Index(c *cli.Context, w io.Writer, index uint64, err error) {
 	switch {
 	case err != nil || !c.Bool("show-index"):
@@ -49,7 +51,8 @@ func Index(c *cli.Context, w io.Writer, index uint64, err error) {
 	}
 }
 
-// JSON prints a value as one line of JSON.
+// JSON prints a value as one line of JSON. In a dry run, it holds the value back until the next one, or
+// until dryRun.Finish.
 func JSON(c *cli.Context, v any) error {
 	if d := DryRunOf(c); d != nil {
 		return d.hold(c, v)
@@ -87,7 +90,8 @@ func Written(c *cli.Context, file, kind, name, format string, a ...any) {
 	_ = Outcome(c, FileOutcome{"OK", file, kind, name}, format, a...) // the remaining files must still be written
 }
 
-// Advice calls advise, whose lines go to standard error if standard output is JSON.
+// Advice calls advise, whose lines go to standard error if standard output is JSON. For that, it replaces
+// c.App.Writer during the call.
 func Advice(c *cli.Context, advise func(*cli.Context)) {
 	if c.Bool("json") {
 		stdout := c.App.Writer
@@ -124,7 +128,7 @@ func Warning(c *cli.Context, format string, a ...any) { Notice(c, "warning: "+fo
 // printedNotice is the context key of a notice that a command has printed.
 type printedNotice string
 
-// NoticeOnce is Notice for commands that may connect several times.
+// NoticeOnce is Notice for commands that may connect several times. It remembers the text in c.Context.
 func NoticeOnce(c *cli.Context, text string) {
 	if c.Context.Value(printedNotice(text)) == nil {
 		c.Context = context.WithValue(c.Context, printedNotice(text), true)

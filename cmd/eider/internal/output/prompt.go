@@ -10,7 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// IsTerminal reports whether a stream is a terminal.
+// IsTerminal reports whether a stream is a character device, such as a terminal. That includes the null
+// device; see isInteractive.
 func IsTerminal(stream any) bool {
 	f, ok := stream.(*os.File)
 	if !ok {
@@ -36,6 +37,7 @@ func PromptChoice(ctx context.Context, c *cli.Context, question, letters string)
 		text string
 		err  error
 	}
+
 	for {
 		fmt.Fprintf(PromptWriter(c), "%s ", question)
 		answers := make(chan answer, 1)
@@ -43,12 +45,14 @@ func PromptChoice(ctx context.Context, c *cli.Context, question, letters string)
 			text, err := readLine(c.App.Reader)
 			answers <- answer{text, err}
 		}()
+
 		var a answer
 		select {
 		case a = <-answers:
 		case <-ctx.Done():
 			a.err = ctx.Err()
 		}
+
 		if text := strings.ToLower(strings.TrimSpace(a.text)); text != "" && strings.IndexByte(letters, text[0]) >= 0 {
 			return text[0]
 		}

@@ -36,6 +36,7 @@ func ParseAnswer(text string) Answer {
 	if name, isError := strings.CutSuffix(status, ":"); isError {
 		return Answer{Status: name, Reason: rest}
 	}
+
 	a := Answer{Status: status}
 	fields, note, hasNote := strings.Cut(rest, "note=")
 	for word := range strings.FieldsSeq(fields) {
@@ -53,6 +54,7 @@ func ParseAnswer(text string) Answer {
 			}
 		}
 	}
+
 	if hasNote {
 		a.Reason = note
 		if plain, err := strconv.Unquote(note); err == nil {
@@ -109,7 +111,7 @@ func Unchanged(c *cli.Context, reason string) error {
 	return Outcome(c, Answer{Status: "UNCHANGED", Reason: reason}, "UNCHANGED: %s", reason)
 }
 
-// Changed prints the index of a change.
+// Changed prints the index of a change, or returns err, the error of its request, if that is not nil.
 func Changed(c *cli.Context, done client.Changed, err error) error {
 	switch {
 	case err != nil:
@@ -138,6 +140,7 @@ func Result(c *cli.Context, a Answer, text string) error {
 	} else if a.Succeeded() {
 		ResultLine(c, "%s", text)
 	}
+
 	switch {
 	case a.Succeeded():
 		return nil

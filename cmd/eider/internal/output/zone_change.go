@@ -36,9 +36,11 @@ func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 		}
 		return text
 	}
+
 	for _, l := range e.Changes {
 		lines = append(lines, withComment(l.String(), operator.DescribeClaim(l.OwnerID, l.Expires)))
 	}
+
 	for _, l := range e.Attributes {
 		text := l.Sign + " " + l.Owner + " " + l.Type
 		state := ""
@@ -78,6 +80,7 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 			what += phrase.AndMore(" ", e.More)
 		}
 	}
+
 	if withZone {
 		zone = " zone=" + e.Zone
 	}
@@ -85,12 +88,13 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 		what = "owner=" + string(e.OwnerID) + " " + what
 	}
 	switch status := cmp.Or(e.Trial, e.Undone); status {
-	case "":
+	case "": // neither a trial nor undone
 	case "pending":
 		what += " (to be confirmed)"
 	default:
 		what += " (" + status + ")"
 	}
+
 	start := fmt.Sprintf("%s index=%d%s serial=%d->%d", e.Time.Format(time.RFC3339), e.Index, zone, e.From, e.To)
 	if e.Change != 0 { // older releases have no numbers
 		start += fmt.Sprintf(" change=%d", e.Change)

@@ -54,6 +54,8 @@ func runSetup(c *cli.Context) error {
 	if c.Bool("force") && !c.Bool("new-cluster") {
 		return cmdline.Errorf(c, "--force needs --new-cluster")
 	}
+
+	// A flag selects the mode, which excludes the argument and some other flags.
 	mode := ""
 	run := found
 	excluded := []string{"from", "cluster", "secret"}
@@ -72,6 +74,7 @@ func runSetup(c *cli.Context) error {
 	default:
 		return run(c)
 	}
+
 	if c.Args().Present() {
 		return cmdline.Errorf(c, "--%s cannot be combined with ID=ADDRESS", mode)
 	}

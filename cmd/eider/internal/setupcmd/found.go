@@ -20,7 +20,9 @@ import (
 	"github.com/eider-dns/eider/store/newfile"
 )
 
-// found sets up the first node of a cluster.
+// found implements `eider setup ID=ADDRESS`, which sets up the first node of a cluster. To "found" a
+// cluster is to create it. An empty node does that only with a permit: the file datadir.FoundingPermit
+// in its data directory. If the host already has a configuration with TLS, the command writes no permit.
 func found(c *cli.Context) error {
 	node, err := firstNode(c)
 	if err != nil {
@@ -89,6 +91,7 @@ func firstNode(c *cli.Context) (config.Node, error) {
 		if !output.MayAsk(c) || config.CheckID(name) != nil || !address.IsValid() {
 			return config.Node{}, cmdline.Errorf(c, "ID=ADDRESS or --join is missing; for example eider setup ns1=192.0.2.1")
 		}
+
 		text = name + "=" + address.String()
 		if address.Is6() {
 			text = name + "=[" + address.String() + "]"
@@ -98,6 +101,7 @@ func firstNode(c *cli.Context) (config.Node, error) {
 				"or run `eider cluster invite` on a member of an existing cluster")
 		}
 	}
+
 	node, err := config.ParseInitialNode(text)
 	if err != nil {
 		return node, cmdline.Errorf(c, "%w", err)
@@ -127,6 +131,7 @@ func (h *host) prepareFounding(f *nodefiles.Files, source *takeover) error {
 			return err
 		}
 	}
+
 	if err := f.Found(h.dir, secret); err != nil {
 		return err
 	}
@@ -157,6 +162,7 @@ func (h *host) prepareFounding(f *nodefiles.Files, source *takeover) error {
 }
 
 // checkRepetition checks the command on a host that has its files. They stay, and no cluster is founded.
+// It adds the secrets of --secret to f.
 func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 	old := h.current
 	isSameNode := old.Node.ID == f.Node.ID && old.Config.Cluster == f.Config.Cluster
@@ -164,6 +170,7 @@ func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 		return fmt.Errorf("this host is already set up as node %s of cluster %q; to start over, stop it, and move %s and its data away",
 			old.Node.ID, old.Config.Cluster, h.dir)
 	}
+
 	if secret := h.c.String("secret"); secret != "" { // install refuses another one
 		if err := f.AddSecrets(secret); err != nil {
 			return fmt.Errorf("--secret: %w", err)
@@ -173,6 +180,7 @@ func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 	return h.checkOwner(f)
 }
 
+// permitFounding creates the data directory and the permit, unless they exist.
 func (h *host) permitFounding(dataDir string) error {
 	if err := h.makeDir(dataDir); err != nil {
 		return err
@@ -187,11 +195,12 @@ func (h *host) hasPermit() bool {
 	return cmdline.FileExists(filepath.Join(h.dataDir(h.current), datadir.FoundingPermit))
 }
 
+// startFirstNode starts the node, and prints the next steps.
 func (h *host) startFirstNode() error {
 	isFounded := h.hasPermit() || hasData(h.dataDir(h.current))
 	voters, err := h.start(isFounded)
 	switch {
-	case err != nil:
+	case err != nil: // no advice
 	case voters > 1:
 		h.adviseAfterJoin(voters)
 	case !isFounded:

@@ -80,8 +80,10 @@ func openHost(c *cli.Context) (_ *host, err error) {
 
 func (h *host) resolve(path string) string { return nodefiles.Resolve(h.dir, path) }
 
+// configPath returns the path of the configuration file, which may not exist.
 func (h *host) configPath() string { return h.resolve(config.FileName) }
 
+// keepsConfig reports whether an installation leaves the existing configuration in place.
 func (h *host) keepsConfig() bool { return h.current != nil && !h.c.Bool("replace-config") }
 
 // effective returns the configuration that the host has after the installation of f.
@@ -92,6 +94,7 @@ func (h *host) effective(f *nodefiles.Files) *nodefiles.Files {
 	return f
 }
 
+// dataDir returns the data directory that the node has after the installation of f.
 func (h *host) dataDir(f *nodefiles.Files) string {
 	if h.service != nil {
 		return connect.ServiceDir
@@ -129,6 +132,7 @@ func (h *host) checkOwner(f *nodefiles.Files) error {
 			"run it on the right host, or stop that node and move the directory away",
 			dataDir, identity.ID, identity.Name, f.Node.ID, f.Config.Cluster)
 	}
+
 	if old := h.current; h.keepsConfig() && (old.Node.ID != f.Node.ID || old.Config.Cluster != f.Config.Cluster) {
 		return h.otherConfigError()
 	}
@@ -142,6 +146,7 @@ func (h *host) checkSameCluster(f *nodefiles.Files, inviting invitation.Cluster)
 	if err != nil || !identity.Admitted { // its cluster ID is provisional
 		return nil //nolint:nilerr // the node repairs a damaged identity
 	}
+
 	own := invitation.Cluster{ID: identity.Cluster.String(), Epoch: identity.Epoch, Founding: h.founding(dataDir)}
 	if !own.Differs(inviting) {
 		return nil
@@ -151,11 +156,12 @@ func (h *host) checkSameCluster(f *nodefiles.Files, inviting invitation.Cluster)
 		dataDir, h.dir)
 }
 
-// founding returns the founding of the data of this host, or "" if it is unknown.
+// founding returns the cluster.Members.Founding of the data of this host, or "" if it is unknown.
 func (h *host) founding(dataDir string) string {
 	if h.current == nil || !h.isRunning() {
 		return node.FoundingIn(dataDir)
 	}
+
 	ctx, cancel := context.WithTimeout(h.c.Context, leaderPatience)
 	defer cancel()
 	own := h.connect()
@@ -187,6 +193,7 @@ func (h *host) reportDifferences(f *nodefiles.Files) {
 	if !slices.EqualFunc(kept.Nodes, f.Config.Nodes, func(a, b config.Node) bool { return a.ID == b.ID && a.RaftLoc == b.RaftLoc }) {
 		keys = append(keys, "nodes")
 	}
+
 	if keys != nil {
 		output.Notice(h.c, "kept %s, which differs from the new configuration in %s; --replace-config replaces it",
 			h.configPath(), strings.Join(keys, ", "))

@@ -31,9 +31,10 @@ import (
 // progressFile lets the command continue after an interruption. It is useless without the token.
 const progressFile = ".invitation"
 
+// progress is the content of progressFile: how far this host has got with one invitation.
 type progress struct {
 	Token     string `json:"token"` // its fingerprint
-	Claim     string `json:"claim"`
+	Claim     string `json:"claim"` // random text by which the inviting node recognizes this host
 	Installed bool   `json:"installed"`
 	Replaced  bool   `json:"replaced"`  // with --replace-config
 	MustJoin  bool   `json:"must_join"` // false for a member with data, whose peers may need their files first
@@ -43,6 +44,7 @@ type progress struct {
 	Config []byte          `json:"config,omitempty"` // of the invitation, for a later --replace-config
 }
 
+// loadProgress returns the saved progress for a token, or else a new one, which is not saved yet.
 func (h *host) loadProgress(token invitation.Token) (p progress) {
 	text, err := os.ReadFile(h.resolve(progressFile))
 	if err != nil || json.Unmarshal(text, &p) != nil || p.Token != token.Fingerprint() {
@@ -84,10 +86,12 @@ func join(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("--join: %w", err)
 	}
+
 	h, err := openHost(c)
 	if err != nil {
 		return err
 	}
+
 	p := h.loadProgress(token)
 	inviter := invitation.Client{Token: token, Claim: p.Claim}
 	isRepeated := p.Installed && h.current != nil
@@ -102,6 +106,7 @@ func join(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if inviter.Confirm(c.Context) != nil && !isRepeated {
 		output.Warning(c, "the inviting node has not confirmed the end of the invitation; no other host can use it")
 	}
@@ -110,7 +115,8 @@ func join(c *cli.Context) error {
 	return err
 }
 
-// fetchFiles claims the invitation only after all checks, so that the wrong host does not use it up.
+// fetchFiles downloads and installs the files of an invitation, and updates and saves p. It claims the
+// invitation only after checkInvitation, so that the wrong host does not use it up.
 func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 	preview, err := inviter.Preview(h.c.Context)
 	if err != nil {
@@ -165,12 +171,14 @@ func (h *host) replaceConfig(p *progress) error {
 	default:
 		err = h.checkPorts(f)
 	}
+
 	if err == nil {
 		err = h.install(f)
 	}
 	if err != nil {
 		return err
 	}
+
 	p.Replaced = true
 	return h.saveProgress(*p)
 }
@@ -197,7 +205,7 @@ func (h *host) checkInvitation(preview invitation.Preview) (*nodefiles.Files, er
 		return nil, err
 	}
 
-	moved := h.checkSamePlace(f)
+	moved := h.checkSamePlace(f) // an error that only stops a node without data
 	if isNew && moved != nil {
 		return nil, moved
 	}
@@ -263,6 +271,7 @@ func (h *host) checkFindsCluster(invited *nodefiles.Files, role invitation.Role)
 	return nil
 }
 
+// peersOf returns the cluster addresses of other nodes in a configuration: those to join, and those listed.
 func peersOf(f *nodefiles.Files) []string {
 	addresses := slices.Clone(f.Config.Join)
 	for _, n := range f.Config.Nodes {
@@ -294,6 +303,7 @@ func installArchive(c *cli.Context) error {
 		return fmt.Errorf("the certificate is valid from %s to %s, but the clock of this host shows %s; "+
 			"correct the clock, or issue a new certificate", formatTime(cert.NotBefore), formatTime(cert.NotAfter), formatTime(time.Now()))
 	}
+
 	h, err := openHost(c)
 	if err != nil {
 		return err
@@ -304,10 +314,12 @@ func installArchive(c *cli.Context) error {
 	if err := h.checkPorts(f); err != nil {
 		return err
 	}
+
 	h.reportDifferences(f)
 	if err := h.installAsMember(f); err != nil {
 		return err
 	}
+
 	voters, err := h.start(false)
 	h.adviseAfterJoin(voters)
 	return err

@@ -34,6 +34,7 @@ func (h *host) adapt(f *nodefiles.Files) error {
 		}
 	}
 	n.HTTPLoc = h.httpAddress(n.HTTPLoc)
+
 	wanted := config.HostFile{Base: f.ConfigText, Cluster: f.Config.Cluster, Node: n, Join: f.Config.Join, BackupDir: h.backupDir}
 	if h.current != nil {
 		wanted.BackupDir = cmp.Or(h.current.Config.Backup.Dir, h.backupDir)
@@ -44,7 +45,8 @@ func (h *host) adapt(f *nodefiles.Files) error {
 	return h.checkPorts(f)
 }
 
-// listenAddress returns --listen, and offers one if the host lacks the address of the node.
+// listenAddress returns --listen, or "" without it. If the host lacks the address of the node, it offers
+// another one on a terminal, and otherwise returns an error.
 func (h *host) listenAddress(n config.Node) (string, error) {
 	if h.c.IsSet("listen") || h.keepsConfig() || !errors.Is(tryListen("tcp", n.RaftBind()), syscall.EADDRNOTAVAIL) {
 		return h.c.String("listen"), nil
@@ -60,6 +62,8 @@ func (h *host) listenAddress(n config.Node) (string, error) {
 		"if it is the right host, and NAT forwards that address to it, add --listen %s", public, n.ID, private)
 }
 
+// httpAddress returns the http_loc of the node: with the port of --http-port, or else the current one
+// without a certificate, or else with the first free port from that of preferred.
 func (h *host) httpAddress(preferred string) string {
 	address, text, _ := net.SplitHostPort(preferred)
 	if port := h.c.Uint("http-port"); port != 0 {
@@ -68,6 +72,7 @@ func (h *host) httpAddress(preferred string) string {
 	if h.current != nil && h.current.Node.HTTPLoc != "" && h.current.Node.HTTPCert == "" {
 		return h.current.Node.HTTPLoc
 	}
+
 	first, _ := strconv.Atoi(text) // the configuration is valid
 	for i := range httpAttempts {
 		if loc := net.JoinHostPort(address, strconv.Itoa(first+i)); tryListen("tcp", loc) == nil {
@@ -88,11 +93,14 @@ func (l listener) port() string {
 	return port
 }
 
+// listenersOf returns the sockets for queries, the cluster, operators and HTTP. Behind NAT, the operator
+// port uses the private address, like the cluster port.
 func listenersOf(n config.Node) []listener {
 	var list []listener
 	for _, loc := range n.QueryLoc {
 		list = append(list, listener{"udp", loc}, listener{"tcp", loc})
 	}
+
 	public, _, _ := net.SplitHostPort(n.RaftLoc)
 	private, _, _ := net.SplitHostPort(n.RaftBind())
 	if host, port, _ := net.SplitHostPort(n.OperatorLoc); host == public {
@@ -101,15 +109,17 @@ func listenersOf(n config.Node) []listener {
 	return append(list, listener{"tcp", n.RaftBind()}, listener{"tcp", n.OperatorLoc}, listener{"tcp", n.HTTPLoc})
 }
 
-// checkPorts returns an error if the node could not open one of its ports.
+// checkPorts returns an error if a port of the node is in use by another program, or if the host lacks its
+// address. A missing permission causes only a warning.
 func (h *host) checkPorts(f *nodefiles.Files) error {
-	var own []listener
+	var own []listener // those of the running node, which will release them
 	if h.isRunning() {
 		if h.keepsConfig() {
 			return nil
 		}
 		own = listenersOf(cmp.Or(h.current, f).Node)
 	}
+
 	for _, l := range listenersOf(h.effective(f).Node) {
 		host, _, _ := net.SplitHostPort(l.address)
 		isOwn := slices.ContainsFunc(own, func(other listener) bool { return other.port() == l.port() })
@@ -137,6 +147,7 @@ func tryListen(network, address string) error {
 	if err != nil || (host != "" && net.ParseIP(host) == nil) {
 		return nil
 	}
+
 	var socket io.Closer
 	if network == "udp" {
 		socket, err = net.ListenPacket(network, address)

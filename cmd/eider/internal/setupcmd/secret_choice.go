@@ -17,7 +17,7 @@ import (
 // After a replacement of the secret, a host has several, and the oldest is in the secret_file. A new
 // cluster must not return to that one, which may be stolen. No file is moved or deleted: old backups
 // need the old secrets, and the other hosts must keep the same secret_file. Instead, the host gets a
-// record that its node follows (access.ReadSecretRecord).
+// "record", a file that names the current and the retired secrets for its node (access.ReadSecretRecord).
 
 // secretIDs returns the fingerprints of the secret_file at path, and of the further secrets next to it.
 func secretIDs(path string) []string { return access.NewSecret(path).FileIDs() }

@@ -65,7 +65,8 @@ func (h *host) isRunning() bool {
 }
 
 // start starts the node or prints how to, and reports the result. It returns the number of voters, or 0
-// if the node is not ready. That is an error for a service that mustJoin.
+// if the node is not ready. With mustJoin, it waits for --timeout, and a running node that is not ready by
+// then is an error. Otherwise it waits only for peerPatience. With --dir, it starts no process.
 func (h *host) start(mustJoin bool) (voters int, err error) {
 	c := h.c
 	id := h.current.Node.ID
@@ -118,8 +119,9 @@ func (h *host) start(mustJoin bool) (voters int, err error) {
 		"and repeat this command to keep waiting", written, err, h.current.Node.RaftLoc)
 }
 
-// tryJoining lets an empty node run for a while. A first node knows no peers, so only a call of
-// a member shows that its cluster still exists.
+// tryJoining lets an empty node run for a while, and reports whether it has joined a cluster. A first
+// node knows no peers, so only a call of a member shows that its cluster still exists. The result is
+// false without an error if the node may create a cluster.
 func (h *host) tryJoining() (bool, error) {
 	switch {
 	case h.hasPermit():
@@ -131,6 +133,7 @@ func (h *host) tryJoining() (bool, error) {
 	case !h.isRunning():
 		return false, fmt.Errorf("the node must first look for its cluster; start it, and repeat this command:\n  %s", h.startCommand())
 	}
+
 	ctx, cancel := context.WithTimeout(h.c.Context, leaderPatience)
 	defer cancel()
 	node := h.connect()
@@ -139,6 +142,7 @@ func (h *host) tryJoining() (bool, error) {
 	if notReady == nil {
 		return true, nil
 	}
+
 	members, err := h.awaitMembers(node)
 	switch {
 	case hasData(h.dataDir(h.current)):
@@ -173,10 +177,12 @@ func (h *host) hasJoinedAny(addresses []string) bool {
 	if h.current == nil || !h.isRunning() {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(h.c.Context, leaderPatience)
 	defer cancel()
 	node := h.connect()
 	defer node.Close()
+
 	members, err := node.Members(ctx) // first, since it waits for a leader
 	if err != nil {
 		return false
@@ -191,19 +197,22 @@ func (h *host) startCommand() string {
 	return h.command(suggest.Command("eider node -c=%v", config.FileName))
 }
 
+// waitUntilReady polls checkReady until it succeeds, the node stops, or ctx is done.
 func (h *host) waitUntilReady(ctx context.Context, node *client.Client) (voters int, reason error) {
 	poll := time.NewTicker(pollInterval)
 	report := time.NewTicker(reportInterval)
 	defer poll.Stop()
 	defer report.Stop()
+
 	for {
 		voters, err := checkReady(ctx, node)
 		if err == nil {
 			return voters, nil
 		}
-		if reason == nil || ctx.Err() == nil {
+		if reason == nil || ctx.Err() == nil { // an earlier reason says more than the end of ctx
 			reason = err
 		}
+
 		select {
 		case <-poll.C:
 		case <-report.C:
@@ -226,10 +235,12 @@ func checkReady(ctx context.Context, node *client.Client) (voters int, err error
 	if status.Leader == "" {
 		return 0, errors.New(cmp.Or(status.Error, "no leader has contacted it at "+status.RaftAddr))
 	}
+
 	members, err := node.Members(ctx)
 	if err != nil {
 		return 0, err
 	}
+
 	i := slices.IndexFunc(members.Nodes, func(m cluster.Member) bool { return m.ID == status.ID })
 	hasData := i >= 0 && members.Founding != "" && status.Applied >= members.Index
 	switch {
@@ -248,7 +259,7 @@ func (h *host) advise(format string, a ...any) {
 // adviseAfterJoin prints the next step for a ready node of an existing cluster.
 func (h *host) adviseAfterJoin(voters int) {
 	switch voters {
-	case 0:
+	case 0: // the node is not ready
 	case 2:
 		h.advise("the cluster has two voters: if either fails, changes stop\nnext, set up a third node or a witness")
 	default:

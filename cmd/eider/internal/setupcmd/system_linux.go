@@ -43,11 +43,12 @@ func conflictingSockets(l listener) (sockets []string) {
 	wanted := net.ParseIP(host)
 	isWildcard := wanted == nil || wanted.IsUnspecified()
 	port, _ := strconv.Atoi(l.port())
+
 	for _, family := range []string{"", "6"} {
 		table, _ := os.ReadFile("/proc/net/" + l.network + family) // the kernel may lack IPv6
 		for line := range strings.Lines(string(table)) {
 			fields := strings.Fields(line)
-			if len(fields) <= inodeField || !strings.HasSuffix(fields[remoteField], ":0000") {
+			if len(fields) <= inodeField || !strings.HasSuffix(fields[remoteField], ":0000") { // a listener has no remote port
 				continue
 			}
 			address, hasPort := strings.CutSuffix(fields[localField], fmt.Sprintf(":%04X", port))

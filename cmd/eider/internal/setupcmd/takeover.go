@@ -34,15 +34,18 @@ type takeover struct {
 	secretFile string
 }
 
-// findTakeover accepts a data directory, or the directory in which the node ran.
+// findTakeover accepts a data directory, or the directory in which the node ran. If secretFile is empty, it
+// looks for the secret in the data directory, and then where the configuration of the node names it.
 func findTakeover(dir, secretFile string) (*takeover, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	inner := filepath.Join(dir, config.DataDirParent)
 	candidates := []string{dir, inner, dir + retiredSuffix, inner + retiredSuffix}
-	configured := ""
+	configured := "" // the secret_file of the configuration, if one is found
+
 	for _, home := range []string{dir, filepath.Dir(dir), filepath.Dir(filepath.Dir(dir))} { // the default is eider-data/ID
 		conf, err := config.Load(filepath.Join(home, config.FileName))
 		if err != nil || len(conf.Nodes) != 1 {
@@ -54,6 +57,7 @@ func findTakeover(dir, secretFile string) (*takeover, error) {
 			break
 		}
 	}
+
 	for _, candidate := range candidates {
 		identity, err := readIdentity(candidate)
 		switch {
@@ -66,6 +70,7 @@ func findTakeover(dir, secretFile string) (*takeover, error) {
 		case secretFile != "":
 			return &takeover{candidate, identity, secretFile}, nil
 		}
+
 		for _, path := range []string{filepath.Join(candidate, config.SecretFileName), configured} {
 			if cmdline.IsFile(access.SecretFiles(path)[0]) {
 				return &takeover{candidate, identity, path}, nil
@@ -77,6 +82,7 @@ func findTakeover(dir, secretFile string) (*takeover, error) {
 	return nil, fmt.Errorf("%s is not the data directory of a node: it has no %s", dir, datadir.IdentityFile)
 }
 
+// isCopiedTo reports whether dir has a copy of this node's data, even if that has changed since.
 func (t *takeover) isCopiedTo(dir string) bool {
 	identity, err := readIdentity(dir)
 	return err == nil && identity.Incarnation == t.identity.Incarnation
@@ -91,6 +97,7 @@ func (t *takeover) copyTo(h *host, f *nodefiles.Files) error {
 	if err := cluster.CheckOnlyNode(t.dir, checkpoint); err != nil {
 		return fmt.Errorf("--from: %w", err)
 	}
+
 	to := h.dataDir(f)
 	marker := filepath.Join(to, copyMarker)
 	copied, err := readIdentity(to)
@@ -109,6 +116,7 @@ func (t *takeover) copyTo(h *host, f *nodefiles.Files) error {
 	return cluster.RenameDisk(to, checkpoint, f.Config.Cluster, f.Node.ID, f.Node.RaftLoc)
 }
 
+// copyFiles copies the data directory without its secrets. The marker exists until the copy is complete.
 func (t *takeover) copyFiles(to, marker string) error {
 	if err := replaceFile(marker, nil); err != nil {
 		return err
@@ -116,6 +124,7 @@ func (t *takeover) copyFiles(to, marker string) error {
 	if err := os.RemoveAll(filepath.Join(to, raftlog.SegmentsDir)); err != nil { // of an earlier attempt
 		return err
 	}
+
 	source := os.DirFS(t.dir)
 	err := fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
 		target := filepath.Join(to, name)
@@ -134,6 +143,7 @@ func (t *takeover) copyFiles(to, marker string) error {
 		case !entry.Type().IsRegular(): // the admin socket
 			return nil
 		}
+
 		in, err := source.Open(name)
 		if err != nil {
 			return err
@@ -148,7 +158,8 @@ func (t *takeover) copyFiles(to, marker string) error {
 	return errors.Join(os.Remove(marker), newfile.SyncDir(to))
 }
 
-// retire renames an original with the default name, since commands prefer it to the service.
+// retire tells the user what becomes of the original. On a host of the service, it renames an original with
+// the default name, since commands prefer that directory to the service.
 func (t *takeover) retire(h *host) {
 	if nodefiles.SameFile(t.dir, h.dataDir(h.current)) {
 		return
