@@ -135,7 +135,7 @@ func (e *examination) cutAboveAddition(op *record.Op) record.Name {
 		return ""
 	}
 
-	cut := e.cutAbove(op.Owner)
+	cut := e.cutAboveOwner(op)
 	if cut == "" || e.get(op.Owner, op.Type) != nil {
 		return ""
 	}

@@ -21,10 +21,13 @@ type changeInput struct {
 	additions    additionCounts // of all changes, up to the current op
 	result       *record.Result // only for the checks inEachResult
 	serial       uint32         // of the zone in result
-	opZone       record.Name    // of the op that triggers get; see zoneOf
 	probe        *probe         // only for the checks with a trigger
 	isApplied    bool           // the view includes the change
 	isRestricted bool           // the caller may not be allowed to read the whole zone
+
+	opLocation
+	uncutParent record.Name      // no cut hides the names directly below it, before the changes
+	sets        []record.TypeSet // buffer of storedAtOwner
 
 	zoneServers map[uint32]serverSet // by zone ID, in stored; see serversOfAllDelegations
 	surveyed    zoneSurvey           // of the last probe without a focus, in stored
@@ -105,7 +108,7 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 				continue
 			}
 
-			e.opZone = e.zoneOf(op)
+			e.locate(op)
 			skipsWarnings := !warns || op.Kind.ChangesRecords()
 			for k := range checks {
 				if checks[k].trigger == nil || (skipsWarnings && checks[k].places&asWarning != 0) {
@@ -150,26 +153,6 @@ func (e *examination) targetOf(c *check, op *record.Op, focus record.Name) (t ta
 		t.apex = parent.Apex.Lower()
 	}
 	return t, t.apex != ""
-}
-
-// zoneOf returns the apex of the zone that an op changes, or "".
-func (e *examination) zoneOf(op *record.Op) record.Name {
-	if !op.Kind.ChangesRecords() {
-		return op.Owner
-	}
-
-	// Most ops are in the zone of the previous one. This lookup does not allocate, unlike that of the apex.
-	if op.Zone == "" && e.lastZone.Apex != "" {
-		e.buf = op.Owner.AppendKey(e.buf[:0])
-		ref, ok := record.ZoneForKey(e.view, e.buf, op.Type)
-		isLastZone := ok && ref.ID == e.lastZone.ID && ref.KeyLen == len(e.lastZone.Apex)-1
-		if isLastZone && op.Owner.In(e.lastZone.Apex) {
-			return e.lastZone.Apex
-		}
-	}
-
-	e.lastZone = operator.ZoneOfRRset(e.view, op.Zone, op.Owner, op.Type)
-	return e.lastZone.Apex
 }
 
 // examineFirst fills a probe with what it needs of the state before its op.

@@ -386,11 +386,14 @@ func TestTriggersRejectOrdinaryRecordsWithoutAllocating(t *testing.T) {
 		"b.z.test. 60 CNAME a-rather-long-name.of.a.provider.example.net.", "a.z.test. 60 MX 10 mail.z.test.",
 		"_sip._udp.z.test. 60 SRV 0 0 5060 mail.z.test.", "1.z.test. 60 PTR host.example.net.", `z.test. 60 CAA 0 issue "ca.test"`)
 	e := &examination{view: s.View()}
-	e.opZone = record.MustName("z.test.")
+	e.stored = s.View()
+	e.change = &record.Change{}
 
 	for _, op := range ops {
+		e.locate(&op)
+		isPlain := op.Type.Address() || op.Type == record.TypeTXT
 		for _, c := range checks {
-			if c.places&ofRecords == 0 {
+			if c.trigger == nil || (c.places&ofRecords == 0 && !isPlain) {
 				continue
 			}
 
@@ -400,6 +403,41 @@ func TestTriggersRejectOrdinaryRecordsWithoutAllocating(t *testing.T) {
 				t.Errorf("%s, %s %s: triggered is %v with %v allocations, want neither",
 					c.code, op.Owner, op.Type, isTriggered, allocations)
 			}
+		}
+	}
+}
+
+func TestMailTriggerAcceptsWhatTheChecksJudge(t *testing.T) {
+	for _, line := range []string{
+		`a.z.test. 60 TXT "v=spf1 -all"`, `a.z.test. 60 TXT "V=SPF1-all"`, `a.z.test. 60 TXT "" "v" "=spf1 -all"`,
+		`a.z.test. 60 TXT "v=DMARC1; p=none"`, `a.z.test. 60 TXT "v=DKIM1; p=AAAA"`, `a.z.test. 60 TXT "BEGIN PRIVATE" " KEY"`,
+		`_dmarc.z.test. 60 TXT "p=none"`, `_DMARC.z.test. 60 TXT "p=none"`, `s._domainkey.z.test. 60 TXT "k=rsa; p=AAAA"`,
+	} {
+		if _, ok := addsText(nil, &storetest.Add(t, line)[0]); !ok {
+			t.Errorf("%s does not trigger the check of mail records, want that it does", line)
+		}
+	}
+}
+
+func TestEarlierOpsDoNotConcealAFinding(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		stored []string
+		added  string
+		want   string
+	}{
+		{"at a cut beside the previous name", nil, "kid.z.test. 60 TXT x", "records_hidden"},
+		{"below a cut", nil, "a.kid.z.test. 60 TXT x", "records_hidden"},
+		{"in a full RRset", manyAddresses(100), "many.z.test. 60 A 192.0.2.200", "too_many_records"},
+	} {
+		s := newSite(t)
+		if tt.stored != nil {
+			s.Must(s.add(tt.stored...)...)
+		}
+
+		found := s.change(t.Context(), s.add("new1.z.test. 60 A 192.0.2.7", "new2.z.test. 60 A 192.0.2.7", tt.added))
+		if len(found) != 1 || found[0].Code != tt.want {
+			t.Errorf("%s: the findings are %q, want one with the code %s", tt.name, Texts(found), tt.want)
 		}
 	}
 }

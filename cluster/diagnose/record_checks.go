@@ -1,8 +1,10 @@
 package diagnose
 
 import (
+	"bytes"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -139,8 +141,29 @@ func addsText(_ *examination, op *record.Op) (record.Name, bool) {
 			t = inView.Type
 			data = inView.RData
 		}
+		if !mayConcernMail(op.Owner, data) {
+			return false
+		}
 		return zonefile.MailMeaning(op.Owner, t, data) != "" || zonefile.MailWarning(op.Owner, t, data) != ""
 	})
+}
+
+// mayConcernMail is false only for TXT rdata that the checks of mail records ignore. Unlike those, it
+// does not allocate for a text of ordinary length.
+func mayConcernMail(owner record.Name, data []byte) bool {
+	mayBeMailName := strings.Contains(string(owner), "_d") || strings.Contains(string(owner), "_D") // _dmarc or _domainkey
+	if mayBeMailName {
+		return true
+	}
+
+	text := make([]byte, 0, 512)
+	for ; len(data) > 0 && len(data) > int(data[0]); data = data[1+int(data[0]):] {
+		text = append(text, data[1:1+int(data[0])]...)
+	}
+
+	tag, _, hasTag := bytes.Cut(text, []byte("="))
+	hasVersion := hasTag && bytes.EqualFold(bytes.TrimSpace(tag), []byte("v"))
+	return hasVersion || bytes.Contains(text, []byte("PRIVATE KEY"))
 }
 
 // findMailMistakes checks the SPF, DKIM and DMARC records of the zone, or those at the focus.

@@ -85,7 +85,8 @@ func examineAddition(view operator.Reader, op *record.Op, omitted placeSet, desc
 	}()
 
 	e.view = view
-	e.opZone = cmp.Or(e.zoneOf(op), record.Root) // auto_zone may create the zone later
+	e.locate(op)
+	e.opZone = cmp.Or(e.opZone, record.Root) // auto_zone may create the zone later
 
 	for i := range checks {
 		c := &checks[i]
@@ -106,10 +107,10 @@ func examineAddition(view operator.Reader, op *record.Op, omitted placeSet, desc
 
 // keptRecords returns the number of stored records to which an op adds its own.
 func (e *examination) keptRecords(op *record.Op) int {
-	if op.Kind != record.OpAdd || !e.start(e.opZone, "") {
+	if op.Kind != record.OpAdd {
 		return 0
 	}
-	if set := e.get(op.Owner, op.Type); set != nil {
+	if set := e.storedAtOwner(op, op.Type); set != nil {
 		return set.Count()
 	}
 	return 0
