@@ -28,12 +28,26 @@ type lifetime struct {
 // zoneLister is a View that lists its zones. *store.View implements it.
 type zoneLister interface {
 	Zones() iter.Seq[record.Zone]
+	Get(zone uint32, key []byte, t record.Type) record.Set
+}
+
+// indexedView is a View that knows its position in the log. *store.View implements it.
+type indexedView interface {
+	Index() uint64
+	Resident() bool
 }
 
 // soaChecker is a View that rules out a placeholder quickly. *store.View implements it.
 type soaChecker interface {
 	HasOwnSOA(apex record.Name) bool
 }
+
+// FindExpired returns once the Options have received the expired zones of the current view. The
+// first call reads all zones.
+//
+// If that view was on the file, call it again when the store is loaded, before any entry is applied.
+// That call is cheap, and spares the first change from reading all zones again.
+func (p *Puller) FindExpired() { p.updateExpired() }
 
 // updateExpired follows the changes of zones, and the passing of time.
 func (p *Puller) updateExpired() {
@@ -60,20 +74,40 @@ func (p *Puller) followLifetimes(view View, now int64, all bool) {
 	isKnown := p.lifetimeWatcher.Changed(view, update) || (!p.expiryStale && view.Settings() == p.expirySettings)
 	p.expirySettings = view.Settings()
 	p.expiryStale = false
+
+	// The watcher cannot compare a view with one on the file, but loading the file changes no zone.
+	if indexed, ok := view.(indexedView); ok {
+		isKnown = isKnown || (p.fileIndex != 0 && p.fileIndex == indexed.Index())
+		p.fileIndex = 0
+		if !indexed.Resident() {
+			p.fileIndex = indexed.Index()
+		}
+	}
 	if isKnown && !all {
 		return
 	}
+
 	for apex := range p.lifetimes {
 		update(apex)
 	}
-	if lister, ok := view.(zoneLister); ok {
-		for zone := range lister.Zones() {
-			update(zone.Apex.Lower())
-		}
-		return
-	}
 	for zone := range view.ZoneSettings(record.ZoneSecondary) {
 		update(zone.Apex.Lower())
+	}
+	if lister, ok := view.(zoneLister); ok {
+		findWithoutOwnSOA(lister, update)
+	}
+}
+
+// findWithoutOwnSOA calls fn for the zones that may be placeholders. No setting marks one that has become
+// primary, so it reads the SOA record of each zone. It reads nothing else, since the first answer waits for it.
+func findWithoutOwnSOA(view zoneLister, fn func(apex record.Name)) {
+	var key []byte
+	for zone := range view.Zones() {
+		key = zone.Apex.AppendKey(key[:0])
+		soa := view.Get(zone.ID, key, record.TypeSOA)
+		if soa == nil || record.IsPlaceholderSOA(soa.First()) {
+			fn(zone.Apex.Lower())
+		}
 	}
 }
 

@@ -74,6 +74,10 @@ type Options struct {
 	Expired    func(zones map[uint32]struct{})
 	ExpiredSet func(zones zoneset.Set)
 
+	// SkipsFirstSearch makes Open return without reading the zones. The caller must then call
+	// Puller.FindExpired before it serves any.
+	SkipsFirstSearch bool
+
 	Sources []netip.Addr // source addresses, at most one per family; by default the system selects them
 
 	Validator *validation.Validator // nil disables DNSSEC validation
@@ -145,6 +149,7 @@ type Puller struct {
 	emptyPrimaries   int
 	expirySettings   uint64 // View.Settings when the lifetimes were read
 	expiryStale      bool   // zones may have changed without a change of View.Settings
+	fileIndex        uint64 // log index of the view that the lifetimes were read from, if that was on the file
 	expired          zoneset.Set
 	isUnpublished    bool // expired has changed since it was passed to the Options
 	isSendingPending bool
@@ -182,7 +187,9 @@ func Open(o Options) *Puller {
 	}
 	p.clearTasks()
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	p.updateExpired()
+	if !o.SkipsFirstSearch {
+		p.updateExpired()
+	}
 	p.running.Go(p.run)
 	return p
 }

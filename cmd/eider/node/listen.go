@@ -276,7 +276,7 @@ func (n *Node) newTransfersIn() *secondary.Puller {
 		Leading: n.leadsOnline, ExpiredSet: n.dns.SetExpiredSet, Memory: n.activeConfig().config.Limits.PullMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile), Sources: n.settings.Node.SourceAddrs,
 		Tell: n.sendToLeader, Validator: n.proposer.validator, AgreedTime: n.clock.Time, Log: n.log,
-		Jobs: n.settings.Jobs,
+		Jobs: n.settings.Jobs, SkipsFirstSearch: true, // start runs it while the store is loaded
 	})
 }
 
