@@ -39,7 +39,7 @@ const (
 	poolReadInterval = 2 * time.Second
 	poolReadShare    = 100
 	// fullScanInterval is the interval at which the leader checks whether the addresses of all names
-	// are up to date.
+	// are up to date, if any entry was applied in the meantime.
 	fullScanInterval = time.Minute
 	// reportInterval is the interval at which the leader requests the results of each node.
 	reportInterval = 400 * time.Millisecond
@@ -101,6 +101,7 @@ type Checker struct {
 	readDuration time.Duration     // duration of reading all pools
 	staleNames   map[poolName]bool // names whose addresses may be outdated
 	lastFullScan time.Time         // on the leader: time at which all names were checked; zero: not yet
+	scanIndex    uint64            // log index of that check
 	cache        poolCache
 	flaps        *flapTracker
 	votes        voteCounter
@@ -213,17 +214,32 @@ func (c *Checker) update() {
 	if len(state.pools)+len(state.observed) == 0 {
 		return
 	}
-	// A new leader does not know which names its predecessor has not updated.
-	if now := c.o.Now(); now.Sub(c.lastFullScan) > fullScanInterval {
-		c.lastFullScan = now
-		for name := range state.pools {
-			c.staleNames[name] = true
-		}
-	}
+	c.markAllNamesIfDue(state)
 	if len(state.targets)+len(state.observed) > 0 {
 		c.requestReports()
 	}
 	c.decide(state)
+}
+
+// markAllNamesIfDue makes the leader check the addresses of all names. A new leader does not know
+// which names its predecessor has not updated.
+func (c *Checker) markAllNamesIfDue(state *poolState) {
+	now := c.o.Now()
+	if now.Sub(c.lastFullScan) <= fullScanInterval {
+		return
+	}
+
+	// The result depends only on the store, and outdated names stay in staleNames until they are updated.
+	isUnchanged := !c.lastFullScan.IsZero() && c.scanIndex == state.applied
+	c.lastFullScan = now
+	c.scanIndex = state.applied
+	if isUnchanged {
+		return
+	}
+
+	for name := range state.pools {
+		c.staleNames[name] = true
+	}
 }
 
 // currentState returns the state of the newest view, or nil before the first view.
