@@ -37,7 +37,9 @@ var zoneKinds = []zoneKind{
 func startWithZones(t *testing.T, count int) (primary, secondary *eidertest.Cluster) {
 	t.Helper()
 	const catalog = "all-zones.invalid."
-	primary = StartSigningCluster(t, 1, "on")
+	patient := map[string]any{"propose": "1m"} // a busy host signs a batch slowly
+	primary = StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "timeouts": patient})
+	RunEider(t, primary, "key", "init-secret")
 	node := primary.Nodes[0]
 	RunEider(t, primary, "zone", "create", catalog, "--ns", "invalid", "catalog=producer", "feed=all-zones")
 	RunEider(t, primary, "acl", "add", "--zone", catalog, "--members", "--prefix", "127.0.0.0/8", "--allow", "transfer")
@@ -53,7 +55,7 @@ func startWithZones(t *testing.T, count int) (primary, secondary *eidertest.Clus
 			ops = append(ops, fmt.Sprintf(`{"do":"create-zone","name":"%s.","settings":{%s}}`, fmt.Sprintf(kind.apex, i), settings))
 		}
 		for batch := range slices.Chunk(ops, 20) {
-			RunEider(t, primary, "api", "/eider/v1/changes", `{"ops":[`+strings.Join(batch, ",")+`]}`)
+			RunEider(t, primary, "api", "--timeout", "2m", "/eider/v1/changes", `{"ops":[`+strings.Join(batch, ",")+`]}`)
 		}
 
 		if kind.line != "" {
@@ -65,32 +67,33 @@ func startWithZones(t *testing.T, count int) (primary, secondary *eidertest.Clus
 		}
 	}
 
-	secondary = StartCluster(t, 1, nil)
+	secondary = StartCluster(t, 1, map[string]any{"timeouts": patient})
 	RunEider(t, secondary, "zone", "create", "other.test")
 	RunEider(t, secondary, "zone", "create", catalog, "primaries="+node.Query, "catalog=consumer")
 	WaitRcode(t, secondary, fmt.Sprintf("plain%d.example", count-1), dns.RcodeSuccess)
 	return primary, secondary
 }
 
-// A job visits a zone only when it has changed or is due. The test counts allocations, since they do not
+// A job visits a zone only when it has changed or is due. The test counts allocations, since they hardly
 // depend on the load of the host.
 func TestLongCostDoesNotGrowWithZones(t *testing.T) {
 	eidertest.Long(t)
+	SkipIfSigned(t, "it signs its own zones")
 	t.Parallel()
 
 	const (
 		few, many = 20, 200
-		// maxPerZone is the tolerance for each further zone. It covers the collection of metrics, and the
-		// periodic work that falls into the period on only one of the nodes.
-		maxPerZone = 10
+		// maxPerZone is the tolerance for each further zone. It covers the variation between two equal nodes.
+		maxPerZone = 2
 		// reaction is the time within which all jobs and the sampled conditions follow a change.
 		reaction = 11 * time.Second
-		// Work that is due, such as that for new zones, may fall into an attempt.
-		attempts = 6
+		// patience limits the attempts of a case. Work that is due spoils an attempt: that for the new zones,
+		// the audits, and the revalidation of signatures, which can take minutes.
+		patience = 8 * time.Minute
 	)
 	smallPrimary, smallSecondary := startWithZones(t, few)
 	largePrimary, largeSecondary := startWithZones(t, many)
-	clusters := []*eidertest.Cluster{smallPrimary, largePrimary, smallSecondary, largeSecondary}
+	pairs := []clusterPair{{"primary", smallPrimary, largePrimary}, {"secondary", smallSecondary, largeSecondary}}
 
 	tolerance := maxPerZone * len(zoneKinds) * (many - few)
 	changes := 0
@@ -99,41 +102,79 @@ func TestLongCostDoesNotGrowWithZones(t *testing.T) {
 		change func(*eidertest.Cluster)
 		period time.Duration
 	}{
-		{"an idle minute", func(*eidertest.Cluster) {}, time.Minute},
 		{"a record", func(c *eidertest.Cluster) {
 			WantLines(t, c.Nodes[0], fmt.Sprintf("ADD: h%d.other.test TXT x", changes))
 		}, reaction},
 		{"a setting", func(c *eidertest.Cluster) {
 			RunEider(t, c, "zone", "set", "other.test", fmt.Sprintf("journal=count:%d", 100+changes))
 		}, reaction},
+		{"an idle minute", func(*eidertest.Cluster) {}, time.Minute}, // last, so that the new zones are at rest
 	} {
-		isConstant := false
-		for attempt := 0; attempt < attempts && !isConstant; attempt++ {
+		// A cost that grows with the zones shows in every attempt, so a pair needs only one without it.
+		unproven := pairs
+		for deadline := time.Now().Add(patience); len(unproven) > 0; {
+			if time.Now().After(deadline) {
+				t.Fatalf("%s: want at most %d more allocations on the %s with %d zones of each kind than with %d",
+					tt.name, tolerance, unproven[0].role, many, few)
+			}
+
 			changes++
-			counts := countAllocations(t, clusters, tt.change, tt.period)
-			t.Logf("%s: the primaries allocate %v times, the secondaries %v times", tt.name, counts[:2], counts[2:])
-			isConstant = max(counts[1]-counts[0], counts[3]-counts[2]) <= tolerance
-		}
-		if !isConstant {
-			t.Errorf("%s: want at most %d more allocations with %d zones of each kind", tt.name, tolerance, many)
+			counts := countAllocations(t, unproven, tt.change, tt.period)
+			var growing []clusterPair
+			for _, pair := range unproven {
+				small, large := counts[pair.small], counts[pair.large]
+				t.Logf("%s: the %s allocates %d times with few zones, and %d times with many", tt.name, pair.role, small, large)
+				if large-small > tolerance {
+					growing = append(growing, pair)
+				}
+			}
+			unproven = growing
 		}
 	}
 }
 
+// clusterPair is two single nodes that differ only in their number of zones.
+type clusterPair struct {
+	role         string
+	small, large *eidertest.Cluster
+}
+
 // countAllocations returns the allocations of the node of each cluster for a change and a period after it.
 // They include one collection of the metrics, and so of the problems.
-func countAllocations(t *testing.T, clusters []*eidertest.Cluster, change func(*eidertest.Cluster), period time.Duration) []int {
+func countAllocations(
+	t *testing.T, pairs []clusterPair, change func(*eidertest.Cluster), period time.Duration,
+) map[*eidertest.Cluster]int {
 	t.Helper()
-	const metric = "go_memstats_mallocs_total"
-	counts := make([]int, len(clusters))
-	for i, c := range clusters {
-		counts[i] = -MetricValue(t, c.Nodes[0], metric)
+	var clusters []*eidertest.Cluster
+	for _, pair := range pairs {
+		clusters = append(clusters, pair.small, pair.large)
+	}
+
+	counts := map[*eidertest.Cluster]int{}
+	for _, c := range clusters {
+		counts[c] = -totalAllocations(t, c.Nodes[0])
 		change(c)
 	}
 
 	time.Sleep(period)
-	for i, c := range clusters {
-		counts[i] += MetricValue(t, c.Nodes[0], metric)
+	for _, c := range clusters {
+		counts[c] += totalAllocations(t, c.Nodes[0])
 	}
 	return counts
+}
+
+// totalAllocations returns the allocations of a node since its start. It repeats a scrape that a busy
+// host answers too late.
+func totalAllocations(t *testing.T, node *eidertest.Node) int {
+	t.Helper()
+	var total float64
+	var err error
+	isRead := func() bool {
+		total, err = node.Figure("go_memstats_mallocs_total")
+		return err == nil
+	}
+	if eidertest.Until("the metrics", isRead) != nil {
+		t.Fatalf("want the metrics of the node: %v", err)
+	}
+	return int(total)
 }
