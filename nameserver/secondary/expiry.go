@@ -113,17 +113,21 @@ func findWithoutOwnSOA(view zoneLister, fn func(apex record.Name)) {
 
 // updateLifetime reads the state of a zone, which may have been deleted. p.mu must be held.
 func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
-	old, isSecondary := p.lifetimes[apex], view.ZoneSetting(apex, record.ZoneSecondary) != nil
+	old := p.lifetimes[apex]
+	isSecondary := view.ZoneSetting(apex, record.ZoneSecondary) != nil
 	quick, canCheck := view.(soaChecker)
 	hasOwnSOA := canCheck && quick.HasOwnSOA(apex)
 	if old == nil && !isSecondary && hasOwnSOA {
 		return
 	}
+
 	zone, exists := view.FindZone(apex)
-	isKnown := canCheck && old != nil && old.placeholder == zone
-	isPlaceholder := exists && !hasOwnSOA && (isKnown || draft.IsPlaceholder(view, zone))
-	refreshed, canExpire := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh))
-	canExpire = canExpire && isSecondary
+	isKnownPlaceholder := canCheck && old != nil && old.placeholder == zone
+	mayBePlaceholder := exists && !hasOwnSOA
+	isPlaceholder := mayBePlaceholder && (isKnownPlaceholder || draft.IsPlaceholder(view, zone))
+	refreshed, wasRefreshed := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh))
+	canExpire := wasRefreshed && isSecondary
+
 	if old != nil {
 		old.end.Remove()
 		delete(p.lifetimes, apex)
@@ -137,11 +141,13 @@ func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
 			p.setExpired(old.id, false)
 		}
 	}
+
 	isExpired := isPlaceholder || (canExpire && now > refreshed.Expires)
 	p.setExpired(zone.ID, isExpired)
 	if !isPlaceholder && !canExpire {
 		return
 	}
+
 	l := &lifetime{id: zone.ID, isEmptyPrimary: !isSecondary, end: due.Item[record.Name]{Value: apex}}
 	p.lifetimes[apex] = l
 	if isPlaceholder {
@@ -150,6 +156,7 @@ func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
 	if l.isEmptyPrimary {
 		p.emptyPrimaries++
 	}
+
 	if canExpire {
 		p.expiresAt.Store(zone.ID, refreshed.Expires)
 	}
@@ -197,13 +204,16 @@ func (p *Puller) EmptyPrimaries() (count int) {
 // Releases with feature level 5 or lower would treat such a zone as never transferred.
 func (p *Puller) setFormerExpiry(ctx context.Context, z *task) error {
 	h, ok := p.readZone(z)
-	if !ok || !h.wasPrimary || h.refreshed.Former || ctx.Err() != nil || !p.hasLevel(record.CorrectedLevel) {
+	lacksExpiry := ok && h.wasPrimary && !h.refreshed.Former
+	if !lacksExpiry || ctx.Err() != nil || !p.hasLevel(record.CorrectedLevel) {
 		return nil
 	}
+
 	soa, ok := record.ParseSOA(p.currentSOA(h))
 	if !ok {
 		return nil
 	}
+
 	r := Refreshed{Expires: p.options.AgreedTime().Unix() + int64(soa.Expire), Former: true}
 	return p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(h.primarySerial), Ops: h.refreshOps(r, h.primarySerial)})
 }

@@ -258,8 +258,13 @@ func (l *leadership) stop() {
 func (p *Puller) clearTasks() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.tasks, p.failing, p.syncedSettings = make(map[record.Name]*task), make(map[record.Name]*task), 0
-	p.timers, p.ready, p.taskWatcher = new(due.Queue[*task]), make(map[netip.Addr]*due.Queue[*task]), store.ZoneWatcher{Serials: true}
+
+	p.tasks = make(map[record.Name]*task)
+	p.failing = make(map[record.Name]*task)
+	p.syncedSettings = 0
+	p.timers = new(due.Queue[*task])
+	p.ready = make(map[netip.Addr]*due.Queue[*task])
+	p.taskWatcher = store.ZoneWatcher{Serials: true}
 	p.keyDifferences = nil
 }
 
@@ -286,7 +291,8 @@ func (p *Puller) syncTasks() {
 
 // syncTask adds, replaces or removes the task of a zone.
 func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
-	t, value := p.tasks[apex], view.ZoneSetting(apex, record.ZoneSecondary)
+	t := p.tasks[apex]
+	value := view.ZoneSetting(apex, record.ZoneSecondary)
 	zone, _ := view.FindZone(apex)
 	if t != nil {
 		if string(t.setting) == string(value) && !p.wasReset(view, t, zone) {
@@ -297,6 +303,7 @@ func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
 		delete(p.failing, apex)
 		delete(p.keyDifferences, apex)
 	}
+
 	if value == nil {
 		delete(p.invalidSettings, apex)
 		return
@@ -310,8 +317,11 @@ func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
 		}
 		return
 	}
+
 	t = &task{apex: apex, contentID: zone.ID, setting: append([]byte(nil), value...), primaries: primaries}
-	t.timer.Value, p.tasks[apex] = t, t
+	t.timer.Value = t
+	p.tasks[apex] = t
+
 	// After a change of the leader, the zones are refreshed within takeOverTime, at random times to
 	// spread the load.
 	if r, ok := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh)); ok && r.Checked > 0 {
@@ -445,6 +455,7 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 	z.lastErr = err
 	jitter := 1 - p.options.Rand()/10 // up to 10 % earlier, so that zones do not stay synchronized
 	now := p.options.Now()
+
 	if err == nil {
 		delete(p.failing, z.apex)
 		z.failures = 0
@@ -455,12 +466,14 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 		if soa.Retry > 0 {
 			wait = min(wait, clampTimer(soa.Retry))
 		}
+
 		p.failing[z.apex] = z
 		z.failures++
 		if z.failures == 1 || z.failures&(z.failures-1) == 0 { // 1, 2, 4, 8, ...
 			p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "failed to refresh a secondary zone",
 				slog.String("zone", z.apex.String()), slog.Int("failures", z.failures), slog.Any("err", err))
 		}
+
 		z.next = now.Add(time.Duration(float64(wait) * jitter))
 		if l := p.lifetimes[z.apex]; l != nil && errors.Is(err, errLowerSerial) {
 			// The lower serial is accepted when the zone has expired.
@@ -469,6 +482,7 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 			}
 		}
 	}
+
 	if z.refreshAgain {
 		z.next = now.Add(pollInterval) // frequent requests do not cause continuous transfers
 	}
@@ -502,9 +516,12 @@ type transferSlots struct {
 // acquire occupies a slot for addr, if one is available.
 func (p *transferSlots) acquire(addr netip.Addr) bool {
 	n := p.byAddress[addr]
-	if p.used >= maxTransfers || n >= maxTransfersPerPrimary || (n > 0 && p.used >= sharedSlots) {
+	isFull := p.used >= maxTransfers || n >= maxTransfersPerPrimary
+	needsSharedSlot := n > 0
+	if isFull || (needsSharedSlot && p.used >= sharedSlots) {
 		return false
 	}
+
 	p.used++
 	p.byAddress[addr]++
 	return true
