@@ -99,10 +99,12 @@ func (s *session) compareUpdates(cases []string) error {
 			continue
 		}
 		t, err := s.startUpdates(name)
+		if t != nil { // it runs even if it has not become ready
+			targets = append(targets, t)
+		}
 		if err != nil {
 			return err
 		}
-		targets = append(targets, t)
 	}
 
 	for _, c := range updateCases {
