@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -69,6 +70,8 @@ func waitForCluster(c *cli.Context) error {
 			return err
 		case errors.As(err, &denied): // waiting does not grant permissions
 			return err
+		case errors.As(err, &answered) && ctx.Err() == nil && isRefusal(answered):
+			return err
 		case errors.As(err, &answered) || ctx.Err() != nil:
 			return fmt.Errorf("timeout after %v: %w", c.Duration("timeout"), err)
 		}
@@ -79,6 +82,15 @@ func waitForCluster(c *cli.Context) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// isRefusal reports whether a node has rejected the request itself, for example because of its token.
+func isRefusal(err *client.RequestError) bool {
+	switch err.Status {
+	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests:
+		return true
+	}
+	return false
 }
 
 // waitCheck waits until a node reports the wanted state.
