@@ -88,7 +88,9 @@ func Zone() *cli.Command {
 			command.Help("At consistency level local it does not need a quorum. --json prints one object a line. "+
 				"--deleted shows when and by whom a zone was deleted, and until when `eider zone undelete` can restore it.\n"+
 				"Secondary zones that have expired or were never transferred are listed as expired; queries for them return SERVFAIL.\n"+
-				"Filters can be combined. --problem lists all zones of which `eider cluster health` names the first, "+
+				"Filters can be combined. --problem lists all zones that the problem names "+
+				"(problems of nodes and secondaries may name none), "+
+				"also those that `eider cluster health` omits, "+
 				"and needs a leader. Commands that take - as ZONE read the list.\n"+
 				"--format prints the configuration with which a resolver sends the zones to all nodes that answer queries, "+
 				"without DNSSEC validation. These nodes must be running.",
