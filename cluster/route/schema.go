@@ -66,6 +66,7 @@ var schemaNames = map[string]string{
 	"client.SecondaryStatus":       "arrival",
 	"client.SecondaryZoneStatus":   "SecondaryPlace",
 	"client.StateOverride":         "checkWord",
+	"client.Step":                  "TransactionStep",
 	"client.ZonePropagation":       "ZoneWhere",
 	"client.ZoneRRset":             "foundRRset",
 	"client.ZoneSerial":            "zoneSerial",

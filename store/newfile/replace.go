@@ -42,7 +42,8 @@ func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
 // fillAndClose writes f, sets its mode and syncs it. It always closes f, and returns the first error.
 func fillAndClose(f *os.File, mode os.FileMode, write func(io.Writer) error) (err error) {
 	defer func() {
-		if closeErr := f.Close(); err == nil {
+		closeErr := f.Close()
+		if err == nil {
 			err = closeErr
 		}
 	}()
