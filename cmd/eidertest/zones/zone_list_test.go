@@ -55,7 +55,8 @@ func TestZoneListHasAllZonesWithProblem(t *testing.T) {
 	}
 
 	follower := SocketOption(FollowerOf(t, c))
-	for code, prefix := range map[string]string{"transfer_failed": "secondary", "zone_expired": "secondary", "zone_incomplete": "incomplete"} {
+	prefixes := map[string]string{"transfer_failed": "secondary", "zone_expired": "secondary", "zone_incomplete": "incomplete"}
+	for code, prefix := range prefixes {
 		var out string
 		err := eidertest.Until("all zones with "+code, func() bool {
 			out, _ = c.Run("zone", "list", "--problem", code, follower)
@@ -72,7 +73,8 @@ func TestPendingDSEndsWithConfirmation(t *testing.T) {
 	t.Parallel()
 	c := StartOwnKeysCluster(t, 1)
 	for _, zone := range []string{"a.example", "b.example"} {
-		file := WriteFile(t, filepath.Join(c.Dir, zone+".zone"), "$TTL 1\n@ SOA ns.example.net. h 1 3600 900 604800 1\n@ NS ns.example.net.\n")
+		const text = "$TTL 1\n@ SOA ns.example.net. h 1 3600 900 604800 1\n@ NS ns.example.net.\n"
+		file := WriteFile(t, filepath.Join(c.Dir, zone+".zone"), text)
 		Run(t, c, "zone", "load", file)
 		Run(t, c, "zone", "set", zone, "parent=off", "dnssec=on,propagation=1s")
 	}
