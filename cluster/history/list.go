@@ -10,6 +10,15 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file turns the journals of the store into ChangeEntry values, one for each change and zone:
+//
+//	List           newest first   the changes that match a Filter
+//	OfZone         newest first   the changes of one zone, with their records
+//	After, Since   oldest first   what has happened since a log index or an earlier view
+//
+// List and OfZone also tell whether a change was undone. Going back in time, they meet an undo before
+// the change that it has reversed, and remember it in an undoStatus.
+
 // Filter selects changes. Empty fields match all changes.
 type Filter struct {
 	Since time.Time   // proposed at this time or later
@@ -235,6 +244,8 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 		all = complete(view).SignedHistory
 	}
 
+	// The journal comes oldest first. Keep its last limit diffs, and trim only at twice that number, so
+	// that the list is not moved for each diff.
 	var latest []store.Diff              // at most the journal of one zone
 	followsDeletion := map[uint64]bool{} // by log index
 	isDeleted := false

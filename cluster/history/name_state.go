@@ -11,6 +11,14 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// Undos and rollbacks compare and combine states of a name. The store has the served records apart
+// from their attributes (owners, leases, comments and disabled records), and packs the records of all
+// views into one VIEW RRset. A nameState joins the former and unpacks the latter, so that each record
+// is one value. addServed, addAttributes and markGenerated build it; servedRRsets and attributes
+// convert it back.
+//
+// A record is "served" unless it is disabled, and "written" unless the cluster generates it.
+
 // nameState contains the RRsets of one name at one time, with their attributes. RRsets that the
 // cluster generates as a whole have only their comments.
 type nameState map[rrsetID]rrsetState

@@ -13,6 +13,17 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file writes the ops of an undo or a rollback. The caller decides on the wanted state of each
+// name, and zoneRestore.write compares that with the state on which the ops will act: the current one,
+// or a retained version to which the zone first returns. The ops of a zone have this order:
+//
+//  1. the return to a retained version, if there is one (returnOps);
+//  2. the removals at all names, which may make room for other records;
+//  3. the additions and replacements;
+//  4. the attributes: owners, leases, comments and disabled records.
+//
+// restoreNames (refusals.go) runs these steps, and leaves out what the state machine would refuse.
+
 // Restorer builds the changes that restore earlier states: undos and rollbacks. Both determine the
 // wanted state of each name from its past and current states, and write the difference.
 type Restorer struct {

@@ -10,6 +10,11 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// This file is the entry to the undo of a change by its number. FindChange collects the "parts" of
+// the change, which are its entries in the journals of the zones. UndoChange derives from them what
+// happened to each zone, and lets a zoneUndo (undo_zone.go) add the reversal to one common plan.
+// Nothing is applied here: the caller proposes the change of the plan.
+
 // ErrNoChange is wrapped by errors about a change that is not in the history, or not completely.
 var ErrNoChange = errors.New("`eider changes` lists the changes that can be undone")
 

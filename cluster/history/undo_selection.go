@@ -10,6 +10,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file finds the changes for the undo of a period, an author or a list of numbers. A change has
+// a "part", an entry in the journal, for each zone that it affected. Parts are selected separately, so
+// a change can be undone in some of its zones.
+//
+// Select reads the journals from the newest entry back. It thus meets an undo before the change that
+// was undone, and knows at each change whether that is still in effect.
+//
+// Journals drop old entries. ZonesWithShortHistory and ZonesWithDroppedParts name the zones in which
+// the selection may be incomplete for that reason.
+
 // Selection describes changes that are undone together. Empty fields match all changes.
 type Selection struct {
 	Since, Until time.Time
@@ -65,6 +75,7 @@ func Select(view View, s *Selection) *Selected {
 		numbers[number] = true
 	}
 
+	// Collect the entries that may matter. Those after s.Until are included, since they may be undos.
 	for entry := range complete(view).Recent("") {
 		if entry.Change() < oldest || time.Unix(0, entry.Time).Add(maxClockSkew).Before(s.Since) {
 			break
@@ -72,6 +83,7 @@ func Select(view View, s *Selection) *Selected {
 		out.journal = append(out.journal, scannedEntry{JournalEntry: entry})
 	}
 
+	// Link each entry to the next newer one of its zone.
 	following := map[record.Name]*store.JournalEntry{}
 	for i := range out.journal {
 		entry := &out.journal[i]
@@ -80,6 +92,7 @@ func Select(view View, s *Selection) *Selected {
 		following[zone] = &entry.JournalEntry
 	}
 
+	// Go through the changes. The parts of one change are adjacent.
 	authors := map[string]bool{}
 	for rest := out.journal; len(rest) > 0; {
 		number := rest[0].Change()
@@ -159,7 +172,7 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 	for i := range slices.Backward(parts) {
 		part := &parts[i]
 		switch {
-		case isOnlyGenerated(view, &part.JournalEntry):
+		case isOnlyGenerated(view, &part.JournalEntry): // nothing to undo; the change does not become partial
 		case !isMatch(*part):
 			change.isPartial = true
 		case out.status.isUndoneIn(part.Zone, number, a) || s.isRestoredWithoutEntry(view, part):

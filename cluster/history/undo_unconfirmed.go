@@ -9,6 +9,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A "trial" is a change that is undone unless a user confirms it in time. While it waits, a setting of
+// the cluster holds its effects on each zone (record.Trial). Deleting that setting ends the wait.
+//
+// UndoTrial normally reverses the effects and deletes the setting in one change. If that change is too
+// large, the caller first restores the records zone by zone (UndoTrialContent), and then undoes the
+// rest (WithoutContent). The plan of each step requires that the setting is unchanged, so that it is
+// refused if a user has confirmed the change in the meantime.
+
 // OpenTrial is an unconfirmed change, which is undone unless it is confirmed in time, and the
 // setting in which it is stored.
 type OpenTrial struct {
@@ -76,6 +84,7 @@ func (r *Restorer) UndoTrial(t *OpenTrial) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
+
 	_, end := t.EndOp()
 	plan.Change.Ops = append(plan.Change.Ops, end)
 	if len(plan.NotUndone) > 0 && hasAttributeLevel(r.View) {

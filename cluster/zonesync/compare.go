@@ -19,6 +19,17 @@ import (
 // that have no lease and are not generated, and those that cannot have an owner, such as the SOA.
 // The records of the file are the wanted ones. A wanted record that exists without an owner, or with
 // that of the sync and a lease, is adopted, and is managed from then on.
+//
+// For example, the file has the addresses a, b and c for a name, and the zone has b, c, d and e:
+//
+//	a   not in the zone           added
+//	b   managed                   kept
+//	c   without an owner          adopted
+//	d   managed                   removed
+//	e   of another owner          stays, and so the RRset keeps its TTL
+//
+// compareFile makes a plan, and verify checks a plan before it is applied. Both go name by name
+// through compareName, which calls compareRRset for each type.
 
 // comparison compares wanted records with one zone of the cluster.
 type comparison struct {
@@ -26,6 +37,8 @@ type comparison struct {
 	plan  *ZonePlan
 	owner record.OwnerID
 
+	// These fields collect what the user is told besides the changes. compareFile turns notes and
+	// heldByOthers into plan.Notes; verify ignores them. skipMarked sets skipped and skippedSets beforehand.
 	heldByOthers map[string]int  // number of wanted records that exist but are not managed, by describeOwnership
 	skipped      draft.RecordSet // records whose lines are skipped
 	skippedSets  nameIndex       // RRsets that are skipped as a whole
@@ -51,7 +64,8 @@ func (c *comparison) manages(set *ownedSet, data []byte) bool {
 	return ownership.Owner == c.owner && ownership.Expires == 0 && !set.isGenerated(data)
 }
 
-// compareFile fills the plan with the changes that make the zone match a file.
+// compareFile fills the plan with the changes that make the zone match a file, and with the conflicts
+// and notes.
 func (c *comparison) compareFile(file *draft.Content) {
 	plan := c.plan
 	if c.zone.Secondary {
@@ -79,6 +93,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 			wanted[name] = nil
 		}
 	}
+
 	for name, sets := range wanted {
 		for _, set := range c.zone.names[name] {
 			// VIEW records have no owners. An owner only manages those of names where the file has some.
@@ -92,6 +107,8 @@ func (c *comparison) compareFile(file *draft.Content) {
 			plan.Conflicts = append(plan.Conflicts, conflict)
 			continue
 		}
+
+		// changes[i] belongs to sets[i], from which compareName has removed the disabled records.
 		for i := range changes {
 			change := &changes[i]
 			c.describeOthers(change, &sets[i].RRset)
@@ -136,14 +153,20 @@ func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
 	}
 }
 
-// compareName returns a change, which may be empty, for each wanted RRset of a name. An RRset
-// without data is to be removed. If a new record cannot exist next to one that is not managed,
-// conflict describes both. compareName removes disabled records from wanted.
+// compareName compares the wanted RRsets of a name with the zone. changes[i] is the change for
+// wanted[i], and may be empty. An RRset without data is to be removed. If a new record cannot exist
+// next to one that is not managed, conflict describes both, and changes is nil.
+//
+// It has two side effects, also in case of a conflict: it replaces the Data of the caller's wanted
+// RRsets (see the first step), and it adds to c.notes, c.hasSkipped and c.heldByOthers.
 func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []RRsetChange, conflict string) {
+	// A sync does not enable records: one that is disabled in the zone is no longer wanted, and gets a note.
 	for i := range wanted {
 		wanted[i].Data = c.withoutDisabled(&wanted[i].RRset)
 	}
 
+	// Two kinds of generated records give way to the file: automatic PTR records that a wanted record
+	// replaces are left out of current, and the DS records of a delegation that ends count as managed.
 	current, automatic := withoutReplacedPTRs(c.zone.names[name], wanted)
 	endsDelegation := c.endsDelegation(current, wanted)
 	isManaged := func(set *ownedSet, data []byte) bool {
@@ -202,7 +225,7 @@ func (c *comparison) endsDelegation(current, wanted nameSets) bool {
 		!slices.ContainsFunc(servers.Data, func(data []byte) bool { return !c.manages(&servers, data) })
 }
 
-// compareRRset returns the change that gives an RRset the wanted records. It also updates c.notes
+// compareRRset returns the change that gives an RRset the wanted records. It also adds to c.notes
 // and c.heldByOthers.
 func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged func(*ownedSet, []byte) bool) RRsetChange {
 	t := want.Type
@@ -220,6 +243,7 @@ func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged
 		change.Add = record.WithoutRDataFold(t, want.Data, current.Data)
 	}
 
+	// Each existing record goes into exactly one list of the change, by the first case that matches.
 	for _, data := range current.Data {
 		ownership := current.ownerships.Of(t, data)
 		_, isWanted := record.SearchRData(t, want.Data, data)
@@ -239,6 +263,7 @@ func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged
 				c.notef("%s loses its lease and becomes permanent", describeRecord(want.Owner, t, data))
 			}
 		default:
+			// The sync may neither remove nor adopt the record.
 			change.Others = append(change.Others, ownership)
 			if isWanted {
 				c.heldByOthers[describeOwnership(ownership)]++
@@ -296,14 +321,16 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 		return nil, []string{fmt.Sprintf("the zone %s does not exist", plan.Apex)}
 	}
 
-	// A name is compared as a whole, since its RRsets may exclude each other. compareName keeps their
-	// order, so changes[i] belongs to rest[i].
+	// A name is compared as a whole, since its RRsets may exclude each other. Each round takes the
+	// planned changes of one name from the front of rest, and compares their outcome with the zone
+	// again. rest[i], wanted[i] and changes[i] are about the same RRset.
 	for rest := plan.Changes; len(rest) > 0; {
 		var wanted nameSets
 		name := rest[0].Name.Lower()
 		for n := 0; n < len(rest) && rest[n].Name.Equal(name); n++ {
 			wanted = append(wanted, ownedSet{RRset: rest[n].wanted()})
 		}
+
 		changes, conflict := c.compareName(name, wanted)
 		if conflict != "" {
 			stale = append(stale, conflict)

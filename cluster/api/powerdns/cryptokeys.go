@@ -15,6 +15,11 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// Clients of PowerDNS create, activate and delete DNSSEC keys one by one. In Eider, the cluster manages
+// the keys, according to the zone setting dnssec. The requests for keys are mapped to that setting:
+// POST turns it on, DELETE turns it off, and PUT succeeds only if it asks for no change. The members
+// dnssec and nsec3param of a zone change the same setting (signingSettings).
+
 // cryptoKey is a DNSSEC key of a zone without its private part.
 type cryptoKey struct {
 	Type      string   `json:"type"` // always "Cryptokey"

@@ -15,6 +15,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// In PowerDNS, the metadata of a zone maps a "kind" to a list of texts. Eider supports these kinds:
+//
+//	ALLOW-AXFR-FROM, TSIG-ALLOW-AXFR   access rules for transfers (transfer_rules.go)
+//	ALSO-NOTIFY                        the zone setting notify
+//	X-*                                no effect
+//
+// The texts of each kind are also stored as the client sent them (apiClientData.Metadata). For the
+// first three kinds, the rules and the setting remain authoritative, since other interfaces change
+// them, too.
+
 // metadata is a kind of zone metadata and its values.
 type metadata struct {
 	Type     string   `json:"type"`

@@ -14,6 +14,18 @@ import (
 	"github.com/eider-dns/eider/zonefile/wire"
 )
 
+// This file translates the RRsets of a request into ops. Each RRset has a changetype:
+//
+//	DELETE    removes the RRset
+//	REPLACE   replaces its records, its comments, or both
+//	EXTEND    adds one record
+//	PRUNE     removes one record
+//
+// PowerDNS sends served records, disabled records and comments together. Eider stores the last two
+// apart, as the "annotations" of the RRset. So one RRset becomes up to two ops: one for the served
+// records, followed by a record.OpNote. An *annotationReader is nil if not all nodes support
+// annotations, and for variants, which have none.
+
 // patchBody is a list of changes of RRsets.
 type patchBody struct {
 	RRsets endpoint.BoundedList[rrset] `json:"rrsets"`
@@ -214,6 +226,7 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 		return nil, err
 	}
 
+	// Choose the op for the served records. The kind 0 means that there is none.
 	var ops []record.Op
 	op.Data = served
 	switch {
@@ -246,6 +259,7 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 		ops = append(ops, op)
 	}
 
+	// Add the op for the comments and disabled records, if it has anything to store or to clear.
 	comments, err := parseComments(set)
 	if err != nil {
 		return nil, err

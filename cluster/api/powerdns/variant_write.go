@@ -14,6 +14,19 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file creates, changes and deletes variants: zones as the clients of one view see them
+// (variants.go). Such a request becomes one change with up to three parts, in this order:
+//
+//  1. the creation of the view, if a new variant needs it;
+//  2. the ops on the VIEW records, which hold the differences from the default records (variantEdit);
+//  3. the zone setting with the kind, account and soa_edit_api of the variant (apiClientData).
+//
+// The functions build part 3 first, and put the other parts in front of it.
+//
+// A PATCH requires that the VIEW records of its names are unchanged. A POST, or a PUT with RRsets,
+// requires that the serial of the zone is unchanged. After a lost race, editOpenedZone builds the
+// change again.
+
 // patchVariant changes some RRsets of the variant in the path. It returns the zone as it was before
 // the change.
 func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.Zone, res record.Result, err error) {
@@ -38,11 +51,13 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 	return z, res, err
 }
 
-// variantChange returns the change that applies the request to a variant.
+// variantChange returns the change for a PUT request: it stores the settings of a variant, and replaces
+// all its RRsets if the request has the member rrsets.
 func (b *zoneBody) variantChange(state operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
 	if change, err = b.saveVariant(state, z.Apex, viewName, false); err != nil || b.RRsets == nil {
 		return change, err
 	}
+
 	ops, err := (&variantEdit{state: state, zone: z, viewName: viewName}).replace(b.RRsets)
 	return addContentOps(change, z, ops), err
 }
@@ -98,6 +113,8 @@ func (b *zoneBody) checkViewSettings(state operator.Reader, apex record.Name) er
 		return *s
 	}
 
+	// sent is true if the request has a value that a variant cannot have. Empty values pass, and so do
+	// the zone's own values of dnssec and nsec3param.
 	for _, setting := range []struct {
 		member string
 		sent   bool
@@ -133,12 +150,14 @@ func (data apiClientData) withVariant(viewName string, v *variant) apiClientData
 }
 
 // postVariant creates a variant, and the view if it does not exist. The variant has the default
-// records, or those in the request.
+// records, or those in the request. The zone itself must exist.
 func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	apex, err := endpoint.ParseAbsoluteName("zone", zone)
 	if err != nil {
 		return err
 	}
+
+	// The path of a POST has no zone, but c.OpenZone and writeZone read the variant from there.
 	c.R.SetPathValue("zone", formatVariantID(apex, viewName))
 
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (record.Change, error) {
@@ -149,7 +168,11 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 		}
 
 		change, err := b.createVariant(state, z, viewName)
-		if exists { // either this request created it earlier and gets the stored result, or the precondition fails
+		if exists {
+			// The request has an Idempotency-Key, so it may repeat the one that created the variant. To find
+			// out, submit a change that cannot be applied: it requires that the zone is absent. If the
+			// cluster knows the key, it returns the stored result instead; otherwise it refuses the change.
+			// The TouchOp is there because editOpenedZone does not submit a change without ops.
 			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
 			change.Ops = append(change.Ops, record.TouchOp(apex))
 		}
@@ -159,6 +182,7 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 		return err
 	}
 
+	// Respond with the variant as it is after the change.
 	state, z, err := c.OpenZone()
 	if err != nil {
 		return err
@@ -200,6 +224,7 @@ func (b *zoneBody) createVariant(state operator.Reader, z record.Zone, viewName 
 		return addContentOps(change, z, ops), err
 	}
 
+	// The view is new. Its creation precedes the records that refer to it.
 	created, err := zoneconfig.SetClientView(state, record.ClientView{Name: viewName})
 	if err != nil {
 		return change, endpoint.Invalidf("%v", err)
@@ -219,6 +244,7 @@ func deleteVariant(c *endpoint.Call, viewName string) error {
 	if err != nil {
 		return err
 	}
+
 	removeUnusedView(c, viewName)
 	return c.NoContent()
 }

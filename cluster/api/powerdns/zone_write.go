@@ -14,6 +14,18 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// This file creates, changes and deletes zones. PowerDNS has the properties of a zone in one object
+// (zoneBody), whereas Eider stores them in three places:
+//
+//	zone settings   dnssec, nsec3param, soa_edit_api, masters, slave_tsig_key_ids, catalog, and the
+//	                kinds Producer and Consumer
+//	apiClientData   what is only returned to clients: account, soa_edit, api_rectify, the kinds Native
+//	                and Master, and the client's spelling of soa_edit_api
+//	access rules    master_tsig_key_ids
+//
+// A request becomes one change, so its settings and RRsets are applied together or not at all.
+// Requests for variants are passed to variant_write.go.
+
 // zoneBody is the request to create or change a zone. Missing members change nothing.
 type zoneBody struct {
 	Name        string                      `json:"name"`
@@ -38,15 +50,21 @@ type zoneBody struct {
 	SecondaryKeys *[]string `json:"slave_tsig_key_ids"`  // keys for transfers from the primaries
 }
 
-// settingsChange returns the change of the zone settings, of the data that is stored only for API
-// clients, and of the keys for transfers. isNew is true if the zone is being created.
+// settingsChange returns the change for the properties in the request, without its records. The ops
+// are those of the zone settings, of apiClientData and of the access rules, in this order. isNew is
+// true if the zone is being created. It may set b.Masters (checkMasters).
 func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
+	// The first steps collect two things: settings, in the form KEY=VALUE of `eider zone set`, and
+	// next, the new apiClientData.
 	settings, err := b.signingSettings(state, apex)
 	if err != nil {
 		return c, err
 	}
 
 	next := apiClientDataOf(state, apex)
+
+	// Several values of soa_edit_api mean the same serial policy. The client's value is stored if the
+	// policy would be shown under another name.
 	if b.SOAEditAPI != nil {
 		policy, err := parseSOAEdit(*b.SOAEditAPI)
 		if err != nil {
@@ -59,6 +77,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 		}
 	}
 
+	// The kind precedes the primaries: checkMasters empties b.Masters if the zone ceases to be a secondary.
 	if b.Kind != nil {
 		catalog, err := next.setKind(*b.Kind, string(state.ZoneSetting(apex, record.ZoneCatalog)))
 		if err != nil {
@@ -78,10 +97,11 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 		if len(list) > 0 {
 			settings = append(settings, "primaries="+secondary.FormatPrimaries(list))
 		} else if state.ZoneSetting(apex, record.ZoneSecondary) != nil {
-			settings = append(settings, "primaries=")
+			settings = append(settings, "primaries=") // the zone becomes a primary zone
 		}
 	}
 
+	// An empty catalog ends the membership, except in a new zone and in the catalog of all zones.
 	if b.Catalog != nil {
 		setsMembership := *b.Catalog != "" || (!isNew && !isInCatalogOfAllZones(state, apex))
 		if setsMembership {
@@ -89,6 +109,7 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 		}
 	}
 
+	// Turn what was collected into ops: first settings, then next.
 	if c.Ops, err = zoneconfig.ParseSettings(apex, settings); err != nil {
 		return c, endpoint.Invalidf("%v", err)
 	}
@@ -106,10 +127,11 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 		c.Pre = append(c.Pre, saved.Pre...)
 	}
 
+	// The keys that may transfer the zone are stored as access rules.
 	if b.PrimaryKeys == nil {
 		return c, nil
 	}
-	rules, err := setTransferList(state, apex, true, *b.PrimaryKeys) // stored as access rules
+	rules, err := setTransferList(state, apex, true, *b.PrimaryKeys) // true: the list has keys, not addresses
 	if len(rules.Ops) > 0 {
 		c.Ops = append(c.Ops, rules.Ops...)
 		c.Pre = append(c.Pre, rules.Pre...)
@@ -263,6 +285,7 @@ func postZone(c *endpoint.Call) error {
 		return err
 	}
 
+	// The first snapshot serves to build the change. A second one, opened after it, provides the response.
 	state, err := c.OpenView()
 	if err != nil {
 		return err
@@ -294,6 +317,7 @@ func postZone(c *endpoint.Call) error {
 }
 
 // createChange returns the change that creates the zone. It sets a missing b.SOAEditAPI to the default.
+// The ops are the creation with the SOA and NS records, the settings, and the RRsets of the request.
 func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change record.Change, err error) {
 	if b.SOAEditAPI == nil {
 		b.SOAEditAPI = new("DEFAULT")
@@ -320,6 +344,8 @@ func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change
 	created := zoneconfig.CreateZone(record.CreateZoneOp(apex, zoneconfig.DefaultTTL, data), change.Ops)
 	change.Ops = append(created, ops...)
 
+	// Without name servers in the request, a primary zone has got the placeholder (see below). Mark it
+	// as such, if all nodes support comments.
 	hasServers := len(servers) > 0 ||
 		slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Owner.Equal(apex) })
 	isSecondary := b.Masters != nil && len(*b.Masters) > 0
@@ -446,7 +472,8 @@ func markPlaceholder(apex record.Name) (record.Op, error) {
 
 // editZone submits the change that build returns for the zone in the path. The preconditions of the
 // change must ensure that the zone is unchanged. If the zone has changed, build is called again.
-// Nothing is submitted if the change has no ops. state is closed as soon as build returns.
+// Except in a dry run, nothing is submitted if the change has no ops. state is closed as soon as build
+// returns.
 func editZone(c *endpoint.Call, build func(state operator.Reader, z record.Zone) (record.Change, error)) error {
 	_, err := editOpenedZone(c, c.OpenZone, build)
 	return err

@@ -14,6 +14,13 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// This file shows a zone as an object of PowerDNS, and has the parts of a write request that concern
+// the kind and the content; zone_write.go has the handlers for those requests.
+//
+// Most members are derived from the zone's settings when they are read, so that they also reflect
+// changes through other interfaces. For example, the kind is Slave if the zone has primaries and is no
+// catalog. What has no counterpart in Eider, such as the account, is kept in apiClientData.
+
 // zoneInfo is a zone in the list format of PowerDNS. PowerDNS-Admin requires all members.
 type zoneInfo struct {
 	ID             string   `json:"id"`
