@@ -54,7 +54,8 @@ func (s *session) startWAN(name string, w mesh.Conditions, extra map[string]any)
 	return f, nil
 }
 
-// distance measures a cluster that spans continents.
+// distance measures a cluster that spans continents. Consecutive workloads with run share one
+// cluster, which is stopped before a standalone workload starts its own.
 func distance(s *session) error {
 	chosen := strings.Split(s.workloads, ",")
 	var f *wanCluster
@@ -189,14 +190,21 @@ func (s *session) wanFailover(f *wanCluster) error {
 	return nil
 }
 
-// failover kills the leader while clients write through the other nodes. It returns the time until
-// the first change that a new leader committed.
+// failover kills the leader, f.Nodes[at], while clients write through the other nodes. It returns the
+// time from the kill to the first change that a new leader committed. Unless a client has failed, it
+// then starts the killed node again. round makes the added names unique.
+//
+// A response does not tell which leader committed the change, and responses of the old one may still
+// be on their way after the kill. So a success only counts from two round trips after the kill on,
+// and the result is never shorter than that.
 func (f *wanCluster) failover(at, round int) (time.Duration, error) {
-	var mu sync.Mutex
-	var killed, done time.Time
+	var mu sync.Mutex          // guards killed, done and errs
+	var killed, done time.Time // of the kill, and of the first success that counts; zero until then
 	var wg sync.WaitGroup
 	var errs []error
 
+	// Eight clients at each follower send one change after the other, until any of them has set done.
+	// A client continues after an error response, but gives up if its connection fails.
 	for i, n := range f.Nodes {
 		if i == at {
 			continue
@@ -212,7 +220,6 @@ func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 					answer, err = l.line(fmt.Sprintf("ADD: d%d-%d-%d-%d.bench.test A 192.0.2.1", round, i, k, j))
 
 					mu.Lock()
-					// The old leader may have committed the changes that are acknowledged earlier.
 					isFromNewLeader := !killed.IsZero() && time.Since(killed) > 2*wanRTT
 					if strings.HasPrefix(answer, "OK") && isFromNewLeader && done.IsZero() {
 						done = time.Now()
@@ -231,6 +238,7 @@ func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 		}
 	}
 
+	// Let the clients get going, so that the leader dies with changes in flight.
 	time.Sleep(5 * wanRTT)
 	mu.Lock()
 	killed = time.Now()
@@ -261,6 +269,8 @@ func (s *session) wanElections() error {
 	return errors.Join(errs...)
 }
 
+// countElections runs a cluster with lossy links for the duration each, and returns a line for the
+// report. The number of elections in that line is the growth of the Raft term.
 func (s *session) countElections(rtt, each time.Duration) (string, error) {
 	link := mesh.Conditions{Delay: rtt / 2, Jitter: time.Duration(wanJitter * float64(rtt) / 2), Loss: wanLoss}
 	f, err := s.startWAN(fmt.Sprintf("peace%v", rtt), link, nil)

@@ -14,7 +14,12 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
-// This file contains faults that return no error. They last until the oracle has judged them.
+// This file contains faults that a node must notice by itself, such as lost packets, a slow disk or
+// a wrong clock. Most of them last until the oracle (oracle.go) has judged them: it compares the
+// symptoms, which the observer finds with queries and changes, with the problems that the cluster reports.
+//
+// The usual steps are to inject the fault, to wait (holdUntilJudged), and to remove the fault. f.mayCause
+// names the problems that the cluster may report meanwhile, and f.require what must still work.
 
 const (
 	// largeChange is the size of a change that does not fit into one packet, in bytes.
@@ -58,7 +63,7 @@ func dropLargeFromLeader(f *injection) {
 		f.s.mesh.DropLarge(n.index, other.index)
 	}
 	f.log("sends a large change: %v", f.s.observer.change(n, "large", largeChange))
-	if len(f.s.nodes) > 2 {
+	if len(f.s.nodes) > 2 { // otherwise the others are no majority
 		f.requireChanges(f.s.except(n))
 	}
 	f.holdUntilJudged()
@@ -159,12 +164,17 @@ func slowDiskLong(f *injection) {
 	n := f.leaderOrFollower()
 	d := 300*time.Millisecond + time.Duration(f.rnd.Int64N(int64(300*time.Millisecond)))
 	f.log("slows the disk of %s by %v per sync", n.ID, d)
+
 	f.mayCause(n, "disk_slow", "disk_error")
 	f.setFaults(n, fmt.Sprintf("sync %v", d))
+
+	// Queries and changes do not show a slow disk, so the observer is told of this symptom. Each call of
+	// declare or setFaults replaces the previous list.
 	f.s.observer.declare(finding{n.ID, hasSlowDisk})
 	f.holdUntilJudged()
-	f.s.observer.declare()
-	f.setFaults(n)
+
+	f.s.observer.declare() // no symptoms
+	f.setFaults(n)         // no faults
 }
 
 // stallLong blocks all syncs of a node. Changes must continue at the others.
@@ -172,11 +182,11 @@ func stallLong(f *injection) {
 	n := f.leaderOrFollower()
 	f.log("stalls the disk of %s", n.ID)
 	f.stall(n)
-	if len(f.s.nodes) > 2 {
+	if len(f.s.nodes) > 2 { // otherwise the others are no majority
 		f.requireChanges(f.s.except(n))
 	}
 	f.holdUntilJudged()
-	f.setFaults(n)
+	f.setFaults(n) // no faults
 }
 
 // flipMemory changes a record in the memory of a node. The first time, the node must repair itself.
@@ -212,6 +222,8 @@ func flipMemory(f *injection) {
 		r, _, _ := f.s.observer.latest(0)
 		return len(r.samples) > 0 && strings.Contains(strings.Join(monitor.Texts(r.samples[n.index].problems), "\n"), text)
 	}
+
+	// Wait until the node serves the right address, or reports one of the two accepted reasons not to.
 	f.require("node "+n.ID+" is repaired", func() bool {
 		if serves(right) {
 			return true
@@ -241,6 +253,7 @@ func flipMemory(f *injection) {
 // instrumented build.
 func stepClocks(f *injection) {
 	f.mayCause(nil, "clock_wrong", "signatures_expiring", "dnssec_invalid")
+	// product are the nodes that do not run the instrumented build yet. They return to their own at the end.
 	product := slices.DeleteFunc(slices.Clone(f.s.nodes), func(n *node) bool { return n.controlFile != "" })
 	restartAll := func(configure func(*node)) {
 		for _, n := range product {
