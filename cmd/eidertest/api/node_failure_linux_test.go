@@ -118,8 +118,11 @@ func startClusterWithResolver(t *testing.T) *acmeCluster {
 	c.run(create)
 	c.run("cluster wait --all --timeout 2m")
 
+	// Pebble opens three TCP connections for each challenge. If most of its ten default slots are in
+	// use, unbound closes a connection after 200 ms, while it still waits for a silent node.
 	WriteFile(t, filepath.Join(c.Dir, "unbound.conf"), `server:
   interface: 127.0.0.1
+  incoming-num-tcp: 100
   username: ""
   chroot: ""
   directory: ""
