@@ -15,7 +15,7 @@ function placeMenu(button) {
   const opensUpward = top > 2 * (innerHeight - bottom);
   Object.assign(menu.style, {
     top: `${(opensUpward ? top : bottom) + scrollY}px`,
-    left: `${right + scrollX}px`,
+    left: `min(${right + scrollX}px, 100%)`, // the window may shrink before the menu is placed again
     translate: opensUpward ? '-100% calc(-100% - 0.25rem)' : '',
   });
 }
