@@ -126,7 +126,11 @@ func (c grownCluster) wantRefused(i int) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
 	defer cancel()
-	if _, err := c.Node(i).Propose(ctx, []record.Change{newChange()}); !errors.Is(err, cluster.ErrNoLeader) {
+	_, err := c.Node(i).Propose(ctx, []record.Change{newChange()})
+
+	// Another node forwards the change until the time is up, so its last attempt may get no response.
+	isLastAttemptOpen := i != 0 && errors.Is(err, cluster.ErrUnknown) && strings.Contains(err.Error(), "this node refuses changes")
+	if !errors.Is(err, cluster.ErrNoLeader) && !isLastAttemptOpen {
 		c.t.Fatalf("a change at node %d has the result %v, want a refusal", i, err)
 	}
 }
