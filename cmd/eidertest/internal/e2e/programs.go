@@ -35,10 +35,11 @@ import (
 // leader is killed. A test is skipped if its client is not installed. `make clients` builds those
 // that Debian lacks into bin/.
 
-// RequireProgram returns the path of a program on the PATH or in bin/.
+// RequireProgram returns the path of a program in bin/ or on the PATH. bin/ comes first, since the
+// Makefile pins the versions there: the host's Pebble may be too old to announce its CAA names.
 func RequireProgram(t *testing.T, name, from string) string {
 	t.Helper()
-	for _, path := range []string{name, "../../../bin/" + name} {
+	for _, path := range []string{"../../../bin/" + name, name} {
 		if found, err := exec.LookPath(path); err == nil {
 			found, err = filepath.Abs(found)
 			Must(t, err)
