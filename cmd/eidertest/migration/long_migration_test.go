@@ -53,6 +53,11 @@ func TestMigrationThatTakesWeeks(t *testing.T) {
 	}
 	WantTexts(t, follow(), "--old-config "+old.Config)
 
+	// The first transfers follow the import. One that met other keys would fail, which health reports in another way.
+	for apex := range zones {
+		WaitOutput(t, `"secondary zone transferred" node=0 zone=`+apex, c.Nodes[0].Log)
+	}
+
 	// None of these changes raises a serial.
 	changeOld(insertZoneSQL("late.test") + zsk(keyNext).insertSQL(t, "new-key.test") +
 		"DELETE FROM cryptokeys WHERE NOT active AND domain_id = (SELECT id FROM domains WHERE name = 'old-key.test');\n" +
