@@ -34,7 +34,7 @@ import (
 
 // ParentHelp describes the text of the setting ZoneParent.
 const ParentHelp = "name servers to query for the DS in the parent zone, so that key rollovers proceed automatically: " +
-	"ADDR[@PORT],...; auto: look them up with the system's resolver; off: none, see `eider dnssec ds-seen`. " +
+	"ADDR[@PORT],...; auto: look them up with the node's resolvers; off: none, see `eider dnssec ds-seen`. " +
 	"If unset or auto, the DS is added automatically to a parent zone on this cluster"
 
 // maxParentServers limits the number of addresses in the setting.

@@ -39,7 +39,7 @@ func Changes() *cli.Command {
 			option.ZoneNameFlag("only changes of `ZONE`"),
 			option.StringFlag("name", "only changes of records at `NAME`; with --all, also of the zone with that name"),
 			option.StringFlag("type", "only changes of records of `TYPE`"),
-			option.StringFlag("by", "only changes by users whose name contains `TEXT`"),
+			option.StringFlag("by", "only changes whose author or reason contains `TEXT`"),
 			&cli.UintFlag{
 				Name:  "limit",
 				Value: option.DefaultHistoryLimit,
