@@ -84,6 +84,11 @@ type snapshotSender struct {
 // errPiecesUnsupported means that the follower runs an older release.
 var errPiecesUnsupported = errors.New("the node does not accept snapshots in pieces")
 
+// errSnapshotUnreadable means that the local snapshot cannot be read. The transfer cannot resume, since the
+// failed read may have consumed bytes: later pieces would be sent with the wrong offsets. Raft opens the
+// snapshot again for its next attempt.
+var errSnapshotUnreadable = errors.New("read the snapshot")
+
 // InstallSnapshot sends a snapshot in pieces or, if the follower's release does not support this,
 // as a single message. It handles failures like AppendEntries.
 func (t *Transport) InstallSnapshot(
@@ -138,6 +143,8 @@ func (t *Transport) sendSnapshot(
 		switch {
 		case err == nil:
 			return nil
+		case errors.Is(err, errSnapshotUnreadable):
+			return err
 		case port.IsRemote(err, port.ErrUnknownCall):
 			return errPiecesUnsupported
 		case errors.As(err, &remote): // the follower has responded with an error
@@ -216,7 +223,7 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 					break
 				}
 				if _, err := io.ReadFull(s.data, data); err != nil {
-					return fmt.Errorf("read the snapshot: %w", err)
+					return fmt.Errorf("%w: %w", errSnapshotUnreadable, err)
 				}
 				s.pieces = append(s.pieces, snapshotPiece{offset: s.read, data: data})
 				s.read += int64(len(data))

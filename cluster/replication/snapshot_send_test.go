@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -73,6 +74,41 @@ func TestSnapshotTransferResumes(t *testing.T) {
 	if failures == 0 || sent.Load() > size+int64(failures*maxSendWindow*pieceSize/4) {
 		t.Errorf("sent %d bytes for a snapshot of %d bytes, with %d connections", sent.Load(), size, failures+1)
 	}
+}
+
+func TestFailedReadEndsTheTransferOfASnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		original := make([]byte, 4*minPieceSize)
+		for i := range original {
+			original[i] = byte(i % 251)
+		}
+
+		// The second read fails in the middle of the first piece. Later ones succeed.
+		data := iotest.TimeoutReader(iotest.HalfReader(bytes.NewReader(original)))
+
+		var attempts atomic.Int64
+		leader := offlineTransport(t, Options{
+			Log: slog.New(slog.DiscardHandler), IsReplicating: func(raft.ServerID, uint64) bool { return true },
+			CallSnapshot: func(_ context.Context, _ raft.ServerAddress, payload []byte) ([]byte, error) {
+				switch payload[0] {
+				case opBegin:
+					attempts.Add(1)
+					return make([]byte, 8), nil
+				case opPiece:
+					if offset := binary.BigEndian.Uint64(payload[17:]); !bytes.HasPrefix(original[offset:], payload[25:]) {
+						t.Errorf("the piece at offset %d has the data of another offset", offset)
+					}
+				}
+				return nil, nil
+			},
+		})
+
+		args := &raft.InstallSnapshotRequest{Size: int64(len(original)), LastLogIndex: 1}
+		err := leader.sendSnapshot("b", "b", args, new(raft.InstallSnapshotResponse), data)
+		if !errors.Is(err, iotest.ErrTimeout) || attempts.Load() != 1 {
+			t.Errorf("error %v after %d attempts, want the error of the read after one", err, attempts.Load())
+		}
+	})
 }
 
 // The receiver rejects data beyond the end of the snapshot, and delays data outside its window.
