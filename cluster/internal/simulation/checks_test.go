@@ -37,9 +37,7 @@ func (s *simulation) observeAll() {
 		}
 	}
 	for _, h := range s.strays {
-		if h.node != nil && h.node.HasLeader() {
-			s.t.Fatalf("a stray has taken the place of node %d\n%s", h.of, s.describeNodes())
-		}
+		s.observeStray(h)
 	}
 }
 
@@ -109,12 +107,10 @@ func (s *simulation) settle() {
 		if err == nil {
 			break
 		}
+
+		s.emptyEvictedHosts()
 		if s.unfinished != nil {
-			refusal := s.clients.changeMembers(*s.unfinished)
-			if refusal == nil {
-				s.unfinished = nil
-			}
-			err = errors.Join(err, refusal)
+			err = errors.Join(err, s.repeatUnfinished())
 		}
 		if time.Since(start) > recoveryTime {
 			s.t.Fatalf("%v after the last fault: %v\n%s%s", recoveryTime, err, s.describeNodes(), goroutines())
@@ -125,9 +121,32 @@ func (s *simulation) settle() {
 	}
 	for i := range s.hosts {
 		s.clients.mayBeAlone[i].Store(false)
+		s.hosts[i].mayNeedAdmission = false
+		s.hosts[i].isEvicted = false
 	}
 	s.isFragile = false
 	s.unfinished = nil
+}
+
+// repeatUnfinished repeats the failed change of members at a member that has a leader. A node that waits
+// to join, or has left, fails only after requestTimeout, so random nodes could use up the recovery time.
+func (s *simulation) repeatUnfinished() error {
+	for _, i := range s.members() {
+		n := s.cluster.Node(i)
+		if !n.HasLeader() || s.clients.mayBeAlone[i].Load() {
+			continue
+		}
+
+		ctx, cancel := context.WithTimeout(s.clients.ctx, requestTimeout)
+		_, err := n.ChangeMembers(ctx, *s.unfinished)
+		cancel()
+		if err == nil {
+			s.history.add("  node %d has repeated the change of members", i)
+			s.unfinished = nil
+		}
+		return err
+	}
+	return errors.New("no member has a leader to repeat the change of members")
 }
 
 func (s *simulation) checkHealth() error {

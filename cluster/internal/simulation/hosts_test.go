@@ -34,6 +34,10 @@ type host struct {
 	trailing int // limits.trailing_entries
 
 	isUsed, isMember, isVoter, isStopped bool
+
+	// These last until the cluster has settled. See evictions_test.go.
+	mayNeedAdmission bool // it has started without a log or store, while its strays kept running
+	isEvicted        bool // a stray has received its ID
 }
 
 // found starts the cluster in one of the three ways of the manual.
@@ -158,12 +162,12 @@ const verifyEvery = time.Minute
 type machine struct {
 	*checkpoint.FSM
 	store       *store.Store
-	beforeApply func(applied uint64) // may be nil
+	beforeApply func(applied uint64, entries []*raft.Log) // may be nil
 }
 
 func (m machine) ApplyBatch(logs []*raft.Log) []any {
 	if m.beforeApply != nil {
-		m.beforeApply(m.Applied())
+		m.beforeApply(m.Applied(), logs)
 	}
 	return m.FSM.ApplyBatch(logs)
 }
@@ -171,14 +175,15 @@ func (m machine) ApplyBatch(logs []*raft.Log) []any {
 // openMachine opens the state machine of a host, and checks each state that its node would serve.
 func (s *simulation) openMachine(dir string) (clustertest.Machine, error) {
 	i, _ := strconv.Atoi(filepath.Base(dir))
-	return openMachine(dir, func(applied uint64) {
+	return openMachine(dir, func(applied uint64, entries []*raft.Log) {
+		s.vacancies.record(entries)
 		if n := s.cluster.Node(i); n != nil && isClosed(n.CaughtUp()) && applied < s.minServed[i].Load() {
 			s.t.Errorf("node %d serves index %d, which was replaced before it lost its data", i, applied)
 		}
 	})
 }
 
-func openMachine(dir string, beforeApply func(applied uint64)) (clustertest.Machine, error) {
+func openMachine(dir string, beforeApply func(applied uint64, entries []*raft.Log)) (clustertest.Machine, error) {
 	st, err := store.Open(filepath.Join(dir, storeFile), store.Options{NoSync: true})
 	if err != nil {
 		return clustertest.Machine{}, err

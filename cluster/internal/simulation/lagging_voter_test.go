@@ -188,8 +188,15 @@ func (a *absence) complete(op cluster.MemberOp) {
 	a.history.add("%s node %s", op.Kind, op.ID)
 	a.expect("the members change", func() bool {
 		_, err := a.cluster.Node(0).ChangeMembers(a.clients.ctx, op)
-		return err == nil
+		return err == nil || a.hasTakenEffect(op)
 	})
+}
+
+// hasTakenEffect reports whether a node has joined or left as requested. An attempt that fails with an
+// unknown outcome may achieve that, and each repetition is then refused.
+func (a *absence) hasTakenEffect(op cluster.MemberOp) bool {
+	isMember := slices.ContainsFunc(knownMembers(a.cluster.Node(0)).Nodes, func(m cluster.Member) bool { return m.ID == op.ID && m.In })
+	return (op.Kind == cluster.MemberJoin && isMember) || (op.Kind == cluster.MemberRemove && !isMember)
 }
 
 func (a *absence) awaitVote(i int) {

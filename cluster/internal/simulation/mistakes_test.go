@@ -105,6 +105,7 @@ func (s *simulation) lateVolume() {
 	s.stop(i)
 	dir := pick(s.random, s.volumes(i)...)
 	s.history.add("start node %d without %s", i, filepath.Base(dir))
+	s.hosts[i].mayNeedAdmission = true
 	mount := s.unmount(dir, "")
 	s.start(i)
 	s.wait(pick(s.random, 100*time.Millisecond, time.Second, 10*time.Second))
@@ -122,6 +123,7 @@ func (s *simulation) loseStore() {
 	s.becomeFragile()
 	s.stop(i)
 	s.history.add("start node %d without its store", i)
+	s.hosts[i].mayNeedAdmission = true // a trimmed log is useless without the store
 	s.must(os.Remove(filepath.Join(s.cluster.Dir(i), storeFile)))
 	s.minServed[i].Store(raftlog.AppliedBefore(s.cluster.Dir(i)))
 	s.start(i)
@@ -183,7 +185,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// stray is a further host with the ID of a member: one that was replaced, or a clone. It must never count.
+// stray is a further host with the ID of a member: one that was replaced, or a clone. It must not count
+// (observeStray).
 type stray struct {
 	of     int // the host whose ID it has
 	config config.Config

@@ -37,12 +37,7 @@ func TestSimulation(t *testing.T) {
 	for ; seed < *firstSeed+*seeds || time.Since(start) < *duration; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			s := &simulation{random: rand.New(rand.NewPCG(seed, 0))}
-			t.Cleanup(func() {
-				if t.Failed() {
-					t.Log(s.history.String())
-				}
-			})
-			virtual.Run(t, func(t *testing.T) { simulated += s.run(t) }, s.history.String)
+			s.simulate(t, func() { simulated += s.run() })
 		})
 	}
 	t.Logf("%d seeds simulated %v", seed-*firstSeed, simulated.Round(time.Second))
@@ -61,6 +56,7 @@ type simulation struct {
 
 	newAddresses int // number of addresses that newAddress has assigned
 	strays       []*stray
+	vacancies    vacancies
 	// minServed is, for each host, an index that was committed when its node last lost its store.
 	minServed [hostCount]atomic.Uint64
 
@@ -73,10 +69,25 @@ type simulation struct {
 	unfinished *cluster.MemberOp // settle repeats it
 }
 
-// run returns the simulated time.
-func (s *simulation) run(t *testing.T) time.Duration {
+// simulate runs a scenario in virtual time, and prints its steps if it fails.
+func (s *simulation) simulate(t *testing.T, scenario func()) {
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(s.history.String())
+		}
+	})
+
+	virtual.Run(t, func(t *testing.T) {
+		s.t = t
+		s.network = memnet.New()
+		s.leaders = map[uint64]string{}
+		scenario()
+	}, s.history.String)
+}
+
+// run takes random steps, and returns the simulated time.
+func (s *simulation) run() time.Duration {
 	start := time.Now()
-	s.t, s.network, s.leaders = t, memnet.New(), map[uint64]string{}
 	s.found()
 	defer s.clients.stop()
 	allHosts := s.hostsWith(func(host) bool { return true })
@@ -92,7 +103,7 @@ func (s *simulation) run(t *testing.T) time.Duration {
 	if s.random.IntN(2) == 0 {
 		s.keepVoterBehind()
 	}
-	for i := 0; i < stepsPerSeed && !t.Failed(); i++ {
+	for i := 0; i < stepsPerSeed && !s.t.Failed(); i++ {
 		pick(s.random, steps...)(s)
 		s.observeAll()
 		s.wait(pick(s.random, 0, 50*time.Millisecond, time.Second, 3*time.Second, 15*time.Second))
