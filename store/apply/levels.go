@@ -42,4 +42,6 @@ const (
 	largeSigningStateLevel = record.Level9 // the signing state may have 16 KiB
 	promotedSerialLevel    = record.Level9 // a signed secondary zone that becomes primary gets a new serial
 	revocationEventLevel   = record.Level9 // the history records revoked certificates of nodes
+
+	viewSignaturesLevel = record.Level11 // content that one change restores and retains again keeps the signatures of its views
 )

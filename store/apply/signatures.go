@@ -124,10 +124,11 @@ func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *t
 	return signed
 }
 
-// restoreSignatures reverts removeSignatures, except for the RRsets of views.
+// restoreSignatures reverts removeSignatures. Below viewSignaturesLevel, it omits the RRsets of views.
 func (ss *signatureStore) restoreSignatures(z *zoneState) {
 	for _, space := range layout.OfContent {
-		if !layout.HoldsSet(space) {
+		isRestored := layout.HoldsSet(space) || (space == layout.InView && ss.level >= viewSignaturesLevel)
+		if !isRestored {
 			continue
 		}
 		for key, set := range scan.SetsIn(z.signing.signedRoot, space, z.id) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -285,6 +286,92 @@ func TestDeletedWhenSigningEnds(t *testing.T) {
 	z, _ := v.FindZone(apex)
 	if err := storetest.CheckSigned(v, z); err != nil {
 		t.Error(err)
+	}
+}
+
+// signInView gives the A RRset of a name in a view a signature, which storetest.Sign does not.
+func signInView(t *testing.T, s *storetest.Store, apex, owner record.Name, view string) {
+	t.Helper()
+	touch := record.Change{Ops: []record.Op{record.TouchOp(apex)}}
+	encoded, err := touch.AppendBinary(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	previewed, err := s.PreviewEntry([][]byte{encoded}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	op := record.SignOp(apex, owner, record.TypeView)
+	op.Data = validator.SignInView(view, record.TypeA, [][]byte{append([]byte{0, byte(record.TypeA)}, make([]byte, 30)...)})
+	signing := storetest.Sign(previewed)[0]
+	signing.Ops = append(signing.Ops, op)
+	signatures, err := signing.AppendBinary(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	level := max(record.Level(encoded), record.Level(signatures))
+	entry := store.Entry{Index: s.Current().Index + 1, Term: 1, Level: level, Changes: [][]byte{encoded, signatures}}
+	for _, res := range record.FormatReasons(s.Store.Apply([]store.Entry{entry})[0]) {
+		if res.Status == record.Refused {
+			t.Fatalf("signing the view was refused: %s", res.Reason)
+		}
+	}
+}
+
+// A change that restores a zone and deletes it again leaves the retained version as it was.
+func TestRetainedViewsKeepTheirSignatures(t *testing.T) {
+	t.Parallel()
+	apex := name("z.test.")
+	www := name("www.z.test.")
+	for _, tt := range []struct {
+		rule        string
+		level       byte
+		endsSigning bool // in the entry of the first deletion, so that a restore removes the signatures
+		want        int
+	}{
+		{"a zone that stays signed", record.Level10, false, 1},
+		{"a zone whose signing has ended", record.Level11, true, 1},
+		{"below level 11, they are lost as on nodes of earlier releases", record.Level10, true, 0},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.Open(t)
+			s.Must(levelled(tt.level))
+			s.LoadText(viewedZone)
+			s.Must(clientViews("office")...)
+			s.Must(storetest.Add(t, "www.z.test.@office 60 A 10.0.0.1")...)
+			s.Must(zoneSet("z.test.", record.ZoneDNSSEC, "on"))
+			signInView(t, s, apex, www, "office")
+
+			retainedSignatures := func() int {
+				v := s.View()
+				defer v.Close()
+				versions := v.KeptOf(apex)
+				if len(versions) != 1 {
+					t.Fatalf("%d versions are retained, want 1", len(versions))
+				}
+				sets, _ := v.InView(versions[0].ID, www.Key(), "office", nil)
+				if len(sets) != 1 {
+					t.Fatalf("the retained view has %d RRsets, want 1", len(sets))
+				}
+				return sets[0].Set.SigCount()
+			}
+
+			var entry []record.Change
+			if tt.endsSigning {
+				entry = append(entry, record.Change{Ops: []record.Op{zoneSet("z.test.", record.ZoneDNSSEC)}})
+			}
+			s.Apply(append(entry, record.Change{Ops: []record.Op{record.DeleteZoneOp(apex)}})...)
+			if got := retainedSignatures(); got != 1 {
+				t.Fatalf("after the first deletion, the view has %d signatures, want 1", got)
+			}
+
+			s.Must(record.Op{Kind: record.OpZoneUndelete, Owner: apex}, record.DeleteZoneOp(apex))
+			if got := retainedSignatures(); got != tt.want {
+				t.Errorf("the view has %d signatures, want %d", got, tt.want)
+			}
+		})
 	}
 }
 
