@@ -19,6 +19,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/tsig"
 )
 
 // DNS over HTTP/2. For every query, package net/http wakes the goroutines of the connection, the
@@ -26,8 +27,8 @@ import (
 // that reads a query also answers it, as over TCP. Frames and headers are handled by
 // golang.org/x/net/http2.
 //
-// Only a query that finds no free answer slot (multiplex.go), or a message with another opcode, gets
-// a goroutine of its own (answerLater).
+// Only a query that finds no free answer slot (multiplex.go), a signed query, or a message with another
+// opcode gets a goroutine of its own (answerLater).
 //
 // Frames are not written to the client directly, but to http2Conn.output, which flush sends. Writing
 // to that buffer cannot fail, so most errors of the Framer are ignored. The part of a response that
@@ -476,10 +477,10 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 	if !h.conn.beginAnswer() {
 		return http2.StreamError{StreamID: st.id, Code: http2.ErrCodeRefusedStream}
 	}
-	// With a free slot, a query is answered on this goroutine. An UPDATE would block it while it waits
-	// for the cluster.
+	// With a free slot, a query is answered on this goroutine. Other opcodes and signed queries may
+	// wait for the cluster (Options.CatchUp, Options.FindContext), which would block all streams.
 	from := h.conn.conn.from
-	if hasOpcodeQuery(packet) {
+	if hasOpcodeQuery(packet) && !tsig.Present(packet) {
 		select {
 		case h.conn.slots <- struct{}{}:
 			st.pending.release()

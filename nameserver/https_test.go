@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -222,6 +223,50 @@ func TestHTTPSConnectionLimit(t *testing.T) {
 	_ = res.Body.Close()
 	if st := s.Stats(); st.HTTPS.Open > 4 {
 		t.Errorf("counted %+v", st.HTTPS)
+	}
+}
+
+// A signed SOA query waits for the node to catch up. The other streams of its connection do not.
+func TestSignedQueryDoesNotBlockHTTP2Connection(t *testing.T) {
+	t.Parallel()
+	waiting := make(chan struct{})
+	caughtUp := make(chan struct{})
+	finish := sync.OnceFunc(func() { close(caughtUp) })
+	defer finish()
+	_, url, client := serveOverHTTPS(t, Options{Access: withKeys(t), CatchUp: func() {
+		close(waiting)
+		<-caughtUp
+	}}, true)
+
+	post := func(packet []byte) error {
+		res, err := client.Post(url+httpsPath, mediaDNS, bytes.NewReader(packet))
+		if err != nil {
+			return err
+		}
+		defer res.Body.Close()
+
+		if res.StatusCode != http.StatusOK || res.ProtoMajor != 2 {
+			t.Errorf("got %s over %s, want 200 over HTTP/2", res.Status, res.Proto)
+		}
+		_, err = io.ReadAll(res.Body)
+		return err
+	}
+
+	signed, _ := signedQuery(t, new(dns.Msg).SetQuestion("example.org.", dns.TypeSOA), "good.", keySecret, time.Now())
+	answered := make(chan error, 1)
+	go func() { answered <- post(signed) }()
+	select {
+	case <-waiting:
+	case err := <-answered:
+		t.Fatal("the signed query did not wait for the node to catch up:", err)
+	}
+
+	if err := post(packed(t, addressQuery("www.example.org."))); err != nil {
+		t.Error("no response while the signed query waits:", err)
+	}
+	finish()
+	if err := <-answered; err != nil {
+		t.Error("no response to the signed query:", err)
 	}
 }
 
