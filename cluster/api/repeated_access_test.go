@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 const (
@@ -98,6 +99,51 @@ func TestRepetitionFindsItsResultAfterALostRace(t *testing.T) {
 			t.Errorf("the repetition returned %s, want the rule with the ID 2", got)
 		}
 	}
+}
+
+// The response to a repeated POST of a variant does not depend on what has happened to the zone since.
+func TestRepeatedVariantCreationGetsTheFirstStatus(t *testing.T) {
+	t.Parallel()
+	const soa = "ns.example.net. admin.example.org. 1 3600 600 86400 60"
+	const body = `{"name":"example.org..office","rrsets":[
+		{"name":"example.org.","type":"SOA","ttl":60,"records":[{"content":"` + soa + `"}]},
+		{"name":"www.example.org.","type":"A","ttl":60,"records":[{"content":"10.0.0.1"}]}]}`
+	touch := record.TouchOp(record.MustName("example.org."))
+
+	n := newCurrentLevelNode(t)
+	post := func(rule, key string, want int) {
+		t.Helper()
+		w := httptest.NewRecorder()
+		r := newRequest("POST", "/api/v1/servers/localhost/zones", body)
+		r.Header.Set("Idempotency-Key", key)
+		n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "root", Role: tokens.Admin})))
+		if w.Code != want {
+			t.Errorf("%s: got %d %s, want %d", rule, w.Code, w.Body, want)
+		}
+	}
+
+	n.store.Must(storetest.Op(t, record.OpReplaceRRset, "example.org. 60 SOA "+soa))
+	before := n.snapshot()
+	n.store.Must(touch)
+	n.fallBack(before)
+	post("the first request, which loses a race", "first", 201)
+	post("its repetition", "first", 201)
+
+	n.competing = []record.Op{touch}
+	post("its repetition in a busy zone", "first", 201)
+	post("another request in a busy zone", "second", 409)
+	n.competing = nil
+	post("the repetition of the other request", "second", 409)
+
+	n.store.Must(storetest.Op(t, record.OpReplaceRRset, "example.org. 300 SOA "+soa))
+	post("a repetition whose body has become invalid", "first", 201)
+
+	before = n.snapshot()
+	n.store.Must(record.DeleteZoneSettingOp(touch.Owner, record.ZoneClient),
+		record.RemoveRRsetOp(touch.Owner, record.MustName("www.example.org."), record.TypeView),
+		storetest.Op(t, record.OpReplaceRRset, "example.org. 60 SOA "+soa))
+	n.fallBack(before)
+	post("a new request at a node that has missed the deletion", "third", 201)
 }
 
 func TestRemovalChecksTheExpectedRule(t *testing.T) {

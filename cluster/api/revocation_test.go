@@ -41,6 +41,8 @@ type laggingNode struct {
 	commits  int              // number of changes that were not refused
 	noQuorum bool
 	leader   string // ID of the leader that the node knows
+
+	competing []record.Op // if set, the leader applies them before each proposal
 }
 
 func (*laggingNode) ClusterLevel() uint16 { return record.ConditionalEachLevel }
@@ -121,6 +123,10 @@ func (n *laggingNode) readIndex(context.Context) (uint64, error) {
 func (n *laggingNode) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.competing != nil {
+		n.store.Must(n.competing...)
+	}
+
 	results := n.store.Apply(changes...)
 	for _, res := range results {
 		if res.Status != record.Refused {

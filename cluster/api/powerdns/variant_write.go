@@ -161,22 +161,13 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	c.R.SetPathValue("zone", formatVariantID(apex, viewName))
 
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (record.Change, error) {
-		exists := hasVariant(state, z, viewName)
-		if exists && c.R.Header.Get("Idempotency-Key") == "" {
-			return record.Change{}, endpoint.LabeledErrorf(http.StatusConflict, "the zone %s already exists",
-				variantName(apex, viewName))
+		if !hasVariant(state, z, viewName) {
+			return b.createVariant(state, z, viewName)
 		}
-
-		change, err := b.createVariant(state, z, viewName)
-		if exists {
-			// The request has an Idempotency-Key, so it may repeat the one that created the variant. To find
-			// out, submit a change that cannot be applied: it requires that the zone is absent. If the
-			// cluster knows the key, it returns the stored result instead; otherwise it refuses the change.
-			// The TouchOp is there because editOpenedZone does not submit a change without ops.
-			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
-			change.Ops = append(change.Ops, record.TouchOp(apex))
+		if c.R.Header.Get("Idempotency-Key") != "" { // the request may repeat the one that created the variant
+			return repetitionProbe(state, z), nil
 		}
-		return change, err
+		return record.Change{}, endpoint.LabeledErrorf(http.StatusConflict, "the zone %s already exists", variantName(apex, viewName))
 	})
 	if err != nil {
 		return err
@@ -189,6 +180,23 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	}
 	defer state.Close()
 	return writeZone(c, http.StatusCreated, state, z)
+}
+
+// repetitionProbe returns a change that cannot be applied, since it requires that the zone is absent.
+// If the cluster knows its ID, it returns the stored result; otherwise the refusal yields the status 409.
+func repetitionProbe(state operator.Reader, z record.Zone) record.Change {
+	// The first precondition that fails decides the status.
+	return record.Change{
+		Pre: []record.Precondition{
+			// If the variant was deleted in the meantime, the request is built again, and creates it.
+			settingUnchanged(state, z.Apex, record.ZoneClient),
+			{Kind: record.PreZoneAbsent, Owner: z.Apex},
+			// This is never evaluated, so that a busy zone does not cause 412. It makes the same ID
+			// follow a stored lost race as for the change of createVariant (admin.LostRace).
+			{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial},
+		},
+		Ops: []record.Op{record.TouchOp(z.Apex)}, // editOpenedZone does not submit a change without ops
+	}
 }
 
 // createVariant returns the change that creates a variant, and its view if that does not exist.
