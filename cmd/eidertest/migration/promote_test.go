@@ -133,6 +133,12 @@ func TestPromotionLosesNoChange(t *testing.T) {
 	Run(t, c, "zone", "set", "denied.test", "primaries=")
 	out, _ := c.Run("zone", "promote", "denied.test", "--from", old.Addr, "--json", "-c", c.Config)
 	wantStatuses(t, out, map[string]string{"denied.test": "unverified may not transfer"})
+
+	// A key that cannot be read is named as the cause, unless the transfer succeeds without it.
+	out, _ = c.Run("zone", "promote", "denied.test", "plain.test", "--from", old.Addr+"%absent", "--json", "-c", c.Config)
+	wantStatuses(t, out, map[string]string{"denied.test": "unverified cannot read the TSIG key absent.", "plain.test": "primary"})
+	WantTexts(t, out, "warning: cannot read the TSIG key absent.")
+
 	Run(t, c, "view", "set", "office", "10.0.0.0/8")
 	Run(t, c, "record", "add", "www.plain.test", "VIEW", "office", "A", "10.0.0.3")
 	out, _ = c.Run("zone", "promote", "plain.test", "--from", old.Addr, "--json", "-c", c.Config)

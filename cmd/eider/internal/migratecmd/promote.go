@@ -75,6 +75,8 @@ type promotion struct {
 	old        *plan.Plan // the result of --old-config, or nil
 	silence    error      // of the first query that the old server has not answered
 	marksZones bool       // the cluster has reached record.MigratedLevel
+
+	warnedKeys map[record.Name]bool // TSIG keys that could not be read, and have caused a warning
 }
 
 // movingZone is a zone of a promotion, and its output for --json.
@@ -89,7 +91,8 @@ type movingZone struct {
 	transferred uint32      // the serial that this content had at the old server
 	settings    map[string]string
 	transfers   secondary.Status
-	isListed    bool // the last comparison knew the old server's names from a transfer
+	isListed    bool  // the last comparison knew the old server's names from a transfer
+	keyError    error // why that transfer had to do without its TSIG key, or nil
 }
 
 // The values of movingZone.Status.
@@ -115,7 +118,7 @@ func (p *promotion) with(statuses ...string) []*movingZone {
 }
 
 func parsePromotion(c *cli.Context) (p *promotion, err error) {
-	p = &promotion{c: c, named: map[record.Name]bool{}, apexes: map[record.Name]bool{}}
+	p = &promotion{c: c, named: map[record.Name]bool{}, apexes: map[record.Name]bool{}, warnedKeys: map[record.Name]bool{}}
 	if c.NArg() == 0 && !c.IsSet("from") {
 		return nil, cmdline.Errorf(c, "ZONE or --from is missing")
 	}
@@ -470,11 +473,7 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 
 	_, err = compare.New(o).Run(ctx, func(ctx context.Context, put func(compare.Question) error) error {
 		for i, z := range zones {
-			source := secondary.Client{Primary: p.primaryOf(z)}
-			if source.Primary.Key != "" {
-				source.Key, _ = connect.FetchKey(ctx, p.node, source.Primary.Key)
-			}
-			z.isListed = transferQuestions(&source, z.apex)(ctx, put) == nil
+			p.listOldNames(ctx, z, put)
 			if err := clusterQuestions(p.node, []record.Name{z.apex})(ctx, put); err != nil {
 				return err
 			}
@@ -487,6 +486,29 @@ func (p *promotion) compare(ctx context.Context, zones []*movingZone) (map[recor
 		differences[apex] = cmp.Or(p.compareKeys(ctx, apex), differences[apex])
 	}
 	return differences, cmp.Or(err, ctx.Err()) // Run returns no error if it is interrupted
+}
+
+// listOldNames generates queries from a transfer of a zone at the old server, and sets isListed and
+// keyError. If the TSIG key cannot be read, it tries without it, since the old server may allow this
+// host by its address.
+func (p *promotion) listOldNames(ctx context.Context, z *movingZone, put func(compare.Question) error) {
+	source := secondary.Client{Primary: p.primaryOf(z)}
+	keyName := source.Primary.Key
+	z.keyError = nil
+	if keyName != "" {
+		key, err := connect.FetchKey(ctx, p.node, keyName)
+		if err != nil {
+			z.keyError = fmt.Errorf("cannot read the TSIG key %v from the cluster: %w", keyName, err)
+		}
+		source.Key = key
+	}
+
+	z.isListed = transferQuestions(&source, z.apex)(ctx, put) == nil
+	lacksKey := !z.isListed && z.keyError != nil && ctx.Err() == nil
+	if lacksKey && !p.warnedKeys[keyName] {
+		p.warnedKeys[keyName] = true
+		output.Warning(p.c, "%v; in zones that need this key, the comparison misses names that only the old server has", z.keyError)
+	}
 }
 
 // promote makes the zones without differences primary, if both servers still have the compared version.
@@ -567,6 +589,8 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 		case differences[z.apex] != "":
 			z.set(differs, "%s", differences[z.apex])
 		case z.Status == promoted: // it is unchanged since its last transfer
+		case !z.isListed && z.keyError != nil:
+			z.set(unverified, "new names would be missed, since the transfer failed without a key: %v", z.keyError)
 		case !z.isListed:
 			z.set(unverified, "new names would be missed, since this host may not transfer it; allow that, or use --from ADDR%%KEY")
 		default:
