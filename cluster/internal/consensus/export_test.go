@@ -24,6 +24,14 @@ func (n *Node) FailLog() { n.state.running.Load().logs.Failed <- errors.New("no 
 // AppendBarrier commits an entry that the state machine does not see.
 func (n *Node) AppendBarrier() error { return n.state.running.Load().raft.Barrier(0).Error() }
 
+// IsCaughtUp reports whether this leader has seen a node keep up for long enough to become a voter.
+func (n *Node) IsCaughtUp(id string) bool { return n.members.isCaughtUp(id) }
+
+// FinishPromotion continues like a poll of this leader that has decided to make a node a voter.
+func (n *Node) FinishPromotion(id string) {
+	n.members.promote(n.state.running.Load(), raft.Server{ID: raft.ServerID(id)})
+}
+
 // StartElection starts an election although this node has a leader, unless one is in progress.
 func (n *Node) StartElection() error {
 	if r := n.state.running.Load(); r != nil && r.raft.State() == raft.Follower {

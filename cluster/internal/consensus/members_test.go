@@ -188,6 +188,34 @@ func testCopiedConfigDoesNotEvictRunningNode(t *testing.T) {
 	propose(t, c.Node(original), 3)
 }
 
+// A poll decides on a promotion before it has the lock, so a demotion can come in between.
+func TestDemotionCancelsWaitingPromotion(t *testing.T) {
+	inVirtualTime(t, testDemotionCancelsWaitingPromotion)
+}
+
+func testDemotionCancelsWaitingPromotion(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
+	c.WaitVoters(3)
+	leader := c.WaitLeader()
+	node := c.Node(leader)
+	id := fmt.Sprint((leader + 1) % 3)
+
+	if _, err := node.ChangeMembers(context.Background(), cluster.MemberOp{Kind: cluster.MemberDemote, ID: id}); err != nil {
+		t.Fatal(err)
+	}
+	c.Until("the demoted node keeps up", func() error {
+		if !node.IsCaughtUp(id) {
+			return fmt.Errorf("node %s lags", id)
+		}
+		return nil
+	})
+
+	node.FinishPromotion(id)
+	if voters := node.Status().Voters; voters != 2 {
+		t.Errorf("there are %d voters after the demotion, want 2", voters)
+	}
+}
+
 // A voter can only be demoted if a majority of the other voters responds after the request, so that
 // a node counts as failed even before the failure is detected. Otherwise, the only remaining voters
 // could be the leader and a failed node.

@@ -45,8 +45,8 @@ func (m *memberManager) promote(r *raftInstance, s raft.Server) {
 		return
 	}
 
-	// The ID may have moved to another disk while this waited for the lock.
-	if !m.isCaughtUp(string(s.ID)) || !r.hasConfiguration(s.ID) {
+	// While this waited for the lock, the ID may have moved to another disk, or an operator may have demoted it.
+	if !m.isCaughtUp(string(s.ID)) || !m.shouldVote(string(s.ID)) || !r.hasConfiguration(s.ID) {
 		return
 	}
 
