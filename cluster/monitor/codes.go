@@ -124,6 +124,7 @@ var (
 	codeSecondaryBroken    = declare("secondary_incomplete", Warning)
 	codeCatalogHeld        = declare("catalog_held", Warning)
 	codeZoneLeftOut        = declare("zone_left_out", Notice)
+	codeZoneMoveWaiting    = declare("zone_move_waiting", Notice)
 	codeZoneFollowsOwn     = declare("zone_follows_secondary", Notice)
 	codeTransferFailed     = declare("transfer_failed", Warning)
 	codePrimaryKeysDiffer  = declare("primary_keys_differ", Warning)

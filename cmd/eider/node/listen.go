@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/secrets"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/catalog"
@@ -157,11 +158,12 @@ func (n *Node) createWorkers() {
 
 	n.transfersIn = n.newTransfersIn()
 	n.copies = n.newCatalogCopies()
+	n.moves = secondaries.NewMoves(n.store.View, n.notifies.Where)
 	n.catalogs = catalog.Open(catalog.Options{
 		View:        func() catalog.View { return n.store.View() },
 		Propose:     n.proposer.Propose,
 		Leading:     n.leadsOnline,
-		Secondaries: n.countSecondaries,
+		Secondaries: n.moves.CountSecondaries,
 		Log:         n.log,
 		Jobs:        n.settings.Jobs,
 	})

@@ -86,6 +86,7 @@ type workers struct {
 	secrets     *secrets.Keeper
 	transfersIn *secondary.Puller
 	catalogs    *catalog.Follower
+	moves       *secondaries.Moves
 	copies      *secondaries.Copies
 	signer      *signer.Signer
 	expirer     *leases.Expirer

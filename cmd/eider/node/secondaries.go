@@ -41,7 +41,9 @@ func (cc *conditionCollector) secondaryNotices() []monitor.SecondaryFinding {
 	}
 	view := cc.store.View()
 	defer view.Close()
-	return cc.secondaries.Notices(view, cc.access.At(view))
+
+	rules := cc.access.At(view)
+	return slices.Concat(cc.secondaries.Notices(view, rules), cc.secondaries.WaitingMoves(view, rules, cc.workers.moves))
 }
 
 // addSecondaryWarnings adds the other findings. They are not sampled, so that health shows the

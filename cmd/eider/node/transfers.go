@@ -154,22 +154,6 @@ func (n *Node) withholdsZone(zone uint32) bool {
 	return n.dns.IsZoneExpired(zone) || (c != nil && c.DiffersFromMajority())
 }
 
-// countSecondaries implements catalog.Options.Secondaries.
-func (n *Node) countSecondaries(ctx context.Context, apex record.Name, serial uint32) (current, outdated, refused int) {
-	secondaries, err := n.notifies.Where(ctx, apex)
-	for _, p := range secondaries {
-		switch {
-		case err == nil && p.Serial != nil && !record.SerialLess(*p.Serial, serial):
-			current++
-		case err == nil && p.Cause == notify.CauseRefused.String():
-			refused++
-		default:
-			outdated++
-		}
-	}
-	return current, outdated, refused
-}
-
 // catalogsIn returns all catalogs. It reads the settings of all zones.
 func catalogsIn(view *store.View) (catalogs []record.Name) {
 	for zone := range view.ZoneSettings(record.ZoneCatalog) {

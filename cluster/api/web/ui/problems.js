@@ -37,6 +37,7 @@ const places = {
   secondary_incomplete: 'secondaries',
   catalog_held: 'secondaries',
   zone_left_out: 'settings',
+  zone_move_waiting: 'settings',
   zone_follows_secondary: 'settings',
   alias_unresolved: 'search',
   addresses_outdated: 'search',

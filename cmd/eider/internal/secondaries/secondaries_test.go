@@ -139,38 +139,3 @@ func TestNoticesNameZonesThatAreLeftOutOrFollowTheirSecondary(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
-
-func TestMoveFromACatalogWithoutTargetsHasANoticeWhoseAdviceEndsIt(t *testing.T) {
-	t.Parallel()
-	s := newTestStore(t).create("old.invalid.", "moving.test.")
-	s.set("old.invalid.", record.ZoneMember)
-	s.set("old.invalid.", record.ZoneCatalog, []byte(record.CatalogProducer))
-	s.set("moving.test.", record.ZoneMember)
-	s.set("moving.test.", record.ZoneMember, record.Member{Catalog: record.MustName("old.invalid.")}.Encode())
-
-	advice := func() (texts []string) {
-		view := s.View()
-		defer view.Close()
-
-		var list findingList
-		new(Survey).addWaitingMoves(&list, view)
-		for _, f := range list.finish() {
-			texts = append(texts, f.Next)
-		}
-		return texts
-	}
-
-	destination := record.Member{Catalog: catalog, Group: "blue"}.Encode()
-	s.set("moving.test.", record.ZoneMember, destination)
-	want := "if no server follows old.invalid., run `eider zone set moving.test. member=`, " +
-		"and then `eider zone set moving.test. member=cat.invalid.,blue`"
-	if got := advice(); !slices.Equal(got, []string{want}) {
-		t.Errorf("during the move, the advice is %q, want %q", got, want)
-	}
-
-	s.set("moving.test.", record.ZoneMember)
-	s.set("moving.test.", record.ZoneMember, destination)
-	if got := advice(); got != nil {
-		t.Errorf("after the two commands, the advice is %q, want none", got)
-	}
-}

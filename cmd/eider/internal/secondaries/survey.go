@@ -27,10 +27,10 @@ type Survey struct {
 
 	loops   zoneindex.Index[record.Zone]   // see addLoops
 	outside zoneindex.Index[record.Zone]   // see zonesOutside
-	moves   zoneindex.Index[announcedMove] // see addWaitingMoves
+	moves   zoneindex.Index[announcedMove] // see WaitingMoves
 }
 
-// Follow releases the view that Notices has last read. Call it every few seconds.
+// Follow releases the views that Notices and WaitingMoves have last read. Call it every few seconds.
 func (s *Survey) Follow(view *store.View) {
 	s.loops.Follow(view)
 	s.outside.Follow(view)
@@ -162,7 +162,6 @@ func (s *Survey) Notices(view *store.View, rules *access.Snapshot) []monitor.Sec
 		var list findingList
 		if len(connections) > 0 {
 			s.addLoops(&list, view, connections)
-			s.addWaitingMoves(&list, view)
 		}
 
 		catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
@@ -197,45 +196,6 @@ func (s *Survey) addLoops(list *findingList, view *store.View, connections []not
 					suggest.Command("eider zone set %v primaries=", zone.Apex)),
 			}
 		})
-	}
-}
-
-// addWaitingMoves adds the zones whose move from a catalog without NOTIFY targets keeps them from the
-// secondaries of their new catalog. The cluster cannot tell whether a server follows the old catalog,
-// so the move waits until such a server would have polled it.
-func (s *Survey) addWaitingMoves(list *findingList, view *store.View) {
-	hasTargets := func(catalog record.Name) bool { return len(notify.Configured(view, catalog).Targets) > 0 }
-
-	isAnnounced := func(zone record.Zone) (announcedMove, bool) {
-		member, err := record.DecodeMember(view.ZoneSetting(zone.Apex, record.ZoneMember))
-		return announcedMove{zone.Apex, member}, err == nil && member.Step == record.MoveAnnounced
-	}
-	for _, move := range s.moves.Search(view, zoneindex.Query[announcedMove]{Setting: record.ZoneMember, Examine: isAnnounced}) {
-		from := move.member.From
-		if isProducer(view, from) && !hasTargets(from) && hasTargets(move.member.Catalog) {
-			list.add("zone_left_out", move.apex, func() monitor.SecondaryFinding { return describeWaitingMove(move.apex, move.member) })
-		}
-	}
-}
-
-// announcedMove is a zone whose move to another catalog is at the step record.MoveAnnounced.
-type announcedMove struct {
-	apex   record.Name
-	member record.Member
-}
-
-func describeWaitingMove(apex record.Name, member record.Member) monitor.SecondaryFinding {
-	destination := member.Catalog.String()
-	if member.Group != "" {
-		destination += "," + member.Group
-	}
-
-	return monitor.SecondaryFinding{
-		Zone: apex.String(),
-		Cause: fmt.Sprintf("the secondaries of the catalog %v lack zone %v, whose move waits for the REFRESH interval of %v, "+
-			"since that catalog notifies no server", member.Catalog, apex, member.From),
-		Next: fmt.Sprintf("if no server follows %v, run `%s`, and then `%s`", member.From,
-			suggest.Command("eider zone set %v member=", apex), suggest.Command("eider zone set %v member=%v", apex, destination)),
 	}
 }
 
