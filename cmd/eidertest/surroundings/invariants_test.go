@@ -55,6 +55,10 @@ func (w *world) settle() {
 	defer ticker.Stop()
 
 	for ; ; <-ticker.C {
+		for _, s := range w.connectedSecondaries() {
+			w.restartIfCrashed(s)
+		}
+
 		w.followCDS()
 		faults := w.findFaults()
 		isEarly := time.Since(lastAction) < adviceDelay

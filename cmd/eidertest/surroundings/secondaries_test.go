@@ -1,7 +1,9 @@
 package surroundings_test
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,7 +20,8 @@ type secondary struct {
 	address string
 	server  *others.Server // nil until it is connected; the old primary always runs
 
-	ownZones []string // those of which it is the primary
+	ownZones   []string // those of which it is the primary
+	reloadedIn int      // the last step in which it has reloaded its configuration
 
 	connection        // empty while it is not connected
 	catalog    string // the catalog in its configuration, if any
@@ -167,8 +170,40 @@ func (w *world) runConnect(s *secondary, command string) {
 		w.startSecondary(s, "")
 		return
 	}
-	Must(w.t, s.server.Signal(syscall.SIGHUP))
+	w.reload(s)
+}
+
+// reload lets a secondary read its configuration again.
+func (w *world) reload(s *secondary) {
+	w.restartIfCrashed(s)
+	s.reloadedIn = w.counts.steps
+
+	// If an earlier reload has just crashed it, the next poll starts it with the new configuration.
+	if err := s.server.Signal(syscall.SIGHUP); !errors.Is(err, os.ErrProcessDone) {
+		Must(w.t, err)
+	}
 	w.script.add("signal HUP %s", s.name)
+}
+
+// restartIfCrashed does what a service manager does. Knot DNS 3.2 can crash if it reloads its
+// configuration while it applies a new version of a catalog. Any other exit fails the test, since the
+// cluster may have caused it.
+func (w *world) restartIfCrashed(s *secondary) {
+	select {
+	case <-s.server.Ended():
+	default:
+		return
+	}
+
+	if s.product != others.Knot || s.reloadedIn != w.counts.steps {
+		w.fail(s.name+" has exited", s.server.LogTail())
+	}
+
+	w.t.Logf("step %d: %s has crashed after a reload, and is restarted; end of its log:\n%s",
+		w.counts.steps, s.name, Tail(s.server.Log(), 1000))
+	w.script.add("# %s has crashed after the reload", s.name)
+	s.reloadedIn = 0
+	w.restart(s)
 }
 
 var bindComment = regexp.MustCompile(`(?m)#.*$`)
