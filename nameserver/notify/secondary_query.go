@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/internal/outgoing"
+	dns "github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
@@ -131,13 +132,19 @@ func (s *Sender) querySOA(ctx context.Context, zone record.Zone, to Target) (sta
 // queries for catalog zones only over TCP, then without a key, since some servers have other rules
 // for unsigned queries.
 func (s *Sender) exchangeFallback(ctx context.Context, zone record.Zone, to Target, key *tsig.Key, status soaStatus) soaStatus {
-	if tcp := s.exchange(ctx, "tcp", zone, to, key); tcp.hasSerial {
+	tcp := s.exchange(ctx, "tcp", zone, to, key)
+	if tcp.hasSerial {
 		return tcp
 	}
 	if key != nil {
 		if plain := s.exchange(ctx, "udp", zone, to, nil); plain.hasSerial {
 			return plain
 		}
+	}
+
+	// Knot DNS does not sign its refusal of a zone that it lacks. Over TCP, that is hard to spoof.
+	if errors.Is(tcp.badReply, tsig.ErrNotSigned) && tcp.rcode == dns.Refused {
+		return soaStatus{cause: CauseRefused, rcode: tcp.rcode}
 	}
 	return status
 }
@@ -186,6 +193,7 @@ func (s *Sender) exchange(ctx context.Context, network string, zone record.Zone,
 		if signed != nil {
 			if _, err := signed.Check(reply, time.Now()); err != nil {
 				silent.badReply = err // anyone can spoof a UDP response; the valid one may still arrive
+				silent.rcode = a.rcode
 				if soon := time.Now().Add(validReplyWait); soon.Before(end) {
 					_ = conn.SetDeadline(soon)
 				}

@@ -25,6 +25,9 @@ func TestCatalogMove(t *testing.T) {
 			ports, err := eidertest.FreePorts(1)
 			Must(t, err)
 			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
+			if m == others.Knot {
+				notify += "%out" // as after `eider connect`; Knot does not sign its refusal of a zone that it lacks
+			}
 			Run(t, c, "zone", "create", "old.test", "--ns", "invalid", "catalog=producer", notify)
 			Run(t, c, "zone", "create", "new.test", "--ns", "invalid", "catalog=producer", notify)
 			Run(t, c, "zone", "create", "m1.test", "member=old.test", notify)

@@ -40,10 +40,11 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 	}
 	if m == others.Knot {
 		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n"+
-			"    journal-content: all\n    acl: n\n    master: eider\n    semantic-checks: off\n",
+			"    journal-content: all\n    acl: [n, signed]\n    master: eider\n    semantic-checks: off\n",
 			s.Dir)
 		s.Config = fmt.Sprintf("remote:\n  - id: eider\n    address: [%s]\n    key: out\nacl:\n  - id: n\n"+
-			"    address: 127.0.0.1\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n%szone:\n",
+			"    address: 127.0.0.1\n    action: [notify, transfer]\n"+
+			"  - id: signed\n    key: out\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n%szone:\n",
 			strings.Join(addrs, ", "), common, common)
 		for _, catalog := range catalogs {
 			s.Config += fmt.Sprintf("  - domain: %s\n    catalog-role: interpret\n    catalog-template: member\n", catalog)

@@ -63,8 +63,16 @@ func NewMoves(view func() *store.View, where func(context.Context, record.Name) 
 func (m *Moves) CountSecondaries(ctx context.Context, apex record.Name, serial uint32) (current, outdated, refused int) {
 	statuses, err := m.where(ctx, apex)
 
+	view := m.view()
+	defer view.Close()
+	leaving := leavingTargets(view, apex)
+
 	var lacking []string
 	for _, p := range statuses {
+		if slices.ContainsFunc(leaving, func(target notify.Target) bool { return target.String() == p.Secondary }) {
+			continue
+		}
+
 		switch {
 		case err == nil && p.Serial != nil && !record.SerialLess(*p.Serial, serial):
 			current++
@@ -77,12 +85,27 @@ func (m *Moves) CountSecondaries(ctx context.Context, apex record.Name, serial u
 		lacking = append(lacking, p.Secondary)
 	}
 
-	view := m.view()
-	defer view.Close()
 	if err == nil && isProducer(view, apex) {
 		m.observe(apex.Lower(), len(statuses) > 0, lacking)
 	}
 	return current, outdated, refused
+}
+
+// leavingTargets returns the secondaries that are meant to delete a moving zone. If their refusals were
+// counted, the zone would get a new label, and the secondaries of the new catalog would delete it and
+// transfer it again.
+func leavingTargets(view *store.View, apex record.Name) []notify.Target {
+	member, err := record.DecodeMember(view.ZoneSetting(apex, record.ZoneMember))
+	if err != nil || member.From == "" || isProducer(view, apex) {
+		return nil
+	}
+
+	// If the new catalog has no targets, any server may follow it.
+	newTargets := notify.Configured(view, member.Catalog).Targets
+	if len(newTargets) == 0 {
+		return nil
+	}
+	return notify.TargetsNotIn(notify.Configured(view, member.From).Targets, newTargets)
 }
 
 func (m *Moves) observe(catalog record.Name, hasTargets bool, lacking []string) {

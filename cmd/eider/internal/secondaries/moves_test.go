@@ -42,6 +42,7 @@ func (m *moveTest) join() {
 
 func (m *moveTest) setTargets(t *testing.T, apex record.Name, text string) {
 	if text == "" {
+		m.set(apex.String(), record.ZoneNotify, []byte("{}"))
 		return
 	}
 
@@ -147,5 +148,26 @@ func TestOverdueConnectedSecondaryIsDisconnectedUnlessOneOfItsAddressesWorks(t *
 	want := "run `eider zone set old.invalid. notify='192.0.2.1%gone,192.0.2.3%dual'`, and then `eider disconnect gone`"
 	if !strings.HasSuffix(got, want) {
 		t.Errorf("the advice is %q, want it to end with %q", got, want)
+	}
+}
+
+func TestMoveDoesNotCountSecondariesThatAreMeantToDeleteTheZone(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		rule, newTargets string
+		want             int
+	}{
+		{"it follows only the old catalog", "192.0.2.7", 0},
+		{"it follows both catalogs", "192.0.2.1%new", 1},
+		{"the servers of the new catalog are unknown", "", 1},
+	} {
+		m := newMoveTest(t, "192.0.2.1%old", tt.newTargets)
+		moves := NewMoves(m.View, func(context.Context, record.Name) ([]notify.SecondaryStatus, error) {
+			return []notify.SecondaryStatus{{Secondary: "192.0.2.1%old", Cause: notify.CauseRefused.String()}}, nil
+		})
+
+		if _, _, refused := moves.CountSecondaries(t.Context(), record.MustName("moving.test."), 0); refused != tt.want {
+			t.Errorf("%s: %d refusals are counted, want %d", tt.rule, refused, tt.want)
+		}
 	}
 }
