@@ -228,7 +228,17 @@ func findUnsignedSOA(e *examination) {
 		serial = numbers.Serial
 	}
 	e.report(apex, fmt.Sprintf("the SOA record of %s with serial %d has no valid signature, so validating resolvers reject it",
-		e.zone.Apex, serial), "sign the zone again where its keys are, with a later serial, and load it")
+		e.zone.Apex, serial),
+		"sign the zone again where its keys are, with a later serial, and load it; if they are lost, see dnssec.md#lost-keys")
+}
+
+// findBrokenPrimary reports a primary zone of another signer that was changed on this cluster. The
+// nodes verify only the zones that they sign. One signature is enough here, since every change
+// replaces the SOA record.
+func findBrokenPrimary(e *examination) {
+	if e.isEditedHere() {
+		findUnsignedSOA(e)
+	}
 }
 
 func findLostKeys(e *examination) {

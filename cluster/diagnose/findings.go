@@ -81,6 +81,7 @@ var cutCheck = check{"child_zone_bogus", warning, inZone, findBogusCut, replaces
 // checks lists all findings, in the order in which they are shown.
 var checks = []check{
 	{CodeUnsignedSOA, "", inZone | inEachResult | asNote, findUnsignedSOA, nil},
+	{"dnssec_invalid", critical, inHealth, findBrokenPrimary, nil},
 	{"keys_lost", "", asNote, findLostKeys, changesKeys},
 	{"history_lost", "", inEachResult | asNote, findLostHistory, nil},
 	{"zone_incomplete", "", inZone | inSetup | inEachResult | asNote, findEmptyZone, makesPrimary},

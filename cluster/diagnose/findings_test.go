@@ -117,7 +117,7 @@ func (s site) shown(place Place) (found []Finding) {
 // findingCase is a change that causes a finding.
 type findingCase struct {
 	code, text string
-	places     string                 // "change" if the change reports it, and "show" if `zone show` does
+	places     string                 // "change" if the change reports it, "show" if `zone show` does, "health" if only health does
 	cause      func(site) []record.Op // prepares the store, and returns the change
 }
 
@@ -247,6 +247,7 @@ func guardShop() []record.Op {
 
 var signatureCases = []findingCase{
 	{"soa_unsigned", "has no valid signature", "change show", func(s site) []record.Op { return s.sign(15, month) }},
+	{"dnssec_invalid", "has no valid signature", "health", func(s site) []record.Op { return s.sign(15, month) }},
 	{"signatures_expiring", "have expired", "change show", func(s site) []record.Op { return s.sign(15, -time.Hour) }},
 	{"weak_algorithm", "is signed with SHA-1", "change show", func(s site) []record.Op { return s.sign(5, month) }},
 	{"weak_algorithm", "DS records of kid.z.test", "change show", adding("kid.z.test. 60 DS 1 13 1 " + strings.Repeat("ab", 20))},
@@ -472,7 +473,12 @@ func TestEachCheckReportsItsFinding(t *testing.T) {
 				s := newSite(t)
 				caused := s.change(operator.WithWarnings(t.Context()), tt.cause(s))
 
-				for place, found := range map[string][]Finding{"change": caused, "show": s.shown(InZone)} {
+				byPlace := map[string][]Finding{"change": caused, "show": s.shown(InZone)}
+				if tt.places == "health" {
+					byPlace["health"] = s.shown(InHealth)
+				}
+
+				for place, found := range byPlace {
 					isReported := false
 					for _, f := range found {
 						if f.Code == tt.code && strings.Contains(f.String(), tt.text) {

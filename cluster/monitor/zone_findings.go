@@ -164,7 +164,7 @@ func (l *findingList) allWithCode(view operator.Reader, code string, now time.Ti
 // findingCodes are the codes in ZoneFindings.More.
 var findingCodes = []code{
 	codeSignaturesExpiring, codeFormerNameServer, codeMovedNameServer, codeZoneIncomplete, codeRecordsHidden, codeGuardHidden,
-	codeWeakAlgorithm, codeChildZoneBogus,
+	codeWeakAlgorithm, codeChildZoneBogus, codeDNSSECInvalid,
 }
 
 func isFindingCode(name string) bool {
@@ -183,7 +183,9 @@ func (l *problemList) addFindings(n *NodeStatus) {
 		if text, command, ok := strings.Cut(next, "eider "); ok {
 			next = cmp.Or(text, "run ") + "`eider " + command + "`"
 		}
-		l.add(c, Problem{Kind: textIf(c == codeSignaturesExpiring, kindDNSSEC), Zone: f.Zone, Cause: f.Cause, Next: next})
+
+		isAboutSignatures := c == codeSignaturesExpiring || c == codeDNSSECInvalid
+		l.add(c, Problem{Kind: textIf(isAboutSignatures, kindDNSSEC), Zone: f.Zone, Cause: f.Cause, Next: next})
 	}
 	for _, c := range findingCodes {
 		l.addOmitted(c, n.Findings.More[c.name], "%d more zones or names have the problem "+c.name)
