@@ -137,6 +137,10 @@ type Options struct {
 	Leader func(ctx context.Context, question []byte) ([]byte, error)
 	Log    *slog.Logger
 
+	// HeldCatalogs returns the catalogs that the cluster refuses to transfer, by apex in lower case,
+	// with the secondaries that do not get them. Tally omits the lag that this causes. It may be nil.
+	HeldCatalogs func() map[record.Name][]netip.AddrPort
+
 	Sources []netip.Addr // source addresses, at most one per family; by default the system selects them
 
 	Offline bool // no sockets are opened; Leading must return false

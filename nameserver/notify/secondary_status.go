@@ -338,6 +338,29 @@ func (b *zonesBehind) add(j *job) {
 	}
 }
 
+// heldCatalogs is a result of Options.HeldCatalogs.
+type heldCatalogs map[record.Name][]netip.AddrPort
+
+// explainsLag reports whether a secondary is behind because it does not get a catalog. It then keeps
+// its own version of the catalog, and refuses queries for the new members. Other faults still count.
+func (held heldCatalogs) explainsLag(view View, j *job) bool {
+	if len(held) == 0 {
+		return false
+	}
+	isHeld := func(catalog record.Name) bool { return slices.Contains(held[catalog.Lower()], j.to.Addr) }
+
+	// Knot DNS does not sign its refusal for a zone that it lacks, so that response is invalid.
+	hasInvalidResponse := j.badReply != nil || j.status.badReply != nil
+
+	switch cause := j.status.cause; {
+	case cause == CauseRefused, cause == CauseNoResponse && hasInvalidResponse:
+		return slices.ContainsFunc(record.CatalogsOf(view, j.apex), isHeld)
+	case cause == CauseNoResponse, cause == CauseNoKey:
+		return false
+	}
+	return isHeld(j.apex)
+}
+
 // summarizeLag returns the secondaries that lack the most zones, and counts the causes. Only the
 // leader has this information.
 func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
@@ -355,9 +378,17 @@ func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 		t.Causes[text] = 0
 	}
 
+	var held heldCatalogs
+	if st.sender.options.HeldCatalogs != nil {
+		held = st.sender.options.HeldCatalogs()
+	}
+
+	view := st.sender.options.View()
+	defer view.Close()
+
 	bySecondary := map[Target]*zonesBehind{}
 	for j := range st.allJobs() {
-		if !j.isBehind(now) {
+		if !j.isBehind(now) || held.explainsLag(view, j) {
 			continue
 		}
 		t.Causes[j.status.cause.String()]++

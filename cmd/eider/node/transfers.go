@@ -142,6 +142,8 @@ func (n *Node) newNotifies() *notify.Sender {
 		Served: func(ctx context.Context, index uint64) { n.admin.Served(ctx, index) },
 		IsOwn:  n.directory.IsMemberAddress, Sources: n.settings.Node.SourceAddrs, Leader: n.requestFromLeader, Log: n.log,
 		Jobs: n.settings.Jobs,
+
+		HeldCatalogs: func() map[record.Name][]netip.AddrPort { return n.copies.HeldCatalogs() }, // copies is created later
 	})
 	sender.SetRate(n.activeConfig().config.Limits.NotifyRate)
 	return sender

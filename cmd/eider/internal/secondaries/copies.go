@@ -6,6 +6,7 @@ import (
 	"context"
 	"iter"
 	"maps"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -343,6 +344,7 @@ type heldCatalog struct {
 	apex       record.Name
 	isRestored bool // a restore holds it back
 	foreign    []client.CatalogCopy
+	from       []netip.AddrPort // the secondaries that do not get it
 }
 
 // held returns the catalogs that are held back, according to the last checks.
@@ -352,8 +354,13 @@ func (c *Copies) held(view *store.View) (list []heldCatalog) {
 	for _, zone := range c.producers(view) {
 		catalog := heldCatalog{apex: zone.Apex, isRestored: isHeld(view, zone.Apex)}
 		for _, to := range notify.Configured(view, zone.Apex).Targets {
-			if state := c.states[copyKey{zone.ID, to}]; state != nil && isBlocked(view, zone.Apex, state.last) {
+			state := c.states[copyKey{zone.ID, to}]
+			hasForeignCopy := state != nil && isBlocked(view, zone.Apex, state.last)
+			if hasForeignCopy {
 				catalog.foreign = append(catalog.foreign, state.last)
+			}
+			if hasForeignCopy || catalog.isRestored {
+				catalog.from = append(catalog.from, to.Addr)
 			}
 		}
 		if catalog.isRestored || len(catalog.foreign) > 0 {
@@ -361,6 +368,18 @@ func (c *Copies) held(view *store.View) (list []heldCatalog) {
 		}
 	}
 	return list
+}
+
+// HeldCatalogs implements notify.Options.HeldCatalogs.
+func (c *Copies) HeldCatalogs() map[record.Name][]netip.AddrPort {
+	view := c.options.View()
+	defer view.Close()
+
+	held := map[record.Name][]netip.AddrPort{}
+	for _, catalog := range c.held(view) {
+		held[catalog.apex.Lower()] = catalog.from
+	}
+	return held
 }
 
 // compare reads the copy of a secondary, and compares it with the catalog.
