@@ -66,7 +66,7 @@ func operatorCommand() *cli.Command {
 	return command.Local(command.Other, "operator", "issue a certificate for remote administration", "NAME",
 		command.Help("It writes operator-NAME.pem and operator-NAME.key to the directory of tls.ca_file. "+
 			"The certificate is valid for 90 days. NAME appears in the audit log.\n"+
-			"Only the admin port accepts it, not the cluster port.",
+			"The admin port accepts it, and so does the HTTP port if http_auth is set. The cluster port does not.",
 			"eider certificate operator alice",
 			"eider record add www.example.org A 192.0.2.1 --socket ns1.example.org:8053 --ca tls/ca.pem --cert tls/operator-alice.pem"),
 		[]cli.Flag{option.ConfigFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag(), option.JSONFlag()},
