@@ -114,7 +114,7 @@ func TestTransferNamesTheSignaturesThatItDrops(t *testing.T) {
 		serial                 int
 		records, setting, want string
 	}{
-		{1, "", "", "does not renew"},
+		{1, "", "", "does not renew, since it has no keys for them; the first expires 2037-01-01T00:00:00Z"},
 		{900, "", "", "stays unsigned"},
 		{1, "app 60 POOL 192.0.2.1\n", "", "stays unsigned"},
 		{1, "", "dnssec=on", "drops these DNSKEY records"},

@@ -88,7 +88,7 @@ func (s *keyEditor) Export(apex record.Name) (list []dnssec.Key, err error) {
 	setting := func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
 	state, err := decodeState(setting(record.ZoneSigning))
 	if errors.Is(err, errNoKeys) {
-		return nil, ErrNotSigned
+		return nil, explainNotSigned(view, apex)
 	}
 	if err != nil {
 		return nil, err

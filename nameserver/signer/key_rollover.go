@@ -337,6 +337,10 @@ func (s *environment) editState(ctx context.Context, apex record.Name, edit func
 	for {
 		view := s.options.View()
 		cfg, err := readSigningConfig(view, apex)
+		if errors.Is(err, ErrNotSigned) {
+			err = explainNotSigned(view, apex)
+		}
+
 		var change record.Change
 		if err == nil {
 			change.Pre = cfg.stateUnchanged()

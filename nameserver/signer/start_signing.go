@@ -22,7 +22,7 @@ func (s *entrySigner) startSigning(
 	z *store.PreviewedZone, policy Policy, imported *State, now int64, limit int, single bool,
 ) (ops []record.Op, err error) {
 	published := dnskeys(z, z.Apex)
-	if err := checkCanStart(z, policy, imported, published); err != nil {
+	if err := checkCanStart(z.Apex, z.ZoneSetting, policy, imported, published); err != nil {
 		return nil, err
 	}
 
@@ -78,25 +78,25 @@ func (s *entrySigner) startSigning(
 
 // checkCanStart returns a refusal if the cluster must not start to sign a zone. published is the
 // DNSKEY RRset that the zone has already.
-func checkCanStart(z *store.PreviewedZone, policy Policy, imported *State, published [][]byte) error {
+func checkCanStart(apex record.Name, setting settingReader, policy Policy, imported *State, published [][]byte) error {
 	switch {
-	case len(published) > 0 && z.ZoneSetting(record.ZoneSecondary) != nil:
-		return refusalf("%v is served as its primary signed it; to sign it here, configure the primary to send it unsigned", z.Apex)
-	case z.ZoneSetting(record.ZoneCatalog) != nil:
-		return refusalf("%v is a catalog zone; catalog zones are not signed", z.Apex)
+	case len(published) > 0 && setting(record.ZoneSecondary) != nil:
+		return refusalf("%v is served as its primary signed it; to sign it here, configure the primary to send it unsigned", apex)
+	case setting(record.ZoneCatalog) != nil:
+		return refusalf("%v is a catalog zone; catalog zones are not signed", apex)
 	case policy.Others != "" && imported.Imported:
 		return refusalf("the keys of %v were imported, so it needs no other signer: run `%s` to continue with them",
-			z.Apex, suggest.Command("eider zone set %v dnssec=%v", z.Apex, withoutMultiSigner(policy.String())))
+			apex, suggest.Command("eider zone set %v dnssec=%v", apex, withoutMultiSigner(policy.String())))
 	case policy.Others != "" && len(published) == 0:
 		return refusalf("%v has no DNSKEY records of its other signers; "+
 			"add them first: dig +noall +answer DNSKEY %v @ADDR | eider record add -f -",
-			z.Apex, suggest.Word(z.Apex.String()))
+			apex, suggest.Word(apex.String()))
 	case len(published) > 0 && !imported.Imported && policy.Others == "":
-		return refusalf("%v is signed with keys that this cluster does not have, "+
-			"and resolvers with a cached DS would reject it with other keys: import them (`eider dnssec import`); "+
-			"or, if you cannot get them, sign the zone together with the name server that has them (dnssec=on,%s=ADDR); "+
-			"or ask the parent zone to remove the DS, wait a day, remove the DNSKEY records, and enable signing then",
-			z.Apex, multiSignerOption)
+		// The text must fit into record.MaxReason.
+		return refusalf("%v is signed with keys that this cluster does not have: import them (`eider dnssec import`), "+
+			"or sign together with their server (dnssec=on,%s=ADDR); if they are lost (see dnssec.md#lost-keys), "+
+			"have the parent zone remove the DS, wait for its TTL, run `%s`, and enable signing then",
+			apex, multiSignerOption, suggest.Command("eider record remove %v DNSKEY", apex))
 	}
 	return nil
 }

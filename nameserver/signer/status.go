@@ -100,6 +100,32 @@ type Key struct {
 // ErrNotSigned is returned for zones without a signing policy.
 var ErrNotSigned = errors.New("the cluster does not sign the zone; run `eider zone set ZONE dnssec=on` to sign it")
 
+// cannotStartError is ErrNotSigned for a zone whose signing would be refused. It has the reason in
+// place of the advice to start.
+type cannotStartError struct{ reason string }
+
+func (e cannotStartError) Error() string { return "the cluster does not sign the zone: " + e.reason }
+
+func (cannotStartError) Unwrap() error { return ErrNotSigned }
+
+// explainNotSigned returns ErrNotSigned for a zone without a policy, with advice that applies to it.
+func explainNotSigned(view *store.View, apex record.Name) error {
+	zone, exists := view.FindZone(apex)
+	if !exists {
+		return ErrNotSigned
+	}
+
+	setting := func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
+	state, _ := decodeState(setting(record.ZoneSigning)) // without a state, the zone has no imported keys
+	published := rdataOf(view.Content(zone.ID).Get(apex.Key(), record.TypeDNSKEY))
+
+	var refusal *record.Refusal
+	if err := checkCanStart(zone.Apex, setting, Policy{}, &state, published); errors.As(err, &refusal) {
+		return cannotStartError{refusal.Reason}
+	}
+	return ErrNotSigned
+}
+
 // Status returns the signing status of the zone with this apex, or of all zones if apex is empty.
 func (s *zoneScanner) Status(apex record.Name) (list []Status, err error) {
 	view := s.options.View()
@@ -107,7 +133,7 @@ func (s *zoneScanner) Status(apex record.Name) (list []Status, err error) {
 	if apex != "" {
 		cfg, err := readSigningConfig(view, apex)
 		if errors.Is(err, ErrNotSigned) {
-			return nil, err
+			return nil, explainNotSigned(view, apex)
 		}
 		return []Status{s.status(view, &cfg, err)}, nil
 	}

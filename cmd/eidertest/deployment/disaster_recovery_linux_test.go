@@ -55,7 +55,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 			Key:       "xfr-key",
 		}
 		if m == others.NSD {
-			z.More = "  provide-xfr: 0.0.0.0/0 NOKEY\n"
+			z.More = "  provide-xfr: 0.0.0.0/0 xfr-key\n"
 		}
 		m.StartForTest(t, others.Setup{
 			Dir:   t.TempDir(),
@@ -76,7 +76,15 @@ func TestManualDisasterRecovery(t *testing.T) {
 		}
 	}
 	waitSecondaries("initially", "www.example.org")
-	run("eider backup ../eider.backup", "cp secret.key ..")
+
+	// The manual's check tells a refused transfer from a saved zone.
+	const saved, notSaved = "\n;; XFR size", "\nFAILED"
+	run(`echo 'key "other" { algorithm hmac-sha256; secret "AAAA"; };' > transfer.key`)
+	if out := run(save); !strings.Contains(out, notSaved) {
+		t.Errorf("want a visible failure with a wrong key, got\n%s", out)
+	}
+
+	run("eider backup ../eider.backup", "cp secret.key ..", "eider key export xfr-key > ../transfer.key")
 	for i, start := range []string{strings.TrimSpace(files) + runPrinted, reuseFiles} {
 		name := fmt.Sprintf("newer%d.example.org", i)
 		run("eider record add " + name + " 60 A 192.0.2.99")
@@ -88,7 +96,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 		}
 		run(wipe)
 		out := run(save, install[0], start, restore, newer, verify)
-		if !strings.Contains(out, "OK zone=example.org.") {
+		if !strings.Contains(out, saved) || !strings.Contains(out, "OK zone=example.org.") {
 			t.Errorf("the commands of the manual printed\n%s", out)
 		}
 		if out := run("eider record list app.example.org"); !strings.Contains(out, "POOL") {

@@ -74,7 +74,7 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 		t.Errorf("the failed restore created zones: %s", out)
 	}
 	var old []string
-	for i, block := range ManualBlocks(t, "without secret:") {
+	for i, block := range append(ManualBlocks(t, "without secret:"), ManualBlocks(t, "lost keys:")...) {
 		out := ""
 		for line := range strings.Lines(strings.Replace(block, "eider.backup", file, 1)) {
 			out = Run(t, withoutSecret, strings.Fields(line)[1:]...)

@@ -80,7 +80,7 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 	Run(t, lost, "key", "init-secret")
 	knot := others.Knot.StartForTest(t, connect(lost))
 	Run(t, lost, "backup", backup)
-	Run(t, lost, "zone", "create", "late.test", "--ns", "ns.example.net.", "--wait", "2m")
+	Run(t, lost, "zone", "create", "late.test", "--ns", "ns.example.net.", "--wait", "2m", "parent=off", "dnssec=on")
 
 	c := StartCluster(t, 1, config)
 	if isRestored {
@@ -102,10 +102,57 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 		t.Fatalf("the secondary has the catalog before its release:\n%s", report)
 	}
 
-	Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone load .*)`").FindStringSubmatch(report)[1])...)
+	// The secondary lacks the catalog and its new members, which is not its fault.
+	var behind, health string
+	err = eidertest.Until("the secondary is behind, and health reports only the held catalog", func() bool {
+		behind, _ = c.Run("zone", "propagation", "-c", c.Config)
+		health, _ = c.Run("cluster", "health", "-c", c.Config)
+		isBehind := strings.Contains(behind, catalog) && strings.Contains(behind, "a.test.")
+		return isBehind && strings.Contains(health, "catalog_held") && !strings.Contains(health, "secondary_behind")
+	})
+	if err != nil {
+		t.Errorf("%v\n%s%s", err, behind, health)
+	}
+
+	loaded := Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone load .*)`").FindStringSubmatch(report)[1])...)
+	WantTexts(t, loaded, "has no keys for them; the first expires 20", "dnssec.md#lost-keys")
 	WantTexts(t, Run(t, c, "zone", "refresh", catalog, "--confirm-removals"), "removals=0")
 	Must(t, eidertest.Until("the secondary serves all zones", func() bool { return serves(knot, "a.test.") && serves(knot, "late.test.") }))
 	if health, _ := c.Run("cluster", "health", "-c", c.Config); strings.Contains(health, "--confirm-removals") {
 		t.Errorf("the warning remains:\n%s", health)
+	}
+
+	if isRestored {
+		testLostKeys(t, c, "late.test")
+	}
+}
+
+// testLostKeys breaks a zone that was loaded with its signatures, and repairs it as the manual says.
+func testLostKeys(t *testing.T, c *eidertest.Cluster, zone string) {
+	isReported := func() bool {
+		health, _ := c.Run("cluster", "health", "-c", c.Config)
+		return strings.Contains(health, "CRITICAL dnssec_invalid")
+	}
+	if isReported() {
+		t.Error("health reports an intact zone of another signer as invalid")
+	}
+
+	for _, command := range []string{"dnssec status " + zone, "zone set " + zone + " dnssec=on"} {
+		out, err := c.Run(append(strings.Fields(command), "-c", c.Config)...)
+		if err == nil || strings.Contains(out, "dnssec=on` to sign it") {
+			t.Errorf("%s: want a failure without the advice to sign the zone, got\n%s", command, out)
+		}
+		WantTexts(t, out, "eider record remove "+zone+". DNSKEY", "dnssec.md#lost-keys")
+	}
+
+	Run(t, c, "record", "add", "t."+zone, "A", "192.0.2.9")
+	Must(t, eidertest.Until("health reports the changed zone", isReported))
+
+	for line := range strings.Lines(strings.ReplaceAll(ManualBlocks(t, "lost keys:")[0], "example.org", zone)) {
+		Run(t, c, strings.Fields(line)[1:]...)
+	}
+	Run(t, c, "dnssec", "check", zone)
+	if isReported() {
+		t.Error("health still reports the zone after it was signed with new keys")
 	}
 }

@@ -213,7 +213,7 @@ func TestSectionsThatReleasesNameStillExist(t *testing.T) {
 		members.md#replace-a-node monitoring.md#lookup monitoring.md#query-statistics monitoring.md#top-names-and-clients
 		monitoring.md#watch-queries problems.md#certificate_expired problems.md#secret_missing problems.md#secret_not_switched
 		problems.md#secret_wrong recovery.md#a-host-is-stolen recovery.md#automatic-backups recovery.md#keys-with-different-secrets
-		recovery.md#replace-the-secret recovery.md#the-secret-is-lost reference/secret.md#after-a-theft
+		recovery.md#replace-the-secret recovery.md#the-secret-is-lost reference/secret.md#after-a-theft dnssec.md#lost-keys
 		views.md#failover-and-alias web.md#change-records web.md#undo-changes zones.md#delegation`) {
 		if file, fragment, _ := strings.Cut(link, "#"); !hasTarget(served(), file, fragment) {
 			t.Errorf("the manual has no %s", link)

@@ -87,6 +87,13 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 	if loaded.Err != nil {
 		return exit.QuietError{}
 	}
+
+	if isSigned(content) && !loaded.Unchanged {
+		// A zone that the cluster signs has a status, and ignores the signatures of a load.
+		if _, err := node.DNSSEC(ctx, apex); err != nil {
+			warnForeignSignatures(c, content)
+		}
+	}
 	return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: loaded.Zone.String(), Serial: loaded.Serial})
 }
 

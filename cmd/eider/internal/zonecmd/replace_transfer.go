@@ -3,12 +3,15 @@ package zonecmd
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"fmt"
+	"math"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -299,8 +302,7 @@ func adaptSignatures(c *cli.Context, current, next *draft.Content, generated dra
 	}
 	obstacle := signatureObstacle(current, next, generated)
 	if obstacle == "" {
-		output.Warning(c, "%s gets the signatures of the transfer, which the cluster does not renew; "+
-			"before they expire, load a new version from its signer, or remove its DS record from the parent zone", apex)
+		warnForeignSignatures(c, next)
 		return next, nil
 	}
 	output.Warning(c, "%s stays unsigned: the keys, signatures and NSEC or NSEC3 records of the transfer are dropped, since %s; %s",
@@ -315,6 +317,35 @@ func adaptSignatures(c *cli.Context, current, next *draft.Content, generated dra
 		output.Warning(c, "the ZONEMD record of the transfer is dropped, since it covers the signatures")
 	}
 	return unsigned, nil
+}
+
+// warnForeignSignatures warns that a zone is stored with the signatures of a transfer.
+func warnForeignSignatures(c *cli.Context, zone *draft.Content) {
+	output.Warning(c, "%s gets the signatures of the transfer, which the cluster does not renew, since it has no keys for them; "+
+		"the first expires %s. Validating resolvers reject the zone then, or as soon as you change it here. "+
+		"Import its keys (`eider dnssec import`), or load each new version from its signer; if the keys are lost, see dnssec.md#lost-keys",
+		zone.Apex(), firstExpiration(zone, time.Now()).UTC().Format(time.RFC3339))
+}
+
+// firstExpiration returns the time at which the first RRset of a signed zone loses its last signature.
+func firstExpiration(zone *draft.Content, now time.Time) time.Time {
+	const expirationOffset = 8 // in the RDATA of an RRSIG record (RFC 4034, section 3.1)
+
+	first := int32(math.MaxInt32) // in seconds from now, since the field wraps around (RFC 1982)
+	for set := range zone.RRsets() {
+		var remaining []int32
+		for _, signature := range set.Sigs {
+			if len(signature) >= expirationOffset+4 {
+				expiration := binary.BigEndian.Uint32(signature[expirationOffset:])
+				remaining = append(remaining, int32(expiration-uint32(now.Unix())))
+			}
+		}
+
+		if len(remaining) > 0 {
+			first = min(first, slices.Max(remaining))
+		}
+	}
+	return time.Unix(now.Unix()+int64(first), 0)
 }
 
 // signatureObstacle returns the reason why the signatures of next would be invalid, or "".
