@@ -111,17 +111,16 @@ func (p soaPrimary) startFollowing(ctx context.Context, c *cli.Context, node *cl
 	return err
 }
 
-// listenersToFollow returns the public addresses of all nodes, unless a node would not maintain them
-// as the leader.
+// listenersToFollow returns the public addresses of all nodes, unless the cluster can still get a
+// leader that would not maintain them.
 func listenersToFollow(ctx context.Context, node *client.Client) ([]netip.AddrPort, error) {
-	st, err := node.Cluster(ctx)
+	level, err := node.FeatureLevel(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for i := range st.Nodes {
-		if n := &st.Nodes[i]; n.Role != monitor.RoleUnreachable && n.Role != "starting" && n.Level < record.Level11 {
-			return nil, fmt.Errorf("node %s runs a release without --follow-nodes; upgrade it first", n.ID)
-		}
+	if level < record.Level11 {
+		return nil, fmt.Errorf("--follow-nodes needs feature level %d, and the cluster is at %d; "+
+			"upgrade all nodes, and run `eider cluster upgrade finish`, or omit the option", record.Level11, level)
 	}
 
 	return queryAddresses(ctx, node, (*monitor.NodeStatus).ClientAddrs, "a public address; set public_addrs in its configuration")
