@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -43,10 +44,40 @@ func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, fi
 		return errors.New("the connected node runs an older release; finish the upgrade once every node runs the new one")
 	case err != nil:
 		return err
-	case done.Index == 0:
-		return output.Unchanged(c, noUpgrade)
+	case done.Index != 0:
+		return printMemberChange(c, done, nil)
 	}
-	return printMemberChange(c, done, nil)
+
+	// A node of the older release knows of no later feature level, so it has found nothing to finish.
+	st, err := node.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	if older := nodesToUpgrade(st.Nodes); len(older) > 0 {
+		return fmt.Errorf("the upgrade can only be finished when every node runs its release: an older release is running on node %s",
+			strings.Join(older, ", node "))
+	}
+	return output.Unchanged(c, noUpgrade)
+}
+
+// nodesToUpgrade returns the IDs of the nodes that keep the cluster below the feature level of its
+// newest node.
+func nodesToUpgrade(nodes []monitor.NodeStatus) (ids []string) {
+	var newest, current uint16
+	for i := range nodes {
+		newest = max(newest, nodes[i].Level)
+		current = max(current, nodes[i].ClusterLevel)
+	}
+	if current >= newest {
+		return nil
+	}
+
+	for i := range nodes {
+		if n := &nodes[i]; n.Role != monitor.RoleUnreachable && n.Level < newest {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
 }
 
 func parseUpgradeAction(c *cli.Context) (finish bool, err error) {
