@@ -182,8 +182,12 @@ func hasEarlyDS(z *signer.Status) bool {
 		return false
 	}
 
+	// A rollover puts its own steps before the request for the DS. The DS is still early while one
+	// of them is due or in progress.
+	hasEarlierStep := z.Next == "publish" || z.Next == "resign" || z.Waits == "nodes" || z.Waits == "signatures"
+
 	_, isEarly := z.KeysForParent()
-	return isEarly && z.State == signer.StateSigned && z.Waits == "caches"
+	return isEarly && z.State == signer.StateSigned && (z.Waits == "caches" || hasEarlierStep)
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
