@@ -261,7 +261,7 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 					audit.RuleText(&r), remove)
 				break
 			}
-			t.Plan.NotImported(task.zone.At, "`"+remove+"`, if it should not apply",
+			t.Plan.Difference(task.zone.At, "`"+remove+"`, if it should not apply",
 				"an existing access rule also applies to the imported zones: %s", audit.RuleText(&r))
 		}
 

@@ -21,6 +21,7 @@ func TestSharedRules(t *testing.T) {
 		r.Zone = record.MustName(zone)
 		return r
 	}
+	updates := access.Rule{Zone: access.EveryZone, Prefixes: list.Prefixes, Allow: access.Update}
 	for _, tt := range []struct {
 		rule         string
 		skipped      bool   // a zone of the plan is skipped
@@ -41,6 +42,7 @@ func TestSharedRules(t *testing.T) {
 			existing: []access.Rule{list.WithZones(of("z1.test.").Zone, of("z2.test.").Zone)}, rules: 4, zones: zones - 2,
 		},
 		{rule: "the cluster has a zone with it", other: "other.", existing: []access.Rule{of("other.")}, rules: 1},
+		{rule: "an existing rule that also applies is no omission", existing: []access.Rule{updates}, rules: 1},
 		{rule: "an existing zone of the plan lacks it", other: "z0.test.", rules: 4, zones: zones - 1},
 		{rule: "an existing zone of the plan has it", other: "z0.test.", existing: []access.Rule{of("z0.test.")}, rules: 1},
 		{rule: "a catalog adds zones later", settings: []string{"catalog=consumer"}, rules: 4, zones: zones},
