@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -23,6 +24,9 @@ import (
 // maxOutdatedMNAMEs is the maximum number of OutdatedMNAME values in a status.
 const maxOutdatedMNAMEs = 5
 
+// maxMissingNodes is the maximum number of nodes that an OutdatedMNAME names.
+const maxMissingNodes = 10
+
 // OutdatedMNAME is a zone that accepts DNS updates, but whose MNAME does not have exactly the
 // addresses of the nodes.
 type OutdatedMNAME = nodestatus.OutdatedMNAME
@@ -30,8 +34,11 @@ type OutdatedMNAME = nodestatus.OutdatedMNAME
 func (l *problemList) addOutdatedMNAMEs(n *NodeStatus) {
 	for _, m := range n.OutdatedMNAMEs {
 		defect := fmt.Sprintf("lacks the address of node %s", m.Node)
-		if m.Left {
+		switch {
+		case m.Left:
 			defect = fmt.Sprintf("has the address of node %s, which has left the cluster", m.Node)
+		case m.OtherNodes != "":
+			defect = fmt.Sprintf("lacks the addresses of the nodes %s, %s", m.Node, m.OtherNodes)
 		}
 		l.add(codeMNAMEOutdated, Problem{
 			Zone:  m.Zone,
@@ -127,8 +134,8 @@ func outdatedMNAMEs(
 			continue
 		}
 
-		node, hasLeft := compareWithNodes(addressesOf(view, home, mname), targets, left)
-		if node == "" {
+		nodes, hasLeft := compareWithNodes(addressesOf(view, home, mname), targets, left)
+		if len(nodes) == 0 {
 			continue
 		}
 
@@ -137,18 +144,19 @@ func outdatedMNAMEs(
 			continue
 		}
 		out = append(out, OutdatedMNAME{
-			Zone: zone.Apex.String(), MNAME: mname.String(), Node: node, Left: hasLeft, Command: mnameCommand(view, zone, home, mname),
+			Zone: zone.Apex.String(), MNAME: mname.String(), Left: hasLeft, Command: mnameCommand(view, zone, home, mname),
+			Node: nodes[0], OtherNodes: phrase.ListFirst(nodes[1:], maxMissingNodes-1, ", "),
 		})
 	}
 	return out, more
 }
 
-// compareWithNodes returns a former node that has one of the addresses, or else a target that has
-// none. If no node has any of them, they may belong to NAT or a load balancer, and the result is "".
-func compareWithNodes(addrs []netip.Addr, targets []updateTarget, left map[string]string) (node string, hasLeft bool) {
+// compareWithNodes returns a former node that has one of the addresses, or else the targets that have
+// none. If no node has any of them, they may belong to NAT or a load balancer, and the result is empty.
+func compareWithNodes(addrs []netip.Addr, targets []updateTarget, left map[string]string) (nodes []string, hasLeft bool) {
 	for _, addr := range addrs {
 		if id := left[addr.String()]; id != "" {
-			return id, true
+			return []string{id}, true
 		}
 	}
 	isComparable := len(addrs) == 0
@@ -156,13 +164,13 @@ func compareWithNodes(addrs []netip.Addr, targets []updateTarget, left map[strin
 		if slices.ContainsFunc(target.addrs, func(addr netip.Addr) bool { return slices.Contains(addrs, addr) }) {
 			isComparable = true
 		} else if !target.isAssumed {
-			node = cmp.Or(node, target.id)
+			nodes = append(nodes, target.id)
 		}
 	}
 	if !isComparable {
-		return "", false
+		return nil, false
 	}
-	return node, false
+	return nodes, false
 }
 
 // isAnsweredElsewhere reports whether a CNAME record, a DNAME record or a delegation determines the

@@ -54,6 +54,21 @@ func TestOutdatedMNAMEs(t *testing.T) {
 	}
 }
 
+func TestOutdatedMNAMENamesAllMissingNodes(t *testing.T) {
+	view := storetest.View(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA ns1 h 1 1 1 1 1\n@ NS ns1\nns1 A 10.0.0.1\n")
+	nodes := []NodeStatus{{ID: "n1", QueryAddrs: []string{"10.0.0.1:53"}}}
+	for i, want := range []string{"the address of node n2", "the addresses of the nodes n2, n3", "the addresses of the nodes n2, n3, n4"} {
+		nodes = append(nodes, NodeStatus{ID: fmt.Sprint("n", i+2), QueryAddrs: []string{fmt.Sprintf("10.0.0.%d:53", i+2)}})
+		outdated := AllOutdatedMNAMEs(view, nodes, nil, func(record.Name) bool { return true })
+
+		var problems problemList
+		problems.addOutdatedMNAMEs(&NodeStatus{OutdatedMNAMEs: outdated})
+		if len(problems) != 1 || !strings.HasSuffix(problems[0].Cause, "lacks "+want) {
+			t.Errorf("got %v, want one problem that says that the MNAME lacks %s", problems, want)
+		}
+	}
+}
+
 func TestMNAMECommandIsAccepted(t *testing.T) {
 	nodes := []NodeStatus{{ID: "n1", QueryAddrs: []string{"10.0.0.1:53"}}, {ID: "n2", QueryAddrs: []string{"10.0.0.2:53"}}}
 	for _, tt := range []struct{ rule, mname, records, want string }{

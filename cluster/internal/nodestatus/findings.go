@@ -214,6 +214,9 @@ type OutdatedMNAME struct {
 	Node    string `json:"node"`           // a node that the addresses lack
 	Left    bool   `json:"left,omitempty"` // instead, they include Node, which has left the cluster
 	Command string `json:"command"`        // solves the problem
+
+	// OtherNodes lists the further nodes that the addresses lack, as text for messages.
+	OtherNodes string `json:"other_nodes,omitempty"`
 }
 
 // ZoneFindings contains what is wrong with the records of zones, and what lists of the status omit.
