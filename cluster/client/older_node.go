@@ -119,8 +119,7 @@ func (a *attempt) checkRelease(ctx context.Context, r requirement) error {
 	}
 
 	a.responded = true
-	return fmt.Errorf("node %s runs an older release that does not support %s; connect to an upgraded node. Nothing was changed",
-		status.ID, r.option)
+	return fmt.Errorf("node %s runs an older release that does not support %s; connect to an upgraded node", status.ID, r.option)
 }
 
 // Nodes of older releases report these errors only as text, which therefore cannot change any more.
