@@ -57,6 +57,7 @@ var features = []struct {
 	{Level11, "alerts and heartbeats (alert add)"},
 	{Level11, "warnings about stolen keys after a rekey (key list-stolen, key accept-stolen)"},
 	{Level11, "a TTL of 20 seconds for the name of `eider https`"},
+	{Level11, "a name that follows the working nodes (zone mname --follow-nodes)"},
 	{Level11, "views that keep their signatures if one change restores and deletes their zone"},
 }
 

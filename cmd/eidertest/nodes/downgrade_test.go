@@ -197,3 +197,27 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 	t.Cleanup(l.stop)
 	return l
 }
+
+// A node that has returned to 1.2.0 would not maintain the name as the leader.
+func TestFollowNodesNeedsFinishedUpgrade(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+
+	c := NewCluster(t, 1, nil)
+	node := c.Nodes[0]
+	node.Bin = ReleasedBinary(t, "bf98d6f8")
+	Must(t, node.Start())
+	RunLines(t, c, "cluster wait", "zone create follow.test")
+	_, err := node.Stop()
+	Must(t, err)
+
+	node.Bin = Binary
+	Must(t, node.Start())
+	RunLines(t, c, "cluster wait")
+
+	follow := []string{"zone", "mname", "follow.test", "update.follow.test", "--follow-nodes", "-c", c.Config}
+	MustFail(t, c, "eider cluster upgrade finish", follow...)
+
+	RunLines(t, c, "cluster upgrade finish")
+	RunEider(t, c, follow...)
+}
