@@ -96,6 +96,30 @@ func TestRestoreReportsWhatItDoes(t *testing.T) {
 	}
 }
 
+// The setting lets the leader watch the DS record, which a zone needs for as long as it is signed.
+func TestRestoreKeepsParentOfZoneThatStaysSigned(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it signs its own zone")
+
+	const setting = "127.0.0.1@1"
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	RunLines(t, c, "key init-secret", "backup unsigned", "zone set zone.test dnssec=on", "backup signed")
+
+	for _, tt := range []struct {
+		restore string
+		isKept  bool
+	}{
+		{"restore unsigned", true},
+		{"restore --exact --yes unsigned", true},
+		{"restore signed", false},
+	} {
+		RunLines(t, c, "zone set zone.test parent="+setting, tt.restore)
+		if out := Run(t, c, "zone", "show", "zone.test"); strings.Contains(out, setting) != tt.isKept {
+			t.Errorf("after %s, want parent= kept: %t\n%s", tt.restore, tt.isKept, out)
+		}
+	}
+}
+
 // countContacts returns a port of the test, and the number of packets and connections that reach it.
 func countContacts(t *testing.T) (port int, contacts *atomic.Int64) {
 	ports, err := eidertest.FreePorts(1)

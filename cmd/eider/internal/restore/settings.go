@@ -51,6 +51,12 @@ func (r *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting
 	switch setting {
 	case record.ZonePrimarySerial:
 		return value, value != nil && !r.keepsContent(zone)
+	case record.ZoneParent:
+		// A signed zone stays signed. Without the setting, its key rollovers would stall, and a wrong
+		// DS record would go unnoticed.
+		here := r.currentZones[zone.Apex.Lower()]
+		staysSigned := here != nil && here.isSigned && r.setting(zone, record.ZoneDNSSEC) == nil
+		return value, value != nil || !staysSigned
 	case record.ZoneRefresh:
 		value = secondary.Restored(value)
 		return value, value != nil && !r.keepsContent(zone)
