@@ -89,6 +89,20 @@ func (a *audit) markAnswering(addr netip.AddrPort) {
 type targetWatcher struct {
 	zones    store.ZoneWatcher
 	previous View // closed, and only read if zones confirms that it is in memory
+
+	abandoned []jobKey // since previous
+}
+
+// auditReturnedTargets lets the audit continue with the zones of abandoned jobs whose target is back.
+// Two views do not show a target that was removed and added again between them.
+func (st *senderState) auditReturnedTargets(view View) {
+	for _, k := range st.watcher.abandoned {
+		_, exists := view.FindZone(k.apex)
+		if exists && slices.Contains(Configured(view, k.apex).Targets, k.to) {
+			st.audit.joined = append(st.audit.joined, k.apex)
+		}
+	}
+	st.watcher.abandoned = nil
 }
 
 // auditNewTargets lets the audit continue with the zones that have new targets since the last call.
@@ -98,6 +112,7 @@ func (st *senderState) auditNewTargets() {
 	before := st.watcher.previous
 	a := &st.audit
 	st.watcher.previous = view
+	st.auditReturnedTargets(view)
 
 	st.watcher.zones.Changed(view, func(apex record.Name) {
 		feeds := func(v View) bool { return record.Feed(v.ZoneSetting(apex, record.ZoneFeed)).Notifies() }

@@ -3,6 +3,7 @@ package notify
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -126,5 +127,38 @@ func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
 		if got := fmt.Sprint(asked); got != tt.want {
 			t.Errorf("%s: queried %s, want %s", tt.rule, got, tt.want)
 		}
+	}
+}
+
+// A restore can remove a target, and `connect` add it again, before the audit reads the targets.
+func TestTargetThatReturnsBetweenPollsIsAudited(t *testing.T) {
+	b := newTestSender(t)
+	at := newSecondary(t)
+	b.setTargets(t, "other.test.", at.at())
+	s := b.simulate(t, at)
+	s.leading = true
+	s.audit = resumeAudit(nil, s.now)
+	s.auditNewTargets()
+
+	apex := record.MustName("other.test.")
+	view := s.sender.options.View()
+	unfinished := s.addJob(jobKey{apex, Configured(view, apex).Targets[0]}, s.now)
+	view.Close()
+
+	b.setTargets(t, "other.test.", newSecondary(t).at())
+	if _, _, _, ok := s.currentZone(unfinished); ok {
+		t.Fatal("the job continues without its target")
+	}
+	b.setTargets(t, "other.test.", at.at())
+	s.auditNewTargets()
+
+	var asked []record.Name
+	s.auditFor(time.Second, func(j *job) {
+		asked = append(asked, j.apex)
+		zone, _, _, _ := s.currentZone(j)
+		s.reply(j, 0, zone.Serial)
+	})
+	if !slices.Equal(asked, []record.Name{apex}) {
+		t.Errorf("queried %v, want %v", asked, apex)
 	}
 }

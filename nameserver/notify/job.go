@@ -206,7 +206,7 @@ func (st *senderState) addJob(k jobKey, at time.Time) *job {
 func (st *senderState) removeOtherJobs(apex record.Name, targets []Target) {
 	for _, j := range slices.Clone(st.jobs[apex]) {
 		if !slices.Contains(targets, j.to) {
-			st.removeJob(j)
+			st.abandonJob(j)
 		}
 	}
 }
@@ -224,6 +224,12 @@ func soaOf(view View, zone record.Zone) (ttl uint32, soa []byte) {
 		return 0, nil
 	}
 	return set.TTL(), set.First()
+}
+
+// abandonJob removes a job whose secondary is no longer a target, and may still lack the zone.
+func (st *senderState) abandonJob(j *job) {
+	st.watcher.abandoned = append(st.watcher.abandoned, j.jobKey)
+	st.removeJob(j)
 }
 
 func (st *senderState) removeJob(j *job) {
@@ -294,7 +300,7 @@ func (st *senderState) currentZone(j *job) (zone record.Zone, ttl uint32, soa []
 		ttl, soa = soaOf(view, zone)
 	}
 	if soa == nil || !slices.Contains(st.sender.targets(view, zone, soa), j.to) {
-		st.removeJob(j)
+		st.abandonJob(j)
 		return zone, 0, nil, false
 	}
 	return zone, ttl, bytes.Clone(soa), true
