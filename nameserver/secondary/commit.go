@@ -36,7 +36,14 @@ type zoneState struct {
 	ownSerials    bool   // the zone's own serials differ from the primary's, because the cluster signs or signed it (signed_secondary.go)
 	isSigned      bool   // the cluster signs the zone
 	leavesSigning bool   // signing has ended, and the zone returns to the primary's version and serials
-	overrideGuard bool   // the user requested to ignore the zone's guard
+	isPublished   bool   // secondaries of the cluster have the content that it had as a primary zone
+	mode          refreshMode
+}
+
+// mustKeepRecords reports whether a transfer with this serial must not change the zone. Its secondaries
+// would not notice that, and would later apply differences to other records than those of the cluster.
+func (h *zoneState) mustKeepRecords(serial uint32) bool {
+	return h.isPublished && !h.ownSerials && serial == h.primarySerial && h.mode == refreshNormal
 }
 
 // preconditions requires that the zone still has the primary's version with this serial, and the
@@ -186,7 +193,8 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 	}
 	var d *draft.Diff
 	hasContent := h.transferred || (h.wasPrimary && h.isSigned)
-	if hasContent || content.Records() <= record.MaxOps { // for a new zone, the difference would be as large as the zone
+	mustKeepRecords := h.mustKeepRecords(content.Serial())
+	if hasContent || mustKeepRecords || content.Records() <= record.MaxOps { // for a new zone, the difference would be as large as the zone
 		var err error
 		switch d, err = p.diff(h, content); {
 		case err != nil:
@@ -194,6 +202,9 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		case d.Empty():
 			next.Diff = d
 			next.By = ""
+		case mustKeepRecords:
+			return fmt.Errorf("primary %s: it has other records than the cluster under serial %d; %w",
+				now.Primary, content.Serial(), errStaleSerial)
 		case h.ownSerials || record.SerialLess(h.primarySerial, content.Serial()):
 			// A change must increase the serial. Only a load can keep or lower it.
 			next.Diff = d
@@ -210,7 +221,7 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 			next.More = append(next.More, verdict.Op())
 		}
 	}
-	if h.overrideGuard {
+	if h.mode == refreshOverride {
 		next.More = append(next.More, record.Overrule())
 	}
 	res, _, err := next.Commit(ctx, proposeFunc(p.propose))

@@ -1,6 +1,7 @@
 package secondary
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -13,23 +14,14 @@ import (
 func TestFormerPrimaryZoneExpires(t *testing.T) {
 	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
-	change := func(ops ...record.Op) {
-		t.Helper()
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.store.Must(ops...)
-	}
-	primaries := func(data ...[]byte) record.Op {
-		return record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: data}
-	}
 	dead := startPrimary(t, nil)
 	silent, err := EncodePrimaries([]Primary{dead.addr()})
 	must(t, err)
 	dead.l.Close()
-	change(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
-	change(primaries())
-	change(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
-	change(primaries(silent))
+	b.change(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
+	b.change(primariesOp())
+	b.change(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
+	b.change(primariesOp(silent))
 	b.waitFor("the zone has an expiration time",
 		func() bool { s, _ := b.secondary.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
 	if b.expiredZones.Load() != 0 {
@@ -40,7 +32,70 @@ func TestFormerPrimaryZoneExpires(t *testing.T) {
 
 	good, err := EncodePrimaries([]Primary{b.primary.addr()})
 	must(t, err)
-	change(primaries(good))
+	b.change(primariesOp(good))
 	b.waitForSerial(1) // a lower serial is now accepted
 	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
+}
+
+// Secondaries of the cluster compare serials, so they would never get the primary's records.
+func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testing.T) {
+	const local, remote = "here.z.test. 60 A 192.0.2.9", "there.z.test. 60 A 192.0.2.8"
+	tests := []struct {
+		name        string
+		isPublished bool
+		atPrimary   string
+		repair      func(b *testSecondary) // nil if the transfer is accepted
+		wantSerial  int
+	}{
+		{"no secondaries", false, remote, nil, 2},
+		{"the same records", true, local, nil, 2},
+		{"until a higher serial", true, remote, func(b *testSecondary) {
+			b.addVersions([]string{remote})
+			must(b.t, b.secondary.Refresh(b.t.Context(), zoneName, false))
+		}, 3},
+		{"until it is forced", true, remote, func(b *testSecondary) { must(b.t, b.secondary.Refresh(b.t.Context(), zoneName, true)) }, 2},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			b := newTestSecondary(t, nil)
+			b.waitForSerial(1)
+			b.isPublished.Store(test.isPublished)
+
+			b.change(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
+			b.change(primariesOp())
+			b.change(storetest.Add(t, local)...)
+			b.addVersions([]string{test.atPrimary})
+			setting, err := EncodePrimaries([]Primary{b.primary.addr()})
+			must(t, err)
+			b.change(primariesOp(setting))
+
+			if test.repair != nil {
+				b.waitFor("the transfer is refused", func() bool {
+					s, _ := b.secondary.Status(zoneName)
+					return strings.Contains(s.Error, "other records than the cluster under serial 2")
+				})
+				test.repair(b)
+			}
+
+			b.waitFor("the zone was transferred", func() bool {
+				view := b.store.View()
+				defer view.Close()
+				refreshed, _ := DecodeRefreshed(view.ZoneSetting(zoneName, record.ZoneRefresh))
+				return refreshed.Checked > 0
+			})
+			b.waitForSerial(test.wantSerial)
+		})
+	}
+}
+
+func (b *testSecondary) change(ops ...record.Op) {
+	b.t.Helper()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.store.Must(ops...)
+}
+
+// primariesOp returns the op that sets the primaries of the zone; without a value, it removes them.
+func primariesOp(value ...[]byte) record.Op {
+	return record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: value}
 }

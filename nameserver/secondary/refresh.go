@@ -70,7 +70,7 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 			return soa, err
 		}
 
-		if lowerSerial < 0 && errors.Is(err, errLowerSerial) {
+		if lowerSerial < 0 && errors.Is(err, errStaleSerial) {
 			lowerSerial = index
 		}
 		errs = append(errs, err)
@@ -108,8 +108,9 @@ func (p *Puller) switchPrimary(z *task, index int, needsSlot bool, memory *reser
 	return client, nil
 }
 
-// errLowerSerial is wrapped by errors about a primary with a lower serial than the local zone.
-var errLowerSerial = errors.New("`eider zone refresh --force` accepts it")
+// errStaleSerial is wrapped by errors about a primary whose serial is too low to replace the local zone.
+var errStaleSerial = errors.New("increase it on the primary; " +
+	"`eider zone refresh --force` also accepts it, but secondaries of the cluster then keep their records")
 
 // acceptLowerSerial transfers an expired zone from a primary with a lower serial, since the local
 // content is no longer served. errs are the errors of all primaries.
@@ -231,6 +232,9 @@ func (p *Puller) readZone(z *task) (*zoneState, bool) {
 		h.ownSerials = true
 		h.isSigned = view.ZoneSetting(z.apex, record.ZoneDNSSEC) != nil
 	}
+	if h.wasPrimary && p.options.HasSecondaries != nil {
+		h.isPublished = p.options.HasSecondaries(view, z.apex)
+	}
 	return h, true
 }
 
@@ -258,7 +262,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	numbers, _ = record.ParseSOA(soa)
 	now := Refreshed{Checked: queriedAt.Unix(), Expires: queriedAt.Unix() + int64(expire), Primary: c.Primary.String()}
 	h.leavesSigning = h.ownSerials && !h.isSigned && record.SerialLess(h.zone.Serial, numbers.Serial)
-	h.overrideGuard = mode == refreshOverride
+	h.mode = mode
 
 	// Local changes would be lost, and the zone's secondaries would not follow.
 	ahead := h.wasPrimary && !h.ownSerials && record.SerialLess(numbers.Serial, h.primarySerial)
@@ -284,7 +288,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 		return numbers, false, p.validateServed(ctx, h, now.Primary)
 	default:
 		return numbers, false, fmt.Errorf("primary %v: serial %d is lower than the local serial %d; %w",
-			c.Primary, numbers.Serial, h.primarySerial, errLowerSerial)
+			c.Primary, numbers.Serial, h.primarySerial, errStaleSerial)
 	}
 
 	start := time.Now()

@@ -78,6 +78,9 @@ type Options struct {
 	// Puller.FindExpired before it serves any.
 	SkipsFirstSearch bool
 
+	// HasSecondaries reports whether other servers are known to transfer a zone from the cluster.
+	HasSecondaries func(view View, apex record.Name) bool
+
 	Sources []netip.Addr // source addresses, at most one per family; by default the system selects them
 
 	Validator *validation.Validator // nil disables DNSSEC validation
@@ -475,7 +478,7 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 		}
 
 		z.next = now.Add(time.Duration(float64(wait) * jitter))
-		if l := p.lifetimes[z.apex]; l != nil && errors.Is(err, errLowerSerial) {
+		if l := p.lifetimes[z.apex]; l != nil && errors.Is(err, errStaleSerial) {
 			// The lower serial is accepted when the zone has expired.
 			if left := l.end.Time().Sub(p.options.AgreedTime()); left > 0 && left < z.next.Sub(now) {
 				z.next = now.Add(left)

@@ -33,6 +33,7 @@ type testSecondary struct {
 	frozenClock   atomic.Int64 // time of a stopped clock in Unix nanoseconds; 0 if it is running
 	agreedOffset  atomic.Int64 // offset of the agreed time from that clock in seconds
 	expiredZones  atomic.Int64 // number of expired zones
+	isPublished   atomic.Bool  // the zone has secondaries of its own
 	serial        int
 	history       [][]string // lines of the zone by serial, from 1
 }
@@ -89,6 +90,8 @@ func newTestSecondary(t *testing.T, ixfr func(b *testSecondary, q *dns.Msg) []*d
 		Now:        localTime,
 		Rand:       func() float64 { return 0 },
 		AgreedTime: func() time.Time { return localTime().Add(time.Duration(b.agreedOffset.Load()) * time.Second) },
+
+		HasSecondaries: func(View, record.Name) bool { return b.isPublished.Load() },
 	})
 	t.Cleanup(b.secondary.Close)
 	return b

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/catalog"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/update"
 	"github.com/eider-dns/eider/store/record"
@@ -279,6 +280,9 @@ func (n *Node) newTransfersIn() *secondary.Puller {
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile), Sources: n.settings.Node.SourceAddrs,
 		Tell: n.sendToLeader, Validator: n.proposer.validator, AgreedTime: n.clock.Time, Log: n.log,
 		Jobs: n.settings.Jobs, SkipsFirstSearch: true, // start runs it while the store is loaded
+		HasSecondaries: func(view secondary.View, apex record.Name) bool {
+			return len(notify.Configured(view, apex).Targets) > 0
+		},
 	})
 }
 

@@ -170,6 +170,8 @@ func (w *world) followManual(p problem, faults []fault) {
 	switch {
 	case p.Code == "wrong_ds":
 		w.publishDS(f.apex, nil) // followCDS adds the right one
+	case p.Code == "transfer_failed" && strings.Contains(p.Cause, "under serial") && w.followsOldPrimary(f.apex):
+		w.setLaterSerial(f.apex, contentAt(w.nodeAddress(), f.apex).serial)
 	case p.Code == "transfer_failed":
 		w.try("eider zone refresh --force %s", f.apex)
 	case f.secondary != nil && f.secondary.formerKeyIn(p.Cause) != "":
@@ -213,14 +215,17 @@ func (w *world) overtakeSerial(f fault) {
 	theirs := contentAt(f.address, f.apex)
 	ours := contentAt(w.nodeAddress(), f.apex)
 	isLater := theirs.isServed && ours.isServed && int32(theirs.serial-ours.serial) > 0
-	if !isLater {
-		return
+	if isLater {
+		w.setLaterSerial(f.apex, theirs.serial)
 	}
+}
 
-	soa := fmt.Sprintf("ns1.test. hostmaster.%s. %d 3600 900 1209600 1", f.apex, theirs.serial+1)
-	if w.followsOldPrimary(f.apex) {
-		w.update(oldAddress, f.apex, fmt.Sprintf("update add %s 1 SOA %s", f.apex, soa))
+// setLaterSerial gives a zone the serial after another one, at the server that accepts its changes.
+func (w *world) setLaterSerial(apex string, other uint32) {
+	soa := fmt.Sprintf("ns1.test. hostmaster.%s. %d 3600 900 1209600 1", apex, other+1)
+	if w.followsOldPrimary(apex) {
+		w.update(oldAddress, apex, fmt.Sprintf("update add %s 1 SOA %s", apex, soa))
 		return
 	}
-	w.try("eider record set %s SOA '%s'", f.apex, soa)
+	w.try("eider record set %s SOA '%s'", apex, soa)
 }
