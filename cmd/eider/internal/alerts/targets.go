@@ -92,7 +92,8 @@ func (r restoredTargets) PlanRestore(current, saved slots.Reader, _ bool) slots.
 					"unless this is a rehearsal, run `eider alert resume`")
 			}
 		}
-		return missing, warnings
+		slices.Sort(warnings)
+		return missing, slices.Compact(warnings) // targets may share a host
 	}
 	return list.PlanRestore(current, saved, true)
 }
