@@ -1,6 +1,7 @@
 package secondary
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -202,7 +203,7 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		case d.Empty():
 			next.Diff = d
 			next.By = ""
-		case mustKeepRecords:
+		case mustKeepRecords && changesData(d):
 			return fmt.Errorf("primary %s: it has other records than the cluster under serial %d; %w",
 				now.Primary, content.Serial(), errStaleSerial)
 		case h.ownSerials || record.SerialLess(h.primarySerial, content.Serial()):
@@ -229,6 +230,16 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		err = refusalError(res)
 	}
 	return err
+}
+
+// changesData reports whether two versions differ in more than TTLs and case. In these, servers may
+// disagree about the same zone file.
+func changesData(d *draft.Diff) bool {
+	return !slices.EqualFunc(d.Removed, d.Added, func(removed, added record.RRset) bool {
+		sameData := func(a, b []byte) bool { return record.EqualRData(removed.Type, a, b) }
+		return removed.Owner.Equal(added.Owner) && removed.Type == added.Type &&
+			slices.EqualFunc(removed.Data, added.Data, sameData) && slices.EqualFunc(removed.Sigs, added.Sigs, bytes.Equal)
+	})
 }
 
 // diff returns the difference between the local zone and content.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -39,7 +40,7 @@ func TestFormerPrimaryZoneExpires(t *testing.T) {
 
 // Secondaries of the cluster compare serials, so they would never get the primary's records.
 func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testing.T) {
-	const local, remote = "here.z.test. 60 A 192.0.2.9", "there.z.test. 60 A 192.0.2.8"
+	const local, remote = "here.z.test. 60 MX 1 a.test.", "here.z.test. 60 MX 1 b.test."
 	tests := []struct {
 		name        string
 		isPublished bool
@@ -49,6 +50,7 @@ func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testin
 	}{
 		{"no secondaries", false, remote, nil, 2},
 		{"the same records", true, local, nil, 2},
+		{"another TTL", true, "here.z.test. 900 MX 1 a.test.", nil, 2},
 		{"until a higher serial", true, remote, func(b *testSecondary) {
 			b.addVersions([]string{remote})
 			must(b.t, b.secondary.Refresh(b.t.Context(), zoneName, false))
@@ -85,6 +87,28 @@ func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testin
 			})
 			b.waitForSerial(test.wantSerial)
 		})
+	}
+}
+
+func TestCaseIsNoChangeOfData(t *testing.T) {
+	alias := func(owner, target record.Name) []record.RRset {
+		return []record.RRset{{Owner: owner, Type: record.TypeCNAME, TTL: 60, Data: [][]byte{[]byte(target)}}}
+	}
+	tests := []struct {
+		name  string
+		added []record.RRset
+		want  bool
+	}{
+		{"case of the owner", alias("\x01A\x00", "\x01b\x00"), false},
+		{"case of the target", alias("\x01a\x00", "\x01B\x00"), false},
+		{"another owner", alias("\x01c\x00", "\x01b\x00"), true},
+		{"another target", alias("\x01a\x00", "\x01c\x00"), true},
+		{"nothing in its place", nil, true},
+	}
+	for _, test := range tests {
+		if got := changesData(&draft.Diff{Removed: alias("\x01a\x00", "\x01b\x00"), Added: test.added}); got != test.want {
+			t.Errorf("%s: changesData is %v, want %v", test.name, got, test.want)
+		}
 	}
 }
 

@@ -280,10 +280,14 @@ func (n *Node) newTransfersIn() *secondary.Puller {
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile), Sources: n.settings.Node.SourceAddrs,
 		Tell: n.sendToLeader, Validator: n.proposer.validator, AgreedTime: n.clock.Time, Log: n.log,
 		Jobs: n.settings.Jobs, SkipsFirstSearch: true, // start runs it while the store is loaded
-		HasSecondaries: func(view secondary.View, apex record.Name) bool {
-			return len(notify.Configured(view, apex).Targets) > 0
-		},
+		HasSecondaries: hasSecondaries,
 	})
+}
+
+// hasSecondaries reports whether a zone has NOTIFY targets, or is in a catalog of the cluster, whose
+// secondaries also transfer it without a NOTIFY.
+func hasSecondaries(view secondary.View, apex record.Name) bool {
+	return len(notify.Configured(view, apex).Targets) > 0 || view.ZoneSetting(apex, record.ZoneMember) != nil
 }
 
 // adminView returns the view for the admin interface. It is nil until the node answers queries:

@@ -253,6 +253,7 @@ func Zone() *cli.Command {
 		command.Client(command.ChangesZones, "refresh", "check the primaries for updates now", "ZONE",
 			command.Help("The leader checks them; `eider zone show` on the leader and its log contain the result.\n"+
 				"With --force it transfers the whole zone and accepts an earlier serial.\n"+
+				"Secondaries of this cluster keep their copy until the serial is higher than theirs.\n"+
 				"If a catalog would remove many zones at once, the removals wait for --confirm-removals, which applies to\n"+
 				"the current version of the catalog; `eider zone show` lists them.\n"+
 				"For a catalog of this cluster that is held back, --confirm-removals releases it: its secondaries then delete the zones\n"+
