@@ -89,11 +89,13 @@ $(SYSTEMS:%=$(DIST)/%): $(DIST)/%:
 	@mkdir -p $@
 	$(if $(BUILT),cp $(BUILT) $@/eider,GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO_BUILD) -o $@/ ./cmd/eider)
 
-# The licenses and notices of all modules in the binary.
+# The licenses and notices of all modules in the binary. Go's standard library has the license of x/sys;
+# some distributions install Go without that file.
 $(DIST)/THIRD-PARTY: go.mod
 	@set -e; mkdir -p $(DIST); export LC_ALL=C; \
 	modules=$$(GOOS=linux $(GO) list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/eider); \
-	echo "$$modules" | sort -u | while read -r module dir; do \
+	standard="std $$($(GO) list -m -f '{{.Dir}}' golang.org/x/sys)"; \
+	printf '%s\n' "$$modules" "$$standard" | sort -u | while read -r module dir; do \
 	  for f in "$$dir"/LICEN[CS]E* "$$dir"/COPY* "$$dir"/NOTICE* "$$dir"/THIRD-PARTY; do \
 	    if [ -f "$$f" ]; then printf '\n==== %s: %s\n\n' "$$module" "$${f##*/}"; cat "$$f"; fi; done; done > $@
 
