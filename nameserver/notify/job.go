@@ -322,7 +322,27 @@ func (st *senderState) keyFor(j *job, now time.Time) (key *tsig.Key, ok bool) {
 	j.status = soaStatus{cause: CauseNoKey}
 	st.logFailure(j, j.status.text(j))
 	st.schedule(j, j.action, now.Add(maxRetryDelay))
+	st.missingKeys[j.to.Key] = struct{}{}
 	return nil, false
+}
+
+// resumeKeyless continues the jobs that keyFor has postponed, once their key is available.
+func (st *senderState) resumeKeyless(now time.Time) {
+	for name := range st.missingKeys {
+		if key, _ := st.sender.options.Access().Key(name); key == nil {
+			continue
+		}
+
+		delete(st.missingKeys, name)
+		for _, jobs := range st.jobs {
+			for _, j := range jobs {
+				if j.to.Key == name && j.status.cause == CauseNoKey && !j.held {
+					j.status = soaStatus{cause: CausePending}
+					st.reschedule(j, now)
+				}
+			}
+		}
+	}
 }
 
 // sendNotify sends a NOTIFY with the current SOA of the zone.

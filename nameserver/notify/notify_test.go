@@ -42,6 +42,7 @@ const thirdText = "$ORIGIN third.test.\n@ 300 SOA ns admin 10 2 3 4 5\n@ 300 NS 
 type testSender struct {
 	*Sender
 	store   *storetest.Store
+	keys    *access.Editor
 	leading atomic.Bool
 	log     strings.Builder // may be read after Close
 }
@@ -55,17 +56,14 @@ func newTestSender(t *testing.T) *testSender {
 		t.Fatal(err)
 	}
 	sealed := access.NewSecret(path)
-	e := &access.Editor{
+	b.keys = &access.Editor{
 		Secret: sealed,
 		View:   func() access.View { return b.store.View() },
 		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
 			return b.store.Apply(c...), nil
 		},
 	}
-	_, err := e.AddKey(t.Context(), &tsig.Key{Name: record.MustName("k."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: keySecret})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b.addKey(t, "k.")
 	cache := access.NewCache(sealed)
 	b.Sender = New(Options{
 		Log:     slog.New(slog.NewTextHandler(&b.log, nil)),
@@ -84,6 +82,14 @@ func newTestSender(t *testing.T) *testSender {
 }
 
 // setTargets sets the NOTIFY targets of a zone.
+func (b *testSender) addKey(t *testing.T, name string) {
+	t.Helper()
+	key := &tsig.Key{Name: record.MustName(name), Algorithm: tsig.SHA256, MinMAC: 32, Secret: keySecret}
+	if _, err := b.keys.AddKey(t.Context(), key); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func (b *testSender) setTargets(t *testing.T, zone, text string) {
 	t.Helper()
 	s, err := Parse(text)
@@ -416,6 +422,35 @@ func FuzzAnswer(f *testing.F) {
 			_ = rcodeText(a.rcode)
 		}
 	})
+}
+
+func TestNotifyIsSentOnceItsKeyExists(t *testing.T) {
+	b := newTestSender(t)
+	to := newSecondary(t)
+	b.setTargets(t, "third.test.", "only:"+to.at()+"%later")
+	s := b.simulate(t, to)
+
+	view := b.store.View()
+	zone, _ := view.FindZone(record.MustName("third.test."))
+	s.scheduleZone(view, zone, s.now, func() bool { return false })
+	view.Close()
+
+	for range 2 {
+		if s.nextMessage(time.Minute) != nil {
+			t.Fatal("a message was sent without its key")
+		}
+		s.resumeKeyless(s.now)
+	}
+
+	b.addKey(t, "later.")
+	s.resumeKeyless(s.now)
+	j := s.nextMessage(time.Second)
+	if j == nil {
+		t.Fatal("no message was sent within a second after the key was added")
+	}
+	if j.status.cause == CauseNoKey {
+		t.Error("the status still says that the key is missing")
+	}
 }
 
 // simulation is a senderState with a simulated clock.

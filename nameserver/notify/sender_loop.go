@@ -37,6 +37,7 @@ type senderState struct {
 	replies        chan reply
 	failing        map[netip.AddrPort]*addressHealth
 	confirmed      confirmations
+	missingKeys    map[record.Name]struct{} // TSIG keys for which jobs wait
 
 	recheckedAt map[netip.AddrPort]time.Time // last call of recheckAddress
 
@@ -85,6 +86,7 @@ func newState(s *Sender) *senderState {
 		pendingReplies:  make(map[replyKey]*job),
 		replies:         make(chan reply, 64),
 		failing:         make(map[netip.AddrPort]*addressHealth),
+		missingKeys:     make(map[record.Name]struct{}),
 		servedResults:   make(chan uint64, 1),
 		addresses:       make(map[netip.AddrPort]*addressJobs),
 		startedAt:       time.Now(),
@@ -208,6 +210,7 @@ func (st *senderState) poll(now time.Time) {
 	st.takeChanges(now)
 	st.followLeadership(now)
 	st.resumeDeferred(now)
+	st.resumeKeyless(now)
 	if now.Sub(st.polledAt) < pollInterval {
 		return
 	}
@@ -268,6 +271,7 @@ func (st *senderState) stepDown(now time.Time) {
 	clear(st.pendingReplies)
 	clear(st.failing)
 	clear(st.addresses)
+	clear(st.missingKeys)
 	st.timers = due.Queue[*job]{}
 	st.lanes = [messageTypes]lane{}
 	st.held = nil
