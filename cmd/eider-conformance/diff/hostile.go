@@ -61,6 +61,11 @@ var HostileRules = []HostileRule{
 		},
 	},
 	{
+		Name:  "NXNAME is no valid query type",
+		Why:   "RFC 9824 section 3.5 requires FORMERR; earlier servers treat the type like any other",
+		Match: func(p []byte, ours, majority string) bool { return qtype(p) == 128 && ours == "FORMERR" },
+	},
+	{
 		Name: "irrelevant records in a query are ignored",
 		Why: "RFC 1035 section 4.1.1: FORMERR is for a query that cannot be interpreted; " +
 			"Knot also answers these, while NSD and BIND check the record's RDATA or class",
