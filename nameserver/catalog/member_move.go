@@ -43,8 +43,8 @@ func (f *Follower) runMoves(term context.Context) {
 		job.Step()
 		f.findMoves(&watcher, zones, now)
 		for apex, m := range zones {
-			if step := f.nextStep(term, apex, m, now); step != 0 && term.Err() == nil {
-				f.continueMove(term, apex, m, step)
+			if next, ok := f.nextMember(term, apex, m, now); ok && term.Err() == nil {
+				f.continueMove(term, apex, m, next)
 			}
 		}
 	}
@@ -121,6 +121,47 @@ func soaOf(view View, apex record.Name) (soa record.SOA) {
 	return soa
 }
 
+// nextMember returns the next value of a moving zone's setting; false if the move has to wait.
+func (f *Follower) nextMember(term context.Context, apex record.Name, m *zoneMove, now time.Time) (record.Member, bool) {
+	if former, ok := f.cancelledMove(m.member); ok {
+		return former, true
+	}
+
+	next := m.member
+	next.Step = f.nextStep(term, apex, m, now)
+	return next, next.Step != 0
+}
+
+// cancelledMove returns the membership from before a move if its destination is no longer a catalog.
+// A catalog with members cannot be deleted, but the announcement of a move does not list the zone there.
+func (f *Follower) cancelledMove(m record.Member) (former record.Member, ok bool) {
+	view := f.options.View()
+	defer view.Close()
+
+	hasDestination := string(view.ZoneSetting(m.Catalog, record.ZoneCatalog)) == record.CatalogProducer
+	if hasDestination || m.Step != record.MoveAnnounced {
+		return record.Member{}, false
+	}
+	return record.Member{Catalog: m.From, ID: m.ID, Group: listedGroup(view, m.From, m.ID)}, true
+}
+
+// listedGroup returns the group of the member with this label in a catalog of the cluster, or "".
+func listedGroup(view View, catalog record.Name, label string) string {
+	zone, ok := view.FindZone(catalog)
+	if !ok {
+		return ""
+	}
+
+	owner := catalog.Below("group", label, "zones")
+	for set := range view.RRsets(zone.ID, owner) {
+		if set.Owner.Equal(owner) && set.Type == record.TypeTXT && len(set.Data) > 0 {
+			return string(set.Data[0][1:]) // one string, after its length
+		}
+		break
+	}
+	return ""
+}
+
 // nextStep returns the next step of a move, or 0 if it has to wait. Knot DNS 3 does not support
 // coo: it ignores the new catalog while the old one lists the zone, and deletes the zone when the
 // old one drops it. It adds the zone again when the new catalog lists it with another label.
@@ -164,9 +205,7 @@ func (f *Follower) consumersReady(term context.Context, m *zoneMove, now time.Ti
 }
 
 // continueMove proposes the next step of a move.
-func (f *Follower) continueMove(term context.Context, apex record.Name, m *zoneMove, step record.Move) {
-	next := m.member
-	next.Step = step
+func (f *Follower) continueMove(term context.Context, apex record.Name, m *zoneMove, next record.Member) {
 	c := record.Change{
 		By:  record.Author("catalog " + strings.TrimSuffix(next.Catalog.String(), ".")),
 		Pre: []record.Precondition{settingIs(apex, record.ZoneMember, m.value)},

@@ -75,3 +75,23 @@ func TestCatalogMove(t *testing.T) {
 		})
 	}
 }
+
+func TestMoveIsCancelledIfItsDestinationIsDeleted(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartSecondaryCluster(t)
+	Run(t, c, "zone", "create", "old.test", "--ns", "invalid", "catalog=producer")
+	Run(t, c, "zone", "create", "new.test", "--ns", "invalid", "catalog=producer")
+	Run(t, c, "zone", "create", "m1.test", "member=old.test,blue")
+
+	// The old catalog has no NOTIFY targets, so the move waits for its REFRESH interval.
+	Run(t, c, "zone", "set", "m1.test", "member=new.test,green")
+	WantTexts(t, Run(t, c, "zone", "dump", "old.test"), "coo.")
+	Run(t, c, "zone", "delete", "--force", "new.test")
+
+	Must(t, eidertest.Until("the old catalog no longer announces the move", func() bool {
+		return !strings.Contains(Run(t, c, "zone", "dump", "old.test"), "coo.")
+	}))
+	WantTexts(t, Run(t, c, "zone", "dump", "old.test"), "m1.test.", `"blue"`)
+	WantTexts(t, Run(t, c, "zone", "show", "m1.test"), "old.test.,blue")
+}
