@@ -137,7 +137,10 @@ func (w *world) reconnect(s *secondary) {
 	w.connect(s, s.selection)
 }
 
-var catalogName = regexp.MustCompile(`[\w-]+\.invalid`)
+var (
+	catalogName  = regexp.MustCompile(`[\w-]+\.invalid`)
+	leftOutZones = regexp.MustCompile(`left out \([^)]*\):(.*)`)
+)
 
 // runConnect runs a command `eider connect`, and gives its text to the secondary.
 func (w *world) runConnect(s *secondary, command string) {
@@ -149,10 +152,12 @@ func (w *world) runConnect(s *secondary, command string) {
 	s.catalog = catalogName.FindString(text)
 
 	// The secondary can still get a zone that is moving to another catalog, and then deletes it.
-	_, otherMembers, _ := strings.Cut(notices, "left out (member of another catalog):")
-	otherMembers, _, _ = strings.Cut(otherMembers, "\n")
-	for _, apex := range strings.Fields(otherMembers) {
-		s.release(strings.TrimSuffix(apex, "."))
+	for _, match := range leftOutZones.FindAllStringSubmatch(notices, -1) {
+		for name := range strings.FieldsSeq(match[1]) {
+			if apex := strings.TrimSuffix(name, "."); w.zones[apex].catalog() != "" {
+				s.release(apex)
+			}
+		}
 	}
 
 	switch {
