@@ -59,6 +59,25 @@ func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
 	}
 }
 
+func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	backup := filepath.Join(t.TempDir(), "backup")
+
+	c := StartCluster(t, 1, map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")})
+	Run(t, c, "key", "init-secret")
+	Run(t, c, "acl", "add", "--zone", "later.test", "--prefix", "10.0.0.0/8", "--allow", "query")
+	Run(t, c, "backup", backup)
+
+	Run(t, c, "acl", "remove", "1")
+	Run(t, c, "zone", "create", "later.test")
+	Connect(t, c, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
+
+	WantTexts(t, Run(t, c, "restore", "--yes", backup), "later.test. gets rules for queries", "eider zone set later.test. member=")
+}
+
 func testHeldCatalog(t *testing.T, isRestored bool) {
 	const catalog = "all-zones.invalid."
 	ports, err := eidertest.FreePorts(1)

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -66,7 +67,31 @@ func (r *zoneSteps) checkMemberships(ctx context.Context) error {
 			r.warnWithdrawal(current, apex, now.Catalog, saved.Catalog, isFed[now.Catalog])
 		}
 	}
+
+	if r.isWhole && !r.opts.Exact {
+		r.warnClosedMembers(current, isClosed, isFed)
+	}
 	return nil
+}
+
+// warnClosedMembers warns of the zones that the backup lacks, but closes with its rules for queries. They
+// stay in their catalogs, since the secondaries would otherwise delete them.
+func (r *zoneSteps) warnClosedMembers(current *store.View, wasClosed, isFed map[record.Name]bool) {
+	isClosed := map[record.Name]bool{}
+	for _, rule := range access.RulesIn(r.view) {
+		for _, apex := range rule.Apexes() {
+			isClosed[apex.Lower()] = isClosed[apex.Lower()] || rule.Allow&access.Query != 0
+		}
+	}
+
+	for _, apex := range slices.Sorted(maps.Keys(isClosed)) {
+		member, err := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember))
+		becomesClosed := isClosed[apex] && !wasClosed[apex] && r.savedZones[apex] == nil
+		if err == nil && becomesClosed && isFed[member.Catalog] {
+			r.out.Noticef("restore: warning: %s gets rules for queries from the backup, but the secondaries of the catalog %s "+
+				"answer all clients; to take it from them: %s", apex, member.Catalog, suggest.Command("eider zone set %v member=", apex))
+		}
+	}
 }
 
 // warnWithdrawal warns that a zone leaves a catalog. With isFed, that has consumers even if none is known.
