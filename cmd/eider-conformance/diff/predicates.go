@@ -298,11 +298,13 @@ func (c *Case) differsOnlyIn(parts []Part, part Part) bool {
 // hasSynthesizedGlue reports whether the peer's glue is Eider's plus addresses that exist in no
 // zone.
 func (c *Case) hasSynthesizedGlue() bool {
+	return subset(c.Ours.Glue(), c.Theirs.Glue()) && c.addsOnlySynthesizedGlue()
+}
+
+// addsOnlySynthesizedGlue reports whether the peer's glue that Eider lacks exists in no zone.
+func (c *Case) addsOnlySynthesizedGlue() bool {
 	ours := c.Ours.Glue()
 	theirs := c.Theirs.Glue()
-	if !subset(ours, theirs) {
-		return false
-	}
 	for _, rr := range c.Theirs.Sections[Additional] {
 		if len(rr.Owner) > 2 && rr.Owner[:2] == star {
 			continue // Knot sometimes keeps the wildcard as the owner

@@ -137,7 +137,8 @@ var Rules = []Rule{
 		Why:  "RFC 9471 section 3.1: a referral contains all in-domain glue or sets TC; NSD and BIND omit some without TC",
 		Match: func(c *Case, parts []Part) bool {
 			mayOmitGlue := c.Peer == "nsd" || c.Peer == "bind"
-			return mayOmitGlue && only(parts, InGlue) && subset(c.Theirs.Glue(), c.Ours.Glue())
+			isDisplaced := c.Peer == "nsd" && c.addsOnlySynthesizedGlue() // by synthesized glue, in a full response
+			return mayOmitGlue && only(parts, InGlue) && (subset(c.Theirs.Glue(), c.Ours.Glue()) || isDisplaced)
 		},
 	},
 	{
