@@ -61,7 +61,7 @@ var HostileRules = []HostileRule{
 		},
 	},
 	{
-		Name:  "NXNAME is no valid query type",
+		Name:  "NXNAME is not a valid query type",
 		Why:   "RFC 9824 section 3.5 requires FORMERR; earlier servers treat the type like any other",
 		Match: func(p []byte, ours, majority string) bool { return qtype(p) == 128 && ours == "FORMERR" },
 	},
