@@ -116,7 +116,11 @@ func (st *senderState) auditNewTargets() {
 
 	st.watcher.zones.Changed(view, func(apex record.Name) {
 		feeds := func(v View) bool { return record.Feed(v.ZoneSetting(apex, record.ZoneFeed)).Notifies() }
-		_, existed := before.FindZone(apex) // a new zone is notified
+		previous, existed := before.FindZone(apex)
+		if zone, ok := view.FindZone(apex); ok && zone.ID != previous.ID {
+			st.auditUnnotified(view, zone)
+		}
+
 		hasJoined := existed && !bytes.Equal(before.ZoneSetting(apex, record.ZoneMember), view.ZoneSetting(apex, record.ZoneMember))
 		if !hasJoined && !feeds(view) {
 			return
@@ -134,6 +138,24 @@ func (st *senderState) auditNewTargets() {
 			a.isDue = true
 		}
 	})
+}
+
+// auditUnnotified lets the audit continue with new content that a target has not heard of. A restore
+// loads a zone before it adds it to its catalog, and two views may not show the state in between.
+func (st *senderState) auditUnnotified(view View, zone record.Zone) {
+	if view.ZoneSetting(zone.Apex, record.ZoneMember) == nil || len(st.audit.joined) >= maxRecent {
+		return
+	}
+
+	isUnnotified := func(to Target) bool {
+		k := jobKey{zone.Apex.Lower(), to}
+		confirmed, isConfirmed := st.confirmed.byJob[k]
+		hasContent := isConfirmed && confirmed.serial == zone.Serial
+		return !hasContent && st.findJob(k) == nil && st.hasRoom(to.Addr) // without room, a scan finds the zone
+	}
+	if slices.ContainsFunc(Configured(view, zone.Apex).Targets, isUnnotified) {
+		st.audit.joined = append(st.audit.joined, zone.Apex)
+	}
 }
 
 // auditBudget counts the work of one step.

@@ -113,6 +113,10 @@ func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
 		{"a zone joins it", "[third.test.]", func() {
 			set(record.MustName("third.test."), record.ZoneMember, record.Member{Catalog: catalog}.Encode())
 		}},
+		{"a zone is loaded, and then joins it", "[restored.test.]", func() {
+			b.store.LoadText("$ORIGIN restored.test.\n@ 60 SOA a. b. 1 2 3 4 5\n@ 60 NS a.\n")
+			set(record.MustName("restored.test."), record.ZoneMember, record.Member{Catalog: catalog}.Encode())
+		}},
 		{"another setting changes", "[]", func() { set(catalog, record.ZoneSerialPolicy, []byte(record.SerialIncrement)) }},
 	} {
 		tt.change()
