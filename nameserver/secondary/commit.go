@@ -1,7 +1,6 @@
 package secondary
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -232,15 +231,8 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 	return err
 }
 
-// changesData reports whether two versions differ in more than TTLs and case. In these, servers may
-// disagree about the same zone file.
-func changesData(d *draft.Diff) bool {
-	return !slices.EqualFunc(d.Removed, d.Added, func(removed, added record.RRset) bool {
-		sameData := func(a, b []byte) bool { return record.EqualRData(removed.Type, a, b) }
-		return removed.Owner.Equal(added.Owner) && removed.Type == added.Type &&
-			slices.EqualFunc(removed.Data, added.Data, sameData) && slices.EqualFunc(removed.Sigs, added.Sigs, bytes.Equal)
-	})
-}
+// changesData reports whether two versions differ in more than TTLs and case.
+func changesData(d *draft.Diff) bool { return !slices.EqualFunc(d.Removed, d.Added, record.SameData) }
 
 // diff returns the difference between the local zone and content.
 func (p *Puller) diff(h *zoneState, content *draft.Content) (*draft.Diff, error) {

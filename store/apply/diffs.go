@@ -83,6 +83,7 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	z.effect.newVersion = true
 	db.ch.changed = true
 	db.serials.writeZone(z)
+	db.advancePastUsedSerial(z)
 	db.journals.appendDiff(z, db.journals.linkDiff(d, z.id, db.counters.NextDiff))
 
 	if d.Signed && db.signed.scope != nil {
@@ -227,5 +228,6 @@ func (db *diffBuilder) finishNewContent(z *zoneState) {
 	if a, digested := db.digests.algorithm(z); digested || db.digests.hasOutdatedDigest(z, z.serial) {
 		db.digests.write(z, z.serial, a)
 	}
+	db.recordUsedSerial(z)
 	db.continueJournal(z)
 }

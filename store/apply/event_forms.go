@@ -22,9 +22,10 @@ type eventForm struct {
 }
 
 var (
-	zoneForm    = eventForm{class: layout.ZoneEvents}
-	feedForm    = eventForm{class: layout.ZoneEvents, level: record.CatalogFeedLevel}
-	membersForm = eventForm{fields: []string{"nodes", "cleanup", "recovered", "invitation"}} // no table has the last below level 9
+	zoneForm       = eventForm{class: layout.ZoneEvents}
+	feedForm       = eventForm{class: layout.ZoneEvents, level: record.CatalogFeedLevel}
+	usedSerialForm = eventForm{class: layout.ZoneEvents, level: record.UsedSerialLevel}
+	membersForm    = eventForm{fields: []string{"nodes", "cleanup", "recovered", "invitation"}} // no table has the last below level 9
 )
 
 // recordedSettings lists the ranges of settings of the cluster that the history records.
@@ -69,6 +70,9 @@ func eventFormOf(op *record.Op, author string) *eventForm {
 	case record.OpZoneSetting:
 		if op.Owner.Valid() && op.Type == record.ZoneFeed {
 			return &feedForm
+		}
+		if op.Owner.Valid() && op.Type == record.ZoneUsedSerial {
+			return &usedSerialForm
 		}
 		if op.Owner.Valid() && isRecordedZoneSetting(op.Type, author) {
 			return &zoneForm

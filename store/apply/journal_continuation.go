@@ -49,6 +49,7 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 	d.From = z.previous.serial
 	d.To = z.serial
 	d.Signed = signed
+	db.advancePastUsedSerial(z)
 	db.journals.appendDiff(z, db.journals.linkDiff(db.ch.stamp(d), z.id, db.counters.NextDiff))
 
 	if z.previous.wasCurrent {

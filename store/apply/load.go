@@ -391,17 +391,18 @@ func (lo *loadOps) abort(op *record.Op) error {
 // repeatsLastVersion reports whether a load has exactly the content that its zone has at the serial
 // last, or had when it was deleted. The serial then still identifies one version.
 func (lo *loadOps) repeatsLastVersion(load *zoneState, last uint32) bool {
+	isIdentical := func(_ record.Type, a, b record.Set) bool { return a.EqualFold(b) }
 	if z := lo.ch.zoneAt(load.apexKey); z != nil {
-		return lo.sameContent(load.id, z.id)
+		return lo.sameContent(load.id, z.id, isIdentical)
 	}
 
 	list := lo.retained.versionsOf(load.apexKey)
 	i := slices.IndexFunc(list, func(k codec.Retained) bool { return k.Deleted && k.Serial == last })
-	return i >= 0 && lo.sameContent(load.id, list[i].ID)
+	return i >= 0 && lo.sameContent(load.id, list[i].ID, isIdentical)
 }
 
-// sameContent reports whether two contents have the same RRsets and signatures.
-func (lo *loadOps) sameContent(id, other uint32) bool {
+// sameContent reports whether two contents have the same RRsets and signatures, according to equal.
+func (tx *transaction) sameContent(id, other uint32, equal func(t record.Type, a, b record.Set) bool) bool {
 	for _, space := range layout.OfContent {
 		if !layout.HoldsSet(space) {
 			continue
@@ -409,15 +410,16 @@ func (lo *loadOps) sameContent(id, other uint32) bool {
 
 		sets := 0
 		otherKey := layout.AppendID(nil, space, other)
-		for key, set := range scan.SetsIn(lo.tree.Root, space, id) {
+		for key, set := range scan.SetsIn(tx.tree.Root, space, id) {
+			_, _, t, _ := layout.SplitSet(key)
 			otherKey = append(otherKey[:layout.IDLen], key[layout.IDLen:]...)
-			if val, ok := lo.tree.Get(otherKey); !ok || !set.EqualFold(val) {
+			if val, ok := tx.tree.Get(otherKey); !ok || !equal(t, set, val) {
 				return false
 			}
 			sets++
 		}
 
-		for range scan.SetsIn(lo.tree.Root, space, other) {
+		for range scan.SetsIn(tx.tree.Root, space, other) {
 			sets--
 		}
 		if sets != 0 {

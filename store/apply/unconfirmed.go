@@ -32,7 +32,7 @@ type confirmationStore struct {
 // isInternalSetting reports whether only the cluster writes a setting of a zone.
 func isInternalSetting(n record.ZoneSetting) bool {
 	switch n {
-	case record.ZoneRemovals, record.ZoneLeap, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial:
+	case record.ZoneRemovals, record.ZoneLeap, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneUncompared:
 		return true
 	}
 	return isSignerSetting(n)

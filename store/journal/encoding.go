@@ -31,8 +31,12 @@ const (
 	diffFlags    = diffBy | diffStart | diffDeleted | diffRestored | diffSigned | diffExtended
 )
 
-// diffContinued is the flag in the index for Diff.Continued.
-const diffContinued = 1 << 63
+// Flags in the index.
+const (
+	diffContinued = 1 << 63 // Diff.Continued
+	diffAmbiguous = 1 << 62 // Writer.Ambiguous
+	indexFlags    = diffContinued | diffAmbiguous
+)
 
 // Writer encodes a Diff. Its fields mean what those of Diff do, but Removed, Added and Attributes are
 // already encoded.
@@ -48,6 +52,10 @@ type Writer struct {
 	Removed, Added []byte
 	Attributes     []byte
 	Part           uint64
+
+	// Ambiguous means that secondaries may have the serial From with other records, so the diff must
+	// not start an IXFR. It requires record.UsedSerialLevel.
+	Ambiguous bool
 }
 
 // Reset empties d, and keeps its buffers.
@@ -91,9 +99,14 @@ func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
 
 // Append appends the encoded diff.
 func (d *Writer) Append(dst []byte) Encoded {
+	index := d.Index
+	if d.Ambiguous {
+		index |= diffAmbiguous
+	}
+
 	dst = binary.BigEndian.AppendUint32(dst, d.From)
 	dst = binary.BigEndian.AppendUint32(dst, d.To)
-	dst = binary.BigEndian.AppendUint64(dst, d.Index)
+	dst = binary.BigEndian.AppendUint64(dst, index)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(d.Time))
 
 	length := uint32(len(d.Removed))
@@ -188,11 +201,14 @@ func (v Encoded) From() uint32 { return binary.BigEndian.Uint32(v) }
 func (v Encoded) To() uint32 { return binary.BigEndian.Uint32(v[4:]) }
 
 // Index returns Diff.Index.
-func (v Encoded) Index() uint64 { return binary.BigEndian.Uint64(v[8:]) &^ diffContinued }
+func (v Encoded) Index() uint64 { return binary.BigEndian.Uint64(v[8:]) &^ indexFlags }
+
+// IsAmbiguous returns Writer.Ambiguous.
+func (v Encoded) IsAmbiguous() bool { return binary.BigEndian.Uint64(v[8:])&diffAmbiguous != 0 }
 
 // MarkContinued sets Diff.Continued in v, and returns v.
 func (v Encoded) MarkContinued() Encoded {
-	binary.BigEndian.PutUint64(v[8:], v.Index()|diffContinued)
+	binary.BigEndian.PutUint64(v[8:], binary.BigEndian.Uint64(v[8:])|diffContinued)
 	return v
 }
 

@@ -187,4 +187,6 @@ const (
 	NodesTTLLevel = Level11
 	// BatchUndoLevel is the feature level from which one undo can name several changes.
 	BatchUndoLevel = Level11
+	// UsedSerialLevel is the feature level from which the state machine maintains ZoneUsedSerial.
+	UsedSerialLevel = Level11
 )

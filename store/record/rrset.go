@@ -263,6 +263,16 @@ const (
 	MessageRecord = 12
 )
 
+// SameData reports whether two RRsets with sorted records differ at most in their TTL and in the case of
+// names. In these, servers may disagree about the same zone file.
+func SameData(a, b RRset) bool {
+	if !a.Owner.Equal(b.Owner) || a.Type != b.Type {
+		return false
+	}
+	sameRData := func(x, y []byte) bool { return EqualRData(a.Type, x, y) }
+	return slices.EqualFunc(a.Data, b.Data, sameRData) && slices.EqualFunc(a.Sigs, b.Sigs, bytes.Equal)
+}
+
 // PlaceholderSOA is the rdata of the SOA record of a secondary zone before its first transfer: the root
 // as both names, and 0 as the serial and all timers. Any change of the zone's records replaces it.
 const PlaceholderSOA = string(Root+Root) + "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"encoding/binary"
 	"math"
 	"time"
 )
@@ -81,6 +82,13 @@ const (
 	// from MigratedLevel on. A primary zone with this setting was therefore promoted. The state machine
 	// does not interpret it.
 	ZoneMigrated ZoneSetting = 33
+	// ZoneUsedSerial is the highest serial that secondaries may have with the records of a replaced
+	// version, in four bytes. From UsedSerialLevel on, the state machine sets it, and removes it once the
+	// zone has a later serial.
+	ZoneUsedSerial ZoneSetting = 34
+	// ZoneUncompared is set from the restore of a secondary zone into another cluster until the leader has
+	// compared it with its secondaries, from UsedSerialLevel on. The state machine does not interpret it.
+	ZoneUncompared ZoneSetting = 35
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100
@@ -91,6 +99,19 @@ const ReverseAuto = "auto"
 
 // MaxZoneKeys is the maximum number of keys of a zone, including published and future ones.
 const MaxZoneKeys = 16
+
+// EncodeUsedSerial returns a value of ZoneUsedSerial.
+func EncodeUsedSerial(serial uint32) []byte { return binary.BigEndian.AppendUint32(nil, serial) }
+
+// UsedSerial decodes a value of ZoneUsedSerial, which may be nil. isUsed reports whether a replaced
+// version may have had serial, too.
+func UsedSerial(value []byte, serial uint32) (highest uint32, isUsed bool) {
+	if len(value) != 4 {
+		return 0, false
+	}
+	highest = binary.BigEndian.Uint32(value)
+	return highest, !SerialLess(highest, serial)
+}
 
 // SerialPolicy selects the next serial of a zone. With every policy, it is later than the previous
 // one (RFC 1982 section 3.2).

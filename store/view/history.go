@@ -86,6 +86,8 @@ func (v *View) findDiffFrom(zone, from uint32) []byte {
 		case before != from || sameEntry:
 		case start != nil, earlier: // the serial occurs twice, and the requested one is ambiguous
 			return nil
+		case val.IsAmbiguous(): // the same, but the journal may have dropped the other occurrence
+			return nil
 		default:
 			start = bytes.Clone(key)
 		}
