@@ -156,7 +156,11 @@ type SecondaryFinding = nodestatus.SecondaryFinding
 
 // addSecondaryFindings adds the findings whose codes this release knows.
 func (l *problemList) addSecondaryFindings(findings []SecondaryFinding) {
-	for _, c := range []code{codeSecondaryBroken, codeCatalogHeld, codeZoneLeftOut, codeZoneMoveWaiting, codeZoneFollowsOwn} {
+	known := []code{
+		codeSecondaryBroken, codeCatalogHeld, codeSerialReused, codeClosedZonePublished, codeZoneLeftOut, codeZoneMoveWaiting,
+		codeZoneFollowsOwn,
+	}
+	for _, c := range known {
 		for _, f := range findings {
 			if f.Code == c.name {
 				l.add(c, Problem{Zone: f.Zone, Subject: f.Subject, Cause: f.Cause, Next: f.Next})

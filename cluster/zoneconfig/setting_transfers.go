@@ -85,6 +85,17 @@ var (
 			return strings.TrimSuffix(o.Catalog.String()+","+o.ID+","+o.Group, ",")
 		}),
 	}
+	usedSerialSetting = zoneSetting{
+		key: "used-serial", number: record.ZoneUsedSerial, level: record.UsedSerialLevel, restore: notRestored, defaultText: "none",
+		help: "read-only: the serial of a replaced version that secondaries may keep; used-serial= states that none has it",
+		parse: func(string) ([]byte, error) {
+			return nil, errors.New("this setting is managed by the cluster; only used-serial= is allowed, which removes it")
+		},
+		format: func(value []byte) string {
+			serial, _ := record.UsedSerial(value, 0)
+			return fmt.Sprint(serial)
+		},
+	}
 )
 
 // UnnotifiedSecondaries describes the secondaries of a zone's catalogs that its settings do not notify.

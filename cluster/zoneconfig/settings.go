@@ -121,6 +121,7 @@ var zoneSettings = []zoneSetting{
 	feedSetting,
 	templateSetting,
 	originSetting,
+	usedSerialSetting,
 }
 
 // internalSettings contains the settings that the cluster maintains, except for signing keys.
@@ -128,6 +129,7 @@ var internalSettings = []zoneSetting{
 	{key: "transfer state", number: record.ZoneRefresh, restore: restored},
 	{key: "confirmed removal of members", number: record.ZoneConfirmed, restore: notRestored},
 	{key: "hold of the catalog", number: record.ZoneHeld, restore: notRestored, level: record.ConnectionLevel},
+	{key: "pending comparison with secondaries", number: record.ZoneUncompared, restore: notRestored, level: record.UsedSerialLevel},
 	{key: "serial jump", number: record.ZoneLeap, restore: notRestored},
 	{key: "comments", number: record.ZoneNotes, restore: notRestored},
 	{key: "signing state", number: record.ZoneSigning, restore: withSigning},

@@ -494,7 +494,7 @@ var allowedImports = map[string][]string{
 	},
 	"cmd/eider/internal/secondaries": {
 		"cluster/client", "cluster/monitor", "cluster/operator", "nameserver/access", "nameserver/notify", "nameserver/scheduling",
-		"store", "store/record", "store/zoneindex",
+		"nameserver/secondary", "store", "store/draft", "store/record", "store/zoneindex", "zonefile",
 	},
 	"cmd/eider/internal/restore": {
 		"nameserver/notify",

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -48,6 +49,7 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 		_, soa := soaOf(view, zone)
 		targets = s.targets(view, zone, soa)
 	}
+	isReused := ok && hasReusedSerial(view, zone)
 	view.Close()
 
 	known := map[string]SecondaryStatus{}
@@ -73,7 +75,29 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 		// Makes the leader query them, too.
 		_, _ = queryLeader[[]SecondaryStatus](ctx, s, leaderQuery{Want: []wantedZone{{zone.Apex.String(), zone.Serial}}})
 	}
+
+	for i := range out {
+		if isReused && out[i].Has {
+			out[i] = reusedSerialStatus(zone, targets[i])
+		}
+	}
 	return out, ctx.Err()
+}
+
+// hasReusedSerial reports whether a zone has the last serial of a version that it has replaced. An
+// equal serial at a secondary then proves nothing.
+func hasReusedSerial(state record.ZoneSettingReader, zone record.Zone) bool {
+	highest, isUsed := record.UsedSerial(state.ZoneSetting(zone.Apex, record.ZoneUsedSerial), zone.Serial)
+	return isUsed && highest == zone.Serial
+}
+
+// reusedSerialStatus returns the status of a secondary that shows such a serial.
+func reusedSerialStatus(zone record.Zone, to Target) SecondaryStatus {
+	return SecondaryStatus{
+		Zone: zone.Apex.String(), Secondary: to.String(), Serial: &zone.Serial, Cause: CauseOldSerial.String(),
+		Why: fmt.Sprintf("a replaced version also had serial %d, and the secondary may keep its records; see `eider cluster health`",
+			zone.Serial),
+	}
 }
 
 // Query queries one secondary for its serial of a zone.
@@ -234,7 +258,7 @@ var errZoneDeleted = errors.New("the zone was deleted, so its secondaries are no
 
 // Arrived waits until all secondaries of these zones have the given serials or later ones, or until
 // ctx is done. It returns the secondaries that do not, or an error if their status is unknown. They
-// include connected secondaries that are no longer notified.
+// include connected secondaries that are no longer notified, and those whose serial proves nothing.
 func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []SecondaryStatus, err error) {
 	lacking, err = s.awaitTargets(ctx, zones)
 	if err != nil || s.options.Access == nil {
@@ -246,8 +270,28 @@ func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lackin
 	connections := Connections(view, s.options.Access().Rules())
 	for _, z := range zones {
 		lacking = append(lacking, unnotified(view, connections, z.Zone)...)
+		lacking = s.appendUnproved(lacking, view, z.Zone)
 	}
 	return lacking, nil
+}
+
+// appendUnproved appends the secondaries of a zone with a reused serial, unless lacking has them.
+func (s *Sender) appendUnproved(lacking []SecondaryStatus, view View, apex record.Name) []SecondaryStatus {
+	zone, ok := view.FindZone(apex)
+	if !ok || !hasReusedSerial(view, zone) {
+		return lacking
+	}
+
+	for _, to := range s.Targets(view, zone) {
+		status := reusedSerialStatus(zone, to)
+		isListed := func(other SecondaryStatus) bool {
+			return other.Secondary == status.Secondary && strings.EqualFold(other.Zone, status.Zone)
+		}
+		if !slices.ContainsFunc(lacking, isListed) {
+			lacking = append(lacking, status)
+		}
+	}
+	return lacking
 }
 
 // awaitTargets is Arrived for the NOTIFY targets.

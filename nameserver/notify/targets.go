@@ -175,6 +175,12 @@ func (s *Sender) targets(view View, zone record.Zone, soa []byte) []Target {
 	})
 }
 
+// Targets returns the secondaries that get the NOTIFY messages of a zone.
+func (s *Sender) Targets(view View, zone record.Zone) []Target {
+	_, soa := soaOf(view, zone)
+	return s.targets(view, zone, soa)
+}
+
 // Configured returns the setting of a zone, with the targets of its catalogs that have record.Feed.
 // Its own entry for an address takes precedence, and so do "off" and "only:". But an entry without a
 // key gets that of the catalog, since a connected secondary refuses unsigned messages. An invalid

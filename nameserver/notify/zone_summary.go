@@ -60,6 +60,9 @@ func (st *senderState) summarizeZones(names []string, now time.Time) zoneSummari
 		_, soa := soaOf(view, zone)
 		for _, to := range st.sender.targets(view, zone, soa) {
 			one := st.summarizeSecondary(jobKey{apex.Lower(), to}, zone.Serial, now)
+			if one.State == "current" && hasReusedSerial(view, zone) {
+				one.State = "behind"
+			}
 			if slices.Index(summaryStates, one.State) > slices.Index(summaryStates, out[name].State) {
 				out[name] = one
 			}

@@ -65,6 +65,7 @@ func (j *backgroundJobs) start() (stop func()) {
 	})
 	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.delegations.lead) })
 	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.copies.Run) })
+	running.Go(func() { scheduling.Lead(ctx, j.leadsOnline, j.workers.comparer.Run) })
 
 	return func() {
 		cancel()

@@ -158,7 +158,7 @@ func (n *Node) createWorkers() {
 	n.secrets = n.newCookieKeeper()
 
 	n.transfersIn = n.newTransfersIn()
-	n.copies = n.newCatalogCopies()
+	n.compareSecondaries()
 	n.moves = secondaries.NewMoves(n.store.View, n.notifies.Where)
 	n.catalogs = catalog.Open(catalog.Options{
 		View:        func() catalog.View { return n.store.View() },

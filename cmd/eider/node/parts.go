@@ -88,6 +88,7 @@ type workers struct {
 	catalogs    *catalog.Follower
 	moves       *secondaries.Moves
 	copies      *secondaries.Copies
+	comparer    secondaries.ZoneComparer
 	signer      *signer.Signer
 	expirer     *leases.Expirer
 	checks      *checks.Checker

@@ -13,14 +13,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// newCatalogCopies returns the component that compares the catalogs of secondaries with those of the cluster.
-func (n *Node) newCatalogCopies() *secondaries.Copies {
-	return secondaries.NewCopies(secondaries.Options{
+// compareSecondaries creates the components that compare the catalogs and zones of secondaries with those of the cluster.
+func (n *Node) compareSecondaries() {
+	options := secondaries.Options{
 		View: n.store.View, Query: n.notifies.Query, Jobs: n.settings.Jobs,
 		Transfer: func(ctx context.Context, apex record.Name, to notify.Target) (iter.Seq[record.RRset], error) {
 			return n.transfersIn.ReadZone(ctx, apex, secondary.Primary{Addr: to.Addr, Key: to.Key})
 		},
-	})
+	}
+	n.copies = secondaries.NewCopies(options)
+	n.comparer = secondaries.ZoneComparer{Options: options, Targets: n.notifies.Targets, Propose: n.proposer.Propose}
 }
 
 // secondaryTracker is an admin.SecondaryTracker that also compares catalogs.
@@ -54,5 +56,7 @@ func (cc *conditionCollector) addSecondaryWarnings(c *monitor.Conditions) {
 	}
 	view := cc.store.View()
 	defer view.Close()
-	c.Secondaries = slices.Concat(cc.secondaries.Warnings(view, cc.access.At(view), cc.workers.copies), c.Secondaries)
+
+	warnings := cc.secondaries.Warnings(view, cc.access.At(view), cc.workers.copies, cc.workers.comparer.Targets)
+	c.Secondaries = slices.Concat(warnings, c.Secondaries)
 }

@@ -76,6 +76,14 @@ func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
 	Connect(t, c, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 
 	WantTexts(t, Run(t, c, "restore", "--yes", backup), "later.test. gets rules for queries", "eider zone set later.test. member=")
+
+	isReported := func() bool {
+		health, _ := c.Run("cluster", "health", "-c", c.Config) // the secondary is silent, which is a warning
+		return strings.Contains(health, "closed_zone_published")
+	}
+	Must(t, eidertest.Until("health reports the zone", isReported))
+	Run(t, c, "zone", "set", "later.test.", "member=", "feed=off")
+	Must(t, eidertest.Until("the notice has ended", func() bool { return !isReported() }))
 }
 
 func testHeldCatalog(t *testing.T, isRestored bool) {

@@ -36,6 +36,8 @@ const places = {
   delegation_wrong: 'delegation',
   secondary_incomplete: 'secondaries',
   catalog_held: 'secondaries',
+  serial_reused: 'settings',
+  closed_zone_published: 'settings',
   zone_left_out: 'settings',
   zone_move_waiting: 'settings',
   zone_follows_secondary: 'settings',

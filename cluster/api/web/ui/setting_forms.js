@@ -22,6 +22,17 @@ import { t } from './text.js';
  * @typedef {{address: string, port: string, key: string, tls: boolean, tlsName: string}} Server
  */
 
+/**
+ * The form of a setting that the cluster sets: a switch that removes it.
+ * @param {(value: string) => string} label
+ * @returns {SettingForm}
+ */
+const removalForm = (label) => ({
+  parse: (value) => ({ value, attached: true }),
+  format: (draft) => (draft.attached ? draft.value : ''),
+  controls: (draft) => [switchControl(draft, 'attached', label(draft.value))],
+});
+
 /** @param {string[]} words */
 const joinWords = (words) => words.filter(Boolean).join(',');
 
@@ -179,12 +190,12 @@ export const settingForms = {
   member: memberForm,
   feed: choiceForm(t.feedOptions),
   template: primariesForm,
-  from: {
-    parse: (value) => ({ value, attached: true }),
-    format: (draft) => (draft.attached ? draft.value : ''),
-    controls: (draft) => [switchControl(draft, 'attached', t.managedBy(draft.value))],
-  },
+  from: removalForm(t.managedBy),
+  'used-serial': removalForm(t.warnUpToSerial),
 };
+
+/** Whether the cluster sets a setting, and users can only remove it. @param {string} key */
+export const isOnlyRemovable = (key) => key === 'from' || key === 'used-serial';
 
 /** @param {string} key of a setting */
 export const formOf = (key) => settingForms[key] ?? textForm;

@@ -11,7 +11,7 @@ import { equivalentCommand } from './controls.js';
 import { zoneLink } from './links.js';
 import { isAdmin, isUser } from './rights.js';
 import { isReverse } from './search_text.js';
-import { formOf, settingForms } from './setting_forms.js';
+import { formOf, isOnlyRemovable, settingForms } from './setting_forms.js';
 import { redraw, announce } from './state.js';
 import { templateFromZone } from './templates.js';
 import { t } from './text.js';
@@ -131,7 +131,7 @@ function isRelevant({ key, set }) {
   if (key === 'template') return set || view.fields.some((f) => f.key === 'catalog' && f.draft.value === 'consumer');
   if (key === 'reverse') return set || (!zone.secondary && isReverse(view.zone));
   if (key === 'dnssec-validation') return set || !view.fields.some((f) => f.key === 'dnssec' && f.set && f.value !== 'off');
-  return key !== 'from' || set;
+  return set || !isOnlyRemovable(key);
 }
 
 /** @param {Field} field */

@@ -532,7 +532,12 @@ export const t = {
     feed: ['Secondaries of catalogs', 'How a catalog supplies its secondaries, or that this zone stays out.'],
     template: ['Primaries of member zones', 'Default: the primaries of this catalog.'],
     from: ['Origin', 'A catalog created this zone and can delete it. Detaching the zone is permanent.'],
+    'used-serial': [
+      'Reused serial',
+      'Secondaries may keep the records of a replaced version. Switch this off only after you have forced a whole transfer on each.',
+    ],
   },
+  warnUpToSerial: (/** @type {string} */ serial) => `Warn until the serial is later than ${serial}`,
   serialOptions: { '': 'Add 1 (default)', unixtime: 'Unix time', dateserial: 'Date (YYYYMMDDnn)' },
   reverseOptions: { '': 'Off (default)', auto: 'On' },
   validationOptions: {

@@ -20,7 +20,7 @@ import { openNewZone } from './new_zone.js';
 import { afterProgress } from './progress.js';
 import { isRestricted } from './rights.js';
 import { searchable } from './search_text.js';
-import { formOf, settingForms } from './setting_forms.js';
+import { formOf, isOnlyRemovable, settingForms } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { number, relativeTime, t } from './text.js';
 import { filterControls, filtered, loadFiltered, wantsDeleted } from './zone_filter.js';
@@ -171,7 +171,7 @@ async function openSettingForm(some) {
 async function loadSettingFields(apex) {
   const got = await get(`${zonePath(apex)}/settings`).catch(() => ({ settings: [] }));
   return /** @type {import('./settings.js').Setting[]} */ (got.settings)
-    .filter((s) => s.key !== 'from')
+    .filter((s) => !isOnlyRemovable(s.key))
     .map(({ key, help }) => ({
       key,
       draft: formOf(key).parse(''),

@@ -135,6 +135,9 @@ func (r *reporter) staysSigned(d statediff.Difference) bool {
 
 // reasonFor returns the reason why an item was not restored, or "" if it should have been.
 func (r *inspection) reasonFor(d statediff.Difference) string {
+	if d.Kind == statediff.Serials && r.followsPrimarySerials(d.Name) {
+		return "a secondary zone has those of its primary"
+	}
 	if reason := neverRestored[d.Kind]; reason != "" {
 		return reason
 	}
@@ -168,6 +171,13 @@ func (r *inspection) reasonFor(d statediff.Difference) string {
 		}
 	}
 	return ""
+}
+
+// followsPrimarySerials reports whether a restored zone gets its serials from a primary.
+func (r *inspection) followsPrimarySerials(name string) bool {
+	apex, _ := record.ParseName(name) // was formatted from a name
+	zone := r.savedZones[apex.Lower()]
+	return zone != nil && r.setting(zone, record.ZoneSecondary) != nil && r.setting(zone, record.ZonePrimarySerial) == nil
 }
 
 // reasonInZone is reasonFor for an item within a zone.

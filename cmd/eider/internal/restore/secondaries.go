@@ -79,6 +79,28 @@ func (r *zoneSteps) warnEarlierSerials(ctx context.Context) error {
 	return nil
 }
 
+// usedSerialOps returns the op that restores record.ZoneUsedSerial with the content of a missing zone.
+// For an existing one, the cluster knows better what the secondaries have.
+func (r *zoneSteps) usedSerialOps(zone *savedZone) []record.Op {
+	value := r.setting(zone, record.ZoneUsedSerial)
+	if value == nil || r.level < record.UsedSerialLevel || r.currentZones[zone.Apex.Lower()] != nil {
+		return nil
+	}
+	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUsedSerial, value)}
+}
+
+// comparisonOps returns the op that lets the leader compare a secondary zone with its secondaries. The
+// lost cluster may have promoted the zone, and given them other records under serials of its primary.
+func (r *zoneSteps) comparisonOps(zone *savedZone) []record.Op {
+	if r.isSameCluster || r.isTest || r.level < record.UsedSerialLevel {
+		return nil
+	}
+	if r.setting(zone, record.ZoneSecondary) == nil || r.hasOwnSerials(zone) {
+		return nil
+	}
+	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUncompared, []byte("restore"))}
+}
+
 // reportLostParts warns of the secondaries that have lost parts through the restore. It stores those
 // that were only recognized by these parts, so that health reports them, too.
 func (r *clusterSteps) reportLostParts(ctx context.Context) error {

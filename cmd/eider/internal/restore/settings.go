@@ -32,6 +32,9 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 					ops = append(ops, restoreSettingOp(zone.Apex, n, value))
 				}
 			}
+			if members { // only then are all of its secondaries known
+				ops = append(ops, r.comparisonOps(zone)...)
+			}
 			if err := r.propose(ctx, "settings of zone "+zone.Apex.String(), ops); err != nil {
 				return err
 			}
@@ -138,5 +141,5 @@ func (r *zoneSteps) settingsForContent(apex record.Name) []record.Op {
 			ops = append(ops, record.SetZoneSettingOp(zone.Apex, n, v))
 		}
 	}
-	return slices.Concat(ops, r.holdDuringRestore(zone), r.stayOutOps(zone), r.signingOps(apex))
+	return slices.Concat(ops, r.holdDuringRestore(zone), r.usedSerialOps(zone), r.stayOutOps(zone), r.signingOps(apex))
 }

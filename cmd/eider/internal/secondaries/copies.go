@@ -47,7 +47,7 @@ const (
 	maxRunning = 32
 )
 
-// Options are the dependencies of Copies.
+// Options are the dependencies of Copies and ZoneComparer.
 type Options struct {
 	View func() *store.View
 	// Query queries a secondary for the SOA record of a zone.

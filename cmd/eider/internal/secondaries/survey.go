@@ -25,16 +25,18 @@ type Survey struct {
 	connections cached[[]notify.Connection]
 	zones       cached[[]monitor.SecondaryFinding]
 
-	loops   zoneindex.Index[record.Zone]   // see addLoops
-	outside zoneindex.Index[record.Zone]   // see zonesOutside
-	moves   zoneindex.Index[announcedMove] // see WaitingMoves
+	loops       zoneindex.Index[record.Zone]   // see addLoops
+	outside     zoneindex.Index[record.Zone]   // see zonesOutside
+	moves       zoneindex.Index[announcedMove] // see WaitingMoves
+	usedSerials zoneindex.Index[record.Zone]   // see addUsedSerials
 }
 
-// Follow releases the views that Notices and WaitingMoves have last read. Call it every few seconds.
+// Follow releases the views that the searches have last read. Call it every few seconds.
 func (s *Survey) Follow(view *store.View) {
 	s.loops.Follow(view)
 	s.outside.Follow(view)
 	s.moves.Follow(view)
+	s.usedSerials.Follow(view)
 }
 
 // stateVersion differs if zones, their settings, access rules or the list of secondaries have changed.
@@ -106,8 +108,8 @@ func (s *Survey) connectionsIn(view *store.View, rules *access.Snapshot) []notif
 	return s.connections.get(view, func() []notify.Connection { return notify.Connections(view, rules.Rules()) })
 }
 
-// Warnings returns the incomplete secondaries and the held catalogs. It is cheap enough for each status.
-func (s *Survey) Warnings(view *store.View, rules *access.Snapshot, copies *Copies) []monitor.SecondaryFinding {
+// Warnings returns the incomplete secondaries, the held catalogs and the reused serials. It is cheap enough for each status.
+func (s *Survey) Warnings(view *store.View, rules *access.Snapshot, copies *Copies, targets TargetFinder) []monitor.SecondaryFinding {
 	var list findingList
 	for _, c := range s.connectionsIn(view, rules) {
 		if len(c.Lacks) == 0 {
@@ -125,6 +127,8 @@ func (s *Survey) Warnings(view *store.View, rules *access.Snapshot, copies *Copi
 	for _, catalog := range copies.held(view) {
 		list.add("catalog_held", catalog.apex, catalog.describe)
 	}
+
+	s.addUsedSerials(&list, view, targets)
 	return list.finish()
 }
 
@@ -154,7 +158,7 @@ func describeCopy(copied client.CatalogCopy) string {
 	return text
 }
 
-// Notices returns the zones that connected secondaries lack, or that follow them.
+// Notices returns the zones that connected secondaries lack, that follow them, or that they get although they are closed.
 // It reads the settings of all zones only after those secondaries have changed.
 func (s *Survey) Notices(view *store.View, rules *access.Snapshot) []monitor.SecondaryFinding {
 	connections := s.connectionsIn(view, rules)
@@ -168,8 +172,44 @@ func (s *Survey) Notices(view *store.View, rules *access.Snapshot) []monitor.Sec
 		if slices.ContainsFunc(connections, func(c notify.Connection) bool { return c.Members && c.Zone == catalog }) {
 			s.addLeftOut(&list, view, rules, catalog)
 		}
+
+		addClosedMembers(&list, view, rules)
 		return list.finish()
 	})
+}
+
+// addClosedMembers adds the zones with rules for queries that secondaries get from a catalog of the cluster.
+func addClosedMembers(list *findingList, view *store.View, rules *access.Snapshot) {
+	var closed []record.Name
+	isFed := map[record.Name]bool{}
+	for _, rule := range rules.Rules() {
+		for _, apex := range rule.Apexes() {
+			if rule.Allow&access.Query != 0 {
+				closed = append(closed, apex.Lower())
+			}
+			if rule.Members {
+				isFed[apex.Lower()] = true
+			}
+		}
+	}
+
+	slices.Sort(closed)
+	for _, apex := range slices.Compact(closed) {
+		member, err := record.DecodeMember(view.ZoneSetting(apex, record.ZoneMember))
+		if err != nil || !isFed[member.Catalog] {
+			continue
+		}
+
+		list.add("closed_zone_published", apex, func() monitor.SecondaryFinding {
+			return monitor.SecondaryFinding{
+				Zone: apex.String(),
+				Cause: fmt.Sprintf("zone %v has rules for queries, which the secondaries of the catalog %v do not get",
+					apex, member.Catalog),
+				Next: fmt.Sprintf("unless they restrict its queries themselves, take it from them with `%s`",
+					suggest.Command("eider zone set %v member= feed=off", apex)),
+			}
+		})
+	}
 }
 
 // addLoops adds the secondary zones whose primary gets them from this cluster.

@@ -155,7 +155,8 @@ func disabledItems(s State, apex record.Name) items {
 func settingItems(s State, zone record.Zone) items {
 	list := items{}
 	for _, setting := range zoneconfig.Settings(s.View, zone) {
-		if setting.Set {
+		describesSecondaries := setting.Key == zoneconfig.SettingKey(record.ZoneUsedSerial) // which a restore does not return
+		if setting.Set && !describesSecondaries {
 			list[setting.Key+"="+setting.Value] = ""
 		}
 	}

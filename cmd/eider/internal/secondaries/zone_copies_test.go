@@ -1,0 +1,90 @@
+package secondaries
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"testing"
+
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
+	t.Parallel()
+	const used, uncompared = record.ZoneUsedSerial, record.ZoneUncompared
+	apex := record.MustName("z.test.")
+	zoneText := func(serial uint32, text string) string {
+		return fmt.Sprintf("$ORIGIN z.test.\n@ 60 SOA a. b. %d 2 3 4 5\n@ 60 NS a.\nwww 60 TXT %q\n", serial, text)
+	}
+
+	for _, tt := range []struct {
+		rule           string
+		setting        record.ZoneSetting
+		serial         uint32 // of the secondary, while the cluster has 10; 0: it is silent
+		text           string // of its record, while the cluster has "ours"; empty: it refuses transfers
+		wantUsed       uint32
+		wantUncompared bool
+	}{
+		{"equal records end the warning", used, 10, "ours", 0, false},
+		{"other records keep it", used, 10, "theirs", 10, false},
+		{"a refused transfer keeps it", used, 10, "", 10, false},
+		{"a silent secondary keeps it", used, 0, "", 10, false},
+		{"a later serial extends it", used, 12, "ours", 12, false},
+		{"restored, with equal records", uncompared, 10, "ours", 0, false},
+		{"restored, with other records", uncompared, 10, "theirs", 10, false},
+		{"restored, with a later serial", uncompared, 12, "", 12, false},
+		{"restored, with an earlier serial", uncompared, 9, "theirs", 0, true},
+		{"restored, with a refused transfer", uncompared, 10, "", 0, false},
+		{"restored, with a silent secondary", uncompared, 0, "", 0, true},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := newTestStore(t)
+			s.LoadText(zoneText(10, "ours"))
+			s.set(apex.String(), tt.setting, record.EncodeUsedSerial(10))
+			view := s.View()
+			zone, _ := view.FindZone(apex)
+			view.Close()
+
+			other := storetest.Open(t)
+			other.LoadText(zoneText(tt.serial, tt.text))
+			theirs := other.View()
+			defer theirs.Close()
+
+			queries := 0
+			c := ZoneComparer{
+				Targets: func(notify.View, record.Zone) []notify.Target { return nil }, // that of the catalog remains
+				Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
+					return s.Apply(changes...), nil
+				},
+			}
+			c.View = s.View
+			c.Query = func(context.Context, record.Zone, notify.Target) notify.SecondaryStatus {
+				queries++
+				if tt.serial == 0 {
+					return notify.SecondaryStatus{Cause: notify.CauseNoResponse.String()}
+				}
+				return notify.SecondaryStatus{Serial: &tt.serial}
+			}
+			c.Transfer = func(context.Context, record.Name, notify.Target) (iter.Seq[record.RRset], error) {
+				if tt.text == "" {
+					return nil, errors.New("refused")
+				}
+				copied, _ := theirs.FindZone(apex)
+				return theirs.RRsets(copied.ID, apex), nil
+			}
+			c.compareDue(t.Context(), []record.Zone{zone, zone}, nil) // a zone with both settings is listed twice
+
+			view = s.View()
+			defer view.Close()
+			gotUsed, _ := record.UsedSerial(view.ZoneSetting(apex, used), 0)
+			gotUncompared := view.ZoneSetting(apex, uncompared) != nil
+			if gotUsed != tt.wantUsed || gotUncompared != tt.wantUncompared || queries != 1 {
+				t.Errorf("used serial %d, uncompared %v, %d queries; want %d, %v, 1",
+					gotUsed, gotUncompared, queries, tt.wantUsed, tt.wantUncompared)
+			}
+		})
+	}
+}

@@ -1,0 +1,105 @@
+package protocol_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// A promoted zone follows its primary again, which reaches the serial that Knot DNS has from the
+// cluster. Health reports that until the advice has brought the primary's records to Knot DNS.
+func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
+	SkipIfShort(t)
+	SkipIfSigned(t, "a signed secondary zone has its own serials")
+	t.Parallel()
+	RequireServers(t, others.Knot)
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	backup := filepath.Join(t.TempDir(), "backup")
+
+	primary := StartCluster(t, 1, nil)
+	RunLines(t, primary, "zone create moved.test --ns ns.example.net.", "acl add --zone moved.test --prefix 127.0.0.1 --allow transfer")
+	follow := "primaries=" + strings.Replace(primary.Nodes[0].Query, ":", "@", 1)
+
+	config := map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")}
+	c := StartCluster(t, 1, config)
+	RunLines(t, c, "key init-secret", "zone create moved.test "+follow)
+	waitForText := func(server, want string) {
+		t.Helper()
+		Must(t, eidertest.Until(fmt.Sprintf("%s has the text %q", server, want), func() bool {
+			m, err := dns.Exchange(new(dns.Msg).SetQuestion("www.moved.test.", dns.TypeTXT), server)
+			return err == nil && len(m.Answer) == 1 && strings.Contains(m.Answer[0].String(), want)
+		}))
+	}
+	changePrimary := func(text string, refreshOptions ...string) {
+		t.Helper()
+		Run(t, primary, "record", "set", "www.moved.test", "TXT", text)
+		Run(t, c, append([]string{"zone", "refresh", "moved.test"}, refreshOptions...)...)
+		waitForText(c.Nodes[0].Query, text)
+	}
+	waitForWarning := func(want bool) (health string) {
+		t.Helper()
+		Must(t, eidertest.Until(fmt.Sprint("health reports the serial: ", want), func() bool {
+			health, _ = c.Run("cluster", "health", "-c", c.Config) // its status is that of the warning
+			return strings.Contains(health, "serial_reused") == want
+		}))
+		return health
+	}
+	changePrimary("first")
+
+	dir := t.TempDir()
+	text := Connect(t, c, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
+	text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)
+	knot := others.Knot.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Config: text})
+	Run(t, c, "backup", backup)
+	promote := func() {
+		t.Helper()
+		RunLines(t, c, "zone set moved.test primaries=", "record set www.moved.test TXT promoted")
+		waitForText(knot.Addr, "promoted")
+	}
+
+	// A restore, and a later serial at the primary.
+	promote()
+	Run(t, c, "restore", "--yes", backup)
+	changePrimary("second")
+	WantTexts(t, waitForWarning(true), "at its primary")
+	Must(t, eidertest.Until("the secondary does not count as current", func() bool {
+		propagation, _ := c.Run("zone", "propagation", "-c", c.Config, "moved.test")
+		return strings.Contains(propagation, "a replaced version also had serial")
+	}))
+	changePrimary("third")
+	waitForText(knot.Addr, "third")
+	waitForWarning(false)
+
+	// A forced transfer, and the command for a primary zone.
+	promote()
+	Run(t, c, "zone", "set", "moved.test", follow)
+	changePrimary("fourth", "--force")
+	Run(t, c, "zone", "set", "moved.test", "primaries=")
+	advice := regexp.MustCompile("eider record set [^`]+").FindString(waitForWarning(true))
+	if out, err := TryShell(t, c, fmt.Sprintf("EIDER_SOCKET=%q %s", c.Nodes[0].Socket, advice)); err != nil {
+		t.Fatalf("%q: %v\n%s", advice, err, out)
+	}
+	waitForText(knot.Addr, "fourth")
+	waitForWarning(false)
+
+	// The operator states that no secondary has the replaced version.
+	Run(t, c, "zone", "set", "moved.test", follow)
+	changePrimary("fifth", "--force")
+	waitForWarning(true)
+	Run(t, c, "zone", "set", "moved.test", "used-serial=")
+	waitForWarning(false)
+
+	// That was wrong. A new cluster knows none of this, and finds it by comparing the records.
+	c = StartCluster(t, 1, config)
+	Run(t, c, "restore", "--yes", backup)
+	waitForWarning(true)
+}
