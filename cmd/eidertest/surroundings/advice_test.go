@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -124,6 +125,11 @@ func (w *world) followAdvice(p problem, faults []fault) {
 	w.script.add("# health: %s: %s", p.Code, p.text())
 	defer w.readZones()
 
+	if match := serialAtPrimary.FindStringSubmatch(p.Next); match != nil {
+		w.passUsedSerial(strings.TrimSuffix(p.Zone, "."), match[1])
+		return
+	}
+
 	commands := w.repairs(p.Next)
 	if len(commands) == 0 {
 		w.followManual(p, slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !w.names(p, f) }))
@@ -140,6 +146,20 @@ func (w *world) followAdvice(p problem, faults []fault) {
 
 	w.readZones()
 	w.releaseAnnounced(nil)
+}
+
+// serialAtPrimary matches the first advice of serial_reused for a secondary zone. Its command is only
+// for an operator who has forced transfers on the secondaries instead.
+var serialAtPrimary = regexp.MustCompile(`set a serial after (\d+) at its primary`)
+
+func (w *world) passUsedSerial(apex, used string) {
+	serial, err := strconv.ParseUint(used, 10, 32)
+	Must(w.t, err)
+
+	if !w.followsOldPrimary(apex) { // that server has become a secondary of the zone
+		w.must("eider zone set %s primaries=", apex)
+	}
+	w.setLaterSerial(apex, uint32(serial))
 }
 
 func (w *world) runAdvised(command string) {
@@ -222,10 +242,15 @@ func (w *world) overtakeSerial(f fault) {
 
 // setLaterSerial gives a zone the serial after another one, at the server that accepts its changes.
 func (w *world) setLaterSerial(apex string, other uint32) {
-	soa := fmt.Sprintf("ns1.test. hostmaster.%s. %d 3600 900 1209600 1", apex, other+1)
+	soa := soaData(apex, other+1)
 	if w.followsOldPrimary(apex) {
 		w.update(oldAddress, apex, fmt.Sprintf("update add %s 1 SOA %s", apex, soa))
 		return
 	}
 	w.try("eider record set %s SOA '%s'", apex, soa)
+}
+
+// soaData returns the SOA record of zoneText with another serial.
+func soaData(apex string, serial uint32) string {
+	return fmt.Sprintf("ns1.test. hostmaster.%s. %d 3600 900 1209600 1", apex, serial)
 }

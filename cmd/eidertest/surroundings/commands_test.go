@@ -25,7 +25,6 @@ var excusedCommands = []struct {
 	{"it changes records, and with --follow-nodes the leader does; TestLongClientsSurviveAnyNode judges that", []string{"zone mname"}},
 	{"it creates, changes and deletes zones with the same changes as `zone load` and `zone delete`", []string{"zone sync"}},
 	{"it only sends requests to the routes of the other commands", []string{"api"}},
-	{"it changes nothing but the time of a transfer; the operator runs it when health reports a failed one", []string{"zone refresh"}},
 	{
 		"neither transfers nor responses contain what they change",
 		[]string{"record comment", "owner set", "owner release", "template set", "template remove", "cluster rotate-cookies"},

@@ -44,6 +44,7 @@ var steps = []step{
 
 	{"import the old primary", []string{"import"}, 2, planImport},
 	{"promote a zone", []string{"zone promote"}, 1, planPromote},
+	{"force a zone to follow the old primary again", []string{"zone set", "zone refresh"}, 2, planForcedReturn},
 	{"keep the old primary as a secondary", []string{"connect"}, 1, planConnectOld},
 
 	{"restore a backup", []string{"restore"}, 2, planRestore},
@@ -339,6 +340,37 @@ func planPromote(w *world) action {
 			w.connect(w.old, forAllZones)
 		}
 	})
+}
+
+// planForcedReturn abandons a migration. The old primary has other records, mostly under the serial
+// that the secondaries already have from the cluster.
+func planForcedReturn(w *world) action {
+	unsigned := w.zonesWhere(func(z zone) bool { return isOpen(z) && !z.isSigned() })
+	apex := pick(w, slices.DeleteFunc(unsigned, func(apex string) bool {
+		return !slices.Contains(w.old.ownZones, apex) || w.old.follows(w.zones[apex])
+	})...)
+	if apex == "" {
+		return nil
+	}
+
+	host := w.randomHost()
+	reachesSerial := pick(w, true, true, false)
+	return func() {
+		if !w.isRepeating {
+			w.must("eider zone set %s primaries=", apex)
+			w.try("eider record set www.%s 1 A 198.51.100.%d --wait 3s", apex, host) // a target may be silent
+
+			updates := []string{"update delete www." + apex, fmt.Sprintf("update add www.%s 1 A 192.0.2.%d", apex, host)}
+			if reachesSerial {
+				soa := soaData(apex, contentAt(w.nodeAddress(), apex).serial)
+				updates = append(updates, fmt.Sprintf("update add %s 1 SOA %s", apex, soa))
+			}
+			w.update(oldAddress, apex, updates...)
+		}
+
+		w.must("eider zone set %s primaries=%s", apex, oldAddress)
+		w.try("eider zone refresh --force %s", apex)
+	}
 }
 
 func planConnectOld(w *world) action {
