@@ -25,3 +25,13 @@ func TestNSDSavesItsZonesSoon(t *testing.T) {
 		}
 	}
 }
+
+// After a restore, the leader compares its zones with those of the secondary.
+func TestNSDLetsItsKeyTransferTheZones(t *testing.T) {
+	for _, template := range []string{"nsd", "nsd catalog"} {
+		c := configuration{Credential: "k"}
+		if text, err := c.format(template); err != nil || !strings.Contains(text, "provide-xfr: 0.0.0.0/0 k\n") {
+			t.Errorf("%s: want provide-xfr for the key: %v\n%s", template, err, text)
+		}
+	}
+}
