@@ -86,8 +86,9 @@ const (
 	// version, in four bytes. From UsedSerialLevel on, the state machine sets it, and removes it once the
 	// zone has a later serial.
 	ZoneUsedSerial ZoneSetting = 34
-	// ZoneUncompared is set from the restore of a secondary zone into another cluster until the leader has
-	// compared it with its secondaries, from UsedSerialLevel on. The state machine does not interpret it.
+	// ZoneUncompared is the serial with which a missing secondary zone was restored, in the format of
+	// ZoneUsedSerial. It is set until the leader has compared the zone with its secondaries, from
+	// UsedSerialLevel on. The state machine does not interpret it.
 	ZoneUncompared ZoneSetting = 35
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.

@@ -29,7 +29,7 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	RunLines(t, primary, "zone create moved.test --ns ns.example.net.", "acl add --zone moved.test --prefix 127.0.0.1 --allow transfer")
 	follow := "primaries=" + strings.Replace(primary.Nodes[0].Query, ":", "@", 1)
 
-	config := map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")}
+	config := map[string]any{"cluster": "same", "secret_file": filepath.Join(t.TempDir(), "secret.key")}
 	c := StartCluster(t, 1, config)
 	RunLines(t, c, "key init-secret", "zone create moved.test "+follow)
 	waitForText := func(server, want string) {
@@ -98,7 +98,7 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	Run(t, c, "zone", "set", "moved.test", "used-serial=")
 	waitForWarning(false)
 
-	// That was wrong. A new cluster knows none of this, and finds it by comparing the records.
+	// That was wrong. A new cluster of the same name knows none of this, and finds it by comparing the records.
 	c = StartCluster(t, 1, config)
 	Run(t, c, "restore", "--yes", backup)
 	waitForWarning(true)

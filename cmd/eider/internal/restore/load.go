@@ -45,6 +45,7 @@ func (r *zoneSteps) loadZones(ctx context.Context, early bool) error {
 			z.Result = record.Result{Status: record.Unchanged, Zones: []record.ZoneSerial{{Zone: zone.Apex, Serial: zone.Serial}}}
 			err = z.Done(z)
 		default:
+			zone.isFollowing = r.becomesSecondary(zone)
 			err = loader.Load(ctx, z, r.zoneContent(zone))
 		}
 		if err != nil {
@@ -110,7 +111,7 @@ func (r *zoneSteps) printOnlyLoad() {
 
 // createSecondary restores a secondary zone that was never transferred, and reports it like a load.
 func (r *zoneSteps) createSecondary(ctx context.Context, zone *savedZone) error {
-	ops := append(secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary)), r.stayOutOps(zone)...)
+	ops := slices.Concat(secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary)), r.comparisonOps(zone), r.stayOutOps(zone))
 	res, err := r.proposeChange(ctx, record.Change{Ops: ops})
 	if err != nil {
 		return fmt.Errorf("zone %s: %w", zone.Apex, err)

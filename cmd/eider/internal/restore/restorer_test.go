@@ -180,3 +180,16 @@ func TestRecordIsDisabledWithinOneChange(t *testing.T) {
 		t.Errorf("parts of %v ops", sizes)
 	}
 }
+
+func TestTransferDuringARestoreKeepsItsExpirationTime(t *testing.T) {
+	saved := record.SetZoneSettingOp(apex, record.ZoneRefresh, []byte(`{"checked":1,"expires":2}`))
+	r := openBackup(t, append(settingOps(t, "primaries=192.0.2.1"), saved)...)
+	r.SelectAll()
+
+	for _, isFollowing := range []bool{false, true} {
+		r.zones[0].isFollowing = isFollowing
+		if _, isRestored := r.settingToRestore(r.zones[0], record.ZoneRefresh); isRestored == isFollowing {
+			t.Errorf("the zone follows its primary since its load: %v; its transfer state is replaced: %v", isFollowing, isRestored)
+		}
+	}
+}

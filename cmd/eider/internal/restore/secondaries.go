@@ -89,16 +89,19 @@ func (r *zoneSteps) usedSerialOps(zone *savedZone) []record.Op {
 	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUsedSerial, value)}
 }
 
-// comparisonOps returns the op that lets the leader compare a secondary zone with its secondaries. The
-// lost cluster may have promoted the zone, and given them other records under serials of its primary.
+// comparisonOps returns the op that lets the leader compare a secondary zone with its secondaries, unless
+// the cluster knows what it has sent them. A lost cluster may have promoted the zone, and given them
+// other records under serials of its primary. Its successor usually has the same name.
 func (r *zoneSteps) comparisonOps(zone *savedZone) []record.Op {
-	if r.isSameCluster || r.isTest || r.level < record.UsedSerialLevel {
+	here := r.currentZones[zone.Apex.Lower()]
+	wasServed := r.isSameCluster && here != nil && !here.awaitsTransfer
+	if wasServed || r.isTest || r.level < record.UsedSerialLevel {
 		return nil
 	}
 	if r.setting(zone, record.ZoneSecondary) == nil || r.hasOwnSerials(zone) {
 		return nil
 	}
-	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUncompared, []byte("restore"))}
+	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUncompared, record.EncodeUsedSerial(zone.Serial))}
 }
 
 // reportLostParts warns of the secondaries that have lost parts through the restore. It stores those

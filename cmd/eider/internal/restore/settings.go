@@ -32,7 +32,7 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 					ops = append(ops, restoreSettingOp(zone.Apex, n, value))
 				}
 			}
-			if members { // only then are all of its secondaries known
+			if members { // again, since the leader may have finished without the secondaries of the catalog
 				ops = append(ops, r.comparisonOps(zone)...)
 			}
 			if err := r.propose(ctx, "settings of zone "+zone.Apex.String(), ops); err != nil {
@@ -62,7 +62,7 @@ func (r *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting
 		return value, value != nil || !staysSigned
 	case record.ZoneRefresh:
 		value = secondary.Restored(value)
-		return value, value != nil && !r.keepsContent(zone)
+		return value, value != nil && !r.keepsContent(zone) && !zone.isFollowing
 	case record.ZoneGuard: // older clusters do not support guards; for tokens, see reportGuards
 		hasGuard := value != nil || r.currentGuard(zone) != ""
 		return value, hasGuard && r.maySetGuards()
@@ -141,5 +141,6 @@ func (r *zoneSteps) settingsForContent(apex record.Name) []record.Op {
 			ops = append(ops, record.SetZoneSettingOp(zone.Apex, n, v))
 		}
 	}
-	return slices.Concat(ops, r.holdDuringRestore(zone), r.usedSerialOps(zone), r.stayOutOps(zone), r.signingOps(apex))
+	return slices.Concat(ops, r.holdDuringRestore(zone), r.usedSerialOps(zone), r.comparisonOps(zone),
+		r.stayOutOps(zone), r.signingOps(apex))
 }

@@ -15,6 +15,10 @@ type savedZone struct {
 	record.Zone                       // Apex is the new name
 	originalName   record.Name        // name in the backup
 	deletedVersion *store.ZoneVersion // set if the zone was deleted when the backup was made
+
+	// isFollowing means that the zone got its primaries with its content. A transfer may have followed,
+	// whose expiration time must not be replaced by that of the backup.
+	isFollowing bool
 }
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither

@@ -20,9 +20,14 @@ import (
 //
 //   - record.ZoneUsedSerial: the cluster has replaced a version without a later serial. Health warns.
 //     The setting is removed if all secondaries turn out to have the current records.
-//   - record.ZoneUncompared: the zone was restored into another cluster, so the serials that the lost
-//     one has used are unknown. Most such zones are fine, and health does not warn. A secondary with
-//     other records or a later serial causes record.ZoneUsedSerial.
+//   - record.ZoneUncompared: the zone was restored, and the serials that a lost cluster has used are
+//     unknown. Most such zones are fine, and health does not warn. A secondary with other records or
+//     a later serial causes record.ZoneUsedSerial. So does one that refuses the transfer, unless it
+//     has the serial of the backup.
+
+// connectionWait is the time for which a restored zone without secondaries stays uncompared. The restore
+// or the operator may have yet to add them.
+const connectionWait = time.Hour
 
 // copyVerdict is the result of comparing the copy of a secondary with the cluster's zone.
 type copyVerdict uint8
@@ -44,12 +49,15 @@ type ZoneComparer struct {
 	Propose func(context.Context, []record.Change) ([]record.Result, error)
 }
 
-// attempt is the last comparison of a zone.
+// attempt is the progress of the comparison of a zone.
 type attempt struct {
 	zone    record.Zone
 	targets []notify.Target
-	time    time.Time
-	pause   time.Duration // until the next one, unless the zone or its targets change
+	equal   []notify.Target // those that have this version, and need no further transfer
+
+	firstSeen time.Time
+	next      time.Time     // of the next comparison, unless the zone or its targets change
+	pause     time.Duration // before next
 }
 
 // Run compares zones during one term as the leader, one transfer at a time.
@@ -58,7 +66,7 @@ func (c ZoneComparer) Run(term context.Context) {
 	defer job.End()
 
 	var used, uncompared zoneindex.Index[record.Zone]
-	var attempts map[record.Name]attempt
+	var attempts map[record.Name]*attempt
 	for range scheduling.Ticks(term, checkInterval) {
 		job.Step()
 		view := c.View()
@@ -76,33 +84,48 @@ func zonesWith(index *zoneindex.Index[record.Zone], view *store.View, setting re
 	return index.Search(view, zoneindex.Query[record.Zone]{Setting: setting, Examine: all})
 }
 
-// compareDue compares the zones whose pause has ended, and returns the last attempts of all zones.
-func (c ZoneComparer) compareDue(ctx context.Context, zones []record.Zone, before map[record.Name]attempt) map[record.Name]attempt {
-	attempts := map[record.Name]attempt{}
+// compareDue compares the zones whose pause has ended, and returns the attempts of all zones.
+func (c ZoneComparer) compareDue(ctx context.Context, zones []record.Zone, before map[record.Name]*attempt) map[record.Name]*attempt {
+	attempts := map[record.Name]*attempt{}
 	silent := map[notify.Target]bool{}
 	for _, zone := range zones {
-		if _, isDone := attempts[zone.Apex]; isDone || ctx.Err() != nil {
+		if attempts[zone.Apex] != nil || ctx.Err() != nil {
 			continue
 		}
 
-		view := c.View()
-		targets := secondariesOf(view, zone, c.Targets)
-		view.Close()
-
-		last := before[zone.Apex]
-		pause := checkInterval
-		if last.zone == zone && slices.Equal(last.targets, targets) {
-			if time.Since(last.time) < last.pause {
-				attempts[zone.Apex] = last
-				continue
-			}
-			pause = min(2*last.pause, maxCheckInterval)
+		a := before[zone.Apex]
+		if a == nil {
+			a = &attempt{firstSeen: time.Now()}
 		}
-
-		c.compareZone(ctx, zone.Apex, targets, silent)
-		attempts[zone.Apex] = attempt{zone: zone, targets: targets, time: time.Now(), pause: pause}
+		attempts[zone.Apex] = a
+		c.compareIfDue(ctx, zone.Apex, a, silent)
 	}
 	return attempts
+}
+
+// compareIfDue compares the current version of a zone, and updates a.
+func (c ZoneComparer) compareIfDue(ctx context.Context, apex record.Name, a *attempt, silent map[notify.Target]bool) {
+	view := c.View()
+	defer view.Close()
+	zone, ok := view.FindZone(apex)
+	if !ok {
+		return
+	}
+
+	targets := secondariesOf(view, zone, c.Targets)
+	if a.zone != zone || !slices.Equal(a.targets, targets) {
+		*a = attempt{zone: zone, targets: targets, firstSeen: a.firstSeen}
+	}
+
+	switch {
+	case time.Now().Before(a.next):
+	case len(targets) == 0 && time.Since(a.firstSeen) < connectionWait:
+	case len(targets) > 0 && awaitsTransfer(view, apex):
+	default:
+		c.compareZone(ctx, view, a, silent)
+		a.pause = min(max(2*a.pause, checkInterval), maxCheckInterval)
+		a.next = time.Now().Add(a.pause)
+	}
 }
 
 // secondariesOf returns the targets of a zone and of its catalog. The latter have the zone even if it
@@ -118,17 +141,14 @@ func secondariesOf(view *store.View, zone record.Zone, find TargetFinder) []noti
 
 // compareZone compares the copies of a zone, and stores the result. It skips the targets in silent,
 // and adds those that do not respond, which would otherwise delay each zone of a round.
-func (c ZoneComparer) compareZone(ctx context.Context, apex record.Name, targets []notify.Target, silent map[notify.Target]bool) {
-	view := c.View()
-	defer view.Close()
-	zone, ok := view.FindZone(apex)
-	if !ok || (len(targets) > 0 && awaitsTransfer(view, apex)) {
-		return
-	}
-
+func (c ZoneComparer) compareZone(ctx context.Context, view *store.View, a *attempt, silent map[notify.Target]bool) {
+	zone := a.zone
 	counts := map[copyVerdict]int{}
 	highest := zone.Serial // of the copies that differ
-	for _, to := range targets {
+	for _, to := range a.targets {
+		if slices.Contains(a.equal, to) {
+			continue
+		}
 		if silent[to] {
 			counts[copyUndecided]++
 			continue
@@ -138,24 +158,32 @@ func (c ZoneComparer) compareZone(ctx context.Context, apex record.Name, targets
 		silent[to] = status.Cause == notify.CauseNoResponse.String()
 		verdict := c.judgeCopy(ctx, view, zone, to, status)
 		counts[verdict]++
+		if verdict == copyEqual {
+			a.equal = append(a.equal, to)
+		}
 		if verdict == copyDifferent && record.SerialLess(highest, *status.Serial) {
 			highest = *status.Serial
 		}
 	}
 
-	used := slices.Clone(view.ZoneSetting(apex, record.ZoneUsedSerial))
+	used := slices.Clone(view.ZoneSetting(zone.Apex, record.ZoneUsedSerial))
 	_, isRecorded := record.UsedSerial(used, highest)
-	isUncompared := view.ZoneSetting(apex, record.ZoneUncompared) != nil
+	restored := view.ZoneSetting(zone.Apex, record.ZoneUncompared)
+	hasChangedSinceBackup := restored != nil && !slices.Equal(restored, record.EncodeUsedSerial(zone.Serial))
+	mayDiffer := counts[copyDifferent] > 0 || (counts[copyUnreadable] > 0 && hasChangedSinceBackup)
 
 	var ops []record.Op
 	switch {
-	case counts[copyDifferent] > 0 && !isRecorded:
-		ops = append(ops, record.SetZoneSettingOp(apex, record.ZoneUsedSerial, record.EncodeUsedSerial(highest)))
-	case used != nil && len(targets) > 0 && counts[copyEqual] == len(targets):
-		ops = append(ops, record.DeleteZoneSettingOp(apex, record.ZoneUsedSerial))
+	case mayDiffer && !isRecorded:
+		ops = append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneUsedSerial, record.EncodeUsedSerial(highest)))
+	case used != nil && len(a.targets) > 0 && len(a.equal) == len(a.targets):
+		ops = append(ops, record.DeleteZoneSettingOp(zone.Apex, record.ZoneUsedSerial))
 	}
-	if isUncompared && counts[copyUndecided] == 0 {
-		ops = append(ops, record.DeleteZoneSettingOp(apex, record.ZoneUncompared))
+
+	// record.ZoneUsedSerial takes over, also for a silent secondary. Otherwise the warning would return
+	// after each remedy for as long as that is silent.
+	if restored != nil && (mayDiffer || counts[copyUndecided] == 0) {
+		ops = append(ops, record.DeleteZoneSettingOp(zone.Apex, record.ZoneUncompared))
 	}
 	if len(ops) > 0 {
 		c.store(ctx, zone, used, ops)

@@ -23,27 +23,29 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 	for _, tt := range []struct {
 		rule           string
 		setting        record.ZoneSetting
+		value          uint32 // of the setting
 		serial         uint32 // of the secondary, while the cluster has 10; 0: it is silent
 		text           string // of its record, while the cluster has "ours"; empty: it refuses transfers
 		wantUsed       uint32
 		wantUncompared bool
 	}{
-		{"equal records end the warning", used, 10, "ours", 0, false},
-		{"other records keep it", used, 10, "theirs", 10, false},
-		{"a refused transfer keeps it", used, 10, "", 10, false},
-		{"a silent secondary keeps it", used, 0, "", 10, false},
-		{"a later serial extends it", used, 12, "ours", 12, false},
-		{"restored, with equal records", uncompared, 10, "ours", 0, false},
-		{"restored, with other records", uncompared, 10, "theirs", 10, false},
-		{"restored, with a later serial", uncompared, 12, "", 12, false},
-		{"restored, with an earlier serial", uncompared, 9, "theirs", 0, true},
-		{"restored, with a refused transfer", uncompared, 10, "", 0, false},
-		{"restored, with a silent secondary", uncompared, 0, "", 0, true},
+		{"equal records end the warning", used, 10, 10, "ours", 0, false},
+		{"other records keep it", used, 10, 10, "theirs", 10, false},
+		{"a refused transfer keeps it", used, 10, 10, "", 10, false},
+		{"a silent secondary keeps it", used, 10, 0, "", 10, false},
+		{"a later serial extends it", used, 10, 12, "ours", 12, false},
+		{"restored, with equal records", uncompared, 10, 10, "ours", 0, false},
+		{"restored, with other records", uncompared, 10, 10, "theirs", 10, false},
+		{"restored, with a later serial", uncompared, 10, 12, "", 12, false},
+		{"restored, with an earlier serial", uncompared, 10, 9, "theirs", 0, true},
+		{"restored, with a refused transfer", uncompared, 10, 10, "", 0, false},
+		{"restored and changed since, with a refused transfer", uncompared, 8, 10, "", 10, false},
+		{"restored, with a silent secondary", uncompared, 10, 0, "", 0, true},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newTestStore(t)
 			s.LoadText(zoneText(10, "ours"))
-			s.set(apex.String(), tt.setting, record.EncodeUsedSerial(10))
+			s.set(apex.String(), tt.setting, record.EncodeUsedSerial(tt.value))
 			view := s.View()
 			zone, _ := view.FindZone(apex)
 			view.Close()
