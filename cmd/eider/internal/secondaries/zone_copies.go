@@ -25,15 +25,21 @@ import (
 //     a later serial causes record.ZoneUsedSerial. So does one that refuses the transfer, unless it
 //     has the serial of the backup.
 
-// connectionWait is the time for which a restored zone without secondaries stays uncompared. The restore
-// or the operator may have yet to add them.
-const connectionWait = time.Hour
+const (
+	// connectionWait is the minimum time for which a restored zone keeps record.ZoneUncompared. The
+	// operator has yet to connect the secondaries again that the backup lacks.
+	connectionWait = time.Hour
+	// maxAwaitedPause limits the pause for a copyAwaited, which costs only a query. The secondary may
+	// return at any time and mix two versions by IXFR, which health must report within a minute.
+	maxAwaitedPause = 20 * time.Second
+)
 
 // copyVerdict is the result of comparing the copy of a secondary with the cluster's zone.
 type copyVerdict uint8
 
 const (
-	copyUndecided  copyVerdict = iota // it is silent, lacks the zone, or has yet to transfer it
+	copyAwaited    copyVerdict = iota // the secondary is silent, or has an earlier serial
+	copyMissing                       // it responds without a serial
 	copyUnreadable                    // it has the same serial, but its records cannot be compared
 	copyEqual
 	copyDifferent // it has other records under the same serial, or a later serial
@@ -54,6 +60,7 @@ type attempt struct {
 	zone    record.Zone
 	targets []notify.Target
 	equal   []notify.Target // those that have this version, and need no further transfer
+	judged  []notify.Target // those whose verdict on any version has taken effect
 
 	firstSeen time.Time
 	next      time.Time     // of the next comparison, unless the zone or its targets change
@@ -114,18 +121,23 @@ func (c ZoneComparer) compareIfDue(ctx context.Context, apex record.Name, a *att
 
 	targets := secondariesOf(view, zone, c.Targets)
 	if a.zone != zone || !slices.Equal(a.targets, targets) {
-		*a = attempt{zone: zone, targets: targets, firstSeen: a.firstSeen}
+		*a = attempt{zone: zone, targets: targets, judged: a.judged, firstSeen: a.firstSeen}
 	}
 
-	switch {
-	case time.Now().Before(a.next):
-	case len(targets) == 0 && time.Since(a.firstSeen) < connectionWait:
-	case len(targets) > 0 && awaitsTransfer(view, apex):
-	default:
-		c.compareZone(ctx, view, a, silent)
-		a.pause = min(max(2*a.pause, checkInterval), maxCheckInterval)
-		a.next = time.Now().Add(a.pause)
+	if time.Now().Before(a.next) || (len(targets) > 0 && awaitsTransfer(view, apex)) {
+		return
 	}
+
+	found := c.compareCopies(ctx, view, a, silent)
+	if c.store(ctx, view, zone, found.settingOps(view, a)) {
+		a.judged = append(a.judged, found.judged...)
+	}
+
+	a.pause = min(max(2*a.pause, checkInterval), maxCheckInterval)
+	if found.isAwaited && view.ZoneSetting(apex, record.ZoneUsedSerial) == nil {
+		a.pause = min(a.pause, maxAwaitedPause)
+	}
+	a.next = time.Now().Add(a.pause)
 }
 
 // secondariesOf returns the targets of a zone and of its catalog. The latter have the zone even if it
@@ -139,55 +151,81 @@ func secondariesOf(view *store.View, zone record.Zone, find TargetFinder) []noti
 	return append(targets, notify.TargetsNotIn(notify.Configured(view, member.Catalog).Targets, targets)...)
 }
 
-// compareZone compares the copies of a zone, and stores the result. It skips the targets in silent,
-// and adds those that do not respond, which would otherwise delay each zone of a round.
-func (c ZoneComparer) compareZone(ctx context.Context, view *store.View, a *attempt, silent map[notify.Target]bool) {
+// comparison is the result of comparing the copies of a zone.
+type comparison struct {
+	mayDiffer bool
+	highest   uint32          // the latest serial of the zone and of the copies that differ
+	judged    []notify.Target // those with their first verdict
+	isAwaited bool            // a copy is copyAwaited
+	isMissing bool            // a copy is copyMissing
+}
+
+// compareCopies compares the copies of a zone, and updates a.equal. It skips the targets in silent, and
+// adds those that do not respond, which would otherwise delay each zone of a round.
+func (c ZoneComparer) compareCopies(ctx context.Context, view *store.View, a *attempt, silent map[notify.Target]bool) comparison {
 	zone := a.zone
-	counts := map[copyVerdict]int{}
-	highest := zone.Serial // of the copies that differ
+	hasWarning := view.ZoneSetting(zone.Apex, record.ZoneUsedSerial) != nil
+	restored := view.ZoneSetting(zone.Apex, record.ZoneUncompared)
+	hasChangedSinceBackup := restored != nil && !slices.Equal(restored, record.EncodeUsedSerial(zone.Serial))
+
+	found := comparison{highest: zone.Serial}
 	for _, to := range a.targets {
-		if slices.Contains(a.equal, to) {
+		// A restore needs one verdict for each secondary. Another would bring a warning back after its remedy.
+		isJudged := slices.Contains(a.judged, to)
+		if isJudged && (!hasWarning || slices.Contains(a.equal, to)) {
 			continue
 		}
 		if silent[to] {
-			counts[copyUndecided]++
+			found.isAwaited = true
 			continue
 		}
 
 		status := c.Query(ctx, zone, to)
 		silent[to] = status.Cause == notify.CauseNoResponse.String()
-		verdict := c.judgeCopy(ctx, view, zone, to, status)
-		counts[verdict]++
-		if verdict == copyEqual {
+		switch c.judgeCopy(ctx, view, zone, to, status) {
+		case copyAwaited:
+			found.isAwaited = true
+			continue
+		case copyMissing:
+			found.isMissing = true
+			continue
+		case copyEqual:
 			a.equal = append(a.equal, to)
+		case copyUnreadable:
+			found.mayDiffer = found.mayDiffer || hasChangedSinceBackup
+		case copyDifferent:
+			found.mayDiffer = true
+			if record.SerialLess(found.highest, *status.Serial) {
+				found.highest = *status.Serial
+			}
 		}
-		if verdict == copyDifferent && record.SerialLess(highest, *status.Serial) {
-			highest = *status.Serial
+
+		if !isJudged {
+			found.judged = append(found.judged, to)
 		}
 	}
+	return found
+}
 
-	used := slices.Clone(view.ZoneSetting(zone.Apex, record.ZoneUsedSerial))
-	_, isRecorded := record.UsedSerial(used, highest)
-	restored := view.ZoneSetting(zone.Apex, record.ZoneUncompared)
-	hasChangedSinceBackup := restored != nil && !slices.Equal(restored, record.EncodeUsedSerial(zone.Serial))
-	mayDiffer := counts[copyDifferent] > 0 || (counts[copyUnreadable] > 0 && hasChangedSinceBackup)
+// settingOps returns the ops that store the result.
+func (found comparison) settingOps(view *store.View, a *attempt) (ops []record.Op) {
+	apex := a.zone.Apex
+	used := view.ZoneSetting(apex, record.ZoneUsedSerial)
+	_, isRecorded := record.UsedSerial(used, found.highest)
+	areAllEqual := len(a.targets) > 0 && len(notify.TargetsNotIn(a.targets, a.equal)) == 0
 
-	var ops []record.Op
 	switch {
-	case mayDiffer && !isRecorded:
-		ops = append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneUsedSerial, record.EncodeUsedSerial(highest)))
-	case used != nil && len(a.targets) > 0 && len(a.equal) == len(a.targets):
-		ops = append(ops, record.DeleteZoneSettingOp(zone.Apex, record.ZoneUsedSerial))
+	case found.mayDiffer && !isRecorded:
+		ops = append(ops, record.SetZoneSettingOp(apex, record.ZoneUsedSerial, record.EncodeUsedSerial(found.highest)))
+	case used != nil && areAllEqual:
+		ops = append(ops, record.DeleteZoneSettingOp(apex, record.ZoneUsedSerial))
 	}
 
-	// record.ZoneUsedSerial takes over, also for a silent secondary. Otherwise the warning would return
-	// after each remedy for as long as that is silent.
-	if restored != nil && (mayDiffer || counts[copyUndecided] == 0) {
-		ops = append(ops, record.DeleteZoneSettingOp(zone.Apex, record.ZoneUncompared))
+	isComplete := !found.isAwaited && !found.isMissing && time.Since(a.firstSeen) >= connectionWait
+	if isComplete && view.ZoneSetting(apex, record.ZoneUncompared) != nil {
+		ops = append(ops, record.DeleteZoneSettingOp(apex, record.ZoneUncompared))
 	}
-	if len(ops) > 0 {
-		c.store(ctx, zone, used, ops)
-	}
+	return ops
 }
 
 // awaitsTransfer reports whether a restored zone has not reached its primary yet. Its secondaries may
@@ -197,26 +235,32 @@ func awaitsTransfer(view *store.View, apex record.Name) bool {
 	return view.ZoneSetting(apex, record.ZoneSecondary) != nil && refreshed.Checked == 0
 }
 
-// store proposes the result of a comparison, unless the zone or its record.ZoneUsedSerial has changed.
-func (c ZoneComparer) store(ctx context.Context, zone record.Zone, used []byte, ops []record.Op) {
+// store proposes ops, unless the zone or its record.ZoneUsedSerial has changed since the view compared.
+// It reports whether they have taken effect.
+func (c ZoneComparer) store(ctx context.Context, compared *store.View, zone record.Zone, ops []record.Op) bool {
+	if len(ops) == 0 {
+		return true
+	}
+
 	// A forced transfer keeps the serial, and changes only the ID of the content.
 	view := c.View()
 	current, _ := view.FindZone(zone.Apex)
 	view.Close()
 	if current != zone {
-		return
+		return false
 	}
 
 	sameSetting := record.Precondition{Kind: record.PreZoneSettingIs, Owner: zone.Apex, Type: record.ZoneUsedSerial}
-	if used != nil {
-		sameSetting.Data = [][]byte{used}
+	if used := compared.ZoneSetting(zone.Apex, record.ZoneUsedSerial); used != nil {
+		sameSetting.Data = [][]byte{slices.Clone(used)}
 	}
 	sameSerial := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}
 	change := record.Change{By: "comparison with secondaries", Pre: []record.Precondition{sameSerial, sameSetting}, Ops: ops}
 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	_, _ = c.Propose(ctx, []record.Change{change}) // after a failure, the settings remain and cause another attempt
+	results, err := c.Propose(ctx, []record.Change{change}) // after a failure, the settings remain and cause another attempt
+	return err == nil && len(results) == 1 && results[0].Status != record.Refused
 }
 
 // judgeCopy transfers the copy of a secondary if its status shows the serial of the zone.
@@ -224,8 +268,10 @@ func (c ZoneComparer) judgeCopy(
 	ctx context.Context, view *store.View, zone record.Zone, to notify.Target, status notify.SecondaryStatus,
 ) copyVerdict {
 	switch {
+	case status.Serial == nil && status.Cause != notify.CauseNoResponse.String():
+		return copyMissing
 	case status.Serial == nil, record.SerialLess(*status.Serial, zone.Serial):
-		return copyUndecided
+		return copyAwaited
 	case *status.Serial != zone.Serial:
 		return copyDifferent
 	case hasViews(view, zone): // its key may select one

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"net/netip"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
@@ -77,7 +80,8 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 				copied, _ := theirs.FindZone(apex)
 				return theirs.RRsets(copied.ID, apex), nil
 			}
-			c.compareDue(t.Context(), []record.Zone{zone, zone}, nil) // a zone with both settings is listed twice
+			waited := map[record.Name]*attempt{apex: {firstSeen: time.Now().Add(-connectionWait)}}
+			c.compareDue(t.Context(), []record.Zone{zone, zone}, waited) // a zone with both settings is listed twice
 
 			view = s.View()
 			defer view.Close()
@@ -88,5 +92,40 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 					gotUsed, gotUncompared, queries, tt.wantUsed, tt.wantUncompared)
 			}
 		})
+	}
+}
+
+func TestRestoredZoneIsComparedOnceWithEachSecondaryThatIsConnectedAgain(t *testing.T) {
+	t.Parallel()
+	s := newTestStore(t).create("z.test.")
+	s.set("z.test.", record.ZoneUncompared, record.EncodeUsedSerial(1))
+	view := s.View()
+	defer view.Close()
+	zone, _ := view.FindZone(record.MustName("z.test."))
+
+	var connected, transferred []notify.Target
+	c := ZoneComparer{
+		Targets: func(notify.View, record.Zone) []notify.Target { return connected },
+		Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
+			t.Errorf("equal copies cause the changes %+v", changes)
+			return nil, nil
+		},
+	}
+	c.View = s.View
+	c.Query = func(context.Context, record.Zone, notify.Target) notify.SecondaryStatus {
+		return notify.SecondaryStatus{Serial: &zone.Serial}
+	}
+	c.Transfer = func(_ context.Context, _ record.Name, from notify.Target) (iter.Seq[record.RRset], error) {
+		transferred = append(transferred, from)
+		return view.RRsets(zone.ID, zone.Apex), nil
+	}
+
+	attempts := c.compareDue(t.Context(), []record.Zone{zone}, nil)
+	later := notify.Target{Addr: netip.MustParseAddrPort("192.0.2.8:53")}
+	connected = []notify.Target{later}
+	c.compareDue(t.Context(), []record.Zone{zone}, attempts)
+
+	if want := []notify.Target{target, later}; !slices.Equal(transferred, want) {
+		t.Errorf("transferred from %v, want %v", transferred, want)
 	}
 }
