@@ -41,7 +41,7 @@ func (db *diffBuilder) recordUsedSerial(z *zoneState) {
 		return
 	}
 
-	// The secondaries may still have the version that an earlier value stands for.
+	// The secondaries may still have the version that caused an earlier value.
 	used, wasSet := record.UsedSerial(last.usedSerial, last.serial)
 	if !wasSet {
 		used = last.serial
