@@ -80,6 +80,7 @@ type copyKey struct {
 type copyState struct {
 	last       client.CatalogCopy
 	isSettled  bool // the secondary has responded, and its copy is not foreign
+	isUnknown  bool // the last check got no serial, so a foreign copy may no longer exist
 	isAdmitted bool // transfers need no further check
 	// laterSerial is a serial that the leader has seen while the catalog had an earlier one. It stays
 	// foreign after the catalog has passed it, even if the copy cannot be read.
@@ -248,15 +249,15 @@ func (c *Copies) check(ctx context.Context, zone record.Zone, to notify.Target, 
 	defer c.mu.Unlock()
 	state.checked = time.Now()
 	state.catalogSerial = zone.Serial
-	isUnknown := copied.Serial == nil && copied.Error != ""
-	if isUnknown && state.last.IsForeign {
+	state.isUnknown = copied.Serial == nil && copied.Error != ""
+	if state.isUnknown && state.last.IsForeign {
 		return copied
 	}
 
 	wasLater := state.laterSerial != nil && copied.Serial != nil && *copied.Serial == *state.laterSerial
 	copied.IsForeign = copied.IsForeign || (wasLater && copied.Error != "")
 	state.last = copied
-	state.isSettled = !isUnknown && !copied.IsForeign
+	state.isSettled = !state.isUnknown && !copied.IsForeign
 	state.isAdmitted = !copied.IsForeign && (state.isAdmitted || copied.Error == "")
 	return copied
 }
@@ -355,7 +356,8 @@ func (c *Copies) held(view *store.View) (list []heldCatalog) {
 		catalog := heldCatalog{apex: zone.Apex, isRestored: isHeld(view, zone.Apex)}
 		for _, to := range notify.Configured(view, zone.Apex).Targets {
 			state := c.states[copyKey{zone.ID, to}]
-			hasForeignCopy := state != nil && isBlocked(view, zone.Apex, state.last)
+			// A release needs the serial of the copy. Until it can be read, the secondary is reported as behind.
+			hasForeignCopy := state != nil && !state.isUnknown && isBlocked(view, zone.Apex, state.last)
 			if hasForeignCopy {
 				catalog.foreign = append(catalog.foreign, state.last)
 			}

@@ -117,6 +117,46 @@ func TestCatalogReplacesOnlyItsOwnVersions(t *testing.T) {
 	}
 }
 
+func TestHealthReportsOnlyHoldsThatTheReleaseFinds(t *testing.T) {
+	t.Parallel()
+	s := newTestStore(t).create("a.test.")
+	zone, _ := s.catalogVersion()
+	copied, sets := newTestStore(t).create("x.test.").catalogVersion()
+
+	var status notify.SecondaryStatus
+	copies := NewCopies(Options{
+		View:  s.View,
+		Query: func(context.Context, record.Zone, notify.Target) notify.SecondaryStatus { return status },
+		Transfer: func(context.Context, record.Name, notify.Target) (iter.Seq[record.RRset], error) {
+			return slices.Values(sets), nil
+		},
+	})
+	defer copies.Close()
+
+	for _, step := range []struct {
+		name   string
+		status notify.SecondaryStatus
+		isHeld bool
+	}{
+		{"the copy is foreign", notify.SecondaryStatus{Serial: &copied.Serial}, true},
+		{"the secondary is silent", notify.SecondaryStatus{Why: "no response"}, false},
+		{"it responds again", notify.SecondaryStatus{Serial: &copied.Serial}, true},
+	} {
+		status = step.status
+		isFound := copies.CompareCatalog(t.Context(), zone).Copies[0].IsForeign
+		isReported := len(copies.HeldCatalogs()) > 0
+		if isFound != step.isHeld || isReported != step.isHeld {
+			t.Errorf("%s: found: %v, reported: %v, want %v", step.name, isFound, isReported, step.isHeld)
+		}
+
+		_, done := copies.checkForTransfer(zone, target)
+		if done == nil {
+			t.Fatalf("%s: the secondary would get the catalog without a check", step.name)
+		}
+		<-done
+	}
+}
+
 func TestNoticesNameZonesThatAreLeftOutOrFollowTheirSecondary(t *testing.T) {
 	t.Parallel()
 	s := newTestStore(t).create("member.test.", "out.test.", "off.test.", "loop.test.")
