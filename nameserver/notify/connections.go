@@ -380,7 +380,18 @@ func Withdrawn(state record.ZoneSettingReader, connections []Connection, from, t
 		}
 		return targets
 	}
-	for _, target := range TargetsNotIn(consumersOf(from), consumersOf(to)) {
+
+	isConnected := func(addr netip.AddrPort, catalog record.Name) bool {
+		return slices.ContainsFunc(connections, func(c Connection) bool {
+			return c.Members && c.Zone == catalog && slices.Contains(c.Addrs, addr)
+		})
+	}
+	// A bulk `zone set notify=` lists a secondary in each catalog, but it follows only those that it was connected to.
+	keepers := slices.DeleteFunc(consumersOf(to), func(target Target) bool {
+		return target.Key == "" && isConnected(target.Addr, from) && !isConnected(target.Addr, to)
+	})
+
+	for _, target := range TargetsNotIn(consumersOf(from), keepers) {
 		secondaries = append(secondaries, target.String())
 	}
 	return secondaries

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 
@@ -58,6 +59,36 @@ func TestDefaultKeysShowTheAddress(t *testing.T) {
 		c.readDefaultKey()
 		if got := fmt.Sprint(c.Addrs); got != want || c.Client == "" {
 			t.Errorf("%s: got %s of %q, want %s", name, got, c.Client, want)
+		}
+	}
+}
+
+func TestNotifyTargetAloneDoesNotKeepAMovedZone(t *testing.T) {
+	from, to := record.MustName("old.invalid."), record.MustName("new.invalid.")
+	addrs := []netip.AddrPort{netip.MustParseAddrPort("192.0.2.7:53")}
+	for _, tt := range []struct {
+		rule, notify string // of both catalogs
+		connectedTo  []record.Name
+		isWithdrawn  bool
+	}{
+		{"connected to the old catalog only", "192.0.2.7", []record.Name{from}, true},
+		{"connected to both", "192.0.2.7", []record.Name{from, to}, false},
+		{"both set up by hand", "192.0.2.7", nil, false},
+		{"the new one set up by hand, with a key", "192.0.2.7%edge", []record.Name{from}, false},
+	} {
+		setting, err := Parse(tt.notify)
+		if err != nil {
+			t.Fatal(err)
+		}
+		state := releasedState{}
+		state[record.ZoneNotify], _ = setting.Encode()
+
+		var connections []Connection
+		for _, catalog := range tt.connectedTo {
+			connections = append(connections, Connection{Zone: catalog, Members: true, Addrs: addrs})
+		}
+		if got := Withdrawn(state, connections, from, to); (len(got) == 1) != tt.isWithdrawn {
+			t.Errorf("%s: withdrawn from %q, want withdrawn: %v", tt.rule, got, tt.isWithdrawn)
 		}
 	}
 }
