@@ -408,6 +408,10 @@ func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 			Since:     behind.worst.behindSince.UTC(),
 			Why:       st.sender.describe(to, behind.worst.status, behind.worst),
 		}
+		if behind.zones > 1 {
+			late.Why += fmt.Sprintf(" (for %v)", behind.worst.apex)
+		}
+
 		_, late.More = st.deferred.ByAddress[to.Addr]
 		for _, apex := range behind.first {
 			late.First = append(late.First, apex.String())
