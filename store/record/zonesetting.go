@@ -87,8 +87,8 @@ const (
 	// zone has a later serial.
 	ZoneUsedSerial ZoneSetting = 34
 	// ZoneUncompared is the serial with which a missing secondary zone was restored, in the format of
-	// ZoneUsedSerial. It is set until the leader has compared the zone with its secondaries, from
-	// UsedSerialLevel on. The state machine does not interpret it.
+	// ZoneUsedSerial, or UncomparedConnection. It is set until the leader has compared the zone with its
+	// secondaries, from UsedSerialLevel on. The state machine does not interpret it.
 	ZoneUncompared ZoneSetting = 35
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
@@ -100,6 +100,9 @@ const ReverseAuto = "auto"
 
 // MaxZoneKeys is the maximum number of keys of a zone, including published and future ones.
 const MaxZoneKeys = 16
+
+// UncomparedConnection is the value of ZoneUncompared after a secondary was connected to the zone.
+const UncomparedConnection = "connection"
 
 // EncodeUsedSerial returns a value of ZoneUsedSerial.
 func EncodeUsedSerial(serial uint32) []byte { return binary.BigEndian.AppendUint32(nil, serial) }

@@ -32,26 +32,11 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	config := map[string]any{"cluster": "same", "secret_file": filepath.Join(t.TempDir(), "secret.key")}
 	c := StartCluster(t, 1, config)
 	RunLines(t, c, "key init-secret", "zone create moved.test "+follow)
-	waitForText := func(server, want string) {
-		t.Helper()
-		Must(t, eidertest.Until(fmt.Sprintf("%s has the text %q", server, want), func() bool {
-			m, err := dns.Exchange(new(dns.Msg).SetQuestion("www.moved.test.", dns.TypeTXT), server)
-			return err == nil && len(m.Answer) == 1 && strings.Contains(m.Answer[0].String(), want)
-		}))
-	}
 	changePrimary := func(text string, refreshOptions ...string) {
 		t.Helper()
 		Run(t, primary, "record", "set", "www.moved.test", "TXT", text)
 		Run(t, c, append([]string{"zone", "refresh", "moved.test"}, refreshOptions...)...)
-		waitForText(c.Nodes[0].Query, text)
-	}
-	waitForWarning := func(want bool) (health string) {
-		t.Helper()
-		Must(t, eidertest.Until(fmt.Sprint("health reports the serial: ", want), func() bool {
-			health, _ = c.Run("cluster", "health", "-c", c.Config) // its status is that of the warning
-			return strings.Contains(health, "serial_reused") == want
-		}))
-		return health
+		waitForMovedText(t, c.Nodes[0].Query, text)
 	}
 	changePrimary("first")
 
@@ -63,43 +48,97 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	promote := func() {
 		t.Helper()
 		RunLines(t, c, "zone set moved.test primaries=", "record set www.moved.test TXT promoted")
-		waitForText(knot.Addr, "promoted")
+		waitForMovedText(t, knot.Addr, "promoted")
 	}
 
 	// A restore, and a later serial at the primary.
 	promote()
 	Run(t, c, "restore", "--yes", backup)
 	changePrimary("second")
-	WantTexts(t, waitForWarning(true), "at its primary")
+	WantTexts(t, waitForSerialWarning(t, c, true), "at its primary")
 	Must(t, eidertest.Until("the secondary does not count as current", func() bool {
 		propagation, _ := c.Run("zone", "propagation", "-c", c.Config, "moved.test")
 		return strings.Contains(propagation, "a replaced version also had serial")
 	}))
 	changePrimary("third")
-	waitForText(knot.Addr, "third")
-	waitForWarning(false)
+	waitForMovedText(t, knot.Addr, "third")
+	waitForSerialWarning(t, c, false)
 
 	// A forced transfer, and the command for a primary zone.
 	promote()
 	Run(t, c, "zone", "set", "moved.test", follow)
 	changePrimary("fourth", "--force")
 	Run(t, c, "zone", "set", "moved.test", "primaries=")
-	advice := regexp.MustCompile("eider record set [^`]+").FindString(waitForWarning(true))
-	if out, err := TryShell(t, c, fmt.Sprintf("EIDER_SOCKET=%q %s", c.Nodes[0].Socket, advice)); err != nil {
-		t.Fatalf("%q: %v\n%s", advice, err, out)
-	}
-	waitForText(knot.Addr, "fourth")
-	waitForWarning(false)
+	raiseSerialAsAdvised(t, c)
+	waitForMovedText(t, knot.Addr, "fourth")
+	waitForSerialWarning(t, c, false)
 
 	// The operator states that no secondary has the replaced version.
 	Run(t, c, "zone", "set", "moved.test", follow)
 	changePrimary("fifth", "--force")
-	waitForWarning(true)
+	waitForSerialWarning(t, c, true)
 	Run(t, c, "zone", "set", "moved.test", "used-serial=")
-	waitForWarning(false)
+	waitForSerialWarning(t, c, false)
 
 	// That was wrong. A new cluster of the same name knows none of this, and finds it by comparing the records.
 	c = StartCluster(t, 1, config)
 	Run(t, c, "restore", "--yes", backup)
-	waitForWarning(true)
+	waitForSerialWarning(t, c, true)
+}
+
+// Knot DNS moves from a trial to a cluster whose zone has the same serial, and other records.
+func TestSecondaryThatKeepsTheZoneOfATrialIsReported(t *testing.T) {
+	SkipIfShort(t)
+	SkipIfSigned(t, "the signer changes the serials")
+	t.Parallel()
+	RequireServers(t, others.Knot)
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	dir := t.TempDir()
+
+	start := func(name string) (*eidertest.Cluster, others.Setup) {
+		c := StartCluster(t, 1, map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")})
+		RunLines(t, c, "key init-secret", "zone create moved.test --ns ns.example.net.", "record set www.moved.test TXT "+name)
+
+		text := Connect(t, c, "knot", "moved.test", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
+		text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)
+		return c, others.Setup{Dir: dir, Port: ports[0], Config: text}
+	}
+
+	_, setup := start("trial")
+	knot := others.Knot.StartForTest(t, setup)
+	waitForMovedText(t, knot.Addr, "trial")
+	knot.Stop()
+
+	c, setup := start("production")
+	knot = others.Knot.StartForTest(t, setup)
+	raiseSerialAsAdvised(t, c)
+	waitForMovedText(t, knot.Addr, "production")
+	waitForSerialWarning(t, c, false)
+}
+
+func waitForMovedText(t *testing.T, server, want string) {
+	t.Helper()
+	Must(t, eidertest.Until(fmt.Sprintf("%s has the text %q", server, want), func() bool {
+		m, err := dns.Exchange(new(dns.Msg).SetQuestion("www.moved.test.", dns.TypeTXT), server)
+		return err == nil && len(m.Answer) == 1 && strings.Contains(m.Answer[0].String(), want)
+	}))
+}
+
+func waitForSerialWarning(t *testing.T, c *eidertest.Cluster, want bool) (health string) {
+	t.Helper()
+	Must(t, eidertest.Until(fmt.Sprint("health reports the serial: ", want), func() bool {
+		health, _ = c.Run("cluster", "health", "-c", c.Config) // its status is that of the warning
+		return strings.Contains(health, "serial_reused") == want
+	}))
+	return health
+}
+
+// raiseSerialAsAdvised waits for the warning about a primary zone, and runs its command.
+func raiseSerialAsAdvised(t *testing.T, c *eidertest.Cluster) {
+	t.Helper()
+	advice := regexp.MustCompile("eider record set [^`]+").FindString(waitForSerialWarning(t, c, true))
+	if out, err := TryShell(t, c, fmt.Sprintf("EIDER_SOCKET=%q %s", c.Nodes[0].Socket, advice)); err != nil {
+		t.Fatalf("%q: %v\n%s", advice, err, out)
+	}
 }

@@ -79,5 +79,11 @@ func (a *attempt) storeConnection(ctx context.Context) error {
 	if err != nil || len(change.Ops) == 0 {
 		return err
 	}
+
+	// The secondary may have the zone from another primary, such as a trial, under a serial that this
+	// cluster uses, too. Catalogs are always compared.
+	if !a.isCatalog && view.ZoneSetting(c.Zone, record.ZoneUncompared) == nil {
+		change.Ops = append(change.Ops, record.SetZoneSettingOp(c.Zone, record.ZoneUncompared, []byte(record.UncomparedConnection)))
+	}
 	return commit(ctx, a.sandbox, change)
 }

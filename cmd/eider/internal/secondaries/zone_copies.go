@@ -20,13 +20,13 @@ import (
 //
 //   - record.ZoneUsedSerial: the cluster has replaced a version without a later serial. Health warns.
 //     The setting is removed if all secondaries turn out to have the current records.
-//   - record.ZoneUncompared: the zone was restored, and the serials that a lost cluster has used are
-//     unknown. Most such zones are fine, and health does not warn. A secondary with other records or
-//     a later serial causes record.ZoneUsedSerial. So does one that refuses the transfer, unless it
-//     has the serial of the backup.
+//   - record.ZoneUncompared: the zone was restored, or a secondary was connected to it. The serials
+//     that an earlier primary has used are unknown. Most such zones are fine, and health does not warn.
+//     A secondary with other records or a later serial causes record.ZoneUsedSerial. After a restore,
+//     so does one that refuses the transfer, unless it has the serial of the backup.
 
 const (
-	// connectionWait is the minimum time for which a restored zone keeps record.ZoneUncompared. The
+	// connectionWait is the minimum time for which a zone keeps record.ZoneUncompared. After a restore, the
 	// operator has yet to connect the secondaries again that the backup lacks.
 	connectionWait = time.Hour
 	// maxAwaitedPause limits the pause for a copyAwaited, which costs only a query. The secondary may
@@ -165,12 +165,17 @@ type comparison struct {
 func (c ZoneComparer) compareCopies(ctx context.Context, view *store.View, a *attempt, silent map[notify.Target]bool) comparison {
 	zone := a.zone
 	hasWarning := view.ZoneSetting(zone.Apex, record.ZoneUsedSerial) != nil
-	restored := view.ZoneSetting(zone.Apex, record.ZoneUncompared)
-	hasChangedSinceBackup := restored != nil && !slices.Equal(restored, record.EncodeUsedSerial(zone.Serial))
+	uncompared := view.ZoneSetting(zone.Apex, record.ZoneUncompared)
+	isRestored := uncompared != nil && string(uncompared) != record.UncomparedConnection
+	hasChangedSinceBackup := isRestored && !slices.Equal(uncompared, record.EncodeUsedSerial(zone.Serial))
 
 	found := comparison{highest: zone.Serial}
 	for _, to := range a.targets {
-		// A restore needs one verdict for each secondary. Another would bring a warning back after its remedy.
+		if to.Key == "" && !isRestored && !hasWarning { // it is not the one that was connected
+			continue
+		}
+
+		// Each secondary needs one verdict. Another would bring a warning back after its remedy.
 		isJudged := slices.Contains(a.judged, to)
 		if isJudged && (!hasWarning || slices.Contains(a.equal, to)) {
 			continue

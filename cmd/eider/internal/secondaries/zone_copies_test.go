@@ -26,7 +26,7 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 	for _, tt := range []struct {
 		rule           string
 		setting        record.ZoneSetting
-		value          uint32 // of the setting
+		value          uint32 // of the setting; 0: record.UncomparedConnection
 		serial         uint32 // of the secondary, while the cluster has 10; 0: it is silent
 		text           string // of its record, while the cluster has "ours"; empty: it refuses transfers
 		wantUsed       uint32
@@ -44,11 +44,18 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 		{"restored, with a refused transfer", uncompared, 10, 10, "", 0, false},
 		{"restored and changed since, with a refused transfer", uncompared, 8, 10, "", 10, false},
 		{"restored, with a silent secondary", uncompared, 10, 0, "", 0, true},
+		{"connected, with equal records", uncompared, 0, 10, "ours", 0, false},
+		{"connected, with other records", uncompared, 0, 10, "theirs", 10, false},
+		{"connected, with a refused transfer", uncompared, 0, 10, "", 0, false},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newTestStore(t)
 			s.LoadText(zoneText(10, "ours"))
-			s.set(apex.String(), tt.setting, record.EncodeUsedSerial(tt.value))
+			value := []byte(record.UncomparedConnection)
+			if tt.value != 0 {
+				value = record.EncodeUsedSerial(tt.value)
+			}
+			s.set(apex.String(), tt.setting, value)
 			view := s.View()
 			zone, _ := view.FindZone(apex)
 			view.Close()
