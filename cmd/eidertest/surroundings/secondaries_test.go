@@ -144,9 +144,13 @@ var (
 
 // runConnect runs a command `eider connect`, and gives its text to the secondary.
 func (w *world) runConnect(s *secondary, command string) {
+	previousText := ""
 	if s.server == nil {
 		w.must("mkdir -p %s", s.name)
+	} else if s.product == others.Knot {
+		previousText = w.readFile(s.name + "/text")
 	}
+
 	notices, _ := w.run(fmt.Sprintf("%s >%s/text", command, s.name), false)
 	text := w.readFile(s.name + "/text")
 	s.catalog = catalogName.FindString(text)
@@ -161,6 +165,10 @@ func (w *world) runConnect(s *secondary, command string) {
 	}
 
 	switch {
+	case s.product == others.Knot && text == previousText:
+		// After a repair, it transfers its catalog at once. A reload during that transfer can make
+		// Knot DNS 3.2 crash, or fail the queries for its other zones.
+		return
 	case s == w.old:
 		w.configureOldPrimary(text, notices)
 	case s.product == others.BIND:
