@@ -36,6 +36,8 @@ type Connection struct {
 	Members  bool             // it also gets the members of Zone
 	AllZones bool             // Zone is meant to be the catalog of all zones
 	Lacks    []string         // names of the missing parts
+
+	keyRules, keylessRules []*access.Rule // those for transfers, of any zone
 }
 
 // The parts of a Connection.
@@ -236,6 +238,9 @@ func addressesWithKey(setting Setting, key record.Name) (addrs []netip.AddrPort)
 
 // inspect sets Lacks, and updates the fields that follow from the parts.
 func (c *Connection) inspect(state ConnectionState, transferRules map[record.Name][]*access.Rule, allZones record.Name) {
+	c.keyRules = transferRules[c.Key]
+	c.keylessRules = transferRules[""]
+
 	setting := ownSetting(state, c.Zone)
 	feeds := record.Feed(state.ZoneSetting(c.Zone, record.ZoneFeed)).Notifies()
 	hasLostFeed := c.AllZones && allZones == "" && !feeds
@@ -381,20 +386,30 @@ func Withdrawn(state record.ZoneSettingReader, connections []Connection, from, t
 		return targets
 	}
 
-	isConnected := func(addr netip.AddrPort, catalog record.Name) bool {
-		return slices.ContainsFunc(connections, func(c Connection) bool {
-			return c.Members && c.Zone == catalog && slices.Contains(c.Addrs, addr)
-		})
-	}
-	// A bulk `zone set notify=` lists a secondary in each catalog, but it follows only those that it was connected to.
-	keepers := slices.DeleteFunc(consumersOf(to), func(target Target) bool {
-		return target.Key == "" && isConnected(target.Addr, from) && !isConnected(target.Addr, to)
-	})
-
+	keepers := slices.DeleteFunc(consumersOf(to), func(target Target) bool { return isOnlyListed(connections, target, to) })
 	for _, target := range TargetsNotIn(consumersOf(from), keepers) {
 		secondaries = append(secondaries, target.String())
 	}
 	return secondaries
+}
+
+// isOnlyListed reports whether a NOTIFY target of a catalog is a connected secondary that cannot transfer
+// this catalog. A bulk `zone set notify=` makes such targets.
+func isOnlyListed(connections []Connection, target Target, catalog record.Name) bool {
+	isKnown := false
+	for _, c := range connections {
+		if !slices.Contains(c.Addrs, target.Addr) {
+			continue
+		}
+
+		consumer := Connection{Zone: catalog, Addrs: c.Addrs}
+		hasRule := slices.ContainsFunc(c.keyRules, consumer.isAllowedBy) || slices.ContainsFunc(c.keylessRules, consumer.isAllowedBy)
+		if hasRule || c.Zone == catalog {
+			return false
+		}
+		isKnown = isKnown || target.Key == "" || target.Key == c.Key
+	}
+	return isKnown
 }
 
 // unnotified returns the connected secondaries that miss the changes of a zone since they have lost

@@ -65,16 +65,22 @@ func TestDefaultKeysShowTheAddress(t *testing.T) {
 
 func TestNotifyTargetAloneDoesNotKeepAMovedZone(t *testing.T) {
 	from, to := record.MustName("old.invalid."), record.MustName("new.invalid.")
+	key := record.MustName("edge.")
+	byHand := access.Rule{Zone: to, Allow: access.Transfer}
+	byHand.Key = key
 	addrs := []netip.AddrPort{netip.MustParseAddrPort("192.0.2.7:53")}
 	for _, tt := range []struct {
 		rule, notify string // of both catalogs
 		connectedTo  []record.Name
+		keyRules     []*access.Rule
 		isWithdrawn  bool
 	}{
-		{"connected to the old catalog only", "192.0.2.7", []record.Name{from}, true},
-		{"connected to both", "192.0.2.7", []record.Name{from, to}, false},
-		{"both set up by hand", "192.0.2.7", nil, false},
-		{"the new one set up by hand, with a key", "192.0.2.7%edge", []record.Name{from}, false},
+		{"connected to the old catalog only", "192.0.2.7", []record.Name{from}, nil, true},
+		{"the same, listed with its key", "192.0.2.7%edge", []record.Name{from}, nil, true},
+		{"connected to both", "192.0.2.7", []record.Name{from, to}, nil, false},
+		{"both set up by hand", "192.0.2.7", nil, nil, false},
+		{"the new one set up by hand, with another key", "192.0.2.7%other", []record.Name{from}, nil, false},
+		{"the new one set up by hand, with its key", "192.0.2.7%edge", []record.Name{from}, []*access.Rule{&byHand}, false},
 	} {
 		setting, err := Parse(tt.notify)
 		if err != nil {
@@ -85,7 +91,7 @@ func TestNotifyTargetAloneDoesNotKeepAMovedZone(t *testing.T) {
 
 		var connections []Connection
 		for _, catalog := range tt.connectedTo {
-			connections = append(connections, Connection{Zone: catalog, Members: true, Addrs: addrs})
+			connections = append(connections, Connection{Key: key, Zone: catalog, Members: true, Addrs: addrs, keyRules: tt.keyRules})
 		}
 		if got := Withdrawn(state, connections, from, to); (len(got) == 1) != tt.isWithdrawn {
 			t.Errorf("%s: withdrawn from %q, want withdrawn: %v", tt.rule, got, tt.isWithdrawn)
