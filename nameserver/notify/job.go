@@ -38,6 +38,7 @@ type job struct {
 	failedRounds           int                    // number of times the secondary responded, but remained outdated
 	inconclusiveRounds     int                    // number of these in a row in which it refused the NOTIFY or did not show an older serial
 	messageID              uint16                 // of the last message
+	sentNotify             bool                   // the last message was a NOTIFY, not a query
 	signed                 *tsig.ResponseVerifier // of the last message, if it was signed
 	badReply               error                  // why the last response was invalid
 
@@ -48,6 +49,8 @@ type job struct {
 	speculative bool      // the secondary probably has the zone, and is only queried to confirm that
 	status      soaStatus // according to the last response
 	notifyRcode uint8     // of the last response to a NOTIFY
+
+	milestones []milestone // those that the secondary has not reached, oldest first
 }
 
 // action is the next action of a job.

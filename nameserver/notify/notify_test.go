@@ -502,13 +502,13 @@ func (s *simulation) nextMessage(within time.Duration) *job {
 func (s *simulation) reply(j *job, rcode uint8, serial uint32) {
 	m := new(dns.Msg)
 	m.SetQuestion(j.apex.String(), dns.TypeSOA)
-	if j.action == actionNotify {
+	if j.sentNotify {
 		m.Opcode = dns.OpcodeNotify
 	}
 	m.Id = j.messageID
 	m.Response = true
 	m.Rcode = int(rcode)
-	if j.action != actionNotify && rcode == 0 {
+	if !j.sentNotify && rcode == 0 {
 		m.Answer = []dns.RR{
 			&dns.SOA{Hdr: dns.RR_Header{Name: j.apex.String(), Rrtype: dns.TypeSOA, Class: 1}, Ns: "ns.", Mbox: "h.", Serial: serial},
 		}

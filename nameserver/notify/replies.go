@@ -18,6 +18,7 @@ import (
 func (st *senderState) newID(j *job) uint16 {
 	st.forgetMessage(j)
 	j.messageID = uint16(rand.Uint32())
+	j.sentNotify = j.isNotify()
 	st.pendingReplies[replyKey{j.to.Addr, j.messageID}] = j
 	return j.messageID
 }
@@ -121,7 +122,7 @@ func (st *senderState) handleReply(r reply, now time.Time) {
 		return
 	}
 	j := st.pendingReplies[replyKey{r.from, a.id}]
-	if j == nil || a.isNotify != j.isNotify() {
+	if j == nil || a.isNotify != j.sentNotify || (a.isNotify && !j.isNotify()) {
 		return
 	}
 
@@ -144,11 +145,14 @@ func (st *senderState) handleReply(r reply, now time.Time) {
 		st.markReachable(r.from, now)
 	}
 
-	if a.isNotify {
+	switch {
+	case a.isNotify:
 		st.handleNotifyReply(j, a.rcode, now)
-		return
+	case j.isNotify():
+		st.handleProgress(j, a, now)
+	default:
+		st.handleSOA(j, a, now)
 	}
-	st.handleSOA(j, a, now)
 }
 
 // handleSOA processes the response to an SOA query.
@@ -182,6 +186,8 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 	}
 
 	st.markBehind(j)
+	j.recordProgress(zone.Serial, now)
+
 	// The time allowed for a transfer doubles with each round. Until it has passed, only query again.
 	if next := j.notifiedAt.Add(min(transferTime<<min(j.failedRounds+j.inconclusiveRounds, 16), maxRetryDelay)); now.Before(next) {
 		st.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), next.Sub(now))))
@@ -235,6 +241,10 @@ func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 	}
 
 	j.tries = 0
+	if j.isStarvedOfQueries(now) {
+		st.queryBetweenNotifies(j, now)
+		return
+	}
 	if j.pendingFrom != 0 {
 		st.schedule(j, actionNotify, latest(now, j.notifiedAt.Add(minNotifyInterval)))
 		return

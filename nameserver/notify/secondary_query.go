@@ -369,16 +369,22 @@ func (st *senderState) handleFallback(c fallbackResult, now time.Time) {
 		st.audit.markAnswering(c.to.Addr)
 	}
 	j := st.findJob(c.jobKey)
-	if j == nil || !c.hasSerial || j.pendingFrom != 0 {
+	if j == nil || !c.hasSerial {
 		return
 	}
-	if zone, _, _, ok := st.currentZone(j); ok && zone.Serial == c.serial {
+	zone, _, _, ok := st.currentZone(j)
+	if !ok {
+		return
+	}
+
+	// The zone may have changed during the query.
+	j.status = classify(response{hasSOA: true, serial: c.serial}, zone.Serial)
+	j.recordProgress(zone.Serial, now)
+
+	if zone.Serial == c.serial {
 		st.confirmed.add(j.jobKey, c.serial, now)
-		st.removeJob(j)
-		return
-	}
-	j = st.findJob(c.jobKey)
-	if j != nil {
-		j.status = c.soaStatus
+		if j.pendingFrom == 0 {
+			st.removeJob(j)
+		}
 	}
 }
