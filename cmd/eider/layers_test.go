@@ -494,7 +494,7 @@ var allowedImports = map[string][]string{
 	},
 	"cmd/eider/internal/secondaries": {
 		"cluster/client", "cluster/monitor", "cluster/operator", "nameserver/access", "nameserver/notify", "nameserver/scheduling",
-		"nameserver/secondary", "store", "store/draft", "store/record", "store/zoneindex", "zonefile",
+		"nameserver/secondary", "nameserver/tsig", "store", "store/draft", "store/record", "store/zoneindex", "store/zonemd", "zonefile",
 	},
 	"cmd/eider/internal/restore": {
 		"nameserver/notify",

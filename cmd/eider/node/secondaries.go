@@ -22,7 +22,7 @@ func (n *Node) compareSecondaries() {
 		},
 	}
 	n.copies = secondaries.NewCopies(options)
-	n.comparer = secondaries.ZoneComparer{Options: options, Targets: n.notifies.Targets, Propose: n.proposer.Propose}
+	n.comparer = secondaries.ZoneComparer{Options: options, Access: n.access, Targets: n.notifies.Targets, Propose: n.proposer.Propose}
 }
 
 // secondaryTracker is an admin.SecondaryTracker that also compares catalogs.

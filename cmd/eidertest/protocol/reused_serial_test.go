@@ -99,6 +99,7 @@ func TestSecondaryThatKeepsTheZoneOfATrialIsReported(t *testing.T) {
 	start := func(name string) (*eidertest.Cluster, others.Setup) {
 		c := StartCluster(t, 1, map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")})
 		RunLines(t, c, "key init-secret", "zone create moved.test --ns ns.example.net.", "record set www.moved.test TXT "+name)
+		RunLines(t, c, "view set office 10.0.0.0/8", "record set www.moved.test@office TXT office") // which Knot DNS does not get
 
 		text := Connect(t, c, "knot", "moved.test", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 		text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)

@@ -2,17 +2,21 @@ package secondaries
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/zoneindex"
+	"github.com/eider-dns/eider/store/zonemd"
 )
 
 // Normally an equal serial proves that a secondary has the records of the cluster. Two settings say
@@ -41,6 +45,7 @@ const (
 	copyAwaited    copyVerdict = iota // the secondary is silent, or has an earlier serial
 	copyMissing                       // it responds without a serial
 	copyUnreadable                    // it has the same serial, but its records cannot be compared
+	copyLocked                        // the same, since the secondary rejects the key
 	copyEqual
 	copyDifferent // it has other records under the same serial, or a later serial
 )
@@ -51,6 +56,7 @@ type TargetFinder func(notify.View, record.Zone) []notify.Target
 // ZoneComparer compares the records of zones whose serial proves nothing.
 type ZoneComparer struct {
 	Options
+	Access  *access.Cache
 	Targets TargetFinder
 	Propose func(context.Context, []record.Change) ([]record.Result, error)
 }
@@ -196,6 +202,12 @@ func (c ZoneComparer) compareCopies(ctx context.Context, view *store.View, a *at
 			continue
 		case copyEqual:
 			a.equal = append(a.equal, to)
+		case copyLocked:
+			if !isRestored && time.Since(a.firstSeen) < connectionWait { // it has yet to get the text of `eider connect`
+				found.isAwaited = true
+				continue
+			}
+			fallthrough
 		case copyUnreadable:
 			found.mayDiffer = found.mayDiffer || hasChangedSinceBackup
 		case copyDifferent:
@@ -279,14 +291,20 @@ func (c ZoneComparer) judgeCopy(
 		return copyAwaited
 	case *status.Serial != zone.Serial:
 		return copyDifferent
-	case hasViews(view, zone): // its key may select one
+	case c.getsView(view, zone, to):
 		return copyUnreadable
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	theirs, err := c.Transfer(ctx, zone.Apex, to)
-	if err != nil {
+	_, rejectsKey := errors.AsType[*tsig.ReplyError](err)
+	switch {
+	case rejectsKey:
+		return copyLocked
+	case errors.Is(err, zonemd.ErrMismatch): // an IXFR has mixed two versions
+		return copyDifferent
+	case err != nil:
 		return copyUnreadable
 	}
 
@@ -295,6 +313,12 @@ func (c ZoneComparer) judgeCopy(
 		return copyEqual
 	}
 	return copyDifferent
+}
+
+// getsView reports whether the transfers to a secondary contain other records than the default ones.
+func (c ZoneComparer) getsView(view *store.View, zone record.Zone, to notify.Target) bool {
+	requester := access.Client{From: to.Addr.Addr(), Key: to.Key}
+	return hasViews(view, zone) && c.Access.At(view).ViewFor(requester, zone.Apex) != ""
 }
 
 // transferredRRsets returns the RRsets of a zone that a transfer contains.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -134,5 +135,30 @@ func TestRestoredZoneIsComparedOnceWithEachSecondaryThatIsConnectedAgain(t *test
 
 	if want := []notify.Target{target, later}; !slices.Equal(transferred, want) {
 		t.Errorf("transferred from %v, want %v", transferred, want)
+	}
+}
+
+func TestComparisonWaitsUntilAConnectedSecondaryHasItsKey(t *testing.T) {
+	t.Parallel()
+	s := newTestStore(t).create("z.test.")
+	s.set("z.test.", record.ZoneUncompared, []byte(record.UncomparedConnection))
+	view := s.View()
+	defer view.Close()
+	zone, _ := view.FindZone(record.MustName("z.test."))
+
+	var c ZoneComparer
+	c.Query = func(context.Context, record.Zone, notify.Target) notify.SecondaryStatus {
+		return notify.SecondaryStatus{Serial: &zone.Serial} // from an unsigned query
+	}
+	c.Transfer = func(context.Context, record.Name, notify.Target) (iter.Seq[record.RRset], error) {
+		return nil, fmt.Errorf("AXFR: %w", &tsig.ReplyError{})
+	}
+
+	for waited, isAwaited := range map[time.Duration]bool{0: true, connectionWait: false} {
+		a := &attempt{zone: zone, targets: []notify.Target{target}, firstSeen: time.Now().Add(-waited)}
+		found := c.compareCopies(t.Context(), view, a, map[notify.Target]bool{})
+		if found.isAwaited != isAwaited || (len(found.judged) == 0) != isAwaited || found.mayDiffer {
+			t.Errorf("after %v: got %+v, want awaited: %v", waited, found, isAwaited)
+		}
 	}
 }
