@@ -63,3 +63,59 @@ func TestDailyPollIsRepeatedWhileDSIsWrong(t *testing.T) {
 		}
 	}
 }
+
+// A user can confirm a DS before the leader knows that all nodes serve the request for it.
+func TestConfirmedDSIsNotRequestedAgain(t *testing.T) {
+	const (
+		now         = 1_000_000
+		longAgo     = now - 3600
+		propagation = 60
+
+		oldKey rollover.Set = 1
+		newKey rollover.Set = 2
+	)
+	keys := []rollover.Key{{ID: 0, Algorithm: 13, KSK: true, ZSK: true}, {ID: 1, Algorithm: 13, KSK: true, ZSK: true}}
+
+	firstDS := rollover.State{
+		Keys: keys[1:], Want: newKey, Ask: newKey, Asked: []rollover.Set{0},
+		DNSKEY:  []rollover.Version{{Keys: newKey}},
+		Signing: []rollover.Version{{Keys: newKey}},
+		DS:      []rollover.Version{{}},
+	}
+	nextDS := rollover.State{
+		Keys: keys, Want: newKey, Ask: newKey, Asked: []rollover.Set{oldKey},
+		DNSKEY:  []rollover.Version{{Keys: oldKey | newKey}},
+		Signing: []rollover.Version{{Keys: newKey}},
+		DS:      []rollover.Version{{Keys: oldKey}},
+	}
+	removal := rollover.State{
+		Keys: keys[:1], Asked: []rollover.Set{oldKey},
+		DNSKEY:  []rollover.Version{{Keys: oldKey}},
+		Signing: []rollover.Version{{Keys: oldKey}},
+		DS:      []rollover.Version{{Keys: oldKey}},
+	}
+
+	for _, tt := range []struct {
+		name string
+		roll rollover.State
+		seen *ObservedDS
+		want rollover.Reason
+	}{
+		{"first DS", firstDS, &ObservedDS{Keys: newKey, At: now, Early: true}, rollover.Nothing},
+		{"next DS", nextDS, &ObservedDS{Keys: newKey, At: now, Early: true}, rollover.Caches},
+		{"removal", removal, &ObservedDS{At: now, Early: true}, rollover.Caches},
+		{"a node stays behind", nextDS, &ObservedDS{Keys: newKey, At: longAgo, Early: true}, rollover.Nodes},
+		{"not confirmed", firstDS, nil, rollover.Parent},
+		{"another DS", nextDS, &ObservedDS{Keys: oldKey, At: longAgo, Early: true}, rollover.Parent},
+		{"confirmed before the request", nextDS, &ObservedDS{Keys: newKey, At: longAgo}, rollover.Parent},
+	} {
+		state := State{Roll: tt.roll, Parent: tt.seen}
+		_, got, _ := state.nextRolloverStep(rollover.Facts{Now: now, Propagation: propagation})
+		if got != tt.want {
+			t.Errorf("%s: waits for %q, want %q", tt.name, got, tt.want)
+		}
+		if interval := waitScanInterval(&state, got, now); got == rollover.Caches && interval > stallTimeout {
+			t.Errorf("%s: a node that stays behind is noticed only after %v", tt.name, interval)
+		}
+	}
+}

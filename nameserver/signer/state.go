@@ -58,6 +58,13 @@ func (s State) withParentDS(f rollover.Facts) State {
 	return s
 }
 
+// confirmationWaitsForNodes reports whether a user has confirmed the requested DS RRset, which counts
+// once all nodes serve the request.
+func (s *State) confirmationWaitsForNodes() bool {
+	isConfirmed := s.Parent != nil && s.Parent.Early && s.Parent.Keys == s.Roll.Ask
+	return isConfirmed && s.Roll.AskedAt == 0
+}
+
 // recordParentDS stores the result of a check of the parent zone, after applying the previous one.
 func (s *clusterClock) recordParentDS(cfg *signingConfig, seen ObservedDS) {
 	cfg.state = cfg.state.withParentDS(s.timeFacts(cfg.policy, seen.At))

@@ -232,6 +232,15 @@ func (s State) nextRolloverStep(f rollover.Facts) (next rollover.Move, reason ro
 	f.Swept = f.Applied
 	next, reason, until = s.nextRolloverStepAt(f)
 
+	// The operator has nothing left to do. As with other steps, the nodes are expected to catch up.
+	if reason == rollover.Parent && s.confirmationWaitsForNodes() {
+		if f.Now-s.Parent.At > int64(stallTimeout/time.Second) {
+			return rollover.None, rollover.Nodes, 0
+		}
+		s.Roll.AskedAt = f.Now
+		next, reason, until = s.nextRolloverStepAt(f)
+	}
+
 	done := f.Gaps.After(s.Roll.AskedAt, f.Propagation)
 	if reason != rollover.Parent || s.Roll.AskedAt == 0 || f.Now >= done {
 		return next, reason, until

@@ -143,7 +143,7 @@ func (s *zoneScanner) renewScan(view *store.View, apex record.Name, lastStep tim
 		_, scan.waitReason, _ = cfg.state.nextRolloverStep(f)
 		scan.waitReason = max(scan.waitReason, rollover.Leader) // a pending rollover is always reported as waiting
 		scan.waitsSince = cfg.state.Roll.Since(f)
-		scan.expireBy(now.Add(waitScanInterval(&cfg.state.Roll, scan.waitReason, f.Now)))
+		scan.expireBy(now.Add(waitScanInterval(&cfg.state, scan.waitReason, f.Now)))
 	}
 	return scan, nil
 }
@@ -151,12 +151,12 @@ func (s *zoneScanner) renewScan(view *store.View, apex record.Name, lastStep tim
 // waitScanInterval returns for how long the reason why a rollover waits is used. now is in Unix seconds.
 // A wait for caches has a known end, and one for the parent zone ends with a change of the state. Other
 // reasons depend on the time, and so does that of a rollover that may turn out to be stuck.
-func waitScanInterval(roll *rollover.State, reason rollover.Reason, now int64) time.Duration {
+func waitScanInterval(state *State, reason rollover.Reason, now int64) time.Duration {
 	const longInterval = time.Hour
 
 	isLongWait := reason == rollover.Caches || reason == rollover.Parent
-	mayGetStuck := roll.Stuck(now+int64(longInterval/time.Second), int64(stallTimeout/time.Second))
-	if isLongWait && !mayGetStuck {
+	mayGetStuck := state.Roll.Stuck(now+int64(longInterval/time.Second), int64(stallTimeout/time.Second))
+	if isLongWait && !mayGetStuck && !state.confirmationWaitsForNodes() {
 		return longInterval
 	}
 	return stallTimeout / 2
