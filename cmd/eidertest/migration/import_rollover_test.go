@@ -97,6 +97,10 @@ func (k oldKey) writeFiles(t *testing.T, dir, apex string) string {
 
 	public, private := k.generate(t, apex)
 	name := fmt.Sprintf("K%s.+%03d+%05d", strings.ReplaceAll(apex, "/", "%2F"), public.Algorithm, public.KeyTag())
+	if _, err := os.Stat(filepath.Join(dir, name+".key")); err == nil { // another key has the same tag
+		return k.writeFiles(t, dir, apex)
+	}
+
 	WriteFile(t, filepath.Join(dir, name+".key"), public.String()+"\n")
 	return WriteFile(t, filepath.Join(dir, name+".private"), private)
 }
