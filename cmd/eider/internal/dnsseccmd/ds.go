@@ -107,6 +107,9 @@ func printSafeDS(c *cli.Context, z *signer.Status) error {
 	case z.HasExpiredSignature(time.Now()):
 		return errors.New("signatures have expired; with a DS record, resolvers would reject the zone")
 	case c.Bool("pending") && !parentLacksDS(z):
+		if z.Waits == "nodes" { // this reason hides a wait for the parent zone
+			return command.Skipped("it may need a new DS record, but a node is behind; `eider cluster status` shows which")
+		}
 		return nil
 	case c.Bool("json"):
 		return output.JSON(c, zoneDS{z.Zone, keys})
