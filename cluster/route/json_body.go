@@ -1,7 +1,6 @@
 package route
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -201,24 +200,4 @@ func (j *jsonReader) scanStructure(c byte) error {
 		}
 	}
 	return nil
-}
-
-// MarshalValidUTF8 returns v as JSON, or an error if it contains invalid UTF-8, which encoding/json
-// would replace by U+FFFD.
-func MarshalValidUTF8(v any) ([]byte, error) {
-	b, err := json.Marshal(v)
-	if err != nil {
-		return nil, err
-	}
-	for rest := b; ; {
-		i := bytes.Index(rest, []byte(`\ufffd`)) // encoding/json does not escape a U+FFFD of the input
-		if i < 0 {
-			return b, nil
-		}
-		if before := rest[:i]; (len(before)-len(bytes.TrimRight(before, `\`)))%2 == 0 {
-			start := max(bytes.LastIndexByte(before, '"')+1, i-20)
-			return nil, &BodyError{fmt.Sprintf("cannot send invalid UTF-8 after %q; save or enter the text as UTF-8", before[start:])}
-		}
-		rest = rest[i+1:]
-	}
 }

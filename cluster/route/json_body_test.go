@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
 )
 
 func TestJSONReader(t *testing.T) {
@@ -48,6 +51,39 @@ func TestMarshalText(t *testing.T) {
 		b, err := MarshalValidUTF8(map[string]string{"a": text})
 		if (err == nil) != ok {
 			t.Errorf("MarshalValidUTF8(%q) = %s, %v; want success: %t", text, b, err, ok)
+		}
+	}
+}
+
+func TestMarshalChecksExactlyTheEncodedStrings(t *testing.T) {
+	type embedded struct{ Comment *string }
+	type body struct {
+		embedded
+		Ignored string `json:"-"`
+		private string
+	}
+	latin1 := "Gr\xfcn"
+	binaryName := record.MustName(`\252.test.`)
+
+	for name, v := range map[string]any{
+		"an embedded pointer": &body{embedded: embedded{&latin1}},
+		"a nested list":       []any{1, [1][]string{{"a", latin1}}},
+		"a key":               map[string]int{latin1: 1},
+		"an access rule":      access.Rule{Zone: binaryName, Group: latin1},
+	} {
+		if b, err := MarshalValidUTF8(v); err == nil || !strings.Contains(err.Error(), `invalid UTF-8 after "Gr"`) {
+			t.Errorf("%s: got %s, %v; want an error about UTF-8", name, b, err)
+		}
+	}
+
+	for name, v := range map[string]any{
+		"nil":                   nil,
+		"omitted fields":        body{Ignored: latin1, private: latin1},
+		"bytes":                 []byte(latin1),
+		"a name in wire format": access.Rule{Zones: []record.Name{binaryName}},
+	} {
+		if _, err := MarshalValidUTF8(v); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
