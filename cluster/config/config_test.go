@@ -355,6 +355,7 @@ func TestProblems(t *testing.T) {
 			"all problems at once", withNode(`"raft_loc": "x", "query_loc": 5, "foo": 1`),
 			[]string{"3 problems", "nodes.1.raft_loc", "nodes.1.query_loc", "nodes.1.foo"},
 		},
+		{"syntax error within a value", "{\n  \"nodes\": {},\n  \"cluster\": prod\n}", []string{"line 3, column 14: invalid JSON"}},
 		{"syntax error with position", "{\n  \"nodes\": {,\n}", []string{"line 2, column 13: invalid JSON"}},
 		{"truncated file", `{"nodes": {`, []string{"unexpected end of file"}},
 		{"trailing data", `{"nodes": {}} x`, []string{"after the closing brace"}},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sort"
 	"strings"
 )
 
@@ -59,7 +60,10 @@ func parseTree(data []byte, dup func(path string)) (any, error) {
 		offset := dec.InputOffset()
 		var syntax *json.SyntaxError
 		if errors.As(err, &syntax) {
-			offset = syntax.Offset
+			offset = syntaxErrorOffset(data)
+			if offset == int64(len(data)) {
+				err = io.ErrUnexpectedEOF
+			}
 		}
 		line, column := position(data, offset)
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -68,6 +72,17 @@ func parseTree(data []byte, dup func(path string)) (any, error) {
 		return nil, fmt.Errorf("line %d, column %d: invalid JSON: %w", line, column, err)
 	}
 	return v, nil
+}
+
+// syntaxErrorOffset returns the offset of the first byte that cannot continue the JSON text before
+// it, or len(data) if the text is only incomplete. The meaning of json.SyntaxError.Offset depends on
+// the kind of token and on the version of Go.
+func syntaxErrorOffset(data []byte) int64 {
+	return int64(sort.Search(len(data), func(last int) bool {
+		err := json.NewDecoder(bytes.NewReader(data[:last+1])).Decode(new(json.RawMessage))
+		var syntax *json.SyntaxError
+		return errors.As(err, &syntax)
+	}))
 }
 
 func parseValue(dec *json.Decoder, path string, depth int, dup func(string)) (any, error) {
