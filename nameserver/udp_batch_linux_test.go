@@ -285,7 +285,10 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 
 // Workers that keep their processors while they wait stop neither the garbage collector nor other
 // goroutines, although there is one CPU and the sockets do not time out.
-func TestWaitingWorkersStarveNothing(t *testing.T) {
+func TestExtendedWaitingWorkersStarveNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("depends on internals of the Go runtime")
+	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer scheduling.SetExtraProcs(false)
 	const counted = 2
