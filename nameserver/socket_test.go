@@ -49,6 +49,16 @@ func serve(t *testing.T, o Options) (*Server, []netip.AddrPort) {
 	return s, s.Addrs()
 }
 
+// skipWithoutAddress skips the test if host is not a local address.
+func skipWithoutAddress(t *testing.T, host string) {
+	t.Helper()
+	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	if err != nil {
+		t.Skip("needs several loopback addresses:", err)
+	}
+	_ = l.Close()
+}
+
 // testTimeout is the time limit for everything in these tests, even on a busy host.
 const testTimeout = 2 * time.Minute
 
@@ -95,6 +105,7 @@ func TestWildcardBindRepliesFromTheAddressAsked(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs 127.0.0.2")
 	}
+	skipWithoutAddress(t, "127.0.0.2")
 	_, addrs := serve(t, Options{Addrs: []string{"0.0.0.0:0"}})
 	for _, host := range []string{"127.0.0.1", "127.0.0.2"} {
 		// A connected socket only accepts replies from that address.
@@ -393,6 +404,7 @@ func TestTCPCaps(t *testing.T) {
 // Connections that are idle or have sent only part of a query do not keep other clients out.
 func TestTCPHalfOpenConnections(t *testing.T) {
 	const half = 5000
+	const maxOpen = 400 // more than MaxTCP, but both ends fit into 1,024 descriptors
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, MaxTCP: 200, MaxTCPPerPrefix: 100})
 	var open []net.Conn
 	defer func() {
@@ -411,8 +423,8 @@ func TestTCPHalfOpenConnections(t *testing.T) {
 		}
 		_, _ = c.Write([]byte{0, 40, 1}[:i%4])
 		open = append(open, c)
-		if len(open) > 1000 { // to limit the number of descriptors
-			_ = open[len(open)-1000].Close()
+		if len(open) > maxOpen {
+			_ = open[len(open)-maxOpen].Close()
 		}
 	}
 	lost := 0

@@ -22,7 +22,8 @@ import (
 // An idle connection whose queries were answered immediately has no goroutine.
 func TestIdleTCPConnectionsNeedNoGoroutine(t *testing.T) {
 	const connections = 50
-	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
+	// Workers may start after the first count, so there must be far fewer of them than connections.
+	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: 2})
 	before := runtime.NumGoroutine()
 	for range connections {
 		c := dial(t, addrs[0])

@@ -127,6 +127,7 @@ func TestUpdateOverAWildcardSocket(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux accepts all addresses in 127.0.0.0/8")
 	}
+	skipWithoutAddress(t, "127.0.0.7")
 	_, addrs := serve(t, Options{Addrs: []string{"0.0.0.0:0"}, Update: func(p [][]byte, from netip.AddrPort, _ Transport) [][]byte {
 		if from.Addr() != netip.MustParseAddr("127.0.0.1") && !from.Addr().IsLoopback() {
 			return [][]byte{nil}

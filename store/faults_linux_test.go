@@ -51,6 +51,11 @@ func TestCheckpointIntoReadOnlyFile(t *testing.T) {
 // descriptorOf returns the descriptor with which this process has opened the file at path.
 func descriptorOf(t *testing.T, path string) int {
 	t.Helper()
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	open, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
 		t.Skip(err)

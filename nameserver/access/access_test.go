@@ -147,6 +147,9 @@ func TestSecretFile(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), mode); err != nil {
 			t.Fatal(err)
 		}
+		if err := os.Chmod(path, mode); err != nil { // regardless of the umask
+			t.Fatal(err)
+		}
 		return path
 	}
 	digits := strings.Repeat("0f", secretSize)

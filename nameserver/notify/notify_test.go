@@ -187,6 +187,10 @@ func waitFor(t *testing.T, what string, cond func() bool) {
 // documentation addresses that were not configured.
 func TestTargets(t *testing.T) {
 	b := newTestSender(t)
+	b.routes.mu.Lock()
+	b.routes.find = nil // all addresses have a route, even on a host without IPv6
+	b.routes.mu.Unlock()
+
 	b.setTargets(t, "example.org.", "198.51.100.1,127.0.0.2%k,2001:db8::9@5353")
 	v := b.store.View()
 	defer v.Close()

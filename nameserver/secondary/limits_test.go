@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -107,7 +108,11 @@ func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]s
 	ports := map[string]string{}
 	for addr, s := range sources {
 		l, err := net.Listen("tcp", addr+":0")
+		if errors.Is(err, syscall.EADDRNOTAVAIL) {
+			t.Skip("needs several loopback addresses:", err)
+		}
 		must(t, err)
+		t.Cleanup(func() { _ = l.Close() }) // also if the next address is missing
 		s.l, ports[addr] = l, l.Addr().String()
 		s.wg.Go(func() {
 			for {
