@@ -288,9 +288,8 @@ func TestDiskMayMoveBackBeforeItLearnsOfItsMove(t *testing.T) {
 		c.Move(2, hostAddress(10))
 		c.Restart(2)
 		waitAddresses(t, c, 0)
-		if !c.Node(2).Status().HasMoved {
-			t.Fatal("the node has received the entry with its new address")
-		}
+		// The leader can store the address before the node starts Raft, and HasMoved is unset until then.
+		waitNode(c, 2, "lacks the entry with its new address", func(s cluster.Status) bool { return s.HasMoved })
 
 		c.Kill(2)
 		c.Move(2, hostAddress(2))
