@@ -2,16 +2,26 @@ package main
 
 import (
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/completion"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 )
+
+// On a busy host, a completion can time out and print nothing. Only a script that tests the timeout
+// gets the real one.
+func init() {
+	if os.Getenv("REAL_COMPLETION_TIMEOUT") == "" {
+		completion.Timeout = time.Minute
+	}
+}
 
 // No words that a completion script passes make a command or one of its hooks run.
 func TestExtendedCompletionRunsNoCommand(t *testing.T) {

@@ -23,11 +23,12 @@ const (
 	// currentWordVariable is the environment variable in which completion scripts pass the current
 	// word.
 	currentWordVariable = "EIDER_WORD"
-	// completionTimeout limits how long the Tab key blocks.
-	completionTimeout = time.Second
 	// maxCompletions limits the number of zones; another letter narrows it down.
 	maxCompletions = 1000
 )
+
+// Timeout limits the time for which the Tab key blocks. Only tests change it.
+var Timeout = time.Second
 
 // ErrFlagAsArgument is reported if Flag follows "--". The command cannot run, since
 // the completion scripts of earlier releases pass the same words. They ignore the error.
@@ -56,12 +57,12 @@ func Complete(ctx context.Context, app *cli.App, words []string) {
 	if slices.Contains(line.words, "--") {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	found := make(chan []string, 1)
 	go func() { found <- line.candidates(ctx) }() // reading a named pipe does not end with ctx
 	select {
-	case <-time.After(completionTimeout + completionTimeout/10): // after the timeout, a source returns what it has
+	case <-time.After(Timeout + Timeout/10): // after the timeout, a source returns what it has
 	case candidates := <-found:
 		for _, word := range candidates {
 			if strings.HasPrefix(word, line.word) && safeWord.MatchString(word) {
