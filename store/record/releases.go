@@ -18,6 +18,7 @@ func PastReleases() []PastRelease {
 		{"1.0.0", "857f8e05", Level8},
 		{"1.1.0", "e057bd23", Level9},
 		{"1.2.0", "bf98d6f8", Level10},
+		{"1.3.0", "e0107c95", Level11},
 	}
 }
 

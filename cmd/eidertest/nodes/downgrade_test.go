@@ -25,17 +25,16 @@ func TestDowngrade(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
 	for _, release := range record.PastReleases()[1:] { // the first release has no way back
-		commit := release.Commit
-		version := release.Version
-		t.Run(commit, func(t *testing.T) {
+		t.Run(release.Commit, func(t *testing.T) {
 			t.Parallel()
-			old := ReleasedBinary(t, commit)
-			testDowngrade(t, commit, version, old)
+			testDowngrade(t, release)
 		})
 	}
 }
 
-func testDowngrade(t *testing.T, commit, version, old string) {
+func testDowngrade(t *testing.T, release record.PastRelease) {
+	version := release.Version
+	old := ReleasedBinary(t, release.Commit)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "20s"}})
 	restartWith := func(bin string) {
 		for _, node := range c.Nodes {
@@ -70,10 +69,12 @@ func testDowngrade(t *testing.T, commit, version, old string) {
 	c.Bin = old
 	restartWith(Binary)
 	c.Bin = Binary
-	Must(t, eidertest.Until("cluster status names the release to downgrade to", func() bool {
-		return strings.Contains(RunEider(t, c, "cluster", "status", "-c", c.Config), "each node can go back to release "+version)
-	}))
-	backup := useSharedFeatures(t, c, commit)
+	if release.Level < record.LatestLevel() { // otherwise there is no upgrade to finish
+		Must(t, eidertest.Until("cluster status names the release to downgrade to", func() bool {
+			return strings.Contains(RunEider(t, c, "cluster", "status", "-c", c.Config), "each node can go back to release "+version)
+		}))
+	}
+	backup := useSharedFeatures(t, c, release.Commit)
 
 	restartWith(old)
 	c.Bin = old

@@ -25,7 +25,7 @@ import (
 //
 //	go test -run TestLongMixedReleasesAgree ./cmd/eidertest/nodes -v -alike 500000 -alike-seed 7
 var (
-	mixedReleaseChanges = flag.Int("alike", 9000, "number of `changes` applied by a cluster of mixed releases")
+	mixedReleaseChanges = flag.Int("alike", 10_000, "number of `changes` applied by a cluster of mixed releases")
 	mixedReleaseSeed    = flag.Uint64("alike-seed", 1, "`seed` of the random changes")
 )
 
@@ -54,6 +54,7 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 		{8, [3]string{"857f8e05", "new", "857f8e05"}},
 		{9, [3]string{"e057bd23", "new", "e057bd23"}},
 		{10, [3]string{"bf98d6f8", "new", "bf98d6f8"}},
+		{11, [3]string{"e0107c95", "new", "e0107c95"}},
 	}
 	for i, m := range combinations {
 		t.Run(strings.Join(m.nodes[:], " "), func(t *testing.T) {
