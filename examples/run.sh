@@ -51,8 +51,14 @@ pids="$pids $!"
 exec 3<&-
 echo $pids >eider-data/pids
 
-# failed REASON: print the last lines of all logs and stop all nodes.
+# failed REASON: name a port that is in use, or print the last lines of all logs. Then stop all nodes.
 failed() {
+	taken=$(sed -n 's/.* \([^ ]*\): bind: address already in use.*/\1/p' eider-data/[012].log | head -n 1)
+	if [ -n "$taken" ]; then
+		echo "run: another program uses $taken; stop it, or change that port in $config" >&2
+		stop 1
+	fi
+
 	echo "run: $1; the last lines of the logs:" >&2
 	for id in 0 1 2; do
 		echo "--- eider-data/$id.log" >&2

@@ -59,7 +59,8 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	elapsed := time.Since(start)
-	if err == nil || elapsed > 50*time.Second || !regexp.MustCompile(`(?s)a node has exited.*1\.log.*address already in use`).Match(out) {
+	want := "run: another program uses " + addrs[1][1] + "; stop it, or change that port in cluster-config.json\n"
+	if err == nil || elapsed > 50*time.Second || string(out) != want {
 		t.Errorf("after %v: %v\n%s", elapsed, err, out)
 	}
 	log, err := os.ReadFile(filepath.Join(workspace, "eider-data", "2.log"))
