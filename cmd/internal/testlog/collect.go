@@ -21,12 +21,16 @@ type event struct {
 	Elapsed float64 `json:",omitempty"` // seconds
 }
 
-func (e event) name() string { return strings.TrimPrefix(e.Package, module) + " " + e.Test }
+func (e event) name() string {
+	return strings.TrimSpace(strings.TrimPrefix(e.Package, module) + " " + e.Test)
+}
 
 // collect reads events. It prints what `go test` prints without -v, and writes the last event of each
-// test to results. For a skipped test, the output of that event is the test's last message.
+// test to results. For a skipped test, the output of that event is the test's last message. A package
+// that fails although none of its tests has, as after a compiler error, counts as one failed test.
 func collect(events io.Reader, out, results io.Writer) error {
 	running := map[string]map[string][]string{} // output by package and test
+	hasFailedTest := map[string]bool{}          // by package
 	decoder := json.NewDecoder(events)
 	encoder := json.NewEncoder(results)
 	for {
@@ -50,14 +54,16 @@ func collect(events io.Reader, out, results io.Writer) error {
 		case "pass", "fail", "skip":
 			lines := tests[e.Test]
 			delete(tests, e.Test)
-			if e.Test == "" {
+			switch {
+			case e.Test == "":
 				printPackage(out, e.Action, lines, tests)
-				continue
-			}
-			if e.Action == "fail" {
+				if e.Action != "fail" || hasFailedTest[e.Package] {
+					continue
+				}
+			case e.Action == "fail":
 				printFailure(out, lines)
-			}
-			if e.Action == "skip" && len(lines) > 1 {
+				hasFailedTest[e.Package] = true
+			case e.Action == "skip" && len(lines) > 1:
 				e.Output = strings.TrimSpace(lines[len(lines)-2]) // the last line is "--- SKIP"
 			}
 			if err := encoder.Encode(e); err != nil {

@@ -1,16 +1,22 @@
 // Command testlog collects the results of several runs of `go test`, so that CI notices tests that
 // none of them has run.
 //
-//	testlog RESULTS run go test -json ...   runs tests, prints failures, and appends to RESULTS
+//	testlog RESULTS run go test -json ...   runs tests, prints failures and counts, and appends to RESULTS
 //	testlog RESULTS check SKIPS             fails if a test was only skipped, and SKIPS does not list it
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"slices"
 )
+
+// errTestsFailed needs no message, since the summary names the tests.
+var errTestsFailed = errors.New("tests failed")
 
 func main() {
 	var err error
@@ -22,6 +28,10 @@ func main() {
 	default:
 		fmt.Fprintln(os.Stderr, "usage: testlog RESULTS run go test -json ... | testlog RESULTS check SKIPS")
 		os.Exit(2)
+	}
+
+	if errors.Is(err, errTestsFailed) {
+		os.Exit(1)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testlog:", err)
@@ -44,9 +54,25 @@ func run(resultsPath string, command []string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	err = collect(events, os.Stdout, results)
+
+	var ownResults bytes.Buffer // the file also has those of other runs
+	collectErr := collect(events, os.Stdout, io.MultiWriter(results, &ownResults))
 	events.Close() // after an error, the command must not block on its output
-	return errors.Join(err, cmd.Wait())
+	commandErr := cmd.Wait()
+	if collectErr != nil {
+		return collectErr
+	}
+
+	outcomes, err := readOutcomes(&ownResults)
+	if err != nil {
+		return err
+	}
+	printSummary(os.Stdout, outcomes)
+
+	if slices.ContainsFunc(outcomes, func(e event) bool { return e.Action == "fail" }) {
+		return errTestsFailed
+	}
+	return commandErr
 }
 
 func check(resultsPath, skipsPath string) error {

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -37,37 +34,26 @@ func parseSkips(text string) (list []acceptedSkip, err error) {
 }
 
 // reportSkips prints the tests that were skipped in every run, and returns how many of them are not
-// accepted. A test counts as failed if it failed in any run.
+// accepted.
 func reportSkips(results io.Reader, accepted []acceptedSkip, out io.Writer) (unlisted int, err error) {
-	outcomes := map[string]event{}
-	for decoder := json.NewDecoder(results); ; {
-		var e event
-		if err := decoder.Decode(&e); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return 0, fmt.Errorf("read the results: %w", err)
-		}
-		if earlier, ok := outcomes[e.name()]; !ok || earlier.Action == "skip" || e.Action == "fail" {
-			outcomes[e.name()] = e
-		}
+	outcomes, err := readOutcomes(results)
+	if err != nil {
+		return 0, err
 	}
 
-	counts := map[string]int{}
-	for _, name := range slices.Sorted(maps.Keys(outcomes)) {
-		e := outcomes[name]
-		counts[e.Action]++
+	for _, e := range outcomes {
 		if e.Action != "skip" {
 			continue
 		}
 
 		if at := slices.IndexFunc(accepted, func(a acceptedSkip) bool { return a.tests.MatchString(e.Test) }); at >= 0 {
-			fmt.Fprintf(out, "skipped %s: %s\n", name, accepted[at].reason)
+			fmt.Fprintf(out, "skipped %s: %s\n", e.name(), accepted[at].reason)
 		} else {
-			fmt.Fprintf(out, "--- FAIL: %s was skipped: %s\n", name, e.Output)
+			fmt.Fprintf(out, "--- FAIL: %s was skipped: %s\n", e.name(), e.Output)
 			unlisted++
 		}
 	}
 
-	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", counts["pass"], counts["fail"], counts["skip"])
+	printSummary(out, outcomes)
 	return unlisted, nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"strings"
 	"testing"
 )
@@ -37,6 +38,33 @@ func TestOnlyFailuresAndPackagesArePrinted(t *testing.T) {
 		var out, results strings.Builder
 		if err := collect(events(tt.events...), &out, &results); err != nil || out.String() != tt.want {
 			t.Errorf("%s: printed %q (%v), want %q", tt.rule, out.String(), err, tt.want)
+		}
+	}
+}
+
+func TestSummaryNamesEveryFailure(t *testing.T) {
+	for _, tt := range []struct {
+		rule   string
+		events []string
+		want   string
+	}{
+		{"no failure", []string{"pass A", "skip B", "pass -"}, "1 passed, 0 failed, 1 skipped\n"},
+		{"failed tests", []string{"fail B", "fail A", "fail -"}, "failed: p A\nfailed: p B\n0 passed, 2 failed, 0 skipped\n"},
+		{"a failure outside the tests", []string{"pass A", "fail -"}, "failed: p\n1 passed, 1 failed, 0 skipped\n"},
+		{"a package without tests", []string{"skip -"}, "0 passed, 0 failed, 0 skipped\n"},
+	} {
+		var results, out bytes.Buffer
+		if err := collect(events(tt.events...), io.Discard, &results); err != nil {
+			t.Fatal(err)
+		}
+		outcomes, err := readOutcomes(&results)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		printSummary(&out, outcomes)
+		if out.String() != tt.want {
+			t.Errorf("%s: printed %q, want %q", tt.rule, &out, tt.want)
 		}
 	}
 }
