@@ -151,7 +151,7 @@ func serveAnswers(t *testing.T, answer func(id uint16) bool) (port int) {
 }
 
 func TestMain(m *testing.M) {
-	eidertest.Alone()
+	eidertest.IsolateTests()
 	if len(os.Args) > 1 && os.Args[1] == probeCommand { // started by sendPaced
 		probeMain(os.Args[2:])
 		return

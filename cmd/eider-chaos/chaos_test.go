@@ -19,7 +19,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	eidertest.Alone()
+	eidertest.IsolateTests()
 	os.Exit(m.Run())
 }
 

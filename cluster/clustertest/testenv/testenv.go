@@ -16,6 +16,13 @@ import (
 // ordinary users.
 var sbin = []string{"/usr/local/sbin", "/usr/sbin", "/sbin"}
 
+// userVariables lead to the user's clusters, credentials and service manager, or change the messages
+// of commands.
+var userVariables = []string{
+	"EIDER_SOCKET", "EIDER_CONTEXT", "EIDER_CA", "EIDER_CERT", "EIDER_CERT_KEY", "EIDER_TOKEN", "EIDER_TOKEN_FILE",
+	"NOTIFY_SOCKET", "SUDO_USER", "SUDO_HOME", "SUDO_COMMAND", "KUBERNETES_SERVICE_HOST", "VISUAL",
+}
+
 // socketRoom is the maximum length of an admin socket's path below the temporary directory: the
 // directories of t.TempDir, with up to 64 characters of the test's name and a number of ten digits,
 // the data directory, and the socket.
@@ -33,8 +40,9 @@ func init() {
 	// contexts. A test binary that runs as the program keeps the environment that its test has set.
 	if filepath.Base(os.Args[0]) != "eider" {
 		_ = os.Setenv("EIDER_CONTEXTS_FILE", "contexts.json")
-		_ = os.Unsetenv("EIDER_CONTEXT")
-		_ = os.Unsetenv("EIDER_TOKEN")
+		for _, variable := range userVariables {
+			_ = os.Unsetenv(variable)
+		}
 	}
 	for _, variable := range []string{"GOTMPDIR", "TMPDIR"} { // t.TempDir prefers the former
 		if dir := os.Getenv(variable); len(dir)+socketRoom > maxSocketPath {

@@ -24,7 +24,7 @@ import (
 var eider string // path of the binary
 
 func TestMain(m *testing.M) {
-	eidertest.Alone()
+	eidertest.SelectEndToEndTests()
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "eider-bin")
 		if err == nil {

@@ -22,7 +22,6 @@ import (
 // interface.
 func TestCoreZoneStaysSigned(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 3, "on")
 	VerifyZone(t, c, "signed")
 

@@ -20,7 +20,6 @@ import (
 // Knot or BIND changes a zone at random while the leader, which transfers it, is killed repeatedly.
 // Every node follows the primary's content and serials through IXFR.
 func TestCoreSecondaryFollowsPrimary(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 var nodes = flag.Int("model.nodes", 3, "number of nodes of each cluster")
 
 func TestMain(m *testing.M) {
-	eidertest.Alone()
+	eidertest.SelectEndToEndTests()
 	os.Exit(m.Run())
 }
 

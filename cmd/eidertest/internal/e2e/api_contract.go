@@ -199,8 +199,9 @@ func CheckOperationsOfAPI() error { return checkOperations(false) }
 func CheckOperationsOfProtocol() error { return checkOperations(true) }
 
 func checkOperations(inProtocol bool) error {
-	for _, name := range []string{"test.run", "test.skip", "test.list"} {
-		if f := flag.Lookup(name); f != nil && f.Value.String() != "" {
+	flagsOfCompleteRun := map[string]string{"test.run": ".", "test.skip": "", "test.list": ""}
+	for name, value := range flagsOfCompleteRun {
+		if flag.Lookup(name).Value.String() != value {
 			return nil
 		}
 	}

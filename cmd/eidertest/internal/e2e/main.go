@@ -26,11 +26,10 @@ const NamespaceBinaryEnv = "EIDER_TEST_INSIDE"
 // Main builds Binary and runs the tests of a package. If they pass, it runs the final checks.
 //
 // Tests mostly wait for timeouts, elections and refreshes, so they call t.Parallel and more of them
-// run at once than there are CPUs. Slow tests and measurements run only on request (eidertest.Long,
-// eidertest.Measurement).
+// run at once than there are CPUs. Without -run, only the core tests run.
 func Main(m *testing.M, finalChecks ...func() error) {
-	eidertest.Alone()
 	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0))) // -parallel overrides this
+	eidertest.SelectEndToEndTests()
 	os.Exit(buildAndRun(m, finalChecks))
 }
 
