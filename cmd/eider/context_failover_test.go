@@ -136,7 +136,7 @@ var commandTour = []tourStep{
 	{line: "eider backup %.backup"},
 	{line: "eider restore --zone %.test %.backup"},
 	{line: "echo 'zone \"%.test\" { type primary; file \"%.test.zone\"; };' > named.conf"},
-	{line: "eider import named.conf --dry-run"},
+	{line: "eider import named.conf --dry-run --no-compare"},
 	{line: "eider api /eider/v1/zones"},
 	{line: "eider tail --for 100ms"},
 	{line: "eider config reload", refusal: "select the node with -n"},

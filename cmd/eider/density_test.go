@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"flag"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -25,20 +26,33 @@ const (
 )
 
 var (
+	// rootFiles are the sources outside rootDirs. Other files of the root directory are the user's.
+	rootFiles = []string{
+		".ci", ".github", ".golangci.yml", ".prettierrc.json", "CHANGELOG.md", "Makefile", "README.md", "cluster-config.json",
+	}
 	// outputDirs contain no sources.
-	outputDirs = []string{".git", "bin", "dist", "eider-data", "node_modules"}
+	outputDirs = []string{"bin", "eider-data", "node_modules"}
 	// generatedOrRecorded matches generated pages and test data.
 	generatedOrRecorded = regexp.MustCompile(`^docs/reference/commands[\w-]*\.md$|/testdata/.*\.(txt|txtar|json|fail)$`)
 	// unbreakable matches a row of a Markdown table, and a JSON member whose value is a string.
 	unbreakable = regexp.MustCompile(`^\s*(\|.*\||"\w+": "(\\.|[^"\\])*",?)$`)
 )
 
+// lintOnly skips a test unless -run selects it. Tests named TestLint... judge the files of the
+// working tree, not the program, so a stray file can fail them.
+func lintOnly(t *testing.T) {
+	t.Helper()
+	if flag.Lookup("test.run").Value.String() == "" {
+		t.Skip("run it with make lint")
+	}
+}
+
 // eachSource calls visit for each source file of the repository.
 func eachSource(t *testing.T, visit func(name, text string)) {
 	t.Helper()
 	root := os.DirFS("../..")
 	extensions := strings.Fields(".go .md .js .css .html .json .yml .yaml .tpl .sh .mk .txt .txtar")
-	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
+	visitIfSource := func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -54,13 +68,17 @@ func eachSource(t *testing.T, visit func(name, text string)) {
 			visit(name, string(text))
 		}
 		return err
-	})
-	if err != nil {
-		t.Fatal(err)
+	}
+
+	for _, top := range slices.Concat(rootDirs, rootFiles) {
+		if err := fs.WalkDir(root, top, visitIfSource); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
-func TestUnracedLinesAreShort(t *testing.T) {
+func TestLintLinesAreShort(t *testing.T) {
+	lintOnly(t)
 	total := 0
 	long := 0
 	eachSource(t, func(name, text string) {
@@ -90,7 +108,8 @@ func TestUnracedLinesAreShort(t *testing.T) {
 	}
 }
 
-func TestUnracedNoHiddenAssignments(t *testing.T) {
+func TestLintNoHiddenAssignments(t *testing.T) {
+	lintOnly(t)
 	eachSource(t, func(name, text string) {
 		if path.Ext(name) != ".go" {
 			return

@@ -390,6 +390,7 @@ var allowedImports = map[string][]string{
 		"cmd/eider/internal/syntax", "github.com/urfave/cli", "store/record", "store/sleep", "zonefile/text",
 	},
 	"cmd/eider/internal/connect": {
+		"cmd/eider/internal/installed",
 		"cluster", "cluster/client", "cluster/config", "cluster/monitor", "cluster/pki", "cluster/tokens", "cmd/eider/internal/cmdline",
 		"cmd/eider/internal/contexts", "cmd/eider/internal/option", "cmd/eider/internal/output", "github.com/urfave/cli",
 		"nameserver/tsig", "store/draft", "store/record", "zonefile", "zonefile/text",
@@ -397,9 +398,10 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/contexts": {
 		"cluster/client", "cluster/config", "cluster/pki", "cmd/eider/internal/option", "store/newfile", "github.com/urfave/cli",
 	},
-	"cmd/eider/internal/exit":     {"cmd/eider/internal/cmdline"},
-	"cmd/eider/internal/lineedit": {"golang.org/x/sys", "golang.org/x/term"},
-	"cmd/eider/internal/logqueue": {"nameserver/scheduling"},
+	"cmd/eider/internal/exit":      {"cmd/eider/internal/cmdline"},
+	"cmd/eider/internal/installed": {},
+	"cmd/eider/internal/lineedit":  {"golang.org/x/sys", "golang.org/x/term"},
+	"cmd/eider/internal/logqueue":  {"nameserver/scheduling"},
 	"cmd/eider/internal/option": {
 		"cluster/client", "cluster/config", "cluster/operator", "cmd/eider/internal/cmdline", "github.com/urfave/cli",
 	},
@@ -450,7 +452,7 @@ var allowedImports = map[string][]string{
 		"cmd/eider/internal/accesscmd", "cmd/eider/internal/backupcmd", "cmd/eider/internal/historycmd",
 		"cluster/tokens", "cmd/eider/internal/alerts",
 	),
-	"cmd/eider/internal/nodefiles": {"cluster/config", "cluster/pki", "nameserver/access", "store/newfile"},
+	"cmd/eider/internal/nodefiles": {"cluster/config", "cluster/pki", "cmd/eider/internal/installed", "nameserver/access", "store/newfile"},
 	"cmd/eider/internal/setupcmd": commandImports(
 		"cluster", "cluster/config", "cluster/datadir", "cluster/invitation", "cmd/eider/internal/nodefiles", "cmd/eider/node",
 		"nameserver/access", "store/newfile", "cluster/raftlog", "golang.org/x/sys",
@@ -570,6 +572,7 @@ func commandImports(more ...string) []string {
 		"cluster/client", "cluster/operator", "cluster/route", "cmd/eider/internal/buildinfo", "cmd/eider/internal/cmdline",
 		"cmd/eider/internal/command", "cmd/eider/internal/connect", "cmd/eider/internal/contexts", "cmd/eider/internal/exit",
 		"cmd/eider/internal/option", "cmd/eider/internal/output", "github.com/urfave/cli", "store/record", "zonefile", "zonefile/text",
+		"cmd/eider/internal/installed",
 	)
 }
 
@@ -578,7 +581,8 @@ var rootDirs = []string{"checkpoint", "cluster", "cmd", "docs", "examples", "nam
 
 // The walls between the tops stand: what each package imports is in the table,
 // and every package is in it.
-func TestLayers(t *testing.T) {
+func TestLintLayers(t *testing.T) {
+	lintOnly(t)
 	var out []byte
 	var err error
 	eidertest.Fetching(func() { out, err = exec.Command("go", "list", "-json=ImportPath,Imports", "../../...").Output() })
@@ -611,7 +615,8 @@ func TestLayers(t *testing.T) {
 }
 
 // Other programs compile all that the public packages import, directly or not.
-func TestLayersKeepPublicPackagesSmall(t *testing.T) {
+func TestLintLayersKeepPublicPackagesSmall(t *testing.T) {
+	lintOnly(t)
 	allowed := []string{
 		"*", "github.com/miekg/dns", "golang.org/x", "github.com/cloudflare/circl", "github.com/pquerna/otp",
 		"github.com/boombuler/barcode", "go.etcd.io/bbolt", // cluster/client/DESIGN.md explains bbolt

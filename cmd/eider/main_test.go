@@ -2,7 +2,11 @@ package main
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,19 +15,26 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) != "eider" { // commands run by a script inherit its network namespace
-		eidertest.Alone()
+		eidertest.IsolateTests()
 	}
-	if dir := os.Getenv("SERVICE_DIR"); dir != "" { // scripts cannot write to the real service directory
-		connect.ServiceDir = dir
+
+	// Commands that select no node would use the service of this host. A script can install its own.
+	installed.Root = cmp.Or(os.Getenv("SERVICE_ROOT"), "/nonexistent")
+
+	// Nodes look up the host names in the configurations of scripts. /etc/hosts still applies.
+	net.DefaultResolver.PreferGo = true
+	net.DefaultResolver.Dial = func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("tests do not query the resolvers of the host")
 	}
+
 	testscript.Main(m, map[string]func(){"eider": main})
 }
 
@@ -37,6 +48,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"status": status,
 			"json":   checkJSON,
+			"mode":   checkMode,
 		},
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("EIDER_SOCKET", "")

@@ -14,7 +14,8 @@ import (
 
 // Pages for operators describe the current release. Tests, measurements and the differences between
 // releases each have one page.
-func TestUserPagesOmitProjectDetails(t *testing.T) {
+func TestLintUserPagesOmitProjectDetails(t *testing.T) {
+	lintOnly(t)
 	var commits []string
 	for _, r := range record.PastReleases() {
 		commits = append(commits, r.Commit)

@@ -180,7 +180,8 @@ func escapeCell(text string) string {
 }
 
 // docs/project/architecture.md states the responsibility of each package, except for subpackages of those.
-func TestArchitectureListsEveryPackage(t *testing.T) {
+func TestLintArchitectureListsEveryPackage(t *testing.T) {
+	lintOnly(t)
 	const name = "../../docs/project/architecture.md"
 	page, err := os.ReadFile(name)
 	if err != nil {
@@ -196,7 +197,8 @@ func TestArchitectureListsEveryPackage(t *testing.T) {
 }
 
 // The table of background jobs has each job that a node reports, with its file.
-func TestArchitectureListsEveryJob(t *testing.T) {
+func TestLintArchitectureListsEveryJob(t *testing.T) {
+	lintOnly(t)
 	page, err := os.ReadFile("../../docs/project/architecture.md")
 	if err != nil {
 		t.Fatal(err)
@@ -226,7 +228,8 @@ func TestArchitectureListsEveryJob(t *testing.T) {
 var flowStep = regexp.MustCompile("(?m)^\\| `([\\w./-]+\\.go)` \\| `(\\w+)` \\|")
 
 // The query path and the write path refer to existing functions.
-func TestArchitectureRefersToExistingFunctions(t *testing.T) {
+func TestLintArchitectureRefersToExistingFunctions(t *testing.T) {
+	lintOnly(t)
 	page, err := os.ReadFile("../../docs/project/architecture.md")
 	if err != nil {
 		t.Fatal(err)
@@ -253,23 +256,14 @@ var (
 
 // The Go files that the manual and each DESIGN.md mention exist: relative to the root, to the
 // page, or to another file in the same line, as in "`store/view/view.go`, `apply.go`".
-func TestNamedFiles(t *testing.T) {
+func TestLintNamedFiles(t *testing.T) {
+	lintOnly(t)
 	root := os.DirFS("../..")
-	err := fs.WalkDir(root, ".", func(page string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+	eachSource(t, func(page, text string) {
+		if path.Base(page) != "DESIGN.md" && !isManualPage(page) {
+			return
 		}
-		if d.IsDir() && (d.Name() == "bin" || d.Name() == "eider-data" || d.Name() == ".git") {
-			return fs.SkipDir
-		}
-		if d.IsDir() || (d.Name() != "DESIGN.md" && !isManualPage(page)) {
-			return nil
-		}
-		text, err := fs.ReadFile(root, page)
-		if err != nil {
-			return err
-		}
-		for line := range strings.Lines(string(text)) {
+		for line := range strings.Lines(text) {
 			dirs := []string{".", path.Dir(page)}
 			for _, m := range namedDir.FindAllStringSubmatch(line, -1) {
 				dirs = append(dirs, m[1], path.Join(path.Dir(page), m[1]))
@@ -283,11 +277,7 @@ func TestNamedFiles(t *testing.T) {
 				}
 			}
 		}
-		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 var (
@@ -297,7 +287,8 @@ var (
 )
 
 // The commands and options in the manual exist.
-func TestNamedCommands(t *testing.T) {
+func TestLintNamedCommands(t *testing.T) {
+	lintOnly(t)
 	app := newApp(nil, nil, nil)
 	checked := 0
 	for _, page := range manualPages(t) {

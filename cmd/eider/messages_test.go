@@ -5,7 +5,6 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,28 +23,21 @@ var commandInMessage = regexp.MustCompile("`(eider [^`]+)`|(?:: |with |by )(eide
 // inspectProduct calls visit for each syntax node of the product's source, without tests and tools.
 func inspectProduct(t *testing.T, visit func(at token.Position, n ast.Node)) {
 	t.Helper()
-	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
-		switch name := d.Name(); {
-		case err != nil:
-			return err
-		case d.IsDir() && (name == "bin" || name == ".git" || name == "eidertest" || strings.HasPrefix(name, "eider-")):
-			return fs.SkipDir
-		case d.IsDir() || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
-			return nil
+	eachSource(t, func(name, text string) {
+		isTool := strings.HasPrefix(name, "cmd/eidertest/") || strings.HasPrefix(name, "cmd/eider-")
+		if isTool || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+			return
 		}
+
 		files := token.NewFileSet()
-		file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(files, "../../"+name, text, parser.SkipObjectResolution)
 		if err != nil {
-			return err
+			t.Fatal(err)
 		}
 		for n := range ast.Preorder(file) {
 			visit(files.Position(n.Pos()), n)
 		}
-		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // stringLiteral returns the value of a string literal, or of the one that starts a concatenation.
@@ -62,7 +54,8 @@ func stringLiteral(n ast.Node) (string, bool) {
 }
 
 // Commands and options suggested by messages exist.
-func TestUnracedCommandsInMessages(t *testing.T) {
+func TestLintCommandsInMessages(t *testing.T) {
+	lintOnly(t)
 	app := newApp(nil, nil, nil)
 	checked := 0
 	inspectProduct(t, func(at token.Position, n ast.Node) {
@@ -124,7 +117,8 @@ func firstColumn(t *testing.T, page string) (spans []string) {
 	return spans
 }
 
-func TestUnracedManualListsEveryWarningAndError(t *testing.T) {
+func TestLintManualListsEveryWarningAndError(t *testing.T) {
+	lintOnly(t)
 	documented := firstColumn(t, "reference/log-messages.md")
 	used := map[string]bool{}
 	inspectProduct(t, func(at token.Position, n ast.Node) {

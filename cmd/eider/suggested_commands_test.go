@@ -88,7 +88,8 @@ func reasonError(app *cli.App, message string) string {
 	return ""
 }
 
-func TestUnracedOnlyPackageSuggestFillsCommands(t *testing.T) {
+func TestLintOnlyPackageSuggestFillsCommands(t *testing.T) {
+	lintOnly(t)
 	app := newApp(nil, nil, nil)
 	checked := map[ast.Node]bool{}
 	templates := 0

@@ -7,7 +7,7 @@ DIST     := dist
 PACKAGE  := cmd/eider/package
 SYSTEMS  := linux-amd64 linux-arm64 darwin-arm64 freebsd-amd64 windows-amd64
 LINUX    := amd64 arm64
-NATIVE   := $(DIST)/linux-$(shell $(GO) env GOHOSTARCH)
+NATIVE   := $(DIST)/linux-$(shell $(GO) env GOHOSTARCH 2>/dev/null)
 NUMBER   := $(patsubst v%,%,$(VERSION))
 EPOCH    := $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
 export SOURCE_DATE_EPOCH := $(EPOCH)

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -37,7 +38,7 @@ func secretConfig(c *cli.Context) (*config.Config, error) {
 			return nil, err
 		}
 		home := filepath.Dir(path)
-		service := home == connect.ServiceConfigDir || home == connect.ServiceDir
+		service := home == installed.ConfigDir() || home == installed.DataDir()
 		if service && conf.SecretFile != "" && !filepath.IsAbs(conf.SecretFile) {
 			conf.SecretFile = filepath.Join(home, conf.SecretFile) // the service starts in that directory
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -29,7 +30,7 @@ import (
 // configPath returns the configuration of a command. That of the service applies if the working
 // directory has neither a configuration nor a CA, except for creating one.
 func configPath(c *cli.Context) string {
-	service := filepath.Join(nodefiles.ServiceDir, config.FileName)
+	service := filepath.Join(installed.ConfigDir(), config.FileName)
 	isLocal := c.Command.Name == "init" || cmdline.FileExists(option.DefaultConfig) || cmdline.FileExists(defaultCAFile)
 	switch {
 	case c.IsSet(option.Config):
@@ -50,7 +51,7 @@ func (f *Store) locateHostFiles() {
 		return
 	}
 
-	isInstalled := ofSetup || nodefiles.SameFile(dir, nodefiles.ServiceDir)
+	isInstalled := ofSetup || nodefiles.SameFile(dir, installed.ConfigDir())
 	if !isInstalled {
 		return
 	}
@@ -126,8 +127,8 @@ func (f *Store) OwnNode() (*client.Client, error) {
 	socket := own.AdminLoc
 	if config.IsSocketPath(socket) {
 		socket = nodefiles.Resolve(dir, socket)
-		if !cmdline.FileExists(socket) && nodefiles.SameFile(dir, nodefiles.ServiceDir) {
-			socket = filepath.Join(connect.ServiceDir, config.AdminSocketName)
+		if !cmdline.FileExists(socket) && nodefiles.SameFile(dir, installed.ConfigDir()) {
+			socket = filepath.Join(installed.DataDir(), config.AdminSocketName)
 		}
 	}
 	return client.New(socket), nil

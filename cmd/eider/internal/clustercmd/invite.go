@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -78,7 +79,7 @@ func parseInvite(c *cli.Context) (*nodefiles.Issuer, error) {
 	}
 
 	// Find the configuration, and thus the CA. The default is that of the service.
-	path := filepath.Join(nodefiles.ServiceDir, config.FileName)
+	path := filepath.Join(installed.ConfigDir(), config.FileName)
 	switch {
 	case c.IsSet(option.Config):
 		path = c.String(option.Config)

@@ -22,6 +22,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
@@ -279,7 +280,7 @@ func (t *Target) explainFailure(failures []error) error {
 	}
 	if hangs && !t.isRemoteCluster() {
 		hint := "the node may be overloaded, be suspended or hang"
-		if isServiceInstalled() {
+		if installed.HasService() {
 			hint += "; if it is the service, restart it: sudo systemctl restart eider"
 		}
 		return &NoNodeError{tried, hint}
@@ -313,9 +314,9 @@ func (t *Target) startHint() string {
 	switch {
 	case usesOtherNode:
 		hint = "start that node, or select a socket with --socket; the local service uses " + service[0].Addr
-	case len(service) == 0 && isServiceInstalled() && !hasServiceData():
+	case len(service) == 0 && installed.HasService() && !installed.HasDataDir():
 		hint = "this host has no node; for a remote cluster, see `eider context add --help`; to run a node, see `eider setup --help`"
-	case isServiceInstalled(): // `eider node` would start an empty node that is unrelated to it
+	case installed.HasService(): // `eider node` would start an empty node that is unrelated to it
 		hint = "start the service: sudo systemctl start eider; if it fails, see journalctl -u eider"
 	}
 

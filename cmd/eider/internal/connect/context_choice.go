@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
@@ -84,7 +85,7 @@ func loadContexts(name string) (*contexts.File, error) {
 
 // hasLocalService reports whether the service of this host has data or an admin socket.
 func hasLocalService() bool {
-	data, _ := os.ReadDir(ServiceDir) // the package leaves it empty
+	data, _ := os.ReadDir(installed.DataDir()) // the package leaves it empty
 	return len(data) > 0 || len(serviceAddresses()) > 0
 }
 

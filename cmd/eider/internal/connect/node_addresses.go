@@ -12,16 +12,9 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
-
-// ServiceDir is the data directory of the system service. The first release of
-// examples/eider.service also had its configuration there.
-var ServiceDir = "/var/lib/eider"
-
-// ServiceConfigDir is the configuration directory of examples/eider.service, for the files created
-// by `eider cluster init`.
-const ServiceConfigDir = "/etc/eider"
 
 // nodeAddress is an admin socket at which a node may respond.
 type nodeAddress struct {
@@ -91,7 +84,7 @@ func LocalQueryAddress(c *cli.Context) (string, error) {
 
 	found := t.selectNode(c.Context, nodes)
 	switch {
-	case found.Node == nil && !hasServiceData():
+	case found.Node == nil && !installed.HasDataDir():
 		return "", nil
 	case found.Node == nil:
 		return "", t.explainFailure(found.Errors)
@@ -138,7 +131,7 @@ func LocalConfigPath() string {
 	}
 	paths := []string{option.DefaultConfig}
 	if !cmdline.FileExists(config.DefaultDataDir) {
-		paths = append(paths, filepath.Join(ServiceConfigDir, config.FileName), filepath.Join(ServiceDir, config.FileName))
+		paths = append(paths, filepath.Join(installed.ConfigDir(), config.FileName), filepath.Join(installed.DataDir(), config.FileName))
 	}
 	for _, path := range paths {
 		if cmdline.FileExists(path) {
@@ -153,7 +146,7 @@ func LocalSockets(conf *config.Config, path string) (sockets []string) {
 	for _, n := range conf.Nodes {
 		sockets = append(sockets, n.AdminLoc)
 	}
-	if absolute, _ := filepath.Abs(path); absolute == filepath.Join(ServiceConfigDir, config.FileName) {
+	if absolute, _ := filepath.Abs(path); absolute == filepath.Join(installed.ConfigDir(), config.FileName) {
 		for _, p := range serviceAddresses() {
 			sockets = append(sockets, p.Addr)
 		}
@@ -161,37 +154,21 @@ func LocalSockets(conf *config.Config, path string) (sockets []string) {
 	return slices.DeleteFunc(sockets, func(addr string) bool { return !config.IsSocketPath(addr) || !cmdline.FileExists(addr) })
 }
 
-// isServiceInstalled reports whether this host has the system service, running or not.
-func isServiceInstalled() bool {
-	return slices.ContainsFunc([]string{
-		ServiceDir, ServiceConfigDir, "/etc/systemd/system/eider.service", "/usr/lib/systemd/system/eider.service",
-	}, func(path string) bool {
-		_, err := os.Stat(path)
-		return err == nil
-	})
-}
-
-// hasServiceData reports whether the service has a data directory. Unlike its configuration, all users can see it.
-func hasServiceData() bool {
-	_, err := os.Stat(ServiceDir)
-	return err == nil
-}
-
 // serviceAddresses returns the admin sockets of the local service, if there is one.
 func serviceAddresses() []nodeAddress {
-	socket := nodeAddress{filepath.Join(ServiceDir, config.AdminSocketName), "the local service"}
+	socket := nodeAddress{filepath.Join(installed.DataDir(), config.AdminSocketName), "the local service"}
 	if cmdline.FileExists(socket.Addr) {
 		return []nodeAddress{socket}
 	}
 
-	for _, dir := range []string{ServiceConfigDir, ServiceDir} {
+	for _, dir := range []string{installed.ConfigDir(), installed.DataDir()} {
 		path := filepath.Join(dir, config.FileName)
 		if _, err := os.Stat(path); err != nil {
 			continue
 		}
 
-		data := ServiceDir
-		if dir == ServiceDir { // the first unit file did not set a data directory
+		data := installed.DataDir()
+		if dir == installed.DataDir() { // the first unit file did not set a data directory
 			data = ""
 		}
 		places, err := configAddresses(path, "", data, false)

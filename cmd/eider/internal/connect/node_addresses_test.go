@@ -13,11 +13,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
 func TestQueryAddressComesFromTheService(t *testing.T) {
-	defer func(dir string) { ServiceDir = dir }(ServiceDir)
+	defer func(root string) { installed.Root = root }(installed.Root)
 	t.Chdir(t.TempDir()) // the relative path of the socket is short enough
 	t.Setenv(option.SocketVariable, "")
 	for _, tt := range []struct{ dir, status, want, wantErr string }{
@@ -25,11 +26,11 @@ func TestQueryAddressComesFromTheService(t *testing.T) {
 		{"witness", `{"id":"nas","witness":true}`, "", "node nas on this host answers no queries"},
 		{"stopped", "", "", "sudo systemctl start eider"},
 	} {
-		ServiceDir = tt.dir
-		if err := os.Mkdir(tt.dir, 0o700); err != nil {
+		installed.Root = tt.dir
+		if err := os.MkdirAll(installed.DataDir(), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: filepath.Join(tt.dir, config.AdminSocketName)})
+		listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: filepath.Join(installed.DataDir(), config.AdminSocketName)})
 		if err != nil {
 			t.Fatal(err)
 		}

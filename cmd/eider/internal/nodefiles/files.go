@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
@@ -117,7 +118,7 @@ func (f *Files) add(path string, text []byte, mode fs.FileMode) {
 // addFrom adds a copy of the file at source, which the configuration in dir names.
 func (f *Files) addFrom(path, dir, source string) error {
 	text, mode, err := readConfigured(dir, source)
-	if mode == serviceFileMode && SameFile(dir, ServiceDir) { // the group may be another one on the next host
+	if mode == serviceFileMode && SameFile(dir, installed.ConfigDir()) { // the group may be another one on the next host
 		mode = privateMode
 	}
 	if err == nil {

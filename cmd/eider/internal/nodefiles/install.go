@@ -16,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/newfile"
 )
@@ -44,7 +45,7 @@ func (f *Files) Export(dir string) error {
 // write replaces the file atomically. A new file gets the owner of its directory.
 func (e file) write(dir string) error {
 	path := Resolve(dir, e.path)
-	if _, isService := serviceOwner(ServiceDir); isService && stepsTo(ServiceDir, path) != nil {
+	if _, isService := serviceOwner(installed.ConfigDir()); isService && stepsTo(installed.ConfigDir(), path) != nil {
 		e.mode = serviceFileMode // at once, so that an interruption leaves no file that the node cannot read
 	}
 	if err := newfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -87,7 +88,7 @@ func (f *Files) Install(dir string) error {
 				return err
 			}
 		}
-		if SameFile(dir, ServiceDir) {
+		if SameFile(dir, installed.ConfigDir()) {
 			if err := e.giveToService(); err != nil {
 				return err
 			}
@@ -103,18 +104,18 @@ func (f *Files) isInstalled(dir string, e file) bool {
 	return err == nil && (f.isSecret(e) || bytes.Equal(old, e.text))
 }
 
-// giveToService sets the owner and mode of a file in ServiceDir, so that the service can read it. This
+// giveToService sets the owner and mode of a file in /etc/eider, so that the service can read it. This
 // also covers a file that root has put in place, such as the copy of a secret.
 func (e file) giveToService() error {
-	if _, isService := serviceOwner(ServiceDir); isService {
-		return Protect(Resolve(ServiceDir, e.path))
+	if _, isService := serviceOwner(installed.ConfigDir()); isService {
+		return Protect(Resolve(installed.ConfigDir(), e.path))
 	}
 
-	uid, gid, _ := newfile.Owner(ServiceDir) // that of a container; the directory exists
-	if !staysWithin(ServiceDir, e.path) {
+	uid, gid, _ := newfile.Owner(installed.ConfigDir()) // that of a container; the directory exists
+	if !staysWithin(installed.ConfigDir(), e.path) {
 		return nil
 	}
-	root, err := os.OpenRoot(ServiceDir)
+	root, err := os.OpenRoot(installed.ConfigDir())
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 )
 
 // invitedFiles returns the paths at which the directory of a shared configuration remembers an
@@ -30,7 +31,7 @@ func (s *Issuer) remember(f *Files) error {
 		{certFile, f.text(f.Node.CertFile), publicMode},
 		{configFile, f.ConfigText, publicMode}, // last, so that it exists only if the others do
 	} {
-		if SameFile(s.dir, ServiceDir) && !staysWithin(s.dir, e.path) { // the user of the service may have made a link
+		if SameFile(s.dir, installed.ConfigDir()) && !staysWithin(s.dir, e.path) { // the user of the service may have made a link
 			return fmt.Errorf("%s is unreadable, or leads out of %s; move it away, and repeat the command", Resolve(s.dir, e.path), s.dir)
 		}
 		if err := e.write(s.dir); err != nil {

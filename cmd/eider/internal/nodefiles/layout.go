@@ -7,20 +7,15 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 )
 
-const (
-	// ServiceDir is the configuration directory of examples/eider.service.
-	ServiceDir = "/etc/eider"
-	// serviceCAKeyDir is outside all directories that belong to the user of the service.
-	serviceCAKeyDir = "/var/lib/eider-ca"
-	localCAKeyDir   = "ca"
-)
+const localCAKeyDir = "ca"
 
 // caKeyDir returns the directory in which `eider setup` keeps the CA key of a configuration directory.
 func caKeyDir(dir string) string {
-	if SameFile(dir, ServiceDir) {
-		return serviceCAKeyDir
+	if SameFile(dir, installed.ConfigDir()) {
+		return installed.CAKeyDir()
 	}
 	return filepath.Join(dir, localCAKeyDir)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -19,7 +20,7 @@ import (
 // Commands that run as root take paths from the configuration directory. The service must therefore
 // be unable to change it, and where another user can, root reaches only what that user could.
 
-// Permissions in ServiceDir.
+// Permissions in /etc/eider.
 const (
 	serviceFileMode fs.FileMode = 0o640
 	serviceDirMode  fs.FileMode = 0o750
@@ -32,7 +33,7 @@ type account struct{ uid, gid int }
 // the directory of the package; that of a container has another group.
 func serviceOwner(dir string) (owner account, ok bool) {
 	info, err := os.Stat(dir)
-	if err != nil || os.Geteuid() != 0 || !SameFile(dir, ServiceDir) {
+	if err != nil || os.Geteuid() != 0 || !SameFile(dir, installed.ConfigDir()) {
 		return owner, false
 	}
 	group, err := user.LookupGroup("eider")
@@ -43,19 +44,19 @@ func serviceOwner(dir string) (owner account, ok bool) {
 // Protect lets the service read files of Eider in its directory, and only root change them and their
 // directories. It skips links, missing files, and all paths outside that directory.
 func Protect(paths ...string) error {
-	owner, ok := serviceOwner(ServiceDir)
+	owner, ok := serviceOwner(installed.ConfigDir())
 	if !ok {
 		return nil
 	}
 
-	root, err := os.OpenRoot(ServiceDir)
+	root, err := os.OpenRoot(installed.ConfigDir())
 	if err != nil {
 		return err
 	}
 	defer root.Close()
 
 	for _, path := range paths {
-		for _, step := range stepsTo(ServiceDir, path) { // from the top, so that no later step can be replaced
+		for _, step := range stepsTo(installed.ConfigDir(), path) { // from the top, so that no later step can be replaced
 			info, err := root.Lstat(step)
 			if err != nil || (!info.IsDir() && !info.Mode().IsRegular()) {
 				break
@@ -111,11 +112,11 @@ func isWithin(dir, path string) bool {
 	return steps != nil && staysWithin(dir, steps[len(steps)-1])
 }
 
-// CheckWritable returns an error if root would write to a place outside ServiceDir that another user
+// CheckWritable returns an error if root would write to a place outside /etc/eider that another user
 // may have chosen. The paths are those of the configuration in dir.
 func CheckWritable(dir string, paths ...string) error {
 	for _, path := range paths {
-		if owner, ok := controller(dir, path); ok && SameFile(dir, ServiceDir) && !isWithin(dir, path) {
+		if owner, ok := controller(dir, path); ok && SameFile(dir, installed.ConfigDir()) && !isWithin(dir, path) {
 			return fmt.Errorf("%s leads out of %s, and the user %d can change that; if the place is right, run `%s`",
 				path, dir, owner.uid, suggest.Command("chown -hR root %v && chmod -R g+rX %v", dir, dir))
 		}
@@ -167,7 +168,7 @@ func readConfigured(dir, path string) ([]byte, fs.FileMode, error) {
 	}
 
 	owner, isControlled := controller(dir, path)
-	isPrivateDir := !SameFile(dir, ServiceDir) && isWithin(dir, path) // root may have put its own files there
+	isPrivateDir := !SameFile(dir, installed.ConfigDir()) && isWithin(dir, path) // root may have put its own files there
 	if isControlled && !isPrivateDir && !owner.canRead(path, info) {
 		return nil, 0, fmt.Errorf("the user %d can redirect %s, but cannot read the file to which it leads, so root does not pass it on; "+
 			"if it is the right file, put a copy in its place", owner.uid, path)

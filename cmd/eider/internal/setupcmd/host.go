@@ -20,7 +20,7 @@ import (
 	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/node"
@@ -41,8 +41,8 @@ type host struct {
 func openHost(c *cli.Context) (_ *host, err error) {
 	h := &host{c: c, dir: c.String("dir"), backupDir: "backups"}
 	if h.dir == "" {
-		h.dir = nodefiles.ServiceDir
-		h.backupDir = serviceBackupDir
+		h.dir = installed.ConfigDir()
+		h.backupDir = installed.BackupDir()
 		if h.service, err = findService(); err != nil {
 			return nil, err
 		}
@@ -66,7 +66,7 @@ func openHost(c *cli.Context) (_ *host, err error) {
 
 	id := nodefiles.NodeID(conf, func(path string) bool { return cmdline.FileExists(h.resolve(path)) })
 	if id == "" && h.service != nil { // its key is lost
-		identity, _ := readIdentity(connect.ServiceDir)
+		identity, _ := readIdentity(installed.DataDir())
 		id = identity.ID
 	}
 	if id == "" {
@@ -97,7 +97,7 @@ func (h *host) effective(f *nodefiles.Files) *nodefiles.Files {
 // dataDir returns the data directory that the node has after the installation of f.
 func (h *host) dataDir(f *nodefiles.Files) string {
 	if h.service != nil {
-		return connect.ServiceDir
+		return installed.DataDir()
 	}
 	return h.resolve(h.effective(f).Node.DataDir)
 }

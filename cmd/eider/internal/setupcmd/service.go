@@ -11,13 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 )
 
-const (
-	serviceName      = "eider" // of the unit, and of its user
-	serviceBackupDir = "/var/backups/eider"
-)
+const serviceName = "eider" // of the unit, and of its user
 
 // service is the systemd unit of examples/eider.service.
 type service struct{ uid, gid int }
@@ -26,7 +23,7 @@ func findService() (*service, error) {
 	const alternative = ", or keep all files in a directory with --dir DIR"
 	account, err := user.Lookup(serviceName)
 	switch {
-	case !cmdline.FileExists("/run/systemd/system"):
+	case !installed.HasSystemd():
 		return nil, errors.New("this host does not run systemd; keep all files in a directory with --dir DIR")
 	case os.Geteuid() != 0:
 		return nil, errors.New("setting up the service requires root; use sudo" + alternative)

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -40,7 +41,7 @@ type result struct {
 func (h *host) connect() *client.Client {
 	n := h.current.Node
 	if h.service != nil {
-		connect.SetDataDir(&n, connect.ServiceDir)
+		connect.SetDataDir(&n, installed.DataDir())
 	}
 	if config.IsSocketPath(n.AdminLoc) {
 		return client.New(h.resolve(n.AdminLoc))
