@@ -16,7 +16,7 @@ export CGO_ENABLED := 0
 export RAPID_SEED ?= 1
 
 # Go needs a writable build cache. If the home directory is read-only, the cache goes to bin/.
-ifeq ($(shell d="$$($(GO) env GOCACHE)"; [ "$$d" != off ] && mkdir -p "$$d" 2>/dev/null && [ -w "$$d" ] && echo writable),)
+ifeq ($(shell d="$$($(GO) env GOCACHE 2>/dev/null)"; [ "$$d" != off ] && mkdir -p "$$d" 2>/dev/null && [ -w "$$d" ] && echo writable),)
 export GOCACHE := $(abspath $(BIN))/go-cache
 endif
 
@@ -25,12 +25,21 @@ endif
 # With fewer garbage collections, the compiler needs a quarter less time.
 COMPILE  := -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
 
-# A cached result of a test could stem from another clone, with other test data. Only make vet runs vet.
-export GOFLAGS := $(shell $(GO) env GOFLAGS) $(COMPILE) '-ldflags=-s -w' -count=1 -vet=off
+# Only make vet runs vet. LDFLAGS has the commit, and Go's own call of git fails in a clone of another user.
+export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) $(COMPILE) '-ldflags=-s -w' -vet=off -buildvcs=false
 
 # With RESULTS=FILE, the outcome of each test is appended to that file, for make skips.
-TESTLOG  := $(GO) run ./cmd/internal/testlog '$(RESULTS)'
-TEST     := $(if $(RESULTS),$(TESTLOG) run $(GO) test -json,$(GO) test)
+TESTLOG  := $(GO) run ./cmd/internal/testlog '$(or $(RESULTS),/dev/null)'
+COUNTED  := $(TESTLOG) run $(GO) test -json
+TEST     := $(if $(RESULTS),$(COUNTED),$(GO) test) -count=1
+
+# CACHED does not repeat packages that have passed and are unchanged. With -trimpath, Go would also take the result of another
+# clone, with other test data. The value of -skip prevents that, since it is part of the key. Go cannot track EIDER_TEST_BINARY.
+CLONE    := $(firstword $(shell pwd | cksum))
+CACHED   := $(COUNTED) -skip '^Test(Lint|Long|Matrix|Measure|Clone$(CLONE))' $(if $(EIDER_TEST_BINARY),-count=1)
+
+# Other directories are the user's, and may contain Go files.
+SOURCE   := $(addprefix ./,checkpoint cluster cmd docs examples nameserver store zonefile)
 
 # The packages whose tests start processes, and the others. Tests mostly wait, so several packages
 # run at a time, and the slowest start first.
@@ -38,12 +47,13 @@ E2E       := $(addprefix ./cmd/eidertest/,nodes protocol deployment api dnssec m
 BROWSER   := ./cmd/eidertest/browser
 PROCESSES := $(E2E) ./cmd/eidertest/... ./cmd/eider-chaos/... ./cmd/eider-bench/... ./cmd/eider-conformance ./cmd/internal/modeltest
 UNITS      = ./cmd/eider ./nameserver/signer ./nameserver/secondary ./cluster/api ./nameserver \
-	$(filter-out $(shell $(GO) list -find $(PROCESSES)),$(shell $(GO) list -find ./...))
+	$(filter-out $(shell $(GO) list -find $(PROCESSES)),$(shell $(GO) list -find $(SOURCE:=/...)))
 
-# Each package links a test binary. Most of these have few tests but import much, so make test leaves them to test-rest.
-PERIPHERY  = $(shell $(GO) list -find ./cmd/eider/internal/... ./cmd/internal/testlog ./cmd/internal/typecheck ./cmd/eider-report \
-	./cluster/takeover/... ./cluster/clustertest/... ./nameserver/compare/...)
-CORE_UNITS = $(filter-out $(PERIPHERY),$(UNITS))
+# make test has the unit tests of DNS, the store, zone files, Raft and input lines. Compiling tests takes as long as running them,
+# so it leaves those of the commands, the HTTP API and the administration to test-periphery.
+CORE_UNITS := ./nameserver/secondary ./nameserver/signer ./cluster/internal/consensus ./store/... ./nameserver/... ./zonefile/... \
+	./checkpoint $(addprefix ./cluster/,batch config console datadir internal/simulation port raftlog/... replication zoneload)
+PERIPHERY   = $(filter-out $(shell $(GO) list -find $(CORE_UNITS)),$(shell $(GO) list -find $(UNITS)))
 
 # The race detector has nothing to find in a package whose code and tests neither start goroutines nor synchronize.
 SEQUENTIAL = $(shell $(GO) list -find -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do \
@@ -52,14 +62,21 @@ RACE_UNITS = $(filter-out $(SEQUENTIAL),$(UNITS))
 
 # The prefix of its name selects a test for a target; docs/project/development.md lists the prefixes.
 # $(call tests,Core) runs TestCore..., and links only the packages that have such a test.
-packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' --exclude-dir=$(BIN) '^func $1' .)))
+packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $1' $(SOURCE))))
 tests         = -run '^Test($1)' $(call packages_with,Test($1))
 
-.PHONY: build run cluster demo docs clean help help-all test test-units test-core test-all test-rest test-long test-browser race race-build
-.PHONY: test-periphery test-processes test-extended test-user skips quick check fmt vet lint pages apidiff cross
+.PHONY: build run cluster demo docs clean help help-all go-version test test-all test-rest test-long test-browser race race-build
+.PHONY: test-periphery test-processes test-extended test-other-host skips quick check fmt vet lint pages apidiff cross
 .DEFAULT_GOAL := build
 
-build: ## build bin/eider, a static binary
+# A Go that can download the required release reports that one.
+go-version:
+	@need=$$(sed -n 's/^go 1\.\([0-9]*\).*/\1/p' go.mod); \
+	have=$$(export GOFLAGS=; { $(GO) version || GOTOOLCHAIN=local $(GO) version; } 2>/dev/null | sed -n 's/.* go1\.\([0-9]*\).*/\1/p'); \
+	[ "$${have:-0}" -ge "$$need" ] || { \
+	  echo "Eider needs Go 1.$$need or later$${have:+, not 1.$$have}; install it from https://go.dev/dl/ and add it to PATH." >&2; exit 1; }
+
+build: go-version ## build bin/eider, a static binary
 	@test -e $(BIN)/eider || echo "Building $(BIN)/eider." \
 		"The first build downloads and compiles all dependencies, which takes one to five minutes."
 	@mkdir -p $(BIN)
@@ -77,27 +94,21 @@ docs: ## regenerate the command and metric reference in docs/ from the program
 	$(GO) test -run TestCommandsPage ./cmd/eider -update
 	$(GO) test -run TestMetricsPage ./cluster/admin/metrics -update
 
-test: ## unit tests, golden zones and core end-to-end tests; four to ten minutes
-	@echo "Running the unit tests and the core end-to-end tests: four to ten minutes on two cores." \
+test: build ## the core: unit tests, golden zones and end-to-end tests; two to five minutes
+	@echo "Running the core tests: two to five minutes on two cores." \
 		"make test-all runs more."
-	@$(MAKE) --no-print-directory -j 2 test-units test-core
+	@$(CACHED) -short -p 6 -timeout 15m $(CORE_UNITS) $(call packages_with,TestCore)
 
-test-units: build
-	@$(TEST) -short -p 6 -timeout 15m $(CORE_UNITS)
-
-test-core: build
-	@EIDER_TEST_BINARY='$(abspath $(BIN))/eider' $(TEST) -p 2 -timeout 15m $(call tests,Core)
-
-test-all: test test-rest simulate ## make test, the simulation and all other end-to-end tests, also with other name servers
+test-all: test test-rest simulate ## make test, the simulation and all other unit and end-to-end tests, also with other name servers
 
 # With make -k, a failure in one of these does not hide those in the others.
 test-rest: test-periphery test-processes test-extended
 
-test-periphery:
-	$(TEST) -short -p 4 -timeout 15m $(PERIPHERY)
+test-periphery: ## the unit tests that make test omits: commands, HTTP API and administration
+	@$(CACHED) -short -p 4 -timeout 15m $(PERIPHERY)
 
 test-processes:
-	$(TEST) -timeout 30m -p 2 -parallel 4 $(PROCESSES)
+	$(TEST) -timeout 30m -p 2 -parallel 4 -run . $(PROCESSES)
 
 test-extended:
 	$(TEST) -timeout 15m -p 4 $(call tests,Matrix|Extended)
@@ -108,8 +119,8 @@ test-long: ## fault injection, wrong clocks, mixed releases, damaged data direct
 test-browser: $(BIN)/node_modules ## the web interface in Chromium
 	$(TEST) -timeout 30m -parallel 3 -run '^TestLong' $(BROWSER)
 
-test-user: ## the tests that depend on the user, as an ordinary one
-	.ci/ordinary-user
+test-other-host: ## make test test-periphery with the newest Go, as an ordinary user with unusual settings; needs root
+	.ci/other-host
 
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.
 RACE := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 suppressions='$(CURDIR)/.ci/known-races.txt' $$GORACE" $(TEST) -race
@@ -134,7 +145,7 @@ quick: build ## vet, lint of changed packages, and unit tests
 	-@[ -z "$(CHANGED)" ] || $(MAKE) -s $(BIN)/golangci-lint
 	@changed="$(CHANGED)"; if [ -n "$$changed" ] && [ -x $(BIN)/golangci-lint ]; then \
 	  $(BIN)/golangci-lint run $$changed; fi
-	@$(TEST) -short -timeout 5m $(filter-out %/cmd/eider,$(UNITS))
+	@$(CACHED) -short -timeout 5m $(filter-out %/cmd/eider,$(UNITS))
 
 # The fastest checks run first. SKIP omits targets.
 CHECKS := fmt vet cross lint apidiff test-all race fuzz-short test-long test-browser
@@ -146,8 +157,9 @@ fmt: ## fail if a file is not gofmt-ed
 vet: ## go vet
 	$(GO) vet ./...
 
-lint: $(BIN)/golangci-lint pages ## golangci-lint, pinned; and the types of the web interface
+lint: $(BIN)/golangci-lint pages ## golangci-lint, pinned; the tests of layout and style; the types of the web interface
 	$(BIN)/golangci-lint run ./...
+	$(TEST) $(call tests,Lint)
 
 pages: $(BIN)/node_modules ## check the types and the layout of the web interface's files (needs npm)
 	$(BIN)/node_modules/.bin/tsc -p cluster/api/web

@@ -10,7 +10,7 @@ measure: ## the tests that check a time or a size, one at a time; they need an i
 	$(TEST) -v -timeout 1h -p 1 -parallel 1 $(call tests,Measure)
 
 test-signed: ## the end-to-end tests with every zone signed
-	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m -p 2 -parallel 4 $(E2E)
+	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m -p 2 -parallel 4 -run . $(E2E)
 
 FOLDERS  ?= 1000
 DAMAGESEED ?= 1
