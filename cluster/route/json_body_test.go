@@ -1,6 +1,7 @@
 package route
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -55,6 +56,14 @@ func TestMarshalText(t *testing.T) {
 	}
 }
 
+type rawText struct{ text string }
+
+func (r *rawText) MarshalText() ([]byte, error) { return []byte(r.text), nil }
+
+type hexText string
+
+func (h hexText) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, []byte(h)), nil }
+
 func TestMarshalChecksExactlyTheEncodedStrings(t *testing.T) {
 	type embedded struct{ Comment *string }
 	type body struct {
@@ -68,6 +77,7 @@ func TestMarshalChecksExactlyTheEncodedStrings(t *testing.T) {
 	for name, v := range map[string]any{
 		"an embedded pointer": &body{embedded: embedded{&latin1}},
 		"a nested list":       []any{1, [1][]string{{"a", latin1}}},
+		"marshaled text":      []*rawText{nil, {latin1}},
 		"a key":               map[string]int{latin1: 1},
 		"an access rule":      access.Rule{Zone: binaryName, Group: latin1},
 	} {
@@ -79,6 +89,7 @@ func TestMarshalChecksExactlyTheEncodedStrings(t *testing.T) {
 	for name, v := range map[string]any{
 		"nil":                   nil,
 		"omitted fields":        body{Ignored: latin1, private: latin1},
+		"marshaled text":        hexText(latin1),
 		"bytes":                 []byte(latin1),
 		"a name in wire format": access.Rule{Zones: []record.Name{binaryName}},
 	} {

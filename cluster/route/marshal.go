@@ -2,6 +2,7 @@ package route
 
 import (
 	"cmp"
+	"encoding"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -12,7 +13,7 @@ import (
 )
 
 // MarshalValidUTF8 returns v as JSON, or an error if it contains invalid UTF-8, which encoding/json
-// would replace by U+FFFD. Of a struct that encodes itself, it checks the exported fields.
+// would replace by U+FFFD. Of a struct with a method MarshalJSON, it checks the exported fields.
 func MarshalValidUTF8(v any) ([]byte, error) {
 	b, err := json.Marshal(v) // first, because it refuses cycles
 	if err != nil {
@@ -28,6 +29,10 @@ func MarshalValidUTF8(v any) ([]byte, error) {
 // checkStrings returns an error if a string in v is not UTF-8. inMarshaler means that v is part of
 // a json.Marshaler, such as an access rule, which converts its names from wire format to text.
 func checkStrings(v reflect.Value, inMarshaler bool) error {
+	if text, ok := marshaledText(v); ok {
+		return checkUTF8(text)
+	}
+
 	switch v.Kind() {
 	case reflect.String:
 		if inMarshaler && v.Type() == reflect.TypeFor[record.Name]() {
@@ -49,6 +54,25 @@ func checkStrings(v reflect.Value, inMarshaler bool) error {
 		}
 	}
 	return nil
+}
+
+// marshaledText returns the text of a value that encoding/json encodes with its method MarshalText.
+// For a pointer or an interface, which may be nil, call it with the element.
+func marshaledText(v reflect.Value) (string, bool) {
+	isIndirect := v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface
+	if isIndirect || !v.IsValid() || !v.CanInterface() {
+		return "", false
+	}
+	if v.CanAddr() {
+		v = v.Addr()
+	}
+
+	marshaler, ok := reflect.TypeAssert[encoding.TextMarshaler](v)
+	if !ok {
+		return "", false
+	}
+	text, err := marshaler.MarshalText()
+	return string(text), err == nil
 }
 
 // checkFields calls checkStrings for the fields of a struct that encoding/json encodes.

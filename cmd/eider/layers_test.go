@@ -330,7 +330,7 @@ var allowedImports = map[string][]string{
 		"cluster/internal/progress", "cluster/internal/raftconfig", "cluster/port", "cluster/raftlog", "github.com/hashicorp/raft",
 	},
 	"cluster/raftlog/segments": {"store/disk", "github.com/hashicorp/raft"},
-	"cluster/route":            {"cluster/tokens", "zonefile/text"},
+	"cluster/route":            {"cluster/tokens", "zonefile/text", "store/record"},
 	"cluster/secrets":          {"nameserver/scheduling", "store/record"},
 	"cluster/segments":         {"cluster/raftlog/segments"},
 	"cluster/statistics":       {"nameserver/scheduling", "store/newfile"},
