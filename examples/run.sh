@@ -55,7 +55,9 @@ echo $pids >eider-data/pids
 failed() {
 	taken=$(sed -n 's/.* \([^ ]*\): bind: address already in use.*/\1/p' eider-data/[012].log | head -n 1)
 	if [ -n "$taken" ]; then
-		echo "run: another program uses $taken; stop it, or change that port in $config" >&2
+		# The other nodes may already have founded a cluster with the old ports.
+		echo "run: another program uses $taken; stop it, or start a new cluster:" \
+			"change that port in $config, and move eider-data/ away" >&2
 		stop 1
 	fi
 

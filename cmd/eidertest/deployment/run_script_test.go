@@ -59,7 +59,8 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	elapsed := time.Since(start)
-	want := "run: another program uses " + addrs[1][1] + "; stop it, or change that port in cluster-config.json\n"
+	want := "run: another program uses " + addrs[1][1] + "; stop it, or start a new cluster: " +
+		"change that port in cluster-config.json, and move eider-data/ away\n"
 	if err == nil || elapsed > 50*time.Second || string(out) != want {
 		t.Errorf("after %v: %v\n%s", elapsed, err, out)
 	}
