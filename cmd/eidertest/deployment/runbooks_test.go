@@ -11,6 +11,8 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
+var fencedBlock = regexp.MustCompile("(?ms)^```.*?^```$")
+
 // symptomHeaders are the first column headers of runbook tables, whose rows describe how to fix a
 // problem. choiceHeaders are those of tables that describe optional actions.
 var (

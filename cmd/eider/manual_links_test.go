@@ -1,4 +1,4 @@
-package deployment_test
+package main
 
 import (
 	"os"
@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
 var (
@@ -19,15 +17,20 @@ var (
 )
 
 // Every link in the manual points to an existing file and heading.
-func TestManualLinks(t *testing.T) {
-	t.Parallel()
-	pages := ManualPages(t)
-	pages = append(pages, "../../../CHANGELOG.md", "../../../README.md")
+func TestLintManualLinks(t *testing.T) {
+	lintOnly(t)
+	pages := []string{"../../CHANGELOG.md"}
+	for _, name := range manualPages(t) {
+		pages = append(pages, "../../"+name)
+	}
+
 	anchors := map[string]map[string]bool{}
 	texts := map[string]string{}
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
-		Must(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		texts[page] = fencedBlock.ReplaceAllString(string(text), "")
 		anchors[page] = map[string]bool{}
 		for _, h := range markdownHeading.FindAllStringSubmatch(texts[page], -1) {
@@ -53,25 +56,29 @@ func TestManualLinks(t *testing.T) {
 			} else if anchor != "" && !anchors[target][anchor] {
 				t.Errorf("%s links to %s, but that heading does not exist", page, l[1])
 			}
-			if filepath.Base(page) == "README.md" || page == "../../../docs/reference/commands.md" {
+			if filepath.Base(page) == "README.md" || page == "../../docs/reference/commands.md" {
 				linked[target] = true
 			}
 		}
 	}
-	for _, page := range pages[:len(pages)-1] {
-		if !linked[page] {
+	for _, page := range pages {
+		if !linked[page] && page != "../../README.md" {
 			t.Errorf("docs/README.md does not link to %s", page)
 		}
 	}
 }
 
 // docs/alerts.md has advice for every alert in examples/alerts.yml.
-func TestManualHasEveryAlert(t *testing.T) {
-	t.Parallel()
-	rules, err := os.ReadFile("../../../examples/alerts.yml")
-	Must(t, err)
-	page, err := os.ReadFile("../../../docs/alerts.md")
-	Must(t, err)
+func TestLintManualHasEveryAlert(t *testing.T) {
+	lintOnly(t)
+	rules, err := os.ReadFile("../../examples/alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile("../../docs/alerts.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	alerts := regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(string(rules), -1)
 	if len(alerts) == 0 {
 		t.Error("examples/alerts.yml has no alert")
