@@ -13,7 +13,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	eidertest.Alone()
+	eidertest.IsolateTests()
 	os.Exit(m.Run())
 }
 

@@ -3,6 +3,7 @@ package eidertest
 import (
 	"flag"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"regexp"
@@ -18,8 +19,10 @@ import (
 const hostNetworkEnv = "EIDER_TEST_HOST_NETWORK"
 
 var (
-	// selectsOnlyCore matches a value of -run that selects nothing but core tests.
-	selectsOnlyCore = regexp.MustCompile(`^\^?TestCore[^|]*$`)
+	// testFunction matches the declaration of a test, and captures its name.
+	testFunction = regexp.MustCompile(`(?m)^func (Test\w*)\(\w+ \*testing\.T\)`)
+	// subtestPattern matches a part of -run that selects subtests.
+	subtestPattern = regexp.MustCompile(`/[^|]*`)
 	// selectsOptional matches a value of -run that enables Long, Measurement or Matrix.
 	selectsOptional = regexp.MustCompile(`Long|Measure|Matrix`)
 )
@@ -32,10 +35,34 @@ func SelectEndToEndTests() {
 
 	if runPattern() == "" {
 		_ = flag.Set("test.run", "^TestCore")
+		return
 	}
-	if !selectsOnlyCore.MatchString(runPattern()) {
+	if !selectsOnlyCore(runPattern(), os.DirFS(".")) {
 		requireOwnNetwork()
 	}
+}
+
+// selectsOnlyCore reports whether a value of -run is certain to select no other tests than core
+// tests from the source of a package. Package testing does not reveal the names before it runs them.
+func selectsOnlyCore(pattern string, source fs.FS) bool {
+	selected, err := regexp.Compile(subtestPattern.ReplaceAllString(pattern, ""))
+	if err != nil {
+		return false
+	}
+
+	files, _ := fs.Glob(source, "*_test.go")
+	for _, file := range files {
+		text, err := fs.ReadFile(source, file)
+		if err != nil {
+			return false
+		}
+		for _, match := range testFunction.FindAllStringSubmatch(string(text), -1) {
+			if name := match[1]; selected.MatchString(name) && !strings.HasPrefix(name, "TestCore") {
+				return false
+			}
+		}
+	}
+	return len(files) > 0
 }
 
 // IsolateTests replaces Alone in the TestMain of a package that has unit tests, and end-to-end tests
