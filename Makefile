@@ -34,9 +34,11 @@ COUNTED  := $(TESTLOG) run $(GO) test -json
 TEST     := $(if $(RESULTS),$(COUNTED),$(GO) test) -count=1
 
 # CACHED does not repeat packages that have passed and are unchanged. With -trimpath, Go would also take the result of another
-# clone, with other test data. The value of -skip prevents that, since it is part of the key. Go cannot track EIDER_TEST_BINARY.
+# clone, with other test data. The value of -skip prevents that, since it is part of the key.
+# Go does not notice variables that are read before the first test starts, so these disable the cache.
 CLONE    := $(firstword $(shell pwd | cksum))
-CACHED   := $(COUNTED) -skip '^Test(Lint|Long|Matrix|Measure|Clone$(CLONE))' $(if $(EIDER_TEST_BINARY),-count=1)
+UNTRACKED := $(EIDER_TEST_BINARY)$(filter-out 1,$(RAPID_SEED))$(filter-out RAPID_SEED,$(filter RAPID_%,$(.VARIABLES)))
+CACHED   := $(COUNTED) -skip '^Test(Lint|Long|Matrix|Measure|Clone$(CLONE))' $(if $(UNTRACKED),-count=1)
 
 # Other directories are the user's, and may contain Go files.
 SOURCE   := $(addprefix ./,checkpoint cluster cmd docs examples nameserver store zonefile)
@@ -104,7 +106,7 @@ test-all: test test-rest simulate ## make test, the simulation and all other uni
 # With make -k, a failure in one of these does not hide those in the others.
 test-rest: test-periphery test-processes test-extended
 
-test-periphery: ## the unit tests that make test omits: commands, HTTP API and administration
+test-periphery: go-version ## the unit tests that make test omits: commands, HTTP API and administration
 	@$(CACHED) -short -p 4 -timeout 15m $(PERIPHERY)
 
 test-processes:
@@ -149,7 +151,7 @@ quick: build ## vet, lint of changed packages, and unit tests
 
 # The fastest checks run first. SKIP omits targets.
 CHECKS := fmt vet cross lint apidiff test-all race fuzz-short test-long test-browser
-check: $(filter-out $(SKIP),$(CHECKS)) ## the checks of CI, one after the other; over an hour
+check: go-version $(filter-out $(SKIP),$(CHECKS)) ## the checks of CI, one after the other; over an hour
 
 fmt: ## fail if a file is not gofmt-ed
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi

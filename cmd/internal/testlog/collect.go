@@ -60,6 +60,7 @@ func collect(events io.Reader, out, results io.Writer) error {
 				if e.Action != "fail" || hasFailedTest[e.Package] {
 					continue
 				}
+				e.Test = panickedTest(tests)
 			case e.Action == "fail":
 				printFailure(out, lines)
 				hasFailedTest[e.Package] = true
@@ -71,6 +72,17 @@ func collect(events io.Reader, out, results io.Writer) error {
 			}
 		}
 	}
+}
+
+// panickedTest returns the name of the unfinished test whose output has a panic, or "". A timeout
+// is a panic, too.
+func panickedTest(unfinished map[string][]string) string {
+	for test, lines := range unfinished {
+		if slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "panic: ") }) {
+			return test
+		}
+	}
+	return ""
 }
 
 // printFailure moves the line "--- FAIL" above the messages of its test.

@@ -51,6 +51,7 @@ func TestSummaryNamesEveryFailure(t *testing.T) {
 		{"no failure", []string{"pass A", "skip B", "pass -"}, "1 passed, 0 failed, 1 skipped\n"},
 		{"failed tests", []string{"fail B", "fail A", "fail -"}, "failed: p A\nfailed: p B\n0 passed, 2 failed, 0 skipped\n"},
 		{"a failure outside the tests", []string{"pass A", "fail -"}, "failed: p\n1 passed, 1 failed, 0 skipped\n"},
+		{"a panic", []string{"output A noise", "output B panic: late", "fail -"}, "failed: p B\n0 passed, 1 failed, 0 skipped\n"},
 		{"a package without tests", []string{"skip -"}, "0 passed, 0 failed, 0 skipped\n"},
 	} {
 		var results, out bytes.Buffer
