@@ -63,6 +63,8 @@ func (p *tab) violations() []string {
 	p.Helper()
 	return eval[[]string](p, `(async () => {
 		for (let run = 1; ; run++) {
+			// A message that is fading in has too little contrast.
+			for (const animation of document.getAnimations()) animation.finish();
 			const before = document.body.innerHTML;
 			const { violations } = await axe.run(document, { resultTypes: ['violations'] });
 			if (violations.length && document.body.innerHTML !== before && run < 5) continue;
