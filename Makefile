@@ -68,7 +68,7 @@ packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $1' 
 tests         = -run '^Test($1)' $(call packages_with,Test($1))
 
 .PHONY: build run cluster demo docs clean help help-all go-version test test-all test-rest test-long test-browser race race-build
-.PHONY: test-periphery test-processes test-extended test-other-host skips quick check fmt vet lint pages apidiff cross
+.PHONY: test-periphery test-processes test-extended test-user skips quick check fmt vet lint pages apidiff cross
 .DEFAULT_GOAL := build
 
 # A Go that can download the required release reports that one.
@@ -121,7 +121,7 @@ test-long: ## fault injection, wrong clocks, mixed releases, damaged data direct
 test-browser: $(BIN)/node_modules ## the web interface in Chromium
 	$(TEST) -timeout 30m -parallel 3 -run '^TestLong' $(BROWSER)
 
-test-other-host: ## make test test-periphery with the newest Go, as an ordinary user with unusual settings; needs root
+test-user: ## make test test-periphery with the newest Go, as an ordinary user with unusual settings; needs root
 	.ci/other-host
 
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.

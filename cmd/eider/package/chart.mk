@@ -28,7 +28,7 @@ $(BIN)/helm $(BIN)/kubecheck $(BIN)/kube-apiserver:
 		-ldflags '-s -w -X k8s.io/component-base/version.gitVersion=$(KUBERNETES)' -o $(abspath $@) $(TOOL)
 
 chart-check: chart-tools ## lint and validate the chart, and run the commands of docs/containers.md
-	$(GO) test -v -run 'TestChart|TestManualKubernetes' ./cmd/eidertest/deployment
+	$(TEST) -v -run 'TestChart|TestManualKubernetes' ./cmd/eidertest/deployment
 
 kubernetes: $(BIN)/helm $(BIN)/kube-apiserver ## install the chart on a real API server (needs etcd, kubectl and 15 CPU minutes to build)
-	$(GO) test -v -run TestLongAPIServer ./cmd/eidertest/deployment
+	$(TEST) -v -run TestLongAPIServer ./cmd/eidertest/deployment

@@ -82,7 +82,7 @@ release-check: ## rebuild the release in a fresh clone without a build cache and
 	$(MAKE) --no-print-directory release-compare OTHER=$$tmp/elsewhere/$(DIST)
 
 packages-check: $(BIN)/nfpm ## check the packages with lintian and rpm, and run the commands of docs/install.md
-	$(GO) test -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest/deployment
+	$(TEST) -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest/deployment
 
 # Tests set BUILT to package an existing binary.
 $(SYSTEMS:%=$(DIST)/%): $(DIST)/%:
