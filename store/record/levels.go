@@ -38,8 +38,10 @@ const (
 	// Level11 (1.3.0) binds votes to disks, keeps the TTL of the addresses of the nodes, and adds
 	// settings that only newer nodes observe.
 	Level11 = 11
+	// Level12 (1.4.0) lets a majority set the level of a new cluster, and binds absent nodes to no disk.
+	Level12 = 12
 
-	latestLevel = Level11
+	latestLevel = Level12
 )
 
 // Features of level 4.
@@ -189,4 +191,10 @@ const (
 	BatchUndoLevel = Level11
 	// UsedSerialLevel is the feature level from which the state machine maintains ZoneUsedSerial.
 	UsedSerialLevel = Level11
+)
+
+// Features of level 12.
+const (
+	// VacancyLevel is the feature level from which Raft's configuration can bind a member to no disk.
+	VacancyLevel = Level12
 )
