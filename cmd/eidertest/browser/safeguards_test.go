@@ -124,6 +124,19 @@ func checkEditor(p *tab, c *eidertest.Cluster) {
 		p.waitForText("2 changes committed")
 		p.wantShown(c, "web.zone.test", "front door")
 	})
+	p.step("a form waits for the fields of its type", "#/nodes", func() {
+		eval[any](p, `{
+			const realFetch = window.fetch;
+			window.fetch = async (path, init) => {
+				if (String(path).endsWith('/types')) await new Promise((resolve) => (window.sendTypes = resolve));
+				return realFetch(path, init);
+			};
+		} null`)
+		p.navigate(home)
+		p.click("Edit @ SOA")
+		eval[any](p, `void sendTypes()`)
+		p.wait(`document.querySelector('[name=data3]')`)
+	})
 	p.step("a new serial is no conflict", home, func() {
 		p.click("Edit @ SOA")
 		p.typeInto("[name=data3]", "7777")

@@ -87,17 +87,25 @@ async function openForm(row) {
     save: false,
   };
 
-  fields.loadLayouts();
-  if (prefersParts(mine.type)) {
+  if (!fields.hasLayouts() || prefersParts(mine.type)) {
     editing = null;
     redraw();
-    mine.parts = (await staged.waitFor(parseInput(mine).catch(() => null)))?.parts ?? null;
+    mine.parts = await staged.waitFor(initialParts(mine));
     if (zone.apex !== apex) return;
   }
 
   editing = mine;
   initialInput = inputOf(mine);
   changeInput({});
+}
+
+/** The values of the separate data fields; null if the data is edited as text. @param {Editing} one */
+async function initialParts(one) {
+  await fields.loadLayouts();
+  if (!prefersParts(one.type)) return null;
+
+  const parsed = await parseInput(one).catch(() => null);
+  return parsed?.parts ?? null;
 }
 
 /**

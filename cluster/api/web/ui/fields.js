@@ -21,6 +21,8 @@ export const exampleData = (type) => examples.get(type) ?? '';
 /** Loads the parts of all types once. */
 export const loadLayouts = () => (loading ??= fetchLayouts());
 
+export const hasLayouts = () => layouts.size > 0;
+
 async function fetchLayouts() {
   try {
     for (const { type, parts, example } of await get('/eider/v1/types')) {
