@@ -58,7 +58,8 @@ func TestDSInLocalParentZone(t *testing.T) {
 	}
 	ds := func() []string { return c.Nodes[1].Data("sub.top.test.", dns.TypeDS) }
 	waitValid("the DS record is published and secure", false, status(func(st dnssecStatus) bool { return st.Secure && st.Waits == "" }))
-	Run(t, c, "record", "remove", "sub.top.test", "DS")
+	// Another node than the one that is queried could acknowledge the removal while the record is served.
+	Run(t, c, "record", "remove", "sub.top.test", "DS", "-n", c.Nodes[1].ID)
 	waitValid("the DS record is restored", false, func() bool { return len(ds()) == 1 })
 
 	serial := strings.Fields(c.Nodes[1].Data("top.test.", dns.TypeSOA)[0])[2]
