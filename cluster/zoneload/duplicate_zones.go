@@ -34,23 +34,31 @@ func apexOf(src Source) record.Name {
 	if src.Zone != "" || src.content != nil {
 		return src.Zone
 	}
-	var apex record.Name
-	errFound := errors.New("found")
+
+	soa, form := firstSOA(src)
+	if form != zonefile.RFC1035 { // other formats may contain several zones, and parts of zones
+		return ""
+	}
+	return soa.Owner
+}
+
+// firstSOA returns the SOA record at the start of a file, if any, and the format of the file.
+func firstSOA(src Source) (soa zonefile.RR, form zonefile.Form) {
+	errDone := errors.New("done")
 	records := 0
 	sum, _ := zonefile.ReadFile(src.Path, src.options(true), func(rr zonefile.RR) error { // loading the file reports its errors
 		if rr.Type == record.TypeSOA {
-			apex = rr.Owner
+			soa = rr
+			return errDone
 		}
+
 		records++
-		if apex != "" || records == maxBeforeSOA {
-			return errFound
+		if records == maxBeforeSOA {
+			return errDone
 		}
 		return nil
 	})
-	if sum.Form != zonefile.RFC1035 { // other formats may contain several zones, and parts of zones
-		return ""
-	}
-	return apex
+	return soa, sum.Form
 }
 
 // mapSources calls read for all sources concurrently, and returns the results in their order.

@@ -30,7 +30,9 @@ type readFile struct {
 	err      error // reason why it cannot be loaded
 	exists   bool  // its zone exists, so the file was not read
 	records  *recordBuffer
-	marked   []zonefile.RR // with Loader.Marks
+	marked   []zonefile.RR          // with Loader.Marks
+	soa      map[record.Name][]byte // rdata, by apex in lower case
+	isSigned bool                   // it has an RRSIG record
 	names    nameChecker
 	digests  digestChecker
 	warnings []zonefile.Warning // of the parser, at most zonefile.MaxFindings
@@ -90,11 +92,16 @@ func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zon
 	// read may call collect twice for one file, so the records of the first pass are discarded.
 	f.records = new(recordBuffer)
 	f.marked = nil
+	f.soa = map[record.Name][]byte{}
 	var apex record.Name
 	keepsAutomatic := sync.OnceValues(func() (bool, error) { return r.KeepsAutomatic(apex) })
 	f.names = nameChecker{path: f.source.Path, next: func(rr zonefile.RR) error {
-		if rr.Type == record.TypeSOA {
+		switch rr.Type {
+		case record.TypeSOA:
 			apex = rr.Owner
+			f.soa[apex.Lower()] = rr.Data
+		case record.TypeRRSIG:
+			f.isSigned = true
 		}
 		if rr.IsAutomatic() && r.KeepsAutomatic != nil && apex != "" {
 			var err error

@@ -376,7 +376,7 @@ var allowedImports = map[string][]string{
 		"cluster/client", "cluster/operator", "cluster/zoneload", "store/draft", "store/record", "zonefile", "zonefile/text",
 	},
 	"cluster/zoneload": {
-		"store",
+		"store", "store/journal",
 		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/zoneconfig", "store/apply", "store/draft", "store/record",
 		"store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire", "nameserver/reverse",
 	},
@@ -561,7 +561,7 @@ var allowedImports = map[string][]string{
 	"cmd/internal/typecheck":   {},
 	"cmd/internal/ociimage":    {},
 	"cmd/internal/model":       {}, // shares no code with Eider
-	"cmd/internal/modeltest":   {"cmd/eidertest", "cmd/internal/model", "github.com/miekg/dns"},
+	"cmd/internal/modeltest":   {"cluster/clustertest/testenv", "cmd/eidertest", "cmd/internal/model", "github.com/miekg/dns"},
 	"cmd/eidertest/odd":        {"store/record"},
 	"cmd/eidertest/others":     {"cmd/eidertest", "github.com/miekg/dns"},
 }

@@ -49,6 +49,10 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 	d.From = z.previous.serial
 	d.To = z.serial
 	d.Signed = signed
+	if db.level >= contentOriginLevel {
+		d.AutoZone = z.origin == contentInvented
+		d.Replaced = hasDiff
+	}
 	db.advancePastUsedSerial(z)
 	db.journals.appendDiff(z, db.journals.linkDiff(db.ch.stamp(d), z.id, db.counters.NextDiff))
 

@@ -44,4 +44,5 @@ const (
 	revocationEventLevel   = record.Level9 // the history records revoked certificates of nodes
 
 	viewSignaturesLevel = record.Level11 // content that one change restores and retains again keeps the signatures of its views
+	contentOriginLevel  = record.Level12 // diffs show which zones auto_zone has created, and which changes were loads
 )

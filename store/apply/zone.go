@@ -91,6 +91,9 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 	if zo.level >= continuedJournalLevel && tombstone {
 		zo.continueDeleted(&next)
 	}
+	if op.Kind == record.OpZoneEnsure && !tombstone {
+		next.origin = contentInvented
+	}
 	zo.ch.setZone(next)
 	return nil
 }

@@ -57,7 +57,8 @@ const (
 	contentLoading
 
 	// The others are new content, whose diff is a comparison with the previous content.
-	contentCreated  // by OpZoneCreate or OpZoneEnsure
+	contentCreated  // by OpZoneCreate, or by OpZoneEnsure after a deletion
+	contentInvented // by OpZoneEnsure, for a zone that has never existed
 	contentLoaded   // by OpLoadCommit
 	contentRestored // from a retained version
 )

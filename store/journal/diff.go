@@ -34,6 +34,10 @@ type Diff struct {
 	Part        uint64          // number of earlier diffs of the same change; they have the preceding sequence numbers
 	Continued   bool            // the change has another diff after this one
 	Change      uint64          // the number of the change, from 1; set by the view that returns the diff
+
+	// These are set from feature level 12 on.
+	AutoZone bool // with Start: record.OpZoneEnsure created a zone that had never existed
+	Replaced bool // the diff leads to new content, such as that of a load
 }
 
 // AttributesOnly reports whether the change altered nothing that is served, and has no serial.

@@ -35,7 +35,9 @@ const (
 const (
 	diffContinued = 1 << 63 // Diff.Continued
 	diffAmbiguous = 1 << 62 // Writer.Ambiguous
-	indexFlags    = diffContinued | diffAmbiguous
+	diffAutoZone  = 1 << 61 // Diff.AutoZone
+	diffReplaced  = 1 << 60 // Diff.Replaced
+	indexFlags    = diffContinued | diffAmbiguous | diffAutoZone | diffReplaced
 )
 
 // Writer encodes a Diff. Its fields mean what those of Diff do, but Removed, Added and Attributes are
@@ -52,6 +54,8 @@ type Writer struct {
 	Removed, Added []byte
 	Attributes     []byte
 	Part           uint64
+	AutoZone       bool
+	Replaced       bool
 
 	// Ambiguous means that secondaries may have the serial From with other records, so the diff must
 	// not start an IXFR. It requires record.UsedSerialLevel.
@@ -102,6 +106,12 @@ func (d *Writer) Append(dst []byte) Encoded {
 	index := d.Index
 	if d.Ambiguous {
 		index |= diffAmbiguous
+	}
+	if d.AutoZone {
+		index |= diffAutoZone
+	}
+	if d.Replaced {
+		index |= diffReplaced
 	}
 
 	dst = binary.BigEndian.AppendUint32(dst, d.From)
@@ -287,7 +297,10 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 	}
 
 	d = Diff{From: v.From(), To: v.To(), Index: v.Index(), Time: v.Time(), Start: v.IsStart(), Deleted: v.IsDeleted(), Signed: v.IsSigned()}
-	d.Continued = binary.BigEndian.Uint64(v[8:])&diffContinued != 0
+	flaggedIndex := binary.BigEndian.Uint64(v[8:])
+	d.Continued = flaggedIndex&diffContinued != 0
+	d.AutoZone = flaggedIndex&diffAutoZone != 0
+	d.Replaced = flaggedIndex&diffReplaced != 0
 
 	length := v.flags()
 	removedLen := int(length &^ diffFlags)

@@ -26,8 +26,7 @@ type localInput struct {
 	hasLegacyFile bool // a zone file of the settings has the legacy format
 }
 
-// importZones loads the zone files of -z. It skips zones that exist or have existed. It waits for
-// the cluster without a time limit.
+// importZones loads the zone files of -z, each once. It waits for the cluster without a time limit.
 func (l *localInput) importZones(ctx context.Context) error {
 	if len(l.settings.Zones) == 0 {
 		return nil
@@ -49,7 +48,7 @@ func (l *localInput) importZones(ctx context.Context) error {
 
 	loader := l.newLoader()
 	results := importLog{log: l.log}
-	err = loader.Load(cluster.AsStartupImport(ctx), sources, results.record)
+	err = loader.Import(cluster.AsStartupImport(ctx), l.store, sources, results.record)
 	results.finish()
 	if ctx.Err() != nil {
 		return nil
@@ -82,12 +81,10 @@ func (l *localInput) newLoader() zoneload.Loader {
 	var lastProgress time.Time
 	return zoneload.Loader{
 		Proposer: l.proposer,
-		IfAbsent: true,
 		Lenient:  l.settings.Lenient,
 		Strict:   l.settings.Strict,
 		Check:    true,
 		Ready:    l.waitReady,
-		Known:    l.hasZone,
 
 		Warn: func(w zonefile.Warning) { l.log.Warn("zone file", slog.String("what", w.String())) },
 		Progress: func(p zoneload.Progress) {
@@ -105,14 +102,15 @@ func (l *localInput) newLoader() zoneload.Loader {
 	}
 }
 
-// maxLoggedZones is the number of loaded zones that are logged individually; the rest is only
-// counted.
+// maxLoggedZones is the number of loaded zones, and of ignored files, that are logged individually.
+// The rest is only counted.
 const maxLoggedZones = 100
 
 // importLog logs the results of an import: every error, but only a summary of many successes.
 type importLog struct {
 	log              *slog.Logger
 	existing, loaded int
+	ignored          int             // skipped zones with a warning
 	lastExisting     zoneload.Loaded // the last existing zone
 }
 
@@ -126,6 +124,11 @@ func (t *importLog) record(l zoneload.Loaded) {
 			slog.Any("err", l.Err), slog.String("instead", "--include-dir DIR allows includes from more directories"))
 	case l.Err != nil:
 		t.log.Error("zone file skipped", file, slog.Any("err", l.Err))
+	case l.Ignored != "":
+		t.ignored++
+		if t.ignored <= maxLoggedZones {
+			t.log.Warn("zone file not imported", file, zone, slog.String("reason", l.Ignored), slog.String("compare", l.CompareCommand()))
+		}
 	case l.Unchanged:
 		t.existing++
 		t.lastExisting = l
@@ -143,13 +146,19 @@ func (t *importLog) finish() {
 	if t.loaded > maxLoggedZones {
 		t.log.Info("more zones loaded", slog.Int("zones", t.loaded-maxLoggedZones))
 	}
+	if t.ignored > maxLoggedZones {
+		t.log.Warn("more zone files not imported", slog.Int("zones", t.ignored-maxLoggedZones))
+	}
+
+	last := t.lastExisting
 	switch t.existing {
 	case 0:
 	case 1:
 		t.log.Info("zone already exists, file skipped",
-			slog.String("file", t.lastExisting.Source.Path), slog.Any("zone", t.lastExisting.Zone))
+			slog.String("file", last.Source.Path), slog.Any("zone", last.Zone), slog.String("compare", last.CompareCommand()))
 	default:
-		t.log.Info("zones already exist, files skipped", slog.Int("zones", t.existing))
+		t.log.Info("zones already exist, files skipped",
+			slog.Int("zones", t.existing), slog.String("compare", "eider zone replace --dry-run ZONE FILE"))
 	}
 }
 
@@ -174,7 +183,7 @@ func (l *localInput) autoZone(c *config.Config) bool {
 }
 
 // waitForImport delays the lines on standard input until the zone files are loaded, at most by the
-// timeout of a change. Otherwise a line could create a zone first, and its file would be skipped.
+// timeout of a change. Otherwise a REMOVE line would not find the records of the files.
 func (l *localInput) waitForImport(ctx context.Context, imported <-chan struct{}) {
 	c := l.activeConfig().config
 	if !l.autoZone(c) {
