@@ -38,7 +38,8 @@ func openBolt(dir string, o bbolt.Options) (*boltStore, error) {
 		return b.file, err
 	}
 	err := b.guard(func() (err error) {
-		b.store, err = raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, File), BoltOptions: &o, MsgpackUseNewTimeFormat: true})
+		options := raftboltdb.Options{Path: filepath.Join(dir, File), BoltOptions: &o, MsgpackUseNewTimeFormat: true}
+		b.store, err = raftboltdb.New(options) //chaos:open-votes
 		return err
 	})
 	if errors.Is(err, bberrors.ErrTimeout) {

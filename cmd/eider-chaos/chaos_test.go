@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -33,9 +34,8 @@ func buildBinary(t *testing.T) string {
 	return bin
 }
 
-// chaosSeed is fixed so that a failure points to a code change, not to a new schedule. make chaos
-// uses other seeds.
-const chaosSeed = 20261121
+// chaosSeed is fixed by default, so that a failure points to a code change, not to a new schedule.
+var chaosSeed = testenv.Seed(20261121)
 
 // A three-node cluster passes all checks under random faults.
 func TestLongChaos(t *testing.T) {

@@ -104,7 +104,7 @@ func (d *disks) cutPower(nodes ...*node) error {
 		n.pause()
 	}
 	for _, n := range nodes {
-		if err := runTool("cp", "--sparse=always", imagePath(n), imagePath(n)+".cut"); err != nil {
+		if err := copyImage(imagePath(n), imagePath(n)+".cut"); err != nil {
 			return err
 		}
 	}
@@ -119,6 +119,21 @@ func (d *disks) cutPower(nodes ...*node) error {
 		d.free(n) // its removal may not have reached the disk
 	}
 	return nil
+}
+
+// copyImage copies a mounted image as it is at one moment. The kernel may write to it during a copy,
+// which would then have a state that no power cut can leave.
+func copyImage(from, to string) (err error) {
+	const attempts = 10
+	for range attempts {
+		if err = runTool("cp", "--sparse=always", from, to); err != nil {
+			return err
+		}
+		if err = runTool("cmp", from, to); err == nil {
+			return nil
+		}
+	}
+	return err
 }
 
 func (d *disks) unmount() {

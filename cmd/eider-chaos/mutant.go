@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -43,6 +44,23 @@ var mutants = map[string]mutant{
 	"no-sync-wal": {description: "log segments are never synced", only: "power-all", edits: []edit{
 		skipSegmentSync,
 	}},
+	"no-sync-log": {
+		description: "the entries of a single node are not synced",
+		test:        [2]string{"./cmd/eider-chaos", "TestPowerCutKeepsTheLog"},
+		edits:       []edit{skipSegmentSync},
+	},
+	"no-sync-vote": {
+		description: "the term and the vote are not synced",
+		test:        [2]string{"./cmd/eider-chaos", "TestPowerCutKeepsTheVote"},
+		edits: []edit{
+			insertBefore("cluster/raftlog/bolt_store.go", "open-votes", "options.NoSync = true"),
+		},
+	},
+	"no-sync-store": {
+		description: "checkpoints are not synced",
+		test:        [2]string{"./cmd/eider-chaos", "TestPowerCutKeepsTheCheckpoint"},
+		edits:       []edit{replaceLine("store/file/handle.go", "store-sync", "NoSync: true,")},
+	},
 	"no-verify": {description: "a snapshot is installed without verification", only: "damage-install", edits: []edit{
 		replaceLine("store/file/verify.go", "verify-file", "return m, nil"),
 		replaceLine("store/file/sums.go", "verify-value", "if got := crc; false {"),
@@ -115,7 +133,10 @@ func testMutant(dir, name string) (failed bool, err error) {
 	if _, err := goCommand(append([]string{"list", "-C", root, "-deps", "-test"}, args...)...); err != nil {
 		return false, err
 	}
-	cmd := exec.Command("go", append([]string{"test", "-C", root, "-count=1", "-run", "^" + m.test[1] + "$"}, args...)...)
+
+	// The edits must also reach a binary that the test builds.
+	cmd := exec.Command("go", "test", "-C", root, "-count=1", "-run", "^"+m.test[1]+"$", m.test[0])
+	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" '"+strings.Join(flags, "' '")+"'")
 	out, err := cmd.CombinedOutput()
 	if err == nil {
 		return false, nil

@@ -104,14 +104,14 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 	}
 
 	list := filepath.Join(dir, "overlay.json")
-	flags = []string{"-overlay", list}
+	flags = []string{"-overlay=" + list}
 	if len(copies) == 0 {
 		return flags, os.WriteFile(list, b, 0o644)
 	}
 
 	flags = append(flags, "-trimpath") // lets the build cache match copies in other directories
 	mod, err := replaceModules(dir, copies)
-	return append(flags, "-modfile", mod), errors.Join(err, os.WriteFile(list, b, 0o644))
+	return append(flags, "-modfile="+mod), errors.Join(err, os.WriteFile(list, b, 0o644))
 }
 
 // building lets one build run at a time, so that the next one finds the common packages in the cache.

@@ -59,7 +59,7 @@ func openFile(path string, o Options) (db *handle, err error) {
 		Timeout:         lockTimeout,
 		InitialMmapSize: boltfile.MapSize(mmapSize),
 		FreelistType:    bbolt.FreelistMapType,
-		NoSync:          o.NoSync,
+		NoSync:          o.NoSync, //chaos:store-sync
 		ReadOnly:        o.ReadOnly,
 		PreLoadFreelist: true,
 		NoStatistics:    true,

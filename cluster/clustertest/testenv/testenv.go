@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -49,6 +50,21 @@ func init() {
 			_ = os.Setenv(variable, "/tmp")
 		}
 	}
+}
+
+// Seed returns the default seed of a random test: the value of EIDER_TEST_SEED, which make sets from
+// SEED, or else fixed.
+func Seed(fixed uint64) uint64 {
+	text := os.Getenv("EIDER_TEST_SEED")
+	if text == "" {
+		return fixed
+	}
+
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		panic("EIDER_TEST_SEED must be a number, not " + strconv.Quote(text))
+	}
+	return seed
 }
 
 // withDaemons returns a PATH that ends with the directories of daemons.
