@@ -12,8 +12,9 @@ LDFLAGS  := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.da
 # Tests and packages use the same static binary; only the race detector needs a C compiler.
 export CGO_ENABLED := 0
 
-# Property tests use a fixed seed; 0 selects a random one.
-export RAPID_SEED ?= 1
+# Random tests have fixed seeds, unless SEED is set. RAPID_SEED=0 selects a random one for the property tests.
+export EIDER_TEST_SEED := $(SEED)
+export RAPID_SEED ?= $(or $(SEED),1)
 
 # Go needs a writable build cache. If the home directory is read-only, the cache goes to bin/.
 ifeq ($(shell d="$$($(GO) env GOCACHE 2>/dev/null)"; [ "$$d" != off ] && mkdir -p "$$d" 2>/dev/null && [ -w "$$d" ] && echo writable),)
@@ -37,7 +38,7 @@ TEST     := $(if $(RESULTS),$(COUNTED),$(GO) test) -count=1
 # clone, with other test data. The value of -skip prevents that, since it is part of the key.
 # Go does not notice variables that are read before the first test starts, so these disable the cache.
 CLONE    := $(firstword $(shell pwd | cksum))
-UNTRACKED := $(EIDER_TEST_BINARY)$(filter-out 1,$(RAPID_SEED))$(filter-out RAPID_SEED,$(filter RAPID_%,$(.VARIABLES)))
+UNTRACKED := $(SEED)$(EIDER_TEST_BINARY)$(filter-out 1,$(RAPID_SEED))$(filter-out RAPID_SEED,$(filter RAPID_%,$(.VARIABLES)))
 CACHED   := $(COUNTED) -skip '^Test(Lint|Long|Matrix|Measure|Clone$(CLONE))' $(if $(UNTRACKED),-count=1)
 
 # Other directories are the user's, and may contain Go files.
@@ -61,6 +62,7 @@ PERIPHERY   = $(filter-out $(shell $(GO) list -find $(CORE_UNITS)),$(shell $(GO)
 SEQUENTIAL = $(shell $(GO) list -find -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do \
 	grep -qsE '^\s*go |\.Go\b|\bchan\b|"sync|synctest|\.Parallel\b|/store"' "$$dir"/*.go || echo $$package; done)
 RACE_UNITS = $(filter-out $(SEQUENTIAL),$(UNITS))
+RACE_TESTS = Raced|CoreRaced
 
 # The prefix of its name selects a test for a target; docs/project/development.md lists the prefixes.
 # $(call tests,Core) runs TestCore..., and links only the packages that have such a test.
@@ -68,6 +70,7 @@ packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $1' 
 tests         = -run '^Test($1)' $(call packages_with,Test($1))
 
 .PHONY: build run cluster demo docs clean help help-all go-version test test-all test-rest test-long test-browser race race-build
+.PHONY: test-tour race-core race-core-build
 .PHONY: test-periphery test-processes test-extended test-user skips quick check fmt vet lint pages apidiff cross
 .DEFAULT_GOAL := build
 
@@ -110,7 +113,7 @@ test-periphery: go-version ## the unit tests that make test omits: commands, HTT
 	@$(CACHED) -short -p 4 -timeout 15m $(PERIPHERY)
 
 test-processes:
-	$(TEST) -timeout 30m -p 2 -parallel 4 -run . $(PROCESSES)
+	$(TEST) -timeout 30m -p 2 -parallel 4 -run . -skip '^TestLong' $(PROCESSES)
 
 test-extended:
 	$(TEST) -timeout 15m -p 4 $(call tests,Matrix|Extended)
@@ -121,6 +124,9 @@ test-long: ## fault injection, wrong clocks, mixed releases, damaged data direct
 test-browser: $(BIN)/node_modules ## the web interface in Chromium
 	$(TEST) -timeout 30m -parallel 3 -run '^TestLong' $(BROWSER)
 
+test-tour: $(BIN)/node_modules ## the test of test-browser that visits every page and dialog
+	$(TEST) -timeout 30m -run '^TestLongTour$$' $(BROWSER)
+
 test-user: ## make test test-periphery with the newest Go, as an ordinary user with unusual settings; needs root
 	.ci/other-host
 
@@ -128,12 +134,18 @@ test-user: ## make test test-periphery with the newest Go, as an ordinary user w
 RACE := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 suppressions='$(CURDIR)/.ci/known-races.txt' $$GORACE" $(TEST) -race
 
 race: ## unit tests and some end-to-end tests with the race detector
-	@$(RACE) -short -p 3 -timeout 20m -skip '^TestUnraced' $(RACE_UNITS)
-	$(RACE) -p 2 -parallel 4 -timeout 10m $(call tests,Raced|CoreRaced)
+race-core: ## the same for the tests of make test
 
-# Fills the build cache for make race.
-race-build:
-	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE_UNITS) $(call packages_with,TestRaced) >/dev/null
+race race-core:
+	@$(RACE) -short -p 3 -timeout 20m -skip '^Test(Unraced|Long)' $(RACE_UNITS)
+	$(RACE) -p 2 -parallel 4 -timeout 10m $(call tests,$(RACE_TESTS))
+
+# These fill the build cache for the targets above.
+race-build race-core-build:
+	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE_UNITS) $(call packages_with,Test($(RACE_TESTS))) >/dev/null
+
+race-core race-core-build: UNITS = $(shell $(GO) list -find $(CORE_UNITS))
+race-core race-core-build: RACE_TESTS = CoreRaced
 
 skips: ## fail if the runs with RESULTS=FILE skipped a test that .ci/skips.txt does not list
 	$(TESTLOG) check .ci/skips.txt
@@ -151,7 +163,7 @@ quick: build ## vet, lint of changed packages, and unit tests
 
 # The fastest checks run first. SKIP omits targets.
 CHECKS := fmt vet cross lint apidiff test-all race fuzz-short test-long test-browser
-check: go-version $(filter-out $(SKIP),$(CHECKS)) ## the checks of CI, one after the other; over an hour
+check: go-version $(filter-out $(SKIP),$(CHECKS)) ## most checks of .ci/run all, one after the other; over an hour
 
 fmt: ## fail if a file is not gofmt-ed
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi

@@ -1,6 +1,6 @@
 # Fuzzing, fault injection, comparisons and benchmarks. Included by the Makefile.
 
-.PHONY: simulate measure test-signed damage secondaries fuzz-build fuzz fuzz-short chaos chaos-mutants
+.PHONY: simulate measure test-signed damage secondaries fuzz-build fuzz fuzz-short chaos chaos-kinds chaos-mutants
 .PHONY: bench overload conformance conformance-short bench-go bench-compare
 
 simulate: ## simulate clusters in virtual time; SIMULATE=1h tries further seeds, from SEED (1) on
@@ -59,6 +59,10 @@ MUTANT ?= 60s
 # The harness builds the product itself: a node repairs its data only if the instrumented build has the same version.
 chaos: ## run clusters under random faults for CHAOS (3m); SEED=n repeats a schedule
 	$(GO) run ./cmd/eider-chaos -duration $(CHAOS) -seed $(or $(SEED),0)
+
+chaos-kinds: ## inject each kind of fault once, then roll keys under faults
+	$(GO) run ./cmd/eider-chaos -once -light -nodes 3 -seed $(or $(SEED),0)
+	$(GO) run ./cmd/eider-chaos -only dnssec -duration 0 -seed $(or $(SEED),0)
 
 chaos-mutants: ## inject known bugs, one at a time; every run must fail
 	@set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \

@@ -4,6 +4,11 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
+    inputs:
+      tier:
+        description: '"all" runs everything with new seeds; the default is the first tier'
+        type: string
 
 permissions:
   contents: read
@@ -11,14 +16,17 @@ permissions:
 jobs:
   stage:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.tier == 'all' && 360 || 90 }}
     strategy:
       fail-fast: false
       matrix:
-        stage: [source, test, rest, long, browser, race, user, fuzz]
+        stage: >-
+          ${{ fromJSON(inputs.tier == 'all'
+          && '["source", "test", "rest", "long", "browser", "race", "user", "fuzz", "faults", "mutants"]'
+          || '["source", "test", "rest", "tour", "race-core"]') }}
     container:
       image: golang:1.26-bookworm
-      options: --privileged --init # tests create namespaces and mounts
+      options: --privileged --init --volume /dev:/dev # tests create namespaces, loop devices and mounts
     steps:
       - uses: actions/checkout@v5
         with:
@@ -42,7 +50,7 @@ jobs:
           mkdir -p /sys/fs/cgroup/init
           xargs -r -n 1 < /sys/fs/cgroup/cgroup.procs > /sys/fs/cgroup/init/cgroup.procs || true # some have exited
           sed 's/[^ ][^ ]*/+&/g' /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
-      - run: .ci/run install ${{ matrix.stage }}
+      - run: .ci/run ${{ inputs.tier }} install ${{ matrix.stage }}
       - uses: actions/upload-artifact@v4
         with:
           name: results-${{ matrix.stage }}

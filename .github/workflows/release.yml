@@ -8,6 +8,11 @@ permissions:
   contents: read
 
 jobs:
+  tests:
+    uses: ./.github/workflows/ci.yml
+    with:
+      tier: all
+
   # Both images have the newest patch release of Go, but different versions of everything else.
   build:
     runs-on: ubuntu-latest
@@ -34,7 +39,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: build
+    needs: [tests, build]
     runs-on: ubuntu-latest
     timeout-minutes: 20
     permissions:

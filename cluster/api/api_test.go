@@ -25,7 +25,7 @@ func newRequest(method, path, body string) *http.Request {
 }
 
 // Lists above the limit of a change are rejected before they use much memory.
-func TestLongListsAreRejected(t *testing.T) {
+func TestOversizedListsAreRejected(t *testing.T) {
 	s := New(Options{Door: &storeBackend{store: storetest.Open(t)}})
 	long := "[" + strings.Repeat("{},", record.MaxOps) + "{}]"
 	for _, tt := range [][3]string{

@@ -65,7 +65,7 @@ func TestBackupWithDisabledHTTPSKeepsAnOpenListener(t *testing.T) {
 	}
 }
 
-func TestLongestListIsStoredAndRestored(t *testing.T) {
+func TestMaximalListIsStoredAndRestored(t *testing.T) {
 	var prefixes []string
 	for i := range config.MaxPrefixes {
 		prefixes = append(prefixes, fmt.Sprintf("2001:db8:1111:2222:3333:4444:5555:%x/128", i))

@@ -20,6 +20,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
@@ -29,7 +30,7 @@ import (
 
 var (
 	previewSteps = flag.Int("preview.steps", 300, "number of requests of the preview test")
-	previewSeed  = flag.Uint64("preview.seed", 1, "seed of the preview test")
+	previewSeed  = flag.Uint64("preview.seed", testenv.Seed(1), "seed of the preview test")
 )
 
 // previewTest sends random requests to a node, each first as a dry run.

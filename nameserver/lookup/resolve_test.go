@@ -164,7 +164,7 @@ func TestPriming(t *testing.T) {
 }
 
 // Names of maximum length with arbitrary bytes are handled.
-func TestLongestNames(t *testing.T) {
+func TestMaximalNames(t *testing.T) {
 	z := zones(t)
 	var a lookup.Answer
 	var deep, wide []byte

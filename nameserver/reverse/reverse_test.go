@@ -373,7 +373,7 @@ func TestWorkDependsOnChange(t *testing.T) {
 	}
 }
 
-func TestLongestNamesFitInChange(t *testing.T) {
+func TestMaximalNamesFitInChange(t *testing.T) {
 	f := newFixture(t, "test.", "ip6.arpa.")
 	long := strings.Repeat(strings.Repeat("x", 60)+".", 4)
 	for i := range editsPerChange {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 	"github.com/eider-dns/eider/store/storetest"
@@ -20,7 +21,7 @@ import (
 
 var (
 	differential     = flag.Int("differential", 300, "number of random updates that are also sent to BIND and Knot DNS")
-	differentialSeed = flag.Uint64("differential-seed", 20261121, "seed of the random updates; 0: a different one each time")
+	differentialSeed = flag.Uint64("differential-seed", testenv.Seed(20261121), "seed of the random updates; 0 picks a new one")
 )
 
 // referenceServer is another DNS server that gets the same random updates. It has the test zone and

@@ -18,13 +18,14 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
 var (
 	damageRounds   = flag.Int("folders", 18, "number of damaged data directories in TestLongDamagedDataDirs")
-	damageSeed     = flag.Uint64("folder-seed", 1, "seed of the random damage in TestLongDamagedDataDirs")
+	damageSeed     = flag.Uint64("folder-seed", testenv.Seed(1), "seed of the random damage in TestLongDamagedDataDirs")
 	damageClusters = flag.Int("folder-clusters", 3, "number of clusters that share the work of TestLongDamagedDataDirs")
 )
 

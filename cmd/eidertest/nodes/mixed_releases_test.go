@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store"
@@ -26,7 +27,7 @@ import (
 //	go test -run TestLongMixedReleasesAgree ./cmd/eidertest/nodes -v -alike 500000 -alike-seed 7
 var (
 	mixedReleaseChanges = flag.Int("alike", 10_000, "number of `changes` applied by a cluster of mixed releases")
-	mixedReleaseSeed    = flag.Uint64("alike-seed", 1, "`seed` of the random changes")
+	mixedReleaseSeed    = flag.Uint64("alike-seed", testenv.Seed(1), "`seed` of the random changes")
 )
 
 // Released versions and this one form a cluster, as during an upgrade, and take turns as leader.
@@ -54,7 +55,6 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 		{8, [3]string{"857f8e05", "new", "857f8e05"}},
 		{9, [3]string{"e057bd23", "new", "e057bd23"}},
 		{10, [3]string{"bf98d6f8", "new", "bf98d6f8"}},
-		{11, [3]string{"e0107c95", "new", "e0107c95"}},
 	}
 	for i, m := range combinations {
 		t.Run(strings.Join(m.nodes[:], " "), func(t *testing.T) {
@@ -63,6 +63,21 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 			a.run(*mixedReleaseChanges / len(combinations))
 		})
 	}
+}
+
+// This is TestLongMixedReleasesAgree for the usual upgrade. Each node leads once.
+func TestLatestReleaseAgrees(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	SkipIfSigned(t, "it signs its own zone")
+	releases := record.PastReleases()
+	latest := releases[len(releases)-1]
+	old := ReleasedBinary(t, latest.Commit)
+	binaries := []string{old, Binary, old}
+
+	m := startMixedCluster(t, int(latest.Level), old, func(node int) string { return binaries[node] })
+	m.changeGenerator = newChangeGenerator(*mixedReleaseSeed, int(latest.Level))
+	m.run(len(binaries) * changesPerLeader)
 }
 
 // mixedCluster is a cluster whose nodes run different releases.
@@ -106,7 +121,7 @@ func startMixedCluster(t *testing.T, level int, oldest string, bin func(node int
 }
 
 // changesPerLeader is the number of changes after which the stores are compared and leadership
-// moves on. By default, each node leads once.
+// moves on.
 const changesPerLeader = 900
 
 func (m *mixedCluster) run(changes int) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider-conformance/gen"
 	"github.com/eider-dns/eider/cmd/eider-conformance/peer"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -22,7 +23,7 @@ import (
 
 // The default seed is fixed, so that a failure points to a code change rather than to new random
 // zones.
-var stableSeed = flag.Uint64("stable-seed", 20261121, "seed for TestResponsesAreByteStable; 0 picks a new one")
+var stableSeed = flag.Uint64("stable-seed", testenv.Seed(20261121), "seed for TestResponsesAreByteStable; 0 picks a new one")
 
 const (
 	stableFamilies = 8

@@ -15,6 +15,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -26,7 +27,7 @@ import (
 //	go test -run TestLongFeaturesTogether ./cmd/eidertest/protocol -v -together 500000 -together-seed 7
 var (
 	togetherQueries = flag.Int("together", 10_000, "number of random `queries` to a zone that uses all features")
-	togetherSeed    = flag.Uint64("together-seed", 1, "`seed` of the random changes and queries")
+	togetherSeed    = flag.Uint64("together-seed", testenv.Seed(1), "`seed` of the random changes and queries")
 )
 
 // queriesPerRound is the number of queries after each round of changes.

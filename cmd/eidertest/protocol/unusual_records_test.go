@@ -15,6 +15,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider-conformance/peer"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -27,7 +28,7 @@ import (
 
 var (
 	oddRecords = flag.Int("odd", 1000, "number of unusual records to add and transfer to other servers")
-	oddSeed    = flag.Uint64("odd-seed", 1, "seed for the unusual records")
+	oddSeed    = flag.Uint64("odd-seed", testenv.Seed(1), "seed for the unusual records")
 )
 
 // stricterRefusals are fragments of the errors for records that NSD, Knot and BIND accept, but that

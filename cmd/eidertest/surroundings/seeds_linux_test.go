@@ -7,13 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
 var (
-	firstSeed = flag.Uint64("seed", 0, "first seed (0: the fixed seeds of CI)")
+	firstSeed = flag.Uint64("seed", testenv.Seed(0), "first seed (0: the fixed seeds of CI)")
 	seedCount = flag.Uint64("seeds", 1, "number of consecutive seeds, from -seed on")
 	stepCount = flag.Int("steps", 40, "number of steps for each seed")
 	timeBound = flag.Duration("bound", eidertest.Patience, "time within which the invariants must hold after a step")

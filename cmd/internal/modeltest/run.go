@@ -17,13 +17,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/model"
 )
 
 var (
 	stepsFlag    = flag.Int("model.steps", 0, "number of steps of the model test (default: a short run)")
-	seedFlag     = flag.Uint64("model.seed", 1, "seed of the first episode of the model test")
+	seedFlag     = flag.Uint64("model.seed", testenv.Seed(1), "seed of the first episode of the model test")
 	parallelFlag = flag.Int("model.parallel", 4, "number of episodes of the model test that run at the same time")
 )
 
