@@ -40,7 +40,8 @@ const (
 //
 // Unless o.Origin is set, all names are absolute, with or without a final dot. The rdata may be a
 // JSON list, in which the name of an MX may come first, as in ["mail.example.org.", 5], and an SOA
-// may omit its last numbers. An unquoted TXT is a single string up to the end of the line.
+// may omit its last numbers. An unquoted TXT is a single string up to the end of the line. Other
+// rdata may have parentheses, as in a master file.
 //
 // Outside quotes and JSON lists, a ; or a # at the start of a word starts a comment; in an unquoted
 // TXT, only after white space. Errors are of type *Error, without file and line.
@@ -333,8 +334,7 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 		return p.jsonListTokens(t)
 	}
 
-	isUnquoted := len(rest) > 0 && rest[0] != '"' && !isGeneric(rest)
-	if t == record.TypeTXT && isUnquoted {
+	if isPlainText(t, rest) {
 		if text := p.restOfLine(rest); len(text) > 0 {
 			return []token{{text: text, raw: true, line: p.line, column: p.pos + 1}}, nil
 		}
@@ -343,11 +343,16 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 
 	var tokens []token
 	p.commentAt = 0
+	open := 0 // number of open parentheses
 	for {
+		open = p.skipParentheses(open)
 		next, ok, err := p.next()
 		if err == nil && ok {
 			tokens = append(tokens, next)
 			continue
+		}
+		if err == nil && open > 0 {
+			return nil, next.errorf("expected a ), got the end of the line; write the whole record on one line")
 		}
 
 		// The line has ended. Warn if it did so at a semicolon that was meant as part of a text.
@@ -359,6 +364,23 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 		}
 		return tokens, err
 	}
+}
+
+// skipParentheses advances to the next word of rdata, or to a parenthesis that closes none. It returns
+// the new number of open ones.
+func (p *lineParser) skipParentheses(open int) int {
+	for p.skipSpace(); p.pos < len(p.text); p.skipSpace() {
+		switch c := p.text[p.pos]; {
+		case c == '(':
+			open++
+		case c == ')' && open > 0:
+			open--
+		default:
+			return open
+		}
+		p.pos++
+	}
+	return open
 }
 
 // jsonListTokens tokenizes rdata that is a JSON list, which must end the line.
@@ -381,11 +403,6 @@ func (p *lineParser) jsonListTokens(t record.Type) ([]token, *Error) {
 		tokens = completeSOA(tokens)
 	}
 	return tokens, nil
-}
-
-// isGeneric reports whether rdata is in the generic form of RFC 3597.
-func isGeneric(rest []byte) bool {
-	return len(rest) > 2 && string(rest[:2]) == `\#` && isBlank(rest[2])
 }
 
 // restOfLine returns the text of an unquoted TXT without trailing white space and, except in the

@@ -132,7 +132,7 @@ func TestParseRRErrors(t *testing.T) {
 		{`a.b TXT "a\300"`, `column 9: expected \ and a character or \DDD up to \255 in the text, got "a\\300"`},
 		{"a.b TXT", `column 8: expected a text, got the end of the record; for example: TXT "v=spf1 -all"`},
 		{"a.b TXT # nothing", `column 8: expected a text, got the end of the record; for example: TXT "v=spf1 -all"`},
-		{"a.b MX (5 a.b)", "column 8: expected a record on one line without parentheses, got '('"},
+		{"a.b MX (5 a.b", "column 14: expected a ), got the end of the line; write the whole record on one line"},
 		{
 			`a.b MX ["a.b"`,
 			`column 8: expected a JSON list of strings and numbers, such as ["mail.example.org.", 5]: EOF at byte 6; ` +

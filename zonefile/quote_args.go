@@ -48,20 +48,43 @@ func QuoteArgs(args []string) []string {
 
 // quoteTXTArgs implements QuoteArgs for the rdata of a TXT.
 func quoteTXTArgs(data []string) []string {
-	isSeparate := func(w string) bool { return strings.ContainsAny(w, " \t") || strings.HasPrefix(w, `"`) }
+	isSeparate := func(w string) bool { return strings.ContainsAny(w, " \t") || hasTextSyntax([]byte(w)) }
 	if !slices.ContainsFunc(data, isSeparate) {
 		if slices.ContainsFunc(data, startsComment) {
 			return []string{quote(strings.Join(data, " "))}
 		}
 		return data // ParseRR joins them
 	}
-	out := slices.Clone(data)
+
+	// Parentheses that are arguments of their own enclose the strings of one record.
+	if last := len(data) - 1; data[0] == "(" && data[last] == ")" {
+		return []string{strings.Join(quoteTXTArgs(data[1:last]), " ")}
+	}
+
+	out := make([]string, len(data))
 	for i, w := range data {
-		if !strings.HasPrefix(w, `"`) {
+		if hasTextSyntax([]byte(w)) {
+			out[i] = onOneLine(w)
+		} else {
 			out[i] = quote(w)
 		}
 	}
 	return out
+}
+
+// onOneLine returns strings in parentheses without these, their line breaks and their comments. It
+// leaves other and invalid data to ParseRR.
+func onOneLine(data string) string {
+	tokens, _, err := splitData(data)
+	if err != nil || !strings.HasPrefix(data, "(") {
+		return data
+	}
+
+	words := make([]string, len(tokens))
+	for i, t := range tokens {
+		words[i] = `"` + string(t.text) + `"`
+	}
+	return strings.Join(words, " ")
 }
 
 // startsComment reports whether w would start a comment in a line.

@@ -71,24 +71,55 @@ func textProblem(t token) string {
 // TextWarning returns a warning about a text in rdata that was not read from a zone file or a line,
 // or an empty string. For files and lines, Options.Warn reports the same problems.
 func TextWarning(t record.Type, data []byte) string {
-	var texts [][]byte
-	switch {
-	case fieldsOf(t) != nil && fieldsOf(t)[0].kind == kindStrings:
-		for rest := data; len(rest) > 0 && len(rest) > int(rest[0]); rest = rest[1+int(rest[0]):] {
-			texts = append(texts, rest[1:1+int(rest[0])])
-		}
-	case uint16(t) == dns.TypeCAA && len(data) > 1 && len(data) >= 2+int(data[1]):
-		texts = [][]byte{data[2+int(data[1]):]}
-	}
-
 	var warnings textWarnings
-	for _, text := range texts {
+	for _, text := range appendTexts(nil, t, data) {
 		warnings.check(token{text: text, quoted: true})
 	}
 	if len(warnings) == 0 {
 		return ""
 	}
 	return warnings[0].message
+}
+
+// appendTexts appends the strings of a TXT or similar record, or the value of a CAA record.
+func appendTexts(texts [][]byte, t record.Type, data []byte) [][]byte {
+	switch {
+	case fieldsOf(t) != nil && fieldsOf(t)[0].kind == kindStrings:
+		for rest := data; len(rest) > 0 && len(rest) > int(rest[0]); rest = rest[1+int(rest[0]):] {
+			texts = append(texts, rest[1:1+int(rest[0])])
+		}
+	case uint16(t) == dns.TypeCAA && len(data) > 1 && len(data) >= 2+int(data[1]):
+		texts = append(texts, data[2+int(data[1]):])
+	}
+	return texts
+}
+
+// policyVersions are the tags with which policies must begin.
+var policyVersions = []string{"v=spf1", "v=DKIM1", "v=DMARC1", "v=STSv1", "v=TLSRPTv1"}
+
+// textMistake describes syntax that has become part of a text, or returns "". It reads the stored data,
+// so that it does not matter how the text was written. It does not allocate for an ordinary record.
+func textMistake(t record.Type, data []byte) string {
+	texts := appendTexts(make([][]byte, 0, 8), t, data)
+	if len(texts) == 0 {
+		return ""
+	}
+
+	first := texts[0]
+	if len(first) > 1 && first[0] == '\'' && bytes.HasSuffix(texts[len(texts)-1], []byte("'")) {
+		return `has single quotes, which are part of the text; use " to quote it`
+	}
+	if bytes.HasPrefix(first, []byte("v=")) {
+		return ""
+	}
+
+	for _, version := range policyVersions {
+		before, _, found := bytes.Cut(first, []byte(version))
+		if found && isASCII(before) { // textProblem names other characters
+			return fmt.Sprintf("has %q before %s, so receivers ignore it; the text must begin with %[2]s", string(before), version)
+		}
+	}
+	return ""
 }
 
 // optionDash returns the dash with which a word of text starts, like -all in an SPF policy after a

@@ -226,15 +226,6 @@ func (p *TypedParser) isValidStart(t record.Type, data string) bool {
 	return err == nil || wordsBefore(tokens, err) == len(tokens)
 }
 
-// isPlainText reports whether data is the text of a TXT record itself, not its zone file syntax.
-func isPlainText(t record.Type, data []byte) bool {
-	if t != record.TypeTXT && t != typeSPF {
-		return false
-	}
-	inner := bytes.TrimLeft(data, "( \t\r\n")
-	return len(inner) > 0 && inner[0] != '"' && !isGeneric(data)
-}
-
 // plainText returns a text as one string. Line breaks become spaces, which SPF requires and DKIM
 // and DMARC ignore.
 func (p *TypedParser) plainText(t token) token {

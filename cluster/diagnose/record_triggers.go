@@ -41,7 +41,7 @@ func addsNumericName(_ *examination, op *record.Op) (record.Name, bool) {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// addsUnusualName reports whether zonefile.LikelyMistake may object to the owner or to a target.
+// addsUnusualName reports whether zonefile.LikelyMistake may object to the owner, a target or a text.
 func addsUnusualName(e *examination, op *record.Op) (record.Name, bool) {
 	if !op.WritesRecords() {
 		return "", false
@@ -52,11 +52,14 @@ func addsUnusualName(e *examination, op *record.Op) (record.Name, bool) {
 
 	return op.Owner, addsAny(op, func(t record.Type, data []byte) bool {
 		target, hasMore := firstTarget(t, data)
+		if target == nil { // then it allocates only for its warning
+			return zonefile.LikelyMistake(record.Root, op.Owner, t, data, nil) != ""
+		}
 		return hasMore || isUnusualTarget(target, t, e.opZone)
 	})
 }
 
-// isUnusualTarget reports whether a target may be an address, a URL, or a name to which its zone was appended.
+// isUnusualTarget reports whether a target may be an address, a URL, a list, or a name to which its zone was appended.
 func isUnusualTarget(target []byte, t record.Type, apex record.Name) bool {
 	if len(target) <= len(record.Root) {
 		return false
@@ -64,7 +67,7 @@ func isUnusualTarget(target []byte, t record.Type, apex record.Name) bool {
 
 	firstLabel := target[1 : 1+int(target[0])]
 	isNumber := !slices.ContainsFunc(firstLabel, func(c byte) bool { return !isDigit(c) })
-	if isNumber || bytes.ContainsAny(target, ":/@") {
+	if isNumber || bytes.ContainsAny(target, ":/@,'") {
 		return true
 	}
 

@@ -1,6 +1,7 @@
 package zoneload
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -18,7 +19,7 @@ func ParseNewApexes(text string) ([]record.Name, error) {
 	address, length, hasLength := strings.Cut(text, "/")
 	if _, err := netip.ParseAddr(address); err != nil || !hasLength || strings.Contains(length, ".") {
 		apex, err := ParseNewZone(text)
-		return []record.Name{apex}, err
+		return []record.Name{apex}, cmp.Or(err, zonefile.CheckTypedName(text))
 	}
 	network, err := ParseReverseNetwork(text)
 	if err != nil {
@@ -45,8 +46,8 @@ func ParseNameServers(apex record.Name, list []string) (servers []record.Name, a
 			return nil, nil, fmt.Errorf("%s is an address; expected a name, for example ns1.%s=%s",
 				name, strings.TrimSuffix(apex.String(), "."), name)
 		}
-		if before, _, several := strings.Cut(name, ","); several {
-			return nil, nil, fmt.Errorf("invalid name %q; use --ns once for each name server, first: --ns %s", name, before)
+		if mistake := zonefile.NameMistake(name); mistake != "" {
+			return nil, nil, fmt.Errorf("the name %q %s; use --ns once for each name server", name, mistake)
 		}
 		server, err := zonefile.ParseName(name)
 		switch {

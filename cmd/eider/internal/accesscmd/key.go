@@ -18,10 +18,16 @@ import (
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // parseNewKey returns the key that the command line describes, with a random secret by default.
 func parseNewKey(c *cli.Context) (k client.Key, err error) {
+	// This comes first, since other errors repeat the argument, which may be ALGORITHM:NAME:SECRET.
+	if err := zonefile.CheckTypedName(c.Args().First()); err != nil {
+		return k, cmdline.Errorf(c, "NAME: %w; to import a key, use --algorithm and --secret", err)
+	}
+
 	name, err := keyNameArg(c)
 	if err != nil {
 		return k, err

@@ -15,6 +15,9 @@ func zoneMistake(apex record.Name) string {
 	if _, err := zoneload.ParseNewZone(apex.WithoutDot()); err != nil {
 		return err.Error()
 	}
+	if mistake := zonefile.NameMistake(apex.String()); mistake != "" {
+		return fmt.Sprintf("the name %s %s", apex, mistake)
+	}
 	return unconverted(apex)
 }
 

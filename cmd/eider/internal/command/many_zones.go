@@ -20,6 +20,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -48,6 +49,7 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 	}
 
 	isListed := map[record.Name]bool{}
+	hasWarned := false
 	lines := bufio.NewScanner(text.NewReader(c.App.Reader))
 	for number := 1; lines.Scan(); number++ {
 		words := strings.Fields(lines.Text())
@@ -55,7 +57,15 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 			continue
 		}
 
-		apex, err := cmdline.ParseName(c, fmt.Sprintf("line %d of standard input", number), words[0])
+		where := fmt.Sprintf("line %d of standard input", number)
+		name := withoutListSyntax(words[0])
+		hasSecondName := len(words) > 1 && zonefile.DomainSuffix(withoutListSyntax(words[1]))
+		if !hasWarned && (hasSecondName || strings.Contains(name, ",")) {
+			hasWarned = true
+			output.Warning(c, "%s seems to have several names, but only %q is read as a zone; write one zone on each line", where, name)
+		}
+
+		apex, err := cmdline.ParseName(c, where, name)
 		if err != nil {
 			return nil, err
 		}
@@ -65,6 +75,21 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 		}
 	}
 	return zones, lines.Err()
+}
+
+// withoutListSyntax removes the quotes and the comma that a name has in JSON or CSV.
+func withoutListSyntax(word string) string {
+	if strings.Contains(word, `\`) { // these characters may be escaped
+		return word
+	}
+
+	word = strings.TrimSuffix(word, ",")
+	for _, quote := range []string{`"`, "'"} {
+		if strings.Count(word, quote) == 2 && strings.HasPrefix(word, quote) && strings.HasSuffix(word, quote) {
+			return strings.Trim(word, quote)
+		}
+	}
+	return word
 }
 
 // Skipped is the error of a request that has nothing to do for its zone, and is no failure. Its text is

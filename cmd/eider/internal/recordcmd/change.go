@@ -134,7 +134,7 @@ func parseRecords(words []string) ([]string, error) {
 		// As it was typed, an argument shows by its quotes or spaces that it is a whole record.
 		typed := words[typeAt+1+i]
 		hasSeveralFields := strings.ContainsAny(typed, " \t") && argument == typed
-		areWholeRecords = areWholeRecords && (strings.HasPrefix(typed, `"`) || hasSeveralFields)
+		areWholeRecords = areWholeRecords && (strings.HasPrefix(strings.TrimLeft(typed, "( "), `"`) || hasSeveralFields)
 	}
 
 	if errTogether == nil && !areWholeRecords {

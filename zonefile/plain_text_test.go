@@ -1,0 +1,107 @@
+package zonefile
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// readersOfTypedText parse the data of a TXT record, as each interface gets it.
+var readersOfTypedText = map[string]func(data string) []byte{
+	"line": func(data string) []byte {
+		rr, _ := ParseRR("a.test TXT "+data, LineOptions{})
+		return rr.Data
+	},
+	"removal": func(data string) []byte {
+		target, _ := ParseTarget("a.test TXT " + data)
+		return target.Data
+	},
+	"argument": func(data string) []byte {
+		rr, _ := ParseRR(strings.Join(QuoteArgs([]string{"a.test", "TXT", data}), " "), LineOptions{})
+		return rr.Data
+	},
+	"form": func(data string) []byte {
+		p := TypedParser{Zone: record.MustName("test")}
+		return p.ParseFields(Fields{Name: "a", Type: "TXT", Data: data}).Data
+	},
+}
+
+func TestTypedTextMeansTheSameEverywhere(t *testing.T) {
+	for data, want := range map[string]string{
+		`v=spf1 mx -all`:                    `"v=spf1 mx -all"`,
+		`"a" "b"`:                           `"a" "b"`,
+		`( "v=DKIM1; " "p=AAEC" )`:          `"v=DKIM1; " "p=AAEC"`,
+		`("a")`:                             `"a"`,
+		`"a" ( "b" )`:                       `"a" "b"`,
+		`( "a)" "\"b" ) ; ----- DKIM (key)`: `"a)" "\"b"`,
+		`(c) 2027`:                          `"(c) 2027"`,
+		`("old") is gone`:                   `"(\"old\") is gone"`,
+		`\# 2 0161`:                         `"a"`,
+		`( "v=DKIM1; "`:                     "",
+		`"p=AAEC" )`:                        "",
+	} {
+		for name, read := range readersOfTypedText {
+			got := ""
+			if rdata := read(data); rdata != nil {
+				got = FormatRData(record.TypeTXT, rdata)
+			}
+			if got != want {
+				t.Errorf("%s: %s is %s, want %s", name, data, got, want)
+			}
+		}
+	}
+}
+
+func TestArgumentsMayHaveAPastedKey(t *testing.T) {
+	for _, data := range [][]string{
+		{"( \"v=DKIM1; \" ; first (of two) parts\n\t  \"p=AAEC\" )  ; ----- DKIM key"},
+		{"(", "v=DKIM1; ", "p=AAEC", ")"},
+	} {
+		const want = `a.test TXT "v=DKIM1; " "p=AAEC"`
+		if got := strings.Join(QuoteArgs(append([]string{"a.test", "TXT"}, data...)), " "); got != want {
+			t.Errorf("%q is %s, want %s", data, got, want)
+		}
+	}
+}
+
+func TestSyntaxInStoredDataIsAMistake(t *testing.T) {
+	for line, want := range map[string]string{
+		`a.test TXT 'v=spf1 mx -all'`:               "single quotes",
+		`a.test TXT "'two" "words'"`:                "single quotes",
+		`a.test CAA 0 issue 'ca.example'`:           "single quotes",
+		`a.test TXT "\"v=spf1 -all\""`:              "must begin with v=spf1",
+		`a.test TXT ( v=DKIM1 )`:                    "must begin with v=DKIM1",
+		`a.test TXT 'tis a text`:                    "",
+		`a.test TXT v=spf1 -all`:                    "",
+		`a.test NS ns1.example,ns2.example`:         "comma",
+		`a.test CNAME host.example:8080`:            "colon",
+		`a.test CNAME 'host.example'`:               "quotes",
+		`b.a.test,c.a.test A 192.0.2.1`:             "comma",
+		`a.test CNAME 1.0/25.2.0.192.in-addr.arpa`:  "",
+		`a.test PTR Tom's,Printer._ipp._tcp.a.test`: "",
+	} {
+		rr, err := ParseRR(line, LineOptions{})
+		if err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+
+		got := LikelyMistake(record.MustName("a.test"), rr.Owner, rr.Type, rr.Data, nil)
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: the warning is %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestTypedNameIsOneName(t *testing.T) {
+	for _, text := range []string{"-", "a.test,b.test", "a.test b.test", `"a.test"`, "hmac-sha256:name:c2VjcmV0", "keys/a.key"} {
+		if err := CheckTypedName(text); err == nil || strings.Contains(err.Error(), text) {
+			t.Errorf("%s: got %v, want an error without the text", text, err)
+		}
+	}
+	for _, text := range []string{`\-`, `a\,b.test`, `a\058b`, "0/25.2.0.192.in-addr.arpa", "a/26.2.0.192.in-addr.arpa", "bü.test", "a:b."} {
+		if err := CheckTypedName(text); err != nil {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
