@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -392,14 +393,29 @@ var validationSetting = zoneSetting{
 var parentSetting = zoneSetting{
 	key: "parent", number: record.ZoneParent, level: record.Level2, restore: restored,
 	defaultText: "the parent zone, if it is on this cluster", help: signer.ParentHelp,
-	parse: func(text string) ([]byte, error) {
-		if text == "off" {
-			return []byte(text), nil
-		}
-		_, err := signer.ParseParent(text)
-		return []byte(text), err
-	},
+	parse:  parseParent,
 	format: formatText,
+}
+
+// parseParent returns the text to store. Nodes before release 1.4.0 read only the form ADDR[@PORT].
+func parseParent(text string) ([]byte, error) {
+	if text == "off" {
+		return []byte(text), nil
+	}
+
+	servers, err := signer.ParseParent(text)
+	if err != nil {
+		return nil, err
+	}
+
+	words := strings.Split(text, ",")
+	for i, server := range servers {
+		host, _, _ := strings.Cut(strings.TrimSpace(words[i]), "@")
+		if _, err := netip.ParseAddr(host); err != nil {
+			words[i] = fmt.Sprintf("%s@%d", server.Addr(), server.Port())
+		}
+	}
+	return []byte(strings.Join(words, ",")), nil
 }
 
 // PolicyOf returns the signing policy of a zone. ok is false if the zone is not signed.

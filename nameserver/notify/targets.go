@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 const (
@@ -72,25 +73,11 @@ func Parse(text string) (s Setting, err error) {
 
 func parseTarget(word string) (t Target, err error) {
 	rest, key, signed := strings.Cut(word, "%")
-	host, port, hasPort := strings.Cut(rest, "@")
-	if at, err := netip.ParseAddrPort(rest); err == nil { // also accept the usual form ADDR:PORT
-		host = at.Addr().String()
-		port = strconv.Itoa(int(at.Port()))
-		hasPort = true
-	}
-
-	addr, err := netip.ParseAddr(host)
-	number := uint64(dnsPort)
-	if err == nil && hasPort {
-		number, err = strconv.ParseUint(port, 10, 16)
-	}
-	isUsable := number != 0 && !addr.IsUnspecified() && !addr.IsMulticast()
-	if err != nil || !isUsable {
+	if t.Addr, err = zonetext.ParseServer(rest, dnsPort); err != nil {
 		return t,
 			fmt.Errorf("invalid target %q: expected ADDR[@PORT][%%KEY], for example 192.0.2.53@5353%%xfr-key, only:192.0.2.53, or off",
 				word)
 	}
-	t.Addr = netip.AddrPortFrom(addr.Unmap(), uint16(number))
 
 	if signed {
 		if t.Key, err = record.ParseName(key); err != nil {

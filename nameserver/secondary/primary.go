@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // MaxPrimaries limits the primaries of a zone.
@@ -65,12 +66,6 @@ func ParsePrimary(s string) (p Primary, err error) {
 	}
 
 	text, key, signed := strings.Cut(text, "%")
-	addr, port, hasPort := strings.Cut(text, "@")
-	if at, err := netip.ParseAddrPort(text); err == nil {
-		addr = at.Addr().String()
-		port = strconv.Itoa(int(at.Port()))
-		hasPort = true
-	}
 
 	invalid := func(what string) (Primary, error) {
 		return Primary{}, fmt.Errorf("invalid primary %.80q: %s; "+
@@ -78,20 +73,8 @@ func ParsePrimary(s string) (p Primary, err error) {
 			s, what)
 	}
 
-	ip, err := netip.ParseAddr(addr)
-	if err != nil || ip.Zone() != "" {
-		return invalid("missing IP address")
-	}
-	ip = ip.Unmap()
-	if ip.IsUnspecified() || ip.IsMulticast() {
-		return invalid("not the address of a server")
-	}
-
-	number := uint64(p.port())
-	if hasPort {
-		if number, err = strconv.ParseUint(port, 10, 16); err != nil || number == 0 {
-			return invalid("the port must be a number from 1 to 65535")
-		}
+	if p.Addr, err = zonetext.ParseServer(text, p.port()); err != nil {
+		return invalid(err.Error())
 	}
 
 	if signed {
@@ -105,7 +88,6 @@ func ParsePrimary(s string) (p Primary, err error) {
 		}
 	}
 
-	p.Addr = netip.AddrPortFrom(ip, uint16(number))
 	p.Key = p.Key.Lower()
 	return p, nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // Resolvers trust a signed zone because its parent zone has a DS record for one of its keys. A key
@@ -40,16 +40,16 @@ const ParentHelp = "name servers to query for the DS in the parent zone, so that
 // maxParentServers limits the number of addresses in the setting.
 const maxParentServers = 16
 
-// ParseParent parses the text of the setting ZoneParent, which is stored unchanged. It returns no
-// addresses if the name servers of the parent zone have to be looked up.
+// ParseParent parses the text of the setting ZoneParent. It returns no addresses if the name
+// servers of the parent zone have to be looked up.
 func ParseParent(text string) (servers []netip.AddrPort, err error) {
 	if text == "auto" {
 		return nil, nil
 	}
 
 	for word := range strings.SplitSeq(text, ",") {
-		server, ok := parseParentServer(strings.TrimSpace(word))
-		if !ok {
+		server, err := zonetext.ParseServer(strings.TrimSpace(word), 53)
+		if err != nil {
 			return nil,
 				fmt.Errorf("invalid address %.60q: expected ADDR[@PORT], for example 192.0.2.53,2001:db8::53, or auto, or off", word)
 		}
@@ -60,25 +60,6 @@ func ParseParent(text string) (servers []netip.AddrPort, err error) {
 		return nil, fmt.Errorf("too many addresses: %d; the limit is %d", len(servers), maxParentServers)
 	}
 	return servers, nil
-}
-
-// parseParentServer parses ADDR[@PORT], and reports whether a server can have that address.
-func parseParentServer(text string) (netip.AddrPort, bool) {
-	host, portText, hasPort := strings.Cut(text, "@")
-	if !hasPort {
-		portText = "53"
-	}
-
-	addr, err := netip.ParseAddr(host)
-	if err != nil || addr.IsUnspecified() || addr.IsMulticast() {
-		return netip.AddrPort{}, false
-	}
-
-	port, err := strconv.ParseUint(portText, 10, 16)
-	if err != nil || port == 0 {
-		return netip.AddrPort{}, false
-	}
-	return netip.AddrPortFrom(addr.Unmap(), uint16(port)), true
 }
 
 // DSTTL is the longest time for which resolvers cache a DS RRset of nearly all parent zones.

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // This file selects the server to which ACME clients and external-dns send their updates: the one that
@@ -88,20 +89,12 @@ func (r *request) parseServer(in client.ConnectRequest) error {
 func (e *endpoint) parse(text string) bool {
 	const maxNameLength = 254 // in text, with the final dot
 
-	host, port, hasPort := strings.Cut(strings.ToLower(text), "@")
-	if h, p, err := net.SplitHostPort(host); err == nil && !hasPort {
-		host = h
-		port = p
-		hasPort = true
-	}
-	if hasPort {
-		number, err := strconv.ParseUint(port, 10, 16)
-		if err != nil || number == 0 {
-			return false
-		}
-		e.Port = uint16(number)
+	host, port, err := zonetext.SplitServer(strings.ToLower(text), e.Port)
+	if err != nil {
+		return false
 	}
 
+	e.Port = port
 	e.Host = host
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return addr.Zone() == "" && !addr.IsUnspecified()

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // SplitLists returns the items of a repeatable flag, each value of which may be a comma-separated
@@ -107,12 +109,13 @@ func FileExists(path string) bool {
 	return !errors.Is(err, os.ErrNotExist)
 }
 
-// ServerAddress returns HOST or HOST:PORT with a port.
+// ServerAddress returns HOST, HOST@PORT or HOST:PORT as an address to dial.
 func ServerAddress(s string) string {
-	if _, _, err := net.SplitHostPort(s); err != nil {
-		return net.JoinHostPort(strings.Trim(s, "[]"), "53")
+	host, port, err := zonetext.SplitServer(s, 53)
+	if err != nil {
+		return s // dialing resolves a named port, or reports the error
 	}
-	return s
+	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
 // IsFile reports whether path is a regular file.
