@@ -167,7 +167,7 @@ func extract(in io.Reader, to string) (h Header, err error) {
 	r := bufio.NewReaderSize(in, 1<<20)
 	head := make([]byte, len(magic))
 	if _, err := io.ReadFull(r, head); err != nil || !bytes.Equal(head, []byte(magic)) {
-		return h, fmt.Errorf("%w: it does not begin with %q", ErrDamaged, magic[:len(magic)-1])
+		return h, explainForeignFile(head)
 	}
 
 	line, err := r.ReadSlice('\n') // valid until the next read
@@ -191,6 +191,19 @@ func extract(in io.Reader, to string) (h Header, err error) {
 		return h, fmt.Errorf("%w: its checksum is missing or wrong", ErrDamaged)
 	}
 	return h, nil
+}
+
+// compressors maps the first bytes of a compressed file to its program.
+var compressors = map[string]string{"\x1f\x8b": "gzip", "BZh": "bzip2", "\xfd7zXZ": "xz", "\x28\xb5\x2f\xfd": "zstd"}
+
+// explainForeignFile returns the error for a file that does not begin like a backup.
+func explainForeignFile(head []byte) error {
+	for prefix, program := range compressors {
+		if bytes.HasPrefix(head, []byte(prefix)) {
+			return fmt.Errorf("it is compressed; decompress it first: %s -d < FILE > COPY", program)
+		}
+	}
+	return fmt.Errorf("%w: it does not begin with %q", ErrDamaged, magic[:len(magic)-1])
 }
 
 func copyBody(r io.Reader, to string, h Header, all hash.Hash) error {
