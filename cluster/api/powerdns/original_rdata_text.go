@@ -215,13 +215,18 @@ func (z *annotationReader) commentsAfter(
 // ttlOf returns the TTL of an RRset, whether it is served or disabled, or that of op if it does not
 // exist.
 func (z *annotationReader) ttlOf(op *record.Op) uint32 {
-	if z != nil {
-		if set, _, ok := operator.LookupRRset(z.state, op.Owner, op.Type); ok && len(set.Data) > 0 {
+	if z == nil {
+		return op.TTL
+	}
+
+	// At a delegation, the closest zone is the child, whose RRset has a TTL of its own.
+	if zone, exists := record.ZoneAt(z.state, z.apex); exists {
+		if set := operator.ReadRRset(z.state, zone, op.Owner, op.Type); len(set.Data) > 0 {
 			return set.TTL
 		}
-		if annotation := z.state.NoteOf(z.apex, op.Owner, op.Type); len(annotation.Disabled) > 0 {
-			return annotation.TTL
-		}
+	}
+	if annotation := z.state.NoteOf(z.apex, op.Owner, op.Type); len(annotation.Disabled) > 0 {
+		return annotation.TTL
 	}
 	return op.TTL
 }

@@ -112,6 +112,22 @@ func TestClientsReadWhatTheyHavePatched(t *testing.T) {
 	}
 }
 
+func TestDisabledDelegationKeepsItsTTLBesideTheChildZone(t *testing.T) {
+	st := zonetest.New(t, record.Level12, "sub 100 NS ns.test.")
+	st.LoadText("sub.z.test. 60 SOA ns.test. host.test. 1 60 60 60 60\nsub.z.test. 60 NS ns.test.\n")
+
+	ops, err := rrsetOps(zonetest.Apex, parseRRsets("EXTEND sub - NS !ns.test."), newAnnotationReader(st.State(), zonetest.Apex))
+	if err != nil {
+		t.Fatal(err)
+	}
+	st.Commit(record.Change{Ops: ops})
+
+	zone, _ := st.State().FindZone(zonetest.Apex)
+	if got, want := describeRRsets(annotatedRRsets(st.State(), zone, "")), "sub 100 NS !ns.test."; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestInvalidPatchesAreRejected(t *testing.T) {
 	for request, want := range map[string]string{
 		"UPSERT " + one:                    "not understood",
