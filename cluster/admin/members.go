@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
@@ -75,7 +76,7 @@ func (s *memberOps) ActOnMembers(
 	case "leave":
 		result.Index, err = s.members.Leave(ctx)
 	case "recover":
-		result.Epoch, err = s.members.Recover(ctx, q.Get("anyway") == "1")
+		result.Epoch, err = s.members.Recover(ctx, parameters.IsTrue(q.Get("anyway")))
 	case "transfer":
 		err = s.members.TransferLeadership(ctx, id)
 	case "moved":
@@ -87,7 +88,8 @@ func (s *memberOps) ActOnMembers(
 		}
 		result.Index, err = s.members.ChangeMembers(ctx, op)
 	case "join", "remove", "promote", "demote", "cleanup", "upgrade":
-		op := cluster.MemberOp{Kind: cluster.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: q.Get("vote") != "no"}
+		votes := !parameters.IsFalse(q.Get("vote"))
+		op := cluster.MemberOp{Kind: cluster.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: votes}
 		if text := q.Get("after"); text != "" {
 			if op.For, err = zonetext.ParseDuration(text); err != nil {
 				return result, &StatusError{

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -83,7 +84,7 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 		results[i] = console.OmitAutomaticCatalog(results[i], changes[i].Ops, s.reader)
 	}
 	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
-	if r.query.Get("numbers") != "1" { // a client gets the numbers of changes only on request
+	if !parameters.IsTrue(r.query.Get("numbers")) { // a client gets the numbers of changes only on request
 		for i := range results {
 			results[i].Change = 0
 		}
@@ -160,7 +161,7 @@ func (s *undoOps) postEndUnconfirmed(r *request) (any, error) {
 	var omissions history.Omissions
 	var err error
 	id := r.query.Get("id")
-	if r.query.Get("undo") == "1" {
+	if parameters.IsTrue(r.query.Get("undo")) {
 		res, omissions, err = s.UndoTrialWithOmissions(r.Context(), r.caller(), id)
 	} else {
 		res, err = s.ConfirmTrial(r.Context(), r.caller(), id)
@@ -199,7 +200,7 @@ func (s *zoneOps) postRefresh(r *request) (any, error) {
 		return nil, withStatus(http.StatusNotFound, errNoTransfers)
 	}
 
-	force := r.query.Get("force") == "1"
+	force := parameters.IsTrue(r.query.Get("force"))
 	if overrider, ok := s.transfers.(guardOverrider); ok && force && r.caller().Token == "" {
 		err = overrider.Overrule(r.Context(), apex)
 	} else {

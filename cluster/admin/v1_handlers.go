@@ -15,6 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/store/record"
@@ -102,8 +103,8 @@ func (s *Server) routeHandler(rt *route.Route) http.HandlerFunc {
 			req = req.WithContext(operator.WithWarnings(req.Context()))
 		}
 		r := &request{Request: req, w: w, query: req.URL.Query()}
-		if rt.Method != http.MethodGet && r.query.Has("dry_run") {
-			r.respond(nil, fmt.Errorf("%s has no parameter dry_run; nothing was changed", rt.Path))
+		if err := parameters.CheckDryRun(r.query, false); err != nil && rt.Method != http.MethodGet {
+			r.respond(nil, fmt.Errorf("%s: %w", rt.Path, err))
 			return
 		}
 		wait, _ := r.timeout(s.changeTimeout()) // the handler reports an invalid one

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tail"
@@ -16,7 +17,7 @@ func (s *statusReporter) getStatus(*request) (any, error) { return s.Status(), n
 func (s *statusReporter) getCluster(r *request) (any, error) { return s.Cluster(r.Context()), nil }
 
 func (s *propagationWatcher) getWait(r *request) (_ any, err error) {
-	f := client.WaitFor{Leader: r.query.Get("leader") == "1", All: r.query.Get("all") == "1"}
+	f := client.WaitFor{Leader: parameters.IsTrue(r.query.Get("leader")), All: parameters.IsTrue(r.query.Get("all"))}
 	if f.Index, err = r.index(); err == nil && r.query.Get("zone") != "" {
 		f.Zone, err = r.apex()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/internal/timeline"
 	"github.com/eider-dns/eider/cluster/internal/zonefilter"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -88,7 +89,7 @@ func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (a
 		Notes:    zoneconfig.UnnotifiedSecondaries(view, zone.Apex),
 		Lacks:    diagnose.DelegationProblems(view, zone),
 	}
-	if r.query.Get("findings") == "1" {
+	if parameters.IsTrue(r.query.Get("findings")) {
 		out.Findings = s.collector.ExamineZone(view, zone.Apex)
 	}
 	for i := range out.Settings {
@@ -113,7 +114,7 @@ func (s *zoneOps) getHistory(r *request, view operator.Reader, zone record.Zone)
 	if err != nil {
 		return nil, err
 	}
-	return writeItems(r, view, history.OfZone(view, zone.Apex, int(limit), r.query.Get("dnssec") == "1"))
+	return writeItems(r, view, history.OfZone(view, zone.Apex, int(limit), parameters.IsTrue(r.query.Get("dnssec"))))
 }
 
 // getDiff lists the differences between two serials, removed records first.

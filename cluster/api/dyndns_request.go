@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -29,8 +30,8 @@ var addressParameters = []string{"myip", "myipv6", "myipv4", "myip6", "ip"}
 const maxDynDNSWarnings = 4
 
 // unsupportedDynDNSOptions are parameters that request something else than new addresses. Clients send
-// them with values that switch them off. All other parameters are ignored.
-var unsupportedDynDNSOptions = []string{"offline", "wildcard", "mx", "backmx", "dry_run"}
+// them with values that switch them off. Other parameters are ignored, except for dry runs.
+var unsupportedDynDNSOptions = []string{"offline", "wildcard", "mx", "backmx"}
 
 // parseDynDNSRequest parses the query of a request. from is the address of the client, or else
 // errFrom is the reason why it is unknown. Errors repeat no value, which might be a misplaced token.
@@ -40,11 +41,10 @@ func parseDynDNSRequest(rawQuery string, from netip.Addr, errFrom error) (r dynD
 		return r, dynDNSErrorf(replyBadAgent, "invalid query; separate parameters with & and escape %% and ; in values")
 	}
 
-	isOn := func(value string) bool {
-		return !slices.Contains([]string{"no", "off", "nochg", "false", "0"}, strings.ToLower(value))
-	}
-	for _, name := range unsupportedDynDNSOptions {
-		if slices.ContainsFunc(splitValues(query[name]), isOn) {
+	isOn := func(value string) bool { return !parameters.IsFalse(value) && !strings.EqualFold(value, "nochg") }
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		isUnsupported := slices.Contains(unsupportedDynDNSOptions, name) || parameters.ResemblesDryRun(name)
+		if isUnsupported && slices.ContainsFunc(splitValues(query[name]), isOn) {
 			return r, dynDNSErrorf(replyUnsupported, "the option %s is not supported; switch it off", name)
 		}
 	}

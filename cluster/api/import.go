@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -108,7 +109,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	}
 	defer release()
 
-	file := importFile{apex: apex, merge: mode == "merge", create: mode == "create", lenient: q.Get("lenient") == "1"}
+	file := importFile{apex: apex, merge: mode == "merge", create: mode == "create", lenient: parameters.IsTrue(q.Get("lenient"))}
 	file.cloudflare = endpoint.IsSet(c.R, "cloudflare")
 	defer file.close()
 	if file.own, err = readOwnServers(c, apex); err != nil {

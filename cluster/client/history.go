@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -75,8 +76,8 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 	}
 
 	f.By = q.Get("by")
-	f.All = q.Get("all") == "1" || q.Get("all") == "true"
-	f.Diff = q.Get("diff") == "1" || q.Get("diff") == "true"
+	f.All = parameters.IsTrue(q.Get("all"))
+	f.Diff = parameters.IsTrue(q.Get("diff"))
 	return f, nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/catalog"
@@ -267,7 +268,7 @@ func ParseFilter(q url.Values) (f Filter, err error) {
 			return f, err
 		}
 	}
-	f.Below = q.Get("below") == "1"
+	f.Below = parameters.IsTrue(q.Get("below"))
 	return f, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
@@ -46,14 +47,14 @@ func OverrideName(kind record.Override) string {
 func (o *ChangeOptions) SetForce(text string) error {
 	o.Force = true
 	o.ForceOnly = 0
-	switch strings.ToLower(text) {
-	case "0", "false":
+	switch value := strings.ToLower(text); {
+	case parameters.IsFalse(value):
 		o.Force = false
-	case "owner":
+	case value == "owner":
 		o.ForceOnly = record.OverrideOwners
-	case "guard":
+	case value == "guard":
 		o.ForceOnly = record.OverrideGuards
-	case "", "1", "true", "yes", "on", "owner,guard", "guard,owner":
+	case value == "", parameters.IsTrue(value), value == "owner,guard", value == "guard,owner":
 		// Both are overridden.
 	default:
 		o.Force = false

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/nameserver/message"
@@ -128,7 +129,7 @@ func Parse(q url.Values) (f Filter, err error) {
 		}
 	}
 
-	f.Top = q.Get("top") == "1"
+	f.Top = parameters.IsTrue(q.Get("top"))
 	return f, nil
 }
 

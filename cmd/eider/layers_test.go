@@ -107,7 +107,7 @@ var allowedImports = map[string][]string{
 		"nameserver/internal/due",
 		"nameserver/internal/outgoing",
 		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record",
-		"store/slots",
+		"store/slots", "zonefile/text",
 	},
 	"nameserver/parent":                {"nameserver/resolver", "store/dnssec", "store/record", "github.com/miekg/dns"},
 	"nameserver/prefixes":              {},
@@ -195,7 +195,7 @@ var allowedImports = map[string][]string{
 		"cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route", "cluster/tail", "cluster/tokens",
 		"cluster/zoneconfig", "cluster/zoneload", "nameserver/access", "nameserver/alias", "nameserver/catalog", "nameserver/httppanic",
 		"nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/tap", "nameserver/tsig", "store", "store/dnssec",
-		"store/draft", "store/record", "zonefile",
+		"store/draft", "store/record", "zonefile", "cluster/internal/parameters",
 	},
 	"cluster/admin/metrics": {
 		"cluster/internal/fairshare",
@@ -231,7 +231,7 @@ var allowedImports = map[string][]string{
 	"cluster/api/internal/connect": {
 		"cluster/accounts", "cluster/admin", "cluster/audit", "cluster/client", "cluster/monitor", "cluster/operator", "cluster/tokens",
 		"nameserver/access", "nameserver/notify", "store/record", "store/suggest", "zonefile",
-		"cluster/clusterconfig", "cluster/zoneconfig", "nameserver/secondary", "store/slots",
+		"cluster/clusterconfig", "cluster/zoneconfig", "nameserver/secondary", "store/slots", "zonefile/text",
 	},
 	"cluster/api/endpoint": {
 		"cluster/internal/fairshare", "nameserver/notify",
@@ -244,7 +244,7 @@ var allowedImports = map[string][]string{
 		"cluster/internal/fairshare",
 		"cluster/api/endpoint", "cluster/client", "cluster/operator", "cluster/route", "cluster/tokens", "cluster/zoneconfig",
 		"nameserver/access", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/draft", "store/record", "zonefile",
-		"zonefile/wire",
+		"zonefile/wire", "cluster/internal/parameters",
 	},
 	"cluster/api/signin": {
 		"cluster/internal/fairshare",
@@ -316,6 +316,7 @@ var allowedImports = map[string][]string{
 	"cluster/operator": {
 		"zonefile/text",
 		"cluster/internal/clusterinfo", "cluster/tokens", "nameserver/access", "store", "store/draft", "store/record", "zonefile",
+		"cluster/internal/parameters",
 	},
 	"cluster/pki": {"zonefile/text", "store/newfile"},
 	"cluster/port": {
@@ -334,7 +335,10 @@ var allowedImports = map[string][]string{
 	"cluster/secrets":          {"nameserver/scheduling", "store/record"},
 	"cluster/segments":         {"cluster/raftlog/segments"},
 	"cluster/statistics":       {"nameserver/scheduling", "store/newfile"},
-	"cluster/tail":             {"cluster/operator", "cluster/route", "nameserver/message", "nameserver/tap", "store/record", "zonefile"},
+	"cluster/tail": {
+		"cluster/operator", "cluster/route", "nameserver/message", "nameserver/tap", "store/record", "zonefile",
+		"cluster/internal/parameters",
+	},
 	"cluster/takeover": {
 		"cluster", "cluster/audit", "cluster/client", "cluster/operator", "cluster/takeover/plan", "cluster/zoneconfig", "cluster/zoneload",
 		"cluster/history",
@@ -383,11 +387,13 @@ var allowedImports = map[string][]string{
 
 	// The packages that commands share import no group of commands.
 	"cmd/eider/internal/buildinfo": {},
-	"cmd/eider/internal/cmdline":   {"github.com/urfave/cli", "store/record", "zonefile"},
+	"cmd/eider/internal/cmdline": {
+		"github.com/urfave/cli", "store/record", "zonefile", "zonefile/text",
+	},
 	"cmd/eider/internal/command": {
 		"cluster/client", "cluster/history", "cluster/operator", "cmd/eider/internal/advice", "cmd/eider/internal/cmdline",
 		"cmd/eider/internal/connect", "cmd/eider/internal/exit", "cmd/eider/internal/option", "cmd/eider/internal/output",
-		"cmd/eider/internal/syntax", "github.com/urfave/cli", "store/record", "store/sleep", "zonefile/text",
+		"cmd/eider/internal/syntax", "github.com/urfave/cli", "store/record", "store/sleep", "zonefile/text", "zonefile",
 	},
 	"cmd/eider/internal/connect": {
 		"cmd/eider/internal/installed",
@@ -431,7 +437,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/accesscmd": commandImports(
 		"cmd/eider/internal/nodefiles",
 		"cluster/accounts", "cluster/audit", "cluster/config", "cluster/datadir", "cluster/tokens", "cluster/zoneconfig",
-		"cmd/eider/internal/advice", "nameserver/access", "nameserver/gss", "nameserver/tsig",
+		"cmd/eider/internal/advice", "nameserver/access", "nameserver/gss", "nameserver/tsig", "zonefile",
 	),
 	"cmd/eider/internal/alertcmd": commandImports("cmd/eider/internal/alerts"),
 

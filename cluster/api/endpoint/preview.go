@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -71,19 +72,11 @@ func (c *Call) appliedEntries(res record.Result) []history.ChangeEntry {
 	return append(entries, history.AppliedAttributeEntries(view, res.Index, c.Caller.Who)...)
 }
 
-// dryRunParam is the name of the parameter that only tests a change.
-const dryRunParam = "dry_run"
+// IsPreview reports whether the request must not change anything.
+func IsPreview(r *http.Request) bool { return IsSet(r, parameters.DryRunName) }
 
-// IsPreview reports whether the request must not change anything. Any value other than 0 and false
-// enables the parameter.
-func IsPreview(r *http.Request) bool { return IsSet(r, dryRunParam) }
-
-// IsSet reports whether a parameter is present and neither 0 nor false.
-func IsSet(r *http.Request, name string) bool {
-	q := r.URL.Query()
-	value := q.Get(name)
-	return q.Has(name) && value != "0" && value != "false"
-}
+// IsSet reports whether a parameter is present and not 0, false, no or off.
+func IsSet(r *http.Request, name string) bool { return parameters.IsSet(r.URL.Query(), name) }
 
 // errResponseSent is returned by handlers that have sent a response already.
 var errResponseSent = errors.New("answered")

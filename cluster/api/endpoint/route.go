@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -57,7 +58,7 @@ func NewRoute(
 func Handle(declared *route.Route, handle func(*Call) error) *Route {
 	r := &Route{Route: *declared, handle: handle}
 	r.Query = slices.Clip(r.Query) // WithSandbox appends to it
-	if r.HasParameter(dryRunParam) {
+	if r.HasParameter(parameters.DryRunName) {
 		r.Preview = ChangeResult{}
 	}
 	return r
@@ -108,19 +109,18 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 		return Invalidf("invalid query: %v; nothing was changed", err)
 	}
 
+	if err := parameters.CheckDryRun(query, r.HasParameter(parameters.DryRunName)); err != nil {
+		return Invalidf("%s %s: %v", r.Method, r.Path, err)
+	}
+
 	for name, values := range query {
-		resemblesDryRun := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name)) == "dryrun"
 		switch {
 		case name == cacheBusterParam && r.Method == http.MethodGet:
 			// Accepted with any values.
 		case isStrict && name != r.repeatable && slices.ContainsFunc(values, func(v string) bool { return v != values[0] }):
 			return Invalidf("the parameter %.40q has several values, expected one; nothing was changed", name)
-		case r.HasParameter(name), name == dryRunParam && !IsPreview(req):
+		case r.HasParameter(name), name == parameters.DryRunName:
 			// Accepted: a declared parameter, or dry_run=0, which asks nothing of the route.
-		case name == dryRunParam:
-			return Invalidf("%s %s does not support dry runs; nothing was changed", r.Method, r.Path)
-		case resemblesDryRun: // if it were ignored, the change would be applied
-			return Invalidf("unknown parameter %.40q, use %s; nothing was changed", name, dryRunParam)
 		case isStrict:
 			return Invalidf("%s %s has no parameter %.40q; valid parameters: %s; nothing was changed",
 				r.Method, r.Path, name, r.parameterNames())

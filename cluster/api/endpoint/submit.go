@@ -201,7 +201,7 @@ func (c *Call) WriteContext() (context.Context, context.CancelFunc) {
 // current state.
 func (c *Call) RequestID(key string) (id record.RequestID) {
 	q := c.R.URL.Query()
-	q.Del(dryRunParam)
+	q.Del(parameters.DryRunName)
 	q.Del("wait")
 	q.Del("within")
 

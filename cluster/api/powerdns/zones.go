@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
@@ -203,10 +204,10 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		}
 	}
 
-	switch include := q.Get("rrsets"); include {
-	case "false":
+	switch include := q.Get("rrsets"); {
+	case parameters.IsFalse(include):
 		return c.WriteJSON(status, full)
-	case "", "true":
+	case include == "", parameters.IsTrue(include):
 		// The RRsets follow.
 	default:
 		return endpoint.Invalidf("rrsets: invalid value %.40q; expected true or false", include)
@@ -224,7 +225,7 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		return err
 	}
 	out := endpoint.JSONArray{Call: c, Status: status, Prefix: string(head[:len(head)-1]) + `,"rrsets":`}
-	includeDisabled := q.Get("include_disabled") != "false"
+	includeDisabled := !parameters.IsFalse(q.Get("include_disabled"))
 
 	if onlyName {
 		state = endpoint.AtName(state, from)

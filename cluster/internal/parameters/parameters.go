@@ -1,4 +1,4 @@
-// Package parameters describes the query parameters that several routes of the HTTP API share.
+// Package parameters describes and reads the query parameters that several routes of the HTTP API share.
 package parameters
 
 import (
@@ -23,7 +23,7 @@ var Change = []route.Parameter{
 }
 
 // DryRun requests a preview.
-var DryRun = route.Parameter{"dry_run", "1: test the change and return its result without applying it"}
+var DryRun = route.Parameter{DryRunName, "1: test the change and return its result without applying it"}
 
 // Within is the time to wait for secondaries.
 var Within = route.Parameter{"within", "time to wait for secondaries, for example 30s; 10s by default, at most 10m"}
